@@ -33,6 +33,14 @@ type moment struct {
 	holder int
 }
 
+// The test's own binary is the command under the lock.
+func init() {
+	if path := os.Getenv(workVariable); path != "" {
+		work(path)
+		os.Exit(0)
+	}
+}
+
 // work notes every 10 ms for a while that this process works.
 func work(path string) {
 	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)

@@ -34,10 +34,6 @@ var binary string
 const binaryVariable = "CLUSTER_TEST_BINARY"
 
 func TestMain(m *testing.M) {
-	if path := os.Getenv("LOCK_TEST_WORK"); path != "" { // the command of a lock: see lock_linux_test.go
-		work(path)
-		return
-	}
 	flag.Parse()
 	if binary = os.Getenv(binaryVariable); binary != "" {
 		os.Exit(m.Run())
