@@ -55,7 +55,7 @@ func readAnswer(addr string, a client.Answer, reply any) error {
 		return fmt.Errorf("%s speaks HTTPS, which needs --tls-ca", addr) // another member may not yet
 	case !isProblem:
 		return fmt.Errorf("%s did not answer like a dbdb node (status %d)", addr, a.Status)
-	case a.Status >= 400 && a.Status < 500 && a.Status != http.StatusTooManyRequests:
+	case a.Refuses():
 		return &p
 	}
 	return fmt.Errorf("%s: %s", addr, p.Detail)

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -251,8 +250,7 @@ func (i *importer) send(last int) {
 func (c *client) applyAgain(ctx context.Context, list []byte) error {
 	for begin := time.Now(); ; c.nextNode() {
 		a, err := c.apply(ctx, list)
-		refused := a.Status/100 == 4 && a.Status != http.StatusTooManyRequests
-		if err == nil || refused || time.Since(begin) > importPatience || !cluster.Pause(ctx, importPause) {
+		if err == nil || a.Refuses() || time.Since(begin) > importPatience || !cluster.Pause(ctx, importPause) {
 			return err
 		}
 	}

@@ -288,6 +288,9 @@ type Answer struct {
 	Body   []byte
 }
 
+// Refuses reports whether the same request would fail again, at any node.
+func (a Answer) Refuses() bool { return a.Status/100 == 4 && a.Status != http.StatusTooManyRequests }
+
 // Problem returns the error that the node answered, if it did.
 func (a Answer) Problem() (p cluster.Problem, ok bool) {
 	err := json.Unmarshal(a.Body, &p)

@@ -142,8 +142,7 @@ func (h *holder) newPatience() patience {
 func (p *patience) isOver(a Answer, err error) bool {
 	_, asked := errors.AsType[*cli.Error](err) // see change
 	p.heard = p.heard || asked || a.Status > 0
-	refused := a.Status/100 == 4 && a.Status != http.StatusTooManyRequests
-	return refused || !p.heard || time.Now().After(p.end)
+	return a.Refuses() || !p.heard || time.Now().After(p.end)
 }
 
 // take sets the key if it does not exist.
@@ -304,7 +303,7 @@ func (h *holder) release(ctx context.Context) {
 	defer cancel()
 	for ctx.Err() == nil {
 		a, err := h.apply(ctx, body)
-		if err == nil || a.Status/100 == 4 && a.Status != http.StatusTooManyRequests {
+		if err == nil || a.Refuses() {
 			return
 		}
 		h.nextNode()
