@@ -104,6 +104,21 @@ func TestCommandAndItsChildrenEndWhenDbdbLockIsKilled(t *testing.T) {
 	holders.Wait()
 }
 
+func TestWaitForALockOutlivesItsNode(t *testing.T) {
+	servers := newCluster(t, 3)
+	startAll(servers)
+	servers[0].set("job", "web3")
+	var out lockedBuffer
+	lock := servers[0].script("exec dbdb lock --ttl 1m job echo runs")
+	lock.Stdout, lock.Stderr = &out, &out
+	require.NoError(t, lock.Start())
+	eventually(t, "it waits", func() bool { return strings.Contains(out.String(), "waiting") })
+	servers[0].kill()
+	require.Empty(t, onTerminal(t, leaderOf(t, servers[1:]), "dbdb del job"))
+	assert.NoError(t, lock.Wait())
+	assert.Contains(t, out.String(), "runs")
+}
+
 // A service manager reloads and stops a command so, and timeout sends two signals. The lock is free when the
 // command has tidied up, although the shell around it ends at once.
 func TestCommandWithALockGetsSignals(t *testing.T) {

@@ -12,7 +12,6 @@ import (
 	"os"
 	"os/signal"
 	"path"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -61,6 +60,7 @@ type holder struct {
 	index string // of the key while this is its holder
 	ttl   time.Duration
 	since atomic.Int64 // when that request was sent, as uptime says it
+	found chan string  // addresses of other nodes: see learnNodes
 }
 
 // lock runs a command while it holds a lock.
@@ -79,6 +79,8 @@ func lock(ctx context.Context, c *client) error {
 	if err != nil {
 		return err
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	h := &holder{client: c, key: c.words[0], ttl: time.Duration(cmp.Or(c.ttl, 10)) * time.Second}
 	if err := h.acquire(ctx); err != nil {
 		return err
@@ -107,10 +109,12 @@ func (h *holder) acquire(ctx context.Context) error {
 			h.index = a.header.Get("Dbdb-Index")
 			h.since.Store(int64(sent))
 		case a.Status == http.StatusPreconditionFailed:
+			h.learnNodes(ctx)
 			if h.index, err = h.waitFor(ctx, value, mine); err != nil {
 				return err
 			}
 			patience = h.newPatience()
+			patience.heard = true
 		case patience.isOver(a, err):
 			return cli.Exit(exitNoLock, "no lock: %w", err)
 		default:
@@ -233,22 +237,6 @@ func (h *holder) renew(ctx context.Context) error {
 	}
 	h.nextNode()
 	return cmp.Or(err, h.judge(a))
-}
-
-// learnNodes adds the other nodes to those that are asked: the command must not end because one stops.
-func (h *holder) learnNodes(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, h.ttl/10)
-	defer cancel()
-	a, err := h.ask(ctx, "/v1/members")
-	var reply cluster.MembersReply
-	if err != nil || json.Unmarshal(a.Body, &reply) != nil {
-		return
-	}
-	for _, m := range reply.Members {
-		if m.HTTPAddr != "" && !slices.Contains(h.nodes, m.HTTPAddr) {
-			h.nodes = append(h.nodes, m.HTTPAddr)
-		}
-	}
 }
 
 // run runs the command until it ends, or must end because the lock may be lost.

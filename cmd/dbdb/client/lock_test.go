@@ -152,3 +152,18 @@ func TestLockWorksBehindAProxyThatRefusesEscapedSlashes(t *testing.T) {
 	assert.Zero(t, code, errs)
 	assert.Equal(t, "/v1/kv/a%2F..%2Fb", keyPath("a/../b"))
 }
+
+// Through a tunnel, the nodes say that they are at localhost, where a cluster of the user's own may run.
+func TestLockAsksNoNodeOfAnotherCluster(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ours := stub(t, answering(200, `{"cluster":"3f2a"}`))
+	h := &holder{client: &client{nodes: []string{"tunnel:8221"}}, ttl: time.Minute, found: make(chan string, 2)}
+	h.awaitNode(ctx, ours, "3f2a")
+	h.awaitNode(ctx, stub(t, func(w http.ResponseWriter, r *http.Request) {
+		answering(200, `{"cluster":"91bc"}`)(w, r)
+		time.AfterFunc(100*time.Millisecond, cancel) // it would ask again after the ttl
+	}), "3f2a")
+	h.nextNode()
+	assert.Equal(t, []string{"tunnel:8221", ours}, h.nodes)
+}
