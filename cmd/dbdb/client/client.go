@@ -55,6 +55,7 @@ type client struct {
 	index    string // that the key must have
 	ttl      int    // seconds; 0: none
 	try      bool   // do not wait for a lock
+	wait     int    // seconds, for a lock; 0: without end
 	holds    string // what the key of a lock has as its value
 	isPrefix bool   // the word is one, and all keys that begin with it are meant
 	keysOnly bool
@@ -96,6 +97,7 @@ func (c *client) specs(names []string) (specs []cli.Flag) {
 		"expiry": {Name: "ttl", Value: "<time>", Help: "if this machine dies, the lock is free after this time, or up to half as\nmuch more (default 10s); if no node answers for half of it, the command ends", NoEnv: true, Set: cli.Parsed(&c.ttl, lockSeconds)},
 		"value":  {Name: "value", Value: "<text>", Help: "what the key holds meanwhile (default: the name of this machine, the id of\nthis process, and a word)", NoEnv: true, Set: cli.Text(&c.holds)},
 		"try":    {Name: "try", Help: "do not wait while another one has the lock: exit with 201", NoEnv: true, Set: cli.Boolean(&c.try)},
+		"wait":   {Name: "wait", Value: "<time>", Help: "wait so long for the lock, such as 30s, and then exit with 201", NoEnv: true, Set: cli.Parsed(&c.wait, seconds)},
 		"exact":  {Name: "exact", Help: "then delete the keys that the backup does not have", NoEnv: true, Set: cli.Boolean(&c.exact)},
 		"if":     {Name: "if", Value: "<index>", Help: "only if the key has this index, which list and get -o json print;\n0: only if the key does not exist", NoEnv: true, Set: cli.Parsed(&c.index, keyIndex)},
 	}

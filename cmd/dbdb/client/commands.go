@@ -51,7 +51,7 @@ func (p Program) commands() []Command {
 		{Name: "get", words: "<key>", Help: "print the value of a key", flags: both, run: get, more: getHelp},
 		{Name: "set", words: "<key> [<value>]", Help: "set a key; without a value, to what standard input has", flags: write, run: set, more: setHelp},
 		{Name: "del", words: "<key>", Help: "delete a key", flags: []string{"if", "prefix", "http", "o"}, run: del, more: delHelp},
-		{Name: "lock", words: "<key> <command>", takes: cli.LastWords, anyWords: true, Help: "run a command while no other machine does", flags: []string{"try", "expiry", "value", "http"}, run: lock, more: lockHelp},
+		{Name: "lock", words: "<key> <command>", takes: cli.LastWords, anyWords: true, Help: "run a command while no other machine does", flags: []string{"try", "wait", "expiry", "value", "http"}, run: lock, more: lockHelp},
 		{Name: "list", words: "[<prefix>]", Help: "print all keys, or those that begin with a prefix", flags: []string{"keys", "http", "lines"}, run: list, more: listHelp},
 		{Name: "watch", words: "[<prefix>]", Help: "print keys like list, and then each change", flags: lines, run: watch, more: watchHelp},
 		{Name: "export", words: "[<prefix>]", Help: "print a backup of all keys, or of those with a prefix", flags: []string{"to", "http"}, run: exportKeys, more: exportHelp},

@@ -65,8 +65,8 @@ another one can begin. dbdb get reindex prints who has the lock, and dbdb del re
 that if the holder is dead. $DBDB_LOCK_INDEX is a number that is larger for each later holder.
 
 Exit codes: that of the command, or 2 wrong command line, 130 interrupted while it waited, 201 another one
-has the lock (--try), 202 the lock was lost and the command ended, 203 no lock: the nodes do not answer,
-or refuse.
+has the lock (--try, --wait), 202 the lock was lost and the command ended, 203 no lock: the nodes do not
+answer, or refuse.
 `
 	delHelp = `  dbdb del x
   dbdb del --prefix user/

@@ -25,7 +25,7 @@ import (
 
 // Exit codes of dbdb lock. No usual command has them.
 const (
-	exitHeld   = 201 // by another one, with --try
+	exitHeld   = 201 // by another one, with --try or after --wait
 	exitLost   = 202
 	exitNoLock = 203
 )
@@ -36,8 +36,9 @@ var (
 )
 
 const (
+	forever      = 100 * 365 * 24 * time.Hour
 	lockPatience = 30 * time.Second // see patience
-	tryPatience  = 5 * time.Second  // with --try
+	tryPatience  = 5 * time.Second  // the least, also with --try
 	// takeTimeout is longer than a node that works needs to answer.
 	takeTimeout = 8 * time.Second
 	// releaseTimeout is how long the exit code may wait for that.
@@ -59,6 +60,7 @@ type holder struct {
 	key   string
 	index string // of the key while this is its holder
 	ttl   time.Duration
+	until time.Time    // how long it waits for another holder
 	since atomic.Int64 // when that request was sent, as uptime says it
 	found chan string  // addresses of other nodes: see learnNodes
 }
@@ -82,6 +84,9 @@ func lock(ctx context.Context, c *client) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	h := &holder{client: c, key: c.words[0], ttl: time.Duration(cmp.Or(c.ttl, 10)) * time.Second}
+	if h.until = time.Now(); !c.try {
+		h.until = h.until.Add(cmp.Or(time.Duration(c.wait)*time.Second, forever))
+	}
 	if err := h.acquire(ctx); err != nil {
 		return err
 	}
@@ -136,10 +141,7 @@ type patience struct {
 }
 
 func (h *holder) newPatience() patience {
-	if h.try {
-		return patience{end: time.Now().Add(tryPatience)}
-	}
-	return patience{end: time.Now().Add(lockPatience)}
+	return patience{end: time.Now().Add(min(max(time.Until(h.until), tryPatience), lockPatience))}
 }
 
 // isOver reports whether a failure is final: the nodes refuse, or the addresses are wrong, or time is over.
@@ -176,14 +178,14 @@ func (h *holder) waitFor(ctx context.Context, value string, mine bool) (index st
 		return "", nil
 	case mine && string(has) == value:
 		return strconv.FormatUint(found.Index, 10), nil
-	case h.try:
+	case time.Until(h.until) <= 0:
 		return "", cli.Exit(exitHeld, "%s has the lock %q", holder, h.key)
 	case found.TTL == 0:
 		fmt.Fprintf(h.Err, "dbdb: waiting until you delete the key %q, which has the value %s and no ttl\n", h.key, holder)
 	default:
 		fmt.Fprintf(h.Err, "dbdb: waiting for %s, which has the lock %q\n", holder, h.key)
 	}
-	if err := h.watchUntilFree(ctx); err != errFree { // this node has too many watches, or it stops
+	if err := h.watchUntilFree(ctx); err != errFree && time.Until(h.until) > 0 { // this node has too many watches, or it stops
 		h.nextNode()
 		cluster.Pause(ctx, importPause)
 	}
@@ -191,6 +193,8 @@ func (h *holder) waitFor(ctx context.Context, value string, mine bool) (index st
 }
 
 func (h *holder) watchUntilFree(ctx context.Context) error {
+	ctx, cancel := context.WithDeadline(ctx, h.until)
+	defer cancel()
 	isThere := false
 	query := url.Values{"watch": {"true"}, "values": {"false"}, "prefix": {h.key}}
 	return h.stream(ctx, "/v1/kv?"+query.Encode(), func(line []byte) error {

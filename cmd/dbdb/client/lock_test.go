@@ -87,6 +87,19 @@ func TestLockWaitsForItsHolder(t *testing.T) {
 	assert.Less(t, time.Since(begin), 4*time.Second, "it did not notice before the next sign of life, after 5 s")
 }
 
+func TestWaitLimitsTheWaitAndNotTheCommand(t *testing.T) {
+	env := []string{"DBDB_HTTP=" + newNode(t)}
+	code, _, errs := runOnce(t, env, "lock", "--wait", "1", "job", "sleep", "1.2")
+	assert.Zero(t, code, errs)
+
+	runOnce(t, env, "set", "--ttl", "1h", "job", "web3")
+	begin := time.Now()
+	code, _, errs = runOnce(t, env, "lock", "--wait", "1s", "job", "true")
+	assert.Equal(t, 201, code)
+	assert.Contains(t, errs, `web3 has the lock "job"`)
+	assert.GreaterOrEqual(t, time.Since(begin), time.Second)
+}
+
 // A person deleted the key: another command may begin at once.
 func TestCommandEndsWhenTheLockIsLost(t *testing.T) {
 	env := []string{"DBDB_HTTP=" + newNode(t)}
