@@ -78,7 +78,7 @@ func seconds(v string) (int, error) {
 	}
 	d, err := time.ParseDuration(v)
 	if err != nil || d < time.Second || d > kvstore.MaxTTL*time.Second || d%time.Second != 0 {
-		return 0, errors.New("use whole seconds up to a day, such as 30s, 5m or 1h")
+		return 0, errors.New("use whole seconds from 1s to 24h, such as 30s, 5m or 1h")
 	}
 	return int(d / time.Second), nil
 }
@@ -93,8 +93,8 @@ func (c *client) specs(names []string) (specs []cli.Flag) {
 		"keys":   {Name: "keys", Help: "print only the keys, one a line", NoEnv: true, Set: cli.Boolean(&c.keysOnly)},
 		"prefix": {Name: "prefix", Help: "delete all keys that begin with <key>", NoEnv: true, Set: cli.Boolean(&c.isPrefix)},
 		"to":     {Name: "to", Value: "<file>", Help: "write the backup to this file, which changes only when the new\none is complete and on disk", NoEnv: true, Set: cli.Text(&c.to)},
-		"ttl":    {Name: "ttl", Value: "<time>", Help: "the key goes after this time, such as 30s or 1h, unless it is set again;\nwithout --ttl, it stays", NoEnv: true, Set: cli.Parsed(&c.ttl, seconds)},
-		"expiry": {Name: "ttl", Value: "<time>", Help: "if this machine dies, the lock is free after this time, or up to half as\nmuch more (default 10s); if no node answers for half of it, the command ends", NoEnv: true, Set: cli.Parsed(&c.ttl, lockSeconds)},
+		"ttl":    {Name: "ttl", Value: "<time>", Help: "the key goes after this time, from 1s to 24h, unless it is set again: never\nsooner, and later if the leader changes; without --ttl, it stays", NoEnv: true, Set: cli.Parsed(&c.ttl, seconds)},
+		"expiry": {Name: "ttl", Value: "<time>", Help: "if this machine dies, the lock is free after this time, or up to half as\nmuch more (default 10s, at least 5s); if no node answers for half of it,\nthe command ends", NoEnv: true, Set: cli.Parsed(&c.ttl, lockSeconds)},
 		"value":  {Name: "value", Value: "<text>", Help: "what the key holds meanwhile (default: the name of this machine, the id of\nthis process, and a word)", NoEnv: true, Set: cli.Text(&c.holds)},
 		"try":    {Name: "try", Help: "do not wait while another one has the lock: exit with 201", NoEnv: true, Set: cli.Boolean(&c.try)},
 		"wait":   {Name: "wait", Value: "<time>", Help: "wait so long for the lock, such as 30s, and then exit with 201", NoEnv: true, Set: cli.Parsed(&c.wait, seconds)},

@@ -188,7 +188,7 @@ func TestWrongClientCommandLineExitsWith2AndShowsUsage(t *testing.T) {
 		"get x -o json -o json": "-o is given twice",
 		"get x -o -- y":         "-o needs a value: -o <format>",
 
-		"set x 1 --ttl 36028797018963998": `invalid value "36028797018963998" for --ttl: use whole seconds up to a day, such as 30s, 5m or 1h`,
+		"set x 1 --ttl 36028797018963998": `invalid value "36028797018963998" for --ttl: use whole seconds from 1s to 24h, such as 30s, 5m or 1h`,
 	} {
 		code, stdout, stderr := runOnce(t, nil, strings.Split(args, " ")...)
 		assert.Equal(t, 2, code, args)

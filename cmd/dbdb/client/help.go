@@ -40,6 +40,7 @@ func printVersion(_ context.Context, c *client) error {
 const (
 	getHelp = `On a terminal, a newline follows a value that has none. -o json prints the line that list has,
 and the value as GET /get has it: {"key":"x","value":"23","index":17,"data":"23"}.
+A "ttl" there is the one that the key was set with, not the time that is left.
 
   dbdb get x
   dbdb get photo > copy.jpg

@@ -107,3 +107,11 @@ func TestWatchThatNeverBeganFails(t *testing.T) {
 	assert.Equal(t, 1, code)
 	assert.Equal(t, "dbdb: "+addr+" did not answer like a dbdb node\n", stderr)
 }
+
+func TestTableShowsWhichKeysExpire(t *testing.T) {
+	env := []string{"DBDB_HTTP=" + newNode(t)}
+	runOnce(t, env, "set", "a", "1")
+	runOnce(t, env, "set", "--ttl", "5m", "b", "2")
+	_, out, _ := runOnce(t, env, "list", "-o", "text")
+	assert.Regexp(t, `\na +\d+ +1\nb +\d+ +\(ttl 300s\) 2\n$`, out)
+}

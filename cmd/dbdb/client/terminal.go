@@ -82,6 +82,9 @@ func (t *table) addRecord(r record) {
 	default:
 		value = printable(value, t.width)
 	}
+	if r.TTL > 0 {
+		value = fmt.Sprintf("(ttl %ds) %s", r.TTL, value)
+	}
 	t.add(printable(r.Key, 0), strconv.FormatUint(r.Index, 10), value)
 }
 
