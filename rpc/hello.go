@@ -217,7 +217,7 @@ func (me Identity) objection(h hello) string {
 			me.Self.Name(), theirs, ours)
 	case h.cluster != me.Cluster:
 		theirs, ours := abbreviate(h.cluster, me.Cluster)
-		return fmt.Sprintf("cluster ID mismatch: %s speaks for %s, this cluster is %s", h.from.Name(), theirs, ours)
+		return fmt.Sprintf("cluster ID mismatch: %s speaks for %s, and %s for %s", h.from.Name(), theirs, me.Self.Name(), ours)
 	case h.from == me.Self:
 		return fmt.Sprintf("own id: the caller says that it is %s, which is this server", me.Self)
 	case h.to != me.Self:

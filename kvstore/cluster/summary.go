@@ -19,15 +19,17 @@ type Summary struct {
 // summarize judges a cluster by its voters, as a node sees them.
 func summarize(self, leader string, voters []NodeReport) Summary {
 	quorum := len(voters)/2 + 1
-	var reached, missing, behind []string
+	var reached, missing, down, refusing, behind []string
 	for _, v := range voters {
 		takesPart := v.Answers && v.Status.Cluster != "" // not if it lost its entries
 		if takesPart && v.Name != self {
 			reached = append(reached, v.Name)
 		}
 		switch {
+		case v.Refused != "":
+			missing, refusing = append(missing, v.Name), append(refusing, v.Name)
 		case !takesPart:
-			missing = append(missing, v.Name)
+			missing, down = append(missing, v.Name), append(down, v.Name)
 		case v.Behind:
 			behind = append(behind, v.Name)
 		}
@@ -40,8 +42,12 @@ func summarize(self, leader string, voters []NodeReport) Summary {
 		if len(reached) > 0 {
 			others = "only " + inWords(reached, "and")
 		}
-		return Summary{fmt.Sprintf("The cluster does not serve: %s reaches %s, and %d of %d are needed. Start %s.",
-			self, others, quorum, len(voters), choose(quorum-answering, missing)), "bad"}
+		advice := "Start " + choose(quorum-answering, down)
+		if answering+len(down) < quorum {
+			advice = withVerb(refusing, "runs, but refuses", "run, but refuse") + " it"
+		}
+		return Summary{fmt.Sprintf("The cluster does not serve: %s reaches %s, and %d of %d are needed. %s.",
+			self, others, quorum, len(voters), advice), "bad"}
 	case leader == "":
 		return Summary{"The cluster does not serve: the nodes are electing a leader.", "bad"}
 	case spare < 0:

@@ -12,6 +12,7 @@ import (
 func TestSummary(t *testing.T) {
 	member := StatusReply{Cluster: "3f2a"}
 	up, down, behind := NodeReport{Answers: true, Status: member}, NodeReport{}, NodeReport{Answers: true, Status: member, Behind: true}
+	refuses := NodeReport{Refused: "cluster ID mismatch"}
 	for _, tc := range []struct {
 		voters      []NodeReport
 		leader      string
@@ -28,6 +29,8 @@ func TestSummary(t *testing.T) {
 		{[]NodeReport{up, behind, down}, "node1", "The cluster cannot write until node2 has caught up.", "bad"},
 		{[]NodeReport{up, up, down}, "", "The cluster does not serve: the nodes are electing a leader.", "bad"},
 		{[]NodeReport{up, down, down}, "", "The cluster does not serve: node1 reaches no other node, and 2 of 3 are needed. Start node2 or node3.", "bad"},
+		{[]NodeReport{up, refuses, down}, "", "The cluster does not serve: node1 reaches no other node, and 2 of 3 are needed. Start node3.", "bad"},
+		{[]NodeReport{up, refuses, refuses}, "", "The cluster does not serve: node1 reaches no other node, and 2 of 3 are needed. node2 and node3 run, but refuse it.", "bad"},
 		{[]NodeReport{up, down}, "", "The cluster does not serve: node1 reaches no other node, and 2 of 2 are needed. Start node2.", "bad"},
 		{[]NodeReport{up, down, down, down, down}, "", "The cluster does not serve: node1 reaches no other node, and 3 of 5 are needed. Start 2 of node2, node3, node4 and node5.", "bad"},
 		{[]NodeReport{up, up, down, down, down}, "", "The cluster does not serve: node1 reaches only node2, and 3 of 5 are needed. Start node3, node4 or node5.", "bad"},
