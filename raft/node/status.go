@@ -31,7 +31,8 @@ func (n *Node) publish() {
 	if before == nil {
 		return
 	}
-	if now.ConfigurationIndex > before.CommitIndex && now.ConfigurationIndex <= now.CommitIndex {
+	_, isMember := now.Configuration.Member(now.ID) // a new server also receives those from before it joined
+	if isMember && now.ConfigurationIndex > before.CommitIndex && now.ConfigurationIndex <= now.CommitIndex {
 		n.cfg.Logger.Info(describe(now.Configuration), "index", uint64(now.ConfigurationIndex))
 	}
 	for k, p := range now.Peers {
