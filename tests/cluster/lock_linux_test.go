@@ -41,16 +41,24 @@ func init() {
 	}
 }
 
-// work notes every 10 ms for a while that this process works.
+// work notes every 10 ms that this process works: for a second, or for 30 if prolong says so.
 func work(path string) {
 	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		panic(err)
 	}
-	for range 100 {
+	for k := range 3000 {
+		if _, err := os.Stat(path + os.Getenv("DBDB_LOCK_INDEX")); err != nil && k >= 100 {
+			return
+		}
 		fmt.Fprintln(f, os.Getenv("DBDB_LOCK_INDEX"), time.Now().UnixNano(), syscall.Getpgrp(), os.Getenv(holderVariable))
 		time.Sleep(10 * time.Millisecond)
 	}
+}
+
+// prolong lets a command outlast its lock. One that ends by itself would not show that dbdb lock ends it.
+func prolong(t *testing.T, path string, m moment) {
+	require.NoError(t, os.WriteFile(fmt.Sprint(path, m.number), nil, 0o600))
 }
 
 func moments(t *testing.T, path string) (all []moment) {
@@ -163,12 +171,14 @@ func TestLockHasOneHolder(t *testing.T) {
 		leader := leaderOf(t, servers)
 		switch k % 6 {
 		case 0:
+			prolong(t, path, h)
 			signal(syscall.SIGKILL, lock)
 		case 1:
 			leader.kill()
 			time.Sleep(2 * time.Second)
 			leader.resume()
 		case 2:
+			prolong(t, path, h)
 			signal(syscall.SIGSTOP, lock, -h.group)
 			time.Sleep(9 * time.Second)
 			woken[h.number] = time.Now().UnixNano()
@@ -177,12 +187,14 @@ func TestLockHasOneHolder(t *testing.T) {
 			leader.pause()
 			time.Sleep(2 * time.Second)
 			leader.resume()
-		case 4: // the lines of all contenders but one
-			for _, c := range all[1:] {
+		case 4: // the lines of the holder, and of all others but one
+			prolong(t, path, h)
+			cut := slices.Concat(all[h.holder:], all[:h.holder])[:len(all)-1]
+			for _, c := range cut {
 				c.line.Lock()
 			}
 			time.Sleep(9 * time.Second)
-			for _, c := range all[1:] {
+			for _, c := range cut {
 				c.line.Unlock()
 			}
 		case 5:
