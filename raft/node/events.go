@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"dbdb/raft"
@@ -61,13 +62,16 @@ func (n *Node) trace(e raft.Event) {
 
 // logEvent adds to the sentence what tests/replay needs to play the transition again.
 func (n *Node) logEvent(e raft.Event, section, format string, args ...any) {
-	var peer slog.Attr // an empty one is not written
+	var peer, voters slog.Attr // an empty one is not written
 	if e.Peer != "" {
 		peer = slog.String("peer", e.Peer.Name())
 	}
+	if e.Rule == raft.RuleWonElection {
+		voters = slog.String("voters", strings.Join(names(n.replica.Raft().Configuration(), raft.Voter), ","))
+	}
 	index, term := n.replica.Raft().LastEntry()
 	n.cfg.Logger.Info(fmt.Sprintf(format, args...), "term", uint64(e.Term), "rule", fmt.Sprintf("%s, %s", e.Rule, section),
-		peer, "last", raft.Entry{Index: index, Term: term}.String())
+		peer, "last", raft.Entry{Index: index, Term: term}.String(), voters)
 }
 
 // noteLastLeader remembers the leader that this server is about to forget, and returns its state

@@ -45,19 +45,24 @@ func (n *Node) publish() {
 
 // describe lists the members: "node1, node2 are voters; node3 receives the log".
 func describe(c raft.Configuration) string {
-	var voters, others []string
-	for _, m := range c.Members {
-		if m.Role == raft.Voter {
-			voters = append(voters, m.Name())
-		} else {
-			others = append(others, "; "+m.Name()+" receives the log")
-		}
-	}
+	voters := names(c, raft.Voter)
 	text := strings.Join(voters, ", ") + " are voters"
 	if len(voters) == 1 {
 		text = voters[0] + " is the only voter"
 	}
-	return text + strings.Join(others, "")
+	for _, learner := range names(c, raft.Learner) {
+		text += "; " + learner + " receives the log"
+	}
+	return text
+}
+
+func names(c raft.Configuration, role raft.Role) (all []string) {
+	for _, m := range c.Members {
+		if m.Role == role {
+			all = append(all, m.Name())
+		}
+	}
+	return all
 }
 
 // transferLogInterval is the time between two log lines about the progress of a snapshot.

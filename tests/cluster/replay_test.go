@@ -24,6 +24,7 @@ func TestElectionAfterKill9IsPlayedAgain(t *testing.T) {
 	eventually(t, other.name+" knows what the others did", func() bool { return other.report().event(next.name+" leads term") != "" })
 	onTerminal(t, other, "dbdb status -o json > night.json")
 
+	assert.Contains(t, onTerminal(t, other, "cat night.json"), `"voters":"node1,node`)
 	all, err := replay.Read([]string{filepath.Join(other.dir, "night.json")})
 	require.NoError(t, err)
 	assert.Contains(t, all[0].Title, next.name+" leads term")

@@ -33,12 +33,12 @@ type Election struct {
 // first one, nobody knows what led to it.
 func elections(lines map[string][]Line) (all []Election) {
 	nodes := slices.Sorted(maps.Keys(lines))
-	leaders, titles := map[raft.Term]string{}, map[raft.Term]string{}
+	leaders, titles, voters := map[raft.Term]string{}, map[raft.Term]string{}, map[raft.Term][]string{}
 	for _, node := range nodes {
 		for _, l := range lines[node] {
 			switch {
 			case l.rule() == raft.RuleWonElection:
-				leaders[l.Term], titles[l.Term] = node, l.Text
+				leaders[l.Term], titles[l.Term], voters[l.Term] = node, l.Text, l.voters()
 			case l.follows() && l.Peer != "" && leaders[l.Term] == "": // the leader may have forgotten it
 				leaders[l.Term], titles[l.Term] = l.Peer, fmt.Sprintf("%s leads term %d", l.Peer, l.Term)
 			}
@@ -55,10 +55,13 @@ func elections(lines map[string][]Line) (all []Election) {
 		for _, node := range nodes {
 			start, end := e.part(lines[node])
 			first := slices.IndexFunc(lines[node], func(l Line) bool { return l.Term > 0 })
-			if first >= max(start, end-1) && lines[node][first].logEnd().index == 0 {
-				continue // an empty log: it became a member later
+			takesPart := first < max(start, end-1) || lines[node][first].logEnd().index > 0 // with an empty log, it joined later
+			if known := voters[e.Term]; len(known) > 0 {                                    // one more server would change the majority
+				takesPart = slices.Contains(known, node) || node == leaders[e.before]
 			}
-			e.nodes, e.lines = append(e.nodes, node), append(e.lines, lines[node][start:end])
+			if takesPart {
+				e.nodes, e.lines = append(e.nodes, node), append(e.lines, lines[node][start:end])
+			}
 		}
 		e.leader, e.winner = e.number(leaders[e.before]), e.number(leaders[e.Term])
 		if lines := slices.Concat(e.lines...); e.leader > 0 && len(lines) > 0 {

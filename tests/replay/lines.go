@@ -16,13 +16,14 @@ import (
 
 // Line is a line of a node's log about an election: see package history.
 type Line struct {
-	At   int64     `json:"at"` // in microseconds since 1970, by the node's own clock
-	Node string    `json:"node"`
-	Text string    `json:"text"`
-	Rule string    `json:"rule"` // with its section; "" if the node starts
-	Term raft.Term `json:"term"`
-	Peer string    `json:"peer"`
-	Last string    `json:"last"` // where the node's log ends
+	At     int64     `json:"at"` // in microseconds since 1970, by the node's own clock
+	Node   string    `json:"node"`
+	Text   string    `json:"text"`
+	Rule   string    `json:"rule"` // with its section; "" if the node starts
+	Term   raft.Term `json:"term"`
+	Peer   string    `json:"peer"`
+	Last   string    `json:"last"`   // where the node's log ends
+	Voters string    `json:"voters"` // with commas, if the node has won
 }
 
 func (l Line) String() string {
@@ -35,6 +36,8 @@ func (l Line) rule() raft.Rule {
 	rule, _, _ := strings.Cut(l.Rule, ", ")
 	return raft.Rule(rule)
 }
+
+func (l Line) voters() []string { return strings.Fields(strings.ReplaceAll(l.Voters, ",", " ")) }
 
 func (l Line) isStart() bool { return l.Text == l.Node+" starts" }
 
@@ -65,6 +68,7 @@ const maxNodes = 20
 // is the first.
 func Read(files []string) ([]Election, error) {
 	lines := map[string][]Line{} // by node
+	add := func(node string, more ...Line) { lines[node] = append(lines[node], more...) }
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -78,13 +82,14 @@ func Read(files []string) ([]Election, error) {
 			report.Events = readLog(string(text))
 		}
 		for _, node := range report.Nodes {
-			if lines[node.Name] == nil {
-				lines[node.Name] = []Line{} // it may have logged nothing
-			}
+			add(node.Name) // it may have logged nothing
 		}
 		for _, l := range report.Events {
+			for _, voter := range l.voters() {
+				add(voter)
+			}
 			if l.isStart() || causes[l.rule()] != nil && l.Last != "" {
-				lines[l.Node] = append(lines[l.Node], l)
+				add(l.Node, l)
 			}
 		}
 	}
@@ -130,7 +135,7 @@ func readLog(text string) (lines []Line) {
 		}
 		at, _ := time.Parse(time.RFC3339Nano, get("time"))
 		term, _ := strconv.ParseUint(get("term"), 10, 64)
-		lines = append(lines, Line{at.UnixMicro(), get("node"), get("msg"), get("rule"), raft.Term(term), get("peer"), get("last")})
+		lines = append(lines, Line{at.UnixMicro(), get("node"), get("msg"), get("rule"), raft.Term(term), get("peer"), get("last"), get("voters")})
 	}
 	return lines
 }

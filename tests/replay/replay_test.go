@@ -103,6 +103,24 @@ func TestWhatOneNodeKnows(t *testing.T) {
 	assert.Regexp(t, `✓ Your servers logged 2 decisions.* Not compared, as no log has it: .*node3 WINS term 3`, e.Script())
 }
 
+// won is a log whose winner says who the voters were.
+func won(t *testing.T) string {
+	const line = `rule="Candidates 2, §5.2" last=396@2`
+	return strings.Replace(read(t, "testdata/killed.log"), line, line+" voters=node1,node2,node3", 1)
+}
+
+// Two of four would be no majority.
+func TestOnlyVotersTakePart(t *testing.T) {
+	for name, log := range map[string]string{
+		"it waits to join": `msg="node4 starts" node=node4`,
+		"it was removed":   `msg="node4 follows node1 in term 2" node=node4 term=2 rule="new leader, §5.2" peer=node1 last=0@0`,
+	} {
+		e := readAll(t, written(t, won(t)), written(t, log))
+		assert.Equal(t, []string{"node1", "node2", "node3"}, e.nodes, name)
+		assert.Contains(t, e.Script(), "✓ Your servers logged", name)
+	}
+}
+
 func TestWhyNoOtherNodeLeads(t *testing.T) {
 	text := read(t, "testdata/killed.log")
 	const chance = "Whose timer runs out first is chance. "

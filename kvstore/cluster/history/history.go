@@ -45,10 +45,11 @@ type Event struct {
 	Grave bool   `json:"grave,omitempty"`
 
 	// Of a transition of the core:
-	Rule string `json:"rule,omitempty"` // of the paper
-	Term uint64 `json:"term,omitempty"`
-	Peer string `json:"peer,omitempty"` // the other node, if there is one
-	Last string `json:"last,omitempty"` // where the log ends, as index@term
+	Rule   string `json:"rule,omitempty"` // of the paper
+	Term   uint64 `json:"term,omitempty"`
+	Peer   string `json:"peer,omitempty"`   // the other node, if there is one
+	Last   string `json:"last,omitempty"`   // where the log ends, as index@term
+	Voters string `json:"voters,omitempty"` // of an election that was won, with commas
 
 	repeated int64 // when it was logged last
 }

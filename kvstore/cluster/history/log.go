@@ -36,6 +36,8 @@ func event(r slog.Record) Event {
 			e.Term, _ = a.Value.Any().(uint64)
 		case "peer":
 			e.Peer = a.Value.String()
+		case "voters":
+			e.Voters = a.Value.String()
 		case "last":
 			e.Last = a.Value.String()
 		}
