@@ -103,6 +103,14 @@ func TestWhatOneNodeKnows(t *testing.T) {
 	assert.Regexp(t, `✓ Your servers logged 2 decisions.* Not compared, as no log has it: .*node3 WINS term 3`, e.Script())
 }
 
+// The winner had a majority, so the node that has told nothing yet was not down.
+func TestWhatTheWinnerKnows(t *testing.T) {
+	lines := regexp.MustCompile(`(?m)^.*node=node3 .*\n`).FindAllString(won(t), -1)
+	script := readAll(t, written(t, strings.Join(lines, ""))).Script()
+	assert.NotContains(t, script, "crash n2")
+	assert.Regexp(t, `✓ Your servers logged 3 decisions.* Not compared, as no log has it: node2 votes for n3`, script)
+}
+
 // won is a log whose winner says who the voters were.
 func won(t *testing.T) string {
 	const line = `rule="Candidates 2, §5.2" last=396@2`

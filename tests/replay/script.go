@@ -47,9 +47,9 @@ func (d *director) opening() []string {
 	for k, lines := range d.lines {
 		note := "%s started again later, so its process had ended."
 		if len(lines) == 0 {
-			note = "%s has told nothing since. It was down, or cut off: here, it crashes."
+			note = "%s has told nothing since. It may have been down, or cut off: here, it crashes."
 		}
-		if len(lines) == 0 && !d.isNamed(d.nodes[k]) || len(lines) > 0 && lines[0].isStart() {
+		if d.isSilent(k) && (k+1 == d.leader || d.isMajorityHeard()) || len(lines) > 0 && lines[0].isStart() {
 			command := fmt.Sprintf("crash n%d killed", k+1)
 			script, d.notes[command] = append(script, command), fmt.Sprintf(note, d.nodes[k])
 		}
@@ -64,9 +64,21 @@ func (d *director) isHandover() bool {
 	})
 }
 
-// isNamed reports whether another node has voted for this one, or follows it.
-func (d *director) isNamed(node string) bool {
-	return slices.ContainsFunc(slices.Concat(d.lines...), func(l Line) bool { return l.Peer == node })
+// isSilent reports whether a server has no lines, and no other one voted for it or follows it.
+func (d *director) isSilent(k int) bool {
+	return len(d.lines[k]) == 0 && !slices.ContainsFunc(slices.Concat(d.lines...), func(l Line) bool { return l.Peer == d.nodes[k] })
+}
+
+// isMajorityHeard reports whether the election needed no silent server. Else some of them voted, and
+// the report was made before they told so.
+func (d *director) isMajorityHeard() bool {
+	heard := 0
+	for k := range d.nodes {
+		if !d.isSilent(k) {
+			heard++
+		}
+	}
+	return 2*heard > len(d.nodes)
 }
 
 // prepared returns commands that the page passes over.
