@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -74,6 +75,10 @@ func Read(files []string) ([]Election, error) {
 		if err != nil {
 			return nil, err
 		}
+		if bytes.HasPrefix(text, []byte("\xff\xfe")) { // zeros alone do not tell: a power cut leaves some in a log
+			return nil, fmt.Errorf("%s is UTF-16, as PowerShell writes it: save it as UTF-8", file)
+		}
+		text = bytes.TrimPrefix(text, []byte("\ufeff")) // Notepad's mark
 		var report struct {
 			Nodes  []struct{ Name string }
 			Events []Line

@@ -190,6 +190,14 @@ func TestFileWithoutAnElection(t *testing.T) {
 	}
 }
 
+func TestReportAsWindowsSavesIt(t *testing.T) {
+	report, err := json.MarshalIndent(map[string]any{"events": readLog(won(t))}, "\r", " ")
+	require.NoError(t, err)
+	assert.Contains(t, readAll(t, written(t, "\ufeff"+string(report))).Title, "node3 leads term 3")
+	_, err = Read([]string{written(t, "\xff\xfe{\x00}\x00")})
+	assert.ErrorContains(t, err, "save it as UTF-8")
+}
+
 func TestReportForPeopleIsNoReport(t *testing.T) {
 	_, err := Read([]string{written(t, "The cluster serves. One node may fail.\n\n07:05:27  node3 leads term 3\n")})
 	assert.ErrorContains(t, err, "write a report with dbdb status -o json")
