@@ -131,11 +131,11 @@ func TestOnlyVotersTakePart(t *testing.T) {
 
 func TestWhyNoOtherNodeLeads(t *testing.T) {
 	text := read(t, "testdata/killed.log")
-	const chance = "Whose timer runs out first is chance. "
-	assert.Contains(t, readAll(t, written(t, text)).Script(), chance+"Your keys")
+	const chance = "Whose timer runs out first is chance."
+	assert.Contains(t, readAll(t, written(t, text)).Script(), chance+"\n")
 
 	behind := regexp.MustCompile(`(node2 votes for node3 .* last=)396@2`).ReplaceAllString(text, "${1}390@2")
-	assert.Contains(t, readAll(t, written(t, behind)).Script(), chance+"node2 lacked entries, so node3 would not have voted for it.")
+	assert.Contains(t, readAll(t, written(t, behind)).Script(), chance+" node2 lacked entries, so node3 would not have voted for it.")
 
 	// Who asks for votes at once was chosen by the last leader.
 	handover := regexp.MustCompile(`(?m)^.*node3 has not heard from node1 .*\n`).ReplaceAllString(text, "")

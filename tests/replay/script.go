@@ -212,7 +212,7 @@ func (d *director) narrate() string {
 		}
 		fmt.Fprintln(&b, command)
 	}
-	fmt.Fprintf(&b, "# %s\n", d.verdict())
+	fmt.Fprintf(&b, "# %s\n#\n# %s\n", d.verdict(), strings.TrimSpace(d.whyThisOne()))
 	return b.String()
 }
 
@@ -228,7 +228,10 @@ func (d *director) introduction() string {
 		text += fmt.Sprintf("%s hung, or was cut off: what the others sent reached it later. ", d.nodes[d.leader-1])
 		d.notes[fmt.Sprintf("heartbeat n%d", d.leader)] = d.nodes[d.leader-1] + " works again, and does not know yet that it leads no more."
 	}
-	return text + d.whyThisOne() + "Your keys and values are not here: k=1 stands for them.\n"
+	if !d.isHandover() {
+		text += fmt.Sprintf("The others have not heard from %s for an election timeout. ", d.nodes[d.leader-1])
+	}
+	return text + "The logs and votes until here are made up: k=1 stands for your keys and values.\n"
 }
 
 // whyThisOne says why this server leads now, and none of the others.
