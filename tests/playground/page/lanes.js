@@ -109,11 +109,13 @@ class Picture {
     const lane = this.lanes[lost[0].at - 1]
     const y = this.y(lost[0].at)
     const text = `✕${lost.length > 1 ? lost.length : ''}`
-    const left = Math.max(x + this.unit * 0.3, lane.below)
-    const stub = { x1: x, y1: y, x2: x + this.unit * 0.4, y2: y + this.unit * 0.75 }
+    const isUp = lost.every(({ at, to }) => to < at) // towards where they should have arrived
+    const side = isUp ? 'above' : 'below'
+    const left = Math.max(x + this.unit * 0.3, lane[side])
+    const stub = { x1: x, y1: y, x2: x + this.unit * 0.4, y2: y + this.unit * (isUp ? -0.75 : 0.75) }
     this.arrows.push(el('line', { class: 'lost', ...stub, stroke: colour(lane.term) }))
-    this.labels.push(el('text', { class: 'bad', x: left, y: y + this.unit * 1.5 }, text))
-    lane.below = left + text.length * this.unit * 0.6
+    this.labels.push(el('text', { class: 'bad', x: left, y: y + this.unit * (isUp ? -0.9 : 1.5) }, text))
+    lane[side] = left + text.length * this.unit * 0.6
   }
 
   // label writes beside a lane, where nothing else is written.
