@@ -168,7 +168,7 @@ function show(id, numbers, text) {
 const wins = (event) => / leads term /.test(event.text)
 
 // again says how to play an election, which needs the one before it.
-const again = (open) => el('details', { open }, el('summary', {}, 'step through it'), 'in the source of dbdb:',
+const again = (open) => el('details', { open }, el('summary', {}, 'step through it'), 'Run this in a clone of dbdb:',
   el('pre', {}, `./bin/dbdb status --http ${location.host} -o json > night.json\nmake playground REPORT=night.json`))
 
 function drawEvents() {

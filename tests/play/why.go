@@ -20,7 +20,7 @@ func whyNot(e raft.Event, n sim.ServerState) string {
 	}
 	switch {
 	case e.Rule == raft.RuleLeaderKnown && n.Role == "leader":
-		return fmt.Sprintf("%s ignores %s: it leads", n.Name, e.Peer)
+		return fmt.Sprintf("%s ignored %s while it led", n.Name, e.Peer)
 	case e.Rule == raft.RuleLeaderKnown:
 		return fmt.Sprintf("%s ignores %s: it has just heard from its leader", n.Name, e.Peer)
 	case e.Rule == raft.RuleAppendMismatch && e.Index > last:

@@ -7,7 +7,8 @@ const kinds = { RequestVoteReply: 'vote', PreVoteReply: 'pre-vote', AppendEntrie
 export const kindName = (label) => kinds[label] ?? label.replace('Reply', ' reply')
 
 // messages puts a selection as "RequestVoteReply n2->n1 term=2" into words.
-const messages = (which) => which.replace(/[A-Z]\w+/, kindName).replace('->', ' → ').replace(/ (term|with)=.*/, '') || 'all messages'
+const messages = (which) => which.replace(/[A-Z]\w+/, kindName).replace(/ (term|with)=.*/, '')
+  .replace(/(\S+)->$/, 'from $1').replace(/(^| )->/, '$1to ').replace('->', ' → ') || 'all messages'
 
 const atServer = (what) => what.replace(/^(\S+) (.*)/, '$2 at $1')
 
