@@ -77,6 +77,9 @@ func lock(ctx context.Context, c *client) error {
 	if len(command) == 0 || strings.HasPrefix(command[0], "-") {
 		return cli.Misuse("usage: dbdb lock [<flag> …] <key> <command> [<argument> …]", "after the key comes the command, and flags come before")
 	}
+	if c.try && c.wait > 0 {
+		return cli.Misuse(cli.HelpHint, "--try does not wait: use either it or --wait")
+	}
 	p, err := newProgram(command, c.Streams)
 	if err != nil {
 		return err
@@ -119,7 +122,7 @@ func (h *holder) acquire(ctx context.Context) error {
 				return err
 			}
 			patience = h.newPatience()
-			patience.heard = true
+			patience.heard = true // the node may die, but its address was right
 		case patience.isOver(a, err):
 			return cli.Exit(exitNoLock, "no lock: %w", err)
 		default:

@@ -48,6 +48,7 @@ func TestLockHasExitCodesOfItsOwn(t *testing.T) {
 		{"lock x", "<command> is missing", 2},
 		{"lock x --ttl 5s true", "after the key comes the command, and flags come before", 2},
 		{"lock x -c true", "write sh before -c", 2},
+		{"lock --try --wait 5s x true", "use either it or --wait", 2},
 		{"lock --ttl 4s x true", "the least is 5s", 2},
 		{"lock --ttl soon x true", "use whole seconds from 1s to 24h, such as 30s, 5m or 1h", 2},
 		{"lock x -- true", "", 0},
