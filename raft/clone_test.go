@@ -18,6 +18,7 @@ import (
 var leftOut = map[string]string{
 	"cfg":                         "does not change, but for the ID, which is written",
 	"leaderCommit":                "only Status reports it",
+	"leaderHeard":                 "only Status reports it",
 	"membership.wasMember":        "only Status reports it",
 	"electionElapsed":             "a timer, but for whether a leader is heard",
 	"electionTimeout":             "a timer",

@@ -38,6 +38,7 @@ type Raft struct {
 	incoming     incomingSnapshot // the one that the leader is sending
 	appliedBytes int              // size of the applied entries that snapshot does not cover
 	leaderCommit Index            // the leader's commitIndex, for Status only
+	leaderHeard  int              // see Status.LeaderHeard
 
 	disk        diskState
 	effects     Effects
@@ -94,6 +95,7 @@ func (r *Raft) Tick() {
 		r.tickLeader()
 		return
 	}
+	r.leaderHeard++
 	r.electionElapsed++
 	if r.electionElapsed >= r.electionTimeout || r.isOnlyVoter() {
 		r.ElectionTimeout()

@@ -6,7 +6,7 @@ import "slices"
 // committed, so is everything before it (§5.4.2, §8).
 func (r *Raft) becomeLeader() {
 	assert(r.state == Candidate, "a %v cannot win an election", r.state)
-	r.state, r.leaderID, r.failedElections = Leader, r.cfg.ID, 0
+	r.state, r.leaderID, r.failedElections, r.leaderHeard = Leader, r.cfg.ID, 0, 0
 	r.candidate, r.leader = nil, &leaderState{peers: map[NodeID]*progress{}}
 	r.trace(RuleWonElection, nobody, 0, r.currentTerm)
 	r.appendAsLeader(EntryNoop, nil)
@@ -216,6 +216,7 @@ func (r *Raft) follow(term Term, leader NodeID) {
 		r.trace(RuleNewLeader, leader, 0, term)
 	}
 	r.membership.removedAt, r.membership.isNeeded = 0, false
+	r.leaderHeard = 0
 	r.resetElectionTimer()
 }
 

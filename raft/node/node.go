@@ -67,6 +67,8 @@ type Node struct {
 	last            leadership // only the loop uses it; see trace
 	loggedTransfers time.Time  // when the loop last did; see logTransfers
 	loggedForged    time.Time
+	leaderHeardAt   time.Time // see timedStatus
+	stalledSince    time.Time
 
 	stop     chan struct{}
 	stopOnce sync.Once

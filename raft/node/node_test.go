@@ -259,6 +259,47 @@ func TestStatusOfLeaderAndFollower(t *testing.T) {
 	})
 }
 
+func TestLeaderContactGrowsAcrossElectionTimeouts(t *testing.T) {
+	start(t, 3, nil, func(t *testing.T, c *cluster) {
+		f := c.follower()
+		c.network.Disconnect(f)
+		time.Sleep(time.Minute)
+		require.InDelta(t, 60, f.Status().LeaderContact.Seconds(), 0.5)
+		c.network.Connect(f)
+		time.Sleep(time.Second)
+		require.Less(t, f.Status().LeaderContact, 100*time.Millisecond)
+	})
+}
+
+func TestLeaderContactCountsFromStepDown(t *testing.T) {
+	start(t, 3, nil, func(t *testing.T, c *cluster) {
+		l := c.leader()
+		c.network.Disconnect(l)
+		waitFor(t, "the leader steps down", func() bool { return l.Status().State != raft.Leader })
+		time.Sleep(time.Minute)
+		require.InDelta(t, 60, l.Status().LeaderContact.Seconds(), 0.05)
+	})
+}
+
+func TestCommitStallLastsUntilTheCommit(t *testing.T) {
+	start(t, 3, nil, func(t *testing.T, c *cluster) {
+		l := c.leader()
+		time.Sleep(time.Minute) // idle time is not a stall
+		for _, n := range c.nodes {
+			diskOf(n).with(func() { diskOf(n).saveTime = 800 * time.Millisecond })
+		}
+		go func() { _, _ = l.Apply(t.Context(), []byte("x")) }()
+		time.Sleep(500 * time.Millisecond)
+		for _, n := range c.nodes {
+			require.InDelta(t, 0.5, n.Status().CommitStall.Seconds(), 0.05)
+		}
+		time.Sleep(time.Second)
+		for _, n := range c.nodes {
+			require.Zero(t, n.Status().CommitStall)
+		}
+	})
+}
+
 func TestForgedMessagesAreLoggedOnceAMinute(t *testing.T) {
 	var logs syncBuffer
 	logged := func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&logs, nil)) }

@@ -8,11 +8,16 @@ import (
 	"dbdb/raft"
 )
 
-// Status is a server's state. LeaderContact is LeaderHeard as a duration.
+// Status is a server's state.
 type Status struct {
 	raft.Status
-	LeaderContact time.Duration // since a follower heard from its leader; 0 on the leader
-	LeaderChanges uint64        // how many leaders this server has had since its start
+	// LeaderContact is the time since this server last heard from a leader, stepped down or
+	// started. It is 0 on the leader.
+	LeaderContact time.Duration
+	LeaderChanges uint64 // how many leaders this server has had since its start
+	// CommitStall is how long the log has held uncommitted entries without the commit index
+	// advancing. It is 0 if all entries are committed.
+	CommitStall time.Duration
 }
 
 // Status returns the state after the newest batch of inputs. It never waits.
@@ -26,7 +31,7 @@ func (n *Node) Ping(ctx context.Context) error {
 // publish makes the state visible to Status, and logs what changed for an operator.
 func (n *Node) publish() {
 	core := n.replica.Raft().Status()
-	now := &Status{core, time.Duration(core.LeaderHeard) * n.cfg.TickInterval, n.last.changes}
+	now := n.timedStatus(core)
 	before := n.status.Swap(now)
 	if before == nil {
 		return
@@ -41,6 +46,25 @@ func (n *Node) publish() {
 		}
 	}
 	n.logTransfers(core)
+}
+
+// timedStatus adds the durations to the core's status. They come from the clock, because an
+// overloaded or suspended process misses ticks.
+func (n *Node) timedStatus(core raft.Status) *Status {
+	now, before := time.Now(), n.status.Load()
+	if core.LeaderHeard == 0 {
+		n.leaderHeardAt = now
+	}
+	wasWaiting := before != nil && before.LastIndex > before.CommitIndex
+	if !wasWaiting || core.CommitIndex > before.CommitIndex || core.CommitIndex == core.LastIndex {
+		n.stalledSince = now
+	}
+	return &Status{
+		Status:        core,
+		LeaderContact: now.Sub(n.leaderHeardAt),
+		LeaderChanges: n.last.changes,
+		CommitStall:   now.Sub(n.stalledSince),
+	}
 }
 
 // describe lists the members: "node1, node2 are voters; node3 receives the log".
