@@ -20,13 +20,13 @@ const (
 	// ones, so that they do not wait for slow clients.
 	maxTurns = 2
 	turnTime = 100 * time.Millisecond
-	// markerPeriod is how often a watch sends a marker while nothing changes.
+	// markerPeriod is how often a watch confirms that its node is current, and sends a marker.
 	markerPeriod = 5 * time.Second
 	// batchPeriod is the time between two batches of changes. With one for each write, hundreds of
 	// watches would need more CPU than the writes.
 	batchPeriod = 10 * time.Millisecond
-	// watchSilence is how long a watch goes on without a leader. Then its client should notice,
-	// and ask another node.
+	// watchSilence is how long a watch may go unconfirmed. It then ends, so that its client
+	// fails over. This bounds how stale a watcher can be.
 	watchSilence = 15 * time.Second
 )
 
@@ -46,12 +46,38 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request, q listQuery) erro
 	}
 	w.Header()["X-Accel-Buffering"] = []string{"no"} // otherwise nginx keeps the lines until it has many
 	client := watcher{Server: s, listQuery: q, out: s.newLines(w), at: since, markerDue: true}
-	if !ours && !client.sendState(r.Context()) {
+	ctx, end := context.WithCancel(r.Context())
+	defer end()
+	client.confirmed = make(chan struct{}, 1)
+	go s.confirmCurrent(ctx, client.confirmed, end)
+	if !ours && !client.sendState(ctx) {
 		return nil
 	}
-	for client.sendChanges(r.Context()) && s.refuseUnknown(w, r) == nil { // its token may be gone
+	for client.sendChanges(ctx) && s.refuseUnknown(w, r) == nil { // its token may be gone
+	}
+	if client.out.err == nil { // the last deadline may have passed, and the response needs its final chunk
+		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(streamTimeout))
 	}
 	return nil
+}
+
+// confirmCurrent passes a linearizable read barrier every markerPeriod, and calls end if none has
+// succeeded for watchSilence. Heartbeats would not be proof: a follower may hear its leader and
+// still receive no entries.
+func (s *Server) confirmCurrent(ctx context.Context, confirmed chan<- struct{}, end func()) {
+	deadline := time.AfterFunc(watchSilence, end)
+	defer deadline.Stop()
+	for cluster.Pause(ctx, markerPeriod) {
+		begin := time.Now()
+		if s.cluster.Readable(ctx, false) != nil {
+			continue
+		}
+		deadline.Reset(watchSilence - time.Since(begin))
+		select {
+		case confirmed <- struct{}{}:
+		default:
+		}
+	}
 }
 
 // parseSince reads what a marker said. It reports false if this node does not know that moment,
@@ -76,7 +102,8 @@ type watcher struct {
 	*Server
 	listQuery
 	out       *lines
-	at        raft.Index // everything up to there has been sent
+	at        raft.Index    // everything up to there has been sent
+	confirmed chan struct{} // see confirmCurrent
 	markerDue bool
 	hasState  bool // and not yet all changes after it
 }
@@ -109,6 +136,8 @@ func (w *watcher) sendState(ctx context.Context) (ok bool) {
 func (w *watcher) sendChanges(ctx context.Context) bool {
 	changes, at, next, complete := w.store.Changes(w.at)
 	switch {
+	case ctx.Err() != nil:
+		return false
 	case !complete && w.hasState:
 		return false // the client is too slow
 	case !complete:
@@ -135,9 +164,9 @@ func (w *watcher) sendChanges(ctx context.Context) bool {
 	select {
 	case <-next:
 		return true
-	case <-time.After(markerPeriod):
+	case <-w.confirmed:
 		w.markerDue = true
-		return w.backend.Info().LeaderContact < watchSilence
+		return true
 	case <-ctx.Done():
 	case <-w.cluster.Draining():
 	}

@@ -16,21 +16,26 @@ async function reason(answer) {
 
 // list returns a page of keys, and whether there are more. A page has at most 1 MiB, so if there
 // are large values, it leaves them out.
-async function list(prefix, values) {
-  const query = new URLSearchParams({ prefix, after, limit: rows, values, consistency: 'stale' })
+async function list(prefix, values, stale) {
+  const query = new URLSearchParams({ prefix, after, limit: rows, values, ...stale && { consistency: 'stale' } })
   const answer = await ask(`/v1/kv?${query}`, { signal: AbortSignal.timeout(5000) })
   if (!answer.ok) throw new Error(await reason(answer))
   const lines = (await answer.text()).trim().split('\n').map((line) => JSON.parse(line))
   const { more } = lines.pop()
-  return more && values && lines.length < rows ? list(prefix, false) : [lines, more]
+  return more && values && lines.length < rows ? list(prefix, false, stale) : [lines, more]
 }
 
+// refresh reads linearizably. Without a quorum it shows this node's own state, and says so.
 async function refresh() {
   const prefix = $('prefix').value
+  let warning = ''
   try {
-    const [keys, more] = await list(prefix, true)
+    const [keys, more] = await list(prefix, true).catch(() => {
+      warning = 'These keys may be stale: this node cannot confirm them with a quorum.'
+      return list(prefix, true, true)
+    })
     if (prefix === $('prefix').value) show(keys, more)
-    $('list-error').textContent = ''
+    $('list-error').textContent = warning
   } catch (error) {
     $('list-error').textContent = error.message
   }

@@ -172,8 +172,8 @@ func (w *watcher) line(line []byte) error {
 	isMarker := r.Since != ""
 	if isMarker {
 		w.query.Set("since", r.Since)
-	} else if !w.query.Has("since") {
-		w.query.Set("since", "0-0") // if the first state breaks off, the next one begins with a reset
+	} else if r.Reset || !w.query.Has("since") {
+		w.query.Set("since", "0-0") // the state is incomplete until the next marker, so a reconnect must start over
 	}
 	if !isMarker || w.news { // a marker without news only shows that the node still answers
 		w.add(line, r)

@@ -96,6 +96,14 @@ func TestWatchWhoseFirstStateBreaksOffAsksForAReset(t *testing.T) {
 	assert.Equal(t, []string{"watch=true", "since=0-0&watch=true"}, asked)
 }
 
+// The reader has dropped its keys, so resuming from the last marker would lose them.
+func TestWatchThatBreaksAfterAResetStartsOver(t *testing.T) {
+	t.Parallel()
+	const reset = `{"reset":true}` + "\n"
+	_, _, asked := watchOf(t, nil, `{"index":3,"since":"c-3"}`+"\n"+reset, reset+`{"index":9,"since":"c-9"}`+"\n")
+	assert.Equal(t, []string{"watch=true", "since=0-0&watch=true"}, asked)
+}
+
 func TestWatchThatNeverBeganFails(t *testing.T) {
 	addr := stub(t, answering(503, `{"code":"no_leader","detail":"no leader"}`))
 	code, _, stderr := runOnce(t, []string{"DBDB_HTTP=" + addr}, "watch")
