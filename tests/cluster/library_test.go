@@ -16,7 +16,8 @@ import (
 
 // The commands of raft/README.md make a program of another module, with the packages of a git repository.
 // Then it counts on three servers, also when one of them is killed.
-func TestPackagesWorkInOtherModules(t *testing.T) {
+func TestHistoricPackagesWorkInOtherModules(t *testing.T) {
+	requireCommit(t, "HEAD")
 	dir := t.TempDir()
 	shell(t, "git", "clone", "-q", "--bare", "../..", filepath.Join(dir, "x/dbdb.git"))
 	main, err := os.ReadFile("../counter/main.go")

@@ -59,7 +59,8 @@ func find(t *testing.T, pattern, text string) (found []string) {
 
 // A container that mounts the repository may run as another user, for whom git does not read it. With the umask
 // of a careful root, others can still read what is installed.
-func TestInstallWhereGitRefusesTheRepository(t *testing.T) {
+func TestHistoricInstallWhereGitRefusesTheRepository(t *testing.T) {
+	requireCommit(t, "HEAD")
 	makefile, err := filepath.Abs("../../Makefile")
 	require.NoError(t, err)
 	clone := filepath.Join(t.TempDir(), "dbdb")
@@ -77,7 +78,7 @@ func TestServiceOfThePackage(t *testing.T) {
 	deployed(t, [3]string{"host1", "host2", "host3"}, func(read func(string) string, host string) (env, args []string) {
 		unit := strings.ReplaceAll(read("dbdb.service"), "%H", host)
 		require.Contains(t, unit, "\nExecStart=/usr/bin/dbdb\n", "all flags are variables")
-		return append(find(t, `(?m)^Environment=(.*)`, unit), find(t, `(?m)^#(DBDB_(?:BOOTSTRAP|PEERS)=.*)`, read("dbdb.conf"))...), nil
+		return append(find(t, `(?m)^Environment=(.*)`, unit), find(t, `(?m)^#(DBDB_PEERS=.*)`, read("dbdb.conf"))...), nil
 	})
 }
 

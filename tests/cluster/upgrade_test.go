@@ -17,8 +17,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// released is the commit of the last version whose nodes and data this one must get on with.
-const released = "eae7478"
+// The releases that this version must interoperate with, by their newest cluster version.
+const (
+	release6 = "eae7478"
+	release8 = "c333ef4"
+)
 
 // Each archive in testdata is the data directory of a node, with a snapshot, odd keys and a member that
 // was removed. It is named after its format and the commit that wrote it.
@@ -41,21 +44,24 @@ func TestDataOfEarlierVersionsOpensWhole(t *testing.T) {
 	}
 }
 
-// contents lists the keys with the beginning of the SHA-256 of their values, and their indexes.
+// contents lists the keys with the beginning of the SHA-256 of their values, their indexes and TTLs.
 func contents(t *testing.T, s *server) string {
 	status, answer := s.call("GET", "/v1/kv", "")
 	require.Equal(t, 200, status)
-	var all [][3]any
+	var all [][]any
 	for line := range strings.Lines(answer) {
 		var r struct {
 			Key, Value, Base64 string
-			Index              int
+			Index, TTL         int
 		}
 		require.NoError(t, json.Unmarshal([]byte(line), &r))
 		value, err := base64.StdEncoding.DecodeString(r.Base64)
 		require.NoError(t, err)
 		if r.Key != "" {
-			all = append(all, [3]any{r.Key, fmt.Sprintf("%x", sha256.Sum256(append(value, r.Value...)))[:16], r.Index})
+			all = append(all, []any{r.Key, fmt.Sprintf("%x", sha256.Sum256(append(value, r.Value...)))[:16], r.Index})
+		}
+		if r.TTL > 0 {
+			all[len(all)-1] = append(all[len(all)-1], r.TTL)
 		}
 	}
 	list, err := json.Marshal(all)
@@ -65,8 +71,13 @@ func contents(t *testing.T, s *server) string {
 
 // Each node is replaced once the last one is ready: first by this version, and then by the released one
 // again. The clients of the others notice nothing.
-func TestClusterIsUpgradedAndBackWithoutAStop(t *testing.T) {
-	old := buildReleased(t)
+func TestHistoricRollingUpgradeAndRollback(t *testing.T) {
+	for _, commit := range []string{release6, release8} {
+		t.Run(commit, func(t *testing.T) { upgradeAndRollBack(t, buildRelease(t, commit)) })
+	}
+}
+
+func upgradeAndRollBack(t *testing.T, old string) {
 	servers := newCluster(t, 3)
 	for _, s := range servers {
 		s.binary = old
@@ -98,10 +109,10 @@ func TestClusterIsUpgradedAndBackWithoutAStop(t *testing.T) {
 }
 
 // A container gets a new address when it starts with the new image.
-func TestNodeMovesWhileTheReleasedVersionLeads(t *testing.T) {
+func TestHistoricLeaderLetsANodeMove(t *testing.T) {
 	servers := newCluster(t, 3)
 	leader, follower, moved := servers[0], servers[1], servers[2]
-	leader.binary = buildReleased(t)
+	leader.binary = buildRelease(t, release6)
 	startAll(servers)
 	for _, asked := range []*server{leader, follower} {
 		moved.stop()
@@ -118,13 +129,15 @@ func TestNodeMovesWhileTheReleasedVersionLeads(t *testing.T) {
 
 // A key can expire once all nodes have the new version. From then on, the released version
 // neither starts nor is heard.
-func TestReleasedVersionIsLeftBehindWhenAKeyExpires(t *testing.T) {
-	old := buildReleased(t)
+func TestHistoricVersionIsLeftBehindWhenAKeyExpires(t *testing.T) {
+	old := buildRelease(t, release6)
 	servers := newCluster(t, 3)
-	last := servers[2]
-	last.binary = old
+	leader, last := servers[0], servers[2]
+	leader.binary = old // a cluster starts at the version of the node that creates it
+	startAll(servers[:1])
+	leader.stop()
+	leader.binary, last.binary = binary, old
 	startAll(servers)
-	leader := servers[0]
 	set := func() (code int, answer string) {
 		return leader.call("POST", "/apply", `{"op":"set","key":"x","value":"1","ttl":60}`)
 	}
@@ -168,14 +181,21 @@ func TestReleasedVersionIsLeftBehindWhenAKeyExpires(t *testing.T) {
 	assert.Contains(t, contents(t, leader), `"x"`)
 }
 
-// buildReleased builds the released version from the history of the repository.
-func buildReleased(t *testing.T) string {
-	dir := t.TempDir()
-	tree, built := filepath.Join(dir, "tree"), filepath.Join(dir, "dbdb")
-	if out, err := exec.Command("git", "worktree", "add", "--detach", tree, released).CombinedOutput(); err != nil {
-		t.Skipf("the history of the repository is missing: %s", out)
+// requireCommit skips the test in a ZIP download or a shallow clone. The names of such tests begin
+// with TestHistoric, so that CI can run them separately.
+func requireCommit(t *testing.T, commit string) {
+	if out, err := exec.Command("git", "--git-dir=../../.git", "cat-file", "-e", commit).CombinedOutput(); err != nil {
+		t.Skipf("the git history is missing: %s", out)
 	}
-	t.Cleanup(func() { _ = exec.Command("git", "worktree", "remove", "--force", tree).Run() })
+}
+
+// buildRelease builds the binary of an earlier commit.
+func buildRelease(t *testing.T, commit string) string {
+	requireCommit(t, commit)
+	tree := t.TempDir()
+	built := filepath.Join(tree, "dbdb")
+	shell(t, "git", "-C", "../..", "archive", "-o", built+".tar", commit)
+	shell(t, "tar", "-xf", built+".tar", "-C", tree)
 	build := exec.Command("go", "build", "-trimpath", "-o", built, "./cmd/dbdb") // the cache then knows each new folder
 	build.Dir = tree
 	out, err := build.CombinedOutput()
