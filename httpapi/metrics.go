@@ -18,11 +18,13 @@ var metricsType = []string{"text/plain; version=0.0.4; charset=utf-8"}
 var families = map[string]string{
 	"dbdb_has_leader":               "1 if this node knows a leader.",
 	"dbdb_is_leader":                "1 if this node leads.",
+	"dbdb_split_brain":              "1 if one of this node's --peers belongs to another cluster.",
 	"dbdb_term":                     "The term of this node.",
 	"dbdb_version":                  "The newest version of a cluster that this node can work in.",
 	"dbdb_cluster_version":          "The version of the cluster.",
 	"dbdb_leader_changes_total":     "How many leaders this node has had since its start.",
 	"dbdb_committed_index":          "How far the log of this node is committed.",
+	"dbdb_commit_stall_seconds":     "How long uncommitted entries have waited without the commit index advancing.",
 	"dbdb_applied_index":            "How far the log of this node is applied to the keys.",
 	"dbdb_keys":                     "The number of keys.",
 	"dbdb_keys_with_ttl":            "The number of keys that expire.",
@@ -84,11 +86,13 @@ func (s *Server) writeState(w io.Writer) {
 	}
 	metrics.WriteGaugeUint64(w, "dbdb_has_leader", number(info.Leader != ""))
 	metrics.WriteGaugeUint64(w, "dbdb_is_leader", number(info.Leads()))
+	metrics.WriteGaugeUint64(w, "dbdb_split_brain", number(info.SplitBrain != ""))
 	metrics.WriteGaugeUint64(w, "dbdb_term", uint64(info.Term))
 	metrics.WriteGaugeUint64(w, fmt.Sprintf("dbdb_version{release=%q}", cluster.Release()), raft.NewestVersion)
 	metrics.WriteGaugeUint64(w, "dbdb_cluster_version", s.cluster.Status(info).ClusterVersion)
 	metrics.WriteCounterUint64(w, "dbdb_leader_changes_total", info.LeaderChanges)
 	metrics.WriteGaugeUint64(w, "dbdb_committed_index", uint64(info.CommitIndex))
+	metrics.WriteGaugeFloat64(w, "dbdb_commit_stall_seconds", info.CommitStall.Seconds())
 	metrics.WriteGaugeUint64(w, "dbdb_applied_index", uint64(info.LastApplied))
 	metrics.WriteGaugeUint64(w, "dbdb_keys", uint64(s.store.Len()))
 	metrics.WriteGaugeUint64(w, "dbdb_keys_with_ttl", uint64(s.store.Expiring()))

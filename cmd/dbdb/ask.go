@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync"
 
 	"dbdb/cmd/dbdb/client"
 	"dbdb/kvstore/cluster"
@@ -72,6 +73,27 @@ func membersAt(ctx context.Context, addr string) (reply cluster.MembersReply, er
 		return cluster.MembersReply{}, cmp.Or(refusal(addr, a, err), err)
 	}
 	return reply, nil
+}
+
+// probe is the result of membersAt for one address.
+type probe struct {
+	cluster.MembersReply
+	addr string
+	err  error
+}
+
+// probePeers queries all addresses concurrently.
+func probePeers(ctx context.Context, addrs []string) []probe {
+	probes := make([]probe, len(addrs))
+	var all sync.WaitGroup
+	for k, addr := range addrs {
+		all.Go(func() {
+			reply, err := membersAt(ctx, addr)
+			probes[k] = probe{reply, addr, err}
+		})
+	}
+	all.Wait()
+	return probes
 }
 
 // statusAt asks the node at an HTTP address for its status. Without an answer it is empty. The error

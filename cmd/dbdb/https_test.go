@@ -146,10 +146,8 @@ func TestNodeThatTellsNothingIsNotTakenForDown(t *testing.T) {
 		"it speaks HTTPS, which needs --tls-ca":                                                          {plain, stub(t, answering(400, client.SpeaksHTTPS))},
 		"the node accepts only tokens of its --token-file: give a file with one of them as --token-file": {plain, stub(t, answering(401, `{"code":"unauthorized"}`))},
 	} {
-		p := &process{o: options{peers: []string{tc.addr}}, log: slog.New(slog.DiscardHandler), backend: newBackend("node2")}
-		_, free := p.askPeers(tc.access.In(t.Context()), "node2.a", true)
-		assert.False(t, free, "a second cluster: "+why)
-		assert.Contains(t, p.backend.Info().Waits, tc.addr+" runs, but does not tell its cluster: ")
-		assert.Contains(t, p.backend.Info().Waits, why)
+		_, obstacle := newCandidate(options{bootstrap: true}, "node2.a").evaluate(probePeers(tc.access.In(t.Context()), []string{tc.addr}), true)
+		assert.Contains(t, obstacle, tc.addr+" runs, but does not tell its cluster: ")
+		assert.Contains(t, obstacle, why)
 	}
 }

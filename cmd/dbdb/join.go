@@ -60,6 +60,7 @@ func isFinal(err error) bool {
 
 // askAll asks each address once and returns the last error if all fail.
 func (p *process) askAll(ctx context.Context, addrs []string) (id string, err error) {
+	allEmpty := true
 	for _, addr := range addrs {
 		p.log.Info(p.o.nodeID+" asks to join", "address", addr)
 		var reply cluster.MembersReply
@@ -72,10 +73,13 @@ func (p *process) askAll(ctx context.Context, addrs []string) (id string, err er
 			return "", err
 		}
 		p.log.Info(p.o.nodeID+" will ask again", "address", addr, "err", err)
-		if p.backend.isNew.Load() {
+		if p.backend.newcomer.Load() != nil {
 			p.backend.waitFor(fmt.Sprintf("%s is joining through %s: %v", p.o.nodeID, addr, err))
 		}
+		allEmpty = allEmpty && errors.Is(err, errEmptyNode)
 	}
+	// If all are empty, one of them may be waiting for this node before it creates the cluster.
+	p.backend.setJoining(!allEmpty)
 	return "", err
 }
 
@@ -100,6 +104,7 @@ func (p *process) send(ctx context.Context, addr string, request cluster.JoinReq
 	if err != nil {
 		return cluster.MembersReply{}, err
 	}
+	p.backend.setJoining(true)
 	reply, err := rpc.Ask(ctx, p.o.key, member, raftAddr, request.Message())
 	if err != nil {
 		return cluster.MembersReply{}, err
@@ -113,6 +118,8 @@ func (p *process) send(ctx context.Context, addr string, request cluster.JoinReq
 	return members, err
 }
 
+var errEmptyNode = errors.New("it has no cluster yet")
+
 // findMember asks the node at an HTTP address for its identity and its Raft address.
 func findMember(ctx context.Context, addr string) (member rpc.Identity, raftAddr string, err error) {
 	a, err := client.Ask(ctx, addr, "/join")
@@ -121,6 +128,11 @@ func findMember(ctx context.Context, addr string) (member rpc.Identity, raftAddr
 	}
 	if a.Status == http.StatusMethodNotAllowed {
 		return member, "", &cluster.Problem{Code: "other_version", Detail: addr + " runs another version of dbdb: run the same dbdb on all nodes"}
+	}
+	if problem, _ := a.Problem(); problem.Code == "not_member" {
+		if reply, _ := membersAt(ctx, addr); reply.Cluster == "" && reply.Members != nil {
+			return member, "", errEmptyNode
+		}
 	}
 	var i cluster.Invitation
 	if err := readAnswer(addr, a, &i); err != nil {

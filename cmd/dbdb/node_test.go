@@ -90,9 +90,11 @@ func (n *testNode) start(args ...string) *testNode {
 	ctx, cancel := context.WithCancel(context.Background())
 	log, code := &syncBuffer{}, make(chan int, 1)
 	n.log, n.stop, n.code = log, cancel, code
-	go func() { code <- run(ctx, args, nil, cli.Streams{Out: io.Discard, Err: log}) }()
+	var running sync.WaitGroup
+	running.Go(func() { code <- run(ctx, args, nil, cli.Streams{Out: io.Discard, Err: log}) })
+	context.AfterFunc(n.t.Context(), cancel)
 	n.t.Cleanup(func() {
-		cancel()
+		running.Wait() // before its directory is removed
 		if n.t.Failed() {
 			n.t.Logf("log of %s:\n%s", n.name, log)
 		}

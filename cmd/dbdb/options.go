@@ -25,6 +25,7 @@ type options struct {
 	join      []string // HTTP addresses
 	peers     []string // HTTP addresses
 
+	advanceIndex  bool
 	dataDir       string
 	bind          string
 	advertiseHost string
@@ -60,7 +61,8 @@ func (o *options) specs() []cli.Flag {
 		{Name: "http-port", Value: "<port>", Help: "the port for clients", Set: cli.Parsed(&o.httpPort, port)},
 		{Name: "bootstrap", Help: "start a new cluster; only for its first node, only needed once", Set: cli.Boolean(&o.bootstrap)},
 		{Name: "join", Value: "<address>", Help: "the HTTP address of a member of the cluster to join, or several\nwith commas; only needed once", Set: cli.Parsed(&o.join, client.Addresses)},
-		{Name: "peers", Value: "<addresses>", Help: "with --bootstrap: the HTTP addresses of the other nodes, with\ncommas. Only one of them starts a cluster, and the others join it", Set: cli.Parsed(&o.peers, client.Addresses)},
+		{Name: "peers", Value: "<addresses>", Help: "HTTP addresses of all initial nodes, including this one, separated\nby commas: join their cluster, or create it once all report empty", Set: cli.Parsed(&o.peers, client.Addresses)},
+		{Name: "advance-index", Help: "start a new cluster's log index at the current time, so that fencing\ntokens keep rising after a restore from backup", Set: cli.Boolean(&o.advanceIndex)},
 		{Name: "data-dir", Value: "<path>", Help: "where the node keeps its data (default ./data/<id>)", Set: cli.Text(&o.dataDir)},
 		{Name: "bind", Value: "<host>", Help: "the address that both ports listen on (default localhost;\n0.0.0.0 means all)", Set: cli.Parsed(&o.bind, host)},
 		{Name: "advertise-host", Value: "<host>", Help: "the name under which other nodes reach this one", Set: cli.Parsed(&o.advertiseHost, host)},

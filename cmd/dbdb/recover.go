@@ -33,6 +33,7 @@ type recovery struct {
 	access  client.Access // to the other members
 	cluster string        // the old one
 	state   raft.Restored
+	store   *kvstore.Store
 	before  raft.Configuration
 	self    raft.Member
 }
@@ -51,41 +52,41 @@ func recoverCommand() client.Command {
 		if path == "" {
 			return cli.Misuse("usage: dbdb recover"+usage, "--data-dir is missing")
 		}
+		if _, err := os.Stat(filepath.Join(path, "identity.json")); errors.Is(err, fs.ErrNotExist) {
+			return cli.Exit(exitData, "%s cannot be recovered: there is no identity.json, so it is no data directory, or it is damaged", path)
+		}
 		r := recovery{path: path, stdout: stdout, access: to}
-		if err := r.read(name); err != nil {
+		if err := r.read(wal.OS{}, name); err != nil {
 			return err
 		}
 		if len(r.before.Members) == 1 {
 			fmt.Fprintf(stdout, "Nothing to do: %s is the only member of cluster %s.\n", r.self.Name(), cluster.ShortCluster(r.cluster))
 			return nil
 		}
-		if err := r.refuseLiving(); err != nil {
+		if err := r.checkQuorumLost(); err != nil {
 			return err
 		}
 		r.describe()
 		if !yes {
 			return cli.Exit(exitUsage, "nothing was changed: add --yes to do it")
 		}
-		return r.carryOut()
+		return r.rewrite(wal.OS{})
 	}}
 }
 
 // read reads the directory of a member, without changing anything in it: an older dbdb must still be able
 // to start the node. Without a name, the data may be that of any.
-func (r *recovery) read(name string) (err error) {
-	if _, err := os.Stat(filepath.Join(r.path, "identity.json")); errors.Is(err, fs.ErrNotExist) {
-		return cli.Exit(exitData, "%s cannot be recovered: there is no identity.json, so it is no data directory, or it is damaged", r.path)
-	}
-	dir, err := wal.Open(wal.OS{}, r.path, wal.Options{Node: cmp.Or(name, "?"), ReadOnly: true})
+func (r *recovery) read(fsys wal.FS, name string) (err error) {
+	dir, err := wal.Open(fsys, r.path, wal.Options{Node: cmp.Or(name, "?"), ReadOnly: true})
 	if owner, wrong := errors.AsType[*wal.MismatchError](err); wrong && name == "" {
-		dir, err = wal.Open(wal.OS{}, r.path, wal.Options{Node: owner.Have, ReadOnly: true})
+		dir, err = wal.Open(fsys, r.path, wal.Options{Node: owner.Have, ReadOnly: true})
 	}
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
 	r.state = dir.Log().Restored()
-	if err := r.verifySnapshot(dir); err != nil {
+	if err := r.replay(dir); err != nil {
 		return err
 	}
 	id, member := dir.Identity(), false
@@ -103,42 +104,82 @@ func (r *recovery) read(name string) (err error) {
 	return nil
 }
 
-// verifySnapshot reads the snapshot as a start would: the only member of a cluster must not
-// be one whose data is damaged.
-func (r *recovery) verifySnapshot(dir *wal.Dir) error {
-	if r.state.Snapshot.Index == 0 {
-		return nil
+// replay rebuilds the store from the snapshot and the whole log, committed or not.
+func (r *recovery) replay(dir *wal.Dir) error {
+	r.store = kvstore.New()
+	if r.state.Snapshot.Index != 0 {
+		var install func()
+		err := dir.Snapshots().Load(r.state.Snapshot, func(state io.Reader) (err error) {
+			install, err = r.store.Restore(state)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		install()
 	}
-	return dir.Snapshots().Load(r.state.Snapshot, func(state io.Reader) error {
-		_, err := kvstore.New().Restore(state)
-		return err
-	})
+	for _, e := range r.state.Entries {
+		if e.Kind != raft.EntryCommand || e.Index <= r.state.Snapshot.Index {
+			continue
+		}
+		if err := r.store.Check(e.Data); err != nil {
+			return err
+		}
+		r.store.Apply(e.Index, e.Data)
+	}
+	return nil
 }
 
-func (r *recovery) carryOut() (err error) {
-	dir, err := wal.Open(wal.OS{}, r.path, wal.Options{Node: r.self.Name()})
+// rewrite makes the survivor the only voter of a new cluster. After a crash before the last step,
+// it has no quorum, and a second recovery completes the first.
+func (r *recovery) rewrite(fsys wal.FS) (err error) {
+	dir, err := wal.Open(fsys, r.path, wal.Options{Node: r.self.Name()})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
-	// The new cluster id comes first. After a crash in between, no old member talks to this
-	// node, and a second recovery completes the first. In the other order, two servers could
-	// lead the old cluster.
+	last, term := lastEntry(r.state)
+	if nowLast, nowTerm := lastEntry(dir.Log().Restored()); nowLast != last || nowTerm != term {
+		return cli.Exit(exitData, "%s ran during the recovery. Nothing was changed. Stop it, and try again", r.self.Name())
+	}
+	voter := r.self
+	voter.Role = raft.Voter
+	index := r.nextIndex(last)
+	// The snapshot needs the most space, so it comes first: a full disk changes nothing.
+	jump, err := prepareJump(dir, r.store, raft.Configuration{Members: []raft.Member{voter}, Version: r.before.Version}, index, term+1)
+	if err != nil {
+		return err
+	}
+	// With the new configuration but the old ID, the old cluster could have two leaders.
 	id := newClusterID()
 	if err := dir.SetCluster(id, false); err != nil {
 		return err
 	}
-	if err := dir.Log().SaveRecovered(soleVoter(r.self, dir.Log().Restored())); err != nil {
+	// The term follows the last entry's: a forged message may have raised currentTerm to its limit.
+	if err := dir.Log().SaveRecovered(raft.Save{Term: jump.Term}); err != nil {
 		return err
 	}
+	if err := dir.Log().Save(jump); err != nil {
+		return err
+	}
+	fmt.Fprintf(r.stdout, "The log index jumped to %d, so that fencing tokens keep rising.\n", index)
 	fmt.Fprintf(r.stdout, "Done: %s is the only member of the new cluster %s. Start it with its old command line.\n", r.self.Name(), cluster.ShortCluster(id))
 	return nil
 }
 
-// refuseLiving returns an error if the old cluster works, or would with this node. After a
+// nextIndex is the first index of the new cluster.
+func (r *recovery) nextIndex(last raft.Index) raft.Index {
+	if index := clockIndex(); index > last {
+		return index
+	}
+	fmt.Fprintln(r.stdout, "Warning: this clock is behind that of an earlier recovery, so the index jumps by a fixed amount.")
+	return last + 1<<36 // more entries than a cluster appends in a week at full speed
+}
+
+// checkQuorumLost returns an error if the old cluster works, or would with this node. After a
 // recovery there would be two clusters, and each would acknowledge writes that the other never
 // sees.
-func (r *recovery) refuseLiving() error {
+func (r *recovery) checkQuorumLost() error {
 	ctx, cancel := context.WithTimeout(r.access.In(context.Background()), survivorTimeout)
 	defer cancel()
 	have, running := 0, []string{}
@@ -193,19 +234,6 @@ What the others acknowledged and %[1]s does not have is lost.
 What %[1]s has and no client got an answer for may come into force.
 The others can come back only as new nodes: delete their data, then start them with --join.
 `, r.self.Name(), r.self.Role, r.path, last, term, strings.Join(dropped, ", "))
-}
-
-// soleVoter is the Save that makes a server the only voter of its cluster. Its term follows
-// that of the last entry: a forged message may have given the old cluster the largest one.
-func soleVoter(self raft.Member, disk raft.Restored) raft.Save {
-	self.Role = raft.Voter
-	last, term := lastEntry(disk)
-	c := raft.Configuration{Members: []raft.Member{self}, Version: configurationOf(disk).Version}
-	return raft.Save{
-		Seq:     1,
-		Term:    term + 1,
-		Entries: []raft.Entry{{Index: last + 1, Term: term + 1, Kind: raft.EntryConfiguration, Data: c.Encode()}},
-	}
 }
 
 // lastEntry is the last entry of a log, or of the snapshot before it.

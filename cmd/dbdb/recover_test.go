@@ -155,7 +155,7 @@ func TestRecoverWithoutYesLeavesTheFilesOfAnOlderVersion(t *testing.T) {
 	name := filepath.Join(node1.dir, "identity.json")
 	text, err := os.ReadFile(name)
 	require.NoError(t, err)
-	body, _, _ := strings.Cut(strings.Replace(string(text), `"format": 2`, `"format": 1`, 1), `"crc32c"`)
+	body, _, _ := strings.Cut(strings.Replace(string(text), `"format": 3`, `"format": 1`, 1), `"crc32c"`)
 	sum := crc32.Checksum([]byte(body+"\"crc32c\": \"\"\n}"), crc32.MakeTable(crc32.Castagnoli))
 	require.NoError(t, os.WriteFile(name, fmt.Appendf(nil, "%s\"crc32c\": \"%08x\"\n}\n", body, sum), 0o600))
 	files := func() map[string]string {
@@ -315,33 +315,6 @@ func TestRecoverRefusesOtherDirectories(t *testing.T) {
 	require.NoError(t, dir.Log().Save(raft.Save{Seq: 1, Term: raft.MaxTerm, Entries: []raft.Entry{{Index: 1, Term: raft.MaxTerm}}}))
 	require.NoError(t, dir.Close())
 	refused("dbdb: "+forged+" cannot be recovered: its last entry is of the largest term\n", "--data-dir", forged)
-}
-
-func TestSoleVoterComesAfterLogOrSnapshot(t *testing.T) {
-	self := raft.Member{ID: "n1.a", Role: raft.Learner, RaftAddr: "h:1", HTTPAddr: "h:2"}
-	snapshot := raft.Snapshot{Index: 7, Term: 3}
-	for name, tc := range map[string]struct {
-		disk  raft.Restored
-		index raft.Index
-		term  raft.Term
-	}{
-		"a log":                {raft.Restored{Term: 9, VotedFor: "n2.b", Entries: []raft.Entry{{Index: 1, Term: 1}, {Index: 2, Term: 4}}}, 3, 5},
-		"a snapshot":           {raft.Restored{Term: 9, Snapshot: snapshot}, 8, 4},
-		"a snapshot and a log": {raft.Restored{Term: 9, Snapshot: snapshot, Entries: []raft.Entry{{Index: 8, Term: 4}}}, 9, 5},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := soleVoter(self, tc.disk)
-			assert.Equal(t, tc.term, s.Term)
-			assert.Empty(t, s.VotedFor, "the vote belongs to the old cluster")
-			require.Len(t, s.Entries, 1)
-			assert.Equal(t, tc.index, s.Entries[0].Index)
-			assert.Equal(t, tc.term, s.Entries[0].Term)
-			c, err := raft.DecodeConfiguration(s.Entries[0].Data)
-			require.NoError(t, err)
-			self.Role = raft.Voter
-			assert.Equal(t, []raft.Member{self}, c.Members)
-		})
-	}
 }
 
 func TestWrongCommandLineOfRecoverShowsUsage(t *testing.T) {

@@ -202,6 +202,7 @@ func (p *process) serveMember(ctx context.Context, dir *wal.Dir, m *membership) 
 		return nil
 	})
 	g.Go(func() error { monitorQuorum(ctx, p.backend, p.log); return nil })
+	g.Go(func() error { p.monitorPeers(ctx, m.cluster); return nil })
 	g.Go(func() error { p.api.Observe(ctx); return nil })
 	g.Go(func() error { tuneGC(ctx); return nil })
 	g.Go(func() error { return p.keepAddress(ctx, p.backend) })

@@ -17,8 +17,8 @@ import (
 func (p *process) enter(ctx context.Context, dir *wal.Dir) (raft.Restored, error) {
 	restored := dir.Log().Restored()
 	switch id := dir.Identity(); {
-	case id.Founding && len(restored.Entries) == 0:
-		// The last process was killed before its cluster had an entry. Another node may have
+	case id.Founding && len(configurationOf(restored).Members) == 0:
+		// The last process was killed before its cluster had a configuration. Another node may have
 		// started one since.
 		if err := dir.SetCluster("", false); err != nil {
 			return restored, err
@@ -28,14 +28,14 @@ func (p *process) enter(ctx context.Context, dir *wal.Dir) (raft.Restored, error
 	case id.Cluster != "":
 		return restored, p.checkJoin(ctx, dir, restored)
 	}
-	p.backend.isNew.Store(true)
-	defer p.backend.isNew.Store(false)
+	defer p.backend.newcomer.Store(nil)
 	switch {
-	case p.o.bootstrap:
-		return p.foundOrReturn(ctx, dir)
 	case len(p.o.join) > 0:
 		return restored, p.enterCluster(ctx, dir, p.o.join)
+	case p.o.bootstrap || len(p.o.peers) > 0:
+		return p.bootstrapOrJoin(ctx, dir)
 	}
+	p.backend.newcomer.Store(&newcomer{})
 	p.backend.waitFor("start " + p.o.nodeID + " with --bootstrap or --join")
 	p.log.Warn(p.o.nodeID + " belongs to no cluster yet: start it with --bootstrap or --join")
 	<-ctx.Done()
@@ -46,6 +46,7 @@ func (p *process) enter(ctx context.Context, dir *wal.Dir) (raft.Restored, error
 // node talks to any member as one of them.
 func (p *process) enterCluster(ctx context.Context, dir *wal.Dir, addrs []string) error {
 	p.backend.waitFor(p.o.nodeID + " is joining through " + strings.Join(addrs, ", "))
+	p.backend.newcomer.Store(&newcomer{joining: true})
 	id, err := p.join(ctx, addrs)
 	if err != nil {
 		return identityError(err)

@@ -96,7 +96,7 @@ func TestNodeWaitsForClusterThatStartsLater(t *testing.T) {
 	code, stdout, stderr := runOnce(t, []string{"DBDB_HTTP=" + node2.addr()}, "status")
 	assert.Equal(t, 1, code)
 	assert.Contains(t, stdout, "node2 belongs to no cluster yet")
-	assert.Equal(t, "dbdb: "+node2.addr()+" sees no cluster that serves\n", stderr)
+	assert.Equal(t, "dbdb: "+node2.addr()+" reports that the cluster is unhealthy\n", stderr)
 	status, body := node2.call("GET", "/readyz", "")
 	assert.Equal(t, 503, status)
 	assert.Contains(t, body, "node2 is joining through "+node1.addr())

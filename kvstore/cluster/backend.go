@@ -51,14 +51,17 @@ type Info struct {
 	Waits       string // what for, in a sentence, while it belongs to none
 	New         bool   // it has no data of a cluster
 	Founder     *Founder
-	node.Status // with the Version of the cluster
+	Joining     bool   // it is New, but a cluster may be about to add it
+	SplitBrain  string // describes listed peers that belong to another cluster, if any
+	node.Status        // with the Version of the cluster
 }
 
-// Founder is a new node that was started with --bootstrap. Of several, only one may start a
-// cluster.
+// Founder is a bootstrap candidate: an empty node that may create a cluster.
 type Founder struct {
 	ID      string `json:"id"`
-	Decided bool   `json:"decided"` // it starts a cluster unless another one has done so
+	Decided bool   `json:"decided"` // it creates the cluster unless its next poll finds an obstacle
+	// Unanimous means that it needs every listed peer to report empty, however long that takes.
+	Unanimous bool `json:"unanimous,omitempty"`
 }
 
 // Leads reports whether the node believes that it is the leader.

@@ -15,6 +15,7 @@ type MembersReply struct {
 	Cluster string   `json:"cluster"`
 	Members []Member `json:"members"`
 	Founder *Founder `json:"founder,omitempty"` // if this node is one
+	Joining bool     `json:"joining,omitempty"` // see Info
 }
 
 // Member is one member of the cluster.
@@ -29,7 +30,7 @@ type Member struct {
 }
 
 func repliedMembers(info Info) MembersReply {
-	return MembersReply{Cluster: info.Cluster, Members: membersOf(info), Founder: info.Founder}
+	return MembersReply{Cluster: info.Cluster, Members: membersOf(info), Founder: info.Founder, Joining: info.Joining}
 }
 
 func membersOf(info Info) []Member {

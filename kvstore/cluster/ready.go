@@ -41,8 +41,16 @@ func (s *Server) Checks(info Info) []Check {
 	case !info.Leads() && info.LeaderContact > leaderSilence:
 		leader.Reason = fmt.Sprintf("%s was last heard %v ago", info.Leader.Name(), info.LeaderContact)
 	}
-	return []Check{running, member, leader, applying(info)}
+	checks := []Check{running, member, leader, applying(info)}
+	// Stalled entries may never have reached this node, so the leader's report counts too.
+	if o := s.observed(info.Leader.Name()); commitsStalled(info) || o.answers && o.status.CommitsStalled {
+		checks = append(checks, Check{"commits", fmt.Sprintf("commits have been stalled for at least %v", WriteDeadline)})
+	}
+	return checks
 }
+
+// commitsStalled reports whether entries have waited for a commit so long that writes time out.
+func commitsStalled(info Info) bool { return info.CommitStall >= WriteDeadline }
 
 // applying fails while this node lacks much of what is committed.
 func applying(info Info) Check {

@@ -32,6 +32,10 @@ type StatusReply struct {
 	RemovedAt raft.Index `json:"removedAt,omitempty"`
 	// CatchingUp is set while this node receives a snapshot from the leader.
 	CatchingUp *CatchingUp `json:"catchingUp,omitempty"`
+	// CommitsStalled is set while entries have waited for a commit longer than a write may take.
+	CommitsStalled bool `json:"commitsStalled,omitempty"`
+	// SplitBrain describes the node's --peers that belong to another cluster, if any.
+	SplitBrain string `json:"splitBrain,omitempty"`
 }
 
 // MemberStatus is a member as this node sees it. Only a leader knows the others' progress.
@@ -66,7 +70,7 @@ func (s *Server) Status(info Info) StatusReply {
 		CommitIndex: info.CommitIndex, AppliedIndex: info.LastApplied, LastIndex: info.LastIndex,
 		SnapshotIndex: info.SnapshotIndex, RemovedAt: info.RemovedAt, CatchingUp: ofSnapshot(info.Receiving),
 		Keys: s.store.Len(), Ready: Ready(s.Checks(info)), Members: []MemberStatus{},
-		Version: raft.NewestVersion, Release: Release(),
+		Version: raft.NewestVersion, Release: Release(), CommitsStalled: commitsStalled(info), SplitBrain: info.SplitBrain,
 	}
 	if info.Cluster != "" {
 		st.State, st.ClusterVersion = info.State.String(), max(info.Version, raft.OldestVersion)

@@ -52,6 +52,8 @@ func summarize(self, leader string, voters []NodeReport) Summary {
 		return Summary{"The cluster does not serve: the nodes are electing a leader.", "bad"}
 	case spare < 0:
 		return Summary{fmt.Sprintf("The cluster cannot write until %s caught up.", withVerb(behind, "has", "have")), "bad"}
+	case slices.ContainsFunc(voters, func(v NodeReport) bool { return v.Name == leader && v.Status.CommitsStalled }):
+		return Summary{"The cluster cannot write: commits are stalled at " + leader + ". Check the disks and the links between the nodes.", "bad"}
 	case spare == 0 && len(missing)+len(behind) > 0:
 		return Summary{"The cluster serves. No other node may fail until " + recovery(missing, behind) + ".", "warning"}
 	case len(voters) == 1:
@@ -126,6 +128,11 @@ func summaryOf(info Info, leader string, nodes []NodeReport) Summary {
 		return Summary{info.Removal() + ". Ask another node about the cluster.", "bad"}
 	case len(nodes) == 0:
 		return Summary{info.Name + " waits for the leader to send the log.", "bad"}
+	}
+	for _, n := range nodes {
+		if n.Answers && n.Status.SplitBrain != "" {
+			return Summary{"Split brain: " + n.Status.SplitBrain + ". Stop the nodes of the wrong cluster, or correct --peers.", "bad"}
+		}
 	}
 	voters := slices.DeleteFunc(slices.Clone(nodes), func(n NodeReport) bool { return n.Role != raft.Voter.String() || n.Leaving })
 	return summarize(info.Name, leader, voters)

@@ -25,7 +25,8 @@ type newerNode interface {
 // what needs it, nor anything after that.
 func (s *Server) refuseOldNodes(ctx context.Context, version uint64) error {
 	info := s.backend.Info()
-	if version <= info.Version {
+	// After a restart, the node does not know yet that its configuration is committed.
+	if version <= max(info.Version, info.Configuration.Version) {
 		return nil
 	}
 	for _, m := range info.Configuration.Members {

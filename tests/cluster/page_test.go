@@ -87,5 +87,18 @@ func TestPageKeepsTheTTLOfAKey(t *testing.T) {
 	p.Click("#save")
 	p.Await(`document.querySelector('#list button span + span').textContent === '10.0.0.70'`)
 	_, list := s.call("GET", "/v1/kv", "")
-	assert.Contains(t, list, `"value":"10.0.0.70","index":6,"ttl":30}`)
+	assert.Contains(t, list, `"value":"10.0.0.70","index":5,"ttl":30}`)
+}
+
+func TestPageMarksKeysAsStaleWithoutAQuorum(t *testing.T) {
+	t.Parallel()
+	servers := newCluster(t, 2)
+	startAll(servers)
+	servers[0].set("x", "1")
+	servers[1].kill()
+	p := browser.Open(t, servers[0].page())
+	p.Await(`document.querySelector('#list-error').textContent.includes('may be stale')`)
+	assert.Equal(t, "x", p.Text("#list button span"))
+	servers[1].start()
+	p.Await(`document.querySelector('#list-error').textContent === ''`)
 }

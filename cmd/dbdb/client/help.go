@@ -96,7 +96,7 @@ or an editor, also as a list.
 	statusHelp = `LOG is the last index in a node's log, and DISK how long its last fsyncs took. The line of a node:
 ━ it leads   ─ it follows   ╌ it asks for votes or catches up   × it is down
 
-Exit code 1 also means that the node sees no cluster that serves.
+Exit code 1 also means that the node reports that the cluster is unhealthy.
 `
 	membersHelp = `To remove one: dbdb members remove node3. Keep it until it is no longer listed: one that is
 "leaving" still counts.

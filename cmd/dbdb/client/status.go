@@ -21,7 +21,7 @@ func status(ctx context.Context, c *client) error {
 	if !c.again {
 		summary, err := printCluster(ctx, c)
 		if err == nil && summary.Level == "bad" {
-			err = fmt.Errorf("%s sees no cluster that serves", c.target)
+			err = fmt.Errorf("%s reports that the cluster is unhealthy", c.target)
 		}
 		return err
 	}

@@ -41,7 +41,6 @@ spec:
             - --advertise-host=$(POD).dbdb
             - --raft-port=2221
             - --http-port=8221
-            - --bootstrap
             - --peers=dbdb-0.dbdb:8221,dbdb-1.dbdb:8221,dbdb-2.dbdb:8221
             - --stop-delay=10s
           env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]

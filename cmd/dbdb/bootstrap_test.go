@@ -1,0 +1,268 @@
+package main
+
+import (
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dbdb/cmd/dbdb/client"
+	"dbdb/kvstore/cluster"
+	"dbdb/raft"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// newTrio starts a cluster of three voters.
+func newTrio(t *testing.T) (node1, node2, node3 *testNode) {
+	node1, node2 = newPair(t)
+	node3 = newNode(t, "node3").start("--join", node1.addr()).ready()
+	eventually(t, "three voters", func() bool { return node1.voters() == 3 })
+	return node1, node2, node3
+}
+
+func TestAccidentalClusterStopsServing(t *testing.T) {
+	t.Parallel()
+	node1, node2, node3 := newTrio(t)
+	checkServing(t, node1, node2, node3)
+	node1.halt()
+	require.NoError(t, os.RemoveAll(node1.dir))
+
+	// Without a majority, node2 cannot stop it.
+	node3.halt()
+	node2.logs("waiting for a quorum") // until then, it may still lead
+	node1.start("--bootstrap").ready()
+	node1.logs("cluster ID mismatch: node2 speaks for ")
+	checkServing(t, node1)
+
+	node3.start()
+	eventually(t, "node1 stops serving", func() bool {
+		status, _ := node1.call("POST", "/apply", `{"op":"set","key":"x","value":"lost"}`)
+		return status == 503
+	})
+	_, body := node1.call("GET", "/readyz", "")
+	assert.Regexp(t, `\[-\]member failed: node1 started a second cluster by accident: node[23] leads cluster [0-9a-f]{4}…, which has a node1 with other data\. `+
+		`Stop this node, run "rm -r `+regexp.QuoteMeta(node1.dir)+`" here and "dbdb members remove node1" on node[23], and start it with --join\n`, body)
+	status, _ := node1.call("GET", "/healthz", "")
+	assert.Equal(t, 200, status)
+	node1.halt()
+
+	require.NoError(t, os.RemoveAll(node1.dir))
+	node2.remove("node1")
+	node1.start("--join", node2.addr()).ready()
+	checkServing(t, node3, node2, node1)
+}
+
+func TestNodeWithOtherMembersKeepsServing(t *testing.T) {
+	for members, serves := range map[int]bool{1: false, 2: true} {
+		p := &process{log: slog.New(slog.DiscardHandler), backend: newBackend("node1")}
+		p.yieldTo("3f2a0000", "node2.b", raft.Configuration{Members: threeVoters().Configuration.Members[:members]})
+		assert.Equal(t, serves, !p.backend.halted.Load())
+	}
+}
+
+func TestBootstrappedNodeReturnsToClusterOfItsPeers(t *testing.T) {
+	t.Parallel()
+	node1, node2, node3 := newTrio(t)
+	cluster := node1.status().Cluster
+	node1.halt()
+	require.NoError(t, os.RemoveAll(node1.dir))
+	node1.start("--bootstrap", "--peers", node2.addr()+","+node3.addr())
+	node1.logs("Run: dbdb members remove node1")
+	status, body := node1.call("GET", "/readyz", "")
+	assert.Equal(t, 503, status)
+	assert.Contains(t, body, "Run: dbdb members remove node1")
+	status, _ = node1.call("GET", "/healthz", "")
+	assert.Equal(t, 200, status)
+
+	node2.remove("node1")
+	node1.ready()
+	assert.Equal(t, cluster, node1.status().Cluster)
+}
+
+func TestCandidateCreatesClusterOnlyWithoutObstacles(t *testing.T) {
+	empty := func(addr string, f *cluster.Founder) probe {
+		return probe{addr: addr, MembersReply: cluster.MembersReply{Members: []cluster.Member{}, Founder: f}}
+	}
+	self := empty("self:1", &cluster.Founder{ID: "node2.a"})
+	for name, tc := range map[string]struct {
+		peer             probe
+		listed, unlisted bool // whether a --bootstrap node creates a cluster after peersTimeout
+	}{
+		"empty":              {empty("", nil), true, true},
+		"unreachable":        {probe{err: io.EOF}, false, true},
+		"refuses to respond": {probe{err: silent("peer:1", "wrong token")}, false, false},
+		"starting":           {probe{}, false, false},
+		"member":             {probe{MembersReply: cluster.MembersReply{Cluster: "3f2a"}}, false, false},
+		"lower ID":           {empty("", &cluster.Founder{ID: "node1.a", Unanimous: true}), false, false},
+		"higher ID":          {empty("", &cluster.Founder{ID: "node3.a", Unanimous: true}), true, false},
+		"lower ID, unlisted": {empty("", &cluster.Founder{ID: "node1.a"}), true, false},
+		"has decided":        {empty("", &cluster.Founder{ID: "node3.a", Decided: true}), false, false},
+		"alias of this node": {empty("alias:1", self.Founder), false, true},
+	} {
+		creates := func(peers ...probe) bool {
+			members, obstacle := newCandidate(options{bootstrap: true}, "node2.a").evaluate(peers, true)
+			return members == nil && obstacle == ""
+		}
+		assert.Equal(t, tc.listed, creates(self, tc.peer), name)
+		assert.Equal(t, tc.unlisted, creates(tc.peer), name)
+	}
+}
+
+func TestOwnAddressIsRecognizedWithoutDNS(t *testing.T) {
+	o := options{nodeID: "n1", advertiseHost: "dbdb-1.dbdb", bind: "0.0.0.0", httpPort: 8221}
+	for addr, want := range map[string]bool{
+		"dbdb-1.dbdb:8221": true, "DBDB-1.dbdb.prod.svc:8221": true, "dbdb-1:8221": true, "n1:8221": true,
+		"dbdb-1.dbdb:8222": false, "dbdb-10.dbdb:8221": false, "dbdb-1.other:8221": false,
+	} {
+		assert.Equal(t, want, o.resemblesOwnAddress(addr), addr)
+	}
+}
+
+// A busy peer, or one that is stuck, may belong to a cluster.
+func TestFounderTakesNoSlowPeerForOneThatIsDown(t *testing.T) {
+	t.Parallel()
+	slow, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer slow.Close()
+	cert, _ := writeCertificate(t, t.TempDir())
+	var https client.Access
+	require.NoError(t, https.Trust(cert))
+	for _, access := range []client.Access{{}, https} {
+		peers := probePeers(access.In(t.Context()), []string{slow.Addr().String()})
+		_, obstacle := newCandidate(options{bootstrap: true}, "node2.a").evaluate(peers, true)
+		assert.Contains(t, obstacle, "it accepts connections, but does not answer in time")
+	}
+}
+
+// A peer that starts after the first question may found a cluster at the same moment.
+func TestFounderAsksAgainAfterItsDecision(t *testing.T) {
+	t.Parallel()
+	answers := []string{`{"cluster":"","members":[]}`, `{"cluster":"","members":[],"founder":{"id":"node1.a","decided":true}}`, `{"cluster":"3f2a","members":[]}`}
+	addr := stub(t, func(w http.ResponseWriter, r *http.Request) {
+		answering(200, answers[0])(w, r)
+		answers = answers[min(1, len(answers)-1):]
+	})
+	p := &process{o: options{nodeID: "node2", bootstrap: true, peers: []string{addr}}, log: slog.New(slog.DiscardHandler), backend: newBackend("node2")}
+	members, err := p.discover(t.Context(), "node2.a")
+	require.NoError(t, err)
+	assert.Equal(t, []string{addr}, members)
+}
+
+// newPeers prepares three nodes, and returns the --peers flag that lists them.
+func newPeers(t *testing.T) (nodes []*testNode, flag string) {
+	var addrs []string
+	for _, name := range []string{"node1", "node2", "node3"} {
+		n := newNode(t, name)
+		nodes, addrs = append(nodes, n), append(addrs, n.addr())
+	}
+	return nodes, "--peers=" + strings.Join(addrs, ",")
+}
+
+func awaitOneCluster(t *testing.T, nodes ...*testNode) {
+	t.Helper()
+	for _, n := range nodes {
+		n.ready()
+		eventually(t, "all nodes are voters", func() bool { return n.voters() == len(nodes) })
+	}
+	checkServing(t, nodes...)
+}
+
+func TestLowestListedNodeCreatesTheOnlyCluster(t *testing.T) {
+	t.Parallel()
+	for _, bootstrap := range []string{"--bootstrap=false", "--bootstrap"} {
+		nodes, peers := newPeers(t)
+		nodes = append(nodes, newNode(t, "node0")) // the lowest ID, but not in the list
+		for _, n := range slices.Backward(nodes) {
+			n.start(bootstrap, peers)
+		}
+		awaitOneCluster(t, nodes...)
+		assert.Contains(t, nodes[0].log.String(), "started a new cluster")
+	}
+}
+
+// The missing node may be the only one with data.
+func TestEmptyMajorityWaitsForEveryPeer(t *testing.T) {
+	t.Parallel()
+	nodes, peers := newPeers(t)
+	nodes[0].start("--bootstrap", peers)
+	nodes[1].start("--bootstrap", peers)
+	time.Sleep(peersTimeout + time.Second)
+	for _, n := range nodes[:2] {
+		require.Empty(t, n.status().Cluster)
+		n.logs(nodes[2].addr() + " is unreachable")
+	}
+	nodes[2].start("--bootstrap", peers)
+	awaitOneCluster(t, nodes...)
+}
+
+func TestOnlyUnlistedBootstrapNodeGivesUpOnItsPeers(t *testing.T) {
+	t.Parallel()
+	listed, unlisted, outsider, down := newNode(t, "node1"), newNode(t, "node2"), newNode(t, "node3"), newNode(t, "node4")
+	unreachableSelf := hostPort("::1", listed.httpPort)
+	listed.start("--bootstrap", "--bind=127.0.0.1", "--advertise-host=::1", "--peers", unreachableSelf+","+down.addr())
+	outsider.start("--peers", down.addr())
+	unlisted.start("--bootstrap", "--peers", down.addr()).ready()
+	time.Sleep(time.Second)
+	assert.Empty(t, listed.status().Cluster)
+	assert.Empty(t, outsider.status().Cluster)
+}
+
+func TestJoiningPeerIsEmptyOnlyIfItsTargetIs(t *testing.T) {
+	t.Parallel()
+	node1, node2, down := newNode(t, "node1"), newNode(t, "node2"), newNode(t, "node3")
+	node2.start("--join", down.addr())
+	node1.start("--peers", node1.addr()+","+node2.addr()).logs(node2.addr() + " is joining a cluster")
+	node2.halt()
+	node2.start("--join", node1.addr())
+	awaitOneCluster(t, node1, node2)
+}
+
+func TestSplitBrainIsReportedWhileItLasts(t *testing.T) {
+	t.Parallel()
+	nodes, peers := newPeers(t)
+	nodes[0].start("--bootstrap").ready().halt()
+	nodes[0].start(peers).ready()
+	nodes[1].start("--bootstrap").ready()
+	nodes[0].logs("split brain: node1 is in cluster ")
+	code, stdout, _ := runOnce(t, nil, "status", "--http", nodes[0].addr())
+	assert.Equal(t, 1, code)
+	assert.Regexp(t, "^Split brain: node1 is in cluster .*, but its peer "+nodes[1].addr(), stdout)
+	_, metrics := nodes[0].call("GET", "/metrics", "")
+	assert.Contains(t, metrics, "\ndbdb_split_brain 1\n")
+	nodes[2].start(peers).logs("belong to different clusters")
+
+	nodes[1].halt()
+	awaitOneCluster(t, nodes[0], nodes[2])
+	eventually(t, "the report ends", func() bool { return nodes[0].status().SplitBrain == "" })
+}
+
+func TestFirstTTLWorksWithOneNodeDown(t *testing.T) {
+	t.Parallel()
+	_, node2, node3 := newTrio(t)
+	node3.halt()
+	status, body := node2.ask("PUT", "/v1/kv/lease?ttl=60", "holder")
+	assert.Equal(t, 204, status, body)
+}
+
+func TestBootstrapWaitsUntilAllPeersAnswer(t *testing.T) {
+	t.Parallel()
+	node1, node2, node3 := newNode(t, "node1"), newNode(t, "node2"), newNode(t, "node3")
+	node1.start("--bootstrap", "--peers", node2.addr()+","+node3.addr())
+	node2.start("--join", node1.addr())
+	node1.logs("node1 is waiting for --peers: ")
+	_, body := node1.call("GET", "/readyz", "")
+	assert.Contains(t, body, node3.addr()+" is unreachable")
+	node3.start("--join", node1.addr())
+	for _, n := range []*testNode{node1, node2, node3} {
+		n.ready()
+	}
+	eventually(t, "three voters", func() bool { return node1.voters() == 3 })
+}
