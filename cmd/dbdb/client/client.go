@@ -61,6 +61,8 @@ type client struct {
 	keysOnly bool
 	to       string // the file of an export, or "" for standard output
 	exact    bool   // import deletes what the backup does not have
+	force    bool   // override a safety check of export or import
+	stale    bool   // export without a quorum
 }
 
 // keyIndex reads the index of a key.
@@ -93,12 +95,15 @@ func (c *client) specs(names []string) (specs []cli.Flag) {
 		"keys":   {Name: "keys", Help: "print only the keys, one a line", NoEnv: true, Set: cli.Boolean(&c.keysOnly)},
 		"prefix": {Name: "prefix", Help: "delete all keys that begin with <key>", NoEnv: true, Set: cli.Boolean(&c.isPrefix)},
 		"to":     {Name: "to", Value: "<file>", Help: "write the backup to this file, which changes only when the new\none is complete and on disk", NoEnv: true, Set: cli.Text(&c.to)},
-		"ttl":    {Name: "ttl", Value: "<time>", Help: "the key goes after this time, from 1s to 24h, unless it is set again: never\nsooner, and later if the leader changes; without --ttl, it stays", NoEnv: true, Set: cli.Parsed(&c.ttl, seconds)},
+		"ttl":    {Name: "ttl", Value: "<time>", Help: "expire the key after at least this time, from 1s to 24h, unless it is set\nagain (default: never)", NoEnv: true, Set: cli.Parsed(&c.ttl, seconds)},
 		"expiry": {Name: "ttl", Value: "<time>", Help: "if this machine dies, the lock is free after this time, or up to half as\nmuch more (default 10s, at least 5s); if no node answers for half of it,\nthe command ends", NoEnv: true, Set: cli.Parsed(&c.ttl, lockSeconds)},
 		"value":  {Name: "value", Value: "<text>", Help: "what the key holds meanwhile (default: the name of this machine, the id of\nthis process, and a word)", NoEnv: true, Set: cli.Text(&c.holds)},
 		"try":    {Name: "try", Help: "do not wait while another one has the lock: exit with 201", NoEnv: true, Set: cli.Boolean(&c.try)},
 		"wait":   {Name: "wait", Value: "<time>", Help: "wait so long for the lock, such as 30s, and then exit with 201", NoEnv: true, Set: cli.Parsed(&c.wait, seconds)},
 		"exact":  {Name: "exact", Help: "then delete the keys that the backup does not have", NoEnv: true, Set: cli.Boolean(&c.exact)},
+		"edited": {Name: "force", Help: "with --exact: delete even if keys were added to the file, removed or renamed", NoEnv: true, Set: cli.Boolean(&c.force)},
+		"force":  {Name: "force", Help: "with --to: replace even a newer backup, or one of another cluster", NoEnv: true, Set: cli.Boolean(&c.force)},
+		"stale":  {Name: "stale", Help: "export this node's copy, which needs no quorum but may lack recent writes", NoEnv: true, Set: cli.Boolean(&c.stale)},
 		"if":     {Name: "if", Value: "<index>", Help: "only if the key has this index, which list and get -o json print;\n0: only if the key does not exist", NoEnv: true, Set: cli.Parsed(&c.index, keyIndex)},
 	}
 	for _, name := range names {
@@ -246,7 +251,7 @@ func (c *client) judge(a Answer) error {
 	case p.Code == "condition_failed":
 		return cli.Exit(exitCondition, "%s", p.Detail)
 	}
-	return errors.New(p.Detail)
+	return &p
 }
 
 // notDbdb is the error for an answer of another program.

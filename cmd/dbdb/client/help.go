@@ -49,6 +49,9 @@ A "ttl" there is the one that the key was set with, not the time that is left.
   dbdb set photo < photo.jpg
   dbdb set -- x -1
 
+A TTL is a minimum: it can run up to half as long again, and it restarts with each new leader. Keep it
+well below the interval of a recurring job: with --ttl 23h, a daily job would skip every other run.
+
 For a job that runs once a night, put this into the crontab of several machines. The first one runs it,
 and the others exit with 5:
 
@@ -82,16 +85,19 @@ mean: forget this key, and forget all; the one with "since" means that nothing m
 
   dbdb watch user/
 `
-	exportHelp = `All keys are as they were at one moment; those with a ttl are left out. The last line is a marker: an
-export without it is incomplete.
+	exportHelp = `The backup is a consistent snapshot, without the keys that have a TTL. Its last line is a marker with
+the key count: a backup without it is incomplete.
 
   dbdb export --to all.jsonl
+  dbdb export --stale --to survivor.jsonl
 `
-	importHelp = `It adds and overwrites keys, and deletes none without --exact. To repeat it does no harm. If the end of an
-export is missing, it stores the rest and exits with 1. The lines may have been written again by jq
-or an editor, also as a list.
+	importHelp = `Import adds and overwrites keys, deletes none without --exact, and is safe to repeat. If the end of a
+backup is missing, it stores the rest and exits with 1. It reads JSON objects such as
+{"key":"app/port","value":"5432"}, also indented or in an array, and skips those with a TTL. For the
+output of consul kv export or etcdctl get -w json, it prints the command that converts it.
 
-  dbdb import < all.jsonl
+  dbdb import all.jsonl
+  dbdb import --exact < all.jsonl
 `
 	statusHelp = `LOG is the last index in a node's log, and DISK how long its last fsyncs took. The line of a node:
 ━ it leads   ─ it follows   ╌ it asks for votes or catches up   × it is down

@@ -121,15 +121,15 @@ func del(ctx context.Context, c *client) error {
 	case c.index != "":
 		return cli.Misuse("usage: dbdb del --prefix <key>", "--if and --prefix cannot be used together")
 	}
-	return c.deleteBut(ctx, c.prefixQuery(), nil)
+	return c.deleteExcept(ctx, c.prefixQuery(), nil)
 }
 
 // deleteKeys is how many keys are deleted at a time: a list of operations may have 1 MiB.
 const deleteKeys = 500
 
-// deleteBut deletes the keys of a query, except for some. With these, it spares keys that expire: no backup has
-// them.
-func (c *client) deleteBut(ctx context.Context, query url.Values, kept map[string]bool) error {
+// deleteExcept deletes the keys of a query that are not in kept. Unless kept is nil, it also spares keys with a
+// TTL, which no backup has.
+func (c *client) deleteExcept(ctx context.Context, query url.Values, kept map[string]bool) error {
 	count := c.counter("deleted")
 	query.Set("values", "false")
 	for more := true; more; {

@@ -51,9 +51,9 @@ func TestKeysAndValuesSurviveEveryCommand(t *testing.T) {
 	}
 	_, exported, stderr := runOnce(t, source, "export")
 	require.Empty(t, stderr)
-	code, _, stderr := runWithInput(t, exported, target, "import")
+	code, _, stderr := runWithInput(t, exported, target, "import", "--exact")
 	require.Zero(t, code, stderr)
-	require.Empty(t, stderr)
+	require.Regexp(t, `^dbdb: the backup's index [^\n]*\n$`, stderr)
 	for _, env := range [][]string{source, target} {
 		for key, value := range values {
 			_, got, stderr := runOnce(t, env, "get", "--", key)

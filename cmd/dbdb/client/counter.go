@@ -1,0 +1,41 @@
+package client
+
+import (
+	"fmt"
+	"io"
+	"sync"
+	"time"
+)
+
+// counter shows on a terminal how many keys are done.
+type counter struct {
+	out   io.Writer // nil without a terminal
+	done  string
+	mu    sync.Mutex
+	keys  int
+	shown time.Time
+}
+
+func (c *client) counter(done string) *counter {
+	count := &counter{done: done}
+	if isTerminal(c.Err) {
+		count.out = c.Err
+	}
+	return count
+}
+
+func (c *counter) add(keys int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.keys += keys
+	if c.out != nil && time.Since(c.shown) > 100*time.Millisecond {
+		c.shown = time.Now()
+		fmt.Fprintf(c.out, "\r%d keys", c.keys)
+	}
+}
+
+func (c *counter) end() {
+	if c.out != nil {
+		fmt.Fprintf(c.out, "\r%d keys %s\n", c.keys, c.done)
+	}
+}

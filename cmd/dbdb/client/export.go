@@ -1,0 +1,175 @@
+package client
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+
+	"dbdb/cmd/dbdb/cli"
+	"dbdb/kvstore/cluster"
+)
+
+// exportKeys writes a backup to standard output, or to the file of --to.
+func exportKeys(ctx context.Context, c *client) error {
+	if c.to == "" {
+		return c.exportTo(ctx, c.Out)
+	}
+	return replaceFile(c.to, func(f *os.File) error {
+		if err := c.exportTo(ctx, f); err != nil || c.force {
+			return err
+		}
+		if err := checkReplacement(c.to, f); err != nil {
+			return fmt.Errorf("%s was not replaced: %w. Export to another file, or add --force", c.to, err)
+		}
+		return nil
+	})
+}
+
+// exportTo writes all keys as they are at one index, and then the marker.
+func (c *client) exportTo(ctx context.Context, w io.Writer) error {
+	out := bufio.NewWriterSize(w, 64<<10)
+	count := c.counter("exported")
+	if isTerminal(w) { // the counter would garble the keys
+		count.out = nil
+	}
+	query := c.prefixQuery()
+	if c.stale {
+		query.Set("consistency", "stale")
+	}
+	prefix, complete := query.Get("prefix"), false
+	var checksum uint32
+	// Decoding whole lines would be several times slower. The patterns cannot occur inside a JSON string.
+	err := c.stream(ctx, "/v1/kv?"+query.Encode(), func(line []byte) error {
+		complete = bytes.HasPrefix(line, []byte(`{"index":`))
+		switch {
+		case complete:
+			m := manifest{Prefix: &prefix, KeyCount: new(looseNumber(count.keys)), KeyChecksum: looseNumber(checksum)}
+			line = fmt.Appendf(bytes.TrimSuffix(line, []byte("}\n")), ",%s", cluster.JSON(m)[1:])
+		case bytes.Contains(line, []byte(`,"ttl":`)): // an older dbdb import would make the key permanent
+			return nil
+		default:
+			quoted, _, _ := bytes.Cut(bytes.TrimPrefix(line, []byte(`{"key":`)), []byte(`,"value":`))
+			quoted, _, _ = bytes.Cut(quoted, []byte(`,"base64":`))
+			var key string
+			if json.Unmarshal(quoted, &key) != nil {
+				return c.notDbdb()
+			}
+			checksum += keyHash(key, prefix)
+			count.add(1)
+		}
+		_, err := out.Write(line)
+		return err
+	})
+	if p, ok := errors.AsType[*cluster.Problem](err); ok && p.Status == http.StatusServiceUnavailable && !c.stale {
+		return fmt.Errorf("nothing was exported: %w\nWithout a quorum, --stale exports this node's copy, which may lack recent writes", err)
+	}
+	if err == nil && !complete {
+		err = fmt.Errorf("the answer of %s broke off", c.target)
+	}
+	if err = cmp.Or(err, out.Flush()); err != nil {
+		return fmt.Errorf("the export is incomplete: %w", err)
+	}
+	if prefix != "" && count.keys == 0 { // it may be the name of a file
+		return cli.Exit(exitNotFound, "no key begins with %q; --to names a file", prefix)
+	}
+	count.end()
+	return nil
+}
+
+// checkReplacement protects the backup at path from the export of a lagging node, or of a cluster that lost
+// its data. A cluster restored from that backup has all its keys, so scheduled exports keep working.
+func checkReplacement(path string, export *os.File) error {
+	old, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer old.Close()
+	oldCluster, oldIndex := backupOrigin(old)
+	newCluster, newIndex := backupOrigin(export)
+	switch {
+	case oldCluster == newCluster && oldIndex > newIndex:
+		return fmt.Errorf("it is newer (index %d) than this export (index %d)", oldIndex, newIndex)
+	case oldCluster == newCluster || oldCluster == "":
+		return nil
+	}
+	lost := map[string]bool{}
+	err = cmp.Or(eachKey(old, func(key string) { lost[key] = true }), eachKey(export, func(key string) { delete(lost, key) }))
+	if err == nil && len(lost) > 0 {
+		return fmt.Errorf("it is a backup of cluster %s, and this export of cluster %s lacks %d of its keys", oldCluster, newCluster, len(lost))
+	}
+	return err
+}
+
+var sincePattern = regexp.MustCompile(`"since":\s*"(\w+)-(\d+)"`)
+
+// backupOrigin finds the marker without reading the whole file. The cluster ID is "" if there is none.
+func backupOrigin(f *os.File) (clusterID string, index uint64) {
+	tail := make([]byte, 8<<10) // fits a marker with the longest prefix
+	size, _ := f.Seek(0, io.SeekEnd)
+	n, _ := f.ReadAt(tail, max(0, size-int64(len(tail))))
+	for _, match := range sincePattern.FindAllStringSubmatch(string(tail[:n]), -1) {
+		clusterID = match[1]
+		index, _ = strconv.ParseUint(match[2], 10, 64)
+	}
+	return clusterID, index
+}
+
+// eachKey visits the keys that an import of the file would store.
+func eachKey(f *os.File, visit func(key string)) error {
+	in, err := newValues(io.NewSectionReader(f, 0, math.MaxInt64))
+	for err == nil {
+		var r record
+		if err = in.next(&r); r.Key != "" && r.TTL == 0 {
+			visit(r.Key)
+		}
+	}
+	if err == io.EOF {
+		return nil
+	}
+	return err
+}
+
+// replaceFile replaces a file atomically, so that a failed export leaves the last good backup.
+func replaceFile(path string, write func(*os.File) error) error {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	mode := fs.FileMode(0o600)
+	if old, err := os.Stat(path); err == nil {
+		if mode = old.Mode(); !mode.IsRegular() {
+			return fmt.Errorf("%s is no ordinary file", path)
+		}
+	}
+	dir := filepath.Dir(path)
+	f, err := os.CreateTemp(dir, filepath.Base(path)+".*")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name()) // after the Rename, there is none
+	err = cmp.Or(write(f), f.Chmod(mode), f.Sync())
+	if err = cmp.Or(err, f.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(f.Name(), path); err != nil {
+		return err
+	}
+	if d, err := os.Open(dir); err == nil {
+		_ = d.Sync() // not every network file system can; if it is lost, the old file is there again
+		d.Close()
+	}
+	return nil
+}
