@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/signal"
 	"path"
 	"strconv"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"time"
 
 	"dbdb/cmd/dbdb/cli"
+	"dbdb/cmd/dbdb/internal/supervisor"
 	"dbdb/kvstore/cluster"
 )
 
@@ -61,7 +61,7 @@ type holder struct {
 	index string // of the key while this is its holder
 	ttl   time.Duration
 	until time.Time    // how long it waits for another holder
-	since atomic.Int64 // when that request was sent, as uptime says it
+	since atomic.Int64 // when that request was sent, by supervisor.Now
 	found chan string  // addresses of other nodes: see learnNodes
 }
 
@@ -80,7 +80,7 @@ func lock(ctx context.Context, c *client) error {
 	if c.try && c.wait > 0 {
 		return cli.Misuse(cli.HelpHint, "--try does not wait: use either it or --wait")
 	}
-	p, err := newProgram(command, c.Streams)
+	cmd, err := supervisor.New(command, c.Streams)
 	if err != nil {
 		return err
 	}
@@ -93,13 +93,11 @@ func lock(ctx context.Context, c *client) error {
 	if err := h.acquire(ctx); err != nil {
 		return err
 	}
-	defer p.passOnInterrupt()
-	catchSignals(p.signals)
-	defer close(p.signals)
-	defer signal.Stop(p.signals)
+	cmd.CatchSignals()
+	defer cmd.Close()
 	defer h.release(context.WithoutCancel(ctx))
 	h.learnNodes(ctx)
-	return h.run(ctx, p)
+	return h.run(ctx, cmd)
 }
 
 // acquire waits for the lock.
@@ -108,7 +106,7 @@ func (h *holder) acquire(ctx context.Context) error {
 	mine := h.holds == "" // a value that no other one has
 	value := cmp.Or(h.holds, fmt.Sprintf("%s-%d-%s", name, os.Getpid(), rand.Text()[:6]))
 	for patience := h.newPatience(); ; {
-		sent := uptime()
+		sent := supervisor.Now()
 		a, err := h.take(ctx, value)
 		switch {
 		case ctx.Err() != nil:
@@ -226,13 +224,15 @@ func keyPath(key string) string {
 }
 
 // left is how long the key will certainly stay.
-func (h *holder) left() time.Duration { return time.Duration(h.since.Load()) + h.ttl - uptime() }
+func (h *holder) left() time.Duration {
+	return time.Duration(h.since.Load()) + h.ttl - supervisor.Now()
+}
 
 // renew begins the ttl anew, and returns errLost if there is nothing to renew.
 func (h *holder) renew(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, h.ttl/10)
 	defer cancel()
-	sent := uptime()
+	sent := supervisor.Now()
 	a, err := exchange(ctx, http.MethodPost, h.target, keyPath(h.key)+"?renew=true", nil, h.index)
 	p, _ := a.Problem()
 	switch {
@@ -246,46 +246,43 @@ func (h *holder) renew(ctx context.Context) error {
 	return cmp.Or(err, h.judge(a))
 }
 
-// run runs the command until it ends, or must end because the lock may be lost.
-func (h *holder) run(ctx context.Context, p *program) error {
-	if err := p.start("DBDB_LOCK_INDEX=" + h.index); err != nil {
+// lease leaves the command the second half of the TTL to shut down.
+func (h *holder) lease() supervisor.Lease {
+	renewed := time.Duration(h.since.Load())
+	return supervisor.Lease{TerminateAt: renewed + h.ttl/2, KillAt: renewed + h.ttl - h.ttl/100}
+}
+
+// run renews the lock until the command has ended.
+func (h *holder) run(ctx context.Context, cmd *supervisor.Command) error {
+	if err := cmd.Start(h.lease(), "DBDB_LOCK_INDEX="+h.index); err != nil {
 		return err
 	}
 	running, end := context.WithCancel(context.WithoutCancel(ctx))
-	var watching sync.WaitGroup
-	defer watching.Wait()
+	var renewing sync.WaitGroup
+	defer renewing.Wait()
 	defer end()
-	var why atomic.Pointer[string]
-	stop := func(format string, args ...any) {
-		text := fmt.Sprintf(format, args...)
-		if why.CompareAndSwap(nil, &text) {
-			fmt.Fprintf(h.Err, "dbdb: %s: the command must end\n", text)
-		}
-	}
-	watching.Go(func() { // it renews
+	var lost atomic.Bool
+	renewing.Go(func() {
 		for cluster.Pause(running, min(h.ttl/10, time.Second)) {
 			if h.renew(running) == errLost && running.Err() == nil {
-				stop("the lock %q was lost", h.key)
-				p.kill()
+				lost.Store(true)
+				cmd.Kill() // first, because stderr may block
+				fmt.Fprintf(h.Err, "dbdb: the lock %q was lost: the command must end\n", h.key)
 				return
 			}
+			cmd.SetLease(h.lease())
 		}
 	})
-	watching.Go(func() { // and looks at the clock, also while a renewal hangs
-		for cluster.Pause(running, h.ttl/200) {
-			switch left := h.left(); {
-			case left <= h.ttl/100:
-				stop("no node renewed the lock %q", h.key)
-				p.kill()
-			case left <= h.ttl/2 && why.Load() == nil:
-				stop("no node has renewed the lock %q for %v", h.key, h.ttl/2)
-				p.terminate()
-			}
+	defer context.AfterFunc(ctx, cmd.Terminate)()
+	code := cmd.Wait(func(e supervisor.Event) {
+		if e.Unkillable != 0 {
+			fmt.Fprintf(h.Err, "dbdb: not permitted to kill process %d, which runs on without the lock: run dbdb lock as its user\n", e.Unkillable)
+		}
+		if e.Expiring && !lost.Swap(true) {
+			fmt.Fprintf(h.Err, "dbdb: no node has renewed the lock %q for %v: the command must end\n", h.key, h.ttl/2)
 		}
 	})
-	defer context.AfterFunc(ctx, p.terminate)()
-	code := p.wait()
-	if why.Load() != nil {
+	if lost.Load() {
 		code = exitLost
 	}
 	return cli.Ended(code)

@@ -181,3 +181,24 @@ func TestLockAsksNoNodeOfAnotherCluster(t *testing.T) {
 	h.nextNode()
 	assert.Equal(t, []string{"tunnel:8221", ours}, h.nodes)
 }
+
+func TestSameValueDoesNotShareTheLock(t *testing.T) {
+	env := []string{"DBDB_HTTP=" + newNode(t)}
+	runOnce(t, env, "set", "--ttl", "1h", "job", "web3")
+	code, _, errs := runOnce(t, env, "lock", "--try", "--value", "web3", "job", "true")
+	assert.Equal(t, exitHeld, code, errs)
+}
+
+func TestFormerHolderDoesNotReleaseItsSuccessorsLock(t *testing.T) {
+	env := []string{"DBDB_HTTP=" + newNode(t)}
+	var out syncBuffer
+	ended := make(chan int, 1)
+	go func() {
+		ended <- run(t.Context(), []string{"lock", "--ttl", "1m", "job", "sh", "-c", "echo runs; exec sleep 60"}, env, nil, &out, io.Discard)
+	}()
+	eventually(t, "the command runs", func() bool { return out.String() == "runs\n" })
+	runOnce(t, env, "set", "--ttl", "1h", "job", "successor")
+	assert.Equal(t, exitLost, <-ended)
+	_, value, _ := runOnce(t, env, "get", "job")
+	assert.Contains(t, value, "successor")
+}

@@ -1,0 +1,196 @@
+package supervisor
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/signal"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"dbdb/cmd/dbdb/cli"
+)
+
+const (
+	guardName       = "dbdb: guard"          // the argv[0] that makes this binary a guard
+	tick            = 25 * time.Millisecond  // the lease is polled, because timers stop while the machine sleeps
+	relayTime       = 200 * time.Millisecond // for sudo to relay SIGTERM
+	maxScanInterval = 5 * time.Second
+)
+
+func init() {
+	if os.Args[0] == guardName {
+		fd, _ := strconv.Atoi(os.Args[1])
+		syscall.CloseOnExec(fd)
+		os.Exit(runGuard(os.NewFile(uintptr(fd), "holder")))
+	}
+}
+
+// guard is the command's parent. It never prints while the command runs, because stderr may block.
+type guard struct {
+	events      *json.Encoder
+	watchdog    watchdog
+	holderGroup int
+	pid         int // of the command; 0 once it has been reaped
+	status      syscall.WaitStatus
+	sent        map[syscall.Signal]bool
+}
+
+func runGuard(conn *os.File) int {
+	catchSignals(make(chan os.Signal)) // a service manager signals all of its processes
+	adoptOrphans()
+	g := &guard{events: json.NewEncoder(conn), watchdog: startWatchdog(conn), holderGroup: groupOf(os.Getppid()), sent: map[syscall.Signal]bool{}}
+	defer g.watchdog.stop()
+	requests := make(chan request)
+	go func() {
+		defer close(requests)
+		var r request
+		for in := json.NewDecoder(conn); in.Decode(&r) == nil; {
+			requests <- r
+		}
+	}()
+	first, ok := <-requests
+	if !ok || Now() >= first.Lease.TerminateAt {
+		_ = g.events.Encode(Event{Expiring: true})
+		return 1
+	}
+	argv := strings.Split(string(first.Argv), "\x00")
+	if err := g.start(argv[0], argv[1:]); err != nil {
+		return cli.Report(startError(argv[1:], fmt.Errorf("%s: %w", argv[1], err)), os.Stderr)
+	}
+	if !g.supervise(first.Lease, requests) {
+		g.kill()
+	}
+	return exitCode(g.status)
+}
+
+func (g *guard) start(path string, args []string) (err error) {
+	attr := &syscall.ProcAttr{Env: os.Environ(), Files: []uintptr{0, 1, 2}, Sys: &syscall.SysProcAttr{Setpgid: true}}
+	dieWithParent(attr.Sys)
+	if terminal, err := os.Open("/dev/tty"); err == nil { // only one group may read it, so join the pipeline's
+		_ = terminal.Close()
+		attr.Sys.Pgid = g.holderGroup
+	}
+	g.pid, err = syscall.ForkExec(path, args, attr)
+	if err == syscall.ENOEXEC { // a script without a #! line
+		g.pid, err = syscall.ForkExec("/bin/sh", append([]string{"sh", path}, args[1:]...), attr)
+	}
+	return err
+}
+
+// supervise returns true when the command has finished, or false when it must be killed.
+func (g *guard) supervise(lease Lease, requests <-chan request) bool {
+	exits := make(chan os.Signal, 1)
+	signal.Notify(exits, syscall.SIGCHLD)
+	g.watchdog.watch([]int{-g.pid, g.pid})
+	var nextScan time.Duration
+	for expiring := false; ; {
+		if now := Now(); now >= nextScan {
+			g.watchdog.watch(targets(g.processes(), g.holderGroup))
+			nextScan = now + min(200*(Now()-now), maxScanInterval) // scanning takes 0.5% of a core
+		}
+		now := Now()
+		if now >= lease.TerminateAt && !expiring {
+			expiring = true
+			g.forward(request{Signal: syscall.SIGTERM})
+			_ = g.events.Encode(Event{Expiring: true})
+		}
+		if now >= lease.KillAt {
+			return false
+		}
+		if g.reap(); g.pid == 0 && g.drain() {
+			return true
+		}
+		if g.pid == 0 {
+			exits = nil // where scanning runs ps, each scan would trigger the next
+		}
+		select {
+		case r, ok := <-requests:
+			switch {
+			case !ok || r.Signal == syscall.SIGKILL:
+				return false
+			case r.Signal != 0:
+				g.forward(r)
+			default:
+				lease = r.Lease
+			}
+		case <-exits:
+		case <-time.After(tick):
+		}
+	}
+}
+
+func (g *guard) forward(r request) {
+	g.sent[r.Signal] = true
+	switch r.Signal {
+	case syscall.SIGTERM:
+		g.signal(g.processes(), r.Signal)
+	case syscall.SIGINT, syscall.SIGQUIT: // the terminal misses programs with their own group, such as timeout
+		skip := func(pid int) bool { return !inSession(pid) || r.Foreground && groupOf(pid) == g.holderGroup }
+		g.signal(slices.DeleteFunc(g.processes(), skip), r.Signal)
+	default: // usually a request to reload, meant for the command alone
+		if g.pid != 0 {
+			_ = syscall.Kill(g.pid, r.Signal)
+		}
+	}
+}
+
+// drain terminates what an aborted command has left behind, and reports whether the lock may be released.
+func (g *guard) drain() bool {
+	cause := syscall.Signal(exitCode(g.status) - 128) // a wrapper script reports a signal in its exit code
+	switch {
+	case g.sent[syscall.SIGTERM]:
+	case cause == syscall.SIGINT: // do not disturb processes that are cleaning up after Ctrl-C
+		g.signal(slices.DeleteFunc(g.processes(), inSession), syscall.SIGTERM)
+	case g.status.Signaled(), cause == syscall.SIGHUP, cause == syscall.SIGKILL, cause == syscall.SIGTERM:
+		g.signal(g.processes(), syscall.SIGTERM)
+	default: // a normal exit, which daemons survive
+		return len(g.sent) == 0 || !slices.ContainsFunc(g.processes(), inSession)
+	}
+	g.sent[syscall.SIGTERM] = true
+	return len(g.processes()) == 0
+}
+
+// kill returns when no descendant is left.
+func (g *guard) kill() {
+	if pids := g.processes(); slices.ContainsFunc(pids, isUnkillable) {
+		g.signal(pids, syscall.SIGTERM) // only sudo can reach its command, and it cannot relay SIGKILL
+		time.Sleep(relayTime)
+	}
+	reported := false
+	for pids := g.processes(); len(pids) > 0; pids = g.processes() {
+		g.signal(pids, syscall.SIGKILL)
+		time.Sleep(tick)
+		g.reap()
+		if k := slices.IndexFunc(pids, isUnkillable); k >= 0 && !reported {
+			reported = true
+			_ = g.events.Encode(Event{Unkillable: pids[k]})
+		}
+	}
+}
+
+// reap collects exited children. It never runs during a scan, which could then miss a process being reparented.
+func (g *guard) reap() {
+	for {
+		var status syscall.WaitStatus
+		switch pid, _ := syscall.Wait4(-1, &status, syscall.WNOHANG, nil); {
+		case pid <= 0:
+			return
+		case pid == g.pid:
+			g.pid, g.status = 0, status
+		case pid == g.watchdog.pid:
+			g.watchdog.pid = 0
+		}
+	}
+}
+
+// processes lists the command and its descendants.
+func (g *guard) processes() []int {
+	pids := append([]int{g.pid}, descendants()...) // the command is known even if the scan fails
+	return slices.DeleteFunc(pids, func(pid int) bool { return pid == 0 || pid == g.watchdog.pid })
+}
+
+func (g *guard) signal(pids []int, s syscall.Signal) { signalAll(targets(pids, g.holderGroup), s) }

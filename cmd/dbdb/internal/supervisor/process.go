@@ -1,0 +1,60 @@
+package supervisor
+
+import (
+	"slices"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// targets converts PIDs to arguments for kill(2). It prefers process groups, which include children forked since
+// the scan, except for the holder's group, which may contain unrelated processes.
+func targets(pids []int, holderGroup int) (result []int) {
+	for _, pid := range pids {
+		if group := groupOf(pid); group > 1 && group != holderGroup {
+			pid = -group
+		}
+		if !slices.Contains(result, pid) {
+			result = append(result, pid)
+		}
+	}
+	return result
+}
+
+func signalAll(targets []int, s syscall.Signal) {
+	for _, target := range targets {
+		_ = syscall.Kill(target, s)
+		_ = syscall.Kill(target, syscall.SIGCONT) // a stopped process cannot handle it
+	}
+}
+
+func groupOf(pid int) int {
+	group, _ := unix.Getpgid(pid)
+	return group
+}
+
+// inSession is false after setsid, which daemons, su -c and sudo call.
+func inSession(pid int) bool {
+	own, _ := unix.Getsid(0)
+	session, _ := unix.Getsid(pid)
+	return session == own
+}
+
+func isUnkillable(pid int) bool { return syscall.Kill(pid, 0) == syscall.EPERM }
+
+func exitCode(status syscall.WaitStatus) int {
+	if status.Signaled() {
+		return 128 + int(status.Signal())
+	}
+	return status.ExitStatus()
+}
+
+// walk lists the descendants of a process, parents first. It consumes children, so a reused PID cannot cause a loop.
+func walk(root int, children map[int][]int) []int {
+	pids := []int{root}
+	for k := 0; k < len(pids); k++ {
+		pids = append(pids, children[pids[k]]...)
+		delete(children, pids[k])
+	}
+	return pids[1:]
+}

@@ -1,0 +1,166 @@
+// Package supervisor runs a command under a lease, and ends it and its descendants before the lease expires.
+//
+// The holder (this file) renews the lease and forwards signals. Its child, the guard (guard.go), runs the command
+// and enforces the lease even if the holder is blocked, stopped or killed. A watchdog (watchdog.go) kills the
+// command if the guard is killed too.
+package supervisor
+
+import (
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"os/exec"
+	"os/signal"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"dbdb/cmd/dbdb/cli"
+
+	"golang.org/x/sys/unix"
+)
+
+// Command is the holder's handle on a supervised command.
+type Command struct {
+	guard       *exec.Cmd
+	conn        *os.File // socket to the guard
+	signals     chan os.Signal
+	interrupted atomic.Bool
+}
+
+// New looks up the program args[0] without starting it.
+func New(args []string, s cli.Streams) (*Command, error) {
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = s.In, s.Out, s.Err
+	return &Command{guard: cmd, signals: make(chan os.Signal, 16)}, startError(args, cmd.Err)
+}
+
+// startError gives an error the exit code that shells use for it.
+func startError(command []string, err error) error {
+	isMissing := errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist)
+	switch {
+	case err == nil:
+		return nil
+	case isMissing && len(command) == 1 && strings.Contains(command[0], " "): // flock -c and consul lock take a line
+		return cli.Exit(127, "there is no program %q: write sh -c before it, and a shell runs the line", command[0])
+	case isMissing:
+		return cli.Exit(127, "cannot run the command: %w", err)
+	}
+	return cli.Exit(126, "cannot run the command: %w", err)
+}
+
+// CatchSignals queues this process's signals for the command, until Close.
+func (c *Command) CatchSignals() { catchSignals(c.signals) }
+
+// Start runs the command with one additional environment variable, given as NAME=value.
+func (c *Command) Start(lease Lease, variable string) error {
+	// The guard inherits fds[1] as it is. ExtraFiles would replace a descriptor meant for the command, as in 3>log.
+	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		return err
+	}
+	syscall.CloseOnExec(fds[0])
+	c.conn = os.NewFile(uintptr(fds[0]), "guard")
+	adoptOrphans() // in case the guard is killed
+	cmd := c.guard
+	argv := cmd.Path + "\x00" + strings.Join(cmd.Args, "\x00")
+	cmd.Args = []string{guardName, strconv.Itoa(fds[1])} // pkill -f <command> must not match the guard
+	cmd.Path = "/proc/self/exe"                          // valid even if an upgrade has replaced the file
+	if _, err := os.Stat(cmd.Path); err != nil {
+		cmd.Path, _ = os.Executable()
+	}
+	cmd.Env = append(os.Environ(), variable)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // signals to the holder's group must miss the guard
+	err = cmd.Start()
+	_ = syscall.Close(fds[1])
+	if err != nil {
+		return startError(cmd.Args, err)
+	}
+	c.send(request{Argv: []byte(argv), Lease: lease})
+	go c.forwardSignals()
+	return nil
+}
+
+// Wait reports events until the command has ended, and returns its exit code as a shell would.
+func (c *Command) Wait(report func(Event)) int {
+	var reporting sync.WaitGroup // report may block on stderr
+	defer reporting.Wait()
+	reporting.Go(func() {
+		var event Event
+		for events := json.NewDecoder(c.conn); events.Decode(&event) == nil; {
+			report(event)
+		}
+	})
+	_ = c.guard.Wait() // the status has the details
+	status := c.guard.ProcessState.Sys().(syscall.WaitStatus)
+	for status.Signaled() && len(descendants()) > 0 { // the guard was killed
+		signalAll(targets(descendants(), syscall.Getpgrp()), syscall.SIGKILL)
+		_, _ = syscall.Wait4(-1, nil, 0, nil)
+	}
+	return exitCode(status)
+}
+
+// SetLease replaces the command's deadlines.
+func (c *Command) SetLease(lease Lease) { c.send(request{Lease: lease}) }
+
+// Terminate sends SIGTERM to the command and its descendants.
+func (c *Command) Terminate() { c.send(request{Signal: syscall.SIGTERM}) }
+
+// Kill sends SIGKILL to the command and its descendants.
+func (c *Command) Kill() { c.send(request{Signal: syscall.SIGKILL}) }
+
+func (c *Command) send(r request) {
+	_ = c.guard.Process.Signal(syscall.SIGCONT) // a stopped guard enforces nothing
+	_ = json.NewEncoder(c.conn).Encode(r)       // Wait handles a guard that is gone
+}
+
+// catchSignals sends the signals that would end or pause this process to a channel, except those that it
+// ignores, as under nohup.
+func catchSignals(to chan os.Signal) {
+	for _, s := range []os.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGTSTP} {
+		if !signal.Ignored(s) {
+			signal.Reset(s) // main would end this process at the second one, and timeout sends two
+			signal.Notify(to, s)
+		}
+	}
+}
+
+func (c *Command) forwardSignals() {
+	for s := range c.signals {
+		switch s {
+		case syscall.SIGTSTP: // a suspended command would keep the lock
+			_ = syscall.Kill(0, syscall.SIGCONT)
+			continue
+		case syscall.SIGINT:
+			c.interrupted.Store(true)
+		}
+		c.send(request{Signal: s.(syscall.Signal), Foreground: isInForeground()})
+	}
+}
+
+func isInForeground() bool {
+	terminal, err := os.Open("/dev/tty")
+	if err != nil {
+		return false
+	}
+	defer terminal.Close()
+	group, err := unix.IoctlGetInt(int(terminal.Fd()), unix.TIOCGPGRP)
+	return err == nil && group == syscall.Getpgrp()
+}
+
+// Close stops catching signals. If SIGINT ended the command, it ends this process the same way: otherwise a
+// calling script would continue after Ctrl-C.
+func (c *Command) Close() {
+	signal.Stop(c.signals)
+	close(c.signals)
+	_ = c.conn.Close()
+	if c.interrupted.Load() && c.guard.ProcessState.ExitCode() == 128+int(syscall.SIGINT) {
+		signal.Reset(syscall.SIGINT)
+		_ = syscall.Kill(os.Getpid(), syscall.SIGINT)
+		time.Sleep(time.Second)
+	}
+}
