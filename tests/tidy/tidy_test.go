@@ -124,8 +124,10 @@ var mayImport = map[string][]string{
 	"httpapi/webpage":         {},
 	"httpapi":                 {"httpapi/fastpath", "httpapi/webpage", "kvstore", "kvstore/cluster", "kvstore/cluster/history", "raft"},
 	"cmd/dbdb/cli":            {},
-	"cmd/dbdb/client":         {"cmd/dbdb/cli", "kvstore", "kvstore/cluster", "kvstore/cluster/history", "raft"},
+	"cmd/dbdb/client":         {"cmd/dbdb/cli", "cmd/dbdb/internal/supervisor", "kvstore", "kvstore/cluster", "kvstore/cluster/history", "raft"},
 	"cmd/dbdb":                {"cmd/dbdb/cli", "cmd/dbdb/client", "httpapi", "kvstore", "kvstore/cluster", "kvstore/cluster/history", "raft", "raft/node", "raft/wal", "rpc"},
+
+	"cmd/dbdb/internal/supervisor": {"cmd/dbdb/cli"},
 
 	"tests/simdisk":         {"raft/wal"},
 	"tests/ports":           {},
