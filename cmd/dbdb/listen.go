@@ -13,13 +13,18 @@ import (
 
 // listen opens both ports of a node.
 func listen(o options) (raft, http net.Listener, err error) {
+	clients, err := maxClients()
+	if err != nil {
+		return nil, nil, err
+	}
 	if http, err = listenOn(o.bind, o.httpPort, "HTTP"); err != nil {
 		return nil, nil, err
 	}
 	if raft, err = listenOn(o.bind, o.raftPort, "Raft"); err != nil {
 		http.Close()
+		return nil, nil, err
 	}
-	return raft, http, err
+	return raft, &drainingListener{TCPListener: http.(*net.TCPListener), maxHeld: clients / 2}, nil
 }
 
 func listenOn(host string, port int, what string) (net.Listener, error) {

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"net"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func listenLocally(t *testing.T) (raftPort net.Listener, httpPort *drainingListener) {
+	raftPort, l, err := listen(options{bind: "127.0.0.1"})
+	require.NoError(t, err)
+	t.Cleanup(func() {
+		raftPort.Close()
+		l.Close()
+	})
+	return raftPort, l.(*drainingListener)
+}
+
+// acceptAll counts the connections that a closed listener still returns.
+func acceptAll(t *testing.T, l net.Listener) (count int) {
+	for ; ; count++ {
+		conn, err := l.Accept()
+		if err != nil {
+			require.ErrorIs(t, err, net.ErrClosed)
+			return count
+		}
+		conn.Close()
+	}
+}
+
+// On a busy machine, the server may not call Accept until after Close.
+func TestQueuedConnectionsSurviveClose(t *testing.T) {
+	_, l := listenLocally(t)
+	for range 5 {
+		connect(t, l.Addr().String())
+	}
+	require.NoError(t, l.Close())
+	assert.Equal(t, 5, acceptAll(t, l))
+}
+
+func TestDrainLimitsItsFileDescriptors(t *testing.T) {
+	_, l := listenLocally(t)
+	l.maxHeld = 2
+	for range 5 {
+		connect(t, l.Addr().String())
+	}
+	require.NoError(t, l.Close())
+	assert.Equal(t, 2, acceptAll(t, l))
+}
+
+func TestDrainEndsWhileConnectionsKeepArriving(t *testing.T) {
+	t.Parallel()
+	_, l := listenLocally(t)
+	go l.Close()
+	for {
+		conn, err := net.Dial("tcp", l.Addr().String())
+		if err != nil {
+			break
+		}
+		conn.Close()
+		time.Sleep(acceptPoll / 2)
+	}
+	assert.Less(t, acceptAll(t, l), l.maxHeld)
+}
+
+// Members connect to the Raft port of a node that is still joining. It must be able to exit.
+func TestPortThatWasNeverServedCloses(t *testing.T) {
+	l, _ := listenLocally(t)
+	connect(t, l.Addr().String())
+	require.NoError(t, l.Close())
+	assert.Zero(t, acceptAll(t, l))
+}
