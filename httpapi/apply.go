@@ -11,8 +11,7 @@ import (
 // apply answers POST /apply: {"op":"set","key":…,"value":…} or {"op":"del","key":…}, or a list.
 // It checks the whole command first: every server must be able to apply what is in the log.
 func (s *Server) apply(w http.ResponseWriter, r *http.Request) error {
-	params, err := parseQuery(r.URL.RawQuery, "redirect")
-	if err != nil {
+	if _, err := parseQuery(r.URL.RawQuery); err != nil {
 		return err
 	}
 	body, err := s.body(w, r)
@@ -29,11 +28,6 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request) error {
 	cmd, err := kvstore.Encode(kvstore.Command{Operations: operations})
 	if err != nil {
 		return err
-	}
-	if params["redirect"] == "1" {
-		if sent, err := s.redirect(w, r); sent || err != nil {
-			return err
-		}
 	}
 	if _, err := s.change(w, r, cmd, operations); err != nil {
 		return err

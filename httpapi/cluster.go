@@ -4,7 +4,6 @@ import (
 	"net/http"
 
 	"dbdb/kvstore/cluster"
-	"dbdb/raft"
 )
 
 // What an operator, or a node that joins, asks about the cluster.
@@ -13,7 +12,7 @@ import (
 const memberPath = "/v1/members/"
 
 // asJSON answers each request with what ask returns.
-func asJSON[T any](ask func() (T, error)) func(http.ResponseWriter, *http.Request) error {
+func asJSON[T any](ask func() (T, error)) handler {
 	return func(w http.ResponseWriter, _ *http.Request) error {
 		v, err := ask()
 		return replyWith(w, v, err)
@@ -55,17 +54,6 @@ func (s *Server) report(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return replyWith(w, s.cluster.Report(), nil)
-}
-
-// redirect answers with the leader's address, unless this node leads.
-func (s *Server) redirect(w http.ResponseWriter, r *http.Request) (sent bool, err error) {
-	return cluster.WithLeader(r.Context(), s.cluster, func(leader raft.Member, here bool) (bool, error) {
-		if !here {
-			w.Header().Set("Location", s.scheme+leader.HTTPAddr+r.URL.Path)
-			w.WriteHeader(http.StatusTemporaryRedirect)
-		}
-		return !here, nil
-	})
 }
 
 // transfer answers POST /v1/leader/transfer: the leader hands over to the member in ?to= or

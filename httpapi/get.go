@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	"dbdb/kvstore"
@@ -26,13 +27,16 @@ func (s *Server) get(w http.ResponseWriter, r *http.Request) error {
 	if params["key"] == "" {
 		return missingKey.Because("the key is missing or empty: GET /get?key=x")
 	}
-	e, _, err := s.read(w, r, params["key"], params["consistency"] == "stale")
+	e, found, err := s.read(w, r, params["key"], params["consistency"] == "stale")
 	if err != nil {
 		return err
 	}
 	if !utf8.ValidString(e.Value) {
 		path := url.URL{Path: keyPath + params["key"]}
 		return notText.Because("the value is not UTF-8; GET %s has its bytes", path.EscapedPath())
+	}
+	if found && replyNotModified(w, r, e.Index) {
+		return nil
 	}
 	replyData(w, e.Value)
 	return nil
@@ -43,12 +47,7 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, key string, stale 
 	if len(key) > kvstore.MaxKeyBytes {
 		return e, false, kvstore.ErrKeyTooLarge
 	}
-	if stale {
-		err = s.cluster.Readable(r.Context(), true)
-	} else {
-		err = s.cluster.Read(r.Context())
-	}
-	if err != nil {
+	if err := s.cluster.ClientRead(r.Context(), stale); err != nil {
 		return e, false, err
 	}
 	info := s.backend.Info() // before the read, so that the value is at least as new as Dbdb-Applied
@@ -69,6 +68,19 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, key string, stale 
 		h["Dbdb-Ttl"] = []string{strconv.Itoa(e.TTL)}
 	}
 	return e, found, nil
+}
+
+// replyNotModified answers 304 if If-None-Match matches the key's index, and reports whether it did.
+// The comparison is weak (RFC 9110 §13.1.2).
+func replyNotModified(w http.ResponseWriter, r *http.Request, index raft.Index) bool {
+	for _, tags := range r.Header["If-None-Match"] {
+		if tags == "*" || strings.Contains(tags, `"`+decimal(index)+`"`) { // a tag cannot contain a quote
+			w.Header()["Cache-Control"] = noStore
+			w.WriteHeader(http.StatusNotModified)
+			return true
+		}
+	}
+	return false
 }
 
 // replyData answers {"data":value}. It encodes a large value twice, first for its length:

@@ -41,6 +41,9 @@ func (s *Server) getValue(w http.ResponseWriter, r *http.Request) error {
 	if !found {
 		return unknownKey.Because("there is no key %q", cluster.Shorten(key))
 	}
+	if replyNotModified(w, r, e.Index) {
+		return nil
+	}
 	value, contentType := e.Value, textType
 	if !utf8.ValidString(value) {
 		contentType = bytesType

@@ -80,7 +80,7 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) error {
 	if q.limit == 0 {
 		defer s.lists.Release(1)
 	}
-	if err := s.cluster.Readable(r.Context(), q.stale); err != nil {
+	if err := s.cluster.ClientRead(r.Context(), q.stale); err != nil {
 		return err
 	}
 	entries, at := s.store.List(q.prefix, q.after)

@@ -83,8 +83,10 @@ type Server struct {
 	http       fastpath.Server
 }
 
-// byMethod has functions that answer a request, or return why not.
-type byMethod map[string]func(http.ResponseWriter, *http.Request) error
+// handler answers a request, or returns the error to answer with.
+type handler func(http.ResponseWriter, *http.Request) error
+
+type byMethod map[string]handler
 
 // New returns a Server. It is an http.Handler; Serve gives it connections.
 func New(o Options) *Server {
@@ -113,23 +115,27 @@ func New(o Options) *Server {
 		}
 	}
 	s.routes = map[string]byMethod{
-		"/apply":              {"POST": s.apply},
-		"/get":                {"GET": s.get},
+		"/apply":              {"POST": s.redirectable(s.apply)},
+		"/get":                {"GET": s.redirectable(s.get)},
 		"/join":               {"GET": asJSON(s.cluster.Invite), "POST": s.refuseOldJoin},
-		listPath:              {"GET": s.list},
+		listPath:              {"GET": s.redirectable(s.list)},
 		"/v1/status":          {"GET": s.status},
 		"/v1/cluster":         {"GET": s.report},
 		"/v1/members":         {"GET": asJSON(s.cluster.Members)},
-		"/v1/leader/transfer": {"POST": s.transfer},
+		"/v1/leader/transfer": {"POST": s.redirectable(s.transfer)},
 		"/metrics":            {"GET": s.metrics},
 		"/healthz":            {"GET": s.healthz},
 		"/readyz":             {"GET": s.readyz},
-		memberPath + "{name}": {"DELETE": s.removeMember},
-		keyPath + "{key}":     {"GET": s.getValue, "PUT": s.putValue, "POST": s.renewKey, "DELETE": s.deleteKey},
+		memberPath + "{name}": {"DELETE": s.redirectable(s.removeMember)},
+		keyPath + "{key}": {
+			"GET": s.redirectable(s.getValue), "PUT": s.redirectable(s.putValue),
+			"POST": s.redirectable(s.renewKey), "DELETE": s.redirectable(s.deleteKey),
+		},
 	}
 	s.http.Unusual = []string{listPath, "/"}
 	s.http.Server = http.Server{
-		Handler:           s,
+		Handler:           http.HandlerFunc(s.serveAccepted),
+		ConnContext:       withConn,
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       transferTimeout,
 		WriteTimeout:      2 * transferTimeout, // net/http starts it before the body arrives
@@ -184,6 +190,13 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) route(w http.ResponseWriter, r *http.Request) error {
+	if r.Method == http.MethodOptions && r.URL.Path == "/" { // haproxy's default health check
+		w.Header().Set("Allow", "GET, HEAD, OPTIONS")
+		if err := s.refuseForeignHost(r); err != nil {
+			return err
+		}
+		return s.readyz(w, r)
+	}
 	if err := s.refuseUnknown(w, r); err != nil {
 		return err
 	}
@@ -227,8 +240,9 @@ func (s *Server) refuseUnknown(w http.ResponseWriter, r *http.Request) error {
 	if s.accepts == nil || r.URL.Path == "/healthz" || r.URL.Path == "/readyz" {
 		return nil
 	}
-	token, isBearer := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	if !isBearer {
+	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	token = strings.TrimLeft(token, " ")
+	if !strings.EqualFold(scheme, "Bearer") { // RFC 9110 §11.1
 		_, token, _ = r.BasicAuth()
 	}
 	if s.accepts(token) {

@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"log"
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -21,9 +19,6 @@ import (
 const (
 	// maxRequestBytes is the size of the largest simple request, with its body.
 	maxRequestBytes = 8 << 10
-	// watchAfter is how long a handler may run before its connection is watched for a client
-	// that hangs up. Nearly all requests are answered sooner.
-	watchAfter = 50 * time.Millisecond
 	// deadlineSlack is how early a connection may time out: a request moves a deadline only
 	// if that moves it by more.
 	deadlineSlack = time.Second
@@ -44,14 +39,11 @@ type conn struct {
 	url     url.URL
 	body    bytes.Reader
 
-	watcher *time.Timer   // runs watch
-	watched chan struct{} // receives when watch has returned
-
 	readDeadline, writeDeadline time.Time
 }
 
 func newConn(s *Server, accepted net.Conn) *conn {
-	c := &conn{Conn: accepted, server: s, buf: make([]byte, 0, maxRequestBytes), watched: make(chan struct{}, 1)}
+	c := &conn{Conn: accepted, server: s, buf: make([]byte, 0, maxRequestBytes)}
 	c.undecided.Store(true)
 	ctx, cancel := context.WithCancel(context.Background())
 	c.cancel = cancel
@@ -59,8 +51,6 @@ func newConn(s *Server, accepted net.Conn) *conn {
 		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, URL: &c.url, Body: io.NopCloser(&c.body), Header: http.Header{},
 		RemoteAddr: accepted.RemoteAddr().String(),
 	}).WithContext(ctx)
-	c.watcher = time.AfterFunc(time.Hour, c.watch)
-	c.watcher.Stop()
 	return c
 }
 
@@ -151,6 +141,9 @@ type resumed struct {
 	decide context.CancelFunc // see leave
 }
 
+// NetConn returns the connection that the listener accepted, for use in Server.ConnContext.
+func (c resumed) NetConn() net.Conn { return c.Conn }
+
 func (c resumed) Read(p []byte) (int, error) { return c.in.Read(p) }
 
 func (c resumed) Write(p []byte) (int, error) {
@@ -185,8 +178,6 @@ func (c *conn) answer(r simpleRequest) bool {
 
 // handle reports whether the handler returned. A panic ends the connection, as in net/http.
 func (c *conn) handle(w http.ResponseWriter) (returned bool) {
-	c.watcher.Reset(watchAfter)
-	defer c.endWatch()
 	defer func() {
 		if p := recover(); p != nil && p != http.ErrAbortHandler {
 			cmp.Or(c.server.ErrorLog, log.Default()).Printf("panic serving %v: %v\n%s", c.RemoteAddr(), p, debug.Stack())
@@ -194,27 +185,4 @@ func (c *conn) handle(w http.ResponseWriter) (returned bool) {
 	}()
 	c.server.Handler.ServeHTTP(w, c.request)
 	return true
-}
-
-// watch cancels the request if the client hangs up. Without it, a write that no client
-// waits for would occupy a connection for seconds.
-func (c *conn) watch() {
-	defer func() { c.watched <- struct{}{} }()
-	if len(c.buf) == cap(c.buf) {
-		return
-	}
-	n, err := c.Read(c.buf[len(c.buf) : len(c.buf)+1]) // of the next request
-	c.buf = c.buf[:len(c.buf)+n]
-	if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
-		c.cancel()
-	}
-}
-
-func (c *conn) endWatch() {
-	if c.watcher.Stop() {
-		return
-	}
-	c.readDeadline = time.Unix(1, 0) // ends the Read
-	_ = c.SetReadDeadline(c.readDeadline)
-	<-c.watched
 }

@@ -139,7 +139,7 @@ func TestAnswerThatTheClientDoesNotReadTimesOut(t *testing.T) {
 }
 
 func TestConnectionStaysAfterSlowRequests(t *testing.T) {
-	run(t, func(http.ResponseWriter, *http.Request) { time.Sleep(2 * watchAfter) }, func(c *client) {
+	run(t, func(http.ResponseWriter, *http.Request) { time.Sleep(100 * time.Millisecond) }, func(c *client) {
 		for range 3 {
 			c.send(simpleGet)
 			c.receive()
@@ -148,10 +148,9 @@ func TestConnectionStaysAfterSlowRequests(t *testing.T) {
 	})
 }
 
-// While a handler runs, its connection is watched for one more byte.
 func TestSlowRequestMayFillTheBuffer(t *testing.T) {
 	for moved, size := range []int{maxRequestBytes, maxRequestBytes + 1} {
-		run(t, func(http.ResponseWriter, *http.Request) { time.Sleep(2 * watchAfter) }, func(c *client) {
+		run(t, func(http.ResponseWriter, *http.Request) { time.Sleep(100 * time.Millisecond) }, func(c *client) {
 			request := "POST /x HTTP/1.1\r\nHost: h\r\nContent-Length: 8000\r\n\r\n" + strings.Repeat("v", 8000)
 			c.send(strings.Replace(request, "x", strings.Repeat("x", size-len(request)+1), 1))
 			c.receive()
@@ -189,7 +188,7 @@ func TestNextRequestMayArriveDuringASlowOne(t *testing.T) {
 		assert.NoError(t, r.Context().Err())
 	}, func(c *client) {
 		c.send(simplePost)
-		time.Sleep(2 * watchAfter)
+		time.Sleep(100 * time.Millisecond)
 		go func() { _, _ = io.WriteString(c, simpleGet) }()
 		c.receive()
 		c.receive()
@@ -197,20 +196,8 @@ func TestNextRequestMayArriveDuringASlowOne(t *testing.T) {
 	})
 }
 
-// untilCanceled is a handler that waits for its client to hang up.
+// untilCanceled is a handler that waits for the end of its context.
 func untilCanceled(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
-
-func TestClientThatHangsUpCancelsItsRequest(t *testing.T) {
-	run(t, untilCanceled, func(c *client) {
-		c.send(simplePost)
-		time.Sleep(time.Second)
-		c.Close()
-		synctest.Wait() // for the handler: the end of the test would cancel the request
-		c.server.mu.Lock()
-		defer c.server.mu.Unlock()
-		assert.Empty(t, c.server.conns)
-	})
-}
 
 func TestPanicClosesOnlyItsConnection(t *testing.T) {
 	run(t, func(http.ResponseWriter, *http.Request) { panic("a bug") }, func(c *client) {

@@ -41,6 +41,13 @@ func echo(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler)
 	case "/close":
 		h.Set("Connection", "close")
+	case "/204":
+		w.WriteHeader(http.StatusNoContent)
+		return
+	case "/304":
+		h.Del("Content-Type")
+		w.WriteHeader(http.StatusNotModified)
+		return
 	case "/empty":
 		w.WriteHeader(http.StatusTeapot)
 		return
@@ -80,6 +87,8 @@ func FuzzServer(f *testing.F) {
 		"GET /close HTTP/1.1\r\nHost: x\r\n\r\n" + post,
 		"GET /empty HTTP/1.1\r\nHost: x\r\n\r\n" + post,
 		post + "\r\n" + get,
+		"GET /204 HTTP/1.1\r\nHost: x\r\n\r\n" + post,
+		"GET /304 HTTP/1.1\r\nHost: x\r\n\r\n" + post,
 		post + "xy",
 	} {
 		f.Add([]byte(data))

@@ -77,7 +77,8 @@ func (w *response) appendHead(stopping bool) {
 	w.out.WriteString("HTTP/1.1 " + strconv.Itoa(w.status) + " " + http.StatusText(w.status) + "\r\n")
 	_ = w.header.Write(&w.out)
 	w.add("Date", time.Now().UTC().Format(http.TimeFormat))
-	if _, has := w.header["Content-Length"]; !has {
+	bodyless := w.status == http.StatusNoContent || w.status == http.StatusNotModified // RFC 9110 §8.6
+	if _, has := w.header["Content-Length"]; !has && !bodyless {
 		w.add("Content-Length", strconv.Itoa(len(w.body)))
 	}
 	w.last = w.header.Get("Connection") == "close"

@@ -8,7 +8,8 @@
 //
 // The handler is the same for both. For a simple request it must accept that
 //   - Request.Header is empty: see ignoredHeaders;
-//   - the context ends with the connection, not with the request;
+//   - the context ends when the server closes the connection, not with the request or at the
+//     client's EOF, which may be a half-close;
 //   - a body needs a Content-Type;
 //   - the answer leaves when the handler returns, but a long one with a Content-Length in pieces:
 //     see Server.Unusual.
@@ -106,8 +107,9 @@ func (s *Server) Close() error {
 	return s.Server.Close()
 }
 
-// firstRequest is how long a new connection has to send its request while the server stops.
-const firstRequest = 250 * time.Millisecond
+// firstRequest is how long a new connection has to send its request while the server stops. It
+// allows for a TLS handshake with a distant client.
+const firstRequest = time.Second
 
 // Shutdown closes the listener. Who connected just before gets an answer, as a proxy cannot know whether
 // another server may repeat the request. Then it closes the idle connections, and waits for the requests in

@@ -135,10 +135,13 @@ func (s *Server) leader() (leader raft.Member, here bool, err error) {
 	return leader, false, err
 }
 
-// Read is Readable for the read of one key, which the figures count.
-func (s *Server) Read(ctx context.Context) (err error) {
+// Read is ClientRead for a linearizable read.
+func (s *Server) Read(ctx context.Context) error { return s.ClientRead(ctx, false) }
+
+// ClientRead is Readable, counted as one client read in the metrics.
+func (s *Server) ClientRead(ctx context.Context, stale bool) (err error) {
 	defer func(begin time.Time) { s.figures.count(&s.figures.reads, begin, err) }(time.Now())
-	return s.Readable(ctx, false)
+	return s.Readable(ctx, stale)
 }
 
 // Readable waits until the local state may be read linearizably. A node that is still joining gets as much

@@ -1,0 +1,328 @@
+package main
+
+import (
+	"bufio"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"dbdb/kvstore/cluster"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
+)
+
+// wire sends raw HTTP to real nodes.
+type wire struct {
+	t            *testing.T
+	https, token bool
+	headers      string   // of every request; any header here bypasses the fast path
+	clientFlags  []string // for nodes too
+	nodeFlags    []string
+}
+
+// onEveryWire runs a test on the fast path and on net/http, with and without a token and TLS.
+func onEveryWire(t *testing.T, test func(*testing.T, wire)) {
+	t.Parallel()
+	const bearer, other = "Authorization: Bearer secret\r\n", "X-Other: 1\r\n"
+	for name, w := range map[string]wire{
+		"fastpath": {}, "nethttp": {headers: other}, "token": {token: true, headers: bearer},
+		"fastpath-tls": {https: true}, "nethttp-tls": {https: true, headers: other}, "token-tls": {https: true, token: true, headers: bearer},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w.t = t
+			if w.https {
+				cert, key := writeCertificate(t, t.TempDir())
+				w.clientFlags, w.nodeFlags = []string{"--tls-ca", cert}, []string{"--tls-cert", cert, "--tls-key", key}
+			}
+			if w.token {
+				file := filepath.Join(t.TempDir(), "tokens")
+				require.NoError(t, os.WriteFile(file, []byte("secret"), 0o600))
+				w.clientFlags = append(w.clientFlags, "--token-file", file)
+			}
+			w.nodeFlags = append(w.nodeFlags, w.clientFlags...)
+			test(t, w)
+		})
+	}
+}
+
+// start returns a ready node.
+func (w wire) start(name string, args ...string) *testNode {
+	n := newNode(w.t, name).start(append(args, w.nodeFlags...)...)
+	w.t.Cleanup(n.halt)
+	n.logs(" starts")
+	eventually(w.t, name+" is ready", func() bool { return w.call(n, "GET /readyz", "").StatusCode == 200 })
+	return n
+}
+
+type halfCloser interface {
+	net.Conn
+	CloseWrite() error
+}
+
+func (w wire) dial(n *testNode) (halfCloser, error) {
+	conn, err := net.Dial("tcp", n.addr())
+	if err != nil {
+		return nil, err
+	}
+	_ = conn.SetDeadline(time.Now().Add(patience))
+	if w.https {
+		return tls.Client(conn, &tls.Config{InsecureSkipVerify: true}), nil
+	}
+	return conn.(*net.TCPConn), nil
+}
+
+func (w wire) with(header string) wire {
+	w.headers += header + "\r\n"
+	return w
+}
+
+// request formats a request such as "GET /healthz".
+func (w wire) request(line, body string) string {
+	switch {
+	case strings.Contains(w.headers, "chunked"):
+		body = fmt.Sprintf("%x\r\n%s\r\n0\r\n\r\n", len(body), body)
+	case !strings.HasPrefix(line, "GET"):
+		w = w.with(fmt.Sprint("Content-Length: ", len(body)))
+	}
+	return line + " HTTP/1.1\r\nHost: localhost\r\n" + w.headers + "\r\n" + body
+}
+
+type wireResponse struct {
+	*http.Response
+	text string
+}
+
+// exchange sends a whole request before it reads the response, as Python's http.client does.
+func exchange(conn halfCloser, request string, halfClose bool) (wireResponse, error) {
+	if _, err := io.WriteString(conn, request); err != nil {
+		return wireResponse{}, err
+	}
+	if halfClose {
+		if err := conn.CloseWrite(); err != nil {
+			return wireResponse{}, err
+		}
+	}
+	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil {
+		return wireResponse{}, err
+	}
+	body, err := io.ReadAll(resp.Body)
+	return wireResponse{resp, string(body)}, err
+}
+
+func (w wire) send(n *testNode, request string, halfClose bool) wireResponse {
+	conn, err := w.dial(n)
+	require.NoError(w.t, err)
+	defer conn.Close()
+	resp, err := exchange(conn, request, halfClose)
+	require.NoError(w.t, err, "%.120q", request)
+	return resp
+}
+
+func (w wire) call(n *testNode, line, body string) wireResponse {
+	return w.send(n, w.request(line, body), false)
+}
+
+func TestHTTPAuthSchemeIsCaseInsensitive(t *testing.T) {
+	onEveryWire(t, func(t *testing.T, w wire) {
+		if !w.token {
+			return
+		}
+		n := w.start("node1", "--bootstrap")
+		w.headers = ""
+		for credentials, want := range map[string]int{
+			"bearer secret": 200, "BEARER   secret": 200, "basic OnNlY3JldA==": 200,
+			"bearer SECRET": 401, "bearer": 401, "bearersecret": 401, "Digest secret": 401, "Basic secret": 401,
+		} {
+			assert.Equal(t, want, w.with("Authorization: "+credentials).call(n, "GET /get?key=x", "").StatusCode, credentials)
+		}
+	})
+}
+
+func TestHTTPHalfCloseGetsTheResponse(t *testing.T) {
+	onEveryWire(t, func(t *testing.T, w wire) {
+		n := w.start("node1", "--bootstrap")
+		for range 5 {
+			for line, body := range map[string]string{
+				"POST /apply": `{"op":"del","key":"x"}`, "PUT /v1/kv/x": "1", "DELETE /v1/kv/x": "",
+				"GET /get?key=x": "", "GET /v1/kv": "", "GET /v1/status": "", "GET /healthz": "",
+			} {
+				resp := w.send(n, w.request(line, body), true)
+				require.Less(t, resp.StatusCode, 300, "%s: %s", line, resp.text)
+			}
+		}
+	})
+}
+
+func TestHTTPHalfCloseStillWaitsForALeader(t *testing.T) {
+	onEveryWire(t, func(t *testing.T, w wire) {
+		t.Parallel()
+		n := newNode(t, "node2").start(append(w.nodeFlags, "--join", newNode(t, "down").addr())...)
+		defer n.halt()
+		n.logs(" starts")
+		begin := time.Now()
+		w.send(n, w.request("GET /get?key=x", ""), true)
+		assert.GreaterOrEqual(t, time.Since(begin), cluster.LeaderWait)
+	})
+}
+
+func TestHTTPEarlyResponseIsNotLostToAReset(t *testing.T) {
+	body := strings.Repeat("v", 20<<20) // exceeds the socket buffers and the memory limit for requests
+	onEveryWire(t, func(t *testing.T, w wire) {
+		n := w.start("node1", "--bootstrap")
+		for header, want := range map[string]int{
+			"Accept: */*": 413, "Connection: close": 413, "Transfer-Encoding: chunked": 413, "Expect: 100-continue": 413,
+			"Origin: http://other": 403,
+		} {
+			assert.Equal(t, want, w.with(header).call(n, "POST /apply", body).StatusCode, header)
+		}
+	})
+}
+
+func TestHTTPShortUnreadBodyKeepsTheConnection(t *testing.T) {
+	onEveryWire(t, func(t *testing.T, w wire) {
+		conn, err := w.dial(w.start("node1", "--bootstrap"))
+		require.NoError(t, err)
+		defer conn.Close()
+		for _, w := range []wire{w, w.with("Transfer-Encoding: chunked"), w} {
+			for line, want := range map[string]int{"POST /unknown": 404, "POST /apply": 200} {
+				resp, err := exchange(conn, w.request(line, `{"op":"del","key":"x"}`), false)
+				require.NoError(t, err)
+				assert.Equal(t, want, resp.StatusCode)
+			}
+		}
+	})
+}
+
+func TestHTTPOptionsReportsReadiness(t *testing.T) {
+	const haproxyCheck = "OPTIONS / HTTP/1.0\r\n\r\n"
+	onEveryWire(t, func(t *testing.T, w wire) {
+		assert.Equal(t, 200, w.send(w.start("node1", "--bootstrap"), haproxyCheck, false).StatusCode)
+		joining := newNode(t, "node2").start(append(w.nodeFlags, "--join", newNode(t, "down").addr())...)
+		defer joining.halt()
+		joining.logs(" starts")
+		assert.Equal(t, 503, w.send(joining, haproxyCheck, false).StatusCode)
+	})
+}
+
+func TestHTTPConditionalGet(t *testing.T) {
+	onEveryWire(t, func(t *testing.T, w wire) {
+		n := w.start("node1", "--bootstrap")
+		old := w.call(n, "PUT /v1/kv/x", "1").Header.Get("ETag")
+		tag := w.call(n, "PUT /v1/kv/x", "2").Header.Get("ETag")
+		for tags, want := range map[string]int{
+			tag: 304, "W/" + tag: 304, "*": 304, old + ", " + tag: 304, old + "\r\nIf-None-Match: " + tag: 304,
+			old: 200, `"1` + tag[1:]: 200, strings.Trim(tag, `"`): 200,
+		} {
+			for _, line := range []string{"GET /get?key=x", "GET /v1/kv/x", "GET /v1/kv/x?consistency=stale"} {
+				resp := w.with("If-None-Match: "+tags).call(n, line, "")
+				assert.Equal(t, want, resp.StatusCode, "%s with %s", line, tags)
+				assert.Equal(t, tag, resp.Header.Get("ETag"))
+			}
+		}
+		assert.Equal(t, 404, w.with("If-None-Match: *").call(n, "GET /v1/kv/missing", "").StatusCode)
+		assert.Equal(t, 200, w.with("If-None-Match: *").call(n, "GET /get?key=missing", "").StatusCode)
+	})
+}
+
+func TestHTTPRedirectKeepsKeyAndQuery(t *testing.T) {
+	onEveryWire(t, func(t *testing.T, w wire) {
+		t.Parallel()
+		node1 := w.start("node1", "--bootstrap")
+		node2 := w.start("node2", "--join", node1.addr())
+		scheme := map[bool]string{false: "http://", true: "https://"}[w.https]
+		for line, want := range map[string]string{
+			"POST /apply?redirect=1":                   "/apply",
+			"PUT /v1/kv/a/b%3F%20?redirect=1&ttl=30":   "/v1/kv/a/b%3F%20?ttl=30",
+			"DELETE /v1/kv/a/../b?redirect=1":          "/v1/kv/a%2F..%2Fb",
+			"POST /v1/kv/x?renew=true&redirect=1":      "/v1/kv/x?renew=true",
+			"DELETE /v1/members/x?redirect=1":          "/v1/members/x",
+			"POST /v1/leader/transfer?to=x&redirect=1": "/v1/leader/transfer?to=x",
+			"GET /get?key=a;b%26&redirect=1":           "/get?key=a;b%26",
+			"GET /v1/kv/x?redirect=1":                  "/v1/kv/x",
+			"GET /v1/kv?redirect=1&prefix=a":           "/v1/kv?prefix=a",
+		} {
+			eventually(t, line, func() bool { // a busy machine may elect either node
+				node1, node2 = node2, node1
+				resp := w.call(node1, line, "")
+				assert.NotContains(t, resp.text, "invalid_query")
+				return t.Failed() || resp.StatusCode == 307 && assert.Equal(t, scheme+node2.addr()+want, resp.Header.Get("Location"))
+			})
+		}
+	})
+}
+
+func TestHTTPNoContentHasNoLength(t *testing.T) {
+	onEveryWire(t, func(t *testing.T, w wire) {
+		n := w.start("node1", "--bootstrap")
+		for _, line := range []string{"PUT /v1/kv/x?ttl=600", "POST /v1/kv/x?renew=true", "DELETE /v1/kv/x"} {
+			resp := w.call(n, line, "")
+			assert.Equal(t, 204, resp.StatusCode, line)
+			assert.NotContains(t, resp.Header, "Content-Length", line)
+		}
+	})
+}
+
+func TestHTTPMetricsCountEveryRead(t *testing.T) {
+	onEveryWire(t, func(t *testing.T, w wire) {
+		n := w.start("node1", "--bootstrap")
+		w.call(n, "PUT /v1/kv/x", "1")
+		w.call(n, "POST /v1/kv/x?renew=true", "") // counts as a write
+		reads := func() int {
+			match := regexp.MustCompile(`dbdb_read_seconds_count (\d+)`).FindStringSubmatch(w.call(n, "GET /metrics", "").text)
+			require.NotNil(t, match)
+			count, _ := strconv.Atoi(match[1])
+			return count
+		}
+		for k, target := range []string{"/get?key=x", "/v1/kv/x", "/v1/kv", "/v1/kv?limit=1", "/v1/kv/x?consistency=stale"} {
+			w.call(n, "GET "+target, "")
+			assert.Equal(t, k+1, reads(), target)
+		}
+		before := reads()
+		code, _, stderr := runOnce(t, nil, append([]string{"get", "x", "--http", n.addr()}, w.clientFlags...)...)
+		require.Zero(t, code, stderr)
+		assert.Greater(t, reads(), before, "dbdb get")
+	})
+}
+
+// A proxy cannot retry a POST that it has sent, so every established connection needs a response.
+func TestHTTPShutdownAnswersEveryConnection(t *testing.T) {
+	onEveryWire(t, func(t *testing.T, w wire) {
+		for range 4 {
+			n := w.start("node1", "--bootstrap")
+			var clients errgroup.Group
+			var answered atomic.Int32
+			for range 8 {
+				clients.Go(func() error {
+					for {
+						conn, err := w.dial(n)
+						if err != nil {
+							return nil // nothing was sent, so another node can get the request
+						}
+						_, err = exchange(conn, w.request("GET /healthz", ""), false)
+						conn.Close()
+						if err != nil {
+							return err
+						}
+						if answered.Add(1) == 20 {
+							n.stop()
+						}
+					}
+				})
+			}
+			require.NoError(t, clients.Wait())
+		}
+	})
+}
