@@ -97,7 +97,7 @@ func TestLockExpiryKillsTheCommandOfAStoppedHolder(t *testing.T) {
 }
 
 func TestLockLossEndsTheCommandWhileStderrBlocks(t *testing.T) {
-	j := newLockJob(t, "1m", "cat /dev/zero >&2 & sh work")
+	j := newLockJob(t, "1h", "cat /dev/zero >&2 & sh work")
 	unread, stderr, err := os.Pipe()
 	require.NoError(t, err)
 	defer unread.Close()
@@ -108,7 +108,7 @@ func TestLockLossEndsTheCommandWhileStderrBlocks(t *testing.T) {
 }
 
 func TestLockLossEndsTheCommandOfAStoppedGuard(t *testing.T) {
-	j := newLockJob(t, "1m", "sh work").start()
+	j := newLockJob(t, "1h", "sh work").start()
 	j.signal("guard", syscall.SIGSTOP)
 	j.deleteLock()
 	eventually(t, "the worker ends", j.workerEnded)
@@ -116,7 +116,7 @@ func TestLockLossEndsTheCommandOfAStoppedGuard(t *testing.T) {
 
 // su -c and sudo start their command in a new session.
 func TestLockLossEndsOtherSessions(t *testing.T) {
-	j := newLockJob(t, "1m", "setsid sh work").start()
+	j := newLockJob(t, "1h", "setsid sh work").start()
 	j.deleteLock()
 	assert.Equal(t, 202, j.exitCode())
 	assert.True(t, j.workerEnded())
@@ -134,7 +134,7 @@ func TestLockIsReleasedAfterTheDescendantsOfAKilledProcessEnd(t *testing.T) {
 		{"guard", "setsid sh work", "guard", syscall.SIGKILL},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			j := newLockJob(t, "1m", tc.script).start()
+			j := newLockJob(t, "1h", tc.script).start()
 			j.signal(tc.victim, tc.signal)
 			j.requireNoOverlap()
 			assert.Equal(t, 128+int(tc.signal), j.exitCode())
@@ -143,13 +143,13 @@ func TestLockIsReleasedAfterTheDescendantsOfAKilledProcessEnd(t *testing.T) {
 }
 
 func TestLockHolderDeathEndsOtherSessions(t *testing.T) {
-	j := newLockJob(t, "1m", "setsid sh work").start()
+	j := newLockJob(t, "1h", "setsid sh work").start()
 	j.signal("holder", syscall.SIGKILL)
 	eventually(t, "the worker ends", j.workerEnded)
 }
 
 func TestLockHolderAndGuardDeathEndsChildren(t *testing.T) {
-	j := newLockJob(t, "1m", "trap 'echo $$ > reloaded' USR1; sh work & wait; wait").start()
+	j := newLockJob(t, "1h", "trap 'echo $$ > reloaded' USR1; sh work & wait; wait").start()
 	j.signal("holder", syscall.SIGUSR1)
 	j.pid("reloaded")                   // the guard has finished starting
 	j.signal("holder", syscall.SIGSTOP) // neither may react to the other's death
@@ -159,13 +159,13 @@ func TestLockHolderAndGuardDeathEndsChildren(t *testing.T) {
 }
 
 func TestLockLeavesDaemonsAfterANormalExit(t *testing.T) {
-	j := newLockJob(t, "1m", "setsid sh work & sleep 0.5; exit 3").start()
+	j := newLockJob(t, "1h", "setsid sh work & sleep 0.5; exit 3").start()
 	assert.Equal(t, 3, j.exitCode())
 	assert.False(t, j.workerEnded())
 }
 
 func TestLockForwardsCtrlCToOtherProcessGroups(t *testing.T) {
-	j := newLockJob(t, "1m", "exec timeout 600 sh work")
+	j := newLockJob(t, "1h", "exec timeout 600 sh work")
 	terminal, err := pty.Start(j.holder)
 	require.NoError(t, err)
 	defer terminal.Close()

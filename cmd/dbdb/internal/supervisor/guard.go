@@ -18,7 +18,7 @@ const (
 	guardName       = "dbdb: guard"          // the argv[0] that makes this binary a guard
 	tick            = 25 * time.Millisecond  // the lease is polled, because timers stop while the machine sleeps
 	relayTime       = 200 * time.Millisecond // for sudo to relay SIGTERM
-	maxScanInterval = 5 * time.Second
+	maxScanInterval = time.Second
 )
 
 func init() {
@@ -86,11 +86,11 @@ func (g *guard) supervise(lease Lease, requests <-chan request) bool {
 	exits := make(chan os.Signal, 1)
 	signal.Notify(exits, syscall.SIGCHLD)
 	g.watchdog.watch([]int{-g.pid, g.pid})
-	var nextScan time.Duration
+	started, nextScan := Now(), Now()
 	for expiring := false; ; {
 		if now := Now(); now >= nextScan {
 			g.watchdog.watch(targets(g.processes(), g.holderGroup))
-			nextScan = now + min(200*(Now()-now), maxScanInterval) // scanning takes 0.5% of a core
+			nextScan = now + min(now-started, maxScanInterval) // most processes start early
 		}
 		now := Now()
 		if now >= lease.TerminateAt && !expiring {

@@ -49,12 +49,11 @@ func exitCode(status syscall.WaitStatus) int {
 	return status.ExitStatus()
 }
 
-// walk lists the descendants of a process, parents first. It consumes children, so a reused PID cannot cause a loop.
-func walk(root int, children map[int][]int) []int {
-	pids := []int{root}
+// walk lists the descendants of this process, parents first.
+func walk(children func(pid int) []int) []int {
+	pids := []int{syscall.Getpid()}
 	for k := 0; k < len(pids); k++ {
-		pids = append(pids, children[pids[k]]...)
-		delete(children, pids[k])
+		pids = append(pids, children(pids[k])...)
 	}
 	return pids[1:]
 }

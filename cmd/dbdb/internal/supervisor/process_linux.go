@@ -3,6 +3,7 @@ package supervisor
 import (
 	"bytes"
 	"os"
+	"path/filepath"
 	"strconv"
 	"syscall"
 
@@ -19,6 +20,25 @@ func dieWithParent(attr *syscall.SysProcAttr) { attr.Pdeathsig = syscall.SIGKILL
 
 // descendants lists the descendants of this process, including zombies.
 func descendants() []int {
+	if _, err := os.Stat("/proc/thread-self/children"); err != nil {
+		return scanAllProcesses()
+	}
+	return walk(func(pid int) (children []int) {
+		files, _ := filepath.Glob("/proc/" + strconv.Itoa(pid) + "/task/*/children")
+		for _, file := range files {
+			list, _ := os.ReadFile(file)
+			for field := range bytes.FieldsSeq(list) {
+				if child, _ := strconv.Atoi(string(field)); child > 0 {
+					children = append(children, child)
+				}
+			}
+		}
+		return children
+	})
+}
+
+// scanAllProcesses is the slower way to find descendants, for kernels without CONFIG_PROC_CHILDREN.
+func scanAllProcesses() []int {
 	children := map[int][]int{}
 	entries, _ := os.ReadDir("/proc")
 	for _, entry := range entries {
@@ -32,5 +52,5 @@ func descendants() []int {
 			children[parent] = append(children[parent], pid)
 		}
 	}
-	return walk(os.Getpid(), children)
+	return walk(func(pid int) []int { return children[pid] })
 }

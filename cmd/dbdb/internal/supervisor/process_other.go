@@ -46,7 +46,7 @@ func descendants() []int {
 		}
 		children[parent] = append(children[parent], pid)
 	}
-	pids := walk(os.Getpid(), children)
+	pids := walk(func(pid int) []int { return children[pid] })
 	for _, pid := range pids {
 		next[pid] = started[pid]
 	}

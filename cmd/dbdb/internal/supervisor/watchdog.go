@@ -27,14 +27,14 @@ func startWatchdog(conn *os.File) watchdog {
 	}
 	defer r.Close()
 	files := []uintptr{r.Fd(), conn.Fd(), r.Fd()} // a read-only stderr discards errors about exited processes
-	attr := &syscall.ProcAttr{Files: files, Sys: &syscall.SysProcAttr{Setsid: true}}
+	attr := &syscall.ProcAttr{Files: files, Sys: &syscall.SysProcAttr{Setpgid: true}}
 	pid, _ := syscall.ForkExec("/bin/sh", []string{"sh", "-c", watchdogScript}, attr)
 	return watchdog{pid, w}
 }
 
 func (w *watchdog) watch(targets []int) {
 	_ = w.input.SetWriteDeadline(time.Now().Add(tick))
-	fmt.Fprintln(w.input, time.Now().Add(2*maxScanInterval).Unix(), strings.Trim(fmt.Sprint(targets), "[]"))
+	fmt.Fprintln(w.input, time.Now().Add(10*maxScanInterval).Unix(), strings.Trim(fmt.Sprint(targets), "[]"))
 }
 
 func (w *watchdog) stop() {
