@@ -7,6 +7,7 @@ type leaderState struct {
 	sessions  uint64               // the newest session of all peers
 
 	heartbeatElapsed int // ticks since the last heartbeat
+	diskSilent       int // ticks, as last reported to DiskSilent
 	uncommittedBytes int // size of this term's entries after commitIndex
 
 	reads      readRounds
@@ -54,6 +55,9 @@ type progress struct {
 	silentTicks int    // since its last reply (thesis §6.2)
 	ackedRound  uint64 // newest read round that it acknowledged (thesis §6.4)
 	sentCommit  Index  // commitIndex that it was sent, as far as its log goes
+
+	wait       ackWait // see checkStall
+	largeUntil Index   // the last entry of the newest message larger than batchGrowth
 
 	snapshot *outgoingSnapshot // nil if it is sent entries
 

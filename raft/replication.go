@@ -42,7 +42,7 @@ func (r *Raft) Propose(cmds ...[]byte) (first Index, term Term, err error) {
 }
 
 func (r *Raft) tickLeader() {
-	if !r.checkQuorum() {
+	if !r.checkQuorum() || !r.checkStall() {
 		return
 	}
 	r.leader.heartbeatElapsed++
@@ -140,6 +140,9 @@ func (r *Raft) replicate() {
 			p.nextIndex += Index(len(entries))
 			p.inflight++
 			p.overdue = false
+			if sizeOf(entries) > batchGrowth {
+				p.largeUntil = p.nextIndex - 1
+			}
 		}
 	}
 }
@@ -280,6 +283,7 @@ func (r *Raft) HandleAppendEntriesReply(from NodeID, a AppendEntriesArgs, rep Ap
 	}
 	if len(a.Entries) > 0 {
 		p.inflight--
+		p.wait = ackWait{}
 	}
 	if rep.Success {
 		r.stored(from, p, a)
@@ -343,6 +347,7 @@ func (r *Raft) HandleAppendEntriesFailed(to NodeID, a AppendEntriesArgs) {
 		}
 		r.probeFrom(p, next)
 		p.paused, p.caughtUp = true, false
+		p.wait.failed = true
 		p.batchBytes = max(p.batchBytes/2, min(batchGrowth, r.cfg.MaxBatchBytes))
 	}
 }

@@ -225,6 +225,9 @@ func (r *Raft) HandleInstallSnapshotReply(from NodeID, a InstallSnapshotArgs, re
 		return // the reply is to an earlier session
 	}
 	p.inflight--
+	if rep.Installed || rep.Offset > a.Offset {
+		p.wait = ackWait{}
+	}
 	if rep.Installed {
 		r.installed(from, p, a)
 		return
@@ -249,7 +252,7 @@ func (r *Raft) installed(from NodeID, p *progress, a InstallSnapshotArgs) {
 func (r *Raft) HandleInstallSnapshotFailed(to NodeID, a InstallSnapshotArgs) {
 	if p := r.progressOf(to, a.Term); p != nil && p.session == a.Session && p.snapshot != nil {
 		p.inflight--
-		p.paused = true
+		p.paused, p.wait.failed = true, true
 	}
 }
 

@@ -39,6 +39,7 @@ const (
 	RuleNoop           Rule = "no-op"            // a new leader appends an empty entry (§8)
 	RuleLostEntries    Rule = "lost entries"     // a follower lacks what it had acknowledged: do not count it
 	RuleQuorumLost     Rule = "check quorum"     // no majority replied: step down (thesis §6.2)
+	RuleCommitStalled  Rule = "commit stalled"   // a majority replies but does not store entries: step down
 
 	// Snapshots (§7) and Figure 13, "InstallSnapshot RPC".
 	RuleSnapshotTaken     Rule = "log compaction"        // replace the log's beginning by a snapshot

@@ -65,9 +65,13 @@ const hungTimeouts = 10
 // DiskSilent reports for how many ticks this server has waited for its disk. A leader whose
 // disk hangs still sends heartbeats, so no follower starts an election. But it sends no
 // snapshots, and counts in no majority. So it hands over to a voter that has stored as much, if
-// the others are a majority without it.
+// the others are a majority without it. Otherwise checkStall may make it step down.
 func (r *Raft) DiskSilent(ticks int) {
-	if r.state != Leader || r.leader.transfer != nil || ticks < hungTimeouts*r.cfg.ElectionTicks {
+	if r.state != Leader {
+		return
+	}
+	r.leader.diskSilent = ticks
+	if r.leader.transfer != nil || ticks < hungTimeouts*r.cfg.ElectionTicks {
 		return
 	}
 	to := r.successor()
@@ -122,7 +126,8 @@ func (r *Raft) HandleTimeoutNow(a TimeoutNowArgs) TimeoutNowReply {
 		return TimeoutNowReply{Term: r.currentTerm}
 	}
 	r.observeTerm(a.Term)
-	if r.state == Follower && r.mayCampaign() {
+	// A delayed request may arrive after the entry that removes this server.
+	if r.state == Follower && r.mayCampaign() && r.Configuration().IsVoter(r.cfg.ID) {
 		r.trace(RuleTimeoutNow, a.LeaderID, 0, a.Term)
 		// No other server campaigns now, so this one can wait for votes over a slow link.
 		r.failedElections = maxTimeoutDoublings

@@ -161,11 +161,17 @@ func (u *uplink) send(bytes int) time.Time {
 
 // slowCluster starts three nodes.
 func slowCluster(t *testing.T, roundTrip time.Duration, bytesPerSecond int) (nodes []*node.Node, clients []*Client) {
+	nodes, clients, _ = startCluster(t, 3, roundTrip, bytesPerSecond)
+	return nodes, clients
+}
+
+// startCluster starts up to five nodes.
+func startCluster(t *testing.T, size int, roundTrip time.Duration, bytesPerSecond int) (nodes []*node.Node, clients []*Client, disks []*slowDisk) {
 	var links sync.WaitGroup
 	t.Cleanup(links.Wait)
 	var c raft.Configuration
 	listeners, uplinks := map[string]*network{}, map[string]*uplink{}
-	for _, id := range []raft.NodeID{n1, n2, n3} {
+	for _, id := range []raft.NodeID{n1, n2, n3, "node4.dddddd", "node5.eeeeee"}[:size] {
 		c.Members = append(c.Members, raft.Member{ID: id, Role: raft.Voter, RaftAddr: string(id)})
 		listeners[string(id)], uplinks[string(id)] = newNetwork(), &uplink{bytesPerSecond: bytesPerSecond}
 	}
@@ -181,7 +187,7 @@ func slowCluster(t *testing.T, roundTrip time.Duration, bytesPerSecond int) (nod
 		return near, nil
 	}
 	for k, m := range c.Members {
-		disk := &node.MemoryDisk{}
+		disk := &slowDisk{}
 		require.NoError(t, disk.Save(raft.Bootstrap(c.Members...)))
 		client := NewClient(identity(m.ID), Options{Logger: discard, Dial: func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, m.RaftAddr, addr) }})
 		n, err := node.Open(node.Config{
@@ -199,9 +205,9 @@ func slowCluster(t *testing.T, roundTrip time.Duration, bytesPerSecond int) (nod
 			server.Close()
 			assert.NoError(t, <-served)
 		})
-		nodes, clients = append(nodes, n), append(clients, client)
+		nodes, clients, disks = append(nodes, n), append(clients, client), append(disks, disk)
 	}
-	return nodes, clients
+	return nodes, clients, disks
 }
 
 // carry takes bytes from one connection to another, over an uplink and then after a delay.

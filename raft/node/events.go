@@ -39,6 +39,9 @@ func (n *Node) trace(e raft.Event) {
 	case raft.RuleQuorumLost:
 		n.noteLastLeader()
 		n.logEvent(e, "thesis §6.2", "%s stops leading: no majority answers", me)
+	case raft.RuleCommitStalled:
+		n.noteLastLeader()
+		n.logEvent(e, "thesis §6.2", "%s stops leading: it cannot commit entry %d; check the disks and the links between the nodes", me, e.Index)
 	case raft.RuleTimeoutNow:
 		n.noteLastLeader()
 		n.last.handsOver = e.Peer

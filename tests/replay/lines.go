@@ -35,6 +35,9 @@ func (l Line) time() time.Time { return time.UnixMicro(l.At) }
 
 func (l Line) rule() raft.Rule {
 	rule, _, _ := strings.Cut(l.Rule, ", ")
+	if raft.Rule(rule) == raft.RuleCommitStalled {
+		return raft.RuleQuorumLost // the same step-down; logs do not show which disk hung
+	}
 	return raft.Rule(rule)
 }
 

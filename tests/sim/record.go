@@ -73,7 +73,7 @@ func (r *recorder) rule(n *node, e raft.Event) {
 	switch e.Rule {
 	case raft.RuleTimeout, raft.RuleElectionFailed:
 		r.write("timeout %v", n)
-	case raft.RuleQuorumLost, raft.RuleTransferOver:
+	case raft.RuleQuorumLost, raft.RuleCommitStalled, raft.RuleTransferOver:
 		r.write("tick %v %d", n, electionTicks)
 	}
 }

@@ -152,6 +152,7 @@ var phrases = map[raft.Rule]string{
 	raft.RuleNewLeader:         "follows %p",
 	raft.RuleNoop:              "appends its first entry %i",
 	raft.RuleLostEntries:       "notices that entry %n is lost, which was acknowledged",
+	raft.RuleCommitStalled:     "cannot commit, and steps down",
 	raft.RuleQuorumLost:        "heard from no majority, and steps down",
 	raft.RuleSnapshotTaken:     "replaces its log through %i by a snapshot",
 	raft.RuleSnapshotSent:      "no longer has the next entry for %p, and sends its snapshot through %i",

@@ -19,7 +19,7 @@ const (
 	staysPaused
 	staysMute // it hears, and no survivor hears it
 	staysDeaf // it hears no survivor, and asks for votes again and again
-	staysHung // its disk is silent; if it leads, it must hand over
+	staysHung // its disk is silent, and some of its links may be cut; if it leads, it must give way
 	permanentFaults
 )
 
@@ -118,6 +118,7 @@ func (w *world) keepFault(n *node) {
 		return
 	case staysHung:
 		n.slowLog, n.slowFiles = true, true
+		w.cutSomeLinks(n)
 		return
 	}
 	for _, o := range w.nodes {
@@ -128,6 +129,22 @@ func (w *world) keepFault(n *node) {
 			if fault == staysCut || fault == staysDeaf && survives {
 				w.network.cut[o.place][n.place] = true
 			}
+		}
+	}
+}
+
+// cutSomeLinks cuts about half of a server's links, in one direction or in both.
+func (w *world) cutSomeLinks(n *node) {
+	for _, o := range w.nodes {
+		if o == n || w.rand.IntN(2) == 0 {
+			continue
+		}
+		direction := w.rand.IntN(4)
+		if direction != 0 {
+			w.network.cut[n.place][o.place] = true
+		}
+		if direction != 1 {
+			w.network.cut[o.place][n.place] = true
 		}
 	}
 }
