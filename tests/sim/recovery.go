@@ -79,6 +79,7 @@ func (w *world) endFaults() {
 			n.drainDisk()
 		}
 	}
+	w.strandLeader()
 }
 
 // needsPreVote reports whether Raft without pre-votes may never elect a leader: not all servers

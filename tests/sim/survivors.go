@@ -148,3 +148,18 @@ func (w *world) cutSomeLinks(n *node) {
 		}
 	}
 }
+
+// strandLeader combines the faults of two servers: a faulty leader reaches only one survivor and
+// the servers whose disks hang. With five voters, they may pass its quorum check but cannot commit.
+func (w *world) strandLeader() {
+	leader := w.leader()
+	isHung := func(n *node) bool { return n != leader && n.up && n.slowLog }
+	if leader == nil || !w.keepsFault(leader) || leader.view.Configuration.Voters() < 5 || !slices.ContainsFunc(w.nodes, isHung) {
+		return
+	}
+	w.note("FAULT: depends on a hung follower until the end", leader)
+	for _, o := range w.nodes {
+		cut := o != leader && o != w.survivors[0] && !isHung(o)
+		w.network.cut[leader.place][o.place], w.network.cut[o.place][leader.place] = cut, cut
+	}
+}
