@@ -56,9 +56,9 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, key string, stale 
 	h["Dbdb-Applied"], h["Dbdb-Term"] = values[0:1:1], values[1:2:2]
 	if info.Leader != "" {
 		h["Dbdb-Leader"] = values[2:3:3]
-		if stale {
-			h["Dbdb-Age"] = []string{strconv.FormatFloat(info.LeaderContact.Seconds(), 'f', 3, 64)}
-		}
+	}
+	if stale {
+		h["Dbdb-Age"] = []string{strconv.FormatFloat(info.LeaderContact.Seconds(), 'f', 3, 64)}
 	}
 	h["Dbdb-Found"] = []string{strconv.FormatBool(found)}
 	if found {

@@ -41,13 +41,13 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request, q listQuery) erro
 		return cluster.Busy.Because("%d clients watch this node already", maxWatches)
 	}
 	defer s.watches.Release(1)
-	if err := s.cluster.Readable(r.Context(), q.stale); err != nil {
+	ctx, end := context.WithCancel(context.WithoutCancel(r.Context()))
+	defer end()
+	if err := s.cluster.Readable(ctx, q.stale); err != nil {
 		return err
 	}
 	w.Header()["X-Accel-Buffering"] = []string{"no"} // otherwise nginx keeps the lines until it has many
-	client := watcher{Server: s, listQuery: q, out: s.newLines(w), at: since, markerDue: true}
-	ctx, end := context.WithCancel(r.Context())
-	defer end()
+	client := watcher{Server: s, listQuery: q, out: s.newLines(w), at: since, markerDue: true, clientEOF: r.Context().Done()}
 	client.confirmed = make(chan struct{}, 1)
 	go s.confirmCurrent(ctx, client.confirmed, end)
 	if !ours && !client.sendState(ctx) {
@@ -102,8 +102,9 @@ type watcher struct {
 	*Server
 	listQuery
 	out       *lines
-	at        raft.Index    // everything up to there has been sent
-	confirmed chan struct{} // see confirmCurrent
+	at        raft.Index      // everything up to there has been sent
+	confirmed chan struct{}   // see confirmCurrent
+	clientEOF <-chan struct{} // may be a half-close, so pending lines are sent first
 	markerDue bool
 	hasState  bool // and not yet all changes after it
 }
@@ -168,6 +169,7 @@ func (w *watcher) sendChanges(ctx context.Context) bool {
 		w.markerDue = true
 		return true
 	case <-ctx.Done():
+	case <-w.clientEOF:
 	case <-w.cluster.Draining():
 	}
 	return false

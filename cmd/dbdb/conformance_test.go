@@ -166,6 +166,14 @@ func TestHTTPHalfCloseGetsTheResponse(t *testing.T) {
 	})
 }
 
+func TestHTTPHalfClosedWatchGetsTheStateAndEnds(t *testing.T) {
+	onEveryWire(t, func(t *testing.T, w wire) {
+		n := w.start("node1", "--bootstrap")
+		w.call(n, "PUT /v1/kv/x", "1")
+		assert.Regexp(t, `(?s)"key":"x".*"since"`, w.send(n, w.request("GET /v1/kv?watch=true", ""), true).text)
+	})
+}
+
 func TestHTTPHalfCloseStillWaitsForALeader(t *testing.T) {
 	onEveryWire(t, func(t *testing.T, w wire) {
 		t.Parallel()

@@ -101,4 +101,7 @@ func TestPageMarksKeysAsStaleWithoutAQuorum(t *testing.T) {
 	assert.Equal(t, "x", p.Text("#list button span"))
 	servers[1].start()
 	p.Await(`document.querySelector('#list-error').textContent === ''`)
+	for _, problem := range p.Problems() {
+		assert.Contains(t, problem, "status of 503")
+	}
 }
