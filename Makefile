@@ -19,6 +19,7 @@ TARGETS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 VERSION ?= $(patsubst v%,%,$(shell git describe --tags 2>/dev/null || git log -1 --date=format:%Y%m%d%H%M%S --format=0.%cd.%h))
 # Where git refuses to read the repository, as when a container mounts it, Go would refuse to build.
 STAMP = -buildvcs=$(if $(shell git log -1 --format=%h 2>/dev/null),auto,false)
+MANUAL := LICENSE httpapi/README.md cmd/dbdb/README.md cmd/dbdb/docs/*.md cmd/dbdb/package/dbdb.* cmd/dbdb/package/kubernetes.yaml
 NFPM := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
@@ -128,7 +129,7 @@ install: $(if $(shell command -v go),build) ## Install dbdb, its completions and
 	$$dbdb completion bash > bash-completion/completions/dbdb; \
 	$$dbdb completion zsh > zsh/site-functions/_dbdb; \
 	$$dbdb completion fish > fish/vendor_completions.d/dbdb.fish
-	@for file in LICENSE cmd/dbdb/README.md httpapi/README.md $(addprefix cmd/dbdb/package/,dbdb.service dbdb.conf kubernetes.yaml); do \
+	@for file in $(MANUAL); do \
 		install -d $$(dirname $(DESTDIR)$(PREFIX)/share/doc/dbdb/$$file); \
 		install -m 644 $$file $(DESTDIR)$(PREFIX)/share/doc/dbdb/$$file; done
 

@@ -47,7 +47,7 @@ func TestAlertOfTheREADMEFires(t *testing.T) {
 	if err != nil {
 		t.Skip(err)
 	}
-	readme, err := os.ReadFile("README.md")
+	readme, err := os.ReadFile("../cmd/dbdb/docs/monitoring.md")
 	require.NoError(t, err)
 	rules := regexp.MustCompile("(?s)```yaml\n(groups:.*?)```").FindSubmatch(readme)
 	require.NotNil(t, rules)

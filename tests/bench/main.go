@@ -5,7 +5,7 @@
 //	make bench                             all rows, 3 rounds: about 16 minutes
 //	make bench ROWS=set64,get64 ROUNDS=5
 //	make bench AGAINST=HEAD~3              this tree and that commit, 10 rounds: 14 minutes
-//	make bench FLAGS='-out results'        also writes results/bench.txt and bench.svg
+//	make bench FLAGS='-out /tmp'           also writes bench.txt and bench.svg there
 //
 // To read the code, begin with rows.go (what is measured), peers.go (the stores) and keys.go
 // (which answers are wrong).

@@ -190,8 +190,8 @@ func TestExamplesInTheHelp(t *testing.T) {
 }
 
 // Three machines run each line at nearly the same time.
-func TestKeysWhoseOwnersDieInTheREADME(t *testing.T) {
-	text, err := os.ReadFile("../../cmd/dbdb/README.md")
+func TestLeaseRecipes(t *testing.T) {
+	text, err := os.ReadFile("../../cmd/dbdb/docs/recipes.md")
 	require.NoError(t, err)
 	s := newCluster(t, 1)[0]
 	s.start()
@@ -215,6 +215,25 @@ func TestKeysWhoseOwnersDieInTheREADME(t *testing.T) {
 		assert.Equal(t, want, string(done), line)
 		onTerminal(t, s, "dbdb del nightly")
 	}
+}
+
+func TestCompareAndSwapRecipeLosesNoIncrement(t *testing.T) {
+	if _, err := exec.LookPath("jq"); err != nil {
+		t.Skip(err)
+	}
+	text, err := os.ReadFile("../../cmd/dbdb/docs/recipes.md")
+	require.NoError(t, err)
+	loop := regexp.MustCompile(`(?ms)^while$.*?done$`).FindString(string(text))
+	s := newCluster(t, 1)[0]
+	s.flags("--bootstrap", "--advance-index") // jq must not round large indexes
+	s.start()
+	s.ready()
+	var clients sync.WaitGroup
+	for range 4 {
+		clients.Go(func() { assert.NoError(t, s.script(loop).Run()) })
+	}
+	clients.Wait()
+	assert.Equal(t, "4", s.get("counter"))
 }
 
 func TestBashCompletesCommandsFlagsAndKeys(t *testing.T) {

@@ -89,3 +89,9 @@ func TestManifestForKubernetes(t *testing.T) {
 		return []string{"DBDB_HTTP_PORT=tcp://10.96.0.7:8221", "DBDB_HTTP_SERVICE_HOST=10.96.0.7"}, find(t, `(?m)^ +- (--.*)$`, strings.Replace(manifest, "--stop-delay=10s", "--log-level=info", 1))
 	})
 }
+
+func TestBootstrapCommandOfTheManual(t *testing.T) {
+	deployed(t, [3]string{"host1", "host2", "host3"}, func(read func(string) string, host string) (env, args []string) {
+		return nil, find(t, `(?m)^dbdb (--node-id .*)`, strings.NewReplacer("$HOST", host, "0.0.0.0", host).Replace(read("../docs/deployment.md")))
+	})
+}

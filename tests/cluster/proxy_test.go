@@ -22,7 +22,7 @@ func proxy(t *testing.T, name, around string, servers []*server) string {
 	if _, err := exec.LookPath(name); err != nil {
 		t.Skip(err)
 	}
-	text, err := os.ReadFile("../../cmd/dbdb/README.md")
+	text, err := os.ReadFile("../../cmd/dbdb/docs/deployment.md")
 	require.NoError(t, err)
 	block := regexp.MustCompile("(?s)```" + name + "\n(.*?)```").FindStringSubmatch(string(text))
 	require.NotNil(t, block)

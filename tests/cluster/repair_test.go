@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// damages are what happened, by the beginning of their row in the table "Repair" of
-// cmd/dbdb/README.md. Each stores "late", the write that may be lost.
+// damages are what happened, by the beginning of their row in the table "Disaster recovery" of
+// cmd/dbdb/docs/backup.md. Each stores "late", the write that may be lost.
 var damages = map[string]func(t *testing.T, node1, node2, node3 *server){
 	"Nodes stopped or crashed": func(t *testing.T, node1, node2, node3 *server) {
 		node1.set("late", "kept")
@@ -35,7 +35,7 @@ var damages = map[string]func(t *testing.T, node1, node2, node3 *server){
 		require.True(t, node3.logged("cannot write the log"))
 		node3.via = nil
 	},
-	"The data of node3 is lost, or damaged": func(t *testing.T, node1, _, node3 *server) {
+	"The data of node3 is lost, or corrupt": func(t *testing.T, node1, _, node3 *server) {
 		node1.set("late", "kept")
 		node3.kill()
 		require.NoError(t, os.Truncate(node3.data("identity.json"), 10))
@@ -44,7 +44,7 @@ var damages = map[string]func(t *testing.T, node1, node2, node3 *server){
 		node1.set("late", "kept")
 		node1.loseData()
 	},
-	"The data of node1 was lost, and it started": func(t *testing.T, node1, node2, node3 *server) {
+	"The data of node1 was lost, and it": func(t *testing.T, node1, node2, node3 *server) {
 		for _, s := range []*server{node2, node3} {
 			s.kill()
 		}
@@ -115,9 +115,9 @@ var damages = map[string]func(t *testing.T, node1, node2, node3 *server){
 
 // Each row of the table repairs what it says, and loses no more.
 func TestRepair(t *testing.T) {
-	text, err := os.ReadFile("../../cmd/dbdb/README.md")
+	text, err := os.ReadFile("../../cmd/dbdb/docs/backup.md")
 	require.NoError(t, err)
-	_, rest, found := strings.Cut(string(text), "\n| what happened | what to do | what may be lost |\n|---|---|---|\n")
+	_, rest, found := strings.Cut(string(text), "\n| Failure | Procedure | Data loss |\n|---|---|---|\n")
 	require.True(t, found)
 	table, _, _ := strings.Cut(rest, "\n\n")
 	rows := strings.Split(table, "\n")
@@ -129,11 +129,14 @@ func TestRepair(t *testing.T) {
 			servers := newCluster(t, 3)
 			startAll(servers)
 			servers[0].set("early", "kept")
+			damaged := false
 			for what, damage := range damages {
 				if strings.HasPrefix(cells[0], what) {
+					damaged = true
 					damage(t, servers[0], servers[1], servers[2])
 				}
 			}
+			require.True(t, damaged, "no failure is defined for this row")
 			repair(t, servers, cells[1])
 			awaitVoters(servers)
 			for _, s := range servers {
@@ -186,6 +189,7 @@ func runCommand(t *testing.T, servers []*server, line string) {
 	}
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s: %s", line, out)
+	assert.NotContains(t, string(out), "fencing tokens may repeat")
 }
 
 func (s *server) set(key, value string) {

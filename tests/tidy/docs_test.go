@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,6 +52,12 @@ func hasAnchor(doc, anchor string) bool {
 }
 
 func TestLinksLeadSomewhere(t *testing.T) {
+	var installed []string
+	for _, pattern := range strings.Fields(regexp.MustCompile(`MANUAL := (.*)`).FindStringSubmatch(read(t, "Makefile"))[1]) {
+		files, _ := filepath.Glob(pattern)
+		require.NotEmpty(t, files, pattern)
+		installed = append(installed, files...)
+	}
 	for path, doc := range documents(t) {
 		for _, link := range links.FindAllStringSubmatch(codeInText.ReplaceAllString(doc, ""), -1) {
 			if strings.Contains(link[1], "://") {
@@ -64,11 +71,39 @@ func TestLinksLeadSomewhere(t *testing.T) {
 			if _, err := os.Stat(target); !assert.NoError(t, err, "%s links to %s", path, link[1]) {
 				continue
 			}
+			if slices.Contains(installed, path) {
+				assert.Contains(t, installed, target, "%s links to a file that make install leaves out", path)
+			}
 			if hasHash {
 				assert.True(t, hasAnchor(read(t, target), anchor), "%s links to %s, which is no heading", path, link[1])
 			}
 		}
 	}
+}
+
+// matches returns the distinct matches of a pattern, each as its groups joined by spaces.
+func matches(pattern, text string) (found []string) {
+	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+		found = append(found, strings.Join(m[1:], " "))
+	}
+	slices.Sort(found)
+	return slices.Compact(found)
+}
+
+func shippedCode(t *testing.T) string {
+	var code strings.Builder
+	walk(t, func(path string) {
+		if strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") && !strings.HasPrefix(path, "tests/") {
+			code.WriteString(read(t, path))
+		}
+	})
+	return code.String()
+}
+
+func TestAPIPageListsAllErrorCodesAndHeaders(t *testing.T) {
+	code, page := shippedCode(t), read(t, "httpapi/README.md")
+	assert.Equal(t, matches(`NewProblem\((\d+), "(\w+)"`, code), matches("(?m)^\\| (\\d+) \\| `(\\w+)` \\|", page))
+	assert.Equal(t, matches(`"(Dbdb-[\w-]+)"`, code), matches("`(Dbdb-[\\w-]+)`", page))
 }
 
 func TestMakeTargetsInDocumentsExist(t *testing.T) {

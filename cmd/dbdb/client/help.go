@@ -64,9 +64,10 @@ one begins: so a job of several machines runs once for each. One that must run o
   dbdb lock reindex sh -c './reindex.sh | sort > report'
   dbdb lock --value 10.0.0.7 worker/7 ./server
 
-If this machine cannot keep the lock, or dbdb lock is killed, the command and its children end before
-another one can begin. dbdb get reindex prints who has the lock, and dbdb del reindex frees it: only do
-that if the holder is dead. $DBDB_LOCK_INDEX is a number that is larger for each later holder.
+If the lock cannot be renewed, or dbdb lock is killed, the command and its descendants end before the next
+holder starts. A frozen machine or another user's process can escape this: use $DBDB_LOCK_INDEX, which is
+larger for each later holder, as a fencing token. dbdb get reindex prints the holder, and dbdb del reindex
+frees the lock: only do that if the holder is dead.
 
 Exit codes: that of the command, or 2 wrong command line, 130 interrupted while it waited, 201 another one
 has the lock (--try, --wait), 202 the lock was lost and the command ended, 203 no lock: the nodes do not

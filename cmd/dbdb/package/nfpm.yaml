@@ -7,7 +7,7 @@ section: database
 maintainer: The dbdb authors <dbdb@localhost>
 description: |
   Replicated key-value store on Raft
-  Keeps keys and values on several servers, and goes on working when one dies.
+  A linearizable store that stays available while a majority of nodes is up.
 license: MIT
 depends: [passwd]
 recommends: [systemd]
