@@ -30,41 +30,41 @@ build: ## Build ./bin/dbdb
 		echo "$$empty in raft/rules.go is empty: make learn goes on there"; exit 1; }
 	CGO_ENABLED=0 go build $(STAMP) -trimpath -o bin/dbdb ./cmd/dbdb
 
-test: ## Run all tests, the simulator and real processes included
+test: ## Run the tests, including simulation and real processes (not tests/bench)
 	go test ./...
 
-quick: ## Run the tests of the packages, the command line aside, in 15 seconds
+quick: ## Run the unit tests, except those of the CLI, in 15 seconds
 	go test -short ./raft/... ./rpc ./kvstore/... ./httpapi/... ./tests/scripts
 
 race: ## Run the tests under the race detector
 	go test -race ./...
 
-sim: ## Simulate SEEDS=2000 worlds FROM=1 on, with live progress
+sim: ## Run the deterministic simulation: SEEDS=2000 seeds, starting at FROM=1
 	go test ./tests/sim -run TestSim -count=1 -timeout 0 -seeds=$(SEEDS) -from=$(FROM) -marks=$(if $(OWN),false,true) -v
 
-partition: ## The partition suite: scripts, simulated worlds, then real processes cut FOR=20s
+partition: ## Test network partitions: scripts, simulation, then real processes FOR=20s
 	$(if $(OWN),go run ./tests/learn -check,go test ./tests/scripts ./tests/play -count=1)
 	go test ./tests/sim -count=1
 	@[ "$$(uname)" = Linux ] || echo 'Left out: only Linux can cut the network of real processes.'
 	[ "$$(uname)" != Linux ] || go test ./tests/cluster -run Partition -count=1 -timeout 0 -for=$(FOR) -nodes=3 -v
 	[ "$$(uname)" != Linux ] || go test ./tests/cluster -run Partition -count=1 -timeout 0 -for=$(FOR) -nodes=5 -v
 
-explore: ## Visit every state that a small cluster can reach; LEVEL=figure-8: only within these bounds
+explore: ## Model-check a small cluster; LEVEL=figure-8 selects one set of bounds
 	go test ./tests/explore -run TestExplore -count=1 -timeout 0 -level=$(LEVEL) -v
 
-mutants: ## Break one rule at a time, and show which test notices; M=figure-8: only this one
+mutants: ## Run mutation tests and show which test kills each mutant; M=figure-8 selects one
 	go run ./tests/mutants $(M)
 
-mutant: ## List broken rules as exercises; M=1: see what happens, then the answer
+mutant: ## List mutants as exercises; M=1 shows the symptom, then the answer
 	go run ./tests/mutants -exercise $(M)
 
-learn: ## Write the rules of Raft's Figure 2 yourself; CHECK=1: judge them, for teachers and CI
+learn: ## Implement Raft's Figure 2 yourself; CHECK=1 grades it, for teachers and CI
 	@go run ./tests/learn $(if $(CHECK),-check) $(RULE)
 
-playground: ## Play Raft by hand in the browser; REPORT=night.json: the elections of your cluster
+playground: ## Step through Raft in the browser; REPORT=night.json replays your cluster's elections
 	go run ./tests/playground -open $(REPORT)
 
-site: ## The same as static files in bin/site, for any web server
+site: ## Build the playground as a static site in bin/site
 	rm -rf bin/site
 	go run ./tests/playground -site bin/site
 
@@ -74,7 +74,7 @@ bench: ## Compare dbdb with etcd and hashicorp/raft, or AGAINST=HEAD~3; ROWS=set
 # To make an input small that only covers something new would take Go a minute each, hence
 # 100x. At the end of FUZZTIME Go 1.26 may call its own deadline a failure
 # (golang/go#75804): it is one only if there is an input.
-fuzz: ## Fuzz each target of PACKAGES=./... for FUZZTIME=30s; the first finding ends it
+fuzz: ## Fuzz each target in PACKAGES=./... for FUZZTIME=30s; stop at the first failure
 	@log=$$(mktemp); table=$$(mktemp); trap 'rm -f "$$log" "$$table"' EXIT; \
 	row() { printf '%-46s %11s %5s  %s\n' "$$@" >> "$$table"; }; \
 	row target executions new result; \
@@ -114,7 +114,7 @@ run: build ## Run three nodes on the README's ports; Ctrl-C stops them
 	wait; rm -f data/run.pid
 
 # `make run` stops its own nodes: a second signal would end them at once.
-stop: ## Stop the three nodes, also one that was started again by hand
+stop: ## Stop the three nodes, including any restarted by hand
 	@run=$$(cat data/run.pid 2>/dev/null || :); stopped=; \
 	for pid in $$run $$(cat data/*/LOCK data/learn/*/LOCK 2>/dev/null); do \
 		if ps -o ppid=,args= -p "$$pid" | awk -v run="$$run" '/bin\/dbdb/ && $$1 != run {ok = 1} END {exit !ok}'; then \
@@ -122,7 +122,7 @@ stop: ## Stop the three nodes, also one that was started again by hand
 	done; [ "$$stopped" ] || echo "nothing to stop"
 
 # Under sudo there is often no Go: then it installs what "make build" has built.
-install: $(if $(shell command -v go),build) ## Install dbdb, its completions and documents below PREFIX=/usr/local
+install: $(if $(shell command -v go),build) ## Install dbdb, its completions and manual under PREFIX=/usr/local
 	@install -d $(addprefix $(DESTDIR)$(PREFIX)/,bin share/bash-completion/completions share/zsh/site-functions share/fish/vendor_completions.d)
 	install -m 755 $(BINARY) $(DESTDIR)$(PREFIX)/bin/dbdb
 	@umask 022; cd $(DESTDIR)$(PREFIX)/share; dbdb=$(CURDIR)/bin/dbdb; \
@@ -144,7 +144,7 @@ package: build ## Make archives for Linux and macOS and .deb packages in bin/pac
 		[ $${target%/*} = darwin ] || go run $(NFPM) package -f cmd/dbdb/package/nfpm.yaml -p deb -t bin/package >/dev/null; \
 	done; ls bin/package
 
-docker: ## Build the image IMAGE=dbdb; where Go's image cannot be pulled, from a binary built here
+docker: ## Build the image IMAGE=dbdb; uses a local build if the Go image cannot be pulled
 	@if docker image inspect golang:1.26 >/dev/null 2>&1 || docker pull -q golang:1.26 2>/dev/null; then \
 		docker build -t $(IMAGE) .; \
 	else \
@@ -156,10 +156,10 @@ docker: ## Build the image IMAGE=dbdb; where Go's image cannot be pulled, from a
 		docker build -t $(IMAGE) "$$context"; \
 	fi
 
-clean: ## Remove what was built; data stays
+clean: ## Remove build output, but keep data
 	rm -rf bin coverage.out
 
-clean-data: ## Remove the data of `make run`: everything that was stored
+clean-data: ## Delete all data stored by `make run`
 	rm -rf data
 
 help: ## Show this list

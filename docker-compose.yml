@@ -1,6 +1,6 @@
-# Three nodes. The same `up` starts the cluster the first time and every time after:
-# a node with data ignores --bootstrap and --join. `down -v` forgets the data.
-# DBDB_PEERS: if node1 loses its data, it returns to the cluster of the others.
+# Three nodes. `up` both creates and restarts the cluster:
+# a node with data ignores --bootstrap and --join. `down -v` deletes the data.
+# DBDB_PEERS: if node1 loses its data, it finds the existing cluster instead of creating a new one.
 x-node: &node
   image: dbdb
   build: .

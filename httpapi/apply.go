@@ -51,7 +51,7 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, cmd []byte, oper
 	case result.Outcome == kvstore.ConditionFailed:
 		return 0, failedCondition(operations[result.Operation], result.Index)
 	case result.Outcome != kvstore.Done: // a bug: the command was valid when it was encoded
-		return 0, errors.New("the state machine refused a command that this node had checked")
+		return 0, errors.New("the state machine rejected a command that this node had validated")
 	}
 	h, values := w.Header(), []string{decimal(result.Index), decimal(res.Term), leader.Name()}
 	h["Dbdb-Index"], h["Dbdb-Term"], h["Dbdb-Leader"] = values[0:1:1], values[1:2:2], values[2:3:3]

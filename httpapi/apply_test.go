@@ -259,7 +259,7 @@ func TestErrorInAListNamesTheOperation(t *testing.T) {
 	for body, want := range map[string]string{
 		`[{"op":"del","key":"a"},{"op":"delete","key":"x"}]`: `operation 2: unknown op "delete": use "set", "del" or "check"`,
 		`[{"op":"del","key":""}]`:                            "operation 1: the key is missing or empty",
-		`[` + setX + `,` + setX + `]`:                        `a list has each key once, and "x" is there twice`,
+		`[` + setX + `,` + setX + `]`:                        `keys in a transaction must be unique: "x" appears twice`,
 		`[` + setX + ` ` + setX + `]`:                        "the body is not valid JSON: , or ] is missing after operation 1",
 	} {
 		assert.Contains(t, send(s, "POST", "/apply", body).Body.String(), string(appendJSONString(nil, want)))

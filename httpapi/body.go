@@ -13,7 +13,7 @@ import (
 // promises.
 func (s *Server) body(w http.ResponseWriter, r *http.Request) (body []byte, err error) {
 	if enc := r.Header.Get("Content-Encoding"); enc != "" && enc != "identity" {
-		return nil, encodedBody.Because("send the body as it is, without Content-Encoding")
+		return nil, encodedBody.Because("Content-Encoding is not supported: send the body unencoded")
 	}
 	if r.Header.Get("Content-Range") != "" { // curl -C sends the rest of a file: it would replace the whole
 		return nil, partialBody.Because("send the whole body, without Content-Range")
@@ -35,7 +35,7 @@ func (s *Server) body(w http.ResponseWriter, r *http.Request) (body []byte, err 
 	case errors.As(err, &limit):
 		return nil, bodyTooLarge.Because("the body is larger than %d bytes", maxBodyBytes)
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return nil, slowRequest.Because("the body did not arrive in time")
+		return nil, slowRequest.Because("timed out reading the body")
 	}
-	return nil, invalidJSON.Because("the body was cut off")
+	return nil, invalidJSON.Because("the body is truncated")
 }

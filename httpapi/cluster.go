@@ -84,13 +84,13 @@ func parseTransfer(query string, body []byte) (to string, err error) {
 		case err != nil:
 			return "", err
 		case given && m[0].present:
-			return "", invalidTarget.Because("the target is there twice: in the query and in the body")
+			return "", invalidTarget.Because("the target is given twice: in the query and in the body")
 		case m[0].present:
 			to, given = string(m[0].value), true
 		}
 	}
 	if given && to == "" {
-		return "", invalidTarget.Because("the target is empty; leave it out to let the leader choose")
+		return "", invalidTarget.Because("the target is empty; omit it to let the leader choose")
 	}
 	return to, nil
 }

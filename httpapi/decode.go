@@ -57,7 +57,7 @@ func newDecoder(body []byte) (decoder, error) {
 // end checks that nothing follows.
 func (d *decoder) end() error {
 	if d.space(); len(d.rest) > 0 {
-		return invalidJSON.Because("the body goes on after the JSON object")
+		return invalidJSON.Because("unexpected data after the JSON value")
 	}
 	return nil
 }
@@ -94,7 +94,7 @@ func (d *decoder) field(names []string, found []field) error {
 		return unknownField.Because("unknown field %q: use %s", cluster.Shorten(string(name)), strings.Join(names, ", "))
 	}
 	if found[at].present {
-		return duplicateField.Because("field %q is there twice", name)
+		return duplicateField.Because("duplicate field %q", name)
 	}
 	d.space()
 	switch string(name) {

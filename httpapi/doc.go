@@ -1,10 +1,8 @@
-// Package httpapi answers the HTTP requests of clients, operators and joining nodes.
-// README.md describes the requests and their answers.
+// Package httpapi serves the HTTP API for clients, operators and joining nodes; README.md is the reference.
 //
-// Every node answers every request. What it cannot do alone, package cluster does with the other
-// nodes.
+// Any node accepts any request. Package cluster handles those that involve other nodes.
 //
-// Reading order: server.go has the routes and apply.go a write, from the request to its answer;
-// then errors.go, get.go and cluster.go. Each other request has a file of its own. Package fastpath
+// Reading order: server.go (routes), apply.go (a write from request to response), errors.go, get.go,
+// kv.go, list.go, watch.go and cluster.go. Package fastpath
 // makes simple requests cheaper; no handler depends on it.
 package httpapi

@@ -58,7 +58,7 @@ func (s *Server) explain(err error) *cluster.Problem {
 	case errors.Is(err, kvstore.ErrKeyTwice):
 		return duplicateKey.Because("%v", err)
 	case errors.Is(err, kvstore.ErrListTooLarge):
-		return listTooLarge.Because("the list has more than %d bytes, with %d for each operation beside its key and value", kvstore.MaxListBytes, kvstore.OperationBytes)
+		return listTooLarge.Because("the transaction exceeds %d bytes, counting keys, values and %d bytes per operation", kvstore.MaxListBytes, kvstore.OperationBytes)
 	}
 	return s.cluster.Explain(err)
 }

@@ -33,7 +33,7 @@ func (s *Server) get(w http.ResponseWriter, r *http.Request) error {
 	}
 	if !utf8.ValidString(e.Value) {
 		path := url.URL{Path: keyPath + params["key"]}
-		return notText.Because("the value is not UTF-8; GET %s has its bytes", path.EscapedPath())
+		return notText.Because("the value is not UTF-8; GET %s returns the raw bytes", path.EscapedPath())
 	}
 	if found && replyNotModified(w, r, e.Index) {
 		return nil

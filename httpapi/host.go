@@ -27,7 +27,7 @@ func (s *Server) refuseForeignHost(r *http.Request) error {
 	if isIP := err == nil; isIP || !strings.Contains(host, ".") || strings.HasSuffix(host, ".localhost") || s.isOurs(host) {
 		return nil
 	}
-	return foreignHost.Because("%q is no name of this cluster: use localhost, an IP address, or start all nodes with --page-host %s", cluster.Shorten(host), cluster.Shorten(host))
+	return foreignHost.Because("%q is not an allowed hostname: use localhost, an IP address, or start all nodes with --page-host %s", cluster.Shorten(host), cluster.Shorten(host))
 }
 
 // pageHint is for the operator of a proxy: over plain HTTP, only the names tell his page from another site.
@@ -36,7 +36,7 @@ func pageHint(origin string) string {
 	if !ok {
 		return ""
 	}
-	return fmt.Sprintf(". If this cluster's page is at %s, start all nodes with --page-host %s", cluster.Shorten(origin), cluster.Shorten(host))
+	return fmt.Sprintf(". If this cluster's web UI is at %s, start all nodes with --page-host %s", cluster.Shorten(origin), cluster.Shorten(host))
 }
 
 // isBrowser reports whether a browser may have sent a request. When a page reads from its own

@@ -24,7 +24,7 @@ func TestDNSRebindingIsRefused(t *testing.T) {
 	for _, host := range []string{"evil.example:8221", "evil.example", "EVIL.example.:8221", "127.0.0.1.evil.example:8221", "localhost.evil.example"} {
 		w := send(s, "POST", "/apply", setX, rebound(host))
 		detail := requireProblem(t, w.Result(), 403, "foreign_host")
-		assert.Contains(t, detail, "is no name of this cluster: use localhost, an IP address, or start all nodes with --page-host ")
+		assert.Contains(t, detail, "is not an allowed hostname: use localhost, an IP address, or start all nodes with --page-host ")
 	}
 	assert.Zero(t, f.Applied())
 }
@@ -88,7 +88,7 @@ func TestPageBehindAProxyCanWrite(t *testing.T) {
 		r.Header.Set("Origin", "http://kv.example.com")
 	})
 	detail := requireProblem(t, w.Result(), 403, "cross_origin")
-	assert.Contains(t, detail, "If this cluster's page is at http://kv.example.com, start all nodes with --page-host kv.example.com")
+	assert.Contains(t, detail, "If this cluster's web UI is at http://kv.example.com, start all nodes with --page-host kv.example.com")
 }
 
 func TestNodeOnLoopbackRefusesReadsWithAForeignName(t *testing.T) {

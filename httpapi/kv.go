@@ -39,7 +39,7 @@ func (s *Server) getValue(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if !found {
-		return unknownKey.Because("there is no key %q", cluster.Shorten(key))
+		return unknownKey.Because("key %q not found", cluster.Shorten(key))
 	}
 	if replyNotModified(w, r, e.Index) {
 		return nil
@@ -92,11 +92,11 @@ func (s *Server) renewKey(w http.ResponseWriter, r *http.Request) error {
 	case err != nil:
 		return err
 	case has == 0:
-		return unknownKey.Because("there is no key %q", cluster.Shorten(key))
+		return unknownKey.Because("key %q not found", cluster.Shorten(key))
 	case o[0].Conditional && has != o[0].If:
 		return failedCondition(o[0], has)
 	case ttl == 0:
-		return noTTL.Because("%q has no ttl, so it stays; nothing was done", cluster.Shorten(key))
+		return noTTL.Because("%q has no TTL to renew; nothing was done", cluster.Shorten(key))
 	}
 	setETag(w.Header(), has)
 	w.WriteHeader(http.StatusNoContent)

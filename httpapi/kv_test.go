@@ -40,7 +40,7 @@ func TestLargeValueOfAnyBytesIsComplete(t *testing.T) {
 	assert.Equal(t, "application/octet-stream", w.Header().Get("Content-Type"))
 
 	detail := requireProblem(t, send(s, "GET", "/get?key=x", "").Result(), 406, "not_text")
-	assert.Equal(t, "the value is not UTF-8; GET /v1/kv/x has its bytes", detail)
+	assert.Equal(t, "the value is not UTF-8; GET /v1/kv/x returns the raw bytes", detail)
 }
 
 // slow is a client that takes each piece of an answer after another request.

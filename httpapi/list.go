@@ -57,7 +57,7 @@ func parseListQuery(raw string) (q listQuery, err error) {
 	}
 	switch {
 	case q.watch && (limited || q.after != ""):
-		return q, invalidQuery.Because("a watch has no pages: leave out limit and after")
+		return q, invalidQuery.Because("a watch cannot be paginated: omit limit and after")
 	case !q.watch && q.since != "":
 		return q, invalidQuery.Because("since needs watch=true")
 	}
@@ -75,7 +75,7 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) error {
 		return s.watch(w, r, q)
 	}
 	if q.limit == 0 && !s.lists.TryAcquire(1) {
-		return cluster.Busy.Because("%d complete lists are being sent already; ask another node, or read page by page with limit and after", maxLists)
+		return cluster.Busy.Because("%d unpaginated scans are already in progress; try another node, or paginate with limit and after", maxLists)
 	}
 	if q.limit == 0 {
 		defer s.lists.Release(1)

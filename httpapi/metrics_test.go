@@ -22,7 +22,7 @@ func TestMetrics(t *testing.T) {
 	for _, line := range []string{
 		"dbdb_is_leader 1", "dbdb_term 5", `dbdb_peer_lag_entries{to="node2"} 6`, `dbdb_snapshot_percent{to="node2"} 25`,
 		"dbdb_write_seconds_count 1", "dbdb_keys 1", "dbdb_bytes 3",
-		"# HELP dbdb_keys The number of keys.", "# TYPE dbdb_keys gauge", "# TYPE dbdb_write_seconds histogram",
+		"# HELP dbdb_keys Number of keys.", "# TYPE dbdb_keys gauge", "# TYPE dbdb_write_seconds histogram",
 	} {
 		assert.Contains(t, out, line+"\n")
 	}

@@ -113,13 +113,13 @@ func addCondition(h http.Header, operations []kvstore.Operation) error {
 	index, isIndex := parseIndex(tag)
 	switch {
 	case len(operations) > 1:
-		return invalidCondition.Because(`a list has no condition in a header: use "%s" in its operations`, conditionField)
+		return invalidCondition.Because(`a transaction takes no precondition header: use "%s" in its operations`, conditionField)
 	case o.Conditional:
 		return invalidCondition.Because(`use "%s" or a header, not both`, conditionField)
 	case count == 1 && quoted && closed && isIndex && index > 0:
 		o.If = index
 	case count > 1 || h.Get("If-None-Match") != "*":
-		return invalidCondition.Because(`of the conditions in headers, only If-Match with an ETag such as "17" and If-None-Match: * are known, one at a time`)
+		return invalidCondition.Because(`the supported precondition headers are If-Match with one ETag, such as "17", or If-None-Match: *, but not both`)
 	}
 	o.Conditional = true
 	return nil

@@ -41,7 +41,7 @@ func parseQuery(raw string, known ...string) (map[string]string, error) {
 			return nil, invalidQuery.Because("unknown query parameter %q", cluster.Shorten(name))
 		}
 		if _, twice := params[name]; twice {
-			return nil, invalidQuery.Because("the query has %q twice", name)
+			return nil, invalidQuery.Because("duplicate query parameter %q", name)
 		}
 		params[name] = value
 	}

@@ -13,7 +13,7 @@ import (
 func (s *Server) healthz(w http.ResponseWriter, r *http.Request) error {
 	c := cluster.Check{Name: "loop"}
 	if s.cluster.Ping(r.Context()) != nil {
-		c.Reason = "the node does not answer"
+		c.Reason = "the node is unresponsive"
 	}
 	return answerChecks(w, r, []cluster.Check{c})
 }

@@ -25,7 +25,7 @@ func (s *Server) redirectable(handle handler) handler {
 			return err
 		}
 		if slices.ContainsFunc(pairs[k+1:], isRedirectParameter) {
-			return invalidQuery.Because(`the query has "redirect" twice`)
+			return invalidQuery.Because(`duplicate query parameter "redirect"`)
 		}
 		r = r.Clone(r.Context())
 		r.URL.RawQuery = strings.Join(slices.Delete(pairs, k, k+1), "&")

@@ -212,7 +212,7 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) error {
 		methods, ok = pageFor(r)
 	}
 	if !ok {
-		return notFound.Because("no such endpoint; there are %s", listEndpoints(s.routes))
+		return notFound.Because("no such endpoint; the endpoints are %s", listEndpoints(s.routes))
 	}
 	method := r.Method
 	if method == http.MethodHead {
@@ -226,7 +226,7 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) error {
 	// Without this check, any web page that the operator opens could write to a database on
 	// localhost. It concerns browsers only.
 	if s.origins.Check(r) != nil {
-		return crossOrigin.Because("a browser sent this from another site%s", pageHint(r.Header.Get("Origin")))
+		return crossOrigin.Because("cross-origin browser requests are not allowed%s", pageHint(r.Header.Get("Origin")))
 	}
 	if err := s.refuseForeignHost(r); err != nil {
 		return err

@@ -76,8 +76,8 @@ var (
 	ErrEmptyKey      = errors.New("empty key")
 	ErrKeyTooLarge   = fmt.Errorf("key is larger than %d bytes", MaxKeyBytes)
 	ErrValueTooLarge = fmt.Errorf("value is larger than %d bytes", MaxValueBytes)
-	ErrListTooLarge  = fmt.Errorf("list is larger than %d bytes", MaxListBytes)
-	ErrKeyTwice      = errors.New("a list has each key once")
+	ErrListTooLarge  = fmt.Errorf("transaction is larger than %d bytes", MaxListBytes)
+	ErrKeyTwice      = errors.New("keys in a transaction must be unique")
 )
 
 // An encoded command is:
@@ -149,7 +149,7 @@ func (c *Command) validate() error {
 		if k > 0 {
 			switch bytes.Compare(c.Operations[k-1].Key, o.Key) {
 			case 0:
-				return fmt.Errorf("%w, and %q is there twice", ErrKeyTwice, o.Key)
+				return fmt.Errorf("%w: %q appears twice", ErrKeyTwice, o.Key)
 			case 1:
 				return fmt.Errorf("%w: key %q after %q", ErrMalformed, o.Key, c.Operations[k-1].Key)
 			}

@@ -2,16 +2,16 @@
 // to values.
 //
 // Every replica applies the same commands in the same order and must end in the same state.
-// So nothing here depends on the network, the order of a Go map or time. When keys expire, the leader
-// decides it, and the log says it. All data is in memory.
+// So nothing here depends on the network, the order of a Go map or time. The leader decides when keys
+// expire and records that in the log. All data is in memory.
 //
-// # A request that takes effect once
+// # Request deduplication
 //
-// A node opens a session, and numbers each request in it: see Command. Then it may put the same
-// request into the log again until it gets an answer. Package session does that. The answer has an
+// A node opens a session and gives each request a sequence number: see Command. It can then safely
+// propose the same request again until it gets a result, as package session does. The result has an
 // Outcome:
 //
-//	Done             all operations took effect at Result.Index, which a repeated request learns, too
+//	Done             all operations took effect at Result.Index, which a retry also returns
 //	ConditionFailed  none did, nor will: the key of the operation Result.Operation has index Result.Index
 //	UnknownSession   this entry changed nothing. If the request was sent only once, nothing
 //	                 happened: open another session. If it was sent more often, the outcome is unknown
@@ -20,7 +20,6 @@
 // A slot has one request at a time, and each one has a higher Seq than the one before, from 1 on.
 // A Seq is used up even if its request got no answer.
 //
-// Reading order: command.go (what can change), store.go (the map), result.go (what a client
-// learns), sessions.go (why a request takes effect once), expiry.go (keys that go when their owner dies),
-// list.go and changes.go (what clients read and follow), snapshot.go and restore.go (the state as bytes).
+// Reading order: command.go (operations), store.go (the map), result.go, sessions.go (deduplication),
+// expiry.go (TTLs), list.go (prefix scans), changes.go (watches), snapshot.go and restore.go.
 package kvstore

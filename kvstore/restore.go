@@ -61,7 +61,7 @@ func (d *snapshotReader) read() error {
 		return malformed("format %d with %d keys that have a ttl", format, d.ttls.Len())
 	}
 	if _, err = d.in.Peek(1); err == nil {
-		return malformed("bytes after its end")
+		return malformed("trailing bytes")
 	}
 	if err != io.EOF {
 		return err
@@ -178,7 +178,7 @@ func (d *snapshotReader) number(n int, what string) (number uint64, err error) {
 func (d *snapshotReader) take(n int, what string) ([]byte, error) {
 	data, err := d.in.Peek(n)
 	if err == io.EOF {
-		return nil, malformed("it is cut off in %s, after %d keys", what, d.entries.Len())
+		return nil, malformed("truncated in %s, after %d keys", what, d.entries.Len())
 	}
 	if err != nil {
 		return nil, err

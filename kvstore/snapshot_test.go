@@ -264,7 +264,7 @@ var malformedSnapshots = func() map[string]struct{ bytes, want string } {
 		"a later result":              {begin + "\x01" + session(7, 1, slot(1, 0, 10)), "in a state of index 9"},
 		"a result that is not stored": {begin + "\x01" + session(7, 1, slot(1, 2, 0)), "a request 1 with the result {2 0 0}"},
 
-		"bytes after it":              {start + end(0) + "x", "bytes after its end"},
+		"bytes after it":              {start + end(0) + "x", "trailing bytes"},
 		"a wrong count":               {start + entry(1, 1, 3, "a1") + end(2), "it ends with 2 keys and 0 bytes, after 1 keys"},
 		"a value's length at the end": {start + entry(0, 1, 0, ""), "it ends with 0 keys and 1 bytes, after 0 keys"},
 		"keys out of order":           {start + entry(1, 0, 3, "b") + entry(1, 0, 4, "a") + end(2), `key "a" after "b"`},
@@ -273,7 +273,7 @@ var malformedSnapshots = func() map[string]struct{ bytes, want string } {
 		"a later index":               {start + entry(1, 0, 10, "a") + end(1), "set at index 10 in a state of index 9"},
 		"a long key":                  {start + "\x04\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x01", "a key of 1025 bytes"},
 		"a long value":                {start + "\x00\x01\x00\x10\x00\x01\x00\x00\x00\x00\x00\x00\x00\x01", "a value of 1048577"},
-		"a false length":              {start + entry(1, 9, 1, "a"), "it is cut off in an entry"},
+		"a false length":              {start + entry(1, 9, 1, "a"), "truncated in an entry"},
 
 		"a ttl in format 2":   {start + expiring(30, "a") + end(1), "format 2 with 1 keys that have a ttl"},
 		"format 3 without it": {"\x03" + start[1:] + end(0), "format 3 with 0 keys that have a ttl"},

@@ -140,7 +140,7 @@ func DecodeConfiguration(data []byte) (Configuration, error) {
 	}
 	if len(d.Data) > 0 {
 		if c.Version = d.Uvarint(); c.Version == 0 {
-			d.Fail(malformed("version 0 of a cluster"))
+			d.Fail(malformed("cluster version 0"))
 		}
 	}
 	if c.Voters() == 0 {

@@ -4,7 +4,7 @@
 //
 // Read it with the paper beside it ("In Search of an Understandable Consensus Algorithm",
 // extended version), in the order of README.md. The comments name the rules of Figure 2 by box and
-// number, as "Leaders 4", and so does the trace of each transition. Package replica carries out the
+// number, as "Leaders 4", and so does the trace of each transition. Package replica executes the
 // Effects of a server.
 //
 // # Limits
@@ -14,5 +14,5 @@
 //     that, are part of the state machine: see package kvstore.
 //   - There are no leases: a linearizable read costs a round of heartbeats, which concurrent
 //     reads share.
-//   - A violated invariant panics, and the server must not go on.
+//   - A violated invariant panics, and the server must not continue.
 package raft

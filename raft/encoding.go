@@ -38,7 +38,7 @@ func (d *Decoder) Fail(err error) {
 // End returns the first error. Bytes that are left over are one.
 func (d *Decoder) End() error {
 	if len(d.Data) > 0 {
-		d.Fail(malformed("%d bytes after the end", len(d.Data)))
+		d.Fail(malformed("%d trailing bytes", len(d.Data)))
 	}
 	return d.Err
 }
@@ -59,7 +59,7 @@ func (d *Decoder) Bool() bool { return d.upTo(1) == 1 }
 
 func (d *Decoder) upTo(limit byte) byte {
 	if len(d.Data) == 0 || d.Data[0] > limit {
-		d.Fail(malformed("byte beyond %d, or none", limit))
+		d.Fail(malformed("byte is missing or greater than %d", limit))
 		return 0
 	}
 	b := d.Data[0]

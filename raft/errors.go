@@ -31,7 +31,7 @@ var (
 	ErrLastVoter = errors.New("raft: the only voter cannot be removed")
 	// ErrNoTransfer means that this server still leads: no voter answers, or the chosen
 	// one did not catch up in time.
-	ErrNoTransfer = errors.New("raft: the leadership was not handed over")
+	ErrNoTransfer = errors.New("raft: leadership transfer failed")
 )
 
 // ErrNewerVersion is why a server ends that meets a command or a snapshot in a later format than

@@ -2,18 +2,17 @@
 // replica, on Go's net/rpc over TCP. Client makes calls; Server receives them and gives them
 // to a Handler, which package node implements.
 //
-// net/rpc numbers the calls, finds the call that a reply belongs to, and calls the method
-// that a request asks for. This package adds what Raft needs beside that:
+// net/rpc matches replies to calls and dispatches requests. This package adds:
 //
-//   - a codec for bytes that are not trusted, which gob is not made for;
-//   - deadlines, as a net/rpc call waits for its reply without end;
-//   - new connections, as an rpc.Client whose connection broke stays broken;
+//   - a codec for untrusted input, which gob is not designed for;
+//   - deadlines, as a net/rpc call waits indefinitely;
+//   - reconnection, as an rpc.Client does not recover from a broken connection;
 //   - order, as rpc.Server's ServeCodec starts a goroutine for each request.
 //
-// Reading order: wire.go (a message as bytes), frame.go (messages on a connection), hello.go
-// (how a connection opens), key.go (TLS), codec.go (both ends as net/rpc sees them); then the side that is
-// called: server.go, serverconn.go and handle.go; then the caller's: client.go, peer.go and
-// connection.go. On both sides: flow.go (large messages on slow links).
+// Reading order: wire.go (encoding), frame.go (framing), hello.go
+// (handshake), key.go (TLS), codec.go (net/rpc adapters); then the server
+// side: server.go, serverconn.go and handle.go; then the client side: client.go, peer.go and
+// connection.go. On both sides: flow.go (flow control).
 //
 // # Connections
 //
@@ -23,7 +22,7 @@
 // Each is dialled when it is needed, and again, with a back-off, after it broke. The one for
 // requests, which nodes always need, also opens the one for calls, so that an election finds it open.
 //
-// Requests of a connection are read, decoded and handed over one after the other, so
+// Requests on a connection are read, decoded and dispatched sequentially, so
 // pipelined AppendEntries reach the handler in their order. The replies may come later and
 // in any order. Every call ends by its deadline, whatever the other server does. Bytes are
 // not trusted: everything has a bound and a checksum, and is validated.
@@ -35,6 +34,6 @@
 //     network that you trust.
 //   - The order of calls holds within one connection: a call made after a reconnect may
 //     overtake one that the old connection had already delivered. Raft allows that.
-//   - Of a frame that has begun to arrive, every 64 KiB must come within 5 s, which is
+//   - Once a frame starts to arrive, each 64 KiB must follow within 5 s, which is
 //     105 kbit/s.
 package rpc

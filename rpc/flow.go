@@ -146,11 +146,11 @@ func (r *frameReader) assemble(piece []byte) (f frame, complete bool, err error)
 	r.pieces = append(r.pieces, piece...)
 	have := len(r.pieces)
 	if have < headerBytes {
-		return f, false, malformed("piece of %d bytes", have)
+		return f, false, malformed("fragment of %d bytes", have)
 	}
 	switch length := int(binary.BigEndian.Uint32(r.pieces)); {
 	case length > r.limit || have > length+lengthBytes+crcBytes:
-		return f, false, malformed("pieces of a frame of %d bytes: the limit is %d", length, r.limit)
+		return f, false, malformed("fragmented frame of %d bytes: the limit is %d", length, r.limit)
 	case have < length+lengthBytes+crcBytes:
 		return f, false, nil
 	}

@@ -143,11 +143,11 @@ func (r *frameReader) next() (frame, error) {
 // openFrame verifies a frame, of which rest follows the header.
 func openFrame(header, rest []byte) (frame, error) {
 	if crc32.Update(frameCRC(header, header[headerBytes-1:]), castagnoli, rest) != binary.BigEndian.Uint32(header[lengthBytes:]) {
-		return frame{}, malformed("frame with a wrong checksum")
+		return frame{}, malformed("frame checksum mismatch")
 	}
 	seq, n := binary.Uvarint(rest)
 	if n <= 0 {
-		return frame{}, malformed("frame without a number")
+		return frame{}, malformed("frame without a sequence number")
 	}
 	return frame{kind: kind(header[headerBytes-1]), seq: seq, payload: rest[n:], size: 1 + len(rest)}, nil
 }

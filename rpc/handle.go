@@ -60,7 +60,7 @@ func (s service) ClientRequest(request *[]byte, _ *struct{}) error {
 	case len(*request) == 0:
 		done(nil)
 	case onRequest == nil:
-		return errors.New("this server takes no requests of clients")
+		return errors.New("this server does not accept client requests")
 	default:
 		onRequest(*request, done)
 	}

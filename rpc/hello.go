@@ -113,7 +113,7 @@ func (h hello) Validate() error {
 // Validate checks the lengths of an answer.
 func (w welcome) Validate() error {
 	if len(w.cluster) > MaxClusterBytes || len(w.reason) > maxReasonBytes {
-		return malformed("answer to a hello")
+		return malformed("handshake response")
 	}
 	return nil
 }
@@ -139,12 +139,12 @@ func readHello(in *bufio.Reader) (version byte, payload []byte, err error) {
 		case header[0] == 0x16: // the first byte of TLS
 			return 0, nil, malformed("the caller has a cluster key, and this server has none: start it with --cluster-key")
 		case i < len(helloMagic) && header[i] != helloMagic[i]:
-			return 0, nil, malformed("not the start of a hello: %q", header)
+			return 0, nil, malformed("not the start of a handshake: %q", header)
 		}
 	}
 	length := int(binary.BigEndian.Uint16(header[len(helloMagic)+1:]))
 	if length > maxHelloBytes {
-		return 0, nil, malformed("hello of %d bytes", length)
+		return 0, nil, malformed("handshake of %d bytes", length)
 	}
 	buf := make([]byte, helloHeaderBytes+length+crcBytes)
 	if _, err := io.ReadFull(in, buf); err != nil {
@@ -152,7 +152,7 @@ func readHello(in *bufio.Reader) (version byte, payload []byte, err error) {
 	}
 	end := len(buf) - crcBytes
 	if crc32.Checksum(buf[:end], castagnoli) != binary.BigEndian.Uint32(buf[end:]) {
-		return 0, nil, malformed("hello with a wrong checksum")
+		return 0, nil, malformed("handshake checksum mismatch")
 	}
 	return buf[len(helloMagic)], buf[helloHeaderBytes:end], nil
 }
@@ -203,7 +203,7 @@ func tooOld(other raft.NodeID, version, ofCluster byte) string {
 	if version >= ofCluster {
 		return ""
 	}
-	return fmt.Sprintf("%s runs version %d, and this cluster needs version %d: start it with the dbdb of the others", other.Name(), version, ofCluster)
+	return fmt.Sprintf("%s runs version %d, and this cluster needs version %d: upgrade it to the release that the other nodes run", other.Name(), version, ofCluster)
 }
 
 // objection is the reason to refuse a caller, or "" if there is none. Membership is
@@ -217,11 +217,11 @@ func (me Identity) objection(h hello) string {
 			me.Self.Name(), theirs, ours)
 	case h.cluster != me.Cluster:
 		theirs, ours := abbreviate(h.cluster, me.Cluster)
-		return fmt.Sprintf("cluster ID mismatch: %s speaks for %s, and %s for %s", h.from.Name(), theirs, me.Self.Name(), ours)
+		return fmt.Sprintf("cluster ID mismatch: %s belongs to %s, and %s to %s", h.from.Name(), theirs, me.Self.Name(), ours)
 	case h.from == me.Self:
-		return fmt.Sprintf("own id: the caller says that it is %s, which is this server", me.Self)
+		return fmt.Sprintf("duplicate ID: the caller claims to be %s, which is this server", me.Self)
 	case h.to != me.Self:
-		return fmt.Sprintf("wrong destination: %s looks for %s, this server is %s", h.from.Name(), h.to, me.Self)
+		return fmt.Sprintf("wrong destination: %s expected %s, this server is %s", h.from.Name(), h.to, me.Self)
 	}
 	return ""
 }
@@ -242,7 +242,7 @@ func abbreviate(a, b string) (string, string) {
 }
 
 // errNoWelcome is the error of a caller with a key if the other node has none, and the reverse.
-var errNoWelcome = errors.New("the other node hung up without an answer: do both have the same --cluster-key?")
+var errNoWelcome = errors.New("the other node closed the connection during the handshake: do both have the same --cluster-key?")
 
 // sendHello is the client's half of the exchange.
 func sendHello(conn io.Writer, in *bufio.Reader, h hello, version byte) error {
@@ -271,7 +271,7 @@ func awaitWelcome(in *bufio.Reader, h hello, asked byte) error {
 		return errNoWelcome
 	}
 	if err != nil {
-		return fmt.Errorf("no answer to the hello: %w", err)
+		return fmt.Errorf("no handshake response: %w", err)
 	}
 	if version >= raft.OldestVersion && version < asked {
 		return olderError(version)
@@ -286,7 +286,7 @@ func awaitWelcome(in *bufio.Reader, h hello, asked byte) error {
 	case w.reason != "":
 		return &RefusedError{w.reason}
 	case w.cluster != h.cluster || w.self != h.to:
-		return &RefusedError{fmt.Sprintf("welcomed by %s of another cluster or under another name", w.self)}
+		return &RefusedError{fmt.Sprintf("handshake accepted by %s, which has an unexpected cluster or node ID", w.self)}
 	}
 	return nil
 }

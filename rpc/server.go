@@ -133,7 +133,7 @@ func (s *Server) start(conn net.Conn) {
 	}
 }
 
-var errTooMany = errors.New("the limit of connections is reached")
+var errTooMany = errors.New("connection limit reached")
 
 // makeRoom keeps the number of connections below MaxConnections, at the cost of the
 // oldest one before its hello: a flood of silent connections must not lock the

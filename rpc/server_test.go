@@ -27,12 +27,12 @@ func TestHelloIsRefusedWithAReason(t *testing.T) {
 		to     raft.NodeID
 		reason string
 	}{
-		"another cluster": {Identity{"91bc00ffee", n1}, n3, "cluster ID mismatch: node1 speaks for 91bc…, and node2 for 3f2a…"},
+		"another cluster": {Identity{"91bc00ffee", n1}, n3, "cluster ID mismatch: node1 belongs to 91bc…, and node2 to 3f2a…"},
 		"recovered": {Identity{"91bc00ffee", n1}, n2, "two clusters: node2 left 91bc… when it was recovered, and is in 3f2a… now. " +
 			"Keep one of them; stop the servers of the other, and empty their data directories"},
-		"like cluster":      {Identity{"3f2axxxxxx", n1}, n3, "cluster ID mismatch: node1 speaks for 3f2axxxxxx, and node2 for " + testCluster},
-		"wrong destination": {identity(n1), n3, "wrong destination: node1 looks for node3.cccccc, this server is node2.bbbbbb"},
-		"own id":            {identity(n2), n2, "own id: the caller says that it is node2.bbbbbb, which is this server"},
+		"like cluster":      {Identity{"3f2axxxxxx", n1}, n3, "cluster ID mismatch: node1 belongs to 3f2axxxxxx, and node2 to " + testCluster},
+		"wrong destination": {identity(n1), n3, "wrong destination: node1 expected node3.cccccc, this server is node2.bbbbbb"},
+		"own id":            {identity(n2), n2, "duplicate ID: the caller claims to be node2.bbbbbb, which is this server"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {

@@ -99,7 +99,7 @@ func (c *serverConn) reply(k kind, seq uint64, payload func(out []byte) []byte) 
 	c.n++
 	c.mu.Unlock()
 	if err != nil {
-		panic("rpc: a reply that is longer than any frame: " + err.Error())
+		panic("rpc: reply exceeds the maximum frame size: " + err.Error())
 	}
 	select {
 	case c.wake <- struct{}{}:

@@ -44,7 +44,7 @@ func TestServerThatTheClusterHasLeftBehindIsNotCalled(t *testing.T) {
 		go oldServer(t, n)
 		var refused *RefusedError
 		require.ErrorAs(t, callOnce(c), &refused)
-		assert.Equal(t, "node2 runs version 6, and this cluster needs version 8: start it with the dbdb of the others", refused.Reason)
+		assert.Equal(t, "node2 runs version 6, and this cluster needs version 8: upgrade it to the release that the other nodes run", refused.Reason)
 	})
 }
 

@@ -69,7 +69,7 @@ func (w *wire) layout(message any) {
 		refused := m.reason != ""
 		w.fields(&refused, &m.cluster, &m.self, &m.reason)
 		if refused != (m.reason != "") {
-			w.in.Fail(malformed("answer to a hello"))
+			w.in.Fail(malformed("handshake response"))
 		}
 	case *raft.RequestVoteArgs:
 		w.fields(&m.Term, &m.CandidateID, &m.LastLogIndex, &m.LastLogTerm, &m.PreVote, &m.LeadershipTransfer)
@@ -153,7 +153,7 @@ func read(in *raft.Decoder, from raft.NodeID, fields []any) {
 			if from == "" {
 				*f = raft.NodeID(id)
 			} else if *f = from; string(id) != string(from) {
-				in.Fail(malformed("%s sent a message of another server", from))
+				in.Fail(malformed("%s sent a message with another server's ID", from))
 			}
 		case *string:
 			*f = string(in.Bytes(maxHelloBytes))

@@ -40,7 +40,7 @@ func (p *process) correctAddress(ctx context.Context, b cluster.Backend) error {
 			return nil
 		}
 		m, _ := b.Info().Configuration.Member(p.identity().NodeID())
-		p.log.Log(ctx, level, "the cluster has an old address of this node", "raft", m.RaftAddr, "http", m.HTTPAddr, "err", err)
+		p.log.Log(ctx, level, "the cluster has an outdated address for this node", "raft", m.RaftAddr, "http", m.HTTPAddr, "err", err)
 		level = slog.LevelDebug
 		if time.Since(begin) > p.o.joinTimeout && isRefusal(err, "used_twice") {
 			return identityError(err)
@@ -82,7 +82,7 @@ func (p *process) updateAddress(ctx context.Context, b cluster.Backend) error {
 			_, last = p.send(ctx, addr, want)
 		}
 		if last == nil {
-			p.log.Info("the cluster has the new address of this node", "raft", want.RaftAddr, "http", want.HTTPAddr)
+			p.log.Info("the cluster has updated this node's address", "raft", want.RaftAddr, "http", want.HTTPAddr)
 			return nil
 		}
 		if isFinal(last) {

@@ -53,8 +53,8 @@ func TestNewAddressIsSentAgainAfterTemporaryRefusal(t *testing.T) {
 		})
 		assert.NoError(t, p.correctAddress(t.Context(), b))
 		assert.Greater(t, asked.Load(), int32(1)) // more than twice if an answer takes seconds
-		assert.Contains(t, log.String(), "the cluster has an old address of this node")
-		assert.Equal(t, 1, strings.Count(log.String(), "the cluster has the new address of this node"))
+		assert.Contains(t, log.String(), "the cluster has an outdated address for this node")
+		assert.Equal(t, 1, strings.Count(log.String(), "the cluster has updated this node's address"))
 	}
 }
 
@@ -70,7 +70,7 @@ func TestNewAddressIsSentUntilThereIsALeader(t *testing.T) {
 	})
 	p.o.joinTimeout = time.Millisecond
 	assert.NoError(t, p.correctAddress(t.Context(), b))
-	assert.Contains(t, log.String(), "the cluster has the new address of this node")
+	assert.Contains(t, log.String(), "the cluster has updated this node's address")
 }
 
 func TestOtherRefusalOfAddressIsFinalButEndsNoNode(t *testing.T) {
@@ -111,6 +111,6 @@ func TestAddressIsCorrectedWhenLogThatWasBehindHasAWrongOne(t *testing.T) {
 	b.info.Configuration = threeVoters().Configuration
 	b.mu.Unlock()
 	eventually(t, "the new address is sent", func() bool {
-		return strings.Contains(log.String(), "the cluster has the new address of this node")
+		return strings.Contains(log.String(), "the cluster has updated this node's address")
 	})
 }

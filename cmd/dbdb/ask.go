@@ -33,9 +33,9 @@ func refusal(addr string, a client.Answer, err error) error {
 	case untrusted || errors.Is(err, http.ErrSchemeMismatch):
 		return silent(addr, history.RootCause(err).Error())
 	case client.IsSilent(err):
-		return silent(addr, "it accepts connections, but does not answer in time")
+		return silent(addr, "it accepts connections, but the request timed out")
 	case string(a.Body) == client.SpeaksHTTPS:
-		return silent(addr, "it speaks HTTPS, which needs --tls-ca")
+		return silent(addr, "it uses HTTPS, which needs --tls-ca")
 	case p.Code == "unauthorized":
 		return silent(addr, p.Detail)
 	}
@@ -43,7 +43,7 @@ func refusal(addr string, a client.Answer, err error) error {
 }
 
 func silent(addr, why string) error {
-	return &cluster.Problem{Code: "no_access", Detail: addr + " runs, but does not tell its cluster: " + why}
+	return &cluster.Problem{Code: "no_access", Detail: addr + " is reachable, but its cluster ID could not be read: " + why}
 }
 
 // readAnswer reads a body of JSON into reply, or returns the problem that the answer has.
@@ -53,7 +53,7 @@ func readAnswer(addr string, a client.Answer, reply any) error {
 	case a.Status == http.StatusOK && json.Unmarshal(a.Body, reply) == nil:
 		return nil
 	case string(a.Body) == client.SpeaksHTTPS:
-		return fmt.Errorf("%s speaks HTTPS, which needs --tls-ca", addr) // another member may not yet
+		return fmt.Errorf("%s uses HTTPS, which needs --tls-ca", addr) // another member may not yet
 	case !isProblem:
 		return fmt.Errorf("%s did not answer like a dbdb node (status %d)", addr, a.Status)
 	case a.Refuses():

@@ -45,7 +45,7 @@ func (p *process) bootstrapOrJoin(ctx context.Context, dir *wal.Dir) (raft.Resto
 // time, at least one therefore sees the other's announcement and backs off.
 func (p *process) discover(ctx context.Context, id string) (members []string, err error) {
 	if len(p.o.peers) > 0 {
-		what := fmt.Sprintf("%s asks %s for their cluster", p.o.nodeID, strings.Join(p.o.peers, ", "))
+		what := fmt.Sprintf("%s is probing %s for an existing cluster", p.o.nodeID, strings.Join(p.o.peers, ", "))
 		p.backend.waitFor(what)
 		p.log.Info(what)
 	}

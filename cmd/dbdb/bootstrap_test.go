@@ -39,7 +39,7 @@ func TestAccidentalClusterStopsServing(t *testing.T) {
 	node3.halt()
 	node2.logs("waiting for a quorum") // until then, it may still lead
 	node1.start("--bootstrap").ready()
-	node1.logs("cluster ID mismatch: node2 speaks for ")
+	node1.logs("cluster ID mismatch: node2 belongs to ")
 	checkServing(t, node1)
 
 	node3.start()
@@ -138,7 +138,7 @@ func TestFounderTakesNoSlowPeerForOneThatIsDown(t *testing.T) {
 	for _, access := range []client.Access{{}, https} {
 		peers := probePeers(access.In(t.Context()), []string{slow.Addr().String()})
 		_, obstacle := newCandidate(options{bootstrap: true}, "node2.a").evaluate(peers, true)
-		assert.Contains(t, obstacle, "it accepts connections, but does not answer in time")
+		assert.Contains(t, obstacle, "it accepts connections, but the request timed out")
 	}
 }
 

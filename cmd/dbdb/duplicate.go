@@ -40,6 +40,6 @@ func (p *process) answersAt(ctx context.Context, m cluster.MemberStatus) bool {
 }
 
 func (p *process) usedTwice(name, addr string) error {
-	return cli.Exit(exitData, "%s runs already, at %s, with a copy of data directory %s: stop it first, or delete this copy and start a node with another name",
+	return cli.Exit(exitData, "%s is already running at %s with a copy of data directory %s: stop it first, or delete this copy and start a node with another name",
 		name, addr, p.o.dataDir)
 }

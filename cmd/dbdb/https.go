@@ -49,7 +49,7 @@ func reread(ctx context.Context, log *slog.Logger, files map[string]func() error
 				why = err.Error()
 			}
 			if why != "" && why != logged[flag] {
-				log.Warn("cannot read the file of "+flag+" again; its last good content stays", "err", why)
+				log.Warn("cannot reload "+flag+"; keeping its last valid content", "err", why)
 			}
 			logged[flag] = why
 		}

@@ -56,7 +56,7 @@ func TestNodesAskForTokensOverHTTPS(t *testing.T) {
 	node1 := newNode(t, "node1").start(append(flags, "--bootstrap")...)
 	node2 := newNode(t, "node2").start(append(flags, "--join", node1.addr())...)
 	node2.logs("joined")
-	newNode(t, "node3").start("--join", node1.addr()).logs(node1.addr() + " speaks HTTPS, which needs --tls-ca")
+	newNode(t, "node3").start("--join", node1.addr()).logs(node1.addr() + " uses HTTPS, which needs --tls-ca")
 
 	command := func(args ...string) (code int, stdout, stderr string) {
 		return runOnce(t, []string{"DBDB_HTTP=" + node2.addr()}, args...)
@@ -126,7 +126,7 @@ func TestFileThatCannotBeReadAgainIsLoggedOnce(t *testing.T) {
 		lines := strings.SplitAfter(log.String(), "\n")
 		require.Len(t, lines, 3+1, log.String())
 		for k, why := range []error{missing, forbidden, forbidden} {
-			assert.Contains(t, lines[k], `msg="cannot read the file of --token-file again; its last good content stays" err=`+why.Error())
+			assert.Contains(t, lines[k], `msg="cannot reload --token-file; keeping its last valid content" err=`+why.Error())
 		}
 	})
 }
@@ -142,12 +142,12 @@ func TestNodeThatTellsNothingIsNotTakenForDown(t *testing.T) {
 		addr   string
 	}{
 		"x509: ": {https, strings.TrimPrefix(foreign.URL, "https://")},
-		"server gave HTTP response to HTTPS client":                                                      {https, stub(t, answering(200, ""))},
-		"it speaks HTTPS, which needs --tls-ca":                                                          {plain, stub(t, answering(400, client.SpeaksHTTPS))},
-		"the node accepts only tokens of its --token-file: give a file with one of them as --token-file": {plain, stub(t, answering(401, `{"code":"unauthorized"}`))},
+		"server gave HTTP response to HTTPS client":                              {https, stub(t, answering(200, ""))},
+		"it uses HTTPS, which needs --tls-ca":                                    {plain, stub(t, answering(400, client.SpeaksHTTPS))},
+		"authentication failed: pass --token-file with one of the node's tokens": {plain, stub(t, answering(401, `{"code":"unauthorized"}`))},
 	} {
 		_, obstacle := newCandidate(options{bootstrap: true}, "node2.a").evaluate(probePeers(tc.access.In(t.Context()), []string{tc.addr}), true)
-		assert.Contains(t, obstacle, tc.addr+" runs, but does not tell its cluster: ")
+		assert.Contains(t, obstacle, tc.addr+" is reachable, but its cluster ID could not be read: ")
 		assert.Contains(t, obstacle, why)
 	}
 }

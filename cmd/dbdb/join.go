@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"dbdb/cmd/dbdb/cli"
@@ -62,7 +63,7 @@ func isFinal(err error) bool {
 func (p *process) askAll(ctx context.Context, addrs []string) (id string, err error) {
 	allEmpty := true
 	for _, addr := range addrs {
-		p.log.Info(p.o.nodeID+" asks to join", "address", addr)
+		p.log.Info(p.o.nodeID+" is requesting to join", "address", addr)
 		var reply cluster.MembersReply
 		reply, err = p.ask(ctx, addr)
 		if err == nil {
@@ -72,7 +73,7 @@ func (p *process) askAll(ctx context.Context, addrs []string) (id string, err er
 		if isFinal(err) || ctx.Err() != nil {
 			return "", err
 		}
-		p.log.Info(p.o.nodeID+" will ask again", "address", addr, "err", err)
+		p.log.Info(p.o.nodeID+" will retry joining", "address", addr, "err", err)
 		if p.backend.newcomer.Load() != nil {
 			p.backend.waitFor(fmt.Sprintf("%s is joining through %s: %v", p.o.nodeID, addr, err))
 		}
@@ -113,7 +114,8 @@ func (p *process) send(ctx context.Context, addr string, request cluster.JoinReq
 	status, body := cluster.ReadReply(reply)
 	err = readAnswer(addr, client.Answer{Status: status, Body: body}, &members)
 	if why, ok := errors.AsType[*cluster.Problem](err); ok && isRefusal(why, "name_taken", "would_lose_quorum") {
-		why.Detail += " --http " + addr + p.o.forClients // it ends with a command, which this node cannot carry out
+		command := cmp.Or(why.Command, why.Detail) // older leaders send no Command, but end Detail with it
+		why.Detail = strings.Replace(why.Detail, command, command+" --http "+addr+p.o.forClients, 1)
 	}
 	return members, err
 }
@@ -163,7 +165,7 @@ func (p *process) request(local string) (cluster.JoinRequest, error) {
 func localAddress(ctx context.Context, addr string) (string, error) {
 	conn, err := (&net.Dialer{Timeout: probeTimeout}).DialContext(ctx, "tcp", addr)
 	if err != nil {
-		return "", fmt.Errorf("no connection to %s: %w", addr, history.RootCause(err))
+		return "", fmt.Errorf("cannot connect to %s: %w", addr, history.RootCause(err))
 	}
 	defer conn.Close()
 	host, _, err := net.SplitHostPort(conn.LocalAddr().String())

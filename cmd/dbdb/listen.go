@@ -63,7 +63,7 @@ func advertised(o options, local string) (string, error) {
 		return local, nil
 	case cluster.IsLoopback(o.bind) && local != "" && !cluster.IsLoopback(local):
 		// It would become a member that the others cannot reach.
-		return "", misuse("%s listens on %s only, where the cluster cannot reach it: start it with --bind 0.0.0.0, or say with --advertise-host who forwards to it", o.nodeID, o.bind)
+		return "", misuse("%s listens on %s only, where the cluster cannot reach it: start it with --bind 0.0.0.0, or set --advertise-host to a host that forwards to it", o.nodeID, o.bind)
 	}
 	return o.bind, nil
 }

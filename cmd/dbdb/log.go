@@ -44,7 +44,7 @@ func (q *logQueue) copyTo(w io.Writer, log *slog.Logger) {
 	for line := range q.lines {
 		_, _ = w.Write(line)
 		if n := q.dropped.Swap(0); n > 0 {
-			log.Warn("log lines are missing here: the reader of the log was too slow", "lines", n)
+			log.Warn("log lines were dropped: the log consumer was too slow", "lines", n)
 		}
 		q.waiting.Add(-1)
 	}

@@ -26,6 +26,6 @@ func TestPausedReaderOfTheLogDoesNotStopTheNode(t *testing.T) {
 	eventually(t, "the gap is noted", func() bool {
 		log.Info("another line")
 		flush()
-		return strings.Contains(written.String(), "log lines are missing here")
+		return strings.Contains(written.String(), "log lines were dropped")
 	})
 }

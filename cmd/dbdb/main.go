@@ -7,8 +7,7 @@
 // start.go and join.go (how it becomes a member), backend.go (the node behind the HTTP API). Then
 // the special cases: bootstrap.go, candidate.go, splitbrain.go, duplicate.go,
 // address.go, rejoin.go, ask.go, https.go, monitor.go, memory.go, log.go.
-// recover.go helps when a majority is lost. The commands that ask a node are in
-// package client.
+// recover.go handles quorum loss. The client commands are in package client.
 package main
 
 import (

@@ -38,7 +38,7 @@ func waitingFor(info cluster.Info, b cluster.Backend) string {
 		return info.Waits
 	}
 	if len(info.Configuration.Members) == 0 {
-		return "waiting for the leader to send the log: this node has nothing yet (can the leader reach its Raft port? If it was removed meanwhile, start it with --join)"
+		return "waiting for the leader to send the log: this node's log is empty (can the leader reach its Raft port? If it was removed meanwhile, start it with --join)"
 	}
 	have, voters, missing := cluster.Quorum(info, b.Reachable)
 	if missing == "" {

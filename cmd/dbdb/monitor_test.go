@@ -83,7 +83,7 @@ func TestMonitorNamesNoReachableVoter(t *testing.T) {
 	info := threeVoters()
 	info.Configuration.Members = append(info.Configuration.Members[:1:1], info.Configuration.Members[2:]...)
 	assert.Equal(t, "waiting for a leader: have 2 of 2 voters", waitingFor(info, &quietBackend{}))
-	assert.Contains(t, waitingFor(cluster.Info{}, &quietBackend{}), "has nothing yet")
+	assert.Contains(t, waitingFor(cluster.Info{}, &quietBackend{}), "log is empty")
 }
 
 func TestMonitorIsSilentOnRemovedNode(t *testing.T) {

@@ -183,7 +183,7 @@ func (n *testNode) remove(name string) {
 	n.t.Helper()
 	eventually(n.t, name+" is removed", func() bool {
 		code, _, stderr := runOnce(n.t, nil, "members", "remove", name, "--http", n.addr())
-		return code == 0 || strings.HasPrefix(stderr, "dbdb: no member is called ")
+		return code == 0 || strings.HasPrefix(stderr, "dbdb: unknown member ")
 	})
 }
 

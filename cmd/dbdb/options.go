@@ -49,7 +49,7 @@ type options struct {
 	serviceEnv    []string // see cli.Environment.OfServices
 }
 
-const shortUsage = "usage: dbdb --node-id <id> --raft-port <port> --http-port <port> [--bootstrap | --join <address>]"
+const shortUsage = "usage: dbdb --node-id <id> --raft-port <port> --http-port <port> [--peers <addresses> | --bootstrap | --join <address>]"
 
 func misuse(format string, args ...any) error { return cli.Misuse(shortUsage, format, args...) }
 
@@ -57,23 +57,23 @@ func misuse(format string, args ...any) error { return cli.Misuse(shortUsage, fo
 func (o *options) specs() []cli.Flag {
 	specs := []cli.Flag{
 		{Name: "node-id", Value: "<id>", Help: "a unique name for this node, such as node1", Set: cli.Parsed(&o.nodeID, nodeName)},
-		{Name: "raft-port", Value: "<port>", Help: "the port for the other nodes", Set: cli.Parsed(&o.raftPort, port)},
-		{Name: "http-port", Value: "<port>", Help: "the port for clients", Set: cli.Parsed(&o.httpPort, port)},
+		{Name: "raft-port", Value: "<port>", Help: "port for peer traffic", Set: cli.Parsed(&o.raftPort, port)},
+		{Name: "http-port", Value: "<port>", Help: "port for clients and the web UI", Set: cli.Parsed(&o.httpPort, port)},
 		{Name: "bootstrap", Help: "start a new cluster; only for its first node, only needed once", Set: cli.Boolean(&o.bootstrap)},
-		{Name: "join", Value: "<address>", Help: "the HTTP address of a member of the cluster to join, or several\nwith commas; only needed once", Set: cli.Parsed(&o.join, client.Addresses)},
+		{Name: "join", Value: "<address>", Help: "HTTP addresses of one or more members to join through, separated\nby commas; only needed once", Set: cli.Parsed(&o.join, client.Addresses)},
 		{Name: "peers", Value: "<addresses>", Help: "HTTP addresses of all initial nodes, including this one, separated\nby commas: join their cluster, or create it once all report empty", Set: cli.Parsed(&o.peers, client.Addresses)},
 		{Name: "advance-index", Help: "start a new cluster's log index at the current time, so that fencing\ntokens keep rising after a restore from backup", Set: cli.Boolean(&o.advanceIndex)},
-		{Name: "data-dir", Value: "<path>", Help: "where the node keeps its data (default ./data/<id>)", Set: cli.Text(&o.dataDir)},
-		{Name: "bind", Value: "<host>", Help: "the address that both ports listen on (default localhost;\n0.0.0.0 means all)", Set: cli.Parsed(&o.bind, host)},
-		{Name: "advertise-host", Value: "<host>", Help: "the name under which other nodes reach this one", Set: cli.Parsed(&o.advertiseHost, host)},
-		{Name: "page-host", Value: "<hosts>", Help: "the name under which a proxy shows the page, or several with commas;\nwith a port, unless it is 80 or 443", Set: cli.Parsed(&o.pageHosts, pageHosts)},
-		{Name: "cluster-key", Value: "<file>", Help: "secrets of \"dbdb key\", the same on all nodes: they then encrypt\nwhat they tell each other, and refuse all others", Set: cli.Parsed(&o.key, rpc.OpenKey)},
-		{Name: "token-file", Value: "<file>", Help: "clients need one of the tokens in this file, one a line. The node\nsends the first one to others", Set: o.access.ReadTokens},
+		{Name: "data-dir", Value: "<path>", Help: "directory for the WAL and snapshots (default ./data/<id>)", Set: cli.Text(&o.dataDir)},
+		{Name: "bind", Value: "<host>", Help: "listen address of both ports (default localhost; 0.0.0.0 for\nall interfaces)", Set: cli.Parsed(&o.bind, host)},
+		{Name: "advertise-host", Value: "<host>", Help: "hostname at which peers reach this node", Set: cli.Parsed(&o.advertiseHost, host)},
+		{Name: "page-host", Value: "<hosts>", Help: "public hostnames of the web UI behind a reverse proxy, separated\nby commas; include the port unless it is 80 or 443", Set: cli.Parsed(&o.pageHosts, pageHosts)},
+		{Name: "cluster-key", Value: "<file>", Help: "shared secrets from \"dbdb key\", for mutual TLS between nodes", Set: cli.Parsed(&o.key, rpc.OpenKey)},
+		{Name: "token-file", Value: "<file>", Help: "require clients to send a token from this file (one per line);\nthe node uses the first for its own requests", Set: o.access.ReadTokens},
 		{Name: "tls-cert", Value: "<file>", Help: "serve HTTPS with this certificate", Set: cli.Text(&o.tlsCert)},
-		{Name: "tls-key", Value: "<file>", Help: "the key of --tls-cert", Set: cli.Text(&o.tlsKey)},
-		{Name: "tls-ca", Value: "<file>", Help: "talk HTTPS to other nodes; the file has the certificate of your\nauthority", Set: o.access.Trust},
-		{Name: "join-timeout", Value: "<duration>", Help: "how long to try --join (default 60s)", Set: cli.Parsed(&o.joinTimeout, duration(1, "it must be a positive duration, such as 60s"))},
-		{Name: "stop-delay", Value: "<duration>", Help: "how long to serve after a signal to stop, while /readyz tells load\nbalancers to choose other nodes (default 0s)", Set: cli.Parsed(&o.stopDelay, duration(0, "it must be a duration, such as 10s"))},
+		{Name: "tls-key", Value: "<file>", Help: "private key for --tls-cert", Set: cli.Text(&o.tlsKey)},
+		{Name: "tls-ca", Value: "<file>", Help: "use HTTPS for requests to other nodes, and trust this CA certificate", Set: o.access.Trust},
+		{Name: "join-timeout", Value: "<duration>", Help: "how long to retry a join (default 60s)", Set: cli.Parsed(&o.joinTimeout, duration(1, "it must be a positive duration, such as 60s"))},
+		{Name: "stop-delay", Value: "<duration>", Help: "how long to keep serving after SIGTERM while /readyz returns 503,\nso that load balancers drain the node (default 0s)", Set: cli.Parsed(&o.stopDelay, duration(0, "it must be a duration, such as 10s"))},
 		{Name: "log-format", Value: "<format>", Help: "text or json (default text)", Set: cli.OneOf(&o.logFormat, "text", "json")},
 		{Name: "log-level", Value: "<level>", Help: "debug, info, warn or error (default info)", Set: cli.Parsed(&o.logLevel, level)},
 		{Name: "version", NoEnv: true, Help: "print the version", Set: cli.Boolean(&o.version)},
@@ -180,7 +180,7 @@ func pageHosts(v string) ([]string, error) {
 		name = strings.TrimSpace(name)
 		list[k] = name
 		if cluster.ValidAddress(name) != nil && (cluster.ValidHost(name) != nil || strings.Contains(name, ":")) {
-			return nil, fmt.Errorf("%q is no name such as kv.example.com or kv.example.com:8080", name)
+			return nil, fmt.Errorf("%q is not a hostname such as kv.example.com or kv.example.com:8080", name)
 		}
 	}
 	return list, nil

@@ -26,7 +26,7 @@ func runWithInput(t *testing.T, input string, env []string, args ...string) (cod
 	return code, out.String(), errs.String()
 }
 
-const usageLine = "usage: dbdb --node-id <id> --raft-port <port> --http-port <port> [--bootstrap | --join <address>]\n"
+const usageLine = "usage: dbdb --node-id <id> --raft-port <port> --http-port <port> [--peers <addresses> | --bootstrap | --join <address>]\n"
 
 func TestBadValueIsReportedWithTheFlag(t *testing.T) {
 	for _, tc := range []struct {
@@ -41,17 +41,17 @@ func TestBadValueIsReportedWithTheFlag(t *testing.T) {
 		{"--join-timeout", "it must be a positive duration, such as 60s", []string{"60", "-1s"}},
 		{"--log-format", "use text or json", []string{"xml"}},
 		{"--log-level", "use debug, info, warn or error", []string{"loud"}},
-		{"--bind", `"a:1" is no host name`, []string{"a:1"}},
+		{"--bind", `"a:1" is not a valid hostname`, []string{"a:1"}},
 		{"--bind", `"[::]" has brackets, which are only for an address with a port: write ::`, []string{"[::]"}},
 		{"--join", "an IPv6 address needs brackets before its port: write [fd00::1]:8221", []string{"fd00::1:8221"}},
-		{"--page-host", `"a b" is no name such as kv.example.com or kv.example.com:8080`, []string{"kv.example.com, a b"}},
-		{"--page-host", `"http://x" is no name such as kv.example.com or kv.example.com:8080`, []string{"http://x"}},
+		{"--page-host", `"a b" is not a hostname such as kv.example.com or kv.example.com:8080`, []string{"kv.example.com, a b"}},
+		{"--page-host", `"http://x" is not a hostname such as kv.example.com or kv.example.com:8080`, []string{"http://x"}},
 		{"--stop-delay", "it must be a duration, such as 10s", []string{"10", "-1s"}},
-		{"--advertise-host", `"http://x" is no host name`, []string{"http://x"}},
+		{"--advertise-host", `"http://x" is not a valid hostname`, []string{"http://x"}},
 		{"--join", `"localhost" is not host:port, such as localhost:8221`, []string{"localhost"}},
 		{"--join", `"https://localhost:8221" is not host:port, such as localhost:8221`, []string{"https://localhost:8221"}},
 		{"--join", `"" is not host:port, such as localhost:8221`, []string{"localhost:8221,"}},
-		{"--join", `"" is no host name, such as localhost:8221`, []string{":8221"}},
+		{"--join", `"" is not a valid hostname, such as localhost:8221`, []string{":8221"}},
 		{"--join", `"localhost:0" has no port between 1 and 65535, such as localhost:8221`, []string{"localhost:0"}},
 		{"--join", `"localhost:8221/apply" has no port between 1 and 65535, such as localhost:8221`, []string{"http://localhost:8221/apply"}},
 	} {
@@ -193,7 +193,7 @@ func TestBootstrapExcludesJoinFromEnvironment(t *testing.T) {
 func TestUnknownCommandListsCommands(t *testing.T) {
 	code, _, stderr := runOnce(t, nil, "serve", "--node-id", "n")
 	assert.Equal(t, 2, code)
-	assert.Equal(t, "dbdb: unknown command \"serve\": there are get, set, del, lock, list, watch, export, import, status, members remove, members, transfer, health, key, recover, completion, help, version\nrun 'dbdb --help'\n", stderr)
+	assert.Equal(t, "dbdb: unknown command \"serve\": the commands are get, set, del, lock, list, watch, export, import, status, members remove, members, transfer, health, key, recover, completion, help, version\nrun 'dbdb --help'\n", stderr)
 }
 
 func TestAdvertisedHostReachesNode(t *testing.T) {
@@ -219,14 +219,14 @@ func TestAdvertisedHostReachesNode(t *testing.T) {
 
 func TestNodeOnLoopbackCannotJoinRemoteCluster(t *testing.T) {
 	_, err := advertised(options{nodeID: "node2", bind: "localhost"}, "172.18.0.3")
-	assert.EqualError(t, err, "node2 listens on localhost only, where the cluster cannot reach it: start it with --bind 0.0.0.0, or say with --advertise-host who forwards to it")
+	assert.EqualError(t, err, "node2 listens on localhost only, where the cluster cannot reach it: start it with --bind 0.0.0.0, or set --advertise-host to a host that forwards to it")
 	assert.Equal(t, 2, cli.Report(err, io.Discard))
 }
 
 func TestEveryCommandHasHelp(t *testing.T) {
 	_, all, _ := runOnce(t, nil, "--help")
 	_, _, names := runOnce(t, nil, "no such command")
-	_, names, _ = strings.Cut(names, "there are ")
+	_, names, _ = strings.Cut(names, "the commands are ")
 	names, _, _ = strings.Cut(names, "\n")
 	for name := range strings.SplitSeq(names, ", ") {
 		assert.Contains(t, all, "\n  "+name+" ")

@@ -44,16 +44,16 @@ func recoverCommand() client.Command {
 	var yes bool
 	var to client.Access
 	const usage = " --data-dir <path> [--node-id <id>] [--yes]"
-	return client.Command{Name: "recover", Help: "when a majority is lost for good: let a stopped node go on alone", End: usage, Own: []cli.Flag{
-		{Name: "data-dir", Value: "<path>", Help: "the directory of a node that is stopped", Set: cli.Text(&path)},
-		{Name: "node-id", Value: "<id>", Help: "whose data it must be (default: the node that it names)", Set: cli.Parsed(&name, nodeName)},
-		{Name: "yes", NoEnv: true, Help: "do it; without this, only say what would be done", Set: cli.Boolean(&yes)},
+	return client.Command{Name: "recover", Help: "recover from quorum loss: make a stopped node a one-node cluster", End: usage, Own: []cli.Flag{
+		{Name: "data-dir", Value: "<path>", Help: "data directory of a stopped node", Set: cli.Text(&path)},
+		{Name: "node-id", Value: "<id>", Help: "expected node ID (default: the one in the data directory)", Set: cli.Parsed(&name, nodeName)},
+		{Name: "yes", NoEnv: true, Help: "apply the recovery; without this flag, only print the plan", Set: cli.Boolean(&yes)},
 	}, Late: to.Flags(), Local: func(stdout io.Writer) error {
 		if path == "" {
 			return cli.Misuse("usage: dbdb recover"+usage, "--data-dir is missing")
 		}
 		if _, err := os.Stat(filepath.Join(path, "identity.json")); errors.Is(err, fs.ErrNotExist) {
-			return cli.Exit(exitData, "%s cannot be recovered: there is no identity.json, so it is no data directory, or it is damaged", path)
+			return cli.Exit(exitData, "%s cannot be recovered: there is no identity.json, so it is corrupt or not a data directory", path)
 		}
 		r := recovery{path: path, stdout: stdout, access: to}
 		if err := r.read(wal.OS{}, name); err != nil {
@@ -68,7 +68,7 @@ func recoverCommand() client.Command {
 		}
 		r.describe()
 		if !yes {
-			return cli.Exit(exitUsage, "nothing was changed: add --yes to do it")
+			return cli.Exit(exitUsage, "nothing was changed: add --yes to proceed")
 		}
 		return r.rewrite(wal.OS{})
 	}}
@@ -95,11 +95,11 @@ func (r *recovery) read(fsys wal.FS, name string) (err error) {
 	last, term := lastEntry(r.state)
 	switch {
 	case id.Cluster == "" || id.Founding || last == 0:
-		return cli.Exit(exitData, "%s never belonged to a cluster: start %s with --bootstrap or --join", r.path, id.Node)
+		return cli.Exit(exitData, "%s never belonged to a cluster: start %s with --peers, --bootstrap or --join", r.path, id.Node)
 	case term > raft.MaxTerm-2: // one for the new configuration, and one for an election
-		return cli.Exit(exitData, "%s cannot be recovered: its last entry is of the largest term", r.path)
+		return cli.Exit(exitData, "%s cannot be recovered: its last entry has the maximum term", r.path)
 	case !member:
-		return cli.Exit(exitData, "%s is no member of the newest configuration in %s, it was removed: recover another survivor", id.Node, r.path)
+		return cli.Exit(exitData, "%s was removed from the latest configuration in %s: recover another survivor", id.Node, r.path)
 	}
 	return nil
 }
@@ -186,7 +186,7 @@ func (r *recovery) checkQuorumLost() error {
 	answers, refusal := statusOfAll(ctx, r.before, r.cluster)
 	for _, st := range answers {
 		if st.Leader != "" {
-			return cli.Exit(exitData, "%s cannot be recovered: its cluster works, and %s leads it. Nothing was changed. Start it as before, with its keys and tokens: %s", r.self.Name(), st.Leader, r.startLine())
+			return cli.Exit(exitData, "%s cannot be recovered: its cluster is available, and %s leads it. Nothing was changed. Start it as before, with its keys and tokens: %s", r.self.Name(), st.Leader, r.startLine())
 		}
 		if r.before.IsVoter(raft.NodeID(st.ID)) {
 			have, running = have+1, append(running, st.Name)
@@ -202,8 +202,7 @@ func (r *recovery) checkQuorumLost() error {
 		return nil
 	}
 	others := strings.Join(running, ", ")
-	return cli.Exit(exitData, "%[1]s cannot be recovered: with %[2]s, which runs, %[3]d of %[4]d voters would be there, and that is a majority. Nothing was changed. Start it as before, with its keys and tokens: %[5]s\n"+
-		"If the data of %[2]s is lost or useless, stop %[2]s first",
+	return cli.Exit(exitData, "%[1]s cannot be recovered: with %[2]s running, %[3]d of %[4]d voters would be up, which is a quorum. Nothing was changed. Start it as before, with its keys and tokens: %[5]s\nIf the data of %[2]s is lost or unusable, stop %[2]s first",
 		r.self.Name(), others, have, r.before.Voters(), r.startLine())
 }
 
@@ -228,11 +227,11 @@ func (r *recovery) describe() {
 	}
 	last, term := lastEntry(r.state)
 	fmt.Fprintf(r.stdout, `%[1]s (%[2]v) becomes the only voter of a new cluster, with the data in %[3]s.
-  its log ends at index %[4]d, of term %[5]d
-  dropped are     %[6]s
-What the others acknowledged and %[1]s does not have is lost.
-What %[1]s has and no client got an answer for may come into force.
-The others can come back only as new nodes: delete their data, then start them with --join.
+  last log entry:  index %[4]d, term %[5]d
+  dropped members: %[6]s
+Acknowledged writes that are missing from %[1]s's log are lost.
+Unacknowledged writes in %[1]s's log may become committed.
+The other members can return only as new nodes: delete their data, then start them with --join.
 `, r.self.Name(), r.self.Role, r.path, last, term, strings.Join(dropped, ", "))
 }
 

@@ -45,7 +45,7 @@ func TestSurvivorContinuesAloneWithItsData(t *testing.T) {
 
 	// The other node is in another cluster now.
 	node2.start("--join", node1.addr())
-	node2.logs("the address of --join is in another cluster")
+	node2.logs("the --join address belongs to another cluster")
 	for _, n := range []*testNode{node1, node2} {
 		n.logs("two clusters: node1 left ")
 	}
@@ -70,14 +70,14 @@ func TestRecoverRefusesWhileMajorityIsThere(t *testing.T) {
 	}
 	start := fmt.Sprintf("Nothing was changed. Start it as before, with its keys and tokens: dbdb --node-id node1 --raft-port %d --http-port %d --data-dir %s\n", node1.raftPort, node1.httpPort, node1.dir)
 	works := func(leader string) string {
-		return "dbdb: node1 cannot be recovered: its cluster works, and " + leader + " leads it. " + start
+		return "dbdb: node1 cannot be recovered: its cluster is available, and " + leader + " leads it. " + start
 	}
 	assert.Contains(t, []string{works("node2"), works("node3")}, refusal())
 
 	node3.halt()
 	node2.logs("waiting for a quorum: have 1 of 3 voters") // until then, it may still win an election
-	assert.Equal(t, "dbdb: node1 cannot be recovered: with node2, which runs, 2 of 3 voters would be there, and that is a majority. "+start+
-		"If the data of node2 is lost or useless, stop node2 first\n", refusal())
+	assert.Equal(t, "dbdb: node1 cannot be recovered: with node2 running, 2 of 3 voters would be up, which is a quorum. "+start+
+		"If the data of node2 is lost or unusable, stop node2 first\n", refusal())
 }
 
 func TestRecoverSeesNodesThatAskForATokenOverHTTPS(t *testing.T) {
@@ -91,9 +91,9 @@ func TestRecoverSeesNodesThatAskForATokenOverHTTPS(t *testing.T) {
 	node2.logs("waiting for a quorum")
 	before := node1.identity()
 	for _, tc := range []struct{ flags, want string }{
-		{"", node2.addr() + " runs, but does not tell its cluster: it speaks HTTPS, which needs --tls-ca. Nothing was changed. Stop that node, or try again\n"},
-		{"--tls-ca " + cert, "the node accepts only tokens of its --token-file: give a file with one of them as --token-file. Nothing was changed. Stop that node, or try again\n"},
-		{"--tls-ca " + cert + " --token-file " + tokens, "with node2, which runs, 2 of 2 voters would be there"},
+		{"", node2.addr() + " is reachable, but its cluster ID could not be read: it uses HTTPS, which needs --tls-ca. Nothing was changed. Stop that node, or try again\n"},
+		{"--tls-ca " + cert, "authentication failed: pass --token-file with one of the node's tokens. Nothing was changed. Stop that node, or try again\n"},
+		{"--tls-ca " + cert + " --token-file " + tokens, "with node2 running, 2 of 2 voters would be up"},
 	} {
 		code, stdout, stderr := runOnce(t, nil, append(strings.Fields("recover --yes --data-dir "+node1.dir), strings.Fields(tc.flags)...)...)
 		assert.Equal(t, 3, code)
@@ -109,7 +109,7 @@ func TestRecoverTakesNoNodeThatRunsForOneThatIsDown(t *testing.T) {
 	node1, node2 := stoppedPair(t)
 	before := node1.identity()
 	for why, answer := range map[string]http.HandlerFunc{
-		"it accepts connections, but does not answer in time": func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
+		"it accepts connections, but the request timed out": func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
 		"it is starting":       answering(200, `{"name":"node2","cluster":""}`),
 		"the node has a fault": answering(500, `{"code":"internal","detail":"the node has a fault"}`),
 	} {
@@ -121,7 +121,7 @@ func TestRecoverTakesNoNodeThatRunsForOneThatIsDown(t *testing.T) {
 		assert.NoError(t, server.Close())
 		assert.Equal(t, 3, code)
 		assert.Empty(t, stdout)
-		assert.Equal(t, "dbdb: node1 cannot be recovered: "+node2.addr()+" runs, but does not tell its cluster: "+why+". Nothing was changed. Stop that node, or try again\n", stderr)
+		assert.Equal(t, "dbdb: node1 cannot be recovered: "+node2.addr()+" is reachable, but its cluster ID could not be read: "+why+". Nothing was changed. Stop that node, or try again\n", stderr)
 		assert.Equal(t, before, node1.identity())
 	}
 }
@@ -133,13 +133,13 @@ func TestRecoverWithoutYesChangesNothing(t *testing.T) {
 	code, stdout, stderr := runOnce(t, nil, "recover", "--data-dir", node1.dir)
 	assert.Equal(t, 2, code)
 	assert.Regexp(t, `^node1 \(voter\) becomes the only voter of a new cluster, with the data in `+regexp.QuoteMeta(node1.dir)+`\.
-  its log ends at index \d+, of term \d+
-  dropped are     node2 \(voter, localhost:\d+\)
-What the others acknowledged and node1 does not have is lost\.
-What node1 has and no client got an answer for may come into force\.
-The others can come back only as new nodes: delete their data, then start them with --join\.
+  last log entry:  index \d+, term \d+
+  dropped members: node2 \(voter, localhost:\d+\)
+Acknowledged writes that are missing from node1's log are lost\.
+Unacknowledged writes in node1's log may become committed\.
+The other members can return only as new nodes: delete their data, then start them with --join\.
 $`, stdout)
-	assert.Equal(t, "dbdb: nothing was changed: add --yes to do it\n", stderr)
+	assert.Equal(t, "dbdb: nothing was changed: add --yes to proceed\n", stderr)
 	assert.Equal(t, before, node1.identity())
 	node1.start()
 	node2.start()
@@ -250,7 +250,7 @@ func TestDamagedSnapshotPreventsRecoveryAndStart(t *testing.T) {
 		code, stdout, stderr := runOnce(t, nil, append([]string{"recover", "--data-dir", node1.dir}, args...)...)
 		assert.Equal(t, 4, code)
 		assert.Empty(t, stdout)
-		assert.Contains(t, stderr, "the file ends before the snapshot does")
+		assert.Contains(t, stderr, "the snapshot file is truncated")
 	}
 	assert.Equal(t, 4, node1.start().ended())
 
@@ -287,7 +287,7 @@ func TestRecoverRefusesOtherDirectories(t *testing.T) {
 		assert.Contains(t, stderr, want)
 		assert.Equal(t, 1, strings.Count(stderr, "\n"), stderr)
 	}
-	refused("dbdb: "+node1.dir+" cannot be recovered: there is no identity.json, so it is no data directory, or it is damaged\n", "--data-dir", node1.dir)
+	refused("dbdb: "+node1.dir+" cannot be recovered: there is no identity.json, so it is corrupt or not a data directory\n", "--data-dir", node1.dir)
 	require.NoDirExists(t, node1.dir)
 
 	file := filepath.Join(others, "file")
@@ -297,8 +297,8 @@ func TestRecoverRefusesOtherDirectories(t *testing.T) {
 	node1.start().logs("belongs to no cluster yet")
 	refused("dbdb: data directory "+node1.dir+" is in use by another dbdb (pid ", "--data-dir", node1.dir)
 	node1.halt()
-	refused("dbdb: "+node1.dir+" never belonged to a cluster: start node1 with --bootstrap or --join\n", "--data-dir", node1.dir)
-	refused("dbdb: data directory "+node1.dir+" holds the data of \"node1\"; you asked for \"node2\"\n", "--data-dir", node1.dir, "--node-id", "node2")
+	refused("dbdb: "+node1.dir+" never belonged to a cluster: start node1 with --peers, --bootstrap or --join\n", "--data-dir", node1.dir)
+	refused("dbdb: data directory "+node1.dir+" holds the data of \"node1\", not \"node2\"\n", "--data-dir", node1.dir, "--node-id", "node2")
 	assert.Empty(t, node1.identity().Cluster)
 
 	removed, forged := filepath.Join(others, "removed"), filepath.Join(others, "forged")
@@ -307,14 +307,14 @@ func TestRecoverRefusesOtherDirectories(t *testing.T) {
 	require.NoError(t, dir.SetCluster("abcd", false))
 	require.NoError(t, dir.Log().Save(raft.Bootstrap(raft.Member{ID: "node1.aaaaaaaa"})))
 	require.NoError(t, dir.Close())
-	refused("dbdb: node2 is no member of the newest configuration in "+removed+", it was removed: recover another survivor\n", "--data-dir", removed)
+	refused("dbdb: node2 was removed from the latest configuration in "+removed+": recover another survivor\n", "--data-dir", removed)
 
 	dir, err = wal.Open(wal.OS{}, forged, wal.Options{Node: "node2"})
 	require.NoError(t, err)
 	require.NoError(t, dir.SetCluster("abcd", false))
 	require.NoError(t, dir.Log().Save(raft.Save{Seq: 1, Term: raft.MaxTerm, Entries: []raft.Entry{{Index: 1, Term: raft.MaxTerm}}}))
 	require.NoError(t, dir.Close())
-	refused("dbdb: "+forged+" cannot be recovered: its last entry is of the largest term\n", "--data-dir", forged)
+	refused("dbdb: "+forged+" cannot be recovered: its last entry has the maximum term\n", "--data-dir", forged)
 }
 
 func TestWrongCommandLineOfRecoverShowsUsage(t *testing.T) {

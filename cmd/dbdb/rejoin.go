@@ -31,7 +31,7 @@ func (p *process) watchRemoval(ctx context.Context, b cluster.Backend) error {
 		case !contacted && time.Since(waitingSince) >= contactTimeout:
 			// It stopped between joining and the first message, so it knows no member to ask
 			// whether it was removed. If it was not, this changes nothing.
-			p.log.Info("asking to be added again: no leader contacts this node, and its log is empty")
+			p.log.Info("requesting to rejoin: no leader has contacted this node, and its log is empty")
 			_, err := p.join(ctx, p.o.join)
 			if isFinal(err) {
 				return identityError(err)
@@ -44,7 +44,7 @@ func (p *process) watchRemoval(ctx context.Context, b cluster.Backend) error {
 		case p.o.bootstrap:
 			return cli.Exit(exitData, "cannot bootstrap: this node was removed from cluster %s; start it with --join <member> to return to it", cluster.ShortCluster(info.Cluster))
 		default:
-			p.log.Info("asking to be added again", "removedAt", uint64(info.RemovedAt))
+			p.log.Info("requesting to rejoin", "removedAt", uint64(info.RemovedAt))
 			if _, err := p.join(ctx, p.o.join); err != nil && ctx.Err() == nil {
 				return identityError(err)
 			}

@@ -97,7 +97,7 @@ func TestRestartedNodeWithEmptyLogAsksToBeAdded(t *testing.T) {
 				time.Sleep(contactTimeout - removalPoll)
 				assert.NotContains(t, log.String(), "asking", "a leader may still come")
 				time.Sleep(time.Minute)
-				assert.Equal(t, tc.asks, strings.Contains(log.String(), "asking to be added again"))
+				assert.Equal(t, tc.asks, strings.Contains(log.String(), "requesting to rejoin"))
 			})
 		})
 	}

@@ -55,7 +55,7 @@ func dispatch(ctx context.Context, args []string, env cli.Environment, s cli.Str
 
 // keyCommand is dbdb key.
 func keyCommand() client.Command {
-	return client.Command{Name: "key", Help: "print a new secret for --cluster-key", Local: func(stdout io.Writer) error {
+	return client.Command{Name: "key", Help: "generate a secret for --cluster-key or --token-file", Local: func(stdout io.Writer) error {
 		_, err := fmt.Fprintln(stdout, rpc.NewSecret())
 		return err
 	}}

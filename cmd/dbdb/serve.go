@@ -82,7 +82,7 @@ func serve(ctx context.Context, o options, log *slog.Logger) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		if err := p.api.Serve(httpPort); !errors.Is(err, http.ErrServerClosed) {
-			return fmt.Errorf("the HTTP port is not served any more: %w", err)
+			return fmt.Errorf("the HTTP server failed: %w", err)
 		}
 		return nil
 	})
@@ -117,7 +117,7 @@ func (p *process) logStart() {
 			next += " --bind 0.0.0.0"
 		}
 	}
-	p.log.Info(p.o.nodeID+" starts", "http", hostPort(p.o.bind, p.o.httpPort), "raft", hostPort(p.o.bind, p.o.raftPort),
+	p.log.Info(p.o.nodeID+" starts", "start", true, "http", hostPort(p.o.bind, p.o.httpPort), "raft", hostPort(p.o.bind, p.o.raftPort),
 		"data", p.o.dataDir, "next", next)
 }
 
@@ -197,7 +197,7 @@ func (p *process) serveMember(ctx context.Context, dir *wal.Dir, m *membership) 
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		if err := server.Serve(p.raftPort); err != nil {
-			return fmt.Errorf("the Raft port is not served any more: %w", err)
+			return fmt.Errorf("the Raft server failed: %w", err)
 		}
 		return nil
 	})
@@ -237,7 +237,7 @@ func (p *process) stop(ctx context.Context, server *rpc.Server, m *membership) e
 func (p *process) drain(b cluster.Backend) {
 	p.api.AnnounceStop()
 	if p.o.stopDelay > 0 {
-		p.log.Info("load balancers are told to choose other nodes; this one still serves", "for", p.o.stopDelay)
+		p.log.Info("draining: /readyz returns 503, but requests are still served", "for", p.o.stopDelay)
 		time.Sleep(p.o.stopDelay)
 	}
 	p.api.Drain()
@@ -255,7 +255,7 @@ func handOver(b cluster.Backend, log *slog.Logger) {
 	ctx, cancel := context.WithTimeout(context.Background(), handOverGrace)
 	defer cancel()
 	if err := b.Node().TransferLeadership(ctx, ""); err != nil {
-		log.Warn("no server took over the leadership; the others will elect a leader", "err", err)
+		log.Warn("leadership transfer failed; the remaining nodes will elect a leader", "err", err)
 	}
 }
 

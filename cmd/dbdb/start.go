@@ -36,8 +36,8 @@ func (p *process) enter(ctx context.Context, dir *wal.Dir) (raft.Restored, error
 		return p.bootstrapOrJoin(ctx, dir)
 	}
 	p.backend.newcomer.Store(&newcomer{})
-	p.backend.waitFor("start " + p.o.nodeID + " with --bootstrap or --join")
-	p.log.Warn(p.o.nodeID + " belongs to no cluster yet: start it with --bootstrap or --join")
+	p.backend.waitFor("start " + p.o.nodeID + " with --peers, --bootstrap or --join")
+	p.log.Warn(p.o.nodeID + " belongs to no cluster yet: start it with --peers, --bootstrap or --join")
 	<-ctx.Done()
 	return restored, ctx.Err()
 }
@@ -75,7 +75,7 @@ func (p *process) checkJoin(ctx context.Context, dir *wal.Dir, restored raft.Res
 		case len(configurationOf(restored).Members) == 1:
 			return cli.Exit(exitData, "%s", cluster.OtherCluster(p.o.nodeID, p.o.dataDir, ours, theirs))
 		default:
-			p.log.Warn("the address of --join is in another cluster", "address", addr,
+			p.log.Warn("the --join address belongs to another cluster", "address", addr,
 				"cluster", cluster.ShortCluster(theirs), "ours", cluster.ShortCluster(ours))
 		}
 		return nil

@@ -92,7 +92,7 @@ func TestNodeWaitsForClusterThatStartsLater(t *testing.T) {
 	t.Parallel()
 	node1, node2 := newNode(t, "node1"), newNode(t, "node2")
 	node2.start("--join", node1.addr())
-	node2.logs("will ask again")
+	node2.logs("will retry joining")
 	code, stdout, stderr := runOnce(t, []string{"DBDB_HTTP=" + node2.addr()}, "status")
 	assert.Equal(t, 1, code)
 	assert.Contains(t, stdout, "node2 belongs to no cluster yet")
@@ -116,7 +116,7 @@ func TestNewNodeWaitsWhileClusterWouldDependOnIt(t *testing.T) {
 		return m.Reachable != nil && !*m.Reachable
 	})
 	node4 := newNode(t, "node4").start("--join", node1.addr())
-	advice := "Start what is missing, or run: dbdb members remove node3 --http " + node1.addr()
+	advice := "Start those nodes, or run: dbdb members remove node3 --http " + node1.addr()
 	node4.logs(advice)
 	eventually(t, "status says it", func() bool {
 		_, stdout, _ := runOnce(t, []string{"DBDB_HTTP=" + node4.addr()}, "status")
@@ -141,14 +141,14 @@ func TestTwoNodesJoinTogetherOneThroughFollower(t *testing.T) {
 func TestNodeWithoutBootstrapOrJoinWaits(t *testing.T) {
 	t.Parallel()
 	node2 := newNode(t, "node2").start()
-	node2.logs("node2 belongs to no cluster yet: start it with --bootstrap or --join")
+	node2.logs("node2 belongs to no cluster yet: start it with --peers, --bootstrap or --join")
 	for _, path := range []string{"/get?key=x", "/readyz"} {
 		status, body := node2.call("GET", path, "")
 		assert.Equal(t, 503, status)
-		assert.Contains(t, body, "start node2 with --bootstrap or --join")
+		assert.Contains(t, body, "start node2 with --peers, --bootstrap or --join")
 	}
 	_, stdout, _ := runOnce(t, []string{"DBDB_HTTP=" + node2.addr()}, "status")
-	assert.Contains(t, stdout, "node2 belongs to no cluster yet: start node2 with --bootstrap or --join\n")
+	assert.Contains(t, stdout, "node2 belongs to no cluster yet: start node2 with --peers, --bootstrap or --join\n")
 	node2.halt()
 	node2.start("--bootstrap").ready()
 }
@@ -157,7 +157,7 @@ func TestNodeWithoutBootstrapOrJoinWaits(t *testing.T) {
 func TestNodeKeepsIdentityAfterFailedJoin(t *testing.T) {
 	t.Parallel()
 	node2 := newNode(t, "node2").start("--join", "127.0.0.1:1", "--join-timeout", "1s")
-	node2.fails(1, "could not join within 1s: no connection to 127.0.0.1:1: connection refused")
+	node2.fails(1, "could not join within 1s: cannot connect to 127.0.0.1:1: connection refused")
 	before := node2.identity().Instance
 	node1 := newNode(t, "node1").start("--bootstrap").ready()
 	node2.start("--join", node1.addr()).ready().halt()
@@ -172,7 +172,7 @@ func TestNodeThatLostItsDirectoryIsRefused(t *testing.T) {
 	// With one of two voters there is no leader to refuse it, and none is needed.
 	eventually(t, "node1 steps down", func() bool { return node1.status().Leader == "" })
 	node2.start("--join", node1.addr())
-	node2.fails(3, "node2 is already a member with other data (was its directory deleted?). Run: dbdb members remove node2 --http %s", node1.addr())
+	node2.fails(3, "node2 is already a member with different data (was its directory deleted?). Run: dbdb members remove node2 --http %s", node1.addr())
 }
 
 func TestNodeBootstrappedByMistakeIsToldWhatToDelete(t *testing.T) {
@@ -235,15 +235,15 @@ func TestUnusableDataDirectoryEndsNode(t *testing.T) {
 
 	copied := filepath.Join(t.TempDir(), "copy")
 	require.NoError(t, os.CopyFS(copied, os.DirFS(node2.dir)))
-	newNode(t, "node2").in(copied).start("--join", node1.addr()).fails(3, "node2 runs already, at localhost:%d, "+
+	newNode(t, "node2").in(copied).start("--join", node1.addr()).fails(3, "node2 is already running at localhost:%d "+
 		"with a copy of data directory %s: stop it first, or delete this copy and start a node with another name", node2.raftPort, copied)
-	newNode(t, "node3").in(copied).start().fails(3, `data directory %s holds the data of "node2"; you asked for "node3"`, copied)
+	newNode(t, "node3").in(copied).start().fails(3, `data directory %s holds the data of "node2", not "node3"`, copied)
 	checkServing(t, node2, node1)
 
 	require.NoError(t, os.WriteFile(filepath.Join(copied, "identity.json"), []byte("{}"), 0o600))
 	damaged := newNode(t, "node2").in(copied).start()
 	assert.Equal(t, 4, damaged.ended())
-	assert.Contains(t, damaged.log.String(), "\ndbdb: "+copied+"/identity.json is damaged at offset 0: ")
+	assert.Contains(t, damaged.log.String(), "\ndbdb: "+copied+"/identity.json is corrupt at offset 0: ")
 
 	file := newNode(t, "node3")
 	require.NoError(t, os.WriteFile(file.dir, nil, 0o600))

@@ -133,6 +133,6 @@ func TestFailedHandOverDelaysStopByTwoSeconds(t *testing.T) {
 		start := time.Now()
 		handOver(b, slog.New(slog.NewTextHandler(log, nil)))
 		assert.Equal(t, 2*time.Second, time.Since(start))
-		assert.Contains(t, log.String(), "no server took over the leadership; the others will elect a leader")
+		assert.Contains(t, log.String(), "leadership transfer failed; the remaining nodes will elect a leader")
 	})
 }

@@ -4,14 +4,14 @@
 //
 // A request is simple if nothing about it needs interpretation: see parse. At the first
 // request that is not, net/http takes over the connection, and reads that request from its
-// first byte. So no request can mean one thing here and another thing there.
+// first byte. This keeps the two parsers from disagreeing about a request.
 //
 // The handler is the same for both. For a simple request it must accept that
 //   - Request.Header is empty: see ignoredHeaders;
 //   - the context ends when the server closes the connection, not with the request or at the
 //     client's EOF, which may be a half-close;
 //   - a body needs a Content-Type;
-//   - the answer leaves when the handler returns, but a long one with a Content-Length in pieces:
+//   - the response is buffered until the handler returns, unless it is large and has a Content-Length:
 //     see Server.Unusual.
 package fastpath
 

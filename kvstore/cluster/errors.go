@@ -21,6 +21,8 @@ type Problem struct {
 	// Key and Index are those of a condition that failed.
 	Key   *string     `json:"key,omitempty"`
 	Index *raft.Index `json:"index,omitempty"`
+	// Command is the remedy that the Detail of a rejected join quotes.
+	Command string `json:"command,omitempty"`
 }
 
 // NewProblem returns a kind of problem, without a Detail.
@@ -71,6 +73,13 @@ func (p Problem) Because(format string, args ...any) *Problem {
 	return &p
 }
 
+// suggestRemoval adds the command that removes a member. It comes last, because older nodes append flags to Detail.
+func (p *Problem) suggestRemoval(name string) *Problem {
+	p.Command = "dbdb members remove " + name
+	p.Detail += " " + p.Command
+	return p
+}
+
 // Shorten limits what an answer repeats of a request.
 func Shorten(s string) string {
 	const most = 64
@@ -94,7 +103,7 @@ func (s *Server) Explain(err error) *Problem {
 	}
 	switch {
 	case errors.Is(err, raft.ErrOutcomeUnknown):
-		return outcomeUnknown.Because("the write may or may not have taken effect; retry only if repeating is harmless%s", s.lostMajority())
+		return outcomeUnknown.Because("the write may or may not have taken effect; retry only if it is idempotent%s", s.lostMajority())
 	case errors.Is(err, errNotMember):
 		return notMember.Because("%s", s.backend.Info().Waits)
 	case errors.Is(err, errRemoved):
@@ -106,26 +115,26 @@ func (s *Server) Explain(err error) *Problem {
 	case errors.Is(err, raft.ErrBadMember):
 		return tooManyMembers.Because("a cluster has at most %d members; nothing was done", raft.MaxMembers)
 	case errors.Is(err, raft.ErrConfigurationBusy):
-		return configurationBusy.Because("another change of the configuration is in flight; nothing was done")
+		return configurationBusy.Because("another membership change is in progress; nothing was done")
 	case errors.Is(err, raft.ErrUnknownMember):
 		return unknownMember.Because("no such member; nothing was done")
 	case errors.Is(err, raft.ErrLastVoter):
 		return lastVoter.Because("the only voter cannot be removed; nothing was done")
 	case errors.Is(err, raft.ErrNoTransfer):
-		return noTransfer.Because("the leadership was not handed over; %s still leads", s.backend.Info().Name)
+		return noTransfer.Because("leadership transfer failed; %s is still the leader", s.backend.Info().Name)
 	case errors.Is(err, raft.ErrNewerVersion):
 		return otherVersion.Because("%s runs an older version of dbdb: run the same one on all nodes; nothing was done", s.backend.Info().Name)
 	case errors.Is(err, raft.ErrStopped):
 		return stopping.Because("this node is stopping; nothing was done")
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return notDone.Because("the deadline passed before anything was done")
+		return notDone.Because("the request timed out; nothing was done")
 	}
 	s.log.Error("unexpected error", "err", err)
-	return internalError.Because("this node logged what happened")
+	return internalError.Because("see this node's log for details")
 }
 
 // Panicked logs a panic in a request, and returns its error.
 func (s *Server) Panicked(request string, p any) error {
 	s.log.Error("panic in a request", "request", request, "panic", p, "stack", string(debug.Stack()))
-	return internalError.Because("this node logged what happened")
+	return internalError.Because("see this node's log for details")
 }

@@ -32,7 +32,7 @@ const (
 	renewKey                                // an index and a key: see Renew
 )
 
-// errUnknownProcedure would be a bug: nodes of different versions have no connection.
+// errUnknownProcedure indicates a bug: nodes of different versions connect, but must call only what both support.
 var errUnknownProcedure = errors.New("another node called an unknown procedure")
 
 func (s *Server) carryOut(ctx context.Context, p procedure, args []byte) ([]byte, error) {
@@ -228,7 +228,7 @@ func (s *Server) ClientRequest(message []byte, done func(reply []byte)) {
 func (s *Server) serveNode(ctx context.Context, p procedure, args []byte) (body []byte, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			err = s.Panicked("a request of another node", cause)
+			err = s.Panicked("peer request", cause)
 		}
 	}()
 	if _, here, err := s.leader(); (err != nil || !here) && p != joinCluster && p != readHistory {

@@ -75,7 +75,7 @@ func (s *Server) Invite() (Invitation, error) {
 
 // RefuseOldJoin returns the error for a node of an earlier version, which asks over HTTP.
 func (s *Server) RefuseOldJoin(from string) error {
-	s.log.Warn("a node of another version of dbdb wants to join: run the same dbdb on all nodes", "from", from)
+	s.log.Warn("rejected a join from another version of dbdb: run the same dbdb on all nodes", "from", from)
 	return otherVersion.Because("%s runs another version of dbdb: run the same dbdb on all nodes", s.backend.Info().Name)
 }
 
@@ -144,7 +144,7 @@ func ValidHost(host string) error {
 	}
 	ip, err := netip.ParseAddr(host)
 	if ip.Zone() != "" || err != nil && (len(host) > 255 || !hostPattern.MatchString(host)) {
-		return fmt.Errorf("%q is no host name", Shorten(host))
+		return fmt.Errorf("%q is not a valid hostname", Shorten(host))
 	}
 	return nil
 }
@@ -213,14 +213,13 @@ func (s *Server) refuseJoin(ctx context.Context, j JoinRequest) error {
 // refuseRisk refuses a new member while voters are missing, if the cluster would then depend on
 // it: should the new one fail too, no majority would be left, and none could remove it.
 func (s *Server) refuseRisk(info Info, j JoinRequest) error {
-	have, voters, missing := Quorum(info, s.backend.Reachable)
+	voters, missing := missingVoters(info, s.backend.Reachable)
 	needed := (voters+1)/2 + 1
-	if missing == "" || have >= needed {
+	if len(missing) == 0 || voters-len(missing) >= needed {
 		return nil
 	}
-	first, _, _ := strings.Cut(missing, " ")
-	return wouldLoseQuorum.Because("with %s, %d of %d voters would have to be up; not reachable: %s. Start what is missing, or run: dbdb members remove %s",
-		j.ID, needed, voters+1, missing, first)
+	return wouldLoseQuorum.Because("with %s, %d of %d voters would have to be up; not reachable: %s. Start those nodes, or run:",
+		j.ID, needed, voters+1, withAddresses(missing)).suggestRemoval(missing[0].Name())
 }
 
 // refuseMove lets a member return with a new address, unless it still answers at the old one.
@@ -234,7 +233,7 @@ func (s *Server) refuseMove(ctx context.Context, m raft.Member, j JoinRequest) e
 	_, oldPort, _ := net.SplitHostPort(m.RaftAddr)
 	_, newPort, _ := net.SplitHostPort(j.RaftAddr)
 	if oldPort != newPort && s.greet(ctx, m.ID, m.RaftAddr) == nil {
-		return usedTwice.Because("%s still answers at %s: is its data directory used twice? Stop that one before it is started at %s", j.ID, m.RaftAddr, j.RaftAddr)
+		return usedTwice.Because("%s still answers at %s: is its data directory used twice? Stop that process before starting the node at %s", j.ID, m.RaftAddr, j.RaftAddr)
 	}
 	if m.RaftAddr == j.RaftAddr {
 		return nil
@@ -249,7 +248,7 @@ func (s *Server) refuseMove(ctx context.Context, m raft.Member, j JoinRequest) e
 // refuseWrongAddress refuses a node that this leader cannot reach. It would wait for the log for ever.
 func (s *Server) refuseWrongAddress(ctx context.Context, id raft.NodeID, j JoinRequest) error {
 	if err := s.greet(ctx, id, j.RaftAddr); err != nil {
-		return wrongAddress.Because("%s does not answer at %s: is its --advertise-host right? (%v)", j.ID, j.RaftAddr, err)
+		return wrongAddress.Because("%s is unreachable at %s: is its --advertise-host correct? (%v)", j.ID, j.RaftAddr, err)
 	}
 	return nil
 }
@@ -272,7 +271,7 @@ func (s *Server) greet(ctx context.Context, id raft.NodeID, addr string) error {
 func refuseName(info Info, j JoinRequest) error {
 	for _, m := range info.Configuration.Members {
 		if m.Name() == j.ID && m.ID != j.NodeID() {
-			return nameTaken.Because("%s is already a member with other data (was its directory deleted?). Run: dbdb members remove %s", j.ID, j.ID)
+			return nameTaken.Because("%s is already a member with different data (was its directory deleted?). Run:", j.ID).suggestRemoval(j.ID)
 		}
 	}
 	return nil

@@ -89,7 +89,7 @@ func TestFollowerForwardsAJoin(t *testing.T) {
 func TestNodeWithoutItsDataIsRefused(t *testing.T) {
 	s, f := leaderServer(t)
 	detail := requireNoJoin(t, s, joinBody("id", "node2"), 409, "name_taken")
-	assert.Equal(t, "node2 is already a member with other data (was its directory deleted?). Run: dbdb members remove node2", detail)
+	assert.Equal(t, "node2 is already a member with different data (was its directory deleted?). Run: dbdb members remove node2", detail)
 	assert.Empty(t, f.Learners)
 }
 
@@ -115,7 +115,7 @@ func TestVoterMayReturnWithNewAddressIfItAnswersThere(t *testing.T) {
 	s, f := leaderServer(t)
 	body := joinBody("id", "node2", "instance", "bbbbbb", "cluster", testCluster, "raftAddr", "localhost:3333")
 	detail := requireNoJoin(t, s, body, 409, "wrong_address")
-	assert.Equal(t, "node2 does not answer at localhost:3333: is its --advertise-host right? (connection refused)", detail)
+	assert.Equal(t, "node2 is unreachable at localhost:3333: is its --advertise-host correct? (connection refused)", detail)
 	f.Answering = map[string]raft.NodeID{"localhost:3333": node2.ID}
 	requireJoin(t, s, body)
 	require.Len(t, f.Learners, 1)
@@ -144,7 +144,7 @@ func TestNewNodeMustBeReachable(t *testing.T) {
 	s, f := leaderServer(t)
 	f.Unreachable = true
 	detail := requireNoJoin(t, s, joinBody(), 409, "wrong_address")
-	assert.Contains(t, detail, "node3 does not answer at")
+	assert.Contains(t, detail, "node3 is unreachable at")
 	assert.Empty(t, f.Learners)
 }
 
@@ -199,7 +199,7 @@ func TestNewNodeIsRefusedIfTheMajorityWouldDependOnIt(t *testing.T) {
 	node4 := joinBody("id", "node4", "raftAddr", "localhost:2224", "httpAddr", "localhost:8224")
 	detail := requireNoJoin(t, s, node4, 409, "would_lose_quorum")
 	assert.Equal(t, "with node4, 3 of 4 voters would have to be up; not reachable: node3 (localhost:2223). "+
-		"Start what is missing, or run: dbdb members remove node3", detail)
+		"Start those nodes, or run: dbdb members remove node3", detail)
 	assert.Empty(t, f.Learners)
 	requireJoin(t, s, joinBody()) // node3 itself returns
 

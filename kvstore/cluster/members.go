@@ -66,9 +66,9 @@ func (s *Server) Remove(ctx context.Context, name string) (rest json.RawMessage,
 	case errors.Is(err, raft.ErrOutcomeUnknown) && isLeader && s.hasLeft(ctx, leader):
 		return JSON(repliedMembers(s.backend.Info())), nil
 	case errors.Is(err, raft.ErrOutcomeUnknown):
-		err = outcomeUnknown.Because("%s may or may not be removed: ask GET /v1/members", name)
+		err = outcomeUnknown.Because("%s may or may not have been removed: check GET /v1/members", name)
 	case errors.Is(err, raft.ErrNotLeader):
-		err = noLeader.Because("%s; members can be removed only while a majority is there: %s", s.noLeaderDetail(), lostForGood)
+		err = noLeader.Because("%s; removing a member requires a quorum: %s", s.noLeaderDetail(), lostForGood)
 	}
 	return rest, err
 }
@@ -119,7 +119,7 @@ func (s *Server) removeServer(ctx context.Context, name string) (rest []byte, er
 }
 
 // lostForGood is the way out that needs no majority.
-const lostForGood = "if it is lost for good, stop a survivor and run dbdb recover on it"
+const lostForGood = "if it is permanently lost, stop a survivor and run dbdb recover on it"
 
 // refuseRemoval refuses to remove a member if this leader cannot reach a majority of the remaining
 // voters. Such a configuration could never be committed, and neither could any later write.
@@ -134,7 +134,7 @@ func (s *Server) refuseRemoval(info Info, m raft.Member) error {
 	case voters == 0:
 		return lastVoter.Because("%s is the only voter: without it the cluster could not store anything", m.Name())
 	case have < rest.Configuration.Quorum():
-		return wouldLoseQuorum.Because("without %s, %d of %d voters would be there, and %d must be; not reachable: %s. Start them, or remove them first; %s",
+		return wouldLoseQuorum.Because("without %s, %d of %d voters would be up, and a quorum is %d; not reachable: %s. Start them, or remove them first; %s",
 			m.Name(), have, voters, rest.Configuration.Quorum(), missing, lostForGood)
 	}
 	return nil
@@ -152,5 +152,5 @@ func find(info Info, name string) (raft.Member, error) {
 		}
 		names = append(names, m.Name())
 	}
-	return raft.Member{}, unknownMember.Because("no member is called %q; there are %s", Shorten(name), strings.Join(names, ", "))
+	return raft.Member{}, unknownMember.Because("unknown member %q; the members are %s", Shorten(name), strings.Join(names, ", "))
 }

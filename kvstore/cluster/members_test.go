@@ -67,7 +67,7 @@ func TestUnknownMemberIsNotRemoved(t *testing.T) {
 		"node9", "node2.cccccc", "NODE2", "node", "bbbbbb", "localhost:8222", "", "/node2", "node2/", "x/../node2", "..", "node/2", "node2\x00", "node2\n", "no de2", "\xff", "-n", "{name}",
 	} {
 		detail := requireProblem(t, send(s, "DELETE", "/v1/members/"+url.PathEscape(name), "").Result(), 404, "unknown_member")
-		assert.Equal(t, fmt.Sprintf("no member is called %q; there are node1, node2", name), detail)
+		assert.Equal(t, fmt.Sprintf("unknown member %q; the members are node1, node2", name), detail)
 	}
 	assert.Empty(t, f.Removals)
 }
@@ -98,17 +98,17 @@ func TestRemovalMustLeaveAMajority(t *testing.T) {
 		want      string
 	}{
 		"a reachable voter beside an unreachable one": {[]raft.Member{node2}, "node2",
-			"without node2, 1 of 2 voters would be there, and 2 must be; not reachable: node3 (localhost:2223)"},
+			"without node2, 1 of 2 voters would be up, and a quorum is 2; not reachable: node3 (localhost:2223)"},
 		"the leader beside an unreachable one": {[]raft.Member{node2}, "node1",
-			"without node1, 1 of 2 voters would be there, and 2 must be; not reachable: node3 (localhost:2223)"},
+			"without node1, 1 of 2 voters would be up, and a quorum is 2; not reachable: node3 (localhost:2223)"},
 		"itself without the others": {nil, "node1",
-			"without node1, 0 of 2 voters would be there, and 2 must be; not reachable: node2 (localhost:2222), node3 (localhost:2223)"},
+			"without node1, 0 of 2 voters would be up, and a quorum is 2; not reachable: node2 (localhost:2222), node3 (localhost:2223)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, f := leaderServer(t)
 			three(f, tc.reachable...)
 			detail := requireProblem(t, send(s, "DELETE", "/v1/members/"+tc.remove, "").Result(), 409, "would_lose_quorum")
-			assert.Equal(t, tc.want+". Start them, or remove them first; if it is lost for good, stop a survivor and run dbdb recover on it", detail)
+			assert.Equal(t, tc.want+". Start them, or remove them first; if it is permanently lost, stop a survivor and run dbdb recover on it", detail)
 			assert.Empty(t, f.Removals)
 		})
 	}
@@ -195,7 +195,7 @@ func TestOutcomeOfARemovalMayBeUnknown(t *testing.T) {
 	three(f, node2, node3)
 	f.Before = failing(raft.ErrOutcomeUnknown)
 	detail := requireProblem(t, send(s, "DELETE", "/v1/members/node3", "").Result(), 504, "outcome_unknown")
-	assert.Equal(t, "node3 may or may not be removed: ask GET /v1/members", detail)
+	assert.Equal(t, "node3 may or may not have been removed: check GET /v1/members", detail)
 }
 
 // The operator may wipe a member that was removed, so nothing may say so before that is committed.
@@ -250,8 +250,8 @@ func TestLeaderThatRemovesItselfNeedsNoAnswer(t *testing.T) {
 func TestRemovalWithoutAMajorityNamesRecover(t *testing.T) {
 	f := newFake(node1, raft.Member{})
 	detail := requireProblem(t, send(newServer(t, f, soon), "DELETE", "/v1/members/node2", "").Result(), 503, "no_leader")
-	assert.Equal(t, "node1 can reach 1 of 2 voters; not reachable: node2 (localhost:2222); members can be removed only while a majority is there: "+
-		"if it is lost for good, stop a survivor and run dbdb recover on it", detail)
+	assert.Equal(t, "node1 can reach 1 of 2 voters; not reachable: node2 (localhost:2222); removing a member requires a quorum: "+
+		"if it is permanently lost, stop a survivor and run dbdb recover on it", detail)
 }
 
 func TestRemovalHasNoParameters(t *testing.T) {

@@ -27,7 +27,7 @@ func (s *Server) Checks(info Info) []Check {
 		running.Reason = "this node is stopping"
 	}
 	if _, ok := info.Configuration.Member(info.ID); !ok {
-		member.Reason = "this node has not heard of its membership yet"
+		member.Reason = "this node has not received its membership yet"
 	}
 	switch {
 	case info.Cluster == "":
@@ -39,7 +39,7 @@ func (s *Server) Checks(info Info) []Check {
 	case info.Leader == "":
 		leader.Reason = "no leader is known"
 	case !info.Leads() && info.LeaderContact > leaderSilence:
-		leader.Reason = fmt.Sprintf("%s was last heard %v ago", info.Leader.Name(), info.LeaderContact)
+		leader.Reason = fmt.Sprintf("last contact with %s was %v ago", info.Leader.Name(), info.LeaderContact)
 	}
 	checks := []Check{running, member, leader, applying(info)}
 	// Stalled entries may never have reached this node, so the leader's report counts too.
@@ -73,19 +73,28 @@ func Ready(checks []Check) bool {
 // Quorum counts the voters that a node can reach, itself included, and lists the missing ones
 // with their Raft addresses: "node2 (localhost:2222), node3 (…)".
 func Quorum(info Info, reachable func(raft.NodeID) bool) (have, voters int, missing string) {
-	var names []string
+	voters, members := missingVoters(info, reachable)
+	return voters - len(members), voters, withAddresses(members)
+}
+
+func missingVoters(info Info, reachable func(raft.NodeID) bool) (voters int, missing []raft.Member) {
 	for _, m := range info.Configuration.Members {
-		switch {
-		case m.Role != raft.Voter:
-			continue
-		case m.ID == info.ID || reachable(m.ID):
-			have++
-		default:
-			names = append(names, fmt.Sprintf("%s (%s)", m.Name(), m.RaftAddr))
+		if m.Role == raft.Voter {
+			voters++
+			if m.ID != info.ID && !reachable(m.ID) {
+				missing = append(missing, m)
+			}
 		}
-		voters++
 	}
-	return have, voters, strings.Join(names, ", ")
+	return voters, missing
+}
+
+func withAddresses(members []raft.Member) string {
+	var names []string
+	for _, m := range members {
+		names = append(names, fmt.Sprintf("%s (%s)", m.Name(), m.RaftAddr))
+	}
+	return strings.Join(names, ", ")
 }
 
 // lostMajority is the usual reason why no result came, with the voters that the operator should look at, or "".

@@ -1,11 +1,11 @@
-// Package cluster is what the nodes of one store do together, apart from Raft: they forward writes to
-// the leader, let nodes join, remove members, hand over the leadership, and watch each other.
+// Package cluster coordinates nodes on top of Raft: write forwarding, joins, member removal,
+// leadership transfer and health monitoring.
 //
-// Only the leader can carry out a write, so the other nodes forward it: curl does not follow redirects,
-// and the names of a container network mean nothing outside of it. Nodes ask each other on the Raft
-// port, whose hello checks who answers. Package session repeats a write when the leader dies.
+// Followers forward writes rather than redirect them: curl does not follow redirects by default, and
+// container hostnames do not resolve outside their network. Peer requests use the Raft port, whose
+// handshake verifies the peer's identity. Package session retries writes after a failover.
 //
-// Reading order: forward.go (a write on its way to the leader, and how nodes ask each other),
+// Reading order: forward.go (write forwarding and peer requests),
 // backend.go (the process behind it), errors.go, renew.go, join.go, members.go, transfer.go, version.go. Then what an
 // operator sees: status.go, ready.go, observe.go, report.go, summary.go.
 package cluster

@@ -75,9 +75,9 @@ func TestNodeThatCannotServeIsNotReady(t *testing.T) {
 		want string
 	}{
 		"no cluster":      {func(i *cluster.Info) { i.Cluster, i.Waits = "", "node2 is joining" }, "[-]member failed: node2 is joining\n"},
-		"no log yet":      {func(i *cluster.Info) { i.Configuration.Members = nil }, "[-]member failed: this node has not heard of its membership yet\n"},
+		"no log yet":      {func(i *cluster.Info) { i.Configuration.Members = nil }, "[-]member failed: this node has not received its membership yet\n"},
 		"no leader":       {func(i *cluster.Info) { i.Leader = "" }, "[-]leader failed: no leader is known\n"},
-		"a silent leader": {func(i *cluster.Info) { i.LeaderContact = time.Second }, "[-]leader failed: node1 was last heard 1s ago\n"},
+		"a silent leader": {func(i *cluster.Info) { i.LeaderContact = time.Second }, "[-]leader failed: last contact with node1 was 1s ago\n"},
 		"a backlog":       {func(i *cluster.Info) { i.LeaderCommit += 1001 }, "[-]applied failed: 1001 committed entries are not applied yet\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -112,6 +112,6 @@ func TestNodeThatHangsIsNotHealthy(t *testing.T) {
 	f.Before = failing(context.DeadlineExceeded)
 	w := send(s, "GET", "/healthz", "")
 	assert.Equal(t, 503, w.Code)
-	assert.Equal(t, "[-]loop failed: the node does not answer\n", w.Body.String())
+	assert.Equal(t, "[-]loop failed: the node is unresponsive\n", w.Body.String())
 	requireProblem(t, send(s, "GET", "/v1/status", "").Result(), 503, "not_done")
 }

@@ -18,7 +18,7 @@ type TransferReply struct {
 func (s *Server) Transfer(ctx context.Context, to string) (json.RawMessage, error) {
 	reply, err := s.atLeader(ctx, transferLeadership, []byte(to))
 	if errors.Is(err, raft.ErrOutcomeUnknown) {
-		err = outcomeUnknown.Because("the leadership may or may not have been handed over: ask GET /v1/status")
+		err = outcomeUnknown.Because("leadership may or may not have been transferred: check GET /v1/status")
 	}
 	return reply, err
 }
@@ -35,7 +35,7 @@ func (s *Server) transferLeadership(ctx context.Context, to string) ([]byte, err
 		case target.ID == before.ID:
 			return JSON(TransferReply{before.Name}), nil
 		case target.Role != raft.Voter:
-			return nil, notAVoter.Because("%s is a learner: it can lead once it has caught up and votes", target.Name())
+			return nil, notAVoter.Because("%s is a learner: it can lead once it has caught up and become a voter", target.Name())
 		}
 	}
 	if before.Configuration.Voters() == 1 && before.Configuration.IsVoter(before.ID) {
@@ -55,7 +55,7 @@ func (s *Server) newLeader(ctx context.Context, before Info, target raft.Member)
 		switch {
 		case now.Term <= before.Term || now.Leader == "":
 		case target.ID != "" && now.Leader != target.ID:
-			return nil, otherLeader.Because("%s leads now, not %s", now.Leader.Name(), target.Name())
+			return nil, otherLeader.Because("the leader is now %s, not %s", now.Leader.Name(), target.Name())
 		default:
 			return JSON(TransferReply{now.Leader.Name()}), nil
 		}

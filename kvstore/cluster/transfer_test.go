@@ -100,14 +100,14 @@ func TestOutcomeOfATransferMayBeUnknown(t *testing.T) {
 	s, f := leaderServer(t)
 	f.Before = failing(raft.ErrOutcomeUnknown)
 	detail := requireProblem(t, send(s, "POST", transferPath+"?to=node2", "").Result(), 504, "outcome_unknown")
-	assert.Equal(t, "the leadership may or may not have been handed over: ask GET /v1/status", detail)
+	assert.Equal(t, "leadership may or may not have been transferred: check GET /v1/status", detail)
 }
 
 func TestTransferToAnotherLeaderFails(t *testing.T) {
 	s, f := leaderServer(t)
 	three(f, node2, node3)
 	detail := requireProblem(t, send(s, "POST", transferPath+"?to=node3", "").Result(), 409, "other_leader")
-	assert.Equal(t, "node2 leads now, not node3", detail)
+	assert.Equal(t, "the leader is now node2, not node3", detail)
 }
 
 func TestTransferWaitsForTheNewLeader(t *testing.T) {
@@ -126,7 +126,7 @@ func TestTransferWithoutANewLeaderIsUnknown(t *testing.T) {
 		s, f := leaderServer(t)
 		f.OnTransfer = func() { f.State.State, f.State.Leader, f.State.Term = raft.Follower, "", 6 }
 		detail := requireProblem(t, send(s, "POST", transferPath, "").Result(), 504, "outcome_unknown")
-		assert.Equal(t, "the leadership may or may not have been handed over: ask GET /v1/status", detail)
+		assert.Equal(t, "leadership may or may not have been transferred: check GET /v1/status", detail)
 	})
 }
 

@@ -1,10 +1,8 @@
-// Package session lets a write take effect once, although the node that accepted it may have to
-// put it into the log several times.
+// Package session retries writes across leader changes and ensures that each is applied at most once.
 //
-// When a leader dies, the nodes that wait for its answer do not know whether their writes are
-// committed. Client.Write sends them again, to the next leader, until it knows their results. The
-// writes are numbered, and the state machine carries out each number once: kvstore/sessions.go
-// has that part. In the paper (§8) the clients do this; here it is the node that they ask.
+// When a leader fails, the outcome of in-flight writes is unknown. Client.Write resends them to the
+// next leader until it has their results, and the state machine deduplicates them by sequence number
+// (kvstore/sessions.go). In the paper (§8) clients do this; here the node that serves them does.
 package session
 
 import (

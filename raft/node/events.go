@@ -25,32 +25,32 @@ func (n *Node) trace(e raft.Event) {
 	case raft.RulePreVote:
 		n.logPreVote(e)
 	case raft.RuleCampaign:
-		n.logEvent(e, "§5.2", "%s asks for votes in term %d", me, e.Term)
+		n.logEvent(e, "§5.2", "%s requests votes in term %d", me, e.Term)
 	case raft.RuleVoteGranted:
 		n.logEvent(e, "§5.2, §5.4", "%s votes for %s in term %d", me, peer, e.Term)
 	case raft.RuleVoteRefused:
-		n.logEvent(e, "§5.2, §5.4", "%s does not vote for %s in term %d: it has voted already, or its log is ahead", me, peer, e.Term)
+		n.logEvent(e, "§5.2, §5.4", "%s denies %s its vote in term %d: it has already voted, or its log is more up to date", me, peer, e.Term)
 	case raft.RuleWonElection, raft.RuleNewLeader, raft.RuleLostElection:
 		n.logLeader(e)
 	case raft.RuleHigherTerm:
 		if n.noteLastLeader() == raft.Leader {
-			n.logEvent(e, "§5.1", "%s stops leading: term %d has begun", me, e.Term)
+			n.logEvent(e, "§5.1", "%s steps down: term %d has begun", me, e.Term)
 		}
 	case raft.RuleQuorumLost:
 		n.noteLastLeader()
-		n.logEvent(e, "thesis §6.2", "%s stops leading: no majority answers", me)
+		n.logEvent(e, "thesis §6.2", "%s steps down: it cannot reach a quorum", me)
 	case raft.RuleCommitStalled:
 		n.noteLastLeader()
-		n.logEvent(e, "thesis §6.2", "%s stops leading: it cannot commit entry %d; check the disks and the links between the nodes", me, e.Index)
+		n.logEvent(e, "thesis §6.2", "%s steps down: it cannot commit entry %d; check the disks and the links between the nodes", me, e.Index)
 	case raft.RuleTimeoutNow:
 		n.noteLastLeader()
 		n.last.handsOver = e.Peer
 	case raft.RuleTransfer:
-		n.logEvent(e, "thesis §3.10", "%s hands over to %s", me, peer)
+		n.logEvent(e, "thesis §3.10", "%s transfers leadership to %s", me, peer)
 	case raft.RuleTransferOver:
-		n.logEvent(e, "thesis §3.10", "%s leads on: %s did not take over in time", me, peer)
+		n.logEvent(e, "thesis §3.10", "%s remains leader: the transfer to %s timed out", me, peer)
 	case raft.RuleTruncate:
-		n.logEvent(e, "§5.3", "%s deletes entry %d and all that follow it: the leader has other ones", me, e.Index)
+		n.logEvent(e, "§5.3", "%s truncates its log from entry %d: it conflicts with the leader's", me, e.Index)
 	case raft.RuleSnapshotSent:
 		n.logEvent(e, "§7", "%s needs a snapshot: it lacks entries that are no longer in the log", peer)
 	case raft.RuleCaughtUp:
@@ -95,9 +95,9 @@ func (n *Node) logPreVote(e raft.Event) {
 	switch state := n.noteLastLeader(); {
 	case state == raft.PreCandidate: // again, as no majority answers
 	case n.last.leader == "" || n.last.leader == e.Node:
-		n.logEvent(e, "thesis §9.6", "%s hears from no leader, and asks whether it would win an election", me)
+		n.logEvent(e, "thesis §9.6", "%s has no leader and starts a pre-vote", me)
 	default:
-		n.logEvent(e, "thesis §9.6", "%s has not heard from %s for %s, and asks whether it would win an election", me, n.last.leader.Name(), n.last.silence())
+		n.logEvent(e, "thesis §9.6", "%s has not heard from %s for %s and starts a pre-vote", me, n.last.leader.Name(), n.last.silence())
 	}
 }
 
@@ -112,14 +112,14 @@ func (n *Node) logLeader(e raft.Event) {
 	}
 	switch {
 	case last.handsOver != "" && e.Rule == raft.RuleWonElection:
-		what += fmt.Sprintf(": %s handed over to it", last.handsOver.Name())
+		what += fmt.Sprintf(": %s transferred leadership to it", last.handsOver.Name())
 	case time.Since(last.heard) < noticeable:
 	case last.leader == e.Node && e.Rule == raft.RuleWonElection:
-		what += fmt.Sprintf(", %s after it stopped leading", last.silence())
+		what += fmt.Sprintf(", %s after it stepped down", last.silence())
 	case last.leader == e.Peer && last.leader != "":
-		what += fmt.Sprintf(" again, after %s without a word", last.silence())
+		what += fmt.Sprintf(" again, after %s without contact", last.silence())
 	case last.leader != "" && last.leader != e.Node:
-		what += fmt.Sprintf(", %s after the last word from %s", last.silence(), last.leader.Name())
+		what += fmt.Sprintf(", %s after last contact with %s", last.silence(), last.leader.Name())
 	}
 	n.logEvent(e, "§5.2", "%s", what)
 }

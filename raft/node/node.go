@@ -1,7 +1,7 @@
 // Package node runs one server: a replica with its goroutines. One loop owns the replica.
-// It takes what has arrived since the last round (ticks, clients' requests, RPCs, answers of
-// the disk and the network) and then calls Flush, once for all of it: the busier a server
-// is, the more requests share an fsync and a message. Other goroutines write the log and
+// Each iteration drains the pending input (ticks, client requests, RPCs, disk and network
+// completions) and calls Flush once. This is group commit: the busier a server is, the more
+// requests share an fsync and a message. Other goroutines write the log and
 // work on snapshots, and the loop waits for none of them.
 //
 // The example shows how to replicate a state machine of your own.
@@ -181,9 +181,9 @@ func (n *Node) finish() {
 func (n *Node) failed(err error) {
 	n.stopOnce.Do(func() {
 		n.err = err
-		why := "cannot write the log: this node stops"
+		why := "cannot write the log: this node is stopping"
 		if errors.Is(err, raft.ErrNewerVersion) {
-			why = "this node stops, as it would serve old values"
+			why = "stopping this node to avoid serving stale data"
 		}
 		n.cfg.Logger.Error(why, "err", err)
 		close(n.stop)

@@ -161,7 +161,7 @@ func TestDiskErrorStopsTheNode(t *testing.T) {
 				<-l.Done()
 				require.ErrorIs(t, l.Close(), broken)
 			})
-			require.Contains(t, logs.String(), `msg="cannot write the log: this node stops" err="disk full"`)
+			require.Contains(t, logs.String(), `msg="cannot write the log: this node is stopping" err="disk full"`)
 		})
 	}
 }
@@ -339,11 +339,11 @@ func TestElectionIsLoggedInSentences(t *testing.T) {
 		voter := slices.DeleteFunc(slices.Clone(c.nodes), func(n *Node) bool { return n == old || n == next })[0]
 		names := []string{old.Status().ID.Name(), next.Status().ID.Name(), voter.Status().ID.Name()}
 		for _, line := range []string{
-			`msg="NEXT has not heard from OLD for 0.\d\d s, and asks whether it would win an election" term=\d+ rule="pre-vote, thesis §9.6"`,
+			`msg="NEXT has not heard from OLD for 0.\d\d s and starts a pre-vote" term=\d+ rule="pre-vote, thesis §9.6"`,
 			`msg="VOTER votes for NEXT in term \d+" term=\d+ rule="RequestVote 2, §5.2, §5.4" peer=NEXT last=\d+@\d+`,
-			`msg="NEXT leads term \d+, 0.\d\d s after the last word from OLD" term=\d+ rule="Candidates 2, §5.2"`,
-			`msg="VOTER follows NEXT in term \d+, 0.\d\d s after the last word from OLD"`,
-			`msg="OLD stops leading: no majority answers" term=\d+ rule="check quorum, thesis §6.2"`,
+			`msg="NEXT leads term \d+, 0.\d\d s after last contact with OLD" term=\d+ rule="Candidates 2, §5.2"`,
+			`msg="VOTER follows NEXT in term \d+, 0.\d\d s after last contact with OLD"`,
+			`msg="OLD steps down: it cannot reach a quorum" term=\d+ rule="check quorum, thesis §6.2"`,
 		} {
 			require.Regexp(t, strings.NewReplacer("OLD", names[0], "NEXT", names[1], "VOTER", names[2]).Replace(line), logs.String())
 		}

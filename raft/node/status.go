@@ -42,7 +42,7 @@ func (n *Node) publish() {
 	}
 	for k, p := range now.Peers {
 		if p.LostEntries && (k >= len(before.Peers) || !before.Peers[k].LostEntries) {
-			n.cfg.Logger.Error(p.ID.Name()+" lost entries that it had acknowledged; this leader does not count it any more", "index", uint64(p.MatchIndex))
+			n.cfg.Logger.Error(p.ID.Name()+" lost entries that it had acknowledged; this leader no longer counts it toward the quorum", "index", uint64(p.MatchIndex))
 		}
 	}
 	n.logTransfers(core)
@@ -116,5 +116,5 @@ func (n *Node) logForged(t raft.Term) {
 		return
 	}
 	n.loggedForged = time.Now()
-	n.cfg.Logger.Warn("dropped a forged message: no server can be in its term yet", "term", uint64(t), "own", uint64(n.Status().Term))
+	n.cfg.Logger.Warn("dropped a forged message: its term is implausibly high", "term", uint64(t), "own", uint64(n.Status().Term))
 }

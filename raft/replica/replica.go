@@ -2,9 +2,9 @@
 // machine. It has no goroutines, locks or clock, so the same code runs in production, owned
 // by the loop of package node, and in the simulator.
 //
-// Its one idea is in Flush. Figure 2 says of the persistent state: "updated on stable
+// Flush enforces durability. Figure 2 says of the persistent state: "updated on stable
 // storage before responding to RPCs". The core returns a reply at once, as a value, and the
-// replica holds it back until the disk has what the reply promises. To the other servers, a
+// replica holds it back until the state it depends on is durable. To the other servers, a
 // reply that waits looks like a slow network, and one that a crash destroys like a lossy
 // network; Raft tolerates both.
 package replica

@@ -241,8 +241,8 @@ func TestSegmentOfAnotherLogIsRefused(t *testing.T) {
 	}{
 		{0, read(t, other, names[0]), "belongs to instance"},
 		{1, read(t, other, names[1]), "belongs to instance"},
-		{2, read(t, disk, names[1]), "under the name of segment 3"},
-		{1, read(t, backup, names[1]), "the next segment was made after"},
+		{2, read(t, disk, names[1]), "but is named as segment 3"},
+		{1, read(t, backup, names[1]), "the next segment was created after"},
 	} {
 		damaged := disk.Clone(scripted())
 		damaged.WriteFile(names[c.at], c.segment)
@@ -315,7 +315,7 @@ func TestFrameInThePlaceOfAnotherIsRefused(t *testing.T) {
 	size := wal.FrameHeaderBytes + len(wal.PayloadOf(h.saves[1]))
 	copy(segment[second+size:], segment[second:second+size])
 	disk.WriteFile(name, segment)
-	require.Contains(t, refused(t, disk, large, "frame 2 twice").What, "frame 2 stands where frame 3 should")
+	require.Contains(t, refused(t, disk, large, "frame 2 twice").What, "found frame 2, expected frame 3")
 }
 
 // When a directory was copied and both copies were written on, they have different frames with

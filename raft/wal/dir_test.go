@@ -87,9 +87,9 @@ func TestErrorsAreOneLineWithTheFile(t *testing.T) {
 	for want, err := range map[string]error{
 		"data directory ./data/node1 is in use by another dbdb (pid 4242)":                     &wal.LockedError{Path: "./data/node1", PID: 4242},
 		"data directory ./data/node1 is in use by another dbdb":                                &wal.LockedError{Path: "./data/node1"},
-		`data directory ./data/node1 holds the data of "node1"; you asked for "node2"`:         &wal.MismatchError{Path: "./data/node1", Have: "node1", Want: "node2"},
-		"data/identity.json has format 7, which this version of dbdb does not know":            &wal.FormatError{File: "data/identity.json", Version: 7},
-		"data/wal/0000000000000001.wal is damaged at offset 512: the frame's checksum differs": &wal.CorruptError{File: "data/wal/0000000000000001.wal", Offset: 512, What: "the frame's checksum differs"},
+		`data directory ./data/node1 holds the data of "node1", not "node2"`:                   &wal.MismatchError{Path: "./data/node1", Have: "node1", Want: "node2"},
+		"data/identity.json has format 7, which this version of dbdb does not support":         &wal.FormatError{File: "data/identity.json", Version: 7},
+		"data/wal/0000000000000001.wal is corrupt at offset 512: the frame's checksum differs": &wal.CorruptError{File: "data/wal/0000000000000001.wal", Offset: 512, What: "the frame's checksum differs"},
 		"cannot use data directory data: permission denied":                                    &wal.AccessError{Path: "data", Err: fs.ErrPermission},
 	} {
 		assert.EqualError(t, err, want)

@@ -4,50 +4,49 @@
 //	<data directory>/LOCK             held with flock while a process uses it
 //	<data directory>/identity.json    node, instance, cluster
 //	<data directory>/wal/0000000000000001.wal   segments, in order
-//	<data directory>/snapshots/<index>-<term>.snapshot   the one in force
+//	<data directory>/snapshots/<index>-<term>.snapshot   the current snapshot
 //
 // Reading order: dir.go (a data directory), log.go (write and sync), segment.go and frame.go
 // (the format), state.go (which Saves may follow each other), recover.go and scan.go (what a
-// crash leaves); then the snapshots: install.go (how one comes into force), snapshots.go,
-// snapshotdir.go, snapshotfile.go and snapshotreader.go. fs.go is what all of it needs of a file
-// system.
+// crash leaves); then the snapshots: install.go (how one is installed), snapshots.go,
+// snapshotdir.go, snapshotfile.go and snapshotreader.go. fs.go is the file system interface.
 //
-// A segment has its final size from the start. Its first 512 bytes are the header; frames follow
+// A segment is preallocated. Its first 512 bytes are the header; frames follow
 // without a gap; zeros fill the rest. One call of Log.Write is one frame, one write and, with
 // Log.Sync, one fdatasync. All numbers are little-endian, all checksums CRC32C.
 //
-// # What a bad frame means
+// # Torn writes and corruption
 //
 // A frame is written only after the one before it was synced. So a bad frame with nothing after
 // it is a torn write, which no server acknowledged: recovery zeroes it. A bad frame with evidence
-// after it that its sync completed is damage: acknowledged entries may be lost, and the server
+// after it that its sync completed is corruption: acknowledged entries may be lost, and the server
 // must not start (*CorruptError). Evidence is a later frame, whose header has its own checksum,
 // or the next segment, whose header names the last frame before it. Log.MarkIdle writes such
 // evidence when traffic pauses.
 //
 // Three things show that the end of a log was lost: a segment is complete before it gets its
-// name, so one of another size was cut; each segment ends in a frame that says that the next one
+// name, so one of another size was truncated; each segment ends in a frame that says that the next one
 // exists; and each frame contains the number and the checksum of the one before it.
 //
-// # Which snapshot is in force
+// # Snapshot installation
 //
 // A snapshot is written as own.tmp, or received from a leader as received.tmp. When it is complete
-// and synced it becomes <index>-<term>.complete. The Save that names it brings it into force, see
+// and synced it becomes <index>-<term>.complete. The Save that names it installs it, see
 // Log.install: what it covers is synced, with evidence; the file gets its final name; a record in
 // the log names it; the snapshot before it and the segments below KeepFrom are removed, the oldest
 // first. So recovery finds one of these:
 //
-//   - The newest file is the newest one recorded. It is in force.
-//   - The newest file is newer than the newest record: a crash came between the two. It is in
-//     force, and recovery writes the record. If the log does not hold its last entry, the snapshot
-//     came from a leader, and the log goes: a server publishes its own only when its entries are
+//   - The newest file is the newest one recorded. It is current.
+//   - The newest file is newer than the newest record: a crash came between the two. It is
+//     current, and recovery writes the record. If the log does not hold its last entry, the snapshot
+//     came from a leader, and the log is discarded: a server publishes its own only when its entries are
 //     durable, with evidence.
 //   - The first segments are missing, and a record names a snapshot that covers them: they were
 //     removed. The header of the first one that remains repeats what they said.
 //
-// Everything else is damage: a record without its file, even if a newer file exists; a snapshot of
+// Everything else is corruption: a record without its file, even if a newer file exists; a snapshot of
 // a term that currentTerm has not reached; missing segments that no recorded snapshot covers. A
-// lost or damaged snapshot is never mistaken for "no data".
+// lost or corrupt snapshot is never mistaken for "no data".
 //
 // # Caveats
 //

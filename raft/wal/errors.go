@@ -26,7 +26,7 @@ type MismatchError struct {
 }
 
 func (e *MismatchError) Error() string {
-	return fmt.Sprintf("data directory %s holds the data of %q; you asked for %q", e.Path, e.Have, e.Want)
+	return fmt.Sprintf("data directory %s holds the data of %q, not %q", e.Path, e.Have, e.Want)
 }
 
 // FormatError means that a file is intact, but that another version of dbdb wrote it, in a
@@ -37,7 +37,7 @@ type FormatError struct {
 }
 
 func (e *FormatError) Error() string {
-	return fmt.Sprintf("%s has format %d, which this version of dbdb does not know", e.File, e.Version)
+	return fmt.Sprintf("%s has format %d, which this version of dbdb does not support", e.File, e.Version)
 }
 
 // AccessError means that the data directory cannot be used at all: no permission,
@@ -63,7 +63,7 @@ type CorruptError struct {
 }
 
 func (e *CorruptError) Error() string {
-	return fmt.Sprintf("%s is damaged at offset %d: %s", e.File, e.Offset, e.What)
+	return fmt.Sprintf("%s is corrupt at offset %d: %s", e.File, e.Offset, e.What)
 }
 
 // errNotAFile: something else has the name of one of our files.

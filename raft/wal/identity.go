@@ -69,7 +69,7 @@ func readIdentity(fsys FS, dir string) (i Identity, format uint64, err error) {
 		return Identity{}, 0, &CorruptError{name, 0, err.Error()}
 	}
 	if !bytes.Equal(file.Identity.encode(file.Format), b) {
-		return Identity{}, 0, &CorruptError{name, 0, "the checksum or the form of the file is wrong"}
+		return Identity{}, 0, &CorruptError{name, 0, "invalid checksum or file format"}
 	}
 	return file.Identity, file.Format, nil
 }

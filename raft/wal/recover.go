@@ -102,7 +102,7 @@ func (r *recovery) findSnapshot() error {
 	case err != nil:
 		return err
 	case recorded.index != 0 && !slices.Contains(published, recorded):
-		return &CorruptError{r.snapshots.name(recorded), 0, "this snapshot is missing: the log goes on where it ends"}
+		return &CorruptError{r.snapshots.name(recorded), 0, "this snapshot is missing: the log continues from it"}
 	case len(published) == 0:
 		return nil
 	}

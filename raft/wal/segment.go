@@ -120,7 +120,7 @@ func decodeHeader(name string, b []byte, magic string, format uint32, fields map
 	case string(b[:len(magic)]) != magic:
 		return &CorruptError{name, 0, fmt.Sprintf("the file does not begin with %q", magic)}
 	case crc32.Checksum(b[:atHeaderCRC], castagnoli) != binary.LittleEndian.Uint32(b[atHeaderCRC:]):
-		return &CorruptError{name, 0, "the checksum of the header is wrong"}
+		return &CorruptError{name, 0, "header checksum mismatch"}
 	}
 	if v := binary.LittleEndian.Uint32(b[atFormat:]); v != format {
 		return &FormatError{name, uint64(v)}
@@ -144,7 +144,7 @@ func decodeSegmentHeader(name string, b []byte) (h header, err error) {
 		err = fmt.Errorf("votedFor has %d bytes", voteBytes)
 	}
 	if err != nil {
-		err = &CorruptError{name, atLastIndex, "what the header says of the segments before this one is impossible: " + err.Error()}
+		err = &CorruptError{name, atLastIndex, "the header's summary of earlier segments is invalid: " + err.Error()}
 	}
 	return h, err
 }

@@ -61,7 +61,7 @@ func (s snapshotFiles) read(p position, suffix string, load func(state io.Reader
 	case err != nil:
 		return m, err
 	case positionOf(m) != p:
-		return m, &CorruptError{name, atSnapIndex, fmt.Sprintf("this is snapshot %v under the name of snapshot %v", positionOf(m), p)}
+		return m, &CorruptError{name, atSnapIndex, fmt.Sprintf("this is snapshot %v but is named as snapshot %v", positionOf(m), p)}
 	case load != nil:
 		err = r.loadAll(load)
 	}
@@ -74,10 +74,10 @@ func (s snapshotFiles) publish(m raft.Snapshot) error {
 	p := positionOf(m)
 	stored, err := s.read(p, completeSuffix, nil)
 	if err != nil {
-		return fmt.Errorf("snapshot %v cannot come into force: %w", p, err)
+		return fmt.Errorf("snapshot %v cannot be installed: %w", p, err)
 	}
 	if stored.ConfigurationIndex != m.ConfigurationIndex || !bytes.Equal(stored.Configuration.Encode(), m.Configuration.Encode()) {
-		return fmt.Errorf("snapshot %v cannot come into force: its file says %v", m, stored)
+		return fmt.Errorf("snapshot %v cannot be installed: its file says %v", m, stored)
 	}
 	return rename(s.fsys, s.dir, snapshotName(p, completeSuffix), snapshotName(p, snapshotSuffix))
 }

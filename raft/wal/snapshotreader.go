@@ -82,7 +82,7 @@ func (r *snapshotReader) next() error {
 		return err
 	}
 	if r.crc = blockCRC(b, r.crc); r.crc != binary.LittleEndian.Uint32(b[4:]) {
-		return r.corrupt("the checksum of the block is wrong")
+		return r.corrupt("block checksum mismatch")
 	}
 	if length == 0 {
 		return r.ended(binary.LittleEndian.Uint64(b[blockHeaderBytes:]))
@@ -93,11 +93,11 @@ func (r *snapshotReader) next() error {
 
 func (r *snapshotReader) ended(total uint64) error {
 	if total != r.total {
-		return r.corrupt("the snapshot ends after %d bytes of state, and says that it has %d", r.total, total)
+		return r.corrupt("the snapshot ends after %d bytes of state, but declares %d", r.total, total)
 	}
 	n, err := r.file.Read(r.buf[:1])
 	if n > 0 {
-		return r.corrupt("there are bytes after the end of the snapshot")
+		return r.corrupt("trailing bytes after the end of the snapshot")
 	}
 	return err
 }
@@ -106,7 +106,7 @@ func (r *snapshotReader) ended(total uint64) error {
 func (r *snapshotReader) fill(b []byte) error {
 	_, err := io.ReadFull(r.file, b)
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
-		return r.corrupt("the file ends before the snapshot does")
+		return r.corrupt("the snapshot file is truncated")
 	}
 	return err
 }

@@ -50,7 +50,7 @@ func (s *Snapshots) Receive(offset uint64, chunk []byte) error {
 		s.received = &appender{File: f}
 	}
 	if s.received == nil || offset != uint64(s.received.size) {
-		return fmt.Errorf("a chunk at offset %d, which is not where the last one ended", offset)
+		return fmt.Errorf("non-contiguous chunk at offset %d", offset)
 	}
 	if err := s.received.append(chunk); err != nil {
 		return s.giveUp(err)

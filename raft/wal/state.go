@@ -30,7 +30,7 @@ type summary struct {
 func (s summary) validate() error {
 	switch {
 	case s.term > raft.MaxTerm || s.last.index > raft.MaxIndex:
-		return fmt.Errorf("currentTerm %d and last entry %v are beyond any real ones", s.term, s.last)
+		return fmt.Errorf("currentTerm %d and last entry %v are out of range", s.term, s.last)
 	case s.last.term > s.term || (s.last.index == 0) != (s.last.term == 0):
 		return fmt.Errorf("last entry %v in currentTerm %d", s.last, s.term)
 	case s.snapshot.index > s.last.index || s.snapshot.term > s.last.term || (s.snapshot.index == 0) != (s.snapshot.term == 0):
@@ -117,7 +117,7 @@ func (s *state) save(r record) error {
 func (s *state) advance(term raft.Term, vote raft.NodeID, truncateFrom raft.Index) error {
 	switch {
 	case term > raft.MaxTerm:
-		return fmt.Errorf("term %d is beyond any real one", term)
+		return fmt.Errorf("term %d is out of range", term)
 	case term < s.term:
 		return fmt.Errorf("currentTerm goes back from %d to %d", s.term, term)
 	case len(vote) > raft.MaxNodeIDBytes:
@@ -164,7 +164,7 @@ func (s *state) install(p position, empties bool) error {
 	case p.term == 0 || p.index > raft.MaxIndex:
 		return fmt.Errorf("a snapshot cannot end with %v", p)
 	case p.index <= s.snapshot.index || p.term < s.snapshot.term:
-		return fmt.Errorf("snapshot %v is not newer than snapshot %v, which is in force", p, s.snapshot)
+		return fmt.Errorf("snapshot %v is not newer than the current snapshot %v", p, s.snapshot)
 	case p.term > s.term:
 		return fmt.Errorf("snapshot %v is newer than currentTerm %d", p, s.term)
 	case known && held == empties:
@@ -190,7 +190,7 @@ func (s *state) add(e raft.Entry) error {
 	case e.Index != s.last.index+1:
 		return fmt.Errorf("entry %v follows index %d", e, s.last.index)
 	case e.Index > raft.MaxIndex || e.Term > raft.MaxTerm:
-		return fmt.Errorf("entry %v is beyond any real one", e)
+		return fmt.Errorf("entry %v is out of range", e)
 	case e.Term == 0 || e.Term < s.last.term:
 		return fmt.Errorf("entry %v follows one of term %d", e, s.last.term)
 	case e.Term > s.term:

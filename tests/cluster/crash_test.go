@@ -182,7 +182,7 @@ func (j *journey) loseDisk(s *server) {
 	j.members = without(j.members, s)
 	require.NoError(j.t, os.RemoveAll(filepath.Join(s.dir, "data", s.name)))
 	s.flags("--join", j.members[0].address())
-	s.fails(3, fmt.Sprintf("dbdb: %s is already a member with other data (was its directory deleted?). Run: dbdb members remove %[1]s --http %[2]s", s.name, j.members[0].address()))
+	s.fails(3, fmt.Sprintf("dbdb: %s is already a member with different data (was its directory deleted?). Run: dbdb members remove %[1]s --http %[2]s", s.name, j.members[0].address()))
 	j.dropMember(s.name, j.members[0])
 	j.join(s)
 }

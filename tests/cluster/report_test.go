@@ -73,7 +73,7 @@ func TestEveryNodeReportsWhoLedAndWhoLeads(t *testing.T) {
 			slices.Contains(r.states(old), "down")
 	})
 	takeover := other.report().event(next.name + " leads")
-	assert.Regexp(t, ` leads term \d+, \d+\.\d\d s after the last word from `+old.name, takeover)
+	assert.Regexp(t, ` leads term \d+, \d+\.\d\d s after last contact with `+old.name, takeover)
 
 	old.start()
 	eventually(t, "the old leader learns what happened", func() bool {

@@ -175,7 +175,7 @@ func TestHistoricVersionIsLeftBehindWhenAKeyExpires(t *testing.T) {
 	last.start()
 	eventually(t, "both sides say why they do not talk", func() bool {
 		_, report := leader.call("GET", "/v1/cluster", "")
-		const why = "node3 runs version 6, and this cluster needs version 8: start it with the dbdb of the others"
+		const why = "node3 runs version 6, and this cluster needs version 8: upgrade it to the release that the other nodes run"
 		return strings.Contains(report, `"refused":"`+why) && last.logged(why)
 	})
 	assert.Contains(t, contents(t, leader), `"x"`)

@@ -25,6 +25,7 @@ type Line struct {
 	Peer   string    `json:"peer"`
 	Last   string    `json:"last"`   // where the node's log ends
 	Voters string    `json:"voters"` // with commas, if the node has won
+	Start  bool      `json:"start"`  // older nodes only say so in Text
 }
 
 func (l Line) String() string {
@@ -43,7 +44,7 @@ func (l Line) rule() raft.Rule {
 
 func (l Line) voters() []string { return strings.Fields(strings.ReplaceAll(l.Voters, ",", " ")) }
 
-func (l Line) isStart() bool { return l.Text == l.Node+" starts" }
+func (l Line) isStart() bool { return l.Start || l.Text == l.Node+" starts" }
 
 // follows reports whether the node knows from here on who leads the term.
 func (l Line) follows() bool {
@@ -96,7 +97,8 @@ func Read(files []string) ([]Election, error) {
 			for _, voter := range l.voters() {
 				add(voter)
 			}
-			if l.isStart() || causes[l.rule()] != nil && l.Last != "" {
+			l.Start = l.isStart() // an older node drops the field when it relays the event
+			if l.Start || causes[l.rule()] != nil && l.Last != "" {
 				add(l.Node, l)
 			}
 		}
@@ -143,7 +145,7 @@ func readLog(text string) (lines []Line) {
 		}
 		at, _ := time.Parse(time.RFC3339Nano, get("time"))
 		term, _ := strconv.ParseUint(get("term"), 10, 64)
-		lines = append(lines, Line{at.UnixMicro(), get("node"), get("msg"), get("rule"), raft.Term(term), get("peer"), get("last"), get("voters")})
+		lines = append(lines, Line{at.UnixMicro(), get("node"), get("msg"), get("rule"), raft.Term(term), get("peer"), get("last"), get("voters"), get("start") == "true"})
 	}
 	return lines
 }

@@ -190,6 +190,17 @@ func TestFileWithoutAnElection(t *testing.T) {
 	}
 }
 
+// The report is the output of dbdb status -o json at c333ef4, after the leader was killed.
+func TestReportOfAnOlderReleaseIsReplayed(t *testing.T) {
+	assert.Contains(t, readAll(t, "testdata/old-report.json").Script(), "✓ Your servers logged")
+}
+
+func TestStartIsRecognizedWithAndWithoutItsField(t *testing.T) {
+	for _, line := range []string{`msg="node1 starts" node=node1`, `msg=reworded node=node1 start=true`} {
+		assert.True(t, readLog(line)[0].isStart(), line)
+	}
+}
+
 func TestReportAsWindowsSavesIt(t *testing.T) {
 	report, err := json.MarshalIndent(map[string]any{"events": readLog(won(t))}, "\r", " ")
 	require.NoError(t, err)

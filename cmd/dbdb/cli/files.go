@@ -22,10 +22,10 @@ func ReadText(path string) ([]byte, error) {
 // already, as PowerShell reads the output of programs in an old encoding.
 func CheckText(text []byte) error {
 	if bytes.HasPrefix(text, []byte(`{\rt`)) {
-		return errors.New("the file is rich text, as TextEdit saves it: save it as plain text")
+		return errors.New("the file is rich text (RTF): save it as plain text")
 	}
 	if bytes.IndexByte(text, 0) >= 0 || bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff")) {
-		return errors.New("the file is UTF-16, as PowerShell writes it: save it as UTF-8")
+		return errors.New("the file is UTF-16 (PowerShell's default): save it as UTF-8")
 	}
 	return nil
 }

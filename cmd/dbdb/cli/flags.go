@@ -1,4 +1,4 @@
-// Package cli reads command lines and their environment, and reports why one failed.
+// Package cli parses flags and environment variables, and reports usage errors.
 package cli
 
 import (
@@ -191,7 +191,7 @@ func (e Environment) Unknown(specs []Flag) []string {
 
 // Help is --help.
 func Help(help *bool) Flag {
-	return Flag{Name: "help", NoEnv: true, Help: "print this text", Set: Boolean(help)}
+	return Flag{Name: "help", NoEnv: true, Help: "print this help", Set: Boolean(help)}
 }
 
 // Parsed stores what parse makes of a value.

@@ -48,8 +48,8 @@ func (a Access) ask(req *http.Request) (*http.Response, error) {
 // Flags are the flags that a client needs, and a node that joins others.
 func (a *Access) Flags() []cli.Flag {
 	return []cli.Flag{
-		{Name: "token-file", Value: "<file>", Rare: true, Help: "the first token is sent to nodes that ask for a token", Set: a.ReadTokens},
-		{Name: "tls-ca", Value: "<file>", Rare: true, Help: "use HTTPS; the file has the certificate of your authority", Set: a.Trust},
+		{Name: "token-file", Value: "<file>", Rare: true, Help: "authenticate with the first token in this file (env DBDB_TOKEN_FILE)", Set: a.ReadTokens},
+		{Name: "tls-ca", Value: "<file>", Rare: true, Help: "use HTTPS and trust this CA certificate (env DBDB_TLS_CA)", Set: a.Trust},
 	}
 }
 
@@ -103,7 +103,7 @@ func parseTokens(text string) (found []string, err error) {
 			words = words[:comment]
 		}
 		if len(words) > 1 {
-			return nil, fmt.Errorf("line %d has %d words: write one token a line, and comments after a #", n, len(words))
+			return nil, fmt.Errorf("line %d has %d words: write one token per line, and comments after a #", n, len(words))
 		}
 		found = append(found, words...)
 	}

@@ -54,10 +54,10 @@ func TestTokenFileHasOneTokenALine(t *testing.T) {
 		assert.Equal(t, want, got)
 	}
 	for text, want := range map[string]string{
-		"secret\nof the shop\n": "line 2 has 3 words: write one token a line, and comments after a #",
+		"secret\nof the shop\n": "line 2 has 3 words: write one token per line, and comments after a #",
 		"# secret\n":            "the file has no token",
-		"\xff\xfes\x00e\x00":    "the file is UTF-16, as PowerShell writes it: save it as UTF-8",
-		`{\rtf1 secret}`:        "the file is rich text, as TextEdit saves it: save it as plain text",
+		"\xff\xfes\x00e\x00":    "the file is UTF-16 (PowerShell's default): save it as UTF-8",
+		`{\rtf1 secret}`:        "the file is rich text (RTF): save it as plain text",
 	} {
 		_, err := read(text)
 		assert.EqualError(t, err, want)

@@ -88,23 +88,23 @@ func seconds(v string) (int, error) {
 // specs are the flags that a command takes.
 func (c *client) specs(names []string) (specs []cli.Flag) {
 	all := map[string]cli.Flag{
-		"http":   {Name: "http", Value: "<address>", Help: "the node to ask (default localhost:8221, or DBDB_HTTP), or several\nwith commas: the next one is asked if nothing listens at the first", Set: cli.Parsed(&c.nodes, Addresses)},
-		"watch":  {Name: "watch", Help: "show it anew each second, until Ctrl-C", NoEnv: true, Set: cli.Boolean(&c.again)},
+		"http":   {Name: "http", Value: "<address>", Help: "node address (default localhost:8221, env DBDB_HTTP); with a\ncomma-separated list, the next node is tried if a connection fails", Set: cli.Parsed(&c.nodes, Addresses)},
+		"watch":  {Name: "watch", Help: "refresh every second until Ctrl-C", NoEnv: true, Set: cli.Boolean(&c.again)},
 		"o":      {Name: "o", Value: "<format>", Help: "text or json (default text)", NoEnv: true, Set: cli.OneOf(&c.output, "text", "json")},
-		"lines":  {Name: "o", Value: "<format>", Help: "text is a table, json a line for each key (default text on a terminal,\nelse json)", NoEnv: true, Set: cli.OneOf(&c.output, "text", "json")},
-		"keys":   {Name: "keys", Help: "print only the keys, one a line", NoEnv: true, Set: cli.Boolean(&c.keysOnly)},
+		"lines":  {Name: "o", Value: "<format>", Help: "text (a table) or json (one line per key); the default is text on a\nterminal, otherwise json", NoEnv: true, Set: cli.OneOf(&c.output, "text", "json")},
+		"keys":   {Name: "keys", Help: "print only the keys, one per line", NoEnv: true, Set: cli.Boolean(&c.keysOnly)},
 		"prefix": {Name: "prefix", Help: "delete all keys that begin with <key>", NoEnv: true, Set: cli.Boolean(&c.isPrefix)},
-		"to":     {Name: "to", Value: "<file>", Help: "write the backup to this file, which changes only when the new\none is complete and on disk", NoEnv: true, Set: cli.Text(&c.to)},
+		"to":     {Name: "to", Value: "<file>", Help: "write the backup to this file, replacing it atomically", NoEnv: true, Set: cli.Text(&c.to)},
 		"ttl":    {Name: "ttl", Value: "<time>", Help: "expire the key after at least this time, from 1s to 24h, unless it is set\nagain (default: never)", NoEnv: true, Set: cli.Parsed(&c.ttl, seconds)},
-		"expiry": {Name: "ttl", Value: "<time>", Help: "if this machine dies, the lock is free after this time, or up to half as\nmuch more (default 10s, at least 5s); if no node answers for half of it,\nthe command ends", NoEnv: true, Set: cli.Parsed(&c.ttl, lockSeconds)},
-		"value":  {Name: "value", Value: "<text>", Help: "what the key holds meanwhile (default: the name of this machine, the id of\nthis process, and a word)", NoEnv: true, Set: cli.Text(&c.holds)},
-		"try":    {Name: "try", Help: "do not wait while another one has the lock: exit with 201", NoEnv: true, Set: cli.Boolean(&c.try)},
-		"wait":   {Name: "wait", Value: "<time>", Help: "wait so long for the lock, such as 30s, and then exit with 201", NoEnv: true, Set: cli.Parsed(&c.wait, seconds)},
-		"exact":  {Name: "exact", Help: "then delete the keys that the backup does not have", NoEnv: true, Set: cli.Boolean(&c.exact)},
+		"expiry": {Name: "ttl", Value: "<time>", Help: "lease duration (default 10s, minimum 5s): a dead holder's lock expires\nafter 1 to 1.5 times this; the command is terminated if renewals fail\nfor half of it", NoEnv: true, Set: cli.Parsed(&c.ttl, lockSeconds)},
+		"value":  {Name: "value", Value: "<text>", Help: "value of the key while the lock is held (default: hostname, process ID\nand a random suffix)", NoEnv: true, Set: cli.Text(&c.holds)},
+		"try":    {Name: "try", Help: "exit with 201 instead of waiting if the lock is held", NoEnv: true, Set: cli.Boolean(&c.try)},
+		"wait":   {Name: "wait", Value: "<time>", Help: "wait at most this long for the lock, such as 30s, then exit with 201", NoEnv: true, Set: cli.Parsed(&c.wait, seconds)},
+		"exact":  {Name: "exact", Help: "also delete keys that are not in the backup", NoEnv: true, Set: cli.Boolean(&c.exact)},
 		"edited": {Name: "force", Help: "with --exact: delete even if keys were added to the file, removed or renamed", NoEnv: true, Set: cli.Boolean(&c.force)},
 		"force":  {Name: "force", Help: "with --to: replace even a newer backup, or one of another cluster", NoEnv: true, Set: cli.Boolean(&c.force)},
 		"stale":  {Name: "stale", Help: "export this node's copy, which needs no quorum but may lack recent writes", NoEnv: true, Set: cli.Boolean(&c.stale)},
-		"if":     {Name: "if", Value: "<index>", Help: "only if the key has this index, which list and get -o json print;\n0: only if the key does not exist", NoEnv: true, Set: cli.Parsed(&c.index, keyIndex)},
+		"if":     {Name: "if", Value: "<index>", Help: "compare-and-swap: require this modification index (see list or\nget -o json); 0 requires that the key does not exist", NoEnv: true, Set: cli.Parsed(&c.index, keyIndex)},
 	}
 	for _, name := range names {
 		if specs = append(specs, all[name]); name == "http" {
@@ -142,9 +142,9 @@ func (c *client) change(ctx context.Context, method, path string, body []byte) (
 	case notSent:
 		return a, c.noAnswer(err)
 	case err != nil:
-		return a, cli.Exit(exitUnknown, "%s was asked and did not answer: it may or may not have been done", c.target)
+		return a, cli.Exit(exitUnknown, "%s did not respond: the request may or may not have taken effect", c.target)
 	case a.Status >= 500 && (!ours || p.Code == "internal"): // from a proxy, or the node has a fault
-		return a, cli.Exit(exitUnknown, "%s answered with status %d: it may or may not have been done", c.target, a.Status)
+		return a, cli.Exit(exitUnknown, "%s returned status %d: the request may or may not have taken effect", c.target, a.Status)
 	}
 	return a, c.judge(a)
 }
@@ -180,9 +180,9 @@ func (c *client) noAnswer(err error) error {
 	case notSent && len(c.nodes) > 1:
 		from = strings.Join(c.nodes, ", ")
 	case notSent:
-		hint = "; --http names another node to ask"
+		hint = "; use --http to try another node"
 	}
-	return fmt.Errorf("no answer from %s: %w%s", from, history.RootCause(err), hint)
+	return fmt.Errorf("no response from %s: %w%s", from, history.RootCause(err), hint)
 }
 
 // stream gives each line of an answer to use.
@@ -212,7 +212,7 @@ func (c *client) stream(ctx context.Context, path string, use func(line []byte) 
 		case err == io.EOF && len(line) == 0:
 			return nil
 		case err != nil:
-			return fmt.Errorf("the answer of %s broke off: %w", c.target, cmp.Or(context.Cause(ctx), err))
+			return fmt.Errorf("the response from %s was truncated: %w", c.target, cmp.Or(context.Cause(ctx), err))
 		}
 		if err := use(line); err != nil {
 			return err
@@ -220,7 +220,7 @@ func (c *client) stream(ctx context.Context, path string, use func(line []byte) 
 	}
 }
 
-var errSilent = fmt.Errorf("nothing came for %v", clientTimeout)
+var errSilent = fmt.Errorf("no data received for %v", clientTimeout)
 
 // awaited is an answer whose sender must not be silent for clientTimeout. The reader may take its
 // time.
@@ -243,9 +243,9 @@ func (c *client) judge(a Answer) error {
 	p, ok := a.Problem()
 	switch {
 	case string(a.Body) == SpeaksHTTPS:
-		return fmt.Errorf("%s speaks HTTPS, which needs --tls-ca", c.target)
+		return fmt.Errorf("%s uses HTTPS, which needs --tls-ca", c.target)
 	case !ok:
-		return fmt.Errorf("%s answered with status %d, not like a dbdb node", c.target, a.Status)
+		return fmt.Errorf("%s returned status %d, and does not look like a dbdb node", c.target, a.Status)
 	case p.Code == "outcome_unknown":
 		return cli.Exit(exitUnknown, "%s", p.Detail)
 	case p.Code == "condition_failed":
@@ -259,7 +259,7 @@ func (c *client) notDbdb() error { return fmt.Errorf("%s did not answer like a d
 
 // unknownOutcome is notDbdb for a change: the other program may have passed it on.
 func (c *client) unknownOutcome() error {
-	return cli.Exit(exitUnknown, "%w: it may or may not have been done", c.notDbdb())
+	return cli.Exit(exitUnknown, "%w: the request may or may not have taken effect", c.notDbdb())
 }
 
 // print writes the answer itself for -o json, and else the text, in columns.
@@ -302,7 +302,7 @@ func (a Answer) Refuses() bool { return a.Status/100 == 4 && a.Status != http.St
 func (a Answer) Problem() (p cluster.Problem, ok bool) {
 	err := json.Unmarshal(a.Body, &p)
 	if p.Code == "unauthorized" { // the node's words are for users of HTTP
-		p.Detail = "the node accepts only tokens of its --token-file: give a file with one of them as --token-file"
+		p.Detail = "authentication failed: pass --token-file with one of the node's tokens"
 	}
 	return p, err == nil && p.Code != ""
 }
@@ -337,7 +337,7 @@ func exchange(ctx context.Context, method, addr, path string, body []byte, index
 	defer resp.Body.Close()
 	b, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
 	if err == nil && len(b) > maxAnswer {
-		err = fmt.Errorf("an answer of more than %d bytes", maxAnswer)
+		err = fmt.Errorf("response exceeds %d bytes", maxAnswer)
 	}
 	return Answer{resp.StatusCode, resp.Header, b}, err
 }
@@ -365,7 +365,7 @@ func open(ctx context.Context, method, addr, path string, body []byte, index str
 	case err != nil && !connected.Load():
 		err = &notSentError{err, accepted.Load()}
 	case errors.Is(err, io.EOF):
-		err = errors.New("it hung up; is that the HTTP port of a node that runs?")
+		err = errors.New("connection closed; is that the HTTP port of a running node?")
 	}
 	return resp, err
 }

@@ -81,7 +81,7 @@ func TestHealthPrintsChecks(t *testing.T) {
 }
 
 func TestChangeTellsNotDoneFromUnknown(t *testing.T) {
-	unknown := "it may or may not have been done"
+	unknown := "the request may or may not have taken effect"
 	for name, tc := range map[string]struct {
 		h    http.HandlerFunc
 		code int
@@ -91,11 +91,11 @@ func TestChangeTellsNotDoneFromUnknown(t *testing.T) {
 		"not done":          {answering(503, `{"code":"no_leader","detail":"no leader"}`), 1, "no leader"},
 		"unknown":           {answering(504, `{"code":"outcome_unknown","detail":"unknown outcome"}`), 4, "unknown outcome"},
 		"a broken answer":   {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, 4, unknown},
-		"a proxy's timeout": {answering(504, "<html>"), 4, "answered with status 504: " + unknown},
-		"a fault":           {answering(500, `{"code":"internal","detail":"this node logged what happened"}`), 4, "answered with status 500: " + unknown},
+		"a proxy's timeout": {answering(504, "<html>"), 4, "returned status 504: " + unknown},
+		"a fault":           {answering(500, `{"code":"internal","detail":"see this node's log for details"}`), 4, "returned status 500: " + unknown},
 		"another program":   {answering(200, "hello"), 4, "did not answer like a dbdb node: " + unknown},
-		"no such page":      {answering(404, "hello"), 1, "answered with status 404, not like a dbdb node"},
-		"a redirect":        {http.RedirectHandler("/elsewhere", http.StatusTemporaryRedirect).ServeHTTP, 1, "answered with status 307, not like a dbdb node"},
+		"no such page":      {answering(404, "hello"), 1, "returned status 404, and does not look like a dbdb node"},
+		"a redirect":        {http.RedirectHandler("/elsewhere", http.StatusTemporaryRedirect).ServeHTTP, 1, "returned status 307, and does not look like a dbdb node"},
 	} {
 		for _, args := range []string{"set x 1", "del x", "members remove node2", "transfer", "transfer node2"} {
 			t.Run(name+": "+args, func(t *testing.T) {
@@ -114,7 +114,7 @@ func TestUnreachableNodeDidNothing(t *testing.T) {
 		code, stdout, stderr := runOnce(t, []string{"DBDB_HTTP=127.0.0.1:1"}, strings.Fields(args)...)
 		assert.Equal(t, 1, code)
 		assert.Empty(t, stdout)
-		assert.Equal(t, "dbdb: no answer from 127.0.0.1:1: connection refused; --http names another node to ask\n", stderr)
+		assert.Equal(t, "dbdb: no response from 127.0.0.1:1: connection refused; use --http to try another node\n", stderr)
 	}
 }
 

@@ -1,4 +1,5 @@
-// Package client has the commands that ask a node. It knows the HTTP API, and nothing else of a node.
+// Package client implements the client commands over the HTTP API, and the token and TLS settings
+// that they share with the server.
 //
 // Reading order: commands.go (the list of commands), client.go (requests and what their errors mean),
 // access.go (tokens and HTTPS), then kv.go, list.go and the other commands. terminal.go has the tables.
@@ -49,21 +50,21 @@ func (p Program) commands() []Command {
 	lines, write := []string{"http", "lines"}, []string{"if", "ttl", "http", "o"}
 	return slices.Concat([]Command{
 		{Name: "get", words: "<key>", Help: "print the value of a key", flags: both, run: get, more: getHelp},
-		{Name: "set", words: "<key> [<value>]", Help: "set a key; without a value, to what standard input has", flags: write, run: set, more: setHelp},
+		{Name: "set", words: "<key> [<value>]", Help: "set a key (reads stdin if the value is omitted)", flags: write, run: set, more: setHelp},
 		{Name: "del", words: "<key>", Help: "delete a key", flags: []string{"if", "prefix", "http", "o"}, run: del, more: delHelp},
-		{Name: "lock", words: "<key> <command>", takes: cli.LastWords, anyWords: true, Help: "run a command while no other machine does", flags: []string{"try", "wait", "expiry", "value", "http"}, run: lock, more: lockHelp},
-		{Name: "list", words: "[<prefix>]", Help: "print all keys, or those that begin with a prefix", flags: []string{"keys", "http", "lines"}, run: list, more: listHelp},
-		{Name: "watch", words: "[<prefix>]", Help: "print keys like list, and then each change", flags: lines, run: watch, more: watchHelp},
+		{Name: "lock", words: "<key> <command>", takes: cli.LastWords, anyWords: true, Help: "run a command under a distributed lock", flags: []string{"try", "wait", "expiry", "value", "http"}, run: lock, more: lockHelp},
+		{Name: "list", words: "[<prefix>]", Help: "list all keys, or those with a prefix", flags: []string{"keys", "http", "lines"}, run: list, more: listHelp},
+		{Name: "watch", words: "[<prefix>]", Help: "list keys, then stream their changes", flags: lines, run: watch, more: watchHelp},
 		{Name: "export", words: "[<prefix>]", Help: "print a backup of all keys, or of those with a prefix", flags: []string{"to", "force", "stale", "http"}, run: exportKeys, more: exportHelp},
 		{Name: "import", words: "[<file>]", Help: "restore a backup (reads stdin if the file is omitted)", flags: []string{"exact", "edited", "http"}, run: importAll, more: importHelp},
-		{Name: "status", Help: "does the cluster serve, how many nodes may fail, and what happened", flags: []string{"http", "o", "watch"}, run: status, more: statusHelp},
+		{Name: "status", Help: "show cluster health, fault tolerance and recent events", flags: []string{"http", "o", "watch"}, run: status, more: statusHelp},
 		{Name: "members remove", words: "<name>", Help: "remove a member from the cluster", flags: both, run: removeMember},
 		{Name: "members", Help: "list the members of the cluster", flags: both, run: members, more: membersHelp},
-		{Name: "transfer", words: "[<name>]", Help: "let another member lead", flags: both, run: transfer},
-		{Name: "health", Help: "exit 0 if a node is healthy, and print what it is ready for", flags: node, run: health},
+		{Name: "transfer", words: "[<name>]", Help: "transfer leadership to another member", flags: both, run: transfer},
+		{Name: "health", Help: "check a node's liveness and print its readiness checks", flags: node, run: health},
 	}, p.Local, []Command{
-		{Name: "completion", words: "<shell>", anyWords: true, Help: "print the completion of bash, zsh or fish", flags: node, run: completion, more: completionHelp},
-		{Name: "help", words: "[<command>]", anyWords: true, Help: "explain a command", run: help},
+		{Name: "completion", words: "<shell>", anyWords: true, Help: "print the completion script for bash, zsh or fish", flags: node, run: completion, more: completionHelp},
+		{Name: "help", words: "[<command>]", anyWords: true, Help: "show help for a command", run: help},
 		{Name: "version", Help: "print the version", run: printVersion},
 	})
 }
@@ -96,7 +97,7 @@ func (p Program) Run(ctx context.Context, args []string, env cli.Environment, s 
 		}
 		names = append(names, c.Name)
 	}
-	return cli.Misuse(cli.HelpHint, "unknown command %q: there are %s", args[0], strings.Join(names, ", "))
+	return cli.Misuse(cli.HelpHint, "unknown command %q: the commands are %s", args[0], strings.Join(names, ", "))
 }
 
 // start reads the rest of the command line and runs the command.
@@ -146,7 +147,7 @@ func (c Command) usage(specs []cli.Flag) string {
 		b.WriteString("\n" + c.more)
 	}
 	if len(c.flags) > 0 && c.takes != cli.LastWords {
-		b.WriteString("\nExit codes: 0 done, 1 failed, 2 wrong command line, 3 no such key, 4 the outcome is unknown,\n5 the key has another index than --if.\n")
+		b.WriteString("\nExit codes: 0 success, 1 failure, 2 usage error, 3 key not found, 4 unknown outcome,\n5 the --if precondition failed.\n")
 	}
 	return b.String()
 }

@@ -44,7 +44,7 @@ func completion(ctx context.Context, c *client) error {
 	script, known := completionScripts[c.words[0]]
 	switch {
 	case !known:
-		return cli.Misuse(cli.HelpHint, "no completion for %q: there are bash, zsh and fish", c.words[0])
+		return cli.Misuse(cli.HelpHint, "no completion for %q: use bash, zsh or fish", c.words[0])
 	case len(c.words) == 1:
 		_, err := fmt.Fprint(c.Out, script)
 		return err

@@ -76,7 +76,7 @@ func (c *client) exportTo(ctx context.Context, w io.Writer) error {
 		return fmt.Errorf("nothing was exported: %w\nWithout a quorum, --stale exports this node's copy, which may lack recent writes", err)
 	}
 	if err == nil && !complete {
-		err = fmt.Errorf("the answer of %s broke off", c.target)
+		err = fmt.Errorf("the response from %s was truncated", c.target)
 	}
 	if err = cmp.Or(err, out.Flush()); err != nil {
 		return fmt.Errorf("the export is incomplete: %w", err)
@@ -151,7 +151,7 @@ func replaceFile(path string, write func(*os.File) error) error {
 	mode := fs.FileMode(0o600)
 	if old, err := os.Stat(path); err == nil {
 		if mode = old.Mode(); !mode.IsRegular() {
-			return fmt.Errorf("%s is no ordinary file", path)
+			return fmt.Errorf("%s is not a regular file", path)
 		}
 	}
 	dir := filepath.Dir(path)

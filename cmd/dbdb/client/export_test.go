@@ -65,7 +65,7 @@ func TestExportReplacesAFileOnlyWithACompleteBackup(t *testing.T) {
 	assert.Len(t, files, 2, "a temporary file stays")
 	code, _, stderr := runOnce(t, nil, "export", "--to", os.DevNull)
 	assert.Equal(t, 1, code)
-	assert.Equal(t, "dbdb: /dev/null is no ordinary file\n", stderr)
+	assert.Equal(t, "dbdb: /dev/null is not a regular file\n", stderr)
 }
 
 // "dbdb export all.jsonl" writes no file.

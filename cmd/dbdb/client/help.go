@@ -17,15 +17,15 @@ func help(ctx context.Context, c *client) error {
 		return c.program.Run(ctx, append(c.words, "--help"), nil, c.Streams)
 	}
 	var b strings.Builder
-	b.WriteString(c.program.Usage + "\n       dbdb <command> [--http <address>]\n\nA node:\n")
+	b.WriteString(c.program.Usage + "\n       dbdb <command> [--http <address>]\n\nNode flags:\n")
 	for _, spec := range c.program.Node {
 		b.WriteString(spec.Line(25))
 	}
-	b.WriteString("\nCommands, each with --help:\n")
+	b.WriteString("\nNode flags can also be set in the environment: --raft-port is DBDB_RAFT_PORT. The flag takes precedence.\n\nCommands:\n")
 	for _, known := range c.program.commands() {
 		fmt.Fprintf(&b, "  %-25s %s\n", strings.TrimSpace(known.Name+" "+known.words), known.Help)
 	}
-	b.WriteString("\nEach flag is also an environment variable: --raft-port is DBDB_RAFT_PORT. The flag wins.\n")
+	b.WriteString("\nRun 'dbdb help <command>' for a command's flags and examples.\n")
 	_, err := io.WriteString(c.Out, b.String())
 	return err
 }
@@ -38,9 +38,9 @@ func printVersion(_ context.Context, c *client) error {
 
 // What the commands' --help says after their flags.
 const (
-	getHelp = `On a terminal, a newline follows a value that has none. -o json prints the line that list has,
-and the value as GET /get has it: {"key":"x","value":"23","index":17,"data":"23"}.
-A "ttl" there is the one that the key was set with, not the time that is left.
+	getHelp = `On a terminal, a missing trailing newline is added. -o json prints the same fields as list, plus
+"data" as in GET /get: {"key":"x","value":"23","index":17,"data":"23"}.
+"ttl" is the TTL that the key was set with, not the time remaining.
 
   dbdb get x
   dbdb get photo > copy.jpg
@@ -49,7 +49,7 @@ A "ttl" there is the one that the key was set with, not the time that is left.
   dbdb set photo < photo.jpg
   dbdb set -- x -1
 
-A TTL is a minimum: it can run up to half as long again, and it restarts with each new leader. Keep it
+A TTL is a minimum: expiry can be late by half the TTL, and it restarts with each new leader. Keep it
 well below the interval of a recurring job: with --ttl 23h, a daily job would skip every other run.
 
 For a job that runs once a night, put this into the crontab of several machines. The first one runs it,
@@ -57,8 +57,8 @@ and the others exit with 5:
 
   dbdb set --if 0 --ttl 1h nightly "$(hostname)" && ./backup.sh
 `
-	lockHelp = `It waits until the key does not exist, sets it, and runs the command. When the command ends, the next
-one begins: so a job of several machines runs once for each. One that must run only once: dbdb help set.
+	lockHelp = `Waits for the lock, runs the command, and releases the lock when it exits. Every waiting client runs
+its command in turn. For a job that must run on only one machine, see dbdb help set.
 
   dbdb lock reindex ./reindex.sh --all
   dbdb lock reindex sh -c './reindex.sh | sort > report'
@@ -69,9 +69,9 @@ holder starts. A frozen machine or another user's process can escape this: use $
 larger for each later holder, as a fencing token. dbdb get reindex prints the holder, and dbdb del reindex
 frees the lock: only do that if the holder is dead.
 
-Exit codes: that of the command, or 2 wrong command line, 130 interrupted while it waited, 201 another one
-has the lock (--try, --wait), 202 the lock was lost and the command ended, 203 no lock: the nodes do not
-answer, or refuse.
+Exit codes: the command's own, or 2 usage error, 130 interrupted while waiting, 201 the lock is held
+(--try, --wait), 202 the lock was lost and the command terminated, 203 the nodes were unreachable or
+rejected the request.
 `
 	delHelp = `  dbdb del x
   dbdb del --prefix user/
@@ -81,8 +81,8 @@ answer, or refuse.
   dbdb list --keys user/
   dbdb list user/ -o text | head
 `
-	watchHelp = `If its node stops, the watch goes on at the next one. In lines of JSON, "deleted" and "reset"
-mean: forget this key, and forget all; the one with "since" means that nothing more is pending.
+	watchHelp = `If its node fails, the watch resumes on the next one. In JSON output, "deleted" removes one key,
+"reset" discards all keys, and a line with "since" is a progress marker: the watch is up to date.
 
   dbdb watch user/
 `
@@ -100,13 +100,13 @@ output of consul kv export or etcdctl get -w json, it prints the command that co
   dbdb import all.jsonl
   dbdb import --exact < all.jsonl
 `
-	statusHelp = `LOG is the last index in a node's log, and DISK how long its last fsyncs took. The line of a node:
-━ it leads   ─ it follows   ╌ it asks for votes or catches up   × it is down
+	statusHelp = `LOG is the last index in a node's log, and DISK its recent fsync latency. Timeline:
+━ leader   ─ follower   ╌ candidate or catching up   × down
 
 Exit code 1 also means that the node reports that the cluster is unhealthy.
 `
-	membersHelp = `To remove one: dbdb members remove node3. Keep it until it is no longer listed: one that is
-"leaving" still counts.
+	membersHelp = `To remove a member: dbdb members remove node3. Keep it running until it is no longer listed: a
+"leaving" member still counts toward the quorum.
 `
 	completionHelp = `For bash, in ~/.bashrc:                    source <(dbdb completion bash)
 For zsh, in ~/.zshrc, after compinit:      source <(dbdb completion zsh)

@@ -81,7 +81,7 @@ func importAll(ctx context.Context, c *client) error {
 	}
 	switch complete := last.isMarker() && !last.More; {
 	case i.isExport && !complete:
-		return errors.New("the backup is incomplete: it lacks the last line that dbdb export prints. What is there was stored")
+		return errors.New("the backup is incomplete: it lacks the last line that dbdb export prints. The keys it contains were stored")
 	case !c.exact:
 		return nil
 	case !complete:
@@ -108,7 +108,7 @@ func (c *client) clusterIndex(ctx context.Context) uint64 {
 // store stores the keys of the input and returns its last line.
 func (i *importer) store(ctx context.Context) (last backupLine, err error) {
 	i.begin(ctx)
-	in, err := newValues(i.input(ctx, "lines of JSON"))
+	in, err := newValues(i.input(ctx, "JSON lines"))
 	if err != nil {
 		return last, err
 	}

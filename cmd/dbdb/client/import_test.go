@@ -104,7 +104,7 @@ func TestImportFailsIfItsInputBreaksOff(t *testing.T) {
 func TestImportOfPartOfABackupFails(t *testing.T) {
 	addr := stub(t, func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Dbdb-Index", "3") })
 	exported, marker := `{"key":"x","value":"1","index":3}`+"\n", `{"index":3,"since":"c-3"}`+"\n"
-	const cut = "the backup is incomplete: it lacks the last line that dbdb export prints. What is there was stored"
+	const cut = "the backup is incomplete: it lacks the last line that dbdb export prints. The keys it contains were stored"
 	for in, want := range map[string]string{
 		"":       "nothing was stored: the input is empty",
 		exported: cut,
@@ -160,8 +160,8 @@ func TestImportReadsWhatOtherProgramsSave(t *testing.T) {
 		assert.Regexp(t, `^{"key":"city/1","value":"Zürich",.*\n{"key":"x","base64":"/w==",.*\n$`, listed, name)
 	}
 	for in, want := range map[string]string{
-		"\xff\xfe{\x00":                           "the file is UTF-16, as PowerShell writes it: save it as UTF-8",
-		`{\rtf1\ansi`:                             "the file is rich text, as TextEdit saves it: save it as plain text",
+		"\xff\xfe{\x00":                           "the file is UTF-16 (PowerShell's default): save it as UTF-8",
+		`{\rtf1\ansi`:                             "the file is rich text (RTF): save it as plain text",
 		lines[0] + "\n{“key”:“x”}":                "line 2 is not valid JSON: invalid character '“'",
 		"[" + lines[0] + ",\n":                    "line 2 is not valid JSON: unexpected end of JSON input",
 		lines[0] + "\n{\n\"key\": \"y\"\n,}":      "line 4 is not valid JSON: invalid character '}' looking for beginning of object key string",

@@ -182,7 +182,7 @@ func (c *client) apply(ctx context.Context, body []byte) (Answer, error) {
 // go on.
 func (c *client) input(ctx context.Context, what string) io.Reader {
 	if isTerminal(c.In) {
-		fmt.Fprintf(c.Err, "dbdb reads %s from the terminal; Ctrl-D on an empty line ends it\n", what)
+		fmt.Fprintf(c.Err, "dbdb: reading %s from the terminal; finish with Ctrl-D on an empty line\n", what)
 	}
 	r, w := io.Pipe()
 	context.AfterFunc(ctx, func() { w.CloseWithError(errors.New("interrupted")) })

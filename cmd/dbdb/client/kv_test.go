@@ -156,7 +156,7 @@ func TestNextNodeIsAskedIfNothingListens(t *testing.T) {
 	assert.Equal(t, 4, code)
 
 	_, _, stderr := runOnce(t, []string{"DBDB_HTTP=127.0.0.1:1,127.0.0.1:2"}, "get", "x")
-	assert.Equal(t, "dbdb: no answer from 127.0.0.1:1, 127.0.0.1:2: connection refused\n", stderr)
+	assert.Equal(t, "dbdb: no response from 127.0.0.1:1, 127.0.0.1:2: connection refused\n", stderr)
 }
 
 // onTerminal returns what a terminal of 40 columns shows while its user types.
@@ -185,7 +185,7 @@ func TestPeopleGetNewlinesTablesAndHints(t *testing.T) {
 		})
 	}
 	shown := func(args ...string) string { return typing("", args...) }
-	assert.Contains(t, typing("typed\n\x04", "set", "user/1"), "dbdb reads the value from the terminal; Ctrl-D on an empty line ends it\n")
+	assert.Contains(t, typing("typed\n\x04", "set", "user/1"), "dbdb: reading the value from the terminal; finish with Ctrl-D on an empty line\n")
 	assert.Equal(t, "typed\n", shown("get", "user/1"))
 	shown("set", "x\x1b[2J", strings.Repeat("long", 100))
 	shown("set", "z", "\xff")

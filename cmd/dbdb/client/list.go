@@ -154,9 +154,9 @@ func watch(ctx context.Context, c *client) error {
 		case !w.lost:
 			w.lost = true
 			if err == nil {
-				err = fmt.Errorf("%s ended the answer", c.target)
+				err = fmt.Errorf("%s closed the stream", c.target)
 			}
-			fmt.Fprintf(c.Err, "dbdb: %v; the watch continues when a node answers\n", err)
+			fmt.Fprintf(c.Err, "dbdb: %v; the watch resumes when a node responds\n", err)
 		}
 		c.nextNode()
 		cluster.Pause(ctx, watchPause)

@@ -83,7 +83,7 @@ func TestWatchContinuesWhereItsNodeStopped(t *testing.T) {
 	stdout, stderr, asked := watchOf(t, []string{"x"}, state+signOfLife, change)
 	assert.Equal(t, state+change, stdout)
 	assert.Equal(t, []string{"prefix=x&watch=true", "prefix=x&since=c-5&watch=true"}, asked)
-	assert.Regexp(t, `^dbdb: 127\.0\.0\.1:\d+ ended the answer; the watch continues when a node answers\n$`, stderr)
+	assert.Regexp(t, `^dbdb: 127\.0\.0\.1:\d+ closed the stream; the watch resumes when a node responds\n$`, stderr)
 }
 
 // Keys that were deleted meanwhile must not stay.

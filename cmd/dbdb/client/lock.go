@@ -48,7 +48,7 @@ const (
 func lockSeconds(v string) (int, error) {
 	ttl, err := seconds(v)
 	if err == nil && ttl < 5 {
-		err = errors.New("the least is 5s: a new leader must be found meanwhile")
+		err = errors.New("the minimum is 5s, so that the lock survives a leader election")
 	}
 	return ttl, err
 }
@@ -72,10 +72,10 @@ func lock(ctx context.Context, c *client) error {
 		command = command[1:]
 	}
 	if len(command) > 0 && command[0] == "-c" { // as flock has it
-		return cli.Misuse("usage: dbdb lock [<flag> …] <key> sh -c <line>", "write sh before -c, and a shell runs the line")
+		return cli.Misuse("usage: dbdb lock [<flag> …] <key> sh -c <line>", "use sh -c to run a shell command")
 	}
 	if len(command) == 0 || strings.HasPrefix(command[0], "-") {
-		return cli.Misuse("usage: dbdb lock [<flag> …] <key> <command> [<argument> …]", "after the key comes the command, and flags come before")
+		return cli.Misuse("usage: dbdb lock [<flag> …] <key> <command> [<argument> …]", "flags go before the key, and the command after it")
 	}
 	if c.try && c.wait > 0 {
 		return cli.Misuse(cli.HelpHint, "--try does not wait: use either it or --wait")
@@ -122,7 +122,7 @@ func (h *holder) acquire(ctx context.Context) error {
 			patience = h.newPatience()
 			patience.heard = true // the node may die, but its address was right
 		case patience.isOver(a, err):
-			return cli.Exit(exitNoLock, "no lock: %w", err)
+			return cli.Exit(exitNoLock, "cannot acquire the lock: %w", err)
 		default:
 			h.nextNode()
 			cluster.Pause(ctx, importPause)
@@ -180,11 +180,11 @@ func (h *holder) waitFor(ctx context.Context, value string, mine bool) (index st
 	case mine && string(has) == value:
 		return strconv.FormatUint(found.Index, 10), nil
 	case time.Until(h.until) <= 0:
-		return "", cli.Exit(exitHeld, "%s has the lock %q", holder, h.key)
+		return "", cli.Exit(exitHeld, "%s holds the lock %q", holder, h.key)
 	case found.TTL == 0:
-		fmt.Fprintf(h.Err, "dbdb: waiting until you delete the key %q, which has the value %s and no ttl\n", h.key, holder)
+		fmt.Fprintf(h.Err, "dbdb: waiting until you delete the key %q, which has the value %s and no TTL\n", h.key, holder)
 	default:
-		fmt.Fprintf(h.Err, "dbdb: waiting for %s, which has the lock %q\n", holder, h.key)
+		fmt.Fprintf(h.Err, "dbdb: waiting for %s, which holds the lock %q\n", holder, h.key)
 	}
 	if err := h.watchUntilFree(ctx); err != errFree && time.Until(h.until) > 0 { // this node has too many watches, or it stops
 		h.nextNode()
@@ -267,7 +267,7 @@ func (h *holder) run(ctx context.Context, cmd *supervisor.Command) error {
 			if h.renew(running) == errLost && running.Err() == nil {
 				lost.Store(true)
 				cmd.Kill() // first, because stderr may block
-				fmt.Fprintf(h.Err, "dbdb: the lock %q was lost: the command must end\n", h.key)
+				fmt.Fprintf(h.Err, "dbdb: the lock %q was lost: terminating the command\n", h.key)
 				return
 			}
 			cmd.SetLease(h.lease())
@@ -276,10 +276,10 @@ func (h *holder) run(ctx context.Context, cmd *supervisor.Command) error {
 	defer context.AfterFunc(ctx, cmd.Terminate)()
 	code := cmd.Wait(func(e supervisor.Event) {
 		if e.Unkillable != 0 {
-			fmt.Fprintf(h.Err, "dbdb: not permitted to kill process %d, which runs on without the lock: run dbdb lock as its user\n", e.Unkillable)
+			fmt.Fprintf(h.Err, "dbdb: not permitted to kill process %d, which keeps running without the lock: run dbdb lock as its user\n", e.Unkillable)
 		}
 		if e.Expiring && !lost.Swap(true) {
-			fmt.Fprintf(h.Err, "dbdb: no node has renewed the lock %q for %v: the command must end\n", h.key, h.ttl/2)
+			fmt.Fprintf(h.Err, "dbdb: no node has renewed the lock %q for %v: terminating the command\n", h.key, h.ttl/2)
 		}
 	})
 	if lost.Load() {

@@ -38,18 +38,18 @@ func TestLockHasExitCodesOfItsOwn(t *testing.T) {
 		line, want string
 		code       int
 	}{
-		{"lock --try nightly true", `web3 has the lock "nightly"`, 201},
-		{"lock --http localhost:1 x true", "no answer from localhost:1", 203},
+		{"lock --try nightly true", `web3 holds the lock "nightly"`, 201},
+		{"lock --http localhost:1 x true", "no response from localhost:1", 203},
 		{"lock x no-such-program", "executable file not found", 127},
 		{"lock x /", "is a directory", 126},
 		{"lock x sh killed", "", 128 + 9},
 		{"lock x ./killed", "", 128 + 9}, // no shell is named in it
 		{"lock x ./gone", "cannot run the command: ./gone: no such file or directory", 127},
 		{"lock x", "<command> is missing", 2},
-		{"lock x --ttl 5s true", "after the key comes the command, and flags come before", 2},
-		{"lock x -c true", "write sh before -c", 2},
+		{"lock x --ttl 5s true", "flags go before the key, and the command after it", 2},
+		{"lock x -c true", "use sh -c", 2},
 		{"lock --try --wait 5s x true", "use either it or --wait", 2},
-		{"lock --ttl 4s x true", "the least is 5s", 2},
+		{"lock --ttl 4s x true", "the minimum is 5s", 2},
 		{"lock --ttl soon x true", "use whole seconds from 1s to 24h, such as 30s, 5m or 1h", 2},
 		{"lock x -- true", "", 0},
 		{"--http " + addr + " lock x test --http = --http", "", 0},
@@ -65,7 +65,7 @@ func TestLockSaysHowAShellRunsALine(t *testing.T) {
 	for _, line := range []string{"sort in > out", "./sort in > out"} {
 		code, _, errs := runOnce(t, env, "lock", "job", line)
 		assert.Equal(t, 127, code)
-		assert.Contains(t, errs, `there is no program "`+line+`": write sh -c before it`)
+		assert.Contains(t, errs, `command "`+line+`" not found: use sh -c`)
 	}
 }
 
@@ -97,7 +97,7 @@ func TestWaitLimitsTheWaitAndNotTheCommand(t *testing.T) {
 	begin := time.Now()
 	code, _, errs = runOnce(t, env, "lock", "--wait", "1s", "job", "true")
 	assert.Equal(t, 201, code)
-	assert.Contains(t, errs, `web3 has the lock "job"`)
+	assert.Contains(t, errs, `web3 holds the lock "job"`)
 	assert.GreaterOrEqual(t, time.Since(begin), time.Second)
 }
 
@@ -122,7 +122,7 @@ func TestCommandEndsWhenTheLockIsLost(t *testing.T) {
 	begin := time.Now()
 	runOnce(t, env, "del", "job")
 	assert.Equal(t, 202, <-ended)
-	assert.Contains(t, errs(), `the lock "job" was lost: the command must end`)
+	assert.Contains(t, errs(), `the lock "job" was lost: terminating the command`)
 	assert.Less(t, time.Since(begin), 20*time.Second, "it ran until the ttl had passed")
 }
 

@@ -59,14 +59,14 @@ func printCluster(ctx context.Context, c *client) (cluster.Summary, error) {
 func describeCluster(w io.Writer, c cluster.ClusterReply) {
 	fmt.Fprintln(w, c.Summary.Text)
 	if c.Leader != "" {
-		fmt.Fprintf(w, "%s leads%s, in term %d.\n", c.Leader, since(c), c.Term)
+		fmt.Fprintf(w, "Leader: %s%s, term %d.\n", c.Leader, since(c), c.Term)
 	}
 	if c.ClusterVersion > 0 {
-		fmt.Fprintf(w, "The cluster has version %d, and dbdb is %s.\n", c.ClusterVersion, releases(c.Nodes))
+		fmt.Fprintf(w, "Cluster version: %d. Release: %s.\n", c.ClusterVersion, releases(c.Nodes))
 	}
 	// Empty lines end the columns above.
 	if len(c.Nodes) > 0 {
-		fmt.Fprintln(w, "\nNODE\tHTTP\tSTATE\tLOG\tDISK\tTHE LAST TEN MINUTES")
+		fmt.Fprintln(w, "\nNODE\tHTTP\tSTATE\tLOG\tDISK\tLAST 10 MINUTES")
 	}
 	reasons := ""
 	for _, n := range c.Nodes {
@@ -89,7 +89,7 @@ func describeCluster(w io.Writer, c cluster.ClusterReply) {
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", n.Name, n.HTTPAddr, state, log, disk, strip(n.Lane, c.From, c.To))
 	}
-	fmt.Fprintln(w, reasons+"\nREQUESTS\tA SECOND\t99 % WITHIN")
+	fmt.Fprintln(w, reasons+"\nREQUESTS\tREQ/S\tP99")
 	var last cluster.Requests
 	if n := len(c.Requests); n > 0 && c.Requests[n-1].At == c.To {
 		last = c.Requests[n-1]

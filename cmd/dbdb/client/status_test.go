@@ -21,7 +21,7 @@ func TestStatusOfARunningNodeBeginsWithTheSummary(t *testing.T) {
 	addr := newNode(t)
 	code, stdout, stderr := runOnce(t, nil, "status", "--http", addr)
 	assert.Zero(t, code, stderr)
-	assert.True(t, strings.HasPrefix(stdout, "The cluster serves. It has only one node, which must not fail.\nnode1 leads, in term 2.\n"), stdout)
+	assert.True(t, strings.HasPrefix(stdout, "The cluster serves. It has only one node, which must not fail.\nLeader: node1, term 2.\n"), stdout)
 	assert.Contains(t, stdout, "  node1 leads term 2\n")
 	_, stdout, _ = runOnce(t, nil, "status", "-o", "json", "--http", addr)
 	var reply cluster.ClusterReply
@@ -44,7 +44,7 @@ func TestStatusShowsWhatHappened(t *testing.T) {
 			node("node2", "leader", cluster.Span{From: from + 100, To: from + 299, State: "follower", Term: 6}, cluster.Span{From: from + 300, To: from + 599, State: "leader", Term: 7}),
 		},
 		Requests: []cluster.Requests{{At: from + 598, Reads: 1}, {At: from + 599, Writes: 4812, WriteTime: 6000}},
-		Events:   []cluster.NodeEvent{{Node: "node2", Event: history.Event{At: at.UnixMicro(), Text: "node2 leads term 7, 0.29 s after the last word from node1"}}},
+		Events:   []cluster.NodeEvent{{Node: "node2", Event: history.Event{At: at.UnixMicro(), Text: "node2 leads term 7, 0.29 s after last contact with node1"}}},
 	}
 	reply.Nodes[0].Seen = at.Unix() - 1
 	reply.ClusterVersion, reply.Nodes[1].Status.Release = 7, "v1.3.0"
@@ -55,21 +55,21 @@ func TestStatusShowsWhatHappened(t *testing.T) {
 	c := &client{Streams: cli.Streams{Out: &out}}
 	require.NoError(t, c.print(Answer{}, func(w io.Writer) { describeCluster(w, reply) }))
 	assert.Equal(t, `The cluster serves. No other node may fail until node1 is back.
-node2 leads since 14:02:11, in term 7.
-The cluster has version 7, and dbdb is v1.3.0 on node2.
+Leader: node2 since 14:02:11, term 7.
+Cluster version: 7. Release: v1.3.0 on node2.
 
-NODE   HTTP        STATE                LOG  DISK  THE LAST TEN MINUTES
+NODE   HTTP        STATE                LOG  DISK  LAST 10 MINUTES
 node1  node1:8221  down since 14:02:11  -    -     ━━━━━━━━━━━━━━━×××××××××××××××
 node2  node2:8221  leader               812  -          ──────────━━━━━━━━━━━━━━━
 node3  node3:8221  refused              -    -     ××××××××××××××××××××××××××××××
 
 node3 runs version 6, and this cluster needs version 7
 
-REQUESTS  A SECOND  99 % WITHIN
-writes    4812      6ms
-reads     0         -
+REQUESTS  REQ/S  P99
+writes    4812   6ms
+reads     0      -
 
-14:02:11  node2 leads term 7, 0.29 s after the last word from node1
+14:02:11  node2 leads term 7, 0.29 s after last contact with node1
 `, out.String())
 }
 
@@ -79,6 +79,6 @@ func TestWatchedStatusGoesOnWhileTheNodeIsDown(t *testing.T) {
 		defer cancel()
 		var out strings.Builder
 		require.NoError(t, status(ctx, &client{target: "127.0.0.1:1", Streams: cli.Streams{Out: &out}, again: true}))
-		assert.Equal(t, 2, strings.Count(out.String(), "no answer from 127.0.0.1:1: connection refused; --http names another node to ask\n"))
+		assert.Equal(t, 2, strings.Count(out.String(), "no response from 127.0.0.1:1: connection refused; use --http to try another node\n"))
 	})
 }

@@ -27,7 +27,7 @@ metadata: {name: dbdb}
 spec:
   serviceName: dbdb
   replicas: 3
-  podManagementPolicy: Parallel # a node is ready when a majority is there
+  podManagementPolicy: Parallel # readiness requires a quorum
   selector: {matchLabels: {app: dbdb}}
   template:
     metadata: {labels: {app: dbdb}}

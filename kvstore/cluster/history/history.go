@@ -1,5 +1,5 @@
-// Package history remembers the last ten minutes of all nodes of a cluster. Each node has such a
-// memory: one that was restarted has forgotten what it did, and one that is down cannot be asked.
+// Package history keeps recent events and ten minutes of metrics for all nodes, in memory. Every node
+// holds a copy, so a node's history survives its restart and is available while it is down.
 package history
 
 import (
@@ -43,6 +43,7 @@ type Event struct {
 	At    int64  `json:"at"` // in microseconds since 1970
 	Text  string `json:"text"`
 	Grave bool   `json:"grave,omitempty"`
+	Start bool   `json:"start,omitempty"` // the process started; older nodes only say so in Text
 
 	// Of a transition of the core:
 	Rule   string `json:"rule,omitempty"` // of the paper
@@ -55,7 +56,7 @@ type Event struct {
 }
 
 // IsRaft reports whether the event is a transition of the core, or the start from which those follow.
-func (e Event) IsRaft() bool { return e.Rule != "" || strings.HasSuffix(e.Text, " starts") }
+func (e Event) IsRaft() bool { return e.Rule != "" || e.Start || strings.HasSuffix(e.Text, " starts") }
 
 // Newest returns the newest n transitions of the core and the newest n other events, in their order.
 func Newest[E interface{ IsRaft() bool }](events []E, n int) []E {

@@ -30,6 +30,8 @@ func event(r slog.Record) Event {
 		switch a.Key {
 		case "err":
 			e.Text += ": " + reason(a.Value)
+		case "start":
+			e.Start = true
 		case "rule":
 			e.Rule = a.Value.String()
 		case "term":

@@ -46,7 +46,7 @@ func startError(command []string, err error) error {
 	case err == nil:
 		return nil
 	case isMissing && len(command) == 1 && strings.Contains(command[0], " "): // flock -c and consul lock take a line
-		return cli.Exit(127, "there is no program %q: write sh -c before it, and a shell runs the line", command[0])
+		return cli.Exit(127, "command %q not found: use sh -c to run a shell command", command[0])
 	case isMissing:
 		return cli.Exit(127, "cannot run the command: %w", err)
 	}
