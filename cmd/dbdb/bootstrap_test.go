@@ -96,16 +96,16 @@ func TestCandidateCreatesClusterOnlyWithoutObstacles(t *testing.T) {
 		peer             probe
 		listed, unlisted bool // whether a --bootstrap node creates a cluster after peersTimeout
 	}{
-		"empty":              {empty("", nil), true, true},
-		"unreachable":        {probe{err: io.EOF}, false, true},
-		"refuses to respond": {probe{err: silent("peer:1", "wrong token")}, false, false},
-		"starting":           {probe{}, false, false},
-		"member":             {probe{MembersReply: cluster.MembersReply{Cluster: "3f2a"}}, false, false},
-		"lower ID":           {empty("", &cluster.Founder{ID: "node1.a", Unanimous: true}), false, false},
-		"higher ID":          {empty("", &cluster.Founder{ID: "node3.a", Unanimous: true}), true, false},
-		"lower ID, unlisted": {empty("", &cluster.Founder{ID: "node1.a"}), true, false},
-		"has decided":        {empty("", &cluster.Founder{ID: "node3.a", Decided: true}), false, false},
-		"alias of this node": {empty("alias:1", self.Founder), false, true},
+		"empty":                   {empty("", nil), true, true},
+		"unreachable":             {probe{err: io.EOF}, false, true},
+		"refuses to respond":      {probe{err: silent("peer:1", "wrong token")}, false, false},
+		"starting":                {probe{}, false, false},
+		"member":                  {probe{MembersReply: cluster.MembersReply{Cluster: "3f2a"}}, false, false},
+		"lower ID":                {empty("", &cluster.Founder{ID: "node1.a"}), false, false},
+		"higher ID":               {empty("", &cluster.Founder{ID: "node3.a", Sees: "node3.a node2.a"}), true, true},
+		"does not poll this node": {empty("", &cluster.Founder{ID: "node3.a", Sees: "node3.a"}), false, false},
+		"has decided":             {empty("", &cluster.Founder{ID: "node3.a", Decided: true}), false, false},
+		"alias of this node":      {empty("alias:1", self.Founder), true, true},
 	} {
 		creates := func(peers ...probe) bool {
 			members, obstacle := newCandidate(options{bootstrap: true}, "node2.a").evaluate(peers, true)
@@ -114,6 +114,8 @@ func TestCandidateCreatesClusterOnlyWithoutObstacles(t *testing.T) {
 		assert.Equal(t, tc.listed, creates(self, tc.peer), name)
 		assert.Equal(t, tc.unlisted, creates(tc.peer), name)
 	}
+	_, obstacle := newCandidate(options{}, "node2.a").evaluate([]probe{self, empty("alias:1", self.Founder)}, true)
+	assert.Equal(t, "self:1 and alias:1 are the same node", obstacle)
 }
 
 func TestOwnAddressIsRecognizedWithoutDNS(t *testing.T) {
@@ -188,6 +190,17 @@ func TestLowestListedNodeCreatesTheOnlyCluster(t *testing.T) {
 	}
 }
 
+func TestNodeWithALongerListYields(t *testing.T) {
+	t.Parallel()
+	nodes, peers := newPeers(t)
+	nodes[0].start(peers)
+	for _, n := range nodes[1:] {
+		n.start("--peers", nodes[1].addr()+","+nodes[2].addr())
+	}
+	awaitOneCluster(t, nodes...)
+	assert.Contains(t, nodes[1].log.String(), "a new cluster")
+}
+
 // The missing node may be the only one with data.
 func TestEmptyMajorityWaitsForEveryPeer(t *testing.T) {
 	t.Parallel()
@@ -221,7 +234,7 @@ func TestJoiningPeerIsEmptyOnlyIfItsTargetIs(t *testing.T) {
 	node2.start("--join", down.addr())
 	node1.start("--peers", node1.addr()+","+node2.addr()).logs(node2.addr() + " is joining a cluster")
 	node2.halt()
-	node2.start("--join", node1.addr())
+	node2.start("--join", node1.addr()+","+down.addr())
 	awaitOneCluster(t, node1, node2)
 }
 

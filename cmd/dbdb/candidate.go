@@ -13,13 +13,14 @@ import (
 // candidate decides, from the responses of --peers, whether an empty node may create a cluster.
 type candidate struct {
 	cluster.Founder
-	o        options
-	unlisted bool // every listed address belongs to another node, and there is no --bootstrap
+	o         options
+	unanimous bool // every listed peer must report empty, however long that takes
+	unlisted  bool // every listed address belongs to another node, and there is no --bootstrap
 }
 
 func newCandidate(o options, id string) *candidate {
 	unanimous := !o.bootstrap || slices.ContainsFunc(o.peers, o.resemblesOwnAddress)
-	return &candidate{Founder: cluster.Founder{ID: id, Decided: len(o.peers) == 0, Unanimous: unanimous}, o: o}
+	return &candidate{Founder: cluster.Founder{ID: id, Decided: len(o.peers) == 0, Sees: id}, o: o, unanimous: unanimous}
 }
 
 // announcement is what peers see of this node: nil if they must not wait for it.
@@ -38,13 +39,20 @@ func (c *candidate) evaluate(peers []probe, timedOut bool) (members []string, ob
 	}
 	others := slices.DeleteFunc(slices.Clone(peers), c.isSelf)
 	listed := len(others) < len(peers)
-	c.Unanimous = c.Unanimous || listed
+	c.unanimous = c.unanimous || listed
 	c.unlisted = !listed && !c.o.bootstrap && !slices.ContainsFunc(others, func(p probe) bool { return p.Members == nil })
 	if c.unlisted {
 		return nil, "none of them has a cluster yet, and only a node that is in the list may create one"
 	}
-	obstacles := aliases(peers)
+	var obstacles []string
+	if !c.o.bootstrap { // with it, duplicates have always been accepted
+		obstacles = aliases(peers)
+	}
+	c.Sees = c.ID
 	for _, p := range others {
+		if p.Founder != nil {
+			c.Sees += " " + p.Founder.ID
+		}
 		if why := c.obstacle(p, timedOut); why != "" {
 			obstacles = append(obstacles, why)
 		}
@@ -54,7 +62,7 @@ func (c *candidate) evaluate(peers []probe, timedOut bool) (members []string, ob
 
 // obstacle returns why a peer keeps this node from creating a cluster, or "".
 func (c *candidate) obstacle(p probe, timedOut bool) string {
-	required := c.Unanimous || !timedOut
+	required := c.unanimous || !timedOut
 	switch {
 	case isRefusal(p.err, "no_access"):
 		return p.err.Error()
@@ -64,19 +72,17 @@ func (c *candidate) obstacle(p probe, timedOut bool) string {
 		return p.addr + " is starting, or is not a working dbdb node"
 	case p.Joining && required:
 		return p.addr + " is joining a cluster"
-	case p.Founder != nil && (p.Founder.Decided || outranks(*p.Founder, c.Founder)):
-		return p.addr + " will create the cluster"
+	case p.Founder != nil && c.yieldsTo(*p.Founder):
+		return p.addr + " has priority to create the cluster; see its log"
 	}
 	return ""
 }
 
-// outranks orders candidates by ID. Nodes that share a list come first, because they do not
-// poll a node outside it and would not see its cluster.
-func outranks(a, b cluster.Founder) bool {
-	if a.Unanimous != b.Unanimous {
-		return a.Unanimous
-	}
-	return a.ID < b.ID
+// yieldsTo reports whether another candidate goes first. The lowest ID does, unless the lists differ:
+// a candidate that does not poll this node would not notice its cluster.
+func (c *candidate) yieldsTo(other cluster.Founder) bool {
+	unseen := other.Sees != "" && !slices.Contains(strings.Fields(other.Sees), c.ID)
+	return other.Decided || unseen || other.ID < c.ID
 }
 
 // isSelf also recognizes an address that this node cannot reach, as behind NAT.
@@ -94,7 +100,7 @@ func (o options) resemblesOwnAddress(addr string) bool {
 	hostname, _ := os.Hostname()
 	return port == strconv.Itoa(o.httpPort) && slices.ContainsFunc([]string{o.advertiseHost, o.bind, o.nodeID, hostname}, func(name string) bool {
 		name = strings.ToLower(name)
-		return strings.HasPrefix(host+".", name+".") || strings.HasPrefix(name, host+".")
+		return host == name || net.ParseIP(host) == nil && (strings.HasPrefix(host, name+".") || strings.HasPrefix(name, host+"."))
 	})
 }
 

@@ -61,7 +61,7 @@ func isFinal(err error) bool {
 
 // askAll asks each address once and returns the last error if all fail.
 func (p *process) askAll(ctx context.Context, addrs []string) (id string, err error) {
-	allEmpty := true
+	empty, unreachable := 0, 0
 	for _, addr := range addrs {
 		p.log.Info(p.o.nodeID+" is requesting to join", "address", addr)
 		var reply cluster.MembersReply
@@ -77,10 +77,14 @@ func (p *process) askAll(ctx context.Context, addrs []string) (id string, err er
 		if p.backend.newcomer.Load() != nil {
 			p.backend.waitFor(fmt.Sprintf("%s is joining through %s: %v", p.o.nodeID, addr, err))
 		}
-		allEmpty = allEmpty && errors.Is(err, errEmptyNode)
+		if errors.Is(err, errEmptyNode) {
+			empty++
+		} else if errors.Is(err, errUnreachable) {
+			unreachable++
+		}
 	}
-	// If all are empty, one of them may be waiting for this node before it creates the cluster.
-	p.backend.setJoining(!allEmpty)
+	// If all that respond are empty, one of them may be waiting for this node before it creates the cluster.
+	p.backend.setJoining(empty == 0 || empty+unreachable < len(addrs))
 	return "", err
 }
 
@@ -120,7 +124,10 @@ func (p *process) send(ctx context.Context, addr string, request cluster.JoinReq
 	return members, err
 }
 
-var errEmptyNode = errors.New("it has no cluster yet")
+var (
+	errEmptyNode   = errors.New("it has no cluster yet")
+	errUnreachable = errors.New("cannot connect")
+)
 
 // findMember asks the node at an HTTP address for its identity and its Raft address.
 func findMember(ctx context.Context, addr string) (member rpc.Identity, raftAddr string, err error) {
@@ -165,7 +172,7 @@ func (p *process) request(local string) (cluster.JoinRequest, error) {
 func localAddress(ctx context.Context, addr string) (string, error) {
 	conn, err := (&net.Dialer{Timeout: probeTimeout}).DialContext(ctx, "tcp", addr)
 	if err != nil {
-		return "", fmt.Errorf("cannot connect to %s: %w", addr, history.RootCause(err))
+		return "", fmt.Errorf("%w to %s: %w", errUnreachable, addr, history.RootCause(err))
 	}
 	defer conn.Close()
 	host, _, err := net.SplitHostPort(conn.LocalAddr().String())

@@ -60,8 +60,8 @@ type Info struct {
 type Founder struct {
 	ID      string `json:"id"`
 	Decided bool   `json:"decided"` // it creates the cluster unless its next poll finds an obstacle
-	// Unanimous means that it needs every listed peer to report empty, however long that takes.
-	Unanimous bool `json:"unanimous,omitempty"`
+	// Sees lists the candidates that it polls, itself included, separated by spaces. Older releases omit it.
+	Sees string `json:"sees,omitempty"`
 }
 
 // Leads reports whether the node believes that it is the leader.

@@ -199,3 +199,38 @@ func TestExportKeepsANewerBackup(t *testing.T) {
 	assert.Contains(t, n.exits(1, "dbdb export --to all"), "it is newer (index 1800000000000001)")
 	assert.Equal(t, backup, n.exits(0, "cat all"))
 }
+
+func TestStaleExportOfARestartedNodeCannotPassForABackup(t *testing.T) {
+	t.Parallel()
+	servers := newCluster(t, 2)
+	n := backupNode{servers[0]}
+	n.flags("--bootstrap", "--advance-index") // so that it has a snapshot, without the key
+	startAll(servers)
+	n.set("a", "1")
+	servers[1].kill()
+	n.kill()
+	n.start()
+	eventually(t, "the log is open", func() bool { return n.status().LastIndex > 0 })
+	assert.Contains(t, n.exits(1, "dbdb export --stale"), "cannot apply its log")
+	n.exits(0, "dbdb export --stale --force --to stale")
+	servers[1].start()
+	awaitVoters(servers)
+	assert.Contains(t, n.exits(1, "dbdb import --exact stale"), "stale export")
+	assert.Equal(t, "a", n.keys())
+}
+
+func TestExportKeepsABackupThatItDoesNotCover(t *testing.T) {
+	t.Parallel()
+	n := newBackupNode(t, "a", "b")
+	n.exits(0, "dbdb export --to all; gzip -k all")
+	assert.Contains(t, n.exits(1, "dbdb export --to all a"), "lacks 1 of its keys")
+	n.wipe()
+	assert.Contains(t, n.exits(1, "dbdb export --to all.gz"), "no keys")
+}
+
+func TestExactImportOfAnOldMarkerAloneNeedsForce(t *testing.T) {
+	t.Parallel()
+	n := newBackupNode(t, "a")
+	assert.Contains(t, n.exits(1, `echo '{"index":3,"since":"3f2a-3","prefix":""}' | dbdb import --exact`), "--force")
+	assert.Equal(t, "a", n.keys())
+}

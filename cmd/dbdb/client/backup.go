@@ -19,6 +19,7 @@ type manifest struct {
 	Prefix      *string      `json:"prefix"`
 	KeyCount    *looseNumber `json:"keyCount"`
 	KeyChecksum looseNumber  `json:"keyChecksum"` // the sum of keyHash, so the order of lines does not matter
+	Stale       bool         `json:"stale,omitempty"`
 }
 
 // looseNumber accepts an integer below 2^53 as other tools rewrite it: 4, 4.0, "4" or 1.8e+15.
@@ -50,8 +51,12 @@ func (m manifest) verify(keys map[string]bool, force bool) error {
 		checksum += keyHash(key, *m.Prefix)
 	}
 	switch {
-	case force || m.KeyCount == nil:
+	case force, m.KeyCount == nil && len(keys) > 0:
 		return nil
+	case m.KeyCount == nil:
+		return errors.New("the file has no keys, and no key count to confirm that; if that is intended, add --force")
+	case m.Stale:
+		return errors.New("this is a stale export, which may lack keys; to delete those, add --force")
 	case len(keys) != int(*m.KeyCount):
 		return fmt.Errorf("the file's key count is %d, but the export's was %d; if that is intended, add --force", len(keys), *m.KeyCount)
 	case checksum != uint32(m.KeyChecksum):
@@ -96,7 +101,7 @@ func (l *backupLine) isMarker() bool { return l.Since != "" && l.Key == nil }
 func (l *backupLine) checkForeign() error {
 	const advice = "this looks like the output of %s, which is base64-encoded. Convert it: jq '%s' FILE | dbdb import"
 	switch {
-	case l.Flags != nil && l.Index == nil && l.Base64 == nil && json.Unmarshal(l.Flags, new(uint64)) == nil:
+	case l.Flags != nil && l.Index == nil && l.Base64 == nil && json.Unmarshal(l.Flags, new(uint64)) == nil && json.Unmarshal(l.Value, new([]byte)) == nil:
 		return fmt.Errorf(advice, "consul kv export", `.[] | {key, base64: .value}`)
 	case l.KVs != nil && l.Key == nil: // a lease becomes a TTL, so that import skips the key and reports it
 		return fmt.Errorf(advice, "etcdctl get -w json", `.kvs[] | {key: (.key | @base64d), base64: (.value // ""), ttl: .lease}`)

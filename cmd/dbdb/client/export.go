@@ -23,6 +23,11 @@ import (
 
 // exportKeys writes a backup to standard output, or to the file of --to.
 func exportKeys(ctx context.Context, c *client) error {
+	if c.stale && !c.force {
+		if err := c.checkLogApplied(ctx); err != nil {
+			return err
+		}
+	}
 	if c.to == "" {
 		return c.exportTo(ctx, c.Out)
 	}
@@ -35,6 +40,17 @@ func exportKeys(ctx context.Context, c *client) error {
 		}
 		return nil
 	})
+}
+
+// checkLogApplied rejects a node that restarted without a quorum: it has only its last snapshot in memory.
+func (c *client) checkLogApplied(ctx context.Context) error {
+	a, err := c.ask(ctx, "/v1/status")
+	var st cluster.StatusReply
+	if err == nil && json.Unmarshal(a.Body, &st) == nil && st.Leader == "" && st.AppliedIndex == st.SnapshotIndex && st.LastIndex > st.AppliedIndex {
+		return fmt.Errorf("nothing was exported: %s cannot apply its log without a quorum. Start the other nodes, or stop it and run dbdb recover; "+
+			"--force exports its last snapshot, if it has one", st.Name)
+	}
+	return err
 }
 
 // exportTo writes all keys as they are at one index, and then the marker.
@@ -55,7 +71,7 @@ func (c *client) exportTo(ctx context.Context, w io.Writer) error {
 		complete = bytes.HasPrefix(line, []byte(`{"index":`))
 		switch {
 		case complete:
-			m := manifest{Prefix: &prefix, KeyCount: new(looseNumber(count.keys)), KeyChecksum: looseNumber(checksum)}
+			m := manifest{Prefix: &prefix, KeyCount: new(looseNumber(count.keys)), KeyChecksum: looseNumber(checksum), Stale: c.stale}
 			line = fmt.Appendf(bytes.TrimSuffix(line, []byte("}\n")), ",%s", cluster.JSON(m)[1:])
 		case bytes.Contains(line, []byte(`,"ttl":`)): // an older dbdb import would make the key permanent
 			return nil
@@ -88,8 +104,8 @@ func (c *client) exportTo(ctx context.Context, w io.Writer) error {
 	return nil
 }
 
-// checkReplacement protects the backup at path from the export of a lagging node, or of a cluster that lost
-// its data. A cluster restored from that backup has all its keys, so scheduled exports keep working.
+// checkReplacement protects the backup at path from the export of a lagging node, another prefix, or a cluster
+// that lost its data. A cluster restored from that backup has all its keys, so scheduled exports keep working.
 func checkReplacement(path string, export *os.File) error {
 	old, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -98,13 +114,20 @@ func checkReplacement(path string, export *os.File) error {
 		return err
 	}
 	defer old.Close()
-	oldCluster, oldIndex := backupOrigin(old)
-	newCluster, newIndex := backupOrigin(export)
+	oldCluster, oldIndex, oldPrefix := backupOrigin(old)
+	newCluster, newIndex, newPrefix := backupOrigin(export)
 	switch {
 	case oldCluster == newCluster && oldIndex > newIndex:
 		return fmt.Errorf("it is newer (index %d) than this export (index %d)", oldIndex, newIndex)
-	case oldCluster == newCluster || oldCluster == "":
+	case oldCluster == newCluster && oldPrefix == newPrefix:
 		return nil
+	case oldCluster == "": // it may be a compressed or truncated backup
+		keys := 0
+		size, _ := old.Seek(0, io.SeekEnd)
+		if err := eachKey(export, func(string) { keys++ }); err != nil || keys > 0 || size == 0 {
+			return err
+		}
+		return errors.New("this export has no keys")
 	}
 	lost := map[string]bool{}
 	err = cmp.Or(eachKey(old, func(key string) { lost[key] = true }), eachKey(export, func(key string) { delete(lost, key) }))
@@ -114,10 +137,13 @@ func checkReplacement(path string, export *os.File) error {
 	return err
 }
 
-var sincePattern = regexp.MustCompile(`"since":\s*"(\w+)-(\d+)"`)
+var (
+	sincePattern  = regexp.MustCompile(`"since":\s*"(\w+)-(\d+)"`)
+	prefixPattern = regexp.MustCompile(`"prefix":\s*"((?:\\.|[^"\\])*)"`)
+)
 
 // backupOrigin finds the marker without reading the whole file. The cluster ID is "" if there is none.
-func backupOrigin(f *os.File) (clusterID string, index uint64) {
+func backupOrigin(f *os.File) (clusterID string, index uint64, prefix string) {
 	tail := make([]byte, 8<<10) // fits a marker with the longest prefix
 	size, _ := f.Seek(0, io.SeekEnd)
 	n, _ := f.ReadAt(tail, max(0, size-int64(len(tail))))
@@ -125,7 +151,10 @@ func backupOrigin(f *os.File) (clusterID string, index uint64) {
 		clusterID = match[1]
 		index, _ = strconv.ParseUint(match[2], 10, 64)
 	}
-	return clusterID, index
+	if match := prefixPattern.FindSubmatch(tail[:n]); match != nil {
+		prefix = string(match[1])
+	}
+	return clusterID, index, prefix
 }
 
 // eachKey visits the keys that an import of the file would store.

@@ -90,6 +90,9 @@ func importAll(ctx context.Context, c *client) error {
 	if err := last.verify(i.all, c.force); err != nil {
 		return fmt.Errorf("the keys were stored, but nothing was deleted: %w", err)
 	}
+	if last.KeyCount == nil {
+		fmt.Fprintln(c.Err, "dbdb: this older backup has no key count, so missing or renamed lines cannot be detected")
+	}
 	return c.deleteExcept(ctx, url.Values{"prefix": {*last.Prefix}}, i.all)
 }
 

@@ -145,7 +145,7 @@ func (g *guard) drain() bool {
 	case g.sent[syscall.SIGTERM]:
 	case cause == syscall.SIGINT: // do not disturb processes that are cleaning up after Ctrl-C
 		g.signal(slices.DeleteFunc(g.processes(), inSession), syscall.SIGTERM)
-	case g.status.Signaled(), cause == syscall.SIGHUP, cause == syscall.SIGKILL, cause == syscall.SIGTERM:
+	case g.status.Signaled(), cause >= syscall.SIGHUP && cause <= syscall.SIGTERM:
 		g.signal(g.processes(), syscall.SIGTERM)
 	default: // a normal exit, which daemons survive
 		return len(g.sent) == 0 || !slices.ContainsFunc(g.processes(), inSession)
