@@ -1,8 +1,11 @@
 package httpapi
 
 import (
+	"fmt"
 	"net/http"
+	"strings"
 
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 )
 
@@ -84,13 +87,60 @@ func parseTransfer(query string, body []byte) (to string, err error) {
 		case err != nil:
 			return "", err
 		case given && m[0].present:
-			return "", invalidTarget.Because("the target is given twice: in the query and in the body")
+			return "", api.InvalidTarget.Because("the target is given twice: in the query and in the body")
 		case m[0].present:
 			to, given = string(m[0].value), true
 		}
 	}
 	if given && to == "" {
-		return "", invalidTarget.Because("the target is empty; omit it to let the leader choose")
+		return "", api.InvalidTarget.Because("the target is empty; omit it to let the leader choose")
 	}
 	return to, nil
+}
+
+// healthz answers whether the process works. It does not depend on other nodes: otherwise an
+// orchestrator would kill a healthy minority.
+func (s *Server) healthz(w http.ResponseWriter, r *http.Request) error {
+	c := api.Check{Name: "loop"}
+	if s.cluster.Ping(r.Context()) != nil {
+		c.Reason = "the node is unresponsive"
+	}
+	return answerChecks(w, r, []api.Check{c})
+}
+
+// readyz answers whether the node can serve clients.
+func (s *Server) readyz(w http.ResponseWriter, r *http.Request) error {
+	return answerChecks(w, r, s.cluster.Checks(s.backend.Info()))
+}
+
+// answerChecks answers "ok", or with a list like that of Kubernetes if a check fails or ?verbose
+// asks for it.
+func answerChecks(w http.ResponseWriter, r *http.Request, checks []api.Check) error {
+	params, err := parseQuery(r.URL.RawQuery, "verbose")
+	if err != nil {
+		return err
+	}
+	_, verbose := params["verbose"]
+	status, text := http.StatusOK, "ok\n"
+	if !api.Ready(checks) {
+		status, verbose = http.StatusServiceUnavailable, true
+		w.Header().Set("Retry-After", "1")
+	}
+	if verbose {
+		text = describe(checks)
+	}
+	reply(w, status, textType, []byte(text))
+	return nil
+}
+
+func describe(checks []api.Check) string {
+	var b strings.Builder
+	for _, c := range checks {
+		if c.Reason == "" {
+			fmt.Fprintf(&b, "[+]%s ok\n", c.Name)
+		} else {
+			fmt.Fprintf(&b, "[-]%s failed: %s\n", c.Name, c.Reason)
+		}
+	}
+	return b.String()
 }

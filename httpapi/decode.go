@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"dbdb/kvstore"
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 )
@@ -49,7 +50,7 @@ type decoder struct{ rest []byte }
 
 func newDecoder(body []byte) (decoder, error) {
 	if !utf8.Valid(body) {
-		return decoder{}, invalidUTF8.Because("the body is not valid UTF-8")
+		return decoder{}, api.InvalidUTF8.Because("the body is not valid UTF-8")
 	}
 	return decoder{rest: body}, nil
 }
@@ -57,14 +58,14 @@ func newDecoder(body []byte) (decoder, error) {
 // end checks that nothing follows.
 func (d *decoder) end() error {
 	if d.space(); len(d.rest) > 0 {
-		return invalidJSON.Because("unexpected data after the JSON value")
+		return api.InvalidJSON.Because("unexpected data after the JSON value")
 	}
 	return nil
 }
 
 func (d *decoder) object(names []string, found []field) error {
 	if !d.token('{') {
-		return invalidJSON.Because("the body must be a JSON object")
+		return api.InvalidJSON.Because("the body must be a JSON object")
 	}
 	if d.token('}') {
 		return nil
@@ -78,7 +79,7 @@ func (d *decoder) object(names []string, found []field) error {
 		case d.token('}'):
 			return nil
 		default:
-			return invalidJSON.Because("the body is not valid JSON: , or } is missing")
+			return api.InvalidJSON.Because("the body is not valid JSON: , or } is missing")
 		}
 	}
 }
@@ -87,21 +88,21 @@ func (d *decoder) field(names []string, found []field) error {
 	d.space()
 	name, ok := d.string()
 	if !ok || !d.token(':') {
-		return invalidJSON.Because("the body is not valid JSON: a member is malformed")
+		return api.InvalidJSON.Because("the body is not valid JSON: a member is malformed")
 	}
 	at := slices.Index(names, string(name))
 	if at < 0 {
-		return unknownField.Because("unknown field %q: use %s", cluster.Shorten(string(name)), strings.Join(names, ", "))
+		return api.UnknownField.Because("unknown field %q: use %s", cluster.Shorten(string(name)), strings.Join(names, ", "))
 	}
 	if found[at].present {
-		return duplicateField.Because("duplicate field %q", name)
+		return api.DuplicateField.Because("duplicate field %q", name)
 	}
 	d.space()
 	switch string(name) {
 	case conditionField:
 		index, ok := parseIndex(d.word())
 		if !ok {
-			return invalidCondition.Because(`%s must be the index of the key, such as 17, or 0 if the key must not exist`, name)
+			return api.InvalidCondition.Because(`%s must be the index of the key, such as 17, or 0 if the key must not exist`, name)
 		}
 		found[at] = field{number: uint64(index), present: true}
 		return nil
@@ -111,11 +112,11 @@ func (d *decoder) field(names []string, found []field) error {
 		return err
 	}
 	if len(d.rest) > 0 && bytes.IndexByte([]byte("-0123456789tfn{["), d.rest[0]) >= 0 {
-		return notAString.Because("%s must be a JSON string", name)
+		return api.NotAString.Because("%s must be a JSON string", name)
 	}
 	value, ok := d.string()
 	if !ok {
-		return invalidJSON.Because("the body is not valid JSON: %s is malformed", name)
+		return api.InvalidJSON.Because("the body is not valid JSON: %s is malformed", name)
 	}
 	found[at] = field{value: value, present: true}
 	return nil
@@ -152,7 +153,7 @@ func (d *decoder) word() string {
 func parseTTL(word string) (int, error) {
 	ttl, err := strconv.ParseUint(word, 10, 32)
 	if err != nil || ttl < 1 || ttl > kvstore.MaxTTL {
-		return 0, invalidTTL.Because("ttl %s: use whole seconds, from 1 to %d", cluster.Shorten(word), kvstore.MaxTTL)
+		return 0, api.InvalidTTL.Because("ttl %s: use whole seconds, from 1 to %d", cluster.Shorten(word), kvstore.MaxTTL)
 	}
 	return int(ttl), nil
 }

@@ -28,14 +28,12 @@ func TestEveryErrorOfAWriteHasItsAnswer(t *testing.T) {
 
 func TestCodesAreUnique(t *testing.T) {
 	seen := map[string]bool{}
-	for _, file := range []string{"errors.go", "../kvstore/cluster/errors.go"} {
-		source, err := os.ReadFile(file)
-		require.NoError(t, err)
-		codes := regexp.MustCompile(`= .*NewProblem\(\d+, "(.*?)"`).FindAllStringSubmatch(string(source), -1)
-		require.NotEmpty(t, codes)
-		for _, code := range codes {
-			assert.False(t, seen[code[1]], code[1])
-			seen[code[1]] = true
-		}
+	source, err := os.ReadFile("../kvstore/api/api.go")
+	require.NoError(t, err)
+	codes := regexp.MustCompile(`= .*NewProblem\(\d+, "(.*?)"`).FindAllStringSubmatch(string(source), -1)
+	require.NotEmpty(t, codes)
+	for _, code := range codes {
+		assert.False(t, seen[code[1]], code[1])
+		seen[code[1]] = true
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"dbdb/kvstore"
+	"dbdb/kvstore/api"
 	"dbdb/raft"
 )
 
@@ -25,7 +26,7 @@ func (s *Server) get(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if params["key"] == "" {
-		return missingKey.Because("the key is missing or empty: GET /get?key=x")
+		return api.MissingKey.Because("the key is missing or empty: GET /get?key=x")
 	}
 	e, found, err := s.read(w, r, params["key"], params["consistency"] == "stale")
 	if err != nil {
@@ -33,7 +34,7 @@ func (s *Server) get(w http.ResponseWriter, r *http.Request) error {
 	}
 	if !utf8.ValidString(e.Value) {
 		path := url.URL{Path: keyPath + params["key"]}
-		return notText.Because("the value is not UTF-8; GET %s returns the raw bytes", path.EscapedPath())
+		return api.NotText.Because("the value is not UTF-8; GET %s returns the raw bytes", path.EscapedPath())
 	}
 	if found && replyNotModified(w, r, e.Index) {
 		return nil

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dbdb/kvstore"
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 
@@ -142,21 +143,21 @@ func TestStaleReadsAskTheLeaderWhileThereIsNoState(t *testing.T) {
 func TestInvalidGetIsRefused(t *testing.T) {
 	long := strings.Repeat("k", kvstore.MaxKeyBytes)
 	for query, want := range map[string]cluster.Problem{
-		"":                      missingKey,
-		"key=":                  missingKey,
-		"key":                   missingKey,
-		"consistency=stale":     missingKey,
-		"key=%zz":               invalidQuery,
-		"key=%":                 invalidQuery,
-		"%zz=x":                 invalidQuery,
-		"key=x&key=y":           invalidQuery,
-		"key=x&%6bey=y":         invalidQuery,
-		"KEY=x":                 invalidQuery,
-		"key=x&consistency=yes": invalidQuery,
-		"key=x&consistency=":    invalidQuery,
-		"key=k%ff":              invalidUTF8,
-		"key=%ed%a0%80":         invalidUTF8,
-		"key=" + long + "k":     keyTooLarge,
+		"":                      api.MissingKey,
+		"key=":                  api.MissingKey,
+		"key":                   api.MissingKey,
+		"consistency=stale":     api.MissingKey,
+		"key=%zz":               api.InvalidQuery,
+		"key=%":                 api.InvalidQuery,
+		"%zz=x":                 api.InvalidQuery,
+		"key=x&key=y":           api.InvalidQuery,
+		"key=x&%6bey=y":         api.InvalidQuery,
+		"KEY=x":                 api.InvalidQuery,
+		"key=x&consistency=yes": api.InvalidQuery,
+		"key=x&consistency=":    api.InvalidQuery,
+		"key=k%ff":              api.InvalidUTF8,
+		"key=%ed%a0%80":         api.InvalidUTF8,
+		"key=" + long + "k":     api.KeyTooLarge,
 	} {
 		t.Run(query, func(t *testing.T) {
 			s, f := leaderServer(t)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 )
@@ -27,7 +28,7 @@ func (s *Server) refuseForeignHost(r *http.Request) error {
 	if isIP := err == nil; isIP || !strings.Contains(host, ".") || strings.HasSuffix(host, ".localhost") || s.isOurs(host) {
 		return nil
 	}
-	return foreignHost.Because("%q is not an allowed hostname: use localhost, an IP address, or start all nodes with --page-host %s", cluster.Shorten(host), cluster.Shorten(host))
+	return api.ForeignHost.Because("%q is not an allowed hostname: use localhost, an IP address, or start all nodes with --page-host %s", cluster.Shorten(host), cluster.Shorten(host))
 }
 
 // pageHint is for the operator of a proxy: over plain HTTP, only the names tell his page from another site.

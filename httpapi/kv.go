@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"dbdb/kvstore"
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 )
 
@@ -20,9 +21,9 @@ func parseKeyURL(u *url.URL, known ...string) (key string, params map[string]str
 	key = u.Path[len(keyPath):]
 	switch {
 	case key == "":
-		return "", nil, missingKey.Because("the key is missing: %sx", keyPath)
+		return "", nil, api.MissingKey.Because("the key is missing: %sx", keyPath)
 	case !utf8.ValidString(key):
-		return "", nil, invalidUTF8.Because("the key is not valid UTF-8")
+		return "", nil, api.InvalidUTF8.Because("the key is not valid UTF-8")
 	}
 	params, err = parseQuery(u.RawQuery, known...)
 	return key, params, err
@@ -39,7 +40,7 @@ func (s *Server) getValue(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if !found {
-		return unknownKey.Because("key %q not found", cluster.Shorten(key))
+		return api.UnknownKey.Because("key %q not found", cluster.Shorten(key))
 	}
 	if replyNotModified(w, r, e.Index) {
 		return nil
@@ -75,7 +76,7 @@ func (s *Server) renewKey(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if params["renew"] != "true" || r.ContentLength > 0 {
-		return invalidQuery.Because("POST %s with ?renew=true and no body renews a key; PUT sets it", cluster.Shorten(r.URL.EscapedPath()))
+		return api.InvalidQuery.Because("POST %s with ?renew=true and no body renews a key; PUT sets it", cluster.Shorten(r.URL.EscapedPath()))
 	}
 	o := []kvstore.Operation{{Op: kvstore.Del, Key: []byte(key)}}
 	if err := addCondition(r.Header, o); err != nil {
@@ -85,18 +86,18 @@ func (s *Server) renewKey(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if o[0].Conditional && o[0].If == 0 {
-		return invalidCondition.Because("a key that does not exist cannot be renewed")
+		return api.InvalidCondition.Because("a key that does not exist cannot be renewed")
 	}
 	has, ttl, err := s.cluster.Renew(r.Context(), key, o[0].If)
 	switch {
 	case err != nil:
 		return err
 	case has == 0:
-		return unknownKey.Because("key %q not found", cluster.Shorten(key))
+		return api.UnknownKey.Because("key %q not found", cluster.Shorten(key))
 	case o[0].Conditional && has != o[0].If:
 		return failedCondition(o[0], has)
 	case ttl == 0:
-		return noTTL.Because("%q has no TTL to renew; nothing was done", cluster.Shorten(key))
+		return api.NoTTL.Because("%q has no TTL to renew; nothing was done", cluster.Shorten(key))
 	}
 	setETag(w.Header(), has)
 	w.WriteHeader(http.StatusNoContent)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"dbdb/kvstore"
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 
@@ -85,14 +86,14 @@ func TestInvalidKeyInAPathIsRefused(t *testing.T) {
 	put(t, f, "x", "1")
 	long := strings.Repeat("k", kvstore.MaxKeyBytes)
 	for path, want := range map[string]cluster.Problem{
-		"":                    missingKey,
-		"%ff":                 invalidUTF8,
-		long + "k":            keyTooLarge,
-		"y":                   unknownKey,
-		"x/":                  unknownKey,
-		"x?consistency=yes":   invalidQuery,
-		"x?key=x":             invalidQuery,
-		"y?consistency=stale": unknownKey,
+		"":                    api.MissingKey,
+		"%ff":                 api.InvalidUTF8,
+		long + "k":            api.KeyTooLarge,
+		"y":                   api.UnknownKey,
+		"x/":                  api.UnknownKey,
+		"x?consistency=yes":   api.InvalidQuery,
+		"x?key=x":             api.InvalidQuery,
+		"y?consistency=stale": api.UnknownKey,
 	} {
 		requireProblem(t, send(s, "GET", "/v1/kv/"+path, "").Result(), want.Status, want.Code)
 	}

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/api"
 )
 
 const (
@@ -168,7 +168,7 @@ func (l *limiter) count(c *limitedConn) error {
 	for l.arriving+more > maxArriving {
 		stalled := l.takeLongest((*limitedConn).isStalled)
 		if stalled == nil {
-			return cluster.Busy.Because("too many large requests are in progress on this node; nothing was done")
+			return api.Busy.Because("too many large requests are in progress on this node; nothing was done")
 		}
 		_ = stalled.SetReadDeadline(time.Unix(1, 0)) // its client gets a 408
 	}

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"dbdb/kvstore"
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 )
@@ -52,14 +53,14 @@ func parseListQuery(raw string) (q listQuery, err error) {
 	limit, limited := params["limit"]
 	if limited {
 		if q.limit, err = strconv.Atoi(limit); err != nil || q.limit < 1 || q.limit > maxPageKeys {
-			return q, invalidQuery.Because("limit=%s: use a number from 1 to %d", cluster.Shorten(limit), maxPageKeys)
+			return q, api.InvalidQuery.Because("limit=%s: use a number from 1 to %d", cluster.Shorten(limit), maxPageKeys)
 		}
 	}
 	switch {
 	case q.watch && (limited || q.after != ""):
-		return q, invalidQuery.Because("a watch cannot be paginated: omit limit and after")
+		return q, api.InvalidQuery.Because("a watch cannot be paginated: omit limit and after")
 	case !q.watch && q.since != "":
-		return q, invalidQuery.Because("since needs watch=true")
+		return q, api.InvalidQuery.Because("since needs watch=true")
 	}
 	return q, nil
 }
@@ -75,7 +76,7 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) error {
 		return s.watch(w, r, q)
 	}
 	if q.limit == 0 && !s.lists.TryAcquire(1) {
-		return cluster.Busy.Because("%d unpaginated scans are already in progress; try another node, or paginate with limit and after", maxLists)
+		return api.Busy.Because("%d unpaginated scans are already in progress; try another node, or paginate with limit and after", maxLists)
 	}
 	if q.limit == 0 {
 		defer s.lists.Release(1)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"dbdb/kvstore"
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 )
@@ -43,7 +44,7 @@ func (s *Server) parseOperations(body []byte) ([]kvstore.Operation, error) {
 		case d.token(']'):
 			return list, d.end()
 		default:
-			return nil, invalidJSON.Because("the body is not valid JSON: , or ] is missing after operation %d", len(list))
+			return nil, api.InvalidJSON.Because("the body is not valid JSON: , or ] is missing after operation %d", len(list))
 		}
 	}
 }
@@ -56,10 +57,10 @@ func (d *decoder) operation() (o kvstore.Operation, err error) {
 	op, key, value, encoded, condition, ttl := m[0], m[1], m[2], m[3], m[4], m[5]
 	if encoded.present {
 		if value.present {
-			return o, unexpectedValue.Because(`use "value" or "base64", not both`)
+			return o, api.UnexpectedValue.Because(`use "value" or "base64", not both`)
 		}
 		if value.value, err = base64.StdEncoding.Strict().AppendDecode(nil, encoded.value); err != nil {
-			return o, invalidBase64.Because(`"base64" is not valid: %v`, err)
+			return o, api.InvalidBase64.Because(`"base64" is not valid: %v`, err)
 		}
 		value.present = true
 	}
@@ -68,7 +69,7 @@ func (d *decoder) operation() (o kvstore.Operation, err error) {
 	case "set":
 		o.Op = kvstore.Set
 		if !value.present {
-			return o, missingValue.Because(`set needs a "value" (it may be "")`)
+			return o, api.MissingValue.Because(`set needs a "value" (it may be "")`)
 		}
 		return o, nil
 	case "del":
@@ -76,20 +77,20 @@ func (d *decoder) operation() (o kvstore.Operation, err error) {
 	case "check":
 		o.Op = kvstore.Check
 		if !condition.present {
-			return o, invalidCondition.Because(`check needs an "if"`)
+			return o, api.InvalidCondition.Because(`check needs an "if"`)
 		}
 	default:
 		const use = `use "set", "del" or "check"`
 		if !op.present {
-			return o, unknownOp.Because("missing op: %s", use)
+			return o, api.UnknownOp.Because("missing op: %s", use)
 		}
-		return o, unknownOp.Because("unknown op %q: %s", cluster.Shorten(string(op.value)), use)
+		return o, api.UnknownOp.Because("unknown op %q: %s", cluster.Shorten(string(op.value)), use)
 	}
 	if len(value.value) > 0 {
-		return o, unexpectedValue.Because(`%v takes no "value"`, o.Op)
+		return o, api.UnexpectedValue.Because(`%v takes no "value"`, o.Op)
 	}
 	if ttl.present {
-		return o, invalidTTL.Because(`%v takes no "ttl"`, o.Op)
+		return o, api.InvalidTTL.Because(`%v takes no "ttl"`, o.Op)
 	}
 	return o, nil
 }
@@ -113,13 +114,13 @@ func addCondition(h http.Header, operations []kvstore.Operation) error {
 	index, isIndex := parseIndex(tag)
 	switch {
 	case len(operations) > 1:
-		return invalidCondition.Because(`a transaction takes no precondition header: use "%s" in its operations`, conditionField)
+		return api.InvalidCondition.Because(`a transaction takes no precondition header: use "%s" in its operations`, conditionField)
 	case o.Conditional:
-		return invalidCondition.Because(`use "%s" or a header, not both`, conditionField)
+		return api.InvalidCondition.Because(`use "%s" or a header, not both`, conditionField)
 	case count == 1 && quoted && closed && isIndex && index > 0:
 		o.If = index
 	case count > 1 || h.Get("If-None-Match") != "*":
-		return invalidCondition.Because(`the supported precondition headers are If-Match with one ETag, such as "17", or If-None-Match: *, but not both`)
+		return api.InvalidCondition.Because(`the supported precondition headers are If-Match with one ETag, such as "17", or If-None-Match: *, but not both`)
 	}
 	o.Conditional = true
 	return nil
@@ -129,12 +130,12 @@ func addCondition(h http.Header, operations []kvstore.Operation) error {
 // wants.
 func failedCondition(o kvstore.Operation, has raft.Index) error {
 	key := string(o.Key)
-	f := conditionFailed.Because("%q has index %d, not %d; nothing was done", cluster.Shorten(key), has, o.If)
+	f := api.ConditionFailed.Because("%q has index %d, not %d; nothing was done", cluster.Shorten(key), has, o.If)
 	switch {
 	case has == 0:
-		f = conditionFailed.Because("%q does not exist; nothing was done", cluster.Shorten(key))
+		f = api.ConditionFailed.Because("%q does not exist; nothing was done", cluster.Shorten(key))
 	case o.If == 0:
-		f = conditionFailed.Because("%q exists, with index %d; nothing was done", cluster.Shorten(key), has)
+		f = api.ConditionFailed.Because("%q exists, with index %d; nothing was done", cluster.Shorten(key), has)
 	}
 	f.Key, f.Index = &key, &has
 	return f

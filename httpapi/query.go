@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 )
 
@@ -32,23 +33,23 @@ func parseQuery(raw string, known ...string) (map[string]string, error) {
 		name, err1 := url.QueryUnescape(rawName)
 		value, err2 := url.QueryUnescape(rawValue)
 		if err1 != nil || err2 != nil {
-			return nil, invalidQuery.Because("the query has a malformed %% escape")
+			return nil, api.InvalidQuery.Because("the query has a malformed %% escape")
 		}
 		if !utf8.ValidString(name) || !utf8.ValidString(value) {
-			return nil, invalidUTF8.Because("the query is not valid UTF-8")
+			return nil, api.InvalidUTF8.Because("the query is not valid UTF-8")
 		}
 		if !slices.Contains(known, name) {
-			return nil, invalidQuery.Because("unknown query parameter %q", cluster.Shorten(name))
+			return nil, api.InvalidQuery.Because("unknown query parameter %q", cluster.Shorten(name))
 		}
 		if _, twice := params[name]; twice {
-			return nil, invalidQuery.Because("duplicate query parameter %q", name)
+			return nil, api.InvalidQuery.Because("duplicate query parameter %q", name)
 		}
 		params[name] = value
 	}
 	for _, name := range known {
 		value, given := params[name]
 		if words := choices[name]; given && words != nil && !slices.Contains(words, value) {
-			return nil, invalidQuery.Because("%s=%s: use %s", name, cluster.Shorten(value), strings.Join(words, " or "))
+			return nil, api.InvalidQuery.Because("%s=%s: use %s", name, cluster.Shorten(value), strings.Join(words, " or "))
 		}
 	}
 	return params, nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 )
@@ -25,7 +26,7 @@ func (s *Server) redirectable(handle handler) handler {
 			return err
 		}
 		if slices.ContainsFunc(pairs[k+1:], isRedirectParameter) {
-			return invalidQuery.Because(`duplicate query parameter "redirect"`)
+			return api.InvalidQuery.Because(`duplicate query parameter "redirect"`)
 		}
 		r = r.Clone(r.Context())
 		r.URL.RawQuery = strings.Join(slices.Delete(pairs, k, k+1), "&")

@@ -3,9 +3,14 @@ package httpapi
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"strconv"
 	"unicode/utf8"
+
+	"dbdb/kvstore"
+	"dbdb/kvstore/api"
+	"dbdb/kvstore/cluster"
 )
 
 // Header values that handlers share, and must not change.
@@ -59,4 +64,30 @@ func isPlain(s string) bool {
 		}
 	}
 	return true
+}
+
+// explain returns what an error means to a client.
+func (s *Server) explain(err error) *api.Problem {
+	switch {
+	case errors.Is(err, kvstore.ErrEmptyKey):
+		return api.MissingKey.Because("the key is missing or empty")
+	case errors.Is(err, kvstore.ErrKeyTooLarge):
+		return api.KeyTooLarge.Because("the key is larger than %d bytes", kvstore.MaxKeyBytes)
+	case errors.Is(err, kvstore.ErrValueTooLarge):
+		return api.ValueTooLarge.Because("the value is larger than %d bytes", kvstore.MaxValueBytes)
+	case errors.Is(err, kvstore.ErrKeyTwice):
+		return api.DuplicateKey.Because("%v", err)
+	case errors.Is(err, kvstore.ErrListTooLarge):
+		return api.ListTooLarge.Because("the transaction exceeds %d bytes, counting keys, values and %d bytes per operation", kvstore.MaxListBytes, kvstore.OperationBytes)
+	}
+	return s.cluster.Explain(err)
+}
+
+// fail answers a request with its error.
+func (s *Server) fail(w http.ResponseWriter, err error) {
+	p := s.explain(err)
+	if p.Status == http.StatusServiceUnavailable || p.Status == http.StatusTooManyRequests {
+		w.Header().Set("Retry-After", "1")
+	}
+	reply(w, p.Status, problemType, cluster.JSON(p))
 }

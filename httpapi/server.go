@@ -15,6 +15,7 @@ import (
 	"dbdb/httpapi/fastpath"
 	"dbdb/httpapi/webpage"
 	"dbdb/kvstore"
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/kvstore/cluster/history"
 
@@ -39,9 +40,11 @@ const (
 
 // Options configures a Server. Zero durations mean the default.
 type Options struct {
-	Backend Backend
+	Backend cluster.Backend
 	Store   *kvstore.Store
 	Logger  *slog.Logger
+	// Cluster must share Backend and Store. If it is set, History, LeaderWait and WriteDeadline are unused.
+	Cluster *cluster.Server
 	// History remembers what all nodes do. Default: a new one.
 	History *history.Memory
 	// Hosts are names that a Host header may have, beside those of the members.
@@ -64,7 +67,7 @@ type Options struct {
 
 // Server answers the HTTP API of one node.
 type Server struct {
-	backend Backend
+	backend cluster.Backend
 	store   *kvstore.Store
 	cluster *cluster.Server
 
@@ -90,11 +93,11 @@ type byMethod map[string]handler
 
 // New returns a Server. It is an http.Handler; Serve gives it connections.
 func New(o Options) *Server {
+	if o.Cluster == nil {
+		o.Cluster = defaultCluster(o)
+	}
 	s := &Server{
-		backend: o.Backend, store: o.Store,
-		cluster: cluster.New(cluster.Options{
-			Backend: o.Backend, Store: o.Store, Logger: o.Logger, History: o.History, LeaderWait: o.LeaderWait, WriteDeadline: o.WriteDeadline,
-		}),
+		backend: o.Backend, store: o.Store, cluster: o.Cluster,
 		origins:        http.NewCrossOriginProtection(),
 		accepts:        o.Accepts,
 		scheme:         "http://",
@@ -152,28 +155,10 @@ func (s *Server) Serve(ln net.Listener) error {
 	return s.http.Serve(newLimiter(ln, s.maxConnections))
 }
 
-// AnnounceStop makes /readyz answer 503, so that load balancers choose other nodes. This node still serves
-// requests, and closes each connection after its answer.
-func (s *Server) AnnounceStop() { s.cluster.AnnounceStop() }
-
-// Drain also ends the watches.
-func (s *Server) Drain() { s.cluster.Drain() }
-
-// ClientRequest answers the message of another node. It is for rpc.Server.
-func (s *Server) ClientRequest(message []byte, done func(reply []byte)) {
-	s.cluster.ClientRequest(message, done)
-}
-
-// Observe remembers what this node and the others do, until ctx ends.
-func (s *Server) Observe(ctx context.Context) { s.cluster.Observe(ctx) }
-
-// Synced notes how long the log took to write and fsync entries.
-func (s *Server) Synced(d time.Duration) { s.cluster.Synced(d) }
-
 // Shutdown stops listening and waits for the requests in progress. When ctx ends, it closes
 // their connections.
 func (s *Server) Shutdown(ctx context.Context) error {
-	s.Drain()
+	s.cluster.Drain()
 	return s.http.Shutdown(ctx)
 }
 
@@ -212,7 +197,7 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) error {
 		methods, ok = pageFor(r)
 	}
 	if !ok {
-		return notFound.Because("no such endpoint; the endpoints are %s", listEndpoints(s.routes))
+		return api.NotFound.Because("no such endpoint; the endpoints are %s", listEndpoints(s.routes))
 	}
 	method := r.Method
 	if method == http.MethodHead {
@@ -221,12 +206,12 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) error {
 	handle, ok := methods[method]
 	if !ok {
 		w.Header().Set("Allow", allowed(methods))
-		return badMethod.Because("%s allows %s", r.URL.Path, allowed(methods))
+		return api.MethodNotAllowed.Because("%s allows %s", r.URL.Path, allowed(methods))
 	}
 	// Without this check, any web page that the operator opens could write to a database on
 	// localhost. It concerns browsers only.
 	if s.origins.Check(r) != nil {
-		return crossOrigin.Because("cross-origin browser requests are not allowed%s", pageHint(r.Header.Get("Origin")))
+		return api.CrossOrigin.Because("cross-origin browser requests are not allowed%s", pageHint(r.Header.Get("Origin")))
 	}
 	if err := s.refuseForeignHost(r); err != nil {
 		return err
@@ -249,7 +234,7 @@ func (s *Server) refuseUnknown(w http.ResponseWriter, r *http.Request) error {
 		return nil
 	}
 	w.Header().Set("Www-Authenticate", `Basic realm="dbdb"`)
-	return unauthorized.Because("send one of the tokens in this node's --token-file, as \"Authorization: Bearer <token>\" or as a password")
+	return api.Unauthorized.Because("send one of the tokens in this node's --token-file, as \"Authorization: Bearer <token>\" or as a password")
 }
 
 // pageFor returns a handler if a browser asks for the page, or the page for one of its files.

@@ -1,7 +1,9 @@
 package kvstore
 
 import (
+	"cmp"
 	"math"
+	"time"
 
 	"dbdb/raft"
 
@@ -22,7 +24,7 @@ import (
 // Only the goroutine that applies commands uses what is in this file.
 
 const (
-	ticksPerSecond = 100 // see node.Config.TickInterval
+	defaultTick = 10 * time.Millisecond // see SetTickInterval
 	// slack is how much longer than a ttl the leader counts, as clocks run at different speeds.
 	slack = 1.25
 	// maxDeletions is how many are in the log at a time, so that clients can write between them.
@@ -36,6 +38,7 @@ const (
 type countdowns struct {
 	term     raft.Term // that this server leads; 0: it does not count
 	now      int       // ticks in this term
+	tick     time.Duration
 	ends     map[string]int
 	order    *btree.BTreeG[countdown] // those in ends, the next one first
 	deleting int                      // how many of them are being deleted
@@ -56,7 +59,9 @@ func (c *countdowns) begin(key string, ttl int) {
 		return
 	}
 	c.cancel(key)
-	c.set(key, c.now+int(float64(ttl*ticksPerSecond)*slack))
+	ticks := float64(ttl) * float64(time.Second) / float64(c.tick)
+	// The current tick may be almost over, which the slack does not cover if ticks are long.
+	c.set(key, c.now+int(max(ticks*slack, math.Ceil(ticks)+1)))
 }
 
 func (c *countdowns) set(key string, end int) {
@@ -90,11 +95,14 @@ func (s *Store) setTTL(key string, ttl int) {
 	}
 }
 
+// SetTickInterval sets the time between calls of Tick. node.Open calls it before the first tick.
+func (s *Store) SetTickInterval(d time.Duration) { s.countdowns.tick = d }
+
 // Tick implements replica.Timekeeper: the leader deletes the keys whose time is over.
 func (s *Store) Tick(leads raft.Term, propose func(cmd []byte) error) {
 	c := &s.countdowns
 	if leads != c.term {
-		*c = countdowns{term: leads}
+		*c = countdowns{term: leads, tick: cmp.Or(c.tick, defaultTick)}
 		if leads > 0 {
 			c.ends = map[string]int{}
 			c.order = btree.NewBTreeGOptions(countdown.less, btree.Options{NoLocks: true})

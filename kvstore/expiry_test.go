@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"dbdb/raft"
+	"dbdb/raft/node"
 	"dbdb/raft/replica"
 
 	"github.com/stretchr/testify/assert"
@@ -13,6 +15,8 @@ import (
 )
 
 var _ replica.Timekeeper = (*Store)(nil)
+
+const ticksPerSecond = 100 // with defaultTick
 
 // leading is the store of a server that leads. What it proposes waits in proposed.
 type leading struct {
@@ -196,4 +200,36 @@ func TestThousandsOfKeysGoInPortions(t *testing.T) {
 		l.commit()
 		require.Less(t, rounds, 2*ticksPerSecond+keys/maxDeletions)
 	}
+}
+
+func TestTTLOutlastsLongTicks(t *testing.T) {
+	l := lead(t, New())
+	l.SetTickInterval(time.Second)
+	const oneTick = 1.0 / ticksPerSecond
+	l.pass(oneTick)
+	l.set("lock", 1)
+	l.pass(oneTick) // this tick may follow the write immediately
+	require.Empty(t, l.proposed)
+	l.pass(oneTick)
+	require.Len(t, l.proposed, 1)
+}
+
+func TestTTLFollowsTheNodesTickInterval(t *testing.T) {
+	t.Parallel()
+	store, disk := New(), new(node.MemoryDisk)
+	require.NoError(t, disk.Save(raft.Bootstrap(raft.Member{ID: "a"})))
+	n, err := node.Open(node.Config{
+		Raft: raft.Config{ID: "a"}, StateMachine: store, Transport: new(node.Network).Transport("a"),
+		Log: disk, Snapshots: disk, Restored: disk.Restored(), TickInterval: 2 * time.Millisecond,
+	})
+	require.NoError(t, err)
+	defer n.Close()
+	require.NoError(t, n.Read(t.Context())) // waits for the election
+	cmd, err := Encode(Command{Operations: []Operation{{Op: Set, Key: []byte("lock"), TTL: 1}}})
+	require.NoError(t, err)
+	start := time.Now()
+	_, err = n.Apply(t.Context(), cmd)
+	require.NoError(t, err)
+	require.Eventually(t, func() bool { return store.Len() == 0 }, time.Minute, 10*time.Millisecond)
+	assert.GreaterOrEqual(t, time.Since(start), time.Second)
 }

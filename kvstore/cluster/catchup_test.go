@@ -20,7 +20,7 @@ func TestLeaderKnowsWhichMembersAreCatchingUp(t *testing.T) {
 	var st cluster.StatusReply
 	require.NoError(t, json.Unmarshal(send(s, "GET", "/v1/status", "").Body.Bytes(), &st))
 	assert.Nil(t, st.Members[0].CatchingUp)
-	assert.Equal(t, &cluster.CatchingUp{63, "63 %: 6300 of 10000 entries"}, st.Members[1].CatchingUp)
+	assert.Equal(t, &cluster.CatchingUp{Percent: 63, Detail: "63 %: 6300 of 10000 entries"}, st.Members[1].CatchingUp)
 	assert.Equal(t, raft.Index(9000), st.SnapshotIndex)
 	assert.Nil(t, st.CatchingUp)
 }

@@ -1,11 +1,13 @@
 package cluster
 
+import "dbdb/kvstore/cluster/internal/monitor"
+
 // What the tests of other packages need not know.
 const (
 	LeaderPoll  = leaderPoll
 	LeaderCheck = leaderCheck
-	MaxLag      = maxLag
-	MaxEvents   = maxEvents
+	MaxLag      = monitor.MaxLag
+	MaxEvents   = monitor.MaxEvents
 )
 
 // AskToJoin and AskToApply are messages to another node, whatever they contain.

@@ -1,16 +1,14 @@
 package cluster
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
-	"net/http"
-	"slices"
 	"time"
 
 	"dbdb/kvstore"
+	"dbdb/kvstore/api"
+	"dbdb/kvstore/cluster/internal/monitor"
 	"dbdb/raft"
 	"dbdb/raft/replica"
 )
@@ -18,51 +16,9 @@ import (
 // leaderPoll is how long a request without a leader pauses before it looks again.
 const leaderPoll = 10 * time.Millisecond
 
-// procedure is what one node calls on another one, over the Raft port. The leader carries out all
-// but joinCluster and readHistory.
-type procedure byte
-
-const (
-	applyCommand       procedure = 1 + iota // a command for the log
-	addServer                               // a JoinRequest
-	removeServer                            // the name of a member
-	transferLeadership                      // the name of a member, or nothing
-	joinCluster                             // a JoinRequest to any member, which asks the leader
-	readHistory                             // a historyQuery to any member
-	renewKey                                // an index and a key: see Renew
-)
-
-// errUnknownProcedure indicates a bug: nodes of different versions connect, but must call only what both support.
-var errUnknownProcedure = errors.New("another node called an unknown procedure")
-
-func (s *Server) carryOut(ctx context.Context, p procedure, args []byte) ([]byte, error) {
-	switch p {
-	case applyCommand:
-		// A command that is too large for a message would end all replication.
-		if _, err := kvstore.Decode(args); err != nil {
-			return nil, err
-		}
-		res, err := s.propose(ctx, args)
-		return encodeResult(res), err
-	case addServer:
-		return s.addServer(ctx, args)
-	case removeServer:
-		return s.removeServer(ctx, string(args))
-	case transferLeadership:
-		return s.transferLeadership(ctx, string(args))
-	case joinCluster:
-		return s.join(ctx, args)
-	case readHistory:
-		return s.readHistory(args)
-	case renewKey:
-		return s.renewHere(ctx, args)
-	}
-	return nil, errUnknownProcedure
-}
-
 // Write carries out a command, once, and returns its result and the leader that gave it.
 func (s *Server) Write(ctx context.Context, cmd []byte) (res replica.Result, by raft.NodeID, err error) {
-	defer func(begin time.Time) { s.figures.count(&s.figures.writes, begin, err) }(time.Now())
+	defer func(begin time.Time) { s.monitor.Metrics.Record(&s.monitor.Metrics.Writes, begin, err) }(time.Now())
 	ctx, cancel := context.WithTimeout(ctx, s.writeDeadline)
 	defer cancel()
 	res, err = s.session.Write(ctx, cmd, func(ctx context.Context, cmd []byte) (replica.Result, error) {
@@ -74,7 +30,7 @@ func (s *Server) Write(ctx context.Context, cmd []byte) (res replica.Result, by 
 			if err := s.refuseOldNodes(ctx, kvstore.Needs(cmd)); err != nil { // the leader may be one
 				return replica.Result{}, err
 			}
-			return decodeResult(s.ask(ctx, leader.ID, applyCommand, cmd))
+			return decodeResult(s.callPeer(ctx, leader.ID, applyCommand, cmd))
 		})
 	})
 	return res, by, err
@@ -97,9 +53,9 @@ func (s *Server) atLeader(ctx context.Context, p procedure, args []byte) ([]byte
 	defer cancel()
 	return WithLeader(ctx, s, func(leader raft.Member, here bool) ([]byte, error) {
 		if here {
-			return s.carryOut(ctx, p, args)
+			return s.dispatch(ctx, p, args)
 		}
-		return s.ask(ctx, leader.ID, p, args)
+		return s.callPeer(ctx, leader.ID, p, args)
 	})
 }
 
@@ -127,7 +83,7 @@ func (s *Server) leader() (leader raft.Member, here bool, err error) {
 		err = errNotMember
 	case info.Leads():
 		return raft.Member{ID: info.ID}, true, nil // it may have removed itself
-	case info.removed():
+	case monitor.Removed(info):
 		err = errRemoved
 	case !known || leader.ID == info.ID:
 		err = raft.ErrNotLeader
@@ -135,12 +91,9 @@ func (s *Server) leader() (leader raft.Member, here bool, err error) {
 	return leader, false, err
 }
 
-// Read is ClientRead for a linearizable read.
-func (s *Server) Read(ctx context.Context) error { return s.ClientRead(ctx, false) }
-
 // ClientRead is Readable, counted as one client read in the metrics.
 func (s *Server) ClientRead(ctx context.Context, stale bool) (err error) {
-	defer func(begin time.Time) { s.figures.count(&s.figures.reads, begin, err) }(time.Now())
+	defer func(begin time.Time) { s.monitor.Metrics.Record(&s.monitor.Metrics.Reads, begin, err) }(time.Now())
 	return s.Readable(ctx, stale)
 }
 
@@ -153,7 +106,7 @@ func (s *Server) Readable(ctx context.Context, stale bool) error {
 		switch info := s.backend.Info(); {
 		case stale && info.LastApplied > 0:
 			return nil
-		case info.removed():
+		case monitor.Removed(info):
 			return errRemoved // no leader would answer
 		case info.Cluster != "":
 			return s.backend.Node().Read(ctx)
@@ -163,129 +116,88 @@ func (s *Server) Readable(ctx context.Context, stale bool) error {
 	}
 }
 
-// leaderCheck is how often what was forwarded looks whether there is another leader.
-const leaderCheck = 100 * time.Millisecond
-
-// ask has another node carry out a procedure. What may be repeated does not wait for a leader that has a
-// successor: its machine may hang, or have lost its power, which no connection reports.
-func (s *Server) ask(ctx context.Context, to raft.NodeID, p procedure, args []byte) (body []byte, err error) {
-	ctx, cancel := context.WithCancel(ctx)
+// Renew restarts a key's TTL on the leader if the key's index equals only (0 matches any). It returns the
+// key's index and TTL, or zeros. Renewal is idempotent, so it is retried after a failover.
+func (s *Server) Renew(ctx context.Context, key string, only raft.Index) (has raft.Index, ttl int, err error) {
+	defer func(begin time.Time) { s.monitor.Metrics.Record(&s.monitor.Metrics.Writes, begin, err) }(time.Now())
+	ctx, cancel := context.WithTimeout(ctx, s.writeDeadline)
 	defer cancel()
-	if p == applyCommand || p == renewKey {
-		go func() {
-			for Pause(ctx, leaderCheck) {
-				if now := s.backend.Info().Leader; now != "" && now != to {
-					cancel()
-				}
+	if s.backend.Info().Version < kvstore.TTLVersion { // the leader may not know this request
+		err := s.Readable(ctx, false)
+		if e, _ := s.store.Entry(key); err != nil || e.TTL == 0 {
+			return e.Index, 0, err
+		}
+	}
+	args := append(binary.AppendUvarint(nil, uint64(only)), key...)
+	for {
+		body, err := s.atLeader(ctx, renewKey, args)
+		if !errors.Is(err, raft.ErrOutcomeUnknown) || !Pause(ctx, leaderPoll) {
+			index, rest, _ := cutUvarint(body)
+			seconds, _, _ := cutUvarint(rest)
+			return raft.Index(index), int(seconds), err
+		}
+	}
+}
+
+// renewAsLeader is Renew at the leader.
+func (s *Server) renewAsLeader(ctx context.Context, args []byte) ([]byte, error) {
+	only, key, ok := cutUvarint(args)
+	leader, supported := s.backend.Node().(leaderOperations)
+	if !ok || !supported {
+		return nil, errUnknownProcedure
+	}
+	for {
+		var answer []byte
+		err := leader.AsLeader(ctx, func() {
+			if has, ttl, settled := s.store.Renew(string(key), raft.Index(only)); settled {
+				answer = binary.AppendUvarint(binary.AppendUvarint(nil, uint64(has)), uint64(ttl))
 			}
-		}()
+		})
+		if err != nil { // the function may still run, so answer is not ours
+			return nil, err
+		}
+		if answer != nil {
+			return answer, nil
+		}
+		if !Pause(ctx, leaderPoll) { // the key is being deleted
+			return nil, raft.ErrOutcomeUnknown
+		}
 	}
-	reply, err := s.backend.Ask(ctx, to, message(p, args))
-	switch {
-	case errors.Is(err, raft.ErrOutcomeUnknown), errors.Is(err, raft.ErrBusy):
-		return nil, err
-	case err != nil:
-		return nil, raft.ErrNotLeader // it never arrived
-	}
-	status, body := ReadReply(reply)
-	if status == http.StatusOK {
-		return body, nil
-	}
-	return nil, asError(status, body)
 }
 
-func message(p procedure, args []byte) []byte { return append([]byte{byte(p)}, args...) }
-
-// asError turns the problem that another node has with a request into this node's error.
-func asError(status int, body []byte) error {
-	p := &Problem{Status: status}
-	_ = json.Unmarshal(body, p)
-	switch {
-	case slices.Contains([]string{noLeader.Code, notMember.Code, removed.Code, stopping.Code}, p.Code):
-		return raft.ErrNotLeader
-	case p.Code == outcomeUnknown.Code || p.Code == "":
-		return raft.ErrOutcomeUnknown
+// refuseOldNodes returns an error unless all members understand a version. Another member could never store
+// what needs it, nor anything after that.
+func (s *Server) refuseOldNodes(ctx context.Context, version uint64) error {
+	info := s.backend.Info()
+	// After a restart, the node does not know yet that its configuration is committed.
+	if version <= max(info.Version, info.Configuration.Version) {
+		return nil
 	}
-	return p
-}
-
-// ClientRequest answers the message of another node. It is for rpc.Server.
-func (s *Server) ClientRequest(message []byte, done func(reply []byte)) {
-	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), s.writeDeadline)
-		defer cancel()
-		status := http.StatusOK
-		body, err := s.serveNode(ctx, procedure(message[0]), message[1:])
+	for _, m := range info.Configuration.Members {
+		if m.ID == info.ID {
+			continue
+		}
+		asking, cancel := context.WithTimeout(ctx, monitor.PollTimeout)
+		r, err := s.monitor.FetchHistory(asking, m, m.Name(), 1)
+		cancel()
 		if err != nil {
-			p := s.Explain(err)
-			status, body = p.Status, JSON(p)
+			return api.OtherVersion.Because("this needs version %d on all nodes, and %s does not answer; nothing was done", version, m.Name())
 		}
-		done(append(binary.BigEndian.AppendUint16(nil, uint16(status)), body...))
-	}()
-}
-
-// serveNode never passes a request on, except for a node that joins: it knows no leader.
-func (s *Server) serveNode(ctx context.Context, p procedure, args []byte) (body []byte, err error) {
-	defer func() {
-		if cause := recover(); cause != nil {
-			err = s.Panicked("peer request", cause)
+		if speaks := max(r.Status.Version, raft.OldestVersion); speaks < version { // an old node does not tell its own
+			return api.OtherVersion.Because("this needs version %d on all nodes, and %s has version %d; nothing was done", version, m.Name(), speaks)
 		}
-	}()
-	if _, here, err := s.leader(); (err != nil || !here) && p != joinCluster && p != readHistory {
-		return nil, raft.ErrNotLeader
 	}
-	return s.carryOut(ctx, p, args)
+	return nil
 }
 
-// JSON is the body of an answer.
-func JSON(v any) []byte {
-	var body bytes.Buffer
-	e := json.NewEncoder(&body)
-	e.SetEscapeHTML(false) // people read it
-	if err := e.Encode(v); err != nil {
-		panic(err) // our own types always marshal
+// raise raises the version of the cluster if all members understand the new one.
+func (s *Server) raise(ctx context.Context, to uint64) error {
+	if err := s.refuseOldNodes(ctx, to); err != nil {
+		return err
 	}
-	return body.Bytes()
-}
-
-// ReadReply returns the status and the body that the same answer has over HTTP.
-func ReadReply(reply []byte) (status int, body []byte) {
-	if len(reply) < 2 {
-		return http.StatusInternalServerError, nil
+	leader, ok := s.backend.Node().(leaderOperations)
+	if !ok {
+		return raft.ErrNewerVersion
 	}
-	return int(binary.BigEndian.Uint16(reply)), reply[2:]
-}
-
-func encodeResult(r replica.Result) []byte {
-	buf := binary.AppendUvarint(nil, uint64(r.Index))
-	buf = binary.AppendUvarint(buf, uint64(r.Term))
-	return append(buf, r.Value...)
-}
-
-func decodeResult(body []byte, err error) (replica.Result, error) {
-	if err != nil {
-		return replica.Result{}, err
-	}
-	index, rest, ok := firstNumber(body)
-	term, value, complete := firstNumber(rest)
-	if !ok || !complete {
-		return replica.Result{}, raft.ErrOutcomeUnknown
-	}
-	return replica.Result{Index: raft.Index(index), Term: raft.Term(term), Value: value}, nil
-}
-
-// firstNumber also returns what follows it.
-func firstNumber(b []byte) (n uint64, rest []byte, ok bool) {
-	n, size := binary.Uvarint(b)
-	return n, b[max(size, 0):], size > 0
-}
-
-// Pause waits for d. It returns false if ctx ends first.
-func Pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return leader.RaiseVersion(ctx, to)
 }

@@ -7,21 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"regexp"
-	"strconv"
-	"strings"
 	"time"
 
+	"dbdb/kvstore/api"
+	"dbdb/kvstore/cluster/internal/monitor"
 	"dbdb/raft"
 )
-
-// Invitation answers GET /join: where a node can ask to become a member.
-type Invitation struct {
-	Cluster  string `json:"cluster"`
-	ID       string `json:"id"`
-	RaftAddr string `json:"raftAddr"`
-}
 
 // JoinRequest is how a node asks to become a member.
 type JoinRequest struct {
@@ -59,24 +51,24 @@ func (p pattern) MatchString(s string) bool { return regexp.MustCompile(string(p
 func (j JoinRequest) Message() []byte { return message(joinCluster, JSON(j)) }
 
 // Invite returns where a node can ask to become a member.
-func (s *Server) Invite() (Invitation, error) {
+func (s *Server) Invite() (api.Invitation, error) {
 	info := s.backend.Info()
 	self, known := info.Configuration.Member(info.ID)
 	switch {
 	case info.Cluster == "":
-		return Invitation{}, errNotMember
-	case info.removed():
-		return Invitation{}, errRemoved
+		return api.Invitation{}, errNotMember
+	case monitor.Removed(info):
+		return api.Invitation{}, errRemoved
 	case !known:
-		return Invitation{}, raft.ErrNotLeader // it has only just joined
+		return api.Invitation{}, raft.ErrNotLeader // it has only just joined
 	}
-	return Invitation{Cluster: info.Cluster, ID: string(self.ID), RaftAddr: self.RaftAddr}, nil
+	return api.Invitation{Cluster: info.Cluster, ID: string(self.ID), RaftAddr: self.RaftAddr}, nil
 }
 
 // RefuseOldJoin returns the error for a node of an earlier version, which asks over HTTP.
 func (s *Server) RefuseOldJoin(from string) error {
 	s.log.Warn("rejected a join from another version of dbdb: run the same dbdb on all nodes", "from", from)
-	return otherVersion.Because("%s runs another version of dbdb: run the same dbdb on all nodes", s.backend.Info().Name)
+	return api.OtherVersion.Because("%s runs another version of dbdb: run the same dbdb on all nodes", s.backend.Info().Name)
 }
 
 // join asks the leader to add a node, or to change its addresses. It returns a MembersReply.
@@ -88,7 +80,7 @@ func (s *Server) join(ctx context.Context, request []byte) ([]byte, error) {
 	// Clusters never merge, and no data is overwritten silently (etcd#12227). Every member knows its
 	// cluster, so this needs no leader.
 	if ours := s.backend.Info().Cluster; ours != "" && j.Cluster != "" && j.Cluster != ours {
-		return nil, otherCluster.Because("%s", OtherCluster(j.ID, "./data/"+j.ID, j.Cluster, ours))
+		return nil, api.OtherCluster.Because("%s", OtherCluster(j.ID, "./data/"+j.ID, j.Cluster, ours))
 	}
 	members, err := s.atLeader(ctx, addServer, request)
 	if errors.Is(err, raft.ErrNotLeader) {
@@ -117,48 +109,21 @@ func (s *Server) addServer(ctx context.Context, request []byte) (members []byte,
 
 func parseJoin(body []byte) (j JoinRequest, err error) {
 	if err := json.Unmarshal(body, &j); err != nil {
-		return j, invalidJoiner.Because("%v", err)
+		return j, api.InvalidJoiner.Because("%v", err)
 	}
 	switch {
 	case !NodeNamePattern.MatchString(j.ID):
-		return j, invalidJoiner.Because("id must match %s", NodeNamePattern)
+		return j, api.InvalidJoiner.Because("id must match %s", NodeNamePattern)
 	case !instancePattern.MatchString(j.Instance):
-		return j, invalidJoiner.Because("instance must match %s", instancePattern)
+		return j, api.InvalidJoiner.Because("instance must match %s", instancePattern)
 	case !clusterPattern.MatchString(j.Cluster):
-		return j, invalidJoiner.Because("cluster must match %s", clusterPattern)
+		return j, api.InvalidJoiner.Because("cluster must match %s", clusterPattern)
 	case ValidAddress(j.RaftAddr) != nil:
-		return j, invalidJoiner.Because("raftAddr must be host:port")
+		return j, api.InvalidJoiner.Because("raftAddr must be host:port")
 	case ValidAddress(j.HTTPAddr) != nil:
-		return j, invalidJoiner.Because("httpAddr must be host:port")
+		return j, api.InvalidJoiner.Because("httpAddr must be host:port")
 	}
 	return j, nil
-}
-
-// hostPattern matches DNS names and IPv4 addresses.
-const hostPattern = pattern(`^[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?$`)
-
-// ValidHost returns an error unless host is a name or an address, without a port.
-func ValidHost(host string) error {
-	if bare := strings.Trim(host, "[]"); bare != host && ValidHost(bare) == nil {
-		return fmt.Errorf("%q has brackets, which are only for an address with a port: write %s", host, bare)
-	}
-	ip, err := netip.ParseAddr(host)
-	if ip.Zone() != "" || err != nil && (len(host) > 255 || !hostPattern.MatchString(host)) {
-		return fmt.Errorf("%q is not a valid hostname", Shorten(host))
-	}
-	return nil
-}
-
-// ValidAddress returns an error unless addr is a host and a port.
-func ValidAddress(addr string) error {
-	host, port, err := net.SplitHostPort(addr)
-	if err != nil || len(addr) > raft.MaxAddrBytes {
-		return fmt.Errorf("%q is not host:port", Shorten(addr))
-	}
-	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-		return fmt.Errorf("%q has no port between 1 and 65535", Shorten(addr))
-	}
-	return ValidHost(host)
 }
 
 // OtherCluster is the message for a node that wants to join ours with data of theirs.
@@ -191,7 +156,7 @@ func (s *Server) refuseJoin(ctx context.Context, j JoinRequest) error {
 		// Containers may exchange addresses. The other member will report its new one, unless
 		// it still answers at the old one.
 		if !comesBack || s.greet(ctx, m.ID, m.RaftAddr) == nil {
-			return addressTaken.Because("%s (%s) has the address of %s, which is a member: give %s other ports or another --advertise-host", j.ID, j.RaftAddr, m.Name(), j.ID)
+			return api.AddressTaken.Because("%s (%s) has the address of %s, which is a member: give %s other ports or another --advertise-host", j.ID, j.RaftAddr, m.Name(), j.ID)
 		}
 	}
 	if comesBack {
@@ -201,7 +166,7 @@ func (s *Server) refuseJoin(ctx context.Context, j JoinRequest) error {
 	ours, _, _ := net.SplitHostPort(self.RaftAddr)
 	host, _, _ := net.SplitHostPort(j.RaftAddr)
 	if IsLoopback(ours) && !IsLoopback(host) {
-		return leaderUnreachable.Because("%s advertises %s, which %s (%s) cannot reach: restart %s with --advertise-host <name>",
+		return api.LeaderUnreachable.Because("%s advertises %s, which %s (%s) cannot reach: restart %s with --advertise-host <name>",
 			info.Name, self.RaftAddr, j.ID, host, info.Name)
 	}
 	if err := s.refuseWrongAddress(ctx, "", j); err != nil {
@@ -218,8 +183,8 @@ func (s *Server) refuseRisk(info Info, j JoinRequest) error {
 	if len(missing) == 0 || voters-len(missing) >= needed {
 		return nil
 	}
-	return wouldLoseQuorum.Because("with %s, %d of %d voters would have to be up; not reachable: %s. Start those nodes, or run:",
-		j.ID, needed, voters+1, withAddresses(missing)).suggestRemoval(missing[0].Name())
+	return suggestRemoval(missing[0].Name(), api.WouldLoseQuorum.Because("with %s, %d of %d voters would have to be up; not reachable: %s. Start those nodes, or run:",
+		j.ID, needed, voters+1, withAddresses(missing)))
 }
 
 // refuseMove lets a member return with a new address, unless it still answers at the old one.
@@ -233,7 +198,7 @@ func (s *Server) refuseMove(ctx context.Context, m raft.Member, j JoinRequest) e
 	_, oldPort, _ := net.SplitHostPort(m.RaftAddr)
 	_, newPort, _ := net.SplitHostPort(j.RaftAddr)
 	if oldPort != newPort && s.greet(ctx, m.ID, m.RaftAddr) == nil {
-		return usedTwice.Because("%s still answers at %s: is its data directory used twice? Stop that process before starting the node at %s", j.ID, m.RaftAddr, j.RaftAddr)
+		return api.UsedTwice.Because("%s still answers at %s: is its data directory used twice? Stop that process before starting the node at %s", j.ID, m.RaftAddr, j.RaftAddr)
 	}
 	if m.RaftAddr == j.RaftAddr {
 		return nil
@@ -248,7 +213,7 @@ func (s *Server) refuseMove(ctx context.Context, m raft.Member, j JoinRequest) e
 // refuseWrongAddress refuses a node that this leader cannot reach. It would wait for the log for ever.
 func (s *Server) refuseWrongAddress(ctx context.Context, id raft.NodeID, j JoinRequest) error {
 	if err := s.greet(ctx, id, j.RaftAddr); err != nil {
-		return wrongAddress.Because("%s is unreachable at %s: is its --advertise-host correct? (%v)", j.ID, j.RaftAddr, err)
+		return api.WrongAddress.Because("%s is unreachable at %s: is its --advertise-host correct? (%v)", j.ID, j.RaftAddr, err)
 	}
 	return nil
 }
@@ -260,7 +225,7 @@ func (s *Server) greet(ctx context.Context, id raft.NodeID, addr string) error {
 	if id != "" {
 		return s.backend.Greet(ctx, id, addr)
 	}
-	if b, ok := s.backend.(newerBackend); ok {
+	if b, ok := s.backend.(addressProber); ok {
 		return b.Connect(ctx, addr)
 	}
 	return nil
@@ -271,14 +236,8 @@ func (s *Server) greet(ctx context.Context, id raft.NodeID, addr string) error {
 func refuseName(info Info, j JoinRequest) error {
 	for _, m := range info.Configuration.Members {
 		if m.Name() == j.ID && m.ID != j.NodeID() {
-			return nameTaken.Because("%s is already a member with different data (was its directory deleted?). Run:", j.ID).suggestRemoval(j.ID)
+			return suggestRemoval(j.ID, api.NameTaken.Because("%s is already a member with different data (was its directory deleted?). Run:", j.ID))
 		}
 	}
 	return nil
-}
-
-// IsLoopback reports whether host means "this machine" on every machine.
-func IsLoopback(host string) bool {
-	addr, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && addr.IsLoopback()
 }

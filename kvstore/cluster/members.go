@@ -4,52 +4,25 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
+	"dbdb/kvstore/api"
+	"dbdb/kvstore/cluster/internal/monitor"
 	"dbdb/raft"
 )
 
-// MembersReply answers GET /v1/members, and a change of the members once it is committed.
-type MembersReply struct {
-	Cluster string   `json:"cluster"`
-	Members []Member `json:"members"`
-	Founder *Founder `json:"founder,omitempty"` // if this node is one
-	Joining bool     `json:"joining,omitempty"` // see Info
-}
-
-// Member is one member of the cluster.
-type Member struct {
-	Name     string `json:"name"`
-	ID       string `json:"id"`
-	Role     string `json:"role"` // "voter" or "learner"
-	RaftAddr string `json:"raftAddr"`
-	HTTPAddr string `json:"httpAddr"`
-	// Leaving is set until the removal of the member is committed. Until then it counts.
-	Leaving bool `json:"leaving,omitempty"`
-}
-
-func repliedMembers(info Info) MembersReply {
-	return MembersReply{Cluster: info.Cluster, Members: membersOf(info), Founder: info.Founder, Joining: info.Joining}
-}
-
-func membersOf(info Info) []Member {
-	list := []Member{}
-	for k, m := range slices.Concat(info.Configuration.Members, info.Leaving) {
-		list = append(list, Member{
-			Name: m.Name(), ID: string(m.ID), Role: m.Role.String(), RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr,
-			Leaving: k >= len(info.Configuration.Members),
-		})
-	}
-	return list
+func repliedMembers(info Info) api.MembersReply {
+	return api.MembersReply{Cluster: info.Cluster, Members: monitor.Members(info), Founder: info.Founder, Joining: info.Joining}
 }
 
 // Members returns the members that this node knows. Only a new node has none; one that is starting does
 // not know its cluster yet.
-func (s *Server) Members() (MembersReply, error) {
+func (s *Server) Members() (api.MembersReply, error) {
 	info := s.backend.Info()
 	if info.Cluster == "" && !info.New {
-		return MembersReply{}, errNotMember
+		return api.MembersReply{}, errNotMember
 	}
 	return repliedMembers(info), nil
 }
@@ -66,9 +39,9 @@ func (s *Server) Remove(ctx context.Context, name string) (rest json.RawMessage,
 	case errors.Is(err, raft.ErrOutcomeUnknown) && isLeader && s.hasLeft(ctx, leader):
 		return JSON(repliedMembers(s.backend.Info())), nil
 	case errors.Is(err, raft.ErrOutcomeUnknown):
-		err = outcomeUnknown.Because("%s may or may not have been removed: check GET /v1/members", name)
+		err = api.OutcomeUnknown.Because("%s may or may not have been removed: check GET /v1/members", name)
 	case errors.Is(err, raft.ErrNotLeader):
-		err = noLeader.Because("%s; removing a member requires a quorum: %s", s.noLeaderDetail(), lostForGood)
+		err = api.NoLeader.Because("%s; removing a member requires a quorum: %s", s.noLeaderDetail(), lostForGood)
 	}
 	return rest, err
 }
@@ -77,7 +50,7 @@ func (s *Server) Remove(ctx context.Context, name string) (rest json.RawMessage,
 // as their logs have the removal, so its answer does not arrive.
 func (s *Server) hasLeft(ctx context.Context, leader raft.NodeID) bool {
 	for Pause(ctx, leaderPoll) {
-		if !slices.ContainsFunc(membersOf(s.backend.Info()), func(m Member) bool { return m.ID == string(leader) }) {
+		if !slices.ContainsFunc(monitor.Members(s.backend.Info()), func(m api.Member) bool { return m.ID == string(leader) }) {
 			return true
 		}
 	}
@@ -132,9 +105,9 @@ func (s *Server) refuseRemoval(info Info, m raft.Member) error {
 	have, voters, missing := Quorum(rest, s.backend.Reachable)
 	switch {
 	case voters == 0:
-		return lastVoter.Because("%s is the only voter: without it the cluster could not store anything", m.Name())
+		return api.LastVoter.Because("%s is the only voter: without it the cluster could not store anything", m.Name())
 	case have < rest.Configuration.Quorum():
-		return wouldLoseQuorum.Because("without %s, %d of %d voters would be up, and a quorum is %d; not reachable: %s. Start them, or remove them first; %s",
+		return api.WouldLoseQuorum.Because("without %s, %d of %d voters would be up, and a quorum is %d; not reachable: %s. Start them, or remove them first; %s",
 			m.Name(), have, voters, rest.Configuration.Quorum(), missing, lostForGood)
 	}
 	return nil
@@ -152,5 +125,83 @@ func find(info Info, name string) (raft.Member, error) {
 		}
 		names = append(names, m.Name())
 	}
-	return raft.Member{}, unknownMember.Because("unknown member %q; the members are %s", Shorten(name), strings.Join(names, ", "))
+	return raft.Member{}, api.UnknownMember.Because("unknown member %q; the members are %s", Shorten(name), strings.Join(names, ", "))
+}
+
+// Quorum counts the voters that a node can reach, itself included, and lists the missing ones
+// with their Raft addresses: "node2 (localhost:2222), node3 (…)".
+func Quorum(info Info, reachable func(raft.NodeID) bool) (have, voters int, missing string) {
+	voters, members := missingVoters(info, reachable)
+	return voters - len(members), voters, withAddresses(members)
+}
+
+func missingVoters(info Info, reachable func(raft.NodeID) bool) (voters int, missing []raft.Member) {
+	for _, m := range info.Configuration.Members {
+		if m.Role == raft.Voter {
+			voters++
+			if m.ID != info.ID && !reachable(m.ID) {
+				missing = append(missing, m)
+			}
+		}
+	}
+	return voters, missing
+}
+
+func withAddresses(members []raft.Member) string {
+	var names []string
+	for _, m := range members {
+		names = append(names, fmt.Sprintf("%s (%s)", m.Name(), m.RaftAddr))
+	}
+	return strings.Join(names, ", ")
+}
+
+// Transfer transfers leadership to a member, or to any if to is empty (thesis §3.10). It returns a TransferReply.
+func (s *Server) Transfer(ctx context.Context, to string) (json.RawMessage, error) {
+	reply, err := s.atLeader(ctx, transferLeadership, []byte(to))
+	if errors.Is(err, raft.ErrOutcomeUnknown) {
+		err = api.OutcomeUnknown.Because("leadership may or may not have been transferred: check GET /v1/status")
+	}
+	return reply, err
+}
+
+// transferLeadership is the leader's part. It returns a TransferReply.
+func (s *Server) transferLeadership(ctx context.Context, to string) ([]byte, error) {
+	before := s.backend.Info()
+	var target raft.Member
+	if to != "" {
+		var err error
+		switch target, err = find(before, to); {
+		case err != nil:
+			return nil, err
+		case target.ID == before.ID:
+			return JSON(api.TransferReply{Leader: before.Name}), nil
+		case target.Role != raft.Voter:
+			return nil, api.NotAVoter.Because("%s is a learner: it can lead once it has caught up and become a voter", target.Name())
+		}
+	}
+	if before.Configuration.Voters() == 1 && before.Configuration.IsVoter(before.ID) {
+		return nil, api.NoOtherVoter.Because("%s is the only voter, so no other node can lead", before.Name)
+	}
+	if err := s.backend.Node().TransferLeadership(ctx, target.ID); err != nil {
+		return nil, err
+	}
+	return s.newLeader(ctx, before, target)
+}
+
+// newLeader waits until the new leader is known. Until then Info may be from the old term. On a
+// slow link, the election takes several attempts.
+func (s *Server) newLeader(ctx context.Context, before Info, target raft.Member) ([]byte, error) {
+	for {
+		now := s.backend.Info()
+		switch {
+		case now.Term <= before.Term || now.Leader == "":
+		case target.ID != "" && now.Leader != target.ID:
+			return nil, api.OtherLeader.Because("the leader is now %s, not %s", now.Leader.Name(), target.Name())
+		default:
+			return JSON(api.TransferReply{Leader: now.Leader.Name()}), nil
+		}
+		if !Pause(ctx, leaderPoll) {
+			return nil, raft.ErrOutcomeUnknown
+		}
+	}
 }

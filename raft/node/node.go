@@ -34,6 +34,7 @@ type Config struct {
 
 	// TickInterval is the length of a tick. Default 10 ms, which with the defaults of
 	// raft.Config gives heartbeats every 50 ms and election timeouts of 200 to 400 ms.
+	// Open passes it to the StateMachine's SetTickInterval(time.Duration) method, if there is one.
 	TickInterval time.Duration
 	// ReadTimeout is how long a read waits for a leader. Default 2 s.
 	ReadTimeout time.Duration
@@ -89,6 +90,9 @@ func Open(cfg Config) (*Node, error) {
 	}
 	if err := cfg.loadSnapshot(); err != nil {
 		return nil, err
+	}
+	if sm, ok := cfg.StateMachine.(interface{ SetTickInterval(time.Duration) }); ok {
+		sm.SetTickInterval(cfg.TickInterval)
 	}
 	n := &Node{cfg: cfg, inbox: newMailbox(), stop: make(chan struct{}), stopped: make(chan struct{})}
 	n.logWriter = newLogWriter(cfg.Log, n.post, n.failed)

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"dbdb/kvstore"
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 	"dbdb/raft/node"
@@ -265,7 +266,7 @@ func RequireProblemBody(t *testing.T, got int, body []byte, status int, code str
 	t.Helper()
 	require.Equal(t, status, got, "%s", body)
 	require.True(t, strings.HasSuffix(string(body), "}\n"), "%q", body)
-	var p cluster.Problem
+	var p api.Problem
 	require.NoError(t, json.Unmarshal(body, &p))
 	assert.Equal(t, status, p.Status)
 	assert.Equal(t, code, p.Code)

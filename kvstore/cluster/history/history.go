@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"dbdb/kvstore/api"
 )
 
 const (
@@ -38,26 +40,6 @@ type Second struct {
 	SyncTime  uint32 `json:"syncTime,omitempty"`
 }
 
-// Event is something that a node logged.
-type Event struct {
-	At    int64  `json:"at"` // in microseconds since 1970
-	Text  string `json:"text"`
-	Grave bool   `json:"grave,omitempty"`
-	Start bool   `json:"start,omitempty"` // the process started; older nodes only say so in Text
-
-	// Of a transition of the core:
-	Rule   string `json:"rule,omitempty"` // of the paper
-	Term   uint64 `json:"term,omitempty"`
-	Peer   string `json:"peer,omitempty"`   // the other node, if there is one
-	Last   string `json:"last,omitempty"`   // where the log ends, as index@term
-	Voters string `json:"voters,omitempty"` // of an election that was won, with commas
-
-	repeated int64 // when it was logged last
-}
-
-// IsRaft reports whether the event is a transition of the core, or the start from which those follow.
-func (e Event) IsRaft() bool { return e.Rule != "" || e.Start || strings.HasSuffix(e.Text, " starts") }
-
 // Newest returns the newest n transitions of the core and the newest n other events, in their order.
 func Newest[E interface{ IsRaft() bool }](events []E, n int) []E {
 	count := map[bool]int{}
@@ -72,8 +54,8 @@ func Newest[E interface{ IsRaft() bool }](events []E, n int) []E {
 
 // Part is what is known of one node, in the order of time.
 type Part struct {
-	Seconds []Second `json:"seconds"`
-	Events  []Event  `json:"events"`
+	Seconds []Second    `json:"seconds"`
+	Events  []api.Event `json:"events"`
 }
 
 // Memory has a part for each node, by its name.
@@ -81,11 +63,12 @@ type Memory struct {
 	self  string
 	mu    sync.Mutex
 	nodes map[string]Part
+	noted map[string]int64 // when an event was last logged, by its first word
 }
 
 // New returns the memory of a node.
 func New(self string) *Memory {
-	return &Memory{self: self, nodes: map[string]Part{}}
+	return &Memory{self: self, nodes: map[string]Part{}, noted: map[string]int64{}}
 }
 
 // Add remembers a second of this node. Seconds after it are from before its clock was set back.
@@ -103,19 +86,19 @@ func (m *Memory) Add(s Second) {
 // Note remembers an event of this node. What is logged again and again, such as a warning that
 // repeats every few seconds, is one event: it must not replace those that led to it. It is the
 // same if the last event with the same first word was.
-func (m *Memory) Note(e Event) {
+func (m *Memory) Note(e api.Event) {
 	e.Text = e.Text[:min(len(e.Text), maxText)]
-	e.repeated = e.At
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	own := m.nodes[m.self]
-	for k := len(own.Events) - 1; k >= 0; k-- {
-		last := &own.Events[k]
-		if firstWord(last.Text) != firstWord(e.Text) {
+	own, word := m.nodes[m.self], firstWord(e.Text)
+	maps.DeleteFunc(m.noted, func(_ string, at int64) bool { return e.At-at >= goesOn.Microseconds() })
+	_, recent := m.noted[word]
+	m.noted[word] = e.At
+	for _, last := range slices.Backward(own.Events) {
+		if firstWord(last.Text) != word {
 			continue
 		}
-		if last.Text == e.Text && last.Term == e.Term && e.At-last.repeated < goesOn.Microseconds() {
-			last.repeated = e.At
+		if last.Text == e.Text && last.Term == e.Term && recent {
 			return
 		}
 		break
@@ -130,8 +113,8 @@ func firstWord(text string) string {
 }
 
 // add inserts an event in its place.
-func (p *Part) add(e Event) {
-	k, found := slices.BinarySearchFunc(p.Events, e, func(a, b Event) int {
+func (p *Part) add(e api.Event) {
+	k, found := slices.BinarySearchFunc(p.Events, e, func(a, b api.Event) int {
 		return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Text, b.Text))
 	})
 	if !found {
@@ -165,8 +148,8 @@ func (m *Memory) Part(name string, since time.Time) Part {
 	defer m.mu.Unlock()
 	n := m.nodes[name]
 	second, _ := secondAt(n.Seconds, since.Unix())
-	event, _ := slices.BinarySearchFunc(n.Events, since.UnixMicro(), func(e Event, at int64) int { return cmp.Compare(e.At, at) })
-	return Part{append([]Second{}, n.Seconds[second:]...), append([]Event{}, n.Events[event:]...)}
+	event, _ := slices.BinarySearchFunc(n.Events, since.UnixMicro(), func(e api.Event, at int64) int { return cmp.Compare(e.At, at) })
+	return Part{append([]Second{}, n.Seconds[second:]...), append([]api.Event{}, n.Events[event:]...)}
 }
 
 // secondAt returns the place of a second, and whether it is there.

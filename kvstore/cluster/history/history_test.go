@@ -129,7 +129,7 @@ func TestLinesOfTheLogAreEvents(t *testing.T) {
 	log.Warn("node3 does not answer", "err", &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)})
 	events := m.Part("node1", time.Time{}).Events
 	assert.Equal(t, []string{"node1 votes for node2", "cannot store a snapshot: no space left", "node3 does not answer: connection refused"}, texts(m.Part("node1", time.Time{})))
-	assert.Equal(t, Event{At: events[0].At, Text: "node1 votes for node2", Rule: "RequestVote 2, §5.2", Term: 7, Peer: "node2", Last: "12@6", repeated: events[0].At}, events[0])
+	assert.Equal(t, Event{At: events[0].At, Text: "node1 votes for node2", Rule: "RequestVote 2, §5.2", Term: 7, Peer: "node2", Last: "12@6"}, events[0])
 	assert.True(t, events[1].Grave)
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+
+	"dbdb/kvstore/api"
 )
 
 // Log returns a handler that remembers what an operator reads in the log, and gives it to next.
@@ -24,8 +26,8 @@ func (h handler) Handle(_ context.Context, r slog.Record) error {
 func (h handler) WithAttrs([]slog.Attr) slog.Handler { return h }
 func (h handler) WithGroup(string) slog.Handler      { return h }
 
-func event(r slog.Record) Event {
-	e := Event{At: r.Time.UnixMicro(), Text: r.Message, Grave: r.Level >= slog.LevelWarn}
+func event(r slog.Record) api.Event {
+	e := api.Event{At: r.Time.UnixMicro(), Text: r.Message, Grave: r.Level >= slog.LevelWarn}
 	r.Attrs(func(a slog.Attr) bool {
 		switch a.Key {
 		case "err":
