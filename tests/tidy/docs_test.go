@@ -53,7 +53,7 @@ func hasAnchor(doc, anchor string) bool {
 
 func TestLinksLeadSomewhere(t *testing.T) {
 	var installed []string
-	for _, pattern := range strings.Fields(regexp.MustCompile(`MANUAL := (.*)`).FindStringSubmatch(read(t, "Makefile"))[1]) {
+	for _, pattern := range strings.Fields(regexp.MustCompile(`manual=\((.*)\)`).FindStringSubmatch(read(t, "cmd/dbdb/scripts/install.sh"))[1]) {
 		files, _ := filepath.Glob(pattern)
 		require.NotEmpty(t, files, pattern)
 		installed = append(installed, files...)
