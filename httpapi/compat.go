@@ -69,5 +69,3 @@ func (s *Server) Observe(ctx context.Context) { s.cluster.Observe(ctx) }
 
 // Synced calls [cluster.Server.Synced].
 func (s *Server) Synced(d time.Duration) { s.cluster.Synced(d) }
-
-var invalidQuery = api.InvalidQuery // for watch.go

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dbdb/kvstore"
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 )
@@ -38,7 +39,7 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request, q listQuery) erro
 		return err
 	}
 	if !s.watches.TryAcquire(1) {
-		return cluster.Busy.Because("this node has reached its limit of %d watches", maxWatches)
+		return api.Busy.Because("this node has reached its limit of %d watches", maxWatches)
 	}
 	defer s.watches.Release(1)
 	ctx, end := context.WithCancel(context.WithoutCancel(r.Context()))
@@ -89,7 +90,7 @@ func (s *Server) parseSince(since string) (at raft.Index, ours bool, err error) 
 	of, index, _ := strings.Cut(since, "-")
 	at, ok := parseIndex(index)
 	if !ok {
-		return 0, false, invalidQuery.Because(`since=%s: use the "since" token of a progress marker`, cluster.Shorten(since))
+		return 0, false, api.InvalidQuery.Because(`since=%s: use the "since" token of a progress marker`, cluster.Shorten(since))
 	}
 	return at, of == clusterPrefix(s.backend.Info().Cluster), nil
 }

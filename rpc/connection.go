@@ -116,8 +116,13 @@ func strangerTo(server Identity) Identity {
 // Greet returns nil if a server answers at an address and has the identity that is expected
 // there.
 func Greet(ctx context.Context, key *Key, expected Identity, addr string) error {
+	return Options{Key: key}.Greet(ctx, expected, addr)
+}
+
+// Greet is the function Greet with these options.
+func (o Options) Greet(ctx context.Context, expected Identity, addr string) error {
 	caller := strangerTo(expected)
-	c, err := Options{Key: key}.withDefaults().greet(ctx, addr, hello{cluster: caller.Cluster, from: caller.Self, to: expected.Self})
+	c, err := o.withDefaults().greet(ctx, addr, hello{cluster: caller.Cluster, from: caller.Self, to: expected.Self})
 	if err != nil {
 		return err
 	}
@@ -126,7 +131,13 @@ func Greet(ctx context.Context, key *Key, expected Identity, addr string) error 
 
 // Ask makes a ClientRequest to a server at an address. The caller need not be a member.
 func Ask(ctx context.Context, key *Key, server Identity, addr string, request []byte) (reply []byte, err error) {
-	c := NewClient(strangerTo(server), Options{Key: key, Logger: slog.New(slog.DiscardHandler)})
+	return Options{Key: key}.Ask(ctx, server, addr, request)
+}
+
+// Ask is the function Ask with these options.
+func (o Options) Ask(ctx context.Context, server Identity, addr string, request []byte) (reply []byte, err error) {
+	o.Logger = slog.New(slog.DiscardHandler)
+	c := NewClient(strangerTo(server), o)
 	defer c.Close()
 	c.Configure(raft.Configuration{Members: []raft.Member{{ID: server.Self, RaftAddr: addr}}})
 	return c.ClientRequest(ctx, server.Self, request)

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"dbdb/cmd/dbdb/client"
-	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/api"
 	"dbdb/raft"
 
 	"github.com/stretchr/testify/assert"
@@ -88,10 +88,10 @@ func TestBootstrappedNodeReturnsToClusterOfItsPeers(t *testing.T) {
 }
 
 func TestCandidateCreatesClusterOnlyWithoutObstacles(t *testing.T) {
-	empty := func(addr string, f *cluster.Founder) probe {
-		return probe{addr: addr, MembersReply: cluster.MembersReply{Members: []cluster.Member{}, Founder: f}}
+	empty := func(addr string, f *api.Founder) probe {
+		return probe{addr: addr, MembersReply: api.MembersReply{Members: []api.Member{}, Founder: f}}
 	}
-	self := empty("self:1", &cluster.Founder{ID: "node2.a"})
+	self := empty("self:1", &api.Founder{ID: "node2.a"})
 	for name, tc := range map[string]struct {
 		peer             probe
 		listed, unlisted bool // whether a --bootstrap node creates a cluster after peersTimeout
@@ -100,11 +100,11 @@ func TestCandidateCreatesClusterOnlyWithoutObstacles(t *testing.T) {
 		"unreachable":             {probe{err: io.EOF}, false, true},
 		"refuses to respond":      {probe{err: silent("peer:1", "wrong token")}, false, false},
 		"starting":                {probe{}, false, false},
-		"member":                  {probe{MembersReply: cluster.MembersReply{Cluster: "3f2a"}}, false, false},
-		"lower ID":                {empty("", &cluster.Founder{ID: "node1.a"}), false, false},
-		"higher ID":               {empty("", &cluster.Founder{ID: "node3.a", Sees: "node3.a node2.a"}), true, true},
-		"does not poll this node": {empty("", &cluster.Founder{ID: "node3.a", Sees: "node3.a"}), false, false},
-		"has decided":             {empty("", &cluster.Founder{ID: "node3.a", Decided: true}), false, false},
+		"member":                  {probe{MembersReply: api.MembersReply{Cluster: "3f2a"}}, false, false},
+		"lower ID":                {empty("", &api.Founder{ID: "node1.a"}), false, false},
+		"higher ID":               {empty("", &api.Founder{ID: "node3.a", Sees: "node3.a node2.a"}), true, true},
+		"does not poll this node": {empty("", &api.Founder{ID: "node3.a", Sees: "node3.a"}), false, false},
+		"has decided":             {empty("", &api.Founder{ID: "node3.a", Decided: true}), false, false},
 		"alias of this node":      {empty("alias:1", self.Founder), true, true},
 	} {
 		creates := func(peers ...probe) bool {

@@ -3,11 +3,8 @@
 //	dbdb --node-id node1 --raft-port 2221 --http-port 8221 --bootstrap
 //	dbdb --node-id node2 --raft-port 2222 --http-port 8222 --join localhost:8221
 //
-// Reading order: run.go and options.go (the command line), serve.go (a node from start to stop),
-// start.go and join.go (how it becomes a member), backend.go (the node behind the HTTP API). Then
-// the special cases: bootstrap.go, candidate.go, splitbrain.go, duplicate.go,
-// address.go, rejoin.go, ask.go, https.go, monitor.go, memory.go, log.go.
-// recover.go handles quorum loss. The client commands are in package client.
+// This package handles flags, signals and exit codes. The node is in package internal/server, and
+// the client commands are in package client.
 package main
 
 import (

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"dbdb/cmd/dbdb/cli"
-	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/api"
 	"dbdb/tests/ports"
 
 	"github.com/stretchr/testify/assert"
@@ -187,7 +187,7 @@ func (n *testNode) remove(name string) {
 	})
 }
 
-func (n *testNode) status() (s cluster.StatusReply) {
+func (n *testNode) status() (s api.StatusReply) {
 	_, body := n.call("GET", "/v1/status", "")
 	require.NoError(n.t, json.Unmarshal([]byte(body), &s), body)
 	return s

@@ -12,41 +12,20 @@ import (
 
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/client"
+	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/kvstore/cluster"
 	"dbdb/rpc"
 )
 
 // options are the settings of a node, from its command line and environment.
 type options struct {
-	nodeID    string
-	raftPort  int
-	httpPort  int
-	bootstrap bool
-	join      []string // HTTP addresses
-	peers     []string // HTTP addresses
-
-	advanceIndex  bool
-	dataDir       string
-	bind          string
-	advertiseHost string
-	pageHosts     []string
-	joinTimeout   time.Duration
-	stopDelay     time.Duration
-	key           *rpc.Key // nil if there is none
-	tlsCert       string
-	tlsKey        string
-	certificate   *certificate  // nil without HTTPS
-	access        client.Access // to other nodes; clients need one of its tokens, too
-	logFormat     string
-	logLevel      slog.Level
-
-	// shared are the flags of this command line that all nodes need, such as " --token-file tokens". Commands
-	// need those in forClients.
-	shared, forClients string
-
-	help, version bool
-	unknownEnv    []string
-	serviceEnv    []string // see cli.Environment.OfServices
+	server.Config
+	tlsCert, tlsKey string
+	logFormat       string
+	logLevel        slog.Level
+	help, version   bool
+	unknownEnv      []string
+	serviceEnv      []string // see cli.Environment.OfServices
 }
 
 const shortUsage = "usage: dbdb --node-id <id> --raft-port <port> --http-port <port> [--peers <addresses> | --bootstrap | --join <address>]"
@@ -55,25 +34,26 @@ func misuse(format string, args ...any) error { return cli.Misuse(shortUsage, fo
 
 // specs are the flags of a node, in the order of the usage text.
 func (o *options) specs() []cli.Flag {
+	access := (*client.Access)(&o.Client)
 	specs := []cli.Flag{
-		{Name: "node-id", Value: "<id>", Help: "a unique name for this node, such as node1", Set: cli.Parsed(&o.nodeID, nodeName)},
-		{Name: "raft-port", Value: "<port>", Help: "port for peer traffic", Set: cli.Parsed(&o.raftPort, port)},
-		{Name: "http-port", Value: "<port>", Help: "port for clients and the web UI", Set: cli.Parsed(&o.httpPort, port)},
-		{Name: "bootstrap", Help: "start a new cluster; only for its first node, only needed once", Set: cli.Boolean(&o.bootstrap)},
-		{Name: "join", Value: "<address>", Help: "HTTP addresses of one or more members to join through, separated\nby commas; only needed once", Set: cli.Parsed(&o.join, client.Addresses)},
-		{Name: "peers", Value: "<addresses>", Help: "HTTP addresses of all initial nodes, including this one, separated\nby commas: join their cluster, or create it once all report empty", Set: cli.Parsed(&o.peers, client.Addresses)},
-		{Name: "advance-index", Help: "start a new cluster's log index at the current time, so that fencing\ntokens keep rising after a restore from backup", Set: cli.Boolean(&o.advanceIndex)},
-		{Name: "data-dir", Value: "<path>", Help: "directory for the WAL and snapshots (default ./data/<id>)", Set: cli.Text(&o.dataDir)},
-		{Name: "bind", Value: "<host>", Help: "listen address of both ports (default localhost; 0.0.0.0 for\nall interfaces)", Set: cli.Parsed(&o.bind, host)},
-		{Name: "advertise-host", Value: "<host>", Help: "hostname at which peers reach this node", Set: cli.Parsed(&o.advertiseHost, host)},
-		{Name: "page-host", Value: "<hosts>", Help: "public hostnames of the web UI behind a reverse proxy, separated\nby commas; include the port unless it is 80 or 443", Set: cli.Parsed(&o.pageHosts, pageHosts)},
-		{Name: "cluster-key", Value: "<file>", Help: "shared secrets from \"dbdb key\", for mutual TLS between nodes", Set: cli.Parsed(&o.key, rpc.OpenKey)},
-		{Name: "token-file", Value: "<file>", Help: "require clients to send a token from this file (one per line);\nthe node uses the first for its own requests", Set: o.access.ReadTokens},
+		{Name: "node-id", Value: "<id>", Help: "a unique name for this node, such as node1", Set: cli.Parsed(&o.NodeID, nodeName)},
+		{Name: "raft-port", Value: "<port>", Help: "port for peer traffic", Set: cli.Parsed(&o.RaftPort, port)},
+		{Name: "http-port", Value: "<port>", Help: "port for clients and the web UI", Set: cli.Parsed(&o.HTTPPort, port)},
+		{Name: "bootstrap", Help: "start a new cluster; only for its first node, only needed once", Set: cli.Boolean(&o.Bootstrap)},
+		{Name: "join", Value: "<address>", Help: "HTTP addresses of one or more members to join through, separated\nby commas; only needed once", Set: cli.Parsed(&o.Join, client.Addresses)},
+		{Name: "peers", Value: "<addresses>", Help: "HTTP addresses of all initial nodes, including this one, separated\nby commas: join their cluster, or create it once all report empty", Set: cli.Parsed(&o.Peers, client.Addresses)},
+		{Name: "advance-index", Help: "start a new cluster's log index at the current time, so that fencing\ntokens keep rising after a restore from backup", Set: cli.Boolean(&o.AdvanceIndex)},
+		{Name: "data-dir", Value: "<path>", Help: "directory for the WAL and snapshots (default ./data/<id>)", Set: cli.Text(&o.DataDir)},
+		{Name: "bind", Value: "<host>", Help: "listen address of both ports (default localhost; 0.0.0.0 for\nall interfaces)", Set: cli.Parsed(&o.Bind, host)},
+		{Name: "advertise-host", Value: "<host>", Help: "hostname at which peers reach this node", Set: cli.Parsed(&o.AdvertiseHost, host)},
+		{Name: "page-host", Value: "<hosts>", Help: "public hostnames of the web UI behind a reverse proxy, separated\nby commas; include the port unless it is 80 or 443", Set: cli.Parsed(&o.PageHosts, pageHosts)},
+		{Name: "cluster-key", Value: "<file>", Help: "shared secrets from \"dbdb key\", for mutual TLS between nodes", Set: cli.Parsed(&o.ClusterKey, rpc.OpenKey)},
+		{Name: "token-file", Value: "<file>", Help: "require clients to send a token from this file (one per line);\nthe node uses the first for its own requests", Set: access.ReadTokens},
 		{Name: "tls-cert", Value: "<file>", Help: "serve HTTPS with this certificate", Set: cli.Text(&o.tlsCert)},
 		{Name: "tls-key", Value: "<file>", Help: "private key for --tls-cert", Set: cli.Text(&o.tlsKey)},
-		{Name: "tls-ca", Value: "<file>", Help: "use HTTPS for requests to other nodes, and trust this CA certificate", Set: o.access.Trust},
-		{Name: "join-timeout", Value: "<duration>", Help: "how long to retry a join (default 60s)", Set: cli.Parsed(&o.joinTimeout, duration(1, "it must be a positive duration, such as 60s"))},
-		{Name: "stop-delay", Value: "<duration>", Help: "how long to keep serving after SIGTERM while /readyz returns 503,\nso that load balancers drain the node (default 0s)", Set: cli.Parsed(&o.stopDelay, duration(0, "it must be a duration, such as 10s"))},
+		{Name: "tls-ca", Value: "<file>", Help: "use HTTPS for requests to other nodes, and trust this CA certificate", Set: access.Trust},
+		{Name: "join-timeout", Value: "<duration>", Help: "how long to retry a join (default 60s)", Set: cli.Parsed(&o.JoinTimeout, duration(1, "it must be a positive duration, such as 60s"))},
+		{Name: "stop-delay", Value: "<duration>", Help: "how long to keep serving after SIGTERM while /readyz returns 503,\nso that load balancers drain the node (default 0s)", Set: cli.Parsed(&o.StopDelay, duration(0, "it must be a duration, such as 10s"))},
 		{Name: "log-format", Value: "<format>", Help: "text or json (default text)", Set: cli.OneOf(&o.logFormat, "text", "json")},
 		{Name: "log-level", Value: "<level>", Help: "debug, info, warn or error (default info)", Set: cli.Parsed(&o.logLevel, level)},
 		{Name: "version", NoEnv: true, Help: "print the version", Set: cli.Boolean(&o.version)},
@@ -83,8 +63,8 @@ func (o *options) specs() []cli.Flag {
 		if slices.Contains([]string{"cluster-key", "token-file", "tls-cert", "tls-key", "tls-ca"}, spec.Name) {
 			specs[k].Set = func(value string) error {
 				flag := fmt.Sprintf(" --%s %s", spec.Name, value)
-				if o.shared += flag; spec.Name == "token-file" || spec.Name == "tls-ca" {
-					o.forClients += flag
+				if o.NodeFlags += flag; spec.Name == "token-file" || spec.Name == "tls-ca" {
+					o.ClientFlags += flag
 				}
 				return spec.Set(value)
 			}
@@ -95,7 +75,7 @@ func (o *options) specs() []cli.Flag {
 
 // parseOptions reads the command line, then the environment, then the defaults.
 func parseOptions(args []string, env cli.Environment) (options, error) {
-	o := options{bind: "localhost", joinTimeout: time.Minute, logFormat: "text"}
+	o := options{Config: server.Config{TuneGC: true}, logFormat: "text"}
 	specs := o.specs()
 	_, given, err := cli.Parse(specs, args, cli.NoWords)
 	if err == nil {
@@ -107,8 +87,8 @@ func parseOptions(args []string, env cli.Environment) (options, error) {
 	if err != nil {
 		return o, misuse("%v", err)
 	}
-	if o.dataDir == "" {
-		o.dataDir = "./" + filepath.Join("data", o.nodeID)
+	if o.DataDir == "" {
+		o.DataDir = "./" + filepath.Join("data", o.NodeID)
 	}
 	o.unknownEnv = env.Unknown(append(specs, cli.Flag{Name: "http"})) // which the commands have
 	o.serviceEnv = env.OfServices(specs)
@@ -122,7 +102,7 @@ func (o *options) validate() error {
 	for _, required := range []struct {
 		flag string
 		set  bool
-	}{{"--node-id", o.nodeID != ""}, {"--raft-port", o.raftPort != 0}, {"--http-port", o.httpPort != 0}} {
+	}{{"--node-id", o.NodeID != ""}, {"--raft-port", o.RaftPort != 0}, {"--http-port", o.HTTPPort != 0}} {
 		if !required.set {
 			missing = append(missing, required.flag)
 		}
@@ -134,15 +114,15 @@ func (o *options) validate() error {
 			ignored = "; " + o.ignoredEnv()
 		}
 		return cli.Misuse(cli.HelpHint, "missing required flags: %s%s", strings.Join(missing, ", "), ignored)
-	case o.raftPort == o.httpPort:
-		return misuse("--raft-port and --http-port must differ; both are %d", o.raftPort)
-	case o.bootstrap && len(o.join) > 0:
+	case o.RaftPort == o.HTTPPort:
+		return misuse("--raft-port and --http-port must differ; both are %d", o.RaftPort)
+	case o.Bootstrap && len(o.Join) > 0:
 		return misuse("--bootstrap and --join cannot be used together (bootstrap starts a new cluster, join enters an existing one)")
 	case o.tlsCert == "" && o.tlsKey == "":
 		return nil
 	}
-	o.certificate = &certificate{certFile: o.tlsCert, keyFile: o.tlsKey}
-	if err := o.certificate.read(); err != nil {
+	o.Certificate = &server.Certificate{CertFile: o.tlsCert, KeyFile: o.tlsKey}
+	if err := o.Certificate.Read(); err != nil {
 		return misuse("--tls-cert and --tls-key: %v", err)
 	}
 	return nil

@@ -10,6 +10,8 @@ import (
 
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/client"
+	"dbdb/cmd/dbdb/internal/server"
+	"dbdb/cmd/dbdb/internal/transport"
 	"dbdb/raft"
 	"dbdb/raft/wal"
 	"dbdb/rpc"
@@ -50,7 +52,18 @@ func dispatch(ctx context.Context, args []string, env cli.Environment, s cli.Str
 	signal.Ignore(syscall.SIGPIPE) // a node outlives the reader of its log
 	log, flush := newLogger(s.Err, o)
 	defer flush()
-	return serve(ctx, o, log)
+	for _, name := range o.unknownEnv {
+		log.Warn("unknown environment variable", "node", o.NodeID, "name", name)
+	}
+	if len(o.serviceEnv) > 0 {
+		log.Warn(o.ignoredEnv(), "node", o.NodeID)
+	}
+	o.Logger = log
+	err = server.Run(ctx, o.Config)
+	if errors.Is(err, server.ErrConfig) {
+		return misuse("%v", err)
+	}
+	return err
 }
 
 // keyCommand is dbdb key.
@@ -58,6 +71,24 @@ func keyCommand() client.Command {
 	return client.Command{Name: "key", Help: "generate a secret for --cluster-key or --token-file", Local: func(stdout io.Writer) error {
 		_, err := fmt.Fprintln(stdout, rpc.NewSecret())
 		return err
+	}}
+}
+
+// recoverCommand is dbdb recover. Without --yes it only prints what it would do.
+func recoverCommand() client.Command {
+	var path, name string
+	var yes bool
+	var to client.Access
+	const usage = " --data-dir <path> [--node-id <id>] [--yes]"
+	return client.Command{Name: "recover", Help: "recover from quorum loss: make a stopped node a one-node cluster", End: usage, Own: []cli.Flag{
+		{Name: "data-dir", Value: "<path>", Help: "data directory of a stopped node", Set: cli.Text(&path)},
+		{Name: "node-id", Value: "<id>", Help: "expected node ID (default: the one in the data directory)", Set: cli.Parsed(&name, nodeName)},
+		{Name: "yes", NoEnv: true, Help: "apply the recovery; without this flag, only print the plan", Set: cli.Boolean(&yes)},
+	}, Late: to.Flags(), Local: func(stdout io.Writer) error {
+		if path == "" {
+			return cli.Misuse("usage: dbdb recover"+usage, "--data-dir is missing")
+		}
+		return server.Recover(server.RecoverConfig{DataDir: path, NodeID: name, Confirmed: yes, Client: transport.Client(to), Out: stdout})
 	}}
 }
 
@@ -69,9 +100,13 @@ func exitCode(err error) int {
 	_, format := errors.AsType[*wal.FormatError](err)
 	_, access := errors.AsType[*wal.AccessError](err)
 	switch {
+	case errors.Is(err, server.ErrNotConfirmed):
+		return exitUsage
+	case errors.Is(err, server.ErrListen):
+		return exitListen
 	case damaged:
 		return exitCorrupt
-	case locked || mismatch || format || access || errors.Is(err, raft.ErrNewerVersion):
+	case locked || mismatch || format || access || errors.Is(err, server.ErrData) || errors.Is(err, raft.ErrNewerVersion):
 		return exitData
 	}
 	return exitFailure

@@ -124,9 +124,13 @@ var mayImport = map[string][]string{
 	"httpapi/webpage":         {},
 	"httpapi":                 {"httpapi/fastpath", "httpapi/webpage", "kvstore", "kvstore/api", "kvstore/cluster", "kvstore/cluster/history", "raft"},
 	"cmd/dbdb/cli":            {},
-	"cmd/dbdb/client":         {"cmd/dbdb/cli", "cmd/dbdb/internal/supervisor", "kvstore", "kvstore/cluster", "kvstore/cluster/history", "raft"},
-	"cmd/dbdb":                {"cmd/dbdb/cli", "cmd/dbdb/client", "httpapi", "kvstore", "kvstore/cluster", "kvstore/cluster/history", "raft", "raft/node", "raft/wal", "rpc"},
+	"cmd/dbdb/client":         {"cmd/dbdb/cli", "cmd/dbdb/internal/supervisor", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "kvstore", "kvstore/api", "kvstore/cluster", "kvstore/cluster/history", "raft"},
+	"cmd/dbdb/dbdbtest":       {"cmd/dbdb/internal/server", "cmd/dbdb/internal/transport", "kvstore/api", "kvstore/cluster"},
+	"cmd/dbdb":                {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/internal/server", "cmd/dbdb/internal/transport", "kvstore/cluster", "raft", "raft/wal", "rpc"},
 
+	"cmd/dbdb/internal/server":     {"cmd/dbdb/cli", "cmd/dbdb/internal/transport", "httpapi", "kvstore", "kvstore/api", "kvstore/cluster", "kvstore/cluster/history", "raft", "raft/node", "raft/wal", "rpc"},
+	"cmd/dbdb/internal/tokens":     {"cmd/dbdb/cli"},
+	"cmd/dbdb/internal/transport":  {"cmd/dbdb/internal/tokens", "kvstore/api"},
 	"cmd/dbdb/internal/supervisor": {"cmd/dbdb/cli"},
 
 	"kvstore/api":                      {"raft"},

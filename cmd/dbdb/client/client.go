@@ -2,27 +2,24 @@ package client
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptrace"
 	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"text/tabwriter"
 	"time"
 
 	"dbdb/cmd/dbdb/cli"
+	"dbdb/cmd/dbdb/internal/transport"
 	"dbdb/kvstore"
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/kvstore/cluster/history"
 )
@@ -37,8 +34,6 @@ const (
 const (
 	// clientTimeout is longer than a node takes to find a leader and to give up on it.
 	clientTimeout = 15 * time.Second
-	// maxAnswer has room for the largest value with each byte escaped.
-	maxAnswer = 8 << 20
 )
 
 // client is a command that talks to a node.
@@ -46,7 +41,7 @@ type client struct {
 	program Program
 	nodes   []string // the addresses to try
 	target  string   // the one of them that is asked
-	access  Access
+	access  transport.Client
 	words   []string
 	cli.Streams
 
@@ -108,7 +103,7 @@ func (c *client) specs(names []string) (specs []cli.Flag) {
 	}
 	for _, name := range names {
 		if specs = append(specs, all[name]); name == "http" {
-			specs = append(specs, c.access.Flags()...)
+			specs = append(specs, (*Access)(&c.access).Flags()...)
 		}
 	}
 	return specs
@@ -124,7 +119,7 @@ func (c *client) aim(env cli.Environment) {
 }
 
 // ask makes a request that changes nothing. Any error means that it failed.
-func (c *client) ask(ctx context.Context, path string) (Answer, error) {
+func (c *client) ask(ctx context.Context, path string) (transport.Response, error) {
 	a, err := c.send(ctx, http.MethodGet, path, nil)
 	if err != nil {
 		return a, c.noAnswer(err)
@@ -134,26 +129,26 @@ func (c *client) ask(ctx context.Context, path string) (Answer, error) {
 
 // change makes a request that changes something. Its error tells a change that was
 // certainly not made from one that may have been.
-func (c *client) change(ctx context.Context, method, path string, body []byte) (Answer, error) {
+func (c *client) change(ctx context.Context, method, path string, body []byte) (transport.Response, error) {
 	a, err := c.send(ctx, method, path, body)
-	_, notSent := errors.AsType[*notSentError](err)
+	_, notSent := errors.AsType[*transport.NotSentError](err)
 	p, ours := a.Problem()
 	switch {
 	case notSent:
 		return a, c.noAnswer(err)
 	case err != nil:
 		return a, cli.Exit(exitUnknown, "%s did not respond: the request may or may not have taken effect", c.target)
-	case a.Status >= 500 && (!ours || p.Code == "internal"): // from a proxy, or the node has a fault
+	case a.Status >= 500 && (!ours || p.Code == api.Internal.Code): // from a proxy, or the node has a fault
 		return a, cli.Exit(exitUnknown, "%s returned status %d: the request may or may not have taken effect", c.target, a.Status)
 	}
 	return a, c.judge(a)
 }
 
-func (c *client) send(ctx context.Context, method, path string, body []byte) (a Answer, err error) {
+func (c *client) send(ctx context.Context, method, path string, body []byte) (a transport.Response, err error) {
 	ctx, cancel := context.WithTimeout(ctx, clientTimeout)
 	defer cancel()
 	err = c.tryNodes(func() (err error) {
-		a, err = exchange(ctx, method, c.target, path, body, "")
+		a, err = c.access.Do(ctx, method, c.target, path, body, "")
 		return err
 	})
 	return a, err
@@ -163,7 +158,7 @@ func (c *client) send(ctx context.Context, method, path string, body []byte) (a 
 func (c *client) tryNodes(send func() error) error {
 	for tries := 1; ; tries++ {
 		err := send()
-		if _, notSent := errors.AsType[*notSentError](err); !notSent || tries >= len(c.nodes) {
+		if _, notSent := errors.AsType[*transport.NotSentError](err); !notSent || tries >= len(c.nodes) {
 			return err
 		}
 		c.nextNode()
@@ -176,7 +171,7 @@ func (c *client) nextNode() {
 
 func (c *client) noAnswer(err error) error {
 	from, hint := c.target, ""
-	switch _, notSent := errors.AsType[*notSentError](err); {
+	switch _, notSent := errors.AsType[*transport.NotSentError](err); {
 	case notSent && len(c.nodes) > 1:
 		from = strings.Join(c.nodes, ", ")
 	case notSent:
@@ -193,7 +188,7 @@ func (c *client) stream(ctx context.Context, path string, use func(line []byte) 
 	defer silence.Stop()
 	var resp *http.Response
 	err := c.tryNodes(func() (err error) {
-		resp, err = open(ctx, http.MethodGet, c.target, path, nil, "")
+		resp, err = c.access.Open(ctx, http.MethodGet, c.target, path, nil, "")
 		return err
 	})
 	if err != nil {
@@ -202,8 +197,8 @@ func (c *client) stream(ctx context.Context, path string, use func(line []byte) 
 	defer resp.Body.Close()
 	body := awaited{resp.Body, silence}
 	if resp.StatusCode != http.StatusOK {
-		b, err := io.ReadAll(io.LimitReader(body, maxAnswer))
-		return cmp.Or(err, c.judge(Answer{resp.StatusCode, resp.Header, b}))
+		b, err := io.ReadAll(io.LimitReader(body, transport.MaxBody))
+		return cmp.Or(err, c.judge(transport.Response{Status: resp.StatusCode, Header: resp.Header, Body: b}))
 	}
 	in := bufio.NewReaderSize(body, 64<<10)
 	for {
@@ -236,19 +231,19 @@ func (a awaited) Read(p []byte) (int, error) {
 }
 
 // judge turns an answer into an error, unless its status is 2xx.
-func (c *client) judge(a Answer) error {
+func (c *client) judge(a transport.Response) error {
 	if a.Status >= 200 && a.Status < 300 {
 		return nil
 	}
 	p, ok := a.Problem()
 	switch {
-	case string(a.Body) == SpeaksHTTPS:
+	case string(a.Body) == transport.HTTPSRequired:
 		return fmt.Errorf("%s uses HTTPS, which needs --tls-ca", c.target)
 	case !ok:
 		return fmt.Errorf("%s returned status %d, and does not look like a dbdb node", c.target, a.Status)
-	case p.Code == "outcome_unknown":
+	case p.Code == api.OutcomeUnknown.Code:
 		return cli.Exit(exitUnknown, "%s", p.Detail)
-	case p.Code == "condition_failed":
+	case p.Code == api.ConditionFailed.Code:
 		return cli.Exit(exitCondition, "%s", p.Detail)
 	}
 	return &p
@@ -263,7 +258,7 @@ func (c *client) unknownOutcome() error {
 }
 
 // print writes the answer itself for -o json, and else the text, in columns.
-func (c *client) print(a Answer, text func(w io.Writer)) error {
+func (c *client) print(a transport.Response, text func(w io.Writer)) error {
 	if c.output == "json" {
 		_, err := c.Out.Write(a.Body)
 		return err
@@ -271,103 +266,6 @@ func (c *client) print(a Answer, text func(w io.Writer)) error {
 	w := tabwriter.NewWriter(c.Out, 0, 0, 2, ' ', 0)
 	text(w)
 	return w.Flush()
-}
-
-// dialTimeout is how long a machine may take to accept a connection, and again to agree on TLS.
-const dialTimeout = 3 * time.Second
-
-// peerClient talks to nodes.
-var peerClient = newPeerClient(nil)
-
-// newPeerClient ignores the environment's proxy, which is for the internet.
-func newPeerClient(config *tls.Config) *http.Client {
-	dialer := &net.Dialer{Timeout: dialTimeout}
-	return &http.Client{
-		Transport:     &http.Transport{DialContext: dialer.DialContext, TLSClientConfig: config, TLSHandshakeTimeout: dialTimeout},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
-}
-
-// Answer is an HTTP response.
-type Answer struct {
-	Status int
-	header http.Header
-	Body   []byte
-}
-
-// Refuses reports whether the same request would fail again, at any node.
-func (a Answer) Refuses() bool { return a.Status/100 == 4 && a.Status != http.StatusTooManyRequests }
-
-// Problem returns the error that the node answered, if it did.
-func (a Answer) Problem() (p cluster.Problem, ok bool) {
-	err := json.Unmarshal(a.Body, &p)
-	if p.Code == "unauthorized" { // the node's words are for users of HTTP
-		p.Detail = "authentication failed: pass --token-file with one of the node's tokens"
-	}
-	return p, err == nil && p.Code != ""
-}
-
-// notSentError is the error of a request that was not sent, so nothing was done.
-type notSentError struct {
-	err      error
-	accepted bool // the connection, but with HTTPS that is not enough
-}
-
-func (e *notSentError) Error() string { return e.err.Error() }
-func (e *notSentError) Unwrap() error { return e.err }
-
-// Ask asks the node at an address.
-func Ask(ctx context.Context, addr, path string) (Answer, error) {
-	return exchange(ctx, http.MethodGet, addr, path, nil, "")
-}
-
-// IsSilent reports whether Ask failed because a node that accepts connections did not answer in time. It may
-// be busy or stuck, and is not down.
-func IsSilent(err error) bool {
-	e, notSent := errors.AsType[*notSentError](err)
-	return errors.Is(err, context.DeadlineExceeded) && (!notSent || e.accepted)
-}
-
-// exchange makes one HTTP request. The key must have an index, unless that is "".
-func exchange(ctx context.Context, method, addr, path string, body []byte, index string) (Answer, error) {
-	resp, err := open(ctx, method, addr, path, body, index)
-	if err != nil {
-		return Answer{}, err
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
-	if err == nil && len(b) > maxAnswer {
-		err = fmt.Errorf("response exceeds %d bytes", maxAnswer)
-	}
-	return Answer{resp.StatusCode, resp.Header, b}, err
-}
-
-// open makes one HTTP request, whose answer has not been read yet.
-func open(ctx context.Context, method, addr, path string, body []byte, index string) (*http.Response, error) {
-	var accepted, connected atomic.Bool
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		ConnectDone: func(_, _ string, err error) { accepted.CompareAndSwap(false, err == nil) },
-		GotConn:     func(httptrace.GotConnInfo) { connected.Store(true) },
-	})
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+addr+path, bytes.NewReader(body))
-	if err != nil {
-		return nil, &notSentError{err: err}
-	}
-	if len(body) > 0 {
-		req.Header.Set("Content-Type", "application/json")
-	}
-	if index != "" {
-		req.Header.Set("If-Match", strconv.Quote(index))
-	}
-	access, _ := ctx.Value(accessKey{}).(Access)
-	resp, err := access.ask(req)
-	switch {
-	case err != nil && !connected.Load():
-		err = &notSentError{err, accepted.Load()}
-	case errors.Is(err, io.EOF):
-		err = errors.New("connection closed; is that the HTTP port of a running node?")
-	}
-	return resp, err
 }
 
 // Addresses reads host:port or http://host:port/, or several with commas.

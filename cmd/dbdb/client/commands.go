@@ -117,7 +117,7 @@ func (c Command) start(ctx context.Context, args []string, env cli.Environment, 
 	}
 	asks.aim(env)
 	asks.words = words
-	return c.run(asks.access.In(ctx), asks)
+	return c.run(ctx, asks)
 }
 
 // synopsis is how the command is written, without its rare flags.

@@ -11,7 +11,7 @@ import (
 	"unicode"
 
 	"dbdb/cmd/dbdb/cli"
-	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/api"
 )
 
 // completionScripts ask dbdb what may come next: dbdb completion bash -- get us
@@ -127,7 +127,7 @@ func (c *client) suggestWords(ctx context.Context, kind, last string) (list []su
 		return c.suggest(ctx, nil, last)
 	case "<name>", "[<name>]":
 		a, err := c.ask(ctx, "/v1/members")
-		var reply cluster.MembersReply
+		var reply api.MembersReply
 		if err == nil && json.Unmarshal(a.Body, &reply) == nil {
 			for _, m := range reply.Members {
 				list = append(list, suggestion{m.Name, m.HTTPAddr})

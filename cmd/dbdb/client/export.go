@@ -18,6 +18,7 @@ import (
 	"strconv"
 
 	"dbdb/cmd/dbdb/cli"
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 )
 
@@ -45,7 +46,7 @@ func exportKeys(ctx context.Context, c *client) error {
 // checkLogApplied rejects a node that restarted without a quorum: it has only its last snapshot in memory.
 func (c *client) checkLogApplied(ctx context.Context) error {
 	a, err := c.ask(ctx, "/v1/status")
-	var st cluster.StatusReply
+	var st api.StatusReply
 	if err == nil && json.Unmarshal(a.Body, &st) == nil && st.Leader == "" && st.AppliedIndex == st.SnapshotIndex && st.LastIndex > st.AppliedIndex {
 		return fmt.Errorf("nothing was exported: %s cannot apply its log without a quorum. Start the other nodes, or stop it and run dbdb recover; "+
 			"--force exports its last snapshot, if it has one", st.Name)
@@ -88,7 +89,7 @@ func (c *client) exportTo(ctx context.Context, w io.Writer) error {
 		_, err := out.Write(line)
 		return err
 	})
-	if p, ok := errors.AsType[*cluster.Problem](err); ok && p.Status == http.StatusServiceUnavailable && !c.stale {
+	if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusServiceUnavailable && !c.stale {
 		return fmt.Errorf("nothing was exported: %w\nWithout a quorum, --stale exports this node's copy, which may lack recent writes", err)
 	}
 	if err == nil && !complete {

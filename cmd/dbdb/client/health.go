@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"dbdb/cmd/dbdb/internal/transport"
 )
 
 const healthTimeout = 3 * time.Second
@@ -18,7 +20,7 @@ func health(ctx context.Context, c *client) error {
 	if err == nil && alive.Status != http.StatusOK {
 		return fmt.Errorf("%s is not healthy", c.target)
 	}
-	var ready Answer
+	var ready transport.Response
 	if err == nil {
 		ready, err = c.send(ctx, http.MethodGet, "/readyz?verbose", nil)
 	}

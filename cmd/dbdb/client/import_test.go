@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"dbdb/cmd/dbdb/internal/transport"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -92,7 +94,7 @@ func TestImportFailsIfItsInputBreaksOff(t *testing.T) {
 	line := `{"key":"x","value":"1"}` + "\n"
 	for want, in := range map[string]io.Reader{
 		"input/output error":                              io.MultiReader(strings.NewReader(line), iotest.ErrReader(errors.New("input/output error"))),
-		"line 2 is not valid JSON: invalid character 'x'": strings.NewReader(line + strings.Repeat("x", maxAnswer+1)),
+		"line 2 is not valid JSON: invalid character 'x'": strings.NewReader(line + strings.Repeat("x", transport.MaxBody+1)),
 	} {
 		var stderr strings.Builder
 		assert.Equal(t, 1, run(t.Context(), []string{"import"}, []string{"DBDB_HTTP=" + addr}, in, io.Discard, &stderr))

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"dbdb/cmd/dbdb/cli"
+	"dbdb/cmd/dbdb/internal/transport"
 	"dbdb/kvstore"
 	"dbdb/kvstore/cluster"
 )
@@ -165,14 +166,14 @@ func (c *client) write(ctx context.Context, o operation) error {
 	if err != nil {
 		return err
 	}
-	a.Body = fmt.Appendf(nil, "{\"index\":%s,\"term\":%s}\n", a.header.Get("Dbdb-Index"), a.header.Get("Dbdb-Term"))
+	a.Body = fmt.Appendf(nil, "{\"index\":%s,\"term\":%s}\n", a.Header.Get("Dbdb-Index"), a.Header.Get("Dbdb-Term"))
 	return c.print(a, func(io.Writer) {})
 }
 
 // apply sends an operation, or a list of them.
-func (c *client) apply(ctx context.Context, body []byte) (Answer, error) {
+func (c *client) apply(ctx context.Context, body []byte) (transport.Response, error) {
 	a, err := c.change(ctx, http.MethodPost, "/apply", body)
-	if err == nil && a.header.Get("Dbdb-Index") == "" {
+	if err == nil && a.Header.Get("Dbdb-Index") == "" {
 		err = c.unknownOutcome()
 	}
 	return a, err

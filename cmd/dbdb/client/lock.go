@@ -20,6 +20,8 @@ import (
 
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/internal/supervisor"
+	"dbdb/cmd/dbdb/internal/transport"
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 )
 
@@ -112,7 +114,7 @@ func (h *holder) acquire(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return cli.Exit(128+int(syscall.SIGINT), "interrupted")
 		case err == nil:
-			h.index = a.header.Get("Dbdb-Index")
+			h.index = a.Header.Get("Dbdb-Index")
 			h.since.Store(int64(sent))
 		case a.Status == http.StatusPreconditionFailed:
 			h.learnNodes(ctx)
@@ -146,19 +148,19 @@ func (h *holder) newPatience() patience {
 }
 
 // isOver reports whether a failure is final: the nodes refuse, or the addresses are wrong, or time is over.
-func (p *patience) isOver(a Answer, err error) bool {
+func (p *patience) isOver(a transport.Response, err error) bool {
 	_, asked := errors.AsType[*cli.Error](err) // see change
 	p.heard = p.heard || asked || a.Status > 0
 	return a.Refuses() || !p.heard || time.Now().After(p.end)
 }
 
 // take sets the key if it does not exist.
-func (h *holder) take(ctx context.Context, value string) (Answer, error) {
+func (h *holder) take(ctx context.Context, value string) (transport.Response, error) {
 	o := operation{Op: "set", Key: h.key, If: "0", TTL: int(h.ttl / time.Second)}
 	o.Value, o.Base64 = textOrBytes([]byte(value))
 	body, err := json.Marshal(o)
 	if err != nil {
-		return Answer{}, err
+		return transport.Response{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, takeTimeout)
 	defer cancel()
@@ -233,10 +235,10 @@ func (h *holder) renew(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, h.ttl/10)
 	defer cancel()
 	sent := supervisor.Now()
-	a, err := exchange(ctx, http.MethodPost, h.target, keyPath(h.key)+"?renew=true", nil, h.index)
+	a, err := h.access.Do(ctx, http.MethodPost, h.target, keyPath(h.key)+"?renew=true", nil, h.index)
 	p, _ := a.Problem()
 	switch {
-	case p.Code == "unknown_key", p.Code == "condition_failed": // a proxy may answer 404 too
+	case p.Code == api.UnknownKey.Code, p.Code == api.ConditionFailed.Code: // a proxy may answer 404 too
 		return errLost
 	case err == nil && a.Status < 300:
 		h.since.Store(int64(sent))

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 )
 
@@ -38,10 +39,10 @@ func (h *holder) awaitNode(ctx context.Context, addr, id string) {
 }
 
 // membersAt returns an empty reply if no node answers in the time that a renewal has.
-func (h *holder) membersAt(ctx context.Context, addr string) (reply cluster.MembersReply) {
+func (h *holder) membersAt(ctx context.Context, addr string) (reply api.MembersReply) {
 	ctx, cancel := context.WithTimeout(ctx, h.ttl/10)
 	defer cancel()
-	a, _ := exchange(ctx, http.MethodGet, addr, "/v1/members", nil, "")
+	a, _ := h.access.Do(ctx, http.MethodGet, addr, "/v1/members", nil, "")
 	_ = json.Unmarshal(a.Body, &reply)
 	return reply
 }

@@ -8,7 +8,8 @@ import (
 	"net/http"
 	"net/url"
 
-	"dbdb/kvstore/cluster"
+	"dbdb/cmd/dbdb/internal/transport"
+	"dbdb/kvstore/api"
 )
 
 // members lists the members.
@@ -30,8 +31,8 @@ func removeMember(ctx context.Context, c *client) error {
 }
 
 // printMembers prints the members in an answer, or returns an error if it has none.
-func (c *client) printMembers(a Answer, none error) error {
-	var reply cluster.MembersReply
+func (c *client) printMembers(a transport.Response, none error) error {
+	var reply api.MembersReply
 	if err := json.Unmarshal(a.Body, &reply); err != nil || reply.Members == nil {
 		return none
 	}
@@ -57,7 +58,7 @@ func transfer(ctx context.Context, c *client) error {
 	if err != nil {
 		return err
 	}
-	var reply cluster.TransferReply
+	var reply api.TransferReply
 	if err := json.Unmarshal(a.Body, &reply); err != nil || reply.Leader == "" {
 		return c.unknownOutcome()
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 )
 
@@ -44,19 +45,19 @@ func status(ctx context.Context, c *client) error {
 	return nil
 }
 
-func printCluster(ctx context.Context, c *client) (cluster.Summary, error) {
+func printCluster(ctx context.Context, c *client) (api.Summary, error) {
 	a, err := c.ask(ctx, "/v1/cluster")
 	if err != nil {
-		return cluster.Summary{}, err
+		return api.Summary{}, err
 	}
-	var reply cluster.ClusterReply
+	var reply api.ClusterReply
 	if err := json.Unmarshal(a.Body, &reply); err != nil || reply.Summary.Text == "" {
 		return reply.Summary, c.notDbdb()
 	}
 	return reply.Summary, c.print(a, func(w io.Writer) { describeCluster(w, reply) })
 }
 
-func describeCluster(w io.Writer, c cluster.ClusterReply) {
+func describeCluster(w io.Writer, c api.ClusterReply) {
 	fmt.Fprintln(w, c.Summary.Text)
 	if c.Leader != "" {
 		fmt.Fprintf(w, "Leader: %s%s, term %d.\n", c.Leader, since(c), c.Term)
@@ -90,7 +91,7 @@ func describeCluster(w io.Writer, c cluster.ClusterReply) {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", n.Name, n.HTTPAddr, state, log, disk, strip(n.Lane, c.From, c.To))
 	}
 	fmt.Fprintln(w, reasons+"\nREQUESTS\tREQ/S\tP99")
-	var last cluster.Requests
+	var last api.Requests
 	if n := len(c.Requests); n > 0 && c.Requests[n-1].At == c.To {
 		last = c.Requests[n-1]
 	}
@@ -103,7 +104,7 @@ func describeCluster(w io.Writer, c cluster.ClusterReply) {
 }
 
 // releases tells what the nodes run: "v1.3.0 on node1, node2; v1.2.0 on node3".
-func releases(nodes []cluster.NodeReport) string {
+func releases(nodes []api.NodeReport) string {
 	names := map[string][]string{}
 	for _, n := range nodes {
 		if n.Answers {
@@ -122,7 +123,7 @@ func releases(nodes []cluster.NodeReport) string {
 const shownEvents = 12
 
 // since is when the leader took over, if that is not too long ago.
-func since(c cluster.ClusterReply) string {
+func since(c api.ClusterReply) string {
 	for _, n := range c.Nodes {
 		for _, span := range n.Lane {
 			if n.Name == c.Leader && span.State == "leader" && span.Term == uint64(c.Term) && span.From > c.From {
@@ -141,7 +142,7 @@ func within(micros uint32) string {
 }
 
 // strip draws the lane of a node with a character for each 20 s. It is thick while the node leads.
-func strip(lane []cluster.Span, from, to int64) string {
+func strip(lane []api.Span, from, to int64) string {
 	const width = 30
 	marks := map[string]rune{"leader": '━', "follower": '─', "down": '×'}
 	strip := []rune(strings.Repeat(" ", width))

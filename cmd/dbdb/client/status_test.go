@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dbdb/cmd/dbdb/cli"
-	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster/history"
 
 	"github.com/stretchr/testify/assert"
@@ -24,7 +24,7 @@ func TestStatusOfARunningNodeBeginsWithTheSummary(t *testing.T) {
 	assert.True(t, strings.HasPrefix(stdout, "The cluster serves. It has only one node, which must not fail.\nLeader: node1, term 2.\n"), stdout)
 	assert.Contains(t, stdout, "  node1 leads term 2\n")
 	_, stdout, _ = runOnce(t, nil, "status", "-o", "json", "--http", addr)
-	var reply cluster.ClusterReply
+	var reply api.ClusterReply
 	require.NoError(t, json.Unmarshal([]byte(stdout), &reply))
 	assert.Equal(t, "node1", reply.Leader)
 }
@@ -32,23 +32,23 @@ func TestStatusOfARunningNodeBeginsWithTheSummary(t *testing.T) {
 func TestStatusShowsWhatHappened(t *testing.T) {
 	at := time.Date(2026, 1, 2, 14, 2, 11, 0, time.Local)
 	from := at.Unix() - 300
-	node := func(name, state string, lane ...cluster.Span) (n cluster.NodeReport) {
+	node := func(name, state string, lane ...api.Span) (n api.NodeReport) {
 		n.Name, n.HTTPAddr, n.Answers, n.Status.State, n.Status.LastIndex, n.Lane = name, name+":8221", state != "", state, 812, lane
 		return n
 	}
-	reply := cluster.ClusterReply{
-		Summary: cluster.Summary{Text: "The cluster serves. No other node may fail until node1 is back."},
+	reply := api.ClusterReply{
+		Summary: api.Summary{Text: "The cluster serves. No other node may fail until node1 is back."},
 		Leader:  "node2", Term: 7, From: from, To: from + 599,
-		Nodes: []cluster.NodeReport{
-			node("node1", "", cluster.Span{From: from, To: from + 299, State: "leader", Term: 6}, cluster.Span{From: from + 300, To: from + 599, State: "down"}),
-			node("node2", "leader", cluster.Span{From: from + 100, To: from + 299, State: "follower", Term: 6}, cluster.Span{From: from + 300, To: from + 599, State: "leader", Term: 7}),
+		Nodes: []api.NodeReport{
+			node("node1", "", api.Span{From: from, To: from + 299, State: "leader", Term: 6}, api.Span{From: from + 300, To: from + 599, State: "down"}),
+			node("node2", "leader", api.Span{From: from + 100, To: from + 299, State: "follower", Term: 6}, api.Span{From: from + 300, To: from + 599, State: "leader", Term: 7}),
 		},
-		Requests: []cluster.Requests{{At: from + 598, Reads: 1}, {At: from + 599, Writes: 4812, WriteTime: 6000}},
-		Events:   []cluster.NodeEvent{{Node: "node2", Event: history.Event{At: at.UnixMicro(), Text: "node2 leads term 7, 0.29 s after last contact with node1"}}},
+		Requests: []api.Requests{{At: from + 598, Reads: 1}, {At: from + 599, Writes: 4812, WriteTime: 6000}},
+		Events:   []api.NodeEvent{{Node: "node2", Event: history.Event{At: at.UnixMicro(), Text: "node2 leads term 7, 0.29 s after last contact with node1"}}},
 	}
 	reply.Nodes[0].Seen = at.Unix() - 1
 	reply.ClusterVersion, reply.Nodes[1].Status.Release = 7, "v1.3.0"
-	old := node("node3", "", cluster.Span{From: from, To: from + 599, State: "down"})
+	old := node("node3", "", api.Span{From: from, To: from + 599, State: "down"})
 	old.Refused = "node3 runs version 6, and this cluster needs version 7"
 	reply.Nodes = append(reply.Nodes, old)
 	var out strings.Builder

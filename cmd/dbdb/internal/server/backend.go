@@ -1,12 +1,12 @@
-package main
+package server
 
 import (
 	"context"
 	"fmt"
-	"net"
 	"slices"
 	"sync/atomic"
 
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/kvstore/cluster/history"
 	"dbdb/raft"
@@ -14,19 +14,20 @@ import (
 	"dbdb/rpc"
 )
 
-// backend is the process behind the HTTP API.
+// backend implements cluster.Backend.
 type backend struct {
+	rpc        rpc.Options // for connections outside the Raft transport
 	name       string
 	waits      atomic.Pointer[string]     // see waitFor
 	newcomer   atomic.Pointer[newcomer]   // nil unless the data directory is known to be empty
-	member     atomic.Pointer[membership] // nil until this process belongs to a cluster
+	member     atomic.Pointer[membership] // nil until the node belongs to a cluster
 	halted     atomic.Bool                // see halt
 	splitBrain atomic.Pointer[string]     // see monitorPeers
 }
 
 // newcomer is what a node without data tells its peers.
 type newcomer struct {
-	founder *cluster.Founder // nil unless it may create a cluster
+	founder *api.Founder // nil unless it may create a cluster
 	joining bool
 }
 
@@ -35,17 +36,16 @@ type membership struct {
 	cluster string
 	node    *node.Node
 	peers   *rpc.Client
-	key     *rpc.Key
 }
 
-func newBackend(name string) *backend {
-	b := &backend{name: name}
+func newBackend(cfg Config) *backend {
+	b := &backend{name: cfg.NodeID, rpc: rpc.Options{Key: cfg.ClusterKey, Dial: cfg.Dial}}
 	b.splitBrain.Store(new(""))
-	b.waitFor(name + " is starting")
+	b.waitFor(b.name + " is starting")
 	return b
 }
 
-// waitFor sets what clients read until this process belongs to a cluster.
+// waitFor sets the reason that clients see while the node has no cluster.
 func (b *backend) waitFor(what string) { b.waits.Store(&what) }
 
 // setJoining updates what an empty node tells its peers. It does nothing on a node with data.
@@ -55,7 +55,7 @@ func (b *backend) setJoining(joining bool) {
 	}
 }
 
-// halt stops serving clients for good. Requests in progress still find the node.
+// halt permanently rejects new requests.
 func (b *backend) halt(why string) {
 	b.waitFor(why)
 	b.halted.Store(true)
@@ -78,7 +78,7 @@ func (b *backend) Info() cluster.Info {
 	return cluster.Info{Name: b.name, Cluster: m.cluster, SplitBrain: *b.splitBrain.Load(), Status: status}
 }
 
-// clusterVersion is that of the cluster, or 0 while this process belongs to none.
+// clusterVersion is 0 while the node has no cluster.
 func (b *backend) clusterVersion() uint64 {
 	if m := b.member.Load(); m != nil {
 		return m.node.Status().Version
@@ -105,7 +105,7 @@ func (b *backend) Ask(ctx context.Context, to raft.NodeID, message []byte) ([]by
 }
 
 func (b *backend) Connect(ctx context.Context, addr string) error {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	conn, err := b.rpc.Dial(ctx, addr)
 	if err == nil {
 		conn.Close()
 	}
@@ -113,6 +113,5 @@ func (b *backend) Connect(ctx context.Context, addr string) error {
 }
 
 func (b *backend) Greet(ctx context.Context, id raft.NodeID, addr string) error {
-	m := b.member.Load()
-	return rpc.Greet(ctx, m.key, rpc.Identity{Cluster: m.cluster, Self: id}, addr)
+	return b.rpc.Greet(ctx, rpc.Identity{Cluster: b.member.Load().cluster, Self: id}, addr)
 }

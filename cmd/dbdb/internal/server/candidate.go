@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"net"
@@ -7,24 +7,24 @@ import (
 	"strconv"
 	"strings"
 
-	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/api"
 )
 
 // candidate decides, from the responses of --peers, whether an empty node may create a cluster.
 type candidate struct {
-	cluster.Founder
-	o         options
+	api.Founder
+	cfg       Config
 	unanimous bool // every listed peer must report empty, however long that takes
 	unlisted  bool // every listed address belongs to another node, and there is no --bootstrap
 }
 
-func newCandidate(o options, id string) *candidate {
-	unanimous := !o.bootstrap || slices.ContainsFunc(o.peers, o.resemblesOwnAddress)
-	return &candidate{Founder: cluster.Founder{ID: id, Decided: len(o.peers) == 0, Sees: id}, o: o, unanimous: unanimous}
+func newCandidate(cfg Config, id string) *candidate {
+	unanimous := !cfg.Bootstrap || slices.ContainsFunc(cfg.Peers, cfg.resemblesOwnAddress)
+	return &candidate{Founder: api.Founder{ID: id, Decided: len(cfg.Peers) == 0, Sees: id}, cfg: cfg, unanimous: unanimous}
 }
 
 // announcement is what peers see of this node: nil if they must not wait for it.
-func (c *candidate) announcement() *cluster.Founder {
+func (c *candidate) announcement() *api.Founder {
 	if c.unlisted {
 		return nil
 	}
@@ -32,7 +32,7 @@ func (c *candidate) announcement() *cluster.Founder {
 }
 
 // evaluate returns the peers to join through, or else why this node must wait. With neither, it
-// may create the cluster. timedOut means that peersTimeout has passed.
+// may create the cluster. timedOut means that PeersTimeout has passed.
 func (c *candidate) evaluate(peers []probe, timedOut bool) (members []string, obstacle string) {
 	if members, obstacle = clusterMembers(peers); len(members) > 0 || obstacle != "" {
 		return members, obstacle
@@ -40,12 +40,12 @@ func (c *candidate) evaluate(peers []probe, timedOut bool) (members []string, ob
 	others := slices.DeleteFunc(slices.Clone(peers), c.isSelf)
 	listed := len(others) < len(peers)
 	c.unanimous = c.unanimous || listed
-	c.unlisted = !listed && !c.o.bootstrap && !slices.ContainsFunc(others, func(p probe) bool { return p.Members == nil })
+	c.unlisted = !listed && !c.cfg.Bootstrap && !slices.ContainsFunc(others, func(p probe) bool { return p.Members == nil })
 	if c.unlisted {
 		return nil, "none of them has a cluster yet, and only a node that is in the list may create one"
 	}
 	var obstacles []string
-	if !c.o.bootstrap { // with it, duplicates have always been accepted
+	if !c.cfg.Bootstrap { // with it, duplicates have always been accepted
 		obstacles = aliases(peers)
 	}
 	c.Sees = c.ID
@@ -64,7 +64,7 @@ func (c *candidate) evaluate(peers []probe, timedOut bool) (members []string, ob
 func (c *candidate) obstacle(p probe, timedOut bool) string {
 	required := c.unanimous || !timedOut
 	switch {
-	case isRefusal(p.err, "no_access"):
+	case hasCode(p.err, "no_access"):
 		return p.err.Error()
 	case p.err != nil && required:
 		return p.addr + " is unreachable"
@@ -80,7 +80,7 @@ func (c *candidate) obstacle(p probe, timedOut bool) string {
 
 // yieldsTo reports whether another candidate goes first. The lowest ID does, unless the lists differ:
 // a candidate that does not poll this node would not notice its cluster.
-func (c *candidate) yieldsTo(other cluster.Founder) bool {
+func (c *candidate) yieldsTo(other api.Founder) bool {
 	unseen := other.Sees != "" && !slices.Contains(strings.Fields(other.Sees), c.ID)
 	return other.Decided || unseen || other.ID < c.ID
 }
@@ -88,17 +88,17 @@ func (c *candidate) yieldsTo(other cluster.Founder) bool {
 // isSelf also recognizes an address that this node cannot reach, as behind NAT.
 func (c *candidate) isSelf(p probe) bool {
 	if p.err != nil {
-		return strings.EqualFold(p.addr, hostPort(c.o.advertiseHost, c.o.httpPort))
+		return strings.EqualFold(p.addr, hostPort(c.cfg.AdvertiseHost, c.cfg.HTTPPort))
 	}
 	return p.Founder != nil && p.Founder.ID == c.ID
 }
 
 // resemblesOwnAddress reports whether addr has this node's HTTP port and one of its names, with or
 // without a domain. It needs no DNS, and a false match only makes the node wait for all peers.
-func (o options) resemblesOwnAddress(addr string) bool {
+func (cfg Config) resemblesOwnAddress(addr string) bool {
 	host, port, _ := net.SplitHostPort(strings.ToLower(addr))
 	hostname, _ := os.Hostname()
-	return port == strconv.Itoa(o.httpPort) && slices.ContainsFunc([]string{o.advertiseHost, o.bind, o.nodeID, hostname}, func(name string) bool {
+	return port == strconv.Itoa(cfg.HTTPPort) && slices.ContainsFunc([]string{cfg.AdvertiseHost, cfg.Bind, cfg.NodeID, hostname}, func(name string) bool {
 		name = strings.ToLower(name)
 		return host == name || net.ParseIP(host) == nil && (strings.HasPrefix(host, name+".") || strings.HasPrefix(name, host+"."))
 	})

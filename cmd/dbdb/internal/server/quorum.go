@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"context"
@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"dbdb/kvstore/cluster"
-	"dbdb/raft"
-	"dbdb/raft/node"
 )
 
 const (
@@ -17,8 +15,8 @@ const (
 	quorumRepeat = 5 * time.Second // between warnings
 )
 
-// monitorQuorum names, every few seconds, the members that a cluster without a leader waits
-// for. Without it, the first node of a cluster that starts again would seem to hang.
+// monitorQuorum periodically logs which voters are missing while there is no leader, so that a
+// restarted node does not seem to hang.
 func monitorQuorum(ctx context.Context, b cluster.Backend, log *slog.Logger) {
 	warnAt := time.Now().Add(quorumDelay)
 	for cluster.Pause(ctx, quorumPoll) {
@@ -45,17 +43,4 @@ func waitingFor(info cluster.Info, b cluster.Backend) string {
 		return fmt.Sprintf("waiting for a leader: have %d of %d voters", have, voters)
 	}
 	return fmt.Sprintf("waiting for a quorum: have %d of %d voters, not reachable: %s", have, voters, missing)
-}
-
-// timedLog measures how long the disk takes.
-type timedLog struct {
-	node.Log
-	synced func(time.Duration)
-}
-
-func (l timedLog) Save(saves ...raft.Save) error {
-	begin := time.Now()
-	err := l.Log.Save(saves...)
-	l.synced(time.Since(begin))
-	return err
 }

@@ -1,0 +1,142 @@
+// Package dbdbtest runs real dbdb nodes inside a test, in the spirit of net/http/httptest. They use
+// loopback ports and temporary directories, and need neither root nor the dbdb binary.
+//
+// Call its methods from the test's goroutine. The nodes log to the test's output.
+package dbdbtest
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"dbdb/cmd/dbdb/internal/server"
+	"dbdb/kvstore/api"
+)
+
+// Cluster is a set of nodes that stop when the test ends.
+type Cluster struct {
+	Nodes []*Node // node1, node2, …
+	t     testing.TB
+}
+
+// Node keeps its addresses and data across restarts.
+type Node struct {
+	Name string
+	Addr string // host:port of the HTTP API
+	URL  string // "http://" + Addr
+	Dir  string // the data directory
+
+	t    testing.TB
+	cfg  server.Config
+	side atomic.Int64 // nodes reach each other only if this is equal
+	stop func()       // nil while the node is stopped
+}
+
+// An Option changes the configuration of each node.
+type Option func(*server.Config)
+
+// RequestTimeout sets how long reads and writes wait for a quorum: short to test failures quickly,
+// or long to step through a request in a debugger.
+func RequestTimeout(d time.Duration) Option {
+	return func(cfg *server.Config) { cfg.RequestTimeout = d }
+}
+
+// New starts a cluster, and returns once all its nodes are ready voters.
+func New(t testing.TB, size int, options ...Option) *Cluster {
+	c := NewUnstarted(t, size, options...)
+	for _, n := range c.Nodes {
+		n.Start()
+	}
+	for _, n := range c.Nodes {
+		await(t, n.Name+" to be ready", func() bool {
+			st := n.Status()
+			isLearner := func(m api.MemberStatus) bool { return m.Role != "voter" }
+			return st.Ready && st.AppliedIndex == st.LastIndex && len(st.Members) == size && !slices.ContainsFunc(st.Members, isLearner)
+		})
+	}
+	return c
+}
+
+// NewUnstarted prepares nodes that form a cluster once all have been started.
+func NewUnstarted(t testing.TB, size int, options ...Option) *Cluster {
+	c, peers := &Cluster{t: t}, make([]string, size)
+	for k := range size {
+		n := &Node{Name: fmt.Sprint("node", k+1), Dir: t.TempDir(), t: t}
+		n.cfg = server.Config{
+			NodeID: n.Name, DataDir: n.Dir, Bind: host, HTTPPort: reservePort(t), RaftPort: reservePort(t), Peers: peers,
+			Dial: c.dialer(n), Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
+		}
+		for _, apply := range options {
+			apply(&n.cfg)
+		}
+		n.Addr = address(n.cfg.HTTPPort)
+		n.URL, peers[k], c.Nodes = "http://"+n.Addr, n.Addr, append(c.Nodes, n)
+		t.Cleanup(n.Stop)
+	}
+	return c
+}
+
+// Leader waits for a leader on the majority side of any partition, and returns it.
+func (c *Cluster) Leader() (leader *Node) {
+	await(c.t, "a leader", func() bool {
+		for _, leader = range c.Nodes {
+			st, supporters := leader.Status(), 0
+			for _, n := range c.Nodes {
+				if connected(n, leader) && n.Status().Leader == leader.Name {
+					supporters++
+				}
+			}
+			if st.State == "leader" && 2*supporters > len(st.Members) {
+				return true
+			}
+		}
+		return false
+	})
+	return leader
+}
+
+// Start starts or restarts the node, and returns once it responds, even without a quorum.
+func (n *Node) Start() {
+	n.Stop()
+	ctx, cancel := context.WithCancelCause(context.Background())
+	done := make(chan struct{})
+	n.stop = func() { cancel(server.ErrAbort); <-done }
+	go func() {
+		defer close(done)
+		if err := server.Run(ctx, n.cfg); err != nil {
+			n.t.Errorf("dbdbtest: %s failed: %v", n.Name, err)
+			cancel(err)
+		}
+	}()
+	await(n.t, n.Name+" to respond", func() bool { return ctx.Err() != nil || n.Status().Name != "" })
+}
+
+// Stop stops the node as a crash would: it neither transfers leadership nor finishes requests.
+func (n *Node) Stop() {
+	if n.stop != nil {
+		n.stop()
+		n.stop = nil
+	}
+}
+
+// Status returns the node's GET /v1/status, or the zero value if it is stopped.
+func (n *Node) Status() (st api.StatusReply) {
+	resp, _ := n.cfg.Client.Get(n.t.Context(), n.Addr, "/v1/status")
+	_ = json.Unmarshal(resp.Body, &st)
+	return st
+}
+
+// await counts polls rather than time, so that a breakpoint does not fail the test.
+func await(t testing.TB, what string, done func() bool) {
+	for polls := 0; !done(); polls++ {
+		if polls == 6000 {
+			t.Fatalf("dbdbtest: timed out waiting for %s", what)
+		}
+		time.Sleep(5 * time.Millisecond)
+	}
+}

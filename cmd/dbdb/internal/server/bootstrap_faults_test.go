@@ -1,0 +1,159 @@
+package server_test
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/cmd/dbdb/internal/server"
+	"dbdb/cmd/dbdb/internal/transport"
+	"dbdb/raft/wal"
+)
+
+var seeds = flag.Int("seeds", 12, "number of bootstrap runs")
+
+// The seed determines the fault schedule, but not the timing of the nodes.
+func TestBootstrapUnderFaults(t *testing.T) {
+	t.Parallel()
+	for seed := range *seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			defer t.Logf("go test ./cmd/dbdb/internal/server -seeds=%d -run 'BootstrapUnderFaults/^%d$'", seed+1, seed)
+			random := rand.New(rand.NewPCG(uint64(seed), 0))
+			r := bootstrapRun{t: t, Cluster: dbdbtest.NewUnstarted(t, 3+2*random.IntN(2), lateNames(random), func(cfg *server.Config) {
+				cfg.Bootstrap, cfg.PeersTimeout = seed%4 < 2, 50*time.Millisecond
+			})}
+			r.injectFaults(random, seed%2 == 1)
+			r.Heal()
+			for _, n := range r.Nodes {
+				if n.Status().Name == "" {
+					n.Start()
+				}
+			}
+			r.leaderSeen = time.Now()
+			for deadline := time.Now().Add(time.Minute); !r.check(); time.Sleep(50 * time.Millisecond) {
+				require.True(t, time.Now().Before(deadline), "the nodes do not form a cluster")
+				if r.wiped {
+					r.repair()
+				}
+			}
+		})
+	}
+}
+
+// lateNames makes each node's name lookups fail for a while, including that of its own name.
+func lateNames(random *rand.Rand) dbdbtest.Option {
+	return func(cfg *server.Config) {
+		dial, resolvesAt := cfg.Dial, time.Now().Add(time.Duration(random.IntN(800))*time.Millisecond)
+		cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			if time.Now().Before(resolvesAt) {
+				return nil, &net.DNSError{Err: "no such host", Name: addr, IsNotFound: true}
+			}
+			return dial(ctx, addr)
+		}
+	}
+}
+
+type bootstrapRun struct {
+	*dbdbtest.Cluster
+	t          *testing.T
+	ids        map[*dbdbtest.Node]string // the cluster on each disk, also while the node is stopped
+	wiped      bool
+	leaderSeen time.Time
+}
+
+func (r *bootstrapRun) injectFaults(random *rand.Rand, wipes bool) {
+	r.ids = map[*dbdbtest.Node]string{}
+	for range 60 {
+		switch n, fault := r.Nodes[random.IntN(len(r.Nodes))], random.IntN(20); {
+		case fault < 2:
+			r.Partition(n, r.Nodes[random.IntN(len(r.Nodes))])
+		case fault < 7:
+			r.Heal()
+		case fault < 8:
+			n.Stop()
+		case fault < 10 && wipes:
+			r.wipe(n)
+			n.Start()
+		case n.Status().Name == "":
+			n.Start()
+		}
+		time.Sleep(time.Duration(random.IntN(80)) * time.Millisecond)
+		r.check()
+	}
+}
+
+func (r *bootstrapRun) wipe(n *dbdbtest.Node) {
+	n.Stop()
+	require.NoError(r.t, os.RemoveAll(n.Dir))
+	r.wiped = true
+	delete(r.ids, n)
+}
+
+// check fails if two clusters exist, and reports whether all nodes are ready members of one.
+func (r *bootstrapRun) check() (formed bool) {
+	formed, id := true, ""
+	for _, n := range r.Nodes {
+		st := n.Status()
+		r.ids[n] = cmp.Or(st.Cluster, r.ids[n])
+		id = cmp.Or(id, r.ids[n])
+		require.Contains(r.t, []string{"", id}, r.ids[n], "split brain")
+		formed = formed && st.Ready && len(st.Members) == len(r.Nodes)
+	}
+	return formed
+}
+
+// repair follows the manual: remove the members that lost their data, or recover without a quorum.
+func (r *bootstrapRun) repair() {
+	for _, leader := range r.Nodes {
+		if st := leader.Status(); st.State == "leader" {
+			r.leaderSeen = time.Now()
+			for _, m := range st.Members {
+				if !r.hasDataOf(m.ID) { // a failed removal is retried in the next round
+					_, _ = transport.Client{}.Do(r.t.Context(), "DELETE", leader.Addr, "/v1/members/"+m.ID, nil, "")
+				}
+			}
+		}
+	}
+	survivor := slices.MaxFunc(r.Nodes, func(a, b *dbdbtest.Node) int { return cmp.Compare(a.Status().LastIndex, b.Status().LastIndex) })
+	if time.Since(r.leaderSeen) < 5*time.Second {
+		return
+	}
+	for _, n := range r.Nodes {
+		if n.Stop(); n != survivor {
+			r.wipe(n)
+		}
+	}
+	if err := server.Recover(server.RecoverConfig{DataDir: survivor.Dir, Confirmed: true, Out: r.t.Output()}); errors.Is(err, server.ErrData) {
+		r.wipe(survivor) // it never received the log, so all data is lost
+	} else {
+		require.NoError(r.t, err)
+	}
+	clear(r.ids)
+	for _, n := range r.Nodes {
+		n.Start()
+	}
+	r.wiped = false // one recovery must be enough
+}
+
+// hasDataOf reads the directories, because a node that is still joining reports no ID.
+func (r *bootstrapRun) hasDataOf(id string) bool {
+	return slices.ContainsFunc(r.Nodes, func(n *dbdbtest.Node) bool {
+		var identity wal.Identity
+		text, _ := os.ReadFile(filepath.Join(n.Dir, "identity.json"))
+		return json.Unmarshal(text, &identity) == nil && string(identity.NodeID()) == id
+	})
+}

@@ -1,0 +1,70 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"net"
+	"time"
+
+	"dbdb/cmd/dbdb/internal/transport"
+	"dbdb/kvstore/cluster"
+	"dbdb/raft/wal"
+	"dbdb/rpc"
+)
+
+// Config configures a node. The first group of fields mirrors the flags of the same names.
+type Config struct {
+	NodeID, DataDir         string
+	RaftPort, HTTPPort      int
+	Bind, AdvertiseHost     string
+	Bootstrap, AdvanceIndex bool
+	Join, Peers, PageHosts  []string
+	JoinTimeout, StopDelay  time.Duration
+	ClusterKey              *rpc.Key
+
+	Certificate            *Certificate     // nil for plain HTTP
+	Client                 transport.Client // for requests to other nodes; clients must send one of its tokens
+	NodeFlags, ClientFlags string           // appended to the commands that messages suggest
+	TuneGC                 bool             // adapt the garbage collector of the whole process
+	Logger                 *slog.Logger
+
+	// Tests replace these.
+	RequestTimeout time.Duration // for reads and writes
+	PeersTimeout   time.Duration // how long a Bootstrap node that lists only others waits for them
+	Listen         func(addr string) (net.Listener, error)
+	Dial           func(ctx context.Context, addr string) (net.Conn, error)
+	FS             wal.FS
+}
+
+func (c Config) withDefaults() Config {
+	c.Bind = cmp.Or(c.Bind, "localhost")
+	c.JoinTimeout = cmp.Or(c.JoinTimeout, time.Minute)
+	c.PeersTimeout = cmp.Or(c.PeersTimeout, 10*time.Second)
+	c.FS = cmp.Or[wal.FS](c.FS, wal.OS{})
+	if c.Listen == nil {
+		c.Listen = listenTCP
+	}
+	if c.Dial == nil {
+		c.Dial = transport.Dial
+	}
+	return c
+}
+
+// reload rereads files every second, so that rotating secrets needs no restart. It logs each error
+// once.
+func reload(ctx context.Context, log *slog.Logger, files map[string]func() error) {
+	logged := map[string]string{}
+	for cluster.Pause(ctx, time.Second) {
+		for flag, read := range files {
+			why := ""
+			if err := read(); err != nil {
+				why = err.Error()
+			}
+			if why != "" && why != logged[flag] {
+				log.Warn("cannot reload "+flag+"; keeping its last valid content", "err", why)
+			}
+			logged[flag] = why
+		}
+	}
+}

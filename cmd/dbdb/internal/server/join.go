@@ -1,0 +1,177 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"dbdb/cmd/dbdb/internal/transport"
+	"dbdb/kvstore/api"
+	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/cluster/history"
+	"dbdb/raft"
+	"dbdb/rpc"
+)
+
+const (
+	minBackoff         = 200 * time.Millisecond
+	maxBackoff         = 5 * time.Second
+	joinAttemptTimeout = 10 * time.Second // above the leader's write deadline
+	probeTimeout       = 2 * time.Second  // with HTTPS, a new connection needs three round trips, of 600 ms at most
+)
+
+// join retries with backoff until a member adds this node, and returns the cluster ID.
+func (s *server) join(ctx context.Context, addrs []string) (id string, err error) {
+	begin := time.Now()
+	timeout, cancel := context.WithTimeout(ctx, s.cfg.JoinTimeout)
+	defer cancel()
+	var reason error // the last error other than the timeout
+	for pause := minBackoff; ; pause = min(2*pause, maxBackoff) {
+		id, err = s.tryJoin(timeout, addrs)
+		if time.Since(begin) < s.cfg.JoinTimeout || reason == nil { // a dial may end before timeout does
+			reason = err
+		}
+		switch {
+		case err == nil:
+			return id, nil
+		case ctx.Err() != nil:
+			return "", ctx.Err()
+		case isFinal(err):
+			return "", err
+		case !cluster.Pause(timeout, pause):
+			return "", cmp.Or(ctx.Err(), fmt.Errorf("could not join within %v: %w", s.cfg.JoinTimeout, reason))
+		}
+	}
+}
+
+// isFinal reports whether a retry is pointless. Missing voters may return, and DNS may lag.
+func isFinal(err error) bool {
+	problem, rejected := errors.AsType[*api.Problem](err)
+	return rejected && problem.Code != api.WouldLoseQuorum.Code && problem.Code != api.WrongAddress.Code || errors.Is(err, ErrConfig)
+}
+
+// tryJoin tries each address once, and returns the last error if all fail.
+func (s *server) tryJoin(ctx context.Context, addrs []string) (id string, err error) {
+	empty, unreachable := 0, 0
+	for _, addr := range addrs {
+		s.log.Info(s.cfg.NodeID+" is requesting to join", "address", addr)
+		var reply api.MembersReply
+		reply, err = s.joinThrough(ctx, addr)
+		if err == nil {
+			s.log.Info(s.cfg.NodeID+" joined", "cluster", cluster.ShortCluster(reply.Cluster), "members", len(reply.Members))
+			return reply.Cluster, nil
+		}
+		if isFinal(err) || ctx.Err() != nil {
+			return "", err
+		}
+		s.log.Info(s.cfg.NodeID+" will retry joining", "address", addr, "err", err)
+		if s.backend.newcomer.Load() != nil {
+			s.backend.waitFor(fmt.Sprintf("%s is joining through %s: %v", s.cfg.NodeID, addr, err))
+		}
+		if errors.Is(err, errEmptyNode) {
+			empty++
+		} else if errors.Is(err, errUnreachable) {
+			unreachable++
+		}
+	}
+	// If all that respond are empty, one of them may be waiting for this node before it creates the cluster.
+	s.backend.setJoining(empty == 0 || empty+unreachable < len(addrs))
+	return "", err
+}
+
+// joinThrough requests membership through the node at addr.
+func (s *server) joinThrough(ctx context.Context, addr string) (api.MembersReply, error) {
+	local, err := s.localAddress(ctx, addr)
+	if err != nil {
+		return api.MembersReply{}, err
+	}
+	request, err := s.joinRequest(local)
+	if err != nil {
+		return api.MembersReply{}, err
+	}
+	return s.sendJoin(ctx, addr, request)
+}
+
+// sendJoin sends request to the Raft port of the member at an HTTP address.
+func (s *server) sendJoin(ctx context.Context, addr string, request cluster.JoinRequest) (api.MembersReply, error) {
+	ctx, cancel := context.WithTimeout(ctx, joinAttemptTimeout)
+	defer cancel()
+	member, raftAddr, err := s.findMember(ctx, addr)
+	if err != nil {
+		return api.MembersReply{}, err
+	}
+	s.backend.setJoining(true)
+	reply, err := s.backend.rpc.Ask(ctx, member, raftAddr, request.Message())
+	if err != nil {
+		return api.MembersReply{}, err
+	}
+	var members api.MembersReply
+	status, body := cluster.ReadReply(reply)
+	err = decodeResponse(addr, transport.Response{Status: status, Body: body}, &members)
+	if why, ok := errors.AsType[*api.Problem](err); ok && hasCode(why, api.NameTaken.Code, api.WouldLoseQuorum.Code) {
+		command := cmp.Or(why.Command, why.Detail) // older leaders send no Command, but end Detail with it
+		why.Detail = strings.Replace(why.Detail, command, command+" --http "+addr+s.cfg.ClientFlags, 1)
+	}
+	return members, err
+}
+
+var (
+	errEmptyNode   = errors.New("it has no cluster yet")
+	errUnreachable = errors.New("cannot connect")
+)
+
+// findMember returns the identity and Raft address of the node at an HTTP address.
+func (s *server) findMember(ctx context.Context, addr string) (member rpc.Identity, raftAddr string, err error) {
+	resp, err := s.probe.Get(ctx, addr, "/join")
+	if err != nil {
+		return member, "", err
+	}
+	if resp.Status == http.StatusMethodNotAllowed {
+		return member, "", &api.Problem{Code: api.OtherVersion.Code, Detail: addr + " runs another version of dbdb: run the same dbdb on all nodes"}
+	}
+	if problem, _ := resp.Problem(); problem.Code == api.NotMember.Code {
+		if reply, _ := s.probe.members(ctx, addr); reply.Cluster == "" && reply.Members != nil {
+			return member, "", errEmptyNode
+		}
+	}
+	var i api.Invitation
+	if err := decodeResponse(addr, resp, &i); err != nil {
+		return member, "", err
+	}
+	host, port, err := net.SplitHostPort(i.RaftAddr)
+	if err != nil {
+		return member, "", fmt.Errorf("%s did not answer like a dbdb node", addr)
+	}
+	if cluster.IsLoopback(host) { // the member's loopback, which may not be ours
+		host, _, _ = net.SplitHostPort(addr)
+	}
+	return rpc.Identity{Cluster: i.Cluster, Self: raft.NodeID(i.ID)}, net.JoinHostPort(host, port), nil
+}
+
+// joinRequest describes this node. For local, see advertised.
+func (s *server) joinRequest(local string) (cluster.JoinRequest, error) {
+	host, err := advertised(s.cfg, local)
+	id := s.identity()
+	return cluster.JoinRequest{
+		ID: id.Node, Instance: id.Instance, Cluster: id.Cluster,
+		RaftAddr: hostPort(host, s.cfg.RaftPort), HTTPAddr: hostPort(host, s.cfg.HTTPPort),
+	}, err
+}
+
+// localAddress is this machine's address on a connection to addr.
+func (s *server) localAddress(ctx context.Context, addr string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	conn, err := s.cfg.Dial(ctx, addr)
+	if err != nil {
+		return "", fmt.Errorf("%w to %s: %w", errUnreachable, addr, history.RootCause(err))
+	}
+	defer conn.Close()
+	host, _, err := net.SplitHostPort(conn.LocalAddr().String())
+	return host, err
+}

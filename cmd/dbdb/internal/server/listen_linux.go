@@ -1,0 +1,26 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// userTimeout bounds how long sent data may stay unacknowledged. With the kernel's 15 minutes, a
+// disconnected machine's watches would hold their slots for that long.
+const userTimeout = 30 * time.Second
+
+func listenTCP(addr string) (net.Listener, error) {
+	c := net.ListenConfig{Control: func(_, _ string, conn syscall.RawConn) (err error) {
+		failed := conn.Control(func(fd uintptr) {
+			err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(userTimeout.Milliseconds()))
+		})
+		return cmp.Or(failed, err)
+	}}
+	c.SetMultipathTCP(false) // MPTCP lacks that option
+	return c.Listen(context.Background(), "tcp", addr)
+}

@@ -1,0 +1,134 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+
+	"dbdb/cmd/dbdb/internal/transport"
+	"dbdb/kvstore/api"
+	"dbdb/kvstore/cluster/history"
+	"dbdb/raft"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// hasCode reports whether err is a Problem with one of these codes.
+func hasCode(err error, codes ...string) bool {
+	p, rejected := errors.AsType[*api.Problem](err)
+	return rejected && slices.Contains(codes, p.Code)
+}
+
+// accessError returns why a running node did not reveal its state, or nil. Mistaking such a node for a
+// dead one could create a second cluster.
+func accessError(addr string, resp transport.Response, err error) error {
+	p, _ := resp.Problem()
+	switch _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); {
+	case untrusted || errors.Is(err, http.ErrSchemeMismatch):
+		return noAccess(addr, history.RootCause(err).Error())
+	case transport.IsUnresponsive(err):
+		return noAccess(addr, "it accepts connections, but the request timed out")
+	case string(resp.Body) == transport.HTTPSRequired:
+		return noAccess(addr, "it uses HTTPS, which needs --tls-ca")
+	case p.Code == api.Unauthorized.Code:
+		return noAccess(addr, p.Detail)
+	}
+	return nil
+}
+
+func noAccess(addr, why string) error {
+	return &api.Problem{Code: "no_access", Detail: addr + " is reachable, but its cluster ID could not be read: " + why}
+}
+
+// decodeResponse decodes a JSON body into reply. Only a permanent rejection is returned as a Problem.
+func decodeResponse(addr string, resp transport.Response, reply any) error {
+	p, isProblem := resp.Problem()
+	switch {
+	case resp.Status == http.StatusOK && json.Unmarshal(resp.Body, reply) == nil:
+		return nil
+	case string(resp.Body) == transport.HTTPSRequired:
+		return fmt.Errorf("%s uses HTTPS, which needs --tls-ca", addr) // retryable: another member may still use HTTP
+	case !isProblem:
+		return fmt.Errorf("%s did not answer like a dbdb node (status %d)", addr, resp.Status)
+	case resp.Refuses():
+		return &p
+	}
+	return fmt.Errorf("%s: %s", addr, p.Detail)
+}
+
+// prober queries the state of other nodes over HTTP.
+type prober struct{ transport.Client }
+
+// members returns the members that a node knows. They are nil if it is starting, or is not dbdb.
+func (r prober) members(ctx context.Context, addr string) (reply api.MembersReply, err error) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	resp, err := r.Get(ctx, addr, "/v1/members")
+	if err != nil || resp.Status != http.StatusOK || json.Unmarshal(resp.Body, &reply) != nil {
+		return api.MembersReply{}, cmp.Or(accessError(addr, resp, err), err)
+	}
+	return reply, nil
+}
+
+// probe is one peer's response.
+type probe struct {
+	api.MembersReply
+	addr string
+	err  error
+}
+
+// peers queries all addresses concurrently.
+func (r prober) peers(ctx context.Context, addrs []string) []probe {
+	probes := make([]probe, len(addrs))
+	var all sync.WaitGroup
+	for k, addr := range addrs {
+		all.Go(func() {
+			reply, err := r.members(ctx, addr)
+			probes[k] = probe{reply, addr, err}
+		})
+	}
+	all.Wait()
+	return probes
+}
+
+// status returns an empty status if the node is down, and an error if it runs but its state is
+// unknown.
+func (r prober) status(ctx context.Context, addr string) (st api.StatusReply, err error) {
+	resp, err := r.Get(ctx, addr, "/v1/status")
+	if p, isProblem := resp.Problem(); isProblem {
+		return st, noAccess(addr, p.Detail)
+	}
+	if err != nil || resp.Status != http.StatusOK {
+		return st, accessError(addr, resp, err)
+	}
+	_ = json.Unmarshal(resp.Body, &st) // another program's response has no name
+	if st.Name != "" && st.Cluster == "" {
+		if reply, err := r.members(ctx, addr); err == nil && reply.Members == nil {
+			return st, noAccess(addr, "it is starting")
+		}
+	}
+	return st, nil
+}
+
+// statuses queries all members concurrently, and returns those running in cluster id.
+func (r prober) statuses(ctx context.Context, members raft.Configuration, id string) ([]api.StatusReply, error) {
+	replies := make([]api.StatusReply, len(members.Members))
+	var all errgroup.Group
+	for k, m := range members.Members {
+		all.Go(func() (err error) {
+			replies[k], err = r.status(ctx, m.HTTPAddr)
+			return err
+		})
+	}
+	err := all.Wait()
+	return slices.DeleteFunc(replies, func(st api.StatusReply) bool {
+		_, member := members.Member(raft.NodeID(st.ID))
+		return !member || st.Cluster != id
+	}), err
+}

@@ -1,0 +1,233 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"dbdb/cmd/dbdb/internal/transport"
+	"dbdb/kvstore"
+	"dbdb/kvstore/cluster"
+	"dbdb/raft"
+	"dbdb/raft/wal"
+)
+
+// survivorTimeout bounds the probes of the other members.
+const survivorTimeout = 3 * time.Second
+
+// RecoverConfig configures Recover.
+type RecoverConfig struct {
+	DataDir   string
+	NodeID    string           // expected in DataDir; "" accepts any
+	Confirmed bool             // otherwise Recover only prints its plan
+	Client    transport.Client // for probing the other members
+	Out       io.Writer
+}
+
+type recovery struct {
+	RecoverConfig
+	cluster string // the old one
+	state   raft.Restored
+	store   *kvstore.Store
+	before  raft.Configuration
+	self    raft.Member
+}
+
+// Recover makes a stopped survivor the only voter of a new cluster. Raft cannot do that, because
+// the lost majority may have committed writes that the survivor never received.
+func Recover(cfg RecoverConfig) error {
+	if _, err := os.Stat(filepath.Join(cfg.DataDir, "identity.json")); errors.Is(err, fs.ErrNotExist) {
+		return errorf(ErrData, "%s cannot be recovered: there is no identity.json, so it is corrupt or not a data directory", cfg.DataDir)
+	}
+	r := recovery{RecoverConfig: cfg}
+	if err := r.read(wal.OS{}, cfg.NodeID); err != nil {
+		return err
+	}
+	if len(r.before.Members) == 1 {
+		fmt.Fprintf(r.Out, "Nothing to do: %s is the only member of cluster %s.\n", r.self.Name(), cluster.ShortCluster(r.cluster))
+		return nil
+	}
+	if err := r.checkQuorumLost(); err != nil {
+		return err
+	}
+	r.describe()
+	if !r.Confirmed {
+		return ErrNotConfirmed
+	}
+	return r.rewrite(wal.OS{})
+}
+
+// read loads the directory read-only, so that an older release can still open it after a dry run.
+func (r *recovery) read(fsys wal.FS, name string) (err error) {
+	dir, err := wal.Open(fsys, r.DataDir, wal.Options{Node: cmp.Or(name, "?"), ReadOnly: true})
+	if owner, wrong := errors.AsType[*wal.MismatchError](err); wrong && name == "" {
+		dir, err = wal.Open(fsys, r.DataDir, wal.Options{Node: owner.Have, ReadOnly: true})
+	}
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, dir.Close()) }()
+	r.state = dir.Log().Restored()
+	if err := r.replay(dir); err != nil {
+		return err
+	}
+	id, member := dir.Identity(), false
+	r.cluster, r.before = id.Cluster, configurationOf(r.state)
+	r.self, member = r.before.Member(id.NodeID())
+	last, term := lastEntry(r.state)
+	switch {
+	case id.Cluster == "" || id.Founding || last == 0:
+		return errorf(ErrData, "%s never belonged to a cluster: start %s with --peers, --bootstrap or --join", r.DataDir, id.Node)
+	case term > raft.MaxTerm-2: // one for the new configuration, and one for an election
+		return errorf(ErrData, "%s cannot be recovered: its last entry has the maximum term", r.DataDir)
+	case !member:
+		return errorf(ErrData, "%s was removed from the latest configuration in %s: recover another survivor", id.Node, r.DataDir)
+	}
+	return nil
+}
+
+// replay rebuilds the store from the snapshot and the whole log, committed or not.
+func (r *recovery) replay(dir *wal.Dir) error {
+	r.store = kvstore.New()
+	if r.state.Snapshot.Index != 0 {
+		var install func()
+		err := dir.Snapshots().Load(r.state.Snapshot, func(state io.Reader) (err error) {
+			install, err = r.store.Restore(state)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		install()
+	}
+	for _, e := range r.state.Entries {
+		if e.Kind != raft.EntryCommand || e.Index <= r.state.Snapshot.Index {
+			continue
+		}
+		if err := r.store.Check(e.Data); err != nil {
+			return err
+		}
+		r.store.Apply(e.Index, e.Data)
+	}
+	return nil
+}
+
+// rewrite makes the survivor the only voter of a new cluster. After a crash before the last step,
+// it has no quorum, and a second recovery completes the first.
+func (r *recovery) rewrite(fsys wal.FS) (err error) {
+	dir, err := wal.Open(fsys, r.DataDir, wal.Options{Node: r.self.Name()})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, dir.Close()) }()
+	last, term := lastEntry(r.state)
+	if nowLast, nowTerm := lastEntry(dir.Log().Restored()); nowLast != last || nowTerm != term {
+		return errorf(ErrData, "%s ran during the recovery. Nothing was changed. Stop it, and try again", r.self.Name())
+	}
+	voter := r.self
+	voter.Role = raft.Voter
+	index := r.nextIndex(last)
+	// The snapshot needs the most space, so it comes first: a full disk changes nothing.
+	jump, err := prepareJump(dir, r.store, raft.Configuration{Members: []raft.Member{voter}, Version: r.before.Version}, index, term+1)
+	if err != nil {
+		return err
+	}
+	// With the new configuration but the old ID, the old cluster could have two leaders.
+	id := newClusterID()
+	if err := dir.SetCluster(id, false); err != nil {
+		return err
+	}
+	// The term follows the last entry's: a forged message may have raised currentTerm to its limit.
+	if err := dir.Log().SaveRecovered(raft.Save{Term: jump.Term}); err != nil {
+		return err
+	}
+	if err := dir.Log().Save(jump); err != nil {
+		return err
+	}
+	fmt.Fprintf(r.Out, "The log index jumped to %d, so that fencing tokens keep rising.\n", index)
+	fmt.Fprintf(r.Out, "Done: %s is the only member of the new cluster %s. Start it with its old command line.\n", r.self.Name(), cluster.ShortCluster(id))
+	return nil
+}
+
+// nextIndex is the first index of the new cluster.
+func (r *recovery) nextIndex(last raft.Index) raft.Index {
+	if index := clockIndex(); index > last {
+		return index
+	}
+	fmt.Fprintln(r.Out, "Warning: this clock is behind that of an earlier recovery, so the index jumps by a fixed amount.")
+	return last + 1<<36 // more entries than a cluster appends in a week at full speed
+}
+
+// checkQuorumLost fails if the old cluster has a quorum, or would have one with this node: recovery
+// would then cause split brain.
+func (r *recovery) checkQuorumLost() error {
+	ctx, cancel := context.WithTimeout(context.Background(), survivorTimeout)
+	defer cancel()
+	have, running := 0, []string{}
+	statuses, err := prober{r.Client}.statuses(ctx, r.before, r.cluster)
+	for _, st := range statuses {
+		if st.Leader != "" {
+			return errorf(ErrData, "%s cannot be recovered: its cluster is available, and %s leads it. Nothing was changed. Start it as before, with its keys and tokens: %s", r.self.Name(), st.Leader, r.startCommand())
+		}
+		if r.before.IsVoter(raft.NodeID(st.ID)) {
+			have, running = have+1, append(running, st.Name)
+		}
+	}
+	if err != nil {
+		return errorf(ErrData, "%s cannot be recovered: %w. Nothing was changed. Stop that node, or try again", r.self.Name(), err)
+	}
+	if r.self.Role == raft.Voter {
+		have++
+	}
+	if len(running) == 0 || have < r.before.Quorum() {
+		return nil
+	}
+	others := strings.Join(running, ", ")
+	return errorf(ErrData, "%[1]s cannot be recovered: with %[2]s running, %[3]d of %[4]d voters would be up, which is a quorum. Nothing was changed. Start it as before, with its keys and tokens: %[5]s\nIf the data of %[2]s is lost or unusable, stop %[2]s first",
+		r.self.Name(), others, have, r.before.Voters(), r.startCommand())
+}
+
+// startCommand is the command line that restarts this member.
+func (r *recovery) startCommand() string {
+	host, raftPort, _ := net.SplitHostPort(r.self.RaftAddr)
+	_, httpPort, _ := net.SplitHostPort(r.self.HTTPAddr)
+	line := fmt.Sprintf("dbdb --node-id %s --raft-port %s --http-port %s --data-dir %s", r.self.Name(), raftPort, httpPort, r.DataDir)
+	if !cluster.IsLoopback(host) {
+		line += " --bind 0.0.0.0 --advertise-host " + host
+	}
+	return line
+}
+
+// describe prints what will happen, and what may be lost.
+func (r *recovery) describe() {
+	var dropped []string
+	for _, m := range r.before.Members {
+		if m.ID != r.self.ID {
+			dropped = append(dropped, fmt.Sprintf("%s (%v, %s)", m.Name(), m.Role, m.RaftAddr))
+		}
+	}
+	last, term := lastEntry(r.state)
+	fmt.Fprintf(r.Out, `%[1]s (%[2]v) becomes the only voter of a new cluster, with the data in %[3]s.
+  last log entry:  index %[4]d, term %[5]d
+  dropped members: %[6]s
+Acknowledged writes that are missing from %[1]s's log are lost.
+Unacknowledged writes in %[1]s's log may become committed.
+The other members can return only as new nodes: delete their data, then start them with --join.
+`, r.self.Name(), r.self.Role, r.DataDir, last, term, strings.Join(dropped, ", "))
+}
+
+// lastEntry is the last entry of a log, or of the snapshot before it.
+func lastEntry(disk raft.Restored) (raft.Index, raft.Term) {
+	if n := len(disk.Entries); n > 0 {
+		return disk.Entries[n-1].Index, disk.Entries[n-1].Term
+	}
+	return disk.Snapshot.Index, disk.Snapshot.Term
+}

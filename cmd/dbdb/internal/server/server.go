@@ -1,0 +1,225 @@
+// Package server runs a dbdb node. It wires the layers together, and owns startup, bootstrap,
+// joining, shutdown and recovery.
+//
+// Reading order: config.go, server.go, start.go, bootstrap.go, join.go, shutdown.go.
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"dbdb/httpapi"
+	"dbdb/kvstore"
+	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/cluster/history"
+	"dbdb/raft"
+	"dbdb/raft/node"
+	"dbdb/raft/wal"
+	"dbdb/rpc"
+)
+
+// server is one node, from startup to shutdown.
+type server struct {
+	cfg          Config
+	log          *slog.Logger
+	probe        prober
+	raftListener net.Listener
+	store        *kvstore.Store
+	backend      *backend
+	cluster      *cluster.Server
+	api          *httpapi.Server
+	maxClients   int
+	restarted    bool // the data directory already belonged to a cluster
+	identity     func() wal.Identity
+}
+
+// Run runs a node until ctx ends, which returns nil, or until it fails. It listens first, so that
+// a port conflict leaves no files behind, and serves HTTP during startup, so that operators can
+// see what the node is waiting for.
+func Run(ctx context.Context, cfg Config) (err error) {
+	cfg = cfg.withDefaults()
+	s := &server{cfg: cfg, probe: prober{cfg.Client.WithDial(cfg.Dial)}, store: kvstore.New(), backend: newBackend(cfg)}
+	if s.maxClients, err = maxClients(); err != nil {
+		return err
+	}
+	httpListener, err := s.listen()
+	if err != nil {
+		return err
+	}
+	defer s.raftListener.Close() // rpc closes it only if the node gets as far as serving it
+	events := history.New(cfg.NodeID)
+	s.log = slog.New(events.Log(cfg.Logger.Handler())).With("node", cfg.NodeID)
+	s.cluster = cluster.New(cluster.Options{
+		Backend: s.backend, Store: s.store, Logger: s.log, History: events, LeaderWait: cfg.RequestTimeout, WriteDeadline: cfg.RequestTimeout,
+	})
+	options := httpapi.Options{
+		Cluster: s.cluster, Backend: s.backend, Store: s.store, Logger: s.log,
+		Hosts: []string{cfg.Bind, cfg.AdvertiseHost}, PageHosts: cfg.PageHosts, MaxConnections: s.maxClients,
+	}
+	files := map[string]func() error{}
+	if cfg.ClusterKey != nil {
+		files["--cluster-key"] = cfg.ClusterKey.Read
+	}
+	if cfg.Client.Tokens != nil {
+		options.Accepts, files["--token-file"] = cfg.Client.Tokens.Accepts, cfg.Client.Tokens.Read
+	}
+	if cfg.Certificate != nil {
+		httpListener, options.HTTPS, files["--tls-cert"] = cfg.Certificate.listen(httpListener), true, cfg.Certificate.Read
+	}
+	s.api = httpapi.New(options)
+	s.logStart()
+
+	g, ctx := errgroup.WithContext(ctx)
+	go reload(ctx, s.log, files)
+	g.Go(func() error {
+		if err := s.api.Serve(httpListener); !errors.Is(err, http.ErrServerClosed) {
+			return fmt.Errorf("the HTTP server failed: %w", err)
+		}
+		return nil
+	})
+	g.Go(func() error {
+		defer s.stopHTTP(ctx)
+		if err := s.run(ctx); !errors.Is(err, context.Canceled) {
+			return err
+		}
+		return nil
+	})
+	return g.Wait()
+}
+
+// logStart logs the node's addresses and suggests the next command.
+func (s *server) logStart() {
+	if s.cfg.ClusterKey == nil && !cluster.IsLoopback(s.cfg.Bind) {
+		s.log.Warn("anyone who reaches the Raft port can destroy the cluster, unless its nodes share a key: " +
+			`run "dbdb key > cluster.key", copy the file to all nodes, and start them with --cluster-key cluster.key`)
+	}
+	next := os.Args[0] + " status --http " + s.ownAddress() + s.cfg.ClientFlags
+	if data, _ := os.ReadDir(s.cfg.DataDir); s.cfg.Bootstrap && len(s.cfg.Peers) == 0 && len(data) == 0 { // it never ran
+		host, _ := advertised(s.cfg, "")
+		next = fmt.Sprintf("%s --node-id %s --raft-port %d --http-port %d --join %s%s", os.Args[0], nextName(s.cfg.NodeID),
+			s.cfg.RaftPort+1, s.cfg.HTTPPort+1, hostPort(host, s.cfg.HTTPPort), s.cfg.NodeFlags)
+		if !cluster.IsLoopback(s.cfg.Bind) {
+			next += " --bind 0.0.0.0"
+		}
+	}
+	s.log.Info(s.cfg.NodeID+" starts", "start", true, "http", hostPort(s.cfg.Bind, s.cfg.HTTPPort), "raft", hostPort(s.cfg.Bind, s.cfg.RaftPort),
+		"data", s.cfg.DataDir, "next", next)
+}
+
+// nextName suggests a name for the next node: node2 after node1.
+func nextName(name string) string {
+	base := strings.TrimRight(name, "0123456789")
+	number, _ := strconv.Atoi(name[len(base):])
+	return fmt.Sprintf("%s%d", base, max(number+1, 2))
+}
+
+// run opens the data directory, makes this node a member of a cluster, and serves.
+func (s *server) run(ctx context.Context) (err error) {
+	dir, err := wal.Open(s.cfg.FS, s.cfg.DataDir, wal.Options{Node: s.cfg.NodeID})
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if closeErr := dir.Close(); err == nil {
+			err = closeErr // after another error it only repeats that one
+		}
+	}()
+	s.identity = dir.Identity
+	if r := dir.Repaired(); r != nil {
+		s.log.Warn("removed an incomplete write from the end of the log; it was never acknowledged", "repair", fmt.Sprint(*r))
+	}
+	s.restarted = dir.Identity().Cluster != "" && !dir.Identity().Founding
+	restored, err := s.ensureMember(ctx, dir)
+	if err != nil {
+		return err
+	}
+	if err := s.checkDuplicate(ctx, dir.Identity(), configurationOf(restored)); err != nil {
+		return err
+	}
+	if restored.Snapshot.Index != 0 {
+		s.backend.waitFor(s.cfg.NodeID + " is loading its snapshot")
+	}
+	m, err := s.open(dir, restored)
+	if err != nil {
+		return err
+	}
+	if s.restarted {
+		s.logRestart(m.cluster, dir.Identity().NodeID(), restored)
+	}
+	return s.serveMember(ctx, dir, m)
+}
+
+// open starts the Raft node.
+func (s *server) open(dir *wal.Dir, restored raft.Restored) (*membership, error) {
+	id := dir.Identity()
+	peers := rpc.NewClient(rpc.Identity{Cluster: id.Cluster, Self: id.NodeID()}, rpc.Options{
+		Logger: s.log, Dial: s.cfg.Dial, Advertise: s.raftAddress, Key: s.cfg.ClusterKey, ClusterVersion: s.backend.clusterVersion,
+	})
+	n, err := node.Open(node.Config{
+		Raft:         raft.Config{ID: id.NodeID()},
+		Log:          timedLog{dir.Log(), s.cluster.Synced},
+		Snapshots:    dir.Snapshots(),
+		Restored:     restored,
+		Transport:    peers,
+		StateMachine: s.store,
+		Logger:       s.log,
+		ReadTimeout:  s.cfg.RequestTimeout,
+	})
+	if err != nil {
+		peers.Close()
+		return nil, err
+	}
+	return &membership{id.Cluster, n, peers}, nil
+}
+
+// serveMember serves peers and clients until ctx ends or a component fails.
+func (s *server) serveMember(ctx context.Context, dir *wal.Dir, m *membership) error {
+	peers := rpc.NewServer(rpc.Identity{Cluster: m.cluster, Self: dir.Identity().NodeID()}, m.node, s.log)
+	peers.OnRival = func(cluster string, leader raft.NodeID) { s.yieldTo(cluster, leader, m.node.Status().Configuration) }
+	peers.OnAddress = m.peers.Moved
+	peers.OnRequest = s.cluster.ClientRequest
+	peers.Key = s.cfg.ClusterKey
+	peers.ClusterVersion = s.backend.clusterVersion
+	peers.MaxConnections = min(peers.MaxConnections, s.maxClients/2)
+	s.backend.member.Store(m)
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error {
+		if err := peers.Serve(s.raftListener); err != nil {
+			return fmt.Errorf("the Raft server failed: %w", err)
+		}
+		return nil
+	})
+	g.Go(func() error { monitorQuorum(ctx, s.backend, s.log); return nil })
+	g.Go(func() error { s.monitorPeers(ctx, m.cluster); return nil })
+	g.Go(func() error { s.cluster.Observe(ctx); return nil })
+	if s.cfg.TuneGC {
+		go tuneGC(ctx)
+	}
+	g.Go(func() error { return s.maintainAddress(ctx, s.backend) })
+	g.Go(func() error { return s.watchRemoval(ctx, s.backend) })
+	g.Go(func() error { return s.stop(ctx, peers, m) })
+	return g.Wait()
+}
+
+// timedLog records fsync latency.
+type timedLog struct {
+	node.Log
+	synced func(time.Duration)
+}
+
+func (l timedLog) Save(saves ...raft.Save) error {
+	begin := time.Now()
+	err := l.Log.Save(saves...)
+	l.synced(time.Since(begin))
+	return err
+}

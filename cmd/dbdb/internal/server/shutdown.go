@@ -1,0 +1,75 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"dbdb/kvstore/cluster"
+	"dbdb/raft"
+	"dbdb/rpc"
+)
+
+const (
+	transferTimeout = 2 * time.Second // for the leadership transfer
+	shutdownTimeout = 5 * time.Second // for requests in flight
+)
+
+// stop waits until ctx ends or the node fails, and stops the components in reverse order.
+func (s *server) stop(ctx context.Context, peers *rpc.Server, m *membership) error {
+	select {
+	case <-ctx.Done():
+		s.log.Info(s.cfg.NodeID + " stops")
+		if context.Cause(ctx) != context.Canceled { // a failure, not a planned stop
+			s.cfg.StopDelay = 0
+		}
+		if context.Cause(ctx) != ErrAbort {
+			s.drain()
+		}
+	case <-m.node.Done():
+	}
+	s.stopHTTP(ctx)
+	peers.Close()
+	err := m.node.Close()
+	m.peers.Close()
+	return err
+}
+
+// drain fails readiness checks, waits for load balancers to notice, and transfers leadership. The node
+// keeps serving and forwarding requests meanwhile.
+func (s *server) drain() {
+	s.cluster.AnnounceStop()
+	if s.cfg.StopDelay > 0 {
+		s.log.Info("draining: /readyz returns 503, but requests are still served", "for", s.cfg.StopDelay)
+		time.Sleep(s.cfg.StopDelay)
+	}
+	s.cluster.Drain()
+	transferLeadership(s.backend, s.log)
+}
+
+// transferLeadership spares clients an election timeout.
+func transferLeadership(b cluster.Backend, log *slog.Logger) {
+	info := b.Info()
+	if info.State != raft.Leader || info.Configuration.Voters() == 1 && info.Configuration.IsVoter(info.ID) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), transferTimeout)
+	defer cancel()
+	if err := b.Node().TransferLeadership(ctx, ""); err != nil {
+		log.Warn("leadership transfer failed; the remaining nodes will elect a leader", "err", err)
+	}
+}
+
+// stopHTTP finishes the requests in flight. It is idempotent.
+func (s *server) stopHTTP(running context.Context) {
+	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
+	defer cancel()
+	if context.Cause(running) == ErrAbort {
+		cancel()
+	}
+	if err := s.api.Shutdown(ctx); err != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, http.ErrServerClosed) {
+		s.log.Warn("HTTP did not stop cleanly", "err", err)
+	}
+}

@@ -1,0 +1,84 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"dbdb/kvstore/api"
+	"dbdb/kvstore/cluster"
+	"dbdb/raft"
+	"dbdb/raft/wal"
+)
+
+// splitBrainPoll is how often a member compares its cluster ID with those of --peers.
+const splitBrainPoll = 2 * time.Second
+
+// monitorPeers reports listed peers that belong to another cluster. The node keeps serving: only
+// the operator knows which cluster has the right data.
+func (s *server) monitorPeers(ctx context.Context, ours string) {
+	for len(s.cfg.Peers) > 0 && ctx.Err() == nil {
+		var foreign []string
+		for _, peer := range s.probe.peers(ctx, s.cfg.Peers) {
+			if peer.Cluster != "" && peer.Cluster != ours {
+				foreign = append(foreign, peer.addr+" is in cluster "+cluster.ShortCluster(peer.Cluster))
+			}
+		}
+		report := ""
+		if len(foreign) > 0 {
+			report = fmt.Sprintf("%s is in cluster %s, but its peer %s", s.cfg.NodeID, cluster.ShortCluster(ours), strings.Join(foreign, " and "))
+		}
+		if previous := s.backend.splitBrain.Swap(&report); report != "" && report != *previous {
+			s.log.Error("split brain: " + report)
+		}
+		cluster.Pause(ctx, splitBrainPoll)
+	}
+}
+
+// yieldTo stops serving clients when the leader of this node's former cluster contacts it: the
+// node lost its data, and --bootstrap created a second cluster. A node with other members keeps
+// serving, so that a forgotten container cannot stop a healthy cluster.
+func (s *server) yieldTo(id string, leader raft.NodeID, ours raft.Configuration) {
+	if len(ours.Members) != 1 || s.backend.halted.Load() {
+		return
+	}
+	why := fmt.Sprintf("%[1]s started a second cluster by accident: %[2]s leads cluster %[3]s, which has a %[1]s with other data. "+
+		`Stop this node, run "rm -r %[4]s" here and "dbdb members remove %[1]s" on %[2]s, and start it with --join`,
+		s.cfg.NodeID, leader.Name(), cluster.ShortCluster(id), s.cfg.DataDir)
+	s.log.Error(why)
+	s.backend.halt(why)
+}
+
+// checkDuplicate fails if a copy of the data directory is in use: two processes voting as one could
+// elect two leaders in a term. File locks do not cover copies, so it probes every address known for
+// this identity. This process does not match, because it reports no cluster yet.
+func (s *server) checkDuplicate(ctx context.Context, id wal.Identity, c raft.Configuration) error {
+	self, _ := c.Member(id.NodeID())
+	probing, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	running, _ := s.probe.statuses(probing, c, id.Cluster)
+	for _, st := range running {
+		if st.ID == string(self.ID) {
+			return s.duplicateError(self.Name(), self.RaftAddr)
+		}
+		for _, m := range st.Members {
+			if m.ID == string(self.ID) && m.HTTPAddr != self.HTTPAddr && s.isRunning(ctx, m) {
+				return s.duplicateError(m.Name, m.RaftAddr)
+			}
+		}
+	}
+	return nil
+}
+
+func (s *server) isRunning(ctx context.Context, m api.MemberStatus) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	st, _ := s.probe.status(ctx, m.HTTPAddr)
+	return st.ID == m.ID
+}
+
+func (s *server) duplicateError(name, addr string) error {
+	return errorf(ErrData, "%s is already running at %s with a copy of data directory %s: stop it first, or delete this copy and start a node with another name",
+		name, addr, s.cfg.DataDir)
+}

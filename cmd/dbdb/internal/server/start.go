@@ -1,0 +1,108 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"dbdb/kvstore/api"
+	"dbdb/kvstore/cluster"
+	"dbdb/raft"
+	"dbdb/raft/wal"
+)
+
+// ensureMember creates or joins a cluster unless the data directory has one, and returns the log. The
+// same flags therefore work for the first start and for restarts.
+func (s *server) ensureMember(ctx context.Context, dir *wal.Dir) (raft.Restored, error) {
+	restored := dir.Log().Restored()
+	switch id := dir.Identity(); {
+	case id.Founding && len(configurationOf(restored).Members) == 0:
+		// The last process was killed before its cluster had a configuration. Another node may have
+		// started one since.
+		if err := dir.SetCluster("", false); err != nil {
+			return restored, err
+		}
+	case id.Founding: // it was killed right after that
+		return restored, dir.SetCluster(id.Cluster, false)
+	case id.Cluster != "":
+		return restored, s.checkJoin(ctx, dir, restored)
+	}
+	defer s.backend.newcomer.Store(nil)
+	switch {
+	case len(s.cfg.Join) > 0:
+		return restored, s.joinCluster(ctx, dir, s.cfg.Join)
+	case s.cfg.Bootstrap || len(s.cfg.Peers) > 0:
+		return s.bootstrapOrJoin(ctx, dir)
+	}
+	s.backend.newcomer.Store(&newcomer{})
+	s.backend.waitFor("start " + s.cfg.NodeID + " with --peers, --bootstrap or --join")
+	s.log.Warn(s.cfg.NodeID + " belongs to no cluster yet: start it with --peers, --bootstrap or --join")
+	<-ctx.Done()
+	return restored, ctx.Err()
+}
+
+// joinCluster joins, and persists the cluster ID before the node acts as a member.
+func (s *server) joinCluster(ctx context.Context, dir *wal.Dir, addrs []string) error {
+	s.backend.waitFor(s.cfg.NodeID + " is joining through " + strings.Join(addrs, ", "))
+	s.backend.newcomer.Store(&newcomer{joining: true})
+	id, err := s.join(ctx, addrs)
+	if err != nil {
+		return identityError(err)
+	}
+	return dir.SetCluster(id, false)
+}
+
+// identityError marks rejections that concern the data directory.
+func identityError(err error) error {
+	if hasCode(err, api.NameTaken.Code, api.OtherCluster.Code, api.UsedTwice.Code) {
+		return errorf(ErrData, "%w", err)
+	}
+	return err
+}
+
+// checkJoin fails if a single-node cluster is told to join another: it was bootstrapped by mistake. A
+// node with other members only warns, because its cluster needs it.
+func (s *server) checkJoin(ctx context.Context, dir *wal.Dir, restored raft.Restored) error {
+	ours := dir.Identity().Cluster
+	for _, addr := range s.cfg.Join {
+		reply, _ := s.probe.members(ctx, addr)
+		switch theirs := reply.Cluster; {
+		case theirs == "":
+			continue
+		case theirs == ours:
+		case len(configurationOf(restored).Members) == 1:
+			return errorf(ErrData, "%s", cluster.OtherCluster(s.cfg.NodeID, s.cfg.DataDir, ours, theirs))
+		default:
+			s.log.Warn("the --join address belongs to another cluster", "address", addr,
+				"cluster", cluster.ShortCluster(theirs), "ours", cluster.ShortCluster(ours))
+		}
+		return nil
+	}
+	return nil
+}
+
+// configurationOf is the newest configuration of a log, or of the snapshot before it.
+func configurationOf(restored raft.Restored) raft.Configuration {
+	for k := len(restored.Entries) - 1; k >= 0; k-- {
+		if e := restored.Entries[k]; e.Kind == raft.EntryConfiguration {
+			c, _ := raft.DecodeConfiguration(e.Data) // the core panics if it does not decode
+			return c
+		}
+	}
+	return restored.Snapshot.Configuration
+}
+
+// logRestart logs the stored membership, and the flags that it overrides.
+func (s *server) logRestart(id string, self raft.NodeID, restored raft.Restored) {
+	c := configurationOf(restored)
+	relation, ignored := self.Name()+" is already a member of", ""
+	switch _, listed := c.Member(self); {
+	case !listed:
+		relation = "the log does not list this node as a member of" // it was removed, or its log is behind
+	case s.cfg.Bootstrap:
+		ignored = "; --bootstrap ignored"
+	case len(s.cfg.Join) > 0:
+		ignored = "; --join ignored"
+	}
+	s.log.Info(fmt.Sprintf("%s cluster %s (term %d, voters: %d)%s", relation, cluster.ShortCluster(id), restored.Term, c.Voters(), ignored))
+}
