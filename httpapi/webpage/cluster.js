@@ -2,10 +2,16 @@
 import { $, ask, el, number } from './dom.js'
 
 let report // the last answer of /v1/cluster
+let start  // the first second of the timeline
 let cursor // the second under the pointer
 
+const minSeconds = 10 // the shortest timeline
+const tickSpacing = 84 // the minimum, in pixels
+
 const clock = (seconds) => new Date(seconds * 1000).toLocaleTimeString('en-GB')
-const percent = (second) => `${(100 * (second - report.from) / (report.to + 1 - report.from)).toFixed(2)}%`
+const length = () => report.to + 1 - start
+const fraction = (second) => (second - start) / length()
+const percent = (second) => `${(100 * fraction(second)).toFixed(2)}%`
 const colour = (term) => `t${term < 2 ? 1 : ((term - 2) % 6) + 2}`
 const duration = (micros) => micros < 1e3 ? `${(micros / 1e3).toFixed(1)} ms` : micros < 1e6 ? `${Math.round(micros / 1e3)} ms` : `${(micros / 1e6).toFixed(1)} s`
 
@@ -48,6 +54,9 @@ function link(node) {
 }
 
 function draw() {
+  // A report always spans ten minutes, most of them empty in a new cluster.
+  start = Math.min(report.to + 1 - minSeconds, ...report.nodes.flatMap((n) => n.lane[0]?.from ?? []))
+  if (cursor < start) cursor = undefined
   judge(report.summary)
   const leader = report.nodes.find((n) => n.name === report.leader)
   const since = leader?.lane.findLast((span) => span.state === 'leader' && span.term === report.term)
@@ -63,8 +72,8 @@ function draw() {
 }
 
 function drawNodes() {
-  $('axis').replaceChildren(...ticks().map((t) => el('text', { x: percent(t), y: 21, 'text-anchor': 'middle' }, clock(t).slice(0, 5))),
-    cursor ? el('text', { class: 'cursor', x: percent(cursor), y: 21, 'text-anchor': cursor > report.to - 60 ? 'end' : 'middle' }, clock(cursor)) : '')
+  $('axis').replaceChildren(...ticks().map(([t, label]) => el('text', { x: percent(t), y: 21, 'text-anchor': 'middle' }, label)),
+    cursor ? el('text', { class: 'cursor', x: percent(cursor), y: 21, 'text-anchor': fraction(cursor) > 0.9 ? 'end' : fraction(cursor) < 0.1 ? 'start' : 'middle' }, clock(cursor)) : '')
   const names = report.nodes.map((n) => `${n.name} ${n.httpAddr}`).join()
   if ($('nodes').dataset.names !== names) {
     $('nodes').dataset.names = names
@@ -80,10 +89,15 @@ function drawNodes() {
   }
 }
 
-// ticks are the even minutes, but not at the ends.
+// ticks returns round times with their labels, except where a label would touch an edge or the cursor's.
 function ticks() {
-  const first = Math.ceil((report.from + 25) / 120) * 120
-  return [0, 1, 2, 3, 4].map((k) => first + 120 * k).filter((t) => t < report.to - 25 && (!cursor || Math.abs(t - cursor) > 75))
+  const gap = tickSpacing * length() / $('axis').clientWidth // in seconds
+  const step = [2, 5, 10, 15, 30, 60, 120, 180].find((seconds) => seconds >= gap) ?? 300
+  const all = []
+  for (let t = Math.ceil((start + gap / 3) / step) * step; t < report.to + 1 - gap / 3; t += step) {
+    if (!cursor || Math.abs(t - cursor) > gap) all.push([t, step < 60 ? clock(t) : clock(t).slice(0, 5)])
+  }
+  return all
 }
 
 // lane is thick while the node leads, dashed while it catches up or asks for votes, and dotted
@@ -91,7 +105,7 @@ function ticks() {
 function lane({ name, lane }) {
   const height = innerWidth > 860 ? 39 : 32
   return el('svg', { class: 'lane', role: 'img', 'aria-label': lane.map((s) => tell(name, s)).join('; ') },
-    ticks().map((t) => el('line', { class: 'tick', x1: percent(t), x2: percent(t), y1: 0, y2: '100%' })),
+    ticks().map(([t]) => el('line', { class: 'tick', x1: percent(t), x2: percent(t), y1: 0, y2: '100%' })),
     lane.map((span) => el('line', { class: `${span.state.split(' ')[0]} ${colour(span.term)}`, x1: percent(span.from), x2: percent(span.to + 1), y1: height, y2: height },
       el('title', {}, tell(name, span)))),
     labels(lane).map(([x, text, look]) => el('text', { x, y: height - 12, class: look }, text)),
@@ -107,9 +121,9 @@ function labels(lane) {
     const text = { leader: `${span === lane.at(-1) ? 'leads' : 'led'} term ${span.term}`, down: 'down' }[span.state]
     if (!text) return []
     const size = 7 * text.length
-    const start = (span.from - report.from) / (report.to + 1 - report.from) * width
-    const x = Math.min(start, free - size)
-    if (x < 0 || (x < start - 24 && free < width)) return []
+    const left = fraction(span.from) * width
+    const x = Math.min(left, free - size)
+    if (x < 0 || (x < left - 24 && free < width)) return []
     free = x - 6
     return [[x, text, span.state === 'down' ? 'down-label' : colour(span.term)]]
   })
@@ -138,10 +152,10 @@ function state(node) {
 }
 
 function drawRequests() {
-  const seconds = Array(report.to + 1 - report.from).fill({}) // those without requests are left out
-  for (const second of report.requests) seconds[second.at - report.from] = second
+  const seconds = Array(length()).fill({}) // those without requests are left out
+  for (const second of report.requests) seconds[second.at - start] = second
   const [writes, reads, failed, writeTime, readTime] = ['writes', 'reads', 'failed', 'writeTime', 'readTime'].map((name) => seconds.map((second) => second[name] ?? 0))
-  const at = cursor ? [cursor - report.from, cursor - report.from + 1] : [-5]
+  const at = cursor ? [cursor - start, cursor - start + 1] : [-5]
   const sum = (numbers) => numbers.reduce((a, b) => a + b, 0)
   const rate = (numbers, times) => {
     const part = numbers.slice(...at)
@@ -159,7 +173,7 @@ function show(id, numbers, text) {
   $(id).querySelector('svg')?.remove()
   const most = Math.max(...numbers, 1)
   const points = numbers.map((n, x) => `${x} ${(44 - 42 * n / most).toFixed(1)}`)
-  const x = cursor - report.from
+  const x = cursor - start
   $(id).append(el('svg', { class: id === 'failed' && numbers.some(Boolean) ? 'chart bad' : 'chart', viewBox: `0 0 ${numbers.length - 1} 46`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
     el('path', { d: `M-9 60V${points[0].split(' ')[1]}L${points.join('L')}H${numbers.length + 9}V60Z` }),
     cursor && el('line', { class: 'cursor', x1: x, x2: x, y1: 0, y2: 46 })))
@@ -187,7 +201,7 @@ function drawEvents() {
 
 // point shows a moment in all drawings.
 function point(second) {
-  const inside = report && second >= report.from && second <= report.to ? second : undefined
+  const inside = report && second >= start && second <= report.to ? second : undefined
   if (inside === cursor) return
   cursor = inside
   drawNodes()
@@ -200,7 +214,7 @@ function pointed(event) {
   if (item) return point(Number(item.dataset.at))
   if (!drawing) return point()
   const { left, width } = drawing.getBoundingClientRect()
-  point(Math.floor(report.from + (event.clientX - left) / width * (report.to + 1 - report.from)))
+  point(Math.floor(start + (event.clientX - left) / width * length()))
 }
 
 // The arrow keys move by a second, or by ten with shift.
@@ -210,7 +224,7 @@ $('nodes').addEventListener('keydown', (event) => {
   if (!step || !report) return
   event.preventDefault()
   const next = (cursor ?? report.to) + step * (event.shiftKey ? 10 : 1)
-  point(Math.max(report.from, Math.min(report.to, next)))
+  point(Math.max(start, Math.min(report.to, next)))
 })
 addEventListener('pointermove', pointed)
 document.addEventListener('pointerleave', () => point())

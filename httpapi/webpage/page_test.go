@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -22,13 +23,12 @@ const report = `{"summary": {"text": "The cluster serves.", "level": "good"}, "n
 	"events": [%s {"at": 1591000000, "node": "node2", "text": "node2 leads term 3", "rule": "Candidates 2, §5.2"},
 		{"at": 1000000000, "node": "node1", "text": "node1 leads term 2", "rule": "Candidates 2, §5.2"}]}`
 
-func TestPageOfAnElection(t *testing.T) {
-	var event atomic.Value
-	event.Store("")
+// openPage opens the web UI on a server that responds with currentReport.
+func openPage(t *testing.T, currentReport func() string) *browser.Page {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/v1/cluster":
-			fmt.Fprintf(w, report, event.Load())
+			fmt.Fprint(w, currentReport())
 		case "/v1/kv":
 			fmt.Fprintln(w, `{"more": false}`)
 		default:
@@ -40,6 +40,29 @@ func TestPageOfAnElection(t *testing.T) {
 	t.Cleanup(server.Close)
 	p := browser.Open(t, server.URL)
 	p.Await(`document.querySelector('#node-node1 text')`)
+	return p
+}
+
+func TestTimelineSpansTheHistory(t *testing.T) {
+	for _, seconds := range []int{15, 90, 600} {
+		t.Run(fmt.Sprint(seconds, "s"), func(t *testing.T) {
+			p := openPage(t, func() string {
+				return strings.ReplaceAll(fmt.Sprintf(report, ""), `[{"from": 1000`, fmt.Sprintf(`[{"from": %d`, 1600-seconds))
+			})
+			var share float64
+			p.Read(`document.querySelector('#node-node2 .leader').getBBox().width / document.querySelector('#axis').clientWidth`, &share)
+			assert.InDelta(t, 9/float64(seconds), share, 0.001, "node2 has been the leader for 9 s")
+			var ticks int
+			p.Read(`new Set([...document.querySelectorAll('#axis text')].map((e) => e.textContent)).size`, &ticks)
+			assert.InDelta(t, 5, ticks, 3, "distinct axis labels")
+		})
+	}
+}
+
+func TestPageOfAnElection(t *testing.T) {
+	var event atomic.Value
+	event.Store("")
+	p := openPage(t, func() string { return fmt.Sprintf(report, event.Load()) })
 	var labels []string
 	p.Read(`[...document.querySelectorAll('.lane text')].map((e) => e.textContent)`, &labels)
 	assert.Equal(t, []string{"led term 2", "leads term 3"}, labels)

@@ -44,6 +44,15 @@ func TestPageTellsWhoLedAndWhoLeads(t *testing.T) {
 	}
 }
 
+func TestPageScalesTheTimelineToAShortHistory(t *testing.T) {
+	t.Parallel()
+	s := newCluster(t, 1)[0]
+	s.start()
+	s.ready()
+	p := browser.Open(t, s.page())
+	p.Await(`document.querySelector('.lane .leader')?.getBBox().width > document.querySelector('#axis').clientWidth / 3`)
+}
+
 // page is the address that a person enters.
 func (s *server) page() string { return "http://" + s.address() + "/" }
 
