@@ -38,7 +38,7 @@ function judge({ text, level }) {
 
 // lose is for when this node does not answer. The others know what happened.
 function lose() {
-  const text = report ? `${report.name} does not answer. Look at another node:` : 'This node does not answer.'
+  const text = report ? `${report.name} is unreachable. Try another node:` : 'This node is unreachable.'
   if ($('summary').textContent === text) return
   judge({ text, level: 'bad' })
   $('about').replaceChildren(...(report?.nodes ?? []).filter((n) => n.name !== report.name).flatMap((n) => [link(n), ' ']))
@@ -61,10 +61,10 @@ function draw() {
   const leader = report.nodes.find((n) => n.name === report.leader)
   const since = leader?.lane.findLast((span) => span.state === 'leader' && span.term === report.term)
   $('about').replaceChildren([
-    leader && `${leader.name} leads${since && since.from > report.from ? ` since ${clock(since.from)}` : ''}, in term ${number(report.term)}`,
+    leader && `leader ${leader.name}${since && since.from > report.from ? ` since ${clock(since.from)}` : ''}, term ${number(report.term)}`,
     `${number(report.keys)} ${report.keys === 1 ? 'key' : 'keys'}`,
     report.cluster && `cluster ${report.cluster.slice(0, 8)}, version ${report.nodes.find((n) => n.name === report.name)?.status.clusterVersion}`,
-    `seen by ${report.name}`,
+    `reported by ${report.name}`,
   ].filter(Boolean).join(' · '))
   drawNodes()
   drawRequests()
@@ -72,6 +72,7 @@ function draw() {
 }
 
 function drawNodes() {
+  $('nodes').hidden = report.nodes.length === 0
   $('axis').replaceChildren(...ticks().map(([t, label]) => el('text', { x: percent(t), y: 21, 'text-anchor': 'middle' }, label)),
     cursor ? el('text', { class: 'cursor', x: percent(cursor), y: 21, 'text-anchor': fraction(cursor) > 0.9 ? 'end' : fraction(cursor) < 0.1 ? 'start' : 'middle' }, clock(cursor)) : '')
   const names = report.nodes.map((n) => `${n.name} ${n.httpAddr}`).join()
@@ -118,7 +119,7 @@ function labels(lane) {
   const width = $('axis').clientWidth
   let free = width
   return lane.toReversed().flatMap((span) => {
-    const text = { leader: `${span === lane.at(-1) ? 'leads' : 'led'} term ${span.term}`, down: 'down' }[span.state]
+    const text = { leader: `${span === lane.at(-1) ? 'leader,' : 'led'} term ${span.term}`, down: 'down' }[span.state]
     if (!text) return []
     const size = 7 * text.length
     const left = fraction(span.from) * width
@@ -134,19 +135,19 @@ const tell = (name, { from, to, state, term }) => `${name}: ${state}${term ? ` i
 // state returns what a node does now: names, texts, and how bad each is.
 function state(node) {
   const { status } = node
-  if (node.leaving) return [['leaving', 'its removal is not committed', 'warning']]
-  if (node.refused) return [['refused', node.refused, 'bad']]
-  if (!node.answers) return [['down', node.seen ? `no answer since ${clock(node.seen + 1)}` : 'no answer', 'bad']]
-  if (!status.cluster) return [['stopped', 'takes no part: see its log', 'bad']]
+  if (node.leaving) return [['leaving', 'removal not yet committed', 'warning']]
+  if (node.refused) return [['rejected', node.refused, 'bad']]
+  if (!node.answers) return [['down', node.seen ? `unreachable since ${clock(node.seen + 1)}` : 'unreachable', 'bad']]
+  if (!status.cluster) return [['stopped', 'not participating; see its log', 'bad']]
   const missing = Math.max(0, (report.nodes.find((n) => n.name === report.leader)?.status.lastIndex ?? 0) - status.lastIndex)
   const others = report.nodes.filter((n) => n.name !== node.name)
   const isUpgrade = others.some((n) => n.answers && n.status.release !== status.release)
   return [
-    status.state === 'leader' ? ['leader', others[0] ? `reaches ${others.filter((n) => n.answers).length} of ${others.length}` : 'the only node']
-      : [node.role === 'voter' ? status.state.replace('pre-', '') : 'learner', status.leader ? `hears ${status.leader}` : 'hears no leader', !status.leader && 'bad'],
-    status.catchingUp ? ['log', `catching up, ${status.catchingUp.percent} %`, 'warning']
-      : ['log', node.behind ? `${number(missing)} entries behind` : `complete: ${number(status.lastIndex)}`, node.behind && 'warning'],
-    ['disk', node.syncTime ? `fsync within ${duration(node.syncTime)}` : 'idle', node.syncTime > 1e5 && 'warning'],
+    status.state === 'leader' ? ['leader', others[0] ? `${others.filter((n) => n.answers).length} of ${others.length} peers reachable` : 'the only node']
+      : [node.role === 'voter' ? status.state.replace('pre-', '') : 'learner', status.leader ? `leader is ${status.leader}` : 'no leader', !status.leader && 'bad'],
+    status.catchingUp ? ['log', `catching up, ${status.catchingUp.percent}%`, 'warning']
+      : node.behind ? ['log', `${number(missing)} entries behind`, 'warning'] : ['log index', number(status.lastIndex)],
+    ['disk', node.syncTime ? `fsync p99: ${duration(node.syncTime)}` : 'idle', node.syncTime > 1e5 && 'warning'],
     ...isUpgrade ? [['version', `${status.version || 6}, ${status.release || 'an earlier release'}`]] : [],
   ]
 }
@@ -160,12 +161,12 @@ function drawRequests() {
   const rate = (numbers, times) => {
     const part = numbers.slice(...at)
     const perSecond = sum(part) / part.length
-    const within = Math.max(...times.slice(...at))
-    return [el('b', {}, number(perSecond < 10 ? +perSecond.toFixed(1) : Math.round(perSecond))), `a second${within ? ` · 99 % within ${duration(within)}` : ''}`]
+    const p99 = Math.max(...times.slice(...at))
+    return [el('b', {}, number(perSecond < 10 ? +perSecond.toFixed(1) : Math.round(perSecond))), `req/s${p99 ? ` · p99: ${duration(p99)}` : ''}`]
   }
   show('writes', writes, rate(writes, writeTime))
   show('reads', reads, rate(reads, readTime))
-  show('failed', failed, [el('b', {}, number(sum(failed.slice(...at)))), `${cursor ? 'then' : 'now'} · ${number(sum(failed))} in ten minutes`])
+  show('failed', failed, [el('b', {}, number(sum(failed.slice(...at)))), `${cursor ? `at ${clock(cursor)}` : 'in the last 5 s'} · ${number(sum(failed))} in ${length() < 120 ? `${length()} s` : `${Math.round(length() / 60)} min`}`])
 }
 
 function show(id, numbers, text) {
@@ -179,10 +180,10 @@ function show(id, numbers, text) {
     cursor && el('line', { class: 'cursor', x1: x, x2: x, y1: 0, y2: 46 })))
 }
 
-const wins = (event) => / leads term /.test(event.text)
+const wins = (event) => event.rule?.split(',')[0] === 'Candidates 2' // raft.RuleWonElection
 
 // again says how to play an election, which needs the one before it.
-const again = (open) => el('details', { open }, el('summary', {}, 'step through it'), 'Run this in a clone of dbdb:',
+const again = (open) => el('details', { open }, el('summary', {}, 'replay this election'), 'Run this in a clone of dbdb:',
   el('pre', {}, `./bin/dbdb status --http ${location.host} -o json > night.json\nmake playground REPORT=night.json`))
 
 function drawEvents() {
@@ -191,7 +192,7 @@ function drawEvents() {
   const items = report.events.map((e) => {
     const at = String(Math.floor(e.at / 1e6))
     return el('li', { 'data-at': at, class: e.grave ? 'grave' : wins(e) && 'matters' },
-      el('time', {}, clock(at)), el('span', {}, e.text, ' ', e.rule && el('code', {}, e.rule), wins(e) && e !== first && again(open.includes(at))))
+      el('time', {}, clock(at)), el('span', {}, e.text, ' ', e.rule && el('code', {}, `[${e.rule}]`), wins(e) && e !== first && again(open.includes(at))))
   })
   const newest = `${report.events.length} ${report.events[0]?.at}`
   if ($('story').dataset.newest === newest) return // so that a selection stays

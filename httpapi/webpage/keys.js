@@ -10,8 +10,8 @@ let ttl        // of the key in the editor; undefined if it is permanent
 // reason returns why a request failed.
 async function reason(answer) {
   const problem = await answer.json().catch(() => ({}))
-  if (problem.code === 'condition_failed') return index ? 'The key has changed since you opened it. Nothing was done.' : 'This key exists already. Nothing was done.'
-  return problem.detail ?? `The node answered with status ${answer.status}.`
+  if (problem.code === 'condition_failed') return index ? 'The key was modified after you opened it. Your change was not applied.' : 'This key already exists. Your change was not applied.'
+  return problem.detail ?? `The node responded with status ${answer.status}.`
 }
 
 // list returns a page of keys, and whether there are more. A page has at most 1 MiB, so if there
@@ -49,13 +49,13 @@ function show(keys, more) {
   while (shown.length < keys.length) $('list').append(el('li', {}, el('button', { type: 'button' }, el('span'), el('span'))))
   keys.forEach(({ key, value, base64, ttl }, k) => {
     const button = shown[k].firstElementChild
-    const texts = [key, value?.slice(0, 200) ?? (base64 === undefined ? '…' : `${number(Math.floor(base64.length * 3 / 4))} bytes, not text`)]
+    const texts = [key, value?.slice(0, 200) ?? (base64 === undefined ? '…' : `${number(Math.floor(base64.length * 3 / 4))} bytes, binary`)]
     button.dataset.key = key
-    button.firstElementChild.dataset.ttl = ttl ? `${ttl} s` : ''
+    button.firstElementChild.dataset.ttl = ttl ? `TTL ${ttl} s` : ''
     texts.forEach((text, n) => { if (button.children[n].textContent !== text) button.children[n].textContent = text })
   })
   $('none').hidden = keys.length > 0
-  $('none').textContent = after || $('prefix').value ? 'No such key.' : 'There are no keys yet.'
+  $('none').textContent = after || $('prefix').value ? 'No matching keys.' : 'There are no keys yet.'
   $('pages').hidden = !more && !after
   $('next').hidden = !more
   $('first').hidden = !after
@@ -78,9 +78,9 @@ async function open(key) {
     const { data, detail } = await answer.json()
     $('value').value = data ?? ''
     if (data === undefined) refusal = detail
-    else if ($('value').value !== data) refusal = 'A text field would change the line ends of this value.'
+    else if ($('value').value !== data) refusal = 'Read-only: the editor would change the line endings of this value.'
   }
-  $('expires').textContent = ttl ? `It goes when nobody sets or renews it for ${ttl} s.` : ''
+  $('expires').textContent = ttl ? `This key expires unless it is set or renewed within its TTL of ${ttl} s.` : ''
   $('edit-error').textContent = refusal ?? ''
   $('value').readOnly = $('save').hidden = refusal !== undefined
   $('editor').showModal()
@@ -100,7 +100,7 @@ async function change(operation) {
     refresh()
   } catch (error) {
     $('edit-error').textContent = error instanceof TypeError
-      ? 'The node did not answer. The key may or may not have changed: look at it before you repeat this.' : error.message
+      ? 'Outcome unknown: the node did not respond. Read the key before you retry.' : error.message
   }
 }
 

@@ -65,7 +65,7 @@ func TestPageOfAnElection(t *testing.T) {
 	p := openPage(t, func() string { return fmt.Sprintf(report, event.Load()) })
 	var labels []string
 	p.Read(`[...document.querySelectorAll('.lane text')].map((e) => e.textContent)`, &labels)
-	assert.Equal(t, []string{"led term 2", "leads term 3"}, labels)
+	assert.Equal(t, []string{"led term 2", "leader, term 3"}, labels)
 
 	p.Click("#story summary")
 	event.Store(`{"at": 1599000000, "node": "node2", "text": "node1 answers"},`)

@@ -1,7 +1,6 @@
-// Package webpage has the page that every node shows to browsers: does the cluster serve, what
-// happened in the last ten minutes, and the keys. It is plain HTML, CSS and JavaScript, which
-// asks the API of the node that it came from, and no other host. Tests find its elements by their
-// ids.
+// Package webpage embeds the web UI that every node serves: cluster status, up to ten minutes of
+// history, and a key editor. It is plain HTML, CSS and JavaScript, and calls only the API of the
+// node that served it. Tests find its elements by ID.
 package webpage
 
 import (

@@ -24,14 +24,14 @@ func TestPageTellsWhoLedAndWhoLeads(t *testing.T) {
 	}
 
 	old.kill()
-	before.Await(`document.querySelector('#summary').textContent.includes('does not answer')`)
+	before.Await(`document.querySelector('#summary').textContent.includes('is unreachable')`)
 	next := leaderOf(t, without(servers, old))
 	other := without(without(servers, old), next)[0]
 	before.Await(fmt.Sprintf(`document.querySelector('#about a[href="//%s/"]')`, other.address()))
 
 	after := browser.Open(t, other.page())
-	after.Await(fmt.Sprintf(`document.querySelector('#about')?.textContent.startsWith('%s leads since')`, next.name))
-	after.Await(fmt.Sprintf(`document.querySelector('#node-%s .state').textContent.startsWith('downno answer since')`, old.name))
+	after.Await(fmt.Sprintf(`document.querySelector('#about')?.textContent.startsWith('leader %s since')`, next.name))
+	after.Await(fmt.Sprintf(`document.querySelector('#node-%s .state').textContent.startsWith('downunreachable since')`, old.name))
 	after.Await(fmt.Sprintf(`/%s leads term \d+, \d+\.\d\d s after the last word from %s/.test(document.querySelector('#story').textContent)`, next.name, old.name))
 	after.Await(fmt.Sprintf(`/leader in term .*; %[1]s: down/.test(document.querySelector('#node-%[1]s .lane').ariaLabel)`, old.name))
 	after.Await(`/make playground REPORT=/.test(document.querySelector('#story .matters details').textContent)`)
@@ -91,7 +91,7 @@ func TestPageKeepsTheTTLOfAKey(t *testing.T) {
 	p := browser.Open(t, s.page())
 	p.Await(`document.querySelector('#list button')`)
 	p.Click("#list button")
-	p.Await(`document.querySelector('#expires').textContent === 'It goes when nobody sets or renews it for 30 s.'`)
+	p.Await(`document.querySelector('#expires').textContent === 'This key expires unless it is set or renewed within its TTL of 30 s.'`)
 	p.Type("0")
 	p.Click("#save")
 	p.Await(`document.querySelector('#list button span + span').textContent === '10.0.0.70'`)
