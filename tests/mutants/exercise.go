@@ -31,7 +31,7 @@ func inOrder(mutants []mutant.Mutant) []mutant.Mutant {
 
 // list numbers the exercises. A name would give the rule away.
 func list(mutants []mutant.Mutant) {
-	fmt.Println("Each exercise is dbdb with one broken rule. Which one? For example: make mutant M=1")
+	fmt.Println("Each exercise is a mutant: dbdb with one broken rule. Which one? For example: make mutant M=1")
 	chapter := ""
 	for k, m := range inOrder(mutants) {
 		if now := filepath.Dir(place(m)); now != chapter {
@@ -81,10 +81,10 @@ func show(m mutant.Mutant) error {
 		}
 		last := len(regexp.MustCompile(`(?m)^[^#]`).FindAll(play, -1)) - 1
 		number, _, _ := strings.Cut(filepath.Base(path), "-")
-		fmt.Printf("The step before it does harm: go run ./tests/playground -open '#solution/%s/%d'\n", number, last-1)
+		fmt.Printf("The step before the violation: go run ./tests/playground -open '#solution/%s/%d'\n", number, last-1)
 	}
 	if m.Script != "" {
-		fmt.Printf("The shipped code: go test %s -v\n", strings.Join(append(playScript(m), "-lanes"), " "))
+		fmt.Printf("The correct behavior: go test %s -v\n", strings.Join(append(playScript(m), "-lanes"), " "))
 	}
 	return nil
 }

@@ -1,10 +1,10 @@
-// Command mutants breaks one rule of dbdb at a time and reports which test notices. A test that
-// never failed may be one that cannot.
+// Command mutants runs mutation tests: it injects one bug (a mutant) at a time and reports which
+// test detects (kills) it. A surviving mutant reveals a gap in the tests.
 //
 //	go run ./tests/mutants                 all mutants
 //	go run ./tests/mutants figure-8        one, with the output of the test that fails
 //	go run ./tests/mutants -engine exploration
-//	                                       only this engine, which need not notice all of them
+//	                                       only this engine, which need not kill all of them
 //	go run ./tests/mutants -exercise       the list of exercises
 //	go run ./tests/mutants -exercise 1
 //	                                       how a cluster with that mutant behaves, then the answer
