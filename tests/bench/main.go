@@ -8,7 +8,7 @@
 //	make bench FLAGS='-out /tmp'           also writes bench.txt and bench.svg there
 //
 // To read the code, begin with rows.go (what is measured), peers.go (the stores) and keys.go
-// (which answers are wrong).
+// (how responses are verified).
 package main
 
 import (

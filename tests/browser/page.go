@@ -1,4 +1,4 @@
-// Package browser lets a test use a web page as a person does, in Debian's chromium.
+// Package browser drives headless Chromium for end-to-end tests of web pages.
 //
 // Nothing sleeps: Await returns when a condition holds on the page.
 package browser

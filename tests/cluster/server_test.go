@@ -1,5 +1,5 @@
-// Package cluster tests the dbdb binary as its users run it: real processes, disks and
-// sockets, which are killed, stopped and cut off.
+// Package cluster tests the dbdb binary end to end, with real processes, disks and sockets.
+// It injects crashes, pauses and network partitions.
 package cluster
 
 import (

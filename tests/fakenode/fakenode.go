@@ -1,4 +1,4 @@
-// Package fakenode is a node without Raft, for the tests of what is above it.
+// Package fakenode is a test double for a Raft node, used to test the layers above it.
 package fakenode
 
 import (

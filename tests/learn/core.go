@@ -152,7 +152,7 @@ func (c *core) play(script string) (f film, err error) {
 	}
 	switch isLate := !timer.Stop(); {
 	case isLate:
-		return f, fmt.Errorf("no answer for %v: is there a loop that never ends?", patience)
+		return f, fmt.Errorf("timed out after %v: is there an infinite loop?", patience)
 	case err != nil:
 		_ = c.process.Wait()
 		return f, errors.New(cmp.Or(crash.FindString(c.errors.String()), err.Error()))

@@ -77,7 +77,7 @@ func (j *judge) close() { _ = os.RemoveAll(j.dir) }
 // judge finds what is wrong with one rule of a file. The others are the shipped ones, if that compiles.
 func (j *judge) judge(text source, e exercise) (*difference, error) {
 	if _, below, _ := strings.Cut(text.rule(e.rule), isEmpty+"\n"); below != "" {
-		return nil, fmt.Errorf("what you wrote never runs, as the line above it returns: delete the line with %q", strings.TrimSpace(isEmpty))
+		return nil, fmt.Errorf("your code never runs, because the line above it returns: delete the line with %q", strings.TrimSpace(isEmpty))
 	}
 	alone := text
 	for _, other := range exercises {
@@ -192,7 +192,7 @@ func (yours film) differs(raft film) *difference {
 			} else {
 				text += indent("  ", "The next command of the script: "+want.Command)
 			}
-			text += extra.tell("your "+name, at) + lacks.tell("Raft's "+name, at) + w.why(name, at, want.Why)
+			text += extra.tell("your "+name, at) + lacks.tell("correct "+name, at) + w.why(name, at, want.Why)
 			return &difference{step: k, server: name, text: text}
 		}
 	}
@@ -208,7 +208,7 @@ func (r reaction) why(name string, at int, reasons []string) (text string) {
 			say(fmt.Sprintf("%s %s [%s]", name, e.Text, e.Rule))
 		}
 	}
-	begins := map[string]string{"RequestVote": fmt.Sprintf("%s does not vote for n%d:", name, r[0].Peer), "AppendEntries": name + " refuses", "AppendEntriesReply": "entry "}[r[0].Label]
+	begins := map[string]string{"RequestVote": fmt.Sprintf("%s does not vote for n%d:", name, r[0].Peer), "AppendEntries": name + " rejects", "AppendEntriesReply": "entry "}[r[0].Label]
 	for _, reason := range reasons {
 		if begins != "" && strings.HasPrefix(reason, begins) {
 			say(reason)

@@ -30,7 +30,7 @@ func newLearner(j *judge, rule string) (l *learner, err error) {
 	if l.text, err = readRules(); err != nil {
 		return nil, err
 	}
-	fmt.Print(indent("", "You write the rules of Raft, and the transcripts of tests/scripts judge them. There, 3@2 is the entry with index 3 and term 2."))
+	fmt.Print(indent("", "You implement the rules of Raft, and the scenarios in tests/scripts check them. In the output, 3@2 is the entry with index 3 and term 2."))
 	for _, e := range exercises { // the empty rule, or else the last one that was written
 		if e.rule == rule || rule == "" && !l.isShipped(e) && !l.text.isEmpty(l.exercise) {
 			l.exercise = e
@@ -75,7 +75,7 @@ func (l *learner) begin(e exercise, givesUp bool) (err error) {
 func (l *learner) introduce() {
 	from, _ := l.text.body(l.rule)
 	number := 1 + slices.IndexFunc(exercises, func(e exercise) bool { return e.rule == l.rule })
-	fmt.Printf("\nRule %d of %d, %s: Figure 2, %s\nWrite its body in %s:%d. Each time you save the file, the answer appears here.\n",
+	fmt.Printf("\nRule %d of %d, %s: Figure 2, %s\nWrite its body in %s:%d. Each time you save the file, the result appears here.\n",
 		number, len(exercises), l.rule, l.box, mutant.RulesFile, strings.Count(string(l.text[:from]), "\n")+1)
 }
 
@@ -95,7 +95,7 @@ func (l *learner) next() (next exercise) {
 // answer judges what is in the file.
 func (l *learner) answer() {
 	fmt.Println()
-	progress("Compiling your rules, and playing with them …")
+	progress("Compiling and testing your rules …")
 	var err error
 	l.found, l.isRight = nil, false
 	if l.text, err = readRules(); err == nil {
@@ -108,11 +108,11 @@ func (l *learner) answer() {
 			fmt.Print(indent("✗ ", line))
 		}
 	case l.found != nil:
-		fmt.Print(l.found, "p plays it in the browser · d in a debugger · ? gives a hint · b begins again · s skips it · q ends\n")
+		fmt.Print(l.found, "p open in the playground · d debug · ? hint · b start over · s skip · q quit\n")
 	case l.text.isEmpty(l.exercise):
-		fmt.Printf("✗ %s is right. Delete the words %q, as make build looks for them.\n", l.rule, strings.TrimSpace(isEmpty))
+		fmt.Printf("✗ %s is correct. Delete the words %q, because make build looks for them.\n", l.rule, strings.TrimSpace(isEmpty))
 	case l.isShipped(l.exercise):
-		fmt.Printf("✗ This is the shipped %s. Did your editor save an old copy of the file? b begins again.\n", l.rule)
+		fmt.Printf("✗ This is the reference implementation of %s. Did your editor save an old copy of the file? Press b to start over.\n", l.rule)
 	default:
 		l.isRight = true
 		l.praise()
@@ -120,9 +120,9 @@ func (l *learner) answer() {
 }
 
 func (l *learner) praise() {
-	fmt.Printf("✓ %s is right: your servers do what Raft's do in all transcripts.\n\n", l.rule)
+	fmt.Printf("✓ %s is correct: it matches the reference implementation in all scenarios.\n\n", l.rule)
 	if yours, rafts := code(l.text.rule(l.rule)), code(l.shipped.rule(l.rule)); yours != rafts {
-		fmt.Printf("Yours:\n%s\nRaft's:\n%s\n", yours, rafts)
+		fmt.Printf("Yours:\n%s\nReference:\n%s\n", yours, rafts)
 	}
 	written := 0
 	for _, e := range exercises {
@@ -132,19 +132,19 @@ func (l *learner) praise() {
 	}
 	fmt.Printf("%s\nYou have written %d of %d rules.", indent("", l.why), written, len(exercises))
 	if l.puzzle > 0 {
-		fmt.Printf(" Puzzle %d is Raft without this one: p plays it.", l.puzzle)
+		fmt.Printf(" Puzzle %d is Raft without this rule: press p to open it.", l.puzzle)
 	}
 	if next := l.next(); next.rule != "" {
-		fmt.Printf("\nEnter empties the next one, %s. q ends.\n", next.rule)
+		fmt.Printf("\nPress Enter for the next rule, %s, or q to quit.\n", next.rule)
 		return
 	}
 	fmt.Print(`
 
 This is the end of Figure 2. With the rules in raft/rules.go,
   make run                     runs three nodes of a database
-  make sim SEEDS=200           simulates 200 clusters: networks are cut, servers crash, disks fail
+  make sim SEEDS=200           simulates 200 clusters with partitions, crashes and disk faults
   make learn RULE=vote         goes back to a rule
-  git checkout raft/rules.go   brings the shipped rules back
+  git checkout raft/rules.go   restores the reference implementation
 `)
 }
 
@@ -183,7 +183,7 @@ func (l *learner) press(key byte) error {
 
 // open opens the page of tests/playground, with the learner's rules.
 func (l *learner) open(address string) error {
-	progress("Compiling the page …")
+	progress("Compiling the playground …")
 	defer progress("")
 	file := filepath.Join(l.dir, "playground")
 	if _, err := l.tool("build", quickly, "-o", file, "./tests/playground"); err != nil {

@@ -1,11 +1,11 @@
-// Command learn lets you write Raft: it empties one rule of Figure 2 after the other in raft/rules.go.
-// Each time you save the file, it plays the transcripts of tests/scripts on servers with your rules and
-// on servers with Raft's, and shows the first thing that yours do in another way.
+// Command learn is a course in implementing Raft. It replaces one rule of Figure 2 at a time with a
+// stub in raft/rules.go. Each time you save the file, it runs the scenarios in tests/scripts on your
+// code and on the reference implementation, and shows the first difference.
 //
-//	make learn              begins, or goes on where you left
-//	make learn RULE=vote    empties this rule, or goes on with it
-//	make learn < /dev/null  gives one answer
-//	make learn CHECK=1      judges each rule that you wrote, and fails if one is wrong
+//	make learn              starts or resumes the course
+//	make learn RULE=vote    starts or resumes this rule
+//	make learn < /dev/null  checks the current rule once
+//	make learn CHECK=1      checks each rule that you wrote, and fails if one is wrong
 package main
 
 import (
@@ -25,7 +25,7 @@ import (
 )
 
 func main() {
-	check := flag.Bool("check", false, "judge all rules, and fail if one is wrong")
+	check := flag.Bool("check", false, "check all rules, and fail if one is wrong")
 	flag.Parse()
 	if err := run(*check, flag.Arg(0)); err != nil {
 		fmt.Fprintln(os.Stderr, "learn:", err)
@@ -75,7 +75,7 @@ func learn(j *judge, rule string) error {
 			return nil
 		case key := <-keys:
 			if key == 'q' {
-				fmt.Printf("make learn goes on here. git checkout %s brings the shipped rules back.\n", mutant.RulesFile)
+				fmt.Printf("make learn resumes here. git checkout %s restores the reference implementation.\n", mutant.RulesFile)
 				return nil
 			}
 			if err := l.press(key); err != nil {
@@ -103,7 +103,7 @@ func checkAll(j *judge) error {
 	}
 	for _, e := range exercises {
 		if text.rule(e.rule) == j.shipped.rule(e.rule) {
-			fmt.Println("✓", e.rule, "(as it was shipped)")
+			fmt.Println("✓", e.rule, "(unchanged)")
 			continue
 		}
 		found, wrong := j.judge(text, e)
@@ -115,7 +115,7 @@ func checkAll(j *judge) error {
 			wrong = errors.New(found.String())
 		}
 		fmt.Printf("✗ %s\n%s\n", e.rule, wrong)
-		err = errors.New("not all rules are right")
+		err = errors.New("some rules are incorrect")
 	}
 	return err
 }

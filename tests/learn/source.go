@@ -21,7 +21,7 @@ func readRules() (source, error) {
 	s := source(text)
 	for _, e := range exercises {
 		if _, to := s.body(e.rule); err == nil && to == 0 {
-			err = fmt.Errorf("%s has no function %s; git checkout %[1]s brings the shipped ones back", mutant.RulesFile, e.rule)
+			err = fmt.Errorf("%s has no function %s; git checkout %[1]s restores the reference implementation", mutant.RulesFile, e.rule)
 		}
 	}
 	return s, err

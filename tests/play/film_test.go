@@ -101,7 +101,7 @@ func TestEachMoveCanBeMade(t *testing.T) {
 	f := new(Camera).Film(script)
 	moves := f.Steps[len(f.Steps)-1].Moves
 	assert.Contains(t, moves, Move{At: 1, Label: "write x=2", Command: "set n1 x=2"})
-	assert.Contains(t, moves, Move{At: 4, Label: "cut off", Command: "cut n4 n2 n3 n5 n6"})
+	assert.Contains(t, moves, Move{At: 4, Label: "isolate", Command: "cut n4 n2 n3 n5 n6"})
 	assert.Contains(t, moves, Move{At: 1, Label: "add n6", Command: "add n6 at n1", Rare: true})
 	for _, m := range append(moves, Move{Command: "cut n1 n2 | n3 n4 n5"}) {
 		f := new(Camera).Film(script + m.Command)
@@ -114,16 +114,16 @@ func TestEachMoveCanBeMade(t *testing.T) {
 func TestFilmSaysWhyNot(t *testing.T) {
 	for script, why := range map[string]string{
 		"cluster 3; timeout n1":                                              "n1 has 1 of the 2 votes that it needs",
-		"cluster 3; slow n1; timeout n1":                                     "n1 asks for votes once its own vote is on its disk",
+		"cluster 3; slow n1; timeout n1":                                     "n1 requests votes once its own vote is durable",
 		"cluster 3; timeout n1 n2; deliver RequestVote n1->n2":               "n2 does not vote for n1: it has voted for n2 in term 2",
-		"cluster 2 term=3 n1=(1,2,2) n2=(1,3); timeout n1; settle":           "n2 does not vote for n1: its own last entry is of term 3, and that of n1 of term 2",
+		"cluster 2 term=3 n1=(1,2,2) n2=(1,3); timeout n1; settle":           "n2 does not vote for n1: its own last entry is of term 3, but n1's is of term 2",
 		"cluster 2 term=3 n1=(1,2) n2=(1,2,2); timeout n1; settle":           "n2 does not vote for n1: both last entries are of term 2, and its own log is longer",
-		"cluster 2 term=3 n1=(1,2,2) n2=(1); timeout n1; settle":             "n2 refuses: the new entries follow entry 3, and its log ends at 1",
-		"cluster 2 term=3 n1=(1,3) n2=(1,2,2); timeout n1; settle":           "n2 refuses: the new entries follow entry 2 of term 3, and its own entry 2 is of term 2",
-		"cluster 3; timeout n1; settle; set n1 x=1":                          "entry 3 is on 1 of 3 servers, as far as n1 knows: it needs 2 to commit it",
+		"cluster 2 term=3 n1=(1,2,2) n2=(1); timeout n1; settle":             "n2 rejects AppendEntries: the new entries follow entry 3, and its log ends at 1",
+		"cluster 2 term=3 n1=(1,3) n2=(1,2,2); timeout n1; settle":           "n2 rejects AppendEntries: the new entries follow entry 2 of term 3, and its own entry 2 is of term 2",
+		"cluster 3; timeout n1; settle; set n1 x=1":                          "entry 3 is on 1 of 3 servers, as far as n1 knows: committing it takes a quorum of 2",
 		"cluster 3; timeout n1; settle":                                      "n2, n3: the next message from n1 says that entry 2 is committed",
-		"cluster 3; timeout n1; settle; slow n2; set n1 x=1; deliver n1->n2": "n2 replies once its disk has written what it has in memory",
-		"cluster 3 term=3 n1=(1,2) n2=(1) n3=(1); timeout n1; deliver RequestVote n1->n2; deliver RequestVoteReply; deliver AppendEntries n1->n2; deliver AppendEntriesReply; deliver AppendEntries n1->n2; deliver AppendEntriesReply": "entry 2 is on 2 of 3 servers, but it is of term 2: a leader of term 4 does not commit it by counting",
+		"cluster 3; timeout n1; settle; slow n2; set n1 x=1; deliver n1->n2": "n2 replies once its state is synced to disk",
+		"cluster 3 term=3 n1=(1,2) n2=(1) n3=(1); timeout n1; deliver RequestVote n1->n2; deliver RequestVoteReply; deliver AppendEntries n1->n2; deliver AppendEntriesReply; deliver AppendEntries n1->n2; deliver AppendEntriesReply": "entry 2 is on 2 of 3 servers, but it is of term 2: a leader of term 4 does not commit it by counting replicas",
 	} {
 		f := new(Camera).Film(strings.ReplaceAll(script, "; ", "\n"))
 		assert.Contains(t, f.Steps[len(f.Steps)-1].Why, why, script)

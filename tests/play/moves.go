@@ -24,14 +24,14 @@ func moves(s *sim.Stage, value int, isCut bool) []Move {
 		all = append(all, m.moves...)
 	}
 	if len(s.InFlight()) > 0 {
-		all = append(all, Move{Label: "all", Command: "deliver"}, Move{Label: "until quiet", Command: "settle"})
+		all = append(all, Move{Label: "all", Command: "deliver"}, Move{Label: "until idle", Command: "settle"})
 	}
 	if isCut {
 		return append(all, Move{Label: "reconnect", Command: "reconnect"})
 	}
 	for n := 2; n <= s.Servers()-2; n++ {
 		one, other := serverList(1, n), serverList(n+1, s.Servers())
-		all = append(all, Move{Label: "part" + one + " from" + other, Command: "cut" + one + " |" + other, Rare: true})
+		all = append(all, Move{Label: "partition" + one + " from" + other, Command: "cut" + one + " |" + other, Rare: true})
 	}
 	return all
 }
@@ -77,7 +77,7 @@ func (m *serverMoves) choose(value int) {
 	}
 	m.add(false, "crash", "crash %n")
 	if others := m.reachable(); others != "" {
-		m.add(false, "cut off", "cut %n"+others)
+		m.add(false, "isolate", "cut %n"+others)
 	}
 	m.add(true, "read x", "get %n x")
 	if !m.n.Slow {
@@ -98,7 +98,7 @@ func (m *serverMoves) members() {
 		default:
 			m.add(true, fmt.Sprintf("remove n%d", n), fmt.Sprintf("remove n%d at %%n", n))
 			if n != m.n.Number {
-				m.add(true, fmt.Sprintf("hand over to n%d", n), fmt.Sprintf("transfer to n%d at %%n", n))
+				m.add(true, fmt.Sprintf("transfer leadership to n%d", n), fmt.Sprintf("transfer to n%d at %%n", n))
 			}
 		}
 	}

@@ -1,4 +1,4 @@
-// Package play plays Raft by hand. A Script has a command a line; tests/scripts shows what each
+// Package play runs Raft scenarios. A Script has one command per line; tests/scripts shows what each
 // does. The servers run on a sim.Stage, where nothing happens without a command.
 //
 // A script that fails a check can be shrunk to a short one, and drawn as a diagram. Recordings of

@@ -20,17 +20,17 @@ func whyNot(e raft.Event, n sim.ServerState) string {
 	}
 	switch {
 	case e.Rule == raft.RuleLeaderKnown && n.Role == "leader":
-		return fmt.Sprintf("%s ignored %s while it led", n.Name, e.Peer)
+		return fmt.Sprintf("%s ignored %s while it was the leader", n.Name, e.Peer)
 	case e.Rule == raft.RuleLeaderKnown:
 		return fmt.Sprintf("%s ignores %s: it has just heard from its leader", n.Name, e.Peer)
 	case e.Rule == raft.RuleAppendMismatch && e.Index > last:
-		return fmt.Sprintf("%s refuses: the new entries follow entry %d, and its log ends at %d", n.Name, e.Index, last)
+		return fmt.Sprintf("%s rejects AppendEntries: the new entries follow entry %d, and its log ends at %d", n.Name, e.Index, last)
 	case e.Rule == raft.RuleAppendMismatch:
-		return fmt.Sprintf("%s refuses: the new entries follow entry %d of term %d, and its own entry %[2]d is of term %[4]d", n.Name, e.Index, e.Of, n.Log[e.Index-1].Term)
+		return fmt.Sprintf("%s rejects AppendEntries: the new entries follow entry %d of term %d, and its own entry %[2]d is of term %[4]d", n.Name, e.Index, e.Of, n.Log[e.Index-1].Term)
 	case e.Rule == raft.RuleVoteRefused && n.Vote != "" && n.Vote != e.Peer:
 		return fmt.Sprintf("%s does not vote for %s: it has voted for %s in term %d", n.Name, e.Peer, n.Vote, n.Term)
 	case lastTerm > e.Of:
-		return fmt.Sprintf("%s does not vote for %s: its own last entry is of term %d, and that of %[2]s of term %[4]d", n.Name, e.Peer, lastTerm, e.Of)
+		return fmt.Sprintf("%s does not vote for %s: its own last entry is of term %d, but %[2]s's is of term %[4]d", n.Name, e.Peer, lastTerm, e.Of)
 	case lastTerm == e.Of && last > e.Index:
 		return fmt.Sprintf("%s does not vote for %s: both last entries are of term %d, and its own log is longer", n.Name, e.Peer, lastTerm)
 	}
@@ -49,13 +49,13 @@ func whyNotYet(servers []sim.ServerState, events []Event) (all []string) {
 			say("has %d of the %d pre-votes that it needs", n.Votes, n.Quorum)
 		case "candidate":
 			if n.Disk.Lags {
-				say("asks for votes once its own vote is on its disk")
+				say("requests votes once its own vote is durable")
 			} else {
 				say("has %d of the %d votes that it needs", n.Votes, n.Quorum)
 			}
 		case "follower":
 			if n.Disk.Lags {
-				say("replies once its disk has written what it has in memory")
+				say("replies once its state is synced to disk")
 			}
 		case "leader":
 			all = append(all, whyUncommitted(n)...)
@@ -80,12 +80,12 @@ func whyUncommitted(n sim.ServerState) (all []string) {
 	}
 	for i := own - 1; i > n.Commit; i-- {
 		if has, of := copies(n, i); has >= n.Quorum {
-			all = append(all, fmt.Sprintf("entry %d is on %d of %d servers, but it is of term %d: a leader of term %d does not commit it by counting", i, has, of, n.Log[i-1].Term, n.Term))
+			all = append(all, fmt.Sprintf("entry %d is on %d of %d servers, but it is of term %d: a leader of term %d does not commit it by counting replicas", i, has, of, n.Log[i-1].Term, n.Term))
 			break
 		}
 	}
 	has, of := copies(n, own)
-	return append(all, fmt.Sprintf("entry %d is on %d of %d servers, as far as %s knows: it needs %d to commit it", own, has, of, n.Name, n.Quorum))
+	return append(all, fmt.Sprintf("entry %d is on %d of %d servers, as far as %s knows: committing it takes a quorum of %d", own, has, of, n.Name, n.Quorum))
 }
 
 // copies counts the voters that have an entry on their disks, as far as the leader knows.

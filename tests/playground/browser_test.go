@@ -119,7 +119,7 @@ func TestGoBackAndTryAnotherWay(t *testing.T) {
 	v.click("[data-cmd='crash n2']")
 	assert.Equal(t, "2 / 2", v.Text("#count"), "what followed is cut")
 	assert.Contains(t, v.Text("[data-server=n2]"), "down")
-	assert.Contains(t, v.Text("#telling"), "This is your own play now")
+	assert.Contains(t, v.Text("#telling"), "You have left the script")
 
 	v.click("#telling a") // returns to the lesson
 	v.Await("document.querySelector('#count').textContent === '1 / 4'")
@@ -157,7 +157,7 @@ func TestPartition(t *testing.T) {
 		v.await()
 		v.Read(cuts, &links)
 		assert.Len(t, links, 6)
-		assert.NotContains(t, links, "mend the link n3 – n4")
+		assert.NotContains(t, links, "restore the link n3 – n4")
 	})
 	t.Run("by keyboard", func(t *testing.T) {
 		v := visit(t, address)
@@ -166,8 +166,8 @@ func TestPartition(t *testing.T) {
 		}
 		v.press("Enter")
 		v.Read(cuts, &links)
-		assert.Equal(t, []string{"mend the link n1 – n2"}, links)
-		assert.Equal(t, "mend the link n1 – n2", v.focus())
+		assert.Equal(t, []string{"restore the link n1 – n2"}, links)
+		assert.Equal(t, "restore the link n1 – n2", v.focus())
 		v.press("Enter")
 		v.Read(cuts, &links)
 		assert.Empty(t, links)
@@ -208,9 +208,9 @@ func findABrokenRule(t *testing.T, address string) {
 	v.click("[data-server=n2] [aria-label='deliver RequestVote from n1']")
 	v.click("[data-server=n4] [aria-label='deliver RequestVote from n3']")
 	v.click("[data-server=n1] [aria-label='deliver RequestVoteReply from n2']")
-	assert.Contains(t, v.Text("#promises"), "every promise holds")
+	assert.Contains(t, v.Text("#promises"), "safety properties hold")
 	v.click("[data-server=n3] [aria-label='deliver RequestVoteReply from n4']")
-	assert.Contains(t, v.Text("#promises"), "broken: Election Safety")
+	assert.Contains(t, v.Text("#promises"), "violated: Election Safety")
 	assert.Contains(t, v.Text("#telling"), "The missing rule")
 	assert.Contains(t, v.Text("#code"), "What was changed in the code")
 	v.CheckAccess()

@@ -1,10 +1,10 @@
-// Command playground serves a page on which you play Raft by hand: the shipped core, with the messages,
-// timers, crashes and disks that you choose.
+// Command playground serves an interactive Raft visualization. It runs the production core, and you
+// control message delivery, timeouts, crashes and disks.
 //
 //	go run ./tests/playground                    prints the page's address
 //	go run ./tests/playground -open '#puzzle/3'  opens the page in a browser, here at a puzzle
-//	go run ./tests/playground night.json         has the elections of your cluster: dbdb status -o json > night.json
-//	go run ./tests/playground -site DIRECTORY    writes the page for any web server
+//	go run ./tests/playground night.json         replays your cluster's elections: dbdb status -o json > night.json
+//	go run ./tests/playground -site DIRECTORY    builds a static site
 //
 // To step through a rule, start three servers in a debugger, and deliver a message on the page:
 //
@@ -68,7 +68,7 @@ func serve(address string, args []string, open bool) error {
 		return err
 	}
 	url := "http://" + l.Addr().String() + "/" + play
-	fmt.Println("Play in a browser, until Ctrl-C: " + url)
+	fmt.Println("Serving the playground (Ctrl-C stops it): " + url)
 	if open {
 		openPage(url)
 	}

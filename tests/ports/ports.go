@@ -1,5 +1,5 @@
-// Package ports gives tests ports for nodes that stop and start again. No other test takes them meanwhile,
-// also none of a process that runs at the same time.
+// Package ports reserves TCP ports for tests. A reservation lasts across restarts of a node, and
+// also excludes tests in other processes.
 package ports
 
 import (

@@ -1,4 +1,4 @@
-// Package scripts has transcripts of Raft: a command, four dashes, and exactly what happened then.
+// Package scripts holds Raft scenarios as golden files: a command, four dashes, and its exact output.
 // Each file shows one idea, in the order of the paper. The servers are real: core, replica, log and
 // state machine. The checks of package sim run after each step. At the end all faults stop, and the
 // cluster must recover.
@@ -6,10 +6,10 @@
 //	n2 ⇐ n1  AppendEntries term 2, …   n2 receives a message from n1
 //	  n2@2 follower appends up to 2@2  [AppendEntries 4]
 //	                                   n2, in term 2, follows rule 4 of the AppendEntries box in Figure 2
-//	  n2 saves entries 2@2             it gives them to its disk
+//	  n2 saves entries 2@2             it writes them to disk
 //	n2 → n1  AppendEntriesReply …      it sends a message
 //	n2 ⇥ n1  …                         a message is lost
-//	  client: set x=1 at n1: done at 3 a client gets its answer
+//	  client: set x=1 at n1: done at 3 a client gets its response
 //
 // 2@2 is the entry with index 2 and term 2. 0@0 stands before the first entry. A Heartbeat is an
 // AppendEntries without entries. raft/trace.go lists the rules.

@@ -1,5 +1,5 @@
-// Package simdisk is a disk in memory that forgets what was not synced, and fails when a test
-// tells it to.
+// Package simdisk is an in-memory disk with fault injection. It loses unsynced data in a
+// simulated power loss.
 package simdisk
 
 import (

@@ -1,5 +1,5 @@
-// Package tidy checks the habits that keep the code readable and the rules that keep it
-// deterministic, and that the documents are true.
+// Package tidy checks coding conventions, the rules that keep the code deterministic, and that
+// the documentation matches the code.
 package tidy
 
 import (

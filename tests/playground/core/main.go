@@ -1,8 +1,8 @@
 //go:build !js
 
-// Command core plays scripts for the page without one rule: it is built with a mutant. It reads each
-// script as a JSON string and writes the film. As WebAssembly it is a function of the page, also for the
-// shipped core.
+// Command core runs scripts for the playground, and is built with a mutant for each puzzle. It reads
+// each script as a JSON string and writes its trace, a play.Film. The static site calls it as
+// WebAssembly, with or without a mutant.
 package main
 
 import (

@@ -23,14 +23,14 @@ function following({ source, scripts, puzzle, puzzles }) {
   if (same) return { link: `#solution/${same.number}`, title: 'the same without this rule' }
   const number = puzzle && !puzzle.shown && puzzle.number + 1
   if (number && puzzles[number - 1]) return { link: `#puzzle/${number}`, title: 'the next puzzle' }
-  return { link: '#', title: 'choose what to play' }
+  return { link: '#', title: 'choose a scenario' }
 }
 
 // suggest leads to a first write, and leaves the rest to the player. It returns a command, and why.
 function suggest(film) {
   const now = situation(film)
   return deliver(now) ?? elect(now) ?? write(now) ?? [undefined,
-    'Now try to lose a write that a client was told is done: crash servers, cut and mend links, lose messages.']
+    'Now try to lose an acknowledged write: crash servers, partition the network, drop messages.']
 }
 
 function situation({ steps }) {
@@ -47,12 +47,12 @@ function situation({ steps }) {
 
 function deliver({ way }) {
   const reasons = {
-    PreVote: 'This server asks whether it would win an election. Let the question arrive.',
-    PreVoteReply: 'If a majority would vote for it, it starts the election.',
-    RequestVote: 'A candidate needs the votes of a majority. Let its requests arrive.',
-    RequestVoteReply: 'The votes are under way. With a majority, the candidate becomes the leader.',
-    AppendEntries: 'The leader has an entry for the others. Let it arrive.',
-    AppendEntriesReply: 'The replies say who has the entry on disk. The leader commits it once that is a majority.',
+    PreVote: 'In a pre-vote, a server checks whether it could win an election. Deliver its requests.',
+    PreVoteReply: 'If a quorum would vote for it, it starts the election.',
+    RequestVote: 'A candidate needs votes from a quorum: a majority of the servers. Deliver its requests.',
+    RequestVoteReply: 'The votes are in flight. With a quorum, the candidate becomes the leader.',
+    AppendEntries: 'The leader replicates its log with AppendEntries. Deliver the requests.',
+    AppendEntriesReply: 'Followers acknowledge an entry once it is on disk. The leader commits it when a quorum has it.',
   }
   const kind = Object.keys(reasons).find((label) => way.some((m) => m.label === label))
   return kind && [`deliver ${kind}`, reasons[kind]]
@@ -62,13 +62,13 @@ function elect({ able, leader }) {
   if (leader) return
   const lastTerm = (s) => s.log.at(-1)?.t ?? 0
   const [best] = able.sort((a, b) => lastTerm(b) - lastTerm(a) || b.log.length - a.log.length)
-  return best && [`timeout ${best.name}`, 'The cluster needs a leader. The first server whose timer runs out asks for votes.']
+  return best && [`timeout ${best.name}`, 'The cluster needs a leader. The first server whose election timeout expires becomes a candidate.']
 }
 
 function write({ way, leader, reached, hasWrite }) {
   if (!leader) return
-  if (!hasWrite) return [`set ${leader.name} x=1`, `${leader.name} leads. Let a client write something.`]
+  if (!hasWrite) return [`set ${leader.name} x=1`, `${leader.name} is the leader. Send it a write.`]
   if (!reached(leader).some((s) => s.commit < leader.commit)) return
   return [way.some((m) => m.label === 'Heartbeat' && m.text.endsWith(`commit ${leader.commit}`)) ? 'deliver Heartbeat' : `heartbeat ${leader.name}`,
-    'The leader has committed the entry, and not every server knows that yet. Heartbeats tell them.']
+    'The leader has committed the entry. Heartbeats carry the new commit index to the followers.']
 }

@@ -36,7 +36,7 @@ function isFirst(message, _, all) {
 function detail({ label, text, term }) {
   if (label.startsWith('Heartbeat')) return ''
   if (label === 'RequestVote' || label === 'PreVote') return `term ${term}`
-  return text.replace(/term \d+,? ?|prev \d+@\d+,? ?|,? ?commit \d+|entries /g, '').replace('success', 'has')
+  return text.replace(/term \d+,? ?|prev \d+@\d+,? ?|,? ?commit \d+|entries /g, '').replace('success', 'ack')
 }
 
 // chip delivers or loses a message. It has a fixed place for each sender.
@@ -47,7 +47,7 @@ function chip(message, expected) {
   return el('span', { class: 'chip', style: `grid-column:${from > to ? from - 1 : from}` },
     el('button', { ...common, class: expected.has(id) && 'expected', 'data-message': id, 'data-cmd': `deliver ${which}`,
       title: `${what}: ${text}`, 'aria-label': `deliver ${what}` }, `n${from}`),
-    el('button', { ...common, class: 'lose', 'data-cmd': `drop ${which}`, title: `lose ${what}` }, '✕'))
+    el('button', { ...common, class: 'lose', 'data-cmd': `drop ${which}`, title: `drop ${what}` }, '✕'))
 }
 
 // row has the messages of one kind.
@@ -96,7 +96,7 @@ export function drawMoves(play, { messages: expected, command }) {
       el('div', { class: 'rows' },
         rows[k].map((kind) => row(first.filter((m) => m.label === kind), servers.length, expected))))
   }))
-  const common = { deliver: 'deliver all', settle: 'until quiet', reconnect: 'reconnect' }
+  const common = { deliver: 'deliver all', settle: 'until idle', reconnect: 'reconnect' }
   fill('common', Object.entries(common).map(([cmd, label]) => el('button', {
     'data-cmd': cmd, title: inWords(cmd), class: cmd === command && 'expected', disabled: !moves.some((m) => m.cmd === cmd),
   }, label)))

@@ -25,7 +25,7 @@ export function drawNetwork({ film, at }) {
 function drawLink(a, b, cut) {
   const [from, to] = [places[a - 1], places[b - 1]]
   const line = { x1: from.x, y1: from.y, x2: to.x, y2: to.y }
-  const words = `${cut ? 'mend' : 'cut'} the link n${a} – n${b}`
+  const words = `${cut ? 'restore' : 'cut'} the link n${a} – n${b}`
   const command = `${cut ? 'reconnect' : 'cut'} n${a} n${b}`
   const names = { 'aria-label': words, 'data-cmd': command, 'data-of': `n${a} n${b}` }
   return el('g', { class: cut ? 'link cut' : 'link', role: 'button', tabindex: 0, ...names },

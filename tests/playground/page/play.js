@@ -28,7 +28,7 @@ export async function run(text, mutant = '') {
 export async function begin(text, { at, source = null, puzzle = null }) {
   const film = await run(text, puzzle?.name)
   const [start] = film.steps
-  if (!start?.servers.length) throw new Error(start?.answer ?? 'a play begins with a command such as cluster 3')
+  if (!start?.servers.length) throw new Error(start?.answer ?? 'a script begins with a command such as cluster 3')
   Object.assign(play, { film, source, puzzle, left: null, seen: 0 })
   go(at ?? last())
   if (at === 0) first()

@@ -26,15 +26,15 @@ function cell(server, before, k) {
   const { t: term, c: text = '' } = server.log[k]
   const now = status(server, k)
   const isNew = before && (status(before, k) !== now || before.log[k].t !== term)
-  const short = { members: 'servers', '': 'empty' }[text] ?? text.replace(/.*@.*/, '')
-  const title = `entry ${k + 1} of term ${term}: ${short}; ${now.includes('volatile') ? 'only in memory' : 'on the disk'}`
+  const short = { members: 'config', '': 'no-op' }[text] ?? text.replace(/.*@.*/, '')
+  const title = `entry ${k + 1} of term ${term}: ${short}; ${now.includes('volatile') ? 'only in memory' : 'on disk'}`
   return el('li', { class: `cell ${now} ${isNew ? 'new' : ''}`, style: `--term:${colour(term)}`, title },
     el('i', {}, k + 1), el('b', {}, term), el('small', {}, short))
 }
 
 function remarks({ role, term, vote, votes = 0, quorum, slow, disk }, hasLeader) {
   return [
-    role.endsWith('candidate') && `votes: ${votes}, needs ${quorum}`,
+    role.endsWith('candidate') && `votes: ${votes}, quorum: ${quorum}`,
     role === 'follower' && vote && !hasLeader && `voted for ${vote}`,
     (disk.term !== term || disk.vote !== vote) && 'not yet on disk',
     slow && 'slow disk',

@@ -35,7 +35,7 @@ export function drawStart(scripts, puzzles) {
   const { lessons, elections = [], ...chapters } = Object.groupBy(scripts, (s) => s.chapter)
   const next = lessons.find((s) => !done.has(address(s))) ?? lessons[0]
   $('begin').href = address(next)
-  $('begin').textContent = done.size ? `Go on: ${next.title} →` : 'Begin with the first lesson →'
+  $('begin').textContent = done.size ? `Continue: ${next.title} →` : 'Begin with the first lesson →'
   $('yours').hidden = !elections.length
   fill('elections', elections.map((s) => lesson(s, false, done.has(address(s)))))
   fill('lessons', lessons.map((s, k) => lesson(s, k + 1, done.has(address(s)))))

@@ -27,19 +27,19 @@ function riddle({ number, symptom }) {
   return [
     paragraph('', el('b', {}, 'One rule of Raft is missing in these servers. '), 'A user reports:'),
     paragraph('', `“${symptom}”`),
-    paragraph('', 'Find a play in which that happens. ', el('a', { href: `#solution/${number}` }, 'Show the solution')),
+    paragraph('', 'Find a sequence of steps that causes this. ', el('a', { href: `#solution/${number}` }, 'Show the solution')),
   ]
 }
 
 function verdict({ promise, detail }) {
   return el('div', { class: 'verdict', role: 'alert' },
-    el('h3', {}, `✕ A promise is broken: ${promise}`), paragraph('', sentence(detail)))
+    el('h3', {}, `✕ Safety violation: ${promise}`), paragraph('', sentence(detail)))
 }
 
 function solution({ number, rule, how, script, shown }) {
   return el('div', { class: 'resolved' },
-    paragraph('', el('b', {}, 'The missing rule: '), rich(rule)), paragraph('', rich(how)),
-    !shown && paragraph('', `You needed ${last()} steps; the shortest known play has ${commandsOf(script).length}. `,
+    paragraph('', el('b', {}, 'The missing rule: '), rich(rule)), paragraph('', 'The bug: ', rich(how)),
+    !shown && paragraph('', `You needed ${last()} steps; the shortest known solution has ${commandsOf(script).length}. `,
       el('a', { href: `#solution/${number}` }, 'Watch it')))
 }
 
@@ -60,8 +60,8 @@ function telling({ reason }) {
     !isBroken() && !next && puzzle && riddle(puzzle),
     !isBroken() && !step.note && !step.question && step.why[0] && paragraph('reason', sentence(step.why[0])),
     !next && source && paragraph('reason', el('b', { class: 'good' }, '✓ Finished. '),
-      'Go on, or play from here: every button works.'),
-    left && paragraph('reason', 'This is your own play now. ', el('a', { href: left.link }, `Return to “${left.title}”`)),
+      'Press Next, or try any action.'),
+    left && paragraph('reason', 'You have left the script. ', el('a', { href: left.link }, `Return to “${left.title}”`)),
   ]
 }
 
@@ -72,12 +72,11 @@ export function drawStory(next) {
   if (!play.wrong.size) $('story').scrollTop = 0
   $('count').textContent = `${count(at)} / ${count(last())}`
   $('caption').textContent = next.title ?? (next.command ? inWords(next.command) : '')
-  $('on').textContent = next.link ? 'Go on →' : 'Next →'
   $('on').disabled = !next.link && !next.command
   $('back').disabled = $('first').disabled = told() === 0
   $('title').textContent = source?.title ?? (puzzle ? `Puzzle ${puzzle.number}` : 'Free play')
-  $('promises').textContent = isBroken() ? `✕ broken: ${film.broken.promise}` : '✓ every promise holds'
+  $('promises').textContent = isBroken() ? `✕ violated: ${film.broken.promise}` : '✓ safety properties hold'
   $('promises').classList.toggle('bad', isBroken())
   $('promises').hidden = source && !isBroken()
-  document.title = `${$('title').textContent} – Raft, played by hand`
+  document.title = `${$('title').textContent} – Raft playground`
 }
