@@ -6,7 +6,7 @@
 // handshake verifies the peer's identity. Package session retries writes after a failover.
 //
 // Reading order: forward.go (client requests), peer.go (peer requests), errors.go, join.go,
-// members.go. Status, readiness and metrics are in internal/monitor.
+// members.go, transfer.go, version.go. Status, readiness and metrics are in internal/monitor.
 package cluster
 
 import (
