@@ -80,7 +80,7 @@ var (
 	BodyTooLarge      = NewProblem(413, "body_too_large", "Body too large")
 	KeyTooLarge       = NewProblem(413, "key_too_large", "Key too large")
 	ValueTooLarge     = NewProblem(413, "value_too_large", "Value too large")
-	ListTooLarge      = NewProblem(413, "list_too_large", "List too large")
+	ListTooLarge      = NewProblem(413, "list_too_large", "Transaction too large")
 	EncodedBody       = NewProblem(415, "encoded_body", "Encoded body")
 	Busy              = NewProblem(429, "busy", "Busy")
 
@@ -90,7 +90,7 @@ var (
 	NoLeader          = NewProblem(503, "no_leader", "No leader")
 	NotDone           = NewProblem(503, "not_done", "Not done")
 	ConfigurationBusy = NewProblem(503, "configuration_busy", "Configuration busy")
-	NoTransfer        = NewProblem(503, "no_transfer", "Not handed over")
+	NoTransfer        = NewProblem(503, "no_transfer", "Leadership transfer failed")
 	Stopping          = NewProblem(503, "stopping", "Stopping")
 	OutcomeUnknown    = NewProblem(504, "outcome_unknown", "Outcome unknown")
 )

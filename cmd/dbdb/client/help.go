@@ -103,7 +103,7 @@ output of consul kv export or etcdctl get -w json, it prints the command that co
 	statusHelp = `LOG is the last index in a node's log, and DISK its recent fsync latency. Timeline:
 ━ leader   ─ follower   ╌ candidate or catching up   × down
 
-Exit code 1 also means that the node reports that the cluster is unhealthy.
+Also exits with 1 if the cluster is unhealthy.
 `
 	membersHelp = `To remove a member: dbdb members remove node3. Keep it running until it is no longer listed: a
 "leaving" member still counts toward the quorum.
