@@ -25,19 +25,24 @@ async function list(prefix, values, stale) {
   return more && values && lines.length < rows ? list(prefix, false, stale) : [lines, more]
 }
 
+let started = 0, finished = 0 // refreshes, whose responses may arrive out of order
+
 // refresh reads linearizably. Without a quorum it shows this node's own state, and says so.
 async function refresh() {
   const prefix = $('prefix').value
+  const id = ++started
   let warning = ''
   try {
     const [keys, more] = await list(prefix, true).catch(() => {
       warning = 'These keys may be stale: this node cannot confirm them with a quorum.'
       return list(prefix, true, true)
     })
+    if (id < finished) return
+    finished = id
     if (prefix === $('prefix').value) show(keys, more)
     $('list-error').textContent = warning
   } catch (error) {
-    $('list-error').textContent = error.message
+    if (id > finished) $('list-error').textContent = error.message
   }
 }
 
