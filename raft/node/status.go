@@ -67,7 +67,7 @@ func (n *Node) timedStatus(core raft.Status) *Status {
 	}
 }
 
-// describe lists the members: "node1, node2 are voters; node3 receives the log".
+// describe lists the members: "node1, node2 are voters; node3 is a learner".
 func describe(c raft.Configuration) string {
 	voters := names(c, raft.Voter)
 	text := strings.Join(voters, ", ") + " are voters"
@@ -75,7 +75,7 @@ func describe(c raft.Configuration) string {
 		text = voters[0] + " is the only voter"
 	}
 	for _, learner := range names(c, raft.Learner) {
-		text += "; " + learner + " receives the log"
+		text += "; " + learner + " is a learner"
 	}
 	return text
 }

@@ -1,6 +1,5 @@
-// Package replay plays an election of a real cluster again, on the shipped core, from what its nodes
-// logged: who asked for votes, who voted, who led. So one can step through it, and try what would have
-// happened otherwise.
+// Package replay reconstructs a real cluster's election from its logs, and replays it on the
+// production core, so that one can step through it and try other orderings.
 //
 // Clocks of nodes differ, so only the order of each node's own lines counts. The rest follows from Raft:
 // a vote needs its request. causes has, for each logged rule, what can lead to it.
