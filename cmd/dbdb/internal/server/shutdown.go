@@ -22,11 +22,12 @@ func (s *server) stop(ctx context.Context, peers *rpc.Server, m *membership) err
 	select {
 	case <-ctx.Done():
 		s.log.Info(s.cfg.NodeID + " stops")
-		if context.Cause(ctx) != context.Canceled { // a failure, not a planned stop
-			s.cfg.StopDelay = 0
-		}
-		if context.Cause(ctx) != ErrAbort {
-			s.drain()
+		switch context.Cause(ctx) {
+		case ErrAbort:
+		case context.Canceled:
+			s.drain(s.cfg.StopDelay)
+		default: // a failure, not a planned stop
+			s.drain(0)
 		}
 	case <-m.node.Done():
 	}
@@ -39,11 +40,11 @@ func (s *server) stop(ctx context.Context, peers *rpc.Server, m *membership) err
 
 // drain fails readiness checks, waits for load balancers to notice, and transfers leadership. The node
 // keeps serving and forwarding requests meanwhile.
-func (s *server) drain() {
+func (s *server) drain(delay time.Duration) {
 	s.cluster.AnnounceStop()
-	if s.cfg.StopDelay > 0 {
-		s.log.Info("draining: /readyz returns 503, but requests are still served", "for", s.cfg.StopDelay)
-		time.Sleep(s.cfg.StopDelay)
+	if delay > 0 {
+		s.log.Info("draining: /readyz returns 503, but requests are still served", "for", delay)
+		time.Sleep(delay)
 	}
 	s.cluster.Drain()
 	transferLeadership(s.backend, s.log)
