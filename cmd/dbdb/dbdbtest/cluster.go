@@ -126,7 +126,9 @@ func (n *Node) Stop() {
 
 // Status returns the node's GET /v1/status, or the zero value if it is stopped.
 func (n *Node) Status() (st api.StatusReply) {
-	resp, _ := n.cfg.Client.Get(n.t.Context(), n.Addr, "/v1/status")
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second) // t.Context ends before cleanups run
+	defer cancel()
+	resp, _ := n.cfg.Client.Get(ctx, n.Addr, "/v1/status")
 	_ = json.Unmarshal(resp.Body, &st)
 	return st
 }
