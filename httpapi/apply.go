@@ -22,14 +22,7 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := addCondition(r.Header, operations); err != nil {
-		return err
-	}
-	cmd, err := kvstore.Encode(kvstore.Command{Operations: operations})
-	if err != nil {
-		return err
-	}
-	if _, err := s.change(w, r, cmd, operations); err != nil {
+	if _, err := s.change(w, r, operations); err != nil {
 		return err
 	}
 	w.Header()["Content-Length"] = noLength
@@ -37,9 +30,16 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// change carries out a command, and sets the headers that say where it is in the log. It returns
-// that index.
-func (s *Server) change(w http.ResponseWriter, r *http.Request, cmd []byte, operations []kvstore.Operation) (raft.Index, error) {
+// change applies operations under the request's precondition, and returns their log index, which it also
+// reports in the response headers.
+func (s *Server) change(w http.ResponseWriter, r *http.Request, operations []kvstore.Operation) (raft.Index, error) {
+	if err := addCondition(r.Header, operations); err != nil {
+		return 0, err
+	}
+	cmd, err := kvstore.Encode(kvstore.Command{Operations: operations})
+	if err != nil {
+		return 0, err
+	}
 	res, leader, err := s.cluster.Write(r.Context(), cmd)
 	if err != nil {
 		return 0, err

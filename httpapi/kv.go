@@ -121,15 +121,7 @@ func (s *Server) changeKey(w http.ResponseWriter, r *http.Request, o kvstore.Ope
 		}
 	}
 	o.Key = []byte(key)
-	operations := []kvstore.Operation{o}
-	if err := addCondition(r.Header, operations); err != nil {
-		return err
-	}
-	cmd, err := kvstore.Encode(kvstore.Command{Operations: operations})
-	if err != nil {
-		return err
-	}
-	index, err := s.change(w, r, cmd, operations)
+	index, err := s.change(w, r, []kvstore.Operation{o})
 	if err != nil {
 		return err
 	}

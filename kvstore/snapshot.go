@@ -72,7 +72,7 @@ func (f *frozen) WriteTo(w io.Writer) (int64, error) {
 		format = ttlSnapshotFormat
 	}
 	start := append(out.AvailableBuffer(), format)
-	_, err := out.Write(binary.BigEndian.AppendUint64(start, uint64(f.applied)))
+	_, _ = out.Write(binary.BigEndian.AppendUint64(start, uint64(f.applied)))
 	writeSessions(out, f.sessions)
 	f.entries.Scan(func(key string, e entry) bool {
 		if ttl, expires := f.ttls.Get(key); expires {
@@ -82,13 +82,11 @@ func (f *frozen) WriteTo(w io.Writer) (int64, error) {
 			writeHeader(out, len(key), len(e.value), uint64(e.modIndex))
 		}
 		_, _ = out.WriteString(key)
-		_, err = out.WriteString(e.value)
+		_, err := out.WriteString(e.value)
 		return err == nil
 	})
-	if err == nil {
-		writeHeader(out, 0, 0, uint64(f.entries.Len()))
-		err = out.Flush()
-	}
+	writeHeader(out, 0, 0, uint64(f.entries.Len()))
+	err := out.Flush()
 	return counted.n, err
 }
 

@@ -99,7 +99,7 @@ func (k *Key) Read() error {
 	k.keys, k.cert = keys, certificate(keys[0])
 	for c := range k.conns {
 		if !k.has(c.own) || c.peer != nil && !k.has(c.peer) {
-			c.raw.Close()
+			c.NetConn().Close()
 		}
 	}
 	return nil
@@ -116,7 +116,6 @@ var errOtherKey = errors.New("the other node has a different cluster key: compar
 // keyedConn is a connection with TLS. Its handshake is part of the first Read or Write.
 type keyedConn struct {
 	*tls.Conn
-	raw       net.Conn
 	key       *Key
 	own, peer ed25519.PublicKey // peer is nil before the handshake. Under key.mu
 }
@@ -128,7 +127,7 @@ func (k *Key) secure(raw net.Conn, side func(net.Conn, *tls.Config) *tls.Conn) n
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	c := &keyedConn{raw: raw, key: k, own: k.keys[0].Public().(ed25519.PublicKey)}
+	c := &keyedConn{key: k, own: k.keys[0].Public().(ed25519.PublicKey)}
 	c.Conn = side(raw, &tls.Config{
 		MinVersion:                  tls.VersionTLS13,
 		Certificates:                []tls.Certificate{k.cert},
@@ -181,5 +180,5 @@ func (c *keyedConn) Close() error {
 	c.key.mu.Lock()
 	delete(c.key.conns, c)
 	c.key.mu.Unlock()
-	return c.raw.Close()
+	return c.NetConn().Close()
 }

@@ -178,7 +178,7 @@ func (s *Server) refuseJoin(ctx context.Context, j JoinRequest) error {
 // refuseRisk refuses a new member while voters are missing, if the cluster would then depend on
 // it: should the new one fail too, no majority would be left, and none could remove it.
 func (s *Server) refuseRisk(info Info, j JoinRequest) error {
-	voters, missing := missingVoters(info, s.backend.Reachable)
+	voters, missing := info.Configuration.Voters(), missingVoters(info, s.backend.Reachable)
 	needed := (voters+1)/2 + 1
 	if len(missing) == 0 || voters-len(missing) >= needed {
 		return nil

@@ -131,20 +131,17 @@ func find(info Info, name string) (raft.Member, error) {
 // Quorum counts the voters that a node can reach, itself included, and lists the missing ones
 // with their Raft addresses: "node2 (localhost:2222), node3 (…)".
 func Quorum(info Info, reachable func(raft.NodeID) bool) (have, voters int, missing string) {
-	voters, members := missingVoters(info, reachable)
+	voters, members := info.Configuration.Voters(), missingVoters(info, reachable)
 	return voters - len(members), voters, withAddresses(members)
 }
 
-func missingVoters(info Info, reachable func(raft.NodeID) bool) (voters int, missing []raft.Member) {
+func missingVoters(info Info, reachable func(raft.NodeID) bool) (missing []raft.Member) {
 	for _, m := range info.Configuration.Members {
-		if m.Role == raft.Voter {
-			voters++
-			if m.ID != info.ID && !reachable(m.ID) {
-				missing = append(missing, m)
-			}
+		if m.Role == raft.Voter && m.ID != info.ID && !reachable(m.ID) {
+			missing = append(missing, m)
 		}
 	}
-	return voters, missing
+	return missing
 }
 
 func withAddresses(members []raft.Member) string {

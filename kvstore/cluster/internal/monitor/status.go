@@ -66,8 +66,7 @@ func (mon *Monitor) memberStatus(info Info, m api.Member) api.MemberStatus {
 	id := raft.NodeID(m.ID)
 	ms := api.MemberStatus{Member: m}
 	if info.Leads() || info.Leader == "" {
-		reachable := id == info.ID || mon.Backend.Reachable(id)
-		ms.Reachable = &reachable
+		ms.Reachable = new(id == info.ID || mon.Backend.Reachable(id))
 	}
 	for _, p := range info.Peers {
 		if p.ID == id {
