@@ -31,10 +31,8 @@ const (
 	exitCondition = 5 // the key has another index than --if
 )
 
-const (
-	// clientTimeout is longer than a node takes to find a leader and to give up on it.
-	clientTimeout = 15 * time.Second
-)
+// clientTimeout is longer than a node takes to find a leader and to give up on it.
+const clientTimeout = 15 * time.Second
 
 // client is a command that talks to a node.
 type client struct {

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"time"
-
-	"dbdb/cmd/dbdb/internal/transport"
 )
 
 const healthTimeout = 3 * time.Second
@@ -17,13 +15,13 @@ func health(ctx context.Context, c *client) error {
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
 	alive, err := c.send(ctx, http.MethodGet, "/healthz", nil)
-	if err == nil && alive.Status != http.StatusOK {
+	if err != nil {
+		return c.noAnswer(err)
+	}
+	if alive.Status != http.StatusOK {
 		return fmt.Errorf("%s is not healthy", c.target)
 	}
-	var ready transport.Response
-	if err == nil {
-		ready, err = c.send(ctx, http.MethodGet, "/readyz?verbose", nil)
-	}
+	ready, err := c.send(ctx, http.MethodGet, "/readyz?verbose", nil)
 	if err != nil {
 		return c.noAnswer(err)
 	}

@@ -80,8 +80,7 @@ func textOrBytes(value []byte) (*string, []byte) {
 	if !utf8.Valid(value) {
 		return nil, value
 	}
-	text := string(value)
-	return &text, nil
+	return new(string(value)), nil
 }
 
 // operation is what POST /apply takes.

@@ -153,9 +153,7 @@ func watch(ctx context.Context, c *client) error {
 			return cmp.Or(err, c.notDbdb()) // the command line may be wrong
 		case !w.lost:
 			w.lost = true
-			if err == nil {
-				err = fmt.Errorf("%s closed the stream", c.target)
-			}
+			err = cmp.Or(err, fmt.Errorf("%s closed the stream", c.target))
 			fmt.Fprintf(c.Err, "dbdb: %v; the watch resumes when a node responds\n", err)
 		}
 		c.nextNode()

@@ -158,13 +158,9 @@ func (p *patience) isOver(a transport.Response, err error) bool {
 func (h *holder) take(ctx context.Context, value string) (transport.Response, error) {
 	o := operation{Op: "set", Key: h.key, If: "0", TTL: int(h.ttl / time.Second)}
 	o.Value, o.Base64 = textOrBytes([]byte(value))
-	body, err := json.Marshal(o)
-	if err != nil {
-		return transport.Response{}, err
-	}
 	ctx, cancel := context.WithTimeout(ctx, takeTimeout)
 	defer cancel()
-	return h.apply(ctx, body)
+	return h.apply(ctx, cluster.JSON(o))
 }
 
 // waitFor returns when the key may have gone. If it has the value of this holder, it returns its index: then

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"encoding/json"
-	"net/http"
 	"slices"
 
 	"dbdb/kvstore/api"
@@ -42,7 +41,7 @@ func (h *holder) awaitNode(ctx context.Context, addr, id string) {
 func (h *holder) membersAt(ctx context.Context, addr string) (reply api.MembersReply) {
 	ctx, cancel := context.WithTimeout(ctx, h.ttl/10)
 	defer cancel()
-	a, _ := h.access.Do(ctx, http.MethodGet, addr, "/v1/members", nil, "")
+	a, _ := h.access.Get(ctx, addr, "/v1/members")
 	_ = json.Unmarshal(a.Body, &reply)
 	return reply
 }

@@ -148,11 +148,7 @@ func strip(lane []api.Span, from, to int64) string {
 	strip := []rune(strings.Repeat(" ", width))
 	for _, span := range lane {
 		for k := (span.From - from) * width / (to - from + 1); k <= (span.To-from)*width/(to-from+1); k++ {
-			mark, known := marks[span.State]
-			if !known {
-				mark = '╌'
-			}
-			strip[k] = mark
+			strip[k] = cmp.Or(marks[span.State], '╌')
 		}
 	}
 	return string(strip)

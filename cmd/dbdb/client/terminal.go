@@ -73,14 +73,12 @@ func (t *table) add(cells ...string) {
 }
 
 func (t *table) addRecord(r record) {
-	value := r.Value
+	value := printable(r.Value, t.width)
 	switch {
 	case r.Deleted:
 		value = "(deleted)"
 	case r.Base64 != nil:
 		value = fmt.Sprintf("(binary, %d B)", len(r.Base64))
-	default:
-		value = printable(value, t.width)
 	}
 	if r.TTL > 0 {
 		value = fmt.Sprintf("(ttl %ds) %s", r.TTL, value)
