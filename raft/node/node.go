@@ -177,7 +177,7 @@ func (n *Node) finish() {
 		input() // the closed replica refuses it
 	}
 	close(n.logWriter.stop)
-	close(n.snapshots.stop)
+	n.snapshots.stop(errStopping)
 	close(n.stopped)
 }
 

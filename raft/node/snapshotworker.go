@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"io"
 	"log/slog"
@@ -31,7 +32,8 @@ type snapshotWorker struct {
 	store Snapshots
 	post  func(func()) // runs a callback on the loop
 	log   *slog.Logger
-	stop  chan struct{}
+	ctx   context.Context // ends with errStopping
+	stop  context.CancelCauseFunc
 
 	writes, receives, reads *mailbox
 
@@ -42,8 +44,9 @@ type snapshotWorker struct {
 }
 
 func newSnapshotWorker(store Snapshots, post func(func()), log *slog.Logger) *snapshotWorker {
+	ctx, stop := context.WithCancelCause(context.Background())
 	return &snapshotWorker{
-		store: store, post: post, log: log, stop: make(chan struct{}),
+		store: store, post: post, log: log, ctx: ctx, stop: stop,
 		writes: newMailbox(), receives: newMailbox(), reads: newMailbox(),
 	}
 }
@@ -58,7 +61,7 @@ func (w *snapshotWorker) run(work *mailbox) {
 	var jobs []func()
 	for {
 		select {
-		case <-w.stop:
+		case <-w.ctx.Done():
 			return
 		case <-work.wake:
 		}
@@ -74,7 +77,7 @@ func (w *snapshotWorker) run(work *mailbox) {
 func (w *snapshotWorker) Write(m raft.Snapshot, state io.WriterTo, done func(error)) {
 	w.writes.put(func() {
 		begin := time.Now()
-		err := w.store.Write(m, stoppableState{state, w.stop})
+		err := w.store.Write(m, stoppableState{state, w.ctx})
 		w.logResult("written", m, begin, err)
 		w.post(func() { done(err) })
 	})
@@ -110,7 +113,7 @@ func (w *snapshotWorker) Received(restore func(io.Reader) (func(), error), done 
 		begin := time.Now()
 		var install func()
 		m, err := w.store.Received(func(state io.Reader) (err error) {
-			install, err = restore(stoppableReader{state, w.stop})
+			install, err = restore(stoppableReader{state, w.ctx})
 			return err
 		})
 		w.receiveFailed = w.receiveFailed && err != nil
@@ -136,32 +139,23 @@ func logSnapshot(log *slog.Logger, what string, m raft.Snapshot, begin time.Time
 // errStopping ends the work on a snapshot when the node stops: a large one would delay that.
 var errStopping = errors.New("the node is stopping")
 
-func stopping(stop <-chan struct{}) error {
-	select {
-	case <-stop:
-		return errStopping
-	default:
-		return nil
-	}
-}
-
 type stoppableState struct {
 	state io.WriterTo
-	stop  <-chan struct{}
+	ctx   context.Context
 }
 
 // WriteTo implements io.WriterTo.
 func (s stoppableState) WriteTo(w io.Writer) (int64, error) {
-	return s.state.WriteTo(stoppableWriter{w, s.stop})
+	return s.state.WriteTo(stoppableWriter{w, s.ctx})
 }
 
 type stoppableWriter struct {
 	io.Writer
-	stop <-chan struct{}
+	ctx context.Context
 }
 
 func (w stoppableWriter) Write(p []byte) (int, error) {
-	if err := stopping(w.stop); err != nil {
+	if err := context.Cause(w.ctx); err != nil {
 		return 0, err
 	}
 	return w.Writer.Write(p)
@@ -169,11 +163,11 @@ func (w stoppableWriter) Write(p []byte) (int, error) {
 
 type stoppableReader struct {
 	io.Reader
-	stop <-chan struct{}
+	ctx context.Context
 }
 
 func (r stoppableReader) Read(p []byte) (int, error) {
-	if err := stopping(r.stop); err != nil {
+	if err := context.Cause(r.ctx); err != nil {
 		return 0, err
 	}
 	return r.Reader.Read(p)

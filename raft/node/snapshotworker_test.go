@@ -119,7 +119,7 @@ func TestSnapshotErrorIsLoggedOnce(t *testing.T) {
 					test.attempt(w)
 					synctest.Wait()
 				}
-				close(w.stop)
+				w.stop(errStopping)
 				routines.Wait()
 				require.Equal(t, 1, strings.Count(logs.String(), "disk full"))
 			})
@@ -139,7 +139,7 @@ func TestWrittenStateIsFreed(t *testing.T) {
 		synctest.Wait()
 		runtime.GC()
 		require.Nil(t, inMemory.Value())
-		close(w.stop)
+		w.stop(errStopping)
 		routines.Wait()
 	})
 }
