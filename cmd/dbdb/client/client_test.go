@@ -3,26 +3,20 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"log/slog"
-	"net"
 	"net/http"
-	"os"
 	"strings"
 	"testing"
 
 	"dbdb/cmd/dbdb/cli"
-	"dbdb/httpapi"
-	"dbdb/kvstore"
+	"dbdb/cmd/dbdb/dbdbtest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 func TestClientSetsGetsAndDeletes(t *testing.T) {
-	addr := newNode(t)
-	env := []string{"DBDB_HTTP=" + addr}
+	n := newNode(t)
 	for _, tc := range []struct {
 		args           []string
 		code           int
@@ -32,8 +26,8 @@ func TestClientSetsGetsAndDeletes(t *testing.T) {
 		{[]string{"set", "x", "23"}, 0, "", ""},
 		{[]string{"get", "x"}, 0, "23", ""},
 		{[]string{"get", "x", "-o", "json"}, 0, "{\"key\":\"x\",\"value\":\"23\",\"index\":4,\"data\":\"23\"}\n", ""},
-		{[]string{"get", "-o=json", "--http", addr, "x"}, 0, "{\"key\":\"x\",\"value\":\"23\",\"index\":4,\"data\":\"23\"}\n", ""},
-		{[]string{"--http", addr, "-o=json", "get", "--", "x"}, 0, "{\"key\":\"x\",\"value\":\"23\",\"index\":4,\"data\":\"23\"}\n", ""},
+		{[]string{"get", "-o=json", "--http", n.addr, "x"}, 0, "{\"key\":\"x\",\"value\":\"23\",\"index\":4,\"data\":\"23\"}\n", ""},
+		{[]string{"--http", n.addr, "-o=json", "get", "--", "x"}, 0, "{\"key\":\"x\",\"value\":\"23\",\"index\":4,\"data\":\"23\"}\n", ""},
 		{[]string{"set", "--", "-k", "-v"}, 0, "", ""},
 		{[]string{"get", "--", "-k"}, 0, "-v", ""},
 		{[]string{"set", "a/b ?&%\n☃", `<"\`}, 0, "", ""},
@@ -51,35 +45,43 @@ func TestClientSetsGetsAndDeletes(t *testing.T) {
 		{[]string{"get", "\xff"}, 1, "", "dbdb: the key is not valid UTF-8\n"},
 		{[]string{"set", "\xff", "x"}, 2, "", "dbdb: the key is not valid UTF-8\nrun 'dbdb --help'\n"},
 	} {
-		code, stdout, stderr := runOnce(t, env, tc.args...)
+		code, stdout, stderr := n.run(tc.args...)
 		assert.Equal(t, tc.code, code, tc.args)
 		assert.Equal(t, tc.stdout, stdout, tc.args)
 		assert.Equal(t, tc.stderr, stderr, tc.args)
 	}
 }
 
-func TestMembersAreInColumns(t *testing.T) {
-	addr := newNode(t)
-	pad := func(head, cell string) string { return head + strings.Repeat(" ", len(cell)-len(head)) }
-	code, stdout, _ := runOnce(t, nil, "members", "--http", addr)
-	assert.Zero(t, code)
-	assert.Equal(t, "NAME   ROLE   RAFT            "+pad("HTTP", addr)+"  ID\nnode1  voter  localhost:2221  "+addr+"  node1.a\n", stdout)
-	want, err := Ask(t.Context(), addr, "/v1/members")
+func TestMemberCommandsPrintTheResult(t *testing.T) {
+	c := dbdbtest.New(t, 2)
+	n := endpoint{t, c.Nodes[0].Addr}
+	for line, want := range map[string]string{
+		"transfer":               `^node[12] leads\n$`,
+		"transfer node2":         `^node2 leads\n$`,
+		"transfer node1 -o json": `^{"leader":"node1"}\n$`,
+	} {
+		eventually(t, line, func() bool { // an election can abort a transfer
+			code, stdout, _ := n.run(strings.Fields(line)...)
+			return code == 0 && assert.Regexp(t, want, stdout)
+		})
+	}
+	assert.Regexp(t, `member\b.*a/b|a/b.*member\b`, n.exits(1, "members", "remove", "a/b"))
+	table := n.ok("members", "remove", "node2")
+	assert.Regexp(t, `^NAME   ROLE   RAFT {13}HTTP {13}ID\nnode1  voter  127.0.0.1:\d+  `+n.addr+`  node1\.\w+\n$`, table)
+	assert.Equal(t, table, n.ok("members"))
+	want, err := Ask(t.Context(), n.addr, "/v1/members")
 	require.NoError(t, err)
-	_, stdout, _ = runOnce(t, nil, "members", "-o", "json", "--http", addr)
-	assert.Equal(t, string(want.Body), stdout)
+	assert.Equal(t, string(want.Body), n.ok("members", "-o", "json"))
 }
 
 func TestHealthPrintsChecks(t *testing.T) {
-	waits := httpapi.New(httpapi.Options{Backend: lone{}, Store: kvstore.New(), Logger: slog.New(slog.DiscardHandler)})
-	code, stdout, _ := runOnce(t, nil, "health", "--http", stub(t, waits.ServeHTTP))
-	assert.Zero(t, code, "a node that waits is healthy")
-	assert.Contains(t, stdout, "[-]member failed")
-	code, stdout, _ = runOnce(t, nil, "health", "--http", newNode(t))
-	assert.Zero(t, code)
-	assert.Equal(t, "[+]running ok\n[+]member ok\n[+]leader ok\n[+]applied ok\n", stdout)
+	waiting := dbdbtest.NewUnstarted(t, 2).Nodes[0]
+	waiting.Start()
+	assert.Contains(t, endpoint{t, waiting.Addr}.ok("health"), "[-]member failed", "a node that waits is healthy")
+	assert.Equal(t, "[+]running ok\n[+]member ok\n[+]leader ok\n[+]applied ok\n", newNode(t).ok("health"))
 }
 
+// Fakes give every command every response, including those of proxies and other programs.
 func TestChangeTellsNotDoneFromUnknown(t *testing.T) {
 	unknown := "the request may or may not have taken effect"
 	for name, tc := range map[string]struct {
@@ -99,7 +101,7 @@ func TestChangeTellsNotDoneFromUnknown(t *testing.T) {
 	} {
 		for _, args := range []string{"set x 1", "del x", "members remove node2", "transfer", "transfer node2"} {
 			t.Run(name+": "+args, func(t *testing.T) {
-				code, stdout, stderr := runOnce(t, []string{"DBDB_HTTP=" + stub(t, tc.h)}, strings.Fields(args)...)
+				code, stdout, stderr := serve(t, tc.h).run(strings.Fields(args)...)
 				assert.Equal(t, tc.code, code)
 				assert.Empty(t, stdout)
 				assert.Contains(t, stderr, tc.want)
@@ -110,57 +112,25 @@ func TestChangeTellsNotDoneFromUnknown(t *testing.T) {
 }
 
 func TestUnreachableNodeDidNothing(t *testing.T) {
+	n := stoppedNode(t)
 	for _, args := range []string{"get x", "set x 1", "del x", "list", "watch", "import", "status", "members", "members remove node2", "transfer", "health"} {
-		code, stdout, stderr := runOnce(t, []string{"DBDB_HTTP=127.0.0.1:1"}, strings.Fields(args)...)
+		code, stdout, stderr := n.run(strings.Fields(args)...)
 		assert.Equal(t, 1, code)
 		assert.Empty(t, stdout)
-		assert.Equal(t, "dbdb: no response from 127.0.0.1:1: connection refused; use --http to try another node\n", stderr)
+		assert.Equal(t, "dbdb: no response from "+n.addr+": connection refused; use --http to try another node\n", stderr)
 	}
 }
 
-func TestKeysAreCompletedFromTheNodeOfTheCommandLine(t *testing.T) {
-	addr := newNode(t)
-	code, _, stderr := runOnce(t, nil, "set", "user/1", "Ada", "--http", addr)
-	require.Zero(t, code, stderr)
-	for _, http := range [][]string{{"--http", addr}, {"--http=" + addr}} {
-		args := append([]string{"completion", "bash", "--", "get"}, http...)
-		_, stdout, _ := runOnce(t, nil, append(args, "us")...)
-		assert.Equal(t, "user/1\n", stdout, http)
-	}
-}
-
-func TestCommandsOfDbdbAreCompletedForHelpButNotForLock(t *testing.T) {
-	for line, want := range map[string]string{"help ge": "get\tprint the value of a key\n", "lock job ge": ""} {
-		code, stdout, _ := runOnce(t, nil, append([]string{"completion", "bash", "--"}, strings.Fields(line)...)...)
-		assert.Zero(t, code)
-		assert.Equal(t, want, stdout, line)
-	}
-}
-
-func TestRemovalAndTransferPrintTheResult(t *testing.T) {
-	var asked []string
-	addr := stub(t, func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		asked = append(asked, fmt.Sprintf("%s %s %s", r.Method, r.URL.EscapedPath(), body))
-		if r.Method == http.MethodDelete {
-			_, _ = io.WriteString(w, `{"cluster":"c","members":[{"name":"node1","id":"node1.a","role":"voter","raftAddr":"h:1","httpAddr":"h:2"}]}`)
-			return
-		}
-		_, _ = io.WriteString(w, "{\"leader\":\"node2\"}\n")
-	})
-	env := []string{"DBDB_HTTP=" + addr}
-	for _, tc := range []struct{ args, stdout, asked string }{
-		{"members remove node2", "NAME   ROLE   RAFT  HTTP  ID\nnode1  voter  h:1   h:2   node1.a\n", "DELETE /v1/members/node2 "},
-		{"members remove a/b", "NAME   ROLE   RAFT  HTTP  ID\nnode1  voter  h:1   h:2   node1.a\n", "DELETE /v1/members/a%2Fb "},
-		{"transfer", "node2 leads\n", "POST /v1/leader/transfer {}"},
-		{"transfer node2", "node2 leads\n", `POST /v1/leader/transfer {"to":"node2"}`},
-		{"transfer -o json", "{\"leader\":\"node2\"}\n", "POST /v1/leader/transfer {}"},
+func TestCompletionDependsOnTheCommandLine(t *testing.T) {
+	n := newNode(t)
+	n.ok("set", "user/1", "Ada")
+	for line, want := range map[string]string{
+		"get --http " + n.addr + " us": "user/1\n",
+		"get --http=" + n.addr + " us": "user/1\n",
+		"help ge":                      "get\tprint the value of a key\n",
+		"lock job ge":                  "",
 	} {
-		asked = nil
-		code, stdout, stderr := runOnce(t, env, strings.Fields(tc.args)...)
-		assert.Zero(t, code, stderr)
-		assert.Equal(t, tc.stdout, stdout)
-		assert.Equal(t, []string{tc.asked}, asked)
+		assert.Equal(t, want, stoppedNode(t).ok(strings.Fields("completion bash -- "+line)...), line)
 	}
 }
 
@@ -191,7 +161,7 @@ func TestWrongClientCommandLineExitsWith2AndShowsUsage(t *testing.T) {
 
 		"set x 1 --ttl 36028797018963998": `invalid value "36028797018963998" for --ttl: use whole seconds from 1s to 24h, such as 30s, 5m or 1h`,
 	} {
-		code, stdout, stderr := runOnce(t, nil, strings.Split(args, " ")...)
+		code, stdout, stderr := stoppedNode(t).run(strings.Split(args, " ")...)
 		assert.Equal(t, 2, code, args)
 		assert.Empty(t, stdout)
 		assert.Regexp(t, `^dbdb: [^\n]*\nusage: dbdb [^\n]*\n$`, stderr)
@@ -199,22 +169,14 @@ func TestWrongClientCommandLineExitsWith2AndShowsUsage(t *testing.T) {
 	}
 }
 
-func TestClientThatGivesUpReportsUnknownOutcome(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer l.Close()
-	c := &client{target: l.Addr().String(), Streams: cli.Streams{Out: os.Stdout}}
-	ctx, giveUp := context.WithCancel(t.Context())
-	go func() {
-		defer giveUp()
-		if conn, err := l.Accept(); assert.NoError(t, err) {
-			t.Cleanup(func() { conn.Close() })
-			_, err = conn.Read(make([]byte, 1))
-			assert.NoError(t, err)
-		}
-	}()
-	_, err = c.change(ctx, "POST", "/apply", []byte("{}"))
-	assert.Equal(t, exitUnknown, cli.Report(err, io.Discard), "it was sent")
+// The fake interrupts the client exactly between request and response.
+func TestInterruptedWriteReportsUnknownOutcome(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	n := serve(t, func(http.ResponseWriter, *http.Request) {
+		interrupt()
+		<-t.Context().Done()
+	})
+	assert.Equal(t, exitUnknown, n.exec(ctx, nil, io.Discard, io.Discard, "set", "x", "1"))
 }
 
 func TestCommandFindsItsNode(t *testing.T) {

@@ -8,10 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/cmd/dbdb/dbdbtest"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
+// A real node cannot be made to fail at a chosen line.
 func TestExportThatBreaksOffFails(t *testing.T) {
 	line := `{"key":"x","value":"1","index":3}` + "\n"
 	for name, h := range map[string]http.HandlerFunc{
@@ -22,7 +25,7 @@ func TestExportThatBreaksOffFails(t *testing.T) {
 			panic(http.ErrAbortHandler)
 		},
 	} {
-		code, stdout, stderr := runOnce(t, []string{"DBDB_HTTP=" + stub(t, h)}, "export")
+		code, stdout, stderr := serve(t, h).run("export")
 		assert.Equal(t, 1, code, name)
 		assert.Equal(t, line, stdout)
 		assert.Regexp(t, `^dbdb: the export is incomplete: [^\n]*\n$`, stderr)
@@ -34,28 +37,34 @@ type fullDisk struct{}
 func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("no space left on device") }
 
 func TestExportToAFullDiskFails(t *testing.T) {
-	addr := stub(t, answering(200, `{"key":"x","value":"1","index":3}`+"\n"+`{"index":3,"since":"c-3"}`+"\n"))
+	n := newNode(t)
+	n.ok("set", "x", "1")
 	var stderr strings.Builder
-	assert.Equal(t, 1, run(t.Context(), []string{"export"}, []string{"DBDB_HTTP=" + addr}, nil, fullDisk{}, &stderr))
+	assert.Equal(t, 1, n.exec(t.Context(), nil, fullDisk{}, &stderr, "export"))
 	assert.Equal(t, "dbdb: the export is incomplete: no space left on device\n", stderr.String())
 }
 
 // A nightly backup must not cost the last good one.
 func TestExportReplacesAFileOnlyWithACompleteBackup(t *testing.T) {
 	t.Chdir(t.TempDir())
-	line, marker := `{"key":"x","value":"1","index":3}`+"\n", `{"index":3,"since":"c-3"}`+"\n"
+	n := newNode(t)
+	n.ok("set", "x", "1")
+	line := `{"key":"x","value":"1","index":4}` + "\n"
 	require.NoError(t, os.WriteFile("old.jsonl", []byte("old"), 0o640))
 	require.NoError(t, os.Symlink("old.jsonl", "all.jsonl"))
 	for _, step := range []struct {
-		addr string
+		from endpoint
 		code int
 		want string
-	}{{"127.0.0.1:1", 1, "old"}, {stub(t, answering(200, line)), 1, "old"}, {stub(t, answering(200, line+marker)), 0, line + `{"index":3,"since":"c-3","prefix":"","keyCount":1,"keyChecksum":762385986}` + "\n"}} {
-		code, _, stderr := runOnce(t, []string{"DBDB_HTTP=" + step.addr}, "export", "--to", "all.jsonl")
-		assert.Equal(t, step.code, code, stderr)
+	}{
+		{stoppedNode(t), 1, "^old$"},
+		{serve(t, answering(200, line)), 1, "^old$"}, // fails before the marker
+		{n, 0, "^" + line + `{"index":4,"since":"\w+-4","prefix":"","keyCount":1,"keyChecksum":762385986}\n$`},
+	} {
+		step.from.exits(step.code, "export", "--to", "all.jsonl")
 		got, err := os.ReadFile("old.jsonl")
 		require.NoError(t, err)
-		assert.Equal(t, step.want, string(got))
+		assert.Regexp(t, step.want, string(got))
 	}
 	info, err := os.Stat("old.jsonl")
 	require.NoError(t, err)
@@ -63,18 +72,26 @@ func TestExportReplacesAFileOnlyWithACompleteBackup(t *testing.T) {
 	files, err := os.ReadDir(".")
 	require.NoError(t, err)
 	assert.Len(t, files, 2, "a temporary file stays")
-	code, _, stderr := runOnce(t, nil, "export", "--to", os.DevNull)
-	assert.Equal(t, 1, code)
-	assert.Equal(t, "dbdb: /dev/null is not a regular file\n", stderr)
+	assert.Equal(t, "dbdb: /dev/null is not a regular file\n", stoppedNode(t).exits(1, "export", "--to", os.DevNull))
 }
 
 // "dbdb export all.jsonl" writes no file.
 func TestExportOfAnUnknownPrefixFails(t *testing.T) {
-	addr := stub(t, answering(200, `{"index":3,"since":"c-3"}`+"\n"))
-	env := []string{"DBDB_HTTP=" + addr}
-	code, _, _ := runOnce(t, env, "export")
-	assert.Zero(t, code)
-	code, _, stderr := runOnce(t, env, "export", "all.jsonl")
-	assert.Equal(t, 3, code)
-	assert.Equal(t, "dbdb: no key begins with \"all.jsonl\"; --to names a file\n", stderr)
+	n := newNode(t)
+	n.ok("export")
+	assert.Equal(t, "dbdb: no key begins with \"all.jsonl\"; --to names a file\n", n.exits(3, "export", "all.jsonl"))
+}
+
+func TestOnlyStaleReadsWorkWithoutAQuorum(t *testing.T) {
+	t.Parallel()
+	c := dbdbtest.New(t, 2)
+	n := endpoint{t, c.Nodes[0].Addr}
+	n.ok("set", "a", "1")
+	n.ok("get", "a")
+	c.Nodes[1].Stop()
+	assert.Contains(t, n.exits(1, "export"), "--stale")
+	assert.Regexp(t, `^dbdb: .*(leader|voters).*\n$`, n.exits(1, "watch"))
+	code, stdout, stderr := n.run("export", "--stale")
+	assert.Zero(t, code, stderr)
+	assert.Contains(t, stdout, `{"key":"a","value":"1"`)
 }

@@ -14,115 +14,97 @@ import (
 	"dbdb/cmd/dbdb/internal/transport"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
 
 func TestImportAddsAndOverwrites(t *testing.T) {
-	env := []string{"DBDB_HTTP=" + newNode(t)}
+	n := newNode(t)
 	for _, key := range []string{"old", "x"} {
-		code, _, _ := runOnce(t, env, "set", key, "old")
-		require.Zero(t, code)
+		n.ok("set", key, "old")
 	}
 	marker := `{"index":1,"since":"c-1"}` + "\n"
 	lines := `{"key":"x","value":"1","index":900}` + "\n" + marker + `{"key":"new","base64":"/w=="}` + "\n"
 	for range 2 {
-		code, _, stderr := runWithInput(t, lines+marker, env, "import")
-		assert.Zero(t, code)
-		assert.Empty(t, stderr)
+		n.pipeOK(lines+marker, "import")
 	}
-	_, listed, _ := runOnce(t, env, "list")
-	assert.Regexp(t, `^{"key":"new","base64":"/w==",.*\n{"key":"old","value":"old",.*\n{"key":"x","value":"1",.*\n$`, listed)
+	assert.Regexp(t, `^{"key":"new","base64":"/w==",.*\n{"key":"old","value":"old",.*\n{"key":"x","value":"1",.*\n$`, n.ok("list"))
 }
 
 func TestExactImportDeletesWhatCameLater(t *testing.T) {
-	env := []string{"DBDB_HTTP=" + newNode(t)}
-	set := func(keys ...string) {
-		for _, key := range keys {
-			code, _, _ := runOnce(t, env, "set", key, "1")
-			require.Zero(t, code)
-		}
+	n := newNode(t)
+	keys := func() string { return strings.ReplaceAll(n.ok("list", "--keys"), "\n", " ") }
+	for _, key := range []string{"a", "user/1", "user/2"} {
+		n.ok("set", key, "1")
 	}
-	keys := func() string {
-		_, keys, _ := runOnce(t, env, "list", "--keys")
-		return strings.ReplaceAll(keys, "\n", " ")
+	whole, users := n.ok("export"), n.ok("export", "user/")
+	for _, key := range []string{"b", "user/3", "z"} {
+		n.ok("set", key, "1")
 	}
-	set("a", "user/1", "user/2")
-	_, whole, _ := runOnce(t, env, "export")
-	_, users, _ := runOnce(t, env, "export", "user/")
-	set("b", "user/3", "z")
-	code, _, _ := runOnce(t, env, "set", "--ttl", "1h", "user/lock", "web1")
-	require.Zero(t, code)
+	n.ok("set", "--ttl", "1h", "user/lock", "web1")
 
-	code, _, stderr := runWithInput(t, whole[:strings.Index(whole, "{\"index\"")], env, "import", "--exact")
-	assert.Equal(t, 1, code)
-	assert.Contains(t, stderr, "the backup is incomplete")
-	code, _, stderr = runWithInput(t, `{"key":"a","value":"1"}`, env, "import", "--exact")
-	assert.Equal(t, 1, code)
-	assert.Equal(t, "dbdb: nothing was deleted: --exact needs the last line that dbdb export prints\n", stderr)
 	old := strings.Replace(users, `,"prefix":"user/"`, "", 1) // from an earlier version, or from curl
-	code, _, stderr = runWithInput(t, old, env, "import", "--exact")
-	assert.Equal(t, 1, code)
-	assert.Contains(t, stderr, "nothing was deleted: the backup does not say whether it has all keys")
-	assert.Equal(t, "a b user/1 user/2 user/3 user/lock z ", keys())
+	for _, tc := range []struct{ in, want string }{
+		{whole[:strings.Index(whole, `{"index"`)], "the backup is incomplete"},
+		{`{"key":"a","value":"1"}`, "^dbdb: nothing was deleted: --exact needs the last line that dbdb export prints\n$"},
+		{old, "nothing was deleted: the backup does not say whether it has all keys"},
+		{`{"index":3,"since":"3f2a-3","prefix":""}`, "--force"}, // only the marker of an old backup
+	} {
+		assert.Regexp(t, tc.want, n.pipeExits(1, tc.in, "import", "--exact"))
+		assert.Equal(t, "a b user/1 user/2 user/3 user/lock z ", keys())
+	}
 
-	code, _, _ = runWithInput(t, users, env, "import", "--exact")
-	assert.Zero(t, code)
+	n.pipeOK(users, "import", "--exact")
 	assert.Equal(t, "a b user/1 user/2 user/lock z ", keys())
-	code, _, _ = runWithInput(t, whole, env, "import", "--exact")
-	assert.Zero(t, code)
+	n.pipeOK(whole, "import", "--exact")
 	assert.Equal(t, "a user/1 user/2 user/lock ", keys())
 }
 
 // Requests overtake each other. Of a key that comes again, the last value must stay.
 func TestImportKeepsTheLastValueOfAKey(t *testing.T) {
-	env := []string{"DBDB_HTTP=" + newNode(t)}
+	n := newNode(t)
 	var lines strings.Builder
 	for k := range 30 {
 		fmt.Fprintf(&lines, `{"key":"\u006b%d","value":"%d%s"}`+"\n", k%3, k, strings.Repeat("x", importBytes/2))
 	}
-	code, _, stderr := runWithInput(t, lines.String(), env, "import")
-	assert.Zero(t, code)
-	assert.Empty(t, stderr)
+	n.pipeOK(lines.String(), "import")
 	for k := 27; k < 30; k++ {
-		_, value, _ := runOnce(t, env, "get", fmt.Sprint("k", k%3))
-		assert.Equal(t, fmt.Sprint(k), strings.TrimRight(value, "x"))
+		assert.Equal(t, fmt.Sprint(k), strings.TrimRight(n.ok("get", fmt.Sprint("k", k%3)), "x"))
 	}
 }
 
 func TestImportFailsIfItsInputBreaksOff(t *testing.T) {
-	addr := stub(t, func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Dbdb-Index", "3") })
+	n := newNode(t)
 	line := `{"key":"x","value":"1"}` + "\n"
 	for want, in := range map[string]io.Reader{
 		"input/output error":                              io.MultiReader(strings.NewReader(line), iotest.ErrReader(errors.New("input/output error"))),
 		"line 2 is not valid JSON: invalid character 'x'": strings.NewReader(line + strings.Repeat("x", transport.MaxBody+1)),
 	} {
 		var stderr strings.Builder
-		assert.Equal(t, 1, run(t.Context(), []string{"import"}, []string{"DBDB_HTTP=" + addr}, in, io.Discard, &stderr))
+		assert.Equal(t, 1, n.exec(t.Context(), in, io.Discard, &stderr, "import"))
 		assert.Contains(t, stderr.String(), want)
 	}
 }
 
 // A script must see that something is missing.
 func TestImportOfPartOfABackupFails(t *testing.T) {
-	addr := stub(t, func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Dbdb-Index", "3") })
-	exported, marker := `{"key":"x","value":"1","index":3}`+"\n", `{"index":3,"since":"c-3"}`+"\n"
+	n := newNode(t)
+	exported, marker := `{"key":"x","value":"1","index":3}`+"\n", `{"index":1,"since":"c-1"}`+"\n"
 	const cut = "the backup is incomplete: it lacks the last line that dbdb export prints. The keys it contains were stored"
 	for in, want := range map[string]string{
 		"":       "nothing was stored: the input is empty",
 		exported: cut,
-		exported + `{"index":3,"since":"c-3","more":true}`: cut,
+		exported + `{"index":1,"since":"c-1","more":true}`: cut,
 		exported + marker:         "",
 		marker:                    "", // of an empty store
 		`{"key":"x","value":"1"}`: "", // a list
 	} {
-		code, _, stderr := runWithInput(t, in, []string{"DBDB_HTTP=" + addr}, "import")
+		code, _, stderr := n.pipe(in, "import")
 		assert.Equal(t, want != "", code == 1, in)
 		assert.Equal(t, want, strings.TrimSuffix(strings.TrimPrefix(stderr, "dbdb: "), "\n"))
 	}
 }
 
 func TestImportNamesTheWrongLine(t *testing.T) {
-	env := []string{"DBDB_HTTP=" + newNode(t)}
+	n := newNode(t)
 	good := `{"key":"x","value":"1"}` + "\n"
 	for line, want := range map[string]string{
 		`{"key":"y","value":`:                  "line 2 is not valid JSON: unexpected end of JSON input",
@@ -133,15 +115,13 @@ func TestImportNamesTheWrongLine(t *testing.T) {
 		`{"key":"y","value":"\ud800"}`:         "lines 1 to 2: operation 2: the body is not valid JSON: value is malformed",
 		`{"key":"","value":"1"}`:               "lines 1 to 2: operation 2: the key is missing or empty",
 	} {
-		code, _, stderr := runWithInput(t, good+line, env, "import")
-		assert.Equal(t, 1, code)
-		assert.Equal(t, "dbdb: "+want+". Other lines may be stored already; import can be repeated\n", stderr)
+		assert.Equal(t, "dbdb: "+want+". Other lines may be stored already; import can be repeated\n", n.pipeExits(1, good+line, "import"))
 	}
 }
 
 // jq writes each value on several lines, or all in a list. Notepad adds a mark and ends lines its way.
 func TestImportReadsWhatOtherProgramsSave(t *testing.T) {
-	env := []string{"DBDB_HTTP=" + newNode(t)}
+	n := newNode(t)
 	lines := []string{`{"key":"city/1","value":"Zürich"}`, `{"key":"x","base64":"/w=="}`, `{"index":1,"since":"3f2a0000-1"}`}
 	for name, in := range map[string]string{
 		"Notepad":                 "\ufeff" + strings.Join(lines, "\r\n"),
@@ -152,14 +132,10 @@ func TestImportReadsWhatOtherProgramsSave(t *testing.T) {
 		"an empty list, and more": "[]\n" + lines[0] + "[" + lines[1] + "]",
 	} {
 		for _, key := range []string{"city/1", "x"} {
-			code, _, _ := runOnce(t, env, "del", key)
-			require.Zero(t, code)
+			n.ok("del", key)
 		}
-		code, _, stderr := runWithInput(t, in, env, "import")
-		assert.Zero(t, code, name)
-		assert.Empty(t, stderr, name)
-		_, listed, _ := runOnce(t, env, "list")
-		assert.Regexp(t, `^{"key":"city/1","value":"Zürich",.*\n{"key":"x","base64":"/w==",.*\n$`, listed, name)
+		n.pipeOK(in, "import")
+		assert.Regexp(t, `^{"key":"city/1","value":"Zürich",.*\n{"key":"x","base64":"/w==",.*\n$`, n.ok("list"), name)
 	}
 	for in, want := range map[string]string{
 		"\xff\xfe{\x00":                           "the file is UTF-16 (PowerShell's default): save it as UTF-8",
@@ -173,17 +149,23 @@ func TestImportReadsWhatOtherProgramsSave(t *testing.T) {
 		"key,value\nx,1\n":                        "line 1 is not valid JSON: invalid character 'k' looking for beginning of value",
 		"{\"key\":\"x\",\"value\":\"Z\xfcrich\"}": "line 1 is not UTF-8: save the file as UTF-8",
 	} {
-		code, _, stderr := runWithInput(t, in, env, "import")
-		assert.Equal(t, 1, code)
-		stderr, _, _ = strings.Cut(stderr, "\nNothing was stored. ")
+		stderr, _, _ := strings.Cut(n.pipeExits(1, in, "import"), "\nNothing was stored. ")
 		assert.Equal(t, "dbdb: "+want, strings.TrimSuffix(strings.TrimSpace(stderr), ". Other lines may be stored already; import can be repeated"))
 	}
 }
 
+func TestImportShowsTheExpectedFormat(t *testing.T) {
+	n := newNode(t)
+	for _, in := range []string{`{"a":"1"}`, "PORT=5432", `["a"]`} {
+		assert.Contains(t, n.pipeExits(1, in, "import"), `{"key":"app/port","value":"5432"}`)
+	}
+}
+
+// A real node cannot be made to fail in each of these ways in turn.
 func TestImportGoesOnWithAnotherLeader(t *testing.T) {
 	t.Parallel()
 	var asked atomic.Int32
-	addr := stub(t, func(w http.ResponseWriter, r *http.Request) {
+	n := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {
 			return
 		}
@@ -199,17 +181,16 @@ func TestImportGoesOnWithAnotherLeader(t *testing.T) {
 		}
 		w.Header().Set("Dbdb-Index", "3")
 	})
-	code, _, _ := runWithInput(t, `{"key":"x","value":"1"}`, []string{"DBDB_HTTP=" + addr}, "import")
-	assert.Zero(t, code)
+	n.pipeOK(`{"key":"x","value":"1"}`, "import")
 	assert.EqualValues(t, 5, asked.Load())
 }
 
 func TestBackupCountsKeysOnATerminal(t *testing.T) {
-	env := []string{"DBDB_HTTP=" + newNode(t)}
+	n := newNode(t)
 	lines := `{"key":"x","value":"1"}` + "\n" + `{"index":1,"since":"c-1"}` + "\n"
 	for _, command := range []string{"import", "export"} {
 		shown := onTerminal(t, "", func(terminal *os.File) {
-			assert.Zero(t, run(t.Context(), []string{command}, env, strings.NewReader(lines), io.Discard, terminal))
+			assert.Zero(t, n.exec(t.Context(), strings.NewReader(lines), io.Discard, terminal, command))
 		})
 		assert.True(t, strings.HasSuffix(shown, "\r1 keys "+command+"ed\n"), "%q", shown)
 	}

@@ -7,8 +7,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -43,24 +41,18 @@ func oddValues(t *testing.T) map[string]string {
 
 func TestKeysAndValuesSurviveEveryCommand(t *testing.T) {
 	t.Parallel()
-	source, target := []string{"DBDB_HTTP=" + newNode(t)}, []string{"DBDB_HTTP=" + newNode(t)}
+	source, target := newNode(t), newNode(t)
 	values := oddValues(t)
 	for key, value := range values {
-		code, _, stderr := runWithInput(t, value, source, "set", "--", key)
-		require.Zero(t, code, stderr)
+		source.pipeOK(value, "set", "--", key)
 	}
-	_, exported, stderr := runOnce(t, source, "export")
-	require.Empty(t, stderr)
-	code, _, stderr := runWithInput(t, exported, target, "import", "--exact")
-	require.Zero(t, code, stderr)
+	stderr := target.pipeExits(0, source.ok("export"), "import", "--exact")
 	require.Regexp(t, `^dbdb: the backup's index [^\n]*\n$`, stderr)
-	for _, env := range [][]string{source, target} {
+	for _, n := range []endpoint{source, target} {
 		for key, value := range values {
-			_, got, stderr := runOnce(t, env, "get", "--", key)
-			assert.Empty(t, stderr)
-			assert.True(t, value == got, "the value of %.20q", key)
+			assert.True(t, value == n.ok("get", "--", key), "the value of %.20q", key)
 		}
-		_, listed, _ := runOnce(t, env, "list")
+		listed := n.ok("list")
 		keys := map[string]string{}
 		for line := range strings.Lines(listed) {
 			var r record
@@ -70,15 +62,13 @@ func TestKeysAndValuesSurviveEveryCommand(t *testing.T) {
 		assert.True(t, assert.ObjectsAreEqual(values, keys), "the list has all keys and values")
 	}
 	for key := range values {
-		code, _, stderr := runOnce(t, target, "del", "--", key)
-		require.Zero(t, code, stderr)
+		target.ok("del", "--", key)
 	}
-	_, rest, _ := runOnce(t, target, "list")
-	assert.Empty(t, rest)
+	assert.Empty(t, target.ok("list"))
 }
 
 func TestWriteMayHaveACondition(t *testing.T) {
-	env := []string{"DBDB_HTTP=" + newNode(t)}
+	n := newNode(t)
 	for _, tc := range []struct {
 		args   string
 		code   int
@@ -91,25 +81,22 @@ func TestWriteMayHaveACondition(t *testing.T) {
 		{"set --if 17 y 2", 5, `dbdb: "y" does not exist; nothing was done`},
 		{"del x --if 4", 0, ""},
 	} {
-		code, _, stderr := runOnce(t, env, strings.Fields(tc.args)...)
-		assert.Equal(t, tc.code, code, tc.args)
-		assert.Equal(t, tc.stderr, strings.TrimSpace(stderr))
+		assert.Equal(t, tc.stderr, strings.TrimSpace(n.exits(tc.code, strings.Fields(tc.args)...)))
 	}
 }
 
 func TestTooLargeValueIsRefused(t *testing.T) {
-	env := []string{"DBDB_HTTP=" + newNode(t)}
-	code, _, stderr := runWithInput(t, strings.Repeat("x", 3<<20), env, "set", "x")
-	assert.Equal(t, 1, code)
-	assert.Equal(t, "dbdb: the value is larger than 1048576 bytes\n", stderr)
+	n := newNode(t)
+	assert.Equal(t, "dbdb: the value is larger than 1048576 bytes\n", n.pipeExits(1, strings.Repeat("x", 3<<20), "set", "x"))
 }
 
 func TestPartOfAValueIsNotStored(t *testing.T) {
 	in := io.MultiReader(strings.NewReader("part"), iotest.ErrReader(errors.New("input/output error")))
-	addr := stub(t, func(http.ResponseWriter, *http.Request) { t.Error("a request") })
+	n := newNode(t)
 	var stderr strings.Builder
-	assert.Equal(t, 1, run(t.Context(), []string{"set", "x"}, []string{"DBDB_HTTP=" + addr}, in, io.Discard, &stderr))
+	assert.Equal(t, 1, n.exec(t.Context(), in, io.Discard, &stderr, "set", "x"))
 	assert.Equal(t, "dbdb: cannot read the value: input/output error\n", stderr.String())
+	assert.Empty(t, n.ok("list"))
 }
 
 // A script may run without a terminal, and with a variable that is not set: dbdb set x $value
@@ -118,45 +105,35 @@ func TestNothingIsStoredFromDevNull(t *testing.T) {
 	require.NoError(t, err)
 	defer null.Close()
 	var stderr strings.Builder
-	assert.Equal(t, 2, run(t.Context(), []string{"set", "x"}, nil, null, io.Discard, &stderr))
+	assert.Equal(t, 2, stoppedNode(t).exec(t.Context(), null, io.Discard, &stderr, "set", "x"))
 	assert.Equal(t, "dbdb: the value is missing, and standard input is /dev/null\nto store an empty value: dbdb set <key> \"\"\n", stderr.String())
 }
 
 // while read k v; do dbdb set "$k" $v; done < file
 func TestNothingIsStoredFromAFileInUse(t *testing.T) {
-	addr := stub(t, func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Dbdb-Index", "3") })
+	n := newNode(t)
 	name := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(name, []byte("a 1\nb\nc 3\n"), 0o600))
 	file, err := os.Open(name)
 	require.NoError(t, err)
 	defer file.Close()
-	set := func() (code int, stderr string) {
-		var errs strings.Builder
-		code = run(t.Context(), []string{"set", "x"}, []string{"DBDB_HTTP=" + addr}, file, io.Discard, &errs)
-		return code, errs.String()
-	}
-	code, _ := set()
-	assert.Zero(t, code, "dbdb set x < file")
+	var stderr strings.Builder
+	assert.Zero(t, n.exec(t.Context(), file, io.Discard, &stderr, "set", "x"), "dbdb set x < file")
 	_, err = file.Seek(4, io.SeekStart)
 	require.NoError(t, err)
-	code, stderr := set()
-	assert.Equal(t, 2, code)
-	assert.Equal(t, "dbdb: the value is missing, and standard input is a file that another program is reading\nto store an empty value: dbdb set <key> \"\"\n", stderr)
+	assert.Equal(t, 2, n.exec(t.Context(), file, io.Discard, &stderr, "set", "x"))
+	assert.Equal(t, "dbdb: the value is missing, and standard input is a file that another program is reading\nto store an empty value: dbdb set <key> \"\"\n", stderr.String())
 }
 
 func TestNextNodeIsAskedIfNothingListens(t *testing.T) {
-	addr := stub(t, answering(200, "{\"leader\":\"node2\"}\n"))
-	code, stdout, _ := runOnce(t, []string{"DBDB_HTTP=127.0.0.1:1,127.0.0.1:2," + addr}, "transfer")
-	assert.Zero(t, code)
-	assert.Equal(t, "node2 leads\n", stdout)
+	n, a, b := newNode(t), stoppedNode(t).addr, stoppedNode(t).addr
+	endpoint{t, a + "," + b + "," + n.addr}.ok("set", "x", "1")
+	assert.Equal(t, "dbdb: no response from "+a+", "+b+": connection refused\n", endpoint{t, a + "," + b}.exits(1, "get", "x"))
 
-	// A node that was asked may have done it.
-	silent := stub(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
-	code, _, _ = runOnce(t, []string{"DBDB_HTTP=" + silent + "," + addr}, "transfer")
-	assert.Equal(t, 4, code)
-
-	_, _, stderr := runOnce(t, []string{"DBDB_HTTP=127.0.0.1:1,127.0.0.1:2"}, "get", "x")
-	assert.Equal(t, "dbdb: no response from 127.0.0.1:1, 127.0.0.1:2: connection refused\n", stderr)
+	// The fake crashes just after receiving the request, which may have taken effect.
+	crashed := serve(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	endpoint{t, crashed.addr + "," + n.addr}.exits(4, "set", "x", "2")
+	assert.Equal(t, "1", n.ok("get", "x"))
 }
 
 // onTerminal returns what a terminal of 40 columns shows while its user types.
@@ -178,10 +155,10 @@ func onTerminal(t *testing.T, typed string, do func(terminal *os.File)) string {
 }
 
 func TestPeopleGetNewlinesTablesAndHints(t *testing.T) {
-	env := []string{"DBDB_HTTP=" + newNode(t)}
+	n := newNode(t)
 	typing := func(typed string, args ...string) string {
 		return onTerminal(t, typed, func(terminal *os.File) {
-			assert.Zero(t, run(t.Context(), args, env, terminal, terminal, terminal))
+			assert.Zero(t, n.exec(t.Context(), terminal, terminal, terminal, args...))
 		})
 	}
 	shown := func(args ...string) string { return typing("", args...) }
@@ -202,61 +179,47 @@ z                     6      (binary, 1…
 	assert.Contains(t, shown("del", "--prefix", "k"), "1 keys deleted\n")
 }
 
-// ended is a context after an interrupt.
-func ended(t *testing.T) context.Context {
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	return ctx
-}
-
 func TestInputEndsWhenTheCommandIsInterrupted(t *testing.T) {
 	typed, _, err := os.Pipe() // nothing ever comes
 	require.NoError(t, err)
 	defer typed.Close()
+	ctx, interrupt := context.WithCancel(t.Context())
+	interrupt()
 	var stderr strings.Builder
-	assert.Equal(t, 1, run(ended(t), []string{"set", "x"}, nil, typed, io.Discard, &stderr))
+	assert.Equal(t, 1, stoppedNode(t).exec(ctx, typed, io.Discard, &stderr, "set", "x"))
 	assert.Equal(t, "dbdb: cannot read the value: interrupted\n", stderr.String())
 }
 
 func TestKeyWithATTLIsShownAndNotBackedUp(t *testing.T) {
-	env := []string{"DBDB_HTTP=" + newNode(t)}
-	code, _, errs := runOnce(t, env, "set", "--ttl", "5m", "worker/7", "10.0.0.7")
-	require.Zero(t, code, errs)
-	runOnce(t, env, "set", "x", `,"ttl":`)
-	_, out, _ := runOnce(t, env, "list", "worker/")
-	assert.Regexp(t, `^{"key":"worker/7","value":"10.0.0.7","index":\d+,"ttl":300}\n$`, out)
-	_, out, _ = runOnce(t, env, "get", "worker/7", "-o", "json")
-	assert.Regexp(t, `"ttl":300`, out)
+	n := newNode(t)
+	n.ok("set", "--ttl", "5m", "worker/7", "10.0.0.7")
+	n.ok("set", "x", `,"ttl":`)
+	assert.Regexp(t, `^{"key":"worker/7","value":"10.0.0.7","index":\d+,"ttl":300}\n$`, n.ok("list", "worker/"))
+	assert.Regexp(t, `"ttl":300`, n.ok("get", "worker/7", "-o", "json"))
+	assert.Regexp(t, `\nworker/7 +\d+ +\(ttl 300s\) 10.0.0.7\nx +\d+ +,"ttl":\n$`, n.ok("list", "-o", "text"))
 
-	_, backup, _ := runOnce(t, env, "export")
+	backup := n.ok("export")
 	assert.NotContains(t, backup, "worker/7")
 	assert.Contains(t, backup, `"x"`)
 
 	// The answer of GET /v1/kv has them.
-	other := []string{"DBDB_HTTP=" + newNode(t)}
-	code, _, errs = runWithInput(t, `{"key":"lock","value":"web3","index":9,"ttl":10}`+"\n"+backup, other, "import")
-	require.Zero(t, code, errs)
-	_, out, _ = runOnce(t, other, "list", "--keys")
-	assert.Equal(t, "x\n", out)
+	other := newNode(t)
+	other.pipeExits(0, `{"key":"lock","value":"web3","index":9,"ttl":10}`+"\n"+backup, "import")
+	assert.Equal(t, "x\n", other.ok("list", "--keys"))
 }
 
 // Apache answers 404 to a path with %2F, and others clean or decode paths.
 func TestCommandsPutNoKeyIntoAPath(t *testing.T) {
-	node := newNode(t)
-	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: node})
-	env := []string{"DBDB_HTTP=" + stub(t, func(w http.ResponseWriter, r *http.Request) {
+	proxy := newNode(t).proxy()
+	n := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		assert.NotRegexp(t, `%|//|user`, r.URL.EscapedPath())
 		proxy.ServeHTTP(w, r)
-	})}
+	})
 	for _, key := range []string{"user/1", "user/../2", "user//3", "user/1/more", "%2F"} {
-		code, _, _ := runOnce(t, env, "set", key, "of "+key)
-		assert.Zero(t, code)
+		n.ok("set", key, "of "+key)
 	}
 	for _, key := range []string{"user/1", "user/../2", "user//3", "%2F"} {
-		_, value, _ := runOnce(t, env, "get", key)
-		assert.Equal(t, "of "+key, value)
+		assert.Equal(t, "of "+key, n.ok("get", key))
 	}
-	code, _, stderr := runOnce(t, env, "get", "user/1/mor") // where another key begins so
-	assert.Equal(t, 3, code)
-	assert.Equal(t, "dbdb: key \"user/1/mor\" not found\n", stderr)
+	assert.Equal(t, "dbdb: key \"user/1/mor\" not found\n", n.exits(3, "get", "user/1/mor"), "only a prefix of a key")
 }

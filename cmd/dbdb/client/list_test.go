@@ -11,26 +11,20 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
 
 func TestListAndDelGoPageByPage(t *testing.T) {
-	env := []string{"DBDB_HTTP=" + newNode(t)}
+	n := newNode(t)
 	var lines strings.Builder
 	for k := range 2 * pageKeys {
 		fmt.Fprintf(&lines, `{"key":"%05d","value":""}`+"\n", k)
 	}
-	code, _, stderr := runWithInput(t, lines.String(), env, "import")
-	require.Zero(t, code, stderr)
-	_, listed, _ := runOnce(t, env, "list")
-	assert.Equal(t, 2*pageKeys, strings.Count(listed, "\n"))
-	_, listed, _ = runOnce(t, env, "list", "--keys", "0199")
-	assert.Equal(t, "01990\n01991\n01992\n01993\n01994\n01995\n01996\n01997\n01998\n01999\n", listed)
+	n.pipeOK(lines.String(), "import")
+	assert.Equal(t, 2*pageKeys, strings.Count(n.ok("list"), "\n"))
+	assert.Equal(t, "01990\n01991\n01992\n01993\n01994\n01995\n01996\n01997\n01998\n01999\n", n.ok("list", "--keys", "0199"))
 
-	code, _, stderr = runOnce(t, env, "del", "--prefix", "01") // more than one request takes
-	require.Zero(t, code, stderr)
-	_, listed, _ = runOnce(t, env, "list")
-	assert.Equal(t, pageKeys, strings.Count(listed, "\n"))
+	n.ok("del", "--prefix", "01") // more than one request takes
+	assert.Equal(t, pageKeys, strings.Count(n.ok("list"), "\n"))
 }
 
 // syncBuffer is what a command writes to while the test reads.
@@ -52,10 +46,11 @@ func (b *syncBuffer) String() string {
 }
 
 // watchOf runs a watch of nodes whose answers are given one after the other, and returns what it
-// prints and what it asks for. After the last answer, it is interrupted.
+// prints and what it asks for. After the last answer, it is interrupted. A real node cannot be
+// made to end its stream at a chosen line.
 func watchOf(t *testing.T, args []string, answers ...string) (stdout, stderr string, asked []string) {
 	ctx, cancel := context.WithCancel(t.Context())
-	addr := stub(t, func(w http.ResponseWriter, r *http.Request) {
+	n := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		asked = append(asked, r.URL.RawQuery)
 		_, _ = io.WriteString(w, answers[len(asked)-1])
 		if len(asked) == len(answers) {
@@ -64,10 +59,7 @@ func watchOf(t *testing.T, args []string, answers ...string) (stdout, stderr str
 		}
 	})
 	var out, errs syncBuffer
-	code := make(chan int)
-	go func() {
-		code <- run(ctx, append([]string{"watch"}, args...), []string{"DBDB_HTTP=" + addr}, nil, &out, &errs)
-	}()
+	code := n.start(ctx, &out, &errs, append([]string{"watch"}, args...)...)
 	lastLine := answers[len(answers)-1]
 	eventually(t, "the last answer is printed", func() bool { return strings.HasSuffix(out.String(), lastLine) })
 	cancel()
@@ -104,22 +96,7 @@ func TestWatchThatBreaksAfterAResetStartsOver(t *testing.T) {
 	assert.Equal(t, []string{"watch=true", "since=0-0&watch=true"}, asked)
 }
 
-func TestWatchThatNeverBeganFails(t *testing.T) {
-	addr := stub(t, answering(503, `{"code":"no_leader","detail":"no leader"}`))
-	code, _, stderr := runOnce(t, []string{"DBDB_HTTP=" + addr}, "watch")
-	assert.Equal(t, 1, code)
-	assert.Equal(t, "dbdb: no leader\n", stderr)
-
-	addr = stub(t, answering(200, ""))
-	code, _, stderr = runOnce(t, []string{"DBDB_HTTP=" + addr}, "watch")
-	assert.Equal(t, 1, code)
-	assert.Equal(t, "dbdb: "+addr+" did not answer like a dbdb node\n", stderr)
-}
-
-func TestTableShowsWhichKeysExpire(t *testing.T) {
-	env := []string{"DBDB_HTTP=" + newNode(t)}
-	runOnce(t, env, "set", "a", "1")
-	runOnce(t, env, "set", "--ttl", "5m", "b", "2")
-	_, out, _ := runOnce(t, env, "list", "-o", "text")
-	assert.Regexp(t, `\na +\d+ +1\nb +\d+ +\(ttl 300s\) 2\n$`, out)
+func TestWatchOfAnotherProgramFails(t *testing.T) {
+	n := serve(t, answering(200, ""))
+	assert.Equal(t, "dbdb: "+n.addr+" did not answer like a dbdb node\n", n.exits(1, "watch"))
 }

@@ -18,14 +18,12 @@ import (
 )
 
 func TestStatusOfARunningNodeBeginsWithTheSummary(t *testing.T) {
-	addr := newNode(t)
-	code, stdout, stderr := runOnce(t, nil, "status", "--http", addr)
-	assert.Zero(t, code, stderr)
+	n := newNode(t)
+	stdout := n.ok("status")
 	assert.True(t, strings.HasPrefix(stdout, "The cluster serves. It has only one node, which must not fail.\nLeader: node1, term 2.\n"), stdout)
 	assert.Contains(t, stdout, "  node1 leads term 2\n")
-	_, stdout, _ = runOnce(t, nil, "status", "-o", "json", "--http", addr)
 	var reply api.ClusterReply
-	require.NoError(t, json.Unmarshal([]byte(stdout), &reply))
+	require.NoError(t, json.Unmarshal([]byte(n.ok("status", "-o", "json")), &reply))
 	assert.Equal(t, "node1", reply.Leader)
 }
 
@@ -74,11 +72,12 @@ reads     0      -
 }
 
 func TestWatchedStatusGoesOnWhileTheNodeIsDown(t *testing.T) {
+	addr := stoppedNode(t).addr
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
 		defer cancel()
 		var out strings.Builder
-		require.NoError(t, status(ctx, &client{target: "127.0.0.1:1", Streams: cli.Streams{Out: &out}, again: true}))
-		assert.Equal(t, 2, strings.Count(out.String(), "no response from 127.0.0.1:1: connection refused; use --http to try another node\n"))
+		require.NoError(t, status(ctx, &client{target: addr, Streams: cli.Streams{Out: &out}, again: true}))
+		assert.Equal(t, 2, strings.Count(out.String(), "no response from "+addr+": connection refused; use --http to try another node\n"))
 	})
 }
