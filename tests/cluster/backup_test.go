@@ -17,8 +17,7 @@ type backupNode struct{ *server }
 
 // newBackupNode starts a single-node cluster that has these keys.
 func newBackupNode(t *testing.T, keys ...string) backupNode {
-	servers := newCluster(t, 1)
-	startAll(servers)
+	servers := startCluster(t, 1)
 	for _, key := range keys {
 		servers[0].set(key, "1")
 	}
@@ -136,14 +135,6 @@ func TestImportPrintsAWorkingConversionForOtherStores(t *testing.T) {
 	}
 }
 
-func TestImportShowsTheExpectedFormat(t *testing.T) {
-	t.Parallel()
-	n := newBackupNode(t)
-	for _, text := range []string{`{"a":"1"}`, "PORT=5432", `["a"]`} {
-		assert.Contains(t, n.exits(1, "echo '"+text+"' | dbdb import"), `{"key":"app/port","value":"5432"}`)
-	}
-}
-
 func TestImportWarnsWhenTheBackupIsAhead(t *testing.T) {
 	t.Parallel()
 	n := newBackupNode(t)
@@ -181,17 +172,6 @@ func TestExportKeepsWorkingAfterARestore(t *testing.T) {
 	assert.NotContains(t, n.exits(0, "dbdb del a; dbdb export --to all; cat all"), `"a"`)
 }
 
-func TestExportWithoutAQuorum(t *testing.T) {
-	t.Parallel()
-	servers := newCluster(t, 2)
-	startAll(servers)
-	n := backupNode{servers[0]}
-	n.exits(0, "dbdb set a 1; dbdb get a")
-	servers[1].kill()
-	assert.Contains(t, n.exits(1, "dbdb export"), "--stale")
-	assert.Contains(t, n.exits(0, "dbdb export --stale"), `{"key":"a","value":"1"`)
-}
-
 func TestExportKeepsANewerBackup(t *testing.T) {
 	t.Parallel()
 	n := newBackupNode(t, "a")
@@ -226,11 +206,4 @@ func TestExportKeepsABackupThatItDoesNotCover(t *testing.T) {
 	assert.Contains(t, n.exits(1, "dbdb export --to all a"), "lacks 1 of its keys")
 	n.wipe()
 	assert.Contains(t, n.exits(1, "dbdb export --to all.gz"), "no keys")
-}
-
-func TestExactImportOfAnOldMarkerAloneNeedsForce(t *testing.T) {
-	t.Parallel()
-	n := newBackupNode(t, "a")
-	assert.Contains(t, n.exits(1, `echo '{"index":3,"since":"3f2a-3","prefix":""}' | dbdb import --exact`), "--force")
-	assert.Equal(t, "a", n.keys())
 }

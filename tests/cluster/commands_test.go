@@ -42,9 +42,8 @@ func onTerminal(t *testing.T, s *server, line string) string {
 
 // Only the command under the lock gets Ctrl-C from the terminal.
 func TestCtrlCEndsALoopOfCommandsWithALock(t *testing.T) {
-	s := newCluster(t, 1)[0]
-	s.start()
-	s.ready()
+	t.Parallel()
+	s := startCluster(t, 1)[0]
 	loop := s.script("for round in 1 2; do dbdb lock job sh -c 'echo begins; exec sleep 60'; done")
 	screen, err := pty.Start(loop)
 	require.NoError(t, err)
@@ -61,9 +60,8 @@ func TestCtrlCEndsALoopOfCommandsWithALock(t *testing.T) {
 
 // As with less at the end of a pipe, or when ssh asks for a password.
 func TestAllOfAPipelineWithALockReadTheTerminal(t *testing.T) {
-	s := newCluster(t, 1)[0]
-	s.start()
-	s.ready()
+	t.Parallel()
+	s := startCluster(t, 1)[0]
 	pipeline := s.script(`echo input | dbdb lock job sh -c 'read a </dev/tty; cat; echo $a; until [ -e end ]; do sleep 0.1; done' |
 		{ read input; read a; read b </dev/tty; touch end; echo $input $a $b; }`)
 	screen, err := pty.Start(pipeline)
@@ -78,9 +76,7 @@ func TestAllOfAPipelineWithALockReadTheTerminal(t *testing.T) {
 // The lock is free soon after, and the command of the next holder must not work beside this one. Many at once
 // keep the machine busy: then a holder is killed while it still starts its command.
 func TestCommandAndItsChildrenEndWhenDbdbLockIsKilled(t *testing.T) {
-	s := newCluster(t, 1)[0]
-	s.start()
-	s.ready()
+	s := startCluster(t, 1)[0]
 	var holders sync.WaitGroup
 	for i := range 50 {
 		lock := s.script(fmt.Sprintf(`exec dbdb lock job%d sh -c 'timeout 60 sh -c "echo begins; sleep 60; echo goes on"; exit'`, i))
@@ -105,8 +101,8 @@ func TestCommandAndItsChildrenEndWhenDbdbLockIsKilled(t *testing.T) {
 }
 
 func TestWaitForALockOutlivesItsNode(t *testing.T) {
-	servers := newCluster(t, 3)
-	startAll(servers)
+	t.Parallel()
+	servers := startCluster(t, 3)
 	servers[0].set("job", "web3")
 	var out lockedBuffer
 	lock := servers[0].script("exec dbdb lock --ttl 1m job echo runs")
@@ -122,9 +118,8 @@ func TestWaitForALockOutlivesItsNode(t *testing.T) {
 // A service manager reloads and stops a command so, and timeout sends two signals. The lock is free when the
 // command has tidied up, although the shell around it ends at once.
 func TestCommandWithALockGetsSignals(t *testing.T) {
-	s := newCluster(t, 1)[0]
-	s.start()
-	s.ready()
+	t.Parallel()
+	s := startCluster(t, 1)[0]
 	lock := s.script(`exec dbdb lock job sh -c 'trap "echo reloads" HUP; sh -c "$0" & wait; wait; echo goes on' '
 		trap "echo tidies up; until [ -e end ]; do sleep 0.1; done; exit" TERM; echo begins; while :; do sleep 0.1; done'`)
 	out, err := lock.StdoutPipe()
@@ -149,6 +144,7 @@ func TestCommandWithALockGetsSignals(t *testing.T) {
 
 // The examples are those of a new cluster of one server.
 func TestCommandsOfTheREADME(t *testing.T) {
+	t.Parallel()
 	text, err := os.ReadFile("../../cmd/dbdb/README.md")
 	require.NoError(t, err)
 	_, rest, found := strings.Cut(string(text), "\n## Client commands\n")
@@ -156,9 +152,7 @@ func TestCommandsOfTheREADME(t *testing.T) {
 	rest, _, _ = strings.Cut(rest, "\n## ")
 	examples := regexp.MustCompile("(?m)^\\$ (.*)\n((?:[^$`\n].*\n)*)").FindAllStringSubmatch(rest, -1)
 	require.NotEmpty(t, examples)
-	s := newCluster(t, 1)[0]
-	s.start()
-	s.ready()
+	s := startCluster(t, 1)[0]
 	for _, e := range examples {
 		assert.Equal(t, e[2], onTerminal(t, s, e[1]), e[1])
 	}
@@ -166,9 +160,8 @@ func TestCommandsOfTheREADME(t *testing.T) {
 
 // Each example in the help of a command works after those before it.
 func TestExamplesInTheHelp(t *testing.T) {
-	s := newCluster(t, 1)[0]
-	s.start()
-	s.ready()
+	t.Parallel()
+	s := startCluster(t, 1)[0]
 	require.NoError(t, os.WriteFile(filepath.Join(s.dir, "photo.jpg"), []byte("\xff\xd8\x00"), 0o600))
 	count := 0
 	for _, script := range []string{"backup.sh", "reindex.sh", "server"} {
@@ -193,9 +186,7 @@ func TestExamplesInTheHelp(t *testing.T) {
 func TestLeaseRecipes(t *testing.T) {
 	text, err := os.ReadFile("../../cmd/dbdb/docs/recipes.md")
 	require.NoError(t, err)
-	s := newCluster(t, 1)[0]
-	s.start()
-	s.ready()
+	s := startCluster(t, 1)[0]
 	for script, want := range map[string]string{
 		"backup.sh":  "begin\nnightly\nend\n",
 		"reindex.sh": strings.Repeat("begin\nreindex\nend\n", 3),
@@ -218,6 +209,7 @@ func TestLeaseRecipes(t *testing.T) {
 }
 
 func TestCompareAndSwapRecipeLosesNoIncrement(t *testing.T) {
+	t.Parallel()
 	if _, err := exec.LookPath("jq"); err != nil {
 		t.Skip(err)
 	}
@@ -237,9 +229,8 @@ func TestCompareAndSwapRecipeLosesNoIncrement(t *testing.T) {
 }
 
 func TestBashCompletesCommandsFlagsAndKeys(t *testing.T) {
-	s := newCluster(t, 1)[0]
-	s.start()
-	s.ready()
+	t.Parallel()
+	s := startCluster(t, 1)[0]
 	for _, key := range []string{"user/1", "user/2", "a:b:1", "with space"} {
 		s.set(key, "")
 	}
@@ -257,7 +248,7 @@ func TestBashCompletesCommandsFlagsAndKeys(t *testing.T) {
 		{"set x ", "", ""},
 		{"set --i", "--i", "--if"},
 		{"list -o ", "", "text json"},
-		{"get --http localhost:1 us", "us", ""},
+		{"get --http " + newCluster(t, 1)[0].address() + " us", "us", ""},
 		{"--boo", "--boo", "--bootstrap"},
 	} {
 		assert.Equal(t, tc.want+"\n", onTerminal(t, s, fmt.Sprintf(try, tc.line, tc.word)), tc.line)

@@ -22,8 +22,8 @@ var kills = flag.Int("kills", 6, "crash test: how often something is killed")
 // One server, the leader and all of them are killed in turn, and each time the same command
 // lines start them again.
 func TestAcknowledgedWritesSurviveKill9(t *testing.T) {
-	servers := newCluster(t, 3)
-	startAll(servers)
+	t.Parallel()
+	servers := startCluster(t, 3)
 	underLoad(t, servers, func(w *workload) []*server {
 		for k := range *kills {
 			victims := [][]*server{{servers[k/3%3]}, {leaderOf(t, servers)}, servers}[k%3]
@@ -43,8 +43,8 @@ func TestAcknowledgedWritesSurviveKill9(t *testing.T) {
 // The leader has the write in its log, and cannot know what becomes of it. It becomes
 // committed, as a single follower cannot be elected without the leader's vote.
 func TestWriteWithoutMajorityHasUnknownOutcome(t *testing.T) {
-	servers := newCluster(t, 3)
-	startAll(servers)
+	t.Parallel()
+	servers := startCluster(t, 3)
 	leader := leaderOf(t, servers)
 	followers := without(servers, leader)
 	for _, s := range followers {
@@ -65,8 +65,8 @@ func TestWriteWithoutMajorityHasUnknownOutcome(t *testing.T) {
 
 // A leader that wakes up does not know yet that another one was elected.
 func TestPausedLeaderReturnsNoOldValue(t *testing.T) {
-	servers := newCluster(t, 3)
-	startAll(servers)
+	t.Parallel()
+	servers := startCluster(t, 3)
 	for round := range 8 {
 		old := leaderOf(t, servers)
 		old.pause()
@@ -89,8 +89,7 @@ func TestPausedLeaderReturnsNoOldValue(t *testing.T) {
 
 func TestSecondSignalEndsProcessAtOnce(t *testing.T) {
 	for signal, want := range map[syscall.Signal]int{syscall.SIGINT: 130, syscall.SIGTERM: 143} {
-		s := newCluster(t, 1)[0]
-		startAll([]*server{s})
+		s := startCluster(t, 1)[0]
 		c, err := net.Dial("tcp", s.address())
 		require.NoError(t, err)
 		defer func() { _ = c.Close() }()
@@ -119,6 +118,7 @@ type journey struct {
 // A cluster grows from one member to five and shrinks back to one. Leaders are removed,
 // and members lose their disks.
 func TestMembersChangeUnderLoad(t *testing.T) {
+	t.Parallel()
 	servers := newCluster(t, 5)
 	startAll(servers[:1])
 	underLoad(t, servers, func(w *workload) []*server {

@@ -20,8 +20,7 @@ var clients = flag.Int("clients", 16, "failover tests: clients, of the nodes tha
 // While a leader is killed or frozen, the clients of the other nodes get no error. Each of their
 // writes takes effect once, even if two leaders had it in their logs.
 func TestClientsOfOtherNodesNoticeNoDeadLeader(t *testing.T) {
-	servers := newCluster(t, 3)
-	startAll(servers)
+	servers := startCluster(t, 3)
 	loseLeaders(t, servers, (*server).resume, (*server).kill, (*server).pause)
 }
 
@@ -32,19 +31,12 @@ func loseLeaders(t *testing.T, servers []*server, heal func(*server), faults ...
 	require.Equal(t, 204, status, answer)
 	for k := range *kills {
 		leader := leaderOf(t, servers)
-		others := without(servers, leader)
-		ctx, cancel := context.WithCancel(t.Context())
-		var running sync.WaitGroup
-		for client := range *clients {
-			do := []func(context.Context, *server){c.count, c.set}[client/len(others)%2]
-			running.Go(func() { do(ctx, others[client%len(others)]) })
-		}
+		stopClients := c.start(without(servers, leader))
 		time.Sleep(200 * time.Millisecond)
 		faults[k%len(faults)](leader)
 		before := c.acknowledged()
 		time.Sleep(1500 * time.Millisecond)
-		cancel()
-		running.Wait()
+		stopClients()
 		assert.Greater(t, c.acknowledged(), before)
 		heal(leader)
 		awaitVoters(servers)
@@ -64,6 +56,20 @@ type counting struct {
 	longest          time.Duration // that a client waited for its answer
 	increments, sets int           // acknowledged
 	conflicts        int
+}
+
+// start runs clients of these servers until stop is called.
+func (c *counting) start(servers []*server) (stop func()) {
+	ctx, cancel := context.WithCancel(c.t.Context())
+	var running sync.WaitGroup
+	for client := range *clients {
+		do := []func(context.Context, *server){c.count, c.set}[client/len(servers)%2]
+		running.Go(func() { do(ctx, servers[client%len(servers)]) })
+	}
+	return func() {
+		cancel()
+		running.Wait()
+	}
 }
 
 func (c *counting) acknowledged() int {

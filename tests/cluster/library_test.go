@@ -38,7 +38,8 @@ func TestHistoricPackagesWorkInOtherModules(t *testing.T) {
 	}
 	build := exec.Command("bash", "-ec", commands)
 	build.Dir = app
-	build.Env = append(os.Environ(), "GOPRIVATE=git.example.com", "GOFLAGS=-modcacherw", "GIT_CONFIG_COUNT=1",
+	build.Env = append(os.Environ(), "GOPRIVATE=git.example.com", "GIT_CONFIG_COUNT=1",
+		"GOFLAGS=-modcacherw -trimpath", "CGO_ENABLED=0", // share the build cache with buildBinary
 		"GIT_CONFIG_KEY_0=url."+dir+"/.insteadOf", "GIT_CONFIG_VALUE_0=https://git.example.com/")
 	out, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", out)

@@ -120,6 +120,7 @@ func (c *contender) connect(t *testing.T, nodes []*server) {
 // holders are killed, frozen and cut off. Only a holder that was frozen may work for a moment when it wakes
 // up. Its number is the smaller one.
 func TestLockHasOneHolder(t *testing.T) {
+	t.Parallel()
 	servers := inNetwork(t)
 	if servers == nil {
 		return // the second process has done it

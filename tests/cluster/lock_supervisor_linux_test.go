@@ -26,9 +26,7 @@ type lockJob struct {
 // newLockJob prepares a script to run under a lock. In it, "sh work" starts a worker that runs until the test ends.
 func newLockJob(t *testing.T, ttl, script string) *lockJob {
 	t.Parallel()
-	s := newCluster(t, 1)[0]
-	s.start()
-	s.ready()
+	s := startCluster(t, 1)[0]
 	for name, text := range map[string]string{
 		"job":  "echo $PPID > guard; echo $$ > script; " + script + "\nexit",
 		"work": "echo $$ > worker; while [ -e work ]; do sleep 0.1; done",

@@ -10,8 +10,7 @@ import (
 // One follower is frozen, and the other one is removed. Whether that will be committed is open, so no
 // answer may say that the member is gone: its operator would wipe it.
 func TestRemovalIsDoneWhenItIsCommitted(t *testing.T) {
-	servers := newCluster(t, 3)
-	startAll(servers)
+	servers := startCluster(t, 3)
 	leader := leaderOf(t, servers)
 	rest := without(servers, leader)
 	frozen, leaving := rest[0], rest[1]

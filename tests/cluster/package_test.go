@@ -75,6 +75,7 @@ func TestHistoricInstallWhereGitRefusesTheRepository(t *testing.T) {
 
 // Three hosts have the same dbdb.conf, with the lines for a new cluster.
 func TestServiceOfThePackage(t *testing.T) {
+	t.Parallel()
 	deployed(t, [3]string{"host1", "host2", "host3"}, func(read func(string) string, host string) (env, args []string) {
 		unit := strings.ReplaceAll(read("dbdb.service"), "%H", host)
 		require.Contains(t, unit, "\nExecStart=/usr/bin/dbdb\n", "all flags are variables")
@@ -84,6 +85,7 @@ func TestServiceOfThePackage(t *testing.T) {
 
 // Kubernetes tells each container about the Service dbdb-http, in variables that look like the operator's.
 func TestManifestForKubernetes(t *testing.T) {
+	t.Parallel()
 	deployed(t, [3]string{"dbdb-0.dbdb", "dbdb-1.dbdb", "dbdb-2.dbdb"}, func(read func(string) string, host string) (env, args []string) {
 		manifest := strings.NewReplacer("$(POD).dbdb", host, "$(POD)", host).Replace(read("kubernetes.yaml"))
 		return []string{"DBDB_HTTP_PORT=tcp://10.96.0.7:8221", "DBDB_HTTP_SERVICE_HOST=10.96.0.7"}, find(t, `(?m)^ +- (--.*)$`, strings.Replace(manifest, "--stop-delay=10s", "--log-level=info", 1))
@@ -91,6 +93,7 @@ func TestManifestForKubernetes(t *testing.T) {
 }
 
 func TestBootstrapCommandOfTheManual(t *testing.T) {
+	t.Parallel()
 	deployed(t, [3]string{"host1", "host2", "host3"}, func(read func(string) string, host string) (env, args []string) {
 		return nil, find(t, `(?m)^dbdb (--node-id .*)`, strings.NewReplacer("$HOST", host, "0.0.0.0", host).Replace(read("../docs/deployment.md")))
 	})

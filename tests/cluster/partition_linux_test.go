@@ -49,6 +49,7 @@ func inNetwork(t *testing.T) (servers []*server) {
 // Servers on a real network are cut off, also one way, killed, stopped and restarted.
 // Try -for=10m -nodes=5 -timeout 0 -v.
 func TestPartitionsLoseNothing(t *testing.T) {
+	t.Parallel()
 	servers := inNetwork(t)
 	if servers == nil {
 		return // the second process has done it

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -39,7 +40,7 @@ func proxy(t *testing.T, name, around string, servers []*server) string {
 	cmd.Stderr = t.Output()
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
-		_ = cmd.Process.Signal(os.Interrupt)
+		_ = cmd.Process.Signal(syscall.SIGTERM) // background jobs ignore SIGINT
 		_ = cmd.Wait()
 	})
 	url := fmt.Sprintf("http://127.0.0.1:%d", port)
@@ -61,6 +62,7 @@ http {
 
 // Clients of both proxies notice nothing while one node after the other restarts.
 func TestRestartsBehindProxies(t *testing.T) {
+	t.Parallel()
 	servers := newCluster(t, 3)
 	for _, s := range servers {
 		s.args = append(s.args, "--stop-delay", "4s") // haproxy asks each second, and believes the third answer

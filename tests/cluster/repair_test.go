@@ -115,6 +115,7 @@ var damages = map[string]func(t *testing.T, node1, node2, node3 *server){
 
 // Each row of the table repairs what it says, and loses no more.
 func TestRepair(t *testing.T) {
+	t.Parallel()
 	text, err := os.ReadFile("../../cmd/dbdb/docs/backup.md")
 	require.NoError(t, err)
 	_, rest, found := strings.Cut(string(text), "\n| Failure | Procedure | Data loss |\n|---|---|---|\n")
@@ -126,8 +127,8 @@ func TestRepair(t *testing.T) {
 		cells := strings.Split(strings.Trim(row, "| "), " | ")
 		require.Len(t, cells, 3)
 		t.Run(cells[0], func(t *testing.T) {
-			servers := newCluster(t, 3)
-			startAll(servers)
+			t.Parallel()
+			servers := startCluster(t, 3)
 			servers[0].set("early", "kept")
 			damaged := false
 			for what, damage := range damages {

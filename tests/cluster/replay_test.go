@@ -12,8 +12,7 @@ import (
 
 // Why does another node lead now? The lines are those of the README.
 func TestElectionAfterKill9IsPlayedAgain(t *testing.T) {
-	servers := newCluster(t, 3)
-	startAll(servers)
+	servers := startCluster(t, 3)
 	old := leaderOf(t, servers)
 	for _, s := range without(servers, old) {
 		eventually(t, s.name+" has seen it lead", func() bool { return s.report().event(old.name+" leads term") != "" })

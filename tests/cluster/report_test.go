@@ -60,8 +60,7 @@ func (r report) event(begin string) string {
 // An operator comes when the leader has been dead for a while, and asks any other node. Later the
 // old leader is back, and has forgotten everything itself.
 func TestEveryNodeReportsWhoLedAndWhoLeads(t *testing.T) {
-	servers := newCluster(t, 3)
-	startAll(servers)
+	servers := startCluster(t, 3)
 	old := leaderOf(t, servers)
 	eventually(t, "its leadership is remembered", func() bool { return slices.Contains(servers[2].report().states(old), "leader") })
 	old.kill()
@@ -85,8 +84,7 @@ func TestEveryNodeReportsWhoLedAndWhoLeads(t *testing.T) {
 }
 
 func TestPausedNodeDelaysNoReport(t *testing.T) {
-	servers := newCluster(t, 3)
-	startAll(servers)
+	servers := startCluster(t, 3)
 	servers[2].pause()
 	begin := time.Now()
 	eventually(t, "the report says that it does not answer", func() bool {

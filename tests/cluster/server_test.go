@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,30 +29,42 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var binary string
+var (
+	binary   string
+	buildDir string // holds the binaries that this process builds
+)
 
 // binaryVariable names the binary to a test that runs itself again; see inNamespaces.
 const binaryVariable = "CLUSTER_TEST_BINARY"
 
+// Tests that mostly wait run in parallel. Those that saturate the CPU, have a tight time bound or
+// need a stable leader run alone.
 func TestMain(m *testing.M) {
-	flag.Parse()
-	if binary = os.Getenv(binaryVariable); binary != "" {
-		os.Exit(m.Run())
-	}
-	dir, err := os.MkdirTemp("", "dbdb")
+	// The default of one test per core would leave a small machine idle. -parallel overrides this.
+	err := flag.Set("test.parallel", strconv.Itoa(max(4, runtime.GOMAXPROCS(0))))
 	if err != nil {
 		panic(err)
 	}
-	binary = filepath.Join(dir, "dbdb")
-	build := exec.Command("go", "build", "-trimpath", "-o", binary, "dbdb/cmd/dbdb")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	build.Stdout, build.Stderr = os.Stderr, os.Stderr
-	if err := build.Run(); err != nil {
+	flag.Parse()
+	if buildDir, err = os.MkdirTemp("", "dbdb"); err != nil {
 		panic(err)
 	}
-	code := m.Run()
-	_ = os.RemoveAll(dir)
-	os.Exit(code)
+	defer os.RemoveAll(buildDir)
+	if binary = os.Getenv(binaryVariable); binary == "" {
+		binary = filepath.Join(buildDir, "dbdb")
+		if err := buildBinary("../..", binary); err != nil {
+			panic(err)
+		}
+	}
+	m.Run()
+}
+
+// buildBinary uses the flags of make build, so that all source trees share the build cache.
+func buildBinary(tree, output string) error {
+	build := exec.Command("go", "build", "-trimpath", "-o", output, "./cmd/dbdb")
+	build.Dir, build.Stderr = tree, os.Stderr
+	build.Env = append(build.Environ(), "CGO_ENABLED=0")
+	return build.Run()
 }
 
 // readSources tells the go command that the results depend on the binary's code. It caches
@@ -146,6 +159,13 @@ func newCluster(t testing.TB, n int) (servers []*server) {
 		}
 		servers = append(servers, s)
 	}
+	return servers
+}
+
+// startCluster returns n running voters.
+func startCluster(t testing.TB, n int) []*server {
+	servers := newCluster(t, n)
+	startAll(servers)
 	return servers
 }
 

@@ -56,8 +56,7 @@ func checkKeys(t *testing.T, s *server) {
 // A server that was away while the log was compacted gets a snapshot, reports its progress,
 // and causes no election. Try it with -keys 1000000 -value 32.
 func TestServerThatWasAwayCatchesUpBySnapshot(t *testing.T) {
-	servers := newCluster(t, 3)
-	startAll(servers)
+	servers := startCluster(t, 3)
 	leader := leaderOf(t, servers)
 	away := without(servers, leader)[0]
 	away.stop()

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
@@ -10,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -26,6 +24,7 @@ const (
 // Each archive in testdata is the data directory of a node, with a snapshot, odd keys and a member that
 // was removed. It is named after its format and the commit that wrote it.
 func TestDataOfEarlierVersionsOpensWhole(t *testing.T) {
+	t.Parallel()
 	archives, err := filepath.Glob("testdata/format*.tar.gz")
 	require.NoError(t, err)
 	require.NotEmpty(t, archives)
@@ -88,19 +87,12 @@ func upgradeAndRollBack(t *testing.T, old string) {
 	require.Equal(t, 204, status, answer)
 	for _, next := range []string{binary, old} {
 		for _, s := range servers {
-			others := without(servers, s)
-			ctx, cancel := context.WithCancel(t.Context())
-			var running sync.WaitGroup
-			for client := range *clients {
-				do := []func(context.Context, *server){c.count, c.set}[client/len(others)%2]
-				running.Go(func() { do(ctx, others[client%len(others)]) })
-			}
+			stopClients := c.start(without(servers, s))
 			s.stop()
 			s.binary = next
 			s.start()
 			awaitVoters(servers)
-			cancel()
-			running.Wait()
+			stopClients()
 		}
 	}
 	n, _ := c.read(&client{server: servers[0], patience: answerBound})
@@ -189,16 +181,15 @@ func requireCommit(t *testing.T, commit string) {
 	}
 }
 
-// buildRelease builds the binary of an earlier commit.
+// buildRelease builds the binary of an earlier commit, once. Its callers must not be parallel tests.
 func buildRelease(t *testing.T, commit string) string {
 	requireCommit(t, commit)
-	tree := t.TempDir()
-	built := filepath.Join(tree, "dbdb")
-	shell(t, "git", "-C", "../..", "archive", "-o", built+".tar", commit)
-	shell(t, "tar", "-xf", built+".tar", "-C", tree)
-	build := exec.Command("go", "build", "-trimpath", "-o", built, "./cmd/dbdb") // the cache then knows each new folder
-	build.Dir = tree
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	built := filepath.Join(buildDir, "dbdb-"+commit)
+	if _, err := os.Stat(built); err != nil {
+		tree := t.TempDir()
+		shell(t, "git", "-C", "../..", "archive", "-o", built+".tar", commit)
+		shell(t, "tar", "-xf", built+".tar", "-C", tree)
+		require.NoError(t, buildBinary(tree, built))
+	}
 	return built
 }

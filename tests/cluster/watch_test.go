@@ -25,8 +25,8 @@ type watcher struct {
 
 // A watcher goes on at the next node when its own dies, and misses no change.
 func TestWatcherMissesNoChangeWhenNodesDie(t *testing.T) {
-	servers := newCluster(t, 3)
-	startAll(servers)
+	t.Parallel()
+	servers := startCluster(t, 3)
 	whileWriting, stopWriting := context.WithCancel(t.Context())
 	var writing, watching sync.WaitGroup
 	written := 0
