@@ -33,6 +33,8 @@ type Founder struct {
 	Decided bool   `json:"decided"` // it creates the cluster unless its next poll finds an obstacle
 	// Sees lists the candidates that it polls, itself included, separated by spaces. Older releases omit it.
 	Sees string `json:"sees,omitempty"`
+	// Peers is its --peers, separated by spaces.
+	Peers string `json:"peers,omitempty"`
 }
 
 // Invitation is the response to GET /join: where to send a join request.

@@ -157,3 +157,31 @@ func (r *bootstrapRun) hasDataOf(id string) bool {
 		return json.Unmarshal(text, &identity) == nil && string(identity.NodeID()) == id
 	})
 }
+
+func TestDifferingPeerListsFormOneCluster(t *testing.T) {
+	t.Parallel()
+	for name, lists := range map[string][][]int{
+		"star":              {{0, 2}, {1, 2}, {0, 1, 2}},
+		"ring":              {{0, 1}, {1, 2}, {2, 0}},
+		"one list is short": {{0, 1, 2}, {0, 1, 2}, {1, 2}},
+		"only other nodes":  {{1, 2}, {0, 2}, {1}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var configs []*server.Config
+			r := bootstrapRun{t: t, ids: map[*dbdbtest.Node]string{}}
+			r.Cluster = dbdbtest.NewUnstarted(t, 3, func(cfg *server.Config) { configs = append(configs, cfg) })
+			for k, cfg := range configs {
+				cfg.Peers, cfg.Bootstrap = nil, !slices.Contains(lists[k], k)
+				for _, peer := range lists[k] {
+					cfg.Peers = append(cfg.Peers, r.Nodes[peer].Addr)
+				}
+			}
+			for _, n := range r.Nodes {
+				n.Start()
+			}
+			for deadline := time.Now().Add(time.Minute); !r.check(); time.Sleep(10 * time.Millisecond) {
+				require.True(t, time.Now().Before(deadline), "the nodes do not form a cluster")
+			}
+		})
+	}
+}

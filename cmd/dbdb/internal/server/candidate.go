@@ -20,7 +20,7 @@ type candidate struct {
 
 func newCandidate(cfg Config, id string) *candidate {
 	unanimous := !cfg.Bootstrap || slices.ContainsFunc(cfg.Peers, cfg.resemblesOwnAddress)
-	return &candidate{Founder: api.Founder{ID: id, Decided: len(cfg.Peers) == 0, Sees: id}, cfg: cfg, unanimous: unanimous}
+	return &candidate{Founder: api.Founder{ID: id, Decided: len(cfg.Peers) == 0, Sees: id, Peers: strings.Join(cfg.Peers, " ")}, cfg: cfg, unanimous: unanimous}
 }
 
 // announcement is what peers see of this node: nil if they must not wait for it.
