@@ -11,7 +11,7 @@ row() { printf '%-46s %11s %5s  %s\n' "$@" >>"$table"; }
 row target executions new result
 result=ok
 targets=$(go test -list '^Fuzz' "$@" | awk '/^Fuzz/ {names[n++] = $1} /^ok/ {for (k = 0; k < n; k++) print $2 ":" names[k]; n = 0}')
-for target in $targets; do
+for target in ${targets:?these packages have no fuzz targets}; do
 	package=${target%:*} name=${target#*:}
 	echo "=== $name of $package"
 	# By default, Go spends a minute minimizing each input that only adds coverage.

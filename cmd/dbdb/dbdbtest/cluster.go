@@ -64,6 +64,9 @@ func New(t testing.TB, size int, options ...Option) *Cluster {
 
 // NewUnstarted prepares nodes that form a cluster once all have been started.
 func NewUnstarted(t testing.TB, size int, options ...Option) *Cluster {
+	if size < 1 {
+		t.Fatalf("dbdbtest: invalid cluster size %d", size)
+	}
 	c, peers := &Cluster{t: t}, make([]string, size)
 	for k := range size {
 		n := &Node{Name: fmt.Sprint("node", k+1), Dir: t.TempDir(), t: t}
@@ -87,7 +90,8 @@ func (c *Cluster) Leader() (leader *Node) {
 		for _, leader = range c.Nodes {
 			st, supporters := leader.Status(), 0
 			for _, n := range c.Nodes {
-				if connected(n, leader) && n.Status().Leader == leader.Name {
+				isMember := slices.ContainsFunc(st.Members, func(m api.MemberStatus) bool { return m.Name == n.Name })
+				if isMember && connected(n, leader) && n.Status().Leader == leader.Name {
 					supporters++
 				}
 			}
@@ -116,7 +120,7 @@ func (n *Node) Start() {
 	await(n.t, n.Name+" to respond", func() bool { return ctx.Err() != nil || n.Status().Name != "" })
 }
 
-// Stop stops the node as a crash would: it neither transfers leadership nor finishes requests.
+// Stop stops the node abruptly: it neither transfers leadership nor waits for requests.
 func (n *Node) Stop() {
 	if n.stop != nil {
 		n.stop()
