@@ -139,6 +139,7 @@ var mayImport = map[string][]string{
 
 	"tests/simdisk":         {"raft/wal"},
 	"tests/ports":           {},
+	"tests/apitest":         {"kvstore/api"},
 	"tests/fakenode":        {"kvstore", "kvstore/api", "kvstore/cluster", "raft", "raft/node", "raft/replica"},
 	"tests/sim":             {"kvstore", "kvstore/session", "raft", "raft/replica", "raft/wal", "rpc", "tests/simdisk"},
 	"tests/play":            {"raft", "tests/sim", "tests/simdisk"},
