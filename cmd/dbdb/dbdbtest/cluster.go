@@ -72,7 +72,7 @@ func NewUnstarted(t testing.TB, size int, options ...Option) *Cluster {
 		n := &Node{Name: fmt.Sprint("node", k+1), Dir: t.TempDir(), t: t}
 		n.cfg = server.Config{
 			NodeID: n.Name, DataDir: n.Dir, Bind: host, HTTPPort: reservePort(t), RaftPort: reservePort(t), Peers: peers,
-			Dial: c.dialer(n), Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
+			Listen: listen, Dial: c.dialer(n), Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
 		}
 		for _, apply := range options {
 			apply(&n.cfg)

@@ -99,3 +99,13 @@ func reservePort(t testing.TB) int {
 	hold(l.Accept())
 	return l.Addr().(*net.TCPAddr).Port
 }
+
+// listen retries briefly: a child process that another test is starting holds a copy of the port's
+// previous listener between fork and exec.
+func listen(addr string) (net.Listener, error) {
+	for begin := time.Now(); ; time.Sleep(5 * time.Millisecond) {
+		if l, err := net.Listen("tcp", addr); err == nil || time.Since(begin) > 2*time.Second {
+			return l, err
+		}
+	}
+}
