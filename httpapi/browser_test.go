@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"io"
@@ -13,16 +13,9 @@ import (
 )
 
 func TestOnlyBrowsersGetThePage(t *testing.T) {
-	s, _ := leaderServer(t)
-	addr := listening(t, s)
+	n := start(t)
 	get := func(path, accept string) *http.Response {
-		r, err := http.NewRequest("GET", "http://"+addr+path, nil)
-		require.NoError(t, err)
-		r.Header.Set("Accept", accept)
-		resp, err := http.DefaultClient.Do(r)
-		require.NoError(t, err)
-		t.Cleanup(func() { resp.Body.Close() })
-		return resp
+		return send(n, "GET", path, "", header("Accept", accept)).Result()
 	}
 	resp := get("/", "text/html,application/xhtml+xml,*/*;q=0.8")
 	assert.Equal(t, 200, resp.StatusCode)

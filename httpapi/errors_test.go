@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -8,6 +9,7 @@ import (
 	"testing"
 
 	"dbdb/kvstore"
+	"dbdb/raft/replica"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -28,7 +30,7 @@ func TestEveryErrorOfAWriteHasItsAnswer(t *testing.T) {
 
 func TestCodesAreUnique(t *testing.T) {
 	seen := map[string]bool{}
-	source, err := os.ReadFile("../kvstore/api/api.go")
+	source, err := os.ReadFile("../kvstore/api/problem.go")
 	require.NoError(t, err)
 	codes := regexp.MustCompile(`= .*NewProblem\(\d+, "(.*?)"`).FindAllStringSubmatch(string(source), -1)
 	require.NotEmpty(t, codes)
@@ -36,4 +38,25 @@ func TestCodesAreUnique(t *testing.T) {
 		assert.False(t, seen[code[1]], code[1])
 		seen[code[1]] = true
 	}
+}
+
+// A real store rejects no command that the API has validated.
+func TestStoreErrorIs500(t *testing.T) {
+	s, _ := leaderServer(t, alwaysResult(replica.Result{Value: (kvstore.New().Apply(1, []byte("no command")))}))
+	requireProblem(t, send(s, "POST", "/apply", setX).Result(), 500, "internal")
+}
+
+func TestPanicIs500WithoutDetails(t *testing.T) {
+	s, f := leaderServer(t)
+	f.Before = func(context.Context) error { panic("secret") }
+	detail := requireProblem(t, send(s, "POST", "/apply", setX).Result(), 500, "internal")
+	assert.NotContains(t, detail, "secret")
+}
+
+// An old leader may not support renewals. Real clusters start at the current version.
+func TestRenewInOldCluster(t *testing.T) {
+	s, f := leaderServer(t)
+	put(t, f, "x", "1")
+	requireProblem(t, send(s, "POST", "/v1/kv/x?renew=true", "").Result(), 409, "no_ttl")
+	requireProblem(t, send(s, "POST", "/v1/kv/y?renew=true", "").Result(), 404, "unknown_key")
 }

@@ -1,81 +1,77 @@
-package httpapi
+package httpapi_test
 
 import (
 	"fmt"
 	"io"
+	"net"
 	"net/http"
-	"net/http/httptest"
-	"runtime"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"dbdb/httpapi"
 	"dbdb/kvstore"
 	"dbdb/kvstore/api"
-	"dbdb/kvstore/cluster"
-	"dbdb/raft"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-func put(t testing.TB, f *fake, key, value string) {
-	cmd, err := encode(kvstore.Operation{Op: kvstore.Set, Key: []byte(key), Value: []byte(value)})
-	require.NoError(t, err)
-	f.Change(func(i *Info) {
-		i.LastApplied++
-		f.Store.Apply(i.LastApplied, cmd)
-	})
-}
-
-func TestGetAnswersWithTheBytesOfTheREADME(t *testing.T) {
-	s, f := leaderServer(t)
-	put(t, f, "x", "23")
-	for k, query := range []string{"key=x", "key=x&consistency=linearizable"} {
-		w := send(s, "GET", "/get?"+query, "")
-		assert.Equal(t, 200, w.Code)
-		assert.Equal(t, "{\"data\":\"23\"}\n", w.Body.String())
-		assert.Equal(t, http.Header{
-			"Content-Type": {"application/json"}, "Content-Length": {"14"},
-			"Cache-Control": {"no-store"}, "X-Content-Type-Options": {"nosniff"},
-			"Dbdb-Found": {"true"}, "ETag": {`"17"`}, "Dbdb-Applied": {"17"}, "Dbdb-Term": {"5"}, "Dbdb-Leader": {"node1"},
-		}, w.Result().Header)
-		assert.Equal(t, k+1, f.Reads, "the read was not linearizable")
-	}
-}
-
-// etagOf returns the ETag, which Header.Get would look for as "Etag".
-func etagOf(w *httptest.ResponseRecorder) string {
-	for name, values := range w.Header() {
-		if name == "ETag" {
-			return values[0]
+func TestGetAndHead(t *testing.T) {
+	n := start(t)
+	index := n.put("user/1", "Ada\n")
+	for _, tc := range []struct{ path, contentType, body string }{
+		{"/get?key=user/1", "application/json", `{"data":"Ada\n"}` + "\n"},
+		{"/get?key=user/1&consistency=linearizable", "application/json", `{"data":"Ada\n"}` + "\n"},
+		{"/v1/kv/user/1", "text/plain; charset=utf-8", "Ada\n"},
+	} {
+		assert.Equal(t, tc.body, n.get(tc.path))
+		for _, method := range []string{"GET", "HEAD"} {
+			w := send(n, method, tc.path, "", header("Origin", "https://evil.example")) // must get no CORS headers
+			assert.Equal(t, 200, w.Code)
+			assert.Equal(t, http.Header{
+				"Content-Type": {tc.contentType}, "Content-Length": {strconv.Itoa(len(tc.body))},
+				"Cache-Control": {"no-store"}, "X-Content-Type-Options": {"nosniff"},
+				"Dbdb-Found": {"true"}, "Etag": {quote(index)}, "Dbdb-Applied": {index}, "Dbdb-Term": {n.term()}, "Dbdb-Leader": {"node1"},
+			}, w.Header())
 		}
 	}
-	return ""
+}
+
+// Go's canonical spelling would be "Etag".
+func TestETagSpelling(t *testing.T) {
+	n := start(t)
+	for _, request := range []string{"PUT /v1/kv/x?ttl=600", "POST /v1/kv/x?renew=true", "GET /v1/kv/x", "GET /get?key=x"} {
+		conn := dial(t, n.Addr)
+		fmt.Fprint(conn, request+" HTTP/1.1\r\nHost: x\r\n\r\n")
+		require.NoError(t, conn.(*net.TCPConn).CloseWrite())
+		raw, err := io.ReadAll(conn)
+		require.NoError(t, err)
+		assert.Contains(t, string(raw), fmt.Sprintf("\nETag: \"%d\"\r\n", n.Status().LastIndex))
+	}
 }
 
 func TestHeaderDistinguishesAMissingKeyFromAnEmptyValue(t *testing.T) {
-	s, f := leaderServer(t)
-	put(t, f, "empty", "")
+	n := start(t)
+	n.put("empty", "")
 	for key, found := range map[string]bool{"x": false, "empty": true} {
-		w := send(s, "GET", "/get?key="+key, "")
+		w := send(n, "GET", "/get?key="+key, "")
 		assert.Equal(t, 200, w.Code)
 		assert.Equal(t, "{\"data\":\"\"}\n", w.Body.String())
 		assert.Equal(t, strconv.FormatBool(found), w.Header().Get("Dbdb-Found"))
-		assert.Equal(t, found, etagOf(w) != "")
+		assert.Equal(t, found, w.Header().Get("ETag") != "")
 	}
 }
 
 // The pieces of a large value end at different bytes of a character.
-func TestLargeValueIsCompleteInPieces(t *testing.T) {
-	s, f := leaderServer(t)
-	addr := listening(t, s)
-	for _, start := range []string{"", "1", "12", "123"} {
-		value := start + strings.Repeat("\U0001F600", 12*pieceBytes)
-		put(t, f, "x", value)
+func TestGetLargeMultibyteValue(t *testing.T) {
+	n := start(t)
+	for _, prefix := range []string{"", "1", "12", "123"} {
+		value := prefix + strings.Repeat("\U0001F600", 12*httpapi.PieceBytes)
+		n.put("x", value)
 		for _, header := range []string{"", "X-For: net/http\r\n"} {
-			conn := dial(t, addr)
+			conn := dial(t, n.Addr)
 			fmt.Fprintf(conn, "GET /get?key=x HTTP/1.1\r\nHost: x\r\n%s\r\n", header)
 			body, err := io.ReadAll(answer(t, conn).Body)
 			require.NoError(t, err)
@@ -84,65 +80,32 @@ func TestLargeValueIsCompleteInPieces(t *testing.T) {
 	}
 }
 
-func TestLargeAnswersAreNotKept(t *testing.T) {
-	s, f := leaderServer(t)
-	put(t, f, "x", strings.Repeat("v", kvstore.MaxValueBytes))
-	addr := listening(t, s)
-	before := liveHeap()
-	for range 16 {
-		conn := dial(t, addr)
-		fmt.Fprint(conn, "GET /get?key=x HTTP/1.1\r\nHost: x\r\n\r\n")
-		_, err := io.CopyN(io.Discard, conn, kvstore.MaxValueBytes)
-		require.NoError(t, err)
+func TestOnlyStaleReadsWorkWithoutQuorum(t *testing.T) {
+	n := startWithoutQuorum(t)
+	want := "node1 can reach 1 of 2 voters; not reachable: node2 (" + n.Status().Members[1].RaftAddr + ")"
+	require.Eventually(t, func() bool { return strings.Contains(n.get("/get?key=x"), quote(want)) }, time.Minute, time.Millisecond)
+	for _, path := range []string{"/get?key=x", "/get?key=x&consistency=linearizable", "/v1/kv/x", "/v1/kv", "/v1/kv?watch=true"} {
+		assert.Equal(t, want, requireProblem(t, send(n, "GET", path, "").Result(), 503, "no_leader"))
 	}
-	assert.Less(t, liveHeap()-before, int64(4*kvstore.MaxValueBytes))
+	assert.Equal(t, "{\"data\":\"23\"}\n", n.get("/get?key=x&consistency=stale"))
+	assert.Equal(t, "23", n.get("/v1/kv/x?consistency=stale"))
+	assert.Contains(t, n.get("/v1/kv?consistency=stale"), `"value":"23"`)
 }
 
-func liveHeap() int64 {
-	runtime.GC()
-	runtime.GC() // for what sync.Pool keeps
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc)
-}
-
-func TestFollowerAnswersGets(t *testing.T) {
-	f := newFake(node2, node1)
-	put(t, f, "x", "23")
-	w := send(newServer(t, f), "GET", "/get?key=x", "")
-	assert.Equal(t, 200, w.Code)
-	assert.Equal(t, "{\"data\":\"23\"}\n", w.Body.String())
-	assert.Equal(t, 1, f.Reads)
-}
-
-func TestStaleGetDoesNotAskTheLeader(t *testing.T) {
-	f := newFake(node2, node1)
-	f.Before = failing(raft.ErrNoLeader)
-	f.State.LeaderContact = 1500 * time.Millisecond
-	put(t, f, "x", "23")
-	w := send(newServer(t, f), "GET", "/get?key=x&consistency=stale", "")
-	assert.Equal(t, 200, w.Code)
-	assert.Equal(t, "{\"data\":\"23\"}\n", w.Body.String())
-	assert.Equal(t, "1.500", w.Header().Get("Dbdb-Age"))
-	assert.Zero(t, f.Reads)
-}
-
-// No key would exist.
-func TestStaleReadsAskTheLeaderWhileThereIsNoState(t *testing.T) {
-	started := newFake(node2, raft.Member{})
-	started.State.LastApplied = 0
-	started.Before = failing(raft.ErrNoLeader)
-	loading := &fake{Store: kvstore.New(), State: cluster.Info{Name: "node2", Waits: "node2 is loading its snapshot"}}
+// Otherwise every key would appear to be missing.
+func TestStaleReadNeedsLeaderAfterRestart(t *testing.T) {
+	n := startWithoutQuorum(t)
+	n.Start()
+	require.Eventually(t, func() bool { return n.Status().Cluster != "" }, time.Minute, time.Millisecond)
 	for _, path := range []string{"/get?key=x&", "/v1/kv/x?", "/v1/kv?", "/v1/kv?watch=true&"} {
-		requireProblem(t, send(newServer(t, started), "GET", path+"consistency=stale", "").Result(), 503, "no_leader")
-		detail := requireProblem(t, send(newServer(t, loading, soon), "GET", path+"consistency=stale", "").Result(), 503, "not_member")
-		assert.Equal(t, "node2 is loading its snapshot", detail)
+		requireProblem(t, send(n, "GET", path+"consistency=stale", "").Result(), 503, "no_leader")
 	}
 }
 
 func TestInvalidGetIsRefused(t *testing.T) {
+	n := startWithoutQuorum(t)
 	long := strings.Repeat("k", kvstore.MaxKeyBytes)
-	for query, want := range map[string]cluster.Problem{
+	for query, want := range map[string]api.Problem{
 		"":                      api.MissingKey,
 		"key=":                  api.MissingKey,
 		"key":                   api.MissingKey,
@@ -160,36 +123,24 @@ func TestInvalidGetIsRefused(t *testing.T) {
 		"key=" + long + "k":     api.KeyTooLarge,
 	} {
 		t.Run(query, func(t *testing.T) {
-			s, f := leaderServer(t)
-			requireProblem(t, send(s, "GET", "/get?"+query, "").Result(), want.Status, want.Code)
-			assert.Zero(t, f.Reads)
+			requireProblem(t, send(n, "GET", "/get?"+query, "").Result(), want.Status, want.Code)
 		})
 	}
-	s, _ := leaderServer(t)
-	assert.Equal(t, 200, send(s, "GET", "/get?key="+long, "").Code, "the longest key is a key")
+	assert.Equal(t, 200, send(n, "GET", "/get?consistency=stale&key="+long, "").Code, "the longest key is a key")
 }
 
-func TestEveryTextIsAKeyAndAValue(t *testing.T) {
+func TestSpecialCharactersRoundTrip(t *testing.T) {
+	n := start(t)
 	for query, key := range map[string]string{
 		"a%00b": "a\x00b", "a%0Ab": "a\nb", "a/b": "a/b", "..": "..", "a%2Fb": "a/b", "%2e%2e/x": "../x", "a//b": "a//b",
 		"a+b": "a b", "a%2Bb": "a+b", "a;b": "a;b", "%E2%98%83": "☃", "a=b": "a=b", "%252F": "%2F",
 	} {
-		s, f := leaderServer(t)
 		value := `<a href="x">&` + "\u2028" + key
-		body := append(appendJSONString([]byte(`{"op":"set","key":`), key), `,"value":`...)
-		body = append(appendJSONString(body, value), '}')
-		require.Equal(t, 200, send(s, "POST", "/apply", string(body)).Code)
-		w := send(s, "GET", "/get?key="+query, "")
-		assert.Equal(t, `"17"`, etagOf(w), query)
-		assert.Equal(t, string(appendJSONString([]byte(`{"data":`), value))+"}\n", w.Body.String())
+		set := send(n, "POST", "/apply", `{"op":"set","key":`+quote(key)+`,"value":`+quote(value)+`}`)
+		require.Equal(t, 200, set.Code)
+		w := send(n, "GET", "/get?key="+query, "")
+		assert.Equal(t, quote(set.Header().Get("Dbdb-Index")), w.Header().Get("ETag"), query)
+		assert.Equal(t, `{"data":`+quote(value)+"}\n", w.Body.String())
 		assert.Contains(t, w.Body.String(), `<a href=\"x\">&`)
-		assert.Equal(t, 1, f.Store.Len())
 	}
-}
-
-func TestGetWithoutALeaderNamesTheMissingVoters(t *testing.T) {
-	f := newFake(node1, raft.Member{})
-	f.Before = failing(raft.ErrNoLeader)
-	detail := requireProblem(t, send(newServer(t, f), "GET", "/get?key=x", "").Result(), 503, "no_leader")
-	assert.Equal(t, "node1 can reach 1 of 2 voters; not reachable: node2 (localhost:2222)", detail)
 }

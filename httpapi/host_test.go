@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"fmt"
 	"net"
 	"net/http"
 	"testing"
@@ -89,17 +88,6 @@ func TestPageBehindAProxyCanWrite(t *testing.T) {
 	})
 	detail := requireProblem(t, w.Result(), 403, "cross_origin")
 	assert.Contains(t, detail, "If this cluster's web UI is at http://kv.example.com, start all nodes with --page-host kv.example.com")
-}
-
-func TestNodeOnLoopbackRefusesReadsWithAForeignName(t *testing.T) {
-	s, f := leaderServer(t)
-	addr := listening(t, s)
-	put(t, f, "x", "23")
-	for host, status := range map[string]int{"evil.example:8221": 403, "localhost:8221": 200, addr: 200, "node1:8221": 200} {
-		conn := dial(t, addr)
-		fmt.Fprintf(conn, "GET /get?key=x HTTP/1.1\r\nHost: %s\r\n\r\n", host)
-		assert.Equal(t, status, answer(t, conn).StatusCode, host)
-	}
 }
 
 func TestOnLoopback(t *testing.T) {

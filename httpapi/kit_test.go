@@ -4,13 +4,17 @@ import (
 	"context"
 	"log/slog"
 	"testing"
-	"time"
 
+	"dbdb/kvstore"
 	"dbdb/raft/replica"
+	"dbdb/tests/apitest"
 	"dbdb/tests/fakenode"
+
+	"github.com/stretchr/testify/require"
 )
 
-// A node without Raft, and requests without a network: see package fakenode.
+// The fake serves virtual time, injected failures, benchmarks, fuzzing, and options that dbdbtest lacks
+// (tokens, hostnames, connection limits). Package httpapi_test uses real nodes.
 type fake = fakenode.Node
 
 const setX = `{"op":"set","key":"x","value":"23"}`
@@ -18,9 +22,9 @@ const setX = `{"op":"set","key":"x","value":"23"}`
 var (
 	node1, node2 = fakenode.Node1, fakenode.Node2
 
-	newFake, failing     = fakenode.New, fakenode.Failing
-	encode, send, header = fakenode.Encode, fakenode.Send, fakenode.Header
-	requireProblem       = fakenode.RequireProblem
+	newFake, failing = fakenode.New, fakenode.Failing
+	send, header     = apitest.Send, apitest.Header
+	requireProblem   = apitest.RequireProblem
 )
 
 func newServer(t testing.TB, f *fake, edit ...func(*Options)) *Server {
@@ -35,9 +39,6 @@ func leaderServer(t testing.TB, edit ...func(*Options)) (*Server, *fake) {
 	f := newFake(node1, node1)
 	return newServer(t, f, edit...), f
 }
-
-// soon is for tests in which no leader appears.
-func soon(o *Options) { o.LeaderWait = 30 * time.Millisecond }
 
 // alwaysResult gives each command the same result.
 func alwaysResult(r replica.Result) func(*Options) {
@@ -54,3 +55,18 @@ type constant struct {
 func (c *constant) Node() RaftNode { return c }
 
 func (c *constant) Apply(context.Context, []byte) (replica.Result, error) { return c.result, nil }
+
+// encode returns operations as the data of a log entry.
+func encode(operations ...kvstore.Operation) ([]byte, error) {
+	return kvstore.Encode(kvstore.Command{Operations: operations})
+}
+
+// put sets a key in the next log entry.
+func put(t testing.TB, f *fake, key, value string) {
+	cmd, err := encode(kvstore.Operation{Op: kvstore.Set, Key: []byte(key), Value: []byte(value)})
+	require.NoError(t, err)
+	f.Change(func(i *Info) {
+		i.LastApplied++
+		f.Store.Apply(i.LastApplied, cmd)
+	})
+}

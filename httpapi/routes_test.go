@@ -1,15 +1,19 @@
-package httpapi
+package httpapi_test
 
 import (
-	"strings"
+	"fmt"
 	"testing"
+	"time"
 
-	"dbdb/kvstore"
+	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/tests/apitest"
 
 	"github.com/stretchr/testify/assert"
 )
 
-func TestWrongMethodListsTheRightOnes(t *testing.T) {
+func TestMethodNotAllowed(t *testing.T) {
+	n := start(t)
+	defer n.assertLogEndsAt(n.Status().LastIndex)
 	for _, tc := range []struct{ method, path, allow string }{
 		{"GET", "/apply", "POST"},
 		{"HEAD", "/apply", "POST"},
@@ -27,60 +31,56 @@ func TestWrongMethodListsTheRightOnes(t *testing.T) {
 		{"DELETE", "/v1/members", "GET, HEAD"},
 		{"GET", "/v1/leader/transfer", "POST"},
 	} {
-		s, f := leaderServer(t)
-		w := send(s, tc.method, tc.path, `{"op":"set","key":"x","value":"1"}`)
-		requireProblem(t, w.Result(), 405, "method_not_allowed")
+		w := send(n, tc.method, tc.path, `{"op":"set","key":"x","value":"1"}`)
+		assert.Equal(t, 405, w.Code)
+		if tc.method != "HEAD" {
+			requireProblem(t, w.Result(), 405, "method_not_allowed")
+		}
 		assert.Equal(t, tc.allow, w.Header().Get("Allow"))
-		assert.Zero(t, f.Applied())
 	}
 }
 
 func TestUnknownPathListsTheEndpoints(t *testing.T) {
+	n := start(t)
+	defer n.assertLogEndsAt(n.Status().LastIndex)
 	for _, path := range []string{"/", "/Apply", "/apply/", "//apply", "/x/../apply", "/v1/", "/debug/pprof/", "/favicon.ico"} {
-		s, f := leaderServer(t)
-		w := send(s, "POST", path, `{"op":"set","key":"x","value":"1"}`)
+		w := send(n, "POST", path, `{"op":"set","key":"x","value":"1"}`)
 		detail := requireProblem(t, w.Result(), 404, "not_found")
 		for _, endpoint := range []string{"POST /apply", "GET /get", "GET /v1/status", "GET /v1/members", "DELETE /v1/members/{name}", "POST /v1/leader/transfer", "POST /join", "GET /readyz", "GET /healthz"} {
 			assert.Contains(t, detail, endpoint)
 		}
-		assert.Zero(t, f.Applied())
 	}
 }
 
-func TestHeadAnswersWithTheHeadersOfAGet(t *testing.T) {
-	s, f := leaderServer(t)
-	put(t, f, "x", "23")
-	w := send(s, "HEAD", "/get?key=x", "")
-	assert.Equal(t, 200, w.Code)
-	assert.Equal(t, "14", w.Header().Get("Content-Length"))
-	assert.Equal(t, `"17"`, etagOf(w))
-}
-
-func TestAnswersDoNotAllowOtherOrigins(t *testing.T) {
-	s, _ := leaderServer(t)
-	w := send(s, "GET", "/get?key=x", "", header("Origin", "https://evil.example"))
-	for name := range w.Header() {
-		assert.False(t, strings.HasPrefix(name, "Access-Control-"), name)
-	}
-}
-
-func TestNodeWithoutAClusterSaysWhatItWaitsFor(t *testing.T) {
-	s := newServer(t, &fake{Store: kvstore.New(), State: Info{Name: "node2", Waits: "node2 is joining"}}, soon)
+func TestRequestsBeforeBootstrap(t *testing.T) {
+	n := dbdbtest.NewUnstarted(t, 2, dbdbtest.RequestTimeout(30*time.Millisecond)).Nodes[0]
+	n.Start()
 	for _, r := range []struct{ method, path, body string }{
 		{"POST", "/apply", setX}, {"GET", "/get?key=x", ""}, {"DELETE", "/v1/members/node1", ""},
 		{"POST", "/v1/leader/transfer", ""}, {"GET", "/join", ""},
+		{"GET", "/get?key=x&consistency=stale", ""}, {"GET", "/v1/kv/x?consistency=stale", ""},
+		{"GET", "/v1/kv?consistency=stale", ""}, {"GET", "/v1/kv?watch=true&consistency=stale", ""},
 	} {
-		detail := requireProblem(t, send(s, r.method, r.path, r.body).Result(), 503, "not_member")
-		assert.Equal(t, "node2 is joining", detail)
+		detail := requireProblem(t, send(apitest.Remote(n.Addr), r.method, r.path, r.body).Result(), 503, "not_member")
+		assert.Regexp(t, "^node1 (is|waits) ", detail)
 	}
 }
 
 // A cache would hide that a node is down, or a newer value.
-func TestAnswersMustNotBeCached(t *testing.T) {
-	s, _ := leaderServer(t)
+func TestResponsesAreNotCacheable(t *testing.T) {
+	n := start(t)
 	for _, path := range []string{"/get?key=x", "/v1/status", "/v1/members", "/healthz", "/readyz", "/readyz?verbose", "/unknown"} {
-		h := send(s, "GET", path, "").Header()
+		h := send(n, "GET", path, "").Header()
 		assert.Equal(t, "no-store", h.Get("Cache-Control"), path)
 		assert.Equal(t, "nosniff", h.Get("X-Content-Type-Options"), path)
+	}
+}
+
+func TestLoopbackNodeRejectsForeignHost(t *testing.T) {
+	n := start(t)
+	for host, status := range map[string]int{"evil.example:8221": 403, "localhost:8221": 200, n.Addr: 200, "node1:8221": 200} {
+		conn := dial(t, n.Addr)
+		fmt.Fprintf(conn, "GET /get?key=x HTTP/1.1\r\nHost: %s\r\n\r\n", host)
+		assert.Equal(t, status, answer(t, conn).StatusCode, host)
 	}
 }

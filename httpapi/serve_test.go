@@ -90,57 +90,6 @@ func answer(t *testing.T, conn net.Conn) *http.Response {
 	return resp
 }
 
-func TestHeadersOnTheWire(t *testing.T) {
-	s, _ := leaderServer(t)
-	conn := dial(t, listening(t, s))
-	in := bufio.NewReader(conn)
-	fmt.Fprintf(conn, "POST /apply HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", len(setX), setX)
-	head, body := rawAnswer(t, in)
-	assert.Contains(t, head, "HTTP/1.1 200 OK\r\n")
-	assert.Contains(t, head, "Content-Length: 0\r\n")
-	assert.NotContains(t, head, "Content-Type")
-	assert.Empty(t, body)
-
-	fmt.Fprint(conn, "GET /get?key=x HTTP/1.1\r\nHost: x\r\n\r\n")
-	head, body = rawAnswer(t, in)
-	assert.Contains(t, head, "ETag: \"17\"\r\n")
-	assert.Equal(t, "{\"data\":\"23\"}\n", body)
-}
-
-// rawAnswer returns the bytes of the headers, and the body.
-func rawAnswer(t *testing.T, in *bufio.Reader) (head, body string) {
-	length := 0
-	for !strings.HasSuffix(head, "\r\n\r\n") {
-		line, err := in.ReadString('\n')
-		require.NoError(t, err)
-		head += line
-		_, _ = fmt.Sscanf(line, "Content-Length: %d", &length)
-	}
-	buf := make([]byte, length)
-	_, err := io.ReadFull(in, buf)
-	require.NoError(t, err)
-	return head, string(buf)
-}
-
-func TestLargeBodyIsRefusedBeforeItArrives(t *testing.T) {
-	s, f := leaderServer(t)
-	conn := dial(t, listening(t, s))
-	fmt.Fprintf(conn, "POST /apply HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n", maxBodyBytes+1)
-	resp := answer(t, conn)
-	requireProblem(t, resp, 413, "body_too_large")
-	assert.True(t, resp.Close, "the server waits for the body")
-	assert.Zero(t, f.Applied())
-}
-
-func TestIncompleteBodyNeverReachesTheLog(t *testing.T) {
-	s, f := leaderServer(t)
-	conn := dial(t, listening(t, s))
-	fmt.Fprintf(conn, "POST /apply HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", len(setX)+5, setX)
-	require.NoError(t, conn.(*net.TCPConn).CloseWrite())
-	requireProblem(t, answer(t, conn), 400, "invalid_json")
-	assert.Zero(t, f.Applied())
-}
-
 func TestSlowBodyIsA408(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, f := leaderServer(t)
@@ -193,4 +142,11 @@ func TestClientThatHangsUpCancelsItsWrite(t *testing.T) {
 	start := time.Now()
 	send(s, "POST", "/apply", setX, func(r *http.Request) { *r = *r.WithContext(ctx) })
 	assert.Less(t, time.Since(start), cluster.WriteDeadline)
+}
+
+// Only a fake has an exact age.
+func TestStaleReadAge(t *testing.T) {
+	f := newFake(node2, node1)
+	f.State.LeaderContact = 1500 * time.Millisecond
+	assert.Equal(t, "1.500", send(newServer(t, f), "GET", "/get?key=x&consistency=stale", "").Header().Get("Dbdb-Age"))
 }

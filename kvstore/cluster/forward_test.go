@@ -2,7 +2,9 @@ package cluster_test
 
 import (
 	"context"
+	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -28,24 +30,27 @@ func followerOf(t *testing.T, leader asked, edit ...func(*httpapi.Options)) (*ht
 	return newServer(t, f, edit...), f
 }
 
-func TestFollowerForwardsAWrite(t *testing.T) {
-	leader, lf := leaderServer(t)
-	s, f := followerOf(t, by(leader))
-	w := send(s, "POST", "/apply", setX)
-	assert.Equal(t, 200, w.Code)
-	assert.Empty(t, w.Body.String())
-	assert.Equal(t, http.Header{
-		"Dbdb-Index": {"17"}, "Dbdb-Term": {"5"}, "Dbdb-Leader": {"node1"}, "Content-Length": {"0"},
-	}, w.Result().Header)
-	assert.Zero(t, f.Applied())
-	assert.Equal(t, 1, lf.Applied())
-}
-
-func TestFollowerRefusesAnInvalidWriteItself(t *testing.T) {
-	leader, lf := leaderServer(t)
-	s, _ := followerOf(t, by(leader))
-	requireProblem(t, send(s, "POST", "/apply", `{"op":"delete","key":"x"}`).Result(), 400, "unknown_op")
-	assert.Zero(t, lf.Applied())
+func TestEveryNodeServesKeyOperations(t *testing.T) {
+	c := start(t, 3)
+	for _, n := range c.Nodes {
+		index := ""
+		eventually(t, func(t *assert.CollectT) {
+			w := call(n, "POST", "/apply", expiring)
+			require.Equal(t, 200, w.Code)
+			assert.Equal(t, "1", call(n, "GET", "/v1/kv/x", "").Body.String())
+			st := n.Status()
+			index = fmt.Sprint(st.LastIndex)
+			assert.Equal(t, http.Header{
+				"Dbdb-Index": {index}, "Dbdb-Term": {fmt.Sprint(st.Term)}, "Dbdb-Leader": {st.Leader}, "Content-Length": {"0"},
+			}, w.Header())
+		})
+		for _, reader := range c.Nodes {
+			assert.Equal(t, `"`+index+`"`, call(reader, "GET", "/get?key=x", "").Header().Get("ETag"))
+		}
+		assert.Equal(t, 204, call(n, "POST", "/v1/kv/x?renew=true", "").Code)
+		requireProblem(t, call(n, "POST", "/v1/kv/y?renew=true", "").Result(), 404, "unknown_key")
+		requireProblem(t, call(n, "POST", "/apply", `{"op":"delete","key":"x"}`).Result(), 400, "unknown_op")
+	}
 }
 
 func TestLeaderChecksAForwardedCommand(t *testing.T) {
@@ -84,14 +89,18 @@ func TestPanicInAForwardedWriteEndsNoNode(t *testing.T) {
 	requireProblem(t, send(s, "POST", "/apply", setX).Result(), 500, "internal")
 }
 
-func TestFollowerRedirectsIfAsked(t *testing.T) {
-	leader, lf := leaderServer(t)
-	s, _ := followerOf(t, by(leader))
-	w := send(s, "POST", "/apply?redirect=1", setX)
-	assert.Equal(t, 307, w.Code)
-	assert.Equal(t, "http://localhost:8221/apply", w.Header().Get("Location"))
-	assert.Zero(t, lf.Applied())
-	assert.Equal(t, 200, send(leader, "POST", "/apply?redirect=1", setX).Code, "the leader")
+func TestOnlyFollowerRedirects(t *testing.T) {
+	c := start(t, 2)
+	a, b := c.Nodes[0], c.Nodes[1]
+	eventually(t, func(t *assert.CollectT) {
+		a, b = b, a // until b is the leader
+		before := b.Status().LastIndex
+		w := call(a, "POST", "/apply?redirect=1", setX)
+		assert.Equal(t, 307, w.Code)
+		assert.Equal(t, b.URL+"/apply", w.Header().Get("Location"))
+		assert.Equal(t, before, b.Status().LastIndex)
+		assert.Equal(t, 200, call(b, "POST", "/apply?redirect=1", setX).Code)
+	})
 }
 
 func TestTwoFollowersOfEachOtherGiveUp(t *testing.T) {
@@ -103,35 +112,33 @@ func TestTwoFollowersOfEachOtherGiveUp(t *testing.T) {
 	assert.Zero(t, fa.Applied()+fb.Applied())
 }
 
-func TestWriteFindsTheLeaderAfterAnUnreachableOne(t *testing.T) {
-	leader, lf := leaderServer(t)
-	s, f := followerOf(t, nil)
-	time.AfterFunc(5*cluster.LeaderPoll, func() { f.Change(func(*cluster.Info) { f.Others[node1.ID] = by(leader) }) })
-	assert.Equal(t, 200, send(s, "POST", "/apply", setX).Code)
-	assert.Equal(t, 1, lf.Applied())
+func TestWriteWaitsForFailover(t *testing.T) {
+	c := start(t, 3)
+	old := slices.Index(c.Nodes, c.Leader())
+	c.Nodes[old].Stop()
+	assert.Equal(t, 204, call(c.Nodes[(old+1)%3], "PUT", "/v1/kv/x", "23").Code)
+	assert.Equal(t, "23", call(c.Nodes[(old+2)%3], "GET", "/v1/kv/x", "").Body.String())
 }
 
-func TestWriteFindsTheNextLeaderAfterOneSteppedDown(t *testing.T) {
-	old, of := leaderServer(t)
-	of.Change(func(i *cluster.Info) { i.State, i.Leader = raft.Follower, "" })
-	s, f := followerOf(t, by(old))
-	time.AfterFunc(5*cluster.LeaderPoll, func() {
-		f.Change(func(i *cluster.Info) { i.State, i.Leader = raft.Leader, node2.ID })
-	})
-	assert.Equal(t, 200, send(s, "POST", "/apply", setX).Code)
-	assert.Equal(t, 1, f.Applied())
-	assert.Zero(t, of.Applied())
+func TestWriteIsRetriedWhenOldLeaderRejectsIt(t *testing.T) {
+	for name, depose := range map[string]func(*fake){
+		"stepped down": func(f *fake) { f.State.State, f.State.Leader = raft.Follower, "" },
+		"removed":      func(f *fake) { f.State.State, f.State.Leader, f.State.RemovedAt = raft.Follower, "", 17 },
+		"stopping":     func(f *fake) { f.Before = failing(raft.ErrStopped) },
+	} {
+		old, of := leaderServer(t)
+		depose(of)
+		s, f := followerOf(t, by(old))
+		of.Store = f.Store // sessions are replicated
+		electAfter(f, 5*cluster.LeaderPoll)
+		assert.Equal(t, 200, send(s, "POST", "/apply", setX).Code, name)
+		assert.Equal(t, 1, f.Applied(), name)
+		assert.Zero(t, of.Applied(), name)
+	}
 }
 
-func TestWriteFindsTheNextLeaderAfterOneThatStops(t *testing.T) {
-	old, of := leaderServer(t)
-	of.Before = failing(raft.ErrStopped)
-	s, f := followerOf(t, by(old))
-	time.AfterFunc(5*cluster.LeaderPoll, func() {
-		f.Change(func(i *cluster.Info) { i.State, i.Leader = raft.Leader, node2.ID })
-	})
-	w := send(s, "POST", "/apply", setX)
-	assert.Equal(t, 200, w.Code, w.Body)
+func electAfter(f *fake, d time.Duration) {
+	time.AfterFunc(d, func() { f.Change(func(i *cluster.Info) { i.State, i.Leader = raft.Leader, i.ID }) })
 }
 
 func TestWriteWhoseAnswerIsLostTakesEffectOnce(t *testing.T) {
@@ -186,12 +193,10 @@ func TestWriteDoesNotWaitForALeaderThatHasASuccessor(t *testing.T) {
 			<-ctx.Done()
 			return nil, raft.ErrOutcomeUnknown
 		})
-		time.AfterFunc(400*time.Millisecond, func() {
-			f.Change(func(i *cluster.Info) { i.State, i.Leader = raft.Leader, node2.ID })
-		})
-		start := time.Now()
+		electAfter(f, 400*time.Millisecond)
+		begin := time.Now()
 		assert.Equal(t, 200, send(s, "POST", "/apply", setX).Code)
-		assert.LessOrEqual(t, time.Since(start), 400*time.Millisecond+2*cluster.LeaderCheck)
+		assert.LessOrEqual(t, time.Since(begin), 400*time.Millisecond+2*cluster.LeaderCheck)
 	})
 }
 
@@ -205,10 +210,10 @@ func TestSilentLeaderMakesTheOutcomeUnknown(t *testing.T) {
 func TestWriteWithoutALeaderFailsAfterTwoSeconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake(node1, raft.Member{})
-		start := time.Now()
+		begin := time.Now()
 		detail := requireProblem(t, send(newServer(t, f), "POST", "/apply", setX).Result(), 503, "no_leader")
 		assert.Equal(t, "node1 can reach 1 of 2 voters; not reachable: node2 (localhost:2222)", detail)
-		assert.InDelta(t, 2*time.Second, time.Since(start), float64(2*cluster.LeaderPoll))
+		assert.InDelta(t, 2*time.Second, time.Since(begin), float64(2*cluster.LeaderPoll))
 		assert.Zero(t, f.Applied())
 	})
 }
@@ -216,9 +221,7 @@ func TestWriteWithoutALeaderFailsAfterTwoSeconds(t *testing.T) {
 func TestWriteWaitsForAnElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake(node1, raft.Member{})
-		time.AfterFunc(1500*time.Millisecond, func() {
-			f.Change(func(i *cluster.Info) { i.State, i.Leader = raft.Leader, node1.ID })
-		})
+		electAfter(f, 1500*time.Millisecond)
 		assert.Equal(t, 200, send(newServer(t, f), "POST", "/apply", setX).Code)
 		assert.Equal(t, 1, f.Applied())
 	})
@@ -229,9 +232,7 @@ func TestWriteOfAClientThatLeftWaitsForNoLeader(t *testing.T) {
 		s, f := leaderServer(t)
 		send(s, "POST", "/apply", setX)
 		f.Change(func(i *cluster.Info) { i.State, i.Leader = raft.Follower, "" })
-		time.AfterFunc(time.Second, func() {
-			f.Change(func(i *cluster.Info) { i.State, i.Leader = raft.Leader, node1.ID })
-		})
+		electAfter(f, time.Second)
 		ctx, leave := context.WithTimeout(t.Context(), 500*time.Millisecond)
 		defer leave()
 		send(s, "POST", "/apply", setX, func(r *http.Request) { *r = *r.WithContext(ctx) })
@@ -266,9 +267,9 @@ func TestOutcomeOfAWriteIsUnknownAfterFiveSeconds(t *testing.T) {
 			<-ctx.Done()
 			return raft.ErrOutcomeUnknown
 		}
-		start := time.Now()
+		begin := time.Now()
 		requireProblem(t, send(s, "POST", "/apply", setX).Result(), 504, "outcome_unknown")
-		assert.Equal(t, 5*time.Second, time.Since(start))
+		assert.Equal(t, 5*time.Second, time.Since(begin))
 	})
 }
 
@@ -286,25 +287,34 @@ func TestWriteIsRetriedWhileNodeDoesNotLead(t *testing.T) {
 }
 
 func TestForwardedWritesDoNotShareBuffers(t *testing.T) {
-	leader, lf := leaderServer(t)
-	s, _ := followerOf(t, by(leader))
+	c := start(t, 2)
 	var clients sync.WaitGroup
-	for c := range 8 {
+	for client := range 16 {
 		clients.Go(func() {
-			key := strings.Repeat(string(rune('a'+c)), 100)
-			for range 25 {
-				w := send(s, "POST", "/apply", `{"op":"set","key":"`+key+`","value":"`+key+`"}`)
-				assert.Equal(t, 200, w.Code, w.Body)
+			for k := range 25 {
+				n, key := c.Nodes[client%2], strings.Repeat(fmt.Sprintf("%d-%d.", client, k), 20)
+				assert.Equal(t, 200, call(n, "POST", "/apply", `{"op":"set","key":"`+key+`","value":"`+key+`"}`).Code)
+				assert.Equal(t, key, call(n, "GET", "/v1/kv/"+key, "").Body.String())
 			}
 		})
 	}
 	clients.Wait()
-	assert.Equal(t, 200, lf.Applied())
-	for _, cmd := range lf.Commands {
-		c, err := kvstore.Decode(cmd)
-		assert.NoError(t, err)
-		o := c.Operations[0]
-		assert.Equal(t, strings.Repeat(string(o.Key[:1]), 100), string(o.Key))
-		assert.Equal(t, string(o.Key), string(o.Value))
-	}
+}
+
+func TestRenewalIsRetriedAfterLostResponse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader, lf := leaderServer(t)
+		tries := 0
+		s, f := followerOf(t, func(ctx context.Context, message []byte) ([]byte, error) {
+			if tries++; tries == 1 {
+				return nil, raft.ErrOutcomeUnknown
+			}
+			return by(leader)(ctx, message)
+		})
+		lf.State.Version, f.State.Version = kvstore.TTLVersion, kvstore.TTLVersion
+		assert.Equal(t, 200, send(leader, "POST", "/apply", expiring).Code)
+		begin := time.Now()
+		assert.Equal(t, 204, send(s, "POST", "/v1/kv/x?renew=true", "").Code)
+		assert.Less(t, time.Since(begin), time.Second)
+	})
 }

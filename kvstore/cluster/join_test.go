@@ -15,7 +15,7 @@ import (
 	"dbdb/httpapi"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
-	"dbdb/tests/fakenode"
+	"dbdb/tests/apitest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -33,7 +33,7 @@ func joinBody(changes ...string) string {
 	return string(body)
 }
 
-// join asks a member as a joining node does.
+// join sends a join RPC. It needs a fake, because dbdbtest cannot add, move or copy a node.
 func join(t *testing.T, s *httpapi.Server, body string) (status int, answer []byte) {
 	reply, err := by(s)(t.Context(), cluster.AskToJoin([]byte(body)))
 	require.NoError(t, err)
@@ -51,7 +51,7 @@ func requireJoin(t *testing.T, s *httpapi.Server, body string) (members cluster.
 func requireNoJoin(t *testing.T, s *httpapi.Server, body string, status int, code string) (detail string) {
 	t.Helper()
 	got, answer := join(t, s, body)
-	return fakenode.RequireProblemBody(t, got, answer, status, code)
+	return apitest.RequireProblemBody(t, got, answer, status, code)
 }
 
 func TestNodeLearnsWhereToJoin(t *testing.T) {
@@ -63,27 +63,21 @@ func TestNodeLearnsWhereToJoin(t *testing.T) {
 	requireProblem(t, send(s, "GET", "/join", "").Result(), 503, "no_leader")
 }
 
-func TestNodeOfAnEarlierVersionIsRefused(t *testing.T) {
-	s, f := leaderServer(t)
-	detail := requireProblem(t, send(s, "POST", "/join", joinBody()).Result(), 409, "other_version")
+func TestLegacyHTTPJoinIsRejected(t *testing.T) {
+	n := start(t, 1).Nodes[0]
+	detail := requireProblem(t, call(n, "POST", "/join", joinBody("raftAddr", n.Addr, "httpAddr", n.Addr)).Result(), 409, "other_version")
 	assert.Equal(t, "node1 runs another version of dbdb: run the same dbdb on all nodes", detail)
-	assert.Empty(t, f.Learners)
+	assert.Len(t, n.Status().Members, 1)
 }
 
-func TestJoinerBecomesALearner(t *testing.T) {
-	s, f := leaderServer(t)
+func TestForwardedJoinAddsLearner(t *testing.T) {
+	leader, f := leaderServer(t)
+	s, follower := followerOf(t, by(leader))
 	reply := requireJoin(t, s, joinBody())
 	assert.Equal(t, testCluster, reply.Cluster)
 	assert.Equal(t, cluster.Member{Name: "node3", ID: "node3.cccccc", Role: "learner", RaftAddr: "localhost:2223", HTTPAddr: "localhost:8223"}, reply.Members[2])
 	assert.Equal(t, []raft.Member{{ID: "node3.cccccc", Role: raft.Learner, RaftAddr: "localhost:2223", HTTPAddr: "localhost:8223"}}, f.Learners)
-}
-
-func TestFollowerForwardsAJoin(t *testing.T) {
-	leader, lf := leaderServer(t)
-	s, f := followerOf(t, by(leader))
-	assert.Equal(t, testCluster, requireJoin(t, s, joinBody()).Cluster)
-	assert.Len(t, lf.Learners, 1)
-	assert.Empty(t, f.Learners)
+	assert.Empty(t, follower.Learners)
 }
 
 func TestNodeWithoutItsDataIsRefused(t *testing.T) {
@@ -224,6 +218,7 @@ func TestJoinReportsErrorsOfTheNode(t *testing.T) {
 }
 
 func TestInvalidJoinIsRefused(t *testing.T) {
+	long := strings.Repeat("0", 300) // no member could decode a configuration with it
 	for _, body := range []string{
 		`{}`,
 		`{"id":3}`,
@@ -246,6 +241,10 @@ func TestInvalidJoinIsRefused(t *testing.T) {
 		joinBody("raftAddr", "a/b:2223"),
 		joinBody("httpAddr", "user@host:8223"),
 		joinBody("httpAddr", strings.Repeat("h", 256)+":1"),
+		joinBody("raftAddr", "localhost:"+long+"1"),
+		joinBody("raftAddr", "[::1%"+long+"]:1"),
+		joinBody("raftAddr", "[::1%lo]:1"),
+		joinBody("raftAddr", long+":1"),
 	} {
 		t.Run(body, func(t *testing.T) {
 			s, f := leaderServer(t)
@@ -285,17 +284,6 @@ func TestMembersMayExchangeAddresses(t *testing.T) {
 	requireNoJoin(t, s, of(node3), 409, "address_taken")
 	f.Answering[node3.RaftAddr] = node2.ID
 	requireJoin(t, s, of(node3))
-}
-
-// Every member must be able to decode the configuration.
-func TestAddressMustFitIntoTheLog(t *testing.T) {
-	long := strings.Repeat("0", 300)
-	for _, addr := range []string{"localhost:" + long + "1", "[::1%" + long + "]:1", "[::1%lo]:1", long + ":1"} {
-		assert.Error(t, cluster.ValidAddress(addr), addr)
-		s, f := leaderServer(t)
-		requireNoJoin(t, s, joinBody("raftAddr", addr), 400, "invalid_joiner")
-		assert.Empty(t, f.Learners)
-	}
 }
 
 func FuzzValidAddress(f *testing.F) {

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"net/http/httptest"
 	"net/url"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 
@@ -26,19 +28,30 @@ func three(f *fake, reachable ...raft.Member) {
 	f.Change(func(i *cluster.Info) { i.Configuration.Members = []raft.Member{node1, node2, node3} })
 }
 
-func TestMemberIsRemovedByNameOrID(t *testing.T) {
-	for _, path := range []string{"/v1/members/node3", "/v1/members/node3.cccccc", "/v1/members/%6eode3"} {
-		s, f := leaderServer(t)
-		three(f, node2, node3)
-		w := send(s, "DELETE", path, "")
-		require.Equal(t, 200, w.Code, w.Body)
-		assert.Equal(t, "application/json", w.Header().Get("Content-Type"))
-		assert.JSONEq(t, `{"cluster":"`+testCluster+`","members":[
-			{"name":"node1","id":"node1.aaaaaa","role":"voter","raftAddr":"localhost:2221","httpAddr":"localhost:8221"},
-			{"name":"node2","id":"node2.bbbbbb","role":"voter","raftAddr":"localhost:2222","httpAddr":"localhost:8222"}
-		]}`, w.Body.String())
-		assert.Equal(t, []raft.NodeID{node3.ID}, f.Removals)
+func TestRemoveMemberByNameOrID(t *testing.T) {
+	c := start(t, 5)
+	n := c.Nodes[1] // usually a follower
+	for k, name := range []string{"node5", c.Nodes[3].Status().ID, "%6eode3"} {
+		want, unknown := membersJSON(n.Status(), 4-k), false
+		eventually(t, func(t *assert.CollectT) {
+			w := call(n, "DELETE", "/v1/members/"+name, "")
+			if unknown = unknown || w.Code == 504; unknown {
+				w = call(n, "GET", "/v1/members", "")
+			}
+			assert.Equal(t, 200, w.Code)
+			assert.Equal(t, "application/json", w.Header().Get("Content-Type"))
+			assert.JSONEq(t, want, w.Body.String())
+		})
 	}
+}
+
+// membersJSON is the expected response for a cluster of the first count members.
+func membersJSON(st api.StatusReply, count int) string {
+	var members []string
+	for _, m := range st.Members[:count] {
+		members = append(members, fmt.Sprintf(`{"name":%q,"id":%q,"role":"voter","raftAddr":%q,"httpAddr":%q}`, m.Name, m.ID, m.RaftAddr, m.HTTPAddr))
+	}
+	return fmt.Sprintf(`{"cluster":%q,"members":[%s]}`, st.Cluster, strings.Join(members, ","))
 }
 
 // Names may contain dots, so one member's name can be another's id.
@@ -51,42 +64,32 @@ func TestIDWinsOverTheSameName(t *testing.T) {
 	assert.Equal(t, []raft.NodeID{node3.ID}, f.Removals)
 }
 
-func TestFollowerForwardsARemoval(t *testing.T) {
-	leader, lf := leaderServer(t)
-	three(lf, node2, node3)
-	s, f := followerOf(t, by(leader))
-	w := send(s, "DELETE", "/v1/members/%6eode3", "")
-	assert.Equal(t, 200, w.Code, w.Body)
-	assert.Equal(t, []raft.NodeID{node3.ID}, lf.Removals)
-	assert.Empty(t, f.Removals)
-}
-
-func TestUnknownMemberIsNotRemoved(t *testing.T) {
-	s, f := leaderServer(t)
+func TestInvalidRemovalChangesNothing(t *testing.T) {
+	n := start(t, 2).Nodes[1]
+	st := n.Status()
 	for _, name := range []string{
-		"node9", "node2.cccccc", "NODE2", "node", "bbbbbb", "localhost:8222", "", "/node2", "node2/", "x/../node2", "..", "node/2", "node2\x00", "node2\n", "no de2", "\xff", "-n", "{name}",
+		"node9", "node2.cccccc", "NODE2", "node", strings.TrimPrefix(st.ID, "node2."), n.Addr, "", "/node2", "node2/", "x/../node2", "..", "node/2", "node2\x00", "node2\n", "no de2", "\xff", "-n", "{name}",
 	} {
-		detail := requireProblem(t, send(s, "DELETE", "/v1/members/"+url.PathEscape(name), "").Result(), 404, "unknown_member")
+		w := call(n, "DELETE", "/v1/members/"+url.PathEscape(name), "")
+		if w.Code == 504 { // an election interrupted it
+			w = call(n, "DELETE", "/v1/members/"+url.PathEscape(name), "")
+		}
+		detail := requireProblem(t, w.Result(), 404, "unknown_member")
 		assert.Equal(t, fmt.Sprintf("unknown member %q; the members are node1, node2", name), detail)
 	}
-	assert.Empty(t, f.Removals)
-}
-
-func TestPathThatOnlyResemblesAMemberIsNotFound(t *testing.T) {
-	s, f := leaderServer(t)
 	for _, path := range []string{"/v1//members/node2", "/v1%2Fmembers/node2", "//v1/members/node2", "/v1/member/node2", "/V1/members/node2"} {
-		detail := requireProblem(t, send(s, "DELETE", path, "").Result(), 404, "not_found")
+		detail := requireProblem(t, call(n, "DELETE", path, "").Result(), 404, "not_found")
 		assert.Contains(t, detail, "DELETE /v1/members/{name}", path)
 	}
-	assert.Empty(t, f.Removals)
+	requireProblem(t, call(n, "DELETE", "/v1/members/node2?force=1", "").Result(), 400, "invalid_query")
+	assert.JSONEq(t, membersJSON(st, 2), call(n, "GET", "/v1/members", "").Body.String())
 }
 
 func TestOnlyVoterIsNotRemoved(t *testing.T) {
-	s, f := leaderServer(t)
-	f.Change(func(i *cluster.Info) { i.Configuration.Members = []raft.Member{node1} })
-	detail := requireProblem(t, send(s, "DELETE", "/v1/members/node1", "").Result(), 409, "last_voter")
+	n := start(t, 1).Nodes[0]
+	detail := requireProblem(t, call(n, "DELETE", "/v1/members/node1", "").Result(), 409, "last_voter")
 	assert.Equal(t, "node1 is the only voter: without it the cluster could not store anything", detail)
-	assert.Empty(t, f.Removals)
+	assert.Len(t, n.Status().Members, 1)
 }
 
 // A new configuration counts as soon as it is in the log. Without a majority of it, the
@@ -254,13 +257,6 @@ func TestRemovalWithoutAMajorityNamesRecover(t *testing.T) {
 		"if it is permanently lost, stop a survivor and run dbdb recover on it", detail)
 }
 
-func TestRemovalHasNoParameters(t *testing.T) {
-	s, f := leaderServer(t)
-	three(f, node2, node3)
-	requireProblem(t, send(s, "DELETE", "/v1/members/node3?force=1", "").Result(), 400, "invalid_query")
-	assert.Empty(t, f.Removals)
-}
-
 // No leader sends anything to a removed node, so to wait for one is useless.
 func TestRemovedNodeRefusesAtOnce(t *testing.T) {
 	s, f := leaderServer(t)
@@ -291,18 +287,4 @@ func TestLeaderThatRemovesItselfServesUntilTheCommit(t *testing.T) {
 	f.Change(func(i *cluster.Info) { i.RemovedAt, i.Configuration.Members = 17, []raft.Member{node2} })
 	assert.Equal(t, 200, send(s, "POST", "/apply", setX).Code)
 	assert.Equal(t, 200, send(s, "GET", "/get?key=x", "").Code)
-}
-
-func TestWriteFindsTheNextLeaderAfterARemovedOne(t *testing.T) {
-	old, of := leaderServer(t)
-	of.Change(func(i *cluster.Info) { i.State, i.Leader, i.RemovedAt = raft.Follower, "", 17 })
-	next, nf := leaderServer(t)
-	s, f := followerOf(t, by(old))
-	f.Others[node3.ID] = by(next)
-	time.AfterFunc(5*cluster.LeaderPoll, func() {
-		f.Change(func(i *cluster.Info) { i.Leader, i.Configuration.Members = node3.ID, []raft.Member{node2, node3} })
-	})
-	assert.Equal(t, 200, send(s, "POST", "/apply", setX).Code)
-	assert.Equal(t, 1, nf.Applied())
-	assert.Zero(t, of.Applied()+f.Applied())
 }

@@ -2,14 +2,18 @@ package cluster_test
 
 import (
 	"context"
+	"encoding/json"
+	"strings"
 	"testing"
 	"time"
 
+	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/kvstore"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestStatusOfALeader(t *testing.T) {
@@ -28,26 +32,21 @@ func TestStatusOfALeader(t *testing.T) {
 }
 
 func TestStatusWithoutACluster(t *testing.T) {
-	f := &fake{Store: kvstore.New(), State: cluster.Info{Name: "node2", Waits: "node2 is starting"}}
-	w := send(newServer(t, f), "GET", "/v1/status", "")
+	n := dbdbtest.NewUnstarted(t, 2).Nodes[1]
+	n.Start()
+	w := call(n, "GET", "/v1/status", "")
 	assert.Equal(t, 200, w.Code)
 	assert.JSONEq(t, `{"name":"node2","id":"","cluster":"","state":"none","term":0,"leader":"",
 		"commitIndex":0,"appliedIndex":0,"lastIndex":0,"snapshotIndex":0,"keys":0,"ready":false,"version":8,"release":"(devel)","clusterVersion":0,"members":[]}`, w.Body.String())
 }
 
-func TestFollowerDoesNotKnowWhichMembersAreReachable(t *testing.T) {
-	w := send(newServer(t, newFake(node2, node1)), "GET", "/v1/status", "")
-	assert.NotContains(t, w.Body.String(), "reachable")
-	assert.Contains(t, w.Body.String(), `"state":"follower"`)
-}
-
-func TestMembers(t *testing.T) {
-	s, _ := leaderServer(t)
-	w := send(s, "GET", "/v1/members", "")
-	assert.JSONEq(t, `{"cluster":"`+testCluster+`","members":[
-		{"name":"node1","id":"node1.aaaaaa","role":"voter","raftAddr":"localhost:2221","httpAddr":"localhost:8221"},
-		{"name":"node2","id":"node2.bbbbbb","role":"voter","raftAddr":"localhost:2222","httpAddr":"localhost:8222"}
-	]}`, w.Body.String())
+func TestFollowerStatusOmitsReachability(t *testing.T) {
+	c := start(t, 2)
+	for _, n := range c.Nodes {
+		status := call(n, "GET", "/v1/status", "").Body.String()
+		assert.Regexp(t, `"state":"(leader|follower|.*candidate)"`, status)
+		assert.Equal(t, strings.Contains(status, `"state":"leader"`), strings.Contains(status, "reachable"), status)
+	}
 }
 
 func TestOnlyNewNodeHasNoMembers(t *testing.T) {
@@ -59,14 +58,14 @@ func TestOnlyNewNodeHasNoMembers(t *testing.T) {
 }
 
 func TestWorkingNodeIsHealthyAndReady(t *testing.T) {
-	s, _ := leaderServer(t)
+	n := start(t, 1).Nodes[0]
 	for _, path := range []string{"/readyz", "/healthz"} {
-		w := send(s, "GET", path, "")
+		w := call(n, "GET", path, "")
 		assert.Equal(t, 200, w.Code)
 		assert.Equal(t, "ok\n", w.Body.String())
 	}
-	assert.Equal(t, "[+]running ok\n[+]member ok\n[+]leader ok\n[+]applied ok\n", send(s, "GET", "/readyz?verbose", "").Body.String())
-	assert.Equal(t, "[+]loop ok\n", send(s, "GET", "/healthz?verbose", "").Body.String())
+	assert.Equal(t, "[+]running ok\n[+]member ok\n[+]leader ok\n[+]applied ok\n", call(n, "GET", "/readyz?verbose", "").Body.String())
+	assert.Equal(t, "[+]loop ok\n", call(n, "GET", "/healthz?verbose", "").Body.String())
 }
 
 func TestNodeThatCannotServeIsNotReady(t *testing.T) {
@@ -114,4 +113,31 @@ func TestNodeThatHangsIsNotHealthy(t *testing.T) {
 	assert.Equal(t, 503, w.Code)
 	assert.Equal(t, "[-]loop failed: the node is unresponsive\n", w.Body.String())
 	requireProblem(t, send(s, "GET", "/v1/status", "").Result(), 503, "not_done")
+}
+
+func TestLeaderKnowsWhichMembersAreCatchingUp(t *testing.T) {
+	s, f := leaderServer(t)
+	f.Change(func(i *cluster.Info) {
+		i.CommitIndex, i.LastApplied, i.LastIndex, i.SnapshotIndex = 10000, 10000, 10000, 9000
+	})
+	f.State.Peers = []raft.PeerStatus{{ID: node2.ID, MatchIndex: 6300, NextIndex: 6301}}
+	var st cluster.StatusReply
+	require.NoError(t, json.Unmarshal(send(s, "GET", "/v1/status", "").Body.Bytes(), &st))
+	assert.Nil(t, st.Members[0].CatchingUp)
+	assert.Equal(t, &cluster.CatchingUp{Percent: 63, Detail: "63 %: 6300 of 10000 entries"}, st.Members[1].CatchingUp)
+	assert.Equal(t, raft.Index(9000), st.SnapshotIndex)
+	assert.Nil(t, st.CatchingUp)
+}
+
+func TestNodeThatReceivesASnapshotIsNotReady(t *testing.T) {
+	f := newFake(node2, node1)
+	f.State.Receiving = raft.Transferred{Offset: 12_600_000, Size: 20_000_000}
+	s := newServer(t, f)
+	w := send(s, "GET", "/readyz", "")
+	assert.Equal(t, 503, w.Code)
+	assert.Contains(t, w.Body.String(), "[-]applied failed: this node is catching up: 63 %: 12.6 MB of 20.0 MB of a snapshot\n")
+	assert.Contains(t, send(s, "GET", "/v1/status", "").Body.String(),
+		`"ready":false,"members":`)
+	assert.Contains(t, send(s, "GET", "/v1/status", "").Body.String(),
+		`"catchingUp":{"percent":63,"detail":"63 %: 12.6 MB of 20.0 MB of a snapshot"}`)
 }

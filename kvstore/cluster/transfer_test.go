@@ -16,84 +16,73 @@ import (
 
 const transferPath = "/v1/leader/transfer"
 
-func TestLeaderHandsOverToTheTarget(t *testing.T) {
-	for _, tc := range []struct {
-		query, body string
-		target      raft.NodeID
-	}{
+func TestTransferLeadership(t *testing.T) {
+	c := start(t, 3)
+	n := c.Nodes[0] // the leader in some cases, and a follower in others
+	for _, tc := range []struct{ query, body, want string }{
+		{"?to=node3", "", "node3"},
+		{"?to=" + c.Nodes[1].Status().ID, "", "node2"},
+		{"", `{"to":"node1"}`, "node1"},
 		{"", "", ""},
 		{"", "{}", ""},
-		{"?to=node2", "", node2.ID},
-		{"?to=node2.bbbbbb", "", node2.ID},
-		{"", `{"to":"node2"}`, node2.ID},
 	} {
-		s, f := leaderServer(t)
-		w := send(s, "POST", transferPath+tc.query, tc.body)
-		assert.Equal(t, 200, w.Code, w.Body)
-		assert.Equal(t, "application/json", w.Header().Get("Content-Type"))
-		assert.Equal(t, "{\"leader\":\"node2\"}\n", w.Body.String())
-		assert.Equal(t, []raft.NodeID{tc.target}, f.Targets)
-	}
-}
-
-func TestFollowerForwardsATransferWithItsTarget(t *testing.T) {
-	for _, query := range []string{"", "?to=node2"} {
-		leader, lf := leaderServer(t)
-		s, f := followerOf(t, by(leader))
-		w := send(s, "POST", transferPath+query, "")
-		assert.Equal(t, 200, w.Code, w.Body)
-		want := raft.NodeID("")
-		if query != "" {
-			want = node2.ID
-		}
-		assert.Equal(t, []raft.NodeID{want}, lf.Targets)
-		assert.Empty(t, f.Targets)
+		eventually(t, func(t *assert.CollectT) {
+			before := n.Status().Leader
+			w := call(n, "POST", transferPath+tc.query, tc.body)
+			call(n, "GET", "/get?key=x", "") // waits until n knows the new leader
+			after := n.Status().Leader
+			assert.Equal(t, 200, w.Code)
+			assert.Equal(t, "application/json", w.Header().Get("Content-Type"))
+			assert.Equal(t, `{"leader":"`+after+"\"}\n", w.Body.String())
+			assert.True(t, after == tc.want || tc.want == "" && after != before, "%v: from %s to %s", tc, before, after)
+		})
 	}
 }
 
 func TestTransferToTheLeaderItselfDoesNothing(t *testing.T) {
-	s, f := leaderServer(t)
-	w := send(s, "POST", transferPath+"?to=node1", "")
+	n := start(t, 1).Nodes[0]
+	term := n.Status().Term
+	w := call(n, "POST", transferPath+"?to=node1", "")
 	assert.Equal(t, 200, w.Code)
 	assert.Equal(t, "{\"leader\":\"node1\"}\n", w.Body.String())
-	assert.Empty(t, f.Targets)
+	assert.Equal(t, term, n.Status().Term)
 }
 
 func TestImpossibleTransferIsRefused(t *testing.T) {
+	n := start(t, 1).Nodes[0]
+	term := n.Status().Term
 	for _, tc := range []struct {
 		name, query, body string
-		edit              func(*cluster.Info)
 		status            int
 		code              string
 	}{
-		{"an unknown member", "?to=node9", "", nil, 404, "unknown_member"},
-		{"a learner", "?to=node2", "", func(i *cluster.Info) {
-			i.Configuration.Members = []raft.Member{node1, {ID: node2.ID, Role: raft.Learner}}
-		}, 409, "not_a_voter"},
-		{"no other voter", "", "", func(i *cluster.Info) { i.Configuration.Members = []raft.Member{node1} }, 409, "no_other_voter"},
-		{"only a learner beside the leader", "", "", func(i *cluster.Info) {
-			i.Configuration.Members = []raft.Member{node1, {ID: node2.ID, Role: raft.Learner}}
-		}, 409, "no_other_voter"},
-		{"an empty target", "?to=", "", nil, 400, "invalid_target"},
-		{"an empty target in the body", "", `{"to":""}`, nil, 400, "invalid_target"},
-		{"no name", "?to=..", "", nil, 404, "unknown_member"},
-		{"two targets", "?to=node2", `{"to":"node2"}`, nil, 400, "invalid_target"},
-		{"a target twice", "?to=node2&to=node1", "", nil, 400, "invalid_query"},
-		{"another parameter", "?target=node2", "", nil, 400, "invalid_query"},
-		{"another field", "", `{"target":"node2"}`, nil, 400, "unknown_field"},
-		{"a number", "", `{"to":2}`, nil, 400, "not_a_string"},
-		{"no JSON", "", `node2`, nil, 400, "invalid_json"},
-		{"two documents", "", `{}{}`, nil, 400, "invalid_json"},
+		{"an unknown member", "?to=node9", "", 404, "unknown_member"},
+		{"no other voter", "", "", 409, "no_other_voter"},
+		{"an empty target", "?to=", "", 400, "invalid_target"},
+		{"an empty target in the body", "", `{"to":""}`, 400, "invalid_target"},
+		{"no name", "?to=..", "", 404, "unknown_member"},
+		{"two targets", "?to=node2", `{"to":"node2"}`, 400, "invalid_target"},
+		{"a target twice", "?to=node2&to=node1", "", 400, "invalid_query"},
+		{"another parameter", "?target=node2", "", 400, "invalid_query"},
+		{"another field", "", `{"target":"node2"}`, 400, "unknown_field"},
+		{"a number", "", `{"to":2}`, 400, "not_a_string"},
+		{"no JSON", "", `node2`, 400, "invalid_json"},
+		{"two documents", "", `{}{}`, 400, "invalid_json"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			s, f := leaderServer(t)
-			if tc.edit != nil {
-				f.Change(tc.edit)
-			}
-			requireProblem(t, send(s, "POST", transferPath+tc.query, tc.body).Result(), tc.status, tc.code)
-			assert.Empty(t, f.Targets)
+			requireProblem(t, call(n, "POST", transferPath+tc.query, tc.body).Result(), tc.status, tc.code)
+			assert.Equal(t, term, n.Status().Term)
 		})
 	}
+}
+
+// A real learner is promoted within milliseconds.
+func TestTransferToLearnerIsRejected(t *testing.T) {
+	s, f := leaderServer(t)
+	f.State.Configuration.Members[1].Role = raft.Learner
+	requireProblem(t, send(s, "POST", transferPath+"?to=node2", "").Result(), 409, "not_a_voter")
+	requireProblem(t, send(s, "POST", transferPath, "").Result(), 409, "no_other_voter")
+	assert.Empty(t, f.Targets)
 }
 
 func TestOutcomeOfATransferMayBeUnknown(t *testing.T) {
@@ -104,10 +93,12 @@ func TestOutcomeOfATransferMayBeUnknown(t *testing.T) {
 }
 
 func TestTransferToAnotherLeaderFails(t *testing.T) {
-	s, f := leaderServer(t)
+	leader, f := leaderServer(t)
+	s, _ := followerOf(t, by(leader))
 	three(f, node2, node3)
 	detail := requireProblem(t, send(s, "POST", transferPath+"?to=node3", "").Result(), 409, "other_leader")
 	assert.Equal(t, "the leader is now node2, not node3", detail)
+	assert.Equal(t, []raft.NodeID{node3.ID}, f.Targets)
 }
 
 func TestTransferWaitsForTheNewLeader(t *testing.T) {

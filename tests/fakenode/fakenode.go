@@ -1,28 +1,19 @@
-// Package fakenode is a test double for a Raft node, used to test the layers above it.
+// Package fakenode is a node without Raft, for injected failures, exact interleavings, virtual time,
+// benchmarks and fuzzing. Other tests use the real nodes of dbdbtest.
 package fakenode
 
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"slices"
-	"strings"
 	"sync"
-	"testing"
 
 	"dbdb/kvstore"
-	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 	"dbdb/raft/node"
 	"dbdb/raft/replica"
-
-	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
 
 // Node is a cluster.Backend whose commands go straight into the store.
@@ -127,11 +118,6 @@ func (f *Node) do(ctx context.Context, request func()) error {
 	return nil
 }
 
-// Encode returns operations as the data of a log entry.
-func Encode(operations ...kvstore.Operation) ([]byte, error) {
-	return kvstore.Encode(kvstore.Command{Operations: operations})
-}
-
 // Failing is a Before that fails.
 func Failing(err error) func(context.Context) error {
 	return func(context.Context) error { return err }
@@ -230,47 +216,4 @@ func New(self, leader raft.Member) *Node {
 		f.Reached = map[raft.NodeID]bool{Node2.ID: true} // a leader reaches a majority
 	}
 	return f
-}
-
-// Send makes a request without a network.
-func Send(s http.Handler, method, target, body string, edit ...func(*http.Request)) *httptest.ResponseRecorder {
-	r := httptest.NewRequest(method, target, strings.NewReader(body))
-	for _, e := range edit {
-		e(r)
-	}
-	w := httptest.NewRecorder()
-	s.ServeHTTP(w, r)
-	return w
-}
-
-// Header sets a header of a request.
-func Header(name, value string) func(*http.Request) {
-	return func(r *http.Request) { r.Header.Set(name, value) }
-}
-
-// RequireProblem checks what all errors have in common, and returns the detail.
-func RequireProblem(t *testing.T, resp *http.Response, status int, code string) string {
-	t.Helper()
-	body, err := io.ReadAll(resp.Body)
-	require.NoError(t, err)
-	assert.Equal(t, "application/problem+json", resp.Header.Get("Content-Type"))
-	assert.Equal(t, "no-store", resp.Header.Get("Cache-Control"))
-	if status == 503 || status == 429 {
-		assert.Equal(t, "1", resp.Header.Get("Retry-After"))
-	}
-	return RequireProblemBody(t, resp.StatusCode, body, status, code)
-}
-
-// RequireProblemBody is RequireProblem for an answer to another node.
-func RequireProblemBody(t *testing.T, got int, body []byte, status int, code string) string {
-	t.Helper()
-	require.Equal(t, status, got, "%s", body)
-	require.True(t, strings.HasSuffix(string(body), "}\n"), "%q", body)
-	var p api.Problem
-	require.NoError(t, json.Unmarshal(body, &p))
-	assert.Equal(t, status, p.Status)
-	assert.Equal(t, code, p.Code)
-	assert.NotEmpty(t, p.Title)
-	assert.NotEmpty(t, p.Detail)
-	return p.Detail
 }

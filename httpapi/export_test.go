@@ -1,0 +1,12 @@
+package httpapi
+
+// Limits, for the tests on real nodes.
+const (
+	MaxBodyBytes = maxBodyBytes
+	MaxLists     = maxLists
+	MaxPageKeys  = maxPageKeys
+	PieceBytes   = pieceBytes
+)
+
+// Helpers that those tests share with this package's.
+var Dial, Answer, AppendJSONString = dial, answer, appendJSONString

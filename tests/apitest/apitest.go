@@ -1,0 +1,75 @@
+// Package apitest sends requests to real and fake nodes, and checks their responses.
+package apitest
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"strings"
+	"testing"
+
+	"dbdb/kvstore/api"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// Remote returns a handler that passes requests to the node at addr. It drops the Date of responses,
+// so that tests can compare whole headers.
+func Remote(addr string) http.Handler {
+	return &httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.Out.URL.Scheme, r.Out.URL.Host, r.Out.Host = "http", addr, addr
+			r.Out.URL.RawQuery = r.In.URL.RawQuery // even if it is malformed
+		},
+		ModifyResponse: func(resp *http.Response) error {
+			resp.Header.Del("Date")
+			return nil
+		},
+	}
+}
+
+// Send records the response to a request.
+func Send(s http.Handler, method, target, body string, edit ...func(*http.Request)) *httptest.ResponseRecorder {
+	r := httptest.NewRequest(method, target, strings.NewReader(body))
+	for _, e := range edit {
+		e(r)
+	}
+	w := httptest.NewRecorder()
+	s.ServeHTTP(w, r)
+	return w
+}
+
+// Header sets a header of a request.
+func Header(name, value string) func(*http.Request) {
+	return func(r *http.Request) { r.Header.Set(name, value) }
+}
+
+// RequireProblem checks what all errors have in common, and returns the detail.
+func RequireProblem(t *testing.T, resp *http.Response, status int, code string) string {
+	t.Helper()
+	body, err := io.ReadAll(resp.Body)
+	require.NoError(t, err)
+	assert.Equal(t, "application/problem+json", resp.Header.Get("Content-Type"))
+	assert.Equal(t, "no-store", resp.Header.Get("Cache-Control"))
+	if status == 503 || status == 429 {
+		assert.Equal(t, "1", resp.Header.Get("Retry-After"))
+	}
+	return RequireProblemBody(t, resp.StatusCode, body, status, code)
+}
+
+// RequireProblemBody is RequireProblem for an answer to another node.
+func RequireProblemBody(t *testing.T, got int, body []byte, status int, code string) string {
+	t.Helper()
+	require.Equal(t, status, got, "%s", body)
+	require.True(t, strings.HasSuffix(string(body), "}\n"), "%q", body)
+	var p api.Problem
+	require.NoError(t, json.Unmarshal(body, &p))
+	assert.Equal(t, status, p.Status)
+	assert.Equal(t, code, p.Code)
+	assert.NotEmpty(t, p.Title)
+	assert.NotEmpty(t, p.Detail)
+	return p.Detail
+}
