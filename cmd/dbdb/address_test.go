@@ -1,116 +1,111 @@
 package main
 
 import (
-	"io"
-	"log/slog"
-	"net"
-	"net/http"
+	"fmt"
 	"strings"
-	"sync/atomic"
 	"testing"
-	"time"
 
-	"dbdb/cmd/dbdb/cli"
-	"dbdb/raft/wal"
+	"dbdb/kvstore/cluster"
 	"dbdb/rpc"
+	"dbdb/tests/ports"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-// movedNode is node1 of three, with ports that the cluster does not know.
-func movedNode(t *testing.T, h http.HandlerFunc) (*process, *quietBackend, *syncBuffer) {
-	p, b, log := fakeNode(options{join: []string{stub(t, h)}, joinTimeout: 10 * time.Second, bind: "localhost", raftPort: 9, httpPort: 10})
-	return p, b, log
-}
+const (
+	addressOutdated = "the cluster has an outdated address for this node"
+	addressUpdated  = "the cluster has updated this node's address"
+)
 
-// inviting starts a Raft port that takes each request to join, and returns the answer to GET
-// /join that names it.
-func inviting(t *testing.T) string {
-	l, err := net.Listen("tcp", "localhost:0")
-	require.NoError(t, err)
-	s := rpc.NewServer(rpc.Identity{Cluster: "3f2a0000", Self: "node2.b"}, nil, slog.New(slog.DiscardHandler))
-	s.OnRequest = func(_ []byte, done func([]byte)) { done([]byte("\x00\xc8{}")) } // status 200
-	go s.Serve(l)
-	t.Cleanup(s.Close)
-	return `{"cluster":"3f2a0000","id":"node2.b","raftAddr":"` + l.Addr().String() + `"}`
-}
-
-var node1Identity = wal.Identity{Node: "node1", Instance: "a", Cluster: "3f2a0000"}
-
-// The leader takes a moment to see that the old address does not answer.
-func TestNewAddressIsSentAgainAfterTemporaryRefusal(t *testing.T) {
+// 127.0.0.99 is this machine, but no node listens there.
+func TestWrongAdvertisedHostStopsNoCluster(t *testing.T) {
 	t.Parallel()
-	invitation := inviting(t)
-	for _, code := range []string{"used_twice", "address_taken", "wrong_address"} {
-		var asked atomic.Int32
-		p, b, log := movedNode(t, func(w http.ResponseWriter, r *http.Request) {
-			if asked.Add(1) == 1 {
-				answering(409, `{"code":"`+code+`","detail":"node1 still answers"}`)(w, r)
-				return
-			}
-			answering(200, invitation)(w, r)
-		})
-		assert.NoError(t, p.correctAddress(t.Context(), b))
-		assert.Greater(t, asked.Load(), int32(1)) // more than twice if an answer takes seconds
-		assert.Contains(t, log.String(), "the cluster has an outdated address for this node")
-		assert.Equal(t, 1, strings.Count(log.String(), "the cluster has updated this node's address"))
+	node1, node2, node3 := newTrio(t)
+	for _, n := range []*testNode{node3, node2} {
+		n.halt()
+		n.start("--advertise-host", "127.0.0.99", "--log-level=debug").ready()
+		eventually(t, "the update is retried", func() bool { return strings.Count(n.log.String(), "is its --advertise-host correct?") > 1 })
 	}
+	checkServing(t, node1, node2, node3)
 }
 
-func TestNewAddressIsSentUntilThereIsALeader(t *testing.T) {
+// It would be a member, and wait for the log for ever.
+func TestNodeThatTheLeaderCannotReachDoesNotJoin(t *testing.T) {
 	t.Parallel()
-	begin, invitation := time.Now(), inviting(t)
-	p, b, log := movedNode(t, func(w http.ResponseWriter, r *http.Request) {
-		if time.Since(begin) < 500*time.Millisecond {
-			answering(503, `{"code":"no_leader","detail":"no leader"}`)(w, r)
-			return
-		}
-		answering(200, invitation)(w, r)
-	})
-	p.o.joinTimeout = time.Millisecond
-	assert.NoError(t, p.correctAddress(t.Context(), b))
-	assert.Contains(t, log.String(), "the cluster has updated this node's address")
+	node1 := newNode(t, "node1").start("--bootstrap").ready()
+	node2 := newNode(t, "node2")
+	node2.start("--join", node1.addr(), "--advertise-host", "127.0.0.99")
+	node2.logs(fmt.Sprintf("node2 is unreachable at 127.0.0.99:%d: is its --advertise-host correct? (connection refused)", node2.raftPort))
+	require.Len(t, node1.status().Members, 1)
+	node2.halt()
+	node2.start("--join", node1.addr()).ready()
 }
 
-func TestOtherRefusalOfAddressIsFinalButEndsNoNode(t *testing.T) {
-	var asked atomic.Int32
-	p, b, log := movedNode(t, func(w http.ResponseWriter, r *http.Request) {
-		asked.Add(1)
-		answering(409, `{"code":"leader_unreachable","detail":"no way"}`)(w, r)
-	})
-	assert.NoError(t, p.correctAddress(t.Context(), b))
-	assert.Equal(t, int32(1), asked.Load())
-	assert.Contains(t, log.String(), `err="no way"`)
-}
-
-func TestNodeEndsIfItsOldAddressKeepsAnswering(t *testing.T) {
+func TestLeaderFindsMajorityThatMoved(t *testing.T) {
 	t.Parallel()
-	p, b, _ := movedNode(t, answering(409, `{"code":"used_twice","detail":"node1 still answers"}`))
-	p.o.joinTimeout = 300 * time.Millisecond
-	err := p.correctAddress(t.Context(), b)
-	assert.EqualError(t, err, "node1 still answers")
-	assert.Equal(t, 3, cli.Report(err, io.Discard))
-}
-
-func TestKnownAddressIsNotSentAgain(t *testing.T) {
-	p, b, _ := movedNode(t, func(http.ResponseWriter, *http.Request) { t.Error("it asked") })
-	b.info.Configuration.Members[0].RaftAddr, b.info.Configuration.Members[0].HTTPAddr = "localhost:9", "localhost:10"
-	assert.NoError(t, p.correctAddress(t.Context(), b))
-}
-
-func TestAddressIsCorrectedWhenLogThatWasBehindHasAWrongOne(t *testing.T) {
-	t.Parallel()
-	invitation := inviting(t)
-	p, b, log := movedNode(t, answering(200, invitation))
-	b.info.Configuration.Members[0].RaftAddr, b.info.Configuration.Members[0].HTTPAddr = "localhost:9", "localhost:10"
-	go p.keepAddress(t.Context(), b)
-	time.Sleep(joinFirstPause / 2)
-	require.Empty(t, log.String())
-	b.mu.Lock()
-	b.info.Configuration = threeVoters().Configuration
-	b.mu.Unlock()
-	eventually(t, "the new address is sent", func() bool {
-		return strings.Contains(log.String(), "the cluster has updated this node's address")
+	node1, node2, node3 := newTrio(t)
+	checkServing(t, node1)
+	node2.halt()
+	node3.halt()
+	// From here on, only node1 can win an election.
+	status, answer := node1.call("POST", "/apply", `{"op":"set","key":"x","value":"1"}`)
+	require.Equal(t, 504, status, answer)
+	for _, n := range []*testNode{node2, node3} {
+		n.raftPort, n.httpPort = ports.Free(), ports.Free()
+		n.start()
+	}
+	node1.ready()
+	checkServing(t, node1, node2, node3)
+	eventually(t, "the new addresses are known", func() bool {
+		m := node1.status().Members
+		return m[1].HTTPAddr == node2.addr() && m[2].HTTPAddr == node3.addr()
 	})
+}
+
+func TestAddressUpdateWaitsForLeader(t *testing.T) {
+	t.Parallel()
+	node1, node2 := stoppedPair(t)
+	moved := node2.clone().start("--join-timeout=1ms")
+	moved.logs(addressOutdated)
+	node1.start()
+	moved.logs(addressUpdated)
+}
+
+func TestAddressUpdateWaitsUntilAddressIsFree(t *testing.T) {
+	t.Parallel()
+	_, node2, node3 := newTrio(t)
+	node2.halt()
+	node3.halt()
+	node2.httpPort, node3.httpPort = ports.Free(), node2.httpPort
+	node2.start("--advertise-host", "127.0.0.99").ready() // rejected, so it keeps its old address
+	node3.start("--log-level=debug").logs("has the address of node2")
+	node2.halt()
+	node3.logs(addressUpdated)
+}
+
+func TestAddressUpdateWaitsForOldProcessUntilJoinTimeout(t *testing.T) {
+	t.Parallel()
+	_, _, node3 := newTrio(t)
+	node3.halt()
+	clone := node3.clone()
+	node3.start("--token-file", writeKey(t)).ready() // the token hides it from the clone's startup check
+	rejection := fmt.Sprintf("node3 still answers at localhost:%d: is its data directory used twice?", node3.raftPort)
+	clone.start("--join-timeout=300ms").fails(3, "%s Stop that process before starting the node at localhost:%d", rejection, clone.raftPort)
+	clone.start("--log-level=debug").logs(rejection)
+	node3.halt()
+	clone.logs(addressUpdated)
+}
+
+// An update from the node's previous run may enter its log after startup.
+func TestStaleAddressUpdateIsCorrected(t *testing.T) {
+	t.Parallel()
+	n := newNode(t, "node1").start("--bootstrap").ready()
+	n.halt()
+	id := n.identity()
+	n.start().ready()
+	stale := cluster.JoinRequest{ID: id.Node, Instance: id.Instance, RaftAddr: hostPort("localhost", n.raftPort), HTTPAddr: hostPort("localhost", ports.Free()), Moved: true}
+	_, err := rpc.Options{}.Ask(t.Context(), rpc.Identity{Cluster: id.Cluster, Self: id.NodeID()}, stale.RaftAddr, stale.Message())
+	require.NoError(t, err)
+	n.logs(addressUpdated)
+	require.Equal(t, 1, strings.Count(n.log.String(), addressUpdated))
 }

@@ -2,19 +2,15 @@ package main
 
 import (
 	"io"
-	"log/slog"
-	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
-
-	"dbdb/cmd/dbdb/client"
-	"dbdb/kvstore/api"
-	"dbdb/raft"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -60,14 +56,6 @@ func TestAccidentalClusterStopsServing(t *testing.T) {
 	checkServing(t, node3, node2, node1)
 }
 
-func TestNodeWithOtherMembersKeepsServing(t *testing.T) {
-	for members, serves := range map[int]bool{1: false, 2: true} {
-		p := &process{log: slog.New(slog.DiscardHandler), backend: newBackend("node1")}
-		p.yieldTo("3f2a0000", "node2.b", raft.Configuration{Members: threeVoters().Configuration.Members[:members]})
-		assert.Equal(t, serves, !p.backend.halted.Load())
-	}
-}
-
 func TestBootstrappedNodeReturnsToClusterOfItsPeers(t *testing.T) {
 	t.Parallel()
 	node1, node2, node3 := newTrio(t)
@@ -87,75 +75,16 @@ func TestBootstrappedNodeReturnsToClusterOfItsPeers(t *testing.T) {
 	assert.Equal(t, cluster, node1.status().Cluster)
 }
 
-func TestCandidateCreatesClusterOnlyWithoutObstacles(t *testing.T) {
-	empty := func(addr string, f *api.Founder) probe {
-		return probe{addr: addr, MembersReply: api.MembersReply{Members: []api.Member{}, Founder: f}}
-	}
-	self := empty("self:1", &api.Founder{ID: "node2.a"})
-	for name, tc := range map[string]struct {
-		peer             probe
-		listed, unlisted bool // whether a --bootstrap node creates a cluster after peersTimeout
-	}{
-		"empty":                   {empty("", nil), true, true},
-		"unreachable":             {probe{err: io.EOF}, false, true},
-		"refuses to respond":      {probe{err: silent("peer:1", "wrong token")}, false, false},
-		"starting":                {probe{}, false, false},
-		"member":                  {probe{MembersReply: api.MembersReply{Cluster: "3f2a"}}, false, false},
-		"lower ID":                {empty("", &api.Founder{ID: "node1.a"}), false, false},
-		"higher ID":               {empty("", &api.Founder{ID: "node3.a", Sees: "node3.a node2.a"}), true, true},
-		"does not poll this node": {empty("", &api.Founder{ID: "node3.a", Sees: "node3.a"}), false, false},
-		"has decided":             {empty("", &api.Founder{ID: "node3.a", Decided: true}), false, false},
-		"alias of this node":      {empty("alias:1", self.Founder), true, true},
-	} {
-		creates := func(peers ...probe) bool {
-			members, obstacle := newCandidate(options{bootstrap: true}, "node2.a").evaluate(peers, true)
-			return members == nil && obstacle == ""
-		}
-		assert.Equal(t, tc.listed, creates(self, tc.peer), name)
-		assert.Equal(t, tc.unlisted, creates(tc.peer), name)
-	}
-	_, obstacle := newCandidate(options{}, "node2.a").evaluate([]probe{self, empty("alias:1", self.Founder)}, true)
-	assert.Equal(t, "self:1 and alias:1 are the same node", obstacle)
-}
-
-func TestOwnAddressIsRecognizedWithoutDNS(t *testing.T) {
-	o := options{nodeID: "n1", advertiseHost: "dbdb-1.dbdb", bind: "0.0.0.0", httpPort: 8221}
-	for addr, want := range map[string]bool{
-		"dbdb-1.dbdb:8221": true, "DBDB-1.dbdb.prod.svc:8221": true, "dbdb-1:8221": true, "n1:8221": true,
-		"dbdb-1.dbdb:8222": false, "dbdb-10.dbdb:8221": false, "dbdb-1.other:8221": false,
-	} {
-		assert.Equal(t, want, o.resemblesOwnAddress(addr), addr)
-	}
-}
-
-// A busy peer, or one that is stuck, may belong to a cluster.
-func TestFounderTakesNoSlowPeerForOneThatIsDown(t *testing.T) {
-	t.Parallel()
-	slow, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer slow.Close()
-	cert, _ := writeCertificate(t, t.TempDir())
-	var https client.Access
-	require.NoError(t, https.Trust(cert))
-	for _, access := range []client.Access{{}, https} {
-		peers := probePeers(access.In(t.Context()), []string{slow.Addr().String()})
-		_, obstacle := newCandidate(options{bootstrap: true}, "node2.a").evaluate(peers, true)
-		assert.Contains(t, obstacle, "it accepts connections, but the request timed out")
-	}
-}
-
-// A peer that starts after the first question may found a cluster at the same moment.
-func TestFounderAsksAgainAfterItsDecision(t *testing.T) {
+// The peer is a stub, because it must decide to bootstrap exactly between two polls.
+func TestCandidatePollsAgainAfterDeciding(t *testing.T) {
 	t.Parallel()
 	answers := []string{`{"cluster":"","members":[]}`, `{"cluster":"","members":[],"founder":{"id":"node1.a","decided":true}}`, `{"cluster":"3f2a","members":[]}`}
-	addr := stub(t, func(w http.ResponseWriter, r *http.Request) {
-		answering(200, answers[0])(w, r)
-		answers = answers[min(1, len(answers)-1):]
-	})
-	p := &process{o: options{nodeID: "node2", bootstrap: true, peers: []string{addr}}, log: slog.New(slog.DiscardHandler), backend: newBackend("node2")}
-	members, err := p.discover(t.Context(), "node2.a")
-	require.NoError(t, err)
-	assert.Equal(t, []string{addr}, members)
+	var polls atomic.Int32
+	peer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, answers[min(int(polls.Add(1)), len(answers))-1])
+	}))
+	defer peer.Close()
+	newNode(t, "node2").start("--bootstrap", "--peers", peer.Listener.Addr().String()).logs("node2 is requesting to join")
 }
 
 // newPeers prepares three nodes, and returns the --peers flag that lists them.
@@ -199,21 +128,6 @@ func TestNodeWithALongerListYields(t *testing.T) {
 	}
 	awaitOneCluster(t, nodes...)
 	assert.Contains(t, nodes[1].log.String(), "a new cluster")
-}
-
-// The missing node may be the only one with data.
-func TestEmptyMajorityWaitsForEveryPeer(t *testing.T) {
-	t.Parallel()
-	nodes, peers := newPeers(t)
-	nodes[0].start("--bootstrap", peers)
-	nodes[1].start("--bootstrap", peers)
-	time.Sleep(peersTimeout + time.Second)
-	for _, n := range nodes[:2] {
-		require.Empty(t, n.status().Cluster)
-		n.logs(nodes[2].addr() + " is unreachable")
-	}
-	nodes[2].start("--bootstrap", peers)
-	awaitOneCluster(t, nodes...)
 }
 
 func TestOnlyUnlistedBootstrapNodeGivesUpOnItsPeers(t *testing.T) {

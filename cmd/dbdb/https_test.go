@@ -1,27 +1,17 @@
 package main
 
 import (
-	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
-	"errors"
-	"log/slog"
 	"math/big"
 	"net"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
-
-	"dbdb/cmd/dbdb/client"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -88,66 +78,39 @@ func TestNodesAskForTokensOverHTTPS(t *testing.T) {
 	assert.Equal(t, "23", stdout)
 }
 
-func TestNewCertificateIsServedWithoutARestart(t *testing.T) {
-	dir := t.TempDir()
-	cert, key := writeCertificate(t, dir)
-	c := &certificate{certFile: cert, keyFile: key}
-	require.NoError(t, c.read())
-	plain, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	s := &http.Server{Handler: answering(200, "")}
-	defer s.Close()
-	go s.Serve(c.listen(plain))
-	shown := func() []byte {
-		conn, err := tls.Dial("tcp", plain.Addr().String(), &tls.Config{InsecureSkipVerify: true})
-		require.NoError(t, err)
-		defer conn.Close()
-		return conn.ConnectionState().PeerCertificates[0].Raw
+func TestCertificateRotationNeedsNoRestart(t *testing.T) {
+	t.Parallel()
+	cert, key := writeCertificate(t, t.TempDir())
+	n := newNode(t, "node1").start("--bootstrap", "--tls-cert", cert, "--tls-key", key)
+	for range 2 {
+		eventually(t, "the node serves the current certificate", func() bool {
+			code, _, _ := runOnce(t, nil, "health", "--tls-ca", cert, "--http", n.addr())
+			return code == 0
+		})
+		writeCertificate(t, filepath.Dir(cert))
 	}
-	before := shown()
-	writeCertificate(t, dir)
-	require.NoError(t, c.read())
-	assert.NotEqual(t, before, shown())
 }
 
-func TestFileThatCannotBeReadAgainIsLoggedOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ctx, stop := context.WithCancel(t.Context())
-		missing, forbidden := errors.New("missing"), errors.New("forbidden")
-		results := []error{nil, missing, missing, forbidden, forbidden, nil, forbidden}
-		var log strings.Builder
-		reread(ctx, slog.New(slog.NewTextHandler(&log, nil)), map[string]func() error{"--token-file": func() error {
-			err := results[0]
-			if results = results[1:]; len(results) == 0 {
-				stop()
-			}
-			return err
-		}})
-		lines := strings.SplitAfter(log.String(), "\n")
-		require.Len(t, lines, 3+1, log.String())
-		for k, why := range []error{missing, forbidden, forbidden} {
-			assert.Contains(t, lines[k], `msg="cannot reload --token-file; keeping its last valid content" err=`+why.Error())
-		}
-	})
-}
+// Such a peer may belong to a cluster.
+func TestInaccessiblePeerBlocksBootstrap(t *testing.T) {
+	t.Parallel()
+	cert, key := writeCertificate(t, t.TempDir())
+	otherCA, _ := writeCertificate(t, t.TempDir())
+	withTLS := newNode(t, "node1").start("--tls-cert", cert, "--tls-key", key).addr()
+	withToken := newNode(t, "node2").start("--token-file", writeKey(t)).addr()
+	frozen, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer frozen.Close()
+	peers := "--peers=" + withTLS + "," + withToken + "," + frozen.Addr().String()
+	plain := newNode(t, "node3").start("--bootstrap", peers)
+	https := newNode(t, "node4").start("--bootstrap", peers, "--tls-ca", otherCA)
 
-func TestNodeThatTellsNothingIsNotTakenForDown(t *testing.T) {
-	foreign := httptest.NewTLSServer(answering(200, ""))
-	defer foreign.Close()
-	cert, _ := writeCertificate(t, t.TempDir())
-	var plain, https client.Access
-	require.NoError(t, https.Trust(cert))
-	for why, tc := range map[string]struct {
-		access client.Access
-		addr   string
-	}{
-		"x509: ": {https, strings.TrimPrefix(foreign.URL, "https://")},
-		"server gave HTTP response to HTTPS client":                              {https, stub(t, answering(200, ""))},
-		"it uses HTTPS, which needs --tls-ca":                                    {plain, stub(t, answering(400, client.SpeaksHTTPS))},
-		"authentication failed: pass --token-file with one of the node's tokens": {plain, stub(t, answering(401, `{"code":"unauthorized"}`))},
-	} {
-		_, obstacle := newCandidate(options{bootstrap: true}, "node2.a").evaluate(probePeers(tc.access.In(t.Context()), []string{tc.addr}), true)
-		assert.Contains(t, obstacle, tc.addr+" is reachable, but its cluster ID could not be read: ")
-		assert.Contains(t, obstacle, why)
+	const because = " is reachable, but its cluster ID could not be read: "
+	plain.logs(withTLS + because + "it uses HTTPS, which needs --tls-ca")
+	plain.logs(withToken + because + "authentication failed: pass --token-file with one of the node's tokens")
+	https.logs(withTLS + because + "x509: ")
+	https.logs(withToken + because + "http: server gave HTTP response to HTTPS client")
+	for _, n := range []*testNode{plain, https} {
+		n.logs(frozen.Addr().String() + because + "it accepts connections, but the request timed out")
 	}
 }

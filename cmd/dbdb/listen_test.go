@@ -40,3 +40,19 @@ func connect(t *testing.T, addr string) net.Conn {
 	t.Cleanup(func() { conn.Close() })
 	return conn
 }
+
+// A load balancer keeps sending requests until its next readiness check.
+func TestStopDelayKeepsServing(t *testing.T) {
+	t.Parallel()
+	n, w := newNode(t, "node1").start("--bootstrap", "--stop-delay=3s").ready(), wire{t: t}
+	begin := time.Now()
+	n.stop()
+	n.logs("draining: ")
+	assert.Equal(t, 503, w.call(n, "GET /readyz", "").StatusCode)
+	resp := w.call(n, "POST /apply", `{"op":"set","key":"x","value":"1"}`)
+	assert.Equal(t, 200, resp.StatusCode)
+	assert.True(t, resp.Close, "the client must not reuse the connection")
+	assert.Zero(t, n.ended())
+	assert.GreaterOrEqual(t, time.Since(begin), 3*time.Second)
+	assert.NotContains(t, n.log.String(), "leadership transfer", "there is no other voter")
+}

@@ -4,11 +4,12 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
-	"net/http"
-	"net/http/httptest"
+	"net"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -17,7 +18,9 @@ import (
 	"time"
 
 	"dbdb/cmd/dbdb/cli"
+	"dbdb/cmd/dbdb/internal/transport"
 	"dbdb/kvstore/api"
+	"dbdb/raft/wal"
 	"dbdb/tests/ports"
 
 	"github.com/stretchr/testify/assert"
@@ -71,13 +74,29 @@ func (n *testNode) in(dir string) *testNode {
 	return n
 }
 
+// clone returns a stopped node with a copy of the data, on other ports.
+func (n *testNode) clone() *testNode {
+	clone := newNode(n.t, n.name)
+	require.NoError(n.t, os.CopyFS(clone.dir, os.DirFS(n.dir)))
+	return clone
+}
+
+// withData opens the data directory of a stopped node.
+func (n *testNode) withData(use func(*wal.Dir) error) {
+	dir, err := wal.Open(wal.OS{}, n.dir, wal.Options{Node: n.name})
+	require.NoError(n.t, err)
+	require.NoError(n.t, errors.Join(use(dir), dir.Close()))
+}
+
 // newPair starts a cluster of two voters.
-func newPair(t *testing.T) (node1, node2 *testNode) {
-	node1 = newNode(t, "node1").start("--bootstrap").ready()
+func newPair(t *testing.T, bootstrapFlags ...string) (node1, node2 *testNode) {
+	node1 = newNode(t, "node1").start(append(bootstrapFlags, "--bootstrap")...).ready()
 	node2 = newNode(t, "node2").start("--join", node1.addr()).ready()
 	eventually(t, "two voters", func() bool { return node1.voters() == 2 })
 	return node1, node2
 }
+
+func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
 func (n *testNode) addr() string { return hostPort("localhost", n.httpPort) }
 
@@ -154,18 +173,11 @@ func (n *testNode) logs(line string) {
 
 // call makes a request; status 0 means that there was no answer.
 func (n *testNode) call(method, path, body string) (status int, answer string) {
-	req, err := http.NewRequest(method, "http://"+n.addr()+path, strings.NewReader(body))
-	require.NoError(n.t, err)
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := transport.Client{}.Do(n.t.Context(), method, n.addr(), path, []byte(body), "")
 	if err != nil {
 		return 0, ""
 	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return 0, ""
-	}
-	return resp.StatusCode, string(b)
+	return resp.Status, string(resp.Body)
 }
 
 // ask is call, but it waits while there is no leader: a busy machine may elect one at any time.
@@ -210,19 +222,5 @@ func checkServing(t *testing.T, nodes ...*testNode) {
 	for _, n := range nodes {
 		_, answer := n.ask("GET", "/get?key=x", "")
 		assert.Equal(t, "{\"data\":\""+nodes[0].name+"\"}\n", answer)
-	}
-}
-
-// stub is a server that answers each request like a node, or not.
-func stub(t *testing.T, h http.HandlerFunc) (addr string) {
-	s := httptest.NewServer(h)
-	t.Cleanup(s.Close)
-	return strings.TrimPrefix(s.URL, "http://")
-}
-
-func answering(status int, body string) http.HandlerFunc {
-	return func(w http.ResponseWriter, _ *http.Request) {
-		w.WriteHeader(status)
-		_, _ = io.WriteString(w, body)
 	}
 }

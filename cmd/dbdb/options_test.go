@@ -3,13 +3,13 @@ package main
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"dbdb/cmd/dbdb/cli"
+	"dbdb/cmd/dbdb/internal/server"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -17,12 +17,8 @@ import (
 
 // runOnce runs a command line that ends by itself.
 func runOnce(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
-	return runWithInput(t, "", env, args...)
-}
-
-func runWithInput(t *testing.T, input string, env []string, args ...string) (code int, stdout, stderr string) {
 	var out, errs bytes.Buffer
-	code = run(t.Context(), args, env, cli.Streams{In: strings.NewReader(input), Out: &out, Err: &errs})
+	code = run(t.Context(), args, env, cli.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
 	return code, out.String(), errs.String()
 }
 
@@ -136,8 +132,8 @@ func TestFlagHasFourForms(t *testing.T) {
 		o, err := parseOptions(strings.Fields(args), nil)
 		require.NoError(t, err)
 		assert.Equal(t, options{
-			nodeID: "node1", raftPort: 2221, httpPort: 8221, bootstrap: true,
-			dataDir: "./data/node1", bind: "localhost", joinTimeout: time.Minute, logFormat: "text",
+			Config:    server.Config{NodeID: "node1", RaftPort: 2221, HTTPPort: 8221, Bootstrap: true, DataDir: "./data/node1", TuneGC: true},
+			logFormat: "text",
 		}, o)
 	}
 }
@@ -154,7 +150,7 @@ func TestJoinAddressMayBeURLOrList(t *testing.T) {
 	} {
 		o, err := parseOptions([]string{"--node-id", "n", "--raft-port", "1", "--http-port", "2", "--join", arg}, nil)
 		require.NoError(t, err, arg)
-		assert.Equal(t, want, o.join)
+		assert.Equal(t, want, o.Join)
 	}
 }
 
@@ -167,8 +163,11 @@ func TestFlagsComeFromEnvironmentButCommandLineWins(t *testing.T) {
 	o, err := parseOptions([]string{"--node-id", "fromflag"}, env)
 	require.NoError(t, err)
 	assert.Equal(t, options{
-		nodeID: "fromflag", raftPort: 2222, httpPort: 8222, join: []string{"localhost:8221"}, dataDir: "/data", bind: "0.0.0.0",
-		advertiseHost: "node2", joinTimeout: 5 * time.Second, logFormat: "json", logLevel: 4, unknownEnv: []string{"DBDB_TYPO"},
+		Config: server.Config{
+			NodeID: "fromflag", RaftPort: 2222, HTTPPort: 8222, Join: []string{"localhost:8221"}, DataDir: "/data",
+			Bind: "0.0.0.0", AdvertiseHost: "node2", JoinTimeout: 5 * time.Second, TuneGC: true,
+		},
+		logFormat: "json", logLevel: 4, unknownEnv: []string{"DBDB_TYPO"},
 	}, o)
 }
 
@@ -194,33 +193,6 @@ func TestUnknownCommandListsCommands(t *testing.T) {
 	code, _, stderr := runOnce(t, nil, "serve", "--node-id", "n")
 	assert.Equal(t, 2, code)
 	assert.Equal(t, "dbdb: unknown command \"serve\": the commands are get, set, del, lock, list, watch, export, import, status, members remove, members, transfer, health, key, recover, completion, help, version\nrun 'dbdb --help'\n", stderr)
-}
-
-func TestAdvertisedHostReachesNode(t *testing.T) {
-	for _, tc := range []struct{ bind, advertise, local, want string }{
-		{"localhost", "", "", "localhost"},
-		{"localhost", "", "127.0.0.1", "localhost"},
-		{"localhost", "", "::1", "localhost"},
-		{"localhost", "db1", "10.0.0.2", "db1"},
-		{"0.0.0.0", "", "", "localhost"},
-		{"0.0.0.0", "", "127.0.0.1", "localhost"},
-		{"0.0.0.0", "", "172.18.0.3", "172.18.0.3"},
-		{"::", "", "172.18.0.3", "172.18.0.3"},
-		{"0.0.0.0", "node1", "172.18.0.3", "node1"},
-		{"10.0.0.5", "", "127.0.0.1", "10.0.0.5"},
-		{"10.0.0.5", "", "", "10.0.0.5"},
-		{"127.0.0.2", "", "", "127.0.0.2"},
-	} {
-		got, err := advertised(options{nodeID: "n", bind: tc.bind, advertiseHost: tc.advertise}, tc.local)
-		require.NoError(t, err, tc)
-		assert.Equal(t, tc.want, got, tc)
-	}
-}
-
-func TestNodeOnLoopbackCannotJoinRemoteCluster(t *testing.T) {
-	_, err := advertised(options{nodeID: "node2", bind: "localhost"}, "172.18.0.3")
-	assert.EqualError(t, err, "node2 listens on localhost only, where the cluster cannot reach it: start it with --bind 0.0.0.0, or set --advertise-host to a host that forwards to it")
-	assert.Equal(t, 2, cli.Report(err, io.Discard))
 }
 
 func TestEveryCommandHasHelp(t *testing.T) {

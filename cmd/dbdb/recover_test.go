@@ -1,8 +1,11 @@
 package main
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"io/fs"
 	"maps"
 	"net"
@@ -13,7 +16,6 @@ import (
 	"strings"
 	"testing"
 
-	"dbdb/kvstore"
 	"dbdb/raft"
 	"dbdb/raft/wal"
 
@@ -22,8 +24,8 @@ import (
 )
 
 // stoppedPair is a cluster of two voters that stores x and is stopped.
-func stoppedPair(t *testing.T) (node1, node2 *testNode) {
-	node1, node2 = newPair(t)
+func stoppedPair(t *testing.T, bootstrapFlags ...string) (node1, node2 *testNode) {
+	node1, node2 = newPair(t, bootstrapFlags...)
 	checkServing(t, node1, node2)
 	node2.halt()
 	node1.halt()
@@ -83,10 +85,8 @@ func TestRecoverRefusesWhileMajorityIsThere(t *testing.T) {
 func TestRecoverSeesNodesThatAskForATokenOverHTTPS(t *testing.T) {
 	t.Parallel()
 	node1, node2 := stoppedPair(t)
-	dir := t.TempDir()
-	cert, key := writeCertificate(t, dir)
-	tokens := filepath.Join(dir, "tokens")
-	require.NoError(t, os.WriteFile(tokens, []byte("secret"), 0o600))
+	cert, key := writeCertificate(t, t.TempDir())
+	tokens := writeKey(t)
 	node2.start("--tls-cert", cert, "--tls-key", key, "--tls-ca", cert, "--token-file", tokens)
 	node2.logs("waiting for a quorum")
 	before := node1.identity()
@@ -104,7 +104,8 @@ func TestRecoverSeesNodesThatAskForATokenOverHTTPS(t *testing.T) {
 	}
 }
 
-func TestRecoverTakesNoNodeThatRunsForOneThatIsDown(t *testing.T) {
+// The peer is a stub, because a real node does not stay in these states.
+func TestRecoverRefusesWhilePeerStateIsUnknown(t *testing.T) {
 	t.Parallel()
 	node1, node2 := stoppedPair(t)
 	before := node1.identity()
@@ -115,10 +116,10 @@ func TestRecoverTakesNoNodeThatRunsForOneThatIsDown(t *testing.T) {
 	} {
 		listener, err := net.Listen("tcp", node2.addr())
 		require.NoError(t, err)
-		server := http.Server{Handler: answer}
-		go func() { _ = server.Serve(listener) }()
+		stub := http.Server{Handler: answer}
+		go func() { _ = stub.Serve(listener) }()
 		code, stdout, stderr := runOnce(t, nil, "recover", "--data-dir", node1.dir, "--yes")
-		assert.NoError(t, server.Close())
+		assert.NoError(t, stub.Close())
 		assert.Equal(t, 3, code)
 		assert.Empty(t, stdout)
 		assert.Equal(t, "dbdb: node1 cannot be recovered: "+node2.addr()+" is reachable, but its cluster ID could not be read: "+why+". Nothing was changed. Stop that node, or try again\n", stderr)
@@ -126,30 +127,8 @@ func TestRecoverTakesNoNodeThatRunsForOneThatIsDown(t *testing.T) {
 	}
 }
 
-func TestRecoverWithoutYesChangesNothing(t *testing.T) {
-	t.Parallel()
-	node1, node2 := stoppedPair(t)
-	before := node1.identity()
-	code, stdout, stderr := runOnce(t, nil, "recover", "--data-dir", node1.dir)
-	assert.Equal(t, 2, code)
-	assert.Regexp(t, `^node1 \(voter\) becomes the only voter of a new cluster, with the data in `+regexp.QuoteMeta(node1.dir)+`\.
-  last log entry:  index \d+, term \d+
-  dropped members: node2 \(voter, localhost:\d+\)
-Acknowledged writes that are missing from node1's log are lost\.
-Unacknowledged writes in node1's log may become committed\.
-The other members can return only as new nodes: delete their data, then start them with --join\.
-$`, stdout)
-	assert.Equal(t, "dbdb: nothing was changed: add --yes to proceed\n", stderr)
-	assert.Equal(t, before, node1.identity())
-	node1.start()
-	node2.start()
-	node1.ready()
-	node2.ready()
-	checkServing(t, node2, node1)
-}
-
-// An older dbdb refuses a directory of a newer format, so a look must not be an upgrade.
-func TestRecoverWithoutYesLeavesTheFilesOfAnOlderVersion(t *testing.T) {
+// An older dbdb refuses a directory of a newer format, so a dry run must not upgrade it.
+func TestRecoverDryRunChangesNoFile(t *testing.T) {
 	t.Parallel()
 	node1, _ := stoppedPair(t)
 	name := filepath.Join(node1.dir, "identity.json")
@@ -170,9 +149,16 @@ func TestRecoverWithoutYesLeavesTheFilesOfAnOlderVersion(t *testing.T) {
 		return all
 	}
 	before := files()
-	code, stdout, _ := runOnce(t, nil, "recover", "--data-dir", node1.dir)
+	code, stdout, stderr := runOnce(t, nil, "recover", "--data-dir", node1.dir)
 	assert.Equal(t, 2, code)
-	assert.Contains(t, stdout, "node1 (voter) becomes the only voter of a new cluster")
+	assert.Regexp(t, `^node1 \(voter\) becomes the only voter of a new cluster, with the data in `+regexp.QuoteMeta(node1.dir)+`\.
+  last log entry:  index \d+, term \d+
+  dropped members: node2 \(voter, localhost:\d+\)
+Acknowledged writes that are missing from node1's log are lost\.
+Unacknowledged writes in node1's log may become committed\.
+The other members can return only as new nodes: delete their data, then start them with --join\.
+$`, stdout)
+	assert.Equal(t, "dbdb: nothing was changed: add --yes to proceed\n", stderr)
 	assert.True(t, maps.Equal(before, files()), "a file was changed")
 }
 
@@ -183,37 +169,11 @@ func (n *testNode) identity() wal.Identity {
 	return dir.Identity()
 }
 
-// The new cluster's id is durable first, and the configuration may still be the old one.
-func TestSecondRecoveryCompletesOneThatWasKilled(t *testing.T) {
-	t.Parallel()
-	node1, _ := stoppedPair(t)
-	old := node1.identity().Cluster
-	dir, err := wal.Open(wal.OS{}, node1.dir, wal.Options{Node: "node1"})
-	require.NoError(t, err)
-	require.NoError(t, dir.SetCluster(newClusterID(), false))
-	require.NoError(t, dir.Close())
-	code, _, stderr := runOnce(t, nil, "recover", "--data-dir", node1.dir, "--yes")
-	require.Zero(t, code, stderr)
-	assert.NotEqual(t, old, node1.identity().Cluster)
-	node1.start().ready()
-	checkServing(t, node1)
-	node1.halt()
-
-	cluster := node1.identity().Cluster
-	code, stdout, _ := runOnce(t, nil, "recover", "--data-dir", node1.dir, "--yes")
-	assert.Zero(t, code, "it is done already")
-	assert.Contains(t, stdout, "Nothing to do: node1 is the only member of cluster ")
-	assert.Equal(t, cluster, node1.identity().Cluster)
-}
-
 // A forged message had the largest term, so the old cluster can hold no election.
 func TestRecoveryStartsFromTermOfLastEntry(t *testing.T) {
 	t.Parallel()
 	node1, _ := stoppedPair(t)
-	dir, err := wal.Open(wal.OS{}, node1.dir, wal.Options{Node: "node1"})
-	require.NoError(t, err)
-	require.NoError(t, dir.Log().Save(raft.Save{Seq: 1, Term: raft.MaxTerm}))
-	require.NoError(t, dir.Close())
+	node1.withData(func(dir *wal.Dir) error { return dir.Log().Save(raft.Save{Seq: 1, Term: raft.MaxTerm}) })
 	code, _, stderr := runOnce(t, nil, "recover", "--data-dir", node1.dir, "--yes")
 	require.Zero(t, code, stderr)
 	node1.start().ready()
@@ -221,27 +181,12 @@ func TestRecoveryStartsFromTermOfLastEntry(t *testing.T) {
 	assert.Less(t, node1.status().Term, raft.Term(10))
 }
 
-// withSnapshot makes everything in a stopped node's log part of a snapshot, and returns its
-// file.
-func (n *testNode) withSnapshot() (file string) {
-	dir, err := wal.Open(wal.OS{}, n.dir, wal.Options{Node: n.name})
-	require.NoError(n.t, err)
-	defer dir.Close()
-	disk := dir.Log().Restored()
-	last, term := lastEntry(disk)
-	m := raft.Snapshot{Index: last, Term: term, Configuration: configurationOf(disk), ConfigurationIndex: 1}
-	require.NoError(n.t, dir.Snapshots().Write(m, kvstore.New().Snapshot()))
-	require.NoError(n.t, dir.Log().Save(raft.Save{Seq: 1, Term: disk.Term, VotedFor: disk.VotedFor, Snapshot: m, KeepFrom: last + 1}))
-	files, err := filepath.Glob(filepath.Join(n.dir, "snapshots", "*.snapshot"))
-	require.NoError(n.t, err)
-	require.Len(n.t, files, 1)
-	return files[0]
-}
-
 func TestDamagedSnapshotPreventsRecoveryAndStart(t *testing.T) {
 	t.Parallel()
-	node1, _ := stoppedPair(t)
-	file := node1.withSnapshot()
+	node1, _ := stoppedPair(t, "--advance-index") // which writes a snapshot
+	files, _ := filepath.Glob(filepath.Join(node1.dir, "snapshots", "*.snapshot"))
+	require.Len(t, files, 1)
+	file := files[0]
 	before := node1.identity()
 	whole, err := os.ReadFile(file)
 	require.NoError(t, err)
@@ -259,21 +204,6 @@ func TestDamagedSnapshotPreventsRecoveryAndStart(t *testing.T) {
 	code, _, stderr := runOnce(t, nil, "recover", "--data-dir", node1.dir, "--yes")
 	require.Zero(t, code, stderr)
 	node1.start().ready()
-}
-
-// In the other order, a crash in between would leave a second leader for the old cluster.
-func TestRecoveryChangesClusterBeforeLog(t *testing.T) {
-	t.Parallel()
-	node1, node2 := stoppedPair(t)
-	inTheWay := filepath.Join(node1.dir, "identity.json.tmp", "x")
-	require.NoError(t, os.MkdirAll(inTheWay, 0o700))
-	code, _, _ := runOnce(t, nil, "recover", "--data-dir", node1.dir, "--yes")
-	require.Equal(t, 1, code)
-	require.NoError(t, os.RemoveAll(filepath.Dir(inTheWay)))
-	node1.start()
-	node2.start()
-	node1.ready()
-	assert.Len(t, node1.status().Members, 2)
 }
 
 func TestRecoverRefusesOtherDirectories(t *testing.T) {
@@ -301,20 +231,14 @@ func TestRecoverRefusesOtherDirectories(t *testing.T) {
 	refused("dbdb: data directory "+node1.dir+" holds the data of \"node1\", not \"node2\"\n", "--data-dir", node1.dir, "--node-id", "node2")
 	assert.Empty(t, node1.identity().Cluster)
 
-	removed, forged := filepath.Join(others, "removed"), filepath.Join(others, "forged")
-	dir, err := wal.Open(wal.OS{}, removed, wal.Options{Node: "node2"})
-	require.NoError(t, err)
-	require.NoError(t, dir.SetCluster("abcd", false))
-	require.NoError(t, dir.Log().Save(raft.Bootstrap(raft.Member{ID: "node1.aaaaaaaa"})))
-	require.NoError(t, dir.Close())
-	refused("dbdb: node2 was removed from the latest configuration in "+removed+": recover another survivor\n", "--data-dir", removed)
-
-	dir, err = wal.Open(wal.OS{}, forged, wal.Options{Node: "node2"})
-	require.NoError(t, err)
-	require.NoError(t, dir.SetCluster("abcd", false))
-	require.NoError(t, dir.Log().Save(raft.Save{Seq: 1, Term: raft.MaxTerm, Entries: []raft.Entry{{Index: 1, Term: raft.MaxTerm}}}))
-	require.NoError(t, dir.Close())
-	refused("dbdb: "+forged+" cannot be recovered: its last entry has the maximum term\n", "--data-dir", forged)
+	for want, save := range map[string]raft.Save{
+		"dbdb: node2 was removed from the latest configuration in %s: recover another survivor\n": raft.Bootstrap(raft.Member{ID: "node1.aaaaaaaa"}),
+		"dbdb: %s cannot be recovered: its last entry has the maximum term\n":                     {Seq: 1, Term: raft.MaxTerm, Entries: []raft.Entry{{Index: 1, Term: raft.MaxTerm}}},
+	} {
+		n := newNode(t, "node2")
+		n.withData(func(dir *wal.Dir) error { return errors.Join(dir.SetCluster("abcd", false), dir.Log().Save(save)) })
+		refused(fmt.Sprintf(want, n.dir), "--data-dir", n.dir)
+	}
 }
 
 func TestWrongCommandLineOfRecoverShowsUsage(t *testing.T) {
@@ -324,4 +248,68 @@ func TestWrongCommandLineOfRecoverShowsUsage(t *testing.T) {
 		assert.Empty(t, stdout)
 		assert.Equal(t, "dbdb: "+want+"\nusage: dbdb recover --data-dir <path> [--node-id <id>] [--yes]\n", stderr)
 	}
+}
+
+// fencingToken writes a key and returns its index.
+func (n *testNode) fencingToken() raft.Index {
+	status, body := n.ask("PUT", "/v1/kv/lock?ttl=60", "holder")
+	require.Equal(n.t, 204, status, body)
+	_, stdout, _ := runOnce(n.t, nil, "get", "lock", "-o", "json", "--http", n.addr())
+	var key struct{ Index raft.Index }
+	require.NoError(n.t, json.Unmarshal([]byte(stdout), &key))
+	return key.Index
+}
+
+// The same stale directory is recovered twice: a fixed jump would repeat tokens.
+func TestFencingTokensRiseAcrossRecoveries(t *testing.T) {
+	t.Parallel()
+	node1, node2, node3 := newTrio(t)
+	checkServing(t, node3)
+	node3.halt()
+	var last raft.Index
+	for range 10 {
+		last = node1.fencingToken()
+	}
+	node2.halt()
+	node1.halt()
+	stale := os.DirFS(node3.dir)
+	for range 2 {
+		require.NoError(t, os.CopyFS(node3.in(t.TempDir()).dir, stale))
+		code, _, stderr := runOnce(t, nil, "recover", "--data-dir", node3.dir, "--yes")
+		require.Zero(t, code, stderr)
+		next := node3.start().ready().fencingToken()
+		assert.Greater(t, next, last)
+		assert.Less(t, next, raft.Index(1<<53))
+		last = next
+		node3.halt()
+	}
+}
+
+func TestFencingTokensRiseInANewClusterWithAdvanceIndex(t *testing.T) {
+	t.Parallel()
+	last := newNode(t, "lost").start("--bootstrap", "--advance-index").ready().fencingToken()
+	nodes, peers := newPeers(t)
+	for _, n := range nodes {
+		n.start(peers, "--advance-index")
+	}
+	awaitOneCluster(t, nodes...)
+	assert.Greater(t, nodes[2].fencingToken(), last+1000)
+}
+
+func answering(status int, body string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, body)
+	}
+}
+
+func TestRecoverLeavesSingleNodeClusterUnchanged(t *testing.T) {
+	t.Parallel()
+	n := newNode(t, "node1").start("--bootstrap").ready()
+	n.halt()
+	before := n.identity()
+	code, stdout, _ := runOnce(t, nil, "recover", "--data-dir", n.dir, "--yes")
+	assert.Zero(t, code)
+	assert.Contains(t, stdout, "Nothing to do: node1 is the only member of cluster ")
+	assert.Equal(t, before, n.identity())
 }

@@ -1,21 +1,13 @@
 package main
 
 import (
-	"io"
-	"log/slog"
-	"os"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"dbdb/cmd/dbdb/cli"
 	"dbdb/kvstore/cluster"
-	"dbdb/raft"
-	"dbdb/raft/wal"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
 
 func TestRemovedMemberReturnsOnlyWithJoin(t *testing.T) {
@@ -36,6 +28,7 @@ func TestRemovedMemberReturnsOnlyWithJoin(t *testing.T) {
 	assert.Equal(t, 503, status)
 	assert.Contains(t, body, "[-]member failed: node3 was removed at index ")
 	node3.halt()
+	assert.NotContains(t, node3.log.String(), "leadership transfer", "it is not the leader")
 
 	node3.start("--bootstrap", "--stop-delay", "1h").fails(3, "cannot bootstrap: this node was removed from cluster %s; start it with --join <member> to return to it",
 		cluster.ShortCluster(before.Cluster))
@@ -52,62 +45,22 @@ func TestRemovedMemberThatMovedDoesNotReturnByItself(t *testing.T) {
 	node1, _, node3 := newTrio(t)
 	node3.halt()
 	node1.remove("node3")
-	moved := newNode(t, "node3")
-	require.NoError(t, os.CopyFS(moved.dir, os.DirFS(node3.dir)))
-	moved.start().logs("level=WARN msg=\"node3 was removed at index ")
+	moved := node3.clone().start("--log-level=debug")
+	moved.logs("level=WARN msg=\"node3 was removed at index ")
+	const rejection = `err="no such member`
+	moved.logs(rejection)
+	time.Sleep(time.Second)
+	moved.halt()
+	assert.Equal(t, 1, strings.Count(moved.log.String(), rejection), "it must not retry")
 	assert.Equal(t, 2, node1.voters())
 }
 
-// fakeNode is node1 of three, with a backend that the test controls.
-func fakeNode(o options) (*process, *quietBackend, *syncBuffer) {
-	log := &syncBuffer{}
-	o.nodeID = "node1"
-	b := &quietBackend{info: threeVoters()}
-	b.info.Cluster = "3f2a0000"
-	return &process{o: o, backend: newBackend("node1"), log: slog.New(slog.NewTextHandler(log, nil)), identity: func() wal.Identity { return node1Identity }}, b, log
-}
-
-// removed takes node1 out of its configuration.
-func removed(i *cluster.Info) {
-	i.Leader, i.RemovedAt, i.Configuration.Members = "", 812, i.Configuration.Members[1:]
-}
-
-// It may have been removed before it knew a member to ask.
-func TestRestartedNodeWithEmptyLogAsksToBeAdded(t *testing.T) {
-	join := options{join: []string{"127.0.0.1:1"}, joinTimeout: time.Second, bind: "localhost"}
-	for name, tc := range map[string]struct {
-		o         options
-		restarted bool
-		edit      func(*cluster.Info)
-		asks      bool
-	}{
-		"with --join":                     {join, true, func(*cluster.Info) {}, true},
-		"without --join":                  {options{}, true, func(*cluster.Info) {}, false},
-		"when it has just joined":         {join, false, func(*cluster.Info) {}, false},
-		"when a leader contacts it":       {join, true, func(i *cluster.Info) { i.Leader = "node2.b" }, false},
-		"when its log has other members ": {join, true, func(i *cluster.Info) { i.Configuration = threeVoters().Configuration }, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				p, b, log := fakeNode(tc.o)
-				p.restarted = tc.restarted
-				b.info.Leader, b.info.Configuration = "", raft.Configuration{}
-				tc.edit(&b.info)
-				go func() { _ = p.watchRemoval(t.Context(), b) }()
-				time.Sleep(contactTimeout - removalPoll)
-				assert.NotContains(t, log.String(), "asking", "a leader may still come")
-				time.Sleep(time.Minute)
-				assert.Equal(t, tc.asks, strings.Contains(log.String(), "requesting to rejoin"))
-			})
-		})
-	}
-}
-
-func TestRefusalToAddRemovedNodeEndsIt(t *testing.T) {
-	addr := stub(t, answering(409, `{"code":"name_taken","detail":"node1 is already a member with other data"}`))
-	p, b, _ := fakeNode(options{join: []string{addr}, joinTimeout: 10 * time.Second, bind: "localhost"})
-	removed(&b.info)
-	err := p.watchRemoval(t.Context(), b)
-	assert.EqualError(t, err, "node1 is already a member with other data")
-	assert.Equal(t, 3, cli.Report(err, io.Discard))
+func TestRemovedMemberExitsIfItsNameIsTaken(t *testing.T) {
+	t.Parallel()
+	node1, _, node3 := newTrio(t)
+	node3.halt()
+	node1.remove("node3")
+	newNode(t, "node3").start("--join", node1.addr()).ready()
+	node3.start("--join", node1.addr())
+	node3.fails(3, "node3 is already a member with different data (was its directory deleted?). Run: dbdb members remove node3 --http %s", node1.addr())
 }

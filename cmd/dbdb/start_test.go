@@ -44,9 +44,10 @@ func TestSameCommandLinesRestartCluster(t *testing.T) {
 	node2.start("--join", node1.addr()).ready()
 	node1.ready()
 	node2.logs("; --join ignored")
-	_, body = node1.call("GET", "/get?key=x", "")
+	_, body = node1.ask("GET", "/get?key=x", "")
 	assert.Equal(t, "{\"data\":\"node2\"}\n", body)
 	checkServing(t, node1, node2)
+	assert.NotContains(t, node2.log.String(), addressUpdated)
 }
 
 func TestMemberNeedsNoFlagsToRestart(t *testing.T) {
@@ -233,8 +234,7 @@ func TestUnusableDataDirectoryEndsNode(t *testing.T) {
 	node1, node2 := newPair(t)
 	newNode(t, "node1").in(node1.dir).start("--bootstrap").fails(3, "data directory %s is in use by another dbdb (pid %d)", node1.dir, os.Getpid())
 
-	copied := filepath.Join(t.TempDir(), "copy")
-	require.NoError(t, os.CopyFS(copied, os.DirFS(node2.dir)))
+	copied := node2.clone().dir
 	newNode(t, "node2").in(copied).start("--join", node1.addr()).fails(3, "node2 is already running at localhost:%d "+
 		"with a copy of data directory %s: stop it first, or delete this copy and start a node with another name", node2.raftPort, copied)
 	newNode(t, "node3").in(copied).start().fails(3, `data directory %s holds the data of "node2", not "node3"`, copied)
@@ -253,26 +253,23 @@ func TestUnusableDataDirectoryEndsNode(t *testing.T) {
 }
 
 // It would answer reads without what the later versions wrote.
-func TestNodeEndsWhereALaterVersionWrote(t *testing.T) {
+func TestNodeExitsOnDataOfNewerVersion(t *testing.T) {
 	t.Parallel()
-	node1 := newNode(t, "node1").start("--bootstrap").ready()
+	node1 := newNode(t, "node1").start("--bootstrap", "--advance-index").ready()
+	st := node1.status()
+	next, term, self := st.LastIndex+1, st.Term, raft.NodeID(st.ID)
 	node1.halt()
-	dir, err := wal.Open(wal.OS{}, node1.dir, wal.Options{Node: "node1"})
-	require.NoError(t, err)
-	disk := dir.Log().Restored()
-	next, term := lastEntry(disk)
-	next++
-	require.NoError(t, dir.Log().Save(raft.Save{Term: disk.Term, VotedFor: disk.VotedFor, Entries: []raft.Entry{{Index: next, Term: term, Kind: raft.EntryCommand, Data: []byte("\x04")}}}))
-	require.NoError(t, dir.Close())
+	node1.withData(func(dir *wal.Dir) error {
+		return dir.Log().Save(raft.Save{Term: term, VotedFor: self, Entries: []raft.Entry{{Index: next, Term: term, Kind: raft.EntryCommand, Data: []byte("\x04")}}})
+	})
 	node1.start().fails(3, "cannot apply index %d: a newer version is needed: the command has format 4, and this dbdb reads formats up to 3", next)
 
-	dir, err = wal.Open(wal.OS{}, node1.dir, wal.Options{Node: "node1"})
-	require.NoError(t, err)
-	disk = dir.Log().Restored()
-	m := raft.Snapshot{Index: next, Term: term, ConfigurationIndex: 1, Configuration: configurationOf(disk)}
-	require.NoError(t, dir.Snapshots().Write(m, strings.NewReader("\x04")))
-	require.NoError(t, dir.Log().Save(raft.Save{Term: disk.Term, VotedFor: disk.VotedFor, Snapshot: m, KeepFrom: next + 1}))
-	require.NoError(t, dir.Close())
+	node1.withData(func(dir *wal.Dir) error {
+		disk := dir.Log().Restored()
+		disk.Snapshot.Index, disk.Snapshot.Term = next, term
+		require.NoError(t, dir.Snapshots().Write(disk.Snapshot, strings.NewReader("\x04")))
+		return dir.Log().Save(raft.Save{Term: disk.Term, VotedFor: self, Snapshot: disk.Snapshot, KeepFrom: next + 1})
+	})
 	node1.start()
 	assert.Equal(t, 3, node1.ended())
 	assert.Contains(t, node1.log.String(), "a newer version is needed: the snapshot has format 4")
@@ -297,22 +294,6 @@ func TestUnfinishedBootstrapIsForgottenOnJoin(t *testing.T) {
 	t.Parallel()
 	node1 := newNode(t, "node1").start("--bootstrap").ready()
 	node2 := newNode(t, "node2")
-	dir, err := wal.Open(wal.OS{}, node2.dir, wal.Options{Node: "node2"})
-	require.NoError(t, err)
-	require.NoError(t, dir.SetCluster("abcd", true))
-	require.NoError(t, dir.Close())
+	node2.withData(func(dir *wal.Dir) error { return dir.SetCluster("abcd", true) })
 	node2.start("--join", node1.addr()).ready()
-}
-
-func TestNewestConfigurationIsInLogOrElseInSnapshot(t *testing.T) {
-	configuration := func(name string) raft.Configuration {
-		return raft.Configuration{Members: []raft.Member{{ID: raft.NodeID(name), Role: raft.Voter}}}
-	}
-	entry := func(i raft.Index, name string) raft.Entry {
-		return raft.Entry{Index: i, Term: 1, Kind: raft.EntryConfiguration, Data: configuration(name).Encode()}
-	}
-	snapshot := raft.Snapshot{Index: 7, Term: 1, Configuration: configuration("a")}
-	assert.Equal(t, configuration("c"), configurationOf(raft.Restored{Snapshot: snapshot, Entries: []raft.Entry{entry(8, "b"), entry(9, "c"), {Index: 10, Term: 1}}}))
-	assert.Equal(t, configuration("a"), configurationOf(raft.Restored{Snapshot: snapshot, Entries: []raft.Entry{{Index: 8, Term: 1}}}))
-	assert.Empty(t, configurationOf(raft.Restored{}).Members)
 }

@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"net"
@@ -10,13 +10,23 @@ import (
 )
 
 func listenLocally(t *testing.T) (raftPort net.Listener, httpPort *drainingListener) {
-	raftPort, l, err := listen(options{bind: "127.0.0.1"})
+	s := &server{cfg: Config{}.withDefaults(), maxClients: 1000}
+	l, err := s.listen()
 	require.NoError(t, err)
 	t.Cleanup(func() {
-		raftPort.Close()
+		s.raftListener.Close()
 		l.Close()
 	})
-	return raftPort, l.(*drainingListener)
+	return s.raftListener, l.(*drainingListener)
+}
+
+// enqueue adds connections to the accept queue.
+func enqueue(t *testing.T, l net.Listener, count int) {
+	for range count {
+		conn, err := net.Dial("tcp", l.Addr().String())
+		require.NoError(t, err)
+		t.Cleanup(func() { conn.Close() })
+	}
 }
 
 // acceptAll counts the connections that a closed listener still returns.
@@ -34,9 +44,7 @@ func acceptAll(t *testing.T, l net.Listener) (count int) {
 // On a busy machine, the server may not call Accept until after Close.
 func TestQueuedConnectionsSurviveClose(t *testing.T) {
 	_, l := listenLocally(t)
-	for range 5 {
-		connect(t, l.Addr().String())
-	}
+	enqueue(t, l, 5)
 	require.NoError(t, l.Close())
 	assert.Equal(t, 5, acceptAll(t, l))
 }
@@ -44,9 +52,7 @@ func TestQueuedConnectionsSurviveClose(t *testing.T) {
 func TestDrainLimitsItsFileDescriptors(t *testing.T) {
 	_, l := listenLocally(t)
 	l.maxHeld = 2
-	for range 5 {
-		connect(t, l.Addr().String())
-	}
+	enqueue(t, l, 5)
 	require.NoError(t, l.Close())
 	assert.Equal(t, 2, acceptAll(t, l))
 }
@@ -67,9 +73,9 @@ func TestDrainEndsWhileConnectionsKeepArriving(t *testing.T) {
 }
 
 // Members connect to the Raft port of a node that is still joining. It must be able to exit.
-func TestPortThatWasNeverServedCloses(t *testing.T) {
+func TestUnservedRaftListenerCloses(t *testing.T) {
 	l, _ := listenLocally(t)
-	connect(t, l.Addr().String())
+	enqueue(t, l, 1)
 	require.NoError(t, l.Close())
 	assert.Zero(t, acceptAll(t, l))
 }

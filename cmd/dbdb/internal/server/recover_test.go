@@ -1,10 +1,8 @@
-package main
+package server
 
 import (
-	"encoding/json"
 	"io"
 	"math/rand/v2"
-	"os"
 	"testing"
 
 	"dbdb/kvstore"
@@ -16,55 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// fencingToken writes a key and returns its index.
-func (n *testNode) fencingToken() raft.Index {
-	status, body := n.ask("PUT", "/v1/kv/lock?ttl=60", "holder")
-	require.Equal(n.t, 204, status, body)
-	_, stdout, _ := runOnce(n.t, nil, "get", "lock", "-o", "json", "--http", n.addr())
-	var key struct{ Index raft.Index }
-	require.NoError(n.t, json.Unmarshal([]byte(stdout), &key))
-	return key.Index
-}
-
-// The same stale directory is recovered twice: a fixed jump would repeat tokens.
-func TestFencingTokensRiseAcrossRecoveries(t *testing.T) {
-	t.Parallel()
-	node1, node2, node3 := newTrio(t)
-	checkServing(t, node3)
-	node3.halt()
-	var last raft.Index
-	for range 10 {
-		last = node1.fencingToken()
-	}
-	node2.halt()
-	node1.halt()
-	stale := os.DirFS(node3.dir)
-	for range 2 {
-		require.NoError(t, os.CopyFS(node3.in(t.TempDir()).dir, stale))
-		code, _, stderr := runOnce(t, nil, "recover", "--data-dir", node3.dir, "--yes")
-		require.Zero(t, code, stderr)
-		next := node3.start().ready().fencingToken()
-		assert.Greater(t, next, last)
-		assert.Less(t, next, raft.Index(1<<53))
-		last = next
-		node3.halt()
-	}
-}
-
-func TestFencingTokensRiseInANewClusterWithAdvanceIndex(t *testing.T) {
-	t.Parallel()
-	last := newNode(t, "lost").start("--bootstrap", "--advance-index").ready().fencingToken()
-	nodes, peers := newPeers(t)
-	for _, n := range nodes {
-		n.start(peers, "--advance-index")
-	}
-	awaitOneCluster(t, nodes...)
-	assert.Greater(t, nodes[2].fencingToken(), last+1000)
-}
-
-func TestIndexJumpsEvenIfTheClockIsBehind(t *testing.T) {
+func TestNextIndexWithClockBehind(t *testing.T) {
 	last := 2 * clockIndex()
-	assert.Greater(t, (&recovery{stdout: io.Discard}).nextIndex(last), last+1e9)
+	assert.Greater(t, (&recovery{RecoverConfig: RecoverConfig{Out: io.Discard}}).nextIndex(last), last+1e9)
 }
 
 // survivorDisk holds the learner of a two-node cluster, with the key x at index 2.
@@ -92,7 +44,7 @@ func TestRecoverySurvivesACrashAtEveryDiskOperation(t *testing.T) {
 	for policy := simdisk.LoseUnsynced; policy <= simdisk.KillProcess; policy++ {
 		for step, finished := 1, false; !finished; step++ {
 			t.Logf("policy %d, step %d", policy, step)
-			disk, r := survivorDisk(t, uint64(step)), recovery{path: "/data", stdout: io.Discard}
+			disk, r := survivorDisk(t, uint64(step)), recovery{RecoverConfig: RecoverConfig{DataDir: "/data", Out: io.Discard}}
 			require.NoError(t, r.read(disk, ""))
 			disk.CutPower(step)
 			finished = r.rewrite(disk) == nil
@@ -109,4 +61,17 @@ func TestRecoverySurvivesACrashAtEveryDiskOperation(t *testing.T) {
 			require.Equal(t, kvstore.Entry{Key: "x", Value: "1", Index: 2, TTL: 60}, x)
 		}
 	}
+}
+
+func TestConfigurationOfPrefersLogToSnapshot(t *testing.T) {
+	configuration := func(name string) raft.Configuration {
+		return raft.Configuration{Members: []raft.Member{{ID: raft.NodeID(name), Role: raft.Voter}}}
+	}
+	entry := func(i raft.Index, name string) raft.Entry {
+		return raft.Entry{Index: i, Term: 1, Kind: raft.EntryConfiguration, Data: configuration(name).Encode()}
+	}
+	snapshot := raft.Snapshot{Index: 7, Term: 1, Configuration: configuration("a")}
+	assert.Equal(t, configuration("c"), configurationOf(raft.Restored{Snapshot: snapshot, Entries: []raft.Entry{entry(8, "b"), entry(9, "c"), {Index: 10, Term: 1}}}))
+	assert.Equal(t, configuration("a"), configurationOf(raft.Restored{Snapshot: snapshot, Entries: []raft.Entry{{Index: 8, Term: 1}}}))
+	assert.Empty(t, configurationOf(raft.Restored{}).Members)
 }

@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"runtime/metrics"
@@ -7,14 +7,14 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestLargerHeapGrowsByLess(t *testing.T) {
+func TestGCPercent(t *testing.T) {
 	assert.Equal(t, 200, gcPercent(10<<20, 1<<20))
 	assert.Equal(t, 100, gcPercent(64<<20, 1<<20))
 	assert.Equal(t, 50, gcPercent(200<<20, 50<<20))
 	assert.Equal(t, 10, gcPercent(200<<20, 5<<20), "large values")
 }
 
-func TestRuntimeReportsHeap(t *testing.T) {
+func TestHeapSamplesExist(t *testing.T) {
 	heap := heapSamples()
 	metrics.Read(heap)
 	for _, sample := range heap {

@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"net"
@@ -9,11 +9,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestConnectionsToLostMachinesEndSoon(t *testing.T) {
-	l, err := listenOn("localhost", 0, "HTTP")
+func TestListenTCPSetsUserTimeout(t *testing.T) {
+	l, err := listenTCP("localhost:0")
 	require.NoError(t, err)
 	defer l.Close()
-	defer connect(t, l.Addr().String()).Close()
+	enqueue(t, l, 1)
 	accepted, err := l.Accept()
 	require.NoError(t, err)
 	defer accepted.Close()
@@ -22,6 +22,6 @@ func TestConnectionsToLostMachinesEndSoon(t *testing.T) {
 	require.NoError(t, raw.Control(func(fd uintptr) {
 		ms, err := unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT)
 		assert.NoError(t, err)
-		assert.EqualValues(t, silence.Milliseconds(), ms)
+		assert.EqualValues(t, userTimeout.Milliseconds(), ms)
 	}))
 }

@@ -1,0 +1,72 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestResemblesOwnAddress(t *testing.T) {
+	cfg := Config{NodeID: "n1", AdvertiseHost: "dbdb-1.dbdb", Bind: "0.0.0.0", HTTPPort: 8221}
+	for addr, want := range map[string]bool{
+		"dbdb-1.dbdb:8221": true, "DBDB-1.dbdb.prod.svc:8221": true, "dbdb-1:8221": true, "n1:8221": true,
+		"dbdb-1.dbdb:8222": false, "dbdb-10.dbdb:8221": false, "dbdb-1.other:8221": false,
+	} {
+		assert.Equal(t, want, cfg.resemblesOwnAddress(addr), addr)
+	}
+}
+
+func TestAdvertisedHost(t *testing.T) {
+	for _, tc := range []struct{ bind, advertise, local, want string }{
+		{"localhost", "", "", "localhost"},
+		{"localhost", "", "127.0.0.1", "localhost"},
+		{"localhost", "", "::1", "localhost"},
+		{"localhost", "db1", "10.0.0.2", "db1"},
+		{"0.0.0.0", "", "", "localhost"},
+		{"0.0.0.0", "", "127.0.0.1", "localhost"},
+		{"0.0.0.0", "", "172.18.0.3", "172.18.0.3"},
+		{"::", "", "172.18.0.3", "172.18.0.3"},
+		{"0.0.0.0", "node1", "172.18.0.3", "node1"},
+		{"10.0.0.5", "", "127.0.0.1", "10.0.0.5"},
+		{"10.0.0.5", "", "", "10.0.0.5"},
+		{"127.0.0.2", "", "", "127.0.0.2"},
+	} {
+		got, err := advertised(Config{NodeID: "n", Bind: tc.bind, AdvertiseHost: tc.advertise}, tc.local)
+		require.NoError(t, err, tc)
+		assert.Equal(t, tc.want, got, tc)
+	}
+}
+
+func TestReloadLogsEachErrorOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithCancel(t.Context())
+		missing, forbidden := errors.New("missing"), errors.New("forbidden")
+		results := []error{nil, missing, missing, forbidden, forbidden, nil, forbidden}
+		var log strings.Builder
+		reload(ctx, slog.New(slog.NewTextHandler(&log, nil)), map[string]func() error{"--token-file": func() error {
+			err := results[0]
+			if results = results[1:]; len(results) == 0 {
+				stop()
+			}
+			return err
+		}})
+		lines := strings.SplitAfter(log.String(), "\n")
+		require.Len(t, lines, 3+1, log.String())
+		for k, why := range []error{missing, forbidden, forbidden} {
+			assert.Contains(t, lines[k], `msg="cannot reload --token-file; keeping its last valid content" err=`+why.Error())
+		}
+	})
+}
+
+func TestConfigDefaults(t *testing.T) {
+	cfg := Config{}.withDefaults()
+	assert.Equal(t, "localhost", cfg.Bind)
+	assert.Equal(t, time.Minute, cfg.JoinTimeout)
+}

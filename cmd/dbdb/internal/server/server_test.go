@@ -1,0 +1,116 @@
+package server_test
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"log/slog"
+	"net"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/cmd/dbdb/internal/server"
+	"dbdb/cmd/dbdb/internal/transport"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// TestMain raises the default of -parallel, because these tests mostly wait.
+func TestMain(m *testing.M) {
+	_ = flag.Set("test.parallel", "16")
+	m.Run()
+}
+
+func eventually(t *testing.T, what string, done func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
+		require.True(t, time.Now().Before(deadline), "timed out waiting until %s", what)
+	}
+}
+
+// call returns status 0 if there is no response.
+func call(t *testing.T, n *dbdbtest.Node, method, path string) (status int, body string) {
+	resp, _ := transport.Client{}.Do(t.Context(), method, n.Addr, path, nil, "")
+	return resp.Status, string(resp.Body)
+}
+
+func awaitResponse(t *testing.T, n *dbdbtest.Node, method, path string, status int, text string) {
+	t.Helper()
+	eventually(t, fmt.Sprintf("%s returns %d %q", path, status, text), func() bool {
+		got, body := call(t, n, method, path)
+		return got == status && strings.Contains(body, text)
+	})
+}
+
+// saveConfig copies a node's configuration, for a test that calls Run itself.
+func saveConfig(name string, to *server.Config) dbdbtest.Option {
+	return func(cfg *server.Config) {
+		if cfg.NodeID == name {
+			*to = *cfg
+		}
+	}
+}
+
+// start runs a node, and returns a function that stops it gracefully.
+func start(t *testing.T, cfg server.Config) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { assert.NoError(t, server.Run(ctx, cfg)) })
+	t.Cleanup(running.Wait)
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// The missing node may be the only one with data.
+func TestEmptyMajorityWaitsForEveryPeer(t *testing.T) {
+	t.Parallel()
+	c := dbdbtest.NewUnstarted(t, 3, func(cfg *server.Config) { cfg.Bootstrap, cfg.PeersTimeout = true, time.Millisecond })
+	c.Nodes[0].Start()
+	c.Nodes[1].Start()
+	time.Sleep(time.Second)
+	for _, n := range c.Nodes[:2] {
+		awaitResponse(t, n, "GET", "/readyz", 503, c.Nodes[2].Addr+" is unreachable")
+	}
+	c.Nodes[2].Start()
+	eventually(t, "all nodes are members", func() bool { return len(c.Leader().Status().Members) == 3 })
+}
+
+// logHook runs for each log line, and blocks the node meanwhile.
+type logHook func(line string)
+
+func (hook logHook) Write(line []byte) (int, error) {
+	hook(string(line))
+	return len(line), nil
+}
+
+func TestShutdownTransfersLeadershipWhileServing(t *testing.T) {
+	t.Parallel()
+	var cfg server.Config
+	n := dbdbtest.New(t, 2, saveConfig("node1", &cfg)).Nodes[0]
+	n.Stop()
+	eventually(t, "a write succeeds during the transfer", func() bool { // an election may come first
+		var writing sync.WaitGroup
+		var status int
+		cfg.Logger = slog.New(slog.NewTextHandler(logHook(func(line string) {
+			if strings.Contains(line, "transfers leadership") {
+				if code, body := call(t, n, "GET", "/readyz"); code == 503 && strings.Contains(body, "[-]running failed: this node is stopping\n") {
+					writing.Go(func() { status, _ = call(t, n, "PUT", "/v1/kv/x") })
+				}
+			}
+		}), nil))
+		stop := start(t, cfg)
+		awaitResponse(t, n, "POST", "/v1/leader/transfer?to=node1", 200, "")
+		stop()
+		writing.Wait()
+		return status == 204
+	})
+	_, err := net.Dial("tcp", n.Addr)
+	assert.ErrorIs(t, err, syscall.ECONNREFUSED)
+}
