@@ -45,11 +45,16 @@ func TestLeaderFindsMajorityThatMoved(t *testing.T) {
 	t.Parallel()
 	node1, node2, node3 := newTrio(t)
 	checkServing(t, node1)
-	node2.halt()
-	node3.halt()
-	// From here on, only node1 can win an election.
-	status, answer := node1.call("POST", "/apply", `{"op":"set","key":"x","value":"1"}`)
-	require.Equal(t, 504, status, answer)
+	for { // until node1 has the longest log, so that only it can win an election
+		node2.halt()
+		node3.halt()
+		if status, _ := node1.call("PUT", "/v1/kv/x", "1"); status == 504 {
+			break
+		}
+		node2.start().ready()
+		node3.start().ready()
+		node1.ask("POST", "/v1/leader/transfer?to=node1", "")
+	}
 	for _, n := range []*testNode{node2, node3} {
 		n.raftPort, n.httpPort = ports.Free(), ports.Free()
 		n.start()
@@ -58,14 +63,14 @@ func TestLeaderFindsMajorityThatMoved(t *testing.T) {
 	checkServing(t, node1, node2, node3)
 	eventually(t, "the new addresses are known", func() bool {
 		m := node1.status().Members
-		return m[1].HTTPAddr == node2.addr() && m[2].HTTPAddr == node3.addr()
+		return m[1].HTTPAddr == node2.addr() && m[2].HTTPAddr == node3.addr() && m[2].RaftAddr == hostPort("localhost", node3.raftPort)
 	})
 }
 
 func TestAddressUpdateWaitsForLeader(t *testing.T) {
 	t.Parallel()
 	node1, node2 := stoppedPair(t)
-	moved := node2.clone().start("--join-timeout=1ms")
+	moved := node2.clone().start("--join", node1.addr(), "--join-timeout=1ms")
 	moved.logs(addressOutdated)
 	node1.start()
 	moved.logs(addressUpdated)

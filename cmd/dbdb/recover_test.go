@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -74,7 +75,7 @@ func TestRecoverRefusesWhileMajorityIsThere(t *testing.T) {
 	works := func(leader string) string {
 		return "dbdb: node1 cannot be recovered: its cluster is available, and " + leader + " leads it. " + start
 	}
-	assert.Contains(t, []string{works("node2"), works("node3")}, refusal())
+	eventually(t, "the refusal names the leader", func() bool { return slices.Contains([]string{works("node2"), works("node3")}, refusal()) })
 
 	node3.halt()
 	node2.logs("waiting for a quorum: have 1 of 3 voters") // until then, it may still win an election

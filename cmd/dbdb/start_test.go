@@ -110,11 +110,13 @@ func TestNodeWaitsForClusterThatStartsLater(t *testing.T) {
 
 func TestNewNodeWaitsWhileClusterWouldDependOnIt(t *testing.T) {
 	t.Parallel()
-	node1, _, node3 := newTrio(t)
+	node1, node2, node3 := newTrio(t)
 	node3.halt()
 	eventually(t, "node3 is missing", func() bool {
-		m := node1.status().Members[2]
-		return m.Reachable != nil && !*m.Reachable
+		return slices.ContainsFunc([]*testNode{node1, node2}, func(n *testNode) bool {
+			st := n.status()
+			return st.State == "leader" && st.Members[2].Reachable != nil && !*st.Members[2].Reachable
+		})
 	})
 	node4 := newNode(t, "node4").start("--join", node1.addr())
 	advice := "Start those nodes, or run: dbdb members remove node3 --http " + node1.addr()
@@ -188,22 +190,6 @@ func TestNodeBootstrappedByMistakeIsToldWhatToDelete(t *testing.T) {
 	node2.start("--join", node1.addr()).ready()
 }
 
-func TestNodeWithNewPortsUpdatesItsAddress(t *testing.T) {
-	t.Parallel()
-	node1, node2 := newPair(t)
-	node3 := newNode(t, "node3").start("--join", node1.addr()).ready()
-	for _, args := range [][]string{nil, {"--join", node1.addr()}} {
-		node3.halt()
-		node3.raftPort, node3.httpPort = ports.Free(), ports.Free()
-		node3.start(args...).ready()
-		eventually(t, "the new address is known", func() bool {
-			m := node2.status().Members[2]
-			return m.Name == "node3" && m.HTTPAddr == node3.addr() && m.RaftAddr == hostPort("localhost", node3.raftPort)
-		})
-		checkServing(t, node3, node1, node2)
-	}
-}
-
 func TestLoneLeaderUpdatesItsOwnAddress(t *testing.T) {
 	t.Parallel()
 	node1 := newNode(t, "node1").start("--bootstrap").ready()
@@ -214,19 +200,13 @@ func TestLoneLeaderUpdatesItsOwnAddress(t *testing.T) {
 	})
 }
 
-func TestPortInUseIsReportedBeforeAnythingChanges(t *testing.T) {
+func TestPortInUseExitsWithCode5(t *testing.T) {
 	l, err := net.Listen("tcp", "localhost:0")
 	require.NoError(t, err)
 	defer l.Close()
-	inUse := l.Addr().(*net.TCPAddr).Port
-	for _, what := range []string{"HTTP", "Raft"} {
-		n := newNode(t, "node1")
-		if n.httpPort = inUse; what == "Raft" {
-			n.httpPort, n.raftPort = n.raftPort, inUse
-		}
-		n.start("--bootstrap").fails(5, "cannot listen on localhost:%d (%s): address already in use", inUse, what)
-		assert.NoDirExists(t, n.dir)
-	}
+	n := newNode(t, "node1")
+	n.httpPort = l.Addr().(*net.TCPAddr).Port
+	n.start("--bootstrap").fails(5, "cannot listen on %s (HTTP): address already in use", n.addr())
 }
 
 func TestUnusableDataDirectoryEndsNode(t *testing.T) {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 
@@ -65,4 +67,23 @@ func TestErrDataWhenCopyOfNodeIsRunning(t *testing.T) {
 	assert.ErrorIs(t, err, server.ErrData)
 	assert.ErrorContains(t, err, fmt.Sprintf("node2 is already running at 127.0.0.1:%d with a copy of data directory %s", clone.RaftPort, original.DataDir))
 	awaitResponse(t, c.Nodes[0], "PUT", "/v1/kv/x", 204, "")
+}
+
+func TestErrListenLeavesNothingBehind(t *testing.T) {
+	for name, failing := range map[string]string{"HTTP": "localhost:1", "Raft": "localhost:2"} {
+		cfg := server.Config{DataDir: filepath.Join(t.TempDir(), "data"), HTTPPort: 1, RaftPort: 2}
+		cfg.Listen = func(addr string) (net.Listener, error) {
+			if addr == failing {
+				return nil, syscall.EADDRINUSE
+			}
+			l, err := net.Listen("tcp", "127.0.0.1:0")
+			t.Cleanup(func() { assert.ErrorIs(t, l.Close(), net.ErrClosed, "Run must close the other listener") })
+			return l, err
+		}
+		err := server.Run(t.Context(), cfg)
+		assert.ErrorIs(t, err, server.ErrListen)
+		assert.ErrorIs(t, err, syscall.EADDRINUSE)
+		assert.EqualError(t, err, "cannot listen on "+failing+" ("+name+"): address already in use")
+		assert.NoDirExists(t, cfg.DataDir)
+	}
 }
