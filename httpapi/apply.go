@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"dbdb/kvstore"
+	"dbdb/kvstore/api"
 	"dbdb/raft"
 )
 
@@ -36,7 +37,11 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, operations []kvs
 	if err := addCondition(r.Header, operations); err != nil {
 		return 0, err
 	}
-	cmd, err := kvstore.Encode(kvstore.Command{Operations: operations})
+	request, err := s.parseIdempotency(r, operations)
+	if err != nil {
+		return 0, err
+	}
+	cmd, err := kvstore.Encode(kvstore.Command{Operations: operations, Idempotency: request})
 	if err != nil {
 		return 0, err
 	}
@@ -48,12 +53,20 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, operations []kvs
 	switch {
 	case err != nil:
 		return 0, err
-	case result.Outcome == kvstore.ConditionFailed:
-		return 0, failedCondition(operations[result.Operation], result.Index)
-	case result.Outcome != kvstore.Done: // a bug: the command was valid when it was encoded
+	case result.Outcome == kvstore.StalePosition:
+		return 0, api.StalePosition.Because("the position is outside the last %d keyed writes: %s", request.Window, earlierAttempt)
+	case result.Outcome > kvstore.ConditionFailed: // a bug: the command was valid when it was encoded
 		return 0, errors.New("the state machine rejected a command that this node had validated")
 	}
-	h, values := w.Header(), []string{decimal(result.Index), decimal(res.Term), leader.Name()}
+	h := w.Header()
+	if r.Header[idempotencyKeyHeader] != nil {
+		h[idempotencyHeader] = []string{describeIdempotency(request, result)}
+		s.setPosition(h, res.Index)
+	}
+	if result.Outcome == kvstore.ConditionFailed {
+		return 0, failedCondition(operations[result.Operation], result.Index)
+	}
+	values := []string{decimal(result.Index), decimal(res.Term), leader.Name()}
 	h["Dbdb-Index"], h["Dbdb-Term"], h["Dbdb-Leader"] = values[0:1:1], values[1:2:2], values[2:3:3]
 	return result.Index, nil
 }

@@ -98,6 +98,15 @@ func parseTransfer(query string, body []byte) (to string, err error) {
 	return to, nil
 }
 
+// finalize answers POST /v1/upgrade/finalize.
+func (s *Server) finalize(w http.ResponseWriter, r *http.Request) error {
+	if _, err := parseQuery(r.URL.RawQuery); err != nil {
+		return err
+	}
+	version, err := s.cluster.Finalize(r.Context())
+	return replyWith(w, version, err)
+}
+
 // healthz answers whether the process works. It does not depend on other nodes: otherwise an
 // orchestrator would kill a healthy minority.
 func (s *Server) healthz(w http.ResponseWriter, r *http.Request) error {

@@ -85,6 +85,9 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	entries, at := s.store.List(q.prefix, q.after)
+	if !q.stale {
+		s.setPosition(w.Header(), at)
+	}
 	more := false
 	if q.limit > 0 {
 		entries, more = page(entries, q.limit, q.values)

@@ -88,7 +88,7 @@ func (s *Server) writeState(w io.Writer) {
 	metrics.WriteGaugeUint64(w, "dbdb_is_leader", number(info.Leads()))
 	metrics.WriteGaugeUint64(w, "dbdb_split_brain", number(info.SplitBrain != ""))
 	metrics.WriteGaugeUint64(w, "dbdb_term", uint64(info.Term))
-	metrics.WriteGaugeUint64(w, fmt.Sprintf("dbdb_version{release=%q}", cluster.Release()), raft.NewestVersion)
+	metrics.WriteGaugeUint64(w, fmt.Sprintf("dbdb_version{release=%q}", cluster.Release()), raft.MaxVersion())
 	metrics.WriteGaugeUint64(w, "dbdb_cluster_version", s.cluster.Status(info).ClusterVersion)
 	metrics.WriteCounterUint64(w, "dbdb_leader_changes_total", info.LeaderChanges)
 	metrics.WriteGaugeUint64(w, "dbdb_committed_index", uint64(info.CommitIndex))

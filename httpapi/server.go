@@ -118,24 +118,26 @@ func New(o Options) *Server {
 		}
 	}
 	s.routes = map[string]byMethod{
-		"/apply":              {"POST": s.redirectable(s.apply)},
-		"/get":                {"GET": s.redirectable(s.get)},
-		"/join":               {"GET": asJSON(s.cluster.Invite), "POST": s.refuseOldJoin},
-		listPath:              {"GET": s.redirectable(s.list)},
-		"/v1/status":          {"GET": s.status},
-		"/v1/cluster":         {"GET": s.report},
-		"/v1/members":         {"GET": asJSON(s.cluster.Members)},
-		"/v1/leader/transfer": {"POST": s.redirectable(s.transfer)},
-		"/metrics":            {"GET": s.metrics},
-		"/healthz":            {"GET": s.healthz},
-		"/readyz":             {"GET": s.readyz},
-		memberPath + "{name}": {"DELETE": s.redirectable(s.removeMember)},
+		"/apply":               {"POST": s.redirectable(s.apply)},
+		"/get":                 {"GET": s.redirectable(s.get)},
+		"/join":                {"GET": asJSON(s.cluster.Invite), "POST": s.refuseOldJoin},
+		listPath:               {"GET": s.redirectable(s.list)},
+		"/v1/status":           {"GET": s.status},
+		"/v1/cluster":          {"GET": s.report},
+		"/v1/members":          {"GET": asJSON(s.cluster.Members)},
+		"/v1/leader/transfer":  {"POST": s.redirectable(s.transfer)},
+		"/v1/upgrade/finalize": {"POST": s.finalize},
+		"/metrics":             {"GET": s.metrics},
+		"/healthz":             {"GET": s.healthz},
+		"/readyz":              {"GET": s.readyz},
+		memberPath + "{name}":  {"DELETE": s.redirectable(s.removeMember)},
 		keyPath + "{key}": {
 			"GET": s.redirectable(s.getValue), "PUT": s.redirectable(s.putValue),
 			"POST": s.redirectable(s.renewKey), "DELETE": s.redirectable(s.deleteKey),
 		},
 	}
 	s.http.Unusual = []string{listPath, "/"}
+	s.http.PassedHeaders = []string{idempotencyKeyHeader, positionHeader}
 	s.http.Server = http.Server{
 		Handler:           http.HandlerFunc(s.serveAccepted),
 		ConnContext:       withConn,

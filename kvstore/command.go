@@ -68,6 +68,8 @@ type Command struct {
 	Seq     uint64
 
 	Operations []Operation // at least one
+
+	Idempotency Idempotency // optional
 }
 
 // What is wrong with a command.
@@ -86,6 +88,10 @@ var (
 //	session  8 bytes
 //	slot     2 bytes
 //	seq      8 bytes
+//	only in format 4:
+//	  request ID    16 bytes
+//	  window        4 bytes
+//	  position      8 bytes: one more than the index, or 0 if there is none
 //	operations, in the order of their keys:
 //	  op            1 byte; 128 more if it has a condition, 64 more if it has a ttl
 //	  key length    2 bytes
@@ -96,10 +102,11 @@ var (
 //	  value
 //
 // Numbers are big endian. Lengths of fixed width and the order give each command exactly one
-// encoding. Format 3 is that of a command with a ttl, which earlier versions of dbdb cannot carry out.
+// encoding. A command uses the oldest format that can express it: 3 adds TTLs, and 4 idempotency keys.
 const (
 	commandFormat        = 2
 	ttlCommandFormat     = 3
+	keyedCommandFormat   = 4
 	commandHeaderBytes   = 1 + 8 + 2 + 8
 	operationHeaderBytes = 1 + 2 + 4
 	conditionBytes       = 8
@@ -139,6 +146,8 @@ func (c *Command) validate() error {
 		return fmt.Errorf("%w: number %d in slot %d of session %d", ErrMalformed, c.Seq, c.Slot, c.Session)
 	case len(c.Operations) == 0:
 		return fmt.Errorf("%w: no operation", ErrMalformed)
+	case !c.Idempotency.valid():
+		return fmt.Errorf("%w: idempotency %v", ErrMalformed, c.Idempotency)
 	}
 	size := 0
 	for k := range c.Operations {
@@ -166,13 +175,14 @@ func (c *Command) validate() error {
 // operations by key. It refuses a bad command, because every replica would meet it again at
 // every start.
 func Encode(c Command) ([]byte, error) {
-	if len(c.Operations) > 1 {
-		slices.SortFunc(c.Operations, func(a, b Operation) int { return bytes.Compare(a.Key, b.Key) })
-	}
+	sortByKey(c.Operations)
 	if err := c.validate(); err != nil {
 		return nil, err
 	}
 	size := commandHeaderBytes
+	if c.Idempotency.Window > 0 {
+		size += idempotencyBytes
+	}
 	for k := range c.Operations {
 		size += c.Operations[k].encodedBytes()
 	}
@@ -180,14 +190,24 @@ func Encode(c Command) ([]byte, error) {
 	buf = binary.BigEndian.AppendUint64(buf, uint64(c.Session))
 	buf = binary.BigEndian.AppendUint16(buf, uint16(c.Slot))
 	buf = binary.BigEndian.AppendUint64(buf, c.Seq)
+	if c.Idempotency.Window > 0 {
+		buf = c.Idempotency.append(buf)
+	}
 	for k := range c.Operations {
 		buf = c.Operations[k].append(buf)
 	}
 	return buf, nil
 }
 
-// format is the oldest one that has what the command says.
+func sortByKey(operations []Operation) {
+	slices.SortFunc(operations, func(a, b Operation) int { return bytes.Compare(a.Key, b.Key) })
+}
+
+// format is the oldest one that can express the command.
 func (c *Command) format() byte {
+	if c.Idempotency.Window > 0 {
+		return keyedCommandFormat
+	}
 	if slices.ContainsFunc(c.Operations, func(o Operation) bool { return o.TTL > 0 }) {
 		return ttlCommandFormat
 	}
@@ -241,8 +261,11 @@ func Decode(data []byte) (Command, error) { return decode(data, nil) }
 // Needs returns the version of the cluster that an encoded command needs, or 0: until all members
 // understand it, it must not enter the log.
 func Needs(cmd []byte) uint64 {
-	if cmd[0] == ttlCommandFormat {
+	switch cmd[0] {
+	case ttlCommandFormat:
 		return TTLVersion
+	case keyedCommandFormat:
+		return IdempotencyVersion
 	}
 	return 0
 }
@@ -267,16 +290,20 @@ func decode(data []byte, operations []Operation) (c Command, err error) {
 	case format == 1:
 		o, err := decodeFormat1(data)
 		return Command{Operations: append(operations, o)}, err
-	case format > ttlCommandFormat:
-		return Command{}, newer("the command", format, ttlCommandFormat)
+	case format > keyedCommandFormat:
+		return Command{}, newer("the command", format, keyedCommandFormat)
 	case len(data) == 1 && format == commandFormat:
 		return Command{}, nil
-	case len(data) < commandHeaderBytes:
+	case len(data) < commandHeaderBytes, format == keyedCommandFormat && len(data) < commandHeaderBytes+idempotencyBytes:
 		return Command{}, fmt.Errorf("%w: %d bytes", ErrMalformed, len(data))
 	}
 	c.Session = raft.Index(binary.BigEndian.Uint64(data[1:]))
 	c.Slot, c.Seq = int(binary.BigEndian.Uint16(data[9:])), binary.BigEndian.Uint64(data[11:])
-	for data = data[commandHeaderBytes:]; len(data) > 0; {
+	data = data[commandHeaderBytes:]
+	if format == keyedCommandFormat {
+		c.Idempotency, data = readIdempotency(data), data[idempotencyBytes:]
+	}
+	for len(data) > 0 {
 		var o Operation
 		if o, data, err = decodeOperation(data); err != nil {
 			return Command{}, err

@@ -20,6 +20,8 @@
 // A slot has one request at a time, and each one has a higher Seq than the one before, from 1 on.
 // A Seq is used up even if its request got no answer.
 //
-// Reading order: command.go (operations), store.go (the map), result.go, sessions.go (deduplication),
-// expiry.go (TTLs), list.go (prefix scans), changes.go (watches), snapshot.go and restore.go.
+// A client's own retries are deduplicated by an idempotency key: see Idempotency.
+//
+// Reading order: command.go (operations), store.go (the map), result.go, sessions.go and idempotency.go
+// (deduplication), expiry.go (TTLs), list.go (prefix scans), changes.go (watches), snapshot.go and restore.go.
 package kvstore

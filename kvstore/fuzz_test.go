@@ -23,6 +23,9 @@ func FuzzApply(f *testing.F) {
 	f.Add(command(f, Set, "new", ""))
 	f.Add(command(f, Del, "x", ""))
 	f.Add(OpenSession())
+	retry, err := Encode(keyed("k", setTo("1")).since(3))
+	require.NoError(f, err)
+	f.Add(retry)
 	for _, index := range []raft.Index{0, 5, 7} {
 		list, err := Encode(Command{Operations: []Operation{
 			{Op: Set, Key: []byte("a"), Value: []byte("1"), Conditional: true},
@@ -41,7 +44,7 @@ func FuzzApply(f *testing.F) {
 		case err != nil:
 		case len(c.Operations) == 0:
 			require.Equal(t, OpenSession(), data)
-			wantResult = Result{Done, index, 0}
+			wantResult = Result{Outcome: Done, Index: index}
 		case c.Session != 0: // see TestSessionsBehaveLikeMaps
 			return
 		default:
@@ -50,7 +53,9 @@ func FuzzApply(f *testing.F) {
 				require.NoError(t, err)
 				require.Equal(t, data, encoded)
 			}
-			wantResult = carryOut(want, index, c.Operations)
+			if wantResult.Outcome = StalePosition; c.Idempotency.Position < index {
+				wantResult = carryOut(want, index, c.Operations)
+			}
 		}
 		data = bytes.Clone(data)
 		result, err := DecodeResult(index, s.Apply(index, data))
@@ -71,7 +76,7 @@ func FuzzApply(f *testing.F) {
 func carryOut(entries map[string]entry, i raft.Index, operations []Operation) Result {
 	for k, o := range operations {
 		if is := entries[string(o.Key)].modIndex; o.Conditional && is != o.If {
-			return Result{ConditionFailed, is, k}
+			return Result{Outcome: ConditionFailed, Index: is, Operation: k}
 		}
 	}
 	for _, o := range operations {
@@ -82,7 +87,7 @@ func carryOut(entries map[string]entry, i raft.Index, operations []Operation) Re
 			delete(entries, string(o.Key))
 		}
 	}
-	return Result{Done, i, 0}
+	return Result{Outcome: Done, Index: i}
 }
 
 func entriesOf(s *Store) map[string]entry {
@@ -103,7 +108,9 @@ func FuzzRestore(f *testing.F) {
 	}
 	expiring := sample(f)
 	applied(f, expiring, Operation{Op: Set, Key: []byte("y"), TTL: 30})
-	for _, s := range []*Store{New(), sample(f), expiring} {
+	retried := sample(f)
+	run(f, retried, keyed("k", setTo("1")))
+	for _, s := range []*Store{New(), sample(f), expiring, retried} {
 		snapshot := written(f, s.Snapshot())
 		f.Add(snapshot, false)
 		f.Add(snapshot[:len(snapshot)-entryHeaderBytes], true)

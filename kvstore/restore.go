@@ -43,13 +43,16 @@ func (d *snapshotReader) read() error {
 		return err
 	case format == 0:
 		return malformed("format 0")
-	case format > ttlSnapshotFormat:
-		return newer("the snapshot", byte(format), ttlSnapshotFormat)
+	case format > keyedSnapshotFormat:
+		return newer("the snapshot", byte(format), keyedSnapshotFormat)
 	}
 	applied, err := d.number(8, "its index")
 	d.applied = raft.Index(applied)
 	if err == nil && format > 1 {
 		err = d.readSessions()
+	}
+	if err == nil && format == keyedSnapshotFormat {
+		err = d.readResults()
 	}
 	if err == nil {
 		err = d.readEntries()
@@ -57,8 +60,8 @@ func (d *snapshotReader) read() error {
 	if err != nil {
 		return err
 	}
-	if (format == ttlSnapshotFormat) != (d.ttls.Len() > 0) {
-		return malformed("format %d with %d keys that have a ttl", format, d.ttls.Len())
+	if max(byte(format), snapshotFormat) != d.format() {
+		return malformed("format %d with %d keys that have a ttl and %d keyed writes", format, d.ttls.Len(), len(d.results.records))
 	}
 	if _, err = d.in.Peek(1); err == nil {
 		return malformed("trailing bytes")
@@ -109,10 +112,34 @@ func (d *snapshotReader) slot() (slot, error) {
 	}
 	last := slot{seq: binary.BigEndian.Uint64(data), result: readResult(data[8:])}
 	r := last.result
-	if last.seq == 0 && r != (Result{}) || r.Outcome > ConditionFailed || r.Index > d.applied {
+	storable := r.Outcome <= ConditionFailed || r == Result{Outcome: StalePosition}
+	if last.seq == 0 && r != (Result{}) || !storable || r.Index > d.applied {
 		return slot{}, malformed("a request %d with the result %v in a state of index %d", last.seq, r, d.applied)
 	}
 	return last, nil
+}
+
+func (d *snapshotReader) readResults() error {
+	header, err := d.take(8+4, "its keyed writes")
+	if err != nil {
+		return err
+	}
+	d.results.floor = raft.Index(binary.BigEndian.Uint64(header))
+	previous := d.results.floor
+	for range binary.BigEndian.Uint32(header[8:]) {
+		data, err := d.take(recordBytes, "a keyed write")
+		if err != nil {
+			return err
+		}
+		r := record{RequestID(data), raft.Index(binary.BigEndian.Uint64(data[16:])), readResult(data[24:])}
+		_, known := d.results.find(r.id)
+		if known || r.index <= previous || r.index > d.applied || r.result.Outcome > ConditionFailed || r.result.Index > r.index {
+			return malformed("a keyed write of index %d after %d, with the result %v, in a state of index %d", r.index, previous, r.result, d.applied)
+		}
+		d.results.add(r)
+		previous = r.index
+	}
+	return nil
 }
 
 // readEntries reads entries up to the end mark. A key and its value share one allocation, which

@@ -76,7 +76,7 @@ func (s *Store) executeOnce(i raft.Index, cmd []byte, c Command) Result {
 	case c.Seq < last.seq:
 		return Result{Outcome: Superseded}
 	}
-	last.seq, last.result = c.Seq, s.execute(i, cmd, c.Operations)
+	last.seq, last.result = c.Seq, s.executeKeyed(i, cmd, c)
 	return last.result
 }
 

@@ -25,7 +25,7 @@ func open(t require.TestingT, s *Store) (id raft.Index) {
 	i := s.applied + 1
 	r, err := DecodeResult(i, s.Apply(i, OpenSession()))
 	require.NoError(t, err)
-	require.Equal(t, Result{Done, i, 0}, r)
+	require.Equal(t, Result{Outcome: Done, Index: i}, r)
 	return r.Index
 }
 
@@ -34,9 +34,9 @@ func setTo(value string) Operation { return Operation{Op: Set, Key: []byte("x"),
 func TestRepeatedRequestGetsTheFirstResult(t *testing.T) {
 	s := New()
 	id := open(t, s)
-	assert.Equal(t, Result{Done, 2, 0}, write(t, s, id, 0, 1, setTo("mine")))
+	assert.Equal(t, Result{Outcome: Done, Index: 2}, write(t, s, id, 0, 1, setTo("mine")))
 	applied(t, s, setTo("another client's"))
-	assert.Equal(t, Result{Done, 2, 0}, write(t, s, id, 0, 1, setTo("mine")))
+	assert.Equal(t, Result{Outcome: Done, Index: 2}, write(t, s, id, 0, 1, setTo("mine")))
 	value, _, _ := s.Get("x")
 	assert.Equal(t, "another client's", value)
 }
@@ -47,9 +47,9 @@ func TestFailedConditionStaysFailed(t *testing.T) {
 	create := setTo("1")
 	create.Conditional = true
 	applied(t, s, setTo("0"))
-	assert.Equal(t, Result{ConditionFailed, 2, 0}, write(t, s, id, 0, 1, create))
+	assert.Equal(t, Result{Outcome: ConditionFailed, Index: 2}, write(t, s, id, 0, 1, create))
 	applied(t, s, Operation{Op: Del, Key: []byte("x")})
-	assert.Equal(t, Result{ConditionFailed, 2, 0}, write(t, s, id, 0, 1, create), "the condition holds now")
+	assert.Equal(t, Result{Outcome: ConditionFailed, Index: 2}, write(t, s, id, 0, 1, create), "the condition holds now")
 	assert.Zero(t, s.Len())
 }
 
@@ -58,7 +58,7 @@ func TestLateRequestOfASlotChangesNothing(t *testing.T) {
 	id := open(t, s)
 	write(t, s, id, 0, 2, setTo("new"))
 	assert.Equal(t, Result{Outcome: Superseded}, write(t, s, id, 0, 1, setTo("late")))
-	assert.Equal(t, Result{Done, 4, 0}, write(t, s, id, 1, 1, setTo("of another slot")))
+	assert.Equal(t, Result{Outcome: Done, Index: 4}, write(t, s, id, 1, 1, setTo("of another slot")))
 }
 
 func TestSessionsUsedLastStay(t *testing.T) {
@@ -68,7 +68,7 @@ func TestSessionsUsedLastStay(t *testing.T) {
 	for range MaxSessions - 1 {
 		open(t, s)
 	}
-	assert.Equal(t, Result{Done, 3, 0}, write(t, s, first, 0, 1, setTo("1")))
+	assert.Equal(t, Result{Outcome: Done, Index: 3}, write(t, s, first, 0, 1, setTo("1")))
 	before := s.entries.Copy()
 	assert.Equal(t, Result{Outcome: UnknownSession}, write(t, s, second, 0, 1, setTo("2")))
 	assert.Equal(t, before.Values(), s.entries.Values())
@@ -81,7 +81,7 @@ func TestSnapshotHasTheSessions(t *testing.T) {
 	state := s.Snapshot()
 	write(t, s, id, 5, 2, setTo("2"))
 	r := restored(t, written(t, state))
-	assert.Equal(t, Result{Done, 2, 0}, write(t, r, id, 5, 1, setTo("1")))
+	assert.Equal(t, Result{Outcome: Done, Index: 2}, write(t, r, id, 5, 1, setTo("1")))
 }
 
 // Otherwise no server can read the snapshots of a busy cluster.
@@ -109,7 +109,7 @@ func TestSessionsBehaveLikeMaps(t *testing.T) {
 			}
 			r := request{rapid.SampledFrom(uses).Draw(t, "session"), rapid.IntRange(0, 2).Draw(t, "slot"), rapid.Uint64Range(1, 4).Draw(t, "seq")}
 			slot := request{r.session, r.slot, 0}
-			want := Result{Done, s.applied + 1, 0}
+			want := Result{Outcome: Done, Index: s.applied + 1}
 			stored, again := results[r]
 			switch {
 			case !usedLast(uses, r.session):

@@ -19,6 +19,12 @@ import (
 //	    outcome    1 byte
 //	    index      8 bytes
 //	    operation  4 bytes
+//	only in format 4, the results of keyed writes:
+//	  floor  8 bytes
+//	  count  4 bytes, never 0; then, in log order:
+//	    request ID  16 bytes
+//	    log index   8 bytes
+//	    outcome, index and operation, as in a slot
 //	entries, in the order of their keys:
 //	  key length    2 bytes, never 0
 //	  value length  4 bytes; 2^31 more if the key has a ttl
@@ -31,12 +37,14 @@ import (
 //
 // Replicas with the same state write the same bytes. The file around them has a checksum.
 const (
-	// Format 1 had no sessions. Format 3 is that of a state in which keys have a ttl.
-	snapshotFormat    = 2
-	ttlSnapshotFormat = 3
+	// Format 1 had no sessions. A state uses the oldest later format that can express it.
+	snapshotFormat      = 2
+	ttlSnapshotFormat   = 3
+	keyedSnapshotFormat = 4
 
 	sessionBytes     = 8 + 2
 	slotBytes        = 8 + resultBytes
+	recordBytes      = len(RequestID{}) + 8 + resultBytes
 	entryHeaderBytes = 2 + 4 + 8
 	maxEntryBytes    = entryHeaderBytes + MaxKeyBytes + MaxValueBytes
 	hasTTL           = 1 << 31 // in a value's length
@@ -60,20 +68,37 @@ type frozen state
 func (s *Store) Snapshot() io.WriterTo {
 	s.mu.Lock() // not RLock: Copy also changes the original
 	defer s.mu.Unlock()
-	return &frozen{entries: *s.entries.Copy(), ttls: *s.ttls.Copy(), sessions: s.sessions.copy(), applied: s.applied}
+	return &frozen{
+		entries:  *s.entries.Copy(),
+		ttls:     *s.ttls.Copy(),
+		sessions: s.sessions.copy(),
+		results:  resultTable{records: s.results.records, floor: s.results.floor},
+		applied:  s.applied,
+	}
+}
+
+// format is the oldest snapshot format that can express the state.
+func (s *state) format() byte {
+	switch {
+	case len(s.results.records) > 0:
+		return keyedSnapshotFormat
+	case s.ttls.Len() > 0:
+		return ttlSnapshotFormat
+	}
+	return snapshotFormat
 }
 
 // WriteTo writes the snapshot. It returns the errors of w.
 func (f *frozen) WriteTo(w io.Writer) (int64, error) {
 	counted := &countingWriter{w: w}
 	out := bufio.NewWriter(counted) // after an error of w it does nothing
-	format := byte(snapshotFormat)
-	if f.ttls.Len() > 0 {
-		format = ttlSnapshotFormat
-	}
+	format := (*state)(f).format()
 	start := append(out.AvailableBuffer(), format)
 	_, _ = out.Write(binary.BigEndian.AppendUint64(start, uint64(f.applied)))
 	writeSessions(out, f.sessions)
+	if format == keyedSnapshotFormat {
+		writeResults(out, f.results)
+	}
 	f.entries.Scan(func(key string, e entry) bool {
 		if ttl, expires := f.ttls.Get(key); expires {
 			writeHeader(out, len(key), len(e.value)|hasTTL, uint64(e.modIndex))
@@ -99,6 +124,15 @@ func writeSessions(out *bufio.Writer, all sessions) {
 			seq := binary.BigEndian.AppendUint64(out.AvailableBuffer(), last.seq)
 			_, _ = out.Write(last.result.append(seq))
 		}
+	}
+}
+
+func writeResults(out *bufio.Writer, table resultTable) {
+	header := binary.BigEndian.AppendUint64(out.AvailableBuffer(), uint64(table.floor))
+	_, _ = out.Write(binary.BigEndian.AppendUint32(header, uint32(len(table.records))))
+	for _, r := range table.records {
+		start := binary.BigEndian.AppendUint64(append(out.AvailableBuffer(), r.id[:]...), uint64(r.index))
+		_, _ = out.Write(r.result.append(start))
 	}
 }
 

@@ -260,9 +260,9 @@ var malformedSnapshots = func() map[string]struct{ bytes, want string } {
 		"a session of no entry":       {begin + "\x01" + session(0, 0, ""), "session 0 with 0 slots"},
 		"a later session":             {begin + "\x01" + session(10, 0, ""), "session 10 with 0 slots in a state of index 9"},
 		"a session twice":             {begin + "\x02" + session(7, 0, "") + session(7, 0, ""), "session 7 with 0 slots"},
-		"a result of no request":      {begin + "\x01" + session(7, 1, slot(0, 0, 8)), "a request 0 with the result {0 8 0}"},
+		"a result of no request":      {begin + "\x01" + session(7, 1, slot(0, 0, 8)), "a request 0 with the result {0 false 8 0}"},
 		"a later result":              {begin + "\x01" + session(7, 1, slot(1, 0, 10)), "in a state of index 9"},
-		"a result that is not stored": {begin + "\x01" + session(7, 1, slot(1, 2, 0)), "a request 1 with the result {2 0 0}"},
+		"a result that is not stored": {begin + "\x01" + session(7, 1, slot(1, 2, 0)), "a request 1 with the result {2 false 0 0}"},
 
 		"bytes after it":              {start + end(0) + "x", "trailing bytes"},
 		"a wrong count":               {start + entry(1, 1, 3, "a1") + end(2), "it ends with 2 keys and 0 bytes, after 1 keys"},
@@ -291,13 +291,13 @@ func TestMalformedSnapshotIsRefusedWithReason(t *testing.T) {
 }
 
 func TestLaterFormatsNeedANewerVersion(t *testing.T) {
-	_, err := New().Restore(strings.NewReader("\x04the future"))
+	_, err := New().Restore(strings.NewReader("\x05the future"))
 	assert.ErrorIs(t, err, raft.ErrNewerVersion)
 	assert.NotErrorIs(t, err, ErrMalformedSnapshot)
-	assert.ErrorContains(t, err, "the snapshot has format 4, and this dbdb reads formats up to 3")
+	assert.ErrorContains(t, err, "the snapshot has format 5, and this dbdb reads formats up to 4")
 
-	assert.EqualError(t, New().Check([]byte("\x04the future")), "a newer version is needed: the command has format 4, and this dbdb reads formats up to 3")
-	for _, old := range []string{"", "\x00", "\x01damaged", "\x02damaged", "\x03damaged"} { // they change nothing
+	assert.EqualError(t, New().Check([]byte("\x05the future")), "a newer version is needed: the command has format 5, and this dbdb reads formats up to 4")
+	for _, old := range []string{"", "\x00", "\x01damaged", "\x02damaged", "\x03damaged", "\x04damaged"} { // they change nothing
 		assert.NoError(t, New().Check([]byte(old)))
 	}
 }

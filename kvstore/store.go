@@ -26,6 +26,7 @@ type state struct {
 	ttls     btree.Map[string, int] // of the keys that have one: few do, and an entry stays small
 	bytes    int                    // of all keys and values
 	sessions sessions
+	results  resultTable
 	applied  raft.Index // of the last command
 }
 
@@ -39,7 +40,7 @@ func New() *Store { return &Store{} }
 
 // Check implements replica.Checker: it finds the commands of later versions.
 func (s *Store) Check(cmd []byte) error {
-	if len(cmd) > 0 && cmd[0] > ttlCommandFormat {
+	if len(cmd) > 0 && cmd[0] > keyedCommandFormat {
 		_, err := Decode(cmd)
 		return err
 	}
@@ -65,7 +66,7 @@ func (s *Store) Apply(i raft.Index, cmd []byte) (result []byte) {
 		s.sessions.open(i)
 		return Result{Outcome: Done, Index: i}.encode(i)
 	case c.Session == 0:
-		return s.execute(i, cmd, c.Operations).encode(i)
+		return s.executeKeyed(i, cmd, c).encode(i)
 	}
 	return s.executeOnce(i, cmd, c).encode(i)
 }

@@ -90,7 +90,10 @@ func TestListTakesEffectAtOneIndexOrNotAtAll(t *testing.T) {
 }
 
 func TestResultDecodesToItself(t *testing.T) {
-	for _, r := range []Result{{Done, 7, 0}, {Done, 3, 0}, {ConditionFailed, 0, 0}, {ConditionFailed, 5, 1 << 16}, {UnknownSession, 0, 0}, {Refused, 0, 0}} {
+	for _, r := range []Result{
+		{Index: 7}, {Index: 3}, {Index: 7, Replayed: true}, {Outcome: ConditionFailed}, {Outcome: ConditionFailed, Index: 5, Operation: 1 << 16},
+		{Outcome: UnknownSession}, {Outcome: Refused}, {Outcome: StalePosition},
+	} {
 		got, err := DecodeResult(7, r.encode(7))
 		require.NoError(t, err)
 		assert.Equal(t, r, got)

@@ -7,10 +7,12 @@ package raft
 // number that they do not know. So such a server can store neither the raise nor anything after it, and
 // never leads once the raise is committed.
 
-const (
-	NewestVersion = 8 // that this program knows: keys can expire; 7: large messages leave in pieces
-	OldestVersion = 6 // that it knows, and the one of a cluster that was never raised
-)
+// OldestVersion is the oldest supported version, and that of a cluster that was never raised.
+const OldestVersion = 6
+
+// MaxVersion returns the newest supported version. Version 7 adds fragmentation, 8 TTLs and 9 idempotency
+// keys. It is a function because the value of an exported constant must not change between releases.
+func MaxVersion() uint64 { return 9 }
 
 // Version returns the version of the newest committed configuration. A later one may be truncated.
 func (r *Raft) Version() uint64 { return r.configurations[0].Version }

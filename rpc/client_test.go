@@ -318,13 +318,13 @@ func TestServerOfAnotherVersionIsRefusedWithAReason(t *testing.T) {
 		go func() {
 			conn, _ := n.Accept()
 			readHello(newRawConn(t, conn).in)
-			buf := welcome{testCluster, n2, "unknown format version 4"}.encode(raft.NewestVersion)
+			buf := welcome{testCluster, n2, "unknown format version 4"}.encode(newestVersion)
 			buf[len(helloMagic)] = 1
 			conn.Write(resealedHello(buf))
 		}()
 		var refused *RefusedError
 		require.ErrorAs(t, callOnce(c), &refused)
-		assert.Equal(t, "unknown format version 1: node1 speaks version 8; run the same dbdb on all servers", refused.Reason)
+		assert.Equal(t, "unknown format version 1: node1 speaks version 9; run the same dbdb on all servers", refused.Reason)
 	})
 }
 

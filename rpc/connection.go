@@ -69,7 +69,7 @@ func (p *peer) connectTo(addr string) error {
 // greet dials a server and says hello, in the newest version that both know. A server that the cluster has
 // left behind hears the hello, too: only so does a cluster that was started by accident learn of this one.
 func (o Options) greet(ctx context.Context, addr string, h hello) (*clientConn, error) {
-	c, err := o.greetAs(ctx, addr, h, raft.NewestVersion)
+	c, err := o.greetAs(ctx, addr, h, newestVersion)
 	if older, ok := errors.AsType[olderError](err); ok {
 		c, err = o.greetAs(ctx, addr, h, byte(older))
 	}

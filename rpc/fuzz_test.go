@@ -36,8 +36,8 @@ func FuzzDecode(f *testing.F) {
 // written in the same way; and a server that is called by it welcomes or refuses, but
 // never takes a caller for itself, or for one of another cluster.
 func FuzzReadHello(f *testing.F) {
-	f.Add(hello{testCluster, n1, n2, forSnapshots, false, ""}.encode(raft.NewestVersion))
-	f.Add(welcome{testCluster, n2, "cluster ID mismatch"}.encode(raft.NewestVersion))
+	f.Add(hello{testCluster, n1, n2, forSnapshots, false, ""}.encode(newestVersion))
+	f.Add(welcome{testCluster, n2, "cluster ID mismatch"}.encode(newestVersion))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		checkHello(t, data)
 		if len(data) >= helloHeaderBytes+crcBytes {
@@ -107,7 +107,7 @@ func FuzzServerConnection(f *testing.F) {
 		near, far := net.Pipe()
 		s.start(far)
 		go io.Copy(io.Discard, near)
-		near.Write(append(h.encode(raft.NewestVersion), data...)) // returns when the server has read all or hung up
+		near.Write(append(h.encode(newestVersion), data...)) // returns when the server has read all or hung up
 		near.Close()
 		s.wg.Wait()
 	})

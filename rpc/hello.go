@@ -47,6 +47,8 @@ const (
 	helloTimeout = 5 * time.Second
 )
 
+var newestVersion = byte(raft.MaxVersion())
+
 // connKind is what a connection is for. Chunks of snapshots and requests of clients have
 // connections of their own: on the one of the heartbeats, they would delay them, and a slow
 // transfer would cause one election after the other (hashicorp/raft#541). A server counts the
@@ -165,18 +167,18 @@ func receiveHello(conn io.Writer, in *bufio.Reader, me Identity, ofCluster byte)
 		return hello{}, 0, err
 	}
 	h, reason := hello{}, ""
-	if version < raft.OldestVersion || version > raft.NewestVersion {
+	if version < raft.OldestVersion || version > newestVersion {
 		reason = otherVersion(me.Self, version)
 	} else if h, err = decode[hello](payload); err != nil {
 		return hello{}, 0, err
 	} else if reason = me.objection(h); reason == "" {
 		reason = tooOld(h.from, version, ofCluster)
 	}
-	answer := welcome{me.Cluster, me.Self, reason}.encode(min(max(version, raft.OldestVersion), raft.NewestVersion))
+	answer := welcome{me.Cluster, me.Self, reason}.encode(min(max(version, raft.OldestVersion), newestVersion))
 	if _, err := conn.Write(answer); err != nil {
 		return hello{}, 0, err
 	}
-	if version > raft.NewestVersion { // the caller goes on in our version
+	if version > newestVersion { // the caller goes on in our version
 		return hello{}, 0, io.EOF
 	}
 	if reason != "" {
@@ -187,7 +189,7 @@ func receiveHello(conn io.Writer, in *bufio.Reader, me Identity, ofCluster byte)
 
 // otherVersion is the reason to have nothing to do with another version.
 func otherVersion(self raft.NodeID, version byte) string {
-	return fmt.Sprintf("unknown format version %d: %s speaks version %d; run the same dbdb on all servers", version, self.Name(), raft.NewestVersion)
+	return fmt.Sprintf("unknown format version %d: %s speaks version %d; run the same dbdb on all servers", version, self.Name(), newestVersion)
 }
 
 // versionOf returns the version of a cluster.
@@ -297,9 +299,9 @@ func awaitWelcome(in *bufio.Reader, h hello, asked byte) error {
 func Meet(caller, found Identity, to raft.NodeID) error {
 	var there, back bytes.Buffer
 	h := hello{cluster: caller.Cluster, from: caller.Self, to: to}
-	there.Write(h.encode(raft.NewestVersion))
+	there.Write(h.encode(newestVersion))
 	_, _, refusal := receiveHello(&back, bufio.NewReader(&there), found, raft.OldestVersion)
-	if err := awaitWelcome(bufio.NewReader(&back), h, raft.NewestVersion); err != nil {
+	if err := awaitWelcome(bufio.NewReader(&back), h, newestVersion); err != nil {
 		return err
 	}
 	return refusal

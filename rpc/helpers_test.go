@@ -239,7 +239,7 @@ func (n *network) connect(t testing.TB) *rawConn {
 func (n *network) greet(t testing.TB, from raft.NodeID, k connKind) *rawConn {
 	t.Helper()
 	c := n.connect(t)
-	require.NoError(t, sendHello(c.Conn, c.in, hello{testCluster, from, n2, k, false, ""}, raft.NewestVersion))
+	require.NoError(t, sendHello(c.Conn, c.in, hello{testCluster, from, n2, k, false, ""}, newestVersion))
 	return c
 }
 

@@ -38,7 +38,7 @@ func TestHelloIsRefusedWithAReason(t *testing.T) {
 			inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
 				s := n.connect(t)
 				var refused *RefusedError
-				require.ErrorAs(t, sendHello(s.Conn, s.in, hello{cluster: c.me.Cluster, from: c.me.Self, to: c.to}, raft.NewestVersion), &refused)
+				require.ErrorAs(t, sendHello(s.Conn, s.in, hello{cluster: c.me.Cluster, from: c.me.Self, to: c.to}, newestVersion), &refused)
 				assert.Equal(t, c.reason, refused.Reason)
 				s.requireClosed()
 				assert.Equal(t, refused, Meet(c.me, identity(n2), c.to), "without a connection, too")
@@ -65,16 +65,15 @@ func TestOnlyALeaderThatLooksForThisNameIsARival(t *testing.T) {
 		near, far := net.Pipe()
 		s.start(far)
 		go io.Copy(io.Discard, near)
-		near.Write(c.hello.encode(raft.NewestVersion))
+		near.Write(c.hello.encode(newestVersion))
 		s.wg.Wait()
 		assert.Equal(t, c.rival, rival, "%+v", c.hello)
 	}
 }
 
 func TestHelloOfAnotherVersionIsToldWhichVersionsDiffer(t *testing.T) {
-	future := appendHello([]byte("a payload of the future"), raft.NewestVersion+1)
-	future[len(helloMagic)] = 9
-	for version, buf := range map[string][]byte{"9": resealedHello(future), "1": helloOfVersion1(t)} {
+	future := appendHello([]byte("a payload of the future"), newestVersion+1)
+	for version, buf := range map[string][]byte{"10": future, "1": helloOfVersion1(t)} {
 		inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
 			s := n.connect(t)
 			s.write(buf)
@@ -82,7 +81,7 @@ func TestHelloOfAnotherVersionIsToldWhichVersionsDiffer(t *testing.T) {
 			require.NoError(t, err)
 			w, err := decode[welcome](payload)
 			require.NoError(t, err)
-			assert.Equal(t, "unknown format version "+version+": node2 speaks version 8; run the same dbdb on all servers", w.reason)
+			assert.Equal(t, "unknown format version "+version+": node2 speaks version 9; run the same dbdb on all servers", w.reason)
 			s.requireClosed()
 		})
 	}
@@ -111,7 +110,7 @@ func TestConnectionWithoutAHelloIsClosedAtOnce(t *testing.T) {
 		"zeros":       strings.Repeat("\x00", 100),
 		"long hello":  helloMagic + "\x02\xff\xff",
 		"wrong crc":   helloMagic + "\x02\x00\x00\x01\x02\x03\x04",
-		"empty hello": string(appendHello(nil, raft.NewestVersion)),
+		"empty hello": string(appendHello(nil, newestVersion)),
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
@@ -146,7 +145,7 @@ func (c *rawConn) drip(data []byte) time.Duration {
 func TestOneByteASecondIsTooSlow(t *testing.T) {
 	chunk := frameOf(t, kindInstallSnapshotArgs, 1, EncodeInstallSnapshotArgs(nil, largestChunk()))
 	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
-		assert.Equal(t, helloTimeout, n.connect(t).drip(hello{testCluster, n1, n2, forCalls, false, ""}.encode(raft.NewestVersion)))
+		assert.Equal(t, helloTimeout, n.connect(t).drip(hello{testCluster, n1, n2, forCalls, false, ""}.encode(newestVersion)))
 		s := n.greet(t, n1, forSnapshots)
 		time.Sleep(time.Hour) // an idle connection may stay
 		assert.Equal(t, pieceTimeout, s.drip(chunk), "from the first byte of a frame on")

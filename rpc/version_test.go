@@ -12,7 +12,7 @@ import (
 
 // oldServer answers as a server that speaks only raft.OldestVersion, until a hello has that.
 func oldServer(t *testing.T, n *network) {
-	for version := byte(raft.NewestVersion); version > raft.OldestVersion; {
+	for version := byte(newestVersion); version > raft.OldestVersion; {
 		conn, err := n.Accept()
 		if err != nil {
 			return
@@ -40,11 +40,11 @@ func TestConnectionSpeaksTheOlderVersionOfItsEnds(t *testing.T) {
 func TestServerThatTheClusterHasLeftBehindIsNotCalled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork()
-		c := newClient(t, "node2:2222", Options{Dial: n.Dial, ClusterVersion: func() uint64 { return raft.NewestVersion }})
+		c := newClient(t, "node2:2222", Options{Dial: n.Dial, ClusterVersion: func() uint64 { return raft.MaxVersion() }})
 		go oldServer(t, n)
 		var refused *RefusedError
 		require.ErrorAs(t, callOnce(c), &refused)
-		assert.Equal(t, "node2 runs version 6, and this cluster needs version 8: upgrade it to the release that the other nodes run", refused.Reason)
+		assert.Equal(t, "node2 runs version 6, and this cluster needs version 9: upgrade it to the release that the other nodes run", refused.Reason)
 	})
 }
 
@@ -60,11 +60,11 @@ func TestCallerThatTheClusterHasLeftBehindIsRefused(t *testing.T) {
 		old := n.connect(t)
 		require.NoError(t, sendHello(old.Conn, old.in, hello, raft.OldestVersion))
 
-		version = raft.NewestVersion
+		version = raft.MaxVersion()
 		old.write(heartbeatFrame(t, 1))
 		old.requireClosed()
 		again := n.connect(t)
 		err := sendHello(again.Conn, again.in, hello, raft.OldestVersion)
-		assert.ErrorContains(t, err, "node1 runs version 6, and this cluster needs version 8")
+		assert.ErrorContains(t, err, "node1 runs version 6, and this cluster needs version 9")
 	})
 }

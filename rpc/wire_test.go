@@ -111,7 +111,7 @@ func messages(t require.TestingT) []message {
 }
 
 // A difference means that servers of two versions do not understand each other: then
-// raft.NewestVersion must change, too.
+// newestVersion must change, too.
 func TestBytesOnTheWireAreThoseOfTheGoldenFiles(t *testing.T) {
 	frame, err := endFrame(EncodeAppendEntriesReply(beginFrame(nil, kindAppendEntriesReply, 1000),
 		raft.AppendEntriesReply{Term: 2, Success: true}), 0)

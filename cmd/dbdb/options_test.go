@@ -119,7 +119,7 @@ func TestHelpAndVersionGoToStdout(t *testing.T) {
 	code, stdout, stderr := runOnce(t, nil, "--version")
 	assert.Equal(t, 0, code)
 	assert.Empty(t, stderr)
-	assert.Regexp(t, `^dbdb .*go1\.\d+.*\nIt works in clusters of version 6 to 8\.\n$`, stdout)
+	assert.Regexp(t, `^dbdb .*go1\.\d+.*\nIt works in clusters of version 6 to 9\.\n$`, stdout)
 }
 
 func TestFlagHasFourForms(t *testing.T) {

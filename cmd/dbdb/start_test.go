@@ -240,19 +240,19 @@ func TestNodeExitsOnDataOfNewerVersion(t *testing.T) {
 	next, term, self := st.LastIndex+1, st.Term, raft.NodeID(st.ID)
 	node1.halt()
 	node1.withData(func(dir *wal.Dir) error {
-		return dir.Log().Save(raft.Save{Term: term, VotedFor: self, Entries: []raft.Entry{{Index: next, Term: term, Kind: raft.EntryCommand, Data: []byte("\x04")}}})
+		return dir.Log().Save(raft.Save{Term: term, VotedFor: self, Entries: []raft.Entry{{Index: next, Term: term, Kind: raft.EntryCommand, Data: []byte("\x05")}}})
 	})
-	node1.start().fails(3, "cannot apply index %d: a newer version is needed: the command has format 4, and this dbdb reads formats up to 3", next)
+	node1.start().fails(3, "cannot apply index %d: a newer version is needed: the command has format 5, and this dbdb reads formats up to 4", next)
 
 	node1.withData(func(dir *wal.Dir) error {
 		disk := dir.Log().Restored()
 		disk.Snapshot.Index, disk.Snapshot.Term = next, term
-		require.NoError(t, dir.Snapshots().Write(disk.Snapshot, strings.NewReader("\x04")))
+		require.NoError(t, dir.Snapshots().Write(disk.Snapshot, strings.NewReader("\x05")))
 		return dir.Log().Save(raft.Save{Term: disk.Term, VotedFor: self, Snapshot: disk.Snapshot, KeepFrom: next + 1})
 	})
 	node1.start()
 	assert.Equal(t, 3, node1.ended())
-	assert.Contains(t, node1.log.String(), "a newer version is needed: the snapshot has format 4")
+	assert.Contains(t, node1.log.String(), "a newer version is needed: the snapshot has format 5")
 }
 
 func TestUnknownVariableIsReported(t *testing.T) {

@@ -48,7 +48,7 @@ func newConn(s *Server, accepted net.Conn) *conn {
 	ctx, cancel := context.WithCancel(context.Background())
 	c.cancel = cancel
 	c.request = (&http.Request{
-		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, URL: &c.url, Body: io.NopCloser(&c.body), Header: http.Header{},
+		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, URL: &c.url, Body: io.NopCloser(&c.body),
 		RemoteAddr: accepted.RemoteAddr().String(),
 	}).WithContext(ctx)
 	return c
@@ -62,7 +62,7 @@ func (c *conn) serve() {
 		if !c.busy.CompareAndSwap(false, true) {
 			break
 		}
-		r, ok := parse(c.buf)
+		r, ok := parse(c.buf, c.server.PassedHeaders)
 		if !ok || c.server.isUnusual(r.target) {
 			c.leave()
 			return
@@ -167,6 +167,7 @@ func (c *conn) answer(r simpleRequest) bool {
 	}
 	c.url = url.URL{}
 	c.url.Path, c.url.RawQuery, _ = strings.Cut(c.request.RequestURI, "?")
+	c.request.Header = r.header
 	c.body.Reset(r.body)
 	w := newResponse(c)
 	defer w.release()

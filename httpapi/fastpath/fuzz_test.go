@@ -33,7 +33,7 @@ func (c *recorded) SetWriteDeadline(time.Time) error { return nil }
 // answer can have.
 func echo(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
-	text := fmt.Sprintf("%s %s %q %q %s %d %q %v", r.Method, r.RequestURI, r.URL.Path, r.URL.RawQuery, r.Host, r.ContentLength, body, err)
+	text := fmt.Sprintf("%s %s %q %q %s %d %q %v %q", r.Method, r.RequestURI, r.URL.Path, r.URL.RawQuery, r.Host, r.ContentLength, body, err, r.Header["X-Passed"])
 	h := w.Header()
 	h["ETag"], h["Content-Type"] = []string{string(body)}, []string{"text/plain"}
 	switch r.URL.Path {
@@ -90,13 +90,14 @@ func FuzzServer(f *testing.F) {
 		"GET /204 HTTP/1.1\r\nHost: x\r\n\r\n" + post,
 		"GET /304 HTTP/1.1\r\nHost: x\r\n\r\n" + post,
 		post + "xy",
+		"GET /get HTTP/1.1\r\nHost: x\r\nx-passed:  a b \r\nX-Passed:\r\n\r\n" + get,
 	} {
 		f.Add([]byte(data))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		synctest.Test(t, func(t *testing.T) {
 			fast, plain := &recorded{in: bytes.NewReader(data)}, &recorded{in: bytes.NewReader(data)}
-			s := &Server{Server: http.Server{
+			s := &Server{PassedHeaders: []string{"X-Passed"}, Server: http.Server{
 				Handler: http.HandlerFunc(echo), MaxHeaderBytes: 16 << 10,
 				ReadHeaderTimeout: time.Second, IdleTimeout: time.Second, WriteTimeout: time.Second,
 			}}

@@ -2,7 +2,7 @@ package fastpath
 
 import (
 	"bytes"
-	"slices"
+	"net/http"
 	"strconv"
 	"strings"
 )
@@ -11,7 +11,8 @@ import (
 type simpleRequest struct {
 	method             string
 	target, host, body []byte
-	size               int // of the whole request
+	header             http.Header // a copy of the passed headers; nil if there are none
+	size               int         // of the whole request
 }
 
 // ignoredHeaders may be in a simple request. The handler does not see them. A browser's
@@ -23,7 +24,7 @@ var lineEnd = []byte("\r\n")
 // parse reads a simple request: GET without a body or POST with one, HTTP/1.1, printable
 // ASCII, a path without escapes, no unusual header, and all of it received. About any other
 // request it reports only that it is not simple.
-func parse(data []byte) (r simpleRequest, simple bool) {
+func parse(data []byte, passed []string) (r simpleRequest, simple bool) {
 	head, rest, ended := bytes.Cut(data, []byte("\r\n\r\n"))
 	line, headers, _ := bytes.Cut(head, lineEnd)
 	line, http11 := bytes.CutSuffix(line, []byte(" HTTP/1.1"))
@@ -35,7 +36,7 @@ func parse(data []byte) (r simpleRequest, simple bool) {
 	} else if r.target, simple = bytes.CutPrefix(line, []byte("POST ")); simple {
 		r.method = "POST"
 	}
-	length, ok := r.parseHeaders(headers)
+	length, ok := r.parseHeaders(headers, passed)
 	if !simple || !ok || !isPlainTarget(r.target) || length > len(rest) || (length >= 0) != (r.method == "POST") {
 		return r, false
 	}
@@ -45,7 +46,7 @@ func parse(data []byte) (r simpleRequest, simple bool) {
 }
 
 // parseHeaders returns the Content-Length, or -1 if there is none.
-func (r *simpleRequest) parseHeaders(lines []byte) (length int, ok bool) {
+func (r *simpleRequest) parseHeaders(lines []byte, passed []string) (length int, ok bool) {
 	length = -1
 	for len(lines) > 0 {
 		var line []byte
@@ -70,15 +71,26 @@ func (r *simpleRequest) parseHeaders(lines []byte) (length int, ok bool) {
 			if !strings.EqualFold(string(value), "keep-alive") {
 				return 0, false
 			}
-		case !isIgnored(name) || isNamed(name, "User-Agent") && bytes.HasPrefix(value, []byte("Mozilla")):
+		case findHeader(name, passed) != "":
+			if r.header == nil {
+				r.header = http.Header{}
+			}
+			r.header.Add(findHeader(name, passed), string(value))
+		case findHeader(name, ignoredHeaders) == "" || isNamed(name, "User-Agent") && bytes.HasPrefix(value, []byte("Mozilla")):
 			return 0, false
 		}
 	}
 	return length, r.host != nil
 }
 
-func isIgnored(name []byte) bool {
-	return slices.ContainsFunc(ignoredHeaders, func(ignored string) bool { return isNamed(name, ignored) })
+// findHeader returns the element of headers that has this name, or "".
+func findHeader(name []byte, headers []string) string {
+	for _, header := range headers {
+		if isNamed(name, header) {
+			return header
+		}
+	}
+	return ""
 }
 
 func isNamed(name []byte, header string) bool {

@@ -49,6 +49,11 @@ type TransferReply struct {
 	Leader string `json:"leader"` // the name of the new leader
 }
 
+// FinalizeReply is the response to POST /v1/upgrade/finalize.
+type FinalizeReply struct {
+	ClusterVersion uint64 `json:"clusterVersion"`
+}
+
 // StatusReply is the response to GET /v1/status: one node's local state.
 type StatusReply struct {
 	Name         string     `json:"name"`

@@ -41,7 +41,7 @@ func (s *Server) Explain(err error) *api.Problem {
 	}
 	switch {
 	case errors.Is(err, raft.ErrOutcomeUnknown):
-		return api.OutcomeUnknown.Because("the write may or may not have taken effect; retry only if it is idempotent%s", s.lostMajority())
+		return api.OutcomeUnknown.Because("the write may or may not have taken effect; retry only if it is idempotent, or with the same Idempotency-Key%s", s.lostMajority())
 	case errors.Is(err, errNotMember):
 		return api.NotMember.Because("%s", s.backend.Info().Waits)
 	case errors.Is(err, errRemoved):

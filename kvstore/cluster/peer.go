@@ -27,6 +27,7 @@ const (
 	joinCluster                             // a JoinRequest to any member, which asks the leader
 	readHistory                             // a monitor.HistoryQuery to any member
 	renewKey                                // an index and a key: see Renew
+	raiseVersion                            // a cluster version: see Finalize
 )
 
 // errUnknownProcedure indicates a bug: nodes of different versions connect, but must call only what both support.
@@ -55,6 +56,10 @@ func (s *Server) dispatch(ctx context.Context, p procedure, args []byte) ([]byte
 		return JSON(reply), err
 	case renewKey:
 		return s.renewAsLeader(ctx, args)
+	case raiseVersion:
+		if len(args) == 1 && uint64(args[0]) <= raft.MaxVersion() {
+			return nil, s.raise(ctx, uint64(args[0]))
+		}
 	}
 	return nil, errUnknownProcedure
 }

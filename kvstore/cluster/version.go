@@ -2,11 +2,41 @@ package cluster
 
 import (
 	"context"
+	"errors"
 
 	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster/internal/monitor"
 	"dbdb/raft"
 )
+
+// HasVersion reports whether the cluster has at least this version. Before it says no, it passes a read
+// barrier, because this node may not have learned of a raise yet.
+func (s *Server) HasVersion(ctx context.Context, version uint64) (bool, error) {
+	if s.backend.Info().Version >= version {
+		return true, nil
+	}
+	err := s.Readable(ctx, false)
+	if err == nil {
+		err = s.backend.Node().Ping(ctx) // Info is updated only after the round that released the read
+	}
+	return s.backend.Info().Version >= version, err
+}
+
+// Finalize raises the cluster to the newest version of this release, after which no node can be rolled back.
+func (s *Server) Finalize(ctx context.Context) (api.FinalizeReply, error) {
+	reply := api.FinalizeReply{ClusterVersion: raft.MaxVersion()}
+	if done, err := s.HasVersion(ctx, reply.ClusterVersion); done || err != nil {
+		return reply, err
+	}
+	if err := s.refuseOldNodes(ctx, reply.ClusterVersion); err != nil { // an old leader does not know the procedure
+		return reply, err
+	}
+	_, err := s.atLeader(ctx, raiseVersion, []byte{byte(reply.ClusterVersion)})
+	if errors.Is(err, raft.ErrOutcomeUnknown) {
+		err = api.OutcomeUnknown.Because("the upgrade may or may not have been finalized; it is safe to repeat this")
+	}
+	return reply, err
+}
 
 // refuseOldNodes returns an error unless all members understand a version. Another member could never store
 // what needs it, nor anything after that.
@@ -24,7 +54,7 @@ func (s *Server) refuseOldNodes(ctx context.Context, version uint64) error {
 		r, err := s.monitor.FetchHistory(asking, m, m.Name(), 1)
 		cancel()
 		if err != nil {
-			return api.OtherVersion.Because("this needs version %d on all nodes, and %s does not answer; nothing was done", version, m.Name())
+			return api.OtherVersion.Because("this needs version %d on all nodes, and %s is unreachable; nothing was done", version, m.Name())
 		}
 		if speaks := max(r.Status.Version, raft.OldestVersion); speaks < version { // an old node does not tell its own
 			return api.OtherVersion.Because("this needs version %d on all nodes, and %s has version %d; nothing was done", version, m.Name(), speaks)

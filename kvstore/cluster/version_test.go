@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"dbdb/kvstore/cluster"
+	"dbdb/tests/apitest"
 
 	"github.com/stretchr/testify/assert"
 )
@@ -22,7 +23,7 @@ func TestNewCommandsWaitForAllNodes(t *testing.T) {
 		newer := leader.Others[node2.ID]
 		older := func(ctx context.Context, message []byte) ([]byte, error) { // it does not tell its version
 			reply, err := newer(ctx, message)
-			return bytes.Replace(reply, []byte(`"version":8`), []byte(`"version":0`), 1), err
+			return bytes.Replace(reply, []byte(`"version":9`), []byte(`"version":0`), 1), err
 		}
 		leader.Change(func(*cluster.Info) { leader.Others[node2.ID] = older })
 		assert.Equal(t, 200, send(servers[1], "POST", "/apply", setX).Code)
@@ -45,5 +46,43 @@ func TestNewCommandsWaitForAllNodes(t *testing.T) {
 func TestNewCommandsNameTheNodeThatIsDown(t *testing.T) {
 	s, _ := leaderServer(t)
 	detail := requireProblem(t, send(s, "POST", "/apply", expiring).Result(), 409, "other_version")
-	assert.Equal(t, "this needs version 8 on all nodes, and node2 does not answer; nothing was done", detail)
+	assert.Equal(t, "this needs version 8 on all nodes, and node2 is unreachable; nothing was done", detail)
+}
+
+var keyed = apitest.Header("Idempotency-Key", "k")
+
+// Until the operator finalizes an upgrade, no request may end the ability to roll back.
+func TestIdempotencyKeyIsIgnoredUntilTheUpgradeIsFinalized(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader, _, servers := observers(t)
+		assert.Equal(t, "ignored", send(servers[0], "POST", "/apply", expiring, keyed).Header().Get("Dbdb-Idempotency"))
+		assert.Empty(t, send(servers[0], "GET", "/v1/kv", "").Header().Get("Dbdb-Position"))
+		assert.Equal(t, uint64(8), leader.State.Version)
+
+		assert.JSONEq(t, `{"clusterVersion":9}`, send(servers[1], "POST", "/v1/upgrade/finalize", "").Body.String())
+		assert.Equal(t, "stored", send(servers[0], "POST", "/apply", setX, keyed).Header().Get("Dbdb-Idempotency"))
+	})
+}
+
+func TestWriteThatReliesOnItsKeyIsRejectedBeforeFinalizing(t *testing.T) {
+	s, f := leaderServer(t)
+	w := send(s, "POST", "/apply", setX, keyed, apitest.Header("Dbdb-Position", f.State.Cluster[:8]+"-1"))
+	requireProblem(t, w.Result(), 409, "other_version")
+	assert.Zero(t, f.Applied())
+}
+
+// The fake learns of the raise exactly during the read barrier.
+func TestNodeThatLagsBehindTheRaiseKeepsTheKey(t *testing.T) {
+	s, f := leaderServer(t)
+	f.Before = func(context.Context) error {
+		f.Change(func(i *cluster.Info) { i.Version = 9 })
+		return nil
+	}
+	assert.Equal(t, "stored", send(s, "POST", "/apply", setX, keyed).Header().Get("Dbdb-Idempotency"))
+}
+
+func TestFinalizeNeedsEveryMember(t *testing.T) {
+	s, f := leaderServer(t)
+	assert.Contains(t, requireProblem(t, send(s, "POST", "/v1/upgrade/finalize", "").Result(), 409, "other_version"), "node2")
+	assert.Zero(t, f.State.Version)
 }

@@ -32,7 +32,7 @@ func help(ctx context.Context, c *client) error {
 
 // printVersion names this build, and the versions of the clusters that it can work in.
 func printVersion(_ context.Context, c *client) error {
-	_, err := fmt.Fprintf(c.Out, "dbdb %s %s\nIt works in clusters of version %d to %d.\n", cluster.Release(), runtime.Version(), raft.OldestVersion, raft.NewestVersion)
+	_, err := fmt.Fprintf(c.Out, "dbdb %s %s\nIt works in clusters of version %d to %d.\n", cluster.Release(), runtime.Version(), raft.OldestVersion, raft.MaxVersion())
 	return err
 }
 

@@ -99,7 +99,7 @@ func (s *server) createCluster(dir *wal.Dir) (restored raft.Restored, err error)
 	}
 	// Raising the version later would need every member to be up.
 	c := raft.Configuration{
-		Version: raft.NewestVersion,
+		Version: raft.MaxVersion(),
 		Members: []raft.Member{{ID: self.NodeID(), Role: raft.Voter, RaftAddr: self.RaftAddr, HTTPAddr: self.HTTPAddr}},
 	}
 	first := raft.Save{Seq: 1, Term: 1, Entries: []raft.Entry{{Index: 1, Term: 1, Kind: raft.EntryConfiguration, Data: c.Encode()}}}

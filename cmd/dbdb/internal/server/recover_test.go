@@ -24,7 +24,7 @@ func survivorDisk(t *testing.T, seed uint64) *simdisk.Disk {
 	disk := simdisk.New(rand.New(rand.NewPCG(seed, 0)))
 	dir, err := wal.Open(disk, "/data", wal.Options{Node: "node1", SegmentBytes: 4096})
 	require.NoError(t, err)
-	c := raft.Configuration{Version: raft.NewestVersion, Members: []raft.Member{
+	c := raft.Configuration{Version: raft.MaxVersion(), Members: []raft.Member{
 		{ID: dir.Identity().NodeID(), Role: raft.Learner}, {ID: "node2.b", Role: raft.Voter},
 	}}
 	set, err := kvstore.Encode(kvstore.Command{Operations: []kvstore.Operation{{Op: kvstore.Set, Key: []byte("x"), Value: []byte("1"), TTL: 60}}})
@@ -54,7 +54,7 @@ func TestRecoverySurvivesACrashAtEveryDiskOperation(t *testing.T) {
 				require.NoError(t, r.rewrite(disk))
 				require.NoError(t, r.read(disk, ""))
 			}
-			require.Equal(t, raft.Configuration{Version: raft.NewestVersion, Members: []raft.Member{{ID: r.self.ID, Role: raft.Voter}}}, r.before)
+			require.Equal(t, raft.Configuration{Version: raft.MaxVersion(), Members: []raft.Member{{ID: r.self.ID, Role: raft.Voter}}}, r.before)
 			require.NotEqual(t, "3f2a", r.cluster)
 			require.GreaterOrEqual(t, r.state.Snapshot.Index, begin)
 			x, _ := r.store.Entry("x")

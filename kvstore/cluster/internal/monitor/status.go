@@ -51,7 +51,7 @@ func (mon *Monitor) Status(info Info) api.StatusReply {
 		CommitIndex: info.CommitIndex, AppliedIndex: info.LastApplied, LastIndex: info.LastIndex,
 		SnapshotIndex: info.SnapshotIndex, RemovedAt: info.RemovedAt, CatchingUp: snapshotProgress(info.Receiving),
 		Keys: mon.Store.Len(), Ready: api.Ready(mon.Checks(info)), Members: []api.MemberStatus{},
-		Version: raft.NewestVersion, Release: mon.Release(), CommitsStalled: mon.commitsStalled(info), SplitBrain: info.SplitBrain,
+		Version: raft.MaxVersion(), Release: mon.Release(), CommitsStalled: mon.commitsStalled(info), SplitBrain: info.SplitBrain,
 	}
 	if info.Cluster != "" {
 		st.State, st.ClusterVersion = info.State.String(), max(info.Version, raft.OldestVersion)
