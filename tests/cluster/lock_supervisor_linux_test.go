@@ -140,6 +140,13 @@ func TestLockIsReleasedAfterTheDescendantsOfAKilledProcessEnd(t *testing.T) {
 	}
 }
 
+// The Go runtime exits with 2 after a fatal error, as a command might. The worker is too new for the watchdog.
+func TestLockGuardCrashEndsDescendants(t *testing.T) {
+	j := newLockJob(t, "1h", "sleep 2; setsid sh work").start()
+	j.signal("guard", syscall.SIGABRT)
+	j.requireNoOverlap()
+}
+
 func TestLockHolderDeathEndsOtherSessions(t *testing.T) {
 	j := newLockJob(t, "1h", "setsid sh work").start()
 	j.signal("holder", syscall.SIGKILL)
@@ -157,8 +164,8 @@ func TestLockHolderAndGuardDeathEndsChildren(t *testing.T) {
 }
 
 func TestLockLeavesDaemonsAfterANormalExit(t *testing.T) {
-	j := newLockJob(t, "1h", "setsid sh work & sleep 0.5; exit 3").start()
-	assert.Equal(t, 3, j.exitCode())
+	j := newLockJob(t, "1h", "setsid sh work & sleep 0.5; exit 2").start()
+	assert.Equal(t, 2, j.exitCode())
 	assert.False(t, j.workerEnded())
 }
 

@@ -25,7 +25,10 @@ func init() {
 	if os.Args[0] == guardName {
 		fd, _ := strconv.Atoi(os.Args[1])
 		syscall.CloseOnExec(fd)
-		os.Exit(runGuard(os.NewFile(uintptr(fd), "holder")))
+		conn := os.NewFile(uintptr(fd), "holder")
+		code := runGuard(conn)
+		_ = json.NewEncoder(conn).Encode(Event{Finished: true})
+		os.Exit(code)
 	}
 }
 

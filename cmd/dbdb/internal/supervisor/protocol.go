@@ -29,4 +29,5 @@ type request struct {
 type Event struct {
 	Expiring   bool // TerminateAt has passed
 	Unkillable int  // PID of a descendant that the guard has no permission to kill
+	Finished   bool // the guard did not crash; exit code 2 could come from the command or the Go runtime
 }

@@ -85,23 +85,22 @@ func (c *Command) Start(lease Lease, variable string) error {
 	return nil
 }
 
-// Wait reports events until the command has ended, and returns its exit code as a shell would.
+// Wait reports events until the command has ended, and returns its exit code as a shell would. If the guard
+// was killed or crashed, it kills the orphans first.
 func (c *Command) Wait(report func(Event)) int {
 	var reporting sync.WaitGroup // report may block on stderr
 	defer reporting.Wait()
-	reporting.Go(func() {
-		var event Event
-		for events := json.NewDecoder(c.conn); events.Decode(&event) == nil; {
-			report(event)
-		}
-	})
+	var last Event
+	for events := json.NewDecoder(c.conn); events.Decode(&last) == nil && !last.Finished; {
+		event := last
+		reporting.Go(func() { report(event) })
+	}
 	_ = c.guard.Wait() // the status has the details
-	status := c.guard.ProcessState.Sys().(syscall.WaitStatus)
-	for status.Signaled() && len(descendants()) > 0 { // the guard was killed
+	for !last.Finished && len(descendants()) > 0 {
 		signalAll(targets(descendants(), syscall.Getpgrp()), syscall.SIGKILL)
 		_, _ = syscall.Wait4(-1, nil, 0, nil)
 	}
-	return exitCode(status)
+	return exitCode(c.guard.ProcessState.Sys().(syscall.WaitStatus))
 }
 
 // SetLease replaces the command's deadlines.
