@@ -15,8 +15,8 @@ type Status struct {
 	// started. It is 0 on the leader.
 	LeaderContact time.Duration
 	LeaderChanges uint64 // how many leaders this server has had since its start
-	// CommitStall is how long the log has held uncommitted entries without the commit index
-	// advancing. It is 0 if all entries are committed.
+	// CommitStall is how long entries have waited without the commit index or a snapshot transfer
+	// advancing. That includes entries which the leader has committed and this server lacks.
 	CommitStall time.Duration
 }
 
@@ -55,8 +55,8 @@ func (n *Node) timedStatus(core raft.Status) *Status {
 	if core.LeaderHeard == 0 {
 		n.leaderHeardAt = now
 	}
-	wasWaiting := before != nil && before.LastIndex > before.CommitIndex
-	if !wasWaiting || core.CommitIndex > before.CommitIndex || core.CommitIndex == core.LastIndex {
+	waits := func(s *raft.Status) bool { return max(s.LastIndex, s.LeaderCommit) > s.CommitIndex }
+	if before == nil || !waits(&before.Status) || !waits(&core) || core.CommitIndex > before.CommitIndex || core.Receiving != before.Receiving {
 		n.stalledSince = now
 	}
 	return &Status{

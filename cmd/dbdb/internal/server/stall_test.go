@@ -66,6 +66,26 @@ func TestHungDiskIsReportedAsStalledCommits(t *testing.T) {
 	})
 }
 
+// The new leader's heartbeats reach the former one, but its entries do not.
+func TestFollowerThatGetsNoEntriesReportsStalledCommits(t *testing.T) {
+	t.Parallel()
+	disk := &hangingDisk{t: t}
+	c := dbdbtest.New(t, 3, func(cfg *server.Config) {
+		if cfg.NodeID == "node1" {
+			cfg.FS = disk
+		}
+	})
+	hung, healthy := c.Nodes[0], c.Nodes[1]
+	awaitResponse(t, hung, "POST", "/v1/leader/transfer?to=node1", 200, "")
+
+	disk.hung.Store(true)
+	awaitResponse(t, healthy, "PUT", "/v1/kv/x", 204, "")
+	eventually(t, "another node leads", func() bool { return c.Leader() != hung })
+	awaitResponse(t, healthy, "PUT", "/v1/kv/x", 204, "")
+	awaitResponse(t, hung, "GET", "/readyz", 503, "[-]commits failed")
+	awaitResponse(t, healthy, "GET", "/readyz", 200, "")
+}
+
 // cuttableConn drops what it sends while its link is cut.
 type cuttableConn struct {
 	net.Conn
