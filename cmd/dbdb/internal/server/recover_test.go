@@ -2,6 +2,7 @@ package server
 
 import (
 	"io"
+	"log/slog"
 	"math/rand/v2"
 	"testing"
 
@@ -59,6 +60,34 @@ func TestRecoverySurvivesACrashAtEveryDiskOperation(t *testing.T) {
 			require.GreaterOrEqual(t, r.state.Snapshot.Index, begin)
 			x, _ := r.store.Entry("x")
 			require.Equal(t, kvstore.Entry{Key: "x", Value: "1", Index: 2, TTL: 60}, x)
+		}
+	}
+}
+
+func TestAdvanceIndexSurvivesACrashAtEveryDiskOperation(t *testing.T) {
+	t.Parallel()
+	begin := clockIndex()
+	start := func(disk *simdisk.Disk) (raft.Restored, error) {
+		dir, err := wal.Open(disk, "/data", wal.Options{Node: "node1", SegmentBytes: 4096})
+		if err != nil {
+			return raft.Restored{}, err
+		}
+		defer dir.Close()
+		cfg := Config{NodeID: "node1", Bootstrap: true, AdvanceIndex: true}.withDefaults()
+		s := &server{cfg: cfg, log: slog.New(slog.DiscardHandler), backend: newBackend(cfg), identity: dir.Identity}
+		return s.ensureMember(t.Context(), dir)
+	}
+	for policy := simdisk.LoseUnsynced; policy <= simdisk.KillProcess; policy++ {
+		for step, finished := 1, false; !finished; step++ {
+			disk := simdisk.New(rand.New(rand.NewPCG(uint64(step), 0)))
+			disk.CutPower(step)
+			_, err := start(disk)
+			finished = err == nil
+			disk.Crash(policy)
+			restored, err := start(disk)
+			require.NoError(t, err, "policy %d, step %d", policy, step)
+			require.GreaterOrEqual(t, restored.Snapshot.Index, begin, "policy %d, step %d", policy, step)
+			require.Len(t, configurationOf(restored).Members, 1)
 		}
 	}
 }
