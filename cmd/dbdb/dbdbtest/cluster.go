@@ -84,24 +84,33 @@ func NewUnstarted(t testing.TB, size int, options ...Option) *Cluster {
 	return c
 }
 
-// Leader waits for a leader on the majority side of any partition, and returns it.
+// Leader waits for a leader on the majority side of any partition, and returns it. It also waits for
+// nodes that are joining that leader: until they are voters, the cluster cannot fail over.
 func (c *Cluster) Leader() (leader *Node) {
 	await(c.t, "a leader", func() bool {
 		for _, leader = range c.Nodes {
-			st, supporters := leader.Status(), 0
+			st, supporters, joining := leader.Status(), 0, false
 			for _, n := range c.Nodes {
-				isMember := slices.ContainsFunc(st.Members, func(m api.MemberStatus) bool { return m.Name == n.Name })
-				if isMember && connected(n, leader) && n.Status().Leader == leader.Name {
+				own := n.Status()
+				switch {
+				case !connected(n, leader) || own.Name == "" || own.RemovedAt != 0:
+				case !n.votesIn(st):
+					joining = true
+				case n.votesIn(own) && own.Leader == leader.Name:
 					supporters++
 				}
 			}
-			if st.State == "leader" && 2*supporters > len(st.Members) {
+			if st.State == "leader" && 2*supporters > len(st.Members) && !joining {
 				return true
 			}
 		}
 		return false
 	})
 	return leader
+}
+
+func (n *Node) votesIn(st api.StatusReply) bool {
+	return slices.ContainsFunc(st.Members, func(m api.MemberStatus) bool { return m.Name == n.Name && m.Role == "voter" })
 }
 
 // Start starts or restarts the node, and returns once it responds, even without a quorum.

@@ -47,6 +47,22 @@ func TestMinorityCatchesUpAfterHeal(t *testing.T) {
 	c.Nodes[0].awaitValue("majority")
 }
 
+func TestLeaderWaitsForJoiningNodesButNotRemovedOnes(t *testing.T) {
+	t.Parallel()
+	c := NewUnstarted(t, 3)
+	for _, n := range c.Nodes {
+		n.Start()
+	}
+	old := c.Leader()
+	c.Partition(old)
+	require.NotEqual(t, old.Name, c.Leader().Name)
+	resp, err := old.cfg.Client.Do(t.Context(), "DELETE", c.Leader().Addr, "/v1/members/"+old.Name, nil, "")
+	require.NoError(t, err)
+	require.Equal(t, 200, resp.Status)
+	c.Heal()
+	require.NotEqual(t, old.Name, c.Leader().Name)
+}
+
 func TestRestartKeepsAddressAndData(t *testing.T) {
 	t.Parallel()
 	n := New(t, 1).Nodes[0]
