@@ -32,7 +32,7 @@ build: ## Build ./bin/dbdb
 test: ## Run the tests, including simulation and real processes (not tests/bench)
 	go test ./...
 
-quick: ## Run the unit tests, except those of the CLI, in 15 seconds
+quick: ## Run the unit tests outside cmd/ (not CLI, startup or recovery), in 15 seconds
 	go test -short ./raft/... ./rpc ./kvstore/... ./httpapi/... ./tests/scripts
 
 race: ## Run the tests under the race detector
