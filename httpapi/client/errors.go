@@ -1,0 +1,121 @@
+package client
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+)
+
+// Test for these errors with errors.Is.
+var (
+	// ErrOutcomeUnknown means that a write may have been applied, or may still be. Repeating the call
+	// would be a new write. After any other error, the write had no effect.
+	ErrOutcomeUnknown = errors.New("outcome unknown")
+	// ErrUnavailable means that no node served the request in time. It is safe to repeat.
+	ErrUnavailable = errors.New("cluster unavailable")
+	// ErrRejected means that the request is invalid or not authorized, so repeating it will not help.
+	ErrRejected = errors.New("request rejected")
+
+	ErrNotFound        = errors.New("not found")
+	ErrConditionFailed = errors.New("precondition failed")
+	ErrClosed          = errors.New("client closed")
+)
+
+// Error describes a failed request. It matches one of ErrOutcomeUnknown, ErrUnavailable, ErrRejected and
+// ErrConditionFailed, and also the context's error if that ended the request.
+type Error struct {
+	Node      string // the address that failed
+	Connected bool   // the node accepted the connection
+	Status    int    // of the response, or 0 if there was none
+	Code      string // the API's error code, or "" if the response is not from dbdb
+	Detail    string
+	// Key and Index are the key whose precondition failed, and its current index.
+	Key   string
+	Index uint64
+
+	sent    bool  // the request may have reached the node
+	unknown bool  // it may have taken effect
+	cause   error // of the network or the context
+}
+
+const mayHaveEffect = "the request may or may not have taken effect"
+
+func (e *Error) Error() string {
+	switch {
+	case e.Code != "" && (!e.unknown || e.Status == http.StatusGatewayTimeout):
+		return e.Detail
+	case e.Status == 0 && e.unknown:
+		return fmt.Sprintf("%s did not respond: %s", e.Node, mayHaveEffect)
+	case e.Status == 0:
+		return fmt.Sprintf("no response from %s: %v", e.Node, rootCause(e.cause))
+	case e.Status < 300 && e.unknown:
+		return fmt.Sprintf("%s did not respond like a dbdb node: %s", e.Node, mayHaveEffect)
+	case e.Status < 300:
+		return fmt.Sprintf("%s did not respond like a dbdb node", e.Node)
+	case e.unknown:
+		return fmt.Sprintf("%s returned status %d: %s", e.Node, e.Status, mayHaveEffect)
+	}
+	return fmt.Sprintf("%s returned status %d, and does not look like a dbdb node", e.Node, e.Status)
+}
+
+func (e *Error) Unwrap() error { return e.cause }
+
+func (e *Error) Is(target error) bool {
+	switch {
+	case e.unknown:
+		return target == ErrOutcomeUnknown
+	case e.Code == "condition_failed":
+		return target == ErrConditionFailed
+	case e.transient():
+		return target == ErrUnavailable
+	}
+	return target == ErrRejected
+}
+
+// transient reports whether another node, or a later attempt, might succeed.
+func (e *Error) transient() bool {
+	switch e.Code {
+	case "stale_position", "no_transfer": // another leadership transfer would pause writes again
+		return false
+	}
+	return e.Status == 0 || e.Status >= 500 || e.Status == http.StatusTooManyRequests || e.Status == http.StatusRequestTimeout
+}
+
+// ambiguous reports whether a write that failed like this may have taken effect. Only dbdb's own 503
+// promises that it has not.
+func (e *Error) ambiguous() bool {
+	if e.Status == http.StatusServiceUnavailable {
+		return e.Code == ""
+	}
+	return e.sent && (e.Status < 300 || e.Status >= 500)
+}
+
+// responseError describes an error response, or a success that is not dbdb's.
+func responseError(r Response) *Error {
+	var problem struct {
+		Code, Detail, Key string
+		Index             uint64
+	}
+	if string(r.Body) == "this node speaks HTTPS\n" {
+		problem.Code, problem.Detail = "https_required", r.Node+" uses HTTPS"
+	} else if r.Status >= 300 {
+		_ = json.Unmarshal(r.Body, &problem) // a proxy's response leaves Code empty
+	}
+	return &Error{
+		Node: r.Node, Connected: true, sent: true, Status: r.Status,
+		Code: problem.Code, Detail: problem.Detail, Key: problem.Key, Index: problem.Index,
+	}
+}
+
+// invalid is the error for a request that the client rejects itself, with the code that a node would use.
+func invalid(code, format string, args ...any) *Error {
+	return &Error{Status: http.StatusBadRequest, Code: code, Detail: fmt.Sprintf(format, args...)}
+}
+
+func rootCause(err error) error {
+	for errors.Unwrap(err) != nil {
+		err = errors.Unwrap(err)
+	}
+	return err
+}

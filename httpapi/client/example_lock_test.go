@@ -1,0 +1,32 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+
+	"dbdb/httpapi/client"
+)
+
+func withLock(ctx context.Context, c *client.Client, job func(context.Context, uint64) error) error {
+	lease, err := c.Lock(ctx, "reindex", client.LockOptions{})
+	if err != nil {
+		return err
+	}
+	defer lease.Release()
+	return job(lease.Context(), lease.Token())
+}
+
+// The job must stop when its context ends. The fencing token guards against a job that is too late.
+func ExampleClient_Lock() {
+	c, err := connect()
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	fmt.Println(withLock(context.Background(), c, func(ctx context.Context, token uint64) error {
+		_, err := c.Txn(ctx, client.Check("reindex", token), client.Set("index", "rebuilt"))
+		return err
+	}))
+	// Output: <nil>
+}

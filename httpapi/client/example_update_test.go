@@ -1,0 +1,50 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"strconv"
+
+	"dbdb/httpapi/client"
+)
+
+func transfer(ctx context.Context, c *client.Client, from, to string, amount int) error {
+	return c.Update(ctx, func(tx *client.Tx) error {
+		return errors.Join(add(tx, from, -amount), add(tx, to, amount))
+	})
+}
+
+func add(tx *client.Tx, account string, amount int) error {
+	e, err := tx.Get(account)
+	if balance, bad := strconv.Atoi(e.Value); err == nil && bad == nil && balance+amount >= 0 {
+		tx.Set(account, strconv.Itoa(balance+amount))
+		return nil
+	}
+	return errors.Join(fmt.Errorf("cannot add %d to %s", amount, account), err)
+}
+
+// A transfer changes both accounts, once, or neither.
+func ExampleClient_Update() {
+	c, err := connect()
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	ctx := context.Background()
+	if _, err := c.Txn(ctx, client.Set("accounts/a", "100"), client.Set("accounts/b", "0")); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(transfer(ctx, c, "accounts/a", "accounts/b", 70))
+	fmt.Println(transfer(ctx, c, "accounts/a", "accounts/b", 70))
+	accounts, err := c.List(ctx, "accounts/")
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(accounts[0].Value, accounts[1].Value)
+	// Output:
+	// <nil>
+	// cannot add -70 to accounts/a
+	// 30 70
+}

@@ -1,0 +1,129 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"strconv"
+	"time"
+	"unicode/utf8"
+)
+
+const (
+	maxKeyBytes = 1 << 10
+	maxPageKeys = 10_000
+)
+
+// Entry is a key and its value.
+type Entry struct {
+	Key, Value string
+	// Index is the log index of the key's last write, like etcd's modification revision.
+	Index uint64
+	// TTL is the time to live that the key was set with, not the time remaining. It is 0 for a permanent key.
+	TTL time.Duration
+}
+
+// line is a line of a scan or watch: an entry, a deletion, a reset or a progress marker.
+type line struct {
+	Key, Value     string
+	Base64         []byte
+	Index          uint64
+	TTL            int
+	Deleted, Reset bool
+	Since          string // only in a marker
+	More           bool
+}
+
+func (l line) entry() Entry {
+	return Entry{l.Key, l.Value + string(l.Base64), l.Index, time.Duration(l.TTL) * time.Second}
+}
+
+// validateKey rejects keys that JSON would alter, or that a scan would merely fail to find.
+func validateKey(key string) error {
+	switch {
+	case key == "":
+		return invalid("missing_key", "the key is missing or empty")
+	case !utf8.ValidString(key):
+		return invalid("invalid_utf8", "the key is not valid UTF-8")
+	case len(key) > maxKeyBytes:
+		return invalid("key_too_large", "the key is larger than %d bytes", maxKeyBytes)
+	}
+	return nil
+}
+
+// Get is a linearizable read of one key. If it does not exist, the error matches ErrNotFound.
+func (c *Client) Get(ctx context.Context, key string) (Entry, error) {
+	if err := validateKey(key); err != nil {
+		return Entry{}, err
+	}
+	// A key sorts first among those with itself as a prefix. In a path, proxies might alter it.
+	entries, _, err := c.Page(ctx, PageOptions{Prefix: key, Limit: 1})
+	switch {
+	case err != nil:
+		return Entry{}, err
+	case len(entries) == 0 || entries[0].Key != key:
+		return Entry{}, notFound(key)
+	}
+	return entries[0], nil
+}
+
+func notFound(key string) error { return fmt.Errorf("key %q %w", key, ErrNotFound) }
+
+// List returns all entries whose keys begin with prefix, in key order. It is linearizable, and shows them
+// at one log index.
+func (c *Client) List(ctx context.Context, prefix string) ([]Entry, error) {
+	// A node serves any number of pages at a time, but few full scans.
+	entries, more, err := c.Page(ctx, PageOptions{Prefix: prefix})
+	if more {
+		entries, _, err = c.scan(ctx, url.Values{"prefix": {prefix}})
+	}
+	return entries, err
+}
+
+// PageOptions selects a page of entries.
+type PageOptions struct {
+	Prefix   string
+	After    string // the last key of the previous page
+	Limit    int    // at most, and by default, 10,000; a page also ends after about 1 MiB
+	KeysOnly bool
+	Stale    bool // read one node's state, which needs no quorum but may be outdated
+}
+
+// Page returns entries in key order, and whether more follow. Each page is read at its own log index.
+func (c *Client) Page(ctx context.Context, o PageOptions) (entries []Entry, more bool, err error) {
+	if o.Limit == 0 {
+		o.Limit = maxPageKeys
+	}
+	query := url.Values{"prefix": {o.Prefix}, "limit": {strconv.Itoa(o.Limit)}}
+	if o.After != "" {
+		query.Set("after", o.After)
+	}
+	if o.KeysOnly {
+		query.Set("values", "false")
+	}
+	if o.Stale {
+		query.Set("consistency", "stale")
+	}
+	return c.scan(ctx, query)
+}
+
+// scan receives the whole response before it returns any entry, so that it can fail over at any point.
+func (c *Client) scan(ctx context.Context, query url.Values) (entries []Entry, more bool, err error) {
+	a, err := c.run(ctx, &call{Request: Request{Path: "/v1/kv?" + query.Encode()}, hedged: true, unbounded: !query.Has("limit")})
+	if err != nil {
+		return nil, false, err
+	}
+	for text := range bytes.Lines(a.response.Body) {
+		var l line
+		if json.Unmarshal(text, &l) != nil {
+			break
+		}
+		if l.Since != "" {
+			return entries, l.More, nil
+		}
+		entries = append(entries, l.entry())
+	}
+	return nil, false, responseError(a.response)
+}

@@ -1,0 +1,85 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// Tx collects the reads and writes of one run of an Update function. It is not safe for concurrent use.
+type Tx struct {
+	client *Client
+	ctx    context.Context
+	reads  map[string]Entry // the index is 0 if the key did not exist
+	writes map[string]Op
+	err    error // of a failed read, which prevents the commit even if the function ignores it
+}
+
+// Update runs a read-modify-write as a serializable transaction, with optimistic concurrency control: the
+// writes of fn are applied atomically, if no key that it read has changed. Otherwise fn runs again, until
+// ctx ends, so it must have no other side effects.
+//
+// If fn returns an error, nothing is written. Update returns that error only after it has confirmed that the
+// reads were consistent, so no decision rests on a state that never existed.
+func (c *Client) Update(ctx context.Context, fn func(*Tx) error) error {
+	for conflicts := 0; ; conflicts++ {
+		tx := &Tx{client: c, ctx: ctx, reads: map[string]Entry{}, writes: map[string]Op{}}
+		result := fn(tx)
+		if result != nil {
+			clear(tx.writes)
+		}
+		if err := tx.commit(); !errors.Is(err, ErrConditionFailed) {
+			return cmp.Or(err, result)
+		}
+		if !sleep(ctx, rand.N(time.Millisecond<<min(conflicts, 6))) {
+			return ctx.Err()
+		}
+	}
+}
+
+// Get is like Client.Get. It sees the transaction's own writes, which have no index yet.
+func (tx *Tx) Get(key string) (Entry, error) {
+	if o, written := tx.writes[key]; written {
+		if o.kind == "del" {
+			return Entry{}, notFound(key)
+		}
+		return Entry{Key: key, Value: o.value}, nil
+	}
+	if _, read := tx.reads[key]; !read {
+		e, err := tx.client.Get(tx.ctx, key)
+		if err != nil && !errors.Is(err, ErrNotFound) {
+			tx.err = err
+			return Entry{}, err
+		}
+		tx.reads[key] = e
+	}
+	if tx.reads[key].Index == 0 {
+		return Entry{}, notFound(key)
+	}
+	return tx.reads[key], nil
+}
+
+// Set sets a key when the transaction commits.
+func (tx *Tx) Set(key, value string) { tx.writes[key] = Set(key, value) }
+
+// Delete deletes a key when the transaction commits.
+func (tx *Tx) Delete(key string) { tx.writes[key] = Delete(key) }
+
+func (tx *Tx) commit() error {
+	readOnly := len(tx.writes) == 0
+	if tx.err != nil || readOnly && len(tx.reads) <= 1 { // a single read is consistent by itself
+		return tx.err
+	}
+	for key, e := range tx.reads {
+		tx.writes[key] = cmp.Or(tx.writes[key], Check(key, e.Index)).If(e.Index)
+	}
+	_, err := tx.client.txn(tx.ctx, readOnly, slices.Collect(maps.Values(tx.writes))...)
+	if e, ok := errors.AsType[*Error](err); ok && readOnly {
+		e.unknown = false // checks have no effect
+	}
+	return err
+}

@@ -1,0 +1,132 @@
+package client_test
+
+import (
+	"bytes"
+	"iter"
+	"net/http"
+	"sync/atomic"
+	"testing"
+
+	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/httpapi/client"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// watch returns a function that waits for the next batch that is not a keep-alive.
+func watch(t *testing.T, c *client.Client) func() client.Batch {
+	next, stop := iter.Pull2(c.Watch(t.Context(), ""))
+	t.Cleanup(stop)
+	return func() client.Batch {
+		for {
+			b, err, _ := next()
+			require.NoError(t, err)
+			if b.Reset || len(b.Events) > 0 {
+				return b
+			}
+		}
+	}
+}
+
+func keys(b client.Batch) (all []string) {
+	for _, e := range b.Events {
+		all = append(all, e.Key)
+	}
+	return all
+}
+
+// cutBefore interrupts the first watch that is about to send a text.
+func cutBefore(text string, interrupt func(*http.Request)) fault {
+	var done atomic.Bool
+	return func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		node.ServeHTTP(editBody{w, func(p []byte) {
+			if before, _, found := bytes.Cut(p, []byte(text)); found && !done.Swap(true) {
+				_, _ = w.Write(before)
+				_ = http.NewResponseController(w).Flush()
+				interrupt(r)
+				panic(http.ErrAbortHandler)
+			}
+		}}, r)
+	}
+}
+
+type editBody struct {
+	http.ResponseWriter
+	inspect func([]byte)
+}
+
+func (e editBody) Write(p []byte) (int, error) {
+	e.inspect(p)
+	return e.ResponseWriter.Write(p)
+}
+
+func (e editBody) Unwrap() http.ResponseWriter { return e.ResponseWriter }
+
+func TestWatchNeverSplitsOrRepeatsATransaction(t *testing.T) {
+	node := newNode(t)
+	next := watch(t, dial(t, proxy(t, node, cutBefore(`{"key":"b"`, func(*http.Request) {}))))
+	assert.True(t, next().Reset)
+	_, err := dial(t, node).Txn(t.Context(), client.Set("a", "1"), client.Set("b", "1"))
+	require.NoError(t, err)
+	b := next()
+	assert.False(t, b.Reset)
+	assert.Equal(t, []string{"a", "b"}, keys(b))
+}
+
+func TestWatchDiscardsAnInterruptedState(t *testing.T) {
+	node := newNode(t)
+	c := dial(t, node)
+	set(t, c, "a", "1")
+	set(t, c, "b", "1")
+	b := watch(t, dial(t, proxy(t, node, cutBefore(`{"key":"b"`, func(*http.Request) {
+		_, err := c.Delete(t.Context(), "a")
+		assert.NoError(t, err)
+	}))))()
+	cache := map[string]string{"stale": ""}
+	b.ApplyTo(cache)
+	assert.Equal(t, map[string]string{"b": "1"}, cache)
+}
+
+func TestWatchResumesOnAnotherNode(t *testing.T) {
+	t.Parallel()
+	nodes := dbdbtest.New(t, 3).Nodes
+	c := dial(t, nodes[0].Addr, nodes[1].Addr)
+	set(t, c, "a", "1")
+	next := watch(t, c)
+	assert.Equal(t, []string{"a"}, keys(next()))
+	nodes[0].Stop()
+	r, err := c.Delete(t.Context(), "a")
+	require.NoError(t, err)
+	b := next()
+	assert.False(t, b.Reset)
+	assert.Equal(t, []client.Event{{Entry: client.Entry{Key: "a", Index: r.Index}, Deleted: true}}, b.Events)
+}
+
+func TestWatchLeavesANodeThatFreezes(t *testing.T) {
+	skipIfShort(t)
+	node := newNode(t)
+	next := watch(t, dial(t, proxy(t, node, cutBefore(`{"key":"a"`, func(r *http.Request) { <-r.Context().Done() })), node))
+	next()
+	set(t, dial(t, node), "a", "1")
+	assert.Equal(t, []string{"a"}, keys(next()))
+}
+
+func TestWatchReportsAnOutageAndGoesOn(t *testing.T) {
+	t.Parallel()
+	node := dbdbtest.New(t, 1).Nodes[0]
+	next, stop := iter.Pull2(impatient(t, node.Addr).Watch(t.Context(), ""))
+	defer stop()
+	_, err, _ := next()
+	require.NoError(t, err)
+	node.Stop()
+	for err == nil {
+		_, err, _ = next()
+	}
+	assert.ErrorIs(t, err, client.ErrUnavailable)
+	node.Start()
+	set(t, dial(t, node.Addr), "a", "1")
+	b, err, _ := next()
+	require.NoError(t, err)
+	assert.Equal(t, []string{"a"}, keys(b))
+}
