@@ -19,6 +19,7 @@ import (
 
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/internal/transport"
+	"dbdb/httpapi/client"
 	"dbdb/kvstore/api"
 	"dbdb/raft/wal"
 	"dbdb/tests/ports"
@@ -173,7 +174,7 @@ func (n *testNode) logs(line string) {
 
 // call makes a request; status 0 means that there was no answer.
 func (n *testNode) call(method, path, body string) (status int, answer string) {
-	resp, err := transport.Client{}.Do(n.t.Context(), method, n.addr(), path, []byte(body), "")
+	resp, err := transport.Client{}.Send(n.t.Context(), n.addr(), client.Request{Method: method, Path: path, Body: []byte(body)})
 	if err != nil {
 		return 0, ""
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 
@@ -30,7 +31,7 @@ func (a *Access) Trust(path string) error {
 	if !roots.AppendCertsFromPEM(text) {
 		return errors.New("the file has no certificate")
 	}
-	*a = Access(transport.Client(*a).WithRoots(roots))
+	*a = Access(transport.Client(*a).WithTLS(&tls.Config{RootCAs: roots}))
 	return nil
 }
 

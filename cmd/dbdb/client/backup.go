@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // A backup is the response of GET /v1/kv without the keys that have a TTL: one JSON line per key, then a
@@ -20,6 +21,8 @@ type manifest struct {
 	KeyCount    *looseNumber `json:"keyCount"`
 	KeyChecksum looseNumber  `json:"keyChecksum"` // the sum of keyHash, so the order of lines does not matter
 	Stale       bool         `json:"stale,omitempty"`
+	// OriginalPrefix is encoded in base64, so that a search and replace of the prefix leaves it alone.
+	OriginalPrefix []byte `json:"originalPrefix,omitempty"`
 }
 
 // looseNumber accepts an integer below 2^53 as other tools rewrite it: 4, 4.0, "4" or 1.8e+15.
@@ -55,6 +58,8 @@ func (m manifest) verify(keys map[string]bool, force bool) error {
 		return nil
 	case m.KeyCount == nil:
 		return errors.New("the file has no keys, and no key count to confirm that; if that is intended, add --force")
+	case len(*m.Prefix) < len(m.OriginalPrefix) && strings.HasPrefix(string(m.OriginalPrefix), *m.Prefix):
+		return fmt.Errorf("the prefix was widened from %q to %q, which covers keys that were not exported; to delete those, add --force", m.OriginalPrefix, *m.Prefix)
 	case m.Stale:
 		return errors.New("this is a stale export, which may lack keys; to delete those, add --force")
 	case len(keys) != int(*m.KeyCount):
@@ -86,22 +91,27 @@ type backupLine struct {
 	KVs   json.RawMessage // identifies etcdctl get -w json
 }
 
-// dropNulls treats null as absent: jq '{key,value,ttl}' writes it for each missing field.
-func (l *backupLine) dropNulls() {
+// dropNulls treats null as absent: jq '{key,value,ttl}' writes it for each missing field. It reports false for
+// what that leaves of a marker.
+func (l *backupLine) dropNulls() (hasContent bool) {
+	nullKey := string(l.Key) == "null"
 	for _, field := range []*json.RawMessage{&l.Key, &l.Value, &l.Base64, &l.TTL, &l.Flags} {
 		if string(*field) == "null" {
 			*field = nil
 		}
 	}
+	return !nullKey || l.Value != nil || l.Base64 != nil || l.Since != ""
 }
 
 func (l *backupLine) isMarker() bool { return l.Since != "" && l.Key == nil }
 
 // checkForeign rejects the exports of other stores, which would be stored still base64-encoded.
-func (l *backupLine) checkForeign() error {
+func (l *backupLine) checkForeign(inArray bool) error {
 	const advice = "this looks like the output of %s, which is base64-encoded. Convert it: jq '%s' FILE | dbdb import"
+	var decoded []byte
+	likeConsul := l.Flags != nil && l.Index == nil && l.Base64 == nil && json.Unmarshal(l.Flags, new(uint64)) == nil && json.Unmarshal(l.Value, &decoded) == nil
 	switch {
-	case l.Flags != nil && l.Index == nil && l.Base64 == nil && json.Unmarshal(l.Flags, new(uint64)) == nil && json.Unmarshal(l.Value, new([]byte)) == nil:
+	case likeConsul && (inArray || len(decoded) > 0 && utf8.Valid(decoded)): // plain words such as "true" are base64 too
 		return fmt.Errorf(advice, "consul kv export", `.[] | {key, base64: .value}`)
 	case l.KVs != nil && l.Key == nil: // a lease becomes a TTL, so that import skips the key and reports it
 		return fmt.Errorf(advice, "etcdctl get -w json", `.kvs[] | {key: (.key | @base64d), base64: (.value // ""), ttl: .lease}`)

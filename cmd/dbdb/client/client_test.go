@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 
 	"dbdb/cmd/dbdb/cli"
@@ -83,6 +84,9 @@ func TestHealthPrintsChecks(t *testing.T) {
 
 // Fakes give every command every response, including those of proxies and other programs.
 func TestChangeTellsNotDoneFromUnknown(t *testing.T) {
+	t.Parallel()
+	var all sync.WaitGroup
+	defer all.Wait()
 	unknown := "the request may or may not have taken effect"
 	for name, tc := range map[string]struct {
 		h    http.HandlerFunc
@@ -95,16 +99,16 @@ func TestChangeTellsNotDoneFromUnknown(t *testing.T) {
 		"a broken answer":   {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, 4, unknown},
 		"a proxy's timeout": {answering(504, "<html>"), 4, "returned status 504: " + unknown},
 		"a fault":           {answering(500, `{"code":"internal","detail":"see this node's log for details"}`), 4, "returned status 500: " + unknown},
-		"another program":   {answering(200, "hello"), 4, "did not answer like a dbdb node: " + unknown},
+		"another program":   {answering(200, "hello"), 4, "did not respond like a dbdb node: " + unknown},
 		"no such page":      {answering(404, "hello"), 1, "returned status 404, and does not look like a dbdb node"},
 		"a redirect":        {http.RedirectHandler("/elsewhere", http.StatusTemporaryRedirect).ServeHTTP, 1, "returned status 307, and does not look like a dbdb node"},
 	} {
 		for _, args := range []string{"set x 1", "del x", "members remove node2", "transfer", "transfer node2"} {
-			t.Run(name+": "+args, func(t *testing.T) {
-				code, stdout, stderr := serve(t, tc.h).run(strings.Fields(args)...)
-				assert.Equal(t, tc.code, code)
+			all.Go(func() { // not parallel subtests, of which few run at a time: some wait for the last retry
+				code, stdout, stderr := oldCluster(t, tc.h).run(strings.Fields(args)...)
+				assert.Equal(t, tc.code, code, "%s: %s", name, args)
 				assert.Empty(t, stdout)
-				assert.Contains(t, stderr, tc.want)
+				assert.Contains(t, stderr, tc.want, "%s: %s", name, args)
 				assert.Equal(t, 1, strings.Count(stderr, "\n"), "one line: %q", stderr)
 			})
 		}
@@ -113,7 +117,7 @@ func TestChangeTellsNotDoneFromUnknown(t *testing.T) {
 
 func TestUnreachableNodeDidNothing(t *testing.T) {
 	n := stoppedNode(t)
-	for _, args := range []string{"get x", "set x 1", "del x", "list", "watch", "import", "status", "members", "members remove node2", "transfer", "health"} {
+	for _, args := range []string{"get x", "set x 1", "del x", "list", "watch", "import", "status", "members", "members remove node2", "transfer", "finalize", "health"} {
 		code, stdout, stderr := n.run(strings.Fields(args)...)
 		assert.Equal(t, 1, code)
 		assert.Empty(t, stdout)
@@ -172,7 +176,7 @@ func TestWrongClientCommandLineExitsWith2AndShowsUsage(t *testing.T) {
 // The fake interrupts the client exactly between request and response.
 func TestInterruptedWriteReportsUnknownOutcome(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
-	n := serve(t, func(http.ResponseWriter, *http.Request) {
+	n := oldCluster(t, func(http.ResponseWriter, *http.Request) {
 		interrupt()
 		<-t.Context().Done()
 	})
@@ -193,7 +197,7 @@ func TestCommandFindsItsNode(t *testing.T) {
 		{nil, cli.Environment{"DBDB_HTTP": "node1:1,node2:2"}, "node1:1"},
 	} {
 		var c client
-		asked := func(_ context.Context, c *client) error { return errors.New(c.target) }
+		asked := func(_ context.Context, c *client) error { return errors.New(c.nodes[0]) }
 		assert.EqualError(t, Command{flags: []string{"http"}, run: asked}.start(t.Context(), tc.args, tc.env, &c), tc.want)
 	}
 }

@@ -1,7 +1,7 @@
-// Package client implements the client commands over the HTTP API, and the token and TLS settings
-// that they share with the server.
+// Package client implements the CLI's commands on top of dbdb/httpapi/client, which is the package for
+// Go programs.
 //
-// Reading order: commands.go (the list of commands), client.go (requests and what their errors mean),
+// Reading order: commands.go (the list of commands), flags.go, client.go (connection and exit codes),
 // access.go (tokens and HTTPS), then kv.go, list.go and the other commands. terminal.go has the tables.
 package client
 
@@ -61,6 +61,7 @@ func (p Program) commands() []Command {
 		{Name: "members remove", words: "<name>", Help: "remove a member from the cluster", flags: both, run: removeMember},
 		{Name: "members", Help: "list the members of the cluster", flags: both, run: members, more: membersHelp},
 		{Name: "transfer", words: "[<name>]", Help: "transfer leadership to another member", flags: both, run: transfer},
+		{Name: "finalize", Help: "enable an upgrade's new features, which ends the ability to roll back", flags: both, run: finalize},
 		{Name: "health", Help: "check a node's liveness and print its readiness checks", flags: node, run: health},
 	}, p.Local, []Command{
 		{Name: "completion", words: "<shell>", anyWords: true, Help: "print the completion script for bash, zsh or fish", flags: node, run: completion, more: completionHelp},
@@ -101,23 +102,30 @@ func (p Program) Run(ctx context.Context, args []string, env cli.Environment, s 
 }
 
 // start reads the rest of the command line and runs the command.
-func (c Command) start(ctx context.Context, args []string, env cli.Environment, asks *client) error {
+func (c Command) start(ctx context.Context, args []string, env cli.Environment, state *client) error {
 	var help bool
-	specs := slices.Concat(asks.specs(c.flags), c.Own, []cli.Flag{cli.Help(&help)}, c.Late)
+	specs := slices.Concat(state.specs(c.flags), c.Own, []cli.Flag{cli.Help(&help)}, c.Late)
 	words, given, err := cli.Parse(specs, args, c.takes)
 	if err == nil && help {
-		_, err := io.WriteString(asks.Out, c.usage(specs))
+		_, err := io.WriteString(state.Out, c.usage(specs))
 		return err
 	}
 	if err = cmp.Or(err, cli.ParseEnv(specs, given, env), c.fits(words)); err != nil {
 		return cli.Misuse("usage: "+c.synopsis(), "%v", err)
 	}
 	if c.Local != nil {
-		return c.Local(asks.Out)
+		return c.Local(state.Out)
 	}
-	asks.aim(env)
-	asks.words = words
-	return c.run(ctx, asks)
+	if state.words = words; len(state.nodes) == 0 {
+		state.nodes = []string{defaultNode(env)}
+	}
+	if len(c.flags) > 0 {
+		if err := state.connect(c.Name); err != nil {
+			return err
+		}
+		defer state.db.Close()
+	}
+	return c.run(ctx, state)
 }
 
 // synopsis is how the command is written, without its rare flags.

@@ -4,13 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/url"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
 	"unicode"
 
 	"dbdb/cmd/dbdb/cli"
+	dbdb "dbdb/httpapi/client"
 	"dbdb/kvstore/api"
 )
 
@@ -101,7 +102,10 @@ func (c *client) suggestArguments(ctx context.Context, of Command, typed []strin
 		}
 	}
 	words, _, _ := cli.Parse(specs, typed, of.takes)
-	c.target = c.nodes[0] // --http may have changed them
+	if c.connect("completion") != nil { // again, because these flags may have changed its configuration
+		return nil
+	}
+	defer c.db.Close()
 	if strings.HasPrefix(last, "-") {
 		for _, spec := range append(specs, cli.Help(new(bool))) {
 			list = append(list, suggestion{word: spec.String()})
@@ -126,22 +130,22 @@ func (c *client) suggestWords(ctx context.Context, kind, last string) (list []su
 	case "[<command>]": // of help; the <command> of lock is another program
 		return c.suggest(ctx, nil, last)
 	case "<name>", "[<name>]":
-		a, err := c.ask(ctx, "/v1/members")
+		resp, err := c.do(ctx, http.MethodGet, "/v1/members", nil)
 		var reply api.MembersReply
-		if err == nil && json.Unmarshal(a.Body, &reply) == nil {
+		if err == nil && json.Unmarshal(resp.Body, &reply) == nil {
 			for _, m := range reply.Members {
 				list = append(list, suggestion{m.Name, m.HTTPAddr})
 			}
 		}
 	case "<key>", "[<prefix>]":
-		query := url.Values{"prefix": {last}, "values": {"false"}, "consistency": {"stale"}}
-		more, err := c.page(ctx, query, 100, func(_ []byte, r record) {
-			if !strings.ContainsFunc(r.Key, needsQuotes) {
-				list = append(list, suggestion{word: r.Key})
-			}
-		})
-		if err != nil || more {
+		page, more, _ := c.db.Page(ctx, dbdb.PageOptions{Prefix: last, Limit: 100, KeysOnly: true, Stale: true})
+		if more {
 			return nil // some of the keys would look like all
+		}
+		for _, e := range page {
+			if !strings.ContainsFunc(e.Key, needsQuotes) {
+				list = append(list, suggestion{word: e.Key})
+			}
 		}
 	}
 	return list

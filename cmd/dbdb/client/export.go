@@ -12,12 +12,14 @@ import (
 	"io/fs"
 	"math"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strconv"
 
 	"dbdb/cmd/dbdb/cli"
+	dbdb "dbdb/httpapi/client"
 	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 )
@@ -45,9 +47,9 @@ func exportKeys(ctx context.Context, c *client) error {
 
 // checkLogApplied rejects a node that restarted without a quorum: it has only its last snapshot in memory.
 func (c *client) checkLogApplied(ctx context.Context) error {
-	a, err := c.ask(ctx, "/v1/status")
+	resp, err := c.do(ctx, http.MethodGet, "/v1/status", nil)
 	var st api.StatusReply
-	if err == nil && json.Unmarshal(a.Body, &st) == nil && st.Leader == "" && st.AppliedIndex == st.SnapshotIndex && st.LastIndex > st.AppliedIndex {
+	if err == nil && json.Unmarshal(resp.Body, &st) == nil && st.Leader == "" && st.AppliedIndex == st.SnapshotIndex && st.LastIndex > st.AppliedIndex {
 		return fmt.Errorf("nothing was exported: %s cannot apply its log without a quorum. Start the other nodes, or stop it and run dbdb recover; "+
 			"--force exports its last snapshot, if it has one", st.Name)
 	}
@@ -61,18 +63,18 @@ func (c *client) exportTo(ctx context.Context, w io.Writer) error {
 	if isTerminal(w) { // the counter would garble the keys
 		count.out = nil
 	}
-	query := c.prefixQuery()
+	prefix, complete := c.prefix(), false
+	query := url.Values{"prefix": {prefix}}
 	if c.stale {
 		query.Set("consistency", "stale")
 	}
-	prefix, complete := query.Get("prefix"), false
 	var checksum uint32
 	// Decoding whole lines would be several times slower. The patterns cannot occur inside a JSON string.
-	err := c.stream(ctx, "/v1/kv?"+query.Encode(), func(line []byte) error {
+	err := c.eachLine(ctx, "/v1/kv?"+query.Encode(), func(line []byte) error {
 		complete = bytes.HasPrefix(line, []byte(`{"index":`))
 		switch {
 		case complete:
-			m := manifest{Prefix: &prefix, KeyCount: new(looseNumber(count.keys)), KeyChecksum: looseNumber(checksum), Stale: c.stale}
+			m := manifest{Prefix: &prefix, KeyCount: new(looseNumber(count.keys)), KeyChecksum: looseNumber(checksum), Stale: c.stale, OriginalPrefix: []byte(prefix)}
 			line = fmt.Appendf(bytes.TrimSuffix(line, []byte("}\n")), ",%s", cluster.JSON(m)[1:])
 		case bytes.Contains(line, []byte(`,"ttl":`)): // an older dbdb import would make the key permanent
 			return nil
@@ -81,7 +83,7 @@ func (c *client) exportTo(ctx context.Context, w io.Writer) error {
 			quoted, _, _ = bytes.Cut(quoted, []byte(`,"base64":`))
 			var key string
 			if json.Unmarshal(quoted, &key) != nil {
-				return c.notDbdb()
+				return errors.New("the response is not from a dbdb node")
 			}
 			checksum += keyHash(key, prefix)
 			count.add(1)
@@ -89,11 +91,11 @@ func (c *client) exportTo(ctx context.Context, w io.Writer) error {
 		_, err := out.Write(line)
 		return err
 	})
-	if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusServiceUnavailable && !c.stale {
+	if e, ok := errors.AsType[*dbdb.Error](err); ok && e.Code != "" && e.Status == http.StatusServiceUnavailable && !c.stale {
 		return fmt.Errorf("nothing was exported: %w\nWithout a quorum, --stale exports this node's copy, which may lack recent writes", err)
 	}
 	if err == nil && !complete {
-		err = fmt.Errorf("the response from %s was truncated", c.target)
+		err = errors.New("the response was truncated")
 	}
 	if err = cmp.Or(err, out.Flush()); err != nil {
 		return fmt.Errorf("the export is incomplete: %w", err)
@@ -103,6 +105,26 @@ func (c *client) exportTo(ctx context.Context, w io.Writer) error {
 	}
 	count.end()
 	return nil
+}
+
+// eachLine streams a response, which may be larger than memory.
+func (c *client) eachLine(ctx context.Context, path string, use func(line []byte) error) error {
+	body, err := c.db.Open(ctx, path)
+	if err != nil {
+		return c.explain(err)
+	}
+	defer body.Close()
+	for in := bufio.NewReaderSize(body, 64<<10); ; {
+		line, err := in.ReadBytes('\n')
+		if err == nil {
+			err = use(line)
+		}
+		if err == io.EOF {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
 }
 
 // checkReplacement protects the backup at path from the export of a lagging node, another prefix, or a cluster

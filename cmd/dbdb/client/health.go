@@ -2,9 +2,11 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"net/http"
 	"time"
+
+	dbdb "dbdb/httpapi/client"
 )
 
 const healthTimeout = 3 * time.Second
@@ -14,16 +16,15 @@ const healthTimeout = 3 * time.Second
 func health(ctx context.Context, c *client) error {
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
-	alive, err := c.send(ctx, http.MethodGet, "/healthz", nil)
-	if err != nil {
-		return c.noAnswer(err)
+	alive, err := c.db.Do(ctx, dbdb.Request{Path: "/healthz"})
+	if e, ok := errors.AsType[*dbdb.Error](err); ok && e.Status != 0 {
+		return fmt.Errorf("%s is not healthy", e.Node)
+	} else if err != nil {
+		return c.explain(err)
 	}
-	if alive.Status != http.StatusOK {
-		return fmt.Errorf("%s is not healthy", c.target)
-	}
-	ready, err := c.send(ctx, http.MethodGet, "/readyz?verbose", nil)
+	ready, err := c.db.Send(ctx, alive.Node, dbdb.Request{Path: "/readyz?verbose"})
 	if err != nil {
-		return c.noAnswer(err)
+		return c.explain(err)
 	}
 	_, err = c.Out.Write(ready.Body)
 	return err

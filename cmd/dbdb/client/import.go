@@ -7,13 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
+	"net/http"
 	"os"
-	"time"
 	"unicode/utf8"
 
 	"dbdb/cmd/dbdb/cli"
-	"dbdb/kvstore/cluster"
+	dbdb "dbdb/httpapi/client"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -26,9 +25,6 @@ const (
 	importRequests = 4
 	// importKeys is after how many keys all requests must be answered, which bounds importer.keys.
 	importKeys = 100_000
-	// importPatience is how long the nodes may take to elect another leader.
-	importPatience = 30 * time.Second
-	importPause    = 250 * time.Millisecond
 )
 
 // importer stores keys with several requests at a time.
@@ -60,10 +56,10 @@ func importAll(ctx context.Context, c *client) error {
 		defer f.Close()
 		c.In = f
 	}
-	if _, err := c.ask(ctx, "/healthz"); err != nil { // a wrong address must fail at once
+	index, err := c.clusterIndex(ctx) // a wrong address must fail before any input is read
+	if err != nil {
 		return err
 	}
-	index := c.clusterIndex(ctx)
 	i := &importer{client: c, count: c.counter("imported"), all: map[string]bool{}}
 	last, err := i.store(ctx)
 	if err != nil {
@@ -72,10 +68,7 @@ func importAll(ctx context.Context, c *client) error {
 	if i.skipped > 0 {
 		fmt.Fprintf(c.Err, "dbdb: keys with a TTL are not imported: skipped %d, starting at line %d\n", i.skipped, i.firstSkipped)
 	}
-	if index == 0 { // the import may have waited for an election
-		index = c.clusterIndex(ctx)
-	}
-	if index > 0 && last.Index != nil && uint64(*last.Index) > index {
+	if last.Index != nil && uint64(*last.Index) > index {
 		fmt.Fprintf(c.Err, "dbdb: the backup's index (%d) is ahead of the cluster's (%d), so indexes and fencing tokens may repeat. "+
 			"To avoid that, restore into a new cluster whose nodes are first started with --advance-index\n", *last.Index, index)
 	}
@@ -93,19 +86,21 @@ func importAll(ctx context.Context, c *client) error {
 	if last.KeyCount == nil {
 		fmt.Fprintln(c.Err, "dbdb: this older backup has no key count, so missing or renamed lines cannot be detected")
 	}
-	return c.deleteExcept(ctx, url.Values{"prefix": {*last.Prefix}}, i.all)
+	return c.deleteExcept(ctx, *last.Prefix, i.all)
 }
 
-// clusterIndex returns the applied index, or 0 if it is unknown. A linearizable read first lets a follower
-// catch up; its marker would not do, as that has index 0 until the first write.
-func (c *client) clusterIndex(ctx context.Context) uint64 {
-	_, readErr := c.ask(ctx, "/v1/kv?limit=1&values=false")
-	a, err := c.ask(ctx, "/v1/status")
-	var status struct{ AppliedIndex uint64 }
-	if cmp.Or(readErr, err, json.Unmarshal(a.Body, &status)) != nil {
-		return 0
+// clusterIndex returns the applied index. A linearizable read first lets a follower catch up; its marker would
+// not do, as that has index 0 until the first write.
+func (c *client) clusterIndex(ctx context.Context) (uint64, error) {
+	if _, _, err := c.db.Page(ctx, dbdb.PageOptions{Limit: 1, KeysOnly: true}); err != nil {
+		return 0, c.explain(err)
 	}
-	return status.AppliedIndex
+	var status struct{ AppliedIndex uint64 }
+	resp, err := c.do(ctx, http.MethodGet, "/v1/status", nil)
+	if err == nil && json.Unmarshal(resp.Body, &status) != nil {
+		err = notDbdb(resp)
+	}
+	return status.AppliedIndex, err
 }
 
 // store stores the keys of the input and returns its last line.
@@ -117,9 +112,10 @@ func (i *importer) store(ctx context.Context) (last backupLine, err error) {
 	}
 	for err == nil && i.failed.Err() == nil {
 		var l backupLine
-		if err = in.next(&l); err == nil {
-			l.dropNulls()
-			last, err = l, i.line(ctx, in.line, l)
+		if err = in.next(&l); err == nil && l.dropNulls() {
+			if last, err = l, l.checkForeign(in.inList); err == nil && !l.isMarker() {
+				err = i.line(ctx, in.line, l)
+			}
 		}
 	}
 	if err == io.EOF {
@@ -148,9 +144,6 @@ func (i *importer) begin(ctx context.Context) {
 func (i *importer) line(ctx context.Context, n int, l backupLine) error {
 	var key string
 	i.isExport = i.isExport || l.Index != nil
-	if err := l.checkForeign(); err != nil || l.isMarker() {
-		return err
-	}
 	if json.Unmarshal(l.Key, &key) != nil || l.Value == nil && l.Base64 == nil {
 		return errNoKey(n)
 	}
@@ -194,23 +187,13 @@ func (i *importer) send(last int) {
 	}
 	first, size, list, ctx := i.first, i.size, i.list, i.failed
 	i.size, i.list = 0, nil
-	c := *i.client // requests may ask different nodes
 	i.requests.Go(func() error {
 		list[0] = '['
-		if err := c.applyAgain(ctx, append(list, ']')); err != nil {
-			return fmt.Errorf("lines %d to %d: %w", first, last, err)
+		request := dbdb.Request{Method: http.MethodPost, Path: "/apply", Body: append(list, ']'), Idempotent: true}
+		if _, err := i.db.Do(ctx, request); err != nil {
+			return fmt.Errorf("lines %d to %d: %w", first, last, i.explain(err))
 		}
 		i.count.add(size)
 		return nil
 	})
-}
-
-// applyAgain retries idempotent operations until they are applied or rejected, for up to importPatience.
-func (c *client) applyAgain(ctx context.Context, list []byte) error {
-	for begin := time.Now(); ; c.nextNode() {
-		a, err := c.apply(ctx, list)
-		if err == nil || a.Refuses() || time.Since(begin) > importPatience || !cluster.Pause(ctx, importPause) {
-			return err
-		}
-	}
 }

@@ -11,8 +11,6 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"dbdb/cmd/dbdb/internal/transport"
-
 	"github.com/stretchr/testify/assert"
 )
 
@@ -58,6 +56,23 @@ func TestExactImportDeletesWhatCameLater(t *testing.T) {
 	assert.Equal(t, "a user/1 user/2 user/lock ", keys())
 }
 
+func TestExactImportOfAWidenedPrefixDeletesNothing(t *testing.T) {
+	n := newNode(t)
+	n.ok("set", "prod/db", "1")
+	n.ok("set", "other", "1")
+	renamed := strings.ReplaceAll(n.ok("export", "prod/"), "prod/", "")
+	assert.Contains(t, n.pipeExits(1, renamed, "import", "--exact"), `the prefix was widened from "prod/" to ""`)
+	assert.Equal(t, "db\nother\nprod/db\n", n.ok("list", "--keys"))
+}
+
+func TestImportTakesLinesWithOtherFields(t *testing.T) {
+	n := newNode(t)
+	n.pipeOK(`{"key":"a","value":"1","ttl":null} {"key":null,"value":null,"ttl":null}`, "import") // jq '{key,value,ttl}'
+	n.pipeOK(`{"key":"b","value":"true","flags":0}`, "import")
+	assert.Equal(t, "1true", n.ok("get", "a")+n.ok("get", "b"))
+	assert.Contains(t, n.pipeExits(1, `{"key":"c","value":"NTQzMg==","flags":0}`, "import"), "consul kv export")
+}
+
 // Requests overtake each other. Of a key that comes again, the last value must stay.
 func TestImportKeepsTheLastValueOfAKey(t *testing.T) {
 	n := newNode(t)
@@ -76,7 +91,7 @@ func TestImportFailsIfItsInputBreaksOff(t *testing.T) {
 	line := `{"key":"x","value":"1"}` + "\n"
 	for want, in := range map[string]io.Reader{
 		"input/output error":                              io.MultiReader(strings.NewReader(line), iotest.ErrReader(errors.New("input/output error"))),
-		"line 2 is not valid JSON: invalid character 'x'": strings.NewReader(line + strings.Repeat("x", transport.MaxBody+1)),
+		"line 2 is not valid JSON: invalid character 'x'": strings.NewReader(line + strings.Repeat("x", 9<<20)),
 	} {
 		var stderr strings.Builder
 		assert.Equal(t, 1, n.exec(t.Context(), in, io.Discard, &stderr, "import"))
@@ -161,14 +176,11 @@ func TestImportShowsTheExpectedFormat(t *testing.T) {
 	}
 }
 
-// A real node cannot be made to fail in each of these ways in turn.
+// A real node cannot be made to fail in each of these ways in turn. Import retries even without deduplication.
 func TestImportGoesOnWithAnotherLeader(t *testing.T) {
 	t.Parallel()
 	var asked atomic.Int32
-	n := serve(t, func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodGet {
-			return
-		}
+	n := oldCluster(t, func(w http.ResponseWriter, r *http.Request) {
 		switch asked.Add(1) {
 		case 1:
 			answering(504, `{"code":"outcome_unknown","detail":"unknown outcome"}`)(w, r)

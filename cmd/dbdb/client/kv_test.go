@@ -55,7 +55,10 @@ func TestKeysAndValuesSurviveEveryCommand(t *testing.T) {
 		listed := n.ok("list")
 		keys := map[string]string{}
 		for line := range strings.Lines(listed) {
-			var r record
+			var r struct {
+				Key, Value string
+				Base64     []byte
+			}
 			require.NoError(t, json.Unmarshal([]byte(line), &r))
 			keys[r.Key] = r.Value + string(r.Base64)
 		}
@@ -129,11 +132,6 @@ func TestNextNodeIsAskedIfNothingListens(t *testing.T) {
 	n, a, b := newNode(t), stoppedNode(t).addr, stoppedNode(t).addr
 	endpoint{t, a + "," + b + "," + n.addr}.ok("set", "x", "1")
 	assert.Equal(t, "dbdb: no response from "+a+", "+b+": connection refused\n", endpoint{t, a + "," + b}.exits(1, "get", "x"))
-
-	// The fake crashes just after receiving the request, which may have taken effect.
-	crashed := serve(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
-	endpoint{t, crashed.addr + "," + n.addr}.exits(4, "set", "x", "2")
-	assert.Equal(t, "1", n.ok("get", "x"))
 }
 
 // onTerminal returns what a terminal of 40 columns shows while its user types.

@@ -2,48 +2,47 @@ package client
 
 import (
 	"bufio"
-	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"net/url"
-	"strconv"
 	"time"
+	"unicode/utf8"
 
+	dbdb "dbdb/httpapi/client"
 	"dbdb/kvstore/cluster"
 )
 
-const (
-	pageKeys = 1000
-	// watchPause is how long a watch waits before it asks again.
-	watchPause = 250 * time.Millisecond
-)
+const pageKeys = 1000
 
-// record is a line of GET /v1/kv: a key, a deletion, a marker or a reset.
+// record is an entry or a deletion, in the JSON of GET /v1/kv.
 type record struct {
-	Key     string
-	Value   string
-	Base64  []byte
-	Index   uint64
-	TTL     int
-	Deleted bool
-	Reset   bool
-
-	Since string // only of a marker
-	More  bool
+	Key     string  `json:"key"`
+	Value   *string `json:"value,omitempty"`
+	Base64  []byte  `json:"base64,omitempty"`
+	Deleted bool    `json:"deleted,omitempty"`
+	Index   uint64  `json:"index"`
+	TTL     int     `json:"ttl,omitempty"`
+	Data    *string `json:"data,omitempty"` // only for get: the value again, as GET /get names it
 }
 
-// prefixQuery is the query for the keys that begin like the first word.
-func (c *client) prefixQuery() url.Values {
-	query := url.Values{}
-	if len(c.words) > 0 {
-		query.Set("prefix", c.words[0])
+func newRecord(e dbdb.Event) record {
+	r := record{Key: e.Key, Deleted: e.Deleted, Index: e.Index, TTL: int(e.TTL / time.Second)}
+	if !utf8.ValidString(e.Value) { // JSON would alter it
+		r.Base64 = []byte(e.Value)
+	} else if !e.Deleted {
+		r.Value = &e.Value
 	}
-	return query
+	return r
 }
 
-// printer prints lines of GET /v1/kv as they are, or as a table.
+// prefix is the command's optional argument.
+func (c *client) prefix() string {
+	if len(c.words) == 0 {
+		return ""
+	}
+	return c.words[0]
+}
+
+// printer prints a table or JSON lines. Errors are reported by flush.
 type printer struct {
 	table *table
 	lines *bufio.Writer
@@ -56,16 +55,25 @@ func (c *client) printer() printer {
 	return printer{lines: bufio.NewWriter(c.Out)}
 }
 
-func (p printer) add(line []byte, r record) {
-	if p.table == nil {
-		_, _ = p.lines.Write(line) // bufio.Writer returns the error again
-		return
+func (p printer) event(e dbdb.Event) {
+	if p.table != nil {
+		p.table.addEvent(e)
+	} else {
+		_, _ = p.lines.Write(cluster.JSON(newRecord(e)))
 	}
-	switch {
-	case r.Reset:
+}
+
+func (p printer) batch(b dbdb.Batch) {
+	if b.Reset && p.table != nil {
 		p.table.begin()
-	case r.Key != "":
-		p.table.addRecord(r)
+	} else if b.Reset {
+		fmt.Fprintln(p.lines, `{"reset":true}`)
+	}
+	for _, e := range b.Events {
+		p.event(e)
+	}
+	if p.table == nil {
+		fmt.Fprintf(p.lines, `{"index":%d,"since":%q}`+"\n", b.Index, b.Since)
 	}
 }
 
@@ -76,108 +84,57 @@ func (p printer) flush() error {
 	return p.table.flush()
 }
 
-// list prints keys page by page. So its reader may take its time, as less does.
+// list prints keys page by page, so that its reader may take its time, as less does.
 func list(ctx context.Context, c *client) error {
-	query, p, count := c.prefixQuery(), c.printer(), 0
-	if c.keysOnly {
-		query.Set("values", "false")
-	}
-	for more := true; more; {
-		var err error
-		more, err = c.page(ctx, query, pageKeys, func(line []byte, r record) {
-			count++
+	p := c.printer()
+	return c.eachPage(ctx, dbdb.PageOptions{Prefix: c.prefix(), Limit: pageKeys, KeysOnly: c.keysOnly}, func(page []dbdb.Entry) error {
+		for _, e := range page {
 			if c.keysOnly {
-				line = []byte(r.Key + "\n")
+				fmt.Fprintln(p.lines, e.Key)
+			} else {
+				p.event(dbdb.Event{Entry: e})
 			}
-			p.add(line, r)
-		})
-		if err != nil {
-			return err
 		}
-		if err := p.flush(); err != nil {
-			return err
+		err := p.flush()
+		if len(page) == 0 && c.prefix() != "" && p.table != nil { // often a pattern
+			fmt.Fprintf(c.Err, "dbdb: no key begins with %q\n", c.prefix())
 		}
-	}
-	if prefix := query.Get("prefix"); count == 0 && prefix != "" && p.table != nil { // often a pattern
-		fmt.Fprintf(c.Err, "dbdb: no key begins with %q\n", prefix)
-	}
-	return nil
+		return err
+	})
 }
 
-// page reads some keys, and changes the query so that it asks for the next ones.
-func (c *client) page(ctx context.Context, query url.Values, keys int, use func(line []byte, r record)) (more bool, err error) {
-	query.Set("limit", strconv.Itoa(keys))
-	a, err := c.ask(ctx, "/v1/kv?"+query.Encode())
-	if err != nil {
-		return false, err
-	}
-	var last record
-	for line := range bytes.Lines(a.Body) {
-		last = record{}
-		if err := json.Unmarshal(line, &last); err != nil {
-			return false, c.notDbdb()
-		}
-		if last.Key != "" {
-			query.Set("after", last.Key)
-			use(line, last)
-		}
-	}
-	if last.Since == "" {
-		return false, c.notDbdb()
-	}
-	return last.More, nil
-}
-
-// watcher prints the keys, and then each change.
-type watcher struct {
-	*client
-	printer
-	query url.Values
-	lost  bool  // the connection, and the user has read that
-	news  bool  // since the last marker
-	err   error // of the output
-}
-
-// watch goes on with the next node when a node ends the watch or falls silent.
-func watch(ctx context.Context, c *client) error {
-	w := &watcher{client: c, printer: c.printer(), query: c.prefixQuery(), news: true}
-	w.query.Set("watch", "true")
+func (c *client) eachPage(ctx context.Context, o dbdb.PageOptions, use func([]dbdb.Entry) error) error {
 	for {
-		err := c.stream(ctx, "/v1/kv?"+w.query.Encode(), w.line)
+		page, more, err := c.db.Page(ctx, o)
+		if err != nil {
+			return c.explain(err)
+		}
+		if err := use(page); err != nil || !more {
+			return err
+		}
+		o.After = page[len(page)-1].Key
+	}
+}
+
+// watch prints the keys, and then each change. Once it has begun, it outlasts any outage.
+func watch(ctx context.Context, c *client) error {
+	p, begun, warned := c.printer(), false, false
+	for b, err := range c.db.Watch(ctx, c.prefix()) {
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case w.err != nil:
-			return w.err
-		case !w.query.Has("since"):
-			return cmp.Or(err, c.notDbdb()) // the command line may be wrong
-		case !w.lost:
-			w.lost = true
-			err = cmp.Or(err, fmt.Errorf("%s closed the stream", c.target))
-			fmt.Fprintf(c.Err, "dbdb: %v; the watch resumes when a node responds\n", err)
+		case err != nil && !begun: // the command line may be wrong
+			return c.explain(err)
+		case err != nil && !warned:
+			fmt.Fprintf(c.Err, "dbdb: %v; the watch resumes when a node responds\n", c.explain(err))
+		case b.Reset || len(b.Events) > 0: // not a mere keep-alive
+			b.Reset = b.Reset && begun // at first, the reader has nothing to discard
+			p.batch(b)
+			if err := p.flush(); err != nil {
+				return err
+			}
 		}
-		c.nextNode()
-		cluster.Pause(ctx, watchPause)
+		begun, warned = true, err != nil
 	}
-}
-
-func (w *watcher) line(line []byte) error {
-	var r record
-	if err := json.Unmarshal(line, &r); err != nil {
-		return w.notDbdb()
-	}
-	w.lost = false
-	isMarker := r.Since != ""
-	if isMarker {
-		w.query.Set("since", r.Since)
-	} else if r.Reset || !w.query.Has("since") {
-		w.query.Set("since", "0-0") // the state is incomplete until the next marker, so a reconnect must start over
-	}
-	if !isMarker || w.news { // a marker without news only shows that the node still answers
-		w.add(line, r)
-	}
-	if w.news = !isMarker; isMarker {
-		w.err = w.flush()
-	}
-	return w.err
+	return nil
 }

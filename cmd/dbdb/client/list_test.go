@@ -4,13 +4,16 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
-	"net/http"
 	"strings"
 	"sync"
 	"testing"
 
+	"dbdb/cmd/dbdb/cli"
+	"dbdb/cmd/dbdb/dbdbtest"
+	dbdb "dbdb/httpapi/client"
+
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestListAndDelGoPageByPage(t *testing.T) {
@@ -45,58 +48,40 @@ func (b *syncBuffer) String() string {
 	return b.b.String()
 }
 
-// watchOf runs a watch of nodes whose answers are given one after the other, and returns what it
-// prints and what it asks for. After the last answer, it is interrupted. A real node cannot be
-// made to end its stream at a chosen line.
-func watchOf(t *testing.T, args []string, answers ...string) (stdout, stderr string, asked []string) {
-	ctx, cancel := context.WithCancel(t.Context())
-	n := serve(t, func(w http.ResponseWriter, r *http.Request) {
-		asked = append(asked, r.URL.RawQuery)
-		_, _ = io.WriteString(w, answers[len(asked)-1])
-		if len(asked) == len(answers) {
-			_ = http.NewResponseController(w).Flush()
-			<-ctx.Done()
-		}
-	})
+func TestWatchPrintsTheLinesOfTheAPIAndOutlastsARestart(t *testing.T) {
+	t.Parallel()
+	node := dbdbtest.New(t, 1).Nodes[0]
+	n := endpoint{t, node.Addr}
+	n.ok("set", "--ttl", "1h", "x<", "\xff")
+	n.ok("set", "x\n", "")
+	state, err := Ask(t.Context(), n.addr, "/v1/kv?prefix=x")
+	require.NoError(t, err)
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
 	var out, errs syncBuffer
-	code := n.start(ctx, &out, &errs, append([]string{"watch"}, args...)...)
-	lastLine := answers[len(answers)-1]
-	eventually(t, "the last answer is printed", func() bool { return strings.HasSuffix(out.String(), lastLine) })
-	cancel()
+	code := n.start(ctx, &out, &errs, "watch", "x")
+	eventually(t, "the state is printed", func() bool { return out.String() == string(state.Body) })
+
+	node.Stop()
+	eventually(t, "it warns", func() bool { return errs.String() != "" })
+	node.Start()
+	n.ok("del", "x<")
+	eventually(t, "the change is printed", func() bool { return strings.Contains(out.String(), "deleted") })
+	interrupt()
 	assert.Zero(t, <-code)
-	return out.String(), errs.String(), asked
+	assert.Regexp(t, `^{"key":"x<","deleted":true,"index":\d+}\n{"index":\d+,"since":"\w+-\d+"}\n$`, strings.TrimPrefix(out.String(), string(state.Body)))
+	assert.Regexp(t, `^dbdb: no response from [^\n]*; the watch resumes when a node responds\n$`, errs.String())
 }
 
-func TestWatchContinuesWhereItsNodeStopped(t *testing.T) {
-	t.Parallel()
-	state := `{"key":"x","value":"1","index":3}` + "\n" + `{"index":3,"since":"c-3"}` + "\n"
-	signOfLife := `{"index":5,"since":"c-5"}` + "\n"
-	change := `{"key":"x","deleted":true,"index":6}` + "\n" + `{"index":6,"since":"c-6"}` + "\n"
-	stdout, stderr, asked := watchOf(t, []string{"x"}, state+signOfLife, change)
-	assert.Equal(t, state+change, stdout)
-	assert.Equal(t, []string{"prefix=x&watch=true", "prefix=x&since=c-5&watch=true"}, asked)
-	assert.Regexp(t, `^dbdb: 127\.0\.0\.1:\d+ closed the stream; the watch resumes when a node responds\n$`, stderr)
-}
-
-// Keys that were deleted meanwhile must not stay.
-func TestWatchWhoseFirstStateBreaksOffAsksForAReset(t *testing.T) {
-	t.Parallel()
-	part := `{"key":"x","value":"1","index":3}` + "\n"
-	rest := "{\"reset\":true}\n" + `{"index":4,"since":"c-4"}` + "\n"
-	stdout, _, asked := watchOf(t, nil, part, rest)
-	assert.Equal(t, part+rest, stdout)
-	assert.Equal(t, []string{"watch=true", "since=0-0&watch=true"}, asked)
-}
-
-// The reader has dropped its keys, so resuming from the last marker would lose them.
-func TestWatchThatBreaksAfterAResetStartsOver(t *testing.T) {
-	t.Parallel()
-	const reset = `{"reset":true}` + "\n"
-	_, _, asked := watchOf(t, nil, `{"index":3,"since":"c-3"}`+"\n"+reset, reset+`{"index":9,"since":"c-9"}`+"\n")
-	assert.Equal(t, []string{"watch=true", "since=0-0&watch=true"}, asked)
+func TestWatchPrintsALaterReset(t *testing.T) {
+	var out strings.Builder
+	p := (&client{Streams: cli.Streams{Out: &out}}).printer()
+	p.batch(dbdb.Batch{Reset: true, Index: 4, Since: "c-4"})
+	require.NoError(t, p.flush())
+	assert.Equal(t, `{"reset":true}`+"\n"+`{"index":4,"since":"c-4"}`+"\n", out.String())
 }
 
 func TestWatchOfAnotherProgramFails(t *testing.T) {
 	n := serve(t, answering(200, ""))
-	assert.Equal(t, "dbdb: "+n.addr+" did not answer like a dbdb node\n", n.exits(1, "watch"))
+	assert.Equal(t, "dbdb: "+n.addr+" did not respond like a dbdb node\n", n.exits(1, "watch"))
 }

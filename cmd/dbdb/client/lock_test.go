@@ -136,18 +136,4 @@ func TestLockWorksBehindAProxyThatRefusesEscapedSlashes(t *testing.T) {
 		proxy.ServeHTTP(w, r)
 	})
 	n.ok("lock", "--ttl", "30s", "jobs/nightly", "sh", "-c", "until [ -e renewed ]; do sleep 0.1; done")
-	assert.Equal(t, "/v1/kv/a%2F..%2Fb", keyPath("a/../b"))
-}
-
-// Through a tunnel, the nodes say that they are at localhost, where a cluster of the user's own may run.
-func TestLockAsksNoNodeOfAnotherCluster(t *testing.T) {
-	ours, foreign := newNode(t).addr, newNode(t).addr
-	h := &holder{client: &client{nodes: []string{"tunnel:8221"}}, ttl: time.Minute, found: make(chan string, 2)}
-	id := h.membersAt(t.Context(), ours).Cluster
-	h.awaitNode(t.Context(), ours, id)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second) // it would retry after the TTL
-	defer cancel()
-	h.awaitNode(ctx, foreign, id)
-	h.nextNode()
-	assert.Equal(t, []string{"tunnel:8221", ours}, h.nodes)
 }

@@ -38,6 +38,17 @@ func serve(t *testing.T, h http.HandlerFunc) endpoint {
 	return endpoint{t, s.Listener.Addr().String()}
 }
 
+// oldCluster is a node that does not deduplicate, and whose writes go to a fake.
+func oldCluster(t *testing.T, writes http.HandlerFunc) endpoint {
+	return serve(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet {
+			writes(w, r)
+			return
+		}
+		_, _ = io.WriteString(w, `{"index":1,"since":"c-1"}`+"\n")
+	})
+}
+
 func (e endpoint) proxy() *httputil.ReverseProxy {
 	return httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: e.addr})
 }

@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
 
+	"dbdb/kvstore"
 	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 )
@@ -19,10 +21,10 @@ import (
 // status prints what a node knows of the cluster: first, whether it serves and how many nodes may
 // still fail.
 func status(ctx context.Context, c *client) error {
-	if !c.again {
-		summary, err := printCluster(ctx, c)
+	if !c.refresh {
+		node, summary, err := printCluster(ctx, c)
 		if err == nil && summary.Level == "bad" {
-			err = fmt.Errorf("%s reports that the cluster is unhealthy", c.target)
+			err = fmt.Errorf("%s reports that the cluster is unhealthy", node)
 		}
 		return err
 	}
@@ -34,7 +36,7 @@ func status(ctx context.Context, c *client) error {
 		var screen bytes.Buffer
 		now := *c
 		now.Out = &screen
-		if _, err := printCluster(ctx, &now); err != nil {
+		if _, _, err := printCluster(ctx, &now); err != nil {
 			fmt.Fprintln(&screen, err)
 		}
 		if _, err := io.WriteString(c.Out, clear+screen.String()); err != nil {
@@ -45,16 +47,16 @@ func status(ctx context.Context, c *client) error {
 	return nil
 }
 
-func printCluster(ctx context.Context, c *client) (api.Summary, error) {
-	a, err := c.ask(ctx, "/v1/cluster")
+func printCluster(ctx context.Context, c *client) (node string, summary api.Summary, err error) {
+	resp, err := c.do(ctx, http.MethodGet, "/v1/cluster", nil)
 	if err != nil {
-		return api.Summary{}, err
+		return "", summary, err
 	}
 	var reply api.ClusterReply
-	if err := json.Unmarshal(a.Body, &reply); err != nil || reply.Summary.Text == "" {
-		return reply.Summary, c.notDbdb()
+	if err := json.Unmarshal(resp.Body, &reply); err != nil || reply.Summary.Text == "" {
+		return "", summary, notDbdb(resp)
 	}
-	return reply.Summary, c.print(a, func(w io.Writer) { describeCluster(w, reply) })
+	return resp.Node, reply.Summary, c.print(resp.Body, func(w io.Writer) { describeCluster(w, reply) })
 }
 
 func describeCluster(w io.Writer, c api.ClusterReply) {
@@ -64,6 +66,9 @@ func describeCluster(w io.Writer, c api.ClusterReply) {
 	}
 	if c.ClusterVersion > 0 {
 		fmt.Fprintf(w, "Cluster version: %d. Release: %s.\n", c.ClusterVersion, releases(c.Nodes))
+	}
+	if canFinalize(c) {
+		fmt.Fprintf(w, "All nodes are upgraded. dbdb finalize enables idempotency keys (cluster version %d), and ends the ability to roll back.\n", kvstore.IdempotencyVersion)
 	}
 	// Empty lines end the columns above.
 	if len(c.Nodes) > 0 {
@@ -101,6 +106,11 @@ func describeCluster(w io.Writer, c api.ClusterReply) {
 	for _, e := range c.Events[:min(len(c.Events), shownEvents)] {
 		fmt.Fprintf(w, "%s  %s\n", time.UnixMicro(e.At).Format(time.TimeOnly), e.Text)
 	}
+}
+
+func canFinalize(c api.ClusterReply) bool {
+	isOldOrDown := func(n api.NodeReport) bool { return !n.Answers || n.Status.Version < kvstore.IdempotencyVersion }
+	return c.Leader != "" && c.ClusterVersion < kvstore.IdempotencyVersion && !slices.ContainsFunc(c.Nodes, isOldOrDown)
 }
 
 // releases tells what the nodes run: "v1.3.0 on node1, node2; v1.2.0 on node3".

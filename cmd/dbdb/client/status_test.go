@@ -51,7 +51,7 @@ func TestStatusShowsWhatHappened(t *testing.T) {
 	reply.Nodes = append(reply.Nodes, old)
 	var out strings.Builder
 	c := &client{Streams: cli.Streams{Out: &out}}
-	require.NoError(t, c.print(Answer{}, func(w io.Writer) { describeCluster(w, reply) }))
+	require.NoError(t, c.print(nil, func(w io.Writer) { describeCluster(w, reply) }))
 	assert.Equal(t, `The cluster serves. No other node may fail until node1 is back.
 Leader: node2 since 14:02:11, term 7.
 Cluster version: 7. Release: v1.3.0 on node2.
@@ -71,13 +71,33 @@ reads     0      -
 `, out.String())
 }
 
+func TestStatusSaysWhenAnUpgradeCanBeFinalized(t *testing.T) {
+	upgraded := api.NodeReport{Answers: true, Status: api.StatusReply{Version: 9}}
+	for _, tc := range []struct {
+		clusterVersion uint64
+		other          api.NodeReport
+		want           bool
+	}{
+		{8, upgraded, true},
+		{9, upgraded, false},
+		{8, api.NodeReport{Status: upgraded.Status}, false},
+		{8, api.NodeReport{Answers: true, Status: api.StatusReply{Version: 8}}, false},
+	} {
+		reply := api.ClusterReply{Leader: "node1", Nodes: []api.NodeReport{upgraded, tc.other}}
+		reply.ClusterVersion = tc.clusterVersion
+		var out strings.Builder
+		describeCluster(&out, reply)
+		assert.Equal(t, tc.want, strings.Contains(out.String(), "dbdb finalize enables idempotency keys"), tc)
+	}
+}
+
 func TestWatchedStatusGoesOnWhileTheNodeIsDown(t *testing.T) {
-	addr := stoppedNode(t).addr
+	n := stoppedNode(t)
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
 		defer cancel()
 		var out strings.Builder
-		require.NoError(t, status(ctx, &client{target: addr, Streams: cli.Streams{Out: &out}, again: true}))
-		assert.Equal(t, 2, strings.Count(out.String(), "no response from "+addr+": connection refused; use --http to try another node\n"))
+		require.Zero(t, n.exec(ctx, nil, &out, io.Discard, "status", "--watch"))
+		assert.Equal(t, 2, strings.Count(out.String(), "no response from "+n.addr+": connection refused; use --http to try another node\n"))
 	})
 }

@@ -11,6 +11,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	dbdb "dbdb/httpapi/client"
+
 	"golang.org/x/term"
 )
 
@@ -72,18 +74,18 @@ func (t *table) add(cells ...string) {
 	}
 }
 
-func (t *table) addRecord(r record) {
-	value := printable(r.Value, t.width)
+func (t *table) addEvent(e dbdb.Event) {
+	value := printable(e.Value, t.width)
 	switch {
-	case r.Deleted:
+	case e.Deleted:
 		value = "(deleted)"
-	case r.Base64 != nil:
-		value = fmt.Sprintf("(binary, %d B)", len(r.Base64))
+	case !utf8.ValidString(e.Value):
+		value = fmt.Sprintf("(binary, %d B)", len(e.Value))
 	}
-	if r.TTL > 0 {
-		value = fmt.Sprintf("(ttl %ds) %s", r.TTL, value)
+	if e.TTL > 0 {
+		value = fmt.Sprintf("(ttl %.0fs) %s", e.TTL.Seconds(), value)
 	}
-	t.add(printable(r.Key, 0), strconv.FormatUint(r.Index, 10), value)
+	t.add(printable(e.Key, 0), strconv.FormatUint(e.Index, 10), value)
 }
 
 func (t *table) flush() error {

@@ -11,12 +11,13 @@ import (
 	"time"
 
 	"dbdb/cmd/dbdb/internal/server"
+	"dbdb/httpapi/client"
 
 	"github.com/stretchr/testify/require"
 )
 
 func (n *Node) set(value string) int {
-	resp, err := n.cfg.Client.Do(n.t.Context(), "POST", n.Addr, "/apply", []byte(`{"op":"set","key":"x","value":"`+value+`"}`), "")
+	resp, err := n.cfg.Client.Send(n.t.Context(), n.Addr, client.Request{Method: "POST", Path: "/apply", Body: []byte(`{"op":"set","key":"x","value":"` + value + `"}`)})
 	require.NoError(n.t, err)
 	return resp.Status
 }
@@ -56,7 +57,7 @@ func TestLeaderWaitsForJoiningNodesButNotRemovedOnes(t *testing.T) {
 	old := c.Leader()
 	c.Partition(old)
 	require.NotEqual(t, old.Name, c.Leader().Name)
-	resp, err := old.cfg.Client.Do(t.Context(), "DELETE", c.Leader().Addr, "/v1/members/"+old.Name, nil, "")
+	resp, err := old.cfg.Client.Send(t.Context(), c.Leader().Addr, client.Request{Method: "DELETE", Path: "/v1/members/" + old.Name})
 	require.NoError(t, err)
 	require.Equal(t, 200, resp.Status)
 	c.Heal()

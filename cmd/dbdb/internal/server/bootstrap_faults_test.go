@@ -20,6 +20,7 @@ import (
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/cmd/dbdb/internal/transport"
+	"dbdb/httpapi/client"
 	"dbdb/raft/wal"
 )
 
@@ -123,7 +124,7 @@ func (r *bootstrapRun) repair() {
 			r.leaderSeen = time.Now()
 			for _, m := range st.Members {
 				if !r.hasDataOf(m.ID) { // a failed removal is retried in the next round
-					_, _ = transport.Client{}.Do(r.t.Context(), "DELETE", leader.Addr, "/v1/members/"+m.ID, nil, "")
+					_, _ = transport.Client{}.Send(r.t.Context(), leader.Addr, client.Request{Method: "DELETE", Path: "/v1/members/" + m.ID})
 				}
 			}
 		}

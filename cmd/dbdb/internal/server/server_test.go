@@ -15,6 +15,7 @@ import (
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/cmd/dbdb/internal/transport"
+	"dbdb/httpapi/client"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -35,7 +36,7 @@ func eventually(t *testing.T, what string, done func() bool) {
 
 // call returns status 0 if there is no response.
 func call(t *testing.T, n *dbdbtest.Node, method, path string) (status int, body string) {
-	resp, _ := transport.Client{}.Do(t.Context(), method, n.Addr, path, nil, "")
+	resp, _ := transport.Client{}.Send(t.Context(), n.Addr, client.Request{Method: method, Path: path})
 	return resp.Status, string(resp.Body)
 }
 

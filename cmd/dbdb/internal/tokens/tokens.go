@@ -6,6 +6,7 @@ import (
 	"crypto/subtle"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -23,6 +24,14 @@ type File struct {
 func Open(path string) (*File, error) {
 	f := &File{path: path}
 	return f, f.Read()
+}
+
+// RegularPath returns the file's path, or "" for a pipe, which cannot be read again.
+func (f *File) RegularPath() string {
+	if info, err := os.Stat(f.path); err != nil || !info.Mode().IsRegular() {
+		return ""
+	}
+	return f.path
 }
 
 // First returns the token to send.

@@ -1,0 +1,81 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"strconv"
+	"strings"
+	"time"
+
+	"dbdb/cmd/dbdb/cli"
+	"dbdb/kvstore"
+	"dbdb/kvstore/cluster"
+)
+
+// keyIndex reads the index of a key.
+func keyIndex(v string) (*uint64, error) {
+	index, err := strconv.ParseUint(v, 10, 64)
+	if err != nil || v[0] == '0' && v != "0" {
+		return nil, errors.New("it must be the index of the key, such as 17, or 0")
+	}
+	return &index, nil
+}
+
+// seconds reads a time such as 30s, 5m or 30.
+func seconds(v string) (time.Duration, error) {
+	if _, err := strconv.Atoi(v); err == nil {
+		v += "s"
+	}
+	d, err := time.ParseDuration(v)
+	if err != nil || d < time.Second || d > kvstore.MaxTTL*time.Second || d%time.Second != 0 {
+		return 0, errors.New("use whole seconds from 1s to 24h, such as 30s, 5m or 1h")
+	}
+	return d, nil
+}
+
+// specs are the flags that a command takes.
+func (c *client) specs(names []string) (specs []cli.Flag) {
+	all := map[string]cli.Flag{
+		"http":   {Name: "http", Value: "<address>", Help: "node address (default localhost:8221, env DBDB_HTTP); with a\ncomma-separated list, requests fail over to the next node", Set: cli.Parsed(&c.nodes, Addresses)},
+		"watch":  {Name: "watch", Help: "refresh every second until Ctrl-C", NoEnv: true, Set: cli.Boolean(&c.refresh)},
+		"o":      {Name: "o", Value: "<format>", Help: "text or json (default text)", NoEnv: true, Set: cli.OneOf(&c.output, "text", "json")},
+		"lines":  {Name: "o", Value: "<format>", Help: "text (a table) or json (one line per key); the default is text on a\nterminal, otherwise json", NoEnv: true, Set: cli.OneOf(&c.output, "text", "json")},
+		"keys":   {Name: "keys", Help: "print only the keys, one per line", NoEnv: true, Set: cli.Boolean(&c.keysOnly)},
+		"prefix": {Name: "prefix", Help: "delete all keys that begin with <key>", NoEnv: true, Set: cli.Boolean(&c.isPrefix)},
+		"to":     {Name: "to", Value: "<file>", Help: "write the backup to this file, replacing it atomically", NoEnv: true, Set: cli.Text(&c.to)},
+		"ttl":    {Name: "ttl", Value: "<time>", Help: "expire the key after at least this time, from 1s to 24h, unless it is set\nagain (default: never)", NoEnv: true, Set: cli.Parsed(&c.ttl, seconds)},
+		"expiry": {Name: "ttl", Value: "<time>", Help: "lease duration (default 10s, minimum 5s): a dead holder's lock expires\nafter 1 to 1.5 times this; the command is terminated if renewals fail\nfor half of it", NoEnv: true, Set: cli.Parsed(&c.ttl, lockSeconds)},
+		"value":  {Name: "value", Value: "<text>", Help: "value of the key while the lock is held (default: hostname, process ID\nand a random suffix)", NoEnv: true, Set: cli.Text(&c.lockValue)},
+		"try":    {Name: "try", Help: "exit with 201 instead of waiting if the lock is held", NoEnv: true, Set: cli.Boolean(&c.try)},
+		"wait":   {Name: "wait", Value: "<time>", Help: "wait at most this long for the lock, such as 30s, then exit with 201", NoEnv: true, Set: cli.Parsed(&c.wait, seconds)},
+		"exact":  {Name: "exact", Help: "also delete keys that are not in the backup", NoEnv: true, Set: cli.Boolean(&c.exact)},
+		"edited": {Name: "force", Help: "with --exact: delete even if the backup's keys were edited, or it is stale", NoEnv: true, Set: cli.Boolean(&c.force)},
+		"force":  {Name: "force", Help: "with --to: replace even a newer backup, or one of another cluster or prefix;\nwith --stale: export even a node that has not applied its log", NoEnv: true, Set: cli.Boolean(&c.force)},
+		"stale":  {Name: "stale", Help: "export this node's copy, which needs no quorum but may lack recent writes", NoEnv: true, Set: cli.Boolean(&c.stale)},
+		"if":     {Name: "if", Value: "<index>", Help: "compare-and-swap: require this modification index (see list or\nget -o json); 0 requires that the key does not exist", NoEnv: true, Set: cli.Parsed(&c.index, keyIndex)},
+	}
+	for _, name := range names {
+		if specs = append(specs, all[name]); name == "http" {
+			specs = append(specs, (*Access)(&c.access).Flags()...)
+		}
+	}
+	return specs
+}
+
+// Addresses reads host:port or http://host:port/, or several with commas.
+func Addresses(v string) (list []string, err error) {
+	for part := range strings.SplitSeq(v, ",") {
+		addr := strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(part), "http://"), "/")
+		addr = strings.Replace(addr, ".:", ":", 1) // Go does not find localhost. in /etc/hosts
+		colon := max(strings.LastIndexByte(addr, ':'), 0)
+		if ip, err := netip.ParseAddr(addr[:colon]); err == nil && ip.Is6() {
+			return nil, fmt.Errorf("an IPv6 address needs brackets before its port: write [%s]%s", ip, addr[colon:])
+		}
+		if err := cluster.ValidAddress(addr); err != nil {
+			return nil, fmt.Errorf("%w, such as localhost:8221", err)
+		}
+		list = append(list, addr)
+	}
+	return list, nil
+}
