@@ -167,7 +167,7 @@ var phrases = map[raft.Rule]string{
 	raft.RuleRemovedLeader:     "is no voter, and steps down",
 	raft.RuleVersion:           "raises the version of the cluster to %o",
 	raft.RuleToldRemoved:       "hears from %p that it was removed at %n",
-	raft.RuleTransfer:          "begins to hand over to %p",
+	raft.RuleTransfer:          "starts a leadership transfer to %p",
 	raft.RuleTimeoutNow:        "was asked by %p to take over",
 	raft.RuleTransferOver:      "gives up handing over to %p",
 	raft.RuleReadWaits:         "delays the read: nothing of its term is committed",

@@ -264,7 +264,7 @@ func describe(from, to *node, args any) Message {
 	case raft.TimeoutNowArgs:
 		return newMessage(from, to, label, a.Term, 0, fmt.Sprintf("term %d", a.Term))
 	}
-	return newMessage(from, to, label, 0, 0, "from which index may I read?")
+	return newMessage(from, to, label, 0, 0, "requests a read index")
 }
 
 func labelOf(args any) string {
