@@ -16,6 +16,7 @@ import (
 // it until its result is known; each attempt is an operation of its own.
 type accepted struct {
 	name     string
+	keyed    bool // it is one attempt of a keyedWrite
 	attempts int
 	evicted  bool // the state machines had forgotten its session at the last attempt
 	answered bool // with err, or else with result
@@ -35,6 +36,9 @@ const (
 func (c *clients) accept(op *operation, then func(*operation)) {
 	w, write := c.w, op.accepted
 	k := op.client % acceptingNodes
+	if op.keyed != nil { // its client fails over
+		k = w.rand.IntN(acceptingNodes)
+	}
 	if c.accepting[k] == nil || w.rand.IntN(50) == 0 { // the node has restarted
 		c.accepting[k] = nodesession.NewClient()
 		c.accepting[k].Pause = func(ctx context.Context) bool { return ctx.(*task).pause() }
@@ -63,6 +67,10 @@ func (c *clients) accept(op *operation, then func(*operation)) {
 func (c *clients) encodeAccepted(op *operation) []byte {
 	op.accepted.name = fmt.Sprintf("a%d", len(c.accepted))
 	c.accepted = append(c.accepted, op.accepted)
+	if op.keyed != nil { // all attempts must be the same write
+		op.accepted.keyed = true
+		return op.command()
+	}
 	if op.kind == opSet {
 		op.value = op.accepted.name
 	}
@@ -139,6 +147,8 @@ func (c *clients) checkAccepted() {
 		switch {
 		case !write.answered, write.err == raft.ErrOutcomeUnknown:
 			ok = true
+		case write.result.Replayed, write.result.Outcome == kvstore.StalePosition:
+			ok = write.keyed && len(write.effects) == 0
 		case write.err != nil, write.result.Outcome == kvstore.ConditionFailed:
 			ok = len(write.effects) == 0
 		default:

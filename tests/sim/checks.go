@@ -74,6 +74,8 @@ const (
 	noStaleRead              check = "No stale read"
 	commandEffect            check = "A command takes effect"
 	onceInSession            check = "A write of a session takes effect once"
+	oncePerKey               check = "A keyed write with a position is executed at most once"
+	keyedResult              check = "A keyed write is replayed until evicted, then rejected by its position"
 	committedAsOftenAsSent   check = "A command is committed at most as often as it was sent"
 	trueAnswers              check = "Answers are true"
 	oneAnswer                check = "One answer to each request"

@@ -22,7 +22,8 @@ func (n *node) kept(key string) (is kept) {
 // that are equal on all servers may still be wrong. before is what it had for the key.
 func (c *checker) carriedOut(n *node, i raft.Index, cmd *command, before kept, result kvstore.Result) {
 	clients, op := c.w.clients, cmd.op
-	if is, known := clients.results[i]; known && is != result {
+	is, known := clients.results[i]
+	if known && is != result {
 		fail(stateMachineSafety, "%v's result for %d is %v; on another server it was %v", n, i, result, is)
 	}
 	clients.results[i] = result
@@ -39,6 +40,13 @@ func (c *checker) carriedOut(n *node, i raft.Index, cmd *command, before kept, r
 	}
 	if changes && op.conditional && before.at != op.ifIndex {
 		fail(commandEffect, "%v changes %s at %d, which had index %d instead of %d", n, op.key, i, before.at, op.ifIndex)
+	}
+	if op.keyed != nil {
+		passesSession := op.session == 0 || cmd.result == nil && result.Outcome != kvstore.UnknownSession && result.Outcome != kvstore.Superseded
+		if !known && passesSession {
+			clients.checkKeyed(op, i, before, result)
+		}
+		n.markKeyed(op.keyed, result)
 	}
 	c.carriedOutOnce(cmd, i, before, result)
 	if op.expiry && !clients.effectAt(i).changed {
@@ -59,7 +67,9 @@ func (c *checker) carriedOutOnce(cmd *command, i raft.Index, before kept, result
 		fail(commandEffect, "the command at %d was refused", i)
 	case op.kind == opOpen && result.Index != i:
 		fail(commandEffect, "the session of %d has the id %d", i, result.Index)
-	case op.session == 0 && result.Outcome != kvstore.Done && !op.expiry:
+	case op.keyed == nil && (result.Replayed || result.Outcome == kvstore.StalePosition):
+		fail(commandEffect, "the command at %d has no idempotency key, but the result %v", i, result)
+	case op.session == 0 && result.Outcome != kvstore.Done && !op.expiry && op.keyed == nil:
 		fail(commandEffect, "the command at %d has the result %v", i, result)
 	case op.session == 0, result.Outcome == kvstore.Superseded:
 		return
@@ -70,7 +80,7 @@ func (c *checker) carriedOutOnce(cmd *command, i raft.Index, before kept, result
 		return
 	case !first && *cmd.result != result:
 		fail(onceInSession, "a write has the result %v at %d, after %v", result, i, *cmd.result)
-	case first && result.Outcome == kvstore.ConditionFailed && (!op.conditional || before.at == op.ifIndex || before.at != result.Index):
+	case first && !result.Replayed && result.Outcome == kvstore.ConditionFailed && (!op.conditional || before.at == op.ifIndex || before.at != result.Index):
 		fail(commandEffect, "a condition on index %d fails at %d with %v; the key had index %d", op.ifIndex, i, result, before.at)
 	case first && cmd.never && result.Outcome == kvstore.Done:
 		fail(trueAnswers, "a write takes effect at %d, and its client was told that it never will", i)

@@ -47,6 +47,7 @@ type operation struct {
 	expiry      bool // it is a leader's, for a key whose ttl is over
 
 	accepted *accepted       // the write that this one is, or is an attempt of
+	keyed    *keyedWrite     // the write with an idempotency key that this one is an attempt of
 	reply    *replica.Result // that the server gave to a client that waited
 
 	sum   uint64 // of the command
@@ -67,24 +68,26 @@ type operation struct {
 
 // clients send reads and writes to all servers, and remember the answers.
 type clients struct {
-	w         *world
-	clock     int64
-	history   []*operation
-	commands  map[uint64]*command           // by their sum; looked up, never ranged over
-	doneAt    map[raft.Index]*operation     // by the servers' answers; looked up, never ranged over
-	effects   []effect                      // of the committed commands, in the order of the log
-	results   map[raft.Index]kvstore.Result // of the state machines, for each entry; looked up, never ranged over
-	sessions  [][]*session                  // by client: those that it has opened
-	openings  int                           // committed
-	keyIndex  map[string]raft.Index         // last known to any client; looked up, never ranged over
-	promises  map[raft.Index]*promise       // by the index of a set with a ttl; looked up, never ranged over
-	accepted  []*accepted
-	accepting [acceptingNodes]*nodesession.Client
-	open      [][]*operation // by server: sent to its present process, not answered
-	hints     []int          // by client: the last known leader
-	lastKnown raft.Index     // highest index of a write that was acknowledged or read
-	keyUses   []int
-	idle      bool // all clients, for a while
+	w          *world
+	clock      int64
+	history    []*operation
+	commands   map[uint64]*command           // by their sum; looked up, never ranged over
+	doneAt     map[raft.Index]*operation     // by the servers' answers; looked up, never ranged over
+	effects    []effect                      // of the committed commands, in the order of the log
+	results    map[raft.Index]kvstore.Result // of the state machines, for each entry; looked up, never ranged over
+	sessions   [][]*session                  // by client: those that it has opened
+	openings   int                           // committed
+	keyIndex   map[string]raft.Index         // last known to any client; looked up, never ranged over
+	promises   map[raft.Index]*promise       // by the index of a set with a ttl; looked up, never ranged over
+	accepted   []*accepted
+	keyed      []*keyedWrite
+	executions []raft.Index // of keyed writes, in log order
+	accepting  [acceptingNodes]*nodesession.Client
+	open       [][]*operation // by server: sent to its present process, not answered
+	hints      []int          // by client: the last known leader
+	lastKnown  raft.Index     // highest index of a write that was acknowledged or read
+	keyUses    []int
+	idle       bool // all clients, for a while
 
 	writes, reads int
 }
@@ -118,9 +121,12 @@ func (c *clients) think(client int) {
 		case c.idles():
 			c.think(client)
 		default:
-			if op := c.draw(client); op.accepted != nil {
+			switch op := c.draw(client); {
+			case op.keyed != nil:
+				c.beginKeyed(op)
+			case op.accepted != nil:
 				c.accept(op, c.next)
-			} else {
+			default:
 				c.ask(op, c.next)
 			}
 		}
@@ -157,6 +163,8 @@ func (c *clients) draw(client int) *operation {
 	}
 	switch {
 	case op.kind == opGet, op.kind == opRenew:
+	case c.drawsKey():
+		op.keyed = new(keyedWrite)
 	case p.accepted > 0 && w.rand.perMille(p.accepted):
 		op.accepted = new(accepted)
 	case p.newSessions > 0:
@@ -272,8 +280,13 @@ func (c *clients) writeAnswered(op *operation, res replica.Result, err error, th
 	case err == nil:
 		op.reply = &res
 		c.learn(op)
+		sentAt := c.commands[op.sum].op.sentAt
+		if op.keyed != nil {
+			op.keyed.answered(op)
+			sentAt = op.keyed.sentAt // a replay does not restart the TTL
+		}
 		if op.ttl > 0 && op.result.Outcome == kvstore.Done {
-			c.promise(op.result.Index, c.commands[op.sum].op.sentAt, op.ttl)
+			c.promise(op.result.Index, sentAt, op.ttl)
 		}
 		c.writes++
 		c.lastKnown = max(c.lastKnown, res.Index)

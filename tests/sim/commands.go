@@ -49,13 +49,22 @@ func (c *clients) encode(op *operation) []byte {
 	return c.register(op, op.command())
 }
 
-// command returns the encoded command of a write.
-func (op *operation) command() []byte {
+// operations returns what a write does.
+func (op *operation) operations() []kvstore.Operation {
 	o := kvstore.Operation{Op: kvstore.Del, Key: []byte(op.key), Conditional: op.conditional, If: op.ifIndex}
 	if op.kind == opSet {
 		o.Op, o.Value, o.TTL = kvstore.Set, []byte(op.value), op.ttl
 	}
-	cmd, err := kvstore.Encode(kvstore.Command{Session: op.session, Slot: op.slot, Seq: op.seq, Operations: []kvstore.Operation{o}})
+	return []kvstore.Operation{o}
+}
+
+// command returns the encoded command of a write.
+func (op *operation) command() []byte {
+	c := kvstore.Command{Session: op.session, Slot: op.slot, Seq: op.seq, Operations: op.operations()}
+	if op.keyed != nil {
+		c.Idempotency = op.keyed.request
+	}
+	cmd, err := kvstore.Encode(c)
 	if err != nil {
 		fail(codecRoundTrip, "a command does not encode: %v", err)
 	}

@@ -30,8 +30,10 @@ var register = porcupine.Model{
 //
 // A write takes effect when it is committed. That is stricter than linearizability, but the
 // checker then only has to find the place of each read. Otherwise a write of unknown outcome
-// would overlap all that follow.
+// would overlap all that follow. A keyed write with a position appears once, at its only
+// execution, which checkKeyedAnswers places between its first attempt and its final result.
 func (c *clients) checkHistory() {
+	c.checkKeyedAnswers()
 	var keys []string
 	byKey := map[string][]porcupine.Operation{} // ranged over in the order of keys
 	add := func(op *operation, from, to int64) {

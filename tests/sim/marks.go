@@ -109,6 +109,13 @@ var (
 	markSavedFromExpiry     = newMark("keys set again while their deletion was in the log")
 	markRenewed             = newMark("keys renewed")
 	markRenewalWaits        = newMark("renewals that met a deletion in the log")
+
+	markReplayed             = newMark("keyed writes replayed")
+	markReplayedFailure      = newMark("failed preconditions replayed")
+	markReplayedAfterRestart = newMark("keyed writes replayed from a snapshot loaded at a restart")
+	markReplayedAfterInstall = newMark("keyed writes replayed from an installed snapshot")
+	markStaleAfterEviction   = newMark("evicted keyed writes rejected by their position")
+	markKeyedAfterUpgrade    = newMark("keyed writes after an upgrade")
 )
 
 // marks counts the marks of one run, or of several.

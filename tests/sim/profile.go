@@ -84,10 +84,13 @@ type profile struct {
 	expiring               int // share of operations on keys with a ttl
 	repeats                int // of a write whose outcome its client does not know
 	repeatDelay            int64
-	accepted               int // share of writes that a node accepts and repeats
-	newSessions            int // share of writes before which a client opens a session; 0: there are none
-	idleOn                 int // share of operations that begin a pause of all clients
-	idleOff                int // and that end one
+	accepted               int   // share of writes that a node accepts and repeats
+	newSessions            int   // share of writes before which a client opens a session; 0: there are none
+	keyed                  int   // share of writes with an idempotency key
+	window                 int   // how many of their results the store remembers
+	copyDelay              int64 // mean delay of a late copy of one
+	idleOn                 int   // share of operations that begin a pause of all clients
+	idleOff                int   // and that end one
 }
 
 // growth is how the servers of a run become a cluster.
@@ -140,6 +143,10 @@ func drawProfile(r chance) profile {
 		p.founders = 1 + r.IntN(p.nodes)
 	case p.founders == 0:
 		p.founders = 1
+	}
+	if r.IntN(3) == 0 {
+		p.keyed, p.window = int(r.between(100, 1000)), int(r.between(1, 8))
+		p.copyDelay = [...]int64{20, 200, 2000}[r.IntN(3)] * millisecond
 	}
 	return p
 }

@@ -9,9 +9,9 @@ import (
 )
 
 // recorder writes a run down as commands of package play: messages that arrive, timers, disks,
-// crashes, clients and the operator. Disks that fail, damaged files, batches and wiped machines
-// have no commands, so the commands played by hand may go another way. A nil recorder does
-// nothing.
+// crashes, clients and the operator. Disks that fail, damaged files, batches, wiped machines and
+// idempotency keys have no commands, so the commands played by hand may go another way. A nil
+// recorder does nothing.
 type recorder struct{ commands []string }
 
 // newRecorder begins with the servers of a world.

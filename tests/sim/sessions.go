@@ -55,6 +55,8 @@ func (c *clients) learn(op *operation) {
 		if cmd := c.commands[op.sum]; cmd.sent == 1 { // and that entry changed nothing
 			op.outcome, cmd.never = refused, true
 		}
+	case kvstore.StalePosition:
+		op.outcome = pending
 	case kvstore.Superseded:
 		if !c.w.played() {
 			fail(trueAnswers, "%v tells a client that waits that its write is superseded", op.node)

@@ -152,7 +152,7 @@ func (s *Stage) Remove(at, member int) {
 
 // Raise asks a leader to raise the version of the cluster.
 func (s *Stage) Raise(at int) {
-	s.operator(at, "raise the version", func(n *node, done func(error)) { n.replica.RaiseVersion(newVersion, done) }, func(*node, error) {})
+	s.operator(at, "raise the version", func(n *node, done func(error)) { n.replica.RaiseVersion(scriptedVersion, done) }, func(*node, error) {})
 }
 
 // Transfer asks a leader to transfer its leadership.

@@ -11,8 +11,10 @@ import (
 // upgrade that is tried, undone and tried again. A server of the earlier version refuses a configuration
 // with the version of the cluster. If it applied anything after one, it would skip what it does not know.
 
-// newVersion is what the leader raises the cluster to.
-const newVersion = kvstore.TTLVersion
+const (
+	newVersion      = kvstore.IdempotencyVersion // what the leader raises the cluster to in a random run
+	scriptedVersion = kvstore.TTLVersion         // and in a script, which has no keyed writes
+)
 
 // chooseProgram decides which version a server starts with. One of the earlier version cannot read a log
 // that has the version of the cluster.
@@ -62,10 +64,14 @@ func speaks(from, to *node, args any) bool {
 	return !to.old || !isAppend || !hasRaise(a.Entries)
 }
 
-// appliesWhatItKnows: no server of the earlier version applies an entry after the raise.
-func (c *checker) appliesWhatItKnows(n *node, i raft.Index) {
+// appliesWhatItKnows: no server of the earlier version applies an entry after the raise, or a
+// command that needs it.
+func (c *checker) appliesWhatItKnows(n *node, i raft.Index, cmd []byte) {
 	if !n.old {
 		return
+	}
+	if needs := kvstore.Needs(cmd); needs >= newVersion {
+		fail(knownCommands, "%v, of the earlier version, applies %d, which needs version %d", n, i, needs)
 	}
 	for _, conf := range c.configurationsUpTo(i) {
 		if isRaised(conf.Configuration) {
