@@ -128,6 +128,7 @@ func New(o Options) *Server {
 		"/v1/leader/transfer":  {"POST": s.redirectable(s.transfer)},
 		"/v1/upgrade/finalize": {"POST": s.finalize},
 		"/metrics":             {"GET": s.metrics},
+		"/openapi.yaml":        {"GET": serveOpenAPI},
 		"/healthz":             {"GET": s.healthz},
 		"/readyz":              {"GET": s.readyz},
 		memberPath + "{name}":  {"DELETE": s.redirectable(s.removeMember)},

@@ -1,0 +1,14 @@
+package httpapi
+
+import (
+	_ "embed"
+	"net/http"
+)
+
+//go:embed openapi.yaml
+var openAPI []byte
+
+func serveOpenAPI(w http.ResponseWriter, _ *http.Request) error {
+	reply(w, http.StatusOK, []string{"application/yaml"}, openAPI)
+	return nil
+}

@@ -1,0 +1,1177 @@
+openapi: 3.0.3
+info:
+  title: dbdb
+  version: "1"
+  description: |
+    dbdb is a replicated, linearizable key-value store. Any node serves any request: followers forward
+    writes to the leader. The manual's `httpapi/README.md` has examples, limits and each error code's meaning.
+
+    | Status of a write | Outcome | Retry |
+    |---|---|---|
+    | 2xx | Applied and durable | |
+    | 429, 503 | Not applied, and never will be | Safe, on any node |
+    | Other 4xx | Not applied | After correcting the request |
+    | 500, 504, or no response | Unknown | Safe with the same `Idempotency-Key` and `Dbdb-Position` |
+
+    Once an attempt has had an unknown outcome, only a 2xx or 412 settles the write.
+
+    Every `GET` also accepts `HEAD`. An unknown path gets 404 `not_found`, and an unsupported method gets
+    405 `method_not_allowed` with an `Allow` header. Headers over 16 KiB get a plain-text 431.
+
+    Ignore unknown response fields, and handle an unknown error code by its status: later releases may add both.
+servers:
+  - url: /
+    description: The node that served this document.
+security:
+  - bearer: []
+  - basic: []
+  - {} # a node without --token-file
+tags:
+  - {name: keys, description: "Reads, writes, transactions, prefix scans and watches."}
+  - {name: cluster, description: "Status, membership, leadership and upgrades."}
+  - {name: node, description: "Health checks, metrics, the web UI and this document."}
+
+paths:
+  /apply:
+    post:
+      operationId: apply
+      tags: [keys]
+      summary: Apply one operation, or a transaction
+      description: >
+        A transaction applies its operations atomically at one log index, or not at all if a precondition
+        fails. `If-Match` and `If-None-Match` are allowed only for a single operation without `if`.
+      parameters:
+        - $ref: "#/components/parameters/Redirect"
+        - $ref: "#/components/parameters/IfMatch"
+        - $ref: "#/components/parameters/IfAbsent"
+        - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Position"
+      requestBody:
+        required: true
+        description: At most 8 MiB. The server ignores `Content-Type`.
+        content:
+          application/json:
+            schema:
+              oneOf:
+                - $ref: "#/components/schemas/Operation"
+                - $ref: "#/components/schemas/Transaction"
+            examples:
+              set:
+                value: {op: set, key: x, value: "23"}
+              transaction:
+                value: [{op: del, key: user/2, if: 18}, {op: set, key: user/3, value: Grace, if: 0}]
+      responses:
+        "200":
+          description: Applied and durable. The body is empty.
+          headers:
+            Dbdb-Index: {$ref: "#/components/headers/Index"}
+            Dbdb-Term: {$ref: "#/components/headers/Term"}
+            Dbdb-Leader: {$ref: "#/components/headers/Leader"}
+            Dbdb-Idempotency: {$ref: "#/components/headers/Idempotency"}
+            Dbdb-Position: {$ref: "#/components/headers/Position"}
+        "307": {$ref: "#/components/responses/Redirect"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "408": {$ref: "#/components/responses/RequestTimeout"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "412": {$ref: "#/components/responses/ConditionFailed"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/EncodedBody"}
+        "429": {$ref: "#/components/responses/Busy"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/OutcomeUnknown"}
+
+  /get:
+    get:
+      operationId: get
+      tags: [keys]
+      summary: Read a text value as JSON
+      description: Prefer this for user-supplied keys, which clients and proxies may normalize in a path.
+      parameters:
+        - name: key
+          in: query
+          required: true
+          schema: {$ref: "#/components/schemas/Key"}
+        - $ref: "#/components/parameters/Consistency"
+        - $ref: "#/components/parameters/Redirect"
+        - $ref: "#/components/parameters/IfChanged"
+      responses:
+        "200":
+          description: 'The value. A missing key gives `{"data":""}` and `Dbdb-Found: false`.'
+          headers: &readHeaders
+            ETag: {$ref: "#/components/headers/ETag"}
+            Dbdb-Found: {$ref: "#/components/headers/Found"}
+            Dbdb-Ttl: {$ref: "#/components/headers/TTL"}
+            Dbdb-Applied: {$ref: "#/components/headers/Applied"}
+            Dbdb-Age: {$ref: "#/components/headers/Age"}
+            Dbdb-Term: {$ref: "#/components/headers/Term"}
+            Dbdb-Leader: {$ref: "#/components/headers/Leader"}
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Data"}
+        "304": {$ref: "#/components/responses/NotModified"}
+        "307": {$ref: "#/components/responses/Redirect"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "406":
+          description: "`not_text`: the value is not UTF-8. Use `GET /v1/kv/{key}`."
+          headers: *readHeaders
+          content: &problem
+            application/problem+json:
+              schema: {$ref: "#/components/schemas/Problem"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "429": {$ref: "#/components/responses/Busy"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+
+  /v1/kv/{key}:
+    parameters:
+      - name: key
+        in: path
+        required: true
+        description: >
+          Everything after `/v1/kv/`, percent-decoded once. It may contain slashes, escaped or not, and the
+          server never normalizes it.
+        schema: {$ref: "#/components/schemas/Key"}
+      - $ref: "#/components/parameters/Redirect"
+    get:
+      operationId: getValue
+      tags: [keys]
+      summary: Read a raw value
+      parameters:
+        - $ref: "#/components/parameters/Consistency"
+        - $ref: "#/components/parameters/IfChanged"
+      responses:
+        "200":
+          description: The value, as `text/plain` if it is UTF-8.
+          headers: *readHeaders
+          content:
+            text/plain:
+              schema: {type: string}
+            application/octet-stream:
+              schema: {type: string, format: binary}
+        "304": {$ref: "#/components/responses/NotModified"}
+        "307": {$ref: "#/components/responses/Redirect"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404":
+          description: "`unknown_key`: the key does not exist."
+          headers: *readHeaders
+          content: *problem
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "429": {$ref: "#/components/responses/Busy"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+    put:
+      operationId: putValue
+      tags: [keys]
+      summary: Store a raw value
+      parameters:
+        - name: ttl
+          in: query
+          description: Without it, the key is permanent.
+          schema: {$ref: "#/components/schemas/TTL"}
+        - $ref: "#/components/parameters/IfMatch"
+        - $ref: "#/components/parameters/IfAbsent"
+        - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Position"
+      requestBody:
+        description: The value, up to 1 MiB. The server ignores `Content-Type`.
+        content:
+          application/octet-stream:
+            schema: {type: string, format: binary}
+      responses:
+        "204":
+          description: Applied and durable.
+          headers:
+            ETag: {$ref: "#/components/headers/ETag"}
+            Dbdb-Index: {$ref: "#/components/headers/Index"}
+            Dbdb-Term: {$ref: "#/components/headers/Term"}
+            Dbdb-Leader: {$ref: "#/components/headers/Leader"}
+            Dbdb-Idempotency: {$ref: "#/components/headers/Idempotency"}
+            Dbdb-Position: {$ref: "#/components/headers/Position"}
+        "307": {$ref: "#/components/responses/Redirect"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "408": {$ref: "#/components/responses/RequestTimeout"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "412": {$ref: "#/components/responses/ConditionFailed"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/EncodedBody"}
+        "429": {$ref: "#/components/responses/Busy"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/OutcomeUnknown"}
+    post:
+      operationId: renewKey
+      tags: [keys]
+      summary: Restart a key's TTL
+      description: A renewal changes neither value nor index, and watches do not see it. It is always safe to retry.
+      parameters:
+        - name: renew
+          in: query
+          required: true
+          schema: {type: boolean, enum: [true]}
+        - $ref: "#/components/parameters/IfMatch"
+      responses:
+        "204":
+          description: Renewed.
+          headers:
+            ETag: {$ref: "#/components/headers/ETag"}
+        "307": {$ref: "#/components/responses/Redirect"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "412": {$ref: "#/components/responses/ConditionFailed"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "429": {$ref: "#/components/responses/Busy"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/OutcomeUnknown"}
+    delete:
+      operationId: deleteKey
+      tags: [keys]
+      summary: Delete a key
+      parameters:
+        - $ref: "#/components/parameters/IfMatch"
+        - $ref: "#/components/parameters/IfAbsent"
+        - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Position"
+      responses:
+        "204":
+          description: Applied and durable, even if the key did not exist.
+          headers:
+            Dbdb-Index: {$ref: "#/components/headers/Index"}
+            Dbdb-Term: {$ref: "#/components/headers/Term"}
+            Dbdb-Leader: {$ref: "#/components/headers/Leader"}
+            Dbdb-Idempotency: {$ref: "#/components/headers/Idempotency"}
+            Dbdb-Position: {$ref: "#/components/headers/Position"}
+        "307": {$ref: "#/components/responses/Redirect"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "412": {$ref: "#/components/responses/ConditionFailed"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "429": {$ref: "#/components/responses/Busy"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/OutcomeUnknown"}
+
+  /v1/kv:
+    get:
+      operationId: scan
+      tags: [keys]
+      summary: Scan or watch a prefix
+      description: |
+        A scan returns one `Entry` per key, in key order, and then a `Marker`. All lines show the state at
+        the marker's index. A response without a marker is incomplete.
+
+        A watch streams the current state, and then every change in log order. A marker follows each batch,
+        never splits a transaction, and is sent every 5 s as a keep-alive. A cache is consistent only at a
+        marker. When the stream ends, or after 15 s of silence, resume on any node with the last `since`.
+      parameters:
+        - name: prefix
+          in: query
+          description: The default matches all keys.
+          schema: {type: string, default: ""}
+        - name: values
+          in: query
+          description: "`false` omits the values."
+          schema: {type: boolean, default: true}
+        - name: limit
+          in: query
+          description: Returns one page, of at most about 1 MiB. Each page is read at its own index. Not for watches.
+          schema: {type: integer, minimum: 1, maximum: 10000}
+        - name: after
+          in: query
+          description: Starts after this key, the last of the previous page. Not for watches.
+          schema: {type: string}
+        - name: watch
+          in: query
+          schema: {type: boolean, default: false}
+        - name: since
+          in: query
+          description: Resumes a watch after a marker. `0-0` forces a `Reset`. Only for watches.
+          schema: {$ref: "#/components/schemas/Position"}
+        - $ref: "#/components/parameters/Consistency"
+        - $ref: "#/components/parameters/Redirect"
+      responses:
+        "200":
+          description: JSON lines. The schema describes one line; discard an incomplete last line.
+          headers:
+            Dbdb-Position: {$ref: "#/components/headers/Position"}
+            X-Accel-Buffering:
+              description: Sent with watches, so that nginx does not buffer them.
+              schema: {type: string, enum: ["no"]}
+          content:
+            application/x-ndjson:
+              schema: {$ref: "#/components/schemas/Line"}
+        "307": {$ref: "#/components/responses/Redirect"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/Busy"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+
+  /v1/status:
+    get:
+      operationId: getStatus
+      tags: [cluster]
+      summary: Get this node's state
+      responses:
+        "200":
+          description: The node's local state. It needs no quorum.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Status"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/Busy"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+
+  /v1/cluster:
+    get:
+      operationId: getCluster
+      tags: [cluster]
+      summary: Get this node's view of the cluster
+      responses:
+        "200":
+          description: All members, with ten minutes of history. It never waits for other nodes.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Cluster"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "500": {$ref: "#/components/responses/Internal"}
+
+  /v1/members:
+    get:
+      operationId: listMembers
+      tags: [cluster]
+      summary: List the members
+      responses:
+        "200":
+          description: The members that this node knows. A new node knows none.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Members"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+
+  /v1/members/{name}:
+    delete:
+      operationId: removeMember
+      tags: [cluster]
+      summary: Remove a member
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: The member's name or ID.
+          schema: {type: string}
+        - $ref: "#/components/parameters/Redirect"
+      responses:
+        "200":
+          description: The remaining members, once the removal is committed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Members"}
+        "307": {$ref: "#/components/responses/Redirect"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "429": {$ref: "#/components/responses/Busy"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/OutcomeUnknown"}
+
+  /v1/leader/transfer:
+    post:
+      operationId: transferLeadership
+      tags: [cluster]
+      summary: Transfer leadership
+      description: Name the target in the query or in the body, not both. Without a target, the leader chooses.
+      parameters:
+        - name: to
+          in: query
+          description: The target's name or ID.
+          schema: {type: string, minLength: 1}
+        - $ref: "#/components/parameters/Redirect"
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                to: {type: string, minLength: 1, description: The target's name or ID.}
+      responses:
+        "200":
+          description: The target is the leader.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Transfer"}
+        "307": {$ref: "#/components/responses/Redirect"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "408": {$ref: "#/components/responses/RequestTimeout"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/EncodedBody"}
+        "429": {$ref: "#/components/responses/Busy"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/OutcomeUnknown"}
+
+  /v1/upgrade/finalize:
+    post:
+      operationId: finalizeUpgrade
+      tags: [cluster]
+      summary: Finalize an upgrade
+      description: >
+        Raises the cluster version to the newest that this node supports, which rules out a rollback. All
+        members must be up and support that version. It is safe to retry.
+      responses:
+        "200":
+          description: The cluster is at this version.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Finalized"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "429": {$ref: "#/components/responses/Busy"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/OutcomeUnknown"}
+
+  /join:
+    get:
+      operationId: getInvitation
+      tags: [cluster]
+      summary: Get this node's identity and Raft address, for joining nodes
+      responses:
+        "200":
+          description: Where to send a join request.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Invitation"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+    post:
+      operationId: legacyJoin
+      tags: [cluster]
+      summary: Reject the join request of an old release
+      description: Always fails with 409 `other_version`. Nodes now join on the Raft port.
+      deprecated: true
+      responses:
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "500": {$ref: "#/components/responses/Internal"}
+
+  /healthz:
+    get:
+      operationId: checkLiveness
+      tags: [node]
+      summary: Check that the process responds, even without a quorum
+      security: []
+      parameters:
+        - $ref: "#/components/parameters/Verbose"
+      responses: &checkResponses
+        "200":
+          description: "`ok`, or with `verbose` one line per check, such as `[+]leader ok`."
+          content:
+            text/plain:
+              schema: {type: string}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503":
+          description: "One line per check, such as `[-]leader failed: no leader is known`."
+          headers:
+            Retry-After: {$ref: "#/components/headers/RetryAfter"}
+          content:
+            text/plain:
+              schema: {type: string}
+
+  /readyz:
+    get:
+      operationId: checkReadiness
+      tags: [node]
+      summary: Check that the node can serve clients
+      description: The node is a member, hears a leader, has caught up and is not stopping, and commits are not stalled.
+      security: []
+      parameters:
+        - $ref: "#/components/parameters/Verbose"
+      responses: *checkResponses
+
+  /metrics:
+    get:
+      operationId: getMetrics
+      tags: [node]
+      summary: Get Prometheus metrics
+      responses:
+        "200":
+          description: The Prometheus text format, version 0.0.4.
+          content:
+            text/plain:
+              schema: {type: string}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "500": {$ref: "#/components/responses/Internal"}
+
+  /openapi.yaml:
+    get:
+      operationId: getOpenAPI
+      tags: [node]
+      summary: Get this document
+      responses:
+        "200":
+          description: The OpenAPI description of this node's release.
+          content:
+            application/yaml: {}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "500": {$ref: "#/components/responses/Internal"}
+
+  /:
+    get:
+      operationId: getWebUI
+      tags: [node]
+      summary: Open the web UI
+      description: Responds with 404 unless `Accept` names `text/html`.
+      responses:
+        "200":
+          description: The web UI.
+          content:
+            text/html: {}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "500": {$ref: "#/components/responses/Internal"}
+    options:
+      operationId: checkReadinessWithOptions
+      tags: [node]
+      summary: Check readiness, as HAProxy does by default
+      description: "Equivalent to `GET /readyz`, but each response also has `Allow: GET, HEAD, OPTIONS`."
+      security: []
+      parameters:
+        - $ref: "#/components/parameters/Verbose"
+      responses: *checkResponses
+
+  /page/{file}:
+    get:
+      operationId: getWebUIFile
+      tags: [node]
+      summary: Get a file of the web UI
+      parameters:
+        - name: file
+          in: path
+          required: true
+          description: The names may change between releases.
+          schema: {type: string}
+      responses:
+        "200":
+          description: A script, style sheet or HTML page.
+          content:
+            "*/*": {}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "500": {$ref: "#/components/responses/Internal"}
+
+components:
+  securitySchemes:
+    bearer:
+      type: http
+      scheme: bearer
+      description: One of the tokens in the node's `--token-file`.
+    basic:
+      type: http
+      scheme: basic
+      description: The token as the password, with any user name.
+
+  parameters:
+    Consistency:
+      name: consistency
+      in: query
+      description: "`stale` reads the node's local state, which needs no quorum and may be arbitrarily old."
+      schema: {type: string, enum: [linearizable, stale], default: linearizable}
+    Redirect:
+      name: redirect
+      in: query
+      description: With `1`, a follower responds with 307 instead of serving the request.
+      schema: {type: integer, enum: [0, 1], default: 0}
+    Verbose:
+      name: verbose
+      in: query
+      description: If present, with any value, lists the individual checks.
+      allowEmptyValue: true
+      schema: {type: string}
+    IfMatch:
+      name: If-Match
+      in: header
+      description: "Precondition: the key must have this index. Takes one `ETag`, and excludes `If-None-Match`."
+      schema: {type: string, pattern: '^(W/)?"[1-9][0-9]*"$', example: '"17"'}
+    IfAbsent:
+      name: If-None-Match
+      in: header
+      description: "Precondition: the key must not exist."
+      schema: {type: string, enum: ["*"]}
+    IfChanged:
+      name: If-None-Match
+      in: header
+      description: Respond with 304 if the key has one of these `ETag`s or, for `*`, if it exists.
+      schema: {type: string, example: '"17"'}
+    IdempotencyKey:
+      name: Idempotency-Key
+      in: header
+      description: >
+        A new random key for each write, such as a UUID: up to 128 bytes, not counting optional quotes. The
+        cluster applies the write once, and gives each retry with the same key and operations the first
+        result, even a 412. It remembers the last 100,000 keyed writes. Ignored below cluster version 9.
+      schema: {type: string, minLength: 1, maxLength: 130}
+    Position:
+      name: Dbdb-Position
+      in: header
+      description: >
+        The `Dbdb-Position` of a response received before the first attempt; send the same one with every
+        retry. The write is then applied at most once, however late a copy arrives. Requires an
+        `Idempotency-Key`. Below cluster version 9, the write fails with 409 `other_version`.
+      schema: {$ref: "#/components/schemas/Position"}
+
+  headers:
+    ETag:
+      description: The key's index, in quotes. Absent if the key does not exist.
+      schema: {type: string, pattern: '^"[1-9][0-9]*"$'}
+    Index:
+      description: The write's log index. A replay reports the original index.
+      required: true
+      schema: {$ref: "#/components/schemas/Index"}
+    Term:
+      description: The Raft term.
+      required: true
+      schema: {$ref: "#/components/schemas/Term"}
+    Leader:
+      description: The leader's name, if known.
+      schema: {type: string}
+    Idempotency:
+      description: >
+        Sent with the result of a keyed write: `stored` for the first result, `replayed` for a retry, or
+        `ignored` below cluster version 9.
+      schema: {type: string, enum: [stored, replayed, ignored]}
+    Position:
+      description: >
+        A position for later keyed writes. Sent with linearizable scans and the results of keyed writes,
+        from cluster version 9. Without one, do not retry a write whose outcome is unknown.
+      schema: {$ref: "#/components/schemas/Position"}
+    Found:
+      description: Whether the key exists.
+      required: true
+      schema: {type: boolean}
+    TTL:
+      description: The key's configured TTL, not the remaining time. Absent for a permanent key.
+      schema: {$ref: "#/components/schemas/TTL"}
+    Applied:
+      description: The index of the node's state.
+      required: true
+      schema: {$ref: "#/components/schemas/Index"}
+    Age:
+      description: Sent with stale reads. Seconds since the node last heard from a leader, or started.
+      schema: {type: number, minimum: 0}
+    RetryAfter:
+      description: Seconds to wait before a retry.
+      required: true
+      schema: {type: integer, minimum: 0}
+
+  responses:
+    NotModified:
+      description: The key matches `If-None-Match`.
+      headers: *readHeaders
+    Redirect:
+      description: The request has `redirect=1`, and this node is not the leader.
+      headers:
+        Location:
+          description: The same request at the leader, without `redirect`.
+          required: true
+          schema: {type: string, format: uri}
+    BadRequest:
+      description: The request is malformed. Unknown or repeated query parameters and fields are errors.
+      content: *problem
+    Unauthorized:
+      description: The token is missing or wrong.
+      headers:
+        WWW-Authenticate:
+          required: true
+          schema: {type: string, example: Basic realm="dbdb"}
+      content: *problem
+    Forbidden:
+      description: A browser sent the request from another site, or `Host` is not a name of this cluster.
+      content: *problem
+    NotFound:
+      description: The key, member or file does not exist.
+      content: *problem
+    RequestTimeout:
+      description: The body did not arrive within 30 s.
+      content: *problem
+    Conflict:
+      description: The state of the key, the membership or the cluster version does not allow the request.
+      content: *problem
+    ConditionFailed:
+      description: A precondition failed, and nothing was changed. `key` and `index` give the key and its index.
+      headers:
+        Dbdb-Idempotency: {$ref: "#/components/headers/Idempotency"}
+        Dbdb-Position: {$ref: "#/components/headers/Position"}
+      content: *problem
+    TooLarge:
+      description: The body, key, value or transaction exceeds its limit.
+      content: *problem
+    EncodedBody:
+      description: The request has a `Content-Encoding`.
+      content: *problem
+    Busy:
+      description: The node is at a concurrency or memory limit. This attempt had no effect.
+      headers:
+        Retry-After: {$ref: "#/components/headers/RetryAfter"}
+      content: *problem
+    Internal:
+      description: A bug; see the node's log. The outcome of a write is unknown.
+      content: *problem
+    Unavailable:
+      description: The node cannot serve the request now. This attempt had no effect; try another node.
+      headers:
+        Retry-After: {$ref: "#/components/headers/RetryAfter"}
+      content: *problem
+    OutcomeUnknown:
+      description: >
+        The outcome is unknown. After `outcome_unknown`, the request may have been applied, or may be applied
+        later. After `stale_position`, this attempt changed nothing, but an earlier one may have been applied.
+      content: *problem
+
+  schemas:
+    Key:
+      description: UTF-8, up to 1,024 bytes.
+      type: string
+      minLength: 1
+      maxLength: 1024
+    Index:
+      description: A log index. The index of a key is that of its last write.
+      type: integer
+      format: int64
+      minimum: 0
+    Term:
+      description: A Raft term.
+      type: integer
+      format: int64
+      minimum: 0
+    TTL:
+      description: Time to live, in seconds. The key expires after 1 to 1.5 times this, unless it is renewed or set again.
+      type: integer
+      minimum: 1
+      maximum: 86400
+    Position:
+      description: An index in one cluster's log, valid on any of its nodes. Treat it as opaque.
+      type: string
+      pattern: "^[0-9a-f]+-[0-9]+$"
+      example: 3f2a0000-18
+    Precondition:
+      description: The index that the key must have, or 0 if it must not exist.
+      type: integer
+      format: int64
+      minimum: 0
+
+    # Writes
+    Transaction:
+      description: Each key may appear once. At most 1 MiB of keys and values, counting 16 more bytes per operation.
+      type: array
+      minItems: 1
+      items: {$ref: "#/components/schemas/Operation"}
+    Operation:
+      oneOf:
+        - $ref: "#/components/schemas/Set"
+        - $ref: "#/components/schemas/Delete"
+        - $ref: "#/components/schemas/Check"
+      discriminator:
+        propertyName: op
+        mapping:
+          set: "#/components/schemas/Set"
+          del: "#/components/schemas/Delete"
+          check: "#/components/schemas/Check"
+    Set:
+      description: Stores a value of up to 1 MiB. Without `ttl`, the key becomes permanent.
+      type: object
+      additionalProperties: false
+      required: [op, key]
+      oneOf:
+        - required: [value]
+        - required: [base64]
+      properties:
+        op: {type: string, enum: [set]}
+        key: {$ref: "#/components/schemas/Key"}
+        value: {type: string}
+        base64: {type: string, format: byte, description: Replaces `value` for a value that is not UTF-8.}
+        if: {$ref: "#/components/schemas/Precondition"}
+        ttl: {$ref: "#/components/schemas/TTL"}
+    Delete:
+      description: Deletes a key, if it exists.
+      type: object
+      additionalProperties: false
+      required: [op, key]
+      properties:
+        op: {type: string, enum: [del]}
+        key: {$ref: "#/components/schemas/Key"}
+        value: &noValue {type: string, maxLength: 0, description: Tolerated if empty.}
+        base64: *noValue
+        if: {$ref: "#/components/schemas/Precondition"}
+    Check:
+      description: Tests a precondition without writing.
+      type: object
+      additionalProperties: false
+      required: [op, key, if]
+      properties:
+        op: {type: string, enum: [check]}
+        key: {$ref: "#/components/schemas/Key"}
+        value: *noValue
+        base64: *noValue
+        if: {$ref: "#/components/schemas/Precondition"}
+
+    # Reads, scans and watches
+    Data:
+      type: object
+      required: [data]
+      properties:
+        data: {type: string, description: The value.}
+    Line:
+      description: One line of a scan or watch. Only watches have `Deletion` and `Reset`.
+      oneOf:
+        - $ref: "#/components/schemas/Entry"
+        - $ref: "#/components/schemas/Deletion"
+        - $ref: "#/components/schemas/Marker"
+        - $ref: "#/components/schemas/Reset"
+    Entry:
+      description: A key with `value` or `base64`, or with neither if the request has `values=false`.
+      type: object
+      required: [key, index]
+      not: {required: [deleted]}
+      properties:
+        key: {$ref: "#/components/schemas/Key"}
+        value: {type: string}
+        base64: {type: string, format: byte, description: Replaces `value` for a value that is not UTF-8.}
+        index: {$ref: "#/components/schemas/Index"}
+        ttl: {$ref: "#/components/schemas/TTL"}
+    Deletion:
+      description: The key was deleted, or expired. Drop it, if present.
+      type: object
+      required: [key, deleted, index]
+      properties:
+        key: {$ref: "#/components/schemas/Key"}
+        deleted: {type: boolean, enum: [true]}
+        index: {$ref: "#/components/schemas/Index"}
+    Marker:
+      description: A progress marker. Everything up to `index` has been sent, and `since` is the resume token.
+      type: object
+      required: [index, since]
+      properties:
+        index: {$ref: "#/components/schemas/Index"}
+        since: {$ref: "#/components/schemas/Position"}
+        more: {type: boolean, enum: [true], description: Another page follows; request it with `after`.}
+    Reset:
+      description: The whole state follows. Drop all keys, and set the resume token to `0-0` until the next marker.
+      type: object
+      required: [reset]
+      properties:
+        reset: {type: boolean, enum: [true]}
+
+    # Membership
+    Members:
+      type: object
+      required: [cluster, members]
+      properties:
+        cluster: {type: string, description: "The cluster ID, or empty if the node belongs to no cluster."}
+        members:
+          type: array
+          items: {$ref: "#/components/schemas/Member"}
+        founder: {$ref: "#/components/schemas/Founder"}
+        joining: {type: boolean, description: "The node is empty, but a cluster may be about to add it."}
+    Member:
+      type: object
+      required: [name, id, role, raftAddr, httpAddr]
+      properties:
+        name: {type: string, description: Its `--node-id`.}
+        id: {type: string, description: Identifies the node together with its data directory.}
+        role: {type: string, enum: [voter, learner]}
+        raftAddr: {type: string, example: "localhost:2221"}
+        httpAddr: {type: string, example: "localhost:8221"}
+        leaving: {type: boolean, description: "Its removal is not committed yet, so it still counts toward the quorum."}
+    Founder:
+      description: Present while this node is a bootstrap candidate, an empty node that may create a cluster.
+      type: object
+      required: [id, decided]
+      properties:
+        id: {type: string}
+        decided: {type: boolean, description: It creates the cluster unless its next poll finds an obstacle.}
+        sees: {type: string, description: "The candidates that it polls, itself included, separated by spaces."}
+        peers: {type: string, description: "Its `--peers`, separated by spaces."}
+    Invitation:
+      type: object
+      required: [cluster, id, raftAddr]
+      properties:
+        cluster: {type: string, description: The cluster ID.}
+        id: {type: string, description: This node's ID.}
+        raftAddr: {type: string}
+    Transfer:
+      type: object
+      required: [leader]
+      properties:
+        leader: {type: string, description: The new leader's name.}
+    Finalized:
+      type: object
+      required: [clusterVersion]
+      properties:
+        clusterVersion: {type: integer}
+
+    # Status
+    Status:
+      description: One node's local state.
+      type: object
+      required:
+        [name, id, cluster, state, term, leader, commitIndex, appliedIndex, lastIndex, snapshotIndex,
+         keys, version, release, clusterVersion, ready, members]
+      properties:
+        name: {type: string}
+        id: {type: string}
+        cluster: {type: string, description: "The cluster ID, or empty if the node belongs to no cluster."}
+        state:
+          description: "`none` without a cluster. Empty in the `NodeReport` of a member that has not responded yet."
+          type: string
+          enum: [follower, pre-candidate, candidate, leader, none, ""]
+        term: {$ref: "#/components/schemas/Term"}
+        leader: {type: string, description: "The leader's name, or empty if none is known."}
+        commitIndex: {$ref: "#/components/schemas/Index"}
+        appliedIndex: {$ref: "#/components/schemas/Index"}
+        lastIndex: {$ref: "#/components/schemas/Index"}
+        snapshotIndex: {$ref: "#/components/schemas/Index"}
+        keys: {type: integer, description: The number of keys.}
+        version: {type: integer, description: The newest cluster version that this node supports.}
+        release: {type: string, description: The release or commit of this build.}
+        clusterVersion: {type: integer, description: "The cluster version in use, or 0 without a cluster."}
+        ready: {type: boolean, description: Whether `GET /readyz` would succeed.}
+        members:
+          description: Null in the `NodeReport` of a member that has not responded yet.
+          type: array
+          nullable: true
+          items: {$ref: "#/components/schemas/MemberStatus"}
+        removedAt: {type: integer, format: int64, description: The index of the configuration that removed this node.}
+        catchingUp: {$ref: "#/components/schemas/CatchingUp"}
+        commitsStalled: {type: boolean, description: Entries have waited for a commit longer than a write may take.}
+        splitBrain: {type: string, description: Describes the node's `--peers` that belong to another cluster.}
+    MemberStatus:
+      description: A member as this node sees it. Only a leader reports `matchIndex`, `nextIndex` and `catchingUp`.
+      allOf:
+        - $ref: "#/components/schemas/Member"
+        - type: object
+          properties:
+            reachable: {type: boolean, description: Absent on a follower that knows its leader.}
+            matchIndex: {$ref: "#/components/schemas/Index"}
+            nextIndex: {$ref: "#/components/schemas/Index"}
+            catchingUp: {$ref: "#/components/schemas/CatchingUp"}
+    CatchingUp:
+      description: Present while a node lags far behind the leader, or receives a snapshot.
+      type: object
+      required: [percent, detail]
+      properties:
+        percent: {type: integer, minimum: 0, maximum: 99}
+        detail: {type: string}
+    Cluster:
+      description: This node's `Status` and its view of all members. `leader` and `term` reflect all members' reports.
+      allOf:
+        - $ref: "#/components/schemas/Status"
+        - type: object
+          required: [summary, from, to, nodes, requests, events]
+          properties:
+            summary: {$ref: "#/components/schemas/Summary"}
+            from: {type: integer, format: int64, description: "The first second of the history, in Unix time."}
+            to: {type: integer, format: int64, description: "The last second of the history, in Unix time."}
+            nodes:
+              type: array
+              items: {$ref: "#/components/schemas/NodeReport"}
+            requests:
+              description: Omits the seconds without requests.
+              type: array
+              items: {$ref: "#/components/schemas/Requests"}
+            events:
+              description: Newest first.
+              type: array
+              items: {$ref: "#/components/schemas/Event"}
+    Summary:
+      type: object
+      required: [text, level]
+      properties:
+        text: {type: string}
+        level:
+          description: "`warning` if no further node may fail, `bad` if the cluster is unavailable."
+          type: string
+          enum: [good, warning, bad]
+    NodeReport:
+      description: A member, with its `status` as of its last response.
+      allOf:
+        - $ref: "#/components/schemas/Member"
+        - type: object
+          required: [answers, behind, status, seen, syncTime, lane]
+          properties:
+            answers: {type: boolean, description: The member responds to this node.}
+            refused: {type: string, description: Why this node has no connection to the running member.}
+            behind: {type: boolean, description: The member lacks entries that were committed a second ago.}
+            status: {$ref: "#/components/schemas/Status"}
+            seen: {type: integer, format: int64, description: "The Unix time of its latest sample, or 0."}
+            syncTime: {type: integer, format: int64, description: "Recent fsync latency in microseconds, or 0."}
+            lane:
+              description: Its timeline.
+              type: array
+              items: {$ref: "#/components/schemas/Span"}
+    Span:
+      description: An interval that a node spent in one state.
+      type: object
+      required: [from, to, state]
+      properties:
+        from: {type: integer, format: int64, description: "The first second, in Unix time."}
+        to: {type: integer, format: int64, description: "The last second, in Unix time."}
+        state: {type: string, description: "Such as `leader`, `follower` or `down`."}
+        term: {$ref: "#/components/schemas/Term"}
+    Requests:
+      description: The cluster's request counts and latencies in one second. Zeros are omitted.
+      type: object
+      required: [at]
+      properties:
+        at: {type: integer, format: int64, description: Unix time.}
+        writes: {type: integer}
+        reads: {type: integer}
+        failed: {type: integer}
+        writeTime: {type: integer, format: int64, description: P99 latency in microseconds.}
+        readTime: {type: integer, format: int64, description: P99 latency in microseconds.}
+    Event:
+      description: Something that a node logged. The fields from `rule` on describe Raft state transitions.
+      type: object
+      required: [node, at, text]
+      properties:
+        node: {type: string}
+        at: {type: integer, format: int64, description: Unix time in microseconds.}
+        text: {type: string}
+        grave: {type: boolean, description: The event is a warning or an error.}
+        start: {type: boolean, description: The process started.}
+        rule: {type: string, description: The rule of the Raft paper.}
+        term: {$ref: "#/components/schemas/Term"}
+        peer: {type: string, description: The other node involved.}
+        last: {type: string, description: "The end of the log, as index@term."}
+        voters: {type: string, description: "The voters of a won election, separated by commas."}
+
+    # Errors
+    Problem:
+      description: An RFC 9457 error. `code` is stable; `title` and `detail` are for people and may change.
+      type: object
+      required: [title, status, code, detail]
+      properties:
+        title: {type: string}
+        status: {type: integer, description: The HTTP status.}
+        code: {$ref: "#/components/schemas/ErrorCode"}
+        detail: {type: string}
+        key: {type: string, description: "With `condition_failed`: the key whose precondition failed."}
+        index: {type: integer, format: int64, description: "With `condition_failed`: its index, or 0 if it did not exist."}
+        command: {type: string, description: "With a rejected join: the command that unblocks it."}
+    ErrorCode:
+      type: string
+      enum:
+        # 400
+        - invalid_json
+        - invalid_utf8
+        - not_a_string
+        - unknown_field
+        - duplicate_field
+        - unknown_op
+        - missing_key
+        - invalid_base64
+        - missing_value
+        - unexpected_value
+        - duplicate_key
+        - invalid_condition
+        - invalid_ttl
+        - invalid_idempotency
+        - invalid_query
+        - partial_body
+        - invalid_target
+        - invalid_joiner
+        # 401
+        - unauthorized
+        # 403
+        - cross_origin
+        - foreign_host
+        # 404
+        - not_found
+        - unknown_key
+        - unknown_member
+        # 405
+        - method_not_allowed
+        # 406
+        - not_text
+        # 408
+        - request_timeout
+        # 409
+        - no_ttl
+        - name_taken
+        - other_cluster
+        - address_taken
+        - used_twice
+        - wrong_address
+        - other_version
+        - leader_unreachable
+        - too_many_members
+        - last_voter
+        - would_lose_quorum
+        - not_a_voter
+        - no_other_voter
+        - other_leader
+        # 412
+        - condition_failed
+        # 413
+        - body_too_large
+        - key_too_large
+        - value_too_large
+        - list_too_large
+        # 415
+        - encoded_body
+        # 429
+        - busy
+        # 500
+        - internal
+        # 503
+        - not_member
+        - removed
+        - no_leader
+        - not_done
+        - configuration_busy
+        - no_transfer
+        - stopping
+        # 504
+        - outcome_unknown
+        - stale_position
