@@ -155,6 +155,7 @@ var mayImport = map[string][]string{
 	"tests/learn":           {"tests/mutants/mutant"},
 	"tests/cluster":         {"tests/browser", "tests/ports", "tests/replay"}, // and it knows the binary
 	"tests/counter":         {"raft", "raft/node", "raft/wal", "rpc"},
+	"tests/openapi":         {"cmd/dbdb/dbdbtest", "httpapi", "kvstore/api", "raft", "tests/fakenode"},
 	"tests/tidy":            {},
 	"tests/bench":           {},
 	"tests/bench/hashicorp": {"httpapi", "kvstore", "kvstore/cluster", "raft", "raft/replica", "rpc"},
