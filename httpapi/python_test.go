@@ -1,0 +1,211 @@
+package httpapi_test
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/tests/apitest"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// These tests are not parallel: a fork briefly inherits listeners, which can keep other tests' nodes from starting.
+
+// recipe is a directory with the module of python.md, and the page's example.
+type recipe struct{ dir, example string }
+
+func loadRecipe(t *testing.T) recipe {
+	if _, err := exec.LookPath("python3"); err != nil || testing.Short() {
+		t.Skip("needs python3, and several seconds")
+	}
+	page, err := os.ReadFile("python.md")
+	require.NoError(t, err)
+	blocks := regexp.MustCompile("(?s)```python\n(.*?)```").FindAllSubmatch(page, -1)
+	require.Len(t, blocks, 2)
+	r := recipe{t.TempDir(), string(blocks[1][1])}
+	require.NoError(t, os.WriteFile(filepath.Join(r.dir, "dbdb.py"), blocks[0][1], 0o600))
+	return r
+}
+
+// start runs a script. Each call of next sends it an empty line, and returns its next line of output.
+func (r recipe) start(t *testing.T, script string, args ...string) (next func() string) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	cmd := exec.CommandContext(ctx, "python3", append([]string{"-u", "-c", script}, args...)...)
+	cmd.Dir, cmd.Env, cmd.Stderr = r.dir, append(os.Environ(), "no_proxy=*"), t.Output()
+	in, err := cmd.StdinPipe()
+	require.NoError(t, err)
+	out, err := cmd.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
+	t.Cleanup(func() { cancel(); _ = cmd.Wait() })
+	lines := bufio.NewScanner(out)
+	return func() string {
+		_, _ = io.WriteString(in, "\n") // the script may have ended
+		require.True(t, lines.Scan(), "the script ended or timed out")
+		return lines.Text()
+	}
+}
+
+func TestPythonExample(t *testing.T) {
+	r, n := loadRecipe(t), dbdbtest.New(t, 1).Nodes[0]
+	next := r.start(t, regexp.MustCompile(`http://localhost:\d+`).ReplaceAllString(r.example, n.URL))
+	assert.Equal(t, "created", next())
+	assert.Equal(t, "{'config/mode': b'fast'}", next())
+}
+
+// Faults of writeProxy, beside the statuses that it sends without forwarding.
+const (
+	forwardWrite = iota
+	dropResponse // after the node has applied the write
+)
+
+// writeProxy injects faults into the attempts of a write, but not into the request for a position.
+type writeProxy struct {
+	t        *testing.T
+	faults   []int // by attempt; the last one repeats
+	old      bool  // hide that the cluster deduplicates
+	attempts atomic.Int64
+	identity atomic.Pointer[[2]string]
+}
+
+func (p *writeProxy) before(n *dbdbtest.Node) string {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fault := forwardWrite
+		if r.Method == http.MethodPost {
+			fault = p.faults[min(int(p.attempts.Add(1)), len(p.faults))-1]
+			identity := [2]string{r.Header.Get("Idempotency-Key"), r.Header.Get("Dbdb-Position")}
+			p.identity.CompareAndSwap(nil, &identity)
+			assert.Equal(p.t, *p.identity.Load(), identity, "a retry changed the key or position")
+			assert.Equal(p.t, p.old, identity[1] == "", "position %q", identity[1])
+		}
+		if fault > dropResponse {
+			w.WriteHeader(fault)
+			return
+		}
+		body, _ := io.ReadAll(r.Body)
+		response := send(apitest.Remote(n.Addr), r.Method, r.RequestURI, string(body), func(out *http.Request) { out.Header = r.Header })
+		if fault == dropResponse {
+			panic(http.ErrAbortHandler)
+		}
+		if !p.old {
+			w.Header().Set("Dbdb-Position", response.Header().Get("Dbdb-Position"))
+		}
+		w.WriteHeader(response.Code)
+		_, _ = response.Body.WriteTo(w)
+	}))
+	p.t.Cleanup(s.Close)
+	return s.URL
+}
+
+func TestPythonWrite(t *testing.T) {
+	const script = `
+import dbdb, sys
+key, timeout, *nodes = sys.argv[1:]
+try:
+    print(dbdb.write(nodes, [{"op": "set", "key": key, "value": "1", "if": 0}], float(timeout)))
+except (dbdb.NotApplied, dbdb.OutcomeUnknown) as error:
+    print(type(error).__name__)`
+	r, c := loadRecipe(t), dbdbtest.New(t, 3)
+	dead := dbdbtest.NewUnstarted(t, 1).Nodes[0].URL
+	for _, tc := range []struct {
+		name, key, timeout string
+		old                bool
+		faults             []int
+		want               string
+		retried, stored    bool
+	}{
+		// The precondition would fail if a retry were applied again.
+		{"lost response", "a", "30", false, []int{dropResponse, forwardWrite}, "True", true, true},
+		{"lost 412", "a", "30", false, []int{dropResponse, forwardWrite}, "False", true, true},
+		{"rejections settle nothing", "b", "30", false, []int{dropResponse, 401, 429, 503, 504, forwardWrite}, "True", true, true},
+		{"never settled", "c", "2", false, []int{dropResponse, 503}, "OutcomeUnknown", true, true},
+		{"unavailable", "d", "1", false, []int{503}, "NotApplied", true, false},
+		{"invalid", "e", "30", false, []int{400}, "NotApplied", false, false},
+		{"old cluster, rejected", "f", "30", true, []int{429, forwardWrite}, "True", true, true},
+		{"old cluster, lost response", "g", "30", true, []int{dropResponse, forwardWrite}, "OutcomeUnknown", false, true},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			p := &writeProxy{t: t, faults: tc.faults, old: tc.old}
+			nodes := []string{p.before(c.Nodes[0]), p.before(c.Nodes[1])}
+			if !tc.old && tc.want != "NotApplied" { // an attempt there would be ambiguous
+				nodes = append([]string{dead}, nodes...)
+			}
+			assert.Equal(t, tc.want, r.start(t, script, append([]string{tc.key, tc.timeout}, nodes...)...)())
+			assert.Equal(t, tc.retried, p.attempts.Load() > 1)
+			assert.Equal(t, tc.stored, send(apitest.Remote(c.Nodes[2].Addr), "GET", "/v1/kv/"+tc.key, "").Code == 200)
+		})
+	}
+	assert.Equal(t, "NotApplied", r.start(t, script, "h", "0", dead)(), "no attempt was made")
+}
+
+// stallingProxy passes on the first lines of a watch and half of the next, and then stays silent.
+func stallingProxy(t *testing.T, n *dbdbtest.Node, lines int, forceReset bool, since chan<- string) string {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		query := r.URL.Query()
+		select {
+		case since <- query.Get("since"):
+		default:
+		}
+		if forceReset {
+			query.Set("since", "0-0")
+		}
+		resp, err := http.Get(n.URL + "/v1/kv?" + query.Encode())
+		if !assert.NoError(t, err) {
+			return
+		}
+		defer resp.Body.Close()
+		in := bufio.NewReader(resp.Body)
+		for k := range lines + 1 {
+			line, _ := in.ReadString('\n')
+			if k == lines {
+				line = line[:len(line)/2]
+			}
+			_, _ = io.WriteString(w, line)
+		}
+		_ = http.NewResponseController(w).Flush()
+		<-r.Context().Done()
+	}))
+	t.Cleanup(s.Close)
+	return s.URL
+}
+
+func TestPythonWatch(t *testing.T) {
+	const script = `
+import dbdb, itertools, sys
+input()
+for snapshot, _ in itertools.groupby(dbdb.watch(sys.argv[1:], "p/", silence=1)):
+    print(sorted(snapshot.items()))
+    input()`
+	r := loadRecipe(t)
+	for name, forceReset := range map[string]bool{"within a transaction": false, "within a reset": true} {
+		t.Run(name, func(t *testing.T) {
+			c, since := dbdbtest.New(t, 3), make(chan string, 1)
+			apply := func(operations string) {
+				w := send(apitest.Remote(c.Leader().Addr), "POST", "/apply", operations)
+				require.Equal(t, 200, w.Code, w.Body)
+			}
+			apply(`[{"op":"set","key":"p/a","value":"1"}, {"op":"set","key":"p/b","value":"1"}, {"op":"set","key":"p/z","base64":"/w=="}]`)
+			next := r.start(t, script, c.Nodes[0].URL, stallingProxy(t, c.Nodes[1], 2, forceReset, since), c.Nodes[2].URL)
+			assert.Equal(t, `[('p/a', b'1'), ('p/b', b'1'), ('p/z', b'\xff')]`, next())
+
+			c.Nodes[0].Stop()
+			apply(`[{"op":"set","key":"p/a","value":"2"}, {"op":"del","key":"p/b"}, {"op":"set","key":"p/c","value":"2"}]`)
+			assert.Equal(t, `[('p/a', b'2'), ('p/c', b'2'), ('p/z', b'\xff')]`, next())
+			require.Len(t, since, 1, "the watch skipped the second node")
+			assert.True(t, strings.HasPrefix(<-since, c.Nodes[2].Status().Cluster[:8]), "the watch did not resume")
+		})
+	}
+}
