@@ -151,8 +151,9 @@ except (dbdb.NotApplied, dbdb.OutcomeUnknown) as error:
 	assert.Equal(t, "NotApplied", r.start(t, script, "h", "0", dead)(), "no attempt was made")
 }
 
-// stallingProxy passes on the first lines of a watch and half of the next, and then stays silent.
-func stallingProxy(t *testing.T, n *dbdbtest.Node, lines int, forceReset bool, since chan<- string) string {
+// cuttingProxy passes on two and a half lines of a watch, and then stays silent. With forceReset, they are
+// the beginning of a reset, and it ends the response instead.
+func cuttingProxy(t *testing.T, n *dbdbtest.Node, forceReset bool, since chan<- string) string {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		query := r.URL.Query()
 		select {
@@ -168,15 +169,17 @@ func stallingProxy(t *testing.T, n *dbdbtest.Node, lines int, forceReset bool, s
 		}
 		defer resp.Body.Close()
 		in := bufio.NewReader(resp.Body)
-		for k := range lines + 1 {
+		for k := range 3 {
 			line, _ := in.ReadString('\n')
-			if k == lines {
+			if k == 2 {
 				line = line[:len(line)/2]
 			}
 			_, _ = io.WriteString(w, line)
 		}
-		_ = http.NewResponseController(w).Flush()
-		<-r.Context().Done()
+		if !forceReset {
+			_ = http.NewResponseController(w).Flush()
+			<-r.Context().Done()
+		}
 	}))
 	t.Cleanup(s.Close)
 	return s.URL
@@ -198,7 +201,7 @@ for snapshot, _ in itertools.groupby(dbdb.watch(sys.argv[1:], "p/", silence=1)):
 				require.Equal(t, 200, w.Code, w.Body)
 			}
 			apply(`[{"op":"set","key":"p/a","value":"1"}, {"op":"set","key":"p/b","value":"1"}, {"op":"set","key":"p/z","base64":"/w=="}]`)
-			next := r.start(t, script, c.Nodes[0].URL, stallingProxy(t, c.Nodes[1], 2, forceReset, since), c.Nodes[2].URL)
+			next := r.start(t, script, c.Nodes[0].URL, cuttingProxy(t, c.Nodes[1], forceReset, since), c.Nodes[2].URL)
 			assert.Equal(t, `[('p/a', b'1'), ('p/b', b'1'), ('p/z', b'\xff')]`, next())
 
 			c.Nodes[0].Stop()
