@@ -36,7 +36,8 @@ type Error struct {
 
 	sent    bool  // the request may have reached the node
 	unknown bool  // it may have taken effect
-	cause   error // of the network or the context
+	cause   error // of the network
+	ended   error // of the context, or ErrClosed
 }
 
 const mayHaveEffect = "the request may or may not have taken effect"
@@ -63,6 +64,8 @@ func (e *Error) Unwrap() error { return e.cause }
 
 func (e *Error) Is(target error) bool {
 	switch {
+	case e.ended != nil && errors.Is(e.ended, target):
+		return true
 	case e.unknown:
 		return target == ErrOutcomeUnknown
 	case e.Code == "condition_failed":

@@ -182,7 +182,7 @@ func (f *failover) fail(e *Error) {
 	}
 	e.unknown = f.call.write && e.ambiguous()
 	// An unknown outcome is never replaced: a later failure says nothing about the earlier attempt.
-	if f.failure == nil || !f.failure.unknown && (e.unknown || e.Status != 0 || f.failure.Status == 0) {
+	if f.failure == nil || !f.failure.unknown && (e.unknown || e.Status != 0) {
 		f.failure = e
 	}
 	switch {
@@ -214,9 +214,9 @@ func (f *failover) giveUp(ctx context.Context) error {
 		f.position.Store(nil) // it may be stale
 	}
 	if ctx.Err() != nil {
-		f.failure.cause = ctx.Err()
+		f.failure.ended = ctx.Err()
 	} else if f.lifetime.Err() != nil {
-		f.failure.cause = ErrClosed
+		f.failure.ended = ErrClosed
 	}
 	return f.failure
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,6 +23,9 @@ type httpConn struct {
 	in      *bufio.Reader
 	out     []byte
 	body    []byte
+
+	keyed    bool   // writes have an idempotency key
+	position []byte // from the last response
 }
 
 func dialHTTP(addr string, n int, timeout time.Duration) (conns []conn, err error) {
@@ -31,9 +35,24 @@ func dialHTTP(addr string, n int, timeout time.Duration) (conns []conn, err erro
 	return conns, nil
 }
 
+func dialKeyed(addr string, n int, timeout time.Duration) ([]conn, error) {
+	conns, err := dialHTTP(addr, n, timeout)
+	for _, c := range conns {
+		c.(*httpConn).keyed = true
+	}
+	return conns, err
+}
+
 func (c *httpConn) set(key, value string) error {
 	const format = `{"op":"set","key":"","value":""}`
-	c.out = append(c.out[:0], "POST /apply HTTP/1.1\r\nHost: localhost\r\nContent-Length: "...)
+	c.out = append(c.out[:0], "POST /apply HTTP/1.1\r\nHost: localhost"...)
+	if c.keyed {
+		c.out = append(append(c.out, "\r\nIdempotency-Key: "...), rand.Text()...)
+	}
+	if c.position != nil {
+		c.out = append(append(c.out, "\r\nDbdb-Position: "...), c.position...)
+	}
+	c.out = append(c.out, "\r\nContent-Length: "...)
 	c.out = strconv.AppendInt(c.out, int64(len(format)+len(key)+len(value)), 10)
 	c.out = append(append(c.out, "\r\n\r\n{\"op\":\"set\",\"key\":\""...), key...)
 	c.out = append(append(c.out, `","value":"`...), value...)
@@ -46,6 +65,8 @@ func (c *httpConn) set(key, value string) error {
 		return fmt.Errorf("%w: %s", errNotDone, bytes.TrimSpace(c.body))
 	case status != http.StatusOK:
 		return fmt.Errorf("status %d: %s", status, bytes.TrimSpace(c.body))
+	case c.keyed && c.position == nil:
+		return errors.New("the idempotency key was ignored")
 	}
 	return nil
 }
@@ -102,6 +123,8 @@ func (c *httpConn) readAnswer() (status int, found bool, err error) {
 			length, err = strconv.Atoi(string(bytes.TrimSpace(digits)))
 		} else if bytes.HasPrefix(line, []byte("Dbdb-Found: false")) {
 			found = false
+		} else if position, ok := bytes.CutPrefix(line, []byte("Dbdb-Position: ")); ok {
+			c.position = append(c.position[:0], bytes.TrimSpace(position)...)
 		}
 		switch {
 		case err != nil:

@@ -5,6 +5,7 @@
 //	make bench                             all rows, 3 rounds: about 16 minutes
 //	make bench ROWS=set64,get64 ROUNDS=5
 //	make bench AGAINST=HEAD~3              this tree and that commit, 10 rounds: 14 minutes
+//	make bench FLAGS=-keyed                writes with and without an idempotency key
 //	make bench FLAGS='-out /tmp'           also writes bench.txt and bench.svg there
 //
 // To read the code, begin with rows.go (what is measured), peers.go (the stores) and keys.go
@@ -30,6 +31,7 @@ type options struct {
 	rows, against, out string
 	rounds, keys       int
 	seconds            float64
+	keyed              bool
 }
 
 func main() {
@@ -37,6 +39,7 @@ func main() {
 	flag.StringVar(&o.rows, "rows", "", "what to measure (default all, with -against "+rowsAgainst+")")
 	flag.IntVar(&o.rounds, "rounds", 0, "how often (default 3, with -against 10)")
 	flag.StringVar(&o.against, "against", "", "a commit of dbdb to measure instead of other stores")
+	flag.BoolVar(&o.keyed, "keyed", false, "compare dbdb's writes with and without an idempotency key, instead of other stores")
 	flag.Float64Var(&o.seconds, "seconds", 2.5, "how long to measure each load")
 	flag.IntVar(&o.keys, "keys", 200_000, "how many keys the servers have in the row restart")
 	flag.StringVar(&o.out, "out", "", "a directory for bench.txt and bench.svg")
@@ -60,7 +63,10 @@ func run(ctx context.Context, o options) (err error) {
 	defer func() { err = errors.Join(err, os.RemoveAll(tmp)) }()
 	r := &results{peers: others, values: map[cell][]float64{}}
 	rounds, names := 3, o.rows
-	if o.against != "" {
+	if o.keyed {
+		r.peers, names = []peer{dbdb("keyed", "../.."), dbdb("unkeyed", "../..")}, cmp.Or(names, "set64")
+		r.peers[0].dial = dialKeyed
+	} else if o.against != "" {
 		old, remove, err := checkOut(ctx, o.against, filepath.Join(tmp, "old"))
 		if err != nil {
 			return err

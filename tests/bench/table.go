@@ -108,7 +108,7 @@ func describe(o options, dir string) string {
 	kernel, _ := os.ReadFile("/proc/sys/kernel/osrelease")
 	text := fmt.Sprintf("dbdb %s, %s\n%s, %d cores, Linux %s, %s\n", bytes.TrimSpace(commit), time.Now().UTC().Format(time.DateOnly),
 		model, runtime.NumCPU(), bytes.TrimSpace(kernel), runtime.Version())
-	if o.against == "" {
+	if o.against == "" && !o.keyed {
 		versions, _ := exec.Command("go", "list", "-m", "go.etcd.io/etcd/server/v3", "github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb/v2").Output()
 		text += string(versions)
 	}

@@ -7,50 +7,28 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 // The commands of raft/README.md make a program of another module, with the packages of a git repository.
 // Then it counts on three servers, also when one of them is killed.
 func TestHistoricPackagesWorkInOtherModules(t *testing.T) {
-	requireCommit(t, "HEAD")
-	dir := t.TempDir()
-	shell(t, "git", "clone", "-q", "--bare", "../..", filepath.Join(dir, "x/dbdb.git"))
 	main, err := os.ReadFile("../counter/main.go")
 	require.NoError(t, err)
-	app := filepath.Join(dir, "counter")
-	require.NoError(t, os.Mkdir(app, 0o700))
-	require.NoError(t, os.WriteFile(filepath.Join(app, "main.go"), main, 0o600))
-
-	readme, err := os.ReadFile("../../raft/README.md")
-	require.NoError(t, err)
-	_, commands, found := strings.Cut(string(readme), "```bash\ngo mod init ")
-	require.True(t, found)
-	commands, _, _ = strings.Cut("go mod init "+commands, "```")
-	head, err := exec.Command("git", "rev-parse", "--abbrev-ref", "HEAD").Output()
-	require.NoError(t, err)
-	if branch := strings.TrimSpace(string(head)); branch != "main" {
-		shell(t, "git", "-C", filepath.Join(dir, "x/dbdb.git"), "branch", "-f", "main", "HEAD")
-	}
-	build := exec.Command("bash", "-ec", commands)
-	build.Dir = app
-	build.Env = append(os.Environ(), "GOPRIVATE=git.example.com", "GIT_CONFIG_COUNT=1",
-		"GOFLAGS=-modcacherw -trimpath", "CGO_ENABLED=0", // share the build cache with buildBinary
-		"GIT_CONFIG_KEY_0=url."+dir+"/.insteadOf", "GIT_CONFIG_VALUE_0=https://git.example.com/")
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-
+	app := buildOutside(t, map[string]string{"main.go": string(main)})
 	ports := freePorts(6)
 	args := []string{"", fmt.Sprintf("%d/%d", ports[0], ports[3]), fmt.Sprintf("%d/%d", ports[1], ports[4]), fmt.Sprintf("%d/%d", ports[2], ports[5])}
 	var servers [3]*exec.Cmd
 	start := func(k int) {
 		args[0] = fmt.Sprint(k + 1)
 		servers[k] = exec.Command(filepath.Join(app, "counter"), args...)
-		servers[k].Dir = dir
+		servers[k].Dir = app
 		require.NoError(t, servers[k].Start())
 	}
 	kill := func(k int) {
@@ -94,4 +72,60 @@ func TestHistoricPackagesWorkInOtherModules(t *testing.T) {
 			return err == nil && added <= sum && sum <= added+unknown && a == b && b == c
 		})
 	}
+}
+
+// The client's examples become one program of another module.
+func TestHistoricClientWorksInOtherModules(t *testing.T) {
+	examples, err := filepath.Glob("../../httpapi/client/example*_test.go")
+	require.NoError(t, err)
+	files, calls, want := map[string]string{}, "", ""
+	for k, path := range examples {
+		text, err := os.ReadFile(path)
+		require.NoError(t, err)
+		files[fmt.Sprintf("example%d.go", k)] = strings.Replace(string(text), "package client_test", "package main", 1)
+		calls += regexp.MustCompile(`Example\w*\(\)`).FindString(string(text)) + "; "
+		_, output, _ := strings.Cut(string(text), "// Output:")
+		want += strings.TrimSpace(strings.NewReplacer("\t// ", "", "\n}", "").Replace(output)) + "\n"
+	}
+	files["main.go"] = "package main\nfunc main() { " + calls + "}"
+	app := buildOutside(t, files)
+	program := exec.Command(filepath.Join(app, "counter"))
+	program.Env = append(program.Environ(), "DBDB_HTTP="+startCluster(t, 1)[0].address())
+	out, err := program.Output()
+	require.NoError(t, err)
+	assert.Equal(t, want, string(out))
+	modules, err := os.ReadFile(filepath.Join(app, "go.mod"))
+	require.NoError(t, err)
+	assert.NotContains(t, string(modules), "indirect", "the client pulls in other modules")
+}
+
+// buildOutside builds the files as app/counter, with the commands of raft/README.md and a git URL for HEAD.
+func buildOutside(t *testing.T, files map[string]string) (app string) {
+	requireCommit(t, "HEAD")
+	dir := t.TempDir()
+	shell(t, "git", "clone", "-q", "--bare", "../..", filepath.Join(dir, "x/dbdb.git"))
+	app = filepath.Join(dir, "counter")
+	require.NoError(t, os.Mkdir(app, 0o700))
+	for name, text := range files {
+		require.NoError(t, os.WriteFile(filepath.Join(app, name), []byte(text), 0o600))
+	}
+
+	readme, err := os.ReadFile("../../raft/README.md")
+	require.NoError(t, err)
+	_, commands, found := strings.Cut(string(readme), "```bash\ngo mod init ")
+	require.True(t, found)
+	commands, _, _ = strings.Cut("go mod init "+commands, "```")
+	head, err := exec.Command("git", "rev-parse", "--abbrev-ref", "HEAD").Output()
+	require.NoError(t, err)
+	if branch := strings.TrimSpace(string(head)); branch != "main" {
+		shell(t, "git", "-C", filepath.Join(dir, "x/dbdb.git"), "branch", "-f", "main", "HEAD")
+	}
+	build := exec.Command("bash", "-ec", commands)
+	build.Dir = app
+	build.Env = append(os.Environ(), "GOPRIVATE=git.example.com", "GIT_CONFIG_COUNT=1",
+		"GOFLAGS=-modcacherw -trimpath", "CGO_ENABLED=0", // share the build cache with buildBinary
+		"GIT_CONFIG_KEY_0=url."+dir+"/.insteadOf", "GIT_CONFIG_VALUE_0=https://git.example.com/")
+	out, err := build.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return app
 }

@@ -153,7 +153,7 @@ var mayImport = map[string][]string{
 	"tests/mutants":         {"tests/mutants/mutant"},
 	"tests/mutants/mutant":  {},
 	"tests/learn":           {"tests/mutants/mutant"},
-	"tests/cluster":         {"tests/browser", "tests/ports", "tests/replay"}, // and it knows the binary
+	"tests/cluster":         {"httpapi/client", "tests/browser", "tests/ports", "tests/replay"}, // and it knows the binary
 	"tests/counter":         {"raft", "raft/node", "raft/wal", "rpc"},
 	"tests/openapi":         {"cmd/dbdb/dbdbtest", "httpapi", "kvstore/api", "raft", "tests/fakenode"},
 	"tests/tidy":            {},
