@@ -1,0 +1,33 @@
+package client_test
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestREADMEShowsTheExamplesInAtMost50Lines(t *testing.T) {
+	read := func(pattern string) (all string) {
+		paths, _ := filepath.Glob(pattern)
+		for _, path := range paths {
+			text, err := os.ReadFile(path)
+			require.NoError(t, err)
+			all += string(text)
+		}
+		return all
+	}
+	programs := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("README.md"), -1)
+	require.Len(t, programs, 5)
+	lines := 0
+	for _, program := range programs {
+		assert.Contains(t, read("example*_test.go"), program[1])
+		lines += strings.Count(program[1], "\n")
+	}
+	assert.LessOrEqual(t, lines, 50)
+	t.Log(lines, "lines")
+}
