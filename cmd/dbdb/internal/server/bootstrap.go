@@ -51,7 +51,7 @@ func (s *server) discover(ctx context.Context, id string) (members []string, err
 	c := newCandidate(s.cfg, id)
 	for begin := time.Now(); ; {
 		s.backend.newcomer.Store(&newcomer{founder: c.announcement()})
-		members, obstacle := c.evaluate(s.pollPeers(ctx, id), time.Since(begin) > s.cfg.PeersTimeout)
+		members, obstacle := c.evaluate(s.pollPeers(ctx, id, c.addresses()), time.Since(begin) > s.cfg.PeersTimeout)
 		if ctx.Err() != nil || len(members) > 0 || obstacle == "" && c.Decided {
 			return members, ctx.Err()
 		}
@@ -67,17 +67,17 @@ func (s *server) discover(ctx context.Context, id string) (members []string, err
 	}
 }
 
-// pollPeers probes --peers and, transitively, the candidates that those list. With differing lists,
+// pollPeers probes addrs and, transitively, the candidates that those list. With differing lists,
 // candidates could otherwise overlook each other, or yield to each other in a cycle.
-func (s *server) pollPeers(ctx context.Context, id string) []probe {
-	peers, polled := s.probe.peers(ctx, s.cfg.Peers), slices.Clone(s.cfg.Peers)
+func (s *server) pollPeers(ctx context.Context, id string, addrs []string) []probe {
+	peers, polled := s.probePeers(ctx, addrs), slices.Clone(s.cfg.Peers)
 	for k := 0; k < len(peers); k++ {
 		if peers[k].Founder == nil {
 			continue
 		}
 		more := slices.DeleteFunc(strings.Fields(peers[k].Founder.Peers), func(addr string) bool { return slices.Contains(polled, addr) })
 		polled = append(polled, more...)
-		for _, p := range s.probe.peers(ctx, more) {
+		for _, p := range s.probePeers(ctx, more) {
 			same := func(q probe) bool { return q.Founder != nil && q.Founder.ID == p.Founder.ID }
 			if p.err == nil && (p.Cluster != "" || p.Members == nil || p.Joining) {
 				peers[k].Joining = true // it is about to find a cluster there

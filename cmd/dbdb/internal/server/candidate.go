@@ -8,7 +8,12 @@ import (
 	"strings"
 
 	"dbdb/kvstore/api"
+	"dbdb/raft"
 )
+
+// finalProbes is how often the last poll before creating a cluster queries each address. Through a
+// load balancer, a single query could reach this node and miss all others.
+const finalProbes = 16
 
 // candidate decides, from the responses of --peers, whether an empty node may create a cluster.
 type candidate struct {
@@ -16,11 +21,26 @@ type candidate struct {
 	cfg       Config
 	unanimous bool // every listed peer must report empty, however long that takes
 	unlisted  bool // every listed address belongs to another node, and there is no --bootstrap
+
+	names    map[string]string // of the candidate that has responded at each address
+	balanced string            // describes an address at which two have responded; permanent
 }
 
 func newCandidate(cfg Config, id string) *candidate {
 	unanimous := !cfg.Bootstrap || slices.ContainsFunc(cfg.Peers, cfg.resemblesOwnAddress)
-	return &candidate{Founder: api.Founder{ID: id, Decided: len(cfg.Peers) == 0, Sees: id, Peers: strings.Join(cfg.Peers, " ")}, cfg: cfg, unanimous: unanimous}
+	founder := api.Founder{ID: id, Decided: len(cfg.Peers) == 0, Sees: id, Peers: strings.Join(cfg.Peers, " ")}
+	return &candidate{Founder: founder, cfg: cfg, unanimous: unanimous, names: map[string]string{}}
+}
+
+// addresses lists the queries of the next poll.
+func (c *candidate) addresses() (addrs []string) {
+	if !c.Decided {
+		return c.cfg.Peers
+	}
+	for _, addr := range c.cfg.Peers {
+		addrs = append(addrs, slices.Repeat([]string{addr}, finalProbes)...)
+	}
+	return addrs
 }
 
 // announcement is what peers see of this node: nil if they must not wait for it.
@@ -36,6 +56,9 @@ func (c *candidate) announcement() *api.Founder {
 func (c *candidate) evaluate(peers []probe, timedOut bool) (members []string, obstacle string) {
 	if members, obstacle = clusterMembers(peers); len(members) > 0 || obstacle != "" {
 		return members, obstacle
+	}
+	if c.detectBalancer(peers); c.balanced != "" {
+		return nil, c.balanced
 	}
 	others := slices.DeleteFunc(slices.Clone(peers), c.isSelf)
 	listed := len(others) < len(peers)
@@ -83,6 +106,21 @@ func (c *candidate) obstacle(p probe, timedOut bool) string {
 func (c *candidate) yieldsTo(other api.Founder) bool {
 	unseen := other.Sees != "" && !slices.Contains(strings.Fields(other.Sees), c.ID)
 	return other.Decided || unseen || other.ID < c.ID
+}
+
+// detectBalancer looks for an address that leads to several nodes, and so may hide one with data. It
+// compares names, because a node's ID changes when its data directory is wiped.
+func (c *candidate) detectBalancer(peers []probe) {
+	for _, p := range peers {
+		if p.Founder == nil || c.balanced != "" {
+			continue
+		}
+		name := raft.NodeID(p.Founder.ID).Name()
+		if other, seen := c.names[p.addr]; seen && other != name {
+			c.balanced = p.addr + " has responded as both " + other + " and " + name + ": list each node's own address, not a load balancer, and restart this node"
+		}
+		c.names[p.addr] = name
+	}
 }
 
 // isSelf also recognizes an address that this node cannot reach, as behind NAT.

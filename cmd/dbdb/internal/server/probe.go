@@ -7,7 +7,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
+	"reflect"
 	"slices"
 	"sync"
 
@@ -83,18 +85,28 @@ type probe struct {
 	err  error
 }
 
-// peers queries all addresses concurrently.
-func (r prober) peers(ctx context.Context, addrs []string) []probe {
+// probePeers queries all addresses concurrently, and drops identical responses to a repeated address.
+// Each query has its own connection: a reused one would hide that an address leads to several nodes.
+func (s *server) probePeers(ctx context.Context, addrs []string) []probe {
+	ctx, closeConns := context.WithCancel(ctx)
+	defer closeConns()
+	dial := func(dialing context.Context, addr string) (net.Conn, error) {
+		conn, err := s.cfg.Dial(dialing, addr)
+		if err == nil {
+			context.AfterFunc(ctx, func() { conn.Close() })
+		}
+		return conn, err
+	}
 	probes := make([]probe, len(addrs))
 	var all sync.WaitGroup
 	for k, addr := range addrs {
 		all.Go(func() {
-			reply, err := r.members(ctx, addr)
+			reply, err := prober{s.cfg.Client.WithDial(dial)}.members(ctx, addr)
 			probes[k] = probe{reply, addr, err}
 		})
 	}
 	all.Wait()
-	return probes
+	return slices.CompactFunc(probes, func(a, b probe) bool { return reflect.DeepEqual(a, b) })
 }
 
 // status returns an empty status if the node is down, and an error if it runs but its state is

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -81,6 +83,43 @@ func TestEmptyMajorityWaitsForEveryPeer(t *testing.T) {
 	}
 	c.Nodes[2].Start()
 	eventually(t, "all nodes are members", func() bool { return len(c.Leader().Status().Members) == 3 })
+}
+
+// Every node reaches itself first, as if it were the only one in its list.
+func TestLoadBalancerInPeersBlocksBootstrap(t *testing.T) {
+	t.Parallel()
+	var c *dbdbtest.Cluster
+	var started sync.WaitGroup
+	started.Add(1)
+	c = dbdbtest.NewUnstarted(t, 3, func(cfg *server.Config) {
+		var dials atomic.Int32
+		cfg.Peers = []string{"balancer:8221"}
+		cfg.Dial = func(ctx context.Context, _ string) (net.Conn, error) {
+			started.Wait()
+			self := slices.IndexFunc(c.Nodes, func(n *dbdbtest.Node) bool { return n.Name == cfg.NodeID })
+			turn := int(dials.Add(1)-1) / 3
+			return transport.Dial(ctx, c.Nodes[(self+turn)%3].Addr)
+		}
+	})
+	for _, n := range c.Nodes {
+		n.Start()
+		awaitResponse(t, n, "GET", "/v1/members", 200, "founder")
+	}
+	started.Done()
+	for _, n := range c.Nodes {
+		awaitResponse(t, n, "GET", "/readyz", 503, "balancer:8221 has responded as both node")
+		assert.Empty(t, n.Status().Cluster)
+	}
+}
+
+func TestSingleNodeListedByAnAliasBootstraps(t *testing.T) {
+	t.Parallel()
+	dbdbtest.New(t, 1, func(cfg *server.Config) {
+		cfg.Peers = []string{"alias:8221"}
+		cfg.Dial = func(ctx context.Context, _ string) (net.Conn, error) {
+			return transport.Dial(ctx, fmt.Sprint("127.0.0.1:", cfg.HTTPPort))
+		}
+	})
 }
 
 // logHook runs for each log line, and blocks the node meanwhile.

@@ -20,7 +20,7 @@ const splitBrainPoll = 2 * time.Second
 func (s *server) monitorPeers(ctx context.Context, ours string) {
 	for len(s.cfg.Peers) > 0 && ctx.Err() == nil {
 		var foreign []string
-		for _, peer := range s.probe.peers(ctx, s.cfg.Peers) {
+		for _, peer := range s.probePeers(ctx, s.cfg.Peers) {
 			if peer.Cluster != "" && peer.Cluster != ours {
 				foreign = append(foreign, peer.addr+" is in cluster "+cluster.ShortCluster(peer.Cluster))
 			}
