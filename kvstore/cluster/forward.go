@@ -98,12 +98,13 @@ func (s *Server) ClientRead(ctx context.Context, stale bool) (err error) {
 
 // Readable waits until the local state may be read linearizably. A node that is still joining gets as much
 // time as a cluster without a leader. A stale read may have any state, but after a start there is none until
-// the leader says what is committed: no key would exist.
+// the leader says what is committed: no key would exist. The same holds for an empty snapshot, such as the
+// one that advances a new cluster's index.
 func (s *Server) Readable(ctx context.Context, stale bool) error {
 	giveUp := time.Now().Add(s.leaderWait)
 	for {
 		switch info := s.backend.Info(); {
-		case stale && info.LastApplied > 0:
+		case stale && info.LastApplied > 0 && (info.LastApplied > info.SnapshotIndex || s.store.Len() > 0):
 			return nil
 		case monitor.Removed(info):
 			return errRemoved // no leader would answer

@@ -122,6 +122,22 @@ func TestSingleNodeListedByAnAliasBootstraps(t *testing.T) {
 	})
 }
 
+func TestStaleReadNeedsLeaderAfterRestartFromEmptySnapshot(t *testing.T) {
+	t.Parallel()
+	c := dbdbtest.New(t, 2, func(cfg *server.Config) { cfg.AdvanceIndex = true })
+	awaitResponse(t, c.Nodes[0], "PUT", "/v1/kv/x", 204, "")
+	for _, n := range c.Nodes { // one wrote the snapshot, and the other received it
+		c.Nodes[0].Stop()
+		c.Nodes[1].Stop()
+		n.Start()
+		eventually(t, "the snapshot is loaded", func() bool { return n.Status().AppliedIndex > 0 })
+		status, body := call(t, n, "GET", "/v1/kv/x?consistency=stale")
+		assert.Equal(t, 503, status, body)
+	}
+	c.Nodes[0].Start()
+	awaitResponse(t, c.Nodes[1], "GET", "/v1/kv/x?consistency=stale", 200, "")
+}
+
 // logHook runs for each log line, and blocks the node meanwhile.
 type logHook func(line string)
 
