@@ -86,12 +86,16 @@ func (s *Server) lostMajority() string {
 	return ". " + s.noLeaderDetail()
 }
 
-// noLeaderDetail explains a missing leader by naming the unreachable voters.
+// noLeaderDetail explains why no leader served a request, and names the unreachable voters.
 func (s *Server) noLeaderDetail() string {
 	info := s.backend.Info()
 	have, voters, missing := Quorum(info, s.backend.Reachable)
-	if missing == "" {
-		return fmt.Sprintf("%s can reach %d of %d voters; no leader is elected yet", info.Name, have, voters)
+	reason := "no leader is elected yet"
+	switch {
+	case missing != "":
+		reason = "not reachable: " + missing
+	case info.Leader != "":
+		reason = info.Leader.Name() + " is the leader, but the request timed out: check the disks and the links between the nodes"
 	}
-	return fmt.Sprintf("%s can reach %d of %d voters; not reachable: %s", info.Name, have, voters, missing)
+	return fmt.Sprintf("%s can reach %d of %d voters; %s", info.Name, have, voters, reason)
 }

@@ -82,6 +82,7 @@ func TestFollowerThatGetsNoEntriesReportsStalledCommits(t *testing.T) {
 	awaitResponse(t, healthy, "PUT", "/v1/kv/x", 204, "")
 	eventually(t, "another node leads", func() bool { return c.Leader() != hung })
 	awaitResponse(t, healthy, "PUT", "/v1/kv/x", 204, "")
+	awaitResponse(t, hung, "GET", "/v1/kv/x", 503, " is the leader, but the request timed out")
 	awaitResponse(t, hung, "GET", "/readyz", 503, "[-]commits failed")
 	awaitResponse(t, healthy, "GET", "/readyz", 200, "")
 }
