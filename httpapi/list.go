@@ -72,6 +72,11 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if r.ContentLength != 0 { // a client that is still sending may not read the stream
+		if _, err := s.body(w, r); err != nil {
+			return err
+		}
+	}
 	if q.watch && r.Method != http.MethodHead {
 		return s.watch(w, r, q)
 	}

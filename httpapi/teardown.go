@@ -25,8 +25,9 @@ func (s *Server) serveAccepted(w http.ResponseWriter, r *http.Request) {
 		r = r.WithContext(context.WithoutCancel(r.Context()))
 	}
 	s.ServeHTTP(w, r)
-	if viaNetHTTP && r.ContentLength != 0 && w.Header().Get("Content-Length") != "" {
-		// This completes the response. net/http skips a short unread body, and disables keep-alive otherwise.
+	if viaNetHTTP && r.ContentLength != 0 {
+		// This completes the response, unless it is a list, which has read the body. net/http skips a short
+		// unread body, and disables keep-alive otherwise.
 		_ = http.NewResponseController(w).Flush()
 		if _, err := r.Body.Read(nil); err != io.EOF && err != http.ErrBodyReadAfterClose {
 			conn.linger()

@@ -93,7 +93,7 @@ func (w wire) request(line, body string) string {
 	switch {
 	case strings.Contains(w.headers, "chunked"):
 		body = fmt.Sprintf("%x\r\n%s\r\n0\r\n\r\n", len(body), body)
-	case !strings.HasPrefix(line, "GET"):
+	case body != "" || !strings.HasPrefix(line, "GET"):
 		w = w.with(fmt.Sprint("Content-Length: ", len(body)))
 	}
 	return line + " HTTP/1.1\r\nHost: localhost\r\n" + w.headers + "\r\n" + body
@@ -196,6 +196,11 @@ func TestHTTPEarlyResponseIsNotLostToAReset(t *testing.T) {
 		} {
 			assert.Equal(t, want, w.with(header).call(n, "POST /apply", body).StatusCode, header)
 		}
+		// These responses normally have no Content-Length.
+		for line, want := range map[string]int{"DELETE /v1/kv/x": 204, "GET /v1/kv": 413, "GET /v1/kv?watch=true": 413} {
+			assert.Equal(t, want, w.call(n, line, body).StatusCode, line)
+		}
+		assert.Contains(t, w.call(n, "GET /v1/kv", body[:6<<20]).text, `"since"`)
 	})
 }
 
