@@ -128,6 +128,7 @@ func TestLockIsReleasedAfterTheDescendantsOfAKilledProcessEnd(t *testing.T) {
 	}{
 		{"script", "sh work", "script", syscall.SIGTERM},
 		{"inner script", "sh -c 'echo $$ > script; sh work; exit'", "script", syscall.SIGKILL},
+		{"inner script over its CPU limit", "ulimit -c 0; sh -c 'echo $$ > script; sh work; exit'", "script", syscall.SIGXCPU},
 		{"holder", "setsid sh work", "holder", syscall.SIGTERM},
 		{"guard", "setsid sh work", "guard", syscall.SIGKILL},
 	} {

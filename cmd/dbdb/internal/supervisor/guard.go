@@ -19,6 +19,7 @@ const (
 	tick            = 25 * time.Millisecond  // the lease is polled, because timers stop while the machine sleeps
 	relayTime       = 200 * time.Millisecond // for sudo to relay SIGTERM
 	maxScanInterval = time.Second
+	lastSignal      = 31 // the highest standard signal on Linux and macOS
 )
 
 func init() {
@@ -148,7 +149,7 @@ func (g *guard) drain() bool {
 	case g.sent[syscall.SIGTERM]:
 	case cause == syscall.SIGINT: // do not disturb processes that are cleaning up after Ctrl-C
 		g.signal(slices.DeleteFunc(g.processes(), inSession), syscall.SIGTERM)
-	case g.status.Signaled(), cause >= syscall.SIGHUP && cause <= syscall.SIGTERM:
+	case g.status.Signaled(), cause >= syscall.SIGHUP && cause <= lastSignal:
 		g.signal(g.processes(), syscall.SIGTERM)
 	default: // a normal exit, which daemons survive
 		return len(g.sent) == 0 || !slices.ContainsFunc(g.processes(), inSession)
