@@ -120,6 +120,8 @@ func (o *options) validate() error {
 		return misuse("--bootstrap and --join cannot be used together (bootstrap starts a new cluster, join enters an existing one)")
 	case o.tlsCert == "" && o.tlsKey == "":
 		return nil
+	case o.tlsCert == "" || o.tlsKey == "":
+		return misuse("--tls-cert and --tls-key must be used together")
 	}
 	o.Certificate = &server.Certificate{CertFile: o.tlsCert, KeyFile: o.tlsKey}
 	if err := o.Certificate.Read(); err != nil {

@@ -67,6 +67,8 @@ func TestWrongCommandLineIsExplained(t *testing.T) {
 		good + " --bootstrap --join localhost:8222":     "--bootstrap and --join cannot be used together (bootstrap starts a new cluster, join enters an existing one)",
 		good + " --bootstrap true":                      `unexpected argument "true" (write --bootstrap, or --bootstrap=true)`,
 		"--bootstrap true --join x":                     `unexpected argument "true" (write --bootstrap, or --bootstrap=true)`,
+		good + " --tls-cert cert.pem":                   "--tls-cert and --tls-key must be used together",
+		good + " --tls-key key.pem":                     "--tls-cert and --tls-key must be used together",
 		good + " extra":                                 `unexpected argument "extra"`,
 		good + " -":                                     `unexpected argument "-"`,
 		good + " --":                                    `unexpected argument "--"`,
