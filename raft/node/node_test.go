@@ -89,6 +89,23 @@ func TestOpenRefusesAnIncompleteConfig(t *testing.T) {
 	require.Error(t, err)
 }
 
+// timedMachine measures time in ticks.
+type timedMachine struct {
+	machine
+	tick time.Duration
+}
+
+func (m *timedMachine) SetTickInterval(d time.Duration) { m.tick = d }
+
+func TestOpenPassesTheTickIntervalToTheStateMachine(t *testing.T) {
+	for configured, want := range map[time.Duration]time.Duration{0: 10 * time.Millisecond, time.Second: time.Second} {
+		var m timedMachine
+		start(t, 1, func(c *Config) { c.StateMachine, c.TickInterval = &m, configured }, func(t *testing.T, _ *cluster) {
+			require.Equal(t, want, m.tick)
+		})
+	}
+}
+
 func TestNodeRestartsFromItsSnapshotAndLog(t *testing.T) {
 	start(t, 1, nil, func(t *testing.T, c *cluster) {
 		l := c.leader()

@@ -1,0 +1,27 @@
+package server_test
+
+import (
+	"testing"
+
+	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/cmd/dbdb/internal/server"
+	"dbdb/tests/browser"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestWebUIShowsSplitBrainWhileItLasts(t *testing.T) {
+	t.Parallel()
+	var cfg server.Config
+	n, foreign := dbdbtest.New(t, 1, saveConfig("node1", &cfg)).Nodes[0], dbdbtest.New(t, 1).Nodes[0]
+	n.Stop()
+	cfg.Peers = []string{n.Addr, foreign.Addr}
+	start(t, cfg)
+	awaitResponse(t, n, "GET", "/healthz", 200, "")
+
+	p := browser.Open(t, n.URL)
+	p.Await(`document.querySelector('#summary.bad')?.textContent.startsWith('Split brain: node1 is in cluster')`)
+	assert.Contains(t, p.Text("#summary"), "but its peer "+foreign.Addr)
+	foreign.Stop()
+	p.Await(`document.querySelector('#summary').textContent.startsWith('The cluster serves.')`)
+}
