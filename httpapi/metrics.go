@@ -24,7 +24,7 @@ var families = map[string]string{
 	"dbdb_cluster_version":          "Current cluster version.",
 	"dbdb_leader_changes_total":     "Leader changes seen since this node started.",
 	"dbdb_committed_index":          "Index of the last committed log entry.",
-	"dbdb_commit_stall_seconds":     "How long uncommitted entries have waited without the commit index advancing.",
+	"dbdb_commit_stall_seconds":     "How long entries, including committed ones that this node lacks, have waited without its commit index advancing.",
 	"dbdb_applied_index":            "Index of the last log entry applied to the state machine.",
 	"dbdb_keys":                     "Number of keys.",
 	"dbdb_keys_with_ttl":            "Number of keys with a TTL.",
