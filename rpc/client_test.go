@@ -571,7 +571,7 @@ func TestClientLogsThatServerWentAndCameBack(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 		}
 		assert.Equal(t, 2, strings.Count(log.String(), "\n"), log.String())
-		assert.Contains(t, log.String(), `msg="node2 does not answer" addr=node2:2222 err="dial tcp: lookup node2:2222: no such host"`)
-		assert.Contains(t, log.String(), `msg="node2 answers"`)
+		assert.Contains(t, log.String(), `msg="node2 is unreachable" addr=node2:2222 err="dial tcp: lookup node2:2222: no such host"`)
+		assert.Contains(t, log.String(), `msg="node2 is reachable"`)
 	})
 }

@@ -240,7 +240,7 @@ func (p *peer) failed(err error) error {
 	}
 	if suppressed, ok := p.client.complaints.allow(string(p.id), err.Error(), time.Now()); ok {
 		p.client.answers.Delete(p.id)
-		p.client.opts.Logger.Warn(p.id.Name()+" does not answer", "addr", p.addr, "err", err, "suppressed", suppressed, "connection", p.kind)
+		p.client.opts.Logger.Warn(p.id.Name()+" is unreachable", "addr", p.addr, "err", err, "suppressed", suppressed, "connection", p.kind)
 	}
 	return err
 }
@@ -263,7 +263,7 @@ func (p *peer) refusal() string {
 // logAnswer logs the end of a failure that was logged, and the first reply.
 func (p *peer) logAnswer() {
 	if _, logged := p.client.answers.LoadOrStore(p.id, true); !logged {
-		p.client.opts.Logger.Info(p.id.Name()+" answers", "addr", p.foundAt, "connection", p.kind)
+		p.client.opts.Logger.Info(p.id.Name()+" is reachable", "addr", p.foundAt, "connection", p.kind)
 	}
 }
 

@@ -94,7 +94,7 @@ func TestAddressUpdateWaitsForOldProcessUntilJoinTimeout(t *testing.T) {
 	node3.halt()
 	clone := node3.clone()
 	node3.start("--token-file", writeKey(t)).ready() // the token hides it from the clone's startup check
-	rejection := fmt.Sprintf("node3 still answers at localhost:%d: is its data directory used twice?", node3.raftPort)
+	rejection := fmt.Sprintf("node3 is still running at localhost:%d: is its data directory used twice?", node3.raftPort)
 	clone.start("--join-timeout=300ms").fails(3, "%s Stop that process before starting the node at localhost:%d", rejection, clone.raftPort)
 	clone.start("--log-level=debug").logs(rejection)
 	node3.halt()

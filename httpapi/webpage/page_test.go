@@ -68,8 +68,8 @@ func TestPageOfAnElection(t *testing.T) {
 	assert.Equal(t, []string{"led term 2", "leader, term 3"}, labels)
 
 	p.Click("#story summary")
-	event.Store(`{"at": 1599000000, "node": "node2", "text": "node1 answers"},`)
-	p.Await(`document.querySelector('#story li').textContent.includes('node1 answers')`)
+	event.Store(`{"at": 1599000000, "node": "node2", "text": "node1 is reachable"},`)
+	p.Await(`document.querySelector('#story li').textContent.includes('node1 is reachable')`)
 	assert.Contains(t, p.Text("#story [open]"), "make playground", "who copies the commands still sees them")
 
 	p.Resize(390, 844)

@@ -198,7 +198,7 @@ func (s *Server) refuseMove(ctx context.Context, m raft.Member, j JoinRequest) e
 	_, oldPort, _ := net.SplitHostPort(m.RaftAddr)
 	_, newPort, _ := net.SplitHostPort(j.RaftAddr)
 	if oldPort != newPort && s.greet(ctx, m.ID, m.RaftAddr) == nil {
-		return api.UsedTwice.Because("%s still answers at %s: is its data directory used twice? Stop that process before starting the node at %s", j.ID, m.RaftAddr, j.RaftAddr)
+		return api.UsedTwice.Because("%s is still running at %s: is its data directory used twice? Stop that process before starting the node at %s", j.ID, m.RaftAddr, j.RaftAddr)
 	}
 	if m.RaftAddr == j.RaftAddr {
 		return nil

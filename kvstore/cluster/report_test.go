@@ -49,12 +49,12 @@ func TestReportHasTheNewestEvents(t *testing.T) {
 	assert.Equal(t, int64(cluster.MaxEvents), events[0].At)
 }
 
-// Each of the others logs that a node does not answer. A node that starts twice is two events.
+// Each of the others logs that a node is unreachable. A node that starts twice is two events.
 func TestSameEventOfSeveralNodesIsReportedOnce(t *testing.T) {
 	s, _ := leaderServer(t, func(o *httpapi.Options) {
 		o.History = history.New("node1")
 		for k, name := range []string{"node1", "node2"} {
-			o.History.Learn(name, history.Part{Events: []history.Event{{At: int64(k), Text: "node1 does not answer"}}}, 0)
+			o.History.Learn(name, history.Part{Events: []history.Event{{At: int64(k), Text: "node1 is unreachable"}}}, 0)
 		}
 		for _, at := range []int64{1e6, 2e6, 2.5e6} { // the second is the first, by a corrected clock
 			o.History.Learn("node2", history.Part{Events: []history.Event{{At: at, Text: "node2 starts"}}}, 0)
@@ -64,7 +64,7 @@ func TestSameEventOfSeveralNodesIsReportedOnce(t *testing.T) {
 	for _, e := range clusterSeenBy(t, s).Events {
 		texts = append(texts, e.Text)
 	}
-	assert.Equal(t, []string{"node2 starts", "node2 starts", "node1 does not answer"}, texts)
+	assert.Equal(t, []string{"node2 starts", "node2 starts", "node1 is unreachable"}, texts)
 }
 
 func TestFollowerReportsOnTheLeaderThatDied(t *testing.T) {

@@ -93,14 +93,14 @@ func TestClockThatIsSetBackHidesNoSecond(t *testing.T) {
 func TestRepeatedLineIsOneEvent(t *testing.T) {
 	m := New("node1")
 	note := func(second int64, text string) { m.Note(Event{At: second * 1e6, Text: text}) }
-	note(1, "node2 does not answer")
+	note(1, "node2 is unreachable")
 	for at := int64(2); at < 20_000; at += 60 {
 		note(at, "waiting for a quorum")
-		note(at, "node2 does not answer")
+		note(at, "node2 is unreachable")
 	}
-	note(20_000, "node2 answers")
-	note(20_001, "node2 does not answer")
-	assert.Equal(t, []string{"node2 does not answer", "waiting for a quorum", "node2 answers", "node2 does not answer"}, texts(m.Part("node1", time.Time{})))
+	note(20_000, "node2 is reachable")
+	note(20_001, "node2 is unreachable")
+	assert.Equal(t, []string{"node2 is unreachable", "waiting for a quorum", "node2 is reachable", "node2 is unreachable"}, texts(m.Part("node1", time.Time{})))
 }
 
 func TestSameDecisionInTheNextTermIsAnotherEvent(t *testing.T) {
@@ -126,9 +126,9 @@ func TestLinesOfTheLogAreEvents(t *testing.T) {
 	log.Debug("a detail")
 	log.Info("node1 votes for node2", "term", uint64(7), "rule", "RequestVote 2, §5.2", "peer", "node2", "last", "12@6")
 	log.Warn("cannot store a snapshot", "err", errors.New("no space left"))
-	log.Warn("node3 does not answer", "err", &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)})
+	log.Warn("node3 is unreachable", "err", &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)})
 	events := m.Part("node1", time.Time{}).Events
-	assert.Equal(t, []string{"node1 votes for node2", "cannot store a snapshot: no space left", "node3 does not answer: connection refused"}, texts(m.Part("node1", time.Time{})))
+	assert.Equal(t, []string{"node1 votes for node2", "cannot store a snapshot: no space left", "node3 is unreachable: connection refused"}, texts(m.Part("node1", time.Time{})))
 	assert.Equal(t, Event{At: events[0].At, Text: "node1 votes for node2", Rule: "RequestVote 2, §5.2", Term: 7, Peer: "node2", Last: "12@6"}, events[0])
 	assert.True(t, events[1].Grave)
 }

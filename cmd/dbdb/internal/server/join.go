@@ -145,7 +145,7 @@ func (s *server) findMember(ctx context.Context, addr string) (member rpc.Identi
 	}
 	host, port, err := net.SplitHostPort(i.RaftAddr)
 	if err != nil {
-		return member, "", fmt.Errorf("%s did not answer like a dbdb node", addr)
+		return member, "", fmt.Errorf("%s did not respond like a dbdb node", addr)
 	}
 	if cluster.IsLoopback(host) { // the member's loopback, which may not be ours
 		host, _, _ = net.SplitHostPort(addr)

@@ -57,7 +57,7 @@ func decodeResponse(addr string, resp transport.Response, reply any) error {
 	case string(resp.Body) == transport.HTTPSRequired:
 		return fmt.Errorf("%s uses HTTPS, which needs --tls-ca", addr) // retryable: another member may still use HTTP
 	case !isProblem:
-		return fmt.Errorf("%s did not answer like a dbdb node (status %d)", addr, resp.Status)
+		return fmt.Errorf("%s did not respond like a dbdb node (status %d)", addr, resp.Status)
 	case resp.Refuses():
 		return &p
 	}
