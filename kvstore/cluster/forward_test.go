@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/httpapi"
 	"dbdb/kvstore"
 	"dbdb/kvstore/cluster"
@@ -186,13 +187,15 @@ func (d *deposed) Apply(ctx context.Context, cmd []byte) (replica.Result, error)
 	return r, err
 }
 
-// A frozen process keeps its connections.
+// silent is a frozen process, which keeps its connections.
+func silent(ctx context.Context, _ []byte) ([]byte, error) {
+	<-ctx.Done()
+	return nil, raft.ErrOutcomeUnknown
+}
+
 func TestWriteDoesNotWaitForALeaderThatHasASuccessor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := followerOf(t, func(ctx context.Context, _ []byte) ([]byte, error) {
-			<-ctx.Done()
-			return nil, raft.ErrOutcomeUnknown
-		})
+		s, f := followerOf(t, silent)
 		electAfter(f, 400*time.Millisecond)
 		begin := time.Now()
 		assert.Equal(t, 200, send(s, "POST", "/apply", setX).Code)
@@ -218,15 +221,6 @@ func TestWriteWithoutALeaderFailsAfterTwoSeconds(t *testing.T) {
 	})
 }
 
-func TestWriteWaitsForAnElection(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFake(node1, raft.Member{})
-		electAfter(f, 1500*time.Millisecond)
-		assert.Equal(t, 200, send(newServer(t, f), "POST", "/apply", setX).Code)
-		assert.Equal(t, 1, f.Applied())
-	})
-}
-
 func TestWriteOfAClientThatLeftWaitsForNoLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, f := leaderServer(t)
@@ -242,22 +236,15 @@ func TestWriteOfAClientThatLeftWaitsForNoLeader(t *testing.T) {
 
 // So the next command after the start of two nodes is never too early.
 func TestRequestsWaitWhileTheNodeJoins(t *testing.T) {
-	for name, request := range map[string]func(*httpapi.Server) int{
-		"write": func(s *httpapi.Server) int { return send(s, "POST", "/apply", setX).Code },
-		"read":  func(s *httpapi.Server) int { return send(s, "GET", "/get?key=x", "").Code },
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				f := newFake(node1, node1)
-				member := f.State
-				f.State = cluster.Info{Name: "node1", Waits: "node1 is joining"}
-				time.AfterFunc(1500*time.Millisecond, func() {
-					f.Change(func(i *cluster.Info) { *i = member })
-				})
-				assert.Equal(t, 200, request(newServer(t, f)))
-			})
-		})
-	}
+	t.Parallel()
+	c := dbdbtest.NewUnstarted(t, 2, dbdbtest.RequestTimeout(30*time.Second))
+	c.Nodes[1].Start()
+	var clients sync.WaitGroup
+	clients.Go(func() { assert.Equal(t, 200, call(c.Nodes[1], "POST", "/apply", setX).Code) })
+	clients.Go(func() { assert.Equal(t, 200, call(c.Nodes[1], "GET", "/get?key=x", "").Code) })
+	time.Sleep(100 * time.Millisecond)
+	c.Nodes[0].Start()
+	clients.Wait()
 }
 
 func TestOutcomeOfAWriteIsUnknownAfterFiveSeconds(t *testing.T) {

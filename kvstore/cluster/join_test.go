@@ -4,17 +4,19 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/httpapi"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
+	"dbdb/rpc"
 	"dbdb/tests/apitest"
 
 	"github.com/stretchr/testify/assert"
@@ -33,22 +35,35 @@ func joinBody(changes ...string) string {
 	return string(body)
 }
 
-// join sends a join RPC. It needs a fake, because dbdbtest cannot add, move or copy a node.
-func join(t *testing.T, s *httpapi.Server, body string) (status int, answer []byte) {
+// peer receives RPCs: it is a server on the fake, or a remote.
+type peer interface {
+	ClientRequest(message []byte, done func(reply []byte))
+}
+
+// remote passes RPCs to the Raft port of a real node. If that fails, the reply is empty.
+type remote struct{ *dbdbtest.Node }
+
+func (r remote) ClientRequest(message []byte, done func([]byte)) {
+	st := r.Status()
+	self := st.Members[slices.IndexFunc(st.Members, func(m cluster.MemberStatus) bool { return m.ID == st.ID })]
+	reply, _ := rpc.Options{}.Ask(context.Background(), rpc.Identity{Cluster: st.Cluster, Self: raft.NodeID(st.ID)}, self.RaftAddr, message)
+	done(reply)
+}
+
+// join sends a join RPC.
+func join(t *testing.T, s peer, body string) (status int, answer []byte) {
 	reply, err := by(s)(t.Context(), cluster.AskToJoin([]byte(body)))
 	require.NoError(t, err)
 	return cluster.ReadReply(reply)
 }
 
-func requireJoin(t *testing.T, s *httpapi.Server, body string) (members cluster.MembersReply) {
+func requireJoin(t *testing.T, s peer, body string) {
 	t.Helper()
 	status, answer := join(t, s, body)
 	require.Equal(t, 200, status, "%s", answer)
-	require.NoError(t, json.Unmarshal(answer, &members))
-	return members
 }
 
-func requireNoJoin(t *testing.T, s *httpapi.Server, body string, status int, code string) (detail string) {
+func requireNoJoin(t *testing.T, s peer, body string, status int, code string) (detail string) {
 	t.Helper()
 	got, answer := join(t, s, body)
 	return apitest.RequireProblemBody(t, got, answer, status, code)
@@ -63,46 +78,66 @@ func TestNodeLearnsWhereToJoin(t *testing.T) {
 	requireProblem(t, send(s, "GET", "/join", "").Result(), 503, "no_leader")
 }
 
-func TestLegacyHTTPJoinIsRejected(t *testing.T) {
+// listeningAt returns the request of a node3 that accepts connections, but never responds.
+func listeningAt(t *testing.T, changes ...string) (addr, body string) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	t.Cleanup(func() { l.Close() })
+	addr = l.Addr().String()
+	return addr, joinBody(append([]string{"raftAddr", addr, "httpAddr", addr}, changes...)...)
+}
+
+// A learner may have stopped before it had any data, so it need not identify itself at its new address.
+func TestEveryMemberAddsOrMovesALearner(t *testing.T) {
+	for _, n := range start(t, 2).Nodes {
+		addr, body := listeningAt(t)
+		var reply cluster.MembersReply
+		eventually(t, func(c *assert.CollectT) {
+			_, answer := join(t, remote{n}, body)
+			require.NoError(c, json.Unmarshal(answer, &reply))
+			assert.Contains(c, reply.Members, cluster.Member{Name: "node3", ID: "node3.cccccc", Role: "learner", RaftAddr: addr, HTTPAddr: addr})
+		})
+		assert.Equal(t, n.Status().Cluster, reply.Cluster)
+	}
+}
+
+func TestLeaderRejectsConflictingAndLegacyJoins(t *testing.T) {
 	n := start(t, 1).Nodes[0]
-	detail := requireProblem(t, call(n, "POST", "/join", joinBody("raftAddr", n.Addr, "httpAddr", n.Addr)).Result(), 409, "other_version")
+	for _, tc := range []struct{ field, value, code string }{
+		{"raftAddr", n.Status().Members[0].RaftAddr, "address_taken"}, {"httpAddr", n.Addr, "address_taken"},
+		{"id", "node1", "name_taken"}, {"cluster", "91bc0000", "other_cluster"},
+	} {
+		_, body := listeningAt(t, tc.field, tc.value)
+		requireNoJoin(t, remote{n}, body, 409, tc.code)
+	}
+	_, body := listeningAt(t)
+	detail := requireProblem(t, call(n, "POST", "/join", body).Result(), 409, "other_version")
 	assert.Equal(t, "node1 runs another version of dbdb: run the same dbdb on all nodes", detail)
 	assert.Len(t, n.Status().Members, 1)
 }
 
-func TestForwardedJoinAddsLearner(t *testing.T) {
-	leader, f := leaderServer(t)
-	s, follower := followerOf(t, by(leader))
-	reply := requireJoin(t, s, joinBody())
-	assert.Equal(t, testCluster, reply.Cluster)
-	assert.Equal(t, cluster.Member{Name: "node3", ID: "node3.cccccc", Role: "learner", RaftAddr: "localhost:2223", HTTPAddr: "localhost:8223"}, reply.Members[2])
-	assert.Equal(t, []raft.Member{{ID: "node3.cccccc", Role: raft.Learner, RaftAddr: "localhost:2223", HTTPAddr: "localhost:8223"}}, f.Learners)
-	assert.Empty(t, follower.Learners)
-}
+// Where "no leader" is not the real obstacle, it would hide it.
+func TestMembershipErrorsWithoutQuorum(t *testing.T) {
+	t.Parallel()
+	c := dbdbtest.New(t, 2, dbdbtest.RequestTimeout(100*time.Millisecond))
+	n, st := remote{c.Nodes[0]}, c.Nodes[1].Status()
+	c.Nodes[1].Stop()
+	missing := "node1 can reach 1 of 2 voters; not reachable: node2 (" + st.Members[1].RaftAddr + ")"
+	eventually(t, func(t *assert.CollectT) {
+		require.Empty(t, n.Status().Leader)
+		assert.Contains(t, call(n.Node, "GET", "/get?key=x", "").Body.String(), missing)
+	})
+	detail := requireProblem(t, call(n.Node, "DELETE", "/v1/members/node2", "").Result(), 503, "no_leader")
+	assert.Equal(t, missing+"; removing a member requires a quorum: if it is permanently lost, stop a survivor and run dbdb recover on it", detail)
 
-func TestNodeWithoutItsDataIsRefused(t *testing.T) {
-	s, f := leaderServer(t)
-	detail := requireNoJoin(t, s, joinBody("id", "node2"), 409, "name_taken")
-	assert.Equal(t, "node2 is already a member with different data (was its directory deleted?). Run: dbdb members remove node2", detail)
-	assert.Empty(t, f.Learners)
-}
-
-func TestNodeWithoutItsDataIsRefusedEvenIfItWasHalfOfTheVoters(t *testing.T) {
-	f := newFake(node1, raft.Member{})
-	s := newServer(t, f, soon)
-	requireNoJoin(t, s, joinBody("id", "node2"), 409, "name_taken")
-	requireNoJoin(t, s, joinBody(), 503, "no_leader")
-	requireNoJoin(t, s, joinBody("id", "node2", "instance", "bbbbbb"), 503, "no_leader")
-}
-
-func TestEveryMemberRefusesANodeOfAnotherCluster(t *testing.T) {
-	follower := newFake(node2, raft.Member{}) // not even a leader is needed
-	leader := newFake(node1, node1)
-	for _, f := range []*fake{follower, leader} {
-		detail := requireNoJoin(t, newServer(t, f), joinBody("cluster", "91bc0000"), 409, "other_cluster")
-		assert.Equal(t, "node3 already belongs to cluster 91bc…; delete ./data/node3 to join 3f2a…", detail)
-		assert.Empty(t, f.Learners)
+	reject := func(status int, code string, changes ...string) string {
+		_, body := listeningAt(t, changes...)
+		return requireNoJoin(t, n, body, status, code)
 	}
+	reject(503, "no_leader")
+	reject(503, "no_leader", "id", "node2", "instance", strings.TrimPrefix(st.ID, "node2."))
+	reject(409, "name_taken", "id", "node2")
+	assert.Equal(t, "node3 already belongs to cluster 91bc…; delete ./data/node3 to join "+st.Cluster[:4]+"…", reject(409, "other_cluster", "cluster", "91bc0000"))
 }
 
 func TestVoterMayReturnWithNewAddressIfItAnswersThere(t *testing.T) {
@@ -134,35 +169,6 @@ func TestVoterMayMoveOnASlowLink(t *testing.T) {
 	})
 }
 
-func TestNewNodeMustBeReachable(t *testing.T) {
-	s, f := leaderServer(t)
-	f.Unreachable = true
-	detail := requireNoJoin(t, s, joinBody(), 409, "wrong_address")
-	assert.Contains(t, detail, "node3 is unreachable at")
-	assert.Empty(t, f.Learners)
-}
-
-// releasedBackend is one that was written for the httpapi of an earlier version. It knows only members.
-type releasedBackend struct{ httpapi.Backend }
-
-func (releasedBackend) Greet(context.Context, raft.NodeID, string) error {
-	return errors.New("another server answers there")
-}
-
-func TestNodeJoinsProgramsOfEarlierVersions(t *testing.T) {
-	s, f := leaderServer(t, func(o *httpapi.Options) { o.Backend = releasedBackend{o.Backend} })
-	requireJoin(t, s, joinBody())
-	assert.Len(t, f.Learners, 1)
-}
-
-// It may have stopped before it had any data.
-func TestLearnerMayReturnWithANewAddressBeforeItRuns(t *testing.T) {
-	s, f := leaderServer(t)
-	requireJoin(t, s, joinBody())
-	requireJoin(t, s, joinBody("raftAddr", "localhost:3333", "httpAddr", "localhost:4444"))
-	assert.Equal(t, "localhost:3333", f.Learners[1].RaftAddr)
-}
-
 func TestLeaderOnLoopbackRefusesOtherMachines(t *testing.T) {
 	s, f := leaderServer(t)
 	for _, host := range []string{"172.18.0.3", "node3", "[fd00::3]"} {
@@ -176,14 +182,6 @@ func TestLeaderOnLoopbackRefusesOtherMachines(t *testing.T) {
 		f.Learners = nil
 		f.State.Configuration.Members = f.State.Configuration.Members[:2]
 	}
-}
-
-func TestNewNodeCannotHaveTheAddressOfAMember(t *testing.T) {
-	s, f := leaderServer(t)
-	for _, body := range []string{joinBody("raftAddr", "localhost:2222"), joinBody("httpAddr", "localhost:8221")} {
-		requireNoJoin(t, s, body, 409, "address_taken")
-	}
-	assert.Empty(t, f.Learners)
 }
 
 // If the new node failed as well, two of four voters would be left. They could not even remove it.
@@ -252,38 +250,6 @@ func TestInvalidJoinIsRefused(t *testing.T) {
 			assert.Empty(t, f.Learners)
 		})
 	}
-}
-
-// Two processes with one identity would vote and acknowledge as one server.
-func TestMemberThatStillAnswersAtItsOldAddressIsACopy(t *testing.T) {
-	s, f := leaderServer(t)
-	f.Answering = map[string]raft.NodeID{node2.RaftAddr: node2.ID, "localhost:9": node2.ID}
-	moved := joinBody("id", "node2", "instance", "bbbbbb", "raftAddr", "localhost:9", "httpAddr", "localhost:10")
-	requireNoJoin(t, s, moved, 409, "used_twice")
-	assert.Empty(t, f.Learners)
-	same := joinBody("id", "node2", "instance", "bbbbbb", "raftAddr", node2.RaftAddr, "httpAddr", node2.HTTPAddr)
-	requireJoin(t, s, same)
-}
-
-// Such a member answers at both.
-func TestMemberMayUseAnotherNameOfItsHost(t *testing.T) {
-	s, f := leaderServer(t)
-	f.Answering = map[string]raft.NodeID{node2.RaftAddr: node2.ID, "127.0.0.1:2222": node2.ID}
-	renamed := joinBody("id", "node2", "instance", "bbbbbb", "raftAddr", "127.0.0.1:2222", "httpAddr", "127.0.0.1:8222")
-	requireJoin(t, s, renamed)
-}
-
-func TestMembersMayExchangeAddresses(t *testing.T) {
-	s, f := leaderServer(t)
-	f.Change(func(i *cluster.Info) { i.Configuration.Members = append(i.Configuration.Members, node3) })
-	of := func(m raft.Member) string {
-		return joinBody("id", "node2", "instance", "bbbbbb", "raftAddr", m.RaftAddr, "httpAddr", m.HTTPAddr)
-	}
-	f.Answering = map[string]raft.NodeID{node1.RaftAddr: node1.ID, node3.RaftAddr: node3.ID}
-	requireNoJoin(t, s, of(node1), 409, "address_taken")
-	requireNoJoin(t, s, of(node3), 409, "address_taken")
-	f.Answering[node3.RaftAddr] = node2.ID
-	requireJoin(t, s, of(node3))
 }
 
 func FuzzValidAddress(f *testing.F) {

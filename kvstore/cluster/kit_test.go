@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The fake serves virtual time, injected errors, exact interleavings, old versions, and states that
-// real nodes only pass through.
+// The fake serves virtual time, injected errors, exact interleavings, old versions, states that real
+// nodes only pass through, and addresses that a real node would try to dial.
 type (
 	fake  = fakenode.Node
 	asked = fakenode.Asked

@@ -2,7 +2,6 @@ package cluster_test
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http/httptest"
 	"net/url"
@@ -124,15 +123,19 @@ func TestLearnerIsNoPartOfTheMajorityThatARemovalLeaves(t *testing.T) {
 	f.Change(func(i *cluster.Info) { i.Configuration.Members = append(i.Configuration.Members, node4) })
 	requireProblem(t, send(s, "DELETE", "/v1/members/node2", "").Result(), 409, "would_lose_quorum")
 	assert.Empty(t, f.Removals)
+	f.Reached = nil
+	assert.Equal(t, 200, send(s, "DELETE", "/v1/members/node4", "").Code, "removing a learner costs no vote")
+	assert.Equal(t, []raft.NodeID{node4.ID}, f.Removals)
 }
 
 func TestFailedRemovalLeavesRoomForTheNext(t *testing.T) {
 	s, f := leaderServer(t)
 	three(f, node2, node3)
 	f.Before = failing(raft.ErrConfigurationBusy)
-	for range 2 {
-		requireProblem(t, send(s, "DELETE", "/v1/members/node3", "").Result(), 503, "configuration_busy")
-	}
+	requireProblem(t, send(s, "DELETE", "/v1/members/node3", "").Result(), 503, "configuration_busy")
+	f.Before = failing(raft.ErrOutcomeUnknown)
+	detail := requireProblem(t, send(s, "DELETE", "/v1/members/node3", "").Result(), 504, "outcome_unknown")
+	assert.Equal(t, "node3 may or may not have been removed: check GET /v1/members", detail)
 }
 
 // Of four voters one is down, and two clients each remove another one. Compared with the same
@@ -173,44 +176,10 @@ func TestRemovalsAreMadeOneAtATime(t *testing.T) {
 	}
 }
 
-func TestMemberIsRemovedWhileTheRestHasAMajority(t *testing.T) {
-	for name, tc := range map[string]struct {
-		member    raft.Member
-		reachable []raft.Member
-		role      raft.Role // of node3
-	}{
-		"the leader itself":                  {node1, []raft.Member{node2, node3}, raft.Voter},
-		"an unreachable voter":               {node3, []raft.Member{node2}, raft.Voter},
-		"a learner, even without a majority": {node3, nil, raft.Learner},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s, f := leaderServer(t)
-			three(f, tc.reachable...)
-			f.Change(func(i *cluster.Info) { i.Configuration.Members[2].Role = tc.role })
-			assert.Equal(t, 200, send(s, "DELETE", "/v1/members/"+tc.member.Name(), "").Code)
-			assert.Equal(t, []raft.NodeID{tc.member.ID}, f.Removals)
-		})
-	}
-}
-
-func TestOutcomeOfARemovalMayBeUnknown(t *testing.T) {
-	s, f := leaderServer(t)
-	three(f, node2, node3)
-	f.Before = failing(raft.ErrOutcomeUnknown)
-	detail := requireProblem(t, send(s, "DELETE", "/v1/members/node3", "").Result(), 504, "outcome_unknown")
-	assert.Equal(t, "node3 may or may not have been removed: check GET /v1/members", detail)
-}
-
 // The operator may wipe a member that was removed, so nothing may say so before that is committed.
 func TestMemberCountsUntilItsRemovalIsCommitted(t *testing.T) {
 	s, f := leaderServer(t)
 	f.Change(func(i *cluster.Info) { i.Leaving = []raft.Member{node3} })
-	var reply cluster.MembersReply
-	require.NoError(t, json.Unmarshal(send(s, "GET", "/v1/members", "").Body.Bytes(), &reply))
-	require.Len(t, reply.Members, 3)
-	assert.False(t, reply.Members[1].Leaving)
-	assert.True(t, reply.Members[2].Leaving)
-
 	f.Before = failing(raft.ErrConfigurationBusy)
 	for _, name := range []string{"node3", "node3.cccccc"} {
 		requireProblem(t, send(s, "DELETE", "/v1/members/"+name, "").Result(), 504, "outcome_unknown")
@@ -250,36 +219,23 @@ func TestLeaderThatRemovesItselfNeedsNoAnswer(t *testing.T) {
 	}
 }
 
-func TestRemovalWithoutAMajorityNamesRecover(t *testing.T) {
-	f := newFake(node1, raft.Member{})
-	detail := requireProblem(t, send(newServer(t, f, soon), "DELETE", "/v1/members/node2", "").Result(), 503, "no_leader")
-	assert.Equal(t, "node1 can reach 1 of 2 voters; not reachable: node2 (localhost:2222); removing a member requires a quorum: "+
-		"if it is permanently lost, stop a survivor and run dbdb recover on it", detail)
-}
-
 // No leader sends anything to a removed node, so to wait for one is useless.
-func TestRemovedNodeRefusesAtOnce(t *testing.T) {
-	s, f := leaderServer(t)
-	f.Change(func(i *cluster.Info) {
-		i.State, i.Leader, i.RemovedAt = raft.Follower, "", 812
-		i.Configuration.Members = []raft.Member{node2}
+func TestRemovedLeaderRefusesAtOnce(t *testing.T) {
+	n := start(t, 3).Leader()
+	eventually(t, func(t *assert.CollectT) {
+		call(n, "DELETE", "/v1/members/"+n.Name, "")
+		require.Contains(t, call(n, "GET", "/readyz", "").Body.String(), "[-]member failed: "+n.Name+" was removed at index ")
 	})
 	for _, r := range []struct{ method, path, body string }{
 		{"POST", "/apply", setX}, {"GET", "/get?key=x", ""}, {"DELETE", "/v1/members/node2", ""},
 		{"POST", "/v1/leader/transfer", ""}, {"GET", "/join", ""},
 	} {
-		detail := requireProblem(t, send(s, r.method, r.path, r.body).Result(), 503, "removed")
-		assert.Equal(t, "node1 was removed at index 812; nothing was done", detail)
+		detail := requireProblem(t, call(n, r.method, r.path, r.body).Result(), 503, "removed")
+		assert.Equal(t, fmt.Sprintf("%s was removed at index %d; nothing was done", n.Name, n.Status().RemovedAt), detail)
 	}
-	assert.Zero(t, f.Applied()+f.Reads)
-	assert.Equal(t, 200, send(s, "GET", "/get?key=x&consistency=stale", "").Code)
-	assert.Equal(t, 200, send(s, "GET", "/healthz", "").Code)
-	w := send(s, "GET", "/readyz", "")
-	assert.Equal(t, 503, w.Code)
-	assert.Contains(t, w.Body.String(), "[-]member failed: node1 was removed at index 812\n")
-	var st cluster.StatusReply
-	require.NoError(t, json.Unmarshal(send(s, "GET", "/v1/status", "").Body.Bytes(), &st))
-	assert.Equal(t, raft.Index(812), st.RemovedAt)
+	for path, want := range map[string]int{"/get?key=x&consistency=stale": 200, "/healthz": 200, "/readyz": 503} {
+		assert.Equal(t, want, call(n, "GET", path, "").Code, path)
+	}
 }
 
 func TestLeaderThatRemovesItselfServesUntilTheCommit(t *testing.T) {

@@ -1,7 +1,6 @@
 package cluster_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"testing"
@@ -67,17 +66,20 @@ func TestSameEventOfSeveralNodesIsReportedOnce(t *testing.T) {
 	assert.Equal(t, []string{"node2 starts", "node2 starts", "node1 is unreachable"}, texts)
 }
 
-func TestFollowerReportsOnTheLeaderThatDied(t *testing.T) {
+func TestFollowerReportsAtOnceOnTheLeaderThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, follower, servers := observers(t)
 		assert.Equal(t, 200, send(servers[0], "POST", "/apply", setX).Code)
 		time.Sleep(10 * time.Second)
 		follower.Lock()
-		follower.Others[node1.ID] = nil
+		follower.Others[node1.ID] = silent
 		follower.Unlock()
 		follower.Change(func(i *cluster.Info) { i.Leader = "" })
-		time.Sleep(10 * time.Second)
-		c := clusterSeenBy(t, servers[1])
+		time.Sleep(2 * time.Second)
+		assert.False(t, clusterSeenBy(t, servers[1]).Nodes[0].Answers)
+		time.Sleep(8 * time.Second)
+		begin, c := time.Now(), clusterSeenBy(t, servers[1])
+		assert.Zero(t, time.Since(begin))
 		assert.Equal(t, "The cluster does not serve: node2 reaches no other node, and 2 of 2 are needed. Start node1.", c.Summary.Text)
 		assert.False(t, c.Nodes[0].Answers)
 		require.Len(t, c.Nodes[0].Lane, 2)
@@ -112,22 +114,5 @@ func TestNodeThatLostItsEntriesIsMissing(t *testing.T) {
 		follower.Change(func(i *cluster.Info) { *i = cluster.Info{Name: "node2", Waits: "node2 lost entries"} })
 		time.Sleep(2 * time.Second)
 		assert.Contains(t, clusterSeenBy(t, servers[0]).Summary.Text, "Start node2.")
-	})
-}
-
-func TestHungNodeDelaysNoReport(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		_, follower, servers := observers(t)
-		time.Sleep(5 * time.Second)
-		follower.Lock()
-		follower.Others[node1.ID] = func(ctx context.Context, _ []byte) ([]byte, error) {
-			<-ctx.Done()
-			return nil, raft.ErrOutcomeUnknown
-		}
-		follower.Unlock()
-		time.Sleep(2 * time.Second)
-		begin := time.Now()
-		assert.False(t, clusterSeenBy(t, servers[1]).Nodes[0].Answers)
-		assert.Zero(t, time.Since(begin))
 	})
 }

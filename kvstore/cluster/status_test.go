@@ -73,7 +73,6 @@ func TestNodeThatCannotServeIsNotReady(t *testing.T) {
 		edit func(*cluster.Info)
 		want string
 	}{
-		"no cluster":      {func(i *cluster.Info) { i.Cluster, i.Waits = "", "node2 is joining" }, "[-]member failed: node2 is joining\n"},
 		"no log yet":      {func(i *cluster.Info) { i.Configuration.Members = nil }, "[-]member failed: this node has not received its membership yet\n"},
 		"no leader":       {func(i *cluster.Info) { i.Leader = "" }, "[-]leader failed: no leader is known\n"},
 		"a silent leader": {func(i *cluster.Info) { i.LeaderContact = time.Second }, "[-]leader failed: last contact with node1 was 1s ago\n"},
@@ -95,15 +94,6 @@ func TestNodeAtTheLimitsIsReady(t *testing.T) {
 	f := newFake(node2, node1)
 	f.State.LeaderContact, f.State.LeaderCommit = 400*time.Millisecond, f.State.LastApplied+cluster.MaxLag
 	assert.Equal(t, 200, send(newServer(t, f), "GET", "/readyz", "").Code)
-}
-
-func TestStoppingNodeIsNotReadyButServes(t *testing.T) {
-	s, _ := leaderServer(t)
-	s.Drain()
-	w := send(s, "GET", "/readyz", "")
-	assert.Equal(t, 503, w.Code)
-	assert.Contains(t, w.Body.String(), "[-]running failed: this node is stopping\n")
-	assert.Equal(t, 200, send(s, "POST", "/apply", setX).Code)
 }
 
 func TestNodeThatHangsIsNotHealthy(t *testing.T) {

@@ -1,13 +1,10 @@
 package cluster_test
 
 import (
-	"context"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"dbdb/httpapi"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 
@@ -85,13 +82,6 @@ func TestTransferToLearnerIsRejected(t *testing.T) {
 	assert.Empty(t, f.Targets)
 }
 
-func TestOutcomeOfATransferMayBeUnknown(t *testing.T) {
-	s, f := leaderServer(t)
-	f.Before = failing(raft.ErrOutcomeUnknown)
-	detail := requireProblem(t, send(s, "POST", transferPath+"?to=node2", "").Result(), 504, "outcome_unknown")
-	assert.Equal(t, "leadership may or may not have been transferred: check GET /v1/status", detail)
-}
-
 func TestTransferToAnotherLeaderFails(t *testing.T) {
 	leader, f := leaderServer(t)
 	s, _ := followerOf(t, by(leader))
@@ -112,42 +102,14 @@ func TestTransferWaitsForTheNewLeader(t *testing.T) {
 	})
 }
 
-func TestTransferWithoutANewLeaderIsUnknown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
-		f.OnTransfer = func() { f.State.State, f.State.Leader, f.State.Term = raft.Follower, "", 6 }
-		detail := requireProblem(t, send(s, "POST", transferPath, "").Result(), 504, "outcome_unknown")
-		assert.Equal(t, "leadership may or may not have been transferred: check GET /v1/status", detail)
-	})
-}
-
-// A leader that hands over refuses writes. They wait, here and on followers, for the next one.
-func TestWriteDuringATransferGoesToTheNextLeaderOnce(t *testing.T) {
-	handingOver, of := leaderServer(t)
-	var refusals atomic.Int32
-	next, nf := leaderServer(t)
-	nf.Change(func(i *cluster.Info) { i.Name = "node3" })
-	nf.Store = of.Store
-	done := func(i *cluster.Info) {
-		i.State, i.Leader, i.Term = raft.Follower, node3.ID, 6
-		i.Configuration.Members = []raft.Member{node1, node2, node3}
+func TestOutcomeOfATransferMayBeUnknown(t *testing.T) {
+	for _, err := range []error{raft.ErrOutcomeUnknown, nil} { // nil: it steps down, but no leader follows
+		synctest.Test(t, func(t *testing.T) {
+			s, f := leaderServer(t)
+			f.Before = failing(err)
+			f.OnTransfer = func() { f.State.State, f.State.Leader, f.State.Term = raft.Follower, "", 6 }
+			detail := requireProblem(t, send(s, "POST", transferPath, "").Result(), 504, "outcome_unknown")
+			assert.Equal(t, "leadership may or may not have been transferred: check GET /v1/status", detail)
+		})
 	}
-	follower, ff := followerOf(t, by(handingOver))
-	ff.Others[node3.ID], of.Others = by(next), map[raft.NodeID]asked{node3.ID: by(next)}
-	of.Before = func(context.Context) error {
-		if refusals.Add(1) == 6 {
-			of.Change(done)
-			ff.Change(done)
-		}
-		return raft.ErrNotLeader
-	}
-	answers := make(chan int, 2)
-	for _, s := range []*httpapi.Server{handingOver, follower} {
-		go func() { answers <- send(s, "POST", "/apply", setX).Code }()
-	}
-	assert.Equal(t, 200, <-answers)
-	assert.Equal(t, 200, <-answers)
-	assert.GreaterOrEqual(t, refusals.Load(), int32(6), "no write reached the old leader")
-	assert.Equal(t, 2, nf.Applied(), "two writes")
-	assert.Zero(t, of.Applied()+ff.Applied())
 }

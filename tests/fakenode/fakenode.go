@@ -25,12 +25,10 @@ type Node struct {
 	Learners []raft.Member
 	Removals []raft.NodeID
 	Targets  []raft.NodeID // of transfers
-	Reads    int
 
-	Reached     map[raft.NodeID]bool
-	Answering   map[string]raft.NodeID // by Raft address
-	Unreachable bool                   // a node that joins
-	Others      map[raft.NodeID]Asked
+	Reached   map[raft.NodeID]bool
+	Answering map[string]raft.NodeID // by Raft address
+	Others    map[raft.NodeID]Asked
 	// Before runs before each request to the node. Its error ends the request.
 	Before func(ctx context.Context) error
 	// OnTransfer replaces the transfer to node2.
@@ -80,24 +78,13 @@ func (f *Node) Ask(ctx context.Context, to raft.NodeID, message []byte) ([]byte,
 	return ask(ctx, message)
 }
 
-// Greet implements cluster.Backend.
+// Greet knows only members. Like a Backend written for an earlier release, Node has no Connect.
 func (f *Node) Greet(_ context.Context, id raft.NodeID, addr string) error {
-	if f.Answering[addr] != id {
+	if id == "" || f.Answering[addr] != id {
 		return errors.New("connection refused")
 	}
 	return nil
 }
-
-// Connect makes a connection to a node that joins.
-func (f *Node) Connect(context.Context, string) error {
-	if f.Unreachable {
-		return errors.New("connection refused")
-	}
-	return nil
-}
-
-// Refusal tells of no reason.
-func (f *Node) Refusal(raft.NodeID) string { return "" }
 
 // Change edits the State.
 func (f *Node) Change(edit func(*cluster.Info)) {
@@ -141,7 +128,7 @@ func (f *Node) Apply(ctx context.Context, cmd []byte) (r replica.Result, err err
 }
 
 // Read implements cluster.RaftNode.
-func (f *Node) Read(ctx context.Context) error { return f.do(ctx, func() { f.Reads++ }) }
+func (f *Node) Read(ctx context.Context) error { return f.do(ctx, func() {}) }
 
 // AddLearner implements cluster.RaftNode.
 func (f *Node) AddLearner(ctx context.Context, m raft.Member) error {
