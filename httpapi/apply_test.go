@@ -149,6 +149,9 @@ func TestWriteErrorDetails(t *testing.T) {
 	} {
 		assert.Contains(t, send(n, "POST", "/apply", body).Body.String(), quote(want))
 	}
+	large := strings.Repeat("v", kvstore.MaxValueBytes+1)
+	assert.Contains(t, n.get("/get?key="+large[:kvstore.MaxKeyBytes+1]), quote("the key is larger than 1024 bytes"))
+	assert.Contains(t, send(n, "PUT", "/v1/kv/x", large).Body.String(), quote("the value is larger than 1048576 bytes"))
 }
 
 func TestErrorTruncatesLargeInput(t *testing.T) {
@@ -204,6 +207,8 @@ func TestCrossOriginWriteIsRejected(t *testing.T) {
 		requireProblem(t, send(n, "POST", "/join", "{}", edit).Result(), 403, "cross_origin")
 		requireProblem(t, send(n, "DELETE", "/v1/members/node2", "", edit).Result(), 403, "cross_origin")
 	}
+	w := send(n, "POST", "/apply", setX, header("Origin", "http://kv.example.com"))
+	assert.Contains(t, w.Body.String(), "If this cluster's web UI is at http://kv.example.com, start all nodes with --page-host kv.example.com")
 }
 
 func TestInvalidWriteQuery(t *testing.T) {

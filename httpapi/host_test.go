@@ -18,16 +18,6 @@ func rebound(host string) func(*http.Request) {
 	}
 }
 
-func TestDNSRebindingIsRefused(t *testing.T) {
-	s, f := leaderServer(t)
-	for _, host := range []string{"evil.example:8221", "evil.example", "EVIL.example.:8221", "127.0.0.1.evil.example:8221", "localhost.evil.example"} {
-		w := send(s, "POST", "/apply", setX, rebound(host))
-		detail := requireProblem(t, w.Result(), 403, "foreign_host")
-		assert.Contains(t, detail, "is not an allowed hostname: use localhost, an IP address, or start all nodes with --page-host ")
-	}
-	assert.Zero(t, f.Applied())
-}
-
 func TestNamesOfTheClusterAndOfThisMachineAreAllowed(t *testing.T) {
 	s, f := leaderServer(t, func(o *Options) { o.Hosts = []string{"DB1.example.com", "0.0.0.0"} })
 	f.Change(func(i *Info) {
@@ -56,6 +46,7 @@ func TestOnlyBrowsersMustUseANameOfAPublicNode(t *testing.T) {
 		{"Chrome", http.Header{"User-Agent": {"Mozilla/5.0 (X11; Linux x86_64) Chrome/140.0.0.0"}, "Accept-Language": {"en-US,en;q=0.9"}}, 403},
 		{"page that changes what it can", http.Header{"User-Agent": {"curl/8.14.1"}, "Accept-Language": {""}}, 403},
 		{"browser without a language", http.Header{"User-Agent": {"Mozilla/5.0 (X11; Linux x86_64) HeadlessChrome"}}, 403},
+		{"page that sends only its origin", http.Header{"Origin": {"http://db.example.com"}}, 403},
 		{"browser, over HTTPS", http.Header{"Accept-Language": {"en"}, "Sec-Fetch-Mode": {"cors"}, "Sec-Fetch-Site": {"same-origin"}}, 403},
 	} {
 		s, f := leaderServer(t)
@@ -81,13 +72,6 @@ func TestPageBehindAProxyCanWrite(t *testing.T) {
 	for _, origin := range []string{"http://kv.example.com:3000", "http://evil.example", "http://kv.example.com.evil.example", "null"} {
 		assert.Equal(t, 403, write(s, "dbdb", origin), origin)
 	}
-	s, _ = leaderServer(t)
-	w := send(s, "POST", "/apply", setX, func(r *http.Request) {
-		r.Host = "dbdb"
-		r.Header.Set("Origin", "http://kv.example.com")
-	})
-	detail := requireProblem(t, w.Result(), 403, "cross_origin")
-	assert.Contains(t, detail, "If this cluster's web UI is at http://kv.example.com, start all nodes with --page-host kv.example.com")
 }
 
 func TestOnLoopback(t *testing.T) {

@@ -2,6 +2,7 @@ package httpapi_test
 
 import (
 	"fmt"
+	"net/http"
 	"testing"
 	"time"
 
@@ -76,11 +77,20 @@ func TestResponsesAreNotCacheable(t *testing.T) {
 	}
 }
 
+// This defeats DNS rebinding.
 func TestLoopbackNodeRejectsForeignHost(t *testing.T) {
 	n := start(t)
-	for host, status := range map[string]int{"evil.example:8221": 403, "localhost:8221": 200, n.Addr: 200, "node1:8221": 200} {
+	write := func(host string) *http.Response {
 		conn := dial(t, n.Addr)
-		fmt.Fprintf(conn, "GET /get?key=x HTTP/1.1\r\nHost: %s\r\n\r\n", host)
-		assert.Equal(t, status, answer(t, conn).StatusCode, host)
+		fmt.Fprintf(conn, "PUT /v1/kv/x HTTP/1.1\r\nHost: %s\r\n\r\n", host)
+		return answer(t, conn)
+	}
+	for _, host := range []string{"localhost:8221", n.Addr, "node1:8221"} {
+		assert.Equal(t, 204, write(host).StatusCode, host)
+	}
+	defer n.assertLogEndsAt(n.Status().LastIndex)
+	for _, host := range []string{"evil.example:8221", "evil.example", "EVIL.example.:8221", "127.0.0.1.evil.example:8221", "localhost.evil.example"} {
+		detail := requireProblem(t, write(host), 403, "foreign_host")
+		assert.Contains(t, detail, "is not an allowed hostname: use localhost, an IP address, or start all nodes with --page-host ")
 	}
 }

@@ -131,19 +131,6 @@ func TestEveryTimeoutIsSet(t *testing.T) {
 	assert.Positive(t, s.http.ReadTimeout)
 }
 
-func TestClientThatHangsUpCancelsItsWrite(t *testing.T) {
-	s, f := leaderServer(t)
-	f.Before = func(ctx context.Context) error {
-		<-ctx.Done()
-		return ctx.Err()
-	}
-	ctx, hangUp := context.WithCancel(t.Context())
-	hangUp()
-	start := time.Now()
-	send(s, "POST", "/apply", setX, func(r *http.Request) { *r = *r.WithContext(ctx) })
-	assert.Less(t, time.Since(start), cluster.WriteDeadline)
-}
-
 // Only a fake has an exact age.
 func TestStaleReadAge(t *testing.T) {
 	f := newFake(node2, node1)

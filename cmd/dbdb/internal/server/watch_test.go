@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"bufio"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/kvstore/cluster"
+	"dbdb/raft"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -25,10 +27,12 @@ func watchQuietPrefix(t *testing.T, n *dbdbtest.Node) *bufio.Reader {
 	return lines
 }
 
-func requireMarker(t *testing.T, lines *bufio.Reader) {
+func requireMarker(t *testing.T, lines *bufio.Reader) (index raft.Index) {
 	line, err := lines.ReadString('\n')
 	require.NoError(t, err)
-	require.Contains(t, line, `"since"`)
+	_, err = fmt.Sscanf(line, `{"index":%d,"since"`, &index)
+	require.NoError(t, err, line)
+	return index
 }
 
 func TestQuietWatchGetsMarkersWhileOtherKeysChange(t *testing.T) {
@@ -39,7 +43,10 @@ func TestQuietWatchGetsMarkersWhileOtherKeysChange(t *testing.T) {
 			call(t, n, "PUT", "/v1/kv/busy")
 		}
 	}()
-	requireMarker(t, watchQuietPrefix(t, n))
+	lines, begin := watchQuietPrefix(t, n), time.Now()
+	before := n.Status().LastIndex
+	assert.Greater(t, requireMarker(t, lines), before, "a keep-alive advances past other keys")
+	assert.Greater(t, time.Since(begin), time.Second, "other keys cause no marker")
 }
 
 func TestWatchOnPartitionedFollowerEnds(t *testing.T) {
