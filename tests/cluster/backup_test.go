@@ -182,9 +182,12 @@ func TestExportKeepsANewerBackup(t *testing.T) {
 
 func TestStaleExportOfARestartedNodeCannotPassForABackup(t *testing.T) {
 	t.Parallel()
-	servers := newCluster(t, 2)
+	servers := startCluster(t, 2)
 	n := backupNode{servers[0]}
-	n.flags("--bootstrap", "--advance-index") // so that it has a snapshot, without the key
+	n.set("old", "1")
+	servers[1].loseData()
+	n.kill()
+	n.exits(0, "dbdb recover --data-dir data/node1 --yes") // so that it has a snapshot, without the next write
 	startAll(servers)
 	n.set("a", "1")
 	servers[1].kill()
@@ -196,7 +199,7 @@ func TestStaleExportOfARestartedNodeCannotPassForABackup(t *testing.T) {
 	servers[1].start()
 	awaitVoters(servers)
 	assert.Contains(t, n.exits(1, "dbdb import --exact stale"), "stale export")
-	assert.Equal(t, "a", n.keys())
+	assert.Equal(t, "a old", n.keys())
 }
 
 func TestExportKeepsABackupThatItDoesNotCover(t *testing.T) {
