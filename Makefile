@@ -41,12 +41,13 @@ race: ## Run the tests under the race detector
 sim: ## Run the deterministic simulation: SEEDS=2000 seeds, starting at FROM=1
 	go test ./tests/sim -run TestSim -count=1 -timeout 0 -seeds=$(SEEDS) -from=$(FROM) -marks=$(if $(OWN),false,true) -v
 
-partition: ## Test network partitions: scripts, simulation, then real processes FOR=20s
-	$(if $(OWN),go run ./tests/learn -check,go test ./tests/scripts ./tests/play -count=1)
+partition: ## Check every guarantee on real nodes under faults, for at least FOR=20s, and write a report
+	$(if $(OWN),go run ./tests/learn -check)
+	@go test -c -o bin/partition.test ./tests/partition
+	@bin/partition.test -test.run TestGuarantees -for=$(FOR) -report "$(CURDIR)/bin/partition.html" $(FLAGS)
+	$(if $(OWN),,go test ./tests/scripts ./tests/play -count=1)
 	go test ./tests/sim -count=1
-	@[ "$$(uname)" = Linux ] || echo 'Left out: only Linux can cut the network of real processes.'
-	[ "$$(uname)" != Linux ] || go test ./tests/cluster -run Partition -count=1 -timeout 0 -for=$(FOR) -nodes=3 -v
-	[ "$$(uname)" != Linux ] || go test ./tests/cluster -run Partition -count=1 -timeout 0 -for=$(FOR) -nodes=5 -v
+	@echo "$(CURDIR)/bin/partition.html"
 
 explore: ## Model-check a small cluster; LEVEL=figure-8 selects one set of bounds
 	go test ./tests/explore -run TestExplore -count=1 -timeout 0 -level=$(LEVEL) -v

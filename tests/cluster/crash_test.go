@@ -17,28 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var kills = flag.Int("kills", 6, "crash test: how often something is killed")
-
-// One server, the leader and all of them are killed in turn, and each time the same command
-// lines start them again.
-func TestAcknowledgedWritesSurviveKill9(t *testing.T) {
-	t.Parallel()
-	servers := startCluster(t, 3)
-	underLoad(t, servers, func(w *workload) []*server {
-		for k := range *kills {
-			victims := [][]*server{{servers[k/3%3]}, {leaderOf(t, servers)}, servers}[k%3]
-			for _, s := range victims {
-				s.kill()
-			}
-			w.progress() // through the others
-			for _, s := range victims {
-				s.start()
-			}
-			w.progress()
-		}
-		return servers
-	})
-}
+var kills = flag.Int("kills", 6, "failover tests: how many nodes are killed or paused")
 
 // The leader has the write in its log, and cannot know what becomes of it. It becomes
 // committed, as a single follower cannot be elected without the leader's vote.
@@ -121,31 +100,31 @@ func TestMembersChangeUnderLoad(t *testing.T) {
 	t.Parallel()
 	servers := newCluster(t, 5)
 	startAll(servers[:1])
-	underLoad(t, servers, func(w *workload) []*server {
-		j := &journey{t, servers[:1]}
-		for _, step := range []struct {
-			name string
-			do   func()
-		}{
-			{"1 → 2", func() { j.join(servers[1]) }},
-			{"2 → 3", func() { j.join(servers[2]) }},
-			{"3 → 5, both at once", func() { j.join(servers[3], servers[4]) }},
-			{"an address joins at which no server is", func() { j.joinNothing(w) }},
-			{"a follower of 5 loses its disk", func() { j.loseDisk(j.follower()) }},
-			{"5 → 4, the leader", func() { j.remove(leaderOf(t, j.members)) }},
-			{"4 → 3", func() { j.remove(j.follower()) }},
-			{"a follower of 3 loses its disk", func() { j.loseDisk(j.follower()) }},
-			{"3 → 2, the leader", func() { j.remove(leaderOf(t, j.members)) }},
-			{"2 → 1, the leader", func() { j.remove(leaderOf(t, j.members)) }},
-		} {
-			begun := time.Now()
-			step.do()
-			awaitVoters(j.members)
-			t.Logf("%-40s took %v", step.name, time.Since(begun).Round(time.Millisecond))
-			w.progress()
-		}
-		return j.members
-	})
+	in := startIncrementers(t, servers)
+	j := &journey{t, servers[:1]}
+	for _, step := range []struct {
+		name string
+		do   func()
+	}{
+		{"1 → 2", func() { j.join(servers[1]) }},
+		{"2 → 3", func() { j.join(servers[2]) }},
+		{"3 → 5, both at once", func() { j.join(servers[3], servers[4]) }},
+		{"an address joins at which no server is", func() { j.joinNothing(in) }},
+		{"a follower of 5 loses its disk", func() { j.loseDisk(j.follower()) }},
+		{"5 → 4, the leader", func() { j.remove(leaderOf(t, j.members)) }},
+		{"4 → 3", func() { j.remove(j.follower()) }},
+		{"a follower of 3 loses its disk", func() { j.loseDisk(j.follower()) }},
+		{"3 → 2, the leader", func() { j.remove(leaderOf(t, j.members)) }},
+		{"2 → 1, the leader", func() { j.remove(leaderOf(t, j.members)) }},
+	} {
+		begun := time.Now()
+		step.do()
+		awaitVoters(j.members)
+		t.Logf("%-40s took %v", step.name, time.Since(begun).Round(time.Millisecond))
+		in.awaitProgress()
+	}
+	in.finish()
+	assert.Zero(t, in.unknown)
 }
 
 func (j *journey) join(servers ...*server) {
@@ -189,7 +168,7 @@ func (j *journey) loseDisk(s *server) {
 
 // joinNothing adds a learner that never answers at its address, and must not disturb the others. Something
 // listens there while it joins.
-func (j *journey) joinNothing(w *workload) {
+func (j *journey) joinNothing(in *incrementers) {
 	ports := freePorts(2)
 	listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.99:%d", ports[1]))
 	require.NoError(j.t, err)
@@ -199,8 +178,8 @@ func (j *journey) joinNothing(w *workload) {
 	nothing.start()
 	eventually(j.t, "it is a learner", func() bool { return nothing.logged("joined") })
 	nothing.kill()
-	w.progress()
+	in.awaitProgress()
 	require.NoError(j.t, listener.Close())
-	w.progress()
+	in.awaitProgress()
 	j.dropMember(nothing.name, j.members[0])
 }

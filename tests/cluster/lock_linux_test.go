@@ -91,6 +91,9 @@ func (c *contender) connect(t *testing.T, nodes []*server) {
 		buf := make([]byte, 32<<10)
 		for {
 			n, err := from.Read(buf)
+			if bytes.HasPrefix(buf[:n], []byte("GET /v1/members")) { // the contender must find no way around its line
+				return
+			}
 			c.line.RLock()
 			_, err2 := to.Write(buf[:n])
 			c.line.RUnlock()
@@ -121,11 +124,7 @@ func (c *contender) connect(t *testing.T, nodes []*server) {
 // up. Its number is the smaller one.
 func TestLockHasOneHolder(t *testing.T) {
 	t.Parallel()
-	servers := inNetwork(t)
-	if servers == nil {
-		return // the second process has done it
-	}
-	startAll(servers)
+	servers := startCluster(t, 3)
 	path := filepath.Join(t.TempDir(), "work")
 	require.NoError(t, os.WriteFile(path, nil, 0o600))
 	self, err := os.Executable()
@@ -170,7 +169,7 @@ func TestLockHasOneHolder(t *testing.T) {
 		h := holder()
 		lock := int(all[h.holder].pid.Load())
 		leader := leaderOf(t, servers)
-		switch k % 6 {
+		switch k % 5 {
 		case 0:
 			prolong(t, path, h)
 			signal(syscall.SIGKILL, lock)
@@ -198,16 +197,6 @@ func TestLockHasOneHolder(t *testing.T) {
 			for _, c := range cut {
 				c.line.Unlock()
 			}
-		case 5:
-			l, victim := newLinks(len(servers)), slices.Index(servers, leader)
-			for other := range servers {
-				if other != victim {
-					l.separate([]int{other}, []int{victim})
-				}
-			}
-			l.apply(t)
-			time.Sleep(2 * time.Second)
-			newLinks(len(servers)).apply(t)
 		}
 		awaitVoters(servers)
 	}

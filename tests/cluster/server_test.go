@@ -34,7 +34,7 @@ var (
 	buildDir string // holds the binaries that this process builds
 )
 
-// binaryVariable names the binary to a test that runs itself again; see inNamespaces.
+// binaryVariable names a binary to test instead of building one, such as an installed package's.
 const binaryVariable = "CLUSTER_TEST_BINARY"
 
 // Tests that mostly wait run in parallel. Those that saturate the CPU, have a tight time bound or

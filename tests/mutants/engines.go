@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"dbdb/tests/mutants/mutant"
@@ -26,6 +27,7 @@ func always(args ...string) func(mutant.Mutant) []string {
 var engines = []engine{
 	{"scripts", playScript, true},
 	{"puzzles", playPuzzle, true},
+	{"partition", checkGuarantee, true},
 	{"unit tests", mutant.Mutant.Packages, false},
 	{"schedules", always("./tests/play", "-run=^TestSchedules$", "-seeds=5000", "-shrink=false"), false},
 	{"simulator", always("./tests/sim", "-run=^TestSim$", "-seeds=1000", "-failures=1"), false},
@@ -38,6 +40,15 @@ func playScript(m mutant.Mutant) []string {
 		return nil
 	}
 	return []string{"./tests/scripts", "-run=TestScripts/./-" + m.Script}
+}
+
+// checkGuarantee returns the arguments of go test that run the partition suite until the mutant's guarantee
+// fails. Only the in-process backend is compiled with the overlay.
+func checkGuarantee(m mutant.Mutant) []string {
+	if m.Guarantee == "" {
+		return nil
+	}
+	return []string{"./tests/partition", "-run=^TestGuarantees$", "-backend=in-process", "-for=1s"}
 }
 
 // puzzle returns the file that plays the mutant on the page of tests/playground; "" if there is none.
@@ -73,6 +84,8 @@ func killedBy(m mutant.Mutant, engines []engine) (name, output string, err error
 		switch {
 		case err != nil:
 			return "", "", err
+		case e.name == "partition" && failed && !regexp.MustCompile(`(?m)^`+m.Guarantee+` +FAIL`).MatchString(out):
+			return "", "", fmt.Errorf("the checker of %s did not fail:\n%s", m.Guarantee, out)
 		case e.exact && !failed:
 			return "", "", fmt.Errorf("go test %s does not fail", strings.Join(args, " "))
 		case failed && name == "":

@@ -25,7 +25,7 @@ import (
 )
 
 func main() {
-	only := flag.String("engine", "", "use only this engine: scripts, puzzles, unit tests, schedules, simulator or exploration")
+	only := flag.String("engine", "", "use only this engine: scripts, puzzles, partition, unit tests, schedules, simulator or exploration")
 	exercise := flag.Bool("exercise", false, "show a mutant as an exercise; without a name: list them")
 	flag.Parse()
 	names := flag.Args()

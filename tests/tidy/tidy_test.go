@@ -126,7 +126,7 @@ var mayImport = map[string][]string{
 	"httpapi":                 {"httpapi/fastpath", "httpapi/webpage", "kvstore", "kvstore/api", "kvstore/cluster", "kvstore/cluster/history", "raft"},
 	"cmd/dbdb/cli":            {},
 	"cmd/dbdb/client":         {"cmd/dbdb/cli", "cmd/dbdb/internal/supervisor", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "httpapi/client", "kvstore", "kvstore/api", "kvstore/cluster", "raft"},
-	"cmd/dbdb/dbdbtest":       {"cmd/dbdb/internal/server", "cmd/dbdb/internal/transport", "kvstore/api", "kvstore/cluster"},
+	"cmd/dbdb/dbdbtest":       {"cmd/dbdb/internal/server", "cmd/dbdb/internal/transport", "kvstore/api", "kvstore/cluster", "raft/wal"},
 	"cmd/dbdb":                {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/internal/server", "cmd/dbdb/internal/transport", "kvstore/cluster", "raft", "raft/wal", "rpc"},
 
 	"cmd/dbdb/internal/server":     {"cmd/dbdb/cli", "cmd/dbdb/internal/transport", "httpapi", "kvstore", "kvstore/api", "kvstore/cluster", "kvstore/cluster/history", "raft", "raft/node", "raft/wal", "rpc"},
@@ -154,6 +154,7 @@ var mayImport = map[string][]string{
 	"tests/mutants/mutant":  {},
 	"tests/learn":           {"tests/mutants/mutant"},
 	"tests/cluster":         {"httpapi/client", "tests/browser", "tests/ports", "tests/replay"}, // and it knows the binary
+	"tests/partition":       {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/dbdbtest", "httpapi/client", "kvstore/api", "raft/wal"},
 	"tests/counter":         {"raft", "raft/node", "raft/wal", "rpc"},
 	"tests/openapi":         {"cmd/dbdb/dbdbtest", "httpapi", "kvstore/api", "raft", "tests/fakenode"},
 	"tests/tidy":            {},

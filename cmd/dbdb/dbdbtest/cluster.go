@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -16,6 +17,7 @@ import (
 
 	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/kvstore/api"
+	"dbdb/raft/wal"
 )
 
 // Cluster is a set of nodes that stop when the test ends.
@@ -44,6 +46,23 @@ type Option func(*server.Config)
 // or long to step through a request in a debugger.
 func RequestTimeout(d time.Duration) Option {
 	return func(cfg *server.Config) { cfg.RequestTimeout = d }
+}
+
+// Environment is what a node runs on.
+type Environment struct {
+	Listen func(addr string) (net.Listener, error)                  // for both ports
+	Dial   func(ctx context.Context, addr string) (net.Conn, error) // for connections to other nodes
+	FS     wal.FS
+	Logger *slog.Logger
+}
+
+// WithEnvironment lets edit wrap or replace parts of each node's environment, to inject faults.
+func WithEnvironment(edit func(node string, env *Environment)) Option {
+	return func(cfg *server.Config) {
+		env := Environment{cfg.Listen, cfg.Dial, wal.OS{}, cfg.Logger}
+		edit(cfg.NodeID, &env)
+		cfg.Listen, cfg.Dial, cfg.FS, cfg.Logger = env.Listen, env.Dial, env.FS, env.Logger
+	}
 }
 
 // New starts a cluster, and returns once all its nodes are ready voters.

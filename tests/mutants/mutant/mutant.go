@@ -20,8 +20,10 @@ type Mutant struct {
 	How    string // the code breaks it
 	Seen   string // by a user; the first sentence does not give the rule away
 	Script string // of tests/scripts, which depends on the rule; "" if there is none
-	Patch  string // the whole file
-	Files  []string
+	// Guarantee names the checker of tests/partition that must kill the mutant; "" if there is none.
+	Guarantee string
+	Patch     string // the whole file
+	Files     []string
 }
 
 // Load reads the patches of a folder: those that are named, or all.
@@ -51,7 +53,7 @@ func Load(dir string, names []string) ([]Mutant, error) {
 }
 
 var (
-	header  = regexp.MustCompile(`(?s)^Rule: (.+?)\nHow: (.+?)\nSeen: (.+?)\n(?:Script: (\S+)\n)?\n--- a/`)
+	header  = regexp.MustCompile(`(?s)^Rule: (.+?)\nHow: (.+?)\nSeen: (.+?)\n(?:Script: (\S+)\n)?(?:Guarantee: (\S+)\n)?\n--- a/`)
 	patched = regexp.MustCompile(`(?m)^--- a/(.+)\n\+\+\+ b/(.+)$`)
 )
 
@@ -61,7 +63,7 @@ func parse(name, text string) (Mutant, error) {
 		return Mutant{}, fmt.Errorf("%s.patch must begin with Rule, How and Seen, an empty line and a diff", name)
 	}
 	line := func(s string) string { return strings.Join(strings.Fields(s), " ") }
-	m := Mutant{Name: name, Rule: line(parts[1]), How: line(parts[2]), Seen: line(parts[3]), Script: parts[4], Patch: text}
+	m := Mutant{Name: name, Rule: line(parts[1]), How: line(parts[2]), Seen: line(parts[3]), Script: parts[4], Guarantee: parts[5], Patch: text}
 	for _, f := range patched.FindAllStringSubmatch(text, -1) {
 		m.Files = append(m.Files, f[2])
 	}

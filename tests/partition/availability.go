@@ -1,0 +1,155 @@
+package partition
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dbdb/kvstore/api"
+)
+
+const (
+	// progressBound is how long a healthy, connected majority may commit nothing. A stalled leader steps down
+	// after 4 s, and an election takes about 1 s.
+	progressBound = 10 * time.Second
+	// statusBound is how long a node's status may contradict its clients.
+	statusBound = 10 * time.Second
+)
+
+// availability tracks when writes were required to succeed, and when they did.
+type availability struct {
+	mu           sync.Mutex
+	healthySince time.Duration
+	outages      []span // the last one has no end while there is no healthy majority
+	lastWrite    op     // acknowledged
+	writes       int
+	leaders      []span
+	term         string
+	nodes        []nodeAvailability
+
+	standstill atomic.Int64 // see measureStandstill
+}
+
+type nodeAvailability struct {
+	lastSuccess, lastFailure op // of writes sent to this node
+}
+
+// wrote records the response to a raw client's write.
+func (a *availability) wrote(node int, resp response) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if resp.Outcome != succeeded {
+		a.nodes[node].lastFailure = resp.op
+		return
+	}
+	a.nodes[node].lastSuccess, a.lastWrite = resp.op, resp.op
+	a.writes++
+	var leader int
+	if _, err := fmt.Sscanf(resp.header.Get("Dbdb-Leader"), "node%d", &leader); err != nil {
+		return
+	}
+	if term := resp.header.Get("Dbdb-Term"); term != a.term {
+		a.term, a.leaders = term, append(a.leaders, span{Name: "term " + term, Nodes: []int{leader - 1}, From: resp.Return})
+	}
+	a.leaders[len(a.leaders)-1].To = resp.Return
+}
+
+func (a *availability) isHealthy() bool {
+	return len(a.outages) == 0 || a.outages[len(a.outages)-1].To != never
+}
+
+func (a *availability) setHealthy(healthy bool, now time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch {
+	case healthy == a.isHealthy():
+	case healthy:
+		a.healthySince, a.outages[len(a.outages)-1].To = now, now
+	default:
+		a.outages = append(a.outages, span{From: now, To: never})
+	}
+}
+
+// committedSince reports whether a write that began after this time has been acknowledged.
+func (a *availability) committedSince(at time.Duration) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.lastWrite.Call > at
+}
+
+func (a *availability) spans(end time.Duration) (leaders, outages []span) {
+	a.setHealthy(true, end)
+	return a.leaders, a.outages
+}
+
+// overdue reports whether a bound has passed. A machine that stood still gets more time.
+func (r *run) overdue(since, bound time.Duration) bool {
+	return r.now()-since > bound+2*time.Duration(r.availability.standstill.Load())
+}
+
+// measureStandstill tracks the longest time for which this machine's timers or disk did not respond.
+func (r *run) measureStandstill(dir string) {
+	const interval = 100 * time.Millisecond
+	file, err := os.Create(filepath.Join(dir, "standstill"))
+	if err != nil {
+		return
+	}
+	defer file.Close()
+	for page := make([]byte, 4096); r.ctx.Err() == nil; {
+		begin := time.Now()
+		time.Sleep(interval)
+		if _, err := file.WriteAt(page, 0); err == nil && file.Sync() == nil {
+			longest := &r.availability.standstill
+			longest.Store(max(longest.Load(), int64(time.Since(begin)-interval)))
+		}
+	}
+}
+
+// checkProgress judges the writes of the register workload.
+func checkProgress(r *run) {
+	a := &r.availability
+	for counted := 0; r.running(); r.sleep(100 * time.Millisecond) {
+		a.mu.Lock()
+		healthy, since, last, writes := a.isHealthy(), a.healthySince, a.lastWrite, a.writes
+		a.mu.Unlock()
+		if r.checked(progress, writes-counted); healthy && r.overdue(max(since, last.Return), progressBound) {
+			r.violate(progress, fmt.Sprintf("no write succeeded for %v, although a majority was healthy and connected", progressBound),
+				last.as("the last acknowledged write"), r.event("all clients", "still no write acknowledged"))
+		}
+		counted = writes
+	}
+}
+
+// pollStatus compares each node's summary, as dbdb status prints it, with the writes sent to that node.
+func pollStatus(r *run) {
+	concurrently(r.size, func(node int) {
+		c := r.newHTTPClient(status, "operator", node, time.Second)
+		var first op // of an unbroken series of equal verdicts
+		for wasBad := false; r.running(); r.sleep(time.Second) {
+			resp := c.send(http.MethodGet, "/v1/cluster", "")
+			var report struct{ Summary api.Summary }
+			if resp.Outcome != succeeded || json.Unmarshal([]byte(resp.body), &report) != nil {
+				first = op{}
+				continue
+			}
+			polled, bad := resp.as("status → %s", report.Summary.Text), report.Summary.Level == "bad"
+			if first == (op{}) || bad != wasBad {
+				first, wasBad = polled, bad
+			}
+			r.availability.mu.Lock()
+			writes := r.availability.nodes[node]
+			r.availability.mu.Unlock()
+			switch r.checked(status, 1); {
+			case !bad && r.overdue(max(first.Return, writes.lastSuccess.Return), statusBound):
+				r.violate(status, fmt.Sprintf("for %v, a node reported a working cluster while all its writes failed", statusBound), writes.lastFailure, polled)
+			case bad && r.overdue(max(first.Return, writes.lastFailure.Return), statusBound):
+				r.violate(status, fmt.Sprintf("for %v, a node reported an unavailable cluster while all its writes succeeded", statusBound), writes.lastSuccess, polled)
+			}
+		}
+	})
+}

@@ -1,0 +1,86 @@
+package partition
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"dbdb/httpapi/client"
+)
+
+// increment is an operation that raised the counter to a value.
+type increment struct {
+	op
+	value int
+}
+
+// counter has Go clients increment one key. Beside the cluster's faults, they lose some responses.
+func counter(r *run) {
+	histories := make([][]increment, 3)
+	concurrently(len(histories), func(k int) {
+		c := r.newClient(k, func(conn net.Conn) net.Conn { return lossyConn{conn} })
+		for ; r.running(); r.think(40 * time.Millisecond) {
+			var in increment
+			in.op = r.record(fmt.Sprint("incrementer ", k+1), func() error {
+				return c.Update(r.ctx, func(tx *client.Tx) (err error) {
+					in.value, err = add(tx, counterKey, 1)
+					return err
+				})
+			})
+			in.op = in.as("increment to %d", in.value)
+			if histories[k] = append(histories[k], in); in.Outcome == succeeded {
+				r.increments.Store(&in)
+			}
+		}
+	})
+	history := slices.Concat(histories...)
+	if e, err := r.newClient(0, nil).Get(r.ctx, counterKey); err == nil {
+		n, _ := strconv.Atoi(e.Value)
+		history = append(history, increment{r.event("final reader", "get → %d", n), n + 1}) // as the next increment would
+	}
+	r.checked(exactlyOnce, len(history))
+	if problem, ops := checkCounter(history); problem != "" {
+		r.violate(exactlyOnce, problem, ops...)
+	}
+}
+
+// checkCounter requires each acknowledged value to be the next one, apart from those that unknown increments
+// may have taken.
+func checkCounter(history []increment) (problem string, ops []op) {
+	slices.SortStableFunc(history, func(a, b increment) int { return cmp.Compare(a.value, b.value) })
+	previous, uncertain := increment{op: op{Client: "setup", Text: "set to 0", Outcome: succeeded}}, 0
+	for _, in := range history {
+		if in.Outcome == unknown {
+			uncertain++
+		}
+	}
+	for _, in := range history {
+		if in.Outcome != succeeded {
+			continue
+		}
+		if uncertain -= in.value - previous.value - 1; in.value <= previous.value {
+			return "an acknowledged increment was lost", []op{previous.op, in.op}
+		} else if uncertain < 0 {
+			return "an increment was applied twice, or although it was reported as failed", []op{previous.op, in.op}
+		}
+		previous = in
+	}
+	return "", nil
+}
+
+// lossyConn breaks instead of delivering the responses to some writes.
+type lossyConn struct{ net.Conn }
+
+func (c lossyConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if bytes.Contains(p[:n], []byte("Dbdb-Index:")) && rand.IntN(10) == 0 {
+		c.Close()
+		return 0, net.ErrClosed
+	}
+	return n, err
+}

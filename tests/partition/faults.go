@@ -1,0 +1,182 @@
+package partition
+
+import (
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"dbdb/kvstore/api"
+)
+
+// victim says which node a fault needs. All but anyNode also wait until the cluster has recovered.
+type victim int
+
+const (
+	anyNode victim = iota
+	anyMember
+	leaderNode
+	followerNode
+)
+
+// fault acts on nodes in a random order, whose first is the victim. The nemesis heals it afterwards.
+type fault struct {
+	name   string // a format for the victim's name
+	victim victim
+	slow   bool // it must outlast one of the cluster's longer timeouts
+	inject func(n *nemesis, order []int)
+}
+
+func isolate(l links, s []int, _ *rand.Rand) { l.separate(s[:1], s[1:]) }
+
+var partitions = []struct {
+	name string
+	draw func(l links, order []int, r *rand.Rand)
+}{
+	{"partition: %s is isolated", isolate},
+	{"one-way partition: %s receives nothing", func(l links, s []int, _ *rand.Rand) { l.cut(s[1:], s[:1]) }},
+	{"one-way partition: %s sends nothing", func(l links, s []int, _ *rand.Rand) { l.cut(s[:1], s[1:]) }},
+	{"partition: %s is in the minority", func(l links, s []int, _ *rand.Rand) { l.separate(s[:len(s)/2], s[len(s)/2:]) }},
+	{"partial partition: %s bridges two halves", func(l links, s []int, _ *rand.Rand) { l.separate(s[1:1+len(s)/2], s[1+len(s)/2:]) }},
+	{"partial partition: %s is in a ring", func(l links, s []int, _ *rand.Rand) { // of five; of three, each is alone
+		for k := range s {
+			l.separate(s[k:k+1], s[(k+2)%len(s):][:1])
+		}
+	}},
+	{"random one-way cuts, around %s", func(l links, s []int, r *rand.Rand) { l.degrade(s, 100, r) }},
+	{"random lossy links, around %s", func(l links, s []int, r *rand.Rand) { l.degrade(s, 2+r.IntN(20), r) }},
+}
+
+// degrade gives a loss to one of the victim's links, and to a third of all others.
+func (l links) degrade(order []int, percent int, r *rand.Rand) {
+	l[order[0]][order[1]] = percent
+	for from := range l {
+		for to := range l {
+			if from != to && r.IntN(3) == 0 {
+				l[from][to] = percent
+			}
+		}
+	}
+}
+
+func allFaults() []fault {
+	faults := []fault{
+		{"kill of %s, and perhaps others", anyNode, false, func(n *nemesis, order []int) { n.setSome(order, nodeState{down: true}) }},
+		{"kill of all nodes, %s first", anyNode, false, func(n *nemesis, order []int) { n.setAll(order, nodeState{down: true}) }},
+		{"pause of %s, and perhaps others", anyNode, false, func(n *nemesis, order []int) { n.setSome(order, nodeState{paused: true}) }},
+		{"graceful stop of %s", anyNode, false, func(n *nemesis, order []int) {
+			n.backend.stop(order[0])
+			n.set(order[0], nodeState{down: true})
+		}},
+		{"kill and restart of %s in a partition", anyNode, false, restartInPartition},
+		{"hung disk of %s, and pause of another node", anyNode, false, func(n *nemesis, order []int) {
+			n.set(order[0], nodeState{hung: true})
+			n.hold()
+			n.set(order[1], nodeState{paused: true})
+		}},
+		{"replacement of member %s, with partitions", anyMember, false, replaceMember},
+		{"hung disk and cut links of leader %s", leaderNode, true, stallLeader},
+		{"long isolation of %s, then snapshot catch-up", followerNode, true, isolateUntilCompacted},
+	}
+	for _, p := range partitions {
+		faults = append(faults, fault{p.name, anyNode, false, func(n *nemesis, order []int) { n.partition(p.draw, order) }})
+	}
+	return faults
+}
+
+func (n *nemesis) setAll(nodes []int, state nodeState) {
+	for _, node := range nodes {
+		n.set(node, state)
+	}
+}
+
+// setSome changes the victim, and perhaps more nodes.
+func (n *nemesis) setSome(order []int, state nodeState) {
+	n.setAll(order[:1+n.rand.IntN(len(order)-1)], state)
+}
+
+func restartInPartition(n *nemesis, order []int) {
+	n.partition(partitions[n.rand.IntN(len(partitions))].draw, order)
+	n.hold()
+	n.setSome(order, nodeState{down: true})
+	n.hold()
+	n.setAll(order, nodeState{})
+}
+
+// stallLeader leaves the leader a quorum for its heartbeats, but none for commits.
+func stallLeader(n *nemesis, order []int) {
+	n.partition(func(l links, s []int, _ *rand.Rand) { l.separate(s[:1], s[len(s)/2+1:]) }, order)
+	n.set(order[0], nodeState{hung: true})
+}
+
+// isolateUntilCompacted cuts off a follower for longer than a watch may be stale. Meanwhile the others compact the
+// entries that it lacks.
+func isolateUntilCompacted(n *nemesis, order []int) {
+	n.partition(isolate, order)
+	begin, c, megabyte := n.now(), n.newClient(order[1], nil), strings.Repeat("x", 1<<20)
+	defer c.Close()
+	const retained = 5 // MiB; a little more than a node keeps of its log
+	var beyondRetained uint64
+	written := 0
+	for _, node := range order[1:] {
+		n.await(nodeName(node)+" compacts its log", func() bool {
+			if written >= retained && uint64(n.status(node).SnapshotIndex) >= beyondRetained {
+				return true
+			}
+			if r, err := c.Set(n.ctx, "filler", megabyte); err == nil {
+				if written++; written == retained {
+					beyondRetained = r.Index
+				}
+			}
+			return false
+		})
+	}
+	for !n.overdue(begin, watchBound+time.Second) && n.ctx.Err() == nil {
+		n.sleep(100 * time.Millisecond)
+	}
+}
+
+// replaceMember removes the victim just as the leader is isolated, and wipes it. It then starts in a partition, and
+// the leader is isolated again as soon as it has joined.
+func replaceMember(n *nemesis, order []int) {
+	victim, name := order[0], nodeName(order[0])
+	isolateLeaderBriefly := func(leader int, after time.Duration) {
+		n.sleep(after)
+		n.isolateNode(leader)
+		n.hold()
+		n.healLinks()
+	}
+	isMemberAt := func(node int) (isMember, known bool) {
+		st := n.status(node)
+		return slices.ContainsFunc(st.Members, func(m api.MemberStatus) bool { return m.Name == name }), st.Ready
+	}
+	remover, leader, removed := n.newHTTPClient("", "operator", order[1], nodeTimeout), n.leader(), make(chan struct{})
+	n.set(victim, nodeState{replaced: true})
+	go func() {
+		defer close(removed)
+		remover.send(http.MethodDelete, "/v1/members/"+name, "")
+	}()
+	isolateLeaderBriefly(leader, time.Duration(n.rand.Int64N(int64(3*time.Millisecond))))
+	<-removed
+	// A 404 could come from a deposed leader, whose removal was never committed.
+	if !n.await(name+" is removed", func() bool {
+		remover.send(http.MethodDelete, "/v1/members/"+name, "")
+		return !slices.ContainsFunc(order[1:], func(node int) bool {
+			isMember, known := isMemberAt(node)
+			return isMember || !known
+		})
+	}) {
+		return
+	}
+	n.set(victim, nodeState{replaced: true, down: true})
+	n.backend.wipe(victim)
+	n.partition(isolate, order)
+	n.set(victim, nodeState{replaced: true})
+	n.hold()
+	leader = n.leader()
+	n.healLinks()
+	n.await(name+" joins", func() bool { return n.status(victim).Cluster != "" })
+	isolateLeaderBriefly(leader, 0)
+	n.awaitRecovery()
+}

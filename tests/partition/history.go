@@ -1,0 +1,106 @@
+package partition
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"dbdb/httpapi/client"
+)
+
+// outcome is what a client knows about its operation.
+type outcome string
+
+const (
+	succeeded outcome = "ok"
+	failed    outcome = "failed" // it had no effect
+	unknown   outcome = "unknown"
+)
+
+// op is one operation of a client. Its times are since the start of the run, on one clock.
+type op struct {
+	Client       string
+	Text         string
+	Call, Return time.Duration
+	Outcome      outcome
+}
+
+func (o op) String() string {
+	return fmt.Sprintf("%8.3f to %8.3f  %-22s %s (%s)", o.Call.Seconds(), o.Return.Seconds(), o.Client, o.Text, o.Outcome)
+}
+
+// as returns the operation with a description.
+func (o op) as(format string, args ...any) op {
+	o.Text = fmt.Sprintf(format, args...)
+	return o
+}
+
+// violation is the evidence that a guarantee was broken.
+type violation struct {
+	Guarantee string
+	Summary   string
+	At        time.Duration
+	Ops       []op   // that contradict each other
+	Diagram   string // an HTML page, if the checker draws one
+	Logs      []string
+}
+
+// sample is what the report's charts need of an operation.
+type sample struct {
+	end, latency time.Duration
+	outcome      outcome
+	retried      bool // by the Go client
+}
+
+func (r *run) now() time.Duration { return time.Since(r.begin) }
+
+// event returns an operation that takes no time, such as the arrival of a watch event.
+func (r *run) event(clientName, format string, args ...any) op {
+	now := r.now()
+	return op{Client: clientName, Call: now, Return: now, Outcome: succeeded}.as(format, args...)
+}
+
+// record times a call of the Go client.
+func (r *run) record(clientName string, call func() error) op {
+	o := op{Client: clientName, Call: r.now(), Outcome: succeeded}
+	err := call()
+	if o.Return = r.now(); errors.Is(err, client.ErrOutcomeUnknown) {
+		o.Outcome = unknown
+	} else if err != nil {
+		o.Outcome = failed
+	}
+	r.addSample(o, true)
+	return o
+}
+
+func (r *run) addSample(o op, retried bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.samples = append(r.samples, sample{o.Return, o.Return - o.Call, o.Outcome, retried})
+}
+
+// checked counts operations that a guarantee's checker has judged.
+func (r *run) checked(guarantee string, ops int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.result.Checked[guarantee] += ops
+}
+
+// violate ends the run. The time of the violation is that of the last operation.
+func (r *run) violate(guarantee, summary string, ops ...op) {
+	v := violation{Guarantee: guarantee, Summary: summary, At: r.now(), Ops: ops}
+	if len(ops) > 0 {
+		v.At = ops[len(ops)-1].Return
+	}
+	r.report(v)
+}
+
+// report keeps the first violation of each guarantee.
+func (r *run) report(v violation) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.result.violation(v.Guarantee) == nil {
+		r.result.Violations = append(r.result.Violations, v)
+	}
+	r.abort()
+}

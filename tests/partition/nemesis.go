@@ -1,0 +1,211 @@
+package partition
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/bits"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"time"
+
+	"dbdb/kvstore/api"
+)
+
+// recoveryBound is how long the nodes may take to serve again once all faults are healed.
+const recoveryBound = 30 * time.Second
+
+// nemesis injects faults, and tells the checkers when a healthy, connected majority exists.
+type nemesis struct {
+	*run
+	rand     *rand.Rand
+	operator *httpClient
+	links    links
+	states   []nodeState
+	affected []int // the nodes that the current fault has touched
+}
+
+// nodeState is healthy if it is the zero value.
+type nodeState struct {
+	down, paused, hung bool
+	replaced           bool // it may not be a voter
+}
+
+func newNemesis(r *run) *nemesis {
+	return &nemesis{
+		run: r, rand: rand.New(rand.NewPCG(*seed, uint64(r.size))), operator: r.newHTTPClient("", "nemesis", 0, 2*time.Second),
+		links: newLinks(r.size), states: make([]nodeState, r.size),
+	}
+}
+
+// rage injects and heals one fault after another, each once per round. It completes the first round, and then
+// goes on until the time is over.
+func (n *nemesis) rage(faults []fault, duration time.Duration) {
+	for round := 0; ; round++ {
+		for _, k := range n.rand.Perm(len(faults)) {
+			if round > 0 && n.now() > duration || n.ctx.Err() != nil {
+				n.awaitRecovery()
+				return
+			}
+			n.inject(faults[k])
+		}
+	}
+}
+
+func (n *nemesis) inject(f fault) {
+	order, atLeader := n.rand.Perm(n.size), n.rand.IntN(2) == 0
+	if f.victim != anyNode && !n.awaitRecovery() {
+		return
+	}
+	// A fault's victim is the first node in this order.
+	if k := slices.Index(order, n.leader()); f.victim == leaderNode || f.victim == anyNode && atLeader {
+		order[0], order[k] = order[k], order[0]
+	} else if f.victim == followerNode && k == 0 {
+		order[0], order[1] = order[1], order[0]
+	}
+	begin := n.now()
+	n.affected = nil
+	f.inject(n, order)
+	n.hold()
+	n.heal()
+	n.mu.Lock()
+	n.result.Faults = append(n.result.Faults, span{fmt.Sprintf(f.name, nodeName(order[0])), n.affected, begin, n.now()})
+	n.mu.Unlock()
+	if n.rand.IntN(2) == 0 { // or the next fault meets a cluster that is still recovering
+		n.hold()
+	}
+}
+
+// hold leaves things as they are for a while. A healthy majority must also commit a write, so that the next change
+// cannot hide a stall.
+func (n *nemesis) hold() {
+	begin := n.now()
+	n.sleep(500*time.Millisecond + time.Duration(n.rand.Int64N(int64(time.Second))))
+	for n.hasHealthyMajority() && !n.availability.committedSince(begin+200*time.Millisecond) && n.ctx.Err() == nil {
+		n.sleep(10 * time.Millisecond)
+	}
+}
+
+// set changes a node's state.
+func (n *nemesis) set(node int, to nodeState) {
+	from := n.states[node]
+	if to == from {
+		return
+	}
+	n.touch(node)
+	if to != (nodeState{}) { // a fault counts before it begins, and a repair once it is done
+		n.states[node] = to
+		n.update()
+	}
+	if to.hung != from.hung {
+		n.backend.hangDisk(node, to.hung)
+	}
+	if to.paused != from.paused {
+		n.backend.pause(node, to.paused)
+	}
+	if to.down && !from.down {
+		n.backend.kill(node)
+	} else if from.down && !to.down {
+		n.backend.start(node)
+	}
+	n.states[node] = to
+	n.update()
+}
+
+func (n *nemesis) partition(draw func(links, []int, *rand.Rand), order []int) {
+	n.links = newLinks(n.size)
+	draw(n.links, order, n.rand)
+	n.backend.setLinks(n.links)
+	n.update()
+	if len(order) > 0 {
+		n.touch(order[0])
+	}
+}
+
+func (n *nemesis) isolateNode(node int) {
+	order := n.rand.Perm(n.size)
+	k := slices.Index(order, node)
+	order[0], order[k] = order[k], order[0]
+	n.partition(isolate, order)
+}
+
+func (n *nemesis) healLinks() { n.partition(func(links, []int, *rand.Rand) {}, nil) }
+
+// heal ends all faults, those of the network first or last.
+func (n *nemesis) heal() {
+	linksFirst := n.rand.IntN(2) == 0
+	if linksFirst {
+		n.healLinks()
+	}
+	for node := range n.size {
+		n.set(node, nodeState{})
+	}
+	if !linksFirst {
+		n.healLinks()
+	}
+}
+
+func (n *nemesis) touch(node int) {
+	if !slices.Contains(n.affected, node) {
+		n.affected = append(n.affected, node)
+	}
+}
+
+func (n *nemesis) update() { n.availability.setHealthy(n.hasHealthyMajority(), n.now()) }
+
+// hasHealthyMajority is the condition of DESIGN.md's liveness guarantee.
+func (n *nemesis) hasHealthyMajority() bool {
+	for set := range uint(1) << n.size {
+		healthy := bits.OnesCount(set) > n.size/2
+		for a := range n.size {
+			for b := range n.size {
+				if set>>a&(set>>b)&1 == 1 && (n.states[a] != nodeState{} || n.links[a][b] > 0) {
+					healthy = false
+				}
+			}
+		}
+		if healthy {
+			return true
+		}
+	}
+	return false
+}
+
+// status returns the zero value for a node that does not respond.
+func (n *nemesis) status(node int) (st api.StatusReply) {
+	n.operator.node = node
+	_ = json.Unmarshal([]byte(n.operator.send(http.MethodGet, "/v1/status", "").body), &st)
+	return st
+}
+
+// leader returns the node that leads the highest term, or 0 if none does.
+func (n *nemesis) leader() (leader int) {
+	var highest api.StatusReply
+	for node := range n.size {
+		if st := n.status(node); st.State == "leader" && st.Term > highest.Term {
+			leader, highest = node, st
+		}
+	}
+	return leader
+}
+
+// await reports a violation if a healthy cluster does not do something in time.
+func (n *nemesis) await(what string, done func() bool) bool {
+	for begin := n.now(); n.ctx.Err() == nil && !done(); n.sleep(10 * time.Millisecond) {
+		if n.overdue(begin, recoveryBound) {
+			n.violate(progress, fmt.Sprintf("a healthy cluster did not manage within %v: %s", recoveryBound, what))
+		}
+	}
+	return n.ctx.Err() == nil
+}
+
+// awaitRecovery waits until all nodes are ready voters.
+func (n *nemesis) awaitRecovery() bool {
+	for node := range n.size {
+		n.await(nodeName(node)+" is ready, and sees all nodes as voters", func() bool {
+			st := n.status(node)
+			return st.Ready && len(st.Members) == n.size && !slices.ContainsFunc(st.Members, func(m api.MemberStatus) bool { return m.Role != "voter" })
+		})
+	}
+	return n.ctx.Err() == nil
+}

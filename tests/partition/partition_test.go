@@ -1,0 +1,148 @@
+package partition
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"dbdb/cmd/dbdb/dbdbtest"
+
+	"github.com/stretchr/testify/require"
+)
+
+var (
+	duration    = flag.Duration("for", 0, "how long to inject faults, but at least one round of all; 0 is one round without the slow ones")
+	backendName = flag.String("backend", "", "in-process or processes (default both)")
+	nodes       = flag.Int("nodes", 0, "the cluster's size (default 3 in process, and 5 as processes)")
+	faultFilter = flag.String("faults", "", "inject only faults whose name contains this, such as kill")
+	reportPath  = flag.String("report", "", "where to write the report (default: a temporary file, after a failure)")
+)
+
+var backends = []struct {
+	name  string
+	nodes int
+	start func(*testing.T, int) backend
+}{
+	{"in-process", 3, newInProcess},
+	{"processes", 5, newProcesses},
+}
+
+// writtenReport is printed last, after the output of the testing package.
+var writtenReport string
+
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if *seed == 0 {
+		*seed = 1 + rand.Uint64N(1_000_000)
+	}
+	m.Run()
+	if writtenReport != "" {
+		fmt.Println(writtenReport)
+	}
+}
+
+// onBackends runs a test on the selected backends at the same time, and returns their results.
+func onBackends(t *testing.T, test func(t *testing.T, r *run)) (results []result) {
+	require.True(t, *nodes == 0 || *nodes >= 3 && *nodes <= 9, "-nodes must be from 3 to 9")
+	all, known := make([]*result, len(backends)), false
+	var runs sync.WaitGroup
+	for k, b := range backends {
+		if *backendName != "" && *backendName != b.name {
+			continue
+		}
+		known = true
+		runs.Go(func() {
+			t.Run(b.name, func(t *testing.T) {
+				if b.name == "processes" {
+					if encoded, inside := inNamespaces(t); !inside {
+						require.NoError(t, json.Unmarshal(encoded, &all[k]))
+						return
+					}
+				}
+				if *nodes != 0 {
+					b.nodes = *nodes
+				}
+				r := newRun(t, b.start(t, b.nodes), b.nodes)
+				r.result.Backend = b.name
+				defer func() { all[k] = saveResult(t, r) }() // also after t.Fatal
+				test(t, r)
+			})
+		})
+	}
+	runs.Wait()
+	require.True(t, known, "-backend must be in-process or processes")
+	for _, r := range all {
+		if r != nil {
+			results = append(results, *r)
+		}
+	}
+	return results
+}
+
+func saveResult(t *testing.T, r *run) *result {
+	if t.Failed() {
+		r.violate(progress, "a node or the test itself failed: see the test's output")
+	}
+	saved := r.finish()
+	saved.Rerun = fmt.Sprintf("make partition FOR=%v FLAGS='-seed %d -backend %s -nodes %d", *duration, *seed, saved.Backend, saved.Nodes)
+	if *faultFilter != "" {
+		saved.Rerun += fmt.Sprintf(" -faults %q", *faultFilter)
+	}
+	saved.Rerun += "'"
+	if path := os.Getenv(resultVariable); path != "" {
+		encoded, err := json.Marshal(saved)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(path, encoded, 0o600))
+	}
+	return &saved
+}
+
+func TestGuarantees(t *testing.T) {
+	faults := slices.DeleteFunc(allFaults(), func(f fault) bool {
+		return f.slow && *duration == 0 || !strings.Contains(f.name, *faultFilter)
+	})
+	require.NotEmpty(t, faults, "-faults matches none")
+	results := onBackends(t, func(t *testing.T, r *run) {
+		r.restoreTarget = quietNode(t)
+		go showProgress(r)
+		r.exercise(t, func() { newNemesis(r).rage(faults, *duration) })
+	})
+	if os.Getenv(resultVariable) != "" || len(results) == 0 { // the parent reports
+		return
+	}
+	printSummary(os.Stdout, results)
+	if slices.ContainsFunc(results, func(r result) bool { return !r.passed() }) {
+		t.Fail()
+	}
+	path := *reportPath
+	if path == "" && t.Failed() {
+		path = filepath.Join(os.TempDir(), fmt.Sprintf("dbdb-partition-%d.html", *seed))
+	}
+	if path != "" {
+		require.NoError(t, writeReport(path, results))
+		writtenReport = path
+	}
+}
+
+// quietNode starts a single-node cluster that keeps its log out of the test's output.
+func quietNode(t *testing.T) string {
+	return dbdbtest.New(t, 1, dbdbtest.WithEnvironment(func(_ string, env *dbdbtest.Environment) { env.Logger = slog.New(slog.DiscardHandler) })).Nodes[0].Addr
+}
+
+func showProgress(r *run) {
+	interval := max(20*time.Second, *duration/10)
+	for r.sleep(interval); r.running(); r.sleep(interval) {
+		r.mu.Lock()
+		fmt.Fprintf(os.Stderr, "%s: %.0f s, %d faults, %d operations\n", r.result.title(), r.now().Seconds(), len(r.result.Faults), len(r.samples))
+		r.mu.Unlock()
+	}
+}

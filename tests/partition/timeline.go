@@ -1,0 +1,156 @@
+package partition
+
+import (
+	"fmt"
+	"html"
+	"html/template"
+	"math"
+	"slices"
+	"strings"
+	"time"
+)
+
+const bucketCount = 240
+
+// bucket summarizes the operations that ended in one slice of the run.
+type bucket struct {
+	Median, P99         time.Duration // of raw clients' successful requests; 0 if there were none
+	SlowestRetried      time.Duration // of the Go clients' calls
+	OK, Failed, Unknown int           // raw clients' requests
+}
+
+func summarize(samples []sample, duration time.Duration) []bucket {
+	buckets, latencies := make([]bucket, bucketCount), make([][]time.Duration, bucketCount)
+	for _, s := range samples {
+		k := min(int(s.end*bucketCount/duration), bucketCount-1)
+		switch b := &buckets[k]; {
+		case s.retried:
+			b.SlowestRetried = max(b.SlowestRetried, s.latency)
+		case s.outcome == succeeded:
+			b.OK, latencies[k] = b.OK+1, append(latencies[k], s.latency)
+		case s.outcome == failed:
+			b.Failed++
+		default:
+			b.Unknown++
+		}
+	}
+	for k, l := range latencies {
+		if slices.Sort(l); len(l) > 0 {
+			buckets[k].Median, buckets[k].P99 = l[len(l)/2], l[len(l)*99/100]
+		}
+	}
+	return buckets
+}
+
+// The layout of the timeline, in pixels.
+const (
+	plotLeft, plotWidth = 70.0, 1020.0
+	laneHeight          = 22.0
+	chartHeight         = 120.0
+	gap                 = 26.0
+)
+
+// timeline draws faults, leaders, latency and errors on one time axis.
+type timeline struct {
+	result
+	svg strings.Builder
+}
+
+func (t *timeline) printf(format string, args ...any) { fmt.Fprintf(&t.svg, format, args...) }
+
+func (t *timeline) x(at time.Duration) float64 {
+	return plotLeft + plotWidth*float64(min(at, t.Duration))/float64(t.Duration)
+}
+
+func (t *timeline) bar(class string, s span, y, height float64, title string) {
+	t.printf(`<rect class="%s" x="%.1f" y="%.1f" width="%.1f" height="%.1f"><title>%s</title></rect>`,
+		class, t.x(s.From), y, max(t.x(s.To)-t.x(s.From), 1), height, html.EscapeString(title))
+}
+
+func (t *timeline) label(anchor string, x, y float64, text string) {
+	t.printf(`<text text-anchor="%s" x="%.1f" y="%.1f">%s</text>`, anchor, x, y, html.EscapeString(text))
+}
+
+func (t *timeline) gridLine(y float64, text string) {
+	t.printf(`<path class="grid" d="M%.1f %.1fh%.1f"/>`, plotLeft, y, plotWidth)
+	t.label("end", plotLeft-6, y+4, text)
+}
+
+func drawTimeline(r result) template.HTML {
+	t := &timeline{result: r}
+	latencyTop := 2*gap + float64(r.Nodes)*laneHeight
+	requestsTop := latencyTop + chartHeight + gap
+	bottom := requestsTop + chartHeight
+	t.printf(`<svg viewBox="0 0 %.0f %.0f" role="img" aria-label="Faults, leaders, latency and errors over time">`, plotLeft+plotWidth+20, bottom+gap)
+	for _, s := range r.Outages {
+		t.bar("outage", s, gap, bottom-gap, "no healthy, connected majority")
+	}
+	t.drawLanes()
+	t.drawLatency(latencyTop)
+	t.drawRequests(requestsTop)
+	step := 10 * time.Second * max(1, r.Duration/(80*time.Second))
+	for at := time.Duration(0); at <= r.Duration; at += step {
+		t.label("middle", t.x(at), bottom+18, fmt.Sprintf("%.0f s", at.Seconds()))
+	}
+	for _, v := range r.Violations {
+		t.printf(`<path class="violation" d="M%.1f %.1fV%.1f"><title>%s</title></path>`, t.x(v.At), gap/2, bottom, v.Guarantee)
+	}
+	t.printf(`</svg>`)
+	return template.HTML(t.svg.String())
+}
+
+func (t *timeline) drawLanes() {
+	top := func(node int) float64 { return gap + float64(node)*laneHeight }
+	for node := range t.Nodes {
+		t.gridLine(top(node)+laneHeight/2, nodeName(node))
+	}
+	for k, f := range t.Faults {
+		for _, node := range f.Nodes {
+			t.bar("fault", f, top(node)+2, laneHeight-4, fmt.Sprintf("%d. %s", k+1, f.Name))
+		}
+		if t.x(f.To)-t.x(f.From) > 7 { // otherwise the numbers would overlap
+			t.label("middle", (t.x(f.From)+t.x(f.To))/2, gap-6, fmt.Sprint(k+1))
+		}
+	}
+	for _, s := range t.Leaders {
+		t.bar("leader", s, top(s.Nodes[0])+laneHeight/2-3, 6, "leader of "+s.Name)
+	}
+}
+
+// drawLatency has a logarithmic scale from 1 ms to 10 s.
+func (t *timeline) drawLatency(top float64) {
+	y := func(d time.Duration) float64 {
+		return top + chartHeight*(1-min(max(math.Log10(float64(d)/1e6)/4, 0), 1))
+	}
+	for d := time.Millisecond; d <= 10*time.Second; d *= 10 {
+		t.gridLine(y(d), d.String())
+	}
+	t.label("start", plotLeft, top-6, "Latency")
+	for k, b := range t.Buckets {
+		for class, d := range []time.Duration{b.SlowestRetried, b.P99, b.Median} {
+			if d > 0 {
+				t.printf(`<circle class="%s" cx="%.1f" cy="%.1f" r="1.8"/>`, []string{"retried", "p99", "median"}[class], plotLeft+plotWidth*(float64(k)+0.5)/bucketCount, y(d))
+			}
+		}
+	}
+}
+
+func (t *timeline) drawRequests(top float64) {
+	most, slice := 1, t.Duration/bucketCount
+	for _, b := range t.Buckets {
+		most = max(most, b.OK+b.Failed+b.Unknown)
+	}
+	t.gridLine(top, fmt.Sprintf("%.0f/s", float64(most)/slice.Seconds()))
+	t.gridLine(top+chartHeight, "0")
+	t.label("start", plotLeft, top-6, "Requests of raw HTTP clients")
+	for k, b := range t.Buckets {
+		y, when := top+chartHeight, span{From: slice * time.Duration(k), To: slice * time.Duration(k+1)}
+		for kind, count := range []int{b.Unknown, b.Failed, b.OK} {
+			if class := []outcome{unknown, failed, succeeded}[kind]; count > 0 {
+				height := chartHeight * float64(count) / float64(most)
+				y -= height
+				t.bar(string(class), when, y, height, fmt.Sprint(count, " ", class))
+			}
+		}
+	}
+}
