@@ -121,11 +121,12 @@ func (c *Client) run(ctx context.Context, call *call) (*attempt, error) {
 	return &attempt{}, f.giveUp(ctx)
 }
 
-// start makes an attempt at the next of the nodes with the fewest pending ones. It returns when to hedge.
+// start makes an attempt at the next node. It returns when to hedge.
 func (f *failover) start(ctx context.Context) time.Duration {
 	a := &attempt{call: f.call, node: f.nextNode()}
 	ctx, a.cancel = f.bind(ctx)
 	f.pending, f.last = append(f.pending, a), a.node
+	a.overdue = time.Now().Add(f.hedgeDelayAt(a.node))
 	go func() {
 		if a.err = f.send(ctx, a); a.err == nil && (a.response.Status/100 != 2 || a.indexed && a.response.Header.Get("Dbdb-Index") == "") {
 			a.err = responseError(a.response)
@@ -138,20 +139,30 @@ func (f *failover) start(ctx context.Context) time.Duration {
 		case <-f.returned:
 		}
 	}()
-	return (hedgeDelay + f.call.uploadTime()) << f.pendingAt(f.nextNode())
+	return f.hedgeDelayAt(f.nextNode())
 }
 
+// nextNode skips nodes with a pending attempt, but only until that is overdue: its response may be lost, and
+// the other nodes may be dead.
 func (f *failover) nextNode() string {
-	return slices.MinFunc(f.endpoints.after(f.last), func(a, b string) int { return cmp.Compare(f.pendingAt(a), f.pendingAt(b)) })
-}
-
-func (f *failover) pendingAt(node string) (count int) {
-	for _, a := range f.pending {
-		if a.node == node {
-			count++
+	nodes := f.endpoints.after(f.last)
+	for _, node := range nodes {
+		if !slices.ContainsFunc(f.pending, func(a *attempt) bool { return a.node == node && time.Now().Before(a.overdue) }) {
+			return node
 		}
 	}
-	return count
+	return nodes[0]
+}
+
+// hedgeDelayAt doubles with each attempt that is pending at the node.
+func (f *failover) hedgeDelayAt(node string) time.Duration {
+	delay := hedgeDelay + f.call.uploadTime()
+	for _, a := range f.pending {
+		if a.node == node {
+			delay *= 2
+		}
+	}
+	return delay
 }
 
 func (f *failover) cancelPending() {

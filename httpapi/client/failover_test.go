@@ -210,3 +210,11 @@ func TestRequestWaitsForANodeThatRestarts(t *testing.T) {
 	node.Start()
 	assert.NoError(t, <-done)
 }
+
+func TestLostResponseIsHedgedWhileAnotherNodeIsDead(t *testing.T) {
+	c := dial(t, proxy(t, newNode(t), onWrites(freeze, pass)), dbdbtest.NewUnstarted(t, 1).Nodes[0].Addr)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second) // before the first attempt is abandoned
+	defer cancel()
+	_, err := c.Set(ctx, "x", "1")
+	assert.NoError(t, err)
+}

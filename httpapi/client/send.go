@@ -80,8 +80,9 @@ func (c *Client) Send(ctx context.Context, node string, r Request) (Response, er
 // attempt is one request to one node.
 type attempt struct {
 	*call
-	node   string
-	cancel context.CancelCauseFunc
+	node    string
+	cancel  context.CancelCauseFunc
+	overdue time.Time // when its node may get another attempt
 
 	response Response
 	body     *body // still open, if the call is a stream
