@@ -53,7 +53,7 @@ type Client struct {
 	endpoints    endpoints
 	retryTimeout time.Duration
 
-	reached  atomic.Bool // a node has responded
+	reached  atomic.Bool // a connection has been established
 	position atomic.Pointer[position]
 
 	lifetime context.Context

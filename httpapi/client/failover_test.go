@@ -218,3 +218,17 @@ func TestLostResponseIsHedgedWhileAnotherNodeIsDead(t *testing.T) {
 	_, err := c.Set(ctx, "x", "1")
 	assert.NoError(t, err)
 }
+
+func TestNewClientOutlastsAnElectionWhileANodeIsDead(t *testing.T) {
+	var elected atomic.Bool
+	electing := proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if elected.Load() {
+			node.ServeHTTP(w, r)
+			return
+		}
+		time.Sleep(time.Second)
+		elected.Store(true)
+		respond(503, "no_leader")(w, r, node)
+	})
+	set(t, dial(t, dbdbtest.NewUnstarted(t, 1).Nodes[0].Addr, electing), "x", "1")
+}

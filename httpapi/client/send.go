@@ -102,7 +102,10 @@ func (c *Client) send(ctx context.Context, a *attempt) *Error {
 	}
 	req, err := c.newRequest(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		ConnectDone: func(_, _ string, err error) { connected.CompareAndSwap(false, err == nil) },
-		GotConn:     func(httptrace.GotConnInfo) { sent.Store(true) },
+		GotConn: func(httptrace.GotConnInfo) {
+			sent.Store(true)
+			c.reached.Store(true)
+		},
 	}), a.node, a.Request)
 	if err != nil {
 		return invalid("invalid_request", "%v", err)
@@ -113,7 +116,6 @@ func (c *Client) send(ctx context.Context, a *attempt) *Error {
 	if err != nil {
 		return fail(err)
 	}
-	c.reached.Store(true)
 	a.response = Response{Node: a.node, Status: resp.StatusCode, Header: resp.Header}
 	in := &body{ReadCloser: resp.Body, attempt: a, silence: silence, timeout: responseTimeout}
 	if a.stream && resp.StatusCode == http.StatusOK {
