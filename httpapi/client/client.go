@@ -19,6 +19,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -100,8 +101,10 @@ func (c *Client) addEndpoint(endpoint string) error {
 		return fmt.Errorf("invalid endpoint %q: use host:port or a URL, such as localhost:8221", endpoint)
 	case c.scheme != "" && scheme != c.scheme:
 		return fmt.Errorf("invalid endpoint %q: a client cannot mix HTTP and HTTPS", endpoint)
+	case !slices.Contains(c.endpoints.configured, addr): // the rotation would never get past a duplicate
+		c.endpoints.configured = append(c.endpoints.configured, addr)
 	}
-	c.scheme, c.endpoints.configured = scheme, append(c.endpoints.configured, addr)
+	c.scheme = scheme
 	return nil
 }
 

@@ -232,3 +232,8 @@ func TestNewClientOutlastsAnElectionWhileANodeIsDead(t *testing.T) {
 	})
 	set(t, dial(t, dbdbtest.NewUnstarted(t, 1).Nodes[0].Addr, electing), "x", "1")
 }
+
+func TestRepeatedEndpointDoesNotHideTheOthers(t *testing.T) {
+	node, dead := newNode(t), dbdbtest.NewUnstarted(t, 1).Nodes[0]
+	set(t, dial(t, dead.Addr, dead.URL, node), "x", "1")
+}
