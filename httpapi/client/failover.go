@@ -40,7 +40,8 @@ type call struct {
 func (c *call) uploadTime() time.Duration { return time.Duration(len(c.Body)) * 4 * time.Microsecond }
 
 // Do sends a request with failover, and returns an error for any status but 2xx. It adds an idempotency key to
-// writes of keys. Other writes, such as membership changes, are retried only if they certainly had no effect.
+// writes of keys, unless they have one. Other writes, such as membership changes, are retried only if they
+// certainly had no effect.
 func (c *Client) Do(ctx context.Context, r Request) (Response, error) {
 	call := &call{Request: r, write: r.Method != "" && r.Method != http.MethodGet && r.Method != http.MethodHead}
 	var err error

@@ -237,3 +237,12 @@ func TestRepeatedEndpointDoesNotHideTheOthers(t *testing.T) {
 	node, dead := newNode(t), dbdbtest.NewUnstarted(t, 1).Nodes[0]
 	set(t, dial(t, dead.Addr, dead.URL, node), "x", "1")
 }
+
+func TestCallerMayChooseTheIdempotencyKey(t *testing.T) {
+	c := dial(t, newNode(t))
+	for _, want := range []string{"stored", "replayed"} {
+		resp, err := c.Do(t.Context(), client.Request{Method: "PUT", Path: "/v1/kv/x", Header: http.Header{"Idempotency-Key": {"order-7"}}})
+		require.NoError(t, err)
+		assert.Equal(t, want, resp.Header.Get("Dbdb-Idempotency"))
+	}
+}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -41,8 +42,10 @@ func (c *Client) addIdempotencyKey(ctx context.Context, write *call) error {
 		}
 	}
 	if p.value != "" {
-		header := http.Header{idempotencyKeyHeader: {rand.Text()}, positionHeader: {p.value}}
+		key := cmp.Or(write.Header.Get(idempotencyKeyHeader), rand.Text())
+		header := http.Header{idempotencyKeyHeader: {key}, positionHeader: {p.value}}
 		maps.Copy(header, write.Header)
+		header.Del(idempotencyKeyHeader) // only the caller's canonical spelling
 		write.Header, write.hedged = header, true
 	}
 	return nil
