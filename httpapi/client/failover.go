@@ -39,6 +39,21 @@ type call struct {
 // uploadTime is how long the request's body takes at 2 Mbit/s.
 func (c *call) uploadTime() time.Duration { return time.Duration(len(c.Body)) * 4 * time.Microsecond }
 
+// succeeded reports whether a response is a node's success. Another program may have taken over the address.
+func (c *call) succeeded(r Response) bool {
+	switch {
+	case r.Status/100 != 2:
+		return false
+	case c.indexed:
+		return r.Header.Get("Dbdb-Index") != ""
+	case strings.HasPrefix(c.Path, "/v1/kv?"):
+		return strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-ndjson")
+	case strings.HasSuffix(c.Path, "?renew=true"):
+		return r.Status == http.StatusNoContent
+	}
+	return true
+}
+
 // Do sends a request with failover, and returns an error for any status but 2xx. It adds an idempotency key to
 // writes of keys, unless they have one. Other writes, such as membership changes, are retried only if they
 // certainly had no effect.
@@ -129,10 +144,10 @@ func (f *failover) start(ctx context.Context) time.Duration {
 	f.pending, f.last = append(f.pending, a), a.node
 	a.overdue = time.Now().Add(f.hedgeDelayAt(a.node))
 	go func() {
-		if a.err = f.send(ctx, a); a.err == nil && (a.response.Status/100 != 2 || a.indexed && a.response.Header.Get("Dbdb-Index") == "") {
+		if a.err = f.send(ctx, a); a.err == nil && !a.succeeded(a.response) {
 			a.err = responseError(a.response)
 		}
-		if a.body == nil {
+		if a.body == nil || a.err != nil {
 			a.cancel(nil)
 		}
 		select {

@@ -246,3 +246,12 @@ func TestCallerMayChooseTheIdempotencyKey(t *testing.T) {
 		assert.Equal(t, want, resp.Header.Get("Dbdb-Idempotency"))
 	}
 }
+
+func TestClientLeavesAnotherProgramAtAnEndpoint(t *testing.T) {
+	node := newNode(t)
+	c := dial(t, proxy(t, node, respond(200, "")), node)
+	_, err := c.List(t.Context(), "")
+	assert.ErrorContains(t, err, "did not respond like a dbdb node")
+	_, err = c.List(t.Context(), "")
+	assert.NoError(t, err)
+}

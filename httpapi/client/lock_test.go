@@ -179,3 +179,11 @@ func TestWaiterPollsIfNoNodeServesItsWatch(t *testing.T) {
 		node.ServeHTTP(w, r)
 	})), client.LockOptions{})
 }
+
+func TestAnotherProgramCannotRenewALease(t *testing.T) {
+	skipIfShort(t)
+	node := newNode(t)
+	misled := lock(t, dial(t, proxy(t, node, onRenewals(respond(200, "")))), client.LockOptions{TTL: 4 * time.Second})
+	lock(t, dial(t, node), client.LockOptions{})
+	assert.Equal(t, client.ErrLeaseExpired, context.Cause(misled.Context()))
+}

@@ -63,10 +63,6 @@ func (c *Client) watch(ctx context.Context, path string, retryTimeout time.Durat
 		since, served := "0-0", time.Now() // this token forces a reset
 		for pause := time.Duration(0); sleep(ctx, pause); {
 			a, err := c.open(ctx, path+"&since="+url.QueryEscape(since), retryTimeout)
-			if err == nil && a.response.Header.Get("Content-Type") != "application/x-ndjson" {
-				a.body.Close()
-				err = responseError(a.response)
-			}
 			if pause = reconnectPause; err == nil {
 				for batch := range batches(a.body) {
 					if !yield(batch, nil) {

@@ -25,7 +25,10 @@ func TestExportThatBreaksOffFails(t *testing.T) {
 			panic(http.ErrAbortHandler)
 		},
 	} {
-		code, stdout, stderr := serve(t, h).run("export")
+		code, stdout, stderr := serve(t, func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Type", "application/x-ndjson")
+			h(w, r)
+		}).run("export")
 		assert.Equal(t, 1, code, name)
 		assert.Equal(t, line, stdout)
 		assert.Regexp(t, `^dbdb: the export is incomplete: [^\n]*\n$`, stderr)

@@ -45,6 +45,7 @@ func oldCluster(t *testing.T, writes http.HandlerFunc) endpoint {
 			writes(w, r)
 			return
 		}
+		w.Header().Set("Content-Type", "application/x-ndjson")
 		_, _ = io.WriteString(w, `{"index":1,"since":"c-1"}`+"\n")
 	})
 }
