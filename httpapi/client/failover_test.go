@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -50,10 +51,11 @@ func TestRetriesKeepTheirKeyAndPosition(t *testing.T) {
 	record := func(next fault) fault {
 		return func(w http.ResponseWriter, r *http.Request, h http.Handler) {
 			sent <- r.Header.Get("Idempotency-Key") + " " + r.Header.Get("Dbdb-Position")
-			_, err := dial(t, node).Set(t.Context(), "other", "")
-			assert.NoError(t, err)
-			_, err = c.List(t.Context(), "") // the client now knows a newer position
-			assert.NoError(t, err)
+			_, setErr := dial(t, node).Set(t.Context(), "other", "")
+			_, listErr := c.List(t.Context(), "") // the client now knows a newer position
+			if t.Context().Err() == nil {         // a hedge may outlast the test
+				assert.NoError(t, errors.Join(setErr, listErr))
+			}
 			next(w, r, h)
 		}
 	}

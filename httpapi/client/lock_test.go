@@ -85,10 +85,25 @@ func onRenewals(faults ...fault) fault {
 	}
 }
 
+// lockBeforeFault injects the fault only once the lock is held, because Lock itself renews after a slow grant.
+func lockBeforeFault(t *testing.T, node, key string, ttl time.Duration, f fault) *client.Lease {
+	var held atomic.Bool
+	defer held.Store(true)
+	lease, err := dial(t, proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if held.Load() {
+			f(w, r, node)
+		} else {
+			pass(w, r, node)
+		}
+	})).Lock(t.Context(), key, client.LockOptions{TTL: ttl})
+	require.NoError(t, err)
+	return lease
+}
+
 func TestLeaseEndsBeforeAnotherClientHoldsTheLock(t *testing.T) {
 	skipIfShort(t)
 	node := newNode(t)
-	cutOff := lock(t, dial(t, proxy(t, node, onRenewals(freeze))), client.LockOptions{TTL: 4 * time.Second})
+	cutOff := lockBeforeFault(t, node, "a/../job", 4*time.Second, onRenewals(freeze))
 	lock(t, dial(t, node), client.LockOptions{})
 	assert.Equal(t, client.ErrLeaseExpired, context.Cause(cutOff.Context()))
 }
@@ -104,9 +119,7 @@ func TestLeaseSurvivesFaults(t *testing.T) {
 		"rotated token":  onRenewals(respond(401, "unauthorized"), pass),
 		"proxy's 404":    onRenewals(respond(404, ""), pass),
 	} {
-		lease, err := dial(t, proxy(t, node, f)).Lock(t.Context(), name, client.LockOptions{TTL: ttl})
-		require.NoError(t, err)
-		leases[name] = lease
+		leases[name] = lockBeforeFault(t, node, name, ttl, f)
 	}
 	time.Sleep(ttl * 3 / 2)
 	for name, lease := range leases {
@@ -183,7 +196,7 @@ func TestWaiterPollsIfNoNodeServesItsWatch(t *testing.T) {
 func TestAnotherProgramCannotRenewALease(t *testing.T) {
 	skipIfShort(t)
 	node := newNode(t)
-	misled := lock(t, dial(t, proxy(t, node, onRenewals(respond(200, "")))), client.LockOptions{TTL: 4 * time.Second})
+	misled := lockBeforeFault(t, node, "a/../job", 4*time.Second, onRenewals(respond(200, "")))
 	lock(t, dial(t, node), client.LockOptions{})
 	assert.Equal(t, client.ErrLeaseExpired, context.Cause(misled.Context()))
 }

@@ -102,7 +102,7 @@ func TestImportFailsIfItsInputBreaksOff(t *testing.T) {
 // A script must see that something is missing.
 func TestImportOfPartOfABackupFails(t *testing.T) {
 	n := newNode(t)
-	exported, marker := `{"key":"x","value":"1","index":3}`+"\n", `{"index":1,"since":"c-1"}`+"\n"
+	exported, marker := `{"key":"x","value":"1","index":1}`+"\n", `{"index":1,"since":"c-1"}`+"\n"
 	const cut = "the backup is incomplete: it lacks the last line that dbdb export prints. The keys it contains were stored"
 	for in, want := range map[string]string{
 		"":       "nothing was stored: the input is empty",
