@@ -1,10 +1,12 @@
 package client_test
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -12,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -161,6 +164,46 @@ func TestDiscoveryIgnoresOtherClustersAndUnreachableAddresses(t *testing.T) {
 	c := open(t, client.Config{Endpoints: []string{tunnel}})
 	eventually(t, "discovery", func() bool { return len(c.Endpoints()) > 1 })
 	assert.Equal(t, []string{tunnel, ours}, c.Endpoints())
+}
+
+// redirectDial returns a dialer that connects to another address in place of this one, once it is told which.
+func redirectDial(addr string, instead *atomic.Pointer[string]) func(context.Context, string) (net.Conn, error) {
+	return func(ctx context.Context, to string) (net.Conn, error) {
+		if other := instead.Load(); to == addr && other != nil {
+			to = *other
+		}
+		return new(net.Dialer).DialContext(ctx, "tcp", to)
+	}
+}
+
+func TestDiscoveredAddressThatAnotherClusterTakesOverIsSkipped(t *testing.T) {
+	t.Parallel()
+	ours, foreign := dbdbtest.New(t, 1).Nodes[0], dbdbtest.New(t, 1).Nodes[0].Addr
+	set(t, dial(t, foreign), "x", "foreign")
+	var takenOver atomic.Pointer[string]
+	tunnel := proxy(t, ours.Addr, pass)
+	c := open(t, client.Config{Endpoints: []string{tunnel}, Dial: redirectDial(ours.Addr, &takenOver), RetryTimeout: 300 * time.Millisecond})
+	eventually(t, "discovery", func() bool { return len(c.Endpoints()) == 2 })
+	takenOver.Store(&foreign)
+	ours.Stop()
+	_, err := c.Get(t.Context(), "x")
+	assert.ErrorIs(t, err, client.ErrUnavailable)
+	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+	defer cancel()
+	for batch := range c.Watch(ctx, "") {
+		assert.Empty(t, batch.Events)
+	}
+}
+
+// After a recovery, a former member may come back with the old cluster ID, and without a quorum.
+func TestDiscoveryFollowsTheClusterThatServes(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	former, current := dbdbtest.New(t, 2).Nodes, dbdbtest.New(t, 2).Nodes
+	former[1].Stop()
+	c := open(t, client.Config{Endpoints: []string{former[0].Addr, current[0].Addr}})
+	set(t, c, "x", "1")
+	eventually(t, "discovery", func() bool { return slices.Contains(c.Endpoints(), current[1].Addr) })
 }
 
 func TestCloseEndsEverything(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -21,6 +22,7 @@ type endpoints struct {
 
 	mu         sync.Mutex
 	discovered []string
+	cluster    string // the ID that was verified at the discovered ones
 	preferred  string // the node to try first
 }
 
@@ -55,6 +57,19 @@ func (e *endpoints) avoid(node string) {
 	}
 }
 
+// isForeign reports whether a progress marker shows that another cluster has taken over a discovered address.
+func (e *endpoints) isForeign(node, since string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return !slices.Contains(e.configured, node) && !isOf(e.cluster, since)
+}
+
+// isOf reports whether a position or resume token is of this cluster. Both begin with a prefix of its ID.
+func isOf(cluster, position string) bool {
+	prefix, _, _ := strings.Cut(position, "-")
+	return cluster != "" && strings.HasPrefix(cluster, prefix)
+}
+
 // Endpoints returns the addresses that the client uses: the configured ones, then the discovered ones.
 func (c *Client) Endpoints() []string { return c.endpoints.all() }
 
@@ -79,11 +94,18 @@ func (c *Client) discover(ctx context.Context, cluster string) string {
 	e := &c.endpoints
 	known, views := e.all(), map[string]membership{}
 	c.fetchMembers(ctx, known, views)
-	// The configured endpoints define the cluster, whose ID changes in a recovery.
-	if !slices.ContainsFunc(e.configured, func(node string) bool { return cluster != "" && views[node].Cluster == cluster }) {
-		if k := slices.IndexFunc(e.configured, func(node string) bool { return views[node].Cluster != "" }); k >= 0 {
-			cluster, known = views[e.configured[k]].Cluster, e.configured
-		}
+	// The configured endpoints define the cluster. Its ID changes in a recovery, after which former members may
+	// still report the old one, so the ID under which requests are served comes first.
+	served := cluster
+	if p := c.position.Load(); p != nil && p.value != "" {
+		served = p.value
+	}
+	k := slices.IndexFunc(e.configured, func(node string) bool { return isOf(views[node].Cluster, served) })
+	if k < 0 {
+		k = slices.IndexFunc(e.configured, func(node string) bool { return views[node].Cluster != "" })
+	}
+	if k >= 0 && views[e.configured[k]].Cluster != cluster {
+		cluster, known = views[e.configured[k]].Cluster, e.configured
 	}
 	var members []string
 	for _, node := range known {
@@ -99,6 +121,7 @@ func (c *Client) discover(ctx context.Context, cluster string) string {
 	c.fetchMembers(ctx, members, views)
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	e.cluster = cluster
 	e.discovered = slices.DeleteFunc(slices.Clone(members), func(node string) bool {
 		isDown := views[node].Cluster == "" && slices.Contains(known, node)
 		return slices.Contains(e.configured, node) || views[node].Cluster != cluster && !isDown

@@ -146,6 +146,8 @@ func (f *failover) start(ctx context.Context) time.Duration {
 	go func() {
 		if a.err = f.send(ctx, a); a.err == nil && !a.succeeded(a.response) {
 			a.err = responseError(a.response)
+		} else if since := resumeToken(a.response.Body); a.err == nil && since != "" && f.endpoints.isForeign(a.node, since) {
+			a.err = &Error{Node: a.node, Status: http.StatusServiceUnavailable, Code: "other_cluster", Detail: a.node + " belongs to another cluster"}
 		}
 		if a.body == nil || a.err != nil {
 			a.cancel(nil)

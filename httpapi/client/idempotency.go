@@ -41,12 +41,14 @@ func (c *Client) addIdempotencyKey(ctx context.Context, write *call) error {
 			c.position.Store(p)
 		}
 	}
+	key, header := write.Header.Get(idempotencyKeyHeader), http.Header{}
 	if p.value != "" {
-		key := cmp.Or(write.Header.Get(idempotencyKeyHeader), rand.Text())
-		header := http.Header{idempotencyKeyHeader: {key}, positionHeader: {p.value}}
-		maps.Copy(header, write.Header)
-		header.Del(idempotencyKeyHeader) // only the caller's canonical spelling
-		write.Header, write.hedged = header, true
+		key, header[positionHeader], write.hedged = cmp.Or(key, rand.Text()), []string{p.value}, true
 	}
+	maps.Copy(header, write.Header)
+	if header.Del(idempotencyKeyHeader); key != "" { // Del removes only the canonical spelling
+		header[idempotencyKeyHeader] = []string{key}
+	}
+	write.Header = header
 	return nil
 }

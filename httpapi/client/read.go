@@ -40,6 +40,15 @@ func (l line) entry() Entry {
 	return Entry{l.Key, l.Value + string(l.Base64), l.Index, time.Duration(l.TTL) * time.Second}
 }
 
+// resumeToken returns that of the marker with which a scan's response ends, or "".
+func resumeToken(body []byte) string {
+	var marker line
+	if last := body[bytes.LastIndexByte(bytes.TrimSpace(body), '\n')+1:]; bytes.HasPrefix(last, []byte(`{"index":`)) {
+		_ = json.Unmarshal(last, &marker)
+	}
+	return marker.Since
+}
+
 // validateKey rejects keys that JSON would alter, or that a scan would merely fail to find.
 func validateKey(key string) error {
 	switch {

@@ -65,6 +65,9 @@ func (c *Client) watch(ctx context.Context, path string, retryTimeout time.Durat
 			a, err := c.open(ctx, path+"&since="+url.QueryEscape(since), retryTimeout)
 			if pause = reconnectPause; err == nil {
 				for batch := range batches(a.body) {
+					if c.endpoints.isForeign(a.node, batch.Since) {
+						break
+					}
 					if !yield(batch, nil) {
 						return
 					}
