@@ -70,10 +70,12 @@ func TestFollowerPassesOnTheLeadersErrors(t *testing.T) {
 	}{
 		raft.ErrBusy: {429, "busy"}, context.DeadlineExceeded: {503, "not_done"}, raft.ErrOutcomeUnknown: {504, "outcome_unknown"},
 	} {
-		leader, lf := leaderServer(t)
-		lf.Before = failing(err)
-		s, _ := followerOf(t, by(leader), func(o *httpapi.Options) { o.WriteDeadline = 50 * time.Millisecond })
-		requireProblem(t, send(s, "POST", "/apply", setX).Result(), want.status, want.code)
+		synctest.Test(t, func(t *testing.T) {
+			leader, lf := leaderServer(t)
+			lf.Before = failing(err)
+			s, _ := followerOf(t, by(leader))
+			requireProblem(t, send(s, "POST", "/apply", setX).Result(), want.status, want.code)
+		})
 	}
 }
 
