@@ -74,9 +74,9 @@ func simulateOne(t *testing.T, seed uint64) {
 	}
 }
 
-// report describes a failure, and how to repeat and shrink it.
+// report describes a failure, and how to repeat it, shrink it and open it in the playground.
 func report(res Result) string {
-	return fmt.Sprintf("%v\n\nseed %d: %s\nthe last events:\n  %s\n\nreproduce: go test ./tests/sim -run TestSim -seed=%d -v\nshrink it: go test ./tests/play -run TestRecordings -from=%d -seeds=1\n",
+	return fmt.Sprintf("%v\n\nseed %d: %s\nthe last events:\n  %s\n\nreproduce: go test ./tests/sim -run TestSim -seed=%d -v\nshrink it, and get a playground link: go test ./tests/play -run TestRecordings -from=%d -seeds=1\n",
 		res.Failure, res.Seed, res.Profile, strings.Join(res.Failure.Tail, "\n  "), res.Seed, res.Seed)
 }
 
