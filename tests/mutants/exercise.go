@@ -42,15 +42,61 @@ func list(mutants []mutant.Mutant) {
 	}
 }
 
-// draw plays the script of a mutant. It also returns whether a check failed.
+// noSafeguards disables the core's check of its own state and the WAL's check of votes. Both stop a
+// server before it violates a guarantee.
+const noSafeguards = `--- a/raft/invariants.go
++++ b/raft/invariants.go
+@@ -33,2 +33,3 @@
+ func (r *Raft) check() {
++	return
+ 	before, now := r.lastChecked, r.checkedState()
+--- a/raft/wal/state.go
++++ b/raft/wal/state.go
+@@ -124,3 +124,3 @@
+ 		return fmt.Errorf("votedFor has %d bytes", len(vote))
+-	case term == s.term && s.vote != "" && vote != s.vote:
++	case false:
+ 		return fmt.Errorf("votedFor of term %d changes from %q to %q", term, s.vote, vote)
+`
+
+// violation matches a diagram that ends with a violated guarantee, and not at an internal check.
+var violation = regexp.MustCompile(`CHECK FAILED: (when all faults end: )?(Election Safety|Leader Append-Only|Log Matching|` +
+	`Leader Completeness|State Machine Safety|No committed entry is truncated|Linearizability|No stale read|Recovery in time):`)
+
+// scenario returns the arguments of go test that draw a mutant's exercise, and how the test's name ends. A
+// puzzle is preferred, since it always leads to a violation.
+func scenario(m mutant.Mutant) (args []string, name string) {
+	args, name = playScript(m), m.Script
+	if path := puzzle(m); path != "" {
+		args, name = []string{"./tests/scripts", "-run=TestScripts", "-script=../../" + path}, m.Name
+	}
+	return append(args, "-lanes", "-v"), name
+}
+
+// draw plays the scenario of a mutant, and returns whether a check failed. The exercise announces what a
+// user sees, so the scenario runs until it violates a guarantee. If it violates none, the diagram ends at
+// the first internal check that fails.
 func draw(m mutant.Mutant) (diagram string, failed bool, err error) {
+	unchecked := m
+	unchecked.Patch += noSafeguards
+	unchecked.Files = slices.Concat(m.Files, []string{"raft/invariants.go", "raft/wal/state.go"})
+	diagram, failed, err = drawWith(unchecked, "-promises")
+	if err != nil || violation.MatchString(diagram) {
+		return diagram, failed, err
+	}
+	return drawWith(m)
+}
+
+// drawWith draws the scenario of a mutant with further flags of tests/scripts.
+func drawWith(m mutant.Mutant, flags ...string) (diagram string, failed bool, err error) {
 	overlay, err := m.Overlay()
 	if err != nil {
 		return "", false, err
 	}
 	defer os.RemoveAll(overlay)
-	output, failed, err := goTest(overlay, append(playScript(m), "-lanes", "-v")...)
-	_, diagram, _ = strings.Cut(output, m.Script+"\n") // the name of the test
+	args, name := scenario(m)
+	output, failed, err := goTest(overlay, append(args, flags...)...)
+	_, diagram, _ = strings.Cut(output, name+"\n")
 	diagram, _, _ = strings.Cut(diagram, "\n    scripts_test.go")
 	diagram, _, _ = strings.Cut(diagram, "\n--- ")
 	return diagram, failed, err
@@ -68,6 +114,11 @@ func show(m mutant.Mutant) error {
 		if !failed {
 			fmt.Println("No check fails here. What should have happened?")
 		}
+		if violation.MatchString(diagram) {
+			fmt.Print("The servers' own assertions were off, so that the run could get this far.\n\n")
+		} else {
+			fmt.Print("The diagram shows the cause. In a real cluster, it can lead to this: ")
+		}
 	}
 	fmt.Printf("%s\n\nWhich rule is broken, and where? Enter shows the answer. ", m.Symptom())
 	if _, err := bufio.NewReader(os.Stdin).ReadString('\n'); err != nil {
@@ -84,7 +135,8 @@ func show(m mutant.Mutant) error {
 		fmt.Printf("The step before the violation: go run ./tests/playground -open '#solution/%s/%d'\n", number, last-1)
 	}
 	if m.Script != "" {
-		fmt.Printf("The correct behavior: go test %s -v\n", strings.Join(append(playScript(m), "-lanes"), " "))
+		args, _ := scenario(m)
+		fmt.Printf("The correct behavior: go test %s\n", strings.Join(args, " "))
 	}
 	return nil
 }

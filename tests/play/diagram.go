@@ -15,8 +15,17 @@ import (
 // Draw plays a script and draws it, with the logs and the failed check at its end. With recover, all
 // faults then end, and the cluster must recover.
 func (s Script) Draw(recover bool) (diagram string, f *sim.Failure) {
+	return s.draw(&Player{}, recover)
+}
+
+// DrawPromises is Draw with recovery and Player.PromisesOnly.
+func (s Script) DrawPromises() (diagram string, f *sim.Failure) {
+	return s.draw(&Player{PromisesOnly: true}, true)
+}
+
+func (s Script) draw(p *Player, recover bool) (diagram string, f *sim.Failure) {
 	d := &drawing{}
-	p := &Player{Watch: d.watch, Step: d.begin}
+	p.Watch, p.Step = d.watch, d.begin
 	if len(s) == 0 || commandName(s[0]) != "cluster" {
 		return noCluster + "\n", nil
 	}

@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"dbdb/tests/play"
+	"dbdb/tests/sim"
 
 	"github.com/cockroachdb/datadriven"
 	"github.com/stretchr/testify/assert"
@@ -20,8 +21,9 @@ import (
 )
 
 var (
-	lanesFlag  = flag.Bool("lanes", false, "draw the scripts, with a lane for each server, and do not compare them")
-	scriptFlag = flag.String("script", "", "play only this file")
+	lanesFlag    = flag.Bool("lanes", false, "draw the scripts, with a lane for each server, and do not compare them")
+	promisesFlag = flag.Bool("promises", false, "with -lanes: check only the guarantees, not the rules inside a server")
+	scriptFlag   = flag.String("script", "", "play only this file")
 )
 
 // TestScripts plays each script and compares the output. Then all faults end, and the cluster must
@@ -41,7 +43,7 @@ func TestScripts(t *testing.T) {
 			require.NotContains(t, text, "\x00", "the file is UTF-16, as PowerShell writes it: save it as UTF-8")
 			require.Empty(t, wrongSeparators(text), "datadriven ignores what follows: a command ends with ---- alone")
 			if *lanesFlag {
-				diagram, failure := play.ParseScript(text).Draw(true)
+				diagram, failure := draw(play.ParseScript(text))
 				fmt.Println(diagram)
 				assert.True(t, failure == nil, "a check failed")
 				return
@@ -61,6 +63,13 @@ func TestScripts(t *testing.T) {
 			require.Nil(t, p.Stage.Finish(), "after the script, when all faults end")
 		})
 	}
+}
+
+func draw(s play.Script) (diagram string, f *sim.Failure) {
+	if *promisesFlag {
+		return s.DrawPromises()
+	}
+	return s.Draw(true)
 }
 
 // tidied takes away what editors add to a text: a mark at its begin, and white space at the end of lines.

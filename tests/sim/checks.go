@@ -174,7 +174,7 @@ func (c *checker) step(n *node) {
 		fail(risingIndexes, "%v: snapshot %d after %d, applied %d, commit %d, last %d", n, st.SnapshotIndex, v.SnapshotIndex, st.LastApplied, st.CommitIndex, st.LastIndex)
 	}
 	if st.Term == v.Term && v.VotedFor != "" && st.VotedFor != v.VotedFor {
-		fail(oneVote, "%v changes its vote of term %d from %s to %q", n, st.Term, v.VotedFor, st.VotedFor)
+		c.failInside(oneVote, "%v changes its vote of term %d from %s to %q", n, st.Term, v.VotedFor, st.VotedFor)
 	}
 	hadLast := v.log.last()
 	c.followLog(n, &st)

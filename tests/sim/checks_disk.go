@@ -73,7 +73,7 @@ func (c *checker) durable(n *node, s raft.Save) {
 			n.model.votes = map[raft.Term]raft.NodeID{}
 		}
 		if before, voted := n.model.votes[s.Term]; voted && before != s.VotedFor {
-			fail(oneVote, "%v's disk holds a vote for %s in term %d; it held one for %s", n, s.VotedFor, s.Term, before)
+			c.failInside(oneVote, "%v's disk holds a vote for %s in term %d; it held one for %s", n, s.VotedFor, s.Term, before)
 		}
 		n.model.votes[s.Term] = s.VotedFor
 	}

@@ -1,0 +1,27 @@
+package main
+
+import (
+	"testing"
+
+	"dbdb/tests/mutants/mutant"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestExerciseDrawsTheSymptomThatItAnnounces(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the core")
+	}
+	inRoot(t)
+	for name, want := range map[string]string{
+		"vote-forgotten-on-step-down": "Election Safety: n1 leads term 2, which n2 has led", // the core would panic first
+		"vote-ignores-the-log":        "Leader Completeness",                                // only its puzzle loses a write
+	} {
+		mutants, err := mutant.Load("tests/mutants", []string{name})
+		require.NoError(t, err)
+		diagram, _, err := draw(mutants[0])
+		require.NoError(t, err)
+		assert.Contains(t, diagram, "CHECK FAILED: "+want, name)
+	}
+}
