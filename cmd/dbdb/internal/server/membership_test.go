@@ -1,0 +1,88 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+
+	"dbdb/cmd/dbdb/internal/transport"
+	"dbdb/kvstore/api"
+	"dbdb/raft"
+	"dbdb/tests/fakenode"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// unstarted returns a server that neither listens nor has a data directory.
+func unstarted(cfg Config) *server {
+	return &server{cfg: cfg, log: slog.New(slog.DiscardHandler), backend: newBackend(cfg)}
+}
+
+// A real learner would be promoted at once, so a stub reports its status.
+func TestOnlyRunningVotersPreventRecovery(t *testing.T) {
+	running := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(api.StatusReply{ID: "node3.c", Name: "node3", Cluster: "3f2a"})
+	}))
+	defer running.Close()
+	addr := running.Listener.Addr().String()
+	othersDown := transport.Client{}.WithDial(func(ctx context.Context, to string) (net.Conn, error) {
+		if to != addr {
+			return nil, syscall.ECONNREFUSED
+		}
+		return transport.Dial(ctx, addr)
+	})
+	check := func(role raft.Role) error {
+		self := raft.Member{ID: "node1.a", Role: raft.Voter, HTTPAddr: "node1:1"}
+		r := recovery{RecoverConfig: RecoverConfig{Client: othersDown}, cluster: "3f2a", self: self}
+		r.before.Members = []raft.Member{self, {ID: "node2.b", Role: raft.Voter, HTTPAddr: "node2:1"}, {ID: "node3.c", Role: role, HTTPAddr: addr}}
+		return r.checkQuorumLost()
+	}
+	assert.NoError(t, check(raft.Learner))
+	assert.ErrorContains(t, check(raft.Voter), "with node3 running, 2 of 3 voters would be up")
+}
+
+func TestStopDuringRejoinIsNotAnError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		s := unstarted(Config{Join: []string{"node1:1"}, Dial: func(context.Context, string) (net.Conn, error) {
+			stop()
+			return nil, io.EOF
+		}}.withDefaults())
+		removed := fakenode.New(fakenode.Node3, raft.Member{})
+		removed.State.RemovedAt = 17
+		assert.NoError(t, s.watchRemoval(ctx, removed))
+	})
+}
+
+// Otherwise two candidates that decide at the same time could both miss the other's decision.
+func TestCandidatePollsAgainAfterAnnouncingItsDecision(t *testing.T) {
+	var s *server
+	var announced atomic.Bool // at the time of the last query
+	s = unstarted(Config{Bootstrap: true, PeersTimeout: -1, Peers: []string{"node2:1"}, Dial: func(context.Context, string) (net.Conn, error) {
+		announced.Store(s.backend.newcomer.Load().founder.Decided)
+		return nil, syscall.ECONNREFUSED
+	}}.withDefaults())
+	members, err := s.discover(t.Context(), "node1.a")
+	require.NoError(t, err)
+	require.Empty(t, members, "it creates the cluster")
+	assert.True(t, announced.Load())
+}
+
+func TestCandidateJoinsNeitherOfTwoClusters(t *testing.T) {
+	members, obstacle := newCandidate(Config{}, "node3.c").evaluate([]probe{
+		{addr: "node1:1", MembersReply: api.MembersReply{Cluster: "3f2a"}},
+		{addr: "node2:1", MembersReply: api.MembersReply{Cluster: "77b0"}},
+	}, true)
+	assert.Empty(t, members)
+	assert.Equal(t, "split brain: node1:1 and node2:1 belong to different clusters", obstacle)
+}
