@@ -18,9 +18,9 @@ func (s Script) Draw(recover bool) (diagram string, f *sim.Failure) {
 	return s.draw(&Player{}, recover)
 }
 
-// DrawPromises is Draw with recovery and Player.PromisesOnly.
-func (s Script) DrawPromises() (diagram string, f *sim.Failure) {
-	return s.draw(&Player{PromisesOnly: true}, true)
+// DrawLanes is Draw with recovery, and with the option Player.PromisesOnly.
+func (s Script) DrawLanes(promisesOnly bool) (diagram string, f *sim.Failure) {
+	return s.draw(&Player{PromisesOnly: promisesOnly}, true)
 }
 
 func (s Script) draw(p *Player, recover bool) (diagram string, f *sim.Failure) {

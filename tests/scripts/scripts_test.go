@@ -13,7 +13,6 @@ import (
 	"unicode/utf8"
 
 	"dbdb/tests/play"
-	"dbdb/tests/sim"
 
 	"github.com/cockroachdb/datadriven"
 	"github.com/stretchr/testify/assert"
@@ -43,7 +42,7 @@ func TestScripts(t *testing.T) {
 			require.NotContains(t, text, "\x00", "the file is UTF-16, as PowerShell writes it: save it as UTF-8")
 			require.Empty(t, wrongSeparators(text), "datadriven ignores what follows: a command ends with ---- alone")
 			if *lanesFlag {
-				diagram, failure := draw(play.ParseScript(text))
+				diagram, failure := play.ParseScript(text).DrawLanes(*promisesFlag)
 				fmt.Println(diagram)
 				assert.True(t, failure == nil, "a check failed")
 				return
@@ -63,13 +62,6 @@ func TestScripts(t *testing.T) {
 			require.Nil(t, p.Stage.Finish(), "after the script, when all faults end")
 		})
 	}
-}
-
-func draw(s play.Script) (diagram string, f *sim.Failure) {
-	if *promisesFlag {
-		return s.DrawPromises()
-	}
-	return s.Draw(true)
 }
 
 // tidied takes away what editors add to a text: a mark at its begin, and white space at the end of lines.
