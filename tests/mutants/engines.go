@@ -48,7 +48,7 @@ func checkGuarantee(m mutant.Mutant) []string {
 	if m.Guarantee == "" {
 		return nil
 	}
-	return []string{"./tests/partition", "-run=^TestGuarantees$", "-backend=in-process", "-for=1s"}
+	return []string{"./tests/partition", "-run=^TestGuarantees$", "-backend=in-process", "-for=1s", "-until=" + m.Guarantee}
 }
 
 // puzzle returns the file that plays the mutant on the page of tests/playground; "" if there is none.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -174,4 +175,18 @@ func TestFailureIsShortAndItsReportSelfContained(t *testing.T) {
 		assert.Contains(t, string(page), want)
 	}
 	assert.NotRegexp(t, `\b(src|href)=`, string(page))
+}
+
+func TestManualMapsEachGuaranteeToAMutant(t *testing.T) {
+	manual, err := os.ReadFile("../README.md")
+	require.NoError(t, err)
+	for _, g := range guarantees() {
+		row := regexp.MustCompile("(?m)^\\| `" + g.Name + "` \\|.*\\| (`.*`) \\|\r?$").FindSubmatch(manual)
+		require.NotNil(t, row, g.Name)
+		for name := range strings.SplitSeq(string(row[1]), ", ") {
+			patch, err := os.ReadFile("../mutants/" + strings.Trim(name, "`") + ".patch")
+			require.NoError(t, err)
+			assert.Contains(t, string(patch), "\nGuarantee: "+g.Name+"\n", name)
+		}
+	}
 }

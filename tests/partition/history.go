@@ -86,7 +86,7 @@ func (r *run) checked(guarantee string, ops int) {
 	r.result.Checked[guarantee] += ops
 }
 
-// violate ends the run. The time of the violation is that of the last operation.
+// violate reports a violation. The time of the violation is that of the last operation.
 func (r *run) violate(guarantee, summary string, ops ...op) {
 	v := violation{Guarantee: guarantee, Summary: summary, At: r.now(), Ops: ops}
 	if len(ops) > 0 {
@@ -95,12 +95,20 @@ func (r *run) violate(guarantee, summary string, ops ...op) {
 	r.report(v)
 }
 
+// aftermath is how long a run goes on after a violation, under the same fault. One bug often breaks several
+// guarantees, and the most telling one may not be the first.
+const aftermath = 3 * time.Second
+
 // report keeps the first violation of each guarantee.
 func (r *run) report(v violation) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.result.violation(v.Guarantee) == nil {
-		r.result.Violations = append(r.result.Violations, v)
+	if r.result.violation(v.Guarantee) != nil {
+		return
 	}
-	r.abort()
+	r.result.Violations = append(r.result.Violations, v)
+	if *until == "" || v.Guarantee == *until || v.Guarantee == progress {
+		r.ending.Store(true)
+		time.AfterFunc(aftermath, r.abort)
+	}
 }

@@ -84,6 +84,9 @@ func (n *nemesis) hold() {
 	for n.hasHealthyMajority() && !n.availability.committedSince(begin+200*time.Millisecond) && n.ctx.Err() == nil {
 		n.sleep(10 * time.Millisecond)
 	}
+	if n.ending.Load() {
+		<-n.ctx.Done()
+	}
 }
 
 // set changes a node's state.

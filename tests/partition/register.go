@@ -97,6 +97,7 @@ func (c *registerClient) write(o registerOp, body string) {
 		_ = json.Unmarshal([]byte(resp.body), &problem)
 		o.kind, o.value, o.index = conflict, "", problem.Index
 	}
+	resp.Text = "write " + o.key
 	c.availability.wrote(c.node, resp)
 	c.add(o)
 }

@@ -18,7 +18,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var seed = flag.Uint64("seed", 0, "selects the faults; 0 draws one")
+var (
+	seed  = flag.Uint64("seed", 0, "selects the faults; 0 draws one")
+	until = flag.String("until", "", "go on after violations, until this guarantee fails")
+)
 
 // resultVariable names the file through which a child process returns its result: see inNamespaces.
 const resultVariable = "PARTITION_TEST_RESULT"
@@ -65,9 +68,10 @@ type run struct {
 	// restoreTarget is the address of another cluster, without faults.
 	restoreTarget string
 
-	ctx   context.Context // ends with the first violation
-	abort context.CancelFunc
-	over  atomic.Bool // the faults have ended
+	ctx    context.Context // ends soon after a violation
+	abort  context.CancelFunc
+	ending atomic.Bool // because of a violation
+	over   atomic.Bool // the faults have ended
 
 	availability availability
 	sequence     sequence
@@ -150,6 +154,10 @@ func (r *run) finish() result {
 	r.result.Duration = r.now()
 	r.result.Buckets = summarize(r.samples, r.result.Duration)
 	r.result.Leaders, r.result.Outages = r.availability.spans(r.result.Duration)
+	rank := func(v violation) int {
+		return slices.IndexFunc(guarantees(), func(g guarantee) bool { return g.Name == v.Guarantee })
+	}
+	slices.SortFunc(r.result.Violations, func(a, b violation) int { return rank(a) - rank(b) })
 	for k := range r.result.Violations {
 		v := &r.result.Violations[k]
 		v.Logs = r.logsAround(v)

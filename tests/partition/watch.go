@@ -109,7 +109,7 @@ func (v *view) accept(name string, b client.Batch) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	value, problem := checkBatch(v.value, b)
-	arrival := v.event(name, "receive %s", describeBatch(b, value))
+	arrival := v.event(name, "receive %s", describeBatch(b))
 	if v.checked(watches, 1); problem != "" {
 		v.violate(watches, problem, v.last, arrival)
 	}
@@ -137,7 +137,7 @@ func checkBatch(value int, b client.Batch) (after int, problem string) {
 	return value, ""
 }
 
-func describeBatch(b client.Batch, value int) string {
+func describeBatch(b client.Batch) string {
 	var parts []string
 	if b.Reset {
 		parts = append(parts, "reset")
@@ -148,7 +148,7 @@ func describeBatch(b client.Batch, value int) string {
 	if len(b.Events) > 4 {
 		parts = append(parts, "…")
 	}
-	return strings.Join(append(parts, fmt.Sprintf("marker %d (now at %d)", b.Index, value)), ", ")
+	return strings.Join(append(parts, fmt.Sprint("marker ", b.Index)), ", ")
 }
 
 func (v *view) followClient(ctx context.Context, c *client.Client) {
