@@ -29,8 +29,9 @@ build: ## Build ./bin/dbdb
 		echo "$$empty in raft/rules.go is empty: make learn goes on there"; exit 1; }
 	CGO_ENABLED=0 go build $(STAMP) -trimpath -o bin/dbdb ./cmd/dbdb
 
+# The slowest package comes first, so that the others run beside it.
 test: ## Run the tests, including simulation and real processes (not tests/bench)
-	go test ./...
+	go test ./tests/cluster ./...
 
 quick: ## Run the unit tests outside cmd/ (not CLI, startup or recovery), in 15 seconds
 	go test -short ./raft/... ./rpc ./kvstore/... ./httpapi/... ./tests/scripts

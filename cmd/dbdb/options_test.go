@@ -194,7 +194,7 @@ func TestBootstrapExcludesJoinFromEnvironment(t *testing.T) {
 func TestUnknownCommandListsCommands(t *testing.T) {
 	code, _, stderr := runOnce(t, nil, "serve", "--node-id", "n")
 	assert.Equal(t, 2, code)
-	assert.Equal(t, "dbdb: unknown command \"serve\": the commands are get, set, del, lock, list, watch, export, import, status, members remove, members, transfer, health, key, recover, completion, help, version\nrun 'dbdb --help'\n", stderr)
+	assert.Equal(t, "dbdb: unknown command \"serve\": the commands are get, set, del, lock, list, watch, export, import, status, members remove, members, transfer, finalize, health, key, recover, completion, help, version\nrun 'dbdb --help'\n", stderr)
 }
 
 func TestEveryCommandHasHelp(t *testing.T) {

@@ -113,7 +113,7 @@ func TestMutantThatDoesNotCompileIsNotKilled(t *testing.T) {
 	inRoot(t)
 	m, err := load(t, patch)
 	require.NoError(t, err)
-	_, _, err = killedBy(m, engines[2:3])
+	_, _, err = killedBy(m, engines[3:4])
 	assert.ErrorContains(t, err, "found packages")
 }
 
