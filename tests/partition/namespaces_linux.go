@@ -49,8 +49,9 @@ func inNamespaces(t *testing.T) (result []byte, inside bool) {
 		skip(t, "cannot create namespaces: "+errno.Error())
 	}
 	require.NoError(t, err)
-	require.NoError(t, child.Wait(), "%s", &output)
-	if bytes.Contains(output.Bytes(), []byte("--- SKIP")) {
+	if err := child.Wait(); err != nil {
+		t.Fail() // but its result still belongs in the report
+	} else if bytes.Contains(output.Bytes(), []byte("--- SKIP")) {
 		skip(t, string(regexp.MustCompile("cannot .*").Find(output.Bytes())))
 	}
 	t.Log(&output)

@@ -61,21 +61,29 @@ func onBackends(t *testing.T, test func(t *testing.T, r *run)) (results []result
 		}
 		known = true
 		runs.Go(func() {
-			t.Run(b.name, func(t *testing.T) {
+			if *nodes != 0 {
+				b.nodes = *nodes
+			}
+			ok := t.Run(b.name, func(t *testing.T) {
 				if b.name == "processes" {
 					if encoded, inside := inNamespaces(t); !inside {
-						require.NoError(t, json.Unmarshal(encoded, &all[k]))
+						if len(encoded) > 0 || !t.Failed() {
+							require.NoError(t, json.Unmarshal(encoded, &all[k]))
+						}
 						return
 					}
-				}
-				if *nodes != 0 {
-					b.nodes = *nodes
 				}
 				r := newRun(t, b.start(t, b.nodes), b.nodes)
 				r.result.Backend = b.name
 				defer func() { all[k] = saveResult(t, r) }() // also after t.Fatal
 				test(t, r)
 			})
+			if !ok && all[k] == nil { // as when the cluster did not start
+				all[k] = &result{Backend: b.name, Nodes: b.nodes, Duration: time.Second, Rerun: rerunCommand(b.name, b.nodes)}
+			}
+			if !ok && len(all[k].Violations) == 0 {
+				all[k].Violations = []violation{{Guarantee: progress, Summary: testFailed, At: all[k].Duration}}
+			}
 		})
 	}
 	runs.Wait()
@@ -90,20 +98,24 @@ func onBackends(t *testing.T, test func(t *testing.T, r *run)) (results []result
 
 func saveResult(t *testing.T, r *run) *result {
 	if t.Failed() {
-		r.violate(progress, "a node or the test itself failed: see the test's output")
+		r.violate(progress, testFailed)
 	}
 	saved := r.finish()
-	saved.Rerun = fmt.Sprintf("make partition FOR=%v FLAGS='-seed %d -backend %s -nodes %d", *duration, *seed, saved.Backend, saved.Nodes)
-	if *faultFilter != "" {
-		saved.Rerun += fmt.Sprintf(" -faults %q", *faultFilter)
-	}
-	saved.Rerun += "'"
+	saved.Rerun = rerunCommand(saved.Backend, saved.Nodes)
 	if path := os.Getenv(resultVariable); path != "" {
 		encoded, err := json.Marshal(saved)
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(path, encoded, 0o600))
 	}
 	return &saved
+}
+
+func rerunCommand(backend string, nodes int) string {
+	flags := fmt.Sprintf("-seed %d -backend %s -nodes %d", *seed, backend, nodes)
+	if *faultFilter != "" {
+		flags += fmt.Sprintf(" -faults %q", *faultFilter)
+	}
+	return fmt.Sprintf("make partition FOR=%v FLAGS='%s'", *duration, flags)
 }
 
 func TestGuarantees(t *testing.T) {

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -24,9 +25,11 @@ type processes struct {
 }
 
 type process struct {
-	cmd  *exec.Cmd // nil while the node is down
-	log  logBuffer
-	hung atomic.Bool
+	cmd      *exec.Cmd // nil while the node is down
+	exited   chan struct{}
+	wantExit atomic.Value // how cmd should end; "" until it is told to
+	log      logBuffer
+	hung     atomic.Bool
 }
 
 func newProcesses(t *testing.T, size int) backend {
@@ -57,11 +60,27 @@ func (b *processes) start(node int) {
 	cmd := exec.Command("ip", "netns", "exec", nodeName(node), b.binary, "--node-id", nodeName(node), "--data-dir", b.dataDir(node),
 		"--bind", nodeIP(node), "--raft-port", "2221", "--http-port", "8221", "--peers", strings.Join(peers, ","))
 	cmd.Stderr = &p.log
-	if err := startWithHangingDisk(cmd, &p.hung); err != nil {
+	err := startWithHangingDisk(cmd, &p.hung)
+	if err != nil && b.nodes[0].exited == nil { // a later skip would discard the run's verdicts
 		b.t.Skipf("cannot start a node under seccomp: %v", err)
 	}
-	p.cmd = cmd
+	require.NoError(b.t, err)
+	exited := make(chan struct{})
+	p.cmd, p.exited = cmd, exited
+	p.wantExit.Store("")
+	go func() {
+		defer close(exited)
+		_ = cmd.Wait()
+		if got := fmt.Sprint(cmd.ProcessState); got != p.wantExit.Load() {
+			b.t.Errorf("%s ended unexpectedly with %q: %s", nodeName(node), got, lastWords(p.log.String()))
+		}
+	}()
 	require.Eventually(b.t, func() bool { // from then on, it handles signals
+		select {
+		case <-exited:
+			return true
+		default:
+		}
 		conn, err := net.Dial("tcp", b.addr(node))
 		return err == nil && conn.Close() == nil
 	}, recoveryBound, pollInterval, "%s does not listen", nodeName(node))
@@ -71,17 +90,26 @@ func (b *processes) kill(node int) { b.end(node, syscall.SIGKILL, "signal: kille
 func (b *processes) stop(node int) { b.end(node, syscall.SIGTERM, "exit status 0") }
 
 func (b *processes) end(node int, signal syscall.Signal, want string) {
-	cmd := b.nodes[node].cmd
+	p := b.nodes[node]
+	cmd := p.cmd
 	if cmd == nil {
 		return
 	}
-	b.nodes[node].cmd = nil
+	p.cmd = nil
+	p.wantExit.Store(want)
 	_ = cmd.Process.Signal(signal)
 	defer time.AfterFunc(recoveryBound, func() { _ = cmd.Process.Signal(syscall.SIGABRT) }).Stop() // logs where it hangs
-	_ = cmd.Wait()
-	if got := fmt.Sprint(cmd.ProcessState); got != want {
-		b.t.Errorf("%s ended with %q instead of %q", nodeName(node), got, want)
+	<-p.exited
+}
+
+// lastWords returns the first line of a crash, or else the last line of the log.
+func lastWords(log string) (last string) {
+	for last = range strings.Lines(log) {
+		if crashLine.MatchString(last) {
+			break
+		}
 	}
+	return strings.TrimSpace(last)
 }
 
 func (b *processes) pause(node int, paused bool) {
@@ -89,5 +117,7 @@ func (b *processes) pause(node int, paused bool) {
 	if paused {
 		signal = syscall.SIGSTOP
 	}
-	require.NoError(b.t, b.nodes[node].cmd.Process.Signal(signal))
+	if err := b.nodes[node].cmd.Process.Signal(signal); !errors.Is(err, os.ErrProcessDone) { // start reports a crash
+		require.NoError(b.t, err)
+	}
 }

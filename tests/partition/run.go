@@ -26,6 +26,9 @@ var (
 // resultVariable names the file through which a child process returns its result: see inNamespaces.
 const resultVariable = "PARTITION_TEST_RESULT"
 
+// testFailed is the summary of a failure that no checker found.
+const testFailed = "a node crashed, or the test itself failed: see the test's output"
+
 // The names of the guarantees.
 const (
 	linearizability = "linearizability"
@@ -141,6 +144,13 @@ func (r *run) exercise(t *testing.T, disturb func()) {
 	for _, g := range guarantees() {
 		workloads.Go(func() { g.workload(r) })
 	}
+	workloads.Go(func() { // a backend fails the test when a node crashes
+		for ; r.running(); r.sleep(100 * time.Millisecond) {
+			if t.Failed() {
+				r.violate(progress, testFailed)
+			}
+		}
+	})
 	disturb()
 	r.over.Store(true)
 	defer time.AfterFunc(2*recoveryBound, func() { r.violate(progress, "the clients did not finish after all faults were healed") }).Stop()
@@ -165,7 +175,10 @@ func (r *run) finish() result {
 	return r.result
 }
 
-var logTime = regexp.MustCompile(`^time=(\S+) `)
+var (
+	logTime   = regexp.MustCompile(`^time=(\S+) `)
+	crashLine = regexp.MustCompile(`^(panic|fatal error|SIGABRT): `)
+)
 
 // logsAround merges the nodes' logs from shortly before a violation's first operation until just after it.
 func (r *run) logsAround(v *violation) (lines []string) {
@@ -174,11 +187,13 @@ func (r *run) logsAround(v *violation) (lines []string) {
 		from = min(from, o.Call)
 	}
 	for node := range r.size {
-		at := time.Duration(0) // a line without a time, as of a panic, has that of the one before
+		at := time.Duration(0) // a line without a time has that of the one before
 		for line := range strings.Lines(r.backend.log(node)) {
 			if match := logTime.FindStringSubmatch(line); match != nil {
 				logged, _ := time.Parse(time.RFC3339Nano, match[1])
 				at, line = logged.Sub(r.begin), line[len(match[0]):]
+			} else if crashLine.MatchString(line) { // the line before may be much older
+				at = v.At
 			}
 			if at >= max(from-3*time.Second, 0) && at <= v.At+time.Second {
 				lines = append(lines, formatLogLine(at, line))
