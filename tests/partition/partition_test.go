@@ -41,6 +41,10 @@ var writtenReport string
 
 func TestMain(m *testing.M) {
 	flag.Parse()
+	if flag.NArg() > 0 { // the flags after it would be ignored, also those for the child process
+		fmt.Fprintf(os.Stderr, "unexpected argument %q: quote a value that has spaces\n", flag.Arg(0))
+		os.Exit(2)
+	}
 	if *seed == 0 {
 		*seed = 1 + rand.Uint64N(1_000_000)
 	}
@@ -123,14 +127,21 @@ func TestGuarantees(t *testing.T) {
 		return f.slow && *duration == 0 || !strings.Contains(f.name, *faultFilter)
 	})
 	require.NotEmpty(t, faults, "-faults matches none")
+	isChild := os.Getenv(resultVariable) != ""
+	if *reportPath != "" && !isChild {
+		// An interrupt, or a panic of an in-process node, ends this process without a verdict.
+		fmt.Fprintf(os.Stderr, "Injecting faults with -seed %d\n", *seed)
+		require.NoError(t, writePage(*reportPath, fmt.Sprintf(unfinishedReport, *seed)))
+	}
 	results := onBackends(t, func(t *testing.T, r *run) {
 		r.restoreTarget = quietNode(t)
 		go showProgress(r)
 		r.exercise(t, func() { newNemesis(r).rage(faults, *duration) })
 	})
-	if os.Getenv(resultVariable) != "" || len(results) == 0 { // the parent reports
+	if isChild { // the parent reports
 		return
 	}
+	require.NotEmpty(t, results, "no backend ran, so no guarantee was exercised")
 	printSummary(os.Stdout, results)
 	if slices.ContainsFunc(results, func(r result) bool { return !r.passed() }) {
 		t.Fail()

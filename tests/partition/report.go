@@ -115,8 +115,17 @@ func writeReport(path string, results []result) error {
 	if err := reportTemplate.Execute(&page, results); err != nil {
 		return err
 	}
+	return writePage(path, page.String())
+}
+
+// unfinishedReport replaces the previous run's report until there is a verdict.
+const unfinishedReport = `<!doctype html><title>dbdb partition report</title>
+<p>The run with <code>-seed %d</code> has no verdict. It is still running, or the terminal shows why it ended.
+`
+
+func writePage(path, page string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(path, []byte(page.String()), 0o644)
+	return os.WriteFile(path, []byte(page), 0o644)
 }
