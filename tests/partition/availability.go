@@ -32,7 +32,8 @@ type availability struct {
 	term         string
 	nodes        []nodeAvailability
 
-	standstill atomic.Int64 // see measureStandstill
+	standstill atomic.Int64              // see measureStandstill
+	probeDue   atomic.Pointer[time.Time] // when its current probe should end
 }
 
 type nodeAvailability struct {
@@ -89,7 +90,13 @@ func (a *availability) spans(end time.Duration) (leaders, outages []span) {
 
 // overdue reports whether a bound has passed. A machine that stood still gets more time.
 func (r *run) overdue(since, bound time.Duration) bool {
-	return r.now()-since > bound+2*time.Duration(r.availability.standstill.Load())
+	elapsed := r.now() - since
+	// The probe may still be stuck, or not have run yet since the machine woke up.
+	var ongoing time.Duration
+	if due := r.availability.probeDue.Load(); due != nil {
+		ongoing = time.Since(*due)
+	}
+	return elapsed > bound+2*max(ongoing, time.Duration(r.availability.standstill.Load()))
 }
 
 // measureStandstill tracks the longest time for which this machine's timers or disk did not respond.
@@ -100,12 +107,14 @@ func (r *run) measureStandstill(dir string) {
 		return
 	}
 	defer file.Close()
+	defer r.availability.probeDue.Store(nil)
 	for page := make([]byte, 4096); r.ctx.Err() == nil; {
-		begin := time.Now()
+		due := time.Now().Add(interval)
+		r.availability.probeDue.Store(&due)
 		time.Sleep(interval)
 		if _, err := file.WriteAt(page, 0); err == nil && file.Sync() == nil {
 			longest := &r.availability.standstill
-			longest.Store(max(longest.Load(), int64(time.Since(begin)-interval)))
+			longest.Store(max(longest.Load(), int64(time.Since(due))))
 		}
 	}
 }

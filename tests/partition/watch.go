@@ -63,11 +63,11 @@ func watchers(r *run) {
 		})
 	}
 	writeSequence(r)
-	for k, deadline := 0, r.now()+watchBound; k < len(views) && r.ctx.Err() == nil; r.sleep(pollInterval) {
+	for k, healed := 0, r.now(); k < len(views) && r.ctx.Err() == nil; r.sleep(pollInterval) {
 		value, last := views[k].current()
 		if missed, behind := r.sequence.after(value); !behind {
 			k++
-		} else if r.now() > deadline {
+		} else if r.overdue(healed, watchBound) {
 			r.violate(watches, "a watcher did not catch up after all faults were healed", last, missed)
 		}
 	}
