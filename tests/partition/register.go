@@ -16,6 +16,8 @@ const (
 	liveRegisters = 6
 	// registerUses bounds the history of one key, because checking it is NP-complete.
 	registerUses = 120
+	// finalReads bounds how many keys of one register are read again at the end of a long run.
+	finalReads = 200
 )
 
 // clientTimeouts are those of each node's clients. The patient one sees whatever a node responds when it wakes
@@ -33,8 +35,8 @@ func registers(r *run) {
 			register := rand.IntN(liveRegisters)
 			c.use(fmt.Sprintf("r%d.%d", register, uses[register].Add(1)/registerUses))
 		}
-		for register := range uses { // the last writes must not be lost either
-			c.get(fmt.Sprintf("r%d.%d", register, uses[register].Load()/registerUses))
+		if k < r.size { // the patient client of each node
+			c.checkHealedNode(&uses)
 		}
 		histories[k] = c.history
 	})
@@ -74,6 +76,31 @@ func (c *registerClient) use(key string) {
 			c.think(10 * time.Millisecond)
 			c.write(registerOp{kind: swap, key: key, expected: old.value, value: value},
 				fmt.Sprintf(`{"op":"set","key":%q,"value":%q,"if":%d}`, key, value, old.index))
+		}
+	}
+}
+
+// checkHealedNode requires the node to accept a write, and reads current and retired keys, whose last writes must
+// not be lost either.
+func (c *registerClient) checkHealedNode(uses *[liveRegisters]atomic.Int64) {
+	mustSucceed := func(request func()) {
+		for begin := c.now(); c.ctx.Err() == nil; {
+			request()
+			if last := c.history[len(c.history)-1]; last.Outcome == succeeded {
+				return
+			} else if c.overdue(begin, recoveryBound) {
+				c.violate(progress, fmt.Sprintf("a node failed requests for %v after all faults were healed", recoveryBound), last.describe())
+			}
+		}
+	}
+	mustSucceed(func() {
+		key, value := fmt.Sprint("final.", c.id+1), fmt.Sprintf("%d-%d", c.id+1, len(c.history))
+		c.write(registerOp{kind: write, key: key, value: value}, fmt.Sprintf(`{"op":"set","key":%q,"value":%q}`, key, value))
+	})
+	for register := range uses {
+		newest := uses[register].Load() / registerUses
+		for k := newest; k >= 0; k -= 1 + newest/finalReads {
+			mustSucceed(func() { c.get(fmt.Sprintf("r%d.%d", register, k)) })
 		}
 	}
 }
