@@ -90,6 +90,18 @@ func TestViolationIsShrunkToTheOperationsThatContradict(t *testing.T) {
 	assert.Equal(t, []string{`set x to "K"`, `set x to "L"`, `get x → "K"`}, texts)
 }
 
+func TestShrinkingKeepsTheReadThatProvesAnUnknownWrite(t *testing.T) {
+	v := checkRegister([]registerOp{
+		{op: op{Call: 1, Return: 2, Outcome: unknown}, kind: write, key: "x", value: "A"},
+		{op: op{Call: 3, Return: 4, Outcome: succeeded}, kind: read, key: "x", value: "A", index: 1},
+		{op: op{Call: 5, Return: 6, Outcome: succeeded}, kind: read, key: "x"},
+		{op: op{Call: 7, Return: 8, Outcome: unknown}, kind: write, key: "x", value: "irrelevant"},
+		{op: op{Call: 9, Return: 10, Outcome: succeeded}, kind: read, key: "x", value: "irrelevant", index: 2},
+	})
+	require.NotNil(t, v)
+	assert.Len(t, v.Ops, 3)
+}
+
 func TestCounterChecker(t *testing.T) {
 	for history, want := range map[string]string{"1 2 3": "", "1 ? 3": "", "1 2 2": "lost", "1 3": "twice", "1 ? 4": "twice", "1 failed 3": "twice"} {
 		var increments []increment

@@ -150,9 +150,14 @@ func shrink(ops []registerOp) []registerOp {
 	for before := 0; before != len(ops); {
 		before = len(ops)
 		for k := len(ops) - 1; k >= 0; k-- {
-			rest := slices.Concat(ops[:k], ops[k+1:])
-			if !(ops[k].writes() && mayExplain(ops[k], rest)) && linearize(rest) == porcupine.Illegal {
-				ops = rest
+			removed, rest := ops[k], slices.Concat(ops[:k], ops[k+1:])
+			// An unknown write and its proof go together: either alone would not visibly contradict anything.
+			if w := slices.IndexFunc(rest, removed.proves); w >= 0 {
+				removed = rest[w]
+				rest = slices.Delete(rest, w, w+1)
+			}
+			if !(removed.writes() && mayExplain(removed, rest)) && linearize(rest) == porcupine.Illegal {
+				ops, k = rest, min(k, len(rest))
 			}
 		}
 	}
@@ -162,6 +167,11 @@ func shrink(ops []registerOp) []registerOp {
 // mayExplain reports whether one of the operations could have observed this write.
 func mayExplain(w registerOp, ops []registerOp) bool {
 	return slices.ContainsFunc(ops, func(o registerOp) bool { return o.observes(w.value) && (w.value != "" || w.Call <= o.Return) })
+}
+
+// proves reports whether o is the observer by whose return the unknown write w must have taken effect.
+func (o registerOp) proves(w registerOp) bool {
+	return !o.writes() && w.Outcome == unknown && w.value == o.value && w.Return == o.Return
 }
 
 func isObserved(ops []registerOp, value string) bool {
