@@ -21,6 +21,9 @@ var watchedKeys = [2]string{watchedPrefix + "a", watchedPrefix + "b"}
 // watchBound is how long a watch may stay open without receiving a change: 15 s as documented, plus slack.
 const watchBound = 18 * time.Second
 
+// movesToResume is how often a watcher may change nodes before one must have continued from its resume token.
+const movesToResume = 15
+
 // line is a line of a scan or watch.
 type line struct {
 	Key, Value, Since string
@@ -94,9 +97,10 @@ func writeSequence(r *run) {
 // view is what one watcher has seen.
 type view struct {
 	*run
-	mu    sync.Mutex
-	value int
-	last  op // the arrival of the last batch
+	mu     sync.Mutex
+	value  int
+	last   op // the arrival of the last batch
+	resets int
 }
 
 func (v *view) current() (int, op) {
@@ -113,7 +117,9 @@ func (v *view) accept(name string, b client.Batch) {
 	if v.checked(watches, 1); problem != "" {
 		v.violate(watches, problem, v.last, arrival)
 	}
-	v.value, v.last = value, arrival
+	if v.value, v.last = value, arrival; b.Reset {
+		v.resets++
+	}
 }
 
 // checkBatch returns the value that a watcher has after a batch.
@@ -161,6 +167,8 @@ func (v *view) followClient(ctx context.Context, c *client.Client) {
 
 // followRaw reconnects with its resume token whenever a stream ends. A moving watcher changes nodes each second.
 func (v *view) followRaw(ctx context.Context, c *httpClient, moving bool) {
+	// Any one resumption may need a reset, so only their total shows whether tokens work on other nodes.
+	issuer, moves, resumed := c.node, 0, false
 	for since := "0-0"; ctx.Err() == nil; c.sleep(20 * time.Millisecond) {
 		stream, end := context.WithCancel(ctx)
 		if moving {
@@ -170,9 +178,20 @@ func (v *view) followRaw(ctx context.Context, c *httpClient, moving bool) {
 		if resp, err := c.open(stream, http.MethodGet, "/v1/kv?watch=true&prefix="+watchedPrefix+"&since="+since, ""); err == nil {
 			if resp.StatusCode == http.StatusOK {
 				go v.checkFreshness(stream, c.String())
-				since = v.read(resp.Body, c.String(), since)
+				resets := v.resets // only this goroutine changes it
+				if token := v.read(resp.Body, c.String(), since); token != since {
+					if c.node != issuer {
+						moves, resumed = moves+1, resumed || v.resets == resets
+					}
+					since, issuer = token, c.node
+				}
+			} else if c.node != issuer && resp.StatusCode < 500 && resp.StatusCode != http.StatusTooManyRequests {
+				moves++
 			}
 			resp.Body.Close()
+		}
+		if moves >= movesToResume && !resumed {
+			v.violate(watches, fmt.Sprintf("a watch moved to another node %d times, and was always reset or rejected", moves))
 		}
 		end()
 	}
