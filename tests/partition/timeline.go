@@ -89,6 +89,9 @@ func drawTimeline(r result) template.HTML {
 	t.drawLatency(latencyTop)
 	t.drawRequests(requestsTop)
 	step := 10 * time.Second * max(1, r.Duration/(80*time.Second))
+	if r.Duration < 20*time.Second { // most failing runs are this short
+		step = time.Second
+	}
 	for at := time.Duration(0); at <= r.Duration; at += step {
 		t.label("middle", t.x(at), bottom+18, fmt.Sprintf("%.0f s", at.Seconds()))
 	}
