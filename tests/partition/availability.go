@@ -37,7 +37,8 @@ type availability struct {
 }
 
 type nodeAvailability struct {
-	lastSuccess, lastFailure op // of writes sent to this node
+	lastSuccess, lastFailure op            // of writes sent to this node
+	runningSince             time.Duration // never while it is paused
 }
 
 // wrote records the response to a raw client's write.
@@ -74,6 +75,20 @@ func (a *availability) setHealthy(healthy bool, now time.Duration) {
 	default:
 		a.outages = append(a.outages, span{From: now, To: never})
 	}
+}
+
+func (a *availability) setPaused(node int, paused bool, now time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.nodes[node].runningSince = now; paused {
+		a.nodes[node].runningSince = never
+	}
+}
+
+func (a *availability) of(node int) nodeAvailability {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.nodes[node]
 }
 
 // committedSince reports whether a write that began after this time has been acknowledged.
@@ -150,9 +165,7 @@ func pollStatus(r *run) {
 			if first == (op{}) || bad != wasBad {
 				first, wasBad = polled, bad
 			}
-			r.availability.mu.Lock()
-			writes := r.availability.nodes[node]
-			r.availability.mu.Unlock()
+			writes := r.availability.of(node)
 			switch r.checked(status, 1); {
 			case !bad && r.overdue(max(first.Return, writes.lastSuccess.Return), statusBound):
 				r.violate(status, fmt.Sprintf("for %v, a node reported a working cluster while all its writes failed", statusBound), writes.lastFailure, polled)

@@ -103,14 +103,13 @@ func TestShrinkingKeepsTheReadThatProvesAnUnknownWrite(t *testing.T) {
 }
 
 func TestCounterChecker(t *testing.T) {
-	for history, want := range map[string]string{"1 2 3": "", "1 ? 3": "", "1 2 2": "lost", "1 3": "twice", "1 ? 4": "twice", "1 failed 3": "twice"} {
+	for history, want := range map[string]string{ // ? is an unknown outcome, and ! a failure
+		"1 2 3": "", "1 2? 3": "", "1 2? 2 3": "", "1 2 2": "lost", "1 3": "twice", "1 2? 4": "twice", "1? 1 3": "twice", "1 2! 3": "twice",
+	} {
 		var increments []increment
 		for word := range strings.FieldsSeq(history) {
-			in := increment{op: op{Outcome: map[string]outcome{"?": unknown, "failed": failed}[word]}}
-			if _, err := fmt.Sscan(word, &in.value); err == nil {
-				in.Outcome = succeeded
-			}
-			increments = append(increments, in)
+			result := map[string]outcome{"": succeeded, "?": unknown, "!": failed}[word[1:]]
+			increments = append(increments, increment{op{Outcome: result}, int(word[0] - '0')})
 		}
 		problem, _ := checkCounter(increments)
 		assert.Equal(t, want == "", problem == "", history)

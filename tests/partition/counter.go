@@ -42,6 +42,8 @@ func counter(r *run) {
 	if e, err := r.newClient(0, nil).Get(r.ctx, counterKey); err == nil {
 		n, _ := strconv.Atoi(e.Value)
 		history = append(history, increment{r.event("final reader", "get → %d", n), n + 1}) // as the next increment would
+	} else if r.ctx.Err() == nil {
+		r.violate(exactlyOnce, "the counter could not be read from the healed cluster: "+err.Error())
 	}
 	r.checked(exactlyOnce, len(history))
 	if problem, ops := checkCounter(history); problem != "" {
@@ -49,26 +51,23 @@ func counter(r *run) {
 	}
 }
 
-// checkCounter requires each acknowledged value to be the next one, apart from those that unknown increments
-// may have taken.
+// checkCounter requires each acknowledged value to be the next one, unless an increment with an unknown outcome
+// tried to write it.
 func checkCounter(history []increment) (problem string, ops []op) {
 	slices.SortStableFunc(history, func(a, b increment) int { return cmp.Compare(a.value, b.value) })
-	previous, uncertain := increment{op: op{Client: "setup", Text: "set to 0", Outcome: succeeded}}, 0
+	previous, next := increment{op: op{Client: "setup", Text: "set to 0", Outcome: succeeded}}, 1
 	for _, in := range history {
-		if in.Outcome == unknown {
-			uncertain++
-		}
-	}
-	for _, in := range history {
-		if in.Outcome != succeeded {
-			continue
-		}
-		if uncertain -= in.value - previous.value - 1; in.value <= previous.value {
+		switch {
+		case in.Outcome == unknown && in.value == next:
+			next++
+		case in.Outcome != succeeded:
+		case in.value <= previous.value:
 			return "an acknowledged increment was lost", []op{previous.op, in.op}
-		} else if uncertain < 0 {
+		case in.value > next:
 			return "an increment was applied twice, or although it was reported as failed", []op{previous.op, in.op}
+		default:
+			previous, next = in, in.value+1
 		}
-		previous = in
 	}
 	return "", nil
 }

@@ -13,16 +13,17 @@ import (
 )
 
 // recoveryBound is how long the nodes may take to serve again once all faults are healed.
-const recoveryBound = 30 * time.Second
+const recoveryBound = 20 * time.Second
 
 // nemesis injects faults, and tells the checkers when a healthy, connected majority exists.
 type nemesis struct {
 	*run
-	rand     *rand.Rand
-	operator *httpClient
-	links    links
-	states   []nodeState
-	affected []int // the nodes that the current fault has touched
+	rand      *rand.Rand
+	operator  *httpClient
+	links     links
+	states    []nodeState
+	longHolds bool  // see hold
+	affected  []int // the nodes that the current fault has touched
 }
 
 // nodeState is healthy if it is the zero value.
@@ -42,6 +43,7 @@ func newNemesis(r *run) *nemesis {
 // goes on until the time is over.
 func (n *nemesis) rage(faults []fault, duration time.Duration) {
 	for round := 0; ; round++ {
+		n.longHolds = round > 0 && duration > 2*time.Minute
 		for _, k := range n.rand.Perm(len(faults)) {
 			if round > 0 && n.now() > duration || n.ctx.Err() != nil {
 				n.awaitRecovery()
@@ -77,10 +79,13 @@ func (n *nemesis) inject(f fault) {
 }
 
 // hold leaves things as they are for a while. A healthy majority must also commit a write, so that the next change
-// cannot hide a stall.
+// cannot hide a stall. In long runs, some holds outlast the bounds for watches and status.
 func (n *nemesis) hold() {
 	begin := n.now()
 	n.sleep(500*time.Millisecond + time.Duration(n.rand.Int64N(int64(time.Second))))
+	if n.longHolds && n.rand.IntN(25) == 0 {
+		n.sleep(watchBound + time.Second)
+	}
 	for n.hasHealthyMajority() && !n.availability.committedSince(begin+200*time.Millisecond) && n.ctx.Err() == nil {
 		n.sleep(10 * time.Millisecond)
 	}
@@ -105,6 +110,7 @@ func (n *nemesis) set(node int, to nodeState) {
 	}
 	if to.paused != from.paused {
 		n.backend.pause(node, to.paused)
+		n.availability.setPaused(node, to.paused, n.now())
 	}
 	if to.down && !from.down {
 		n.backend.kill(node)
@@ -204,11 +210,13 @@ func (n *nemesis) await(what string, done func() bool) bool {
 
 // awaitRecovery waits until all nodes are ready voters.
 func (n *nemesis) awaitRecovery() bool {
-	for node := range n.size {
-		n.await(nodeName(node)+" is ready, and sees all nodes as voters", func() bool {
+	return n.await("all nodes are ready voters", func() bool {
+		for node := range n.size {
 			st := n.status(node)
-			return st.Ready && len(st.Members) == n.size && !slices.ContainsFunc(st.Members, func(m api.MemberStatus) bool { return m.Role != "voter" })
-		})
-	}
-	return n.ctx.Err() == nil
+			if !st.Ready || len(st.Members) != n.size || slices.ContainsFunc(st.Members, func(m api.MemberStatus) bool { return m.Role != "voter" }) {
+				return false
+			}
+		}
+		return true
+	})
 }

@@ -177,7 +177,7 @@ func (v *view) followRaw(ctx context.Context, c *httpClient, moving bool) {
 		}
 		if resp, err := c.open(stream, http.MethodGet, "/v1/kv?watch=true&prefix="+watchedPrefix+"&since="+since, ""); err == nil {
 			if resp.StatusCode == http.StatusOK {
-				go v.checkFreshness(stream, c.String())
+				go v.checkFreshness(stream, c.String(), c.node)
 				resets := v.resets // only this goroutine changes it
 				if token := v.read(resp.Body, c.String(), since); token != since {
 					if c.node != issuer {
@@ -221,11 +221,11 @@ func (v *view) read(stream io.Reader, name, since string) string {
 	}
 }
 
-// checkFreshness requires an open stream to catch up or end.
-func (v *view) checkFreshness(stream context.Context, name string) {
+// checkFreshness requires an open stream to catch up or end. A paused node can do neither.
+func (v *view) checkFreshness(stream context.Context, name string, node int) {
 	for opened := v.now(); stream.Err() == nil; v.sleep(100 * time.Millisecond) {
 		value, last := v.current()
-		if missed, behind := v.sequence.after(value); behind && v.overdue(max(missed.Return, opened), watchBound) {
+		if missed, behind := v.sequence.after(value); behind && v.overdue(max(missed.Return, opened, v.availability.of(node).runningSince), watchBound) {
 			v.violate(watches, fmt.Sprintf("a watch stayed open for %v without receiving an acknowledged change", watchBound),
 				missed, last, v.event(name, "still open, and at %d", value))
 		}
