@@ -3,6 +3,7 @@ package partition
 import (
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"dbdb/httpapi/client"
@@ -99,6 +100,17 @@ func (r *run) violate(guarantee, summary string, ops ...op) {
 // guarantees, and the most telling one may not be the first.
 const aftermath = 3 * time.Second
 
+// violatedFile is created at the first violation, so that a long run on another backend, which may be in another
+// process, ends too.
+var violatedFile string
+
+func markViolated() { _ = os.WriteFile(violatedFile, nil, 0o600) } // otherwise the other run just goes on
+
+func anyRunViolated() bool {
+	_, err := os.Stat(violatedFile)
+	return err == nil
+}
+
 // report keeps the first violation of each guarantee.
 func (r *run) report(v violation) {
 	r.mu.Lock()
@@ -109,6 +121,7 @@ func (r *run) report(v violation) {
 	r.result.Violations = append(r.result.Violations, v)
 	if *until == "" || v.Guarantee == *until || v.Guarantee == progress {
 		r.ending.Store(true)
+		markViolated()
 		time.AfterFunc(aftermath, r.abort)
 	}
 }

@@ -45,7 +45,7 @@ func (n *nemesis) rage(faults []fault, duration time.Duration) {
 	for round := 0; ; round++ {
 		n.longHolds = round > 0 && duration > 2*time.Minute
 		for _, k := range n.rand.Perm(len(faults)) {
-			if round > 0 && n.now() > duration || n.ctx.Err() != nil {
+			if round > 0 && (n.now() > duration || anyRunViolated()) || n.ctx.Err() != nil {
 				n.awaitRecovery()
 				return
 			}

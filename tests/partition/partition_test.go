@@ -128,6 +128,11 @@ func TestGuarantees(t *testing.T) {
 	})
 	require.NotEmpty(t, faults, "-faults matches none")
 	isChild := os.Getenv(resultVariable) != ""
+	const violatedVariable = "PARTITION_TEST_VIOLATED"
+	if !isChild {
+		t.Setenv(violatedVariable, filepath.Join(t.TempDir(), "violated"))
+	}
+	violatedFile = os.Getenv(violatedVariable)
 	if *reportPath != "" && !isChild {
 		// An interrupt, or a panic of an in-process node, ends this process without a verdict.
 		fmt.Fprintf(os.Stderr, "Injecting faults with -seed %d\n", *seed)

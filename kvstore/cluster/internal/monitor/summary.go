@@ -30,6 +30,8 @@ func summarize(self, leader string, voters []api.NodeReport) api.Summary {
 	answering := len(voters) - len(missing)
 	spare := answering - len(behind) - quorum // of nodes that may fail
 	switch {
+	case spare < 0 && len(missing) > 0 && leader != self && leaderHasQuorum(leader, voters):
+		return api.Summary{Level: "warning", Text: fmt.Sprintf("The cluster serves, but %s cannot reach %s.", self, joinNames(missing, "and"))}
 	case answering < quorum:
 		others := "no other node"
 		if len(reached) > 0 {
@@ -57,6 +59,22 @@ func summarize(self, leader string, voters []api.NodeReport) api.Summary {
 		return api.Summary{Level: "good", Text: fmt.Sprintf("The cluster serves. %s may fail before %s.", count(spare, "other node"), recovery(missing, behind))}
 	}
 	return api.Summary{Level: "good", Text: fmt.Sprintf("The cluster serves. %s may fail.", count(spare, "node"))}
+}
+
+// leaderHasQuorum reports whether the leader says that it can commit. In a partial partition, it reaches
+// voters that this node does not.
+func leaderHasQuorum(leader string, voters []api.NodeReport) bool {
+	k := slices.IndexFunc(voters, func(v api.NodeReport) bool { return v.Name == leader })
+	if k < 0 || !voters[k].Answers || voters[k].Status.CommitsStalled {
+		return false
+	}
+	current := 0
+	for _, m := range voters[k].Status.Members {
+		if m.Reachable != nil && *m.Reachable && slices.ContainsFunc(voters, func(v api.NodeReport) bool { return v.ID == m.ID && !v.Behind }) {
+			current++
+		}
+	}
+	return current > len(voters)/2
 }
 
 // recovery is what the operator waits for: "node2 is back and node3 has caught up".
