@@ -113,6 +113,7 @@ func stallLeader(n *nemesis, order []int) {
 // isolateUntilCompacted cuts off a follower for longer than a watch may be stale. Meanwhile the others compact the
 // entries that it lacks.
 func isolateUntilCompacted(n *nemesis, order []int) {
+	n.sleep(2 * time.Second) // so that the last it hears is of a healthy cluster, which it must not keep reporting
 	n.partition(isolate, order)
 	begin, c, megabyte := n.now(), n.newClient(order[1], nil), strings.Repeat("x", 1<<20)
 	defer c.Close()
