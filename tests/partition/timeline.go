@@ -107,12 +107,15 @@ func (t *timeline) drawLanes() {
 	for node := range t.Nodes {
 		t.gridLine(top(node)+laneHeight/2, nodeName(node))
 	}
+	free := 0.0 // where the next number may begin
 	for k, f := range t.Faults {
 		for _, node := range f.Nodes {
 			t.bar("fault", f, top(node)+2, laneHeight-4, fmt.Sprintf("%d. %s", k+1, f.Name))
 		}
-		if t.x(f.To)-t.x(f.From) > 7 { // otherwise the numbers would overlap
-			t.label("middle", (t.x(f.From)+t.x(f.To))/2, gap-6, fmt.Sprint(k+1))
+		number, middle := fmt.Sprint(k+1), (t.x(f.From)+t.x(f.To))/2
+		if half := 4.5 * float64(len(number)); middle-half >= free && t.x(f.To)-t.x(f.From) > 7 {
+			t.label("middle", middle, gap-6, number)
+			free = middle + half
 		}
 	}
 	for _, s := range t.Leaders {
