@@ -75,6 +75,9 @@ func (r *run) record(clientName string, call func() error) op {
 }
 
 func (r *run) addSample(o op, retried bool) {
+	if r.over.Load() { // the burst of final reads would flatten the chart
+		return
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.samples = append(r.samples, sample{o.Return, o.Return - o.Call, o.Outcome, retried})
