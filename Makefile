@@ -33,8 +33,8 @@ build: ## Build ./bin/dbdb
 test: ## Run the tests, including simulation and real processes (not tests/bench)
 	go test ./tests/cluster ./...
 
-quick: ## Run the unit tests outside cmd/ (not CLI, startup or recovery), in 15 seconds
-	go test -short ./raft/... ./rpc ./kvstore/... ./httpapi/... ./tests/scripts
+quick: ## Run the unit tests outside cmd/ (not CLI, startup, recovery or web UI), in under 20 seconds
+	go test -short ./raft/... ./rpc ./kvstore/... ./httpapi ./httpapi/client ./httpapi/fastpath ./tests/scripts
 
 race: ## Run the tests under the race detector
 	go test -race ./...
