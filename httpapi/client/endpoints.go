@@ -80,8 +80,8 @@ type membership struct {
 }
 
 func (c *Client) trackMembers(ctx context.Context) {
-	for cluster, pause := "", time.Duration(0); sleep(ctx, pause); {
-		if cluster, pause = c.discover(ctx, cluster), discoveryPeriod; cluster == "" {
+	for pause := time.Duration(0); sleep(ctx, pause); {
+		if pause = discoveryPeriod; c.discover(ctx) == "" {
 			pause = time.Second
 		}
 	}
@@ -90,8 +90,9 @@ func (c *Client) trackMembers(ctx context.Context) {
 // discover updates the discovered endpoints, and returns the cluster's ID. It asks every known node, since
 // some may be removed or partitioned. An address counts only once this cluster has responded there: through a
 // tunnel, localhost:8222 may be another cluster, in which every lock is free.
-func (c *Client) discover(ctx context.Context, cluster string) string {
+func (c *Client) discover(ctx context.Context) string {
 	e := &c.endpoints
+	cluster := e.cluster // only this goroutine writes it
 	known, views := e.all(), map[string]membership{}
 	c.fetchMembers(ctx, known, views)
 	// The configured endpoints define the cluster. Its ID changes in a recovery, after which former members may

@@ -40,7 +40,7 @@ func newNemesis(r *run) *nemesis {
 }
 
 // rage injects and heals one fault after another, each once per round. It completes the first round, and then
-// goes on until the time is over.
+// continues until the duration has passed.
 func (n *nemesis) rage(faults []fault, duration time.Duration) {
 	for round := 0; ; round++ {
 		n.longHolds = round > 0 && duration > 2*time.Minute
@@ -60,10 +60,10 @@ func (n *nemesis) inject(f fault) {
 		return
 	}
 	// A fault's victim is the first node in this order.
-	if k := slices.Index(order, n.leader()); f.victim == leaderNode || f.victim == anyNode && atLeader {
-		order[0], order[k] = order[k], order[0]
-	} else if f.victim == followerNode && k == 0 {
-		order[0], order[1] = order[1], order[0]
+	if leader := n.leader(); f.victim == leaderNode || f.victim == anyNode && atLeader {
+		moveToFront(order, leader)
+	} else if f.victim == followerNode && order[0] == leader {
+		moveToFront(order, order[1])
 	}
 	begin := n.now()
 	n.affected = nil
@@ -133,9 +133,13 @@ func (n *nemesis) partition(draw func(links, []int, *rand.Rand), order []int) {
 
 func (n *nemesis) isolateNode(node int) {
 	order := n.rand.Perm(n.size)
+	moveToFront(order, node)
+	n.partition(isolate, order)
+}
+
+func moveToFront(order []int, node int) {
 	k := slices.Index(order, node)
 	order[0], order[k] = order[k], order[0]
-	n.partition(isolate, order)
 }
 
 func (n *nemesis) healLinks() { n.partition(func(links, []int, *rand.Rand) {}, nil) }
