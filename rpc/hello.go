@@ -178,7 +178,7 @@ func receiveHello(conn io.Writer, in *bufio.Reader, me Identity, ofCluster byte)
 	if _, err := conn.Write(answer); err != nil {
 		return hello{}, 0, err
 	}
-	if version > newestVersion { // the caller goes on in our version
+	if version > newestVersion { // the caller falls back to our version
 		return hello{}, 0, io.EOF
 	}
 	if reason != "" {

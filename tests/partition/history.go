@@ -99,7 +99,7 @@ func (r *run) violate(guarantee, summary string, ops ...op) {
 	r.report(v)
 }
 
-// aftermath is how long a run goes on after a violation, under the same fault. One bug often breaks several
+// aftermath is how long a run continues after a violation, under the same fault. One bug often breaks several
 // guarantees, and the most telling one may not be the first.
 const aftermath = 3 * time.Second
 
@@ -107,7 +107,7 @@ const aftermath = 3 * time.Second
 // process, ends too.
 var violatedFile string
 
-func markViolated() { _ = os.WriteFile(violatedFile, nil, 0o600) } // otherwise the other run just goes on
+func markViolated() { _ = os.WriteFile(violatedFile, nil, 0o600) } // otherwise the other run continues
 
 func anyRunViolated() bool {
 	_, err := os.Stat(violatedFile)

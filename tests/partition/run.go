@@ -20,7 +20,7 @@ import (
 
 var (
 	seed  = flag.Uint64("seed", 0, "selects the faults; 0 draws one")
-	until = flag.String("until", "", "go on after violations, until this guarantee fails")
+	until = flag.String("until", "", "continue after violations, until this guarantee fails")
 )
 
 // resultVariable names the file through which a child process returns its result: see inNamespaces.
