@@ -53,13 +53,24 @@ func (r *Raft) tickLeader() {
 		p := r.leader.peers[m.ID]
 		p.roundTicks++
 		p.overdue = true
-		// Tell an idle follower of a commit before the next heartbeat: its readers wait for
-		// it. A heartbeat cannot tell a follower that needs a snapshot.
+	}
+	r.AnnounceCommit()
+	r.tickTransfer()
+}
+
+// AnnounceCommit sends commitIndex to idle followers before the next heartbeat, because their
+// readers and watchers wait for it. Tick calls it; calling it sooner trades messages for latency.
+func (r *Raft) AnnounceCommit() {
+	if r.state != Leader {
+		return
+	}
+	for _, m := range r.leader.receivers {
+		// A heartbeat cannot advance a follower that needs a snapshot.
+		p := r.leader.peers[m.ID]
 		if p.inflight == 0 && p.matchIndex >= r.log.base && p.sentCommit < min(r.commitIndex, p.matchIndex) {
 			r.sendHeartbeat(m.ID, p)
 		}
 	}
-	r.tickTransfer()
 }
 
 // quorumTimeouts is how many election timeouts a leader waits for replies of a majority. On a
