@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -19,6 +20,11 @@ import (
 // cluster is three servers of a peer, with new data.
 type cluster struct {
 	peer
+	security security
+	credentials
+	profilePath string       // where perf writes, or ""
+	refusals    atomic.Int64 // 429 responses to the official client
+
 	dir    string
 	output *os.File // what the servers print
 	nodes  []*node
@@ -44,6 +50,9 @@ func (c *cluster) create(ctx context.Context, tmp string) (err error) {
 	if c.output, err = os.Create(filepath.Join(c.dir, "output")); err != nil {
 		return err
 	}
+	if c.credentials, err = c.security.createCredentials(c.dir); err != nil {
+		return err
+	}
 	addrs := freeAddresses(6)
 	for k := range 3 {
 		n := &node{name: fmt.Sprintf("node%d", k+1), raft: addrs[2*k], client: addrs[2*k+1]}
@@ -63,6 +72,9 @@ func (c *cluster) create(ctx context.Context, tmp string) (err error) {
 			text, _ := os.ReadFile(c.output.Name())
 			return fmt.Errorf("the servers do not start: %w\n%s", err, text[max(0, len(text)-2000):])
 		}
+	}
+	if c.token != "" && c.enableAuth != nil {
+		return c.enableAuth(ctx, c)
 	}
 	return nil
 }
@@ -113,7 +125,7 @@ func (c *cluster) running() bool {
 // findLeader fails unless all servers are voters and ready.
 func (c *cluster) findLeader() error {
 	for _, n := range c.nodes {
-		s, err := c.status(n)
+		s, err := c.status(n, c.credentials)
 		if err != nil {
 			return err
 		}
@@ -186,15 +198,18 @@ func cpuTime(pid int) (time.Duration, error) {
 	return time.Duration(t.Nano()), err
 }
 
-// memory is the largest resident size that a server has had, in MiB: the mean of all.
-func (c *cluster) memory() (float64, error) {
+// Fields of /proc/PID/status.
+const resident, peakResident = "VmRSS:", "VmHWM:"
+
+// memory is the mean of a field over all servers, in MiB.
+func (c *cluster) memory(field string) (float64, error) {
 	sum := 0.0
 	for _, n := range c.nodes {
 		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.process.Pid))
 		if err != nil {
 			return 0, err
 		}
-		_, rest, _ := strings.Cut(string(text), "VmHWM:")
+		_, rest, _ := strings.Cut(string(text), field)
 		var kib float64
 		if _, err := fmt.Sscan(rest, &kib); err != nil {
 			return 0, err

@@ -29,7 +29,7 @@ func dialEtcd(addr string, n int, timeout time.Duration) (conns []conn, err erro
 	var shared *clientv3.Client
 	for k := range n {
 		if k%clientsPerConnection == 0 {
-			if shared, err = openEtcd(addr); err != nil {
+			if shared, err = openEtcd(addr, credentials{}); err != nil {
 				return nil, err
 			}
 		}
@@ -38,9 +38,9 @@ func dialEtcd(addr string, n int, timeout time.Duration) (conns []conn, err erro
 	return conns, nil
 }
 
-func openEtcd(addr string) (*clientv3.Client, error) {
+func openEtcd(addr string, creds credentials) (*clientv3.Client, error) {
 	return clientv3.New(clientv3.Config{
-		Endpoints: []string{"http://" + addr}, Logger: zap.NewNop(),
+		Endpoints: []string{creds.url(addr)}, TLS: creds.tls.Clone(), Logger: zap.NewNop(),
 		DialOptions: []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff: backoff.Config{BaseDelay: redial, Multiplier: 1, MaxDelay: redial}, MinConnectTimeout: time.Second,
 		})},
@@ -67,15 +67,15 @@ func (c etcdConn) get(key string) (value string, found bool, err error) {
 // close may be called by each client that shares the connection.
 func (c etcdConn) close() { _ = c.Close() }
 
-func etcdStatus(n *node) (s status, err error) {
-	c, err := openEtcd(n.client)
+func etcdStatus(n *node, creds credentials) (s status, err error) {
+	c, err := openEtcd(n.client, creds)
 	if err != nil {
 		return s, err
 	}
 	defer func() { _ = c.Close() }()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	st, err := c.Status(ctx, "http://"+n.client)
+	st, err := c.Status(ctx, creds.url(n.client))
 	if err != nil {
 		return s, err
 	}

@@ -148,9 +148,16 @@ func (c *httpConn) close() {
 }
 
 // httpStatus asks dbdb's HTTP API.
-func httpStatus(n *node) (s status, err error) {
-	client := http.Client{Timeout: time.Second}
-	resp, err := client.Get("http://" + n.client + "/v1/status")
+func httpStatus(n *node, creds credentials) (s status, err error) {
+	req, err := http.NewRequest(http.MethodGet, creds.url(n.client)+"/v1/status", nil)
+	if err != nil {
+		return s, err
+	}
+	if creds.token != "" {
+		req.Header.Set("Authorization", "Bearer "+creds.token)
+	}
+	client := http.Client{Timeout: time.Second, Transport: &http.Transport{TLSClientConfig: creds.tls.Clone(), DisableKeepAlives: true}}
+	resp, err := client.Do(req)
 	if err != nil {
 		return s, err
 	}

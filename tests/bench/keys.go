@@ -73,6 +73,22 @@ func (ks keys) read(c *client, k int) error {
 	return check(k, answer, found, acked, ks[k].sent.Load())
 }
 
+// list checks that a prefix scan returns every key, each with a value that a get could return.
+func (ks keys) list(scan func(prefix string) ([]string, error)) error {
+	acked := make([]uint32, len(ks))
+	for k := range ks {
+		acked[k] = ks[k].acked.Load()
+	}
+	values, err := scan("key")
+	if err == nil && len(values) != len(ks) {
+		return &wrongAnswer{"incomplete", fmt.Sprintf("a list has %d of %d keys", len(values), len(ks))}
+	}
+	for k := 0; k < len(values) && err == nil; k++ {
+		err = check(k, values[k], true, acked[k], ks[k].sent.Load())
+	}
+	return err
+}
+
 func (ks keys) write(c *client, k int) error {
 	write := ks[k].sent.Add(1)
 	err := c.set(keyName(k), value(k, write))

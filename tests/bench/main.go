@@ -2,14 +2,16 @@
 // commit of dbdb. The stores take turns with three servers on this machine, and every value
 // that a client reads is checked. It needs Linux.
 //
-//	make bench                             all rows, 3 rounds: about 16 minutes
+//	make bench                             all rows, 3 rounds: about 22 minutes
 //	make bench ROWS=set64,get64 ROUNDS=5
+//	make bench ROWS=fleet                  watches, locks, lists, tokens and TLS: 6 minutes
 //	make bench AGAINST=HEAD~3              this tree and that commit, 10 rounds: 14 minutes
 //	make bench FLAGS=-keyed                writes with and without an idempotency key
 //	make bench FLAGS='-out /tmp'           also writes bench.txt and bench.svg there
+//	make bench FLAGS='-profile /tmp/p'     also profiles the servers with perf
 //
-// To read the code, begin with rows.go (what is measured), peers.go (the stores) and keys.go
-// (how responses are verified).
+// To read the code, begin with rows.go and fleet.go (what is measured), measure.go (how),
+// peers.go (the stores) and keys.go (how responses are verified).
 package main
 
 import (
@@ -29,6 +31,7 @@ import (
 
 type options struct {
 	rows, against, out string
+	profile            string
 	rounds, keys       int
 	seconds            float64
 	keyed              bool
@@ -40,9 +43,10 @@ func main() {
 	flag.IntVar(&o.rounds, "rounds", 0, "how often (default 3, with -against 10)")
 	flag.StringVar(&o.against, "against", "", "a commit of dbdb to measure instead of other stores")
 	flag.BoolVar(&o.keyed, "keyed", false, "compare dbdb's writes with and without an idempotency key, instead of other stores")
-	flag.Float64Var(&o.seconds, "seconds", 2.5, "how long to measure each load")
+	flag.Float64Var(&o.seconds, "seconds", 0, "how long to measure each load (default 2.5, for fleet rows 1.5)")
 	flag.IntVar(&o.keys, "keys", 200_000, "how many keys the servers have in the row restart")
 	flag.StringVar(&o.out, "out", "", "a directory for bench.txt and bench.svg")
+	flag.StringVar(&o.profile, "profile", "", "a directory for CPU profiles of the servers, taken with perf, and their binaries")
 	flag.Parse()
 
 	// The load shares the cores with the servers: collect its garbage less often.
@@ -79,8 +83,15 @@ func run(ctx context.Context, o options) (err error) {
 	if r.rows, err = pickRows(names, o.keys); err != nil {
 		return err
 	}
+	r.peers = slices.DeleteFunc(r.peers, func(p peer) bool {
+		return !slices.ContainsFunc(r.rows, func(row row) bool { return !row.skips(p) })
+	})
+	binaries, err := filepath.Abs(cmp.Or(o.profile, tmp)) // perf report needs them for symbols
+	if err != nil {
+		return err
+	}
 	for k := range r.peers {
-		if err := r.peers[k].build(ctx, tmp); err != nil {
+		if err := r.peers[k].build(ctx, binaries); err != nil {
 			return err
 		}
 	}
@@ -99,30 +110,30 @@ func run(ctx context.Context, o options) (err error) {
 	)
 }
 
-// measure runs each row in each round. Each round begins with another peer. After a crash, other
-// servers would disturb those that recover, so there the peers are not up at the same time.
+// measure runs each row in each round. Each round begins with another peer.
 func (r *results) measure(ctx context.Context, o options, tmp string) error {
-	begin, done, total := time.Now(), 0, o.rounds*len(r.rows)*len(r.peers)
+	begin, done, total := time.Now(), 0, o.rounds*len(r.rows)
 	for round := range o.rounds {
-		first := round % len(r.peers)
-		peers := slices.Concat(r.peers[first:], r.peers[:first])
 		for _, row := range r.rows {
+			peers := slices.DeleteFunc(slices.Clone(r.peers), row.skips)
+			first := round % len(peers)
+			peers = slices.Concat(peers[first:], peers[:first])
 			together := len(peers)
-			if row.crash != nil {
+			if !row.closedLoop() {
 				together = 1
 			}
 			for group := range slices.Chunk(peers, together) {
-				all, err := row.measure(ctx, group, tmp, time.Duration(o.seconds*float64(time.Second)))
+				all, err := row.measure(ctx, group, tmp, o)
 				if err != nil {
 					return fmt.Errorf("%s, %w", row.name, err)
 				}
 				for k, f := range all {
 					r.add(row, group[k], f)
 				}
-				done += len(group)
-				left := time.Since(begin) / time.Duration(done) * time.Duration(total-done)
-				fmt.Fprintf(os.Stderr, "round %d of %d, %v left\n", round+1, o.rounds, left.Round(time.Second))
 			}
+			done++
+			left := time.Since(begin) / time.Duration(done) * time.Duration(total-done)
+			fmt.Fprintf(os.Stderr, "round %d of %d, %v left\n", round+1, o.rounds, left.Round(time.Second))
 		}
 	}
 	return nil

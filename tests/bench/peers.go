@@ -17,7 +17,12 @@ type peer struct {
 	binary   string
 	args     func(c *cluster, n *node) []string // of a server; the same at each start
 	dial     func(addr string, n int, timeout time.Duration) ([]conn, error)
-	status   func(n *node) (status, error)
+	status   func(n *node, creds credentials) (status, error)
+
+	// open connects the store's official client. A store without one skips the fleet rows.
+	open func(c *cluster, n *node, watcher bool) (app, error)
+	// enableAuth is for a store whose flags cannot require a token.
+	enableAuth func(ctx context.Context, c *cluster) error
 }
 
 // status is what a server knows about its cluster.
@@ -33,13 +38,14 @@ var others = []peer{
 	dbdb("dbdb", "../.."),
 	{
 		name: "etcd", dir: ".", pkg: "go.etcd.io/etcd/server/v3", dial: dialEtcd, status: etcdStatus,
+		open: openEtcdApp, enableAuth: enableEtcdAuth,
 		args: func(c *cluster, n *node) []string {
-			return []string{
+			return append(c.security.etcdFlags(),
 				"--name", n.name, "--data-dir", n.dir, "--log-level", "error",
-				"--listen-client-urls", "http://" + n.client, "--advertise-client-urls", "http://" + n.client,
-				"--listen-peer-urls", "http://" + n.raft, "--initial-advertise-peer-urls", "http://" + n.raft,
-				"--initial-cluster", c.members(func(n *node) string { return n.name + "=http://" + n.raft }),
-			}
+				"--listen-client-urls", c.url(n.client), "--advertise-client-urls", c.url(n.client),
+				"--listen-peer-urls", c.url(n.raft), "--initial-advertise-peer-urls", c.url(n.raft),
+				"--initial-cluster", c.members(func(n *node) string { return n.name + "=" + c.url(n.raft) }),
+			)
 		},
 	}, {
 		name: "hashicorp", dir: ".", pkg: "./hashicorp", dial: dialHTTP, status: httpStatus,
@@ -53,9 +59,10 @@ var others = []peer{
 // dbdb is the dbdb whose source is in a directory.
 func dbdb(name, dir string) peer {
 	return peer{
-		name: name, dir: dir, pkg: "./cmd/dbdb", dial: dialHTTP, status: httpStatus,
+		name: name, dir: dir, pkg: "./cmd/dbdb", dial: dialHTTP, status: httpStatus, open: openDbdbApp,
 		args: func(c *cluster, n *node) []string {
 			args := []string{"--node-id", n.name, "--raft-port", port(n.raft), "--http-port", port(n.client), "--data-dir", n.dir}
+			args = append(args, c.security.dbdbFlags()...)
 			if n == c.nodes[0] {
 				return append(args, "--bootstrap")
 			}

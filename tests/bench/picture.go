@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"html"
+	"math"
 	"slices"
 	"strings"
 )
@@ -30,13 +31,18 @@ func (r *results) picture() string {
 		for _, row := range rows {
 			y += bar + 8
 			text(x, y, "", row.about)
-			largest := 0.0
+			largest := math.SmallestNonzeroFloat64 // all values may be 0
 			for _, p := range r.peers {
-				largest = max(largest, median(r.values[cell{m.unit, row.name, p.name}]))
+				if v := median(r.values[cell{m.unit, row.name, p.name}]); v > largest {
+					largest = v
+				}
 			}
 			for k, p := range r.peers {
 				v := median(r.values[cell{m.unit, row.name, p.name}])
-				length := int(v / largest * 240)
+				if math.IsNaN(v) { // the store skips the row
+					continue
+				}
+				length := int(max(v, 0) / largest * 240)
 				fmt.Fprintf(&body, "<rect x=\"%d\" y=\"%d\" width=\"%d\" height=\"%d\" fill=\"%s\"/>\n", x, y+4, length, bar-2, colours[k])
 				y += bar
 				text(x+length+5, y, "", number(v))

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 	"os"
@@ -52,7 +53,7 @@ func (r *results) table() string {
 				values := r.values[cell{m.unit, row.name, p.name}]
 				fmt.Fprintf(w, "%11s", number(median(values)))
 				if k > 0 {
-					fmt.Fprintf(w, "%20s", ratio(first, values))
+					fmt.Fprintf(w, " %19s", ratio(first, values))
 				}
 			}
 		}
@@ -65,7 +66,9 @@ func (r *results) table() string {
 func ratio(ours, theirs []float64) string {
 	var all []float64
 	for round := range min(len(ours), len(theirs)) {
-		all = append(all, ours[round]/theirs[round])
+		if theirs[round] != 0 {
+			all = append(all, ours[round]/theirs[round])
+		}
 	}
 	if len(all) == 0 {
 		return ""
@@ -117,7 +120,8 @@ func describe(o options, dir string) string {
 	if syscall.Statfs(dir, &fs) == nil && fs.Type == tmpfs {
 		text += "The data is in memory, where a sync costs nothing: set TMPDIR to a directory on a disk.\n"
 	}
-	return text + fmt.Sprintf(`Rounds: %d, with new servers for each load. The stores take turns of %v until each was measured for %g s.
-Values have %d bytes. Servers and clients share the machine, and all clients are on the leader.
-`, o.rounds, turn, o.seconds, valueBytes)
+	return text + fmt.Sprintf(`Rounds: %d, with new servers for each load. The stores take turns of %v until each was measured for %g s (fleet: %g s).
+Values have %d bytes. Servers and clients share the machine. Clients are on the leader, except in the fleet, watch and
+lock rows: those spread official clients over all nodes (fleet: %d), with a connection each.
+`, o.rounds, turn, cmp.Or(o.seconds, defaultSeconds), cmp.Or(o.seconds, fleetSeconds), valueBytes, fleetClients)
 }

@@ -1,0 +1,80 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+const (
+	// Fleet rows are many, so each is shorter than a row at the leader.
+	fleetWarmUp  = 500 * time.Millisecond
+	fleetSeconds = 1.5
+
+	fleetClients = 64
+	fleetKeys    = 1024
+)
+
+// fleetRows use each store's official client, with a connection per client, spread over all nodes.
+func fleetRows() []row {
+	rows := []row{
+		{name: "watch3", about: "3 watchers, 200 writes/s", scenario: notifications{watchers: 3, rate: 200}.run},
+		{name: "watch750", about: "750 watchers, 10 writes/s", scenario: notifications{watchers: 750, rate: 10}.run},
+		{name: "watch9000", about: "9,000 watchers, 1 write/s", scenario: notifications{watchers: 9000, rate: 1, memory: true}.run},
+		{name: "lock", about: "300 waiters, one lock", scenario: lockQueue{waiters: 300}.run},
+		{name: "fleet-set", about: "fleet: set", keys: fleetKeys},
+		{name: "bystanders", about: "fleet: set, 750 idle watchers", keys: fleetKeys, load: setsBesideWatchers},
+		{name: "token-set", about: "fleet: set, token", keys: fleetKeys, security: withToken},
+		{name: "tls-set", about: "fleet: set, token and TLS", keys: fleetKeys, security: withTLS},
+		{name: "fleet-get", about: "fleet: get", keys: fleetKeys, reads: true},
+		{name: "token-get", about: "fleet: get, token", keys: fleetKeys, reads: true, security: withToken},
+		{name: "tls-get", about: "fleet: get, token and TLS", keys: fleetKeys, reads: true, security: withTLS},
+		{name: "list", about: "fleet: list 20 keys", keys: 20, reads: true, load: lists(app.list)},
+		{name: "scan", about: "fleet: list 20 keys, no limit", keys: 20, reads: true, load: lists(app.scan)},
+		{name: "renew", about: "fleet: renew a TTL", load: renewals},
+	}
+	for k := range rows {
+		r := &rows[k]
+		r.fleet, r.filled = true, r.reads
+		if r.scenario == nil {
+			r.clients = fleetClients
+		}
+	}
+	return rows
+}
+
+// connectFleet connects n clients, and one more that writes while they read.
+func (c *contestant) connectFleet(n int) error {
+	apps, err := c.openApps(n+1, false)
+	for _, a := range apps {
+		c.clients = append(c.clients, &client{conns: []conn{a}})
+	}
+	c.fillers = c.clients
+	return err
+}
+
+func setsBesideWatchers(ctx context.Context, c *contestant) ([]func() error, error) {
+	_, err := c.startWatchers(ctx, 750, func(k int) (string, func(string) error) {
+		return fmt.Sprintf("idle%d/", k), func(string) error { return errors.New("an event for another prefix") }
+	})
+	return c.keys.sets(c.clients[:fleetClients]), err
+}
+
+func lists(list func(a app, prefix string) ([]string, error)) loadFunc {
+	return func(_ context.Context, c *contestant) (work []func() error, _ error) {
+		for _, a := range c.apps[:fleetClients] {
+			send := func(prefix string) ([]string, error) { return list(a, prefix) }
+			work = append(work, func() error { return c.keys.list(send) })
+		}
+		return work, nil
+	}
+}
+
+func renewals(_ context.Context, c *contestant) ([]func() error, error) {
+	work := make([]func() error, fleetClients)
+	return work, inParallel(len(work), func(k int) (err error) {
+		work[k], err = c.apps[k].lease(fmt.Sprint("lease", k))
+		return err
+	})
+}

@@ -1,0 +1,215 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"time"
+)
+
+const (
+	// warmUp lets new servers touch their memory for the first time, which costs them CPU.
+	warmUp = 3 * time.Second
+	turn   = 250 * time.Millisecond
+	// defaultSeconds is how long a row at the leader is measured.
+	defaultSeconds = 2.5
+	// fillers are the clients that write all keys before a load, and read them after it.
+	fillers = 64
+)
+
+// figures are what one load measured, by unit.
+type figures map[string]float64
+
+// contestant is a cluster with its clients, and what it has done so far.
+type contestant struct {
+	cluster
+	keys             keys
+	fillers, clients []*client
+	samples          []sample
+	used             used
+	apps             []app
+	work             []func() error // the closed loop: a function for each client
+	extra            figures        // other than those of the closed loop
+	fail             func(error)    // ends the row, from any goroutine
+}
+
+// measure runs the row on fresh servers of each peer, then reads back all keys.
+func (r row) measure(ctx context.Context, peers []peer, tmp string, o options) (all []figures, err error) {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	var contestants []*contestant
+	for _, p := range peers {
+		c := &contestant{cluster: cluster{peer: p, security: r.security}, keys: make(keys, r.keys), extra: figures{}, fail: fail}
+		if o.profile != "" {
+			c.profilePath = filepath.Join(o.profile, r.name+"-"+filepath.Base(p.binary)+".perf")
+		}
+		contestants = append(contestants, c)
+		defer func() {
+			c.closeApps()
+			err = errors.Join(err, c.stop())
+		}()
+		if err := r.prepare(ctx, c, tmp); err != nil {
+			return nil, fmt.Errorf("%s: %w", p.name, err)
+		}
+	}
+	warm, window := r.durations(o)
+	if r.closedLoop() {
+		if err := profiled(contestants, func() error { return r.takeTurns(ctx, contestants, warm, window) }); err != nil {
+			return nil, err
+		}
+	}
+	for _, c := range contestants {
+		f := figures{}
+		switch {
+		case r.crash != nil:
+			f, err = r.outage(ctx, c)
+		case r.scenario != nil:
+			err = r.scenario(ctx, c, window)
+		default:
+			f = r.figures(c)
+		}
+		if err == nil {
+			err = finish(ctx, c.keys.each(c.fillers, c.keys.read), r.crash != nil)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", c.name, err)
+		}
+		hangUp(append(c.fillers, c.clients...))
+		maps.Copy(f, c.extra)
+		all = append(all, f)
+	}
+	return all, nil
+}
+
+func (r row) durations(o options) (warm, window time.Duration) {
+	warm, seconds := warmUp, defaultSeconds
+	if r.fleet {
+		warm, seconds = fleetWarmUp, fleetSeconds
+	}
+	return warm, time.Duration(cmp.Or(o.seconds, seconds) * float64(time.Second))
+}
+
+// prepare starts the servers, connects the clients, fills the keys and sets up the closed loop.
+func (r row) prepare(ctx context.Context, c *contestant, tmp string) (err error) {
+	if err := c.create(ctx, tmp); err != nil {
+		return err
+	}
+	if err = r.connect(c); err == nil && r.filled {
+		err = finish(ctx, c.keys.each(c.fillers, c.keys.write), false)
+	}
+	switch {
+	case err != nil:
+	case r.load != nil:
+		c.work, err = r.load(ctx, c)
+	case r.reads:
+		c.work = c.keys.gets(c.clients[:r.clients])
+	default:
+		c.work = c.keys.sets(c.clients[:r.clients])
+	}
+	return err
+}
+
+func (r row) connect(c *contestant) (err error) {
+	if r.fleet {
+		return c.connectFleet(r.clients)
+	}
+	timeout := 10 * time.Second
+	if c.fillers, err = c.connect(fillers, timeout); err != nil {
+		return err
+	}
+	if r.crash != nil {
+		timeout = 500 * time.Millisecond // so that clients leave a dead server soon
+	}
+	c.clients, err = c.connect(r.clients+1, timeout)
+	return err
+}
+
+// takeTurns measures each contestant for a window, after a warm-up. The turns are short, because the
+// speed of the machine can change by a tenth from one second to the next.
+func (r row) takeTurns(ctx context.Context, contestants []*contestant, warm, window time.Duration) (err error) {
+	if r.reads {
+		for _, c := range contestants {
+			writer := startLoad(ctx, []func() error{c.keys.slowSets(c.clients[r.clients])}, false)
+			defer func() {
+				_, writerErr := writer.stop()
+				err = errors.Join(err, writerErr)
+			}()
+		}
+	}
+	begin := -int(warm / turn)
+	for n := begin; n < max(1, int(window/turn)); n++ {
+		for k := range contestants {
+			c := contestants[(k+n-begin)%len(contestants)]
+			if n == 0 {
+				c.samples, c.used = nil, used{}
+				c.refusals.Store(0)
+			}
+			if err := c.takeTurn(ctx); err != nil {
+				return fmt.Errorf("%s: %w", c.name, err)
+			}
+		}
+	}
+	return nil
+}
+
+func (c *contestant) takeTurn(ctx context.Context) error {
+	from, err1 := c.usage()
+	l := startLoad(ctx, c.work, false)
+	pause(ctx, turn)
+	samples, err2 := l.stop()
+	to, err3 := c.usage()
+	c.samples = append(c.samples, samples...)
+	c.used.add(to, from)
+	return errors.Join(err1, err2, err3, context.Cause(ctx))
+}
+
+func (r row) figures(c *contestant) figures {
+	var busy time.Duration // of all clients, who have no work only at the end of a turn
+	for _, s := range c.samples {
+		busy += s.took
+	}
+	n := float64(len(c.samples))
+	f := figures{
+		"ops/s":   n / busy.Seconds() * float64(r.clients),
+		serverCPU: c.used.servers.Seconds() * 1e6 / n,
+		clientCPU: c.used.clients.Seconds() * 1e6 / n,
+		"p99-ms":  percentile(c.samples, 0.99).Seconds() * 1e3,
+	}
+	if r.fleet && r.security < withTLS { // see refusalCounter
+		refusals := float64(c.refusals.Load())
+		f["refused-%"] = 100 * refusals / (refusals + n)
+	}
+	return f
+}
+
+// outage kills servers under the load and measures how long no write succeeds.
+func (r row) outage(ctx context.Context, c *contestant) (figures, error) {
+	f := figures{}
+	if r.filled {
+		memory, err := c.memory(peakResident)
+		if err != nil {
+			return nil, err
+		}
+		f["peak-MiB"] = memory
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, patience, errors.New("the servers do not recover"))
+	defer cancel()
+	l := startLoad(ctx, c.work, true)
+	pause(ctx, warmUp)
+	killed := time.Since(l.begin)
+	err := r.crash(&c.cluster)
+	// An outage may have several parts. It has ended when writes succeed for a second.
+	for since := time.Now(); time.Since(since) < time.Second && ctx.Err() == nil; {
+		before := l.done.Load()
+		pause(ctx, 100*time.Millisecond)
+		if l.done.Load() == before {
+			since = time.Now()
+		}
+	}
+	samples, loadErr := l.stop()
+	f["outage-ms"] = longestGap(samples, killed).Seconds() * 1e3
+	return f, errors.Join(err, loadErr, context.Cause(ctx))
+}

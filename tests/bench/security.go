@@ -1,0 +1,115 @@
+package main
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"net"
+	"os"
+	"path/filepath"
+	"time"
+
+	"dbdb/rpc"
+)
+
+// security is how a cluster is protected. Each level includes the one before.
+type security int
+
+const (
+	unprotected security = iota
+	withToken            // clients authenticate
+	withTLS              // TLS for clients, and mutual TLS between nodes
+)
+
+// These files are in the servers' working directory.
+const tokenFile, clusterKeyFile, certFile, keyFile = "tokens", "cluster.key", "cert.pem", "key.pem"
+
+// credentials are what clients need. Both are zero for an unprotected cluster.
+type credentials struct {
+	token string // for etcd, the password with which a client gets its token
+	tls   *tls.Config
+}
+
+func (c credentials) url(addr string) string {
+	if c.tls != nil {
+		return "https://" + addr
+	}
+	return "http://" + addr
+}
+
+// createCredentials writes the servers' secrets to dir.
+func (s security) createCredentials(dir string) (c credentials, err error) {
+	write := func(name string, data []byte) error { return os.WriteFile(filepath.Join(dir, name), data, 0o600) }
+	if s >= withToken {
+		c.token = rpc.NewSecret()
+		err = write(tokenFile, []byte(c.token))
+	}
+	if err != nil || s < withTLS {
+		return c, err
+	}
+	cert, key, err := selfSignedCertificate()
+	if err != nil {
+		return c, err
+	}
+	c.tls = &tls.Config{RootCAs: x509.NewCertPool()}
+	c.tls.RootCAs.AppendCertsFromPEM(cert)
+	return c, errors.Join(write(certFile, cert), write(keyFile, key), write(clusterKeyFile, []byte(rpc.NewSecret())))
+}
+
+func selfSignedCertificate() (certPEM, keyPEM []byte, err error) {
+	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, nil, err
+	}
+	template := &x509.Certificate{
+		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback},
+		NotAfter: time.Now().AddDate(1, 0, 0),
+	}
+	cert, certErr := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
+	key, keyErr := x509.MarshalPKCS8PrivateKey(private)
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}),
+		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), errors.Join(certErr, keyErr)
+}
+
+func (s security) dbdbFlags() (flags []string) {
+	if s >= withToken {
+		flags = append(flags, "--token-file", tokenFile)
+	}
+	if s >= withTLS {
+		flags = append(flags, "--tls-cert", certFile, "--tls-key", keyFile, "--tls-ca", certFile, "--cluster-key", clusterKeyFile)
+	}
+	return flags
+}
+
+func (s security) etcdFlags() (flags []string) {
+	if s >= withToken {
+		flags = append(flags, "--bcrypt-cost", "4") // only shortens the setup
+	}
+	if s >= withTLS {
+		flags = append(flags, "--cert-file", certFile, "--key-file", keyFile,
+			"--peer-cert-file", certFile, "--peer-key-file", keyFile, "--peer-trusted-ca-file", certFile, "--peer-client-cert-auth",
+			// If HTTP shares the TLS port, etcd serves gRPC through net/http, which is slower.
+			"--listen-client-http-urls", "https://127.0.0.1:0")
+	}
+	return flags
+}
+
+// etcdUser has every permission, like a dbdb token.
+const etcdUser = "root"
+
+func enableEtcdAuth(ctx context.Context, c *cluster) error {
+	client, err := openEtcd(c.leader.client, c.credentials)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = client.Close() }()
+	_, userErr := client.UserAdd(ctx, etcdUser, c.token)
+	_, grantErr := client.UserGrantRole(ctx, etcdUser, "root")
+	_, enableErr := client.AuthEnable(ctx)
+	return errors.Join(userErr, grantErr, enableErr)
+}
