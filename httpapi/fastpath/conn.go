@@ -34,6 +34,7 @@ type conn struct {
 	undecided atomic.Bool
 
 	buf     []byte // received and not answered yet
+	passed  []passedHeader
 	request *http.Request
 	cancel  context.CancelFunc // of request
 	url     url.URL
@@ -44,12 +45,15 @@ type conn struct {
 
 func newConn(s *Server, accepted net.Conn) *conn {
 	c := &conn{Conn: accepted, server: s, buf: make([]byte, 0, maxRequestBytes)}
+	for _, name := range s.PassedHeaders {
+		c.passed = append(c.passed, passedHeader{name: name})
+	}
 	c.undecided.Store(true)
 	ctx, cancel := context.WithCancel(context.Background())
 	c.cancel = cancel
 	c.request = (&http.Request{
 		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, URL: &c.url, Body: io.NopCloser(&c.body),
-		RemoteAddr: accepted.RemoteAddr().String(),
+		Header: http.Header{}, RemoteAddr: accepted.RemoteAddr().String(),
 	}).WithContext(ctx)
 	return c
 }
@@ -62,7 +66,7 @@ func (c *conn) serve() {
 		if !c.busy.CompareAndSwap(false, true) {
 			break
 		}
-		r, ok := parse(c.buf, c.server.PassedHeaders)
+		r, ok := parse(c.buf, c.passed)
 		if !ok || c.server.isUnusual(r.target) {
 			c.leave()
 			return
@@ -167,7 +171,7 @@ func (c *conn) answer(r simpleRequest) bool {
 	}
 	c.url = url.URL{}
 	c.url.Path, c.url.RawQuery, _ = strings.Cut(c.request.RequestURI, "?")
-	c.request.Header = r.header
+	c.updateHeader()
 	c.body.Reset(r.body)
 	w := newResponse(c)
 	defer w.release()
@@ -175,6 +179,18 @@ func (c *conn) answer(r simpleRequest) bool {
 		return false
 	}
 	return w.send() == nil && !w.last
+}
+
+// updateHeader copies the passed headers into the request. One that is the same as in the previous request,
+// such as a token, costs no allocation.
+func (c *conn) updateHeader() {
+	for _, h := range c.passed {
+		if !h.present {
+			delete(c.request.Header, h.name)
+		} else if old := c.request.Header[h.name]; len(old) != 1 || old[0] != string(h.value) {
+			c.request.Header[h.name] = []string{string(h.value)}
+		}
+	}
 }
 
 // handle reports whether the handler returned. A panic ends the connection, as in net/http.

@@ -91,6 +91,8 @@ func FuzzServer(f *testing.F) {
 		"GET /304 HTTP/1.1\r\nHost: x\r\n\r\n" + post,
 		post + "xy",
 		"GET /get HTTP/1.1\r\nHost: x\r\nx-passed:  a b \r\nX-Passed:\r\n\r\n" + get,
+		"GET /a HTTP/1.1\r\nHost: x\r\nX-Passed: a\r\n\r\n" + get + "GET /a HTTP/1.1\r\nHost: x\r\nX-Passed: b\r\n\r\n" +
+			"GET /a HTTP/1.1\r\nHost: x\r\nX-Passed: \r\n\r\n",
 	} {
 		f.Add([]byte(data))
 	}

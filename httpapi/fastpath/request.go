@@ -2,7 +2,7 @@ package fastpath
 
 import (
 	"bytes"
-	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -11,8 +11,14 @@ import (
 type simpleRequest struct {
 	method             string
 	target, host, body []byte
-	header             http.Header // a copy of the passed headers; nil if there are none
-	size               int         // of the whole request
+	size               int // of the whole request
+}
+
+// passedHeader is one of Server.PassedHeaders in the current request.
+type passedHeader struct {
+	name    string
+	value   []byte
+	present bool
 }
 
 // ignoredHeaders may be in a simple request. The handler does not see them. A browser's
@@ -23,8 +29,8 @@ var lineEnd = []byte("\r\n")
 
 // parse reads a simple request: GET without a body or POST with one, HTTP/1.1, printable
 // ASCII, a path without escapes, no unusual header, and all of it received. About any other
-// request it reports only that it is not simple.
-func parse(data []byte, passed []string) (r simpleRequest, simple bool) {
+// request it reports only that it is not simple. It fills in the values of passed.
+func parse(data []byte, passed []passedHeader) (r simpleRequest, simple bool) {
 	head, rest, ended := bytes.Cut(data, []byte("\r\n\r\n"))
 	line, headers, _ := bytes.Cut(head, lineEnd)
 	line, http11 := bytes.CutSuffix(line, []byte(" HTTP/1.1"))
@@ -46,13 +52,17 @@ func parse(data []byte, passed []string) (r simpleRequest, simple bool) {
 }
 
 // parseHeaders returns the Content-Length, or -1 if there is none.
-func (r *simpleRequest) parseHeaders(lines []byte, passed []string) (length int, ok bool) {
+func (r *simpleRequest) parseHeaders(lines []byte, passed []passedHeader) (length int, ok bool) {
 	length = -1
+	for k := range passed {
+		passed[k].present = false
+	}
 	for len(lines) > 0 {
 		var line []byte
 		line, lines, _ = bytes.Cut(lines, lineEnd)
 		name, value, ok := bytes.Cut(line, []byte(":"))
 		value = bytes.Trim(value, " ")
+		k := slices.IndexFunc(passed, func(h passedHeader) bool { return isNamed(name, h.name) })
 		switch {
 		case !ok || !isPrintable(line):
 			return 0, false
@@ -71,26 +81,17 @@ func (r *simpleRequest) parseHeaders(lines []byte, passed []string) (length int,
 			if !strings.EqualFold(string(value), "keep-alive") {
 				return 0, false
 			}
-		case findHeader(name, passed) != "":
-			if r.header == nil {
-				r.header = http.Header{}
-			}
-			r.header.Add(findHeader(name, passed), string(value))
-		case findHeader(name, ignoredHeaders) == "" || isNamed(name, "User-Agent") && bytes.HasPrefix(value, []byte("Mozilla")):
+		case k >= 0 && !passed[k].present: // a repeated one is not simple
+			passed[k].value, passed[k].present = value, true
+		case !isIgnored(name) || isNamed(name, "User-Agent") && bytes.HasPrefix(value, []byte("Mozilla")):
 			return 0, false
 		}
 	}
 	return length, r.host != nil
 }
 
-// findHeader returns the element of headers that has this name, or "".
-func findHeader(name []byte, headers []string) string {
-	for _, header := range headers {
-		if isNamed(name, header) {
-			return header
-		}
-	}
-	return ""
+func isIgnored(name []byte) bool {
+	return slices.ContainsFunc(ignoredHeaders, func(header string) bool { return isNamed(name, header) })
 }
 
 func isNamed(name []byte, header string) bool {

@@ -7,7 +7,7 @@
 // first byte. This keeps the two parsers from disagreeing about a request.
 //
 // The handler is the same for both. For a simple request it must accept that
-//   - Request.Header has only Server.PassedHeaders;
+//   - Request.Header has only Server.PassedHeaders, and is reused for the next request;
 //   - the context ends when the server closes the connection, not with the request or at the
 //     client's EOF, which may be a half-close;
 //   - a body needs a Content-Type;
@@ -31,7 +31,7 @@ type Server struct {
 	// Unusual are paths that go to net/http: their long answers have no Content-Length, or they
 	// depend on a header.
 	Unusual []string
-	// PassedHeaders may be in a simple request, and the handler sees them. Their names are canonical.
+	// PassedHeaders may be in a simple request once each, and the handler sees them. Their names are canonical.
 	PassedHeaders []string
 
 	stopping atomic.Bool
