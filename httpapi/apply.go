@@ -34,6 +34,9 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request) error {
 // change applies operations under the request's precondition, and returns their log index, which it also
 // reports in the response headers.
 func (s *Server) change(w http.ResponseWriter, r *http.Request, operations []kvstore.Operation) (raft.Index, error) {
+	if err := s.authorize(r, operations...); err != nil {
+		return 0, err
+	}
 	if err := addCondition(r.Header, operations); err != nil {
 		return 0, err
 	}

@@ -49,12 +49,15 @@ func BenchmarkServe(b *testing.B) {
 		"set": fmt.Sprintf("POST /apply HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n%%s\r\n%s", len(setX), setX),
 	} {
 		b.Run(name+"/fast path", func(b *testing.B) { serve(b, fmt.Sprintf(request, "")) })
+		b.Run(name+"/fast path with a token", func(b *testing.B) {
+			serve(b, fmt.Sprintf(request, "Authorization: Bearer all\r\n"), withTokens)
+		})
 		b.Run(name+"/net-http", func(b *testing.B) { serve(b, fmt.Sprintf(request, "X: y\r\n")) })
 	}
 }
 
-func serve(b *testing.B, request string) {
-	s, f := leaderServer(b, alwaysResult(replica.Result{}))
+func serve(b *testing.B, request string, edit ...func(*Options)) {
+	s, f := leaderServer(b, append(edit, alwaysResult(replica.Result{}))...)
 	put(b, f, "x", strings.Repeat("v", 100))
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(b, err)

@@ -280,7 +280,9 @@ paths:
       parameters:
         - name: prefix
           in: query
-          description: The default matches all keys.
+          description: >
+            The default matches all keys. A scoped token must be allowed to read the whole prefix, except that
+            the exact query `limit=1&values=false` scans one of its prefixes, to obtain a `Dbdb-Position`.
           schema: {type: string, default: ""}
         - name: values
           in: query
@@ -607,7 +609,9 @@ components:
     bearer:
       type: http
       scheme: bearer
-      description: One of the tokens in the node's `--token-file`.
+      description: >
+        One of the tokens in the node's `--token-file`. A scoped token may read and write only keys with its
+        prefixes. Joining, removing members, transferring leadership and finalizing need a full token.
     basic:
       type: http
       scheme: basic
@@ -728,7 +732,7 @@ components:
           schema: {type: string, example: Basic realm="dbdb"}
       content: *problem
     Forbidden:
-      description: A browser sent the request from another site, or `Host` is not a name of this cluster.
+      description: The token lacks a permission, a browser sent the request from another site, or `Host` is not a name of this cluster.
       content: *problem
     NotFound:
       description: The key, member or file does not exist.
@@ -1100,6 +1104,7 @@ components:
         key: {type: string, description: "With `condition_failed`: the key whose precondition failed."}
         index: {type: integer, format: int64, description: "With `condition_failed`: its index, or 0 if it did not exist."}
         command: {type: string, description: "With a rejected join: the command that unblocks it."}
+        scope: {type: string, description: "With `permission_denied`: the token's permissions, separated by spaces."}
     ErrorCode:
       type: string
       enum:
@@ -1125,6 +1130,7 @@ components:
         # 401
         - unauthorized
         # 403
+        - permission_denied
         - cross_origin
         - foreign_host
         # 404

@@ -29,14 +29,9 @@ func parseQuery(raw string, known ...string) (map[string]string, error) {
 		if pair == "" {
 			continue
 		}
-		rawName, rawValue, _ := strings.Cut(pair, "=")
-		name, err1 := url.QueryUnescape(rawName)
-		value, err2 := url.QueryUnescape(rawValue)
-		if err1 != nil || err2 != nil {
-			return nil, api.InvalidQuery.Because("the query has a malformed %% escape")
-		}
-		if !utf8.ValidString(name) || !utf8.ValidString(value) {
-			return nil, api.InvalidUTF8.Because("the query is not valid UTF-8")
+		name, value, err := decodePair(pair)
+		if err != nil {
+			return nil, err
 		}
 		if !slices.Contains(known, name) {
 			return nil, api.InvalidQuery.Because("unknown query parameter %q", cluster.Shorten(name))
@@ -53,4 +48,18 @@ func parseQuery(raw string, known ...string) (map[string]string, error) {
 		}
 	}
 	return params, nil
+}
+
+// decodePair decodes one name=value of a query.
+func decodePair(pair string) (name, value string, err error) {
+	rawName, rawValue, _ := strings.Cut(pair, "=")
+	name, err1 := url.QueryUnescape(rawName)
+	value, err2 := url.QueryUnescape(rawValue)
+	if err1 != nil || err2 != nil {
+		return "", "", api.InvalidQuery.Because("the query has a malformed %% escape")
+	}
+	if !utf8.ValidString(name) || !utf8.ValidString(value) {
+		return "", "", api.InvalidUTF8.Because("the query is not valid UTF-8")
+	}
+	return name, value, nil
 }

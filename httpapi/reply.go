@@ -89,5 +89,8 @@ func (s *Server) fail(w http.ResponseWriter, err error) {
 	if p.Status == http.StatusServiceUnavailable || p.Status == http.StatusTooManyRequests {
 		w.Header().Set("Retry-After", "1")
 	}
+	if p.Status == http.StatusUnauthorized {
+		w.Header().Set("Www-Authenticate", `Basic realm="dbdb"`)
+	}
 	reply(w, p.Status, problemType, cluster.JSON(p))
 }

@@ -52,7 +52,10 @@ type Options struct {
 	// PageHosts are names under which a proxy shows the page, with a port unless it is 80 or 443.
 	PageHosts []string
 
-	// Accepts reports whether a client may use the node with a token. Without it, all may.
+	// Permissions returns what a token allows, or nil if it is unknown. It is called for every request.
+	// Without it, every accepted token has full access.
+	Permissions func(token string) *api.Permissions
+	// Accepts reports whether a token is valid. Without it and Permissions, clients need no token.
 	Accepts func(token string) bool
 	// HTTPS is set if all nodes serve HTTPS.
 	HTTPS bool
@@ -74,8 +77,10 @@ type Server struct {
 	routes  map[string]byMethod // by path
 	origins *http.CrossOriginProtection
 	hosts   []string // see isOurs
-	accepts func(token string) bool
-	scheme  string // before the addresses of nodes
+	scheme  string   // before the addresses of nodes
+
+	accepts     func(token string) bool
+	permissions func(token string) *api.Permissions
 
 	maxConnections int                 // see limiter
 	lists          *semaphore.Weighted // complete ones: see list
@@ -91,6 +96,32 @@ type handler func(http.ResponseWriter, *http.Request) error
 
 type byMethod map[string]handler
 
+// The patterns of paths with a variable part.
+const (
+	keyPattern    = keyPath + "{key}"
+	memberPattern = memberPath + "{name}"
+	pagePattern   = "/page/{file}"
+)
+
+// endpoint selects a request's handler and its access rule.
+type endpoint struct{ method, pattern string }
+
+func endpointOf(r *http.Request) endpoint {
+	e := endpoint{r.Method, r.URL.Path}
+	if e.method == http.MethodHead {
+		e.method = http.MethodGet
+	}
+	switch {
+	case strings.HasPrefix(r.URL.Path, keyPath):
+		e.pattern = keyPattern
+	case strings.HasPrefix(r.URL.EscapedPath(), memberPath): // /v1%2Fmembers/node2 is another path
+		e.pattern = memberPattern
+	case strings.HasPrefix(r.URL.Path, "/page/"):
+		e.pattern = pagePattern
+	}
+	return e
+}
+
 // New returns a Server. It is an http.Handler; Serve gives it connections.
 func New(o Options) *Server {
 	if o.Cluster == nil {
@@ -100,6 +131,7 @@ func New(o Options) *Server {
 		backend: o.Backend, store: o.Store, cluster: o.Cluster,
 		origins:        http.NewCrossOriginProtection(),
 		accepts:        o.Accepts,
+		permissions:    o.Permissions,
 		scheme:         "http://",
 		maxConnections: cmp.Or(o.MaxConnections, 1024),
 		lists:          semaphore.NewWeighted(maxLists),
@@ -131,14 +163,14 @@ func New(o Options) *Server {
 		"/openapi.yaml":        {"GET": serveOpenAPI},
 		"/healthz":             {"GET": s.healthz},
 		"/readyz":              {"GET": s.readyz},
-		memberPath + "{name}":  {"DELETE": s.redirectable(s.removeMember)},
-		keyPath + "{key}": {
+		memberPattern:          {"DELETE": s.redirectable(s.removeMember)},
+		keyPattern: {
 			"GET": s.redirectable(s.getValue), "PUT": s.redirectable(s.putValue),
 			"POST": s.redirectable(s.renewKey), "DELETE": s.redirectable(s.deleteKey),
 		},
 	}
 	s.http.Unusual = []string{listPath, "/"}
-	s.http.PassedHeaders = []string{idempotencyKeyHeader, positionHeader}
+	s.http.PassedHeaders = []string{"Authorization", idempotencyKeyHeader, positionHeader}
 	s.http.Server = http.Server{
 		Handler:           http.HandlerFunc(s.serveAccepted),
 		ConnContext:       withConn,
@@ -185,28 +217,19 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) error {
 		}
 		return s.readyz(w, r)
 	}
-	if err := s.refuseUnknown(w, r); err != nil {
+	granted, err := s.authenticate(r)
+	if err != nil {
 		return err
 	}
-	path := r.URL.Path
-	if strings.HasPrefix(r.URL.EscapedPath(), memberPath) { // /v1%2Fmembers/node2 is another path
-		path = memberPath + "{name}"
-	}
-	if strings.HasPrefix(r.URL.Path, keyPath) {
-		path = keyPath + "{key}"
-	}
-	methods, ok := s.routes[path]
+	e := endpointOf(r)
+	methods, ok := s.routes[e.pattern]
 	if !ok {
 		methods, ok = pageFor(r)
 	}
 	if !ok {
 		return api.NotFound.Because("no such endpoint; the endpoints are %s", listEndpoints(s.routes))
 	}
-	method := r.Method
-	if method == http.MethodHead {
-		method = http.MethodGet
-	}
-	handle, ok := methods[method]
+	handle, ok := methods[e.method]
 	if !ok {
 		w.Header().Set("Allow", allowed(methods))
 		return api.MethodNotAllowed.Because("%s allows %s", r.URL.Path, allowed(methods))
@@ -219,25 +242,11 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) error {
 	if err := s.refuseForeignHost(r); err != nil {
 		return err
 	}
+	r = scopePositionQuery(granted, r)
+	if err := permit(granted, r, nil); err != nil {
+		return err
+	}
 	return handle(w, r)
-}
-
-// refuseUnknown refuses a client that sends none of the node's tokens. Curl and programs send it
-// as "Authorization: Bearer", browsers ask for it as a password. An orchestrator has none.
-func (s *Server) refuseUnknown(w http.ResponseWriter, r *http.Request) error {
-	if s.accepts == nil || r.URL.Path == "/healthz" || r.URL.Path == "/readyz" {
-		return nil
-	}
-	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	token = strings.TrimLeft(token, " ")
-	if !strings.EqualFold(scheme, "Bearer") { // RFC 9110 §11.1
-		_, token, _ = r.BasicAuth()
-	}
-	if s.accepts(token) {
-		return nil
-	}
-	w.Header().Set("Www-Authenticate", `Basic realm="dbdb"`)
-	return api.Unauthorized.Because("send one of the tokens in this node's --token-file, as \"Authorization: Bearer <token>\" or as a password")
 }
 
 // pageFor returns a handler if a browser asks for the page, or the page for one of its files.

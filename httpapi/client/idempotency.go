@@ -31,7 +31,8 @@ type position struct {
 func (c *Client) addIdempotencyKey(ctx context.Context, write *call) error {
 	p := c.position.Load()
 	if p == nil || age(p.requested) > positionLifetime {
-		// This read also finds a node with a quorum before anything is at stake.
+		// This read also finds a node with a quorum before anything is at stake. Any token may send this
+		// exact query.
 		p = &position{requested: time.Now()}
 		resp, err := c.Do(ctx, Request{Path: "/v1/kv?limit=1&values=false"})
 		if err != nil && !errors.Is(err, ErrRejected) { // a node that rejects the scan may still take the write

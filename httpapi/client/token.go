@@ -39,13 +39,13 @@ func readToken(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) {
+	for line := range strings.Lines(strings.NewReplacer("\ufeff", "", "\r", "\n").Replace(string(text))) {
 		switch words := strings.Fields(line); {
 		case len(words) == 0 || words[0][0] == '#':
 		case strings.ContainsFunc(line, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }):
 			return "", fmt.Errorf("token file %s is not plain text: save it as UTF-8", path)
-		case len(words) > 1 && words[1][0] != '#':
-			return "", fmt.Errorf("token file %s has several words on a line: write comments after a #", path)
+		case len(words) > 1 && words[1][0] != '#' && !strings.HasPrefix(words[1], "read:") && !strings.HasPrefix(words[1], "write:"):
+			return "", fmt.Errorf("token file %s has several words on a line: only permissions, or a comment after a #, may follow the token", path)
 		default:
 			return words[0], nil
 		}

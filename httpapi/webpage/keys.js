@@ -7,11 +7,11 @@ let last = ''  // the last key of this page
 let index      // of the key in the editor; 0 if it is new
 let ttl        // of the key in the editor; undefined if it is permanent
 
-// reason returns why a request failed.
-async function reason(answer) {
-  const problem = await answer.json().catch(() => ({}))
-  if (problem.code === 'condition_failed') return index ? 'The key was modified after you opened it. Your change was not applied.' : 'This key already exists. Your change was not applied.'
-  return problem.detail ?? `The node responded with status ${answer.status}.`
+// failure returns the error of a failed request. If the token's permissions denied it, it has their scope.
+async function failure(answer) {
+  const { code, detail, scope } = await answer.json().catch(() => ({}))
+  if (code === 'condition_failed') return new Error(index ? 'The key was modified after you opened it. Your change was not applied.' : 'This key already exists. Your change was not applied.')
+  return Object.assign(new Error(detail ?? `The node responded with status ${answer.status}.`), { scope })
 }
 
 // list returns a page of keys, and whether there are more. A page has at most 1 MiB, so if there
@@ -19,7 +19,7 @@ async function reason(answer) {
 async function list(prefix, values, stale) {
   const query = new URLSearchParams({ prefix, after, limit: rows, values, ...stale && { consistency: 'stale' } })
   const answer = await ask(`/v1/kv?${query}`, { signal: AbortSignal.timeout(5000) })
-  if (!answer.ok) throw new Error(await reason(answer))
+  if (!answer.ok) throw await failure(answer)
   const lines = (await answer.text()).trim().split('\n').map((line) => JSON.parse(line))
   const { more } = lines.pop()
   return more && values && lines.length < rows ? list(prefix, false, stale) : [lines, more]
@@ -33,7 +33,8 @@ async function refresh() {
   const id = ++started
   let warning = ''
   try {
-    const [keys, more] = await list(prefix, true).catch(() => {
+    const [keys, more] = await list(prefix, true).catch((error) => {
+      if (error.scope) throw error
       warning = 'These keys may be stale: this node cannot confirm them with a quorum.'
       return list(prefix, true, true)
     })
@@ -42,8 +43,36 @@ async function refresh() {
     if (prefix === $('prefix').value) show(keys, more)
     $('list-error').textContent = warning
   } catch (error) {
-    if (id > finished) $('list-error').textContent = error.message
+    if (id <= finished) return
+    if (error.scope) {
+      finished = id
+      show([], false)
+      $('none').hidden = true
+      if (showScope(error.scope)) return
+    }
+    $('list-error').textContent = error.message
   }
+}
+
+function filter(prefix) {
+  $('prefix').value = prefix
+  after = ''
+  refresh()
+}
+
+// showScope offers the token's prefixes as filters. When the page opens, it selects the first and returns true.
+function showScope(scope) {
+  if ($('scope')?.dataset.scope === scope) return false
+  const opening = !$('scope') && !$('prefix').value
+  const buttons = scope.split(' ').map((permission) => {
+    const button = el('button', { type: 'button' }, permission)
+    button.addEventListener('click', () => filter(permission.replace(/^\w+:(\*$)?/, '')))
+    return button
+  })
+  $('scope')?.remove()
+  $('find').after(el('p', { id: 'scope', 'data-scope': scope }, 'Your token allows', buttons.flatMap((button) => [' ', button])))
+  if (opening) buttons[0].click()
+  return opening
 }
 
 // show changes the rows in place, so that a click or the focus does not get lost.
@@ -100,7 +129,7 @@ async function change(operation) {
       method: 'POST', headers: { 'Content-Type': 'application/json' },
       body: JSON.stringify({ ...operation, key: $('key').value, if: index }),
     })
-    if (!answer.ok) throw new Error(await reason(answer))
+    if (!answer.ok) throw await failure(answer)
     $('editor').close()
     refresh()
   } catch (error) {

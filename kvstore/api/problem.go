@@ -18,6 +18,8 @@ type Problem struct {
 	Index *raft.Index `json:"index,omitempty"`
 	// Command is the remedy that the Detail of a rejected join quotes.
 	Command string `json:"command,omitempty"`
+	// Scope is the permissions of a token that was denied, separated by spaces.
+	Scope string `json:"scope,omitempty"`
 }
 
 // NewProblem returns a kind of problem, without a Detail.
@@ -55,6 +57,7 @@ var (
 	InvalidTarget      = NewProblem(400, "invalid_target", "Invalid target")
 	InvalidJoiner      = NewProblem(400, "invalid_joiner", "Invalid joiner")
 	Unauthorized       = NewProblem(401, "unauthorized", "Unauthorized")
+	PermissionDenied   = NewProblem(403, "permission_denied", "Permission denied")
 	CrossOrigin        = NewProblem(403, "cross_origin", "Cross-origin request")
 	ForeignHost        = NewProblem(403, "foreign_host", "Foreign host")
 	NotFound           = NewProblem(404, "not_found", "Not found")

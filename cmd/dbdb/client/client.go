@@ -97,6 +97,12 @@ func (c *client) explain(err error) error {
 	return err
 }
 
+// isDenied reports whether a request was outside the token's scope.
+func isDenied(err error) bool {
+	e, ok := errors.AsType[*dbdb.Error](err)
+	return ok && e.Code == api.PermissionDenied.Code
+}
+
 // do sends a request for which the client has no method, or whose response is printed unchanged.
 func (c *client) do(ctx context.Context, method, path string, body []byte) (dbdb.Response, error) {
 	resp, err := c.db.Do(ctx, dbdb.Request{Method: method, Path: path, Body: body})

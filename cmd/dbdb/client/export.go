@@ -94,6 +94,9 @@ func (c *client) exportTo(ctx context.Context, w io.Writer) error {
 	if e, ok := errors.AsType[*dbdb.Error](err); ok && e.Code != "" && e.Status == http.StatusServiceUnavailable && !c.stale {
 		return fmt.Errorf("nothing was exported: %w\nWithout a quorum, --stale exports this node's copy, which may lack recent writes", err)
 	}
+	if isDenied(err) {
+		return fmt.Errorf("nothing was exported: %w", err)
+	}
 	if err == nil && !complete {
 		err = errors.New("the response was truncated")
 	}

@@ -92,8 +92,8 @@ func importAll(ctx context.Context, c *client) error {
 // clusterIndex returns the applied index. A linearizable read first lets a follower catch up; its marker would
 // not do, as that has index 0 until the first write.
 func (c *client) clusterIndex(ctx context.Context) (uint64, error) {
-	if _, _, err := c.db.Page(ctx, dbdb.PageOptions{Limit: 1, KeysOnly: true}); err != nil {
-		return 0, c.explain(err)
+	if _, err := c.do(ctx, http.MethodGet, "/v1/kv?limit=1&values=false", nil); err != nil { // any token may send this
+		return 0, err
 	}
 	var status struct{ AppliedIndex uint64 }
 	resp, err := c.do(ctx, http.MethodGet, "/v1/status", nil)

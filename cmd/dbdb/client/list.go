@@ -116,14 +116,15 @@ func (c *client) eachPage(ctx context.Context, o dbdb.PageOptions, use func([]db
 	}
 }
 
-// watch prints the keys, and then each change. Once it has begun, it outlasts any outage.
+// watch prints the keys, and then each change. Once it has begun, it outlasts any outage, but not
+// the loss of its permission.
 func watch(ctx context.Context, c *client) error {
 	p, begun, warned := c.printer(), false, false
 	for b, err := range c.db.Watch(ctx, c.prefix()) {
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case err != nil && !begun: // the command line may be wrong
+		case err != nil && !begun, isDenied(err): // waiting would not help
 			return c.explain(err)
 		case err != nil && !warned:
 			fmt.Fprintf(c.Err, "dbdb: %v; the watch resumes when a node responds\n", c.explain(err))

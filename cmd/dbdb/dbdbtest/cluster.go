@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"dbdb/cmd/dbdb/internal/server"
+	"dbdb/cmd/dbdb/internal/tokens"
 	"dbdb/kvstore/api"
 	"dbdb/raft/wal"
 )
@@ -46,6 +47,16 @@ type Option func(*server.Config)
 // or long to step through a request in a debugger.
 func RequestTimeout(d time.Duration) Option {
 	return func(cfg *server.Config) { cfg.RequestTimeout = d }
+}
+
+// TokenFile makes the nodes require the tokens in this file, like --token-file. They reload it every second.
+func TokenFile(t testing.TB, path string) Option {
+	return func(cfg *server.Config) {
+		var err error
+		if cfg.Client.Tokens, err = tokens.Open(path); err != nil {
+			t.Fatalf("dbdbtest: %s: %v", path, err)
+		}
+	}
 }
 
 // Environment is what a node runs on.

@@ -71,7 +71,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		files["--cluster-key"] = cfg.ClusterKey.Read
 	}
 	if cfg.Client.Tokens != nil {
-		options.Accepts, files["--token-file"] = cfg.Client.Tokens.Accepts, cfg.Client.Tokens.Read
+		options.Permissions, files["--token-file"] = cfg.Client.Tokens.Permissions, tokenReloader(cfg.Client.Tokens, s.log)
 	}
 	if cfg.Certificate != nil {
 		httpListener, options.HTTPS, files["--tls-cert"] = cfg.Certificate.listen(httpListener), true, cfg.Certificate.Read
@@ -99,10 +99,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 
 // logStart logs the node's addresses and suggests the next command.
 func (s *server) logStart() {
-	if s.cfg.ClusterKey == nil && !cluster.IsLoopback(s.cfg.Bind) {
-		s.log.Warn("anyone who reaches the Raft port can destroy the cluster, unless its nodes share a key: " +
-			`run "dbdb key > cluster.key", copy the file to all nodes, and start them with --cluster-key cluster.key`)
-	}
+	warnUnauthenticated(s.cfg, s.log)
 	next := os.Args[0] + " status --http " + s.ownAddress() + s.cfg.ClientFlags
 	if data, _ := os.ReadDir(s.cfg.DataDir); s.cfg.Bootstrap && len(s.cfg.Peers) == 0 && len(data) == 0 { // it never ran
 		host, _ := advertised(s.cfg, "")

@@ -1,26 +1,31 @@
-// Package tokens reads token files and authenticates requests against them.
+// Package tokens reads token files and looks up the permissions of a token.
 package tokens
 
 import (
+	"cmp"
 	"crypto/sha256"
-	"crypto/subtle"
 	"errors"
-	"fmt"
 	"os"
-	"slices"
-	"strings"
 	"sync/atomic"
 
 	"dbdb/cmd/dbdb/cli"
+	"dbdb/kvstore/api"
 )
 
 // File is a reloadable token file.
 type File struct {
-	path  string
-	valid atomic.Pointer[[]string]
+	path    string
+	current atomic.Pointer[table]
 }
 
-// Open reads a token file.
+// table holds the enabled tokens of one version of the file.
+type table struct {
+	// permissions is keyed by hash, so that the time of a lookup reveals nothing about a token.
+	permissions      map[[sha256.Size]byte]*api.Permissions
+	first, firstFull string
+}
+
+// Open reads a token file. Any invalid line is an error.
 func Open(path string) (*File, error) {
 	f := &File{path: path}
 	return f, f.Read()
@@ -34,48 +39,52 @@ func (f *File) RegularPath() string {
 	return f.path
 }
 
-// First returns the token to send.
-func (f *File) First() string { return (*f.valid.Load())[0] }
+// First returns the token that a client sends.
+func (f *File) First() string { return f.current.Load().first }
 
-// Read reloads the file. After an error, the last valid tokens stay in use.
+// ForNode returns the token that a node sends: the first full one. Without any, a scoped token still lets it
+// read its peers' status.
+func (f *File) ForNode() string {
+	t := f.current.Load()
+	return cmp.Or(t.firstFull, t.first)
+}
+
+// Read reloads the file. After a *LineError, the valid lines are in effect and the other tokens are disabled:
+// a typo must not preserve permissions that the edit was meant to remove. Any other error changes nothing.
 func (f *File) Read() error {
 	text, err := cli.ReadText(f.path)
 	if err != nil {
 		return err
 	}
-	found, err := parse(string(text))
-	if err == nil {
-		f.valid.Store(&found)
+	lines := parse(string(text))
+	if len(lines) == 0 {
+		return errors.New("the file has no token")
 	}
+	disabled, err := validate(lines)
+	t := &table{permissions: map[[sha256.Size]byte]*api.Permissions{}}
+	for _, l := range lines {
+		if disabled[l.token] {
+			continue
+		}
+		t.permissions[hash(l.token)] = &l.permissions
+		t.first = cmp.Or(t.first, l.token)
+		if l.permissions.Full {
+			t.firstFull = cmp.Or(t.firstFull, l.token)
+		}
+	}
+	f.current.Store(t)
 	return err
 }
 
-// parse rejects several words on a line: a label mistaken for a token could be guessed.
-func parse(text string) (found []string, err error) {
-	n := 0
-	for line := range strings.Lines(text) {
-		n++
-		words := strings.Fields(line)
-		if comment := slices.IndexFunc(words, func(w string) bool { return w[0] == '#' }); comment >= 0 {
-			words = words[:comment]
-		}
-		if len(words) > 1 {
-			return nil, fmt.Errorf("line %d has %d words: write one token per line, and comments after a #", n, len(words))
-		}
-		found = append(found, words...)
-	}
-	if len(found) == 0 {
-		return nil, errors.New("the file has no token")
-	}
-	return found, nil
+// Permissions returns what a token allows, or nil if it is unknown or disabled.
+func (f *File) Permissions(token string) *api.Permissions {
+	return f.current.Load().permissions[hash(token)]
 }
 
-// Accepts reports, in constant time, whether token is in the file.
-func (f *File) Accepts(token string) bool {
-	sum, found := sha256.Sum256([]byte(token)), 0
-	for _, valid := range *f.valid.Load() {
-		want := sha256.Sum256([]byte(valid))
-		found |= subtle.ConstantTimeCompare(sum[:], want[:])
-	}
-	return found == 1
+// hash copies the token to the stack, where a conversion would allocate for every request.
+func hash(token string) [sha256.Size]byte {
+	return sha256.Sum256(append(make([]byte, 0, 128), token...))
 }
+
+// Accepts reports whether a token is enabled, whatever its scope.
+func (f *File) Accepts(token string) bool { return f.Permissions(token) != nil }

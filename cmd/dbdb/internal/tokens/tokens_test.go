@@ -3,7 +3,10 @@ package tokens
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+
+	"dbdb/kvstore/api"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -15,20 +18,75 @@ func openText(t *testing.T, text string) (*File, error) {
 	return Open(path)
 }
 
-func TestOpenSkipsCommentsAndByteOrderMark(t *testing.T) {
-	f, err := openText(t, "\ufeff# tokens of the shop\nsecret # admin\n\n  app#1\r\n")
-	require.NoError(t, err)
-	assert.Equal(t, []string{"secret", "app#1"}, *f.valid.Load())
+func TestFormattingDoesNotChangePermissions(t *testing.T) {
+	const plain = "app#1 read:config/ write:team-a/\nroot\nviewer read:*\n"
+	for name, text := range map[string]string{
+		"plain":        plain,
+		"CRLF":         strings.ReplaceAll(plain, "\n", "\r\n"),
+		"CR":           strings.ReplaceAll(plain, "\n", " # comment\r"),
+		"BOM":          "\ufeff" + plain,
+		"concatenated": strings.ReplaceAll(plain, "\n", "\n\ufeff# next file\n"),
+		"tabs":         strings.ReplaceAll(plain, " ", "\t \t"),
+		"comments":     "# tokens of the shop\n\n" + strings.ReplaceAll(plain, "\n", " # not write:*\n  "),
+		"repeated":     plain + "app#1 write:team-a/ read:config/",
+	} {
+		f, err := openText(t, text)
+		require.NoError(t, err, name)
+		assert.Equal(t, &api.Permissions{Read: []string{"config/"}, Write: []string{"team-a/"}}, f.Permissions("app#1"), name)
+		assert.Equal(t, &api.Permissions{Full: true}, f.Permissions("root"), name)
+		assert.Equal(t, &api.Permissions{Read: []string{""}}, f.Permissions("viewer"), name)
+		assert.Len(t, f.current.Load().permissions, 3, name)
+		assert.Equal(t, "app#1", f.First(), name)
+		assert.Equal(t, "root", f.ForNode(), name)
+	}
 }
 
-func TestOpenRejectsMalformedFiles(t *testing.T) {
+func TestOpenRejectsFilesWithoutTokens(t *testing.T) {
 	for text, want := range map[string]string{
-		"secret\nof the shop\n": "line 2 has 3 words: write one token per line, and comments after a #",
-		"# secret\n":            "the file has no token",
-		"\xff\xfes\x00e\x00":    "the file is UTF-16 (PowerShell's default): save it as UTF-8",
-		`{\rtf1 secret}`:        "the file is rich text (RTF): save it as plain text",
+		"# secret\n":         "the file has no token",
+		"\xff\xfes\x00e\x00": "the file is UTF-16 (PowerShell's default): save it as UTF-8",
+		`{\rtf1 secret}`:     "the file is rich text (RTF): save it as plain text",
 	} {
 		_, err := openText(t, text)
 		assert.EqualError(t, err, want)
 	}
+}
+
+func TestInvalidLineFailsOpenAndDisablesItsTokenOnReload(t *testing.T) {
+	for text, want := range map[string]string{
+		"secret of the shop":            "line 2: word 2 is not read:<prefix> or write:<prefix>",
+		"secret read:a/ Write:b/":       "line 2: word 3 is not read:",
+		"secret write:":                 "line 2: word 2 has an empty prefix: write write:* for all keys",
+		"secret read: a/":               "line 2: word 2 has an empty prefix",
+		"secret read:a/*":               "line 2: word 2 ends with *",
+		`secret read:"a/"`:              "line 2: word 2 has quotes",
+		"secret read:a/, read:b/":       "line 2: word 2 has quotes or a trailing comma",
+		"secret read:caf\xe9/":          "line 2: word 2 is not UTF-8",
+		"secret,read:a/":                "line 2: write the token first",
+		"secret\n  read:a/":             "line 3: write the token first",
+		"secret read:a/\nsecret":        "line 3: line 2 has the same token with other permissions",
+		"secret a\nb c\nd e\nf g":       "after a #; and 1 more",
+		"secret\nsecret write:*":        "line 3: line 2 has the same token",
+		"secret raed:a/\nsecret read:*": "line 2: word 2",
+	} {
+		text = "other read:new/\n" + text
+		_, err := openText(t, text)
+		require.ErrorContains(t, err, want)
+		assert.NotContains(t, err.Error(), "secret")
+
+		f, err := openText(t, "secret\nother")
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(f.path, []byte(text), 0o600))
+		require.ErrorAs(t, f.Read(), new(*LineError))
+		assert.Equal(t, "read:new/", f.Permissions("other").Scope(), text)
+		assert.Len(t, f.current.Load().permissions, 1, text)
+		assert.Equal(t, "other", f.ForNode(), text)
+	}
+}
+
+func TestLookupDoesNotAllocate(t *testing.T) {
+	token := strings.Repeat("t", 64)
+	f, err := openText(t, token)
+	require.NoError(t, err)
+	assert.Zero(t, testing.AllocsPerRun(100, func() { f.Permissions(token) }))
 }

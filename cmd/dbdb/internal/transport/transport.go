@@ -84,10 +84,10 @@ func (c Client) Get(ctx context.Context, addr, path string) (Response, error) {
 	return c.Send(ctx, addr, client.Request{Path: path})
 }
 
-// Send sends a request.
+// Send sends a request with the first full token.
 func (c Client) Send(ctx context.Context, addr string, r client.Request) (Response, error) {
 	if c.Tokens != nil {
-		r.Header = http.Header{"Authorization": {"Bearer " + c.Tokens.First()}}
+		r.Header = http.Header{"Authorization": {"Bearer " + c.Tokens.ForNode()}}
 	}
 	resp, err := cmp.Or(c.sender, defaultClient.sender).Send(ctx, addr, r)
 	return Response{resp.Status, resp.Header, resp.Body}, err

@@ -1,0 +1,51 @@
+package server
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dbdb/cmd/dbdb/internal/tokens"
+	"dbdb/cmd/dbdb/internal/transport"
+	"dbdb/rpc"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestUnauthenticatedPortsAreWarnedAbout(t *testing.T) {
+	withTokens := transport.Client{Tokens: new(tokens.File)}
+	for _, c := range []struct {
+		cfg        Config
+		raft, http bool
+	}{
+		{Config{Bind: "localhost"}, false, false},
+		{Config{Bind: "0.0.0.0"}, true, true},
+		{Config{Bind: "0.0.0.0", Client: withTokens}, true, false},
+		{Config{Bind: "::", ClusterKey: new(rpc.Key)}, false, true},
+		{Config{Bind: "::", ClusterKey: new(rpc.Key), Client: withTokens}, false, false},
+	} {
+		var log strings.Builder
+		warnUnauthenticated(c.cfg, slog.New(slog.NewTextHandler(&log, nil)))
+		assert.Equal(t, c.raft, strings.Contains(log.String(), "tokens do not protect that port"), log.String())
+		assert.Equal(t, c.http, strings.Contains(log.String(), "reaches the HTTP port"), log.String())
+	}
+}
+
+func TestDisabledTokensAreLoggedOnce(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "tokens")
+	require.NoError(t, os.WriteFile(path, []byte("secret"), 0o600))
+	file, err := tokens.Open(path)
+	require.NoError(t, err)
+	var log strings.Builder
+	read := tokenReloader(file, slog.New(slog.NewTextHandler(&log, nil)))
+	require.NoError(t, os.WriteFile(path, []byte("secret read:"), 0o600))
+	require.NoError(t, read())
+	require.NoError(t, read())
+	assert.Equal(t, 1, strings.Count(log.String(), `their tokens are disabled" err="line 1: `), log.String())
+	assert.False(t, file.Accepts("secret"))
+	require.NoError(t, os.Remove(path))
+	assert.ErrorIs(t, read(), os.ErrNotExist)
+}

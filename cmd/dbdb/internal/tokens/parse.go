@@ -1,0 +1,110 @@
+package tokens
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"dbdb/kvstore/api"
+)
+
+// LineError describes the invalid lines of a file. It quotes none of their words, which may be secrets.
+type LineError struct{ problems []string }
+
+func (e *LineError) Error() string {
+	const most = 3 // the wrong file may have thousands
+	if len(e.problems) > most {
+		return fmt.Sprintf("%s; and %d more", strings.Join(e.problems[:most], "; "), len(e.problems)-most)
+	}
+	return strings.Join(e.problems, "; ")
+}
+
+// line is a token with its permissions.
+type line struct {
+	number      int
+	token       string
+	permissions api.Permissions
+	err         error
+}
+
+var (
+	// normalize also removes the byte order marks that concatenated files have in the middle.
+	normalize      = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "")
+	permissionLike = regexp.MustCompile(`(?i)\b(read|write):`)
+)
+
+// parse returns the lines that are not blank or comments.
+func parse(text string) (lines []line) {
+	for k, text := range strings.Split(normalize.Replace(text), "\n") {
+		words := strings.Fields(text)
+		if comment := slices.IndexFunc(words, func(w string) bool { return w[0] == '#' }); comment >= 0 {
+			words = words[:comment]
+		}
+		if len(words) == 0 {
+			continue
+		}
+		l := line{number: k + 1, token: words[0]}
+		l.permissions, l.err = parsePermissions(words[1:])
+		if at := permissionLike.FindStringIndex(l.token); at != nil { // it would be a full token, perhaps a guessable one
+			l.err = errors.New("write the token first, then a space, then its permissions on the same line")
+			if at[0] == 0 && len(lines) > 0 { // a wrapped line would leave the token above with full access
+				l.token = lines[len(lines)-1].token
+			}
+		}
+		lines = append(lines, l)
+	}
+	return lines
+}
+
+// parsePermissions sorts the prefixes, so that equal permissions have the same Scope.
+func parsePermissions(words []string) (p api.Permissions, err error) {
+	p.Full = len(words) == 0
+	for k, word := range words {
+		action, prefix, _ := strings.Cut(word, ":")
+		problem := ""
+		switch {
+		case action != "read" && action != "write":
+			problem = "is not read:<prefix> or write:<prefix>: write one token per line, and comments after a #"
+		case prefix == "": // perhaps an unset variable
+			problem = "has an empty prefix: write " + action + ":* for all keys"
+		case prefix != "*" && strings.HasSuffix(prefix, "*"):
+			problem = "ends with *, but a prefix is not a pattern: remove the *"
+		case strings.ContainsAny(prefix[:1], `"'`) || strings.HasSuffix(prefix, ","):
+			problem = "has quotes or a trailing comma: separate permissions with spaces only"
+		case !utf8.ValidString(prefix):
+			problem = "is not UTF-8: save the file as UTF-8"
+		case action == "read":
+			p.Read = append(p.Read, strings.TrimSuffix(prefix, "*"))
+		default:
+			p.Write = append(p.Write, strings.TrimSuffix(prefix, "*"))
+		}
+		if problem != "" {
+			return api.Permissions{}, fmt.Errorf("word %d %s", k+2, problem)
+		}
+	}
+	slices.Sort(p.Read)
+	slices.Sort(p.Write)
+	return p, nil
+}
+
+// validate returns the tokens that have a malformed line, or lines with different permissions.
+func validate(lines []line) (disabled map[string]bool, err error) {
+	var problems []string
+	disabled, previous := map[string]bool{}, map[string]line{}
+	for _, l := range lines {
+		if other, seen := previous[l.token]; seen && l.err == nil && other.err == nil && other.permissions.Scope() != l.permissions.Scope() {
+			l.err = fmt.Errorf("line %d has the same token with other permissions", other.number)
+		}
+		if previous[l.token] = l; l.err != nil {
+			disabled[l.token] = true
+			problems = append(problems, fmt.Sprintf("line %d: %v", l.number, l.err))
+		}
+	}
+	if problems != nil {
+		err = &LineError{problems}
+	}
+	return disabled, err
+}
