@@ -48,7 +48,7 @@ func (o *options) specs() []cli.Flag {
 		{Name: "advertise-host", Value: "<host>", Help: "hostname at which peers reach this node", Set: cli.Parsed(&o.AdvertiseHost, host)},
 		{Name: "page-host", Value: "<hosts>", Help: "public hostnames of the web UI behind a reverse proxy, separated\nby commas; include the port unless it is 80 or 443", Set: cli.Parsed(&o.PageHosts, pageHosts)},
 		{Name: "cluster-key", Value: "<file>", Help: "shared secrets from \"dbdb key\", for mutual TLS between nodes", Set: cli.Parsed(&o.ClusterKey, rpc.OpenKey)},
-		{Name: "token-file", Value: "<file>", Help: "require clients to send a token from this file (one per line);\nthe node uses the first for its own requests", Set: access.ReadTokens},
+		{Name: "token-file", Value: "<file>", Help: "require clients to send a token from this file (one per line, optionally\nfollowed by read:<prefix> and write:<prefix>); the node sends the first full token", Set: access.ReadTokens},
 		{Name: "tls-cert", Value: "<file>", Help: "serve HTTPS with this certificate", Set: cli.Text(&o.tlsCert)},
 		{Name: "tls-key", Value: "<file>", Help: "private key for --tls-cert", Set: cli.Text(&o.tlsKey)},
 		{Name: "tls-ca", Value: "<file>", Help: "use HTTPS for requests to other nodes, and trust this CA certificate", Set: access.Trust},

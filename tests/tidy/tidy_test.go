@@ -126,11 +126,11 @@ var mayImport = map[string][]string{
 	"httpapi":                 {"httpapi/fastpath", "httpapi/webpage", "kvstore", "kvstore/api", "kvstore/cluster", "kvstore/cluster/history", "raft"},
 	"cmd/dbdb/cli":            {},
 	"cmd/dbdb/client":         {"cmd/dbdb/cli", "cmd/dbdb/internal/supervisor", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "httpapi/client", "kvstore", "kvstore/api", "kvstore/cluster", "raft"},
-	"cmd/dbdb/dbdbtest":       {"cmd/dbdb/internal/server", "cmd/dbdb/internal/transport", "kvstore/api", "kvstore/cluster", "raft/wal"},
+	"cmd/dbdb/dbdbtest":       {"cmd/dbdb/internal/server", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "kvstore/api", "kvstore/cluster", "raft/wal"},
 	"cmd/dbdb":                {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/internal/server", "cmd/dbdb/internal/transport", "kvstore/cluster", "raft", "raft/wal", "rpc"},
 
-	"cmd/dbdb/internal/server":     {"cmd/dbdb/cli", "cmd/dbdb/internal/transport", "httpapi", "kvstore", "kvstore/api", "kvstore/cluster", "kvstore/cluster/history", "raft", "raft/node", "raft/wal", "rpc"},
-	"cmd/dbdb/internal/tokens":     {"cmd/dbdb/cli"},
+	"cmd/dbdb/internal/server":     {"cmd/dbdb/cli", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "httpapi", "kvstore", "kvstore/api", "kvstore/cluster", "kvstore/cluster/history", "raft", "raft/node", "raft/wal", "rpc"},
+	"cmd/dbdb/internal/tokens":     {"cmd/dbdb/cli", "kvstore/api"},
 	"cmd/dbdb/internal/transport":  {"cmd/dbdb/internal/tokens", "httpapi/client", "kvstore/api"},
 	"cmd/dbdb/internal/supervisor": {"cmd/dbdb/cli"},
 
