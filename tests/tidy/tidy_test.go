@@ -158,7 +158,7 @@ var mayImport = map[string][]string{
 	"tests/counter":         {"raft", "raft/node", "raft/wal", "rpc"},
 	"tests/openapi":         {"cmd/dbdb/dbdbtest", "httpapi", "kvstore/api", "raft", "tests/fakenode"},
 	"tests/tidy":            {},
-	"tests/bench":           {},
+	"tests/bench":           {"httpapi/client", "rpc"},
 	"tests/bench/hashicorp": {"httpapi", "kvstore", "kvstore/cluster", "raft", "raft/replica", "rpc"},
 }
 
