@@ -98,8 +98,9 @@ func (s *Store) setTTL(key string, ttl int) {
 // SetTickInterval sets the time between calls of Tick. node.Open calls it before the first tick.
 func (s *Store) SetTickInterval(d time.Duration) { s.countdowns.tick = d }
 
-// Tick implements replica.Timekeeper: the leader deletes the keys whose time is over.
+// Tick implements replica.Timekeeper: the leader expires keys and lock waiters.
 func (s *Store) Tick(leads raft.Term, propose func(cmd []byte) error) {
+	s.tickQueues(leads, cmp.Or(s.countdowns.tick, defaultTick))
 	c := &s.countdowns
 	if leads != c.term {
 		*c = countdowns{term: leads, tick: cmp.Or(c.tick, defaultTick)}

@@ -2,9 +2,12 @@ package kvstore
 
 import (
 	"iter"
+	"slices"
 	"strings"
 
 	"dbdb/raft"
+
+	"github.com/tidwall/btree"
 )
 
 // Entry is a key with its value, the index of the command that set it, and its ttl in seconds, or 0.
@@ -14,20 +17,42 @@ type Entry struct {
 	TTL        int
 }
 
-// List returns the entries whose key begins with prefix and comes after a key, in their order, and
-// the index of the last command that they include. They may be read while commands continue, which
-// does not change them; meanwhile, what commands replace stays in memory.
+// maxCopiedEntries is the size up to which List copies a range. For a larger one it makes the tree copy-on-write,
+// which blocks other readers and slows the next writes.
+const maxCopiedEntries = 128
+
+// List returns the entries whose key begins with prefix and sorts after a key, in order, and the index of the
+// last command that they include. Later commands do not change them, so overwritten values stay in memory until
+// the caller is done.
 func (s *Store) List(prefix, after string) (entries iter.Seq[Entry], at raft.Index) {
+	if small, at, ok := s.listSmall(prefix, after); ok {
+		return slices.Values(small), at
+	}
 	s.mu.Lock() // not RLock: Copy also changes the original
-	copied, ttls, at := s.entries.Copy(), s.ttls.Copy(), s.applied
-	s.mu.Unlock()
+	defer s.mu.Unlock()
+	return scan(s.entries.Copy(), s.ttls.Copy(), prefix, after), s.applied
+}
+
+func (s *Store) listSmall(prefix, after string) (small []Entry, at raft.Index, ok bool) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for e := range scan(&s.entries, &s.ttls, prefix, after) {
+		if len(small) == maxCopiedEntries {
+			return nil, 0, false
+		}
+		small = append(small, e)
+	}
+	return small, s.applied, true
+}
+
+func scan(entries *btree.Map[string, entry], ttls *btree.Map[string, int], prefix, after string) iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
-		copied.Ascend(max(prefix, after), func(key string, e entry) bool {
+		entries.Ascend(max(prefix, after), func(key string, e entry) bool {
 			if key == after {
 				return true
 			}
 			ttl, _ := ttls.Get(key)
 			return strings.HasPrefix(key, prefix) && yield(Entry{key, e.value, e.modIndex, ttl})
 		})
-	}, at
+	}
 }

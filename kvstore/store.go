@@ -18,6 +18,7 @@ type Store struct {
 	// No part of the replicated state:
 	changes    changes
 	countdowns countdowns
+	queues     queues
 }
 
 // state is what all servers have in common after the same command.
@@ -93,11 +94,13 @@ func (s *Store) execute(i raft.Index, cmd []byte, operations []Operation) Result
 			} else {
 				s.bytes += len(o.Key)
 			}
+			s.advanceQueue(o.Key)
 		case Del:
 			if old, existed := s.entries.Delete(string(o.Key)); existed {
 				changed = true
 				s.setTTL(string(o.Key), 0)
 				s.bytes -= len(o.Key) + len(old.value)
+				s.advanceQueue(o.Key)
 			}
 		}
 	}

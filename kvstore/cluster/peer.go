@@ -28,6 +28,7 @@ const (
 	readHistory                             // a monitor.HistoryQuery to any member
 	renewKey                                // an index and a key: see Renew
 	raiseVersion                            // a cluster version: see Finalize
+	pollQueue                               // an action, a waiter and a key: see AwaitTurn
 )
 
 // errUnknownProcedure indicates a bug: nodes of different versions connect, but must call only what both support.
@@ -56,6 +57,8 @@ func (s *Server) dispatch(ctx context.Context, p procedure, args []byte) ([]byte
 		return JSON(reply), err
 	case renewKey:
 		return s.renewAsLeader(ctx, args)
+	case pollQueue:
+		return s.pollQueueAsLeader(ctx, args)
 	case raiseVersion:
 		if len(args) == 1 && uint64(args[0]) <= raft.MaxVersion() {
 			return nil, s.raise(ctx, uint64(args[0]))
@@ -72,7 +75,7 @@ const leaderCheck = 100 * time.Millisecond
 func (s *Server) callPeer(ctx context.Context, to raft.NodeID, p procedure, args []byte) (body []byte, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if p == applyCommand || p == renewKey {
+	if p == applyCommand || p == renewKey || p == pollQueue {
 		go func() {
 			for Pause(ctx, leaderCheck) {
 				if now := s.backend.Info().Leader; now != "" && now != to {

@@ -70,6 +70,7 @@ type Node struct {
 	loggedForged    time.Time
 	leaderHeardAt   time.Time // see timedStatus
 	stalledSince    time.Time
+	lastAtTicks     [2]raft.Index // where the log ended at the last two ticks
 
 	stop     chan struct{}
 	stopOnce sync.Once
@@ -160,6 +161,7 @@ func (n *Node) loop() {
 		for _, input := range inputs {
 			input()
 		}
+		n.announceCommit(ticked)
 		n.replica.Flush()
 		n.publish()
 		now := n.status.Load()
@@ -167,6 +169,22 @@ func (n *Node) loop() {
 		if n.replica.Raft().MoreToApply() {
 			n.post(func() {}) // the next round applies more, after the inputs that wait
 		}
+	}
+}
+
+// idleEntries is the number of entries per tick up to which a leader counts as idle.
+const idleEntries = 4
+
+// announceCommit tells followers of a commit at once if the leader is idle, because their watchers would wait
+// for up to a tick. Under load the next entries carry the news soon, and extra messages would cost throughput.
+func (n *Node) announceCommit(ticked bool) {
+	core := n.replica.Raft()
+	last, _ := core.LastEntry()
+	if ticked {
+		n.lastAtTicks = [2]raft.Index{n.lastAtTicks[1], last}
+	}
+	if last <= n.lastAtTicks[0]+2*idleEntries {
+		core.AnnounceCommit()
 	}
 }
 

@@ -1,0 +1,166 @@
+package kvstore
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"dbdb/raft"
+)
+
+// A lock is a key that its holder creates with a conditional write. If all waiters raced for it after each
+// release, the log would fill with failed writes and the nearest client would always win. So the leader keeps
+// a FIFO queue for each contended key, and tells one waiter at a time that it is its turn to write.
+//
+// Queues are advisory, and not replicated. Mutual exclusion rests on the conditional write alone, so a client
+// that ignores the queue, or a leader change that loses it, affects only the order.
+
+// waiterGrace is how long a waiter keeps its place between two polls, and how long it has to use its turn.
+const waiterGrace = 2 * time.Second
+
+// queues holds the waiters of each key. The store's mutex guards it.
+type queues struct {
+	term  raft.Term // that this server leads, or 0
+	byKey map[string]*queue
+	now   time.Duration // counted in ticks, since this server leads
+}
+
+type queue struct {
+	waiters []*waiter // in arrival order
+	turn    *waiter   // nil while the key exists
+}
+
+type waiter struct {
+	id      string
+	expires time.Duration
+	wake    chan struct{} // closed to end its polls; nil if there are none
+	// passive waiters are skipped until they poll again. They have disconnected, or their turn ended with a
+	// write, which may have been another client's.
+	passive bool
+}
+
+// AwaitTurn adds a waiter to a key's queue, unless it is there, and waits for its turn for up to wait. It also
+// returns the last applied index. The error is raft.ErrNotLeader unless this server leads.
+func (s *Store) AwaitTurn(ctx context.Context, key, id string, wait time.Duration) (turn bool, at raft.Index, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	term := s.queues.term
+	if term == 0 {
+		return false, 0, raft.ErrNotLeader
+	}
+	q := s.queues.byKey[key]
+	if q == nil {
+		q = &queue{}
+		s.queues.byKey[key] = q
+	}
+	w := q.find(id)
+	if w == nil {
+		w = &waiter{id: id}
+		q.waiters = append(q.waiters, w)
+	}
+	if q.turn != w { // polling does not extend a turn
+		w.passive, w.expires = false, max(w.expires, s.queues.now+wait+waiterGrace)
+	}
+	if s.grantTurn(key, q); q.turn != w && wait > 0 {
+		if w.wake == nil {
+			w.wake = make(chan struct{})
+		}
+		wake := w.wake
+		s.mu.Unlock()
+		select {
+		case <-wake:
+		case <-time.After(wait):
+		case <-ctx.Done():
+		}
+		s.mu.Lock()
+	}
+	if s.queues.term != term {
+		return false, 0, raft.ErrNotLeader
+	}
+	return q.turn == w, s.applied, nil
+}
+
+// LeaveQueue lets the next waiter pass one that has disconnected.
+func (s *Store) LeaveQueue(key, id string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if q := s.queues.byKey[key]; q != nil {
+		if w := q.find(id); w != nil {
+			q.skip(w)
+			s.grantTurn(key, q)
+		}
+	}
+}
+
+func (q *queue) find(id string) *waiter {
+	if k := slices.IndexFunc(q.waiters, func(w *waiter) bool { return w.id == id }); k >= 0 {
+		return q.waiters[k]
+	}
+	return nil
+}
+
+// skip makes a waiter passive.
+func (q *queue) skip(w *waiter) {
+	if w.passive = true; q.turn == w {
+		q.turn = nil
+	}
+	w.endPolls()
+}
+
+func (w *waiter) endPolls() {
+	if w.wake != nil {
+		close(w.wake)
+		w.wake = nil
+	}
+}
+
+// grantTurn gives the first active waiter its turn, if the lock is free and no other waiter has it.
+func (s *Store) grantTurn(key string, q *queue) {
+	if _, held := s.entries.Get(key); held || q.turn != nil {
+		return
+	}
+	if k := slices.IndexFunc(q.waiters, func(w *waiter) bool { return !w.passive }); k >= 0 {
+		q.turn = q.waiters[k]
+		q.turn.expires = min(q.turn.expires, s.queues.now+waiterGrace)
+		q.turn.endPolls()
+	}
+}
+
+// advanceQueue runs after a key was set or deleted.
+func (s *Store) advanceQueue(key []byte) {
+	q := s.queues.byKey[string(key)]
+	switch {
+	case q == nil:
+	case q.turn != nil: // the key did not exist, so it was set
+		q.turn.expires = s.queues.now + waiterGrace
+		q.skip(q.turn)
+	default:
+		s.grantTurn(string(key), q)
+	}
+}
+
+// tickQueues drops expired waiters, and all of them when the term changes.
+func (s *Store) tickQueues(leads raft.Term, tick time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	const sweepPeriod = 100 * time.Millisecond
+	all, termEnded := &s.queues, leads != s.queues.term
+	if all.now += tick; all.now%sweepPeriod >= tick && !termEnded {
+		return
+	}
+	for key, q := range all.byKey {
+		q.waiters = slices.DeleteFunc(q.waiters, func(w *waiter) bool {
+			expired := termEnded || w.expires <= all.now
+			if expired {
+				q.skip(w)
+			}
+			return expired
+		})
+		if s.grantTurn(key, q); len(q.waiters) == 0 {
+			delete(all.byKey, key)
+		}
+	}
+	if termEnded {
+		*all = queues{term: leads, byKey: map[string]*queue{}}
+	}
+}
