@@ -25,6 +25,7 @@ var rules = map[endpoint]rule{
 	{"PUT", keyPattern}:    writesPath,
 	{"POST", keyPattern}:   writesPath,
 	{"DELETE", keyPattern}: writesPath,
+	{"POST", queuePath}:    writesQuery,
 	{"POST", "/apply"}:     anyToken, // its keys are in the body, so change authorizes each operation
 
 	{"GET", "/join"}:                 fullToken,
@@ -55,9 +56,6 @@ func (s *Server) authorize(r *http.Request, operations ...kvstore.Operation) err
 	}
 	return permit(granted, r, operations)
 }
-
-// refuseUnknown is authorize for a watch.
-func (s *Server) refuseUnknown(_ http.ResponseWriter, r *http.Request) error { return s.authorize(r) }
 
 // authenticate returns the permissions of the request's token. Programs send it as a bearer token, and
 // browsers as a password. Health checks need none.
@@ -116,21 +114,24 @@ func writesPath(p *api.Permissions, r *http.Request) error {
 	return mayWrite(p, r.URL.Path[len(keyPath):])
 }
 
-// readsQuery checks every key and prefix parameter, so it does not matter which one the handler uses. Without
-// any, the request reads all keys. It decodes like parseQuery; URL.Query would skip some pairs.
-func readsQuery(p *api.Permissions, r *http.Request) error {
+func readsQuery(p *api.Permissions, r *http.Request) error  { return checkQuery(p, r, mayRead) }
+func writesQuery(p *api.Permissions, r *http.Request) error { return checkQuery(p, r, mayWrite) }
+
+// checkQuery checks every key and prefix parameter, so it does not matter which one the handler uses. Without
+// any, the request concerns all keys. It decodes like parseQuery; URL.Query would skip some pairs.
+func checkQuery(p *api.Permissions, r *http.Request, may func(*api.Permissions, string) error) error {
 	limited := false
 	for pair := range strings.SplitSeq(r.URL.RawQuery, "&") {
 		name, value, err := decodePair(pair)
 		if err == nil && (name == "key" || name == "prefix") {
-			limited, err = true, mayRead(p, value)
+			limited, err = true, may(p, value)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	if !limited {
-		return mayRead(p, "")
+		return may(p, "")
 	}
 	return nil
 }

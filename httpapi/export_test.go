@@ -3,7 +3,6 @@ package httpapi
 // Limits, for the tests on real nodes.
 const (
 	MaxBodyBytes = maxBodyBytes
-	MaxLists     = maxLists
 	MaxPageKeys  = maxPageKeys
 	PieceBytes   = pieceBytes
 )

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"container/list"
 	"net"
+	"net/http"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -78,6 +79,28 @@ func (l *limiter) takeLongest(mayGo func(*limitedConn) bool) *limitedConn {
 		}
 	}
 	return nil
+}
+
+// admitLongRequest admits a watch or a wait for a lock. These have a limit of their own, and meanwhile leave the
+// limiter, so that they neither evict other connections nor are evicted as idle.
+func (s *Server) admitLongRequest(r *http.Request) (release func(), err error) {
+	if !s.watches.TryAcquire(1) {
+		return nil, api.Busy.Because("this node has reached its limit of %d watches and lock waiters", s.maxWatches)
+	}
+	c, _ := r.Context().Value(connKey{}).(*limitedConn)
+	if c != nil {
+		c.limiter.mu.Lock()
+		defer c.limiter.mu.Unlock()
+		c.limiter.forget(c)
+	}
+	return func() {
+		if c != nil {
+			c.limiter.mu.Lock()
+			defer c.limiter.mu.Unlock()
+			c.place = c.limiter.conns.PushBack(c)
+		}
+		s.watches.Release(1)
+	}, nil
 }
 
 // forget may be called twice. The caller holds mu.

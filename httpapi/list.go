@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"iter"
@@ -8,6 +9,7 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -19,8 +21,8 @@ import (
 
 const (
 	listPath = "/v1/kv"
-	// maxLists is how many complete lists may leave at a time, beside those of watches. For each,
-	// the store keeps what writes replace meanwhile.
+	// maxLists limits the scans in progress that exceed a page, not counting watches. Each pins the values that
+	// are overwritten meanwhile.
 	maxLists = 2
 	// maxPageKeys and maxPageBytes bound a page, whose entries are collected before they leave.
 	maxPageKeys  = 10_000
@@ -32,9 +34,20 @@ const (
 
 var linesType = []string{"application/x-ndjson"}
 
-// listQuery is what GET /v1/kv asks for.
+// keyRange is all keys with a prefix, or exactly that key.
+type keyRange struct {
+	prefix string
+	exact  bool
+}
+
+func (r keyRange) contains(key string) bool {
+	return key == r.prefix || !r.exact && strings.HasPrefix(key, r.prefix)
+}
+
+// listQuery holds the parameters of GET /v1/kv.
 type listQuery struct {
-	prefix, after string
+	keyRange
+	after         string
 	limit         int // 0: no limit
 	values, stale bool
 	watch         bool
@@ -42,13 +55,22 @@ type listQuery struct {
 }
 
 func parseListQuery(raw string) (q listQuery, err error) {
-	params, err := parseQuery(raw, "prefix", "after", "limit", "values", "consistency", "watch", "since")
+	params, err := parseQuery(raw, "prefix", "key", "after", "limit", "values", "consistency", "watch", "since")
 	if err != nil {
 		return q, err
 	}
 	q = listQuery{
-		prefix: params["prefix"], after: params["after"], since: params["since"],
+		keyRange: keyRange{prefix: params["prefix"]}, after: params["after"], since: params["since"],
 		values: params["values"] != "false", stale: params["consistency"] == "stale", watch: params["watch"] == "true",
+	}
+	if key, given := params["key"]; given {
+		if _, both := params["prefix"]; both {
+			return q, api.InvalidQuery.Because("use either key or prefix")
+		}
+		if err := validateKey(key); err != nil {
+			return q, err
+		}
+		q.keyRange = keyRange{prefix: key, exact: true}
 	}
 	limit, limited := params["limit"]
 	if limited {
@@ -65,8 +87,8 @@ func parseListQuery(raw string) (q listQuery, err error) {
 	return q, nil
 }
 
-// list answers GET /v1/kv with a JSON line for each key, all as they are at one index, and a
-// marker at the end. An answer without a marker is incomplete.
+// list serves GET /v1/kv: a JSON line for each key, all at one index, and a marker. A response without a
+// marker is incomplete.
 func (s *Server) list(w http.ResponseWriter, r *http.Request) error {
 	q, err := parseListQuery(r.URL.RawQuery)
 	if err != nil {
@@ -80,27 +102,34 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) error {
 	if q.watch && r.Method != http.MethodHead {
 		return s.watch(w, r, q)
 	}
-	if q.limit == 0 && !s.lists.TryAcquire(1) {
-		return api.Busy.Because("%d unpaginated scans are already in progress; try another node, or paginate with limit and after", maxLists)
-	}
-	if q.limit == 0 {
-		defer s.lists.Release(1)
-	}
 	if err := s.cluster.ClientRead(r.Context(), q.stale); err != nil {
 		return err
 	}
-	entries, at := s.store.List(q.prefix, q.after)
+	all, at := s.scan(q.keyRange, q.after)
+	entries, more := page(all, cmp.Or(q.limit, maxPageKeys), q.values)
+	if more && q.limit == 0 {
+		if !s.lists.TryAcquire(1) {
+			return api.Busy.Because("%d large unpaginated scans are already in progress; try another node, or paginate with limit and after", maxLists)
+		}
+		defer s.lists.Release(1)
+		entries, more = all, false
+	}
 	if !q.stale {
 		s.setPosition(w.Header(), at)
 	}
-	more := false
-	if q.limit > 0 {
-		entries, more = page(entries, q.limit, q.values)
-	}
 	out := s.newLines(w)
+	out.buf = make([]byte, 0, 4<<10)
 	out.entries(entries, q.values)
 	out.marker(at, more)
 	return nil
+}
+
+// scan returns the entries of a range that sort after a key, and their index.
+func (s *Server) scan(keys keyRange, after string) (entries iter.Seq[kvstore.Entry], at raft.Index) {
+	all, at := s.store.List(keys.prefix, after)
+	return func(yield func(kvstore.Entry) bool) {
+		all(func(e kvstore.Entry) bool { return keys.contains(e.Key) && yield(e) })
+	}, at
 }
 
 // page collects the first entries, and reports whether there are more.
@@ -125,6 +154,7 @@ func page(entries iter.Seq[kvstore.Entry], limit int, values bool) (first iter.S
 type lines struct {
 	w       http.ResponseWriter
 	cluster string // see clusterPrefix
+	yield   func()
 	buf     []byte
 	left    int // bytes until the reader gets more time
 	err     error
@@ -135,7 +165,7 @@ func (s *Server) newLines(w http.ResponseWriter) *lines {
 	h["Content-Type"], h["Cache-Control"], h["X-Content-Type-Options"] = linesType, noStore, noSniff
 	// When the time for the request ends, net/http would cancel it.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
-	return &lines{w: w, cluster: clusterPrefix(s.backend.Info().Cluster)}
+	return &lines{w: w, yield: s.yield, cluster: clusterPrefix(s.backend.Info().Cluster)}
 }
 
 func (l *lines) entries(entries iter.Seq[kvstore.Entry], values bool) {
@@ -195,5 +225,15 @@ func (l *lines) send(least int) {
 	l.left -= len(l.buf)
 	_, l.err = l.w.Write(l.buf)
 	l.buf = l.buf[:0]
-	runtime.Gosched() // otherwise hundreds of readers delay the heartbeats, and the leader is deposed
+	if least > 0 {
+		l.yield()
+	}
+}
+
+// yield lets other goroutines run between the steps of a long response. Only one caller at a time is in the
+// scheduler's queue: thousands would delay heartbeats, and depose the leader.
+func (s *Server) yield() {
+	s.yielding <- struct{}{}
+	runtime.Gosched()
+	<-s.yielding
 }

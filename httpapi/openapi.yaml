@@ -269,7 +269,7 @@ paths:
     get:
       operationId: scan
       tags: [keys]
-      summary: Scan or watch a prefix
+      summary: Scan or watch a prefix or a key
       description: |
         A scan returns one `Entry` per key, in key order, and then a `Marker`. All lines show the state at
         the marker's index. A response without a marker is incomplete.
@@ -284,6 +284,10 @@ paths:
             The default matches all keys. A scoped token must be allowed to read the whole prefix, except that
             the exact query `limit=1&values=false` scans one of its prefixes, to obtain a `Dbdb-Position`.
           schema: {type: string, default: ""}
+        - name: key
+          in: query
+          description: Matches exactly this key, instead of a prefix.
+          schema: {$ref: "#/components/schemas/Key"}
         - name: values
           in: query
           description: "`false` omits the values."
@@ -320,6 +324,49 @@ paths:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "429": {$ref: "#/components/responses/Busy"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+
+  /v1/queue:
+    post:
+      operationId: pollQueue
+      tags: [keys]
+      summary: Wait in arrival order for a lock
+      description: >
+        Poll until `turn` is true, and then create the key with `"if":0`. Poll again, or write, within 2 s.
+        The queue is advisory, and a leader change empties it. It needs cluster version 9.
+      parameters:
+        - name: key
+          in: query
+          required: true
+          schema: {$ref: "#/components/schemas/Key"}
+        - name: waiter
+          in: query
+          required: true
+          description: A new random ID for each acquisition, without spaces.
+          schema: {type: string, minLength: 1, maxLength: 64}
+        - name: wait
+          in: query
+          description: Waits up to 3 s for the turn. Closing the connection lets the next waiter pass.
+          schema: {type: boolean, default: false}
+      responses:
+        "200":
+          description: The waiter is in the queue.
+          headers:
+            Dbdb-Position: {$ref: "#/components/headers/Position"}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [turn]
+                properties:
+                  turn: {type: boolean}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/Busy"}
         "500": {$ref: "#/components/responses/Internal"}

@@ -15,6 +15,7 @@ var choices = map[string][]string{
 	"consistency": {"linearizable", "stale"},
 	"redirect":    {"0", "1"},
 	"values":      {"true", "false"},
+	"wait":        {"false", "true"},
 	"watch":       {"false", "true"},
 }
 

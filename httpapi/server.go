@@ -62,6 +62,8 @@ type Options struct {
 
 	// MaxConnections is how many clients may be connected. Default 1024.
 	MaxConnections int
+	// MaxWatches is how many watches and waits for a lock may be in progress, in addition. Default 256.
+	MaxWatches int
 	// LeaderWait is how long a request waits while no leader is known. Default 2 s.
 	LeaderWait time.Duration
 	// WriteDeadline is how long a write may take before its outcome is unknown. Default 5 s.
@@ -83,9 +85,13 @@ type Server struct {
 	permissions func(token string) *api.Permissions
 
 	maxConnections int                 // see limiter
-	lists          *semaphore.Weighted // complete ones: see list
+	lists          *semaphore.Weighted // see maxLists
 	watches        *semaphore.Weighted
+	maxWatches     int
+	queueWaits     *semaphore.Weighted
 	turns          *semaphore.Weighted // see maxTurns
+	yielding       chan struct{}       // see yield
+	fanout         *fanout
 
 	onLoopback atomic.Bool // only this machine can connect
 	http       fastpath.Server
@@ -135,9 +141,13 @@ func New(o Options) *Server {
 		scheme:         "http://",
 		maxConnections: cmp.Or(o.MaxConnections, 1024),
 		lists:          semaphore.NewWeighted(maxLists),
-		watches:        semaphore.NewWeighted(maxWatches),
+		maxWatches:     cmp.Or(o.MaxWatches, 256),
+		queueWaits:     semaphore.NewWeighted(maxQueueWaits),
 		turns:          semaphore.NewWeighted(maxTurns),
+		yielding:       make(chan struct{}, 1),
+		fanout:         &fanout{store: o.Store, cluster: o.Cluster},
 	}
+	s.watches = semaphore.NewWeighted(int64(s.maxWatches))
 	if o.HTTPS {
 		s.scheme = "https://"
 	}
@@ -154,6 +164,7 @@ func New(o Options) *Server {
 		"/get":                 {"GET": s.redirectable(s.get)},
 		"/join":                {"GET": asJSON(s.cluster.Invite), "POST": s.refuseOldJoin},
 		listPath:               {"GET": s.redirectable(s.list)},
+		queuePath:              {"POST": s.pollQueue},
 		"/v1/status":           {"GET": s.status},
 		"/v1/cluster":          {"GET": s.report},
 		"/v1/members":          {"GET": asJSON(s.cluster.Members)},
@@ -169,7 +180,7 @@ func New(o Options) *Server {
 			"POST": s.redirectable(s.renewKey), "DELETE": s.redirectable(s.deleteKey),
 		},
 	}
-	s.http.Unusual = []string{listPath, "/"}
+	s.http.Unusual, s.http.NeedsNetHTTP = []string{"/"}, endsAtEOF
 	s.http.PassedHeaders = []string{"Authorization", idempotencyKeyHeader, positionHeader}
 	s.http.Server = http.Server{
 		Handler:           http.HandlerFunc(s.serveAccepted),

@@ -19,9 +19,7 @@ func withConn(ctx context.Context, c net.Conn) context.Context {
 func (s *Server) serveAccepted(w http.ResponseWriter, r *http.Request) {
 	conn, viaNetHTTP := r.Context().Value(connKey{}).(*limitedConn)
 	// net/http cancels a request at EOF, but a client that half-closes still expects the response.
-	// Only a watch has no deadline, and needs EOF to release its slot.
-	isWatch := r.URL.Path == listPath && r.URL.Query().Get("watch") == "true"
-	if viaNetHTTP && !isWatch {
+	if viaNetHTTP && !endsAtEOF(r) {
 		r = r.WithContext(context.WithoutCancel(r.Context()))
 	}
 	s.ServeHTTP(w, r)
@@ -33,6 +31,13 @@ func (s *Server) serveAccepted(w http.ResponseWriter, r *http.Request) {
 			conn.linger()
 		}
 	}
+}
+
+// endsAtEOF reports whether a request must notice that its client has left: a watch releases its slot, and a
+// lock waiter leaves the queue.
+func endsAtEOF(r *http.Request) bool {
+	return r.URL.Path == listPath && r.URL.Query().Get("watch") == "true" ||
+		r.URL.Path == queuePath && r.URL.Query().Get("wait") == "true"
 }
 
 // linger discards the rest of a request that was answered early. Closing with unread data would reset

@@ -1,7 +1,9 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"strings"
 	"sync"
@@ -14,71 +16,48 @@ import (
 )
 
 const (
-	// maxWatches is how many clients may follow the changes.
-	maxWatches = 256
-	// maxTurns is how many watches begin to send the state at a time: all at once would take so long
-	// that changes which must follow are forgotten. After turnTime a watch goes on beside the next
-	// ones, so that they do not wait for slow clients.
-	maxTurns = 2
-	turnTime = 100 * time.Millisecond
-	// markerPeriod is how often a watch confirms that its node is current, and sends a marker.
-	markerPeriod = 5 * time.Second
-	// batchPeriod is the time between two batches of changes. With one for each write, hundreds of
-	// watches would need more CPU than the writes.
-	batchPeriod = 10 * time.Millisecond
-	// watchSilence is how long a watch may go unconfirmed. It then ends, so that its client
-	// fails over. This bounds how stale a watcher can be.
-	watchSilence = 15 * time.Second
+	// maxTurns is how many watches send a large state at a time. If all did, each would take so long that the
+	// changes that must follow are no longer retained. A turn ends after turnTime, or after turnStall without
+	// progress, so that slow clients do not hold up the others.
+	maxTurns  = 2
+	turnTime  = 100 * time.Millisecond
+	turnStall = 5 * time.Millisecond
+	// maxSmallState is the size of a state that needs no turn.
+	maxSmallState = 128
 )
 
-// watch answers GET /v1/kv?watch=true: the state, and then each change in the order of the log. With
-// since, it begins with the changes after that marker.
+// watch serves GET /v1/kv?watch=true: the state, and then each change in log order. With since, it begins with
+// the changes after that marker.
 func (s *Server) watch(w http.ResponseWriter, r *http.Request, q listQuery) error {
 	since, ours, err := s.parseSince(q.since)
 	if err != nil {
 		return err
 	}
-	if !s.watches.TryAcquire(1) {
-		return api.Busy.Because("this node has reached its limit of %d watches", maxWatches)
+	release, err := s.admitLongRequest(r)
+	if err != nil {
+		return err
 	}
-	defer s.watches.Release(1)
+	defer release()
 	ctx, end := context.WithCancel(context.WithoutCancel(r.Context()))
 	defer end()
 	if err := s.cluster.Readable(ctx, q.stale); err != nil {
 		return err
 	}
-	w.Header()["X-Accel-Buffering"] = []string{"no"} // otherwise nginx keeps the lines until it has many
-	client := watcher{Server: s, listQuery: q, out: s.newLines(w), at: since, markerDue: true, clientEOF: r.Context().Done()}
-	client.confirmed = make(chan struct{}, 1)
-	go s.confirmCurrent(ctx, client.confirmed, end)
-	if !ours && !client.sendState(ctx) {
-		return nil
-	}
-	for client.sendChanges(ctx) && s.refuseUnknown(w, r) == nil { // its token may be gone
+	w.Header()["X-Accel-Buffering"] = []string{"no"} // otherwise nginx buffers the lines
+	setDeadline := http.NewResponseController(w).SetWriteDeadline
+	client := &watcher{Server: s, listQuery: q, request: r, out: s.newLines(w), at: since, markerDue: true}
+	client.updates, client.silence = make(chan update, 1), time.AfterFunc(watchSilence, end)
+	client.abort, client.out.yield = func() { _ = setDeadline(time.Unix(1, 0)) }, client.pieceSent
+	defer client.silence.Stop()
+	defer s.fanout.subscribe(q.keyRange, &client.subscription)()
+	ok := (ours || client.sendState(ctx)) && client.catchUp(ctx)
+	for ok {
+		ok = client.flush() && client.sendNext(ctx)
 	}
 	if client.out.err == nil { // the last deadline may have passed, and the response needs its final chunk
-		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(streamTimeout))
+		_ = setDeadline(time.Now().Add(streamTimeout))
 	}
 	return nil
-}
-
-// confirmCurrent passes a linearizable read barrier every markerPeriod, and calls end if none has
-// succeeded for watchSilence. Heartbeats would not be proof: a follower may hear its leader and
-// still receive no entries.
-func (s *Server) confirmCurrent(ctx context.Context, confirmed chan<- struct{}, end func()) {
-	deadline := time.AfterFunc(watchSilence, end)
-	defer deadline.Stop()
-	for cluster.Pause(ctx, markerPeriod) {
-		begin := time.Now()
-		if s.cluster.Readable(ctx, false) != nil {
-			continue
-		}
-		deadline.Reset(watchSilence - time.Since(begin))
-		select {
-		case confirmed <- struct{}{}:
-		default:
-		}
-	}
 }
 
 // parseSince reads what a marker said. It reports false if this node does not know that moment,
@@ -98,32 +77,42 @@ func (s *Server) parseSince(since string) (at raft.Index, ours bool, err error) 
 // clusterPrefix is what a marker has of the id of a cluster.
 func clusterPrefix(id string) string { return id[:min(8, len(id))] }
 
-// watcher is a client that watches.
+// watcher sends one watch's lines. Its methods return false when the watch ends.
 type watcher struct {
 	*Server
 	listQuery
+	subscription
+	request   *http.Request
 	out       *lines
-	at        raft.Index      // everything up to there has been sent
-	confirmed chan struct{}   // see confirmCurrent
-	clientEOF <-chan struct{} // may be a half-close, so pending lines are sent first
+	at        raft.Index  // all changes up to this index have been sent
+	stall     *time.Timer // ends its turn; nil if it has none
 	markerDue bool
 	hasState  bool // and not yet all changes after it
 }
 
-// sendState sends all keys. If the client knows something already, it must forget that. It returns
-// false when the watch ends, also because the store has forgotten a change that must follow. So slow
-// clients do not keep values in memory that were replaced long ago.
-func (w *watcher) sendState(ctx context.Context) (ok bool) {
-	if w.turns.Acquire(ctx, 1) != nil {
+// sendState sends all entries, after a reset if the client may have older ones. The watch ends if the store drops
+// a change that must follow, so that a slow client does not pin values that were overwritten long ago.
+func (w *watcher) sendState(ctx context.Context) bool {
+	w.sending.Store(0)
+	entries, at := w.scan(w.keyRange, "")
+	entries, large := page(entries, maxSmallState, w.values)
+	if large {
+		if w.turns.Acquire(ctx, 1) != nil {
+			return false
+		}
+		endTurn := sync.OnceFunc(func() { w.turns.Release(1) })
+		defer endTurn()
+		time.AfterFunc(turnTime, endTurn)
+		w.stall = time.AfterFunc(turnStall, endTurn)
+		defer func() { w.stall = nil }()
+		entries, at = w.scan(w.keyRange, "")
+	}
+	if !w.maySend(ctx, at) {
 		return false
 	}
-	endTurn := sync.OnceFunc(func() { w.turns.Release(1) })
-	time.AfterFunc(turnTime, endTurn)
-	defer endTurn()
 	if w.since != "" || w.at > 0 {
 		w.out.buf = append(w.out.buf, "{\"reset\":true}\n"...)
 	}
-	entries, at := w.store.List(w.prefix, "")
 	for e := range entries {
 		if w.out.entry(e, w.values); w.out.err != nil || !w.store.Remembers(at) {
 			return false
@@ -133,47 +122,76 @@ func (w *watcher) sendState(ctx context.Context) (ok bool) {
 	return true
 }
 
-// sendChanges sends what has changed, and waits for the next change. It returns false when the
-// watch ends.
-func (w *watcher) sendChanges(ctx context.Context) bool {
-	changes, at, next, complete := w.store.Changes(w.at)
-	switch {
-	case ctx.Err() != nil:
+// catchUp sends the changes since w.at from the store's history, or the state if they are no longer there.
+func (w *watcher) catchUp(ctx context.Context) bool {
+	for {
+		w.yield()
+		changes, at, next, complete := w.store.Changes(w.at)
+		switch {
+		case !complete && (w.hasState || !w.sendState(ctx)): // with hasState, the client is too slow
+			return false
+		case complete && !w.sendChanges(ctx, changes, at):
+			return false
+		case next != nil:
+			w.hasState = false
+			return true
+		}
+	}
+}
+
+// sendNext waits for the next update, and sends it.
+func (w *watcher) sendNext(ctx context.Context) bool {
+	select {
+	case u := <-w.updates:
+		if w.at, w.markerDue = max(w.at, u.from), len(u.changes) == 0; u.overflow {
+			return w.catchUp(ctx)
+		}
+		return w.sendChanges(ctx, u.changes, u.at)
+	case <-ctx.Done():
+	case <-w.request.Context().Done(): // checked only here, so that a client that half-closes gets the pending lines
+	case <-w.cluster.Draining():
+	}
+	return false
+}
+
+// sendChanges sends those of the changes up to an index that the client wants and does not have yet.
+func (w *watcher) sendChanges(ctx context.Context, changes []kvstore.Change, at raft.Index) bool {
+	if !w.maySend(ctx, w.at) {
 		return false
-	case !complete && w.hasState:
-		return false // the client is too slow
-	case !complete:
-		return w.sendState(ctx)
 	}
 	for _, c := range changes {
-		if strings.HasPrefix(c.Key, w.prefix) {
+		if c.Index > w.at && w.contains(c.Key) {
 			w.out.change(c, w.values)
 			w.markerDue = true
 		}
 	}
 	w.at = max(w.at, at)
-	if next == nil {
-		return w.out.err == nil // there are more changes
+	return w.out.err == nil
+}
+
+// maySend checks that the watch is still confirmed and authorized, and records from which index it sends.
+func (w *watcher) maySend(ctx context.Context, from raft.Index) bool {
+	w.sending.Store(uint64(from) + 1)
+	return ctx.Err() == nil && w.authorize(w.request) == nil
+}
+
+// pieceSent runs between the pieces of a long batch.
+func (w *watcher) pieceSent() {
+	if w.stall != nil {
+		w.stall.Reset(turnStall)
 	}
-	w.hasState = false
+	w.yield()
+	w.out.err = cmp.Or(w.out.err, w.authorize(w.request))
+}
+
+// flush completes a batch with its marker.
+func (w *watcher) flush() bool {
 	if w.markerDue {
 		w.out.marker(w.at, false)
-		w.markerDue = false
+		w.out.flush()
 	}
-	if w.out.flush(); w.out.err != nil || !cluster.Pause(ctx, batchPeriod) {
-		return false
-	}
-	select {
-	case <-next:
-		return true
-	case <-w.confirmed:
-		w.markerDue = true
-		return true
-	case <-ctx.Done():
-	case <-w.clientEOF:
-	case <-w.cluster.Draining():
-	}
-	return false
+	w.sending.Store(0)
+	return w.out.err == nil
 }
 
 // change sends {"key":…,"deleted":true,"index":…}, or the entry.
@@ -187,9 +205,12 @@ func (l *lines) change(c kvstore.Change, values bool) {
 	l.send(pieceBytes)
 }
 
-// flush sends all that there is. From now on, the reader has the whole time again.
+// flush sends the buffered response, and restarts the reader's time limit.
 func (l *lines) flush() {
-	l.send(0)
-	_ = http.NewResponseController(l.w).Flush()
-	l.left = 0
+	if err := http.NewResponseController(l.w).Flush(); l.err == nil && !errors.Is(err, http.ErrNotSupported) {
+		l.err = err
+	}
+	if l.left = 0; cap(l.buf) > 1<<10 { // thousands of idle watches must not keep large buffers
+		l.buf = nil
+	}
 }

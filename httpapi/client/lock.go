@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"time"
 )
@@ -21,19 +20,24 @@ type LockOptions struct {
 	Value string
 	// MaxWait limits the wait for other holders. With 0, there is no limit.
 	MaxWait time.Duration
-	// OnWait is called whenever the caller begins to wait for a holder.
+	// OnWait is called when the caller begins to wait, and every few seconds if the holder has changed.
+	// It must not block.
 	OnWait func(holder Entry)
 }
 
-// LockedError means that another client holds the lock.
+// LockedError means that another client holds the lock. Holder has only a Key if that client is about to take it.
 type LockedError struct{ Holder Entry }
 
 func (e *LockedError) Error() string {
+	if e.Holder.Index == 0 {
+		return fmt.Sprintf("an earlier waiter is taking the lock %q", e.Holder.Key)
+	}
 	return fmt.Sprintf("%.64s holds the lock %q", e.Holder.Value, e.Holder.Key)
 }
 
-// Lock waits until the key does not exist, creates it with a TTL, and keeps renewing it. Waiters are not
-// served in order. The lease ends when ctx does, so use MaxWait to limit only the wait.
+// Lock waits until the key does not exist, creates it with a TTL, and keeps renewing it. Waiters are
+// served in arrival order while the leader is stable. The lease ends when ctx does, so use MaxWait to limit
+// only the wait.
 //
 // A lock also serves as an election, in which Get and Watch name the leader, and as a service registration,
 // if each instance locks a key of its own.
@@ -46,12 +50,25 @@ func (c *Client) Lock(ctx context.Context, key string, o LockOptions) (*Lease, e
 	}
 	host, _ := os.Hostname()
 	unique := fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:10])
+	w := &waiter{client: c, key: key, id: rand.Text(), onWait: o.OnWait}
 	for {
+		queued := false
+		if o.MaxWait >= 0 {
+			err := w.awaitTurn(ctx, waiting)
+			if queued = err == nil; !queued && !errors.Is(err, ErrRejected) {
+				return nil, err
+			}
+		}
 		lease := &Lease{client: c, key: key, ttl: cmp.Or(o.TTL, 10*time.Second), confirmed: time.Now()}
 		holder, err := lease.acquire(ctx, cmp.Or(o.Value, unique), unique)
 		switch {
+		case ctx.Err() != nil && lease.token != 0:
+			lease.start(ctx)
+			_ = lease.Release() // otherwise it expires
+			return nil, ctx.Err()
+		case ctx.Err() != nil && err != nil && !errors.Is(err, ctx.Err()):
+			return nil, fmt.Errorf("%w: %w", ctx.Err(), err)
 		case errors.Is(err, ErrNotFound), errors.Is(err, ErrLeaseLost): // the lock may be free again
-			continue
 		case err != nil:
 			return nil, err
 		case lease.token != 0:
@@ -59,14 +76,14 @@ func (c *Client) Lock(ctx context.Context, key string, o LockOptions) (*Lease, e
 			return lease, nil
 		case waiting.Err() != nil:
 			return nil, cmp.Or[error](ctx.Err(), &LockedError{holder})
-		case o.OnWait != nil:
-			o.OnWait(holder)
+		case !queued:
+			w.awaitRelease(waiting, holder)
 		}
-		c.awaitRelease(waiting, key)
 	}
 }
 
-// TryLock is like Lock, but returns a *LockedError instead of waiting.
+// TryLock is like Lock, but returns a *LockedError instead of waiting. It does not queue, so it may
+// take the lock between two waiters.
 func (c *Client) TryLock(ctx context.Context, key string, o LockOptions) (*Lease, error) {
 	o.MaxWait = -1
 	return c.Lock(ctx, key, o)
@@ -75,7 +92,7 @@ func (c *Client) TryLock(ctx context.Context, key string, o LockOptions) (*Lease
 // acquire sets the lease's token, or returns the other holder. Each call is a new write, with a new
 // idempotency key: a retry of a failed one would fail forever.
 func (l *Lease) acquire(ctx context.Context, value, unique string) (holder Entry, err error) {
-	created, err := l.client.txn(ctx, true, Set(l.key, value).If(0).WithTTL(l.ttl))
+	created, err := l.create(ctx, value)
 	if errors.Is(err, ErrConditionFailed) {
 		// Without deduplication, an earlier attempt may have won. Only a generated value proves that, since
 		// other clients may choose the same one. Its TTL began at an unknown time.
@@ -95,22 +112,14 @@ func (l *Lease) acquire(ctx context.Context, value, unique string) (holder Entry
 	return Entry{}, err
 }
 
-// awaitRelease returns once the key has been deleted. It also returns soon if no node serves the watch, as when
-// all are at their limit: its caller then polls.
-func (c *Client) awaitRelease(ctx context.Context, key string) {
-	for batch, err := range c.watch(ctx, "/v1/kv?watch=true&values=false&prefix="+url.QueryEscape(key), time.Second) {
-		if err != nil {
-			sleep(ctx, maxBackoff)
-			return
-		}
-		exists := !batch.Reset
-		for _, e := range batch.Events {
-			if e.Key == key {
-				exists = !e.Deleted
-			}
-		}
-		if !exists {
-			return
-		}
+// create makes the conditional write. It outlasts ctx by a moment, so that a grant that races with the
+// cancellation can be released.
+func (l *Lease) create(ctx context.Context, value string) (Result, error) {
+	if err := ctx.Err(); err != nil {
+		return Result{}, err
 	}
+	writing, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(hedgeDelay, cancel) })()
+	return l.client.txn(writing, true, Set(l.key, value).If(0).WithTTL(l.ttl))
 }

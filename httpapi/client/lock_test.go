@@ -183,14 +183,14 @@ func TestWithoutDeduplicationOnlyAGeneratedValueProvesOwnership(t *testing.T) {
 func TestWaiterPollsIfNoNodeServesItsWatch(t *testing.T) {
 	node := newNode(t)
 	first := lock(t, dial(t, node), client.LockOptions{})
-	lock(t, dial(t, proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+	lock(t, dial(t, proxy(t, node, withoutQueues(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 		if r.URL.Query().Has("watch") {
 			_ = first.Release()
 			respond(429, "busy")(w, r, node)
 			return
 		}
 		node.ServeHTTP(w, r)
-	})), client.LockOptions{})
+	}))), client.LockOptions{})
 }
 
 func TestAnotherProgramCannotRenewALease(t *testing.T) {

@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/url"
 	"strconv"
@@ -23,30 +22,6 @@ type Entry struct {
 	Index uint64
 	// TTL is the time to live that the key was set with, not the time remaining. It is 0 for a permanent key.
 	TTL time.Duration
-}
-
-// line is a line of a scan or watch: an entry, a deletion, a reset or a progress marker.
-type line struct {
-	Key, Value     string
-	Base64         []byte
-	Index          uint64
-	TTL            int
-	Deleted, Reset bool
-	Since          string // only in a marker
-	More           bool
-}
-
-func (l line) entry() Entry {
-	return Entry{l.Key, l.Value + string(l.Base64), l.Index, time.Duration(l.TTL) * time.Second}
-}
-
-// resumeToken returns that of the marker with which a scan's response ends, or "".
-func resumeToken(body []byte) string {
-	var marker line
-	if last := body[bytes.LastIndexByte(bytes.TrimSpace(body), '\n')+1:]; bytes.HasPrefix(last, []byte(`{"index":`)) {
-		_ = json.Unmarshal(last, &marker)
-	}
-	return marker.Since
 }
 
 // validateKey rejects keys that JSON would alter, or that a scan would merely fail to find.
@@ -125,8 +100,8 @@ func (c *Client) scan(ctx context.Context, query url.Values) (entries []Entry, m
 		return nil, false, err
 	}
 	for text := range bytes.Lines(a.response.Body) {
-		var l line
-		if json.Unmarshal(text, &l) != nil {
+		l, ok := parseLine(text)
+		if !ok {
 			break
 		}
 		if l.Since != "" {

@@ -45,6 +45,7 @@ func inVirtualTime(t *testing.T, handle fault, test func(*testing.T, *client.Cli
 	synctest.Test(t, func(t *testing.T) {
 		f := fakenode.New(fakenode.Node1, fakenode.Node1)
 		f.State.Version = raft.MaxVersion()
+		f.Store.Tick(f.State.Term, nil) // a leader has lock queues
 		node := httpapi.New(httpapi.Options{Backend: f, Store: f.Store, Logger: slog.New(slog.DiscardHandler)})
 		s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body) // so that net/http notices a closed connection

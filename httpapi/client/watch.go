@@ -56,6 +56,11 @@ func (c *Client) Watch(ctx context.Context, prefix string) iter.Seq2[Batch, erro
 	return c.watch(ctx, "/v1/kv?watch=true&prefix="+url.QueryEscape(prefix), c.retryTimeout)
 }
 
+// WatchKey is Watch for exactly one key. Its first batch has no event if the key does not exist.
+func (c *Client) WatchKey(ctx context.Context, key string) iter.Seq2[Batch, error] {
+	return c.watch(ctx, "/v1/kv?watch=true&key="+url.QueryEscape(key), c.retryTimeout)
+}
+
 func (c *Client) watch(ctx context.Context, path string, retryTimeout time.Duration) iter.Seq2[Batch, error] {
 	return func(yield func(Batch, error) bool) {
 		ctx, cancel := c.bind(ctx)

@@ -67,12 +67,12 @@ func (c *conn) serve() {
 			break
 		}
 		r, ok := parse(c.buf, c.passed)
-		if !ok || c.server.isUnusual(r.target) {
+		if !ok || c.server.isUnusual(c.setRequest(r)) {
 			c.leave()
 			return
 		}
 		c.undecided.Store(false)
-		if !c.answer(r) {
+		if !c.answer() {
 			break
 		}
 		c.buf = c.buf[:copy(c.buf, c.buf[r.size:])]
@@ -84,9 +84,8 @@ func (c *conn) serve() {
 	c.Close()
 }
 
-func (s *Server) isUnusual(target []byte) bool {
-	path, _, _ := bytes.Cut(target, []byte("?"))
-	return slices.ContainsFunc(s.Unusual, func(unusual string) bool { return string(path) == unusual })
+func (s *Server) isUnusual(r *http.Request) bool {
+	return slices.Contains(s.Unusual, r.URL.Path) || s.NeedsNetHTTP != nil && s.NeedsNetHTTP(r)
 }
 
 // receive waits for the start of the next request; nearly always all of it arrives at once.
@@ -160,8 +159,8 @@ func (c resumed) Close() error {
 	return c.Conn.Close()
 }
 
-// answer reports whether the connection can take another request.
-func (c *conn) answer(r simpleRequest) bool {
+// setRequest fills in the connection's reusable request.
+func (c *conn) setRequest(r simpleRequest) *http.Request {
 	c.request.Method, c.request.ContentLength = r.method, int64(len(r.body))
 	if string(r.host) != c.request.Host {
 		c.request.Host = string(r.host)
@@ -173,12 +172,17 @@ func (c *conn) answer(r simpleRequest) bool {
 	c.url.Path, c.url.RawQuery, _ = strings.Cut(c.request.RequestURI, "?")
 	c.updateHeader()
 	c.body.Reset(r.body)
+	return c.request
+}
+
+// answer reports whether the connection can take another request.
+func (c *conn) answer() bool {
 	w := newResponse(c)
 	defer w.release()
 	if extend(&c.writeDeadline, c.SetWriteDeadline, c.server.WriteTimeout) != nil || !c.handle(w) {
 		return false
 	}
-	return w.send() == nil && !w.last
+	return w.send(true) == nil && !w.last
 }
 
 // updateHeader copies the passed headers into the request. One that is the same as in the previous request,

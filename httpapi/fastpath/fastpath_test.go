@@ -182,6 +182,27 @@ func TestLongAnswerLeavesBeforeItIsComplete(t *testing.T) {
 	})
 }
 
+func TestLongResponseWithoutALengthIsChunked(t *testing.T) {
+	piece := strings.Repeat("v", maxKeptBytes+1)
+	for _, tail := range []string{"", "end"} {
+		run(t, func(w http.ResponseWriter, _ *http.Request) {
+			for _, text := range []string{piece, piece, tail} {
+				_, _ = io.WriteString(w, text)
+			}
+		}, func(c *client) {
+			for range 2 {
+				c.send(simpleGet)
+				resp := c.receive()
+				body, err := io.ReadAll(resp.Body)
+				assert.NoError(t, err)
+				assert.Equal(t, []string{"chunked"}, resp.TransferEncoding)
+				assert.True(t, piece+piece+tail == string(body))
+			}
+			assert.Zero(t, c.left)
+		})
+	}
+}
+
 func TestNextRequestMayArriveDuringASlowOne(t *testing.T) {
 	run(t, func(_ http.ResponseWriter, r *http.Request) {
 		time.Sleep(time.Second)

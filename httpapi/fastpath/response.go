@@ -2,6 +2,7 @@ package fastpath
 
 import (
 	"bytes"
+	"fmt"
 	"net/http"
 	"strconv"
 	"sync"
@@ -17,13 +18,14 @@ var responses = sync.Pool{New: func() any { return &response{header: http.Header
 
 // response is a ResponseWriter that keeps a short answer until the handler returns.
 type response struct {
-	conn   *conn
-	header http.Header
-	status int  // 0 until WriteHeader
-	begun  bool // the head is in out, or was sent
-	last   bool // the connection closes after this answer
-	body   []byte
-	out    bytes.Buffer
+	conn    *conn
+	header  http.Header
+	status  int  // 0 until WriteHeader
+	begun   bool // the head is in out, or was sent
+	last    bool // the connection closes after this answer
+	chunked bool
+	body    []byte
+	out     bytes.Buffer
 }
 
 func newResponse(c *conn) *response {
@@ -48,25 +50,39 @@ func (w *response) WriteHeader(status int) {
 	}
 }
 
-// Write sends what is there of a long answer, if the handler has set its Content-Length.
+// Write buffers a short response, and streams a long one: chunked, unless it has a Content-Length.
 func (w *response) Write(p []byte) (int, error) {
 	w.WriteHeader(http.StatusOK)
-	w.body = append(w.body, p...)
-	if _, sized := w.header["Content-Length"]; sized && len(w.body) > maxKeptBytes {
-		return len(p), w.send()
+	if w.body = append(w.body, p...); len(w.body) <= maxKeptBytes {
+		return len(p), nil
 	}
-	return len(p), nil
+	_, sized := w.header["Content-Length"]
+	w.chunked = !sized
+	return len(p), w.send(false)
+}
+
+// SetWriteDeadline serves http.ResponseController.
+func (w *response) SetWriteDeadline(deadline time.Time) error {
+	w.conn.writeDeadline = deadline
+	return w.conn.SetWriteDeadline(deadline)
 }
 
 // send sends what net/http would: the handler's headers by name, those that the server adds,
-// and the body. After a part of the body it sends the next part.
-func (w *response) send() error {
+// and the buffered part of the body.
+func (w *response) send(final bool) error {
 	w.out.Reset()
 	if !w.begun {
 		w.begun = true
 		w.appendHead(w.conn.server.stopping.Load())
 	}
-	w.out.Write(w.body)
+	if !w.chunked {
+		w.out.Write(w.body)
+	} else if len(w.body) > 0 {
+		fmt.Fprintf(&w.out, "%x\r\n%s\r\n", len(w.body), w.body)
+	}
+	if w.chunked && final {
+		w.out.WriteString("0\r\n\r\n")
+	}
 	w.body = w.body[:0]
 	_, err := w.conn.Write(w.out.Bytes())
 	return err
@@ -78,7 +94,9 @@ func (w *response) appendHead(stopping bool) {
 	_ = w.header.Write(&w.out)
 	w.add("Date", time.Now().UTC().Format(http.TimeFormat))
 	bodyless := w.status == http.StatusNoContent || w.status == http.StatusNotModified // RFC 9110 §8.6
-	if _, has := w.header["Content-Length"]; !has && !bodyless {
+	if _, has := w.header["Content-Length"]; w.chunked {
+		w.add("Transfer-Encoding", "chunked")
+	} else if !has && !bodyless {
 		w.add("Content-Length", strconv.Itoa(len(w.body)))
 	}
 	w.last = w.header.Get("Connection") == "close"

@@ -11,8 +11,7 @@
 //   - the context ends when the server closes the connection, not with the request or at the
 //     client's EOF, which may be a half-close;
 //   - a body needs a Content-Type;
-//   - the response is buffered until the handler returns, unless it is large and has a Content-Length:
-//     see Server.Unusual.
+//   - the response is buffered until the handler returns, unless it is large, and cannot be flushed.
 package fastpath
 
 import (
@@ -28,9 +27,10 @@ import (
 // WriteTimeout must be set.
 type Server struct {
 	http.Server
-	// Unusual are paths that go to net/http: their long answers have no Content-Length, or they
-	// depend on a header.
+	// Unusual are paths that go to net/http, for example because they depend on a header.
 	Unusual []string
+	// NeedsNetHTTP, if set, selects further requests that go to net/http.
+	NeedsNetHTTP func(*http.Request) bool
 	// PassedHeaders may be in a simple request once each, and the handler sees them. Their names are canonical.
 	PassedHeaders []string
 

@@ -35,6 +35,7 @@ var (
 	reads  = []call{get, getRaw, {request: "GET /v1/kv", status: 200}}
 
 	renew    = call{request: "POST /v1/kv/x?renew=true", status: 204}
+	queue    = call{request: "POST /v1/queue?key=job&waiter=a&wait=true", status: 200}
 	transfer = call{request: "POST /v1/leader/transfer?to=node1", status: 200}
 	remove   = call{request: "DELETE /v1/members/node2", status: 200}
 	atLeader = []call{renew, transfer, remove}
@@ -106,7 +107,7 @@ func TestServedDocumentIsValid(t *testing.T) {
 
 func TestEveryOperation(t *testing.T) {
 	v, url := newValidator(t), startNode(t)
-	v.run(url, slices.Concat(checks, writes, reads, local, []call{finalize, invitation, renew, transfer})...)
+	v.run(url, slices.Concat(checks, writes, reads, local, []call{finalize, invitation, renew, queue, transfer})...)
 	c := dbdbtest.New(t, 2, dbdbtest.RequestTimeout(time.Minute))
 	v.run(c.Leader().URL, remove)
 	for path, item := range v.doc.Paths.Map() {
@@ -130,6 +131,8 @@ func TestKeys(t *testing.T) {
 		call{request: "POST /v1/kv/a%2Fb?renew=true", status: 409, code: "no_ttl"},
 		call{request: "PUT /v1/kv/empty", status: 204},
 		call{request: "GET /v1/kv?limit=1&values=false", status: 200},
+		call{request: "GET /v1/kv?key=c", status: 200},
+		call{request: "POST /v1/queue?key=c&waiter=a+b", status: 400, code: "invalid_query"},
 		call{request: "GET /v1/kv?prefix=c&after=a", status: 200})
 
 	etag := v.run(url, writes...).Get("ETag")

@@ -54,7 +54,7 @@ func (p Program) commands() []Command {
 		{Name: "del", words: "<key>", Help: "delete a key", flags: []string{"if", "prefix", "http", "o"}, run: del, more: delHelp},
 		{Name: "lock", words: "<key> <command>", takes: cli.LastWords, anyWords: true, Help: "run a command under a distributed lock", flags: []string{"try", "wait", "expiry", "value", "http"}, run: lock, more: lockHelp},
 		{Name: "list", words: "[<prefix>]", Help: "list all keys, or those with a prefix", flags: []string{"keys", "http", "lines"}, run: list, more: listHelp},
-		{Name: "watch", words: "[<prefix>]", Help: "list keys, then stream their changes", flags: lines, run: watch, more: watchHelp},
+		{Name: "watch", words: "[<prefix>]", Help: "list keys, then stream their changes", flags: append([]string{"key"}, lines...), run: watch, more: watchHelp},
 		{Name: "export", words: "[<prefix>]", Help: "print a backup of all keys, or of those with a prefix", flags: []string{"to", "force", "stale", "http"}, run: exportKeys, more: exportHelp},
 		{Name: "import", words: "[<file>]", Help: "restore a backup (reads stdin if the file is omitted)", flags: []string{"exact", "edited", "http"}, run: importAll, more: importHelp},
 		{Name: "status", Help: "show cluster health, fault tolerance and recent events", flags: []string{"http", "o", "watch"}, run: status, more: statusHelp},

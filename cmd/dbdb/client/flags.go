@@ -50,6 +50,7 @@ func (c *client) specs(names []string) (specs []cli.Flag) {
 		"try":    {Name: "try", Help: "exit with 201 instead of waiting if the lock is held", NoEnv: true, Set: cli.Boolean(&c.try)},
 		"wait":   {Name: "wait", Value: "<time>", Help: "wait at most this long for the lock, such as 30s, then exit with 201", NoEnv: true, Set: cli.Parsed(&c.wait, seconds)},
 		"exact":  {Name: "exact", Help: "also delete keys that are not in the backup", NoEnv: true, Set: cli.Boolean(&c.exact)},
+		"key":    {Name: "exact", Help: "watch exactly this key, not a prefix", NoEnv: true, Set: cli.Boolean(&c.exact)},
 		"edited": {Name: "force", Help: "with --exact: delete even if the backup's keys were edited, or it is stale", NoEnv: true, Set: cli.Boolean(&c.force)},
 		"force":  {Name: "force", Help: "with --to: replace even a newer backup, or one of another cluster or prefix;\nwith --stale: export even a node that has not applied its log", NoEnv: true, Set: cli.Boolean(&c.force)},
 		"stale":  {Name: "stale", Help: "export this node's copy, which needs no quorum but may lack recent writes", NoEnv: true, Set: cli.Boolean(&c.stale)},

@@ -85,6 +85,7 @@ rejected the request.
 "reset" discards all keys, and a line with "since" is a progress marker: the watch is up to date.
 
   dbdb watch user/
+  dbdb watch --exact user/1
 `
 	exportHelp = `The backup is a consistent snapshot, without the keys that have a TTL. Its last line is a marker with
 the key count: a backup without it is incomplete.

@@ -120,7 +120,11 @@ func (c *client) eachPage(ctx context.Context, o dbdb.PageOptions, use func([]db
 // the loss of its permission.
 func watch(ctx context.Context, c *client) error {
 	p, begun, warned := c.printer(), false, false
-	for b, err := range c.db.Watch(ctx, c.prefix()) {
+	follow := c.db.Watch
+	if c.exact {
+		follow = c.db.WatchKey
+	}
+	for b, err := range follow(ctx, c.prefix()) {
 		switch {
 		case ctx.Err() != nil:
 			return nil

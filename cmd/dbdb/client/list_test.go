@@ -73,6 +73,20 @@ func TestWatchPrintsTheLinesOfTheAPIAndOutlastsARestart(t *testing.T) {
 	assert.Regexp(t, `^dbdb: no response from [^\n]*; the watch resumes when a node responds\n$`, errs.String())
 }
 
+func TestExactWatchIgnoresLongerKeys(t *testing.T) {
+	t.Parallel()
+	n := endpoint{t, dbdbtest.New(t, 1).Nodes[0].Addr}
+	n.ok("set", "x1", "longer")
+	n.ok("set", "x", "exact")
+	ctx, interrupt := context.WithCancel(t.Context())
+	var out, errs syncBuffer
+	code := n.start(ctx, &out, &errs, "watch", "--exact", "x")
+	eventually(t, "the state is printed", func() bool { return strings.Contains(out.String(), "exact") })
+	interrupt()
+	assert.Zero(t, <-code)
+	assert.NotContains(t, out.String(), "longer")
+}
+
 func TestWatchPrintsALaterReset(t *testing.T) {
 	var out strings.Builder
 	p := (&client{Streams: cli.Streams{Out: &out}}).printer()

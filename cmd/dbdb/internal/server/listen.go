@@ -33,13 +33,17 @@ func (s *server) listenOn(port int, what string) (net.Listener, error) {
 	return l, nil
 }
 
-// maxClients limits HTTP connections so that file descriptors remain for peers and the WAL.
-func maxClients() (int, error) {
-	var files syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
-		return 0, os.NewSyscallError("getrlimit", err)
+// connectionLimits divides the file descriptors between ordinary HTTP connections and watches, so that enough
+// remain for a graceful shutdown, peers and the WAL.
+func connectionLimits() (clients, watches int, err error) {
+	var limit syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
+		return 0, 0, os.NewSyscallError("getrlimit", err)
 	}
-	return int(min(files.Cur/3, 4096)), nil
+	files := int(min(limit.Cur, 1<<20))
+	clients = min(files/3, 4096)
+	draining, peers, other := clients/2, min(clients/2, 256), 64
+	return clients, min(max(files-clients-draining-peers-other, clients/4), 10_000), nil
 }
 
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }

@@ -14,10 +14,15 @@ import (
 // disconnected machine's watches would hold their slots for that long.
 const userTimeout = 30 * time.Second
 
+// maxUnsentBytes bounds what the kernel buffers for a client that does not read. The default is megabytes for
+// each of thousands of watches. It does not limit the data in flight.
+const maxUnsentBytes = 32 << 10
+
 func listenTCP(addr string) (net.Listener, error) {
 	c := net.ListenConfig{Control: func(_, _ string, conn syscall.RawConn) (err error) {
 		failed := conn.Control(func(fd uintptr) {
 			err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(userTimeout.Milliseconds()))
+			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsentBytes) // some sandboxes lack it
 		})
 		return cmp.Or(failed, err)
 	}}

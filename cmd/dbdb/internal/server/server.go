@@ -39,6 +39,7 @@ type server struct {
 	cluster      *cluster.Server
 	api          *httpapi.Server
 	maxClients   int
+	maxWatches   int
 	restarted    bool // the data directory already belonged to a cluster
 	identity     func() wal.Identity
 }
@@ -49,7 +50,7 @@ type server struct {
 func Run(ctx context.Context, cfg Config) (err error) {
 	cfg = cfg.withDefaults()
 	s := &server{cfg: cfg, probe: prober{cfg.Client.WithDial(cfg.Dial)}, store: kvstore.New(), backend: newBackend(cfg)}
-	if s.maxClients, err = maxClients(); err != nil {
+	if s.maxClients, s.maxWatches, err = connectionLimits(); err != nil {
 		return err
 	}
 	httpListener, err := s.listen()
@@ -64,7 +65,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	})
 	options := httpapi.Options{
 		Cluster: s.cluster, Backend: s.backend, Store: s.store, Logger: s.log,
-		Hosts: []string{cfg.Bind, cfg.AdvertiseHost}, PageHosts: cfg.PageHosts, MaxConnections: s.maxClients,
+		Hosts: []string{cfg.Bind, cfg.AdvertiseHost}, PageHosts: cfg.PageHosts, MaxConnections: s.maxClients, MaxWatches: s.maxWatches,
 	}
 	files := map[string]func() error{}
 	if cfg.ClusterKey != nil {

@@ -1,0 +1,25 @@
+package client
+
+import (
+	"encoding/json"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func FuzzParseLineAgreesWithJSON(f *testing.F) {
+	for _, text := range []string{
+		`{"key":"a","value":"b","index":7}`, `{"key":"a","value":"","index":07}`, `{"key":"a\"","value":"é","index":7}`,
+		`{"key":"a","value":"b","index":7,"ttl":5}`, `{"key":"a","value":"b","index":}`, `{"key":"a","index":7}`,
+		`{"key":"a","value":"b","index":+7}`, `{"index":7,"since":"a-7"}`, `,"index":7}`,
+	} {
+		f.Add([]byte(text + "\n"))
+	}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		var want line
+		err := json.Unmarshal(text, &want)
+		if got, ok := parseLine(text); assert.Equal(t, err == nil, ok) && ok {
+			assert.Equal(t, want, got)
+		}
+	})
+}

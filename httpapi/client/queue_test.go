@@ -1,0 +1,146 @@
+package client_test
+
+import (
+	"context"
+	"net/http"
+	"testing"
+	"time"
+
+	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/httpapi/client"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
+)
+
+// queue returns once a new waiter has joined the queue. When its turn comes, the waiter reports its ID and
+// releases the lock.
+func queue(ctx context.Context, all *errgroup.Group, c *client.Client, id int, turns chan<- int) {
+	waiting, joined := context.WithCancel(ctx)
+	all.Go(func() error {
+		defer joined()
+		lease, err := c.Lock(ctx, "a/../job", client.LockOptions{OnWait: func(client.Entry) { joined() }})
+		if err != nil {
+			return err
+		}
+		turns <- id
+		return lease.Release()
+	})
+	<-waiting.Done()
+}
+
+func TestWaitersAreServedInOrderWithTwoLogEntriesEach(t *testing.T) {
+	const waiters = 30
+	cluster := dbdbtest.New(t, 3)
+	var clients []*client.Client
+	for _, n := range cluster.Nodes {
+		clients = append(clients, dial(t, n.Addr))
+		set(t, clients[len(clients)-1], "session", "opened")
+	}
+	first := lock(t, clients[0], client.LockOptions{})
+	var all errgroup.Group
+	turns := make(chan int, waiters)
+	for k := range waiters {
+		queue(t.Context(), &all, clients[k%3], k, turns)
+	}
+	require.NoError(t, first.Release())
+	require.NoError(t, all.Wait())
+	for k := range waiters {
+		assert.Equal(t, k, <-turns)
+	}
+	assert.Equal(t, first.Token()+2*waiters+2, set(t, clients[0], "end", ""))
+}
+
+func TestDistantWaiterIsNotOvertaken(t *testing.T) {
+	node := newNode(t)
+	near, far := dial(t, node), dial(t, proxy(t, node, delayResponse(50*time.Millisecond)))
+	first := lock(t, near, client.LockOptions{})
+	var all errgroup.Group
+	turns := make(chan int, 2)
+	queue(t.Context(), &all, far, 1, turns)
+	require.NoError(t, first.Release())
+	require.NoError(t, lock(t, near, client.LockOptions{}).Release())
+	assert.Len(t, turns, 1)
+	require.NoError(t, all.Wait())
+}
+
+func TestWaitersOutliveTheLeader(t *testing.T) {
+	t.Parallel()
+	cluster := dbdbtest.New(t, 3)
+	c := dial(t, cluster.Nodes[0].Addr, cluster.Nodes[1].Addr, cluster.Nodes[2].Addr)
+	first := lock(t, c, client.LockOptions{})
+	var all errgroup.Group
+	turns := make(chan int, 5)
+	for k := range cap(turns) {
+		queue(t.Context(), &all, c, k, turns)
+	}
+	cluster.Leader().Stop()
+	require.NoError(t, first.Release())
+	require.NoError(t, all.Wait())
+	assert.Len(t, turns, cap(turns))
+}
+
+// In virtual time, a waiter that stayed in the queue would never expire.
+func TestWaiterThatGivesUpLeavesTheQueue(t *testing.T) {
+	inVirtualTime(t, pass, func(t *testing.T, c *client.Client) {
+		first := lock(t, c, client.LockOptions{})
+		_, err := c.Lock(t.Context(), "a/../job", client.LockOptions{MaxWait: time.Second})
+		require.IsType(t, &client.LockedError{}, err)
+		require.NoError(t, first.Release())
+		lock(t, c, client.LockOptions{MaxWait: time.Millisecond})
+	})
+}
+
+func TestGrantThatRacesWithCancellationIsReleased(t *testing.T) {
+	inVirtualTime(t, onWrites(delayResponse(100*time.Millisecond), pass), func(t *testing.T, c *client.Client) {
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		_, err := c.Lock(ctx, "job", client.LockOptions{})
+		assert.ErrorIs(t, err, context.DeadlineExceeded)
+		_, err = c.Get(t.Context(), "job")
+		assert.ErrorIs(t, err, client.ErrNotFound)
+	})
+}
+
+func TestLongWaitDoesNotShortenTheLease(t *testing.T) {
+	const ttl = 10 * time.Second
+	inVirtualTime(t, pass, func(t *testing.T, c *client.Client) {
+		first := lock(t, c, client.LockOptions{})
+		time.AfterFunc(time.Minute, func() { assert.NoError(t, first.Release()) })
+		assert.Equal(t, ttl, lock(t, c, client.LockOptions{TTL: ttl}).Remaining())
+	})
+}
+
+func TestWaiterPollsIfItsRequestsMayNotWait(t *testing.T) {
+	node := newNode(t)
+	first := lock(t, dial(t, node), client.LockOptions{})
+	lock(t, dial(t, proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if r.URL.Query().Get("wait") == "true" {
+			_ = first.Release()
+			respond(429, "busy")(w, r, node)
+			return
+		}
+		node.ServeHTTP(w, r)
+	})), client.LockOptions{})
+}
+
+// withoutQueues makes the node look like one of an older release.
+func withoutQueues(next fault) fault {
+	return func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if r.URL.Path == "/v1/queue" {
+			respond(404, "not_found")(w, r, node)
+			return
+		}
+		next(w, r, node)
+	}
+}
+
+func TestWaiterWatchesIfTheClusterHasNoQueues(t *testing.T) {
+	inVirtualTime(t, withoutQueues(pass), func(t *testing.T, c *client.Client) {
+		first, begin := lock(t, c, client.LockOptions{}), time.Now()
+		time.AfterFunc(time.Minute/7, func() { assert.NoError(t, first.Release()) })
+		lock(t, c, client.LockOptions{})
+		assert.Equal(t, time.Minute/7, time.Since(begin))
+	})
+}

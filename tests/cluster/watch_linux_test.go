@@ -1,0 +1,159 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	dbdb "dbdb/httpapi/client"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func needFiles(t *testing.T, n uint64) {
+	var limit syscall.Rlimit
+	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
+	if limit.Cur < n {
+		t.Skipf("needs ulimit -n %d", n)
+	}
+}
+
+// fixedClient tries the servers in this order.
+func fixedClient(t *testing.T, servers ...*server) *dbdb.Client {
+	cfg := dbdb.Config{FixedEndpoints: true}
+	for _, s := range servers {
+		cfg.Endpoints = append(cfg.Endpoints, s.address())
+	}
+	c, err := dbdb.New(cfg)
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	return c
+}
+
+// followCounter checks that the key counts up from 0 without a gap or a second reset. It stores each value.
+func followCounter(ctx context.Context, t *testing.T, c *dbdb.Client, seen *atomic.Int64) {
+	for b, err := range c.WatchKey(ctx, "counter") {
+		if ctx.Err() != nil || !assert.NoError(t, err) || !assert.Equal(t, seen.Load() < 0, b.Reset, "reset") {
+			return
+		}
+		for _, e := range b.Events {
+			if !assert.Equal(t, fmt.Sprint(seen.Add(1)), e.Value) {
+				return
+			}
+		}
+	}
+}
+
+func TestThousandsOfWatchersOfAKilledNodeResumeWithoutAnElection(t *testing.T) {
+	needFiles(t, 10_000)
+	servers := startCluster(t, 3)
+	leader := leaderOf(t, servers)
+	followers := without(servers, leader)
+	leader.set("counter", "0")
+	ctx, cancel := context.WithCancel(t.Context())
+	var all sync.WaitGroup
+	defer all.Wait()
+	defer cancel()
+	seen := make([]atomic.Int64, 3000)
+	for k := range seen {
+		survivors := []*server{leader, followers[1]}
+		c := fixedClient(t, followers[0], survivors[k%2], survivors[1-k%2])
+		seen[k].Store(-1)
+		all.Go(func() { followCounter(ctx, t, c, &seen[k]) })
+		for seen[k].Load() < 0 && k%100 == 99 && !t.Failed() { // a hedged request would choose another node
+			time.Sleep(time.Millisecond)
+		}
+	}
+	awaitValue := func(value int64) {
+		for k := range seen {
+			eventually(t, "all watchers are current", func() bool { return seen[k].Load() == value || t.Failed() })
+		}
+	}
+	awaitValue(0)
+	term, writer := leader.status().Term, fixedClient(t, leader)
+	for range 4 { // unrelated writes, which each resumed watch must skip
+		all.Go(func() {
+			for ctx.Err() == nil {
+				_, _ = writer.Set(ctx, "noise", "")
+			}
+		})
+	}
+	const last = 40
+	for value := 1; value <= last; value++ {
+		leader.set("counter", fmt.Sprint(value))
+		if time.Sleep(20 * time.Millisecond); value == 10 {
+			followers[0].kill()
+		}
+	}
+	awaitValue(last)
+	assert.Equal(t, term, leader.status().Term)
+	assert.Equal(t, "leader", leader.status().State)
+}
+
+func (s *server) peakMemory() (bytes int) {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.cmd.Process.Pid))
+	require.NoError(s.t, err)
+	kB, _ := strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(status)[1]))
+	return kB << 10
+}
+
+// Buffering the events for them would take 50 GB.
+func TestWatchersThatNeverReadCostBoundedMemory(t *testing.T) {
+	needFiles(t, 4096)
+	s := startCluster(t, 1)[0]
+	s.set("counter", "0")
+	for range 1000 {
+		conn, err := net.Dial("tcp", s.address())
+		require.NoError(t, err)
+		defer conn.Close()
+		fmt.Fprint(conn, "GET /v1/kv?watch=true HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var reader sync.WaitGroup
+	defer reader.Wait()
+	defer cancel()
+	var seen atomic.Int64
+	seen.Store(-1)
+	reader.Go(func() { followCounter(ctx, t, fixedClient(t, s), &seen) })
+	for value := range int64(500) {
+		eventually(t, "the reader is current", func() bool { return seen.Load() == value || t.Failed() })
+		s.set("bulk", strings.Repeat("v", 100<<10))
+		s.set("counter", fmt.Sprint(value+1))
+	}
+	t.Logf("peak memory: %d MiB", s.peakMemory()>>20)
+	assert.Less(t, s.peakMemory(), 300<<20)
+}
+
+func TestWatchesAtTheirLimitLeaveRoomForOtherRequests(t *testing.T) {
+	t.Parallel()
+	s := newCluster(t, 1)[0]
+	s.via = []string{"sh", "-c", `ulimit -n 1024 && exec "$@"`, "sh"}
+	s.start()
+	s.ready()
+	c, accepted := fixedClient(t, s), 0
+	for ; accepted < 279; accepted++ {
+		stream, err := c.Open(t.Context(), "/v1/kv?watch=true")
+		require.NoError(t, err)
+		defer stream.Close()
+	}
+	for range 400 { // more idle connections than the node keeps, which must not displace a watch
+		conn, err := net.Dial("tcp", s.address())
+		require.NoError(t, err)
+		defer conn.Close()
+	}
+	code, body := s.call("GET", "/v1/kv?watch=true", "")
+	assert.Equal(t, 429, code)
+	assert.Contains(t, body, "limit of 279 watches")
+	s.ready()
+	s.set("x", "1")
+}
