@@ -22,20 +22,32 @@ func (l line) entry() Entry {
 	return Entry{l.Key, l.Value + string(l.Base64), l.Index, time.Duration(l.TTL) * time.Second}
 }
 
-// parseLine decodes a line, including its newline. The most common kind, an entry without escapes or a TTL,
-// bypasses encoding/json, which would take a third of a scan's CPU time.
+// parseLine decodes a line, including its newline. The most common kinds bypass encoding/json, which would take
+// a third of a scan's CPU time: markers, and entries without escapes or a TTL.
 func parseLine(text []byte) (l line, ok bool) {
 	key, rest := cutPlainField(text, `{"key":"`)
 	value, rest := cutPlainField(rest, `,"value":"`)
-	rest, hasIndex := bytes.CutPrefix(rest, []byte(`,"index":`))
-	if digits, ends := bytes.CutSuffix(rest, []byte("}\n")); hasIndex && ends {
-		if index, err := strconv.ParseUint(string(digits), 10, 64); err == nil && digits[0] != '0' {
-			return line{Key: string(key), Value: string(value), Index: index}, true
-		}
+	if index, rest := cutNumber(rest, `,"index":`); string(rest) == "}\n" {
+		return line{Key: string(key), Value: string(value), Index: index}, true
+	}
+	index, rest := cutNumber(text, `{"index":`)
+	if since, rest := cutPlainField(rest, `,"since":"`); string(rest) == "}\n" {
+		return line{Index: index, Since: string(since)}, true
 	}
 	var decoded line // not l, which would then be allocated for every line
 	err := json.Unmarshal(text, &decoded)
 	return decoded, err == nil
+}
+
+// cutNumber returns the positive number after a prefix, and what follows it, or nil if there is none.
+func cutNumber(text []byte, prefix string) (n uint64, rest []byte) {
+	text, found := bytes.CutPrefix(text, []byte(prefix))
+	if end := bytes.IndexAny(text, ",}"); found && end > 0 && text[0] != '0' {
+		if n, err := strconv.ParseUint(string(text[:end]), 10, 64); err == nil {
+			return n, text[end:]
+		}
+	}
+	return 0, nil
 }
 
 // cutPlainField returns the ASCII string after a prefix, and what follows its closing quote. Both are nil if

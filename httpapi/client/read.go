@@ -107,6 +107,9 @@ func (c *Client) scan(ctx context.Context, query url.Values) (entries []Entry, m
 		if l.Since != "" {
 			return entries, l.More, nil
 		}
+		if entries == nil {
+			entries = make([]Entry, 0, bytes.Count(a.response.Body, []byte("\n")))
+		}
 		entries = append(entries, l.entry())
 	}
 	return nil, false, responseError(a.response)

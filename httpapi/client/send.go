@@ -123,7 +123,9 @@ func (c *Client) send(ctx context.Context, a *attempt) *Error {
 		return nil
 	}
 	defer resp.Body.Close()
-	if a.response.Body, err = io.ReadAll(in); err != nil {
+	buf := bytes.NewBuffer(make([]byte, 0, min(max(resp.ContentLength, 0), maxResponseBytes)+bytes.MinRead))
+	_, err = buf.ReadFrom(in)
+	if a.response.Body = buf.Bytes(); err != nil {
 		return fail(err)
 	}
 	return nil

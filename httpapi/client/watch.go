@@ -1,8 +1,8 @@
 package client
 
 import (
+	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"iter"
 	"net/url"
@@ -101,10 +101,10 @@ func batches(stream *body) iter.Seq[Batch] {
 		defer stream.Close()
 		stream.timeout = watchSilence
 		var b Batch
-		for in := json.NewDecoder(stream); ; {
-			var l line
-			switch {
-			case in.Decode(&l) != nil:
+		for in := bufio.NewReader(stream); ; {
+			text, err := in.ReadBytes('\n')
+			switch l, ok := parseLine(text); {
+			case err != nil || !ok:
 				return
 			case l.Reset:
 				b = Batch{Reset: true}

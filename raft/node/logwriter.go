@@ -1,6 +1,7 @@
 package node
 
 import (
+	"runtime"
 	"sync"
 	"time"
 
@@ -79,6 +80,7 @@ func (w *logWriter) run() {
 		case <-w.stop:
 			return
 		case <-w.wake:
+			runtime.Gosched() // lets a leader's messages be sent first: the fsync would hold up this thread's goroutines
 			w.writeQueue()
 			idle.Reset(markAfter)
 		case <-idle.C:
