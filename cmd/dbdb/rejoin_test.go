@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestRemovedMemberReturnsOnlyWithJoin(t *testing.T) {
+func TestRemovedMemberReturnsOnlyWithJoinOrPeers(t *testing.T) {
 	t.Parallel()
 	node1, _ := newPair(t)
 	node3 := newNode(t, "node3").start("--join", node1.addr()).ready()
@@ -30,12 +30,34 @@ func TestRemovedMemberReturnsOnlyWithJoin(t *testing.T) {
 	node3.halt()
 	assert.NotContains(t, node3.log.String(), "leadership transfer", "it is not the leader")
 
-	node3.start("--bootstrap", "--stop-delay", "1h").fails(3, "cannot bootstrap: this node was removed from cluster %s; start it with --join <member> to return to it",
-		cluster.ShortCluster(before.Cluster))
+	for _, flags := range [][]string{{"--bootstrap"}, {"--bootstrap", "--peers", node3.addr()}} {
+		node3.start(append(flags, "--stop-delay", "1h")...).fails(3, "cannot bootstrap: this node was removed from cluster %s; start it with --join <member> to return to it",
+			cluster.ShortCluster(before.Cluster))
+	}
 
-	node3.start("--join", node1.addr()).ready()
-	remove() // now while it runs, so that it does not ask again
+	for _, flags := range [][]string{{"--join", node1.addr()}, {"--bootstrap", "--peers", node3.addr() + "," + node1.addr()}} {
+		node3.start(flags...).ready()
+		remove() // now while it runs, so that it does not ask again
+		node3.halt()
+		assert.Equal(t, before, node3.identity())
+	}
+}
+
+func TestRemovedMemberKeepsItsDataIfItsPeersCannotAddIt(t *testing.T) {
+	t.Parallel()
+	node1, _, node3 := newTrio(t)
 	node3.halt()
+	node1.remove("node3")
+	before := node3.identity()
+
+	other := newNode(t, "other").start("--bootstrap").ready()
+	assert.Equal(t, exitData, node3.start("--bootstrap", "--peers", other.addr()).ended())
+	assert.Contains(t, node3.log.String(), "node3 already belongs to cluster "+cluster.ShortCluster(before.Cluster))
+	assert.Len(t, other.status().Members, 1)
+
+	empty := newNode(t, "empty").start()
+	empty.logs("belongs to no cluster yet")
+	node3.start("--bootstrap", "--peers", empty.addr(), "--join-timeout=300ms").fails(exitFailure, "could not join within 300ms: it has no cluster yet")
 	assert.Equal(t, before, node3.identity())
 }
 
