@@ -73,9 +73,19 @@ func TestAllOfAPipelineWithALockReadTheTerminal(t *testing.T) {
 	assert.Contains(t, string(shown), "input first second")
 }
 
+// The guard reports the error from a background process group, which tostop suspends when it writes.
+func TestLockReportsAMissingCommandDespiteTostop(t *testing.T) {
+	t.Parallel()
+	shown := onTerminal(t, startCluster(t, 1)[0], "stty tostop; dbdb lock job ./missing; echo $?")
+	assert.Equal(t, "dbdb: cannot run the command: ./missing: no such file or directory\n127\n", shown)
+}
+
 // The lock is free soon after, and the command of the next holder must not work beside this one. Many at once
 // keep the machine busy: then a holder is killed while it still starts its command.
 func TestCommandAndItsChildrenEndWhenDbdbLockIsKilled(t *testing.T) {
+	if _, err := exec.LookPath("timeout"); err != nil {
+		t.Skip("needs timeout, which macOS lacks")
+	}
 	s := startCluster(t, 1)[0]
 	var holders sync.WaitGroup
 	for i := range 50 {

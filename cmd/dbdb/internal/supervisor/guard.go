@@ -63,6 +63,7 @@ func runGuard(conn *os.File) int {
 	}
 	argv := strings.Split(string(first.Argv), "\x00")
 	if err := g.start(argv[0], argv[1:]); err != nil {
+		signal.Ignore(syscall.SIGTTOU) // with stty tostop, a write from this background group would stop it
 		return cli.Report(startError(argv[1:], fmt.Errorf("%s: %w", argv[1], err)), os.Stderr)
 	}
 	if !g.supervise(first.Lease, requests) {
@@ -81,6 +82,9 @@ func (g *guard) start(path string, args []string) (err error) {
 	g.pid, err = syscall.ForkExec(path, args, attr)
 	if err == syscall.ENOEXEC { // a script without a #! line
 		g.pid, err = syscall.ForkExec("/bin/sh", append([]string{"sh", path}, args[1:]...), attr)
+		if err != nil {
+			return fmt.Errorf("it has no #! line, and so needs /bin/sh: %w", err)
+		}
 	}
 	return err
 }
