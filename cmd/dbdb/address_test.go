@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -17,13 +18,21 @@ const (
 	addressUpdated  = "the cluster has updated this node's address"
 )
 
-// 127.0.0.99 is this machine, but no node listens there.
+// unusedHost returns an address of this machine on which no node listens.
+func unusedHost(t *testing.T) string {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux has more than one address on loopback")
+	}
+	return "127.0.0.99"
+}
+
 func TestWrongAdvertisedHostStopsNoCluster(t *testing.T) {
 	t.Parallel()
+	wrong := unusedHost(t)
 	node1, node2, node3 := newTrio(t)
 	for _, n := range []*testNode{node3, node2} {
 		n.halt()
-		n.start("--advertise-host", "127.0.0.99", "--log-level=debug").ready()
+		n.start("--advertise-host", wrong, "--log-level=debug").ready()
 		eventually(t, "the update is retried", func() bool { return strings.Count(n.log.String(), "is its --advertise-host correct?") > 1 })
 	}
 	checkServing(t, node1, node2, node3)
@@ -32,10 +41,11 @@ func TestWrongAdvertisedHostStopsNoCluster(t *testing.T) {
 // It would be a member, and wait for the log for ever.
 func TestNodeThatTheLeaderCannotReachDoesNotJoin(t *testing.T) {
 	t.Parallel()
+	wrong := unusedHost(t)
 	node1 := newNode(t, "node1").start("--bootstrap").ready()
 	node2 := newNode(t, "node2")
-	node2.start("--join", node1.addr(), "--advertise-host", "127.0.0.99")
-	node2.logs(fmt.Sprintf("node2 is unreachable at 127.0.0.99:%d: is its --advertise-host correct? (connection refused)", node2.raftPort))
+	node2.start("--join", node1.addr(), "--advertise-host", wrong)
+	node2.logs(fmt.Sprintf("node2 is unreachable at %s:%d: is its --advertise-host correct? (connection refused)", wrong, node2.raftPort))
 	require.Len(t, node1.status().Members, 1)
 	node2.halt()
 	node2.start("--join", node1.addr()).ready()
@@ -78,11 +88,12 @@ func TestAddressUpdateWaitsForLeader(t *testing.T) {
 
 func TestAddressUpdateWaitsUntilAddressIsFree(t *testing.T) {
 	t.Parallel()
+	wrong := unusedHost(t)
 	_, node2, node3 := newTrio(t)
 	node2.halt()
 	node3.halt()
 	node2.httpPort, node3.httpPort = ports.Free(), node2.httpPort
-	node2.start("--advertise-host", "127.0.0.99").ready() // rejected, so it keeps its old address
+	node2.start("--advertise-host", wrong).ready() // rejected, so it keeps its old address
 	node3.start("--log-level=debug").logs("has the address of node2")
 	node2.halt()
 	node3.logs(addressUpdated)

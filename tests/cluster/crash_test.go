@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"syscall"
 	"testing"
@@ -169,6 +170,10 @@ func (j *journey) loseDisk(s *server) {
 // joinNothing adds a learner that never answers at its address, and must not disturb the others. Something
 // listens there while it joins.
 func (j *journey) joinNothing(in *incrementers) {
+	if runtime.GOOS != "linux" {
+		j.t.Log("skipping the unreachable learner: only Linux has more than one address on loopback")
+		return
+	}
 	ports := freePorts(2)
 	listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.99:%d", ports[1]))
 	require.NoError(j.t, err)
