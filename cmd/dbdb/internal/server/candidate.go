@@ -1,12 +1,14 @@
 package server
 
 import (
+	"errors"
 	"net"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
 
+	"dbdb/cmd/dbdb/internal/transport"
 	"dbdb/kvstore/api"
 	"dbdb/raft"
 )
@@ -77,6 +79,9 @@ func (c *candidate) evaluate(peers []probe, timedOut bool) (members []string, ob
 			c.Sees += " " + p.Founder.ID
 		}
 		if why := c.obstacle(p, timedOut); why != "" {
+			if errors.Is(p.err, transport.ErrMDNS) {
+				why += ": " + transport.ErrMDNS.Error()
+			}
 			obstacles = append(obstacles, why)
 		}
 	}

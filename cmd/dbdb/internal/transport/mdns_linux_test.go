@@ -1,0 +1,17 @@
+package transport
+
+import (
+	"errors"
+	"net"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestOnlyLookupsOfMDNSNamesGetTheHint(t *testing.T) {
+	for name, hinted := range map[string]bool{"pi1.local": true, "PI1.LOCAL": true, "local": false, "dbdb-0.dbdb.default.svc.cluster.local": false} {
+		err := &net.OpError{Op: "dial", Err: &net.DNSError{Err: "no such host", Name: name}}
+		assert.Equal(t, hinted, errors.Is(explainMDNS(err), ErrMDNS), name)
+	}
+	assert.NoError(t, explainMDNS(nil))
+}
