@@ -11,6 +11,8 @@ COPY --from=build /src/bin/dbdb /dbdb
 # Owned by the user below, so that a volume mounted here can be written.
 COPY --from=build --chown=65532:65532 /data /data
 USER 65532:65532
+# With / in PATH, the commands that error messages suggest work in "docker exec".
+ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/
 ENV DBDB_BIND=0.0.0.0 DBDB_DATA_DIR=/data
 VOLUME /data
 ENTRYPOINT ["/dbdb"]

@@ -3,13 +3,15 @@
 # DBDB_PEERS: if node1 loses its data, it finds the existing cluster instead of creating a new one.
 x-node: &node
   image: dbdb
-  build: .
+  pull_policy: never
   restart: unless-stopped
   stop_grace_period: 15s
 
 services:
   node1:
     <<: *node
+    # Only this service builds the image: concurrent builds of one tag can fail with "already exists".
+    build: .
     command: --node-id node1 --raft-port 2221 --http-port 8221 --bootstrap
     environment: {DBDB_STOP_DELAY: 3s, DBDB_ADVERTISE_HOST: node1, DBDB_HTTP: "localhost:8221", DBDB_PEERS: "node2:8222,node3:8223"}
     ports: ["127.0.0.1:8221:8221"]

@@ -47,7 +47,7 @@ func newComposition(t *testing.T) *composition {
 	c.project = fmt.Sprintf("dbdbtest%d", os.Getpid())
 	image := "dbdb:" + c.project
 	replace("\n  image: dbdb\n", "\n  image: "+image+"\n")
-	replace("\n  build: .\n", "\n")
+	replace("\n    build: .\n", "\n")
 	for k, port := range freePorts(3) {
 		replace(fmt.Sprintf("127.0.0.1:%d:", 8221+k), fmt.Sprintf("127.0.0.1:%d:", port))
 		c.servers = append(c.servers, newServer(t, k+1, "", port, 0))
@@ -146,7 +146,7 @@ func TestDockerCompose(t *testing.T) {
 		return strings.Contains(answer, "Run: dbdb members remove node1")
 	})
 	set(others[0], "without node1")
-	c.run("exec", "-T", "node2", "/dbdb", "members", "remove", "node1")
+	c.run("exec", "-T", "node2", "dbdb", "members", "remove", "node1")
 	awaitVoters(c.servers)
 	kept("without node1")
 }
