@@ -83,15 +83,6 @@ func TestServiceOfThePackage(t *testing.T) {
 	})
 }
 
-// Kubernetes tells each container about the Service dbdb-http, in variables that look like the operator's.
-func TestManifestForKubernetes(t *testing.T) {
-	t.Parallel()
-	deployed(t, [3]string{"dbdb-0.dbdb", "dbdb-1.dbdb", "dbdb-2.dbdb"}, func(read func(string) string, host string) (env, args []string) {
-		manifest := strings.NewReplacer("$(POD).dbdb", host, "$(POD)", host).Replace(read("kubernetes.yaml"))
-		return []string{"DBDB_HTTP_PORT=tcp://10.96.0.7:8221", "DBDB_HTTP_SERVICE_HOST=10.96.0.7"}, find(t, `(?m)^ +- (--.*)$`, strings.Replace(manifest, "--stop-delay=10s", "--log-level=info", 1))
-	})
-}
-
 func TestBootstrapCommandOfTheManual(t *testing.T) {
 	t.Parallel()
 	deployed(t, [3]string{"host1", "host2", "host3"}, func(read func(string) string, host string) (env, args []string) {

@@ -1,4 +1,5 @@
 # Three nodes. Clients use http://dbdb-http:8221, which reaches nodes that are ready.
+# The pods need the Secret "dbdb", and scaling down needs "dbdb members remove": see ../docs/deployment.md.
 apiVersion: v1
 kind: Service
 metadata: {name: dbdb}
@@ -13,6 +14,16 @@ metadata: {name: dbdb-http}
 spec:
   selector: {app: dbdb}
   ports: [{port: 8221}]
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: dbdb}
+spec:
+  podSelector: {matchLabels: {app: dbdb}}
+  ingress:
+    - ports: [{port: 8221}] # clients, which need a token
+    - ports: [{port: 2221}]
+      from: [{podSelector: {matchLabels: {app: dbdb}}}]
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -33,6 +44,11 @@ spec:
     metadata: {labels: {app: dbdb}}
     spec:
       securityContext: {runAsNonRoot: true, fsGroup: 65532}
+      affinity:
+        podAntiAffinity: # preferred, so that the pods also start on a single machine
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: dbdb}}}
       containers:
         - name: dbdb
           image: dbdb
@@ -43,10 +59,19 @@ spec:
             - --http-port=8221
             - --peers=dbdb-0.dbdb:8221,dbdb-1.dbdb:8221,dbdb-2.dbdb:8221
             - --stop-delay=10s
-          env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]
+          env: # commands run by "kubectl exec" inherit these
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: DBDB_CLUSTER_KEY, value: /etc/dbdb/cluster.key}
+            - {name: DBDB_TOKEN_FILE, value: /etc/dbdb/tokens}
+          resources: # the default storage quota follows the memory limit
+            requests: {cpu: 250m, memory: 512Mi}
+            limits: {memory: 512Mi}
           livenessProbe: {httpGet: {path: /healthz, port: 8221}, timeoutSeconds: 3}
           readinessProbe: {httpGet: {path: /readyz, port: 8221}, periodSeconds: 2}
-          volumeMounts: [{name: data, mountPath: /data}]
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: secrets, mountPath: /etc/dbdb, readOnly: true}
+      volumes: [{name: secrets, secret: {secretName: dbdb}}]
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

@@ -1,0 +1,182 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"dbdb/cmd/dbdb/cli"
+	"dbdb/cmd/dbdb/internal/server"
+	"dbdb/cmd/dbdb/internal/transport"
+	"dbdb/kvstore/api"
+	"dbdb/raft/wal"
+	"dbdb/rpc"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// statefulSet runs the arguments and environment of kubernetes.yaml. It imitates what they rely on:
+// the Secret, volumes that outlive their pods, and DNS records that appear after the pods.
+type statefulSet struct {
+	t       *testing.T
+	secrets string
+	pods    []*pod
+}
+
+// pod maps the manifest's ports to the loopback ports of a testNode.
+type pod struct {
+	*testNode
+	client  transport.Client
+	inDNS   atomic.Bool
+	misses  atomic.Int64 // failed lookups of its name
+	running sync.WaitGroup
+}
+
+func newStatefulSet(t *testing.T) *statefulSet {
+	s := &statefulSet{t: t, secrets: t.TempDir()}
+	for _, name := range []string{"cluster.key", "tokens"} {
+		require.NoError(t, os.WriteFile(filepath.Join(s.secrets, name), []byte(rpc.NewSecret()), 0o600))
+	}
+	for k := range 5 {
+		p := &pod{testNode: newNode(t, fmt.Sprint("dbdb-", k))}
+		p.log = &syncBuffer{}
+		s.pods = append(s.pods, p)
+		t.Cleanup(func() {
+			p.running.Wait()
+			if t.Failed() {
+				t.Logf("log of %s:\n%s", p.name, p.log)
+			}
+		})
+	}
+	return s
+}
+
+func (p *pod) loopback(addr string) string {
+	_, port, _ := net.SplitHostPort(addr)
+	return net.JoinHostPort("127.0.0.1", strconv.Itoa(map[string]int{"2221": p.raftPort, "8221": p.httpPort}[port]))
+}
+
+func (s *statefulSet) config(p *pod) server.Config {
+	manifest, err := os.ReadFile("package/kubernetes.yaml")
+	require.NoError(s.t, err)
+	expand := strings.NewReplacer("$(POD)", p.name, "/etc/dbdb", s.secrets).Replace
+	var args []string
+	for _, m := range regexp.MustCompile(`(?m)^ +- (--\S+)`).FindAllStringSubmatch(string(manifest), -1) {
+		args = append(args, expand(m[1]))
+	}
+	// The first two come from the image, and the others from the Service dbdb-http.
+	env := []string{"DBDB_BIND=0.0.0.0", "DBDB_DATA_DIR=" + p.dir, "DBDB_HTTP_PORT=tcp://10.96.0.7:8221", "DBDB_HTTP_SERVICE_HOST=10.96.0.7"}
+	for _, m := range regexp.MustCompile(`{name: (\w+), value: (\S+)}`).FindAllStringSubmatch(string(manifest), -1) {
+		env = append(env, m[1]+"="+expand(m[2]))
+	}
+	o, err := parseOptions(args, cli.NewEnvironment(env))
+	require.NoError(s.t, err)
+	require.NotNil(s.t, o.ClusterKey)
+	require.NotNil(s.t, o.Client.Tokens)
+
+	o.StopDelay, o.Logger = 0, slog.New(slog.NewTextHandler(p.log, nil))
+	o.Listen = func(addr string) (net.Listener, error) { return net.Listen("tcp", p.loopback(addr)) }
+	o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		host, _, _ := net.SplitHostPort(addr)
+		for _, to := range s.pods {
+			if host == to.name+".dbdb" && to.inDNS.Load() || host == "localhost" && to == p {
+				return transport.Dial(ctx, to.loopback(addr))
+			} else if host == to.name+".dbdb" {
+				to.misses.Add(1)
+			}
+		}
+		return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
+	}
+	return o.Config
+}
+
+// start runs pods in parallel, and publishes each name only after a lookup of it has failed.
+func (s *statefulSet) start(pods ...*pod) {
+	for _, p := range pods {
+		cfg := s.config(p)
+		ctx, stop := context.WithCancel(s.t.Context())
+		p.client, p.stop = cfg.Client, stop
+		p.misses.Store(0)
+		p.running.Go(func() { assert.NoError(s.t, server.Run(ctx, cfg), p.name) })
+	}
+	for _, p := range pods {
+		eventually(s.t, "a lookup of "+p.name+" fails", func() bool { return p.misses.Load() > 0 })
+		p.inDNS.Store(true)
+	}
+}
+
+func (p *pod) delete() {
+	p.stop()
+	p.running.Wait()
+	p.inDNS.Store(false)
+}
+
+// awaitReplicas waits until the first n pods are ready, and are the voters of one cluster.
+func (s *statefulSet) awaitReplicas(n int) {
+	clusters := map[string]bool{}
+	for _, p := range s.pods[:n] {
+		eventually(s.t, fmt.Sprintf("%s sees %d voters", p.name, n), func() bool {
+			var st api.StatusReply
+			resp, err := p.client.Get(s.t.Context(), p.addr(), "/v1/status")
+			if err != nil || json.Unmarshal(resp.Body, &st) != nil || !st.Ready {
+				return false
+			}
+			clusters[st.Cluster] = true
+			return len(st.Members) == n && !slices.ContainsFunc(st.Members, func(m api.MemberStatus) bool { return m.Role != "voter" })
+		})
+	}
+	require.Len(s.t, clusters, 1)
+}
+
+// exec runs a client command against a pod, and returns its output.
+func (s *statefulSet) exec(p *pod, args ...string) string {
+	s.t.Helper()
+	code, stdout, stderr := runOnce(s.t, []string{"DBDB_TOKEN_FILE=" + filepath.Join(s.secrets, "tokens"), "DBDB_HTTP=" + p.addr()}, args...)
+	require.Zero(s.t, code, stderr)
+	return strings.TrimSpace(stdout)
+}
+
+func TestManifestScalesUpAndDownWithLateDNS(t *testing.T) {
+	t.Parallel()
+	s := newStatefulSet(t)
+	pods := s.pods
+	s.start(pods[:3]...)
+	s.awaitReplicas(3)
+	s.exec(pods[0], "set", "first", "1")
+
+	s.start(pods[3:]...)
+	s.awaitReplicas(5)
+
+	// One pod learns of its removal, as in the manual. The other is gone by then, so its log still lists it.
+	s.exec(pods[0], "members", "remove", "dbdb-4")
+	pods[4].delete()
+	s.awaitReplicas(4)
+	pods[3].delete()
+	s.exec(pods[0], "members", "remove", "dbdb-3")
+	s.awaitReplicas(3)
+	identities := []wal.Identity{pods[3].identity(), pods[4].identity()}
+
+	pods[2].delete() // as the disruption budget allows
+	s.exec(pods[0], "set", "second", "2")
+
+	s.start(pods[2:]...)
+	s.awaitReplicas(5)
+	for _, p := range pods {
+		assert.Equal(t, "1 2", s.exec(p, "get", "first")+" "+s.exec(p, "get", "second"), p.name)
+	}
+	pods[3].delete()
+	pods[4].delete()
+	assert.Equal(t, identities, []wal.Identity{pods[3].identity(), pods[4].identity()}, "the volumes are reused")
+}
