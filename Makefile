@@ -15,8 +15,8 @@ OWN = $(shell grep -q "$$(git hash-object raft/rules.go 2>/dev/null)" tests/muta
 PREFIX ?= /usr/local
 BINARY ?= bin/dbdb
 TARGETS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
-# Without a tag, the time of the commit: later builds are newer for dpkg.
-VERSION ?= $(patsubst v%,%,$(shell git describe --tags 2>/dev/null || git log -1 --date=format:%Y%m%d%H%M%S --format=0.%cd.%h))
+# Without a tag, the time of the commit: later builds sort higher.
+VERSION ?= $(patsubst v%,%,$(shell git describe --tags 2>/dev/null || TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=0.%cd.%h))
 # Where git refuses to read the repository, as when a container mounts it, Go would refuse to build.
 STAMP = -buildvcs=$(if $(shell git log -1 --format=%h 2>/dev/null),auto,false)
 SCRIPTS := cmd/dbdb/scripts
@@ -30,7 +30,7 @@ build: ## Build ./bin/dbdb
 	CGO_ENABLED=0 go build $(STAMP) -trimpath -o bin/dbdb ./cmd/dbdb
 
 # The slowest package comes first, so that the others run beside it.
-test: ## Run the tests, including simulation and real processes (not tests/bench)
+test: ## Run the tests, including simulation and real processes (not the separate modules)
 	go test ./tests/cluster ./...
 
 quick: ## Run the unit tests outside cmd/ (not CLI, startup, recovery or web UI), in under 20 seconds

@@ -5,13 +5,14 @@ binary=$1 prefix=$2
 manual=(LICENSE httpapi/README.md httpapi/client/README.md httpapi/python.md httpapi/openapi.yaml cmd/dbdb/README.md cmd/dbdb/docs/*.md cmd/dbdb/package/dbdb.* cmd/dbdb/package/kubernetes.yaml)
 
 umask 022
-install -d "$prefix"/{bin,share/{bash-completion/completions,zsh/site-functions,fish/vendor_completions.d}}
+# install -d would reset the mode of directories that exist.
+mkdir -p "$prefix"/{bin,share/{bash-completion/completions,zsh/site-functions,fish/vendor_completions.d}}
 install -m 755 "$binary" "$prefix/bin/dbdb"
 # BINARY may be for another platform.
 bin/dbdb completion bash >"$prefix/share/bash-completion/completions/dbdb"
 bin/dbdb completion zsh >"$prefix/share/zsh/site-functions/_dbdb"
 bin/dbdb completion fish >"$prefix/share/fish/vendor_completions.d/dbdb.fish"
 for file in "${manual[@]}"; do
-	install -d "$(dirname "$prefix/share/doc/dbdb/$file")"
+	mkdir -p "$(dirname "$prefix/share/doc/dbdb/$file")"
 	install -m 644 "$file" "$prefix/share/doc/dbdb/$file"
 done
