@@ -196,6 +196,9 @@ func Pause(ctx context.Context, d time.Duration) bool {
 // Release names the build of this process: its release, or its commit if it has none.
 func Release() string {
 	info, _ := debug.ReadBuildInfo()
-	parts := strings.Split(info.Main.Version, "-") // between releases: v1.2.1-0.20261231235959-2564bd55988b
-	return parts[len(parts)-1]
+	version := cmp.Or(info.Main.Replace, &info.Main).Version  // go install needs a replace directive
+	if parts := strings.Split(version, "-"); len(parts) > 2 { // between releases: v1.2.1-0.20261231235959-2564bd55988b
+		return parts[len(parts)-1]
+	}
+	return version
 }

@@ -159,6 +159,7 @@ var mayImport = map[string][]string{
 	"tests/openapi":         {"cmd/dbdb/dbdbtest", "httpapi", "kvstore/api", "raft", "tests/fakenode"},
 	"tests/tidy":            {},
 	"tests/bench":           {"httpapi/client", "rpc"},
+	"tests/kubernetes":      {},
 	"tests/bench/hashicorp": {"httpapi", "kvstore", "kvstore/cluster", "raft", "raft/replica", "rpc"},
 }
 
