@@ -24,6 +24,7 @@ func (s *Store) Restore(r io.Reader) (install func(), err error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.state = d.state
+		s.updateSize()
 		s.changes.restart(s.applied)
 	}, nil
 }
