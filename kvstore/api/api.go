@@ -82,6 +82,8 @@ type StatusReply struct {
 	CommitsStalled bool `json:"commitsStalled,omitempty"`
 	// SplitBrain describes the node's --peers that belong to another cluster, if any.
 	SplitBrain string `json:"splitBrain,omitempty"`
+	// Storage is missing in older releases.
+	Storage *Storage `json:"storage,omitempty"`
 }
 
 // MemberStatus is a member as this node sees it. Only a leader knows the others' progress.
@@ -93,6 +95,8 @@ type MemberStatus struct {
 	NextIndex  *raft.Index `json:"nextIndex,omitempty"`
 	// CatchingUp is set while the member lags far behind.
 	CatchingUp *CatchingUp `json:"catchingUp,omitempty"`
+	// Quota is the storage quota that the member last reported, in bytes, or 0 if it has none.
+	Quota int64 `json:"quota,omitempty"`
 }
 
 // CatchingUp is the progress of a node that lags far behind the leader.
@@ -104,7 +108,7 @@ type CatchingUp struct {
 // Summary states whether the cluster is available and how many more failures it tolerates.
 type Summary struct {
 	Text string `json:"text"`
-	// Level is "good", "warning" if no node may fail, or "bad" if the cluster does not serve.
+	// Level is "good", "warning" if no node may fail or the store is nearly full, or "bad" if the cluster does not serve.
 	Level string `json:"level"`
 }
 

@@ -6,7 +6,7 @@
 // handshake verifies the peer's identity. Package session retries writes after a failover.
 //
 // Reading order: forward.go (client requests), peer.go (peer requests), errors.go, join.go,
-// members.go, transfer.go, version.go. Status, readiness and metrics are in internal/monitor.
+// members.go, transfer.go, version.go, quota.go. Status, readiness and metrics are in internal/monitor.
 package cluster
 
 import (
@@ -91,6 +91,9 @@ type Options struct {
 	LeaderWait time.Duration
 	// WriteDeadline is how long a write may take before its outcome is unknown.
 	WriteDeadline time.Duration
+	// Quota is the largest kvstore.Store.Size that this node can hold, or 0 for no limit. The leader
+	// enforces the smallest quota of the voters.
+	Quota int64
 }
 
 // Server is one node to the others: it asks them, and answers them.
@@ -103,6 +106,7 @@ type Server struct {
 
 	leaderWait, writeDeadline time.Duration
 	removals                  *semaphore.Weighted // one: see removeServer
+	reservations              reservations
 
 	stopsSoon atomic.Bool
 	draining  context.Context // ends with Drain
@@ -123,7 +127,7 @@ func New(o Options) *Server {
 	}
 	s.monitor = &monitor.Monitor{
 		Backend: o.Backend, Store: o.Store, History: o.History, Metrics: monitor.NewMetrics(),
-		Release: Release, StallLimit: WriteDeadline, Stopping: s.StopsSoon,
+		Release: Release, StallLimit: WriteDeadline, Stopping: s.StopsSoon, Quota: max(o.Quota, 0),
 		Call: func(ctx context.Context, to raft.NodeID, q monitor.HistoryQuery) ([]byte, error) {
 			return s.callPeer(ctx, to, readHistory, JSON(q))
 		},
@@ -173,12 +177,16 @@ func (s *Server) Observe(ctx context.Context) {
 	defer polls.Wait()
 	for next := time.Duration(0); Pause(ctx, next); {
 		s.monitor.Sample(ctx, &polls)
+		s.monitor.LogStorage(s.log)
 		next = 3*time.Second/2 - time.Duration(time.Now().Nanosecond()) // mid-second, so a late timer skips no sample
 	}
 }
 
-// WriteFigures writes this node's request metrics in the Prometheus text format.
-func (s *Server) WriteFigures(w io.Writer) { s.monitor.Metrics.WritePrometheus(w) }
+// WriteFigures writes this node's request and storage metrics in the Prometheus text format.
+func (s *Server) WriteFigures(w io.Writer) {
+	s.monitor.Metrics.WritePrometheus(w)
+	s.monitor.WriteStorageMetrics(w)
+}
 
 // Synced records the latency of one WAL write and fsync.
 func (s *Server) Synced(d time.Duration) { s.monitor.Metrics.Syncs.Add(d) }

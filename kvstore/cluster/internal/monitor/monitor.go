@@ -25,10 +25,13 @@ type Monitor struct {
 	Release    func() string
 	Stopping   func() bool
 	StallLimit time.Duration // how long commits may stall on a ready node
+	Quota      int64         // of this node, or 0
 	// Call sends a query to a peer's ServeHistory.
 	Call func(ctx context.Context, to raft.NodeID, q HistoryQuery) ([]byte, error)
 
 	observations sync.Map // the latest observation, by node name
+	quotas       sync.Map // the last reported quota, by raft.NodeID
+	warned       bool     // see LogStorage
 }
 
 // PollTimeout is shorter than the sampling interval, so polls of a peer never overlap.
@@ -108,6 +111,7 @@ func (mon *Monitor) observe(ctx context.Context, m raft.Member) {
 		mon.observations.Store(m.Name(), before)
 		return
 	}
+	mon.learnQuotas(m.ID, r.Status)
 	// Clocks that differ by less than a second count as equal: the network is no better clock.
 	if apart := time.Since(time.UnixMilli(r.Now)); (apart - before.shift).Abs() >= time.Second {
 		before.shift = apart.Round(time.Second)

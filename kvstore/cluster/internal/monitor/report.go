@@ -68,7 +68,7 @@ func (mon *Monitor) Report() api.ClusterReply {
 	}
 	c.Requests = slices.DeleteFunc(requests, func(r api.Requests) bool { return r.At == 0 })
 	c.Events = mon.events(names)
-	c.Summary = summaryOf(info, c.Leader, c.Nodes)
+	c.Summary = withStorage(summaryOf(info, c.Leader, c.Nodes), *status.Storage)
 	return c
 }
 

@@ -52,6 +52,7 @@ func (mon *Monitor) Status(info Info) api.StatusReply {
 		SnapshotIndex: info.SnapshotIndex, RemovedAt: info.RemovedAt, CatchingUp: snapshotProgress(info.Receiving),
 		Keys: mon.Store.Len(), Ready: api.Ready(mon.Checks(info)), Members: []api.MemberStatus{},
 		Version: raft.MaxVersion(), Release: mon.Release(), CommitsStalled: mon.commitsStalled(info), SplitBrain: info.SplitBrain,
+		Storage: new(mon.storage(info)),
 	}
 	if info.Cluster != "" {
 		st.State, st.ClusterVersion = info.State.String(), max(info.Version, raft.OldestVersion)
@@ -64,7 +65,7 @@ func (mon *Monitor) Status(info Info) api.StatusReply {
 
 func (mon *Monitor) memberStatus(info Info, m api.Member) api.MemberStatus {
 	id := raft.NodeID(m.ID)
-	ms := api.MemberStatus{Member: m}
+	ms := api.MemberStatus{Member: m, Quota: mon.quotaOf(info, id)}
 	if info.Leads() || info.Leader == "" {
 		ms.Reachable = new(id == info.ID || mon.Backend.Reachable(id))
 	}

@@ -147,3 +147,11 @@ func summaryOf(info Info, leader string, nodes []api.NodeReport) api.Summary {
 	voters := slices.DeleteFunc(slices.Clone(nodes), func(n api.NodeReport) bool { return n.Role != raft.Voter.String() || n.Leaving })
 	return summarize(info.Name, leader, voters)
 }
+
+// withStorage adds the quota warning to the summary of an available cluster.
+func withStorage(summary api.Summary, s api.Storage) api.Summary {
+	if !s.Warning || summary.Level == "bad" {
+		return summary
+	}
+	return api.Summary{Level: "warning", Text: fmt.Sprintf("%s The store is at %d%% of its quota.", summary.Text, s.Percent())}
+}

@@ -1,0 +1,39 @@
+package api
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Storage compares the size of a node's store with the cluster's quota, in bytes.
+type Storage struct {
+	Size int64 `json:"size"` // of keys, values and their overhead
+	// Quota is the smallest quota of any voter, or 0 if none has one. LimitedBy names that voter.
+	Quota     int64  `json:"quota,omitempty"`
+	LimitedBy string `json:"limitedBy,omitempty"`
+	Warning   bool   `json:"warning,omitempty"` // Size is at least 80% of Quota
+}
+
+// Percent returns how much of the quota is used, or 0 if there is none.
+func (s Storage) Percent() int64 {
+	if s.Quota == 0 {
+		return 0
+	}
+	return 100 * s.Size / s.Quota
+}
+
+func (s Storage) String() string {
+	if s.Quota == 0 {
+		return FormatBytes(s.Size) + ", no quota"
+	}
+	return fmt.Sprintf("%s, %d%% of %s's quota of %s", FormatBytes(s.Size), s.Percent(), s.LimitedBy, FormatBytes(s.Quota))
+}
+
+// FormatBytes formats a size with a binary unit, such as "1.5 MiB".
+func FormatBytes(bytes int64) string {
+	n, units := float64(bytes), []string{"B", "KiB", "MiB", "GiB", "TiB"}
+	for n >= 1024 && len(units) > 1 {
+		n, units = n/1024, units[1:]
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%.1f", n), ".0") + " " + units[0]
+}
