@@ -44,6 +44,7 @@ func (o *options) specs() []cli.Flag {
 		{Name: "peers", Value: "<addresses>", Help: "HTTP addresses of all initial nodes, including this one, separated\nby commas: join their cluster, or create it once all report no data", Set: cli.Parsed(&o.Peers, client.Addresses)},
 		{Name: "advance-index", Help: "start a new cluster's log index at the current time, so that fencing\ntokens keep rising after a restore from backup", Set: cli.Boolean(&o.AdvanceIndex)},
 		{Name: "data-dir", Value: "<path>", Help: "directory for the WAL and snapshots (default ./data/<id>)", Set: cli.Text(&o.DataDir)},
+		{Name: "quota", Value: "<size>", Help: "reject writes that grow the store beyond this size, such as 2GiB,\nor off (default: about a fifth of the available memory)", Set: cli.Parsed(&o.Quota, quota)},
 		{Name: "bind", Value: "<host>", Help: "listen address of both ports (default localhost; 0.0.0.0 for\nall interfaces)", Set: cli.Parsed(&o.Bind, host)},
 		{Name: "advertise-host", Value: "<host>", Help: "hostname at which peers reach this node", Set: cli.Parsed(&o.AdvertiseHost, host)},
 		{Name: "page-host", Value: "<hosts>", Help: "public hostnames of the web UI behind a reverse proxy, separated\nby commas; include the port unless it is 80 or 443", Set: cli.Parsed(&o.PageHosts, pageHosts)},
@@ -177,6 +178,20 @@ func duration(least time.Duration, otherwise string) func(string) (time.Duration
 		}
 		return d, nil
 	}
+}
+
+// quota reads a --quota. The unit is required, because a bare number could be meant as megabytes.
+func quota(v string) (int64, error) {
+	if v == "off" {
+		return server.NoQuota, nil
+	}
+	units := map[string]float64{"b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9, "tb": 1e12, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "tib": 1 << 40}
+	unit := strings.TrimLeft(v, "0123456789.")
+	n, _ := strconv.ParseFloat(strings.TrimSuffix(v, unit), 64)
+	if bytes := n * units[strings.ToLower(strings.TrimSpace(unit))]; bytes >= 1 && bytes <= 1<<60 {
+		return int64(bytes), nil
+	}
+	return 0, errors.New("it must be a positive size with a unit, such as 500MB or 2GiB, or off")
 }
 
 func level(v string) (l slog.Level, err error) {

@@ -59,6 +59,7 @@ func dispatch(ctx context.Context, args []string, env cli.Environment, s cli.Str
 		log.Warn(o.ignoredEnv(), "node", o.NodeID)
 	}
 	o.Logger = log
+	server.LimitHeap()
 	err = server.Run(ctx, o.Config)
 	if errors.Is(err, server.ErrConfig) {
 		return misuse("%v", err)

@@ -15,6 +15,10 @@ const percent = (second) => `${(100 * fraction(second)).toFixed(2)}%`
 const colour = (term) => `t${term < 2 ? 1 : ((term - 2) % 6) + 2}`
 const duration = (micros) => micros < 1e3 ? `${(micros / 1e3).toFixed(1)} ms` : micros < 1e6 ? `${Math.round(micros / 1e3)} ms` : `${(micros / 1e6).toFixed(1)} s`
 
+function bytes(n, [unit, ...larger] = ['B', 'KiB', 'MiB', 'GiB', 'TiB']) {
+  return n >= 1024 && larger[0] ? bytes(n / 1024, larger) : `${+n.toFixed(1)} ${unit}`
+}
+
 async function update() {
   try {
     const answer = await ask('/v1/cluster', { signal: AbortSignal.timeout(3000) })
@@ -63,6 +67,7 @@ function draw() {
   $('about').replaceChildren([
     leader && `leader ${leader.name}${since && since.from > report.from ? ` since ${clock(since.from)}` : ''}, term ${number(report.term)}`,
     `${number(report.keys)} ${report.keys === 1 ? 'key' : 'keys'}`,
+    report.storage?.quota && `${bytes(report.storage.size)} of ${bytes(report.storage.quota)} used`,
     report.cluster && `cluster ${report.cluster.slice(0, 8)}, version ${report.nodes.find((n) => n.name === report.name)?.status.clusterVersion}`,
     `reported by ${report.name}`,
   ].filter(Boolean).join(' · '))

@@ -67,6 +67,9 @@ func describeCluster(w io.Writer, c api.ClusterReply) {
 	if c.ClusterVersion > 0 {
 		fmt.Fprintf(w, "Cluster version: %d. Release: %s.\n", c.ClusterVersion, releases(c.Nodes))
 	}
+	if c.Storage != nil {
+		fmt.Fprintf(w, "Storage: %v.\n", c.Storage)
+	}
 	if canFinalize(c) {
 		fmt.Fprintf(w, "All nodes are upgraded. dbdb finalize enables idempotency keys (cluster version %d), and ends the ability to roll back.\n", kvstore.IdempotencyVersion)
 	}

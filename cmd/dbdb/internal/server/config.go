@@ -22,6 +22,7 @@ type Config struct {
 	Join, Peers, PageHosts  []string
 	JoinTimeout, StopDelay  time.Duration
 	ClusterKey              *rpc.Key
+	Quota                   int64 // in bytes, or NoQuota; 0 derives it from the available memory
 
 	Certificate            *Certificate     // nil for plain HTTP
 	Client                 transport.Client // for requests to other nodes; clients must send one of its tokens
@@ -41,6 +42,7 @@ func (c Config) withDefaults() Config {
 	c.Bind = cmp.Or(c.Bind, "localhost")
 	c.JoinTimeout = cmp.Or(c.JoinTimeout, time.Minute)
 	c.PeersTimeout = cmp.Or(c.PeersTimeout, 10*time.Second)
+	c.Quota = cmp.Or(c.Quota, defaultQuota(availableMemory()))
 	c.FS = cmp.Or[wal.FS](c.FS, wal.OS{})
 	if c.Listen == nil {
 		c.Listen = listenTCP

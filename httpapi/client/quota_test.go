@@ -1,0 +1,51 @@
+package client_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"dbdb/httpapi/client"
+
+	"github.com/stretchr/testify/assert"
+)
+
+var overQuota = respond(507, "quota_exceeded")
+
+func TestQuotaRejectionIsFinal(t *testing.T) {
+	retried := func(http.ResponseWriter, *http.Request, http.Handler) { t.Error("the write was retried") }
+	inVirtualTime(t, onWrites(overQuota, retried), func(t *testing.T, c *client.Client) {
+		_, err := c.Set(t.Context(), "x", "1")
+		assert.ErrorIs(t, err, client.ErrRejected)
+	})
+}
+
+func TestSlowerFailureDoesNotHideAQuotaRejection(t *testing.T) {
+	slow := func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		time.Sleep(2 * time.Second)
+		respond(503, "no_leader")(w, r, node)
+	}
+	inVirtualTime(t, onWrites(slow, overQuota), func(t *testing.T, c *client.Client) {
+		_, err := c.Set(t.Context(), "x", "1")
+		assert.ErrorIs(t, err, client.ErrRejected)
+	})
+}
+
+func TestQuotaRejectionDoesNotSettleAnEarlierAttempt(t *testing.T) {
+	for name, faults := range map[string][]fault{
+		"lost response":  {loseResponse, overQuota},
+		"pending":        {freeze, overQuota},
+		"507 of a proxy": {respond(507, "")},
+	} {
+		inVirtualTime(t, onWrites(faults...), func(t *testing.T, c *client.Client) {
+			_, err := c.Set(t.Context(), "x", "1")
+			assert.ErrorIs(t, err, client.ErrOutcomeUnknown, name)
+			assert.NotErrorIs(t, err, client.ErrRejected, name)
+		})
+	}
+}
+
+// The first attempt's own reservation may be why the second does not fit.
+func TestAmbiguousWriteOutlastsAQuotaRejection(t *testing.T) {
+	inVirtualTime(t, onWrites(loseResponse, overQuota, pass), func(t *testing.T, c *client.Client) { set(t, c, "x", "1") })
+}
