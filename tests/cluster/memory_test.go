@@ -83,7 +83,7 @@ func (c *composition) overloadDuringCatchUp(db *dbdb.Client, load runaway) map[s
 	}
 	before := received()
 	c.up()
-	require.Greater(t, received(), before, "%s caught up by snapshot", follower.name)
+	await(follower.name+" has received a snapshot", func() bool { return received() > before })
 	return stop()
 }
 
@@ -117,6 +117,9 @@ type runaway struct {
 	writers, valueBytes int
 	fill, overwrite     int // keys per transaction
 }
+
+// unknownVersion marks a new key that may or may not exist. Its value is unknownValue.
+const unknownVersion, unknownValue = 0, "?"
 
 // start returns a function that stops the writers, and returns the acknowledged values.
 func (r runaway) start(t *testing.T, db *dbdb.Client) (stop func() map[string]string) {
@@ -160,6 +163,10 @@ func (r runaway) write(running context.Context, db *dbdb.Client, writer int) (ve
 			versions = append(versions, slices.Repeat([]int{version}, r.fill)...)
 			continue
 		}
+		// The killed node had the first attempt, and the quota rejects all retries.
+		if errors.Is(err, dbdb.ErrOutcomeUnknown) {
+			return append(versions, slices.Repeat([]int{unknownVersion}, r.fill)...), nil
+		}
 		if e, _ := errors.AsType[*dbdb.Error](err); !errors.Is(err, dbdb.ErrRejected) || e.Code != "quota_exceeded" {
 			return nil, err
 		}
@@ -182,6 +189,9 @@ func (r runaway) write(running context.Context, db *dbdb.Client, writer int) (ve
 func runawayKey(writer, k int) string { return fmt.Sprintf("%03d/%08d", writer, k) }
 
 func (r runaway) value(version int) string {
+	if version == unknownVersion {
+		return unknownValue
+	}
 	return strings.Repeat(fmt.Sprintf("%08d", version), r.valueBytes/8)
 }
 
@@ -200,8 +210,12 @@ func connectTo(t *testing.T, servers ...*server) *dbdb.Client {
 func requireContents(t *testing.T, s *server, want map[string]string) {
 	entries, err := connectTo(t, s).List(t.Context(), "")
 	require.NoError(t, err)
+	found := map[string]string{}
 	for _, e := range entries {
-		require.True(t, e.Value == want[e.Key], "%s has %s = %.8q, not %.8q", s.name, e.Key, e.Value, want[e.Key])
+		require.NotEmpty(t, want[e.Key], "%s has the rejected key %s", s.name, e.Key)
+		found[e.Key] = e.Value
 	}
-	require.Equal(t, len(want), len(entries), "keys on %s", s.name)
+	for key, value := range want {
+		require.True(t, value == unknownValue || found[key] == value, "%s has %s = %.8q, not %.8q", s.name, key, found[key], value)
+	}
 }
