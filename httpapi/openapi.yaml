@@ -82,6 +82,7 @@ paths:
         "500": {$ref: "#/components/responses/Internal"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/OutcomeUnknown"}
+        "507": {$ref: "#/components/responses/QuotaExceeded"}
 
   /get:
     get:
@@ -207,6 +208,7 @@ paths:
         "500": {$ref: "#/components/responses/Internal"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/OutcomeUnknown"}
+        "507": {$ref: "#/components/responses/QuotaExceeded"}
     post:
       operationId: renewKey
       tags: [keys]
@@ -820,6 +822,9 @@ components:
         The outcome is unknown. After `outcome_unknown`, the request may have been applied, or may be applied
         later. After `stale_position`, this attempt changed nothing, but an earlier one may have been applied.
       content: *problem
+    QuotaExceeded:
+      description: The write would grow the store beyond its quota. This attempt had no effect.
+      content: *problem
 
   schemas:
     Key:
@@ -1038,6 +1043,16 @@ components:
         catchingUp: {$ref: "#/components/schemas/CatchingUp"}
         commitsStalled: {type: boolean, description: Entries have waited for a commit longer than a write may take.}
         splitBrain: {type: string, description: Describes the node's `--peers` that belong to another cluster.}
+        storage: {$ref: "#/components/schemas/Storage"}
+    Storage:
+      description: The size of this node's store and the cluster's quota, in bytes. Absent in older releases.
+      type: object
+      required: [size]
+      properties:
+        size: {type: integer, format: int64, description: "Keys, values and their overhead."}
+        quota: {type: integer, format: int64, description: The smallest quota of any voter. Absent if none has one.}
+        limitedBy: {type: string, description: The name of that voter.}
+        warning: {type: boolean, description: The size is at least 80% of the quota.}
     MemberStatus:
       description: A member as this node sees it. Only a leader reports `matchIndex`, `nextIndex` and `catchingUp`.
       allOf:
@@ -1048,6 +1063,7 @@ components:
             matchIndex: {$ref: "#/components/schemas/Index"}
             nextIndex: {$ref: "#/components/schemas/Index"}
             catchingUp: {$ref: "#/components/schemas/CatchingUp"}
+            quota: {type: integer, format: int64, description: "The storage quota that the member last reported, in bytes."}
     CatchingUp:
       description: Present while a node lags far behind the leader, or receives a snapshot.
       type: object
@@ -1229,3 +1245,4 @@ components:
         # 504
         - outcome_unknown
         - stale_position
+        - quota_exceeded

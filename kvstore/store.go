@@ -3,6 +3,7 @@ package kvstore
 import (
 	"hash/fnv"
 	"sync"
+	"sync/atomic"
 	"unsafe"
 
 	"dbdb/raft"
@@ -19,6 +20,7 @@ type Store struct {
 	changes    changes
 	countdowns countdowns
 	queues     queues
+	size       atomic.Int64 // see Size
 }
 
 // state is what all servers have in common after the same command.
@@ -106,6 +108,7 @@ func (s *Store) execute(i raft.Index, cmd []byte, operations []Operation) Result
 	}
 	if changed {
 		s.changes.add(i, cmd)
+		s.updateSize()
 	}
 	return Result{Outcome: Done, Index: i}
 }

@@ -14,7 +14,8 @@ var (
 	ErrOutcomeUnknown = errors.New("outcome unknown")
 	// ErrUnavailable means that no node served the request in time. It is safe to repeat.
 	ErrUnavailable = errors.New("cluster unavailable")
-	// ErrRejected means that the request is invalid or not authorized, so repeating it will not help.
+	// ErrRejected means that the request is invalid, is not authorized or exceeds the storage quota, so
+	// repeating it will not help.
 	ErrRejected = errors.New("request rejected")
 
 	ErrNotFound        = errors.New("not found")
@@ -79,16 +80,16 @@ func (e *Error) Is(target error) bool {
 // transient reports whether another node, or a later attempt, might succeed.
 func (e *Error) transient() bool {
 	switch e.Code {
-	case "stale_position", "no_transfer": // another leadership transfer would pause writes again
+	case "stale_position", "quota_exceeded", "no_transfer": // another leadership transfer would pause writes again
 		return false
 	}
 	return e.Status == 0 || e.Status >= 500 || e.Status == http.StatusTooManyRequests || e.Status == http.StatusRequestTimeout
 }
 
 // ambiguous reports whether a write that failed like this may have taken effect. Only dbdb's own 503
-// promises that it has not.
+// and 507 promise that it has not.
 func (e *Error) ambiguous() bool {
-	if e.Status == http.StatusServiceUnavailable {
+	if e.Status == http.StatusServiceUnavailable || e.Status == http.StatusInsufficientStorage {
 		return e.Code == ""
 	}
 	return e.sent && (e.Status < 300 || e.Status >= 500)

@@ -211,11 +211,13 @@ func (f *failover) fail(e *Error) {
 	}
 	e.unknown = f.call.write && e.ambiguous()
 	// An unknown outcome is never replaced: a later failure says nothing about the earlier attempt.
-	if f.failure == nil || !f.failure.unknown && (e.unknown || e.Status != 0) {
+	// A rejection is replaced only by an unknown outcome, not by a slower node's 503.
+	if f.failure == nil || !f.failure.unknown && (e.unknown || e.Status != 0 && f.failure.transient()) {
 		f.failure = e
 	}
 	switch {
 	case e.Status == http.StatusUnauthorized && f.failure.unknown: // a rotated token may still settle it
+	case e.Code == "quota_exceeded" && f.failure.unknown: // once the earlier attempt is applied, a replay passes
 	case !e.transient(), errors.Is(e, ErrClosed):
 		f.givingUp = true
 	case e.unknown && !f.call.hedged && !f.call.Idempotent:

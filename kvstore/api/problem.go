@@ -35,7 +35,7 @@ func (p Problem) Because(format string, args ...any) *Problem {
 	return &p
 }
 
-// The error codes. Compare them by Code: p.Code == api.NoLeader.Code. After 4xx and 503 the request had
+// The error codes. Compare them by Code: p.Code == api.NoLeader.Code. After 4xx, 503 and 507 the request had
 // no effect; after 504 its outcome is unknown. A client that confuses the two loses or repeats writes.
 var (
 	InvalidJSON        = NewProblem(400, "invalid_json", "Invalid JSON")
@@ -98,4 +98,5 @@ var (
 	Stopping          = NewProblem(503, "stopping", "Stopping")
 	OutcomeUnknown    = NewProblem(504, "outcome_unknown", "Outcome unknown")
 	StalePosition     = NewProblem(504, "stale_position", "Stale position")
+	QuotaExceeded     = NewProblem(507, "quota_exceeded", "Storage quota exceeded")
 )

@@ -43,7 +43,7 @@ func (s *Server) propose(ctx context.Context, cmd []byte) (replica.Result, error
 			return replica.Result{}, err
 		}
 	}
-	return s.backend.Node().Apply(ctx, cmd)
+	return s.applyWithinQuota(ctx, cmd)
 }
 
 // atLeader has the leader carry out a procedure, and returns the answer's body.

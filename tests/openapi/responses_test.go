@@ -13,6 +13,7 @@ import (
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/httpapi"
+	"dbdb/kvstore/api"
 	"dbdb/raft"
 	"dbdb/tests/fakenode"
 
@@ -261,6 +262,7 @@ func TestInjectedFailures(t *testing.T) {
 	v.run(failing(io.ErrUnexpectedEOF), expecting(500, "internal", all...)...)
 	v.run(failing(raft.ErrStopped), expecting(503, "stopping", all...)...)
 	v.run(failing(raft.ErrStopped), call{request: "GET /healthz", status: 503})
+	v.run(failing(api.QuotaExceeded.Because("full")), expecting(507, "quota_exceeded", apply, call{request: "PUT /v1/kv/x"})...)
 	v.run(failing(raft.ErrOutcomeUnknown), expecting(504, "outcome_unknown", changes...)...)
 }
 

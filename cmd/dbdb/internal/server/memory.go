@@ -19,20 +19,28 @@ var availableMemory = sync.OnceValue(func() int64 {
 	return min(physicalMemory(), cgroupLimit(os.DirFS("/")), debug.SetMemoryLimit(-1))
 })
 
+// watchBytes is about what one watch takes.
+const watchBytes = 32 << 10
+
+// connectionMemory is the share of the memory that is reserved for connections: enough for 10,000 watches,
+// or an eighth on a small node.
+func connectionMemory(memory int64) int64 { return min(memory/8, 320<<20) }
+
+// watchLimit is how many watches fit into that share. Older releases allowed 256 on any node.
+func watchLimit(memory int64) int { return max(int(connectionMemory(memory)/watchBytes), 256) }
+
 // defaultQuota is the largest store that is safe in this much memory.
 func defaultQuota(memory int64) int64 {
 	const (
 		// fixed covers the runtime, requests in flight, the minimum log, and the results of keyed writes.
 		fixed = 64 << 20
-		// maxConnections covers 10,000 connections. A small node reserves an eighth of its memory instead.
-		maxConnections = 320 << 20
 		// copies are the store, a log of the same size, a snapshot being written or received, and garbage.
 		copies = 4
 	)
 	if memory == math.MaxInt64 {
 		return NoQuota
 	}
-	return max(memory-fixed-min(memory/8, maxConnections), memory/4) / copies
+	return max(memory-fixed-connectionMemory(memory), memory/4) / copies
 }
 
 // LimitHeap makes the garbage collector work harder before the process runs out of memory, unless

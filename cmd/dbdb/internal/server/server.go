@@ -62,10 +62,12 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	s.log = slog.New(events.Log(cfg.Logger.Handler())).With("node", cfg.NodeID)
 	s.cluster = cluster.New(cluster.Options{
 		Backend: s.backend, Store: s.store, Logger: s.log, History: events, LeaderWait: cfg.RequestTimeout, WriteDeadline: cfg.RequestTimeout,
+		Quota: cfg.Quota,
 	})
 	options := httpapi.Options{
 		Cluster: s.cluster, Backend: s.backend, Store: s.store, Logger: s.log,
-		Hosts: []string{cfg.Bind, cfg.AdvertiseHost}, PageHosts: cfg.PageHosts, MaxConnections: s.maxClients, MaxWatches: s.maxWatches,
+		Hosts: []string{cfg.Bind, cfg.AdvertiseHost}, PageHosts: cfg.PageHosts, MaxConnections: s.maxClients,
+		MaxWatches: min(s.maxWatches, watchLimit(availableMemory())),
 	}
 	files := map[string]func() error{}
 	if cfg.ClusterKey != nil {
