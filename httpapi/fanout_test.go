@@ -147,3 +147,21 @@ func TestBlockedWatchesDoNotHoldUpALargeState(t *testing.T) {
 		time.Sleep(streamTimeout)
 	})
 }
+
+// Blocked watches time out together. If each then encoded the rest of its batch, the node would stall.
+func TestWatchStopsEncodingWhenAWriteFails(t *testing.T) {
+	for _, char := range []string{"\x01", "\xff"} { // as JSON text and as base64
+		changes := make([]kvstore.Change, maxUpdateChanges)
+		for k := range changes {
+			changes[k].Entry = kvstore.Entry{Key: strings.Repeat("k", kvstore.MaxKeyBytes), Index: 1}
+		}
+		changes[0].Value = strings.Repeat(char, kvstore.MaxValueBytes)
+		s, _ := leaderServer(t)
+		w := &watcher{
+			Server: s, listQuery: listQuery{values: true}, request: httptest.NewRequest("GET", "/v1/kv?watch=true", nil),
+			out: s.newLines(&watching{ResponseRecorder: httptest.NewRecorder(), failed: os.ErrDeadlineExceeded}),
+		}
+		assert.False(t, w.sendChanges(t.Context(), changes, 1))
+		assert.Less(t, len(w.out.buf), pieceBytes, "bytes encoded after the error")
+	}
+}

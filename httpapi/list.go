@@ -177,21 +177,22 @@ func (l *lines) entries(entries iter.Seq[kvstore.Entry], values bool) {
 }
 
 // entry sends {"key":…,"value":…,"index":…}, with "base64" for a value that is not UTF-8, and "ttl" if the
-// key has one.
+// key has one. It encodes a value piece by piece, and stops at an error: thousands of blocked watches may time out
+// at once.
 func (l *lines) entry(e kvstore.Entry, value bool) {
 	l.buf = appendJSONString(append(l.buf, `{"key":`...), e.Key)
 	if value && utf8.ValidString(e.Value) {
 		l.buf = append(l.buf, `,"value":"`...)
-		for rest := e.Value; rest != ""; l.send(pieceBytes) {
+		for rest := e.Value; rest != "" && l.err == nil; l.send(pieceBytes) {
 			n := pieceEnd(rest)
 			l.buf, rest = appendJSONText(l.buf, rest[:n]), rest[n:]
 		}
 		l.buf = append(l.buf, '"')
 	} else if value {
 		l.buf = append(l.buf, `,"base64":"`...)
-		for rest := []byte(e.Value); len(rest) > 0; l.send(pieceBytes) {
+		for rest := e.Value; rest != "" && l.err == nil; l.send(pieceBytes) {
 			n := min(len(rest), pieceBytes/3*3) // without padding between two pieces
-			l.buf, rest = base64.StdEncoding.AppendEncode(l.buf, rest[:n]), rest[n:]
+			l.buf, rest = base64.StdEncoding.AppendEncode(l.buf, []byte(rest[:n])), rest[n:]
 		}
 		l.buf = append(l.buf, '"')
 	}

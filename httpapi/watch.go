@@ -160,7 +160,7 @@ func (w *watcher) sendChanges(ctx context.Context, changes []kvstore.Change, at 
 		return false
 	}
 	for _, c := range changes {
-		if c.Index > w.at && w.contains(c.Key) {
+		if c.Index > w.at && w.contains(c.Key) && w.out.err == nil {
 			w.out.change(c, w.values)
 			w.markerDue = true
 		}
