@@ -28,6 +28,7 @@ type queues struct {
 type queue struct {
 	waiters []*waiter // in arrival order
 	turn    *waiter   // nil while the key exists
+	told    bool      // a poll has reported the turn
 }
 
 type waiter struct {
@@ -58,7 +59,7 @@ func (s *Store) AwaitTurn(ctx context.Context, key, id string, wait time.Duratio
 		w = &waiter{id: id}
 		q.waiters = append(q.waiters, w)
 	}
-	if q.turn != w { // polling does not extend a turn
+	if q.turn != w { // repeated polls do not extend a turn
 		w.passive, w.expires = false, max(w.expires, s.queues.now+wait+waiterGrace)
 	}
 	if s.grantTurn(key, q); q.turn != w && wait > 0 {
@@ -76,6 +77,9 @@ func (s *Store) AwaitTurn(ctx context.Context, key, id string, wait time.Duratio
 	}
 	if s.queues.term != term {
 		return false, 0, raft.ErrNotLeader
+	}
+	if q.turn == w && !q.told { // a turn that began between two polls may be nearly over
+		q.told, w.expires = true, s.queues.now+waiterGrace
 	}
 	return q.turn == w, s.applied, nil
 }
@@ -120,7 +124,7 @@ func (s *Store) grantTurn(key string, q *queue) {
 		return
 	}
 	if k := slices.IndexFunc(q.waiters, func(w *waiter) bool { return !w.passive }); k >= 0 {
-		q.turn = q.waiters[k]
+		q.turn, q.told = q.waiters[k], false
 		q.turn.expires = min(q.turn.expires, s.queues.now+waiterGrace)
 		q.turn.endPolls()
 	}

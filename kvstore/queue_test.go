@@ -56,6 +56,7 @@ func TestWaiterKeepsItsPlaceIfAnotherClientWritesFirst(t *testing.T) {
 func TestUnusedTurnPassesEvenIfItsWaiterKeepsPolling(t *testing.T) {
 	l := contended(t, "a", "b")
 	l.release()
+	assert.True(t, l.poll("a"))
 	for range 3 {
 		l.pass(0.5)
 		assert.True(t, l.poll("a"))
@@ -64,6 +65,16 @@ func TestUnusedTurnPassesEvenIfItsWaiterKeepsPolling(t *testing.T) {
 	l.pass(0.6)
 	assert.False(t, l.poll("a"))
 	assert.True(t, l.poll("b"))
+}
+
+func TestTurnLastsFromWhenItsWaiterLearnsOfIt(t *testing.T) {
+	l := contended(t, "a", "b")
+	l.release()
+	l.pass(1.8)
+	assert.True(t, l.poll("a"))
+	assert.False(t, l.poll("b"))
+	l.pass(1.8)
+	assert.False(t, l.poll("b"))
 }
 
 func TestSilentWaitersExpireTogether(t *testing.T) {
