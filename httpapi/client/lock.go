@@ -25,6 +25,17 @@ type LockOptions struct {
 	OnWait func(holder Entry)
 }
 
+// validate rejects now what a node would reject only after the wait.
+func (o LockOptions) validate() error {
+	switch {
+	case o.TTL < 0 || o.TTL > maxTTL || o.TTL%time.Second != 0:
+		return invalid("invalid_ttl", "the TTL %v is not whole seconds from 1 s to 24 h", o.TTL)
+	case len(o.Value) > maxValueBytes:
+		return invalid("value_too_large", "the value is larger than %d bytes", maxValueBytes)
+	}
+	return nil
+}
+
 // LockedError means that another client holds the lock. Holder has only a Key if that client is about to take it.
 type LockedError struct{ Holder Entry }
 
@@ -42,6 +53,9 @@ func (e *LockedError) Error() string {
 // A lock also serves as an election, in which Get and Watch name the leader, and as a service registration,
 // if each instance locks a key of its own.
 func (c *Client) Lock(ctx context.Context, key string, o LockOptions) (*Lease, error) {
+	if err := o.validate(); err != nil {
+		return nil, err
+	}
 	waiting := ctx
 	if o.MaxWait != 0 {
 		var cancel context.CancelFunc

@@ -3,11 +3,13 @@ package client_test
 import (
 	"context"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/httpapi/client"
+	"dbdb/kvstore"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -89,6 +91,22 @@ func TestWaiterThatGivesUpLeavesTheQueue(t *testing.T) {
 		require.IsType(t, &client.LockedError{}, err)
 		require.NoError(t, first.Release())
 		lock(t, c, client.LockOptions{MaxWait: time.Millisecond})
+	})
+}
+
+func TestInvalidLockOptionsFailWithoutWaiting(t *testing.T) {
+	inVirtualTime(t, pass, func(t *testing.T, c *client.Client) {
+		lock(t, c, client.LockOptions{})
+		for _, o := range []client.LockOptions{
+			{TTL: 1500 * time.Millisecond}, {TTL: -time.Second}, {TTL: (kvstore.MaxTTL + 1) * time.Second},
+			{Value: strings.Repeat("v", kvstore.MaxValueBytes+1)},
+		} {
+			o.MaxWait = time.Second
+			_, err := c.Lock(t.Context(), "a/../job", o)
+			assert.ErrorIs(t, err, client.ErrRejected, o.TTL)
+		}
+		_, err := c.Lock(t.Context(), "longest", client.LockOptions{TTL: kvstore.MaxTTL * time.Second, Value: strings.Repeat("v", kvstore.MaxValueBytes)})
+		assert.NoError(t, err)
 	})
 }
 

@@ -11,8 +11,10 @@ import (
 )
 
 const (
-	maxKeyBytes = 1 << 10
-	maxPageKeys = 10_000
+	maxKeyBytes   = 1 << 10
+	maxValueBytes = 1 << 20
+	maxPageKeys   = 10_000
+	maxTTL        = 24 * time.Hour
 )
 
 // Entry is a key and its value.
