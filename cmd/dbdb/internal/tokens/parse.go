@@ -32,8 +32,9 @@ type line struct {
 
 var (
 	// normalize also removes the byte order marks that concatenated files have in the middle.
-	normalize      = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "")
-	permissionLike = regexp.MustCompile(`(?i)\b(read|write):`)
+	normalize = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "")
+	// permissionLike matches "read:a/" and "token,read:a/", but not a token such as "ci-read:3f2a".
+	permissionLike = regexp.MustCompile(`(?i)(^\W*|[,;])(read|write):`)
 )
 
 // parse returns the lines that are not blank or comments.
@@ -51,7 +52,8 @@ func parse(text string) (lines []line) {
 		if at := permissionLike.FindStringIndex(l.token); at != nil { // it would be a full token, perhaps a guessable one
 			l.err = errors.New("write the token first, then a space, then its permissions on the same line")
 			if at[0] == 0 && len(lines) > 0 { // a wrapped line would leave the token above with full access
-				l.token = lines[len(lines)-1].token
+				above := lines[len(lines)-1]
+				l.token, l.err = above.token, fmt.Errorf("%w (this may belong to the token of line %d)", l.err, above.number)
 			}
 		}
 		lines = append(lines, l)
