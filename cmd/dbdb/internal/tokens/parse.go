@@ -25,6 +25,7 @@ func (e *LineError) Error() string {
 // line is a token with its permissions.
 type line struct {
 	number      int
+	text        string // without its comment, and with single spaces
 	token       string
 	permissions api.Permissions
 	err         error
@@ -47,7 +48,7 @@ func parse(text string) (lines []line) {
 		if len(words) == 0 {
 			continue
 		}
-		l := line{number: k + 1, token: words[0]}
+		l := line{number: k + 1, text: strings.Join(words, " "), token: words[0]}
 		l.permissions, l.err = parsePermissions(words[1:])
 		if at := permissionLike.FindStringIndex(l.token); at != nil { // it would be a full token, perhaps a guessable one
 			l.err = errors.New("write the token first, then a space, then its permissions on the same line")
@@ -90,6 +91,19 @@ func parsePermissions(words []string) (p api.Permissions, err error) {
 	slices.Sort(p.Read)
 	slices.Sort(p.Write)
 	return p, nil
+}
+
+// isCutOff reports whether a new line is the start of a previous scoped line, and grants more: a shorter
+// prefix, or full access.
+func isCutOff(l line, previous []line) (cut bool) {
+	for _, old := range previous {
+		if rest, found := strings.CutPrefix(old.text, l.text); found && rest == "" {
+			return false
+		} else if found && !old.permissions.Full {
+			cut = cut || l.permissions.Full || l.err == nil && rest[0] != ' '
+		}
+	}
+	return cut
 }
 
 // validate returns the tokens that have a malformed line, or lines with different permissions.

@@ -2,6 +2,7 @@
 package tokens
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"errors"
@@ -23,6 +24,7 @@ type table struct {
 	// permissions is keyed by hash, so that the time of a lookup reveals nothing about a token.
 	permissions      map[[sha256.Size]byte]*api.Permissions
 	first, firstFull string
+	lines            []line
 }
 
 // Open reads a token file. Any invalid line is an error.
@@ -60,8 +62,11 @@ func (f *File) Read() error {
 	if len(lines) == 0 {
 		return errors.New("the file has no token")
 	}
+	if old := f.current.Load(); old != nil && !bytes.HasSuffix(text, []byte("\n")) && isCutOff(lines[len(lines)-1], old.lines) {
+		return errors.New("the last line seems to be cut off: if it is complete, end the file with a newline")
+	}
 	disabled, err := validate(lines)
-	t := &table{permissions: map[[sha256.Size]byte]*api.Permissions{}}
+	t := &table{permissions: map[[sha256.Size]byte]*api.Permissions{}, lines: lines}
 	for _, l := range lines {
 		if disabled[l.token] {
 			continue

@@ -93,6 +93,39 @@ func TestInvalidLineFailsOpenAndDisablesItsTokenOnReload(t *testing.T) {
 	}
 }
 
+func TestHalfWrittenFileDoesNotWidenAScopedToken(t *testing.T) {
+	const head, scoped = "root\n", "secret read:config/ write:team-a/"
+	for end := range len(scoped) {
+		f, err := openText(t, head+scoped+"\n")
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(f.path, []byte(head+scoped[:end]), 0o600))
+		for range 2 { // a full disk leaves the file like this
+			_ = f.Read()
+			for _, p := range f.current.Load().permissions {
+				if p != f.Permissions("root") {
+					assert.Contains(t, []string{"read:config/", "read:config/ write:team-a/"}, p.Scope(), scoped[:end])
+				}
+			}
+		}
+	}
+}
+
+func TestReloadAcceptsShortenedLinesThatAreComplete(t *testing.T) {
+	const before = "secret read:config/ write:team-a/\nsec"
+	for after, scope := range map[string]string{
+		before:                "read:config/ write:team-a/",
+		"secret read:config/": "read:config/",
+		"secret read:conf\n":  "read:conf",
+		"secret\n":            "",
+	} {
+		f, err := openText(t, before)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(f.path, []byte(after), 0o600))
+		require.NoError(t, f.Read(), after)
+		assert.Equal(t, scope, f.Permissions("secret").Scope())
+	}
+}
+
 func TestLookupDoesNotAllocate(t *testing.T) {
 	token := strings.Repeat("t", 64)
 	f, err := openText(t, token)
