@@ -31,7 +31,7 @@ func (r *Raft) Effects() Effects {
 	}
 	if r.state == Leader {
 		r.promoteCaughtUp()
-		r.startReadRound()
+		r.confirmReads()
 		r.replicate()
 		r.handOver()
 	}

@@ -100,11 +100,17 @@ func (r *Raft) HandleRequestVote(a RequestVoteArgs) RequestVoteReply {
 	if a.PreVote {
 		return r.handlePreVote(a)
 	}
-	r.observeTerm(a.Term)
-	if !r.vote(a) {
-		return r.refuseVote(a) // VoteGranted is false: see removal.go for the rest of the reply
+	r.receiveTerm(a.Term)
+	switch {
+	case r.vote(a):
+		r.trace(RuleVoteGranted, a.CandidateID, a.LastLogIndex, a.LastLogTerm)
+		return RequestVoteReply{Term: r.currentTerm, VoteGranted: true}
+	case a.Term < r.currentTerm:
+		r.trace(RuleVoteStaleTerm, a.CandidateID, 0, a.Term)
+	default:
+		r.trace(RuleVoteRefused, a.CandidateID, a.LastLogIndex, a.LastLogTerm)
 	}
-	return RequestVoteReply{Term: r.currentTerm, VoteGranted: true}
+	return r.refuseVote(a) // VoteGranted is false: see removal.go for the rest of the reply
 }
 
 // handlePreVote answers as HandleRequestVote would, and changes neither term nor vote. The
@@ -132,7 +138,7 @@ func (r *Raft) hearsLeader(candidate NodeID) bool {
 
 // HandleRequestVoteReply counts a vote of the current election (akka-raft#45).
 func (r *Raft) HandleRequestVoteReply(from NodeID, a RequestVoteArgs, rep RequestVoteReply) {
-	r.observeTerm(rep.Term)
+	r.receiveTerm(rep.Term)
 	if r.state != Leader && r.isNewerRemoval(rep) {
 		r.toldRemoved(from, rep.RemovedAt)
 		return

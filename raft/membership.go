@@ -26,16 +26,19 @@ func (r *Raft) useConfigurations(entries []Entry) {
 		c, err := DecodeConfiguration(e.Data)
 		assert(err == nil, "entry %v: %v", e, err)
 		r.configurations = append(r.configurations, configurationAt{e.Index, c})
-		r.noteMembership(c)
-		r.trace(RuleConfigAppend, nobody, e.Index, e.Term)
 	}
+}
+
+// noteConfiguration records that a configuration in the log has come into use.
+func (r *Raft) noteConfiguration(c configurationAt) {
+	r.noteMembership(c.Configuration)
+	r.trace(RuleConfigAppend, nobody, c.index, r.log.term(c.index))
 }
 
 // dropConfigurations returns to the configuration before a truncated index. Several may have
 // followed it (canonical/raft#250).
 func (r *Raft) dropConfigurations(from Index) {
 	for r.ConfigurationIndex() >= from {
-		r.trace(RuleConfigRollback, nobody, r.ConfigurationIndex(), 0)
 		r.configurations = r.configurations[:len(r.configurations)-1]
 	}
 }

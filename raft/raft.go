@@ -69,6 +69,9 @@ func New(cfg Config, disk Restored) *Raft {
 	r.noteMembership(disk.Snapshot.Configuration)
 	// Uncommitted configurations count after a restart, too (NuRaft#67).
 	r.useConfigurations(r.log.between(disk.Snapshot.Index+1, r.log.lastIndex()))
+	for _, c := range r.configurations[1:] {
+		r.noteConfiguration(c)
+	}
 	r.resetElectionTimer()
 	r.lastChecked = r.checkedState()
 	return r
@@ -135,6 +138,14 @@ const maxApplyBytes = 1 << 20
 
 // MoreToApply reports whether committed entries are left for the next call of Effects.
 func (r *Raft) MoreToApply() bool { return r.lastApplied < r.commitIndex }
+
+// receiveTerm applies observeTerm to the term of a message, and traces the change.
+func (r *Raft) receiveTerm(t Term) {
+	before := r.currentTerm
+	if r.observeTerm(t); r.currentTerm != before {
+		r.trace(RuleHigherTerm, nobody, 0, t)
+	}
+}
 
 // becomeFollower follows the leader of this term, if it is known. The vote stays: a candidate that steps
 // down within its term must not vote again (eliben/raft#27).

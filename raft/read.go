@@ -28,47 +28,56 @@ func (r *Raft) ReadIndex(id uint64) error {
 	return nil
 }
 
-// startReadRound asks all members whether this server still leads, for the reads that wait.
-// They wait until the leader has committed an entry of its term: before that, its commitIndex
-// may be behind what an earlier leader acknowledged (thesis §6.4, etcd#12680).
-func (r *Raft) startReadRound() {
+// maxHeartbeats bounds the heartbeats to one peer that wait for their reply.
+const maxHeartbeats = 16
+
+// confirmReads finishes the current round if it can, and starts the next one by asking all members
+// whether this server still leads. The only voter needs no reply, hence the loop.
+func (r *Raft) confirmReads() {
+	for q := &r.leader.reads; q.active || len(q.waiting) > 0; {
+		if r.finishReadRound() {
+			r.trace(RuleReadConfirmed, nobody, q.index, r.currentTerm)
+		}
+		if !r.startReadRound() {
+			return
+		}
+		r.trace(RuleReadRound, nobody, q.index, r.currentTerm)
+		for _, m := range r.leader.receivers {
+			// Heartbeats must not pile up on a slow link. Later messages carry the round, too.
+			if p := r.leader.peers[m.ID]; p.heartbeats < maxHeartbeats {
+				r.sendHeartbeat(m.ID, p)
+			}
+		}
+	}
+}
+
+// startReadRound starts a round for the reads that wait, and reports whether it did. They wait
+// until the leader has committed an entry of its term: before that, its commitIndex may be behind
+// what an earlier leader acknowledged (thesis §6.4, etcd#12680).
+func (r *Raft) startReadRound() bool {
 	q := &r.leader.reads
-	r.finishReadRound() // the missing voter may have been removed
 	if q.active || len(q.waiting) == 0 || !r.committedInTerm() {
-		return
+		return false
 	}
 	q.round++
 	q.index, q.active = r.commitIndex, true
 	q.reads, q.waiting = q.waiting, nil
-	r.trace(RuleReadRound, nobody, q.index, r.currentTerm)
-	for _, m := range r.leader.receivers {
-		// Heartbeats must not pile up on a slow link. Later messages carry the round, too.
-		if p := r.leader.peers[m.ID]; p.heartbeats < maxHeartbeats {
-			r.sendHeartbeat(m.ID, p)
-		}
-	}
-	r.finishReadRound()
+	return true
 }
 
-// maxHeartbeats bounds the heartbeats to one peer that wait for their reply.
-const maxHeartbeats = 16
-
 // finishReadRound releases the reads of the round once a majority has replied to a message that
-// left after it began.
-func (r *Raft) finishReadRound() {
+// left after it began. It reports whether it did.
+func (r *Raft) finishReadRound() bool {
 	q := &r.leader.reads
-	if !q.active {
-		return
-	}
 	acked := func(voter NodeID) bool {
 		return voter == r.cfg.ID || r.leader.peers[voter].ackedRound >= q.round
 	}
-	if !r.Configuration().majority(acked) {
-		return
+	if !q.active || !r.Configuration().majority(acked) {
+		return false
 	}
 	for _, id := range q.reads {
 		r.effects.Reads = append(r.effects.Reads, ReadState{ID: id, Index: q.index})
 	}
 	q.reads, q.active = nil, false
-	r.trace(RuleReadConfirmed, nobody, q.index, r.currentTerm)
+	return true
 }

@@ -189,9 +189,17 @@ func (r *Raft) HandleAppendEntries(a AppendEntriesArgs) AppendEntriesReply {
 		return AppendEntriesReply{Term: r.currentTerm}
 	}
 	a = r.aboveBase(a)
+	last, lastTerm, commit := r.log.lastIndex(), r.log.lastTerm(), r.commitIndex
 	if a.PrevLogIndex >= r.log.base && !r.store(a) { // else a snapshot covers the whole message
+		r.trace(RuleAppendMismatch, a.LeaderID, a.PrevLogIndex, a.PrevLogTerm)
 		r.noteLostEntries(a)
 		return r.conflict(a.PrevLogIndex)
+	}
+	if r.log.lastIndex() != last || r.log.lastTerm() != lastTerm {
+		r.trace(RuleAppend, a.LeaderID, r.log.lastIndex(), r.log.lastTerm())
+	}
+	if r.commitIndex > commit {
+		r.trace(RuleFollowCommit, a.LeaderID, r.commitIndex, r.log.term(r.commitIndex))
 	}
 	r.noteUpToDateMember(r.commitIndex >= a.LeaderCommit)
 	return AppendEntriesReply{Term: r.currentTerm, Success: true}
@@ -217,7 +225,7 @@ func (r *Raft) aboveBase(a AppendEntriesArgs) AppendEntriesArgs {
 // follow accepts the sender as the leader of its term. "Candidates 3":
 // "if AppendEntries RPC received from new leader: convert to follower" (§5.2).
 func (r *Raft) follow(term Term, leader NodeID) {
-	r.observeTerm(term)
+	r.receiveTerm(term)
 	if r.state == Leader {
 		broken("Election Safety: second leader %q in term %d", leader, term)
 	}
@@ -237,7 +245,11 @@ func (r *Raft) follow(term Term, leader NodeID) {
 // append adds entries to the log, and uses the configurations among them.
 func (r *Raft) append(entries ...Entry) {
 	r.log.append(entries...)
+	known := len(r.configurations)
 	r.useConfigurations(entries)
+	for _, c := range r.configurations[known:] {
+		r.noteConfiguration(c)
+	}
 	if r.state == Leader {
 		r.leader.uncommittedBytes += sizeOf(entries)
 	}
@@ -246,6 +258,11 @@ func (r *Raft) append(entries ...Entry) {
 func (r *Raft) truncate(from Index) {
 	assert(from > r.commitIndex, "State Machine Safety: entry %v conflicts, but %d is committed", r.log.entry(from), r.commitIndex)
 	r.trace(RuleTruncate, nobody, from, r.log.term(from))
+	for _, c := range slices.Backward(r.configurations) {
+		if c.index >= from {
+			r.trace(RuleConfigRollback, nobody, c.index, 0)
+		}
+	}
 	r.log.truncate(from)
 	r.dropConfigurations(from)
 	r.logShrank(from - 1)
@@ -272,7 +289,7 @@ func (r *Raft) MayReplyAtOnce(a AppendEntriesArgs, rep AppendEntriesReply) bool 
 
 // HandleAppendEntriesReply updates what the leader knows of a follower.
 func (r *Raft) HandleAppendEntriesReply(from NodeID, a AppendEntriesArgs, rep AppendEntriesReply) {
-	r.observeTerm(rep.Term)
+	r.receiveTerm(rep.Term)
 	p := r.progressOf(from, a.Term)
 	if p == nil {
 		return
@@ -299,9 +316,11 @@ func (r *Raft) HandleAppendEntriesReply(from NodeID, a AppendEntriesArgs, rep Ap
 	if rep.Success {
 		r.stored(from, p, a)
 		r.trackCatchUp(p)
-	} else {
-		r.backtrack(from, p, a, rep)
+		return
 	}
+	r.probeFrom(p, r.backtrack(p, a, rep))
+	p.paused = a.PrevLogIndex <= p.matchIndex // a correct peer has that entry: do not retry at once
+	r.trace(RuleBacktrack, from, p.nextIndex, rep.ConflictTerm)
 }
 
 // stored notes that a follower has the entries of a message.
@@ -322,14 +341,14 @@ func (r *Raft) stored(from NodeID, p *progress, a AppendEntriesArgs) {
 }
 
 // backtrack is "Leaders 3 failure": "if AppendEntries fails because of log
-// inconsistency: decrement nextIndex and retry" (§5.3). It skips whole terms. The follower
-// replied with its conflicting term and its first index of that term. If the leader has
-// entries of that term, it continues after the last of them; else at the follower's first
-// index, or at its own first entry of a later term if that is earlier. replicate retries.
+// inconsistency: decrement nextIndex and retry" (§5.3). It returns the new nextIndex, and
+// skips whole terms. The follower replied with its conflicting term and its first index of that
+// term. If the leader has entries of that term, it continues after the last of them; else at the
+// follower's first index, or at its own first entry of a later term if that is earlier.
 //
 // A message that overtook its predecessor is refused too, perhaps after the predecessor was
 // accepted. Then the entries after matchIndex are sent again.
-func (r *Raft) backtrack(from NodeID, p *progress, a AppendEntriesArgs, rep AppendEntriesReply) {
+func (r *Raft) backtrack(p *progress, a AppendEntriesArgs, rep AppendEntriesReply) Index {
 	next := min(rep.ConflictIndex, a.PrevLogIndex)
 	if rep.ConflictTerm != 0 && a.PrevLogIndex > r.log.base {
 		agree := r.log.lastIndexWithTermUpTo(rep.ConflictTerm, a.PrevLogIndex-1)
@@ -337,9 +356,7 @@ func (r *Raft) backtrack(from NodeID, p *progress, a AppendEntriesArgs, rep Appe
 			next = min(next, rep.ConflictIndex)
 		}
 	}
-	r.probeFrom(p, max(next, p.matchIndex+1))
-	p.paused = a.PrevLogIndex <= p.matchIndex // a correct peer has that entry: do not retry at once
-	r.trace(RuleBacktrack, from, p.nextIndex, rep.ConflictTerm)
+	return max(next, p.matchIndex+1)
 }
 
 // HandleAppendEntriesFailed reports that no reply to a will arrive. The peer may have stored
@@ -388,12 +405,13 @@ func (r *Raft) majorityHas() Index {
 func (r *Raft) committedInTerm() bool { return r.log.term(r.commitIndex) == r.currentTerm }
 
 func (r *Raft) setCommitIndex(i Index) {
-	if r.leader != nil {
+	if r.leader != nil && i > r.commitIndex {
 		for _, e := range r.log.between(r.commitIndex+1, i) {
 			if e.Term == r.currentTerm {
 				r.leader.uncommittedBytes -= e.size()
 			}
 		}
+		r.trace(RuleCommit, nobody, i, r.log.term(i))
 	}
 	r.commitIndex = i
 	r.settleConfigurations()

@@ -18,7 +18,6 @@ func (r *Raft) observeTerm(t Term) {
 	if t > r.currentTerm {
 		r.currentTerm, r.votedFor = t, nobody // it has a new vote in the new term, and only then
 		r.becomeFollower(nobody)
-		r.trace(RuleHigherTerm, nobody, 0, t)
 	}
 }
 
@@ -36,18 +35,15 @@ func (r *Raft) startElection() {
 func (r *Raft) vote(a RequestVoteArgs) bool {
 	// 1. Reply false if term < currentTerm (§5.1).
 	if a.Term < r.currentTerm {
-		r.trace(RuleVoteStaleTerm, a.CandidateID, 0, a.Term)
 		return false
 	}
 	// 2. If votedFor is null or candidateId, and candidate's log is at least as up-to-date as receiver's
 	// log, grant vote (§5.2, §5.4).
 	if (r.votedFor != nobody && r.votedFor != a.CandidateID) || !r.isUpToDate(a) {
-		r.trace(RuleVoteRefused, a.CandidateID, a.LastLogIndex, a.LastLogTerm)
 		return false
 	}
 	r.votedFor = a.CandidateID
 	r.resetElectionTimer()
-	r.trace(RuleVoteGranted, a.CandidateID, a.LastLogIndex, a.LastLogTerm)
 	return true
 }
 
@@ -82,7 +78,6 @@ func (r *Raft) appendAsLeader(kind EntryKind, data []byte) {
 func (r *Raft) store(a AppendEntriesArgs) bool {
 	// 2. Reply false if log doesn't contain an entry at prevLogIndex whose term matches prevLogTerm (§5.3).
 	if !r.log.matches(a.PrevLogIndex, a.PrevLogTerm) {
-		r.trace(RuleAppendMismatch, a.LeaderID, a.PrevLogIndex, a.PrevLogTerm)
 		return false
 	}
 	for k, e := range a.Entries {
@@ -97,7 +92,6 @@ func (r *Raft) store(a AppendEntriesArgs) bool {
 		}
 		// 4. Append any new entries not already in the log.
 		r.append(a.Entries[k:]...)
-		r.trace(RuleAppend, a.LeaderID, r.log.lastIndex(), r.log.lastTerm())
 		break
 	}
 	// 5. If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry). The
@@ -105,7 +99,6 @@ func (r *Raft) store(a AppendEntriesArgs) bool {
 	lastNew := a.PrevLogIndex + Index(len(a.Entries))
 	if commit := min(a.LeaderCommit, lastNew); commit > r.commitIndex {
 		r.setCommitIndex(commit)
-		r.trace(RuleFollowCommit, a.LeaderID, commit, r.log.term(commit))
 	}
 	return true
 }
@@ -127,6 +120,5 @@ func (r *Raft) advanceCommitIndex() {
 	n := r.majorityHas()
 	if n > r.commitIndex && r.log.term(n) == r.currentTerm {
 		r.setCommitIndex(n)
-		r.trace(RuleCommit, nobody, n, r.log.term(n))
 	}
 }

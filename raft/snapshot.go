@@ -113,7 +113,22 @@ func (r *Raft) FinishSnapshot(s Snapshot) bool {
 	if r.incoming.index <= s.Index {
 		r.incoming = incomingSnapshot{}
 	}
-	if s.Index <= r.commitIndex || r.state == Leader || s.Term > r.currentTerm {
+	keepsLog := r.log.matches(s.Index, s.Term)
+	if r.state == Leader || s.Term > r.currentTerm || !r.installSnapshot(s) {
+		return false
+	}
+	r.appliedBytes = 0
+	if r.state != Follower && (!keepsLog || r.RemovedAt() > 0) {
+		r.becomeFollower(nobody) // it campaigned with the old log, or the snapshot removed it
+	}
+	r.trace(RuleSnapshotInstalled, nobody, s.Index, s.Term)
+	return true
+}
+
+// installSnapshot is Figure 13, rules 6 to 8. It returns false, and changes nothing, if all that the
+// snapshot covers is already committed.
+func (r *Raft) installSnapshot(s Snapshot) bool {
+	if s.Index <= r.commitIndex {
 		return false
 	}
 	if r.log.matches(s.Index, s.Term) {
@@ -125,17 +140,9 @@ func (r *Raft) FinishSnapshot(s Snapshot) bool {
 		// would refuse every AppendEntries (hashicorp/raft#697).
 		r.log.reset(s.Index, s.Term)
 		r.logShrank(r.commitIndex)
-		if r.state != Follower {
-			r.becomeFollower(nobody) // it campaigned with the old log
-		}
 	}
-	r.snapshot, r.appliedBytes = s, 0
+	r.snapshot, r.commitIndex, r.lastApplied = s, s.Index, s.Index
 	r.adoptConfiguration(s)
-	if r.state != Follower && r.RemovedAt() > 0 {
-		r.becomeFollower(nobody) // the snapshot removed it
-	}
-	r.commitIndex, r.lastApplied = s.Index, s.Index
-	r.trace(RuleSnapshotInstalled, nobody, s.Index, s.Term)
 	return true
 }
 
@@ -215,7 +222,7 @@ func (r *Raft) sendSnapshot(to NodeID, p *progress) {
 
 // HandleInstallSnapshotReply continues the transfer, or ends it.
 func (r *Raft) HandleInstallSnapshotReply(from NodeID, a InstallSnapshotArgs, rep InstallSnapshotReply) {
-	r.observeTerm(rep.Term)
+	r.receiveTerm(rep.Term)
 	p := r.progressOf(from, a.Term)
 	if p == nil {
 		return
@@ -229,7 +236,10 @@ func (r *Raft) HandleInstallSnapshotReply(from NodeID, a InstallSnapshotArgs, re
 		p.wait = ackWait{}
 	}
 	if rep.Installed {
-		r.installed(from, p, a)
+		r.installed(p, a)
+		r.trace(RuleSnapshotAccepted, from, a.LastIncludedIndex, a.LastIncludedTerm)
+		r.trackCatchUp(p)
+		r.advanceCommitIndex()
 		return
 	}
 	// Without progress, the follower refused the chunk or is installing: do not ask at once.
@@ -238,13 +248,10 @@ func (r *Raft) HandleInstallSnapshotReply(from NodeID, a InstallSnapshotArgs, re
 }
 
 // installed notes that a peer has all entries that the snapshot covers.
-func (r *Raft) installed(from NodeID, p *progress, a InstallSnapshotArgs) {
+func (r *Raft) installed(p *progress, a InstallSnapshotArgs) {
 	p.snapshot = nil
 	p.matchIndex = max(p.matchIndex, a.LastIncludedIndex)
 	r.probeFrom(p, p.matchIndex+1)
-	r.trace(RuleSnapshotAccepted, from, a.LastIncludedIndex, a.LastIncludedTerm)
-	r.trackCatchUp(p)
-	r.advanceCommitIndex()
 }
 
 // HandleInstallSnapshotFailed reports that no reply to a will arrive, or that the file could not

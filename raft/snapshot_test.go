@@ -71,7 +71,9 @@ func TestInstalledSnapshotCountsForCommit(t *testing.T) {
 	require.NoError(t, err)
 	s.settle()
 	s.answer("n2")
-	s.installed("n4", s.leader.peers["n4"], InstallSnapshotArgs{LastIncludedIndex: 3})
+	p := s.leader.peers["n4"]
+	p.snapshot, p.inflight = &outgoingSnapshot{index: 3}, 1
+	s.HandleInstallSnapshotReply("n4", InstallSnapshotArgs{Term: s.currentTerm, LastIncludedIndex: 3, Session: p.session}, InstallSnapshotReply{Term: s.currentTerm, Installed: true})
 	require.Equal(t, Index(3), s.commitIndex)
 }
 

@@ -125,7 +125,7 @@ func (r *Raft) HandleTimeoutNow(a TimeoutNowArgs) TimeoutNowReply {
 	if a.Term < r.currentTerm {
 		return TimeoutNowReply{Term: r.currentTerm}
 	}
-	r.observeTerm(a.Term)
+	r.receiveTerm(a.Term)
 	// A delayed request may arrive after the entry that removes this server.
 	if r.state == Follower && r.mayCampaign() && r.Configuration().IsVoter(r.cfg.ID) {
 		r.trace(RuleTimeoutNow, a.LeaderID, 0, a.Term)
@@ -138,5 +138,5 @@ func (r *Raft) HandleTimeoutNow(a TimeoutNowArgs) TimeoutNowReply {
 
 // HandleTimeoutNowReply steps down if the target has started its election.
 func (r *Raft) HandleTimeoutNowReply(_ NodeID, _ TimeoutNowArgs, rep TimeoutNowReply) {
-	r.observeTerm(rep.Term)
+	r.receiveTerm(rep.Term)
 }
