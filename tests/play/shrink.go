@@ -20,9 +20,12 @@ import (
 //
 // and again from 2 until nothing helps. Then the script does not fail with any one command less. A
 // script that does not fail is returned as it is.
-func (s Script) Shrink() (Script, *sim.Failure) {
+func (s Script) Shrink() (Script, *sim.Failure) { return s.ShrinkWithin(maxPlayed) }
+
+// ShrinkWithin is Shrink with a bound on the commands that it plays.
+func (s Script) ShrinkWithin(commands int) (Script, *sim.Failure) {
 	first := s.Play(false)
-	k := &shrinker{script: s, recover: first == nil, fails: func(s Script, recover bool) bool {
+	k := &shrinker{script: s, played: maxPlayed - commands, recover: first == nil, fails: func(s Script, recover bool) bool {
 		f := s.Play(recover)
 		return f != nil && isSame(f, first)
 	}}
@@ -55,6 +58,9 @@ type shrinker struct {
 // shrinks to the same one.
 const maxPlayed = 1_500_000
 
+// Starting a cluster, and letting it recover, take about as long as so many commands.
+const startCost, recoveryCost = 10, 200
+
 // try replaces the script by another one if that fails too.
 func (k *shrinker) try(s Script) bool {
 	if k.played >= maxPlayed || len(s) == 0 || commandName(s[0]) != "cluster" {
@@ -64,7 +70,10 @@ func (k *shrinker) try(s Script) bool {
 	if k.tried[text] {
 		return false
 	}
-	if k.played += len(s); !k.fails(s, k.recover) {
+	if k.recover {
+		k.played += recoveryCost
+	}
+	if k.played += startCost + len(s); !k.fails(s, k.recover) {
 		k.tried[text] = true
 		return false
 	}

@@ -35,7 +35,7 @@ func twoLead(s Script, _ bool) bool {
 func TestShrunkScriptHasOnlyNeededCommands(t *testing.T) {
 	var long Script
 	for seed := uint64(1); len(long) < 100 || !twoLead(long, false); seed++ {
-		s := newSchedule(rand.New(rand.NewPCG(seed, 0)))
+		s := newSchedule(new(Player), rand.New(rand.NewPCG(seed, 0)), nil)
 		s.play()
 		long = s.script
 	}
