@@ -103,10 +103,10 @@ func TestAllLessonsInARow(t *testing.T) {
 			v.click("#on")
 		}
 	}
-	assert.Len(t, lessons, 8)
+	assert.Len(t, lessons, 11)
 
 	v.Click("#home")
-	v.Await("document.querySelectorAll('#lessons .good').length === 8")
+	v.Await("document.querySelectorAll('#lessons .good').length === 11")
 }
 
 func TestGoBackAndTryAnotherWay(t *testing.T) {

@@ -24,19 +24,46 @@ export function drawEvents(chosen) {
   return event?.src ? event : best
 }
 
-// After a reply, a leader asks whether it may commit. If it may not, this is the code that says so.
-const asks = { 'Leaders 3 success': ['Leaders 4', 'advanceCommitIndex'] }
+// The rules of Figure 2 are traced by their callers. These are their functions in rules.go, and the lines
+// that carry them out.
+const rulesOfFigure2 = {
+  'All Servers 2': ['observeTerm', /becomeFollower/],
+  'RequestVote 1': ['vote', /return false/],
+  'RequestVote 2': ['vote', /r\.votedFor = /],
+  'RequestVote 2 refused': ['vote', /isUpToDate/],
+  'AppendEntries 2': ['store', /return false/],
+  'AppendEntries 4': ['store', /r\.append\(/],
+  'AppendEntries 5': ['store', /setCommitIndex/],
+  'Leaders 4': ['advanceCommitIndex', /setCommitIndex/],
+  // After a reply, a leader asks whether it may commit. If it may not, this is the code that says so.
+  'Leaders 3 success': ['advanceCommitIndex', /if /, 'Leaders 4'],
+}
+
+const linesOf = async (file) => ((await load(`raft/${file}`, (r) => r.text())) ?? '').split('\n')
+
+// locate finds the line of an event. A function that a student has written with make learn is in exercises.go.
+async function locate(event) {
+  const [method, pattern] = rulesOfFigure2[event.rule] ?? []
+  for (const file of method ? ['rules.go', 'exercises.go'] : []) {
+    const lines = await linesOf(file)
+    const start = lines.findIndex((line) => line.includes(`) ${method}(`))
+    if (start < 0) continue
+    const end = lines.findIndex((line, k) => k > start && line.startsWith('}'))
+    const hit = lines.findIndex((line, k) => k > start && k < end && pattern.test(line.split('//')[0]))
+    return { file, lines, hit: Math.max(hit, start) }
+  }
+  const [file, number] = event.src.split(':')
+  return { file, lines: await linesOf(file), hit: number - 1 }
+}
 
 // drawCode shows what led to a traced rule, without comments. The line that decided is pale, the traced one
 // strong.
 export async function drawCode(event) {
   if (!event?.src) return fill('code') // the help shows then
-  const [name, asked] = asks[event.rule] ?? [event.rule]
-  const [file, number] = asked ? ['rules.go'] : event.src.split(':')
-  const [source, rules] = await Promise.all([load(`raft/${file}`, (r) => r.text()), load('rules.json', (r) => r.json())])
+  const asked = rulesOfFigure2[event.rule]?.[2]
+  const name = asked ?? event.rule
+  const [{ file, lines, hit }, rules] = await Promise.all([locate(event), load('rules.json', (r) => r.json())])
   if (!play.film.steps[told()].events.some((e) => e.src === event.src)) return // another step is shown by now
-  const lines = (source ?? '').split('\n')
-  const hit = asked ? lines.findIndex((line, k) => line.includes('if ') && k > lines.findIndex((l) => l.includes(`) ${asked}(`))) : number - 1
   const depth = (line) => line.search(/\S/)
   const start = lines.findLastIndex((line, k) => k <= hit && line.startsWith('func '))
   const cause = lines.findLastIndex((line, k) => k < hit && line && depth(line) < depth(lines[hit]))
