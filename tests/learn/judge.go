@@ -3,240 +3,128 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
+	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
+	"time"
 
-	"dbdb/tests/mutants/mutant"
+	"dbdb/tests/learn/lab"
 )
 
-// film is what is read here of a play.Film. Package play itself depends on the learner's rules, which
-// may not compile.
-type film struct {
-	Steps []struct {
-		Command string   `json:"cmd"`
-		Events  []event  `json:"events"`
-		Why     []string `json:"why"`
-		Servers []server `json:"servers"`
-	} `json:"steps"`
-}
+// How many random schedules judge one solution after a save, and all of them together.
+const (
+	quickSchedules    = 100
+	thoroughSchedules = 600
+)
 
-type event struct {
-	Kind   string `json:"k"`
-	At     int    `json:"at"`
-	Peer   int    `json:"to"`
-	Label  string `json:"label"`
-	Text   string `json:"text"`
-	Rule   string `json:"rule"`
-	Source string `json:"src"`
-}
-
-type server struct {
-	Name   string `json:"name"`
-	Role   string `json:"role"`
-	Term   int    `json:"term"`
-	Vote   string `json:"vote"`
-	Commit int    `json:"commit"`
-	Log    []struct {
-		Term int `json:"t"`
-	} `json:"log"`
-}
-
-// judge compares what the learner's servers do with what Raft's do.
+// judge decides whether solutions are correct: see the direct cases in testdata, and package runner.
 type judge struct {
 	compiler
-	shipped source
-	raft    *core           // with the shipped rules
-	films   map[string]film // of raft, by script
+	runner string
 }
 
-// newJudge begins to judge until ctx ends. Also after an error, the caller must close the judge.
+// newJudge returns a judge that works until ctx ends. The caller must close it.
 func newJudge(ctx context.Context) (*judge, error) {
-	j := &judge{films: map[string]film{}}
-	rules, err := mutant.ShippedRules()
-	if err != nil {
-		return j, err
-	}
-	j.shipped = source(rules)
-	if j.compiler, err = newCompiler(ctx, j.shipped); err != nil {
-		return j, err
-	}
-	file, err := j.build("raft", j.shipped)
-	if err != nil {
-		return j, err
-	}
-	j.raft, err = start(file)
-	return j, err
+	dir, err := os.MkdirTemp("", "learn")
+	return &judge{compiler: compiler{ctx: ctx, dir: dir}}, err
 }
 
-// close removes the files. The core of Raft ends with its input.
 func (j *judge) close() { _ = os.RemoveAll(j.dir) }
 
-// judge finds what is wrong with one rule of a file. The others are the shipped ones, if that compiles.
-func (j *judge) judge(text source, e exercise) (*difference, error) {
-	if _, below, _ := strings.Cut(text.rule(e.rule), isEmpty+"\n"); below != "" {
-		return nil, fmt.Errorf("your code never runs, because the line above it returns: delete the line with %q", strings.TrimSpace(isEmpty))
+// compile builds the runner with the solutions of a workbook, and with variants.
+func (j *judge) compile(w *workbook, variants map[*exercise][]string) error {
+	if err := w.syntaxError(); err != nil {
+		return err
 	}
-	alone := text
-	for _, other := range exercises {
-		if other.rule != e.rule {
-			alone = alone.with(other.rule, j.shipped.rule(other.rule))
+	for _, e := range exercises {
+		if err := checkSignature(w, e); err != nil {
+			return err
 		}
 	}
-	file, err := j.build("yours", alone)
-	if err != nil {
-		file, err = j.build("yours", text)
-	}
-	if err != nil {
-		return nil, err
-	}
-	yours, err := start(file)
-	if err != nil {
-		return nil, err
-	}
-	defer yours.stop()
-	return j.compare(yours, e.scripts)
-}
-
-// difference is the first thing that the learner's servers do in another way.
-type difference struct {
-	script string // its file
-	step   int
-	server string
-	text   string
-}
-
-// compare plays all transcripts, these first, until there is a difference.
-func (j *judge) compare(yours *core, first []string) (*difference, error) {
-	paths, err := filepath.Glob("tests/scripts/[0-9]*/*.txt")
-	rank := func(path string) int {
-		k := slices.IndexFunc(first, func(name string) bool { return strings.HasPrefix(path, "tests/scripts/"+name) })
-		return cmp.Or(k+1, len(first)+1)
-	}
-	slices.SortStableFunc(paths, func(a, b string) int { return rank(a) - rank(b) })
-	for _, path := range paths {
-		script, err := os.ReadFile(path)
-		if err != nil {
-			return nil, err
-		}
-		if _, known := j.films[path]; !known {
-			if j.films[path], err = j.raft.play(string(script)); err != nil {
-				return nil, fmt.Errorf("%s: %w", path, err)
-			}
-		}
-		film, ended := yours.play(string(script))
-		d := film.differs(j.films[path])
-		if ended != nil {
-			d = &difference{text: indent("  ", ended.Error())}
-		}
-		if d != nil {
-			d.script = strings.TrimSuffix(path, ".txt")
-			return d, nil
+	if j.base == nil && len(w.own) > 0 {
+		// The first build is without the student's files, so that later runs find it in Go's cache.
+		// If it fails, the next one reports why.
+		if o, err := newOverlay(&workbook{shipped: w.shipped}, nil); err == nil && j.write(o) == nil {
+			_ = j.buildAll(o)
 		}
 	}
-	return nil, err
-}
-
-// number begins the name of the transcript, as 01-election/01.
-func (d *difference) number() string {
-	number, _, _ := strings.Cut(filepath.Base(d.script), "-")
-	return filepath.Base(filepath.Dir(d.script)) + "/" + number
-}
-
-func (d *difference) String() string {
-	_, title, _ := strings.Cut(filepath.Base(d.script), "-")
-	title = strings.ToUpper(title[:1]) + strings.ReplaceAll(title[1:], "-", " ")
-	return indent("✗ ", fmt.Sprintf("%s (tests/scripts/%s)", title, d.number())) + d.text
-}
-
-// reaction is what happens at once after a command or a message. The first event is that message.
-type reaction []event
-
-func reactions(events []event) []reaction {
-	all := []reaction{{{}}}
-	for _, e := range events {
-		if e.Kind == "received" {
-			all = append(all, nil)
-		}
-		all[len(all)-1] = append(all[len(all)-1], e)
+	o, err := newOverlay(w, variants)
+	if err == nil {
+		j.runner, err = j.build(o)
 	}
-	return all
+	return err
 }
 
-// isOwn reports whether raft/rules.go has told this event. A learner's code tells none.
-func (e event) isOwn() bool { return strings.HasPrefix(e.Source, "rules.go") }
-
-// without returns the events that another reaction lacks.
-func (r reaction) without(other reaction) reaction {
-	return slices.DeleteFunc(slices.Clone(r), func(e event) bool { return e.isOwn() || slices.Contains(other, e) })
-}
-
-func (yours film) differs(raft film) *difference {
-	for k, want := range raft.Steps[:min(len(yours.Steps), len(raft.Steps))] {
-		have := append(reactions(yours.Steps[k].Events), nil)
-		for i, w := range reactions(want.Events) {
-			h := have[min(i, len(have)-1)]
-			extra, lacks := h.without(w), w.without(h)
-			if len(extra)+len(lacks) == 0 {
-				continue
-			}
-			at := cmp.Or(slices.Concat(lacks, extra)[0].At, w[0].At, 1)
-			name, text := want.Servers[at-1].Name, ""
-			if k > 0 && i < 2 { // it is as the last step left it
-				text = indent("  ", raft.Steps[k-1].Servers[at-1].String())
-			}
-			if m := w[0]; m.Kind != "" {
-				text += indent("  ", fmt.Sprintf("%s receives from n%d: %s %s", name, m.Peer, m.Label, m.Text))
-			} else {
-				text += indent("  ", "The next command of the script: "+want.Command)
-			}
-			text += extra.tell("your "+name, at) + lacks.tell("correct "+name, at) + w.why(name, at, want.Why)
-			return &difference{step: k, server: name, text: text}
-		}
+func checkSignature(w *workbook, e *exercise) error {
+	m, stub := w.solution(e), e.empty
+	if m == nil {
+		return nil
+	}
+	in, out := m.signature()
+	if wantIn, wantOut := stub.signature(); !slices.Equal(in, wantIn) || !slices.Equal(out, wantOut) {
+		return fmt.Errorf("%s:%d: its callers need this signature: %s", m.path, m.line(), stub.between(stub.Pos(), stub.Body.Lbrace))
 	}
 	return nil
 }
 
-// why says which rules a server of Raft followed, and what made it refuse a message or wait.
-func (r reaction) why(name string, at int, reasons []string) (text string) {
-	label := "because"
-	say := func(reason string) { text, label = text+indent(fmt.Sprintf("    %-12s", label), reason), "" }
-	for _, e := range r {
-		if e.isOwn() && e.At == at {
-			say(fmt.Sprintf("%s %s [%s]", name, e.Text, e.Rule))
-		}
+// judge judges one compiled solution. All other functions are the reference.
+func (j *judge) judge(w *workbook, e *exercise, schedules int) (*lab.Finding, error) {
+	m := w.solution(e)
+	if line := m.unreachable(); line > 0 {
+		return nil, fmt.Errorf("%s:%d: the code below this return never runs. Delete the line", m.path, line)
 	}
-	begins := map[string]string{"RequestVote": fmt.Sprintf("%s does not vote for n%d:", name, r[0].Peer), "AppendEntries": name + " rejects", "AppendEntriesReply": "entry "}[r[0].Label]
-	for _, reason := range reasons {
-		if begins != "" && strings.HasPrefix(reason, begins) {
-			say(reason)
-		}
-	}
-	return text
+	return j.run(lab.Job{Solutions: lab.Solutions{e.name: yours}, Cases: true, Schedules: schedules, Chapter: w.reached()})
 }
 
-// tell lists what a server does.
-func (r reaction) tell(who string, at int) string {
-	text := ""
-	for _, e := range r {
-		what, _, _ := strings.Cut(e.Text, "\n") // below are the calls that led to a panic
-		if e.Kind == "sent" {
-			what = fmt.Sprintf("→ n%d %s %s", e.Peer, e.Label, what)
-		}
-		if e.At == at || e.At == 0 {
-			text += indent(fmt.Sprintf("    %-12s", who), strings.TrimPrefix(what, "CHECK FAILED: "))
-			who = ""
-		}
+// maxRun is a last resort. The runner's own watchdog is much quicker, and knows the step.
+const maxRun = 5 * time.Minute
+
+var crash = regexp.MustCompile(`(?m)^(?:panic|fatal error): .*`)
+
+// run starts the runner for a job. It returns nil if the solutions pass.
+func (j *judge) run(job lab.Job) (found *lab.Finding, err error) {
+	output, err := os.CreateTemp(j.dir, "output")
+	if err != nil {
+		return nil, err
 	}
-	return cmp.Or(text, indent(fmt.Sprintf("    %-12s", who), "does nothing"))
+	name, verdict := output.Name(), output.Name()+".json"
+	defer os.Remove(name)
+	defer os.Remove(verdict)
+	_ = output.Close()
+	if output, err = os.OpenFile(name, os.O_RDWR|os.O_APPEND, 0); err != nil { // the runner truncates it
+		return nil, err
+	}
+	defer output.Close()
+	argument, err := json.Marshal(job)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(j.ctx, maxRun)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, j.runner, string(argument), verdict)
+	cmd.Stdout, cmd.Stderr = output, output
+	ended := cmd.Run()
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	if text, err := os.ReadFile(verdict); err == nil {
+		err = json.Unmarshal(text, &found)
+		return found, err
+	}
+	return nil, crashed(name, cmp.Or(ended, errors.New("exit status 0")))
 }
 
-func (s server) String() string {
-	text := fmt.Sprintf("%s, a %s, has currentTerm %d, votedFor %s, commitIndex %d, log", s.Name, s.Role, s.Term, cmp.Or(s.Vote, "null"), s.Commit)
-	for k, e := range s.Log {
-		text += fmt.Sprintf(" %d@%d", k+1, e.Term)
+// crashed explains why the runner ended without a verdict.
+func crashed(output string, ended error) error {
+	text, _ := os.ReadFile(output)
+	why := cmp.Or(crash.FindString(string(text)), ended.Error())
+	if strings.Contains(why, "stack overflow") {
+		why += ". Does a function call itself without end?"
 	}
-	return text
+	return fmt.Errorf("your code ended the process%s: %s", lab.Where(string(text)), why)
 }

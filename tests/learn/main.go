@@ -1,21 +1,24 @@
-// Command learn is a course in implementing Raft. It replaces one rule of Figure 2 at a time with a
-// stub in raft/rules.go. Each time you save the file, it runs the scenarios in tests/scripts on your
-// code and on the reference implementation, and shows the first difference.
+// Command learn is a course in implementing Raft. It adds one function at a time to the file
+// exercises.go of its package, where it replaces the shipped one, and judges it after each save.
 //
 //	make learn              starts or resumes the course
-//	make learn RULE=vote    starts or resumes this rule
-//	make learn < /dev/null  checks the current rule once
-//	make learn CHECK=1      checks each rule that you wrote, and fails if one is wrong
+//	make learn RULE=vote    goes to an exercise, or to a chapter such as snapshots
+//	make learn < /dev/null  judges the current exercise once
+//	make learn CHECK=1      judges all that you wrote, and fails if something is wrong
+//	make learn GRADE=1      also fails unwritten exercises, and prints JSON
+//	make learn RESTORE=1    restores the shipped code, and keeps yours for the next make learn
+//
+// raft/README.md describes the judge.
 package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -24,39 +27,90 @@ import (
 	"golang.org/x/term"
 )
 
+type options struct {
+	check, grade, restore, own, ready bool
+	rule                              string
+}
+
 func main() {
-	check := flag.Bool("check", false, "check all rules, and fail if one is wrong")
+	var o options
+	flag.BoolVar(&o.check, "check", false, "judge all solutions, and fail if one is wrong")
+	flag.BoolVar(&o.grade, "grade", false, "as -check, but also fail unwritten exercises, and print JSON")
+	flag.BoolVar(&o.restore, "restore", false, "restore the shipped code, and keep the solutions")
+	flag.BoolVar(&o.own, "own", false, "print yes if the code has a student's solution")
+	flag.BoolVar(&o.ready, "ready", false, "fail if a function is still empty")
 	flag.Parse()
-	if err := run(*check, flag.Arg(0)); err != nil {
+	o.rule = flag.Arg(0)
+	if err := run(o); err != nil {
 		fmt.Fprintln(os.Stderr, "learn:", err)
 		os.Exit(1)
 	}
 }
 
 // run removes its files also when a signal ends it.
-func run(check bool, rule string) error {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	defer stop()
-	progress("Compiling Raft. The first time, this takes a minute …")
-	j, err := newJudge(ctx)
-	defer j.close()
-	progress("")
-	switch {
-	case err != nil:
-		return err
-	case check:
-		return checkAll(j)
-	}
-	return learn(j, rule)
-}
-
-func learn(j *judge, rule string) error {
-	l, err := newLearner(j, rule)
+func run(o options) error {
+	chosen, err := choose(o.rule)
 	if err != nil {
 		return err
 	}
-	defer l.closePage()
-	if l.answer(); !term.IsTerminal(int(os.Stdin.Fd())) {
+	if o.restore {
+		if err = pause(); err == nil {
+			fmt.Println("The shipped functions are in use. make learn resumes the course.")
+		}
+		return err
+	}
+	w, err := openWorkbook()
+	switch {
+	case err != nil:
+		return err
+	case o.own:
+		if slices.ContainsFunc(exercises, func(e *exercise) bool { return w.solution(e) != nil }) {
+			fmt.Println("yes")
+		}
+		return nil
+	case o.ready:
+		return checkReady(w)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	j, err := newJudge(ctx)
+	if err != nil {
+		return err
+	}
+	defer j.close()
+	if !o.check && !o.grade {
+		if o.rule == "" {
+			chosen = nil
+		}
+		return learn(&student{out: os.Stdout, judge: j, book: w}, chosen)
+	}
+	switch grades := gradeAll(j, w, chosen); {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case o.grade:
+		return printJSON(os.Stdout, grades)
+	default:
+		return printGrades(os.Stdout, grades)
+	}
+}
+
+func checkReady(w *workbook) error {
+	if k := slices.IndexFunc(exercises, w.isEmpty); k >= 0 {
+		e := exercises[k]
+		return fmt.Errorf("%s in %s is empty. Write it with make learn, or use the shipped code with make learn RESTORE=1", e.name, w.solution(e).path)
+	}
+	return nil
+}
+
+func learn(s *student, chosen []*exercise) error {
+	if err := s.book.reopen(resume()); err != nil {
+		return err
+	}
+	if err := s.start(chosen); err != nil {
+		return err
+	}
+	defer s.closePage()
+	if s.answer(); !term.IsTerminal(int(os.Stdin.Fd())) {
 		return nil
 	}
 	stty("-icanon", "-echo") // a key works without Enter
@@ -69,53 +123,40 @@ func learn(j *judge, rule string) error {
 			}
 		}
 	}()
-	for saved := time.Tick(100 * time.Millisecond); ; {
+	for poll := time.Tick(100 * time.Millisecond); ; {
 		select {
-		case <-l.ctx.Done():
+		case <-s.judge.ctx.Done():
 			return nil
 		case key := <-keys:
 			if key == 'q' {
-				fmt.Printf("make learn resumes here. git checkout %s restores the reference implementation.\n", mutant.RulesFile)
+				fmt.Println("make learn resumes here. make learn RESTORE=1 restores the shipped code, and keeps yours.")
 				return nil
 			}
-			if err := l.press(key); err != nil {
-				fmt.Print(indent("✗ ", err.Error()))
+			if err := s.press(key); err != nil {
+				fmt.Print(failure(err))
 			}
-		case <-saved:
-			if text, _ := os.ReadFile(mutant.RulesFile); len(text) > 0 && source(text) != l.text {
-				l.answer()
+		case <-poll:
+			if s.book.wasSaved() {
+				s.answer()
 			}
 		}
 	}
+}
+
+// wasSaved reports whether a file has changed. An editor may empty or remove a file while it saves it.
+func (w *workbook) wasSaved() bool {
+	for _, files := range []map[string]*source{w.own, w.shipped} {
+		for file, s := range files {
+			if text, _ := os.ReadFile(file); len(text) > 0 && mutant.Shipped(string(text)) != mutant.Shipped(s.text) {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(mutant.StudentFiles("."), func(file string) bool { return w.own[file] == nil })
 }
 
 func stty(args ...string) {
 	c := exec.Command("stty", args...)
 	c.Stdin = os.Stdin
 	_ = c.Run()
-}
-
-// checkAll prints a line for each rule, and what is wrong with it.
-func checkAll(j *judge) error {
-	text, err := readRules()
-	if err != nil {
-		return err
-	}
-	for _, e := range exercises {
-		if text.rule(e.rule) == j.shipped.rule(e.rule) {
-			fmt.Println("✓", e.rule, "(unchanged)")
-			continue
-		}
-		found, wrong := j.judge(text, e)
-		if found == nil && wrong == nil {
-			fmt.Println("✓", e.rule)
-			continue
-		}
-		if wrong == nil {
-			wrong = errors.New(found.String())
-		}
-		fmt.Printf("✗ %s\n%s\n", e.rule, wrong)
-		err = errors.New("some rules are incorrect")
-	}
-	return err
 }

@@ -1,116 +1,125 @@
 package main
 
 import (
-	"fmt"
-	"os"
-	"regexp"
+	"go/ast"
+	"go/parser"
+	"go/scanner"
+	"go/token"
+	"go/types"
 	"strings"
-	"unicode/utf8"
-
-	"dbdb/tests/mutants/mutant"
 )
 
-// source is a text of raft/rules.go. It need not compile: people save half a thought.
-type source string
+// source is a Go file. If it has syntax errors, its tree is partial: people save half a thought.
+type source struct {
+	path, text string
+	tree       *ast.File
+	positions  *token.FileSet
+	err        error
+}
 
-// isEmpty ends the last line of a function that is to be written. make build looks for it.
-const isEmpty = " is empty: write it here"
+func parse(path, text string) *source {
+	s := &source{path: path, text: text, positions: token.NewFileSet()}
+	s.tree, s.err = parser.ParseFile(s.positions, path, text, parser.ParseComments|parser.SkipObjectResolution)
+	return s
+}
 
-func readRules() (source, error) {
-	text, err := os.ReadFile(mutant.RulesFile)
-	s := source(text)
-	for _, e := range exercises {
-		if _, to := s.body(e.rule); err == nil && to == 0 {
-			err = fmt.Errorf("%s has no function %s; git checkout %[1]s restores the reference implementation", mutant.RulesFile, e.rule)
+// method is a method in a source.
+type method struct {
+	*source
+	*ast.FuncDecl
+}
+
+func (s *source) methods() (all []method) {
+	for _, d := range s.tree.Decls {
+		if f, ok := d.(*ast.FuncDecl); ok && f.Recv != nil && len(f.Recv.List) == 1 && f.Body != nil {
+			all = append(all, method{s, f})
 		}
 	}
-	return s, err
+	return all
 }
 
-// body returns where the body of a rule begins and ends.
-func (s source) body(rule string) (from, to int) {
-	at := regexp.MustCompile(`(?ms)^func \(r \*Raft\) ` + rule + `\([^\n]*\{\n(.*?)^\}`).FindStringSubmatchIndex(string(s))
-	if at == nil {
-		return 0, 0
-	}
-	return at[2], at[3]
-}
-
-func (s source) rule(name string) string {
-	from, to := s.body(name)
-	return string(s[from:to])
-}
-
-func (s source) with(rule, body string) source {
-	from, to := s.body(rule)
-	return s[:from] + source(body) + s[to:]
-}
-
-var header = regexp.MustCompile(`(?m)^func \(r \*Raft\) \w+\((.*?)\).*\{$`)
-
-// uniform returns rules that look the same to other packages, whatever the functions do: each begins at a
-// line that does not depend on the others, and its arguments may be kept.
-func (s source) uniform() source {
-	text := header.ReplaceAllStringFunc(string(s), func(line string) string {
-		arguments := "r"
-		for parameter := range strings.SplitSeq(header.FindStringSubmatch(line)[1], ", ") {
-			name, _, _ := strings.Cut(parameter, " ")
-			arguments += ", " + name
-		}
-		return line + " keep(" + arguments + ")"
-	})
-	functions := strings.Split(text+"\nfunc keep(all ...any) { kept = all }\nvar kept any\n", "\nfunc ")
-	for k, f := range functions {
-		functions[k] += strings.Repeat("\n", max(0, 100-strings.Count(f, "\n")))
-	}
-	return source(strings.Join(functions, "\nfunc "))
-}
-
-func (s source) isEmpty(e exercise) bool { return strings.Contains(s.rule(e.rule), e.rule+isEmpty) }
-
-var quote = regexp.MustCompile(`^\d\. .+?\.( |$)`)
-
-// emptied returns the body with which the learner begins: the sentences of Figure 2 in the shipped one,
-// and a line that lets it compile.
-func (e exercise) emptied(shipped string) string {
-	text, comment := "", ""
-	for line := range strings.Lines(shipped) {
-		words, isComment := strings.CutPrefix(strings.TrimSpace(line), "// ")
-		if isComment {
-			comment += words + " "
-			continue
-		}
-		if sentence := quote.FindString(comment); sentence != "" {
-			text += indent("\t// ", sentence) + "\n"
-		}
-		comment = ""
-	}
-	return text + indent("\t// ", "In Go: "+e.words) + fmt.Sprintf("\t%s // %s%s\n", strings.TrimSpace("return "+e.stub), e.rule, isEmpty)
-}
-
-// code returns a body without comments and without calls of trace, which tell a play what happens.
-func code(body string) (text string) {
-	for line := range strings.Lines(body) {
-		if !regexp.MustCompile(`^\s*(//.*|r\.trace\(.*|)\n`).MatchString(line) {
-			text += strings.ReplaceAll(line, "\t", "    ")
+// find returns the method that implements an exercise, or nil.
+func (s *source) find(e *exercise) *method {
+	for _, m := range s.methods() {
+		if m.Name.Name == e.name && m.receiver() == e.empty.receiver() {
+			return &m
 		}
 	}
-	return text
+	return nil
 }
 
-// indent breaks a text into lines of at most 100 columns. The first begins with prefix, the others as
-// far to the right; those of a comment are comments.
-func indent(prefix, text string) string {
-	next := strings.Repeat(" ", utf8.RuneCountInString(prefix))
-	if strings.HasPrefix(prefix, "\t") {
-		next = prefix
+func (s *source) offset(p token.Pos) int {
+	if !p.IsValid() { // the end of an unfinished function
+		return len(s.text)
 	}
-	all, line := "", prefix
-	for k, word := range strings.Fields(text) {
-		if k > 0 && utf8.RuneCountInString(strings.ReplaceAll(line, "\t", "    ")+word) >= 100 {
-			all, line = all+strings.TrimRight(line, " ")+"\n", next
+	return min(s.positions.PositionFor(p, false).Offset, len(s.text))
+}
+
+func (s *source) between(from, to token.Pos) string { return s.text[s.offset(from):s.offset(to)] }
+
+func (m method) line() int { return m.positions.Position(m.Body.Lbrace).Line }
+
+func (m method) receiver() string {
+	return strings.TrimPrefix(types.ExprString(m.Recv.List[0].Type), "*")
+}
+
+// span returns where the method begins, with its comment, and where it ends.
+func (m method) span() (from, to int) {
+	begin := m.Pos()
+	if m.Doc != nil {
+		begin = m.Doc.Pos()
+	}
+	return m.offset(begin), m.offset(m.End())
+}
+
+func (m method) whole() string {
+	from, to := m.span()
+	return strings.ReplaceAll(m.text[from:to], "\r\n", "\n") + "\n"
+}
+
+func (m method) body() string {
+	return strings.TrimLeft(m.between(m.Body.Lbrace+1, m.Body.Rbrace), "\r\n")
+}
+
+// signature returns the types of the receiver, the parameters and the results.
+func (m method) signature() (in, out []string) {
+	list := func(fields *ast.FieldList) (all []string) {
+		if fields == nil {
+			return nil
 		}
-		line += word + " "
+		for _, f := range fields.List {
+			for range max(1, len(f.Names)) {
+				all = append(all, types.ExprString(f.Type))
+			}
+		}
+		return all
 	}
-	return all + strings.TrimRight(line, " ") + "\n"
+	return append(list(m.Recv), list(m.Type.Params)...), list(m.Type.Results)
+}
+
+// unreachable returns the line of a return that hides the statements below it, or 0.
+func (m method) unreachable() int {
+	for k, statement := range m.Body.List {
+		if _, returns := statement.(*ast.ReturnStmt); returns && k+1 < len(m.Body.List) {
+			if _, isLabel := m.Body.List[k+1].(*ast.LabeledStmt); !isLabel {
+				return m.positions.Position(statement.Pos()).Line
+			}
+		}
+	}
+	return 0
+}
+
+// sameCode reports whether two texts differ only in comments and layout.
+func sameCode(a, b string) bool { return tokens(a) == tokens(b) }
+
+func tokens(text string) string {
+	var s scanner.Scanner
+	var b strings.Builder
+	s.Init(token.NewFileSet().AddFile("", -1, len(text)), []byte(text), nil, 0)
+	for _, t, literal := s.Scan(); t != token.EOF; _, t, literal = s.Scan() {
+		if t != token.SEMICOLON {
+			b.WriteString(t.String() + literal + " ")
+		}
+	}
+	return b.String()
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"dbdb/tests/mutants/mutant"
 	"dbdb/tests/play"
 
 	"github.com/cockroachdb/datadriven"
@@ -31,6 +32,10 @@ func TestScripts(t *testing.T) {
 	paths := scripts(t)
 	if *scriptFlag != "" {
 		paths = []string{*scriptFlag}
+	}
+	if len(mutant.StudentFiles("../..")) > 0 && !*lanesFlag && flag.Lookup("rewrite").Value.String() != "true" {
+		playSolutions(t, paths)
+		return
 	}
 	rewrite, selected := flag.Lookup("rewrite").Value, flag.Lookup("test.run").Value.String() != ""
 	rewrites := rewrite.String() == "true"
@@ -61,6 +66,33 @@ func TestScripts(t *testing.T) {
 			require.NotNil(t, p.Stage, "a script begins with the command cluster")
 			require.Nil(t, p.Stage.Finish(), "after the script, when all faults end")
 		})
+	}
+}
+
+// playSolutions is TestScripts for a student's functions. A correct one may do things differently, so
+// the transcripts that change are reported once, together.
+func playSolutions(t *testing.T, paths []string) {
+	var changed []string
+	for _, path := range paths {
+		t.Run(strings.TrimSuffix(path, ".txt"), func(t *testing.T) {
+			saved, err := os.ReadFile(path)
+			require.NoError(t, err)
+			p, differs := newPlayer(), false
+			datadriven.RunTestFromString(t, tidied(string(saved)), func(t *testing.T, d *datadriven.TestData) string {
+				differs = strings.TrimSpace(p.play(t, d)) != strings.TrimSpace(d.Expected) || differs
+				return d.Expected
+			})
+			require.NotNil(t, p.Stage, "a script begins with the command cluster")
+			require.Nil(t, p.Stage.Finish(), "after the script, when all faults end")
+			if differs {
+				changed = append(changed, path)
+			}
+		})
+	}
+	if len(changed) > 0 && !t.Failed() {
+		t.Errorf("Your functions keep every guarantee in all scripts, but %d of %d transcripts differ, first %s.\n"+
+			"Transcripts record the shipped code, so that is no mistake. make learn CHECK=1 judges your code, and make learn RESTORE=1 sets it aside.",
+			len(changed), len(paths), changed[0])
 	}
 }
 

@@ -87,7 +87,7 @@ func (m Mutant) Packages() (dirs []string) {
 }
 
 // Overlay makes a directory with patched copies of the files, and overlay.json for go test. The lines
-// of a patch may have moved since it was made.
+// of a patch may have moved since it was made. A student's solutions are left out.
 func (m Mutant) Overlay() (dir string, err error) {
 	root, err := os.Getwd()
 	if err != nil {
@@ -100,7 +100,7 @@ func (m Mutant) Overlay() (dir string, err error) {
 		return "", err
 	}
 	replace := map[string]string{}
-	for _, f := range m.Files {
+	for _, f := range slices.Concat(m.Files, filesWithExercises()) {
 		text, err := os.ReadFile(filepath.Join(root, f))
 		if err != nil {
 			return "", err
@@ -109,28 +109,21 @@ func (m Mutant) Overlay() (dir string, err error) {
 		if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
 			return "", err
 		}
-		if err := os.WriteFile(to, text, 0o644); err != nil {
+		if err := os.WriteFile(to, []byte(Shipped(string(text))), 0o644); err != nil {
 			return "", err
 		}
 		replace[filepath.Join(root, f)] = to
 	}
 	if err := m.apply(dir); err != nil {
-		// The rules may be a learner's. Then the patch fits the shipped ones.
-		rules, missing := ShippedRules()
-		if missing != nil || !slices.Contains(m.Files, RulesFile) {
-			return "", err
-		}
-		if err := os.WriteFile(filepath.Join(dir, RulesFile), []byte(rules), 0o644); err != nil {
-			return "", err
-		}
-		if err := m.apply(dir); err != nil {
+		return "", err
+	}
+	for _, f := range m.Files {
+		if err := keepLineNumbers(filepath.Join(root, f), filepath.Join(dir, f)); err != nil {
 			return "", err
 		}
 	}
-	for shipped, broken := range replace {
-		if err := keepLineNumbers(shipped, broken); err != nil {
-			return "", err
-		}
+	for _, f := range StudentFiles(".") {
+		replace[filepath.Join(root, f)] = "" // the build leaves it out
 	}
 	text, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {
@@ -163,7 +156,7 @@ func keepLineNumbers(shipped, broken string) error {
 	if err != nil {
 		return err
 	}
-	old, lines := strings.SplitAfter(string(before), "\n"), strings.SplitAfter(string(after), "\n")
+	old, lines := strings.SplitAfter(Shipped(string(before)), "\n"), strings.SplitAfter(string(after), "\n")
 	same := 0 // lines at the end
 	for same < min(len(old), len(lines)) && old[len(old)-1-same] == lines[len(lines)-1-same] {
 		same++

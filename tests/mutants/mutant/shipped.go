@@ -1,34 +1,50 @@
 package mutant
 
 import (
-	"crypto/sha1"
-	"fmt"
 	"os"
-	"os/exec"
+	"path/filepath"
+	"regexp"
 )
 
-// RulesFile has the rules of Figure 2. With make learn, people write their own there.
-const RulesFile = "raft/rules.go"
+// With make learn, a student writes a function in the StudentFile of its package. The shipped
+// function stays where it is, under the blank name, so that it can be restored without git.
 
-// shippedRules is git's name for the content of the shipped file.
-const shippedRules = "cb1333179f4ecc13feb2356515b050b7b3509320"
+// StudentFile is the name of the file that a student edits.
+const StudentFile = "exercises.go"
 
-// ShippedRules returns the shipped rules, whatever the file says now.
-func ShippedRules() (string, error) {
-	text, err := os.ReadFile(RulesFile)
-	if err != nil {
-		return "", fmt.Errorf("%w: run this in the root of the project", err)
+// CoursePackages are the folders that have exercises.
+var CoursePackages = []string{"raft", "raft/replica", "kvstore"}
+
+// StudentFiles returns those that exist under root, relative to it.
+func StudentFiles(root string) (files []string) {
+	for _, dir := range CoursePackages {
+		if _, err := os.Stat(filepath.Join(root, dir, StudentFile)); err == nil {
+			files = append(files, dir+"/"+StudentFile)
+		}
 	}
-	if blobName(text) == shippedRules {
-		return string(text), nil
-	}
-	if text, err = exec.Command("git", "cat-file", "blob", shippedRules).Output(); err != nil {
-		return "", fmt.Errorf("%s has changed, and git does not have the shipped one: %w", RulesFile, err)
-	}
-	return string(text), nil
+	return files
 }
 
-// blobName is what `git hash-object` prints.
-func blobName(text []byte) string {
-	return fmt.Sprintf("%x", sha1.Sum(fmt.Appendf(nil, "blob %d\x00%s", len(text), text)))
+var disabled = regexp.MustCompile(`(?m)^(func \(\w+ \*\w+\) )_(\(.*\{) // (\w+) is in ` + regexp.QuoteMeta(StudentFile))
+
+// Disable gives a method in the text of a file the blank name.
+func Disable(text, method string) string {
+	header := regexp.MustCompile(`(?m)^(func \(\w+ \*\w+\) )` + method + `(\(.*\{)`)
+	return header.ReplaceAllString(text, "${1}_${2} // "+method+" is in "+StudentFile)
+}
+
+// Shipped undoes Disable for all methods.
+func Shipped(text string) string { return disabled.ReplaceAllString(text, "${1}${3}${2}") }
+
+// filesWithExercises returns the files that have a disabled method.
+func filesWithExercises() (files []string) {
+	for _, dir := range CoursePackages {
+		paths, _ := filepath.Glob(dir + "/*.go")
+		for _, path := range paths {
+			if text, _ := os.ReadFile(path); disabled.Match(text) {
+				files = append(files, path)
+			}
+		}
+	}
+	return files
 }

@@ -1,0 +1,196 @@
+package main
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"dbdb/tests/learn/lab"
+	"dbdb/tests/play"
+	"dbdb/tests/sim"
+)
+
+// introducedIn has the chapter that introduces a word of a script. Other words belong to chapter 1.
+var introducedIn = map[string]int{
+	"crash": 4, "start": 4, "slow": 4,
+	"compacting": 5,
+	"get":        6, "open": 6, "ttl": 6,
+	"add": 7, "remove": 7, "spares": 7, "wipe": 7, "raise": 7, "transfer": 7, "pre-vote": 7, "check-quorum": 7,
+}
+
+const lastChapter = 7
+
+var word = regexp.MustCompile(`[a-z-]+`)
+
+func chapterOf(s play.Script) int {
+	chapter := 1
+	for _, w := range word.FindAllString(strings.Join(s, " "), -1) {
+		chapter = max(chapter, introducedIn[w])
+	}
+	return chapter
+}
+
+func wordsAfter(chapter int) (words []string) {
+	for w, c := range introducedIn {
+		if c > chapter {
+			words = append(words, w)
+		}
+	}
+	return words
+}
+
+// search looks for a run of a cluster that violates a property of package sim: one of Figure 3, a
+// guarantee to clients, or recovery once all faults end. It never compares runs to reach a verdict.
+type search struct {
+	lab.Job
+	*verdict
+}
+
+// run tries the concepts that the student has reached before the others. After a direct case has
+// failed, the search only illustrates that mistake.
+func (s search) run() {
+	reached, later := s.transcripts()
+	direct := s.found
+	lab.Use(s.Solutions)
+	script, failure := s.try(reached, s.Schedules/2, 1, s.Chapter)
+	if failure == nil && direct != nil && s.illustrate(reached, *direct) {
+		return
+	}
+	if failure == nil {
+		script, failure = s.try(later, s.Schedules/2, 1+s.Schedules/2, lastChapter)
+	}
+	if failure != nil {
+		s.reportFailure(script, failure, direct) // in case the solution hangs while the script shrinks
+		lab.Begin()
+		script, failure = shrink(script, failure)
+		s.reportFailure(script, failure, direct)
+	}
+	if direct != nil && (failure == nil || len(script) > maxIllustration) {
+		s.illustrate(slices.Concat(reached, later), *direct)
+	}
+}
+
+// maxIllustration is the length from which a script hides a mistake more than it shows it.
+const maxIllustration = 30
+
+// storiesPerSchedule makes both take about as long.
+const storiesPerSchedule = 6
+
+// transcripts returns the scripts of tests/scripts, the short ones first.
+func (s search) transcripts() (reached, later []play.Script) {
+	paths, _ := filepath.Glob("tests/scripts/0*/*.txt")
+	var all []play.Script
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			panic(err)
+		}
+		all = append(all, play.ParseScript(string(text)))
+	}
+	slices.SortStableFunc(all, func(a, b play.Script) int { return len(a) - len(b) })
+	for _, script := range all {
+		if chapterOf(script) <= s.Chapter {
+			reached = append(reached, script)
+		} else {
+			later = append(later, script)
+		}
+	}
+	return reached, later
+}
+
+// try plays scripts, and then random ones with the concepts up to a chapter, until one fails.
+func (s search) try(scripts []play.Script, schedules, firstSeed, chapter int) (play.Script, *sim.Failure) {
+	for _, script := range scripts {
+		if failure := replay(script, true); failure != nil {
+			return script, failure
+		}
+	}
+	for seed := range schedules * storiesPerSchedule {
+		script := story(uint64(firstSeed*storiesPerSchedule+seed), chapter)
+		if failure := replay(script, false); failure != nil {
+			return script, failure
+		}
+	}
+	if s.found != nil { // a long schedule would illustrate nothing
+		return nil, nil
+	}
+	for seed := range schedules {
+		lab.Begin()
+		p := &play.Player{Step: lab.Note}
+		if script, failure := p.Schedule(uint64(firstSeed+seed), wordsAfter(chapter)); failure != nil {
+			return script, failure
+		}
+	}
+	return nil, nil
+}
+
+// replay plays a script. With recovers, all faults then end, and the cluster must recover.
+func replay(script play.Script, recovers bool) *sim.Failure {
+	lab.Begin()
+	p := &play.Player{Step: lab.Note}
+	for _, line := range script {
+		if p.Do(line); p.Stage.Failure() != nil {
+			break
+		}
+	}
+	if !recovers || p.Stage.Failure() != nil {
+		p.Stage.Abandon()
+		return p.Stage.Failure()
+	}
+	lab.Note(faultsEnd)
+	return p.Stage.Finish()
+}
+
+const faultsEnd = "(all faults end, and the cluster runs by itself)"
+
+// shrinkBudget is about half a second. It counts commands, so a counterexample is the same everywhere.
+const shrinkBudget = 25_000
+
+func shrink(script play.Script, failure *sim.Failure) (play.Script, *sim.Failure) {
+	short, shrunk := script.ShrinkWithin(shrinkBudget)
+	if shrunk == nil { // the solution is not deterministic
+		return script, failure
+	}
+	return short, shrunk
+}
+
+func (s search) reportFailure(script play.Script, failure *sim.Failure, direct *lab.Finding) {
+	var f lab.Finding
+	if direct != nil {
+		f = *direct
+	} else {
+		f = explain(script, failure, s.Solutions)
+		f.Exercise = s.blame(script)
+	}
+	f.Script, f.At, f.Chapter = script, len(script)-1, chapterOf(script)
+	f.Property = failure.Check
+	f.Detail, _, _ = strings.Cut(failure.Detail, "\n")
+	s.report(&f)
+}
+
+// blame returns an exercise whose solution alone fails a script, or "".
+func (s search) blame(script play.Script) string {
+	defer lab.Use(s.Solutions)
+	for _, exercise := range slices.Sorted(maps.Keys(s.Solutions)) {
+		if lab.Use(lab.Solutions{exercise: s.Solutions[exercise]}); replay(script, true) != nil {
+			return exercise
+		}
+	}
+	return ""
+}
+
+// illustrate adds the first script that runs differently from the reference to a finding.
+func (s search) illustrate(scripts []play.Script, f lab.Finding) bool {
+	for _, script := range scripts {
+		if at, _, _ := firstDifference(record(script, s.Solutions), record(script, nil)); at > 0 {
+			f.Script, f.At, f.Chapter = script[:at+1], at, chapterOf(script[:at+1])
+			s.report(&f)
+			return true
+		}
+	}
+	lab.Use(s.Solutions)
+	return false
+}

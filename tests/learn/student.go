@@ -1,0 +1,263 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"dbdb/tests/learn/lab"
+)
+
+// student is a person who works through the course.
+type student struct {
+	out     io.Writer
+	judge   *judge
+	book    *workbook
+	current *exercise
+
+	found   *lab.Finding
+	isRight bool
+	sure    byte // the key that asked: are you sure?
+	page    *exec.Cmd
+}
+
+// start begins with the first unwritten exercise of those chosen; with none, where the student left.
+func (s *student) start(chosen []*exercise) error {
+	fmt.Fprint(s.out, indent("", fmt.Sprintf("You implement Raft in %d exercises. In the output, 3@2 is the log entry with index 3 and term 2.", len(exercises))))
+	e := exercises[0]
+	for _, other := range exercises { // the empty function, or else the last one that was written
+		if s.book.solution(other) != nil && !s.book.isEmpty(e) {
+			e = other
+		}
+	}
+	if len(chosen) > 0 {
+		e = chosen[max(0, slices.IndexFunc(chosen, func(e *exercise) bool { return !s.book.isWritten(e) }))]
+	}
+	if s.book.syntaxError() != nil { // the verdict shows it
+		s.current = e
+		return nil
+	}
+	return s.begin(e)
+}
+
+// begin makes an exercise the current one. Untouched stubs of others give way to the shipped functions.
+func (s *student) begin(e *exercise) error {
+	for _, other := range exercises {
+		if other != e && s.book.isUntouched(other) {
+			if err := s.book.remove(other); err != nil {
+				return err
+			}
+		}
+	}
+	isNew := s.current == nil || s.current.chapter != e.chapter
+	if s.current = e; isNew && !slices.ContainsFunc(e.exercises, s.book.isWritten) {
+		s.showChapter()
+	}
+	if s.book.solution(e) == nil {
+		if err := s.book.add(e); err != nil {
+			return err
+		}
+	}
+	m := s.book.solution(e)
+	if m == nil {
+		return s.book.syntaxError()
+	}
+	fmt.Fprintf(s.out, "\nExercise %d of %d, %s: %s\nWrite it in %s:%d. Each time you save, the verdict appears here.\n",
+		e.place+1, len(exercises), e.name, e.paper, m.path, m.line()+1)
+	return nil
+}
+
+func (s *student) showChapter() {
+	c := s.current.chapter
+	fmt.Fprintf(s.out, "\n── Chapter %d of %d: %s ──\n\n%s\nPress l for this chapter's lesson in the playground.\n", c.number, len(chapters), c.title, c.page)
+}
+
+// next returns the next exercise that is not written, or nil.
+func (s *student) next() *exercise {
+	for _, e := range slices.Concat(exercises[s.current.place+1:], exercises[:s.current.place]) {
+		if !s.book.isWritten(e) {
+			return e
+		}
+	}
+	return nil
+}
+
+// answer judges what is in the files.
+func (s *student) answer() {
+	fmt.Fprintln(s.out)
+	progress("Compiling and testing. The first time, this takes a minute …")
+	s.found, s.isRight = nil, false
+	err := s.verdict()
+	progress("")
+	const keys = "? hint · l lesson · c chapter · b start over · s skip · q quit\n"
+	switch e := s.current; {
+	case err != nil:
+		fmt.Fprint(s.out, failure(err))
+	case s.book.isEmpty(e):
+		fmt.Fprintf(s.out, "✗ %s is empty. Its comment is the specification.\n%s", e.name, keys)
+	case s.found == nil:
+		s.isRight = true
+		s.praise()
+	case s.found.Script == nil:
+		fmt.Fprint(s.out, "✗ ", e.name, "\n", describe(s.found, s.book.reached()), keys)
+	default:
+		fmt.Fprint(s.out, "✗ ", e.name, "\n", describe(s.found, s.book.reached()), "p playground · d debug · ", keys)
+	}
+}
+
+func (s *student) verdict() (err error) {
+	if err := s.book.reopen(nil); err != nil {
+		return err
+	}
+	if s.book.syntaxError() == nil && s.book.solution(s.current) == nil {
+		return fmt.Errorf("%s has no function %s. Did your editor save an old copy? Press b to add it again", s.current.studentFile(), s.current.name)
+	}
+	// An empty function is compiled too, so that the first real attempt does not wait for a full build.
+	if err = s.judge.compile(s.book, nil); err == nil && !s.book.isEmpty(s.current) {
+		s.found, err = s.judge.judge(s.book, s.current, quickSchedules)
+	}
+	return err
+}
+
+func (s *student) praise() {
+	e := s.current
+	fmt.Fprintf(s.out, "✓ %s is correct: it passes all cases, and its clusters stay safe and live under faults.\n\n", e.name)
+	if !sameCode(s.book.solution(e).body(), e.reference) {
+		fmt.Fprintf(s.out, "The reference, for comparison:\n%s\n", strings.ReplaceAll(e.reference, "\t", "    "))
+	}
+	written := len(slices.DeleteFunc(slices.Clone(exercises), func(e *exercise) bool { return !s.book.isWritten(e) }))
+	fmt.Fprintf(s.out, "%s\nYou have written %d of %d functions.", indent("", e.why), written, len(exercises))
+	if e.puzzle != "" {
+		fmt.Fprintf(s.out, " Puzzle %s is Raft without this rule: press p to open it.", e.puzzle)
+	}
+	if next := s.next(); next != nil {
+		fmt.Fprintf(s.out, "\nPress Enter for the next exercise, %s, or q to quit.\n", next.name)
+		return
+	}
+	fmt.Fprint(s.out, `
+
+This is the end of the course. Press q, and try your Raft:
+  make partition          checks every guarantee on real nodes, under faults
+  make run                runs three nodes of a database
+  make sim SEEDS=200      simulates 200 clusters with partitions, crashes and disk faults
+  make learn RULE=vote    goes back to an exercise
+  make learn RESTORE=1    restores the shipped code, and keeps yours
+`)
+}
+
+// press does what a key says.
+func (s *student) press(key byte) error {
+	hasScript, wasAsked := s.found != nil && s.found.Script != nil, s.sure == key
+	s.sure = 0
+	switch {
+	case key == '?':
+		fmt.Fprint(s.out, indent("", s.current.hint))
+	case key == 'c':
+		s.showChapter()
+	case key == 'l':
+		return s.open("#lessons/" + s.current.lesson)
+	case key == 'p' && hasScript:
+		return s.open(address(s.found))
+	case key == 'p' && s.isRight && s.current.puzzle != "":
+		return s.open("#puzzle/" + s.current.puzzle)
+	case key == 'd' && hasScript:
+		return s.debug()
+	case key == '\n' && s.isRight, key == 'b', key == 's':
+		return s.moveOn(key, wasAsked)
+	}
+	return nil
+}
+
+// moveOn goes to the next exercise, or with b to a fresh stub of this one.
+func (s *student) moveOn(key byte, isSure bool) error {
+	if err := s.book.reopen(nil); err != nil {
+		return err
+	}
+	if err := s.book.syntaxError(); err != nil {
+		return fmt.Errorf("correct the syntax first: %w", err)
+	}
+	e, to := s.current, s.next()
+	if key == 'b' {
+		to = e
+	}
+	m, givesUp := s.book.solution(e), key == 'b' || key == 's' && !s.isRight
+	switch {
+	case to == nil:
+		fmt.Fprintln(s.out, "No other exercise is left.")
+		return nil
+	case givesUp && m != nil && s.book.started(e) == nil:
+		return fmt.Errorf("you edited %s in %s itself, and the course does not change your work there", e.name, m.path)
+	case givesUp && m != nil && !s.book.isUntouched(e) && !isSure:
+		s.sure = key
+		fmt.Fprintf(s.out, "This moves your %s to %s. Press %c again if you are sure.\n", e.name, m.path+oldSuffix, key)
+		return nil
+	case givesUp:
+		if err := s.book.remove(e); err != nil {
+			return err
+		}
+	}
+	defer s.answer()
+	return s.begin(to)
+}
+
+// debug saves the counterexample, and prints how to stop in the student's function.
+func (s *student) debug() error {
+	const file = "bin/counterexample.txt"
+	script := "# A counterexample of make learn.\n" + strings.Join(s.found.Script, "\n----\n\n") + "\n----\n"
+	if err := errors.Join(os.MkdirAll(path.Dir(file), 0o755), os.WriteFile(file, []byte(script), 0o644)); err != nil {
+		return err
+	}
+	e := s.current
+	fmt.Fprintf(s.out, "  dlv test ./tests/scripts -- -test.run TestScripts -lanes -script ../../%s\n  (dlv) break %s.(*%s).%s\n  (dlv) continue\n",
+		file, path.Base(path.Dir(e.file)), e.empty.receiver(), e.name)
+	return nil
+}
+
+// open opens the playground, built with the student's solutions.
+func (s *student) open(address string) error {
+	progress("Compiling the playground …")
+	defer progress("")
+	file := filepath.Join(s.judge.dir, "playground")
+	s.closePage()
+	build := []string{"build", "-buildvcs=false", "-o", file}
+	if !strings.HasPrefix(address, "#free/") { // a lesson needs a Raft that works
+		overlay, err := s.shippedOverlay()
+		if err != nil {
+			return err
+		}
+		build = append(build, "-overlay="+overlay)
+	}
+	if _, err := s.judge.tool(append(build, "./tests/playground")...); err != nil {
+		return err
+	}
+	s.page = exec.Command(file, "-http", "localhost:0", "-open", address)
+	s.page.Stdout, s.page.Stderr = s.out, os.Stderr
+	return s.page.Start()
+}
+
+// shippedOverlay writes an overlay without the student's files.
+func (s *student) shippedOverlay() (file string, err error) {
+	o := overlay{}
+	for file, shipped := range s.book.shipped {
+		o[file] = shipped.text
+	}
+	for file := range s.book.own {
+		o[file] = "package " + path.Base(path.Dir(file)) + "\n"
+	}
+	return filepath.Join(s.judge.dir, "overlay.json"), s.judge.write(o)
+}
+
+// closePage ends the server of the playground.
+func (s *student) closePage() {
+	if s.page != nil && s.page.Process != nil {
+		_ = s.page.Process.Kill()
+		_ = s.page.Wait()
+	}
+	s.page = nil
+}

@@ -1,0 +1,187 @@
+package raft
+
+import (
+	"fmt"
+
+	"dbdb/tests/learn/lab"
+)
+
+func init() {
+	lab.Register("takeSave", labTakeSave)
+	lab.Register("Saved", labSaved)
+}
+
+// labChange changes the persistent state of a server, and says how. It returns "" if it cannot.
+type labChange func(r *Raft) string
+
+func labNewTerm(r *Raft) string {
+	r.observeTerm(r.currentTerm + 1)
+	return fmt.Sprintf("It learns of term %d.", r.currentTerm)
+}
+
+func labCastVote(r *Raft) string {
+	if r.votedFor != nobody {
+		return ""
+	}
+	r.votedFor = "n2"
+	return "It votes for n2."
+}
+
+func labCampaign(r *Raft) string {
+	r.becomeCandidate(false)
+	return fmt.Sprintf("It becomes a candidate of term %d.", r.currentTerm)
+}
+
+func labAppend(r *Raft) string {
+	r.becomeFollower("n2")
+	e := Entry{Index: r.log.lastIndex() + 1, Term: r.currentTerm, Kind: EntryCommand}
+	r.append(e)
+	return fmt.Sprintf("It appends %v.", e)
+}
+
+func labTruncate(r *Raft) string {
+	from := max(3, r.commitIndex+1)
+	if from > r.log.lastIndex() {
+		return ""
+	}
+	r.becomeFollower("n2")
+	r.truncate(from)
+	return fmt.Sprintf("It deletes its entries from index %d on.", from)
+}
+
+func labOverwrite(r *Raft) string {
+	if r.log.lastTerm() == r.currentTerm {
+		r.observeTerm(r.currentTerm + 1)
+	}
+	if text := labTruncate(r); text != "" {
+		return fmt.Sprintf("A leader of term %d has other entries. %s %s", r.currentTerm, text, labAppend(r))
+	}
+	return ""
+}
+
+func labCompact(r *Raft) string {
+	r.setCommitIndex(max(2, r.commitIndex))
+	r.takeApply()
+	r.cfg.TrailingBytes = entryOverhead + 2
+	if s, _, ok := r.NextSnapshot(); !ok || !r.Compact(s) {
+		return ""
+	}
+	return fmt.Sprintf("It takes a snapshot through index %d. r.log.base is now %d.", r.snapshot.Index, r.log.base)
+}
+
+func labInstall(r *Raft) string {
+	s := Snapshot{Index: r.log.lastIndex() + 2, Term: r.currentTerm, Configuration: r.Configuration(), ConfigurationIndex: 1}
+	r.FinishSnapshot(s)
+	return fmt.Sprintf("It replaces its log by the leader's snapshot through index %d.", s.Index)
+}
+
+func labSaveText(s Save) string {
+	if s.Seq == 0 {
+		return "none"
+	}
+	text := fmt.Sprintf("{Seq %d, Term %d, VotedFor %s, TruncateFrom %d, Entries %s", s.Seq, s.Term, labName(s.VotedFor), s.TruncateFrom, labEntries(s.Entries))
+	if s.Snapshot.Index != 0 || s.KeepFrom != 0 {
+		text += fmt.Sprintf(", Snapshot %d@%d, KeepFrom %d", s.Snapshot.Index, s.Snapshot.Term, s.KeepFrom)
+	}
+	return text + "}"
+}
+
+var labStored = labSetup{log: []Term{1, 1, 1}, term: 2}
+
+func labTakeSave(c *lab.Cases) {
+	try := func(changes []labChange) {
+		c.Try(func(t *lab.Trial) {
+			r := labStored.follower()
+			labGiven(t, r)
+			t.Given("All of that is on disk.")
+			for _, change := range append(changes[:len(changes):len(changes)], nil, nil) {
+				if change == nil {
+					labTryTakeSave(t, r)
+				} else if text := change(r); text != "" {
+					t.Given("%s", text)
+				} else {
+					return
+				}
+			}
+		})
+	}
+	lab.Sequences([]labChange{nil, labNewTerm, labCastVote, labAppend, labOverwrite, labTruncate}, 3, try)
+	lab.Sequences([]labChange{nil, labCompact, labInstall, labAppend, labOverwrite}, 3, try)
+}
+
+func labTryTakeSave(t *lab.Trial, r *Raft) {
+	r.effects = Effects{}
+	t.Call("takeSave()", r.takeSave)
+	s := r.effects.Save
+	if t.See("Save", labIf(s.Seq == 0, "is not made", "is made"), labIf(s.Seq == 0,
+		"The persistent state has changed: term, vote, log or snapshot. Without a Save that has a Seq, the reply leaves at once, and a crash erases what it promised.",
+		"Nothing has changed since the last Save, so there must be none: each costs an fsync and delays all replies. Remember what you submitted, and clear the marks in r.log.")); s.Seq == 0 {
+		return
+	}
+	t.See("Seq", s.Seq, "Saves are numbered 1, 2, 3, … without gaps, and r.disk.seq is the number of the newest.")
+	t.See("r.disk.seq", r.disk.seq, "r.disk.seq is the Seq of the newest Save. A truncation uses it to name the next one.")
+	t.See("Term and VotedFor", fmt.Sprint(s.Term, " ", labName(s.VotedFor)), "Every Save carries both term and vote, changed or not, and overwrites those on disk. A server that forgets its vote can vote twice.")
+	t.See("TruncateFrom", s.TruncateFrom, "The disk must delete what the log has deleted, exactly once. Otherwise conflicting entries return after a restart, or good ones vanish.")
+	t.See("Entries", labEntries(s.Entries), "A Save has exactly the entries that no earlier Save had: from r.log.unsavedFrom to the end of the log. Afterwards, move that mark.")
+	t.See("Snapshot", fmt.Sprintf("%d@%d, KeepFrom %d", s.Snapshot.Index, s.Snapshot.Term, s.KeepFrom), "A new snapshot goes into exactly one Save, with KeepFrom = r.log.base+1.")
+	t.See("durable", fmt.Sprintf("term %d, index %d", r.disk.durableTerm, r.disk.durableIndex), "A Save is only submitted here. Nothing is durable until the disk says so.")
+}
+
+func labSaved(c *lab.Cases) {
+	try := func(start func() *Raft, changes []labChange) {
+		c.Try(func(t *lab.Trial) {
+			r := start()
+			labGiven(t, r)
+			t.Given("All of that is on disk.")
+			var pending []Save
+			complete := func() {
+				labTrySaved(t, r, pending[0])
+				pending = pending[1:]
+			}
+			for _, change := range changes {
+				if change == nil && len(pending) > 0 {
+					complete()
+					continue
+				}
+				if change == nil || r.state == Leader && r.commitIndex > 0 {
+					return
+				}
+				text := change(r)
+				if text == "" {
+					return
+				}
+				r.takeSave()
+				pending = append(pending, r.effects.Save)
+				t.Given("%s It submits the Save %s.", text, labSaveText(r.effects.Save))
+			}
+			for len(pending) > 0 {
+				complete()
+			}
+		})
+	}
+	lab.Sequences([]labChange{labAppend, labNewTerm, labOverwrite, labCampaign, nil}, 4, func(changes []labChange) { try(labStored.follower, changes) })
+	propose := func(r *Raft) string {
+		r.appendAsLeader(EntryCommand, nil)
+		p := r.leader.peers["n2"]
+		p.matchIndex, p.nextIndex = r.log.lastIndex(), r.log.lastIndex()+1
+		return fmt.Sprintf("It appends index %d, and n2 acknowledges it.", p.matchIndex)
+	}
+	try(func() *Raft { return labStored.leader(0) }, []labChange{propose, propose})
+	try(labSetup{log: []Term{1}, voters: 1}.follower, []labChange{labCampaign})
+	lab.Sequences([]labChange{labCompact, labInstall, labAppend, labNewTerm, nil}, 3, func(changes []labChange) { try(labStored.follower, changes) })
+}
+
+func labTrySaved(t *lab.Trial, r *Raft, s Save) {
+	isOutdated := s.Seq < r.disk.truncationSeq
+	t.Call(fmt.Sprintf("Save %d is durable: Saved(s).", s.Seq), func() { r.Saved(s) })
+	t.See("durableTerm", r.disk.durableTerm, "The disk has the term of this Save. currentTerm may be ahead of it.")
+	t.See("durableSnapshot", r.disk.durableSnapshot, "The disk has the snapshot of this Save. A Save without one leaves the earlier snapshot in place.")
+	const ownVote = "A candidate's own vote counts once the Save with its term is durable: r.countOwnVote(s)."
+	labSee(t, r, labReasons{
+		"durableIndex": labIf(isOutdated,
+			"The log was truncated after this Save was made. The Save stored the old entries at those indexes, so it must not count: the new ones are not on disk yet.",
+			"The log is durable up to the end of this Save, and no further: later entries are still being written. A Save without entries does not lower durableIndex."),
+		"votes": ownVote, "role": ownVote, "election timer": ownVote,
+		"commitIndex": "The leader's own disk may complete the majority, so a leader tries to commit after each Save, once durableIndex is updated.",
+	})
+}
