@@ -22,7 +22,7 @@ var (
 	seedsFlag    = flag.Int("seeds", 0, "simulate so many seeds")
 	fromFlag     = flag.Uint64("from", 1, "the first of them")
 	failuresFlag = flag.Int("failures", 3, "stop after so many failures")
-	marksFlag    = flag.Bool("marks", true, "fail if something rare never happened in 2000 seeds; a learner's rules do not tell all that happens")
+	marksFlag    = flag.Bool("marks", true, "fail if something rare never happened in 2000 seeds; a student's functions may avoid some cases")
 	hashesFlag   = flag.String("hashes", "", "compare the runs of TestDeterminism with this file; make it if it does not exist")
 )
 
