@@ -75,7 +75,7 @@ func checkSignature(w *workbook, e *exercise) error {
 // judge judges one compiled solution. All other functions are the reference.
 func (j *judge) judge(w *workbook, e *exercise, schedules int) (*lab.Finding, error) {
 	m := w.solution(e)
-	if line := m.unreachable(); line > 0 {
+	if line := m.stubReturn(e); line > 0 {
 		return nil, fmt.Errorf("%s:%d: the code below this return never runs. Delete the line", m.path, line)
 	}
 	return j.run(lab.Job{Solutions: lab.Solutions{e.name: yours}, Cases: true, Schedules: schedules, Chapter: w.reached()})

@@ -97,13 +97,11 @@ func (m method) signature() (in, out []string) {
 	return append(list(m.Recv), list(m.Type.Params)...), list(m.Type.Results)
 }
 
-// unreachable returns the line of a return that hides the statements below it, or 0.
-func (m method) unreachable() int {
+// stubReturn returns the line of the stub's return if the student wrote code below it, or 0.
+func (m method) stubReturn(e *exercise) int {
 	for k, statement := range m.Body.List {
-		if _, returns := statement.(*ast.ReturnStmt); returns && k+1 < len(m.Body.List) {
-			if _, isLabel := m.Body.List[k+1].(*ast.LabeledStmt); !isLabel {
-				return m.positions.Position(statement.Pos()).Line
-			}
+		if k+1 < len(m.Body.List) && sameCode(m.between(statement.Pos(), statement.End()), e.empty.body()) {
+			return m.positions.Position(statement.Pos()).Line
 		}
 	}
 	return 0

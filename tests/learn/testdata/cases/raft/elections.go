@@ -2,6 +2,7 @@ package raft
 
 import (
 	"fmt"
+	"maps"
 
 	"dbdb/tests/learn/lab"
 )
@@ -47,7 +48,10 @@ func labObserveTerm(c *lab.Cases) {
 			c.Try(func(t *lab.Trial) {
 				r, why := start(), other
 				if term > r.currentTerm {
-					why = newer
+					why = maps.Clone(newer)
+				}
+				if term > r.currentTerm && r.state == Leader {
+					why["election timer"] = "-" // it did not run, so any value will do
 				}
 				labGiven(t, r)
 				t.Call(fmt.Sprintf("A message of term %d arrives: observeTerm(%[1]d).", term), func() { r.observeTerm(term) })

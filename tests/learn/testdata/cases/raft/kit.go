@@ -18,7 +18,8 @@ type labSetup struct {
 	term     Term   // default: that of the last entry
 	vote     NodeID
 	commit   Index
-	base     Index   // of its snapshot
+	base     Index   // of its log
+	trailing Index   // entries after base that the snapshot covers too
 	voters   int     // default 3
 	learners int     // they follow the voters
 	outside  bool    // n1 is a learner, and the voters begin with n2
@@ -81,8 +82,11 @@ const labElapsed = 7
 func (s labSetup) follower() *Raft {
 	entries := s.entries(s.log)
 	disk := Restored{Term: max(s.term, labLast(s.log)), VotedFor: s.vote, Snapshot: labSnapshot(entries[:s.base]), Entries: entries[s.base:]}
+	if s.trailing > 0 { // the first entry on disk becomes the base
+		disk.Snapshot, disk.Entries = labSnapshot(entries[:s.base+s.trailing]), entries[s.base-1:]
+	}
 	r := New(Config{ID: "n1", Rand: labRand{}, NoPreVote: true, TrailingBytes: -1}, disk)
-	r.setCommitIndex(max(s.commit, s.base))
+	r.setCommitIndex(max(s.commit, r.snapshot.Index))
 	r.electionElapsed = labElapsed
 	return r
 }
@@ -238,6 +242,9 @@ func labGiven(t *lab.Trial, r *Raft) {
 	t.Given("n1 is a %v with currentTerm %d, votedFor %s, commitIndex %d and the log %s.", r.state, r.currentTerm, labName(r.votedFor), r.commitIndex, labLog(r))
 	if r.log.base > 0 {
 		t.Given("The snapshot has replaced the entries up to %d: r.log.base is %[1]d, and len(r.log.entries) is %d.", r.log.base, len(r.log.entries))
+	}
+	if r.snapshot.Index > r.log.base {
+		t.Given("Its newest snapshot goes further, through index %d: the log keeps some entries that it covers.", r.snapshot.Index)
 	}
 	if c := r.Configuration(); len(c.Members) != 3 || c.Voters() != 3 {
 		t.Given("The members are %s.", cmp.Or(labMembers(c), "unknown"))

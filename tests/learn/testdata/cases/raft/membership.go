@@ -107,8 +107,9 @@ func labMayChangeConfiguration(c *lab.Cases) {
 	try(leader(labSetup{outside: true}, 4, nothing), "", "A leader that is no voter is about to step down, and leaves changes to its successor.")
 	try(func() *Raft {
 		r := labSetup{log: []Term{1}}.leader(0)
-		r.log.reset(MaxIndex, r.currentTerm)
-		r.commitIndex = MaxIndex
+		r.log.reset(MaxIndex-1, r.currentTerm)
+		r.commitIndex = MaxIndex - 1
+		r.appendAsLeader(EntryCommand, nil)
 		return r
 	}, "The log ends at MaxIndex.", "The log has no index left for another entry.")
 }

@@ -200,6 +200,7 @@ func labLeaders(f func(start func(*lab.Trial) *Raft)) {
 		each(s, 0, false)
 	}
 	each(labSetup{log: log}, 0, true)
+	each(labSetup{log: log, voters: 2}, 0, true)
 }
 
 func labAdvanceCommitIndex(c *lab.Cases) {

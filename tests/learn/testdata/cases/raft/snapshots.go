@@ -32,10 +32,9 @@ func labAboveBase(c *lab.Cases) {
 			t.See("the leader's request", labRequestText(a), "The entries are shared with the sender. Reslice them, but do not overwrite them.")
 		})
 	}
-	for _, base := range []Index{2, 3, 0} {
+	for _, s := range []labSetup{{base: 2}, {base: 3}, {}, {base: 2, trailing: 2}} {
 		for _, p := range labPairs(4) {
-			s := labSetup{log: p.follower, term: p.term, base: base}
-			if p.common < base || base == 0 && len(p.leader)+len(p.follower) > 5 {
+			if s.log, s.term = p.follower, p.term; p.common < s.base+s.trailing || s.base == 0 && len(p.leader)+len(p.follower) > 5 {
 				continue
 			}
 			log := s.entries(p.leader)
@@ -51,7 +50,7 @@ func labAboveBase(c *lab.Cases) {
 func labInstallSnapshot(c *lab.Cases) {
 	for _, changes := range [][]Index{nil, {3}} {
 		for _, p := range labPairs(4) {
-			for _, s := range []labSetup{{commit: 1}, {commit: p.common}, {base: p.common}, {commit: 0}} {
+			for _, s := range []labSetup{{commit: 1}, {commit: p.common}, {base: p.common}, {commit: 0}, {base: 1, trailing: p.common - 1}} {
 				s.log, s.term, s.changes = p.follower, p.term, changes
 				for end := 2; end <= len(p.leader); end++ {
 					if end == len(p.leader) || end == 2 && s.commit+s.base > 2 {
@@ -93,8 +92,8 @@ func labTryInstall(t *lab.Trial, s labSetup, m Snapshot) {
 }
 
 func labInstalled(c *lab.Cases) {
-	for _, s := range []labSetup{{base: 3}, {base: 4}, {base: 3, commit: 5}} {
-		for match := range Index(3) {
+	for _, s := range []labSetup{{base: 3}, {base: 4}, {base: 3, commit: 5}, {base: 2, trailing: 1}} {
+		for match := range min(s.base, 3) {
 			c.Try(func(t *lab.Trial) {
 				s.log, s.voters = []Term{1, 1, 2, 2, 2}, 3
 				r := s.leader(1)
