@@ -32,9 +32,9 @@ func describe(f *lab.Finding, reached int) string {
 	case f.Property == "":
 		cluster = fmt.Sprintf("your server first departs from Raft in step %d of a scenario.", f.At+1)
 	case f.Property == "panic":
-		cluster = fmt.Sprintf("a scenario of %d steps makes a server panic: %s.", len(f.Script), f.Detail)
+		cluster = fmt.Sprintf("a %d-step scenario makes a server panic: %s.", len(f.Script), f.Detail)
 	default:
-		cluster = fmt.Sprintf("a scenario of %d steps violates %q: %s.", len(f.Script), f.Property, f.Detail)
+		cluster = fmt.Sprintf("a %d-step scenario violates %q: %s.", len(f.Script), f.Property, f.Detail)
 	}
 	if f.Chapter > reached {
 		cluster += fmt.Sprintf(" It looks ahead to chapter %d, %s.", f.Chapter, chapters[f.Chapter-1].title)

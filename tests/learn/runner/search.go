@@ -68,7 +68,8 @@ func (s search) run() {
 		script, failure = shrink(script, failure)
 		s.reportFailure(script, failure, direct)
 	}
-	if direct != nil && (failure == nil || len(script) > maxIllustration) {
+	// The playground cannot show a failure that comes only after the script.
+	if direct != nil && (failure == nil || len(script) > maxIllustration || replay(script, false) == nil) {
 		s.illustrate(slices.Concat(reached, later), *direct)
 	}
 }
