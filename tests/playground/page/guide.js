@@ -21,6 +21,7 @@ function following({ source, scripts, puzzle, puzzles }) {
   const same = puzzles.find(({ name }) => source?.name.endsWith(name))
   if (source && next?.chapter === source.chapter) return { link: `#${next.chapter}/${next.name}`, title: `“${next.title}”` }
   if (same) return { link: `#solution/${same.number}`, title: 'the same without this rule' }
+  if (source?.chapter === 'lessons' && puzzles.length) return { link: '#puzzle/1', title: 'the first puzzle' }
   const number = puzzle && !puzzle.shown && puzzle.number + 1
   if (number && puzzles[number - 1]) return { link: `#puzzle/${number}`, title: 'the next puzzle' }
   return { link: '#', title: 'choose a scenario' }
