@@ -10,8 +10,8 @@ LEVEL ?= all
 FUZZTIME ?= 30s
 PACKAGES ?= ./...
 IMAGE ?= dbdb
-# OWN is "yes" while raft/rules.go has rules that a learner wrote, with make learn.
-OWN = $(shell grep -q "$$(git hash-object raft/rules.go 2>/dev/null)" tests/mutants/mutant/shipped.go || echo yes)
+# OWN is "yes" while the code has functions that a student wrote with make learn.
+OWN = $(shell go run ./tests/learn -own)
 PREFIX ?= /usr/local
 BINARY ?= bin/dbdb
 TARGETS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
@@ -25,8 +25,7 @@ STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 .PHONY: build test quick race sim partition explore mutants mutant learn playground site bench fuzz lint cover run stop install package docker clean clean-data help
 
 build: ## Build ./bin/dbdb
-	@empty=$$(sed -n 's|.* // \(.*\) is empty: write it here$$|\1|p' raft/rules.go); [ -z "$$empty" ] || { \
-		echo "$$empty in raft/rules.go is empty: make learn goes on there"; exit 1; }
+	$(if $(wildcard */exercises.go raft/*/exercises.go),@go run ./tests/learn -ready)
 	CGO_ENABLED=0 go build $(STAMP) -trimpath -o bin/dbdb ./cmd/dbdb
 
 # The slowest package comes first, so that the others run beside it.
@@ -59,8 +58,8 @@ mutants: ## Run mutation tests and show which test kills each mutant; M=figure-8
 mutant: ## List mutants as exercises; M=1 shows the symptom, then the answer
 	go run ./tests/mutants -exercise $(M)
 
-learn: ## Implement Raft's Figure 2 yourself; CHECK=1 grades it, for teachers and CI
-	@go run ./tests/learn $(if $(CHECK),-check) $(RULE)
+learn: ## Implement Raft yourself; RULE=vote jumps, CHECK=1 checks, GRADE=1 prints JSON, RESTORE=1 undoes
+	@go run ./tests/learn $(if $(CHECK),-check) $(if $(GRADE),-grade) $(if $(RESTORE),-restore) $(RULE)
 
 playground: ## Step through Raft in the browser; REPORT=night.json replays your cluster's elections
 	go run ./tests/playground -open $(REPORT)

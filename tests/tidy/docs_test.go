@@ -131,7 +131,7 @@ func TestMapFromFigure2ToCodeIsTrue(t *testing.T) {
 	for _, p := range places {
 		code := read(t, filepath.Join("raft", p[2]))
 		for _, name := range regexp.MustCompile("`(\\w+)`").FindAllStringSubmatch(p[1], -1) {
-			assert.Regexp(t, `(?m)^(type|func( \(\w+ \*\w+\))?) `+name[1]+`\b`, code, "%s in %s", name[1], p[2])
+			assert.Regexp(t, `(?m)^(type|func( \(\w+ \*\w+\))?) `+name[1]+`\b|// `+name[1]+` is in exercises\.go`, code, "%s in %s", name[1], p[2])
 		}
 	}
 }

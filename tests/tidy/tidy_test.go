@@ -148,11 +148,13 @@ var mayImport = map[string][]string{
 	"tests/replay":          {"raft", "tests/play", "tests/sim"},
 	"tests/playground":      {"tests/browser", "tests/mutants/mutant", "tests/play", "tests/replay"},
 	"tests/playground/core": {"tests/play"},
-	"tests/scripts":         {"tests/play"},
+	"tests/scripts":         {"tests/mutants/mutant", "tests/play"},
 	"tests/explore":         {"raft", "rpc", "tests/play"},
 	"tests/mutants":         {"tests/mutants/mutant"},
 	"tests/mutants/mutant":  {},
-	"tests/learn":           {"tests/mutants/mutant"},
+	"tests/learn":           {"tests/learn/lab", "tests/mutants/mutant"},
+	"tests/learn/lab":       {}, // the judge compiles it into the core
+	"tests/learn/runner":    {"tests/learn/lab", "tests/play", "tests/sim"},
 	"tests/cluster":         {"httpapi/client", "tests/browser", "tests/ports", "tests/replay"}, // and it knows the binary
 	"tests/partition":       {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/dbdbtest", "httpapi/client", "kvstore/api", "raft/wal"},
 	"tests/counter":         {"raft", "raft/node", "raft/wal", "rpc"},
