@@ -44,6 +44,8 @@ type Growth struct {
 	Added int64 // by the keys that are created or grow
 	Freed int64 // by the keys that are deleted or shrink
 	Lock  bool  // the command only creates one small key with a TTL
+	// Persists is set if a key loses its TTL and stays.
+	Persists bool
 }
 
 // Growth predicts the effect of an encoded command on the current state. It assumes that preconditions
@@ -63,6 +65,7 @@ func (s *Store) Growth(cmd []byte) (g Growth) {
 		if old, exists := s.entries.Get(shared(o.Key)); exists && o.Op != Check {
 			ttl, _ := s.ttls.Get(shared(o.Key))
 			delta -= entrySize(len(o.Key), len(old.value), ttl)
+			g.Persists = g.Persists || o.Op == Set && ttl > 0 && o.TTL == 0
 		}
 		g.Added += max(delta, 0)
 		g.Freed += max(-delta, 0)

@@ -68,11 +68,12 @@ func (s *Server) admit(ctx context.Context, cmd []byte) (reserved int64, err err
 	if err := s.backend.Node().Read(ctx); err != nil {
 		return 0, err
 	}
-	s.reservations.beginTerm(info.Term)
-	if now := s.backend.Info(); !now.Leads() || now.Term != info.Term {
+	now := s.backend.Info()
+	if !now.Leads() || now.Term != info.Term {
 		return 0, raft.ErrNotLeader
 	}
-	if reserved, ok := s.reserve(info, cmd, most, quota); ok {
+	s.reservations.beginTerm(now.Term)
+	if reserved, ok := s.reserve(now, cmd, most, quota); ok {
 		return reserved, nil
 	}
 	if s.reservations.shouldLog() {
@@ -99,7 +100,8 @@ func (s *Server) reserve(info Info, cmd []byte, most, quota int64) (reserved int
 	if reserved = most; used+most > quota/2 {
 		g := s.store.Growth(cmd)
 		switch reserved = g.Added; {
-		case g.Added == 0, used+g.Added <= quota:
+		case used+g.Added <= quota:
+		case g.Added == 0 && !g.Persists: // a lock that loses its TTL would make room for another guaranteed one
 		case g.Lock && (used+g.Added <= quota+quotaHeadroom || s.store.Expiring() < guaranteedLocks):
 		case g.Added <= g.Freed && used <= quota+quotaHeadroom: // bounded, as concurrent ones may free the same key
 		default:

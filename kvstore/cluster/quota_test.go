@@ -132,6 +132,25 @@ func TestTimedOutWriteCountsUntilTheLogIsApplied(t *testing.T) {
 	})
 }
 
+func TestReadBarrierSettlesATimedOutWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newQuotaNode(testQuota)
+		n.propose = func(ctx context.Context, _ []byte) (replica.Result, error) {
+			n.Change(func(i *cluster.Info) { i.LastIndex = i.LastApplied + 1 })
+			<-ctx.Done()
+			return replica.Result{}, raft.ErrOutcomeUnknown
+		}
+		require.ErrorIs(t, n.write(sized("a", 6000)), raft.ErrOutcomeUnknown)
+		n.propose = n.fake.Apply
+		n.Before = func(context.Context) error { // the quorum returns during the next write's read barrier
+			n.commit(sized("a", 6000))
+			n.commit(deleted("a"))
+			return nil
+		}
+		require.NoError(t, n.write(sized("b", 6000)))
+	})
+}
+
 func TestNewLeaderCountsTheWritesOfItsPredecessor(t *testing.T) {
 	n := newQuotaNode(testQuota)
 	require.NoError(t, n.write(sized("a", 200)))
@@ -181,6 +200,22 @@ func TestLocksHaveBoundedHeadroom(t *testing.T) {
 	}
 	requireOverQuota(t, err)
 	assert.InDelta(t, testQuota+1<<20-200, n.Store.Size(), 200)
+}
+
+// A writer that claims keys with a TTL and then makes them permanent never holds many locks.
+func TestLocksThatBecomePermanentHaveBoundedHeadroom(t *testing.T) {
+	n := newQuotaNode(testQuota)
+	require.NoError(t, n.write(sized("a", testQuota)))
+	var err error
+	for k := 0; err == nil && k < 2000; k++ {
+		claim := locked(fmt.Sprint(k))
+		claim.Value = make([]byte, 1000)
+		require.NoError(t, n.write(claim))
+		claim.TTL, claim.Conditional = 0, false
+		err = n.write(claim)
+	}
+	requireOverQuota(t, err)
+	assert.InDelta(t, testQuota+1<<20, n.Store.Size(), 1500)
 }
 
 func TestStoreFarAboveItsQuotaStillGrantsLocks(t *testing.T) {
