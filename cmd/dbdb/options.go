@@ -44,7 +44,7 @@ func (o *options) specs() []cli.Flag {
 		{Name: "peers", Value: "<addresses>", Help: "HTTP addresses of all initial nodes, including this one, separated\nby commas: join their cluster, or create it once all report no data", Set: cli.Parsed(&o.Peers, client.Addresses)},
 		{Name: "advance-index", Help: "start a new cluster's log index at the current time, so that fencing\ntokens keep rising after a restore from backup", Set: cli.Boolean(&o.AdvanceIndex)},
 		{Name: "data-dir", Value: "<path>", Help: "directory for the WAL and snapshots (default ./data/<id>)", Set: cli.Text(&o.DataDir)},
-		{Name: "quota", Value: "<size>", Help: "reject writes that grow the store beyond this size, such as 2GiB,\nor off (default: about a fifth of the available memory)", Set: cli.Parsed(&o.Quota, quota)},
+		{Name: "quota", Value: "<size>", Help: "reject writes that grow the store beyond this size, such as 2GiB,\nor off (default: about a seventh of the available memory)", Set: cli.Parsed(&o.Quota, quota)},
 		{Name: "bind", Value: "<host>", Help: "listen address of both ports (default localhost; 0.0.0.0 for\nall interfaces)", Set: cli.Parsed(&o.Bind, host)},
 		{Name: "advertise-host", Value: "<host>", Help: "hostname at which peers reach this node", Set: cli.Parsed(&o.AdvertiseHost, host)},
 		{Name: "page-host", Value: "<hosts>", Help: "public hostnames of the web UI behind a reverse proxy, separated\nby commas; include the port unless it is 80 or 443", Set: cli.Parsed(&o.PageHosts, pageHosts)},

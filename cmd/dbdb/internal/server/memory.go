@@ -34,8 +34,9 @@ func defaultQuota(memory int64) int64 {
 	const (
 		// fixed covers the runtime, requests in flight, the minimum log, and the results of keyed writes.
 		fixed = 64 << 20
-		// copies are the store, a log of the same size, a snapshot being written or received, and garbage.
-		copies = 4
+		// copies are the store, a log of twice its size while a follower receives a snapshot, and the
+		// overwritten values that a snapshot and two slow scans pin.
+		copies = 6
 	)
 	if memory == math.MaxInt64 {
 		return NoQuota

@@ -9,8 +9,8 @@ import (
 )
 
 func TestDefaultQuota(t *testing.T) {
-	for memory, want := range map[int64]int64{64: 4, 128: 12, 256: 40, 1024: 208, 4096: 928} {
-		assert.Equal(t, want<<20, defaultQuota(memory<<20), "%d MiB", memory)
+	for memory, want := range map[int64]int64{64: 2, 128: 8, 256: 26, 1024: 138, 4096: 618} {
+		assert.Equal(t, want, defaultQuota(memory<<20)>>20, "%d MiB", memory)
 	}
 	assert.EqualValues(t, NoQuota, defaultQuota(math.MaxInt64))
 }
