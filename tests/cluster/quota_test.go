@@ -16,7 +16,7 @@ func TestDefaultQuotaFollowsGOMEMLIMIT(t *testing.T) {
 	s.via = []string{"env", "GOMEMLIMIT=256MiB"}
 	s.start()
 	s.ready()
-	assert.EqualValues(t, 40<<20, s.storage().Quota)
+	assert.EqualValues(t, 160<<20/6, s.storage().Quota)
 }
 
 // An older voter reports no quota. It passes on the leader's rejections, and enforces nothing when it leads.
