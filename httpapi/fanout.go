@@ -90,10 +90,14 @@ func (f *fanout) subscribe(keys keyRange, sub *subscription) (unsubscribe func()
 func (f *fanout) run(ctx context.Context, at raft.Index, confirmed <-chan struct{}) {
 	stallCheck := time.NewTicker(time.Second)
 	defer stallCheck.Stop()
-	for everyone := false; ctx.Err() == nil; {
+	for everyone, checked := false, at; ctx.Err() == nil; {
 		begin := time.Now()
 		var next <-chan struct{}
 		at, next = f.round(ctx, at, everyone)
+		if !f.store.Remembers(checked) { // under heavy writes, a second's worth of pinned values is too much
+			checked = at
+			f.each(f.abortIfStalled)
+		}
 		cluster.Pause(ctx, min(max(time.Since(begin), minBatchPause), maxBatchPause))
 		everyone = false
 		select {

@@ -114,7 +114,7 @@ func (w *unread) SetWriteDeadline(at time.Time) error { w.deadline.Reset(time.Un
 func (w *unread) Write([]byte) (int, error)           { <-w.deadline.C; return 0, os.ErrDeadlineExceeded }
 
 func TestBlockedWatchEndsEarlyOnlyIfItPinsDroppedValues(t *testing.T) {
-	for writes, want := range map[int]time.Duration{1: streamTimeout, 20: 2 * time.Second} {
+	for writes, want := range map[int]time.Duration{1: streamTimeout, 20: time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			s, f := leaderServer(t)
 			put(t, f, "x", "")

@@ -100,16 +100,13 @@ func TestFailedSnapshotIsRetriedLater(t *testing.T) {
 // A new snapshot replaces the file, and the follower would have to begin again.
 func TestSnapshotWaitsWhileAFollowerReceivesOne(t *testing.T) {
 	r := startSending(t)
-	r.write(ten...)
-	r.write(ten...)
+	r.write(ten...) // enough for a snapshot, were it not for the transfer
 	for range 100 { // several quorum checks
 		r.Tick()
 		r.Flush()
 		r.answer() // n3 answers heartbeats only
 		require.Len(t, r.store.writes, 1)
 	}
-	r.write(ten...)
-	r.write(ten...)
 	r.write(ten...)
 	require.Len(t, r.store.writes, 2, "a slow follower must not fill the leader's memory")
 }
