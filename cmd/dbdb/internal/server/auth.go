@@ -1,10 +1,8 @@
 package server
 
 import (
-	"errors"
 	"log/slog"
 
-	"dbdb/cmd/dbdb/internal/tokens"
 	"dbdb/kvstore/cluster"
 )
 
@@ -20,23 +18,5 @@ func warnUnauthenticated(cfg Config, log *slog.Logger) {
 	if cfg.Client.Tokens == nil {
 		log.Warn("anyone who reaches the HTTP port can read and delete all keys, and remove members: " +
 			`run "dbdb key > tokens", copy the file to all nodes, and start them with --token-file tokens`)
-	}
-}
-
-// tokenReloader returns the token file's function for reload. It logs invalid lines itself, once, because
-// unlike other errors they do not keep the last valid content.
-func tokenReloader(file *tokens.File, log *slog.Logger) func() error {
-	logged := ""
-	return func() error {
-		err := file.Read()
-		if _, applied := errors.AsType[*tokens.LineError](err); !applied {
-			logged = ""
-			return err
-		}
-		if err.Error() != logged {
-			logged = err.Error()
-			log.Warn("--token-file has invalid lines; their tokens are disabled", "err", logged)
-		}
-		return nil
 	}
 }

@@ -1,11 +1,14 @@
 package server
 
 import (
+	"context"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"dbdb/cmd/dbdb/internal/tokens"
 	"dbdb/cmd/dbdb/internal/transport"
@@ -39,13 +42,13 @@ func TestDisabledTokensAreLoggedOnce(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, []byte("secret"), 0o600))
 	file, err := tokens.Open(path)
 	require.NoError(t, err)
-	var log strings.Builder
-	read := tokenReloader(file, slog.New(slog.NewTextHandler(&log, nil)))
 	require.NoError(t, os.WriteFile(path, []byte("secret read:"), 0o600))
-	require.NoError(t, read())
-	require.NoError(t, read())
+	var log strings.Builder
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		reload(ctx, slog.New(slog.NewTextHandler(&log, nil)), map[string]func() error{"--token-file": file.Read})
+	})
 	assert.Equal(t, 1, strings.Count(log.String(), `their tokens are disabled" err="line 1: `), log.String())
 	assert.False(t, file.Accepts("secret"))
-	require.NoError(t, os.Remove(path))
-	assert.ErrorIs(t, read(), os.ErrNotExist)
 }

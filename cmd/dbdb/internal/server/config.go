@@ -3,10 +3,12 @@ package server
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"time"
 
+	"dbdb/cmd/dbdb/internal/tokens"
 	"dbdb/cmd/dbdb/internal/transport"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft/wal"
@@ -59,12 +61,15 @@ func reload(ctx context.Context, log *slog.Logger, files map[string]func() error
 	logged := map[string]string{}
 	for cluster.Pause(ctx, time.Second) {
 		for flag, read := range files {
-			why := ""
+			why, warning := "", "cannot reload "+flag+"; keeping its last valid content"
 			if err := read(); err != nil {
 				why = err.Error()
+				if _, applied := errors.AsType[*tokens.LineError](err); applied {
+					warning = flag + " has invalid lines; their tokens are disabled"
+				}
 			}
 			if why != "" && why != logged[flag] {
-				log.Warn("cannot reload "+flag+"; keeping its last valid content", "err", why)
+				log.Warn(warning, "err", why)
 			}
 			logged[flag] = why
 		}

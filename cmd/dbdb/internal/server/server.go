@@ -74,7 +74,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		files["--cluster-key"] = cfg.ClusterKey.Read
 	}
 	if cfg.Client.Tokens != nil {
-		options.Permissions, files["--token-file"] = cfg.Client.Tokens.Permissions, tokenReloader(cfg.Client.Tokens, s.log)
+		options.Permissions, files["--token-file"] = cfg.Client.Tokens.Permissions, cfg.Client.Tokens.Read
 	}
 	if cfg.Certificate != nil {
 		httpListener, options.HTTPS, files["--tls-cert"] = cfg.Certificate.listen(httpListener), true, cfg.Certificate.Read
