@@ -19,21 +19,19 @@ var availableMemory = sync.OnceValue(func() int64 {
 	return min(physicalMemory(), cgroupLimit(os.DirFS("/")), debug.SetMemoryLimit(-1))
 })
 
-// watchBytes is about what one watch takes.
-const watchBytes = 32 << 10
-
-// connectionMemory is the share of the memory that is reserved for connections: enough for 10,000 watches,
-// or an eighth on a small node.
-func connectionMemory(memory int64) int64 { return min(memory/8, 320<<20) }
-
-// watchLimit is how many watches fit into that share. Older releases allowed 256 on any node.
-func watchLimit(memory int64) int { return max(int(connectionMemory(memory)/watchBytes), 256) }
+// watchLimit is how many watches are safe in this much memory. An idle one takes about 35 kB, but one whose
+// client does not read takes three times that with its buffers, and the smallest nodes have nothing to spare.
+func watchLimit(memory int64) int {
+	return int(min(max((memory-256<<20)/(256<<10), 256), math.MaxInt32))
+}
 
 // defaultQuota is the largest store that is safe in this much memory.
 func defaultQuota(memory int64) int64 {
 	const (
 		// fixed covers the runtime, requests in flight, the minimum log, and the results of keyed writes.
 		fixed = 64 << 20
+		// maxConnections covers 10,000 connections. A small node reserves an eighth of its memory instead.
+		maxConnections = 320 << 20
 		// copies are the store, a log of twice its size while a follower receives a snapshot, and the
 		// overwritten values that a snapshot and two slow scans pin.
 		copies = 6
@@ -41,7 +39,7 @@ func defaultQuota(memory int64) int64 {
 	if memory == math.MaxInt64 {
 		return NoQuota
 	}
-	return max(memory-fixed-connectionMemory(memory), memory/4) / copies
+	return max(memory-fixed-min(memory/8, maxConnections), memory/4) / copies
 }
 
 // LimitHeap makes the garbage collector work harder before the process runs out of memory, unless

@@ -41,3 +41,9 @@ func TestCgroupLimit(t *testing.T) {
 		assert.Equal(t, tc.want, cgroupLimit(root), name)
 	}
 }
+
+func TestWatchLimitFollowsMemory(t *testing.T) {
+	for memory, want := range map[int64]int{128 << 20: 256, 256 << 20: 256, 1 << 30: 3072, 2756 << 20: 10_000} {
+		assert.Equal(t, want, watchLimit(memory))
+	}
+}
