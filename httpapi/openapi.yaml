@@ -11,6 +11,7 @@ info:
     | 2xx | Applied and durable | |
     | 429, 503 | Not applied, and never will be | Safe, on any node |
     | Other 4xx | Not applied | After correcting the request |
+    | 507 | Not applied: it exceeds the storage quota | Once there is room |
     | 500, 504, or no response | Unknown | Safe with the same `Idempotency-Key` and `Dbdb-Position` |
 
     Once an attempt has had an unknown outcome, only a 2xx or 412 settles the write.
@@ -737,8 +738,8 @@ components:
       schema: {type: string, enum: [stored, replayed, ignored]}
     Position:
       description: >
-        A position for later keyed writes. Sent with linearizable scans and the results of keyed writes,
-        from cluster version 9. Without one, do not retry a write whose outcome is unknown.
+        A position for later keyed writes. Sent with linearizable scans, polls of lock queues and the results of
+        keyed writes, from cluster version 9. Without one, do not retry a write whose outcome is unknown.
       schema: {$ref: "#/components/schemas/Position"}
     Found:
       description: Whether the key exists.
@@ -1098,7 +1099,9 @@ components:
       properties:
         text: {type: string}
         level:
-          description: "`warning` if no further node may fail, `bad` if the cluster is unavailable."
+          description: >
+            `warning` if no further node may fail, the cluster is available but this node reaches no quorum, or
+            the store has reached 80% of its quota. `bad` if the cluster is unavailable or has a split brain.
           type: string
           enum: [good, warning, bad]
     NodeReport:
@@ -1245,4 +1248,5 @@ components:
         # 504
         - outcome_unknown
         - stale_position
+        # 507
         - quota_exceeded

@@ -58,7 +58,7 @@ and the others exit with 5:
   dbdb set --if 0 --ttl 1h nightly "$(hostname)" && ./backup.sh
 `
 	lockHelp = `Waits for the lock, runs the command, and releases the lock when it exits. Every waiting client runs
-its command in turn. For a job that must run on only one machine, see dbdb help set.
+its command, normally in arrival order. For a job that must run on only one machine, see dbdb help set.
 
   dbdb lock reindex ./reindex.sh --all
   dbdb lock reindex sh -c './reindex.sh | sort > report'
