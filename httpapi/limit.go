@@ -87,6 +87,7 @@ func (s *Server) admitLongRequest(r *http.Request) (release func(), err error) {
 	if !s.watches.TryAcquire(1) {
 		return nil, api.Busy.Because("this node has reached its limit of %d watches and lock waiters", s.maxWatches)
 	}
+	s.openWatches.Add(1)
 	c, _ := r.Context().Value(connKey{}).(*limitedConn)
 	if c != nil {
 		c.limiter.mu.Lock()
@@ -99,6 +100,7 @@ func (s *Server) admitLongRequest(r *http.Request) (release func(), err error) {
 			defer c.limiter.mu.Unlock()
 			c.place = c.limiter.conns.PushBack(c)
 		}
+		s.openWatches.Add(-1)
 		s.watches.Release(1)
 	}, nil
 }

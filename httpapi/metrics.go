@@ -32,6 +32,8 @@ var families = map[string]string{
 	"dbdb_size_bytes":               "Size of the store as the quota counts it: keys, values and their overhead.",
 	"dbdb_quota_bytes":              "Smallest storage quota of the voters, or 0 if none has one.",
 	"dbdb_quota_warning":            "1 if the store has reached 80% of the quota.",
+	"dbdb_watches":                  "Open watches and waiting lock requests.",
+	"dbdb_max_watches":              "Limit of dbdb_watches.",
 	"dbdb_peer_lag_entries":         "Replication lag of a peer, in log entries. Reported by the leader only.",
 	"dbdb_snapshot_percent":         "Progress of a snapshot transfer, by receiving node.",
 	"dbdb_write_seconds":            "Latency of client writes on this node.",
@@ -100,6 +102,8 @@ func (s *Server) writeState(w io.Writer) {
 	metrics.WriteGaugeUint64(w, "dbdb_keys", uint64(s.store.Len()))
 	metrics.WriteGaugeUint64(w, "dbdb_keys_with_ttl", uint64(s.store.Expiring()))
 	metrics.WriteGaugeUint64(w, "dbdb_bytes", uint64(s.store.Bytes()))
+	metrics.WriteGaugeUint64(w, "dbdb_watches", uint64(s.openWatches.Load()))
+	metrics.WriteGaugeUint64(w, "dbdb_max_watches", uint64(s.maxWatches))
 	for _, p := range info.Peers {
 		metrics.WriteGaugeUint64(w, label("dbdb_peer_lag_entries", p.ID.Name()), uint64(info.LastIndex-min(p.MatchIndex, info.LastIndex)))
 	}

@@ -88,6 +88,7 @@ type Server struct {
 	lists          *semaphore.Weighted // see maxLists
 	watches        *semaphore.Weighted
 	maxWatches     int
+	openWatches    atomic.Int64 // a semaphore does not tell its count
 	queueWaits     *semaphore.Weighted
 	turns          *semaphore.Weighted // see maxTurns
 	yielding       chan struct{}       // see yield

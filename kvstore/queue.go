@@ -27,8 +27,9 @@ type queues struct {
 
 type queue struct {
 	waiters []*waiter // in arrival order
-	turn    *waiter   // nil while the key exists
-	told    bool      // a poll has reported the turn
+	byID    map[string]*waiter
+	turn    *waiter // nil while the key exists
+	told    bool    // a poll has reported the turn
 }
 
 type waiter struct {
@@ -51,13 +52,13 @@ func (s *Store) AwaitTurn(ctx context.Context, key, id string, wait time.Duratio
 	}
 	q := s.queues.byKey[key]
 	if q == nil {
-		q = &queue{}
+		q = &queue{byID: map[string]*waiter{}}
 		s.queues.byKey[key] = q
 	}
-	w := q.find(id)
+	w := q.byID[id]
 	if w == nil {
 		w = &waiter{id: id}
-		q.waiters = append(q.waiters, w)
+		q.waiters, q.byID[id] = append(q.waiters, w), w
 	}
 	if q.turn != w { // repeated polls do not extend a turn
 		w.passive, w.expires = false, max(w.expires, s.queues.now+wait+waiterGrace)
@@ -89,18 +90,11 @@ func (s *Store) LeaveQueue(key, id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if q := s.queues.byKey[key]; q != nil {
-		if w := q.find(id); w != nil {
+		if w := q.byID[id]; w != nil {
 			q.skip(w)
 			s.grantTurn(key, q)
 		}
 	}
-}
-
-func (q *queue) find(id string) *waiter {
-	if k := slices.IndexFunc(q.waiters, func(w *waiter) bool { return w.id == id }); k >= 0 {
-		return q.waiters[k]
-	}
-	return nil
 }
 
 // skip makes a waiter passive.
@@ -157,6 +151,7 @@ func (s *Store) tickQueues(leads raft.Term, tick time.Duration) {
 			expired := termEnded || w.expires <= all.now
 			if expired {
 				q.skip(w)
+				delete(q.byID, w.id)
 			}
 			return expired
 		})

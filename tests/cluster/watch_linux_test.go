@@ -90,7 +90,8 @@ func TestThousandsOfWatchersOfAKilledNodeResumeWithoutAnElection(t *testing.T) {
 	}
 	const last = 40
 	for value := 1; value <= last; value++ {
-		leader.set("counter", fmt.Sprint(value))
+		_, err := writer.Set(ctx, "counter", fmt.Sprint(value)) // a new connection would queue behind the watchers'
+		require.NoError(t, err)
 		if time.Sleep(20 * time.Millisecond); value == 10 {
 			followers[0].kill()
 		}
@@ -154,6 +155,8 @@ func TestWatchesAtTheirLimitLeaveRoomForOtherRequests(t *testing.T) {
 	code, body := s.call("GET", "/v1/kv?watch=true", "")
 	assert.Equal(t, 429, code)
 	assert.Contains(t, body, "limit of 279 watches")
+	_, body = s.call("GET", "/metrics", "")
+	assert.Contains(t, body, "\ndbdb_watches 279\n")
 	s.ready()
 	s.set("x", "1")
 }

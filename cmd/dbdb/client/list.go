@@ -3,10 +3,12 @@ package client
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 	"unicode/utf8"
 
+	"dbdb/cmd/dbdb/cli"
 	dbdb "dbdb/httpapi/client"
 	"dbdb/kvstore/cluster"
 )
@@ -121,7 +123,9 @@ func (c *client) eachPage(ctx context.Context, o dbdb.PageOptions, use func([]db
 func watch(ctx context.Context, c *client) error {
 	p, begun, warned := c.printer(), false, false
 	follow := c.db.Watch
-	if c.exact {
+	if c.exact && c.prefix() == "" {
+		return cli.Misuse(cli.HelpHint, "--exact needs a key")
+	} else if c.exact {
 		follow = c.db.WatchKey
 	}
 	for b, err := range follow(ctx, c.prefix()) {
@@ -130,6 +134,8 @@ func watch(ctx context.Context, c *client) error {
 			return nil
 		case err != nil && !begun, isDenied(err): // waiting would not help
 			return c.explain(err)
+		case errors.Is(err, dbdb.ErrRejected) && !warned: // the token file may get a new token
+			fmt.Fprintf(c.Err, "dbdb: %v; the watch resumes when a node accepts it\n", c.explain(err))
 		case err != nil && !warned:
 			fmt.Fprintf(c.Err, "dbdb: %v; the watch resumes when a node responds\n", c.explain(err))
 		case b.Reset || len(b.Events) > 0: // not a mere keep-alive

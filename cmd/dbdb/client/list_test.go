@@ -85,6 +85,7 @@ func TestExactWatchIgnoresLongerKeys(t *testing.T) {
 	interrupt()
 	assert.Zero(t, <-code)
 	assert.NotContains(t, out.String(), "longer")
+	assert.Contains(t, n.exits(2, "watch", "--exact"), "needs a key")
 }
 
 func TestWatchPrintsALaterReset(t *testing.T) {
