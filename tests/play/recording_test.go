@@ -44,6 +44,15 @@ func reportRecording(t *testing.T, res sim.Result) {
 	report(t, script, res.Failure, fmt.Sprintf("Found with seed %d.", res.Seed), reproduce)
 }
 
+// A replay can diverge from its recording, and then names sessions that nobody opened.
+func TestWriteOfAnUnopenedSessionBreaksNoCheck(t *testing.T) {
+	for _, session := range []int{2, 3, 9} { // the leader's no-op, the write itself, a later index
+		write := Script{"cluster 3", "timeout n1", "settle", fmt.Sprintf("set n1 x=1 session=%d seq=1", session)}
+		assert.Nil(t, write.Play(true), "committed during recovery")
+		assert.Nil(t, append(write, "settle").Play(false), "committed in the script")
+	}
+}
+
 func TestMissingMessageIsReplacedByASimilarOne(t *testing.T) {
 	s := Script{"cluster 3", "timeout n1", "deliver one RequestVote n1->n2 term=7 index=1", "deliver one AppendEntriesReply n2->n1 term=7", "deliver one Heartbeat n3->n2"}
 	assert.Equal(t, Script{"cluster 3", "timeout n1", "deliver one RequestVote n1->n2", "deliver one n2->n1"}, s.adapted())

@@ -71,7 +71,14 @@ func (c *checker) carriedOutOnce(cmd *command, i raft.Index, before kept, result
 		fail(commandEffect, "the command at %d has no idempotency key, but the result %v", i, result)
 	case op.session == 0 && result.Outcome != kvstore.Done && !op.expiry && op.keyed == nil:
 		fail(commandEffect, "the command at %d has the result %v", i, result)
-	case op.session == 0, result.Outcome == kvstore.Superseded:
+	case op.session == 0:
+		return
+	case c.w.stage != nil && !c.w.clients.openedBefore(op.session, i): // a script may name any session
+		if result.Outcome != kvstore.UnknownSession {
+			fail(onceInSession, "session %d was not opened before %d, but its write has the result %v", op.session, i, result)
+		}
+		return
+	case result.Outcome == kvstore.Superseded:
 		return
 	case result.Outcome == kvstore.UnknownSession:
 		if c.w.clients.openings <= kvstore.MaxSessions {

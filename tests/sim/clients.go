@@ -232,8 +232,8 @@ func (c *clients) next(op *operation) {
 		return
 	}
 	again := &operation{
-		client: op.client, kind: op.kind, key: op.key, value: op.value, ttl: op.ttl, session: op.session,
-		data: op.data, sum: op.sum, tries: op.tries + 1,
+		client: op.client, kind: op.kind, key: op.key, value: op.value, ttl: op.ttl,
+		session: op.session, slot: op.slot, seq: op.seq, data: op.data, sum: op.sum, tries: op.tries + 1,
 	}
 	w.at(w.rand.exponential(w.profile.repeatDelay), func() {
 		if w.faultFree {

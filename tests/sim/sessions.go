@@ -33,6 +33,12 @@ func (c *clients) number(op *operation) {
 	}
 }
 
+// openedBefore reports whether a committed entry before index i opened the session id.
+func (c *clients) openedBefore(id, i raft.Index) bool {
+	e := c.effectAt(id)
+	return id < i && e != nil && e.op.kind == opOpen
+}
+
 // learn notes what a client learns from the result of its write.
 func (c *clients) learn(op *operation) {
 	op.outcome = done
