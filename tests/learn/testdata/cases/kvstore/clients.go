@@ -2,6 +2,7 @@ package kvstore
 
 import (
 	"fmt"
+	"strings"
 
 	"dbdb/raft"
 	"dbdb/tests/learn/lab"
@@ -16,6 +17,7 @@ type labRequest struct {
 	seq         uint64
 	conditional bool // on x being absent
 	keyed       bool // with an idempotency key, the same in all requests
+	early       bool // keyed, and with a position that only later entries are beyond
 }
 
 func labExecuteOnce(c *lab.Cases) {
@@ -24,7 +26,9 @@ func labExecuteOnce(c *lab.Cases) {
 	lab.Sequences([]labRequest{first, {session: 1, seq: 2}, {session: 1, seq: 5}}, 4, try)
 	lab.Sequences([]labRequest{first, {session: 1, seq: 2}, {session: 2, seq: 1}, {session: 1, slot: 1, seq: 1}, {session: 9, seq: 1}}, 3, try)
 	lab.Sequences([]labRequest{first, {session: 1, seq: 2, conditional: true}, {}}, 4, try)
-	try([]labRequest{{session: 1, seq: 1, keyed: true}, {session: 2, seq: 1, keyed: true}, {session: 2, seq: 1, keyed: true}})
+	// Every result of executeKeyed must be remembered, also one that is replayed or StalePosition.
+	lab.Sequences([]labRequest{{session: 1, seq: 1, keyed: true}, {session: 2, seq: 1, keyed: true}, {session: 1, seq: 2, early: true}}, 3, try)
+	lab.Sequences([]labRequest{first, {session: 1, seq: 1<<32 + 1}, {session: 1, seq: 1<<63 + 2}}, 3, try)
 }
 
 func labTryRequests(t *lab.Trial, requests []labRequest) {
@@ -60,7 +64,7 @@ func labTryRequests(t *lab.Trial, requests []labRequest) {
 		t.See("returns", labResult(result), because)
 		t.See("x is", fmt.Sprintf("%q, set at %d", value, at), because)
 	}
-	t.See("sessions", fmt.Sprint(s.sessions), "Each slot remembers the number and the result of its latest request, and s.sessions.use keeps the sessions in the order of their last use. All replicas must agree on both.")
+	t.See("sessions", labSessions(s.sessions), "Each slot remembers the number and the result of its latest request, whatever the outcome, and s.sessions.use keeps the sessions in the order of their last use. All replicas must agree on both.")
 }
 
 func (r labRequest) encode() (cmd []byte, text string) {
@@ -72,6 +76,8 @@ func (r labRequest) encode() (cmd []byte, text string) {
 		c.Operations, text = []Operation{{Op: Del, Key: []byte("x")}}, "another client deletes x"
 	case r.conditional:
 		text += " if x is absent"
+	case r.early:
+		c.Idempotency, text = Idempotency{Window: 8, Position: 3, HasPosition: true}, text+", with idempotency key K, valid after entry 3"
 	case r.keyed:
 		c.Idempotency, text = Idempotency{Window: 8}, text+", with idempotency key K"
 	}
@@ -82,8 +88,22 @@ func (r labRequest) encode() (cmd []byte, text string) {
 	return cmd, text
 }
 
+func labSessions(all sessions) string {
+	var texts []string
+	for _, s := range all {
+		text := fmt.Sprint(s.id)
+		for number, last := range s.slots {
+			if last != (slot{}) {
+				text += fmt.Sprintf(" (slot %d: seq %d, result %s)", number, last.seq, labResult(last.result))
+			}
+		}
+		texts = append(texts, text)
+	}
+	return strings.Join(texts, ", ")
+}
+
 func labResult(r Result) string {
-	names := map[Outcome]string{Done: "Done", ConditionFailed: "ConditionFailed", UnknownSession: "UnknownSession", Superseded: "Superseded", Refused: "Refused"}
+	names := map[Outcome]string{Done: "Done", ConditionFailed: "ConditionFailed", UnknownSession: "UnknownSession", Superseded: "Superseded", Refused: "Refused", StalePosition: "StalePosition"}
 	text := fmt.Sprintf("{Outcome %s, Index %d", names[r.Outcome], r.Index)
 	if r.Replayed {
 		text += ", Replayed"

@@ -66,7 +66,7 @@ func labStartReadRound(c *lab.Cases) {
 }
 
 func labFinishReadRound(c *lab.Cases) {
-	for _, s := range []labSetup{{voters: 3}, {voters: 5}, {voters: 4}, {voters: 2}, {voters: 1}, {voters: 3, learners: 2}, {voters: 3, outside: true}} {
+	for _, s := range []labSetup{{voters: 3}, {voters: 5}, {voters: 4}, {voters: 2}, {voters: 1}, {voters: 3, learners: 2}, {voters: 3, outside: true}, {voters: 3, leaving: true}} {
 		s.log = []Term{1}
 		peers := len(s.members().Members) - 1
 		lab.Sequences([]uint64{2, 1, 0}, max(peers, 1), func(acked []uint64) {

@@ -44,7 +44,7 @@ func labObserveTerm(c *lab.Cases) {
 	const stays = "Only a term greater than currentTerm changes anything. Otherwise a server could vote twice in a term, or a leader would step down on its own replies."
 	other := labReasons{"currentTerm": "currentTerm never decreases, and only a greater term changes it.", "votedFor": stays, "role": stays, "known leader": stays}
 	for _, start := range labRoles {
-		for _, term := range []Term{4, 3, 2, 7, 0} {
+		for _, term := range []Term{4, 3, 2, 7, 0, 1<<32 + 1} {
 			c.Try(func(t *lab.Trial) {
 				r, why := start(), other
 				if term > r.currentTerm {
@@ -87,6 +87,17 @@ func labRivals(term Term, f func(RequestVoteArgs)) {
 			f(RequestVoteArgs{Term: term, CandidateID: "n2", LastLogIndex: last, LastLogTerm: lastTerm})
 		}
 	}
+}
+
+// labLargeRivals calls f with a voter and a candidate for each pair of large log ends.
+func labLargeRivals(f func(start func() *Raft, a RequestVoteArgs)) {
+	lab.Sequences(labLarge, 4, func(n []uint64) {
+		if len(n) == 4 {
+			term := Term(max(n[1], n[3]) + 1)
+			f(func() *Raft { return labEndingAt(Index(n[0]), Term(n[1]), term) },
+				RequestVoteArgs{Term: term, CandidateID: "n2", LastLogIndex: Index(n[2]), LastLogTerm: Term(n[3])})
+		}
+	})
 }
 
 func labCompareLogs(r *Raft, a RequestVoteArgs) string {
@@ -136,25 +147,28 @@ func labVote(c *lab.Cases) {
 	for _, start := range labRoles[2:4] {
 		labRivals(3, func(a RequestVoteArgs) { try(start, a) })
 	}
+	labLargeRivals(try)
 }
 
 func labIsUpToDate(c *lab.Cases) {
-	try := func(s labSetup) {
+	try := func(start func() *Raft, a RequestVoteArgs) {
+		c.Try(func(t *lab.Trial) {
+			r := start()
+			labGiven(t, r)
+			var is bool
+			t.Call(fmt.Sprintf("A candidate of term %d has LastLogIndex %d, LastLogTerm %d.", a.Term, a.LastLogIndex, a.LastLogTerm), func() { is = r.isUpToDate(a) })
+			t.See("returns", is, labCompareLogs(start(), a))
+			labSee(t, r, nil)
+		})
+	}
+	small := func(s labSetup) {
 		for _, s.term = range []Term{4, 3} {
-			labRivals(4, func(a RequestVoteArgs) {
-				c.Try(func(t *lab.Trial) {
-					r := s.follower()
-					labGiven(t, r)
-					var is bool
-					t.Call(fmt.Sprintf("A candidate of term 4 has LastLogIndex %d, LastLogTerm %d.", a.LastLogIndex, a.LastLogTerm), func() { is = r.isUpToDate(a) })
-					t.See("returns", is, labCompareLogs(s.follower(), a))
-					labSee(t, r, nil)
-				})
-			})
+			labRivals(4, func(a RequestVoteArgs) { try(s.follower, a) })
 		}
 	}
-	labServers(4, try)
-	try(labSetup{})
+	labServers(4, small)
+	small(labSetup{})
+	labLargeRivals(try)
 }
 
 func labCountVote(c *lab.Cases) {

@@ -24,6 +24,9 @@ type labSetup struct {
 	learners int     // they follow the voters
 	outside  bool    // n1 is a learner, and the voters begin with n2
 	changes  []Index // entries that hold a configuration, beside the first
+	leaving  bool    // a leader's last entry removes the last member, instead of holding a command
+
+	change func(*Configuration) // what each of changes does; default: it adds a learner
 }
 
 type labRand struct{}
@@ -57,6 +60,10 @@ func (s labSetup) entries(terms []Term) (entries []Entry) {
 			e.Kind, e.Data = EntryConfiguration, s.members().Encode()
 		case slices.Contains(s.changes, e.Index):
 			c := s.members().with(Member{ID: labID(3 + k), RaftAddr: e.String()})
+			if s.change != nil {
+				c = s.members()
+				s.change(&c)
+			}
 			e.Kind, e.Data = EntryConfiguration, c.Encode()
 		}
 		entries = append(entries, e)
@@ -104,12 +111,34 @@ func (s labSetup) candidate() *Raft {
 func (s labSetup) leader(commands int) *Raft {
 	r := s.candidate()
 	r.becomeLeader()
-	for range commands {
-		r.appendAsLeader(EntryCommand, []byte("x=1"))
+	for k := range commands {
+		if c := r.Configuration(); s.leaving && k == commands-1 {
+			labPropose(r, c.without(c.Members[len(c.Members)-1].ID))
+		} else {
+			r.appendAsLeader(EntryCommand, []byte("x=1"))
+		}
 	}
 	r.takeSave()
 	r.effects, r.disk.durableIndex = Effects{}, r.log.lastIndex()
 	return r
+}
+
+// labLarge are terms and indexes beyond those of the small logs. They expose comparisons that pack
+// two numbers into one, or that lose bits in a conversion.
+var labLarge = []uint64{2, 5000, 1<<32 + 1, 1 << 60, 1<<60 + 1}
+
+// labEndingAt returns a follower whose log ends with this entry, which a snapshot covers.
+func labEndingAt(index Index, term, currentTerm Term) *Raft {
+	s := Snapshot{Index: index, Term: term, Configuration: labSetup{}.members(), ConfigurationIndex: 1}
+	r := New(Config{ID: "n1", Rand: labRand{}, NoPreVote: true}, Restored{Term: currentTerm, Snapshot: s})
+	r.electionElapsed = labElapsed
+	return r
+}
+
+// labPropose makes a leader commit its log, as it must before a change, and append a configuration.
+func labPropose(r *Raft, c Configuration) {
+	r.setCommitIndex(r.log.lastIndex())
+	r.appendConfiguration(c)
 }
 
 func labLast(log []Term) Term {
@@ -216,7 +245,8 @@ func labMembers(c Configuration) string {
 func labConfigurations(r *Raft) string {
 	var all []string
 	for _, c := range r.configurations {
-		all = append(all, fmt.Sprintf("at %d {%s}", c.index, labMembers(c.Configuration)))
+		version := labIf(c.Version > 0, fmt.Sprintf(" of version %d", c.Version), "")
+		all = append(all, fmt.Sprintf("at %d {%s}%s", c.index, labMembers(c.Configuration), version))
 	}
 	return strings.Join(all, ", ")
 }
@@ -249,6 +279,21 @@ func labGiven(t *lab.Trial, r *Raft) {
 	if c := r.Configuration(); len(c.Members) != 3 || c.Voters() != 3 {
 		t.Given("The members are %s.", cmp.Or(labMembers(c), "unknown"))
 	}
+	if id := labLeaving(r); id != nobody {
+		t.Given("Its last entry removes %s, which stays in r.leader.peers until that entry is committed.", id)
+	}
+}
+
+// labLeaving returns the peer to which a leader still replicates although it is no member, if any.
+func labLeaving(r *Raft) NodeID {
+	if r.leader != nil {
+		for _, m := range r.leader.receivers {
+			if _, is := r.Configuration().Member(m.ID); !is {
+				return m.ID
+			}
+		}
+	}
+	return nobody
 }
 
 // labReasons says why a part of the state must be as in the reference.

@@ -12,7 +12,8 @@ func init() {
 	lab.Register("mayChangeConfiguration", labMayChangeConfiguration)
 }
 
-// labChanges calls f with logs of commands and configurations, the short ones first.
+// labChanges calls f with logs of commands and configurations, the short ones first, and then with
+// the changes that add no member.
 func labChanges(f func(labSetup)) {
 	lab.Sequences([]bool{true, false}, 4, func(isChange []bool) {
 		s := labSetup{log: []Term{1}}
@@ -23,6 +24,14 @@ func labChanges(f func(labSetup)) {
 		}
 		f(s)
 	})
+	for _, change := range []func(*Configuration){
+		func(c *Configuration) { *c = c.without("n3") },
+		func(c *Configuration) { *c = c.without("n1") },
+		func(c *Configuration) { c.Version++ },
+		func(c *Configuration) { c.Members[1].RaftAddr = "elsewhere" },
+	} {
+		f(labSetup{log: []Term{1, 2, 2}, changes: []Index{2}, change: change})
+	}
 }
 
 func labUseConfigurations(c *lab.Cases) {
@@ -40,7 +49,7 @@ func labUseConfigurations(c *lab.Cases) {
 					t.Given("Its configurations are: %s.", labConfigurations(r))
 					r.log.append(entries...)
 					t.Call(fmt.Sprintf("It appends %s, and passes them to useConfigurations.", labEntries(entries)), func() { r.useConfigurations(entries) })
-					labSee(t, r, labReasons{"configurations": "A server uses a configuration as soon as it is in its log, committed or not (§6). Add each one, in order and with the index of its entry, and keep the earlier ones: a truncation may return to any of them."})
+					labSee(t, r, labReasons{"configurations": "A server uses a configuration as soon as it is in its log, committed or not (§6). Add each one, whatever it changes, in order and with the index of its entry, and keep the earlier ones: a truncation may return to any of them."})
 				})
 			}
 		}

@@ -48,7 +48,7 @@ func labBacktrack(c *lab.Cases) {
 			t.Given("n2 had the log %s when it rejected a request with PrevLogIndex %d. For n2, matchIndex is now %d and nextIndex %d.", labLog(follower), prev, match, p.nextIndex)
 			var next Index
 			t.Call(fmt.Sprintf("The rejection arrives: ConflictTerm %d, ConflictIndex %d.", rep.ConflictTerm, rep.ConflictIndex), func() { next = r.backtrack(p, a, rep) })
-			because := "The next request must begin before the rejected one, at a.PrevLogIndex at most, or it is rejected again forever. p.nextIndex is no guide: it moved on when the request was sent."
+			because := "The next request must begin before the rejected one, at a.PrevLogIndex at most, or it is rejected again forever. The conflict hints may point beyond that, and p.nextIndex is no guide: it moved on when the request was sent."
 			switch {
 			case match >= prev:
 				because = "Figure 2 taken literally fails here: this rejection is stale, as n2 has acknowledged more since. Continue right after matchIndex."
@@ -107,6 +107,15 @@ func labProgressOf(c *lab.Cases) {
 	const deposed = "Only a leader keeps nextIndex and matchIndex. A leader may step down even within its term."
 	try("n2", 4, "", nothing, current)
 	try("n3", 4, "n3 has acknowledged index 3 before.", func(r *Raft) { r.stored("n3", r.leader.peers["n3"], AppendEntriesArgs{PrevLogIndex: 3}) }, current)
+	const anyPeer = "The reply of every peer in r.leader.peers counts, whatever its role and state, unless lostEntries is set. Otherwise replication to it stops."
+	change := func(c Configuration) func(*Raft) { return func(r *Raft) { labPropose(r, c) } }
+	three := labSetup{}.members()
+	try("n4", 4, "", change(three.with(Member{ID: "n4"})), anyPeer)
+	try("n3", 4, "", change(three.without("n3")), anyPeer)
+	try("n2", 4, "", change(three.without("n1")), "A leader that removes itself leads until that entry is committed, which takes these replies.")
+	try("n2", 4, "n2 is receiving a snapshot.", func(r *Raft) { r.leader.peers["n2"].snapshot = &outgoingSnapshot{index: 2} }, anyPeer)
+	try("n2", 4, "Sending to n2 is paused.", func(r *Raft) { r.leader.peers["n2"].paused = true }, anyPeer)
+	try("n2", 4, "r.leader.transfer is set.", func(r *Raft) { r.leader.transfer = &transfer{} }, "During a leadership transfer the server still leads, and needs the replies to bring the target up to date.")
 	try("n2", 2, "", nothing, stale)
 	try("n2", 3, "", nothing, stale)
 	try("n2", 4, "It led term 4.", func(r *Raft) { r.observeTerm(5) }, deposed)
@@ -125,6 +134,8 @@ func labMajorityHas(c *lab.Cases) {
 			switch p := r.leader.peers["n2"]; {
 			case r.disk.durableIndex < r.log.lastIndex():
 				because += " The leader's own copy counts only as far as it is on disk."
+			case labLeaving(r) != nobody:
+				because += " A removed server no longer counts, even before its removal is committed."
 			case all.Voters() < len(all.Members):
 				because += " Members that are no voters do not count, not even the leader."
 			case p != nil && p.lostEntries:

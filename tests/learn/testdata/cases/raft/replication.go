@@ -196,7 +196,7 @@ func labLeaders(f func(start func(*lab.Trial) *Raft)) {
 	}
 	each(labSetup{log: log}, 1, false)
 	each(labSetup{log: log, voters: 1}, 2, false)
-	for _, s := range []labSetup{{log: log, base: 2}, {log: log, learners: 2}, {log: log, voters: 2, learners: 1}, {log: log, outside: true}, {log: log, voters: 2, outside: true}} {
+	for _, s := range []labSetup{{log: log, base: 2}, {log: log, learners: 2}, {log: log, voters: 2, learners: 1}, {log: log, outside: true}, {log: log, voters: 2, outside: true}, {log: log, leaving: true}} {
 		each(s, 0, false)
 	}
 	each(labSetup{log: log}, 0, true)

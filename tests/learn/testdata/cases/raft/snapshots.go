@@ -2,6 +2,7 @@ package raft
 
 import (
 	"fmt"
+	"slices"
 
 	"dbdb/tests/learn/lab"
 )
@@ -16,6 +17,8 @@ func init() {
 func labAboveBase(c *lab.Cases) {
 	try := func(s labSetup, a AppendEntriesArgs) {
 		c.Try(func(t *lab.Trial) {
+			a := a // each run gets its own entries, as a solution may overwrite them
+			a.Entries = slices.Clone(a.Entries)
 			r, sent := s.follower(), labRequestText(a)
 			because := "The request begins at or after r.log.base, so it must pass unchanged, and the consistency check decides."
 			switch {
