@@ -41,17 +41,25 @@ const rulesOfFigure2 = {
 
 const linesOf = async (file) => ((await load(`raft/${file}`, (r) => r.text())) ?? '').split('\n')
 
-// locate finds the line of an event. A function that a student has written with make learn is in exercises.go.
+// locateRule finds the function of a rule of Figure 2. During make learn it finds only those that the student
+// has written: the shipped ones are the answers to the exercises.
+async function locateRule(rule) {
+  const [method, pattern, asked] = rulesOfFigure2[rule] ?? []
+  if (!method) return null
+  const isLearning = (await linesOf('rules.go')).some((line) => line.includes(' is in exercises.go'))
+  const file = isLearning ? 'exercises.go' : 'rules.go'
+  const lines = await linesOf(file)
+  const start = lines.findIndex((line) => line.includes(`) ${method}(`))
+  if (start < 0 || lines[start + 1]?.includes('// Your code here.')) return null
+  const end = lines.findIndex((line, k) => k > start && line.startsWith('}'))
+  const hit = lines.findIndex((line, k) => k > start && k < end && pattern.test(line.split('//')[0]))
+  return { file, lines, hit: Math.max(hit, start), asked }
+}
+
+// locate finds the line of an event: in its rule, or else where it was traced.
 async function locate(event) {
-  const [method, pattern] = rulesOfFigure2[event.rule] ?? []
-  for (const file of method ? ['rules.go', 'exercises.go'] : []) {
-    const lines = await linesOf(file)
-    const start = lines.findIndex((line) => line.includes(`) ${method}(`))
-    if (start < 0) continue
-    const end = lines.findIndex((line, k) => k > start && line.startsWith('}'))
-    const hit = lines.findIndex((line, k) => k > start && k < end && pattern.test(line.split('//')[0]))
-    return { file, lines, hit: Math.max(hit, start) }
-  }
+  const rule = await locateRule(event.rule)
+  if (rule) return rule
   const [file, number] = event.src.split(':')
   return { file, lines: await linesOf(file), hit: number - 1 }
 }
@@ -60,9 +68,8 @@ async function locate(event) {
 // strong.
 export async function drawCode(event) {
   if (!event?.src) return fill('code') // the help shows then
-  const asked = rulesOfFigure2[event.rule]?.[2]
+  const [{ file, lines, hit, asked }, rules] = await Promise.all([locate(event), load('rules.json', (r) => r.json())])
   const name = asked ?? event.rule
-  const [{ file, lines, hit }, rules] = await Promise.all([locate(event), load('rules.json', (r) => r.json())])
   if (!play.film.steps[told()].events.some((e) => e.src === event.src)) return // another step is shown by now
   const depth = (line) => line.search(/\S/)
   const start = lines.findLastIndex((line, k) => k <= hit && line.startsWith('func '))
