@@ -25,16 +25,16 @@ func describe(f *lab.Finding, reached int) string {
 		text += indent(fmt.Sprintf("  %2d. ", k+1), step.Text) + printed(step.Printed)
 	}
 	text += labelled("yours", f.Yours) + labelled("Raft's", f.Rafts) + labelled("because", []string{f.Because})
-	var cluster string
+	var cluster string // counts steps as the playground does: the first line of a script creates the cluster
 	switch {
 	case f.Script == nil:
 		return text
 	case f.Property == "":
-		cluster = fmt.Sprintf("your server first departs from Raft in step %d of a scenario.", f.At+1)
+		cluster = fmt.Sprintf("your server first departs from Raft in step %d of a scenario.", max(f.At, 1))
 	case f.Property == "panic":
-		cluster = fmt.Sprintf("a %d-step scenario makes a server panic: %s.", len(f.Script), f.Detail)
+		cluster = fmt.Sprintf("a %d-step scenario makes a server panic: %s.", max(len(f.Script)-1, 1), f.Detail)
 	default:
-		cluster = fmt.Sprintf("a %d-step scenario violates %q: %s.", len(f.Script), f.Property, f.Detail)
+		cluster = fmt.Sprintf("a %d-step scenario violates %q: %s.", max(len(f.Script)-1, 1), f.Property, f.Detail)
 	}
 	if f.Chapter > reached {
 		cluster += fmt.Sprintf(" It looks ahead to chapter %d, %s.", f.Chapter, chapters[f.Chapter-1].title)

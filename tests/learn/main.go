@@ -70,6 +70,8 @@ func run(o options) error {
 		return nil
 	case o.ready:
 		return checkReady(w)
+	case (o.check || o.grade) && len(pausedFiles()) > 0:
+		return fmt.Errorf("%s is set aside, and would not be judged. make learn puts it back", pausedFiles()[0]+pausedSuffix)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()

@@ -91,14 +91,14 @@ func (s *student) next() *exercise {
 // answer judges what is in the files.
 func (s *student) answer() {
 	fmt.Fprintln(s.out)
-	progress("Compiling and testing. The first time, this takes a minute …")
+	progress(s.waitNotice())
 	s.found, s.isRight = nil, false
 	err := s.verdict()
 	progress("")
 	const keys = "? hint · l lesson · c chapter · b start over · s skip · q quit\n"
 	switch e := s.current; {
 	case err != nil:
-		fmt.Fprint(s.out, failure(err))
+		fmt.Fprint(s.out, failure(err), keys)
 	case s.book.isEmpty(e):
 		fmt.Fprintf(s.out, "✗ %s is empty. Its comment is the specification.\n%s", e.name, keys)
 	case s.found == nil:
@@ -109,6 +109,13 @@ func (s *student) answer() {
 	default:
 		fmt.Fprint(s.out, "✗ ", e.name, "\n", describe(s.found, s.book.reached()), "p playground · d debug · ", keys)
 	}
+}
+
+func (s *student) waitNotice() string {
+	if s.judge.base == nil {
+		return "Compiling and testing. The first time, this can take a minute …"
+	}
+	return "Compiling and testing …"
 }
 
 func (s *student) verdict() (err error) {

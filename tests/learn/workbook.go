@@ -193,13 +193,21 @@ func pause() error {
 	return err
 }
 
-func resume() error {
+// pausedFiles returns the student's files that pause has set aside, by their usual names.
+func pausedFiles() (files []string) {
 	for _, dir := range mutant.CoursePackages {
 		file := dir + "/" + mutant.StudentFile
 		if _, err := os.Stat(file + pausedSuffix); err == nil {
-			if err := move(file+pausedSuffix, file); err != nil {
-				return err
-			}
+			files = append(files, file)
+		}
+	}
+	return files
+}
+
+func resume() error {
+	for _, file := range pausedFiles() {
+		if err := move(file+pausedSuffix, file); err != nil {
+			return err
 		}
 	}
 	return nil

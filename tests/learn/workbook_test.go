@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/learn/lab"
 	"dbdb/tests/mutants/mutant"
 
 	"github.com/stretchr/testify/assert"
@@ -85,6 +86,34 @@ func TestRestoringOverwritesNothing(t *testing.T) {
 	assert.ErrorContains(t, pause(), "both")
 	assert.ErrorContains(t, resume(), "both")
 	assert.Equal(t, "earlier work", read(t, ownFile+pausedSuffix))
+}
+
+func TestPausedWorkIsNotGradedAsUnwritten(t *testing.T) {
+	s, _ := newStudent(t, "\n")
+	require.NoError(t, s.start(nil))
+	s.write(t, "mine()")
+	require.NoError(t, pause())
+	for _, o := range []options{{check: true}, {grade: true}} {
+		assert.ErrorContains(t, run(o), ownFile+pausedSuffix+" is set aside")
+	}
+}
+
+func TestACompileErrorIsFollowedByTheKeys(t *testing.T) {
+	s, _ := newStudent(t, "\n")
+	require.NoError(t, s.start(nil))
+	s.write(t, "if t < {")
+	var out strings.Builder
+	s.out = &out
+	s.answer()
+	assert.Regexp(t, `(?s)✗ raft/exercises.go:.*q quit`, out.String())
+}
+
+func TestStepsAreCountedAsInThePlayground(t *testing.T) {
+	f := &lab.Finding{Script: []string{"cluster 3", "timeout n1", "settle"}, At: 2}
+	assert.Contains(t, describe(f, 1), "in step 2 of")
+	assert.True(t, strings.HasPrefix(address(f), "#free/1/"), "it opens before that step")
+	f.Property = "Election Safety"
+	assert.Contains(t, describe(f, 1), "a 2-step scenario")
 }
 
 func TestStartingOverAsksAndKeepsACopy(t *testing.T) {
