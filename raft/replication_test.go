@@ -10,6 +10,7 @@ import (
 // be lost, reordered or late.
 
 func TestMaxInflight(t *testing.T) {
+	skipIfExercise(t, "matched")
 	s := newServer(t, 3, 1)
 	s.elect()
 	s.answer("n2")

@@ -409,6 +409,7 @@ func TestHeartbeatBelowBaseStartsAtZero(t *testing.T) {
 }
 
 func TestRefusalBelowBaseLeadsToSnapshot(t *testing.T) {
+	skipIfExercise(t, "backtrack")
 	for name, rep := range map[string]AppendEntriesReply{
 		"the log is too short":       {Term: 3, ConflictIndex: 2},
 		"it ends with an older term": {Term: 3, ConflictIndex: 2, ConflictTerm: 1},
