@@ -188,6 +188,7 @@ func (r *Raft) HandleAppendEntries(a AppendEntriesArgs) AppendEntriesReply {
 	if r.lostEntries { // see lostentries.go
 		return AppendEntriesReply{Term: r.currentTerm}
 	}
+	r.checkAgainstBase(a)
 	a = r.aboveBase(a)
 	last, lastTerm, commit := r.log.lastIndex(), r.log.lastTerm(), r.commitIndex
 	if a.PrevLogIndex >= r.log.base && !r.store(a) { // else a snapshot covers the whole message
@@ -205,6 +206,14 @@ func (r *Raft) HandleAppendEntries(a AppendEntriesArgs) AppendEntriesReply {
 	return AppendEntriesReply{Term: r.currentTerm, Success: true}
 }
 
+// checkAgainstBase asserts that a message agrees with the committed entry at the log's base.
+func (r *Raft) checkAgainstBase(a AppendEntriesArgs) {
+	if a.PrevLogIndex < r.log.base && r.log.base-a.PrevLogIndex <= Index(len(a.Entries)) {
+		e := a.Entries[r.log.base-a.PrevLogIndex-1]
+		assert(e.Term == r.log.baseTerm, "State Machine Safety: entry %v contradicts a snapshot, in which it is of term %d", e, r.log.baseTerm)
+	}
+}
+
 // aboveBase removes the entries that a snapshot covers here. They are committed, so they are
 // the same in every leader's log. If the follower refused them instead, the leader would
 // send ever earlier ones (scylladb#9552).
@@ -214,9 +223,7 @@ func (r *Raft) aboveBase(a AppendEntriesArgs) AppendEntriesArgs {
 	}
 	covered := min(Index(len(a.Entries)), r.log.base-a.PrevLogIndex)
 	if covered == r.log.base-a.PrevLogIndex {
-		last := a.Entries[covered-1]
-		assert(last.Term == r.log.baseTerm, "State Machine Safety: entry %v contradicts a snapshot, in which it is of term %d", last, r.log.baseTerm)
-		a.PrevLogTerm = last.Term
+		a.PrevLogTerm = r.log.baseTerm
 	}
 	a.PrevLogIndex, a.Entries = a.PrevLogIndex+covered, a.Entries[covered:]
 	return a

@@ -43,8 +43,18 @@ func packageDirs(t *testing.T) []string {
 	return dirs
 }
 
-// source parses the Go files of a package, without its tests.
+// source parses the Go files of a package, without its tests and a student's solutions.
 func source(t *testing.T, fset *token.FileSet, dir string) []*ast.File {
+	t.Helper()
+	return withoutExercises(fset, parsePackage(t, fset, dir))
+}
+
+// withoutExercises leaves out the file of make learn: the conventions are for the shipped code.
+func withoutExercises(fset *token.FileSet, files []*ast.File) []*ast.File {
+	return slices.DeleteFunc(files, func(f *ast.File) bool { return filepath.Base(fset.File(f.Pos()).Name()) == "exercises.go" })
+}
+
+func parsePackage(t *testing.T, fset *token.FileSet, dir string) []*ast.File {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(dir, "*.go"))
 	require.NoError(t, err)
@@ -84,11 +94,11 @@ func TestCoreIsDeterministic(t *testing.T) {
 	fset := token.NewFileSet()
 	conf := types.Config{Importer: importer.ForCompiler(fset, "gc", compiled)}
 	for _, dir := range []string{"raft", "raft/replica"} {
-		files := source(t, fset, dir)
+		files := parsePackage(t, fset, dir)
 		info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}}
 		_, err := conf.Check("dbdb/"+dir, fset, files, info)
 		require.NoError(t, err)
-		for _, f := range files {
+		for _, f := range withoutExercises(fset, files) {
 			ast.Inspect(f, func(n ast.Node) bool {
 				switch n := n.(type) {
 				case *ast.GoStmt, *ast.SelectStmt, *ast.ChanType, *ast.SendStmt:
