@@ -173,7 +173,7 @@ func (n *Node) loop() {
 }
 
 // idleEntries is the number of entries per tick up to which a leader counts as idle.
-const idleEntries = 4
+const idleEntries = 6
 
 // announceCommit tells followers of a commit at once if the leader is idle, because their watchers would wait
 // for up to a tick. Under load the next entries carry the news soon, and extra messages would cost throughput.
