@@ -28,9 +28,9 @@ build: ## Build ./bin/dbdb
 	$(if $(wildcard */exercises.go raft/*/exercises.go),@go run ./tests/learn -ready)
 	CGO_ENABLED=0 go build $(STAMP) -trimpath -o bin/dbdb ./cmd/dbdb
 
-# The slowest package comes first, so that the others run beside it.
+# The slowest packages come first, so that the others run beside them.
 test: ## Run the tests, including simulation and real processes (not the separate modules)
-	go test ./tests/cluster ./...
+	go test ./tests/cluster ./tests/playground ./tests/partition ./tests/mutants ./...
 
 quick: ## Run the unit tests outside cmd/ (not CLI, startup, recovery or web UI), in under 20 seconds
 	go test -short ./raft/... ./rpc ./kvstore/... ./httpapi ./httpapi/client ./httpapi/fastpath ./tests/scripts
