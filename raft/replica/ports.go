@@ -25,7 +25,7 @@ type Snapshots interface {
 	// Read reads up to raft.MaxChunkBytes of a snapshot. size is that of the whole.
 	Read(index raft.Index, term raft.Term, offset uint64, done func(chunk []byte, size uint64, err error))
 
-	// Receive stores a chunk of the leader's snapshot; offset 0 begins a new one.
+	// Receive stores a chunk of the leader's snapshot; offset 0 begins a new one. Calls complete in order.
 	Receive(offset uint64, chunk []byte, done func(error))
 	// Received ends the leader's snapshot: restore reads the state while Received verifies it.
 	// done without an error means that it is durable.

@@ -10,6 +10,8 @@ import (
 
 // snapshots decides when the state machine's next snapshot is due.
 type snapshots struct {
+	storing [][]func() // for each chunk that is being stored, oldest first: the replies that wait for it
+
 	requested bool // by TakeSnapshot
 	writing   bool
 	size      int64 // of this server's newest snapshot
@@ -96,16 +98,28 @@ func (p *Replica) InstallSnapshot(a raft.InstallSnapshotArgs, done func(raft.Ins
 	}
 	reply, store := p.raft.HandleInstallSnapshot(a)
 	answer := func() { p.replies = append(p.replies, func() { done(reply) }) }
-	if !store {
+	s := &p.snapshots
+	switch {
+	case !store && reply.Offset > 0 && len(s.storing) > 0:
+		// The offset includes a chunk that is not stored yet. If a retry got it at once, a hung disk would
+		// look like progress, and a leader that depends on this server would not step down.
+		last := len(s.storing) - 1
+		s.storing[last] = append(s.storing[last], answer)
+		return
+	case !store:
 		answer()
 		return
 	}
+	s.storing = append(s.storing, []func(){answer})
 	p.cfg.Snapshots.Receive(a.Offset, a.Data, func(err error) {
 		if err != nil && !p.closed {
 			p.raft.DropIncomingSnapshot()
 			reply.Offset = 0
 		}
-		answer()
+		for _, answer := range s.storing[0] {
+			answer()
+		}
+		s.storing = s.storing[1:]
 	})
 	if a.Done {
 		p.receiveSnapshot(a.LastIncludedIndex, a.LastIncludedTerm)

@@ -276,6 +276,17 @@ func TestReplyToAChunkWaitsUntilItIsStored(t *testing.T) {
 	require.Equal(t, raft.InstallSnapshotReply{Term: 1, Offset: 4}, *reply)
 }
 
+// Otherwise each retry would report progress, and a stalled leader would not step down.
+func TestReplyToARetriedChunkWaitsUntilItIsStored(t *testing.T) {
+	r := newRig(t, 3)
+	r.receiveChunk(1, snapshotAt(9, 1), 0, "0123", 8)
+	r.sync()
+	retry := r.receiveChunk(1, snapshotAt(9, 1), 0, "0123", 8)
+	require.Zero(t, *retry)
+	r.chunkStored(nil)
+	require.Equal(t, raft.InstallSnapshotReply{Term: 1, Offset: 4}, *retry)
+}
+
 func TestReplyToAChunkWaitsForTheNewTerm(t *testing.T) {
 	r := newRig(t, 3)
 	reply := r.receiveChunk(5, snapshotAt(9, 1), 0, "0123", 8)
