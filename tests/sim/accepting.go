@@ -15,6 +15,7 @@ import (
 // accepted is a write that a node carries out for its client. The shipped package session repeats
 // it until its result is known; each attempt is an operation of its own.
 type accepted struct {
+	backoff  int64 // the timeout of its latest attempt since the faults ended
 	name     string
 	keyed    bool // it is one attempt of a keyedWrite
 	attempts int

@@ -191,7 +191,13 @@ func (c *clients) ask(op *operation, then func(*operation)) {
 	op.call, op.before, op.sentAt = c.clock, c.lastKnown, w.now
 	c.history = append(c.history, op)
 	c.open[n.place] = append(c.open[n.place], op)
-	w.at(w.profile.clientTimeout, func() { c.finish(op, then) })
+	timeout := w.profile.clientTimeout
+	if w.faultFree && op.accepted != nil {
+		// These retries never end. Without backoff, they could keep a slow cluster overloaded for good.
+		op.accepted.backoff += timeout
+		timeout = min(op.accepted.backoff, acceptDeadline)
+	}
+	w.at(timeout, func() { c.finish(op, then) })
 	if op.kind == opGet {
 		w.note("is asked to read", n, uint64(len(c.history)))
 		n.reads++
