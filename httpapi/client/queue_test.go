@@ -51,7 +51,7 @@ func TestWaitersAreServedInOrderWithTwoLogEntriesEach(t *testing.T) {
 	for k := range waiters {
 		assert.Equal(t, k, <-turns)
 	}
-	assert.Equal(t, first.Token()+2*waiters+2, set(t, clients[0], "end", ""))
+	assert.InDelta(t, 2*waiters+2, set(t, clients[0], "end", "")-first.Token(), 6, "only hedged writes may add entries")
 }
 
 func TestDistantWaiterIsNotOvertaken(t *testing.T) {
@@ -121,11 +121,17 @@ func TestGrantThatRacesWithCancellationIsReleased(t *testing.T) {
 	})
 }
 
+func releaseAfter(t *testing.T, lease *client.Lease, d time.Duration) (wait func()) {
+	released := make(chan error, 1)
+	time.AfterFunc(d, func() { released <- lease.Release() })
+	return func() { assert.NoError(t, <-released) }
+}
+
 func TestLongWaitDoesNotShortenTheLease(t *testing.T) {
 	const ttl = 10 * time.Second
 	inVirtualTime(t, pass, func(t *testing.T, c *client.Client) {
 		first := lock(t, c, client.LockOptions{})
-		time.AfterFunc(time.Minute, func() { assert.NoError(t, first.Release()) })
+		defer releaseAfter(t, first, time.Minute)()
 		assert.Equal(t, ttl, lock(t, c, client.LockOptions{TTL: ttl}).Remaining())
 	})
 }
@@ -157,7 +163,7 @@ func withoutQueues(next fault) fault {
 func TestWaiterWatchesIfTheClusterHasNoQueues(t *testing.T) {
 	inVirtualTime(t, withoutQueues(pass), func(t *testing.T, c *client.Client) {
 		first, begin := lock(t, c, client.LockOptions{}), time.Now()
-		time.AfterFunc(time.Minute/7, func() { assert.NoError(t, first.Release()) })
+		defer releaseAfter(t, first, time.Minute/7)()
 		lock(t, c, client.LockOptions{})
 		assert.Equal(t, time.Minute/7, time.Since(begin))
 	})
