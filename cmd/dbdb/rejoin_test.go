@@ -57,7 +57,8 @@ func TestRemovedMemberKeepsItsDataIfItsPeersCannotAddIt(t *testing.T) {
 
 	empty := newNode(t, "empty").start()
 	empty.logs("belongs to no cluster yet")
-	node3.start("--bootstrap", "--peers", empty.addr(), "--join-timeout=300ms").fails(exitFailure, "could not join within 300ms: it has no cluster yet")
+	assert.Equal(t, exitFailure, node3.start("--bootstrap", "--peers", empty.addr(), "--join-timeout=300ms").ended())
+	assert.Contains(t, node3.log.String(), "could not join within 300ms: ") // the reason depends on which request times out
 	assert.Equal(t, before, node3.identity())
 }
 
