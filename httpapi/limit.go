@@ -84,10 +84,9 @@ func (l *limiter) takeLongest(mayGo func(*limitedConn) bool) *limitedConn {
 // admitLongRequest admits a watch or a wait for a lock. These have a limit of their own, and meanwhile leave the
 // limiter, so that they neither evict other connections nor are evicted as idle.
 func (s *Server) admitLongRequest(r *http.Request) (release func(), err error) {
-	if !s.watches.TryAcquire(1) {
+	if !s.takeWatchSlot() {
 		return nil, api.Busy.Because("this node has reached its limit of %d watches and lock waiters", s.maxWatches)
 	}
-	s.openWatches.Add(1)
 	c, _ := r.Context().Value(connKey{}).(*limitedConn)
 	if c != nil {
 		c.limiter.mu.Lock()
@@ -101,8 +100,16 @@ func (s *Server) admitLongRequest(r *http.Request) (release func(), err error) {
 			c.place = c.limiter.conns.PushBack(c)
 		}
 		s.openWatches.Add(-1)
-		s.watches.Release(1)
 	}, nil
+}
+
+func (s *Server) takeWatchSlot() bool {
+	for n := s.openWatches.Load(); n < int64(s.maxWatches); n = s.openWatches.Load() {
+		if s.openWatches.CompareAndSwap(n, n+1) {
+			return true
+		}
+	}
+	return false
 }
 
 // forget may be called twice. The caller holds mu.

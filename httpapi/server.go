@@ -86,9 +86,8 @@ type Server struct {
 
 	maxConnections int                 // see limiter
 	lists          *semaphore.Weighted // see maxLists
-	watches        *semaphore.Weighted
 	maxWatches     int
-	openWatches    atomic.Int64 // a semaphore does not tell its count
+	openWatches    atomic.Int64 // see admitLongRequest
 	queueWaits     *semaphore.Weighted
 	turns          *semaphore.Weighted // see maxTurns
 	yielding       chan struct{}       // see yield
@@ -148,7 +147,6 @@ func New(o Options) *Server {
 		yielding:       make(chan struct{}, 1),
 		fanout:         &fanout{store: o.Store, cluster: o.Cluster},
 	}
-	s.watches = semaphore.NewWeighted(int64(s.maxWatches))
 	if o.HTTPS {
 		s.scheme = "https://"
 	}

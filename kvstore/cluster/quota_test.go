@@ -116,16 +116,21 @@ func TestQuotaCountsWritesInFlight(t *testing.T) {
 	})
 }
 
+// timeOut makes a write that enters the log and gets no result.
+func (n *quotaNode) timeOut(t *testing.T, o kvstore.Operation) {
+	n.propose = func(ctx context.Context, _ []byte) (replica.Result, error) {
+		n.Change(func(i *cluster.Info) { i.LastIndex = i.LastApplied + 1 })
+		<-ctx.Done()
+		return replica.Result{}, raft.ErrOutcomeUnknown
+	}
+	require.ErrorIs(t, n.write(o), raft.ErrOutcomeUnknown)
+	n.propose = n.fake.Apply
+}
+
 func TestTimedOutWriteCountsUntilTheLogIsApplied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newQuotaNode(testQuota)
-		n.propose = func(ctx context.Context, _ []byte) (replica.Result, error) {
-			n.Change(func(i *cluster.Info) { i.LastIndex = i.LastApplied + 1 })
-			<-ctx.Done()
-			return replica.Result{}, raft.ErrOutcomeUnknown
-		}
-		require.ErrorIs(t, n.write(sized("a", 6000)), raft.ErrOutcomeUnknown)
-		n.propose = n.fake.Apply
+		n.timeOut(t, sized("a", 6000))
 		requireOverQuota(t, n.write(sized("b", 6000)))
 		n.commit(sized("a", 6000))
 		require.NoError(t, n.write(sized("b", 4000)))
@@ -135,13 +140,7 @@ func TestTimedOutWriteCountsUntilTheLogIsApplied(t *testing.T) {
 func TestReadBarrierSettlesATimedOutWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newQuotaNode(testQuota)
-		n.propose = func(ctx context.Context, _ []byte) (replica.Result, error) {
-			n.Change(func(i *cluster.Info) { i.LastIndex = i.LastApplied + 1 })
-			<-ctx.Done()
-			return replica.Result{}, raft.ErrOutcomeUnknown
-		}
-		require.ErrorIs(t, n.write(sized("a", 6000)), raft.ErrOutcomeUnknown)
-		n.propose = n.fake.Apply
+		n.timeOut(t, sized("a", 6000))
 		n.Before = func(context.Context) error { // the quorum returns during the next write's read barrier
 			n.commit(sized("a", 6000))
 			n.commit(deleted("a"))

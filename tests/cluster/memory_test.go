@@ -195,12 +195,9 @@ func (r runaway) value(version int) string {
 	return strings.Repeat(fmt.Sprintf("%08d", version), r.valueBytes/8)
 }
 
+// connectTo returns a client that tries only these servers, in this order.
 func connectTo(t *testing.T, servers ...*server) *dbdb.Client {
-	cfg := dbdb.Config{FixedEndpoints: true}
-	for _, s := range servers {
-		cfg.Endpoints = append(cfg.Endpoints, s.address())
-	}
-	db, err := dbdb.New(cfg)
+	db, err := dbdb.New(dbdb.Config{Endpoints: addresses(servers), FixedEndpoints: true})
 	require.NoError(t, err)
 	t.Cleanup(db.Close)
 	return db

@@ -28,18 +28,6 @@ func needFiles(t *testing.T, n uint64) {
 	}
 }
 
-// fixedClient tries the servers in this order.
-func fixedClient(t *testing.T, servers ...*server) *dbdb.Client {
-	cfg := dbdb.Config{FixedEndpoints: true}
-	for _, s := range servers {
-		cfg.Endpoints = append(cfg.Endpoints, s.address())
-	}
-	c, err := dbdb.New(cfg)
-	require.NoError(t, err)
-	t.Cleanup(c.Close)
-	return c
-}
-
 // followCounter checks that the key counts up from 0 without a gap or a second reset. It stores each value.
 func followCounter(ctx context.Context, t *testing.T, c *dbdb.Client, seen *atomic.Int64) {
 	for b, err := range c.WatchKey(ctx, "counter") {
@@ -67,7 +55,7 @@ func TestThousandsOfWatchersOfAKilledNodeResumeWithoutAnElection(t *testing.T) {
 	seen := make([]atomic.Int64, 3000)
 	for k := range seen {
 		survivors := []*server{leader, followers[1]}
-		c := fixedClient(t, followers[0], survivors[k%2], survivors[1-k%2])
+		c := connectTo(t, followers[0], survivors[k%2], survivors[1-k%2])
 		seen[k].Store(-1)
 		all.Go(func() { followCounter(ctx, t, c, &seen[k]) })
 		for seen[k].Load() < 0 && k%100 == 99 && !t.Failed() { // a hedged request would choose another node
@@ -80,7 +68,7 @@ func TestThousandsOfWatchersOfAKilledNodeResumeWithoutAnElection(t *testing.T) {
 		}
 	}
 	awaitValue(0)
-	term, writer := leader.status().Term, fixedClient(t, leader)
+	term, writer := leader.status().Term, connectTo(t, leader)
 	for range 4 { // unrelated writes, which each resumed watch must skip
 		all.Go(func() {
 			for ctx.Err() == nil {
@@ -125,7 +113,7 @@ func TestWatchersThatNeverReadCostBoundedMemory(t *testing.T) {
 	defer cancel()
 	var seen atomic.Int64
 	seen.Store(-1)
-	reader.Go(func() { followCounter(ctx, t, fixedClient(t, s), &seen) })
+	reader.Go(func() { followCounter(ctx, t, connectTo(t, s), &seen) })
 	for value := range int64(500) {
 		eventually(t, "the reader is current", func() bool { return seen.Load() == value || t.Failed() })
 		s.set("bulk", strings.Repeat("v", 100<<10))
@@ -141,7 +129,7 @@ func TestWatchesAtTheirLimitLeaveRoomForOtherRequests(t *testing.T) {
 	s.via = []string{"sh", "-c", `ulimit -n 1024 && exec "$@"`, "sh"}
 	s.start()
 	s.ready()
-	c, accepted := fixedClient(t, s), 0
+	c, accepted := connectTo(t, s), 0
 	for ; accepted < 279; accepted++ {
 		stream, err := c.Open(t.Context(), "/v1/kv?watch=true")
 		require.NoError(t, err)

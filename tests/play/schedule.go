@@ -146,7 +146,7 @@ func (s *schedule) beginPhase() {
 	}
 }
 
-// draw draws a command that can be carried out.
+// draw draws a command that is enabled in the current state.
 func (s *schedule) draw() string {
 	for range 10 {
 		k := s.IntN(s.total)
@@ -166,7 +166,7 @@ func (s *schedule) draw() string {
 	return s.server(always[s.IntN(len(always))], func(n sim.Server) bool { return !n.Wiped })
 }
 
-// command returns a command of this name, "" if there is none that can be carried out.
+// command returns a command of this name, or "" if none is enabled.
 func (s *schedule) command(name string) string {
 	up := func(n sim.Server) bool { return n.Up }
 	leads := func(n sim.Server) bool { return n.Leads }

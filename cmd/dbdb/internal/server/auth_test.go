@@ -50,5 +50,5 @@ func TestDisabledTokensAreLoggedOnce(t *testing.T) {
 		reload(ctx, slog.New(slog.NewTextHandler(&log, nil)), map[string]func() error{"--token-file": file.Read})
 	})
 	assert.Equal(t, 1, strings.Count(log.String(), `their tokens are disabled" err="line 1: `), log.String())
-	assert.False(t, file.Accepts("secret"))
+	assert.Nil(t, file.Permissions("secret"))
 }

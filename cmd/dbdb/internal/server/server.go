@@ -39,7 +39,6 @@ type server struct {
 	cluster      *cluster.Server
 	api          *httpapi.Server
 	maxClients   int
-	maxWatches   int
 	restarted    bool // the data directory already belonged to a cluster
 	identity     func() wal.Identity
 }
@@ -50,7 +49,8 @@ type server struct {
 func Run(ctx context.Context, cfg Config) (err error) {
 	cfg = cfg.withDefaults()
 	s := &server{cfg: cfg, probe: prober{cfg.Client.WithDial(cfg.Dial)}, store: kvstore.New(), backend: newBackend(cfg)}
-	if s.maxClients, s.maxWatches, err = connectionLimits(); err != nil {
+	var maxWatches int
+	if s.maxClients, maxWatches, err = connectionLimits(); err != nil {
 		return err
 	}
 	httpListener, err := s.listen()
@@ -67,7 +67,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	options := httpapi.Options{
 		Cluster: s.cluster, Backend: s.backend, Store: s.store, Logger: s.log,
 		Hosts: []string{cfg.Bind, cfg.AdvertiseHost}, PageHosts: cfg.PageHosts, MaxConnections: s.maxClients,
-		MaxWatches: min(s.maxWatches, watchLimit(availableMemory())),
+		MaxWatches: min(maxWatches, watchLimit(availableMemory())),
 	}
 	files := map[string]func() error{}
 	if cfg.ClusterKey != nil {

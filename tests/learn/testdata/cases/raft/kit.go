@@ -284,7 +284,7 @@ func labGiven(t *lab.Trial, r *Raft) {
 	}
 }
 
-// labLeaving returns the peer to which a leader still replicates although it is no member, if any.
+// labLeaving returns the peer whose removal is pending, if any. The leader still replicates to it.
 func labLeaving(r *Raft) NodeID {
 	if r.leader != nil {
 		for _, m := range r.leader.receivers {
