@@ -366,3 +366,15 @@ func TestElectionIsLoggedInSentences(t *testing.T) {
 		}
 	})
 }
+
+// With a tick of a second, only an immediate announcement can reach the follower in time.
+func TestIdleLeaderAnnouncesACommitBeforeTheNextTick(t *testing.T) {
+	start(t, 3, func(cfg *Config) { cfg.TickInterval = time.Second }, func(t *testing.T, c *cluster) {
+		time.Sleep(2*time.Minute + 100*time.Millisecond) // an election, and then a moment after a tick
+		l, f := c.leader(), c.follower()
+		result, err := l.Apply(t.Context(), []byte("x"))
+		require.NoError(t, err)
+		time.Sleep(100 * time.Millisecond)
+		require.Equal(t, result.Index, f.Status().CommitIndex)
+	})
+}
