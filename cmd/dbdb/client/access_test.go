@@ -26,9 +26,9 @@ func TestTokensAreReadAgain(t *testing.T) {
 	}{{"a", true, false, "a"}, {"b\r\na\n", true, true, "b"}, {"b", false, true, "b"}, {"", false, true, "b"}} {
 		write(step.text)
 		assert.Equal(t, step.text == "", to.Tokens.Read() != nil)
-		assert.Equal(t, step.a, to.Tokens.Permissions("a") != nil)
-		assert.Equal(t, step.b, to.Tokens.Permissions("b") != nil)
-		assert.Nil(t, to.Tokens.Permissions(""))
+		assert.Equal(t, step.a, to.Tokens.Accepts("a"))
+		assert.Equal(t, step.b, to.Tokens.Accepts("b"))
+		assert.False(t, to.Tokens.Accepts(""))
 		a, err := Ask(to.In(t.Context()), node.addr, "/")
 		require.NoError(t, err)
 		assert.Equal(t, "Bearer "+step.sent, string(a.Body))

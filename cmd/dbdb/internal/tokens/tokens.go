@@ -90,3 +90,6 @@ func (f *File) Permissions(token string) *api.Permissions {
 func hash(token string) [sha256.Size]byte {
 	return sha256.Sum256(append(make([]byte, 0, 128), token...))
 }
+
+// Accepts reports whether a token is enabled, whatever its scope. It is part of the exported client.Tokens.
+func (f *File) Accepts(token string) bool { return f.Permissions(token) != nil }
