@@ -3,8 +3,17 @@ package server
 import (
 	"log/slog"
 
+	"dbdb/cmd/dbdb/internal/tokens"
 	"dbdb/kvstore/cluster"
 )
+
+// warnAmbiguousTokens warns about lines that may be a permission without its token.
+func warnAmbiguousTokens(file *tokens.File, log *slog.Logger) {
+	for _, line := range file.Ambiguous() {
+		log.Warn(`a line of --token-file resembles a permission, but is a token with full access: `+
+			`put the missing token before it, or replace it with one from "dbdb key"`, "line", line)
+	}
+}
 
 // warnUnauthenticated warns about each port that other hosts can use without credentials.
 func warnUnauthenticated(cfg Config, log *slog.Logger) {

@@ -37,6 +37,17 @@ func TestUnauthenticatedPortsAreWarnedAbout(t *testing.T) {
 	}
 }
 
+func TestTokenThatResemblesAPermissionIsWarnedAbout(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "tokens")
+	require.NoError(t, os.WriteFile(path, []byte("ci-read:3f2a\nread:3f2a\nother read:a/\n"), 0o600))
+	file, err := tokens.Open(path)
+	require.NoError(t, err)
+	var log strings.Builder
+	warnAmbiguousTokens(file, slog.New(slog.NewTextHandler(&log, nil)))
+	assert.Regexp(t, `^.* full access.* line=2\n$`, log.String())
+	assert.NotContains(t, log.String(), "3f2a")
+}
+
 func TestDisabledTokensAreLoggedOnce(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "tokens")
 	require.NoError(t, os.WriteFile(path, []byte("secret"), 0o600))

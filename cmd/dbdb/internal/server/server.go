@@ -75,6 +75,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	}
 	if cfg.Client.Tokens != nil {
 		options.Permissions, files["--token-file"] = cfg.Client.Tokens.Permissions, cfg.Client.Tokens.Read
+		warnAmbiguousTokens(cfg.Client.Tokens, s.log)
 	}
 	if cfg.Certificate != nil {
 		httpListener, options.HTTPS, files["--tls-cert"] = cfg.Certificate.listen(httpListener), true, cfg.Certificate.Read

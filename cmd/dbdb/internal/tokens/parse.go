@@ -36,6 +36,8 @@ var (
 	normalize = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "")
 	// permissionLike matches "read:a/" and "token,read:a/", but not a token such as "ci-read:3f2a".
 	permissionLike = regexp.MustCompile(`(?i)(^\W*|[,;])(read|write):`)
+	// prefixEnd matches how a key prefix usually ends, and a secret does not.
+	prefixEnd = regexp.MustCompile(`[/:.*]\W*$`)
 )
 
 // parse returns the lines that are not blank or comments.
@@ -50,7 +52,10 @@ func parse(text string) (lines []line) {
 		}
 		l := line{number: k + 1, text: strings.Join(words, " "), token: words[0]}
 		l.permissions, l.err = parsePermissions(words[1:])
-		if at := permissionLike.FindStringIndex(l.token); at != nil { // it would be a full token, perhaps a guessable one
+		// A misplaced permission would be a full token, perhaps a guessable one. But "read:3f2a" alone at the
+		// start of a line has always been a valid token.
+		at := permissionLike.FindStringIndex(l.token)
+		if at != nil && (len(words) > 1 || !strings.HasPrefix(text, l.token) || prefixEnd.MatchString(l.token)) {
 			l.err = errors.New("write the token first, then a space, then its permissions on the same line")
 			if at[0] == 0 && len(lines) > 0 { // a wrapped line would leave the token above with full access
 				above := lines[len(lines)-1]

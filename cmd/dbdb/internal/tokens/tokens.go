@@ -86,6 +86,16 @@ func (f *File) Permissions(token string) *api.Permissions {
 	return f.current.Load().permissions[hash(token)]
 }
 
+// Ambiguous returns the line numbers of the full tokens that resemble a permission.
+func (f *File) Ambiguous() (numbers []int) {
+	for _, l := range f.current.Load().lines {
+		if l.err == nil && permissionLike.MatchString(l.token) {
+			numbers = append(numbers, l.number)
+		}
+	}
+	return numbers
+}
+
 // hash copies the token to the stack, where a conversion would allocate for every request.
 func hash(token string) [sha256.Size]byte {
 	return sha256.Sum256(append(make([]byte, 0, 128), token...))

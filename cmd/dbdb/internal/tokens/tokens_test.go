@@ -42,7 +42,7 @@ func TestFormattingDoesNotChangePermissions(t *testing.T) {
 }
 
 func TestTokenMayContainAPermissionsName(t *testing.T) {
-	for _, token := range []string{"ci-read:3f2a", "svc.write:3f2a", "svc:read:3f2a", "reader:3f2a"} {
+	for _, token := range []string{"ci-read:3f2a", "svc.write:3f2a", "svc:read:3f2a", "reader:3f2a", "read:3f2a", "write:3f/2a==", "ci,read:3f2a"} {
 		f, err := openText(t, token+"\n")
 		require.NoError(t, err, token)
 		assert.Equal(t, &api.Permissions{Full: true}, f.Permissions(token))
@@ -72,6 +72,10 @@ func TestInvalidLineFailsOpenAndDisablesItsTokenOnReload(t *testing.T) {
 		"secret read:caf\xe9/":          "line 2: word 2 is not UTF-8",
 		"secret,read:a/":                "line 2: write the token first",
 		"secret\n  read:a/":             "on the same line (this may belong to the token of line 2)",
+		"secret\n read:a":               "line 3: write the token first",
+		"secret\nread:*":                "line 3: write the token first",
+		"secret\nread:":                 "line 3: write the token first",
+		"secret\nread:a write:b":        "line 3: write the token first",
 		"secret\n\"read:a/\"":           "line 3: write the token first",
 		"secret read:a/\nsecret":        "line 3: line 2 has the same token with other permissions",
 		"secret a\nb c\nd e\nf g":       "after a #; and 1 more",
