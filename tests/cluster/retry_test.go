@@ -149,7 +149,7 @@ func useEveryCommand(t *testing.T, binary string, servers []*server) {
 		dbdb del --prefix user/
 		dbdb import --exact < backup
 		dbdb list --keys user/
-		"$0" watch user/ > lines & until grep -q Ada lines; do sleep 0.05; done; kill $!
+		touch lines; "$0" watch user/ > lines & until grep -q Ada lines; do sleep 0.05; done; kill $!
 		dbdb del user/1
 		dbdb health > /dev/null; dbdb members > /dev/null`, binary, t.TempDir())
 	script.Env = append(script.Environ(), "DBDB_HTTP="+strings.Join(addresses(servers), ","))
