@@ -103,6 +103,7 @@ func (c *composition) stop(servers ...*server) {
 }
 
 func TestDockerCompose(t *testing.T) {
+	t.Parallel()
 	c := newComposition(t)
 	c.up()
 	_, curls := walkthrough(t)
