@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"runtime"
 	"time"
 )
 
@@ -38,6 +39,10 @@ type contestant struct {
 
 // measure runs the row on fresh servers of each peer, then reads back all keys.
 func (r row) measure(ctx context.Context, peers []peer, tmp string, o options) (all []figures, err error) {
+	// Reset the heap goal. After a row with thousands of clients it is gigabytes, and page faults would slow
+	// the following rows.
+	runtime.GC()
+	runtime.GC() // frees what the first left in sync.Pools
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var contestants []*contestant
