@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
+	"net/url"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"dbdb/cmd/dbdb/cli"
@@ -74,6 +77,7 @@ const deleteKeys = 500
 // TTL, which no backup has.
 func (c *client) deleteExcept(ctx context.Context, prefix string, kept map[string]bool) error {
 	count := c.counter("deleted")
+	mayDelete := sync.OnceValue(func() error { return c.checkWritable(ctx, prefix) })
 	err := c.eachPage(ctx, dbdb.PageOptions{Prefix: prefix, Limit: deleteKeys, KeysOnly: true}, func(page []dbdb.Entry) error {
 		var ops []dbdb.Op
 		for _, e := range page {
@@ -83,6 +87,9 @@ func (c *client) deleteExcept(ctx context.Context, prefix string, kept map[strin
 		}
 		if len(ops) == 0 {
 			return nil
+		}
+		if err := mayDelete(); err != nil {
+			return err
 		}
 		_, err := c.db.Txn(ctx, ops...)
 		if err == nil {
@@ -94,6 +101,15 @@ func (c *client) deleteExcept(ctx context.Context, prefix string, kept map[strin
 		count.end()
 	}
 	return err
+}
+
+// checkWritable fails if the token may not write the whole prefix, so that a deletion is not denied halfway.
+// A lock queue needs the same permission, and a poll without a waiter has no effect.
+func (c *client) checkWritable(ctx context.Context, prefix string) error {
+	if _, err := c.do(ctx, http.MethodPost, "/v1/queue?key="+url.QueryEscape(prefix), nil); isDenied(err) {
+		return fmt.Errorf("nothing was deleted: %w", err)
+	}
+	return nil
 }
 
 // write applies an operation with the command's --if and --ttl.

@@ -13,15 +13,17 @@ import (
 	"dbdb/cmd/dbdb/dbdbtest"
 )
 
+const appScope = "read:config/ write:a/"
+
 // scopedNode starts a node whose token file begins with a scoped token. It returns the flag that sends it.
-func scopedNode(t *testing.T) (n endpoint, flag, path string) {
+func scopedNode(t *testing.T, scope string) (n endpoint, flag, path string) {
 	path = filepath.Join(t.TempDir(), "tokens")
-	require.NoError(t, os.WriteFile(path, []byte("app read:config/ write:a/\nroot\n"), 0o600))
+	require.NoError(t, os.WriteFile(path, []byte("app "+scope+"\nroot\n"), 0o600))
 	return endpoint{t, dbdbtest.New(t, 1, dbdbtest.TokenFile(t, path)).Nodes[0].Addr}, "--token-file=" + path, path
 }
 
 func TestCommandsWorkWithinTheScope(t *testing.T) {
-	n, token, _ := scopedNode(t)
+	n, token, _ := scopedNode(t, appScope)
 	n.ok("set", token, "a/x", "1")
 	assert.Equal(t, "1", n.ok("get", token, "a/x"))
 	n.exits(exitNotFound, "get", token, "config/x")
@@ -36,7 +38,7 @@ func TestCommandsWorkWithinTheScope(t *testing.T) {
 }
 
 func TestCommandsNameTheMissingPermission(t *testing.T) {
-	n, token, _ := scopedNode(t)
+	n, token, _ := scopedNode(t, appScope)
 	for command, needs := range map[string]string{
 		"get b": "read:b", "list": "read:*", "watch a": "read:a", "export": "read:*",
 		"set config/x 1": "write:config/x", "del b": "write:b", "del --prefix b": "read:b", "import": "write:b",
@@ -47,9 +49,19 @@ func TestCommandsNameTheMissingPermission(t *testing.T) {
 	}
 }
 
+func TestPrefixDeletionNeedsTheWholePrefix(t *testing.T) {
+	n, token, _ := scopedNode(t, "read:* write:a/")
+	n.ok("set", token, "a/x", "1")
+	backup := n.ok("export", token)
+	n.ok("set", token, "a/y", "2")
+	assert.Contains(t, n.exits(1, "del", token, "--prefix", "a"), "nothing was deleted: permission denied: this request needs write:a,")
+	assert.Contains(t, n.pipeExits(1, backup, "import", token, "--exact"), "needs write:*,")
+	assert.Equal(t, "2", n.ok("get", token, "a/y"))
+}
+
 func TestWatchExitsWhenItsTokenIsNarrowed(t *testing.T) {
 	t.Parallel()
-	n, token, path := scopedNode(t)
+	n, token, path := scopedNode(t, appScope)
 	n.ok("set", token, "a/x", "1")
 	r, w := io.Pipe()
 	var stderr, later strings.Builder
