@@ -30,6 +30,7 @@ func TestMain(m *testing.M) {
 // shippedWorkbook reads the shipped files, whatever a student has written beside them. No test changes
 // the files of the project, as other packages are compiled at the same time.
 func shippedWorkbook(t *testing.T) *workbook {
+	require.NoError(t, os.Chdir(".")) // go test's cache missed the change of directory in TestMain
 	w := &workbook{own: map[string]*source{}, shipped: map[string]*source{}}
 	for _, e := range exercises {
 		text, err := os.ReadFile(e.file)

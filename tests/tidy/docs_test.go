@@ -52,6 +52,7 @@ func hasAnchor(doc, anchor string) bool {
 }
 
 func TestLinksLeadSomewhere(t *testing.T) {
+	enterRoot(t)
 	var installed []string
 	for _, pattern := range strings.Fields(regexp.MustCompile(`manual=\((.*)\)`).FindStringSubmatch(read(t, "cmd/dbdb/scripts/install.sh"))[1]) {
 		files, _ := filepath.Glob(pattern)
@@ -101,12 +102,14 @@ func shippedCode(t *testing.T) string {
 }
 
 func TestAPIPageListsAllErrorCodesAndHeaders(t *testing.T) {
+	enterRoot(t)
 	code, page := shippedCode(t), read(t, "httpapi/README.md")
 	assert.Equal(t, matches(`NewProblem\((\d+), "(\w+)"`, code), matches("(?m)^\\| (\\d+) \\| `(\\w+)` \\|", page))
 	assert.Equal(t, matches(`"(Dbdb-[\w-]+)"`, code), matches("`(Dbdb-[\\w-]+)`", page))
 }
 
 func TestMakeTargetsInDocumentsExist(t *testing.T) {
+	enterRoot(t)
 	makefile := read(t, "Makefile")
 	for path, doc := range documents(t) {
 		for _, code := range codeInText.FindAllString(doc, -1) {
@@ -119,6 +122,7 @@ func TestMakeTargetsInDocumentsExist(t *testing.T) {
 
 // One document maps each line of Figure 2 to names in files of the core. They are there.
 func TestMapFromFigure2ToCodeIsTrue(t *testing.T) {
+	enterRoot(t)
 	var table string
 	for _, doc := range documents(t) {
 		if _, rest, found := strings.Cut(doc, "# From Figure 2 to the code\n"); found {

@@ -10,6 +10,7 @@ import (
 )
 
 func TestTroubleshootingQuotesExistingMessages(t *testing.T) {
+	enterRoot(t)
 	var source strings.Builder
 	walk(t, func(path string) {
 		if strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") && !strings.HasPrefix(path, "tests/") {

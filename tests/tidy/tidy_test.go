@@ -22,13 +22,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// All paths are from the root of the repository.
-func TestMain(m *testing.M) {
-	if err := os.Chdir("../.."); err != nil {
-		panic(err)
-	}
-	os.Exit(m.Run())
-}
+// enterRoot changes to the module's root. If TestMain did, go test would not notice, and would cache results
+// that depend on files which have changed.
+func enterRoot(t *testing.T) { t.Chdir("../..") }
 
 // packageDirs lists the folders with Go files.
 func packageDirs(t *testing.T) []string {
@@ -72,6 +68,7 @@ func parsePackage(t *testing.T, fset *token.FileSet, dir string) []*ast.File {
 
 // With these packages the core can reach no clock, file, socket or global randomness.
 func TestCoreImportsOnlyPurePackages(t *testing.T) {
+	enterRoot(t)
 	pure := []string{"cmp", "encoding/binary", "errors", "fmt", "maps", "slices", "strings"}
 	for _, f := range source(t, token.NewFileSet(), "raft") {
 		for _, spec := range f.Imports {
@@ -91,6 +88,7 @@ func compiled(path string) (io.ReadCloser, error) {
 
 // Goroutines, channels and loops over maps would make two runs of one seed differ.
 func TestCoreIsDeterministic(t *testing.T) {
+	enterRoot(t)
 	fset := token.NewFileSet()
 	conf := types.Config{Importer: importer.ForCompiler(fset, "gc", compiled)}
 	for _, dir := range []string{"raft", "raft/replica"} {
@@ -176,6 +174,7 @@ var mayImport = map[string][]string{
 }
 
 func TestImportsGoOneWay(t *testing.T) {
+	enterRoot(t)
 	for _, dir := range packageDirs(t) {
 		if !assert.Contains(t, mayImport, dir, "a new package: add it to mayImport") {
 			continue
@@ -195,6 +194,7 @@ func TestImportsGoOneWay(t *testing.T) {
 }
 
 func TestFunctionsAreShort(t *testing.T) {
+	enterRoot(t)
 	const maxLines = 70
 	for _, dir := range packageDirs(t) {
 		fset := token.NewFileSet()
@@ -210,6 +210,7 @@ func TestFunctionsAreShort(t *testing.T) {
 }
 
 func TestExportedNamesHaveADoc(t *testing.T) {
+	enterRoot(t)
 	for _, dir := range packageDirs(t) {
 		fset := token.NewFileSet()
 		for _, f := range source(t, fset, dir) {
@@ -249,6 +250,7 @@ func hasKnownMeaning(d *ast.FuncDecl) bool {
 }
 
 func TestNothingIsLeftToDo(t *testing.T) {
+	enterRoot(t)
 	unfinished := regexp.MustCompile(`\b(TODO|FIXME|XXX|HACK)\b`)
 	walk(t, func(path string) {
 		if strings.HasSuffix(path, ".go") && filepath.Base(path) != "tidy_test.go" {
