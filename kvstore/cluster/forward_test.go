@@ -206,10 +206,15 @@ func TestWriteDoesNotWaitForALeaderThatHasASuccessor(t *testing.T) {
 }
 
 func TestSilentLeaderMakesTheOutcomeUnknown(t *testing.T) {
-	leader, lf := leaderServer(t)
-	lf.Before = func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
-	s, _ := followerOf(t, by(leader), func(o *httpapi.Options) { o.WriteDeadline = 50 * time.Millisecond })
-	requireProblem(t, send(s, "POST", "/apply", setX).Result(), 504, "outcome_unknown")
+	synctest.Test(t, func(t *testing.T) {
+		leader, lf := leaderServer(t)
+		lf.Before = func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
+		s, _ := followerOf(t, by(leader), func(o *httpapi.Options) { o.WriteDeadline = 50 * time.Millisecond })
+		begin := time.Now()
+		requireProblem(t, send(s, "POST", "/apply", setX).Result(), 504, "outcome_unknown")
+		assert.Equal(t, 50*time.Millisecond, time.Since(begin))
+		time.Sleep(cluster.WriteDeadline) // until the leader gives up too
+	})
 }
 
 func TestWriteWithoutALeaderFailsAfterTwoSeconds(t *testing.T) {
