@@ -107,8 +107,12 @@ func (s *server) logStart() {
 	next := os.Args[0] + " status --http " + s.ownAddress() + s.cfg.ClientFlags
 	if data, _ := os.ReadDir(s.cfg.DataDir); s.cfg.Bootstrap && len(s.cfg.Peers) == 0 && len(data) == 0 { // it never ran
 		host, _ := advertised(s.cfg, "")
+		step := 1
+		if s.cfg.RaftPort+1 == s.cfg.HTTPPort || s.cfg.HTTPPort+1 == s.cfg.RaftPort {
+			step = 2 // past this node's other port
+		}
 		next = fmt.Sprintf("%s --node-id %s --raft-port %d --http-port %d --join %s%s", os.Args[0], nextName(s.cfg.NodeID),
-			s.cfg.RaftPort+1, s.cfg.HTTPPort+1, hostPort(host, s.cfg.HTTPPort), s.cfg.NodeFlags)
+			s.cfg.RaftPort+step, s.cfg.HTTPPort+step, hostPort(host, s.cfg.HTTPPort), s.cfg.NodeFlags)
 		if !cluster.IsLoopback(s.cfg.Bind) {
 			next += " --bind 0.0.0.0"
 		}
