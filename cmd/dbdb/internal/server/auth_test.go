@@ -39,7 +39,7 @@ func TestUnauthenticatedPortsAreWarnedAbout(t *testing.T) {
 
 func TestTokenThatResemblesAPermissionIsWarnedAbout(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "tokens")
-	require.NoError(t, os.WriteFile(path, []byte("ci-read:3f2a\nread:3f2a\nother read:a/\n"), 0o600))
+	require.NoError(t, os.WriteFile(path, []byte("ci-read:3f2a\nread:3f2a\nother\n"), 0o600))
 	file, err := tokens.Open(path)
 	require.NoError(t, err)
 	var log strings.Builder

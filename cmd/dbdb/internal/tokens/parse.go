@@ -36,8 +36,8 @@ var (
 	normalize = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "")
 	// permissionLike matches "read:a/" and "token,read:a/", but not a token such as "ci-read:3f2a".
 	permissionLike = regexp.MustCompile(`(?i)(^\W*|[,;])(read|write):`)
-	// prefixEnd matches how a key prefix usually ends, and a secret does not.
-	prefixEnd = regexp.MustCompile(`[/:.*]\W*$`)
+	// prefixLike matches "read:config/" and "read:*". A secret has digits.
+	prefixLike = regexp.MustCompile(`^\D*[/:*]\W*$`)
 )
 
 // parse returns the lines that are not blank or comments.
@@ -52,19 +52,28 @@ func parse(text string) (lines []line) {
 		}
 		l := line{number: k + 1, text: strings.Join(words, " "), token: words[0]}
 		l.permissions, l.err = parsePermissions(words[1:])
-		// A misplaced permission would be a full token, perhaps a guessable one. But "read:3f2a" alone at the
-		// start of a line has always been a valid token.
-		at := permissionLike.FindStringIndex(l.token)
-		if at != nil && (len(words) > 1 || !strings.HasPrefix(text, l.token) || prefixEnd.MatchString(l.token)) {
-			l.err = errors.New("write the token first, then a space, then its permissions on the same line")
-			if at[0] == 0 && len(lines) > 0 { // a wrapped line would leave the token above with full access
-				above := lines[len(lines)-1]
-				l.token, l.err = above.token, fmt.Errorf("%w (this may belong to the token of line %d)", l.err, above.number)
-			}
-		}
 		lines = append(lines, l)
 	}
 	return lines
+}
+
+// rejectMisplaced invalidates lines that begin with a permission, which would be a guessable full token. But
+// "read:3f2a" was a valid token before permissions existed, so a file without any may keep such a word. Only a
+// restart can add one: initial is nil at startup.
+func rejectMisplaced(lines []line, initial *table) {
+	unscoped := !slices.ContainsFunc(lines, func(l line) bool { return !l.permissions.Full })
+	for k := range lines {
+		l := &lines[k]
+		at := permissionLike.FindStringIndex(l.token)
+		if at == nil || unscoped && !prefixLike.MatchString(l.token) && (initial == nil || initial.permissions[hash(l.token)] != nil) {
+			continue
+		}
+		l.err = errors.New("write the token first, then a space, then its permissions on the same line")
+		if at[0] == 0 && k > 0 { // a wrapped line would leave the token above with full access
+			above := lines[k-1]
+			l.token, l.err = above.token, fmt.Errorf("%w (this may belong to the token of line %d)", l.err, above.number)
+		}
+	}
 }
 
 // parsePermissions sorts the prefixes, so that equal permissions have the same Scope.

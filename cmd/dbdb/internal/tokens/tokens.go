@@ -17,6 +17,7 @@ import (
 type File struct {
 	path    string
 	current atomic.Pointer[table]
+	initial *table // as Open found it
 }
 
 // table holds the enabled tokens of one version of the file.
@@ -30,7 +31,9 @@ type table struct {
 // Open reads a token file. Any invalid line is an error.
 func Open(path string) (*File, error) {
 	f := &File{path: path}
-	return f, f.Read()
+	err := f.Read()
+	f.initial = f.current.Load()
+	return f, err
 }
 
 // RegularPath returns the file's path, or "" for a pipe, which cannot be read again.
@@ -62,6 +65,7 @@ func (f *File) Read() error {
 	if len(lines) == 0 {
 		return errors.New("the file has no token")
 	}
+	rejectMisplaced(lines, f.initial)
 	if old := f.current.Load(); old != nil && !bytes.HasSuffix(text, []byte("\n")) && isCutOff(lines[len(lines)-1], old.lines) {
 		return errors.New("the last line seems to be cut off: if it is complete, end the file with a newline")
 	}

@@ -42,10 +42,33 @@ func TestFormattingDoesNotChangePermissions(t *testing.T) {
 }
 
 func TestTokenMayContainAPermissionsName(t *testing.T) {
-	for _, token := range []string{"ci-read:3f2a", "svc.write:3f2a", "svc:read:3f2a", "reader:3f2a", "read:3f2a", "write:3f/2a==", "ci,read:3f2a"} {
+	for _, token := range []string{"ci-read:3f2a", "svc.write:3f2a", "svc:read:3f2a", "reader:3f2a", "read:3f2a", "write:3f+2a/", "ci,read:3f2a"} {
 		f, err := openText(t, token+"\n")
 		require.NoError(t, err, token)
+		require.NoError(t, os.WriteFile(f.path, []byte(token+" typo\n"), 0o600))
+		require.Error(t, f.Read())
+		require.NoError(t, os.WriteFile(f.path, []byte(token+"\n"), 0o600))
+		require.NoError(t, f.Read(), token)
 		assert.Equal(t, &api.Permissions{Full: true}, f.Permissions(token))
+	}
+}
+
+func TestOpenRejectsAKeyPrefixAsAToken(t *testing.T) {
+	for _, word := range []string{"read:config/", "write:*", "read:", `"read:a/"`} {
+		_, err := openText(t, "secret\n"+word+"\n")
+		assert.ErrorContains(t, err, "line 2: write the token first", word)
+	}
+}
+
+func TestReloadAddsNoTokenThatResemblesAPermission(t *testing.T) {
+	f, err := openText(t, "root\n")
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(f.path, []byte("root\nwrapped\nwrite:team-a\n"), 0o600))
+	for range 2 {
+		require.ErrorAs(t, f.Read(), new(*LineError))
+		assert.True(t, f.Accepts("root"))
+		assert.False(t, f.Accepts("wrapped"))
+		assert.False(t, f.Accepts("write:team-a"))
 	}
 }
 
@@ -72,7 +95,7 @@ func TestInvalidLineFailsOpenAndDisablesItsTokenOnReload(t *testing.T) {
 		"secret read:caf\xe9/":          "line 2: word 2 is not UTF-8",
 		"secret,read:a/":                "line 2: write the token first",
 		"secret\n  read:a/":             "on the same line (this may belong to the token of line 2)",
-		"secret\n read:a":               "line 3: write the token first",
+		"secret\nread:a":                "line 3: write the token first",
 		"secret\nread:*":                "line 3: write the token first",
 		"secret\nread:":                 "line 3: write the token first",
 		"secret\nread:a write:b":        "line 3: write the token first",
