@@ -1,6 +1,8 @@
 package httpapi
 
 import (
+	"bufio"
+	"bytes"
 	"fmt"
 	"io"
 	"maps"
@@ -186,6 +188,26 @@ func TestAuthorizeDoesNotAllocate(t *testing.T) {
 	bearer("reader")(r)
 	require.NoError(t, s.authorize(r))
 	assert.Zero(t, testing.AllocsPerRun(100, func() { _ = s.authorize(r) }))
+}
+
+func TestNarrowingEndsAScanInProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var current atomic.Pointer[api.Permissions]
+		current.Store(testTokens["reader"])
+		s, f := leaderServer(t, func(o *Options) { o.Permissions = func(string) *api.Permissions { return current.Load() } })
+		put(t, f, "a/1", strings.Repeat("v", maxPageBytes))
+		put(t, f, "a/2", "secret")
+		conn := inMemory(t, s).dial(t)
+		fmt.Fprint(conn, "GET /v1/kv?prefix=a/ HTTP/1.1\r\nHost: x\r\n\r\n")
+		resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+		require.NoError(t, err)
+		require.Equal(t, 200, resp.StatusCode)
+
+		current.Store(testTokens["foreign"])
+		lines, _ := io.ReadAll(resp.Body)
+		assert.False(t, bytes.Contains(lines, []byte("secret")))
+		assert.False(t, bytes.Contains(lines, []byte(`"since"`)), "a marker would make it look complete")
+	})
 }
 
 func TestNarrowingEndsAWatchWithoutAnotherEvent(t *testing.T) {

@@ -119,6 +119,10 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) error {
 	}
 	out := s.newLines(w)
 	out.buf = make([]byte, 0, 4<<10)
+	out.yield = func() {
+		s.yield()
+		out.err = cmp.Or(out.err, s.authorize(r)) // the token may be revoked during a long scan
+	}
 	out.entries(entries, q.values)
 	out.marker(at, more)
 	return nil
@@ -154,7 +158,7 @@ func page(entries iter.Seq[kvstore.Entry], limit int, values bool) (first iter.S
 type lines struct {
 	w       http.ResponseWriter
 	cluster string // see clusterPrefix
-	yield   func()
+	yield   func() // runs between the pieces of a long response
 	buf     []byte
 	left    int // bytes until the reader gets more time
 	err     error
