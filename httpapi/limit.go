@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,6 +30,7 @@ const (
 type limiter struct {
 	net.Listener
 	maxConns int
+	accepts  atomic.Uint64
 
 	mu       sync.Mutex
 	conns    list.List // of *limitedConn; the one whose wait began first is first
@@ -45,6 +47,9 @@ func newLimiter(ln net.Listener, maxConns int) *limiter {
 // Accept returns a new connection when there is room for it. If all others have a request in
 // progress, it waits until the first client has its answer, or does not read it.
 func (l *limiter) Accept() (net.Conn, error) {
+	if l.accepts.Add(1)%16 == 0 {
+		runtime.Gosched() // a full backlog would start thousands of goroutines at once, and delay heartbeats
+	}
 	accepted, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err

@@ -89,6 +89,7 @@ type Server struct {
 	maxWatches     int
 	openWatches    atomic.Int64 // see admitLongRequest
 	queueWaits     *semaphore.Weighted
+	starting       *semaphore.Weighted // see maxStarting
 	turns          *semaphore.Weighted // see maxTurns
 	yielding       chan struct{}       // see yield
 	fanout         *fanout
@@ -143,6 +144,7 @@ func New(o Options) *Server {
 		lists:          semaphore.NewWeighted(maxLists),
 		maxWatches:     cmp.Or(o.MaxWatches, 256),
 		queueWaits:     semaphore.NewWeighted(maxQueueWaits),
+		starting:       semaphore.NewWeighted(maxStarting),
 		turns:          semaphore.NewWeighted(maxTurns),
 		yielding:       make(chan struct{}, 1),
 		fanout:         &fanout{store: o.Store, cluster: o.Cluster},

@@ -24,6 +24,10 @@ const (
 	turnStall = 5 * time.Millisecond
 	// maxSmallState is the size of a state that needs no turn.
 	maxSmallState = 128
+	// maxStarting is how many watches wait for a read barrier at a time. The barrier releases them together,
+	// and thousands would delay heartbeats, and depose the leader. The others wait for up to startTimeout.
+	maxStarting  = 64
+	startTimeout = 10 * time.Second
 )
 
 // watch serves GET /v1/kv?watch=true: the state, and then each change in log order. With since, it begins with
@@ -40,7 +44,7 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request, q listQuery) erro
 	defer release()
 	ctx, end := context.WithCancel(context.WithoutCancel(r.Context()))
 	defer end()
-	if err := s.cluster.Readable(ctx, q.stale); err != nil {
+	if err := s.awaitStart(ctx, q.stale); err != nil {
 		return err
 	}
 	w.Header()["X-Accel-Buffering"] = []string{"no"} // otherwise nginx buffers the lines
@@ -58,6 +62,20 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request, q listQuery) erro
 		_ = setDeadline(time.Now().Add(streamTimeout))
 	}
 	return nil
+}
+
+// awaitStart passes a new watch's read barrier.
+func (s *Server) awaitStart(ctx context.Context, stale bool) error {
+	if !stale { // a stale watch needs no leader, and must not queue behind those that do
+		queued, cancel := context.WithTimeout(ctx, startTimeout)
+		defer cancel()
+		if s.starting.Acquire(queued, 1) != nil {
+			return api.Busy.Because("too many watches are starting on this node")
+		}
+		defer s.starting.Release(1)
+	}
+	defer s.yield()
+	return s.cluster.Readable(ctx, stale)
 }
 
 // parseSince reads what a marker said. It reports false if this node does not know that moment,

@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"bufio"
 	"context"
+	"flag"
 	"fmt"
 	"net"
 	"os"
@@ -19,6 +21,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
+
+var burst = flag.Uint64("burst", 0, "how many watches TestBurstOfWatchesCausesNoElection opens at once")
 
 func needFiles(t *testing.T, n uint64) {
 	var limit syscall.Rlimit
@@ -87,6 +91,48 @@ func TestThousandsOfWatchersOfAKilledNodeResumeWithoutAnElection(t *testing.T) {
 	awaitValue(last)
 	assert.Equal(t, term, leader.status().Term)
 	assert.Equal(t, "leader", leader.status().State)
+}
+
+func TestBurstOfWatchesCausesNoElection(t *testing.T) {
+	if *burst == 0 {
+		t.Skip("needs an idle machine: pass -burst 10000")
+	}
+	needFiles(t, *burst+*burst*2/3)
+	leader := leaderOf(t, startCluster(t, 3))
+	for k := range 100 {
+		leader.set(fmt.Sprint("w/", k), strings.Repeat("v", 100))
+	}
+	term, start := leader.status().Term, make(chan struct{})
+	var connected sync.WaitGroup
+	for range *burst {
+		connected.Go(func() {
+			<-start
+			// Beyond the limit of connections, the node closes some whose request has not arrived.
+			for begin := time.Now(); !openWatch(t, leader); time.Sleep(300 * time.Millisecond) {
+				if !assert.Less(t, time.Since(begin), time.Minute) {
+					return
+				}
+			}
+		})
+	}
+	close(start)
+	connected.Wait()
+	assert.Equal(t, term, leader.status().Term)
+}
+
+// openWatch reports whether the node accepts a watch, which stays open until the test ends.
+func openWatch(t *testing.T, s *server) bool {
+	conn, err := net.Dial("tcp", s.address())
+	if err != nil {
+		return false
+	}
+	fmt.Fprint(conn, "GET /v1/kv?watch=true HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	if status, _ := bufio.NewReaderSize(conn, 64).ReadString('\n'); !strings.Contains(status, " 200 ") {
+		conn.Close()
+		return false
+	}
+	t.Cleanup(func() { conn.Close() })
+	return true
 }
 
 func (s *server) peakMemory() (bytes int) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"runtime"
 	"sync/atomic"
 
 	"dbdb/cmd/dbdb/cli"
@@ -33,13 +34,30 @@ func (c *Certificate) Read() error {
 }
 
 // tlsListener accepts tlsConns.
-type tlsListener struct{ net.Listener }
-
-func (c *Certificate) listen(l net.Listener) net.Listener {
-	return tlsListener{tls.NewListener(l, &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return c.valid.Load(), nil }})}
+type tlsListener struct {
+	net.Listener
+	yielding chan struct{}
 }
 
-func (l tlsListener) Accept() (net.Conn, error) {
+func (c *Certificate) listen(l net.Listener) net.Listener {
+	t := &tlsListener{yielding: make(chan struct{}, 1)}
+	t.Listener = tls.NewListener(l, &tls.Config{
+		GetCertificate:     func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return c.valid.Load(), nil },
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { t.yield(); return nil, nil },
+	})
+	return t
+}
+
+// yield lets handshakes enter the scheduler's queue one at a time: thousands would delay heartbeats, and depose
+// the leader. It never waits for a client.
+func (l *tlsListener) yield() {
+	l.yielding <- struct{}{}
+	runtime.Gosched()
+	<-l.yielding
+}
+
+func (l *tlsListener) Accept() (net.Conn, error) {
+	l.yield() // behind the waiting handshakes, which new connections would evict
 	conn, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
