@@ -30,8 +30,8 @@ func (s *snapshots) readAt(now int) int {
 
 // sendingFactor is how much longer the log may grow while a follower receives a snapshot. A
 // new snapshot replaces the file, so the follower would begin again; but the log of a
-// follower that is too slow must not fill the memory of the others. Twice is enough for a
-// follower that receives faster than the log grows, and no slower one can catch up.
+// follower that is too slow must not fill the memory of the others. A follower that receives
+// twice as fast as the log grows catches up, perhaps after several snapshots.
 const sendingFactor = 2
 
 // spread is the share of the limit that is random. Otherwise all servers, which have the same
