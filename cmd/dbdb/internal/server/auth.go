@@ -11,7 +11,7 @@ import (
 func warnAmbiguousTokens(file *tokens.File, log *slog.Logger) {
 	for _, line := range file.Ambiguous() {
 		log.Warn(`a line of --token-file resembles a permission, but is a token with full access: `+
-			`put the missing token before it, or replace it with one from "dbdb key"`, "line", line)
+			`put the missing token before it, or replace it with one from "dbdb key" before you add scoped tokens`, "line", line)
 	}
 }
 

@@ -27,6 +27,7 @@ type line struct {
 	number      int
 	text        string // without its comment, and with single spaces
 	token       string
+	indented    bool
 	permissions api.Permissions
 	err         error
 }
@@ -36,8 +37,8 @@ var (
 	normalize = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "")
 	// permissionLike matches "read:a/" and "token,read:a/", but not a token such as "ci-read:3f2a".
 	permissionLike = regexp.MustCompile(`(?i)(^\W*|[,;])(read|write):`)
-	// prefixLike matches "read:config/" and "read:*". A secret has digits.
-	prefixLike = regexp.MustCompile(`^\D*[/:*]\W*$`)
+	// prefixEnd matches how a key prefix usually ends.
+	prefixEnd = regexp.MustCompile(`[/:.*]\W*$`)
 )
 
 // parse returns the lines that are not blank or comments.
@@ -50,7 +51,7 @@ func parse(text string) (lines []line) {
 		if len(words) == 0 {
 			continue
 		}
-		l := line{number: k + 1, text: strings.Join(words, " "), token: words[0]}
+		l := line{number: k + 1, text: strings.Join(words, " "), token: words[0], indented: !strings.HasPrefix(text, words[0])}
 		l.permissions, l.err = parsePermissions(words[1:])
 		lines = append(lines, l)
 	}
@@ -58,14 +59,20 @@ func parse(text string) (lines []line) {
 }
 
 // rejectMisplaced invalidates lines that begin with a permission, which would be a guessable full token. But
-// "read:3f2a" was a valid token before permissions existed, so a file without any may keep such a word. Only a
-// restart can add one: initial is nil at startup.
+// "read:3f2a" was a valid token before permissions existed, so a file without any may have such a word at
+// startup, when initial is nil. A reload keeps these tokens, and adds none.
 func rejectMisplaced(lines []line, initial *table) {
 	unscoped := !slices.ContainsFunc(lines, func(l line) bool { return !l.permissions.Full })
+	isOldToken := func(l *line) bool {
+		if initial != nil {
+			return l.permissions.Full && initial.permissions[hash(l.token)] != nil
+		}
+		return unscoped && !l.indented && !prefixEnd.MatchString(l.token)
+	}
 	for k := range lines {
 		l := &lines[k]
 		at := permissionLike.FindStringIndex(l.token)
-		if at == nil || unscoped && !prefixLike.MatchString(l.token) && (initial == nil || initial.permissions[hash(l.token)] != nil) {
+		if at == nil || isOldToken(l) {
 			continue
 		}
 		l.err = errors.New("write the token first, then a space, then its permissions on the same line")

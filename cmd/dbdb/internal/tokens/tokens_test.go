@@ -42,19 +42,19 @@ func TestFormattingDoesNotChangePermissions(t *testing.T) {
 }
 
 func TestTokenMayContainAPermissionsName(t *testing.T) {
-	for _, token := range []string{"ci-read:3f2a", "svc.write:3f2a", "svc:read:3f2a", "reader:3f2a", "read:3f2a", "write:3f+2a/", "ci,read:3f2a"} {
+	for _, token := range []string{"ci-read:3f2a", "svc.write:3f2a", "svc:read:3f2a", "reader:3f2a", "read:3f2a", "write:3f/2a==", "ci,read:3f2a"} {
 		f, err := openText(t, token+"\n")
 		require.NoError(t, err, token)
 		require.NoError(t, os.WriteFile(f.path, []byte(token+" typo\n"), 0o600))
 		require.Error(t, f.Read())
-		require.NoError(t, os.WriteFile(f.path, []byte(token+"\n"), 0o600))
+		require.NoError(t, os.WriteFile(f.path, []byte(token+"\napp read:a/\n"), 0o600))
 		require.NoError(t, f.Read(), token)
 		assert.Equal(t, &api.Permissions{Full: true}, f.Permissions(token))
 	}
 }
 
 func TestOpenRejectsAKeyPrefixAsAToken(t *testing.T) {
-	for _, word := range []string{"read:config/", "write:*", "read:", `"read:a/"`} {
+	for _, word := range []string{"read:config/", "write:*", "read:", `"read:a/"`, "read:k8s/", "read:app.", "  write:team-a", "app,read:v1/", "read:3f2a\napp read:a/"} {
 		_, err := openText(t, "secret\n"+word+"\n")
 		assert.ErrorContains(t, err, "line 2: write the token first", word)
 	}
