@@ -204,7 +204,9 @@ func (f *failover) finish(a *attempt, begin time.Time) error {
 
 // fail records a failed attempt, and decides whether to make more.
 func (f *failover) fail(e *Error) {
-	f.endpoints.avoid(e.Node)
+	if e.Code == "" || e.Status != http.StatusBadRequest && e.Status != http.StatusNotFound { // else the node works
+		f.endpoints.avoid(e.Node)
+	}
 	f.failures++
 	if !e.sent {
 		f.unsent++

@@ -45,6 +45,15 @@ func TestWriteAbandonedAtAFrozenNodeDoesNotOverwriteANewerOne(t *testing.T) {
 	assert.Equal(t, "new", get(t, c, "x").Value)
 }
 
+func TestInvalidRequestDoesNotMoveTheClientToAnotherNode(t *testing.T) {
+	node := newNode(t)
+	other := proxy(t, node, onWrites(respond(400, "invalid_json")))
+	c := dial(t, node, other)
+	_, _, err := c.Page(t.Context(), client.PageOptions{Limit: -1})
+	require.ErrorIs(t, err, client.ErrRejected)
+	set(t, c, "x", "1")
+}
+
 func TestRetriesKeepTheirKeyAndPosition(t *testing.T) {
 	node, sent := newNode(t), make(chan string, 100)
 	var c *client.Client

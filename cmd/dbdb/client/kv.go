@@ -106,10 +106,11 @@ func (c *client) deleteExcept(ctx context.Context, prefix string, kept map[strin
 // checkWritable fails if the token may not write the whole prefix, so that a deletion is not denied halfway.
 // A lock queue needs the same permission, and a poll without a waiter has no effect.
 func (c *client) checkWritable(ctx context.Context, prefix string) error {
-	if _, err := c.do(ctx, http.MethodPost, "/v1/queue?key="+url.QueryEscape(prefix), nil); isDenied(err) {
-		return fmt.Errorf("nothing was deleted: %w", err)
+	_, err := c.db.Do(ctx, dbdb.Request{Method: http.MethodPost, Path: "/v1/queue?key=" + url.QueryEscape(prefix), Idempotent: true})
+	if err == nil || errors.Is(err, dbdb.ErrRejected) && !isDenied(err) { // as invalid, or by a node without queues
+		return nil
 	}
-	return nil
+	return fmt.Errorf("nothing was deleted: checking the token's permissions: %w", err)
 }
 
 // write applies an operation with the command's --if and --ttl.

@@ -54,7 +54,7 @@ func TestPrefixDeletionNeedsTheWholePrefix(t *testing.T) {
 	n.ok("set", token, "a/x", "1")
 	backup := n.ok("export", token)
 	n.ok("set", token, "a/y", "2")
-	assert.Contains(t, n.exits(1, "del", token, "--prefix", "a"), "nothing was deleted: permission denied: this request needs write:a,")
+	assert.Contains(t, n.exits(1, "del", token, "--prefix", "a"), "permission denied: this request needs write:a,")
 	assert.Contains(t, n.pipeExits(1, backup, "import", token, "--exact"), "needs write:*,")
 	assert.Equal(t, "2", n.ok("get", token, "a/y"))
 }
