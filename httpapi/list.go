@@ -106,6 +106,9 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	all, at := s.scan(q.keyRange, q.after)
+	if err := s.authorize(r); err != nil { // the barrier may have taken seconds
+		return err
+	}
 	entries, more := page(all, cmp.Or(q.limit, maxPageKeys), q.values)
 	if more && q.limit == 0 {
 		if !s.lists.TryAcquire(1) {

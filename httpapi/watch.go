@@ -24,10 +24,11 @@ const (
 	turnStall = 5 * time.Millisecond
 	// maxSmallState is the size of a state that needs no turn.
 	maxSmallState = 128
-	// maxStarting is how many watches wait for a read barrier at a time. The barrier releases them together,
-	// and thousands would delay heartbeats, and depose the leader. The others wait for up to startTimeout.
-	maxStarting  = 64
-	startTimeout = 10 * time.Second
+	// maxStarting is how many watches enter a read barrier at a time. It releases them together, and thousands
+	// would delay heartbeats, and depose the leader. A watch counts for at most startTime, so that a distant or
+	// missing leader does not hold up the others.
+	maxStarting = 64
+	startTime   = 50 * time.Millisecond
 )
 
 // watch serves GET /v1/kv?watch=true: the state, and then each change in log order. With since, it begins with
@@ -66,14 +67,12 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request, q listQuery) erro
 
 // awaitStart passes a new watch's read barrier.
 func (s *Server) awaitStart(ctx context.Context, stale bool) error {
-	if !stale { // a stale watch needs no leader, and must not queue behind those that do
-		queued, cancel := context.WithTimeout(ctx, startTimeout)
-		defer cancel()
-		if s.starting.Acquire(queued, 1) != nil {
-			return api.Busy.Because("too many watches are starting on this node")
-		}
-		defer s.starting.Release(1)
+	if err := s.starting.Acquire(ctx, 1); err != nil {
+		return err
 	}
+	release := sync.OnceFunc(func() { s.starting.Release(1) })
+	defer release()
+	defer time.AfterFunc(startTime, release).Stop()
 	defer s.yield()
 	return s.cluster.Readable(ctx, stale)
 }
