@@ -69,6 +69,9 @@ func TestScopedLock(t *testing.T) {
 }
 
 func TestWebUIWithAScopedToken(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a browser")
+	}
 	c, _ := startScoped(t, 1)
 	for _, key := range []string{"config/x", "a/x", "b/x"} {
 		require.Equal(t, 204, send(apitest.Remote(c.Nodes[0].Addr), "PUT", "/v1/kv/"+key, "1", header("Authorization", "Bearer root")).Code)
