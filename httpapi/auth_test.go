@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -188,6 +189,13 @@ func TestAuthorizeDoesNotAllocate(t *testing.T) {
 	bearer("reader")(r)
 	require.NoError(t, s.authorize(r))
 	assert.Zero(t, testing.AllocsPerRun(100, func() { _ = s.authorize(r) }))
+}
+
+func TestNarrowingDuringTheReadBarrierDeniesAScan(t *testing.T) {
+	granted := testTokens["reader"]
+	s, f := leaderServer(t, func(o *Options) { o.Permissions = func(string) *api.Permissions { return granted } })
+	f.Before = func(context.Context) error { granted = testTokens["foreign"]; return nil }
+	requireProblem(t, send(s, "GET", "/v1/kv?prefix=a/", "").Result(), 403, "permission_denied")
 }
 
 func TestNarrowingEndsAScanInProgress(t *testing.T) {

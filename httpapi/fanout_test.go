@@ -159,7 +159,7 @@ func TestWatchStopsEncodingWhenAWriteFails(t *testing.T) {
 		s, _ := leaderServer(t)
 		w := &watcher{
 			Server: s, listQuery: listQuery{values: true}, request: httptest.NewRequest("GET", "/v1/kv?watch=true", nil),
-			out: s.newLines(&watching{ResponseRecorder: httptest.NewRecorder(), failed: os.ErrDeadlineExceeded}),
+			out: s.newLines(&watching{ResponseRecorder: httptest.NewRecorder(), failed: os.ErrDeadlineExceeded}, httptest.NewRequest("GET", listPath, nil)),
 		}
 		assert.False(t, w.sendChanges(t.Context(), changes, 1))
 		assert.Less(t, len(w.out.buf), pieceBytes, "bytes encoded after the error")

@@ -120,12 +120,8 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) error {
 	if !q.stale {
 		s.setPosition(w.Header(), at)
 	}
-	out := s.newLines(w)
+	out := s.newLines(w, r)
 	out.buf = make([]byte, 0, 4<<10)
-	out.yield = func() {
-		s.yield()
-		out.err = cmp.Or(out.err, s.authorize(r)) // the token may be revoked during a long scan
-	}
 	out.entries(entries, q.values)
 	out.marker(at, more)
 	return nil
@@ -159,20 +155,22 @@ func page(entries iter.Seq[kvstore.Entry], limit int, values bool) (first iter.S
 // lines sends JSON lines in pieces. After an error, which means that the client left or is too
 // slow, it does nothing.
 type lines struct {
-	w       http.ResponseWriter
-	cluster string // see clusterPrefix
-	yield   func() // runs between the pieces of a long response
-	buf     []byte
-	left    int // bytes until the reader gets more time
-	err     error
+	w         http.ResponseWriter
+	cluster   string       // see clusterPrefix
+	yield     func()       // runs between the pieces of a long response
+	authorize func() error // so does this, as the token may have been narrowed
+	buf       []byte
+	left      int // bytes until the reader gets more time
+	err       error
 }
 
-func (s *Server) newLines(w http.ResponseWriter) *lines {
+func (s *Server) newLines(w http.ResponseWriter, r *http.Request) *lines {
 	h := w.Header()
 	h["Content-Type"], h["Cache-Control"], h["X-Content-Type-Options"] = linesType, noStore, noSniff
 	// When the time for the request ends, net/http would cancel it.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
-	return &lines{w: w, yield: s.yield, cluster: clusterPrefix(s.backend.Info().Cluster)}
+	authorize := func() error { return s.authorize(r) }
+	return &lines{w: w, yield: s.yield, authorize: authorize, cluster: clusterPrefix(s.backend.Info().Cluster)}
 }
 
 func (l *lines) entries(entries iter.Seq[kvstore.Entry], values bool) {
@@ -235,6 +233,7 @@ func (l *lines) send(least int) {
 	l.buf = l.buf[:0]
 	if least > 0 {
 		l.yield()
+		l.err = cmp.Or(l.err, l.authorize())
 	}
 }
 

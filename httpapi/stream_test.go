@@ -67,7 +67,7 @@ func TestReadersShareNoBuffer(t *testing.T) {
 // Otherwise it occupies one of two places, and a processor, until the last key.
 func TestScanStopsOnDisconnect(t *testing.T) {
 	s, _ := leaderServer(t)
-	out := s.newLines(&watching{ResponseRecorder: httptest.NewRecorder(), failed: io.ErrClosedPipe})
+	out := s.newLines(&watching{ResponseRecorder: httptest.NewRecorder(), failed: io.ErrClosedPipe}, httptest.NewRequest("GET", listPath, nil))
 	read := 0
 	out.entries(func(yield func(kvstore.Entry) bool) {
 		for read < 10 && yield(kvstore.Entry{Key: "x", Value: strings.Repeat("v", pieceBytes)}) {
@@ -120,7 +120,7 @@ func (w *timed) SetWriteDeadline(at time.Time) error {
 func TestScanWriteDeadlinePerMiB(t *testing.T) {
 	w := &timed{discard: discard{http.Header{}}}
 	s, _ := leaderServer(t)
-	out := s.newLines(w)
+	out := s.newLines(w, httptest.NewRequest("GET", listPath, nil))
 	for range 4 {
 		out.entry(kvstore.Entry{Key: "x", Value: strings.Repeat("v", kvstore.MaxValueBytes)}, true)
 	}

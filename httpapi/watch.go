@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -50,7 +49,7 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request, q listQuery) erro
 	}
 	w.Header()["X-Accel-Buffering"] = []string{"no"} // otherwise nginx buffers the lines
 	setDeadline := http.NewResponseController(w).SetWriteDeadline
-	client := &watcher{Server: s, listQuery: q, request: r, out: s.newLines(w), at: since, markerDue: true}
+	client := &watcher{Server: s, listQuery: q, request: r, out: s.newLines(w, r), at: since, markerDue: true}
 	client.updates, client.silence = make(chan update, 1), time.AfterFunc(watchSilence, end)
 	client.abort, client.out.yield = func() { _ = setDeadline(time.Unix(1, 0)) }, client.pieceSent
 	defer client.silence.Stop()
@@ -198,7 +197,6 @@ func (w *watcher) pieceSent() {
 		w.stall.Reset(turnStall)
 	}
 	w.yield()
-	w.out.err = cmp.Or(w.out.err, w.authorize(w.request))
 }
 
 // flush completes a batch with its marker.
