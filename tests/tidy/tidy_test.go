@@ -148,6 +148,7 @@ var mayImport = map[string][]string{
 
 	"tests/simdisk":         {"raft/wal"},
 	"tests/ports":           {},
+	"tests/testkit":         {},
 	"tests/apitest":         {"kvstore/api"},
 	"tests/fakenode":        {"kvstore", "kvstore/api", "kvstore/cluster", "raft", "raft/node", "raft/replica"},
 	"tests/sim":             {"kvstore", "kvstore/session", "raft", "raft/replica", "raft/wal", "rpc", "tests/simdisk"},
@@ -163,7 +164,7 @@ var mayImport = map[string][]string{
 	"tests/learn":           {"tests/learn/lab", "tests/mutants/mutant"},
 	"tests/learn/lab":       {}, // the judge compiles it into the core
 	"tests/learn/runner":    {"tests/learn/lab", "tests/play", "tests/sim"},
-	"tests/cluster":         {"httpapi/client", "tests/browser", "tests/ports", "tests/replay"}, // and it knows the binary
+	"tests/cluster":         {"httpapi/client", "tests/browser", "tests/ports", "tests/replay", "tests/testkit"}, // and it knows the binary
 	"tests/partition":       {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/dbdbtest", "httpapi/client", "kvstore/api", "raft/wal"},
 	"tests/counter":         {"raft", "raft/node", "raft/wal", "rpc"},
 	"tests/openapi":         {"cmd/dbdb/dbdbtest", "httpapi", "kvstore/api", "raft", "tests/fakenode"},

@@ -1,0 +1,50 @@
+// Package testkit has the helpers that the tests of many packages need.
+package testkit
+
+import (
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+const (
+	pollInterval = 5 * time.Millisecond
+	// maxPolls takes a minute in virtual time, or on an idle machine.
+	maxPolls = 12_000
+)
+
+// Eventually waits until done returns true, and fails the test if it never does. It counts polls instead of
+// reading a clock, so a slow machine or a breakpoint gets more time. It calls done on the caller's goroutine.
+func Eventually(t testing.TB, what string, done func() bool) {
+	t.Helper()
+	for polls := 0; !done(); polls++ {
+		if polls == maxPolls {
+			t.Fatalf("timed out waiting until %s", what)
+		}
+		time.Sleep(pollInterval)
+	}
+}
+
+// Buffer collects output that a test reads while other goroutines still write it. The zero value is empty.
+type Buffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+// Write appends to the buffer, and never fails.
+func (b *Buffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}
+
+func (b *Buffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.String()
+}
+
+// Logger returns a logger that writes text lines to the buffer.
+func (b *Buffer) Logger() *slog.Logger { return slog.New(slog.NewTextHandler(b, nil)) }
