@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -193,7 +195,7 @@ func TestStaleExportOfARestartedNodeCannotPassForABackup(t *testing.T) {
 	servers[1].kill()
 	n.kill()
 	n.start()
-	eventually(t, "the log is open", func() bool { return n.status().LastIndex > 0 })
+	testkit.Eventually(t, "the log is open", func() bool { return n.status().LastIndex > 0 })
 	assert.Contains(t, n.exits(1, "dbdb export --stale"), "cannot apply its log")
 	n.exits(0, "dbdb export --stale --force --to stale")
 	servers[1].start()

@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/creack/pty"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -114,11 +116,11 @@ func TestWaitForALockOutlivesItsNode(t *testing.T) {
 	t.Parallel()
 	servers := startCluster(t, 3)
 	servers[0].set("job", "web3")
-	var out lockedBuffer
+	var out testkit.Buffer
 	lock := servers[0].script("exec dbdb lock --ttl 1m job echo runs")
 	lock.Stdout, lock.Stderr = &out, &out
 	require.NoError(t, lock.Start())
-	eventually(t, "it waits", func() bool { return strings.Contains(out.String(), "waiting") })
+	testkit.Eventually(t, "it waits", func() bool { return strings.Contains(out.String(), "waiting") })
 	servers[0].kill()
 	require.Empty(t, onTerminal(t, leaderOf(t, servers[1:]), "dbdb del job"))
 	assert.NoError(t, lock.Wait())

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -142,7 +144,7 @@ func TestDockerCompose(t *testing.T) {
 	c.run("rm", "-s", "-f", "node1")
 	shell(t, "docker", "volume", "rm", c.project+"_node1")
 	c.run("up", "-d", "--no-build")
-	eventually(t, "node1 names the command that lets it return", func() bool {
+	testkit.Eventually(t, "node1 names the command that lets it return", func() bool {
 		_, answer := node1.call("GET", "/readyz", "")
 		return strings.Contains(answer, "Run: dbdb members remove node1")
 	})

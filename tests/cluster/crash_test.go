@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -50,7 +52,7 @@ func TestPausedLeaderReturnsNoOldValue(t *testing.T) {
 	for round := range 8 {
 		old := leaderOf(t, servers)
 		old.pause()
-		eventually(t, "another leader sets x", func() bool {
+		testkit.Eventually(t, "another leader sets x", func() bool {
 			status, _ := leaderOf(t, without(servers, old)).call("POST", "/apply", fmt.Sprintf(`{"op":"set","key":"x","value":"%d"}`, round))
 			return status == 200
 		})
@@ -81,7 +83,7 @@ func TestSecondSignalEndsProcessAtOnce(t *testing.T) {
 		require.Equal(t, "HTTP/1.1 100 Continue\r\n", line)
 		begun := time.Now()
 		require.NoError(t, s.cmd.Process.Signal(signal))
-		eventually(t, "it stops", func() bool { return s.logged(s.name + " stops") })
+		testkit.Eventually(t, "it stops", func() bool { return s.logged(s.name + " stops") })
 		require.NoError(t, s.cmd.Process.Signal(signal))
 		_ = s.cmd.Wait()
 		assert.Equal(t, want, s.cmd.ProcessState.ExitCode())
@@ -151,7 +153,7 @@ func (j *journey) dropMember(name string, through *server) {
 func (j *journey) remove(gone *server) {
 	j.dropMember(gone.name, gone)
 	j.members = without(j.members, gone)
-	eventually(j.t, gone.name+" knows that it was removed", func() bool { return gone.status().RemovedAt > 0 })
+	testkit.Eventually(j.t, gone.name+" knows that it was removed", func() bool { return gone.status().RemovedAt > 0 })
 	gone.stop()
 }
 
@@ -181,7 +183,7 @@ func (j *journey) joinNothing(in *incrementers) {
 	nothing := newServer(j.t, 9, j.members[0].dir, ports[0], ports[1])
 	nothing.flags("--join", j.members[0].address(), "--advertise-host", "127.0.0.99")
 	nothing.start()
-	eventually(j.t, "it is a learner", func() bool { return nothing.logged("joined") })
+	testkit.Eventually(j.t, "it is a learner", func() bool { return nothing.logged("joined") })
 	nothing.kill()
 	in.awaitProgress()
 	require.NoError(j.t, listener.Close())

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -53,7 +55,7 @@ func TestHistoricPackagesWorkInOtherModules(t *testing.T) {
 	added, unknown := 0, 0
 	for range 6 {
 		leader := 0
-		eventually(t, "a leader adds", func() bool {
+		testkit.Eventually(t, "a leader adds", func() bool {
 			leader = (leader + 1) % 3
 			status, _ := ask("POST", leader, "/add")
 			if status == http.StatusInternalServerError {
@@ -64,7 +66,7 @@ func TestHistoricPackagesWorkInOtherModules(t *testing.T) {
 		added++
 		kill(leader)
 		start(leader)
-		eventually(t, "all have counted", func() bool {
+		testkit.Eventually(t, "all have counted", func() bool {
 			_, a := ask("GET", 0, "/")
 			_, b := ask("GET", 1, "/")
 			_, c := ask("GET", 2, "/")

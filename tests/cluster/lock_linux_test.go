@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -149,7 +151,7 @@ func TestLockHasOneHolder(t *testing.T) {
 	}
 	holder := func() moment {
 		var last moment
-		eventually(t, "a command works", func() bool {
+		testkit.Eventually(t, "a command works", func() bool {
 			works := moments(t, path)
 			if len(works) == 0 {
 				return false

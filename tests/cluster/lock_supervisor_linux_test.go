@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/tests/testkit"
+
 	"github.com/creack/pty"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -52,7 +54,7 @@ func (j *lockJob) start() *lockJob {
 
 // pid waits for the PID of the guard, the script or the worker.
 func (j *lockJob) pid(name string) (pid int) {
-	eventually(j.t, "the "+name+" starts", func() bool {
+	testkit.Eventually(j.t, "the "+name+" starts", func() bool {
 		text, _ := os.ReadFile(filepath.Join(j.node.dir, name))
 		pid, _ = strconv.Atoi(strings.TrimSpace(string(text)))
 		return pid > 0
@@ -102,14 +104,14 @@ func TestLockLossEndsTheCommandWhileStderrBlocks(t *testing.T) {
 	defer stderr.Close()
 	j.holder.Stderr = stderr
 	j.start().deleteLock()
-	eventually(t, "the worker ends", j.workerEnded)
+	testkit.Eventually(t, "the worker ends", j.workerEnded)
 }
 
 func TestLockLossEndsTheCommandOfAStoppedGuard(t *testing.T) {
 	j := newLockJob(t, "1h", "sh work").start()
 	j.signal("guard", syscall.SIGSTOP)
 	j.deleteLock()
-	eventually(t, "the worker ends", j.workerEnded)
+	testkit.Eventually(t, "the worker ends", j.workerEnded)
 }
 
 // su -c and sudo start their command in a new session.
@@ -151,7 +153,7 @@ func TestLockGuardCrashEndsDescendants(t *testing.T) {
 func TestLockHolderDeathEndsOtherSessions(t *testing.T) {
 	j := newLockJob(t, "1h", "setsid sh work").start()
 	j.signal("holder", syscall.SIGKILL)
-	eventually(t, "the worker ends", j.workerEnded)
+	testkit.Eventually(t, "the worker ends", j.workerEnded)
 }
 
 func TestLockHolderAndGuardDeathEndsChildren(t *testing.T) {
@@ -161,7 +163,7 @@ func TestLockHolderAndGuardDeathEndsChildren(t *testing.T) {
 	j.signal("holder", syscall.SIGSTOP) // neither may react to the other's death
 	j.signal("guard", syscall.SIGKILL)
 	j.signal("holder", syscall.SIGKILL)
-	eventually(t, "the worker ends", j.workerEnded)
+	testkit.Eventually(t, "the worker ends", j.workerEnded)
 }
 
 func TestLockLeavesDaemonsAfterANormalExit(t *testing.T) {
@@ -178,5 +180,5 @@ func TestLockForwardsCtrlCToOtherProcessGroups(t *testing.T) {
 	j.pid("worker")
 	_, err = terminal.WriteString("\x03")
 	require.NoError(t, err)
-	eventually(t, "the worker ends", j.workerEnded)
+	testkit.Eventually(t, "the worker ends", j.workerEnded)
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 )
 
@@ -33,7 +35,7 @@ func TestRemovalIsDoneWhenItIsCommitted(t *testing.T) {
 		assert.Regexp(t, `"name":"`+leaving.name+`"[^}]*"leaving":true`, members())
 	}
 	frozen.resume()
-	eventually(t, "there is no such member", func() bool {
+	testkit.Eventually(t, "there is no such member", func() bool {
 		code, _ := remove()
 		return code == 404
 	})

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"dbdb/tests/browser"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -20,7 +21,7 @@ func TestPageTellsWhoLedAndWhoLeads(t *testing.T) {
 	before := browser.Open(t, old.page())
 	before.Await(`document.querySelector('#summary').textContent === 'The cluster serves. One node may fail.'`)
 	for _, s := range without(servers, old) {
-		eventually(t, s.name+" has seen it lead", func() bool { return slices.Contains(s.report().states(old), "leader") })
+		testkit.Eventually(t, s.name+" has seen it lead", func() bool { return slices.Contains(s.report().states(old), "leader") })
 	}
 
 	old.kill()

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
@@ -44,7 +46,7 @@ func proxy(t *testing.T, name, around string, servers []*server) string {
 		_ = cmd.Wait()
 	})
 	url := fmt.Sprintf("http://127.0.0.1:%d", port)
-	eventually(t, name+" serves", func() bool {
+	testkit.Eventually(t, name+" serves", func() bool {
 		resp, err := http.Get(url + "/readyz")
 		if err == nil {
 			_ = resp.Body.Close()
@@ -76,11 +78,11 @@ func TestRestartsBehindProxies(t *testing.T) {
 			clients.Go(func() error { return writeAndRead(url, method, fmt.Sprint(method, k), done) })
 		}
 		watch := exec.Command(binary, "watch", "--http", strings.TrimPrefix(url, "http://"))
-		var out lockedBuffer
+		var out testkit.Buffer
 		watch.Stdout, watch.Stderr = &out, t.Output()
 		require.NoError(t, watch.Start())
 		defer func() {
-			eventually(t, "the watch has the last write", func() bool { return strings.Contains(out.String(), `"key":"last"`) })
+			testkit.Eventually(t, "the watch has the last write", func() bool { return strings.Contains(out.String(), `"key":"last"`) })
 			_ = watch.Process.Kill()
 			_ = watch.Wait()
 		}()

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"dbdb/tests/browser"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -36,9 +37,9 @@ func TestHistoricVoterHasNoQuota(t *testing.T) {
 			current.binary = binary
 			current.start()
 			awaitVoters(servers)
-			eventually(t, "node1 knows node2's quota", func() bool { return current.storage().Quota == 10_000 })
+			testkit.Eventually(t, "node1 knows node2's quota", func() bool { return current.storage().Quota == 10_000 })
 			putUnder := func(leader, through *server, key string) (status int, body string) {
-				eventually(t, leader.name+" leads", func() bool {
+				testkit.Eventually(t, leader.name+" leads", func() bool {
 					current.call("POST", "/v1/leader/transfer?to="+leader.name, "")
 					return leaderOf(t, servers) == leader
 				})

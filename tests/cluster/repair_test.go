@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -54,7 +56,7 @@ var damages = map[string]func(t *testing.T, node1, node2, node3 *server){
 		node1.set("late", "in the second cluster")
 		node2.start()
 		node3.start()
-		eventually(t, "node1 stops serving", func() bool { return node1.logged("started a second cluster by accident") })
+		testkit.Eventually(t, "node1 stops serving", func() bool { return node1.logged("started a second cluster by accident") })
 	},
 	"node3 started with an old copy": func(t *testing.T, node1, node2, node3 *server) {
 		node3.stop()
@@ -62,15 +64,15 @@ var damages = map[string]func(t *testing.T, node1, node2, node3 *server){
 		node3.start()
 		node3.ready()
 		node1.set("late", "kept")
-		eventually(t, "node3 acknowledges the write", func() bool {
+		testkit.Eventually(t, "node3 acknowledges the write", func() bool {
 			st := leaderOf(t, []*server{node1, node2}).status()
 			return slices.ContainsFunc(st.Members, func(m member) bool { return m.Name == "node3" && m.MatchIndex == st.LastIndex })
 		})
 		node3.loseData()
 		require.NoError(t, os.Rename(filepath.Join(node3.dir, "old"), node3.data()))
 		node3.start()
-		eventually(t, "node3 notices", func() bool { return node3.logged("node3 lost entries that it had acknowledged") })
-		eventually(t, "the leader notices", func() bool {
+		testkit.Eventually(t, "node3 notices", func() bool { return node3.logged("node3 lost entries that it had acknowledged") })
+		testkit.Eventually(t, "the leader notices", func() bool {
 			return node1.logged("node3 lost entries") || node2.logged("node3 lost entries")
 		})
 	},
@@ -109,7 +111,7 @@ var damages = map[string]func(t *testing.T, node1, node2, node3 *server){
 			s.start()
 			s.args = old
 		}
-		eventually(t, "the nodes look for each other", func() bool { return node1.logged("waiting for a quorum: have 1 of 3") })
+		testkit.Eventually(t, "the nodes look for each other", func() bool { return node1.logged("waiting for a quorum: have 1 of 3") })
 	},
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"dbdb/tests/replay"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -15,12 +16,12 @@ func TestElectionAfterKill9IsPlayedAgain(t *testing.T) {
 	servers := startCluster(t, 3)
 	old := leaderOf(t, servers)
 	for _, s := range without(servers, old) {
-		eventually(t, s.name+" has seen it lead", func() bool { return s.report().event(old.name+" leads term") != "" })
+		testkit.Eventually(t, s.name+" has seen it lead", func() bool { return s.report().event(old.name+" leads term") != "" })
 	}
 	old.kill()
 	next := leaderOf(t, without(servers, old))
 	other := without(without(servers, old), next)[0]
-	eventually(t, other.name+" knows what the others did", func() bool { return other.report().event(next.name+" leads term") != "" })
+	testkit.Eventually(t, other.name+" knows what the others did", func() bool { return other.report().event(next.name+" leads term") != "" })
 	onTerminal(t, other, "dbdb status -o json > night.json")
 
 	assert.Contains(t, onTerminal(t, other, "cat night.json"), `"voters":"node1,node`)

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -62,11 +64,11 @@ func (r report) event(begin string) string {
 func TestEveryNodeReportsWhoLedAndWhoLeads(t *testing.T) {
 	servers := startCluster(t, 3)
 	old := leaderOf(t, servers)
-	eventually(t, "its leadership is remembered", func() bool { return slices.Contains(servers[2].report().states(old), "leader") })
+	testkit.Eventually(t, "its leadership is remembered", func() bool { return slices.Contains(servers[2].report().states(old), "leader") })
 	old.kill()
 	next := leaderOf(t, without(servers, old))
 	other := without(without(servers, old), next)[0]
-	eventually(t, "the report names the node that is down", func() bool {
+	testkit.Eventually(t, "the report names the node that is down", func() bool {
 		r := other.report()
 		return r.Leader == next.name && r.Summary.Text == fmt.Sprintf("The cluster serves. No other node may fail until %s is back.", old.name) &&
 			slices.Contains(r.states(old), "down")
@@ -75,7 +77,7 @@ func TestEveryNodeReportsWhoLedAndWhoLeads(t *testing.T) {
 	assert.Regexp(t, ` leads term \d+, \d+\.\d\d s after last contact with `+old.name, takeover)
 
 	old.start()
-	eventually(t, "the old leader learns what happened", func() bool {
+	testkit.Eventually(t, "the old leader learns what happened", func() bool {
 		r := old.report()
 		states := r.states(old)
 		led, down := slices.Index(states, "leader"), slices.Index(states, "down")
@@ -87,7 +89,7 @@ func TestPausedNodeDelaysNoReport(t *testing.T) {
 	servers := startCluster(t, 3)
 	servers[2].pause()
 	begin := time.Now()
-	eventually(t, "the report says that it does not answer", func() bool {
+	testkit.Eventually(t, "the report says that it does not answer", func() bool {
 		return slices.ContainsFunc(servers[0].report().Nodes, func(n reportedNode) bool { return n.Name == servers[2].name && !n.Answers })
 	})
 	assert.Less(t, time.Since(begin), 5*time.Second)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	dbdb "dbdb/httpapi/client"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -86,7 +87,7 @@ func (in *incrementers) counts() (done, unknown int) {
 
 func (in *incrementers) awaitProgress() {
 	before, _ := in.counts()
-	eventually(in.t, "the clients make progress", func() bool {
+	testkit.Eventually(in.t, "the clients make progress", func() bool {
 		done, _ := in.counts()
 		return done > before+20
 	})
@@ -193,13 +194,13 @@ func TestHistoricUpgradeCanBeRolledBackUntilItIsFinalized(t *testing.T) {
 	useEveryCommand(t, old, servers)
 
 	replace(binary, servers...)
-	eventually(t, "status suggests it", func() bool {
+	testkit.Eventually(t, "status suggests it", func() bool {
 		_, out := cli(t, binary, servers, "status")
 		return strings.Contains(out, "dbdb finalize enables")
 	})
 	finalize(0, "The cluster version is 9.")
 	finalize(0, "The cluster version is 9.")
-	eventually(t, "the running clients use idempotency keys", func() bool {
+	testkit.Eventually(t, "the running clients use idempotency keys", func() bool {
 		resp, err := in.clients[0].Do(t.Context(), dbdb.Request{Method: "PUT", Path: "/v1/kv/x"})
 		require.NoError(t, err)
 		return resp.Header.Get("Dbdb-Idempotency") == "stored"
@@ -208,7 +209,7 @@ func TestHistoricUpgradeCanBeRolledBackUntilItIsFinalized(t *testing.T) {
 	last.stop()
 	last.binary = old
 	last.start()
-	eventually(t, "the old release is rejected", func() bool { return last.logged("node3 runs version 8, and this cluster needs version 9") })
+	testkit.Eventually(t, "the old release is rejected", func() bool { return last.logged("node3 runs version 8, and this cluster needs version 9") })
 	in.awaitProgress()
 	in.finish()
 }

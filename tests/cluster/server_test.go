@@ -3,7 +3,6 @@
 package cluster
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"flag"
@@ -24,6 +23,7 @@ import (
 	"time"
 
 	"dbdb/tests/ports"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -92,7 +92,7 @@ type server struct {
 
 	cmd    *exec.Cmd
 	paused bool
-	log    lockedBuffer // stderr of all runs
+	log    testkit.Buffer // stderr of all runs
 	run    atomic.Pointer[run]
 }
 
@@ -102,24 +102,6 @@ type server struct {
 type run struct {
 	serving atomic.Bool
 	broken  sync.Once // reports the first connection that broke
-}
-
-// lockedBuffer is written by a process and read by a test.
-type lockedBuffer struct {
-	mu sync.Mutex
-	bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.Buffer.Write(p)
-}
-
-func (b *lockedBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.Buffer.String()
 }
 
 func freePorts(n int) (free []int) {
@@ -207,7 +189,7 @@ func (s *server) launch() {
 func (s *server) start() {
 	s.t.Helper()
 	s.launch()
-	eventually(s.t, s.name+" listens", func() bool {
+	testkit.Eventually(s.t, s.name+" listens", func() bool {
 		c, err := net.Dial("tcp", s.address())
 		if err == nil {
 			_ = c.Close()
@@ -297,7 +279,7 @@ func (s *server) status() (st status) {
 // ready waits until the server is ready.
 func (s *server) ready() {
 	s.t.Helper()
-	eventually(s.t, s.name+" is ready", func() bool {
+	testkit.Eventually(s.t, s.name+" is ready", func() bool {
 		code, _ := s.call("GET", "/readyz", "")
 		return code == 200
 	})
@@ -307,7 +289,7 @@ func (s *server) ready() {
 func awaitVoters(servers []*server) {
 	for _, s := range servers {
 		s.ready()
-		eventually(s.t, fmt.Sprintf("%s sees %d voters", s.name, len(servers)), func() bool {
+		testkit.Eventually(s.t, fmt.Sprintf("%s sees %d voters", s.name, len(servers)), func() bool {
 			members := s.status().Members
 			return len(members) == len(servers) && !slices.ContainsFunc(members, func(m member) bool { return m.Role != "voter" })
 		})
@@ -318,7 +300,7 @@ func awaitVoters(servers []*server) {
 // later term does.
 func leaderOf(t testing.TB, servers []*server) (leader *server) {
 	t.Helper()
-	eventually(t, "a server leads", func() bool {
+	testkit.Eventually(t, "a server leads", func() bool {
 		term := uint64(0)
 		for _, s := range servers {
 			if !s.isUp() {
@@ -336,12 +318,4 @@ func leaderOf(t testing.TB, servers []*server) (leader *server) {
 // without returns the servers but for one.
 func without(servers []*server, gone *server) []*server {
 	return slices.DeleteFunc(slices.Clone(servers), func(s *server) bool { return s == gone })
-}
-
-// eventually waits for what other processes do.
-func eventually(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !done(); time.Sleep(5 * time.Millisecond) {
-		require.True(t, time.Now().Before(end), "still waiting after a minute: %s", what)
-	}
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -62,11 +64,11 @@ func TestServerThatWasAwayCatchesUpBySnapshot(t *testing.T) {
 	away.stop()
 	missed := leader.status().LastIndex
 	fill(t, leader)
-	eventually(t, "the leader compacts its log", func() bool { return leader.status().SnapshotIndex > missed })
+	testkit.Eventually(t, "the leader compacts its log", func() bool { return leader.status().SnapshotIndex > missed })
 
 	before, begun, progress := leader.status(), time.Now(), ""
 	away.start()
-	eventually(t, "it catches up", func() bool {
+	testkit.Eventually(t, "it catches up", func() bool {
 		st := away.status()
 		progress = max(progress, st.CatchingUp.Detail)
 		return st.AppliedIndex >= before.LastIndex

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -112,7 +114,7 @@ func TestHistoricLeaderLetsANodeMove(t *testing.T) {
 		moved.httpPort, moved.raftPort = ports[0], ports[1]
 		moved.flags("--join", asked.address())
 		moved.start()
-		eventually(t, "the cluster has the new address", func() bool {
+		testkit.Eventually(t, "the cluster has the new address", func() bool {
 			_, members := leader.call("GET", "/v1/members", "")
 			return strings.Contains(members, moved.address())
 		})
@@ -165,7 +167,7 @@ func TestHistoricVersionIsLeftBehindWhenAKeyExpires(t *testing.T) {
 	require.NoError(t, os.RemoveAll(last.data()))
 	require.NoError(t, os.Rename(before, last.data()))
 	last.start()
-	eventually(t, "both sides say why they do not talk", func() bool {
+	testkit.Eventually(t, "both sides say why they do not talk", func() bool {
 		_, report := leader.call("GET", "/v1/cluster", "")
 		const why = "node3 runs version 6, and this cluster needs version 8: upgrade it to the release that the other nodes run"
 		return strings.Contains(report, `"refused":"`+why) && last.logged(why)

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	dbdb "dbdb/httpapi/client"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -68,7 +69,7 @@ func TestThousandsOfWatchersOfAKilledNodeResumeWithoutAnElection(t *testing.T) {
 	}
 	awaitValue := func(value int64) {
 		for k := range seen {
-			eventually(t, "all watchers are current", func() bool { return seen[k].Load() == value || t.Failed() })
+			testkit.Eventually(t, "all watchers are current", func() bool { return seen[k].Load() == value || t.Failed() })
 		}
 	}
 	awaitValue(0)
@@ -161,7 +162,7 @@ func TestWatchersThatNeverReadCostBoundedMemory(t *testing.T) {
 	seen.Store(-1)
 	reader.Go(func() { followCounter(ctx, t, connectTo(t, s), &seen) })
 	for value := range int64(500) {
-		eventually(t, "the reader is current", func() bool { return seen.Load() == value || t.Failed() })
+		testkit.Eventually(t, "the reader is current", func() bool { return seen.Load() == value || t.Failed() })
 		s.set("bulk", strings.Repeat("v", 100<<10))
 		s.set("counter", fmt.Sprint(value+1))
 	}
