@@ -134,7 +134,7 @@ var mayImport = map[string][]string{
 	"httpapi":                 {"httpapi/fastpath", "httpapi/webpage", "kvstore", "kvstore/api", "kvstore/cluster", "kvstore/cluster/history", "raft"},
 	"cmd/dbdb/cli":            {},
 	"cmd/dbdb/client":         {"cmd/dbdb/cli", "cmd/dbdb/internal/supervisor", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "httpapi/client", "kvstore", "kvstore/api", "kvstore/cluster", "raft"},
-	"cmd/dbdb/dbdbtest":       {"cmd/dbdb/internal/server", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "kvstore/api", "kvstore/cluster", "raft/wal"},
+	"cmd/dbdb/dbdbtest":       {"cmd/dbdb/internal/server", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "httpapi/client", "kvstore/api", "kvstore/cluster", "raft/wal", "rpc", "tests/simnet", "tests/testkit"},
 	"cmd/dbdb":                {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/internal/server", "cmd/dbdb/internal/transport", "kvstore/cluster", "raft", "raft/wal", "rpc"},
 
 	"cmd/dbdb/internal/server":     {"cmd/dbdb/cli", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "httpapi", "kvstore", "kvstore/api", "kvstore/cluster", "kvstore/cluster/history", "raft", "raft/node", "raft/wal", "rpc"},
@@ -149,6 +149,7 @@ var mayImport = map[string][]string{
 	"tests/simdisk":         {"raft/wal"},
 	"tests/ports":           {},
 	"tests/testkit":         {},
+	"tests/simnet":          {},
 	"tests/apitest":         {"kvstore/api"},
 	"tests/fakenode":        {"kvstore", "kvstore/api", "kvstore/cluster", "raft", "raft/node", "raft/replica"},
 	"tests/sim":             {"kvstore", "kvstore/session", "raft", "raft/replica", "raft/wal", "rpc", "tests/simdisk"},

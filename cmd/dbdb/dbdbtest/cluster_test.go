@@ -1,6 +1,7 @@
 package dbdbtest
 
 import (
+	"context"
 	"log/slog"
 	"os"
 	"os/exec"
@@ -8,74 +9,166 @@ import (
 	"regexp"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dbdb/cmd/dbdb/internal/server"
+	"dbdb/cmd/dbdb/internal/transport"
 	"dbdb/httpapi/client"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/require"
 )
 
 func (n *Node) set(value string) int {
-	resp, err := n.cfg.Client.Send(n.t.Context(), n.Addr, client.Request{Method: "POST", Path: "/apply", Body: []byte(`{"op":"set","key":"x","value":"` + value + `"}`)})
+	resp, err := n.observer.Send(n.t.Context(), n.Addr, client.Request{Method: "POST", Path: "/apply", Body: []byte(`{"op":"set","key":"x","value":"` + value + `"}`)})
 	require.NoError(n.t, err)
 	return resp.Status
 }
 
 func (n *Node) awaitValue(want string) {
-	await(n.t, n.Name+" to return "+want, func() bool {
-		resp, _ := n.cfg.Client.Get(n.t.Context(), n.Addr, "/v1/kv/x")
+	testkit.Eventually(n.t, n.Name+" returns "+want, func() bool {
+		resp, _ := n.observer.Get(n.t.Context(), n.Addr, "/v1/kv/x")
 		return string(resp.Body) == want
 	})
 }
 
 // README.md steps through this test.
 func TestFollowOneWrite(t *testing.T) {
-	c := New(t, 3, RequestTimeout(time.Hour))
-	require.Equal(t, 200, c.Nodes[1].set("23"))
-	for _, n := range c.Nodes {
-		n.awaitValue("23")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := NewVirtual(t, 3)
+		term := c.Leader().Status().Term
+		require.Equal(t, 200, c.Nodes[1].set("23"))
+		for _, n := range c.Nodes {
+			n.awaitValue("23")
+			require.Equal(t, term, n.Status().Term, "a pause in the debugger causes no election")
+		}
+	})
+}
+
+// onBothNetworks runs a test in virtual time and, unless -short is set, on loopback ports.
+func onBothNetworks(t *testing.T, size int, test func(*testing.T, *Cluster)) {
+	t.Parallel()
+	t.Run("virtual", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) { test(t, NewVirtual(t, size)) })
+	})
+	t.Run("loopback", func(t *testing.T) {
+		if testing.Short() {
+			t.Skip("waits for timeouts in real time")
+		}
+		test(t, New(t, size))
+	})
 }
 
 func TestMinorityCatchesUpAfterHeal(t *testing.T) {
-	t.Parallel()
-	c := New(t, 5)
-	c.Partition(c.Nodes[:2]...)
-	require.Equal(t, 200, c.Leader().set("majority"))
-	require.Contains(t, []int{503, 504}, c.Nodes[0].set("minority"))
-	c.Heal()
-	c.Nodes[0].awaitValue("majority")
+	onBothNetworks(t, 5, func(t *testing.T, c *Cluster) {
+		c.Partition(c.Nodes[:2]...)
+		require.Equal(t, 200, c.Leader().set("majority"))
+		require.Contains(t, []int{503, 504}, c.Nodes[0].set("minority"))
+		c.Heal()
+		c.Nodes[0].awaitValue("majority")
+	})
+}
+
+func TestFrozenLeaderIsReplacedAndCatchesUp(t *testing.T) {
+	onBothNetworks(t, 3, func(t *testing.T, c *Cluster) {
+		old := c.Leader()
+		old.Freeze()
+		require.NotEqual(t, old.Name, c.Leader().Name)
+		require.Equal(t, 200, c.Leader().set("23"))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := old.observer.Get(ctx, old.Addr, "/healthz")
+		require.True(t, transport.IsUnresponsive(err), "%v", err)
+		old.Thaw()
+		old.awaitValue("23")
+	})
+}
+
+func TestFrozenNodeCanBeRestarted(t *testing.T) {
+	onBothNetworks(t, 1, func(t *testing.T, c *Cluster) {
+		n := c.Nodes[0]
+		require.Equal(t, 200, n.set("23"))
+		n.Freeze()
+		n.Start()
+		n.awaitValue("23")
+	})
+}
+
+func TestClientThatIsCutOffLosesItsLeaseAndReturnsAfterHeal(t *testing.T) {
+	onBothNetworks(t, 3, func(t *testing.T, c *Cluster) {
+		holder, options := c.Client(), client.LockOptions{TTL: 2 * time.Second}
+		lease, err := holder.Lock(t.Context(), "lock", options)
+		require.NoError(t, err)
+		c.CutOff(holder)
+		_, err = c.Client().Lock(t.Context(), "lock", options)
+		require.NoError(t, err)
+		require.ErrorIs(t, context.Cause(lease.Context()), client.ErrLeaseExpired)
+		c.Heal()
+		_, err = holder.Set(t.Context(), "x", "23")
+		require.NoError(t, err)
+	})
+}
+
+func TestClientUsesTheTokenOfTheCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "tokens")
+		require.NoError(t, os.WriteFile(path, []byte("0123456789abcdef0123456789abcdef\n"), 0o600))
+		c := NewVirtual(t, 1, TokenFile(t, path))
+		_, err := c.Client().Set(t.Context(), "x", "23")
+		require.NoError(t, err)
+		_, err = c.ClientWith(client.Config{Token: "wrong"}).Set(t.Context(), "x", "23")
+		require.ErrorIs(t, err, client.ErrRejected)
+	})
+}
+
+func TestClustersOfOneTestShareAVirtualNetwork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first, second := NewVirtual(t, 1), NewVirtual(t, 1)
+		require.Equal(t, 200, second.Nodes[0].set("23"))
+		e, err := first.ClientWith(client.Config{Endpoints: second.Endpoints()}).Get(t.Context(), "x")
+		require.NoError(t, err)
+		require.Equal(t, "23", e.Value)
+	})
+}
+
+func TestVirtualTimeNoticesAMissingBubble(t *testing.T) {
+	require.False(t, inBubble())
 }
 
 func TestLeaderWaitsForJoiningNodesButNotRemovedOnes(t *testing.T) {
-	t.Parallel()
-	c := NewUnstarted(t, 3)
-	for _, n := range c.Nodes {
-		n.Start()
-	}
-	old := c.Leader()
-	c.Partition(old)
-	require.NotEqual(t, old.Name, c.Leader().Name)
-	resp, err := old.cfg.Client.Send(t.Context(), c.Leader().Addr, client.Request{Method: "DELETE", Path: "/v1/members/" + old.Name})
-	require.NoError(t, err)
-	require.Equal(t, 200, resp.Status)
-	c.Heal()
-	require.NotEqual(t, old.Name, c.Leader().Name)
+	synctest.Test(t, func(t *testing.T) {
+		c := NewVirtualUnstarted(t, 3)
+		for _, n := range c.Nodes {
+			n.Start()
+		}
+		old := c.Leader()
+		c.Partition(old)
+		require.NotEqual(t, old.Name, c.Leader().Name)
+		resp, err := old.observer.Send(t.Context(), c.Leader().Addr, client.Request{Method: "DELETE", Path: "/v1/members/" + old.Name})
+		require.NoError(t, err)
+		require.Equal(t, 200, resp.Status)
+		c.Heal()
+		require.NotEqual(t, old.Name, c.Leader().Name)
+	})
 }
 
 func TestRestartKeepsAddressAndData(t *testing.T) {
-	t.Parallel()
-	n := New(t, 1).Nodes[0]
-	require.Equal(t, 200, n.set("23"))
-	n.Stop()
-	_, err := n.cfg.Client.Get(t.Context(), n.Addr, "/healthz")
-	require.ErrorIs(t, err, syscall.ECONNREFUSED)
-	n.Start()
-	n.awaitValue("23")
+	onBothNetworks(t, 1, func(t *testing.T, c *Cluster) {
+		n := c.Nodes[0]
+		require.Equal(t, 200, n.set("23"))
+		n.Stop()
+		_, err := c.Dial(t.Context(), n.Addr)
+		require.ErrorIs(t, err, syscall.ECONNREFUSED)
+		n.Start()
+		n.awaitValue("23")
+	})
 }
 
 func TestReadmeExampleRunsInAnotherModule(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds another module")
+	}
 	t.Parallel()
 	readme, err := os.ReadFile("README.md")
 	require.NoError(t, err)

@@ -1,0 +1,96 @@
+package dbdbtest
+
+import (
+	"context"
+	"net"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dbdb/cmd/dbdb/internal/server"
+	"dbdb/raft/wal"
+	"dbdb/tests/simnet"
+)
+
+// virtualNetwork is in memory. Each node has a host of its own, and the test has another.
+type virtualNetwork struct {
+	network *simnet.Network
+	test    *simnet.Process
+
+	mu    sync.Mutex
+	hosts int
+	ports int
+}
+
+var testHost = simnet.Host(254)
+
+// virtualNetworks has the network of each test, so that several clusters of one test reach each other.
+var virtualNetworks sync.Map
+
+func newVirtualNetwork(t testing.TB) *virtualNetwork {
+	if v, exists := virtualNetworks.Load(t); exists {
+		return v.(*virtualNetwork)
+	}
+	if !inBubble() {
+		t.Fatal("dbdbtest: virtual time needs a bubble: wrap the test's body in synctest.Test(t, func(t *testing.T) { … })")
+	}
+	v := &virtualNetwork{network: simnet.New(1)}
+	v.test = v.network.Start(testHost)
+	virtualNetworks.Store(t, v)
+	t.Cleanup(func() {
+		virtualNetworks.Delete(t)
+		v.network.Close()
+		time.Sleep(time.Minute) // the clock stops when the test ends, so let all timeouts pass first
+	})
+	return v
+}
+
+// inBubble relies on synctest.Wait, which panics outside a bubble.
+func inBubble() (inside bool) {
+	defer func() { inside = recover() == nil }()
+	synctest.Wait()
+	return true
+}
+
+func (v *virtualNetwork) place(cfg *server.Config) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.hosts++
+	host := simnet.Host(v.hosts)
+	process := v.network.Start(host)
+	cfg.Bind = host.String()
+	cfg.HTTPPort, cfg.RaftPort = httpPort, raftPort
+	cfg.Listen, cfg.Dial = process.Listen, process.Dial
+	cfg.FS = unsyncedFS{wal.OS{}}
+}
+
+func (v *virtualNetwork) listen() (net.Listener, error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.ports++
+	return v.test.Listen(address(testHost.String(), 9000+v.ports))
+}
+
+func (v *virtualNetwork) dial(ctx context.Context, addr string) (net.Conn, error) {
+	return v.test.Dial(ctx, addr)
+}
+
+// unsyncedFS skips fsync, which would take real time. Stop is no power loss, so it loses no data.
+type unsyncedFS struct{ wal.FS }
+
+func (unsyncedFS) SyncDir(string) error { return nil }
+
+func (fs unsyncedFS) Create(name string) (wal.File, error) { return unsynced(fs.FS.Create(name)) }
+func (fs unsyncedFS) Open(name string) (wal.File, error)   { return unsynced(fs.FS.Open(name)) }
+
+type unsyncedFile struct{ wal.File }
+
+func (unsyncedFile) Sync() error { return nil }
+
+func unsynced(f wal.File, err error) (wal.File, error) {
+	if err != nil {
+		return nil, err
+	}
+	return unsyncedFile{f}, nil
+}
