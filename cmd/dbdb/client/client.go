@@ -61,6 +61,9 @@ func defaultNode(env cli.Environment) string {
 // connect creates c.db. Only long-running commands discover other members: the rest may be meant for one node.
 func (c *client) connect(command string) (err error) {
 	cfg := c.access.Config()
+	if c.program.Dial != nil {
+		cfg.Dial = c.program.Dial
+	}
 	cfg.Endpoints, cfg.RetryTimeout = c.nodes, shortRetry
 	switch command {
 	case "watch":

@@ -10,6 +10,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"slices"
 	"strings"
 
@@ -21,6 +22,8 @@ type Program struct {
 	Usage string     // the command line of a node
 	Node  []cli.Flag // its flags
 	Local []Command
+	// Dial replaces TCP, so that tests can run commands on a simulated network.
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
 }
 
 // Command is what the first word or two of a command line ask for.
