@@ -28,10 +28,17 @@ var engines = []engine{
 	{"scripts", playScript, true},
 	{"puzzles", playPuzzle, true},
 	{"partition", checkGuarantee, true},
+	{"unit tests", shortUnitTests, false},
 	{"unit tests", mutant.Mutant.Packages, false},
 	{"schedules", always("./tests/play", "-run=^TestSchedules$", "-seeds=5000", "-shrink=false"), false},
 	{"simulator", always("./tests/sim", "-run=^TestSim$", "-seeds=1000", "-failures=1"), false},
 	{"exploration", always("./tests/explore", "-run=^TestExplore$", "-level=all"), false},
+}
+
+// shortUnitTests returns the arguments of go test that run the quick tests of the mutated packages. If one
+// of those tests kills the mutant, the slow tests need not run.
+func shortUnitTests(m mutant.Mutant) []string {
+	return append(m.Packages(), "-short")
 }
 
 // playScript returns the arguments of go test that play the mutant's script; none if it has none.

@@ -17,7 +17,7 @@ import (
 func place(m mutant.Mutant) string {
 	scripts, _ := filepath.Glob("tests/scripts/*/*-" + m.Script + ".txt")
 	if m.Script == "" || len(scripts) == 0 {
-		return m.Files[0]
+		return m.Edits[0].File
 	}
 	return strings.TrimPrefix(scripts[0], "tests/scripts/")
 }
@@ -44,20 +44,10 @@ func list(mutants []mutant.Mutant) {
 
 // noSafeguards disables the core's check of its own state and the WAL's check of votes. Both stop a
 // server before it violates a guarantee.
-const noSafeguards = `--- a/raft/invariants.go
-+++ b/raft/invariants.go
-@@ -33,2 +33,3 @@
- func (r *Raft) check() {
-+	return
- 	before, now := r.lastChecked, r.checkedState()
---- a/raft/wal/state.go
-+++ b/raft/wal/state.go
-@@ -124,3 +124,3 @@
- 		return fmt.Errorf("votedFor has %d bytes", len(vote))
--	case term == s.term && s.vote != "" && vote != s.vote:
-+	case false:
- 		return fmt.Errorf("votedFor of term %d changes from %q to %q", term, s.vote, vote)
-`
+var noSafeguards = []mutant.Edit{
+	{File: "raft/invariants.go", Func: "Raft.check", Find: "check() {", Replace: "check() {\nreturn"},
+	{File: "raft/wal/state.go", Func: "state.advance", Find: "vote != s.vote", Replace: "false"},
+}
 
 // violation matches a diagram that ends with a violated guarantee, and not at an internal check.
 var violation = regexp.MustCompile(`CHECK FAILED: (when all faults end: )?(Election Safety|Leader Append-Only|Log Matching|` +
@@ -78,8 +68,7 @@ func scenario(m mutant.Mutant) (args []string, name string) {
 // the first internal check that fails.
 func draw(m mutant.Mutant) (diagram string, failed bool, err error) {
 	unchecked := m
-	unchecked.Patch += noSafeguards
-	unchecked.Files = slices.Concat(m.Files, []string{"raft/invariants.go", "raft/wal/state.go"})
+	unchecked.Edits = slices.Concat(m.Edits, noSafeguards)
 	diagram, failed, err = drawWith(unchecked, "-promises")
 	if err != nil || violation.MatchString(diagram) {
 		return diagram, failed, err
@@ -102,8 +91,21 @@ func drawWith(m mutant.Mutant, flags ...string) (diagram string, failed bool, er
 	return diagram, failed, err
 }
 
+// describe returns the mutant's header and its diff.
+func describe(m mutant.Mutant) (string, error) {
+	diff, err := m.Diff()
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%s\n\n%s", m.Header, diff), nil
+}
+
 // show plays the script that needs the broken rule, and then gives the answer.
 func show(m mutant.Mutant) error {
+	answer, err := describe(m)
+	if err != nil {
+		return err
+	}
 	if m.Script != "" {
 		fmt.Println("Compiling dbdb with the broken rule. This takes up to a minute …")
 		diagram, failed, err := draw(m)
@@ -124,7 +126,9 @@ func show(m mutant.Mutant) error {
 	if _, err := bufio.NewReader(os.Stdin).ReadString('\n'); err != nil {
 		fmt.Println()
 	}
-	fmt.Printf("\n%s\nTo debug it: git apply tests/mutants/%s.patch; git apply -R undoes it.\n", m.Patch, m.Name)
+	fmt.Printf("\n%s\n", answer)
+	fmt.Printf("To debug it: go run ./tests/mutants -diff %s > bug.diff; patch -p1 < bug.diff\n", m.Name)
+	fmt.Println("To undo that: patch -R -p1 < bug.diff")
 	if path := puzzle(m); path != "" {
 		play, err := os.ReadFile(path)
 		if err != nil {

@@ -8,9 +8,11 @@
 //	go run ./tests/mutants -exercise       the list of exercises
 //	go run ./tests/mutants -exercise 1
 //	                                       how a cluster with that mutant behaves, then the answer
+//	go run ./tests/mutants -diff figure-8  the mutant as a diff, for patch -p1
 //
-// A mutant is a file NAME.patch beside this one: the rule that it breaks, how, what a user sees, and
-// a diff. `go test -overlay` uses patched copies of the files, so nothing in the tree changes.
+// A mutant is a file NAME.mutant beside this one: the rule that it breaks, how, what a user sees, and
+// the code to find and replace. Package mutant describes the format. `go test -overlay` compiles edited
+// copies of the files, so nothing in the tree changes.
 package main
 
 import (
@@ -18,6 +20,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"runtime"
 	"slices"
 	"strconv"
 
@@ -27,6 +30,8 @@ import (
 func main() {
 	only := flag.String("engine", "", "use only this engine: scripts, puzzles, partition, unit tests, schedules, simulator or exploration")
 	exercise := flag.Bool("exercise", false, "show a mutant as an exercise; without a name: list them")
+	diff := flag.Bool("diff", false, "print the mutant as a diff, for patch -p1")
+	parallel := flag.Int("parallel", runtime.GOMAXPROCS(0), "test this many mutants at once")
 	flag.Parse()
 	names := flag.Args()
 	if n, err := strconv.Atoi(flag.Arg(0)); err == nil { // of the list of exercises
@@ -37,8 +42,10 @@ func main() {
 	mutants, err := mutant.Load("tests/mutants", names)
 	switch {
 	case err != nil:
+	case *diff:
+		err = printDiff(mutants)
 	case !*exercise:
-		err = try(mutants, *only, flag.NArg() > 0)
+		err = try(mutants, *only, *parallel, flag.NArg() > 0)
 	case flag.NArg() == 0:
 		list(mutants)
 	default:
@@ -52,33 +59,77 @@ func main() {
 	}
 }
 
-// try prints a table of the mutants, a row as soon as it is known.
-func try(mutants []mutant.Mutant, only string, verbose bool) error {
+func printDiff(mutants []mutant.Mutant) error {
+	if len(mutants) != 1 {
+		return errors.New("-diff needs the name of one mutant, such as figure-8")
+	}
+	diff, err := mutants[0].Diff()
+	fmt.Print(diff)
+	return err
+}
+
+// verdict is the result of testing one mutant.
+type verdict struct {
+	mutant mutant.Mutant
+	engine string // The name is empty if the mutant survived.
+	output string
+	err    error
+}
+
+// testAll tests several mutants at once, and sends one verdict for each mutant.
+func testAll(mutants []mutant.Mutant, used []engine, parallel int) <-chan verdict {
+	waiting := make(chan mutant.Mutant, len(mutants))
+	for _, m := range mutants {
+		waiting <- m
+	}
+	close(waiting)
+	verdicts := make(chan verdict, len(mutants))
+	for range max(parallel, 1) {
+		go func() {
+			for m := range waiting {
+				name, output, err := killedBy(m, used)
+				verdicts <- verdict{m, name, output, err}
+			}
+		}()
+	}
+	return verdicts
+}
+
+// try prints a table of the mutants, each row as soon as it is known. An error in one mutant does not stop
+// the others, because a full run takes long.
+func try(mutants []mutant.Mutant, only string, parallel int, verbose bool) error {
 	used := slices.DeleteFunc(slices.Clone(engines), func(e engine) bool { return only != "" && e.name != only })
 	if len(used) == 0 {
 		return fmt.Errorf("there is no engine %q", only)
 	}
-	const row = "%-6s %-39s %-12s %s\n"
+	const row = "%-7s %-39s %-12s %s\n"
 	fmt.Printf(row, "", "mutant", "killed by", "broken rule")
+	verdicts := testAll(mutants, used, parallel)
 	killed := 0
-	for k, m := range mutants {
-		by, output, err := killedBy(m, used)
+	var errs []error
+	for k := range mutants {
+		v := <-verdicts
+		result := v.engine
 		switch {
-		case err != nil:
-			return fmt.Errorf("%s: %w", m.Name, err)
-		case by == "":
-			by = "SURVIVES"
+		case v.err != nil:
+			result = "ERROR"
+			errs = append(errs, fmt.Errorf("%s: %w", v.mutant.Name, v.err))
+		case v.engine == "":
+			result = "SURVIVES"
 		default:
 			killed++
 		}
-		fmt.Printf(row, fmt.Sprintf("%d/%d", k+1, len(mutants)), m.Name, by, m.Rule)
-		if verbose {
-			fmt.Printf("\n%s\n%s", m.Patch, output)
+		fmt.Printf(row, fmt.Sprintf("%d/%d", k+1, len(mutants)), v.mutant.Name, result, v.mutant.Rule)
+		if verbose && v.err == nil {
+			description, err := describe(v.mutant)
+			errs = append(errs, err)
+			fmt.Printf("\n%s\n%s", description, v.output)
 		}
 	}
 	fmt.Printf("%d of %d mutants were killed\n", killed, len(mutants))
-	if killed < len(mutants) && only == "" {
+	err := errors.Join(errs...)
+	if err == nil && killed < len(mutants) && only == "" {
 		return errors.New("some mutants survive")
 	}
-	return nil
+	return err
 }

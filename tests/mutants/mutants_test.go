@@ -4,7 +4,6 @@ import (
 	"go/parser"
 	"go/token"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -17,15 +16,12 @@ import (
 
 func inRoot(t *testing.T) {
 	t.Helper()
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("git is needed to apply patches")
-	}
 	t.Chdir("../..")
 	t.Setenv("TMPDIR", t.TempDir())
 }
 
-// To run the tests on each mutant takes minutes. That each patch still fits takes seconds.
-func TestPatchesApplyToShippedCode(t *testing.T) {
+// Running the tests on every mutant takes long. This test quickly finds the edits that no longer match.
+func TestMutantsApplyToShippedCode(t *testing.T) {
 	inRoot(t)
 	mutants, err := mutant.Load("tests/mutants", nil)
 	require.NoError(t, err)
@@ -40,16 +36,16 @@ func TestPatchesApplyToShippedCode(t *testing.T) {
 			}
 			dir, err := m.Overlay()
 			require.NoError(t, err)
-			require.NotEmpty(t, m.Files)
-			for _, f := range m.Files {
+			require.NotEmpty(t, m.Files())
+			for _, f := range m.Files() {
 				assert.Regexp(t, `^(raft|raft/\w+|rpc|kvstore|kvstore/[\w/]+|httpapi|httpapi/client|cmd/dbdb|cmd/dbdb/(internal/)?\w+)/\w+\.go$`, f)
 				assert.NotRegexp(t, `_test\.go$`, f)
-				shipped, err := os.ReadFile(f)
+				shipped, mutated, err := m.Apply(f)
 				require.NoError(t, err)
+				assert.NotEqual(t, shipped, mutated)
 				broken, err := os.ReadFile(filepath.Join(dir, f))
 				require.NoError(t, err)
-				assert.NotEqual(t, string(shipped), string(broken))
-				assert.Equal(t, lastLine(t, shipped), lastLine(t, broken), "the lines below the change keep their numbers")
+				assert.Equal(t, lastLine(t, []byte(shipped)), lastLine(t, broken), "the lines below the change keep their numbers")
 			}
 		})
 	}
@@ -64,60 +60,27 @@ func lastLine(t *testing.T, text []byte) int {
 	return files.Position(f.Decls[len(f.Decls)-1].End()).Line
 }
 
-const patch = `Rule: Figure 2,
-  all of it.
-How: It is empty.
-Seen: Nothing works.
-Script: a-word
-
---- a/raft/types.go
-+++ b/raft/types.go
-@@ -1,3 +1,3 @@
--package raft
-+package tfar
- 
- import (
-`
-
-// load loads the mutant of a text.
-func load(t *testing.T, text string) (mutant.Mutant, error) {
-	t.Helper()
-	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "all-wrong.patch"), []byte(text), 0o600))
-	mutants, err := mutant.Load(dir, []string{"all-wrong"})
-	if err != nil {
-		return mutant.Mutant{}, err
-	}
-	return mutants[0], nil
-}
-
-func TestPatchHasHeader(t *testing.T) {
-	m, err := load(t, patch)
-	require.NoError(t, err)
-	assert.Equal(t, mutant.Mutant{Name: "all-wrong", Rule: "Figure 2, all of it.", How: "It is empty.", Seen: "Nothing works.", Script: "a-word", Patch: patch, Files: []string{"raft/types.go"}}, m)
-	for _, word := range []string{"Rule: ", "How: ", "Seen: ", "--- a/raft/types.go\n"} {
-		_, err := load(t, strings.Replace(patch, word, "", 1))
-		assert.ErrorContains(t, err, "must begin with", word)
-	}
-}
-
-func TestPatchForOtherLinesIsRefused(t *testing.T) {
-	inRoot(t)
-	m, err := load(t, strings.Replace(patch, "-package raft", "-package paper", 1))
-	require.NoError(t, err)
-	_, err = m.Overlay()
-	assert.ErrorContains(t, err, "does not apply")
-}
-
 func TestMutantThatDoesNotCompileIsNotKilled(t *testing.T) {
 	inRoot(t)
-	m, err := load(t, patch)
-	require.NoError(t, err)
-	_, _, err = killedBy(m, engines[3:4])
+	m := mutant.Mutant{Edits: []mutant.Edit{{File: "raft/types.go", Find: "package raft", Replace: "package tfar"}}}
+	_, _, err := killedBy(m, []engine{{name: "unit tests", args: mutant.Mutant.Packages}})
 	assert.ErrorContains(t, err, "found packages")
 }
 
+func TestRunGoesOnAfterAnErrorAndReportsIt(t *testing.T) {
+	inRoot(t)
+	outdated := []mutant.Edit{{File: "raft/types.go", Find: "package paper"}}
+	mutants := []mutant.Mutant{{Name: "first", Edits: outdated}, {Name: "second", Edits: outdated}, {Name: "third", Edits: outdated}}
+	err := try(mutants, "", 2, false)
+	for _, m := range mutants {
+		assert.ErrorContains(t, err, m.Name+".mutant, edit 1: `package paper` matches nowhere")
+	}
+}
+
 func TestExercisesAreDrawn(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the core")
+	}
 	inRoot(t)
 	mutants, err := mutant.Load("tests/mutants", []string{"slow-replies-end-a-leadership", "figure-8"})
 	require.NoError(t, err)
@@ -128,6 +91,12 @@ func TestExercisesAreDrawn(t *testing.T) {
 		assert.True(t, strings.HasPrefix(diagram, "│ follower"), diagram)
 		assert.True(t, strings.HasSuffix(diagram, last), diagram)
 	}
+}
+
+func TestSafeguardsCanBeDisabled(t *testing.T) {
+	inRoot(t)
+	_, err := mutant.Mutant{Name: "noSafeguards", Edits: noSafeguards}.Diff()
+	assert.NoError(t, err)
 }
 
 func TestUnknownMutantIsAnError(t *testing.T) {

@@ -195,9 +195,9 @@ func TestManualMapsEachGuaranteeToAMutant(t *testing.T) {
 		row := regexp.MustCompile("(?m)^\\| `" + g.Name + "` \\|.*\\| (`.*`) \\|\r?$").FindSubmatch(manual)
 		require.NotNil(t, row, g.Name)
 		for name := range strings.SplitSeq(string(row[1]), ", ") {
-			patch, err := os.ReadFile("../mutants/" + strings.Trim(name, "`") + ".patch")
+			text, err := os.ReadFile("../mutants/" + strings.Trim(name, "`") + ".mutant")
 			require.NoError(t, err)
-			assert.Contains(t, string(patch), "\nGuarantee: "+g.Name+"\n", name)
+			assert.Contains(t, string(text), "\nGuarantee: "+g.Name+"\n", name)
 		}
 	}
 }

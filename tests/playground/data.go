@@ -106,7 +106,10 @@ func loadPuzzles() ([]puzzle, error) {
 			return nil, err
 		}
 		m := found[0]
-		diff := m.Patch[strings.Index(m.Patch, "--- a/"):]
+		diff, err := m.Diff()
+		if err != nil {
+			return nil, err
+		}
 		puzzles = append(puzzles, puzzle{name, m.Symptom(), m.Rule, m.How, m.Seen, diff, p.Script, m.Script})
 	}
 	return puzzles, nil

@@ -1,49 +1,72 @@
-// Package mutant reads the patches of tests/mutants and applies them to copies of the files.
+// Package mutant reads the mutants in tests/mutants, and applies them to copies of dbdb's files.
+//
+// A mutant is a file NAME.mutant. Its header describes the bug, and one or more edits inject it:
+//
+//	Rule: §5.4.2, Figure 8: a leader counts replicas only for entries of its own term.
+//	How: advanceCommitIndex counts replicas of entries of any term.
+//	Seen: An acknowledged write is lost after an election.
+//	Script: figure-8-an-entry-on-a-majority-may-be-lost
+//
+//	File: raft/rules.go
+//	Func: Raft.advanceCommitIndex
+//	Find: n > r.commitIndex && r.log.term(n) == r.currentTerm
+//	Replace: n > r.commitIndex
+//
+// An empty line precedes each edit, and a value continues on indented lines. Script, Guarantee and Func
+// are optional. An empty Replace deletes the code. Edits are applied in order.
+//
+// Find is compared with the file token by token, so comments and white space never matter. It must match
+// exactly once in the function that Func names, or in the whole file if there is no Func.
 package mutant
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 )
 
+const extension = ".mutant"
+
 // Mutant is dbdb with one broken rule.
 type Mutant struct {
-	Name   string
-	Rule   string // of the paper, the thesis or DESIGN.md
-	How    string // the code breaks it
-	Seen   string // by a user; the first sentence does not give the rule away
-	Script string // of tests/scripts, which depends on the rule; "" if there is none
-	// Guarantee names the checker of tests/partition that must kill the mutant; "" if there is none.
+	Name string
+	// Header is the first paragraph of the file, as it is written there.
+	Header string
+	// Rule cites the broken rule from the paper, the thesis or DESIGN.md.
+	Rule string
+	// How says how the edits break the rule.
+	How string
+	// Seen says what a user sees. Its first sentence does not give the rule away.
+	Seen string
+	// Script names the script of tests/scripts that depends on the rule, if there is one.
+	Script string
+	// Guarantee names the checker of tests/partition that must kill the mutant, if there is one.
 	Guarantee string
-	Patch     string // the whole file
-	Files     []string
+	Edits     []Edit
 }
 
-// Load reads the patches of a folder: those that are named, or all.
+// Load reads the named mutants from a folder. Without names, it reads all of them.
 func Load(dir string, names []string) ([]Mutant, error) {
 	if len(names) == 0 {
-		paths, err := filepath.Glob(filepath.Join(dir, "*.patch"))
+		paths, err := filepath.Glob(filepath.Join(dir, "*"+extension))
 		if err != nil || len(paths) == 0 {
 			return nil, fmt.Errorf("no mutants in %s: run this in the root of the project", dir)
 		}
 		for _, path := range paths {
-			names = append(names, strings.TrimSuffix(filepath.Base(path), ".patch"))
+			names = append(names, strings.TrimSuffix(filepath.Base(path), extension))
 		}
 	}
 	var mutants []Mutant
 	for _, name := range names {
-		text, err := os.ReadFile(filepath.Join(dir, name+".patch"))
+		text, err := os.ReadFile(filepath.Join(dir, name+extension))
 		if err != nil {
 			return nil, fmt.Errorf("no mutant %q; make mutant lists them", name)
 		}
-		m, err := parse(name, string(text))
+		m, err := Parse(name, string(text))
 		if err != nil {
 			return nil, err
 		}
@@ -52,115 +75,99 @@ func Load(dir string, names []string) ([]Mutant, error) {
 	return mutants, nil
 }
 
+// value matches the rest of a line, and the indented lines that follow it.
+const value = `(.*(?:\n[ \t].*)*)`
+
 var (
-	header  = regexp.MustCompile(`(?s)^Rule: (.+?)\nHow: (.+?)\nSeen: (.+?)\n(?:Script: (\S+)\n)?(?:Guarantee: (\S+)\n)?\n--- a/`)
-	patched = regexp.MustCompile(`(?m)^--- a/(.+)\n\+\+\+ b/(.+)$`)
+	emptyLines   = regexp.MustCompile(`\n\s*\n`)
+	headerFormat = regexp.MustCompile(`^Rule: ` + value + `\nHow: ` + value + `\nSeen: ` + value + `(?:\nScript: (\S+))?(?:\nGuarantee: (\S+))?$`)
+	editFormat   = regexp.MustCompile(`^File: (\S+)\n(?:Func: (\S+)\n)?Find:` + value + `\nReplace:` + value + `$`)
 )
 
-func parse(name, text string) (Mutant, error) {
-	parts := header.FindStringSubmatch(text)
-	if parts == nil {
-		return Mutant{}, fmt.Errorf("%s.patch must begin with Rule, How and Seen, an empty line and a diff", name)
+// Parse reads a mutant from the text of its file.
+func Parse(name, text string) (Mutant, error) {
+	paragraphs := emptyLines.Split(strings.TrimSpace(text), -1)
+	header := headerFormat.FindStringSubmatch(paragraphs[0])
+	if header == nil || len(paragraphs) == 1 {
+		return Mutant{}, fmt.Errorf("%s%s must begin with Rule, How and Seen, an empty line and an edit", name, extension)
 	}
-	line := func(s string) string { return strings.Join(strings.Fields(s), " ") }
-	m := Mutant{Name: name, Rule: line(parts[1]), How: line(parts[2]), Seen: line(parts[3]), Script: parts[4], Guarantee: parts[5], Patch: text}
-	for _, f := range patched.FindAllStringSubmatch(text, -1) {
-		m.Files = append(m.Files, f[2])
+	m := Mutant{
+		Name:      name,
+		Header:    paragraphs[0],
+		Rule:      oneLine(header[1]),
+		How:       oneLine(header[2]),
+		Seen:      oneLine(header[3]),
+		Script:    header[4],
+		Guarantee: header[5],
+	}
+	for k, paragraph := range paragraphs[1:] {
+		fields := editFormat.FindStringSubmatch(paragraph)
+		if fields == nil {
+			return Mutant{}, m.editError(k, errEditFormat)
+		}
+		m.Edits = append(m.Edits, Edit{
+			File:    fields[1],
+			Func:    fields[2],
+			Find:    strings.TrimSpace(fields[3]),
+			Replace: strings.TrimSpace(fields[4]),
+		})
 	}
 	return m, nil
 }
 
-// Symptom is the first sentence of what is seen.
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+// editError says that the error concerns m.Edits[k].
+func (m Mutant) editError(k int, err error) error {
+	return fmt.Errorf("%s%s, edit %d: %w", m.Name, extension, k+1, err)
+}
+
+// Symptom returns the first sentence of Seen.
 func (m Mutant) Symptom() string {
 	first, _, _ := strings.Cut(m.Seen, ". ")
 	return strings.TrimSuffix(first, ".") + "."
 }
 
-// Packages are the folders of the files, as arguments of go test.
-func (m Mutant) Packages() (dirs []string) {
-	for _, f := range m.Files {
-		if dir := "./" + filepath.ToSlash(filepath.Dir(f)); !slices.Contains(dirs, dir) {
+// Files returns the files that the mutant edits, relative to the root of the project.
+func (m Mutant) Files() []string {
+	var files []string
+	for _, e := range m.Edits {
+		if !slices.Contains(files, e.File) {
+			files = append(files, e.File)
+		}
+	}
+	return files
+}
+
+// Packages returns the packages that the mutant edits, as arguments of go test.
+func (m Mutant) Packages() []string {
+	var dirs []string
+	for _, file := range m.Files() {
+		dir := "./" + path.Dir(file)
+		if !slices.Contains(dirs, dir) {
 			dirs = append(dirs, dir)
 		}
 	}
 	return dirs
 }
 
-// Overlay makes a directory with patched copies of the files, and overlay.json for go test. The lines
-// of a patch may have moved since it was made. A student's solutions are left out.
-func (m Mutant) Overlay() (dir string, err error) {
-	root, err := os.Getwd()
+// Apply returns the text of a file before and after the mutant's edits. Both texts are without a student's
+// solutions, and the file itself does not change. The working directory must be the root of the project.
+func (m Mutant) Apply(file string) (shipped, mutated string, err error) {
+	text, err := os.ReadFile(file)
 	if err != nil {
-		return "", err
+		return "", "", fmt.Errorf("%s%s: %w", m.Name, extension, err)
 	}
-	if dir, err = os.MkdirTemp("", "mutant"); err != nil {
-		return "", err
-	}
-	if dir, err = filepath.EvalSymlinks(dir); err != nil { // git compares the ceiling with the true path
-		return "", err
-	}
-	replace := map[string]string{}
-	for _, f := range slices.Concat(m.Files, filesWithExercises()) {
-		text, err := os.ReadFile(filepath.Join(root, f))
+	shipped = Shipped(string(text))
+	mutated = shipped
+	for k, e := range m.Edits {
+		if e.File != file {
+			continue
+		}
+		mutated, err = e.apply(mutated)
 		if err != nil {
-			return "", err
-		}
-		to := filepath.Join(dir, f)
-		if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
-			return "", err
-		}
-		if err := os.WriteFile(to, []byte(Shipped(string(text))), 0o644); err != nil {
-			return "", err
-		}
-		replace[filepath.Join(root, f)] = to
-	}
-	if err := m.apply(dir); err != nil {
-		return "", err
-	}
-	for _, f := range m.Files {
-		if err := keepLineNumbers(filepath.Join(root, f), filepath.Join(dir, f)); err != nil {
-			return "", err
+			return "", "", m.editError(k, err)
 		}
 	}
-	for _, f := range StudentFiles(".") {
-		replace[filepath.Join(root, f)] = "" // the build leaves it out
-	}
-	text, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
-		return "", err
-	}
-	return dir, os.WriteFile(filepath.Join(dir, "overlay.json"), text, 0o644)
-}
-
-// apply applies the patch to the copies in dir.
-func (m Mutant) apply(dir string) error {
-	git := exec.Command("git", "apply", "--whitespace=nowarn", "-")
-	git.Dir = dir
-	// If the temporary directory is in a repository, git would apply the patch there.
-	git.Env = append(os.Environ(), "GIT_CEILING_DIRECTORIES="+filepath.Dir(dir))
-	git.Stdin = strings.NewReader(m.Patch)
-	if out, err := git.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s.patch does not apply: %s", m.Name, bytes.TrimSpace(out))
-	}
-	return nil
-}
-
-// keepLineNumbers gives the lines below the change their numbers in the shipped file: the playground
-// shows that file.
-func keepLineNumbers(shipped, broken string) error {
-	before, err := os.ReadFile(shipped)
-	if err != nil {
-		return err
-	}
-	after, err := os.ReadFile(broken)
-	if err != nil {
-		return err
-	}
-	old, lines := strings.SplitAfter(Shipped(string(before)), "\n"), strings.SplitAfter(string(after), "\n")
-	same := 0 // lines at the end
-	for same < min(len(old), len(lines)) && old[len(old)-1-same] == lines[len(lines)-1-same] {
-		same++
-	}
-	number := fmt.Sprintf("//line %s:%d\n", filepath.Base(shipped), len(old)-same+1)
-	return os.WriteFile(broken, []byte(strings.Join(slices.Insert(lines, len(lines)-same, number), "")), 0o644)
+	return shipped, mutated, nil
 }

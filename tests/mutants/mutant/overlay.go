@@ -1,0 +1,74 @@
+package mutant
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Overlay creates a temporary folder with mutated copies of the files, and with overlay.json for the -overlay
+// flag of the go command. The overlay hides a student's solutions. The caller removes the folder.
+func (m Mutant) Overlay() (dir string, err error) {
+	dir, err = os.MkdirTemp("", "mutant")
+	if err != nil {
+		return "", err
+	}
+	err = m.writeOverlay(dir)
+	if err != nil {
+		_ = os.RemoveAll(dir)
+		return "", err
+	}
+	return dir, nil
+}
+
+func (m Mutant) writeOverlay(dir string) error {
+	root, err := os.Getwd()
+	if err != nil {
+		return err
+	}
+	replace := map[string]string{}
+	for _, file := range slices.Concat(m.Files(), filesWithExercises()) {
+		shipped, mutated, err := m.Apply(file)
+		if err != nil {
+			return err
+		}
+		copyPath := filepath.Join(dir, file)
+		err = os.MkdirAll(filepath.Dir(copyPath), 0o755)
+		if err != nil {
+			return err
+		}
+		err = os.WriteFile(copyPath, []byte(keepLineNumbers(file, shipped, mutated)), 0o644)
+		if err != nil {
+			return err
+		}
+		replace[filepath.Join(root, file)] = copyPath
+	}
+	for _, file := range StudentFiles(".") {
+		replace[filepath.Join(root, file)] = "" // The go command treats the file as deleted.
+	}
+	text, err := json.Marshal(struct{ Replace map[string]string }{replace})
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, "overlay.json"), text, 0o644)
+}
+
+// keepLineNumbers adds a //line directive after each change in the mutated text. The unchanged lines then
+// have the same numbers as in the shipped file, which the playground shows.
+func keepLineNumbers(file, shipped, mutated string) string {
+	var text strings.Builder
+	afterChange := false
+	for _, line := range compare(shipped, mutated) {
+		if line.mark == kept && afterChange {
+			fmt.Fprintf(&text, "//line %s:%d\n", filepath.Base(file), line.oldNumber)
+		}
+		if line.mark != removed {
+			text.WriteString(line.text)
+		}
+		afterChange = line.mark != kept
+	}
+	return text.String()
+}
