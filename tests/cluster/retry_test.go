@@ -160,7 +160,19 @@ func useEveryCommand(t *testing.T, binary string, servers []*server) {
 }
 
 func TestHistoricCLIWorksWithNewNodes(t *testing.T) {
-	useEveryCommand(t, buildRelease(t, release8), startCluster(t, 3))
+	for _, commit := range []string{release8, release9} {
+		t.Run(commit, func(t *testing.T) { useEveryCommand(t, buildRelease(t, commit), startCluster(t, 3)) })
+	}
+}
+
+func TestHistoricNodesWorkWithTheNewCLI(t *testing.T) {
+	old := buildRelease(t, release9)
+	servers := newCluster(t, 3)
+	for _, s := range servers {
+		s.binary = old
+	}
+	startAll(servers)
+	useEveryCommand(t, binary, servers)
 }
 
 func TestHistoricUpgradeCanBeRolledBackUntilItIsFinalized(t *testing.T) {

@@ -5,6 +5,9 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"io"
+	"maps"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,6 +24,7 @@ import (
 const (
 	release6 = "eae7478"
 	release8 = "c333ef4"
+	release9 = "a367d89"
 )
 
 // Each archive in testdata is the data directory of a node, with a snapshot, odd keys and a member that
@@ -32,17 +36,91 @@ func TestDataOfEarlierVersionsOpensWhole(t *testing.T) {
 	require.NotEmpty(t, archives)
 	for _, archive := range archives {
 		t.Run(filepath.Base(archive), func(t *testing.T) {
-			s := newCluster(t, 1)[0]
-			require.NoError(t, os.MkdirAll(filepath.Join(s.dir, "data"), 0o700))
-			out, err := exec.Command("tar", "xzf", archive, "-C", filepath.Join(s.dir, "data")).CombinedOutput()
-			require.NoError(t, err, "%s", out)
-			s.start()
-			s.ready()
-			want, err := os.ReadFile(strings.TrimSuffix(archive, ".tar.gz") + ".json")
-			require.NoError(t, err)
-			assert.JSONEq(t, string(want), contents(t, s))
+			name := strings.TrimSuffix(filepath.Base(archive), ".tar.gz")
+			s := startFromArchive(t, name)
+			assert.JSONEq(t, archivedContents(t, name), contents(t, s))
 		})
 	}
+}
+
+// format4 names the archive that remembers keyed writes, and that has a backup of its keys with the prefix "k".
+const format4 = "format4-a367d89"
+
+// One keyed write is in the archive's snapshot, and the other is in the WAL after the snapshot. Both writes
+// create their key, so applying either one again would fail its condition.
+func TestKeyedWritesOfAnEarlierVersionAreReplayed(t *testing.T) {
+	t.Parallel()
+	s := startFromArchive(t, format4)
+	for key, firstIndex := range map[string]string{"keyed-before": "112", "keyed-after": "138"} {
+		resp, body := createWithIdempotencyKey(t, s, key)
+		require.Equal(t, http.StatusOK, resp.StatusCode, body)
+		assert.Equal(t, "replayed", resp.Header.Get("Dbdb-Idempotency"), key)
+		assert.Equal(t, firstIndex, resp.Header.Get("Dbdb-Index"), key)
+	}
+	assert.JSONEq(t, archivedContents(t, format4), contents(t, s))
+}
+
+// createWithIdempotencyKey sends the write that created a key of format4. It retries while the server is
+// unavailable, which happens on a slow machine.
+func createWithIdempotencyKey(t *testing.T, s *server, key string) (resp *http.Response, body string) {
+	write := fmt.Sprintf(`{"op":"set","key":%q,"value":"once","if":0}`, key)
+	testkit.Eventually(t, "the server decides the write", func() bool {
+		req, err := http.NewRequestWithContext(t.Context(), "POST", "http://"+s.address()+"/apply", strings.NewReader(write))
+		require.NoError(t, err)
+		req.Header.Set("Idempotency-Key", key)
+		resp, err = http.DefaultClient.Do(req)
+		require.NoError(t, err)
+		defer resp.Body.Close()
+		text, err := io.ReadAll(resp.Body)
+		require.NoError(t, err)
+		body = string(text)
+		return resp.StatusCode != http.StatusServiceUnavailable && resp.StatusCode != http.StatusGatewayTimeout
+	})
+	return resp, body
+}
+
+// An import assigns new indexes, so the test compares only keys and values.
+func TestBackupOfAnEarlierVersionImportsWhole(t *testing.T) {
+	t.Parallel()
+	backup, err := filepath.Abs("testdata/" + format4 + ".jsonl")
+	require.NoError(t, err)
+	servers := newCluster(t, 1)
+	startAll(servers)
+	code, out := cli(t, binary, servers, "import", "--exact", backup)
+	require.Zero(t, code, out)
+	want := valueHashes(t, archivedContents(t, format4))
+	maps.DeleteFunc(want, func(key, _ string) bool { return !strings.HasPrefix(key, "k") })
+	require.Len(t, want, 100)
+	assert.Equal(t, want, valueHashes(t, contents(t, servers[0])))
+}
+
+// valueHashes returns the hash of each key's value, from a list in the format of contents.
+func valueHashes(t *testing.T, list string) map[string]string {
+	var rows [][2]string // Decoding drops the index and the TTL, which do not fit into the array.
+	require.NoError(t, json.Unmarshal([]byte(list), &rows))
+	hashes := map[string]string{}
+	for _, row := range rows {
+		hashes[row[0]] = row[1]
+	}
+	return hashes
+}
+
+// startFromArchive starts a single-node cluster on the data directory in testdata/NAME.tar.gz.
+func startFromArchive(t *testing.T, name string) *server {
+	s := newCluster(t, 1)[0]
+	data := filepath.Join(s.dir, "data")
+	require.NoError(t, os.MkdirAll(data, 0o700))
+	shell(t, "tar", "xzf", "testdata/"+name+".tar.gz", "-C", data)
+	s.start()
+	s.ready()
+	return s
+}
+
+// archivedContents returns what contents returned when the archive was made.
+func archivedContents(t *testing.T, name string) string {
+	list, err := os.ReadFile("testdata/" + name + ".json")
+	require.NoError(t, err)
+	return string(list)
 }
 
 // contents lists the keys with the beginning of the SHA-256 of their values, their indexes and TTLs.
@@ -73,7 +151,7 @@ func contents(t *testing.T, s *server) string {
 // Each node is replaced once the last one is ready: first by this version, and then by the released one
 // again. The clients of the others notice nothing.
 func TestHistoricRollingUpgradeAndRollback(t *testing.T) {
-	for _, commit := range []string{release6, release8} {
+	for _, commit := range []string{release6, release8, release9} {
 		t.Run(commit, func(t *testing.T) { upgradeAndRollBack(t, buildRelease(t, commit)) })
 	}
 }
@@ -104,9 +182,15 @@ func upgradeAndRollBack(t *testing.T, old string) {
 
 // A container gets a new address when it starts with the new image.
 func TestHistoricLeaderLetsANodeMove(t *testing.T) {
+	for _, commit := range []string{release6, release9} {
+		t.Run(commit, func(t *testing.T) { moveUnderOldLeader(t, buildRelease(t, commit)) })
+	}
+}
+
+func moveUnderOldLeader(t *testing.T, old string) {
 	servers := newCluster(t, 3)
 	leader, follower, moved := servers[0], servers[1], servers[2]
-	leader.binary = buildRelease(t, release6)
+	leader.binary = old
 	startAll(servers)
 	for _, asked := range []*server{leader, follower} {
 		moved.stop()
@@ -175,9 +259,12 @@ func TestHistoricVersionIsLeftBehindWhenAKeyExpires(t *testing.T) {
 	assert.Contains(t, contents(t, leader), `"x"`)
 }
 
-// requireCommit skips the test in a ZIP download or a shallow clone. The names of such tests begin
-// with TestHistoric, so that CI can run them separately.
+// requireCommit skips the test with -short, in a ZIP download and in a shallow clone. The names of such tests
+// begin with TestHistoric, so that CI can run them separately.
 func requireCommit(t *testing.T, commit string) {
+	if testing.Short() {
+		t.Skip("builds a commit from the git history: make test-all runs it")
+	}
 	if out, err := exec.Command("git", "--git-dir=../../.git", "cat-file", "-e", commit).CombinedOutput(); err != nil {
 		t.Skipf("the git history is missing: %s", out)
 	}
