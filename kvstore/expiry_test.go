@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dbdb/raft"
@@ -215,21 +216,22 @@ func TestTTLOutlastsLongTicks(t *testing.T) {
 }
 
 func TestTTLFollowsTheNodesTickInterval(t *testing.T) {
-	t.Parallel()
-	store, disk := New(), new(node.MemoryDisk)
-	require.NoError(t, disk.Save(raft.Bootstrap(raft.Member{ID: "a"})))
-	n, err := node.Open(node.Config{
-		Raft: raft.Config{ID: "a"}, StateMachine: store, Transport: new(node.Network).Transport("a"),
-		Log: disk, Snapshots: disk, Restored: disk.Restored(), TickInterval: 2 * time.Millisecond,
+	synctest.Test(t, func(t *testing.T) {
+		store, disk := New(), new(node.MemoryDisk)
+		require.NoError(t, disk.Save(raft.Bootstrap(raft.Member{ID: "a"})))
+		n, err := node.Open(node.Config{
+			Raft: raft.Config{ID: "a"}, StateMachine: store, Transport: new(node.Network).Transport("a"),
+			Log: disk, Snapshots: disk, Restored: disk.Restored(), TickInterval: 2 * time.Millisecond,
+		})
+		require.NoError(t, err)
+		defer n.Close()
+		require.NoError(t, n.Read(t.Context())) // waits for the election
+		cmd, err := Encode(Command{Operations: []Operation{{Op: Set, Key: []byte("lock"), TTL: 1}}})
+		require.NoError(t, err)
+		start := time.Now()
+		_, err = n.Apply(t.Context(), cmd)
+		require.NoError(t, err)
+		require.Eventually(t, func() bool { return store.Len() == 0 }, time.Minute, time.Millisecond)
+		assert.GreaterOrEqual(t, time.Since(start), time.Second)
 	})
-	require.NoError(t, err)
-	defer n.Close()
-	require.NoError(t, n.Read(t.Context())) // waits for the election
-	cmd, err := Encode(Command{Operations: []Operation{{Op: Set, Key: []byte("lock"), TTL: 1}}})
-	require.NoError(t, err)
-	start := time.Now()
-	_, err = n.Apply(t.Context(), cmd)
-	require.NoError(t, err)
-	require.Eventually(t, func() bool { return store.Len() == 0 }, time.Minute, 10*time.Millisecond)
-	assert.GreaterOrEqual(t, time.Since(start), time.Second)
 }

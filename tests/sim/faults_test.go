@@ -2,10 +2,9 @@ package sim
 
 import (
 	"fmt"
-	"runtime"
 	"slices"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"dbdb/raft"
 
@@ -63,16 +62,13 @@ func TestCallsReachOnlyTheServerTheyAreFor(t *testing.T) {
 	assert.Empty(t, w.nodes[0].view.Leader)
 }
 
+// synctest.Test waits for the goroutines that start inside it, and fails if one stays blocked.
 func TestRunLeavesNoGoroutine(t *testing.T) {
-	before := runtime.NumGoroutine()
-	for seed := range uint64(20) {
-		Run(Options{Seed: seed})
-	}
-	// The goroutines of porcupine end a moment after their result.
-	for end := time.Now().Add(10 * time.Second); runtime.NumGoroutine() > before && time.Now().Before(end); {
-		time.Sleep(time.Millisecond)
-	}
-	assert.LessOrEqual(t, runtime.NumGoroutine(), before)
+	synctest.Test(t, func(*testing.T) {
+		for seed := range uint64(20) {
+			Run(Options{Seed: seed})
+		}
+	})
 }
 
 func TestEventsComeInTheOrderOfTimeAndThenOfPlanning(t *testing.T) {

@@ -6,8 +6,9 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// historyTimeout bounds the check of a run's history, in real time. To exceed it is a failure.
-const historyTimeout = 30 * time.Second
+// historyTimeout ends a check of a history that would never finish, and fails the run. It is real time, so it
+// is far longer than a check takes even on a starved machine.
+const historyTimeout = 5 * time.Minute
 
 // register is the model of one key. Its state is the value, "" for none.
 var register = porcupine.Model{
