@@ -29,9 +29,12 @@ type Page struct {
 	problems []string
 }
 
-// Open opens a page in a window of 1280 x 800. It skips the test if there is no chromium.
+// Open opens a page in a window of 1280 x 800. It skips the test with -short, or if there is no chromium.
 func Open(t testing.TB, address string) *Page {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("starts a browser: make test-all runs it")
+	}
 	if _, err := exec.LookPath("chromium"); err != nil {
 		t.Skip("needs chromium: apt-get install chromium")
 	}

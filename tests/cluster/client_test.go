@@ -7,6 +7,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"regexp"
+	"testing"
 	"time"
 )
 
@@ -89,9 +91,38 @@ func (c *client) hangUp() {
 	}
 }
 
-// call makes one request on a connection of its own.
+// call makes one request on a connection of its own. With -short, it repeats a request that timed out.
 func (s *server) call(method, path, body string) (status int, answer string) {
-	c := &client{server: s, patience: answerBound}
+	c := &client{server: s, patience: stretched(answerBound)}
 	defer c.hangUp()
-	return c.send(method, path, body)
+	repeatAfterTimeout(s.t, func() string {
+		status, answer = c.send(method, path, body)
+		return answer
+	})
+	return status, answer
+}
+
+const (
+	// shortestTimeout is how long a server waits for a leader before it gives up on a request.
+	shortestTimeout = 2 * time.Second
+	// maxAttempts ends a test whose cluster never answers.
+	maxAttempts = 30
+)
+
+// timeoutError matches the errors with which a server gives up on a request.
+var timeoutError = regexp.MustCompile(`"code":"(no_leader|not_member|not_done|outcome_unknown)"`)
+
+// repeatAfterTimeout calls request, which returns the body of a response. With -short, it calls request again if
+// the server timed out, as a correct server does on a starved machine. An error that arrives before the server's
+// timeout is not caused by slowness, so the caller gets to see it.
+func repeatAfterTimeout(t testing.TB, request func() (body string)) {
+	for range maxAttempts {
+		start := time.Now()
+		body := request()
+		timedOut := timeoutError.MatchString(body) && time.Since(start) >= shortestTimeout
+		if !timedOut || !testing.Short() {
+			return
+		}
+		t.Logf("the server timed out: %s", body)
+	}
 }

@@ -221,6 +221,7 @@ func TestLeaseRecipes(t *testing.T) {
 }
 
 func TestCompareAndSwapRecipeLosesNoIncrement(t *testing.T) {
+	needsFastMachine(t)
 	t.Parallel()
 	if _, err := exec.LookPath("jq"); err != nil {
 		t.Skip(err)

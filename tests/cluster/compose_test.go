@@ -105,6 +105,7 @@ func (c *composition) stop(servers ...*server) {
 }
 
 func TestDockerCompose(t *testing.T) {
+	needsFastMachine(t)
 	t.Parallel()
 	c := newComposition(t)
 	c.up()

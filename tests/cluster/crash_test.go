@@ -100,6 +100,7 @@ type journey struct {
 // A cluster grows from one member to five and shrinks back to one. Leaders are removed,
 // and members lose their disks.
 func TestMembersChangeUnderLoad(t *testing.T) {
+	needsFastMachine(t)
 	t.Parallel()
 	servers := newCluster(t, 5)
 	startAll(servers[:1])

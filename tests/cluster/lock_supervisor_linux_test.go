@@ -28,7 +28,9 @@ type lockJob struct {
 // newLockJob prepares a script to run under a lock. In it, "sh work" starts a worker that runs until the test ends.
 func newLockJob(t *testing.T, ttl, script string) *lockJob {
 	t.Parallel()
-	s := startCluster(t, 1)[0]
+	servers := newCluster(t, 1)
+	startAll(servers)
+	s := servers[0]
 	for name, text := range map[string]string{
 		"job":  "echo $PPID > guard; echo $$ > script; " + script + "\nexit",
 		"work": "echo $$ > worker; while [ -e work ]; do sleep 0.1; done",
@@ -89,6 +91,7 @@ func (j *lockJob) requireNoOverlap() {
 }
 
 func TestLockExpiryKillsTheCommandOfAStoppedHolder(t *testing.T) {
+	needsFastMachine(t)
 	j := newLockJob(t, "5s", "trap '' TERM; sh work").start()
 	j.signal("holder", syscall.SIGSTOP)
 	j.requireNoOverlap()
@@ -97,6 +100,7 @@ func TestLockExpiryKillsTheCommandOfAStoppedHolder(t *testing.T) {
 }
 
 func TestLockLossEndsTheCommandWhileStderrBlocks(t *testing.T) {
+	needsFastMachine(t)
 	j := newLockJob(t, "1h", "cat /dev/zero >&2 & sh work")
 	unread, stderr, err := os.Pipe()
 	require.NoError(t, err)
@@ -108,6 +112,7 @@ func TestLockLossEndsTheCommandWhileStderrBlocks(t *testing.T) {
 }
 
 func TestLockLossEndsTheCommandOfAStoppedGuard(t *testing.T) {
+	needsFastMachine(t)
 	j := newLockJob(t, "1h", "sh work").start()
 	j.signal("guard", syscall.SIGSTOP)
 	j.deleteLock()
@@ -116,6 +121,7 @@ func TestLockLossEndsTheCommandOfAStoppedGuard(t *testing.T) {
 
 // su -c and sudo start their command in a new session.
 func TestLockLossEndsOtherSessions(t *testing.T) {
+	needsFastMachine(t)
 	j := newLockJob(t, "1h", "setsid sh work").start()
 	j.deleteLock()
 	assert.Equal(t, 202, j.exitCode())
@@ -123,6 +129,7 @@ func TestLockLossEndsOtherSessions(t *testing.T) {
 }
 
 func TestLockIsReleasedAfterTheDescendantsOfAKilledProcessEnd(t *testing.T) {
+	needsFastMachine(t)
 	t.Parallel()
 	for _, tc := range []struct {
 		name, script, victim string
@@ -145,6 +152,7 @@ func TestLockIsReleasedAfterTheDescendantsOfAKilledProcessEnd(t *testing.T) {
 
 // The Go runtime exits with 2 after a fatal error, as a command might. The worker is too new for the watchdog.
 func TestLockGuardCrashEndsDescendants(t *testing.T) {
+	needsFastMachine(t)
 	j := newLockJob(t, "1h", "sleep 2; setsid sh work").start()
 	j.signal("guard", syscall.SIGABRT)
 	j.requireNoOverlap()
@@ -157,6 +165,7 @@ func TestLockHolderDeathEndsOtherSessions(t *testing.T) {
 }
 
 func TestLockHolderAndGuardDeathEndsChildren(t *testing.T) {
+	needsFastMachine(t)
 	j := newLockJob(t, "1h", "trap 'echo $$ > reloaded' USR1; sh work & wait; wait").start()
 	j.signal("holder", syscall.SIGUSR1)
 	j.pid("reloaded")                   // the guard has finished starting
@@ -167,6 +176,7 @@ func TestLockHolderAndGuardDeathEndsChildren(t *testing.T) {
 }
 
 func TestLockLeavesDaemonsAfterANormalExit(t *testing.T) {
+	needsFastMachine(t)
 	j := newLockJob(t, "1h", "setsid sh work & sleep 0.5; exit 2").start()
 	assert.Equal(t, 2, j.exitCode())
 	assert.False(t, j.workerEnded())

@@ -75,6 +75,7 @@ func TestHistoricInstallWhereGitRefusesTheRepository(t *testing.T) {
 
 // Three hosts have the same dbdb.conf, with the lines for a new cluster.
 func TestServiceOfThePackage(t *testing.T) {
+	needsFastMachine(t)
 	t.Parallel()
 	deployed(t, [3]string{"host1", "host2", "host3"}, func(read func(string) string, host string) (env, args []string) {
 		unit := strings.ReplaceAll(read("dbdb.service"), "%H", host)
@@ -84,6 +85,7 @@ func TestServiceOfThePackage(t *testing.T) {
 }
 
 func TestBootstrapCommandOfTheManual(t *testing.T) {
+	needsFastMachine(t)
 	t.Parallel()
 	deployed(t, [3]string{"host1", "host2", "host3"}, func(read func(string) string, host string) (env, args []string) {
 		return nil, find(t, `(?m)^dbdb (--node-id .*)`, strings.NewReplacer("$HOST", host, "0.0.0.0", host).Replace(read("../docs/deployment.md")))

@@ -15,6 +15,7 @@ import (
 // An operator has the leader's page open when the leader dies, looks at another node, and starts the dead
 // one again.
 func TestPageTellsWhoLedAndWhoLeads(t *testing.T) {
+	needsFastMachine(t)
 	servers := newCluster(t, 3)
 	startAll(servers)
 	old := leaderOf(t, servers)
@@ -46,6 +47,7 @@ func TestPageTellsWhoLedAndWhoLeads(t *testing.T) {
 }
 
 func TestPageScalesTheTimelineToAShortHistory(t *testing.T) {
+	needsFastMachine(t)
 	t.Parallel()
 	s := newCluster(t, 1)[0]
 	s.start()
@@ -59,6 +61,7 @@ func (s *server) page() string { return "http://" + s.address() + "/" }
 
 // Keys and values come from anyone who can write. What they contain is text for the page.
 func TestPageShowsMarkupAsText(t *testing.T) {
+	needsFastMachine(t)
 	s := newCluster(t, 1)[0]
 	s.start()
 	s.ready()
@@ -84,6 +87,7 @@ func TestPageShowsMarkupAsText(t *testing.T) {
 
 // Otherwise a change by hand would make it permanent.
 func TestPageKeepsTheTTLOfAKey(t *testing.T) {
+	needsFastMachine(t)
 	s := newCluster(t, 1)[0]
 	s.start()
 	s.ready()
@@ -101,6 +105,7 @@ func TestPageKeepsTheTTLOfAKey(t *testing.T) {
 }
 
 func TestPageMarksKeysAsStaleWithoutAQuorum(t *testing.T) {
+	needsFastMachine(t)
 	t.Parallel()
 	servers := newCluster(t, 2)
 	startAll(servers)

@@ -64,6 +64,7 @@ http {
 
 // Clients of both proxies notice nothing while one node after the other restarts.
 func TestRestartsBehindProxies(t *testing.T) {
+	needsFastMachine(t)
 	t.Parallel()
 	servers := newCluster(t, 3)
 	for _, s := range servers {

@@ -59,6 +59,7 @@ func TestHistoricVoterHasNoQuota(t *testing.T) {
 }
 
 func TestPageWarnsOfAFullStore(t *testing.T) {
+	needsFastMachine(t)
 	t.Parallel()
 	s := newCluster(t, 1)[0]
 	s.args = append(s.args, "--quota", "10KiB")

@@ -14,8 +14,8 @@ import (
 )
 
 var (
-	freshClusters = flag.Int("fresh", 3, "README walkthrough: fresh clusters")
-	moreRounds    = flag.Int("rounds", 20, "README walkthrough: further rounds on the last cluster")
+	freshClusters = flag.Int("fresh", 3, "README walkthrough: fresh clusters; one with -short")
+	moreRounds    = flag.Int("rounds", 20, "README walkthrough: further rounds on the last cluster; one with -short")
 )
 
 // command is a line of the README that starts with "$ ", and the output under it.
@@ -47,9 +47,14 @@ func runCurls(t *testing.T, curls []command, ports map[string]int) {
 	t.Helper()
 	for _, c := range curls {
 		line := strings.Replace(withPorts(c.line, ports), "curl ", "curl -sS ", 1)
-		out, err := exec.Command("bash", "-c", line).CombinedOutput()
-		require.NoError(t, err, "%s: %s", line, out)
-		assert.Equal(t, c.want, string(out), line)
+		var output string
+		repeatAfterTimeout(t, func() string {
+			out, err := exec.Command("bash", "-c", line).CombinedOutput()
+			require.NoError(t, err, "%s: %s", line, out)
+			output = string(out)
+			return output
+		})
+		assert.Equal(t, c.want, output, line)
 	}
 }
 
@@ -61,7 +66,11 @@ func withPorts(line string, ports map[string]int) string {
 // differ, and every other round swaps the nodes.
 func TestReadmeWalkthrough(t *testing.T) {
 	terminals, curls := walkthrough(t)
-	for fresh := range *freshClusters {
+	clusters, extraRounds := *freshClusters, *moreRounds
+	if testing.Short() {
+		clusters, extraRounds = 1, 1
+	}
+	for fresh := range clusters {
 		dir, free := t.TempDir(), freePorts(4)
 		ports := map[string]int{"8221": free[0], "2221": free[1], "8222": free[2], "2222": free[3]}
 		var servers []*server
@@ -72,8 +81,8 @@ func TestReadmeWalkthrough(t *testing.T) {
 			servers = append(servers, s)
 		}
 		rounds := 1
-		if fresh == *freshClusters-1 {
-			rounds += *moreRounds
+		if fresh == clusters-1 {
+			rounds += extraRounds
 		}
 		for range rounds {
 			runCurls(t, curls, ports)

@@ -1,5 +1,8 @@
 // Package cluster tests the dbdb binary end to end, with real processes, disks and sockets.
 // It injects crashes, pauses and network partitions.
+//
+// The binary's timeouts run on the real clock, so most of these tests can fail on a starved machine. With -short,
+// only the tests that tolerate a slow machine run: see needsFastMachine.
 package cluster
 
 import (
@@ -59,12 +62,33 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// buildBinary uses the flags of make build, so that all source trees share the build cache.
+// buildBinary uses the flags of make build, so that all source trees share the build cache. Those flags compile
+// the standard library a second time, so with -short it reuses the packages that go test has compiled.
 func buildBinary(tree, output string) error {
-	build := exec.Command("go", "build", "-trimpath", "-o", output, "./cmd/dbdb")
+	build := exec.Command("go", "build", "-buildvcs=false", "-o", output, "./cmd/dbdb")
+	if !testing.Short() {
+		build = exec.Command("go", "build", "-trimpath", "-o", output, "./cmd/dbdb")
+		build.Env = append(build.Environ(), "CGO_ENABLED=0")
+	}
 	build.Dir, build.Stderr = tree, os.Stderr
-	build.Env = append(build.Environ(), "CGO_ENABLED=0")
 	return build.Run()
+}
+
+// needsFastMachine skips a test with -short. A test needs a fast machine if an election, an expired lease or a
+// request that times out would fail it. Most commands of the CLI give up after 5 s.
+func needsFastMachine(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("depends on the machine's speed: make test-all runs it")
+	}
+}
+
+// stretched returns a time limit for a server. With -short, the limit is so long that it only detects a hang.
+func stretched(limit time.Duration) time.Duration {
+	if testing.Short() {
+		return 5 * time.Minute
+	}
+	return limit
 }
 
 // readSources tells the go command that the results depend on the binary's code. It caches
@@ -144,8 +168,11 @@ func newCluster(t testing.TB, n int) (servers []*server) {
 	return servers
 }
 
-// startCluster returns n running voters.
+// startCluster returns n running voters. It skips the test with -short, because nearly all of its callers need a
+// fast machine. A test that does not need one calls newCluster and startAll.
 func startCluster(t testing.TB, n int) []*server {
+	t.Helper()
+	needsFastMachine(t)
 	servers := newCluster(t, n)
 	startAll(servers)
 	return servers
@@ -210,7 +237,7 @@ func (s *server) fails(code int, last string) {
 
 // kill is kill -9. The process must still be there: one that is gone ended by itself.
 func (s *server) kill() {
-	if s.cmd == nil || s.cmd.ProcessState != nil {
+	if s.cmd == nil || s.cmd.Process == nil || s.cmd.ProcessState != nil {
 		return
 	}
 	s.markDown()
@@ -226,7 +253,7 @@ func (s *server) stop() {
 	s.t.Helper()
 	s.markDown()
 	require.NoError(s.t, s.cmd.Process.Signal(syscall.SIGTERM))
-	hangs := time.AfterFunc(30*time.Second, func() { _ = s.cmd.Process.Signal(syscall.SIGABRT) })
+	hangs := time.AfterFunc(stretched(30*time.Second), func() { _ = s.cmd.Process.Signal(syscall.SIGABRT) })
 	defer hangs.Stop()
 	_ = s.cmd.Wait()
 	require.Zero(s.t, s.cmd.ProcessState.ExitCode(), "exit code of %s after SIGTERM", s.name)

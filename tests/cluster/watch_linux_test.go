@@ -47,6 +47,7 @@ func followCounter(ctx context.Context, t *testing.T, c *dbdb.Client, seen *atom
 	}
 }
 
+// A follower starts an election after 200 ms without a heartbeat, so the nodes need the machine's CPUs to themselves.
 func TestThousandsOfWatchersOfAKilledNodeResumeWithoutAnElection(t *testing.T) {
 	needFiles(t, 10_000)
 	servers := startCluster(t, 3)
@@ -85,7 +86,8 @@ func TestThousandsOfWatchersOfAKilledNodeResumeWithoutAnElection(t *testing.T) {
 	for value := 1; value <= last; value++ {
 		_, err := writer.Set(ctx, "counter", fmt.Sprint(value)) // a new connection would queue behind the watchers'
 		require.NoError(t, err)
-		if time.Sleep(20 * time.Millisecond); value == 10 {
+		time.Sleep(20 * time.Millisecond)
+		if value == 10 {
 			followers[0].kill()
 		}
 	}
@@ -171,6 +173,7 @@ func TestWatchersThatNeverReadCostBoundedMemory(t *testing.T) {
 }
 
 func TestWatchesAtTheirLimitLeaveRoomForOtherRequests(t *testing.T) {
+	needsFastMachine(t)
 	t.Parallel()
 	s := newCluster(t, 1)[0]
 	s.via = []string{"sh", "-c", `ulimit -n 1024 && exec "$@"`, "sh"}
