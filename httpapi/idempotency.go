@@ -42,7 +42,7 @@ func (s *Server) parseIdempotency(r *http.Request, operations []kvstore.Operatio
 	if len(keys) > 1 || key == "" || len(key) > maxIdempotencyKeyBytes {
 		return none, api.InvalidIdempotency.Because("send one %s of 1 to %d bytes, such as a UUID", idempotencyKeyHeader, maxIdempotencyKeyBytes)
 	}
-	request := kvstore.Idempotency{ID: kvstore.NewRequestID(key, operations), Window: kvstore.IdempotencyWindow}
+	request := kvstore.Idempotency{ID: kvstore.NewRequestID(key, operations), Window: s.idempotencyWindow}
 	if len(positions) > 0 {
 		request.HasPosition = true
 		request.Position, err = s.parsePosition(positions[0])

@@ -68,6 +68,8 @@ type Options struct {
 	LeaderWait time.Duration
 	// WriteDeadline is how long a write may take before its outcome is unknown. Default 5 s.
 	WriteDeadline time.Duration
+	// IdempotencyWindow is how many results of keyed writes the cluster remembers. Default kvstore.IdempotencyWindow.
+	IdempotencyWindow uint32
 }
 
 // Server answers the HTTP API of one node.
@@ -80,6 +82,8 @@ type Server struct {
 	origins *http.CrossOriginProtection
 	hosts   []string // see isOurs
 	scheme  string   // before the addresses of nodes
+
+	idempotencyWindow uint32
 
 	accepts     func(token string) bool
 	permissions func(token string) *api.Permissions
@@ -148,6 +152,8 @@ func New(o Options) *Server {
 		turns:          semaphore.NewWeighted(maxTurns),
 		yielding:       make(chan struct{}, 1),
 		fanout:         &fanout{store: o.Store, cluster: o.Cluster},
+
+		idempotencyWindow: cmp.Or(o.IdempotencyWindow, kvstore.IdempotencyWindow),
 	}
 	if o.HTTPS {
 		s.scheme = "https://"

@@ -1,7 +1,82 @@
 package dbdbtest
 
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"os"
+
+	"dbdb/cmd/dbdb/internal/server"
+	"dbdb/cmd/dbdb/internal/tokens"
+	"dbdb/rpc"
+)
+
 // The ports of a node that has a host to itself.
 const (
 	httpPort = 8221
 	raftPort = 2221
 )
+
+// ServeConfig configures a node for Serve. Only its Environment, NodeID and Bind are required.
+type ServeConfig struct {
+	Environment
+
+	// These mirror the flags of the same names. The ports default to 8221 and 2221, and the quota to 256 MiB.
+	NodeID, Bind, AdvertiseHost string
+	HTTPPort, RaftPort          int
+	Bootstrap                   bool
+	Join, Peers                 []string
+	Quota                       int64
+	ClusterKey, TokenFile       string
+	TLSCert, TLSKey             string // the certificate is also the CA
+
+	// These make rare events frequent.
+	SnapshotBytes     int    // how much the log grows between snapshots
+	IdempotencyWindow uint32 // how many results of keyed writes the cluster remembers
+	ClusterVersion    uint64 // of a new cluster, as if an older release had created it
+}
+
+// Serve runs one node until ctx ends, and then stops it gracefully. It is for harnesses that simulate the network
+// and the disk themselves, such as the partition suite. Apart from its credentials, the node uses only the
+// sockets and files of its Environment.
+func Serve(ctx context.Context, c ServeConfig) error {
+	cfg := server.Config{
+		Listen: c.Listen, Dial: c.Dial, FS: c.FS, Logger: c.Logger,
+		NodeID: c.NodeID, DataDir: "/simulated/" + c.NodeID, Bind: c.Bind, AdvertiseHost: c.AdvertiseHost,
+		HTTPPort: cmp.Or(c.HTTPPort, httpPort), RaftPort: cmp.Or(c.RaftPort, raftPort),
+		Bootstrap: c.Bootstrap, Join: c.Join, Peers: c.Peers, Quota: cmp.Or(c.Quota, 256<<20),
+		SnapshotBytes: c.SnapshotBytes, IdempotencyWindow: c.IdempotencyWindow, ClusterVersion: c.ClusterVersion,
+	}
+	if err := c.readCredentials(&cfg); err != nil {
+		return err
+	}
+	return server.Run(ctx, cfg)
+}
+
+func (c ServeConfig) readCredentials(cfg *server.Config) (err error) {
+	if c.ClusterKey != "" {
+		cfg.ClusterKey, err = rpc.OpenKey(c.ClusterKey)
+		if err != nil {
+			return err
+		}
+	}
+	if c.TokenFile != "" {
+		cfg.Client.Tokens, err = tokens.Open(c.TokenFile)
+		if err != nil {
+			return err
+		}
+	}
+	if c.TLSCert == "" {
+		return nil
+	}
+	certificate, err := os.ReadFile(c.TLSCert)
+	if err != nil {
+		return err
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(certificate) // Read rejects a file without one
+	cfg.Client = cfg.Client.WithTLS(&tls.Config{RootCAs: roots})
+	cfg.Certificate = &server.Certificate{CertFile: c.TLSCert, KeyFile: c.TLSKey}
+	return cfg.Certificate.Read()
+}

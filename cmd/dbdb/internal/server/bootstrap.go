@@ -97,9 +97,8 @@ func (s *server) createCluster(dir *wal.Dir) (restored raft.Restored, err error)
 	if err := dir.SetCluster(id, true); err != nil {
 		return restored, err
 	}
-	// Raising the version later would need every member to be up.
 	c := raft.Configuration{
-		Version: raft.MaxVersion(),
+		Version: s.cfg.ClusterVersion,
 		Members: []raft.Member{{ID: self.NodeID(), Role: raft.Voter, RaftAddr: self.RaftAddr, HTTPAddr: self.HTTPAddr}},
 	}
 	first := raft.Save{Seq: 1, Term: 1, Entries: []raft.Entry{{Index: 1, Term: 1, Kind: raft.EntryConfiguration, Data: c.Encode()}}}

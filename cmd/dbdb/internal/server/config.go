@@ -11,6 +11,7 @@ import (
 	"dbdb/cmd/dbdb/internal/tokens"
 	"dbdb/cmd/dbdb/internal/transport"
 	"dbdb/kvstore/cluster"
+	"dbdb/raft"
 	"dbdb/raft/wal"
 	"dbdb/rpc"
 )
@@ -33,11 +34,14 @@ type Config struct {
 	Logger                 *slog.Logger
 
 	// Tests replace these.
-	RequestTimeout time.Duration // for reads and writes
-	PeersTimeout   time.Duration // how long a Bootstrap node that lists only others waits for them
-	Listen         func(addr string) (net.Listener, error)
-	Dial           func(ctx context.Context, addr string) (net.Conn, error)
-	FS             wal.FS
+	RequestTimeout    time.Duration // for reads and writes
+	PeersTimeout      time.Duration // how long a Bootstrap node that lists only others waits for them
+	SnapshotBytes     int           // log growth between snapshots; WAL segments and the retained log are a quarter of it
+	IdempotencyWindow uint32        // how many results of keyed writes the cluster remembers
+	ClusterVersion    uint64        // of a new cluster
+	Listen            func(addr string) (net.Listener, error)
+	Dial              func(ctx context.Context, addr string) (net.Conn, error)
+	FS                wal.FS
 }
 
 func (c Config) withDefaults() Config {
@@ -45,6 +49,7 @@ func (c Config) withDefaults() Config {
 	c.JoinTimeout = cmp.Or(c.JoinTimeout, time.Minute)
 	c.PeersTimeout = cmp.Or(c.PeersTimeout, 10*time.Second)
 	c.Quota = cmp.Or(c.Quota, defaultQuota(availableMemory()))
+	c.ClusterVersion = cmp.Or(c.ClusterVersion, raft.MaxVersion()) // raising it later would need every member to be up
 	c.FS = cmp.Or[wal.FS](c.FS, wal.OS{})
 	if c.Listen == nil {
 		c.Listen = listenTCP

@@ -67,7 +67,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	options := httpapi.Options{
 		Cluster: s.cluster, Backend: s.backend, Store: s.store, Logger: s.log,
 		Hosts: []string{cfg.Bind, cfg.AdvertiseHost}, PageHosts: cfg.PageHosts, MaxConnections: s.maxClients,
-		MaxWatches: min(maxWatches, watchLimit(availableMemory())),
+		MaxWatches: min(maxWatches, watchLimit(availableMemory())), IdempotencyWindow: cfg.IdempotencyWindow,
 	}
 	files := map[string]func() error{}
 	if cfg.ClusterKey != nil {
@@ -130,7 +130,7 @@ func nextName(name string) string {
 
 // run opens the data directory, makes this node a member of a cluster, and serves.
 func (s *server) run(ctx context.Context) (err error) {
-	dir, err := wal.Open(s.cfg.FS, s.cfg.DataDir, wal.Options{Node: s.cfg.NodeID})
+	dir, err := wal.Open(s.cfg.FS, s.cfg.DataDir, wal.Options{Node: s.cfg.NodeID, SegmentBytes: int64(s.cfg.SnapshotBytes / 4)})
 	if err != nil {
 		return err
 	}
@@ -171,14 +171,15 @@ func (s *server) open(dir *wal.Dir, restored raft.Restored) (*membership, error)
 		Logger: s.log, Dial: s.cfg.Dial, Advertise: s.raftAddress, Key: s.cfg.ClusterKey, ClusterVersion: s.backend.clusterVersion,
 	})
 	n, err := node.Open(node.Config{
-		Raft:         raft.Config{ID: id.NodeID()},
-		Log:          timedLog{dir.Log(), s.cluster.Synced},
-		Snapshots:    dir.Snapshots(),
-		Restored:     restored,
-		Transport:    peers,
-		StateMachine: s.store,
-		Logger:       s.log,
-		ReadTimeout:  s.cfg.RequestTimeout,
+		Raft:          raft.Config{ID: id.NodeID(), TrailingBytes: s.cfg.SnapshotBytes / 4},
+		Log:           timedLog{dir.Log(), s.cluster.Synced},
+		Snapshots:     dir.Snapshots(),
+		Restored:      restored,
+		Transport:     peers,
+		StateMachine:  s.store,
+		Logger:        s.log,
+		ReadTimeout:   s.cfg.RequestTimeout,
+		SnapshotBytes: s.cfg.SnapshotBytes,
 	})
 	if err != nil {
 		peers.Close()
