@@ -4,6 +4,8 @@ package apitest
 import (
 	"encoding/json"
 	"io"
+	"log"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -18,8 +20,12 @@ import (
 
 // Remote returns a handler that passes requests to the node at addr. It drops the Date of responses,
 // so that tests can compare whole headers.
-func Remote(addr string) http.Handler {
+func Remote(addr string) http.Handler { return RemoteVia(http.DefaultClient, addr) }
+
+// RemoteVia is Remote with the client's transport, which may lead to a node in virtual time.
+func RemoteVia(client *http.Client, addr string) http.Handler {
 	return &httputil.ReverseProxy{
+		Transport: client.Transport,
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host, r.Out.Host = "http", addr, addr
 			r.Out.URL.RawQuery = r.In.URL.RawQuery // even if it is malformed
@@ -29,6 +35,15 @@ func Remote(addr string) http.Handler {
 			return nil
 		},
 	}
+}
+
+// Serve serves a handler until the test ends, and returns its address. Unlike httptest.NewServer, it accepts a
+// listener in virtual time.
+func Serve(t testing.TB, l net.Listener, handler http.Handler) string {
+	s := &http.Server{Handler: handler, ErrorLog: log.New(t.Output(), "", 0)}
+	go func() { _ = s.Serve(l) }()
+	t.Cleanup(func() { s.Close() })
+	return l.Addr().String()
 }
 
 // Send records the response to a request.
