@@ -6,18 +6,17 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dbdb/cmd/dbdb/dbdbtest"
@@ -28,68 +27,76 @@ import (
 )
 
 func TestEntriesSurviveARoundTrip(t *testing.T) {
-	c := dial(t, newNode(t))
-	for key, value := range map[string]string{"a/../b": "", "%2F ?&#": "\xff\x00", "☃\n": `<"\`} {
-		r, err := c.Txn(t.Context(), client.Set(key, value).WithTTL(time.Hour))
-		require.NoError(t, err)
-		assert.Equal(t, client.Entry{Key: key, Value: value, Index: r.Index, TTL: time.Hour}, get(t, c, key))
-		_, err = c.Get(t.Context(), key[:len(key)-1])
-		assert.ErrorIs(t, err, client.ErrNotFound, "only a prefix of a key")
-		_, err = c.Delete(t.Context(), key)
-		require.NoError(t, err)
-		_, err = c.Get(t.Context(), key)
-		assert.ErrorIs(t, err, client.ErrNotFound)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
+		for key, value := range map[string]string{"a/../b": "", "%2F ?&#": "\xff\x00", "☃\n": `<"\`} {
+			r, err := c.Txn(t.Context(), client.Set(key, value).WithTTL(time.Hour))
+			require.NoError(t, err)
+			assert.Equal(t, client.Entry{Key: key, Value: value, Index: r.Index, TTL: time.Hour}, get(t, c, key))
+			_, err = c.Get(t.Context(), key[:len(key)-1])
+			assert.ErrorIs(t, err, client.ErrNotFound, "only a prefix of a key")
+			_, err = c.Delete(t.Context(), key)
+			require.NoError(t, err)
+			_, err = c.Get(t.Context(), key)
+			assert.ErrorIs(t, err, client.ErrNotFound)
+		}
+	})
 }
 
 func TestFailedPreconditionNamesItsKeyAndAppliesNothing(t *testing.T) {
-	c := dial(t, newNode(t))
-	index := set(t, c, "b", "1")
-	_, err := c.Txn(t.Context(), client.Set("a", "1"), client.Check("b", 0))
-	require.ErrorIs(t, err, client.ErrConditionFailed)
-	e, _ := errors.AsType[*client.Error](err)
-	assert.Equal(t, "b", e.Key)
-	assert.Equal(t, index, e.Index)
-	_, err = c.Get(t.Context(), "a")
-	assert.ErrorIs(t, err, client.ErrNotFound)
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
+		index := set(t, c, "b", "1")
+		_, err := c.Txn(t.Context(), client.Set("a", "1"), client.Check("b", 0))
+		require.ErrorIs(t, err, client.ErrConditionFailed)
+		e, _ := errors.AsType[*client.Error](err)
+		assert.Equal(t, "b", e.Key)
+		assert.Equal(t, index, e.Index)
+		_, err = c.Get(t.Context(), "a")
+		assert.ErrorIs(t, err, client.ErrNotFound)
+	})
 }
 
 func TestInvalidTransactionsAreRejected(t *testing.T) {
-	c := dial(t, newNode(t))
-	for want, ops := range map[string][]client.Op{
-		"at least one operation": nil,
-		"missing or empty":       {{}},
-		"not valid UTF-8":        {client.Set("\xff", "")},
-		"not whole seconds":      {client.Set("x", "").WithTTL(30)},
-		"ttl":                    {client.Delete("x").WithTTL(time.Second)},
-		"appears twice":          {client.Set("x", ""), client.Delete("x")},
-		"larger than":            {client.Set("x", strings.Repeat("v", 1<<20+1))},
-	} {
-		_, err := c.Txn(t.Context(), ops...)
-		assert.ErrorIs(t, err, client.ErrRejected, want)
-		assert.ErrorContains(t, err, want)
-	}
-	all, err := c.List(t.Context(), "")
-	require.NoError(t, err)
-	assert.Empty(t, all)
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
+		for want, ops := range map[string][]client.Op{
+			"at least one operation": nil,
+			"missing or empty":       {{}},
+			"not valid UTF-8":        {client.Set("\xff", "")},
+			"not whole seconds":      {client.Set("x", "").WithTTL(30)},
+			"ttl":                    {client.Delete("x").WithTTL(time.Second)},
+			"appears twice":          {client.Set("x", ""), client.Delete("x")},
+			"larger than":            {client.Set("x", strings.Repeat("v", 1<<20+1))},
+		} {
+			_, err := c.Txn(t.Context(), ops...)
+			assert.ErrorIs(t, err, client.ErrRejected, want)
+			assert.ErrorContains(t, err, want)
+		}
+		all, err := c.List(t.Context(), "")
+		require.NoError(t, err)
+		assert.Empty(t, all)
+	})
 }
 
 func TestListOfSeveralPagesIsReadAtOneIndex(t *testing.T) {
-	node := newNode(t)
-	direct, large := dial(t, node), strings.Repeat("v", 700<<10)
-	set(t, direct, "b", large)
-	set(t, direct, "c", large)
-	var scans atomic.Int64
-	c := dial(t, proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		n := fmt.Sprint(scans.Add(1))
-		_, err := direct.Txn(t.Context(), client.Set("a", n), client.Set("d", n))
-		assert.NoError(t, err)
-		node.ServeHTTP(w, r)
-	}))
-	all, err := c.List(t.Context(), "")
-	require.NoError(t, err)
-	require.Len(t, all, 4)
-	assert.Equal(t, all[0].Value, all[3].Value)
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		direct, large := dial(node), strings.Repeat("v", 700<<10)
+		set(t, direct, "b", large)
+		set(t, direct, "c", large)
+		var scans atomic.Int64
+		c := dial(proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			n := fmt.Sprint(scans.Add(1))
+			_, err := direct.Txn(t.Context(), client.Set("a", n), client.Set("d", n))
+			assert.NoError(t, err)
+			node.ServeHTTP(w, r)
+		}))
+		all, err := c.List(t.Context(), "")
+		require.NoError(t, err)
+		require.Len(t, all, 4)
+		assert.Equal(t, all[0].Value, all[3].Value)
+	})
 }
 
 func TestInvalidConfigurations(t *testing.T) {
@@ -117,107 +124,125 @@ func TestInvalidConfigurations(t *testing.T) {
 }
 
 func TestHTTPS(t *testing.T) {
-	s := httptest.NewTLSServer(httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: newNode(t)}))
-	defer s.Close()
-	roots := x509.NewCertPool()
-	roots.AddCert(s.Certificate())
-	set(t, open(t, client.Config{Endpoints: []string{s.URL}, FixedEndpoints: true, TLS: &tls.Config{RootCAs: roots}}), "x", "1")
-	_, err := dial(t, s.URL).Get(t.Context(), "x")
-	assert.ErrorContains(t, err, "certificate")
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		s := &httptest.Server{Listener: node.cluster.Listen(), Config: &http.Server{Handler: forward(node)}}
+		s.Config.ErrorLog = log.New(t.Output(), "", 0)
+		s.StartTLS()
+		defer s.Close()
+		secure := endpoint{s.URL, node.cluster}
+		trusting := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: s.Certificate().DNSNames[0]}
+		trusting.RootCAs.AddCert(s.Certificate())
+
+		set(t, open(client.Config{FixedEndpoints: true, TLS: trusting}, secure), "x", "1")
+		_, err := dial(secure).Get(t.Context(), "x")
+		assert.ErrorContains(t, err, "certificate")
+		untrusting := &tls.Config{ServerName: trusting.ServerName}
+		_, err = open(client.Config{FixedEndpoints: true, TLS: untrusting}, secure).Get(t.Context(), "x")
+		assert.ErrorContains(t, err, "certificate", "the name is right, but the authority is unknown")
+	})
 }
 
 func TestTokenFileIsReadAgain(t *testing.T) {
-	var sent atomic.Pointer[string]
-	addr := proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		sent.Store(new(r.Header.Get("Authorization")))
-		node.ServeHTTP(w, r)
+	synctest.Test(t, func(t *testing.T) {
+		var sent atomic.Pointer[string]
+		recording := proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			sent.Store(new(r.Header.Get("Authorization")))
+			node.ServeHTTP(w, r)
+		})
+		path := filepath.Join(t.TempDir(), "token")
+		require.NoError(t, os.WriteFile(path, []byte("\ufeff# shop\r\nold # first\r\nother\r\n"), 0o600))
+		c := open(client.Config{FixedEndpoints: true, TokenFile: path}, recording)
+		for _, step := range [][2]string{{"", "old"}, {"new", "new"}} { // an editor first empties the file
+			require.NoError(t, os.WriteFile(path, []byte(step[0]), 0o600))
+			time.Sleep(time.Second)
+			set(t, c, "x", "1")
+			assert.Equal(t, "Bearer "+step[1], *sent.Load())
+		}
 	})
-	path := filepath.Join(t.TempDir(), "token")
-	require.NoError(t, os.WriteFile(path, []byte("\ufeff# shop\r\nold # first\r\nother\r\n"), 0o600))
-	c := open(t, client.Config{Endpoints: []string{addr}, FixedEndpoints: true, TokenFile: path})
-	for _, step := range [][2]string{{"", "old"}, {"new", "new"}} { // an editor first empties the file
-		require.NoError(t, os.WriteFile(path, []byte(step[0]), 0o600))
-		time.Sleep(time.Second)
-		set(t, c, "x", "1")
-		assert.Equal(t, "Bearer "+step[1], *sent.Load())
-	}
 }
 
 func TestClientFindsTheOtherMembers(t *testing.T) {
-	t.Parallel()
-	cluster := dbdbtest.New(t, 3)
-	c := open(t, client.Config{Endpoints: []string{cluster.Nodes[0].Addr}})
-	set(t, c, "x", "1")
-	cluster.Nodes[0].Stop()
-	eventually(t, "discovery", func() bool { return len(c.Endpoints()) == 3 })
-	set(t, c, "x", "2")
+	synctest.Test(t, func(t *testing.T) {
+		cluster := dbdbtest.NewVirtual(t, 3)
+		c := open(client.Config{}, endpointsOf(cluster)[0])
+		set(t, c, "x", "1")
+		cluster.Nodes[0].Stop()
+		time.Sleep(latency)
+		assert.ElementsMatch(t, cluster.Endpoints(), c.Endpoints())
+		set(t, c, "x", "2")
+	})
 }
 
 // Through a tunnel, members advertise localhost addresses, at which a cluster of the user's own may run.
 func TestDiscoveryIgnoresOtherClustersAndUnreachableAddresses(t *testing.T) {
-	ours, foreign, down := newNode(t), dbdbtest.New(t, 1).Nodes[0].Addr, dbdbtest.NewUnstarted(t, 1).Nodes[0].Addr
-	tunnel := proxy(t, ours, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		members := httptest.NewRecorder()
-		node.ServeHTTP(members, r)
-		fmt.Fprint(w, strings.Replace(members.Body.String(), `"members":[`, fmt.Sprintf(`"members":[{"httpAddr":%q},{"httpAddr":%q},`, foreign, down), 1))
+	synctest.Test(t, func(t *testing.T) {
+		ours, foreign, down := newNode(t), newNode(t), deadNode(t)
+		tunnel := proxy(t, ours, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			members := httptest.NewRecorder()
+			node.ServeHTTP(members, r)
+			fmt.Fprint(w, strings.Replace(members.Body.String(), `"members":[`, fmt.Sprintf(`"members":[{"httpAddr":%q},{"httpAddr":%q},`, foreign.addr, down.addr), 1))
+		})
+		c := open(client.Config{}, tunnel)
+		time.Sleep(latency)
+		assert.Equal(t, []string{tunnel.addr, ours.addr}, c.Endpoints())
 	})
-	c := open(t, client.Config{Endpoints: []string{tunnel}})
-	eventually(t, "discovery", func() bool { return len(c.Endpoints()) > 1 })
-	assert.Equal(t, []string{tunnel, ours}, c.Endpoints())
-}
-
-// redirectDial returns a dialer that connects to another address in place of this one, once it is told which.
-func redirectDial(addr string, instead *atomic.Pointer[string]) func(context.Context, string) (net.Conn, error) {
-	return func(ctx context.Context, to string) (net.Conn, error) {
-		if other := instead.Load(); to == addr && other != nil {
-			to = *other
-		}
-		return new(net.Dialer).DialContext(ctx, "tcp", to)
-	}
 }
 
 func TestDiscoveredAddressThatAnotherClusterTakesOverIsSkipped(t *testing.T) {
-	t.Parallel()
-	ours, foreign := dbdbtest.New(t, 1).Nodes[0], dbdbtest.New(t, 1).Nodes[0].Addr
-	set(t, dial(t, foreign), "x", "foreign")
-	var takenOver atomic.Pointer[string]
-	tunnel := proxy(t, ours.Addr, pass)
-	c := open(t, client.Config{Endpoints: []string{tunnel}, Dial: redirectDial(ours.Addr, &takenOver), RetryTimeout: 300 * time.Millisecond})
-	eventually(t, "discovery", func() bool { return len(c.Endpoints()) == 2 })
-	takenOver.Store(&foreign)
-	ours.Stop()
-	_, err := c.Get(t.Context(), "x")
-	assert.ErrorIs(t, err, client.ErrUnavailable)
-	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
-	defer cancel()
-	for batch := range c.Watch(ctx, "") {
-		assert.Empty(t, batch.Events)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		ours, foreign := newNode(t), newNode(t)
+		set(t, dial(foreign), "x", "foreign")
+		var takenOver atomic.Bool
+		redirect := func(ctx context.Context, addr string) (net.Conn, error) {
+			if addr == ours.addr && takenOver.Load() {
+				addr = foreign.addr
+			}
+			return ours.cluster.Dial(ctx, addr)
+		}
+		// The client gives up before its next discovery, which would drop the address.
+		c := open(client.Config{Dial: redirect, RetryTimeout: time.Second}, proxy(t, ours, pass))
+		time.Sleep(latency)
+		require.Contains(t, c.Endpoints(), ours.addr)
+
+		takenOver.Store(true)
+		ours.cluster.Nodes[0].Stop()
+		_, err := c.Get(t.Context(), "x")
+		assert.ErrorIs(t, err, client.ErrUnavailable)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		for batch := range c.Watch(ctx, "") {
+			assert.Empty(t, batch.Events)
+		}
+	})
 }
 
 // After a recovery, a former member may come back with the old cluster ID, and without a quorum.
 func TestDiscoveryFollowsTheClusterThatServes(t *testing.T) {
-	skipIfShort(t)
-	t.Parallel()
-	former, current := dbdbtest.New(t, 2).Nodes, dbdbtest.New(t, 2).Nodes
-	former[1].Stop()
-	c := open(t, client.Config{Endpoints: []string{former[0].Addr, current[0].Addr}})
-	set(t, c, "x", "1")
-	eventually(t, "discovery", func() bool { return slices.Contains(c.Endpoints(), current[1].Addr) })
+	synctest.Test(t, func(t *testing.T) {
+		former, current := dbdbtest.NewVirtual(t, 2), dbdbtest.NewVirtual(t, 2)
+		former.Nodes[1].Stop()
+		c := open(client.Config{}, endpointsOf(former)[0], endpointsOf(current)[0])
+		set(t, c, "x", "1")
+		time.Sleep(10 * time.Second) // the period of discovery
+		assert.Contains(t, c.Endpoints(), current.Nodes[1].Addr)
+	})
 }
 
 func TestCloseEndsEverything(t *testing.T) {
-	c := dial(t, newNode(t))
-	lease, err := c.Lock(t.Context(), "x", client.LockOptions{})
-	require.NoError(t, err)
-	for _, err = range c.Watch(t.Context(), "") {
-		c.Close()
-	}
-	assert.ErrorIs(t, err, client.ErrClosed)
-	<-lease.Context().Done()
-	_, err = c.Set(t.Context(), "x", "1")
-	assert.ErrorIs(t, err, client.ErrClosed)
-	assert.NotErrorIs(t, err, client.ErrOutcomeUnknown)
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
+		lease, err := c.Lock(t.Context(), "x", client.LockOptions{})
+		require.NoError(t, err)
+		for _, err = range c.Watch(t.Context(), "") {
+			c.Close()
+		}
+		assert.ErrorIs(t, err, client.ErrClosed)
+		<-lease.Context().Done()
+		_, err = c.Set(t.Context(), "x", "1")
+		assert.ErrorIs(t, err, client.ErrClosed)
+		assert.NotErrorIs(t, err, client.ErrOutcomeUnknown)
+	})
 }
 
 func TestClientNeedsOnlyTheStandardLibrary(t *testing.T) {

@@ -2,13 +2,11 @@ package client_test
 
 import (
 	"bytes"
-	"flag"
 	"io"
 	"log"
+	"maps"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"sync/atomic"
 	"testing"
@@ -16,11 +14,13 @@ import (
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/httpapi/client"
+	"dbdb/tests/apitest"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-// TestMain starts a node for the examples.
+// TestMain starts a node for the examples, which run in real time.
 func TestMain(m *testing.M) {
 	examples := &exampleTB{}
 	defer func() {
@@ -30,7 +30,6 @@ func TestMain(m *testing.M) {
 	}()
 	os.Setenv("DBDB_HTTP", dbdbtest.New(examples, 1).Nodes[0].Addr)
 	os.Unsetenv("DBDB_TOKEN_FILE")
-	_ = flag.Set("test.parallel", "16") // the tests mostly wait
 	m.Run()
 }
 
@@ -42,6 +41,7 @@ type exampleTB struct {
 
 func (e *exampleTB) Cleanup(f func()) { e.cleanups = append(e.cleanups, f) }
 func (*exampleTB) Output() io.Writer  { return io.Discard }
+func (*exampleTB) Helper()            {}
 
 func (e *exampleTB) TempDir() string {
 	dir, err := os.MkdirTemp("", "dbdb-examples")
@@ -52,28 +52,49 @@ func (e *exampleTB) TempDir() string {
 	return dir
 }
 
-// newNode marks the test as parallel, and returns the address of a single-node cluster.
-func newNode(t *testing.T) string {
-	t.Parallel()
-	return dbdbtest.New(t, 1).Nodes[0].Addr
+// latency bounds the time that a few requests spend on the virtual network.
+const latency = 3 * time.Millisecond
+
+// assertAbout compares two durations that differ only by the network's latency.
+func assertAbout(t *testing.T, want, got time.Duration) {
+	t.Helper()
+	assert.InDelta(t, want, got, float64(latency), "want %v, got %v", want, got)
 }
 
-func skipIfShort(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for real timeouts")
-	}
+// endpoint is the address of a node or a proxy in virtual time. All endpoints of a test are on one network.
+type endpoint struct {
+	addr    string
+	cluster *dbdbtest.Cluster
 }
+
+func endpointOf(cluster *dbdbtest.Cluster, n *dbdbtest.Node) endpoint {
+	return endpoint{n.Addr, cluster}
+}
+
+func endpointsOf(cluster *dbdbtest.Cluster) (all []endpoint) {
+	for _, n := range cluster.Nodes {
+		all = append(all, endpointOf(cluster, n))
+	}
+	return all
+}
+
+// newNode starts a single-node cluster.
+func newNode(t *testing.T) endpoint { return endpointsOf(dbdbtest.NewVirtual(t, 1))[0] }
+
+// deadNode returns an endpoint that refuses connections.
+func deadNode(t *testing.T) endpoint { return endpointsOf(dbdbtest.NewVirtualUnstarted(t, 1))[0] }
 
 // dial returns a client that uses only these endpoints, and so cannot get around a proxy.
-func dial(t *testing.T, endpoints ...string) *client.Client {
-	return open(t, client.Config{Endpoints: endpoints, FixedEndpoints: true})
+func dial(endpoints ...endpoint) *client.Client {
+	return open(client.Config{FixedEndpoints: true}, endpoints...)
 }
 
-func open(t *testing.T, cfg client.Config) *client.Client {
-	c, err := client.New(cfg)
-	require.NoError(t, err)
-	t.Cleanup(c.Close)
-	return c
+// open adds the endpoints to a configuration, and returns its client.
+func open(cfg client.Config, endpoints ...endpoint) *client.Client {
+	for _, e := range endpoints {
+		cfg.Endpoints = append(cfg.Endpoints, e.addr)
+	}
+	return endpoints[0].cluster.ClientWith(cfg)
 }
 
 func set(t *testing.T, c *client.Client, key, value string) uint64 {
@@ -88,28 +109,54 @@ func get(t *testing.T, c *client.Client, key string) client.Entry {
 	return e
 }
 
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	require.Eventually(t, done, time.Minute, 5*time.Millisecond, what)
-}
-
 // A fault handles a request at a proxy, and may pass it on to the real node.
 type fault func(w http.ResponseWriter, r *http.Request, node http.Handler)
 
-// proxy returns the address of a proxy to a node.
-func proxy(t *testing.T, addr string, handle fault) string {
-	node := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: addr})
-	node.ErrorLog = log.New(io.Discard, "", 0)
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+// proxy starts a proxy to a node.
+func proxy(t *testing.T, to endpoint, handle fault) endpoint {
+	node := forward(to)
+	addr := apitest.Serve(t, to.cluster.Listen(), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // so that the request can outlive its connection
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		handle(w, r, node)
 	}))
-	t.Cleanup(func() {
-		s.CloseClientConnections()
-		s.Close()
-	})
-	return s.Listener.Addr().String()
+	return endpoint{addr, to.cluster}
+}
+
+// forward passes requests on to an endpoint. It replaces httputil.ReverseProxy, which holds a mutex while it
+// writes a stream: a fault that waits in Write would stop virtual time.
+func forward(to endpoint) http.HandlerFunc {
+	transport := to.cluster.HTTPClient().Transport
+	return func(w http.ResponseWriter, r *http.Request) {
+		out := r.Clone(r.Context())
+		out.URL.Scheme, out.URL.Host = "http", to.addr
+		if r.ContentLength == 0 {
+			out.Body = http.NoBody // otherwise its length would count as unknown
+		}
+		resp, err := transport.RoundTrip(out)
+		if err != nil {
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		}
+		defer resp.Body.Close()
+		maps.Copy(w.Header(), resp.Header)
+		w.WriteHeader(resp.StatusCode)
+		_, err = io.Copy(flushing{w}, resp.Body)
+		if err != nil {
+			panic(http.ErrAbortHandler)
+		}
+	}
+}
+
+// flushing sends each write at once, as a watch requires.
+type flushing struct{ http.ResponseWriter }
+
+func (f flushing) Write(p []byte) (int, error) {
+	n, err := f.ResponseWriter.Write(p)
+	if err != nil {
+		return n, err
+	}
+	return n, http.NewResponseController(f.ResponseWriter).Flush()
 }
 
 // onWrites applies one fault to each write in turn, and the last one to all that follow. Reads pass, so the

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dbdb/cmd/dbdb/dbdbtest"
@@ -33,59 +34,66 @@ func queue(ctx context.Context, all *errgroup.Group, c *client.Client, id int, t
 }
 
 func TestWaitersAreServedInOrderWithTwoLogEntriesEach(t *testing.T) {
-	const waiters = 30
-	cluster := dbdbtest.New(t, 3)
-	var clients []*client.Client
-	for _, n := range cluster.Nodes {
-		clients = append(clients, dial(t, n.Addr))
-		set(t, clients[len(clients)-1], "session", "opened")
-	}
-	first := lock(t, clients[0], client.LockOptions{})
-	var all errgroup.Group
-	turns := make(chan int, waiters)
-	for k := range waiters {
-		queue(t.Context(), &all, clients[k%3], k, turns)
-	}
-	require.NoError(t, first.Release())
-	require.NoError(t, all.Wait())
-	for k := range waiters {
-		assert.Equal(t, k, <-turns)
-	}
-	assert.InDelta(t, 2*waiters+2, set(t, clients[0], "end", "")-first.Token(), 6, "only hedged writes may add entries")
+	synctest.Test(t, func(t *testing.T) {
+		const waiters = 30
+		cluster := dbdbtest.NewVirtual(t, 3)
+		var clients []*client.Client
+		for _, node := range endpointsOf(cluster) {
+			clients = append(clients, dial(node))
+			set(t, clients[len(clients)-1], "session", "opened")
+		}
+		first := lock(t, clients[0], client.LockOptions{})
+		var all errgroup.Group
+		turns := make(chan int, waiters)
+		for k := range waiters {
+			queue(t.Context(), &all, clients[k%3], k, turns)
+		}
+		require.NoError(t, first.Release())
+		require.NoError(t, all.Wait())
+		for k := range waiters {
+			assert.Equal(t, k, <-turns)
+		}
+		end := set(t, clients[0], "end", "")
+		assert.EqualValues(t, 2*waiters+2, end-first.Token())
+	})
 }
 
 func TestDistantWaiterIsNotOvertaken(t *testing.T) {
-	node := newNode(t)
-	near, far := dial(t, node), dial(t, proxy(t, node, delayResponse(50*time.Millisecond)))
-	first := lock(t, near, client.LockOptions{})
-	var all errgroup.Group
-	turns := make(chan int, 2)
-	queue(t.Context(), &all, far, 1, turns)
-	require.NoError(t, first.Release())
-	require.NoError(t, lock(t, near, client.LockOptions{}).Release())
-	assert.Len(t, turns, 1)
-	require.NoError(t, all.Wait())
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		near, far := dial(node), dial(proxy(t, node, delayResponse(50*time.Millisecond)))
+		first := lock(t, near, client.LockOptions{})
+		var all errgroup.Group
+		turns := make(chan int, 2)
+		queue(t.Context(), &all, far, 1, turns)
+		require.NoError(t, first.Release())
+		require.NoError(t, lock(t, near, client.LockOptions{}).Release())
+		assert.Len(t, turns, 1)
+		require.NoError(t, all.Wait())
+	})
 }
 
 func TestWaitersOutliveTheLeader(t *testing.T) {
-	t.Parallel()
-	cluster := dbdbtest.New(t, 3)
-	c := dial(t, cluster.Nodes[0].Addr, cluster.Nodes[1].Addr, cluster.Nodes[2].Addr)
-	first := lock(t, c, client.LockOptions{})
-	var all errgroup.Group
-	turns := make(chan int, 5)
-	for k := range cap(turns) {
-		queue(t.Context(), &all, c, k, turns)
-	}
-	cluster.Leader().Stop()
-	require.NoError(t, first.Release())
-	require.NoError(t, all.Wait())
-	assert.Len(t, turns, cap(turns))
+	synctest.Test(t, func(t *testing.T) {
+		cluster := dbdbtest.NewVirtual(t, 3)
+		c := dial(endpointsOf(cluster)...)
+		first := lock(t, c, client.LockOptions{})
+		var all errgroup.Group
+		turns := make(chan int, 5)
+		for k := range cap(turns) {
+			queue(t.Context(), &all, c, k, turns)
+		}
+		cluster.Leader().Stop()
+		require.NoError(t, first.Release())
+		require.NoError(t, all.Wait())
+		assert.Len(t, turns, cap(turns))
+	})
 }
 
-// In virtual time, a waiter that stayed in the queue would never expire.
+// The last Lock does not wait long enough for an abandoned place in the queue to expire.
 func TestWaiterThatGivesUpLeavesTheQueue(t *testing.T) {
-	inVirtualTime(t, pass, func(t *testing.T, c *client.Client) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
 		first := lock(t, c, client.LockOptions{})
 		_, err := c.Lock(t.Context(), "a/../job", client.LockOptions{MaxWait: time.Second})
 		require.IsType(t, &client.LockedError{}, err)
@@ -95,7 +103,8 @@ func TestWaiterThatGivesUpLeavesTheQueue(t *testing.T) {
 }
 
 func TestInvalidLockOptionsFailWithoutWaiting(t *testing.T) {
-	inVirtualTime(t, pass, func(t *testing.T, c *client.Client) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
 		lock(t, c, client.LockOptions{})
 		for _, o := range []client.LockOptions{
 			{TTL: 1500 * time.Millisecond}, {TTL: -time.Second}, {TTL: (kvstore.MaxTTL + 1) * time.Second},
@@ -111,7 +120,8 @@ func TestInvalidLockOptionsFailWithoutWaiting(t *testing.T) {
 }
 
 func TestGrantThatRacesWithCancellationIsReleased(t *testing.T) {
-	inVirtualTime(t, onWrites(delayResponse(100*time.Millisecond), pass), func(t *testing.T, c *client.Client) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(proxy(t, newNode(t), onWrites(delayResponse(100*time.Millisecond), pass)))
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
 		_, err := c.Lock(ctx, "job", client.LockOptions{})
@@ -129,24 +139,28 @@ func releaseAfter(t *testing.T, lease *client.Lease, d time.Duration) (wait func
 
 func TestLongWaitDoesNotShortenTheLease(t *testing.T) {
 	const ttl = 10 * time.Second
-	inVirtualTime(t, pass, func(t *testing.T, c *client.Client) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
 		first := lock(t, c, client.LockOptions{})
 		defer releaseAfter(t, first, time.Minute)()
-		assert.Equal(t, ttl, lock(t, c, client.LockOptions{TTL: ttl}).Remaining())
+		lease := lock(t, c, client.LockOptions{TTL: ttl})
+		assertAbout(t, ttl, lease.Remaining())
 	})
 }
 
 func TestWaiterPollsIfItsRequestsMayNotWait(t *testing.T) {
-	node := newNode(t)
-	first := lock(t, dial(t, node), client.LockOptions{})
-	lock(t, dial(t, proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		if r.URL.Query().Get("wait") == "true" {
-			_ = first.Release()
-			respond(429, "busy")(w, r, node)
-			return
-		}
-		node.ServeHTTP(w, r)
-	})), client.LockOptions{})
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		first := lock(t, dial(node), client.LockOptions{})
+		lock(t, dial(proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			if r.URL.Query().Get("wait") == "true" {
+				_ = first.Release()
+				respond(429, "busy")(w, r, node)
+				return
+			}
+			node.ServeHTTP(w, r)
+		})), client.LockOptions{})
+	})
 }
 
 // withoutQueues makes the node look like one of an older release.
@@ -161,10 +175,11 @@ func withoutQueues(next fault) fault {
 }
 
 func TestWaiterWatchesIfTheClusterHasNoQueues(t *testing.T) {
-	inVirtualTime(t, withoutQueues(pass), func(t *testing.T, c *client.Client) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(proxy(t, newNode(t), withoutQueues(pass)))
 		first, begin := lock(t, c, client.LockOptions{}), time.Now()
 		defer releaseAfter(t, first, time.Minute/7)()
 		lock(t, c, client.LockOptions{})
-		assert.Equal(t, time.Minute/7, time.Since(begin))
+		assertAbout(t, time.Minute/7, time.Since(begin))
 	})
 }

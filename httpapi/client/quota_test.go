@@ -3,6 +3,7 @@ package client_test
 import (
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dbdb/httpapi/client"
@@ -14,7 +15,8 @@ var overQuota = respond(507, "quota_exceeded")
 
 func TestQuotaRejectionIsFinal(t *testing.T) {
 	retried := func(http.ResponseWriter, *http.Request, http.Handler) { t.Error("the write was retried") }
-	inVirtualTime(t, onWrites(overQuota, retried), func(t *testing.T, c *client.Client) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(proxy(t, newNode(t), onWrites(overQuota, retried)))
 		_, err := c.Set(t.Context(), "x", "1")
 		assert.ErrorIs(t, err, client.ErrRejected)
 	})
@@ -25,7 +27,8 @@ func TestSlowerFailureDoesNotHideAQuotaRejection(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		respond(503, "no_leader")(w, r, node)
 	}
-	inVirtualTime(t, onWrites(slow, overQuota), func(t *testing.T, c *client.Client) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(proxy(t, newNode(t), onWrites(slow, overQuota)))
 		_, err := c.Set(t.Context(), "x", "1")
 		assert.ErrorIs(t, err, client.ErrRejected)
 	})
@@ -37,7 +40,8 @@ func TestQuotaRejectionDoesNotSettleAnEarlierAttempt(t *testing.T) {
 		"pending":        {freeze, overQuota},
 		"507 of a proxy": {respond(507, "")},
 	} {
-		inVirtualTime(t, onWrites(faults...), func(t *testing.T, c *client.Client) {
+		synctest.Test(t, func(t *testing.T) {
+			c := dial(proxy(t, newNode(t), onWrites(faults...)))
 			_, err := c.Set(t.Context(), "x", "1")
 			assert.ErrorIs(t, err, client.ErrOutcomeUnknown, name)
 			assert.NotErrorIs(t, err, client.ErrRejected, name)
@@ -47,5 +51,8 @@ func TestQuotaRejectionDoesNotSettleAnEarlierAttempt(t *testing.T) {
 
 // The first attempt's own reservation may be why the second does not fit.
 func TestAmbiguousWriteOutlastsAQuotaRejection(t *testing.T) {
-	inVirtualTime(t, onWrites(loseResponse, overQuota, pass), func(t *testing.T, c *client.Client) { set(t, c, "x", "1") })
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(proxy(t, newNode(t), onWrites(loseResponse, overQuota, pass)))
+		set(t, c, "x", "1")
+	})
 }

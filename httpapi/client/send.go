@@ -56,10 +56,15 @@ func newHTTPClient(cfg Config) *http.Client {
 		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 			defer cancel()
-			if cfg.Dial != nil {
-				return cfg.Dial(ctx, addr)
+			if cfg.Dial == nil {
+				return new(net.Dialer).DialContext(ctx, network, addr)
 			}
-			return new(net.Dialer).DialContext(ctx, network, addr)
+			conn, err := cfg.Dial(ctx, addr)
+			// Only a net.Dialer reports this itself. Without it, a stalled TLS handshake looks like a node that is down.
+			if trace := httptrace.ContextClientTrace(ctx); trace != nil && trace.ConnectDone != nil {
+				trace.ConnectDone(network, addr, err)
+			}
+			return conn, err
 		},
 	}
 	return &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"dbdb/httpapi/client"
 
@@ -16,69 +17,77 @@ import (
 )
 
 func TestConcurrentUpdatesCountExactlyDespiteLostResponses(t *testing.T) {
-	var requests atomic.Int64
-	c := dial(t, proxy(t, newNode(t), onWrites(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		[]fault{loseResponse, pass, pass}[requests.Add(1)%3](w, r, node)
-	})))
-	var updates errgroup.Group
-	for range 20 {
-		updates.Go(func() error {
-			return c.Update(t.Context(), func(tx *client.Tx) error {
-				e, _ := tx.Get("n")
-				n, _ := strconv.Atoi(e.Value)
-				tx.Set("n", fmt.Sprint(n+1))
-				return nil
+	synctest.Test(t, func(t *testing.T) {
+		var requests atomic.Int64
+		c := dial(proxy(t, newNode(t), onWrites(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			[]fault{loseResponse, pass, pass}[requests.Add(1)%3](w, r, node)
+		})))
+		var updates errgroup.Group
+		for range 20 {
+			updates.Go(func() error {
+				return c.Update(t.Context(), func(tx *client.Tx) error {
+					e, _ := tx.Get("n")
+					n, _ := strconv.Atoi(e.Value)
+					tx.Set("n", fmt.Sprint(n+1))
+					return nil
+				})
 			})
-		})
-	}
-	require.NoError(t, updates.Wait())
-	assert.Equal(t, "20", get(t, c, "n").Value)
+		}
+		require.NoError(t, updates.Wait())
+		assert.Equal(t, "20", get(t, c, "n").Value)
+	})
 }
 
 func TestUpdateDecidesNothingOnATornRead(t *testing.T) {
-	c := dial(t, newNode(t))
-	for _, result := range []error{nil, errors.New("refused")} {
-		_, err := c.Txn(t.Context(), client.Set("a", "1"), client.Set("b", "1"))
-		require.NoError(t, err)
-		var seen []string
-		err = c.Update(t.Context(), func(tx *client.Tx) error {
-			a, _ := tx.Get("a")
-			if len(seen) == 0 {
-				_, err := c.Txn(t.Context(), client.Set("a", "2"), client.Set("b", "2"))
-				require.NoError(t, err)
-			}
-			b, _ := tx.Get("b")
-			seen = append(seen, a.Value+b.Value)
-			return result
-		})
-		assert.Equal(t, result, err)
-		assert.Equal(t, []string{"12", "22"}, seen)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
+		for _, result := range []error{nil, errors.New("refused")} {
+			_, err := c.Txn(t.Context(), client.Set("a", "1"), client.Set("b", "1"))
+			require.NoError(t, err)
+			var seen []string
+			err = c.Update(t.Context(), func(tx *client.Tx) error {
+				a, _ := tx.Get("a")
+				if len(seen) == 0 {
+					_, err := c.Txn(t.Context(), client.Set("a", "2"), client.Set("b", "2"))
+					require.NoError(t, err)
+				}
+				b, _ := tx.Get("b")
+				seen = append(seen, a.Value+b.Value)
+				return result
+			})
+			assert.Equal(t, result, err)
+			assert.Equal(t, []string{"12", "22"}, seen)
+		}
+	})
 }
 
 func TestUpdateSeesItsOwnWritesAndDropsThemOnError(t *testing.T) {
-	c, refused := dial(t, newNode(t)), errors.New("refused")
-	set(t, c, "a", "1")
-	assert.Equal(t, refused, c.Update(t.Context(), func(tx *client.Tx) error {
-		tx.Set("a", "2")
-		e, _ := tx.Get("a")
-		assert.Equal(t, "2", e.Value)
-		tx.Delete("a")
-		_, err := tx.Get("a")
-		assert.ErrorIs(t, err, client.ErrNotFound)
-		return refused
-	}))
-	assert.Equal(t, "1", get(t, c, "a").Value)
+	synctest.Test(t, func(t *testing.T) {
+		c, refused := dial(newNode(t)), errors.New("refused")
+		set(t, c, "a", "1")
+		assert.Equal(t, refused, c.Update(t.Context(), func(tx *client.Tx) error {
+			tx.Set("a", "2")
+			e, _ := tx.Get("a")
+			assert.Equal(t, "2", e.Value)
+			tx.Delete("a")
+			_, err := tx.Get("a")
+			assert.ErrorIs(t, err, client.ErrNotFound)
+			return refused
+		}))
+		assert.Equal(t, "1", get(t, c, "a").Value)
+	})
 }
 
 func TestUpdateFailsIfItsFunctionIgnoresAFailedRead(t *testing.T) {
-	c := dial(t, proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		assert.Equal(t, "GET", r.Method)
-		respond(401, "unauthorized")(w, r, node)
-	}))
-	assert.ErrorIs(t, c.Update(t.Context(), func(tx *client.Tx) error {
-		e, _ := tx.Get("n")
-		tx.Set("n", e.Value+"1")
-		return nil
-	}), client.ErrRejected)
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			assert.Equal(t, "GET", r.Method)
+			respond(401, "unauthorized")(w, r, node)
+		}))
+		assert.ErrorIs(t, c.Update(t.Context(), func(tx *client.Tx) error {
+			e, _ := tx.Get("n")
+			tx.Set("n", e.Value+"1")
+			return nil
+		}), client.ErrRejected)
+	})
 }

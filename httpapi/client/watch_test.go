@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/httpapi/client"
@@ -64,69 +66,79 @@ func (e editBody) Write(p []byte) (int, error) {
 func (e editBody) Unwrap() http.ResponseWriter { return e.ResponseWriter }
 
 func TestWatchNeverSplitsOrRepeatsATransaction(t *testing.T) {
-	node := newNode(t)
-	next := watch(t, dial(t, proxy(t, node, cutBefore(`{"key":"b"`, func(*http.Request) {}))))
-	assert.True(t, next().Reset)
-	_, err := dial(t, node).Txn(t.Context(), client.Set("a", "1"), client.Set("b", "1"))
-	require.NoError(t, err)
-	b := next()
-	assert.False(t, b.Reset)
-	assert.Equal(t, []string{"a", "b"}, keys(b))
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		next := watch(t, dial(proxy(t, node, cutBefore(`{"key":"b"`, func(*http.Request) {}))))
+		assert.True(t, next().Reset)
+		_, err := dial(node).Txn(t.Context(), client.Set("a", "1"), client.Set("b", "1"))
+		require.NoError(t, err)
+		b := next()
+		assert.False(t, b.Reset)
+		assert.Equal(t, []string{"a", "b"}, keys(b))
+	})
 }
 
 func TestWatchDiscardsAnInterruptedState(t *testing.T) {
-	node := newNode(t)
-	c := dial(t, node)
-	set(t, c, "a", "1")
-	set(t, c, "b", "1")
-	b := watch(t, dial(t, proxy(t, node, cutBefore(`{"key":"b"`, func(*http.Request) {
-		_, err := c.Delete(t.Context(), "a")
-		assert.NoError(t, err)
-	}))))()
-	cache := map[string]string{"stale": ""}
-	b.ApplyTo(cache)
-	assert.Equal(t, map[string]string{"b": "1"}, cache)
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		c := dial(node)
+		set(t, c, "a", "1")
+		set(t, c, "b", "1")
+		b := watch(t, dial(proxy(t, node, cutBefore(`{"key":"b"`, func(*http.Request) {
+			_, err := c.Delete(t.Context(), "a")
+			assert.NoError(t, err)
+		}))))()
+		cache := map[string]string{"stale": ""}
+		b.ApplyTo(cache)
+		assert.Equal(t, map[string]string{"b": "1"}, cache)
+	})
 }
 
 func TestWatchResumesOnAnotherNode(t *testing.T) {
-	t.Parallel()
-	nodes := dbdbtest.New(t, 3).Nodes
-	c := dial(t, nodes[0].Addr, nodes[1].Addr)
-	set(t, c, "a", "1")
-	next := watch(t, c)
-	assert.Equal(t, []string{"a"}, keys(next()))
-	nodes[0].Stop()
-	r, err := c.Delete(t.Context(), "a")
-	require.NoError(t, err)
-	b := next()
-	assert.False(t, b.Reset)
-	assert.Equal(t, []client.Event{{Entry: client.Entry{Key: "a", Index: r.Index}, Deleted: true}}, b.Events)
+	synctest.Test(t, func(t *testing.T) {
+		cluster := dbdbtest.NewVirtual(t, 3)
+		c := dial(endpointsOf(cluster)[:2]...)
+		set(t, c, "a", "1")
+		next := watch(t, c)
+		assert.Equal(t, []string{"a"}, keys(next()))
+		cluster.Nodes[0].Stop()
+		r, err := c.Delete(t.Context(), "a")
+		require.NoError(t, err)
+		b := next()
+		assert.False(t, b.Reset)
+		assert.Equal(t, []client.Event{{Entry: client.Entry{Key: "a", Index: r.Index}, Deleted: true}}, b.Events)
+	})
 }
 
 func TestWatchLeavesANodeThatFreezes(t *testing.T) {
-	skipIfShort(t)
-	node := newNode(t)
-	next := watch(t, dial(t, proxy(t, node, cutBefore(`{"key":"a"`, func(r *http.Request) { <-r.Context().Done() })), node))
-	next()
-	set(t, dial(t, node), "a", "1")
-	assert.Equal(t, []string{"a"}, keys(next()))
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		next := watch(t, dial(proxy(t, node, cutBefore(`{"key":"a"`, func(r *http.Request) { <-r.Context().Done() })), node))
+		next()
+		set(t, dial(node), "a", "1")
+		begin := time.Now()
+		assert.Equal(t, []string{"a"}, keys(next()))
+		assert.Less(t, time.Since(begin), 9*time.Second, "the client tolerates 8 s of silence")
+	})
 }
 
 func TestWatchReportsAnOutageAndGoesOn(t *testing.T) {
-	t.Parallel()
-	node := dbdbtest.New(t, 1).Nodes[0]
-	next, stop := iter.Pull2(impatient(t, node.Addr).Watch(t.Context(), ""))
-	defer stop()
-	_, err, _ := next()
-	require.NoError(t, err)
-	node.Stop()
-	for err == nil {
-		_, err, _ = next()
-	}
-	assert.ErrorIs(t, err, client.ErrUnavailable)
-	node.Start()
-	set(t, dial(t, node.Addr), "a", "1")
-	b, err, _ := next()
-	require.NoError(t, err)
-	assert.Equal(t, []string{"a"}, keys(b))
+	synctest.Test(t, func(t *testing.T) {
+		cluster := dbdbtest.NewVirtual(t, 1)
+		node := cluster.Nodes[0]
+		next, stop := iter.Pull2(dial(endpointOf(cluster, node)).Watch(t.Context(), ""))
+		defer stop()
+		_, err, _ := next()
+		require.NoError(t, err)
+		node.Stop()
+		for err == nil {
+			_, err, _ = next()
+		}
+		assert.ErrorIs(t, err, client.ErrUnavailable)
+		node.Start()
+		set(t, cluster.Client(), "a", "1")
+		b, err, _ := next()
+		require.NoError(t, err)
+		assert.Equal(t, []string{"a"}, keys(b))
+	})
 }

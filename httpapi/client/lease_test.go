@@ -1,0 +1,164 @@
+package client_test
+
+import (
+	"context"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/httpapi/client"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// onRenewals applies faults to renewals, round-robin.
+func onRenewals(faults ...fault) fault {
+	var renewals atomic.Int64
+	return func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if !r.URL.Query().Has("renew") {
+			node.ServeHTTP(w, r)
+			return
+		}
+		faults[int(renewals.Add(1)-1)%len(faults)](w, r, node)
+	}
+}
+
+func TestOverwrittenLeaseIsLostAndReleasesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
+		lease := lock(t, c, client.LockOptions{Value: "same"})
+		_, err := c.Txn(t.Context(), client.Set("a/../job", "same").WithTTL(time.Hour))
+		require.NoError(t, err)
+		<-lease.Context().Done()
+		assert.Equal(t, client.ErrLeaseLost, context.Cause(lease.Context()))
+		_, err = c.Txn(t.Context(), lease.Check())
+		assert.ErrorIs(t, err, client.ErrConditionFailed)
+		assert.NoError(t, lease.Release())
+		assert.Equal(t, time.Hour, get(t, c, "a/../job").TTL)
+	})
+}
+
+func TestLeaseEndsBeforeAnotherClientHoldsTheLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		holder := dial(node)
+		lease := lock(t, holder, client.LockOptions{})
+		node.cluster.CutOff(holder)
+		lock(t, dial(node), client.LockOptions{})
+		assert.Equal(t, client.ErrLeaseExpired, context.Cause(lease.Context()))
+	})
+}
+
+func TestLeaseSurvivesFaults(t *testing.T) {
+	const ttl = 6 * time.Second
+	for name, faults := range map[string][]fault{
+		"slow link":      {delayResponse(1200 * time.Millisecond)},
+		"lost responses": {loseResponse, freeze, pass},
+		"rotated token":  {respond(401, "unauthorized"), pass},
+		"proxy's 404":    {respond(404, ""), pass},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				node := newNode(t)
+				lease := lock(t, dial(proxy(t, node, onRenewals(faults...))), client.LockOptions{TTL: ttl})
+				time.Sleep(10 * ttl)
+				assert.NoError(t, context.Cause(lease.Context()))
+				assert.Equal(t, lease.Token(), get(t, dial(node), "a/../job").Index)
+			})
+		})
+	}
+}
+
+func TestLeaseSurvivesAPartitionOfItsNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := dbdbtest.NewVirtual(t, 3)
+		leader := cluster.Leader()
+		lease := lock(t, open(client.Config{}, endpointOf(cluster, leader)), client.LockOptions{TTL: 5 * time.Second})
+		cluster.Partition(leader)
+		time.Sleep(30 * time.Second)
+		assert.NoError(t, context.Cause(lease.Context()))
+	})
+}
+
+func TestAnotherProgramCannotRenewALease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		misled := lock(t, dial(proxy(t, node, onRenewals(respond(200, "")))), client.LockOptions{})
+		lock(t, dial(node), client.LockOptions{})
+		assert.Equal(t, client.ErrLeaseExpired, context.Cause(misled.Context()))
+	})
+}
+
+// The leader restarted the TTL at some point between the request and the response.
+func TestRenewalCountsFromItsRequest(t *testing.T) {
+	const ttl, delay = 10 * time.Second, 300 * time.Millisecond
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(proxy(t, newNode(t), onRenewals(delayResponse(delay))))
+		lease := lock(t, c, client.LockOptions{TTL: ttl})
+		<-lease.Renewed()
+		assertAbout(t, ttl-delay, lease.Remaining())
+	})
+}
+
+func TestRejectedRenewalDoesNotExtendTheLease(t *testing.T) {
+	const ttl = 10 * time.Second
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(proxy(t, newNode(t), onRenewals(respond(401, "unauthorized"))))
+		lease := lock(t, c, client.LockOptions{TTL: ttl})
+		time.Sleep(ttl / 2)
+		assertAbout(t, ttl/2, lease.Remaining())
+	})
+}
+
+// The holder needs time to stop its work before another client can take the lock.
+func TestLeaseEndsWithATenthOfItsTTLLeft(t *testing.T) {
+	const ttl = 10 * time.Second
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(proxy(t, newNode(t), onRenewals(freeze)))
+		lease := lock(t, c, client.LockOptions{TTL: ttl})
+		<-lease.Context().Done()
+		assert.Equal(t, ttl/10, lease.Remaining())
+	})
+}
+
+func TestDeletedLeaseIsLostAtTheNextRenewal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
+		lease, err := c.Lock(t.Context(), "job", client.LockOptions{TTL: time.Hour})
+		require.NoError(t, err)
+		_, err = c.Delete(t.Context(), "job")
+		require.NoError(t, err)
+		time.Sleep(time.Second + latency)
+		assert.Equal(t, client.ErrLeaseLost, context.Cause(lease.Context()))
+	})
+}
+
+// The next holder may start as soon as the key is deleted, which is before Release returns.
+func TestReleaseEndsTheLeaseBeforeItDeletesTheKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(proxy(t, newNode(t), onWrites(pass, delayResponse(100*time.Millisecond))))
+		lease, err := c.Lock(t.Context(), "job", client.LockOptions{})
+		require.NoError(t, err)
+		released := make(chan error, 1)
+		go func() { released <- lease.Release() }()
+		time.Sleep(latency)
+		_, err = c.Get(t.Context(), "job")
+		require.ErrorIs(t, err, client.ErrNotFound)
+		require.Empty(t, released)
+		assert.Error(t, lease.Context().Err())
+		assert.NoError(t, <-released)
+	})
+}
+
+func TestSlowGrantIsRenewedBeforeLockReturns(t *testing.T) {
+	const ttl = 10 * time.Second
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(proxy(t, newNode(t), onWrites(delayResponse(ttl/3))))
+		lease := lock(t, c, client.LockOptions{TTL: ttl})
+		assertAbout(t, ttl, lease.Remaining())
+	})
+}
