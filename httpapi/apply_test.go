@@ -2,10 +2,11 @@ package httpapi_test
 
 import (
 	"fmt"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"dbdb/httpapi"
 	"dbdb/kvstore"
@@ -15,43 +16,45 @@ import (
 )
 
 func TestSetWithAnyContentType(t *testing.T) {
-	n := start(t)
-	for _, contentType := range []string{"application/json", "", "application/x-www-form-urlencoded", "text/plain"} {
-		w := send(n, "POST", "/apply", `{"op": "set", "key": "x", "value": "`+contentType+`"}`, header("Content-Type", contentType))
-		assert.Equal(t, 200, w.Code)
-		assert.Equal(t, http.Header{
-			"Content-Length": {"0"}, "Dbdb-Index": {fmt.Sprint(n.Status().LastIndex)}, "Dbdb-Term": {n.term()}, "Dbdb-Leader": {"node1"},
-		}, w.Header())
-		assert.Equal(t, contentType, n.get("/v1/kv/x"))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		for _, contentType := range []string{"application/json", "", "application/x-www-form-urlencoded", "text/plain"} {
+			w := send(n, "POST", "/apply", `{"op": "set", "key": "x", "value": "`+contentType+`"}`, header("Content-Type", contentType))
+			assert.Equal(t, 200, w.Code)
+			assert.Equal(t, http.Header{
+				"Content-Length": {"0"}, "Dbdb-Index": {fmt.Sprint(n.Status().LastIndex)}, "Dbdb-Term": {n.term()}, "Dbdb-Leader": {"node1"},
+			}, w.Header())
+			assert.Equal(t, contentType, n.get("/v1/kv/x"))
+		}
+	})
 }
 
 func TestDeleteIsIdempotent(t *testing.T) {
-	n := start(t)
-	for _, tc := range []struct {
-		method, path, body string
-		status             int
-	}{
-		{"POST", "/apply", `{"op":"del","key":"a//b"}`, 200},
-		{"POST", "/apply", `{"op":"del","key":"a//b","value":""}`, 200},
-		{"DELETE", "/v1/kv/a//b", "", 204},
-	} {
-		n.put("a//b", "1")
-		for range 2 {
-			before := n.Status().LastIndex
-			w := send(n, tc.method, tc.path, tc.body)
-			assert.Equal(t, tc.status, w.Code)
-			assert.Empty(t, w.Body.String())
-			assert.Empty(t, w.Header().Get("ETag"))
-			assert.Zero(t, n.Status().Keys)
-			assert.Equal(t, before+1, n.Status().LastIndex)
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		for _, tc := range []struct {
+			method, path, body string
+			status             int
+		}{
+			{"POST", "/apply", `{"op":"del","key":"a//b"}`, 200},
+			{"POST", "/apply", `{"op":"del","key":"a//b","value":""}`, 200},
+			{"DELETE", "/v1/kv/a//b", "", 204},
+		} {
+			n.put("a//b", "1")
+			for range 2 {
+				before := n.Status().LastIndex
+				w := send(n, tc.method, tc.path, tc.body)
+				assert.Equal(t, tc.status, w.Code)
+				assert.Empty(t, w.Body.String())
+				assert.Empty(t, w.Header().Get("ETag"))
+				assert.Zero(t, n.Status().Keys)
+				assert.Equal(t, before+1, n.Status().LastIndex)
+			}
 		}
-	}
+	})
 }
 
 func TestInvalidWriteNeverReachesTheLog(t *testing.T) {
-	n := start(t)
-	defer n.assertLogEndsAt(n.Status().LastIndex)
 	for _, tc := range []struct {
 		body   string
 		status int
@@ -130,196 +133,230 @@ func TestInvalidWriteNeverReachesTheLog(t *testing.T) {
 		{`{"op":` + strings.Repeat("[", 1<<20), 400, "not_a_string"},
 	} {
 		t.Run(fmt.Sprintf("%.50q", tc.body), func(t *testing.T) {
-			requireProblem(t, send(n, "POST", "/apply", tc.body).Result(), tc.status, tc.code)
+			synctest.Test(t, func(t *testing.T) {
+				n := start(t)
+				defer n.assertLogEndsAt(n.Status().LastIndex)
+				requireProblem(t, send(n, "POST", "/apply", tc.body).Result(), tc.status, tc.code)
+			})
 		})
 	}
 }
 
 func TestWriteErrorDetails(t *testing.T) {
-	n := start(t)
-	for body, want := range map[string]string{
-		`{"op":"delete","key":"x"}`:                          `unknown op "delete": use "set", "del" or "check"`,
-		`{"op":"set","key":"x","value":23}`:                  "value must be a JSON string",
-		`{"op":"set","expires":5}`:                           `unknown field "expires": use op, key, value, base64, if, ttl`,
-		`{"op":"set","ttl":"5m"}`:                            `ttl "5m": use whole seconds, from 1 to 86400`,
-		`[{"op":"del","key":"a"},{"op":"delete","key":"x"}]`: `operation 2: unknown op "delete": use "set", "del" or "check"`,
-		`[{"op":"del","key":""}]`:                            "operation 1: the key is missing or empty",
-		`[` + setX + `,` + setX + `]`:                        `keys in a transaction must be unique: "x" appears twice`,
-		`[` + setX + ` ` + setX + `]`:                        "the body is not valid JSON: , or ] is missing after operation 1",
-	} {
-		assert.Contains(t, send(n, "POST", "/apply", body).Body.String(), quote(want))
-	}
-	large := strings.Repeat("v", kvstore.MaxValueBytes+1)
-	assert.Contains(t, n.get("/get?key="+large[:kvstore.MaxKeyBytes+1]), quote("the key is larger than 1024 bytes"))
-	assert.Contains(t, send(n, "PUT", "/v1/kv/x", large).Body.String(), quote("the value is larger than 1048576 bytes"))
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		for body, want := range map[string]string{
+			`{"op":"delete","key":"x"}`:                          `unknown op "delete": use "set", "del" or "check"`,
+			`{"op":"set","key":"x","value":23}`:                  "value must be a JSON string",
+			`{"op":"set","expires":5}`:                           `unknown field "expires": use op, key, value, base64, if, ttl`,
+			`{"op":"set","ttl":"5m"}`:                            `ttl "5m": use whole seconds, from 1 to 86400`,
+			`[{"op":"del","key":"a"},{"op":"delete","key":"x"}]`: `operation 2: unknown op "delete": use "set", "del" or "check"`,
+			`[{"op":"del","key":""}]`:                            "operation 1: the key is missing or empty",
+			`[` + setX + `,` + setX + `]`:                        `keys in a transaction must be unique: "x" appears twice`,
+			`[` + setX + ` ` + setX + `]`:                        "the body is not valid JSON: , or ] is missing after operation 1",
+		} {
+			assert.Contains(t, send(n, "POST", "/apply", body).Body.String(), quote(want))
+		}
+		large := strings.Repeat("v", kvstore.MaxValueBytes+1)
+		assert.Contains(t, n.get("/get?key="+large[:kvstore.MaxKeyBytes+1]), quote("the key is larger than 1024 bytes"))
+		assert.Contains(t, send(n, "PUT", "/v1/kv/x", large).Body.String(), quote("the value is larger than 1048576 bytes"))
+	})
 }
 
 func TestErrorTruncatesLargeInput(t *testing.T) {
-	n := start(t)
-	for _, body := range []string{
-		`{"` + strings.Repeat("☃", 1<<20) + `":"x"}`,
-		`{"op":"` + strings.Repeat("☃", 1<<20) + `","key":"x"}`,
-	} {
-		w := send(n, "POST", "/apply", body)
-		assert.Equal(t, 400, w.Code)
-		assert.Less(t, w.Body.Len(), 512)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		for _, body := range []string{
+			`{"` + strings.Repeat("☃", 1<<20) + `":"x"}`,
+			`{"op":"` + strings.Repeat("☃", 1<<20) + `","key":"x"}`,
+		} {
+			w := send(n, "POST", "/apply", body)
+			assert.Equal(t, 400, w.Code)
+			assert.Less(t, w.Body.Len(), 512)
+		}
+	})
 }
 
 func TestLargestKeyAndValueFitWithEveryByteEscaped(t *testing.T) {
-	n := start(t)
-	key, value := strings.Repeat("k", kvstore.MaxKeyBytes), strings.Repeat(`\u0001`, kvstore.MaxValueBytes)
-	assert.Equal(t, 200, send(n, "POST", "/apply", `{"op":"set","key":"`+key+`","value":"`+value+`"}`).Code)
-	assert.Equal(t, strings.Repeat("\x01", kvstore.MaxValueBytes), n.get("/v1/kv/"+key))
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		key, value := strings.Repeat("k", kvstore.MaxKeyBytes), strings.Repeat(`\u0001`, kvstore.MaxValueBytes)
+		assert.Equal(t, 200, send(n, "POST", "/apply", `{"op":"set","key":"`+key+`","value":"`+value+`"}`).Code)
+		assert.Equal(t, strings.Repeat("\x01", kvstore.MaxValueBytes), n.get("/v1/kv/"+key))
+	})
 }
 
 func TestBodySizeLimit(t *testing.T) {
-	n := start(t)
-	largest := setX + strings.Repeat(" ", httpapi.MaxBodyBytes-len(setX))
-	for _, length := range []int64{httpapi.MaxBodyBytes, -1} { // -1 is unknown
-		assert.Equal(t, 200, send(n, "POST", "/apply", largest, func(r *http.Request) { r.ContentLength = length }).Code)
-	}
-	defer n.assertLogEndsAt(n.Status().LastIndex)
-	for _, length := range []int64{httpapi.MaxBodyBytes + 1, -1} {
-		w := send(n, "POST", "/apply", largest+" ", func(r *http.Request) { r.ContentLength = length })
-		requireProblem(t, w.Result(), 413, "body_too_large")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		largest := setX + strings.Repeat(" ", httpapi.MaxBodyBytes-len(setX))
+		for _, length := range []int64{httpapi.MaxBodyBytes, -1} { // -1 is unknown
+			assert.Equal(t, 200, send(n, "POST", "/apply", largest, func(r *http.Request) { r.ContentLength = length }).Code)
+		}
+		defer n.assertLogEndsAt(n.Status().LastIndex)
+		for _, length := range []int64{httpapi.MaxBodyBytes + 1, -1} {
+			w := send(n, "POST", "/apply", largest+" ", func(r *http.Request) { r.ContentLength = length })
+			requireProblem(t, w.Result(), 413, "body_too_large")
+		}
+	})
 }
 
 func TestEncodedOrPartialBodyIsRejected(t *testing.T) {
-	n := start(t)
-	defer n.assertLogEndsAt(n.Status().LastIndex)
-	w := send(n, "POST", "/apply", setX, header("Content-Encoding", "gzip"))
-	requireProblem(t, w.Result(), 415, "encoded_body")
-	w = send(n, "PUT", "/v1/kv/x", "6789", header("Content-Range", "bytes 6-9/10"))
-	requireProblem(t, w.Result(), 400, "partial_body")
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		defer n.assertLogEndsAt(n.Status().LastIndex)
+		w := send(n, "POST", "/apply", setX, header("Content-Encoding", "gzip"))
+		requireProblem(t, w.Result(), 415, "encoded_body")
+		w = send(n, "PUT", "/v1/kv/x", "6789", header("Content-Range", "bytes 6-9/10"))
+		requireProblem(t, w.Result(), 400, "partial_body")
+	})
 }
 
 func TestCrossOriginWriteIsRejected(t *testing.T) {
-	n := start(t)
-	defer n.assertLogEndsAt(n.Status().LastIndex)
-	for _, edit := range []func(*http.Request){
-		header("Sec-Fetch-Site", "cross-site"),
-		header("Origin", "https://evil.example"),
-		header("Origin", "null"),
-	} {
-		requireProblem(t, send(n, "POST", "/apply", setX, edit).Result(), 403, "cross_origin")
-		requireProblem(t, send(n, "POST", "/join", "{}", edit).Result(), 403, "cross_origin")
-		requireProblem(t, send(n, "DELETE", "/v1/members/node2", "", edit).Result(), 403, "cross_origin")
-	}
-	w := send(n, "POST", "/apply", setX, header("Origin", "http://kv.example.com"))
-	assert.Contains(t, w.Body.String(), "If this cluster's web UI is at http://kv.example.com, start all nodes with --page-host kv.example.com")
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		defer n.assertLogEndsAt(n.Status().LastIndex)
+		for _, edit := range []func(*http.Request){
+			header("Sec-Fetch-Site", "cross-site"),
+			header("Origin", "https://evil.example"),
+			header("Origin", "null"),
+		} {
+			requireProblem(t, send(n, "POST", "/apply", setX, edit).Result(), 403, "cross_origin")
+			requireProblem(t, send(n, "POST", "/join", "{}", edit).Result(), 403, "cross_origin")
+			requireProblem(t, send(n, "DELETE", "/v1/members/node2", "", edit).Result(), 403, "cross_origin")
+		}
+		w := send(n, "POST", "/apply", setX, header("Origin", "http://kv.example.com"))
+		assert.Contains(t, w.Body.String(), "If this cluster's web UI is at http://kv.example.com, start all nodes with --page-host kv.example.com")
+	})
 }
 
 func TestInvalidWriteQuery(t *testing.T) {
-	n := start(t)
-	defer n.assertLogEndsAt(n.Status().LastIndex)
-	for _, query := range []string{"redirekt=1", "redirect=yes", "redirect=1&redirect=1", "key=%zz"} {
-		w := send(n, "POST", "/apply?"+query, setX)
-		requireProblem(t, w.Result(), 400, "invalid_query")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		defer n.assertLogEndsAt(n.Status().LastIndex)
+		for _, query := range []string{"redirekt=1", "redirect=yes", "redirect=1&redirect=1", "key=%zz"} {
+			w := send(n, "POST", "/apply?"+query, setX)
+			requireProblem(t, w.Result(), 400, "invalid_query")
+		}
+	})
 }
 
 func TestTransactionAppliesAtOneIndex(t *testing.T) {
-	n := start(t)
-	gone := n.put("gone", "1")
-	w := send(n, "POST", "/apply", ` [ {"op":"set","key":"x","value":"23","if":0}, {"op":"set","key":"bytes","base64":"AP8="} , {"op":"del","key":"gone","if":`+gone+`}]`)
-	assert.Equal(t, 200, w.Code, w.Body)
-	assert.Empty(t, w.Body.String())
-	index := w.Header().Get("Dbdb-Index")
-	assert.Equal(t, `{"key":"bytes","base64":"AP8=","index":`+index+"}\n"+
-		`{"key":"x","value":"23","index":`+index+"}\n"+n.marker(index), n.get("/v1/kv"))
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		gone := n.put("gone", "1")
+		w := send(n, "POST", "/apply", ` [ {"op":"set","key":"x","value":"23","if":0}, {"op":"set","key":"bytes","base64":"AP8="} , {"op":"del","key":"gone","if":`+gone+`}]`)
+		assert.Equal(t, 200, w.Code, w.Body)
+		assert.Empty(t, w.Body.String())
+		index := w.Header().Get("Dbdb-Index")
+		assert.Equal(t, `{"key":"bytes","base64":"AP8=","index":`+index+"}\n"+
+			`{"key":"x","value":"23","index":`+index+"}\n"+n.marker(index), n.get("/v1/kv"))
+	})
 }
 
 func TestFailedConditionNamesTheKeyAndItsIndex(t *testing.T) {
-	n := start(t)
-	index := n.put("x", "23")
-	for body, want := range map[string]string{
-		`{"op":"set","key":"x","value":"1","if":1}`:                                                   `"detail":"\"x\" has index $index, not 1; nothing was done","key":"x","index":$index}`,
-		`{"op":"set","key":"x","value":"1","if":0}`:                                                   `"detail":"\"x\" exists, with index $index; nothing was done","key":"x","index":$index}`,
-		`[{"op":"set","key":"z","value":"1"},{"op":"check","key":"y","if":1},{"op":"del","key":"x"}]`: `"detail":"\"y\" does not exist; nothing was done","key":"y","index":0}`,
-	} {
-		w := send(n, "POST", "/apply", body)
-		assert.Contains(t, w.Body.String(), strings.ReplaceAll(want, "$index", index))
-		requireProblem(t, w.Result(), 412, "condition_failed")
-		assert.Equal(t, "23", n.get("/v1/kv/x"))
-		assert.Equal(t, 1, n.Status().Keys)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		index := n.put("x", "23")
+		for body, want := range map[string]string{
+			`{"op":"set","key":"x","value":"1","if":1}`:                                                   `"detail":"\"x\" has index $index, not 1; nothing was done","key":"x","index":$index}`,
+			`{"op":"set","key":"x","value":"1","if":0}`:                                                   `"detail":"\"x\" exists, with index $index; nothing was done","key":"x","index":$index}`,
+			`[{"op":"set","key":"z","value":"1"},{"op":"check","key":"y","if":1},{"op":"del","key":"x"}]`: `"detail":"\"y\" does not exist; nothing was done","key":"y","index":0}`,
+		} {
+			w := send(n, "POST", "/apply", body)
+			assert.Contains(t, w.Body.String(), strings.ReplaceAll(want, "$index", index))
+			requireProblem(t, w.Result(), 412, "condition_failed")
+			assert.Equal(t, "23", n.get("/v1/kv/x"))
+			assert.Equal(t, 1, n.Status().Keys)
+		}
+	})
 }
 
 func TestPreconditionHeaders(t *testing.T) {
-	n := start(t)
-	for _, tc := range []struct {
-		name, value, key string
-		status           int
-	}{
-		{"If-Match", `"$index"`, "x", 200},
-		{"If-Match", `W/"$index"`, "x", 200}, // proxies weaken tags
-		{"If-Match", `"1"`, "x", 412},
-		{"If-Match", `"$index"`, "y", 412},
-		{"If-None-Match", `*`, "y", 200},
-		{"If-None-Match", `*`, "x", 412},
-		{"If-Match", `$index`, "x", 400},
-		{"If-Match", `"$index", "18"`, "x", 400},
-		{"If-Match", `"0"`, "y", 400},
-		{"If-Match", `*`, "x", 400},
-		{"If-Match", ``, "x", 400},
-		{"If-None-Match", `"$index"`, "x", 400},
-		{"If-Unmodified-Since", "Thu, $index Dec 2026 11:00:00 GMT", "x", 400},
-	} {
-		for _, r := range []struct{ method, path, body string }{
-			{"POST", "/apply", `{"op":"del","key":"` + tc.key + `"}`},
-			{"PUT", "/v1/kv/" + tc.key, "1"},
-			{"DELETE", "/v1/kv/" + tc.key, ""},
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		for _, tc := range []struct {
+			name, value, key string
+			status           int
+		}{
+			{"If-Match", `"$index"`, "x", 200},
+			{"If-Match", `W/"$index"`, "x", 200}, // proxies weaken tags
+			{"If-Match", `"1"`, "x", 412},
+			{"If-Match", `"$index"`, "y", 412},
+			{"If-None-Match", `*`, "y", 200},
+			{"If-None-Match", `*`, "x", 412},
+			{"If-Match", `$index`, "x", 400},
+			{"If-Match", `"$index", "18"`, "x", 400},
+			{"If-Match", `"0"`, "y", 400},
+			{"If-Match", `*`, "x", 400},
+			{"If-Match", ``, "x", 400},
+			{"If-None-Match", `"$index"`, "x", 400},
+			{"If-Unmodified-Since", "Thu, $index Dec 2026 11:00:00 GMT", "x", 400},
 		} {
-			require.Equal(t, 204, send(n, "DELETE", "/v1/kv/y", "").Code)
-			value := strings.ReplaceAll(tc.value, "$index", n.put("x", "23"))
-			w := send(n, r.method, r.path, r.body, header(tc.name, value))
-			if want := tc.status; want == 200 {
-				assert.Less(t, w.Code, 300, "%v %v", r, tc)
-			} else {
-				assert.Equal(t, want, w.Code, "%v %v", r, tc)
-				assert.Equal(t, "23", n.get("/v1/kv/x"))
+			for _, r := range []struct{ method, path, body string }{
+				{"POST", "/apply", `{"op":"del","key":"` + tc.key + `"}`},
+				{"PUT", "/v1/kv/" + tc.key, "1"},
+				{"DELETE", "/v1/kv/" + tc.key, ""},
+			} {
+				require.Equal(t, 204, send(n, "DELETE", "/v1/kv/y", "").Code)
+				value := strings.ReplaceAll(tc.value, "$index", n.put("x", "23"))
+				w := send(n, r.method, r.path, r.body, header(tc.name, value))
+				if want := tc.status; want == 200 {
+					assert.Less(t, w.Code, 300, "%v %v", r, tc)
+				} else {
+					assert.Equal(t, want, w.Code, "%v %v", r, tc)
+					assert.Equal(t, "23", n.get("/v1/kv/x"))
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestAmbiguousPreconditionIsRejected(t *testing.T) {
-	n := start(t)
-	defer n.assertLogEndsAt(n.Status().LastIndex)
-	for _, body := range []string{`{"op":"del","key":"x","if":17}`, `[{"op":"del","key":"x"},{"op":"del","key":"y"}]`} {
-		requireProblem(t, send(n, "POST", "/apply", body, header("If-Match", `"17"`)).Result(), 400, "invalid_condition")
-	}
-	both := func(r *http.Request) { r.Header = http.Header{"If-Match": {`"17"`}, "If-None-Match": {"*"}} }
-	requireProblem(t, send(n, "PUT", "/v1/kv/x", "1", both).Result(), 400, "invalid_condition")
-	twice := func(r *http.Request) { r.Header = http.Header{"If-Match": {`"17"`, `"18"`}} }
-	requireProblem(t, send(n, "PUT", "/v1/kv/x", "1", twice).Result(), 400, "invalid_condition")
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		defer n.assertLogEndsAt(n.Status().LastIndex)
+		for _, body := range []string{`{"op":"del","key":"x","if":17}`, `[{"op":"del","key":"x"},{"op":"del","key":"y"}]`} {
+			requireProblem(t, send(n, "POST", "/apply", body, header("If-Match", `"17"`)).Result(), 400, "invalid_condition")
+		}
+		both := func(r *http.Request) { r.Header = http.Header{"If-Match": {`"17"`}, "If-None-Match": {"*"}} }
+		requireProblem(t, send(n, "PUT", "/v1/kv/x", "1", both).Result(), 400, "invalid_condition")
+		twice := func(r *http.Request) { r.Header = http.Header{"If-Match": {`"17"`, `"18"`}} }
+		requireProblem(t, send(n, "PUT", "/v1/kv/x", "1", twice).Result(), 400, "invalid_condition")
+	})
 }
 
 func TestLargeBodyIsRefusedBeforeItArrives(t *testing.T) {
-	n := start(t)
-	defer n.assertLogEndsAt(n.Status().LastIndex)
-	conn := dial(t, n.Addr)
-	fmt.Fprintf(conn, "POST /apply HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n", httpapi.MaxBodyBytes+1)
-	resp := answer(t, conn)
-	requireProblem(t, resp, 413, "body_too_large")
-	assert.True(t, resp.Close, "the server waits for the body")
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		defer n.assertLogEndsAt(n.Status().LastIndex)
+		conn := n.dial()
+		fmt.Fprintf(conn, "POST /apply HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n", httpapi.MaxBodyBytes+1)
+		resp := answer(t, conn)
+		requireProblem(t, resp, 413, "body_too_large")
+		assert.True(t, resp.Close, "the server waits for the body")
+	})
 }
 
 func TestIncompleteBodyNeverReachesTheLog(t *testing.T) {
-	n := start(t)
-	defer n.assertLogEndsAt(n.Status().LastIndex)
-	conn := dial(t, n.Addr)
-	fmt.Fprintf(conn, "POST /apply HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", len(setX)+5, setX)
-	require.NoError(t, conn.(*net.TCPConn).CloseWrite())
-	requireProblem(t, answer(t, conn), 400, "invalid_json")
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		defer n.assertLogEndsAt(n.Status().LastIndex)
+		conn := n.dial()
+		fmt.Fprintf(conn, "POST /apply HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", len(setX)+5, setX)
+		require.NoError(t, conn.CloseWrite())
+		requireProblem(t, answer(t, conn), 400, "invalid_json")
+	})
 }
 
 func TestStalledUploadsDoNotBlockWrites(t *testing.T) {
-	n := start(t)
-	for range 64 {
-		fmt.Fprintf(dial(t, n.Addr), "POST /apply HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", httpapi.MaxBodyBytes, strings.Repeat("v", 64<<10))
-	}
-	n.put("x", strings.Repeat("v", kvstore.MaxValueBytes))
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		for range 64 {
+			fmt.Fprintf(n.dial(), "POST /apply HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", httpapi.MaxBodyBytes, strings.Repeat("v", 64<<10))
+		}
+		begin := time.Now()
+		n.put("x", strings.Repeat("v", kvstore.MaxValueBytes))
+		assert.Less(t, time.Since(begin), 100*time.Millisecond)
+	})
 }

@@ -102,29 +102,31 @@ func TestEveryRouteHasARuleAndACase(t *testing.T) {
 }
 
 func TestEveryRouteWithEveryToken(t *testing.T) {
-	for _, c := range accessCases {
-		open, _ := leaderServer(t)
-		want := send(open, c.method, c.target, c.body, header("Accept", "text/html")).Code
-		for token := range strings.FieldsSeq(everyone) {
-			s, f := leaderServer(t, withTokens)
-			w := send(s, c.method, c.target, c.body, header("Accept", "text/html"), func(r *http.Request) {
-				if token != "none" {
-					bearer(token)(r)
+	synctest.Test(t, func(t *testing.T) {
+		for _, c := range accessCases {
+			open, _ := leaderServer(t)
+			want := send(open, c.method, c.target, c.body, header("Accept", "text/html")).Code
+			for token := range strings.FieldsSeq(everyone) {
+				s, f := leaderServer(t, withTokens)
+				w := send(s, c.method, c.target, c.body, header("Accept", "text/html"), func(r *http.Request) {
+					if token != "none" {
+						bearer(token)(r)
+					}
+				})
+				name := fmt.Sprint(c.method, " ", c.target, " ", c.body, " with ", token)
+				switch {
+				case slices.Contains(strings.Fields(c.allowed), token):
+					assert.Equal(t, want, w.Code, name)
+					continue
+				case testTokens[token] == nil:
+					assert.Equal(t, 401, w.Code, name)
+				default:
+					assert.Equal(t, 403, w.Code, name)
 				}
-			})
-			name := fmt.Sprint(c.method, " ", c.target, " ", c.body, " with ", token)
-			switch {
-			case slices.Contains(strings.Fields(c.allowed), token):
-				assert.Equal(t, want, w.Code, name)
-				continue
-			case testTokens[token] == nil:
-				assert.Equal(t, 401, w.Code, name)
-			default:
-				assert.Equal(t, 403, w.Code, name)
+				assert.Zero(t, f.Applied(), name)
 			}
-			assert.Zero(t, f.Applied(), name)
 		}
-	}
+	})
 }
 
 func TestRouteWithoutARuleIsDenied(t *testing.T) {

@@ -7,31 +7,34 @@ import (
 	"path/filepath"
 	"regexp"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 func TestOnlyBrowsersGetThePage(t *testing.T) {
-	n := start(t)
-	get := func(path, accept string) *http.Response {
-		return send(n, "GET", path, "", header("Accept", accept)).Result()
-	}
-	resp := get("/", "text/html,application/xhtml+xml,*/*;q=0.8")
-	assert.Equal(t, 200, resp.StatusCode)
-	assert.Equal(t, "text/html; charset=utf-8", resp.Header.Get("Content-Type"))
-	assert.Contains(t, resp.Header.Get("Content-Security-Policy"), "default-src 'none'; script-src 'self';")
-	body, err := io.ReadAll(resp.Body)
-	require.NoError(t, err)
-	files := regexp.MustCompile(`(?:src|href)="(/.*?)"`).FindAllSubmatch(body, -1)
-	assert.Len(t, files, 3)
-	for _, file := range files {
-		resp := get(string(file[1]), "*/*")
-		assert.Equal(t, 200, resp.StatusCode, "%s", file[1])
-		assert.Regexp(t, "/(css|javascript)", resp.Header.Get("Content-Type"))
-	}
-	requireProblem(t, get("/", "*/*"), 404, "not_found") // curl's
-	requireProblem(t, get("/page/webpage.go", "*/*"), 404, "not_found")
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		get := func(path, accept string) *http.Response {
+			return send(n, "GET", path, "", header("Accept", accept)).Result()
+		}
+		resp := get("/", "text/html,application/xhtml+xml,*/*;q=0.8")
+		assert.Equal(t, 200, resp.StatusCode)
+		assert.Equal(t, "text/html; charset=utf-8", resp.Header.Get("Content-Type"))
+		assert.Contains(t, resp.Header.Get("Content-Security-Policy"), "default-src 'none'; script-src 'self';")
+		body, err := io.ReadAll(resp.Body)
+		require.NoError(t, err)
+		files := regexp.MustCompile(`(?:src|href)="(/.*?)"`).FindAllSubmatch(body, -1)
+		assert.Len(t, files, 3)
+		for _, file := range files {
+			resp := get(string(file[1]), "*/*")
+			assert.Equal(t, 200, resp.StatusCode, "%s", file[1])
+			assert.Regexp(t, "/(css|javascript)", resp.Header.Get("Content-Type"))
+		}
+		requireProblem(t, get("/", "*/*"), 404, "not_found") // curl's
+		requireProblem(t, get("/page/webpage.go", "*/*"), 404, "not_found")
+	})
 }
 
 // A value of the store may be markup. The policy forbids scripts in it, and text is never parsed.

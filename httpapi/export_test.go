@@ -8,4 +8,4 @@ const (
 )
 
 // Helpers that those tests share with this package's.
-var Dial, Answer, AppendJSONString = dial, answer, appendJSONString
+var Answer, AppendJSONString = answer, appendJSONString

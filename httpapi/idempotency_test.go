@@ -4,9 +4,9 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"dbdb/cmd/dbdb/dbdbtest"
-	"dbdb/tests/apitest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -19,78 +19,91 @@ func (n node) position() string {
 }
 
 func TestEveryWriteIsReplayed(t *testing.T) {
-	n := start(t)
-	for _, r := range [][3]string{{"POST", "/apply", setX}, {"PUT", "/v1/kv/x?ttl=60", "1"}, {"DELETE", "/v1/kv/x", ""}} {
-		first := send(n, r[0], r[1], r[2], keyed("k"))
-		assert.Equal(t, "stored", first.Header().Get("Dbdb-Idempotency"), "another write with the same key is no retry")
-		n.put("x", "newer")
-		again := send(n, r[0], r[1], r[2], keyed(`"k"`))
-		assert.Equal(t, "replayed", again.Header().Get("Dbdb-Idempotency"))
-		assert.Equal(t, first.Code, again.Code)
-		assert.Equal(t, first.Header().Get("Dbdb-Index"), again.Header().Get("Dbdb-Index"))
-		assert.Equal(t, "newer", n.get("/v1/kv/x"))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		for _, r := range [][3]string{{"POST", "/apply", setX}, {"PUT", "/v1/kv/x?ttl=60", "1"}, {"DELETE", "/v1/kv/x", ""}} {
+			first := send(n, r[0], r[1], r[2], keyed("k"))
+			assert.Equal(t, "stored", first.Header().Get("Dbdb-Idempotency"), "another write with the same key is no retry")
+			n.put("x", "newer")
+			again := send(n, r[0], r[1], r[2], keyed(`"k"`))
+			assert.Equal(t, "replayed", again.Header().Get("Dbdb-Idempotency"))
+			assert.Equal(t, first.Code, again.Code)
+			assert.Equal(t, first.Header().Get("Dbdb-Index"), again.Header().Get("Dbdb-Index"))
+			assert.Equal(t, "newer", n.get("/v1/kv/x"))
+		}
+	})
 }
 
 func TestFailedPreconditionIsReplayed(t *testing.T) {
-	n := start(t)
-	const create = `{"op":"set","key":"x","value":"late","if":0}`
-	n.put("x", "taken")
-	first := send(n, "POST", "/apply", create, keyed("k"))
-	send(n, "DELETE", "/v1/kv/x", "")
-	again := send(n, "POST", "/apply", create, keyed("k"))
-	assert.Equal(t, 412, again.Code)
-	assert.Equal(t, first.Body, again.Body)
-	assert.Equal(t, "replayed", again.Header().Get("Dbdb-Idempotency"))
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		const create = `{"op":"set","key":"x","value":"late","if":0}`
+		n.put("x", "taken")
+		first := send(n, "POST", "/apply", create, keyed("k"))
+		send(n, "DELETE", "/v1/kv/x", "")
+		again := send(n, "POST", "/apply", create, keyed("k"))
+		assert.Equal(t, 412, again.Code)
+		assert.Equal(t, first.Body, again.Body)
+		assert.Equal(t, "replayed", again.Header().Get("Dbdb-Idempotency"))
+	})
 }
 
 func TestRetryIsReplayedAtAnotherNodeAfterRestarts(t *testing.T) {
-	t.Parallel()
-	c := dbdbtest.New(t, 3)
-	require.Equal(t, 200, send(apitest.Remote(c.Nodes[0].Addr), "POST", "/apply", setX, keyed("k")).Code)
-	for _, n := range c.Nodes {
-		n.Stop()
-	}
-	c.Nodes[1].Start()
-	c.Nodes[2].Start()
-	c.Leader()
-	again := send(apitest.Remote(c.Nodes[1].Addr), "POST", "/apply", setX, keyed("k"))
-	assert.Equal(t, "replayed", again.Header().Get("Dbdb-Idempotency"), again.Body)
+	synctest.Test(t, func(t *testing.T) {
+		c := dbdbtest.NewVirtual(t, 3)
+		require.Equal(t, 200, send(nodeOf(t, c, 0), "POST", "/apply", setX, keyed("k")).Code)
+		for _, n := range c.Nodes {
+			n.Stop()
+		}
+		c.Nodes[1].Start()
+		c.Nodes[2].Start()
+		c.Leader()
+		again := send(nodeOf(t, c, 1), "POST", "/apply", setX, keyed("k"))
+		assert.Equal(t, "replayed", again.Header().Get("Dbdb-Idempotency"), again.Body)
+	})
 }
 
 func TestPositionOfAnotherClusterIsNotProposed(t *testing.T) {
-	n := start(t)
-	require.Equal(t, 200, send(n, "POST", "/apply", setX, keyed("a"), header("Dbdb-Position", n.position())).Code)
-	defer n.assertLogEndsAt(n.Status().LastIndex)
-	requireProblem(t, send(n, "POST", "/apply", setX, keyed("b"), header("Dbdb-Position", "0bad0bad-1")).Result(), 504, "stale_position")
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		require.Equal(t, 200, send(n, "POST", "/apply", setX, keyed("a"), header("Dbdb-Position", n.position())).Code)
+		defer n.assertLogEndsAt(n.Status().LastIndex)
+		requireProblem(t, send(n, "POST", "/apply", setX, keyed("b"), header("Dbdb-Position", "0bad0bad-1")).Result(), 504, "stale_position")
+	})
 }
 
 func TestPositionOutsideTheWindowIsAnUnknownOutcome(t *testing.T) {
-	n := start(t)
-	w := send(n, "POST", "/apply", setX, keyed("k"), header("Dbdb-Position", n.Status().Cluster[:8]+"-999"))
-	requireProblem(t, w.Result(), 504, "stale_position")
-	assert.Zero(t, n.Status().Keys)
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		w := send(n, "POST", "/apply", setX, keyed("k"), header("Dbdb-Position", n.Status().Cluster[:8]+"-999"))
+		requireProblem(t, w.Result(), 504, "stale_position")
+		assert.Zero(t, n.Status().Keys)
+	})
 }
 
 func TestStaleScanOffersNoPosition(t *testing.T) {
-	n := start(t)
-	assert.NotEmpty(t, n.position())
-	assert.Empty(t, send(n, "GET", "/v1/kv?consistency=stale", "").Header().Get("Dbdb-Position"))
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		assert.NotEmpty(t, n.position())
+		assert.Empty(t, send(n, "GET", "/v1/kv?consistency=stale", "").Header().Get("Dbdb-Position"))
+	})
 }
 
 func TestMalformedIdempotencyHeadersChangeNothing(t *testing.T) {
-	n := start(t)
-	defer n.assertLogEndsAt(n.Status().LastIndex)
-	for _, h := range []http.Header{
-		{"Idempotency-Key": {""}},
-		{"Idempotency-Key": {`""`}},
-		{"Idempotency-Key": {strings.Repeat("k", 129)}},
-		{"Idempotency-Key": {"a", "b"}},
-		{"Dbdb-Position": {n.position()}},
-		{"Idempotency-Key": {"k"}, "Dbdb-Position": {""}},
-		{"Idempotency-Key": {"k"}, "Dbdb-Position": {"17"}},
-		{"Idempotency-Key": {"k"}, "Dbdb-Position": {n.position(), n.position()}},
-	} {
-		requireProblem(t, send(n, "POST", "/apply", setX, func(r *http.Request) { r.Header = h }).Result(), 400, "invalid_idempotency")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		defer n.assertLogEndsAt(n.Status().LastIndex)
+		for _, h := range []http.Header{
+			{"Idempotency-Key": {""}},
+			{"Idempotency-Key": {`""`}},
+			{"Idempotency-Key": {strings.Repeat("k", 129)}},
+			{"Idempotency-Key": {"a", "b"}},
+			{"Dbdb-Position": {n.position()}},
+			{"Idempotency-Key": {"k"}, "Dbdb-Position": {""}},
+			{"Idempotency-Key": {"k"}, "Dbdb-Position": {"17"}},
+			{"Idempotency-Key": {"k"}, "Dbdb-Position": {n.position(), n.position()}},
+		} {
+			requireProblem(t, send(n, "POST", "/apply", setX, func(r *http.Request) { r.Header = h }).Result(), 400, "invalid_idempotency")
+		}
+	})
 }

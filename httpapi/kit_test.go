@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The fake serves virtual time, injected failures, benchmarks, fuzzing, and options that dbdbtest lacks
-// (tokens, hostnames, connection limits). Package httpapi_test uses real nodes.
+// The fake serves injected failures, exact interleavings, benchmarks, fuzzing, and options that dbdbtest lacks
+// (hostnames, connection limits). Package httpapi_test uses real nodes.
 type fake = fakenode.Node
 
 const setX = `{"op":"set","key":"x","value":"23"}`

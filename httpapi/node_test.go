@@ -2,6 +2,7 @@ package httpapi_test
 
 import (
 	"fmt"
+	"net"
 	"net/http"
 	"net/url"
 	"testing"
@@ -20,35 +21,50 @@ const setX = `{"op":"set","key":"x","value":"23"}`
 
 var (
 	send, header, requireProblem = apitest.Send, apitest.Header, apitest.RequireProblem
-	dial, answer                 = httpapi.Dial, httpapi.Answer
+	answer                       = httpapi.Answer
 )
 
 // node is a real node, and a handler that passes requests to it.
 type node struct {
 	*dbdbtest.Node
 	http.Handler
-	t *testing.T
+	cluster *dbdbtest.Cluster
+	t       *testing.T
 }
 
-// start marks the test as parallel, and starts a single-node cluster, whose leader never changes.
-func start(t *testing.T) node {
-	t.Parallel()
-	n := dbdbtest.New(t, 1, dbdbtest.RequestTimeout(time.Minute)).Nodes[0]
-	return node{n, apitest.Remote(n.Addr), t}
+// nodeOf returns a cluster's node k, counted from 0.
+func nodeOf(t *testing.T, c *dbdbtest.Cluster, k int) node {
+	return node{c.Nodes[k], apitest.RemoteVia(c.HTTPClient(), c.Nodes[k].Addr), c, t}
 }
+
+// start starts a single-node cluster in virtual time.
+func start(t *testing.T) node { return nodeOf(t, dbdbtest.NewVirtual(t, 1), 0) }
 
 // startWithoutQuorum is like start, but the node has stored x=23 and then lost its only peer.
 // Whatever it accepts or rejects, it does so without a leader.
 func startWithoutQuorum(t *testing.T) node {
-	t.Parallel()
-	c := dbdbtest.New(t, 2, dbdbtest.RequestTimeout(100*time.Millisecond))
-	n := node{c.Nodes[0], apitest.Remote(c.Nodes[0].Addr), t}
-	require.Eventually(t, func() bool {
-		send(n, "POST", "/apply", setX)
-		return n.Status().Keys == 1
-	}, time.Minute, 10*time.Millisecond)
+	c := dbdbtest.NewVirtual(t, 2)
+	n := nodeOf(t, c, 0)
+	n.put("x", "23")
+	require.Equal(t, "23", n.get("/v1/kv/x"))
 	c.Nodes[1].Stop()
+	time.Sleep(5 * time.Second) // the node notices the loss
 	return n
+}
+
+// connection can end its request without closing, as a *net.TCPConn can.
+type connection interface {
+	net.Conn
+	CloseWrite() error
+}
+
+// dial connects to the node, for requests that net/http would not send.
+func (n node) dial() connection {
+	conn, err := n.cluster.Dial(n.t.Context(), n.Addr)
+	require.NoError(n.t, err)
+	require.NoError(n.t, conn.SetDeadline(time.Now().Add(time.Minute)))
+	n.t.Cleanup(func() { conn.Close() })
+	return conn.(connection)
 }
 
 // put sets a key, and returns its index.

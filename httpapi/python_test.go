@@ -22,7 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// These tests are not parallel: a fork briefly inherits listeners, which can keep other tests' nodes from starting.
+// These tests run in real time, because Python cannot reach a node in virtual time.
 
 // recipe is a directory with the module of python.md, and the page's example.
 type recipe struct{ dir, example string }

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"dbdb/cmd/dbdb/dbdbtest"
-	"dbdb/tests/apitest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -16,14 +15,15 @@ import (
 
 // The examples of the README are those of one cluster, from its index 17 on.
 func TestREADMEExamples(t *testing.T) {
-	// Not parallel: a fork briefly inherits listeners, which can keep other tests' nodes from starting.
-	only := dbdbtest.New(t, 1).Nodes[0]
-	n := node{only, apitest.Remote(only.Addr), t}
+	if testing.Short() {
+		t.Skip("runs curl against a node in real time, where an example's key expires")
+	}
 	for _, tool := range []string{"bash", "curl"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			t.Skip(err)
 		}
 	}
+	n := nodeOf(t, dbdbtest.New(t, 1), 0)
 	text, err := os.ReadFile("README.md")
 	require.NoError(t, err)
 	for n.Status().LastIndex < 16 {

@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/httpapi/client"
@@ -20,59 +20,60 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// startScoped starts nodes whose first token is scoped, so they can only join with a later one. It returns a
-// client with that first token.
-func startScoped(t *testing.T, size int) (*dbdbtest.Cluster, *client.Client) {
+// scopedTokens gives nodes a token file whose first token is scoped, so they can only join with a later one.
+// The cluster's clients send that first token.
+func scopedTokens(t *testing.T) dbdbtest.Option {
 	path := filepath.Join(t.TempDir(), "tokens")
 	require.NoError(t, os.WriteFile(path, []byte("app read:config/ write:a/\r\nother write:b/\r\nroot\r\n"), 0o600))
-	c := dbdbtest.New(t, size, dbdbtest.TokenFile(t, path))
-	db, err := client.New(client.Config{Endpoints: []string{c.Nodes[0].Addr}, TokenFile: path})
-	require.NoError(t, err)
-	t.Cleanup(func() { db.Close() })
-	return c, db
+	return dbdbtest.TokenFile(t, path)
 }
 
 func TestScopedWriteIsKeyedAndNotReplayedToAnotherScope(t *testing.T) {
-	c, db := startScoped(t, 2)
-	const body = `{"op":"set","key":"a/x","value":"1","if":0}`
-	resp, err := db.Do(t.Context(), client.Request{Method: "POST", Path: "/apply", Body: []byte(`{"op":"del","key":"a/x"}`)})
-	require.NoError(t, err)
-	assert.Equal(t, "stored", resp.Header.Get("Dbdb-Idempotency"))
+	synctest.Test(t, func(t *testing.T) {
+		c := dbdbtest.NewVirtual(t, 2, scopedTokens(t))
+		db := c.Client()
+		const body = `{"op":"set","key":"a/x","value":"1","if":0}`
+		resp, err := db.Do(t.Context(), client.Request{Method: "POST", Path: "/apply", Body: []byte(`{"op":"del","key":"a/x"}`)})
+		require.NoError(t, err)
+		assert.Equal(t, "stored", resp.Header.Get("Dbdb-Idempotency"))
 
-	write := func(token, body string) *http.Response {
-		return send(apitest.Remote(c.Nodes[1].Addr), "POST", "/apply", body, header("Authorization", "Bearer "+token), header("Idempotency-Key", "k")).Result()
-	}
-	assert.Equal(t, "stored", write("app", body).Header.Get("Dbdb-Idempotency"))
-	denied := write("other", body)
-	requireProblem(t, denied, 403, "permission_denied")
-	assert.Empty(t, denied.Header.Get("Dbdb-Idempotency")+denied.Header.Get("Dbdb-Index"))
-	assert.Equal(t, "stored", write("other", `{"op":"del","key":"b/x"}`).Header.Get("Dbdb-Idempotency"))
-	assert.Equal(t, "replayed", write("app", body).Header.Get("Dbdb-Idempotency"))
+		write := func(token, body string) *http.Response {
+			return send(nodeOf(t, c, 1), "POST", "/apply", body, header("Authorization", "Bearer "+token), header("Idempotency-Key", "k")).Result()
+		}
+		assert.Equal(t, "stored", write("app", body).Header.Get("Dbdb-Idempotency"))
+		denied := write("other", body)
+		requireProblem(t, denied, 403, "permission_denied")
+		assert.Empty(t, denied.Header.Get("Dbdb-Idempotency")+denied.Header.Get("Dbdb-Index"))
+		assert.Equal(t, "stored", write("other", `{"op":"del","key":"b/x"}`).Header.Get("Dbdb-Idempotency"))
+		assert.Equal(t, "replayed", write("app", body).Header.Get("Dbdb-Idempotency"))
+	})
 }
 
 func TestScopedLock(t *testing.T) {
-	_, db := startScoped(t, 1)
-	lease, err := db.Lock(t.Context(), "a/lock", client.LockOptions{TTL: 2 * time.Second})
-	require.NoError(t, err)
-	select {
-	case <-lease.Renewed():
-	case <-lease.Context().Done():
-		t.Fatal("the lease was not renewed")
-	}
-	_, err = db.Lock(t.Context(), "a/lock", client.LockOptions{OnWait: func(client.Entry) { assert.NoError(t, lease.Release()) }})
-	require.NoError(t, err)
+	synctest.Test(t, func(t *testing.T) {
+		db := dbdbtest.NewVirtual(t, 1, scopedTokens(t)).Client()
+		lease, err := db.Lock(t.Context(), "a/lock", client.LockOptions{})
+		require.NoError(t, err)
+		select {
+		case <-lease.Renewed():
+		case <-lease.Context().Done():
+			t.Fatal("the lease was not renewed")
+		}
+		_, err = db.Lock(t.Context(), "a/lock", client.LockOptions{OnWait: func(client.Entry) { assert.NoError(t, lease.Release()) }})
+		require.NoError(t, err)
 
-	_, err = db.Lock(t.Context(), "config/lock", client.LockOptions{})
-	require.ErrorIs(t, err, client.ErrRejected)
-	denied, _ := errors.AsType[*client.Error](err)
-	assert.Equal(t, "permission_denied", denied.Code)
+		_, err = db.Lock(t.Context(), "config/lock", client.LockOptions{})
+		require.ErrorIs(t, err, client.ErrRejected)
+		denied, _ := errors.AsType[*client.Error](err)
+		assert.Equal(t, "permission_denied", denied.Code)
+	})
 }
 
 func TestWebUIWithAScopedToken(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a browser")
 	}
-	c, _ := startScoped(t, 1)
+	c := dbdbtest.New(t, 1, scopedTokens(t))
 	for _, key := range []string{"config/x", "a/x", "b/x"} {
 		require.Equal(t, 204, send(apitest.Remote(c.Nodes[0].Addr), "PUT", "/v1/kv/"+key, "1", header("Authorization", "Bearer root")).Code)
 	}

@@ -5,81 +5,62 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"net/http"
+	"net/netip"
+	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"dbdb/kvstore/cluster"
+	"dbdb/tests/simnet"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-// listening serves s until the end of the test, and returns its address.
-func listening(t *testing.T, s *Server) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	serveOn(t, s, l)
-	return l.Addr().String()
+// window is how many bytes a connection to a port holds before a writer blocks.
+const window = 32 << 10
+
+// port is a listener in virtual time. Its network has no delay, so tests can measure timeouts exactly.
+type port struct {
+	net.Listener
+	process *simnet.Process
 }
 
-func serveOn(t *testing.T, s *Server, l net.Listener) {
+func newPort(t *testing.T) port {
+	network := simnet.New(1)
+	network.Links = func(_, _ netip.Addr) simnet.Link { return simnet.Link{Bandwidth: math.MaxInt, Window: window} }
+	t.Cleanup(network.Close)
+	process := network.Start(simnet.Host(1))
+	l, err := process.Listen(netip.AddrPortFrom(simnet.Host(1), 8221).String())
+	require.NoError(t, err)
+	return port{l, process}
+}
+
+// inMemory serves s in virtual time, until the test ends.
+func inMemory(t *testing.T, s *Server) port {
+	p := newPort(t)
 	ended := make(chan error, 1)
-	go func() { ended <- s.Serve(l) }()
+	go func() { ended <- s.Serve(p) }()
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 		defer cancel()
 		assert.NoError(t, s.Shutdown(ctx))
 		assert.ErrorIs(t, <-ended, http.ErrServerClosed)
 	})
-}
-
-// inMemory is listening for a bubble of synctest.
-func inMemory(t *testing.T, s *Server) pipes {
-	p := make(pipes)
-	serveOn(t, s, p)
 	return p
 }
 
-// pipes is a listener whose connections exist in memory only, for virtual time.
-type pipes chan net.Conn
-
-func (p pipes) Accept() (net.Conn, error) {
-	if conn := <-p; conn != nil {
-		return conn, nil
-	}
-	return nil, net.ErrClosed
-}
-
-// Close may be called twice.
-func (p pipes) Close() error {
-	select {
-	case <-p:
-	default:
-		close(p)
-	}
-	return nil
-}
-
-func (p pipes) Addr() net.Addr { return nil }
-
-// dial connects a client, and returns when the server has its connection.
-func (p pipes) dial(t *testing.T) net.Conn {
-	near, far := net.Pipe()
-	t.Cleanup(func() { near.Close() })
-	p <- far
-	synctest.Wait()
-	return near
-}
-
-func dial(t *testing.T, addr string) net.Conn {
-	conn, err := net.Dial("tcp", addr)
+// dial connects a client, and returns once the server has reacted to the connection.
+func (p port) dial(t *testing.T) net.Conn {
+	conn, err := p.process.Dial(t.Context(), p.Addr().String())
 	require.NoError(t, err)
-	require.NoError(t, conn.SetDeadline(time.Now().Add(time.Minute)))
 	t.Cleanup(func() { conn.Close() })
+	synctest.Wait()
 	return conn
 }
 
@@ -118,8 +99,9 @@ func TestLargeHeadersAreA431(t *testing.T) {
 		conn := inMemory(t, s).dial(t)
 		go fmt.Fprintf(conn, "GET /get?key=x HTTP/1.1\r\nHost: x\r\nX-Large: %s\r\n\r\n", strings.Repeat("a", maxHeaderBytes+8192))
 		assert.Equal(t, 431, answer(t, conn).StatusCode)
+		require.NoError(t, conn.SetReadDeadline(time.Now().Add(time.Second)))
 		_, err := io.Copy(io.Discard, conn)
-		assert.NoError(t, err, "the connection stays open")
+		assert.NotErrorIs(t, err, os.ErrDeadlineExceeded, "the connection stays open")
 	})
 }
 

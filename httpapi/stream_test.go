@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dbdb/kvstore"
@@ -20,17 +21,19 @@ import (
 // These tests use the fake because they replace the ResponseWriter, or measure the heap or the scheduler.
 
 func TestLargeResponsesAreNotRetained(t *testing.T) {
-	s, f := leaderServer(t)
-	put(t, f, "x", strings.Repeat("v", kvstore.MaxValueBytes))
-	addr := listening(t, s)
-	before := liveHeap()
-	for range 16 {
-		conn := dial(t, addr)
-		fmt.Fprint(conn, "GET /get?key=x HTTP/1.1\r\nHost: x\r\n\r\n")
-		_, err := io.CopyN(io.Discard, conn, kvstore.MaxValueBytes)
-		require.NoError(t, err)
-	}
-	assert.Less(t, liveHeap()-before, int64(4*kvstore.MaxValueBytes))
+	synctest.Test(t, func(t *testing.T) {
+		s, f := leaderServer(t)
+		put(t, f, "x", strings.Repeat("v", kvstore.MaxValueBytes))
+		p := inMemory(t, s)
+		before := liveHeap()
+		for range 16 {
+			conn := p.dial(t)
+			fmt.Fprint(conn, "GET /get?key=x HTTP/1.1\r\nHost: x\r\n\r\n")
+			_, err := io.CopyN(io.Discard, conn, kvstore.MaxValueBytes)
+			require.NoError(t, err)
+		}
+		assert.Less(t, liveHeap()-before, int64(4*kvstore.MaxValueBytes))
+	})
 }
 
 func liveHeap() int64 {
@@ -110,7 +113,7 @@ func (w *timed) Write(p []byte) (int, error) {
 }
 
 func (w *timed) SetWriteDeadline(at time.Time) error {
-	if left := time.Until(at); left < 9*time.Second || left > 10*time.Second {
+	if left := time.Until(at); left != 10*time.Second {
 		return fmt.Errorf("%v for the next MiB", left)
 	}
 	w.deadlines = append(w.deadlines, w.written)
@@ -118,14 +121,16 @@ func (w *timed) SetWriteDeadline(at time.Time) error {
 }
 
 func TestScanWriteDeadlinePerMiB(t *testing.T) {
-	w := &timed{discard: discard{http.Header{}}}
-	s, _ := leaderServer(t)
-	out := s.newLines(w, httptest.NewRequest("GET", listPath, nil))
-	for range 4 {
-		out.entry(kvstore.Entry{Key: "x", Value: strings.Repeat("v", kvstore.MaxValueBytes)}, true)
-	}
-	require.Len(t, w.deadlines, 4)
-	for k, written := range w.deadlines {
-		assert.InDelta(t, k*kvstore.MaxValueBytes, written, 4*2*pieceBytes)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := &timed{discard: discard{http.Header{}}}
+		s, _ := leaderServer(t)
+		out := s.newLines(w, httptest.NewRequest("GET", listPath, nil))
+		for range 4 {
+			out.entry(kvstore.Entry{Key: "x", Value: strings.Repeat("v", kvstore.MaxValueBytes)}, true)
+		}
+		require.Len(t, w.deadlines, 4)
+		for k, written := range w.deadlines {
+			assert.InDelta(t, k*kvstore.MaxValueBytes, written, 4*2*pieceBytes)
+		}
+	})
 }
