@@ -6,31 +6,32 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 func TestTokensAreReadAgain(t *testing.T) {
-	tokens := filepath.Join(t.TempDir(), "tokens")
-	write := func(text string) { require.NoError(t, os.WriteFile(tokens, []byte(text), 0o600)) }
-	write("a")
-	var to Access
-	require.NoError(t, to.ReadTokens(tokens))
-	// A real node does not reveal which token it received.
-	node := serve(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.Header.Get("Authorization")) })
-	for _, step := range []struct {
-		text string
-		a, b bool
-		sent string
-	}{{"a", true, false, "a"}, {"b\r\na\n", true, true, "b"}, {"b", false, true, "b"}, {"", false, true, "b"}} {
-		write(step.text)
-		assert.Equal(t, step.text == "", to.Tokens.Read() != nil)
-		assert.Equal(t, step.a, to.Tokens.Accepts("a"))
-		assert.Equal(t, step.b, to.Tokens.Accepts("b"))
-		assert.False(t, to.Tokens.Accepts(""))
-		a, err := Ask(to.In(t.Context()), node.addr, "/")
-		require.NoError(t, err)
-		assert.Equal(t, "Bearer "+step.sent, string(a.Body))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		tokens := filepath.Join(t.TempDir(), "tokens")
+		write := func(text string) { require.NoError(t, os.WriteFile(tokens, []byte(text), 0o600)) }
+		write("a")
+		var to Access
+		require.NoError(t, to.ReadTokens(tokens))
+		// A real node does not reveal which token it received.
+		node := fake(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.Header.Get("Authorization")) })
+		for _, step := range []struct {
+			text string
+			a, b bool
+			sent string
+		}{{"a", true, false, "a"}, {"b\r\na\n", true, true, "b"}, {"b", false, true, "b"}, {"", false, true, "b"}} {
+			write(step.text)
+			assert.Equal(t, step.text == "", to.Tokens.Read() != nil)
+			assert.Equal(t, step.a, to.Tokens.Accepts("a"))
+			assert.Equal(t, step.b, to.Tokens.Accepts("b"))
+			assert.False(t, to.Tokens.Accepts(""))
+			assert.Equal(t, "Bearer "+step.sent, node.ask(to, "/"))
+		}
+	})
 }

@@ -6,87 +6,83 @@ import (
 	"io"
 	"net/http"
 	"strings"
-	"sync"
 	"testing"
+	"testing/synctest"
 
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/dbdbtest"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
 
 func TestClientSetsGetsAndDeletes(t *testing.T) {
-	n := newNode(t)
-	for _, tc := range []struct {
-		args           []string
-		code           int
-		stdout, stderr string
-	}{
-		{[]string{"get", "x"}, 3, "", "dbdb: key \"x\" not found\n"},
-		{[]string{"set", "x", "23"}, 0, "", ""},
-		{[]string{"get", "x"}, 0, "23", ""},
-		{[]string{"get", "x", "-o", "json"}, 0, "{\"key\":\"x\",\"value\":\"23\",\"index\":4,\"data\":\"23\"}\n", ""},
-		{[]string{"get", "-o=json", "--http", n.addr, "x"}, 0, "{\"key\":\"x\",\"value\":\"23\",\"index\":4,\"data\":\"23\"}\n", ""},
-		{[]string{"--http", n.addr, "-o=json", "get", "--", "x"}, 0, "{\"key\":\"x\",\"value\":\"23\",\"index\":4,\"data\":\"23\"}\n", ""},
-		{[]string{"set", "--", "-k", "-v"}, 0, "", ""},
-		{[]string{"get", "--", "-k"}, 0, "-v", ""},
-		{[]string{"set", "a/b ?&%\n☃", `<"\`}, 0, "", ""},
-		{[]string{"get", "a/b ?&%\n☃"}, 0, "<\"\\", ""},
-		{[]string{"set", "x=y", "-5"}, 0, "", ""},
-		{[]string{"get", "x=y"}, 0, "-5", ""},
-		{[]string{"set", "x", ""}, 0, "", ""},
-		{[]string{"get", "x"}, 0, "", ""},
-		{[]string{"set", "-", "-o", "json", "1"}, 0, "{\"index\":9,\"term\":2}\n", ""},
-		{[]string{"del", "x"}, 0, "", ""},
-		{[]string{"del", "x", "-o", "json"}, 0, "{\"index\":11,\"term\":2}\n", ""},
-		{[]string{"get", "x"}, 3, "", "dbdb: key \"x\" not found\n"},
-		{[]string{"get", "x", "-o", "json"}, 3, "{\"key\":\"x\",\"value\":\"\",\"index\":0,\"data\":\"\"}\n", "dbdb: key \"x\" not found\n"},
-		{[]string{"get", strings.Repeat("k", 1025)}, 1, "", "dbdb: the key is larger than 1024 bytes\n"},
-		{[]string{"get", "\xff"}, 1, "", "dbdb: the key is not valid UTF-8\n"},
-		{[]string{"set", "\xff", "x"}, 2, "", "dbdb: the key is not valid UTF-8\nrun 'dbdb --help'\n"},
-	} {
-		code, stdout, stderr := n.run(tc.args...)
-		assert.Equal(t, tc.code, code, tc.args)
-		assert.Equal(t, tc.stdout, stdout, tc.args)
-		assert.Equal(t, tc.stderr, stderr, tc.args)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		for _, tc := range []struct {
+			args           []string
+			code           int
+			stdout, stderr string
+		}{
+			{[]string{"get", "x"}, 3, "", "dbdb: key \"x\" not found\n"},
+			{[]string{"set", "x", "23"}, 0, "", ""},
+			{[]string{"get", "x"}, 0, "23", ""},
+			{[]string{"get", "x", "-o", "json"}, 0, "{\"key\":\"x\",\"value\":\"23\",\"index\":4,\"data\":\"23\"}\n", ""},
+			{[]string{"get", "-o=json", "--http", n.addr, "x"}, 0, "{\"key\":\"x\",\"value\":\"23\",\"index\":4,\"data\":\"23\"}\n", ""},
+			{[]string{"--http", n.addr, "-o=json", "get", "--", "x"}, 0, "{\"key\":\"x\",\"value\":\"23\",\"index\":4,\"data\":\"23\"}\n", ""},
+			{[]string{"set", "--", "-k", "-v"}, 0, "", ""},
+			{[]string{"get", "--", "-k"}, 0, "-v", ""},
+			{[]string{"set", "a/b ?&%\n☃", `<"\`}, 0, "", ""},
+			{[]string{"get", "a/b ?&%\n☃"}, 0, "<\"\\", ""},
+			{[]string{"set", "x=y", "-5"}, 0, "", ""},
+			{[]string{"get", "x=y"}, 0, "-5", ""},
+			{[]string{"set", "x", ""}, 0, "", ""},
+			{[]string{"get", "x"}, 0, "", ""},
+			{[]string{"set", "-", "-o", "json", "1"}, 0, "{\"index\":9,\"term\":2}\n", ""},
+			{[]string{"del", "x"}, 0, "", ""},
+			{[]string{"del", "x", "-o", "json"}, 0, "{\"index\":11,\"term\":2}\n", ""},
+			{[]string{"get", "x"}, 3, "", "dbdb: key \"x\" not found\n"},
+			{[]string{"get", "x", "-o", "json"}, 3, "{\"key\":\"x\",\"value\":\"\",\"index\":0,\"data\":\"\"}\n", "dbdb: key \"x\" not found\n"},
+			{[]string{"get", strings.Repeat("k", 1025)}, 1, "", "dbdb: the key is larger than 1024 bytes\n"},
+			{[]string{"get", "\xff"}, 1, "", "dbdb: the key is not valid UTF-8\n"},
+			{[]string{"set", "\xff", "x"}, 2, "", "dbdb: the key is not valid UTF-8\nrun 'dbdb --help'\n"},
+		} {
+			code, stdout, stderr := n.run(tc.args...)
+			assert.Equal(t, tc.code, code, tc.args)
+			assert.Equal(t, tc.stdout, stdout, tc.args)
+			assert.Equal(t, tc.stderr, stderr, tc.args)
+		}
+	})
 }
 
 func TestMemberCommandsPrintTheResult(t *testing.T) {
-	c := dbdbtest.New(t, 2)
-	n := endpoint{t, c.Nodes[0].Addr}
-	for line, want := range map[string]string{
-		"transfer":               `^node[12] leads\n$`,
-		"transfer node2":         `^node2 leads\n$`,
-		"transfer node1 -o json": `^{"leader":"node1"}\n$`,
-	} {
-		eventually(t, line, func() bool { // an election can abort a transfer
-			code, stdout, _ := n.run(strings.Fields(line)...)
-			return code == 0 && assert.Regexp(t, want, stdout)
-		})
-	}
-	assert.Regexp(t, `member\b.*a/b|a/b.*member\b`, n.exits(1, "members", "remove", "a/b"))
-	table := n.ok("members", "remove", "node2")
-	assert.Regexp(t, `^NAME   ROLE   RAFT {13}HTTP {13}ID\nnode1  voter  127.0.0.1:\d+  `+n.addr+`  node1\.\w+\n$`, table)
-	assert.Equal(t, table, n.ok("members"))
-	want, err := Ask(t.Context(), n.addr, "/v1/members")
-	require.NoError(t, err)
-	assert.Equal(t, string(want.Body), n.ok("members", "-o", "json"))
+	synctest.Test(t, func(t *testing.T) {
+		n := firstNode(t, dbdbtest.NewVirtual(t, 2))
+		for line, want := range map[string]string{
+			"transfer":               `^node[12] leads\n$`,
+			"transfer node2":         `^node2 leads\n$`,
+			"transfer node1 -o json": `^{"leader":"node1"}\n$`,
+		} {
+			assert.Regexp(t, want, n.ok(strings.Fields(line)...), line)
+		}
+		assert.Regexp(t, `member\b.*a/b|a/b.*member\b`, n.exits(1, "members", "remove", "a/b"))
+		table := n.ok("members", "remove", "node2")
+		assert.Regexp(t, `^NAME   ROLE   RAFT {13}HTTP {13}ID\nnode1  voter  [\d.]+:2221  `+n.addr+`  node1\.\w+\n$`, table)
+		assert.Equal(t, table, n.ok("members"))
+		assert.Equal(t, n.ask(Access{}, "/v1/members"), n.ok("members", "-o", "json"))
+	})
 }
 
 func TestHealthPrintsChecks(t *testing.T) {
-	waiting := dbdbtest.NewUnstarted(t, 2).Nodes[0]
-	waiting.Start()
-	assert.Contains(t, endpoint{t, waiting.Addr}.ok("health"), "[-]member failed", "a node that waits is healthy")
-	assert.Equal(t, "[+]running ok\n[+]member ok\n[+]leader ok\n[+]applied ok\n", newNode(t).ok("health"))
+	synctest.Test(t, func(t *testing.T) {
+		waiting := dbdbtest.NewVirtualUnstarted(t, 2)
+		waiting.Nodes[0].Start()
+		assert.Contains(t, firstNode(t, waiting).ok("health"), "[-]member failed", "a node that waits is healthy")
+		assert.Equal(t, "[+]running ok\n[+]member ok\n[+]leader ok\n[+]applied ok\n", newNode(t).ok("health"))
+	})
 }
 
 // Fakes give every command every response, including those of proxies and other programs.
 func TestChangeTellsNotDoneFromUnknown(t *testing.T) {
-	t.Parallel()
-	var all sync.WaitGroup
-	defer all.Wait()
 	unknown := "the request may or may not have taken effect"
 	for name, tc := range map[string]struct {
 		h    http.HandlerFunc
@@ -104,19 +100,21 @@ func TestChangeTellsNotDoneFromUnknown(t *testing.T) {
 		"a redirect":        {http.RedirectHandler("/elsewhere", http.StatusTemporaryRedirect).ServeHTTP, 1, "returned status 307, and does not look like a dbdb node"},
 	} {
 		for _, args := range []string{"set x 1", "del x", "members remove node2", "transfer", "transfer node2"} {
-			all.Go(func() { // not parallel subtests, of which few run at a time: some wait for the last retry
-				code, stdout, stderr := oldCluster(t, tc.h).run(strings.Fields(args)...)
-				assert.Equal(t, tc.code, code, "%s: %s", name, args)
-				assert.Empty(t, stdout)
-				assert.Contains(t, stderr, tc.want, "%s: %s", name, args)
-				assert.Equal(t, 1, strings.Count(stderr, "\n"), "one line: %q", stderr)
+			t.Run(name+"/"+args, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					code, stdout, stderr := oldCluster(t, tc.h).run(strings.Fields(args)...)
+					assert.Equal(t, tc.code, code)
+					assert.Empty(t, stdout)
+					assert.Contains(t, stderr, tc.want)
+					assert.Equal(t, 1, strings.Count(stderr, "\n"), "one line: %q", stderr)
+				})
 			})
 		}
 	}
 }
 
 func TestUnreachableNodeDidNothing(t *testing.T) {
-	n := stoppedNode(t)
+	n := closedPort(t)
 	for _, args := range []string{"get x", "set x 1", "del x", "list", "watch", "import", "status", "members", "members remove node2", "transfer", "finalize", "health"} {
 		code, stdout, stderr := n.run(strings.Fields(args)...)
 		assert.Equal(t, 1, code)
@@ -126,16 +124,18 @@ func TestUnreachableNodeDidNothing(t *testing.T) {
 }
 
 func TestCompletionDependsOnTheCommandLine(t *testing.T) {
-	n := newNode(t)
-	n.ok("set", "user/1", "Ada")
-	for line, want := range map[string]string{
-		"get --http " + n.addr + " us": "user/1\n",
-		"get --http=" + n.addr + " us": "user/1\n",
-		"help ge":                      "get\tprint the value of a key\n",
-		"lock job ge":                  "",
-	} {
-		assert.Equal(t, want, stoppedNode(t).ok(strings.Fields("completion bash -- "+line)...), line)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.ok("set", "user/1", "Ada")
+		for line, want := range map[string]string{
+			"get --http " + n.addr + " us": "user/1\n",
+			"get --http=" + n.addr + " us": "user/1\n",
+			"help ge":                      "get\tprint the value of a key\n",
+			"lock job ge":                  "",
+		} {
+			assert.Equal(t, want, stoppedNode(t).ok(strings.Fields("completion bash -- "+line)...), line)
+		}
+	})
 }
 
 func TestWrongClientCommandLineExitsWith2AndShowsUsage(t *testing.T) {
@@ -165,7 +165,7 @@ func TestWrongClientCommandLineExitsWith2AndShowsUsage(t *testing.T) {
 
 		"set x 1 --ttl 36028797018963998": `invalid value "36028797018963998" for --ttl: use whole seconds from 1s to 24h, such as 30s, 5m or 1h`,
 	} {
-		code, stdout, stderr := stoppedNode(t).run(strings.Split(args, " ")...)
+		code, stdout, stderr := closedPort(t).run(strings.Split(args, " ")...)
 		assert.Equal(t, 2, code, args)
 		assert.Empty(t, stdout)
 		assert.Regexp(t, `^dbdb: [^\n]*\nusage: dbdb [^\n]*\n$`, stderr)
@@ -175,12 +175,14 @@ func TestWrongClientCommandLineExitsWith2AndShowsUsage(t *testing.T) {
 
 // The fake interrupts the client exactly between request and response.
 func TestInterruptedWriteReportsUnknownOutcome(t *testing.T) {
-	ctx, interrupt := context.WithCancel(t.Context())
-	n := oldCluster(t, func(http.ResponseWriter, *http.Request) {
-		interrupt()
-		<-t.Context().Done()
+	synctest.Test(t, func(t *testing.T) {
+		ctx, interrupt := context.WithCancel(t.Context())
+		n := oldCluster(t, func(http.ResponseWriter, *http.Request) {
+			interrupt()
+			<-t.Context().Done()
+		})
+		assert.Equal(t, exitUnknown, n.exec(ctx, nil, io.Discard, io.Discard, "set", "x", "1"))
 	})
-	assert.Equal(t, exitUnknown, n.exec(ctx, nil, io.Discard, io.Discard, "set", "x", "1"))
 }
 
 func TestCommandFindsItsNode(t *testing.T) {

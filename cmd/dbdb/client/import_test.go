@@ -10,200 +10,224 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 )
 
 func TestImportAddsAndOverwrites(t *testing.T) {
-	n := newNode(t)
-	for _, key := range []string{"old", "x"} {
-		n.ok("set", key, "old")
-	}
-	marker := `{"index":1,"since":"c-1"}` + "\n"
-	lines := `{"key":"x","value":"1","index":900}` + "\n" + marker + `{"key":"new","base64":"/w=="}` + "\n"
-	for range 2 {
-		n.pipeOK(lines+marker, "import")
-	}
-	assert.Regexp(t, `^{"key":"new","base64":"/w==",.*\n{"key":"old","value":"old",.*\n{"key":"x","value":"1",.*\n$`, n.ok("list"))
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		for _, key := range []string{"old", "x"} {
+			n.ok("set", key, "old")
+		}
+		marker := `{"index":1,"since":"c-1"}` + "\n"
+		lines := `{"key":"x","value":"1","index":900}` + "\n" + marker + `{"key":"new","base64":"/w=="}` + "\n"
+		for range 2 {
+			n.pipeOK(lines+marker, "import")
+		}
+		assert.Regexp(t, `^{"key":"new","base64":"/w==",.*\n{"key":"old","value":"old",.*\n{"key":"x","value":"1",.*\n$`, n.ok("list"))
+	})
 }
 
 func TestExactImportDeletesWhatCameLater(t *testing.T) {
-	n := newNode(t)
-	keys := func() string { return strings.ReplaceAll(n.ok("list", "--keys"), "\n", " ") }
-	for _, key := range []string{"a", "user/1", "user/2"} {
-		n.ok("set", key, "1")
-	}
-	whole, users := n.ok("export"), n.ok("export", "user/")
-	for _, key := range []string{"b", "user/3", "z"} {
-		n.ok("set", key, "1")
-	}
-	n.ok("set", "--ttl", "1h", "user/lock", "web1")
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		keys := func() string { return strings.ReplaceAll(n.ok("list", "--keys"), "\n", " ") }
+		for _, key := range []string{"a", "user/1", "user/2"} {
+			n.ok("set", key, "1")
+		}
+		whole, users := n.ok("export"), n.ok("export", "user/")
+		for _, key := range []string{"b", "user/3", "z"} {
+			n.ok("set", key, "1")
+		}
+		n.ok("set", "--ttl", "1h", "user/lock", "web1")
 
-	old := strings.Replace(users, `,"prefix":"user/"`, "", 1) // from an earlier version, or from curl
-	for _, tc := range []struct{ in, want string }{
-		{whole[:strings.Index(whole, `{"index"`)], "the backup is incomplete"},
-		{`{"key":"a","value":"1"}`, "^dbdb: nothing was deleted: --exact needs the last line that dbdb export prints\n$"},
-		{old, "nothing was deleted: the backup does not say whether it has all keys"},
-		{`{"index":3,"since":"3f2a-3","prefix":""}`, "--force"}, // only the marker of an old backup
-	} {
-		assert.Regexp(t, tc.want, n.pipeExits(1, tc.in, "import", "--exact"))
-		assert.Equal(t, "a b user/1 user/2 user/3 user/lock z ", keys())
-	}
+		old := strings.Replace(users, `,"prefix":"user/"`, "", 1) // from an earlier version, or from curl
+		for _, tc := range []struct{ in, want string }{
+			{whole[:strings.Index(whole, `{"index"`)], "the backup is incomplete"},
+			{`{"key":"a","value":"1"}`, "^dbdb: nothing was deleted: --exact needs the last line that dbdb export prints\n$"},
+			{old, "nothing was deleted: the backup does not say whether it has all keys"},
+			{`{"index":3,"since":"3f2a-3","prefix":""}`, "--force"}, // only the marker of an old backup
+		} {
+			assert.Regexp(t, tc.want, n.pipeExits(1, tc.in, "import", "--exact"))
+			assert.Equal(t, "a b user/1 user/2 user/3 user/lock z ", keys())
+		}
 
-	n.pipeOK(users, "import", "--exact")
-	assert.Equal(t, "a b user/1 user/2 user/lock z ", keys())
-	n.pipeOK(whole, "import", "--exact")
-	assert.Equal(t, "a user/1 user/2 user/lock ", keys())
+		n.pipeOK(users, "import", "--exact")
+		assert.Equal(t, "a b user/1 user/2 user/lock z ", keys())
+		n.pipeOK(whole, "import", "--exact")
+		assert.Equal(t, "a user/1 user/2 user/lock ", keys())
+	})
 }
 
 func TestExactImportOfAWidenedPrefixDeletesNothing(t *testing.T) {
-	n := newNode(t)
-	n.ok("set", "prod/db", "1")
-	n.ok("set", "other", "1")
-	renamed := strings.ReplaceAll(n.ok("export", "prod/"), "prod/", "")
-	assert.Contains(t, n.pipeExits(1, renamed, "import", "--exact"), `the prefix was widened from "prod/" to ""`)
-	assert.Equal(t, "db\nother\nprod/db\n", n.ok("list", "--keys"))
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.ok("set", "prod/db", "1")
+		n.ok("set", "other", "1")
+		renamed := strings.ReplaceAll(n.ok("export", "prod/"), "prod/", "")
+		assert.Contains(t, n.pipeExits(1, renamed, "import", "--exact"), `the prefix was widened from "prod/" to ""`)
+		assert.Equal(t, "db\nother\nprod/db\n", n.ok("list", "--keys"))
+	})
 }
 
 func TestImportTakesLinesWithOtherFields(t *testing.T) {
-	n := newNode(t)
-	n.pipeOK(`{"key":"a","value":"1","ttl":null} {"key":null,"value":null,"ttl":null}`, "import") // jq '{key,value,ttl}'
-	n.pipeOK(`{"key":"b","value":"true","flags":0}`, "import")
-	assert.Equal(t, "1true", n.ok("get", "a")+n.ok("get", "b"))
-	assert.Contains(t, n.pipeExits(1, `{"key":"c","value":"NTQzMg==","flags":0}`, "import"), "consul kv export")
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.pipeOK(`{"key":"a","value":"1","ttl":null} {"key":null,"value":null,"ttl":null}`, "import") // jq '{key,value,ttl}'
+		n.pipeOK(`{"key":"b","value":"true","flags":0}`, "import")
+		assert.Equal(t, "1true", n.ok("get", "a")+n.ok("get", "b"))
+		assert.Contains(t, n.pipeExits(1, `{"key":"c","value":"NTQzMg==","flags":0}`, "import"), "consul kv export")
+	})
 }
 
 // Requests overtake each other. Of a key that comes again, the last value must stay.
 func TestImportKeepsTheLastValueOfAKey(t *testing.T) {
-	n := newNode(t)
-	var lines strings.Builder
-	for k := range 30 {
-		fmt.Fprintf(&lines, `{"key":"\u006b%d","value":"%d%s"}`+"\n", k%3, k, strings.Repeat("x", importBytes/2))
-	}
-	n.pipeOK(lines.String(), "import")
-	for k := 27; k < 30; k++ {
-		assert.Equal(t, fmt.Sprint(k), strings.TrimRight(n.ok("get", fmt.Sprint("k", k%3)), "x"))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		var lines strings.Builder
+		for k := range 30 {
+			fmt.Fprintf(&lines, `{"key":"\u006b%d","value":"%d%s"}`+"\n", k%3, k, strings.Repeat("x", importBytes/2))
+		}
+		n.pipeOK(lines.String(), "import")
+		for k := 27; k < 30; k++ {
+			assert.Equal(t, fmt.Sprint(k), strings.TrimRight(n.ok("get", fmt.Sprint("k", k%3)), "x"))
+		}
+	})
 }
 
 func TestImportFailsIfItsInputBreaksOff(t *testing.T) {
-	n := newNode(t)
-	line := `{"key":"x","value":"1"}` + "\n"
-	for want, in := range map[string]io.Reader{
-		"input/output error":                              io.MultiReader(strings.NewReader(line), iotest.ErrReader(errors.New("input/output error"))),
-		"line 2 is not valid JSON: invalid character 'x'": strings.NewReader(line + strings.Repeat("x", 9<<20)),
-	} {
-		var stderr strings.Builder
-		assert.Equal(t, 1, n.exec(t.Context(), in, io.Discard, &stderr, "import"))
-		assert.Contains(t, stderr.String(), want)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		line := `{"key":"x","value":"1"}` + "\n"
+		for want, in := range map[string]io.Reader{
+			"input/output error":                              io.MultiReader(strings.NewReader(line), iotest.ErrReader(errors.New("input/output error"))),
+			"line 2 is not valid JSON: invalid character 'x'": strings.NewReader(line + strings.Repeat("x", 9<<20)),
+		} {
+			var stderr strings.Builder
+			assert.Equal(t, 1, n.exec(t.Context(), in, io.Discard, &stderr, "import"))
+			assert.Contains(t, stderr.String(), want)
+		}
+	})
 }
 
 // A script must see that something is missing.
 func TestImportOfPartOfABackupFails(t *testing.T) {
-	n := newNode(t)
-	exported, marker := `{"key":"x","value":"1","index":1}`+"\n", `{"index":1,"since":"c-1"}`+"\n"
-	const cut = "the backup is incomplete: it lacks the last line that dbdb export prints. The keys it contains were stored"
-	for in, want := range map[string]string{
-		"":       "nothing was stored: the input is empty",
-		exported: cut,
-		exported + `{"index":1,"since":"c-1","more":true}`: cut,
-		exported + marker:         "",
-		marker:                    "", // of an empty store
-		`{"key":"x","value":"1"}`: "", // a list
-	} {
-		code, _, stderr := n.pipe(in, "import")
-		assert.Equal(t, want != "", code == 1, in)
-		assert.Equal(t, want, strings.TrimSuffix(strings.TrimPrefix(stderr, "dbdb: "), "\n"))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		exported, marker := `{"key":"x","value":"1","index":1}`+"\n", `{"index":1,"since":"c-1"}`+"\n"
+		const cut = "the backup is incomplete: it lacks the last line that dbdb export prints. The keys it contains were stored"
+		for in, want := range map[string]string{
+			"":       "nothing was stored: the input is empty",
+			exported: cut,
+			exported + `{"index":1,"since":"c-1","more":true}`: cut,
+			exported + marker:         "",
+			marker:                    "", // of an empty store
+			`{"key":"x","value":"1"}`: "", // a list
+		} {
+			code, _, stderr := n.pipe(in, "import")
+			assert.Equal(t, want != "", code == 1, in)
+			assert.Equal(t, want, strings.TrimSuffix(strings.TrimPrefix(stderr, "dbdb: "), "\n"))
+		}
+	})
 }
 
 func TestImportNamesTheWrongLine(t *testing.T) {
-	n := newNode(t)
-	good := `{"key":"x","value":"1"}` + "\n"
-	for line, want := range map[string]string{
-		`{"key":"y","value":`:                  "line 2 is not valid JSON: unexpected end of JSON input",
-		`{"key":"y","deleted":true,"index":3}`: `line 2 has no "key" with a "value"`,
-		`{"reset":true}`:                       `line 2 has no "key" with a "value"`,
-		`{"key":5,"value":"1"}`:                `line 2 has no "key" with a "value"`,
-		`{"key":"y","value":5}`:                "lines 1 to 2: operation 2: value must be a JSON string",
-		`{"key":"y","value":"\ud800"}`:         "lines 1 to 2: operation 2: the body is not valid JSON: value is malformed",
-		`{"key":"","value":"1"}`:               "lines 1 to 2: operation 2: the key is missing or empty",
-	} {
-		assert.Equal(t, "dbdb: "+want+". Other lines may be stored already; import can be repeated\n", n.pipeExits(1, good+line, "import"))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		good := `{"key":"x","value":"1"}` + "\n"
+		for line, want := range map[string]string{
+			`{"key":"y","value":`:                  "line 2 is not valid JSON: unexpected end of JSON input",
+			`{"key":"y","deleted":true,"index":3}`: `line 2 has no "key" with a "value"`,
+			`{"reset":true}`:                       `line 2 has no "key" with a "value"`,
+			`{"key":5,"value":"1"}`:                `line 2 has no "key" with a "value"`,
+			`{"key":"y","value":5}`:                "lines 1 to 2: operation 2: value must be a JSON string",
+			`{"key":"y","value":"\ud800"}`:         "lines 1 to 2: operation 2: the body is not valid JSON: value is malformed",
+			`{"key":"","value":"1"}`:               "lines 1 to 2: operation 2: the key is missing or empty",
+		} {
+			assert.Equal(t, "dbdb: "+want+". Other lines may be stored already; import can be repeated\n", n.pipeExits(1, good+line, "import"))
+		}
+	})
 }
 
 // jq writes each value on several lines, or all in a list. Notepad adds a mark and ends lines its way.
 func TestImportReadsWhatOtherProgramsSave(t *testing.T) {
-	n := newNode(t)
-	lines := []string{`{"key":"city/1","value":"Zürich"}`, `{"key":"x","base64":"/w=="}`, `{"index":1,"since":"3f2a0000-1"}`}
-	for name, in := range map[string]string{
-		"Notepad":                 "\ufeff" + strings.Join(lines, "\r\n"),
-		"blank lines":             "\n" + strings.Join(lines, "\n\n") + "\n\n \n",
-		"jq .":                    strings.NewReplacer("{", "{\n  ", ",", ",\n  ", "}", "\n}\n").Replace(strings.Join(lines, "")),
-		"jq -s .":                 "[\n  " + strings.Join(lines, ",\n  ") + "\n]\n",
-		"a list without a marker": "[" + strings.Join(lines[:2], ", ") + "]",
-		"an empty list, and more": "[]\n" + lines[0] + "[" + lines[1] + "]",
-	} {
-		for _, key := range []string{"city/1", "x"} {
-			n.ok("del", key)
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		lines := []string{`{"key":"city/1","value":"Zürich"}`, `{"key":"x","base64":"/w=="}`, `{"index":1,"since":"3f2a0000-1"}`}
+		for name, in := range map[string]string{
+			"Notepad":                 "\ufeff" + strings.Join(lines, "\r\n"),
+			"blank lines":             "\n" + strings.Join(lines, "\n\n") + "\n\n \n",
+			"jq .":                    strings.NewReplacer("{", "{\n  ", ",", ",\n  ", "}", "\n}\n").Replace(strings.Join(lines, "")),
+			"jq -s .":                 "[\n  " + strings.Join(lines, ",\n  ") + "\n]\n",
+			"a list without a marker": "[" + strings.Join(lines[:2], ", ") + "]",
+			"an empty list, and more": "[]\n" + lines[0] + "[" + lines[1] + "]",
+		} {
+			for _, key := range []string{"city/1", "x"} {
+				n.ok("del", key)
+			}
+			n.pipeOK(in, "import")
+			assert.Regexp(t, `^{"key":"city/1","value":"Zürich",.*\n{"key":"x","base64":"/w==",.*\n$`, n.ok("list"), name)
 		}
-		n.pipeOK(in, "import")
-		assert.Regexp(t, `^{"key":"city/1","value":"Zürich",.*\n{"key":"x","base64":"/w==",.*\n$`, n.ok("list"), name)
-	}
-	for in, want := range map[string]string{
-		"\xff\xfe{\x00":                           "the file is UTF-16 (PowerShell's default): save it as UTF-8",
-		`{\rtf1\ansi`:                             "the file is rich text (RTF): save it as plain text",
-		lines[0] + "\n{“key”:“x”}":                "line 2 is not valid JSON: invalid character '“'",
-		"[" + lines[0] + ",\n":                    "line 2 is not valid JSON: unexpected end of JSON input",
-		lines[0] + "\n{\n\"key\": \"y\"\n,}":      "line 4 is not valid JSON: invalid character '}' looking for beginning of object key string",
-		"[\n\n\n" + lines[0] + ",\n{\n\n,}\n]":    "line 7 is not valid JSON: invalid character ',' looking for beginning of object key string",
-		"[" + lines[0] + "\n" + lines[1] + "\n]":  "line 2 is not valid JSON: expected comma after array element",
-		"[" + lines[0] + ",\n{\n\"key\": 5}\n]":   `line 2 has no "key" with a "value"`,
-		"key,value\nx,1\n":                        "line 1 is not valid JSON: invalid character 'k' looking for beginning of value",
-		"{\"key\":\"x\",\"value\":\"Z\xfcrich\"}": "line 1 is not UTF-8: save the file as UTF-8",
-	} {
-		stderr, _, _ := strings.Cut(n.pipeExits(1, in, "import"), "\nNothing was stored. ")
-		assert.Equal(t, "dbdb: "+want, strings.TrimSuffix(strings.TrimSpace(stderr), ". Other lines may be stored already; import can be repeated"))
-	}
+		for in, want := range map[string]string{
+			"\xff\xfe{\x00":                           "the file is UTF-16 (PowerShell's default): save it as UTF-8",
+			`{\rtf1\ansi`:                             "the file is rich text (RTF): save it as plain text",
+			lines[0] + "\n{“key”:“x”}":                "line 2 is not valid JSON: invalid character '“'",
+			"[" + lines[0] + ",\n":                    "line 2 is not valid JSON: unexpected end of JSON input",
+			lines[0] + "\n{\n\"key\": \"y\"\n,}":      "line 4 is not valid JSON: invalid character '}' looking for beginning of object key string",
+			"[\n\n\n" + lines[0] + ",\n{\n\n,}\n]":    "line 7 is not valid JSON: invalid character ',' looking for beginning of object key string",
+			"[" + lines[0] + "\n" + lines[1] + "\n]":  "line 2 is not valid JSON: expected comma after array element",
+			"[" + lines[0] + ",\n{\n\"key\": 5}\n]":   `line 2 has no "key" with a "value"`,
+			"key,value\nx,1\n":                        "line 1 is not valid JSON: invalid character 'k' looking for beginning of value",
+			"{\"key\":\"x\",\"value\":\"Z\xfcrich\"}": "line 1 is not UTF-8: save the file as UTF-8",
+		} {
+			stderr, _, _ := strings.Cut(n.pipeExits(1, in, "import"), "\nNothing was stored. ")
+			assert.Equal(t, "dbdb: "+want, strings.TrimSuffix(strings.TrimSpace(stderr), ". Other lines may be stored already; import can be repeated"))
+		}
+	})
 }
 
 func TestImportShowsTheExpectedFormat(t *testing.T) {
-	n := newNode(t)
-	for _, in := range []string{`{"a":"1"}`, "PORT=5432", `["a"]`} {
-		assert.Contains(t, n.pipeExits(1, in, "import"), `{"key":"app/port","value":"5432"}`)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		for _, in := range []string{`{"a":"1"}`, "PORT=5432", `["a"]`} {
+			assert.Contains(t, n.pipeExits(1, in, "import"), `{"key":"app/port","value":"5432"}`)
+		}
+	})
 }
 
 // A real node cannot be made to fail in each of these ways in turn. Import retries even without deduplication.
 func TestImportGoesOnWithAnotherLeader(t *testing.T) {
-	t.Parallel()
-	var asked atomic.Int32
-	n := oldCluster(t, func(w http.ResponseWriter, r *http.Request) {
-		switch asked.Add(1) {
-		case 1:
-			answering(504, `{"code":"outcome_unknown","detail":"unknown outcome"}`)(w, r)
-		case 2:
-			answering(503, `{"code":"no_leader","detail":"no leader"}`)(w, r)
-		case 3:
-			answering(429, `{"code":"busy","detail":"busy"}`)(w, r)
-		case 4:
-			panic(http.ErrAbortHandler)
-		}
-		w.Header().Set("Dbdb-Index", "3")
+	synctest.Test(t, func(t *testing.T) {
+		var asked atomic.Int32
+		n := oldCluster(t, func(w http.ResponseWriter, r *http.Request) {
+			switch asked.Add(1) {
+			case 1:
+				answering(504, `{"code":"outcome_unknown","detail":"unknown outcome"}`)(w, r)
+			case 2:
+				answering(503, `{"code":"no_leader","detail":"no leader"}`)(w, r)
+			case 3:
+				answering(429, `{"code":"busy","detail":"busy"}`)(w, r)
+			case 4:
+				panic(http.ErrAbortHandler)
+			}
+			w.Header().Set("Dbdb-Index", "3")
+		})
+		n.pipeOK(`{"key":"x","value":"1"}`, "import")
+		assert.EqualValues(t, 5, asked.Load())
 	})
-	n.pipeOK(`{"key":"x","value":"1"}`, "import")
-	assert.EqualValues(t, 5, asked.Load())
 }
 
 func TestBackupCountsKeysOnATerminal(t *testing.T) {
-	n := newNode(t)
-	lines := `{"key":"x","value":"1"}` + "\n" + `{"index":1,"since":"c-1"}` + "\n"
-	for _, command := range []string{"import", "export"} {
-		shown := onTerminal(t, "", func(terminal *os.File) {
-			assert.Zero(t, n.exec(t.Context(), strings.NewReader(lines), io.Discard, terminal, command))
-		})
-		assert.True(t, strings.HasSuffix(shown, "\r1 keys "+command+"ed\n"), "%q", shown)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		lines := `{"key":"x","value":"1"}` + "\n" + `{"index":1,"since":"c-1"}` + "\n"
+		for _, command := range []string{"import", "export"} {
+			shown := onTerminal(t, "", func(terminal *os.File) {
+				assert.Zero(t, n.exec(t.Context(), strings.NewReader(lines), io.Discard, terminal, command))
+			})
+			assert.True(t, strings.HasSuffix(shown, "\r1 keys "+command+"ed\n"), "%q", shown)
+		}
+	})
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bufio"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 
 	"github.com/creack/pty"
 	"github.com/stretchr/testify/assert"
@@ -40,66 +42,73 @@ func oddValues(t *testing.T) map[string]string {
 }
 
 func TestKeysAndValuesSurviveEveryCommand(t *testing.T) {
-	t.Parallel()
-	source, target := newNode(t), newNode(t)
-	values := oddValues(t)
-	for key, value := range values {
-		source.pipeOK(value, "set", "--", key)
-	}
-	stderr := target.pipeExits(0, source.ok("export"), "import", "--exact")
-	require.Regexp(t, `^dbdb: the backup's index [^\n]*\n$`, stderr)
-	for _, n := range []endpoint{source, target} {
+	synctest.Test(t, func(t *testing.T) {
+		source, target := newNode(t), newNode(t)
+		values := oddValues(t)
 		for key, value := range values {
-			assert.True(t, value == n.ok("get", "--", key), "the value of %.20q", key)
+			source.pipeOK(value, "set", "--", key)
 		}
-		listed := n.ok("list")
-		keys := map[string]string{}
-		for line := range strings.Lines(listed) {
-			var r struct {
-				Key, Value string
-				Base64     []byte
+		stderr := target.pipeExits(0, source.ok("export"), "import", "--exact")
+		require.Regexp(t, `^dbdb: the backup's index [^\n]*\n$`, stderr)
+		for _, n := range []endpoint{source, target} {
+			for key, value := range values {
+				assert.True(t, value == n.ok("get", "--", key), "the value of %.20q", key)
 			}
-			require.NoError(t, json.Unmarshal([]byte(line), &r))
-			keys[r.Key] = r.Value + string(r.Base64)
+			listed := n.ok("list")
+			keys := map[string]string{}
+			for line := range strings.Lines(listed) {
+				var r struct {
+					Key, Value string
+					Base64     []byte
+				}
+				require.NoError(t, json.Unmarshal([]byte(line), &r))
+				keys[r.Key] = r.Value + string(r.Base64)
+			}
+			assert.True(t, assert.ObjectsAreEqual(values, keys), "the list has all keys and values")
 		}
-		assert.True(t, assert.ObjectsAreEqual(values, keys), "the list has all keys and values")
-	}
-	for key := range values {
-		target.ok("del", "--", key)
-	}
-	assert.Empty(t, target.ok("list"))
+		for key := range values {
+			target.ok("del", "--", key)
+		}
+		assert.Empty(t, target.ok("list"))
+	})
 }
 
 func TestWriteMayHaveACondition(t *testing.T) {
-	n := newNode(t)
-	for _, tc := range []struct {
-		args   string
-		code   int
-		stderr string
-	}{
-		{"set --if 0 x 1", 0, ""}, // at index 4
-		{"set --if 0 x 2", 5, `dbdb: "x" exists, with index 4; nothing was done`},
-		{"set --if 17 x 2", 5, `dbdb: "x" has index 4, not 17; nothing was done`},
-		{"del --if 17 x", 5, `dbdb: "x" has index 4, not 17; nothing was done`},
-		{"set --if 17 y 2", 5, `dbdb: "y" does not exist; nothing was done`},
-		{"del x --if 4", 0, ""},
-	} {
-		assert.Equal(t, tc.stderr, strings.TrimSpace(n.exits(tc.code, strings.Fields(tc.args)...)))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		for _, tc := range []struct {
+			args   string
+			code   int
+			stderr string
+		}{
+			{"set --if 0 x 1", 0, ""}, // at index 4
+			{"set --if 0 x 2", 5, `dbdb: "x" exists, with index 4; nothing was done`},
+			{"set --if 17 x 2", 5, `dbdb: "x" has index 4, not 17; nothing was done`},
+			{"del --if 17 x", 5, `dbdb: "x" has index 4, not 17; nothing was done`},
+			{"set --if 17 y 2", 5, `dbdb: "y" does not exist; nothing was done`},
+			{"del x --if 4", 0, ""},
+		} {
+			assert.Equal(t, tc.stderr, strings.TrimSpace(n.exits(tc.code, strings.Fields(tc.args)...)))
+		}
+	})
 }
 
 func TestTooLargeValueIsRefused(t *testing.T) {
-	n := newNode(t)
-	assert.Equal(t, "dbdb: the value is larger than 1048576 bytes\n", n.pipeExits(1, strings.Repeat("x", 3<<20), "set", "x"))
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		assert.Equal(t, "dbdb: the value is larger than 1048576 bytes\n", n.pipeExits(1, strings.Repeat("x", 3<<20), "set", "x"))
+	})
 }
 
 func TestPartOfAValueIsNotStored(t *testing.T) {
-	in := io.MultiReader(strings.NewReader("part"), iotest.ErrReader(errors.New("input/output error")))
-	n := newNode(t)
-	var stderr strings.Builder
-	assert.Equal(t, 1, n.exec(t.Context(), in, io.Discard, &stderr, "set", "x"))
-	assert.Equal(t, "dbdb: cannot read the value: input/output error\n", stderr.String())
-	assert.Empty(t, n.ok("list"))
+	synctest.Test(t, func(t *testing.T) {
+		in := io.MultiReader(strings.NewReader("part"), iotest.ErrReader(errors.New("input/output error")))
+		n := newNode(t)
+		var stderr strings.Builder
+		assert.Equal(t, 1, n.exec(t.Context(), in, io.Discard, &stderr, "set", "x"))
+		assert.Equal(t, "dbdb: cannot read the value: input/output error\n", stderr.String())
+		assert.Empty(t, n.ok("list"))
+	})
 }
 
 // A script may run without a terminal, and with a variable that is not set: dbdb set x $value
@@ -108,73 +117,81 @@ func TestNothingIsStoredFromDevNull(t *testing.T) {
 	require.NoError(t, err)
 	defer null.Close()
 	var stderr strings.Builder
-	assert.Equal(t, 2, stoppedNode(t).exec(t.Context(), null, io.Discard, &stderr, "set", "x"))
+	assert.Equal(t, 2, closedPort(t).exec(t.Context(), null, io.Discard, &stderr, "set", "x"))
 	assert.Equal(t, "dbdb: the value is missing, and standard input is /dev/null\nto store an empty value: dbdb set <key> \"\"\n", stderr.String())
 }
 
 // while read k v; do dbdb set "$k" $v; done < file
 func TestNothingIsStoredFromAFileInUse(t *testing.T) {
-	n := newNode(t)
-	name := filepath.Join(t.TempDir(), "file")
-	require.NoError(t, os.WriteFile(name, []byte("a 1\nb\nc 3\n"), 0o600))
-	file, err := os.Open(name)
-	require.NoError(t, err)
-	defer file.Close()
-	var stderr strings.Builder
-	assert.Zero(t, n.exec(t.Context(), file, io.Discard, &stderr, "set", "x"), "dbdb set x < file")
-	_, err = file.Seek(4, io.SeekStart)
-	require.NoError(t, err)
-	assert.Equal(t, 2, n.exec(t.Context(), file, io.Discard, &stderr, "set", "x"))
-	assert.Equal(t, "dbdb: the value is missing, and standard input is a file that another program is reading\nto store an empty value: dbdb set <key> \"\"\n", stderr.String())
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		name := filepath.Join(t.TempDir(), "file")
+		require.NoError(t, os.WriteFile(name, []byte("a 1\nb\nc 3\n"), 0o600))
+		file, err := os.Open(name)
+		require.NoError(t, err)
+		defer file.Close()
+		var stderr strings.Builder
+		assert.Zero(t, n.exec(t.Context(), file, io.Discard, &stderr, "set", "x"), "dbdb set x < file")
+		_, err = file.Seek(4, io.SeekStart)
+		require.NoError(t, err)
+		assert.Equal(t, 2, n.exec(t.Context(), file, io.Discard, &stderr, "set", "x"))
+		assert.Equal(t, "dbdb: the value is missing, and standard input is a file that another program is reading\nto store an empty value: dbdb set <key> \"\"\n", stderr.String())
+	})
 }
 
 func TestNextNodeIsAskedIfNothingListens(t *testing.T) {
-	n, a, b := newNode(t), stoppedNode(t).addr, stoppedNode(t).addr
-	endpoint{t, a + "," + b + "," + n.addr}.ok("set", "x", "1")
-	assert.Equal(t, "dbdb: no response from "+a+", "+b+": connection refused\n", endpoint{t, a + "," + b}.exits(1, "get", "x"))
+	synctest.Test(t, func(t *testing.T) {
+		n, a, b := newNode(t), stoppedNode(t).addr, stoppedNode(t).addr
+		endpoint{t, a + "," + b + "," + n.addr, n.cluster}.ok("set", "x", "1")
+		assert.Equal(t, "dbdb: no response from "+a+", "+b+": connection refused\n", endpoint{t, a + "," + b, n.cluster}.exits(1, "get", "x"))
+	})
 }
 
-// onTerminal returns what a terminal of 40 columns shows while its user types.
+// onTerminal returns what a terminal of 40 columns shows while its user types. It reads the screen only afterwards,
+// because a goroutine that waits for a real file stops virtual time. The output must fit into the kernel's buffer.
 func onTerminal(t *testing.T, typed string, do func(terminal *os.File)) string {
 	screen, terminal, err := pty.Open()
 	require.NoError(t, err)
 	defer screen.Close()
+	defer terminal.Close()
 	require.NoError(t, pty.Setsize(screen, &pty.Winsize{Rows: 10, Cols: 40}))
 	_, err = io.WriteString(screen, typed)
 	require.NoError(t, err)
-	shown := make(chan string)
-	go func() {
-		b, _ := io.ReadAll(screen) // ends with an error when the terminal is closed
-		shown <- string(b)
-	}()
 	do(terminal)
-	require.NoError(t, terminal.Close())
-	return strings.ReplaceAll(<-shown, "\r\n", "\n")
+
+	const end = "\x00"
+	_, err = io.WriteString(terminal, end)
+	require.NoError(t, err)
+	shown, err := bufio.NewReader(screen).ReadString(end[0])
+	require.NoError(t, err)
+	return strings.ReplaceAll(strings.TrimSuffix(shown, end), "\r\n", "\n")
 }
 
 func TestPeopleGetNewlinesTablesAndHints(t *testing.T) {
-	n := newNode(t)
-	typing := func(typed string, args ...string) string {
-		return onTerminal(t, typed, func(terminal *os.File) {
-			assert.Zero(t, n.exec(t.Context(), terminal, terminal, terminal, args...))
-		})
-	}
-	shown := func(args ...string) string { return typing("", args...) }
-	assert.Contains(t, typing("typed\n\x04", "set", "user/1"), "dbdb: reading the value from the terminal; finish with Ctrl-D on an empty line\n")
-	assert.Equal(t, "typed\n", shown("get", "user/1"))
-	shown("set", "x\x1b[2J", strings.Repeat("long", 100))
-	shown("set", "z", "\xff")
-	shown("set", strings.Repeat("k", 50), "1")
-	assert.Equal(t, "1\n", shown("get", strings.Repeat("k", 50)))
-	shown("set", "json", `{"a":"\"}`)
-	assert.Contains(t, shown("list"), `KEY                   INDEX  VALUE
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		typing := func(typed string, args ...string) string {
+			return onTerminal(t, typed, func(terminal *os.File) {
+				assert.Zero(t, n.exec(t.Context(), terminal, terminal, terminal, args...))
+			})
+		}
+		shown := func(args ...string) string { return typing("", args...) }
+		assert.Contains(t, typing("typed\n\x04", "set", "user/1"), "dbdb: reading the value from the terminal; finish with Ctrl-D on an empty line\n")
+		assert.Equal(t, "typed\n", shown("get", "user/1"))
+		shown("set", "x\x1b[2J", strings.Repeat("long", 100))
+		shown("set", "z", "\xff")
+		shown("set", strings.Repeat("k", 50), "1")
+		assert.Equal(t, "1\n", shown("get", strings.Repeat("k", 50)))
+		shown("set", "json", `{"a":"\"}`)
+		assert.Contains(t, shown("list"), `KEY                   INDEX  VALUE
 json                  8      {"a":"\"}
 kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk…
 user/1                4      "typed\n"
 "x\x1b[2J"            5      longlonglo…
 z                     6      (binary, 1…
 `)
-	assert.Contains(t, shown("del", "--prefix", "k"), "1 keys deleted\n")
+		assert.Contains(t, shown("del", "--prefix", "k"), "1 keys deleted\n")
+	})
 }
 
 func TestInputEndsWhenTheCommandIsInterrupted(t *testing.T) {
@@ -184,40 +201,45 @@ func TestInputEndsWhenTheCommandIsInterrupted(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
 	var stderr strings.Builder
-	assert.Equal(t, 1, stoppedNode(t).exec(ctx, typed, io.Discard, &stderr, "set", "x"))
+	assert.Equal(t, 1, closedPort(t).exec(ctx, typed, io.Discard, &stderr, "set", "x"))
 	assert.Equal(t, "dbdb: cannot read the value: interrupted\n", stderr.String())
 }
 
 func TestKeyWithATTLIsShownAndNotBackedUp(t *testing.T) {
-	n := newNode(t)
-	n.ok("set", "--ttl", "5m", "worker/7", "10.0.0.7")
-	n.ok("set", "x", `,"ttl":`)
-	assert.Regexp(t, `^{"key":"worker/7","value":"10.0.0.7","index":\d+,"ttl":300}\n$`, n.ok("list", "worker/"))
-	assert.Regexp(t, `"ttl":300`, n.ok("get", "worker/7", "-o", "json"))
-	assert.Regexp(t, `\nworker/7 +\d+ +\(ttl 300s\) 10.0.0.7\nx +\d+ +,"ttl":\n$`, n.ok("list", "-o", "text"))
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.ok("set", "--ttl", "5m", "worker/7", "10.0.0.7")
+		n.ok("set", "x", `,"ttl":`)
+		assert.Regexp(t, `^{"key":"worker/7","value":"10.0.0.7","index":\d+,"ttl":300}\n$`, n.ok("list", "worker/"))
+		assert.Regexp(t, `"ttl":300`, n.ok("get", "worker/7", "-o", "json"))
+		assert.Regexp(t, `\nworker/7 +\d+ +\(ttl 300s\) 10.0.0.7\nx +\d+ +,"ttl":\n$`, n.ok("list", "-o", "text"))
 
-	backup := n.ok("export")
-	assert.NotContains(t, backup, "worker/7")
-	assert.Contains(t, backup, `"x"`)
+		backup := n.ok("export")
+		assert.NotContains(t, backup, "worker/7")
+		assert.Contains(t, backup, `"x"`)
 
-	// The answer of GET /v1/kv has them.
-	other := newNode(t)
-	other.pipeExits(0, `{"key":"lock","value":"web3","index":9,"ttl":10}`+"\n"+backup, "import")
-	assert.Equal(t, "x\n", other.ok("list", "--keys"))
+		// The answer of GET /v1/kv has them.
+		other := newNode(t)
+		other.pipeExits(0, `{"key":"lock","value":"web3","index":9,"ttl":10}`+"\n"+backup, "import")
+		assert.Equal(t, "x\n", other.ok("list", "--keys"))
+	})
 }
 
 // Apache answers 404 to a path with %2F, and others clean or decode paths.
 func TestCommandsPutNoKeyIntoAPath(t *testing.T) {
-	proxy := newNode(t).proxy()
-	n := serve(t, func(w http.ResponseWriter, r *http.Request) {
-		assert.NotRegexp(t, `%|//|user`, r.URL.EscapedPath())
-		proxy.ServeHTTP(w, r)
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		proxy := node.proxy()
+		n := node.serve(func(w http.ResponseWriter, r *http.Request) {
+			assert.NotRegexp(t, `%|//|user`, r.URL.EscapedPath())
+			proxy.ServeHTTP(w, r)
+		})
+		for _, key := range []string{"user/1", "user/../2", "user//3", "user/1/more", "%2F"} {
+			n.ok("set", key, "of "+key)
+		}
+		for _, key := range []string{"user/1", "user/../2", "user//3", "%2F"} {
+			assert.Equal(t, "of "+key, n.ok("get", key))
+		}
+		assert.Equal(t, "dbdb: key \"user/1/mor\" not found\n", n.exits(3, "get", "user/1/mor"), "only a prefix of a key")
 	})
-	for _, key := range []string{"user/1", "user/../2", "user//3", "user/1/more", "%2F"} {
-		n.ok("set", key, "of "+key)
-	}
-	for _, key := range []string{"user/1", "user/../2", "user//3", "%2F"} {
-		assert.Equal(t, "of "+key, n.ok("get", key))
-	}
-	assert.Equal(t, "dbdb: key \"user/1/mor\" not found\n", n.exits(3, "get", "user/1/mor"), "only a prefix of a key")
 }

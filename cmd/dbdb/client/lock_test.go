@@ -7,14 +7,17 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 func TestCommandRunsWhileItHasTheLock(t *testing.T) {
-	n := newNode(t)
+	n := realNode(t)
 	code, out, errs := n.pipe("input", "lock", "--value", "10.0.0.7", "worker/7", "sh", "-c", `echo "$DBDB_LOCK_INDEX $(cat) $1"; exit 7`, "sh", "--all")
 	assert.Equal(t, 7, code)
 	assert.Regexp(t, `^\d+ input --all\n$`, out)
@@ -23,28 +26,41 @@ func TestCommandRunsWhileItHasTheLock(t *testing.T) {
 }
 
 func TestLockHasExitCodesOfItsOwn(t *testing.T) {
-	n, down := newNode(t), stoppedNode(t).addr
-	n.ok("set", "--ttl", "1h", "nightly", "web3")
+	synctest.Test(t, func(t *testing.T) {
+		n, down := newNode(t), stoppedNode(t).addr
+		n.ok("set", "--ttl", "1h", "nightly", "web3")
+		for _, tc := range []struct {
+			line, want string
+			code       int
+		}{
+			{"lock --try nightly true", `web3 holds the lock "nightly"`, 201},
+			{"lock --try --value web3 nightly true", "web3 holds", 201}, // the same value does not share it
+			{"lock --http " + down + " x true", "no response from " + down, 203},
+			{"lock x no-such-program", "executable file not found", 127},
+			{"lock x", "<command> is missing", 2},
+			{"lock x --ttl 5s true", "flags go before the key, and the command after it", 2},
+			{"lock x -c true", "use sh -c", 2},
+			{"lock --try --wait 5s x true", "use either it or --wait", 2},
+			{"lock --ttl 4s x true", "the minimum is 5s", 2},
+			{"lock --ttl soon x true", "use whole seconds from 1s to 24h, such as 30s, 5m or 1h", 2},
+		} {
+			assert.Contains(t, n.exits(tc.code, strings.Fields(tc.line)...), tc.want)
+		}
+	})
+}
+
+func TestLockExitsAsAShellWould(t *testing.T) {
+	n := realNode(t)
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("killed", []byte("kill -9 $$"), 0o700))
 	for _, tc := range []struct {
 		line, want string
 		code       int
 	}{
-		{"lock --try nightly true", `web3 holds the lock "nightly"`, 201},
-		{"lock --try --value web3 nightly true", "web3 holds", 201}, // the same value does not share it
-		{"lock --http " + down + " x true", "no response from " + down, 203},
-		{"lock x no-such-program", "executable file not found", 127},
 		{"lock x /", "is a directory", 126},
 		{"lock x sh killed", "", 128 + 9},
 		{"lock x ./killed", "", 128 + 9}, // no shell is named in it
 		{"lock x ./gone", "cannot run the command: ./gone: no such file or directory", 127},
-		{"lock x", "<command> is missing", 2},
-		{"lock x --ttl 5s true", "flags go before the key, and the command after it", 2},
-		{"lock x -c true", "use sh -c", 2},
-		{"lock --try --wait 5s x true", "use either it or --wait", 2},
-		{"lock --ttl 4s x true", "the minimum is 5s", 2},
-		{"lock --ttl soon x true", "use whole seconds from 1s to 24h, such as 30s, 5m or 1h", 2},
 		{"lock x -- true", "", 0},
 		{"--http " + n.addr + " lock x test --http = --http", "", 0},
 	} {
@@ -53,18 +69,18 @@ func TestLockHasExitCodesOfItsOwn(t *testing.T) {
 }
 
 func TestLockSaysHowAShellRunsALine(t *testing.T) {
-	n := newNode(t)
+	n := realNode(t)
 	for _, line := range []string{"sort in > out", "./sort in > out"} {
 		assert.Contains(t, n.exits(127, "lock", "job", line), `command "`+line+`" not found: use sh -c`)
 	}
 }
 
 func TestLockWaitsForItsHolder(t *testing.T) {
-	n := newNode(t)
+	n := realNode(t)
 	n.ok("set", "job", "web3")
-	var errs syncBuffer
+	var errs testkit.Buffer
 	ended := n.start(t.Context(), io.Discard, &errs, "lock", "job", "true")
-	eventually(t, "it waits", func() bool { return strings.Contains(errs.String(), "waiting until you delete the key") })
+	testkit.Eventually(t, "it waits", func() bool { return strings.Contains(errs.String(), "waiting until you delete the key") })
 	n.ok("set", "job/other", "1")
 	assert.Empty(t, ended)
 
@@ -74,25 +90,29 @@ func TestLockWaitsForItsHolder(t *testing.T) {
 	assert.Less(t, time.Since(begin), 4*time.Second, "it did not notice before the next sign of life, after 5 s")
 }
 
-func TestWaitLimitsTheWaitAndNotTheCommand(t *testing.T) {
-	n := newNode(t)
-	n.ok("lock", "--wait", "1", "job", "sleep", "1.2")
+func TestWaitLimitsTheWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.ok("set", "--ttl", "1h", "job", "web3")
+		begin := time.Now()
+		assert.Contains(t, n.exits(201, "lock", "--wait", "1m", "job", "true"), `web3 holds the lock "job"`)
+		assert.Equal(t, time.Minute, time.Since(begin).Truncate(10*time.Millisecond))
+	})
+}
 
-	n.ok("set", "--ttl", "1h", "job", "web3")
-	begin := time.Now()
-	assert.Contains(t, n.exits(201, "lock", "--wait", "1s", "job", "true"), `web3 holds the lock "job"`)
-	assert.GreaterOrEqual(t, time.Since(begin), time.Second)
+func TestWaitDoesNotLimitTheCommand(t *testing.T) {
+	realNode(t).ok("lock", "--wait", "1", "job", "sleep", "1.2")
 }
 
 // The next holder may begin at once, and the former one must not release its lock.
 func TestCommandEndsWhenTheLockIsLost(t *testing.T) {
 	t.Parallel()
 	for change, remaining := range map[string]string{"del job": "^$", "set --ttl 1h job successor": "successor"} {
-		n := newNode(t)
-		var errs syncBuffer
+		n := realNode(t)
+		var errs testkit.Buffer
 		const stubborn = `trap "" TERM; echo runs >&2; sleep 60 & wait; sleep 60`
 		ended := n.start(t.Context(), io.Discard, &errs, "lock", "--ttl", "30s", "job", "sh", "-c", stubborn)
-		eventually(t, "the command runs", func() bool { return errs.String() == "runs\n" })
+		testkit.Eventually(t, "the command runs", func() bool { return errs.String() == "runs\n" })
 
 		begin := time.Now()
 		n.ok(strings.Fields(change)...)
@@ -104,14 +124,14 @@ func TestCommandEndsWhenTheLockIsLost(t *testing.T) {
 }
 
 func TestInterruptedCommandGetsTheSignalAndTheLockIsFree(t *testing.T) {
-	n := newNode(t)
+	n := realNode(t)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	var out, errs syncBuffer
+	var out, errs testkit.Buffer
 	// A signal is lost if it comes between the fork and the exec of a shell with a trap.
 	tidy := `trap "echo tidy up; exit 3" TERM; sh -c "echo runs; sleep 60" & wait`
 	ended := n.start(ctx, &out, &errs, "lock", "job", "sh", "-c", tidy)
-	eventually(t, "the command runs", func() bool { return out.String() == "runs\n" })
+	testkit.Eventually(t, "the command runs", func() bool { return out.String() == "runs\n" })
 	interrupt()
 	assert.Equal(t, 3, <-ended, errs.String())
 	assert.Equal(t, "runs\ntidy up\n", out.String())
@@ -120,15 +140,16 @@ func TestInterruptedCommandGetsTheSignalAndTheLockIsFree(t *testing.T) {
 
 // Apache does that. The lock would never be renewed, and the command would have to end.
 func TestLockWorksBehindAProxyThatRefusesEscapedSlashes(t *testing.T) {
+	node := realNode(t)
 	t.Chdir(t.TempDir())
-	proxy := newNode(t).proxy()
+	proxy := node.proxy()
 	proxy.ModifyResponse = func(r *http.Response) error {
 		if r.Request.URL.Query().Has("renew") && r.StatusCode == http.StatusNoContent {
 			return os.WriteFile("renewed", nil, 0o600)
 		}
 		return nil
 	}
-	n := serve(t, func(w http.ResponseWriter, r *http.Request) {
+	n := node.serve(func(w http.ResponseWriter, r *http.Request) {
 		if strings.Contains(r.URL.EscapedPath(), "%2F") {
 			http.NotFound(w, r)
 			return

@@ -4,15 +4,15 @@ import (
 	"context"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/cmd/dbdb/internal/transport"
+	"dbdb/tests/apitest"
 
 	"github.com/stretchr/testify/require"
 )
@@ -21,26 +21,46 @@ import (
 type endpoint struct {
 	t    *testing.T
 	addr string
+	// cluster gives access to the endpoint's network. In virtual time, all clusters of a test share one.
+	cluster *dbdbtest.Cluster
 }
 
-// newNode starts a single-node cluster, whose term and indexes are predictable.
-func newNode(t *testing.T) endpoint { return endpoint{t, dbdbtest.New(t, 1).Nodes[0].Addr} }
+// firstNode returns the endpoint of a cluster's node1.
+func firstNode(t *testing.T, c *dbdbtest.Cluster) endpoint { return endpoint{t, c.Nodes[0].Addr, c} }
 
-// stoppedNode refuses connections.
-func stoppedNode(t *testing.T) endpoint {
-	return endpoint{t, dbdbtest.NewUnstarted(t, 1).Nodes[0].Addr}
+// newNode starts a single-node cluster in virtual time. Its term and indexes are predictable.
+func newNode(t *testing.T) endpoint { return firstNode(t, dbdbtest.NewVirtual(t, 1)) }
+
+// realNode starts a single-node cluster in real time, for commands that start a child process.
+func realNode(t *testing.T) endpoint {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("runs a child process under a lease in real time")
+	}
+	return firstNode(t, dbdbtest.New(t, 1))
 }
 
-// serve starts a proxy, or a fake for responses that a real node cannot be made to give.
-func serve(t *testing.T, h http.HandlerFunc) endpoint {
-	s := httptest.NewServer(h)
-	t.Cleanup(s.Close)
-	return endpoint{t, s.Listener.Addr().String()}
+// stoppedNode refuses connections in virtual time.
+func stoppedNode(t *testing.T) endpoint { return firstNode(t, dbdbtest.NewVirtualUnstarted(t, 1)) }
+
+// closedPort refuses connections in real time, for tests that wait for nothing. It has no cluster, so commands
+// use their default dialer.
+func closedPort(t *testing.T) endpoint {
+	return endpoint{t: t, addr: dbdbtest.NewUnstarted(t, 1).Nodes[0].Addr}
 }
+
+// serve starts a server on the endpoint's network, and returns the server's endpoint.
+func (e endpoint) serve(h http.HandlerFunc) endpoint {
+	e.addr = apitest.Serve(e.t, e.cluster.Listen(), h)
+	return e
+}
+
+// fake starts a server in virtual time, for responses that a real node cannot be made to give.
+func fake(t *testing.T, h http.HandlerFunc) endpoint { return stoppedNode(t).serve(h) }
 
 // oldCluster is a node that does not deduplicate, and whose writes go to a fake.
 func oldCluster(t *testing.T, writes http.HandlerFunc) endpoint {
-	return serve(t, func(w http.ResponseWriter, r *http.Request) {
+	return fake(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet {
 			writes(w, r)
 			return
@@ -50,13 +70,29 @@ func oldCluster(t *testing.T, writes http.HandlerFunc) endpoint {
 	})
 }
 
+// proxy returns a handler that passes requests on to the endpoint.
 func (e endpoint) proxy() *httputil.ReverseProxy {
-	return httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: e.addr})
+	p := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: e.addr})
+	p.Transport = e.cluster.HTTPClient().Transport
+	return p
+}
+
+// ask returns the body of the response to a GET request with these credentials.
+func (e endpoint) ask(access Access, path string) string {
+	access = Access(transport.Client(access).WithDial(e.cluster.Dial))
+	resp, err := Ask(access.In(e.t.Context()), e.addr, path)
+	require.NoError(e.t, err)
+	return string(resp.Body)
 }
 
 // exec runs a command and returns its exit code.
 func (e endpoint) exec(ctx context.Context, in io.Reader, out, errs io.Writer, args ...string) int {
-	return cli.Report(Program{}.Run(ctx, args, cli.Environment{"DBDB_HTTP": e.addr}, cli.Streams{In: in, Out: out, Err: errs}), errs)
+	var program Program
+	if e.cluster != nil {
+		program.Dial = e.cluster.Dial
+	}
+	err := program.Run(ctx, args, cli.Environment{"DBDB_HTTP": e.addr}, cli.Streams{In: in, Out: out, Err: errs})
+	return cli.Report(err, errs)
 }
 
 // start runs a command in the background.
@@ -93,12 +129,6 @@ func (e endpoint) pipeExits(want int, input string, args ...string) (stderr stri
 	code, _, stderr := e.pipe(input, args...)
 	require.Equal(e.t, want, code, "%q: %s", args, stderr)
 	return stderr
-}
-
-// eventually waits for what another goroutine does.
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	require.Eventually(t, done, time.Minute, 5*time.Millisecond, what)
 }
 
 func answering(status int, body string) http.HandlerFunc {

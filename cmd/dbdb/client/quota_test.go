@@ -3,6 +3,7 @@ package client
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/cmd/dbdb/internal/server"
@@ -11,12 +12,13 @@ import (
 )
 
 func TestFullStoreIsADefiniteFailure(t *testing.T) {
-	t.Parallel()
-	e := endpoint{t, dbdbtest.New(t, 1, func(cfg *server.Config) { cfg.Quota = 1024 }).Nodes[0].Addr}
-	e.ok("set", "a", strings.Repeat("x", 800))
-	assert.Contains(t, e.exits(1, "set", "b", "1"), "the write would exceed the storage quota (929 B of 1 KiB used): delete keys, or give node1 more memory")
-	assert.Contains(t, e.pipeExits(1, `{"key":"b","value":"1"}`, "import"), "storage quota")
-	status := e.ok("status", "-o", "text")
-	assert.Contains(t, status, " The store is at 90% of its quota.\n")
-	assert.Contains(t, status, "\nStorage: 929 B, 90% of node1's quota of 1 KiB.\n")
+	synctest.Test(t, func(t *testing.T) {
+		e := firstNode(t, dbdbtest.NewVirtual(t, 1, func(cfg *server.Config) { cfg.Quota = 1024 }))
+		e.ok("set", "a", strings.Repeat("x", 800))
+		assert.Contains(t, e.exits(1, "set", "b", "1"), "the write would exceed the storage quota (929 B of 1 KiB used): delete keys, or give node1 more memory")
+		assert.Contains(t, e.pipeExits(1, `{"key":"b","value":"1"}`, "import"), "storage quota")
+		status := e.ok("status", "-o", "text")
+		assert.Contains(t, status, " The store is at 90% of its quota.\n")
+		assert.Contains(t, status, "\nStorage: 929 B, 90% of node1's quota of 1 KiB.\n")
+	})
 }

@@ -1,16 +1,18 @@
 package client
 
 import (
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"dbdb/cmd/dbdb/dbdbtest"
 )
 
 const appScope = "read:config/ write:a/"
@@ -19,64 +21,67 @@ const appScope = "read:config/ write:a/"
 func scopedNode(t *testing.T, scope string) (n endpoint, flag, path string) {
 	path = filepath.Join(t.TempDir(), "tokens")
 	require.NoError(t, os.WriteFile(path, []byte("app "+scope+"\nroot\n"), 0o600))
-	return endpoint{t, dbdbtest.New(t, 1, dbdbtest.TokenFile(t, path)).Nodes[0].Addr}, "--token-file=" + path, path
+	return firstNode(t, dbdbtest.NewVirtual(t, 1, dbdbtest.TokenFile(t, path))), "--token-file=" + path, path
 }
 
 func TestCommandsWorkWithinTheScope(t *testing.T) {
-	n, token, _ := scopedNode(t, appScope)
-	n.ok("set", token, "a/x", "1")
-	assert.Equal(t, "1", n.ok("get", token, "a/x"))
-	n.exits(exitNotFound, "get", token, "config/x")
-	backup := n.ok("export", token, "a/")
-	n.ok("del", token, "--prefix", "a/")
-	n.ok("set", token, "a/y", "2")
-	n.pipeOK(backup, "import", token, "--exact")
-	assert.Regexp(t, `^{"key":"a/x".*\n$`, n.ok("list", token, "a/"))
-	for _, command := range []string{"status", "members", "health"} {
-		n.ok(command, token)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n, token, _ := scopedNode(t, appScope)
+		n.ok("set", token, "a/x", "1")
+		assert.Equal(t, "1", n.ok("get", token, "a/x"))
+		n.exits(exitNotFound, "get", token, "config/x")
+		backup := n.ok("export", token, "a/")
+		n.ok("del", token, "--prefix", "a/")
+		n.ok("set", token, "a/y", "2")
+		n.pipeOK(backup, "import", token, "--exact")
+		assert.Regexp(t, `^{"key":"a/x".*\n$`, n.ok("list", token, "a/"))
+		for _, command := range []string{"status", "members", "health"} {
+			n.ok(command, token)
+		}
+	})
 }
 
 func TestCommandsNameTheMissingPermission(t *testing.T) {
-	n, token, _ := scopedNode(t, appScope)
-	for command, needs := range map[string]string{
-		"get b": "read:b", "list": "read:*", "watch a": "read:a", "export": "read:*",
-		"set config/x 1": "write:config/x", "del b": "write:b", "del --prefix b": "read:b", "import": "write:b",
-		"members remove node1": "a full token", "transfer": "a full token", "finalize": "a full token",
-	} {
-		stderr := n.pipeExits(1, `{"key":"b","value":""}`, append(strings.Fields(command), token)...)
-		assert.Contains(t, stderr, "permission denied: this request needs "+needs+",", command)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n, token, _ := scopedNode(t, appScope)
+		for command, needs := range map[string]string{
+			"get b": "read:b", "list": "read:*", "watch a": "read:a", "export": "read:*",
+			"set config/x 1": "write:config/x", "del b": "write:b", "del --prefix b": "read:b", "import": "write:b",
+			"members remove node1": "a full token", "transfer": "a full token", "finalize": "a full token",
+		} {
+			stderr := n.pipeExits(1, `{"key":"b","value":""}`, append(strings.Fields(command), token)...)
+			assert.Contains(t, stderr, "permission denied: this request needs "+needs+",", command)
+		}
+	})
 }
 
 func TestPrefixDeletionNeedsTheWholePrefix(t *testing.T) {
-	n, token, _ := scopedNode(t, "read:* write:a/")
-	n.ok("set", token, "a/x", "1")
-	backup := n.ok("export", token)
-	n.ok("set", token, "a/y", "2")
-	assert.Contains(t, n.exits(1, "del", token, "--prefix", "a"), "permission denied: this request needs write:a,")
-	assert.Contains(t, n.pipeExits(1, backup, "import", token, "--exact"), "needs write:*,")
-	assert.Equal(t, "2", n.ok("get", token, "a/y"))
+	synctest.Test(t, func(t *testing.T) {
+		n, token, _ := scopedNode(t, "read:* write:a/")
+		n.ok("set", token, "a/x", "1")
+		backup := n.ok("export", token)
+		n.ok("set", token, "a/y", "2")
+		assert.Contains(t, n.exits(1, "del", token, "--prefix", "a"), "permission denied: this request needs write:a,")
+		assert.Contains(t, n.pipeExits(1, backup, "import", token, "--exact"), "needs write:*,")
+		assert.Equal(t, "2", n.ok("get", token, "a/y"))
+	})
 }
 
 func TestWatchExitsWhenItsTokenIsNarrowed(t *testing.T) {
-	t.Parallel()
-	n, token, path := scopedNode(t, appScope)
-	n.ok("set", token, "a/x", "1")
-	r, w := io.Pipe()
-	var stderr, later strings.Builder
-	exited := n.start(t.Context(), w, &stderr, "watch", token, "a/")
-	_, err := r.Read(make([]byte, 1<<10))
-	require.NoError(t, err)
-	copied := make(chan struct{})
-	go func() { _, _ = io.Copy(&later, r); close(copied) }()
+	synctest.Test(t, func(t *testing.T) {
+		n, token, path := scopedNode(t, appScope)
+		n.ok("set", token, "a/x", "1")
+		var stdout, stderr testkit.Buffer
+		exited := n.start(t.Context(), &stdout, &stderr, "watch", token, "a/")
+		testkit.Eventually(t, "the state is printed", func() bool { return stdout.String() != "" })
+		state := stdout.String()
 
-	require.NoError(t, os.WriteFile(path, []byte("app write:a/y\nroot\n"), 0o600))
-	eventually(t, "the reload", func() bool { code, _, _ := n.run("get", token, "a/x"); return code == 1 })
-	n.ok("set", token, "a/y", "2")
-	assert.Equal(t, 1, <-exited)
-	w.Close()
-	<-copied
-	assert.Empty(t, later.String())
-	assert.Contains(t, stderr.String(), "needs read:a/,")
+		require.NoError(t, os.WriteFile(path, []byte("app write:a/y\nroot\n"), 0o600))
+		time.Sleep(time.Second) // the node reloads the file
+		n.exits(1, "get", token, "a/x")
+		n.ok("set", token, "a/y", "2")
+		assert.Equal(t, 1, <-exited)
+		assert.Equal(t, state, stdout.String())
+		assert.Contains(t, stderr.String(), "needs read:a/,")
+	})
 }

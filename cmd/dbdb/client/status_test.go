@@ -18,13 +18,15 @@ import (
 )
 
 func TestStatusOfARunningNodeBeginsWithTheSummary(t *testing.T) {
-	n := newNode(t)
-	stdout := n.ok("status")
-	assert.True(t, strings.HasPrefix(stdout, "The cluster serves. It has only one node, which must not fail.\nLeader: node1, term 2.\n"), stdout)
-	assert.Contains(t, stdout, "  node1 leads term 2\n")
-	var reply api.ClusterReply
-	require.NoError(t, json.Unmarshal([]byte(n.ok("status", "-o", "json")), &reply))
-	assert.Equal(t, "node1", reply.Leader)
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		stdout := n.ok("status")
+		assert.True(t, strings.HasPrefix(stdout, "The cluster serves. It has only one node, which must not fail.\nLeader: node1, term 2.\n"), stdout)
+		assert.Contains(t, stdout, "  node1 leads term 2\n")
+		var reply api.ClusterReply
+		require.NoError(t, json.Unmarshal([]byte(n.ok("status", "-o", "json")), &reply))
+		assert.Equal(t, "node1", reply.Leader)
+	})
 }
 
 func TestStatusShowsWhatHappened(t *testing.T) {
@@ -92,8 +94,8 @@ func TestStatusSaysWhenAnUpgradeCanBeFinalized(t *testing.T) {
 }
 
 func TestWatchedStatusGoesOnWhileTheNodeIsDown(t *testing.T) {
-	n := stoppedNode(t)
 	synctest.Test(t, func(t *testing.T) {
+		n := stoppedNode(t)
 		ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
 		defer cancel()
 		var out strings.Builder
