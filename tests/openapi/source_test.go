@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"dbdb/kvstore/api"
 
@@ -49,18 +50,20 @@ func matches(pattern, text string) (found []string) {
 func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
 func TestRoutesMatch(t *testing.T) {
-	v := newValidator(t)
-	var notFound api.Problem
-	require.NoError(t, json.NewDecoder(v.start(startNode(t), call{request: "GET /"}).Body).Decode(&notFound))
-	_, table, _ := strings.Cut(notFound.Detail, "the endpoints are ")
-	served := append(strings.Split(table, ", "), "GET /", "OPTIONS /", "GET /page/{file}") // these bypass the route table
-	var documented []string
-	for path, item := range v.doc.Paths.Map() {
-		for method := range item.Operations() {
-			documented = append(documented, method+" "+path)
+	synctest.Test(t, func(t *testing.T) {
+		v := newValidator(t)
+		var notFound api.Problem
+		require.NoError(t, json.NewDecoder(v.start(startNode(t), call{request: "GET /"}).Body).Decode(&notFound))
+		_, table, _ := strings.Cut(notFound.Detail, "the endpoints are ")
+		served := append(strings.Split(table, ", "), "GET /", "OPTIONS /", "GET /page/{file}") // these bypass the route table
+		var documented []string
+		for path, item := range v.doc.Paths.Map() {
+			for method := range item.Operations() {
+				documented = append(documented, method+" "+path)
+			}
 		}
-	}
-	assert.ElementsMatch(t, served, documented)
+		assert.ElementsMatch(t, served, documented)
+	})
 }
 
 func TestNamesMatch(t *testing.T) {

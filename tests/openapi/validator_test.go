@@ -13,7 +13,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"dbdb/cmd/dbdb/dbdbtest"
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/getkin/kin-openapi/openapi3filter"
@@ -42,7 +45,8 @@ func load(t *testing.T) *openapi3.T {
 				s.WithPropertyRef(name, property)
 			}
 		}
-		if s.AllOf = nil; len(s.Properties) > 0 {
+		s.AllOf = nil
+		if len(s.Properties) > 0 {
 			s.WithoutAdditionalProperties()
 		}
 	}
@@ -55,14 +59,22 @@ type validator struct {
 	doc    *openapi3.T
 	router routers.Router
 	seen   map[*openapi3.Operation]bool
+
+	// network is a cluster that never starts. It gives access to the virtual network, which all clusters of a test share.
+	network *dbdbtest.Cluster
+	client  *http.Client
 }
 
+// newValidator returns a validator for nodes in virtual time.
 func newValidator(t *testing.T) *validator {
-	t.Parallel()
 	doc := load(t)
 	router, err := gorillamux.NewRouter(doc)
 	require.NoError(t, err)
-	return &validator{t, doc, router, map[*openapi3.Operation]bool{}}
+	network := dbdbtest.NewVirtualUnstarted(t, 1)
+	client := network.HTTPClient()
+	client.Timeout = time.Minute
+	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return &validator{t, doc, router, map[*openapi3.Operation]bool{}, network, client}
 }
 
 type headers map[string]string
@@ -88,10 +100,6 @@ var (
 	options = &openapi3filter.Options{
 		IncludeResponseStatus: true, SkipSettingDefaults: true, RejectWhenRequestBodyNotSpecified: true,
 		AuthenticationFunc: openapi3filter.NoopAuthenticationFunc,
-	}
-	client = &http.Client{
-		Timeout:       time.Minute,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	// genericHeaders are not specific to this API, and need no description.
 	genericHeaders = []string{
@@ -122,12 +130,13 @@ func (v *validator) prepare(url string, c call) *openapi3filter.RequestValidatio
 func (v *validator) start(url string, c call) exchange {
 	v.t.Helper()
 	input := v.prepare(url, c)
-	if err := validateRequest(input); c.invalid {
+	err := validateRequest(input)
+	if c.invalid {
 		require.Error(v.t, err, "the document accepts %.80s %.80s", c.request, c.body)
 	} else {
 		require.NoError(v.t, err, c.request)
 	}
-	resp, err := client.Do(input.Request)
+	resp, err := v.client.Do(input.Request)
 	require.NoError(v.t, err, c.request)
 	v.t.Cleanup(func() { resp.Body.Close() })
 	return exchange{resp, input}
@@ -213,26 +222,28 @@ func (e exchange) validate(body []byte) error {
 }
 
 func TestValidatorRejectsWhatIsUndocumented(t *testing.T) {
-	v := newValidator(t)
-	const problem = `{"title":"","status":400,"detail":"","code":`
-	for _, tc := range []struct {
-		request                   string
-		status                    int
-		contentType, header, body string
-		want                      string
-	}{
-		{"GET /v1/kv", 418, "", "", "", "undocumented status"},
-		{"GET /v1/kv", 200, linesType, "Dbdb-New", `{"reset":true}`, "undocumented header"},
-		{"GET /v1/kv", 200, linesType, "", `{"reset":true,"new":1}`, `"new" is unsupported`},
-		{"GET /v1/kv", 400, "application/problem+json", "", problem + `"new"}`, "not one of the allowed values"},
-		{"GET /v1/kv", 307, "", "", "", `"Location" missing`},
-		{"GET /v1/kv", 307, "", "Location", "text", "undocumented body"},
-		{"GET /v1/cluster", 200, "application/json", "", `{"new":1}`, `"new" is unsupported`},
-	} {
-		e := exchange{&http.Response{StatusCode: tc.status, Header: http.Header{"Content-Type": {tc.contentType}}}, v.prepare("", call{request: tc.request})}
-		if tc.header != "" {
-			e.Header.Set(tc.header, "1")
+	synctest.Test(t, func(t *testing.T) {
+		v := newValidator(t)
+		const problem = `{"title":"","status":400,"detail":"","code":`
+		for _, tc := range []struct {
+			request                   string
+			status                    int
+			contentType, header, body string
+			want                      string
+		}{
+			{"GET /v1/kv", 418, "", "", "", "undocumented status"},
+			{"GET /v1/kv", 200, linesType, "Dbdb-New", `{"reset":true}`, "undocumented header"},
+			{"GET /v1/kv", 200, linesType, "", `{"reset":true,"new":1}`, `"new" is unsupported`},
+			{"GET /v1/kv", 400, "application/problem+json", "", problem + `"new"}`, "not one of the allowed values"},
+			{"GET /v1/kv", 307, "", "", "", `"Location" missing`},
+			{"GET /v1/kv", 307, "", "Location", "text", "undocumented body"},
+			{"GET /v1/cluster", 200, "application/json", "", `{"new":1}`, `"new" is unsupported`},
+		} {
+			e := exchange{&http.Response{StatusCode: tc.status, Header: http.Header{"Content-Type": {tc.contentType}}}, v.prepare("", call{request: tc.request})}
+			if tc.header != "" {
+				e.Header.Set(tc.header, "1")
+			}
+			require.ErrorContains(t, e.validate([]byte(tc.body)), tc.want)
 		}
-		require.ErrorContains(t, e.validate([]byte(tc.body)), tc.want)
-	}
+	})
 }
