@@ -9,6 +9,8 @@ FOR ?= 20s
 LEVEL ?= all
 FUZZTIME ?= 30s
 PACKAGES ?= ./...
+# TEST_TIMEOUT ends a package's tests if they hang. A busy machine can exceed Go's default of 10 minutes without a hang.
+TEST_TIMEOUT ?= 60m
 IMAGE ?= dbdb
 # OWN is "yes" while the code has functions that a student wrote with make learn.
 OWN = $(shell go run ./tests/learn -own)
@@ -22,21 +24,25 @@ STAMP = -buildvcs=$(if $(shell git log -1 --format=%h 2>/dev/null),auto,false)
 SCRIPTS := cmd/dbdb/scripts
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
-.PHONY: build test quick race sim partition explore mutants mutant learn playground site bench fuzz lint cover run stop install package docker clean clean-data help
+.PHONY: build test test-all quick race sim partition explore mutants mutant learn playground site bench fuzz lint cover run stop install package docker clean clean-data help
 
 build: ## Build ./bin/dbdb
 	$(if $(wildcard */exercises.go raft/*/exercises.go),@go run ./tests/learn -ready)
 	CGO_ENABLED=0 go build $(STAMP) -trimpath -o bin/dbdb ./cmd/dbdb
 
+# go test prints results in the order of its arguments, so a package that compiles quickly comes first.
+test: ## Run the tests that pass on any machine: all packages, both simulations, the README's example
+	go test -short -timeout $(TEST_TIMEOUT) ./raft ./...
+
 # The slowest packages come first, so that the others run beside them.
-test: ## Run the tests, including simulation and real processes (not the separate modules)
-	go test ./tests/cluster ./tests/playground ./tests/partition ./tests/mutants ./...
+test-all: ## Also test browsers, containers, proxies, old releases, load and real timeouts; needs an idle machine
+	go test -timeout $(TEST_TIMEOUT) ./tests/cluster ./tests/playground ./tests/partition ./tests/mutants ./...
 
 quick: ## Run the unit tests outside cmd/ (not CLI, startup, recovery or web UI), in under 20 seconds
 	go test -short ./raft/... ./rpc ./kvstore/... ./httpapi ./httpapi/client ./httpapi/fastpath ./tests/scripts
 
 race: ## Run the tests under the race detector
-	go test -race ./...
+	go test -race -timeout $(TEST_TIMEOUT) ./...
 
 sim: ## Run the deterministic simulation: SEEDS=2000 seeds, starting at FROM=1
 	go test ./tests/sim -run TestSim -count=1 -timeout 0 -seeds=$(SEEDS) -from=$(FROM) -marks=$(if $(OWN),false,true) -v
