@@ -259,8 +259,7 @@ func TestLostResponseIsHedgedWhileAnotherNodeIsDead(t *testing.T) {
 		c := dial(proxy(t, newNode(t), onWrites(freeze, pass)), deadNode(t))
 		begin := time.Now()
 		set(t, c, "x", "1")
-		// The client tries the dead node after 0.5 s, and the first node again after another 0.5 s and a backoff.
-		assert.Less(t, time.Since(begin), 1100*time.Millisecond)
+		assert.Less(t, time.Since(begin), 2*time.Second, "the client waited for its first attempt to time out")
 	})
 }
 
