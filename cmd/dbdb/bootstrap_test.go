@@ -3,7 +3,6 @@ package main
 import (
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"regexp"
 	"slices"
@@ -12,86 +11,92 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 // newTrio starts a cluster of three voters.
-func newTrio(t *testing.T) (node1, node2, node3 *testNode) {
-	node1, node2 = newPair(t)
-	node3 = newNode(t, "node3").start("--join", node1.addr()).ready()
-	eventually(t, "three voters", func() bool { return node1.voters() == 3 })
+func (m *machine) newTrio() (node1, node2, node3 *testNode) {
+	node1, node2 = m.newPair()
+	node3 = m.newNode("node3").start("--join", node1.addr()).ready()
+	testkit.Eventually(m.t, "three voters", func() bool { return node1.voters() == 3 })
 	return node1, node2, node3
 }
 
 func TestAccidentalClusterStopsServing(t *testing.T) {
-	t.Parallel()
-	node1, node2, node3 := newTrio(t)
-	checkServing(t, node1, node2, node3)
-	node1.halt()
-	require.NoError(t, os.RemoveAll(node1.dir))
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2, node3 := m.newTrio()
+		checkServing(t, node1, node2, node3)
+		node1.halt()
+		require.NoError(t, os.RemoveAll(node1.dir))
 
-	// Without a majority, node2 cannot stop it.
-	node3.halt()
-	node2.logs("waiting for a quorum") // until then, it may still lead
-	node1.start("--bootstrap").ready()
-	node1.logs("cluster ID mismatch: node2 belongs to ")
-	checkServing(t, node1)
+		// Without a majority, node2 cannot stop it.
+		node3.halt()
+		node2.logs("waiting for a quorum") // until then, it may still lead
+		node1.start("--bootstrap").ready()
+		node1.logs("cluster ID mismatch: node2 belongs to ")
+		checkServing(t, node1)
 
-	node3.start()
-	eventually(t, "node1 stops serving", func() bool {
-		status, _ := node1.call("POST", "/apply", `{"op":"set","key":"x","value":"lost"}`)
-		return status == 503
+		node3.start()
+		testkit.Eventually(t, "node1 stops serving", func() bool {
+			status, _ := node1.call("POST", "/apply", `{"op":"set","key":"x","value":"lost"}`)
+			return status == 503
+		})
+		_, body := node1.call("GET", "/readyz", "")
+		assert.Regexp(t, `\[-\]member failed: node1 started a second cluster by accident: node[23] leads cluster [0-9a-f]{4}…, which has a node1 with other data\. `+
+			`Stop this node, run "rm -r `+regexp.QuoteMeta(node1.dir)+`" here and "dbdb members remove node1" on node[23], and start it with --join\n`, body)
+		status, _ := node1.call("GET", "/healthz", "")
+		assert.Equal(t, 200, status)
+		node1.halt()
+
+		require.NoError(t, os.RemoveAll(node1.dir))
+		node2.remove("node1")
+		node1.start("--join", node2.addr()).ready()
+		checkServing(t, node3, node2, node1)
 	})
-	_, body := node1.call("GET", "/readyz", "")
-	assert.Regexp(t, `\[-\]member failed: node1 started a second cluster by accident: node[23] leads cluster [0-9a-f]{4}…, which has a node1 with other data\. `+
-		`Stop this node, run "rm -r `+regexp.QuoteMeta(node1.dir)+`" here and "dbdb members remove node1" on node[23], and start it with --join\n`, body)
-	status, _ := node1.call("GET", "/healthz", "")
-	assert.Equal(t, 200, status)
-	node1.halt()
-
-	require.NoError(t, os.RemoveAll(node1.dir))
-	node2.remove("node1")
-	node1.start("--join", node2.addr()).ready()
-	checkServing(t, node3, node2, node1)
 }
 
 func TestBootstrappedNodeReturnsToClusterOfItsPeers(t *testing.T) {
-	t.Parallel()
-	node1, node2, node3 := newTrio(t)
-	cluster := node1.status().Cluster
-	node1.halt()
-	require.NoError(t, os.RemoveAll(node1.dir))
-	node1.start("--bootstrap", "--peers", node2.addr()+","+node3.addr())
-	node1.logs("Run: dbdb members remove node1")
-	status, body := node1.call("GET", "/readyz", "")
-	assert.Equal(t, 503, status)
-	assert.Contains(t, body, "Run: dbdb members remove node1")
-	status, _ = node1.call("GET", "/healthz", "")
-	assert.Equal(t, 200, status)
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2, node3 := m.newTrio()
+		cluster := node1.status().Cluster
+		node1.halt()
+		require.NoError(t, os.RemoveAll(node1.dir))
+		node1.start("--bootstrap", "--peers", node2.addr()+","+node3.addr())
+		node1.logs("Run: dbdb members remove node1")
+		status, body := node1.call("GET", "/readyz", "")
+		assert.Equal(t, 503, status)
+		assert.Contains(t, body, "Run: dbdb members remove node1")
+		status, _ = node1.call("GET", "/healthz", "")
+		assert.Equal(t, 200, status)
 
-	node2.remove("node1")
-	node1.ready()
-	assert.Equal(t, cluster, node1.status().Cluster)
+		node2.remove("node1")
+		node1.ready()
+		assert.Equal(t, cluster, node1.status().Cluster)
+	})
 }
 
 // The peer is a stub, because it must decide to bootstrap exactly between two polls.
 func TestCandidatePollsAgainAfterDeciding(t *testing.T) {
-	t.Parallel()
-	answers := []string{`{"cluster":"","members":[]}`, `{"cluster":"","members":[],"founder":{"id":"node1.a","decided":true}}`, `{"cluster":"3f2a","members":[]}`}
-	var polls atomic.Int32
-	peer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = io.WriteString(w, answers[min(int(polls.Add(1)), len(answers))-1])
-	}))
-	defer peer.Close()
-	newNode(t, "node2").start("--bootstrap", "--peers", peer.Listener.Addr().String()).logs("node2 is requesting to join")
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		answers := []string{`{"cluster":"","members":[]}`, `{"cluster":"","members":[],"founder":{"id":"node1.a","decided":true}}`, `{"cluster":"3f2a","members":[]}`}
+		var polls atomic.Int32
+		addr := m.freeAddr()
+		peer := m.serve(addr, func(w http.ResponseWriter, _ *http.Request) {
+			_, _ = io.WriteString(w, answers[min(int(polls.Add(1)), len(answers))-1])
+		})
+		defer peer.Close()
+		m.newNode("node2").start("--bootstrap", "--peers", addr).logs("node2 is requesting to join")
+	})
 }
 
 // newPeers prepares three nodes, and returns the --peers flag that lists them.
-func newPeers(t *testing.T) (nodes []*testNode, flag string) {
+func (m *machine) newPeers() (nodes []*testNode, flag string) {
 	var addrs []string
 	for _, name := range []string{"node1", "node2", "node3"} {
-		n := newNode(t, name)
+		n := m.newNode(name)
 		nodes, addrs = append(nodes, n), append(addrs, n.addr())
 	}
 	return nodes, "--peers=" + strings.Join(addrs, ",")
@@ -101,95 +106,104 @@ func awaitOneCluster(t *testing.T, nodes ...*testNode) {
 	t.Helper()
 	for _, n := range nodes {
 		n.ready()
-		eventually(t, "all nodes are voters", func() bool { return n.voters() == len(nodes) })
+		testkit.Eventually(t, "all nodes are voters", func() bool { return n.voters() == len(nodes) })
 	}
 	checkServing(t, nodes...)
 }
 
 func TestLowestListedNodeCreatesTheOnlyCluster(t *testing.T) {
-	t.Parallel()
-	for _, bootstrap := range []string{"--bootstrap=false", "--bootstrap"} {
-		nodes, peers := newPeers(t)
-		nodes = append(nodes, newNode(t, "node0")) // the lowest ID, but not in the list
-		for _, n := range slices.Backward(nodes) {
-			n.start(bootstrap, peers)
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		for _, bootstrap := range []string{"--bootstrap=false", "--bootstrap"} {
+			nodes, peers := m.newPeers()
+			nodes = append(nodes, m.newNode("node0")) // the lowest ID, but not in the list
+			for _, n := range slices.Backward(nodes) {
+				n.start(bootstrap, peers)
+			}
+			awaitOneCluster(t, nodes...)
+			assert.Contains(t, nodes[0].log.String(), "started a new cluster")
 		}
-		awaitOneCluster(t, nodes...)
-		assert.Contains(t, nodes[0].log.String(), "started a new cluster")
-	}
+	})
 }
 
 func TestNodeWithALongerListYields(t *testing.T) {
-	t.Parallel()
-	nodes, peers := newPeers(t)
-	nodes[0].start(peers)
-	for _, n := range nodes[1:] {
-		n.start("--peers", nodes[1].addr()+","+nodes[2].addr())
-	}
-	awaitOneCluster(t, nodes...)
-	assert.Contains(t, nodes[1].log.String(), "a new cluster")
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		nodes, peers := m.newPeers()
+		nodes[0].start(peers)
+		for _, n := range nodes[1:] {
+			n.start("--peers", nodes[1].addr()+","+nodes[2].addr())
+		}
+		awaitOneCluster(t, nodes...)
+		assert.Contains(t, nodes[1].log.String(), "a new cluster")
+	})
 }
 
 func TestOnlyUnlistedBootstrapNodeGivesUpOnItsPeers(t *testing.T) {
-	t.Parallel()
-	listed, unlisted, outsider, down := newNode(t, "node1"), newNode(t, "node2"), newNode(t, "node3"), newNode(t, "node4")
-	unreachableSelf := hostPort("::1", listed.httpPort)
-	listed.start("--bootstrap", "--bind=127.0.0.1", "--advertise-host=::1", "--peers", unreachableSelf+","+down.addr())
-	outsider.start("--peers", down.addr())
-	unlisted.start("--bootstrap", "--peers", down.addr()).ready()
-	time.Sleep(time.Second)
-	assert.Empty(t, listed.status().Cluster)
-	assert.Empty(t, outsider.status().Cluster)
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		listed, unlisted, outsider, down := m.newNode("node1"), m.newNode("node2"), m.newNode("node3"), m.newNode("node4")
+		unreachableSelf := hostPort("::1", listed.httpPort)
+		listed.start("--bootstrap", "--bind=127.0.0.1", "--advertise-host=::1", "--peers", unreachableSelf+","+down.addr())
+		outsider.start("--peers", down.addr())
+		begin := time.Now()
+		unlisted.start("--bootstrap", "--peers", down.addr()).ready()
+		assert.WithinRange(t, time.Now(), begin.Add(10*time.Second), begin.Add(11*time.Second))
+		time.Sleep(time.Minute)
+		assert.Empty(t, listed.status().Cluster)
+		assert.Empty(t, outsider.status().Cluster)
+	})
 }
 
 func TestJoiningPeerIsEmptyOnlyIfItsTargetIs(t *testing.T) {
-	t.Parallel()
-	node1, node2, down := newNode(t, "node1"), newNode(t, "node2"), newNode(t, "node3")
-	node2.start("--join", down.addr())
-	node1.start("--peers", node1.addr()+","+node2.addr()).logs(node2.addr() + " is joining a cluster")
-	node2.halt()
-	node2.start("--join", node1.addr()+","+down.addr())
-	awaitOneCluster(t, node1, node2)
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2, down := m.newNode("node1"), m.newNode("node2"), m.newNode("node3")
+		node2.start("--join", down.addr())
+		node1.start("--peers", node1.addr()+","+node2.addr()).logs(node2.addr() + " is joining a cluster")
+		node2.halt()
+		node2.start("--join", node1.addr()+","+down.addr())
+		awaitOneCluster(t, node1, node2)
+	})
 }
 
 func TestSplitBrainIsReportedWhileItLasts(t *testing.T) {
-	t.Parallel()
-	nodes, peers := newPeers(t)
-	nodes[0].start("--bootstrap").ready().halt()
-	nodes[0].start(peers).ready()
-	nodes[1].start("--bootstrap").ready()
-	nodes[0].logs("split brain: node1 is in cluster ")
-	code, stdout, _ := runOnce(t, nil, "status", "--http", nodes[0].addr())
-	assert.Equal(t, 1, code)
-	assert.Regexp(t, "^Split brain: node1 is in cluster .*, but its peer "+nodes[1].addr(), stdout)
-	_, metrics := nodes[0].call("GET", "/metrics", "")
-	assert.Contains(t, metrics, "\ndbdb_split_brain 1\n")
-	nodes[2].start(peers).logs("belong to different clusters")
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		nodes, peers := m.newPeers()
+		nodes[0].start("--bootstrap").ready().halt()
+		nodes[0].start(peers).ready()
+		nodes[1].start("--bootstrap").ready()
+		nodes[0].logs("split brain: node1 is in cluster ")
+		code, stdout, _ := m.runOnce(nil, "status", "--http", nodes[0].addr())
+		assert.Equal(t, 1, code)
+		assert.Regexp(t, "^Split brain: node1 is in cluster .*, but its peer "+nodes[1].addr(), stdout)
+		_, metrics := nodes[0].call("GET", "/metrics", "")
+		assert.Contains(t, metrics, "\ndbdb_split_brain 1\n")
+		nodes[2].start(peers).logs("belong to different clusters")
 
-	nodes[1].halt()
-	awaitOneCluster(t, nodes[0], nodes[2])
-	eventually(t, "the report ends", func() bool { return nodes[0].status().SplitBrain == "" })
+		nodes[1].halt()
+		awaitOneCluster(t, nodes[0], nodes[2])
+		testkit.Eventually(t, "the report ends", func() bool { return nodes[0].status().SplitBrain == "" })
+	})
 }
 
 func TestFirstTTLWorksWithOneNodeDown(t *testing.T) {
-	t.Parallel()
-	_, node2, node3 := newTrio(t)
-	node3.halt()
-	status, body := node2.ask("PUT", "/v1/kv/lease?ttl=60", "holder")
-	assert.Equal(t, 204, status, body)
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		_, node2, node3 := m.newTrio()
+		node3.halt()
+		status, body := node2.call("PUT", "/v1/kv/lease?ttl=60", "holder")
+		assert.Equal(t, 204, status, body)
+	})
 }
 
 func TestBootstrapWaitsUntilAllPeersAnswer(t *testing.T) {
-	t.Parallel()
-	node1, node2, node3 := newNode(t, "node1"), newNode(t, "node2"), newNode(t, "node3")
-	node1.start("--bootstrap", "--peers", node2.addr()+","+node3.addr())
-	node2.start("--join", node1.addr())
-	node1.logs("node1 is waiting for --peers: ")
-	_, body := node1.call("GET", "/readyz", "")
-	assert.Contains(t, body, node3.addr()+" is unreachable")
-	node3.start("--join", node1.addr())
-	for _, n := range []*testNode{node1, node2, node3} {
-		n.ready()
-	}
-	eventually(t, "three voters", func() bool { return node1.voters() == 3 })
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2, node3 := m.newNode("node1"), m.newNode("node2"), m.newNode("node3")
+		node1.start("--bootstrap", "--peers", node2.addr()+","+node3.addr())
+		node2.start("--join", node1.addr())
+		node1.logs("node1 is waiting for --peers: ")
+		_, body := node1.call("GET", "/readyz", "")
+		assert.Contains(t, body, node3.addr()+" is unreachable")
+		node3.start("--join", node1.addr())
+		for _, n := range []*testNode{node1, node2, node3} {
+			n.ready()
+		}
+		testkit.Eventually(t, "three voters", func() bool { return node1.voters() == 3 })
+	})
 }

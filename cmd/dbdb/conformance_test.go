@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"dbdb/kvstore/cluster"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -25,44 +26,67 @@ import (
 
 // wire sends raw HTTP to real nodes.
 type wire struct {
-	t            *testing.T
+	*machine
 	https, token bool
 	headers      string   // of every request; any header here bypasses the fast path
 	clientFlags  []string // for nodes too
 	nodeFlags    []string
 }
 
-// onEveryWire runs a test on the fast path and on net/http, with and without a token and TLS.
+// wires are the fast path and net/http, with and without a token and TLS.
+var wires = map[string]wire{
+	"fastpath":     {},
+	"nethttp":      {headers: otherHeader},
+	"token":        {token: true, headers: bearerHeader},
+	"fastpath-tls": {https: true},
+	"nethttp-tls":  {https: true, headers: otherHeader},
+	"token-tls":    {https: true, token: true, headers: bearerHeader},
+}
+
+const (
+	bearerHeader = "Authorization: Bearer secret\r\n"
+	otherHeader  = "X-Other: 1\r\n"
+)
+
+// onEveryWire runs a test on all wires, in virtual time.
 func onEveryWire(t *testing.T, test func(*testing.T, wire)) {
-	t.Parallel()
-	const bearer, other = "Authorization: Bearer secret\r\n", "X-Other: 1\r\n"
-	for name, w := range map[string]wire{
-		"fastpath": {}, "nethttp": {headers: other}, "token": {token: true, headers: bearer},
-		"fastpath-tls": {https: true}, "nethttp-tls": {https: true, headers: other}, "token-tls": {https: true, token: true, headers: bearer},
-	} {
+	for name, w := range wires {
 		t.Run(name, func(t *testing.T) {
-			w.t = t
-			if w.https {
-				cert, key := writeCertificate(t, t.TempDir())
-				w.clientFlags, w.nodeFlags = []string{"--tls-ca", cert}, []string{"--tls-cert", cert, "--tls-key", key}
-			}
-			if w.token {
-				file := filepath.Join(t.TempDir(), "tokens")
-				require.NoError(t, os.WriteFile(file, []byte("secret"), 0o600))
-				w.clientFlags = append(w.clientFlags, "--token-file", file)
-			}
-			w.nodeFlags = append(w.nodeFlags, w.clientFlags...)
-			test(t, w)
+			inVirtualTime(t, func(t *testing.T, m *machine) { test(t, w.on(m)) })
 		})
 	}
 }
 
+// onEveryRealWire is for tests of what the kernel does with a connection, or of races with it.
+func onEveryRealWire(t *testing.T, test func(*testing.T, wire)) {
+	for name, w := range wires {
+		t.Run(name, func(t *testing.T) { test(t, w.on(realMachine(t))) })
+	}
+}
+
+// on writes the wire's certificate and token, and adds the flags for them.
+func (w wire) on(m *machine) wire {
+	w.machine = m
+	if w.https {
+		cert, key := writeCertificate(w.t, w.t.TempDir())
+		w.clientFlags = []string{"--tls-ca", cert}
+		w.nodeFlags = []string{"--tls-cert", cert, "--tls-key", key}
+	}
+	if w.token {
+		file := filepath.Join(w.t.TempDir(), "tokens")
+		require.NoError(w.t, os.WriteFile(file, []byte("secret"), 0o600))
+		w.clientFlags = append(w.clientFlags, "--token-file", file)
+	}
+	w.nodeFlags = append(w.nodeFlags, w.clientFlags...)
+	return w
+}
+
 // start returns a ready node.
 func (w wire) start(name string, args ...string) *testNode {
-	n := newNode(w.t, name).start(append(args, w.nodeFlags...)...)
+	n := w.newNode(name).start(append(args, w.nodeFlags...)...)
 	w.t.Cleanup(n.halt)
 	n.logs(" starts")
-	eventually(w.t, name+" is ready", func() bool { return w.call(n, "GET /readyz", "").StatusCode == 200 })
+	testkit.Eventually(w.t, name+" is ready", func() bool { return w.call(n, "GET /readyz", "").StatusCode == 200 })
 	return n
 }
 
@@ -71,16 +95,16 @@ type halfCloser interface {
 	CloseWrite() error
 }
 
-func (w wire) dial(n *testNode) (halfCloser, error) {
-	conn, err := net.Dial("tcp", n.addr())
+func (w wire) open(n *testNode) (halfCloser, error) {
+	conn, err := w.dial(w.t.Context(), n.addr())
 	if err != nil {
 		return nil, err
 	}
-	_ = conn.SetDeadline(time.Now().Add(patience))
+	_ = conn.SetDeadline(time.Now().Add(time.Minute))
 	if w.https {
 		return tls.Client(conn, &tls.Config{InsecureSkipVerify: true}), nil
 	}
-	return conn.(*net.TCPConn), nil
+	return conn.(halfCloser), nil
 }
 
 func (w wire) with(header string) wire {
@@ -123,7 +147,7 @@ func exchange(conn halfCloser, request string, halfClose bool) (wireResponse, er
 }
 
 func (w wire) send(n *testNode, request string, halfClose bool) wireResponse {
-	conn, err := w.dial(n)
+	conn, err := w.open(n)
 	require.NoError(w.t, err)
 	defer conn.Close()
 	resp, err := exchange(conn, request, halfClose)
@@ -152,7 +176,7 @@ func TestHTTPAuthSchemeIsCaseInsensitive(t *testing.T) {
 }
 
 func TestHTTPHalfCloseGetsTheResponse(t *testing.T) {
-	onEveryWire(t, func(t *testing.T, w wire) {
+	onEveryRealWire(t, func(t *testing.T, w wire) {
 		n := w.start("node1", "--bootstrap")
 		for range 5 {
 			for line, body := range map[string]string{
@@ -167,7 +191,7 @@ func TestHTTPHalfCloseGetsTheResponse(t *testing.T) {
 }
 
 func TestHTTPHalfClosedWatchGetsTheStateAndEnds(t *testing.T) {
-	onEveryWire(t, func(t *testing.T, w wire) {
+	onEveryRealWire(t, func(t *testing.T, w wire) {
 		n := w.start("node1", "--bootstrap")
 		w.call(n, "PUT /v1/kv/x", "1")
 		assert.Regexp(t, `(?s)"key":"x".*"since"`, w.send(n, w.request("GET /v1/kv?watch=true", ""), true).text)
@@ -176,19 +200,21 @@ func TestHTTPHalfClosedWatchGetsTheStateAndEnds(t *testing.T) {
 
 func TestHTTPHalfCloseStillWaitsForALeader(t *testing.T) {
 	onEveryWire(t, func(t *testing.T, w wire) {
-		t.Parallel()
-		n := newNode(t, "node2").start(append(w.nodeFlags, "--join", newNode(t, "down").addr())...)
+		n := w.newNode("node2").start(append(w.nodeFlags, "--join", w.freeAddr())...)
 		defer n.halt()
 		n.logs(" starts")
 		begin := time.Now()
 		w.send(n, w.request("GET /get?key=x", ""), true)
-		assert.GreaterOrEqual(t, time.Since(begin), cluster.LeaderWait)
+		assert.WithinRange(t, time.Now(), begin.Add(cluster.LeaderWait), begin.Add(cluster.LeaderWait+100*time.Millisecond))
 	})
 }
 
 func TestHTTPEarlyResponseIsNotLostToAReset(t *testing.T) {
+	if testing.Short() {
+		t.Skip("sends a gigabyte against real timeouts")
+	}
 	body := strings.Repeat("v", 20<<20) // exceeds the socket buffers and the memory limit for requests
-	onEveryWire(t, func(t *testing.T, w wire) {
+	onEveryRealWire(t, func(t *testing.T, w wire) {
 		n := w.start("node1", "--bootstrap")
 		for header, want := range map[string]int{
 			"Accept: */*": 413, "Connection: close": 413, "Transfer-Encoding: chunked": 413, "Expect: 100-continue": 413,
@@ -206,7 +232,7 @@ func TestHTTPEarlyResponseIsNotLostToAReset(t *testing.T) {
 
 func TestHTTPShortUnreadBodyKeepsTheConnection(t *testing.T) {
 	onEveryWire(t, func(t *testing.T, w wire) {
-		conn, err := w.dial(w.start("node1", "--bootstrap"))
+		conn, err := w.open(w.start("node1", "--bootstrap"))
 		require.NoError(t, err)
 		defer conn.Close()
 		for _, w := range []wire{w, w.with("Transfer-Encoding: chunked"), w} {
@@ -223,7 +249,7 @@ func TestHTTPOptionsReportsReadiness(t *testing.T) {
 	const haproxyCheck = "OPTIONS / HTTP/1.0\r\n\r\n"
 	onEveryWire(t, func(t *testing.T, w wire) {
 		assert.Equal(t, 200, w.send(w.start("node1", "--bootstrap"), haproxyCheck, false).StatusCode)
-		joining := newNode(t, "node2").start(append(w.nodeFlags, "--join", newNode(t, "down").addr())...)
+		joining := w.newNode("node2").start(append(w.nodeFlags, "--join", w.freeAddr())...)
 		defer joining.halt()
 		joining.logs(" starts")
 		assert.Equal(t, 503, w.send(joining, haproxyCheck, false).StatusCode)
@@ -252,7 +278,6 @@ func TestHTTPConditionalGet(t *testing.T) {
 
 func TestHTTPRedirectKeepsKeyAndQuery(t *testing.T) {
 	onEveryWire(t, func(t *testing.T, w wire) {
-		t.Parallel()
 		node1 := w.start("node1", "--bootstrap")
 		node2 := w.start("node2", "--join", node1.addr())
 		scheme := map[bool]string{false: "http://", true: "https://"}[w.https]
@@ -267,12 +292,9 @@ func TestHTTPRedirectKeepsKeyAndQuery(t *testing.T) {
 			"GET /v1/kv/x?redirect=1":                  "/v1/kv/x",
 			"GET /v1/kv?redirect=1&prefix=a":           "/v1/kv?prefix=a",
 		} {
-			eventually(t, line, func() bool { // a busy machine may elect either node
-				node1, node2 = node2, node1
-				resp := w.call(node1, line, "")
-				assert.NotContains(t, resp.text, "invalid_query")
-				return t.Failed() || resp.StatusCode == 307 && assert.Equal(t, scheme+node2.addr()+want, resp.Header.Get("Location"))
-			})
+			resp := w.call(node2, line, "")
+			assert.Equal(t, 307, resp.StatusCode, "%s: %s", line, resp.text)
+			assert.Equal(t, scheme+node1.addr()+want, resp.Header.Get("Location"))
 		}
 	})
 }
@@ -304,7 +326,7 @@ func TestHTTPMetricsCountEveryRead(t *testing.T) {
 			assert.Equal(t, k+1, reads(), target)
 		}
 		before := reads()
-		code, _, stderr := runOnce(t, nil, append([]string{"get", "x", "--http", n.addr()}, w.clientFlags...)...)
+		code, _, stderr := w.runOnce(nil, append([]string{"get", "x", "--http", n.addr()}, w.clientFlags...)...)
 		require.Zero(t, code, stderr)
 		assert.Greater(t, reads(), before, "dbdb get")
 	})
@@ -312,7 +334,10 @@ func TestHTTPMetricsCountEveryRead(t *testing.T) {
 
 // A proxy cannot retry a POST that it has sent, so every established connection needs a response.
 func TestHTTPShutdownAnswersEveryConnection(t *testing.T) {
-	onEveryWire(t, func(t *testing.T, w wire) {
+	if testing.Short() {
+		t.Skip("a slow machine exceeds the real time limits of a shutdown")
+	}
+	onEveryRealWire(t, func(t *testing.T, w wire) {
 		for range 4 {
 			n := w.start("node1", "--bootstrap")
 			var clients errgroup.Group
@@ -320,7 +345,7 @@ func TestHTTPShutdownAnswersEveryConnection(t *testing.T) {
 			for range 8 {
 				clients.Go(func() error {
 					for {
-						conn, err := w.dial(n)
+						conn, err := w.open(n)
 						if err != nil {
 							return nil // nothing was sent, so another node can get the request
 						}

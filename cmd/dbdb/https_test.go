@@ -7,11 +7,12 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"math/big"
-	"net"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
+
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -36,81 +37,78 @@ func writeCertificate(t *testing.T, dir string) (certFile, keyFile string) {
 }
 
 func TestNodesAskForTokensOverHTTPS(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	cert, key := writeCertificate(t, dir)
-	tokens, second := filepath.Join(dir, "tokens"), filepath.Join(dir, "second")
-	require.NoError(t, os.WriteFile(tokens, []byte("first\nsecond\n"), 0o600))
-	require.NoError(t, os.WriteFile(second, []byte("second"), 0o600))
-	flags := []string{"--tls-cert", cert, "--tls-key", key, "--tls-ca", cert, "--token-file", tokens}
-	node1 := newNode(t, "node1").start(append(flags, "--bootstrap")...)
-	node2 := newNode(t, "node2").start(append(flags, "--join", node1.addr())...)
-	node2.logs("joined")
-	newNode(t, "node3").start("--join", node1.addr()).logs(node1.addr() + " uses HTTPS, which needs --tls-ca")
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		dir := t.TempDir()
+		cert, key := writeCertificate(t, dir)
+		tokens, second := filepath.Join(dir, "tokens"), filepath.Join(dir, "second")
+		require.NoError(t, os.WriteFile(tokens, []byte("first\nsecond\n"), 0o600))
+		require.NoError(t, os.WriteFile(second, []byte("second"), 0o600))
+		flags := []string{"--tls-cert", cert, "--tls-key", key, "--tls-ca", cert, "--token-file", tokens}
+		node1 := m.newNode("node1").start(append(flags, "--bootstrap")...)
+		node2 := m.newNode("node2").start(append(flags, "--join", node1.addr())...)
+		node2.logs("joined")
+		m.newNode("node3").start("--join", node1.addr()).logs(node1.addr() + " uses HTTPS, which needs --tls-ca")
 
-	command := func(args ...string) (code int, stdout, stderr string) {
-		return runOnce(t, []string{"DBDB_HTTP=" + node2.addr()}, args...)
-	}
-	eventually(t, "node2 answers", func() bool {
-		code, _, _ := command("set", "x", "23", "--tls-ca", cert, "--token-file", second)
-		return code == 0
+		command := func(args ...string) (code int, stdout, stderr string) {
+			return m.runOnce([]string{"DBDB_HTTP=" + node2.addr()}, args...)
+		}
+		code, _, stderr := command("set", "x", "23", "--tls-ca", cert, "--token-file", second)
+		require.Zero(t, code, stderr)
+		code, stdout, _ := command("get", "x", "--tls-ca", cert, "--token-file", tokens)
+		assert.Equal(t, 0, code)
+		assert.Equal(t, "23", stdout)
+		code, _, stderr = command("get", "x", "--tls-ca", cert)
+		assert.Equal(t, 1, code)
+		assert.Contains(t, stderr, "--token-file")
+		code, _, stderr = command("get", "x", "--token-file", tokens)
+		assert.Equal(t, 1, code)
+		assert.Contains(t, stderr, "--tls-ca")
+		status, answer := node2.call("GET", "/get?key=x", "")
+		assert.Equal(t, 400, status)
+		assert.Equal(t, "this node speaks HTTPS\n", answer)
+		code, _, _ = command("health", "--tls-ca", cert)
+		assert.Equal(t, 0, code, "without a token")
+
+		frozen := m.frozenAddr()
+		code, stdout, stderr = command("get", "x", "--tls-ca", cert, "--token-file", tokens, "--http", frozen+","+node2.addr())
+		assert.Equal(t, 0, code, stderr)
+		assert.Equal(t, "23", stdout)
 	})
-	code, stdout, _ := command("get", "x", "--tls-ca", cert, "--token-file", tokens)
-	assert.Equal(t, 0, code)
-	assert.Equal(t, "23", stdout)
-	code, _, stderr := command("get", "x", "--tls-ca", cert)
-	assert.Equal(t, 1, code)
-	assert.Contains(t, stderr, "--token-file")
-	code, _, stderr = command("get", "x", "--token-file", tokens)
-	assert.Equal(t, 1, code)
-	assert.Contains(t, stderr, "--tls-ca")
-	status, answer := node2.call("GET", "/get?key=x", "")
-	assert.Equal(t, 400, status)
-	assert.Equal(t, "this node speaks HTTPS\n", answer)
-	code, _, _ = command("health", "--tls-ca", cert)
-	assert.Equal(t, 0, code, "without a token")
-
-	frozen, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer frozen.Close()
-	code, stdout, stderr = command("get", "x", "--tls-ca", cert, "--token-file", tokens, "--http", frozen.Addr().String()+","+node2.addr())
-	assert.Equal(t, 0, code, stderr)
-	assert.Equal(t, "23", stdout)
 }
 
 func TestCertificateRotationNeedsNoRestart(t *testing.T) {
-	t.Parallel()
-	cert, key := writeCertificate(t, t.TempDir())
-	n := newNode(t, "node1").start("--bootstrap", "--tls-cert", cert, "--tls-key", key)
-	for range 2 {
-		eventually(t, "the node serves the current certificate", func() bool {
-			code, _, _ := runOnce(t, nil, "health", "--tls-ca", cert, "--http", n.addr())
-			return code == 0
-		})
-		writeCertificate(t, filepath.Dir(cert))
-	}
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		cert, key := writeCertificate(t, t.TempDir())
+		n := m.newNode("node1").start("--bootstrap", "--tls-cert", cert, "--tls-key", key)
+		for range 2 {
+			testkit.Eventually(t, "the node serves the current certificate", func() bool {
+				code, _, _ := m.runOnce(nil, "health", "--tls-ca", cert, "--http", n.addr())
+				return code == 0
+			})
+			writeCertificate(t, filepath.Dir(cert))
+		}
+	})
 }
 
 // Such a peer may belong to a cluster.
 func TestInaccessiblePeerBlocksBootstrap(t *testing.T) {
-	t.Parallel()
-	cert, key := writeCertificate(t, t.TempDir())
-	otherCA, _ := writeCertificate(t, t.TempDir())
-	withTLS := newNode(t, "node1").start("--tls-cert", cert, "--tls-key", key).addr()
-	withToken := newNode(t, "node2").start("--token-file", writeKey(t)).addr()
-	frozen, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer frozen.Close()
-	peers := "--peers=" + withTLS + "," + withToken + "," + frozen.Addr().String()
-	plain := newNode(t, "node3").start("--bootstrap", peers)
-	https := newNode(t, "node4").start("--bootstrap", peers, "--tls-ca", otherCA)
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		cert, key := writeCertificate(t, t.TempDir())
+		otherCA, _ := writeCertificate(t, t.TempDir())
+		withTLS := m.newNode("node1").start("--tls-cert", cert, "--tls-key", key).addr()
+		withToken := m.newNode("node2").start("--token-file", writeKey(t)).addr()
+		frozen := m.frozenAddr()
+		peers := "--peers=" + withTLS + "," + withToken + "," + frozen
+		plain := m.newNode("node3").start("--bootstrap", peers)
+		https := m.newNode("node4").start("--bootstrap", peers, "--tls-ca", otherCA)
 
-	const because = " is reachable, but its cluster ID could not be read: "
-	plain.logs(withTLS + because + "it uses HTTPS, which needs --tls-ca")
-	plain.logs(withToken + because + "authentication failed: pass --token-file with one of the node's tokens")
-	https.logs(withTLS + because + "x509: ")
-	https.logs(withToken + because + "http: server gave HTTP response to HTTPS client")
-	for _, n := range []*testNode{plain, https} {
-		n.logs(frozen.Addr().String() + because + "it accepts connections, but the request timed out")
-	}
+		const because = " is reachable, but its cluster ID could not be read: "
+		plain.logs(withTLS + because + "it uses HTTPS, which needs --tls-ca")
+		plain.logs(withToken + because + "authentication failed: pass --token-file with one of the node's tokens")
+		https.logs(withTLS + because + "x509: ")
+		https.logs(withToken + because + "http: server gave HTTP response to HTTPS client")
+		for _, n := range []*testNode{plain, https} {
+			n.logs(frozen + because + "it accepts connections, but the request timed out")
+		}
+	})
 }

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -19,21 +21,22 @@ func writeKey(t *testing.T) (path string) {
 }
 
 func TestOnlyNodesWithTheClusterKeyJoin(t *testing.T) {
-	t.Parallel()
-	key, other := writeKey(t), writeKey(t)
-	node1 := newNode(t, "node1").start("--bootstrap", "--cluster-key", key).ready()
-	node2 := newNode(t, "node2").start("--join", node1.addr(), "--cluster-key", key).ready()
-	eventually(t, "two voters", func() bool { return node1.voters() == 2 })
-	checkServing(t, node2, node1)
-	for _, flags := range [][]string{{"--cluster-key", other}, nil} {
-		stranger := newNode(t, "node3").start(append(flags, "--join", node1.addr(), "--join-timeout", "1s")...)
-		assert.Equal(t, 1, stranger.ended())
-		assert.Contains(t, stranger.log.String(), "could not join within 1s")
-	}
-	stranger := newNode(t, "node3").start("--cluster-key", other, "--join", node1.addr())
-	node1.logs("the other node has a different cluster key")
-	stranger.halt()
-	assert.Len(t, node1.status().Members, 2)
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		key, other := writeKey(t), writeKey(t)
+		node1 := m.newNode("node1").start("--bootstrap", "--cluster-key", key).ready()
+		node2 := m.newNode("node2").start("--join", node1.addr(), "--cluster-key", key).ready()
+		testkit.Eventually(t, "two voters", func() bool { return node1.voters() == 2 })
+		checkServing(t, node2, node1)
+		for _, flags := range [][]string{{"--cluster-key", other}, nil} {
+			stranger := m.newNode("node3").start(append(flags, "--join", node1.addr(), "--join-timeout", "1s")...)
+			assert.Equal(t, 1, stranger.ended())
+			assert.Contains(t, stranger.log.String(), "could not join within 1s")
+		}
+		stranger := m.newNode("node3").start("--cluster-key", other, "--join", node1.addr())
+		node1.logs("the other node has a different cluster key")
+		stranger.halt()
+		assert.Len(t, node1.status().Members, 2)
+	})
 }
 
 func TestMadeUpKeyIsRefused(t *testing.T) {

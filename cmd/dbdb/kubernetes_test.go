@@ -15,6 +15,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/internal/server"
@@ -22,6 +23,7 @@ import (
 	"dbdb/kvstore/api"
 	"dbdb/raft/wal"
 	"dbdb/rpc"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -30,12 +32,12 @@ import (
 // statefulSet runs the arguments and environment of kubernetes.yaml. It imitates what they rely on:
 // the Secret, volumes that outlive their pods, and DNS records that appear after the pods.
 type statefulSet struct {
-	t       *testing.T
+	*machine
 	secrets string
 	pods    []*pod
 }
 
-// pod maps the manifest's ports to the loopback ports of a testNode.
+// pod maps the manifest's ports to the ports of a testNode.
 type pod struct {
 	*testNode
 	client  transport.Client
@@ -44,14 +46,14 @@ type pod struct {
 	running sync.WaitGroup
 }
 
-func newStatefulSet(t *testing.T) *statefulSet {
-	s := &statefulSet{t: t, secrets: t.TempDir()}
+func newStatefulSet(t *testing.T, m *machine) *statefulSet {
+	s := &statefulSet{machine: m, secrets: t.TempDir()}
 	for _, name := range []string{"cluster.key", "tokens"} {
 		require.NoError(t, os.WriteFile(filepath.Join(s.secrets, name), []byte(rpc.NewSecret()), 0o600))
 	}
 	for k := range 5 {
-		p := &pod{testNode: newNode(t, fmt.Sprint("dbdb-", k))}
-		p.log = &syncBuffer{}
+		p := &pod{testNode: m.newNode(fmt.Sprint("dbdb-", k))}
+		p.log = &testkit.Buffer{}
 		s.pods = append(s.pods, p)
 		t.Cleanup(func() {
 			p.running.Wait()
@@ -86,13 +88,14 @@ func (s *statefulSet) config(p *pod) server.Config {
 	require.NotNil(s.t, o.ClusterKey)
 	require.NotNil(s.t, o.Client.Tokens)
 
-	o.StopDelay, o.Logger = 0, slog.New(slog.NewTextHandler(p.log, nil))
-	o.Listen = func(addr string) (net.Listener, error) { return net.Listen("tcp", p.loopback(addr)) }
+	o.Logger = slog.New(slog.NewTextHandler(p.log, nil))
+	o.Listen = func(addr string) (net.Listener, error) { return s.listen(p.loopback(addr)) }
 	o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		time.Sleep(time.Millisecond) // a lookup takes time; otherwise a retry loop could keep the clock from advancing
 		host, _, _ := net.SplitHostPort(addr)
 		for _, to := range s.pods {
 			if host == to.name+".dbdb" && to.inDNS.Load() || host == "localhost" && to == p {
-				return transport.Dial(ctx, to.loopback(addr))
+				return s.dial(ctx, to.loopback(addr))
 			} else if host == to.name+".dbdb" {
 				to.misses.Add(1)
 			}
@@ -107,12 +110,13 @@ func (s *statefulSet) start(pods ...*pod) {
 	for _, p := range pods {
 		cfg := s.config(p)
 		ctx, stop := context.WithCancel(s.t.Context())
-		p.client, p.stop = cfg.Client, stop
+		p.client = cfg.Client.WithDial(s.dial)
+		p.stop = stop
 		p.misses.Store(0)
 		p.running.Go(func() { assert.NoError(s.t, server.Run(ctx, cfg), p.name) })
 	}
 	for _, p := range pods {
-		eventually(s.t, "a lookup of "+p.name+" fails", func() bool { return p.misses.Load() > 0 })
+		testkit.Eventually(s.t, "a lookup of "+p.name+" fails", func() bool { return p.misses.Load() > 0 })
 		p.inDNS.Store(true)
 	}
 }
@@ -127,7 +131,7 @@ func (p *pod) delete() {
 func (s *statefulSet) awaitReplicas(n int) {
 	clusters := map[string]bool{}
 	for _, p := range s.pods[:n] {
-		eventually(s.t, fmt.Sprintf("%s sees %d voters", p.name, n), func() bool {
+		testkit.Eventually(s.t, fmt.Sprintf("%s sees %d voters", p.name, n), func() bool {
 			var st api.StatusReply
 			resp, err := p.client.Get(s.t.Context(), p.addr(), "/v1/status")
 			if err != nil || json.Unmarshal(resp.Body, &st) != nil || !st.Ready {
@@ -143,40 +147,41 @@ func (s *statefulSet) awaitReplicas(n int) {
 // exec runs a client command against a pod, and returns its output.
 func (s *statefulSet) exec(p *pod, args ...string) string {
 	s.t.Helper()
-	code, stdout, stderr := runOnce(s.t, []string{"DBDB_TOKEN_FILE=" + filepath.Join(s.secrets, "tokens"), "DBDB_HTTP=" + p.addr()}, args...)
+	code, stdout, stderr := s.runOnce([]string{"DBDB_TOKEN_FILE=" + filepath.Join(s.secrets, "tokens"), "DBDB_HTTP=" + p.addr()}, args...)
 	require.Zero(s.t, code, stderr)
 	return strings.TrimSpace(stdout)
 }
 
 func TestManifestScalesUpAndDownWithLateDNS(t *testing.T) {
-	t.Parallel()
-	s := newStatefulSet(t)
-	pods := s.pods
-	s.start(pods[:3]...)
-	s.awaitReplicas(3)
-	s.exec(pods[0], "set", "first", "1")
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		s := newStatefulSet(t, m)
+		pods := s.pods
+		s.start(pods[:3]...)
+		s.awaitReplicas(3)
+		s.exec(pods[0], "set", "first", "1")
 
-	s.start(pods[3:]...)
-	s.awaitReplicas(5)
+		s.start(pods[3:]...)
+		s.awaitReplicas(5)
 
-	// One pod learns of its removal, as in the manual. The other is gone by then, so its log still lists it.
-	s.exec(pods[0], "members", "remove", "dbdb-4")
-	pods[4].delete()
-	s.awaitReplicas(4)
-	pods[3].delete()
-	s.exec(pods[0], "members", "remove", "dbdb-3")
-	s.awaitReplicas(3)
-	identities := []wal.Identity{pods[3].identity(), pods[4].identity()}
+		// One pod learns of its removal, as in the manual. The other is gone by then, so its log still lists it.
+		s.exec(pods[0], "members", "remove", "dbdb-4")
+		pods[4].delete()
+		s.awaitReplicas(4)
+		pods[3].delete()
+		s.exec(pods[0], "members", "remove", "dbdb-3")
+		s.awaitReplicas(3)
+		identities := []wal.Identity{pods[3].identity(), pods[4].identity()}
 
-	pods[2].delete() // as the disruption budget allows
-	s.exec(pods[0], "set", "second", "2")
+		pods[2].delete() // as the disruption budget allows
+		s.exec(pods[0], "set", "second", "2")
 
-	s.start(pods[2:]...)
-	s.awaitReplicas(5)
-	for _, p := range pods {
-		assert.Equal(t, "1 2", s.exec(p, "get", "first")+" "+s.exec(p, "get", "second"), p.name)
-	}
-	pods[3].delete()
-	pods[4].delete()
-	assert.Equal(t, identities, []wal.Identity{pods[3].identity(), pods[4].identity()}, "the volumes are reused")
+		s.start(pods[2:]...)
+		s.awaitReplicas(5)
+		for _, p := range pods {
+			assert.Equal(t, "1 2", s.exec(p, "get", "first")+" "+s.exec(p, "get", "second"), p.name)
+		}
+		pods[3].delete()
+		pods[4].delete()
+		assert.Equal(t, identities, []wal.Identity{pods[3].identity(), pods[4].identity()}, "the volumes are reused")
+	})
 }

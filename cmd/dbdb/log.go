@@ -12,20 +12,21 @@ import (
 // must not stop the node, so lines that do not fit are dropped.
 type logQueue struct {
 	lines   chan []byte
+	closed  chan struct{}
 	waiting atomic.Int64 // lines that are not written yet
 	dropped atomic.Int64
 }
 
-// newLogger returns a logger, and a function that waits until its lines are written.
-func newLogger(w io.Writer, o options) (log *slog.Logger, flush func()) {
-	q := &logQueue{lines: make(chan []byte, 1024)}
+// newLogger returns a logger, and a function that closes it once its lines are written.
+func newLogger(w io.Writer, o options) (log *slog.Logger, closeLog func()) {
+	q := &logQueue{lines: make(chan []byte, 1024), closed: make(chan struct{})}
 	opts := &slog.HandlerOptions{Level: o.logLevel}
 	log = slog.New(slog.NewTextHandler(q, opts))
 	if o.logFormat == "json" {
 		log = slog.New(slog.NewJSONHandler(q, opts))
 	}
 	go q.copyTo(w, log)
-	return log, q.flush
+	return log, q.close
 }
 
 // Write never blocks and never fails.
@@ -41,8 +42,13 @@ func (q *logQueue) Write(line []byte) (int, error) {
 }
 
 func (q *logQueue) copyTo(w io.Writer, log *slog.Logger) {
-	for line := range q.lines {
-		_, _ = w.Write(line)
+	for {
+		select {
+		case <-q.closed:
+			return
+		case line := <-q.lines:
+			_, _ = w.Write(line)
+		}
 		if n := q.dropped.Swap(0); n > 0 {
 			log.Warn("log lines were dropped: the log consumer was too slow", "lines", n)
 		}
@@ -50,9 +56,10 @@ func (q *logQueue) copyTo(w io.Writer, log *slog.Logger) {
 	}
 }
 
-// flush waits a second at most: the reader may have stopped for good.
-func (q *logQueue) flush() {
+// close waits a second at most for the remaining lines: the reader may have stopped for good.
+func (q *logQueue) close() {
 	for end := time.Now().Add(time.Second); q.waiting.Load() > 0 && time.Now().Before(end); {
 		time.Sleep(time.Millisecond)
 	}
+	close(q.closed)
 }

@@ -2,30 +2,44 @@ package main
 
 import (
 	"io"
-	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 )
 
 // A terminal after Ctrl-S, or a pipe that is not read, takes no more lines.
 func TestPausedReaderOfTheLogDoesNotStopTheNode(t *testing.T) {
-	t.Parallel()
-	r, w := io.Pipe()
-	log, flush := newLogger(w, options{})
-	began := time.Now()
-	for range 5000 {
-		log.Info("a line")
-	}
-	flush()
-	assert.Less(t, time.Since(began), patience)
+	synctest.Test(t, func(t *testing.T) {
+		r, w := io.Pipe()
+		defer r.Close()
+		log, closeLog := newLogger(w, options{})
+		begin := time.Now()
+		for range 5000 {
+			log.Info("a line")
+		}
+		assert.Zero(t, time.Since(begin))
+		closeLog()
+		assert.Equal(t, time.Second, time.Since(begin))
+	})
+}
 
-	written := &syncBuffer{}
-	go func() { _, _ = io.Copy(written, r) }()
-	eventually(t, "the gap is noted", func() bool {
-		log.Info("another line")
-		flush()
-		return strings.Contains(written.String(), "log lines were dropped")
+func TestDroppedLogLinesAreReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, w := io.Pipe()
+		defer r.Close()
+		log, closeLog := newLogger(w, options{})
+		defer closeLog()
+		for range 5000 {
+			log.Info("a line")
+		}
+
+		var written testkit.Buffer
+		go io.Copy(&written, r)
+		synctest.Wait()
+		assert.Contains(t, written.String(), "log lines were dropped")
 	})
 }

@@ -1,11 +1,9 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -15,58 +13,33 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"dbdb/cmd/dbdb/cli"
-	"dbdb/cmd/dbdb/internal/transport"
 	"dbdb/httpapi/client"
 	"dbdb/kvstore/api"
 	"dbdb/raft/wal"
-	"dbdb/tests/ports"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-// TestMain lets many tests run side by side on any machine, as they mostly wait. The flag -parallel
-// still counts.
-func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "16")
-	m.Run()
-}
-
 // testNode is a node that runs inside the test, with a command line of its own.
 type testNode struct {
 	t                  *testing.T
+	machine            *machine
 	name               string
 	dir                string // its data; "" for the one that it takes without --data-dir
 	raftPort, httpPort int
-	log                *syncBuffer
+	log                *testkit.Buffer
 	stop               context.CancelFunc
 	code               chan int
 }
 
-// syncBuffer is what a node writes to while the test reads.
-type syncBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (b *syncBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.Write(p)
-}
-
-func (b *syncBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.String()
-}
-
 // newNode has ports but does not run.
-func newNode(t *testing.T, name string) *testNode {
-	return &testNode{t: t, name: name, dir: filepath.Join(t.TempDir(), name), raftPort: ports.Free(), httpPort: ports.Free()}
+func (m *machine) newNode(name string) *testNode {
+	dir := filepath.Join(m.t.TempDir(), name)
+	return &testNode{t: m.t, machine: m, name: name, dir: dir, raftPort: m.freePort(), httpPort: m.freePort()}
 }
 
 // in gives the node another data directory.
@@ -77,7 +50,7 @@ func (n *testNode) in(dir string) *testNode {
 
 // clone returns a stopped node with a copy of the data, on other ports.
 func (n *testNode) clone() *testNode {
-	clone := newNode(n.t, n.name)
+	clone := n.machine.newNode(n.name)
 	require.NoError(n.t, os.CopyFS(clone.dir, os.DirFS(n.dir)))
 	return clone
 }
@@ -90,10 +63,10 @@ func (n *testNode) withData(use func(*wal.Dir) error) {
 }
 
 // newPair starts a cluster of two voters.
-func newPair(t *testing.T, bootstrapFlags ...string) (node1, node2 *testNode) {
-	node1 = newNode(t, "node1").start(append(bootstrapFlags, "--bootstrap")...).ready()
-	node2 = newNode(t, "node2").start("--join", node1.addr()).ready()
-	eventually(t, "two voters", func() bool { return node1.voters() == 2 })
+func (m *machine) newPair(bootstrapFlags ...string) (node1, node2 *testNode) {
+	node1 = m.newNode("node1").start(append(bootstrapFlags, "--bootstrap")...).ready()
+	node2 = m.newNode("node2").start("--join", node1.addr()).ready()
+	testkit.Eventually(m.t, "two voters", func() bool { return node1.voters() == 2 })
 	return node1, node2
 }
 
@@ -107,12 +80,12 @@ func (n *testNode) start(args ...string) *testNode {
 	if n.dir != "" {
 		args = append(args, "--data-dir", n.dir)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	log, code := &syncBuffer{}, make(chan int, 1)
+	ctx, cancel := context.WithCancel(n.t.Context())
+	log := &testkit.Buffer{}
+	code := make(chan int, 1)
 	n.log, n.stop, n.code = log, cancel, code
 	var running sync.WaitGroup
-	running.Go(func() { code <- run(ctx, args, nil, cli.Streams{Out: io.Discard, Err: log}) })
-	context.AfterFunc(n.t.Context(), cancel)
+	running.Go(func() { code <- n.machine.run(ctx, args, nil, cli.Streams{Out: io.Discard, Err: log}) })
 	n.t.Cleanup(func() {
 		running.Wait() // before its directory is removed
 		if n.t.Failed() {
@@ -125,13 +98,8 @@ func (n *testNode) start(args ...string) *testNode {
 // ended waits for the exit code.
 func (n *testNode) ended() int {
 	n.t.Helper()
-	select {
-	case code := <-n.code:
-		return code
-	case <-time.After(patience):
-		n.t.Fatalf("%s does not end", n.name)
-		return -1
-	}
+	testkit.Eventually(n.t, n.name+" ends", func() bool { return len(n.code) > 0 })
+	return <-n.code
 }
 
 // fails waits until the node ends with an exit code and a last line.
@@ -149,18 +117,9 @@ func (n *testNode) halt() {
 	require.Equal(n.t, 0, n.ended())
 }
 
-// patience is how long a test waits for what must happen. A busy machine needs more than a moment.
-const patience = time.Minute
-
-// eventually waits for what another goroutine does.
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	require.Eventually(t, done, patience, 5*time.Millisecond, what)
-}
-
 func (n *testNode) ready() *testNode {
 	n.t.Helper()
-	eventually(n.t, n.name+" is ready", func() bool {
+	testkit.Eventually(n.t, n.name+" is ready", func() bool {
 		status, _ := n.call("GET", "/readyz", "")
 		return status == 200
 	})
@@ -169,33 +128,23 @@ func (n *testNode) ready() *testNode {
 
 func (n *testNode) logs(line string) {
 	n.t.Helper()
-	eventually(n.t, fmt.Sprintf("%s logs %q", n.name, line), func() bool { return strings.Contains(n.log.String(), line) })
+	testkit.Eventually(n.t, fmt.Sprintf("%s logs %q", n.name, line), func() bool { return strings.Contains(n.log.String(), line) })
 }
 
 // call makes a request; status 0 means that there was no answer.
 func (n *testNode) call(method, path, body string) (status int, answer string) {
-	resp, err := transport.Client{}.Send(n.t.Context(), n.addr(), client.Request{Method: method, Path: path, Body: []byte(body)})
+	resp, err := n.machine.client.Send(n.t.Context(), n.addr(), client.Request{Method: method, Path: path, Body: []byte(body)})
 	if err != nil {
 		return 0, ""
 	}
 	return resp.Status, string(resp.Body)
 }
 
-// ask is call, but it waits while there is no leader: a busy machine may elect one at any time.
-func (n *testNode) ask(method, path, body string) (status int, answer string) {
-	n.t.Helper()
-	eventually(n.t, n.name+" finds a leader", func() bool {
-		status, answer = n.call(method, path, body)
-		return status != 503 && status != 504
-	})
-	return status, answer
-}
-
 // remove removes another member. It waits until the node sees a majority.
 func (n *testNode) remove(name string) {
 	n.t.Helper()
-	eventually(n.t, name+" is removed", func() bool {
-		code, _, stderr := runOnce(n.t, nil, "members", "remove", name, "--http", n.addr())
+	testkit.Eventually(n.t, name+" is removed", func() bool {
+		code, _, stderr := n.machine.runOnce(nil, "members", "remove", name, "--http", n.addr())
 		return code == 0 || strings.HasPrefix(stderr, "dbdb: unknown member ")
 	})
 }
@@ -218,10 +167,10 @@ func (n *testNode) voters() (voters int) {
 // checkServing checks that all nodes return what the first one stores.
 func checkServing(t *testing.T, nodes ...*testNode) {
 	t.Helper()
-	status, answer := nodes[0].ask("POST", "/apply", `{"op":"set","key":"x","value":"`+nodes[0].name+`"}`)
+	status, answer := nodes[0].call("POST", "/apply", `{"op":"set","key":"x","value":"`+nodes[0].name+`"}`)
 	require.Equal(t, 200, status, answer)
 	for _, n := range nodes {
-		_, answer := n.ask("GET", "/get?key=x", "")
+		_, answer := n.call("GET", "/get?key=x", "")
 		assert.Equal(t, "{\"data\":\""+nodes[0].name+"\"}\n", answer)
 	}
 }

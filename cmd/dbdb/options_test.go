@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"strings"
@@ -15,11 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// runOnce runs a command line that ends by itself.
+// runOnce runs a command line that ends by itself, on the real machine.
 func runOnce(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
-	var out, errs bytes.Buffer
-	code = run(t.Context(), args, env, cli.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
-	return code, out.String(), errs.String()
+	return realMachine(t).runOnce(env, args...)
 }
 
 const usageLine = "usage: dbdb --node-id <id> --raft-port <port> --http-port <port> [--peers <addresses> | --bootstrap | --join <address>]\n"

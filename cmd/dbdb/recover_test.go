@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -19,148 +18,151 @@ import (
 
 	"dbdb/raft"
 	"dbdb/raft/wal"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 // stoppedPair is a cluster of two voters that stores x and is stopped.
-func stoppedPair(t *testing.T, bootstrapFlags ...string) (node1, node2 *testNode) {
-	node1, node2 = newPair(t, bootstrapFlags...)
-	checkServing(t, node1, node2)
+func (m *machine) stoppedPair(bootstrapFlags ...string) (node1, node2 *testNode) {
+	node1, node2 = m.newPair(bootstrapFlags...)
+	checkServing(m.t, node1, node2)
 	node2.halt()
 	node1.halt()
 	return node1, node2
 }
 
 func TestSurvivorContinuesAloneWithItsData(t *testing.T) {
-	t.Parallel()
-	node1, node2 := stoppedPair(t)
-	code, stdout, stderr := runOnce(t, nil, "recover", "--data-dir", node1.dir, "--node-id", "node1", "--yes")
-	require.Zero(t, code, stderr)
-	assert.Empty(t, stderr)
-	assert.Regexp(t, `\nDone: node1 is the only member of the new cluster [0-9a-f]{4}…\. Start it with its old command line\.\n$`, stdout)
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2 := m.stoppedPair()
+		code, stdout, stderr := m.runOnce(nil, "recover", "--data-dir", node1.dir, "--node-id", "node1", "--yes")
+		require.Zero(t, code, stderr)
+		assert.Empty(t, stderr)
+		assert.Regexp(t, `\nDone: node1 is the only member of the new cluster [0-9a-f]{4}…\. Start it with its old command line\.\n$`, stdout)
 
-	node1.start("--bootstrap").ready()
-	_, body := node1.call("GET", "/get?key=x", "")
-	assert.Equal(t, "{\"data\":\"node1\"}\n", body)
-	require.Len(t, node1.status().Members, 1)
+		node1.start("--bootstrap").ready()
+		_, body := node1.call("GET", "/get?key=x", "")
+		assert.Equal(t, "{\"data\":\"node1\"}\n", body)
+		require.Len(t, node1.status().Members, 1)
 
-	// The other node is in another cluster now.
-	node2.start("--join", node1.addr())
-	node2.logs("the --join address belongs to another cluster")
-	for _, n := range []*testNode{node1, node2} {
-		n.logs("two clusters: node1 left ")
-	}
-	node2.halt()
-	require.NoError(t, os.RemoveAll(node2.dir))
-	node2.start("--join", node1.addr()).ready()
-	checkServing(t, node2, node1)
+		// The other node is in another cluster now.
+		node2.start("--join", node1.addr())
+		node2.logs("the --join address belongs to another cluster")
+		for _, n := range []*testNode{node1, node2} {
+			n.logs("two clusters: node1 left ")
+		}
+		node2.halt()
+		require.NoError(t, os.RemoveAll(node2.dir))
+		node2.start("--join", node1.addr()).ready()
+		checkServing(t, node2, node1)
+	})
 }
 
 func TestRecoverRefusesWhileMajorityIsThere(t *testing.T) {
-	t.Parallel()
-	node1, node2, node3 := newTrio(t)
-	node1.halt()
-	node2.ready()
-	before := node1.identity()
-	refusal := func() string {
-		code, stdout, stderr := runOnce(t, nil, "recover", "--data-dir", node1.dir, "--yes")
-		assert.Equal(t, 3, code)
-		assert.Empty(t, stdout)
-		assert.Equal(t, before, node1.identity())
-		return stderr
-	}
-	start := fmt.Sprintf("Nothing was changed. Start it as before, with its keys and tokens: dbdb --node-id node1 --raft-port %d --http-port %d --data-dir %s\n", node1.raftPort, node1.httpPort, node1.dir)
-	works := func(leader string) string {
-		return "dbdb: node1 cannot be recovered: its cluster is available, and " + leader + " leads it. " + start
-	}
-	eventually(t, "the refusal names the leader", func() bool { return slices.Contains([]string{works("node2"), works("node3")}, refusal()) })
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2, node3 := m.newTrio()
+		node1.halt()
+		node2.ready()
+		before := node1.identity()
+		refusal := func() string {
+			code, stdout, stderr := m.runOnce(nil, "recover", "--data-dir", node1.dir, "--yes")
+			assert.Equal(t, 3, code)
+			assert.Empty(t, stdout)
+			assert.Equal(t, before, node1.identity())
+			return stderr
+		}
+		start := fmt.Sprintf("Nothing was changed. Start it as before, with its keys and tokens: dbdb --node-id node1 --raft-port %d --http-port %d --data-dir %s\n", node1.raftPort, node1.httpPort, node1.dir)
+		works := func(leader string) string {
+			return "dbdb: node1 cannot be recovered: its cluster is available, and " + leader + " leads it. " + start
+		}
+		testkit.Eventually(t, "the refusal names the leader", func() bool { return slices.Contains([]string{works("node2"), works("node3")}, refusal()) })
 
-	node3.halt()
-	node2.logs("waiting for a quorum: have 1 of 3 voters") // until then, it may still win an election
-	assert.Equal(t, "dbdb: node1 cannot be recovered: with node2 running, 2 of 3 voters would be up, which is a quorum. "+start+
-		"If the data of node2 is lost or unusable, stop node2 first\n", refusal())
+		node3.halt()
+		node2.logs("waiting for a quorum: have 1 of 3 voters") // until then, it may still win an election
+		assert.Equal(t, "dbdb: node1 cannot be recovered: with node2 running, 2 of 3 voters would be up, which is a quorum. "+start+
+			"If the data of node2 is lost or unusable, stop node2 first\n", refusal())
+	})
 }
 
 func TestRecoverSeesNodesThatAskForATokenOverHTTPS(t *testing.T) {
-	t.Parallel()
-	node1, node2 := stoppedPair(t)
-	cert, key := writeCertificate(t, t.TempDir())
-	tokens := writeKey(t)
-	node2.start("--tls-cert", cert, "--tls-key", key, "--tls-ca", cert, "--token-file", tokens)
-	node2.logs("waiting for a quorum")
-	before := node1.identity()
-	for _, tc := range []struct{ flags, want string }{
-		{"", node2.addr() + " is reachable, but its cluster ID could not be read: it uses HTTPS, which needs --tls-ca. Nothing was changed. Stop that node, or try again\n"},
-		{"--tls-ca " + cert, "authentication failed: pass --token-file with one of the node's tokens. Nothing was changed. Stop that node, or try again\n"},
-		{"--tls-ca " + cert + " --token-file " + tokens, "with node2 running, 2 of 2 voters would be up"},
-	} {
-		code, stdout, stderr := runOnce(t, nil, append(strings.Fields("recover --yes --data-dir "+node1.dir), strings.Fields(tc.flags)...)...)
-		assert.Equal(t, 3, code)
-		assert.Empty(t, stdout)
-		assert.Contains(t, stderr, "dbdb: node1 cannot be recovered: ")
-		assert.Contains(t, stderr, tc.want)
-		assert.Equal(t, before, node1.identity())
-	}
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2 := m.stoppedPair()
+		cert, key := writeCertificate(t, t.TempDir())
+		tokens := writeKey(t)
+		node2.start("--tls-cert", cert, "--tls-key", key, "--tls-ca", cert, "--token-file", tokens)
+		node2.logs("waiting for a quorum")
+		before := node1.identity()
+		for _, tc := range []struct{ flags, want string }{
+			{"", node2.addr() + " is reachable, but its cluster ID could not be read: it uses HTTPS, which needs --tls-ca. Nothing was changed. Stop that node, or try again\n"},
+			{"--tls-ca " + cert, "authentication failed: pass --token-file with one of the node's tokens. Nothing was changed. Stop that node, or try again\n"},
+			{"--tls-ca " + cert + " --token-file " + tokens, "with node2 running, 2 of 2 voters would be up"},
+		} {
+			code, stdout, stderr := m.runOnce(nil, append(strings.Fields("recover --yes --data-dir "+node1.dir), strings.Fields(tc.flags)...)...)
+			assert.Equal(t, 3, code)
+			assert.Empty(t, stdout)
+			assert.Contains(t, stderr, "dbdb: node1 cannot be recovered: ")
+			assert.Contains(t, stderr, tc.want)
+			assert.Equal(t, before, node1.identity())
+		}
+	})
 }
 
 // The peer is a stub, because a real node does not stay in these states.
 func TestRecoverRefusesWhilePeerStateIsUnknown(t *testing.T) {
-	t.Parallel()
-	node1, node2 := stoppedPair(t)
-	before := node1.identity()
-	for why, answer := range map[string]http.HandlerFunc{
-		"it accepts connections, but the request timed out": func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
-		"it is starting":       answering(200, `{"name":"node2","cluster":""}`),
-		"the node has a fault": answering(500, `{"code":"internal","detail":"the node has a fault"}`),
-	} {
-		listener, err := net.Listen("tcp", node2.addr())
-		require.NoError(t, err)
-		stub := http.Server{Handler: answer}
-		go func() { _ = stub.Serve(listener) }()
-		code, stdout, stderr := runOnce(t, nil, "recover", "--data-dir", node1.dir, "--yes")
-		assert.NoError(t, stub.Close())
-		assert.Equal(t, 3, code)
-		assert.Empty(t, stdout)
-		assert.Equal(t, "dbdb: node1 cannot be recovered: "+node2.addr()+" is reachable, but its cluster ID could not be read: "+why+". Nothing was changed. Stop that node, or try again\n", stderr)
-		assert.Equal(t, before, node1.identity())
-	}
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2 := m.stoppedPair()
+		before := node1.identity()
+		for why, answer := range map[string]http.HandlerFunc{
+			"it accepts connections, but the request timed out": func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
+			"it is starting":       answering(200, `{"name":"node2","cluster":""}`),
+			"the node has a fault": answering(500, `{"code":"internal","detail":"the node has a fault"}`),
+		} {
+			stub := m.serve(node2.addr(), answer)
+			code, stdout, stderr := m.runOnce(nil, "recover", "--data-dir", node1.dir, "--yes")
+			assert.NoError(t, stub.Close())
+			assert.Equal(t, 3, code)
+			assert.Empty(t, stdout)
+			assert.Equal(t, "dbdb: node1 cannot be recovered: "+node2.addr()+" is reachable, but its cluster ID could not be read: "+why+". Nothing was changed. Stop that node, or try again\n", stderr)
+			assert.Equal(t, before, node1.identity())
+		}
+	})
 }
 
 // An older dbdb refuses a directory of a newer format, so a dry run must not upgrade it.
 func TestRecoverDryRunChangesNoFile(t *testing.T) {
-	t.Parallel()
-	node1, _ := stoppedPair(t)
-	name := filepath.Join(node1.dir, "identity.json")
-	text, err := os.ReadFile(name)
-	require.NoError(t, err)
-	body, _, _ := strings.Cut(strings.Replace(string(text), `"format": 3`, `"format": 1`, 1), `"crc32c"`)
-	sum := crc32.Checksum([]byte(body+"\"crc32c\": \"\"\n}"), crc32.MakeTable(crc32.Castagnoli))
-	require.NoError(t, os.WriteFile(name, fmt.Appendf(nil, "%s\"crc32c\": \"%08x\"\n}\n", body, sum), 0o600))
-	files := func() map[string]string {
-		all := map[string]string{}
-		require.NoError(t, filepath.WalkDir(node1.dir, func(path string, d fs.DirEntry, err error) error {
-			if err == nil && !d.IsDir() {
-				text, readErr := os.ReadFile(path)
-				all[path], err = string(text), readErr
-			}
-			return err
-		}))
-		return all
-	}
-	before := files()
-	code, stdout, stderr := runOnce(t, nil, "recover", "--data-dir", node1.dir)
-	assert.Equal(t, 2, code)
-	assert.Regexp(t, `^node1 \(voter\) becomes the only voter of a new cluster, with the data in `+regexp.QuoteMeta(node1.dir)+`\.
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, _ := m.stoppedPair()
+		name := filepath.Join(node1.dir, "identity.json")
+		text, err := os.ReadFile(name)
+		require.NoError(t, err)
+		body, _, _ := strings.Cut(strings.Replace(string(text), `"format": 3`, `"format": 1`, 1), `"crc32c"`)
+		sum := crc32.Checksum([]byte(body+"\"crc32c\": \"\"\n}"), crc32.MakeTable(crc32.Castagnoli))
+		require.NoError(t, os.WriteFile(name, fmt.Appendf(nil, "%s\"crc32c\": \"%08x\"\n}\n", body, sum), 0o600))
+		files := func() map[string]string {
+			all := map[string]string{}
+			require.NoError(t, filepath.WalkDir(node1.dir, func(path string, d fs.DirEntry, err error) error {
+				if err == nil && !d.IsDir() {
+					text, readErr := os.ReadFile(path)
+					all[path], err = string(text), readErr
+				}
+				return err
+			}))
+			return all
+		}
+		before := files()
+		code, stdout, stderr := m.runOnce(nil, "recover", "--data-dir", node1.dir)
+		assert.Equal(t, 2, code)
+		assert.Regexp(t, `^node1 \(voter\) becomes the only voter of a new cluster, with the data in `+regexp.QuoteMeta(node1.dir)+`\.
   last log entry:  index \d+, term \d+
   dropped members: node2 \(voter, localhost:\d+\)
 Acknowledged writes that are missing from node1's log are lost\.
 Unacknowledged writes in node1's log may become committed\.
 The other members can return only as new nodes: delete their data, then start them with --join\.
 $`, stdout)
-	assert.Equal(t, "dbdb: nothing was changed: add --yes to proceed\n", stderr)
-	assert.True(t, maps.Equal(before, files()), "a file was changed")
+		assert.Equal(t, "dbdb: nothing was changed: add --yes to proceed\n", stderr)
+		assert.True(t, maps.Equal(before, files()), "a file was changed")
+	})
 }
 
 func (n *testNode) identity() wal.Identity {
@@ -172,74 +174,77 @@ func (n *testNode) identity() wal.Identity {
 
 // A forged message had the largest term, so the old cluster can hold no election.
 func TestRecoveryStartsFromTermOfLastEntry(t *testing.T) {
-	t.Parallel()
-	node1, _ := stoppedPair(t)
-	node1.withData(func(dir *wal.Dir) error { return dir.Log().Save(raft.Save{Seq: 1, Term: raft.MaxTerm}) })
-	code, _, stderr := runOnce(t, nil, "recover", "--data-dir", node1.dir, "--yes")
-	require.Zero(t, code, stderr)
-	node1.start().ready()
-	checkServing(t, node1)
-	assert.Less(t, node1.status().Term, raft.Term(10))
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, _ := m.stoppedPair()
+		node1.withData(func(dir *wal.Dir) error { return dir.Log().Save(raft.Save{Seq: 1, Term: raft.MaxTerm}) })
+		code, _, stderr := m.runOnce(nil, "recover", "--data-dir", node1.dir, "--yes")
+		require.Zero(t, code, stderr)
+		node1.start().ready()
+		checkServing(t, node1)
+		assert.Less(t, node1.status().Term, raft.Term(10))
+	})
 }
 
 func TestDamagedSnapshotPreventsRecoveryAndStart(t *testing.T) {
-	t.Parallel()
-	node1, _ := stoppedPair(t, "--advance-index") // which writes a snapshot
-	files, _ := filepath.Glob(filepath.Join(node1.dir, "snapshots", "*.snapshot"))
-	require.Len(t, files, 1)
-	file := files[0]
-	before := node1.identity()
-	whole, err := os.ReadFile(file)
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(file, whole[:len(whole)-1], 0o600))
-	for _, args := range [][]string{{"--yes"}, nil} {
-		code, stdout, stderr := runOnce(t, nil, append([]string{"recover", "--data-dir", node1.dir}, args...)...)
-		assert.Equal(t, 4, code)
-		assert.Empty(t, stdout)
-		assert.Contains(t, stderr, "the snapshot file is truncated")
-	}
-	assert.Equal(t, 4, node1.start().ended())
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, _ := m.stoppedPair("--advance-index") // which writes a snapshot
+		files, _ := filepath.Glob(filepath.Join(node1.dir, "snapshots", "*.snapshot"))
+		require.Len(t, files, 1)
+		file := files[0]
+		before := node1.identity()
+		whole, err := os.ReadFile(file)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(file, whole[:len(whole)-1], 0o600))
+		for _, args := range [][]string{{"--yes"}, nil} {
+			code, stdout, stderr := m.runOnce(nil, append([]string{"recover", "--data-dir", node1.dir}, args...)...)
+			assert.Equal(t, 4, code)
+			assert.Empty(t, stdout)
+			assert.Contains(t, stderr, "the snapshot file is truncated")
+		}
+		assert.Equal(t, 4, node1.start().ended())
 
-	require.NoError(t, os.WriteFile(file, whole, 0o600))
-	assert.Equal(t, before, node1.identity())
-	code, _, stderr := runOnce(t, nil, "recover", "--data-dir", node1.dir, "--yes")
-	require.Zero(t, code, stderr)
-	node1.start().ready()
+		require.NoError(t, os.WriteFile(file, whole, 0o600))
+		assert.Equal(t, before, node1.identity())
+		code, _, stderr := m.runOnce(nil, "recover", "--data-dir", node1.dir, "--yes")
+		require.Zero(t, code, stderr)
+		node1.start().ready()
+	})
 }
 
 func TestRecoverRefusesOtherDirectories(t *testing.T) {
-	t.Parallel()
-	node1, others := newNode(t, "node1"), t.TempDir()
-	refused := func(want string, args ...string) {
-		t.Helper()
-		code, stdout, stderr := runOnce(t, nil, append([]string{"recover", "--yes"}, args...)...)
-		assert.Equal(t, 3, code)
-		assert.Empty(t, stdout)
-		assert.Contains(t, stderr, want)
-		assert.Equal(t, 1, strings.Count(stderr, "\n"), stderr)
-	}
-	refused("dbdb: "+node1.dir+" cannot be recovered: there is no identity.json, so it is corrupt or not a data directory\n", "--data-dir", node1.dir)
-	require.NoDirExists(t, node1.dir)
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, others := m.newNode("node1"), t.TempDir()
+		refused := func(want string, args ...string) {
+			t.Helper()
+			code, stdout, stderr := m.runOnce(nil, append([]string{"recover", "--yes"}, args...)...)
+			assert.Equal(t, 3, code)
+			assert.Empty(t, stdout)
+			assert.Contains(t, stderr, want)
+			assert.Equal(t, 1, strings.Count(stderr, "\n"), stderr)
+		}
+		refused("dbdb: "+node1.dir+" cannot be recovered: there is no identity.json, so it is corrupt or not a data directory\n", "--data-dir", node1.dir)
+		require.NoDirExists(t, node1.dir)
 
-	file := filepath.Join(others, "file")
-	require.NoError(t, os.WriteFile(file, nil, 0o600))
-	refused("dbdb: ", "--data-dir", file)
+		file := filepath.Join(others, "file")
+		require.NoError(t, os.WriteFile(file, nil, 0o600))
+		refused("dbdb: ", "--data-dir", file)
 
-	node1.start().logs("belongs to no cluster yet")
-	refused("dbdb: data directory "+node1.dir+" is in use by another dbdb (pid ", "--data-dir", node1.dir)
-	node1.halt()
-	refused("dbdb: "+node1.dir+" never belonged to a cluster: start node1 with --peers, --bootstrap or --join\n", "--data-dir", node1.dir)
-	refused("dbdb: data directory "+node1.dir+" holds the data of \"node1\", not \"node2\"\n", "--data-dir", node1.dir, "--node-id", "node2")
-	assert.Empty(t, node1.identity().Cluster)
+		node1.start().logs("belongs to no cluster yet")
+		refused("dbdb: data directory "+node1.dir+" is in use by another dbdb (pid ", "--data-dir", node1.dir)
+		node1.halt()
+		refused("dbdb: "+node1.dir+" never belonged to a cluster: start node1 with --peers, --bootstrap or --join\n", "--data-dir", node1.dir)
+		refused("dbdb: data directory "+node1.dir+" holds the data of \"node1\", not \"node2\"\n", "--data-dir", node1.dir, "--node-id", "node2")
+		assert.Empty(t, node1.identity().Cluster)
 
-	for want, save := range map[string]raft.Save{
-		"dbdb: node2 was removed from the latest configuration in %s: recover another survivor\n": raft.Bootstrap(raft.Member{ID: "node1.aaaaaaaa"}),
-		"dbdb: %s cannot be recovered: its last entry has the maximum term\n":                     {Seq: 1, Term: raft.MaxTerm, Entries: []raft.Entry{{Index: 1, Term: raft.MaxTerm}}},
-	} {
-		n := newNode(t, "node2")
-		n.withData(func(dir *wal.Dir) error { return errors.Join(dir.SetCluster("abcd", false), dir.Log().Save(save)) })
-		refused(fmt.Sprintf(want, n.dir), "--data-dir", n.dir)
-	}
+		for want, save := range map[string]raft.Save{
+			"dbdb: node2 was removed from the latest configuration in %s: recover another survivor\n": raft.Bootstrap(raft.Member{ID: "node1.aaaaaaaa"}),
+			"dbdb: %s cannot be recovered: its last entry has the maximum term\n":                     {Seq: 1, Term: raft.MaxTerm, Entries: []raft.Entry{{Index: 1, Term: raft.MaxTerm}}},
+		} {
+			n := m.newNode("node2")
+			n.withData(func(dir *wal.Dir) error { return errors.Join(dir.SetCluster("abcd", false), dir.Log().Save(save)) })
+			refused(fmt.Sprintf(want, n.dir), "--data-dir", n.dir)
+		}
+	})
 }
 
 func TestWrongCommandLineOfRecoverShowsUsage(t *testing.T) {
@@ -253,9 +258,9 @@ func TestWrongCommandLineOfRecoverShowsUsage(t *testing.T) {
 
 // fencingToken writes a key and returns its index.
 func (n *testNode) fencingToken() raft.Index {
-	status, body := n.ask("PUT", "/v1/kv/lock?ttl=60", "holder")
+	status, body := n.call("PUT", "/v1/kv/lock?ttl=60", "holder")
 	require.Equal(n.t, 204, status, body)
-	_, stdout, _ := runOnce(n.t, nil, "get", "lock", "-o", "json", "--http", n.addr())
+	_, stdout, _ := n.machine.runOnce(nil, "get", "lock", "-o", "json", "--http", n.addr())
 	var key struct{ Index raft.Index }
 	require.NoError(n.t, json.Unmarshal([]byte(stdout), &key))
 	return key.Index
@@ -263,38 +268,40 @@ func (n *testNode) fencingToken() raft.Index {
 
 // The same stale directory is recovered twice: a fixed jump would repeat tokens.
 func TestFencingTokensRiseAcrossRecoveries(t *testing.T) {
-	t.Parallel()
-	node1, node2, node3 := newTrio(t)
-	checkServing(t, node3)
-	node3.halt()
-	var last raft.Index
-	for range 10 {
-		last = node1.fencingToken()
-	}
-	node2.halt()
-	node1.halt()
-	stale := os.DirFS(node3.dir)
-	for range 2 {
-		require.NoError(t, os.CopyFS(node3.in(t.TempDir()).dir, stale))
-		code, _, stderr := runOnce(t, nil, "recover", "--data-dir", node3.dir, "--yes")
-		require.Zero(t, code, stderr)
-		next := node3.start().ready().fencingToken()
-		assert.Greater(t, next, last)
-		assert.Less(t, next, raft.Index(1<<53))
-		last = next
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2, node3 := m.newTrio()
+		checkServing(t, node3)
 		node3.halt()
-	}
+		var last raft.Index
+		for range 10 {
+			last = node1.fencingToken()
+		}
+		node2.halt()
+		node1.halt()
+		stale := os.DirFS(node3.dir)
+		for range 2 {
+			require.NoError(t, os.CopyFS(node3.in(t.TempDir()).dir, stale))
+			code, _, stderr := m.runOnce(nil, "recover", "--data-dir", node3.dir, "--yes")
+			require.Zero(t, code, stderr)
+			next := node3.start().ready().fencingToken()
+			assert.Greater(t, next, last)
+			assert.Less(t, next, raft.Index(1<<53))
+			last = next
+			node3.halt()
+		}
+	})
 }
 
 func TestFencingTokensRiseInANewClusterWithAdvanceIndex(t *testing.T) {
-	t.Parallel()
-	last := newNode(t, "lost").start("--bootstrap", "--advance-index").ready().fencingToken()
-	nodes, peers := newPeers(t)
-	for _, n := range nodes {
-		n.start(peers, "--advance-index")
-	}
-	awaitOneCluster(t, nodes...)
-	assert.Greater(t, nodes[2].fencingToken(), last+1000)
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		last := m.newNode("lost").start("--bootstrap", "--advance-index").ready().fencingToken()
+		nodes, peers := m.newPeers()
+		for _, n := range nodes {
+			n.start(peers, "--advance-index")
+		}
+		awaitOneCluster(t, nodes...)
+		assert.Greater(t, nodes[2].fencingToken(), last+1000)
+	})
 }
 
 func answering(status int, body string) http.HandlerFunc {
@@ -305,12 +312,13 @@ func answering(status int, body string) http.HandlerFunc {
 }
 
 func TestRecoverLeavesSingleNodeClusterUnchanged(t *testing.T) {
-	t.Parallel()
-	n := newNode(t, "node1").start("--bootstrap").ready()
-	n.halt()
-	before := n.identity()
-	code, stdout, _ := runOnce(t, nil, "recover", "--data-dir", n.dir, "--yes")
-	assert.Zero(t, code)
-	assert.Contains(t, stdout, "Nothing to do: node1 is the only member of cluster ")
-	assert.Equal(t, before, n.identity())
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		n := m.newNode("node1").start("--bootstrap").ready()
+		n.halt()
+		before := n.identity()
+		code, stdout, _ := m.runOnce(nil, "recover", "--data-dir", n.dir, "--yes")
+		assert.Zero(t, code)
+		assert.Contains(t, stdout, "Nothing to do: node1 is the only member of cluster ")
+		assert.Equal(t, before, n.identity())
+	})
 }

@@ -6,84 +6,89 @@ import (
 	"time"
 
 	"dbdb/kvstore/cluster"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 )
 
 func TestRemovedMemberReturnsOnlyWithJoinOrPeers(t *testing.T) {
-	t.Parallel()
-	node1, _ := newPair(t)
-	node3 := newNode(t, "node3").start("--join", node1.addr()).ready()
-	remove := func() {
-		eventually(t, "three voters", func() bool { return node1.voters() == 3 })
-		node1.remove("node3")
-		node3.logs("level=WARN msg=\"node3 was removed at index ")
-	}
-	remove()
-	node3.halt()
-	before := node3.identity()
-
-	node3.start().logs("level=WARN msg=\"node3 was removed at index ")
-	status, body := node3.call("GET", "/readyz", "")
-	assert.Equal(t, 503, status)
-	assert.Contains(t, body, "[-]member failed: node3 was removed at index ")
-	node3.halt()
-	assert.NotContains(t, node3.log.String(), "leadership transfer", "it is not the leader")
-
-	for _, flags := range [][]string{{"--bootstrap"}, {"--bootstrap", "--peers", node3.addr()}} {
-		node3.start(append(flags, "--stop-delay", "1h")...).fails(3, "cannot bootstrap: this node was removed from cluster %s; start it with --join <member> to return to it",
-			cluster.ShortCluster(before.Cluster))
-	}
-
-	for _, flags := range [][]string{{"--join", node1.addr()}, {"--bootstrap", "--peers", node3.addr() + "," + node1.addr()}} {
-		node3.start(flags...).ready()
-		remove() // now while it runs, so that it does not ask again
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, _ := m.newPair()
+		node3 := m.newNode("node3").start("--join", node1.addr()).ready()
+		remove := func() {
+			testkit.Eventually(t, "three voters", func() bool { return node1.voters() == 3 })
+			node1.remove("node3")
+			node3.logs("level=WARN msg=\"node3 was removed at index ")
+		}
+		remove()
 		node3.halt()
-		assert.Equal(t, before, node3.identity())
-	}
+		before := node3.identity()
+
+		node3.start().logs("level=WARN msg=\"node3 was removed at index ")
+		status, body := node3.call("GET", "/readyz", "")
+		assert.Equal(t, 503, status)
+		assert.Contains(t, body, "[-]member failed: node3 was removed at index ")
+		node3.halt()
+		assert.NotContains(t, node3.log.String(), "leadership transfer", "it is not the leader")
+
+		for _, flags := range [][]string{{"--bootstrap"}, {"--bootstrap", "--peers", node3.addr()}} {
+			node3.start(append(flags, "--stop-delay", "1h")...).fails(3, "cannot bootstrap: this node was removed from cluster %s; start it with --join <member> to return to it",
+				cluster.ShortCluster(before.Cluster))
+		}
+
+		for _, flags := range [][]string{{"--join", node1.addr()}, {"--bootstrap", "--peers", node3.addr() + "," + node1.addr()}} {
+			node3.start(flags...).ready()
+			remove() // now while it runs, so that it does not ask again
+			node3.halt()
+			assert.Equal(t, before, node3.identity())
+		}
+	})
 }
 
 func TestRemovedMemberKeepsItsDataIfItsPeersCannotAddIt(t *testing.T) {
-	t.Parallel()
-	node1, _, node3 := newTrio(t)
-	node3.halt()
-	node1.remove("node3")
-	before := node3.identity()
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, _, node3 := m.newTrio()
+		node3.halt()
+		node1.remove("node3")
+		before := node3.identity()
 
-	other := newNode(t, "other").start("--bootstrap").ready()
-	assert.Equal(t, exitData, node3.start("--bootstrap", "--peers", other.addr()).ended())
-	assert.Contains(t, node3.log.String(), "node3 already belongs to cluster "+cluster.ShortCluster(before.Cluster))
-	assert.Len(t, other.status().Members, 1)
+		other := m.newNode("other").start("--bootstrap").ready()
+		assert.Equal(t, exitData, node3.start("--bootstrap", "--peers", other.addr()).ended())
+		assert.Contains(t, node3.log.String(), "node3 already belongs to cluster "+cluster.ShortCluster(before.Cluster))
+		assert.Len(t, other.status().Members, 1)
 
-	empty := newNode(t, "empty").start()
-	empty.logs("belongs to no cluster yet")
-	assert.Equal(t, exitFailure, node3.start("--bootstrap", "--peers", empty.addr(), "--join-timeout=300ms").ended())
-	assert.Contains(t, node3.log.String(), "could not join within 300ms: ") // the reason depends on which request times out
-	assert.Equal(t, before, node3.identity())
+		empty := m.newNode("empty").start()
+		empty.logs("belongs to no cluster yet")
+		assert.Equal(t, exitFailure, node3.start("--bootstrap", "--peers", empty.addr(), "--join-timeout=300ms").ended())
+		assert.Contains(t, node3.log.String(), "could not join within 300ms: ") // the reason depends on which request times out
+		assert.Equal(t, before, node3.identity())
+	})
 }
 
 // Its own log still lists it, with an address that is wrong now.
 func TestRemovedMemberThatMovedDoesNotReturnByItself(t *testing.T) {
-	t.Parallel()
-	node1, _, node3 := newTrio(t)
-	node3.halt()
-	node1.remove("node3")
-	moved := node3.clone().start("--log-level=debug")
-	moved.logs("level=WARN msg=\"node3 was removed at index ")
-	const rejection = `err="no such member`
-	moved.logs(rejection)
-	time.Sleep(time.Second)
-	moved.halt()
-	assert.Equal(t, 1, strings.Count(moved.log.String(), rejection), "it must not retry")
-	assert.Equal(t, 2, node1.voters())
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, _, node3 := m.newTrio()
+		node3.halt()
+		node1.remove("node3")
+		moved := node3.clone().start("--log-level=debug")
+		moved.logs("level=WARN msg=\"node3 was removed at index ")
+		const rejection = `err="no such member`
+		moved.logs(rejection)
+		time.Sleep(10 * time.Second)
+		moved.halt()
+		assert.Equal(t, 1, strings.Count(moved.log.String(), rejection), "it must not retry")
+		assert.Equal(t, 2, node1.voters())
+	})
 }
 
 func TestRemovedMemberExitsIfItsNameIsTaken(t *testing.T) {
-	t.Parallel()
-	node1, _, node3 := newTrio(t)
-	node3.halt()
-	node1.remove("node3")
-	newNode(t, "node3").start("--join", node1.addr()).ready()
-	node3.start("--join", node1.addr())
-	node3.fails(3, "node3 is already a member with different data (was its directory deleted?). Run: dbdb members remove node3 --http %s", node1.addr())
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, _, node3 := m.newTrio()
+		node3.halt()
+		node1.remove("node3")
+		m.newNode("node3").start("--join", node1.addr()).ready()
+		node3.start("--join", node1.addr())
+		node3.fails(3, "node3 is already a member with different data (was its directory deleted?). Run: dbdb members remove node3 --http %s", node1.addr())
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os/signal"
 	"syscall"
 
@@ -26,17 +27,28 @@ const (
 	exitListen  = 5 // a port is in use
 )
 
+// network opens the sockets of a command line. The zero value is TCP, and tests substitute a simulated network.
+type network struct {
+	listen func(addr string) (net.Listener, error)
+	dial   func(ctx context.Context, addr string) (net.Conn, error)
+}
+
 // run carries out a command line and returns the exit code.
-func run(ctx context.Context, args, env []string, s cli.Streams) int {
-	err := dispatch(ctx, args, cli.NewEnvironment(env), s)
+func run(ctx context.Context, sockets network, args, env []string, s cli.Streams) int {
+	err := dispatch(ctx, sockets, args, cli.NewEnvironment(env), s)
 	if code := cli.Report(err, s.Err); code != exitFailure {
 		return code
 	}
 	return exitCode(err)
 }
 
-func dispatch(ctx context.Context, args []string, env cli.Environment, s cli.Streams) error {
-	commands := client.Program{Usage: shortUsage, Node: new(options).specs(), Local: []client.Command{keyCommand(), recoverCommand()}}
+func dispatch(ctx context.Context, sockets network, args []string, env cli.Environment, s cli.Streams) error {
+	commands := client.Program{
+		Usage: shortUsage,
+		Node:  new(options).specs(),
+		Local: []client.Command{keyCommand(), recoverCommand(sockets)},
+		Dial:  sockets.dial,
+	}
 	if client.CommandAt(args) < len(args) {
 		return commands.Run(ctx, args, env, s)
 	}
@@ -50,8 +62,8 @@ func dispatch(ctx context.Context, args []string, env cli.Environment, s cli.Str
 		return commands.Run(ctx, []string{"version"}, nil, s)
 	}
 	signal.Ignore(syscall.SIGPIPE) // a node outlives the reader of its log
-	log, flush := newLogger(s.Err, o)
-	defer flush()
+	log, closeLog := newLogger(s.Err, o)
+	defer closeLog()
 	for _, name := range o.unknownEnv {
 		log.Warn("unknown environment variable", "node", o.NodeID, "name", name)
 	}
@@ -59,6 +71,7 @@ func dispatch(ctx context.Context, args []string, env cli.Environment, s cli.Str
 		log.Warn(o.ignoredEnv(), "node", o.NodeID)
 	}
 	o.Logger = log
+	o.Listen, o.Dial = sockets.listen, sockets.dial
 	server.LimitHeap()
 	err = server.Run(ctx, o.Config)
 	if errors.Is(err, server.ErrConfig) {
@@ -76,7 +89,7 @@ func keyCommand() client.Command {
 }
 
 // recoverCommand is dbdb recover. Without --yes it only prints what it would do.
-func recoverCommand() client.Command {
+func recoverCommand(sockets network) client.Command {
 	var path, name string
 	var yes bool
 	var to client.Access
@@ -89,7 +102,11 @@ func recoverCommand() client.Command {
 		if path == "" {
 			return cli.Misuse("usage: dbdb recover"+usage, "--data-dir is missing")
 		}
-		return server.Recover(server.RecoverConfig{DataDir: path, NodeID: name, Confirmed: yes, Client: transport.Client(to), Out: stdout})
+		peers := transport.Client(to)
+		if sockets.dial != nil {
+			peers = peers.WithDial(sockets.dial)
+		}
+		return server.Recover(server.RecoverConfig{DataDir: path, NodeID: name, Confirmed: yes, Client: peers, Out: stdout})
 	}}
 }
 

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/kvstore/cluster"
@@ -19,184 +20,200 @@ import (
 	"dbdb/raft/wal"
 	"dbdb/rpc"
 	"dbdb/tests/ports"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 func TestSameCommandLinesRestartCluster(t *testing.T) {
-	t.Parallel()
-	node1, node2 := newPair(t)
-	checkServing(t, node2, node1)
-	id := cluster.ShortCluster(node1.status().Cluster)
-	node2.halt()
-	node1.halt()
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2 := m.newPair()
+		checkServing(t, node2, node1)
+		id := cluster.ShortCluster(node1.status().Cluster)
+		node2.halt()
+		node1.halt()
 
-	node1.start("--bootstrap")
-	node1.logs("already a member of cluster " + id + " (term ")
-	node1.logs(", voters: 2); --bootstrap ignored")
-	missing := fmt.Sprintf("not reachable: node2 (localhost:%d)", node2.raftPort)
-	node1.logs("waiting for a quorum: have 1 of 2 voters, " + missing)
-	status, body := node1.call("GET", "/get?key=x", "")
-	assert.Equal(t, 503, status)
-	assert.Contains(t, body, "node1 can reach 1 of 2 voters; "+missing)
+		node1.start("--bootstrap")
+		node1.logs("already a member of cluster " + id + " (term ")
+		node1.logs(", voters: 2); --bootstrap ignored")
+		missing := fmt.Sprintf("not reachable: node2 (localhost:%d)", node2.raftPort)
+		node1.logs("waiting for a quorum: have 1 of 2 voters, " + missing)
+		status, body := node1.call("GET", "/get?key=x", "")
+		assert.Equal(t, 503, status)
+		assert.Contains(t, body, "node1 can reach 1 of 2 voters; "+missing)
 
-	node2.start("--join", node1.addr()).ready()
-	node1.ready()
-	node2.logs("; --join ignored")
-	_, body = node1.ask("GET", "/get?key=x", "")
-	assert.Equal(t, "{\"data\":\"node2\"}\n", body)
-	checkServing(t, node1, node2)
-	assert.NotContains(t, node2.log.String(), addressUpdated)
+		node2.start("--join", node1.addr()).ready()
+		node1.ready()
+		node2.logs("; --join ignored")
+		_, body = node1.call("GET", "/get?key=x", "")
+		assert.Equal(t, "{\"data\":\"node2\"}\n", body)
+		checkServing(t, node1, node2)
+		assert.NotContains(t, node2.log.String(), addressUpdated)
+	})
 }
 
 func TestMemberNeedsNoFlagsToRestart(t *testing.T) {
 	t.Chdir(t.TempDir())
-	node1 := newNode(t, "node1").in("").start("--bootstrap").ready()
-	first, _, _ := strings.Cut(node1.log.String(), "\n")
-	assert.Contains(t, first, fmt.Sprintf("http=localhost:%d raft=localhost:%d data=./data/node1", node1.httpPort, node1.raftPort))
-	assert.Contains(t, first, fmt.Sprintf("--join localhost:%d", node1.httpPort), "what to type next")
-	node1.halt()
-	node1.start().ready()
-	assert.Contains(t, node1.log.String(), "(term 2, voters: 1)\"")
-	checkServing(t, node1)
+	synctest.Test(t, func(t *testing.T) {
+		m := virtualMachine(t)
+		node1 := m.newNode("node1").in("").start("--bootstrap").ready()
+		first, _, _ := strings.Cut(node1.log.String(), "\n")
+		assert.Contains(t, first, fmt.Sprintf("http=localhost:%d raft=localhost:%d data=./data/node1", node1.httpPort, node1.raftPort))
+		assert.Contains(t, first, fmt.Sprintf("--join localhost:%d", node1.httpPort), "what to type next")
+		node1.halt()
+		node1.start().ready()
+		assert.Contains(t, node1.log.String(), "(term 2, voters: 1)\"")
+		checkServing(t, node1)
+	})
 }
 
 func TestNextCommandOfTheLogWorks(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for _, name := range []string{"tokens", "cluster.key"} {
-		require.NoError(t, os.WriteFile(name, []byte(rpc.NewSecret()), 0o600))
-	}
-	node1, node2 := newNode(t, "node1"), newNode(t, "node2")
-	next := func(flags ...string) []string {
-		node1.start(append(flags, "--bootstrap", "--token-file", "tokens", "--cluster-key=cluster.key", "--bind", "0.0.0.0", "--advertise-host", "127.0.0.1")...)
-		eventually(t, "node1 starts", func() bool { return strings.Contains(node1.log.String(), "next=") })
-		next := regexp.MustCompile(`next="\S+ (.*?)"`).FindStringSubmatch(node1.log.String())
-		require.NotNil(t, next)
-		return strings.Fields(next[1])
-	}
-	// With --peers, the others have their command lines already.
-	_, stdout, _ := runOnce(t, nil, next("--peers", node2.addr())...)
-	assert.Contains(t, stdout, "REQUESTS")
-	node1.halt()
-	require.NoError(t, os.RemoveAll(node1.dir))
-	var log syncBuffer
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	args := append(next(), "--raft-port", strconv.Itoa(node2.raftPort), "--http-port", strconv.Itoa(node2.httpPort))
-	args = slices.Delete(args, 2, 6) // ports that another test may have
-	go run(ctx, args, nil, cli.Streams{Out: io.Discard, Err: &log})
-	eventually(t, "node2 joins", func() bool { return strings.Contains(log.String(), "node2 joined") })
+	synctest.Test(t, func(t *testing.T) {
+		m := virtualMachine(t)
+		for _, name := range []string{"tokens", "cluster.key"} {
+			require.NoError(t, os.WriteFile(name, []byte(rpc.NewSecret()), 0o600))
+		}
+		node1, node2 := m.newNode("node1"), m.newNode("node2")
+		next := func(flags ...string) []string {
+			node1.start(append(flags, "--bootstrap", "--token-file", "tokens", "--cluster-key=cluster.key", "--bind", "0.0.0.0", "--advertise-host", "127.0.0.1")...)
+			testkit.Eventually(t, "node1 starts", func() bool { return strings.Contains(node1.log.String(), "next=") })
+			next := regexp.MustCompile(`next="\S+ (.*?)"`).FindStringSubmatch(node1.log.String())
+			require.NotNil(t, next)
+			return strings.Fields(next[1])
+		}
+		// With --peers, the others have their command lines already.
+		_, stdout, _ := m.runOnce(nil, next("--peers", node2.addr())...)
+		assert.Contains(t, stdout, "REQUESTS")
+		node1.halt()
+		require.NoError(t, os.RemoveAll(node1.dir))
+		var log testkit.Buffer
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		args := next()
+		go m.run(ctx, args, nil, cli.Streams{Out: io.Discard, Err: &log})
+		testkit.Eventually(t, "node2 joins", func() bool { return strings.Contains(log.String(), "node2 joined") })
+	})
 }
 
 func TestNodeWaitsForClusterThatStartsLater(t *testing.T) {
-	t.Parallel()
-	node1, node2 := newNode(t, "node1"), newNode(t, "node2")
-	node2.start("--join", node1.addr())
-	node2.logs("will retry joining")
-	code, stdout, stderr := runOnce(t, []string{"DBDB_HTTP=" + node2.addr()}, "status")
-	assert.Equal(t, 1, code)
-	assert.Contains(t, stdout, "node2 belongs to no cluster yet")
-	assert.Equal(t, "dbdb: "+node2.addr()+" reports that the cluster is unhealthy\n", stderr)
-	status, body := node2.call("GET", "/readyz", "")
-	assert.Equal(t, 503, status)
-	assert.Contains(t, body, "node2 is joining through "+node1.addr())
-	status, _ = node2.call("GET", "/healthz", "")
-	assert.Equal(t, 200, status)
-	node1.start("--bootstrap")
-	node2.ready()
-	checkServing(t, node2, node1)
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2 := m.newNode("node1"), m.newNode("node2")
+		node2.start("--join", node1.addr())
+		node2.logs("will retry joining")
+		code, stdout, stderr := m.runOnce([]string{"DBDB_HTTP=" + node2.addr()}, "status")
+		assert.Equal(t, 1, code)
+		assert.Contains(t, stdout, "node2 belongs to no cluster yet")
+		assert.Equal(t, "dbdb: "+node2.addr()+" reports that the cluster is unhealthy\n", stderr)
+		status, body := node2.call("GET", "/readyz", "")
+		assert.Equal(t, 503, status)
+		assert.Contains(t, body, "node2 is joining through "+node1.addr())
+		status, _ = node2.call("GET", "/healthz", "")
+		assert.Equal(t, 200, status)
+		node1.start("--bootstrap")
+		node2.ready()
+		checkServing(t, node2, node1)
+	})
 }
 
 func TestNewNodeWaitsWhileClusterWouldDependOnIt(t *testing.T) {
-	t.Parallel()
-	node1, node2, node3 := newTrio(t)
-	node3.halt()
-	eventually(t, "node3 is missing", func() bool {
-		return slices.ContainsFunc([]*testNode{node1, node2}, func(n *testNode) bool {
-			st := n.status()
-			return st.State == "leader" && st.Members[2].Reachable != nil && !*st.Members[2].Reachable
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2, node3 := m.newTrio()
+		node3.halt()
+		testkit.Eventually(t, "node3 is missing", func() bool {
+			return slices.ContainsFunc([]*testNode{node1, node2}, func(n *testNode) bool {
+				st := n.status()
+				return st.State == "leader" && st.Members[2].Reachable != nil && !*st.Members[2].Reachable
+			})
 		})
+		node4 := m.newNode("node4").start("--join", node1.addr())
+		advice := "Start those nodes, or run: dbdb members remove node3 --http " + node1.addr()
+		node4.logs(advice)
+		testkit.Eventually(t, "status says it", func() bool {
+			_, stdout, _ := m.runOnce([]string{"DBDB_HTTP=" + node4.addr()}, "status")
+			first, _, _ := strings.Cut(stdout, "\n")
+			return strings.HasSuffix(first, advice)
+		})
+		node3.start()
+		node4.ready()
 	})
-	node4 := newNode(t, "node4").start("--join", node1.addr())
-	advice := "Start those nodes, or run: dbdb members remove node3 --http " + node1.addr()
-	node4.logs(advice)
-	eventually(t, "status says it", func() bool {
-		_, stdout, _ := runOnce(t, []string{"DBDB_HTTP=" + node4.addr()}, "status")
-		first, _, _ := strings.Cut(stdout, "\n")
-		return strings.HasSuffix(first, advice)
-	})
-	node3.start()
-	node4.ready()
 }
 
 func TestTwoNodesJoinTogetherOneThroughFollower(t *testing.T) {
-	t.Parallel()
-	node1 := newNode(t, "node1").start("--bootstrap").ready()
-	node2, node3 := newNode(t, "node2"), newNode(t, "node3")
-	node2.start("--join", node1.addr())
-	node3.start("--join", node2.addr()+","+node1.addr()).ready()
-	node2.ready()
-	eventually(t, "three voters", func() bool { return node1.voters() == 3 })
-	checkServing(t, node3, node1, node2)
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1 := m.newNode("node1").start("--bootstrap").ready()
+		node2, node3 := m.newNode("node2"), m.newNode("node3")
+		node2.start("--join", node1.addr())
+		node3.start("--join", node2.addr()+","+node1.addr()).ready()
+		node2.ready()
+		testkit.Eventually(t, "three voters", func() bool { return node1.voters() == 3 })
+		checkServing(t, node3, node1, node2)
+	})
 }
 
 func TestNodeWithoutBootstrapOrJoinWaits(t *testing.T) {
-	t.Parallel()
-	node2 := newNode(t, "node2").start()
-	node2.logs("node2 belongs to no cluster yet: start it with --peers, --bootstrap or --join")
-	for _, path := range []string{"/get?key=x", "/readyz"} {
-		status, body := node2.call("GET", path, "")
-		assert.Equal(t, 503, status)
-		assert.Contains(t, body, "start node2 with --peers, --bootstrap or --join")
-	}
-	_, stdout, _ := runOnce(t, []string{"DBDB_HTTP=" + node2.addr()}, "status")
-	assert.Contains(t, stdout, "node2 belongs to no cluster yet: start node2 with --peers, --bootstrap or --join\n")
-	node2.halt()
-	node2.start("--bootstrap").ready()
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node2 := m.newNode("node2").start()
+		node2.logs("node2 belongs to no cluster yet: start it with --peers, --bootstrap or --join")
+		for _, path := range []string{"/get?key=x", "/readyz"} {
+			status, body := node2.call("GET", path, "")
+			assert.Equal(t, 503, status)
+			assert.Contains(t, body, "start node2 with --peers, --bootstrap or --join")
+		}
+		_, stdout, _ := m.runOnce([]string{"DBDB_HTTP=" + node2.addr()}, "status")
+		assert.Contains(t, stdout, "node2 belongs to no cluster yet: start node2 with --peers, --bootstrap or --join\n")
+		node2.halt()
+		node2.start("--bootstrap").ready()
+	})
 }
 
 // Its identity was durable before it asked, so the cluster sees one server.
 func TestNodeKeepsIdentityAfterFailedJoin(t *testing.T) {
-	t.Parallel()
-	node2 := newNode(t, "node2").start("--join", "127.0.0.1:1", "--join-timeout", "1s")
-	node2.fails(1, "could not join within 1s: cannot connect to 127.0.0.1:1: connection refused")
-	before := node2.identity().Instance
-	node1 := newNode(t, "node1").start("--bootstrap").ready()
-	node2.start("--join", node1.addr()).ready().halt()
-	assert.Equal(t, before, node2.identity().Instance)
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		down := m.freeAddr()
+		node2 := m.newNode("node2").start("--join", down, "--join-timeout", "1s")
+		node2.fails(1, "could not join within 1s: cannot connect to %s: connection refused", down)
+		before := node2.identity().Instance
+		node1 := m.newNode("node1").start("--bootstrap").ready()
+		node2.start("--join", node1.addr()).ready().halt()
+		assert.Equal(t, before, node2.identity().Instance)
+	})
 }
 
 func TestNodeThatLostItsDirectoryIsRefused(t *testing.T) {
-	t.Parallel()
-	node1, node2 := newPair(t)
-	node2.halt()
-	require.NoError(t, os.RemoveAll(node2.dir))
-	// With one of two voters there is no leader to refuse it, and none is needed.
-	eventually(t, "node1 steps down", func() bool { return node1.status().Leader == "" })
-	node2.start("--join", node1.addr())
-	node2.fails(3, "node2 is already a member with different data (was its directory deleted?). Run: dbdb members remove node2 --http %s", node1.addr())
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2 := m.newPair()
+		node2.halt()
+		require.NoError(t, os.RemoveAll(node2.dir))
+		// With one of two voters there is no leader to refuse it, and none is needed.
+		testkit.Eventually(t, "node1 steps down", func() bool { return node1.status().Leader == "" })
+		node2.start("--join", node1.addr())
+		node2.fails(3, "node2 is already a member with different data (was its directory deleted?). Run: dbdb members remove node2 --http %s", node1.addr())
+	})
 }
 
 func TestNodeBootstrappedByMistakeIsToldWhatToDelete(t *testing.T) {
-	t.Parallel()
-	node1 := newNode(t, "node1").start("--bootstrap").ready()
-	node2 := newNode(t, "node2").start("--bootstrap").ready()
-	ours, theirs := node2.status().Cluster, node1.status().Cluster
-	node2.halt()
-	node2.start("--join", node1.addr())
-	node2.fails(3, "node2 already belongs to cluster %s; delete %s to join %s", cluster.ShortCluster(ours), node2.dir, cluster.ShortCluster(theirs))
-	require.NoError(t, os.RemoveAll(node2.dir))
-	node2.start("--join", node1.addr()).ready()
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1 := m.newNode("node1").start("--bootstrap").ready()
+		node2 := m.newNode("node2").start("--bootstrap").ready()
+		ours, theirs := node2.status().Cluster, node1.status().Cluster
+		node2.halt()
+		node2.start("--join", node1.addr())
+		node2.fails(3, "node2 already belongs to cluster %s; delete %s to join %s", cluster.ShortCluster(ours), node2.dir, cluster.ShortCluster(theirs))
+		require.NoError(t, os.RemoveAll(node2.dir))
+		node2.start("--join", node1.addr()).ready()
+	})
 }
 
 func TestLoneLeaderUpdatesItsOwnAddress(t *testing.T) {
-	t.Parallel()
-	node1 := newNode(t, "node1").start("--bootstrap").ready()
-	node1.halt()
-	node1.start("--advertise-host", "127.0.0.1").ready()
-	eventually(t, "the new address is known", func() bool {
-		return node1.status().Members[0].RaftAddr == hostPort("127.0.0.1", node1.raftPort)
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1 := m.newNode("node1").start("--bootstrap").ready()
+		node1.halt()
+		node1.start("--advertise-host", "127.0.0.1").ready()
+		testkit.Eventually(t, "the new address is known", func() bool {
+			return node1.status().Members[0].RaftAddr == hostPort("127.0.0.1", node1.raftPort)
+		})
 	})
 }
 
@@ -204,65 +221,67 @@ func TestPortInUseExitsWithCode5(t *testing.T) {
 	l, err := net.Listen("tcp", "localhost:0")
 	require.NoError(t, err)
 	defer l.Close()
-	n := newNode(t, "node1")
+	n := realMachine(t).newNode("node1")
 	n.httpPort = l.Addr().(*net.TCPAddr).Port
 	n.start("--bootstrap").fails(5, "cannot listen on %s (HTTP): address already in use", n.addr())
 }
 
 func TestUnusableDataDirectoryEndsNode(t *testing.T) {
-	t.Parallel()
-	node1, node2 := newPair(t)
-	newNode(t, "node1").in(node1.dir).start("--bootstrap").fails(3, "data directory %s is in use by another dbdb (pid %d)", node1.dir, os.Getpid())
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2 := m.newPair()
+		m.newNode("node1").in(node1.dir).start("--bootstrap").fails(3, "data directory %s is in use by another dbdb (pid %d)", node1.dir, os.Getpid())
 
-	copied := node2.clone().dir
-	newNode(t, "node2").in(copied).start("--join", node1.addr()).fails(3, "node2 is already running at localhost:%d "+
-		"with a copy of data directory %s: stop it first, or delete this copy and start a node with another name", node2.raftPort, copied)
-	newNode(t, "node3").in(copied).start().fails(3, `data directory %s holds the data of "node2", not "node3"`, copied)
-	checkServing(t, node2, node1)
+		copied := node2.clone().dir
+		m.newNode("node2").in(copied).start("--join", node1.addr()).fails(3, "node2 is already running at localhost:%d "+
+			"with a copy of data directory %s: stop it first, or delete this copy and start a node with another name", node2.raftPort, copied)
+		m.newNode("node3").in(copied).start().fails(3, `data directory %s holds the data of "node2", not "node3"`, copied)
+		checkServing(t, node2, node1)
 
-	require.NoError(t, os.WriteFile(filepath.Join(copied, "identity.json"), []byte("{}"), 0o600))
-	damaged := newNode(t, "node2").in(copied).start()
-	assert.Equal(t, 4, damaged.ended())
-	assert.Contains(t, damaged.log.String(), "\ndbdb: "+copied+"/identity.json is corrupt at offset 0: ")
+		require.NoError(t, os.WriteFile(filepath.Join(copied, "identity.json"), []byte("{}"), 0o600))
+		damaged := m.newNode("node2").in(copied).start()
+		assert.Equal(t, 4, damaged.ended())
+		assert.Contains(t, damaged.log.String(), "\ndbdb: "+copied+"/identity.json is corrupt at offset 0: ")
 
-	file := newNode(t, "node3")
-	require.NoError(t, os.WriteFile(file.dir, nil, 0o600))
-	file.start()
-	assert.Equal(t, 3, file.ended())
-	assert.Contains(t, file.log.String(), "\ndbdb: cannot use data directory "+file.dir+": ")
+		file := m.newNode("node3")
+		require.NoError(t, os.WriteFile(file.dir, nil, 0o600))
+		file.start()
+		assert.Equal(t, 3, file.ended())
+		assert.Contains(t, file.log.String(), "\ndbdb: cannot use data directory "+file.dir+": ")
+	})
 }
 
 // It would answer reads without what the later versions wrote.
 func TestNodeExitsOnDataOfNewerVersion(t *testing.T) {
-	t.Parallel()
-	node1 := newNode(t, "node1").start("--bootstrap", "--advance-index").ready()
-	st := node1.status()
-	next, term, self := st.LastIndex+1, st.Term, raft.NodeID(st.ID)
-	node1.halt()
-	node1.withData(func(dir *wal.Dir) error {
-		return dir.Log().Save(raft.Save{Term: term, VotedFor: self, Entries: []raft.Entry{{Index: next, Term: term, Kind: raft.EntryCommand, Data: []byte("\x05")}}})
-	})
-	node1.start().fails(3, "cannot apply index %d: a newer version is needed: the command has format 5, and this dbdb reads formats up to 4", next)
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1 := m.newNode("node1").start("--bootstrap", "--advance-index").ready()
+		st := node1.status()
+		next, term, self := st.LastIndex+1, st.Term, raft.NodeID(st.ID)
+		node1.halt()
+		node1.withData(func(dir *wal.Dir) error {
+			return dir.Log().Save(raft.Save{Term: term, VotedFor: self, Entries: []raft.Entry{{Index: next, Term: term, Kind: raft.EntryCommand, Data: []byte("\x05")}}})
+		})
+		node1.start().fails(3, "cannot apply index %d: a newer version is needed: the command has format 5, and this dbdb reads formats up to 4", next)
 
-	node1.withData(func(dir *wal.Dir) error {
-		disk := dir.Log().Restored()
-		disk.Snapshot.Index, disk.Snapshot.Term = next, term
-		require.NoError(t, dir.Snapshots().Write(disk.Snapshot, strings.NewReader("\x05")))
-		return dir.Log().Save(raft.Save{Term: disk.Term, VotedFor: self, Snapshot: disk.Snapshot, KeepFrom: next + 1})
+		node1.withData(func(dir *wal.Dir) error {
+			disk := dir.Log().Restored()
+			disk.Snapshot.Index, disk.Snapshot.Term = next, term
+			require.NoError(t, dir.Snapshots().Write(disk.Snapshot, strings.NewReader("\x05")))
+			return dir.Log().Save(raft.Save{Term: disk.Term, VotedFor: self, Snapshot: disk.Snapshot, KeepFrom: next + 1})
+		})
+		node1.start()
+		assert.Equal(t, 3, node1.ended())
+		assert.Contains(t, node1.log.String(), "a newer version is needed: the snapshot has format 5")
 	})
-	node1.start()
-	assert.Equal(t, 3, node1.ended())
-	assert.Contains(t, node1.log.String(), "a newer version is needed: the snapshot has format 5")
 }
 
 func TestUnknownVariableIsReported(t *testing.T) {
-	log := &syncBuffer{}
+	log := &testkit.Buffer{}
 	ctx, cancel := context.WithCancel(t.Context())
 	code := make(chan int, 1)
 	env := []string{"DBDB_RAFTPORT=1", "DBDB_LOG_FORMAT=json", "DBDB_NODE_ID=node1", "DBDB_DATA_DIR=" + t.TempDir(),
 		"DBDB_RAFT_PORT=" + strconv.Itoa(ports.Free()), "DBDB_HTTP_PORT=" + strconv.Itoa(ports.Free())}
-	go func() { code <- run(ctx, nil, env, cli.Streams{Out: io.Discard, Err: log}) }()
-	eventually(t, "the warning", func() bool {
+	go func() { code <- run(ctx, network{}, nil, env, cli.Streams{Out: io.Discard, Err: log}) }()
+	testkit.Eventually(t, "the warning", func() bool {
 		return strings.Contains(log.String(), `"level":"WARN","msg":"unknown environment variable","node":"node1","name":"DBDB_RAFTPORT"`)
 	})
 	cancel()
@@ -271,9 +290,10 @@ func TestUnknownVariableIsReported(t *testing.T) {
 
 // The node was killed while it started a cluster, and is then told to join another.
 func TestUnfinishedBootstrapIsForgottenOnJoin(t *testing.T) {
-	t.Parallel()
-	node1 := newNode(t, "node1").start("--bootstrap").ready()
-	node2 := newNode(t, "node2")
-	node2.withData(func(dir *wal.Dir) error { return dir.SetCluster("abcd", true) })
-	node2.start("--join", node1.addr()).ready()
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1 := m.newNode("node1").start("--bootstrap").ready()
+		node2 := m.newNode("node2")
+		node2.withData(func(dir *wal.Dir) error { return dir.SetCluster("abcd", true) })
+		node2.start("--join", node1.addr()).ready()
+	})
 }

@@ -1,0 +1,112 @@
+package main
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dbdb/cmd/dbdb/cli"
+	"dbdb/cmd/dbdb/internal/transport"
+	"dbdb/tests/ports"
+	"dbdb/tests/simnet"
+
+	"github.com/stretchr/testify/require"
+)
+
+// machine is where a test runs its command lines: the real machine, or a simulated one in virtual time.
+type machine struct {
+	network
+	t        *testing.T
+	isReal   bool
+	freePort func() int
+	client   transport.Client // for the test's own requests
+}
+
+// realMachine is for tests of real sockets.
+func realMachine(t *testing.T) *machine {
+	listen := func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
+	return &machine{t: t, network: network{listen, transport.Dial}, freePort: ports.Free, isReal: true}
+}
+
+// inVirtualTime runs a test on a simulated machine, in parallel with other tests.
+func inVirtualTime(t *testing.T, test func(*testing.T, *machine)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) { test(t, virtualMachine(t)) })
+}
+
+// virtualMachine has a network in memory. Call it inside synctest.Test.
+func virtualMachine(t *testing.T) *machine {
+	simulated := simnet.New(1)
+	process := simulated.Start(simnet.Host(1))
+	t.Cleanup(func() {
+		simulated.Close()
+		time.Sleep(time.Minute) // the clock stops when the test ends, so let all timeouts pass first
+	})
+
+	m := &machine{t: t}
+	m.listen = func(addr string) (net.Listener, error) { return process.Listen(resolve(addr)) }
+	m.dial = func(ctx context.Context, addr string) (net.Conn, error) { return process.Dial(ctx, resolve(addr)) }
+	m.client = m.client.WithDial(m.dial)
+	lastPort := 10_000
+	m.freePort = func() int {
+		lastPort++
+		return lastPort
+	}
+	return m
+}
+
+// resolve replaces the names that a machine has for itself with the address of the simulated host.
+func resolve(addr string) string {
+	host, port, _ := net.SplitHostPort(addr)
+	switch host {
+	case "localhost", "127.0.0.1", "0.0.0.0":
+		return net.JoinHostPort(simnet.Host(1).String(), port)
+	}
+	return addr
+}
+
+// run carries out a command line. The real machine leaves the sockets to the program, as main does.
+func (m *machine) run(ctx context.Context, args, env []string, s cli.Streams) int {
+	if m.isReal {
+		return run(ctx, network{}, args, env, s)
+	}
+	return run(ctx, m.network, args, env, s)
+}
+
+// runOnce runs a command line that ends by itself.
+func (m *machine) runOnce(env []string, args ...string) (code int, stdout, stderr string) {
+	var out, errs strings.Builder
+	code = m.run(m.t.Context(), args, env, cli.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
+	return code, out.String(), errs.String()
+}
+
+func (m *machine) freeAddr() string { return hostPort("localhost", m.freePort()) }
+
+// frozenAddr returns the address of a process that accepts connections, but never responds.
+func (m *machine) frozenAddr() string {
+	addr := m.freeAddr()
+	l, err := m.listen(addr)
+	require.NoError(m.t, err)
+	m.t.Cleanup(func() { l.Close() })
+	return addr
+}
+
+// serve runs a stub in the place of a node, until the caller closes it.
+func (m *machine) serve(addr string, handler http.HandlerFunc) *http.Server {
+	l, err := m.listen(addr)
+	require.NoError(m.t, err)
+	stub := &http.Server{Handler: handler}
+	go stub.Serve(l)
+	return stub
+}
+
+func (m *machine) connect(addr string) net.Conn {
+	conn, err := m.dial(m.t.Context(), addr)
+	require.NoError(m.t, err)
+	m.t.Cleanup(func() { conn.Close() })
+	return conn
+}
