@@ -13,44 +13,38 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/cmd/dbdb/internal/server"
-	"dbdb/cmd/dbdb/internal/transport"
-	"dbdb/httpapi/client"
 	"dbdb/raft/wal"
 )
 
 var seeds = flag.Int("seeds", 12, "number of bootstrap runs")
 
-// The seed determines the fault schedule, but not the timing of the nodes.
+// The seed determines the fault schedule, but not the order in which goroutines run.
 func TestBootstrapUnderFaults(t *testing.T) {
-	t.Parallel()
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			defer t.Logf("go test ./cmd/dbdb/internal/server -seeds=%d -run 'BootstrapUnderFaults/^%d$'", seed+1, seed)
-			random := rand.New(rand.NewPCG(uint64(seed), 0))
-			r := bootstrapRun{t: t, Cluster: dbdbtest.NewUnstarted(t, 3+2*random.IntN(2), lateNames(random), func(cfg *server.Config) {
-				cfg.Bootstrap, cfg.PeersTimeout = seed%4 < 2, 50*time.Millisecond
-			})}
-			r.injectFaults(random, seed%2 == 1)
-			r.Heal()
-			for _, n := range r.Nodes {
-				if n.Status().Name == "" {
-					n.Start()
+			synctest.Test(t, func(t *testing.T) {
+				random := rand.New(rand.NewPCG(uint64(seed), 0))
+				size := 3 + 2*random.IntN(2)
+				bootstrapFlag := func(cfg *server.Config) { cfg.Bootstrap = seed%4 < 2 }
+				r := newBootstrapRun(t, size, lateNames(random), bootstrapFlag)
+				r.injectFaults(random, seed%2 == 1)
+				r.Heal()
+				for _, n := range r.Nodes {
+					if n.Status().Name == "" {
+						n.Start()
+					}
 				}
-			}
-			r.leaderSeen = time.Now()
-			for deadline := time.Now().Add(time.Minute); !r.check(); time.Sleep(50 * time.Millisecond) {
-				require.True(t, time.Now().Before(deadline), "the nodes do not form a cluster")
-				if r.wiped {
-					r.repair()
-				}
-			}
+				r.awaitOneCluster()
+			})
 		})
 	}
 }
@@ -61,6 +55,7 @@ func lateNames(random *rand.Rand) dbdbtest.Option {
 		dial, resolvesAt := cfg.Dial, time.Now().Add(time.Duration(random.IntN(800))*time.Millisecond)
 		cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			if time.Now().Before(resolvesAt) {
+				time.Sleep(time.Millisecond) // a lookup takes time; otherwise a retry loop could keep the clock from advancing
 				return nil, &net.DNSError{Err: "no such host", Name: addr, IsNotFound: true}
 			}
 			return dial(ctx, addr)
@@ -69,15 +64,30 @@ func lateNames(random *rand.Rand) dbdbtest.Option {
 }
 
 type bootstrapRun struct {
-	*dbdbtest.Cluster
-	t          *testing.T
+	testCluster
 	ids        map[*dbdbtest.Node]string // the cluster on each disk, also while the node is stopped
 	wiped      bool
 	leaderSeen time.Time
 }
 
+func newBootstrapRun(t *testing.T, size int, options ...dbdbtest.Option) *bootstrapRun {
+	return &bootstrapRun{testCluster: newUnstarted(t, size, options...), ids: map[*dbdbtest.Node]string{}}
+}
+
+// awaitOneCluster repairs the cluster meanwhile, if a node has lost its data.
+func (r *bootstrapRun) awaitOneCluster() {
+	begin := time.Now()
+	r.leaderSeen = begin
+	for !r.check() {
+		require.Less(r.t, time.Since(begin), time.Minute, "the nodes do not form a cluster")
+		if r.wiped {
+			r.repair()
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
+}
+
 func (r *bootstrapRun) injectFaults(random *rand.Rand, wipes bool) {
-	r.ids = map[*dbdbtest.Node]string{}
 	for range 60 {
 		switch n, fault := r.Nodes[random.IntN(len(r.Nodes))], random.IntN(20); {
 		case fault < 2:
@@ -124,7 +134,7 @@ func (r *bootstrapRun) repair() {
 			r.leaderSeen = time.Now()
 			for _, m := range st.Members {
 				if !r.hasDataOf(m.ID) { // a failed removal is retried in the next round
-					_, _ = transport.Client{}.Send(r.t.Context(), leader.Addr, client.Request{Method: "DELETE", Path: "/v1/members/" + m.ID})
+					r.call(leader, "DELETE", "/v1/members/"+m.ID)
 				}
 			}
 		}
@@ -134,11 +144,13 @@ func (r *bootstrapRun) repair() {
 		return
 	}
 	for _, n := range r.Nodes {
-		if n.Stop(); n != survivor {
+		n.Stop()
+		if n != survivor {
 			r.wipe(n)
 		}
 	}
-	if err := server.Recover(server.RecoverConfig{DataDir: survivor.Dir, Confirmed: true, Out: r.t.Output()}); errors.Is(err, server.ErrData) {
+	err := server.Recover(server.RecoverConfig{DataDir: survivor.Dir, Confirmed: true, Client: r.sender, Out: r.t.Output()})
+	if errors.Is(err, server.ErrData) {
 		r.wipe(survivor) // it never received the log, so all data is lost
 	} else {
 		require.NoError(r.t, err)
@@ -160,7 +172,6 @@ func (r *bootstrapRun) hasDataOf(id string) bool {
 }
 
 func TestDifferingPeerListsFormOneCluster(t *testing.T) {
-	t.Parallel()
 	for name, lists := range map[string][][]int{
 		"star":              {{0, 2}, {1, 2}, {0, 1, 2}},
 		"ring":              {{0, 1}, {1, 2}, {2, 0}},
@@ -168,21 +179,20 @@ func TestDifferingPeerListsFormOneCluster(t *testing.T) {
 		"only other nodes":  {{1, 2}, {0, 2}, {1}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var configs []*server.Config
-			r := bootstrapRun{t: t, ids: map[*dbdbtest.Node]string{}}
-			r.Cluster = dbdbtest.NewUnstarted(t, 3, func(cfg *server.Config) { configs = append(configs, cfg) })
-			for k, cfg := range configs {
-				cfg.Peers, cfg.Bootstrap = nil, !slices.Contains(lists[k], k)
-				for _, peer := range lists[k] {
-					cfg.Peers = append(cfg.Peers, r.Nodes[peer].Addr)
+			synctest.Test(t, func(t *testing.T) {
+				var configs []*server.Config
+				r := newBootstrapRun(t, 3, func(cfg *server.Config) { configs = append(configs, cfg) })
+				for k, cfg := range configs {
+					cfg.Peers, cfg.Bootstrap = nil, !slices.Contains(lists[k], k)
+					for _, peer := range lists[k] {
+						cfg.Peers = append(cfg.Peers, r.Nodes[peer].Addr)
+					}
 				}
-			}
-			for _, n := range r.Nodes {
-				n.Start()
-			}
-			for deadline := time.Now().Add(time.Minute); !r.check(); time.Sleep(10 * time.Millisecond) {
-				require.True(t, time.Now().Before(deadline), "the nodes do not form a cluster")
-			}
+				for _, n := range r.Nodes {
+					n.Start()
+				}
+				r.awaitOneCluster()
+			})
 		})
 	}
 }

@@ -8,13 +8,11 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/cmd/dbdb/internal/server"
-	"dbdb/cmd/dbdb/internal/transport"
 	"dbdb/kvstore/cluster"
-	"dbdb/tests/ports"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -26,47 +24,47 @@ type remoteConn struct{ net.Conn }
 func (remoteConn) LocalAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1)} }
 
 func TestErrConfigWhenLoopbackNodeJoinsRemoteCluster(t *testing.T) {
-	var cfg server.Config
-	c := dbdbtest.NewUnstarted(t, 2, saveConfig("node2", &cfg))
-	cfg.Join = []string{c.Nodes[0].Addr}
-	cfg.Dial = func(context.Context, string) (net.Conn, error) {
-		conn, _ := net.Pipe()
-		return remoteConn{conn}, nil
-	}
-	err := server.Run(t.Context(), cfg)
-	assert.ErrorIs(t, err, server.ErrConfig)
-	assert.EqualError(t, err, "node2 listens on 127.0.0.1 only, where the cluster cannot reach it: start it with --bind 0.0.0.0, or set --advertise-host to a host that forwards to it")
+	synctest.Test(t, func(t *testing.T) {
+		var cfg server.Config
+		c := newUnstarted(t, 2, saveConfig("node2", &cfg))
+		cfg.Join = []string{c.Nodes[0].Addr}
+		cfg.Dial = func(context.Context, string) (net.Conn, error) {
+			conn, _ := net.Pipe()
+			return remoteConn{conn}, nil
+		}
+		err := server.Run(t.Context(), cfg)
+		assert.ErrorIs(t, err, server.ErrConfig)
+		assert.EqualError(t, err, "node2 listens on "+cfg.Bind+" only, where the cluster cannot reach it: start it with --bind 0.0.0.0, or set --advertise-host to a host that forwards to it")
+	})
 }
 
 // The copy took over while the original was stopped, so only the other members know its address.
 func TestErrDataWhenCopyOfNodeIsRunning(t *testing.T) {
-	t.Parallel()
-	var original server.Config
-	c := dbdbtest.New(t, 3, saveConfig("node2", &original))
-	c.Nodes[1].Stop()
-	clone := original
-	clone.DataDir, clone.HTTPPort, clone.RaftPort = t.TempDir(), ports.Free(), ports.Free()
-	require.NoError(t, os.CopyFS(clone.DataDir, os.DirFS(original.DataDir)))
-	start(t, clone)
-	cloneAddr := fmt.Sprint("127.0.0.1:", clone.HTTPPort)
-	awaitResponse(t, c.Nodes[0], "GET", "/v1/members", 200, cloneAddr)
+	synctest.Test(t, func(t *testing.T) {
+		var original server.Config
+		c := newCluster(t, 3, saveConfig("node2", &original))
+		c.Nodes[1].Stop()
+		clone := original
+		clone.DataDir, clone.HTTPPort, clone.RaftPort = t.TempDir(), original.HTTPPort+1, original.RaftPort+1
+		require.NoError(t, os.CopyFS(clone.DataDir, os.DirFS(original.DataDir)))
+		start(t, clone)
+		cloneAddr := fmt.Sprint(clone.Bind, ":", clone.HTTPPort)
+		c.awaitResponse(c.Nodes[0], "GET", "/v1/members", 200, cloneAddr)
 
-	// An unresponsive member must not use up the time needed to reach the copy over a slow link.
-	delays := map[string]time.Duration{c.Nodes[2].Addr: time.Hour, cloneAddr: 1600 * time.Millisecond}
-	original.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-		cluster.Pause(ctx, delays[addr])
-		return transport.Dial(ctx, addr)
-	}
-	var err error
-	eventually(t, "the copy is found", func() bool { // on a busy machine, its response may be late
+		// An unresponsive member must not use up the time needed to reach the copy over a slow link.
+		delays := map[string]time.Duration{c.Nodes[2].Addr: time.Hour, cloneAddr: 1600 * time.Millisecond}
+		dial := original.Dial
+		original.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			cluster.Pause(ctx, delays[addr])
+			return dial(ctx, addr)
+		}
 		ctx, cancel := context.WithTimeout(t.Context(), 6*time.Second)
 		defer cancel()
-		err = server.Run(ctx, original)
-		return err != nil
+		err := server.Run(ctx, original)
+		assert.ErrorIs(t, err, server.ErrData)
+		assert.ErrorContains(t, err, fmt.Sprintf("node2 is already running at %s:%d with a copy of data directory %s", clone.Bind, clone.RaftPort, original.DataDir))
+		c.requireResponse(c.Nodes[0], "PUT", "/v1/kv/x", 204, "")
 	})
-	assert.ErrorIs(t, err, server.ErrData)
-	assert.ErrorContains(t, err, fmt.Sprintf("node2 is already running at 127.0.0.1:%d with a copy of data directory %s", clone.RaftPort, original.DataDir))
-	awaitResponse(t, c.Nodes[0], "PUT", "/v1/kv/x", 204, "")
 }
 
 func TestErrListenLeavesNothingBehind(t *testing.T) {

@@ -20,6 +20,13 @@ func listenLocally(t *testing.T) (raftPort net.Listener, httpPort *drainingListe
 	return s.raftListener, l.(*drainingListener)
 }
 
+// skipRealDrain is for tests that need the kernel's accept queue, and therefore the drain's real time limits.
+func skipRealDrain(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a slow machine can end the drain early")
+	}
+}
+
 // enqueue adds connections to the accept queue.
 func enqueue(t *testing.T, l net.Listener, count int) {
 	for range count {
@@ -43,6 +50,7 @@ func acceptAll(t *testing.T, l net.Listener) (count int) {
 
 // On a busy machine, the server may not call Accept until after Close.
 func TestQueuedConnectionsSurviveClose(t *testing.T) {
+	skipRealDrain(t)
 	_, l := listenLocally(t)
 	enqueue(t, l, 5)
 	require.NoError(t, l.Close())
@@ -50,6 +58,7 @@ func TestQueuedConnectionsSurviveClose(t *testing.T) {
 }
 
 func TestDrainLimitsItsFileDescriptors(t *testing.T) {
+	skipRealDrain(t)
 	_, l := listenLocally(t)
 	l.maxHeld = 2
 	enqueue(t, l, 5)
@@ -58,7 +67,7 @@ func TestDrainLimitsItsFileDescriptors(t *testing.T) {
 }
 
 func TestDrainEndsWhileConnectionsKeepArriving(t *testing.T) {
-	t.Parallel()
+	skipRealDrain(t)
 	_, l := listenLocally(t)
 	go l.Close()
 	for {

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -16,7 +15,7 @@ import (
 	"dbdb/cmd/dbdb/internal/transport"
 	"dbdb/kvstore/api"
 	"dbdb/raft"
-	"dbdb/tests/fakenode"
+	"dbdb/tests/simnet"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -29,25 +28,26 @@ func unstarted(cfg Config) *server {
 
 // A real learner would be promoted at once, so a stub reports its status.
 func TestOnlyRunningVotersPreventRecovery(t *testing.T) {
-	running := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_ = json.NewEncoder(w).Encode(api.StatusReply{ID: "node3.c", Name: "node3", Cluster: "3f2a"})
-	}))
-	defer running.Close()
-	addr := running.Listener.Addr().String()
-	othersDown := transport.Client{}.WithDial(func(ctx context.Context, to string) (net.Conn, error) {
-		if to != addr {
-			return nil, syscall.ECONNREFUSED
+	synctest.Test(t, func(t *testing.T) {
+		network := simnet.New(1)
+		defer network.Close()
+		process := network.Start(simnet.Host(1))
+		address := func(port int) string { return hostPort(simnet.Host(1).String(), port) }
+		l, err := process.Listen(address(3))
+		require.NoError(t, err)
+		go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			_ = json.NewEncoder(w).Encode(api.StatusReply{ID: "node3.c", Name: "node3", Cluster: "3f2a"})
+		}))
+		peers := transport.Client{}.WithDial(process.Dial)
+		check := func(role raft.Role) error {
+			self := raft.Member{ID: "node1.a", Role: raft.Voter, HTTPAddr: address(1)}
+			r := recovery{RecoverConfig: RecoverConfig{Client: peers}, cluster: "3f2a", self: self}
+			r.before.Members = []raft.Member{self, {ID: "node2.b", Role: raft.Voter, HTTPAddr: address(2)}, {ID: "node3.c", Role: role, HTTPAddr: address(3)}}
+			return r.checkQuorumLost()
 		}
-		return transport.Dial(ctx, addr)
+		assert.NoError(t, check(raft.Learner))
+		assert.ErrorContains(t, check(raft.Voter), "with node3 running, 2 of 3 voters would be up")
 	})
-	check := func(role raft.Role) error {
-		self := raft.Member{ID: "node1.a", Role: raft.Voter, HTTPAddr: "node1:1"}
-		r := recovery{RecoverConfig: RecoverConfig{Client: othersDown}, cluster: "3f2a", self: self}
-		r.before.Members = []raft.Member{self, {ID: "node2.b", Role: raft.Voter, HTTPAddr: "node2:1"}, {ID: "node3.c", Role: role, HTTPAddr: addr}}
-		return r.checkQuorumLost()
-	}
-	assert.NoError(t, check(raft.Learner))
-	assert.ErrorContains(t, check(raft.Voter), "with node3 running, 2 of 3 voters would be up")
 }
 
 func TestStopDuringRejoinIsNotAnError(t *testing.T) {
@@ -58,8 +58,8 @@ func TestStopDuringRejoinIsNotAnError(t *testing.T) {
 			stop()
 			return nil, io.EOF
 		}}.withDefaults())
-		removed := fakenode.New(fakenode.Node3, raft.Member{})
-		removed.State.RemovedAt = 17
+		removed := &stubBackend{info: threeVoters()}
+		removed.info.RemovedAt = 17
 		assert.NoError(t, s.watchRemoval(ctx, removed))
 	})
 }

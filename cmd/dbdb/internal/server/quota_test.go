@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/httpapi/client"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -18,21 +20,18 @@ func quotas(bytes ...int64) dbdbtest.Option {
 	return func(cfg *server.Config) { cfg.Quota = bytes[cfg.NodeID[len("node")]-'1'] }
 }
 
-func clientOf(t *testing.T, nodes ...*dbdbtest.Node) *client.Client {
+func (c testCluster) clientOf(nodes ...*dbdbtest.Node) *client.Client {
 	cfg := client.Config{FixedEndpoints: true}
 	for _, n := range nodes {
 		cfg.Endpoints = append(cfg.Endpoints, n.Addr)
 	}
-	db, err := client.New(cfg)
-	require.NoError(t, err)
-	t.Cleanup(db.Close)
-	return db
+	return c.ClientWith(cfg)
 }
 
 func awaitQuota(t *testing.T, quota int64, nodes ...*dbdbtest.Node) {
 	t.Helper()
 	for _, n := range nodes {
-		eventually(t, fmt.Sprintf("%s has a quota of %d", n.Name, quota), func() bool {
+		testkit.Eventually(t, fmt.Sprintf("%s has a quota of %d", n.Name, quota), func() bool {
 			s := n.Status().Storage
 			return s != nil && s.Quota == quota
 		})
@@ -43,7 +42,8 @@ func awaitQuota(t *testing.T, quota int64, nodes ...*dbdbtest.Node) {
 func fill(t *testing.T, db *client.Client, prefix string) int {
 	t.Helper()
 	for k := range 100 {
-		if _, err := db.Set(t.Context(), fmt.Sprint(prefix, k), strings.Repeat("x", 860)); err != nil {
+		_, err := db.Set(t.Context(), fmt.Sprint(prefix, k), strings.Repeat("x", 860))
+		if err != nil {
 			require.ErrorIs(t, err, client.ErrRejected)
 			require.ErrorContains(t, err, "storage quota")
 			return k
@@ -54,69 +54,74 @@ func fill(t *testing.T, db *client.Client, prefix string) int {
 }
 
 func TestSmallestQuotaHoldsUnderEveryLeader(t *testing.T) {
-	t.Parallel()
-	c := dbdbtest.New(t, 3, quotas(server.NoQuota, 20_000, 10_000))
-	awaitQuota(t, 10_000, c.Nodes...)
-	db := clientOf(t, c.Nodes...)
-	require.Equal(t, 10, fill(t, db, "a"))
-	for _, leader := range c.Nodes {
-		awaitResponse(t, leader, "POST", "/v1/leader/transfer?to="+leader.Name, 200, "")
-		for _, n := range c.Nodes {
-			assert.Zero(t, fill(t, clientOf(t, n), "b"), "through %s to %s", n.Name, leader.Name)
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3, quotas(server.NoQuota, 20_000, 10_000))
+		awaitQuota(t, 10_000, c.Nodes...)
+		db := c.clientOf(c.Nodes...)
+		require.Equal(t, 10, fill(t, db, "a"))
+		for _, leader := range c.Nodes {
+			c.requireResponse(leader, "POST", "/v1/leader/transfer?to="+leader.Name, 200, "")
+			for _, n := range c.Nodes {
+				assert.Zero(t, fill(t, c.clientOf(n), "b"), "through %s to %s", n.Name, leader.Name)
+			}
 		}
-	}
-	c.Leader().Stop()
-	c.Leader()
-	assert.Zero(t, fill(t, db, "b"), "after a failover")
-	_, err := db.Delete(t.Context(), "a0")
-	require.NoError(t, err)
-	assert.Equal(t, 1, fill(t, db, "b"), "after a delete")
+		c.Leader().Stop()
+		c.Leader()
+		assert.Zero(t, fill(t, db, "b"), "after a failover")
+		_, err := db.Delete(t.Context(), "a0")
+		require.NoError(t, err)
+		assert.Equal(t, 1, fill(t, db, "b"), "after a delete")
+	})
 }
 
 func TestQuotaOfAStoppedVoterCountsUntilItsRemoval(t *testing.T) {
-	t.Parallel()
-	c := dbdbtest.New(t, 3, quotas(30_000, 20_000, 10_000))
-	awaitQuota(t, 10_000, c.Nodes...)
-	c.Nodes[2].Stop()
-	c.Nodes[0].Start() // it can learn node3's quota only from node2
-	awaitQuota(t, 10_000, c.Nodes[:2]...)
-	db := clientOf(t, c.Nodes[:2]...)
-	require.Equal(t, 10, fill(t, db, "a"))
-	_, err := db.Do(t.Context(), client.Request{Method: "DELETE", Path: "/v1/members/node3"})
-	require.NoError(t, err)
-	awaitQuota(t, 20_000, c.Nodes[:2]...)
-	assert.Equal(t, 10, fill(t, db, "b"))
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3, quotas(30_000, 20_000, 10_000))
+		awaitQuota(t, 10_000, c.Nodes...)
+		c.Nodes[2].Stop()
+		c.Nodes[0].Start() // it can learn node3's quota only from node2
+		awaitQuota(t, 10_000, c.Nodes[:2]...)
+		db := c.clientOf(c.Nodes[:2]...)
+		require.Equal(t, 10, fill(t, db, "a"))
+		_, err := db.Do(t.Context(), client.Request{Method: "DELETE", Path: "/v1/members/node3"})
+		require.NoError(t, err)
+		awaitQuota(t, 20_000, c.Nodes[:2]...)
+		assert.Equal(t, 10, fill(t, db, "b"))
+	})
 }
 
 func TestStoreAboveItsQuotaOpensWholeAndServes(t *testing.T) {
-	t.Parallel()
-	var cfg server.Config
-	n := dbdbtest.New(t, 1, quotas(10_000), saveConfig("node1", &cfg)).Nodes[0]
-	db := clientOf(t, n)
-	require.Equal(t, 10, fill(t, db, "a"))
-	n.Stop()
-	cfg.Quota = 2000
-	start(t, cfg)
-	entries, err := db.List(t.Context(), "")
-	require.NoError(t, err)
-	assert.Len(t, entries, 10)
-	assert.Zero(t, fill(t, db, "b"))
-	lease, err := db.Lock(t.Context(), "lock", client.LockOptions{TTL: time.Minute})
-	require.NoError(t, err)
-	awaitResponse(t, n, "POST", "/v1/kv/lock?renew=true", 204, "")
-	require.NoError(t, lease.Release())
+	synctest.Test(t, func(t *testing.T) {
+		var cfg server.Config
+		c := newCluster(t, 1, quotas(10_000), saveConfig("node1", &cfg))
+		n := c.Nodes[0]
+		db := c.clientOf(n)
+		require.Equal(t, 10, fill(t, db, "a"))
+		n.Stop()
+		cfg.Quota = 2000
+		start(t, cfg)
+		entries, err := db.List(t.Context(), "")
+		require.NoError(t, err)
+		assert.Len(t, entries, 10)
+		assert.Zero(t, fill(t, db, "b"))
+		lease, err := db.Lock(t.Context(), "lock", client.LockOptions{TTL: time.Minute})
+		require.NoError(t, err)
+		c.requireResponse(n, "POST", "/v1/kv/lock?renew=true", 204, "")
+		require.NoError(t, lease.Release())
+	})
 }
 
 func TestKeyedWriteIsReplayedAtAFullStore(t *testing.T) {
-	t.Parallel()
-	db := clientOf(t, dbdbtest.New(t, 1, quotas(2000)).Nodes[0])
-	write := client.Request{Method: "PUT", Path: "/v1/kv/x", Body: make([]byte, 1000), Header: map[string][]string{"Idempotency-Key": {"k"}}}
-	_, err := db.Do(t.Context(), write)
-	require.NoError(t, err)
-	_, err = db.Delete(t.Context(), "x")
-	require.NoError(t, err)
-	require.Equal(t, 2, fill(t, db, "a"))
-	resp, err := db.Do(t.Context(), write)
-	require.NoError(t, err)
-	assert.Equal(t, "replayed", resp.Header.Get("Dbdb-Idempotency"))
+	synctest.Test(t, func(t *testing.T) {
+		db := newCluster(t, 1, quotas(2000)).Client()
+		write := client.Request{Method: "PUT", Path: "/v1/kv/x", Body: make([]byte, 1000), Header: map[string][]string{"Idempotency-Key": {"k"}}}
+		_, err := db.Do(t.Context(), write)
+		require.NoError(t, err)
+		_, err = db.Delete(t.Context(), "x")
+		require.NoError(t, err)
+		require.Equal(t, 2, fill(t, db, "a"))
+		resp, err := db.Do(t.Context(), write)
+		require.NoError(t, err)
+		assert.Equal(t, "replayed", resp.Header.Get("Dbdb-Idempotency"))
+	})
 }

@@ -11,13 +11,17 @@ import (
 )
 
 func TestWebUIShowsSplitBrainWhileItLasts(t *testing.T) {
-	t.Parallel()
+	if testing.Short() {
+		t.Skip("needs a browser, and therefore real time")
+	}
 	var cfg server.Config
-	n, foreign := dbdbtest.New(t, 1, saveConfig("node1", &cfg)).Nodes[0], dbdbtest.New(t, 1).Nodes[0]
+	c := wrap(t, dbdbtest.New(t, 1, saveConfig("node1", &cfg)))
+	n := c.Nodes[0]
+	foreign := dbdbtest.New(t, 1).Nodes[0]
 	n.Stop()
 	cfg.Peers = []string{n.Addr, foreign.Addr}
 	start(t, cfg)
-	awaitResponse(t, n, "GET", "/healthz", 200, "")
+	c.awaitResponse(n, "GET", "/healthz", 200, "")
 
 	p := browser.Open(t, n.URL)
 	p.Await(`document.querySelector('#summary.bad')?.textContent.startsWith('Split brain: node1 is in cluster')`)

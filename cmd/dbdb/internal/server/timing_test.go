@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// stubBackend stands in for a node in virtual time, where sockets cannot be used.
+// stubBackend stays in states that a real node only passes through, and loses its leader at an exact time.
 type stubBackend struct {
 	cluster.Backend
 	cluster.RaftNode

@@ -4,9 +4,9 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dbdb/cmd/dbdb/dbdbtest"
@@ -18,12 +18,14 @@ import (
 )
 
 // watchQuietPrefix returns a watch of keys that never change, after its first marker.
-func watchQuietPrefix(t *testing.T, n *dbdbtest.Node) *bufio.Reader {
-	resp, err := (&http.Client{Timeout: 30 * time.Second}).Get(n.URL + "/v1/kv?watch=true&prefix=quiet/")
-	require.NoError(t, err)
-	t.Cleanup(func() { resp.Body.Close() })
+func (c testCluster) watchQuietPrefix(n *dbdbtest.Node) *bufio.Reader {
+	web := c.HTTPClient()
+	web.Timeout = 30 * time.Second
+	resp, err := web.Get(n.URL + "/v1/kv?watch=true&prefix=quiet/")
+	require.NoError(c.t, err)
+	c.t.Cleanup(func() { resp.Body.Close() })
 	lines := bufio.NewReader(resp.Body)
-	requireMarker(t, lines)
+	requireMarker(c.t, lines)
 	return lines
 }
 
@@ -36,26 +38,30 @@ func requireMarker(t *testing.T, lines *bufio.Reader) (index raft.Index) {
 }
 
 func TestQuietWatchGetsMarkersWhileOtherKeysChange(t *testing.T) {
-	t.Parallel()
-	n := dbdbtest.New(t, 1).Leader()
-	go func() {
-		for cluster.Pause(t.Context(), 100*time.Millisecond) {
-			call(t, n, "PUT", "/v1/kv/busy")
-		}
-	}()
-	lines, begin := watchQuietPrefix(t, n), time.Now()
-	before := n.Status().LastIndex
-	assert.Greater(t, requireMarker(t, lines), before, "a keep-alive advances past other keys")
-	assert.Greater(t, time.Since(begin), time.Second, "other keys cause no marker")
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		n := c.Leader()
+		go func() {
+			for cluster.Pause(t.Context(), 100*time.Millisecond) {
+				c.call(n, "PUT", "/v1/kv/busy")
+			}
+		}()
+		lines := c.watchQuietPrefix(n)
+		begin := time.Now()
+		before := n.Status().LastIndex
+		assert.Greater(t, requireMarker(t, lines), before, "a keep-alive advances past other keys")
+		assert.Equal(t, 5*time.Second, time.Since(begin).Round(100*time.Millisecond), "other keys cause no marker")
+	})
 }
 
 func TestWatchOnPartitionedFollowerEnds(t *testing.T) {
-	t.Parallel()
-	c := dbdbtest.New(t, 3)
-	follower := c.Nodes[(slices.Index(c.Nodes, c.Leader())+1)%3]
-	lines := watchQuietPrefix(t, follower)
-	c.Partition(follower)
-	rest, err := io.ReadAll(lines)
-	assert.NoError(t, err)
-	assert.Empty(t, string(rest), "a marker would present stale data as current")
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		follower := c.Nodes[(slices.Index(c.Nodes, c.Leader())+1)%3]
+		lines := c.watchQuietPrefix(follower)
+		c.Partition(follower)
+		rest, err := io.ReadAll(lines)
+		assert.NoError(t, err)
+		assert.Empty(t, string(rest), "a marker would present stale data as current")
+	})
 }
