@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 	"dbdb/raft/replica"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -32,26 +32,25 @@ func followerOf(t *testing.T, leader asked, edit ...func(*httpapi.Options)) (*ht
 }
 
 func TestEveryNodeServesKeyOperations(t *testing.T) {
-	c := start(t, 3)
-	for _, n := range c.Nodes {
-		index := ""
-		eventually(t, func(t *assert.CollectT) {
-			w := call(n, "POST", "/apply", expiring)
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 3)
+		for _, n := range c.Nodes {
+			w := c.call(n, "POST", "/apply", expiring)
 			require.Equal(t, 200, w.Code)
-			assert.Equal(t, "1", call(n, "GET", "/v1/kv/x", "").Body.String())
+			assert.Equal(t, "1", c.call(n, "GET", "/v1/kv/x", "").Body.String())
 			st := n.Status()
-			index = fmt.Sprint(st.LastIndex)
+			index := fmt.Sprint(st.LastIndex)
 			assert.Equal(t, http.Header{
 				"Dbdb-Index": {index}, "Dbdb-Term": {fmt.Sprint(st.Term)}, "Dbdb-Leader": {st.Leader}, "Content-Length": {"0"},
 			}, w.Header())
-		})
-		for _, reader := range c.Nodes {
-			assert.Equal(t, `"`+index+`"`, call(reader, "GET", "/get?key=x", "").Header().Get("ETag"))
+			for _, reader := range c.Nodes {
+				assert.Equal(t, `"`+index+`"`, c.call(reader, "GET", "/get?key=x", "").Header().Get("ETag"))
+			}
+			assert.Equal(t, 204, c.call(n, "POST", "/v1/kv/x?renew=true", "").Code)
+			requireProblem(t, c.call(n, "POST", "/v1/kv/y?renew=true", "").Result(), 404, "unknown_key")
+			requireProblem(t, c.call(n, "POST", "/apply", `{"op":"delete","key":"x"}`).Result(), 400, "unknown_op")
 		}
-		assert.Equal(t, 204, call(n, "POST", "/v1/kv/x?renew=true", "").Code)
-		requireProblem(t, call(n, "POST", "/v1/kv/y?renew=true", "").Result(), 404, "unknown_key")
-		requireProblem(t, call(n, "POST", "/apply", `{"op":"delete","key":"x"}`).Result(), 400, "unknown_op")
-	}
+	})
 }
 
 func TestLeaderChecksAForwardedCommand(t *testing.T) {
@@ -80,64 +79,72 @@ func TestFollowerPassesOnTheLeadersErrors(t *testing.T) {
 }
 
 func TestFollowerWithTooManyOpenRequestsIsBusy(t *testing.T) {
-	s, _ := followerOf(t, func(context.Context, []byte) ([]byte, error) { return nil, raft.ErrBusy }, soon)
-	requireProblem(t, send(s, "POST", "/apply", setX).Result(), 429, "busy")
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := followerOf(t, func(context.Context, []byte) ([]byte, error) { return nil, raft.ErrBusy })
+		requireProblem(t, send(s, "POST", "/apply", setX).Result(), 429, "busy")
+	})
 }
 
 // Otherwise a request that panics, and is tried again, would end one leader after the other.
 func TestPanicInAForwardedWriteEndsNoNode(t *testing.T) {
-	leader, lf := leaderServer(t)
-	lf.Before = func(context.Context) error { panic("a bug") }
-	s, _ := followerOf(t, by(leader))
-	requireProblem(t, send(s, "POST", "/apply", setX).Result(), 500, "internal")
+	synctest.Test(t, func(t *testing.T) {
+		leader, lf := leaderServer(t)
+		lf.Before = func(context.Context) error { panic("a bug") }
+		s, _ := followerOf(t, by(leader))
+		requireProblem(t, send(s, "POST", "/apply", setX).Result(), 500, "internal")
+	})
 }
 
 func TestOnlyFollowerRedirects(t *testing.T) {
-	c := start(t, 2)
-	a, b := c.Nodes[0], c.Nodes[1]
-	eventually(t, func(t *assert.CollectT) {
-		a, b = b, a // until b is the leader
-		before := b.Status().LastIndex
-		w := call(a, "POST", "/apply?redirect=1", setX)
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 2)
+		leader, follower := c.Nodes[0], c.Nodes[1]
+		before := leader.Status().LastIndex
+		w := c.call(follower, "POST", "/apply?redirect=1", setX)
 		assert.Equal(t, 307, w.Code)
-		assert.Equal(t, b.URL+"/apply", w.Header().Get("Location"))
-		assert.Equal(t, before, b.Status().LastIndex)
-		assert.Equal(t, 200, call(b, "POST", "/apply?redirect=1", setX).Code)
+		assert.Equal(t, leader.URL+"/apply", w.Header().Get("Location"))
+		assert.Equal(t, before, leader.Status().LastIndex)
+		assert.Equal(t, 200, c.call(leader, "POST", "/apply?redirect=1", setX).Code)
 	})
 }
 
 func TestTwoFollowersOfEachOtherGiveUp(t *testing.T) {
-	fa, fb := newFake(node1, node2), newFake(node2, node1)
-	a, b := newServer(t, fa, soon), newServer(t, fb, soon)
-	fa.Others = map[raft.NodeID]asked{node2.ID: by(b)}
-	fb.Others = map[raft.NodeID]asked{node1.ID: by(a)}
-	requireProblem(t, send(a, "POST", "/apply", setX).Result(), 503, "no_leader")
-	assert.Zero(t, fa.Applied()+fb.Applied())
+	synctest.Test(t, func(t *testing.T) {
+		fa, fb := newFake(node1, node2), newFake(node2, node1)
+		a, b := newServer(t, fa), newServer(t, fb)
+		fa.Others = map[raft.NodeID]asked{node2.ID: by(b)}
+		fb.Others = map[raft.NodeID]asked{node1.ID: by(a)}
+		requireProblem(t, send(a, "POST", "/apply", setX).Result(), 503, "no_leader")
+		assert.Zero(t, fa.Applied()+fb.Applied())
+	})
 }
 
 func TestWriteWaitsForFailover(t *testing.T) {
-	c := start(t, 3)
-	old := slices.Index(c.Nodes, c.Leader())
-	c.Nodes[old].Stop()
-	assert.Equal(t, 204, call(c.Nodes[(old+1)%3], "PUT", "/v1/kv/x", "23").Code)
-	assert.Equal(t, "23", call(c.Nodes[(old+2)%3], "GET", "/v1/kv/x", "").Body.String())
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 3)
+		c.Nodes[0].Stop()
+		assert.Equal(t, 204, c.call(c.Nodes[1], "PUT", "/v1/kv/x", "23").Code)
+		assert.Equal(t, "23", c.call(c.Nodes[2], "GET", "/v1/kv/x", "").Body.String())
+	})
 }
 
 func TestWriteIsRetriedWhenOldLeaderRejectsIt(t *testing.T) {
-	for name, depose := range map[string]func(*fake){
-		"stepped down": func(f *fake) { f.State.State, f.State.Leader = raft.Follower, "" },
-		"removed":      func(f *fake) { f.State.State, f.State.Leader, f.State.RemovedAt = raft.Follower, "", 17 },
-		"stopping":     func(f *fake) { f.Before = failing(raft.ErrStopped) },
-	} {
-		old, of := leaderServer(t)
-		depose(of)
-		s, f := followerOf(t, by(old))
-		of.Store = f.Store // sessions are replicated
-		electAfter(f, 5*cluster.LeaderPoll)
-		assert.Equal(t, 200, send(s, "POST", "/apply", setX).Code, name)
-		assert.Equal(t, 1, f.Applied(), name)
-		assert.Zero(t, of.Applied(), name)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		for name, depose := range map[string]func(*fake){
+			"stepped down": func(f *fake) { f.State.State, f.State.Leader = raft.Follower, "" },
+			"removed":      func(f *fake) { f.State.State, f.State.Leader, f.State.RemovedAt = raft.Follower, "", 17 },
+			"stopping":     func(f *fake) { f.Before = failing(raft.ErrStopped) },
+		} {
+			old, of := leaderServer(t)
+			depose(of)
+			s, f := followerOf(t, by(old))
+			of.Store = f.Store // sessions are replicated
+			electAfter(f, 5*cluster.LeaderPoll)
+			assert.Equal(t, 200, send(s, "POST", "/apply", setX).Code, name)
+			assert.Equal(t, 1, f.Applied(), name)
+			assert.Zero(t, of.Applied(), name)
+		}
+	})
 }
 
 func electAfter(f *fake, d time.Duration) {
@@ -145,34 +152,38 @@ func electAfter(f *fake, d time.Duration) {
 }
 
 func TestWriteWhoseAnswerIsLostTakesEffectOnce(t *testing.T) {
-	leader, lf := leaderServer(t)
-	lost := 0
-	s, _ := followerOf(t, func(ctx context.Context, message []byte) ([]byte, error) {
-		reply, err := by(leader)(ctx, message)
-		if lf.Applied() > 0 && lost < 2 {
-			lost++
-			return nil, raft.ErrOutcomeUnknown
-		}
-		return reply, err
+	synctest.Test(t, func(t *testing.T) {
+		leader, lf := leaderServer(t)
+		lost := 0
+		s, _ := followerOf(t, func(ctx context.Context, message []byte) ([]byte, error) {
+			reply, err := by(leader)(ctx, message)
+			if lf.Applied() > 0 && lost < 2 {
+				lost++
+				return nil, raft.ErrOutcomeUnknown
+			}
+			return reply, err
+		})
+		w := send(s, "POST", "/apply", setX)
+		assert.Equal(t, 200, w.Code)
+		assert.Equal(t, "17", w.Header().Get("Dbdb-Index"), "the first attempt's")
+		assert.Equal(t, 3, lf.Applied())
+		_, index, _ := lf.Store.Get("x")
+		assert.Equal(t, raft.Index(17), index)
 	})
-	w := send(s, "POST", "/apply", setX)
-	assert.Equal(t, 200, w.Code)
-	assert.Equal(t, "17", w.Header().Get("Dbdb-Index"), "the first attempt's")
-	assert.Equal(t, 3, lf.Applied())
-	_, index, _ := lf.Store.Get("x")
-	assert.Equal(t, raft.Index(17), index)
 }
 
 // The leader cannot know whether the next one commits the write.
 func TestWriteOfALeaderThatStepsDownTakesEffectOnce(t *testing.T) {
-	next, nf := leaderServer(t)
-	f := newFake(node1, node1)
-	nf.Store, nf.State.LastApplied, f.Others = f.Store, 20, map[raft.NodeID]asked{node2.ID: by(next)}
-	s := newServer(t, f, func(o *httpapi.Options) { o.Backend = &deposed{fake: f} })
-	assert.Equal(t, 200, send(s, "POST", "/apply", setX).Code)
-	_, index, _ := f.Store.Get("x")
-	assert.Equal(t, raft.Index(17), index)
-	assert.Equal(t, 1, nf.Applied(), "the next leader was asked")
+	synctest.Test(t, func(t *testing.T) {
+		next, nf := leaderServer(t)
+		f := newFake(node1, node1)
+		nf.Store, nf.State.LastApplied, f.Others = f.Store, 20, map[raft.NodeID]asked{node2.ID: by(next)}
+		s := newServer(t, f, func(o *httpapi.Options) { o.Backend = &deposed{fake: f} })
+		assert.Equal(t, 200, send(s, "POST", "/apply", setX).Code)
+		_, index, _ := f.Store.Get("x")
+		assert.Equal(t, raft.Index(17), index)
+		assert.Equal(t, 1, nf.Applied(), "the next leader was asked")
+	})
 }
 
 // deposed is a leader whose first write is committed by its successor, node2.
@@ -197,11 +208,10 @@ func silent(ctx context.Context, _ []byte) ([]byte, error) {
 
 func TestWriteDoesNotWaitForALeaderThatHasASuccessor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := followerOf(t, silent)
-		electAfter(f, 400*time.Millisecond)
-		begin := time.Now()
-		assert.Equal(t, 200, send(s, "POST", "/apply", setX).Code)
-		assert.LessOrEqual(t, time.Since(begin), 400*time.Millisecond+2*cluster.LeaderCheck)
+		c := start(t, 3)
+		c.requirePromptFailover(t, func(follower *dbdbtest.Node) {
+			assert.Equal(t, 200, c.call(follower, "POST", "/apply", setX).Code)
+		})
 	})
 }
 
@@ -209,22 +219,26 @@ func TestSilentLeaderMakesTheOutcomeUnknown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader, lf := leaderServer(t)
 		lf.Before = func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
-		s, _ := followerOf(t, by(leader), func(o *httpapi.Options) { o.WriteDeadline = 50 * time.Millisecond })
+		s, _ := followerOf(t, by(leader), func(o *httpapi.Options) { o.WriteDeadline = time.Second }) // before the leader's
 		begin := time.Now()
 		requireProblem(t, send(s, "POST", "/apply", setX).Result(), 504, "outcome_unknown")
-		assert.Equal(t, 50*time.Millisecond, time.Since(begin))
+		assert.Equal(t, time.Second, time.Since(begin))
 		time.Sleep(cluster.WriteDeadline) // until the leader gives up too
 	})
 }
 
 func TestWriteWithoutALeaderFailsAfterTwoSeconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFake(node1, raft.Member{})
+		c := start(t, 2)
+		n := c.Nodes[0]
+		before := n.Status()
+		c.Nodes[1].Stop()
+		testkit.Eventually(t, "node1 steps down", func() bool { return n.Status().Leader == "" })
 		begin := time.Now()
-		detail := requireProblem(t, send(newServer(t, f), "POST", "/apply", setX).Result(), 503, "no_leader")
-		assert.Equal(t, "node1 can reach 1 of 2 voters; not reachable: node2 (localhost:2222)", detail)
+		detail := requireProblem(t, c.call(n, "POST", "/apply", setX).Result(), 503, "no_leader")
+		assert.Equal(t, "node1 can reach 1 of 2 voters; not reachable: node2 ("+before.Members[1].RaftAddr+")", detail)
 		assert.InDelta(t, 2*time.Second, time.Since(begin), float64(2*cluster.LeaderPoll))
-		assert.Zero(t, f.Applied())
+		assert.Equal(t, before.LastIndex, n.Status().LastIndex)
 	})
 }
 
@@ -243,15 +257,16 @@ func TestWriteOfAClientThatLeftWaitsForNoLeader(t *testing.T) {
 
 // So the next command after the start of two nodes is never too early.
 func TestRequestsWaitWhileTheNodeJoins(t *testing.T) {
-	t.Parallel()
-	c := dbdbtest.NewUnstarted(t, 2, dbdbtest.RequestTimeout(30*time.Second))
-	c.Nodes[1].Start()
-	var clients sync.WaitGroup
-	clients.Go(func() { assert.Equal(t, 200, call(c.Nodes[1], "POST", "/apply", setX).Code) })
-	clients.Go(func() { assert.Equal(t, 200, call(c.Nodes[1], "GET", "/get?key=x", "").Code) })
-	time.Sleep(100 * time.Millisecond)
-	c.Nodes[0].Start()
-	clients.Wait()
+	synctest.Test(t, func(t *testing.T) {
+		c := newUnstarted(t, 2)
+		c.Nodes[1].Start()
+		var clients sync.WaitGroup
+		clients.Go(func() { assert.Equal(t, 200, c.call(c.Nodes[1], "POST", "/apply", setX).Code) })
+		clients.Go(func() { assert.Equal(t, 200, c.call(c.Nodes[1], "GET", "/get?key=x", "").Code) })
+		time.Sleep(100 * time.Millisecond)
+		c.Nodes[0].Start()
+		clients.Wait()
+	})
 }
 
 func TestOutcomeOfAWriteIsUnknownAfterFiveSeconds(t *testing.T) {
@@ -268,31 +283,35 @@ func TestOutcomeOfAWriteIsUnknownAfterFiveSeconds(t *testing.T) {
 }
 
 func TestWriteIsRetriedWhileNodeDoesNotLead(t *testing.T) {
-	s, f := leaderServer(t)
-	tries := 0
-	f.Before = func(context.Context) error {
-		if tries++; tries < 3 {
-			return raft.ErrNotLeader
+	synctest.Test(t, func(t *testing.T) {
+		s, f := leaderServer(t)
+		tries := 0
+		f.Before = func(context.Context) error {
+			if tries++; tries < 3 {
+				return raft.ErrNotLeader
+			}
+			return nil
 		}
-		return nil
-	}
-	assert.Equal(t, 200, send(s, "POST", "/apply", setX).Code)
-	assert.Equal(t, 1, f.Applied())
+		assert.Equal(t, 200, send(s, "POST", "/apply", setX).Code)
+		assert.Equal(t, 1, f.Applied())
+	})
 }
 
 func TestForwardedWritesDoNotShareBuffers(t *testing.T) {
-	c := start(t, 2)
-	var clients sync.WaitGroup
-	for client := range 16 {
-		clients.Go(func() {
-			for k := range 25 {
-				n, key := c.Nodes[client%2], strings.Repeat(fmt.Sprintf("%d-%d.", client, k), 20)
-				assert.Equal(t, 200, call(n, "POST", "/apply", `{"op":"set","key":"`+key+`","value":"`+key+`"}`).Code)
-				assert.Equal(t, key, call(n, "GET", "/v1/kv/"+key, "").Body.String())
-			}
-		})
-	}
-	clients.Wait()
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 2)
+		var clients sync.WaitGroup
+		for client := range 16 {
+			clients.Go(func() {
+				for k := range 25 {
+					n, key := c.Nodes[client%2], strings.Repeat(fmt.Sprintf("%d-%d.", client, k), 20)
+					assert.Equal(t, 200, c.call(n, "POST", "/apply", `{"op":"set","key":"`+key+`","value":"`+key+`"}`).Code)
+					assert.Equal(t, key, c.call(n, "GET", "/v1/kv/"+key, "").Body.String())
+				}
+			})
+		}
+		clients.Wait()
+	})
 }
 
 func TestRenewalIsRetriedAfterLostResponse(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -18,6 +17,7 @@ import (
 	"dbdb/raft"
 	"dbdb/rpc"
 	"dbdb/tests/apitest"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -41,12 +41,15 @@ type peer interface {
 }
 
 // remote passes RPCs to the Raft port of a real node. If that fails, the reply is empty.
-type remote struct{ *dbdbtest.Node }
+type remote struct {
+	cluster realCluster
+	*dbdbtest.Node
+}
 
 func (r remote) ClientRequest(message []byte, done func([]byte)) {
 	st := r.Status()
 	self := st.Members[slices.IndexFunc(st.Members, func(m cluster.MemberStatus) bool { return m.ID == st.ID })]
-	reply, _ := rpc.Options{}.Ask(context.Background(), rpc.Identity{Cluster: st.Cluster, Self: raft.NodeID(st.ID)}, self.RaftAddr, message)
+	reply, _ := rpc.Options{Dial: r.cluster.Dial}.Ask(context.Background(), rpc.Identity{Cluster: st.Cluster, Self: raft.NodeID(st.ID)}, self.RaftAddr, message)
 	done(reply)
 }
 
@@ -79,65 +82,66 @@ func TestNodeLearnsWhereToJoin(t *testing.T) {
 }
 
 // listeningAt returns the request of a node3 that accepts connections, but never responds.
-func listeningAt(t *testing.T, changes ...string) (addr, body string) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	t.Cleanup(func() { l.Close() })
-	addr = l.Addr().String()
+func (c realCluster) listeningAt(changes ...string) (addr, body string) {
+	addr = c.Listen().Addr().String()
 	return addr, joinBody(append([]string{"raftAddr", addr, "httpAddr", addr}, changes...)...)
 }
 
 // A learner may have stopped before it had any data, so it need not identify itself at its new address.
 func TestEveryMemberAddsOrMovesALearner(t *testing.T) {
-	for _, n := range start(t, 2).Nodes {
-		addr, body := listeningAt(t)
-		var reply cluster.MembersReply
-		eventually(t, func(c *assert.CollectT) {
-			_, answer := join(t, remote{n}, body)
-			require.NoError(c, json.Unmarshal(answer, &reply))
-			assert.Contains(c, reply.Members, cluster.Member{Name: "node3", ID: "node3.cccccc", Role: "learner", RaftAddr: addr, HTTPAddr: addr})
-		})
-		assert.Equal(t, n.Status().Cluster, reply.Cluster)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 2)
+		for _, n := range c.Nodes {
+			addr, body := c.listeningAt()
+			var reply cluster.MembersReply
+			_, answer := join(t, remote{c, n}, body)
+			require.NoError(t, json.Unmarshal(answer, &reply))
+			assert.Contains(t, reply.Members, cluster.Member{Name: "node3", ID: "node3.cccccc", Role: "learner", RaftAddr: addr, HTTPAddr: addr})
+			assert.Equal(t, n.Status().Cluster, reply.Cluster)
+		}
+	})
 }
 
 func TestLeaderRejectsConflictingAndLegacyJoins(t *testing.T) {
-	n := start(t, 1).Nodes[0]
-	for _, tc := range []struct{ field, value, code string }{
-		{"raftAddr", n.Status().Members[0].RaftAddr, "address_taken"}, {"httpAddr", n.Addr, "address_taken"},
-		{"id", "node1", "name_taken"}, {"cluster", "91bc0000", "other_cluster"},
-	} {
-		_, body := listeningAt(t, tc.field, tc.value)
-		requireNoJoin(t, remote{n}, body, 409, tc.code)
-	}
-	_, body := listeningAt(t)
-	detail := requireProblem(t, call(n, "POST", "/join", body).Result(), 409, "other_version")
-	assert.Equal(t, "node1 runs another version of dbdb: run the same dbdb on all nodes", detail)
-	assert.Len(t, n.Status().Members, 1)
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 1)
+		n := c.Nodes[0]
+		for _, tc := range []struct{ field, value, code string }{
+			{"raftAddr", n.Status().Members[0].RaftAddr, "address_taken"}, {"httpAddr", n.Addr, "address_taken"},
+			{"id", "node1", "name_taken"}, {"cluster", "91bc0000", "other_cluster"},
+		} {
+			_, body := c.listeningAt(tc.field, tc.value)
+			requireNoJoin(t, remote{c, n}, body, 409, tc.code)
+		}
+		_, body := c.listeningAt()
+		detail := requireProblem(t, c.call(n, "POST", "/join", body).Result(), 409, "other_version")
+		assert.Equal(t, "node1 runs another version of dbdb: run the same dbdb on all nodes", detail)
+		assert.Len(t, n.Status().Members, 1)
+	})
 }
 
 // Where "no leader" is not the real obstacle, it would hide it.
 func TestMembershipErrorsWithoutQuorum(t *testing.T) {
-	t.Parallel()
-	c := dbdbtest.New(t, 2, dbdbtest.RequestTimeout(100*time.Millisecond))
-	n, st := remote{c.Nodes[0]}, c.Nodes[1].Status()
-	c.Nodes[1].Stop()
-	missing := "node1 can reach 1 of 2 voters; not reachable: node2 (" + st.Members[1].RaftAddr + ")"
-	eventually(t, func(t *assert.CollectT) {
-		require.Empty(t, n.Status().Leader)
-		assert.Contains(t, call(n.Node, "GET", "/get?key=x", "").Body.String(), missing)
-	})
-	detail := requireProblem(t, call(n.Node, "DELETE", "/v1/members/node2", "").Result(), 503, "no_leader")
-	assert.Equal(t, missing+"; removing a member requires a quorum: if it is permanently lost, stop a survivor and run dbdb recover on it", detail)
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 2)
+		n := remote{c, c.Nodes[0]}
+		st := c.Nodes[1].Status()
+		c.Nodes[1].Stop()
+		missing := "node1 can reach 1 of 2 voters; not reachable: node2 (" + st.Members[1].RaftAddr + ")"
+		testkit.Eventually(t, "node1 steps down", func() bool { return n.Status().Leader == "" })
+		assert.Contains(t, c.call(n.Node, "GET", "/get?key=x", "").Body.String(), missing)
+		detail := requireProblem(t, c.call(n.Node, "DELETE", "/v1/members/node2", "").Result(), 503, "no_leader")
+		assert.Equal(t, missing+"; removing a member requires a quorum: if it is permanently lost, stop a survivor and run dbdb recover on it", detail)
 
-	reject := func(status int, code string, changes ...string) string {
-		_, body := listeningAt(t, changes...)
-		return requireNoJoin(t, n, body, status, code)
-	}
-	reject(503, "no_leader")
-	reject(503, "no_leader", "id", "node2", "instance", strings.TrimPrefix(st.ID, "node2."))
-	reject(409, "name_taken", "id", "node2")
-	assert.Equal(t, "node3 already belongs to cluster 91bc…; delete ./data/node3 to join "+st.Cluster[:4]+"…", reject(409, "other_cluster", "cluster", "91bc0000"))
+		reject := func(status int, code string, changes ...string) string {
+			_, body := c.listeningAt(changes...)
+			return requireNoJoin(t, n, body, status, code)
+		}
+		reject(503, "no_leader")
+		reject(503, "no_leader", "id", "node2", "instance", strings.TrimPrefix(st.ID, "node2."))
+		reject(409, "name_taken", "id", "node2")
+		assert.Equal(t, "node3 already belongs to cluster 91bc…; delete ./data/node3 to join "+st.Cluster[:4]+"…", reject(409, "other_cluster", "cluster", "91bc0000"))
+	})
 }
 
 func TestVoterMayReturnWithNewAddressIfItAnswersThere(t *testing.T) {

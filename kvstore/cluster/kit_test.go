@@ -2,21 +2,23 @@ package cluster_test
 
 import (
 	"log/slog"
+	"net/http"
 	"net/http/httptest"
 	"testing"
 	"time"
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/httpapi"
+	"dbdb/kvstore/cluster"
 	"dbdb/tests/apitest"
 	"dbdb/tests/fakenode"
+	"dbdb/tests/testkit"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-// The fake serves virtual time, injected errors, exact interleavings, old versions, states that real
-// nodes only pass through, and addresses that a real node would try to dial.
+// The fake serves injected errors, exact interleavings, old versions, states that real nodes only pass
+// through, and addresses that a real node would try to dial.
 type (
 	fake  = fakenode.Node
 	asked = fakenode.Asked
@@ -45,21 +47,41 @@ func leaderServer(t testing.TB, edit ...func(*httpapi.Options)) (*httpapi.Server
 	return newServer(t, f, edit...), f
 }
 
-// soon is for tests in which no leader appears.
-func soon(o *httpapi.Options) { o.LeaderWait = 30 * time.Millisecond }
-
-// start marks the test as parallel, and starts a real cluster.
-func start(t *testing.T, size int) *dbdbtest.Cluster {
-	t.Parallel()
-	return dbdbtest.New(t, size, dbdbtest.RequestTimeout(30*time.Second))
+// realCluster has real nodes, in virtual time.
+type realCluster struct {
+	*dbdbtest.Cluster
+	web *http.Client
 }
 
-func call(n *dbdbtest.Node, method, target, body string) *httptest.ResponseRecorder {
-	return send(apitest.Remote(n.Addr), method, target, body)
+// start returns a cluster that node1 leads.
+func start(t *testing.T, size int) realCluster {
+	c := dbdbtest.NewVirtual(t, size)
+	return realCluster{c, c.HTTPClient()}
 }
 
-// eventually retries assertions that an election on a busy machine can break.
-func eventually(t *testing.T, check func(*assert.CollectT)) {
-	t.Helper()
-	require.EventuallyWithT(t, check, 30*time.Second, 10*time.Millisecond)
+func newUnstarted(t *testing.T, size int) realCluster {
+	c := dbdbtest.NewVirtualUnstarted(t, size)
+	return realCluster{c, c.HTTPClient()}
+}
+
+func (c realCluster) call(n *dbdbtest.Node, method, target, body string) *httptest.ResponseRecorder {
+	return send(apitest.RemoteVia(c.web, n.Addr), method, target, body)
+}
+
+// requirePromptFailover freezes the leader, which keeps its connections, and sends a request to a follower. The
+// response must follow the next election closely.
+func (c realCluster) requirePromptFailover(t *testing.T, request func(follower *dbdbtest.Node)) {
+	leader, follower := c.Nodes[0], c.Nodes[1]
+	leader.Freeze()
+	answered := make(chan time.Time, 1)
+	go func() {
+		request(follower)
+		answered <- time.Now()
+	}()
+	testkit.Eventually(t, "the follower knows a successor", func() bool {
+		known := follower.Status().Leader
+		return known != "" && known != leader.Name
+	})
+	elected := time.Now()
+	require.WithinDuration(t, elected, <-answered, 2*cluster.LeaderCheck)
 }

@@ -28,20 +28,17 @@ func three(f *fake, reachable ...raft.Member) {
 }
 
 func TestRemoveMemberByNameOrID(t *testing.T) {
-	c := start(t, 5)
-	n := c.Nodes[1] // usually a follower
-	for k, name := range []string{"node5", c.Nodes[3].Status().ID, "%6eode3"} {
-		want, unknown := membersJSON(n.Status(), 4-k), false
-		eventually(t, func(t *assert.CollectT) {
-			w := call(n, "DELETE", "/v1/members/"+name, "")
-			if unknown = unknown || w.Code == 504; unknown {
-				w = call(n, "GET", "/v1/members", "")
-			}
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 5)
+		n := c.Nodes[1] // a follower
+		for k, name := range []string{"node5", c.Nodes[3].Status().ID, "%6eode3"} {
+			want := membersJSON(n.Status(), 4-k)
+			w := c.call(n, "DELETE", "/v1/members/"+name, "")
 			assert.Equal(t, 200, w.Code)
 			assert.Equal(t, "application/json", w.Header().Get("Content-Type"))
 			assert.JSONEq(t, want, w.Body.String())
-		})
-	}
+		}
+	})
 }
 
 // membersJSON is the expected response for a cluster of the first count members.
@@ -64,31 +61,34 @@ func TestIDWinsOverTheSameName(t *testing.T) {
 }
 
 func TestInvalidRemovalChangesNothing(t *testing.T) {
-	n := start(t, 2).Nodes[1]
-	st := n.Status()
-	for _, name := range []string{
-		"node9", "node2.cccccc", "NODE2", "node", strings.TrimPrefix(st.ID, "node2."), n.Addr, "", "/node2", "node2/", "x/../node2", "..", "node/2", "node2\x00", "node2\n", "no de2", "\xff", "-n", "{name}",
-	} {
-		w := call(n, "DELETE", "/v1/members/"+url.PathEscape(name), "")
-		if w.Code == 504 { // an election interrupted it
-			w = call(n, "DELETE", "/v1/members/"+url.PathEscape(name), "")
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 2)
+		n := c.Nodes[1]
+		st := n.Status()
+		for _, name := range []string{
+			"node9", "node2.cccccc", "NODE2", "node", strings.TrimPrefix(st.ID, "node2."), n.Addr, "", "/node2", "node2/", "x/../node2", "..", "node/2", "node2\x00", "node2\n", "no de2", "\xff", "-n", "{name}",
+		} {
+			w := c.call(n, "DELETE", "/v1/members/"+url.PathEscape(name), "")
+			detail := requireProblem(t, w.Result(), 404, "unknown_member")
+			assert.Equal(t, fmt.Sprintf("unknown member %q; the members are node1, node2", name), detail)
 		}
-		detail := requireProblem(t, w.Result(), 404, "unknown_member")
-		assert.Equal(t, fmt.Sprintf("unknown member %q; the members are node1, node2", name), detail)
-	}
-	for _, path := range []string{"/v1//members/node2", "/v1%2Fmembers/node2", "//v1/members/node2", "/v1/member/node2", "/V1/members/node2"} {
-		detail := requireProblem(t, call(n, "DELETE", path, "").Result(), 404, "not_found")
-		assert.Contains(t, detail, "DELETE /v1/members/{name}", path)
-	}
-	requireProblem(t, call(n, "DELETE", "/v1/members/node2?force=1", "").Result(), 400, "invalid_query")
-	assert.JSONEq(t, membersJSON(st, 2), call(n, "GET", "/v1/members", "").Body.String())
+		for _, path := range []string{"/v1//members/node2", "/v1%2Fmembers/node2", "//v1/members/node2", "/v1/member/node2", "/V1/members/node2"} {
+			detail := requireProblem(t, c.call(n, "DELETE", path, "").Result(), 404, "not_found")
+			assert.Contains(t, detail, "DELETE /v1/members/{name}", path)
+		}
+		requireProblem(t, c.call(n, "DELETE", "/v1/members/node2?force=1", "").Result(), 400, "invalid_query")
+		assert.JSONEq(t, membersJSON(st, 2), c.call(n, "GET", "/v1/members", "").Body.String())
+	})
 }
 
 func TestOnlyVoterIsNotRemoved(t *testing.T) {
-	n := start(t, 1).Nodes[0]
-	detail := requireProblem(t, call(n, "DELETE", "/v1/members/node1", "").Result(), 409, "last_voter")
-	assert.Equal(t, "node1 is the only voter: without it the cluster could not store anything", detail)
-	assert.Len(t, n.Status().Members, 1)
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 1)
+		n := c.Nodes[0]
+		detail := requireProblem(t, c.call(n, "DELETE", "/v1/members/node1", "").Result(), 409, "last_voter")
+		assert.Equal(t, "node1 is the only voter: without it the cluster could not store anything", detail)
+		assert.Len(t, n.Status().Members, 1)
+	})
 }
 
 // A new configuration counts as soon as it is in the log. Without a majority of it, the
@@ -221,21 +221,24 @@ func TestLeaderThatRemovesItselfNeedsNoAnswer(t *testing.T) {
 
 // No leader sends anything to a removed node, so to wait for one is useless.
 func TestRemovedLeaderRefusesAtOnce(t *testing.T) {
-	n := start(t, 3).Leader()
-	eventually(t, func(t *assert.CollectT) {
-		call(n, "DELETE", "/v1/members/"+n.Name, "")
-		require.Contains(t, call(n, "GET", "/readyz", "").Body.String(), "[-]member failed: "+n.Name+" was removed at index ")
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 3)
+		n := c.Leader()
+		require.Equal(t, 200, c.call(n, "DELETE", "/v1/members/"+n.Name, "").Code)
+		require.Contains(t, c.call(n, "GET", "/readyz", "").Body.String(), "[-]member failed: "+n.Name+" was removed at index ")
+		for _, r := range []struct{ method, path, body string }{
+			{"POST", "/apply", setX}, {"GET", "/get?key=x", ""}, {"DELETE", "/v1/members/node2", ""},
+			{"POST", "/v1/leader/transfer", ""}, {"GET", "/join", ""},
+		} {
+			begin := time.Now()
+			detail := requireProblem(t, c.call(n, r.method, r.path, r.body).Result(), 503, "removed")
+			assert.Less(t, time.Since(begin), cluster.LeaderPoll)
+			assert.Equal(t, fmt.Sprintf("%s was removed at index %d; nothing was done", n.Name, n.Status().RemovedAt), detail)
+		}
+		for path, want := range map[string]int{"/get?key=x&consistency=stale": 200, "/healthz": 200, "/readyz": 503} {
+			assert.Equal(t, want, c.call(n, "GET", path, "").Code, path)
+		}
 	})
-	for _, r := range []struct{ method, path, body string }{
-		{"POST", "/apply", setX}, {"GET", "/get?key=x", ""}, {"DELETE", "/v1/members/node2", ""},
-		{"POST", "/v1/leader/transfer", ""}, {"GET", "/join", ""},
-	} {
-		detail := requireProblem(t, call(n, r.method, r.path, r.body).Result(), 503, "removed")
-		assert.Equal(t, fmt.Sprintf("%s was removed at index %d; nothing was done", n.Name, n.Status().RemovedAt), detail)
-	}
-	for path, want := range map[string]int{"/get?key=x&consistency=stale": 200, "/healthz": 200, "/readyz": 503} {
-		assert.Equal(t, want, call(n, "GET", path, "").Code, path)
-	}
 }
 
 func TestLeaderThatRemovesItselfServesUntilTheCommit(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/kvstore"
 	"dbdb/kvstore/cluster"
 	"dbdb/tests/apitest"
@@ -26,12 +27,11 @@ func addExpiringKey(t *testing.T, f *fake) {
 
 func TestRenewalDoesNotWaitForALeaderThatHasASuccessor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := followerOf(t, silent)
-		addExpiringKey(t, f)
-		electAfter(f, 400*time.Millisecond)
-		begin := time.Now()
-		assert.Equal(t, 204, send(s, "POST", renewX, "").Code)
-		assert.LessOrEqual(t, time.Since(begin), 400*time.Millisecond+2*cluster.LeaderCheck)
+		c := start(t, 3)
+		require.Equal(t, 200, c.call(c.Nodes[1], "POST", "/apply", expiring).Code)
+		c.requirePromptFailover(t, func(follower *dbdbtest.Node) {
+			assert.Equal(t, 204, c.call(follower, "POST", renewX, "").Code)
+		})
 	})
 }
 

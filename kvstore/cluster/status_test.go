@@ -3,11 +3,10 @@ package cluster_test
 import (
 	"context"
 	"encoding/json"
-	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/kvstore"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
@@ -32,21 +31,25 @@ func TestStatusOfALeader(t *testing.T) {
 }
 
 func TestStatusWithoutACluster(t *testing.T) {
-	n := dbdbtest.NewUnstarted(t, 2).Nodes[1]
-	n.Start()
-	w := call(n, "GET", "/v1/status", "")
-	assert.Equal(t, 200, w.Code)
-	assert.JSONEq(t, `{"name":"node2","id":"","cluster":"","state":"none","term":0,"leader":"",
+	synctest.Test(t, func(t *testing.T) {
+		c := newUnstarted(t, 2)
+		n := c.Nodes[1]
+		n.Start()
+		w := c.call(n, "GET", "/v1/status", "")
+		assert.Equal(t, 200, w.Code)
+		assert.JSONEq(t, `{"name":"node2","id":"","cluster":"","state":"none","term":0,"leader":"",
 		"commitIndex":0,"appliedIndex":0,"lastIndex":0,"snapshotIndex":0,"keys":0,"storage":{"size":0},"ready":false,"version":9,"release":"(devel)","clusterVersion":0,"members":[]}`, w.Body.String())
+	})
 }
 
 func TestFollowerStatusOmitsReachability(t *testing.T) {
-	c := start(t, 2)
-	for _, n := range c.Nodes {
-		status := call(n, "GET", "/v1/status", "").Body.String()
-		assert.Regexp(t, `"state":"(leader|follower|.*candidate)"`, status)
-		assert.Equal(t, strings.Contains(status, `"state":"leader"`), strings.Contains(status, "reachable"), status)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 2)
+		assert.Regexp(t, `"state":"leader".*"reachable"`, c.call(c.Nodes[0], "GET", "/v1/status", "").Body.String())
+		status := c.call(c.Nodes[1], "GET", "/v1/status", "").Body.String()
+		assert.Contains(t, status, `"state":"follower"`)
+		assert.NotContains(t, status, "reachable")
+	})
 }
 
 func TestOnlyNewNodeHasNoMembers(t *testing.T) {
@@ -58,14 +61,17 @@ func TestOnlyNewNodeHasNoMembers(t *testing.T) {
 }
 
 func TestWorkingNodeIsHealthyAndReady(t *testing.T) {
-	n := start(t, 1).Nodes[0]
-	for _, path := range []string{"/readyz", "/healthz"} {
-		w := call(n, "GET", path, "")
-		assert.Equal(t, 200, w.Code)
-		assert.Equal(t, "ok\n", w.Body.String())
-	}
-	assert.Equal(t, "[+]running ok\n[+]member ok\n[+]leader ok\n[+]applied ok\n", call(n, "GET", "/readyz?verbose", "").Body.String())
-	assert.Equal(t, "[+]loop ok\n", call(n, "GET", "/healthz?verbose", "").Body.String())
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 1)
+		n := c.Nodes[0]
+		for _, path := range []string{"/readyz", "/healthz"} {
+			w := c.call(n, "GET", path, "")
+			assert.Equal(t, 200, w.Code)
+			assert.Equal(t, "ok\n", w.Body.String())
+		}
+		assert.Equal(t, "[+]running ok\n[+]member ok\n[+]leader ok\n[+]applied ok\n", c.call(n, "GET", "/readyz?verbose", "").Body.String())
+		assert.Equal(t, "[+]loop ok\n", c.call(n, "GET", "/healthz?verbose", "").Body.String())
+	})
 }
 
 func TestNodeThatCannotServeIsNotReady(t *testing.T) {

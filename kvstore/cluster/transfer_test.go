@@ -14,63 +14,68 @@ import (
 const transferPath = "/v1/leader/transfer"
 
 func TestTransferLeadership(t *testing.T) {
-	c := start(t, 3)
-	n := c.Nodes[0] // the leader in some cases, and a follower in others
-	for _, tc := range []struct{ query, body, want string }{
-		{"?to=node3", "", "node3"},
-		{"?to=" + c.Nodes[1].Status().ID, "", "node2"},
-		{"", `{"to":"node1"}`, "node1"},
-		{"", "", ""},
-		{"", "{}", ""},
-	} {
-		eventually(t, func(t *assert.CollectT) {
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 3)
+		n := c.Nodes[0] // the leader in some cases, and a follower in others
+		for _, tc := range []struct{ query, body, want string }{
+			{"?to=node3", "", "node3"},
+			{"?to=" + c.Nodes[1].Status().ID, "", "node2"},
+			{"", `{"to":"node1"}`, "node1"},
+			{"", "", ""},
+			{"", "{}", ""},
+		} {
 			before := n.Status().Leader
-			w := call(n, "POST", transferPath+tc.query, tc.body)
-			call(n, "GET", "/get?key=x", "") // waits until n knows the new leader
+			w := c.call(n, "POST", transferPath+tc.query, tc.body)
+			c.call(n, "GET", "/get?key=x", "") // waits until n knows the new leader
 			after := n.Status().Leader
 			assert.Equal(t, 200, w.Code)
 			assert.Equal(t, "application/json", w.Header().Get("Content-Type"))
 			assert.Equal(t, `{"leader":"`+after+"\"}\n", w.Body.String())
 			assert.True(t, after == tc.want || tc.want == "" && after != before, "%v: from %s to %s", tc, before, after)
-		})
-	}
+		}
+	})
 }
 
 func TestTransferToTheLeaderItselfDoesNothing(t *testing.T) {
-	n := start(t, 1).Nodes[0]
-	term := n.Status().Term
-	w := call(n, "POST", transferPath+"?to=node1", "")
-	assert.Equal(t, 200, w.Code)
-	assert.Equal(t, "{\"leader\":\"node1\"}\n", w.Body.String())
-	assert.Equal(t, term, n.Status().Term)
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 1)
+		n := c.Nodes[0]
+		term := n.Status().Term
+		w := c.call(n, "POST", transferPath+"?to=node1", "")
+		assert.Equal(t, 200, w.Code)
+		assert.Equal(t, "{\"leader\":\"node1\"}\n", w.Body.String())
+		assert.Equal(t, term, n.Status().Term)
+	})
 }
 
 func TestImpossibleTransferIsRefused(t *testing.T) {
-	n := start(t, 1).Nodes[0]
-	term := n.Status().Term
-	for _, tc := range []struct {
-		name, query, body string
-		status            int
-		code              string
-	}{
-		{"an unknown member", "?to=node9", "", 404, "unknown_member"},
-		{"no other voter", "", "", 409, "no_other_voter"},
-		{"an empty target", "?to=", "", 400, "invalid_target"},
-		{"an empty target in the body", "", `{"to":""}`, 400, "invalid_target"},
-		{"no name", "?to=..", "", 404, "unknown_member"},
-		{"two targets", "?to=node2", `{"to":"node2"}`, 400, "invalid_target"},
-		{"a target twice", "?to=node2&to=node1", "", 400, "invalid_query"},
-		{"another parameter", "?target=node2", "", 400, "invalid_query"},
-		{"another field", "", `{"target":"node2"}`, 400, "unknown_field"},
-		{"a number", "", `{"to":2}`, 400, "not_a_string"},
-		{"no JSON", "", `node2`, 400, "invalid_json"},
-		{"two documents", "", `{}{}`, 400, "invalid_json"},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
-			requireProblem(t, call(n, "POST", transferPath+tc.query, tc.body).Result(), tc.status, tc.code)
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 1)
+		n := c.Nodes[0]
+		term := n.Status().Term
+		for _, tc := range []struct {
+			name, query, body string
+			status            int
+			code              string
+		}{
+			{"an unknown member", "?to=node9", "", 404, "unknown_member"},
+			{"no other voter", "", "", 409, "no_other_voter"},
+			{"an empty target", "?to=", "", 400, "invalid_target"},
+			{"an empty target in the body", "", `{"to":""}`, 400, "invalid_target"},
+			{"no name", "?to=..", "", 404, "unknown_member"},
+			{"two targets", "?to=node2", `{"to":"node2"}`, 400, "invalid_target"},
+			{"a target twice", "?to=node2&to=node1", "", 400, "invalid_query"},
+			{"another parameter", "?target=node2", "", 400, "invalid_query"},
+			{"another field", "", `{"target":"node2"}`, 400, "unknown_field"},
+			{"a number", "", `{"to":2}`, 400, "not_a_string"},
+			{"no JSON", "", `node2`, 400, "invalid_json"},
+			{"two documents", "", `{}{}`, 400, "invalid_json"},
+		} {
+			t.Log(tc.name)
+			requireProblem(t, c.call(n, "POST", transferPath+tc.query, tc.body).Result(), tc.status, tc.code)
 			assert.Equal(t, term, n.Status().Term)
-		})
-	}
+		}
+	})
 }
 
 // A real learner is promoted within milliseconds.
@@ -83,12 +88,14 @@ func TestTransferToLearnerIsRejected(t *testing.T) {
 }
 
 func TestTransferToAnotherLeaderFails(t *testing.T) {
-	leader, f := leaderServer(t)
-	s, _ := followerOf(t, by(leader))
-	three(f, node2, node3)
-	detail := requireProblem(t, send(s, "POST", transferPath+"?to=node3", "").Result(), 409, "other_leader")
-	assert.Equal(t, "the leader is now node2, not node3", detail)
-	assert.Equal(t, []raft.NodeID{node3.ID}, f.Targets)
+	synctest.Test(t, func(t *testing.T) {
+		leader, f := leaderServer(t)
+		s, _ := followerOf(t, by(leader))
+		three(f, node2, node3)
+		detail := requireProblem(t, send(s, "POST", transferPath+"?to=node3", "").Result(), 409, "other_leader")
+		assert.Equal(t, "the leader is now node2, not node3", detail)
+		assert.Equal(t, []raft.NodeID{node3.ID}, f.Targets)
+	})
 }
 
 func TestTransferWaitsForTheNewLeader(t *testing.T) {
