@@ -16,6 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"dbdb/raft"
+	"dbdb/tests/simnet"
+	"dbdb/tests/testkit"
 )
 
 func TestCallsBringBackTheirReplies(t *testing.T) {
@@ -69,33 +71,35 @@ func TestHandlerMayKeepItsArguments(t *testing.T) {
 // With a goroutine for each request, as package net/rpc starts it, 17,107 of 20,000 calls
 // reached the handler out of order at window 2.
 func TestCallsReachTheHandlerInTheirOrder(t *testing.T) {
-	const calls, window = 20_000, 8
-	var seen, disorder uint64 // one request comes at a time
-	l := listenTCP(t)
-	s := serve(t, l, answering{appendEntries: func(a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply)) {
-		if a.ReadRound != seen {
-			disorder++
+	synctest.Test(t, func(t *testing.T) {
+		const calls, window = 20_000, 8
+		var seen, disorder uint64 // one request comes at a time
+		n := newNetwork(t)
+		s := serve(t, n, answering{appendEntries: func(a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply)) {
+			if a.ReadRound != seen {
+				disorder++
+			}
+			seen = a.ReadRound + 1
+			done(raft.AppendEntriesReply{Term: a.Term, Success: true})
+		}})
+		c := newClient(t, "node2:2222", Options{Dial: n.Dial})
+		places := make(chan struct{}, window)
+		for i := range uint64(calls) {
+			places <- struct{}{}
+			a := heartbeat()
+			a.ReadRound = i
+			c.AppendEntries(n2, a, func(_ raft.AppendEntriesReply, err error) {
+				<-places
+				assert.NoError(t, err)
+			})
 		}
-		seen = a.ReadRound + 1
-		done(raft.AppendEntriesReply{Term: a.Term, Success: true})
-	}})
-	c := newClient(t, l.Addr().String(), patient)
-	places := make(chan struct{}, window)
-	for i := range uint64(calls) {
-		places <- struct{}{}
-		a := heartbeat()
-		a.ReadRound = i
-		c.AppendEntries(n2, a, func(_ raft.AppendEntriesReply, err error) {
-			<-places
-			assert.NoError(t, err)
-		})
-	}
-	for range window {
-		places <- struct{}{}
-	}
-	s.Close()
-	assert.Zero(t, disorder)
-	assert.EqualValues(t, calls, seen)
+		for range window {
+			places <- struct{}{}
+		}
+		s.Close()
+		assert.Zero(t, disorder)
+		assert.EqualValues(t, calls, seen)
+	})
 }
 
 // The first message leaves in pieces.
@@ -189,7 +193,7 @@ func (c slowToClose) Close() error {
 
 func TestConnectionThatWeCloseIsNotCalledClosedByTheOtherServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork()
+		n := newNetwork(t)
 		blackHole(t, n)
 		c := newClient(t, "node2:2222", Options{Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 			conn, err := n.Dial(ctx, addr)
@@ -238,14 +242,13 @@ func TestLateReplyIsDroppedAndKeepsTheConnection(t *testing.T) {
 func TestCallsSucceedAgainAfterServerRestarts(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, c *Client, n *network) {
 		for range 3 {
-			l := newNetwork()
-			l.accept = n.accept
-			s := serve(t, l, answering{})
+			s := serve(t, n.Listener, answering{})
 			assert.NoError(t, callOnce(c))
 			assert.True(t, c.Reachable(n2))
 			s.Close()
 			synctest.Wait()
 			assert.False(t, c.Reachable(n2))
+			n.listen(t)
 		}
 	})
 }
@@ -300,7 +303,7 @@ func TestServerThatDoesNotAnswerTheHelloIsGivenUp(t *testing.T) {
 
 func TestRefusalIsTheErrorOfTheCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork()
+		n := newNetwork(t)
 		serve(t, n, answering{})
 		c := NewClient(Identity{"91bc00ffee", n1}, Options{Dial: n.Dial, Logger: discard})
 		defer c.Close()
@@ -347,7 +350,7 @@ func TestConfigurationClosesConnectionsOfMembersThatAreGoneOrMoved(t *testing.T)
 
 func TestMovedMemberIsDialledAtItsNewAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork()
+		n := newNetwork(t)
 		serve(t, n, answering{})
 		var dialled []string
 		c := newClient(t, "one:2222", Options{Dial: func(ctx context.Context, addr string) (net.Conn, error) {
@@ -456,65 +459,51 @@ func TestMalformedReplyEndsTheConnectionAndTheCall(t *testing.T) {
 }
 
 func TestEveryCallEndsOnceWhileConnectionsBreak(t *testing.T) {
-	l := listenTCP(t)
-	s := serve(t, l, answering{})
-	c := newClient(t, l.Addr().String(), patient)
-	const calls = 5000
-	ended := make([]atomic.Int32, calls)
-	var succeeded atomic.Int32
-	var open sync.WaitGroup
-	places := make(chan struct{}, 32)
-	for i := range calls {
-		places <- struct{}{}
-		open.Add(1)
-		c.AppendEntries(n2, heartbeat(), func(_ raft.AppendEntriesReply, err error) {
-			if ended[i].Add(1) > 1 {
-				return
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t)
+		s := serve(t, n, answering{})
+		c := newClient(t, "node2:2222", Options{Dial: n.Dial})
+		const calls = 5000
+		ended := make([]atomic.Int32, calls)
+		var succeeded atomic.Int32
+		var open sync.WaitGroup
+		places := make(chan struct{}, 32)
+		for i := range calls {
+			places <- struct{}{}
+			open.Add(1)
+			c.AppendEntries(n2, heartbeat(), func(_ raft.AppendEntriesReply, err error) {
+				if ended[i].Add(1) > 1 {
+					return
+				}
+				if err == nil {
+					succeeded.Add(1)
+				}
+				<-places
+				open.Done()
+			})
+			if i%100 == 99 {
+				s.mu.Lock()
+				for _, conn := range s.conns {
+					conn.conn.Close()
+				}
+				s.mu.Unlock()
 			}
-			if err == nil {
-				succeeded.Add(1)
-			}
-			<-places
-			open.Done()
-		})
-		if i%100 == 99 {
-			s.mu.Lock()
-			for _, conn := range s.conns {
-				conn.conn.Close()
-			}
-			s.mu.Unlock()
 		}
-	}
-	open.Wait()
-	c.Close()
-	for i := range ended {
-		require.EqualValues(t, 1, ended[i].Load(), "call %d", i)
-	}
-	assert.Greater(t, succeeded.Load(), int32(calls/10))
-}
-
-// slowLink lets each connection carry 1 Mbit/s.
-type slowLink struct{ *network }
-
-func (l slowLink) Accept() (net.Conn, error) {
-	conn, err := l.network.Accept()
-	return slowConn{conn}, err
-}
-
-type slowConn struct{ net.Conn }
-
-func (c slowConn) Read(p []byte) (int, error) {
-	const bytesPerSecond = 1_000_000 / 8
-	n, err := c.Conn.Read(p[:min(len(p), 4096)])
-	time.Sleep(time.Duration(n) * time.Second / bytesPerSecond)
-	return n, err
+		open.Wait()
+		c.Close()
+		for i := range ended {
+			require.EqualValues(t, 1, ended[i].Load(), "call %d", i)
+		}
+		assert.Greater(t, succeeded.Load(), int32(calls/10))
+	})
 }
 
 // With one connection for both, hashicorp/raft 1.5.0 had one election after the other
 // while it sent a snapshot. The chunk also takes longer than pieceTimeout.
 func TestSlowChunkDelaysNoHeartbeat(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, c *Client, n *network) {
-		serve(t, slowLink{n}, answering{})
+		n.setLink(simnet.Link{Bandwidth: 1_000_000}) // for each connection
+		serve(t, n, answering{})
 		begin := time.Now()
 		chunk := start(c.InstallSnapshot, largestChunk())
 		for time.Since(begin) < 8*time.Second {
@@ -553,12 +542,12 @@ func TestLateChunkCostsOnlyItsConnection(t *testing.T) {
 
 func TestClientLogsThatServerWentAndCameBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var log safeLog
+		var log testkit.Buffer
 		begin := time.Now()
-		n := newNetwork()
+		n := newNetwork(t)
 		serve(t, n, answering{})
 		c := newClient(t, "node2:2222", Options{
-			Logger: log.logger(),
+			Logger: log.Logger(),
 			Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 				if time.Since(begin) > 10*time.Second {
 					return n.Dial(ctx, addr)

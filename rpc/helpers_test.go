@@ -5,9 +5,11 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"math"
 	"net"
-	"strings"
+	"net/netip"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"dbdb/raft"
+	"dbdb/tests/simnet"
 )
 
 const (
@@ -81,56 +84,44 @@ var silent = answering{
 	installSnapshot: func(raft.InstallSnapshotArgs, func(raft.InstallSnapshotReply)) {},
 }
 
-// network is a listener and a dialler that are joined by net.Pipe: it needs no
-// time, so a test under synctest sees only the waits of the code.
+// network is a simulated network with one listener. Its links take no time unless a test changes them, so the
+// test sees only the waits of the code.
 type network struct {
-	accept chan net.Conn
-	closed chan struct{}
-	once   sync.Once
-	mu     sync.Mutex
-	dials  int
+	net.Listener
+	simulated *simnet.Network
+	process   *simnet.Process
+	dials     atomic.Int32
 }
 
-func newNetwork() *network {
-	return &network{accept: make(chan net.Conn), closed: make(chan struct{})}
+var listenerAddr = netip.AddrPortFrom(simnet.Host(1), 2222).String()
+
+func newNetwork(t testing.TB) *network {
+	n := &network{simulated: simnet.New(1)}
+	n.process = n.simulated.Start(simnet.Host(1))
+	n.setLink(simnet.Link{Bandwidth: math.MaxInt})
+	n.listen(t)
+	t.Cleanup(n.simulated.Close)
+	return n
 }
 
+func (n *network) setLink(link simnet.Link) {
+	n.simulated.Links = func(_, _ netip.Addr) simnet.Link { return link }
+}
+
+// listen opens the listener, which a server closes when it stops.
+func (n *network) listen(t testing.TB) {
+	var err error
+	n.Listener, err = n.process.Listen(listenerAddr)
+	require.NoError(t, err)
+}
+
+// Dial connects to the listener, whatever the address is.
 func (n *network) Dial(ctx context.Context, _ string) (net.Conn, error) {
-	n.mu.Lock()
-	n.dials++
-	n.mu.Unlock()
-	near, far := net.Pipe()
-	select {
-	case n.accept <- far:
-		return near, nil
-	case <-n.closed:
-		return nil, io.ErrClosedPipe
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
+	n.dials.Add(1)
+	return n.process.Dial(ctx, listenerAddr)
 }
 
-func (n *network) dialled() int {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.dials
-}
-
-func (n *network) Accept() (net.Conn, error) {
-	select {
-	case conn := <-n.accept:
-		return conn, nil
-	case <-n.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-func (n *network) Close() error {
-	n.once.Do(func() { close(n.closed) })
-	return nil
-}
-
-func (n *network) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1} }
+func (n *network) dialled() int { return int(n.dials.Load()) }
 
 // serve runs a server of node2 on a listener until the end of the test.
 func serve(t testing.TB, l net.Listener, h Handler) *Server {
@@ -182,8 +173,7 @@ func newClient(t testing.TB, addr string, opts Options) *Client {
 // behind fails the test.
 func inBubble(t *testing.T, h Handler, test func(t *testing.T, c *Client, n *network)) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork()
-		t.Cleanup(func() { n.Close() })
+		n := newNetwork(t)
 		if h != nil {
 			serve(t, n, h)
 		}
@@ -290,24 +280,4 @@ func (c *rawConn) requireClosed() {
 	_, _ = io.Copy(io.Discard, c.in) // a reset is a close, too
 	_, err := c.in.ReadByte()
 	require.Error(c.t, err)
-}
-
-// safeLog is a log that a test may read while others write.
-type safeLog struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (l *safeLog) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(p)
-}
-
-func (l *safeLog) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
-
-func (l *safeLog) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
 }

@@ -16,8 +16,7 @@ import (
 
 // movable is a client of node1 for node2, which answers only at the address *at.
 func movable(t *testing.T, at *string) *Client {
-	n := newNetwork()
-	t.Cleanup(func() { n.Close() })
+	n := newNetwork(t)
 	serve(t, n, answering{})
 	return newClient(t, "old:2222", Options{Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 		if addr != *at {
@@ -66,6 +65,7 @@ func TestCopyOfMemberThatAnswersIsNotCalled(t *testing.T) {
 	})
 }
 
+// This test uses TCP, and so covers the default dialer.
 func TestHelloContainsAddressOfItsSender(t *testing.T) {
 	l := listenTCP(t)
 	s := NewServer(identity(n2), answering{}, discard)
@@ -80,13 +80,27 @@ func TestHelloContainsAddressOfItsSender(t *testing.T) {
 }
 
 func TestGreetFindsOnlyTheExpectedServer(t *testing.T) {
+	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
+		assert.NoError(t, Options{Dial: n.Dial}.Greet(t.Context(), identity(n2), "node2:2222"))
+		assert.Error(t, Options{Dial: n.Dial}.Greet(t.Context(), identity(n3), "node2:2222"))
+	})
+}
+
+func TestGreetGivesUpOnASilentServer(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, _ *Client, n *network) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		begin := time.Now()
+		assert.ErrorIs(t, Options{Dial: n.Dial}.Greet(ctx, identity(n2), "node2:2222"), errNoHello)
+		assert.Equal(t, time.Second, time.Since(begin))
+	})
+}
+
+func TestGreetWithoutOptionsUsesTCP(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the default timeouts run in real time")
+	}
 	l := listenTCP(t)
 	serve(t, l, answering{})
 	assert.NoError(t, Greet(t.Context(), nil, identity(n2), l.Addr().String()))
-	assert.Error(t, Greet(t.Context(), nil, identity(n3), l.Addr().String()))
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-	defer cancel()
-	silent := listenTCP(t)
-	defer silent.Close()
-	assert.ErrorIs(t, Greet(ctx, nil, identity(n2), silent.Addr().String()), errNoHello)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"dbdb/raft"
+	"dbdb/tests/testkit"
 )
 
 func TestHelloIsRefusedWithAReason(t *testing.T) {
@@ -49,26 +50,28 @@ func TestHelloIsRefusedWithAReason(t *testing.T) {
 }
 
 func TestOnlyALeaderThatLooksForThisNameIsARival(t *testing.T) {
-	old := raft.NodeID("node2.before")
-	for _, c := range []struct {
-		hello hello
-		rival bool
-	}{
-		{hello{"91bc00ffee", n1, old, forCalls, true, ""}, true},
-		{hello{"91bc00ffee", n1, old, forCalls, false, ""}, false}, // it may have no majority
-		{hello{"91bc00ffee", n1, n2, forCalls, true, ""}, false},   // this server left that cluster by dbdb recover
-		{hello{"91bc00ffee", n1, n3, forCalls, true, ""}, false},
-		{hello{testCluster, n1, old, forCalls, true, ""}, false},
-	} {
-		s, rival := NewServer(identity(n2), answering{}, discard), false
-		s.OnRival = func(cluster string, leader raft.NodeID) { rival = cluster == "91bc00ffee" && leader == n1 }
-		near, far := net.Pipe()
-		s.start(far)
-		go io.Copy(io.Discard, near)
-		near.Write(c.hello.encode(newestVersion))
-		s.wg.Wait()
-		assert.Equal(t, c.rival, rival, "%+v", c.hello)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		old := raft.NodeID("node2.before")
+		for _, c := range []struct {
+			hello hello
+			rival bool
+		}{
+			{hello{"91bc00ffee", n1, old, forCalls, true, ""}, true},
+			{hello{"91bc00ffee", n1, old, forCalls, false, ""}, false}, // it may have no majority
+			{hello{"91bc00ffee", n1, n2, forCalls, true, ""}, false},   // this server left that cluster by dbdb recover
+			{hello{"91bc00ffee", n1, n3, forCalls, true, ""}, false},
+			{hello{testCluster, n1, old, forCalls, true, ""}, false},
+		} {
+			s, rival := NewServer(identity(n2), answering{}, discard), false
+			s.OnRival = func(cluster string, leader raft.NodeID) { rival = cluster == "91bc00ffee" && leader == n1 }
+			near, far := net.Pipe()
+			s.start(far)
+			go io.Copy(io.Discard, near)
+			near.Write(c.hello.encode(newestVersion))
+			s.wg.Wait()
+			assert.Equal(t, c.rival, rival, "%+v", c.hello)
+		}
+	})
 }
 
 func TestHelloOfAnotherVersionIsToldWhichVersionsDiffer(t *testing.T) {
@@ -306,17 +309,19 @@ func TestSilentConnectionsDoNotLockAMemberOut(t *testing.T) {
 
 // Otherwise a flood takes all file descriptors, and the log stops the node.
 func TestOldestConnectionIsClosedBeforeTheNextIsAccepted(t *testing.T) {
-	s := NewServer(identity(n2), answering{}, discard)
-	defer s.Close()
-	s.MaxConnections = 1
-	_, oldest := net.Pipe()
-	s.start(oldest)
-	for range 100 {
-		_, next := net.Pipe()
-		s.start(next)
-		require.ErrorIs(t, oldest.SetDeadline(time.Time{}), io.ErrClosedPipe)
-		oldest = next
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := NewServer(identity(n2), answering{}, discard)
+		defer s.Close()
+		s.MaxConnections = 1
+		_, oldest := net.Pipe()
+		s.start(oldest)
+		for range 100 {
+			_, next := net.Pipe()
+			s.start(next)
+			require.ErrorIs(t, oldest.SetDeadline(time.Time{}), io.ErrClosedPipe)
+			oldest = next
+		}
+	})
 }
 
 // Members connect again whenever a link breaks.
@@ -344,9 +349,9 @@ func TestConnectionsBeyondTheLimitAreClosedWhenAllOthersSaidHello(t *testing.T) 
 
 func TestFloodOfGarbageIsOneLineInTheLogAndThenACount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var log safeLog
-		n := newNetwork()
-		s := NewServer(identity(n2), answering{}, log.logger())
+		var log testkit.Buffer
+		n := newNetwork(t)
+		s := NewServer(identity(n2), answering{}, log.Logger())
 		go s.Serve(n)
 		defer s.Close()
 		for k, garbage := range []string{"GET / HTTP/1.1\r\n", "\x16\x03\x01"} {
@@ -365,7 +370,7 @@ func TestFloodOfGarbageIsOneLineInTheLogAndThenACount(t *testing.T) {
 
 func TestCloseDoesNotWaitForRepliesThatNeverCome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork()
+		n := newNetwork(t)
 		s := NewServer(identity(n2), silent, discard)
 		served := make(chan error, 1)
 		go func() { served <- s.Serve(n) }()
@@ -378,7 +383,7 @@ func TestCloseDoesNotWaitForRepliesThatNeverCome(t *testing.T) {
 		s.Close()
 		assert.NoError(t, <-served)
 		assert.Zero(t, time.Since(begin))
-		assert.NoError(t, s.Serve(newNetwork()), "a closed server serves nothing")
+		assert.NoError(t, s.Serve(newNetwork(t)), "a closed server serves nothing")
 	})
 }
 

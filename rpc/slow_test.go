@@ -133,7 +133,7 @@ func TestSnapshotDelaysNoWrites(t *testing.T) {
 }
 
 // uplink is what all connections of one server share. Its router keeps what arrives within half a second,
-// and TCP waits with the rest.
+// and TCP waits with the rest. The connections of simnet do not compete for bandwidth.
 type uplink struct {
 	bytesPerSecond int // 0 is without a limit
 	mu             sync.Mutex
@@ -173,7 +173,7 @@ func startCluster(t *testing.T, size int, roundTrip time.Duration, bytesPerSecon
 	listeners, uplinks := map[string]*network{}, map[string]*uplink{}
 	for _, id := range []raft.NodeID{n1, n2, n3, "node4.dddddd", "node5.eeeeee"}[:size] {
 		c.Members = append(c.Members, raft.Member{ID: id, Role: raft.Voter, RaftAddr: string(id)})
-		listeners[string(id)], uplinks[string(id)] = newNetwork(), &uplink{bytesPerSecond: bytesPerSecond}
+		listeners[string(id)], uplinks[string(id)] = newNetwork(t), &uplink{bytesPerSecond: bytesPerSecond}
 	}
 	dial := func(ctx context.Context, from, addr string) (net.Conn, error) {
 		time.Sleep(roundTrip)

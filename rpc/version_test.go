@@ -39,7 +39,7 @@ func TestConnectionSpeaksTheOlderVersionOfItsEnds(t *testing.T) {
 
 func TestServerThatTheClusterHasLeftBehindIsNotCalled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork()
+		n := newNetwork(t)
 		c := newClient(t, "node2:2222", Options{Dial: n.Dial, ClusterVersion: func() uint64 { return raft.MaxVersion() }})
 		go oldServer(t, n)
 		var refused *RefusedError
@@ -51,7 +51,7 @@ func TestServerThatTheClusterHasLeftBehindIsNotCalled(t *testing.T) {
 func TestCallerThatTheClusterHasLeftBehindIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		version := uint64(0)
-		n := newNetwork()
+		n := newNetwork(t)
 		s := NewServer(identity(n2), answering{}, discard)
 		s.ClusterVersion = func() uint64 { return version }
 		go s.Serve(n)
