@@ -2,7 +2,6 @@ package node_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -41,19 +40,20 @@ func Example() {
 		defer nodes[k].Close()
 		network.Connect(nodes[k])
 	}
-	for k, done := 0, 0; done < 5; k++ { // only the leader takes commands: try all servers
-		switch _, err := nodes[k%3].Apply(context.Background(), []byte("increment")); {
-		case err == nil:
-			done++
-		case errors.Is(err, raft.ErrNotLeader):
+	// read returns the counter of a server, once that server has applied all committed increments.
+	read := func(k int) int64 {
+		for nodes[k].Read(context.Background()) != nil { // there is no leader yet
 			time.Sleep(time.Millisecond)
-		default:
-			panic(err)
 		}
+		return counters[k].Load()
 	}
-	for k, n := range nodes {
-		_ = n.Read(context.Background()) // returns when this server has applied all increments
-		fmt.Printf("%s:%d ", members[k].ID, counters[k].Load())
+	// Only the leader takes commands, so try all servers. A leader that loses its office cannot tell whether
+	// its last command will be committed, so read the counter instead of counting the successes.
+	for k := 0; read(k) < 5; k = (k + 1) % 3 {
+		_, _ = nodes[k].Apply(context.Background(), []byte("increment"))
+	}
+	for k, m := range members {
+		fmt.Printf("%s:%d ", m.ID, read(k))
 	}
 	// Output: a:5 b:5 c:5
 }

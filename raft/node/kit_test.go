@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"dbdb/raft"
+	"dbdb/tests/testkit"
 )
 
 // Clusters in virtual time, whose disks can be slow and fail.
@@ -64,21 +65,10 @@ func (c *cluster) open(id raft.NodeID, d *disk, change func(*Config)) *Node {
 	return n
 }
 
-// waitFor lets virtual time pass until a condition holds.
-func waitFor(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for range 1000 {
-		if holds() {
-			return
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-	require.FailNow(t, "not within 10 s: "+what)
-}
-
 // leader waits for a leader among the connected nodes.
 func (c *cluster) leader() (leader *Node) {
-	waitFor(c.t, "a leader", func() bool {
+	begin := time.Now()
+	testkit.Eventually(c.t, "there is a leader", func() bool {
 		for _, n := range c.nodes {
 			if c.network.connected(n) && n.Status().State == raft.Leader {
 				leader = n
@@ -86,6 +76,7 @@ func (c *cluster) leader() (leader *Node) {
 		}
 		return leader != nil
 	})
+	require.Less(c.t, time.Since(begin), 10*time.Second, "the election is too slow")
 	return leader
 }
 
@@ -201,22 +192,4 @@ func (d *disk) Receive(offset uint64, chunk []byte) error {
 	d.with(func() { d.chunks++; pause = d.chunkTime })
 	time.Sleep(pause)
 	return d.MemoryDisk.Receive(offset, chunk)
-}
-
-// syncBuffer is a log that many goroutines write.
-type syncBuffer struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (b *syncBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.buf.Write(p)
-}
-
-func (b *syncBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.buf.String()
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"dbdb/raft"
+	"dbdb/tests/testkit"
 )
 
 // --- Clients ---
@@ -111,7 +111,7 @@ func TestNodeRestartsFromItsSnapshotAndLog(t *testing.T) {
 		l := c.leader()
 		write(t, l, 3)
 		l.TakeSnapshot()
-		waitFor(t, "a snapshot", func() bool { return l.Status().SnapshotIndex > 0 })
+		testkit.Eventually(t, "there is a snapshot", func() bool { return l.Status().SnapshotIndex > 0 })
 		write(t, l, 2)
 		require.NoError(t, l.Close())
 		again := c.open("n1", diskOf(l), nil)
@@ -169,8 +169,8 @@ func TestDiskErrorStopsTheNode(t *testing.T) {
 		"marking idle": func(*testing.T, *Node) { time.Sleep(time.Second) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			var logs syncBuffer
-			logged := func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&logs, nil)) }
+			var logs testkit.Buffer
+			logged := func(c *Config) { c.Logger = logs.Logger() }
 			start(t, 1, logged, func(t *testing.T, c *cluster) {
 				l, broken := c.leader(), errors.New("disk full")
 				diskOf(l).with(func() { diskOf(l).err = broken })
@@ -213,7 +213,7 @@ func TestLeadershipTransferNeedsNoElectionTimeout(t *testing.T) {
 		write(t, l, 3)
 		begin := time.Now()
 		require.NoError(t, l.TransferLeadership(t.Context(), f.Status().ID))
-		waitFor(t, "the follower leads", func() bool { return f.Status().State == raft.Leader })
+		testkit.Eventually(t, "the follower leads", func() bool { return f.Status().State == raft.Leader })
 		require.Less(t, time.Since(begin), 100*time.Millisecond)
 		write(t, f, 1)
 	})
@@ -244,7 +244,7 @@ func TestRemovingTheLeaderLosesNoWrites(t *testing.T) {
 		}
 		time.Sleep(100 * time.Millisecond)
 		require.NoError(t, l.RemoveServer(t.Context(), l.Status().ID))
-		waitFor(t, "another leader", func() bool { return c.leader() != l })
+		testkit.Eventually(t, "another node leads", func() bool { return c.leader() != l })
 		require.NotZero(t, l.Status().RemovedAt)
 		time.Sleep(100 * time.Millisecond)
 		close(stop)
@@ -292,7 +292,7 @@ func TestLeaderContactCountsFromStepDown(t *testing.T) {
 	start(t, 3, nil, func(t *testing.T, c *cluster) {
 		l := c.leader()
 		c.network.Disconnect(l)
-		waitFor(t, "the leader steps down", func() bool { return l.Status().State != raft.Leader })
+		testkit.Eventually(t, "the leader steps down", func() bool { return l.Status().State != raft.Leader })
 		time.Sleep(time.Minute)
 		require.InDelta(t, 60, l.Status().LeaderContact.Seconds(), 0.05)
 	})
@@ -318,8 +318,8 @@ func TestCommitStallLastsUntilTheCommit(t *testing.T) {
 }
 
 func TestForgedMessagesAreLoggedOnceAMinute(t *testing.T) {
-	var logs syncBuffer
-	logged := func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&logs, nil)) }
+	var logs testkit.Buffer
+	logged := func(c *Config) { c.Logger = logs.Logger() }
 	start(t, 1, logged, func(t *testing.T, c *cluster) {
 		l := c.leader()
 		for lines := 1; lines <= 2; lines++ {
@@ -345,8 +345,8 @@ func TestIdleLogIsMarkedOnce(t *testing.T) {
 // --- Log ---
 
 func TestElectionIsLoggedInSentences(t *testing.T) {
-	var logs syncBuffer
-	logged := func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&logs, nil)) }
+	var logs testkit.Buffer
+	logged := func(c *Config) { c.Logger = logs.Logger() }
 	start(t, 3, logged, func(t *testing.T, c *cluster) {
 		old := c.leader()
 		time.Sleep(time.Second)

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"dbdb/raft"
+	"dbdb/tests/testkit"
 )
 
 // smallLogs has nodes take a snapshot after some twenty commands, and keep no entry that it
@@ -26,10 +27,10 @@ func smallLogs(c *Config) {
 }
 
 func TestFollowerCatchesUpBySnapshot(t *testing.T) {
-	var logs syncBuffer
+	var logs testkit.Buffer
 	slowChunks := func(c *Config) {
 		smallLogs(c)
-		c.Logger = slog.New(slog.NewTextHandler(&logs, nil))
+		c.Logger = logs.Logger()
 		c.Snapshots.(*disk).chunkTime = 500 * time.Millisecond
 	}
 	start(t, 3, slowChunks, func(t *testing.T, c *cluster) {
@@ -37,8 +38,8 @@ func TestFollowerCatchesUpBySnapshot(t *testing.T) {
 		c.network.Disconnect(f)
 		write(t, l, 100)
 		c.network.Connect(f)
-		waitFor(t, "chunks arrive", func() bool { return f.Status().Receiving.Percent() > 0 })
-		waitFor(t, "all is applied", func() bool { return f.Status().LastApplied == l.Status().CommitIndex })
+		testkit.Eventually(t, "chunks arrive", func() bool { return f.Status().Receiving.Percent() > 0 })
+		testkit.Eventually(t, "all is applied", func() bool { return f.Status().LastApplied == l.Status().CommitIndex })
 		require.Zero(t, f.Status().Receiving)
 		diskOf(f).with(func() { require.Greater(t, diskOf(f).chunks, 2) })
 		require.Equal(t, commands(l), commands(f))
@@ -63,7 +64,7 @@ func TestCloseDoesNotWaitForASnapshot(t *testing.T) {
 			write(t, l, 50)
 			f.cfg.StateMachine.(*machine).stuck.Store(true)
 			c.network.Connect(f)
-			waitFor(t, "all has arrived", func() bool { return f.Status().Receiving.Percent() == 100 })
+			testkit.Eventually(t, "all has arrived", func() bool { return f.Status().Receiving.Percent() == 100 })
 			return f
 		},
 	} {
@@ -111,9 +112,9 @@ func TestSnapshotErrorIsLoggedOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var logs syncBuffer
+				var logs testkit.Buffer
 				var routines sync.WaitGroup
-				w := newSnapshotWorker(fullDisk{}, func(callback func()) { callback() }, slog.New(slog.NewTextHandler(&logs, nil)))
+				w := newSnapshotWorker(fullDisk{}, func(callback func()) { callback() }, logs.Logger())
 				w.start(&routines)
 				for range test.attempts {
 					test.attempt(w)
