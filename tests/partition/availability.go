@@ -61,6 +61,13 @@ func (a *availability) wrote(node int, resp response) {
 	a.leaders[len(a.leaders)-1].To = resp.Return
 }
 
+// beginAt starts the clocks of the checkers, which expect no write before the workloads begin.
+func (a *availability) beginAt(now time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.healthySince = now
+}
+
 func (a *availability) isHealthy() bool {
 	return len(a.outages) == 0 || a.outages[len(a.outages)-1].To != never
 }
@@ -80,7 +87,8 @@ func (a *availability) setHealthy(healthy bool, now time.Duration) {
 func (a *availability) setPaused(node int, paused bool, now time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.nodes[node].runningSince = now; paused {
+	a.nodes[node].runningSince = now
+	if paused {
 		a.nodes[node].runningSince = never
 	}
 }
@@ -89,6 +97,16 @@ func (a *availability) of(node int) nodeAvailability {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.nodes[node]
+}
+
+// lastLeader returns the node that led when a write last succeeded.
+func (a *availability) lastLeader() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if len(a.leaders) == 0 {
+		return 0
+	}
+	return a.leaders[len(a.leaders)-1].Nodes[0]
 }
 
 // committedSince reports whether a write that began after this time has been acknowledged.
@@ -141,7 +159,8 @@ func checkProgress(r *run) {
 		a.mu.Lock()
 		healthy, since, last, writes := a.isHealthy(), a.healthySince, a.lastWrite, a.writes
 		a.mu.Unlock()
-		if r.checked(progress, writes-counted); healthy && r.overdue(max(since, last.Return), progressBound) {
+		r.checked(progress, writes-counted)
+		if healthy && r.overdue(max(since, last.Return), progressBound) {
 			r.violate(progress, fmt.Sprintf("no write succeeded for %v, although a majority was healthy and connected", progressBound),
 				last.as("the last acknowledged write"), r.event("all clients", "still no write acknowledged"))
 		}
@@ -166,7 +185,8 @@ func pollStatus(r *run) {
 				first, wasBad = polled, bad
 			}
 			writes := r.availability.of(node)
-			switch r.checked(status, 1); {
+			r.checked(status, 1)
+			switch {
 			case !bad && r.overdue(max(first.Return, writes.lastSuccess.Return), statusBound):
 				r.violate(status, fmt.Sprintf("for %v, a node reported a working cluster while all its writes failed", statusBound), writes.lastFailure, polled)
 			case bad && r.overdue(max(first.Return, writes.lastFailure.Return), statusBound):

@@ -1,23 +1,29 @@
 package partition
 
 import (
-	"bytes"
+	"context"
 	"fmt"
-	"sync"
+	"net"
 )
 
 // backend runs a cluster's nodes, which are numbered from 0, and injects faults into them.
 type backend interface {
 	addr(node int) string // of its HTTP port
-	log(node int) string  // of all its runs
+	log(node int) string  // of all its runs; an unexpected exit adds an ERROR line
+
+	// dial and credentials are for clients.
+	dial(ctx context.Context, addr string) (net.Conn, error)
+	credentials() credentials
+	// startOtherCluster starts a single node that no fault affects, and returns its address.
+	startOtherCluster() string
 
 	start(node int)
 	kill(node int)
-	stop(node int) // gracefully, if the backend can
+	stop(node int) // gracefully
 	wipe(node int) // deletes the data of a node that is down
 	pause(node int, paused bool)
 	hangDisk(node int, hung bool)
-	// setLinks changes all links between nodes at one instant. Clients are never cut off.
+	// setLinks changes all links between nodes at one instant. It never cuts clients off.
 	setLinks(links)
 }
 
@@ -45,22 +51,4 @@ func (l links) cut(from, to []int) {
 func (l links) separate(a, b []int) {
 	l.cut(a, b)
 	l.cut(b, a)
-}
-
-// logBuffer is written by a node and read by the test.
-type logBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (b *logBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(p)
-}
-
-func (b *logBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.String()
 }

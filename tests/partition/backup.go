@@ -2,6 +2,7 @@ package partition
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -15,18 +16,25 @@ import (
 
 // restoreBackups runs dbdb export at one node after another, and dbdb import --exact into another cluster.
 func restoreBackups(r *run) {
-	target, err := client.New(client.Config{Endpoints: []string{r.restoreTarget}, FixedEndpoints: true})
-	if err != nil {
-		panic(err)
-	}
+	secrets := r.backend.credentials()
+	target, err := client.New(client.Config{
+		Endpoints: []string{r.restoreTarget}, FixedEndpoints: true, Dial: r.backend.dial, Token: secrets.operatorToken, TLS: secrets.tls,
+	})
+	check(err)
 	defer target.Close()
+	r.await("the other cluster starts", func() bool {
+		_, err := target.List(r.ctx, "")
+		return err == nil
+	})
 	for node := 0; r.running(); node = (node + 1) % r.size {
-		r.sleep(200 * time.Millisecond)
-		acknowledged, exported := r.increments.Load(), op{Client: "backup at " + nodeName(node), Call: r.now(), Outcome: succeeded}
+		r.think(150 * time.Millisecond)
+		acknowledged := cmp.Or(r.increments.Load(), &increment{})
+		exported := op{Client: "backup at " + nodeName(node), Call: r.now(), Outcome: succeeded}
 		var backup bytes.Buffer
 		ctx, cancel := context.WithTimeout(r.ctx, time.Second)
-		err := command(ctx, nil, &backup, "export", "--http", r.backend.addr(node), appPrefix)
-		if cancel(); err != nil || acknowledged == nil {
+		err := r.command(ctx, nil, &backup, "export", "--http", r.backend.addr(node), appPrefix)
+		cancel()
+		if err != nil {
 			continue
 		}
 		exported.Return = r.now()
@@ -37,7 +45,8 @@ func restoreBackups(r *run) {
 		balances, problem := checkAccounts(state)
 		count, _ := strconv.Atoi(state[counterKey])
 		exported = exported.as("export → accounts %v, counter %d, a=%s, b=%s", balances, count, state[watchedKeys[0]], state[watchedKeys[1]])
-		switch r.checked(backups, 1); {
+		r.checked(backups, 1)
+		switch {
 		case err != nil:
 			r.violate(backups, fmt.Sprint("a backup could not be restored: ", err), exported)
 		case problem != "":
@@ -51,7 +60,7 @@ func restoreBackups(r *run) {
 }
 
 func restore(r *run, backup io.Reader, target *client.Client) (map[string]string, error) {
-	if err := command(r.ctx, backup, io.Discard, "import", "--http", r.restoreTarget, "--exact"); err != nil {
+	if err := r.command(r.ctx, backup, io.Discard, "import", "--http", r.restoreTarget, "--exact"); err != nil {
 		return nil, err
 	}
 	entries, err := target.List(r.ctx, "")
@@ -63,6 +72,7 @@ func restore(r *run, backup io.Reader, target *client.Client) (map[string]string
 }
 
 // command runs a command of the CLI.
-func command(ctx context.Context, in io.Reader, out io.Writer, args ...string) error {
-	return commands.Program{}.Run(ctx, args, nil, cli.Streams{In: in, Out: out, Err: io.Discard})
+func (r *run) command(ctx context.Context, in io.Reader, out io.Writer, args ...string) error {
+	args = append(args, r.backend.credentials().flags()...)
+	return commands.Program{Dial: r.backend.dial}.Run(ctx, args, nil, cli.Streams{In: in, Out: out, Err: io.Discard})
 }

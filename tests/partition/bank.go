@@ -1,13 +1,11 @@
 package partition
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	"dbdb/httpapi/client"
@@ -49,7 +47,7 @@ func bank(r *run) {
 	const tellers = 3
 	concurrently(tellers+r.size, func(k int) {
 		if k < tellers {
-			transfer(r, fmt.Sprint("teller ", k+1), r.newClient(k, nil))
+			transfer(r, fmt.Sprint("teller ", k+1), r.newClient(k, &line{}))
 		} else {
 			audit(r.newHTTPClient(atomicity, "auditor", k-tellers, time.Second))
 		}
@@ -59,12 +57,10 @@ func bank(r *run) {
 func transfer(r *run, name string, c *client.Client) {
 	for ; r.running(); r.think(40 * time.Millisecond) {
 		order, amount := rand.Perm(accounts), 1+rand.IntN(9)
-		r.record(name, func() error {
-			return c.Update(r.ctx, func(tx *client.Tx) error {
-				_, err1 := add(tx, account(order[0]), -amount)
-				_, err2 := add(tx, account(order[1]), amount)
-				return errors.Join(err1, err2)
-			})
+		r.update(name, c, func(tx *client.Tx) error {
+			_, err1 := add(tx, account(order[0]), -amount)
+			_, err2 := add(tx, account(order[1]), amount)
+			return errors.Join(err1, err2)
 		})
 	}
 }
@@ -77,14 +73,13 @@ func audit(c *httpClient) {
 			continue
 		}
 		state := map[string]string{}
-		for text := range strings.Lines(resp.body) {
-			var l line
-			_ = json.Unmarshal([]byte(text), &l) // a malformed line leaves an account out
-			state[l.Key] = l.Value
+		for _, e := range resp.entries() {
+			state[e.Key] = e.Value
 		}
 		balances, problem := checkAccounts(state)
 		listed := resp.as("list accounts → %v", balances)
-		if c.checked(atomicity, 1); problem != "" {
+		c.checked(atomicity, 1)
+		if problem != "" {
 			c.violate(atomicity, problem, append(lastCorrect, listed)...)
 		}
 		lastCorrect = []op{listed}

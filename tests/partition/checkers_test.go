@@ -155,7 +155,7 @@ func TestPartitionsAreWhatTheyAreCalled(t *testing.T) {
 }
 
 func exercisedResult() result {
-	r := result{Backend: "test", Nodes: 3, Duration: time.Second, Checked: map[string]int{}, Rerun: "the command"}
+	r := result{Backend: "test", World: world{Nodes: 3}, Duration: time.Second, Checked: map[string]int{}, Rerun: "the command"}
 	for _, g := range guarantees() {
 		r.Checked[g.Name] = 1
 	}
@@ -164,10 +164,10 @@ func exercisedResult() result {
 
 func TestGuaranteeThatWasNeverExercisedFails(t *testing.T) {
 	r := exercisedResult()
-	assert.True(t, r.passed())
+	assert.False(t, r.failed())
 	delete(r.Checked, locks)
-	assert.False(t, r.passed())
-	assert.Equal(t, notExercised, r.verdict(locks))
+	assert.True(t, r.failed())
+	assert.Equal(t, notExercised, r.verdict(guarantee{Name: locks}))
 }
 
 func TestFailureIsShortAndItsReportSelfContained(t *testing.T) {

@@ -1,11 +1,8 @@
 package partition
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"slices"
 	"strconv"
 	"time"
@@ -23,23 +20,22 @@ type increment struct {
 func counter(r *run) {
 	histories := make([][]increment, 3)
 	concurrently(len(histories), func(k int) {
-		c := r.newClient(k, func(conn net.Conn) net.Conn { return lossyConn{conn} })
-		for ; r.running(); r.think(40 * time.Millisecond) {
+		c := r.newClient(k, &line{lossy: true})
+		for ; r.running(); r.think(20 * time.Millisecond) {
 			var in increment
-			in.op = r.record(fmt.Sprint("incrementer ", k+1), func() error {
-				return c.Update(r.ctx, func(tx *client.Tx) (err error) {
-					in.value, err = add(tx, counterKey, 1)
-					return err
-				})
+			in.op = r.update(fmt.Sprint("incrementer ", k+1), c, func(tx *client.Tx) (err error) {
+				in.value, err = add(tx, counterKey, 1)
+				return err
 			})
 			in.op = in.as("increment to %d", in.value)
-			if histories[k] = append(histories[k], in); in.Outcome == succeeded {
+			histories[k] = append(histories[k], in)
+			if in.Outcome == succeeded {
 				r.increments.Store(&in)
 			}
 		}
 	})
 	history := slices.Concat(histories...)
-	if e, err := r.newClient(0, nil).Get(r.ctx, counterKey); err == nil {
+	if e, err := r.newClient(0, &line{patient: true}).Get(r.ctx, counterKey); err == nil {
 		n, _ := strconv.Atoi(e.Value)
 		history = append(history, increment{r.event("final reader", "get → %d", n), n + 1}) // as the next increment would
 	} else if r.ctx.Err() == nil {
@@ -70,16 +66,4 @@ func checkCounter(history []increment) (problem string, ops []op) {
 		}
 	}
 	return "", nil
-}
-
-// lossyConn breaks instead of delivering the responses to some writes.
-type lossyConn struct{ net.Conn }
-
-func (c lossyConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	if bytes.Contains(p[:n], []byte("Dbdb-Index:")) && rand.IntN(10) == 0 {
-		c.Close()
-		return 0, net.ErrClosed
-	}
-	return n, err
 }

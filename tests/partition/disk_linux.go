@@ -60,7 +60,7 @@ func approveSyncs(listener uintptr, hung *atomic.Bool) {
 			continue // a signal interrupted the call
 		}
 		for hung.Load() {
-			time.Sleep(pollInterval)
+			time.Sleep(2 * time.Millisecond)
 		}
 		response := struct { // struct seccomp_notif_resp
 			id    uint64

@@ -4,6 +4,15 @@
 // injects faults. Each workload has a checker for its guarantee. A violation ends the run, and the
 // report shows the operations that contradict each other.
 //
-// Reading order: run.go, history.go and httpclient.go; one workload, such as counter.go; nemesis.go and
-// faults.go; the backends inprocess.go and processes_linux.go; report.go.
+// The virtual backend is a simulation of the whole system: servers and clients share one testing/synctest
+// bubble, with a network and disks in memory. The processes backend runs the binary on the real kernel.
+//
+// Reading order:
+//
+//  1. guarantees.go, run.go and history.go: what a run does and records.
+//  2. httpclient.go and goclient.go: the clients. Then one workload, such as counter.go.
+//  3. nemesis.go and faults.go: the faults of both backends.
+//  4. world.go, seed.go, virtual.go and virtualnode.go: one run in virtual time.
+//  5. storm.go, drills.go and mistakes.go: the faults that only the virtual backend has.
+//  6. campaign.go, processes_linux.go and report.go: many seeds, real processes, and the verdicts.
 package partition

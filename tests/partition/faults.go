@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -24,7 +25,6 @@ const (
 type fault struct {
 	name   string // a format for the victim's name
 	victim victim
-	slow   bool // it must outlast one of the cluster's longer timeouts
 	inject func(n *nemesis, order []int)
 }
 
@@ -60,27 +60,25 @@ func (l links) degrade(order []int, percent int, r *rand.Rand) {
 	}
 }
 
-func allFaults() []fault {
+// commonFaults are those that both backends can inject.
+func commonFaults() []fault {
 	faults := []fault{
-		{"kill of %s, and perhaps others", anyNode, false, func(n *nemesis, order []int) { n.setSome(order, nodeState{down: true}) }},
-		{"kill of all nodes, %s first", anyNode, false, func(n *nemesis, order []int) { n.setAll(order, nodeState{down: true}) }},
-		{"pause of %s, and perhaps others", anyNode, false, func(n *nemesis, order []int) { n.setSome(order, nodeState{paused: true}) }},
-		{"graceful stop of %s", anyNode, false, func(n *nemesis, order []int) {
-			n.backend.stop(order[0])
-			n.set(order[0], nodeState{down: true})
-		}},
-		{"kill and restart of %s in a partition", anyNode, false, restartInPartition},
-		{"hung disk of %s, and pause of another node", anyNode, false, func(n *nemesis, order []int) {
+		{"kill of %s, and perhaps others", anyNode, func(n *nemesis, order []int) { n.setSome(order, nodeState{down: true}) }},
+		{"kill of all nodes, %s first", anyNode, func(n *nemesis, order []int) { n.setAll(order, nodeState{down: true}) }},
+		{"pause of %s, and perhaps others", anyNode, func(n *nemesis, order []int) { n.setSome(order, nodeState{paused: true}) }},
+		{"graceful stop of %s", anyNode, func(n *nemesis, order []int) { n.stopGracefully(order[0]) }},
+		{"kill and restart of %s in a partition", anyNode, restartInPartition},
+		{"hung disk of %s, and pause of another node", anyNode, func(n *nemesis, order []int) {
 			n.set(order[0], nodeState{hung: true})
 			n.hold()
 			n.set(order[1], nodeState{paused: true})
 		}},
-		{"replacement of member %s, with partitions", anyMember, false, replaceMember},
-		{"hung disk and cut links of leader %s", leaderNode, true, stallLeader},
-		{"long isolation of %s, then snapshot catch-up", followerNode, true, isolateUntilCompacted},
+		{"replacement of member %s, with partitions", anyMember, replaceMember},
+		{"hung disk and cut links of leader %s", leaderNode, stallLeader},
+		{"long isolation of %s, then snapshot catch-up", followerNode, isolateUntilCompacted},
 	}
 	for _, p := range partitions {
-		faults = append(faults, fault{p.name, anyNode, false, func(n *nemesis, order []int) { n.partition(p.draw, order) }})
+		faults = append(faults, fault{p.name, anyNode, func(n *nemesis, order []int) { n.partition(p.draw, order) }})
 	}
 	return faults
 }
@@ -94,6 +92,12 @@ func (n *nemesis) setAll(nodes []int, state nodeState) {
 // setSome changes the victim, and perhaps more nodes.
 func (n *nemesis) setSome(order []int, state nodeState) {
 	n.setAll(order[:1+n.rand.IntN(len(order)-1)], state)
+}
+
+func (n *nemesis) stopGracefully(node int) {
+	n.set(node, nodeState{unreliable: true})
+	n.backend.stop(node)
+	n.set(node, nodeState{unreliable: true, down: true})
 }
 
 func restartInPartition(n *nemesis, order []int) {
@@ -115,9 +119,10 @@ func stallLeader(n *nemesis, order []int) {
 func isolateUntilCompacted(n *nemesis, order []int) {
 	n.sleep(2 * time.Second) // so that the last it hears is of a healthy cluster, which it must not keep reporting
 	n.partition(isolate, order)
-	begin, c, megabyte := n.now(), n.newClient(order[1], nil), strings.Repeat("x", 1<<20)
+	begin, c := n.now(), n.newClient(order[1], &line{patient: true})
 	defer c.Close()
-	const retained = 5 // MiB; a little more than a node keeps of its log
+	filler := strings.Repeat("x", cmp.Or(n.world.SnapshotBytes, 16<<20)/16)
+	const retained = 5 // fillers; a little more than a node keeps of its log
 	var beyondRetained uint64
 	written := 0
 	for _, node := range order[1:] {
@@ -125,10 +130,13 @@ func isolateUntilCompacted(n *nemesis, order []int) {
 			if written >= retained && uint64(n.status(node).SnapshotIndex) >= beyondRetained {
 				return true
 			}
-			if r, err := c.Set(n.ctx, "filler", megabyte); err == nil {
-				if written++; written == retained {
-					beyondRetained = r.Index
-				}
+			result, err := c.Set(n.ctx, "filler", filler)
+			if err != nil {
+				return false
+			}
+			written++
+			if written == retained {
+				beyondRetained = result.Index
 			}
 			return false
 		})
@@ -148,36 +156,40 @@ func replaceMember(n *nemesis, order []int) {
 		n.hold()
 		n.healLinks()
 	}
-	isMemberAt := func(node int) (isMember, known bool) {
-		st := n.status(node)
-		return slices.ContainsFunc(st.Members, func(m api.MemberStatus) bool { return m.Name == name }), st.Ready
-	}
 	remover, leader, removed := n.newHTTPClient("", "operator", order[1], nodeTimeout), n.leader(), make(chan struct{})
-	n.set(victim, nodeState{replaced: true})
+	n.set(victim, nodeState{unreliable: true})
 	go func() {
 		defer close(removed)
 		remover.send(http.MethodDelete, "/v1/members/"+name, "")
 	}()
-	isolateLeaderBriefly(leader, time.Duration(n.rand.Int64N(int64(3*time.Millisecond))))
+	isolateLeaderBriefly(leader, n.upTo(3*time.Millisecond+2*n.world.Delay))
 	<-removed
-	// A 404 could come from a deposed leader, whose removal was never committed.
-	if !n.await(name+" is removed", func() bool {
-		remover.send(http.MethodDelete, "/v1/members/"+name, "")
-		return !slices.ContainsFunc(order[1:], func(node int) bool {
-			isMember, known := isMemberAt(node)
-			return isMember || !known
-		})
-	}) {
+	if !n.remove(victim, order[1:]) {
 		return
 	}
-	n.set(victim, nodeState{replaced: true, down: true})
+	n.set(victim, nodeState{unreliable: true, down: true})
 	n.backend.wipe(victim)
 	n.partition(isolate, order)
-	n.set(victim, nodeState{replaced: true})
+	n.set(victim, nodeState{unreliable: true})
 	n.hold()
 	leader = n.leader()
 	n.healLinks()
 	n.await(name+" joins", func() bool { return n.status(victim).Cluster != "" })
 	isolateLeaderBriefly(leader, 0)
 	n.awaitRecovery()
+}
+
+// remove removes a member, and waits until all the others know that. A 404 would prove nothing: it could come
+// from a deposed leader, whose removal was never committed.
+func (n *nemesis) remove(victim int, others []int) bool {
+	name := nodeName(victim)
+	remover := n.newHTTPClient("", "operator", others[0], nodeTimeout)
+	mayList := func(node int) bool {
+		st := n.status(node)
+		return !st.Ready || slices.ContainsFunc(st.Members, func(m api.MemberStatus) bool { return m.Name == name })
+	}
+	return n.await(name+" is removed", func() bool {
+		remover.send(http.MethodDelete, "/v1/members/"+name, "")
+		return !slices.ContainsFunc(others, mayList)
+	})
 }

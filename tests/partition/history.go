@@ -3,7 +3,6 @@ package partition
 import (
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"dbdb/httpapi/client"
@@ -43,6 +42,7 @@ type violation struct {
 	At        time.Duration
 	Ops       []op   // that contradict each other
 	Diagram   string // an HTML page, if the checker draws one
+	Stacks    string // of a panic, or of leaked goroutines
 	Logs      []string
 }
 
@@ -103,28 +103,12 @@ func (r *run) violate(guarantee, summary string, ops ...op) {
 // guarantees, and the most telling one may not be the first.
 const aftermath = 3 * time.Second
 
-// violatedFile is created at the first violation, so that a long run on another backend, which may be in another
-// process, ends too.
-var violatedFile string
-
-func markViolated() { _ = os.WriteFile(violatedFile, nil, 0o600) } // otherwise the other run continues
-
-func anyRunViolated() bool {
-	_, err := os.Stat(violatedFile)
-	return err == nil
-}
-
-// report keeps the first violation of each guarantee.
 func (r *run) report(v violation) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.result.violation(v.Guarantee) != nil {
-		return
-	}
-	r.result.Violations = append(r.result.Violations, v)
-	if *until == "" || v.Guarantee == *until || v.Guarantee == progress {
-		r.ending.Store(true)
-		markViolated()
+	r.result.add(v)
+	endsRun := *until == "" || v.Guarantee == *until || v.Guarantee == progress
+	if endsRun && !r.ending.Swap(true) {
 		time.AfterFunc(aftermath, r.abort)
 	}
 }

@@ -1,14 +1,20 @@
 package partition
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
+	"net"
 	"net/http"
 	"net/http/httptrace"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"dbdb/kvstore/api"
 )
 
 // httpClient sends each write once, to one node. Unlike the Go client, it has no retries that could hide a
@@ -18,6 +24,7 @@ type httpClient struct {
 	guarantee string
 	name      string
 	node      int
+	addr      string // if set, it replaces the node's
 	http      *http.Client
 }
 
@@ -29,35 +36,85 @@ type response struct {
 	body   string
 }
 
+// code returns the API's error code, or "".
+func (r response) code() string {
+	var problem api.Problem
+	_ = json.Unmarshal([]byte(r.body), &problem) // a success has none
+	return problem.Code
+}
+
+// scanLine is a line of a scan or watch.
+type scanLine struct {
+	Key, Value, Since string
+	Index             uint64
+	Reset             bool
+}
+
+// entries returns the keys of a scan, without its marker.
+func (r response) entries() (entries []scanLine) {
+	for text := range strings.Lines(r.body) {
+		var l scanLine
+		_ = json.Unmarshal([]byte(text), &l) // a malformed line leaves a key out, which the checkers notice
+		if l.Key != "" {
+			entries = append(entries, l)
+		}
+	}
+	return entries
+}
+
+// leadership names the leader and its term, or is "" if the node knew no leader.
+func (r response) leadership() string {
+	if r.header.Get("Dbdb-Leader") == "" {
+		return ""
+	}
+	return r.header.Get("Dbdb-Leader") + " in term " + r.header.Get("Dbdb-Term")
+}
+
 // nodeTimeout is longer than a node that works takes to respond, even without a quorum.
 const nodeTimeout = 6 * time.Second
 
 func (r *run) newHTTPClient(guarantee, name string, node int, timeout time.Duration) *httpClient {
-	transport := &http.Transport{DisableCompression: true}
+	transport := &http.Transport{
+		DisableCompression: true, TLSClientConfig: r.backend.credentials().tls, TLSHandshakeTimeout: nodeTimeout,
+		DialContext: func(_ context.Context, _, addr string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(r.ctx, cmp.Or(timeout, nodeTimeout)) // net/http would keep dialing after its request
+			defer cancel()
+			return r.backend.dial(ctx, addr)
+		},
+	}
 	r.onExit(transport.CloseIdleConnections)
-	return &httpClient{r, guarantee, name, node, &http.Client{Transport: transport, Timeout: timeout}}
+	return &httpClient{run: r, guarantee: guarantee, name: name, node: node, http: &http.Client{Transport: transport, Timeout: timeout}}
 }
 
-func (c *httpClient) String() string { return c.name + " at " + nodeName(c.node) }
+func (c *httpClient) String() string { return c.name + " at " + cmp.Or(c.addr, nodeName(c.node)) }
 
 func (c *httpClient) nextNode() { c.node = (c.node + 1) % c.size }
 
-func (c *httpClient) open(ctx context.Context, method, path, body string) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+c.backend.addr(c.node)+path, strings.NewReader(body))
-	if err != nil {
-		panic(err)
+func (c *httpClient) open(ctx context.Context, method, path, body string, header http.Header) (*http.Response, error) {
+	secrets := c.backend.credentials()
+	url := secrets.url(cmp.Or(c.addr, c.backend.addr(c.node))) + path
+	req, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
+	check(err)
+	maps.Copy(req.Header, header)
+	if secrets.operatorToken != "" {
+		req.Header.Set("Authorization", "Bearer "+secrets.operatorToken)
 	}
 	return c.http.Do(req)
 }
 
-// send classifies the response as the API's documentation does.
-func (c *httpClient) send(method, path, body string) (r response) {
+func (c *httpClient) send(method, path, body string) response {
+	return c.sendWith(nil, method, path, body)
+}
+
+// sendWith classifies the response as the API's documentation does.
+func (c *httpClient) sendWith(header http.Header, method, path, body string) (r response) {
 	var sent atomic.Bool
 	ctx := httptrace.WithClientTrace(c.ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { sent.Store(true) }})
 	r.op = op{Client: c.String(), Text: method + " " + path, Call: c.now(), Outcome: failed}
-	if resp, err := c.open(ctx, method, path, body); err == nil {
+	if resp, err := c.open(ctx, method, path, body, header); err == nil {
 		text, err := io.ReadAll(resp.Body)
-		if resp.Body.Close(); err == nil {
+		resp.Body.Close()
+		if err == nil {
 			r.status, r.header, r.body = resp.StatusCode, resp.Header, string(text)
 		}
 	}
@@ -69,14 +126,30 @@ func (c *httpClient) send(method, path, body string) (r response) {
 		if sent.Load() && method != http.MethodGet {
 			r.Outcome = unknown
 		}
-	case http.StatusServiceUnavailable, http.StatusTooManyRequests:
 	default:
-		if c.guarantee != "" {
+		if c.guarantee != "" && !c.mayBeRejectedWith(r) {
 			c.violate(c.guarantee, fmt.Sprintf("unexpected status %d: %s", r.status, strings.TrimSpace(r.body)), r.op)
 		}
 	}
 	if r.Outcome != succeeded {
-		c.sleep(20 * time.Millisecond)
+		c.sleep(20 * time.Millisecond * time.Duration(c.world.Pace))
 	}
 	return r
+}
+
+// mayBeRejectedWith reports whether a valid request can get this error in the run's world.
+func (c *httpClient) mayBeRejectedWith(r response) bool {
+	switch r.code() {
+	case api.QuotaExceeded.Code:
+		return c.world.Quota != 0
+	case api.OtherVersion.Code:
+		return c.world.ClusterVersion != 0
+	}
+	return r.status == http.StatusServiceUnavailable || r.status == http.StatusTooManyRequests
+}
+
+// status returns the zero value if the node does not respond.
+func (c *httpClient) status() (st api.StatusReply) {
+	_ = json.Unmarshal([]byte(c.send(http.MethodGet, "/v1/status", "").body), &st)
+	return st
 }

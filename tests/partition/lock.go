@@ -1,11 +1,11 @@
 package partition
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"dbdb/httpapi/client"
@@ -16,61 +16,98 @@ type holder struct {
 	mu       sync.Mutex
 	lease    *client.Lease
 	acquired op
+	released bool // it has called Release
 }
 
-// contenders compete for one lock. Now and then the holder is cut off from all nodes, and works on until its
-// lease ends.
+// contender is one of the clients that compete for the lock.
+type contender struct {
+	*run
+	name   string
+	line   *line
+	client *client.Client
+	last   *holder
+}
+
+// contenders compete for one lock. Now and then one of them gets slow responses, or is cut off from all nodes while
+// it holds the lock.
 func contenders(r *run) {
 	var last holder
 	concurrently(3, func(k int) {
-		var cutOff atomic.Bool
-		name := fmt.Sprint("contender ", k+1)
-		c := r.newClient(k, func(conn net.Conn) net.Conn { return cuttableConn{conn, &cutOff} })
+		c := contender{run: r, name: fmt.Sprint("contender ", k+1), line: &line{patient: k == 0}, last: &last}
+		c.client = r.newClient(k, c.line)
 		for ; r.running(); r.think(20 * time.Millisecond) {
-			called := r.now()
-			lease, err := c.Lock(r.ctx, "lock", client.LockOptions{TTL: 2 * time.Second, MaxWait: time.Second})
-			if err != nil {
-				continue
+			c.line.delay.Store(0)
+			if oneIn(6) {
+				c.line.delay.Store(int64(rand.N(500 * time.Millisecond)))
 			}
-			acquired := r.event(name, "lock → token %d", lease.Token())
-			acquired.Call = called
-			last.replace(r, lease, acquired)
-			if rand.IntN(15) == 0 {
-				cutOff.Store(true)
-				<-lease.Context().Done()
-				cutOff.Store(false)
-			} else {
-				r.think(30 * time.Millisecond)
-				_ = lease.Release() // otherwise it expires
-			}
+			c.contend()
 		}
 	})
+}
+
+func (c *contender) contend() {
+	ctx, cancel := c.callContext()
+	defer cancel()
+	options := client.LockOptions{TTL: time.Duration(1+rand.IntN(2)) * time.Second, MaxWait: 3 * time.Second}
+	if oneIn(2) {
+		options.Value = "the same for all"
+	}
+	lock := c.client.Lock
+	if oneIn(5) {
+		lock = c.client.TryLock
+	}
+	called := c.now()
+	lease, err := lock(ctx, "lock", options)
+	if err != nil {
+		return
+	}
+	acquired := c.event(c.name, "lock with a TTL of %v → token %d", options.TTL, lease.Token())
+	acquired.Call = called
+	c.last.replace(c.run, lease, acquired)
+	c.work(lease, acquired)
+	c.last.release(lease)
+}
+
+// work holds the lease for a while.
+func (c *contender) work(lease *client.Lease, acquired op) {
+	c.think(10 * time.Millisecond)
+	if oneIn(8) {
+		c.sleep(rand.N(2 * time.Second))
+	}
+	if lease.Context().Err() != nil || !oneIn(8) {
+		return
+	}
+	c.line.cut.Store(true)
+	<-lease.Context().Done()
+	expired := errors.Is(context.Cause(lease.Context()), client.ErrLeaseExpired)
+	if expired && lease.Remaining() == 0 && c.virtual != nil { // in real time, this goroutine may wake up late
+		c.violate(locks, "a lease ended only when its TTL was over, which leaves its holder no time to stop", acquired, c.event(c.name, "the lease ends"))
+	}
+	c.line.cut.Store(false)
+	c.sleep(rand.N(2 * time.Second)) // its Release may then find another holder
 }
 
 func (h *holder) replace(r *run, lease *client.Lease, acquired op) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	previousIsLive := h.lease != nil && h.lease.Context().Err() == nil
 	switch {
 	case lease.Context().Err() != nil: // it ended before its holder could use it
 		return
-	case previousIsLive:
+	case h.lease == nil:
+	case h.lease.Context().Err() == nil:
 		r.violate(locks, "two clients held the lock: the first one's lease had not ended", h.acquired, acquired)
-	case h.lease != nil && lease.Token() <= h.lease.Token():
+	case lease.Token() <= h.lease.Token():
 		r.violate(locks, "a fencing token did not rise", h.acquired, acquired)
+	case !h.released && h.lease.Remaining() > 0:
+		r.violate(locks, fmt.Sprintf("a lock passed on while its holder was promised another %v", h.lease.Remaining()), h.acquired, acquired)
 	}
 	r.checked(locks, 1)
-	h.lease, h.acquired = lease, acquired
+	h.lease, h.acquired, h.released = lease, acquired, false
 }
 
-type cuttableConn struct {
-	net.Conn
-	cut *atomic.Bool
-}
-
-func (c cuttableConn) Write(p []byte) (int, error) {
-	if c.cut.Load() {
-		return 0, net.ErrClosed
-	}
-	return c.Conn.Write(p)
+func (h *holder) release(lease *client.Lease) {
+	h.mu.Lock()
+	h.released = h.released || h.lease == lease
+	h.mu.Unlock()
+	_ = lease.Release() // otherwise it expires
 }

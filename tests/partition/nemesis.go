@@ -1,11 +1,9 @@
 package partition
 
 import (
-	"encoding/json"
 	"fmt"
 	"math/bits"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"time"
 
@@ -29,23 +27,58 @@ type nemesis struct {
 // nodeState is healthy if it is the zero value.
 type nodeState struct {
 	down, paused, hung bool
-	replaced           bool // it may not be a voter
+	unreliable         bool // it may be stopping, misconfigured or no voter, so no majority can count on it
 }
 
 func newNemesis(r *run) *nemesis {
 	return &nemesis{
-		run: r, rand: rand.New(rand.NewPCG(*seed, uint64(r.size))), operator: r.newHTTPClient("", "nemesis", 0, 2*time.Second),
+		run: r, rand: stream(r.result.Seed, nemesisStream), operator: r.newHTTPClient("", "nemesis", 0, 2*time.Second),
 		links: newLinks(r.size), states: make([]nodeState, r.size),
 	}
 }
 
-// rage injects and heals one fault after another, each once per round. It completes the first round, and then
-// continues until the duration has passed.
-func (n *nemesis) rage(faults []fault, duration time.Duration) {
+// startCluster starts the nodes, and reports whether all have become voters.
+func (n *nemesis) startCluster() bool {
+	for node := range n.size {
+		n.backend.start(node)
+	}
+	if n.world.StormAtStart {
+		n.sleep(n.upTo(100*time.Millisecond + 20*(n.world.Delay+n.world.Fsync))) // about as long as a bootstrap takes
+		n.storm(noNode)
+		n.heal()
+		n.record("storm during the bootstrap", 0)
+	}
+	if !n.awaitRecovery() {
+		return false
+	}
+	if n.virtual != nil {
+		n.checkFounder()
+	}
+	if n.world.ClusterVersion != 0 {
+		n.useFirstTTL()
+	}
+	return true
+}
+
+func (n *nemesis) upTo(d time.Duration) time.Duration { return time.Duration(n.rand.Int64N(int64(d))) }
+
+// injectAll injects and heals one fault after another.
+func (n *nemesis) injectAll(faults []fault) {
+	for _, f := range faults {
+		if n.ctx.Err() == nil {
+			n.inject(f)
+		}
+	}
+	n.awaitRecovery()
+}
+
+// injectRounds injects each fault once per round. It completes the first round, and then continues until the
+// duration has passed.
+func (n *nemesis) injectRounds(faults []fault, duration time.Duration) {
 	for round := 0; ; round++ {
 		n.longHolds = round > 0 && duration > 2*time.Minute
 		for _, k := range n.rand.Perm(len(faults)) {
-			if round > 0 && (n.now() > duration || anyRunViolated()) || n.ctx.Err() != nil {
+			if round > 0 && n.now() > duration || n.ctx.Err() != nil {
 				n.awaitRecovery()
 				return
 			}
@@ -66,23 +99,28 @@ func (n *nemesis) inject(f fault) {
 		moveToFront(order, order[1])
 	}
 	begin := n.now()
-	n.affected = nil
 	f.inject(n, order)
 	n.hold()
 	n.heal()
-	n.mu.Lock()
-	n.result.Faults = append(n.result.Faults, span{fmt.Sprintf(f.name, nodeName(order[0])), n.affected, begin, n.now()})
-	n.mu.Unlock()
+	n.record(fmt.Sprintf(f.name, nodeName(order[0])), begin)
 	if n.rand.IntN(2) == 0 { // or the next fault meets a cluster that is still recovering
 		n.hold()
 	}
+}
+
+// record adds a fault that has just ended to the report.
+func (n *nemesis) record(name string, begin time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.result.Faults = append(n.result.Faults, span{name, n.affected, begin, n.now()})
+	n.affected = nil
 }
 
 // hold leaves things as they are for a while. A healthy majority must also commit a write, so that the next change
 // cannot hide a stall. In long runs, some holds outlast the bounds for watches and status.
 func (n *nemesis) hold() {
 	begin := n.now()
-	n.sleep(500*time.Millisecond + time.Duration(n.rand.Int64N(int64(time.Second))))
+	n.sleep(500*time.Millisecond + n.upTo(time.Second))
 	if n.longHolds && n.rand.IntN(25) == 0 {
 		n.sleep(watchBound + time.Second)
 	}
@@ -114,6 +152,7 @@ func (n *nemesis) set(node int, to nodeState) {
 	}
 	if to.down && !from.down {
 		n.backend.kill(node)
+		n.availability.setPaused(node, false, n.now()) // after a power loss, its watches stay open until a keep-alive
 	} else if from.down && !to.down {
 		n.backend.start(node)
 	}
@@ -185,10 +224,9 @@ func (n *nemesis) hasHealthyMajority() bool {
 }
 
 // status returns the zero value for a node that does not respond.
-func (n *nemesis) status(node int) (st api.StatusReply) {
+func (n *nemesis) status(node int) api.StatusReply {
 	n.operator.node = node
-	_ = json.Unmarshal([]byte(n.operator.send(http.MethodGet, "/v1/status", "").body), &st)
-	return st
+	return n.operator.status()
 }
 
 // leader returns the node that leads the highest term, or 0 if none does.
@@ -200,16 +238,6 @@ func (n *nemesis) leader() (leader int) {
 		}
 	}
 	return leader
-}
-
-// await reports a violation if a healthy cluster does not do something in time.
-func (n *nemesis) await(what string, done func() bool) bool {
-	for begin := n.now(); n.ctx.Err() == nil && !done(); n.sleep(10 * time.Millisecond) {
-		if n.overdue(begin, recoveryBound) {
-			n.violate(progress, fmt.Sprintf("a healthy cluster did not manage within %v: %s", recoveryBound, what))
-		}
-	}
-	return n.ctx.Err() == nil
 }
 
 // awaitRecovery waits until all nodes are ready voters.

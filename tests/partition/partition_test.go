@@ -1,52 +1,47 @@
 package partition
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
-	"log/slog"
+	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
-
-	"dbdb/cmd/dbdb/dbdbtest"
 
 	"github.com/stretchr/testify/require"
 )
 
 var (
-	duration    = flag.Duration("for", 0, "how long to inject faults, but at least one round of all; 0 is one round without the slow ones")
-	backendName = flag.String("backend", "", "in-process or processes (default both)")
-	nodes       = flag.Int("nodes", 0, "the cluster's size (default 3 in process, and 5 as processes)")
+	duration    = flag.Duration("for", 0, "how long each backend runs, but at least until it has exercised every guarantee")
+	backendName = flag.String("backend", "", "virtual (also called in-process) or processes; the default is both, or virtual with -short")
+	seeds       = flag.Int("seeds", 0, "run exactly this many seeds on the virtual backend")
+	repeat      = flag.Int("repeat", 1, "run each seed this often, and compare the histories; needs the overlay of tests/simruntime")
+	nodes       = flag.Int("nodes", 0, "the cluster's size (default: 3 or 5 by the seed, and 5 as processes)")
 	faultFilter = flag.String("faults", "", "inject only faults whose name contains this, such as kill")
 	reportPath  = flag.String("report", "", "where to write the report (default: a temporary file, after a failure)")
 )
 
-var backends = []struct {
-	name  string
-	nodes int
-	start func(*testing.T, int) backend
-}{
-	{"in-process", 3, newInProcess},
-	{"processes", 5, newProcesses},
-}
+const (
+	// fixedSeeds are the seeds from 1 on that a plain go test runs. Together they exercise every guarantee.
+	fixedSeeds = 24
+	// minRandomSeeds leave a guarantee unexercised about once in a million campaigns.
+	minRandomSeeds = 80
+)
 
 // writtenReport is printed last, after the output of the testing package.
 var writtenReport string
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if flag.NArg() > 0 { // the flags after it would be ignored, also those for the child process
-		fmt.Fprintf(os.Stderr, "unexpected argument %q: quote a value that has spaces\n", flag.Arg(0))
+	if err := checkFlags(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)
-	}
-	if *seed == 0 {
-		*seed = 1 + rand.Uint64N(1_000_000)
 	}
 	m.Run()
 	if writtenReport != "" {
@@ -54,106 +49,152 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// onBackends runs a test on the selected backends at the same time, and returns their results.
-func onBackends(t *testing.T, test func(t *testing.T, r *run)) (results []result) {
-	require.True(t, *nodes == 0 || *nodes >= 3 && *nodes <= 9, "-nodes must be from 3 to 9")
-	all, known := make([]*result, len(backends)), false
-	var runs sync.WaitGroup
-	for k, b := range backends {
-		if *backendName != "" && *backendName != b.name {
-			continue
+func checkFlags() error {
+	if *backendName == "in-process" {
+		*backendName = virtualBackend
+	}
+	isUntil := func(g guarantee) bool { return g.Name == *until }
+	switch {
+	case flag.NArg() > 0: // the flags after it would be ignored, also those for the child process
+		return fmt.Errorf("unexpected argument %q: quote a value that has spaces", flag.Arg(0))
+	case *backendName != "" && *backendName != virtualBackend && *backendName != processesBackend:
+		return fmt.Errorf("-backend must be virtual or processes, not %q", *backendName)
+	case *nodes != 0 && (*nodes < 3 || *nodes > 9):
+		return fmt.Errorf("-nodes must be from 3 to 9, not %d", *nodes)
+	case *seeds < 0 || *repeat < 1:
+		return fmt.Errorf("-seeds and -repeat must be positive")
+	case *repeat > 1 && seedRuntime == nil:
+		return fmt.Errorf("-repeat needs an exact build: make partition EXACT=1")
+	case *until != "" && !slices.ContainsFunc(guarantees(), isUntil):
+		return fmt.Errorf("-until names no guarantee: %q", *until)
+	}
+	return nil
+}
+
+func isChild() bool { return os.Getenv(resultVariable) != "" }
+
+// saveResult returns a child's result to its parent.
+func saveResult(t *testing.T, r result) {
+	encoded, err := json.Marshal(r)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(os.Getenv(resultVariable), encoded, 0o600))
+}
+
+func selectFaults(faults []fault) []fault {
+	return slices.DeleteFunc(faults, func(f fault) bool { return !strings.Contains(f.name, *faultFilter) })
+}
+
+// selection returns the flags that change what a seed means.
+func selection() (flags []string) {
+	for _, name := range []string{"nodes", "faults", "until"} {
+		if f := flag.Lookup(name); f.Value.String() != f.DefValue {
+			flags = append(flags, fmt.Sprintf("-%s=%v", name, f.Value))
 		}
-		known = true
-		runs.Go(func() {
-			if *nodes != 0 {
-				b.nodes = *nodes
-			}
-			ok := t.Run(b.name, func(t *testing.T) {
-				if b.name == "processes" {
-					if encoded, inside := inNamespaces(t); !inside {
-						if len(encoded) > 0 || !t.Failed() {
-							require.NoError(t, json.Unmarshal(encoded, &all[k]))
-						}
-						return
-					}
-				}
-				r := newRun(t, b.start(t, b.nodes), b.nodes)
-				r.result.Backend = b.name
-				defer func() { all[k] = saveResult(t, r) }() // also after t.Fatal
-				test(t, r)
-			})
-			if !ok && all[k] == nil { // as when the cluster did not start
-				all[k] = &result{Backend: b.name, Nodes: b.nodes, Duration: time.Second, Rerun: rerunCommand(b.name, b.nodes)}
-			}
-			if !ok && len(all[k].Violations) == 0 {
-				all[k].Violations = []violation{{Guarantee: progress, Summary: testFailed, At: all[k].Duration}}
-			}
-		})
 	}
-	runs.Wait()
-	require.True(t, known, "-backend must be in-process or processes")
-	for _, r := range all {
-		if r != nil {
-			results = append(results, *r)
+	return flags
+}
+
+func rerunCommand(backend string) string {
+	flags := fmt.Sprintf("-backend %s -seed %d", backend, *seed)
+	for _, f := range selection() {
+		if strings.Contains(f, " ") {
+			f = `"` + f + `"`
 		}
+		flags += " " + f
 	}
-	return results
+	switch {
+	case backend == processesBackend:
+		return fmt.Sprintf("make partition FOR=%v FLAGS='%s'  # the same faults, but timing varies", *duration, flags)
+	case seedRuntime == nil:
+		return fmt.Sprintf("make partition FLAGS='%s -seeds 1'  # timing varies; failures found with EXACT=1 repeat exactly", flags)
+	}
+	return fmt.Sprintf("make partition EXACT=1 FLAGS='%s -seeds 1'", flags)
 }
 
-func saveResult(t *testing.T, r *run) *result {
-	if t.Failed() {
-		r.violate(progress, testFailed)
-	}
-	saved := r.finish()
-	saved.Rerun = rerunCommand(saved.Backend, saved.Nodes)
-	if path := os.Getenv(resultVariable); path != "" {
-		encoded, err := json.Marshal(saved)
-		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(path, encoded, 0o600))
-	}
-	return &saved
-}
-
-func rerunCommand(backend string, nodes int) string {
-	flags := fmt.Sprintf("-seed %d -backend %s -nodes %d", *seed, backend, nodes)
-	if *faultFilter != "" {
-		flags += fmt.Sprintf(" -faults %q", *faultFilter)
-	}
-	return fmt.Sprintf("make partition FOR=%v FLAGS='%s'", *duration, flags)
-}
-
+// TestGuarantees is make partition.
 func TestGuarantees(t *testing.T) {
-	faults := slices.DeleteFunc(allFaults(), func(f fault) bool {
-		return f.slow && *duration == 0 || !strings.Contains(f.name, *faultFilter)
-	})
-	require.NotEmpty(t, faults, "-faults matches none")
-	isChild := os.Getenv(resultVariable) != ""
-	const violatedVariable = "PARTITION_TEST_VIOLATED"
-	if !isChild {
-		t.Setenv(violatedVariable, filepath.Join(t.TempDir(), "violated"))
+	minSeeds := minRandomSeeds
+	switch {
+	case *seed != 0:
+	case *duration == 0 && *seeds == 0:
+		*seed, minSeeds = 1, fixedSeeds
+	default:
+		*seed = 1 + rand.Uint64N(1_000_000_000)
 	}
-	violatedFile = os.Getenv(violatedVariable)
-	if *reportPath != "" && !isChild {
-		// An interrupt, or a panic of an in-process node, ends this process without a verdict.
-		fmt.Fprintf(os.Stderr, "Injecting faults with -seed %d\n", *seed)
+	progress := io.Discard
+	if !isChild() && (*reportPath != "" || testing.Verbose()) {
+		progress = os.Stderr
+		fmt.Fprintf(progress, "Injecting faults from -seed %d\n", *seed)
+	}
+	if !isChild() && *reportPath != "" { // an interrupt ends this process without a verdict
 		require.NoError(t, writePage(*reportPath, fmt.Sprintf(unfinishedReport, *seed)))
 	}
-	results := onBackends(t, func(t *testing.T, r *run) {
-		r.restoreTarget = quietNode(t)
-		go showProgress(r)
-		r.exercise(t, func() { newNemesis(r).rage(faults, *duration) })
-	})
-	if isChild { // the parent reports
+	var results []result
+	if !isChild() && *backendName != processesBackend {
+		results = append(results, runCampaign(t, minSeeds, progress))
+	}
+	// The backends take turns, because the seeds would starve the processes of CPU time.
+	if useProcesses() && !slices.ContainsFunc(results, result.failed) {
+		faults := selectFaults(commonFaults())
+		results = append(results, onProcesses(t, func(n *nemesis) {
+			if len(faults) == 0 {
+				n.t.Skip("cannot inject any of the selected faults")
+			}
+			go showProgress(n.run)
+			n.exercise(func() { n.injectRounds(faults, *duration) })
+		})...)
+	}
+	if !isChild() {
+		conclude(t, results)
+	}
+}
+
+func useProcesses() bool {
+	return *backendName == processesBackend || *backendName == "" && !testing.Short()
+}
+
+func runCampaign(t *testing.T, minSeeds int, progress io.Writer) result {
+	everything := world{Nodes: 3, Tokens: true, ClusterVersion: 1}
+	require.NotEmpty(t, selectFaults(virtualFaults(everything)), "-faults matches none")
+	c := campaign{first: *seed, minSeeds: minSeeds, duration: *duration, repeat: *repeat, flags: selection(), dir: t.TempDir(), progress: progress}
+	if *seeds != 0 {
+		c.minSeeds, c.duration = *seeds, 0
+	}
+	r := c.run()
+	r.Partial = *seeds != 0 || *faultFilter != ""
+	return r
+}
+
+// TestSeed runs one seed in this process, for a campaign or a debugger. With -v, it prints the nodes' logs.
+func TestSeed(t *testing.T) {
+	if *seed == 0 || flag.Lookup("test.run").Value.String() == "" {
+		t.Skip("needs -run TestSeed and -seed")
+	}
+	w := drawWorld(*seed)
+	w.Nodes = cmp.Or(*nodes, w.Nodes)
+	if isChild() { // in case the run ends with a panic
+		saveResult(t, result{Backend: virtualBackend, Seed: *seed, World: w, Rerun: rerunCommand(virtualBackend)})
+	}
+	r := simulate(t, *seed, w, selectFaults(virtualFaults(w)))
+	r.Rerun, r.Partial = rerunCommand(virtualBackend), true
+	if isChild() {
+		saveResult(t, r)
 		return
 	}
+	fmt.Printf("World: %v\nHistory: %s, after %.3f virtual seconds\n", w, r.History, r.Duration.Seconds())
+	conclude(t, []result{r})
+}
+
+// conclude prints the verdicts, and writes the report.
+func conclude(t *testing.T, results []result) {
 	require.NotEmpty(t, results, "no backend ran, so no guarantee was exercised")
 	printSummary(os.Stdout, results)
-	if slices.ContainsFunc(results, func(r result) bool { return !r.passed() }) {
+	if slices.ContainsFunc(results, result.failed) {
 		t.Fail()
 	}
 	path := *reportPath
 	if path == "" && t.Failed() {
-		path = filepath.Join(os.TempDir(), fmt.Sprintf("dbdb-partition-%d.html", *seed))
+		path = filepath.Join(os.TempDir(), fmt.Sprintf("dbdb-partition-%d.html", results[len(results)-1].Seed))
 	}
 	if path != "" {
 		require.NoError(t, writeReport(path, results))
@@ -161,16 +202,43 @@ func TestGuarantees(t *testing.T) {
 	}
 }
 
-// quietNode starts a single-node cluster that keeps its log out of the test's output.
-func quietNode(t *testing.T) string {
-	return dbdbtest.New(t, 1, dbdbtest.WithEnvironment(func(_ string, env *dbdbtest.Environment) { env.Logger = slog.New(slog.DiscardHandler) })).Nodes[0].Addr
+// onProcesses runs a test on a cluster of processes. It returns no result if this machine cannot run them.
+func onProcesses(t *testing.T, test func(*nemesis)) (results []result) {
+	w := world{Nodes: cmp.Or(*nodes, 5), Pace: 1}
+	ok := t.Run(processesBackend, func(t *testing.T) {
+		encoded, inside := inNamespaces(t)
+		if !inside {
+			var r result
+			if json.Unmarshal(encoded, &r) == nil {
+				results = append(results, r)
+			}
+			return
+		}
+		r := newRun(t, newProcesses(t, w.Nodes), *seed, w)
+		r.result.Backend, r.result.Rerun = processesBackend, rerunCommand(processesBackend)
+		defer func() { // also after t.Fatal
+			r.stop()
+			saveResult(t, r.finish())
+		}()
+		go r.measureStandstill(t.TempDir())
+		if n := newNemesis(r); n.startCluster() {
+			test(n)
+		}
+	})
+	if !ok && len(results) == 0 {
+		results = append(results, result{Backend: processesBackend, Seed: *seed, World: w, Rerun: rerunCommand(processesBackend)})
+	}
+	if !ok && len(results[0].Violations) == 0 {
+		results[0].add(violation{Guarantee: stability, Summary: testFailed, At: results[0].Duration})
+	}
+	return results
 }
 
 func showProgress(r *run) {
 	interval := max(20*time.Second, *duration/10)
 	for r.sleep(interval); r.running(); r.sleep(interval) {
 		r.mu.Lock()
-		fmt.Fprintf(os.Stderr, "%s: %.0f s, %d faults, %d operations\n", r.result.title(), r.now().Seconds(), len(r.result.Faults), len(r.samples))
+		fmt.Fprintf(os.Stderr, "processes: %.0f s, %d faults, %d operations\n", r.now().Seconds(), len(r.result.Faults), len(r.samples))
 		r.mu.Unlock()
 	}
 }

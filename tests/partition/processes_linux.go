@@ -1,8 +1,10 @@
 package partition
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"os/exec"
@@ -12,6 +14,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/require"
 )
@@ -28,7 +33,7 @@ type process struct {
 	cmd      *exec.Cmd // nil while the node is down
 	exited   chan struct{}
 	wantExit atomic.Value // how cmd should end; "" until it is told to
-	log      logBuffer
+	log      testkit.Buffer
 	hung     atomic.Bool
 }
 
@@ -51,6 +56,17 @@ func (b *processes) setLinks(l links)             { require.NoError(b.t, dropPac
 func (b *processes) dataDir(node int) string      { return filepath.Join(b.dir, nodeName(node)) }
 func (b *processes) wipe(node int)                { require.NoError(b.t, os.RemoveAll(b.dataDir(node))) }
 
+func (b *processes) credentials() credentials { return credentials{} }
+
+func (b *processes) dial(ctx context.Context, addr string) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+}
+
+func (b *processes) startOtherCluster() string {
+	quiet := dbdbtest.WithEnvironment(func(_ string, env *dbdbtest.Environment) { env.Logger = slog.New(slog.DiscardHandler) })
+	return dbdbtest.New(b.t, 1, quiet).Nodes[0].Addr
+}
+
 func (b *processes) start(node int) {
 	var peers []string
 	for k := range b.nodes {
@@ -72,7 +88,7 @@ func (b *processes) start(node int) {
 		defer close(exited)
 		_ = cmd.Wait()
 		if got := fmt.Sprint(cmd.ProcessState); got != p.wantExit.Load() {
-			b.t.Errorf("%s ended unexpectedly with %q: %s", nodeName(node), got, lastWords(p.log.String()))
+			p.log.Logger().Error("the process exited", "how", got, "after", lastWords(p.log.String()))
 		}
 	}()
 	require.Eventually(b.t, func() bool { // from then on, it handles signals
@@ -83,7 +99,7 @@ func (b *processes) start(node int) {
 		}
 		conn, err := net.Dial("tcp", b.addr(node))
 		return err == nil && conn.Close() == nil
-	}, recoveryBound, pollInterval, "%s does not listen", nodeName(node))
+	}, recoveryBound, 2*time.Millisecond, "%s does not listen", nodeName(node))
 }
 
 func (b *processes) kill(node int) { b.end(node, syscall.SIGKILL, "signal: killed") }

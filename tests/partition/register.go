@@ -1,8 +1,10 @@
 package partition
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -40,20 +42,41 @@ func registers(r *run) {
 		}
 		histories[k] = c.history
 	})
+	r.registerOps = slices.Concat(histories...)
+}
+
+// checkRegisters returns the earliest violation in the histories of all keys, or nil.
+func checkRegisters(ops []registerOp) (first *violation) {
 	byKey := map[string][]registerOp{}
-	for _, o := range slices.Concat(histories...) {
+	for _, o := range ops {
 		byKey[o.key] = append(byKey[o.key], o)
 	}
-	var first *violation
-	for _, history := range byKey {
-		r.checked(linearizability, len(history))
-		if v := checkRegister(history); v != nil && (first == nil || v.At < first.At) {
+	for _, key := range slices.Sorted(maps.Keys(byKey)) {
+		v := cmp.Or(checkRegister(byKey[key]), checkIndexes(byKey[key]))
+		if v != nil && (first == nil || v.At < first.At) {
 			first = v
 		}
 	}
-	if first != nil {
-		r.report(*first)
+	return first
+}
+
+// checkIndexes requires the write of a value, and all reads of it, to report the same index. Compare-and-swap
+// depends on that.
+func checkIndexes(history []registerOp) *violation {
+	first := map[string]registerOp{}
+	for _, o := range history {
+		if o.Outcome != succeeded || o.value == "" {
+			continue
+		}
+		other, seen := first[o.value]
+		if !seen {
+			first[o.value] = o
+		} else if o.index != other.index {
+			summary := fmt.Sprintf("one value was reported with the indexes %d and %d", other.index, o.index)
+			return &violation{Guarantee: linearizability, Summary: summary, At: max(o.Return, other.Return), Ops: []op{other.describe(), o.describe()}}
+		}
 	}
+	return nil
 }
 
 type registerClient struct {

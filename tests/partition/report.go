@@ -12,38 +12,6 @@ import (
 	"time"
 )
 
-// Verdicts on a guarantee.
-const (
-	pass         = "pass"
-	fail         = "FAIL"
-	notExercised = "NOT EXERCISED"
-	endedEarly   = "ended early" // because another guarantee failed
-)
-
-// verdict says whether the run upheld a guarantee.
-func (r result) verdict(guarantee string) string {
-	switch {
-	case r.violation(guarantee) != nil:
-		return fail
-	case len(r.Violations) > 0:
-		return endedEarly
-	case r.Checked[guarantee] == 0:
-		return notExercised
-	}
-	return pass
-}
-
-func (r result) passed() bool {
-	for _, g := range guarantees() {
-		if r.verdict(g.Name) != pass {
-			return false
-		}
-	}
-	return true
-}
-
-func (r result) title() string { return fmt.Sprintf("%s, %d nodes", r.Backend, r.Nodes) }
-
 // maxPrintedOps keeps a failure on one screen. The report has all operations.
 const maxPrintedOps = 6
 
@@ -58,7 +26,10 @@ func printSummary(out io.Writer, results []result) {
 	for _, g := range guarantees() {
 		row := g.Name
 		for _, r := range results {
-			row += fmt.Sprintf("\t%s, %d checked", r.verdict(g.Name), r.Checked[g.Name])
+			row += "\t" + r.verdict(g)
+			if r.Checked[g.Name] > 0 {
+				row += fmt.Sprintf(", %d checked", r.Checked[g.Name])
+			}
 		}
 		if !anyViolation || strings.Contains(row, fail) {
 			fmt.Fprintln(table, row)
@@ -70,29 +41,19 @@ func printSummary(out io.Writer, results []result) {
 			continue
 		}
 		v := r.Violations[0]
-		fmt.Fprintf(out, "\n%s is violated (%s): %s\n", v.Guarantee, r.title(), v.Summary)
+		fmt.Fprintf(out, "\n%s is violated (%s): %s\n", v.Guarantee, r.name(), v.Summary)
 		for _, o := range v.Ops[max(len(v.Ops)-maxPrintedOps, 0):] {
 			fmt.Fprintln(out, o)
 		}
-		fmt.Fprintf(out, "Fault at that time: %s\nRerun: %s\n", r.faultAt(v.At), r.Rerun)
+		stack, _, _ := strings.Cut(v.Stacks, "\n\n") // the report has the other goroutines
+		if stack != "" {
+			fmt.Fprintln(out, stack)
+		} else {
+			fmt.Fprintln(out, "Fault at that time:", r.faultAt(v.At))
+		}
+		fmt.Fprintf(out, "World: %v\nRerun: %s\n", r.World, r.Rerun)
 		return
 	}
-}
-
-func (r result) faultAt(at time.Duration) string {
-	name := "none yet"
-	for _, f := range r.Faults {
-		if f.From <= at && at <= f.To {
-			return f.Name
-		} else if f.To < at {
-			name = fmt.Sprintf("none, %.1f s after: %s", (at - f.To).Seconds(), f.Name)
-		}
-	}
-	return name
-}
-
-func formatLogLine(at time.Duration, line string) string {
-	return fmt.Sprintf("%8.3f %s", at.Seconds(), strings.TrimSpace(line))
 }
 
 //go:embed report.html
@@ -101,8 +62,9 @@ var reportHTML string
 var reportTemplate = template.Must(template.New("report").Funcs(template.FuncMap{
 	"guarantees": guarantees,
 	"verdict":    result.verdict,
-	"passed":     result.passed,
+	"failed":     result.failed,
 	"title":      result.title,
+	"name":       result.name,
 	"faultAt":    result.faultAt,
 	"timeline":   drawTimeline,
 	"seconds":    func(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()) },

@@ -78,7 +78,7 @@ func (t *timeline) gridLine(y float64, text string) {
 
 func drawTimeline(r result) template.HTML {
 	t := &timeline{result: r}
-	latencyTop := 2*gap + float64(r.Nodes)*laneHeight
+	latencyTop := 2*gap + float64(r.World.Nodes)*laneHeight
 	requestsTop := latencyTop + chartHeight + gap
 	bottom := requestsTop + chartHeight
 	t.printf(`<svg viewBox="0 0 %.0f %.0f" role="img" aria-label="Faults, leaders, latency and errors over time">`, plotLeft+plotWidth+20, bottom+gap)
@@ -104,7 +104,7 @@ func drawTimeline(r result) template.HTML {
 
 func (t *timeline) drawLanes() {
 	top := func(node int) float64 { return gap + float64(node)*laneHeight }
-	for node := range t.Nodes {
+	for node := range t.World.Nodes {
 		t.gridLine(top(node)+laneHeight/2, nodeName(node))
 	}
 	free := 0.0 // where the next number may begin

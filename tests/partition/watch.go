@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -24,13 +25,6 @@ const watchBound = 18 * time.Second
 // movesToResume is how often a watcher may change nodes before one must have continued from its resume token.
 const movesToResume = 15
 
-// line is a line of a scan or watch.
-type line struct {
-	Key, Value, Since string
-	Index             uint64
-	Reset             bool
-}
-
 // sequence is the writer's acknowledged transactions.
 type sequence struct {
 	mu     sync.Mutex
@@ -47,26 +41,33 @@ func (s *sequence) after(value int) (missed op, exists bool) {
 	return s.writes[value], true
 }
 
-// watchers runs a raw watcher that stays with each node, one that keeps moving, and one with the Go client.
+// habit is how a raw watcher behaves.
+type habit int
+
+const (
+	stays   habit = iota // with its node
+	moves                // to the next node, each second
+	dawdles              // it stops reading now and then
+)
+
+// watchers runs a raw watcher that stays with each node, one that moves, one that dawdles, and one with the Go client.
 func watchers(r *run) {
 	watching, stop := context.WithCancel(r.ctx)
-	views := make([]view, r.size+2)
+	habits := append(slices.Repeat([]habit{stays}, r.size), moves, dawdles)
+	views := make([]view, len(habits)+1)
+	for k := range views {
+		views[k].run = r
+	}
 	var all sync.WaitGroup
 	defer all.Wait()
 	defer stop()
-	for k := range views {
-		v := &views[k]
-		v.run = r
-		all.Go(func() {
-			if k == r.size+1 {
-				v.followClient(watching, r.newClient(1, nil))
-			} else {
-				v.followRaw(watching, r.newHTTPClient(watches, fmt.Sprint("watcher ", k+1), k%r.size, 0), k == r.size)
-			}
-		})
+	for k, h := range habits {
+		c := r.newHTTPClient(watches, fmt.Sprint("watcher ", k+1), k%r.size, 0)
+		all.Go(func() { views[k].followRaw(watching, c, h) })
 	}
+	all.Go(func() { views[len(habits)].followClient(watching, r.newClient(1, &line{})) })
 	writeSequence(r)
-	for k, healed := 0, r.now(); k < len(views) && r.ctx.Err() == nil; r.sleep(pollInterval) {
+	for k, healed := 0, r.now(); k < len(views) && r.ctx.Err() == nil; r.sleep(10 * time.Millisecond) {
 		value, last := views[k].current()
 		if missed, behind := r.sequence.after(value); !behind {
 			k++
@@ -77,14 +78,12 @@ func watchers(r *run) {
 }
 
 func writeSequence(r *run) {
-	for c := r.newClient(2, nil); r.running(); r.think(40 * time.Millisecond) {
+	for c := r.newClient(2, &line{}); r.running(); r.think(20 * time.Millisecond) {
 		var value int
-		o := r.record("writer", func() error {
-			return c.Update(r.ctx, func(tx *client.Tx) (err error) {
-				value, err = add(tx, watchedKeys[0], 1)
-				tx.Set(watchedKeys[1], fmt.Sprint(value))
-				return err
-			})
+		o := r.update("writer", c, func(tx *client.Tx) (err error) {
+			value, err = add(tx, watchedKeys[0], 1)
+			tx.Set(watchedKeys[1], fmt.Sprint(value))
+			return err
 		})
 		r.sequence.mu.Lock()
 		for o.Outcome == succeeded && len(r.sequence.writes) < value {
@@ -114,10 +113,12 @@ func (v *view) accept(name string, b client.Batch) {
 	defer v.mu.Unlock()
 	value, problem := checkBatch(v.value, b)
 	arrival := v.event(name, "receive %s", describeBatch(b))
-	if v.checked(watches, 1); problem != "" {
+	v.checked(watches, 1)
+	if problem != "" {
 		v.violate(watches, problem, v.last, arrival)
 	}
-	if v.value, v.last = value, arrival; b.Reset {
+	v.value, v.last = value, arrival
+	if b.Reset {
 		v.resets++
 	}
 }
@@ -165,43 +166,45 @@ func (v *view) followClient(ctx context.Context, c *client.Client) {
 	}
 }
 
-// followRaw reconnects with its resume token whenever a stream ends. A moving watcher changes nodes each second.
-func (v *view) followRaw(ctx context.Context, c *httpClient, moving bool) {
+// followRaw reconnects with its resume token whenever a stream ends.
+func (v *view) followRaw(ctx context.Context, c *httpClient, h habit) {
 	// Any one resumption may need a reset, so only their total shows whether tokens work on other nodes.
-	issuer, moves, resumed := c.node, 0, false
-	for since := "0-0"; ctx.Err() == nil; c.sleep(20 * time.Millisecond) {
+	issuer, moved, resumed := c.node, 0, false
+	for since := "0-0"; ctx.Err() == nil; c.think(20 * time.Millisecond) {
 		stream, end := context.WithCancel(ctx)
-		if moving {
+		if h == moves {
 			c.nextNode()
 			time.AfterFunc(time.Second, end)
 		}
-		if resp, err := c.open(stream, http.MethodGet, "/v1/kv?watch=true&prefix="+watchedPrefix+"&since="+since, ""); err == nil {
+		if resp, err := c.open(stream, http.MethodGet, "/v1/kv?watch=true&prefix="+watchedPrefix+"&since="+since, "", nil); err == nil {
 			if resp.StatusCode == http.StatusOK {
 				go v.checkFreshness(stream, c.String(), c.node)
 				resets := v.resets // only this goroutine changes it
-				if token := v.read(resp.Body, c.String(), since); token != since {
+				if token := v.read(resp.Body, c.String(), since, h); token != since {
 					if c.node != issuer {
-						moves, resumed = moves+1, resumed || v.resets == resets
+						moved, resumed = moved+1, resumed || v.resets == resets
 					}
 					since, issuer = token, c.node
 				}
 			} else if c.node != issuer && resp.StatusCode < 500 && resp.StatusCode != http.StatusTooManyRequests {
-				moves++
+				moved++
 			}
 			resp.Body.Close()
 		}
-		if moves >= movesToResume && !resumed {
-			v.violate(watches, fmt.Sprintf("a watch moved to another node %d times, and was always reset or rejected", moves))
+		if moved >= movesToResume && !resumed {
+			v.violate(watches, fmt.Sprintf("a watch moved to another node %d times, and was always reset or rejected", moved))
 		}
 		end()
 	}
 }
 
 // read returns the last resume token.
-func (v *view) read(stream io.Reader, name, since string) string {
+func (v *view) read(stream io.Reader, name, since string, h habit) string {
+	const dawdleTime = 3 * time.Second
 	var b client.Batch
+	awakeSince := v.now()
 	for in := json.NewDecoder(stream); ; {
-		var l line
+		var l scanLine
 		err := in.Decode(&l)
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 			v.violate(watches, "the stream is malformed: "+syntax.Error())
@@ -218,12 +221,16 @@ func (v *view) read(stream io.Reader, name, since string) string {
 			v.accept(name, b)
 			b = client.Batch{}
 		}
+		if h == dawdles && v.now()-awakeSince > dawdleTime {
+			v.sleep(dawdleTime)
+			awakeSince = v.now()
+		}
 	}
 }
 
 // checkFreshness requires an open stream to catch up or end. A paused node can do neither.
 func (v *view) checkFreshness(stream context.Context, name string, node int) {
-	for opened := v.now(); stream.Err() == nil; v.sleep(100 * time.Millisecond) {
+	for opened := v.now(); stream.Err() == nil; v.sleep(500 * time.Millisecond) {
 		value, last := v.current()
 		if missed, behind := v.sequence.after(value); behind && v.overdue(max(missed.Return, opened, v.availability.of(node).runningSince), watchBound) {
 			v.violate(watches, fmt.Sprintf("a watch stayed open for %v without receiving an acknowledged change", watchBound),

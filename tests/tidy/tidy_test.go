@@ -166,7 +166,8 @@ var mayImport = map[string][]string{
 	"tests/learn/lab":       {}, // the judge compiles it into the core
 	"tests/learn/runner":    {"tests/learn/lab", "tests/play", "tests/sim"},
 	"tests/cluster":         {"httpapi/client", "tests/browser", "tests/ports", "tests/replay", "tests/testkit"}, // and it knows the binary
-	"tests/partition":       {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/dbdbtest", "httpapi/client", "kvstore/api", "raft/wal"},
+	"tests/partition":       {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/dbdbtest", "httpapi/client", "kvstore", "kvstore/api", "raft", "rpc", "tests/simdisk", "tests/simnet", "tests/testkit"},
+	"tests/simruntime":      {},
 	"tests/counter":         {"raft", "raft/node", "raft/wal", "rpc"},
 	"tests/openapi":         {"cmd/dbdb/dbdbtest", "httpapi", "kvstore/api", "raft", "tests/fakenode"},
 	"tests/tidy":            {},

@@ -1,0 +1,141 @@
+package partition
+
+import (
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// resultVariable names the file through which a child process returns its result.
+const resultVariable = "PARTITION_TEST_RESULT"
+
+// campaign runs many seeds on all cores. Each seed gets a process of its own, because a panic in a node ends the
+// process, and because a replay must begin in the same state.
+type campaign struct {
+	first    uint64
+	minSeeds int
+	duration time.Duration // it continues after minSeeds, until this much real time has passed
+	repeat   int           // how often each seed runs; all its runs must have the same history
+	flags    []string      // for each child
+	dir      string
+	progress io.Writer
+
+	mu           sync.Mutex
+	began        time.Time
+	lastProgress time.Time
+	started      int
+	finished     int
+	virtual, cpu time.Duration
+	checked      map[string]int
+	shown        *result // the first seed that failed, or else the first that finished
+	failed       bool
+}
+
+// run returns the result of one seed, with the totals of all.
+func (c *campaign) run() result {
+	c.began, c.lastProgress, c.checked = time.Now(), time.Now(), map[string]int{}
+	concurrently(runtime.GOMAXPROCS(0), func(int) {
+		for seed, more := c.next(); more; seed, more = c.next() {
+			c.add(c.runRepeatedly(seed))
+		}
+	})
+	c.printProgress()
+	r := *c.shown
+	r.Seeds, r.Checked = c.finished, c.checked
+	return r
+}
+
+func (c *campaign) next() (seed uint64, more bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.failed || c.started >= c.minSeeds && time.Since(c.began) >= c.duration {
+		return 0, false
+	}
+	seed = c.first + uint64(c.started)
+	c.started++
+	return seed, true
+}
+
+func (c *campaign) add(r result) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.finished++
+	for guarantee, count := range r.Checked {
+		c.checked[guarantee] += count
+	}
+	fails := len(r.Violations) > 0 && (*until == "" || r.violation(*until) != nil)
+	if c.shown == nil || fails && !c.failed {
+		c.shown, c.failed = &r, fails
+	}
+	if time.Since(c.lastProgress) > max(5*time.Second, time.Since(c.began)/10) {
+		c.printProgress()
+	}
+}
+
+func (c *campaign) printProgress() {
+	c.lastProgress = time.Now()
+	fmt.Fprintf(c.progress, "virtual: %d seeds in %.0f s: %.2f virtual hours, %.2f per CPU minute\n",
+		c.finished, time.Since(c.began).Seconds(), c.virtual.Hours(), c.virtual.Hours()/c.cpu.Minutes())
+}
+
+func (c *campaign) runRepeatedly(seed uint64) result {
+	r := c.runInChild(seed)
+	for range c.repeat - 1 {
+		again := c.runInChild(seed)
+		if again.History != r.History {
+			r.add(violation{Guarantee: stability, Summary: fmt.Sprintf("two runs of the seed differ: their histories are %s and %s", r.History, again.History)})
+		}
+	}
+	return r
+}
+
+// runInChild runs TestSeed. Its timeout only catches a run in which virtual time has stopped for good.
+func (c *campaign) runInChild(seed uint64) (r result) {
+	resultFile := filepath.Join(c.dir, fmt.Sprint(seed))
+	defer os.Remove(resultFile)
+	args := []string{"-test.run=^TestSeed$", "-test.v", "-test.timeout=5m", fmt.Sprint("-seed=", seed)}
+	if dir := flag.Lookup("test.gocoverdir").Value.String(); dir != "" {
+		args = append(args, "-test.gocoverdir="+dir)
+	}
+	self, err := os.Executable()
+	check(err)
+	child := exec.Command(self, slices.Concat(args, c.flags)...)
+	child.Env = append(child.Environ(), resultVariable+"="+resultFile, "GOMAXPROCS=1", "GOGC=400", "TMPDIR="+c.dir)
+	output, err := child.CombinedOutput()
+	if _, exited := errors.AsType[*exec.ExitError](err); !exited {
+		check(err)
+	}
+	encoded, _ := os.ReadFile(resultFile) // a child that crashes leaves only the world
+	check(json.Unmarshal(encoded, &r))
+	if err != nil && len(r.Violations) == 0 {
+		r.add(describeCrash(string(output), err))
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.virtual += r.Duration
+	c.cpu += child.ProcessState.UserTime() + child.ProcessState.SystemTime()
+	return r
+}
+
+// describeCrash splits the output of a child into the nodes' last log lines and the stacks of its panic.
+func describeCrash(output string, exit error) violation {
+	v := violation{Guarantee: stability, Summary: "the run ended with " + exit.Error()}
+	if at := crashLine.FindStringIndex(output); at != nil {
+		v.Summary = output[at[0]:at[1]]
+		v.Stacks = strings.TrimSpace(output[at[1]:])
+		output = output[:at[0]]
+	}
+	lines := strings.Split(strings.TrimSpace(output), "\n")
+	v.Logs = lines[max(len(lines)-100, 0):]
+	return v
+}

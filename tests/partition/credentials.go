@@ -1,0 +1,101 @@
+package partition
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"os"
+	"path/filepath"
+	"time"
+
+	"dbdb/rpc"
+	"dbdb/tests/simnet"
+)
+
+// credentials are the tokens and certificates of a world. The zero value has none.
+type credentials struct {
+	tokenFile     string
+	operatorToken string // a full token, for raw clients
+	appToken      string // a scoped token, for Go clients
+
+	clusterKeyFile, certFile, keyFile string
+	tls                               *tls.Config
+}
+
+// newCredentials writes the files that the world needs.
+func newCredentials(dir string, w world) (c credentials) {
+	if w.Tokens {
+		c.tokenFile = filepath.Join(dir, "tokens")
+		c.operatorToken, c.appToken = rand.Text(), rand.Text()
+		c.allowApp(true)
+	}
+	if w.TLS {
+		c.clusterKeyFile = filepath.Join(dir, "cluster.key")
+		replaceFile(c.clusterKeyFile, []byte(rpc.NewSecret()))
+		c.certFile, c.keyFile = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+		c.tls = c.writeCertificate()
+	}
+	return c
+}
+
+// allowApp adds or revokes the application's token. Each node notices within a second.
+func (c credentials) allowApp(allowed bool) {
+	text := c.operatorToken + "\n"
+	if allowed {
+		text += c.appToken + " write:*\n"
+	}
+	replaceFile(c.tokenFile, []byte(text))
+}
+
+// writeCertificate creates a self-signed certificate for all hosts, and returns a configuration that trusts it.
+func (c credentials) writeCertificate() *tls.Config {
+	public, private, err := ed25519.GenerateKey(nil)
+	check(err)
+	template := &x509.Certificate{NotBefore: time.Now(), NotAfter: time.Now().AddDate(1, 0, 0)}
+	for host := range clientHost {
+		template.IPAddresses = append(template.IPAddresses, simnet.Host(host+1).AsSlice())
+	}
+	certificate, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	check(err)
+	key, err := x509.MarshalPKCS8PrivateKey(private)
+	check(err)
+	certPEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate})
+	replaceFile(c.certFile, certPEM)
+	replaceFile(c.keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(certPEM)
+	return &tls.Config{RootCAs: roots}
+}
+
+func (c credentials) url(addr string) string {
+	if c.tls != nil {
+		return "https://" + addr
+	}
+	return "http://" + addr
+}
+
+// flags returns the operator's credentials for a command of the CLI.
+func (c credentials) flags() (flags []string) {
+	if c.tokenFile != "" {
+		flags = append(flags, "--token-file", c.tokenFile)
+	}
+	if c.certFile != "" {
+		flags = append(flags, "--tls-ca", c.certFile)
+	}
+	return flags
+}
+
+// replaceFile is atomic, because nodes read the file meanwhile.
+func replaceFile(path string, data []byte) {
+	check(os.WriteFile(path+".new", data, 0o600))
+	check(os.Rename(path+".new", path))
+}
+
+// check is for errors of the suite itself, which say nothing about dbdb.
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}

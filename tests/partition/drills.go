@@ -1,0 +1,264 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dbdb/httpapi/client"
+	"dbdb/kvstore"
+	"dbdb/tests/simnet"
+)
+
+// A drill is a fault that random storms would hardly ever produce, or after which dbdb promises more than the
+// workloads check. The workloads keep running during it.
+
+// virtualFaults returns all faults that the virtual backend can inject in a world. A fault that is listed several
+// times is drawn more often.
+func virtualFaults(w world) []fault {
+	faults := append(commonFaults(),
+		fault{"storm, with removals of %s", anyMember, stormWithRemovals},
+		fault{"leadership transfers back and forth, from %s", leaderNode, transferBackAndForth},
+		fault{"leadership transfer to paused %s", followerNode, transferToPausedNode},
+		fault{"slow links, and kill of leader %s", leaderNode, killLeaderOnSlowLinks},
+		fault{"long partition of all nodes, %s first", anyNode, separateAllNodes},
+	)
+	faults = append(faults, slices.Repeat([]fault{{"storm, from %s on", anyNode, func(n *nemesis, _ []int) { n.storm(noNode) }}}, 8)...)
+	faults = append(faults, mistakes(w)...)
+	if w.Quota == 0 { // these need their writes to succeed
+		faults = append(faults,
+			fault{"failure of leader %s, watched from the other nodes", leaderNode, failLeader},
+			fault{"failure of leader %s, watched from the other nodes", leaderNode, failLeader},
+			fault{"narrow uplink of leader %s, and a large value", leaderNode, writeOverNarrowUplink},
+			fault{"deletion of a held lock, through %s", anyMember, deleteHeldLock},
+		)
+	}
+	if w.Tokens {
+		faults = append(faults, slices.Repeat([]fault{{"revocation of a token at all nodes, %s first", anyNode, revokeToken}}, 6)...)
+	}
+	if w.ClusterVersion != 0 {
+		faults = append(faults, slices.Repeat([]fault{{"finalization of an upgrade, with distant %s", followerNode, finalizeUpgrade}}, 8)...)
+	}
+	return faults
+}
+
+// settle waits until the connections that earlier faults have stalled are replaced.
+func (n *nemesis) settle() { n.sleep(2500 * time.Millisecond) }
+
+func (n *nemesis) transferTo(through, target int) {
+	n.operator.node = through
+	n.operator.send(http.MethodPost, "/v1/leader/transfer?to="+nodeName(target), "")
+}
+
+// transferBackAndForth makes former leaders lead again, with whatever they remember of their earlier terms.
+func transferBackAndForth(n *nemesis, order []int) {
+	for k := range 10 {
+		n.touch(order[k%2])
+		n.transferTo(order[k%2], order[(k+1)%2])
+		n.sleep(n.upTo(time.Second))
+	}
+}
+
+// transferToPausedNode makes the leader reject commands for a while, and then continue in the same term.
+func transferToPausedNode(n *nemesis, order []int) {
+	n.set(order[0], nodeState{paused: true})
+	for range 3 {
+		n.transferTo(order[1], order[0])
+		n.hold()
+	}
+}
+
+// distant has round trips of almost the 600 ms that dbdb's timeouts allow.
+var distant = simnet.Link{Delay: 200 * time.Millisecond}
+
+func killLeaderOnSlowLinks(n *nemesis, order []int) {
+	for _, node := range order {
+		n.virtual.slowDown(node, distant)
+		defer n.virtual.slowDown(node, simnet.Link{})
+	}
+	n.hold()
+	n.set(order[0], nodeState{down: true})
+	n.hold()
+}
+
+// separateAllNodes ends just after a TCP retransmission, whose successor is more than progressBound away.
+func separateAllNodes(n *nemesis, order []int) {
+	n.partition(func(l links, s []int, _ *rand.Rand) {
+		for k := range s {
+			l.separate(s[k:k+1], s[k+1:])
+		}
+	}, order)
+	n.sleep(13 * time.Second)
+	n.healLinks()
+}
+
+func revokeToken(n *nemesis, _ []int) {
+	for range 3 {
+		n.virtual.secrets.allowApp(false)
+		n.sleep(time.Second + n.upTo(3*time.Second))
+		n.virtual.secrets.allowApp(true)
+		n.sleep(time.Second + n.upTo(time.Second))
+	}
+}
+
+// promptElection is a little less than the 2 s for which a request waits for a leader.
+const promptElection = 1800 * time.Millisecond
+
+// failLeader requires that the clients of the other nodes notice nothing, unless split votes delay the election.
+func failLeader(n *nemesis, order []int) {
+	n.settle()
+	leader := n.leader()
+	var elected time.Duration
+	failure := n.watchFromOtherNodes(leader, func() {
+		begin := n.now()
+		switch n.rand.IntN(3) {
+		case 0:
+			n.isolateNode(leader)
+		case 1:
+			n.set(leader, nodeState{paused: true})
+		default:
+			n.set(leader, nodeState{down: true})
+		}
+		for _, node := range order {
+			n.await("a new leader is elected", func() bool {
+				return node == leader || !slices.Contains([]string{"", nodeName(leader)}, n.status(node).Leader)
+			})
+		}
+		elected = n.now() - begin
+	})
+	if elected < promptElection {
+		n.checked(failover, 1)
+		if failure != nil {
+			n.violate(failover, "a request at a healthy node failed, although a new leader was elected at once", *failure)
+		}
+	}
+}
+
+// watchFromOtherNodes keeps clients busy at all nodes but the leader during a fault, and returns a request that
+// failed. A write that was applied twice would fail too, because each is a compare-and-swap.
+func (n *nemesis) watchFromOtherNodes(leader int, inject func()) *op {
+	var stop atomic.Bool
+	var failure atomic.Pointer[op]
+	expect := func(resp response, status int) response {
+		if resp.status != status {
+			failure.CompareAndSwap(nil, new(resp.as("%s → %d %s", resp.Text, resp.status, resp.code())))
+		}
+		return resp
+	}
+	var clients sync.WaitGroup
+	for k := range 2 * n.size {
+		if k%n.size == leader {
+			continue
+		}
+		c := n.newHTTPClient(failover, fmt.Sprint("bystander ", k+1), k%n.size, nodeTimeout)
+		path := fmt.Sprint("/v1/kv/bystander/", k)
+		clients.Go(func() {
+			written := expect(c.send(http.MethodPut, path+"?ttl=60", ""), http.StatusNoContent)
+			for ; !stop.Load() && failure.Load() == nil; c.think(5 * time.Millisecond) {
+				condition := http.Header{"If-Match": {written.header.Get("ETag")}}
+				switch {
+				case oneIn(3):
+					expect(c.send(http.MethodGet, path, ""), http.StatusOK)
+				case oneIn(2):
+					expect(c.sendWith(condition, http.MethodPost, path+"?renew=true", ""), http.StatusNoContent)
+				default:
+					written = expect(c.sendWith(condition, http.MethodPut, path+"?ttl=60", ""), http.StatusNoContent)
+				}
+			}
+		})
+	}
+	n.sleep(400 * time.Millisecond)
+	inject()
+	stop.Store(true)
+	clients.Wait()
+	return failure.Load()
+}
+
+// writeOverNarrowUplink requires that heartbeats overtake a value that takes longer than an election timeout.
+func writeOverNarrowUplink(n *nemesis, _ []int) {
+	n.settle()
+	leader := n.leader()
+	n.touch(leader)
+	n.virtual.slowDown(leader, simnet.Link{Bandwidth: 4_000_000})
+	defer n.virtual.slowDown(leader, simnet.Link{})
+	c := n.newHTTPClient(failover, "uploader", leader, nodeTimeout)
+	before := c.status().Term
+	upload := c.send(http.MethodPut, "/v1/kv/upload", strings.Repeat("x", 400_000))
+	c.send(http.MethodDelete, "/v1/kv/upload", "")
+	n.checked(failover, 1)
+	if after := c.status().Term; after != before {
+		n.violate(failover, fmt.Sprintf("a large value on a slow link caused an election: the term rose from %d to %d", before, after), upload.op)
+	}
+}
+
+// deleteHeldLock requires that a holder learns of the loss at its next renewal, and not when its TTL is over.
+func deleteHeldLock(n *nemesis, order []int) {
+	n.settle()
+	c := n.newClient(order[0], &line{patient: true})
+	defer c.Close()
+	lease, err := c.Lock(n.ctx, "registration", client.LockOptions{})
+	if err == nil {
+		_, err = c.Delete(n.ctx, "registration")
+	}
+	if err != nil {
+		n.violate(progress, "a healthy cluster failed a request: "+err.Error())
+		return
+	}
+	deleted := n.event("operator", "delete the lock")
+	<-lease.Context().Done()
+	n.checked(locks, 1)
+	if cause := context.Cause(lease.Context()); !errors.Is(cause, client.ErrLeaseLost) && n.ctx.Err() == nil {
+		n.violate(locks, "a holder was not told that its lock was deleted", deleted, n.event("holder", "the lease ends: %v", cause))
+	}
+}
+
+// withDistantFollower gives use one client at the leader, and one at a follower that learns of changes late.
+func (n *nemesis) withDistantFollower(follower int, use func(near, far *httpClient)) {
+	near := n.newHTTPClient(upgrades, "application", n.leader(), nodeTimeout)
+	far := n.newHTTPClient(upgrades, "application", follower, nodeTimeout)
+	n.touch(follower)
+	n.virtual.slowDown(follower, simnet.Link{Delay: 100 * time.Millisecond})
+	defer n.virtual.slowDown(follower, simnet.Link{})
+	use(near, far)
+}
+
+// useFirstTTL makes an old cluster raise its version.
+func (n *nemesis) useFirstTTL() {
+	n.settle()
+	n.withDistantFollower((n.leader()+1)%n.size, func(near, far *httpClient) {
+		set := near.send(http.MethodPut, "/v1/kv/first?ttl=60", "")
+		if set.Outcome != succeeded {
+			return
+		}
+		renewal := far.send(http.MethodPost, "/v1/kv/first?renew=true", "")
+		n.checked(upgrades, 1)
+		if renewal.status == http.StatusNotFound {
+			n.violate(upgrades, "a node denied that the cluster's first key with a TTL exists", set.op, renewal.op)
+		}
+		if version := near.status().ClusterVersion; version < kvstore.TTLVersion {
+			n.violate(upgrades, fmt.Sprintf("a cluster of version %d stored a TTL, which its oldest nodes could not read", version), set.op)
+		}
+	})
+}
+
+// finalizeUpgrade requires that even a node that lags deduplicates writes once the upgrade is acknowledged.
+func finalizeUpgrade(n *nemesis, order []int) {
+	n.withDistantFollower(order[0], func(near, far *httpClient) {
+		finalized := near.send(http.MethodPost, "/v1/upgrade/finalize", "")
+		if finalized.Outcome != succeeded {
+			return
+		}
+		write := far.sendWith(idempotencyKey(), http.MethodDelete, "/v1/kv/first", "")
+		n.checked(upgrades, 1)
+		if write.header.Get("Dbdb-Idempotency") == "ignored" {
+			n.violate(upgrades, "a node ignored an idempotency key after the upgrade was finalized", finalized.op, write.op)
+		}
+	})
+}

@@ -1,0 +1,70 @@
+package partition
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// testFailed is the summary of a failure that no checker found.
+const testFailed = "the test itself failed: see its output"
+
+// watchLogs ends the run when a node logs an error, or when the backend cannot go on.
+func watchLogs(r *run) {
+	read := make([]int, r.size)
+	for r.running() {
+		r.checkLogs(read)
+		r.sleep(500 * time.Millisecond)
+	}
+}
+
+// checkLogs checks each node's log from the offset in read, which it advances.
+func (r *run) checkLogs(read []int) {
+	if r.t.Failed() {
+		r.violate(stability, testFailed)
+	}
+	for node := range r.size {
+		for line := range strings.Lines(r.backend.log(node)[read[node]:]) {
+			if !strings.HasSuffix(line, "\n") { // the rest is still being written
+				break
+			}
+			read[node] += len(line)
+			r.checked(stability, 1)
+			_, message, isError := strings.Cut(line, "level=ERROR ")
+			if isError && !strings.Contains(message, errInjected.Error()) {
+				r.violate(stability, nodeName(node)+" logged an error: "+strings.TrimSpace(message))
+			}
+		}
+	}
+}
+
+var (
+	logTime   = regexp.MustCompile(`^time=(\S+) `)
+	crashLine = regexp.MustCompile(`(?m)^(panic|fatal error|SIGABRT): .*`)
+)
+
+// logsAround merges the nodes' logs from shortly before a violation's first operation until just after it.
+func (r *run) logsAround(v *violation) (lines []string) {
+	from := v.At
+	for _, o := range v.Ops {
+		from = min(from, o.Call)
+	}
+	for node := range r.size {
+		at := time.Duration(0) // a line without a time has that of the one before
+		for line := range strings.Lines(r.backend.log(node)) {
+			if match := logTime.FindStringSubmatch(line); match != nil {
+				logged, _ := time.Parse(time.RFC3339Nano, match[1])
+				at, line = logged.Sub(r.begin), line[len(match[0]):]
+			} else if crashLine.MatchString(line) { // the line before may be much older
+				at = v.At
+			}
+			if at >= max(from-3*time.Second, 0) && at <= v.At+time.Second {
+				lines = append(lines, fmt.Sprintf("%8.3f %s", at.Seconds(), strings.TrimSpace(line)))
+			}
+		}
+	}
+	slices.SortStableFunc(lines, func(a, b string) int { return strings.Compare(a[:8], b[:8]) })
+	return lines
+}

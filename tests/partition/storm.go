@@ -1,0 +1,150 @@
+package partition
+
+import (
+	"fmt"
+	"net/http"
+	"time"
+
+	"dbdb/tests/simdisk"
+)
+
+// noNode is the removable member of a storm without removals.
+const noNode = -1
+
+// storm overlaps faults and repairs, from a millisecond to seconds apart. Only the virtual backend is that quick.
+type storm struct {
+	*nemesis
+	removable int // the member that the operator keeps removing
+}
+
+// gust is one step of a storm. Its victim is the first node in the order.
+type gust func(s storm, order []int)
+
+func (n *nemesis) storm(removable int) {
+	s := storm{n, removable}
+	gusts := []gust{
+		storm.cutLinks, storm.cutLinks, storm.kill, storm.pause, storm.hangDisk, storm.failDisk, storm.stop,
+		storm.resetConnections, storm.transferLeadership, storm.repairLinks, storm.repairNodes, storm.repairNodes, storm.repairNodes,
+	}
+	if removable != noNode {
+		gusts = append(gusts, storm.removeMember, storm.removeMember, storm.restartMember)
+	}
+	for range 5 + n.rand.IntN(20) {
+		order := n.rand.Perm(n.size)
+		if n.rand.IntN(2) == 0 {
+			moveToFront(order, n.availability.lastLeader())
+		}
+		oneOf(n.rand, gusts...)(s, order)
+		n.sleep(time.Millisecond << n.rand.IntN(12))
+	}
+}
+
+// stormWithRemovals also removes a member now and then, which rejoins when it restarts.
+func stormWithRemovals(n *nemesis, order []int) {
+	victim := order[0]
+	n.set(victim, nodeState{unreliable: true})
+	n.storm(victim)
+	n.healLinks()
+	n.setAll(order[1:], nodeState{})
+	n.set(victim, nodeState{unreliable: true, down: true})
+	n.sleep(nodeTimeout + 3*time.Second) // until no removal is under way
+	n.set(victim, nodeState{unreliable: true})
+	n.awaitRecovery()
+}
+
+// change sets a node's state, but never counts on the member that may have been removed.
+func (s storm) change(node int, to nodeState) {
+	to.unreliable = to.unreliable || node == s.removable
+	s.set(node, to)
+}
+
+func (s storm) isWorking(node int) bool {
+	state := s.states[node]
+	return !state.down && !state.paused && !state.hung
+}
+
+func (s storm) note(node int, fault string) { s.virtual.nodes[node].note(fault) }
+
+// request sends an operator's request, and does not wait for the response.
+func (s storm) request(node int, method, path string) {
+	s.note(node, "the operator sends "+method+" "+path)
+	go s.newHTTPClient("", "operator", node, 2*time.Second).send(method, path, "")
+}
+
+func (s storm) cutLinks(order []int) {
+	p := oneOf(s.rand, partitions...)
+	s.partition(p.draw, order)
+	s.note(order[0], fmt.Sprintf(p.name, nodeName(order[0])))
+}
+
+func (s storm) repairLinks(order []int) {
+	s.healLinks()
+	s.note(order[0], "all links are healed")
+}
+
+func (s storm) kill(order []int) { s.change(order[0], nodeState{down: true}) }
+
+func (s storm) pause(order []int) {
+	state := s.states[order[0]]
+	if !state.down {
+		state.paused = true
+		s.change(order[0], state)
+		s.note(order[0], "the process is paused")
+	}
+}
+
+func (s storm) hangDisk(order []int) {
+	state := s.states[order[0]]
+	if !state.down {
+		state.hung = true
+		s.change(order[0], state)
+		s.note(order[0], "the disk hangs")
+	}
+}
+
+// failDisk fails one of the node's next disk operations. The node may exit, so it ends up down in any case.
+func (s storm) failDisk(order []int) {
+	node := order[0]
+	if !s.isWorking(node) {
+		return
+	}
+	op := oneOf(s.rand, simdisk.OpWrite, simdisk.OpAllocate, simdisk.OpSync)
+	s.change(node, nodeState{unreliable: true})
+	s.virtual.nodes[node].disk.FailLater(op, s.rand.IntN(3), errInjected)
+	s.note(node, "the disk will fail an operation: "+op.String())
+	s.sleep(200 * time.Millisecond)
+	s.change(node, nodeState{down: true})
+}
+
+func (s storm) stop(order []int) {
+	if s.isWorking(order[0]) {
+		s.stopGracefully(order[0])
+	}
+}
+
+func (s storm) resetConnections(order []int) {
+	s.virtual.nodes[order[0]].process.sockets.Reset(50)
+	s.note(order[0], "half of the connections are reset")
+}
+
+func (s storm) transferLeadership(order []int) {
+	s.request(order[0], http.MethodPost, "/v1/leader/transfer")
+}
+
+func (s storm) repairNodes(order []int) {
+	for _, node := range order[:1+s.rand.IntN(s.size)] {
+		if !s.isWorking(node) {
+			s.change(node, nodeState{})
+			s.note(node, "the node is repaired")
+		}
+	}
+}
+
+func (s storm) removeMember(order []int) {
+	s.request(order[0], http.MethodDelete, "/v1/members/"+nodeName(s.removable))
+}
+
+func (s storm) restartMember([]int) {
+	s.change(s.removable, nodeState{down: true})
+	s.change(s.removable, nodeState{})
+}

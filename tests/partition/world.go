@@ -1,0 +1,104 @@
+package partition
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"dbdb/raft"
+)
+
+// world is what stays fixed during a run. Each seed draws its own, because some bugs need a slow disk and others a
+// fast one, and a run with every feature at once would reach none of them deeply.
+type world struct {
+	Nodes int
+	// The machines.
+	Delay, Fsync time.Duration // between nodes, one way; and of their disks
+	SmallWindow  bool          // a client that stops reading blocks the node after 1 KiB
+
+	// The servers. A zero value is the product's default.
+	Tokens, TLS       bool
+	Quota             int64
+	SnapshotBytes     int
+	IdempotencyWindow uint32
+	ClusterVersion    uint64
+	StormAtStart      bool // faults begin while the cluster is being created
+
+	// The clients.
+	Pace           int      // multiplies their think times
+	OneEndpoint    bool     // Go clients must discover the other nodes
+	FixedEndpoints bool     // they know all nodes, and discover none
+	Impatient      bool     // they cancel calls, and stop retrying early
+	Idle           []string // the guarantees whose workloads do not run
+}
+
+// The independent streams of random numbers that a seed has.
+const (
+	worldStream = iota
+	scheduleStream
+	nemesisStream
+	machineStream
+)
+
+func stream(seed, number uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, number)) }
+
+func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+
+func drawWorld(seed uint64) world {
+	const µs, ms, KiB = time.Microsecond, time.Millisecond, 1 << 10
+	r := stream(seed, worldStream)
+	oneIn := func(n int) bool { return r.IntN(n) == 0 }
+	w := world{
+		Nodes:             oneOf(r, 3, 3, 5),
+		Delay:             oneOf(r, 50*µs, 250*µs, 2*ms, 20*ms),
+		Fsync:             oneOf(r, 100*µs, 1*ms, 5*ms, 30*ms),
+		SmallWindow:       oneIn(3),
+		Tokens:            oneIn(3),
+		TLS:               oneIn(6),
+		SnapshotBytes:     oneOf(r, 4*KiB, 16*KiB, 64*KiB),
+		IdempotencyWindow: oneOf[uint32](r, 0, 5, 50),
+		StormAtStart:      oneIn(3),
+		Pace:              oneOf(r, 6, 12),
+		Impatient:         oneIn(2),
+	}
+	w.OneEndpoint = oneIn(3)
+	w.FixedEndpoints = !w.OneEndpoint && oneIn(2)
+	if oneIn(4) {
+		w.Quota = 128 * KiB
+	}
+	if oneIn(6) {
+		w.ClusterVersion = raft.OldestVersion
+	}
+	for _, optional := range []string{atomicity, exactlyOnce, watches, locks, fairness, ttls, backups, status} {
+		if oneIn(2) {
+			w.Idle = append(w.Idle, optional)
+		}
+	}
+	return w
+}
+
+func (w world) runs(guarantee string) bool { return !slices.Contains(w.Idle, guarantee) }
+
+func (w world) String() string {
+	parts := []string{fmt.Sprint(w.Nodes, " nodes")}
+	describe := func(applies bool, text string) {
+		if applies {
+			parts = append(parts, text)
+		}
+	}
+	describe(w.Delay != 0, fmt.Sprintf("links of %v, fsync of %v", w.Delay, w.Fsync))
+	describe(w.SmallWindow, "small socket buffers")
+	describe(w.Tokens, "tokens")
+	describe(w.TLS, "TLS")
+	describe(w.Quota != 0, fmt.Sprintf("a quota of %d KiB", w.Quota>>10))
+	describe(w.SnapshotBytes != 0, fmt.Sprintf("a snapshot every %d KiB", w.SnapshotBytes>>10))
+	describe(w.IdempotencyWindow != 0, fmt.Sprintf("%d remembered writes", w.IdempotencyWindow))
+	describe(w.ClusterVersion != 0, fmt.Sprint("cluster version ", w.ClusterVersion))
+	describe(w.StormAtStart, "bootstrap under faults")
+	describe(w.OneEndpoint, "clients that discover nodes")
+	describe(w.Impatient, "impatient clients")
+	describe(len(w.Idle) > 0, "no workload for "+strings.Join(w.Idle, ", "))
+	return strings.Join(parts, "; ")
+}

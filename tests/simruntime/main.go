@@ -1,0 +1,114 @@
+// Command simruntime builds the partition suite so that a seed repeats exactly, also in a debugger.
+//
+// In a testing/synctest bubble, time is deterministic, but Go's runtime still makes random choices: which goroutine
+// runs next, which case a select takes, and in which order a map is visited. This command writes a build overlay
+// that draws them from the seed. The overlay consists of edited copies of the installed Go's files, which never
+// change themselves.
+//
+//	go run ./tests/simruntime bin/partition.test
+//
+// It then runs one seed twice. If the histories differ, or this version of Go is not supported, it says so and
+// builds the suite without the overlay. Nothing else in the project depends on it.
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+// supportedGo is the release whose runtime the edits were written for. In another one, all of them might still
+// match, and yet miss a new source of randomness.
+const supportedGo = "go1.26"
+
+func main() {
+	if len(os.Args) != 2 {
+		fmt.Fprintln(os.Stderr, "usage, in the project's root: go run ./tests/simruntime BINARY")
+		os.Exit(2)
+	}
+	binary, err := filepath.Abs(os.Args[1])
+	if err == nil {
+		err = build(binary)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "simruntime:", err)
+		os.Exit(1)
+	}
+}
+
+func build(binary string) error {
+	dir := filepath.Join(filepath.Dir(binary), "simruntime")
+	err := buildExact(binary, dir)
+	if err == nil {
+		return nil
+	}
+	fmt.Fprintf(os.Stderr, "Exact replay is not available: %v\nContinuing without it: a seed selects the same faults, but timing varies.\n", err)
+	if err := os.RemoveAll(dir); err != nil { // a debugger must not use it either
+		return err
+	}
+	_, err = run("go", "test", "-c", "-o", binary, "./tests/partition")
+	return err
+}
+
+func buildExact(binary, dir string) error {
+	env, err := run("go", "env", "GOVERSION", "GOROOT", "GOMODCACHE")
+	if err != nil {
+		return err
+	}
+	values := strings.Split(env, "\n")
+	version, goroot, moduleCache := values[0], values[1], values[2]
+	if err := checkGo(version, goroot, moduleCache); err != nil {
+		return err
+	}
+	overlay, err := writeOverlay(filepath.Join(goroot, "src"), dir)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(os.Stderr, "Building with a seeded Go runtime. The first time, this takes a minute or two.")
+	if _, err := run("go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", binary, "./tests/partition"); err != nil {
+		return err
+	}
+	first, second := history(binary), history(binary)
+	if first != second {
+		return fmt.Errorf("two runs of one seed differ:\n%s\n%s", first, second)
+	}
+	return nil
+}
+
+func checkGo(version, goroot, moduleCache string) error {
+	switch {
+	case !strings.HasPrefix(version, supportedGo+"."):
+		return fmt.Errorf("it needs %s, and this is %s", supportedGo, version)
+	case strings.HasPrefix(goroot, moduleCache+string(filepath.Separator)):
+		return fmt.Errorf("go cannot overlay a toolchain that it has downloaded itself: install %s", supportedGo)
+	}
+	return nil
+}
+
+// history returns the line with the hash of one run. The run may fail, since dbdb may have the bug that is to be
+// replayed. After a panic there is no hash, and the last log line, with its time, stands in for it.
+func history(binary string) (last string) {
+	cmd := exec.Command(binary, "-test.run=^TestSeed$", "-test.v", "-seed=1", "-report="+os.DevNull)
+	output, _ := cmd.Output()
+	for line := range strings.Lines(string(output)) {
+		if strings.HasPrefix(line, "History:") || strings.HasPrefix(line, "time=") {
+			last = strings.TrimSpace(line)
+		}
+	}
+	return last
+}
+
+// run returns a command's output.
+func run(name string, args ...string) (string, error) {
+	var complaints bytes.Buffer
+	cmd := exec.Command(name, args...)
+	cmd.Stderr = &complaints
+	output, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s %s: %w\n%s", name, args[0], err, &complaints)
+	}
+	return string(output), nil
+}

@@ -1,0 +1,114 @@
+package main
+
+import (
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// The files that the overlay adds.
+var (
+	//go:embed runtime.go.txt
+	runtimeFile string
+	//go:embed maps.go.txt
+	mapsFile string
+	//go:embed partition.go.txt
+	partitionFile string
+)
+
+// edit replaces text in the standard library. No edit adds a line, so stack traces and debuggers still match the
+// installed files. runtime.go.txt explains the functions that the edits call.
+type edit struct{ files, old, new string }
+
+var edits = []edit{
+	// Random choices come from the seed.
+	{"runtime/select.go", "cheaprandn(uint32(norder + 1))", "simSelect(uint32(norder + 1))"},
+	{"runtime/time.go", "t.rand = cheaprand()", "t.rand = simTimerOrder()"},
+	{"math/rand/v2/rand.go", "runtime_rand runtime.rand", "runtime_rand runtime.simMathRand"},
+	{"math/rand/rand.go", "runtime_rand runtime.rand", "runtime_rand runtime.simMathRand"},
+
+	// The order of a map depends only on its keys and their history.
+	{"runtime/rand.go", "func rand() uint64 {", "func rand() uint64 { if simulating() { return simSeed };"},
+	{"internal/runtime/maps/*.go", "typ.Hasher(", "simHash(typ, "},
+
+	// Real time does not influence the scheduler: it neither preempts a goroutine, nor favors the global queue
+	// after a number of switches, nor hands a mutex to a waiter that has starved.
+	{"runtime/proc.go", "func retake(now int64) uint32 {", "func retake(now int64) uint32 { if simSeed != 0 { return 0 };"},
+	{"runtime/proc.go", "pp.schedtick%61 == 0 &&", "simSeed == 0 && pp.schedtick%61 == 0 &&"},
+	{"runtime/proc.go", "func runqput(pp *p, gp *g, next bool) {", "func runqput(pp *p, gp *g, next bool) { next = next && simRunsNext(gp);"},
+	{"runtime/sema.go", "func internal_sync_nanotime() int64 {", "func internal_sync_nanotime() int64 { if simulating() { return getg().bubble.now };"},
+
+	// The default value of a lock has the host's name and the process ID.
+	{"os/exec.go", "return syscall.Getpid()", "return 1"},
+	{"os/sys.go", "return hostname()", `return "simulated", nil`},
+}
+
+// writeOverlay writes the edited and added files into dir, and returns the file for go's -overlay flag.
+func writeOverlay(src, dir string) (overlay string, err error) {
+	hook, err := filepath.Abs("tests/partition/simruntime.go")
+	if err != nil {
+		return "", err
+	}
+	texts := map[string]string{
+		filepath.Join(src, "runtime/sim.go"):               runtimeFile,
+		filepath.Join(src, "internal/runtime/maps/sim.go"): mapsFile,
+		hook: partitionFile,
+	}
+	for _, e := range edits {
+		if err := e.apply(src, texts); err != nil {
+			return "", err
+		}
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return "", err
+	}
+	replace := map[string]string{}
+	for file, text := range texts {
+		// With the suffix .go, the copies would be a package of this module.
+		replace[file] = filepath.Join(dir, filepath.Base(filepath.Dir(file))+"-"+filepath.Base(file)+".txt")
+		if err := os.WriteFile(replace[file], []byte(text), 0o644); err != nil {
+			return "", err
+		}
+	}
+	encoded, err := json.Marshal(struct{ Replace map[string]string }{replace})
+	if err != nil {
+		return "", err
+	}
+	overlay = filepath.Join(dir, "overlay.json")
+	return overlay, os.WriteFile(overlay, encoded, 0o644)
+}
+
+// apply changes the texts, and first reads those that no earlier edit has changed.
+func (e edit) apply(src string, texts map[string]string) error {
+	folder, pattern := filepath.Split(e.files)
+	entries, err := os.ReadDir(filepath.Join(src, folder))
+	if err != nil {
+		return err
+	}
+	found := false
+	for _, entry := range entries {
+		if matches, _ := filepath.Match(pattern, entry.Name()); !matches {
+			continue
+		}
+		file := filepath.Join(src, folder, entry.Name())
+		text, edited := texts[file]
+		if !edited {
+			original, err := os.ReadFile(file)
+			if err != nil {
+				return err
+			}
+			text = string(original)
+		}
+		if strings.Contains(text, e.old) {
+			texts[file] = strings.ReplaceAll(text, e.old, e.new)
+			found = true
+		}
+	}
+	if !found {
+		return fmt.Errorf("this version of Go has no %q in %s", e.old, e.files)
+	}
+	return nil
+}

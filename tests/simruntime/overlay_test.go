@@ -1,0 +1,37 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestOnlyAnInstalledGoOfTheSupportedReleaseIsUsed(t *testing.T) {
+	const moduleCache = "/home/go/pkg/mod"
+	assert.NoError(t, checkGo("go1.26.8", "/usr/local/go", moduleCache))
+	assert.ErrorContains(t, checkGo("go1.27.0", "/usr/local/go", moduleCache), "it needs go1.26, and this is go1.27.0")
+	assert.ErrorContains(t, checkGo("go1.26.8", moduleCache+"/golang.org/toolchain", moduleCache), "downloaded")
+}
+
+func TestEditChangesACopyAndRejectsMissingText(t *testing.T) {
+	src := t.TempDir()
+	file := filepath.Join(src, "a.go")
+	require.NoError(t, os.WriteFile(file, []byte("old old"), 0o600))
+	texts := map[string]string{}
+	require.NoError(t, edit{"*.go", "old", "new"}.apply(src, texts))
+	assert.Equal(t, map[string]string{file: "new new"}, texts)
+	original, err := os.ReadFile(file)
+	require.NoError(t, err)
+	assert.Equal(t, "old old", string(original))
+	assert.ErrorContains(t, edit{"*.go", "old", "new"}.apply(src, texts), `no "old"`)
+}
+
+func TestEditsKeepLineNumbers(t *testing.T) {
+	for _, e := range edits {
+		assert.Equal(t, strings.Count(e.old, "\n"), strings.Count(e.new, "\n"), e.new)
+	}
+}
