@@ -47,7 +47,7 @@ func followCounter(ctx context.Context, t *testing.T, c *dbdb.Client, seen *atom
 	}
 }
 
-// A follower starts an election after 200 ms without a heartbeat, so the nodes need the machine's CPUs to themselves.
+// This test needs idle CPUs. On a starved machine, the watchers rightly report that no node responds in time.
 func TestThousandsOfWatchersOfAKilledNodeResumeWithoutAnElection(t *testing.T) {
 	needFiles(t, 10_000)
 	servers := startCluster(t, 3)
