@@ -71,17 +71,32 @@ func (c *conn) arrive() {
 		c.retransmit()
 		return
 	}
-	s := c.queue[0]
-	c.queue = c.queue[1:]
+	s := c.dequeue()
 	if len(c.queue) > 0 {
 		c.transmit(0)
 	}
 	c.peer.receive(s)
 }
 
+// dequeue removes the first segment. As in TCP, a retransmission also carries the small writes that waited behind
+// it. Otherwise each of them would risk a timeout of its own.
+func (c *conn) dequeue() segment {
+	s := c.queue[0]
+	c.queue = c.queue[1:]
+	for s.kind == payload && s.lost > 0 && len(c.queue) > 0 {
+		next := c.queue[0]
+		if next.kind != payload || len(s.data)+len(next.data) > maxSegmentBytes || time.Since(next.sent) < c.link().Delay {
+			break
+		}
+		s.data = append(s.data, next.data...)
+		c.queue = c.queue[1:]
+	}
+	return s
+}
+
 func (c *conn) retransmit() {
 	s := &c.queue[0]
-	if s.lost == maxRetransmissions {
+	if s.lost == maxRetransmissions || c.err != nil {
 		c.vanish()
 		return
 	}
@@ -131,12 +146,18 @@ func (c *conn) shakeHands(kind segmentKind) {
 	}
 }
 
-// abort breaks the connection, and tells the peer.
+// abort breaks the connection, and tells the peer. The segments that are on their way still arrive first, but none
+// is retransmitted.
 func (c *conn) abort() {
-	if c.err == nil {
-		c.fail(syscall.ECONNRESET)
-		c.send(segment{kind: rst})
+	if c.err != nil {
+		return
 	}
+	if len(c.queue) > 0 && c.queue[0].lost > 0 {
+		c.queue = nil
+	}
+	c.err = syscall.ECONNRESET
+	c.send(segment{kind: rst})
+	c.wake()
 }
 
 // vanish breaks the connection without telling the peer, which finds out when it next sends or probes.

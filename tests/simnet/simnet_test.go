@@ -151,6 +151,16 @@ func TestClosingWithUnreadDataResets(t *testing.T) {
 	})
 }
 
+func TestDataSentBeforeAResetStillArrives(t *testing.T) {
+	withPair(t, Link{Delay: time.Millisecond}, func(t *testing.T, p *pair) {
+		write(t, p.accepted, "x")
+		p.server.Reset(100)
+		text, err := io.ReadAll(p.dialed)
+		require.ErrorIs(t, err, syscall.ECONNRESET)
+		require.Equal(t, "x", string(text))
+	})
+}
+
 func TestPausedProcessReadsOnlyOnceItResumes(t *testing.T) {
 	withPair(t, Link{}, func(t *testing.T, p *pair) {
 		p.server.Pause(true)
