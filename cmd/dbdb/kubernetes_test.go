@@ -15,7 +15,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/internal/server"
@@ -91,7 +90,6 @@ func (s *statefulSet) config(p *pod) server.Config {
 	o.Logger = slog.New(slog.NewTextHandler(p.log, nil))
 	o.Listen = func(addr string) (net.Listener, error) { return s.listen(p.loopback(addr)) }
 	o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-		time.Sleep(time.Millisecond) // a lookup takes time; otherwise a retry loop could keep the clock from advancing
 		host, _, _ := net.SplitHostPort(addr)
 		for _, to := range s.pods {
 			if host == to.name+".dbdb" && to.inDNS.Load() || host == "localhost" && to == p {

@@ -63,7 +63,7 @@ func (s *server) discover(ctx context.Context, id string) (members []string, err
 			s.backend.waitFor(why)
 			s.log.Warn(why)
 		}
-		cluster.Pause(ctx, min(time.Since(begin), minBackoff)) // nodes that start together need not wait long
+		cluster.Pause(ctx, min(time.Since(begin)+time.Millisecond, minBackoff)) // nodes that start together need not wait long
 	}
 }
 
