@@ -50,12 +50,12 @@ func playScript(m mutant.Mutant) []string {
 }
 
 // checkGuarantee returns the arguments of go test that run the partition suite until the mutant's guarantee
-// fails. Only the in-process backend is compiled with the overlay.
+// fails. Only the virtual backend is compiled with the overlay. Most mutants need fewer than 20 of its seeds.
 func checkGuarantee(m mutant.Mutant) []string {
 	if m.Guarantee == "" {
 		return nil
 	}
-	return []string{"./tests/partition", "-run=^TestGuarantees$", "-backend=in-process", "-for=1s", "-until=" + m.Guarantee}
+	return []string{"./tests/partition", "-run=^TestGuarantees$", "-backend=virtual", "-seed=1", "-seeds=500", "-until=" + m.Guarantee}
 }
 
 // puzzle returns the file that plays the mutant on the page of tests/playground; "" if there is none.

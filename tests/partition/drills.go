@@ -21,30 +21,28 @@ import (
 // workloads check. The workloads keep running during it.
 
 // virtualFaults returns all faults that the virtual backend can inject in a world. A fault that is listed several
-// times is drawn more often.
+// times is drawn more often, which makes up for the worlds that cannot have it.
 func virtualFaults(w world) []fault {
-	faults := append(commonFaults(),
-		fault{"storm, with removals of %s", anyMember, stormWithRemovals},
-		fault{"leadership transfers back and forth, from %s", leaderNode, transferBackAndForth},
-		fault{"leadership transfer to paused %s", followerNode, transferToPausedNode},
-		fault{"slow links, and kill of leader %s", leaderNode, killLeaderOnSlowLinks},
-		fault{"long partition of all nodes, %s first", anyNode, separateAllNodes},
-	)
-	faults = append(faults, slices.Repeat([]fault{{"storm, from %s on", anyNode, func(n *nemesis, _ []int) { n.storm(noNode) }}}, 8)...)
-	faults = append(faults, mistakes(w)...)
+	faults := append(commonFaults(), mistakes(w)...)
+	add := func(times int, f fault) { faults = append(faults, slices.Repeat([]fault{f}, times)...) }
+	add(8, fault{"storm, from %s on", anyNode, func(n *nemesis, _ []int) { n.storm(noNode) }})
+	add(2, fault{"storm, with removals of %s", anyMember, stormWithRemovals})
+	add(1, fault{"slow links, and kill of leader %s", leaderNode, killLeaderOnSlowLinks})
+	add(1, fault{"long partition of all nodes, %s first", anyNode, separateAllNodes})
+	if w.runs(ttls) {
+		add(3, fault{"leadership transfers back and forth, from %s", leaderNode, transferBackAndForth})
+		add(3, fault{"leadership transfer to paused %s", followerNode, transferToPausedNode})
+	}
 	if w.Quota == 0 { // these need their writes to succeed
-		faults = append(faults,
-			fault{"failure of leader %s, watched from the other nodes", leaderNode, failLeader},
-			fault{"failure of leader %s, watched from the other nodes", leaderNode, failLeader},
-			fault{"narrow uplink of leader %s, and a large value", leaderNode, writeOverNarrowUplink},
-			fault{"deletion of a held lock, through %s", anyMember, deleteHeldLock},
-		)
+		add(3, fault{"failure of leader %s, watched from the other nodes", leaderNode, failLeader})
+		add(1, fault{"narrow uplink of leader %s, and a large value", leaderNode, writeOverNarrowUplink})
+		add(2, fault{"deletion of a held lock, through %s", anyMember, deleteHeldLock})
 	}
 	if w.Tokens {
-		faults = append(faults, slices.Repeat([]fault{{"revocation of a token at all nodes, %s first", anyNode, revokeToken}}, 6)...)
+		add(8, fault{"revocation of a token at all nodes, %s first", anyNode, revokeToken})
 	}
 	if w.ClusterVersion != 0 {
-		faults = append(faults, slices.Repeat([]fault{{"finalization of an upgrade, with distant %s", followerNode, finalizeUpgrade}}, 8)...)
+		add(8, fault{"finalization of an upgrade, with distant %s", followerNode, finalizeUpgrade})
 	}
 	return faults
 }
@@ -75,17 +73,24 @@ func transferToPausedNode(n *nemesis, order []int) {
 	}
 }
 
-// distant has round trips of almost the 600 ms that dbdb's timeouts allow.
-var distant = simnet.Link{Delay: 200 * time.Millisecond}
-
+// killLeaderOnSlowLinks has round trips of almost the 600 ms that dbdb's timeouts allow. Then about half of all
+// elections end in a split vote, so the drill replaces progressBound with a longer one.
 func killLeaderOnSlowLinks(n *nemesis, order []int) {
+	const bound = time.Minute
+	n.setAll(order, nodeState{unreliable: true})
 	for _, node := range order {
-		n.virtual.slowDown(node, distant)
+		n.virtual.slowDown(node, simnet.Link{Delay: 200 * time.Millisecond})
 		defer n.virtual.slowDown(node, simnet.Link{})
 	}
 	n.hold()
 	n.set(order[0], nodeState{down: true})
-	n.hold()
+	killed := n.now()
+	for !n.availability.committedSince(killed) && n.ctx.Err() == nil {
+		if n.overdue(killed, bound) {
+			n.violate(progress, fmt.Sprintf("on slow links, no write succeeded for %v after the leader was killed", bound))
+		}
+		n.sleep(100 * time.Millisecond)
+	}
 }
 
 // separateAllNodes ends just after a TCP retransmission, whose successor is more than progressBound away.
@@ -108,16 +113,20 @@ func revokeToken(n *nemesis, _ []int) {
 	}
 }
 
-// promptElection is a little less than the 2 s for which a request waits for a leader.
-const promptElection = 1800 * time.Millisecond
+const (
+	// promptElection is a little less than the 2 s for which a request waits for a leader.
+	promptElection = 1800 * time.Millisecond
+	// retryBound is how long the requests that waited for the old leader may take under the new one.
+	retryBound = 500 * time.Millisecond
+)
 
-// failLeader requires that the clients of the other nodes notice nothing, unless split votes delay the election.
+// failLeader requires that the clients of the other nodes notice only a pause, unless split votes delay the election.
 func failLeader(n *nemesis, order []int) {
 	n.settle()
 	leader := n.leader()
-	var elected time.Duration
+	var failed, elected op
 	failure := n.watchFromOtherNodes(leader, func() {
-		begin := n.now()
+		failed = n.event("nemesis", "the leader fails")
 		switch n.rand.IntN(3) {
 		case 0:
 			n.isolateNode(leader)
@@ -131,13 +140,17 @@ func failLeader(n *nemesis, order []int) {
 				return node == leader || !slices.Contains([]string{"", nodeName(leader)}, n.status(node).Leader)
 			})
 		}
-		elected = n.now() - begin
+		elected = n.event("nemesis", "all other nodes know a new leader")
 	})
-	if elected < promptElection {
-		n.checked(failover, 1)
-		if failure != nil {
-			n.violate(failover, "a request at a healthy node failed, although a new leader was elected at once", *failure)
-		}
+	if elected.Return-failed.Return > promptElection {
+		return
+	}
+	n.checked(failover, 1)
+	switch {
+	case failure != nil:
+		n.violate(failover, "a request at a healthy node failed, although a new leader was elected at once", failed, elected, *failure)
+	case n.now()-elected.Return > retryBound:
+		n.violate(failover, "a request kept waiting for the old leader", failed, elected, n.event("bystanders", "the last request ends"))
 	}
 }
 
@@ -161,7 +174,7 @@ func (n *nemesis) watchFromOtherNodes(leader int, inject func()) *op {
 		path := fmt.Sprint("/v1/kv/bystander/", k)
 		clients.Go(func() {
 			written := expect(c.send(http.MethodPut, path+"?ttl=60", ""), http.StatusNoContent)
-			for ; !stop.Load() && failure.Load() == nil; c.think(5 * time.Millisecond) {
+			for ; !stop.Load() && failure.Load() == nil; c.sleep(20 * time.Millisecond) {
 				condition := http.Header{"If-Match": {written.header.Get("ETag")}}
 				switch {
 				case oneIn(3):

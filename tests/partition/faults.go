@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"cmp"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -121,7 +120,7 @@ func isolateUntilCompacted(n *nemesis, order []int) {
 	n.partition(isolate, order)
 	begin, c := n.now(), n.newClient(order[1], &line{patient: true})
 	defer c.Close()
-	filler := strings.Repeat("x", cmp.Or(n.world.SnapshotBytes, 16<<20)/16)
+	filler := strings.Repeat("x", n.world.fillerBytes())
 	const retained = 5 // fillers; a little more than a node keeps of its log
 	var beyondRetained uint64
 	written := 0

@@ -36,16 +36,17 @@ func contenders(r *run) {
 		c := contender{run: r, name: fmt.Sprint("contender ", k+1), line: &line{patient: k == 0}, last: &last}
 		c.client = r.newClient(k, c.line)
 		for ; r.running(); r.think(20 * time.Millisecond) {
-			c.line.delay.Store(0)
-			if oneIn(6) {
-				c.line.delay.Store(int64(rand.N(500 * time.Millisecond)))
-			}
 			c.contend()
 		}
 	})
 }
 
 func (c *contender) contend() {
+	slow := oneIn(4)
+	if slow {
+		c.line.delay.Store(int64(rand.N(500 * time.Millisecond)))
+		defer c.line.delay.Store(0)
+	}
 	ctx, cancel := c.callContext()
 	defer cancel()
 	options := client.LockOptions{TTL: time.Duration(1+rand.IntN(2)) * time.Second, MaxWait: 3 * time.Second}
@@ -64,27 +65,42 @@ func (c *contender) contend() {
 	acquired := c.event(c.name, "lock with a TTL of %v → token %d", options.TTL, lease.Token())
 	acquired.Call = called
 	c.last.replace(c.run, lease, acquired)
-	c.work(lease, acquired)
+	c.work(lease, slow)
+	if errors.Is(context.Cause(lease.Context()), client.ErrLeaseExpired) {
+		c.checkMargin(lease, options.TTL, acquired)
+		c.sleep(rand.N(2 * time.Second)) // its Release may then find another holder
+	}
 	c.last.release(lease)
 }
 
-// work holds the lease for a while.
-func (c *contender) work(lease *client.Lease, acquired op) {
-	c.think(10 * time.Millisecond)
-	if oneIn(8) {
-		c.sleep(rand.N(2 * time.Second))
+// work returns when the work is done, or the lease has ended.
+func (c *contender) work(lease *client.Lease, slow bool) {
+	duration := rand.N(20 * time.Millisecond * time.Duration(c.world.Pace))
+	if oneIn(6) {
+		duration = rand.N(3 * time.Second)
 	}
-	if lease.Context().Err() != nil || !oneIn(8) {
-		return
+	select {
+	case <-time.After(duration):
+	case <-lease.Context().Done():
 	}
-	c.line.cut.Store(true)
-	<-lease.Context().Done()
-	expired := errors.Is(context.Cause(lease.Context()), client.ErrLeaseExpired)
-	if expired && lease.Remaining() == 0 && c.virtual != nil { // in real time, this goroutine may wake up late
-		c.violate(locks, "a lease ended only when its TTL was over, which leaves its holder no time to stop", acquired, c.event(c.name, "the lease ends"))
+	if oneIn(12) || slow && oneIn(2) {
+		c.line.cut.Store(true)
+		<-lease.Context().Done()
+		c.line.cut.Store(false)
 	}
-	c.line.cut.Store(false)
-	c.sleep(rand.N(2 * time.Second)) // its Release may then find another holder
+}
+
+// checkMargin judges a lease that has just expired. In real time, its holder may notice that too late to tell.
+func (c *contender) checkMargin(lease *client.Lease, ttl time.Duration, acquired op) {
+	remaining := lease.Remaining()
+	expired := c.event(c.name, "the lease expires with %v remaining", remaining)
+	switch {
+	case c.virtual == nil:
+	case remaining == 0:
+		c.violate(locks, "a lease ended only when its TTL was over, which leaves its holder no time to stop", acquired, expired)
+	case remaining > ttl/2:
+		c.violate(locks, "a lease that no node had renewed still promised most of its TTL", acquired, expired)
+	}
 }
 
 func (h *holder) replace(r *run, lease *client.Lease, acquired op) {

@@ -81,6 +81,17 @@ func drawWorld(seed uint64) world {
 
 func (w world) runs(guarantee string) bool { return !slices.Contains(w.Idle, guarantee) }
 
+// fillerBytes is the size of a value that soon makes the nodes compact their logs, if it is written again and again.
+func (w world) fillerBytes() int {
+	switch {
+	case w.Quota != 0:
+		return int(w.Quota / 16)
+	case w.SnapshotBytes != 0:
+		return 64 << 10
+	}
+	return 1 << 20
+}
+
 func (w world) String() string {
 	parts := []string{fmt.Sprint(w.Nodes, " nodes")}
 	describe := func(applies bool, text string) {

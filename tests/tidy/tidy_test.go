@@ -169,7 +169,7 @@ var mayImport = map[string][]string{
 	"tests/partition":       {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/dbdbtest", "httpapi/client", "kvstore", "kvstore/api", "raft", "rpc", "tests/simdisk", "tests/simnet", "tests/testkit"},
 	"tests/simruntime":      {},
 	"tests/counter":         {"raft", "raft/node", "raft/wal", "rpc"},
-	"tests/openapi":         {"cmd/dbdb/dbdbtest", "httpapi", "kvstore/api", "raft", "tests/fakenode"},
+	"tests/openapi":         {"cmd/dbdb/dbdbtest", "httpapi", "kvstore/api", "raft", "tests/apitest", "tests/fakenode"},
 	"tests/tidy":            {},
 	"tests/bench":           {"httpapi/client", "rpc"},
 	"tests/kubernetes":      {},
