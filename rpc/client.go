@@ -204,15 +204,15 @@ func (c *Client) ClientRequest(ctx context.Context, to raft.NodeID, request []by
 			// If the connection is silent for CallTimeout, it is replaced. One ping at a time serves all
 			// requests that wait for the same server.
 			if _, checking := c.checking.LoadOrStore(to, true); !checking {
-				c.ping(to, forRequests, func() { c.checking.Delete(to) })
+				c.ping(to, forRequests, c.opts.CallTimeout, func() { c.checking.Delete(to) })
 			}
 		}
 	}
 }
 
 // ping makes an empty request. done is called when it has ended.
-func (c *Client) ping(to raft.NodeID, k connKind, done func()) {
-	c.call(to, k, newCall(kindClientRequestArgs, nil, appendBytes, sameBytes, func([]byte, error) { done() }), c.opts.CallTimeout)
+func (c *Client) ping(to raft.NodeID, k connKind, timeout time.Duration, done func()) {
+	c.call(to, k, newCall(kindClientRequestArgs, nil, appendBytes, sameBytes, func([]byte, error) { done() }), timeout)
 }
 
 // call gives a call to its peer, and returns that, or nil if there is none. If that fails, the
@@ -257,9 +257,11 @@ func (c *Client) peer(id raft.NodeID, k connKind) *peer {
 // Reachable reports whether there is a connection to a member that has answered our hello.
 // Connections are made for calls: a member is not reachable before the first one. Those for
 // snapshots do not count.
-func (c *Client) Reachable(id raft.NodeID) bool {
+func (c *Client) Reachable(id raft.NodeID) bool { return c.isConnected(id, forCalls) }
+
+func (c *Client) isConnected(id raft.NodeID, k connKind) bool {
 	c.mu.Lock()
-	p := c.peers[peerKey{id, forCalls}]
+	p := c.peers[peerKey{id, k}]
 	c.mu.Unlock()
 	return p != nil && p.reachable()
 }

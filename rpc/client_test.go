@@ -540,6 +540,29 @@ func TestLateChunkCostsOnlyItsConnection(t *testing.T) {
 	})
 }
 
+// A power loss closes no connection, and the chunk's sender has nothing left to retransmit.
+func TestChunkEndsSoonAfterItsReceiverHasRebooted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t)
+		leader := n.simulated.Start(simnet.Host(2))
+		c := newClient(t, listenerAddr, Options{Logger: discard, Dial: leader.Dial})
+		old := NewServer(identity(n2), silent, discard)
+		defer old.Close()
+		go old.Serve(n.Listener) // the power loss ends it with an error
+		chunk := start(c.InstallSnapshot, largestChunk())
+		time.Sleep(time.Second)
+
+		n.process.PowerOff()
+		n.process = n.simulated.Start(simnet.Host(1))
+		n.listen(t)
+		serve(t, n, answering{})
+		rebooted := time.Now()
+		require.NoError(t, callOnce(c))
+		assert.Error(t, (<-chunk).err)
+		assert.Less(t, time.Since(rebooted), time.Millisecond)
+	})
+}
+
 func TestClientLogsThatServerWentAndCameBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log testkit.Buffer
