@@ -47,9 +47,9 @@ race: ## Run the tests under the race detector
 sim: ## Run the deterministic simulation: SEEDS=2000 seeds, starting at FROM=1
 	go test ./tests/sim -run TestSim -count=1 -timeout 0 -seeds=$(SEEDS) -from=$(FROM) -marks=$(if $(OWN),false,true) -v
 
-partition: ## Check every guarantee on real nodes under faults, for at least FOR=20s, and write a report
+partition: ## Check every guarantee on real nodes under faults, for at least FOR=20s; EXACT=1 makes seeds repeat
 	$(if $(OWN),go run ./tests/learn -check)
-	@go test -c -o bin/partition.test ./tests/partition
+	@$(if $(filter-out 0,$(EXACT)),go run ./tests/simruntime bin/partition.test,go test -c -o bin/partition.test ./tests/partition)
 	@bin/partition.test -test.run TestGuarantees -for=$(FOR) -report "$(CURDIR)/bin/partition.html" $(FLAGS)
 	$(if $(OWN),,go test ./tests/scripts ./tests/play -count=1)
 	go test ./tests/sim -count=1
