@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"bytes"
+	"flag"
 	"io"
 	"log"
 	"maps"
@@ -20,8 +21,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestMain starts a node for the examples, which run in real time.
+// TestMain starts a node for the examples. They run in real time, with real leases, so -short skips them.
 func TestMain(m *testing.M) {
+	flag.Parse()
+	if testing.Short() && flag.Lookup("test.skip").Value.String() == "" {
+		_ = flag.Set("test.skip", "^Example") // the testing package defines this flag
+		m.Run()
+		return
+	}
 	examples := &exampleTB{}
 	defer func() {
 		for k := range examples.cleanups {
