@@ -23,6 +23,7 @@ func (c *Cluster) Client() *client.Client { return c.ClientWith(client.Config{})
 // ClientWith is Client with a configuration. Its Endpoints default to all nodes, its token to the first one
 // of TokenFile, and its Dial to the cluster's.
 func (c *Cluster) ClientWith(cfg client.Config) *client.Client {
+	c.t.Helper()
 	if len(cfg.Endpoints) == 0 {
 		cfg.Endpoints = c.Endpoints()
 	}
@@ -36,16 +37,42 @@ func (c *Cluster) ClientWith(cfg client.Config) *client.Client {
 	if cfg.Dial == nil {
 		cfg.Dial = c.Dial
 	}
-	p := &party{isClient: true}
-	cfg.Dial = c.dialer(p, cfg.Dial)
+	d := c.newDialer(cfg.Dial)
+	cfg.Dial = d.Dial
 	db, err := client.New(cfg)
 	if err != nil {
 		c.t.Fatalf("dbdbtest: %v", err)
 	}
-	c.clients[db] = p
 	c.t.Cleanup(db.Close)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.clients[db] = d
 	return db
 }
+
+// Dialer connects a client that your code creates itself, and can cut that client off.
+type Dialer struct {
+	party party
+	dial  dialFunc
+}
+
+// NewDialer returns a Dialer for one client.
+func (c *Cluster) NewDialer() *Dialer { return c.newDialer(c.Dial) }
+
+func (c *Cluster) newDialer(dial dialFunc) *Dialer {
+	d := &Dialer{party: party{isClient: true}}
+	d.dial = c.withFaults(&d.party, dial)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.dialers = append(c.dialers, d)
+	return d
+}
+
+// Dial is for the client's Config.Dial.
+func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) { return d.dial(ctx, addr) }
+
+// CutOff silently drops all traffic on the dialer's connections, until the cluster's Heal.
+func (d *Dialer) CutOff() { d.party.cutOff.Store(true) }
 
 // HTTPClient returns a client for plain HTTP requests to a node's URL.
 func (c *Cluster) HTTPClient() *http.Client {
@@ -56,8 +83,7 @@ func (c *Cluster) HTTPClient() *http.Client {
 	return &http.Client{Transport: transport}
 }
 
-// Dial connects to an address on the cluster's network, for a client that your code creates itself. It may be
-// called from any goroutine.
+// Dial connects to an address on the cluster's network. No fault of a client affects it.
 func (c *Cluster) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return c.network.dial(ctx, addr)
 }
@@ -65,6 +91,7 @@ func (c *Cluster) Dial(ctx context.Context, addr string) (net.Conn, error) {
 // Listen opens a free port on the cluster's network, for a server of your own, such as a proxy. The port is
 // closed when the test ends.
 func (c *Cluster) Listen() net.Listener {
+	c.t.Helper()
 	l, err := c.network.listen()
 	if err != nil {
 		c.t.Fatalf("dbdbtest: %v", err)

@@ -1,7 +1,7 @@
 // Package dbdbtest runs real dbdb nodes inside a test, in the spirit of net/http/httptest. They need neither
 // root nor the dbdb binary. [New] starts them on loopback ports, and [NewVirtual] in virtual time.
 //
-// Call its methods from the test's goroutine. The nodes log to the test's output.
+// Call its methods from the test's goroutine; only those that dial or create clients may run on others. The nodes log to the test's output.
 //
 // Reading order: cluster.go, node.go, client.go, faults.go, then the two networks, loopback.go and virtual.go.
 // Harnesses that bring their own network and disk use serve.go.
@@ -13,6 +13,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"sync"
 	"testing"
 
 	"dbdb/cmd/dbdb/internal/server"
@@ -27,7 +28,10 @@ type Cluster struct {
 
 	t       testing.TB
 	network network
-	clients map[*client.Client]*party
+
+	mu      sync.Mutex
+	dialers []*Dialer
+	clients map[*client.Client]*Dialer
 }
 
 // network is where a cluster's nodes and clients run: on loopback ports, or in memory.
@@ -41,6 +45,7 @@ type network interface {
 
 // New starts a cluster on loopback ports, and returns once all its nodes are ready voters.
 func New(t testing.TB, size int, options ...Option) *Cluster {
+	t.Helper()
 	c := NewUnstarted(t, size, options...)
 	c.start()
 	return c
@@ -48,6 +53,10 @@ func New(t testing.TB, size int, options ...Option) *Cluster {
 
 // NewUnstarted prepares nodes that form a cluster once all have been started.
 func NewUnstarted(t testing.TB, size int, options ...Option) *Cluster {
+	t.Helper()
+	if inBubble() { // real sockets would stop its clock
+		t.Fatal("dbdbtest: inside synctest.Test, use NewVirtual or NewVirtualUnstarted")
+	}
 	return newCluster(t, loopback{t}, size, options)
 }
 
@@ -55,6 +64,7 @@ func NewUnstarted(t testing.TB, size int, options ...Option) *Cluster {
 // [testing/synctest.Test]. The nodes are on a network in memory, which only the cluster's Client, HTTPClient and
 // Dial can reach.
 func NewVirtual(t testing.TB, size int, options ...Option) *Cluster {
+	t.Helper()
 	c := NewVirtualUnstarted(t, size, options...)
 	c.start()
 	return c
@@ -62,21 +72,23 @@ func NewVirtual(t testing.TB, size int, options ...Option) *Cluster {
 
 // NewVirtualUnstarted is like NewUnstarted, but in virtual time.
 func NewVirtualUnstarted(t testing.TB, size int, options ...Option) *Cluster {
+	t.Helper()
 	return newCluster(t, newVirtualNetwork(t), size, options)
 }
 
 func newCluster(t testing.TB, network network, size int, options []Option) *Cluster {
+	t.Helper()
 	if size < 1 {
 		t.Fatalf("dbdbtest: invalid cluster size %d", size)
 	}
-	c := &Cluster{t: t, network: network, clients: map[*client.Client]*party{}}
+	c := &Cluster{t: t, network: network, clients: map[*client.Client]*Dialer{}}
 	peers := make([]string, size)
 	for k := range size {
 		n := &Node{Name: fmt.Sprint("node", k+1), Dir: t.TempDir(), t: t, network: network}
 		n.cfg = server.Config{NodeID: n.Name, DataDir: n.Dir, Peers: peers, Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}
 		network.place(&n.cfg)
 		n.cfg.Listen = n.party.listener(n.cfg.Listen)
-		n.cfg.Dial = c.dialer(&n.party, n.cfg.Dial)
+		n.cfg.Dial = c.withFaults(&n.party, n.cfg.Dial)
 		host := n.cfg.Bind // an option may bind all addresses instead
 		for _, apply := range options {
 			apply(&n.cfg)
@@ -90,6 +102,7 @@ func newCluster(t testing.TB, network network, size int, options []Option) *Clus
 }
 
 func (c *Cluster) start() {
+	c.t.Helper()
 	for _, n := range c.Nodes {
 		n.Start()
 	}
@@ -105,6 +118,7 @@ func (c *Cluster) start() {
 // Leader waits for a leader on the majority side of any partition, and returns it. It also waits for
 // nodes that are joining that leader: until they are voters, the cluster cannot fail over.
 func (c *Cluster) Leader() *Node {
+	c.t.Helper()
 	leader := -1
 	testkit.Eventually(c.t, "the cluster has a leader", func() bool {
 		leader = slices.IndexFunc(c.Nodes, c.leadsMajority)

@@ -110,6 +110,22 @@ func TestClientThatIsCutOffLosesItsLeaseAndReturnsAfterHeal(t *testing.T) {
 	})
 }
 
+func TestApplicationsOwnClientCanBeCutOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := NewVirtual(t, 1)
+		dialer := c.NewDialer()
+		db, err := client.New(client.Config{Endpoints: c.Endpoints(), Dial: dialer.Dial})
+		require.NoError(t, err)
+		defer db.Close()
+		dialer.CutOff()
+		_, err = db.List(t.Context(), "")
+		require.ErrorIs(t, err, client.ErrUnavailable)
+		c.Heal()
+		_, err = db.List(t.Context(), "")
+		require.NoError(t, err)
+	})
+}
+
 func TestClientUsesTheTokenOfTheCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "tokens")
@@ -132,8 +148,9 @@ func TestClustersOfOneTestShareAVirtualNetwork(t *testing.T) {
 	})
 }
 
-func TestVirtualTimeNoticesAMissingBubble(t *testing.T) {
+func TestConstructorsCanTellWhetherTheyAreInABubble(t *testing.T) {
 	require.False(t, inBubble())
+	synctest.Test(t, func(t *testing.T) { require.True(t, inBubble()) })
 }
 
 func TestLeaderWaitsForJoiningNodesButNotRemovedOnes(t *testing.T) {

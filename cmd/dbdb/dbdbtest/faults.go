@@ -22,18 +22,23 @@ func (c *Cluster) Partition(nodes ...*Node) {
 
 // CutOff silently drops all traffic of a client that Client or ClientWith returned.
 func (c *Cluster) CutOff(db *client.Client) {
-	p, known := c.clients[db]
+	c.t.Helper()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	d, known := c.clients[db]
 	if !known {
-		c.t.Fatal("dbdbtest: CutOff needs a client from this cluster's Client or ClientWith")
+		c.t.Fatal("dbdbtest: CutOff needs a client from this cluster's Client or ClientWith; for your own client, use NewDialer")
 	}
-	p.cutOff.Store(true)
+	d.CutOff()
 }
 
 // Heal ends all partitions, and reconnects all clients. It thaws no node.
 func (c *Cluster) Heal() {
 	c.Partition(c.Nodes...)
-	for _, p := range c.clients {
-		p.cutOff.Store(false)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, d := range c.dialers {
+		d.party.cutOff.Store(false)
 	}
 }
 
@@ -77,8 +82,8 @@ type (
 	listenFunc = func(addr string) (net.Listener, error)
 )
 
-// dialer applies the faults of a party to the connections that it opens.
-func (c *Cluster) dialer(from *party, dial dialFunc) dialFunc {
+// withFaults applies the faults of a party to the connections that it opens.
+func (c *Cluster) withFaults(from *party, dial dialFunc) dialFunc {
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		to := from // no partition separates a node from an address outside the cluster
 		for _, n := range c.Nodes {

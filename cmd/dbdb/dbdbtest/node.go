@@ -42,6 +42,7 @@ func (n *Node) connect(host string) {
 
 // Start starts or restarts the node, and returns once it responds, even without a quorum.
 func (n *Node) Start() {
+	n.t.Helper()
 	n.Stop()
 	ctx, cancel := context.WithCancelCause(context.Background())
 	done := make(chan struct{})

@@ -29,6 +29,7 @@ var testHost = simnet.Host(254)
 var virtualNetworks sync.Map
 
 func newVirtualNetwork(t testing.TB) *virtualNetwork {
+	t.Helper()
 	if v, exists := virtualNetworks.Load(t); exists {
 		return v.(*virtualNetwork)
 	}

@@ -38,7 +38,7 @@ type Config struct {
 	PeersTimeout      time.Duration // how long a Bootstrap node that lists only others waits for them
 	SnapshotBytes     int           // log growth between snapshots; WAL segments and the retained log are a quarter of it
 	IdempotencyWindow uint32        // how many results of keyed writes the cluster remembers
-	ClusterVersion    uint64        // of a new cluster
+	ClusterVersion    uint64        // the version at which a new cluster starts
 	Listen            func(addr string) (net.Listener, error)
 	Dial              func(ctx context.Context, addr string) (net.Conn, error)
 	FS                wal.FS
