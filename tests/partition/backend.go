@@ -1,9 +1,11 @@
 package partition
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
+	"strings"
 )
 
 // backend runs a cluster's nodes, which are numbered from 0, and injects faults into them.
@@ -38,6 +40,18 @@ func newLinks(nodes int) links {
 		l[k] = make([]int, nodes)
 	}
 	return l
+}
+
+func (l links) String() string {
+	var losses []string
+	for from := range l {
+		for to, percent := range l[from] {
+			if percent > 0 {
+				losses = append(losses, fmt.Sprintf("%d→%d %d%%", from+1, to+1, percent))
+			}
+		}
+	}
+	return "links that lose packets: " + cmp.Or(strings.Join(losses, ", "), "none")
 }
 
 func (l links) cut(from, to []int) {

@@ -47,7 +47,7 @@ func bank(r *run) {
 	const tellers = 3
 	concurrently(tellers+r.size, func(k int) {
 		if k < tellers {
-			transfer(r, fmt.Sprint("teller ", k+1), r.newClient(k, &line{}))
+			transfer(r, fmt.Sprint("teller ", k+1), r.newClient(k, &clientLink{}))
 		} else {
 			audit(r.newHTTPClient(atomicity, "auditor", k-tellers, time.Second))
 		}

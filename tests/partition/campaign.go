@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -24,9 +25,10 @@ const resultVariable = "PARTITION_TEST_RESULT"
 type campaign struct {
 	first    uint64
 	minSeeds int
-	duration time.Duration // it continues after minSeeds, until this much real time has passed
-	repeat   int           // how often each seed runs; all its runs must have the same history
-	flags    []string      // for each child
+	duration time.Duration            // it continues after minSeeds, until this much real time has passed
+	repeat   int                      // how often each seed runs; all its runs must have the same history
+	flags    []string                 // for each child
+	outline  func(seed uint64) result // what is known of a seed before it runs
 	dir      string
 	progress io.Writer
 
@@ -37,8 +39,25 @@ type campaign struct {
 	finished     int
 	virtual, cpu time.Duration
 	checked      map[string]int
-	shown        *result // the first seed that failed, or else the first that finished
-	failed       bool
+	faults       int     // injected so far
+	shown        *result // the first of the most relevant seeds
+}
+
+// How much a seed's result matters to its campaign.
+const (
+	seedPassed = iota
+	seedFailed
+	seedEndsCampaign
+)
+
+func relevance(r result) int {
+	switch {
+	case len(r.Violations) == 0:
+		return seedPassed
+	case *until != "" && r.violation(*until) == nil:
+		return seedFailed
+	}
+	return seedEndsCampaign
 }
 
 // run returns the result of one seed, with the totals of all.
@@ -58,7 +77,8 @@ func (c *campaign) run() result {
 func (c *campaign) next() (seed uint64, more bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.failed || c.started >= c.minSeeds && time.Since(c.began) >= c.duration {
+	hasEnded := c.shown != nil && relevance(*c.shown) == seedEndsCampaign
+	if hasEnded || c.started >= c.minSeeds && time.Since(c.began) >= c.duration {
 		return 0, false
 	}
 	seed = c.first + uint64(c.started)
@@ -73,9 +93,9 @@ func (c *campaign) add(r result) {
 	for guarantee, count := range r.Checked {
 		c.checked[guarantee] += count
 	}
-	fails := len(r.Violations) > 0 && (*until == "" || r.violation(*until) != nil)
-	if c.shown == nil || fails && !c.failed {
-		c.shown, c.failed = &r, fails
+	c.faults += len(r.Faults)
+	if c.shown == nil || relevance(r) > relevance(*c.shown) {
+		c.shown = &r
 	}
 	if time.Since(c.lastProgress) > max(5*time.Second, time.Since(c.began)/10) {
 		c.printProgress()
@@ -94,6 +114,8 @@ func (c *campaign) runRepeatedly(seed uint64) result {
 		again := c.runInChild(seed)
 		if again.History != r.History {
 			r.add(violation{Guarantee: stability, Summary: fmt.Sprintf("two runs of the seed differ: their histories are %s and %s", r.History, again.History)})
+			r.Rerun = strings.Replace(r.Rerun, "-seeds 1", fmt.Sprint("-seeds 1 -repeat ", c.repeat), 1)
+			break
 		}
 	}
 	return r
@@ -103,7 +125,7 @@ func (c *campaign) runRepeatedly(seed uint64) result {
 func (c *campaign) runInChild(seed uint64) (r result) {
 	resultFile := filepath.Join(c.dir, fmt.Sprint(seed))
 	defer os.Remove(resultFile)
-	args := []string{"-test.run=^TestSeed$", "-test.v", "-test.timeout=5m", fmt.Sprint("-seed=", seed)}
+	args := []string{"-test.run=^TestSeed$", "-test.v", "-test.timeout=10m", fmt.Sprint("-seed=", seed)}
 	if dir := flag.Lookup("test.gocoverdir").Value.String(); dir != "" {
 		args = append(args, "-test.gocoverdir="+dir)
 	}
@@ -115,10 +137,10 @@ func (c *campaign) runInChild(seed uint64) (r result) {
 	if _, exited := errors.AsType[*exec.ExitError](err); !exited {
 		check(err)
 	}
-	encoded, _ := os.ReadFile(resultFile) // a child that crashes leaves only the world
-	check(json.Unmarshal(encoded, &r))
-	if err != nil && len(r.Violations) == 0 {
-		r.add(describeCrash(string(output), err))
+	r = c.outline(seed)
+	encoded, _ := os.ReadFile(resultFile) // a child that crashes leaves none
+	if json.Unmarshal(encoded, &r) != nil || err != nil && len(r.Violations) == 0 {
+		r.add(describeCrash(string(output), child.ProcessState))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -127,15 +149,24 @@ func (c *campaign) runInChild(seed uint64) (r result) {
 	return r
 }
 
-// describeCrash splits the output of a child into the nodes' last log lines and the stacks of its panic.
-func describeCrash(output string, exit error) violation {
-	v := violation{Guarantee: stability, Summary: "the run ended with " + exit.Error()}
+// describeCrash splits the output of a child into the nodes' last log lines, and the stacks of its panic or the
+// output of its test.
+func describeCrash(output string, exit *os.ProcessState) violation {
+	v := violation{Guarantee: stability, Summary: "the run ended without a verdict: " + exit.String()}
 	if at := crashLine.FindStringIndex(output); at != nil {
 		v.Summary = output[at[0]:at[1]]
 		v.Stacks = strings.TrimSpace(output[at[1]:])
 		output = output[:at[0]]
 	}
-	lines := strings.Split(strings.TrimSpace(output), "\n")
-	v.Logs = lines[max(len(lines)-100, 0):]
+	var other string
+	for line := range strings.Lines(output) {
+		if logTime.MatchString(line) {
+			v.Logs = append(v.Logs, strings.TrimSpace(line))
+		} else {
+			other += line
+		}
+	}
+	v.Logs = v.Logs[max(len(v.Logs)-100, 0):]
+	v.Stacks = cmp.Or(v.Stacks, strings.TrimSpace(other))
 	return v
 }

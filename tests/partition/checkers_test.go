@@ -2,6 +2,7 @@ package partition
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -200,4 +201,46 @@ func TestManualMapsEachGuaranteeToAMutant(t *testing.T) {
 			assert.Contains(t, string(text), "\nGuarantee: "+g.Name+"\n", name)
 		}
 	}
+}
+
+func TestCampaignThatWaitsForOneGuaranteeStillReportsAnother(t *testing.T) {
+	defer func(before string) { *until = before }(*until)
+	*until = watches
+	c := campaign{minSeeds: 100, checked: map[string]int{}, lastProgress: time.Now(), progress: io.Discard}
+	c.add(result{Seed: 1})
+	c.add(result{Seed: 2, Violations: []violation{{Guarantee: locks}}})
+	c.add(result{Seed: 3})
+	_, more := c.next()
+	assert.True(t, more)
+	assert.EqualValues(t, 2, c.shown.Seed)
+
+	c.add(result{Seed: 4, Violations: []violation{{Guarantee: watches}}})
+	_, more = c.next()
+	assert.False(t, more)
+	assert.EqualValues(t, 4, c.shown.Seed)
+}
+
+func TestCrashOfASeedKeepsItsStackAndLog(t *testing.T) {
+	v := describeCrash("=== RUN\ntime=1 msg=last\npanic: boom\n\ngoroutine 7:\nmain.f()\n", nil)
+	assert.Equal(t, violation{Guarantee: stability, Summary: "panic: boom", Stacks: "goroutine 7:\nmain.f()", Logs: []string{"time=1 msg=last"}}, v)
+}
+
+func leak(forever chan struct{}) { <-forever }
+
+func TestLeakedGoroutineIsReported(t *testing.T) {
+	assert.Empty(t, runInBubble(t, func(*testing.T) {}))
+	assert.Contains(t, runInBubble(t, func(*testing.T) { go leak(make(chan struct{})) }), "partition.leak")
+}
+
+func TestOnlyUnexpectedErrorsInALogFailARun(t *testing.T) {
+	v := newVirtual(1, world{Nodes: 1}, t.TempDir())
+	r := newRun(t, v, 1, v.world)
+	log := v.nodes[0].log.Logger()
+	log.Warn("a warning")
+	log.Error("the disk failed", "err", errInjected)
+	r.checkLogs([]int{0})
+	assert.Empty(t, r.result.Violations)
+	log.Error("a surprise")
+	r.checkLogs([]int{0})
+	assert.Contains(t, r.result.violation(stability).Summary, "a surprise")
 }

@@ -20,7 +20,7 @@ type increment struct {
 func counter(r *run) {
 	histories := make([][]increment, 3)
 	concurrently(len(histories), func(k int) {
-		c := r.newClient(k, &line{lossy: true})
+		c := r.newClient(k, &clientLink{lossy: true})
 		for ; r.running(); r.think(20 * time.Millisecond) {
 			var in increment
 			in.op = r.update(fmt.Sprint("incrementer ", k+1), c, func(tx *client.Tx) (err error) {
@@ -35,7 +35,7 @@ func counter(r *run) {
 		}
 	})
 	history := slices.Concat(histories...)
-	if e, err := r.newClient(0, &line{patient: true}).Get(r.ctx, counterKey); err == nil {
+	if e, err := r.newClient(0, &clientLink{patient: true}).Get(r.ctx, counterKey); err == nil {
 		n, _ := strconv.Atoi(e.Value)
 		history = append(history, increment{r.event("final reader", "get → %d", n), n + 1}) // as the next increment would
 	} else if r.ctx.Err() == nil {

@@ -9,10 +9,11 @@
 //
 // Reading order:
 //
-//  1. guarantees.go, run.go and history.go: what a run does and records.
+//  1. guarantees.go, backend.go, run.go, history.go and result.go: what a run does and records.
 //  2. httpclient.go and goclient.go: the clients. Then one workload, such as counter.go.
 //  3. nemesis.go and faults.go: the faults of both backends.
 //  4. world.go, seed.go, virtual.go and virtualnode.go: one run in virtual time.
 //  5. storm.go, drills.go and mistakes.go: the faults that only the virtual backend has.
-//  6. campaign.go, processes_linux.go and report.go: many seeds, real processes, and the verdicts.
+//  6. partition_test.go, campaign.go, processes_linux.go and report.go: the flags, many seeds, real processes,
+//     and the verdicts.
 package partition

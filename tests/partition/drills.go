@@ -47,8 +47,8 @@ func virtualFaults(w world) []fault {
 	return faults
 }
 
-// settle waits until the connections that earlier faults have stalled are replaced.
-func (n *nemesis) settle() { n.sleep(2500 * time.Millisecond) }
+// awaitFreshConnections waits until the connections that earlier faults have stalled are replaced.
+func (n *nemesis) awaitFreshConnections() { n.sleep(2500 * time.Millisecond) }
 
 func (n *nemesis) transferTo(through, target int) {
 	n.operator.node = through
@@ -93,7 +93,8 @@ func killLeaderOnSlowLinks(n *nemesis, order []int) {
 	}
 }
 
-// separateAllNodes ends just after a TCP retransmission, whose successor is more than progressBound away.
+// separateAllNodes heals the links just after a TCP retransmission. The next one is more than progressBound away,
+// so the nodes recover in time only if they open new connections.
 func separateAllNodes(n *nemesis, order []int) {
 	n.partition(func(l links, s []int, _ *rand.Rand) {
 		for k := range s {
@@ -118,7 +119,7 @@ const promptElection = 1800 * time.Millisecond
 
 // failLeader requires that the clients of the other nodes notice only a pause, unless split votes delay the election.
 func failLeader(n *nemesis, order []int) {
-	n.settle()
+	n.awaitFreshConnections()
 	leader := n.leader()
 	var failed, elected op
 	failure := n.watchFromOtherNodes(leader, func() {
@@ -194,7 +195,7 @@ func (n *nemesis) watchFromOtherNodes(leader int, inject func()) *op {
 
 // writeOverNarrowUplink requires that heartbeats overtake a value that takes longer than an election timeout.
 func writeOverNarrowUplink(n *nemesis, _ []int) {
-	n.settle()
+	n.awaitFreshConnections()
 	leader := n.leader()
 	n.touch(leader)
 	n.virtual.slowDown(leader, simnet.Link{Bandwidth: 4_000_000})
@@ -211,8 +212,8 @@ func writeOverNarrowUplink(n *nemesis, _ []int) {
 
 // deleteHeldLock requires that a holder learns of the loss at its next renewal, and not when its TTL is over.
 func deleteHeldLock(n *nemesis, order []int) {
-	n.settle()
-	c := n.newClient(order[0], &line{patient: true})
+	n.awaitFreshConnections()
+	c := n.newClient(order[0], &clientLink{patient: true})
 	defer c.Close()
 	lease, err := c.Lock(n.ctx, "registration", client.LockOptions{})
 	if err != nil { // with few remembered writes, even a healthy cluster may reject its position
@@ -241,7 +242,7 @@ func (n *nemesis) withDistantFollower(follower int, use func(near, far *httpClie
 
 // useFirstTTL makes an old cluster raise its version.
 func (n *nemesis) useFirstTTL() {
-	n.settle()
+	n.awaitFreshConnections()
 	n.withDistantFollower((n.leader()+1)%n.size, func(near, far *httpClient) {
 		set := near.send(http.MethodPut, "/v1/kv/first?ttl=60", "")
 		if set.Outcome != succeeded {

@@ -118,7 +118,7 @@ func stallLeader(n *nemesis, order []int) {
 func isolateUntilCompacted(n *nemesis, order []int) {
 	n.sleep(2 * time.Second) // so that the last it hears is of a healthy cluster, which it must not keep reporting
 	n.partition(isolate, order)
-	begin, c := n.now(), n.newClient(order[1], &line{patient: true})
+	begin, c := n.now(), n.newClient(order[1], &clientLink{patient: true})
 	defer c.Close()
 	filler := strings.Repeat("x", n.world.fillerBytes())
 	const retained = 5 // fillers; a little more than a node keeps of its log

@@ -10,30 +10,30 @@ import (
 	"dbdb/httpapi/client"
 )
 
-// line connects one Go client to the nodes, with faults of its own.
-type line struct {
+// clientLink connects one Go client to the nodes, with faults of its own.
+type clientLink struct {
 	patient bool // the client is the suite's own, and never gives up early
 	lossy   bool // some responses are held back, and then lost
 	cut     atomic.Bool
 	delay   atomic.Int64 // of each response
 }
 
-type lineConn struct {
+type clientConn struct {
 	net.Conn
-	line *line
+	link *clientLink
 }
 
-func (c lineConn) Write(p []byte) (int, error) {
-	if c.line.cut.Load() {
+func (c clientConn) Write(p []byte) (int, error) {
+	if c.link.cut.Load() {
 		return 0, net.ErrClosed
 	}
 	return c.Conn.Write(p)
 }
 
-func (c lineConn) Read(p []byte) (int, error) {
+func (c clientConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	time.Sleep(time.Duration(c.line.delay.Load()))
-	if c.line.lossy && n > 0 && oneIn(12) {
+	time.Sleep(time.Duration(c.link.delay.Load()))
+	if c.link.lossy && n > 0 && oneIn(12) {
 		time.Sleep(rand.N(400 * time.Millisecond))
 		c.Close()
 		return 0, net.ErrClosed
@@ -42,7 +42,7 @@ func (c lineConn) Read(p []byte) (int, error) {
 }
 
 // newClient returns a Go client that begins at a node.
-func (r *run) newClient(first int, l *line) *client.Client {
+func (r *run) newClient(first int, l *clientLink) *client.Client {
 	secrets := r.backend.credentials()
 	cfg := client.Config{FixedEndpoints: r.world.FixedEndpoints, Token: secrets.appToken, TLS: secrets.tls}
 	for k := range r.size {
@@ -62,7 +62,7 @@ func (r *run) newClient(first int, l *line) *client.Client {
 		if err != nil {
 			return nil, err
 		}
-		return lineConn{conn, l}, nil
+		return clientConn{conn, l}, nil
 	}
 	c, err := client.New(cfg)
 	check(err)

@@ -36,7 +36,7 @@ func guarantees() []guarantee {
 		{exactlyOnce, "A write takes effect once, however late it is retried", retriedWrites, false},
 		{watches, "Watches are ordered, gap-free and current, and split no transaction", watchers, false},
 		{locks, "Locks exclude each other, and fencing tokens rise", contenders, false},
-		{fairness, "Lock waiters get their turns in order, and an unused turn ends", waitInLine, false},
+		{fairness, "Lock waiters get their turns in order, and an unused turn ends", queueWaiters, false},
 		{ttls, "Keys never expire early, and do expire", expiringKeys, false},
 		{backups, "A backup restores to a consistent, current state", restoreBackups, false},
 		{replicas, "All nodes end with the same keys, indexes and TTLs", compareReplicas, false},

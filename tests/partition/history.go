@@ -65,7 +65,8 @@ func (r *run) event(clientName, format string, args ...any) op {
 func (r *run) record(clientName string, call func() error) op {
 	o := op{Client: clientName, Call: r.now(), Outcome: succeeded}
 	err := call()
-	if o.Return = r.now(); errors.Is(err, client.ErrOutcomeUnknown) {
+	o.Return = r.now()
+	if errors.Is(err, client.ErrOutcomeUnknown) {
 		o.Outcome = unknown
 	} else if err != nil {
 		o.Outcome = failed

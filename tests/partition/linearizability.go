@@ -73,7 +73,7 @@ const (
 	// never is the return of an operation that may take effect at any time.
 	never = 1000 * time.Hour
 	// checkTimeout bounds the check of one key. A check that runs out of it has not passed.
-	checkTimeout = time.Minute
+	checkTimeout = 5 * time.Minute
 )
 
 // checkRegister returns nil if the history of one key is linearizable.

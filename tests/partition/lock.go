@@ -23,7 +23,7 @@ type holder struct {
 type contender struct {
 	*run
 	name   string
-	line   *line
+	link   *clientLink
 	client *client.Client
 	last   *holder
 }
@@ -33,8 +33,8 @@ type contender struct {
 func contenders(r *run) {
 	var last holder
 	concurrently(3, func(k int) {
-		c := contender{run: r, name: fmt.Sprint("contender ", k+1), line: &line{patient: k == 0}, last: &last}
-		c.client = r.newClient(k, c.line)
+		c := contender{run: r, name: fmt.Sprint("contender ", k+1), link: &clientLink{patient: k == 0}, last: &last}
+		c.client = r.newClient(k, c.link)
 		for ; r.running(); r.think(20 * time.Millisecond) {
 			c.contend()
 		}
@@ -44,8 +44,8 @@ func contenders(r *run) {
 func (c *contender) contend() {
 	slow := oneIn(4)
 	if slow {
-		c.line.delay.Store(int64(rand.N(500 * time.Millisecond)))
-		defer c.line.delay.Store(0)
+		c.link.delay.Store(int64(rand.N(500 * time.Millisecond)))
+		defer c.link.delay.Store(0)
 	}
 	ctx, cancel := c.callContext()
 	defer cancel()
@@ -84,9 +84,9 @@ func (c *contender) work(lease *client.Lease, slow bool) {
 	case <-lease.Context().Done():
 	}
 	if oneIn(12) || slow && oneIn(2) {
-		c.line.cut.Store(true)
+		c.link.cut.Store(true)
 		<-lease.Context().Done()
-		c.line.cut.Store(false)
+		c.link.cut.Store(false)
 	}
 }
 

@@ -27,8 +27,8 @@ func mistakes(w world) []fault {
 	return faults
 }
 
-// require checks one condition of the membership guarantee.
-func (n *nemesis) require(holds bool, otherwise string) {
+// expect checks one condition of the membership guarantee.
+func (n *nemesis) expect(holds bool, otherwise string) {
 	n.checked(membership, 1)
 	if !holds && n.ctx.Err() == nil { // after the run has ended, no node responds
 		n.violate(membership, otherwise)
@@ -45,7 +45,7 @@ func (n *nemesis) guestStatus(guest *virtualNode) api.StatusReply {
 func (n *nemesis) checkFounder() {
 	for node := 1; node < n.size; node++ {
 		founded := strings.Contains(n.backend.log(node), "started a new cluster")
-		n.require(!founded, nodeName(node)+" created a cluster, although node1 has the lowest ID")
+		n.expect(!founded, nodeName(node)+" created a cluster, although node1 has the lowest ID")
 	}
 }
 
@@ -58,7 +58,7 @@ func advertiseWrongHost(n *nemesis, order []int) {
 	n.set(victim, nodeState{unreliable: true})
 	n.sleep(2 * time.Second)
 	hasWrongAddress := func(m api.MemberStatus) bool { return strings.HasPrefix(m.RaftAddr, wrong+":") }
-	n.require(!slices.ContainsFunc(n.status(order[1]).Members, hasWrongAddress), "the cluster accepted an address at which its member does not listen")
+	n.expect(!slices.ContainsFunc(n.status(order[1]).Members, hasWrongAddress), "the cluster accepted an address at which its member does not listen")
 	n.set(victim, nodeState{down: true})
 	config.AdvertiseHost = ""
 }
@@ -69,7 +69,7 @@ func advertiseWrongHost(n *nemesis, order []int) {
 func bootstrapByAccident(n *nemesis, order []int) {
 	victim := order[0]
 	n.set(victim, nodeState{down: true})
-	n.settle()
+	n.awaitFreshConnections()
 	leader := n.leader()
 	term := n.status(leader).Term
 	n.partition(func(l links, _ []int, _ *rand.Rand) { l.separate([]int{victim}, []int{leader}) }, order)
@@ -81,12 +81,12 @@ func bootstrapByAccident(n *nemesis, order []int) {
 	defer impostor.kill()
 	n.sleep(3 * time.Second)
 	if n.status(leader).Term == term {
-		n.require(n.guestStatus(impostor).Ready, "a cluster of one stopped serving, although no leader had contacted it")
+		n.expect(n.guestStatus(impostor).Ready, "a cluster of one stopped serving, although no leader had contacted it")
 	}
 	n.healLinks()
 	n.sleep(4 * time.Second)
 	st := n.guestStatus(impostor)
-	n.require(st.Name != "" && st.Cluster == "", "an accidental cluster of one did not yield to the leader of its old cluster")
+	n.expect(st.Name != "" && st.Cluster == "", "an accidental cluster of one did not yield to the leader of its old cluster")
 }
 
 // bootstrapBesidePausedNodes is invariant 28: a node that accepts connections is not down.
@@ -98,32 +98,32 @@ func bootstrapBesidePausedNodes(n *nemesis, order []int) {
 	newcomer.start()
 	defer newcomer.kill()
 	n.sleep(15 * time.Second) // it waits 10 s for peers that are down
-	n.require(n.guestStatus(newcomer).Cluster == "", "a node created a second cluster beside an unresponsive one")
+	n.expect(n.guestStatus(newcomer).Cluster == "", "a node created a second cluster beside an unresponsive one")
 }
 
 // listTwoClusters is invariant 26: an empty node acts only if its peers agree.
 func listTwoClusters(n *nemesis, order []int) {
 	other := n.virtual.startOtherCluster()
-	n.settle()
+	n.awaitFreshConnections()
 	newcomer := n.virtual.newGuest("newcomer", newcomerHost)
 	newcomer.config.Peers = []string{n.backend.addr(order[0]), other}
 	newcomer.start()
 	defer newcomer.kill()
 	n.sleep(time.Second)
-	n.require(n.guestStatus(newcomer).Cluster == "", "a node joined one side of a split brain")
+	n.expect(n.guestStatus(newcomer).Cluster == "", "a node joined one side of a split brain")
 }
 
 // joinWhileVoterIsDown is invariant 27: no quorum depends on a newcomer.
 func joinWhileVoterIsDown(n *nemesis, order []int) {
 	n.set(order[0], nodeState{down: true})
-	n.settle()
+	n.awaitFreshConnections()
 	newcomer := n.virtual.newGuest("newcomer", newcomerHost)
 	newcomer.config.Join = []string{n.backend.addr(order[1])}
 	newcomer.start()
 	defer newcomer.kill()
 	n.sleep(time.Second)
 	members := len(n.status(order[1]).Members)
-	n.require(members <= n.size, fmt.Sprintf("a cluster with a voter down grew to %d members, so its quorum depends on the new one", members))
+	n.expect(members <= n.size, fmt.Sprintf("a cluster with a voter down grew to %d members, so its quorum depends on the new one", members))
 }
 
 // stopWhileRejoining is invariant 15: a removal notice is only a hint. The stop must succeed, and the next start

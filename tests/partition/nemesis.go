@@ -30,6 +30,20 @@ type nodeState struct {
 	unreliable         bool // it may be stopping, misconfigured or no voter, so no majority can count on it
 }
 
+func (s nodeState) String() string {
+	switch {
+	case s.down:
+		return "down"
+	case s.paused && s.hung:
+		return "paused, and its disk hangs"
+	case s.paused:
+		return "paused"
+	case s.hung:
+		return "running, but its disk hangs"
+	}
+	return "running"
+}
+
 func newNemesis(r *run) *nemesis {
 	return &nemesis{
 		run: r, rand: stream(r.result.Seed, nemesisStream), operator: r.newHTTPClient("", "nemesis", 0, 2*time.Second),
@@ -46,7 +60,7 @@ func (n *nemesis) startCluster() bool {
 		n.sleep(n.upTo(100*time.Millisecond + 20*(n.world.Delay+n.world.Fsync))) // about as long as a bootstrap takes
 		n.storm(noNode)
 		n.heal()
-		n.record("storm during the bootstrap", 0)
+		n.addToReport("storm during the bootstrap", 0)
 	}
 	if !n.awaitRecovery() {
 		return false
@@ -99,17 +113,27 @@ func (n *nemesis) inject(f fault) {
 		moveToFront(order, order[1])
 	}
 	begin := n.now()
+	name := fmt.Sprintf(f.name, nodeName(order[0]))
+	n.note(order[0], "begin of: "+name)
 	f.inject(n, order)
 	n.hold()
 	n.heal()
-	n.record(fmt.Sprintf(f.name, nodeName(order[0])), begin)
+	n.note(order[0], "end of: "+name)
+	n.addToReport(name, begin)
 	if n.rand.IntN(2) == 0 { // or the next fault meets a cluster that is still recovering
 		n.hold()
 	}
 }
 
-// record adds a fault that has just ended to the report.
-func (n *nemesis) record(name string, begin time.Duration) {
+// note adds a line to a virtual node's log, where it explains the lines that follow.
+func (n *nemesis) note(node int, text string) {
+	if n.virtual != nil {
+		n.virtual.nodes[node].note(text)
+	}
+}
+
+// addToReport records a fault that has just ended.
+func (n *nemesis) addToReport(name string, begin time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.result.Faults = append(n.result.Faults, span{name, n.affected, begin, n.now()})
@@ -143,6 +167,9 @@ func (n *nemesis) set(node int, to nodeState) {
 		n.states[node] = to
 		n.update()
 	}
+	if to.String() != from.String() {
+		n.note(node, "the node is "+to.String())
+	}
 	if to.hung != from.hung {
 		n.backend.hangDisk(node, to.hung)
 	}
@@ -161,8 +188,12 @@ func (n *nemesis) set(node int, to nodeState) {
 }
 
 func (n *nemesis) partition(draw func(links, []int, *rand.Rand), order []int) {
+	before := n.links.String()
 	n.links = newLinks(n.size)
 	draw(n.links, order, n.rand)
+	if n.links.String() != before {
+		n.note(0, n.links.String())
+	}
 	n.backend.setLinks(n.links)
 	n.update()
 	if len(order) > 0 {

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/raft"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -67,8 +69,26 @@ func checkFlags() error {
 		return fmt.Errorf("-repeat needs an exact build: make partition EXACT=1")
 	case *until != "" && !slices.ContainsFunc(guarantees(), isUntil):
 		return fmt.Errorf("-until names no guarantee: %q", *until)
+	case len(selectFaults(possibleFaults())) == 0:
+		return fmt.Errorf("-faults %q is part of none of these names:\n%s", *faultFilter, listFaults(possibleFaults()))
 	}
 	return nil
+}
+
+// possibleFaults returns the faults that the selected backend and cluster size allow.
+func possibleFaults() []fault {
+	if *backendName == processesBackend {
+		return commonFaults()
+	}
+	return virtualFaults(world{Nodes: cmp.Or(*nodes, 3), Tokens: true, ClusterVersion: raft.OldestVersion})
+}
+
+func listFaults(faults []fault) string {
+	var names []string
+	for _, f := range faults {
+		names = append(names, "  "+fmt.Sprintf(f.name, "NODE"))
+	}
+	return strings.Join(slices.Compact(names), "\n")
 }
 
 func isChild() bool { return os.Getenv(resultVariable) != "" }
@@ -94,8 +114,8 @@ func selection() (flags []string) {
 	return flags
 }
 
-func rerunCommand(backend string) string {
-	flags := fmt.Sprintf("-backend %s -seed %d", backend, *seed)
+func rerunCommand(backend string, seed uint64) string {
+	flags := fmt.Sprintf("-backend %s -seed %d", backend, seed)
 	for _, f := range selection() {
 		if strings.Contains(f, " ") {
 			f = `"` + f + `"`
@@ -154,29 +174,38 @@ func useProcesses() bool {
 }
 
 func runCampaign(t *testing.T, minSeeds int, progress io.Writer) result {
-	everything := world{Nodes: 3, Tokens: true, ClusterVersion: 1}
-	require.NotEmpty(t, selectFaults(virtualFaults(everything)), "-faults matches none")
-	c := campaign{first: *seed, minSeeds: minSeeds, duration: *duration, repeat: *repeat, flags: selection(), dir: t.TempDir(), progress: progress}
+	c := campaign{
+		first: *seed, minSeeds: minSeeds, duration: *duration, repeat: *repeat,
+		flags: selection(), outline: outline, dir: t.TempDir(), progress: progress,
+	}
 	if *seeds != 0 {
 		c.minSeeds, c.duration = *seeds, 0
 	}
 	r := c.run()
-	r.Partial = *seeds != 0 || *faultFilter != ""
+	r.Partial = *seeds != 0 && *seeds < minRandomSeeds || *faultFilter != ""
+	if c.faults == 0 && !r.failed() {
+		t.Error("no seed's world allowed any of the selected faults")
+	}
 	return r
+}
+
+// outline returns the result of a virtual seed that has not run yet.
+func outline(seed uint64) result {
+	w := drawWorld(seed)
+	w.Nodes = cmp.Or(*nodes, w.Nodes)
+	return result{Backend: virtualBackend, Seed: seed, World: w, Rerun: rerunCommand(virtualBackend, seed)}
 }
 
 // TestSeed runs one seed in this process, for a campaign or a debugger. With -v, it prints the nodes' logs.
 func TestSeed(t *testing.T) {
-	if *seed == 0 || flag.Lookup("test.run").Value.String() == "" {
-		t.Skip("needs -run TestSeed and -seed")
+	if !strings.Contains(flag.Lookup("test.run").Value.String(), t.Name()) {
+		t.Skip("runs only if -run names it")
 	}
-	w := drawWorld(*seed)
-	w.Nodes = cmp.Or(*nodes, w.Nodes)
-	if isChild() { // in case the run ends with a panic
-		saveResult(t, result{Backend: virtualBackend, Seed: *seed, World: w, Rerun: rerunCommand(virtualBackend)})
-	}
+	require.NotZero(t, *seed, "TestSeed needs -seed")
+	require.True(t, *seeds == 0 && *repeat == 1 && *backendName != processesBackend, "TestSeed runs one virtual seed, once: use TestGuarantees")
+	w := outline(*seed).World
 	r := simulate(t, *seed, w, selectFaults(virtualFaults(w)))
-	r.Rerun, r.Partial = rerunCommand(virtualBackend), true
+	r.Rerun, r.Partial = rerunCommand(virtualBackend, *seed), true
 	if isChild() {
 		saveResult(t, r)
 		return
@@ -215,7 +244,7 @@ func onProcesses(t *testing.T, test func(*nemesis)) (results []result) {
 			return
 		}
 		r := newRun(t, newProcesses(t, w.Nodes), *seed, w)
-		r.result.Backend, r.result.Rerun = processesBackend, rerunCommand(processesBackend)
+		r.result.Backend, r.result.Rerun = processesBackend, rerunCommand(processesBackend, *seed)
 		defer func() { // also after t.Fatal
 			r.stop()
 			saveResult(t, r.finish())
@@ -226,7 +255,7 @@ func onProcesses(t *testing.T, test func(*nemesis)) (results []result) {
 		}
 	})
 	if !ok && len(results) == 0 {
-		results = append(results, result{Backend: processesBackend, Seed: *seed, World: w, Rerun: rerunCommand(processesBackend)})
+		results = append(results, result{Backend: processesBackend, Seed: *seed, World: w, Rerun: rerunCommand(processesBackend, *seed)})
 	}
 	if !ok && len(results[0].Violations) == 0 {
 		results[0].add(violation{Guarantee: stability, Summary: testFailed, At: results[0].Duration})

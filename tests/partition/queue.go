@@ -14,9 +14,9 @@ const (
 	turnBound = 4 * time.Second
 )
 
-// waitInLine has three raw clients queue for a free lock, again and again. The first one never uses its turn, which
+// queueWaiters has three raw clients queue for a free lock, again and again. The first one never uses its turn, which
 // must then pass to the second one.
-func waitInLine(r *run) {
+func queueWaiters(r *run) {
 	c := r.newHTTPClient(fairness, "waiters", 0, time.Second)
 	for round := 0; r.running(); round++ {
 		c.nextNode()

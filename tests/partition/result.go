@@ -30,7 +30,7 @@ type result struct {
 	History string
 	// Seeds is the size of the campaign that this run stands for. Checked is then the campaign's total.
 	Seeds int
-	// Partial is set if the command line selected seeds or faults, which need not exercise every guarantee.
+	// Partial is set if the command line selected a few seeds or faults, which need not exercise every guarantee.
 	Partial bool
 }
 

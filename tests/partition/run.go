@@ -60,7 +60,7 @@ func (r *run) exercise(disturb func()) {
 	if r.world.runs(backups) {
 		r.restoreTarget = r.backend.startOtherCluster()
 	}
-	if _, err := r.newClient(0, &line{patient: true}).Txn(r.ctx, initialState()...); err != nil {
+	if _, err := r.newClient(0, &clientLink{patient: true}).Txn(r.ctx, initialState()...); err != nil {
 		r.violate(progress, "a healthy cluster did not accept the initial state: "+err.Error())
 		return
 	}

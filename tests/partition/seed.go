@@ -27,7 +27,7 @@ func simulate(t *testing.T, seed uint64, w world, faults []fault) result {
 		seedRuntime(seed)
 	}
 	var r *run
-	leaked := inBubble(t, func(t *testing.T) {
+	leaked := runInBubble(t, func(t *testing.T) {
 		v := newVirtual(seed, w, t.TempDir())
 		r = newRun(t, v, seed, w)
 		if seedRuntime != nil {
@@ -56,8 +56,8 @@ func drawFaults(seed uint64, faults []fault) (drawn []fault) {
 	return drawn
 }
 
-// inBubble runs f in virtual time, and returns the stacks of the goroutines that outlive it.
-func inBubble(t *testing.T, f func(*testing.T)) (leaked string) {
+// runInBubble runs f in virtual time, and returns the stacks of the goroutines that outlive it.
+func runInBubble(t *testing.T, f func(*testing.T)) (leaked string) {
 	defer func() {
 		p := recover()
 		if p == nil {

@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"fmt"
 	"net/http"
 	"time"
 
@@ -17,24 +16,24 @@ type storm struct {
 	removable int // the member that the operator keeps removing
 }
 
-// gust is one step of a storm. Its victim is the first node in the order.
-type gust func(s storm, order []int)
+// stormStep is one fault or repair. Its victim is the first node in the order.
+type stormStep func(s storm, order []int)
 
 func (n *nemesis) storm(removable int) {
 	s := storm{n, removable}
-	gusts := []gust{
+	steps := []stormStep{
 		storm.cutLinks, storm.cutLinks, storm.kill, storm.pause, storm.hangDisk, storm.failDisk, storm.stop,
 		storm.resetConnections, storm.transferLeadership, storm.repairLinks, storm.repairNodes, storm.repairNodes, storm.repairNodes,
 	}
 	if removable != noNode {
-		gusts = append(gusts, storm.removeMember, storm.removeMember, storm.restartMember)
+		steps = append(steps, storm.removeMember, storm.removeMember, storm.restartMember)
 	}
 	for range 5 + n.rand.IntN(20) {
 		order := n.rand.Perm(n.size)
 		if n.rand.IntN(2) == 0 {
 			moveToFront(order, n.availability.lastLeader())
 		}
-		oneOf(n.rand, gusts...)(s, order)
+		oneOf(n.rand, steps...)(s, order)
 		n.sleep(time.Millisecond << n.rand.IntN(12))
 	}
 }
@@ -63,24 +62,15 @@ func (s storm) isWorking(node int) bool {
 	return !state.down && !state.paused && !state.hung
 }
 
-func (s storm) note(node int, fault string) { s.virtual.nodes[node].note(fault) }
-
 // request sends an operator's request, and does not wait for the response.
 func (s storm) request(node int, method, path string) {
 	s.note(node, "the operator sends "+method+" "+path)
 	go s.newHTTPClient("", "operator", node, 2*time.Second).send(method, path, "")
 }
 
-func (s storm) cutLinks(order []int) {
-	p := oneOf(s.rand, partitions...)
-	s.partition(p.draw, order)
-	s.note(order[0], fmt.Sprintf(p.name, nodeName(order[0])))
-}
+func (s storm) cutLinks(order []int) { s.partition(oneOf(s.rand, partitions...).draw, order) }
 
-func (s storm) repairLinks(order []int) {
-	s.healLinks()
-	s.note(order[0], "all links are healed")
-}
+func (s storm) repairLinks([]int) { s.healLinks() }
 
 func (s storm) kill(order []int) { s.change(order[0], nodeState{down: true}) }
 
@@ -89,7 +79,6 @@ func (s storm) pause(order []int) {
 	if !state.down {
 		state.paused = true
 		s.change(order[0], state)
-		s.note(order[0], "the process is paused")
 	}
 }
 
@@ -98,7 +87,6 @@ func (s storm) hangDisk(order []int) {
 	if !state.down {
 		state.hung = true
 		s.change(order[0], state)
-		s.note(order[0], "the disk hangs")
 	}
 }
 
@@ -135,7 +123,6 @@ func (s storm) repairNodes(order []int) {
 	for _, node := range order[:1+s.rand.IntN(s.size)] {
 		if !s.isWorking(node) {
 			s.change(node, nodeState{})
-			s.note(node, "the node is repaired")
 		}
 	}
 }

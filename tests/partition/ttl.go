@@ -36,7 +36,7 @@ type expiringKey struct {
 	*httpClient
 	name       string
 	extended   op            // the last acknowledged set or renewal
-	extensions int           // that the client still plans
+	extensions int           // how many more the client plans
 	extendAt   time.Duration // the time of the next one
 	uncertain  bool          // an extension has an unknown outcome, and may still arrive
 	// stable is the first of an unbroken series of reads under one leader. Each leader restarts the TTL.

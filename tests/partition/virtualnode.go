@@ -72,7 +72,6 @@ func (n *virtualNode) start() {
 	}()
 }
 
-// note adds a fault to the node's log, where it explains the lines that follow.
 func (n *virtualNode) note(fault string) {
 	slog.New(slog.NewTextHandler(n.process.log, nil)).Info("FAULT: "+fault, "node", n.config.NodeID)
 }
@@ -86,10 +85,9 @@ func (n *virtualNode) crash(policy simdisk.CrashPolicy) {
 	}
 	n.disk.Crash(policy)
 	if policy == simdisk.KillProcess {
-		n.note("the process is killed")
 		p.sockets.Kill()
 	} else {
-		n.note("the machine loses power")
+		n.note("its machine has lost power")
 		p.sockets.PowerOff()
 	}
 	p.terminate()
@@ -97,6 +95,7 @@ func (n *virtualNode) crash(policy simdisk.CrashPolicy) {
 
 // stop is SIGTERM.
 func (n *virtualNode) stop() {
+	n.note("the node gets SIGTERM")
 	p := n.process
 	p.terminate()
 	select {

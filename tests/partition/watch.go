@@ -65,7 +65,7 @@ func watchers(r *run) {
 		c := r.newHTTPClient(watches, fmt.Sprint("watcher ", k+1), k%r.size, 0)
 		all.Go(func() { views[k].followRaw(watching, c, h) })
 	}
-	all.Go(func() { views[len(habits)].followClient(watching, r.newClient(1, &line{})) })
+	all.Go(func() { views[len(habits)].followClient(watching, r.newClient(1, &clientLink{})) })
 	writeSequence(r)
 	for k, healed := 0, r.now(); k < len(views) && r.ctx.Err() == nil; r.sleep(10 * time.Millisecond) {
 		value, last := views[k].current()
@@ -78,7 +78,7 @@ func watchers(r *run) {
 }
 
 func writeSequence(r *run) {
-	for c := r.newClient(2, &line{}); r.running(); r.think(20 * time.Millisecond) {
+	for c := r.newClient(2, &clientLink{}); r.running(); r.think(20 * time.Millisecond) {
 		var value int
 		o := r.update("writer", c, func(tx *client.Tx) (err error) {
 			value, err = add(tx, watchedKeys[0], 1)

@@ -36,7 +36,7 @@ func (d *Device) Mount() wal.FS {
 	return mount{d, d.disk.crashes}
 }
 
-// Crash is that of Disk.
+// Crash ends the process that uses the device. The policy says what is left of its unsynced data.
 func (d *Device) Crash(policy CrashPolicy) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -52,7 +52,7 @@ func (d *Device) Hang(hung bool) {
 	d.changed.Broadcast()
 }
 
-// FailLater is that of Disk.
+// FailLater lets some operations of a kind pass, and fails the next one with err.
 func (d *Device) FailLater(op Op, after int, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -146,7 +146,7 @@ func (c *conn) Write(p []byte) (written int, err error) {
 	return written, nil
 }
 
-// CloseWrite is that of *net.TCPConn.
+// CloseWrite tells the peer that no more data follows. This end can still read.
 func (c *conn) CloseWrite() error {
 	c.network.mu.Lock()
 	defer c.network.mu.Unlock()

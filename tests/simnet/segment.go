@@ -32,7 +32,7 @@ type segment struct {
 	kind segmentKind
 	data []byte
 	sent time.Time
-	lost int // how often
+	lost int // how often the link has lost this segment
 }
 
 func (c *conn) link() Link { return c.network.Links(c.local.Addr(), c.remote.Addr()) }

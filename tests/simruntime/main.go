@@ -13,6 +13,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -72,6 +73,9 @@ func buildExact(binary, dir string) error {
 		return err
 	}
 	first, second := history(binary), history(binary)
+	if first == "" {
+		return errors.New("the seeded build cannot run a seed")
+	}
 	if first != second {
 		return fmt.Errorf("two runs of one seed differ:\n%s\n%s", first, second)
 	}
@@ -103,12 +107,12 @@ func history(binary string) (last string) {
 
 // run returns a command's output.
 func run(name string, args ...string) (string, error) {
-	var complaints bytes.Buffer
+	var stderr bytes.Buffer
 	cmd := exec.Command(name, args...)
-	cmd.Stderr = &complaints
+	cmd.Stderr = &stderr
 	output, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("%s %s: %w\n%s", name, args[0], err, &complaints)
+		return "", fmt.Errorf("%s %s: %w\n%s", name, args[0], err, &stderr)
 	}
 	return string(output), nil
 }
