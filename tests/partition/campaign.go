@@ -25,7 +25,8 @@ const resultVariable = "PARTITION_TEST_RESULT"
 type campaign struct {
 	first    uint64
 	minSeeds int
-	duration time.Duration            // it continues after minSeeds, until this much real time has passed
+	maxSeeds int                      // it continues up to here while a guarantee has not been exercised
+	duration time.Duration            // it continues in any case until this much real time has passed
 	repeat   int                      // how often each seed runs; all its runs must have the same history
 	flags    []string                 // for each child
 	outline  func(seed uint64) result // what is known of a seed before it runs
@@ -77,13 +78,23 @@ func (c *campaign) run() result {
 func (c *campaign) next() (seed uint64, more bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	hasEnded := c.shown != nil && relevance(*c.shown) == seedEndsCampaign
-	if hasEnded || c.started >= c.minSeeds && time.Since(c.began) >= c.duration {
+	if c.isOver() {
 		return 0, false
 	}
 	seed = c.first + uint64(c.started)
 	c.started++
 	return seed, true
+}
+
+func (c *campaign) isOver() bool {
+	if c.shown != nil && relevance(*c.shown) == seedEndsCampaign {
+		return true
+	}
+	if c.started < c.minSeeds || time.Since(c.began) < c.duration {
+		return false
+	}
+	isUnexercised := func(g guarantee) bool { return c.checked[g.Name] == 0 }
+	return c.started >= c.maxSeeds || !slices.ContainsFunc(guarantees(), isUnexercised)
 }
 
 func (c *campaign) add(r result) {

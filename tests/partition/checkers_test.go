@@ -220,6 +220,15 @@ func TestCampaignThatWaitsForOneGuaranteeStillReportsAnother(t *testing.T) {
 	assert.EqualValues(t, 4, c.shown.Seed)
 }
 
+func TestCampaignContinuesUntilEveryGuaranteeIsExercised(t *testing.T) {
+	c := campaign{minSeeds: 1, maxSeeds: 3, started: 2, checked: exercisedResult().Checked}
+	assert.True(t, c.isOver())
+	delete(c.checked, failover)
+	assert.False(t, c.isOver())
+	c.started++
+	assert.True(t, c.isOver())
+}
+
 func TestCrashOfASeedKeepsItsStackAndLog(t *testing.T) {
 	v := describeCrash("=== RUN\ntime=1 msg=last\npanic: boom\n\ngoroutine 7:\nmain.f()\n", nil)
 	assert.Equal(t, violation{Guarantee: stability, Summary: "panic: boom", Stacks: "goroutine 7:\nmain.f()", Logs: []string{"time=1 msg=last"}}, v)

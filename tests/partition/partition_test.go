@@ -30,10 +30,10 @@ var (
 )
 
 const (
-	// fixedSeeds are the seeds from 1 on that a plain go test runs. Together they exercise every guarantee.
-	fixedSeeds = 24
-	// minRandomSeeds leave a guarantee unexercised about once in a million campaigns.
-	minRandomSeeds = 80
+	// defaultSeeds is the least that a campaign runs, unless -seeds says otherwise.
+	defaultSeeds = 24
+	// enoughSeeds leave a guarantee unexercised less than once in a million campaigns.
+	enoughSeeds = 80
 )
 
 // writtenReport is printed last, after the output of the testing package.
@@ -133,11 +133,10 @@ func rerunCommand(backend string, seed uint64) string {
 
 // TestGuarantees is make partition.
 func TestGuarantees(t *testing.T) {
-	minSeeds := minRandomSeeds
 	switch {
 	case *seed != 0:
 	case *duration == 0 && *seeds == 0:
-		*seed, minSeeds = 1, fixedSeeds
+		*seed = 1
 	default:
 		*seed = 1 + rand.Uint64N(1_000_000_000)
 	}
@@ -151,7 +150,7 @@ func TestGuarantees(t *testing.T) {
 	}
 	var results []result
 	if !isChild() && *backendName != processesBackend {
-		results = append(results, runCampaign(t, minSeeds, progress))
+		results = append(results, runCampaign(t, progress))
 	}
 	// The backends take turns, because the seeds would starve the processes of CPU time.
 	if useProcesses() && !slices.ContainsFunc(results, result.failed) {
@@ -173,16 +172,17 @@ func useProcesses() bool {
 	return *backendName == processesBackend || *backendName == "" && !testing.Short()
 }
 
-func runCampaign(t *testing.T, minSeeds int, progress io.Writer) result {
+func runCampaign(t *testing.T, progress io.Writer) result {
 	c := campaign{
-		first: *seed, minSeeds: minSeeds, duration: *duration, repeat: *repeat,
+		first: *seed, minSeeds: defaultSeeds, maxSeeds: enoughSeeds, duration: *duration, repeat: *repeat,
 		flags: selection(), outline: outline, dir: t.TempDir(), progress: progress,
 	}
 	if *seeds != 0 {
-		c.minSeeds, c.duration = *seeds, 0
+		c.minSeeds, c.maxSeeds = *seeds, *seeds
+		c.duration = 0
 	}
 	r := c.run()
-	r.Partial = *seeds != 0 && *seeds < minRandomSeeds || *faultFilter != ""
+	r.Partial = *seeds != 0 && *seeds < enoughSeeds || *faultFilter != ""
 	if c.faults == 0 && !r.failed() {
 		t.Error("no seed's world allowed any of the selected faults")
 	}
