@@ -49,7 +49,10 @@ func (c *contender) contend() {
 	}
 	ctx, cancel := c.callContext()
 	defer cancel()
-	options := client.LockOptions{TTL: time.Duration(1+rand.IntN(2)) * time.Second, MaxWait: 3 * time.Second}
+	options := client.LockOptions{TTL: 2 * time.Second, MaxWait: 3 * time.Second}
+	if c.virtual != nil && oneIn(2) { // in real time, a late timer could use up the margin of so short a lease
+		options.TTL = time.Second
+	}
 	if oneIn(2) {
 		options.Value = "the same for all"
 	}
