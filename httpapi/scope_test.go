@@ -84,6 +84,7 @@ func TestWebUIWithAScopedToken(t *testing.T) {
 	}))
 	t.Cleanup(login.Close)
 	p := browser.Open(t, login.URL)
+	p.Await(`document.querySelector('#node-node1')`) // its row moves the list down, which would make a click miss
 	p.Await(`document.querySelector('#list [data-key="config/x"]')`)
 	p.Picture("allowed.png")
 

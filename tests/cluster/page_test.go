@@ -69,6 +69,7 @@ func TestPageShowsMarkupAsText(t *testing.T) {
 	s.set(key, value)
 
 	p := browser.Open(t, s.page())
+	p.Await(`document.querySelector('#node-node1')`) // its row moves the list down, which would make a click miss
 	p.Await(`document.querySelector('#list button')`)
 	assert.Equal(t, key, p.Text("#list button span"))
 	assert.Equal(t, value, p.Text("#list button span + span"))
@@ -94,6 +95,7 @@ func TestPageKeepsTheTTLOfAKey(t *testing.T) {
 	status, answer := s.call("PUT", "/v1/kv/worker%2F7?ttl=30", "10.0.0.7")
 	require.Equal(t, 204, status, answer)
 	p := browser.Open(t, s.page())
+	p.Await(`document.querySelector('#node-node1')`) // its row moves the list down, which would make a click miss
 	p.Await(`document.querySelector('#list button')`)
 	p.Click("#list button")
 	p.Await(`document.querySelector('#expires').textContent === 'This key expires unless it is set or renewed within its TTL of 30 s.'`)
