@@ -41,8 +41,10 @@ test-all: ## Also test browsers, containers, proxies, old releases, load and rea
 quick: ## Run the unit tests outside cmd/ (not CLI, startup, recovery or web UI), in under 20 seconds
 	go test -short ./raft/... ./rpc ./kvstore/... ./httpapi ./httpapi/client ./httpapi/fastpath ./tests/scripts
 
+# On several cores, the timers of a synctest bubble can crash the race detector (golang/go#78156). It needs no
+# parallelism to find races.
 race: ## Run the tests under the race detector
-	go test -race -timeout $(TEST_TIMEOUT) ./...
+	go test -race -cpu 1 -timeout $(TEST_TIMEOUT) ./...
 
 sim: ## Run the deterministic simulation: SEEDS=2000 seeds, starting at FROM=1
 	go test ./tests/sim -run TestSim -count=1 -timeout 0 -seeds=$(SEEDS) -from=$(FROM) -marks=$(if $(OWN),false,true) -v
