@@ -16,27 +16,26 @@ import (
 // leftOut lists the fields that the encoding of AppendState lacks, by their path as in eachField,
 // and why. A test finds by reflection every field that is neither there nor here.
 var leftOut = map[string]string{
-	"cfg":                         "does not change, but for the ID, which is written",
-	"leaderCommit":                "only Status reports it",
-	"leaderHeard":                 "only Status reports it",
-	"membership.wasMember":        "only Status reports it",
-	"electionElapsed":             "a timer, but for whether a leader is heard",
-	"electionTimeout":             "a timer",
-	"failedElections":             "only changes timeouts",
-	"lastChecked":                 "a copy",
-	"effects":                     "is empty",
-	"leader.sessions":             "a number",
-	"leader.receivers[].Role":     "follows from configurations",
-	"leader.receivers[].RaftAddr": "follows from them",
-	"leader.receivers[].HTTPAddr": "follows from them",
-	"leader.heartbeatElapsed":     "a timer",
-	"leader.diskSilent":           "a timer",
-	"leader.peers[].wait":         "a timer",
-	"leader.peers[].largeUntil":   "only extends that timer",
-	"leader.matches":              "scratch space",
-	"leader.peers[].session":      "a number; see AppendState",
-	"leader.peers[].heartbeats":   "to send no heartbeat is like losing it",
-	"leader.peers[].sentCommit":   "decides only when a heartbeat leaves",
+	"cfg":                                    "does not change, but for the ID, which is written",
+	"leaderCommit":                           "only Status reports it",
+	"ticksSinceLeader":                       "only Status reports it",
+	"membership.wasUpToDateMember":           "only Status reports it",
+	"electionElapsed":                        "a timer, but for whether a leader is heard",
+	"electionTimeout":                        "a timer",
+	"failedElections":                        "only changes timeouts",
+	"lastChecked":                            "a copy",
+	"effects":                                "is empty",
+	"leader.lastEpoch":                       "a number",
+	"leader.receivers[].Role":                "follows from configurations",
+	"leader.receivers[].RaftAddr":            "follows from them",
+	"leader.receivers[].HTTPAddr":            "follows from them",
+	"leader.heartbeatElapsed":                "a timer",
+	"leader.diskSilentTicks":                 "a timer",
+	"leader.peers[].stall":                   "a timer",
+	"leader.matches":                         "scratch space",
+	"leader.peers[].epoch":                   "a number; see AppendState",
+	"leader.peers[].flow.heartbeatsInFlight": "to send no heartbeat is like losing it",
+	"leader.peers[].flow.sentCommit":         "decides only when a heartbeat leaves",
 }
 
 // everything is a server with all fields set, an impossible state.
@@ -55,7 +54,7 @@ func everything() *Raft {
 		configurations:  []configurationAt{{1, members(3)}, {3, c}},
 		electionElapsed: 5, electionTimeout: 20,
 		incoming:   incomingSnapshot{term: 3, index: 5, offset: 1, size: 2},
-		membership: ownMembership{removedAt: 1, wasAdded: true, wasMember: true}, failedElections: 1,
+		membership: ownMembership{reportedRemoval: 1, wasAdded: true, wasUpToDateMember: true}, failedElections: 1,
 		disk:        diskState{seq: 5, submittedTerm: 3, submittedVote: "n1", submittedSnapshot: 2, durableTerm: 2, durableSnapshot: 2, durableIndex: 3, truncationSeq: 4},
 		lastChecked: checkedState{term: 3, vote: "n1", state: PreCandidate, leaderID: "n2", commitIndex: 4, lastApplied: 3},
 		effects: Effects{
@@ -63,8 +62,8 @@ func everything() *Raft {
 			Apply: []Entry{{Index: 3, Term: 2}}, Reads: []ReadState{{1, 4}},
 		},
 		leader: &leaderState{
-			peers: map[NodeID]*progress{}, sessions: 7,
-			transfer: &transfer{to: "n2", ticks: 1, asked: true}, toldToLead: true,
+			peers: map[NodeID]*progress{}, lastEpoch: 7,
+			transfer: &transfer{to: "n2", ticks: 1, paused: true}, sentTimeoutNow: true,
 			heartbeatElapsed: 1, uncommittedBytes: 1, matches: []Index{1},
 			reads: readRounds{waiting: []uint64{8}, round: 2, index: 3, reads: []uint64{7}, active: true},
 		},
@@ -72,10 +71,10 @@ func everything() *Raft {
 	for _, id := range []NodeID{"n2", "n3", "n4", "n5"} {
 		r.leader.receivers = append(r.leader.receivers, Member{ID: id, Role: Voter, RaftAddr: "r", HTTPAddr: "h"})
 		r.leader.peers[id] = &progress{
-			nextIndex: 5, matchIndex: 4, session: 3, probing: true, inflight: 1, paused: true, overdue: true,
-			batchBytes: 9, heartbeats: 2, silentTicks: 1, ackedRound: 1,
-			sentCommit: 1, roundTarget: 3, roundTicks: 1, caughtUp: true,
-			snapshot: &outgoingSnapshot{index: 2, offset: 1, size: 2, restarts: 1, skip: 1},
+			nextIndex: 5, matchIndex: 4, epoch: 3, mode: snapshotMode, silentTicks: 1, ackedRound: 1,
+			flow:     flowControl{inflight: 1, heartbeatsInFlight: 2, paused: true, batchBytes: 9, batchIsDue: true, sentCommit: 1},
+			catchUp:  catchUp{roundEnd: 3, roundTicks: 1, done: true},
+			snapshot: &outgoingSnapshot{index: 2, offset: 1, size: 2, restarts: 1, backoffHeartbeats: 1},
 		}
 	}
 	return r

@@ -6,53 +6,52 @@ import (
 	"fmt"
 )
 
-// Rand is the source of randomness for election timeouts (§5.2). It is injected, so that tests
-// can repeat a run.
+// This file has a server's settings. A first reading can skip it. (The members of the cluster are
+// in configuration.go.)
+
+// Rand is the source of randomness for election timeouts (§5.2). The caller provides it, so that a
+// test can repeat a run.
 type Rand interface {
 	// IntN returns a number in [0, n).
 	IntN(n int) int
 }
 
-// Config configures a server. Only ID and Rand have no default.
+// Config has the settings of one server. ID and Rand are required, and all others have defaults.
 type Config struct {
 	ID   NodeID
 	Rand Rand
 
-	// ElectionTicks is the smallest election timeout. Timeouts are drawn from
+	// ElectionTicks is the minimum election timeout. Timeouts are drawn from
 	// [ElectionTicks, 2*ElectionTicks). Default 20.
 	ElectionTicks int
 	// HeartbeatTicks is the time between two heartbeats. Default 5.
 	HeartbeatTicks int
-	// MaxBatchBytes bounds the entries of one AppendEntries, except that it always has room
-	// for one. Default and maximum: 1 MiB.
+	// MaxBatchBytes limits the size of the entries in one AppendEntries. A single entry may exceed
+	// it. The default, 1 MiB, is also the maximum.
 	MaxBatchBytes int
-	// MaxInflight bounds the AppendEntries with entries that wait for the reply of one peer.
-	// More are not faster (hashicorp/raft#541). Default 4.
+	// MaxInflight limits the pipelined requests to one follower, not counting heartbeats. A deeper
+	// pipeline is no faster (hashicorp/raft#541). Default 4.
 	MaxInflight int
-	// MaxUncommittedBytes bounds the commands that a leader accepts before it can commit them.
-	// Default 64 MiB.
+	// MaxUncommittedBytes limits the size of a leader's uncommitted entries. Beyond it, Propose
+	// returns ErrBusy. Default 64 MiB.
 	MaxUncommittedBytes int
-	// TrailingBytes is how much of the log to keep although a snapshot covers it, so that
-	// followers that are a little behind need no snapshot. Default 4 MiB; negative means none.
+	// TrailingBytes is how much of the log to keep although a snapshot covers it, so that a
+	// follower that is only a little behind needs no snapshot. Default 4 MiB. A negative value
+	// keeps nothing.
 	TrailingBytes int
 
 	// NoPreVote disables pre-votes (thesis §9.6).
 	NoPreVote bool
-	// NoCheckQuorum lets a leader lead without hearing from a majority (thesis §6.2), and
-	// servers vote while they hear from a leader (thesis §4.2.3).
+	// NoCheckQuorum lets a leader keep leading although no majority replies (thesis §6.2). It also
+	// lets a server vote although it hears from a leader (thesis §4.2.3).
 	NoCheckQuorum bool
 
-	// Tracer, if set, receives each transition.
+	// Tracer, if set, is called for each rule that the server follows.
 	Tracer func(Event)
 }
 
-const maxBatchBytes = 1 << 20 // of the entries of one message
-
-// entryOverhead is what an entry costs in memory beside its Data, so that byte limits also bound
-// the number of tiny entries.
-const entryOverhead = 64
-
-func (e Entry) size() int { return len(e.Data) + entryOverhead }
+// maxBatchBytes is the highest allowed value of Config.MaxBatchBytes.
+const maxBatchBytes = 1 << 20
 
 // Validate returns an error if no server can run with c.
 func (c Config) Validate() error {

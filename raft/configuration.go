@@ -6,13 +6,16 @@ import (
 	"strings"
 )
 
-// Role tells whether a member votes.
+// This file has the list of a cluster's members, and its encoding as a log entry. A first reading
+// needs only Quorum and majority.
+
+// Role says whether a member votes.
 type Role uint8
 
 const (
-	// Learner receives the log, but does not count in majorities (thesis §4.2.1).
+	// A Learner receives the log, but does not count in majorities (thesis §4.2.1).
 	Learner Role = iota
-	// Voter counts in elections and for commitment.
+	// A Voter counts in majorities, both to elect a leader and to commit an entry.
 	Voter
 )
 
@@ -29,15 +32,15 @@ type Member struct {
 // Name returns the operator's name for the member.
 func (m Member) Name() string { return m.ID.Name() }
 
-// Configuration is the set of servers in the cluster (§6), sorted by ID. It is immutable: a
-// change makes a new one.
+// Configuration is the set of servers in the cluster (§6), sorted by ID. It is never modified:
+// each change creates a new Configuration.
 type Configuration struct {
 	Members []Member
-	// Version is that of the cluster: what all members understand. See RaiseVersion.
+	// Version is the cluster version, which every member supports. See RaiseVersion.
 	Version uint64
 }
 
-// Member returns the member with an ID.
+// Member returns the member with the given ID, and whether there is one.
 func (c Configuration) Member(id NodeID) (Member, bool) {
 	for _, m := range c.Members {
 		if m.ID == id {
@@ -46,6 +49,13 @@ func (c Configuration) Member(id NodeID) (Member, bool) {
 	}
 	return Member{}, false
 }
+
+func (c Configuration) isMember(id NodeID) bool {
+	_, ok := c.Member(id)
+	return ok
+}
+
+func (c Configuration) isOnlyVoter(id NodeID) bool { return c.IsVoter(id) && c.Voters() == 1 }
 
 // IsVoter reports whether id is a voter.
 func (c Configuration) IsVoter(id NodeID) bool {
@@ -68,7 +78,7 @@ func (c Configuration) Voters() int {
 // (hashicorp/raft 163a55f).
 func (c Configuration) Quorum() int { return c.Voters()/2 + 1 }
 
-// majority reports whether yes holds for a majority of the voters.
+// majority reports whether the function yes returns true for a majority of the voters.
 func (c Configuration) majority(yes func(voter NodeID) bool) bool {
 	n := 0
 	for _, m := range c.Members {
@@ -79,23 +89,22 @@ func (c Configuration) majority(yes func(voter NodeID) bool) bool {
 	return n >= c.Quorum()
 }
 
-// with returns a configuration that has m, instead of a member with the same ID.
+// with returns a copy of c that includes m. If c has a member with the same ID, m replaces it.
 func (c Configuration) with(m Member) Configuration {
-	members := slices.DeleteFunc(slices.Clone(c.Members), func(o Member) bool { return o.ID == m.ID })
-	members = append(members, m)
+	members := append(c.without(m.ID).Members, m)
 	slices.SortFunc(members, func(a, b Member) int { return strings.Compare(string(a.ID), string(b.ID)) })
 	c.Members = members
 	return c
 }
 
-// without returns a configuration that lacks id.
+// without returns a copy of c that does not include the member id.
 func (c Configuration) without(id NodeID) Configuration {
 	c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return m.ID == id })
 	return c
 }
 
-// MaxMembers bounds a configuration: each change writes all members, and each heartbeat calls
-// them.
+// MaxMembers limits the size of a cluster, because each configuration entry lists all members and
+// each heartbeat goes to all of them.
 const MaxMembers = 64
 
 // MaxAddrBytes is the length of the longest address: a DNS name, a colon and a port.
@@ -111,14 +120,15 @@ func (c Configuration) Encode() []byte {
 			buf = append(buf, s...)
 		}
 	}
-	if c.Version > 0 { // servers without this field refuse what has it
+	// Version 0 is left out, because the oldest releases reject a configuration with this field.
+	if c.Version > 0 {
 		buf = binary.AppendUvarint(buf, c.Version)
 	}
 	return buf
 }
 
-// DecodeConfiguration reads what Encode returned. The bytes may come from another process, so
-// it refuses every configuration that no cluster can have.
+// DecodeConfiguration is the inverse of Encode. The bytes may come from another process, so it
+// rejects every configuration that no cluster can have.
 func DecodeConfiguration(data []byte) (Configuration, error) {
 	var c Configuration
 	d := Decoder{Data: data}
@@ -126,20 +136,24 @@ func DecodeConfiguration(data []byte) (Configuration, error) {
 	if count > MaxMembers {
 		d.Fail(malformed("configuration of %d members", count))
 	}
+	previous := nobody
 	for ; count > 0 && d.Err == nil; count-- {
 		m := Member{
-			Role:     Role(d.upTo(byte(Voter))),
+			Role:     Role(d.byteUpTo(byte(Voter))),
 			ID:       NodeID(d.Bytes(MaxNodeIDBytes)),
 			RaftAddr: string(d.Bytes(MaxAddrBytes)),
 			HTTPAddr: string(d.Bytes(MaxAddrBytes)),
 		}
-		if k := len(c.Members); m.ID == nobody || k > 0 && m.ID <= c.Members[k-1].ID {
+		// The IDs must be strictly ascending, which also rules out duplicates and an empty ID.
+		if m.ID <= previous {
 			d.Fail(malformed("member %q has no id, or is not in order", m.ID))
 		}
 		c.Members = append(c.Members, m)
+		previous = m.ID
 	}
 	if len(d.Data) > 0 {
-		if c.Version = d.Uvarint(); c.Version == 0 {
+		c.Version = d.Uvarint()
+		if c.Version == 0 {
 			d.Fail(malformed("cluster version 0"))
 		}
 	}

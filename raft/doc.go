@@ -1,16 +1,30 @@
 // Package raft is the Raft consensus algorithm. One server is one struct, Raft, with a method
-// for each message and each timeout; the method Effects returns what to send, save and apply.
-// There are no goroutines, clock, files, sockets or randomness here.
+// for each message and each timeout. The method Effects returns what to send, save and apply, and
+// package replica executes those effects. This package has no goroutines, clock, files, sockets or
+// randomness of its own.
 //
 // Read it with the paper beside it ("In Search of an Understandable Consensus Algorithm",
-// extended version), in the order of README.md. The comments name the rules of Figure 2 by box and
-// number, as "Leaders 4", and so does the trace of each transition. Package replica executes the
-// Effects of a server.
+// extended version). Six files have the algorithm of Figure 2, and are best read in this order:
+//
+//   - rules.go: the rules that make Raft safe.
+//   - raft.go: the state of a server.
+//   - effects.go: how a server reaches its network, its disk and its state machine.
+//   - election.go: the election timer and the RequestVote RPC.
+//   - leader.go, follower.go: the two sides of the AppendEntries RPC.
+//
+// Every file opens by saying whether a first reading can skip it. README.md lists the files.
+//
+// # Notation
+//
+// A section number such as §5.3 refers to the paper. "Thesis" is Ongaro's "Consensus: Bridging
+// Theory and Practice". A rule of Figure 2 or Figure 13 is named by its box and its position there:
+// "Leaders 4" is the fourth rule for leaders. A citation such as etcd#4887 names a bug report of
+// another Raft implementation that the code beside it prevents.
 //
 // # Limits
 //
 //   - One server joins or leaves at a time; there is no joint consensus (§6).
-//   - A command that is in the log twice is applied twice. The sessions of §8, which prevent
+//   - A command that is in the log twice is applied twice. The client sessions of §8, which prevent
 //     that, are part of the state machine: see package kvstore.
 //   - There are no leases: a linearizable read costs a round of heartbeats, which concurrent
 //     reads share.

@@ -5,26 +5,32 @@ import (
 	"slices"
 )
 
-// Effects is what the server asks of the disk, the network and the state machine. Raft is
-// safe only if they act in this order (package replica does):
+// This file has the server's outputs: what it needs its network, its disk and its state machine to
+// do. A first reading needs the type Effects and the method Effects.
+
+// Effects is the work that a batch of inputs has caused. Package replica executes it. Raft is safe
+// only if the caller keeps to the order that the fields describe.
 //
-//   - Send may leave at once, also before Save is durable: followers write the leader's
-//     entries while the leader's own disk does (thesis §10.2.1).
-//   - Save must be durable, as must every Save before it, before SendAfter leaves and before
-//     the replies that the inputs returned leave: "updated on stable storage before
-//     responding to RPCs" (Figure 2).
-//   - Apply goes to the state machine, in order.
-//   - Reads may be served once the state machine has applied their Index.
+// The replies that the RPC handlers returned during the batch must wait as SendAfter does, since
+// the persistent state is "updated on stable storage before responding to RPCs" (Figure 2). A reply
+// is a promise: a vote, or a copy of some entries. If the server crashed after replying and before
+// saving, it would restart without knowing what it had promised.
 type Effects struct {
-	Send      []Call
-	Save      Save
+	// Send has requests that may be sent at once, even before Save is durable. The followers thus
+	// write new entries to their disks in parallel with the leader (thesis §10.2.1).
+	Send []Call
+	// Save has the changes to the persistent state. Call Saved when it is durable.
+	Save Save
+	// SendAfter has requests that may be sent only when Save and all earlier Saves are durable.
 	SendAfter []Call
-	Apply     []Entry
-	Reads     []ReadState
+	// Apply has committed entries, which the state machine must apply in order.
+	Apply []Entry
+	// Reads has confirmed reads. Each may be served once the state machine has applied its Index.
+	Reads []ReadState
 }
 
-// Effects returns what the inputs since its last call ask for. A leader also decides here
-// what it sends, so that one message carries the entries of many inputs.
+// Effects ends a batch of inputs, and returns the work that they have caused. A leader decides only
+// here what to send, so that one request can carry the entries of many inputs.
 func (r *Raft) Effects() Effects {
 	if r.state == Leader {
 		r.stepDownIfRemoved()
@@ -33,54 +39,61 @@ func (r *Raft) Effects() Effects {
 		r.promoteCaughtUp()
 		r.confirmReads()
 		r.replicate()
-		r.handOver()
+		r.continueTransfer()
 	}
 	r.takeSave()
 	r.takeApply()
-	r.check()
+	r.checkInvariants()
 	e := r.effects
 	r.effects = Effects{}
 	return e
 }
 
-func (r *Raft) send(c Call) { r.effects.Send = append(r.effects.Send, c) }
+func (r *Raft) send(calls ...Call) {
+	r.effects.Send = append(r.effects.Send, calls...)
+}
 
-// Call is one RPC to make: exactly one of the arguments is set.
+func (r *Raft) sendAfterSave(calls ...Call) {
+	r.effects.SendAfter = append(r.effects.SendAfter, calls...)
+}
+
+// Call is a request to send to another server. Exactly one of its pointers is set.
 type Call struct {
 	To            NodeID
 	RequestVote   *RequestVoteArgs
 	AppendEntries *AppendEntriesArgs
-	// InstallSnapshot lacks Data, Size and Done: the caller reads them from the snapshot's
-	// file, at Offset.
+	// InstallSnapshot has no Data, Size or Done yet. The caller fills them in by reading the
+	// snapshot's file at Offset.
 	InstallSnapshot *InstallSnapshotArgs
 	TimeoutNow      *TimeoutNowArgs
 }
 
-// Save is one atomic change of the persistent state. Term and vote are in one Save: after a
-// crash between two, a new term would have an old vote (hashicorp/raft#661).
+// Save is one atomic change to the persistent state. The disk must perform its parts in the order
+// of the fields. Restored.After defines the result exactly.
 type Save struct {
-	Seq      uint64 // numbers the Saves since the start, from 1; 0 means nothing to save
+	// Seq numbers the Saves since the server started, from 1 on. 0 means that nothing has changed.
+	Seq uint64
+	// Term and VotedFor are always saved together. Otherwise a crash between the two writes could
+	// pair a new term with an old vote (hashicorp/raft#661).
 	Term     Term
 	VotedFor NodeID
-	// TruncateFrom, if not 0, removes the entries from this index on, before Entries are
-	// appended.
+	// TruncateFrom, unless it is 0, deletes the entry at this index and all entries after it.
 	TruncateFrom Index
-	// Snapshot, if its Index is not 0, replaces the previous snapshot, after the truncation
-	// and before Entries are appended. The entries up to its Index may go. The later ones
-	// stay if the log has an entry with its Index and Term, else the whole log goes
-	// (Figure 13, rules 6 and 7).
+	// Snapshot, unless its Index is 0, replaces the previous snapshot. If the log has an entry with
+	// the snapshot's Index and Term, the entries from KeepFrom on remain. Otherwise the whole log
+	// is discarded (Figure 13, rules 6 and 7).
 	Snapshot Snapshot
-	// KeepFrom, set with Snapshot, is the first entry to keep although the snapshot covers
-	// it, for followers that are a little behind.
+	// KeepFrom is set together with Snapshot. It may be below the snapshot's Index, so that a
+	// follower that is only a little behind can still get entries.
 	KeepFrom Index
 	// Entries are appended to the log.
 	Entries []Entry
 }
 
-// EntryBytes is the memory that the entries of s take.
+// EntryBytes returns the memory that the entries of s occupy.
 func (s Save) EntryBytes() int { return sizeOf(s.Entries) }
 
-// lastIndex is the end of what s makes durable.
+// lastIndex returns the highest index that s makes durable, or 0 if it adds nothing to the log.
 func (s Save) lastIndex() Index {
 	if n := len(s.Entries); n > 0 {
 		return s.Entries[n-1].Index
@@ -88,38 +101,37 @@ func (s Save) lastIndex() Index {
 	return s.Snapshot.Index
 }
 
-// ReadState permits the read of ReadIndex(ID) on any state machine that has applied Index
-// (thesis §6.4).
+// ReadState is the result of a call of ReadIndex with the same ID. Any server may serve that read
+// once its state machine has applied Index (thesis §6.4).
 type ReadState struct {
 	ID    uint64
 	Index Index
 }
 
-// Restored is the persistent state as the disk returns it at the start. The zero value is a
-// new server.
+// Restored is the persistent state that a server reads from its disk when it starts. The zero value
+// describes a new server.
 type Restored struct {
 	Term     Term
 	VotedFor NodeID
-	Snapshot Snapshot // its Index is 0 if there is none
-	// Entries has no gap. It begins at index 1, or at any index up to the one after the
-	// snapshot.
+	// Snapshot has Index 0 if the server has no snapshot.
+	Snapshot Snapshot
+	// Entries are consecutive. The first has an index between 1 and the snapshot's Index + 1.
 	Entries []Entry
 }
 
-// After is what the disk holds once s is durable too. This is what a Save means.
+// After returns what the disk holds once s is durable too. It is the specification of a Save.
 func (r Restored) After(s Save) Restored {
-	find := func(i Index) (at int, found bool) {
-		return slices.BinarySearchFunc(r.Entries, i, func(e Entry, i Index) int { return cmp.Compare(e.Index, i) })
-	}
-	r.Term, r.VotedFor = s.Term, s.VotedFor
+	r.Term = s.Term
+	r.VotedFor = s.VotedFor
 	if s.TruncateFrom != 0 {
-		end, _ := find(s.TruncateFrom)
+		end, _ := findEntry(r.Entries, s.TruncateFrom)
 		r.Entries = r.Entries[:end]
 	}
 	if s.Snapshot.Index != 0 {
 		r.Snapshot = s.Snapshot
-		if last, found := find(s.Snapshot.Index); found && r.Entries[last].Term == s.Snapshot.Term {
-			first, _ := find(s.KeepFrom)
+		last, found := findEntry(r.Entries, s.Snapshot.Index)
+		if found && r.Entries[last].Term == s.Snapshot.Term {
+			first, _ := findEntry(r.Entries, s.KeepFrom)
 			r.Entries = r.Entries[first:]
 		} else {
 			r.Entries = nil
@@ -127,4 +139,9 @@ func (r Restored) After(s Save) Restored {
 	}
 	r.Entries = slices.Concat(r.Entries, s.Entries)
 	return r
+}
+
+// findEntry returns the position at which the entry with index i is, or would be inserted.
+func findEntry(entries []Entry, i Index) (position int, found bool) {
+	return slices.BinarySearchFunc(entries, i, func(e Entry, i Index) int { return cmp.Compare(e.Index, i) })
 }

@@ -1,22 +1,54 @@
 package raft
 
-// candidateState is the volatile state of a candidate, or of a pre-candidate.
+// This file has leader election (§5.2): the election timer, and both sides of the RequestVote RPC.
+// A first reading needs it, and can assume that Config.NoPreVote is set. prevote.go adds a trial
+// run before each election.
+
+// candidateState is the volatile state of a candidate or a pre-candidate.
 type candidateState struct {
-	votes map[NodeID]bool // by voter, so that a repeated reply counts once (xnnyygn/xraft#27)
+	// votes is the set of servers that granted their vote. A counter would count a duplicated
+	// reply twice (xnnyygn/xraft#27).
+	votes map[NodeID]bool
 }
 
-// ElectionTimeout is "Followers 2": "if election timeout elapses without receiving
-// AppendEntries RPC from current leader or granting vote to candidate: convert to
-// candidate"; and "Candidates 4": "if election timeout elapses: start new election" (§5.2).
-// First the server asks in a pre-vote whether it would win.
+func newCandidateState() *candidateState {
+	return &candidateState{votes: map[NodeID]bool{}}
+}
+
+// --- The election timer ---
+
+// resetElectionTimer restarts the election timer with a random timeout, so that two servers rarely
+// become candidates at the same time and split the vote (§5.2). The timeout is drawn once per
+// reset. Drawing it at every tick would favor short timeouts (etcd#4887).
+func (r *Raft) resetElectionTimer() {
+	r.electionElapsed = 0
+	r.electionTimeout = r.cfg.ElectionTicks + r.cfg.Rand.IntN(r.cfg.ElectionTicks)
+}
+
+// tickElection advances the election timer of a server that is not the leader.
+func (r *Raft) tickElection() {
+	r.ticksSinceLeader++
+	r.electionElapsed++
+	// The only voter of a cluster needs no other vote, so it has no reason to wait.
+	winsAlone := r.state == Follower && r.Configuration().isOnlyVoter(r.cfg.ID)
+	if r.electionElapsed >= r.electionTimeout || winsAlone {
+		r.ElectionTimeout()
+	}
+}
+
+// ElectionTimeout handles the expiry of the election timer (§5.2). For a follower, it is rule
+// "Followers 2": if election timeout elapses without receiving AppendEntries RPC from current
+// leader or granting vote to candidate: convert to candidate. For a candidate, it is rule
+// "Candidates 4": if election timeout elapses: start new election.
 func (r *Raft) ElectionTimeout() {
-	rule := RuleTimeout
-	switch {
-	case r.state == Leader:
+	if r.state == Leader {
 		return
-	case r.state == Candidate && r.disk.durableTerm < r.currentTerm:
-		return // the disk is slower than the timer: no vote was requested yet
-	case r.state == Candidate:
+	}
+	rule := RuleTimeout
+	if r.state == Candidate {
+		if r.disk.durableTerm < r.currentTerm {
+			return // The election has not begun: its requests are still waiting for a slow disk.
+		}
 		rule = RuleElectionFailed
 		r.failedElections++
 	}
@@ -34,63 +66,89 @@ func (r *Raft) ElectionTimeout() {
 	}
 }
 
-// becomePreCandidate asks the voters whether they would vote for this server (thesis §9.6).
-// Without a pre-vote, a server that returns from a partition deposes a working leader with
-// the high term that it brings along (logcabin#56).
-func (r *Raft) becomePreCandidate() {
-	r.state, r.candidate = PreCandidate, &candidateState{votes: map[NodeID]bool{}}
-	r.trace(RulePreVote, nobody, 0, r.currentTerm+1)
-	for _, call := range r.requestVotes(RequestVoteArgs{Term: r.currentTerm + 1, PreVote: true}) {
-		r.send(call)
-	}
-	r.countVote(r.cfg.ID)
-}
+// --- The candidate's side ---
 
-// becomeCandidate is "Candidates 1": "on conversion to candidate, start election:
-// increment currentTerm, vote for self, reset election timer, send RequestVote RPCs to all
-// other servers" (§5.2). The requests leave, and the own vote counts, once that vote is durable.
-func (r *Raft) becomeCandidate(transfer bool) {
-	r.state, r.leaderID, r.candidate = Candidate, nobody, &candidateState{votes: map[NodeID]bool{}}
+// becomeCandidate is rule "Candidates 1": on conversion to candidate, start election: increment
+// currentTerm, vote for self, reset election timer, send RequestVote RPCs to all other servers
+// (§5.2). isTransfer is set if the leader asked for this election (transfer.go).
+//
+// The requests are sent only when the candidate's new term and its own vote are durable. Saved then
+// calls countOwnVote.
+func (r *Raft) becomeCandidate(isTransfer bool) {
+	r.state = Candidate
+	r.leaderID = nobody
+	r.candidate = newCandidateState()
 	r.startElection()
 	r.trace(RuleCampaign, nobody, 0, r.currentTerm)
-	r.effects.SendAfter = append(r.effects.SendAfter, r.requestVotes(RequestVoteArgs{Term: r.currentTerm, LeadershipTransfer: transfer})...)
+	requests := r.voteRequests(RequestVoteArgs{Term: r.currentTerm, LeadershipTransfer: isTransfer})
+	r.sendAfterSave(requests...)
 }
 
-func (r *Raft) requestVotes(a RequestVoteArgs) []Call {
+// voteRequests adds this server's ID and last log entry to a, and addresses a copy to each of the
+// other voters.
+func (r *Raft) voteRequests(a RequestVoteArgs) []Call {
 	a.CandidateID = r.cfg.ID
-	a.LastLogIndex, a.LastLogTerm = r.log.lastIndex(), r.log.lastTerm()
+	a.LastLogIndex = r.log.lastIndex()
+	a.LastLogTerm = r.log.lastTerm()
 	var calls []Call
 	for _, m := range r.Configuration().Members {
 		if m.Role == Voter && m.ID != r.cfg.ID {
-			args := a
-			calls = append(calls, Call{To: m.ID, RequestVote: &args})
+			request := a
+			calls = append(calls, Call{To: m.ID, RequestVote: &request})
 		}
 	}
 	return calls
 }
 
-// maxTimeoutDoublings bounds the time for an election to four election timeouts: a lost
-// request must not leave the cluster without a leader for long.
+// maxTimeoutDoublings limits an election to four times the usual timeout, so that a lost request
+// does not leave the cluster without a leader for long.
 const maxTimeoutDoublings = 2
 
-// countOwnVote counts the candidate's own vote once it is durable. If it counted earlier, a
-// term could have two leaders: this server, and the same server after a restart.
-//
-// The requests for votes leave now, so the time for the replies begins now. It doubles with
-// each election without a result: voters whose disks take longer than an election timeout
-// would otherwise never elect a leader.
+// countOwnVote counts the candidate's own vote when s makes it durable. If the vote counted
+// earlier, the server could win, crash, forget the term, and win the same term again.
 func (r *Raft) countOwnVote(s Save) {
-	if s.Term == r.currentTerm {
-		r.resetElectionTimer()
-		r.electionTimeout <<= min(r.failedElections, maxTimeoutDoublings)
-		r.countVote(r.cfg.ID)
+	if s.Term != r.currentTerm {
+		return
+	}
+	// The requests for votes are sent now, so the wait for the replies starts now. It doubles with
+	// each failed election. Otherwise, voters whose disks need longer than an election timeout to
+	// save a vote could never elect a leader.
+	r.resetElectionTimer()
+	r.electionTimeout <<= min(r.failedElections, maxTimeoutDoublings)
+	r.countVote(r.cfg.ID)
+}
+
+// HandleRequestVoteReply handles a voter's reply to this server's request a. A vote counts only in
+// the election for which it was requested (akka-raft#45).
+func (r *Raft) HandleRequestVoteReply(from NodeID, a RequestVoteArgs, rep RequestVoteReply) {
+	r.receiveTerm(rep.Term)
+	if r.state != Leader && r.believesRemoval(rep) {
+		r.acceptRemoval(from, rep.RemovedAt)
+		return
+	}
+	isCurrentElection := r.state == Candidate && !a.PreVote && a.Term == r.currentTerm
+	if rep.VoteGranted && (isCurrentElection || r.isCurrentPreVote(a)) {
+		r.countVote(from)
 	}
 }
 
-// HandleRequestVote is the receiver of the RequestVote RPC. The candidate need not be in
-// this server's configuration, which may be out of date (thesis §4.1).
+// won is called when a majority has voted for this server. Winning a pre-vote starts the real
+// election, and winning the election makes the server the leader.
+func (r *Raft) won() {
+	if r.state == PreCandidate {
+		r.becomeCandidate(false)
+	} else {
+		r.becomeLeader()
+	}
+}
+
+// --- The voter's side ---
+
+// HandleRequestVote is the receiver of the RequestVote RPC. It considers even a candidate that is
+// not in this server's configuration, because that configuration may be out of date (thesis §4.1).
 func (r *Raft) HandleRequestVote(a RequestVoteArgs) RequestVoteReply {
-	if r.lostEntries { // see lostentries.go
+	// These three cases are not in Figure 2: see lostentries.go, checkquorum.go and prevote.go.
+	if r.lostEntries {
 		return r.voteReply(a.CandidateID, false)
 	}
 	if r.hearsLeader(a.CandidateID) && !a.LeadershipTransfer {
@@ -100,61 +158,17 @@ func (r *Raft) HandleRequestVote(a RequestVoteArgs) RequestVoteReply {
 	if a.PreVote {
 		return r.handlePreVote(a)
 	}
+
 	r.receiveTerm(a.Term)
-	switch {
-	case r.vote(a):
+	granted := r.vote(a)
+	if granted {
 		r.trace(RuleVoteGranted, a.CandidateID, a.LastLogIndex, a.LastLogTerm)
 		return RequestVoteReply{Term: r.currentTerm, VoteGranted: true}
-	case a.Term < r.currentTerm:
+	}
+	if a.Term < r.currentTerm {
 		r.trace(RuleVoteStaleTerm, a.CandidateID, 0, a.Term)
-	default:
+	} else {
 		r.trace(RuleVoteRefused, a.CandidateID, a.LastLogIndex, a.LastLogTerm)
 	}
-	return r.refuseVote(a) // VoteGranted is false: see removal.go for the rest of the reply
-}
-
-// handlePreVote answers as HandleRequestVote would, and changes neither term nor vote. The
-// reply has the current term, so that a candidate with a lower one adopts it and can win
-// the next time (databendlabs/openraft#1796).
-func (r *Raft) handlePreVote(a RequestVoteArgs) RequestVoteReply {
-	if a.Term <= r.currentTerm || !r.isUpToDate(a) {
-		r.trace(RulePreVoteRefused, a.CandidateID, a.LastLogIndex, a.LastLogTerm)
-		return r.refuseVote(a)
-	}
-	r.trace(RulePreVoteGranted, a.CandidateID, a.LastLogIndex, a.LastLogTerm)
-	return r.voteReply(a.CandidateID, true)
-}
-
-// hearsLeader reports whether a leader other than the candidate was heard within the
-// smallest election timeout. The election would depose a leader that works, so the server
-// ignores it (thesis §4.2.3). The leader itself may be the candidate, after a restart
-// (hashicorp/raft 99125f5).
-func (r *Raft) hearsLeader(candidate NodeID) bool {
-	if r.cfg.NoCheckQuorum || r.leaderID == nobody || r.leaderID == candidate {
-		return false
-	}
-	return r.state == Leader || r.electionElapsed < r.cfg.ElectionTicks
-}
-
-// HandleRequestVoteReply counts a vote of the current election (akka-raft#45).
-func (r *Raft) HandleRequestVoteReply(from NodeID, a RequestVoteArgs, rep RequestVoteReply) {
-	r.receiveTerm(rep.Term)
-	if r.state != Leader && r.isNewerRemoval(rep) {
-		r.toldRemoved(from, rep.RemovedAt)
-		return
-	}
-	asked := r.state == Candidate && !a.PreVote && a.Term == r.currentTerm ||
-		r.state == PreCandidate && a.PreVote && a.Term == r.currentTerm+1
-	if asked && rep.VoteGranted {
-		r.countVote(from)
-	}
-}
-
-// won ends the pre-vote or the election of a candidate that has a majority.
-func (r *Raft) won() {
-	if r.state == PreCandidate {
-		r.becomeCandidate(false)
-	} else {
-		r.becomeLeader()
-	}
+	return r.rejectCandidate(a)
 }

@@ -2,8 +2,11 @@ package raft
 
 import "encoding/binary"
 
-// AppendEntry appends an entry as the write-ahead log and the network encode it: index, term,
-// kind, length, data. Numbers are uvarints.
+// This file has the binary encoding of entries, which the WAL and the network share. A first
+// reading can skip it.
+
+// AppendEntry appends the encoding of e to buf: its index, its term, its kind, the length of its
+// data, and the data. The kind is one byte, and the other numbers are uvarints.
 func AppendEntry(buf []byte, e Entry) []byte {
 	buf = binary.AppendUvarint(buf, uint64(e.Index))
 	buf = binary.AppendUvarint(buf, uint64(e.Term))
@@ -12,8 +15,8 @@ func AppendEntry(buf []byte, e Entry) []byte {
 	return append(buf, e.Data...)
 }
 
-// DecodeEntry reads what AppendEntry appended, and returns the bytes after it. The entry's Data
-// aliases data.
+// DecodeEntry is the inverse of AppendEntry. It also returns the bytes after the entry. The entry's
+// Data is a slice of data, not a copy.
 func DecodeEntry(data []byte) (e Entry, rest []byte, err error) {
 	d := Decoder{Data: data}
 	e = d.Entry()
@@ -21,21 +24,22 @@ func DecodeEntry(data []byte) (e Entry, rest []byte, err error) {
 	return e, d.Data, d.Err
 }
 
-// Decoder reads fields from the front of Data. After its first error it reads only zero values,
-// so a caller checks the error once, at the end.
+// Decoder reads fields from the front of Data. After its first error it returns only zero
+// values, so a caller needs to check for an error only once, at the end.
 type Decoder struct {
 	Data []byte
 	Err  error
 }
 
-// Fail notes an error, if err is one and the first.
+// Fail records the first error. A nil err is ignored.
 func (d *Decoder) Fail(err error) {
 	if err != nil && d.Err == nil {
-		d.Data, d.Err = nil, err
+		d.Data = nil
+		d.Err = err
 	}
 }
 
-// End returns the first error. Bytes that are left over are one.
+// End returns the first error. It is also an error if any bytes are left unread.
 func (d *Decoder) End() error {
 	if len(d.Data) > 0 {
 		d.Fail(malformed("%d trailing bytes", len(d.Data)))
@@ -43,7 +47,7 @@ func (d *Decoder) End() error {
 	return d.Err
 }
 
-// Uvarint reads a number.
+// Uvarint reads an unsigned variable-length integer.
 func (d *Decoder) Uvarint() uint64 {
 	v, n := binary.Uvarint(d.Data)
 	if n <= 0 {
@@ -55,9 +59,9 @@ func (d *Decoder) Uvarint() uint64 {
 }
 
 // Bool reads a byte that is 0 or 1.
-func (d *Decoder) Bool() bool { return d.upTo(1) == 1 }
+func (d *Decoder) Bool() bool { return d.byteUpTo(1) == 1 }
 
-func (d *Decoder) upTo(limit byte) byte {
+func (d *Decoder) byteUpTo(limit byte) byte {
 	if len(d.Data) == 0 || d.Data[0] > limit {
 		d.Fail(malformed("byte is missing or greater than %d", limit))
 		return 0
@@ -67,8 +71,8 @@ func (d *Decoder) upTo(limit byte) byte {
 	return b
 }
 
-// Bytes reads a length, which must not exceed limit, and that many bytes, without a copy. It
-// returns nil for length 0.
+// Bytes reads a length, which must not exceed limit, and then that many bytes. It returns a slice of
+// Data, not a copy, or nil if the length is 0.
 func (d *Decoder) Bytes(limit int) []byte {
 	length := d.Uvarint()
 	if length > uint64(min(limit, len(d.Data))) {
@@ -83,13 +87,13 @@ func (d *Decoder) Bytes(limit int) []byte {
 	return b
 }
 
-// Entry reads what AppendEntry appended, without a copy of its Data. The caller must check whether
-// a correct server could have such an entry.
+// Entry reads an entry that AppendEntry encoded, without copying its Data. Unlike DecodeEntry, it
+// leaves validating the entry to the caller.
 func (d *Decoder) Entry() Entry {
 	return Entry{
 		Index: Index(d.Uvarint()),
 		Term:  Term(d.Uvarint()),
-		Kind:  EntryKind(d.upTo(byte(EntryConfiguration))),
+		Kind:  EntryKind(d.byteUpTo(byte(EntryConfiguration))),
 		Data:  d.Bytes(len(d.Data)),
 	}
 }

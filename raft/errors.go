@@ -2,10 +2,12 @@ package raft
 
 import "errors"
 
-// What a client's request can end with. All but ErrOutcomeUnknown mean that nothing
-// was done and nothing will be.
+// This file has the errors that callers can get. A first reading can skip it.
+
+// A client's request can fail with these errors. Except for ErrOutcomeUnknown, each means that the
+// request had no effect and never will.
 var (
-	// ErrNotLeader means that this server does not lead, or is about to hand over.
+	// ErrNotLeader means that this server is not the leader, or is about to step down.
 	ErrNotLeader = errors.New("raft: not the leader")
 	// ErrNoLeader means that no leader confirmed a read in time.
 	ErrNoLeader = errors.New("raft: no leader")
@@ -13,27 +15,27 @@ var (
 	ErrBusy = errors.New("raft: too many pending requests")
 	// ErrStopped means that this server is stopping.
 	ErrStopped = errors.New("raft: stopped")
-	// ErrOutcomeUnknown means that the command is in the log of a server that stopped
-	// leading: a later leader may commit it or drop it. A client that takes this for a
-	// failure and retries may have the command carried out twice (thesis §6.3).
+	// ErrOutcomeUnknown means that the leader appended the command but did not see it committed. A
+	// later leader may commit the command or discard it. If a client treats this as a failure and
+	// retries, the command may be applied twice (thesis §6.3).
 	ErrOutcomeUnknown = errors.New("raft: outcome unknown")
 
-	// ErrConfigurationBusy means that the configuration cannot change yet: another change
-	// is not committed, the leader has not committed an entry of its own term, or it is
-	// about to hand over.
+	// ErrConfigurationBusy means that the configuration cannot change yet. Either another change is
+	// uncommitted, or the leader has not committed an entry of its own term, or it is about to
+	// step down.
 	ErrConfigurationBusy = errors.New("raft: a configuration change is in progress")
-	// ErrBadMember means that a server cannot be added: its id or an address is too long,
+	// ErrBadMember means that a server cannot be added: its ID or an address is too long,
 	// or there are MaxMembers already.
 	ErrBadMember = errors.New("raft: a member's names are too long, or there are too many members")
 	// ErrUnknownMember means that no such server is a member.
 	ErrUnknownMember = errors.New("raft: not a member")
 	// ErrLastVoter means that a cluster cannot lose its only voter.
 	ErrLastVoter = errors.New("raft: the only voter cannot be removed")
-	// ErrNoTransfer means that this server still leads: no voter answers, or the chosen
-	// one did not catch up in time.
+	// ErrNoTransfer means that a leadership transfer failed and this server is still the leader.
+	// Either no suitable voter replied, or the target did not catch up in time.
 	ErrNoTransfer = errors.New("raft: leadership transfer failed")
 )
 
-// ErrNewerVersion is why a server ends that meets a command or a snapshot in a later format than
-// it knows. If it skipped one, it would answer reads with old values.
+// ErrNewerVersion means that a command or a snapshot has a format that this release does not know.
+// The server must stop: if it skipped the command, it would serve reads with stale values.
 var ErrNewerVersion = errors.New("a newer version is needed")

@@ -7,29 +7,31 @@ import (
 	"strings"
 )
 
-// What an exhaustive search of all states needs, and no server: see tests/explore.
+// This file lets the model checker in tests/explore compare and copy servers. A running server
+// uses none of it, and a first reading can skip it.
 
 // AppendState appends an encoding of everything that influences what the server will do: two
 // servers with the same encoding respond to the same inputs in the same way. An exhaustive search
-// uses it to visit each state once. IDs are written as rename returns them, so that states which
-// differ only in the names of the servers can have one encoding. Effects must be empty.
+// uses it to visit each state once. Every ID passes through rename, so that states that differ only
+// in the names of their servers can share an encoding. Call Effects before AppendState.
 //
-// The encoding lacks what no input can reveal:
+// The encoding leaves out what makes no difference to the search:
 //
-//   - Timers, as ElectionTimeout and HeartbeatTimeout may be called at any time. But it has
-//     whether a leader counts as heard when a candidate asks for a vote.
-//   - The numbers of Saves and sessions, which are only compared with those in messages. The
-//     search must encode whether the session of a message is the current one: see PeerStatus.
-//   - What only Status reports, and the number of heartbeats that wait for their reply.
-//   - For a voter, its rounds of catching up.
+//   - Timers, because the search calls ElectionTimeout and HeartbeatTimeout at any time. It does
+//     include whether the server has heard from a leader recently enough to ignore candidates.
+//   - The numbers of Saves and epochs, which are only ever compared. The search itself must encode
+//     whether a message belongs to the current epoch, which PeerStatus.Session gives.
+//   - Fields that only Status uses, and the number of heartbeats in flight.
+//   - The catch-up rounds of a follower that is already a voter.
 //   - The Config, which does not change.
 func (r *Raft) AppendState(buf []byte, rename func(NodeID) NodeID) []byte {
-	e := &encoder{buf, rename}
+	e := &encoder{buf: buf, rename: rename}
 	e.id(r.cfg.ID)
-	e.numbers(uint64(r.currentTerm), uint64(r.state), uint64(r.commitIndex), uint64(r.lastApplied), uint64(r.appliedBytes), uint64(r.membership.removedAt))
+	e.numbers(uint64(r.currentTerm), uint64(r.state), uint64(r.commitIndex), uint64(r.lastApplied))
+	e.numbers(uint64(r.appliedBytes), uint64(r.membership.reportedRemoval))
 	e.id(r.votedFor)
 	e.id(r.leaderID)
-	e.flags(r.membership.wasAdded, r.membership.isNeeded, r.lostEntries, r.hearsLeader(nobody))
+	e.flags(r.membership.wasAdded, r.membership.blocksCandidate, r.lostEntries, r.hearsLeader(nobody))
 	e.log(&r.log)
 	e.snapshot(r.snapshot)
 	e.number(uint64(len(r.configurations)))
@@ -49,7 +51,8 @@ func (r *Raft) AppendState(buf []byte, rename func(NodeID) NodeID) []byte {
 	return e.buf
 }
 
-// encoder writes strings after their length, so that different states have different encodings.
+// encoder builds the encoding of a state. It writes the length before each string and list, so that
+// different states always have different encodings.
 type encoder struct {
 	buf    []byte
 	rename func(NodeID) NodeID
@@ -82,7 +85,7 @@ func (e *encoder) id(id NodeID) { e.text(string(e.renamed(id))) }
 
 func (e *encoder) renamed(id NodeID) NodeID {
 	if id == nobody {
-		return nobody // has no other name
+		return nobody
 	}
 	return e.rename(id)
 }
@@ -96,7 +99,8 @@ func (e *encoder) log(l *log) {
 
 func (e *encoder) entry(entry Entry) {
 	e.numbers(uint64(entry.Index), uint64(entry.Term), uint64(entry.Kind))
-	if entry.Kind == EntryConfiguration { // its members have new names
+	// A configuration must be decoded, so that its members can be renamed.
+	if entry.Kind == EntryConfiguration {
 		if c, err := DecodeConfiguration(entry.Data); err == nil {
 			e.configuration(c)
 			return
@@ -134,13 +138,16 @@ func (e *encoder) snapshot(s Snapshot) {
 }
 
 func (e *encoder) disk(d *diskState) {
-	e.numbers(uint64(d.submittedTerm), uint64(d.submittedSnapshot), uint64(d.durableTerm), uint64(d.durableSnapshot), uint64(d.durableIndex))
+	e.numbers(uint64(d.submittedTerm), uint64(d.submittedSnapshot))
+	e.numbers(uint64(d.durableTerm), uint64(d.durableSnapshot), uint64(d.durableIndex))
 	e.id(d.submittedVote)
-	void := uint64(0) // the number of pending Saves whose indexes no longer count, plus 1
+	// Encode truncationSeq by its distance from seq, which grows without bound. It is at most seq+1,
+	// so adding 2 keeps the value 0 free for "no truncation".
+	distance := uint64(0)
 	if d.truncationSeq != 0 {
-		void = d.seq + 2 - d.truncationSeq
+		distance = d.seq + 2 - d.truncationSeq
 	}
-	e.number(void)
+	e.number(distance)
 }
 
 func (e *encoder) votes(votes map[NodeID]bool) {
@@ -161,11 +168,11 @@ func (e *encoder) leader(l *leaderState, c Configuration) {
 		e.id(m.ID)
 		e.progress(l.peers[m.ID], c.IsVoter(m.ID))
 	}
-	e.flags(l.toldToLead, l.transfer != nil)
+	e.flags(l.sentTimeoutNow, l.transfer != nil)
 	if t := l.transfer; t != nil {
 		e.id(t.to)
 		e.number(uint64(t.ticks))
-		e.flags(t.asked)
+		e.flags(t.paused)
 	}
 	e.number(uint64(l.uncommittedBytes))
 	q := &l.reads
@@ -176,24 +183,24 @@ func (e *encoder) leader(l *leaderState, c Configuration) {
 }
 
 func (e *encoder) progress(p *progress, isVoter bool) {
-	e.numbers(uint64(p.nextIndex), uint64(p.matchIndex), uint64(p.inflight), uint64(p.batchBytes), uint64(p.silentTicks), p.ackedRound)
-	e.flags(p.probing, p.paused, p.overdue, p.lostEntries, p.snapshot != nil)
+	e.numbers(uint64(p.nextIndex), uint64(p.matchIndex), uint64(p.mode), uint64(p.silentTicks), p.ackedRound)
+	e.numbers(uint64(p.flow.inflight), uint64(p.flow.batchBytes))
+	e.flags(p.flow.paused, p.flow.batchIsDue, p.lostEntries, p.snapshot != nil)
 	if s := p.snapshot; s != nil {
-		e.numbers(uint64(s.index), s.offset, s.size, uint64(s.restarts), uint64(s.skip))
+		e.numbers(uint64(s.index), s.offset, s.size, uint64(s.restarts), uint64(s.backoffHeartbeats))
 	}
 	if !isVoter {
-		e.numbers(uint64(p.roundTarget), uint64(p.roundTicks))
-		e.flags(p.caughtUp)
+		e.numbers(uint64(p.catchUp.roundEnd), uint64(p.catchUp.roundTicks))
+		e.flags(p.catchUp.done)
 	}
 }
 
-// Clone returns an independent copy. The two share what is never modified: entries, the members
-// of configurations, the arguments of calls. They also share Config's Rand and Tracer.
-//
-// The log's array is shared although the original may append to it: the copy ends before that,
-// and has no capacity, so that its own next append moves to a new array.
+// Clone returns an independent copy of the server. The two share only Config.Rand, Config.Tracer,
+// and data that is never modified: entries, lists of members, and the arguments of calls.
 func (r *Raft) Clone() *Raft {
 	c := *r
+	// The two logs can share an array. The original appends only beyond the end of the copy, and
+	// the copy has no spare capacity, so its first append moves it to a new array.
 	c.log.entries = r.log.entries[:len(r.log.entries):len(r.log.entries)]
 	c.configurations = slices.Clone(r.configurations)
 	if r.candidate != nil {
@@ -224,7 +231,8 @@ func (l *leaderState) clone() *leaderState {
 		t := *l.transfer
 		c.transfer = &t
 	}
-	c.reads.waiting, c.reads.reads = slices.Clone(l.reads.waiting), slices.Clone(l.reads.reads)
+	c.reads.waiting = slices.Clone(l.reads.waiting)
+	c.reads.reads = slices.Clone(l.reads.reads)
 	c.matches = nil
 	return &c
 }

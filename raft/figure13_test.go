@@ -32,7 +32,7 @@ func TestInstallSnapshotArguments(t *testing.T) {
 	s := leaderThatCompacted(t)
 	a := chunksTo("n3", s.takeSent())
 	require.Equal(t, []InstallSnapshotArgs{{
-		Term: 2, LeaderID: "n1", LastIncludedIndex: 4, LastIncludedTerm: 2, Session: s.leader.peers["n3"].session,
+		Term: 2, LeaderID: "n1", LastIncludedIndex: 4, LastIncludedTerm: 2, Session: s.leader.peers["n3"].epoch,
 	}}, a)
 }
 

@@ -2,20 +2,23 @@ package raft
 
 import "fmt"
 
-// assert panics if an invariant is violated, in production too: a server that goes on would
-// spread the damage. Hot paths call broken in an if instead, as the arguments of assert escape
-// to the heap.
+// This file checks the server's invariants after each batch of inputs, in production too. A first
+// reading can skip it. A violation panics, because a server that continued could corrupt the others.
+
+// assert panics unless ok is true. Its arguments are allocated on the heap even then, so hot paths
+// test the condition themselves and call broken.
 func assert(ok bool, format string, args ...any) {
 	if !ok {
 		broken(format, args...)
 	}
 }
 
+// broken panics with the description of a violated invariant.
 func broken(format string, args ...any) {
 	panic("raft: " + fmt.Sprintf(format, args...))
 }
 
-// checkedState is what check compares with the next state.
+// checkedState is the part of the state whose changes checkTransition checks.
 type checkedState struct {
 	term        Term
 	vote        NodeID
@@ -26,15 +29,22 @@ type checkedState struct {
 }
 
 func (r *Raft) checkedState() checkedState {
-	return checkedState{r.currentTerm, r.votedFor, r.state, r.leaderID, r.commitIndex, r.lastApplied}
+	return checkedState{
+		term:        r.currentTerm,
+		vote:        r.votedFor,
+		state:       r.state,
+		leaderID:    r.leaderID,
+		commitIndex: r.commitIndex,
+		lastApplied: r.lastApplied,
+	}
 }
 
-// check panics if this state violates an invariant, or cannot follow the last checked one. It
-// runs with each call of Effects.
-func (r *Raft) check() {
-	before, now := r.lastChecked, r.checkedState()
-	r.lastChecked = now
-	checkTransition(before, now)
+// checkInvariants panics if the server's state is inconsistent, or cannot follow from the state at
+// the previous check.
+func (r *Raft) checkInvariants() {
+	before := r.lastChecked
+	r.lastChecked = r.checkedState()
+	checkTransition(before, r.lastChecked)
 	last := r.log.lastIndex()
 	switch {
 	case r.lastApplied > r.commitIndex:
@@ -55,17 +65,13 @@ func (r *Raft) check() {
 		broken("leader's data in state %v", r.state)
 	case (r.candidate != nil) != (r.state == Candidate || r.state == PreCandidate):
 		broken("candidate's data in state %v", r.state)
-	case r.state != Leader:
-	case r.leaderID != r.cfg.ID:
-		broken("leader believes in leader %q", r.leaderID)
-	case r.votedFor != r.cfg.ID:
-		broken("leader of term %d voted for %q", r.currentTerm, r.votedFor)
-	default:
-		r.checkProgress()
+	}
+	if r.state == Leader {
+		r.checkLeader()
 	}
 }
 
-// checkTransition panics if a server cannot go from one state to the other.
+// checkTransition panics if no correct server can go from the state before to the state now.
 func checkTransition(before, now checkedState) {
 	sameTerm := now.term == before.term
 	switch {
@@ -84,16 +90,28 @@ func checkTransition(before, now checkedState) {
 	}
 }
 
-func (r *Raft) checkProgress() {
+func (r *Raft) checkLeader() {
+	switch {
+	case r.leaderID != r.cfg.ID:
+		broken("leader believes in leader %q", r.leaderID)
+	case r.votedFor != r.cfg.ID:
+		broken("leader of term %d voted for %q", r.currentTerm, r.votedFor)
+	}
 	for _, m := range r.leader.receivers {
-		p := r.leader.peers[m.ID]
-		switch {
-		case p.matchIndex >= p.nextIndex:
-			broken("%s: nextIndex %d is not beyond matchIndex %d", m.ID, p.nextIndex, p.matchIndex)
-		case p.nextIndex > r.log.lastIndex()+1:
-			broken("%s: nextIndex %d beyond the log's end %d", m.ID, p.nextIndex, r.log.lastIndex())
-		case p.inflight < 0 || p.inflight > r.cfg.MaxInflight:
-			broken("%s: %d messages in flight", m.ID, p.inflight)
-		}
+		r.checkProgress(m.ID, r.leader.peers[m.ID])
+	}
+}
+
+// checkProgress checks the invariants that are listed at the type progress.
+func (r *Raft) checkProgress(id NodeID, p *progress) {
+	switch {
+	case p.matchIndex >= p.nextIndex:
+		broken("%s: nextIndex %d is not beyond matchIndex %d", id, p.nextIndex, p.matchIndex)
+	case p.nextIndex > r.log.lastIndex()+1:
+		broken("%s: nextIndex %d beyond the log's end %d", id, p.nextIndex, r.log.lastIndex())
+	case (p.mode == snapshotMode) != (p.snapshot != nil):
+		broken("%s: a snapshot must be in progress exactly in snapshot mode", id)
+	case p.flow.inflight < 0 || p.flow.inflight > r.maxInflight(p):
+		broken("%s: %d messages in flight", id, p.flow.inflight)
 	}
 }

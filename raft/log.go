@@ -1,26 +1,34 @@
 package raft
 
-// log is the server's log in memory: the entries after base. The base is 0 until a snapshot
-// replaces the entries up to it (§7), and may stay behind the snapshot, for followers that
-// are a little behind.
+// This file has the log as a data structure in memory. A first reading needs only to know that
+// matches is the consistency check of §5.3.
+
+// log is the server's log in memory. It holds the entries after the index base, which is 0 until a
+// snapshot replaces the first entries (§7). The base may lag behind the snapshot's index, so that a
+// follower that is only a little behind needs no snapshot.
 //
-// Messages and Saves share the array of entries. It is never overwritten: after a truncation,
-// the next append copies it (etcd-io/raft#34).
+// Messages and Saves point into the array of entries, so no element of it is ever overwritten.
+// After a truncation, the next append copies the entries to a new array (etcd-io/raft#34).
 type log struct {
 	base     Index
-	baseTerm Term
-	entries  []Entry // entries[k] has index base+1+k
+	baseTerm Term    // the term of the entry at base, or 0 if base is 0
+	entries  []Entry // entries[k] has the index base+1+k
 
-	unsavedFrom  Index // the first entry of the next Save
-	truncateFrom Index // what the next Save truncates before, or 0
+	// These fields tell takeSave how the log differs from what was submitted to the disk.
+	unsavedFrom  Index // the first entry that no Save contains yet
+	truncateFrom Index // the first entry that the disk must delete, or 0 for none
 }
 
-// newLog returns the log that the disk holds. It must continue the snapshot.
+// newLog returns the log that a server restores from its disk. It panics if the entries have a gap,
+// or do not continue the snapshot.
 func newLog(s Snapshot, entries []Entry) log {
 	l := log{base: s.Index, baseTerm: s.Term, entries: entries[:len(entries):len(entries)]}
 	if len(entries) > 0 && entries[0].Index <= s.Index {
-		// The term before the first entry is unknown, so that entry becomes the base.
-		l.base, l.baseTerm, l.entries = entries[0].Index, entries[0].Term, l.entries[1:]
+		// The disk has kept entries that the snapshot covers. The base needs a known term, so the
+		// first of those entries becomes the base.
+		l.base = entries[0].Index
+		l.baseTerm = entries[0].Term
+		l.entries = l.entries[1:]
 	}
 	term := l.baseTerm
 	for k, e := range l.entries {
@@ -36,12 +44,14 @@ func newLog(s Snapshot, entries []Entry) log {
 	return l
 }
 
+// --- Reading ---
+
 func (l *log) lastIndex() Index { return l.base + Index(len(l.entries)) }
 
 func (l *log) lastTerm() Term { return l.term(l.lastIndex()) }
 
-// term returns the term of an entry, or of the base. It panics if the log does not have it:
-// a term of 0 could pass the consistency check (logcabin 8b8e948).
+// term returns the term of the entry at index i, which may be the base. It panics for an index
+// outside the log, because returning 0 could pass a consistency check (logcabin 8b8e948).
 func (l *log) term(i Index) Term {
 	if i == l.base {
 		return l.baseTerm
@@ -62,7 +72,7 @@ func (l *log) matches(i Index, t Term) bool {
 	return i >= l.base && i <= l.lastIndex() && l.term(i) == t
 }
 
-// between returns the entries between two indexes, both included.
+// between returns the entries from one index to another, both included, or nil if from > to.
 func (l *log) between(from, to Index) []Entry {
 	if from > to {
 		return nil
@@ -70,21 +80,30 @@ func (l *log) between(from, to Index) []Entry {
 	if from <= l.base || to > l.lastIndex() {
 		broken("[%d, %d] is not in the log (%d, %d]", from, to, l.base, l.lastIndex())
 	}
-	a, b := from-l.base-1, to-l.base
-	return l.entries[a:b:b]
+	start, end := from-l.base-1, to-l.base
+	return l.entries[start:end:end]
 }
 
-// batch returns the entries from an index on, as many as fit into maxBytes, but at least one.
-func (l *log) batch(from Index, maxBytes int) []Entry {
-	rest := l.between(from, l.lastIndex())
-	for k, e := range rest {
-		maxBytes -= e.size()
-		if maxBytes < 0 && k > 0 {
-			return rest[:k:k]
-		}
+// firstOfTerm returns the first index after the base whose entry has the same term as entry i.
+func (l *log) firstOfTerm(i Index) Index {
+	t := l.term(i)
+	for i > l.base+1 && l.term(i-1) == t {
+		i--
 	}
-	return rest
+	return i
 }
+
+// lastIndexWithTermUpTo searches backward from index i for an entry whose term is at most t. It
+// returns that entry's index, or the base if there is no such entry.
+func (l *log) lastIndexWithTermUpTo(t Term, i Index) Index {
+	i = min(i, l.lastIndex())
+	for i > l.base && l.term(i) > t {
+		i--
+	}
+	return i
+}
+
+// --- Changing ---
 
 func (l *log) append(entries ...Entry) {
 	for _, e := range entries {
@@ -95,8 +114,8 @@ func (l *log) append(entries ...Entry) {
 	}
 }
 
-// truncate removes the entry at i and all that follow it, from the disk too if a Save has
-// stored them.
+// truncate deletes the entry at index i and all entries after it. If a Save already contains any of
+// them, the next Save deletes them from the disk too.
 func (l *log) truncate(i Index) {
 	k := i - l.base - 1
 	l.entries = l.entries[:k:k]
@@ -109,22 +128,31 @@ func (l *log) truncate(i Index) {
 	l.unsavedFrom = i
 }
 
-// compact removes the entries up to i, which becomes the base. It copies the others, so that
-// the removed ones can be freed.
+// compact discards the entries up to index i, which becomes the base. It copies the remaining
+// entries to a new array, so that the garbage collector can free the discarded ones.
 func (l *log) compact(i Index) {
 	if i <= l.base {
 		return
 	}
+	remaining := l.entries[i-l.base:]
 	l.baseTerm = l.term(i)
-	rest := l.entries[i-l.base:]
-	l.base, l.entries = i, append([]Entry(nil), rest...)
+	l.base = i
+	l.entries = append([]Entry(nil), remaining...)
 	l.unsavedFrom = max(l.unsavedFrom, i+1)
 }
 
-// reset replaces the log by a snapshot that ends at index i with term t.
+// reset discards all entries. The log continues after a snapshot that ends at index i with term t.
 func (l *log) reset(i Index, t Term) {
 	*l = log{base: i, baseTerm: t, unsavedFrom: i + 1}
 }
+
+// --- Sizes ---
+
+// entryOverhead is the memory that an entry needs in addition to its Data. Counting it makes each
+// limit on bytes also limit the number of tiny entries.
+const entryOverhead = 64
+
+func (e Entry) size() int { return len(e.Data) + entryOverhead }
 
 func sizeOf(entries []Entry) int {
 	n := 0
@@ -134,19 +162,15 @@ func sizeOf(entries []Entry) int {
 	return n
 }
 
-// firstOfTerm returns the first index with the term of the entry at i.
-func (l *log) firstOfTerm(i Index) Index {
-	for t := l.term(i); i > l.base+1 && l.term(i-1) == t; {
-		i--
+// firstBatch returns the longest prefix of entries that fits into maxBytes. It always includes the
+// first entry, however large.
+func firstBatch(entries []Entry, maxBytes int) []Entry {
+	size := 0
+	for k, e := range entries {
+		size += e.size()
+		if size > maxBytes && k > 0 {
+			return entries[:k:k]
+		}
 	}
-	return i
-}
-
-// lastIndexWithTermUpTo returns the last index <= i whose entry has a term <= t, or the base.
-func (l *log) lastIndexWithTermUpTo(t Term, i Index) Index {
-	i = min(i, l.lastIndex())
-	for i > l.base && l.term(i) > t {
-		i--
-	}
-	return i
+	return entries
 }

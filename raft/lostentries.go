@@ -1,25 +1,31 @@
 package raft
 
-// A server that starts from an old copy of its data directory has forgotten entries that it had
-// acknowledged, and perhaps votes. With its help, a majority could lose what is committed.
+// This file detects a server that has lost acknowledged entries. The paper assumes that this never
+// happens, and a first reading can skip it.
 //
-// Heartbeats reveal it. The entry before a heartbeat is one that the follower acknowledged in
-// this term, and the heartbeat was sent after that: see sendHeartbeat. Within a term, a follower
-// deletes no entry that its leader has. So a follower refuses a heartbeat of its own term only if
-// it has lost entries. Both sides notice it, and neither counts the follower any more.
+// A server that starts from an old copy of its data directory has forgotten entries, and perhaps
+// votes. A majority that relies on such a server could lose committed entries.
+//
+// Heartbeats reveal the loss. A heartbeat's PrevLogIndex names an entry that the follower has
+// already acknowledged in this term (see sendHeartbeat), and a follower never deletes an entry that
+// its current leader has. So a follower rejects a heartbeat of its current term only if it has lost
+// entries. Both sides notice the rejection, and from then on the follower counts toward no quorum.
 
-// noteLostEntries is the follower's side, after it refused a. From then on it refuses all
-// AppendEntries, so that later leaders notice it, too. It does not vote and starts no election.
-func (r *Raft) noteLostEntries(a AppendEntriesArgs) {
-	if len(a.Entries) == 0 && !r.lostEntries {
+// detectLostEntries is called on a follower whose log failed the consistency check of request a.
+// A follower that has lost entries neither votes nor starts elections. It also rejects every later
+// AppendEntries, so that later leaders notice the loss too.
+func (r *Raft) detectLostEntries(a AppendEntriesArgs) {
+	if a.isHeartbeat() {
 		r.lostEntries = true
 		r.trace(RuleLostEntries, a.LeaderID, a.PrevLogIndex, a.PrevLogTerm)
 	}
 }
 
-// peerLostEntries is the leader's side. It still sends heartbeats: the peer may restart, and must
-// hear again that it lost entries. progressOf ignores all replies.
-func (r *Raft) peerLostEntries(from NodeID, p *progress) {
-	p.lostEntries, p.caughtUp = true, false
+// excludeFollower is called on the leader when a follower has rejected a heartbeat. The leader
+// ignores all further replies from that follower (see progressOf). It keeps sending heartbeats, so
+// that the follower detects its loss again after a restart.
+func (r *Raft) excludeFollower(from NodeID, p *progress) {
+	p.lostEntries = true
+	p.catchUp.done = false
 	r.trace(RuleLostEntries, from, p.matchIndex, 0)
 }

@@ -1,10 +1,40 @@
 package raft
 
-// configurationAt is a configuration and the index of its entry.
+import "slices"
+
+// This file decides which configuration a server uses, and when the leader may change it (§6,
+// thesis §4.1). learner.go adds servers, and removal.go removes them. A first reading can skip all
+// three, and assume that Configuration never changes.
+//
+// A configuration is a log entry. Each change adds or removes one server, so every majority of the
+// old configuration overlaps every majority of the new one.
+
+// configurationAt is a configuration together with the index of its entry.
 type configurationAt struct {
 	index Index
 	Configuration
 }
+
+func (s Snapshot) configurationAt() configurationAt {
+	return configurationAt{index: s.ConfigurationIndex, Configuration: s.Configuration}
+}
+
+// Bootstrap returns the first Save of a new cluster. Each of the first members must store the same
+// Save. Its only entry has term 1, and is a configuration in which all those members are voters.
+func Bootstrap(members ...Member) Save {
+	var c Configuration
+	for _, m := range members {
+		m.Role = Voter
+		c = c.with(m)
+	}
+	return Save{
+		Seq:     1,
+		Term:    1,
+		Entries: []Entry{{Index: 1, Term: 1, Kind: EntryConfiguration, Data: c.Encode()}},
+	}
+}
+
+// --- On every server ---
 
 // Configuration returns the configuration in use: "a server always uses the latest
 // configuration in its log, regardless of whether the entry is committed" (§6).
@@ -17,7 +47,25 @@ func (r *Raft) ConfigurationIndex() Index {
 	return r.configurations[len(r.configurations)-1].index
 }
 
-// useConfigurations switches to the configurations among new entries.
+// restoreConfigurations finds the configurations in the snapshot and the log after a restart.
+// Uncommitted configurations count then too (NuRaft#67).
+func (r *Raft) restoreConfigurations() {
+	r.configurations = []configurationAt{r.snapshot.configurationAt()}
+	r.recordIfAdded(r.snapshot.Configuration)
+	r.switchConfigurations(r.log.between(r.snapshot.Index+1, r.log.lastIndex()))
+}
+
+// switchConfigurations calls useConfigurations, and traces each configuration that it finds.
+func (r *Raft) switchConfigurations(entries []Entry) {
+	known := len(r.configurations)
+	r.useConfigurations(entries)
+	for _, c := range r.configurations[known:] {
+		r.recordIfAdded(c.Configuration)
+		r.trace(RuleConfigAppend, nobody, c.index, r.log.term(c.index))
+	}
+}
+
+// useConfigurations switches to the configurations among the entries that were just appended.
 func (r *Raft) useConfigurations(entries []Entry) {
 	for _, e := range entries {
 		if e.Kind != EntryConfiguration {
@@ -25,105 +73,90 @@ func (r *Raft) useConfigurations(entries []Entry) {
 		}
 		c, err := DecodeConfiguration(e.Data)
 		assert(err == nil, "entry %v: %v", e, err)
-		r.configurations = append(r.configurations, configurationAt{e.Index, c})
+		r.configurations = append(r.configurations, configurationAt{index: e.Index, Configuration: c})
 	}
 }
 
-// noteConfiguration records that a configuration in the log has come into use.
-func (r *Raft) noteConfiguration(c configurationAt) {
-	r.noteMembership(c.Configuration)
-	r.trace(RuleConfigAppend, nobody, c.index, r.log.term(c.index))
-}
-
-// dropConfigurations returns to the configuration before a truncated index. Several may have
-// followed it (canonical/raft#250).
+// dropConfigurations falls back to the latest configuration before the index at which the log was
+// truncated. One truncation may delete several configurations (canonical/raft#250).
 func (r *Raft) dropConfigurations(from Index) {
 	for r.ConfigurationIndex() >= from {
 		r.configurations = r.configurations[:len(r.configurations)-1]
 	}
 }
 
-// settleConfigurations forgets the configurations before the newest committed one: no truncation
-// can bring them back.
-func (r *Raft) settleConfigurations() {
-	settled := 0
+// traceDroppedConfigurations traces each configuration that dropConfigurations is about to drop.
+func (r *Raft) traceDroppedConfigurations(from Index) {
+	for _, c := range slices.Backward(r.configurations) {
+		if c.index >= from {
+			r.trace(RuleConfigRollback, nobody, c.index, 0)
+		}
+	}
+}
+
+// forgetOldConfigurations forgets the configurations before the newest committed one. No truncation
+// can make the server fall back to them.
+func (r *Raft) forgetOldConfigurations() {
+	newestCommitted := 0
 	for k, c := range r.configurations {
 		if c.index <= r.commitIndex {
-			settled = k
+			newestCommitted = k
 		}
 	}
-	r.configurations = r.configurations[settled:]
-	if settled > 0 && r.leader != nil {
-		r.addPeers() // without those that it removed
+	r.configurations = r.configurations[newestCommitted:]
+	if newestCommitted > 0 && r.state == Leader {
+		r.updatePeers() // The leader stops sending to a server whose removal is now committed.
 	}
 }
 
-// mayChangeConfiguration reports whether a single-server change is safe: the previous change is
-// committed (thesis §4.1), and so is an entry of the leader's term. Without the latter, two
-// leaders could change one configuration in two ways whose majorities do not overlap (Ongaro,
-// raft-dev, 2015).
-//
-// During a leadership transfer, or if the leader itself was removed, changes are left to the
-// next leader.
+// --- On the leader ---
+
+// mayChangeConfiguration reports whether the leader may append a new configuration.
 func (r *Raft) mayChangeConfiguration() bool {
-	safe := r.ConfigurationIndex() <= r.commitIndex && r.committedInTerm() && r.log.lastIndex() < MaxIndex
-	return safe && r.leader.transfer == nil && r.Configuration().IsVoter(r.cfg.ID)
+	// Only one change may be uncommitted at a time (thesis §4.1).
+	if r.ConfigurationIndex() > r.commitIndex {
+		return false
+	}
+	// An earlier leader may have begun a change that this leader has never seen. Committing an
+	// entry of the current term rules that change out. Otherwise two leaders could derive two
+	// configurations from one, and their majorities might not overlap (Ongaro, raft-dev, 2015).
+	if !r.committedInTerm() {
+		return false
+	}
+	return !r.isAboutToStepDown() && r.log.lastIndex() < MaxIndex
 }
 
-// AddLearner adds a server that receives the log but does not count in majorities, so that an
-// empty or slow server delays no commit (thesis §4.2.1). The leader makes it a voter once it has
-// caught up. A server that is a member keeps its role and gets the new addresses.
-//
-// It returns the index and the term of the new configuration's entry; the server is added when
-// that entry is applied.
-func (r *Raft) AddLearner(m Member) (Index, Term, error) {
-	if r.state != Leader {
-		return 0, 0, ErrNotLeader
-	}
-	old, isMember := r.Configuration().Member(m.ID)
-	m.Role = old.Role // Learner, if it is new
-	if at := r.ConfigurationIndex(); isMember && m == old {
-		return at, r.log.term(max(at, r.log.base)), nil // an entry that was compacted is applied
-	}
-	c := r.Configuration().with(m)
-	if _, err := DecodeConfiguration(c.Encode()); err != nil {
-		return 0, 0, ErrBadMember // the other servers could not decode it
-	}
-	if !r.mayChangeConfiguration() {
-		return 0, 0, ErrConfigurationBusy
-	}
-	r.appendConfiguration(c)
-	return r.ConfigurationIndex(), r.currentTerm, nil
-}
-
+// appendConfiguration appends c to the leader's log, which puts it into use at once.
 func (r *Raft) appendConfiguration(c Configuration) {
 	r.appendAsLeader(EntryConfiguration, c.Encode())
-	r.addPeers()
+	r.updatePeers()
 }
 
-// trackCatchUp ends a learner's round. It has caught up if the round was short (thesis §4.2.1):
-// shorter than the quorum check allows, since on a slow link each round exceeds an election
-// timeout. It has also caught up if it has the whole log, since without new entries no round
-// would end.
-func (r *Raft) trackCatchUp(p *progress) {
-	if p.matchIndex < p.roundTarget {
-		return
-	}
-	p.caughtUp = p.roundTicks < quorumTimeouts*r.cfg.ElectionTicks || p.matchIndex == r.log.lastIndex()
-	p.roundTarget, p.roundTicks = r.log.lastIndex(), 0
-}
-
-// promoteCaughtUp makes a learner that has caught up a voter.
-func (r *Raft) promoteCaughtUp() {
-	if !r.mayChangeConfiguration() {
-		return
-	}
-	for _, m := range r.Configuration().Members {
-		if m.Role == Learner && r.leader.peers[m.ID].caughtUp {
-			r.trace(RuleCaughtUp, m.ID, r.leader.peers[m.ID].matchIndex, 0)
-			m.Role = Voter
-			r.appendConfiguration(r.Configuration().with(m))
-			return // one at a time
+// updatePeers makes the leader replicate to exactly the other servers of Contacts. It forgets the
+// progress of a removed server. If that server is added again it starts from nothing, because its
+// old acknowledgments may no longer hold (etcd-io/raft#349).
+func (r *Raft) updatePeers() {
+	oldPeers := r.leader.peers
+	r.leader.peers = map[NodeID]*progress{}
+	r.leader.receivers = nil
+	for _, m := range r.Contacts().Members {
+		if m.ID == r.cfg.ID {
+			continue
 		}
+		p := oldPeers[m.ID]
+		if p == nil {
+			p = r.newProgress(r.log.lastIndex()) // The first probe carries the new configuration.
+		}
+		// Send the change without delay. Once it is committed, a removed server gets nothing more.
+		p.flow.batchIsDue = true
+		r.addPeer(m, p)
 	}
+}
+
+// configurationEntry returns the index and the term that a caller must wait for if the
+// configuration in use already has the change that it asked for. If a snapshot has replaced the
+// configuration's entry, the entry is applied already and its term does not matter.
+func (r *Raft) configurationEntry() (Index, Term) {
+	index := r.ConfigurationIndex()
+	return index, r.log.term(max(index, r.log.base))
 }

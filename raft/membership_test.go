@@ -92,7 +92,7 @@ func TestChangeNeedsMajorityOfNewConfiguration(t *testing.T) {
 		for _, peer := range names[:voters-1] {
 			s.answer(peer)
 		}
-		s.leader.peers["n9"].caughtUp = true
+		s.leader.peers["n9"].catchUp.done = true
 		s.settle()
 		require.True(t, s.Configuration().IsVoter("n9"))
 		acknowledged(s, s.ConfigurationIndex(), (voters+1)/2+1, append([]NodeID{"n9"}, names[:voters-1]...)...)
@@ -114,7 +114,7 @@ func TestOneConfigurationChangeAtATime(t *testing.T) {
 	require.ErrorIs(t, err, ErrUnknownMember)
 	_, _, err = s.AddLearner(n9)
 	require.NoError(t, err)
-	s.leader.peers["n9"].caughtUp = true
+	s.leader.peers["n9"].catchUp.done = true
 	s.flush()
 	require.False(t, s.Configuration().IsVoter("n9"), "a promotion is a change, too")
 }
@@ -246,14 +246,14 @@ func TestLearnerBecomesVoterWithoutWholeLog(t *testing.T) {
 	s.settle()
 	p := s.leader.peers["n9"]
 	acknowledge := func(ticks int) {
-		p.matchIndex, p.roundTicks = p.roundTarget, p.roundTicks+ticks
+		p.matchIndex, p.catchUp.roundTicks = p.catchUp.roundEnd, p.catchUp.roundTicks+ticks
 		s.Propose([]byte("x"))
 		s.trackCatchUp(p)
 	}
 	acknowledge(quorumTimeouts * s.cfg.ElectionTicks)
-	require.False(t, p.caughtUp)
+	require.False(t, p.catchUp.done)
 	acknowledge(quorumTimeouts*s.cfg.ElectionTicks - 1)
-	require.True(t, p.caughtUp)
+	require.True(t, p.catchUp.done)
 }
 
 // Without new entries, its next round would not end.
@@ -272,7 +272,7 @@ func TestFailingLearnerStaysLearner(t *testing.T) {
 	s.AddLearner(n9)
 	s.settle()
 	a := withEntries("n9", s.takeSent())[0]
-	s.leader.peers["n9"].caughtUp = true
+	s.leader.peers["n9"].catchUp.done = true
 	s.HandleAppendEntriesFailed("n9", a)
 	s.settle()
 	require.False(t, s.Configuration().IsVoter("n9"))

@@ -1,37 +1,38 @@
 package raft
 
-// The RPCs of Figure 2 and Figure 13, with the paper's field names and descriptions. Fields
-// that the paper does not have come last.
+// This file has the requests and replies of the RPCs. Their fields have the names and descriptions
+// of Figure 2 and Figure 13. In each struct, a blank line precedes the fields that the paper does
+// not have, and a first reading can skip those.
 
-// RequestVoteArgs: "invoked by candidates to gather votes" (§5.2).
+// RequestVoteArgs is the request of the RPC "invoked by candidates to gather votes" (§5.2).
 type RequestVoteArgs struct {
-	Term         Term   // candidate's term; in a pre-vote, the term that it would start
+	Term         Term   // candidate's term; in a pre-vote, the term of the planned election
 	CandidateID  NodeID // candidate requesting vote
 	LastLogIndex Index  // index of candidate's last log entry (§5.4)
 	LastLogTerm  Term   // term of candidate's last log entry (§5.4)
 
 	// PreVote asks whether the receiver would vote for the candidate (thesis §9.6).
 	PreVote bool
-	// LeadershipTransfer tells that the leader asked for this election, so that servers that
-	// hear from it do not ignore the candidate (thesis §4.2.3).
+	// LeadershipTransfer is set if the leader asked for this election. A voter then considers the
+	// candidate even though it still hears from the leader (thesis §4.2.3).
 	LeadershipTransfer bool
 }
 
-// RequestVoteReply is the result of a RequestVote.
+// RequestVoteReply is the reply to a RequestVote.
 type RequestVoteReply struct {
 	Term        Term // currentTerm, for candidate to update itself
 	VoteGranted bool // true means candidate received vote
 
-	// RemovedAt, if not 0, is the index of a committed configuration without the candidate.
-	// A server learns here that it was removed.
+	// RemovedAt, unless it is 0, tells the candidate that it was removed. It is the index of a
+	// committed configuration that does not include the candidate.
 	RemovedAt Index
-	// CommitTerm, set with RemovedAt, is the term of the last entry that the voter has
-	// committed: see isNewerRemoval.
+	// CommitTerm is set together with RemovedAt. It is the term of the voter's last committed
+	// entry, from which the candidate can tell whether the voter is out of date.
 	CommitTerm Term
 }
 
-// AppendEntriesArgs: "invoked by leader to replicate log entries; also used as heartbeat"
-// (§5.3).
+// AppendEntriesArgs is the request of the RPC "invoked by leader to replicate log entries; also
+// used as heartbeat" (§5.3).
 type AppendEntriesArgs struct {
 	Term         Term    // leader's term
 	LeaderID     NodeID  // so follower can redirect clients
@@ -40,15 +41,20 @@ type AppendEntriesArgs struct {
 	Entries      []Entry // log entries to store (empty for heartbeat)
 	LeaderCommit Index   // leader's commitIndex
 
-	// ReadRound is the leader's newest read round: the reply acknowledges the leader for its
-	// reads (thesis §6.4).
+	// ReadRound is the number of the leader's newest read round (read.go). Any reply to this
+	// request acknowledges that round. The follower ignores this field.
 	ReadRound uint64
-	// Session tells the leader which replies belong together; the follower ignores it. See
-	// progress.
+	// Session is the leader's current epoch for this follower (progress.go), by which the leader
+	// recognizes stale replies. It is not a client session. The follower ignores this field.
 	Session uint64
 }
 
-// lastTerm is the term of the last entry that a covers.
+func (a AppendEntriesArgs) isHeartbeat() bool { return len(a.Entries) == 0 }
+
+// lastIndex returns the index of the request's last entry, or PrevLogIndex for a heartbeat.
+func (a AppendEntriesArgs) lastIndex() Index { return a.PrevLogIndex + Index(len(a.Entries)) }
+
+// lastTerm returns the term of the request's last entry, or PrevLogTerm for a heartbeat.
 func (a AppendEntriesArgs) lastTerm() Term {
 	if n := len(a.Entries); n > 0 {
 		return a.Entries[n-1].Term
@@ -56,20 +62,21 @@ func (a AppendEntriesArgs) lastTerm() Term {
 	return a.PrevLogTerm
 }
 
-// AppendEntriesReply is the result of an AppendEntries.
+// AppendEntriesReply is the reply to an AppendEntries.
 type AppendEntriesReply struct {
 	Term    Term // currentTerm, for leader to update itself
 	Success bool // true if follower contained entry matching PrevLogIndex and PrevLogTerm
 
-	// If the logs do not match: the term of the conflicting entry, and the first index of that
-	// term (end of §5.3). If there is no such entry, ConflictTerm is 0 and ConflictIndex is
-	// the index after the log.
+	// These fields help the leader to backtrack after a rejection (end of §5.3). ConflictTerm is
+	// the term of the follower's entry at PrevLogIndex, and ConflictIndex is its first index with
+	// that term. If its log ends before PrevLogIndex, they are 0 and its last index + 1.
 	ConflictIndex Index
 	ConflictTerm  Term
 }
 
-// InstallSnapshotArgs: "invoked by leader to send chunks of a snapshot to a follower. Leaders
-// always send chunks in order" (§7). The snapshot's configuration is in its file.
+// InstallSnapshotArgs is the request of the RPC "invoked by leader to send chunks of a snapshot to
+// a follower. Leaders always send chunks in order" (§7). The snapshot's configuration travels
+// inside the file.
 type InstallSnapshotArgs struct {
 	Term              Term   // leader's term
 	LeaderID          NodeID // so follower can redirect clients
@@ -79,26 +86,26 @@ type InstallSnapshotArgs struct {
 	Data              []byte // raw bytes of the snapshot chunk, starting at Offset
 	Done              bool   // true if this is the last chunk
 
-	Size    uint64 // of the whole file, to report progress
-	Session uint64 // as in AppendEntriesArgs
+	Size    uint64 // the size of the whole file, for reporting progress
+	Session uint64 // the leader's epoch for this follower, as in AppendEntriesArgs
 }
 
-// InstallSnapshotReply is the result of an InstallSnapshot.
+// InstallSnapshotReply is the reply to an InstallSnapshot.
 type InstallSnapshotReply struct {
 	Term Term // currentTerm, for leader to update itself
 
-	Offset    uint64 // of the next byte that the follower needs
-	Installed bool   // the follower's disk has all that the snapshot covers
+	Offset    uint64 // the next byte that the follower needs
+	Installed bool   // true if everything that the snapshot covers is durable on the follower
 }
 
-// TimeoutNowArgs asks a follower to start an election at once, to become the next leader
+// TimeoutNowArgs asks a follower to start an election at once, as part of a leadership transfer
 // (thesis §3.10).
 type TimeoutNowArgs struct {
 	Term     Term // leader's term
 	LeaderID NodeID
 }
 
-// TimeoutNowReply is the result of a TimeoutNow.
+// TimeoutNowReply is the reply to a TimeoutNow.
 type TimeoutNowReply struct {
 	Term Term // currentTerm, for leader to update itself
 }
@@ -109,8 +116,8 @@ type ReadIndexArgs struct {
 	From NodeID // the follower
 }
 
-// ReadIndexReply is the result of a ReadIndex.
+// ReadIndexReply is the reply to a ReadIndex.
 type ReadIndexReply struct {
-	Success bool  // false if this server does not lead, or could not confirm that it does
+	Success bool  // false if the receiver could not confirm that it is the leader
 	Index   Index // the follower serves the read once it has applied this entry
 }

@@ -560,7 +560,7 @@ func TestSuccessRaisesNextIndexAndMatchIndex(t *testing.T) {
 	s.HandleAppendEntriesReply("n2", a[0], ok)
 	require.Equal(t, Index(4), p.matchIndex, "replies may overtake each other")
 	require.Equal(t, Index(5), p.nextIndex)
-	require.Zero(t, p.inflight)
+	require.Zero(t, p.flow.inflight)
 }
 
 // "If AppendEntries fails because of log inconsistency: decrement nextIndex and
@@ -595,8 +595,8 @@ func TestCommitNeedsMajorityAndCurrentTerm(t *testing.T) {
 	old := AppendEntriesArgs{Term: s.currentTerm, PrevLogIndex: 1, PrevLogTerm: 1, Entries: s.log.between(2, 2)}
 	own := AppendEntriesArgs{Term: s.currentTerm, PrevLogIndex: 2, PrevLogTerm: 2, Entries: s.log.between(3, 3)}
 	replied := func(from NodeID, a AppendEntriesArgs) {
-		a.Session = s.leader.peers[from].session
-		s.leader.peers[from].inflight = 1
+		a.Session = s.leader.peers[from].epoch
+		s.leader.peers[from].flow.inflight = 1
 		s.HandleAppendEntriesReply(from, a, ok)
 	}
 	for _, peer := range []NodeID{"n2", "n3", "n4", "n5"} {

@@ -1,136 +1,148 @@
 package raft
 
-// leaderState is the volatile state on leaders: "reinitialized after election" (Figure 2).
-type leaderState struct {
-	peers     map[NodeID]*progress // nextIndex[] and matchIndex[], for each receiver
-	receivers []Member             // the other servers of Contacts
-	sessions  uint64               // the newest session of all peers
+// This file has what the leader knows about each follower. A first reading needs only nextIndex,
+// matchIndex and the diagram of the modes.
 
-	heartbeatElapsed int // ticks since the last heartbeat
-	diskSilent       int // ticks, as last reported to DiskSilent
-	uncommittedBytes int // size of this term's entries after commitIndex
-
-	reads      readRounds
-	transfer   *transfer // nil unless a leadership transfer is in progress
-	toldToLead bool      // the target of the newest transfer was sent TimeoutNow
-
-	matches []Index // scratch space of majorityHas
-}
-
-// progress is what the leader knows of one other server. While it probes, it sends one
-// message at a time, to find where the logs agree; then it sends ahead of the replies (thesis
-// §10.2):
+// mode is the way in which the leader replicates to one follower. A follower starts in probeMode.
 //
-//	            success
-//	        ───────────────▶
-//	probing                  sending ahead (probing is false)
-//	        ◀───────────────
-//	        failure, no reply
+//	                     entries accepted
+//	         ┌───────┐ ───────────────────▶ ┌──────────┐
+//	         │ probe │                      │ pipeline │
+//	         └───────┘ ◀─────────────────── └──────────┘
+//	           ▲   │     rejected, or no reply    │
+//	 snapshot  │   │                              │
+//	installed  │   │ the entry at nextIndex       │
+//	           │   ▼ is no longer in the log      │
+//	        ┌──────────┐                          │
+//	        │ snapshot │ ◀────────────────────────┘
+//	        └──────────┘
 //
-// If the next entry is no longer in the log, the leader sends a snapshot instead, and probes
-// again when the follower has installed it.
+// probeFrom, startSnapshot and speedUp make these transitions.
+type mode uint8
+
+const (
+	// In probeMode, the leader does not know where the follower's log matches its own. It sends
+	// one entry at a time, and lowers nextIndex after each rejection.
+	probeMode mode = iota
+	// In pipelineMode, the logs are known to match. Requests are pipelined: the leader sends new
+	// entries without waiting for the replies to earlier requests (thesis §10.2.2).
+	pipelineMode
+	// In snapshotMode, the follower needs entries that the leader has discarded. The leader sends
+	// its snapshot instead, one chunk at a time (§7).
+	snapshotMode
+)
+
+// progress is what the leader knows about one follower. checkProgress enforces its invariants:
+//
+//   - matchIndex < nextIndex ≤ the leader's last index + 1.
+//   - snapshot is set in snapshotMode, and in no other mode.
+//   - Apart from heartbeats, at most Config.MaxInflight requests are in flight in pipelineMode, and
+//     at most one in the other modes.
 type progress struct {
+	// Volatile state on leaders (Figure 2).
 	nextIndex  Index // index of the next log entry to send to that server
 	matchIndex Index // index of highest log entry known to be replicated on server
 
-	// session is new whenever probing starts. Replies to an earlier session do not change the
-	// indexes: nextIndex has changed since, or the server was removed and added again
-	// (etcd-io/raft#349).
-	session  uint64
-	probing  bool
-	inflight int  // messages with entries in this session that wait for their reply
-	paused   bool // send no entries before the next heartbeat
+	mode mode
+	// snapshot is the snapshot that the leader is sending to the follower.
+	snapshot *outgoingSnapshot
+	// epoch changes whenever the leader starts over with a probe or a snapshot. Each request
+	// carries it in the field Session, and a reply to a request of an earlier epoch changes neither
+	// index. No epoch is used twice in a term, so this also holds for a server that was removed and
+	// added again (etcd-io/raft#349).
+	epoch uint64
 
-	lostEntries bool // that it had acknowledged: it no longer counts, see lostentries.go
+	// silentTicks is the time since the follower's last reply (checkquorum.go).
+	silentTicks int
+	// ackedRound is the newest read round that the follower has acknowledged (read.go).
+	ackedRound uint64
+	// lostEntries is set if the follower lost entries that it had acknowledged. It then counts
+	// toward no quorum (lostentries.go).
+	lostEntries bool
 
-	// overdue is set when a tick has passed since the last message with entries. Until then,
-	// or until a reply, small batches wait to become one, which costs the follower one write.
-	overdue bool
-
-	// batchBytes bounds the next message. It halves when a message fails, and grows with each
-	// success: on a slow link, large messages would always miss their deadline.
-	batchBytes int
-	heartbeats int // heartbeats that wait for their reply
-
-	silentTicks int    // since its last reply (thesis §6.2)
-	ackedRound  uint64 // newest read round that it acknowledged (thesis §6.4)
-	sentCommit  Index  // commitIndex that it was sent, as far as its log goes
-
-	wait       ackWait // see checkStall
-	largeUntil Index   // the last entry of the newest message larger than batchGrowth
-
-	snapshot *outgoingSnapshot // nil if it is sent entries
-
-	// A learner catches up in rounds: each ends where the log ended when the round began
-	// (thesis §4.2.1).
-	roundTarget Index
-	roundTicks  int
-	caughtUp    bool
+	// flow limits how much the leader sends, and when (flow.go).
+	flow flowControl
+	// stall detects a follower that replies but stores nothing (stall.go).
+	stall stallDetector
+	// catchUp decides when a learner becomes a voter (learner.go).
+	catchUp catchUp
 }
 
-// progressOf returns what the leader knows of a peer that it called in a term. It is nil if
-// the server no longer leads that term, or has dropped the peer, or if the peer lost entries.
+// newProgress returns the progress of a follower about whose log the leader knows nothing yet.
+func (r *Raft) newProgress(nextIndex Index) *progress {
+	p := &progress{
+		flow:    flowControl{batchBytes: r.cfg.MaxBatchBytes},
+		catchUp: catchUp{roundEnd: r.log.lastIndex()},
+	}
+	r.probeFrom(p, nextIndex)
+	return p
+}
+
+// progressOf returns the progress of a follower that has replied to a request from the term called.
+// It returns nil if the reply must be ignored: this server no longer leads that term, or the
+// follower has been removed or has lost entries.
 func (r *Raft) progressOf(peer NodeID, called Term) *progress {
 	if r.state != Leader || called != r.currentTerm {
 		return nil
 	}
-	if p := r.leader.peers[peer]; p != nil && !p.lostEntries {
-		return p
+	p := r.leader.peers[peer]
+	if p == nil || p.lostEntries {
+		return nil
 	}
-	return nil
+	return p
 }
 
-// addPeers lists the receivers, and starts to probe new members at the end of the log. A
-// server that was removed and is added again counts as new, whatever it had acknowledged
-// (etcd-io/raft#349).
-func (r *Raft) addPeers() {
-	l, known := r.leader, r.leader.peers
-	l.receivers, l.peers = nil, map[NodeID]*progress{}
-	for _, m := range r.Contacts().Members {
-		if m.ID == r.cfg.ID {
-			continue
-		}
-		p := known[m.ID]
-		if p == nil {
-			p = &progress{roundTarget: r.log.lastIndex(), batchBytes: r.cfg.MaxBatchBytes}
-			// nextIndex is "initialized to leader last log index + 1" (Figure 2). A new leader
-			// has just appended an entry there.
-			r.probeFrom(p, r.log.lastIndex())
-		}
-		p.overdue = true // a removed server must get the change before it is committed
-		l.receivers, l.peers[m.ID] = append(l.receivers, m), p
-	}
-}
-
-// probeFrom begins a new session.
+// probeFrom enters probeMode, and makes the entry at index next the first probe.
 func (r *Raft) probeFrom(p *progress, next Index) {
-	r.leader.sessions++
-	p.session, p.nextIndex = r.leader.sessions, next
-	p.probing, p.inflight = true, 0
+	r.startEpoch(p)
+	p.mode = probeMode
+	p.nextIndex = next
 }
 
-// batchGrowth is what a success adds to batchBytes, and its lower bound.
-const batchGrowth = 16 << 10
+// startSnapshot enters snapshotMode, at the first byte of the leader's newest snapshot.
+func (r *Raft) startSnapshot(p *progress) {
+	r.startEpoch(p)
+	p.mode = snapshotMode
+	p.snapshot = &outgoingSnapshot{index: r.snapshot.Index}
+}
 
-// answered notes that a got its reply, or never will.
-func (p *progress) answered(a AppendEntriesArgs) {
-	if len(a.Entries) == 0 && p.heartbeats > 0 { // 0 if the peer was added again since
-		p.heartbeats--
+// speedUp is called when a follower has accepted entries. An accepted probe shows where the logs
+// match, so the leader enters pipelineMode. After that, each success allows larger requests.
+func (r *Raft) speedUp(p *progress) {
+	switch p.mode {
+	case probeMode:
+		p.mode = pipelineMode
+	case pipelineMode:
+		p.flow.growBatch(r.cfg.MaxBatchBytes)
 	}
 }
 
-// answers reports whether a peer seems to be up: then it replies to each heartbeat.
-func (r *Raft) answers(p *progress) bool { return r.repliedWithin(2, p) }
-
-// repliedWithin reports whether a peer has replied within that many election timeouts.
-func (r *Raft) repliedWithin(timeouts int, p *progress) bool {
-	return !p.lostEntries && p.silentTicks < timeouts*r.cfg.ElectionTicks
+// startEpoch abandons the requests that are in flight to a follower.
+func (r *Raft) startEpoch(p *progress) {
+	r.leader.lastEpoch++
+	p.epoch = r.leader.lastEpoch
+	p.flow.inflight = 0
 }
 
-// maySend reports whether another message with entries may leave.
-func (p *progress) maySend(maxInflight int) bool {
-	if p.probing {
-		maxInflight = 1
+// recordReply records that a follower has replied to request a in the current epoch.
+func (p *progress) recordReply(a AppendEntriesArgs) {
+	// In snapshotMode, a reply to a heartbeat does not show that the next chunk is welcome.
+	if p.mode != snapshotMode {
+		p.flow.paused = false
 	}
-	return !p.paused && p.inflight < maxInflight
+	if !a.isHeartbeat() {
+		p.flow.inflight--
+		p.stall.restart()
+	}
+}
+
+// tickPeers advances the timers that the leader keeps for each follower.
+func (r *Raft) tickPeers() {
+	for _, m := range r.leader.receivers {
+		p := r.leader.peers[m.ID]
+		p.silentTicks++
+		p.catchUp.roundTicks++
+		p.flow.batchIsDue = true
+		r.tickStall(p)
+	}
 }

@@ -1,161 +1,171 @@
 package raft
 
-// Raft is the state of one server: Figure 2 as a value. Its methods are the inputs; what
-// they ask of the disk, the network and the state machine is collected until Effects is
-// called. A Raft is not safe for concurrent use.
+// This file has the state of a server, and what a server does in every role. Read it after
+// rules.go.
+
+// Raft is the state of one server. Its methods are the server's inputs: messages, timeouts and
+// client requests. An input does no I/O. It records what the disk, the network and the state
+// machine must do, and Effects returns that. A Raft is not safe for concurrent use.
 type Raft struct {
 	cfg Config
 
-	// Persistent state on all servers. Effects compares it with what it submitted last, so
-	// no change can miss the disk.
-	currentTerm Term     // latest term server has seen
-	votedFor    NodeID   // candidateId that received vote in current term (or nobody)
-	log         log      // log entries
-	snapshot    Snapshot // replaces the entries up to its Index (§7)
+	// Persistent state on all servers (Figure 2). Effects finds the changes to this state by
+	// itself, so no rule can forget to save one.
+	currentTerm Term   // latest term server has seen
+	votedFor    NodeID // candidateId that received vote in current term (or nobody)
+	log         log    // log entries
 
-	// Volatile state on all servers.
+	// Volatile state on all servers (Figure 2).
 	commitIndex Index // index of highest log entry known to be committed
 	lastApplied Index // index of highest log entry applied to state machine
 
+	// The server's role (Figure 4), and the state that only some roles have.
 	state     State
-	candidate *candidateState // set while PreCandidate or Candidate
-	leader    *leaderState    // set while Leader: nextIndex[] and matchIndex[]
-	leaderID  NodeID          // the leader of currentTerm, if known
+	candidate *candidateState // nil unless the server is a PreCandidate or a Candidate
+	leader    *leaderState    // nil unless the server is the Leader
+	leaderID  NodeID          // the leader of currentTerm, or nobody if it is unknown
 
-	// The election timer (§5.2), in ticks.
+	// The election timer (§5.2) expires when electionElapsed reaches electionTimeout. Both count
+	// ticks.
 	electionElapsed int
-	electionTimeout int // drawn at each reset, not at each tick, which would shorten it (etcd#4887)
-	failedElections int // elections without a result since a leader was known
+	electionTimeout int
 
-	// configurations are those in the log that can still come into use: the newest committed
-	// one, then the uncommitted ones. The last is in use (thesis §4.1). Never empty: a new
-	// server has the empty configuration, at index 0.
+	// effects collects what the next call of Effects returns.
+	effects Effects
+
+	// A first reading can skip the remaining fields.
+
+	// disk records how much of the persistent state is durable (save.go).
+	disk diskState
+	// failedElections counts the elections that timed out since this server last knew a leader.
+	failedElections int
+
+	// snapshot replaces the entries up to its Index (§7). It is persistent, like the log.
+	snapshot Snapshot
+	// incoming is the snapshot that the leader is sending to this server.
+	incoming incomingSnapshot
+	// appliedBytes is the size of the applied entries after the snapshot.
+	appliedBytes int
+
+	// configurations starts with the newest committed configuration, which the uncommitted ones
+	// follow in log order. The last is in use (thesis §4.1). The slice is never empty: a new
+	// server has a configuration without members at index 0.
 	configurations []configurationAt
-	membership     ownMembership
+	// membership records whether this server was added or removed (removed.go).
+	membership ownMembership
+	// lostEntries is set if this server has lost entries that it had acknowledged
+	// (lostentries.go).
+	lostEntries bool
 
-	lostEntries bool // that it had acknowledged: see lostentries.go
-
-	incoming     incomingSnapshot // the one that the leader is sending
-	appliedBytes int              // size of the applied entries that snapshot does not cover
-	leaderCommit Index            // the leader's commitIndex, for Status only
-	leaderHeard  int              // see Status.LeaderHeard
-
-	disk        diskState
-	effects     Effects
+	// leaderCommit is the commitIndex in the leader's latest request. Only Status uses it.
+	leaderCommit Index
+	// ticksSinceLeader is the time since this server heard from a leader. Only Status uses it.
+	ticksSinceLeader int
+	// lastChecked is the state in which the invariants were last checked (invariants.go).
 	lastChecked checkedState
 }
 
-// New starts a server from what its disk holds. It panics if cfg is invalid or disk is
-// impossible.
+// New starts a server from what its disk holds. It panics if cfg is invalid, or if no correct
+// server could have written that state to its disk.
 func New(cfg Config, disk Restored) *Raft {
 	if err := cfg.Validate(); err != nil {
 		panic(err)
 	}
 	r := &Raft{
-		cfg:            cfg.withDefaults(),
-		currentTerm:    disk.Term,
-		votedFor:       disk.VotedFor,
-		log:            newLog(disk.Snapshot, disk.Entries),
-		snapshot:       disk.Snapshot,
-		configurations: []configurationAt{{disk.Snapshot.ConfigurationIndex, disk.Snapshot.Configuration}},
-		commitIndex:    disk.Snapshot.Index,
-		lastApplied:    disk.Snapshot.Index,
+		cfg:         cfg.withDefaults(),
+		currentTerm: disk.Term,
+		votedFor:    disk.VotedFor,
+		log:         newLog(disk.Snapshot, disk.Entries),
+		snapshot:    disk.Snapshot,
+		// A snapshot has only entries that were committed and applied.
+		commitIndex: disk.Snapshot.Index,
+		lastApplied: disk.Snapshot.Index,
 	}
-	assert(r.log.lastTerm() <= r.currentTerm, "restored log is of term %d, beyond currentTerm %d", r.log.lastTerm(), r.currentTerm)
-	r.disk = diskState{
-		submittedTerm: disk.Term, submittedVote: disk.VotedFor, submittedSnapshot: disk.Snapshot.Index,
-		durableTerm: disk.Term, durableSnapshot: disk.Snapshot.Index, durableIndex: r.log.lastIndex(),
-	}
-	r.noteMembership(disk.Snapshot.Configuration)
-	// Uncommitted configurations count after a restart, too (NuRaft#67).
-	r.useConfigurations(r.log.between(disk.Snapshot.Index+1, r.log.lastIndex()))
-	for _, c := range r.configurations[1:] {
-		r.noteConfiguration(c)
-	}
+	assert(r.log.lastTerm() <= r.currentTerm,
+		"restored log is of term %d, beyond currentTerm %d", r.log.lastTerm(), r.currentTerm)
+	r.disk = newDiskState(disk, r.log.lastIndex())
+	r.restoreConfigurations()
 	r.resetElectionTimer()
 	r.lastChecked = r.checkedState()
 	return r
-}
-
-// Bootstrap returns the first Save of a new cluster, the same for each of its first members.
-// Its log holds the configuration with all of them as voters, in term 1.
-func Bootstrap(members ...Member) Save {
-	var c Configuration
-	for _, m := range members {
-		m.Role = Voter
-		c = c.with(m)
-	}
-	return Save{
-		Seq:     1,
-		Term:    1,
-		Entries: []Entry{{Index: 1, Term: 1, Kind: EntryConfiguration, Data: c.Encode()}},
-	}
 }
 
 // Tick advances all timers by one tick.
 func (r *Raft) Tick() {
 	if r.state == Leader {
 		r.tickLeader()
-		return
-	}
-	r.leaderHeard++
-	r.electionElapsed++
-	if r.electionElapsed >= r.electionTimeout || r.isOnlyVoter() {
-		r.ElectionTimeout()
+	} else {
+		r.tickElection()
 	}
 }
 
-// isOnlyVoter reports whether this follower can win without asking, so that a cluster of
-// one need not wait for an election timeout.
-func (r *Raft) isOnlyVoter() bool {
-	c := r.Configuration()
-	return r.state == Follower && c.Voters() == 1 && c.IsVoter(r.cfg.ID)
-}
-
-func (r *Raft) resetElectionTimer() {
-	r.electionElapsed = 0
-	r.electionTimeout = r.cfg.ElectionTicks + r.cfg.Rand.IntN(r.cfg.ElectionTicks)
-}
-
-// takeApply is "All Servers 1": "if commitIndex > lastApplied: increment lastApplied,
-// apply log[lastApplied] to state machine" (§5.3).
-func (r *Raft) takeApply() {
-	if r.commitIndex <= r.lastApplied {
-		return
-	}
-	r.effects.Apply = r.log.batch(r.lastApplied+1, maxApplyBytes)
-	if last := r.effects.Apply[len(r.effects.Apply)-1].Index; last > r.commitIndex {
-		r.effects.Apply = r.log.between(r.lastApplied+1, r.commitIndex)
-	}
-	r.lastApplied += Index(len(r.effects.Apply))
-	r.appliedBytes += sizeOf(r.effects.Apply)
-	r.trace(RuleApply, nobody, r.lastApplied, 0)
-}
-
-// maxApplyBytes bounds the entries of one Effects.Apply. After a restart the whole log has
-// to be applied; in one piece, it would keep the server from answering.
-const maxApplyBytes = 1 << 20
-
-// MoreToApply reports whether committed entries are left for the next call of Effects.
-func (r *Raft) MoreToApply() bool { return r.lastApplied < r.commitIndex }
-
-// receiveTerm applies observeTerm to the term of a message, and traces the change.
+// receiveTerm applies observeTerm to the term of a message, and traces the change if there is one.
 func (r *Raft) receiveTerm(t Term) {
 	before := r.currentTerm
-	if r.observeTerm(t); r.currentTerm != before {
+	r.observeTerm(t)
+	if r.currentTerm != before {
 		r.trace(RuleHigherTerm, nobody, 0, t)
 	}
 }
 
-// becomeFollower follows the leader of this term, if it is known. The vote stays: a candidate that steps
-// down within its term must not vote again (eliben/raft#27).
+// becomeFollower makes this server a follower of leader, which is nobody if it is unknown. It does
+// not reset votedFor: a candidate that steps down within its term must not vote a second time
+// (eliben/raft#27).
 func (r *Raft) becomeFollower(leader NodeID) {
 	if r.state == Leader {
-		r.resetElectionTimer() // it does not run on a leader
+		r.resetElectionTimer() // The timer does not run on a leader, so its value is stale.
 	}
 	if leader != nobody {
 		r.failedElections = 0
 	}
-	r.state, r.leaderID = Follower, leader
-	r.candidate, r.leader = nil, nil
+	r.state = Follower
+	r.leaderID = leader
+	r.candidate = nil
+	r.leader = nil
 }
+
+// append adds entries to the end of the log. A configuration among them takes effect at once (§6).
+func (r *Raft) append(entries ...Entry) {
+	r.log.append(entries...)
+	r.switchConfigurations(entries)
+	if r.state == Leader {
+		r.leader.uncommittedBytes += sizeOf(entries)
+	}
+}
+
+// setCommitIndex commits the entries up to index i. The next call of Effects applies them.
+func (r *Raft) setCommitIndex(i Index) {
+	if r.state == Leader && i > r.commitIndex {
+		r.releaseUncommittedBytes(i)
+		r.trace(RuleCommit, nobody, i, r.log.term(i))
+	}
+	r.commitIndex = i
+	r.forgetOldConfigurations()
+}
+
+// maxApplyBytes limits the entries of one Effects.Apply. After a restart, the whole log must be
+// applied. Doing that in one step would keep the server from handling messages for too long.
+const maxApplyBytes = 1 << 20
+
+// advanceLastApplied is rule "All Servers 1": if commitIndex > lastApplied: increment lastApplied,
+// apply log[lastApplied] to state machine (§5.3). It returns the next entries to apply, in order.
+func (r *Raft) advanceLastApplied() []Entry {
+	committed := r.log.between(r.lastApplied+1, r.commitIndex)
+	entries := firstBatch(committed, maxApplyBytes)
+	r.lastApplied += Index(len(entries))
+	return entries
+}
+
+// takeApply puts the next committed entries into Effects.Apply.
+func (r *Raft) takeApply() {
+	entries := r.advanceLastApplied()
+	if len(entries) == 0 {
+		return
+	}
+	r.effects.Apply = entries
+	r.appliedBytes += sizeOf(entries)
+	r.trace(RuleApply, nobody, r.lastApplied, 0)
+}
+
+// MoreToApply reports whether committed entries are left for the next call of Effects.
+func (r *Raft) MoreToApply() bool { return r.lastApplied < r.commitIndex }

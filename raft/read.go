@@ -1,22 +1,29 @@
 package raft
 
-// readRounds are the leader's rounds of heartbeats for linearizable reads (thesis §6.4). One
-// round serves any number of reads.
-type readRounds struct {
-	waiting []uint64 // reads for the next round
+// This file has the leader's part of linearizable reads, known as ReadIndex (§8, thesis §6.4). A
+// first reading can skip it.
+//
+// A leader that is cut off may have been replaced without knowing it, so its state may be stale.
+// Before a read, the leader therefore records its commitIndex, and sends a round of heartbeats. If
+// a majority replies, no newer leader had committed anything when the read began. The read can be
+// served once the recorded index is applied. One round serves all reads that were waiting for it.
 
-	round  uint64   // number of the newest round
-	index  Index    // commitIndex when it began
-	reads  []uint64 // reads of this round
-	active bool     // no majority has acknowledged it yet
+// readRounds is the state of the leader's read rounds. At most one round is active at a time.
+type readRounds struct {
+	waiting []uint64 // the IDs of the reads that wait for the next round
+
+	round  uint64   // the number of the newest round
+	index  Index    // commitIndex when the newest round began
+	reads  []uint64 // the IDs of the reads in the newest round
+	active bool     // whether the newest round still waits for a majority
 }
 
-// ReadIndex asks for an index from which a read sees every write that was acknowledged before
-// the call (§8, thesis §6.4). The answer is a ReadState with the same id; none comes if this
-// server stops leading.
+// ReadIndex requests an index at which a read sees every write that was acknowledged before the
+// call. The result is a ReadState with the same id in a later Effects. There is no result if this
+// server stops leading first.
 //
-// A read joins the next round, never the current one, whose index may be older than a write
-// that was acknowledged since.
+// A read never joins the active round. That round recorded its index earlier, and a write may have
+// been acknowledged since.
 func (r *Raft) ReadIndex(id uint64) error {
 	if r.state != Leader {
 		return ErrNotLeader
@@ -28,56 +35,68 @@ func (r *Raft) ReadIndex(id uint64) error {
 	return nil
 }
 
-// maxHeartbeats bounds the heartbeats to one peer that wait for their reply.
-const maxHeartbeats = 16
-
-// confirmReads finishes the current round if it can, and starts the next one by asking all members
-// whether this server still leads. The only voter needs no reply, hence the loop.
+// confirmReads finishes the active round if it can, and starts the next. It loops because a leader
+// that is the only voter can finish a round as soon as it has started it.
 func (r *Raft) confirmReads() {
-	for q := &r.leader.reads; q.active || len(q.waiting) > 0; {
-		if r.finishReadRound() {
+	q := &r.leader.reads
+	for q.active || len(q.waiting) > 0 {
+		finished := r.finishReadRound()
+		if finished {
 			r.trace(RuleReadConfirmed, nobody, q.index, r.currentTerm)
 		}
-		if !r.startReadRound() {
+		started := r.startReadRound()
+		if !started {
 			return
 		}
 		r.trace(RuleReadRound, nobody, q.index, r.currentTerm)
-		for _, m := range r.leader.receivers {
-			// Heartbeats must not pile up on a slow link. Later messages carry the round, too.
-			if p := r.leader.peers[m.ID]; p.heartbeats < maxHeartbeats {
-				r.sendHeartbeat(m.ID, p)
-			}
-		}
+		r.sendReadRound()
 	}
 }
 
-// startReadRound starts a round for the reads that wait, and reports whether it did. They wait
-// until the leader has committed an entry of its term: before that, its commitIndex may be behind
-// what an earlier leader acknowledged (thesis §6.4, etcd#12680).
+// startReadRound starts a round for the waiting reads, and reports whether it did. A new leader
+// must first commit an entry of its own term. Until then, its commitIndex may be behind a write
+// that an earlier leader acknowledged (thesis §6.4, etcd#12680).
 func (r *Raft) startReadRound() bool {
 	q := &r.leader.reads
 	if q.active || len(q.waiting) == 0 || !r.committedInTerm() {
 		return false
 	}
 	q.round++
-	q.index, q.active = r.commitIndex, true
-	q.reads, q.waiting = q.waiting, nil
+	q.index = r.commitIndex
+	q.active = true
+	q.reads = q.waiting
+	q.waiting = nil
 	return true
 }
 
-// finishReadRound releases the reads of the round once a majority has replied to a message that
-// left after it began. It reports whether it did.
+// maxHeartbeatsInFlight keeps the heartbeats of read rounds from piling up on a slow link.
+const maxHeartbeatsInFlight = 16
+
+// sendReadRound sends the heartbeats of a new round. It may skip a follower, because every later
+// AppendEntries carries the round's number too.
+func (r *Raft) sendReadRound() {
+	for _, m := range r.leader.receivers {
+		p := r.leader.peers[m.ID]
+		if p.flow.heartbeatsInFlight < maxHeartbeatsInFlight {
+			r.sendHeartbeat(m.ID, p)
+		}
+	}
+}
+
+// finishReadRound releases the reads of the active round once a majority has replied to a request
+// that was sent after the round began. It reports whether it did.
 func (r *Raft) finishReadRound() bool {
 	q := &r.leader.reads
-	acked := func(voter NodeID) bool {
+	hasAcknowledged := func(voter NodeID) bool {
 		return voter == r.cfg.ID || r.leader.peers[voter].ackedRound >= q.round
 	}
-	if !q.active || !r.Configuration().majority(acked) {
+	if !q.active || !r.Configuration().majority(hasAcknowledged) {
 		return false
 	}
 	for _, id := range q.reads {
 		r.effects.Reads = append(r.effects.Reads, ReadState{ID: id, Index: q.index})
 	}
-	q.reads, q.active = nil, false
+	q.reads = nil
+	q.active = false
 	return true
 }

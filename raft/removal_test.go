@@ -193,7 +193,7 @@ func TestServerAddedAgainCountsAsNew(t *testing.T) {
 	_, _, err := s.AddLearner(Member{ID: "n3"})
 	require.NoError(t, err)
 	p := s.leader.peers["n3"]
-	require.Greater(t, p.session, before.session)
+	require.Greater(t, p.epoch, before.epoch)
 	s.HandleAppendEntriesReply("n3", old[0], AppendEntriesReply{Term: 2, Success: true})
 	require.Zero(t, p.matchIndex)
 	require.Len(t, s.Status().Peers, 2)

@@ -99,7 +99,7 @@ func TestFailedMessageIsSentAgainAfterHeartbeat(t *testing.T) {
 
 	p := *s.leader.peers["n2"]
 	s.HandleAppendEntriesFailed("n2", a)
-	require.Equal(t, p, *s.leader.peers["n2"], "a failure in an earlier session changes nothing")
+	require.Equal(t, p, *s.leader.peers["n2"], "a failure in an earlier epoch changes nothing")
 }
 
 func TestRepliesOfEarlierTermAreIgnored(t *testing.T) {
@@ -118,7 +118,7 @@ func TestRepliesOfEarlierTermAreIgnored(t *testing.T) {
 }
 
 // It does show that the peer still follows this leader (etcd-io/raft#349).
-func TestRepliesOfEarlierSessionMoveNoIndex(t *testing.T) {
+func TestRepliesOfEarlierEpochMoveNoIndex(t *testing.T) {
 	s := newServer(t, 3, 1)
 	s.elect()
 	a := withEntries("n2", s.takeSent())[0]
@@ -205,14 +205,14 @@ func TestBatchBytesFollowSuccess(t *testing.T) {
 	s.answer("n2")
 	p := s.leader.peers["n2"]
 	for range 10 {
-		before := p.batchBytes
-		s.HandleAppendEntriesFailed("n2", AppendEntriesArgs{Term: 2, Entries: s.log.entries, Session: p.session})
-		require.Equal(t, max(before/2, batchGrowth), p.batchBytes)
+		before := p.flow.batchBytes
+		s.HandleAppendEntriesFailed("n2", AppendEntriesArgs{Term: 2, Entries: s.log.entries, Session: p.epoch})
+		require.Equal(t, max(before/2, smallBatchBytes), p.flow.batchBytes)
 	}
 	s.cfg.MaxBatchBytes = 100
-	s.HandleAppendEntriesFailed("n2", AppendEntriesArgs{Term: 2, Entries: s.log.entries, Session: p.session})
-	require.LessOrEqual(t, p.batchBytes, batchGrowth/2, "MaxBatchBytes is less than batchGrowth")
-	s.cfg.MaxBatchBytes, p.batchBytes = 1<<20, batchGrowth
+	s.HandleAppendEntriesFailed("n2", AppendEntriesArgs{Term: 2, Entries: s.log.entries, Session: p.epoch})
+	require.LessOrEqual(t, p.flow.batchBytes, smallBatchBytes/2, "MaxBatchBytes is less than smallBatchBytes")
+	s.cfg.MaxBatchBytes, p.flow.batchBytes = 1<<20, smallBatchBytes
 	s.HeartbeatTimeout()
 	for range 3 {
 		_, _, err := s.Propose(make([]byte, 20<<10), make([]byte, 20<<10), make([]byte, 20<<10))
@@ -222,7 +222,7 @@ func TestBatchBytesFollowSuccess(t *testing.T) {
 	s.flush()
 	require.Len(t, withEntries("n2", s.sent)[0].Entries, 1)
 	s.answer("n2")
-	require.Greater(t, p.batchBytes, 3*batchGrowth)
+	require.Greater(t, p.flow.batchBytes, 3*smallBatchBytes)
 }
 
 func TestMaxHeartbeats(t *testing.T) {
@@ -233,9 +233,9 @@ func TestMaxHeartbeats(t *testing.T) {
 		acknowledge(s, "n3")
 	}
 	require.Len(t, s.reads, 100)
-	require.Equal(t, maxHeartbeats, s.leader.peers["n2"].heartbeats)
+	require.Equal(t, maxHeartbeatsInFlight, s.leader.peers["n2"].flow.heartbeatsInFlight)
 	s.HandleAppendEntriesFailed("n2", AppendEntriesArgs{Term: 2})
-	require.Equal(t, maxHeartbeats-1, s.leader.peers["n2"].heartbeats)
+	require.Equal(t, maxHeartbeatsInFlight-1, s.leader.peers["n2"].flow.heartbeatsInFlight)
 }
 
 func TestLongLogIsAppliedInParts(t *testing.T) {

@@ -1,44 +1,48 @@
 package raft
 
-// The rules of Figure 2 that make Raft safe. r is one server; raft.go has its state, under the names of
-// Figure 2. The callers of these functions, in other files, add what a real system needs. They call
-// observeTerm first, drop what is of an earlier term, and send no reply before its change is on disk.
+// This file has the rules of Figure 2 that make Raft safe. Read it first.
 //
-// An election: a follower that hears from no leader calls startElection. Each server that it asks decides
-// with vote, and countVote makes it the leader when a majority has voted for it, itself included. A server
-// has one vote in a term, and two majorities share a server: so a term has at most one leader.
+// The receiver r is one server, and raft.go declares its state under the names of Figure 2. The
+// callers of these functions add what a real system needs. They apply observeTerm first, ignore
+// messages from earlier terms, and send no reply until the state behind it is durable.
 //
-// A write: the leader calls appendAsLeader, and sends the entry to the others, who call store. When a
-// majority has it on disk, advanceCommitIndex commits it. The leader applies it and answers the client, and
-// tells the others with its next request.
+// An election: a follower that hears from no leader calls startElection, and requests votes. Each
+// server decides in vote. countVote makes the candidate the leader once it has the votes of a
+// majority, including its own. A server has one vote per term, and any two majorities share a
+// server, so a term has at most one leader.
+//
+// A write: the leader calls appendAsLeader and sends the entry to its followers, which call store.
+// Once a majority has the entry on disk, advanceCommitIndex commits it. The leader then applies the
+// entry and responds to the client. Its next request tells the followers the new commitIndex.
 
-// observeTerm is "All Servers 2": if RPC request or response contains term T > currentTerm: set
-// currentTerm = T, convert to follower (§5.1).
+// observeTerm is rule "All Servers 2": if RPC request or response contains term T > currentTerm:
+// set currentTerm = T, convert to follower (§5.1).
 func (r *Raft) observeTerm(t Term) {
 	if t > r.currentTerm {
-		r.currentTerm, r.votedFor = t, nobody // it has a new vote in the new term, and only then
+		r.currentTerm = t
+		r.votedFor = nobody // Only a new term gives a server a new vote.
 		r.becomeFollower(nobody)
 	}
 }
 
 // --- Elections ---
 
-// startElection is "Candidates 1": increment currentTerm, vote for self, reset election timer (§5.2).
-// becomeCandidate sends RequestVote RPCs to all other servers.
+// startElection is rule "Candidates 1": increment currentTerm, vote for self, reset election timer
+// (§5.2). Its caller, becomeCandidate, sends the RequestVote RPCs.
 func (r *Raft) startElection() {
 	r.currentTerm++
-	r.votedFor = r.cfg.ID // so it has no vote left for another candidate of this term
+	r.votedFor = r.cfg.ID // The candidate now has no vote left for a rival in this term.
 	r.resetElectionTimer()
 }
 
-// vote is "RequestVote RPC": it decides whether this server votes for a candidate.
+// vote follows the box "RequestVote RPC". It decides whether this server votes for a candidate.
 func (r *Raft) vote(a RequestVoteArgs) bool {
 	// 1. Reply false if term < currentTerm (§5.1).
 	if a.Term < r.currentTerm {
 		return false
 	}
-	// 2. If votedFor is null or candidateId, and candidate's log is at least as up-to-date as receiver's
-	// log, grant vote (§5.2, §5.4).
+	// 2. If votedFor is null or candidateId, and candidate's log is at least as up-to-date as
+	// receiver's log, grant vote (§5.2, §5.4).
 	if (r.votedFor != nobody && r.votedFor != a.CandidateID) || !r.isUpToDate(a) {
 		return false
 	}
@@ -47,9 +51,10 @@ func (r *Raft) vote(a RequestVoteArgs) bool {
 	return true
 }
 
-// isUpToDate compares the last entries of two logs: "if the logs have last entries with different
-// terms, then the log with the later term is more up-to-date. If the logs end with the same term, then
-// whichever log is longer is more up-to-date" (§5.4.1).
+// isUpToDate reports whether the candidate's log is at least as up-to-date as this server's. "If
+// the logs have last entries with different terms, then the log with the later term is more
+// up-to-date. If the logs end with the same term, then whichever log is longer is more up-to-date"
+// (§5.4.1).
 func (r *Raft) isUpToDate(a RequestVoteArgs) bool {
 	if a.LastLogTerm != r.log.lastTerm() {
 		return a.LastLogTerm > r.log.lastTerm()
@@ -57,26 +62,31 @@ func (r *Raft) isUpToDate(a RequestVoteArgs) bool {
 	return a.LastLogIndex >= r.log.lastIndex()
 }
 
-// countVote is "Candidates 2": if votes received from majority of servers: become leader (§5.2).
+// countVote is rule "Candidates 2": if votes received from majority of servers: become leader
+// (§5.2).
 func (r *Raft) countVote(from NodeID) {
-	r.candidate.votes[from] = true // by name: the network may repeat a reply
-	if r.Configuration().majority(func(voter NodeID) bool { return r.candidate.votes[voter] }) {
+	r.candidate.votes[from] = true // The votes are a set, because the network may duplicate a reply.
+	hasVoted := func(voter NodeID) bool { return r.candidate.votes[voter] }
+	if r.Configuration().majority(hasVoted) {
 		r.won()
 	}
 }
 
 // --- Replication ---
 
-// appendAsLeader is "Leaders 2": if command received from client: append entry to local log (§5.3).
+// appendAsLeader is rule "Leaders 2": if command received from client: append entry to local log
+// (§5.3).
 func (r *Raft) appendAsLeader(kind EntryKind, data []byte) {
-	// The entry keeps this term, whichever leader sends it later. Logs are compared by it.
+	// The entry keeps this term forever, even if a later leader replicates it. Its index and its
+	// term therefore identify it in every log.
 	r.append(Entry{Index: r.log.lastIndex() + 1, Term: r.currentTerm, Kind: kind, Data: data})
 }
 
-// store is "AppendEntries RPC", rules 2 to 5: it makes the log agree with the leader's, up to the last
-// new entry. It returns false if the log lacks the entry before them.
+// store follows rules 2 to 5 of the box "AppendEntries RPC". It makes the follower's log match the
+// leader's up to the request's last entry, or returns false if the consistency check fails.
 func (r *Raft) store(a AppendEntriesArgs) bool {
-	// 2. Reply false if log doesn't contain an entry at prevLogIndex whose term matches prevLogTerm (§5.3).
+	// 2. Reply false if log doesn't contain an entry at prevLogIndex whose term matches prevLogTerm
+	// (§5.3).
 	if !r.log.matches(a.PrevLogIndex, a.PrevLogTerm) {
 		return false
 	}
@@ -84,9 +94,9 @@ func (r *Raft) store(a AppendEntriesArgs) bool {
 		if r.log.matches(e.Index, e.Term) {
 			continue
 		}
-		// 3. If an existing entry conflicts with a new one (same index but different terms), delete the
-		// existing entry and all that follow it (§5.3). Without a conflict nothing is deleted: a request
-		// that arrives late is a prefix of the log.
+		// 3. If an existing entry conflicts with a new one (same index but different terms), delete
+		// the existing entry and all that follow it (§5.3). Without a conflict nothing is deleted,
+		// because a delayed request may end before entries that the follower has acknowledged.
 		if e.Index <= r.log.lastIndex() {
 			r.truncate(e.Index)
 		}
@@ -94,8 +104,8 @@ func (r *Raft) store(a AppendEntriesArgs) bool {
 		r.append(a.Entries[k:]...)
 		break
 	}
-	// 5. If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry). The
-	// log may go on after that entry, with a tail that the leader does not have (scylladb#9965).
+	// 5. If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new
+	// entry). Any entries after the last new entry may differ from the leader's (scylladb#9965).
 	lastNew := a.PrevLogIndex + Index(len(a.Entries))
 	if commit := min(a.LeaderCommit, lastNew); commit > r.commitIndex {
 		r.setCommitIndex(commit)
@@ -103,19 +113,21 @@ func (r *Raft) store(a AppendEntriesArgs) bool {
 	return true
 }
 
-// matched is "Leaders 3", if successful: update nextIndex and matchIndex for follower (§5.3), whose log
-// agrees up to last.
+// matched is rule "Leaders 3", if successful: update nextIndex and matchIndex for follower (§5.3).
+// The follower's log is now known to match the leader's up to the index last.
 func (r *Raft) matched(p *progress, last Index) {
-	// Replies may overtake each other, so both only rise: if matchIndex fell, commitIndex could, too
-	// (ongardie/raft.tla#18).
+	// Replies may arrive out of order, so an old reply must not lower either index. If matchIndex
+	// could fall, so could commitIndex (ongardie/raft.tla#18).
 	p.matchIndex = max(p.matchIndex, last)
 	p.nextIndex = max(p.nextIndex, last+1)
 }
 
-// advanceCommitIndex is "Leaders 4": if there exists an N such that N > commitIndex, a majority of
-// matchIndex[i] ≥ N, and log[N].term == currentTerm: set commitIndex = N (§5.3, §5.4). An entry of an
-// earlier term could still be lost (Figure 8): a server whose last entry has a later term can win, and
-// overwrite it. It is committed with the first entry of this term, which a leader appends at once.
+// advanceCommitIndex is rule "Leaders 4": if there exists an N such that N > commitIndex, a
+// majority of matchIndex[i] ≥ N, and log[N].term == currentTerm: set commitIndex = N (§5.3, §5.4).
+//
+// An entry of an earlier term can still be lost when a majority has it (Figure 8): a server whose
+// last entry has a later term can win an election and overwrite it. Such an entry is committed
+// together with the first entry of the current term, which every new leader appends at once.
 func (r *Raft) advanceCommitIndex() {
 	n := r.majorityHas()
 	if n > r.commitIndex && r.log.term(n) == r.currentTerm {

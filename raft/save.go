@@ -1,43 +1,75 @@
 package raft
 
-// diskState is what the server knows of its own disk.
+// This file tracks which part of the persistent state is durable. A first reading can skip it, and
+// assume that every change is durable before the reply that depends on it is sent.
+//
+// The server never waits for its disk. After a batch of inputs, takeSave describes the changes in a
+// Save, and package replica submits that Save to the disk. When the disk has synced the Save,
+// replica calls Saved. Several Saves may be in flight, and they become durable in order.
+
+// diskState is what the server knows about its own disk.
 type diskState struct {
-	seq               uint64 // of the newest Save
-	submittedTerm     Term   // as in the newest Save
+	// These fields describe the newest submitted Save, which may not be durable yet.
+	seq               uint64
+	submittedTerm     Term
 	submittedVote     NodeID
-	submittedSnapshot Index // the end of the newest snapshot in a Save
+	submittedSnapshot Index
 
+	// These fields describe what would survive a crash: the term, the last index of the snapshot,
+	// and the last index of the log.
 	durableTerm     Term
-	durableSnapshot Index // the end of the snapshot that the disk holds
-	durableIndex    Index // the log is durable up to here
+	durableSnapshot Index
+	durableIndex    Index
 
-	// truncationSeq is the newest Save that removes entries from the log's end, or 0 once it
-	// is durable. Earlier Saves may have stored the removed entries, so their indexes no
-	// longer count.
+	// truncationSeq is the Seq of the newest Save that deletes entries, or 0 once that Save is
+	// durable. An earlier Save may contain the deleted entries, so it must not raise durableIndex.
 	truncationSeq uint64
 }
 
-// takeSave makes a Save if the persistent state has changed since the last one.
-func (r *Raft) takeSave() {
-	d := &r.disk
-	first, last := r.log.unsavedFrom, r.log.lastIndex()
-	unchanged := d.submittedTerm == r.currentTerm && d.submittedVote == r.votedFor && d.submittedSnapshot == r.snapshot.Index
-	if unchanged && first > last && r.log.truncateFrom == 0 {
-		return
+// newDiskState describes a disk from which the server has just started: everything is durable.
+func newDiskState(disk Restored, lastIndex Index) diskState {
+	return diskState{
+		submittedTerm:     disk.Term,
+		submittedVote:     disk.VotedFor,
+		submittedSnapshot: disk.Snapshot.Index,
+		durableTerm:       disk.Term,
+		durableSnapshot:   disk.Snapshot.Index,
+		durableIndex:      lastIndex,
 	}
-	d.seq++
-	r.effects.Save = Save{
-		Seq: d.seq, Term: r.currentTerm, VotedFor: r.votedFor,
-		TruncateFrom: r.log.truncateFrom, Entries: r.log.between(first, last),
-	}
-	if d.submittedSnapshot != r.snapshot.Index {
-		r.effects.Save.Snapshot, r.effects.Save.KeepFrom = r.snapshot, r.log.base+1
-	}
-	d.submittedTerm, d.submittedVote, d.submittedSnapshot = r.currentTerm, r.votedFor, r.snapshot.Index
-	r.log.unsavedFrom, r.log.truncateFrom = last+1, 0
 }
 
-// Saved reports that s is durable. Saves become durable in the order of their Seq.
+// takeSave puts a Save into the effects if the persistent state has changed since the last Save.
+func (r *Raft) takeSave() {
+	d := &r.disk
+	termChanged := d.submittedTerm != r.currentTerm
+	voteChanged := d.submittedVote != r.votedFor
+	snapshotChanged := d.submittedSnapshot != r.snapshot.Index
+	logChanged := r.log.unsavedFrom <= r.log.lastIndex() || r.log.truncateFrom != 0
+	if !termChanged && !voteChanged && !snapshotChanged && !logChanged {
+		return
+	}
+
+	d.seq++
+	r.effects.Save = Save{
+		Seq:          d.seq,
+		Term:         r.currentTerm,
+		VotedFor:     r.votedFor,
+		TruncateFrom: r.log.truncateFrom,
+		Entries:      r.log.between(r.log.unsavedFrom, r.log.lastIndex()),
+	}
+	if snapshotChanged {
+		r.effects.Save.Snapshot = r.snapshot
+		r.effects.Save.KeepFrom = r.log.base + 1
+	}
+
+	d.submittedTerm = r.currentTerm
+	d.submittedVote = r.votedFor
+	d.submittedSnapshot = r.snapshot.Index
+	r.log.unsavedFrom = r.log.lastIndex() + 1
+	r.log.truncateFrom = 0
+}
+
+// Saved tells the server that s is durable. Saves must be reported in the order of their Seq.
 func (r *Raft) Saved(s Save) {
 	r.disk.durableTerm = max(r.disk.durableTerm, s.Term)
 	r.disk.durableSnapshot = max(r.disk.durableSnapshot, s.Snapshot.Index)
@@ -49,13 +81,22 @@ func (r *Raft) Saved(s Save) {
 	case Candidate:
 		r.countOwnVote(s)
 	case Leader:
-		r.advanceCommitIndex() // the leader's disk is one of the majority (thesis §10.2.1)
+		r.advanceCommitIndex() // The leader's own copy may complete a majority (thesis §10.2.1).
 	}
 }
 
-// logShrank notes that the entries after an index are gone from the log: neither this index
-// nor any later one is durable before the next Save is.
+// logShrank records that the entries after index last were deleted from the log. No later index
+// counts as durable until the next Save, which deletes them from the disk, is durable.
 func (r *Raft) logShrank(last Index) {
 	r.disk.durableIndex = min(r.disk.durableIndex, last)
 	r.disk.truncationSeq = r.disk.seq + 1
+}
+
+// MayReplyAtOnce reports whether the reply rep to request a may be sent without waiting for the
+// Saves in flight. That holds for an accepted heartbeat if its term and the log up to its
+// PrevLogIndex are durable already. Without this exception, a leader whose followers have slow
+// disks would hear from no majority, and step down.
+func (r *Raft) MayReplyAtOnce(a AppendEntriesArgs, rep AppendEntriesReply) bool {
+	isDurable := rep.Term == r.disk.durableTerm && a.PrevLogIndex <= r.disk.durableIndex
+	return a.isHeartbeat() && rep.Success && isDurable
 }

@@ -72,8 +72,10 @@ func TestInstalledSnapshotCountsForCommit(t *testing.T) {
 	s.settle()
 	s.answer("n2")
 	p := s.leader.peers["n4"]
-	p.snapshot, p.inflight = &outgoingSnapshot{index: 3}, 1
-	s.HandleInstallSnapshotReply("n4", InstallSnapshotArgs{Term: s.currentTerm, LastIncludedIndex: 3, Session: p.session}, InstallSnapshotReply{Term: s.currentTerm, Installed: true})
+	p.mode = snapshotMode
+	p.snapshot = &outgoingSnapshot{index: 3}
+	p.flow.inflight = 1
+	s.HandleInstallSnapshotReply("n4", InstallSnapshotArgs{Term: s.currentTerm, LastIncludedIndex: 3, Session: p.epoch}, InstallSnapshotReply{Term: s.currentTerm, Installed: true})
 	require.Equal(t, Index(3), s.commitIndex)
 }
 
@@ -128,7 +130,7 @@ func TestReplyToEarlierTransferIsIgnored(t *testing.T) {
 	s.HandleInstallSnapshotReply("n3", a, InstallSnapshotReply{Term: 2, Offset: 10})
 	s.HandleInstallSnapshotFailed("n3", a)
 	require.Equal(t, before, *s.leader.peers["n3"].snapshot)
-	require.Equal(t, 1, s.leader.peers["n3"].inflight, "the newer one's first chunk")
+	require.Equal(t, 1, s.leader.peers["n3"].flow.inflight, "the newer one's first chunk")
 
 	s.observeTerm(9)
 	s.HandleInstallSnapshotFailed("n3", a)
@@ -546,7 +548,7 @@ func TestEntryThatContradictsSnapshotPanics(t *testing.T) {
 func TestPeerThatNeedsSnapshotGetsNoExtraHeartbeats(t *testing.T) {
 	s := leaderThatCompacted(t)
 	p := s.leader.peers["n3"]
-	p.nextIndex, p.matchIndex, p.sentCommit, p.inflight = s.log.base, s.log.base-1, s.log.base-2, 0
+	p.nextIndex, p.matchIndex, p.flow.sentCommit, p.flow.inflight = s.log.base, s.log.base-1, s.log.base-2, 0
 	s.takeSent()
 	ticks(s, 3*s.cfg.HeartbeatTicks)
 	s.settle()

@@ -1,69 +1,135 @@
 package raft
 
-// Heartbeats need no disk, so a leader can pass the quorum check and still commit nothing. Its
-// followers then refuse to vote (thesis §4.2.3), even if they form a healthy majority with voters
-// that the leader cannot reach (databendlabs/openraft#2080). Such a leader must step down.
+// This file replaces a leader that still sends heartbeats but cannot do its work. The paper does
+// not cover this, and a first reading can skip it.
+//
+// Heartbeats need no disk. So a leader can pass the check in checkquorum.go although its own disk
+// hangs, or the disks of the followers that it can reach. Its followers then ignore all candidates,
+// even if they could form a healthy majority with voters that the leader cannot reach
+// (databendlabs/openraft#2080). There are two remedies:
+//
+//   - A leader whose own disk hangs transfers its leadership (DiskSilent).
+//   - A leader that cannot commit steps down, if another leader might do better (isStalled).
 
-// stallTimeouts is how many election timeouts a voter may take to store something. It exceeds
-// hungTimeouts so that a leadership transfer, which is less disruptive, is tried first.
-const stallTimeouts = 2 * hungTimeouts
+const (
+	// hungTimeouts is the number of election timeouts for which a leader waits for its own disk
+	// before it transfers its leadership.
+	hungTimeouts = 10
+	// stallTimeouts is the number of election timeouts that a voter may take to store something.
+	// It exceeds hungTimeouts so that a leadership transfer, which is less disruptive, comes first.
+	stallTimeouts = 2 * hungTimeouts
+)
 
-// ackWait is the leader's wait for a responsive peer to acknowledge entries or a snapshot chunk.
-type ackWait struct {
-	ticks  int
-	failed bool // a message with entries or a chunk failed during the wait
+// --- A hung disk on the leader ---
+
+// DiskSilent tells the server for how many ticks it has been waiting for its disk. A leader with a
+// hung disk can neither send snapshots nor add its own copy of an entry to a majority. It transfers
+// its leadership if the other voters can do without it.
+func (r *Raft) DiskSilent(ticks int) {
+	if r.state != Leader {
+		return
+	}
+	r.leader.diskSilentTicks = ticks
+	if r.leader.transfer != nil || ticks < hungTimeouts*r.cfg.ElectionTicks {
+		return
+	}
+	// A successor with a shorter log might need a snapshot, which this disk cannot provide.
+	to := r.successor()
+	if to == nobody || r.leader.peers[to].matchIndex < r.disk.durableIndex {
+		return
+	}
+	isResponsiveFollower := func(voter NodeID) bool {
+		return voter != r.cfg.ID && r.isResponsive(r.leader.peers[voter])
+	}
+	if r.Configuration().majority(isResponsiveFollower) {
+		_ = r.TransferLeadership(to) // This cannot fail, because the successor is a responsive voter.
+	}
 }
 
-// checkStall makes a leader step down if it cannot commit and a majority without it might.
-// If there can be no such majority, an election would only interrupt reads. It reports whether
-// the server still leads.
-func (r *Raft) checkStall() bool {
-	for _, m := range r.leader.receivers {
-		p := r.leader.peers[m.ID]
-		p.wait.ticks++
-		if p.matchIndex == r.log.lastIndex() || !r.repliedWithin(quorumTimeouts, p) {
-			p.wait = ackWait{}
-		}
+// --- Stalled commits ---
+
+// stallDetector measures how long a follower that replies to heartbeats has stored nothing new.
+type stallDetector struct {
+	// waitTicks is how long the leader has waited for a reply to entries, or for a stored chunk.
+	waitTicks int
+	// requestFailed is set if a request with entries or a chunk has failed during that wait.
+	requestFailed bool
+	// lastLargeIndex is the last entry of the newest request that exceeded smallBatchBytes.
+	lastLargeIndex Index
+}
+
+func (d *stallDetector) restart() {
+	d.waitTicks = 0
+	d.requestFailed = false
+}
+
+// recordRequest records that the leader is sending request a.
+func (d *stallDetector) recordRequest(a AppendEntriesArgs) {
+	if sizeOf(a.Entries) > smallBatchBytes {
+		d.lastLargeIndex = a.lastIndex()
+	}
+}
+
+// tickStall advances a follower's stallDetector. The wait counts only while the follower lacks
+// entries and replies to heartbeats.
+func (r *Raft) tickStall(p *progress) {
+	p.stall.waitTicks++
+	if p.matchIndex == r.log.lastIndex() || !r.repliedWithin(quorumTimeouts, p) {
+		p.stall.restart()
+	}
+}
+
+// isStalled reports whether the leader must step down because it cannot commit, while a majority
+// without it might. If no such majority can exist, an election would only interrupt reads.
+func (r *Raft) isStalled() bool {
+	if r.cfg.NoCheckQuorum || r.commitIndex >= r.log.lastIndex() {
+		return false
 	}
 	c := r.Configuration()
-	isStalled := r.commitIndex < r.log.lastIndex() && !c.majority(r.makesProgress)
-	if r.cfg.NoCheckQuorum || !isStalled || !c.majority(r.mayServeAnotherLeader) {
-		return true
-	}
-	r.trace(RuleCommitStalled, nobody, r.commitIndex+1, r.log.term(r.commitIndex+1))
-	r.becomeFollower(nobody)
-	return false
+	return !c.majority(r.isStoring) && c.majority(r.mightWorkWithAnotherLeader)
 }
 
-// makesProgress reports whether a voter is storing the leader's log, however slowly.
-func (r *Raft) makesProgress(voter NodeID) bool {
-	limit := stallTimeouts * r.cfg.ElectionTicks
-	diskWorks := r.leader.diskSilent < limit
+// isStoring reports whether a voter is storing the leader's log, however slowly.
+func (r *Raft) isStoring(voter NodeID) bool {
 	if voter == r.cfg.ID {
-		return diskWorks
+		return r.ownDiskWorks()
 	}
 	p := r.leader.peers[voter]
 	if !r.repliedWithin(quorumTimeouts, p) {
 		return false
 	}
-	// A large message has no time limit here: the transport fails it once its bytes stop arriving.
-	isLarge := p.largeUntil > p.matchIndex
-	if p.snapshot != nil {
-		isLarge = diskWorks // a chunk, unless the leader is still reading it
-	}
-	return p.wait.ticks < limit || isLarge && p.inflight > 0 && !p.wait.failed
+	return p.stall.waitTicks < stallTimeouts*r.cfg.ElectionTicks || r.isReceivingLargeRequest(p)
 }
 
-// mayServeAnotherLeader reports whether a voter may belong to a healthy majority without this leader.
-func (r *Raft) mayServeAnotherLeader(voter NodeID) bool {
-	switch p := r.leader.peers[voter]; {
+// ownDiskWorks reports whether the leader's disk has responded recently enough.
+func (r *Raft) ownDiskWorks() bool {
+	return r.leader.diskSilentTicks < stallTimeouts*r.cfg.ElectionTicks
+}
+
+// isReceivingLargeRequest reports whether a large request is on its way to a follower. Such a
+// request needs no time limit here, because the transport fails it once its bytes stop arriving.
+func (r *Raft) isReceivingLargeRequest(p *progress) bool {
+	if p.flow.inflight == 0 || p.stall.requestFailed {
+		return false
+	}
+	if p.mode == snapshotMode {
+		return r.ownDiskWorks() // A chunk is large, but it leaves only once the leader has read it.
+	}
+	return p.stall.lastLargeIndex > p.matchIndex
+}
+
+// mightWorkWithAnotherLeader reports whether a voter might belong to a healthy majority that does
+// not include this leader.
+func (r *Raft) mightWorkWithAnotherLeader(voter NodeID) bool {
+	p := r.leader.peers[voter]
+	switch {
 	case voter == r.cfg.ID || p.lostEntries:
 		return false
 	case !r.repliedWithin(quorumTimeouts, p):
-		return true // perhaps only its link to this leader is down
-	case p.snapshot != nil:
-		return p.wait.failed || !r.makesProgress(r.cfg.ID) // the sender may be at fault
+		return true // Perhaps only the voter's link to this leader is down.
+	case p.mode == snapshotMode:
+		return p.stall.requestFailed || !r.ownDiskWorks() // The fault may be the sender's.
 	default:
-		return p.matchIndex > r.commitIndex
+		return p.matchIndex > r.commitIndex // The voter has stored entries that the others have not.
 	}
 }

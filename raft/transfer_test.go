@@ -42,9 +42,9 @@ func TestLearnerIsNotPromotedDuringTransfer(t *testing.T) {
 	s.answer("n2")
 	require.NoError(t, s.TransferLeadership("n2"))
 	s.answer("n9")
-	require.True(t, s.leader.peers["n9"].caughtUp)
+	require.True(t, s.leader.peers["n9"].catchUp.done)
 	require.False(t, s.Configuration().IsVoter("n9"))
-	ticks(s, silentTimeouts*s.cfg.ElectionTicks)
+	ticks(s, targetSilentTimeouts*s.cfg.ElectionTicks)
 	s.flush()
 	require.True(t, s.Configuration().IsVoter("n9"), "after the transfer")
 }
@@ -85,7 +85,7 @@ func TestLostTimeoutNowIsSentAgain(t *testing.T) {
 func TestTransferToSilentTargetEnds(t *testing.T) {
 	s := leaderOf(t, 3)
 	require.NoError(t, s.TransferLeadership("n2"))
-	ticks(s, silentTimeouts*s.cfg.ElectionTicks-1)
+	ticks(s, targetSilentTimeouts*s.cfg.ElectionTicks-1)
 	require.True(t, s.Transferring())
 	s.Tick()
 	require.False(t, s.Transferring())
@@ -130,14 +130,14 @@ func TestMayStillHandOver(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, s.TransferLeadership("n2"))
 	s.settle()
-	ticks(s, silentTimeouts*s.cfg.ElectionTicks)
+	ticks(s, targetSilentTimeouts*s.cfg.ElectionTicks)
 	require.False(t, s.Transferring())
 	require.False(t, s.MayStillHandOver(), "n2 lacks x, so it was not asked")
 
 	s.answer("n2")
 	require.NoError(t, s.TransferLeadership("n2"))
 	s.flush()
-	ticks(s, silentTimeouts*s.cfg.ElectionTicks)
+	ticks(s, targetSilentTimeouts*s.cfg.ElectionTicks)
 	require.False(t, s.Transferring())
 	require.True(t, s.MayStillHandOver())
 	s.answer("n3")
@@ -149,7 +149,7 @@ func TestMayStillHandOver(t *testing.T) {
 
 func TestNoTransferToSilentServer(t *testing.T) {
 	s := leaderOf(t, 3)
-	ticks(s, silentTimeouts*s.cfg.ElectionTicks)
+	ticks(s, targetSilentTimeouts*s.cfg.ElectionTicks)
 	require.ErrorIs(t, s.TransferLeadership("n2"), ErrNoTransfer)
 	require.False(t, s.Transferring())
 }
@@ -196,7 +196,7 @@ func TestOneTransferAtATime(t *testing.T) {
 	s.leader.peers["n2"].matchIndex = 0 // n3 has the longer log
 	require.NoError(t, s.TransferLeadership("n2"))
 	require.ErrorIs(t, s.TransferLeadership("n3"), ErrNoTransfer)
-	ticks(s, silentTimeouts*s.cfg.ElectionTicks-1)
+	ticks(s, targetSilentTimeouts*s.cfg.ElectionTicks-1)
 	require.NoError(t, s.TransferLeadership("n2"), "it joins the transfer in progress")
 	require.NoError(t, s.TransferLeadership(nobody), "so does this")
 	s.Tick()

@@ -5,9 +5,12 @@ import (
 	"strings"
 )
 
-// NodeID identifies a server and its data directory: the operator's name and a random suffix,
-// as "node2.7f3a9c". A server whose disk was wiped gets a new NodeID, since it has forgotten
-// its votes and its log (thesis §4.1).
+// This file has the paper's basic types: terms, indexes, entries and roles. A first reading can
+// look them up as needed.
+
+// NodeID identifies a server together with its data directory. It consists of the name that the
+// operator chose and a random suffix, as in "node2.7f3a9c". A server whose disk was wiped gets a
+// new NodeID, because it has forgotten its votes and its log (thesis §4.1).
 type NodeID string
 
 // NewNodeID joins a name and a suffix, which must not contain a dot.
@@ -21,16 +24,16 @@ func (id NodeID) Name() string {
 	return string(id)
 }
 
-// nobody is the null of Figure 2: no vote, no leader.
+// nobody is the paper's null. It stands for a vote that was not cast, or a leader that is unknown.
 const nobody NodeID = ""
 
 // Term is a logical clock: each term has at most one leader (§5.1).
 type Term uint64
 
-// Index is a position in the log. The first entry has index 1; all logs agree at index 0.
+// Index is a position in the log. The first entry has index 1, so all logs match at index 0.
 type Index uint64
 
-// EntryKind tells how to read an entry's Data.
+// EntryKind says what an entry's Data contains.
 type EntryKind uint8
 
 const (
@@ -52,21 +55,21 @@ type Entry struct {
 	Data  []byte
 }
 
-// String writes an entry as index@term, the notation of scripts and traces.
+// String formats an entry as index@term, the notation of scripts and traces.
 func (e Entry) String() string { return fmt.Sprintf("%d@%d", e.Index, e.Term) }
 
-// State is a server's role (§5.1, Figure 4), with the pre-candidate of thesis §9.6. The box
-// "State" of Figure 2 is the struct Raft.
+// State is a server's role (§5.1, Figure 4). It is not the box "State" of Figure 2, whose variables
+// are in the struct Raft.
 type State uint8
 
 const (
-	// Follower is "Followers 1": "respond to RPCs from candidates and leaders".
+	// A Follower only responds to RPCs from candidates and leaders (rule "Followers 1").
 	Follower State = iota
-	// PreCandidate asks whether it would win an election.
+	// A PreCandidate is asking whether it would win an election (thesis §9.6).
 	PreCandidate
-	// Candidate has started an election.
+	// A Candidate has started an election.
 	Candidate
-	// Leader replicates its log to all other servers.
+	// The Leader replicates its log to all other servers.
 	Leader
 )
 

@@ -2,17 +2,18 @@ package raft
 
 import "fmt"
 
-// The transport validates everything that comes from another process, so that the core
-// only sees messages that a correct server could have sent.
+// This file validates messages. A first reading can skip it. The transport calls Validate on
+// everything that it receives, so a server handles only messages that a correct server could have
+// sent.
 
-// Bounds on what a message or a file may claim. No real cluster comes near them; they
-// keep the core's arithmetic from overflowing.
+// These constants limit the values in a message or a file. No real cluster comes near MaxTerm or
+// MaxIndex, which only keep arithmetic from overflowing.
 const (
 	MaxTerm  Term  = 1 << 62
 	MaxIndex Index = 1 << 62
-	// MaxNodeIDBytes is the longest NodeID: a name of 63 bytes, a dot and a suffix.
+	// MaxNodeIDBytes limits a NodeID. It leaves room for a name of 63 bytes, a dot and a suffix.
 	MaxNodeIDBytes = 128
-	// MaxChunkBytes is the most that one InstallSnapshot carries.
+	// MaxChunkBytes limits the Data of one InstallSnapshot.
 	MaxChunkBytes = 1 << 20
 
 	maxSnapshotBytes = 1 << 50
@@ -24,7 +25,7 @@ func malformed(format string, args ...any) error {
 
 func validID(id NodeID) bool { return id != nobody && len(id) <= MaxNodeIDBytes }
 
-// Validate returns an error if no correct server could have sent a.
+// Validate returns an error if no correct server could have sent the request.
 func (a RequestVoteArgs) Validate() error {
 	switch {
 	case !validID(a.CandidateID):
@@ -41,7 +42,7 @@ func (a RequestVoteArgs) Validate() error {
 	return nil
 }
 
-// Validate returns an error if no correct server could have sent rep.
+// Validate returns an error if no correct server could have sent the reply.
 func (rep RequestVoteReply) Validate() error {
 	if rep.Term > MaxTerm || rep.CommitTerm > MaxTerm || rep.RemovedAt > MaxIndex {
 		return malformed("term %d, removed at %d, committed in term %d", rep.Term, rep.RemovedAt, rep.CommitTerm)
@@ -49,8 +50,8 @@ func (rep RequestVoteReply) Validate() error {
 	return nil
 }
 
-// Validate returns an error if no correct server could have sent a. The entries must
-// follow PrevLogIndex without a gap (logcabin#160), and their terms must not decrease.
+// Validate returns an error if no correct server could have sent the request. The entries
+// must follow PrevLogIndex without a gap (logcabin#160), and their terms must not decrease.
 func (a AppendEntriesArgs) Validate() error {
 	switch {
 	case !validID(a.LeaderID):
@@ -92,7 +93,7 @@ func (e Entry) validate() error {
 	return nil
 }
 
-// Validate returns an error if no correct server could have sent rep.
+// Validate returns an error if no correct server could have sent the reply.
 func (rep AppendEntriesReply) Validate() error {
 	if rep.Term == 0 || rep.Term > MaxTerm || rep.ConflictIndex > MaxIndex || rep.ConflictTerm > MaxTerm {
 		return malformed("reply in term %d with conflict %d@%d", rep.Term, rep.ConflictIndex, rep.ConflictTerm)
@@ -100,8 +101,8 @@ func (rep AppendEntriesReply) Validate() error {
 	return nil
 }
 
-// Validate returns an error if no correct server could have sent a. The chunk must lie
-// within the snapshot, and be the last one exactly if it ends the snapshot.
+// Validate returns an error if no correct server could have sent the request. The chunk must
+// lie within the snapshot, and Done must be set exactly if the chunk ends the snapshot.
 func (a InstallSnapshotArgs) Validate() error {
 	end := a.Offset + uint64(len(a.Data))
 	switch {
@@ -121,7 +122,7 @@ func (a InstallSnapshotArgs) Validate() error {
 	return nil
 }
 
-// Validate returns an error if no correct server could have sent rep.
+// Validate returns an error if no correct server could have sent the reply.
 func (rep InstallSnapshotReply) Validate() error {
 	if rep.Term == 0 || rep.Term > MaxTerm || rep.Offset > maxSnapshotBytes {
 		return malformed("reply in term %d at offset %d", rep.Term, rep.Offset)
@@ -129,7 +130,7 @@ func (rep InstallSnapshotReply) Validate() error {
 	return nil
 }
 
-// Validate returns an error if no correct server could have sent a.
+// Validate returns an error if no correct server could have sent the request.
 func (a TimeoutNowArgs) Validate() error {
 	if !validID(a.LeaderID) || a.Term == 0 || a.Term > MaxTerm {
 		return malformed("leader %q of term %d", a.LeaderID, a.Term)
@@ -137,7 +138,7 @@ func (a TimeoutNowArgs) Validate() error {
 	return nil
 }
 
-// Validate returns an error if no correct server could have sent rep.
+// Validate returns an error if no correct server could have sent the reply.
 func (rep TimeoutNowReply) Validate() error {
 	if rep.Term > MaxTerm {
 		return malformed("term %d", rep.Term)
@@ -145,7 +146,7 @@ func (rep TimeoutNowReply) Validate() error {
 	return nil
 }
 
-// Validate returns an error if no correct server could have sent a.
+// Validate returns an error if no correct server could have sent the request.
 func (a ReadIndexArgs) Validate() error {
 	if !validID(a.From) {
 		return malformed("id of %d bytes", len(a.From))
@@ -153,7 +154,7 @@ func (a ReadIndexArgs) Validate() error {
 	return nil
 }
 
-// Validate returns an error if no correct server could have sent rep.
+// Validate returns an error if no correct server could have sent the reply.
 func (rep ReadIndexReply) Validate() error {
 	if rep.Index > MaxIndex {
 		return malformed("read index %d", rep.Index)

@@ -1,35 +1,43 @@
 package raft
 
-// A cluster is upgraded node by node. Until all members run a new version, they write and send only what
-// the old one understands. Then the leader raises the version of the cluster, and new formats may begin.
+// This file has the cluster version, which makes rolling upgrades safe. It is not part of Raft, and
+// a first reading can skip it.
 //
-// The number is a part of the configuration, and servers of an old version refuse a configuration with a
-// number that they do not know. So such a server can store neither the raise nor anything after it, and
-// never leads once the raise is committed.
+// A cluster is upgraded one server at a time. Until every member runs the new release, the servers
+// write and send only what the old release understands. Then the leader raises the cluster version,
+// and the servers may use the new formats.
+//
+// The version is a field of the configuration, and a server rejects a configuration whose version
+// it does not know. So a server of an old release can store neither the entry that raises the
+// version nor any later entry, and it can never lead once that entry is committed.
 
-// OldestVersion is the oldest supported version, and that of a cluster that was never raised.
+// OldestVersion is the oldest supported version. A cluster has it until its version is first raised.
 const OldestVersion = 6
 
-// MaxVersion returns the newest supported version. Version 7 adds fragmentation, 8 TTLs and 9 idempotency
-// keys. It is a function because the value of an exported constant must not change between releases.
+// MaxVersion returns the newest supported version. Version 7 adds message fragments, 8 adds TTLs,
+// and 9 adds idempotency keys. It is a function because the value of an exported constant must not
+// change between releases.
 func MaxVersion() uint64 { return 9 }
 
-// Version returns the version of the newest committed configuration. A later one may be truncated.
+// Version returns the cluster version in the newest committed configuration. An uncommitted
+// configuration does not count, because it may still be truncated.
 func (r *Raft) Version() uint64 { return r.configurations[0].Version }
 
-// RaiseVersion raises the version of the cluster. The caller knows that all members understand it.
+// RaiseVersion raises the cluster version. The caller must know that all members support the new
+// version. It returns the index and the term of a configuration with at least that version.
 func (r *Raft) RaiseVersion(to uint64) (Index, Term, error) {
-	c := r.Configuration()
-	switch {
-	case r.state != Leader:
+	if r.state != Leader {
 		return 0, 0, ErrNotLeader
-	case !r.mayChangeConfiguration():
+	}
+	if !r.mayChangeConfiguration() {
 		return 0, 0, ErrConfigurationBusy
 	}
+	c := r.Configuration()
 	if c.Version < to {
 		c.Version = to
 		r.trace(RuleVersion, nobody, r.log.lastIndex()+1, Term(to))
 		r.appendConfiguration(c)
 	}
-	return r.ConfigurationIndex(), r.log.term(max(r.ConfigurationIndex(), r.log.base)), nil
+	index, term := r.configurationEntry()
+	return index, term, nil
 }

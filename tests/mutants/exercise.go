@@ -45,7 +45,7 @@ func list(mutants []mutant.Mutant) {
 // noSafeguards disables the core's check of its own state and the WAL's check of votes. Both stop a
 // server before it violates a guarantee.
 var noSafeguards = []mutant.Edit{
-	{File: "raft/invariants.go", Func: "Raft.check", Find: "check() {", Replace: "check() {\nreturn"},
+	{File: "raft/invariants.go", Func: "Raft.checkInvariants", Find: "checkInvariants() {", Replace: "checkInvariants() {\nreturn"},
 	{File: "raft/wal/state.go", Func: "state.advance", Find: "vote != s.vote", Replace: "false"},
 }
 

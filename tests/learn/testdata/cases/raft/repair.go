@@ -114,7 +114,7 @@ func labProgressOf(c *lab.Cases) {
 	try("n3", 4, "", change(three.without("n3")), anyPeer)
 	try("n2", 4, "", change(three.without("n1")), "A leader that removes itself leads until that entry is committed, which takes these replies.")
 	try("n2", 4, "n2 is receiving a snapshot.", func(r *Raft) { r.leader.peers["n2"].snapshot = &outgoingSnapshot{index: 2} }, anyPeer)
-	try("n2", 4, "Sending to n2 is paused.", func(r *Raft) { r.leader.peers["n2"].paused = true }, anyPeer)
+	try("n2", 4, "Sending to n2 is paused.", func(r *Raft) { r.leader.peers["n2"].flow.paused = true }, anyPeer)
 	try("n2", 4, "r.leader.transfer is set.", func(r *Raft) { r.leader.transfer = &transfer{} }, "During a leadership transfer the server still leads, and needs the replies to bring the target up to date.")
 	try("n2", 2, "", nothing, stale)
 	try("n2", 3, "", nothing, stale)

@@ -102,8 +102,9 @@ func labInstalled(c *lab.Cases) {
 				r := s.leader(1)
 				p := r.leader.peers["n2"]
 				r.probeFrom(p, match+1)
-				p.matchIndex, p.snapshot = match, &outgoingSnapshot{index: 3}
-				a := InstallSnapshotArgs{Term: r.currentTerm, LeaderID: "n1", LastIncludedIndex: 3, LastIncludedTerm: 2, Session: p.session}
+				p.matchIndex = match
+				p.snapshot = &outgoingSnapshot{index: 3}
+				a := InstallSnapshotArgs{Term: r.currentTerm, LeaderID: "n1", LastIncludedIndex: 3, LastIncludedTerm: 2, Session: p.epoch}
 				labGiven(t, r)
 				t.Given("For n2 it has matchIndex %d, nextIndex %d. It sent n2 a snapshot through index 3.", p.matchIndex, p.nextIndex)
 				t.Call("n2 replies that it has installed it: installed(p, a).", func() { r.installed(p, a) })

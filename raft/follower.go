@@ -1,0 +1,107 @@
+package raft
+
+// This file is the follower's side of log replication (§5.3), and leader.go is the other side. A
+// first reading needs both.
+//
+// No function here waits for the disk. Package replica holds each reply until the changes behind it
+// are durable: see Effects.
+
+// HandleAppendEntries is the receiver of the AppendEntries RPC. receiveAppendEntries makes the
+// decisions, and this function traces and records their outcome.
+func (r *Raft) HandleAppendEntries(a AppendEntriesArgs) AppendEntriesReply {
+	oldLastIndex, oldLastTerm := r.LastEntry()
+	oldCommitIndex := r.commitIndex
+
+	rep := r.receiveAppendEntries(a)
+
+	if a.Term < r.currentTerm {
+		r.trace(RuleAppendStale, a.LeaderID, 0, a.Term)
+		return rep
+	}
+	r.leaderCommit = a.LeaderCommit
+	if r.lostEntries {
+		return rep
+	}
+	if !rep.Success {
+		r.trace(RuleAppendMismatch, a.LeaderID, a.PrevLogIndex, a.PrevLogTerm)
+		r.detectLostEntries(a)
+		return rep
+	}
+	if r.log.lastIndex() != oldLastIndex || r.log.lastTerm() != oldLastTerm {
+		r.trace(RuleAppend, a.LeaderID, r.log.lastIndex(), r.log.lastTerm())
+	}
+	if r.commitIndex > oldCommitIndex {
+		r.trace(RuleFollowCommit, a.LeaderID, r.commitIndex, r.log.term(r.commitIndex))
+	}
+	if r.commitIndex >= a.LeaderCommit {
+		r.recordUpToDate()
+	}
+	return rep
+}
+
+// receiveAppendEntries follows the box "AppendEntries RPC" of Figure 2.
+func (r *Raft) receiveAppendEntries(a AppendEntriesArgs) AppendEntriesReply {
+	// 1. Reply false if term < currentTerm (§5.1). A deposed leader must not reset the election timer.
+	if a.Term < r.currentTerm {
+		return AppendEntriesReply{Term: r.currentTerm}
+	}
+	// The sender is the current leader, whether or not the logs match.
+	r.follow(a.Term, a.LeaderID)
+	if r.lostEntries {
+		return AppendEntriesReply{Term: r.currentTerm} // See lostentries.go.
+	}
+	// Rules 2 to 5 are in store. Until the first snapshot, storeAboveBase only calls store.
+	stored := r.storeAboveBase(a)
+	if !stored {
+		return r.conflict(a.PrevLogIndex)
+	}
+	return AppendEntriesReply{Term: r.currentTerm, Success: true}
+}
+
+// follow accepts the sender of a request as the leader of its term, and resets the election timer.
+// For a candidate, this is rule "Candidates 3": if AppendEntries RPC received from new leader:
+// convert to follower (§5.2).
+func (r *Raft) follow(term Term, leader NodeID) {
+	r.receiveTerm(term)
+	if r.state == Leader {
+		broken("Election Safety: second leader %q in term %d", leader, term)
+	}
+	switch {
+	case r.state != Follower:
+		r.becomeFollower(leader)
+		r.trace(RuleLostElection, leader, 0, term)
+	case r.leaderID != leader:
+		r.becomeFollower(leader)
+		r.trace(RuleNewLeader, leader, 0, term)
+	}
+	r.membership.recordLeaderContact()
+	r.ticksSinceLeader = 0
+	r.resetElectionTimer()
+}
+
+// truncate deletes the entry at index from, which conflicts with the leader's log, and all entries
+// after it.
+func (r *Raft) truncate(from Index) {
+	assert(from > r.commitIndex,
+		"State Machine Safety: entry %v conflicts, but %d is committed", r.log.entry(from), r.commitIndex)
+	r.trace(RuleTruncate, nobody, from, r.log.term(from))
+	r.traceDroppedConfigurations(from)
+	r.log.truncate(from)
+	r.dropConfigurations(from)
+	r.logShrank(from - 1)
+}
+
+// conflict builds the rejection of a request whose entry at index prev is missing from this log or
+// has another term. To speed up the leader's search, "the follower can include the term of the
+// conflicting entry and the first index it stores for that term" (end of §5.3).
+func (r *Raft) conflict(prev Index) AppendEntriesReply {
+	if prev > r.log.lastIndex() {
+		// No entry conflicts. The log is too short, so the reply says where it ends.
+		return AppendEntriesReply{Term: r.currentTerm, ConflictIndex: r.log.lastIndex() + 1}
+	}
+	return AppendEntriesReply{
+		Term:          r.currentTerm,
+		ConflictTerm:  r.log.term(prev),
+		ConflictIndex: r.log.firstOfTerm(prev),
+	}
+}

@@ -1,0 +1,356 @@
+package raft
+
+import "slices"
+
+// This file is the leader's side of log replication (§5.3), and follower.go is the other side. A
+// first reading needs both. It can skip every call into p.flow, p.stall and p.catchUp, which only
+// decide when to send or to step down.
+//
+// The leader sends each follower the entries from that follower's nextIndex on. If the follower
+// accepts them, its matchIndex rises, and commitIndex may follow. If the follower rejects them, its
+// log lacks the preceding entry, so the leader lowers nextIndex and tries again until the logs
+// match. The follower then replaces its conflicting entries. If nextIndex falls so far that the
+// leader has already discarded that entry, the leader sends its snapshot instead.
+
+// leaderState is the "volatile state on leaders", which is "reinitialized after election"
+// (Figure 2).
+type leaderState struct {
+	// peers has the nextIndex and the matchIndex of each follower.
+	peers map[NodeID]*progress
+	// receivers lists the same followers in a fixed order. Ranging over the map would send
+	// messages in a random order, and no run could be repeated.
+	receivers []Member
+	// heartbeatElapsed counts the ticks since the last heartbeat.
+	heartbeatElapsed int
+
+	// A first reading can skip the remaining fields.
+
+	// lastEpoch is the newest epoch of any follower (progress.go).
+	lastEpoch uint64
+	// uncommittedBytes is the size of the current term's uncommitted entries (flow.go).
+	uncommittedBytes int
+	// diskSilentTicks is how long the leader has been waiting for its own disk (stall.go).
+	diskSilentTicks int
+	// reads has the linearizable reads that the leader has yet to confirm (read.go).
+	reads readRounds
+	// transfer is nil unless a leadership transfer is in progress (transfer.go).
+	transfer *transfer
+	// sentTimeoutNow is set if the latest leadership transfer sent TimeoutNow. It stays set when
+	// that transfer times out.
+	sentTimeoutNow bool
+	// matches is a buffer that majorityHas reuses, to avoid an allocation per reply.
+	matches []Index
+}
+
+// --- Starting a term ---
+
+// becomeLeader makes a candidate that has won its election the leader.
+func (r *Raft) becomeLeader() {
+	assert(r.state == Candidate, "a %v cannot win an election", r.state)
+	r.state = Leader
+	r.leaderID = r.cfg.ID
+	r.candidate = nil
+	r.leader = &leaderState{peers: map[NodeID]*progress{}}
+	r.failedElections = 0
+	r.ticksSinceLeader = 0
+	r.trace(RuleWonElection, nobody, 0, r.currentTerm)
+	r.startLeading()
+	r.recordUpToDate()
+	r.trace(RuleNoop, nobody, r.log.lastIndex(), r.currentTerm)
+}
+
+// startLeading does what the paper requires of a new leader.
+func (r *Raft) startLeading() {
+	// nextIndex is "initialized to leader last log index + 1", and matchIndex to 0 (Figure 2).
+	nextIndex := r.log.lastIndex() + 1
+	// A leader cannot commit entries of earlier terms by counting replicas (§5.4.2). It appends an
+	// empty entry of its own term, and committing that entry commits all earlier ones (§8).
+	r.appendAsLeader(EntryNoop, nil)
+	for _, m := range r.Configuration().Members {
+		if m.ID != r.cfg.ID {
+			r.addPeer(m, r.newProgress(nextIndex))
+		}
+	}
+	// The first heartbeats tell the other servers that the term has a leader.
+	r.HeartbeatTimeout()
+}
+
+// addPeer makes m one of the followers to which the leader replicates its log.
+func (r *Raft) addPeer(m Member, p *progress) {
+	r.leader.receivers = append(r.leader.receivers, m)
+	r.leader.peers[m.ID] = p
+}
+
+// --- Client commands ---
+
+// Propose is rule "Leaders 2": if command received from client: append entry to local log, respond
+// after entry applied to state machine. Package replica does the responding.
+//
+// Propose returns the index of the first command's entry, and the term of all the new entries. A
+// command has taken effect when an entry with its index and its term is applied. The log keeps the
+// commands, so the caller must not modify them afterwards.
+func (r *Raft) Propose(cmds ...[]byte) (first Index, term Term, err error) {
+	if r.state != Leader || r.isAboutToStepDown() {
+		return 0, 0, ErrNotLeader
+	}
+	if !r.hasRoomFor(cmds) {
+		return 0, 0, ErrBusy
+	}
+	first = r.log.lastIndex() + 1
+	for _, cmd := range cmds {
+		r.appendAsLeader(EntryCommand, cmd)
+	}
+	r.trace(RulePropose, nobody, r.log.lastIndex(), r.currentTerm)
+	return first, r.currentTerm, nil
+}
+
+// isAboutToStepDown reports whether the leader is transferring its leadership, or is not a voter of
+// its latest configuration. Such a leader leaves new entries to the next leader.
+func (r *Raft) isAboutToStepDown() bool {
+	return r.leader.transfer != nil || !r.Configuration().IsVoter(r.cfg.ID)
+}
+
+// --- Timers and heartbeats ---
+
+// tickLeader advances the leader's timers.
+func (r *Raft) tickLeader() {
+	r.tickPeers()
+	// In Figure 2, only a newer term ends a leadership. These two checks also end one that serves
+	// no client: see checkquorum.go and stall.go.
+	if r.hasLostQuorum() {
+		r.trace(RuleQuorumLost, nobody, 0, r.currentTerm)
+		r.becomeFollower(nobody)
+		return
+	}
+	if r.isStalled() {
+		r.trace(RuleCommitStalled, nobody, r.commitIndex+1, r.log.term(r.commitIndex+1))
+		r.becomeFollower(nobody)
+		return
+	}
+	r.leader.heartbeatElapsed++
+	if r.leader.heartbeatElapsed >= r.cfg.HeartbeatTicks {
+		r.HeartbeatTimeout()
+	}
+	r.AnnounceCommit()
+	r.tickTransfer()
+}
+
+// HeartbeatTimeout is rule "Leaders 1": upon election: send initial empty AppendEntries RPCs
+// (heartbeat) to each server; repeat during idle periods to prevent election timeouts (§5.2).
+// It also lets the leader retry the requests that have failed since the previous heartbeat.
+func (r *Raft) HeartbeatTimeout() {
+	if r.state != Leader {
+		return
+	}
+	r.leader.heartbeatElapsed = 0
+	for _, m := range r.leader.receivers {
+		p := r.leader.peers[m.ID]
+		p.unpauseAtHeartbeat()
+		r.sendHeartbeat(m.ID, p)
+	}
+	if r.leader.transfer != nil {
+		r.leader.transfer.paused = false
+	}
+}
+
+// sendHeartbeat sends an AppendEntries without entries. Its PrevLogIndex is matchIndex, which is
+// known to be durable on the follower. The follower can therefore reply without waiting for its
+// disk (see MayReplyAtOnce), and a rejection proves that it has lost entries (see lostentries.go).
+func (r *Raft) sendHeartbeat(to NodeID, p *progress) {
+	a := AppendEntriesArgs{Term: r.currentTerm, LeaderID: r.cfg.ID, LeaderCommit: r.commitIndex}
+	// If a snapshot has replaced the entry at matchIndex, PrevLogIndex stays 0, where all logs match.
+	if p.matchIndex >= r.log.base {
+		a.PrevLogIndex = p.matchIndex
+		a.PrevLogTerm = r.log.term(p.matchIndex)
+	}
+	r.sendAppendEntries(to, p, a)
+}
+
+// --- Sending entries ---
+
+// replicate is rule "Leaders 3": if last log index ≥ nextIndex for a follower: send AppendEntries
+// RPC with log entries starting at nextIndex (§5.3). Effects calls it after each batch of inputs.
+func (r *Raft) replicate() {
+	for _, m := range r.leader.receivers {
+		p := r.leader.peers[m.ID]
+		if p.lostEntries {
+			continue
+		}
+		if p.nextIndex <= r.log.base {
+			// A snapshot has replaced the entry at nextIndex, so only the snapshot can help (§7).
+			r.sendSnapshot(m.ID, p)
+		} else {
+			r.sendEntries(m.ID, p)
+		}
+	}
+}
+
+// sendEntries sends a follower the entries from its nextIndex on, as far as flow control allows.
+func (r *Raft) sendEntries(to NodeID, p *progress) {
+	for p.nextIndex <= r.log.lastIndex() && r.maySend(p) {
+		a := r.buildAppendEntries(p.nextIndex, p.maxRequestBytes())
+		if r.waitsForMoreEntries(p, a) {
+			return
+		}
+		r.sendAppendEntries(to, p, a)
+		// Unlike in Figure 2, nextIndex advances before the reply arrives. This lets the leader
+		// pipeline its requests.
+		p.nextIndex = a.lastIndex() + 1
+	}
+}
+
+// buildAppendEntries returns a request with the entries from nextIndex on that fit into maxBytes.
+// The request names the preceding entry, so that the follower can check that their logs match.
+func (r *Raft) buildAppendEntries(nextIndex Index, maxBytes int) AppendEntriesArgs {
+	return AppendEntriesArgs{
+		Term:         r.currentTerm,
+		LeaderID:     r.cfg.ID,
+		PrevLogIndex: nextIndex - 1,
+		PrevLogTerm:  r.log.term(nextIndex - 1),
+		Entries:      firstBatch(r.log.between(nextIndex, r.log.lastIndex()), maxBytes),
+		LeaderCommit: r.commitIndex,
+	}
+}
+
+// sendAppendEntries fills in the fields that Figure 2 does not have, and sends the request.
+func (r *Raft) sendAppendEntries(to NodeID, p *progress, a AppendEntriesArgs) {
+	a.ReadRound = r.leader.reads.round
+	a.Session = p.epoch
+	p.flow.recordRequest(a)
+	p.stall.recordRequest(a)
+	r.send(Call{To: to, AppendEntries: &a})
+}
+
+// --- Handling replies ---
+
+// HandleAppendEntriesReply handles a follower's reply to the leader's request a.
+func (r *Raft) HandleAppendEntriesReply(from NodeID, a AppendEntriesArgs, rep AppendEntriesReply) {
+	r.receiveTerm(rep.Term)
+	p := r.progressOf(from, a.Term)
+	if p == nil {
+		return
+	}
+	if a.isHeartbeat() {
+		p.flow.endHeartbeat()
+		if !rep.Success {
+			r.excludeFollower(from, p) // See lostentries.go.
+			return
+		}
+	}
+	// Even a rejection shows that the follower accepted this leader after the request was sent.
+	p.silentTicks = 0
+	p.ackedRound = max(p.ackedRound, a.ReadRound)
+	if a.Session != p.epoch {
+		return // The leader has moved nextIndex since it sent the request.
+	}
+	p.recordReply(a)
+	if rep.Success {
+		r.handleSuccess(from, p, a)
+	} else {
+		r.handleRejection(from, p, a, rep)
+	}
+}
+
+// handleSuccess records that the follower's log matches the leader's up to the end of request a,
+// and commits the entries that a majority now has.
+func (r *Raft) handleSuccess(from NodeID, p *progress, a AppendEntriesArgs) {
+	if !a.isHeartbeat() {
+		r.speedUp(p)
+	}
+	before := p.matchIndex
+	r.matched(p, a.lastIndex())
+	if p.matchIndex != before {
+		r.trace(RuleMatch, from, a.lastIndex(), a.lastTerm())
+		r.advanceCommitIndex()
+	}
+	r.trackCatchUp(p)
+}
+
+// handleRejection is rule "Leaders 3", on failure: if AppendEntries fails because of log
+// inconsistency: decrement nextIndex and retry (§5.3). The next call of replicate retries.
+func (r *Raft) handleRejection(from NodeID, p *progress, a AppendEntriesArgs, rep AppendEntriesReply) {
+	r.probeFrom(p, r.backtrack(p, a, rep))
+	// The follower has since acknowledged the very entry that it claims to lack. Either the
+	// rejection is stale or the follower is faulty, so retry only after the next heartbeat.
+	p.flow.paused = a.PrevLogIndex <= p.matchIndex
+	r.trace(RuleBacktrack, from, p.nextIndex, rep.ConflictTerm)
+}
+
+// backtrack returns the nextIndex to try after a follower has rejected request a. Stepping back by
+// one entry would be correct. The follower's reply lets the leader skip a whole term instead (end
+// of §5.3): see conflict.
+func (r *Raft) backtrack(p *progress, a AppendEntriesArgs, rep AppendEntriesReply) Index {
+	// Without more information, go to the end of the follower's log, or to the start of its
+	// conflicting term.
+	next := min(rep.ConflictIndex, a.PrevLogIndex)
+	if rep.ConflictTerm != 0 && a.PrevLogIndex > r.log.base {
+		// The follower's entries before PrevLogIndex have terms up to ConflictTerm, so none of the
+		// leader's entries with a later term can match.
+		lastPossible := r.log.lastIndexWithTermUpTo(rep.ConflictTerm, a.PrevLogIndex-1)
+		next = lastPossible + 1
+		if r.log.term(lastPossible) != rep.ConflictTerm {
+			// The leader has no entry of ConflictTerm, so all of the follower's conflict.
+			next = min(next, rep.ConflictIndex)
+		}
+	}
+	// The logs match up to matchIndex, whatever the reply says. A follower also rejects a request
+	// that overtook an earlier one, and may have accepted the earlier one since.
+	return max(next, p.matchIndex+1)
+}
+
+// HandleAppendEntriesFailed reports that no reply to request a will arrive. The follower may or may
+// not have stored the entries, so the leader sends them again.
+func (r *Raft) HandleAppendEntriesFailed(to NodeID, a AppendEntriesArgs) {
+	p := r.progressOf(to, a.Term)
+	if p == nil {
+		return
+	}
+	if a.isHeartbeat() {
+		p.flow.endHeartbeat()
+		return
+	}
+	if a.Session != p.epoch {
+		return
+	}
+	// Any pipelined request may have been lost, so start again after matchIndex. A lost probe is
+	// repeated as it was, because matchIndex may be far behind the end of the follower's log.
+	next := p.matchIndex + 1
+	if p.mode == probeMode {
+		next = max(next, a.PrevLogIndex+1)
+	}
+	r.probeFrom(p, next)
+	r.slowDown(p)
+	p.stall.requestFailed = true
+	p.catchUp.done = false
+}
+
+// --- Commitment ---
+
+// majorityHas returns the highest index that is durable on a majority of the voters.
+func (r *Raft) majorityHas() Index {
+	c := r.Configuration()
+	matches := r.leader.matches[:0]
+	for _, m := range c.Members {
+		if m.Role != Voter {
+			continue
+		}
+		switch {
+		case m.ID == r.cfg.ID:
+			// Like a follower's copy, the leader's own copy counts only once it is durable.
+			matches = append(matches, r.disk.durableIndex)
+		case r.leader.peers[m.ID].lostEntries:
+			matches = append(matches, 0)
+		default:
+			matches = append(matches, r.leader.peers[m.ID].matchIndex)
+		}
+	}
+	r.leader.matches = matches
+	// After sorting, the last Quorum() voters form a majority, and each of them has reached the
+	// index of the first.
+	slices.Sort(matches)
+	return matches[len(matches)-c.Quorum()]
+}
+
+// committedInTerm reports whether the leader has committed an entry of its own term. From then on,
+// its commitIndex covers everything that earlier leaders committed.
+func (r *Raft) committedInTerm() bool { return r.log.term(r.commitIndex) == r.currentTerm }

@@ -1,0 +1,72 @@
+package raft
+
+// This file adds a server to the cluster (thesis §4.2.1). A first reading can skip it.
+//
+// A new server has an empty log, so counting it in majorities at once could stall commits. It joins
+// as a learner, which receives the log but does not vote. The leader promotes it to a voter once it
+// has caught up.
+
+// AddLearner adds the server m as a learner. If m is already a member, it keeps its role and gets
+// the new addresses.
+//
+// AddLearner returns the index and the term of the new configuration's entry. The change is
+// complete when that entry is applied.
+func (r *Raft) AddLearner(m Member) (Index, Term, error) {
+	if r.state != Leader {
+		return 0, 0, ErrNotLeader
+	}
+	old, isMember := r.Configuration().Member(m.ID)
+	m.Role = Learner
+	if isMember {
+		m.Role = old.Role
+	}
+	if isMember && m == old {
+		index, term := r.configurationEntry()
+		return index, term, nil
+	}
+	c := r.Configuration().with(m)
+	if _, err := DecodeConfiguration(c.Encode()); err != nil {
+		return 0, 0, ErrBadMember // The other servers would reject this configuration.
+	}
+	if !r.mayChangeConfiguration() {
+		return 0, 0, ErrConfigurationBusy
+	}
+	r.appendConfiguration(c)
+	return r.ConfigurationIndex(), r.currentTerm, nil
+}
+
+// catchUp measures how far a learner is behind, in rounds (thesis §4.2.1). In each round, the
+// learner receives the entries that the leader had when the round began. The rounds get shorter as
+// the learner catches up.
+type catchUp struct {
+	roundEnd   Index // the leader's last index when the current round began
+	roundTicks int   // the duration of the current round so far
+	done       bool  // whether the learner had caught up at the end of the last round
+}
+
+// trackCatchUp ends a learner's round if the learner has stored that round's entries.
+func (r *Raft) trackCatchUp(p *progress) {
+	if p.matchIndex < p.catchUp.roundEnd {
+		return
+	}
+	// The thesis allows one election timeout, but every round takes longer than that on a slow link.
+	wasShort := p.catchUp.roundTicks < quorumTimeouts*r.cfg.ElectionTicks
+	// After a long round, an idle leader has no entries with which to start a shorter one.
+	hasWholeLog := p.matchIndex == r.log.lastIndex()
+	p.catchUp = catchUp{roundEnd: r.log.lastIndex(), done: wasShort || hasWholeLog}
+}
+
+// promoteCaughtUp makes a learner that has caught up a voter.
+func (r *Raft) promoteCaughtUp() {
+	if !r.mayChangeConfiguration() {
+		return
+	}
+	for _, m := range r.Configuration().Members {
+		if m.Role == Learner && r.leader.peers[m.ID].catchUp.done {
+			r.trace(RuleCaughtUp, m.ID, r.leader.peers[m.ID].matchIndex, 0)
+			m.Role = Voter
+			r.appendConfiguration(r.Configuration().with(m))
+			return // The next learner must wait until this change is committed.
+		}
+	}
+}

@@ -1,0 +1,41 @@
+package raft
+
+// This file adds the pre-vote (thesis §9.6). A first reading can skip it.
+//
+// In Figure 2, a server that is cut off starts one election after another, and its term keeps
+// rising. When it reconnects, that term deposes a working leader (logcabin#56). With the pre-vote,
+// a server first asks the voters whether they would vote for it, which changes nobody's term. It
+// starts the real election only if a majority would.
+
+// becomePreCandidate starts a pre-vote. Nothing has to be saved, so the requests are sent and the
+// server's own vote counts at once.
+func (r *Raft) becomePreCandidate() {
+	r.state = PreCandidate
+	r.candidate = newCandidateState()
+	r.trace(RulePreVote, nobody, 0, r.currentTerm+1)
+	r.requestPreVotes()
+	r.countVote(r.cfg.ID)
+}
+
+// requestPreVotes asks the other voters whether they would vote for this server in the next term.
+func (r *Raft) requestPreVotes() {
+	requests := r.voteRequests(RequestVoteArgs{Term: r.currentTerm + 1, PreVote: true})
+	r.send(requests...)
+}
+
+// isCurrentPreVote reports whether this server sent a for the pre-vote that it is holding now.
+func (r *Raft) isCurrentPreVote(a RequestVoteArgs) bool {
+	return r.state == PreCandidate && a.PreVote && a.Term == r.currentTerm+1
+}
+
+// handlePreVote tells a pre-candidate whether it would get this server's vote. It changes neither
+// currentTerm nor votedFor. The reply carries currentTerm, so that a pre-candidate with an older
+// term catches up and can win the next time (databendlabs/openraft#1796).
+func (r *Raft) handlePreVote(a RequestVoteArgs) RequestVoteReply {
+	if a.Term <= r.currentTerm || !r.isUpToDate(a) {
+		r.trace(RulePreVoteRefused, a.CandidateID, a.LastLogIndex, a.LastLogTerm)
+		return r.rejectCandidate(a)
+	}
+	r.trace(RulePreVoteGranted, a.CandidateID, a.LastLogIndex, a.LastLogTerm)
+	return r.voteReply(a.CandidateID, true)
+}

@@ -1,0 +1,174 @@
+package raft
+
+// This file is the follower's side of snapshots (§7, Figure 13). A first reading can skip it.
+//
+// HandleInstallSnapshot accepts the chunks in order, and package replica writes them to a file.
+// When the file is complete and verified, replica calls FinishSnapshot, which installs it.
+
+// incomingSnapshot is the snapshot that a leader is sending to this server. The term and the index
+// identify the file, so that chunks of two files cannot mix (camunda#8381). The term matters
+// because two leaders may have different files for the same index.
+type incomingSnapshot struct {
+	term   Term   // the term of the leader that sends the file
+	index  Index  // the snapshot's lastIncludedIndex
+	offset uint64 // the next byte that this server needs
+	size   uint64 // the size of the whole file
+}
+
+// --- Receiving chunks ---
+
+// HandleInstallSnapshot is the receiver of the InstallSnapshot RPC. It follows rules 1 to 5 of
+// Figure 13, and FinishSnapshot follows the others. If store is true, the caller must store the
+// chunk before it sends the reply.
+func (r *Raft) HandleInstallSnapshot(a InstallSnapshotArgs) (rep InstallSnapshotReply, store bool) {
+	// 1. Reply immediately if term < currentTerm.
+	if a.Term < r.currentTerm {
+		r.trace(RuleSnapshotStale, a.LeaderID, 0, a.Term)
+		return InstallSnapshotReply{Term: r.currentTerm}, false
+	}
+	r.follow(a.Term, a.LeaderID)
+	if a.LastIncludedIndex <= r.commitIndex {
+		// This server already has everything in the snapshot. Installing it would undo newer
+		// entries (camunda#6092).
+		return InstallSnapshotReply{Term: r.currentTerm, Installed: true}, false
+	}
+	in := &r.incoming
+	isAnotherFile := a.Term != in.term || a.LastIncludedIndex != in.index
+	if isAnotherFile {
+		isOlderFile := a.Term == in.term && a.LastIncludedIndex < in.index
+		if isOlderFile || a.Offset != 0 {
+			return InstallSnapshotReply{Term: r.currentTerm}, false
+		}
+		// 2. Create new snapshot file if first chunk (offset is 0).
+		// 5. Discard any existing or partial snapshot with a smaller index.
+		*in = incomingSnapshot{term: a.Term, index: a.LastIncludedIndex, size: a.Size}
+	}
+	if a.Offset != in.offset || a.Size != in.size || len(a.Data) == 0 {
+		// This is not the next chunk. The reply tells the leader where to continue.
+		return InstallSnapshotReply{Term: r.currentTerm, Offset: in.offset}, false
+	}
+	// 3. Write data into snapshot file at given offset.
+	// 4. Reply and wait for more data chunks if done is false.
+	in.offset += uint64(len(a.Data))
+	r.trace(RuleSnapshotChunk, a.LeaderID, a.LastIncludedIndex, a.LastIncludedTerm)
+	return InstallSnapshotReply{Term: r.currentTerm, Offset: in.offset}, true
+}
+
+// DropIncomingSnapshot tells the server that a chunk could not be stored, or that the received file
+// is corrupt. The leader will send the snapshot again from its beginning.
+func (r *Raft) DropIncomingSnapshot() { r.incoming = incomingSnapshot{} }
+
+// receivedSoFar returns how much of the leader's snapshot has arrived. It returns zero if the
+// sender is no longer the leader, or if this server no longer needs the snapshot.
+func (r *Raft) receivedSoFar() Transferred {
+	in := r.incoming
+	if in.term != r.currentTerm || r.leaderID == nobody || in.index <= r.commitIndex {
+		return Transferred{}
+	}
+	return Transferred{Offset: in.offset, Size: in.size}
+}
+
+// --- Installing a snapshot ---
+
+// FinishSnapshot tells the server that a received snapshot is complete, durable and valid. It
+// returns false if the server has no use for the snapshot any more. If it returns true, the next
+// Save carries the snapshot, and the caller must follow rule 8 of Figure 13: "reset state machine
+// using snapshot contents".
+func (r *Raft) FinishSnapshot(s Snapshot) bool {
+	if r.incoming.index <= s.Index {
+		r.incoming = incomingSnapshot{}
+	}
+	if r.state == Leader || s.Term > r.currentTerm {
+		return false
+	}
+	keepsLog := r.log.matches(s.Index, s.Term)
+	isInstalled := r.installSnapshot(s)
+	if !isInstalled {
+		return false
+	}
+	r.appliedBytes = 0
+	// A candidate must give up if it requested votes for a log that it has now discarded, or if
+	// the snapshot shows that it was removed.
+	if r.state != Follower && (!keepsLog || r.RemovedAt() > 0) {
+		r.becomeFollower(nobody)
+	}
+	r.trace(RuleSnapshotInstalled, nobody, s.Index, s.Term)
+	return true
+}
+
+// installSnapshot follows rules 6 to 8 of Figure 13. If this server has already committed
+// everything that the snapshot covers, it changes nothing and returns false.
+func (r *Raft) installSnapshot(s Snapshot) bool {
+	if s.Index <= r.commitIndex {
+		return false
+	}
+	if r.log.matches(s.Index, s.Term) {
+		// 6. If existing log entry has same index and term as snapshot's last included entry,
+		// retain log entries following it.
+		r.log.compact(s.Index)
+	} else {
+		// 7. Discard the entire log. A server that kept conflicting entries would reject every
+		// later AppendEntries (hashicorp/raft#697).
+		r.log.reset(s.Index, s.Term)
+		r.logShrank(r.commitIndex)
+	}
+	r.snapshot = s
+	r.commitIndex = s.Index
+	r.lastApplied = s.Index
+	r.adoptConfiguration(s)
+	return true
+}
+
+// adoptConfiguration follows the end of rule 8 of Figure 13: "load snapshot's cluster
+// configuration". Later configurations remain if their entries are still in the log.
+func (r *Raft) adoptConfiguration(s Snapshot) {
+	configurations := []configurationAt{s.configurationAt()}
+	for _, c := range r.configurations {
+		if c.index > s.Index && c.index <= r.log.lastIndex() {
+			configurations = append(configurations, c)
+		}
+	}
+	r.configurations = configurations
+	r.recordIfAdded(s.Configuration)
+	r.trace(RuleConfigAppend, nobody, s.ConfigurationIndex, 0)
+}
+
+// --- AppendEntries on a compacted log ---
+
+// storeAboveBase calls store for a request that may begin with entries that this server has already
+// replaced with a snapshot.
+func (r *Raft) storeAboveBase(a AppendEntriesArgs) bool {
+	r.checkAgainstBase(a)
+	a = r.aboveBase(a)
+	if a.PrevLogIndex < r.log.base {
+		return true // The snapshot covers the whole request.
+	}
+	return r.store(a)
+}
+
+// aboveBase returns the request without its entries up to the log's base. Those entries are
+// committed, so they are the same in every leader's log and need no consistency check. If the
+// follower rejected them, the leader would keep sending earlier entries (scylladb#9552).
+func (r *Raft) aboveBase(a AppendEntriesArgs) AppendEntriesArgs {
+	if a.PrevLogIndex >= r.log.base {
+		return a
+	}
+	covered := min(Index(len(a.Entries)), r.log.base-a.PrevLogIndex)
+	a.Entries = a.Entries[covered:]
+	a.PrevLogIndex += covered
+	if a.PrevLogIndex == r.log.base {
+		a.PrevLogTerm = r.log.baseTerm
+	}
+	return a
+}
+
+// checkAgainstBase panics if a request has an entry at the log's base that differs from the
+// committed entry there.
+func (r *Raft) checkAgainstBase(a AppendEntriesArgs) {
+	if a.PrevLogIndex >= r.log.base || a.lastIndex() < r.log.base {
+		return
+	}
+	e := a.Entries[r.log.base-a.PrevLogIndex-1]
+	assert(e.Term == r.log.baseTerm,
+		"State Machine Safety: entry %v contradicts a snapshot, in which it is of term %d", e, r.log.baseTerm)
+}

@@ -1,0 +1,135 @@
+package raft
+
+// This file is the leader's side of the InstallSnapshot RPC (§7, Figure 13). A first reading can
+// skip it.
+//
+// A follower needs a snapshot when "the leader has already discarded the next log entry that it
+// needs to send" (§7). The leader sends one chunk at a time, and each reply names the offset that
+// the follower needs next. After the last chunk, the leader asks once per heartbeat whether the
+// follower has installed the snapshot. Then it probes with the entry after the snapshot.
+
+// outgoingSnapshot is the snapshot that the leader is sending to one follower.
+type outgoingSnapshot struct {
+	index  Index  // the snapshot's lastIncludedIndex
+	offset uint64 // the next byte that the follower needs
+	size   uint64 // the size of the whole file, or 0 until the first reply
+
+	// restarts counts how often the follower has lost the chunks that it had received.
+	restarts int
+	// backoffHeartbeats is the number of heartbeats to wait before sending the next chunk.
+	backoffHeartbeats int
+}
+
+// maxRestartDoublings limits the backoff to 127 heartbeats, or about six seconds by default.
+const maxRestartDoublings = 7
+
+// continueAt moves to the offset that the follower needs. If that offset is lower than before, the
+// follower has lost chunks. Once, that may be a reboot. Repeatedly, it suggests a full or broken
+// disk, so the backoff doubles each time instead of sending the snapshot in an endless loop.
+func (s *outgoingSnapshot) continueAt(offset, size uint64) {
+	if offset < s.offset {
+		s.backoffHeartbeats = 1<<min(s.restarts, maxRestartDoublings) - 1
+		s.restarts++
+	}
+	s.offset = offset
+	s.size = size
+}
+
+// sendSnapshot sends a follower the next chunk of the leader's snapshot, if flow control allows it.
+// If the leader has taken a newer snapshot since the previous chunk, it starts over.
+func (r *Raft) sendSnapshot(to NodeID, p *progress) {
+	if p.mode != snapshotMode || p.snapshot.index < r.snapshot.Index {
+		r.startSnapshot(p)
+		r.trace(RuleSnapshotSent, to, r.snapshot.Index, r.snapshot.Term)
+	} else if !r.maySend(p) {
+		return
+	}
+	if r.disk.durableSnapshot < r.snapshot.Index {
+		return // The snapshot's file can be read only once its Save is durable.
+	}
+	p.flow.inflight++
+	r.send(Call{To: to, InstallSnapshot: &InstallSnapshotArgs{
+		Term:              r.currentTerm,
+		LeaderID:          r.cfg.ID,
+		LastIncludedIndex: r.snapshot.Index,
+		LastIncludedTerm:  r.snapshot.Term,
+		Offset:            p.snapshot.offset,
+		Session:           p.epoch,
+	}})
+}
+
+// HandleInstallSnapshotReply handles a follower's reply to the chunk in request a.
+func (r *Raft) HandleInstallSnapshotReply(from NodeID, a InstallSnapshotArgs, rep InstallSnapshotReply) {
+	r.receiveTerm(rep.Term)
+	p := r.progressOf(from, a.Term)
+	if p == nil {
+		return
+	}
+	p.silentTicks = 0
+	if !p.awaitsChunkReply(a) {
+		return
+	}
+	p.flow.inflight--
+	if rep.Installed {
+		r.handleInstalled(from, p, a)
+		return
+	}
+	storedChunk := rep.Offset > a.Offset
+	if storedChunk {
+		p.stall.restart()
+	}
+	// If the follower has rejected the chunk or is busy installing, wait for the next heartbeat.
+	isInstalling := rep.Offset >= a.Size
+	p.flow.paused = !storedChunk || isInstalling
+	p.snapshot.continueAt(min(rep.Offset, a.Size), a.Size)
+}
+
+// awaitsChunkReply reports whether request a belongs to the snapshot that is being sent now.
+func (p *progress) awaitsChunkReply(a InstallSnapshotArgs) bool {
+	return p.mode == snapshotMode && a.Session == p.epoch
+}
+
+// handleInstalled leaves snapshotMode when the follower has everything that the snapshot covers.
+func (r *Raft) handleInstalled(from NodeID, p *progress, a InstallSnapshotArgs) {
+	p.mode = probeMode // installed is an exercise of the course, whose solutions know no modes.
+	p.stall.restart()
+	r.installed(p, a)
+	r.trace(RuleSnapshotAccepted, from, a.LastIncludedIndex, a.LastIncludedTerm)
+	r.trackCatchUp(p)
+	r.advanceCommitIndex()
+}
+
+// installed records that a follower has all entries that the snapshot in request a covers, and
+// continues with the next entry.
+func (r *Raft) installed(p *progress, a InstallSnapshotArgs) {
+	p.snapshot = nil
+	p.matchIndex = max(p.matchIndex, a.LastIncludedIndex)
+	r.probeFrom(p, p.matchIndex+1)
+}
+
+// HandleInstallSnapshotFailed reports that no reply to request a will arrive, or that the chunk
+// could not be read from the snapshot's file. The leader retries after the next heartbeat.
+func (r *Raft) HandleInstallSnapshotFailed(to NodeID, a InstallSnapshotArgs) {
+	p := r.progressOf(to, a.Term)
+	if p == nil || !p.awaitsChunkReply(a) {
+		return
+	}
+	p.flow.inflight--
+	p.flow.paused = true
+	p.stall.requestFailed = true
+}
+
+// SendsSnapshot reports whether the leader is sending its snapshot to a responsive follower. Taking
+// a new snapshot now would make that follower start over.
+func (r *Raft) SendsSnapshot() bool {
+	if r.state != Leader {
+		return false
+	}
+	for _, m := range r.leader.receivers {
+		p := r.leader.peers[m.ID]
+		if p.mode == snapshotMode && r.isResponsive(p) {
+			return true
+		}
+	}
+	return false
+}
