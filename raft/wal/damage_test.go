@@ -18,10 +18,12 @@ import (
 // openAndLoad opens a directory and loads its snapshot, if there is one.
 func openAndLoad(disk *simdisk.Disk) (d *wal.Dir, r raft.Restored, err error) {
 	disk.Crash(simdisk.KillProcess) // which may still have it open
-	if d, err = wal.Open(disk, dataDir, options(tiny)); err != nil {
+	d, err = wal.Open(disk, dataDir, options(tiny))
+	if err != nil {
 		return nil, r, err
 	}
-	if r = d.Log().Restored(); r.Snapshot.Index != 0 {
+	r = d.Log().Restored()
+	if r.Snapshot.Index != 0 {
 		err = d.Snapshots().Load(r.Snapshot, into(new([]byte)))
 	}
 	return d, r, err
@@ -289,14 +291,14 @@ func TestFrameWithImpossibleContentIsRefused(t *testing.T) {
 func TestSegmentWithoutRoomForItsLastFrameIsRefused(t *testing.T) {
 	payload := wal.PayloadOf(raft.Save{Term: 1, Entries: []raft.Entry{entry(1, 1, 200)}})
 	whole := wal.HeaderBytes + wal.FrameHeaderBytes + len(payload)
-	for missing := 1; missing <= wal.MarkBytes; missing++ {
-		disk := withFrames(t, whole+wal.MarkBytes-missing, payload)
+	for missing := 1; missing <= wal.MarkerBytes; missing++ {
+		disk := withFrames(t, whole+wal.MarkerBytes-missing, payload)
 		require.Contains(t, refused(t, disk, tiny, "%d bytes too few", missing).What, "no room")
-		disk = withFrames(t, wal.HeaderBytes+wal.MarkBytes-missing)
+		disk = withFrames(t, wal.HeaderBytes+wal.MarkerBytes-missing)
 		require.Contains(t, refused(t, disk, tiny, "%d bytes too few, empty", missing).What, "no room")
 	}
 	require.Contains(t, refused(t, withFrames(t, whole-1, payload), tiny, "cut").What, "longer than its segment")
-	disk := withFrames(t, whole+wal.MarkBytes, payload)
+	disk := withFrames(t, whole+wal.MarkerBytes, payload)
 	save(t, mustOpen(t, disk, tiny), raft.Save{Term: 2})
 	_, r := restart(t, disk, tiny)
 	require.EqualValues(t, 2, r.Term)
@@ -387,9 +389,9 @@ func TestHeaderWithAWrongPastIsRefused(t *testing.T) {
 		raft.Save{Term: 5, VotedFor: "node1.0", Entries: []raft.Entry{entry(4, 5, 250)}})
 	require.NoError(t, d.Close())
 	requireRefused(t, disk, wal.SegmentName(dataDir, 2), map[int]uint64{
-		wal.AtLastSeq: 7, wal.AtLastIndex: 2, wal.AtTerm: 6, wal.AtVote: 'm', wal.AtLastTerm: 3, wal.AtSnapshotIndex: 1, wal.AtSnapshotTerm: 2,
+		wal.AtFrameNumber: 7, wal.AtLastIndex: 2, wal.AtTerm: 6, wal.AtVote: 'm', wal.AtLastTerm: 3, wal.AtSnapshotIndex: 1, wal.AtSnapshotTerm: 2,
 	})
-	requireRefused(t, disk, wal.SegmentName(dataDir, 1), map[int]uint64{wal.AtLastSeq: 7, wal.AtLastIndex: 7, wal.AtTerm: 1})
+	requireRefused(t, disk, wal.SegmentName(dataDir, 1), map[int]uint64{wal.AtFrameNumber: 7, wal.AtLastIndex: 7, wal.AtTerm: 1})
 
 	compacted, d := grown(t, 8)
 	install(t, d, 1, snapshotOf(7, 1))

@@ -1,63 +1,121 @@
-// Package wal keeps the persistent state of Figure 2 (currentTerm, votedFor and log[]) and the
-// snapshots of §7 in files.
+// Package wal stores a server's persistent state in files. A write-ahead log (WAL) holds the state
+// of Figure 2: currentTerm, votedFor and log[]. Snapshot files hold the snapshots of §7.
 //
-//	<data directory>/LOCK             held with flock while a process uses it
-//	<data directory>/identity.json    node, instance, cluster
-//	<data directory>/wal/0000000000000001.wal   segments, in order
-//	<data directory>/snapshots/<index>-<term>.snapshot   the current snapshot
+// The Raft core describes each change to its persistent state as a raft.Save. The WAL appends
+// Saves and never edits them: even a truncation of the Raft log is one more Save. At startup, Open
+// replays the Saves to rebuild the state.
 //
-// Reading order: dir.go (a data directory), log.go (write and sync), segment.go and frame.go
-// (the format), state.go (which Saves may follow each other), recover.go and scan.go (what a
-// crash leaves); then the snapshots: install.go (how one is installed), snapshots.go,
-// snapshotdir.go, snapshotfile.go and snapshotreader.go. fs.go is the file system interface.
+// # Layout on disk
 //
-// A segment is preallocated. Its first 512 bytes are the header; frames follow
-// without a gap; zeros fill the rest. One call of Log.Write is one frame, one write and, with
-// Log.Sync, one fdatasync. All numbers are little-endian, all checksums CRC32C.
+//	<data directory>/
+//	    LOCK                         locked with flock while a process uses the directory
+//	    identity.json                the node's name, its instance ID and its cluster's ID
+//	    wal/
+//	        0000000000000001.wal     the segments of the WAL, numbered in hexadecimal
+//	        0000000000000002.wal
+//	    snapshots/
+//	        <index>-<term>.snapshot  the current snapshot
+//
+// A segment contains frames, and a frame contains records:
+//
+//	segment  | header, 512 bytes | frame | frame | ... | zeros |
+//	frame    | header, 24 bytes | kind | number of records | record | record | ... |
+//	record   | currentTerm | votedFor | truncation | snapshot's index and term | entries |
+//
+// Fixed-size numbers are little-endian, and all checksums are CRC32C.
+//
+// # Glossary
+//
+//   - A segment is one file of the WAL. It is created at its full size, filled with zeros. New
+//     frames go into the newest segment, which is called the active segment.
+//   - To roll is to create the next segment and make it the active segment.
+//   - A frame is the unit of writing and of checksumming. Normally, one call of Log.Write is one
+//     frame and one write, and the Log.Sync that follows is one fdatasync.
+//   - A record is one raft.Save, as encoded in a frame.
+//   - A marker is a frame without records. An idle marker is written when traffic pauses. A
+//     continuation marker ends a segment, and says that the next segment exists.
+//   - A summary is currentTerm, votedFor, and the positions of the last entry and of the current
+//     snapshot. Each segment's header holds the summary of all earlier segments.
+//   - Data is durable once it has been synced, so that it survives a power failure.
+//   - A torn write is a frame that a crash left incomplete before the frame was synced.
+//   - Corruption is a change to, or the loss of, data that was durable.
+//   - Evidence for a frame is anything on disk that proves that the frame was synced.
+//   - Recovery is what Open does: it reads the WAL, and repairs what a crash left unfinished.
+//   - To publish a snapshot is to give its file the suffix .snapshot. The newest published
+//     snapshot is the current snapshot.
+//
+// In this package's comments, "the WAL" means the segments, and "the log" means Raft's log[].
+//
+// # Reading order
+//
+// To learn how Figure 2's state becomes durable, read this comment and log.go. The other files can
+// wait until you need them, and are best read in this order:
+//
+//  1. Opening a data directory: dir.go and identity.go.
+//  2. The WAL's format: segment.go, header.go, frame.go and record.go.
+//  3. The rules that every Save must obey: state.go.
+//  4. Recovery: recover.go and scan.go.
+//  5. Snapshots: install.go, snapshots.go and snapshotdir.go. Their format is in snapshotfile.go
+//     and snapshotreader.go.
+//  6. Support: errors.go, fs.go, files.go and os*.go.
 //
 // # Torn writes and corruption
 //
-// A frame is written only after the one before it was synced. So a bad frame with nothing after
-// it is a torn write, which no server acknowledged: recovery zeroes it. A bad frame with evidence
-// after it that its sync completed is corruption: acknowledged entries may be lost, and the server
-// must not start (*CorruptError). Evidence is a later frame, whose header has its own checksum,
-// or the next segment, whose header names the last frame before it. Log.MarkIdle writes such
-// evidence when traffic pauses.
+// A frame is written only after the previous frame was synced. So a bad frame with no evidence
+// after it is taken for a torn write. The server never acknowledged its contents, and recovery
+// overwrites it with zeros. A bad frame with evidence after it is corruption. Acknowledged entries
+// may be lost, so Open returns a *CorruptError and the server must not start.
 //
-// Three things show that the end of a log was lost: a segment is complete before it gets its
-// name, so one of another size was truncated; each segment ends in a frame that says that the next one
-// exists; and each frame contains the number and the checksum of the one before it.
+// There are two kinds of evidence: the header of a later frame, which has its own checksum, and
+// the header of the next segment, which names the newest frame at the time of the roll.
+// Log.MarkIdle supplies evidence for the newest frame when traffic pauses.
+//
+// Recovery also detects that a part of the WAL is missing:
+//
+//   - A segment gets its name only after it has its full size, so a shorter file was truncated.
+//   - A continuation marker in the newest segment shows that the next segment was lost.
+//   - Each frame holds its own number and the previous frame's checksum, so a gap breaks the chain.
 //
 // # Snapshot installation
 //
-// A snapshot is written as own.tmp, or received from a leader as received.tmp. When it is complete
-// and synced it becomes <index>-<term>.complete. The Save that names it installs it, see
-// Log.install: what it covers is synced, with evidence; the file gets its final name; a record in
-// the log names it; the snapshot before it and the segments below KeepFrom are removed, the oldest
-// first. So recovery finds one of these:
+// The server writes its own snapshot to own.tmp, and receives a leader's snapshot into
+// received.tmp. Once the file is complete and durable, it is renamed to <index>-<term>.complete.
+// The snapshot is installed when the Log writes a Save that names it. Log.install takes four steps:
 //
-//   - The newest file is the newest one recorded. It is current.
-//   - The newest file is newer than the newest record: a crash came between the two. It is
-//     current, and recovery writes the record. If the log does not hold its last entry, the snapshot
-//     came from a leader, and the log is discarded: a server publishes its own only when its entries are
-//     durable, with evidence.
-//   - The first segments are missing, and a record names a snapshot that covers them: they were
-//     removed. The header of the first one that remains repeats what they said.
+//  1. It makes all earlier frames durable, with evidence.
+//  2. It publishes the snapshot.
+//  3. It writes the record that names the snapshot.
+//  4. It removes the previous snapshot, and the segments whose entries the new snapshot covers.
+//     Segments with entries from Save.KeepFrom on are kept.
 //
-// Everything else is corruption: a record without its file, even if a newer file exists; a snapshot of
-// a term that currentTerm has not reached; missing segments that no recorded snapshot covers. A
-// lost or corrupt snapshot is never mistaken for "no data".
+// So recovery accepts these situations:
+//
+//   - The newest snapshot record names the newest published snapshot. This is the normal case.
+//   - A published snapshot is newer than the newest snapshot record. The crash came between steps
+//     2 and 3, and recovery writes the missing record. If the log does not hold the snapshot's last
+//     entry, recovery discards the log. Such a snapshot must have come from a leader, because step 1
+//     makes the entries of a server's own snapshot durable.
+//   - The oldest segments are gone, and a record names a snapshot that covers their entries. Step 4
+//     removed them. The summary in the first remaining segment stands in for them.
+//
+// Anything else is corruption. For example:
+//
+//   - The file that the newest snapshot record names is missing, even if a newer snapshot exists.
+//   - A snapshot's term is greater than currentTerm.
+//   - Segments are missing, and no recorded snapshot covers their entries.
+//
+// A lost or corrupt snapshot is never mistaken for "no data".
 //
 // # Caveats
 //
-//   - A flipped bit in the newest frame looks like a torn write until evidence follows it: the next
-//     Write, or MarkIdle.
-//   - A sector that is being rewritten when the power fails must keep its old or its new contents
-//     ("powersafe overwrite"). Frames share sectors.
-//   - If a segment that held only what the snapshot covers vanishes from the beginning of the log,
-//     recovery does not notice. Nothing is lost by it.
-//   - A snapshot may be replaced, and removed, while a follower receives it. The transfer then
-//     starts again with the new one.
-//   - A Log and a Dir are not safe for concurrent use. Snapshots may be used while another goroutine
-//     writes the log.
+//   - A flipped bit in the newest frame looks like a torn write until the next Log.Write or
+//     Log.MarkIdle supplies evidence for that frame.
+//   - Frames share disk sectors. If the power fails while a sector is being rewritten, the disk
+//     must keep either the sector's old contents or its new contents ("powersafe overwrite").
+//   - Recovery does not notice the loss of the oldest segment if the snapshot covers all of that
+//     segment's entries. No state is lost in that case.
+//   - A snapshot may be replaced and removed while a follower is receiving it. The transfer then
+//     starts again with the new snapshot.
+//   - A Log and a Dir are not safe for concurrent use. Snapshots may be used while another
+//     goroutine writes to the Log.
 package wal

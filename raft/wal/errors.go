@@ -5,10 +5,12 @@ import (
 	"fmt"
 )
 
-// LockedError means that another process uses the data directory.
+// This file defines the errors that Open can return. A first reading can skip it.
+
+// LockedError means that another process is using the data directory.
 type LockedError struct {
-	Path string // of the data directory; of the lock file when it comes from an FS
-	PID  int    // of the other process, 0 if unknown
+	Path string // the data directory, or the lock file if the error comes directly from FS.Lock
+	PID  int    // the other process's ID, or 0 if it is unknown
 }
 
 func (e *LockedError) Error() string {
@@ -20,17 +22,17 @@ func (e *LockedError) Error() string {
 
 // MismatchError means that the data directory belongs to another node.
 type MismatchError struct {
-	Path string // of the data directory
-	Have string // the node whose data it holds
-	Want string // the node that Options name
+	Path string // the data directory
+	Have string // the node whose data the directory holds
+	Want string // the node named in Options.Node
 }
 
 func (e *MismatchError) Error() string {
 	return fmt.Sprintf("data directory %s holds the data of %q, not %q", e.Path, e.Have, e.Want)
 }
 
-// FormatError means that a file is intact, but that another version of dbdb wrote it, in a
-// format that this one does not know.
+// FormatError means that a file is intact, but has a format that this version of dbdb does not
+// support. Another version of dbdb wrote the file.
 type FormatError struct {
 	File    string
 	Version uint64
@@ -40,11 +42,11 @@ func (e *FormatError) Error() string {
 	return fmt.Sprintf("%s has format %d, which this version of dbdb does not support", e.File, e.Version)
 }
 
-// AccessError means that the data directory cannot be used at all: no permission,
-// read-only, not a directory.
+// AccessError means that the data directory cannot be used at all. For example, permission is
+// denied, the file system is read-only, or the path is not a directory.
 type AccessError struct {
-	Path string // of the data directory
-	Err  error  // names the file
+	Path string // the data directory
+	Err  error  // the file system's error, which names the file
 }
 
 func (e *AccessError) Error() string {
@@ -54,11 +56,11 @@ func (e *AccessError) Error() string {
 // Unwrap returns the file system's error.
 func (e *AccessError) Unwrap() error { return e.Err }
 
-// CorruptError means that stored bytes are not what was written. Acknowledged entries may be
-// lost, so the server must not start.
+// CorruptError means that the stored bytes differ from what was written. Acknowledged entries may
+// be lost, so the server must not start.
 type CorruptError struct {
 	File   string
-	Offset int64 // in bytes; 0 for the whole file
+	Offset int64 // the byte offset of the corruption, or 0 if it concerns the whole file
 	What   string
 }
 
@@ -66,5 +68,5 @@ func (e *CorruptError) Error() string {
 	return fmt.Sprintf("%s is corrupt at offset %d: %s", e.File, e.Offset, e.What)
 }
 
-// errNotAFile: something else has the name of one of our files.
+// errNotAFile means that the lock file is not a regular file. It may be a named pipe, for example.
 var errNotAFile = errors.New("not a regular file")

@@ -13,14 +13,14 @@ import (
 const (
 	HeaderBytes      = headerBytes
 	FrameHeaderBytes = frameHeaderBytes
-	MarkBytes        = markBytes
+	MarkerBytes      = markerBytes
 	KindSaves        = kindSaves
 )
 
 // Offsets in the header of a segment; a snapshot has its format at the same place.
 const (
 	AtFormat        = atFormat
-	AtLastSeq       = atLastSeq
+	AtFrameNumber   = atFrameNumber
 	AtLastIndex     = atLastIndex
 	AtLastTerm      = atLastTerm
 	AtTerm          = atTerm
@@ -44,8 +44,8 @@ func SegmentName(dir string, sequence uint64) string {
 // SegmentWith returns the first segment of instance with correctly sealed frames
 // of the given payloads, then raw bytes.
 func SegmentWith(instance string, size int, raw []byte, payloads ...[]byte) []byte {
-	h := header{sequence: 1, size: int64(size), salt: [8]byte{1, 2, 3}, instance: instance}
-	b, before := h.encode(), link{}
+	h := segmentHeader{sequence: 1, size: int64(size), salt: [8]byte{1, 2, 3}, instance: instance}
+	b, before := h.encode(), frameID{}
 	seed := newSegment("", h).seed
 	for _, p := range payloads {
 		frame := append(make([]byte, frameHeaderBytes), p...)
@@ -70,13 +70,13 @@ func PayloadOf(saves ...raft.Save) []byte {
 func NoSync(l *Log) func(...raft.Save) error {
 	return func(saves ...raft.Save) error {
 		err := l.Write(saves...)
-		l.dirty = false
+		l.unsynced = false
 		return err
 	}
 }
 
 // Terms counts the terms that a log remembers.
-func Terms(l *Log) int { return len(l.state.terms) }
+func Terms(l *Log) int { return len(l.state.termStarts) }
 
 // SnapshotOf returns a correctly sealed snapshot file of any numbers and blocks, the first of
 // which should be a configuration, that claims a length of the state.
@@ -94,23 +94,23 @@ func SnapshotOf(total int, m raft.Snapshot, blocks ...[]byte) []byte {
 }
 
 // Reseal repairs segments that follow each other, the first of which has the given number:
-// numbers, sizes, links and checksums then fit their bytes.
+// numbers, sizes, frame IDs and checksums then fit their bytes.
 func Reseal(first uint64, segments ...[]byte) {
-	var beforeEnd, newest link
+	var lastBeforeRoll, newest frameID
 	for k, b := range segments {
 		if len(b) < headerBytes {
 			return
 		}
 		if k == 0 && first > 1 {
-			beforeEnd.seq = binary.LittleEndian.Uint64(b[atLastSeq:])
-			newest.seq = beforeEnd.seq + 1
+			lastBeforeRoll.number = binary.LittleEndian.Uint64(b[atFrameNumber:])
+			newest.number = lastBeforeRoll.number + 1
 		}
 		binary.LittleEndian.PutUint64(b[atSequence:], first+uint64(k))
 		binary.LittleEndian.PutUint64(b[atSize:], uint64(len(b)))
-		binary.LittleEndian.PutUint64(b[atLastSeq:], beforeEnd.seq)
-		binary.LittleEndian.PutUint32(b[atLastCRC:], beforeEnd.crc)
+		binary.LittleEndian.PutUint64(b[atFrameNumber:], lastBeforeRoll.number)
+		binary.LittleEndian.PutUint32(b[atFrameCRC:], lastBeforeRoll.crc)
 		sealHeader(b[:headerBytes])
-		beforeEnd = newest
+		lastBeforeRoll = newest
 		seed := crc32.Checksum(b[atSalt:atSalt+8], castagnoli)
 		for rest := b[headerBytes:]; len(rest) > frameHeaderBytes; {
 			length := uint64(binary.LittleEndian.Uint32(rest))
@@ -120,7 +120,7 @@ func Reseal(first uint64, segments ...[]byte) {
 			frame := rest[:frameHeaderBytes+length]
 			newest = sealFrame(frame, seed, newest)
 			if frame[frameHeaderBytes] != kindContinued {
-				beforeEnd = newest
+				lastBeforeRoll = newest
 			}
 			rest = rest[len(frame):]
 		}

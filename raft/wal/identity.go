@@ -10,56 +10,71 @@ import (
 	"dbdb/raft"
 )
 
+// This file reads and writes identity.json, which says which node and cluster a data directory
+// belongs to. A first reading can skip it.
+
 const (
 	identityName    = "identity.json"
 	identityTmpName = "identity.json.tmp"
-	// identityFormat stands for all that an older dbdb would misunderstand in the directory,
-	// commands included. Format 1 had commands with one operation.
-	identityFormat = 2
-	// versionedFormat is that of a directory whose log has a version of the cluster, and may have what
-	// came with it: see raft.RaiseVersion. Until then, an older dbdb can open the directory.
-	versionedFormat = 3
-	// maxIdentityBytes bounds what is read: a real one has some 200 bytes.
+	// maxIdentityBytes limits how much of the file is read. A real file has about 200 bytes.
 	maxIdentityBytes = 64 << 10
 )
 
-// Identity is whose data a directory holds.
+// The format number in identity.json covers the whole data directory, including the commands in the
+// log. It is raised whenever the directory may hold something that an older dbdb would misread.
+const (
+	// baseFormat is the format of a new directory. In format 1, a command had only one operation.
+	baseFormat = 2
+	// versionedFormat is the format of a directory whose log has a cluster version, and so may use
+	// the features of that version. See raft.Raft.RaiseVersion. A directory keeps baseFormat until
+	// then, so that an older dbdb can still open it.
+	versionedFormat = 3
+)
+
+// Identity says whose data a directory holds.
 type Identity struct {
-	Node     string `json:"node"`     // the operator's name for the node
-	Instance string `json:"instance"` // 8 random hex digits; a wiped node gets new ones
-	Cluster  string `json:"cluster"`  // the cluster's id, empty until the node belongs to one
-	Founding bool   `json:"founding"` // this node started the cluster and may still have to write its first entry
+	// Node is the operator's name for the node.
+	Node string `json:"node"`
+	// Instance is 8 random hex digits. A node whose data was wiped gets a new Instance.
+	Instance string `json:"instance"`
+	// Cluster is the cluster's ID. It is empty until the node belongs to a cluster.
+	Cluster string `json:"cluster"`
+	// Founding is set if this node started the cluster, and may still have to write the cluster's
+	// first entry.
+	Founding bool `json:"founding"`
 }
 
-// NodeID is the server's name in the protocol: node and instance.
+// NodeID returns the server's ID in the Raft protocol, which combines Node and Instance.
 func (i Identity) NodeID() raft.NodeID { return raft.NewNodeID(i.Node, i.Instance) }
 
-// identityFile is what identity.json holds. The checksum is over the same bytes
-// with an empty checksum.
+// identityFile is the content of identity.json.
 type identityFile struct {
 	Format uint64 `json:"format"`
 	Identity
+	// Checksum is computed over the encoding of this struct with an empty Checksum.
 	Checksum string `json:"crc32c"`
 }
 
 func (i Identity) encode(format uint64) []byte {
 	file := identityFile{Format: format, Identity: i}
-	b, _ := json.MarshalIndent(file, "", "  ") // which never fails for strings and numbers
+	b, _ := json.MarshalIndent(file, "", "  ") // Marshaling cannot fail for these field types.
 	file.Checksum = fmt.Sprintf("%08x", crc32.Checksum(b, castagnoli))
 	b, _ = json.MarshalIndent(file, "", "  ")
 	return append(b, '\n')
 }
 
-// readIdentity accepts only the bytes that encode writes, and returns their format. The error is
-// fs.ErrNotExist if there is no identity.
+// readIdentity returns a directory's identity and format. The file must match the output of encode
+// byte for byte. The error is fs.ErrNotExist if the file is missing.
 func readIdentity(fsys FS, dir string) (i Identity, format uint64, err error) {
 	name := path.Join(dir, identityName)
 	b, _, err := readFile(fsys, name, 0, maxIdentityBytes, nil)
 	if err != nil {
 		return Identity{}, 0, err
 	}
+	// The format is checked before the error, because a newer format may change the types of other
+	// fields. Unmarshal then fails, but still fills in Format.
 	var file identityFile
-	err = json.Unmarshal(b, &file) // reads the format also where other fields have another type
+	err = json.Unmarshal(b, &file)
 	switch {
 	case file.Format == 0:
 		return Identity{}, 0, &CorruptError{name, 0, "this is not an identity file"}
@@ -74,7 +89,7 @@ func readIdentity(fsys FS, dir string) (i Identity, format uint64, err error) {
 	return file.Identity, file.Format, nil
 }
 
-// writeIdentity replaces the identity atomically and durably.
+// writeIdentity replaces identity.json atomically and durably.
 func writeIdentity(fsys FS, dir string, i Identity, format uint64) error {
 	return writeFile(fsys, dir, identityTmpName, identityName, func(f File) error {
 		_, err := f.WriteAt(i.encode(format), 0)

@@ -6,41 +6,47 @@ import (
 	"dbdb/raft"
 )
 
-// install writes Saves of which the first brings a snapshot into force. Each step waits
-// until the one before it is durable:
-//
-//  1. currentTerm, and the entries that the snapshot covers, with evidence. Published
-//     before them, a snapshot could outlive the term that it was made in; and recovery
-//     could not tell a torn frame from damage to what the snapshot was made of.
-//  2. The file under its final name. From here on it is in force: if a crash loses the
-//     record, recovery writes it.
-//  3. The record.
-//  4. The removal of what is not needed any more. Recovery takes it as evidence for the
-//     record.
+// This file installs a snapshot and removes the segments that the snapshot makes unnecessary (§7).
+// A first reading can skip it.
+
+// install writes Saves as one frame, and makes the first Save's snapshot the current snapshot. Each
+// of its four steps is durable before the next step begins, so a crash at any point is recoverable.
 func (l *Log) install(saves []raft.Save) error {
 	first := saves[0]
+
+	// Step 1: make currentTerm and all earlier frames durable, with evidence. Otherwise a crash
+	// could leave a snapshot whose term is greater than currentTerm. And without the evidence,
+	// recovery could mistake corruption of the entries that the snapshot covers for a torn write.
 	if first.Term != l.state.term || first.VotedFor != l.state.vote {
-		if err := l.write([]raft.Save{{Term: first.Term, VotedFor: first.VotedFor}}); err != nil {
+		if err := l.writeSaves([]raft.Save{{Term: first.Term, VotedFor: first.VotedFor}}); err != nil {
 			return err
 		}
 	}
-	b, err := l.encode(saves)
+	frame, err := l.encodeFrame(saves) // An invalid Save must fail before its snapshot is published.
 	if err != nil {
 		return err
 	}
 	if err := l.markIdle(); err != nil {
 		return err
 	}
+
+	// Step 2: publish the snapshot. It is the current snapshot from here on. If a crash prevents
+	// step 3, recovery writes the record.
 	if err := l.snapshots.publish(first.Snapshot); err != nil {
 		return err
 	}
-	if err := l.writeSaves(b); err != nil {
+
+	// Step 3: write the record that names the snapshot.
+	if err := l.appendFrame(frame); err != nil {
 		return err
 	}
 	if err := l.sync(); err != nil {
 		return err
 	}
-	if err := l.snapshots.removeReplaced(positionOf(first.Snapshot), first.Snapshot.Index); err != nil {
+
+	// Step 4: remove the files that are no longer needed. Recovery takes their absence as evidence
+	// that the record was synced.
+	if err := l.snapshots.removeObsolete(positionOf(first.Snapshot), first.Snapshot.Index); err != nil {
 		return err
 	}
 	keepFrom := first.Snapshot.Index + 1
@@ -50,12 +56,14 @@ func (l *Log) install(saves []raft.Save) error {
 	return l.compact(keepFrom)
 }
 
-// compact removes the oldest segments, as far as all their entries are below keepFrom. Each
-// removal is durable before the next: in another order, a crash would leave a hole, which
-// looks like a lost segment.
+// compact removes the oldest segments whose entries are all below keepFrom, but never the active
+// segment. Each removal is durable before the next begins. Otherwise a crash could leave a gap
+// between segments, which recovery would report as corruption.
 func (l *Log) compact(keepFrom raft.Index) error {
+	// The second segment's header tells where the log ended when the first segment was finished.
 	for len(l.segments) > 1 && l.segments[1].before.last.index < keepFrom {
-		if err := l.fsys.Remove(path.Join(l.dir, segmentName(l.segments[0].sequence))); err != nil {
+		oldest := path.Join(l.dir, segmentName(l.segments[0].sequence))
+		if err := l.fsys.Remove(oldest); err != nil {
 			return err
 		}
 		if err := l.fsys.SyncDir(l.dir); err != nil {

@@ -9,7 +9,10 @@ import (
 	"dbdb/raft"
 )
 
-// Log is the write-ahead log. It is opened with its data directory, see Open.
+// This file is the WAL's write path: it turns Saves into frames and makes the frames durable. Read
+// it first, after the glossary in doc.go.
+
+// Log is the write-ahead log. To get a Log, call Open and then Dir.Log.
 type Log struct {
 	fsys         FS
 	dir          string
@@ -17,31 +20,43 @@ type Log struct {
 	random       io.Reader
 	segmentBytes int64
 	snapshots    snapshotFiles
-	// beforeVersion runs before the log gets a version of the cluster.
-	beforeVersion func() error
+	// requireVersionedFormat makes older versions of dbdb reject the data directory. It must be
+	// called before a cluster version reaches the disk. See Dir.requireVersionedFormat.
+	requireVersionedFormat func() error
 
-	restored *raft.Restored // until Restored takes it
-	repair   *Repair
+	restored *raft.Restored // what Restored will return, or nil once it has been called
+	repair   *Repair        // the torn write that recovery erased, or nil
 
-	state    state    // after the Saves given to Write
-	written  summary  // of the state, according to the frames so far
-	segments []header // of all that remain, oldest first; the last one is active
-	active   *segment
-	offset   int64 // in active, where the next frame goes
-	last     link  // the newest frame
-	dirty    bool  // it was written but not synced
-	bare     bool  // nothing after it proves yet that it was synced
-	buf      []byte
-	err      error // once set, every call returns it
+	// state includes every Save that has been encoded, even if its frame is not written yet.
+	state state
+	// written summarizes only the frames that have been written. A roll happens between encoding a
+	// frame and writing it, so the new segment's header must not use state.summary.
+	written summary
+
+	segments  []segmentHeader // the headers of all segments on disk, oldest first
+	active    *segment        // the newest segment
+	offset    int64           // the next frame's offset in the active segment
+	lastFrame frameID         // the newest frame
+	// unsynced is set while the newest frame is written but not yet durable.
+	unsynced bool
+	// needsEvidence is set while the newest frame holds records. Nothing on disk then proves that
+	// those records were synced.
+	needsEvidence bool
+
+	buf []byte // the reusable buffer for encoding frames
+	err error  // the first failure, or errClosed; every later operation returns it
 }
 
-// maxKeptBuffer is how much memory a Log keeps for its next frame.
-const maxKeptBuffer = 4 << 20
+// maxKeptBufferBytes is the size of the largest buffer that a Log keeps for its next frame.
+const maxKeptBufferBytes = 4 << 20
 
 var errClosed = errors.New("the write-ahead log is closed")
 
-// Restored hands over what the log holds: at the first start, that is the Save of raft.Bootstrap. It can be
-// called once, as the log keeps no copy: entries would stay in memory twice.
+// Restored returns the persistent state that Open recovered. The state also includes any Saves
+// written since Open, such as the Save from raft.Bootstrap at the first start.
+//
+// Restored panics if it is called twice. The Log keeps no copy of the state, because a copy would
+// keep all the entries in memory a second time.
 func (l *Log) Restored() raft.Restored {
 	r := l.restored
 	if r == nil {
@@ -51,27 +66,27 @@ func (l *Log) Restored() raft.Restored {
 	return *r
 }
 
-// Write appends Saves, in order, as one frame in one write. They are durable only after
-// Sync. If the frame before was not synced, Write syncs it first: a crash could lose two
-// unsynced frames in either order, and the second would then prove wrongly that the first
-// was damaged.
+// Write appends the Saves to the WAL, in order, as one frame. They are durable only after Sync. A
+// Save with a snapshot starts a new frame and takes longer, because Write installs the snapshot.
 //
-// A Save with a snapshot takes longer, see install.
+// If the previous frame is not durable yet, Write syncs it first. Otherwise a crash could tear the
+// previous frame but keep the new frame, and recovery would mistake the torn write for corruption.
 //
-// Any error ends the log, also that of a Save that contradicts the ones before it: its
-// caller has a bug, and may have sent wrong messages.
+// After any error, the Log is unusable. A Save that contradicts earlier Saves is such an error,
+// because it means that the caller has a bug and may have sent wrong messages.
 func (l *Log) Write(saves ...raft.Save) error {
-	return l.do(func() error {
+	return l.unlessFailed(func() error {
 		for len(saves) > 0 {
-			n := 1 // a Save with a snapshot begins a frame
+			// The frame takes all Saves before the next Save with a snapshot.
+			n := 1
 			for n < len(saves) && saves[n].Snapshot.Index == 0 {
 				n++
 			}
-			if err := l.write(saves[:n]); err != nil {
+			if err := l.writeSaves(saves[:n]); err != nil {
 				return err
 			}
-			for _, s := range saves[:n] {
-				if l.restored != nil {
+			if l.restored != nil {
+				for _, s := range saves[:n] {
 					*l.restored = l.restored.After(s)
 				}
 			}
@@ -81,11 +96,11 @@ func (l *Log) Write(saves ...raft.Save) error {
 	})
 }
 
-// Sync makes everything written durable, with one fdatasync; without an unsynced
-// frame it does nothing.
-func (l *Log) Sync() error { return l.do(l.sync) }
+// Sync makes all written frames durable, with one fdatasync. It does nothing if they are already
+// durable.
+func (l *Log) Sync() error { return l.unlessFailed(l.sync) }
 
-// Save is Write and Sync in one.
+// Save calls Write and then Sync.
 func (l *Log) Save(saves ...raft.Save) error {
 	if err := l.Write(saves...); err != nil {
 		return err
@@ -93,30 +108,30 @@ func (l *Log) Save(saves ...raft.Save) error {
 	return l.Sync()
 }
 
-// SaveRecovered is Save for a server that leaves its cluster and becomes the only member of a
-// new one. Its term and vote belong to the old cluster, so the term may go back.
+// SaveRecovered is like Save, but for a server that leaves its cluster to become the only member of
+// a new cluster. The stored term and vote belong to the old cluster, so s may have a lower term.
 func (l *Log) SaveRecovered(s raft.Save) error {
-	return l.do(func() error {
+	return l.unlessFailed(func() error {
 		l.state.leaveCluster()
-		b, err := l.encode([]raft.Save{s})
+		frame, err := l.encodeFrame([]raft.Save{s})
 		if err != nil {
 			return err
 		}
-		b[frameHeaderBytes] = kindRecovered
-		if err := l.writeSaves(b); err != nil {
+		frame[frameHeaderBytes] = kindNewCluster
+		if err := l.appendFrame(frame); err != nil {
 			return err
 		}
 		return l.sync()
 	})
 }
 
-// MarkIdle writes evidence that the newest frame was synced, and syncs it: from
-// then on recovery can tell damage to that frame from a torn write. It is for pauses, as it
-// costs a sync, and does nothing if there is evidence already.
-func (l *Log) MarkIdle() error { return l.do(l.markIdle) }
+// MarkIdle durably writes evidence that the newest frame was synced. From then on, recovery can
+// tell corruption of that frame from a torn write. MarkIdle costs a sync, so call it when traffic
+// pauses. It writes nothing if all records already have evidence.
+func (l *Log) MarkIdle() error { return l.unlessFailed(l.markIdle) }
 
-// Close marks the log as idle, so that recovery finds all damage after an orderly stop, and
-// closes its file. A log that has failed is only closed.
+// Close closes the WAL. It first does the work of MarkIdle, so that after a clean shutdown recovery
+// detects corruption of any record. If the Log has failed, Close only closes the file.
 func (l *Log) Close() error {
 	if errors.Is(l.err, errClosed) {
 		return nil
@@ -129,146 +144,161 @@ func (l *Log) Close() error {
 	return errors.Join(err, l.active.file.Close())
 }
 
-// do carries out an operation unless an earlier one has failed: a retried fsync reports
-// success for bytes that it lost.
-func (l *Log) do(operation func() error) error {
-	if l.err == nil {
-		if err := operation(); err != nil {
-			l.err = fmt.Errorf("write-ahead log %s: %w", l.active.name, err)
-		}
+// unlessFailed runs an operation, unless an earlier operation has failed. Failures are permanent
+// because a retried fsync can report success for bytes that the failed fsync lost.
+func (l *Log) unlessFailed(operation func() error) error {
+	if l.err != nil {
+		return l.err
+	}
+	if err := operation(); err != nil {
+		l.err = fmt.Errorf("write-ahead log %s: %w", l.active.name, err)
 	}
 	return l.err
 }
 
-// write writes Saves as one frame. Only the first may have a snapshot.
-func (l *Log) write(saves []raft.Save) error {
+// writeSaves writes Saves as one frame. Only the first Save may have a snapshot.
+func (l *Log) writeSaves(saves []raft.Save) error {
 	if saves[0].Snapshot.Index != 0 {
 		return l.install(saves)
 	}
-	b, err := l.encode(saves)
+	frame, err := l.encodeFrame(saves)
 	if err != nil {
 		return err
 	}
-	return l.writeSaves(b)
+	return l.appendFrame(frame)
 }
 
-// encode judges Saves and puts them into a frame.
-func (l *Log) encode(saves []raft.Save) ([]byte, error) {
-	b := l.beginSaves(len(saves))
+// encodeFrame validates Saves, adds them to l.state, and encodes them as a frame. The frame's header
+// is left blank, because it depends on the segment that the frame ends up in.
+func (l *Log) encodeFrame(saves []raft.Save) ([]byte, error) {
+	frame := l.beginFrame(len(saves))
 	for _, s := range saves {
 		r := l.state.recordOf(s)
-		if err := l.state.save(r); err != nil {
+		if err := l.state.accept(r); err != nil {
 			return nil, fmt.Errorf("refusing to write a Save: %w", err)
 		}
-		if l.state.hasVersion {
-			if err := l.beforeVersion(); err != nil {
+		if l.state.hasClusterVersion {
+			if err := l.requireVersionedFormat(); err != nil {
 				return nil, err
 			}
 		}
-		b = appendRecord(b, r)
+		frame = appendRecord(frame, r)
 	}
-	return b, nil
+	return frame, nil
 }
 
-// beginSaves begins a frame of n records.
-func (l *Log) beginSaves(n int) []byte {
-	b := append(l.buf[:0], make([]byte, frameHeaderBytes)...)
-	return binary.AppendUvarint(append(b, kindSaves), uint64(n))
+// beginFrame starts a frame in l.buf: a blank header, the kind, and the number of records.
+func (l *Log) beginFrame(records int) []byte {
+	frame := append(l.buf[:0], make([]byte, frameHeaderBytes)...)
+	frame = append(frame, kindSaves)
+	return binary.AppendUvarint(frame, uint64(records))
 }
 
-// writeSaves writes what encode made, into a new segment if it does not fit, and keeps its buffer for
-// the next one.
-func (l *Log) writeSaves(b []byte) error {
-	if len(b)-frameHeaderBytes > maxPayload {
-		return fmt.Errorf("a frame of %d bytes is too large", len(b))
+// appendFrame appends a frame of records to the WAL, without syncing it. It first syncs the
+// previous frame, and rolls if the new frame does not fit into the active segment.
+func (l *Log) appendFrame(frame []byte) error {
+	if len(frame)-frameHeaderBytes > maxPayloadBytes {
+		return fmt.Errorf("a frame of %d bytes is too large", len(frame))
 	}
 	if err := l.sync(); err != nil {
 		return err
 	}
-	if !l.fits(len(b)) {
-		if err := l.roll(len(b)); err != nil {
+	if !l.fits(len(frame)) {
+		if err := l.roll(len(frame)); err != nil {
 			return err
 		}
 	}
-	if err := l.put(b); err != nil {
+	if err := l.sealAndWrite(frame); err != nil {
 		return err
 	}
-	l.written, l.bare = l.state.summary, true
-	if l.buf = b; cap(b) > maxKeptBuffer {
+	l.written = l.state.summary
+	l.needsEvidence = true
+
+	l.buf = frame
+	if cap(frame) > maxKeptBufferBytes {
 		l.buf = nil
 	}
 	return nil
 }
 
 func (l *Log) sync() error {
-	if !l.dirty {
+	if !l.unsynced {
 		return nil
 	}
 	if err := l.active.file.Sync(); err != nil {
 		return err
 	}
-	l.dirty = false
+	l.unsynced = false
 	return nil
 }
 
-// fits reports whether there is room for a frame, and after it for the one that ends the
-// segment.
+// fits reports whether the active segment has room for a frame, and also for the continuation
+// marker that will end the segment.
 func (l *Log) fits(frameBytes int) bool {
-	return l.offset+int64(frameBytes)+markBytes <= l.active.size
+	return l.offset+int64(frameBytes)+markerBytes <= l.active.size
 }
 
-func (l *Log) put(b []byte) error {
-	next := sealFrame(b, l.active.seed, l.last)
-	if _, err := l.active.file.WriteAt(b, l.offset); err != nil {
+// sealAndWrite fills in a frame's header and writes the frame to the active segment. The previous
+// frame must be durable, because the new frame is evidence for it.
+func (l *Log) sealAndWrite(frame []byte) error {
+	id := sealFrame(frame, l.active.seed, l.lastFrame)
+	if _, err := l.active.file.WriteAt(frame, l.offset); err != nil {
 		return err
 	}
-	l.last, l.offset = next, l.offset+int64(len(b))
-	l.dirty, l.bare = true, false
+	l.lastFrame = id
+	l.offset += int64(len(frame))
+	l.unsynced = true
+	l.needsEvidence = false
 	return nil
 }
 
 func (l *Log) markIdle() error {
-	if err := l.sync(); err != nil || !l.bare {
+	if err := l.sync(); err != nil {
 		return err
 	}
-	if !l.fits(markBytes) {
-		return l.roll(0)
+	if !l.needsEvidence {
+		return nil
 	}
-	return l.putMark(kindIdle)
+	if !l.fits(markerBytes) {
+		return l.roll(0) // A roll leaves evidence too.
+	}
+	return l.writeMarker(kindIdle)
 }
 
-// putMark writes a frame that is only a kind, durably.
-func (l *Log) putMark(kind byte) error {
-	if err := l.put(mark(kind)); err != nil {
+// writeMarker writes a marker and syncs it.
+func (l *Log) writeMarker(kind byte) error {
+	if err := l.sealAndWrite(newMarker(kind)); err != nil {
 		return err
 	}
 	return l.sync()
 }
 
-func mark(kind byte) []byte { return append(make([]byte, frameHeaderBytes, markBytes), kind) }
-
-// roll makes the next segment and then ends the active one by a frame that says so.
-// The order lets recovery tell a lost segment from one that was never made: a crash in
-// between leaves an unended segment before an empty one.
+// roll switches to a new segment that has room for a frame of the given size.
+//
+// It creates the new segment before it writes the old segment's continuation marker. So if recovery
+// finds the marker but no next segment, that segment was lost. A crash between the two steps only
+// leaves an empty segment, and recovery then writes the missing marker.
 func (l *Log) roll(frameBytes int) error {
-	next, err := createSegment(l.fsys, l.dir, l.random, header{
-		sequence: l.active.sequence + 1,
-		size:     max(l.segmentBytes, headerBytes+int64(frameBytes)+markBytes),
-		last:     l.last,
-		before:   l.written,
-		instance: l.instance,
+	next, err := createSegment(l.fsys, l.dir, l.random, segmentHeader{
+		sequence:   l.active.sequence + 1,
+		size:       max(l.segmentBytes, headerBytes+int64(frameBytes)+markerBytes),
+		afterFrame: l.lastFrame,
+		before:     l.written,
+		instance:   l.instance,
 	})
 	if err != nil {
 		return err
 	}
-	if err := l.putMark(kindContinued); err != nil {
+	if err := l.writeMarker(kindContinued); err != nil {
 		return err
 	}
-	if next.file, err = l.fsys.Open(next.name); err != nil {
+	next.file, err = l.fsys.Open(next.name)
+	if err != nil {
 		return err
 	}
-	done := l.active
-	l.active, l.offset = next, headerBytes
-	l.segments = append(l.segments, next.header)
-	return done.file.Close()
+	old := l.active
+	l.active = next
+	l.offset = headerBytes
+	l.segments = append(l.segments, next.segmentHeader)
+	return old.file.Close()
 }

@@ -14,8 +14,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// OS is the operating system's file system. Files are readable by their owner
-// only, as they hold the users' data.
+// This file implements FS on Unix. A first reading can skip it.
+
+// OS is the operating system's file system. Its files are readable only by their owner, because they
+// hold the users' data.
 type OS struct{}
 
 var _ FS = OS{}
@@ -32,7 +34,8 @@ func (OS) MkdirAll(dir string) error {
 	if err == nil {
 		return OS{}.SyncDir(filepath.Dir(dir))
 	}
-	info, statErr := os.Stat(dir) // it may exist, or another node has made it just now
+	// Mkdir also fails if the directory exists. Another node may even have created it just now.
+	info, statErr := os.Stat(dir)
 	switch {
 	case statErr != nil:
 		return err
@@ -42,9 +45,9 @@ func (OS) MkdirAll(dir string) error {
 	return syncExisting(dir)
 }
 
-// syncExisting makes the name of a directory durable that was there already: the process that
-// made it may have been killed before it synced the name. That was not us if the parent cannot
-// be opened or synced, like a read-only one.
+// syncExisting makes the name of an existing directory durable, because an earlier dbdb may have
+// created the directory and been killed before it synced the parent. If the parent is inaccessible,
+// read-only or cannot be synced, dbdb did not create the directory, so the error is ignored.
 func syncExisting(dir string) error {
 	err := OS{}.SyncDir(filepath.Dir(dir))
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.EINVAL) {
@@ -99,46 +102,56 @@ func (OS) SyncDir(dir string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// Lock implements FS with flock, which the kernel releases when the process ends, even if it is
-// killed. The file stays: if it were removed, two processes could hold locks on two files of the
-// same name.
+// Lock implements FS with flock. The kernel releases the lock when the process ends, even if the
+// process is killed. The lock file is never removed, because two processes could then lock two
+// different files of the same name.
 func (OS) Lock(name string) (io.Closer, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
-		if err == nil {
-			err = &fs.PathError{Op: "lock", Path: name, Err: errNotAFile}
-		}
-		return nil, errors.Join(err, f.Close())
-	}
-	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
-	if err == nil {
-		if err = f.Truncate(0); err == nil {
-			_, err = fmt.Fprintln(f, os.Getpid())
-		}
-	} else if errors.Is(err, unix.EWOULDBLOCK) {
-		pid := 0 // unless the file has one
-		_, _ = fmt.Fscan(io.LimitReader(f, 32), &pid)
-		err = &LockedError{Path: name, PID: pid}
-	} else {
-		err = &fs.PathError{Op: "flock", Path: name, Err: err}
-	}
-	if err != nil {
+	if err := lockAndWritePID(f); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return lockFile{f}, nil
 }
 
-// lockFile holds a lock, and the process id of the holder.
+// lockAndWritePID locks f without waiting, and replaces its contents with this process's ID.
+func lockAndWritePID(f *os.File) error {
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	if !info.Mode().IsRegular() {
+		return &fs.PathError{Op: "lock", Path: f.Name(), Err: errNotAFile}
+	}
+	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+	if errors.Is(err, unix.EWOULDBLOCK) {
+		pid := 0 // The ID stays 0 if the file does not contain a number.
+		_, _ = fmt.Fscan(io.LimitReader(f, 32), &pid)
+		return &LockedError{Path: f.Name(), PID: pid}
+	}
+	if err != nil {
+		return &fs.PathError{Op: "flock", Path: f.Name(), Err: err}
+	}
+	if err := f.Truncate(0); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(f, os.Getpid())
+	return err
+}
+
+// lockFile is a file that this process has locked, and that contains this process's ID.
 type lockFile struct{ *os.File }
 
-// Close removes the process id first: scripts read it to stop the process, and the system
-// may give the number to another one.
-func (f lockFile) Close() error { return errors.Join(f.Truncate(0), f.File.Close()) }
+// Close erases the process ID and then releases the lock. Scripts read the ID to stop the process,
+// so a stale ID could make them stop an unrelated process that has been given the same ID.
+func (f lockFile) Close() error {
+	err := f.Truncate(0)
+	return errors.Join(err, f.File.Close())
+}
 
-// osFile is an open file of the operating system.
+// osFile implements File for OS.
 type osFile struct{ *os.File }
 
 func (f osFile) Size() (int64, error) {
@@ -149,22 +162,24 @@ func (f osFile) Size() (int64, error) {
 	return info.Size(), nil
 }
 
-// zeros is what Allocate writes.
+// zeros is the buffer that Allocate writes from.
 var zeros [1 << 20]byte
 
-// Allocate reserves the space first, so that a full disk is found before
-// anything is written, and then writes zeros: on ext4 a write and fdatasync of 4 KiB
-// into written blocks took half the time of one into merely reserved blocks,
-// whose state the journal must change.
+// Allocate first reserves the space, so that it detects a full disk before it writes anything. It
+// then fills the space with zeros, which makes later syncs faster. On ext4, a 4 KiB write and
+// fdatasync took half as long in written blocks as in blocks that were only reserved, because the
+// first write to a reserved block must also update the journal.
 func (f osFile) Allocate(size int64) error {
-	err := f.reserve(size)
-	if err != nil {
+	if err := f.reserve(size); err != nil {
 		return &fs.PathError{Op: "allocate", Path: f.Name(), Err: err}
 	}
-	for off := int64(0); off < size && err == nil; off += int64(len(zeros)) {
-		_, err = f.WriteAt(zeros[:min(int64(len(zeros)), size-off)], off)
+	for offset := int64(0); offset < size; offset += int64(len(zeros)) {
+		n := min(int64(len(zeros)), size-offset)
+		if _, err := f.WriteAt(zeros[:n], offset); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 func (f osFile) Sync() error {

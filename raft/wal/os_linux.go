@@ -6,8 +6,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// reserve takes the space for size bytes. File systems that cannot are not an
-// error: the zeros that follow take it.
+// This file has the Linux system calls that os.go needs. A first reading can skip it.
+
+// reserve reserves disk space for size bytes. It is not an error if the file system does not support
+// fallocate, because the zeros that Allocate writes next claim the space too.
 func (f osFile) reserve(size int64) error {
 	for {
 		err := unix.Fallocate(int(f.Fd()), 0, 0, size)
@@ -21,11 +23,12 @@ func (f osFile) reserve(size int64) error {
 	}
 }
 
-// datasync is fdatasync: contents and size, but not the times, which would cost
-// a journal commit per record.
+// datasync calls fdatasync, which syncs the file's contents and size. Unlike fsync, it skips the
+// timestamps, which would cost a journal commit for every frame.
 func (f osFile) datasync() error {
 	for {
-		if err := unix.Fdatasync(int(f.Fd())); !errors.Is(err, unix.EINTR) {
+		err := unix.Fdatasync(int(f.Fd()))
+		if !errors.Is(err, unix.EINTR) {
 			return err
 		}
 	}

@@ -2,8 +2,10 @@
 
 package wal
 
-// reserve does nothing: the zeros that follow take the space.
+// This file stands in for os_linux.go on other Unix systems. A first reading can skip it.
+
+// reserve does nothing. The zeros that Allocate writes next claim the space.
 func (f osFile) reserve(int64) error { return nil }
 
-// datasync is the full fsync, which on macOS also empties the drive's cache.
+// datasync does a full fsync, which on macOS also flushes the drive's cache.
 func (f osFile) datasync() error { return f.File.Sync() }

@@ -8,124 +8,166 @@ import (
 	"dbdb/raft"
 )
 
-// recovery reads a log and decides what it holds, without changing anything. Only then does
-// finish repair what a crash left.
+// This file rebuilds a Log from disk at startup, in two phases. The first phase reads the segments
+// (see scan.go) and finds the current snapshot, without changing any file. Only if it finds no
+// corruption does the second phase repair what a crash left unfinished. A first reading can skip
+// this file.
+
+// recovery holds the working state of recoverLog.
 type recovery struct {
-	*Log // as it will be opened
+	*Log // the Log that is being rebuilt
 
-	entries  []raft.Entry // without a hole, to the end of the log
+	entries  []raft.Entry // the entries replayed so far, which have consecutive indexes
 	records  recordReader
-	previous *scanned // the last segment but one
-	current  *scanned // the last one
-	buf      []byte   // the whole file of current
+	previous *scannedSegment // the segment before current, or nil
+	current  *scannedSegment // the segment that was read most recently
+	contents []byte          // the whole file of the current segment
 
-	inForce raft.Snapshot // Index 0 if there is none
-	lost    *record       // of inForce, if a crash came before it was written
+	snapshot raft.Snapshot // the current snapshot; its Index is 0 if there is no snapshot
+	// missingRecord is the current snapshot's record, if a crash came after the snapshot was
+	// published but before its record was durable. Otherwise missingRecord is nil.
+	missingRecord *record
 }
 
-// Repair describes a torn write that was removed from the log when it was opened: a crash
-// came before its sync, so nothing depends on it. It is worth a line in the server's log, no
-// more.
+// Repair describes a torn write that Open erased from the WAL. The frame was never synced, so
+// nothing depended on it. A Repair is worth a log message, but needs no action.
 type Repair struct {
 	File   string
-	Offset int64 // of the torn frame
-	Bytes  int64 // how many bytes, from there on, were zeroed
+	Offset int64 // the offset of the torn frame
+	Bytes  int64 // the number of bytes that were overwritten with zeros
 }
 
-// recoverLog opens the log in dir, and finds the snapshot in force.
+// maxPreallocatedEntries limits the room that recovery reserves for entries it has not read yet.
+const maxPreallocatedEntries = 1 << 22
+
+// recoverLog opens the WAL in dir. With Options.ReadOnly, it repairs nothing and returns a Log that
+// is already closed.
 func recoverLog(fsys FS, dir, instance string, snapshots snapshotFiles, opt Options) (*Log, error) {
 	r := &recovery{Log: &Log{
-		fsys: fsys, dir: dir, instance: instance, random: opt.Random, segmentBytes: opt.SegmentBytes, snapshots: snapshots,
+		fsys:         fsys,
+		dir:          dir,
+		instance:     instance,
+		random:       opt.Random,
+		segmentBytes: opt.SegmentBytes,
+		snapshots:    snapshots,
 	}}
-	sequences, err := list(fsys, dir, segmentSequence)
-	if err == nil && len(sequences) == 0 {
-		err = r.missing(1)
-	}
-	if err != nil {
+	if err := r.scanSegments(); err != nil {
 		return nil, err
-	}
-	for k, sequence := range sequences {
-		// Whether those before the first may be missing depends on what the snapshot covers, see findSnapshot.
-		if want := sequences[0] + uint64(k); sequence != want {
-			return nil, r.missing(want)
-		}
-		if err := r.read(sequence, k == len(sequences)-1); err != nil {
-			return nil, err
-		}
-		if k == 0 { // growing step by step would take twice the memory
-			r.entries = slices.Grow(r.entries, min(len(r.entries)*(len(sequences)-1), 1<<22))
-		}
 	}
 	r.written = r.state.summary
 	if err := r.findSnapshot(); err != nil {
 		return nil, err
 	}
+
 	s := r.current
-	r.active, r.offset, r.bare = s.segment, s.end, s.kind == kindSaves || s.kind == kindRecovered
-	r.restored = &raft.Restored{Term: r.state.term, VotedFor: r.state.vote, Snapshot: r.inForce, Entries: r.entries}
-	if s.tornTo > 0 {
-		r.repair = &Repair{File: s.name, Offset: s.end, Bytes: s.tornTo - s.end}
+	r.active = s.segment
+	r.offset = s.end
+	r.needsEvidence = s.lastKind == kindSaves || s.lastKind == kindNewCluster
+	r.restored = &raft.Restored{Term: r.state.term, VotedFor: r.state.vote, Snapshot: r.snapshot, Entries: r.entries}
+	if s.tornEnd > 0 {
+		r.repair = &Repair{File: s.name, Offset: s.end, Bytes: s.tornEnd - s.end}
 	}
 	if opt.ReadOnly {
 		r.err = errClosed
 		return r.Log, nil
 	}
-	if s.file, err = fsys.Open(s.name); err != nil {
+
+	file, err := fsys.Open(s.name)
+	if err != nil {
 		return nil, err
 	}
-	if err := r.finish(); err != nil {
+	s.file = file
+	if err := r.repairFiles(); err != nil {
 		return nil, errors.Join(err, r.active.file.Close())
 	}
 	return r.Log, nil
 }
 
-func (r *recovery) missing(sequence uint64) error {
-	return &CorruptError{path.Join(r.dir, segmentName(sequence)), 0, "this segment is missing"}
-}
-
-// findSnapshot decides which snapshot is in force when all frames were read.
-//
-//   - The newest record of a snapshot names it, and its file must be there: it was
-//     durable before the record.
-//   - If a newer one was published, a crash came before its record. All that it needs was
-//     durable, with evidence, before it was published. So if the log does not hold its last
-//     entry, the snapshot came from a leader, and the log goes.
-//   - Segments were removed only after the record of a snapshot that covers them was
-//     synced. Without such a record, they were lost, or it was.
-func (r *recovery) findSnapshot() error {
-	recorded, first := r.state.snapshot, r.segments[0]
-	if first.sequence > 1 && (recorded.index == 0 || recorded.index < first.before.last.index) {
-		return r.missing(first.sequence - 1)
-	}
-	published, err := r.snapshots.published()
-	switch {
-	case err != nil:
-		return err
-	case recorded.index != 0 && !slices.Contains(published, recorded):
-		return &CorruptError{r.snapshots.name(recorded), 0, "this snapshot is missing: the log continues from it"}
-	case len(published) == 0:
-		return nil
-	}
-	newest := published[len(published)-1]
-	if r.inForce, err = r.snapshots.read(newest, snapshotSuffix, nil); err != nil || newest == recorded {
+// scanSegments replays all segments, oldest first. Their numbers must be consecutive, but need not
+// start at 1: findSnapshot checks later that a snapshot covers the removed segments.
+func (r *recovery) scanSegments() error {
+	sequences, err := listFiles(r.fsys, r.dir, parseSegmentName)
+	if err != nil {
 		return err
 	}
-	lost := r.state.recordOf(raft.Save{Term: r.state.term, VotedFor: r.state.vote, Snapshot: r.inForce})
-	if err := r.save(lost); err != nil {
-		return &CorruptError{r.snapshots.name(newest), 0, "the log contradicts this snapshot: " + err.Error()}
+	if len(sequences) == 0 {
+		return r.missingSegment(1)
 	}
-	r.lost = &lost
+	for k, sequence := range sequences {
+		if want := sequences[0] + uint64(k); sequence != want {
+			return r.missingSegment(want)
+		}
+		isNewest := k == len(sequences)-1
+		if err := r.scanSegment(sequence, isNewest); err != nil {
+			return err
+		}
+		if k == 0 {
+			// Reserve room as if every segment had as many entries as the first. Growing the slice
+			// step by step would take twice the memory.
+			expected := len(r.entries) * (len(sequences) - 1)
+			r.entries = slices.Grow(r.entries, min(expected, maxPreallocatedEntries))
+		}
+	}
 	return nil
 }
 
-// finish repairs what a crash left, and makes durable what the process before this one wrote:
-// this process is about to act on it. That one may have been killed before its sync, or have
-// ended because its sync failed. In the second case the kernel believes that the bytes, which
-// it still shows, were written, and another sync would write nothing; so finish writes the
-// newest frame again.
-func (r *recovery) finish() error {
-	for _, tmp := range []string{path.Join(r.dir, tmpName), path.Join(r.snapshots.dir, ownTmp), path.Join(r.snapshots.dir, receivedTmp)} {
-		if err := removeIfThere(r.fsys, tmp); err != nil {
+func (r *recovery) missingSegment(sequence uint64) error {
+	return &CorruptError{path.Join(r.dir, segmentName(sequence)), 0, "this segment is missing"}
+}
+
+// findSnapshot determines the current snapshot, once all frames have been replayed. It relies on the
+// order of the steps in Log.install.
+func (r *recovery) findSnapshot() error {
+	// Segments are removed only after the record of a snapshot that covers them is durable. If there
+	// is no such record, either the segments or the record were lost.
+	recorded := r.state.snapshot
+	oldest := r.segments[0]
+	removalCovered := recorded.index != 0 && recorded.index >= oldest.before.last.index
+	if oldest.sequence > 1 && !removalCovered {
+		return r.missingSegment(oldest.sequence - 1)
+	}
+
+	// A snapshot is published before it is recorded, so the recorded snapshot's file must exist.
+	published, err := r.snapshots.listPublished()
+	if err != nil {
+		return err
+	}
+	if recorded.index != 0 && !slices.Contains(published, recorded) {
+		return &CorruptError{r.snapshots.publishedPath(recorded), 0, "this snapshot is missing: the log continues from it"}
+	}
+	if len(published) == 0 {
+		return nil
+	}
+	newest := published[len(published)-1]
+	r.snapshot, err = r.snapshots.read(newest, publishedSuffix, nil)
+	if err != nil {
+		return err
+	}
+	if newest == recorded {
+		return nil
+	}
+
+	// A crash came after the newest snapshot was published but before its record was durable. All
+	// earlier frames were durable by then, with evidence. So if the log does not hold the snapshot's
+	// last entry, the snapshot came from a leader, and the record rightly discards the log.
+	rec := r.state.recordOf(raft.Save{Term: r.state.term, VotedFor: r.state.vote, Snapshot: r.snapshot})
+	if err := r.replayRecord(rec); err != nil {
+		return &CorruptError{r.snapshots.publishedPath(newest), 0, "the log contradicts this snapshot: " + err.Error()}
+	}
+	r.missingRecord = &rec
+	return nil
+}
+
+// repairFiles cleans up after a crash. It also makes everything that recovery has read durable: the
+// server is about to act on that data, and the previous process may have died before syncing it.
+func (r *recovery) repairFiles() error {
+	temporaryFiles := []string{
+		path.Join(r.dir, segmentTmpName),
+		path.Join(r.snapshots.dir, ownTmpName),
+		path.Join(r.snapshots.dir, receivedTmpName),
+	}
+	for _, name := range temporaryFiles {
+		if err := removeIfExists(r.fsys, name); err != nil {
 			return err
 		}
 	}
@@ -138,40 +180,59 @@ func (r *recovery) finish() error {
 	if err := r.fsys.SyncDir(r.snapshots.dir); err != nil {
 		return err
 	}
-	if err := r.endPrevious(); err != nil {
+	if err := r.finishRoll(); err != nil {
 		return err
 	}
+
+	// The newest frame must be written again, not just synced. If the previous process exited
+	// because its sync failed, the kernel still has the frame in the page cache but considers it
+	// written, so another sync would write nothing.
 	s := r.current
-	if err := s.rewrite(s.file, r.buf[s.start:s.end], s.start); err != nil {
+	if err := s.rewriteTail(s.file, r.contents[s.lastStart:s.end], s.lastStart); err != nil {
 		return err
 	}
-	if r.lost != nil {
-		if err := r.writeSaves(appendRecord(r.beginSaves(1), *r.lost)); err != nil {
+
+	if r.missingRecord != nil {
+		frame := appendRecord(r.beginFrame(1), *r.missingRecord)
+		if err := r.appendFrame(frame); err != nil {
 			return err
 		}
 		if err := r.sync(); err != nil {
 			return err
 		}
 	}
-	return r.snapshots.removeReplaced(positionOf(r.inForce), raft.MaxIndex)
+	return r.snapshots.removeObsolete(positionOf(r.snapshot), raft.MaxIndex)
 }
 
-// endPrevious writes the last frame of the previous segment, if the active one is still
-// empty: only a frame there proves that it was written and synced.
-func (r *recovery) endPrevious() error {
-	p := r.previous
-	if p == nil || r.current.kind != 0 {
+// finishRoll writes the previous segment's continuation marker if the newest segment is still empty.
+// It does so even if the marker seems to be there, because only a frame in the newest segment would
+// prove that the marker is durable.
+func (r *recovery) finishRoll() error {
+	previous := r.previous
+	if previous == nil || r.current.lastKind != 0 {
 		return nil
 	}
-	at := p.end
-	if p.kind == kindContinued {
-		at = p.start
+	offset := previous.end
+	if previous.lastKind == kindContinued {
+		offset = previous.lastStart
 	}
-	b := mark(kindContinued)
-	r.last = sealFrame(b, p.seed, r.current.header.last)
-	f, err := r.fsys.Open(p.name)
+	marker := newMarker(kindContinued)
+	r.lastFrame = sealFrame(marker, previous.seed, r.current.afterFrame)
+	f, err := r.fsys.Open(previous.name)
 	if err != nil {
 		return err
 	}
-	return errors.Join(p.rewrite(f, b, at), f.Close())
+	err = previous.rewriteTail(f, marker, offset)
+	return errors.Join(err, f.Close())
+}
+
+// rewriteTail durably writes a frame at an offset of the segment's file f, and overwrites any torn
+// bytes after the frame with zeros.
+func (s *scannedSegment) rewriteTail(f File, frame []byte, offset int64) error {
+	tornBytes := max(0, s.tornEnd-offset-int64(len(frame)))
+	tail := append(slices.Clip(frame), make([]byte, tornBytes)...)
+	if _, err := f.WriteAt(tail, offset); err != nil {
+		return err
+	}
+	return f.Sync()
 }

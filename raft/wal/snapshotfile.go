@@ -9,46 +9,68 @@ import (
 	"dbdb/raft"
 )
 
-// A snapshot's file is a header, a block with the encoded configuration, blocks with the
-// state, and an end. The same bytes travel to other servers, so they name no server.
+// This file defines the format of a snapshot file, and writes such files. A first reading can skip
+// it.
 //
-//	header  512 bytes, see the offsets
-//	block   length u32 · checksum u32 · data, at most 64 KiB; all but the last are full
-//	end     0 u32 · checksum u32 · length of the state u64
+// A snapshot file holds the snapshot's metadata (a raft.Snapshot) and the state machine's data:
 //
-// Each checksum begins with the one before it, that of the header being the first: so a
-// block that was exchanged, left out or taken from another file is seen.
+//	header   512 bytes, with the snapshot's index, its term and its configuration's index
+//	block    the encoded configuration
+//	blocks   the state machine's data; every block but the last is full
+//	trailer  0 (u32) · checksum (u32) · total length of the state machine's data (u64)
+//
+// A block is: length (u32) · checksum (u32) · at most 64 KiB of data.
+//
+// The checksums form a chain that starts at the header: each block's checksum is computed with the
+// previous checksum as its initial value. So the reader detects a block that was moved, omitted or
+// taken from another file.
+//
+// A leader sends the file to followers unchanged, so the file does not identify its writer.
+
 const (
-	snapshotMagic     = "dbdb.snp"
-	snapshotFormat    = 1
-	blockHeaderBytes  = 8
-	maxBlockBytes     = 64 << 10
-	snapshotEndBytes  = blockHeaderBytes + 8
-	atSnapIndex       = 16
-	atSnapTerm        = 24
-	atSnapConfigIndex = 32
-	syncSnapshotBytes = 4 << 20
+	snapshotMagic    = "dbdb.snp"
+	snapshotFormat   = 1
+	blockHeaderBytes = 8
+	maxBlockBytes    = 64 << 10
+	trailerBytes     = blockHeaderBytes + 8
 )
 
-// snapshotFields has the places of what a header contains. The configuration comes after it.
-func snapshotFields(m *raft.Snapshot) map[int]any {
-	return map[int]any{atSnapIndex: &m.Index, atSnapTerm: &m.Term, atSnapConfigIndex: &m.ConfigurationIndex}
+// These are the offsets of the metadata in the header. See header.go for the rest of the header.
+const (
+	atMetaIndex              = 16
+	atMetaTerm               = 24
+	atMetaConfigurationIndex = 32
+)
+
+// snapshotFields returns the part of the metadata that is stored in the header.
+func snapshotFields(meta *raft.Snapshot) headerFields {
+	return headerFields{
+		atMetaIndex:              &meta.Index,
+		atMetaTerm:               &meta.Term,
+		atMetaConfigurationIndex: &meta.ConfigurationIndex,
+	}
 }
 
-// validateSnapshot checks the numbers of a snapshot.
-func validateSnapshot(m raft.Snapshot) error {
-	if m.Index == 0 || m.Index > raft.MaxIndex || m.Term == 0 || m.Term > raft.MaxTerm || m.ConfigurationIndex > m.Index {
-		return fmt.Errorf("no snapshot can end with %v and have its configuration from index %d", positionOf(m), m.ConfigurationIndex)
+// validateSnapshot checks that a snapshot's index, term and configuration index are in range.
+func validateSnapshot(meta raft.Snapshot) error {
+	validIndex := meta.Index != 0 && meta.Index <= raft.MaxIndex
+	validTerm := meta.Term != 0 && meta.Term <= raft.MaxTerm
+	if !validIndex || !validTerm || meta.ConfigurationIndex > meta.Index {
+		return fmt.Errorf("no snapshot can end with %v and have its configuration from index %d",
+			positionOf(meta), meta.ConfigurationIndex)
 	}
 	return nil
 }
 
-// appender writes a file from its beginning. It syncs it every few MiB: in one go, a large file
-// would keep the disk from the log's next frame.
+// snapshotSyncBytes is how much an appender writes between syncs.
+const snapshotSyncBytes = 4 << 20
+
+// appender writes a snapshot file sequentially, and syncs it every few MiB. A single sync of a large
+// file would keep the disk busy for long enough to delay the WAL's next frame.
 type appender struct {
 	File
-	size     int64
-	unsynced int
+	size          int64
+	unsyncedBytes int
 }
 
 func (a *appender) append(b []byte) error {
@@ -56,69 +78,74 @@ func (a *appender) append(b []byte) error {
 		return err
 	}
 	a.size += int64(len(b))
-	if a.unsynced += len(b); a.unsynced < syncSnapshotBytes {
+	a.unsyncedBytes += len(b)
+	if a.unsyncedBytes < snapshotSyncBytes {
 		return nil
 	}
-	a.unsynced = 0
+	a.unsyncedBytes = 0
 	return a.Sync()
 }
 
-// writeSnapshot fills an empty file.
-func writeSnapshot(f *appender, m raft.Snapshot, state io.WriterTo) error {
-	configuration := m.Configuration.Encode()
-	if err := validateSnapshot(m); err != nil {
+// writeSnapshot writes a whole snapshot to an empty file. The caller must sync the file.
+func writeSnapshot(f *appender, meta raft.Snapshot, state io.WriterTo) error {
+	configuration := meta.Configuration.Encode()
+	if err := validateSnapshot(meta); err != nil {
 		return err
 	}
 	if _, err := raft.DecodeConfiguration(configuration); err != nil {
-		return fmt.Errorf("snapshot %v: %w", positionOf(m), err)
+		return fmt.Errorf("snapshot %v: %w", positionOf(meta), err)
 	}
-	header := encodeHeader(snapshotMagic, snapshotFormat, snapshotFields(&m))
+	header := encodeHeader(snapshotMagic, snapshotFormat, snapshotFields(&meta))
 	w := &blockWriter{
 		file:  f,
 		crc:   binary.LittleEndian.Uint32(header[atHeaderCRC:]),
 		block: make([]byte, blockHeaderBytes, blockHeaderBytes+maxBlockBytes),
-		err:   f.append(header),
 	}
-	_, _ = w.Write(configuration) // end returns the error
+	// If one of these writes fails, w keeps the error and returns it from later calls.
+	w.err = f.append(header)
+	_, _ = w.Write(configuration)
 	w.flush()
-	w.total = 0
+
+	w.dataBytes = 0 // The length in the trailer does not include the configuration.
 	if _, err := state.WriteTo(w); err != nil {
 		return err
 	}
-	return w.end()
+	return w.finish()
 }
 
-// blockWriter puts what is written to it into blocks. Its first error stays.
+// blockWriter is an io.Writer that splits its input into blocks. After its first error, it writes
+// nothing more and keeps returning that error.
 type blockWriter struct {
-	file  *appender
-	crc   uint32 // of the block before
-	block []byte // with its header, not filled in
-	total uint64 // bytes of the state
-	err   error
+	file      *appender
+	crc       uint32 // the checksum of the previous block, or of the header
+	block     []byte // the pending block: room for a block header, then the data so far
+	dataBytes uint64 // the length of the data in the blocks written so far
+	err       error
 }
 
 func (w *blockWriter) Write(b []byte) (int, error) {
-	n := len(b)
-	for len(b) > 0 && w.err == nil {
-		k := min(cap(w.block)-len(w.block), len(b))
-		w.block, b = append(w.block, b[:k]...), b[k:]
+	rest := b
+	for len(rest) > 0 && w.err == nil {
+		n := min(cap(w.block)-len(w.block), len(rest))
+		w.block = append(w.block, rest[:n]...)
+		rest = rest[n:]
 		if len(w.block) == cap(w.block) {
 			w.flush()
 		}
 	}
-	return n - len(b), w.err
+	return len(b) - len(rest), w.err
 }
 
-// flush writes the data that has been gathered, if any, as a block.
+// flush writes the pending block, unless that block has no data.
 func (w *blockWriter) flush() {
 	if n := len(w.block) - blockHeaderBytes; n > 0 {
-		w.total += uint64(n)
-		w.put(uint32(n))
+		w.dataBytes += uint64(n)
+		w.sealAndWrite(uint32(n))
 	}
 }
 
-// put fills in the header of the block and writes it.
-func (w *blockWriter) put(length uint32) {
+// sealAndWrite fills in the pending block's header, writes the block, and starts an empty block.
+func (w *blockWriter) sealAndWrite(length uint32) {
 	w.crc = sealBlock(w.block, length, w.crc)
 	if w.err == nil {
 		w.err = w.file.append(w.block)
@@ -126,23 +153,25 @@ func (w *blockWriter) put(length uint32) {
 	w.block = w.block[:blockHeaderBytes]
 }
 
-// end writes the last block and the end.
-func (w *blockWriter) end() error {
+// finish writes the last block and the trailer. The trailer is laid out like a block, but its length
+// field is 0.
+func (w *blockWriter) finish() error {
 	w.flush()
-	w.block = binary.LittleEndian.AppendUint64(w.block, w.total)
-	w.put(0)
+	w.block = binary.LittleEndian.AppendUint64(w.block, w.dataBytes)
+	w.sealAndWrite(0)
 	return w.err
 }
 
-// sealBlock fills in the header of a block and returns its checksum.
-func sealBlock(b []byte, length, before uint32) uint32 {
-	binary.LittleEndian.PutUint32(b, length)
-	crc := blockCRC(b, before)
-	binary.LittleEndian.PutUint32(b[4:], crc)
+// sealBlock fills in a block's header and returns the block's checksum.
+func sealBlock(block []byte, length, previousCRC uint32) uint32 {
+	binary.LittleEndian.PutUint32(block, length)
+	crc := blockCRC(block, previousCRC)
+	binary.LittleEndian.PutUint32(block[4:], crc)
 	return crc
 }
 
-// blockCRC covers a block's length and data.
-func blockCRC(b []byte, before uint32) uint32 {
-	return crc32.Update(crc32.Update(before, castagnoli, b[:4]), castagnoli, b[blockHeaderBytes:])
+// blockCRC returns the checksum of a block's length field and data.
+func blockCRC(block []byte, previousCRC uint32) uint32 {
+	crc := crc32.Update(previousCRC, castagnoli, block[:4])
+	return crc32.Update(crc, castagnoli, block[blockHeaderBytes:])
 }

@@ -9,91 +9,110 @@ import (
 	"dbdb/raft"
 )
 
-// snapshotReader reads the state out of a snapshot's file. It returns no byte that was not
-// verified, and io.EOF only when the whole file was. Its first error stays.
+// This file reads and verifies snapshot files, whose format is described in snapshotfile.go. A first
+// reading can skip it.
+
+// snapshotReader is an io.Reader for the state machine's data in a snapshot file. It returns only
+// bytes whose checksum it has verified, and returns io.EOF only after it has verified the whole
+// file. After its first error, it keeps returning that error.
 type snapshotReader struct {
-	file  io.Reader
-	name  string
-	off   int64  // of the next block
-	crc   uint32 // of the block before
-	buf   []byte // the block that was read last
-	data  []byte // what is left of the block in buf
-	total uint64 // bytes of the state so far
-	err   error
+	file      io.Reader
+	name      string
+	offset    int64  // the offset of the next block
+	crc       uint32 // the checksum of the previous block, or of the header
+	buf       []byte // the buffer for one block
+	unread    []byte // the data in buf that Read has not returned yet
+	dataBytes uint64 // the length of the data in the blocks read so far
+	err       error
 }
 
-// newSnapshotReader reads everything up to the state.
+// newSnapshotReader reads and returns a snapshot's metadata. The reader that it returns is
+// positioned at the start of the state machine's data.
 func newSnapshotReader(f File, name string) (*snapshotReader, raft.Snapshot, error) {
 	r := &snapshotReader{
-		file: io.NewSectionReader(f, 0, math.MaxInt64), name: name, buf: make([]byte, blockHeaderBytes+maxBlockBytes),
+		file: io.NewSectionReader(f, 0, math.MaxInt64),
+		name: name,
+		buf:  make([]byte, blockHeaderBytes+maxBlockBytes),
 	}
 	header := make([]byte, headerBytes)
-	if err := r.fill(header); err != nil {
+	if err := r.readFull(header); err != nil {
 		return nil, raft.Snapshot{}, err
 	}
-	var m raft.Snapshot
-	err := decodeHeader(name, header, snapshotMagic, snapshotFormat, snapshotFields(&m))
+	var meta raft.Snapshot
+	if err := decodeHeader(name, header, snapshotMagic, snapshotFormat, snapshotFields(&meta)); err != nil {
+		return nil, raft.Snapshot{}, err
+	}
+	if err := validateSnapshot(meta); err != nil {
+		return nil, raft.Snapshot{}, &CorruptError{name, atMetaIndex, err.Error()}
+	}
+	r.offset = headerBytes
+	r.crc = binary.LittleEndian.Uint32(header[atHeaderCRC:])
+
+	err := r.nextBlock()
+	if err == io.EOF {
+		return nil, raft.Snapshot{}, r.corrupt("the snapshot has no configuration")
+	}
 	if err != nil {
 		return nil, raft.Snapshot{}, err
 	}
-	if err := validateSnapshot(m); err != nil {
-		return nil, raft.Snapshot{}, &CorruptError{name, atSnapIndex, err.Error()}
-	}
-	r.off, r.crc = headerBytes, binary.LittleEndian.Uint32(header[atHeaderCRC:])
-	if err := r.next(); err == io.EOF {
-		return nil, raft.Snapshot{}, r.corrupt("the snapshot has no configuration")
-	} else if err != nil {
-		return nil, raft.Snapshot{}, err
-	}
-	if m.Configuration, err = raft.DecodeConfiguration(r.data); err != nil {
+	meta.Configuration, err = raft.DecodeConfiguration(r.unread)
+	if err != nil {
 		return nil, raft.Snapshot{}, &CorruptError{name, headerBytes, err.Error()}
 	}
-	r.data, r.total = nil, 0
-	return r, m, nil
+	r.unread = nil
+	r.dataBytes = 0 // The length in the trailer does not include the configuration.
+	return r, meta, nil
 }
 
 func (r *snapshotReader) Read(b []byte) (int, error) {
-	for len(r.data) == 0 && r.err == nil {
-		r.err = r.next()
+	for len(r.unread) == 0 && r.err == nil {
+		r.err = r.nextBlock()
 	}
-	if len(r.data) == 0 {
+	if len(r.unread) == 0 {
 		return 0, r.err
 	}
-	n := copy(b, r.data)
-	r.data = r.data[n:]
+	n := copy(b, r.unread)
+	r.unread = r.unread[n:]
 	return n, nil
 }
 
-// next reads and verifies a block. It returns io.EOF after the end.
-func (r *snapshotReader) next() error {
-	if err := r.fill(r.buf[:blockHeaderBytes]); err != nil {
+// nextBlock reads and verifies one block, and points r.unread at its data. If it finds a valid
+// trailer instead, it returns io.EOF.
+func (r *snapshotReader) nextBlock() error {
+	if err := r.readFull(r.buf[:blockHeaderBytes]); err != nil {
 		return err
 	}
 	length := binary.LittleEndian.Uint32(r.buf)
 	if length > maxBlockBytes {
 		return r.corrupt("a block of %d bytes", length)
 	}
-	n := blockHeaderBytes + int(length)
-	if length == 0 {
-		n = snapshotEndBytes
+	isTrailer := length == 0
+	block := r.buf[:blockHeaderBytes+length]
+	if isTrailer {
+		block = r.buf[:trailerBytes]
 	}
-	b := r.buf[:n]
-	if err := r.fill(b[blockHeaderBytes:]); err != nil {
+	data := block[blockHeaderBytes:]
+	if err := r.readFull(data); err != nil {
 		return err
 	}
-	if r.crc = blockCRC(b, r.crc); r.crc != binary.LittleEndian.Uint32(b[4:]) {
+	r.crc = blockCRC(block, r.crc)
+	if r.crc != binary.LittleEndian.Uint32(block[4:]) {
 		return r.corrupt("block checksum mismatch")
 	}
-	if length == 0 {
-		return r.ended(binary.LittleEndian.Uint64(b[blockHeaderBytes:]))
+	if isTrailer {
+		return r.checkEnd(binary.LittleEndian.Uint64(data))
 	}
-	r.off, r.data, r.total = r.off+int64(len(b)), b[blockHeaderBytes:], r.total+uint64(length)
+	r.offset += int64(len(block))
+	r.dataBytes += uint64(length)
+	r.unread = data
 	return nil
 }
 
-func (r *snapshotReader) ended(total uint64) error {
-	if total != r.total {
-		return r.corrupt("the snapshot ends after %d bytes of state, but declares %d", r.total, total)
+// checkEnd checks the length that the trailer declares, and that the file ends after the trailer.
+// It returns io.EOF if both checks pass.
+func (r *snapshotReader) checkEnd(declaredBytes uint64) error {
+	if declaredBytes != r.dataBytes {
+		return r.corrupt("the snapshot ends after %d bytes of state, but declares %d", r.dataBytes, declaredBytes)
 	}
 	n, err := r.file.Read(r.buf[:1])
 	if n > 0 {
@@ -102,8 +121,8 @@ func (r *snapshotReader) ended(total uint64) error {
 	return err
 }
 
-// fill reads as many bytes as b has.
-func (r *snapshotReader) fill(b []byte) error {
+// readFull fills b from the file. If the file ends too early, the error is a *CorruptError.
+func (r *snapshotReader) readFull(b []byte) error {
 	_, err := io.ReadFull(r.file, b)
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
 		return r.corrupt("the snapshot file is truncated")
@@ -112,12 +131,12 @@ func (r *snapshotReader) fill(b []byte) error {
 }
 
 func (r *snapshotReader) corrupt(format string, args ...any) error {
-	return &CorruptError{r.name, r.off, fmt.Sprintf(format, args...)}
+	return &CorruptError{r.name, r.offset, fmt.Sprintf(format, args...)}
 }
 
-// loadAll has load read the state and verifies what load left unread. An error of the
-// file comes before one of load, which may be its consequence.
-func (r *snapshotReader) loadAll(load func(state io.Reader) error) error {
+// loadAndVerify passes the state machine's data to load, and then verifies whatever load left
+// unread. An error in the file takes precedence over load's error, since it may be the cause.
+func (r *snapshotReader) loadAndVerify(load func(state io.Reader) error) error {
 	loadErr := load(r)
 	if _, err := io.Copy(io.Discard, r); err != nil {
 		return err

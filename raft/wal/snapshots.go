@@ -9,95 +9,114 @@ import (
 	"dbdb/raft"
 )
 
-// Snapshots are the snapshot files of a data directory. While the log is written, one
-// goroutine may use Write, another Receive and Received, and a third ReadAt: they share
-// no file. An error costs the file that was being made or sent, and nothing else. No method
-// may run during Dir.Close or after it.
+// This file has the methods with which a node writes, sends, receives and loads snapshots (§7). A
+// first reading can skip it.
+
+// Snapshots gives access to the snapshot files of a data directory.
+//
+// While the Log is being written, one goroutine may call Write, a second may call Receive and
+// Received, and a third may call ReadAt, because these three activities use different files. No
+// method may run during or after Dir.Close.
+//
+// Unlike an error of the Log, an error here affects only the file that was being written or sent.
 type Snapshots struct {
 	files    snapshotFiles
-	received *appender // from the leader; nil if no file is being received
+	incoming *appender // the file that is being received from the leader, or nil
 }
 
-// Write stores the state of a state machine as the snapshot m: when it returns, its
-// file is complete and durable. It comes into force when the Log writes a Save that
-// names it; until then a restart removes it.
-func (s *Snapshots) Write(m raft.Snapshot, state io.WriterTo) error {
-	return writeFile(s.files.fsys, s.files.dir, ownTmp, snapshotName(positionOf(m), completeSuffix), func(f File) error {
-		return writeSnapshot(&appender{File: f}, m, state)
+// Write stores a state machine's data as the snapshot that meta describes. When Write returns, the
+// file is complete and durable. The snapshot becomes current only when the Log writes a Save that
+// names it. If the node restarts before then, Open removes the file.
+func (s *Snapshots) Write(meta raft.Snapshot, state io.WriterTo) error {
+	name := snapshotName(positionOf(meta), completeSuffix)
+	return writeFile(s.files.fsys, s.files.dir, ownTmpName, name, func(f File) error {
+		return writeSnapshot(&appender{File: f}, meta, state)
 	})
 }
 
-// ReadAt reads up to raft.MaxChunkBytes at an offset of the file of a snapshot that is
-// in force, to be sent to another server, and returns the size of the whole file. When a
-// newer snapshot has come into force, the error is fs.ErrNotExist.
+// ReadAt returns a chunk of the current snapshot's file, for sending to another server, and the size
+// of the whole file. The chunk starts at offset and has at most raft.MaxChunkBytes. If a newer
+// snapshot has replaced the snapshot with this index and term, the error is fs.ErrNotExist.
 func (s *Snapshots) ReadAt(index raft.Index, term raft.Term, offset uint64) (chunk []byte, size uint64, err error) {
-	chunk, n, err := readFile(s.files.fsys, s.files.name(position{index, term}), int64(offset), raft.MaxChunkBytes, nil)
-	return chunk, uint64(n), err
+	name := s.files.publishedPath(position{index, term})
+	chunk, fileBytes, err := readFile(s.files.fsys, name, int64(offset), raft.MaxChunkBytes, nil)
+	return chunk, uint64(fileBytes), err
 }
 
-// Receive stores a chunk of another server's snapshot file. Offset 0 begins a new
-// file; any other must be where the last chunk ended. After an error the sender must begin
-// again.
+// Receive stores a chunk of another server's snapshot file. A chunk at offset 0 starts a new file,
+// and any other chunk must begin where the previous chunk ended. After an error, the sender must
+// start again at offset 0.
 func (s *Snapshots) Receive(offset uint64, chunk []byte) error {
 	if offset == 0 {
-		if err := s.giveUp(nil); err != nil {
+		if err := s.discardIncoming(nil); err != nil {
 			return err
 		}
-		f, err := s.files.fsys.Create(s.receivedName())
+		f, err := s.files.fsys.Create(s.incomingPath())
 		if err != nil {
 			return err
 		}
-		s.received = &appender{File: f}
+		s.incoming = &appender{File: f}
 	}
-	if s.received == nil || offset != uint64(s.received.size) {
+	if s.incoming == nil || offset != uint64(s.incoming.size) {
 		return fmt.Errorf("non-contiguous chunk at offset %d", offset)
 	}
-	if err := s.received.append(chunk); err != nil {
-		return s.giveUp(err)
+	if err := s.incoming.append(chunk); err != nil {
+		return s.discardIncoming(err)
 	}
 	return nil
 }
 
-// stop closes the file that is being received, if any. The next Open removes it.
-func (s *Snapshots) stop() error {
-	f := s.received
-	s.received = nil
+// Received completes the file that Receive has filled, and returns the snapshot's metadata. It
+// passes the state machine's data to load, verifies the whole file, and makes the file durable. As
+// with Write, the snapshot becomes current only when the Log writes a Save that names it.
+//
+// An invalid file is discarded. The error is then not a *CorruptError, because the bad bytes came
+// from another server and this server has lost none of its own data.
+func (s *Snapshots) Received(load func(state io.Reader) error) (raft.Snapshot, error) {
+	if s.incoming == nil {
+		return raft.Snapshot{}, errors.New("no snapshot was being received")
+	}
+	r, meta, err := newSnapshotReader(s.incoming, receivedTmpName)
+	if err == nil {
+		err = r.loadAndVerify(load)
+	}
+	if err != nil {
+		// The verb is %v and not %w, so that the caller does not see a *CorruptError.
+		return raft.Snapshot{}, s.discardIncoming(fmt.Errorf("the received snapshot cannot be used: %v", err))
+	}
+	syncErr := s.incoming.Sync()
+	closeErr := s.closeIncoming()
+	if err := errors.Join(syncErr, closeErr); err != nil {
+		return raft.Snapshot{}, s.discardIncoming(err)
+	}
+	name := snapshotName(positionOf(meta), completeSuffix)
+	return meta, renameDurably(s.files.fsys, s.files.dir, receivedTmpName, name)
+}
+
+// Load passes the state machine's data in the current snapshot to load, and verifies the whole file.
+// If the file is corrupt, the error is a *CorruptError.
+func (s *Snapshots) Load(meta raft.Snapshot, load func(state io.Reader) error) error {
+	_, err := s.files.read(positionOf(meta), publishedSuffix, load)
+	return err
+}
+
+// closeIncoming closes the file that is being received, if there is such a file. The file stays on
+// disk until the caller renames or removes it, or until the next Open removes it.
+func (s *Snapshots) closeIncoming() error {
+	f := s.incoming
 	if f == nil {
 		return nil
 	}
+	s.incoming = nil
 	return f.Close()
 }
 
-// giveUp drops what was received, and returns why.
-func (s *Snapshots) giveUp(why error) error {
-	return errors.Join(why, s.stop(), removeIfThere(s.files.fsys, s.receivedName()))
+// discardIncoming closes and removes the file that is being received. It returns cause, which may be
+// nil, joined with any errors of its own.
+func (s *Snapshots) discardIncoming(cause error) error {
+	closeErr := s.closeIncoming()
+	removeErr := removeIfExists(s.files.fsys, s.incomingPath())
+	return errors.Join(cause, closeErr, removeErr)
 }
 
-func (s *Snapshots) receivedName() string { return path.Join(s.files.dir, receivedTmp) }
-
-// Received ends the file that Receive filled: it verifies all of it while load reads the
-// state, and makes it durable. As with Write, a Save brings it into force. Damage is no
-// *CorruptError here: it came from outside, and only the received file is lost.
-func (s *Snapshots) Received(load func(state io.Reader) error) (raft.Snapshot, error) {
-	if s.received == nil {
-		return raft.Snapshot{}, errors.New("no snapshot was being received")
-	}
-	r, m, err := newSnapshotReader(s.received, receivedTmp)
-	if err == nil {
-		err = r.loadAll(load)
-	}
-	if err != nil {
-		return raft.Snapshot{}, s.giveUp(fmt.Errorf("the received snapshot cannot be used: %v", err))
-	}
-	if err := errors.Join(s.received.Sync(), s.stop()); err != nil {
-		return raft.Snapshot{}, s.giveUp(err)
-	}
-	return m, rename(s.files.fsys, s.files.dir, receivedTmp, snapshotName(positionOf(m), completeSuffix))
-}
-
-// Load verifies the snapshot in force while load reads the state out of it. Damage is a
-// *CorruptError.
-func (s *Snapshots) Load(m raft.Snapshot, load func(state io.Reader) error) error {
-	_, err := s.files.read(positionOf(m), snapshotSuffix, load)
-	return err
-}
+func (s *Snapshots) incomingPath() string { return path.Join(s.files.dir, receivedTmpName) }

@@ -150,7 +150,8 @@ func TestSnapshotTravelsInChunks(t *testing.T) {
 		require.NoError(t, err)
 		require.LessOrEqual(t, len(chunk), raft.MaxChunkBytes)
 		require.NoError(t, to.Snapshots().Receive(offset, chunk))
-		if offset += uint64(len(chunk)); offset == size {
+		offset += uint64(len(chunk))
+		if offset == size {
 			require.Equal(t, 3, chunks)
 			break
 		}

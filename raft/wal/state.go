@@ -7,113 +7,123 @@ import (
 	"dbdb/raft"
 )
 
-// position is an index and the term of the entry there.
+// This file checks that each Save is consistent with the Saves before it. Log.Write and recovery use
+// the same checks, so recovery accepts whatever was written. A first reading can skip this file.
+
+// position identifies a log entry by its index and term. A snapshot's position is the position of
+// the last entry that it covers.
 type position struct {
 	index raft.Index
 	term  raft.Term
 }
 
-func positionOf(m raft.Snapshot) position { return position{m.Index, m.Term} }
+func positionOf(snapshot raft.Snapshot) position { return position{snapshot.Index, snapshot.Term} }
 
 func (p position) String() string { return fmt.Sprintf("%d@%d", p.index, p.term) }
 
-// summary is what the log says, except for its entries. Each segment's header repeats it, so
+// wellFormed reports whether p is either the zero position, or has both an index and a term.
+func (p position) wellFormed() bool { return (p.index == 0) == (p.term == 0) }
+
+// summary is the persistent state without the entries. Each segment's header holds a summary, so
 // that recovery can begin at any segment.
 type summary struct {
 	term     raft.Term
 	vote     raft.NodeID
-	last     position // the end of the log
-	snapshot position // the one in force; zero if there is none
+	last     position // the last entry of the log
+	snapshot position // the current snapshot, or the zero position if there is no snapshot
 }
 
-// validate checks that a log can have such a summary.
+// validate returns an error if no sequence of Saves could lead to this summary.
 func (s summary) validate() error {
 	switch {
 	case s.term > raft.MaxTerm || s.last.index > raft.MaxIndex:
 		return fmt.Errorf("currentTerm %d and last entry %v are out of range", s.term, s.last)
-	case s.last.term > s.term || (s.last.index == 0) != (s.last.term == 0):
+	case s.last.term > s.term || !s.last.wellFormed():
 		return fmt.Errorf("last entry %v in currentTerm %d", s.last, s.term)
-	case s.snapshot.index > s.last.index || s.snapshot.term > s.last.term || (s.snapshot.index == 0) != (s.snapshot.term == 0):
+	case s.snapshot.index > s.last.index || s.snapshot.term > s.last.term || !s.snapshot.wellFormed():
 		return fmt.Errorf("snapshot %v of a log that ends with %v", s.snapshot, s.last)
 	}
 	return nil
 }
 
-// state is what it takes to judge the next Save. Write and recovery judge by the same rules,
-// so recovery can read whatever was written.
+// state is what the WAL must remember in order to validate the next Save.
 type state struct {
 	summary
-	// terms has the first entry of each term, oldest first, as far back as the snapshot or
-	// the entry before the first segment that remains. The first term is 0 if a truncation
-	// went back beyond that: only the next segment's header tells it then.
-	terms []position
-	// hasVersion: there was a version of the cluster, in an entry or a snapshot.
-	hasVersion bool
+	// termStarts holds the first known entry of each term, oldest first, and is never empty. It gives
+	// the term of every entry back to the snapshot, or back to where recovery began.
+	//
+	// Recovery may replay a truncation that reaches back into a removed segment. The term of the
+	// log's last entry is then unknown, and termStarts[0].term is 0. See learnLastTerm.
+	termStarts []position
+	// hasClusterVersion is set once the configuration in an entry or a snapshot has had a cluster
+	// version. See raft.Configuration.Version.
+	hasClusterVersion bool
 }
 
-// stateAt is the state of a log that begins with this summary.
-func stateAt(s summary) state { return state{summary: s, terms: []position{s.last}} }
+// newState returns the state from which recovery replays a segment that starts with this summary.
+func newState(s summary) state { return state{summary: s, termStarts: []position{s.last}} }
 
-// record is a Save as it stands in the log.
-type record struct {
-	raft.Save
-	// empties records that the log did not hold the snapshot's last entry, so that all its
-	// entries went (Figure 13, rules 6 and 7). Recovery may not see it: the segment with
-	// that entry may be gone.
-	empties bool
-}
-
-// recordOf makes the record of the next Save.
+// recordOf returns the record for the next Save. It does not change the state.
 func (s *state) recordOf(save raft.Save) record {
-	p := positionOf(save.Snapshot)
-	held, _ := s.holds(p)
-	held = held && (save.TruncateFrom == 0 || save.TruncateFrom > p.index)
-	return record{save, p.index != 0 && !held}
+	if save.Snapshot.Index == 0 {
+		return record{Save: save}
+	}
+	// A Save's truncation comes before its snapshot, and may remove the snapshot's last entry.
+	held, _ := s.holds(positionOf(save.Snapshot))
+	truncated := save.TruncateFrom != 0 && save.TruncateFrom <= save.Snapshot.Index
+	return record{Save: save, discardsLog: !held || truncated}
 }
 
-// holds reports whether the entry at p's index has p's term, if that is known.
+// holds reports whether the log has an entry with p's index and term. Both results are false if the
+// term at that index is unknown.
 func (s *state) holds(p position) (held, known bool) {
 	if p.index > s.last.index {
 		return false, true
 	}
-	k := s.termOf(p.index)
-	if k < 0 || s.terms[k].term == 0 {
+	k := s.findTermStart(p.index)
+	if k < 0 || s.termStarts[k].term == 0 {
 		return false, false
 	}
-	return s.terms[k].term == p.term, true
+	return s.termStarts[k].term == p.term, true
 }
 
-// termOf returns which of the terms an index is in, -1 if that is not known any more.
-func (s *state) termOf(i raft.Index) int {
-	k := len(s.terms) - 1
-	for k >= 0 && s.terms[k].index > i {
+// findTermStart returns the k for which termStarts[k] has the term of the entry at index. It returns
+// -1 if the entry is older than termStarts[0].
+func (s *state) findTermStart(index raft.Index) int {
+	k := len(s.termStarts) - 1
+	for k >= 0 && s.termStarts[k].index > index {
 		k--
 	}
 	return k
 }
 
-// save judges a record and carries it out.
-func (s *state) save(r record) error {
+// accept validates a record and updates the state with it. After an error, the state may be partly
+// updated and must not be used.
+func (s *state) accept(r record) error {
 	if err := s.advance(r.Term, r.VotedFor, r.TruncateFrom); err != nil {
 		return err
 	}
 	if r.Snapshot.Index != 0 {
-		s.hasVersion = s.hasVersion || r.Snapshot.Configuration.Version > 0
-		if err := s.install(positionOf(r.Snapshot), r.empties); err != nil {
+		if r.Snapshot.Configuration.Version > 0 {
+			s.hasClusterVersion = true
+		}
+		if err := s.acceptSnapshot(positionOf(r.Snapshot), r.discardsLog); err != nil {
 			return err
 		}
 	}
 	for _, e := range r.Entries {
-		if err := s.add(e); err != nil {
+		if err := s.acceptEntry(e); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// advance carries out a Save's term, vote and truncation. A term that goes back or a vote
-// that changes within a term would let a server vote twice (§5.2). What a snapshot covers is
-// committed and never truncated.
+// advance validates a record's term, vote and truncation, and updates the state with them.
+//
+// The term must not decrease, and the vote must not change within a term, because either would let
+// the server vote twice (§5.2). The entries that a snapshot covers are committed, so they must not
+// be truncated.
 func (s *state) advance(term raft.Term, vote raft.NodeID, truncateFrom raft.Index) error {
 	switch {
 	case term > raft.MaxTerm:
@@ -131,35 +141,39 @@ func (s *state) advance(term raft.Term, vote raft.NodeID, truncateFrom raft.Inde
 	}
 	s.term, s.vote = term, vote
 	if truncateFrom != 0 {
-		s.truncate(truncateFrom - 1)
+		s.truncateAfter(truncateFrom - 1)
 	}
 	return nil
 }
 
-// leaveCluster lets the next Save have any term that the entries allow.
+// leaveCluster forgets the term and the vote, so that the next Save may have a lower term.
 func (s *state) leaveCluster() { s.term, s.vote = 0, "" }
 
-// truncate makes last the end of the log.
-func (s *state) truncate(last raft.Index) {
-	s.terms = s.terms[:max(s.termOf(last), 0)+1]
-	if last == s.snapshot.index {
-		s.terms[0] = s.snapshot
-	} else if last < s.terms[0].index {
-		s.terms[0] = position{index: last}
+// truncateAfter makes the entry at lastIndex the last entry of the log.
+func (s *state) truncateAfter(lastIndex raft.Index) {
+	keep := max(s.findTermStart(lastIndex), 0) + 1
+	s.termStarts = s.termStarts[:keep]
+	if lastIndex == s.snapshot.index {
+		s.termStarts[0] = s.snapshot
+	} else if lastIndex < s.termStarts[0].index {
+		s.termStarts[0] = position{index: lastIndex} // The entry's term is unknown.
 	}
-	s.last = position{last, s.terms[len(s.terms)-1].term}
+	s.last = position{lastIndex, s.termStarts[keep-1].term}
 }
 
-// learnLastTerm takes the term of the last entry from a segment's header if it is unknown.
+// learnLastTerm fills in the term of the log's last entry if a truncation left that term unknown.
+// Recovery passes the last entry's position from the next segment's header.
 func (s *state) learnLastTerm(last position) {
 	if s.last.index == last.index && s.last.term == 0 {
-		s.last, s.terms[0] = last, last
+		s.last = last
+		s.termStarts[0] = last
 	}
 }
 
-// install carries out a snapshot.
-func (s *state) install(p position, empties bool) error {
+// acceptSnapshot validates the snapshot at p and makes it the current snapshot.
+func (s *state) acceptSnapshot(p position, discardsLog bool) error {
 	held, known := s.holds(p)
+	mustDiscardLog := !held
 	switch {
 	case p.term == 0 || p.index > raft.MaxIndex:
 		return fmt.Errorf("a snapshot cannot end with %v", p)
@@ -167,25 +181,27 @@ func (s *state) install(p position, empties bool) error {
 		return fmt.Errorf("snapshot %v is not newer than the current snapshot %v", p, s.snapshot)
 	case p.term > s.term:
 		return fmt.Errorf("snapshot %v is newer than currentTerm %d", p, s.term)
-	case known && held == empties:
-		return fmt.Errorf("snapshot %v empties the log: %v; the log holds its last entry: %v", p, empties, held)
+	case known && discardsLog != mustDiscardLog:
+		return fmt.Errorf("snapshot %v empties the log: %v; the log holds its last entry: %v", p, discardsLog, held)
 	}
 	s.snapshot = p
-	if empties {
-		s.last, s.terms = p, []position{p}
+	if discardsLog {
+		s.last = p
+		s.termStarts = []position{p}
 		return nil
 	}
 	if s.last.index == p.index {
-		s.last = p
+		s.last = p // The last entry's term may have been unknown.
 	}
-	// The terms before p are not needed any more.
-	s.terms = slices.Delete(s.terms, 0, max(s.termOf(p.index), 0))
+	// No later Save can refer to the terms before the snapshot's term.
+	obsolete := max(s.findTermStart(p.index), 0)
+	s.termStarts = slices.Delete(s.termStarts, 0, obsolete)
 	return nil
 }
 
-// add appends an entry. Its index is the next one, its term not older than the
-// entry before it and not newer than currentTerm (§5.3).
-func (s *state) add(e raft.Entry) error {
+// acceptEntry validates an entry and makes it the last entry of the log. The entry must have the
+// next index, and its term must lie between the previous entry's term and currentTerm (§5.3).
+func (s *state) acceptEntry(e raft.Entry) error {
 	switch {
 	case e.Index != s.last.index+1:
 		return fmt.Errorf("entry %v follows index %d", e, s.last.index)
@@ -197,16 +213,19 @@ func (s *state) add(e raft.Entry) error {
 		return fmt.Errorf("entry %v is newer than currentTerm %d", e, s.term)
 	case e.Kind > raft.EntryConfiguration:
 		return fmt.Errorf("entry %v has unknown kind %d", e, e.Kind)
-	case e.Kind == raft.EntryConfiguration:
+	}
+	if e.Kind == raft.EntryConfiguration {
 		c, err := raft.DecodeConfiguration(e.Data)
 		if err != nil {
 			return fmt.Errorf("entry %v: %w", e, err)
 		}
-		s.hasVersion = s.hasVersion || c.Version > 0
+		if c.Version > 0 {
+			s.hasClusterVersion = true
+		}
 	}
 	s.last = position{e.Index, e.Term}
-	if e.Term != s.terms[len(s.terms)-1].term {
-		s.terms = append(s.terms, s.last)
+	if e.Term != s.termStarts[len(s.termStarts)-1].term {
+		s.termStarts = append(s.termStarts, s.last)
 	}
 	return nil
 }
