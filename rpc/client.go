@@ -12,49 +12,44 @@ import (
 	"dbdb/raft/replica"
 )
 
-// maxOpenCalls bounds the open calls on one connection: as many as a node has requests of
-// clients. The core has a handful open. Beyond the limit calls fail instead of filling memory.
-const maxOpenCalls = 4096
+// This file holds Client, where every call starts. Read it first.
 
+// These calls have fixed timeouts. The other Raft RPCs use Options.CallTimeout.
 const (
-	// voteTimeout is how long a RequestVote that is no pre-vote waits. The voter answers
-	// when its vote is durable: if a slow disk needed longer than CallTimeout, no election
-	// would ever end. A late vote is harmless, as it counts in its own term only.
+	// voteTimeout applies to a RequestVote that is not a pre-vote. A voter replies only once its
+	// vote is durable, so with a disk slower than CallTimeout no election would ever succeed. A
+	// late vote is harmless, because it counts only in its own term.
 	voteTimeout = 5 * time.Second
-	// readIndexTimeout is longer than CallTimeout because the leader asks a majority first.
+	// readIndexTimeout is longer than the default CallTimeout, because the leader must hear from a
+	// majority before it replies.
 	readIndexTimeout = 2 * time.Second
-	// snapshotTimeout is for one chunk: 1 MiB takes 8.4 s over a link of 1 Mbit/s, and then
-	// the follower writes it to its disk. No election waits for it.
+	// snapshotTimeout applies to one snapshot chunk. A chunk of 1 MiB takes 8.4 s over a link of
+	// 1 Mbit/s, and the follower must then write it to disk. The long timeout delays no election.
 	snapshotTimeout = 10 * time.Second
-	// requestTimeout is for a ClientRequest whose context has no earlier deadline.
-	requestTimeout = 10 * time.Second
-	// pingAfter is how long a ClientRequest waits before it asks whether the connection works.
-	// The leader itself may need longer, as it waits for a majority.
-	pingAfter = 200 * time.Millisecond
 )
 
-// Options are the settings of a Client. A zero field means the default.
+// Options are the settings of a Client. A zero field selects the default.
 type Options struct {
-	// CallTimeout is how long a pre-vote, an AppendEntries or a TimeoutNow waits for its
-	// reply. Default 1 s: a round trip between continents takes up to 400 ms, and a slow
-	// fsync is no failure. A longer one would keep a broken connection.
+	// CallTimeout is how long a pre-vote, an AppendEntries or a TimeoutNow waits for its reply. The
+	// default is 1 s, because a round trip between continents takes up to 400 ms, and a slow fsync
+	// is not a failure. A longer timeout would delay the replacement of a broken connection.
 	CallTimeout time.Duration
-	// DialTimeout bounds name lookup, connection and hello. Default 2 s: TCP repeats
-	// a lost first packet after 1 s.
+	// DialTimeout limits the total time for name lookup, connecting and the handshake. The default
+	// is 2 s, because TCP retransmits a lost first packet after 1 s.
 	DialTimeout time.Duration
-	// Dial opens a connection to a member's RaftAddr. The default is TCP, which looks
-	// the name up each time: a container that restarts has another address.
+	// Dial opens a connection to a member's RaftAddr. The default dials TCP and looks up the host
+	// name every time, because a container may restart with another IP address.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
-	// Key is for TLS; the default is none.
+	// Key enables mutual TLS. By default, connections do not use TLS.
 	Key *Key
-	// Advertise returns this server's address, for the hello. local is this machine's host on
-	// the connection. The default gives none.
+	// Advertise returns the address at which peers can reach this server, to be sent in the
+	// handshake. Its argument is the local host of the new connection. By default, no address is
+	// sent.
 	Advertise func(local string) string
-	// ClusterVersion returns the version of the cluster. A member that only knows an older one is not
-	// called. The default is a cluster that was never raised.
+	// ClusterVersion returns the cluster version (see raft.Raft.RaiseVersion). The client sends no
+	// requests to a member that supports only older versions. The default is raft.OldestVersion.
 	ClusterVersion func() uint64
-	// Logger reports when a member becomes reachable and when it ceases to be.
-	// Default slog.Default().
+	// Logger reports when a member becomes reachable or unreachable. The default is slog.Default().
 	Logger *slog.Logger
 }
 
@@ -70,72 +65,75 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Client makes Raft's calls to other servers. It is a replica.Transport: no method
-// blocks, every done is called exactly once and never inside the call that was given
-// it, and calls to one server arrive there in the order in which they were made. Only an
-// InstallSnapshot may overtake other calls, and they it: chunks have a connection of their
-// own, so that no heartbeat waits behind one.
+// Client sends Raft's requests to other servers. It implements replica.Transport. The method for
+// each Raft RPC returns without blocking. Its done callback is called exactly once, and never from
+// within the method.
 //
-// done runs on a goroutine of the client. While it blocks, other calls to the same
-// server make no progress, and Close waits for it.
+// Requests arrive at a peer in the order in which they were made, with two exceptions that keep
+// heartbeats from waiting. Snapshot chunks use a separate connection, so they are ordered only
+// among themselves. And a request without entries, such as a heartbeat, may overtake requests with
+// entries that have not yet been sent in full.
+//
+// A done callback runs on one of the client's goroutines. While it blocks, other calls to the same
+// peer may make no progress, and Close waits for it.
 type Client struct {
-	me         Identity
-	opts       Options
-	complaints *complaints // by server: all connections to one fail together
+	me   Identity
+	opts Options
+	// logLimiter is keyed by peer, not by connection, because all connections to a peer tend to
+	// fail together.
+	logLimiter *logLimiter
 
-	mu       sync.Mutex
-	closed   bool
-	members  raft.Configuration
-	peers    map[peerKey]*peer // started at their first call
-	wg       sync.WaitGroup
-	moved    sync.Map // NodeID to address: see Moved
-	answers  sync.Map // NodeIDs that answer, as the log has it
-	slow     sync.Map // NodeIDs behind a slow link, as the log has it
-	checking sync.Map // NodeIDs whose connection for requests is being checked
+	// wg counts the goroutines and callbacks that Close waits for.
+	wg sync.WaitGroup
+
+	// mu guards the fields below it. It is locked before any sender's mu.
+	mu      sync.Mutex
+	closed  bool
+	members raft.Configuration
+	senders map[senderKey]*sender // each started by its first call
+
+	// The keys of these maps are the NodeIDs of peers. The maps do not need mu.
+	advertisedAddrs sync.Map // the addresses recorded by Moved
+	loggedReachable sync.Map // the peers last logged as reachable
+	loggedSlow      sync.Map // the peers whose link has been logged as slow
+	pinging         sync.Map // the peers to which ClientRequest has a ping pending
 }
 
-type peerKey struct {
-	id   raft.NodeID
+type senderKey struct {
+	peer raft.NodeID
 	kind connKind
 }
 
 var _ replica.Transport = (*Client)(nil)
 
-// NewClient makes a client that speaks for me. It can call the members that Configure names.
+// NewClient returns a client that identifies itself to peers as me. It can call only the members
+// that are passed to Configure.
 func NewClient(me Identity, opts Options) *Client {
-	return &Client{me: me, opts: opts.withDefaults(), complaints: newComplaints(), peers: make(map[peerKey]*peer)}
+	return &Client{
+		me:         me,
+		opts:       opts.withDefaults(),
+		logLimiter: newLogLimiter(),
+		senders:    make(map[senderKey]*sender),
+	}
 }
 
-// Configure sets the members and their addresses. The connections to a member that is gone,
-// or has a new address, are closed, and the open calls to it end with an error.
+// Configure sets the members and their addresses. If a member was removed or has a new address, its
+// connections are closed, and the pending calls to it end with an error.
 func (c *Client) Configure(members raft.Configuration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.members = members
-	for key, p := range c.peers {
-		m, stays := members.Member(key.id)
-		if stays && m.RaftAddr == p.addr {
+	for key, s := range c.senders {
+		m, isMember := members.Member(key.peer)
+		if isMember && m.RaftAddr == s.addr {
 			continue
 		}
-		delete(c.peers, key)
-		if stays {
-			p.close(errMoved)
+		delete(c.senders, key)
+		if isMember {
+			s.close(errAddrChanged)
 		} else {
-			p.close(errUnknown)
+			s.close(errNotMember)
 		}
-	}
-}
-
-// Moved notes the address that a member gives as its own. Calls use it while the member does
-// not answer at its address in the configuration: after a majority has moved, no leader could
-// change that one. While the member answers, the address is ignored, as it may be that of a
-// copy of the member's data directory.
-func (c *Client) Moved(id raft.NodeID, addr string) {
-	c.mu.Lock()
-	_, member := c.members.Member(id)
-	c.mu.Unlock()
-	if member && !c.Reachable(id) {
-		c.moved.Store(id, addr)
 	}
 }
 
@@ -146,147 +144,82 @@ func (c *Client) RequestVote(to raft.NodeID, a raft.RequestVoteArgs, done func(r
 		timeout = c.opts.CallTimeout
 	}
 	call := newCall(kindRequestVoteArgs, a, EncodeRequestVoteArgs, DecodeRequestVoteReply, done)
-	c.call(to, forCalls, call, timeout)
+	c.start(to, forRaft, call, timeout)
 }
 
-// AppendEntries sends a server entries, or a heartbeat.
+// AppendEntries sends entries or a heartbeat to a server.
 func (c *Client) AppendEntries(to raft.NodeID, a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply, error)) {
 	call := newCall(kindAppendEntriesArgs, a, EncodeAppendEntriesArgs, DecodeAppendEntriesReply, done)
-	call.inOrder = len(a.Entries) > 0
-	c.call(to, forCalls, call, c.opts.CallTimeout)
+	call.bulk = len(a.Entries) > 0
+	c.start(to, forRaft, call, c.opts.CallTimeout)
 }
 
-// InstallSnapshot sends a server a chunk of a snapshot.
+// InstallSnapshot sends a snapshot chunk to a server.
 func (c *Client) InstallSnapshot(to raft.NodeID, a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply, error)) {
 	call := newCall(kindInstallSnapshotArgs, a, EncodeInstallSnapshotArgs, DecodeInstallSnapshotReply, done)
-	call.inOrder = true
-	c.call(to, forSnapshots, call, snapshotTimeout)
+	call.bulk = true
+	c.start(to, forSnapshots, call, snapshotTimeout)
 }
 
 // TimeoutNow asks a server to start an election at once.
 func (c *Client) TimeoutNow(to raft.NodeID, a raft.TimeoutNowArgs, done func(raft.TimeoutNowReply, error)) {
 	call := newCall(kindTimeoutNowArgs, a, EncodeTimeoutNowArgs, DecodeTimeoutNowReply, done)
-	c.call(to, forCalls, call, c.opts.CallTimeout)
+	c.start(to, forRaft, call, c.opts.CallTimeout)
 }
 
-// ReadIndex asks the leader for an index from which a read may be served.
+// ReadIndex asks the leader for the log index that this server must apply before it serves a read.
 func (c *Client) ReadIndex(to raft.NodeID, a raft.ReadIndexArgs, done func(raft.ReadIndexReply, error)) {
 	call := newCall(kindReadIndexArgs, a, EncodeReadIndexArgs, DecodeReadIndexReply, done)
-	c.call(to, forCalls, call, readIndexTimeout)
+	c.start(to, forRaft, call, readIndexTimeout)
 }
 
-// ClientRequest has the leader carry out a client's request (thesis, figure 6.1), and returns
-// its reply. The error is raft.ErrOutcomeUnknown if the request may have arrived. After any
-// other error it did not, and never will. The request must not change afterwards.
-func (c *Client) ClientRequest(ctx context.Context, to raft.NodeID, request []byte) (reply []byte, err error) {
-	ended := make(chan struct{})
-	call := newCall(kindClientRequestArgs, request, appendBytes, sameBytes, func(r []byte, e error) {
-		reply, err = r, e
-		close(ended)
-	})
-	call.inOrder = len(request) > largeFrame/2
-	p := c.call(to, forRequests, call, requestTimeout)
-	ping := time.NewTicker(pingAfter)
-	defer ping.Stop()
-	for {
-		select {
-		case <-ended:
-			if err != nil && call.sent {
-				err = raft.ErrOutcomeUnknown
-			}
-			return reply, err
-		case <-ctx.Done():
-			if p != nil {
-				p.fail(call, ctx.Err())
-			}
-			<-ended
-		case <-ping.C:
-			// If the connection is silent for CallTimeout, it is replaced. One ping at a time serves all
-			// requests that wait for the same server.
-			if _, checking := c.checking.LoadOrStore(to, true); !checking {
-				c.ping(to, forRequests, c.opts.CallTimeout, func() { c.checking.Delete(to) })
-			}
-		}
-	}
-}
-
-// ping makes an empty request. done is called when it has ended.
-func (c *Client) ping(to raft.NodeID, k connKind, timeout time.Duration, done func()) {
-	c.call(to, k, newCall(kindClientRequestArgs, nil, appendBytes, sameBytes, func([]byte, error) { done() }), timeout)
-}
-
-// call gives a call to its peer, and returns that, or nil if there is none. If that fails, the
-// callback needs a goroutine: it must not run inside the method.
-func (c *Client) call(to raft.NodeID, k connKind, call *call, timeout time.Duration) *peer {
+// start queues a call with the sender for the given peer and kind of connection. It returns that
+// sender, or nil if the client is closed or the peer is not a member.
+//
+// A call that cannot be queued is ended on a new goroutine, because done must never run within the
+// method that it was passed to.
+func (c *Client) start(to raft.NodeID, kind connKind, call *call, timeout time.Duration) *sender {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
-		go call.end(errClosed) // Close does not wait for it
+		go call.end(errClosed) // Close may have returned already, so wg does not count this goroutine.
 		return nil
 	}
-	p := c.peer(to, k)
-	err := errUnknown
-	if p != nil {
-		err = p.enqueue(call, timeout)
+	s := c.senderFor(to, kind)
+	err := errNotMember
+	if s != nil {
+		err = s.enqueue(call, timeout)
 	}
 	if err != nil {
 		c.wg.Go(func() { call.end(err) })
 	}
-	return p
+	return s
 }
 
-// peer returns the peer of a member, nil if the configuration has none. The caller holds mu.
-func (c *Client) peer(id raft.NodeID, k connKind) *peer {
-	key := peerKey{id, k}
-	if p := c.peers[key]; p != nil {
-		return p
+// senderFor returns the sender for a peer and a kind of connection, and starts the sender on first
+// use. It returns nil if the peer is not a member. The caller holds mu.
+func (c *Client) senderFor(peer raft.NodeID, kind connKind) *sender {
+	key := senderKey{peer, kind}
+	if s := c.senders[key]; s != nil {
+		return s
 	}
-	m, found := c.members.Member(id)
-	if !found {
+	m, isMember := c.members.Member(peer)
+	if !isMember {
 		return nil
 	}
-	p := &peer{client: c, id: id, addr: m.RaftAddr, kind: k}
-	p.work = sync.NewCond(&p.mu)
-	p.ctx, p.cancel = context.WithCancelCause(context.Background())
-	p.timer = time.AfterFunc(time.Hour, p.expire)
-	c.wg.Go(p.write)
-	c.peers[key] = p
-	return p
+	s := newSender(c, peer, m.RaftAddr, kind)
+	c.wg.Go(s.run)
+	c.senders[key] = s
+	return s
 }
 
-// Reachable reports whether there is a connection to a member that has answered our hello.
-// Connections are made for calls: a member is not reachable before the first one. Those for
-// snapshots do not count.
-func (c *Client) Reachable(id raft.NodeID) bool { return c.isConnected(id, forCalls) }
-
-func (c *Client) isConnected(id raft.NodeID, k connKind) bool {
-	c.mu.Lock()
-	p := c.peers[peerKey{id, k}]
-	c.mu.Unlock()
-	return p != nil && p.reachable()
-}
-
-// Refusal returns why there is no connection to a member that runs, or "".
-func (c *Client) Refusal(id raft.NodeID) string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, k := range []connKind{forCalls, forRequests} {
-		if p := c.peers[peerKey{id, k}]; p != nil {
-			if reason := p.refusal(); reason != "" {
-				return reason
-			}
-		}
-	}
-	return ""
-}
-
-// Close ends all open calls with an error and waits until the client's goroutines have
-// ended. Later calls end with an error, too.
+// Close ends all pending calls with an error, and waits for the client's goroutines to exit. Calls
+// made after Close also end with an error.
 func (c *Client) Close() {
 	c.mu.Lock()
 	c.closed = true
-	for _, p := range c.peers {
-		p.close(errClosed)
+	for _, s := range c.senders {
+		s.close(errClosed)
 	}
 	c.mu.Unlock()
 	c.wg.Wait()

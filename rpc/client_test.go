@@ -102,7 +102,7 @@ func TestCallsReachTheHandlerInTheirOrder(t *testing.T) {
 	})
 }
 
-// The first message leaves in pieces.
+// The first message is sent in fragments.
 func TestEntriesDoNotOvertakeALargeMessage(t *testing.T) {
 	var seen []uint64
 	note := answering{appendEntries: func(a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply)) {
@@ -127,7 +127,7 @@ func TestCallThatCannotBeMadeEndsAfterItsMethod(t *testing.T) {
 	c := newClient(t, "127.0.0.1:1", Options{})
 	var mu sync.Mutex
 	ended := make(chan error)
-	for _, want := range []error{errUnknown, errClosed} {
+	for _, want := range []error{errNotMember, errClosed} {
 		mu.Lock() // a callback inside the method would wait here without end
 		c.AppendEntries(n3, heartbeat(), func(_ raft.AppendEntriesReply, err error) {
 			mu.Lock()
@@ -284,7 +284,7 @@ func TestServerThatHangsUpAfterTheHelloIsNotDialledOncePerCall(t *testing.T) {
 			}
 		}()
 		for range 1000 {
-			assert.ErrorIs(t, callOnce(c), errHangUp)
+			assert.ErrorIs(t, callOnce(c), errClosedByPeer)
 			time.Sleep(time.Millisecond)
 		}
 		assert.Less(t, n.dialled(), 8)
@@ -297,7 +297,7 @@ func TestServerThatDoesNotAnswerTheHelloIsGivenUp(t *testing.T) {
 		assert.ErrorIs(t, callOnce(c), errTimeout)
 		time.Sleep(time.Second)
 		synctest.Wait()
-		assert.ErrorIs(t, callOnce(c), errNoHello)
+		assert.ErrorIs(t, callOnce(c), errHandshakeTimeout)
 	})
 }
 
@@ -320,9 +320,9 @@ func TestServerOfAnotherVersionIsRefusedWithAReason(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, c *Client, n *network) {
 		go func() {
 			conn, _ := n.Accept()
-			readHello(newRawConn(t, conn).in)
+			readEnvelope(newRawConn(t, conn).in)
 			buf := welcome{testCluster, n2, "unknown format version 4"}.encode(newestVersion)
-			buf[len(helloMagic)] = 1
+			buf[len(envelopeMagic)] = 1
 			conn.Write(resealedHello(buf))
 		}()
 		var refused *RefusedError
@@ -332,7 +332,7 @@ func TestServerOfAnotherVersionIsRefusedWithAReason(t *testing.T) {
 }
 
 func TestConfigurationClosesConnectionsOfMembersThatAreGoneOrMoved(t *testing.T) {
-	for want, now := range map[error]raft.Configuration{errUnknown: {}, errMoved: members("elsewhere:2222")} {
+	for want, now := range map[error]raft.Configuration{errNotMember: {}, errAddrChanged: members("elsewhere:2222")} {
 		inBubble(t, silent, func(t *testing.T, c *Client, n *network) {
 			call, chunk := start(c.AppendEntries, heartbeat()), start(c.InstallSnapshot, largestChunk())
 			synctest.Wait()
@@ -385,7 +385,7 @@ func TestCloseEndsOpenCallsAndWaitsForNothingElse(t *testing.T) {
 func TestCallsBeyondTheLimitAreRefused(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, c *Client, n *network) {
 		blackHole(t, n)
-		for range maxOpenCalls {
+		for range maxPendingCalls {
 			start(c.AppendEntries, heartbeat())
 		}
 		assert.ErrorIs(t, callOnce(c), errBusy)
@@ -406,19 +406,19 @@ func TestServerThatLeavesManyCallsUnansweredLosesItsConnection(t *testing.T) {
 				}
 			}
 		}()
-		for range maxUnanswered / maxOpenCalls {
-			for range maxOpenCalls - 1 {
+		for range maxMissingReplies / maxPendingCalls {
+			for range maxPendingCalls - 1 {
 				start(c.AppendEntries, heartbeat())
 			}
 			time.Sleep(500 * time.Millisecond)
 			require.NoError(t, (<-start(c.TimeoutNow, raft.TimeoutNowArgs{Term: 1, LeaderID: n1})).err)
 			time.Sleep(600 * time.Millisecond)
 		}
-		for range maxUnanswered/maxOpenCalls + 1 {
+		for range maxMissingReplies/maxPendingCalls + 1 {
 			start(c.AppendEntries, heartbeat())
 		}
 		synctest.Wait()
-		assert.ErrorIs(t, callOnce(c), errMissing)
+		assert.ErrorIs(t, callOnce(c), errMissingReplies)
 	})
 }
 
@@ -434,7 +434,7 @@ func TestMessageThatIsTooLongFailsAlone(t *testing.T) {
 
 func TestMalformedReplyEndsTheConnectionAndTheCall(t *testing.T) {
 	for name, reply := range map[string]struct {
-		kind    kind
+		kind    frameKind
 		payload []byte
 	}{
 		"another kind": {kindRequestVoteReply, EncodeRequestVoteReply(nil, raft.RequestVoteReply{Term: 1})},
@@ -499,7 +499,7 @@ func TestEveryCallEndsOnceWhileConnectionsBreak(t *testing.T) {
 }
 
 // With one connection for both, hashicorp/raft 1.5.0 had one election after the other
-// while it sent a snapshot. The chunk also takes longer than pieceTimeout.
+// while it sent a snapshot. The chunk also takes longer than readStepTimeout.
 func TestSlowChunkDelaysNoHeartbeat(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, c *Client, n *network) {
 		n.setLink(simnet.Link{Bandwidth: 1_000_000}) // for each connection

@@ -1,39 +1,111 @@
-// Package rpc carries Raft's calls between servers: it is the Transport of package
-// replica, on Go's net/rpc over TCP. Client makes calls; Server receives them and gives them
-// to a Handler, which package node implements.
+// Package rpc carries Raft's requests and replies between servers, using Go's net/rpc over TCP.
+// Every node has a [Client], which sends requests and implements replica.Transport, and a
+// [Server], which receives requests and passes them to a [Handler]. Package node implements the
+// Handler.
 //
-// net/rpc matches replies to calls and dispatches requests. This package adds:
+// net/rpc numbers the requests, dispatches each request to a method, and matches each reply to its
+// request. This package adds four things:
 //
-//   - a codec for untrusted input, which gob is not designed for;
-//   - deadlines, as a net/rpc call waits indefinitely;
-//   - reconnection, as an rpc.Client does not recover from a broken connection;
-//   - order, as rpc.Server's ServeCodec starts a goroutine for each request.
+//   - an encoding that is safe for untrusted input, which gob is not designed for;
+//   - deadlines, because a net/rpc call waits indefinitely;
+//   - reconnection, because a net/rpc client does not recover from a broken connection;
+//   - ordering, because net/rpc's ServeCodec starts a goroutine for each request.
 //
-// Reading order: wire.go (encoding), frame.go (framing), hello.go
-// (handshake), key.go (TLS), codec.go (net/rpc adapters); then the server
-// side: server.go, serverconn.go and handle.go; then the client side: client.go, peer.go and
-// connection.go. On both sides: flow.go (flow control).
+// # Terms
+//
+//   - A peer is another server.
+//   - A message is a request or a reply. A call is one request together with its reply.
+//   - A call is pending until it ends, either with its reply or with an error.
+//   - A frame wraps one message on a connection. It adds a length, a checksum, the kind of message
+//     and the sequence number of the call.
+//   - The handshake opens a connection. The dialing side sends a hello, the accepting side replies
+//     with a welcome, and each side checks the other's identity and protocol version.
+//   - A sender holds the pending calls to one peer for one connection, and dials that connection.
+//   - A fragment is a part of a large frame. On a slow link, a large frame is sent in fragments, so
+//     that heartbeats can be sent between them.
+//   - A client request comes from the layer above Raft: for example, a user's write that a follower
+//     forwards to the leader.
+//
+// # The path of one call
+//
+// On the leader:
+//
+//  1. Client.AppendEntries wraps its arguments and its done callback in a call, adds the call to
+//     the queue of the follower's sender, and returns.
+//  2. The sender's goroutine, sender.run, dials the follower if there is no connection. It then
+//     passes the call to net/rpc, in clientConn.send.
+//  3. net/rpc assigns a sequence number and calls clientConn.WriteRequest, which encodes the request
+//     into a frame. clientConn.send writes the frame to the connection.
+//
+// On the follower:
+//
+//  4. The connection's goroutine, serverConn.serve, has net/rpc read one request at a time.
+//     serverConn.ReadRequestHeader reads the frame, and ReadRequestBody decodes and validates the
+//     request.
+//  5. net/rpc calls service.AppendEntries, which passes the request to the Handler with a callback.
+//     The goroutine continues with the next request, without waiting for the reply.
+//  6. Once the entries are durable, the Handler calls the callback. serverConn.queueReply encodes
+//     the reply into a frame, and a second goroutine, serverConn.writeReplies, writes the frame.
+//
+// Back on the leader:
+//
+//  7. net/rpc's reader goroutine reads the frame with clientConn.ReadResponseHeader, and finds the
+//     call by its sequence number. ReadResponseBody passes both to sender.receive, which decodes
+//     the reply and calls done.
+//
+// If no reply arrives, done receives an error instead: from sender.expire at the call's deadline,
+// or from sender.disconnect when the connection breaks.
 //
 // # Connections
 //
-// A server dials each of the others, and sends its requests over connections that it
-// dialled. There are up to three to each: for calls, for the chunks of snapshots, and for the
-// requests of clients. So neither a chunk that takes seconds nor many writes delay a heartbeat.
-// Each is dialled when it is needed, and again, with a back-off, after it broke. The one for
-// requests, which nodes always need, also opens the one for calls, so that an election finds it open.
+// A server sends its requests only over connections that it dialed, and each reply returns on the
+// connection of its request. A server has up to three connections to each peer: one for snapshot
+// chunks, one for client requests, and the Raft connection for all other RPCs. Thus neither a chunk
+// that takes seconds nor a burst of forwarded writes delays a heartbeat.
 //
-// Requests on a connection are read, decoded and dispatched sequentially, so
-// pipelined AppendEntries reach the handler in their order. The replies may come later and
-// in any order. Every call ends by its deadline, whatever the other server does. Bytes are
-// not trusted: everything has a bound and a checksum, and is validated.
+// A connection is dialed when a call needs it, with a backoff after failures. Nodes send client
+// requests all the time, so opening that connection also opens the Raft connection, which is then
+// ready for the next election.
+//
+// The requests on a connection are read, decoded and dispatched one at a time, so pipelined entries
+// reach the Handler in order. The replies may return in any order. Received bytes are never
+// trusted: every frame has a size limit and a checksum, and every Raft message is validated.
+//
+// # Files
+//
+// These files hold the plain path above, in reading order. The two ends of a connection are also
+// the codecs through which net/rpc reads and writes.
+//
+//	client.go         Client, with a method for each Raft RPC
+//	call.go           one pending call
+//	sender.go         the queue of calls to one peer, and their deadlines
+//	clientconn.go     the dialing side of a connection
+//	server.go         Server, which accepts connections
+//	serverconn.go     the accepting side of a connection
+//	handler.go        Handler, and the methods that net/rpc dispatches to
+//	wire.go           the encoding of messages
+//	frame.go          the format of frames
+//
+// A first reading can skip the others:
+//
+//	dial.go           dialing, backoff, and peers whose address has changed
+//	handshake.go      the hello and the welcome
+//	version.go        the choice of a protocol version
+//	key.go            mutual TLS from a shared secret
+//	flow.go           flow control: how many bytes of large frames may be in flight
+//	fragment.go       sending and reassembling fragments
+//	clientrequest.go  forwarding of client requests
+//	nonmember.go      calls made without a member's identity, as when joining a cluster
+//	connlimit.go      limits on the number of accepted connections
+//	loglimiter.go     rate limiting of log lines
 //
 // # Caveats
 //
-//   - Without a Key there is no authentication and no encryption: a program that can reach the
-//     port and knows the cluster ID and a server's ID can depose leaders. Bind the port to a
+//   - Without a [Key] there is no authentication and no encryption. Any program that can reach the
+//     port, and knows the cluster ID and a server's ID, can depose leaders. Bind the port to a
 //     network that you trust.
-//   - The order of calls holds within one connection: a call made after a reconnect may
-//     overtake one that the old connection had already delivered. Raft allows that.
-//   - Once a frame starts to arrive, each 64 KiB must follow within 5 s, which is
-//     105 kbit/s.
+//   - Order holds only within one connection. A request sent after a reconnect may overtake a
+//     request that the old connection had already delivered. Raft allows that.
+//   - Once a frame starts to arrive, each 64 KiB of it must arrive within 5 s. A link must therefore
+//     carry at least 105 kbit/s.
 package rpc

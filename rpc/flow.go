@@ -1,161 +1,170 @@
 package rpc
 
-import (
-	"encoding/binary"
-	"time"
-)
+import "time"
 
-// On a slow link, a large message would silence its leader: heartbeats wait behind it on the connection,
-// and in the queues of routers, which all connections share. So a connection has only as many bytes of
-// large messages under way as arrive within queueTime, and a message that is longer leaves in pieces. Small
-// messages leave between them. The receiver tells when a large message or a piece has arrived.
+// This file implements flow control for large frames. A first reading can skip it.
+//
+// On a slow link, a large frame would delay the leader's heartbeats long enough to cause an
+// election. Heartbeats would wait behind the frame on their own connection, and also in the queues
+// of routers, which all connections share.
+//
+// Each connection therefore has a window, which limits how many bytes of large frames are in flight.
+// A frame that does not fit in the window is sent in fragments (see fragment.go). Small frames
+// ignore the window, and are sent between the fragments.
+//
+// The peer sends an ack for each large frame and each fragment. The time from sending to the ack is
+// the delivery time. When the delivery time rises above its minimum, data is queueing somewhere on
+// the link. The window adapts to keep that extra delay within maxQueueDelay.
+
 const (
-	// piecesSince is the first version that knows pieces.
-	piecesSince = 7
-	// largeFrame is the length from which on a message counts.
-	largeFrame = 16 << 10
-	// queueTime is a part of an election timeout, as a leader sends to several followers at once.
-	queueTime = 40 * time.Millisecond
+	// largeFrameBytes is the size above which a frame is subject to flow control.
+	largeFrameBytes = 16 << 10
+	// maxQueueDelay is the queueing delay that one connection may cause. It is only a fraction of an
+	// election timeout, because a leader sends to several followers at once.
+	maxQueueDelay = 40 * time.Millisecond
 
-	firstWindow = 8 << 10
-	minWindow   = 4 << 10
-	maxWindow   = 8 << 20
-	minPiece    = 2 << 10
+	initialWindow = 8 << 10
+	minWindow     = 4 << 10
+	maxWindow     = 8 << 20
 
-	// fastLink is 200 Mbit/s. What is slow there is a busy machine, and pieces would cost it more.
-	fastLink = 25_000_000
+	// Only the last fragment of a frame may be smaller than minFragmentBytes.
+	minFragmentBytes = 2 << 10
+	maxFragmentBytes = readStepBytes
+
+	// fastLinkBytesPerSecond is 200 Mbit/s. On a link this fast, a late ack indicates a busy machine
+	// rather than a queue, and fragments would only add to that machine's load.
+	fastLinkBytesPerSecond = 25_000_000
 )
 
-// flow is what a connection has under way of large messages, and how much that may be.
-type flow struct {
-	window   int           // bytes that may be
-	underWay []departure   // the oldest first
-	bytes    int           // of them
-	fastest  time.Duration // that something large took to arrive
-	narrowed time.Time     // what left before tells nothing new
-	held     []byte        // the rest of a message that leaves in pieces
-	since    time.Time     // when it began to leave
+// flowControl holds the window of one connection, and the frame that is being sent in fragments.
+// It does no I/O and reads no clock.
+type flowControl struct {
+	window        int            // the limit on inFlightBytes
+	inFlight      []transmission // oldest first, which is also the order of the acks
+	inFlightBytes int            // the total size of inFlight
 
-	carried int           // bytes that arrived lately
-	busy    time.Duration // that took
-	counted time.Time     // until when busy counts
+	// minDelivery is the shortest delivery time seen. It estimates the delivery time of the link
+	// when nothing is queued.
+	minDelivery time.Duration
+	// shrunkAt is when the window last shrank. Data sent before then was sent under the old window,
+	// so its delay must not shrink the window again.
+	shrunkAt time.Time
+
+	unsent           []byte    // the rest of the frame that is being sent in fragments
+	fragmentingSince time.Time // when the fragmenting of that frame began
+
+	// recentBytes divided by busyTime estimates the link's throughput.
+	recentBytes int           // the bytes acknowledged recently
+	busyTime    time.Duration // the recent time during which data was in flight
+	busyUntil   time.Time     // the time up to which busyTime has been counted
 }
 
-// departure is a large message or a piece that has not arrived yet.
-type departure struct {
-	bytes int
-	at    time.Time
+// A transmission is a large frame or a fragment that has been sent but not yet acknowledged.
+type transmission struct {
+	bytes  int
+	sentAt time.Time
 }
 
-func newFlow() flow { return flow{window: firstWindow, fastest: time.Hour} }
+func newFlowControl() flowControl {
+	return flowControl{window: initialWindow, minDelivery: time.Hour}
+}
 
-// leave notes that a message leaves whole, unless it must leave in pieces.
-func (f *flow) leave(bytes int, now time.Time) bool {
-	if f.bytes+bytes > f.window {
-		return false
+// fits reports whether the window has room for the given number of bytes.
+func (f *flowControl) fits(bytes int) bool { return f.inFlightBytes+bytes <= f.window }
+
+// recordSent records that a large frame or a fragment is in flight. It must fit in the window.
+func (f *flowControl) recordSent(bytes int, now time.Time) {
+	if f.inFlightBytes == 0 {
+		f.busyUntil = now // The idle time before now does not count as busy.
 	}
-	if f.bytes == 0 {
-		f.counted = now
-	}
-	f.underWay = append(f.underWay, departure{bytes, now})
-	f.bytes += bytes
-	return true
+	f.inFlight = append(f.inFlight, transmission{bytes, now})
+	f.inFlightBytes += bytes
 }
 
-// next is the length of the next piece, or 0 if it must wait.
-func (f *flow) next() int {
-	n := min(len(f.held), f.window-f.bytes, max(f.window/4, minPiece), pieceBytes)
-	if n < min(minPiece, len(f.held)) {
-		return 0
-	}
-	return n
-}
-
-// piece takes the next piece of the message that is held; nil if it must wait.
-func (f *flow) piece(now time.Time) []byte {
-	n := f.next()
-	if n == 0 {
-		return nil
-	}
-	piece := f.held[:n]
-	f.held = f.held[n:]
-	f.leave(n, now)
-	return piece
-}
-
-// arrived widens the window if the link has no queue, and narrows it to what the link carries in queueTime.
-func (f *flow) arrived(now time.Time) {
-	if len(f.underWay) == 0 {
+// recordAck records the ack of the oldest transmission, and adapts the window to its delivery time.
+func (f *flowControl) recordAck(now time.Time) {
+	if len(f.inFlight) == 0 {
 		return
 	}
-	d := f.underWay[0]
-	isFull := f.bytes+minPiece > f.window || len(f.held) > 0
-	took := max(now.Sub(d.at), time.Microsecond)
-	f.underWay, f.bytes = f.underWay[1:], f.bytes-d.bytes
-	f.carried, f.busy, f.counted = f.carried+d.bytes, f.busy+now.Sub(f.counted), now
-	isFast := float64(f.carried) > fastLink*f.busy.Seconds()
-	if f.busy > time.Second/4 {
-		f.carried, f.busy = f.carried/2, f.busy/2
-	}
-	f.fastest = min(f.fastest, took)
-	switch allowed := f.fastest + queueTime; {
-	case took <= allowed || isFast:
-		if isFull {
-			f.window = min(f.window+d.bytes/2, maxWindow)
+	windowWasFull := !f.fits(minFragmentBytes) || len(f.unsent) > 0
+	acked := f.inFlight[0]
+	f.inFlight = f.inFlight[1:]
+	f.inFlightBytes -= acked.bytes
+	isFastLink := f.measureThroughput(acked.bytes, now)
+
+	delivery := max(now.Sub(acked.sentAt), time.Microsecond)
+	f.minDelivery = min(f.minDelivery, delivery)
+	allowed := f.minDelivery + maxQueueDelay
+	switch {
+	case delivery <= allowed || isFastLink:
+		// The link can take more. Grow the window, but only if the window was the bottleneck.
+		if windowWasFull {
+			f.window = min(f.window+acked.bytes/2, maxWindow)
 		}
 	case f.window == minWindow:
-		f.fastest = took // there is no queue of ours: the messages take another route now
-	case d.at.After(f.narrowed):
-		f.window = max(int(float64(f.window)*float64(allowed)/float64(took)), minWindow)
-		f.narrowed = now
+		// So small a window cannot have caused the delay. The route itself must have become slower.
+		f.minDelivery = delivery
+	case acked.sentAt.After(f.shrunkAt):
+		// Shrink the window to the number of bytes that the link delivers in the allowed time.
+		f.window = max(int(float64(f.window)*float64(allowed)/float64(delivery)), minWindow)
+		f.shrunkAt = now
 	}
 }
 
-// hold takes a message that will leave in pieces.
-func (f *flow) hold(message []byte, now time.Time) { f.held, f.since = message, now }
+// measureThroughput adds acknowledged bytes to the throughput estimate, and reports whether the
+// estimate exceeds fastLinkBytesPerSecond.
+func (f *flowControl) measureThroughput(bytes int, now time.Time) (isFastLink bool) {
+	f.recentBytes += bytes
+	f.busyTime += now.Sub(f.busyUntil)
+	f.busyUntil = now
+	isFastLink = float64(f.recentBytes) > fastLinkBytesPerSecond*f.busyTime.Seconds()
+	if f.busyTime > time.Second/4 {
+		// Halve both sums, so that old measurements fade.
+		f.recentBytes /= 2
+		f.busyTime /= 2
+	}
+	return isFastLink
+}
 
-// slowness is how long the last message took that left in pieces, once it has arrived and if that was long.
-func (f *flow) slowness(now time.Time) time.Duration {
-	if len(f.held) > 0 || f.bytes > 0 || f.since.IsZero() {
+// startFragmenting keeps a frame to be sent in fragments. All fragments of the previous frame must
+// have been sent, which sender.dequeue ensures.
+func (f *flowControl) startFragmenting(frame []byte, now time.Time) {
+	f.unsent = frame
+	f.fragmentingSince = now
+}
+
+// nextFragmentSize returns the size of the fragment that may be sent now. It returns 0 if there is
+// nothing to send, or if the window is too full.
+func (f *flowControl) nextFragmentSize() int {
+	room := f.window - f.inFlightBytes
+	preferred := max(f.window/4, minFragmentBytes)
+	size := min(len(f.unsent), room, preferred, maxFragmentBytes)
+	if size < min(minFragmentBytes, len(f.unsent)) {
 		return 0
 	}
-	took := now.Sub(f.since)
-	f.since = time.Time{}
+	return size
+}
+
+// takeFragment returns the next fragment and records it as in flight. It returns nil if no fragment
+// may be sent now.
+func (f *flowControl) takeFragment(now time.Time) []byte {
+	size := f.nextFragmentSize()
+	if size == 0 {
+		return nil
+	}
+	fragment := f.unsent[:size]
+	f.unsent = f.unsent[size:]
+	f.recordSent(size, now)
+	return fragment
+}
+
+// takeTransferTime returns how long the latest fragmented frame took to arrive, rounded down to
+// whole seconds. It reports each frame once, and returns 0 while any data is unsent or in flight.
+func (f *flowControl) takeTransferTime(now time.Time) time.Duration {
+	if len(f.unsent) > 0 || f.inFlightBytes > 0 || f.fragmentingSince.IsZero() {
+		return 0
+	}
+	took := now.Sub(f.fragmentingSince)
+	f.fragmentingSince = time.Time{}
 	return took.Truncate(time.Second)
-}
-
-// next waits for a request. It tells the sender of a large message or a piece that this has arrived.
-func (c *serverConn) next() (f frame, err error) {
-	for complete := false; !complete && err == nil; {
-		if f, err = c.frames.next(); err != nil {
-			break
-		}
-		if c.version >= piecesSince && (f.kind == kindPiece || f.size+lengthBytes+crcBytes > largeFrame) {
-			c.unanswered.Add(1)
-			c.reply(kindArrived, 0, func(out []byte) []byte { return out })
-		}
-		if complete = f.kind != kindPiece; !complete {
-			f, complete, err = c.frames.assemble(f.payload)
-		}
-	}
-	return f, err
-}
-
-// assemble adds a piece to those before it, and returns the message that it completes.
-func (r *frameReader) assemble(piece []byte) (f frame, complete bool, err error) {
-	r.pieces = append(r.pieces, piece...)
-	have := len(r.pieces)
-	if have < headerBytes {
-		return f, false, malformed("fragment of %d bytes", have)
-	}
-	switch length := int(binary.BigEndian.Uint32(r.pieces)); {
-	case length > r.limit || have > length+lengthBytes+crcBytes:
-		return f, false, malformed("fragmented frame of %d bytes: the limit is %d", length, r.limit)
-	case have < length+lengthBytes+crcBytes:
-		return f, false, nil
-	}
-	whole := r.pieces
-	r.pieces = nil
-	f, err = openFrame(whole[:headerBytes], whole[headerBytes:])
-	return f, true, err
 }

@@ -10,7 +10,7 @@ import (
 // A window fills the link, whatever that carries, and no queue delays a heartbeat for long.
 func TestWindowFollowsTheLink(t *testing.T) {
 	const second = int(time.Second)
-	value := make([]byte, pieceBytes)
+	value := make([]byte, maxFragmentBytes)
 	for name, link := range map[string]struct {
 		bytesPerSecond int
 		roundTrip      time.Duration
@@ -23,15 +23,16 @@ func TestWindowFollowsTheLink(t *testing.T) {
 		"a longer route":    {10_000_000, time.Millisecond, 120 * time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f, begin := newFlow(), time.Unix(0, 0)
+			f, begin := newFlowControl(), time.Unix(0, 0)
 			var arrivals []time.Time
 			now, free, sent, longest := begin, begin, 0, time.Duration(0)
 			for now.Before(begin.Add(8 * time.Second)) {
 				if now.After(begin.Add(time.Second/2)) && link.later > 0 {
 					link.roundTrip = link.later
 				}
-				f.held = value // there is always more
-				if p := f.piece(now); p != nil {
+				f.unsent = value // there is always more
+				p := f.takeFragment(now)
+				if p != nil {
 					free = later(free, now).Add(time.Duration(len(p) * second / link.bytesPerSecond))
 					arrivals = append(arrivals, free.Add(link.roundTrip))
 					longest = max(longest, free.Sub(now))
@@ -39,9 +40,9 @@ func TestWindowFollowsTheLink(t *testing.T) {
 				}
 				now, arrivals = arrivals[0], arrivals[1:]
 				if now.After(begin.Add(4 * time.Second)) {
-					sent += f.underWay[0].bytes
+					sent += f.inFlight[0].bytes
 				}
-				f.arrived(now)
+				f.recordAck(now)
 			}
 			t.Logf("%d %% of what the link carries, the longest queue %v", 100*sent/4/link.bytesPerSecond, longest)
 			assert.Greater(t, sent, 4*link.bytesPerSecond*8/10)

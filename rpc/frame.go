@@ -11,43 +11,50 @@ import (
 	"time"
 )
 
-// After the hello a connection carries frames, in both directions:
+// This file writes and reads frames. A first reading needs only their format.
 //
-//	length  4 bytes, big endian: of kind, seq and payload together
-//	crc     4 bytes: CRC32C of length, kind, seq and payload
-//	kind    1 byte
-//	seq     uvarint: net/rpc's number of the call; a reply repeats its request's
-//	payload the message
+// After the handshake, a connection carries frames in both directions:
+//
+//	length   4 bytes, big endian: the size of kind, seq and payload together
+//	crc      4 bytes, big endian: the CRC32C of length, kind, seq and payload
+//	kind     1 byte: a frameKind
+//	seq      uvarint: net/rpc's sequence number, the same for a request and its reply
+//	payload  the message, encoded as in wire.go
+//
+// The header is the fixed-size part: length, crc and kind. The body is seq and payload.
+
 const (
 	lengthBytes = 4
 	crcBytes    = 4
-	headerBytes = lengthBytes + crcBytes + 1 // with the kind
+	// prefixBytes is the size of the fields that a frame's length does not count.
+	prefixBytes = lengthBytes + crcBytes
+	headerBytes = prefixBytes + 1
 
-	// MaxFrameBytes bounds the length of a frame. A caller must keep an
-	// AppendEntries below it; a longer one is never sent, its call fails.
+	// MaxFrameBytes limits the length of a frame. Callers must keep each AppendEntries below it. A
+	// longer request is never sent, and its call fails.
 	MaxFrameBytes = 16 << 20
 
-	// maxReplyBytes bounds the frames that a client accepts: no reply is longer. The longest
-	// one lists all members.
+	// maxReplyBytes limits the length of the frames that a Client accepts. The longest real reply,
+	// which lists all members, is shorter.
 	maxReplyBytes = 1 << 20
 
-	// pieceBytes is allocated because a frame claims a length. Beyond that, the buffer at
-	// most doubles with the bytes that really arrive.
-	pieceBytes = 64 << 10
+	// readStepBytes is how much of a frame's body is read at a time. It is also the most memory that
+	// a peer can make this server allocate merely by claiming a length.
+	readStepBytes = 64 << 10
 
-	// pieceTimeout bounds the time for the header of a frame, and for each pieceBytes after it,
-	// so that a sender that stops half-way does not hold the connection. The whole frame has
-	// no bound: a chunk of a snapshot takes 8 s over 1 Mbit/s.
-	pieceTimeout = 5 * time.Second
+	// readStepTimeout limits the wait for a frame's header, and for each readStepBytes of its body,
+	// so that a peer that stops in the middle of a frame loses its connection. There is no limit for
+	// the whole frame, because a snapshot chunk takes 8 s at 1 Mbit/s.
+	readStepTimeout = 5 * time.Second
 
 	readBufferBytes = 32 << 10
 )
 
-// kind is the type of a frame's payload. A reply's kind is the one after its request's.
-type kind uint8
+// A frameKind says what a frame's payload is. The values are part of the wire format.
+type frameKind uint8
 
 const (
-	kindRequestVoteArgs kind = 1 + iota
+	kindRequestVoteArgs frameKind = 1 + iota
 	kindRequestVoteReply
 	kindAppendEntriesArgs
 	kindAppendEntriesReply
@@ -59,120 +66,136 @@ const (
 	kindTimeoutNowReply
 	kindClientRequestArgs
 	kindClientRequestReply
-	kindError // a reply to any request: the payload is a sentence
-	kindPiece // of a frame: see flow.go
-	kindArrived
+	// kindError can replace the reply to any request. Its payload is the error text.
+	kindError
+	// kindFragment carries a part of a large frame. See fragment.go.
+	kindFragment
+	// kindAck confirms that a large frame or a fragment has arrived. See flow.go.
+	kindAck
 )
+
+// reply returns the kind of the reply to a request of kind k.
+func (k frameKind) reply() frameKind { return k + 1 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// beginFrame appends the start of a frame to buf; its payload follows.
-func beginFrame(buf []byte, k kind, seq uint64) []byte {
-	buf = append(buf, make([]byte, lengthBytes+crcBytes)...)
-	buf = append(buf, byte(k))
+// beginFrame appends the start of a frame to buf, leaving the length and the checksum blank. The
+// caller appends the payload, and then calls endFrame.
+func beginFrame(buf []byte, kind frameKind, seq uint64) []byte {
+	buf = append(buf, make([]byte, prefixBytes)...)
+	buf = append(buf, byte(kind))
 	return binary.AppendUvarint(buf, seq)
 }
 
-// endFrame completes the frame that begins at start. If it is too long, endFrame removes it.
+// endFrame fills in the length and the checksum of the frame at buf[start:]. If the frame is too
+// long, endFrame removes it from buf and returns an error.
 func endFrame(buf []byte, start int) ([]byte, error) {
 	frame := buf[start:]
-	length := len(frame) - lengthBytes - crcBytes
+	length := len(frame) - prefixBytes
 	if length > MaxFrameBytes {
 		return buf[:start], fmt.Errorf("message of %d bytes: the limit is %d", length, MaxFrameBytes)
 	}
 	binary.BigEndian.PutUint32(frame, uint32(length))
-	binary.BigEndian.PutUint32(frame[lengthBytes:], frameCRC(frame, frame[lengthBytes+crcBytes:]))
+	binary.BigEndian.PutUint32(frame[lengthBytes:], frameCRC(frame[:headerBytes], frame[headerBytes:]))
 	return buf, nil
 }
 
-// frameCRC is the checksum over the length in header and over what follows the checksum.
-func frameCRC(header, rest []byte) uint32 {
-	return crc32.Update(crc32.Checksum(header[:lengthBytes], castagnoli), castagnoli, rest)
+// frameCRC returns the checksum of a frame, which covers everything except the crc field itself.
+func frameCRC(header, body []byte) uint32 {
+	crc := crc32.Checksum(header[:lengthBytes], castagnoli)
+	crc = crc32.Update(crc, castagnoli, header[prefixBytes:])
+	return crc32.Update(crc, castagnoli, body)
 }
 
-// frame is one that was received.
+// A frame holds the fields of a received frame whose checksum was correct.
 type frame struct {
-	kind    kind
+	kind    frameKind
 	seq     uint64
 	payload []byte
-	size    int
+	length  int
 }
 
-// frameReader reads the frames of one connection.
+// A frameReader reads the frames of one connection.
 type frameReader struct {
-	conn   net.Conn
-	in     *bufio.Reader
-	limit  int // of a frame's length
-	header [headerBytes]byte
-	pieces []byte // of a frame that is not complete
-	timed  bool   // there is a deadline
+	conn        net.Conn
+	in          *bufio.Reader
+	limit       int // the maximum length of a frame
+	header      [headerBytes]byte
+	fragments   []byte // the received part of a fragmented frame
+	hasDeadline bool   // whether conn has a read deadline
 }
 
-// next waits for a frame without a deadline, and then reads it piece by piece within
-// pieceTimeout. The payload has memory of its own, as handlers keep the data in it.
-// io.EOF means that the connection ended between two frames.
+// next reads the next frame. It returns io.EOF if the connection ended between two frames. Each
+// payload is newly allocated, because the Handler keeps references into it.
+//
+// An idle connection may stay silent indefinitely. But once a frame has begun, or while a fragmented
+// frame is incomplete, each read must finish within readStepTimeout.
 func (r *frameReader) next() (frame, error) {
-	if len(r.pieces) > 0 {
-		r.await(1)
+	if len(r.fragments) > 0 {
+		r.setDeadlineFor(1)
 	}
 	if _, err := r.in.Peek(1); err != nil {
 		return frame{}, err
 	}
-	r.await(headerBytes)
+	r.setDeadlineFor(headerBytes)
 	buffered, err := r.in.Peek(headerBytes)
 	if err != nil {
-		return frame{}, midway(err)
+		return frame{}, unexpectedEOF(err)
 	}
-	r.header = [headerBytes]byte(buffered) // the next read overwrites the buffer
+	r.header = [headerBytes]byte(buffered) // Copy the header, because the next read overwrites it.
 	length := int(binary.BigEndian.Uint32(r.header[:]))
-	if length < 2 || length > r.limit {
+	const minLength = 2 // one byte each for kind and seq
+	if length < minLength || length > r.limit {
 		return frame{}, malformed("frame of %d bytes: the limit is %d", length, r.limit)
 	}
-	_, _ = r.in.Discard(headerBytes) // never fails after Peek
-	rest, err := r.rest(length - 1)
+	_, _ = r.in.Discard(headerBytes) // Discard cannot fail after Peek.
+
+	body, err := r.readBody(length - 1) // The length includes the kind, which is in the header.
 	if err != nil {
-		return frame{}, midway(err)
+		return frame{}, unexpectedEOF(err)
 	}
-	if r.timed {
-		r.timed = false
+	if r.hasDeadline {
+		r.hasDeadline = false
 		_ = r.conn.SetReadDeadline(time.Time{})
 	}
-	return openFrame(r.header[:], rest)
+	return parseFrame(r.header[:], body)
 }
 
-// openFrame verifies a frame, of which rest follows the header.
-func openFrame(header, rest []byte) (frame, error) {
-	if crc32.Update(frameCRC(header, header[headerBytes-1:]), castagnoli, rest) != binary.BigEndian.Uint32(header[lengthBytes:]) {
+// parseFrame verifies a frame's checksum and splits the frame into its fields.
+func parseFrame(header, body []byte) (frame, error) {
+	if frameCRC(header, body) != binary.BigEndian.Uint32(header[lengthBytes:]) {
 		return frame{}, malformed("frame checksum mismatch")
 	}
-	seq, n := binary.Uvarint(rest)
-	if n <= 0 {
+	seq, seqBytes := binary.Uvarint(body)
+	if seqBytes <= 0 {
 		return frame{}, malformed("frame without a sequence number")
 	}
-	return frame{kind: kind(header[headerBytes-1]), seq: seq, payload: rest[n:], size: 1 + len(rest)}, nil
+	kind := frameKind(header[prefixBytes])
+	return frame{kind: kind, seq: seq, payload: body[seqBytes:], length: 1 + len(body)}, nil
 }
 
-// await sets the time by which the next n bytes must be here. Most frames are small and arrive whole: those
-// need no deadline. To set one fails only on a closed connection, and then so does the read.
-func (r *frameReader) await(n int) {
+// setDeadlineFor gives the next n bytes readStepTimeout to arrive. It sets no deadline if the bytes
+// are already buffered, which is the usual case, because most frames are small and arrive whole.
+func (r *frameReader) setDeadlineFor(n int) {
 	if r.in.Buffered() < n {
-		r.timed = true
-		_ = r.conn.SetReadDeadline(time.Now().Add(pieceTimeout))
+		r.hasDeadline = true
+		// Setting a deadline fails only on a closed connection, and then the read fails too.
+		_ = r.conn.SetReadDeadline(time.Now().Add(readStepTimeout))
 	}
 }
 
-// rest reads the n bytes of a frame after its kind. Its buffer grows as they arrive: a frame that claims
-// 16 MiB must not allocate them.
-func (r *frameReader) rest(n int) ([]byte, error) {
+// readBody reads a frame's body of n bytes. The buffer starts at no more than readStepBytes, and
+// doubles only as bytes arrive, so a header that claims 16 MiB does not allocate 16 MiB.
+func (r *frameReader) readBody(n int) ([]byte, error) {
 	var buf []byte
 	for len(buf) < n {
 		have := len(buf)
-		piece := min(n-have, pieceBytes)
-		r.await(piece)
-		if cap(buf)-have < piece {
-			buf = slices.Grow(buf, min(n-have, max(pieceBytes, have)))
+		step := min(n-have, readStepBytes)
+		r.setDeadlineFor(step)
+		if cap(buf)-have < step {
+			buf = slices.Grow(buf, min(n-have, max(readStepBytes, have)))
 		}
-		buf = buf[:have+piece]
+		buf = buf[:have+step]
 		if _, err := io.ReadFull(r.in, buf[have:]); err != nil {
 			return buf[:have], err
 		}
@@ -180,18 +203,19 @@ func (r *frameReader) rest(n int) ([]byte, error) {
 	return buf, nil
 }
 
-// midway turns the end of the stream into an error where it must not end.
-func midway(err error) error {
+// unexpectedEOF converts io.EOF to io.ErrUnexpectedEOF, for reads in the middle of a message.
+func unexpectedEOF(err error) error {
 	if err == io.EOF {
 		return io.ErrUnexpectedEOF
 	}
 	return err
 }
 
-// recycled empties a buffer for its next use. A large one is left to the garbage collector.
-func recycled(buf []byte) []byte {
-	const keep = 1 << 20
-	if cap(buf) > keep {
+// resetBuffer empties a buffer for reuse. It drops a large buffer instead, so that one large message
+// does not occupy memory for the life of the connection.
+func resetBuffer(buf []byte) []byte {
+	const maxReusedBytes = 1 << 20
+	if cap(buf) > maxReusedBytes {
 		return nil
 	}
 	return buf[:0]

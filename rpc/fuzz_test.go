@@ -19,13 +19,13 @@ import (
 // FuzzDecode decodes any bytes as a message of one of the kinds. What a server makes of the
 // valid ones is tested by package replica's FuzzAnyMessages.
 func FuzzDecode(f *testing.F) {
-	decoders := map[kind]message{}
+	decoders := map[frameKind]message{}
 	for _, m := range messages(f) {
 		f.Add(byte(m.kind), m.encoded)
 		decoders[m.kind] = m
 	}
 	f.Fuzz(func(t *testing.T, k byte, data []byte) {
-		if m, found := decoders[kind(k)]; found {
+		if m, found := decoders[frameKind(k)]; found {
 			m.check(t, data)
 		}
 	})
@@ -40,7 +40,7 @@ func FuzzReadHello(f *testing.F) {
 	f.Add(welcome{testCluster, n2, "cluster ID mismatch"}.encode(newestVersion))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		checkHello(t, data)
-		if len(data) >= helloHeaderBytes+crcBytes {
+		if len(data) >= envelopeHeaderBytes+crcBytes {
 			checkHello(t, resealedHello(data))
 		}
 	})
@@ -48,20 +48,20 @@ func FuzzReadHello(f *testing.F) {
 
 // resealedHello repairs the magic, the length and the checksum.
 func resealedHello(data []byte) []byte {
-	data = bytes.Clone(data[:min(len(data), helloHeaderBytes+maxHelloBytes+crcBytes)])
+	data = bytes.Clone(data[:min(len(data), envelopeHeaderBytes+maxHandshakeBytes+crcBytes)])
 	end := len(data) - crcBytes
-	copy(data, helloMagic)
-	binary.BigEndian.PutUint16(data[len(helloMagic)+1:], uint16(end-helloHeaderBytes))
+	copy(data, envelopeMagic)
+	binary.BigEndian.PutUint16(data[len(envelopeMagic)+1:], uint16(end-envelopeHeaderBytes))
 	binary.BigEndian.PutUint32(data[end:], crc32.Checksum(data[:end], castagnoli))
 	return data
 }
 
 func checkHello(t *testing.T, data []byte) {
-	version, payload, err := readHello(bufio.NewReader(bytes.NewReader(data)))
+	version, payload, err := readEnvelope(bufio.NewReader(bytes.NewReader(data)))
 	if err != nil {
 		return
 	}
-	whole := data[:helloHeaderBytes+len(payload)+crcBytes]
+	whole := data[:envelopeHeaderBytes+len(payload)+crcBytes]
 	if w, err := decode[welcome](payload); err == nil {
 		requireSameUnlessShorter(t, whole, w.encode(version))
 	}
@@ -70,8 +70,8 @@ func checkHello(t *testing.T, data []byte) {
 		return
 	}
 	requireSameUnlessShorter(t, whole, h.encode(version))
-	if identity(n2).objection(h) == "" {
-		require.Equal(t, hello{testCluster, h.from, n2, h.kind, h.leads, h.addr}, h)
+	if identity(n2).reasonToReject(h) == "" {
+		require.Equal(t, hello{testCluster, h.from, n2, h.kind, h.isLeader, h.addr}, h)
 		require.NotEqual(t, n2, h.from)
 	}
 }
@@ -91,7 +91,7 @@ func FuzzServerConnection(f *testing.F) {
 	}
 	f.Add(false, true, append(frameOf(f, kindClientRequestArgs, 1, []byte("x")), frameOf(f, kindClientRequestArgs, 2, nil)...))
 	f.Fuzz(func(t *testing.T, snapshots, repair bool, data []byte) {
-		h := hello{testCluster, n1, n2, forCalls, false, ""}
+		h := hello{testCluster, n1, n2, forRaft, false, ""}
 		if snapshots {
 			h.kind = forSnapshots
 		}
@@ -105,7 +105,7 @@ func FuzzServerConnection(f *testing.F) {
 		}}, discard)
 		s.OnRequest = func(request []byte, done func([]byte)) { done(request) }
 		near, far := net.Pipe()
-		s.start(far)
+		s.startConn(far)
 		go io.Copy(io.Discard, near)
 		near.Write(append(h.encode(newestVersion), data...)) // returns when the server has read all or hung up
 		near.Close()
@@ -156,10 +156,10 @@ func FuzzReadFrames(f *testing.F) {
 				require.False(t, err == io.EOF && len(rest) > 0, "the end between two frames, and %d bytes are left", len(rest))
 				return
 			}
-			whole := rest[:lengthBytes+crcBytes+got.size]
+			whole := rest[:lengthBytes+crcBytes+got.length]
 			rest = rest[len(whole):]
 			requireSameUnlessShorter(t, whole, frameOf(t, got.kind, got.seq, got.payload))
-			require.LessOrEqual(t, cap(got.payload), 2*len(whole)+pieceBytes)
+			require.LessOrEqual(t, cap(got.payload), 2*len(whole)+readStepBytes)
 		}
 	})
 }
@@ -215,7 +215,8 @@ func ends[A any, R interface{ Validate() error }](t *testing.T, method func(raft
 	out := start(method, a)
 	return func() {
 		require.Len(t, out, 1)
-		if got := <-out; got.err == nil {
+		got := <-out
+		if got.err == nil {
 			require.NoError(t, got.reply.Validate())
 		}
 	}

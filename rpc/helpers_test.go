@@ -229,7 +229,7 @@ func (n *network) connect(t testing.TB) *rawConn {
 func (n *network) greet(t testing.TB, from raft.NodeID, k connKind) *rawConn {
 	t.Helper()
 	c := n.connect(t)
-	require.NoError(t, sendHello(c.Conn, c.in, hello{testCluster, from, n2, k, false, ""}, newestVersion))
+	require.NoError(t, clientHandshake(c.Conn, c.in, hello{testCluster, from, n2, k, false, ""}, newestVersion))
 	return c
 }
 
@@ -240,7 +240,7 @@ func (n *network) answerHello(t testing.TB) *rawConn {
 		return nil
 	}
 	c := newRawConn(t, conn)
-	_, _, _ = receiveHello(conn, c.in, identity(n2), raft.OldestVersion)
+	_, _, _ = serverHandshake(conn, c.in, identity(n2), raft.OldestVersion)
 	return c
 }
 
@@ -251,7 +251,7 @@ func (c *rawConn) write(b []byte) {
 }
 
 // frameOf is a frame with a right checksum, whatever its payload.
-func frameOf(t require.TestingT, k kind, seq uint64, payload []byte) []byte {
+func frameOf(t require.TestingT, k frameKind, seq uint64, payload []byte) []byte {
 	buf, err := endFrame(append(beginFrame(nil, k, seq), payload...), 0)
 	require.NoError(t, err)
 	return buf
@@ -262,11 +262,11 @@ func heartbeatFrame(t require.TestingT, seq uint64) []byte {
 }
 
 // requireFrame reads the next frame.
-func (c *rawConn) requireFrame(k kind) frame {
+func (c *rawConn) requireFrame(k frameKind) frame {
 	c.t.Helper()
 	r := frameReader{conn: c.Conn, in: c.in, limit: MaxFrameBytes}
 	f, err := r.next()
-	for err == nil && f.kind == kindArrived && k != kindArrived {
+	for err == nil && f.kind == kindAck && k != kindAck {
 		f, err = r.next()
 	}
 	require.NoError(c.t, err)

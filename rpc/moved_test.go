@@ -28,8 +28,8 @@ func movable(t *testing.T, at *string) *Client {
 
 // hangUp ends the connections to node2, and waits until the client may dial again.
 func hangUp(c *Client) {
-	for _, p := range c.peers {
-		p.disconnect(p.conn, errHangUp)
+	for _, p := range c.senders {
+		p.disconnect(p.conn, errClosedByPeer)
 	}
 	time.Sleep(2 * time.Second)
 }
@@ -91,7 +91,7 @@ func TestGreetGivesUpOnASilentServer(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		begin := time.Now()
-		assert.ErrorIs(t, Options{Dial: n.Dial}.Greet(ctx, identity(n2), "node2:2222"), errNoHello)
+		assert.ErrorIs(t, Options{Dial: n.Dial}.Greet(ctx, identity(n2), "node2:2222"), errHandshakeTimeout)
 		assert.Equal(t, time.Second, time.Since(begin))
 	})
 }

@@ -14,52 +14,36 @@ import (
 	"dbdb/raft"
 )
 
-// Bounds on what other programs can make a server hold.
-const (
-	// maxConnections is the default of Server.MaxConnections.
-	maxConnections = 256
-	// maxConnectionsPerPeer bounds those of one NodeID and kind: the server closes the
-	// oldest. It is not 1, because a peer may dial again before we see that the old
-	// connection broke. The kinds are counted apart: otherwise a transfer of a snapshot
-	// that breaks again and again would close the connection of the heartbeats.
-	maxConnectionsPerPeer = 4
+// This file holds Server, which accepts connections and starts a goroutine for each. The receiving
+// side of a call begins here, and continues in serverconn.go.
 
-	// maxUnanswered and maxHeldBytes bound the requests of one connection that wait
-	// for a reply. Our own client stays below.
-	maxUnanswered = 4 * maxOpenCalls
-	maxHeldBytes  = 96 << 20
-
-	// writeTimeout bounds one write of replies: a peer that does not read them loses its
-	// connection.
-	writeTimeout = 5 * time.Second
-)
-
-// Server receives the calls of other servers and gives them to a Handler.
+// Server receives requests from other servers and passes them to a Handler. Its exported fields are
+// optional, and must not change after Serve is called.
 type Server struct {
-	// MaxConnections bounds the open connections, including those before their hello. When a
-	// new one would exceed it, the server closes the oldest without a hello; if there is none,
-	// the new one. Change it only before Serve.
+	// MaxConnections limits the open connections, including those still in their handshake. At the
+	// limit, a new connection replaces the oldest connection that has not completed its handshake.
+	// If there is no such connection, the new connection is closed.
 	MaxConnections int
-	// Key is for TLS; the default is none. Change it only before Serve.
+	// Key enables mutual TLS. By default, connections do not use TLS.
 	Key *Key
-	// OnRival, if set before Serve, is called when the leader of another cluster looks for a
-	// member that has this server's name and other data.
+	// OnRival is called when the leader of another cluster dials this server, expecting a member
+	// with the same name but another data directory. This server may then have lost its data, and
+	// started a second cluster by accident.
 	OnRival func(cluster string, leader raft.NodeID)
-	// OnRequest, if set before Serve, carries out what other servers send with ClientRequest.
-	// done is as for a Handler.
+	// OnRequest executes a request that a peer sent with Client.ClientRequest. The rules for done
+	// are the same as for a Handler.
 	OnRequest func(request []byte, done func(reply []byte))
-	// OnAddress, if set before Serve, is called with the address that a caller gives as its own.
+	// OnAddress is called with the address that a peer advertises in its handshake.
 	OnAddress func(from raft.NodeID, addr string)
-
-	// ClusterVersion, if set before Serve, returns the version of the cluster. Callers with an older one
-	// are refused.
+	// ClusterVersion returns the cluster version (see raft.Raft.RaiseVersion). The server rejects
+	// peers that support only older versions. The default is raft.OldestVersion.
 	ClusterVersion func() uint64
 
 	me         Identity
 	handler    Handler
 	log        *slog.Logger
-	complaints *complaints     // keeps foreign programs from filling the log
-	ctx        context.Context // ends with Close
+	logLimiter *logLimiter     // keeps unknown programs from flooding the log
+	ctx        context.Context // canceled by Close
 	cancel     context.CancelFunc
 
 	mu    sync.Mutex
@@ -67,18 +51,26 @@ type Server struct {
 	wg    sync.WaitGroup
 }
 
-// NewServer makes a server that speaks for me. log may be nil. Serve starts it.
+// NewServer returns a server that identifies itself to peers as me. Call Serve to start it. If log
+// is nil, the server uses slog.Default().
 func NewServer(me Identity, handler Handler, log *slog.Logger) *Server {
-	s := &Server{MaxConnections: maxConnections, me: me, handler: handler, log: cmp.Or(log, slog.Default()), complaints: newComplaints()}
+	s := &Server{
+		MaxConnections: defaultMaxConns,
+		me:             me,
+		handler:        handler,
+		log:            cmp.Or(log, slog.Default()),
+		logLimiter:     newLogLimiter(),
+	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
 
-// Serve accepts connections until Close, which makes it return nil, or until the
-// listener fails for good. It closes the listener.
+// Serve accepts connections from l. It returns nil after Close, or an error if the listener fails
+// permanently. In both cases it closes l.
 func (s *Server) Serve(l net.Listener) error {
 	defer l.Close()
-	defer context.AfterFunc(s.ctx, func() { l.Close() })()
+	stopWatching := context.AfterFunc(s.ctx, func() { l.Close() })
+	defer stopWatching()
 	pause := time.Duration(0)
 	for {
 		conn, err := l.Accept()
@@ -86,14 +78,14 @@ func (s *Server) Serve(l net.Listener) error {
 		switch {
 		case err == nil:
 			pause = 0
-			s.start(conn)
+			s.startConn(conn)
 		case s.ctx.Err() != nil:
 			return nil
 		case errors.As(err, &temporary) && temporary.Temporary():
-			// As a rule, there are no more file descriptors. Other servers must be able to
-			// connect when that has passed.
+			// Usually the process has run out of file descriptors. Keep trying, so that peers can
+			// connect once descriptors are free again.
 			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
-			s.complain("accept", "cannot accept connections", err)
+			s.logFailure("accept", "cannot accept connections", err)
 			select {
 			case <-time.After(pause):
 			case <-s.ctx.Done():
@@ -104,9 +96,9 @@ func (s *Server) Serve(l net.Listener) error {
 	}
 }
 
-// Close closes all listeners and connections and waits until the server's goroutines have
-// ended. Close the server before the node that handles its calls: a Handler that blocks
-// would block Close, too.
+// Close closes all listeners and connections, and waits for the goroutines of the connections to
+// exit. Close the server before the node that handles its requests, because a Handler that blocks
+// would also block Close.
 func (s *Server) Close() {
 	s.mu.Lock()
 	s.cancel()
@@ -114,73 +106,39 @@ func (s *Server) Close() {
 	s.wg.Wait()
 }
 
-// start serves a new connection, unless there are too many.
-func (s *Server) start(conn net.Conn) {
+// startConn serves a new connection on its own goroutine, unless the server is full or closed.
+func (s *Server) startConn(conn net.Conn) {
 	conn = s.Key.secure(conn, tls.Server)
-	c := &serverConn{server: s, conn: conn, wake: make(chan struct{}, 1)}
+	c := &serverConn{server: s, conn: conn, wakeWriter: make(chan struct{}, 1)}
 	c.ctx, c.cancel = context.WithCancel(s.ctx)
 	context.AfterFunc(c.ctx, func() { conn.Close() })
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.makeRoom() {
-		c.close(errTooMany)
-	} else if s.ctx.Err() == nil {
-		s.conns = append(s.conns, c)
-		s.wg.Go(func() {
-			defer s.forget(c)
-			c.serve()
-		})
+	hasRoom := s.makeRoom()
+	if !hasRoom {
+		c.close(errTooManyConns)
+		return
 	}
+	if s.ctx.Err() != nil {
+		return
+	}
+	s.conns = append(s.conns, c)
+	s.wg.Go(func() {
+		defer s.removeConn(c)
+		c.serve()
+	})
 }
 
-var errTooMany = errors.New("connection limit reached")
-
-// makeRoom keeps the number of connections below MaxConnections, at the cost of the
-// oldest one before its hello: a flood of silent connections must not lock the
-// members out. The caller holds mu.
-func (s *Server) makeRoom() bool {
-	if len(s.conns) < s.MaxConnections {
-		return true
-	}
-	k := slices.IndexFunc(s.conns, func(c *serverConn) bool { return c.peer == "" })
-	if k < 0 {
-		return false
-	}
-	s.conns[k].close(errTooMany)
-	s.conns = slices.Delete(s.conns, k, k+1)
-	return true
-}
-
-// introduce notes whose connection c is and what for, and closes the oldest of the same
-// peer and kind if there are too many. It returns false if c itself was closed meanwhile.
-func (s *Server) introduce(c *serverConn, h hello) bool {
+func (s *Server) removeConn(c *serverConn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if c.ctx.Err() != nil {
-		return false
-	}
-	c.peer, c.kind = h.from, h.kind
-	var same []*serverConn
-	for _, o := range s.conns {
-		if o.peer == c.peer && o.kind == c.kind && o.ctx.Err() == nil {
-			same = append(same, o)
-		}
-	}
-	if len(same) > maxConnectionsPerPeer {
-		same[0].close(errTooMany)
-	}
-	return true
+	s.conns = slices.DeleteFunc(s.conns, func(other *serverConn) bool { return other == c })
 }
 
-func (s *Server) forget(c *serverConn) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.conns = slices.DeleteFunc(s.conns, func(o *serverConn) bool { return o == c })
-}
-
-// complain logs a failure, within the limits for its key.
-func (s *Server) complain(key, what string, err error) {
-	if suppressed, ok := s.complaints.allow(key, err.Error(), time.Now()); ok {
-		s.log.Warn("raft port: "+what, "from", key, "err", err, "suppressed", suppressed)
+// logFailure logs a warning, unless too many warnings have been logged about the same source.
+func (s *Server) logFailure(source, message string, err error) {
+	suppressed, shouldLog := s.logLimiter.allow(source, err.Error(), time.Now())
+	if shouldLog {
+		s.log.Warn("raft port: "+message, "from", source, "err", err, "suppressed", suppressed)
 	}
 }

@@ -39,7 +39,7 @@ func TestHelloIsRefusedWithAReason(t *testing.T) {
 			inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
 				s := n.connect(t)
 				var refused *RefusedError
-				require.ErrorAs(t, sendHello(s.Conn, s.in, hello{cluster: c.me.Cluster, from: c.me.Self, to: c.to}, newestVersion), &refused)
+				require.ErrorAs(t, clientHandshake(s.Conn, s.in, hello{cluster: c.me.Cluster, from: c.me.Self, to: c.to}, newestVersion), &refused)
 				assert.Equal(t, c.reason, refused.Reason)
 				s.requireClosed()
 				assert.Equal(t, refused, Meet(c.me, identity(n2), c.to), "without a connection, too")
@@ -56,16 +56,16 @@ func TestOnlyALeaderThatLooksForThisNameIsARival(t *testing.T) {
 			hello hello
 			rival bool
 		}{
-			{hello{"91bc00ffee", n1, old, forCalls, true, ""}, true},
-			{hello{"91bc00ffee", n1, old, forCalls, false, ""}, false}, // it may have no majority
-			{hello{"91bc00ffee", n1, n2, forCalls, true, ""}, false},   // this server left that cluster by dbdb recover
-			{hello{"91bc00ffee", n1, n3, forCalls, true, ""}, false},
-			{hello{testCluster, n1, old, forCalls, true, ""}, false},
+			{hello{"91bc00ffee", n1, old, forRaft, true, ""}, true},
+			{hello{"91bc00ffee", n1, old, forRaft, false, ""}, false}, // it may have no majority
+			{hello{"91bc00ffee", n1, n2, forRaft, true, ""}, false},   // this server left that cluster by dbdb recover
+			{hello{"91bc00ffee", n1, n3, forRaft, true, ""}, false},
+			{hello{testCluster, n1, old, forRaft, true, ""}, false},
 		} {
 			s, rival := NewServer(identity(n2), answering{}, discard), false
 			s.OnRival = func(cluster string, leader raft.NodeID) { rival = cluster == "91bc00ffee" && leader == n1 }
 			near, far := net.Pipe()
-			s.start(far)
+			s.startConn(far)
 			go io.Copy(io.Discard, near)
 			near.Write(c.hello.encode(newestVersion))
 			s.wg.Wait()
@@ -75,12 +75,12 @@ func TestOnlyALeaderThatLooksForThisNameIsARival(t *testing.T) {
 }
 
 func TestHelloOfAnotherVersionIsToldWhichVersionsDiffer(t *testing.T) {
-	future := appendHello([]byte("a payload of the future"), newestVersion+1)
+	future := envelope([]byte("a payload of the future"), newestVersion+1)
 	for version, buf := range map[string][]byte{"10": future, "1": helloOfVersion1(t)} {
 		inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
 			s := n.connect(t)
 			s.write(buf)
-			_, payload, err := readHello(s.in)
+			_, payload, err := readEnvelope(s.in)
 			require.NoError(t, err)
 			w, err := decode[welcome](payload)
 			require.NoError(t, err)
@@ -101,7 +101,7 @@ func helloOfVersion1(t *testing.T) []byte {
 		require.NoError(t, err)
 		buf = append(buf, bytes...)
 	}
-	require.EqualValues(t, 1, buf[len(helloMagic)])
+	require.EqualValues(t, 1, buf[len(envelopeMagic)])
 	return buf
 }
 
@@ -111,9 +111,9 @@ func TestConnectionWithoutAHelloIsClosedAtOnce(t *testing.T) {
 		"TLS":         "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03",
 		"nearly":      "dbdb-rafT\x02",
 		"zeros":       strings.Repeat("\x00", 100),
-		"long hello":  helloMagic + "\x02\xff\xff",
-		"wrong crc":   helloMagic + "\x02\x00\x00\x01\x02\x03\x04",
-		"empty hello": string(appendHello(nil, newestVersion)),
+		"long hello":  envelopeMagic + "\x02\xff\xff",
+		"wrong crc":   envelopeMagic + "\x02\x00\x00\x01\x02\x03\x04",
+		"empty hello": string(envelope(nil, newestVersion)),
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
@@ -148,43 +148,43 @@ func (c *rawConn) drip(data []byte) time.Duration {
 func TestOneByteASecondIsTooSlow(t *testing.T) {
 	chunk := frameOf(t, kindInstallSnapshotArgs, 1, EncodeInstallSnapshotArgs(nil, largestChunk()))
 	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
-		assert.Equal(t, helloTimeout, n.connect(t).drip(hello{testCluster, n1, n2, forCalls, false, ""}.encode(newestVersion)))
+		assert.Equal(t, handshakeTimeout, n.connect(t).drip(hello{testCluster, n1, n2, forRaft, false, ""}.encode(newestVersion)))
 		s := n.greet(t, n1, forSnapshots)
 		time.Sleep(time.Hour) // an idle connection may stay
-		assert.Equal(t, pieceTimeout, s.drip(chunk), "from the first byte of a frame on")
+		assert.Equal(t, readStepTimeout, s.drip(chunk), "from the first byte of a frame on")
 		s = n.greet(t, n1, forSnapshots)
-		s.write(chunk[:headerBytes+pieceBytes])
-		assert.Equal(t, pieceTimeout, s.drip(chunk[headerBytes+pieceBytes:]), "after the first piece")
+		s.write(chunk[:headerBytes+readStepBytes])
+		assert.Equal(t, readStepTimeout, s.drip(chunk[headerBytes+readStepBytes:]), "after the first piece")
 	})
 }
 
-func TestSenderMustNotStopBetweenPieces(t *testing.T) {
+func TestSenderMustNotStopBetweenFragments(t *testing.T) {
 	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
-		s := n.greet(t, n1, forCalls)
+		s := n.greet(t, n1, forRaft)
 		message := frameOf(t, kindAppendEntriesArgs, 1, EncodeAppendEntriesArgs(nil, heartbeat()))
-		s.write(frameOf(t, kindPiece, 0, message[:headerBytes]))
-		s.requireFrame(kindArrived)
-		s.write(frameOf(t, kindPiece, 0, message[headerBytes:]))
+		s.write(frameOf(t, kindFragment, 0, message[:headerBytes]))
+		s.requireFrame(kindAck)
+		s.write(frameOf(t, kindFragment, 0, message[headerBytes:]))
 		s.requireFrame(kindAppendEntriesReply)
 		time.Sleep(time.Hour) // no deadline is left behind
 
 		begin := time.Now()
-		s.write(frameOf(t, kindPiece, 0, message[:headerBytes]))
-		s.requireFrame(kindArrived)
+		s.write(frameOf(t, kindFragment, 0, message[:headerBytes]))
+		s.requireFrame(kindAck)
 		s.requireClosed()
-		assert.Equal(t, pieceTimeout, time.Since(begin))
+		assert.Equal(t, readStepTimeout, time.Since(begin))
 	})
 }
 
-func TestPiecesOfNoMessageEndTheConnection(t *testing.T) {
+func TestFragmentsOfNoMessageEndTheConnection(t *testing.T) {
 	for name, piece := range map[string][]byte{
 		"too short": {1}, "too long": append(heartbeatFrame(t, 1), 0), "a wrong checksum": append([]byte{0, 0, 0, 4, 9, 9, 9, 9}, 1, 2, 3, 4),
 		"longer than any message": {0xff, 0, 0, 0, 0, 0, 0, 0, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
-				s := n.greet(t, n1, forCalls)
-				s.write(frameOf(t, kindPiece, 0, piece))
+				s := n.greet(t, n1, forRaft)
+				s.write(frameOf(t, kindFragment, 0, piece))
 				s.requireClosed()
 			})
 		})
@@ -193,11 +193,11 @@ func TestPiecesOfNoMessageEndTheConnection(t *testing.T) {
 
 func TestFrameMayTakeItsTimeWhileItMakesProgress(t *testing.T) {
 	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
-		s, begin := n.connect(t), time.Now() // of a version that sends no pieces
-		require.NoError(t, sendHello(s.Conn, s.in, hello{testCluster, n1, n2, forSnapshots, false, ""}, raft.OldestVersion))
+		s, begin := n.connect(t), time.Now() // of a version that sends no fragments
+		require.NoError(t, clientHandshake(s.Conn, s.in, hello{testCluster, n1, n2, forSnapshots, false, ""}, raft.OldestVersion))
 		for rest := frameOf(t, kindInstallSnapshotArgs, 1, EncodeInstallSnapshotArgs(nil, largestChunk())); len(rest) > 0; {
-			time.Sleep(pieceTimeout - time.Second)
-			piece := min(pieceBytes, len(rest))
+			time.Sleep(readStepTimeout - time.Second)
+			piece := min(readStepBytes, len(rest))
 			s.write(rest[:piece])
 			rest = rest[piece:]
 		}
@@ -212,7 +212,7 @@ func TestFrameMayTakeItsTimeWhileItMakesProgress(t *testing.T) {
 func TestFrameOfImpossibleLengthEndsTheConnectionAtOnce(t *testing.T) {
 	for _, length := range []uint32{0, 1, MaxFrameBytes + 1, 1 << 31, 1<<32 - 1} {
 		inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
-			s, begin := n.greet(t, n1, forCalls), time.Now()
+			s, begin := n.greet(t, n1, forRaft), time.Now()
 			go s.Write(append(binary.BigEndian.AppendUint32(nil, length), 0, 0, 0, 0, byte(kindAppendEntriesArgs)))
 			s.requireClosed()
 			assert.Zero(t, time.Since(begin))
@@ -226,17 +226,17 @@ func TestClaimedLengthAllocatesLittle(t *testing.T) {
 	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
 		before := allocated()
 		for i := range 64 {
-			s := n.greet(t, raft.NodeID("node"+string(rune('A'+i))), forCalls)
+			s := n.greet(t, raft.NodeID("node"+string(rune('A'+i))), forRaft)
 			s.write(append(binary.BigEndian.AppendUint32(nil, MaxFrameBytes), 0, 0, 0, 0, byte(kindAppendEntriesArgs), 1))
 		}
 		synctest.Wait()
-		assert.Less(t, allocated()-before, uint64(64)*4*pieceBytes)
+		assert.Less(t, allocated()-before, uint64(64)*4*readStepBytes)
 	})
 }
 
 func TestUnknownKindOfRequestIsAnsweredWithAnError(t *testing.T) {
 	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
-		s := n.greet(t, n1, forCalls)
+		s := n.greet(t, n1, forRaft)
 		s.write(frameOf(t, 99, 5, []byte("from the future")))
 		f := s.requireFrame(kindError)
 		assert.EqualValues(t, 5, f.seq)
@@ -268,14 +268,14 @@ func TestInvalidRequestNeverReachesTheHandler(t *testing.T) {
 func requireRefused(t *testing.T, frame []byte) {
 	unreachable := func(raft.AppendEntriesArgs, func(raft.AppendEntriesReply)) { panic("an invalid request") }
 	inBubble(t, answering{appendEntries: unreachable}, func(t *testing.T, _ *Client, n *network) {
-		s := n.greet(t, n1, forCalls)
+		s := n.greet(t, n1, forRaft)
 		s.write(frame)
 		s.requireClosed()
 	})
 }
 
 func TestNewestFourConnectionsOfAPeerStay(t *testing.T) {
-	for _, quiet := range []connKind{forCalls, forSnapshots} {
+	for _, quiet := range []connKind{forRaft, forSnapshots} {
 		inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
 			stay := []*rawConn{n.greet(t, n1, quiet)} // the two kinds are counted apart
 			var all []*rawConn
@@ -297,11 +297,11 @@ func TestNewestFourConnectionsOfAPeerStay(t *testing.T) {
 func TestSilentConnectionsDoNotLockAMemberOut(t *testing.T) {
 	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
 		first := n.connect(t)
-		for range 2 * maxConnections {
+		for range 2 * defaultMaxConns {
 			n.connect(t)
 		}
 		begin := time.Now()
-		n.greet(t, n1, forCalls)
+		n.greet(t, n1, forRaft)
 		first.requireClosed()
 		assert.Zero(t, time.Since(begin), "the oldest had to go before its hello timed out")
 	})
@@ -314,10 +314,10 @@ func TestOldestConnectionIsClosedBeforeTheNextIsAccepted(t *testing.T) {
 		defer s.Close()
 		s.MaxConnections = 1
 		_, oldest := net.Pipe()
-		s.start(oldest)
+		s.startConn(oldest)
 		for range 100 {
 			_, next := net.Pipe()
-			s.start(next)
+			s.startConn(next)
 			require.ErrorIs(t, oldest.SetDeadline(time.Time{}), io.ErrClosedPipe)
 			oldest = next
 		}
@@ -327,8 +327,8 @@ func TestOldestConnectionIsClosedBeforeTheNextIsAccepted(t *testing.T) {
 // Members connect again whenever a link breaks.
 func TestClosedConnectionsLeaveRoomForOthers(t *testing.T) {
 	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
-		for range maxConnections + 1 {
-			conn := n.greet(t, n1, forCalls)
+		for range defaultMaxConns + 1 {
+			conn := n.greet(t, n1, forRaft)
 			synctest.Wait()
 			conn.Close()
 		}
@@ -337,8 +337,8 @@ func TestClosedConnectionsLeaveRoomForOthers(t *testing.T) {
 
 func TestConnectionsBeyondTheLimitAreClosedWhenAllOthersSaidHello(t *testing.T) {
 	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
-		for i := range maxConnections {
-			n.greet(t, raft.NodeID("x"+string(rune('a'+i%26))+string(rune('a'+i/26))), forCalls)
+		for i := range defaultMaxConns {
+			n.greet(t, raft.NodeID("x"+string(rune('a'+i%26))+string(rune('a'+i/26))), forRaft)
 		}
 		synctest.Wait()
 		begin := time.Now()
@@ -362,7 +362,7 @@ func TestFloodOfGarbageIsOneLineInTheLogAndThenACount(t *testing.T) {
 			}
 			synctest.Wait()
 			assert.Equal(t, k+1, strings.Count(log.String(), "\n"))
-			time.Sleep(logEvery)
+			time.Sleep(logInterval)
 		}
 		assert.Contains(t, log.String(), "suppressed=49")
 	})
@@ -374,7 +374,7 @@ func TestCloseDoesNotWaitForRepliesThatNeverCome(t *testing.T) {
 		s := NewServer(identity(n2), silent, discard)
 		served := make(chan error, 1)
 		go func() { served <- s.Serve(n) }()
-		c := n.greet(t, n1, forCalls)
+		c := n.greet(t, n1, forRaft)
 		for seq := range uint64(10) {
 			c.write(heartbeatFrame(t, seq))
 		}
@@ -389,12 +389,12 @@ func TestCloseDoesNotWaitForRepliesThatNeverCome(t *testing.T) {
 
 func TestTooManyRequestsWithoutAReplyEndTheConnection(t *testing.T) {
 	inBubble(t, silent, func(t *testing.T, _ *Client, n *network) {
-		s := n.greet(t, n1, forCalls)
-		for seq := range uint64(maxUnanswered) {
+		s := n.greet(t, n1, forRaft)
+		for seq := range uint64(maxMissingReplies) {
 			s.write(heartbeatFrame(t, seq))
 		}
 		synctest.Wait()
-		s.write(heartbeatFrame(t, maxUnanswered))
+		s.write(heartbeatFrame(t, maxMissingReplies))
 		s.requireClosed()
 	})
 }
@@ -403,7 +403,7 @@ func TestTooManyBytesWithoutAReplyEndTheConnection(t *testing.T) {
 	inBubble(t, silent, func(t *testing.T, _ *Client, n *network) {
 		s := n.greet(t, n1, forSnapshots)
 		chunk := frameOf(t, kindInstallSnapshotArgs, 1, EncodeInstallSnapshotArgs(nil, largestChunk()))
-		for range maxHeldBytes/len(chunk) + 1 {
+		for range maxHandlerBytes/len(chunk) + 1 {
 			s.write(chunk)
 		}
 		synctest.Wait()
@@ -417,11 +417,11 @@ func TestAnsweredRequestsDoNotCountAgainstTheLimits(t *testing.T) {
 	inBubble(t, answering{}, func(t *testing.T, c *Client, n *network) {
 		chunk := largestChunk()
 		chunk.Size = 1 << 40
-		for range maxHeldBytes/raft.MaxChunkBytes + 2 {
+		for range maxHandlerBytes/raft.MaxChunkBytes + 2 {
 			require.NoError(t, (<-start(c.InstallSnapshot, chunk)).err)
 			chunk.Offset += raft.MaxChunkBytes
 		}
-		for range maxUnanswered + 2 {
+		for range maxMissingReplies + 2 {
 			require.NoError(t, callOnce(c))
 		}
 		assert.Equal(t, 2, n.dialled())
@@ -437,7 +437,7 @@ func TestRepliesThatComeTogetherAreAllSent(t *testing.T) {
 		waiting = append(waiting, func() { done(raft.AppendEntriesReply{Term: a.Term, Success: true}) })
 	}}
 	inBubble(t, wait, func(t *testing.T, _ *Client, n *network) {
-		s := n.greet(t, n1, forCalls)
+		s := n.greet(t, n1, forRaft)
 		for seq := range uint64(requests) {
 			s.write(frameOf(t, kindAppendEntriesArgs, seq, EncodeAppendEntriesArgs(nil, raft.AppendEntriesArgs{Term: raft.Term(seq + 1), LeaderID: n1})))
 		}

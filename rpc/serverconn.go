@@ -16,52 +16,65 @@ import (
 	"dbdb/raft"
 )
 
-// serverConn is one accepted connection. One goroutine reads requests and gives them to the
-// handler one after the other: with a goroutine for each, as net/rpc's ServeCodec starts it,
-// an AppendEntries that overtakes the one before it would fail the consistency check.
-// Another one writes the replies.
+// This file reads the requests of one accepted connection and writes their replies. Read it after
+// server.go.
+
+const (
+	// maxMissingReplies and maxHandlerBytes limit the number and the total size of the requests that
+	// wait for a reply on one connection. The server closes a connection that exceeds either limit.
+	// Normal traffic stays below both.
+	maxMissingReplies = 4 * maxPendingCalls
+	maxHandlerBytes   = 96 << 20
+
+	// writeTimeout limits each write of replies. A peer that stops reading loses its connection.
+	writeTimeout = 5 * time.Second
+)
+
+// A serverConn is the accepting side of a connection. It is also the codec through which its
+// net/rpc server reads requests.
+//
+// One goroutine, serve, passes the requests to the Handler in order. With a goroutine for each
+// request, as in net/rpc's ServeCodec, an AppendEntries could overtake its predecessor and fail the
+// consistency check. A second goroutine, writeReplies, writes the replies.
 type serverConn struct {
-	server  *Server
-	conn    net.Conn
-	peer    raft.NodeID // empty before the hello. Written under server.mu
-	kind    connKind    // written with peer
-	version byte
-	frames  frameReader
-	frame   frame // the request that was read last
+	server *Server
+	conn   net.Conn
 
-	ctx    context.Context // its end closes conn
-	cancel context.CancelFunc
-	once   sync.Once
+	// registerPeer sets peer and kind after the handshake, while holding server.mu.
+	peer raft.NodeID
+	kind connKind
 
-	unanswered atomic.Int64 // requests read whose reply is not written
-	held       atomic.Int64 // bytes of those whose reply is not known
+	version   byte // the protocol version agreed in the handshake
+	frames    frameReader
+	lastFrame frame // the request that is being dispatched
 
-	mu      sync.Mutex
-	replies []byte        // frames to write
-	n       int64         // how many
-	wake    chan struct{} // holds a token while there are any
+	ctx       context.Context // Canceling ctx closes conn.
+	cancel    context.CancelFunc
+	closeOnce sync.Once
+
+	// missingReplies counts the replies and acks that the peer is owed and that are not yet written.
+	missingReplies atomic.Int64
+	// handlerBytes is the total size of the requests to which the Handler has not yet replied.
+	handlerBytes atomic.Int64
+
+	mu         sync.Mutex
+	out        []byte        // the frames that writeReplies has yet to write
+	outCount   int64         // the number of frames in out
+	wakeWriter chan struct{} // signals writeReplies that out has grown
 }
 
-// close ends the connection; the first error is why.
-func (c *serverConn) close(err error) {
-	c.once.Do(func() {
-		c.conn.Close() // before the next connection takes a file descriptor
-		c.cancel()
-		if offends(err) {
-			c.server.complain(hostOf(c.conn.RemoteAddr()), "connection closed", err)
-		}
-	})
-}
+var _ netrpc.ServerCodec = (*serverConn)(nil)
 
-// serve runs the connection to its end.
+// serve completes the handshake, and then dispatches requests until the connection is closed.
 func (c *serverConn) serve() {
 	in := bufio.NewReaderSize(c.conn, readBufferBytes)
-	h, err := c.hello(in)
+	h, err := c.handshake(in)
 	if err != nil {
 		c.close(err)
 		return
 	}
-	if !c.server.introduce(c, h) {
+	isOpen := c.server.registerPeer(c, h)
+	if !isOpen {
 		return
 	}
 	c.server.wg.Go(c.writeReplies)
@@ -71,15 +84,22 @@ func (c *serverConn) serve() {
 		panic("rpc: " + err.Error())
 	}
 	for c.ctx.Err() == nil {
-		_ = rpc.ServeRequest(c) // the codec has closed the connection if it must end
+		// ServeRequest calls ReadRequestHeader, ReadRequestBody, a method of service, and
+		// WriteResponse. Its error can be ignored, because the codec closes the connection itself
+		// after a fatal error.
+		_ = rpc.ServeRequest(c)
 	}
 }
 
-func (c *serverConn) hello(in *bufio.Reader) (hello, error) {
-	_ = c.conn.SetDeadline(time.Now().Add(helloTimeout)) // fails only on a closed connection, as the hello then does
-	h, version, err := receiveHello(c.conn, in, c.server.me, versionOf(c.server.ClusterVersion))
+// handshake runs the server's half of the handshake under a deadline, and calls the OnRival and
+// OnAddress hooks.
+func (c *serverConn) handshake(in *bufio.Reader) (hello, error) {
+	// Setting a deadline fails only on a closed connection, and then the handshake fails too.
+	_ = c.conn.SetDeadline(time.Now().Add(handshakeTimeout))
+	h, version, err := serverHandshake(c.conn, in, c.server.me, clusterVersion(c.server.ClusterVersion))
 	c.version = version
-	if h.leads && c.server.me.isRivalOf(h) && c.server.OnRival != nil {
+	// A rival's hello is always rejected, so this check must come before the check of err.
+	if h.isLeader && c.server.me.isRivalOf(h) && c.server.OnRival != nil {
 		c.server.OnRival(h.cluster, h.from)
 	}
 	if err != nil {
@@ -91,57 +111,141 @@ func (c *serverConn) hello(in *bufio.Reader) (hello, error) {
 	return h, c.conn.SetDeadline(time.Time{})
 }
 
-// reply adds a frame to those that writeReplies will write. It never waits.
-func (c *serverConn) reply(k kind, seq uint64, payload func(out []byte) []byte) {
+// ReadRequestHeader waits for the next request, and gives net/rpc its method and sequence number.
+func (c *serverConn) ReadRequestHeader(r *netrpc.Request) (err error) {
+	c.lastFrame, err = c.nextRequest()
+	if err == nil {
+		err = c.admitRequest()
+	}
+	if err != nil {
+		c.close(err)
+		return err
+	}
+	r.ServiceMethod = c.lastFrame.kind.method()
+	r.Seq = c.lastFrame.seq
+	return nil
+}
+
+// admitRequest counts a new request. It returns an error if the connection's protocol version has
+// become too old, or if too many requests are waiting for a reply.
+func (c *serverConn) admitRequest() error {
+	if c.version < clusterVersion(c.server.ClusterVersion) {
+		return errVersionRaised
+	}
+	missing := c.missingReplies.Add(1)
+	if missing > maxMissingReplies || c.handlerBytes.Load() > maxHandlerBytes {
+		return malformed("more than %d requests or %d bytes without a reply", maxMissingReplies, maxHandlerBytes)
+	}
+	return nil
+}
+
+// ReadRequestBody decodes the request into body, which is nil if the request names no known method.
+// The server ID in the request must be the ID of the peer that opened the connection.
+//
+// An error closes the connection. The frame's checksum was correct, so a malformed request means
+// that the peer does not follow the protocol.
+func (c *serverConn) ReadRequestBody(body any) error {
+	if body == nil {
+		return nil
+	}
+	if clientRequest, ok := body.(*[]byte); ok {
+		*clientRequest = c.lastFrame.payload
+		return nil
+	}
+	err := decodeInto(body, c.lastFrame.payload, c.peer)
+	if err != nil {
+		c.close(err)
+	}
+	return err
+}
+
+// WriteResponse sends only errors, such as net/rpc's error for an unknown method. Ordinary replies
+// bypass net/rpc, as the comment on service explains.
+func (c *serverConn) WriteResponse(r *netrpc.Response, _ any) error {
+	if r.Error != "" && c.ctx.Err() == nil {
+		c.queueReply(kindError, r.Seq, func(out []byte) []byte { return append(out, r.Error...) })
+	}
+	return nil
+}
+
+// queueReply adds a frame for writeReplies to write. It never waits for the network, so the node's
+// loop can call it.
+func (c *serverConn) queueReply(kind frameKind, seq uint64, appendPayload func(out []byte) []byte) {
 	c.mu.Lock()
-	out, err := endFrame(payload(beginFrame(c.replies, k, seq)), len(c.replies))
-	c.replies = out
-	c.n++
+	start := len(c.out)
+	out := beginFrame(c.out, kind, seq)
+	out = appendPayload(out)
+	out, err := endFrame(out, start)
+	c.out = out
+	c.outCount++
 	c.mu.Unlock()
 	if err != nil {
 		panic("rpc: reply exceeds the maximum frame size: " + err.Error())
 	}
 	select {
-	case c.wake <- struct{}{}:
+	case c.wakeWriter <- struct{}{}:
 	default:
 	}
 }
 
-// writeReplies runs until the connection is gone. It writes all replies that are there with
-// one system call, as after an fsync that many requests waited for.
+// writeReplies writes queued replies until the connection is closed. One fsync often releases many
+// replies, so it writes all that are queued with a single system call.
 func (c *serverConn) writeReplies() {
 	var frames []byte
 	for {
 		select {
-		case <-c.wake:
+		case <-c.wakeWriter:
 		case <-c.ctx.Done():
 			return
 		}
 		c.mu.Lock()
-		frames, c.replies = c.replies, recycled(frames)
-		n := c.n
-		c.n = 0
+		frames, c.out = c.out, resetBuffer(frames) // Swap the two buffers.
+		count := c.outCount
+		c.outCount = 0
 		c.mu.Unlock()
-		if n == 0 {
-			continue // they left with the ones before
+		if count == 0 {
+			continue // The previous write already included these replies.
 		}
 		_ = c.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
 		if _, err := c.conn.Write(frames); err != nil {
 			c.close(err)
 			return
 		}
-		c.unanswered.Add(-n)
+		c.missingReplies.Add(-count)
 	}
 }
 
-// offends reports whether the end of a connection is worth a line in the log. That a
-// peer went away is not: its own log, or our client's, says so.
-func offends(err error) bool {
-	ordinary := []error{nil, net.ErrClosed, io.ErrClosedPipe, syscall.ECONNRESET, syscall.EPIPE, errLeftBehind}
-	return err != io.EOF && !slices.ContainsFunc(ordinary, func(o error) bool { return errors.Is(err, o) })
+// Close implements netrpc.ServerCodec.
+func (c *serverConn) Close() error {
+	c.close(nil)
+	return nil
 }
 
-// hostOf is an address without its port, which changes with each connection.
+// close closes the connection, and logs err if it is unusual. Only the first call has an effect.
+func (c *serverConn) close(err error) {
+	c.closeOnce.Do(func() {
+		// Canceling ctx would close conn too, but on another goroutine. The file descriptor must be
+		// free before the server accepts the next connection.
+		c.conn.Close()
+		c.cancel()
+		if !isOrdinaryClose(err) {
+			c.server.logFailure(hostOf(c.conn.RemoteAddr()), "connection closed", err)
+		}
+	})
+}
+
+// isOrdinaryClose reports whether err means only that one side closed the connection, or that the
+// cluster version was raised. A Server does not log such errors. If the peer has gone away, the
+// peer's own log or this node's Client already says so.
+func isOrdinaryClose(err error) bool {
+	if err == nil || err == io.EOF {
+		return true
+	}
+	ordinary := []error{net.ErrClosed, io.ErrClosedPipe, syscall.ECONNRESET, syscall.EPIPE, errVersionRaised}
+	return slices.ContainsFunc(ordinary, func(target error) bool { return errors.Is(err, target) })
+}
+
+// hostOf returns an address without its port, which differs for each connection.
 func hostOf(addr net.Addr) string {
 	if host, _, err := net.SplitHostPort(addr.String()); err == nil {
 		return host

@@ -17,7 +17,7 @@ func oldServer(t *testing.T, n *network) {
 		if err != nil {
 			return
 		}
-		version, _, err = readHello(newRawConn(t, conn).in)
+		version, _, err = readEnvelope(newRawConn(t, conn).in)
 		require.NoError(t, err)
 		reason := ""
 		if version > raft.OldestVersion {
@@ -56,15 +56,15 @@ func TestCallerThatTheClusterHasLeftBehindIsRefused(t *testing.T) {
 		s.ClusterVersion = func() uint64 { return version }
 		go s.Serve(n)
 		defer s.Close()
-		hello := hello{testCluster, n1, n2, forCalls, false, ""}
+		hello := hello{testCluster, n1, n2, forRaft, false, ""}
 		old := n.connect(t)
-		require.NoError(t, sendHello(old.Conn, old.in, hello, raft.OldestVersion))
+		require.NoError(t, clientHandshake(old.Conn, old.in, hello, raft.OldestVersion))
 
 		version = raft.MaxVersion()
 		old.write(heartbeatFrame(t, 1))
 		old.requireClosed()
 		again := n.connect(t)
-		err := sendHello(again.Conn, again.in, hello, raft.OldestVersion)
+		err := clientHandshake(again.Conn, again.in, hello, raft.OldestVersion)
 		assert.ErrorContains(t, err, "node1 runs version 6, and this cluster needs version 9")
 	})
 }

@@ -7,32 +7,36 @@ import (
 	"dbdb/raft"
 )
 
-// How messages look as bytes. Numbers are uvarints, strings are a length and their
-// bytes, a bool is 0 or 1, fields follow each other in the order of layout. There
-// are no field names and no optional fields: another layout is another version of
-// the protocol. The golden files in testdata hold every byte of it.
+// This file encodes and decodes messages. A first reading needs only the layout method, which lists
+// the fields of every message.
 //
-// Each Encode function appends to buf and returns it. Each Decode function reads a
-// whole message: bytes that are left over are an error, and so is a message that the
-// Validate method of its type rejects. The Data in a message aliases the bytes that it
-// was read from, which must not change afterwards. The simulator passes all its messages
-// through these functions.
+// A message is its fields, one after another. A number is a uvarint, a bool is the byte 0 or 1, and
+// a string is its length followed by its bytes. There are no field names and no optional fields, so
+// any change to a layout needs a new protocol version. The golden files in testdata pin every byte.
+//
+// Each Encode function appends a message to buf, and returns the extended buffer. Each Decode
+// function reads exactly one message. It returns an error if bytes are left over, or if the
+// message's Validate method rejects it. The Data fields of a decoded message point into the input,
+// which must not be modified afterwards.
+//
+// These functions are exported so that the simulator can pass all its messages through them.
 
-// MaxEntries is the largest number of entries in one AppendEntries. An entry without data
-// takes 4 bytes on the wire and 48 in memory; without this bound the largest frame would
-// grow twelvefold when it is decoded.
+// MaxEntries is the maximum number of entries in one AppendEntries. An entry without data takes 4
+// bytes on the wire but 48 in memory, so without this limit, decoding the largest frame could take
+// twelve times the frame's size.
 const MaxEntries = 1 << 16
 
 func malformed(format string, args ...any) error {
 	return fmt.Errorf("malformed message: "+format, args...)
 }
 
-// wire writes a message to out, or reads one.
+// A wire either encodes or decodes one message. Both directions use the same layout method, so they
+// cannot disagree about the order of the fields.
 type wire struct {
-	out   []byte
-	in    raft.Decoder
-	reads bool
-	from  raft.NodeID // if set, the only sender that a message may name
+	decoding bool
+	out      []byte       // the output, when encoding
+	in       raft.Decoder // the input, when decoding
+	from     raft.NodeID  // if not empty, the only NodeID that a decoded message may contain
 }
 
 func encode[M any](buf []byte, m M) []byte {
@@ -41,7 +45,7 @@ func encode[M any](buf []byte, m M) []byte {
 	return w.out
 }
 
-// decode returns a zero message with every error.
+// decode decodes and validates a message. On error, it returns the zero message.
 func decode[M any](data []byte) (M, error) {
 	var m M
 	if err := decodeInto(&m, data, ""); err != nil {
@@ -50,9 +54,10 @@ func decode[M any](data []byte) (M, error) {
 	return m, nil
 }
 
-// decodeInto reads a message, which may name only this sender if it is set.
+// decodeInto decodes data into message, which is a pointer, and validates the message. If from is
+// not empty, any NodeID in the message must equal from, so that a peer cannot speak for another.
 func decodeInto(message any, data []byte, from raft.NodeID) error {
-	w := wire{in: raft.Decoder{Data: data}, reads: true, from: from}
+	w := wire{in: raft.Decoder{Data: data}, decoding: true, from: from}
 	w.layout(message)
 	if err := w.in.End(); err != nil {
 		return err
@@ -60,15 +65,16 @@ func decodeInto(message any, data []byte, from raft.NodeID) error {
 	return message.(interface{ Validate() error }).Validate()
 }
 
-// layout passes on the fields of a message in their order.
+// layout encodes or decodes the fields of a message, in their order on the wire.
 func (w *wire) layout(message any) {
 	switch m := message.(type) {
 	case *hello:
-		w.fields(&m.cluster, &m.from, &m.to, (*uint64)(&m.kind), &m.leads, &m.addr)
+		w.fields(&m.cluster, &m.from, &m.to, (*uint64)(&m.kind), &m.isLeader, &m.addr)
 	case *welcome:
-		refused := m.reason != ""
-		w.fields(&refused, &m.cluster, &m.self, &m.reason)
-		if refused != (m.reason != "") {
+		// The rejected flag is redundant, so a decoded flag must agree with the decoded reason.
+		rejected := m.reason != ""
+		w.fields(&rejected, &m.cluster, &m.self, &m.reason)
+		if rejected != (m.reason != "") {
 			w.in.Fail(malformed("handshake response"))
 		}
 	case *raft.RequestVoteArgs:
@@ -95,14 +101,15 @@ func (w *wire) layout(message any) {
 }
 
 func (w *wire) fields(fields ...any) {
-	if w.reads {
-		read(&w.in, w.from, fields)
+	if w.decoding {
+		decodeFields(&w.in, w.from, fields)
 	} else {
-		w.out = write(w.out, fields)
+		w.out = encodeFields(w.out, fields)
 	}
 }
 
-func write(out []byte, fields []any) []byte {
+// encodeFields appends the values that fields point to.
+func encodeFields(out []byte, fields []any) []byte {
 	for _, field := range fields {
 		switch f := field.(type) {
 		case *raft.Term:
@@ -137,7 +144,9 @@ func appendString[S ~string | ~[]byte](out []byte, s S) []byte {
 	return append(binary.AppendUvarint(out, uint64(len(s))), s...)
 }
 
-func read(in *raft.Decoder, from raft.NodeID, fields []any) {
+// decodeFields reads values into the variables that fields point to. The decoder records the first
+// error, which decodeInto checks at the end.
+func decodeFields(in *raft.Decoder, from raft.NodeID, fields []any) {
 	for _, field := range fields {
 		switch f := field.(type) {
 		case *raft.Term:
@@ -149,14 +158,9 @@ func read(in *raft.Decoder, from raft.NodeID, fields []any) {
 		case *bool:
 			*f = in.Bool()
 		case *raft.NodeID:
-			id := in.Bytes(raft.MaxNodeIDBytes)
-			if from == "" {
-				*f = raft.NodeID(id)
-			} else if *f = from; string(id) != string(from) {
-				in.Fail(malformed("%s sent a message with another server's ID", from))
-			}
+			*f = decodeNodeID(in, from)
 		case *string:
-			*f = string(in.Bytes(maxHelloBytes))
+			*f = string(in.Bytes(maxHandshakeBytes))
 		case *[]byte:
 			*f = in.Bytes(raft.MaxChunkBytes)
 		case *[]raft.Entry:
@@ -165,12 +169,24 @@ func read(in *raft.Decoder, from raft.NodeID, fields []any) {
 	}
 }
 
-// decodeEntries reads a count and that many entries. It checks the count before it allocates: the
-// bytes that follow must be able to hold so many.
+// decodeNodeID reads a NodeID, which must equal from unless from is empty.
+func decodeNodeID(in *raft.Decoder, from raft.NodeID) raft.NodeID {
+	id := in.Bytes(raft.MaxNodeIDBytes)
+	if from == "" {
+		return raft.NodeID(id)
+	}
+	if string(id) != string(from) {
+		in.Fail(malformed("%s sent a message with another server's ID", from))
+	}
+	return from // Reusing from avoids allocating a string for every request.
+}
+
+// decodeEntries reads a count, followed by that many entries. Before allocating, it checks that the
+// remaining input is long enough to hold that many.
 func decodeEntries(d *raft.Decoder) []raft.Entry {
-	const smallest = 4 // bytes of an entry: index, term, kind, length 0
+	const minEntryBytes = 4 // one byte each for index, term, kind and data length
 	count := d.Uvarint()
-	if count > MaxEntries || count > uint64(len(d.Data)/smallest) {
+	if count > MaxEntries || count > uint64(len(d.Data)/minEntryBytes) {
 		d.Fail(malformed("%d entries in %d bytes", count, len(d.Data)))
 	}
 	if d.Err != nil || count == 0 {
@@ -182,12 +198,6 @@ func decodeEntries(d *raft.Decoder) []raft.Entry {
 	}
 	return entries
 }
-
-// appendBytes and sameBytes are for a ClientRequest and its reply, which only package cluster
-// understands.
-func appendBytes(buf, b []byte) []byte { return append(buf, b...) }
-
-func sameBytes(data []byte) ([]byte, error) { return data, nil }
 
 // EncodeRequestVoteArgs appends m to buf.
 func EncodeRequestVoteArgs(buf []byte, m raft.RequestVoteArgs) []byte { return encode(buf, m) }
@@ -208,8 +218,8 @@ func DecodeRequestVoteReply(data []byte) (raft.RequestVoteReply, error) {
 // EncodeAppendEntriesArgs appends m to buf.
 func EncodeAppendEntriesArgs(buf []byte, m raft.AppendEntriesArgs) []byte { return encode(buf, m) }
 
-// DecodeAppendEntriesArgs reads what EncodeAppendEntriesArgs wrote. The entries keep
-// data, which must not change afterwards.
+// DecodeAppendEntriesArgs reads what EncodeAppendEntriesArgs wrote. The Data of each entry points
+// into data, which must not be modified afterwards.
 func DecodeAppendEntriesArgs(data []byte) (raft.AppendEntriesArgs, error) {
 	return decode[raft.AppendEntriesArgs](data)
 }
@@ -225,7 +235,8 @@ func DecodeAppendEntriesReply(data []byte) (raft.AppendEntriesReply, error) {
 // EncodeInstallSnapshotArgs appends m to buf.
 func EncodeInstallSnapshotArgs(buf []byte, m raft.InstallSnapshotArgs) []byte { return encode(buf, m) }
 
-// DecodeInstallSnapshotArgs reads what EncodeInstallSnapshotArgs wrote. Its Data is in data, which must not change afterwards.
+// DecodeInstallSnapshotArgs reads what EncodeInstallSnapshotArgs wrote. The chunk's Data points into
+// data, which must not be modified afterwards.
 func DecodeInstallSnapshotArgs(data []byte) (raft.InstallSnapshotArgs, error) {
 	return decode[raft.InstallSnapshotArgs](data)
 }

@@ -47,13 +47,13 @@ func lastChunk() raft.InstallSnapshotArgs {
 // message is an encoded sample of a type, with the check of its codec.
 type message struct {
 	golden  string
-	kind    kind
+	kind    frameKind
 	encoded []byte
 	check   func(t require.TestingT, data []byte)
 }
 
 // sample checks that m comes back as it was, and that no part of its encoding is a message.
-func sample[M interface{ Validate() error }](t require.TestingT, golden string, k kind, m M, encode func([]byte, M) []byte, decode func([]byte) (M, error)) message {
+func sample[M interface{ Validate() error }](t require.TestingT, golden string, k frameKind, m M, encode func([]byte, M) []byte, decode func([]byte) (M, error)) message {
 	encoded := encode([]byte("before"), m)[len("before"):]
 	got, err := decode(encoded)
 	require.NoError(t, err)
@@ -118,7 +118,7 @@ func TestBytesOnTheWireAreThoseOfTheGoldenFiles(t *testing.T) {
 	require.NoError(t, err)
 	wire := map[string][]byte{
 		"frame":           frame,
-		"hello":           hello{testCluster, n1, n2, forCalls, false, "node1:2221"}.encode(raft.OldestVersion),
+		"hello":           hello{testCluster, n1, n2, forRaft, false, "node1:2221"}.encode(raft.OldestVersion),
 		"hello-snapshots": hello{testCluster, n1, n2, forSnapshots, false, ""}.encode(raft.OldestVersion),
 		"welcome":         welcome{testCluster, n2, ""}.encode(raft.OldestVersion),
 		"refusal":         welcome{testCluster, n2, "cluster ID mismatch"}.encode(raft.OldestVersion),

@@ -61,7 +61,7 @@ func TestOutcomeIsUnknownOnlyIfTheRequestMayHaveArrived(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, c *Client, n *network) {
 		serveRequests(t, n, func([]byte, func([]byte)) {})
 		assert.Equal(t, raft.ErrOutcomeUnknown, request(c, 3*time.Second), "no reply")
-		time.AfterFunc(time.Second+pingAfter/2, func() { hangUp(c) }) // a ping would dial again
+		time.AfterFunc(time.Second+pingInterval/2, func() { hangUp(c) }) // a ping would dial again
 		assert.Equal(t, raft.ErrOutcomeUnknown, request(c, time.Minute), "a broken connection")
 		assert.Equal(t, 2, n.dialled(), "one connection for requests, one for calls")
 		time.Sleep(2 * time.Second) // the end of hangUp
@@ -95,7 +95,7 @@ func TestRequestDoesNotWaitForASilentConnection(t *testing.T) {
 			begin := time.Now()
 			_, err := c.ClientRequest(t.Context(), n2, []byte("x"))
 			assert.Equal(t, raft.ErrOutcomeUnknown, err)
-			assert.Equal(t, pingAfter+time.Second, time.Since(begin))
+			assert.Equal(t, pingInterval+time.Second, time.Since(begin))
 			time.Sleep(time.Second) // until it may connect again
 		}
 	})
@@ -110,16 +110,16 @@ func TestRequestDoesNotWaitForAnotherServerThatIsDown(t *testing.T) {
 		}})
 		c.Configure(raft.Configuration{Members: []raft.Member{{ID: n2, RaftAddr: "up"}, {ID: n3, RaftAddr: "down"}}})
 		go c.ClientRequest(t.Context(), n3, []byte("x"))
-		time.Sleep(pingAfter / 2)
+		time.Sleep(pingInterval / 2)
 		begin := time.Now()
 		_, err := c.ClientRequest(t.Context(), n2, []byte("x"))
 		assert.Equal(t, raft.ErrOutcomeUnknown, err)
-		assert.Equal(t, pingAfter+time.Second, time.Since(begin))
+		assert.Equal(t, pingInterval+time.Second, time.Since(begin))
 	})
 }
 
 func TestRequestToAnUnknownServerFails(t *testing.T) {
 	c := newClient(t, "127.0.0.1:1", Options{})
 	_, err := c.ClientRequest(t.Context(), n3, nil)
-	assert.True(t, errors.Is(err, errUnknown), err)
+	assert.True(t, errors.Is(err, errNotMember), err)
 }

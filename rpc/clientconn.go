@@ -1,0 +1,126 @@
+package rpc
+
+import (
+	"net"
+	netrpc "net/rpc"
+	"sync/atomic"
+)
+
+// This file connects a sender to net/rpc: it writes requests and reads replies. Read it after
+// sender.go.
+
+// A clientConn is the dialing side of a connection. It is also the codec through which its net/rpc
+// client writes requests and reads replies.
+type clientConn struct {
+	net.Conn
+	sender  *sender
+	rpc     *netrpc.Client
+	version byte // the protocol version agreed in the handshake
+
+	// out holds the frames that send has yet to write. Only the sender's goroutine uses it.
+	out []byte
+
+	// Only net/rpc's reader goroutine uses these fields.
+	frames    frameReader
+	lastFrame frame // the reply that ReadResponseHeader read for ReadResponseBody
+
+	// missingReplies counts the requests that have no reply yet, including those that timed out.
+	// net/rpc keeps each of these calls in memory until the connection closes or the reply arrives.
+	missingReplies atomic.Int64
+
+	flow flowControl // guarded by sender.mu
+}
+
+var _ netrpc.ClientCodec = (*clientConn)(nil)
+
+// ignoredDone is the Done channel that net/rpc requires for every call. Nothing reads it, because
+// the sender ends calls itself. The first completed call fills the channel, and net/rpc drops all
+// later notifications.
+var ignoredDone = make(chan *netrpc.Call, 1)
+
+// send writes the requests of calls in as few system calls as possible, and then the next fragment
+// if one is ready. If the peer stops reading, send blocks until the connection is closed.
+func (c *clientConn) send(calls []*call) error {
+	const flushBytes = 256 << 10
+	if c.version < clusterVersion(c.sender.client.opts.ClusterVersion) {
+		return errVersionRaised
+	}
+	if c.missingReplies.Load() > maxMissingReplies {
+		return errMissingReplies
+	}
+	for i, call := range calls {
+		// Go calls WriteRequest before it returns. The call serves as both the arguments and the
+		// reply, so net/rpc passes it to WriteRequest now, and to ReadResponseBody later.
+		c.rpc.Go(call.kind.method(), call, call, ignoredDone)
+		isLast := i == len(calls)-1
+		if len(c.out) < flushBytes && !isLast {
+			continue
+		}
+		if _, err := c.Write(c.out); err != nil {
+			return err
+		}
+		c.out = resetBuffer(c.out)
+	}
+	return c.sendFragment()
+}
+
+// WriteRequest encodes a request as a frame and appends it to c.out, for send to write.
+func (c *clientConn) WriteRequest(r *netrpc.Request, body any) error {
+	call := body.(*call)
+	start := len(c.out)
+	out := beginFrame(c.out, call.kind, r.Seq)
+	out = call.encode(out)
+	out, err := endFrame(out, start)
+	c.out = out
+	if err != nil {
+		c.sender.fail(call, err)
+		return err
+	}
+	if c.version >= fragmentsVersion && len(out)-start > largeFrameBytes {
+		fragmented := c.fragmentIfNeeded(out[start:])
+		if fragmented {
+			c.out = out[:start] // sendFragment sends the frame instead.
+		}
+	}
+	c.missingReplies.Add(1)
+	return nil
+}
+
+// ReadResponseHeader waits for the next reply, and gives net/rpc its sequence number. It also
+// handles the flow control acks that arrive between replies.
+func (c *clientConn) ReadResponseHeader(r *netrpc.Response) error {
+	for {
+		var err error
+		c.lastFrame, err = c.frames.next()
+		if err != nil {
+			return c.stopReading(err)
+		}
+		if c.lastFrame.kind != kindAck {
+			r.Seq = c.lastFrame.seq
+			return nil
+		}
+		c.sender.receiveAck(c)
+	}
+}
+
+// ReadResponseBody ends the call that the reply belongs to. body is that call, or nil if net/rpc
+// knows no call with the reply's sequence number. Ending the call here is faster than using
+// net/rpc's Done channel, which would have to wake another goroutine.
+func (c *clientConn) ReadResponseBody(body any) error {
+	call, found := body.(*call)
+	if found {
+		c.missingReplies.Add(-1)
+	}
+	if err := c.sender.receive(call, c.lastFrame); err != nil {
+		return c.stopReading(err)
+	}
+	return nil
+}
+
+// stopReading closes the connection after a read error, and returns err. net/rpc's reader exits
+// after any error, so stopReading also removes the reader from the client's WaitGroup.
+func (c *clientConn) stopReading(err error) error {
+	c.sender.disconnect(c, err)
+	c.sender.client.wg.Done()
+	return err
+}

@@ -1,0 +1,69 @@
+package rpc
+
+import (
+	"context"
+	"time"
+
+	"dbdb/raft"
+)
+
+// This file forwards client requests to the leader. They are not Raft RPCs, so a first reading can
+// skip it.
+
+const (
+	// clientRequestTimeout limits a ClientRequest whose context has no earlier deadline.
+	clientRequestTimeout = 10 * time.Second
+	// pingInterval is how often a waiting ClientRequest checks that its connection still works. A
+	// late reply alone proves nothing, because the leader may be waiting for a majority.
+	pingInterval = 200 * time.Millisecond
+)
+
+// ClientRequest asks the leader to execute a client's request (thesis, figure 6.1), and waits for
+// the reply. It returns raft.ErrOutcomeUnknown if the call failed but the request may have arrived.
+// Any other error means that the request did not arrive and never will. The caller must not modify
+// request afterwards.
+func (c *Client) ClientRequest(ctx context.Context, to raft.NodeID, request []byte) (reply []byte, err error) {
+	ended := make(chan struct{})
+	call := newCall(kindClientRequestArgs, request, encodeRaw, decodeRaw, func(r []byte, e error) {
+		reply, err = r, e
+		close(ended)
+	})
+	call.bulk = len(request) > largeFrameBytes/2 // The margin covers the frame's header.
+	s := c.start(to, forClientRequests, call, clientRequestTimeout)
+	ticker := time.NewTicker(pingInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ended:
+			if err != nil && call.sent {
+				err = raft.ErrOutcomeUnknown
+			}
+			return reply, err
+		case <-ctx.Done():
+			if s != nil {
+				s.fail(call, ctx.Err())
+			}
+			<-ended
+		case <-ticker.C:
+			// If nothing arrives before the ping times out, sender.expire closes the connection. All
+			// requests that wait for the same peer share one ping.
+			_, alreadyPinging := c.pinging.LoadOrStore(to, true)
+			if !alreadyPinging {
+				c.ping(to, forClientRequests, c.opts.CallTimeout, func() { c.pinging.Delete(to) })
+			}
+		}
+	}
+}
+
+// ping sends an empty client request, to which the peer's Server replies at once. It calls done
+// when the call ends, whether or not the call succeeded.
+func (c *Client) ping(to raft.NodeID, kind connKind, timeout time.Duration, done func()) {
+	call := newCall(kindClientRequestArgs, nil, encodeRaw, decodeRaw, func([]byte, error) { done() })
+	c.start(to, kind, call, timeout)
+}
+
+// encodeRaw and decodeRaw pass a client request or its reply through unchanged. Only package
+// cluster understands these bytes.
+func encodeRaw(buf, data []byte) []byte { return append(buf, data...) }
+
+func decodeRaw(data []byte) ([]byte, error) { return data, nil }

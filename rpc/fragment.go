@@ -1,0 +1,128 @@
+package rpc
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+)
+
+// This file sends large requests in fragments, reassembles them, and exchanges the acks that flow
+// control needs. A first reading can skip it. Otherwise, read flow.go first.
+//
+// A large frame is split as it is, including its header and checksum. Each part becomes the payload
+// of a kindFragment frame. A connection fragments only one frame at a time, so fragments need no
+// numbers. Replies are never fragmented.
+
+// fragmentsVersion is the first protocol version with fragments and acks.
+const fragmentsVersion = 7
+
+// fragmentIfNeeded decides how a large frame is sent. If the frame fits in the window, it returns
+// false, and the caller must send the frame whole. Otherwise it keeps a copy of the frame for
+// sendFragment, and returns true.
+func (c *clientConn) fragmentIfNeeded(frame []byte) bool {
+	c.sender.mu.Lock()
+	defer c.sender.mu.Unlock()
+	if c.flow.fits(len(frame)) {
+		c.flow.recordSent(len(frame), time.Now())
+		return false
+	}
+	c.flow.startFragmenting(slices.Clone(frame), time.Now())
+	return true
+}
+
+// sendFragment sends the next fragment, if there is one and the window has room for it.
+func (c *clientConn) sendFragment() error {
+	c.sender.mu.Lock()
+	fragment := c.flow.takeFragment(time.Now())
+	c.sender.mu.Unlock()
+	if fragment == nil {
+		return nil
+	}
+	start := len(c.out)
+	out := beginFrame(c.out, kindFragment, 0)
+	out = append(out, fragment...)
+	out, err := endFrame(out, start)
+	if err == nil {
+		_, err = c.Write(out)
+	}
+	c.out = resetBuffer(out)
+	return err
+}
+
+// receiveAck handles the peer's ack of a large frame or a fragment, and wakes the sender to use the
+// room that the ack frees in the window.
+//
+// An ack shows that the link is making progress, so receiveAck also restarts the timeouts of pending
+// AppendEntries and InstallSnapshot calls. Letting them time out and retrying would only take longer.
+func (s *sender) receiveAck(conn *clientConn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	conn.flow.recordAck(now)
+	took := conn.flow.takeTransferTime(now)
+	if took > 0 {
+		s.logSlowLink(took)
+	}
+	s.lastReceived = now
+	s.dials = 0
+	for _, c := range s.pending {
+		if c.isReplication() {
+			c.deadline = now.Add(c.timeout)
+		}
+	}
+	s.wake.Signal()
+}
+
+// logSlowLink warns, once per peer, that a fragmented frame took a second or more to arrive.
+func (s *sender) logSlowLink(took time.Duration) {
+	_, alreadyLogged := s.client.loggedSlow.LoadOrStore(s.peer, true)
+	if !alreadyLogged {
+		s.client.opts.Logger.Warn("the link to "+s.peer.Name()+" is slow: writes of large values may miss their deadline", "took", took)
+	}
+}
+
+// nextRequest waits for the next complete request, reassembling it from fragments if necessary. It
+// sends an ack for each large frame and each fragment.
+func (c *serverConn) nextRequest() (frame, error) {
+	for {
+		f, err := c.frames.next()
+		if err != nil {
+			return frame{}, err
+		}
+		isFragment := f.kind == kindFragment
+		isLarge := prefixBytes+f.length > largeFrameBytes
+		if c.version >= fragmentsVersion && (isFragment || isLarge) {
+			c.missingReplies.Add(1) // writeReplies counts an ack as a reply.
+			c.queueReply(kindAck, 0, func(out []byte) []byte { return out })
+		}
+		if !isFragment {
+			return f, nil
+		}
+		whole, complete, err := c.frames.addFragment(f.payload)
+		if complete || err != nil {
+			return whole, err
+		}
+	}
+}
+
+// addFragment appends a fragment to the frame that is being reassembled, and returns that frame
+// once it is complete. The first fragment must contain the frame's whole header.
+func (r *frameReader) addFragment(fragment []byte) (f frame, complete bool, err error) {
+	r.fragments = append(r.fragments, fragment...)
+	have := len(r.fragments)
+	if have < headerBytes {
+		return frame{}, false, malformed("fragment of %d bytes", have)
+	}
+	length := int(binary.BigEndian.Uint32(r.fragments))
+	want := prefixBytes + length
+	if length > r.limit || have > want {
+		return frame{}, false, malformed("fragmented frame of %d bytes: the limit is %d", length, r.limit)
+	}
+	if have < want {
+		return frame{}, false, nil
+	}
+	whole := r.fragments
+	r.fragments = nil
+	f, err = parseFrame(whole[:headerBytes], whole[headerBytes:])
+	return f, true, err
+}

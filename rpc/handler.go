@@ -1,0 +1,112 @@
+package rpc
+
+import (
+	"errors"
+	"fmt"
+
+	"dbdb/raft"
+)
+
+// This file passes decoded requests from net/rpc to the node. Read it after serverconn.go.
+
+// Handler receives the requests of other servers. Package node implements it. The requests of one
+// connection reach the Handler one at a time, in the order in which they arrived.
+//
+// A method returns as soon as it has passed the request to the node's loop. The Handler calls done
+// with the reply later, after any fsync that the reply depends on. It may call done from any
+// goroutine, but at most once, and not after the node has closed. If done is never called, the
+// request is forgotten when its connection closes.
+//
+// The Handler owns the arguments, including the memory that their Data fields point to.
+type Handler interface {
+	RequestVote(a raft.RequestVoteArgs, done func(raft.RequestVoteReply))
+	AppendEntries(a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply))
+	InstallSnapshot(a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply))
+	TimeoutNow(a raft.TimeoutNowArgs, done func(raft.TimeoutNowReply))
+	ReadIndex(a raft.ReadIndexArgs, done func(raft.ReadIndexReply))
+}
+
+// service has a method for each RPC, with the signature that net/rpc requires. Each connection has
+// its own service.
+//
+// The methods ignore net/rpc's reply parameter. To fill it in, a method would have to wait for the
+// Handler's fsync, which would hold up later requests that could share the same fsync. The Handler
+// replies through replyFunc instead.
+//
+// A panic in the Handler is not recovered, and ends the process. Once an invariant is broken, no
+// reply can be trusted.
+type service struct{ conn *serverConn }
+
+func (s service) RequestVote(a *raft.RequestVoteArgs, _ *struct{}) error {
+	s.conn.server.handler.RequestVote(*a, replyFunc(s.conn, EncodeRequestVoteReply))
+	return nil
+}
+
+func (s service) AppendEntries(a *raft.AppendEntriesArgs, _ *struct{}) error {
+	s.conn.server.handler.AppendEntries(*a, replyFunc(s.conn, EncodeAppendEntriesReply))
+	return nil
+}
+
+func (s service) InstallSnapshot(a *raft.InstallSnapshotArgs, _ *struct{}) error {
+	s.conn.server.handler.InstallSnapshot(*a, replyFunc(s.conn, EncodeInstallSnapshotReply))
+	return nil
+}
+
+func (s service) TimeoutNow(a *raft.TimeoutNowArgs, _ *struct{}) error {
+	s.conn.server.handler.TimeoutNow(*a, replyFunc(s.conn, EncodeTimeoutNowReply))
+	return nil
+}
+
+func (s service) ReadIndex(a *raft.ReadIndexArgs, _ *struct{}) error {
+	s.conn.server.handler.ReadIndex(*a, replyFunc(s.conn, EncodeReadIndexReply))
+	return nil
+}
+
+// ClientRequest passes a client request to Server.OnRequest. An empty request is a ping, and gets
+// an empty reply at once.
+func (s service) ClientRequest(request *[]byte, _ *struct{}) error {
+	done := replyFunc(s.conn, encodeRaw)
+	onRequest := s.conn.server.OnRequest
+	switch {
+	case len(*request) == 0:
+		done(nil)
+	case onRequest == nil:
+		return errors.New("this server does not accept client requests")
+	default:
+		onRequest(*request, done)
+	}
+	return nil
+}
+
+// replyFunc returns the done callback for the request that is being dispatched. The request counts
+// toward c.handlerBytes until the callback is called.
+func replyFunc[R any](c *serverConn, encode func([]byte, R) []byte) func(R) {
+	// Copy these values now, because the next request overwrites lastFrame.
+	kind := c.lastFrame.kind.reply()
+	seq := c.lastFrame.seq
+	size := int64(c.lastFrame.length)
+	c.handlerBytes.Add(size)
+	return func(reply R) {
+		c.handlerBytes.Add(-size)
+		c.queueReply(kind, seq, func(out []byte) []byte { return encode(out, reply) })
+	}
+}
+
+// method returns net/rpc's name for the method of service that handles requests of kind k.
+func (k frameKind) method() string {
+	switch k {
+	case kindRequestVoteArgs:
+		return "Raft.RequestVote"
+	case kindAppendEntriesArgs:
+		return "Raft.AppendEntries"
+	case kindReadIndexArgs:
+		return "Raft.ReadIndex"
+	case kindInstallSnapshotArgs:
+		return "Raft.InstallSnapshot"
+	case kindTimeoutNowArgs:
+		return "Raft.TimeoutNow"
+	case kindClientRequestArgs:
+		return "Raft.ClientRequest"
+	}
+	return fmt.Sprintf("Raft.Kind%d", k) // net/rpc will reply that there is no such method.
+}

@@ -1,0 +1,298 @@
+package rpc
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"strings"
+	"time"
+
+	"dbdb/raft"
+)
+
+// This file implements the handshake, which ensures that a connection joins the intended two
+// servers of one cluster. A first reading can skip it.
+//
+// The dialing side sends a hello, and the accepting side replies with a welcome, which either
+// accepts or rejects the connection. Both messages use the same envelope. Every future version must
+// keep this envelope, so that a server can tell a peer of any version why it is rejected.
+//
+//	magic    9 bytes: "dbdb-raft"
+//	version  1 byte: the protocol version (see version.go)
+//	length   2 bytes, big endian: the size of the payload
+//	payload  a hello or a welcome, encoded as in wire.go
+//	crc      4 bytes, big endian: the CRC32C of all preceding bytes
+//
+// The payload of a hello is the fields of the hello struct, in order. The payload of a welcome is 0
+// for accepted or 1 for rejected, followed by the fields of the welcome struct.
+
+const (
+	envelopeMagic       = "dbdb-raft"
+	envelopeHeaderBytes = len(envelopeMagic) + 1 + 2 // magic, version and length
+	maxHandshakeBytes   = 1024                       // the limit on an envelope's payload
+	maxReasonBytes      = 512
+
+	// MaxClusterBytes is the maximum length of a cluster ID.
+	MaxClusterBytes = 64
+
+	// handshakeTimeout is how long a Server allows for the whole handshake, so that a program
+	// cannot hold a connection open by sending one byte per second.
+	handshakeTimeout = 5 * time.Second
+)
+
+// A connKind says what a connection carries. Snapshot chunks and client requests have their own
+// connections, so that they do not delay heartbeats. On a shared connection, a slow snapshot
+// transfer would cause one election after another (hashicorp/raft#541).
+type connKind uint64
+
+const (
+	forRaft connKind = iota // every Raft RPC except InstallSnapshot
+	forSnapshots
+	forClientRequests
+)
+
+func (k connKind) String() string { return [...]string{"calls", "snapshots", "requests"}[k] }
+
+// Identity names one server of one cluster. Each side of a connection checks the other's identity.
+// A server at a member's address is therefore not mistaken for the member if its data was wiped, or
+// if it belongs to another cluster.
+type Identity struct {
+	// Cluster is the cluster ID, which all members share. It has 1 to MaxClusterBytes bytes.
+	Cluster string
+	Self    raft.NodeID
+}
+
+// RefusedError reports that a server was reached, but one side rejected the handshake.
+type RefusedError struct {
+	Reason string // an explanation for the operator, from the side that rejected the handshake
+}
+
+func (e *RefusedError) Error() string { return "connection refused: " + e.Reason }
+
+// errNoWelcome reports that the peer closed the connection during the handshake. The likely cause
+// is that only one side has a cluster key.
+var errNoWelcome = errors.New("the other node closed the connection during the handshake: do both have the same --cluster-key?")
+
+// A hello is the first message on a connection. It describes the dialing server.
+type hello struct {
+	cluster  string
+	from     raft.NodeID
+	to       raft.NodeID // the server that the dialing server expects to reach
+	kind     connKind
+	isLeader bool   // whether the dialing server leads its cluster
+	addr     string // the dialing server's advertised address, or ""
+}
+
+// A welcome is the reply to a hello. It describes the accepting server.
+type welcome struct {
+	cluster string
+	self    raft.NodeID
+	reason  string // why the hello is rejected, or "" if it is accepted
+}
+
+func (h hello) encode(version byte) []byte { return envelope(encode(nil, h), version) }
+
+func (w welcome) encode(version byte) []byte {
+	w.reason = w.reason[:min(len(w.reason), maxReasonBytes)]
+	return envelope(encode(nil, w), version)
+}
+
+// Validate checks that a decoded hello has all required fields, and that they are within limits.
+func (h hello) Validate() error {
+	if h.kind > forClientRequests {
+		return malformed("connection of kind %d", uint64(h.kind))
+	}
+	incomplete := h.cluster == "" || h.from == "" || h.to == ""
+	tooLong := len(h.cluster) > MaxClusterBytes || len(h.addr) > raft.MaxAddrBytes
+	if incomplete || tooLong {
+		return malformed("hello")
+	}
+	return nil
+}
+
+// Validate checks that the fields of a decoded welcome are within limits.
+func (w welcome) Validate() error {
+	if len(w.cluster) > MaxClusterBytes || len(w.reason) > maxReasonBytes {
+		return malformed("handshake response")
+	}
+	return nil
+}
+
+// envelope returns the payload of a hello or a welcome, wrapped in its envelope.
+func envelope(payload []byte, version byte) []byte {
+	buf := append([]byte(envelopeMagic), version)
+	buf = binary.BigEndian.AppendUint16(buf, uint16(len(payload)))
+	buf = append(buf, payload...)
+	return binary.BigEndian.AppendUint32(buf, crc32.Checksum(buf, castagnoli))
+}
+
+// readEnvelope reads the envelope of a hello or a welcome. It checks the magic one byte at a time,
+// so that an HTTP or TLS client that dialed this port by mistake fails at once.
+func readEnvelope(in *bufio.Reader) (version byte, payload []byte, err error) {
+	const firstByteOfTLS = 0x16
+	var header []byte
+	for i := range envelopeHeaderBytes {
+		header, err = in.Peek(i + 1)
+		switch {
+		case err != nil && i > 0:
+			return 0, nil, unexpectedEOF(err)
+		case err != nil:
+			return 0, nil, err
+		case header[0] == firstByteOfTLS:
+			return 0, nil, malformed("the caller has a cluster key, and this server has none: start it with --cluster-key")
+		case i < len(envelopeMagic) && header[i] != envelopeMagic[i]:
+			return 0, nil, malformed("not the start of a handshake: %q", header)
+		}
+	}
+	length := int(binary.BigEndian.Uint16(header[len(envelopeMagic)+1:]))
+	if length > maxHandshakeBytes {
+		return 0, nil, malformed("handshake of %d bytes", length)
+	}
+	buf := make([]byte, envelopeHeaderBytes+length+crcBytes)
+	if _, err := io.ReadFull(in, buf); err != nil {
+		return 0, nil, unexpectedEOF(err)
+	}
+	end := len(buf) - crcBytes
+	if crc32.Checksum(buf[:end], castagnoli) != binary.BigEndian.Uint32(buf[end:]) {
+		return 0, nil, malformed("handshake checksum mismatch")
+	}
+	return buf[len(envelopeMagic)], buf[envelopeHeaderBytes:end], nil
+}
+
+// clientHandshake is the dialing side of the handshake. It sends a hello and checks the welcome.
+func clientHandshake(conn io.Writer, in *bufio.Reader, h hello, version byte) error {
+	_, err := conn.Write(h.encode(version))
+	if errors.Is(err, io.EOF) {
+		// A write can report EOF, because the first write also runs the TLS handshake.
+		return errNoWelcome
+	}
+	if err != nil {
+		return err
+	}
+	return awaitWelcome(in, h, version)
+}
+
+// awaitWelcome reads the reply to hello h. It returns nil only if the expected server accepted the
+// hello, in the hello's version.
+func awaitWelcome(in *bufio.Reader, h hello, helloVersion byte) error {
+	version, payload, err := readEnvelope(in)
+	if errors.Is(err, io.EOF) {
+		return errNoWelcome
+	}
+	if err != nil {
+		return fmt.Errorf("no handshake response: %w", err)
+	}
+	if version >= raft.OldestVersion && version < helloVersion {
+		return olderVersionError(version)
+	}
+	if version != helloVersion {
+		return &RefusedError{unknownVersionReason(h.from, version)}
+	}
+	w, err := decode[welcome](payload)
+	switch {
+	case err != nil:
+		return err
+	case w.reason != "":
+		return &RefusedError{w.reason}
+	case w.cluster != h.cluster || w.self != h.to:
+		return &RefusedError{fmt.Sprintf("handshake accepted by %s, which has an unexpected cluster or node ID", w.self)}
+	}
+	return nil
+}
+
+// serverHandshake is the accepting side of the handshake. It reads a hello, sends a welcome, and
+// returns the hello and the connection's protocol version. minVersion is the cluster version.
+//
+// If it rejects the peer, serverHandshake returns a *RefusedError, together with the hello if the
+// hello could be decoded.
+func serverHandshake(conn io.Writer, in *bufio.Reader, me Identity, minVersion byte) (hello, byte, error) {
+	version, payload, err := readEnvelope(in)
+	if err != nil {
+		return hello{}, 0, err
+	}
+	var h hello
+	var reason string
+	if version < raft.OldestVersion || version > newestVersion {
+		reason = unknownVersionReason(me.Self, version)
+	} else {
+		h, err = decode[hello](payload)
+		if err != nil {
+			return hello{}, 0, err
+		}
+		reason = me.reasonToReject(h)
+		if reason == "" {
+			reason = tooOldReason(h.from, version, minVersion)
+		}
+	}
+	// Reply in the supported version that is closest to the peer's.
+	replyVersion := min(max(version, raft.OldestVersion), newestVersion)
+	w := welcome{me.Cluster, me.Self, reason}
+	if _, err := conn.Write(w.encode(replyVersion)); err != nil {
+		return hello{}, 0, err
+	}
+	if version > newestVersion {
+		// The peer will dial again in replyVersion. Report an ordinary close, which is not logged.
+		return hello{}, 0, io.EOF
+	}
+	if reason != "" {
+		return h, 0, &RefusedError{reason}
+	}
+	return h, version, nil
+}
+
+// reasonToReject returns why this server rejects the identities in a hello, or "" if it accepts
+// them.
+//
+// The peer need not be a member of this server's configuration. A joining server has no
+// configuration yet, and votes and entries must pass between servers whose configurations differ
+// (thesis §4.1).
+func (me Identity) reasonToReject(h hello) string {
+	switch {
+	case h.cluster != me.Cluster && h.to == me.Self:
+		// Only "dbdb recover" moves a server to another cluster without changing its ID.
+		theirs, ours := abbreviate(h.cluster, me.Cluster)
+		return fmt.Sprintf("two clusters: %s left %s when it was recovered, and is in %s now. Keep one of them; stop the servers of the other, and empty their data directories",
+			me.Self.Name(), theirs, ours)
+	case h.cluster != me.Cluster:
+		theirs, ours := abbreviate(h.cluster, me.Cluster)
+		return fmt.Sprintf("cluster ID mismatch: %s belongs to %s, and %s to %s", h.from.Name(), theirs, me.Self.Name(), ours)
+	case h.from == me.Self:
+		return fmt.Sprintf("duplicate ID: the caller claims to be %s, which is this server", me.Self)
+	case h.to != me.Self:
+		return fmt.Sprintf("wrong destination: %s expected %s, this server is %s", h.from.Name(), h.to, me.Self)
+	}
+	return ""
+}
+
+// isRivalOf reports whether a hello comes from another cluster, and is meant for a member that has
+// this server's name but another data directory. See Server.OnRival.
+func (me Identity) isRivalOf(h hello) bool {
+	return h.cluster != me.Cluster && h.to.Name() == me.Self.Name() && h.to != me.Self
+}
+
+// abbreviate shortens two different IDs for a log line, unless they would then look the same.
+func abbreviate(a, b string) (string, string) {
+	const keep = 4
+	if len(a) <= keep || len(b) <= keep || strings.HasPrefix(b, a[:keep]) {
+		return a, b
+	}
+	return a[:keep] + "…", b[:keep] + "…"
+}
+
+// Meet runs a handshake in memory, for simulations, which have no connections. The server caller
+// dials the member whose ID is to, and reaches the server found. Meet returns an error if either
+// side rejects the other.
+func Meet(caller, found Identity, to raft.NodeID) error {
+	var request, reply bytes.Buffer
+	h := hello{cluster: caller.Cluster, from: caller.Self, to: to}
+	request.Write(h.encode(newestVersion))
+	_, _, serverErr := serverHandshake(&reply, bufio.NewReader(&request), found, raft.OldestVersion)
+	if err := awaitWelcome(bufio.NewReader(&reply), h, newestVersion); err != nil {
+		return err
+	}
+	return serverErr
+}

@@ -1,0 +1,49 @@
+package rpc
+
+import (
+	"context"
+	"crypto/rand"
+	"log/slog"
+
+	"dbdb/raft"
+)
+
+// This file contacts a server by its address, without using the identity of a member. A node does
+// so to join a cluster, or to check who is at an address. A first reading can skip it.
+
+// nonMemberIdentity returns a temporary identity in the given server's cluster. The ID is random,
+// because a server rejects a peer with the server's own ID, and limits the connections of each ID.
+func nonMemberIdentity(server Identity) Identity {
+	return Identity{server.Cluster, raft.NewNodeID("stranger", rand.Text())}
+}
+
+// Greet returns nil if the server at addr completes a handshake and has the expected identity.
+func Greet(ctx context.Context, key *Key, expected Identity, addr string) error {
+	return Options{Key: key}.Greet(ctx, expected, addr)
+}
+
+// Greet is like the function Greet, but dials with the options in o.
+func (o Options) Greet(ctx context.Context, expected Identity, addr string) error {
+	me := nonMemberIdentity(expected)
+	h := hello{cluster: me.Cluster, from: me.Self, to: expected.Self}
+	conn, err := o.withDefaults().dial(ctx, addr, h)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
+// Ask sends one client request to the server at addr, as Client.ClientRequest does. The caller need
+// not be a member of the cluster.
+func Ask(ctx context.Context, key *Key, server Identity, addr string, request []byte) (reply []byte, err error) {
+	return Options{Key: key}.Ask(ctx, server, addr, request)
+}
+
+// Ask is like the function Ask, but dials with the options in o.
+func (o Options) Ask(ctx context.Context, server Identity, addr string, request []byte) (reply []byte, err error) {
+	o.Logger = slog.New(slog.DiscardHandler)
+	c := NewClient(nonMemberIdentity(server), o)
+	defer c.Close()
+	c.Configure(raft.Configuration{Members: []raft.Member{{ID: server.Self, RaftAddr: addr}}})
+	return c.ClientRequest(ctx, server.Self, request)
+}

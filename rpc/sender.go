@@ -1,0 +1,283 @@
+package rpc
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"dbdb/raft"
+)
+
+// This file follows a call from the moment it is queued until it ends with a reply, a timeout or a
+// broken connection. A first reading needs enqueue, run and receive.
+
+// maxPendingCalls limits the pending calls of one sender. Further calls fail instead of filling
+// memory. The limit matches the number of client requests that a node accepts at once. Raft itself
+// has only a few calls pending.
+const maxPendingCalls = 4096
+
+// A sender makes the calls to one peer over one kind of connection. It has at most one connection
+// at a time, and when that connection breaks, all its pending calls end.
+//
+// Three goroutines work on a sender: run dials and sends requests, net/rpc's reader passes replies
+// to receive, and the timer runs expire. Whichever goroutine removes a call from pending must end
+// the call, after releasing mu. That is how every call ends exactly once.
+type sender struct {
+	client *Client
+	peer   raft.NodeID
+	addr   string // the peer's address in the configuration
+	kind   connKind
+
+	ctx    context.Context // canceled by close
+	cancel context.CancelCauseFunc
+	timer  *time.Timer // runs expire
+
+	mu sync.Mutex
+	// wake is signaled when run may have something to send, or the sender is closed.
+	wake    *sync.Cond
+	pending []*call   // the calls that have not ended, oldest first
+	queue   []*call   // the pending calls that have not been sent
+	timerAt time.Time // when timer will fire, or zero if no deadline has armed it
+
+	conn         *clientConn // nil while disconnected
+	connAddr     string      // the address of the latest connection
+	lastReceived time.Time   // when the latest frame or welcome arrived
+
+	dials    int       // the number of dials since the peer last sent a frame
+	nextDial time.Time // the end of the current backoff
+	lastErr  error     // why the latest dial or connection failed
+}
+
+func newSender(client *Client, peer raft.NodeID, addr string, kind connKind) *sender {
+	s := &sender{client: client, peer: peer, addr: addr, kind: kind}
+	s.wake = sync.NewCond(&s.mu)
+	s.ctx, s.cancel = context.WithCancelCause(context.Background())
+	s.timer = time.AfterFunc(time.Hour, s.expire) // armTimer sets the real deadline.
+	return s
+}
+
+// enqueue adds a call to the queue. If it returns nil, the sender will end the call. Otherwise the
+// caller must end it.
+func (s *sender) enqueue(c *call, timeout time.Duration) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	if len(s.pending) >= maxPendingCalls {
+		return errBusy
+	}
+	if s.conn == nil && now.Before(s.nextDial) {
+		// Fail at once during a backoff. A request that waited for the next dial would be stale.
+		return s.lastErr
+	}
+	c.queuedAt = now
+	c.timeout = timeout
+	c.deadline = now.Add(timeout)
+	s.pending = append(s.pending, c)
+	s.queue = append(s.queue, c)
+	s.armTimer(c.deadline)
+	s.wake.Signal()
+	return nil
+}
+
+// run dials and sends queued calls until the sender is closed. No other goroutine dials or sends,
+// which keeps the requests in order.
+func (s *sender) run() {
+	for {
+		conn, calls, err := s.awaitWork()
+		if err != nil {
+			// The sender is closed. If a connection remains, its reader ends the calls instead.
+			s.disconnect(nil, err)
+			return
+		}
+		if conn == nil {
+			err = s.connect()
+			if err == nil {
+				s.pingOtherConns()
+			}
+		} else {
+			err = conn.send(calls)
+		}
+		if err != nil {
+			s.disconnect(conn, err)
+		}
+	}
+}
+
+// awaitWork waits until there is something to send, and returns the connection and the calls to
+// send on it. The list of calls is empty if only a fragment is ready. A nil connection means that
+// the caller must dial first, and an error means that the sender is closed.
+func (s *sender) awaitWork() (*clientConn, []*call, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for {
+		switch {
+		case s.ctx.Err() != nil:
+			return nil, nil, s.ctx.Err()
+		case s.conn == nil && len(s.queue) > 0:
+			s.dials++
+			return nil, nil, nil
+		case s.conn != nil:
+			calls := s.dequeue()
+			if len(calls) > 0 || s.conn.flow.nextFragmentSize() > 0 {
+				return s.conn, calls, nil
+			}
+		}
+		s.wake.Wait()
+	}
+}
+
+// dequeue removes and returns the queued calls that may be sent now. The caller holds mu.
+//
+// A connection can fragment only one frame at a time, and any bulk request may need fragmenting. So
+// dequeue returns at most one bulk call, and none while fragments remain to be sent. The limit does
+// not apply if the connection's protocol version has no fragments.
+func (s *sender) dequeue() (calls []*call) {
+	bulkMustWait := len(s.conn.flow.unsent) > 0
+	s.queue = slices.DeleteFunc(s.queue, func(c *call) bool {
+		if c.bulk && bulkMustWait {
+			return false
+		}
+		if c.bulk && s.conn.version >= fragmentsVersion {
+			bulkMustWait = true
+		}
+		c.sent = true
+		calls = append(calls, c)
+		return true
+	})
+	return calls
+}
+
+// receive ends call c with the reply in f. It ignores the reply if c has already ended, or if c is
+// nil because the reply matches no call.
+//
+// An error means that the reply is malformed. The caller then disconnects, which ends c.
+func (s *sender) receive(c *call, f frame) error {
+	s.mu.Lock()
+	i := slices.Index(s.pending, c)
+	isPending := i >= 0
+	var remoteErr error
+	if isPending {
+		var err error
+		remoteErr, err = c.readReply(f)
+		if err != nil {
+			s.mu.Unlock()
+			return err
+		}
+		s.pending = slices.Delete(s.pending, i, i+1)
+	}
+	s.lastReceived = time.Now()
+	s.dials = 0
+	s.logReachable()
+	s.mu.Unlock()
+	if isPending {
+		c.end(remoteErr)
+	}
+	return nil
+}
+
+// fail ends a call with err, unless the call has already ended.
+func (s *sender) fail(c *call, err error) {
+	s.mu.Lock()
+	i := slices.Index(s.pending, c)
+	isPending := i >= 0
+	if isPending {
+		s.pending = slices.Delete(s.pending, i, i+1)
+		s.queue = slices.DeleteFunc(s.queue, func(queued *call) bool { return queued == c })
+	}
+	s.mu.Unlock()
+	if isPending {
+		c.end(err)
+	}
+}
+
+// armTimer makes the timer fire no later than deadline. The caller holds mu.
+//
+// All calls share one timer. Almost every reply arrives long before its deadline, so a timer for
+// each call would be created only to be stopped.
+func (s *sender) armTimer(deadline time.Time) {
+	if s.timerAt.IsZero() || deadline.Before(s.timerAt) {
+		s.timerAt = deadline
+		s.timer.Reset(time.Until(deadline))
+	}
+}
+
+// expire ends the calls whose deadlines have passed, and arms the timer for the remaining calls.
+//
+// It also closes the connection if nothing was received during the whole life of an expired call.
+// If anything was received, the connection works, and the peer may only be waiting for a slow disk.
+func (s *sender) expire() {
+	now := time.Now()
+	isExpired := func(c *call) bool { return !c.deadline.After(now) }
+	s.mu.Lock()
+	if s.ctx.Err() != nil { // The sender is closed, so disconnect ends the calls.
+		s.mu.Unlock()
+		return
+	}
+	s.client.wg.Add(1) // Client.Close must wait for the callbacks below.
+	defer s.client.wg.Done()
+	var expired []*call
+	s.timerAt = time.Time{}
+	for _, c := range s.pending {
+		if isExpired(c) {
+			expired = append(expired, c)
+		} else {
+			s.armTimer(c.deadline)
+		}
+	}
+	s.pending = slices.DeleteFunc(s.pending, isExpired)
+	s.queue = slices.DeleteFunc(s.queue, isExpired)
+	conn := s.conn
+	nothingReceivedSince := func(c *call) bool { return !c.queuedAt.Before(s.lastReceived) }
+	silent := conn != nil && slices.ContainsFunc(expired, nothingReceivedSince)
+	s.mu.Unlock()
+	if silent {
+		s.disconnect(conn, errSilent)
+	}
+	for _, c := range expired {
+		c.end(errTimeout)
+	}
+}
+
+// disconnect closes conn and ends all pending calls with an error. conn is nil if there was no
+// connection, as after a failed dial.
+//
+// Several goroutines may report the failure of the same connection. Only the first report ends
+// calls, because conn is no longer the sender's connection after it.
+func (s *sender) disconnect(conn *clientConn, cause error) {
+	var calls []*call
+	s.mu.Lock()
+	if s.conn == conn {
+		calls = s.pending
+		s.conn = nil
+		s.pending, s.queue = nil, nil
+		if s.ctx.Err() != nil {
+			cause = context.Cause(s.ctx)
+		} else {
+			cause = s.recordFailure(cause)
+		}
+	}
+	s.mu.Unlock()
+	if conn != nil {
+		// Close only after recording the cause. Otherwise the connection's reader could report
+		// first, and the peer would be blamed for closing the connection.
+		conn.Close()
+	}
+	for _, c := range calls {
+		c.end(cause)
+	}
+}
+
+// close tells the sender's goroutines to exit, and does not wait for them. As they exit, they end
+// the pending calls with cause.
+func (s *sender) close(cause error) {
+	s.mu.Lock()
+	s.cancel(cause)
+	s.timer.Stop()
+	s.wake.Signal()
+	conn := s.conn
+	s.mu.Unlock()
+	if conn != nil {
+		conn.Close()
+	}
+}
