@@ -1,4 +1,4 @@
 package replica
 
-// WaitingReads counts the reads that wait to be asked for.
-func (p *Replica) WaitingReads() int { return len(p.reads.waiting) }
+// WaitingReads counts the reads for which no read index has been requested yet.
+func (p *Replica) WaitingReads() int { return len(p.reads.awaitingRequest) }

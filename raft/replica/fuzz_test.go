@@ -164,7 +164,8 @@ func (w *fuzzServer) play(script []byte) {
 	for n := 0; len(script) > 0 && n < maxSteps; n++ {
 		var arg []byte
 		step := script[0] % steps
-		if script = script[1:]; step != stepDisk && step != stepFail {
+		script = script[1:]
+		if step != stepDisk && step != stepFail {
 			if len(script) < 2 {
 				return
 			}

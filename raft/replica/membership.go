@@ -2,80 +2,83 @@ package replica
 
 import "dbdb/raft"
 
-// changes are the requested changes of the configuration, in the order in which they came.
-// Only one may be in flight (thesis §4.1), so the others wait for their turn: two servers
-// that join at the same moment both get in.
-type changes struct {
-	queue []change
-}
+// This file queues configuration changes. A first reading can skip it.
+//
+// Only one change may be uncommitted at a time (thesis §4.1). The replica makes further changes
+// wait instead of rejecting them, so two servers that join at the same moment both succeed.
 
+// change is a requested configuration change that is not yet in the log.
 type change struct {
-	propose  func() (raft.Index, raft.Term, error)
+	propose  func() (raft.Index, raft.Term, error) // asks the core to append the change
 	done     func(error)
-	deadline int // a tick
+	deadline int // the tick from which the change is no longer retried
 }
 
-// maxChanges bounds the changes that wait; more get raft.ErrConfigurationBusy.
+// maxChanges bounds the number of queued changes. Further changes get raft.ErrConfigurationBusy.
 const maxChanges = 64
 
-// AddLearner adds a server to the cluster; see raft.AddLearner. It calls done when the
+// AddLearner adds a server to the cluster (see raft.AddLearner). It calls done when the
 // configuration with the server is committed.
 func (p *Replica) AddLearner(m raft.Member, done func(error)) {
-	p.change(func() (raft.Index, raft.Term, error) { return p.raft.AddLearner(m) }, done)
+	p.queueChange(func() (raft.Index, raft.Term, error) { return p.raft.AddLearner(m) }, done)
 }
 
-// RemoveServer removes a server from the cluster; see raft.RemoveServer. It calls done when
-// the configuration without the server is committed.
+// RemoveServer removes a server from the cluster (see raft.RemoveServer). It calls done when the
+// configuration without the server is committed.
 func (p *Replica) RemoveServer(id raft.NodeID, done func(error)) {
-	p.change(func() (raft.Index, raft.Term, error) { return p.raft.RemoveServer(id) }, done)
+	p.queueChange(func() (raft.Index, raft.Term, error) { return p.raft.RemoveServer(id) }, done)
 }
 
-// RaiseVersion raises the version of the cluster; see raft.RaiseVersion. It calls done when that is
-// committed.
+// RaiseVersion raises the version of the cluster (see raft.RaiseVersion). It calls done when the
+// configuration with the new version is committed.
 func (p *Replica) RaiseVersion(to uint64, done func(error)) {
-	p.change(func() (raft.Index, raft.Term, error) { return p.raft.RaiseVersion(to) }, done)
+	p.queueChange(func() (raft.Index, raft.Term, error) { return p.raft.RaiseVersion(to) }, done)
 }
 
-func (p *Replica) change(propose func() (raft.Index, raft.Term, error), done func(error)) {
+func (p *Replica) queueChange(propose func() (raft.Index, raft.Term, error), done func(error)) {
 	switch {
 	case p.closed:
 		done(raft.ErrStopped)
 	case p.raft.State() != raft.Leader:
 		done(raft.ErrNotLeader)
-	case len(p.changes.queue) >= maxChanges:
+	case len(p.changes) >= maxChanges:
 		done(raft.ErrConfigurationBusy)
 	default:
-		p.changes.queue = append(p.changes.queue, change{propose, done, p.now + p.cfg.ReadTimeoutTicks})
+		deadline := p.now + p.cfg.ReadTimeoutTicks
+		p.changes = append(p.changes, change{propose, done, deadline})
 	}
 }
 
-// propose appends the next change to the log, if the configuration may change. Flush retries
-// until the change's deadline.
-func (q *changes) propose(p *Replica) {
-	if len(q.queue) == 0 {
+// proposeChanges proposes the queued changes in order, until the core reports that the
+// configuration cannot change yet. Each Flush then retries, until the change's deadline.
+func (p *Replica) proposeChanges() {
+	if len(p.changes) == 0 {
 		return
 	}
 	p.noticeLeadership()
-	for len(q.queue) > 0 {
-		first := q.queue[0]
+	for len(p.changes) > 0 {
+		first := p.changes[0]
 		index, term, err := first.propose()
 		if err == raft.ErrConfigurationBusy && p.now < first.deadline {
 			return
 		}
-		q.queue = q.queue[1:]
-		if err != nil || index <= p.lastApplied {
+		p.changes = p.changes[1:]
+		switch {
+		case err != nil:
 			first.done(err)
-			continue
+		case index <= p.lastApplied:
+			first.done(nil) // the requested configuration is already applied
+		default:
+			p.waiters.add(index, term, func(_ Result, err error) { first.done(err) })
 		}
-		p.waiters.add(index, term, func(_ Result, err error) { first.done(err) })
 	}
 }
 
-// fail answers all changes that wait.
-func (q *changes) fail(err error) {
-	queue := q.queue
-	q.queue = nil
-	for _, c := range queue {
+// failChanges empties the queue, and gives err to every change that was in it.
+func (p *Replica) failChanges(err error) {
+	changes := p.changes
+	p.changes = nil
+	for _, c := range changes {
 		c.done(err)
 	}
 }

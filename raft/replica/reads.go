@@ -6,206 +6,265 @@ import (
 	"dbdb/raft"
 )
 
-// reads takes linearizable reads through their stages (thesis §6.4): waiting for a leader to
-// be asked, waiting for its answer (an index), waiting until the state machine has applied
-// that index. Every server reads its own state machine; only the question goes to the leader.
+// This file implements linearizable reads (§8, thesis §6.4). A first reading can skip it.
+//
+// Every server serves reads from its own state machine. It first needs a read index from the
+// leader: a commit index that covers every write acknowledged before the read began. A read passes
+// through three stages, and the fields of reads are named after what it waits for in each:
+//
+//  1. awaitingRequest: The read waits for this server to request a read index. Flush makes one
+//     request for all reads in this stage, which from then on form a batch.
+//  2. awaitingQuorum or awaitingLeader: The batch waits for its read index. On the leader, it waits
+//     for a quorum to confirm that this server still leads. On a follower, it waits for the
+//     leader's reply to a ReadIndex RPC. If the request fails, the reads return to stage 1.
+//  3. awaitingApply: The batch waits for the state machine to apply the read index.
+//
+// In any stage, a read fails when its deadline passes.
+
+// reads holds the pending reads, by stage.
 type reads struct {
-	waiting []*read
-	asked   map[uint64]*readBatch // the core of this server, which leads; by ID
-	lastID  uint64                // the newest in asked
-	asking  *readBatch            // the leader, by RPC: one request at a time, which many reads share
-	leader  raft.NodeID           // that got this request
-	askAt   int                   // the tick at which the leader may be asked again
-	indexed []*readBatch          // their index is not applied yet
-	all     []*read               // in the order of their deadlines
+	awaitingRequest []*read
+	awaitingQuorum  map[uint64]*readBatch // keyed by the ID that was passed to raft.ReadIndex
+	awaitingLeader  *readBatch            // the batch of the ReadIndex RPC in flight, or nil
+	awaitingApply   []*readBatch
+
+	// byDeadline lists the reads of all stages, earliest deadline first. A finished read stays in
+	// the list until expireReads reaches it.
+	byDeadline []*read
+
+	lastID        uint64      // the last ID that was passed to raft.ReadIndex
+	requestedFrom raft.NodeID // the leader whose reply awaitingLeader waits for
+	retryAt       int         // the earliest tick for the next ReadIndex RPC
 }
 
-// read is one client's read. done is nil once it is answered.
+// read is one client's read.
 type read struct {
-	done     func(error)
-	deadline int // a tick
+	done     func(error) // nil once the read has finished
+	deadline int         // the tick at which the read times out
 }
 
-// readBatch is reads of this server's clients that share an index, or one request of another
-// server, which gets reply.
+// readBatch is a group of reads that share a read index. On the leader, a batch can instead stand
+// for a follower's ReadIndex request. Such a batch has no reads, and ends after stage 2.
 type readBatch struct {
-	reads []*read
-	reply func(raft.ReadIndexReply)
-	index raft.Index
+	reads           []*read
+	index           raft.Index                // the read index, known from stage 3 on
+	replyToFollower func(raft.ReadIndexReply) // set only for a follower's request
 }
 
-func (b *readBatch) finish(err error) {
-	for _, rd := range b.reads {
-		rd.finish(err)
-	}
-}
-
+// finish calls the client back, unless the read has already finished. That happens because a read
+// stays in its batch after a timeout, and can be in two batches after a leader change.
 func (rd *read) finish(err error) {
-	if done := rd.done; done != nil {
-		rd.done = nil
-		done(err)
+	if rd.done == nil {
+		return
 	}
+	done := rd.done
+	rd.done = nil
+	done(err)
 }
 
-// Read calls done(nil) when the state machine holds every write that was acknowledged before
-// this call. A follower asks the leader.
+func (rd *read) isFinished() bool { return rd.done == nil }
+
+// Read calls done(nil) when the state machine holds every write that was acknowledged before this
+// call. Read works on followers as well as on the leader.
 func (p *Replica) Read(done func(error)) {
 	q := &p.reads
-	switch {
-	case p.closed:
+	if p.closed {
 		done(raft.ErrStopped)
-	case len(q.all) >= p.cfg.MaxReads:
-		done(raft.ErrBusy)
-	default:
-		rd := &read{done: done, deadline: p.now + p.cfg.ReadTimeoutTicks}
-		q.waiting, q.all = append(q.waiting, rd), append(q.all, rd)
+		return
 	}
+	if len(q.byDeadline) >= p.cfg.MaxReads {
+		done(raft.ErrBusy)
+		return
+	}
+	rd := &read{done: done, deadline: p.now + p.cfg.ReadTimeoutTicks}
+	q.awaitingRequest = append(q.awaitingRequest, rd)
+	q.byDeadline = append(q.byDeadline, rd)
 }
 
-// ReadAsLeader is Read for what only the leader knows. Its error is raft.ErrNotLeader unless this server
-// leads from the call until done: the next leader might have confirmed the read.
+// ReadAsLeader is like Read, but for state that only the leader has. It fails with
+// raft.ErrNotLeader unless this server is the leader from the call until the read completes.
 func (p *Replica) ReadAsLeader(done func(error)) {
-	term := p.leads()
+	term := p.leaderTerm()
 	if term == 0 && !p.closed {
 		done(raft.ErrNotLeader)
 		return
 	}
 	p.Read(func(err error) {
-		if err == nil && p.leads() != term {
+		// Read also succeeds if this server stepped down and the next leader gave the read index.
+		if err == nil && p.leaderTerm() != term {
 			err = raft.ErrNotLeader
 		}
 		done(err)
 	})
 }
 
-// ReadIndex handles another server's RPC. The reply promises nothing about this server's
-// disk, so it does not wait for the disk.
+// ReadIndex handles a follower's request for a read index. The reply promises nothing about this
+// server's disk, so it does not wait for the disk.
 func (p *Replica) ReadIndex(_ raft.ReadIndexArgs, done func(raft.ReadIndexReply)) {
 	p.noticeLeadership()
 	if p.closed || p.raft.State() != raft.Leader {
 		done(raft.ReadIndexReply{})
 		return
 	}
-	p.reads.askCore(p, &readBatch{reply: done})
+	p.requestQuorum(&readBatch{replyToFollower: done})
 }
 
-// ask asks the leader for an index, for all reads that wait. Reads that come while the leader
-// is being asked wait for the next request: the answer to this one may be older than they.
-func (q *reads) ask(p *Replica) {
+// requestReadIndex moves the reads in stage 1 to stage 2, if a request is possible now.
+//
+// A follower awaits one ReadIndex RPC at a time. New reads must not join the request in flight,
+// because the leader may have chosen that read index before they began.
+func (p *Replica) requestReadIndex() {
+	q := &p.reads
 	leader := p.raft.Leader()
-	if q.asking != nil && leader != "" && leader != q.leader {
-		// The old leader may be down: do not wait for its answer.
-		q.waiting, q.asking = slices.Concat(q.asking.reads, q.waiting), nil
+	leaderChanged := leader != "" && leader != q.requestedFrom
+	if q.awaitingLeader != nil && leaderChanged {
+		// The old leader may be down, so the reads do not wait for its reply.
+		q.awaitingRequest = slices.Concat(q.awaitingLeader.reads, q.awaitingRequest)
+		q.awaitingLeader = nil
 	}
-	if len(q.waiting) == 0 {
+	if len(q.awaitingRequest) == 0 {
 		return
 	}
 	switch {
 	case p.raft.State() == raft.Leader:
-		q.askCore(p, &readBatch{reads: q.take()})
-	case leader != "" && q.asking == nil && q.askAt <= p.now:
-		q.askLeader(p, leader, &readBatch{reads: q.take()})
+		p.requestQuorum(q.takeBatch())
+	case leader != "" && q.awaitingLeader == nil && q.retryAt <= p.now:
+		p.sendReadIndex(leader, q.takeBatch())
 	}
 }
 
-func (q *reads) take() []*read {
-	taken := q.waiting
-	q.waiting = nil
-	return taken
+// takeBatch removes all reads from stage 1, and returns them as a batch.
+func (q *reads) takeBatch() *readBatch {
+	b := &readBatch{reads: q.awaitingRequest}
+	q.awaitingRequest = nil
+	return b
 }
 
-func (q *reads) askCore(p *Replica, b *readBatch) {
+// requestQuorum begins stage 2 on the leader. The core confirms its leadership with a round of
+// heartbeats, and Flush then passes the read index to handleConfirmedReads.
+func (p *Replica) requestQuorum(b *readBatch) {
+	q := &p.reads
 	q.lastID++
 	if err := p.raft.ReadIndex(q.lastID); err != nil {
 		panic("replica: the leader refused a read: " + err.Error())
 	}
-	if q.asked == nil {
-		q.asked = map[uint64]*readBatch{}
+	if q.awaitingQuorum == nil {
+		q.awaitingQuorum = map[uint64]*readBatch{}
 	}
-	q.asked[q.lastID] = b
+	q.awaitingQuorum[q.lastID] = b
 }
 
-func (q *reads) askLeader(p *Replica, leader raft.NodeID, b *readBatch) {
-	q.asking, q.leader = b, leader
-	p.cfg.Transport.ReadIndex(leader, raft.ReadIndexArgs{From: p.cfg.Raft.ID}, func(reply raft.ReadIndexReply, err error) {
-		if p.closed {
-			return
+// handleConfirmedReads ends stage 2 on the leader, for the batches that a quorum has confirmed.
+func (p *Replica) handleConfirmedReads(confirmed []raft.ReadState) {
+	if len(confirmed) == 0 {
+		return
+	}
+	q := &p.reads
+	for _, state := range confirmed {
+		b := q.awaitingQuorum[state.ID]
+		delete(q.awaitingQuorum, state.ID)
+		if b.replyToFollower != nil {
+			b.replyToFollower(raft.ReadIndexReply{Success: true, Index: state.Index})
+			continue
 		}
-		isNewest := q.asking == b // else the next leader was asked for these reads, too
-		if isNewest {
-			q.asking = nil
-		}
-		switch {
-		case err == nil && reply.Success:
-			b.index = reply.Index
-			q.indexed = append(q.indexed, b)
-			q.applied(p.lastApplied)
-		case isNewest:
-			q.waiting = append(b.reads, q.waiting...)
-			q.askAt = p.now + 1 // a leader that is down would refuse again at once
-		}
+		b.index = state.Index
+		q.awaitingApply = append(q.awaitingApply, b)
+	}
+	q.serve(p.lastApplied)
+}
+
+// sendReadIndex begins stage 2 on a follower.
+func (p *Replica) sendReadIndex(leader raft.NodeID, b *readBatch) {
+	p.reads.awaitingLeader = b
+	p.reads.requestedFrom = leader
+	args := raft.ReadIndexArgs{From: p.cfg.Raft.ID}
+	p.cfg.Transport.ReadIndex(leader, args, func(reply raft.ReadIndexReply, err error) {
+		p.handleReadIndexReply(b, reply, err)
 	})
 }
 
-// confirmed takes the core's answers.
-func (q *reads) confirmed(p *Replica, states []raft.ReadState) {
-	for _, s := range states {
-		b := q.asked[s.ID]
-		delete(q.asked, s.ID)
-		if b.reply != nil {
-			b.reply(raft.ReadIndexReply{Success: true, Index: s.Index})
+// handleReadIndexReply ends stage 2 on a follower.
+func (p *Replica) handleReadIndexReply(b *readBatch, reply raft.ReadIndexReply, err error) {
+	if p.closed {
+		return
+	}
+	q := &p.reads
+	// If the leader has changed, requestReadIndex has already requeued the reads of b. A read index
+	// from the old leader is still valid for them, but a failure must not requeue them again.
+	isAwaited := q.awaitingLeader == b
+	if isAwaited {
+		q.awaitingLeader = nil
+	}
+	switch {
+	case err == nil && reply.Success:
+		b.index = reply.Index
+		q.awaitingApply = append(q.awaitingApply, b)
+		q.serve(p.lastApplied)
+	case isAwaited:
+		q.awaitingRequest = append(b.reads, q.awaitingRequest...)
+		q.retryAt = p.now + 1 // if the leader is down, immediate retries would be a busy loop
+	}
+}
+
+// serve ends stage 3 for the batches whose read index the state machine has reached.
+func (q *reads) serve(lastApplied raft.Index) {
+	batches := q.awaitingApply
+	q.awaitingApply = nil
+	for _, b := range batches {
+		if b.index > lastApplied {
+			q.awaitingApply = append(q.awaitingApply, b)
 			continue
 		}
-		b.index = s.Index
-		q.indexed = append(q.indexed, b)
-	}
-	if len(states) > 0 {
-		q.applied(p.lastApplied)
-	}
-}
-
-// applied serves the reads whose index the state machine has reached.
-func (q *reads) applied(through raft.Index) {
-	indexed := q.indexed
-	q.indexed = nil
-	for _, b := range indexed {
-		if b.index <= through {
-			b.finish(nil)
-		} else {
-			q.indexed = append(q.indexed, b)
+		for _, rd := range b.reads {
+			rd.finish(nil)
 		}
 	}
 }
 
-// leadershipLost has the next leader asked for the reads that the core did not confirm, and
-// refuses the requests of other servers.
+// leadershipLost requeues unconfirmed reads for the next leader, and rejects the unconfirmed
+// requests of followers.
 func (q *reads) leadershipLost() {
-	for id := q.lastID - uint64(len(q.asked)) + 1; len(q.asked) > 0; id++ {
-		b := q.asked[id]
-		delete(q.asked, id)
-		if b.reply != nil {
-			b.reply(raft.ReadIndexReply{})
+	// The core confirms batches in order, so the remaining IDs are consecutive and end at lastID.
+	// Counting through them keeps the order deterministic, which ranging over the map would not.
+	firstID := q.lastID - uint64(len(q.awaitingQuorum)) + 1
+	for id := firstID; len(q.awaitingQuorum) > 0; id++ {
+		b := q.awaitingQuorum[id]
+		delete(q.awaitingQuorum, id)
+		if b.replyToFollower != nil {
+			b.replyToFollower(raft.ReadIndexReply{})
 			continue
 		}
-		q.waiting = append(q.waiting, b.reads...)
+		q.awaitingRequest = append(q.awaitingRequest, b.reads...)
 	}
 }
 
-// tick ends the reads whose deadline has passed.
-func (q *reads) tick(now int) {
-	done := 0
-	for done < len(q.all) && (q.all[done].done == nil || q.all[done].deadline <= now) {
-		q.all[done].finish(raft.ErrNoLeader)
-		done++
+// expireReads fails the reads whose deadline has passed, and forgets finished reads.
+func (p *Replica) expireReads() {
+	q := &p.reads
+	cutoff := p.now
+	if p.raft.RemovedAt() > 0 {
+		// No leader sends entries to a removed server, so all of its reads expire at once.
+		cutoff += p.cfg.ReadTimeoutTicks
 	}
-	if q.all = q.all[done:]; done > 0 {
-		// Without a leader, ask never empties this queue.
-		q.waiting = slices.DeleteFunc(q.waiting, func(rd *read) bool { return rd.done == nil })
+	finished := 0
+	for finished < len(q.byDeadline) {
+		rd := q.byDeadline[finished]
+		if !rd.isFinished() && rd.deadline > cutoff {
+			break
+		}
+		rd.finish(raft.ErrNoLeader)
+		finished++
+	}
+	q.byDeadline = q.byDeadline[finished:]
+	if finished > 0 {
+		// While there is no leader, nothing else removes reads from stage 1.
+		q.awaitingRequest = slices.DeleteFunc(q.awaitingRequest, (*read).isFinished)
 	}
 }
 
+// fail gives err to all pending reads, and forgets them.
 func (q *reads) fail(err error) {
-	for _, rd := range q.all {
+	for _, rd := range q.byDeadline {
 		rd.finish(err)
 	}
 	*q = reads{}

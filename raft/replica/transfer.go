@@ -2,61 +2,83 @@ package replica
 
 import "dbdb/raft"
 
-// TransferLeadership makes another server the leader; see raft.TransferLeadership. It calls
-// done(nil) when another server has begun a newer term, and done(raft.ErrOutcomeUnknown) if
-// one still may.
+// This file tells clients how a leadership transfer ended, and carries the TimeoutNow RPC (thesis
+// §3.10). A first reading can skip it.
+
+// transfer holds the clients that wait for the leadership transfer in progress.
+type transfer struct {
+	clients []func(error)
+	term    raft.Term // the term in which the transfer began
+}
+
+// finish gives err to all waiting clients, and forgets them.
+func (t *transfer) finish(err error) {
+	clients := t.clients
+	t.clients = nil
+	for _, done := range clients {
+		done(err)
+	}
+}
+
+// TransferLeadership makes another server the leader (see raft.TransferLeadership). It calls
+// done(nil) when another server has begun a newer term. If the transfer has ended but its target
+// may still start an election, done gets raft.ErrOutcomeUnknown.
 func (p *Replica) TransferLeadership(to raft.NodeID, done func(error)) {
 	if p.closed {
 		done(raft.ErrStopped)
 		return
 	}
 	p.noticeLeadership()
-	p.noticeTransfer() // else the clients of a transfer that has just ended would wait for this one
-	if err := p.raft.TransferLeadership(to); err != nil || !p.raft.Transferring() {
+	p.noticeTransfer() // the clients of a transfer that has just ended must not wait for a new one
+	if err := p.raft.TransferLeadership(to); err != nil {
 		done(err)
 		return
 	}
-	p.transferTerm = p.raft.Term()
-	p.transfers = append(p.transfers, done)
+	if !p.raft.Transferring() {
+		done(nil) // the target is this server, which already leads
+		return
+	}
+	p.transfer.term = p.raft.Term()
+	p.transfer.clients = append(p.transfer.clients, done)
 }
 
-// noticeTransfer answers the clients of a leadership transfer when it has ended.
+// noticeTransfer checks whether a leadership transfer has ended. If so, it tells the clients how.
 func (p *Replica) noticeTransfer() {
-	if len(p.transfers) == 0 || p.raft.Transferring() {
+	if len(p.transfer.clients) == 0 || p.raft.Transferring() {
 		return
 	}
+	steppedDown := p.raft.State() != raft.Leader
 	switch {
-	case p.raft.State() != raft.Leader && p.raft.Term() > p.transferTerm:
-		p.answerTransfers(nil)
-	case p.raft.State() != raft.Leader, p.raft.MayStillHandOver():
-		p.answerTransfers(raft.ErrOutcomeUnknown) // the other server may still start its election
+	case steppedDown && p.raft.Term() > p.transfer.term:
+		p.transfer.finish(nil)
+	case steppedDown || p.raft.MayStillHandOver():
+		p.transfer.finish(raft.ErrOutcomeUnknown) // the target may still start its election
 	default:
-		p.answerTransfers(raft.ErrNoTransfer)
+		p.transfer.finish(raft.ErrNoTransfer)
 	}
 }
 
-func (p *Replica) answerTransfers(err error) {
-	transfers := p.transfers
-	p.transfers = nil
-	for _, done := range transfers {
-		done(err)
-	}
-}
-
-// TimeoutNow handles another server's RPC. It calls done when the reply may leave.
+// TimeoutNow handles a leader's request to start an election, and calls done when the reply may
+// leave. It drops a request with a forged term, as RequestVote does.
 func (p *Replica) TimeoutNow(a raft.TimeoutNowArgs, done func(raft.TimeoutNowReply)) {
 	if p.isForged(a.Term) {
 		return
 	}
 	reply := p.raft.HandleTimeoutNow(a)
-	p.replies = append(p.replies, func() { done(reply) })
+	p.replyWhenDurable(func() { done(reply) })
 }
 
-func (p *Replica) timeoutNow(to raft.NodeID, a raft.TimeoutNowArgs) {
+func (p *Replica) sendTimeoutNow(to raft.NodeID, a raft.TimeoutNowArgs) {
 	p.cfg.Transport.TimeoutNow(to, a, func(reply raft.TimeoutNowReply, err error) {
-		// After an error the next heartbeat repeats the request.
-		if err == nil && !p.closed && !p.isForged(reply.Term) {
-			p.raft.HandleTimeoutNowReply(to, a, reply)
-		}
+		p.handleTimeoutNowReply(to, a, reply, err)
 	})
+}
+
+// handleTimeoutNowReply passes the target's reply to the core. A failed request needs no handling,
+// because the core repeats the request with the next heartbeat.
+func (p *Replica) handleTimeoutNowReply(from raft.NodeID, a raft.TimeoutNowArgs, reply raft.TimeoutNowReply, err error) {
+	if p.closed || err != nil || p.isForged(reply.Term) {
+		return
+	}
+	p.raft.HandleTimeoutNowReply(from, a, reply)
 }

@@ -1,0 +1,65 @@
+package replica
+
+import "dbdb/raft"
+
+// This file holds both ends of a command's path. Propose appends the command to the leader's log,
+// and applyEntry gives it to the state machine once it is committed. Read it after rpcs.go.
+
+// Result holds the position of a command in the log, and the value that the state machine returned.
+type Result struct {
+	Index raft.Index
+	Term  raft.Term
+	Value []byte
+}
+
+// Propose replicates a command. It calls done once, either with an error or with the result of
+// applying the command. The log keeps cmd, so the caller must not change it afterwards.
+func (p *Replica) Propose(cmd []byte, done func(Result, error)) {
+	if p.closed {
+		done(Result{}, raft.ErrStopped)
+		return
+	}
+	if p.unsaved > maxUnsavedBytes {
+		done(Result{}, raft.ErrBusy)
+		return
+	}
+	p.noticeLeadership()
+	index, term, err := p.raft.Propose(cmd)
+	if err != nil {
+		done(Result{}, err)
+		return
+	}
+	p.waiters.add(index, term, done)
+}
+
+// applyCommitted applies newly committed entries in log order, and then serves the reads that
+// waited for them. The replica fails at the first command that needs a newer version.
+func (p *Replica) applyCommitted(entries []raft.Entry) {
+	if len(entries) == 0 {
+		return
+	}
+	for _, e := range entries {
+		if err := p.checkVersion(e); err != nil {
+			p.fail(err)
+			return
+		}
+		p.applyEntry(e)
+	}
+	p.reads.serve(p.lastApplied)
+}
+
+// applyEntry applies e, which is the committed entry that follows p.lastApplied (Figure 2, "All
+// Servers 1"). Only a command goes to the state machine. But an entry of any kind advances
+// p.lastApplied and is reported to p.waiters, because clients also wait for configuration entries,
+// and a new leader's no-op may have replaced a client's command.
+func (p *Replica) applyEntry(e raft.Entry) {
+	var value []byte
+	if e.Kind == raft.EntryCommand {
+		value = p.cfg.StateMachine.Apply(e.Index, e.Data)
+	}
+	p.lastApplied = e.Index
+	p.waiters.applied(e, value)
+}
+
+// LastApplied returns the index of the last entry that the replica has applied.
+func (p *Replica) LastApplied() raft.Index { return p.lastApplied }

@@ -1,0 +1,23 @@
+package replica
+
+// This file limits the harm that a leader's hung disk can do. The paper does not cover that
+// failure, and a first reading can skip the file.
+
+// maxUnsavedBytes bounds the size of the entries that wait for a leader's disk. Above the bound,
+// Propose rejects commands. The core's bound on uncommitted entries is not enough to keep a hung
+// disk from filling the memory, because the followers can commit entries without the leader's disk.
+const maxUnsavedBytes = 64 << 20
+
+// reportDiskWait tells the core for how many ticks this server has been waiting for its disk,
+// either to complete a Save or to read a snapshot chunk. A leader that waits too long tries to
+// give up its leadership (see raft.DiskSilent). reportDiskWait runs once per tick.
+func (p *Replica) reportDiskWait() {
+	if len(p.saves) == 0 {
+		p.saveProgressAt = p.now
+	}
+	waitingSince := p.saveProgressAt
+	if len(p.chunks.readingSince) > 0 {
+		waitingSince = min(waitingSince, p.chunks.readingSince[0])
+	}
+	p.raft.DiskSilent(p.now - waitingSince)
+}

@@ -1,0 +1,145 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"dbdb/raft"
+)
+
+// This file carries the InstallSnapshot RPC (§7, Figure 13), first on the leader and then on the
+// follower. The core decides which snapshot chunk to send or to store, and the replica moves the
+// bytes. A first reading can skip the file.
+
+// chunks tracks the snapshot chunks that the disk is working on, oldest first.
+type chunks struct {
+	// readingSince has an element for each chunk that is being read: the tick when the read began.
+	readingSince []int
+	// storing has an element for each chunk that is being stored: the replies that wait for the
+	// chunk. Calling one of the functions passes its reply to replyWhenDurable.
+	storing [][]func()
+}
+
+// readChunk starts reading the data for an InstallSnapshot request. The core creates the request
+// without data, because it has no access to the snapshot's file.
+func (p *Replica) readChunk(to raft.NodeID, a raft.InstallSnapshotArgs) {
+	p.chunks.readingSince = append(p.chunks.readingSince, p.now)
+	p.cfg.Snapshots.Read(a.LastIncludedIndex, a.LastIncludedTerm, a.Offset, func(chunk []byte, size uint64, err error) {
+		p.handleChunkFromDisk(to, a, chunk, size, err)
+	})
+}
+
+// handleChunkFromDisk puts a chunk into its request, and sends the request.
+func (p *Replica) handleChunkFromDisk(to raft.NodeID, a raft.InstallSnapshotArgs, chunk []byte, snapshotSize uint64, err error) {
+	if p.closed {
+		return
+	}
+	p.chunks.readingSince = p.chunks.readingSince[1:]
+	if err != nil {
+		p.raft.HandleInstallSnapshotFailed(to, a)
+		return
+	}
+	a.Data = chunk
+	a.Size = snapshotSize
+	a.Done = a.Offset+uint64(len(chunk)) == snapshotSize
+	p.sendInstallSnapshot(to, a)
+}
+
+func (p *Replica) sendInstallSnapshot(to raft.NodeID, a raft.InstallSnapshotArgs) {
+	p.cfg.Transport.InstallSnapshot(to, a, func(reply raft.InstallSnapshotReply, err error) {
+		p.handleInstallSnapshotReply(to, a, reply, err)
+	})
+}
+
+func (p *Replica) handleInstallSnapshotReply(from raft.NodeID, a raft.InstallSnapshotArgs, reply raft.InstallSnapshotReply, err error) {
+	if p.closed {
+		return
+	}
+	if err != nil || p.isForged(reply.Term) {
+		p.raft.HandleInstallSnapshotFailed(from, a)
+		return
+	}
+	p.raft.HandleInstallSnapshotReply(from, a, reply)
+}
+
+// InstallSnapshot handles a chunk of the leader's snapshot. It calls done when the reply may leave,
+// which is after the chunk is stored and all earlier Saves are durable. It drops a request with a
+// forged term, as RequestVote does.
+func (p *Replica) InstallSnapshot(a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply)) {
+	if p.isForged(a.Term) {
+		return
+	}
+	reply, store := p.raft.HandleInstallSnapshot(a)
+	queueReply := func() {
+		p.replyWhenDurable(func() { done(reply) })
+	}
+	storing := p.chunks.storing
+	switch {
+	case store:
+		p.chunks.storing = append(storing, []func(){queueReply})
+		p.cfg.Snapshots.Receive(a.Offset, a.Data, func(err error) { p.chunkStored(&reply, err) })
+		if a.Done {
+			p.restoreSnapshot(a.LastIncludedIndex, a.LastIncludedTerm)
+		}
+	case reply.Offset > 0 && len(storing) > 0:
+		// The request is typically a retry. The offset in its reply counts a chunk that is not yet
+		// stored, so the reply waits for that chunk. Otherwise a hung disk would look like
+		// progress, and a leader that depends on this server would not step down.
+		newest := len(storing) - 1
+		storing[newest] = append(storing[newest], queueReply)
+	default:
+		queueReply()
+	}
+}
+
+// chunkStored handles the disk's report on the oldest chunk that is being stored, and queues the
+// replies that waited for it. After an error, it changes the chunk's own reply to make the leader
+// start over.
+func (p *Replica) chunkStored(reply *raft.InstallSnapshotReply, err error) {
+	if err != nil && !p.closed {
+		p.raft.DropIncomingSnapshot()
+		reply.Offset = 0
+	}
+	for _, queueReply := range p.chunks.storing[0] {
+		queueReply()
+	}
+	p.chunks.storing = p.chunks.storing[1:]
+}
+
+// restoreSnapshot runs after the last chunk of the snapshot with the given index and term. The
+// state machine reads the new state while the file is being verified, but the new state is
+// installed only if the whole file proves correct.
+func (p *Replica) restoreSnapshot(index raft.Index, term raft.Term) {
+	var restoreErr error
+	restore := func(state io.Reader) (install func(), err error) {
+		install, restoreErr = p.cfg.StateMachine.Restore(state)
+		return install, restoreErr
+	}
+	p.cfg.Snapshots.Received(restore, func(m raft.Snapshot, install func(), err error) {
+		if p.closed {
+			return
+		}
+		switch {
+		case errors.Is(restoreErr, raft.ErrNewerVersion):
+			p.fail(fmt.Errorf("cannot use the leader's snapshot: %w", restoreErr))
+		case err != nil || m.Index != index || m.Term != term:
+			p.raft.DropIncomingSnapshot()
+		default:
+			p.finishSnapshot(m, install)
+		}
+	})
+}
+
+// finishSnapshot resets the state machine to a verified snapshot (Figure 13, rule 8). The core may
+// reject the snapshot, for example because the log has overtaken it in the meantime.
+func (p *Replica) finishSnapshot(m raft.Snapshot, install func()) {
+	accepted := p.raft.FinishSnapshot(m)
+	if !accepted {
+		return
+	}
+	install()
+	p.lastApplied = m.Index
+	p.waiters.coveredBySnapshot(m.Index)
+	p.reads.serve(m.Index)
+}

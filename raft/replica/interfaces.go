@@ -1,0 +1,90 @@
+package replica
+
+import (
+	"io"
+
+	"dbdb/raft"
+)
+
+// This file declares what a replica needs from its owner. Production provides files, TCP and an
+// in-memory store, and the simulator simulates the disk and the network. A first reading can skip
+// the file.
+//
+// No method may block. A done callback must run on the replica's goroutine, and only after the
+// method that received the callback has returned.
+
+// Disk makes the persistent state of Figure 2 durable.
+type Disk interface {
+	// Save calls done when s and all earlier Saves are durable. After an error the process must
+	// exit, because a retried fsync can succeed although data was lost.
+	Save(s raft.Save, done func(error))
+}
+
+// Snapshots stores snapshots of the state machine. Storing a snapshot does not yet replace the log.
+// That happens when a Save that names the snapshot reaches the Disk. So after an error the replica
+// only gives up the snapshot, and the process continues.
+type Snapshots interface {
+	// Write stores state as snapshot m. It calls done(nil) when the snapshot is durable.
+	Write(m raft.Snapshot, state io.WriterTo, done func(error))
+	// Read reads a chunk of up to raft.MaxChunkBytes from a snapshot. It passes done the chunk and
+	// the size of the whole snapshot.
+	Read(index raft.Index, term raft.Term, offset uint64, done func(chunk []byte, size uint64, err error))
+
+	// Receive stores a chunk of the leader's snapshot. Offset 0 begins a new snapshot. Calls
+	// complete in order.
+	Receive(offset uint64, chunk []byte, done func(error))
+	// Received completes the leader's snapshot after its last chunk. It verifies the snapshot while
+	// restore reads the state. If done gets no error, the snapshot is durable.
+	Received(restore func(io.Reader) (install func(), err error), done func(m raft.Snapshot, install func(), err error))
+}
+
+// Transport sends requests to other servers. Requests to one server arrive in the order in which
+// they were sent.
+//
+// The transport must call each done exactly once, with the reply or with an error, and it must do
+// so soon. The leader keeps only a few requests in flight to each follower, so a lost request holds
+// up replication until its done is called.
+type Transport interface {
+	// Configure sets the servers that may be called, and their addresses. These are the members
+	// and, for a while, servers that were removed.
+	Configure(raft.Configuration)
+
+	RequestVote(to raft.NodeID, a raft.RequestVoteArgs, done func(raft.RequestVoteReply, error))
+	AppendEntries(to raft.NodeID, a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply, error))
+	InstallSnapshot(to raft.NodeID, a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply, error))
+	TimeoutNow(to raft.NodeID, a raft.TimeoutNowArgs, done func(raft.TimeoutNowReply, error))
+	ReadIndex(to raft.NodeID, a raft.ReadIndexArgs, done func(raft.ReadIndexReply, error))
+}
+
+// StateMachine is the state that the servers replicate. It must be deterministic: the same commands
+// in the same order must produce the same state on every server.
+type StateMachine interface {
+	// Apply applies the command at index i, and returns the result for the client. The state
+	// machine may keep cmd, which never changes. Apply returns no error, because a server that
+	// skipped a command would diverge from the others. If this server cannot apply the command,
+	// Apply must panic.
+	Apply(i raft.Index, cmd []byte) (result []byte)
+
+	// Snapshot returns the current state. Another goroutine writes the returned state to disk while
+	// Apply continues, so later commands must not change it (§7).
+	Snapshot() io.WriterTo
+	// Restore reads a state that Snapshot produced. It may run on another goroutine, so the state
+	// machine must keep its current state until the replica's goroutine calls install.
+	Restore(r io.Reader) (install func(), err error)
+}
+
+// Checker is a StateMachine that may share a cluster with newer versions of itself.
+type Checker interface {
+	// Check returns a raft.ErrNewerVersion if only a newer version can apply cmd. The replica then
+	// fails instead of applying cmd. It also fails if Restore returns a raft.ErrNewerVersion.
+	Check(cmd []byte) error
+}
+
+// Timekeeper is a StateMachine that acts as time passes, for example to expire keys. The log has no
+// clock, so the leader decides when the time has come, and proposes a command.
+type Timekeeper interface {
+	// Tick is called once per tick. leads is the current term if this server is the leader, and 0
+	// otherwise. If propose returns nil, the command has entered the log in that term. If propose
+	// returns an error, the command will never enter the log.
+	Tick(leads raft.Term, propose func(cmd []byte) error)
+}

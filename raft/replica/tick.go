@@ -1,0 +1,26 @@
+package replica
+
+// This file passes each tick to the parts of a replica that measure time. A first reading can skip
+// it.
+
+// Tick advances time by one tick.
+func (p *Replica) Tick() {
+	p.now++
+	p.raft.Tick()
+	// If a leadership transfer has just timed out, its clients must learn that before
+	// reportDiskWait can start another transfer.
+	p.noticeTransfer()
+	p.reportDiskWait()
+	p.expireReads()
+	if timekeeper, ok := p.cfg.StateMachine.(Timekeeper); ok {
+		timekeeper.Tick(p.leaderTerm(), p.proposeForTimekeeper)
+	}
+}
+
+// proposeForTimekeeper proposes a command without waiting for its result. It returns an error only
+// if Propose rejects the command at once.
+func (p *Replica) proposeForTimekeeper(cmd []byte) error {
+	var rejection error
+	p.Propose(cmd, func(_ Result, err error) { rejection = err })
+	return rejection
+}
