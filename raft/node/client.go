@@ -8,111 +8,189 @@ import (
 	"dbdb/raft/replica"
 )
 
-// The requests of clients, and their errors: see package raft. A request whose ctx ends
-// before the loop starts it returns ctx.Err(), and nothing was done.
+// This file carries client requests to the loop, and their results back. A first reading needs only
+// the part from Apply to submit, because the other requests work the same way.
+//
+// Each method describes its work as an operation and calls submit, which posts a requestEvent and
+// waits. The loop calls the operation's start method, and the replica later finishes the request.
+// Package raft explains the errors.
 
-// Apply replicates a command and returns the state machine's result. Only the leader can do
-// that; other servers return raft.ErrNotLeader. The log keeps cmd, so the caller must not
-// change it afterwards.
+// Apply replicates a command and returns the state machine's result. A server that is not the
+// leader returns raft.ErrNotLeader. The log keeps cmd, so the caller must not change it afterwards.
+//
+// If ctx ends before the node has started the request, Apply returns ctx.Err() and the command has
+// no effect. If ctx ends later, Apply returns raft.ErrOutcomeUnknown.
 func (n *Node) Apply(ctx context.Context, cmd []byte) (replica.Result, error) {
-	return request(ctx, n, raft.ErrOutcomeUnknown, func(done func(replica.Result, error)) { n.replica.Propose(cmd, done) })
+	return n.submit(ctx, applyOp{cmd}, raft.ErrOutcomeUnknown)
 }
 
-// Read returns nil when the local state machine holds every write that was acknowledged
-// before the call: a read of it is linearizable from then on. Followers ask the leader.
+type applyOp struct{ cmd []byte }
+
+func (op applyOp) start(n *Node, req *requestEvent) {
+	n.replica.Propose(op.cmd, req.finishWithResult)
+}
+
+// operation is the work that a client requests.
+type operation interface {
+	// start runs on the loop. It must arrange for req to be finished exactly once.
+	start(n *Node, req *requestEvent)
+}
+
+// requestEvent is a request whose client is waiting in submit.
+type requestEvent struct {
+	op      operation
+	claimed atomic.Bool
+	outcome chan outcome // buffered, so that the loop never waits for the client
+}
+
+type outcome struct {
+	result replica.Result
+	err    error
+}
+
+func (req *requestEvent) handle(n *Node) {
+	if req.claim() {
+		req.op.start(n, req)
+	}
+}
+
+// claim reports whether the caller is the first to claim the request. The loop claims a request to
+// start it, and the client claims it to cancel it. So a canceled request never starts.
+func (req *requestEvent) claim() bool { return req.claimed.CompareAndSwap(false, true) }
+
+func (req *requestEvent) finishWithResult(result replica.Result, err error) {
+	req.outcome <- outcome{result, err}
+}
+
+func (req *requestEvent) finish(err error) { req.outcome <- outcome{err: err} }
+
+// submit has the loop start op, and waits for the outcome. If ctx ends first, submit returns
+// ctx.Err() if op will never start, and errIfStarted if op has already started.
+func (n *Node) submit(ctx context.Context, op operation, errIfStarted error) (replica.Result, error) {
+	pending := n.requests.Add(1)
+	defer n.requests.Add(-1)
+	if pending > int64(n.cfg.MaxRequests) {
+		return replica.Result{}, raft.ErrBusy
+	}
+	req := &requestEvent{op: op, outcome: make(chan outcome, 1)}
+	accepted := n.inbox.put(req)
+	if !accepted {
+		return replica.Result{}, raft.ErrStopped
+	}
+	select {
+	case o := <-req.outcome:
+		return o.result, o.err
+	case <-ctx.Done():
+	}
+
+	if req.claim() {
+		return replica.Result{}, ctx.Err()
+	}
+	// The loop has started the request, and may have finished it just as ctx ended.
+	select {
+	case o := <-req.outcome:
+		return o.result, o.err
+	default:
+		return replica.Result{}, errIfStarted
+	}
+}
+
+// Read returns nil when the local state machine holds every write that was acknowledged before the
+// call. Reading the state machine after that is linearizable. Read also works on a follower, which
+// gets a read index from the leader.
 func (n *Node) Read(ctx context.Context) error {
-	return n.ask(ctx, raft.ErrNoLeader, n.replica.Read)
-}
-
-// AsLeader runs f where commands are applied, if this server leads. It has confirmed that, and applied every
-// write that was acknowledged before the call. If the error is raft.ErrOutcomeUnknown, f may still run.
-func (n *Node) AsLeader(ctx context.Context, f func()) error {
-	return n.ask(ctx, raft.ErrOutcomeUnknown, func(done func(error)) {
-		n.replica.ReadAsLeader(func(err error) {
-			if err == nil {
-				f()
-			}
-			done(err)
-		})
-	})
-}
-
-// AddLearner adds a server, or changes a member's addresses; see raft.AddLearner. It returns
-// when that is committed.
-func (n *Node) AddLearner(ctx context.Context, m raft.Member) error {
-	return n.ask(ctx, raft.ErrOutcomeUnknown, func(done func(error)) { n.replica.AddLearner(m, done) })
-}
-
-// RemoveServer removes a member; see raft.RemoveServer. It returns when that is committed.
-func (n *Node) RemoveServer(ctx context.Context, id raft.NodeID) error {
-	return n.ask(ctx, raft.ErrOutcomeUnknown, func(done func(error)) { n.replica.RemoveServer(id, done) })
-}
-
-// RaiseVersion raises the version of the cluster; see raft.RaiseVersion. It returns when that is
-// committed.
-func (n *Node) RaiseVersion(ctx context.Context, to uint64) error {
-	return n.ask(ctx, raft.ErrOutcomeUnknown, func(done func(error)) { n.replica.RaiseVersion(to, done) })
-}
-
-// TransferLeadership makes another voter the leader: the one with the longest log if to is
-// empty. It returns nil when this server no longer leads.
-func (n *Node) TransferLeadership(ctx context.Context, to raft.NodeID) error {
-	return n.ask(ctx, raft.ErrOutcomeUnknown, func(done func(error)) { n.replica.TransferLeadership(to, done) })
-}
-
-// TakeSnapshot asks for a snapshot of the state machine, however short the log is. It never
-// waits, so the state machine's own Apply may call it.
-func (n *Node) TakeSnapshot() { n.post(n.replica.TakeSnapshot) }
-
-// ask is request without a value.
-func (n *Node) ask(ctx context.Context, late error, start func(done func(error))) error {
-	_, err := request(ctx, n, late, func(done func(struct{}, error)) {
-		start(func(err error) { done(struct{}{}, err) })
-	})
+	_, err := n.submit(ctx, readOp{}, raft.ErrNoLeader)
 	return err
 }
 
-// pending is a request of a client that waits. The loop takes it to start it, the client to
-// give it up. If the loop was first, the client cannot know the outcome.
-type pending[T any] struct {
-	taken atomic.Bool
-	reply chan answer[T]
+type readOp struct{}
+
+func (readOp) start(n *Node, req *requestEvent) { n.replica.Read(req.finish) }
+
+// AsLeader runs f on the goroutine that applies commands, but only if this server is the leader.
+// Before f runs, the server confirms its leadership and applies every write that was acknowledged
+// before the call. If AsLeader returns raft.ErrOutcomeUnknown, f may still run.
+func (n *Node) AsLeader(ctx context.Context, f func()) error {
+	_, err := n.submit(ctx, asLeaderOp{f}, raft.ErrOutcomeUnknown)
+	return err
 }
 
-type answer[T any] struct {
-	value T
-	err   error
-}
+type asLeaderOp struct{ f func() }
 
-// request runs start on the loop and waits for its answer. If ctx ends first, the error is
-// ctx.Err() if start did not run, and late if it did.
-func request[T any](ctx context.Context, n *Node, late error, start func(done func(T, error))) (T, error) {
-	var none T
-	defer n.requests.Add(-1)
-	if n.requests.Add(1) > int64(n.cfg.MaxRequests) {
-		return none, raft.ErrBusy
-	}
-	p := &pending[T]{reply: make(chan answer[T], 1)}
-	accepted := n.inbox.put(func() {
-		if p.taken.CompareAndSwap(false, true) {
-			start(func(value T, err error) { p.reply <- answer[T]{value, err} })
+func (op asLeaderOp) start(n *Node, req *requestEvent) {
+	n.replica.ReadAsLeader(func(err error) {
+		if err == nil {
+			op.f()
 		}
+		req.finish(err)
 	})
-	if !accepted {
-		return none, raft.ErrStopped
-	}
-	select {
-	case a := <-p.reply:
-		return a.value, a.err
-	case <-ctx.Done():
-		if p.taken.CompareAndSwap(false, true) {
-			return none, ctx.Err()
-		}
-		select {
-		case a := <-p.reply: // it came at the same moment
-			return a.value, a.err
-		default:
-			return none, late
-		}
-	}
 }
+
+// AddLearner adds a server, or changes a member's addresses (see raft.AddLearner). It returns when
+// the change is committed.
+func (n *Node) AddLearner(ctx context.Context, m raft.Member) error {
+	_, err := n.submit(ctx, addLearnerOp{m}, raft.ErrOutcomeUnknown)
+	return err
+}
+
+type addLearnerOp struct{ member raft.Member }
+
+func (op addLearnerOp) start(n *Node, req *requestEvent) {
+	n.replica.AddLearner(op.member, req.finish)
+}
+
+// RemoveServer removes a member (see raft.RemoveServer). It returns when the change is committed.
+func (n *Node) RemoveServer(ctx context.Context, id raft.NodeID) error {
+	_, err := n.submit(ctx, removeServerOp{id}, raft.ErrOutcomeUnknown)
+	return err
+}
+
+type removeServerOp struct{ id raft.NodeID }
+
+func (op removeServerOp) start(n *Node, req *requestEvent) {
+	n.replica.RemoveServer(op.id, req.finish)
+}
+
+// RaiseVersion raises the version of the cluster (see raft.RaiseVersion). It returns when the
+// change is committed.
+func (n *Node) RaiseVersion(ctx context.Context, to uint64) error {
+	_, err := n.submit(ctx, raiseVersionOp{to}, raft.ErrOutcomeUnknown)
+	return err
+}
+
+type raiseVersionOp struct{ to uint64 }
+
+func (op raiseVersionOp) start(n *Node, req *requestEvent) {
+	n.replica.RaiseVersion(op.to, req.finish)
+}
+
+// TransferLeadership makes another voter the leader. If to is empty, it picks the responsive voter
+// with the longest log. It returns nil when this server has stepped down for a newer term.
+func (n *Node) TransferLeadership(ctx context.Context, to raft.NodeID) error {
+	_, err := n.submit(ctx, transferLeadershipOp{to}, raft.ErrOutcomeUnknown)
+	return err
+}
+
+type transferLeadershipOp struct{ to raft.NodeID }
+
+func (op transferLeadershipOp) start(n *Node, req *requestEvent) {
+	n.replica.TransferLeadership(op.to, req.finish)
+}
+
+// Ping returns nil if the node's loop handles a request before ctx ends.
+func (n *Node) Ping(ctx context.Context) error {
+	_, err := n.submit(ctx, pingOp{}, context.DeadlineExceeded)
+	return err
+}
+
+type pingOp struct{}
+
+func (pingOp) start(_ *Node, req *requestEvent) { req.finish(nil) }
+
+// TakeSnapshot requests a snapshot of the state machine, however short the log is. It never waits,
+// so the state machine's own Apply method may call it.
+func (n *Node) TakeSnapshot() { n.post(takeSnapshotEvent{}) }
+
+type takeSnapshotEvent struct{}
+
+func (takeSnapshotEvent) handle(n *Node) { n.replica.TakeSnapshot() }

@@ -111,9 +111,19 @@ type machine struct {
 // commands returns what a node has applied.
 func commands(n *Node) []string {
 	result := make(chan []string)
-	n.post(func() { result <- append([]string(nil), n.cfg.StateMachine.(*machine).commands...) })
+	n.post(commandsEvent{result})
 	return <-result
 }
+
+// commandsEvent copies the applied commands on the loop, which owns the state machine.
+type commandsEvent struct{ result chan []string }
+
+func (e commandsEvent) handle(n *Node) {
+	e.result <- append([]string(nil), n.cfg.StateMachine.(*machine).commands...)
+}
+
+// handleAtOnce stands in for Node.post in tests that have no node.
+func handleAtOnce(e event) { e.handle(nil) }
 
 func (m *machine) Apply(_ raft.Index, cmd []byte) []byte {
 	m.commands = append(m.commands, string(cmd))

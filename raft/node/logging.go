@@ -9,122 +9,239 @@ import (
 	"dbdb/raft"
 )
 
-// leadership is what a server remembers of the last leader that it knew.
-type leadership struct {
-	leader    raft.NodeID
-	heard     time.Time   // its last message, or the end of the own leadership
-	handsOver raft.NodeID // the leader that asked this server to take over
-	changes   uint64      // leaders since the start
-}
+// This file writes the log lines that tell an operator about elections, membership and snapshots.
+// Nothing here affects the algorithm, and a first reading can skip the file.
 
-// trace logs the transitions that an operator wants to know of, as a sentence with the rule of
-// the paper. The core calls it on the loop, for each transition.
+// trace is the core's Tracer, so it runs on the loop for every transition of the core. It logs the
+// transitions that matter to an operator, each as a sentence with its section of the paper.
 func (n *Node) trace(e raft.Event) {
 	me, peer := e.Node.Name(), e.Peer.Name()
 	switch e.Rule {
 	case raft.RulePreVote:
 		n.logPreVote(e)
 	case raft.RuleCampaign:
-		n.logEvent(e, "§5.2", "%s requests votes in term %d", me, e.Term)
+		n.logTransition(e, "§5.2", "%s requests votes in term %d", me, e.Term)
 	case raft.RuleVoteGranted:
-		n.logEvent(e, "§5.2, §5.4", "%s votes for %s in term %d", me, peer, e.Term)
+		n.logTransition(e, "§5.2, §5.4", "%s votes for %s in term %d", me, peer, e.Term)
 	case raft.RuleVoteRefused:
-		n.logEvent(e, "§5.2, §5.4", "%s denies %s its vote in term %d: it has already voted, or its log is more up to date", me, peer, e.Term)
+		n.logTransition(e, "§5.2, §5.4", "%s denies %s its vote in term %d: it has already voted, or its log is more up to date", me, peer, e.Term)
 	case raft.RuleWonElection, raft.RuleNewLeader, raft.RuleLostElection:
-		n.logLeader(e)
+		n.logNewLeader(e)
 	case raft.RuleHigherTerm:
-		if n.noteLastLeader() == raft.Leader {
-			n.logEvent(e, "§5.1", "%s steps down: term %d has begun", me, e.Term)
+		n.recordLastLeader()
+		if n.stateBeforeBatch() == raft.Leader {
+			n.logTransition(e, "§5.1", "%s steps down: term %d has begun", me, e.Term)
 		}
 	case raft.RuleQuorumLost:
-		n.noteLastLeader()
-		n.logEvent(e, "thesis §6.2", "%s steps down: it cannot reach a quorum", me)
+		n.recordLastLeader()
+		n.logTransition(e, "thesis §6.2", "%s steps down: it cannot reach a quorum", me)
 	case raft.RuleCommitStalled:
-		n.noteLastLeader()
-		n.logEvent(e, "thesis §6.2", "%s steps down: it cannot commit entry %d; check the disks and the links between the nodes", me, e.Index)
+		n.recordLastLeader()
+		n.logTransition(e, "thesis §6.2", "%s steps down: it cannot commit entry %d; check the disks and the links between the nodes", me, e.Index)
 	case raft.RuleTimeoutNow:
-		n.noteLastLeader()
-		n.last.handsOver = e.Peer
+		n.recordLastLeader()
+		n.leaders.transferFrom = e.Peer
 	case raft.RuleTransfer:
-		n.logEvent(e, "thesis §3.10", "%s transfers leadership to %s", me, peer)
+		n.logTransition(e, "thesis §3.10", "%s transfers leadership to %s", me, peer)
 	case raft.RuleTransferOver:
-		n.logEvent(e, "thesis §3.10", "%s remains leader: the transfer to %s timed out", me, peer)
+		n.logTransition(e, "thesis §3.10", "%s remains leader: the transfer to %s timed out", me, peer)
 	case raft.RuleTruncate:
-		n.logEvent(e, "§5.3", "%s truncates its log from entry %d: it conflicts with the leader's", me, e.Index)
+		n.logTransition(e, "§5.3", "%s truncates its log from entry %d: it conflicts with the leader's", me, e.Index)
 	case raft.RuleSnapshotSent:
-		n.logEvent(e, "§7", "%s needs a snapshot: it lacks entries that are no longer in the log", peer)
+		n.logTransition(e, "§7", "%s needs a snapshot: it lacks entries that are no longer in the log", peer)
 	case raft.RuleCaughtUp:
-		n.logEvent(e, "thesis §4.2.1", "%s has caught up and becomes a voter", peer)
+		n.logTransition(e, "thesis §4.2.1", "%s has caught up and becomes a voter", peer)
 	case raft.RuleRemove:
-		n.logEvent(e, "thesis §4.1", "%s removes %s from the cluster", me, peer)
+		n.logTransition(e, "thesis §4.1", "%s removes %s from the cluster", me, peer)
 	}
 	if n.cfg.Raft.Tracer != nil {
 		n.cfg.Raft.Tracer(e)
 	}
 }
 
-// logEvent adds to the sentence what tests/replay needs to play the transition again.
-func (n *Node) logEvent(e raft.Event, section, format string, args ...any) {
-	var peer, voters slog.Attr // an empty one is not written
+// logTransition logs a sentence about a transition, with the attributes that tests/replay needs to
+// replay the transition.
+func (n *Node) logTransition(e raft.Event, section, format string, args ...any) {
+	core := n.replica.Raft()
+	var peer, voters slog.Attr // slog omits an empty Attr
 	if e.Peer != "" {
 		peer = slog.String("peer", e.Peer.Name())
 	}
 	if e.Rule == raft.RuleWonElection {
-		voters = slog.String("voters", strings.Join(names(n.replica.Raft().Configuration(), raft.Voter), ","))
+		voterNames := memberNames(core.Configuration(), raft.Voter)
+		voters = slog.String("voters", strings.Join(voterNames, ","))
 	}
-	index, term := n.replica.Raft().LastEntry()
-	n.cfg.Logger.Info(fmt.Sprintf(format, args...), "term", uint64(e.Term), "rule", fmt.Sprintf("%s, %s", e.Rule, section),
-		peer, "last", raft.Entry{Index: index, Term: term}.String(), voters)
+	index, term := core.LastEntry()
+	n.cfg.Logger.Info(fmt.Sprintf(format, args...),
+		"term", uint64(e.Term),
+		"rule", fmt.Sprintf("%s, %s", e.Rule, section),
+		peer,
+		"last", raft.Entry{Index: index, Term: term}.String(),
+		voters)
 }
 
-// noteLastLeader remembers the leader that this server is about to forget, and returns its state
-// until now. Status still has both, as the state of this batch is published later.
-func (n *Node) noteLastLeader() raft.State {
+// leaderHistory is what a node remembers about past leaders, in order to explain a leader change.
+type leaderHistory struct {
+	last         raft.NodeID // the last known leader, which may be this server
+	lastContact  time.Time   // when that leader was last heard from, or when this server last led
+	transferFrom raft.NodeID // the leader that sent TimeoutNow, until a new leader is known
+	changes      uint64      // the value of Status.LeaderChanges
+}
+
+// timeSinceContact formats the time since lastContact for a log line.
+func (h leaderHistory) timeSinceContact() string {
+	return fmt.Sprintf("%.2f s", time.Since(h.lastContact).Seconds())
+}
+
+// recordLastLeader remembers the leader that the core is leaving behind in the current transition.
+// The published status still names that leader, because it is only updated after the batch.
+func (n *Node) recordLastLeader() {
+	s := n.status.Load()
+	if s == nil || s.Leader == "" {
+		return
+	}
+	n.leaders.last = s.Leader
+	n.leaders.lastContact = time.Now().Add(-s.LeaderContact)
+}
+
+// stateBeforeBatch returns the role that this server had when the current batch began.
+func (n *Node) stateBeforeBatch() raft.State {
 	s := n.status.Load()
 	if s == nil {
 		return raft.Follower
-	}
-	if s.Leader != "" {
-		n.last.leader, n.last.heard = s.Leader, time.Now().Add(-s.LeaderContact)
 	}
 	return s.State
 }
 
 func (n *Node) logPreVote(e raft.Event) {
-	me := e.Node.Name()
-	switch state := n.noteLastLeader(); {
-	case state == raft.PreCandidate: // again, as no majority answers
-	case n.last.leader == "" || n.last.leader == e.Node:
-		n.logEvent(e, "thesis §9.6", "%s has no leader and starts a pre-vote", me)
-	default:
-		n.logEvent(e, "thesis §9.6", "%s has not heard from %s for %s and starts a pre-vote", me, n.last.leader.Name(), n.last.silence())
+	n.recordLastLeader()
+	if n.stateBeforeBatch() == raft.PreCandidate {
+		return // a server that reaches no majority repeats its pre-vote, and one line is enough
 	}
+	me, last := e.Node.Name(), n.leaders.last
+	if last == "" || last == e.Node {
+		n.logTransition(e, "thesis §9.6", "%s has no leader and starts a pre-vote", me)
+		return
+	}
+	n.logTransition(e, "thesis §9.6", "%s has not heard from %s for %s and starts a pre-vote", me, last.Name(), n.leaders.timeSinceContact())
 }
 
-func (n *Node) logLeader(e raft.Event) {
-	n.noteLastLeader()
-	last := n.last
-	n.last.handsOver = ""
-	n.last.changes++
-	what := fmt.Sprintf("%s leads term %d", e.Node.Name(), e.Term)
-	if e.Rule != raft.RuleWonElection {
-		what = fmt.Sprintf("%s follows %s in term %d", e.Node.Name(), e.Peer.Name(), e.Term)
+// logNewLeader logs and counts a new leader, which may be this server.
+func (n *Node) logNewLeader(e raft.Event) {
+	n.recordLastLeader()
+	var sentence string
+	if e.Rule == raft.RuleWonElection {
+		sentence = fmt.Sprintf("%s leads term %d", e.Node.Name(), e.Term)
+	} else {
+		sentence = fmt.Sprintf("%s follows %s in term %d", e.Node.Name(), e.Peer.Name(), e.Term)
 	}
+	sentence += n.leaders.explainChange(e)
+	n.leaders.transferFrom = ""
+	n.leaders.changes++
+	n.logTransition(e, "§5.2", "%s", sentence)
+}
+
+// minLoggedGap is the shortest time without a leader that a log line mentions. It equals two
+// heartbeat intervals with the default settings.
+const minLoggedGap = 100 * time.Millisecond
+
+// explainChange returns the end of the sentence about a new leader. It names the leadership
+// transfer that caused the change, or says how long there was no leader. It may be empty.
+func (h leaderHistory) explainChange(e raft.Event) string {
+	won := e.Rule == raft.RuleWonElection
 	switch {
-	case last.handsOver != "" && e.Rule == raft.RuleWonElection:
-		what += fmt.Sprintf(": %s transferred leadership to it", last.handsOver.Name())
-	case time.Since(last.heard) < noticeable:
-	case last.leader == e.Node && e.Rule == raft.RuleWonElection:
-		what += fmt.Sprintf(", %s after it stepped down", last.silence())
-	case last.leader == e.Peer && last.leader != "":
-		what += fmt.Sprintf(" again, after %s without contact", last.silence())
-	case last.leader != "" && last.leader != e.Node:
-		what += fmt.Sprintf(", %s after last contact with %s", last.silence(), last.leader.Name())
+	case won && h.transferFrom != "":
+		return fmt.Sprintf(": %s transferred leadership to it", h.transferFrom.Name())
+	case h.last == "" || time.Since(h.lastContact) < minLoggedGap:
+		return ""
+	case won && h.last == e.Node:
+		return fmt.Sprintf(", %s after it stepped down", h.timeSinceContact())
+	case h.last == e.Peer:
+		return fmt.Sprintf(" again, after %s without contact", h.timeSinceContact())
+	case h.last != e.Node:
+		return fmt.Sprintf(", %s after last contact with %s", h.timeSinceContact(), h.last.Name())
+	default:
+		return ""
 	}
-	n.logEvent(e, "§5.2", "%s", what)
 }
 
-// noticeable is the shortest time without a leader that is logged: two heartbeats.
-const noticeable = 100 * time.Millisecond
+// logConfiguration logs a configuration that has just been committed. It skips configurations that
+// lack this server, because a new server also receives the configurations from before it joined.
+func (n *Node) logConfiguration(previous, current *Status) {
+	index := current.ConfigurationIndex
+	justCommitted := previous.CommitIndex < index && index <= current.CommitIndex
+	_, isMember := current.Configuration.Member(current.ID)
+	if justCommitted && isMember {
+		n.cfg.Logger.Info(describeMembers(current.Configuration), "index", uint64(index))
+	}
+}
 
-func (l leadership) silence() string { return fmt.Sprintf("%.2f s", time.Since(l.heard).Seconds()) }
+// describeMembers returns a sentence such as "node1, node2 are voters; node3 is a learner".
+func describeMembers(c raft.Configuration) string {
+	voters := memberNames(c, raft.Voter)
+	text := strings.Join(voters, ", ") + " are voters"
+	if len(voters) == 1 {
+		text = voters[0] + " is the only voter"
+	}
+	for _, learner := range memberNames(c, raft.Learner) {
+		text += "; " + learner + " is a learner"
+	}
+	return text
+}
+
+func memberNames(c raft.Configuration, role raft.Role) []string {
+	var names []string
+	for _, m := range c.Members {
+		if m.Role == role {
+			names = append(names, m.Name())
+		}
+	}
+	return names
+}
+
+// logLostEntries logs each follower that the leader has just found to have lost entries.
+func (n *Node) logLostEntries(previous, current *Status) {
+	for k, p := range current.Peers {
+		alreadyLogged := k < len(previous.Peers) && previous.Peers[k].LostEntries
+		if p.LostEntries && !alreadyLogged {
+			n.cfg.Logger.Error(p.ID.Name()+" lost entries that it had acknowledged; this leader no longer counts it toward the quorum", "index", uint64(p.MatchIndex))
+		}
+	}
+}
+
+// progressLogInterval is the minimum time between two reports on the progress of snapshots.
+const progressLogInterval = time.Second
+
+// logSnapshotProgress logs the progress of each snapshot that this server is receiving or sending.
+func (n *Node) logSnapshotProgress(s *Status) {
+	if time.Since(n.progressLoggedAt) < progressLogInterval {
+		return
+	}
+	if s.Receiving.Size > 0 {
+		n.progressLoggedAt = time.Now()
+		n.cfg.Logger.Info(s.ID.Name()+" receives a snapshot", "leader", s.Leader.Name(), "done", s.Receiving.String())
+	}
+	for _, p := range s.Peers {
+		if p.Snapshot.Size > 0 {
+			n.progressLoggedAt = time.Now()
+			n.cfg.Logger.Info(s.ID.Name()+" sends a snapshot to "+p.ID.Name(), "done", p.Snapshot.String())
+		}
+	}
+}
+
+// logSnapshot logs that a snapshot was "loaded", "written" or "received", and how long that took.
+func logSnapshot(log *slog.Logger, verb string, m raft.Snapshot, begin time.Time) {
+	took := time.Since(begin).Round(time.Millisecond)
+	log.Info("snapshot "+verb, "index", uint64(m.Index), "term", uint64(m.Term), "took", took)
+}
+
+// forgedLogInterval is the minimum time between two log lines about forged messages.
+const forgedLogInterval = time.Minute
+
+func (n *Node) logForged(t raft.Term) {
+	if time.Since(n.forgedLoggedAt) < forgedLogInterval {
+		return
+	}
+	n.forgedLoggedAt = time.Now()
+	n.cfg.Logger.Warn("dropped a forged message: its term is implausibly high", "term", uint64(t), "own", uint64(n.Status().Term))
+}

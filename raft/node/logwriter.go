@@ -8,32 +8,38 @@ import (
 	"dbdb/raft"
 )
 
-// Log makes Saves durable: package wal's Log, or a MemoryDisk. One goroutine uses it at a
-// time. After an error the node stops, and until then every later call must return the
-// error too: a retried fsync succeeds although data is lost.
+// This file holds the goroutine that makes Saves durable, so that the loop never waits for an
+// fsync. Read it after replies.go. The replica queues a Save, schedule wakes the goroutine,
+// writeQueue writes the Save, and a savedEvent tells the replica.
+
+// Log makes Saves durable. Package wal's Log and MemoryDisk implement it. Only one goroutine uses a
+// Log at a time.
+//
+// After an error the node stops. Until it has stopped, every later call must return the error too,
+// because a retried fsync can succeed although data was lost.
 type Log interface {
 	// Save returns when the Saves are durable.
 	Save(saves ...raft.Save) error
-	// MarkIdle records that all Saves so far are durable, so that later damage to the last
-	// one is noticed. The node calls it when there is nothing to save.
+	// MarkIdle records that all Saves so far are durable. Later corruption of the last Save can
+	// then be distinguished from a write that a crash interrupted. The node calls MarkIdle when it
+	// has had nothing to save for a while.
 	MarkIdle() error
 }
 
-// markAfter is how long there was nothing to save before the node calls MarkIdle.
-const markAfter = 100 * time.Millisecond
+// markIdleAfter is how long the log must be idle before the node calls MarkIdle.
+const markIdleAfter = 100 * time.Millisecond
 
-// logWriter is replica.Disk over a Log. The Saves that the loop queues during one fsync
-// share the next one.
+// logWriter implements replica.Disk on top of a Log. All Saves that are queued during one fsync
+// share the next fsync.
 type logWriter struct {
 	log  Log
-	post func(func()) // runs a callback on the loop
-	fail func(error)  // for errors of MarkIdle; runs on the loop
+	post func(event)
+	wake chan struct{} // signaled when the queue should be written
+	stop chan struct{} // closed to make run return
 
-	mu    sync.Mutex
-	queue []queuedSave
-	taken raft.Index // the last index that run took from the queue
-	wake  chan struct{}
-	stop  chan struct{}
+	mu        sync.Mutex
+	queue     []queuedSave
+	lastTaken raft.Index // the index of the last entry that writeQueue took from the queue
 }
 
 type queuedSave struct {
@@ -41,77 +47,92 @@ type queuedSave struct {
 	done func(error)
 }
 
-func newLogWriter(log Log, post func(func()), fail func(error)) *logWriter {
-	return &logWriter{log: log, post: post, fail: fail, wake: make(chan struct{}, 1), stop: make(chan struct{})}
+func newLogWriter(log Log, post func(event)) *logWriter {
+	return &logWriter{log: log, post: post, wake: make(chan struct{}, 1), stop: make(chan struct{})}
 }
 
-// Save implements replica.Disk. The Save waits in the queue until schedule.
+// Save implements replica.Disk. It only queues the Save, and schedule starts the write.
 func (w *logWriter) Save(save raft.Save, done func(error)) {
 	w.mu.Lock()
 	w.queue = append(w.queue, queuedSave{save, done})
 	w.mu.Unlock()
 }
 
-// schedule has the queue written, unless it is a leader's and earlier entries are not
-// committed yet. To commit takes a follower's answer too, and a follower gets one batch at a
-// time: a leader that syncs whenever it can syncs three times as often as its followers, and
-// commits nothing sooner.
-func (w *logWriter) schedule(isLeader bool, commitIndex raft.Index) {
+// schedule wakes the writer if Saves are queued. The loop calls it after every batch. If mayDelay
+// is true, schedule may leave the Saves for a later call (see shouldDelayWrite).
+func (w *logWriter) schedule(mayDelay bool, commitIndex raft.Index) {
 	w.mu.Lock()
-	waits := len(w.queue) == 0 || isLeader && w.taken > commitIndex && len(w.queue) < maxQueuedSaves
+	isEmpty := len(w.queue) == 0
+	isDelayed := mayDelay && w.shouldDelayWrite(commitIndex)
 	w.mu.Unlock()
-	if waits {
-		return
-	}
-	select {
-	case w.wake <- struct{}{}:
-	default:
+	if !isEmpty && !isDelayed {
+		signal(w.wake)
 	}
 }
 
-// maxQueuedSaves bounds the Saves that wait for a commit.
-const maxQueuedSaves = 64
-
 func (w *logWriter) run() {
-	idle := time.NewTimer(markAfter)
+	idle := time.NewTimer(markIdleAfter)
 	defer idle.Stop()
 	for {
 		select {
 		case <-w.stop:
 			return
 		case <-w.wake:
-			runtime.Gosched() // lets a leader's messages be sent first: the fsync would hold up this thread's goroutines
+			// The fsync blocks this thread and delays the goroutines that are queued on it.
+			// Yielding first lets them send the leader's messages.
+			runtime.Gosched()
 			w.writeQueue()
-			idle.Reset(markAfter)
+			idle.Reset(markIdleAfter)
 		case <-idle.C:
 			if err := w.log.MarkIdle(); err != nil {
-				w.post(func() { w.fail(err) })
+				w.post(markIdleFailedEvent{err})
 			}
 		}
 	}
 }
 
+// writeQueue makes all queued Saves durable with one call of Log.Save, and tells the loop.
 func (w *logWriter) writeQueue() {
-	w.mu.Lock()
-	queue := w.queue
-	w.queue = nil
-	for _, q := range queue {
-		if n := len(q.save.Entries); n > 0 {
-			w.taken = q.save.Entries[n-1].Index
-		}
-	}
-	w.mu.Unlock()
+	queue := w.takeQueue()
 	if len(queue) == 0 {
 		return
 	}
 	saves := make([]raft.Save, len(queue))
-	for k, q := range queue {
-		saves[k] = q.save
+	for k, queued := range queue {
+		saves[k] = queued.save
 	}
 	err := w.log.Save(saves...)
-	w.post(func() {
-		for _, q := range queue {
-			q.done(err)
-		}
-	})
+	w.post(savedEvent{queue, err})
 }
+
+func (w *logWriter) takeQueue() []queuedSave {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	queue := w.queue
+	w.queue = nil
+	for _, queued := range queue {
+		if n := len(queued.save.Entries); n > 0 {
+			w.lastTaken = queued.save.Entries[n-1].Index
+		}
+	}
+	return queue
+}
+
+// savedEvent reports that Saves have become durable, or that writing them failed.
+type savedEvent struct {
+	saves []queuedSave
+	err   error
+}
+
+// handle continues in Replica.saved (replica/replica.go), which releases the messages that waited
+// for each Save.
+func (e savedEvent) handle(*Node) {
+	for _, queued := range e.saves {
+		queued.done(e.err)
+	}
+}
+
+// markIdleFailedEvent reports an error from Log.MarkIdle, which is as fatal as a failed Save.
+type markIdleFailedEvent struct{ err error }
+
+func (e markIdleFailedEvent) handle(n *Node) { n.fail(e.err) }

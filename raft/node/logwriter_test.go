@@ -36,7 +36,7 @@ func saveEntry(w *logWriter, i raft.Index, isLeader bool, commitIndex raft.Index
 }
 
 func newTestWriter(log Log) *logWriter {
-	return newLogWriter(log, func(callback func()) { callback() }, nil)
+	return newLogWriter(log, handleAtOnce)
 }
 
 func TestLeadersEntriesWaitForTheCommitOfEarlierOnes(t *testing.T) {

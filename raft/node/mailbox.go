@@ -2,54 +2,64 @@ package node
 
 import "sync"
 
-// mailbox holds the inputs of the loop, or the jobs of another goroutine. It has no bound,
-// so the loop never waits when it puts something in; clients' requests are bounded before
-// they get here.
-type mailbox struct {
+// This file holds the queue that carries events to the loop, and jobs to the snapshot goroutines. A
+// first reading can skip it.
+
+// mailbox is a queue with many senders and one receiver. Unlike a channel, it has no capacity
+// limit, so the loop never waits when it sends. Client requests cannot fill the memory, because
+// submit bounds them before they reach the mailbox.
+type mailbox[T any] struct {
 	mu     sync.Mutex
-	inputs []func()
+	items  []T
 	closed bool
-	wake   chan struct{} // holds a token while there are inputs
+	wake   chan struct{} // signaled when an item is put into the empty mailbox
 }
 
-func newMailbox() *mailbox { return &mailbox{wake: make(chan struct{}, 1)} }
+func newMailbox[T any]() *mailbox[T] { return &mailbox[T]{wake: make(chan struct{}, 1)} }
 
-// put adds an input. After close it returns false and drops the input.
-func (m *mailbox) put(input func()) bool {
+// put adds an item and returns true. If the mailbox is closed, put drops the item and returns
+// false.
+func (m *mailbox[T]) put(item T) bool {
 	m.mu.Lock()
 	if m.closed {
 		m.mu.Unlock()
 		return false
 	}
-	m.inputs = append(m.inputs, input)
-	first := len(m.inputs) == 1
+	wasEmpty := len(m.items) == 0
+	m.items = append(m.items, item)
 	m.mu.Unlock()
-	if first {
-		select {
-		case m.wake <- struct{}{}:
-		default:
-		}
+	if wasEmpty {
+		signal(m.wake)
 	}
 	return true
 }
 
-// take removes and returns all inputs. The mailbox reuses the slice that the caller is done
-// with.
-func (m *mailbox) take(reuse []func()) []func() {
+// take removes and returns all items. The caller passes in the slice that its previous take
+// returned, and the mailbox reuses that slice to avoid an allocation.
+func (m *mailbox[T]) take(reuse []T) []T {
 	clear(reuse)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	inputs := m.inputs
-	m.inputs = reuse[:0]
-	return inputs
+	items := m.items
+	m.items = reuse[:0]
+	return items
 }
 
-// close refuses further inputs and returns those that were not taken.
-func (m *mailbox) close() []func() {
+// close makes the mailbox reject further items, and returns the items that were not yet taken.
+func (m *mailbox[T]) close() []T {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.closed = true
-	inputs := m.inputs
-	m.inputs = nil
-	return inputs
+	items := m.items
+	m.items = nil
+	return items
+}
+
+// signal wakes the receiver of a channel with capacity 1. It never waits, because one pending
+// signal is enough.
+func signal(wake chan<- struct{}) {
+	select {
+	case wake <- struct{}{}:
+	default:
+	}
 }

@@ -3,28 +3,29 @@ package node
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"sync"
-	"time"
 
 	"dbdb/raft"
-	"dbdb/raft/replica"
 )
 
-// A disk and a network in memory, for tests and examples.
+// This file holds an in-memory disk for tests and examples. A first reading can skip it.
 
-// MemoryDisk is a Log with its Snapshots. Package wal has the one that survives the process.
+// MemoryDisk implements Log and Snapshots in memory. Package wal implements them with files, which
+// survive the process.
 type MemoryDisk struct {
-	mu        sync.Mutex
-	log       raft.Restored
-	snapshots map[raft.Index][]byte // the raft.Snapshot as a line of JSON, then the state
-	incoming  []byte                // a snapshot whose chunks arrive
+	mu  sync.Mutex
+	log raft.Restored
+	// snapshots holds a file for each snapshot. A file consists of the raft.Snapshot as one line of
+	// JSON, followed by the state.
+	snapshots map[raft.Index][]byte
+	// incoming holds the chunks of the leader's snapshot that have arrived so far.
+	incoming []byte
 }
 
-// Restored returns what a server that starts with this disk finds.
+// Restored returns the state that a server finds when it starts with this disk.
 func (d *MemoryDisk) Restored() raft.Restored {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -77,8 +78,8 @@ func (d *MemoryDisk) Load(m raft.Snapshot, load func(io.Reader) error) error {
 }
 
 func loadFile(file []byte, load func(io.Reader) error) (m raft.Snapshot, err error) {
-	head, state, _ := bytes.Cut(file, []byte("\n"))
-	if err := json.Unmarshal(head, &m); err != nil {
+	header, state, _ := bytes.Cut(file, []byte("\n"))
+	if err := json.Unmarshal(header, &m); err != nil {
 		return m, err
 	}
 	return m, load(bytes.NewReader(state))
@@ -93,7 +94,8 @@ func (d *MemoryDisk) ReadAt(i raft.Index, _ raft.Term, offset uint64) ([]byte, u
 	if offset > size || size == 0 {
 		return nil, 0, fmt.Errorf("snapshot %d has no offset %d", i, offset)
 	}
-	return file[offset:min(offset+raft.MaxChunkBytes, size)], size, nil
+	end := min(offset+raft.MaxChunkBytes, size)
+	return file[offset:end], size, nil
 }
 
 // Receive implements Snapshots.
@@ -118,78 +120,4 @@ func (d *MemoryDisk) Received(load func(io.Reader) error) (raft.Snapshot, error)
 		d.store(m.Index, file)
 	}
 	return m, err
-}
-
-// Network connects the nodes of one process. Package rpc connects machines.
-type Network struct {
-	mu    sync.Mutex
-	nodes map[raft.NodeID]*Node
-}
-
-// Connect lets a node call the others, and the others call it.
-func (w *Network) Connect(n *Node) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.nodes == nil {
-		w.nodes = map[raft.NodeID]*Node{}
-	}
-	w.nodes[n.Status().ID] = n
-}
-
-// Disconnect makes all calls from and to a node fail, until Connect.
-func (w *Network) Disconnect(n *Node) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	delete(w.nodes, n.Status().ID)
-}
-
-// Transport returns the Transport of one node.
-func (w *Network) Transport(of raft.NodeID) replica.Transport { return link{w, of} }
-
-type link struct {
-	network *Network
-	from    raft.NodeID
-}
-
-// replyTimeout ends the calls to a node that was closed: it never replies.
-const replyTimeout = time.Second
-
-func call[A, R any](l link, to raft.NodeID, handle func(*Node, A, func(R)), a A, done func(R, error)) {
-	var none R
-	l.network.mu.Lock()
-	n := l.network.nodes[to]
-	connected := n != nil && l.network.nodes[l.from] != nil
-	l.network.mu.Unlock()
-	if !connected {
-		done(none, errors.New("node: not connected"))
-		return
-	}
-	timeout := time.AfterFunc(replyTimeout, func() { done(none, errors.New("node: no reply")) })
-	handle(n, a, func(reply R) {
-		if timeout.Stop() {
-			done(reply, nil)
-		}
-	})
-}
-
-func (l link) Configure(raft.Configuration) {}
-
-func (l link) RequestVote(to raft.NodeID, a raft.RequestVoteArgs, done func(raft.RequestVoteReply, error)) {
-	call(l, to, (*Node).RequestVote, a, done)
-}
-
-func (l link) AppendEntries(to raft.NodeID, a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply, error)) {
-	call(l, to, (*Node).AppendEntries, a, done)
-}
-
-func (l link) ReadIndex(to raft.NodeID, a raft.ReadIndexArgs, done func(raft.ReadIndexReply, error)) {
-	call(l, to, (*Node).ReadIndex, a, done)
-}
-
-func (l link) InstallSnapshot(to raft.NodeID, a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply, error)) {
-	call(l, to, (*Node).InstallSnapshot, a, done)
-}
-
-func (l link) TimeoutNow(to raft.NodeID, a raft.TimeoutNowArgs, done func(raft.TimeoutNowReply, error)) {
-	call(l, to, (*Node).TimeoutNow, a, done)
 }

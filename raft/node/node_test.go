@@ -59,13 +59,13 @@ func TestImpatientClientGetsAnUnknownOutcome(t *testing.T) {
 }
 
 func TestCanceledRequestDoesNothing(t *testing.T) {
-	n := &Node{cfg: Config{}.withDefaults(), inbox: newMailbox()} // no loop
+	n := &Node{cfg: Config{}.withDefaults(), inbox: newMailbox[event]()} // no loop
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	_, err := n.Apply(ctx, []byte("x"))
 	require.ErrorIs(t, err, context.Canceled)
-	for _, input := range n.inbox.take(nil) {
-		input() // would panic without a replica
+	for _, e := range n.inbox.take(nil) {
+		e.handle(n) // would panic without a replica
 	}
 }
 

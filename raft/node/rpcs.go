@@ -1,64 +1,70 @@
 package node
 
-import (
-	"dbdb/raft"
-	"dbdb/raft/replica"
-)
+import "dbdb/raft"
 
-// RPCs of other servers. Each method returns at once. done is called on the loop when the
-// reply may leave, or never if the node stops first.
-
-// RequestVote handles a candidate's request.
-func (n *Node) RequestVote(a raft.RequestVoteArgs, done func(raft.RequestVoteReply)) {
-	n.post(func() { n.replica.RequestVote(a, done) })
-}
+// This file carries the requests of other servers to the loop. A first reading needs only
+// AppendEntries, because all five RPCs work the same way.
+//
+// Each method posts an event and returns at once. The loop calls done when the reply may leave. It
+// never calls done if the node stops first, or if the replica drops the request as forged.
 
 // AppendEntries handles a leader's entries or heartbeat.
 func (n *Node) AppendEntries(a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply)) {
-	n.post(func() { n.replica.AppendEntries(a, done) })
+	n.post(appendEntriesEvent{a, done})
 }
 
-// ReadIndex handles the question of a follower that serves a read.
-func (n *Node) ReadIndex(a raft.ReadIndexArgs, done func(raft.ReadIndexReply)) {
-	n.post(func() { n.replica.ReadIndex(a, done) })
+type appendEntriesEvent struct {
+	args raft.AppendEntriesArgs
+	done func(raft.AppendEntriesReply)
 }
+
+func (e appendEntriesEvent) handle(n *Node) { n.replica.AppendEntries(e.args, e.done) }
+
+// RequestVote handles a candidate's request for a vote.
+func (n *Node) RequestVote(a raft.RequestVoteArgs, done func(raft.RequestVoteReply)) {
+	n.post(requestVoteEvent{a, done})
+}
+
+type requestVoteEvent struct {
+	args raft.RequestVoteArgs
+	done func(raft.RequestVoteReply)
+}
+
+func (e requestVoteEvent) handle(n *Node) { n.replica.RequestVote(e.args, e.done) }
 
 // InstallSnapshot handles a chunk of a leader's snapshot.
 func (n *Node) InstallSnapshot(a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply)) {
-	n.post(func() { n.replica.InstallSnapshot(a, done) })
+	n.post(installSnapshotEvent{a, done})
 }
 
-// TimeoutNow handles a leader's request to start an election and take over.
+type installSnapshotEvent struct {
+	args raft.InstallSnapshotArgs
+	done func(raft.InstallSnapshotReply)
+}
+
+func (e installSnapshotEvent) handle(n *Node) { n.replica.InstallSnapshot(e.args, e.done) }
+
+// TimeoutNow handles a leader's request to start an election, which is the last step of a
+// leadership transfer.
 func (n *Node) TimeoutNow(a raft.TimeoutNowArgs, done func(raft.TimeoutNowReply)) {
-	n.post(func() { n.replica.TimeoutNow(a, done) })
+	n.post(timeoutNowEvent{a, done})
 }
 
-// loopTransport brings the replies to this server's own RPCs back to the loop.
-type loopTransport struct {
-	replica.Transport
-	post func(func())
+type timeoutNowEvent struct {
+	args raft.TimeoutNowArgs
+	done func(raft.TimeoutNowReply)
 }
 
-func onLoop[R any](post func(func()), done func(R, error)) func(R, error) {
-	return func(reply R, err error) { post(func() { done(reply, err) }) }
+func (e timeoutNowEvent) handle(n *Node) { n.replica.TimeoutNow(e.args, e.done) }
+
+// ReadIndex handles a follower's request for a read index.
+func (n *Node) ReadIndex(a raft.ReadIndexArgs, done func(raft.ReadIndexReply)) {
+	n.post(readIndexEvent{a, done})
 }
 
-func (t loopTransport) RequestVote(to raft.NodeID, a raft.RequestVoteArgs, done func(raft.RequestVoteReply, error)) {
-	t.Transport.RequestVote(to, a, onLoop(t.post, done))
+type readIndexEvent struct {
+	args raft.ReadIndexArgs
+	done func(raft.ReadIndexReply)
 }
 
-func (t loopTransport) AppendEntries(to raft.NodeID, a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply, error)) {
-	t.Transport.AppendEntries(to, a, onLoop(t.post, done))
-}
-
-func (t loopTransport) ReadIndex(to raft.NodeID, a raft.ReadIndexArgs, done func(raft.ReadIndexReply, error)) {
-	t.Transport.ReadIndex(to, a, onLoop(t.post, done))
-}
-
-func (t loopTransport) InstallSnapshot(to raft.NodeID, a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply, error)) {
-	t.Transport.InstallSnapshot(to, a, onLoop(t.post, done))
-}
-
-func (t loopTransport) TimeoutNow(to raft.NodeID, a raft.TimeoutNowArgs, done func(raft.TimeoutNowReply, error)) {
-	t.Transport.TimeoutNow(to, a, onLoop(t.post, done))
-}
+func (e readIndexEvent) handle(n *Node) { n.replica.ReadIndex(e.args, e.done) }

@@ -11,65 +11,83 @@ import (
 	"dbdb/raft"
 )
 
-// Snapshots stores snapshots of the state machine: package wal's Snapshots, or a
-// MemoryDisk. Three goroutines use it: one writes, one receives, one reads for other servers.
+// This file holds the goroutines that write, receive and read snapshots, so that the loop never
+// waits for that work. A first reading can skip it.
+
+// Snapshots stores snapshots of the state machine. Package wal's Snapshots and MemoryDisk implement
+// it. Three goroutines use it concurrently: one calls Write, one calls ReadAt, and one calls
+// Receive and Received.
 type Snapshots interface {
-	// Load gives load the state of the snapshot that a Save named last.
+	// Load passes load the state of snapshot m, which is the last snapshot that a Save named.
 	Load(m raft.Snapshot, load func(state io.Reader) error) error
-	// Write stores the state of this server. A later Save names the snapshot.
+	// Write stores this server's state as snapshot m. The snapshot replaces the log only when a
+	// later Save names it.
 	Write(m raft.Snapshot, state io.WriterTo) error
-	// ReadAt returns a chunk of a snapshot, for another server, and the size of the whole.
+	// ReadAt returns a snapshot chunk to send to another server, and the size of the whole
+	// snapshot.
 	ReadAt(index raft.Index, term raft.Term, offset uint64) (chunk []byte, size uint64, err error)
-	// Receive stores a chunk that another server's ReadAt returned; offset 0 begins a new
-	// snapshot. Received ends it, and gives load the state.
+	// Receive stores a chunk that another server's ReadAt returned. Offset 0 begins a new snapshot.
 	Receive(offset uint64, chunk []byte) error
+	// Received completes the snapshot after its last chunk, and passes its state to load.
 	Received(load func(state io.Reader) error) (raft.Snapshot, error)
 }
 
-// snapshotWorker is replica.Snapshots over Snapshots. A large snapshot takes seconds to
-// write or to read, so each kind of work has its goroutine.
+// snapshotWorker implements replica.Snapshots on top of the blocking Snapshots interface. Each of
+// its methods queues a job, and the job posts an event when it is done. A large snapshot takes
+// seconds to write or to restore, so each kind of job has its own queue and goroutine.
 type snapshotWorker struct {
 	store Snapshots
-	post  func(func()) // runs a callback on the loop
+	post  func(event)
 	log   *slog.Logger
-	ctx   context.Context // ends with errStopping
+	ctx   context.Context // canceled with errStopping when the node stops
 	stop  context.CancelCauseFunc
 
-	writes, receives, reads *mailbox
+	writes, receives, reads *mailbox[func()]
 
-	// An error is logged once, not with every retry. A receive counts as failed until a whole
-	// snapshot has arrived, as the first chunks fit on a full disk. Each field belongs to the
-	// goroutine of its kind of work.
-	receiveFailed, readFailed bool
+	// readFailed is set from a failed read until a read succeeds, so that retries do not log the
+	// error again. Only the goroutine for reads uses it.
+	readFailed bool
+	// receiveFailed likewise keeps a failure to store a chunk from being logged again. It stays set
+	// until a whole snapshot has arrived, because the first chunks of each retry may fit on a
+	// nearly full disk. Only the goroutine for receives uses it.
+	receiveFailed bool
 }
 
-func newSnapshotWorker(store Snapshots, post func(func()), log *slog.Logger) *snapshotWorker {
+func newSnapshotWorker(store Snapshots, post func(event), log *slog.Logger) *snapshotWorker {
 	ctx, stop := context.WithCancelCause(context.Background())
 	return &snapshotWorker{
-		store: store, post: post, log: log, ctx: ctx, stop: stop,
-		writes: newMailbox(), receives: newMailbox(), reads: newMailbox(),
+		store:    store,
+		post:     post,
+		log:      log,
+		ctx:      ctx,
+		stop:     stop,
+		writes:   newMailbox[func()](),
+		receives: newMailbox[func()](),
+		reads:    newMailbox[func()](),
 	}
 }
 
 func (w *snapshotWorker) start(routines *sync.WaitGroup) {
-	for _, work := range []*mailbox{w.writes, w.receives, w.reads} {
-		routines.Go(func() { w.run(work) })
-	}
+	routines.Go(func() { w.run(w.writes) })
+	routines.Go(func() { w.run(w.receives) })
+	routines.Go(func() { w.run(w.reads) })
 }
 
-func (w *snapshotWorker) run(work *mailbox) {
+// run runs the jobs of one queue in order, until the node stops.
+func (w *snapshotWorker) run(queue *mailbox[func()]) {
 	var jobs []func()
 	for {
 		select {
 		case <-w.ctx.Done():
 			return
-		case <-work.wake:
+		case <-queue.wake:
 		}
-		jobs = work.take(jobs)
+		jobs = queue.take(jobs)
 		for _, job := range jobs {
 			job()
 		}
-		clear(jobs) // or the state of a snapshot would stay in memory until the next one
+		// A finished job would otherwise keep a snapshot's state in memory until the next job.
+		clear(jobs)
 	}
 }
 
@@ -79,9 +97,17 @@ func (w *snapshotWorker) Write(m raft.Snapshot, state io.WriterTo, done func(err
 		begin := time.Now()
 		err := w.store.Write(m, stoppableState{state, w.ctx})
 		w.logResult("written", m, begin, err)
-		w.post(func() { done(err) })
+		w.post(snapshotWrittenEvent{err, done})
 	})
 }
+
+type snapshotWrittenEvent struct {
+	err  error
+	done func(error)
+}
+
+// handle continues in Replica.snapshotWritten (replica/snapshots.go).
+func (e snapshotWrittenEvent) handle(*Node) { e.done(e.err) }
 
 // Read implements replica.Snapshots.
 func (w *snapshotWorker) Read(index raft.Index, term raft.Term, offset uint64, done func([]byte, uint64, error)) {
@@ -91,9 +117,19 @@ func (w *snapshotWorker) Read(index raft.Index, term raft.Term, offset uint64, d
 			w.log.Warn("cannot read a snapshot to send it; retrying", "index", uint64(index), "err", err)
 		}
 		w.readFailed = err != nil
-		w.post(func() { done(chunk, size, err) })
+		w.post(chunkReadEvent{chunk, size, err, done})
 	})
 }
+
+type chunkReadEvent struct {
+	chunk        []byte
+	snapshotSize uint64
+	err          error
+	done         func([]byte, uint64, error)
+}
+
+// handle continues in Replica.handleChunkFromDisk (replica/installsnapshot.go).
+func (e chunkReadEvent) handle(*Node) { e.done(e.chunk, e.snapshotSize, e.err) }
 
 // Receive implements replica.Snapshots.
 func (w *snapshotWorker) Receive(offset uint64, chunk []byte, done func(error)) {
@@ -101,11 +137,19 @@ func (w *snapshotWorker) Receive(offset uint64, chunk []byte, done func(error)) 
 		err := w.store.Receive(offset, chunk)
 		if err != nil && !w.receiveFailed {
 			w.log.Warn("cannot store a snapshot from the leader; retrying", "err", err)
+			w.receiveFailed = true
 		}
-		w.receiveFailed = w.receiveFailed || err != nil
-		w.post(func() { done(err) })
+		w.post(chunkStoredEvent{err, done})
 	})
 }
+
+type chunkStoredEvent struct {
+	err  error
+	done func(error)
+}
+
+// handle continues in Replica.chunkStored (replica/installsnapshot.go).
+func (e chunkStoredEvent) handle(*Node) { e.done(e.err) }
 
 // Received implements replica.Snapshots.
 func (w *snapshotWorker) Received(restore func(io.Reader) (func(), error), done func(raft.Snapshot, func(), error)) {
@@ -116,29 +160,41 @@ func (w *snapshotWorker) Received(restore func(io.Reader) (func(), error), done 
 			install, err = restore(stoppableReader{state, w.ctx})
 			return err
 		})
-		w.receiveFailed = w.receiveFailed && err != nil
+		if err == nil {
+			w.receiveFailed = false
+		}
 		w.logResult("received", m, begin, err)
-		w.post(func() { done(m, install, err) })
+		w.post(snapshotReceivedEvent{m, install, err, done})
 	})
 }
 
-func (w *snapshotWorker) logResult(what string, m raft.Snapshot, begin time.Time, err error) {
-	switch {
-	case errors.Is(err, errStopping):
-	case err != nil:
-		w.log.Warn("snapshot not "+what, "index", uint64(m.Index), "err", err)
-	default:
-		logSnapshot(w.log, what, m, begin)
+type snapshotReceivedEvent struct {
+	snapshot raft.Snapshot
+	install  func()
+	err      error
+	done     func(raft.Snapshot, func(), error)
+}
+
+// handle continues in the callback in Replica.restoreSnapshot (replica/installsnapshot.go).
+func (e snapshotReceivedEvent) handle(*Node) { e.done(e.snapshot, e.install, e.err) }
+
+// logResult logs the success or failure of a job. verb is "written" or "received".
+func (w *snapshotWorker) logResult(verb string, m raft.Snapshot, begin time.Time, err error) {
+	if errors.Is(err, errStopping) {
+		return
 	}
+	if err != nil {
+		w.log.Warn("snapshot not "+verb, "index", uint64(m.Index), "err", err)
+		return
+	}
+	logSnapshot(w.log, verb, m, begin)
 }
 
-func logSnapshot(log *slog.Logger, what string, m raft.Snapshot, begin time.Time) {
-	log.Info("snapshot "+what, "index", uint64(m.Index), "term", uint64(m.Term), "took", time.Since(begin).Round(time.Millisecond))
-}
-
-// errStopping ends the work on a snapshot when the node stops: a large one would delay that.
+// errStopping interrupts the writing or restoring of a snapshot when the node stops. A large
+// snapshot would otherwise delay Close.
 var errStopping = errors.New("the node is stopping")
 
+// stoppableState is the state of a snapshot whose WriteTo fails once ctx is canceled.
 type stoppableState struct {
 	state io.WriterTo
 	ctx   context.Context
@@ -149,6 +205,7 @@ func (s stoppableState) WriteTo(w io.Writer) (int64, error) {
 	return s.state.WriteTo(stoppableWriter{w, s.ctx})
 }
 
+// stoppableWriter is a Writer that fails once ctx is canceled.
 type stoppableWriter struct {
 	io.Writer
 	ctx context.Context
@@ -161,6 +218,7 @@ func (w stoppableWriter) Write(p []byte) (int, error) {
 	return w.Writer.Write(p)
 }
 
+// stoppableReader is a Reader that fails once ctx is canceled.
 type stoppableReader struct {
 	io.Reader
 	ctx context.Context

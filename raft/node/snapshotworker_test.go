@@ -114,7 +114,7 @@ func TestSnapshotErrorIsLoggedOnce(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var logs testkit.Buffer
 				var routines sync.WaitGroup
-				w := newSnapshotWorker(fullDisk{}, func(callback func()) { callback() }, logs.Logger())
+				w := newSnapshotWorker(fullDisk{}, handleAtOnce, logs.Logger())
 				w.start(&routines)
 				for range test.attempts {
 					test.attempt(w)
@@ -132,7 +132,7 @@ func TestSnapshotErrorIsLoggedOnce(t *testing.T) {
 func TestWrittenStateIsFreed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var routines sync.WaitGroup
-		w := newSnapshotWorker(fullDisk{}, func(callback func()) { callback() }, slog.New(slog.DiscardHandler))
+		w := newSnapshotWorker(fullDisk{}, handleAtOnce, slog.New(slog.DiscardHandler))
 		w.start(&routines)
 		state := new(bytes.Buffer)
 		inMemory := weak.Make(state)

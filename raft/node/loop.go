@@ -1,0 +1,90 @@
+package node
+
+import (
+	"runtime"
+	"time"
+
+	"dbdb/raft"
+)
+
+// This file holds the loop, the only goroutine that uses the replica. Read it first.
+
+// event is an input that the loop handles. Each kind of event is a type, declared together with its
+// handle method next to the code that posts it:
+//
+//   - A client's request is a [requestEvent], or a [takeSnapshotEvent].
+//   - Another server's request is an [appendEntriesEvent], or a similar type in rpcs.go.
+//   - A reply is an [appendEntriesReplyEvent], or a similar type in replies.go.
+//   - The log writer posts [savedEvent] and [markIdleFailedEvent].
+//   - The snapshot worker posts [snapshotWrittenEvent], [chunkReadEvent], [chunkStoredEvent] and
+//     [snapshotReceivedEvent].
+//   - The loop posts [moreToApplyEvent] to itself.
+type event interface {
+	// handle runs on the loop, so it may use n.replica. It must not block.
+	handle(n *Node)
+}
+
+// post queues an event for the loop, and never waits. A node that has stopped drops the event.
+func (n *Node) post(e event) { n.inbox.put(e) }
+
+// loop handles one batch of events per iteration, until the node stops.
+func (n *Node) loop() {
+	ticker := time.NewTicker(n.cfg.TickInterval)
+	defer ticker.Stop()
+	var batch []event
+	for {
+		ticked := false
+		select {
+		case <-n.stop:
+			n.shutDown()
+			return
+		case <-ticker.C:
+			n.replica.Tick()
+			ticked = true
+		case <-n.inbox.wake:
+			// Yielding lets other runnable goroutines add their events to this batch.
+			runtime.Gosched()
+		}
+		batch = n.inbox.take(batch)
+		for _, e := range batch {
+			e.handle(n)
+		}
+		n.endBatch(ticked)
+	}
+}
+
+// endBatch executes the effects of a batch. ticked is true if the batch began with a tick.
+func (n *Node) endBatch(ticked bool) {
+	n.announceCommitIfIdle(ticked)
+	n.replica.Flush()
+	n.publishStatus()
+
+	// A leader may delay its fsync (see shouldDelayWrite), but not beyond the next tick.
+	status := n.status.Load()
+	mayDelay := status.State == raft.Leader && !ticked
+	n.logWriter.schedule(mayDelay, status.CommitIndex)
+
+	if n.replica.Raft().MoreToApply() {
+		n.post(moreToApplyEvent{})
+	}
+}
+
+// moreToApplyEvent makes the loop run another iteration. One Flush applies a bounded amount of the
+// log, so that a long backlog of committed entries does not keep other events waiting.
+type moreToApplyEvent struct{}
+
+// handle has nothing to do, because the Flush at the end of the batch applies the entries.
+func (moreToApplyEvent) handle(*Node) {}
+
+// shutDown fails all pending client requests, and tells the node's other goroutines to stop.
+func (n *Node) shutDown() {
+	n.replica.Close()
+	// Clients may be waiting for events that are still in the inbox. The closed replica rejects
+	// their requests.
+	for _, e := range n.inbox.close() {
+		e.handle(n)
+	}
+	close(n.logWriter.stop)
+	n.snapshots.stop(errStopping)
+	close(n.stopped)
+}
