@@ -11,98 +11,113 @@ import (
 	"dbdb/raft/replica"
 )
 
+// This file simulates the clients, which send random reads and writes and check each result. Read
+// it after network.go.
+
 type operationKind uint8
 
 const (
 	opSet operationKind = iota
 	opDel
 	opGet
-	opOpen // a session
-	opRenew
+	opOpen  // opens a session
+	opRenew // renews the TTL of a key
 )
 
-// outcome is what a client knows of its operation.
+// outcome is what a client knows about its operation.
 type outcome uint8
 
 const (
-	pending outcome = iota // or unknown: the client gave up, or the server crashed
-	done
-	refused // certainly not carried out
+	pending outcome = iota // The client is still waiting, or never learned what happened.
+	done                   // The operation succeeded.
+	refused                // The operation certainly had no effect.
 )
 
-// operation is one request of a client.
+// operation is one request from a client to a server. A retry is a new operation.
 type operation struct {
 	client int
 	kind   operationKind
 	key    string
-	value  string // to write, or that a read found; "" if there is none
-	data   []byte // the command of a write that was sent
+	value  string // the value to write, or the value that a read found ("" for none)
+	data   []byte // the encoded command, once a write has been sent
 
-	session     raft.Index // of a write; 0 if it has none
+	// These fields are the options of a write.
+	session     raft.Index // the write's session, or 0
 	slot        int
 	seq         uint64
-	conditional bool // it needs its key to have index ifIndex
+	conditional bool // whether the write requires that the key was last set at ifIndex
 	ifIndex     raft.Index
-	ttl         int
-	expiry      bool // it is a leader's, for a key whose ttl is over
+	ttl         int  // in seconds, or 0
+	expiry      bool // whether this is a leader's deletion of an expired key
 
-	accepted *accepted       // the write that this one is, or is an attempt of
-	keyed    *keyedWrite     // the write with an idempotency key that this one is an attempt of
-	reply    *replica.Result // that the server gave to a client that waited
+	accepted *accepted       // the accepted write that this operation belongs to, or nil
+	keyed    *keyedWrite     // the write with an idempotency key that this operation belongs to, or nil
+	reply    *replica.Result // the undecoded result, if it arrived while the client was waiting
 
-	sum   uint64 // of the command
-	tries int    // how often the command was sent before
-	node  *node
+	sum   uint64 // checksum of the encoded command
+	tries int    // number of earlier attempts with the same command
+	node  *node  // the server that receives the request
 
-	sentAt    int64 // in virtual time; of a write that is sent again: the first time
-	call, ret int64 // on the clients' logical clock, on which each moment has its own number
+	sentAt    int64 // virtual time of the request
+	call, ret int64 // times of the request and the result, on the clients' logical clock
 	outcome   outcome
-	over      bool           // the client no longer waits
-	answered  bool           // by the server
-	unknown   bool           // the server answered that the outcome is unknown
-	result    kvstore.Result // of a write, by the server's answer
-	before    raft.Index     // of a read: the highest index that a client knew before
-	request   uint64         // of a read: the server's number for it
-	index     raft.Index     // of a read: the read index that the leader gave for it
+	over      bool           // whether the client has stopped waiting
+	answered  bool           // whether the server has returned a result or an error
+	unknown   bool           // whether the server returned ErrOutcomeUnknown
+	result    kvstore.Result // the decoded result of a write
+
+	// These fields let the checks follow a read.
+	before  raft.Index // the highest index that any client had seen when the read began
+	request uint64     // the read's position among all reads sent to its server
+	index   raft.Index // the read index that the leader returned for the read
 }
 
-// clients send reads and writes to all servers, and remember the answers.
+// clients holds the state of all clients, and the history of their operations. Never range over its
+// maps: the order is random, so a seed would not reproduce its run.
 type clients struct {
-	w          *world
-	clock      int64
-	history    []*operation
-	commands   map[uint64]*command           // by their sum; looked up, never ranged over
-	doneAt     map[raft.Index]*operation     // by the servers' answers; looked up, never ranged over
-	effects    []effect                      // of the committed commands, in the order of the log
-	results    map[raft.Index]kvstore.Result // of the state machines, for each entry; looked up, never ranged over
-	sessions   [][]*session                  // by client: those that it has opened
-	openings   int                           // committed
-	keyIndex   map[string]raft.Index         // last known to any client; looked up, never ranged over
-	promises   map[raft.Index]*promise       // by the index of a set with a ttl; looked up, never ranged over
+	w *world
+	// clock is a logical clock. It advances at every request, commit and result, so it orders
+	// events that have the same virtual time.
+	clock int64
+
+	history    []*operation                  // all operations that were sent
+	commands   map[uint64]*command           // all commands, by checksum
+	doneAt     map[raft.Index]*operation     // the write that a server acknowledged at each index
+	effects    []effect                      // the committed commands, in log order
+	results    map[raft.Index]kvstore.Result // the state machine's result at each index
+	sessions   [][]*session                  // each client's sessions, oldest first
+	openings   int                           // number of committed commands that open a session
+	keyIndex   map[string]raft.Index         // the index that a client last saw for each key
+	promises   map[raft.Index]*promise       // lifetimes of keys with a TTL, by the index of their set
 	accepted   []*accepted
 	keyed      []*keyedWrite
-	executions []raft.Index // of keyed writes, in log order
+	executions []raft.Index // the indexes at which keyed writes took effect or failed their condition
 	accepting  [acceptingNodes]*nodesession.Client
-	open       [][]*operation // by server: sent to its present process, not answered
-	hints      []int          // by client: the last known leader
+	open       [][]*operation // for each server, the operations waiting at its current process
+	hints      []int          // for each client, the place of the server that it takes for the leader
 	lastKnown  raft.Index     // highest index of a write that was acknowledged or read
-	keyUses    []int
-	idle       bool // all clients, for a while
+	keyUses    []int          // how often each key was drawn
+	idle       bool           // whether all clients are pausing
 
-	writes, reads int
+	writes, reads int // numbers of acknowledged writes and successful reads
 }
 
-// usesOfKey bounds the history of a key, which the linearizability checker searches. After so many
-// operations a new key takes its place.
+// usesOfKey is the number of operations after which a key is replaced by a new key. This limits the
+// length of the history that the linearizability checker must search.
 const usesOfKey = 200
 
 func newClients(w *world) *clients {
 	return &clients{
-		w: w, commands: map[uint64]*command{}, doneAt: map[raft.Index]*operation{},
-		results: map[raft.Index]kvstore.Result{}, sessions: make([][]*session, w.profile.clients), keyIndex: map[string]raft.Index{},
+		w:        w,
+		commands: map[uint64]*command{},
+		doneAt:   map[raft.Index]*operation{},
+		results:  map[raft.Index]kvstore.Result{},
+		sessions: make([][]*session, w.profile.clients),
+		keyIndex: map[string]raft.Index{},
 		promises: map[raft.Index]*promise{},
-		open:     make([][]*operation, w.profile.nodes), hints: make([]int, w.profile.clients),
-		keyUses: make([]int, w.profile.keys),
+		open:     make([][]*operation, w.profile.nodes),
+		hints:    make([]int, w.profile.clients),
+		keyUses:  make([]int, w.profile.keys),
 	}
 }
 
@@ -112,42 +127,45 @@ func (c *clients) begin() {
 	}
 }
 
-// think plans a client's next operation.
+// think schedules a client's next operation. Clients start no operations after the fault phase.
 func (c *clients) think(client int) {
 	w := c.w
 	w.at(millisecond+w.rand.exponential(w.profile.think), func() {
-		switch {
-		case w.faultFree:
-		case c.idles():
+		if w.faultFree {
+			return
+		}
+		c.idles()
+		if c.idle {
 			c.think(client)
+			return
+		}
+		op := c.draw(client)
+		switch {
+		case op.keyed != nil:
+			c.beginKeyed(op)
+		case op.accepted != nil:
+			c.accept(op, c.next)
 		default:
-			switch op := c.draw(client); {
-			case op.keyed != nil:
-				c.beginKeyed(op)
-			case op.accepted != nil:
-				c.accept(op, c.next)
-			default:
-				c.ask(op, c.next)
-			}
+			c.ask(op, c.next)
 		}
 	})
 }
 
-// idles lets all clients pause sometimes.
-func (c *clients) idles() bool {
+// idles sometimes begins or ends a pause of all clients.
+func (c *clients) idles() {
 	p := &c.w.profile
-	switch {
-	case p.idleOn == 0:
-	case c.idle:
+	if p.idleOn == 0 {
+		return
+	}
+	if c.idle {
 		c.idle = !c.w.rand.perMille(p.idleOff)
-	case c.w.rand.perMille(p.idleOn):
+	} else if c.w.rand.perMille(p.idleOn) {
 		c.w.marks.hit(markIdle)
 		c.idle = true
 	}
-	return c.idle
 }
 
-// draw chooses a client's operation.
+// draw chooses a client's next operation, and the server to send it to.
 func (c *clients) draw(client int) *operation {
 	w, p := c.w, &c.w.profile
 	op := &operation{client: client, kind: opSet, key: c.drawKey(), node: w.nodes[c.hints[client]]}
@@ -158,11 +176,13 @@ func (c *clients) draw(client int) *operation {
 		op.kind = opDel
 	}
 	c.drawTTL(op)
-	if op.kind == opGet || w.rand.IntN(5) == 0 || !op.node.up {
+	if op.kind == opGet || w.rand.oneIn(5) || !op.node.up {
 		op.node = w.anyNode()
 	}
+	if op.kind == opGet || op.kind == opRenew {
+		return op
+	}
 	switch {
-	case op.kind == opGet, op.kind == opRenew:
 	case c.drawsKey():
 		op.keyed = new(keyedWrite)
 	case p.accepted > 0 && w.rand.perMille(p.accepted):
@@ -179,7 +199,8 @@ func (c *clients) drawKey() string {
 	return fmt.Sprintf("k%d.%d", k, c.keyUses[k]/usesOfKey)
 }
 
-// ask sends an operation. It calls then once: when the client has an answer, or gives up.
+// ask sends op to its server. It calls then exactly once, when the client gets a result or gives
+// up.
 func (c *clients) ask(op *operation, then func(*operation)) {
 	w, n := c.w, op.node
 	if !n.up {
@@ -188,12 +209,15 @@ func (c *clients) ask(op *operation, then func(*operation)) {
 	}
 	w.recorder.asks(op)
 	c.clock++
-	op.call, op.before, op.sentAt = c.clock, c.lastKnown, w.now
+	op.call = c.clock
+	op.before = c.lastKnown
+	op.sentAt = w.now
 	c.history = append(c.history, op)
 	c.open[n.place] = append(c.open[n.place], op)
 	timeout := w.profile.clientTimeout
 	if w.faultFree && op.accepted != nil {
-		// These retries never end. Without backoff, they could keep a slow cluster overloaded for good.
+		// In the recovery phase, an accepted write is retried without limit. Without backoff, the
+		// retries could keep a slow cluster overloaded forever.
 		op.accepted.backoff += timeout
 		timeout = min(op.accepted.backoff, acceptDeadline)
 	}
@@ -218,7 +242,7 @@ func (c *clients) ask(op *operation, then func(*operation)) {
 	})
 }
 
-// finish lets the client go on.
+// finish ends the client's wait for op and calls then, unless the wait has already ended.
 func (c *clients) finish(op *operation, then func(*operation)) {
 	if !op.over {
 		op.over = true
@@ -227,13 +251,15 @@ func (c *clients) finish(op *operation, then func(*operation)) {
 	}
 }
 
-// next goes on after an operation: with the next one, or with the same command again if its outcome
-// is unknown, maybe on another server. A client that repeats a command also goes to the next server
-// if one refuses.
+// next decides what a client does after op. If the outcome of a write is unknown, the client may
+// retry the same command, possibly on another server. Otherwise it starts a new operation.
 func (c *clients) next(op *operation) {
 	w := c.w
-	unknown := op.outcome == pending || op.outcome == refused && op.tries > 0
-	if op.kind == opGet || op.data == nil || !unknown || op.tries >= w.profile.repeats || w.faultFree {
+	// If a retry is rejected, the outcome of the earlier attempts is still unknown.
+	unknown := op.outcome == pending || (op.outcome == refused && op.tries > 0)
+	sentWrite := op.kind != opGet && op.data != nil
+	mayRetry := op.tries < w.profile.repeats && !w.faultFree
+	if !sentWrite || !unknown || !mayRetry {
 		c.think(op.client)
 		return
 	}
@@ -246,7 +272,7 @@ func (c *clients) next(op *operation) {
 			return
 		}
 		again.node = w.anyNode()
-		if w.rand.IntN(2) == 0 {
+		if w.rand.oneIn(2) {
 			again.node = w.nodes[c.hints[op.client]]
 		}
 		w.marks.hit(markRepeated)
@@ -254,7 +280,7 @@ func (c *clients) next(op *operation) {
 	})
 }
 
-// answer notes that the server has answered, and reports whether the client still waits.
+// answer records that the server has completed op, and reports whether the client is still waiting.
 func (c *clients) answer(op *operation) bool {
 	if op.answered {
 		fail(oneAnswer, "%v answers an operation twice", op.node)
@@ -267,6 +293,7 @@ func (c *clients) answer(op *operation) bool {
 	return !op.over
 }
 
+// writeAnswered checks the result of a write. If the client is still waiting, it gets the result.
 func (c *clients) writeAnswered(op *operation, res replica.Result, err error, then func(*operation)) {
 	switch {
 	case err == nil:
@@ -279,8 +306,9 @@ func (c *clients) writeAnswered(op *operation, res replica.Result, err error, th
 	default:
 		fail(trueAnswers, "a write ends in %v", err)
 	}
-	if !c.answer(op) {
-		return // to the client, the outcome stays unknown
+	waiting := c.answer(op)
+	if !waiting {
+		return // The client has given up, so it never learns the outcome.
 	}
 	switch {
 	case err == nil:
@@ -305,7 +333,8 @@ func (c *clients) writeAnswered(op *operation, res replica.Result, err error, th
 	c.finish(op, then)
 }
 
-// guessLeader returns where a server that refuses a write sends its client.
+// guessLeader returns the place of the server to try after n has rejected a write. That is the
+// leader that n knows, or a random server if n knows no leader.
 func (c *clients) guessLeader(n *node) int {
 	if leader := n.replica.Raft().Status().Leader; leader != "" {
 		return c.w.find(leader).place
@@ -313,14 +342,18 @@ func (c *clients) guessLeader(n *node) int {
 	return c.w.anyNode().place
 }
 
-// checkDone: "done" must be about this command, at this index and term.
+// checkDone checks the acknowledgement of a write, and stores its result in op. The command must
+// have been committed at the reported index and term, after the request was sent. No other write
+// may be acknowledged at that index, and the result must be the state machine's.
 func (c *clients) checkDone(op *operation, res replica.Result) {
 	committed := c.w.check.committed
 	if res.Index == 0 || res.Index > raft.Index(len(committed)) {
 		fail(trueAnswers, "%v says that a write is done at %d, which is not committed", op.node, res.Index)
 	}
-	if is := committed[res.Index-1]; is.sum != op.sum || is.term != res.Term || is.kind != raft.EntryCommand {
-		fail(trueAnswers, "%v says that a write is done at %d@%d; another entry, of term %d, was committed there", op.node, res.Index, res.Term, is.term)
+	entry := committed[res.Index-1]
+	if entry.sum != op.sum || entry.term != res.Term || entry.kind != raft.EntryCommand {
+		fail(trueAnswers, "%v says that a write is done at %d@%d; another entry, of term %d, was committed there",
+			op.node, res.Index, res.Term, entry.term)
 	}
 	if e := c.effectAt(res.Index); e == nil || e.at < op.call {
 		fail(trueAnswers, "%v says that a write is done at %d, which was committed before the request", op.node, res.Index)
@@ -336,7 +369,8 @@ func (c *clients) checkDone(op *operation, res replica.Result) {
 	op.result = result
 }
 
-// readAnswered reads from the server's store at the moment of the answer.
+// readAnswered runs when the replica allows or rejects a read. It reads the key from the server's
+// store at that moment, and checks that the store is not stale.
 func (c *clients) readAnswered(op *operation, err error, then func(*operation)) {
 	index := raft.Index(0)
 	switch {
@@ -349,7 +383,8 @@ func (c *clients) readAnswered(op *operation, err error, then func(*operation)) 
 			c.w.marks.hit(markFollowerRead)
 		}
 		var value string
-		if value, index, _ = n.store.Get(op.key); index > 0 {
+		value, index, _ = n.store.Get(op.key)
+		if index > 0 {
 			op.value = value
 		}
 		c.keyIndex[op.key] = index
@@ -358,7 +393,8 @@ func (c *clients) readAnswered(op *operation, err error, then func(*operation)) 
 	default:
 		fail(trueAnswers, "a read ends in %v", err)
 	}
-	if !c.answer(op) {
+	waiting := c.answer(op)
+	if !waiting {
 		return
 	}
 	if err == nil {
@@ -369,15 +405,15 @@ func (c *clients) readAnswered(op *operation, err error, then func(*operation)) 
 	c.finish(op, then)
 }
 
-// disconnect forgets the operations of a process that ends.
+// disconnect forgets the operations that are waiting at n, because n's process has ended.
 func (c *clients) disconnect(n *node) { c.open[n.place] = nil }
 
-// waits reports whether a client waits for an answer of a server.
+// waits reports whether any operation is waiting for a result from n.
 func (c *clients) waits(n *node) bool {
 	return slices.ContainsFunc(c.open[n.place], func(op *operation) bool { return !op.answered })
 }
 
-// checkAllAnswered checks a server that stops.
+// checkAllAnswered checks that a server that stops in an orderly way leaves no operation waiting.
 func (c *clients) checkAllAnswered(n *node) {
 	if c.waits(n) {
 		fail(allAnsweredAtStop, "%v stops and does not answer a client", n)

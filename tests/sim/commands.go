@@ -9,33 +9,37 @@ import (
 	"dbdb/raft"
 )
 
-// command is a command that was sent to servers. Several operations may have sent the same one: a
-// client repeats a write of unknown outcome, and all removals of one key are equal.
+// This file encodes the clients' writes as commands, and tracks how often each command is sent,
+// rejected and committed. A first reading can skip it.
+
+// command tracks one encoded command. Several operations may send the same bytes, because a client
+// retries a write whose outcome is unknown, and because all plain deletes of a key are identical.
 type command struct {
-	op        *operation // the first
-	sent      int
-	refused   int // of these: certainly not carried out
-	committed int
-	result    *kvstore.Result // of the first entry, in a session
-	never     bool            // a client has the answer that it has no effect
+	op        *operation      // the first operation that sent the command
+	sent      int             // how often the command was sent
+	refused   int             // how often a server rejected the command without appending it
+	committed int             // how often the command was committed
+	result    *kvstore.Result // the result of its first application, if it belongs to a session
+	never     bool            // whether a client was told that the command has no effect
 }
 
-// effect is a committed command. If it changed the map, it did so at this moment.
+// effect is one committed occurrence of a command.
 type effect struct {
 	index   raft.Index
-	op      *operation // of a removal, any that removes this key
-	at      int64      // on the clients' clock
-	changed bool       // as the state machines decided
+	op      *operation // the first operation that sent the command
+	at      int64      // time of the commit, on the clients' logical clock
+	changed bool       // whether applying the command changed the store
 }
 
-// send returns the command of a write that is being sent.
+// send returns the encoded command of a write, and counts it as sent once more.
 func (c *clients) send(op *operation) []byte {
 	data := c.encode(op)
 	c.commands[op.sum].sent++
 	return data
 }
 
-// encode encodes a write once. Each value is written only once, so a read shows which command it saw.
+// encode returns the encoded command of a write, which it caches in op. Every write gets a unique
+// value, so that the result of a read shows which write it saw.
 func (c *clients) encode(op *operation) []byte {
 	if op.data != nil {
 		return op.data
@@ -49,11 +53,13 @@ func (c *clients) encode(op *operation) []byte {
 	return c.register(op, op.command())
 }
 
-// operations returns what a write does.
+// operations returns the store operations of a write.
 func (op *operation) operations() []kvstore.Operation {
 	o := kvstore.Operation{Op: kvstore.Del, Key: []byte(op.key), Conditional: op.conditional, If: op.ifIndex}
 	if op.kind == opSet {
-		o.Op, o.Value, o.TTL = kvstore.Set, []byte(op.value), op.ttl
+		o.Op = kvstore.Set
+		o.Value = []byte(op.value)
+		o.TTL = op.ttl
 	}
 	return []kvstore.Operation{o}
 }
@@ -71,15 +77,17 @@ func (op *operation) command() []byte {
 	return cmd
 }
 
-// effectAt returns the effect of the command at an index, or nil if none is committed there.
+// effectAt returns the effect at index i, or nil if no command is committed at i.
 func (c *clients) effectAt(i raft.Index) *effect {
-	k, found := slices.BinarySearchFunc(c.effects, i, func(e effect, i raft.Index) int { return cmp.Compare(e.index, i) })
+	byIndex := func(e effect, i raft.Index) int { return cmp.Compare(e.index, i) }
+	k, found := slices.BinarySearchFunc(c.effects, i, byIndex)
 	if !found {
 		return nil
 	}
 	return &c.effects[k]
 }
 
+// register stores data as the encoded command of op, starts tracking the command, and returns data.
 func (c *clients) register(op *operation, data []byte) []byte {
 	op.data, op.sum = data, checksum(data)
 	if c.commands[op.sum] == nil {
@@ -88,7 +96,7 @@ func (c *clients) register(op *operation, data []byte) []byte {
 	return data
 }
 
-// refuse notes that a server has not carried out a write.
+// refuse records that a server rejected a write, so this attempt must never be committed.
 func (c *clients) refuse(op *operation) {
 	op.outcome = refused
 	cmd := c.commands[op.sum]
@@ -96,13 +104,14 @@ func (c *clients) refuse(op *operation) {
 	cmd.checkCount(fmt.Sprintf("%v refuses it", op.node))
 }
 
-// committed notes that a command is committed.
+// committed records that the command with the given checksum was committed at index i.
 func (c *clients) committed(sum uint64, i raft.Index) {
 	cmd := c.commands[sum]
 	if cmd == nil {
 		fail(stateMachineSafety, "a command that no client sent is committed at %d", i)
 	}
-	if cmd.committed++; cmd.committed > 1 && cmd.op.kind == opSet {
+	cmd.committed++
+	if cmd.committed > 1 && cmd.op.kind == opSet {
 		c.w.marks.hit(markCommittedAgain)
 	}
 	if cmd.op.kind == opOpen {
@@ -113,7 +122,7 @@ func (c *clients) committed(sum uint64, i raft.Index) {
 	c.effects = append(c.effects, effect{index: i, op: cmd.op, at: c.clock})
 }
 
-// checkCount: a command is committed at most as often as it was sent and not refused.
+// checkCount checks that a command is not committed more often than servers have accepted it.
 func (cmd *command) checkCount(when string) {
 	if cmd.committed > cmd.sent-cmd.refused {
 		fail(committedAsOftenAsSent, "a command that was sent %d times and refused %d times is committed %d times (%s)", cmd.sent, cmd.refused, cmd.committed, when)

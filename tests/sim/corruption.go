@@ -13,12 +13,14 @@ import (
 	"dbdb/tests/simdisk"
 )
 
-// Disks corrupt the files of servers that are down: bits flip, synced writes are lost, writes go
-// to another place, and copies of one log are mixed. A server that starts then has exactly the
-// state that it must have, or refuses to start and reports the file and the offset. It can do no
-// more alone (Alagappan et al., Protocol-Aware Recovery, FAST '18). The operator replaces it.
+// This file corrupts the files of servers that are down. A first reading can skip it.
+//
+// Bits flip, synced writes are lost, writes land in the wrong place, and two copies of a WAL get
+// mixed. When the server starts again, it must either recover exactly the right state, or fail to
+// start and report the corrupt file and offset. A server cannot do better on its own (Alagappan
+// et al., Protocol-Aware Recovery, FAST '18). The operator replaces a server that fails to start.
 
-// corrupt damages the disk of one server, which crashes first if it runs.
+// corrupt corrupts the disk of a random server. If the server is running, it crashes first.
 func (w *world) corrupt() {
 	n := w.anyNode()
 	if w.corrupted >= w.profile.maxCorrupted || !w.mayCorrupt(n) {
@@ -27,53 +29,57 @@ func (w *world) corrupt() {
 	if n.up {
 		n.crash(crashAnytime)
 	}
-	// Unsynced writes are lost or kept now, before the damage: a later power cut must not take
-	// away what proves it.
-	n.disk.Crash([...]simdisk.CrashPolicy{simdisk.LoseUnsynced, simdisk.KeepAll}[w.rand.IntN(2)])
-	if damaged := w.damage(n); len(damaged) > 0 {
+	// Decide now whether the unsynced writes survive. Otherwise a later power cut could remove
+	// the frames that prove that the corrupted data had been synced.
+	n.disk.Crash(drawFrom(w.rand, simdisk.LoseUnsynced, simdisk.KeepAll))
+	files := w.damage(n)
+	if len(files) > 0 {
 		w.corrupted++
-		n.damaged = damaged
+		n.damaged = files
 	}
 }
 
-// mayCorrupt reports whether the others can do without a server: less than half of the voters
-// may lose their disks, so each majority that acknowledged an entry has a server that keeps it,
-// and a majority is left. In such runs the operator removes only servers that do not start.
+// mayCorrupt reports whether the cluster can afford to lose n's disk. Fewer than half of the voters
+// may lose their disks. Then a majority remains, and every committed entry survives on at least
+// one server. To keep that true, the operator removes no healthy server in runs with corruption.
 func (w *world) mayCorrupt(n *node) bool {
 	confs := w.check.configurations
 	if len(confs) == 0 {
 		return false
 	}
 	c := confs[len(confs)-1]
-	damaged := 0
+	corruptedVoters := 0
 	for _, o := range w.nodes {
 		if o.damaged != nil && c.IsVoter(o.id) {
-			damaged++
+			corruptedVoters++
 		}
 	}
-	return n.damaged == nil && !n.wiped && n.wanted && c.IsVoter(n.id) && c.Voters() >= 3 && damaged < (c.Voters()+1)/2-1
+	isHealthyVoter := n.damaged == nil && !n.wiped && n.wanted && c.IsVoter(n.id)
+	largestMinority := (c.Voters()+1)/2 - 1
+	return isHealthyVoter && c.Voters() >= 3 && corruptedVoters < largestMinority
 }
 
-// damage changes some bytes of the log or of a snapshot, and returns the files.
+// damage corrupts some bytes of n's WAL or snapshots. It returns the names of the files that it
+// changed, or nil if it found no suitable place.
 //
-// It spares the newest frame of the log unless another frame or a mark follows. Damage there
-// looks like a torn write that was never acknowledged, and a reader cannot tell the two apart.
-// Damage of more than a byte spares a mark at the end too.
+// It spares the end of the WAL, where recovery cannot tell corruption from a torn write that was
+// never acknowledged. A bit may flip in the newest frame of Saves only if an idle mark follows that
+// frame. Larger corruptions always spare both the frame and the mark.
 func (w *world) damage(n *node) []string {
 	spared := n.unprovedFrames()
-	if len(n.logFiles()) > 0 && w.rand.IntN(4) == 0 {
+	if len(n.logFiles()) > 0 && w.rand.oneIn(4) {
 		return w.mixCopies(n, spared)
 	}
 	names := append(n.logFiles(), n.snapshotFiles()...)
-	if snapshots := n.snapshotFiles(); len(snapshots) > 0 && w.rand.IntN(3) == 0 {
+	if snapshots := n.snapshotFiles(); len(snapshots) > 0 && w.rand.oneIn(3) {
 		names = snapshots
 	}
 	if len(names) == 0 {
 		return nil
 	}
-	name := names[w.rand.IntN(len(names))]
+	name := drawFrom(w.rand, names...)
 	if _, used := n.used(name); used == 0 {
-		return nil // it was being made
+		return nil // The file was still being created.
 	}
 	switch w.rand.IntN(3) {
 	case 0:
@@ -85,7 +91,7 @@ func (w *world) damage(n *node) []string {
 	}
 }
 
-// used returns a file and where its last byte is that is not zero.
+// used returns the contents of a file, and their length without the trailing zeros.
 func (n *node) used(name string) (data []byte, used int64) {
 	data, err := n.disk.ReadFile(name)
 	if err != nil {
@@ -98,10 +104,12 @@ func (n *node) used(name string) (data []byte, used int64) {
 	return data, used
 }
 
+// flipBit flips a random bit in the used part of a file.
 func (w *world) flipBit(n *node, name string, spared []extent) []string {
 	_, used := n.used(name)
 	at := w.rand.Int64N(used)
-	if len(spared) == 1 && (extent{name, at, at + 1}).overlaps(spared[0]) {
+	flipped := extent{name, at, at + 1}
+	if len(spared) == 1 && flipped.overlaps(spared[0]) {
 		return nil
 	}
 	w.marks.hit(markFlip)
@@ -110,15 +118,17 @@ func (w *world) flipBit(n *node, name string, spared []extent) []string {
 	return []string{name}
 }
 
-// sectors draws one to four sectors of the used part of a file.
+// sectors draws one to four consecutive sectors that begin in the used part of a file. It returns
+// ok == false if they overlap a spared extent.
 func (w *world) sectors(n *node, name string, spared []extent) (e extent, data []byte, ok bool) {
 	data, used := n.used(name)
 	from := w.rand.Int64N(used) / simdisk.SectorBytes * simdisk.SectorBytes
-	e = extent{name, from, min(int64(len(data)), from+simdisk.SectorBytes*w.rand.between(1, 4))}
+	length := simdisk.SectorBytes * w.rand.between(1, 4)
+	e = extent{name, from, min(int64(len(data)), from+length)}
 	return e, data[e.from:e.to], !slices.ContainsFunc(spared, e.overlaps)
 }
 
-// loseSectors sets a few sectors to zero, as if their synced write had never reached the disk.
+// loseSectors zeroes a few sectors, as if a synced write had never reached the disk.
 func (w *world) loseSectors(n *node, name string, spared []extent) []string {
 	e, _, ok := w.sectors(n, name, spared)
 	if !ok {
@@ -130,55 +140,61 @@ func (w *world) loseSectors(n *node, name string, spared []extent) []string {
 	return []string{name}
 }
 
-// misdirect writes a few sectors to another place, of the same file or of another one. Half of
-// the time their own place then looks as if they had never been written.
+// misdirect copies a few sectors to the wrong place, in the same file or in another file. Half of
+// the time it also zeroes the original sectors, as if the write had never reached them.
 func (w *world) misdirect(n *node, name string, names []string, spared []extent) []string {
-	from, data, ok := w.sectors(n, name, spared)
-	target := names[w.rand.IntN(len(names))]
+	src, data, ok := w.sectors(n, name, spared)
+	target := drawFrom(w.rand, names...)
 	if _, used := n.used(target); used == 0 || !ok {
 		return nil
 	}
-	to, _, fits := w.sectors(n, target, append(spared, from))
-	if !fits {
+	dst, _, ok := w.sectors(n, target, append(spared, src))
+	if !ok {
 		return nil
 	}
 	w.marks.hit(markMisdirected)
-	to.to = min(to.to, to.from+int64(len(data)))
-	n.disk.Overwrite(to.file, to.from, data[:to.to-to.from])
-	w.note("BAD DISK: it writes sectors to another place", n, uint64(to.from), uint64(to.to))
-	if w.rand.IntN(2) == 0 {
-		return []string{to.file}
+	dst.to = min(dst.to, dst.from+int64(len(data)))
+	n.disk.Overwrite(dst.file, dst.from, data[:dst.to-dst.from])
+	w.note("BAD DISK: it writes sectors to another place", n, uint64(dst.from), uint64(dst.to))
+	if w.rand.oneIn(2) {
+		return []string{dst.file}
 	}
-	n.disk.Overwrite(from.file, from.from, make([]byte, from.to-from.from))
-	return []string{to.file, name}
+	n.disk.Overwrite(src.file, src.from, make([]byte, src.to-src.from))
+	return []string{dst.file, name}
 }
 
-// mixCopies replaces a frame of the log by one of another copy of the same log, which went on
-// with another command of the same size, as a backup or a mirror may do. Only the frame after it
-// shows that: it names another frame as the one before.
+// mixCopies replaces a frame with a valid frame that holds a different command of the same size.
+// A backup or a mirror can do this by mixing two copies of a WAL that have diverged. Only the next
+// frame reveals the swap, because it contains the checksum of the original frame's header.
 func (w *world) mixCopies(n *node, spared []extent) []string {
 	names := n.logFiles()
-	name := names[w.rand.IntN(len(names))]
+	name := drawFrom(w.rand, names...)
 	data, _ := n.used(name)
 	frames := slices.DeleteFunc(framesIn(name, data), func(f extent) bool {
-		endsInEntry := data[f.to-1] != 0 // else its last byte counts entries or their bytes
-		return slices.ContainsFunc(spared, f.overlaps) || data[f.from+frameHeadBytes] != frameOfSaves || !endsInEntry
+		holdsSaves := data[f.from+frameHeadBytes] == frameOfSaves
+		// A final zero may be an entry count or a length, rather than a byte of an entry's data.
+		endsInEntry := data[f.to-1] != 0
+		return slices.ContainsFunc(spared, f.overlaps) || !holdsSaves || !endsInEntry
 	})
 	if len(frames) == 0 {
 		return nil
 	}
-	f := frames[w.rand.IntN(len(frames))]
-	frame, salt := slices.Clone(data[f.from:f.to]), saltOf(data)
+	f := drawFrom(w.rand, frames...)
+	frame := slices.Clone(data[f.from:f.to])
 	frame[len(frame)-1] ^= 1
-	binary.LittleEndian.PutUint32(frame[4:], crc32.Update(salt, castagnoli, frame[frameHeadBytes:]))
-	binary.LittleEndian.PutUint32(frame[frameHeadBytes-4:], crc32.Update(salt, castagnoli, frame[:frameHeadBytes-4]))
+	salt := saltOf(data)
+	payloadCRC := crc32.Update(salt, castagnoli, frame[frameHeadBytes:])
+	binary.LittleEndian.PutUint32(frame[payloadCRCAt:], payloadCRC)
+	headerCRC := crc32.Update(salt, castagnoli, frame[:headerCRCAt])
+	binary.LittleEndian.PutUint32(frame[headerCRCAt:], headerCRC)
 	w.marks.hit(markCopiesMixed)
 	n.disk.Overwrite(name, f.from, frame)
 	w.note("BAD DISK: a frame is from another copy of the log", n, uint64(f.from), uint64(f.to))
 	return []string{name}
 }
 
-// failedStart checks why a server does not start.
+// failedStart handles an error during recovery, and fails the run unless an injected fault explains
+// the error. The argument before is the fingerprint of the files before the failed step.
 func (n *node) failedStart(err error, before uint64) {
 	var found *wal.CorruptError
 	w := n.w
@@ -196,15 +212,19 @@ func (n *node) failedStart(err error, before uint64) {
 	}
 }
 
+// startLater ends a process that failed to start, and schedules another attempt.
 func (n *node) startLater() {
 	n.disk.Crash(simdisk.KillProcess)
 	n.planRestart()
 }
 
-// refusesToStart: a server with a damaged disk reports the damage where it is, and changes no
-// file.
+// refusesToStart handles a server that has detected corruption. It checks that the server reports
+// an offset in a corrupted file, and that the server has not modified any file.
 func (n *node) refusesToStart(found *wal.CorruptError, before uint64) {
-	if data, err := n.disk.ReadFile(found.File); err != nil || !slices.Contains(n.damaged, found.File) || found.Offset < 0 || found.Offset > int64(len(data)) {
+	data, err := n.disk.ReadFile(found.File)
+	rightFile := err == nil && slices.Contains(n.damaged, found.File)
+	offsetInFile := found.Offset >= 0 && found.Offset <= int64(len(data))
+	if !rightFile || !offsetInFile {
 		fail(damageReported, "%v reports %v; the damage is in %v", n, found, n.damaged)
 	}
 	if before != n.fingerprint() {
@@ -216,14 +236,16 @@ func (n *node) refusesToStart(found *wal.CorruptError, before uint64) {
 	n.neverRestarts()
 }
 
-// neverRestarts has the operator replace a server.
+// neverRestarts keeps the server down for good, and has the operator replace it.
 func (n *node) neverRestarts() {
-	n.phase++ // cancels a planned restart
-	n.dead, n.wanted, n.replaced = true, false, true
+	n.phase++ // cancels any scheduled restart
+	n.dead = true
+	n.wanted = false
+	n.replaced = true
 	n.w.beginReconciling()
 }
 
-// fingerprint hashes the files of a server with a damaged disk.
+// fingerprint hashes all files of a corrupted disk. It returns 0 for a healthy disk.
 func (n *node) fingerprint() uint64 {
 	if n.damaged == nil {
 		return 0
@@ -231,12 +253,13 @@ func (n *node) fingerprint() uint64 {
 	var all []byte
 	for _, name := range n.disk.Files() {
 		data, _ := n.used(name)
-		all = append(append(all, name...), data...)
+		all = append(all, name...)
+		all = append(all, data...)
 	}
 	return checksum(all)
 }
 
-// startedWell notes that recovery has verified all files, so the damage cost nothing.
+// startedWell records that recovery succeeded, which means that any corruption was harmless.
 func (n *node) startedWell() {
 	if n.damaged != nil {
 		n.w.marks.hit(markHarmless)
@@ -244,7 +267,7 @@ func (n *node) startedWell() {
 	n.damaged = nil
 }
 
-// extent is a part of a file.
+// extent is the range of bytes [from, to) in a file.
 type extent struct {
 	file     string
 	from, to int64
@@ -252,17 +275,19 @@ type extent struct {
 
 func (e extent) overlaps(o extent) bool { return e.file == o.file && e.from < o.to && o.from < e.to }
 
-// The layout of a segment; see raft/wal.
+// These constants repeat the layout of a WAL segment from package raft/wal.
 const (
 	segmentHeaderBytes = 512
 	segmentSaltAt      = 32
 	frameHeadBytes     = 24
-	frameOfSaves       = 1 // the first byte of such a frame's payload
+	payloadCRCAt       = 4  // offset of the payload's checksum in a frame header
+	headerCRCAt        = 20 // offset of the header's own checksum
+	frameOfSaves       = 1  // first payload byte of a frame that holds Saves
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// saltOf returns the start value of a segment's checksums.
+// saltOf returns the initial value of all checksums in a segment.
 func saltOf(segment []byte) uint32 {
 	return crc32.Checksum(segment[segmentSaltAt:segmentSaltAt+8], castagnoli)
 }
@@ -277,8 +302,9 @@ func (n *node) filesIn(dir, suffix string) []string {
 	})
 }
 
-// unprovedFrames returns the newest frame of Saves and, if one follows, the newest mark. The
-// header of the next segment proves the frames of older segments.
+// unprovedFrames returns the frames at the end of the WAL that corruption could make look like a
+// torn write: the newest frame of Saves, and the last mark after it, if there is a mark. Only the
+// newest segment matters, because its header proves that the older segments were synced.
 func (n *node) unprovedFrames() (unproved []extent) {
 	names := n.logFiles()
 	if len(names) == 0 {
@@ -290,12 +316,15 @@ func (n *node) unprovedFrames() (unproved []extent) {
 		if data[f.from+frameHeadBytes] == frameOfSaves {
 			unproved = nil
 		}
-		unproved = append(unproved[:min(1, len(unproved))], f)
+		if len(unproved) > 1 {
+			unproved = unproved[:1] // f replaces the previous mark
+		}
+		unproved = append(unproved, f)
 	}
 	return unproved
 }
 
-// framesIn lists the frames of a segment.
+// framesIn lists the frames of a segment, up to the first invalid frame header.
 func framesIn(name string, b []byte) (frames []extent) {
 	if len(b) < segmentHeaderBytes {
 		return nil
@@ -304,10 +333,11 @@ func framesIn(name string, b []byte) (frames []extent) {
 	for at := segmentHeaderBytes; at+frameHeadBytes < len(b); {
 		head := b[at : at+frameHeadBytes]
 		length := int(binary.LittleEndian.Uint32(head))
-		if length == 0 || at+frameHeadBytes+length > len(b) || crc32.Update(salt, castagnoli, head[:20]) != binary.LittleEndian.Uint32(head[20:]) {
+		end := at + frameHeadBytes + length
+		storedCRC := binary.LittleEndian.Uint32(head[headerCRCAt:])
+		if length == 0 || end > len(b) || crc32.Update(salt, castagnoli, head[:headerCRCAt]) != storedCRC {
 			break
 		}
-		end := at + frameHeadBytes + length
 		frames = append(frames, extent{name, int64(at), int64(end)})
 		at = end
 	}

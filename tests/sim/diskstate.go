@@ -7,7 +7,11 @@ import (
 	"dbdb/raft"
 )
 
-// entryID identifies a log entry without a reference to a server's memory.
+// This file models a server's persistent state, so that the checker can tell what a disk must
+// hold. A first reading can skip it.
+
+// entryID identifies a log entry by its term, its kind and the checksum of its data. It shares no
+// memory with a server.
 type entryID struct {
 	term raft.Term
 	kind raft.EntryKind
@@ -18,7 +22,7 @@ func entryIDOf(e raft.Entry) entryID {
 	return entryID{term: e.Term, kind: e.Kind, sum: checksum(e.Data)}
 }
 
-// checksum is FNV-1a.
+// checksum returns the 64-bit FNV-1a hash of data.
 func checksum(data []byte) uint64 {
 	h := uint64(14695981039346656037)
 	for _, b := range data {
@@ -27,17 +31,17 @@ func checksum(data []byte) uint64 {
 	return h
 }
 
-// diskState is a server's persistent state (Figure 2) as a model.
+// diskState is a model of a server's persistent state (Figure 2).
 type diskState struct {
 	term     raft.Term
 	votedFor raft.NodeID
-	snapshot raft.Index // the last index of the snapshot in force
-	// log[i-1] is the entry at index i. It also has the entries that the snapshot covers.
+	snapshot raft.Index // last index of the current snapshot
+	// log[i-1] is the entry at index i. The model keeps the entries that the snapshot covers.
 	log []entryID
 }
 
-// diskStateOf is what recovery gave back. Entries that the snapshot covers must be those that
-// were committed.
+// diskStateOf converts the state that recovery returned into a model. It returns an error if the
+// log has a gap, or if the snapshot covers anything but committed entries.
 func diskStateOf(d raft.Restored, committed []commitment) (diskState, error) {
 	m := diskState{term: d.Term, votedFor: d.VotedFor, snapshot: d.Snapshot.Index}
 	if m.snapshot > raft.Index(len(committed)) {
@@ -66,16 +70,16 @@ func diskStateOf(d raft.Restored, committed []commitment) (diskState, error) {
 }
 
 func entryIDsOf(committed []commitment) []entryID {
-	cells := make([]entryID, len(committed), len(committed)+8)
+	ids := make([]entryID, len(committed), len(committed)+8)
 	for k := range committed {
-		cells[k] = committed[k].entryID
+		ids[k] = committed[k].entryID
 	}
-	return cells
+	return ids
 }
 
 func (m *diskState) last() raft.Index { return raft.Index(len(m.log)) }
 
-// at returns the entry at an index; the zero entryID if there is none.
+// at returns the entry at index i, or the zero entryID if there is no such entry.
 func (m *diskState) at(i raft.Index) entryID {
 	if i == 0 || i > m.last() {
 		return entryID{}
@@ -91,8 +95,9 @@ func (m *diskState) equal(o *diskState) bool {
 	return m.term == o.term && m.votedFor == o.votedFor && m.snapshot == o.snapshot && slices.Equal(m.log, o.log)
 }
 
-// apply carries out a Save. It returns an error if the Save does not fit the log. A snapshot
-// replaces the whole log unless that has its last entry (Figure 13, rules 6 and 7).
+// apply updates the model with a Save. It returns an error if the Save does not fit the log. A
+// snapshot replaces the whole log, unless the log contains the snapshot's last entry (Figure 13,
+// rules 6 and 7).
 func (m *diskState) apply(s raft.Save, committed []commitment) error {
 	m.term, m.votedFor = s.Term, s.VotedFor
 	if s.TruncateFrom > 0 {

@@ -1,15 +1,91 @@
-// Package sim is a deterministic simulator. The production core, replica, WAL, RPC encoding, key-value
-// store and sessions run on a simulated disk, network and clock, in one goroutine. All randomness
-// comes from one seed, so a seed reproduces its run on any machine.
+// Package sim is a deterministic simulator of a dbdb cluster. It runs the production core, replica,
+// WAL, RPC encoding, key-value store and sessions on a simulated disk, network and clock, one event
+// at a time. All randomness comes from one seed, so a seed reproduces its run on any machine.
 //
-// A run has two phases. The first injects faults (chosen in profile.go): messages are lost, delayed,
-// duplicated and reordered; networks partition; servers crash, stop, pause, join and leave; disks fail,
-// fill up, lose unsynced data and corrupt synced data. Then all faults end, and the cluster
-// must recover in time (liveness). Safety properties are checked after each step; checks.go lists them.
+// A run has two phases. In the fault phase, messages are lost, delayed, duplicated and reordered,
+// and the network is partitioned. Servers crash, stop, pause, join and leave. Disks fail, fill up,
+// lose unsynced data and corrupt synced data. In the recovery phase, the faults end and the cluster
+// must recover within a time limit (liveness). Safety properties are checked after every step of a
+// server, in both phases.
 //
-//	make sim SEEDS=2000                               many seeds
-//	go test ./tests/sim -run TestSim -seed=8412 -v    one seed again, event by event; -all: also messages and disk writes
-//	go test ./tests/play -run TestRecordings -from=8412 -seeds=1    a failing seed as the shortest script
+// To simulate many seeds:
 //
-// A Stage is a cluster driven step by step by a script; see package play.
+//	make sim SEEDS=2000
+//
+// To repeat one seed and print its events (add -all to include messages and disk writes):
+//
+//	go test ./tests/sim -run TestSim -seed=8412 -v
+//
+// To shrink a failing seed to a short script:
+//
+//	go test ./tests/play -run TestRecordings -from=8412 -seeds=1
+//
+// A Stage is the same simulated cluster, but a script drives it step by step. See package play.
+//
+// # Files
+//
+// The files are listed in reading order. A first reading needs only the first group.
+//
+// The outline of a run:
+//
+//	run.go               the state of a run, and the event loop
+//	node.go              a server that starts, handles inputs and crashes
+//	network.go           packets between servers
+//	clients.go           clients that read and write
+//	checks.go            the list of all checks, and the checks after each step
+//	recovery.go          the recovery phase
+//
+// The simulation's machinery:
+//
+//	queue.go             the queue of scheduled events
+//	random.go            random numbers
+//	rpc.go               one RPC, from request to reply
+//	logwriter.go         writing and syncing the WAL
+//	snapshotworker.go    writing, reading and receiving snapshot files
+//
+// Faults:
+//
+//	profile.go           which faults a seed enables
+//	faults.go            crashes, pauses, and failing or slow disks
+//	partitions.go        cut and clogged links
+//	corruption.go        corrupted files
+//	rare.go              legal but rare events, such as early timers
+//	scenarios.go         deliberate combinations of faults
+//	operator.go          membership changes and leadership transfers
+//	foreignnodes.go      requests that reach the wrong server or cluster
+//	versions.go          clusters with two versions of the program
+//	survivors.go         runs in which only a quorum recovers
+//
+// What the clients do:
+//
+//	commands.go          encoding writes, and counting their commits
+//	sessions.go          client sessions
+//	accepting.go         writes that a node retries for its client
+//	idempotency.go       writes with an idempotency key
+//	expiry.go            keys with a TTL
+//
+// Checks:
+//
+//	diskstate.go         the model of a server's persistent state
+//	checks_log.go        logs and commits
+//	checks_disk.go       durability, and recovery after a crash
+//	checks_snapshots.go  snapshots
+//	checks_members.go    membership changes
+//	checks_commands.go   the effects and results of commands
+//	checks_clients.go    requests that wait for too long
+//	history.go           linearizability
+//
+// The output of a run:
+//
+//	trace.go             the events and their hash
+//	marks.go             coverage counters
+//	record.go            the run as a script
+//
+// Scripted runs:
+//
+//	stage.go             the Stage, and its timers, disks and crashes
+//	stagemessages.go     delivering and losing messages
+//	stagerequests.go     requests of clients and the operator
+//	stageevents.go       events and transcripts
+//	stagestate.go        the servers' state, for the playground
 package sim

@@ -7,7 +7,10 @@ import (
 	"dbdb/tests/simdisk"
 )
 
-// beginFaults begins the faults of the profile.
+// This file schedules all faults, and injects those that hit a process or a disk. Read beginFaults
+// for an overview. A first reading can skip the rest.
+
+// beginFaults schedules every fault that the profile enables.
 func (w *world) beginFaults() {
 	p := &w.profile
 	begin := int64(0)
@@ -35,7 +38,8 @@ func (w *world) beginFaults() {
 	})
 }
 
-// repeat lets a fault happen again and again with this mean time between; 0 is never.
+// repeat calls happen at random intervals with the given mean, until the fault phase ends. A mean
+// of 0 means never.
 func (w *world) repeat(mean int64, happen func()) {
 	if mean == 0 {
 		return
@@ -48,7 +52,8 @@ func (w *world) repeat(mean int64, happen func()) {
 	})
 }
 
-// endFault ends a fault after some time. Later, checkRecovery decides which faults remain.
+// endFault schedules the end of a fault. If the fault phase is over by then, end is not called,
+// because checkRecovery has decided which faults remain.
 func (w *world) endFault(delay int64, end func()) {
 	w.at(delay, func() {
 		if !w.faultFree {
@@ -59,31 +64,35 @@ func (w *world) endFault(delay int64, end func()) {
 
 func (w *world) anyNode() *node { return w.nodes[w.rand.IntN(len(w.nodes))] }
 
-// anyNodeOrLeader returns the leader more often than the others.
+// anyNodeOrLeader returns a random server, with a bias toward the leader.
 func (w *world) anyNodeOrLeader() *node {
-	if leader := w.leader(); leader != nil && w.rand.IntN(3) == 0 {
+	if leader := w.leader(); leader != nil && w.rand.oneIn(3) {
 		return leader
 	}
 	return w.anyNode()
 }
 
-// leader returns the leader of the highest term; nil if there is none.
+// leader returns the running leader with the highest term, or nil if there is no leader.
 func (w *world) leader() *node {
 	var leader *node
 	for _, n := range w.nodes {
-		if n.up && n.view.State == raft.Leader && (leader == nil || n.view.Term > leader.view.Term) {
+		leads := n.up && n.view.State == raft.Leader
+		if leads && (leader == nil || n.view.Term > leader.view.Term) {
 			leader = n
 		}
 	}
 	return leader
 }
 
+// crashOne crashes a random server, or stops it in an orderly way.
 func (w *world) crashOne() {
-	switch n := w.anyNodeOrLeader(); {
-	case !n.up:
-	case w.rand.perMille(w.profile.stops):
+	n := w.anyNodeOrLeader()
+	if !n.up {
+		return
+	}
+	if w.rand.perMille(w.profile.stops) {
 		n.stop()
-	default:
+	} else {
 		n.crash(crashAnytime)
 	}
 }
@@ -97,7 +106,7 @@ func (w *world) crashAll() {
 	}
 }
 
-// pause stops a server for a while, as a hypervisor or a garbage collector does.
+// pause freezes a server for a while, as a hypervisor or a garbage collector can.
 func (w *world) pause() {
 	n := w.anyNodeOrLeader()
 	w.marks.hit(markPaused)
@@ -107,7 +116,7 @@ func (w *world) pause() {
 
 var errDisk = errors.New("input/output error")
 
-// failDisk makes the next operation of a kind fail on one disk.
+// failDisk picks a server and a kind of disk operation, and makes the next such operation fail.
 func (w *world) failDisk() {
 	n := w.anyNode()
 	if !n.up {
@@ -120,15 +129,15 @@ func (w *world) failDisk() {
 	case 2:
 		n.disk.ShortWrite(w.rand.IntN(600), errDisk)
 	case 3:
-		n.disk.FailNext(simdisk.OpAllocate, errDisk) // at the next segment
+		n.disk.FailNext(simdisk.OpAllocate, errDisk) // fails the creation of the next WAL segment
 	case 4:
-		n.disk.FailNext(simdisk.OpRename, errDisk) // of a snapshot or a segment
+		n.disk.FailNext(simdisk.OpRename, errDisk) // fails the rename of a snapshot or a segment
 	case 5:
-		n.disk.FailNext(simdisk.OpRemove, errDisk) // of the log before a snapshot
+		n.disk.FailNext(simdisk.OpRemove, errDisk) // fails the removal of an obsolete file
 	}
 }
 
-// fillDisk leaves no room on a disk for a while.
+// fillDisk makes a random server's disk full for a while.
 func (w *world) fillDisk() {
 	n := w.anyNode()
 	if n.wiped || n.disk.Full != simdisk.HasRoom {
@@ -140,10 +149,10 @@ func (w *world) fillDisk() {
 	w.at(w.rand.exponential(w.profile.fullMean), func() { n.disk.Full = simdisk.HasRoom })
 }
 
-// slowDisk makes a disk slow for a while, or silent.
+// slowDisk makes a random server's disk slow, or makes it hang, for a while.
 func (w *world) slowDisk() {
 	n := w.anyNodeOrLeader()
-	if w.rand.IntN(3) == 0 {
+	if w.rand.oneIn(3) {
 		w.marks.hit(markDiskHung)
 		w.note("FAULT: its disk hangs", n)
 		n.slowLog, n.slowFiles = true, true
@@ -155,15 +164,20 @@ func (w *world) slowDisk() {
 	w.note("FAULT: its disk is slow", n)
 }
 
-// A server that is kept from its work, by a slow call or a garbage collector, finds all that has
-// arrived since in one batch. The batches of a candidate hold the most: it may win the election,
-// receive commands and see a newer term, all before its next Flush.
-
-// delayFlush sometimes delays the Flush of a candidate that has asked for votes. Clients send it
-// writes, as it may have become the leader.
+// delayFlush sometimes postpones the next Flush of a candidate that has requested votes.
+//
+// A server that is held up, by a slow call or by the garbage collector, handles everything that
+// arrived meanwhile in one batch. A candidate's batch is the most eventful: the candidate may win
+// the election, receive commands and see a newer term, all before its next Flush. To provide the
+// commands, clients send a few writes to the candidate during the batch.
 func (n *node) delayFlush() {
 	w := n.w
-	if n.inLargeBatch() || w.now >= w.profile.faultTime || n.view.State != raft.Candidate || n.model.durable.term != n.view.Term || !w.rand.perMille(w.profile.largeBatches) {
+	if n.inLargeBatch() || w.now >= w.profile.faultTime {
+		return
+	}
+	// A candidate sends its RequestVotes once its new term is durable.
+	requestedVotes := n.view.State == raft.Candidate && n.model.durable.term == n.view.Term
+	if !requestedVotes || !w.rand.perMille(w.profile.largeBatches) {
 		return
 	}
 	w.marks.hit(markLargeBatch)

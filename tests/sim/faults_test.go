@@ -34,7 +34,7 @@ func TestEachServerOfARingHearsAnotherMajority(t *testing.T) {
 	}
 }
 
-// Damage to the newest frame looks like a torn write, until a mark follows.
+// Corruption of the newest frame looks like a torn write, until an idle mark follows the frame.
 func TestNewestFrameIsSparedUntilAMarkProvesIt(t *testing.T) {
 	w := quietWorld()
 	n := w.nodes[0]

@@ -6,11 +6,14 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// historyTimeout ends a check of a history that would never finish, and fails the run. It is real time, so it
-// is far longer than a check takes even on a starved machine.
+// This file checks at the end of a run that the clients' history is linearizable. A first reading
+// can skip it.
+
+// historyTimeout limits the check of one key's history. Exceeding it fails the run. The limit is in
+// real time, so it is far longer than a check takes even on an overloaded machine.
 const historyTimeout = 5 * time.Minute
 
-// register is the model of one key. Its state is the value, "" for none.
+// register is the sequential model of one key. Its state is the key's value, or "" for no value.
 var register = porcupine.Model{
 	Init: func() any { return "" },
 	Step: func(state, input, _ any) (bool, any) {
@@ -26,17 +29,19 @@ var register = porcupine.Model{
 	},
 }
 
-// checkHistory checks linearizability, key by key: the answers must be those of one map that
-// carries out each operation at some moment between its call and its answer.
+// checkHistory checks linearizability for each key. The results must be those of a single map that
+// executes each operation at some moment between its request and its result.
 //
-// A write takes effect when it is committed. That is stricter than linearizability, but the
-// checker then only has to find the place of each read. Otherwise a write of unknown outcome
-// would overlap all that follow. A keyed write with a position appears once, at its only
-// execution, which checkKeyedAnswers places between its first attempt and its final result.
+// Each write is pinned to the moment of its commit. That is stricter than linearizability, but it
+// leaves only the reads for the search to place. Otherwise a write with an unknown outcome would
+// overlap all later operations.
+//
+// A keyed write with a position (see idempotency.go) appears once, at its only execution.
+// checkKeyedAnswers checks that this execution lies between the first attempt and the final result.
 func (c *clients) checkHistory() {
 	c.checkKeyedAnswers()
 	var keys []string
-	byKey := map[string][]porcupine.Operation{} // ranged over in the order of keys
+	byKey := map[string][]porcupine.Operation{} // iterated through keys, for a deterministic order
 	add := func(op *operation, from, to int64) {
 		if byKey[op.key] == nil {
 			keys = append(keys, op.key)

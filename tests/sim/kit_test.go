@@ -8,14 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// stillWorld has servers of which none has been started.
+// stillWorld returns a world whose servers have not been started.
 func stillWorld(nodes int, p profile) *world {
 	p.nodes, p.founders, p.clients, p.keys, p.segmentBytes = nodes, nodes, 1, 1, 4<<10
 	p.raft = raft.Config{ElectionTicks: electionTicks, HeartbeatTicks: 5}
 	return newWorld(Options{Seed: 1}, p)
 }
 
-// quietWorld has three servers that have just started.
+// quietWorld returns a world with three servers that have just started.
 func quietWorld() *world {
 	w := stillWorld(3, profile{callDeadline: second})
 	w.format()
@@ -25,8 +25,8 @@ func quietWorld() *world {
 	return w
 }
 
-// committedWorld is a quietWorld in which the configuration and a command are committed, both on
-// the disk of n1.
+// committedWorld returns a quietWorld and its server n1. The first configuration and one command
+// are committed, and both are on n1's disk.
 func committedWorld() (*world, *node) {
 	w := quietWorld()
 	n := w.nodes[0]
@@ -37,7 +37,7 @@ func committedWorld() (*world, *node) {
 	return w, n
 }
 
-// busyWorld has no faults. Clients send requests, and one server leads.
+// busyWorld returns a world without faults, in which clients send requests, and its leader.
 func busyWorld(t *testing.T, seed uint64, nodes int) (w *world, leader *node) {
 	w = newWorld(Options{Seed: seed}, profile{
 		nodes: nodes, founders: nodes, faultTime: second, segmentBytes: 64 << 10,
@@ -52,7 +52,7 @@ func busyWorld(t *testing.T, seed uint64, nodes int) (w *world, leader *node) {
 	return w, leader
 }
 
-// failing returns the check that fails in f, "" if none does.
+// failing runs f and returns the check that fails, or "" if no check fails.
 func failing(f func()) (failed check) {
 	defer func() {
 		if caught := recover(); caught != nil {

@@ -6,16 +6,19 @@ import (
 	"dbdb/raft"
 )
 
-// logWriter is the replica's Disk as in package node: Saves wait while a write is in progress,
-// and the next write takes all of them. Write and sync are two events, so that a crash can come
-// between them.
+// This file writes a server's Saves to the real WAL on its simulated disk, with delays and crashes
+// between the steps. A first reading can skip it.
+
+// logWriter implements replica.Disk with group commit, as package raft/node does: Saves queue up
+// while a write is in progress, and the next write takes all of them. The write and the sync are
+// separate events, so that the server can crash between them.
 type logWriter struct {
 	n       *node
-	queue   []pendingSave
-	batch   []pendingSave // being written, or written and not synced
-	durable []pendingSave // synced; the replica does not know yet
-	busy    bool
-	syncs   int // so that a sync that was planned twice happens once
+	queue   []pendingSave // Saves that wait for the next write
+	batch   []pendingSave // Saves that are written but not yet synced
+	durable []pendingSave // Saves that are synced but not yet reported to the replica
+	busy    bool          // whether a write or its sync is scheduled or in progress
+	syncs   int           // number of syncs so far (see scheduleSync)
 }
 
 type pendingSave struct {
@@ -36,7 +39,7 @@ func (l *logWriter) Save(save raft.Save, done func(error)) {
 	l.next()
 }
 
-// next plans the write of all Saves that wait, unless a write is in progress.
+// next schedules a write of all queued Saves, unless the disk is busy or stalled.
 func (l *logWriter) next() {
 	if l.busy || len(l.queue) == 0 || l.n.slowLog {
 		return
@@ -46,9 +49,10 @@ func (l *logWriter) next() {
 	w.inPhase(w.rand.between(0, w.profile.writeDelay), l.n, l.write)
 }
 
-// operationsOfSwitch is about how many file operations put a snapshot into force.
+// operationsOfSwitch is roughly how many file operations the WAL needs to switch to a new snapshot.
 const operationsOfSwitch = 14
 
+// write writes all queued Saves to the WAL as one batch, and schedules their sync.
 func (l *logWriter) write() {
 	w := l.n.w
 	l.batch, l.queue = l.queue, nil
@@ -61,13 +65,15 @@ func (l *logWriter) write() {
 	}
 	w.recorder.write("write %v", l.n)
 	w.noteDetail("writes Saves", l.n, saves[0].Seq, saves[len(saves)-1].Seq)
-	hasSnapshot, segments := slices.ContainsFunc(saves, func(s raft.Save) bool { return s.Snapshot.Index > 0 }), 0
+	hasSnapshot := slices.ContainsFunc(saves, func(s raft.Save) bool { return s.Snapshot.Index > 0 })
+	segmentsBefore := 0
 	if hasSnapshot {
 		l.n.cutPowerSoon(3*w.profile.fileCuts, operationsOfSwitch)
-		segments = len(l.n.logFiles())
+		segmentsBefore = len(l.n.logFiles())
 	}
 	err := l.n.dir.Log().Write(saves...)
-	if l.n.powerFailed(crashInSwitch) {
+	crashed := l.n.powerFailed(crashInSwitch)
+	if crashed {
 		w.marks.hit(markCutInSwitch)
 		return
 	}
@@ -75,7 +81,7 @@ func (l *logWriter) write() {
 		l.fail(err)
 		return
 	}
-	if hasSnapshot && len(l.n.logFiles()) < segments {
+	if hasSnapshot && len(l.n.logFiles()) < segmentsBefore {
 		w.marks.hit(markSegmentsRemoved)
 	}
 	l.planSync()
@@ -84,8 +90,8 @@ func (l *logWriter) write() {
 	}
 }
 
-// planSync plans the sync of the batch. A second plan may be earlier than the first, when the
-// faults end and the disk is fast again.
+// planSync schedules the sync of the current batch. It may be called again for the same batch when
+// the disk becomes fast again. Only the earlier of the two events then syncs.
 func (l *logWriter) planSync() {
 	if l.n.slowLog {
 		return
@@ -98,6 +104,7 @@ func (l *logWriter) planSync() {
 	})
 }
 
+// sync makes the current batch durable, reports it to the replica and schedules the next write.
 func (l *logWriter) sync() {
 	w := l.n.w
 	l.syncs++
@@ -107,7 +114,8 @@ func (l *logWriter) sync() {
 	}
 	w.recorder.write("sync %v", l.n)
 	batch := l.batch
-	l.batch, l.busy = nil, false
+	l.batch = nil
+	l.busy = false
 	for _, p := range batch {
 		w.check.durable(l.n, p.save)
 	}
@@ -116,7 +124,8 @@ func (l *logWriter) sync() {
 		l.n.crash(crashAfterSync)
 		return
 	}
-	if !l.reportLater(batch) {
+	up := l.reportLater(batch)
+	if !up {
 		return
 	}
 	l.next()
@@ -125,34 +134,38 @@ func (l *logWriter) sync() {
 	}
 }
 
-// reportLater reports durable Saves to the replica: at once, or later, while the disk writes the
-// next ones. The order stays. It reports whether the server still runs.
+// reportLater reports a durable batch to the replica. It sometimes delays the report while the disk
+// continues to write, but it never reorders Saves. It returns false if the server has crashed.
 func (l *logWriter) reportLater(batch []pendingSave) bool {
 	w := l.n.w
+	alreadyDelayed := len(l.durable) > 0
 	l.durable = append(l.durable, batch...)
-	switch {
-	case len(l.durable) > len(batch): // those before are late already
-	case w.rand.perMille(w.profile.rare.lateSync):
+	if alreadyDelayed {
+		return true // The delayed report will include this batch.
+	}
+	if w.rand.perMille(w.profile.rare.lateSync) {
 		w.marks.hit(markLateNote)
 		w.inPhase(w.rand.between(1, maxLate), l.n, func() { l.report() })
-	default:
-		return l.report()
+		return true
 	}
-	return true
+	return l.report()
 }
 
+// report reports each durable Save to the replica. It returns false if the server has crashed.
 func (l *logWriter) report() bool {
 	for len(l.durable) > 0 {
 		p := l.durable[0]
 		l.durable = l.durable[1:]
-		if !l.n.input(func() { p.done(nil) }) {
+		up := l.n.input(func() { p.done(nil) })
+		if !up {
 			return false
 		}
 	}
 	return true
 }
 
-// markIdle marks the log, so that recovery knows that the newest frame was synced.
+// markIdle appends an idle mark to the WAL. The mark tells recovery that the frame before it was
+// synced.
 func (l *logWriter) markIdle() {
 	if l.busy {
 		return
@@ -164,8 +177,8 @@ func (l *logWriter) markIdle() {
 	}
 }
 
-// fail reports a disk error to the replica. The process must end, as the contents of the disk
-// are unknown after a failed sync.
+// fail reports a disk error to the replica, and checks that the process then ends. It must end,
+// because the contents of the disk are unknown after a failed sync.
 func (l *logWriter) fail(err error) {
 	l.n.w.check.logFails(l.n, err)
 	l.n.w.marks.hit(markDiskFailed)

@@ -9,8 +9,10 @@ import (
 	"dbdb/raft"
 )
 
-// mark is an event that must happen in a large enough number of runs. If it never does, the
-// simulator no longer tests something.
+// This file counts how often interesting situations occur. A first reading can skip it.
+
+// mark is a coverage point: a situation that must occur at least once in a large set of runs. If a
+// mark is never hit, the simulator has stopped testing something, and TestSim fails.
 type mark int
 
 var markNames []string
@@ -29,7 +31,7 @@ var (
 	markTornBatch           = newMark("unsynced frames lost at a crash")
 	markTornFrame           = newMark("torn frames repaired")
 	markUnsyncedSurvived    = newMark("unsynced frames that survived")
-	markLoseAll             = newMark("crashes that lost all unsynced") // and those below, in the order of simdisk.CrashPolicy
+	markLoseAll             = newMark("crashes that lost all unsynced") // first of five, indexed by simdisk.CrashPolicy
 	_                       = newMark("crashes that kept a prefix")
 	_                       = newMark("crashes that kept some sectors")
 	_                       = newMark("crashes that kept all")
@@ -92,7 +94,7 @@ var (
 	markCommittedAgain      = newMark("writes committed more than once")
 	markIdle                = newMark("pauses of all clients")
 	markSurvivors           = newMark("runs in which only a quorum came back")
-	markStaysDown           = newMark("servers down until the end") // and those below, in the order of permanentFault
+	markStaysDown           = newMark("servers down until the end") // first of six, indexed by permanentFault
 	_                       = newMark("servers cut off until the end")
 	_                       = newMark("servers paused until the end")
 	_                       = newMark("servers not heard until the end")
@@ -118,7 +120,7 @@ var (
 	markKeyedAfterUpgrade    = newMark("keyed writes after an upgrade")
 )
 
-// marks counts the marks of one run, or of several.
+// marks counts how often each mark was hit, in one run or in several runs.
 type marks []int
 
 func newMarks() marks { return make(marks, len(markNames)) }
@@ -132,7 +134,7 @@ func (m marks) add(o marks) {
 	}
 }
 
-// missing names the marks that no run had.
+// missing returns the names of the marks that were never hit.
 func (m marks) missing() []string {
 	var names []string
 	for k, n := range m {
@@ -151,12 +153,12 @@ func (m marks) String() string {
 	return b.String()
 }
 
-// markOfRule counts each transition of the core.
+// markOfRule has a mark for each rule by which the core makes a transition.
 var markOfRule = func() map[raft.Rule]mark {
 	marks := map[raft.Rule]mark{}
 	for _, rule := range slices.Sorted(maps.Keys(phrases)) {
 		if rule == raft.RuleLostEntries {
-			continue // no server of a correct run loses any
+			continue // A correct server never loses entries.
 		}
 		marks[rule] = newMark("transitions: " + string(rule))
 	}

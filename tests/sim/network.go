@@ -6,7 +6,11 @@ import (
 	"dbdb/raft"
 )
 
-// message is a kind of message.
+// This file simulates the network: it loses, duplicates and delays packets. It also implements the
+// replica's Transport. Read it after node.go.
+
+// message identifies the type of an RPC message. Each request is directly followed by its reply,
+// so requests have odd values and replies have even values.
 type message uint8
 
 const (
@@ -31,24 +35,31 @@ var messageNames = [messageKinds]string{
 
 func (m message) isReply() bool { return m%2 == 0 }
 
-// network carries packets between servers, and loses, repeats, delays and reorders them. Calls on
-// one link may overtake each other, as they do when a connection breaks and its last calls are
-// still being handled while the next connection is used.
+// network carries packets between servers, and loses, duplicates, delays and reorders them. Even
+// two requests on the same link may overtake each other. That happens in production when a
+// connection breaks, and its last requests are handled after the next connection is in use.
 type network struct {
-	w        *world
-	cut      [][]bool  // [from][to]: nothing passes
-	clogs    [][]int64 // [from][to]: everything waits until then
-	links    [][]link  // [from][to]: in flight, if links are bounded
-	parked   parked
-	uplinks  []int64             // when all large packets of a server have left
-	epoch    int                 // packets of an earlier one are lost
-	accepted map[connection]bool // looked up, never ranged over
+	w *world
 
-	readIndexCalls int   // that arrived
-	lateAt         int64 // when an old packet that may end a leader's term arrived last, after the faults
+	// These tables describe the link from one server to another. They are indexed [from][to].
+	cut   [][]bool  // whether the link drops all packets
+	clogs [][]int64 // the time until which the link holds back all packets
+	links [][]link  // the packets in flight, if the profile limits their number
+
+	parked  parked
+	uplinks []int64 // for each server, when its last large packet will have left
+	// epoch is incremented to drop all packets that are in flight.
+	epoch int
+	// accepted caches the outcome of each handshake. Never range over it: the order is random.
+	accepted map[connection]bool
+
+	readIndexCalls int // number of ReadIndex requests that have arrived
+	// lateAt is the last time in the recovery phase at which a packet from the fault phase arrived
+	// that may end the leader's term.
+	lateAt int64
 }
 
-// parked holds back one kind of message on one link.
+// parked holds back all messages of one kind on one link, until unpark releases them.
 type parked struct {
 	from, to *node
 	message  message
@@ -67,8 +78,8 @@ func newNetwork(w *world) *network {
 	return nw
 }
 
-// carry takes a packet from one server to another, or not, or twice. It is old if the call was
-// made during the faults.
+// carry sends a packet and calls arrive when it arrives, which may be never or twice. The flag old
+// says that the packet belongs to a call from the fault phase.
 func (nw *network) carry(m message, from, to *node, old bool, arrive func()) {
 	w, p := nw.w, &nw.w.profile
 	if w.faultFree {
@@ -93,22 +104,25 @@ func (nw *network) carry(m message, from, to *node, old bool, arrive func()) {
 	nw.deliver(m, from, to, old, nw.delay(m), arrive)
 }
 
-// largePacket is the size from which on a packet waits for those before it. Smaller ones, such as
-// heartbeats, leave between their pieces: see flow.go of package rpc.
+// largePacket is the size in bytes from which a packet must queue for its sender's uplink. Smaller
+// packets, such as heartbeats, do not queue, because package rpc sends them between the fragments
+// of large messages.
 const largePacket = 200
 
-// uplink returns how long a packet takes to leave.
+// uplink queues a packet on its sender's uplink, and returns the time until the packet has left.
 func (nw *network) uplink(from *node, size int) int64 {
 	w := nw.w
 	if w.profile.uplink == 0 || w.faultFree || size < largePacket {
 		return 0
 	}
 	w.marks.hit(markSlowUplink)
-	free := max(nw.uplinks[from.place], w.now) + int64(size)*1000*millisecond/w.profile.uplink
+	sendTime := int64(size) * second / w.profile.uplink
+	free := max(nw.uplinks[from.place], w.now) + sendTime
 	nw.uplinks[from.place] = free
 	return free - w.now
 }
 
+// delay draws the travel time of a packet.
 func (nw *network) delay(m message) int64 {
 	w, p := nw.w, &nw.w.profile
 	if w.faultFree {
@@ -121,14 +135,19 @@ func (nw *network) delay(m message) int64 {
 	return d
 }
 
+// deliver schedules the arrival of a packet. The packet is lost if, by then, its link has
+// overflowed or is cut, or its receiver is down.
 func (nw *network) deliver(m message, from, to *node, old bool, delay int64, arrive func()) {
 	w := nw.w
 	if clogged := nw.clogs[from.place][to.place] - w.now; clogged > delay {
 		delay = clogged + w.rand.between(0, millisecond)
 	}
-	p, epoch := nw.enter(from, to), nw.epoch
+	p := nw.enter(from, to)
+	purgesBefore := nw.epoch
 	w.atNode(delay, to, func() {
-		if !nw.leave(from, to, p) || epoch != nw.epoch || !to.up || nw.cut[from.place][to.place] {
+		overflowed := !nw.leave(from, to, p)
+		purged := nw.epoch != purgesBefore
+		if overflowed || purged || !to.up || nw.cut[from.place][to.place] {
 			w.noteMessage("the network loses", m, from, to, nil)
 			return
 		}
@@ -139,20 +158,25 @@ func (nw *network) deliver(m message, from, to *node, old bool, delay int64, arr
 	})
 }
 
-// mayDepose reports whether an old packet can end the leader's term: it asks for an election, or a
-// server is in a later term, of which the packet or its reply may tell, or it wakes up a removed
-// server that asks for votes without a pre-vote. A leader that steps down for another old packet
-// is a bug.
+// mayDepose reports whether a packet from the fault phase may legitimately end the leader's term.
+// There are three such cases:
+//
+//   - The packet is a TimeoutNow, which starts an election.
+//   - Some server is in a later term, and the packet or its reply may spread that term.
+//   - The packet wakes up a removed server, which then campaigns without a pre-vote.
+//
+// A leader that steps down because of any other old packet has a bug.
 func (w *world) mayDepose(m message, to *node) bool {
 	leader := w.leader()
 	if leader == nil {
 		return false
 	}
-	later := func(n *node) bool { return n.view.Term > leader.view.Term }
-	return m == timeoutNow || slices.ContainsFunc(w.nodes, later) || !to.wanted && w.profile.raft.NoPreVote
+	inLaterTerm := func(n *node) bool { return n.view.Term > leader.view.Term }
+	wakesRemovedServer := !to.wanted && w.profile.raft.NoPreVote
+	return m == timeoutNow || slices.ContainsFunc(w.nodes, inLaterTerm) || wakesRemovedServer
 }
 
-// unpark lets go of all that was held back.
+// unpark releases all parked packets, and stops parking new packets.
 func (nw *network) unpark() {
 	held := nw.parked.held
 	nw.parked = parked{}
@@ -161,14 +185,14 @@ func (nw *network) unpark() {
 	}
 }
 
-// mend ends partitions.
+// mend restores all links that are cut.
 func (nw *network) mend() {
 	for k := range nw.cut {
 		clear(nw.cut[k])
 	}
 }
 
-// heal ends all faults. What is in flight still arrives.
+// heal ends all partitions, clogs and parking. Packets in flight still arrive.
 func (nw *network) heal() {
 	nw.mend()
 	for k := range nw.clogs {
@@ -177,10 +201,12 @@ func (nw *network) heal() {
 	nw.unpark()
 }
 
-// transport is the replica's Transport between a start and the end of a server.
+// transport implements replica.Transport for one process. Its methods show requests and replies to
+// the checker as they are sent.
 type transport struct{ n *node }
 
-// Configure implements replica.Transport. It checks the addresses, as a real transport dials them.
+// Configure implements replica.Transport. It checks the members' addresses, because a real
+// transport would dial them.
 func (t *transport) Configure(c raft.Configuration) {
 	t.n.contacts = c
 	for _, m := range c.Members {
@@ -193,26 +219,28 @@ func (t *transport) Configure(c raft.Configuration) {
 // RequestVote implements replica.Transport.
 func (t *transport) RequestVote(to raft.NodeID, a raft.RequestVoteArgs, done func(raft.RequestVoteReply, error)) {
 	t.n.w.check.sendsRequestVote(t.n, a)
-	call(t.n, to, requestVote, voteCodec, a, done, func(dest *node, a raft.RequestVoteArgs, reply func(raft.RequestVoteReply)) {
+	serve := func(dest *node, a raft.RequestVoteArgs, reply func(raft.RequestVoteReply)) {
 		dest.replica.RequestVote(a, func(rep raft.RequestVoteReply) {
 			dest.w.check.repliesVote(dest, a, rep)
 			reply(rep)
 		})
-	})
+	}
+	call(t.n, to, requestVote, voteCodec, a, done, serve)
 }
 
 // AppendEntries implements replica.Transport.
 func (t *transport) AppendEntries(to raft.NodeID, a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply, error)) {
 	t.n.w.check.sendsAppendEntries(t.n, a)
-	call(t.n, to, appendEntries, appendCodec, a, done, func(dest *node, a raft.AppendEntriesArgs, reply func(raft.AppendEntriesReply)) {
+	serve := func(dest *node, a raft.AppendEntriesArgs, reply func(raft.AppendEntriesReply)) {
 		dest.leaderHeardAt = dest.w.now
-		acked := ackOf(a) // the replica may change the entries
+		acked := ackOf(a) // computed first, because the replica may modify a.Entries
 		dest.w.check.touched(dest, a.PrevLogIndex+1, a.PrevLogIndex+raft.Index(len(a.Entries)))
 		dest.replica.AppendEntries(a, func(rep raft.AppendEntriesReply) {
 			dest.w.check.repliesAppendEntries(dest, acked, rep)
 			reply(rep)
 		})
-	})
+	}
+	call(t.n, to, appendEntries, appendCodec, a, done, serve)
 }
 
 // ReadIndex implements replica.Transport.
@@ -223,23 +251,25 @@ func (t *transport) ReadIndex(to raft.NodeID, a raft.ReadIndexArgs, done func(ra
 // InstallSnapshot implements replica.Transport.
 func (t *transport) InstallSnapshot(to raft.NodeID, a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply, error)) {
 	t.n.w.check.sendsChunk(t.n, a)
-	call(t.n, to, installSnapshot, snapshotCodec, a, done, func(dest *node, a raft.InstallSnapshotArgs, reply func(raft.InstallSnapshotReply)) {
+	serve := func(dest *node, a raft.InstallSnapshotArgs, reply func(raft.InstallSnapshotReply)) {
 		dest.leaderHeardAt = dest.w.now
 		dest.snapshots.chunk = source{a.Term, a.LeaderID, a.LastIncludedIndex}
 		dest.replica.InstallSnapshot(a, func(rep raft.InstallSnapshotReply) {
 			dest.w.check.repliesInstallSnapshot(dest, a, rep)
 			reply(rep)
 		})
-	})
+	}
+	call(t.n, to, installSnapshot, snapshotCodec, a, done, serve)
 }
 
 // TimeoutNow implements replica.Transport.
 func (t *transport) TimeoutNow(to raft.NodeID, a raft.TimeoutNowArgs, done func(raft.TimeoutNowReply, error)) {
 	t.n.w.check.sendsTimeoutNow(t.n, t.n.w.find(to), a)
-	call(t.n, to, timeoutNow, transferCodec, a, done, func(dest *node, a raft.TimeoutNowArgs, reply func(raft.TimeoutNowReply)) {
+	serve := func(dest *node, a raft.TimeoutNowArgs, reply func(raft.TimeoutNowReply)) {
 		dest.replica.TimeoutNow(a, func(rep raft.TimeoutNowReply) {
 			dest.w.check.repliesTerm(dest, rep.Term)
 			reply(rep)
 		})
-	})
+	}
+	call(t.n, to, timeoutNow, transferCodec, a, done, serve)
 }

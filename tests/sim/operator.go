@@ -7,14 +7,16 @@ import (
 	"dbdb/raft"
 )
 
-// The operator adds, removes and replaces servers at any time, and transfers the leadership. What it
-// wanted last must be so in the end.
+// This file simulates the operator, who adds, removes and replaces servers and transfers the
+// leadership at random times. By the end of a run, the members must be the servers that the
+// operator wants. A first reading can skip this file.
 
 // wanted returns the servers that the operator wants as members.
 func (w *world) wanted() []*node {
 	return slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return !n.wanted })
 }
 
+// beginReconciling starts reconcileMembers, unless it is already running.
 func (w *world) beginReconciling() {
 	if !w.reconciles {
 		w.reconciles = true
@@ -22,7 +24,8 @@ func (w *world) beginReconciling() {
 	}
 }
 
-// reconcileMembers asks the leader again and again for the next missing change.
+// reconcileMembers runs periodically. It compares the leader's configuration with the servers that
+// the operator wants, and requests one missing change.
 func (w *world) reconcileMembers() {
 	if w.survivors != nil {
 		return
@@ -44,12 +47,13 @@ func (w *world) reconcileMembers() {
 		w.add(leader, w.nodes[missing])
 	case unwanted >= 0:
 		w.remove(leader, w.nodes[unwanted])
-	case !w.faultFree && w.rand.IntN(20) == 0:
-		w.add(leader, w.wanted()[w.rand.IntN(len(w.wanted()))]) // which is a member already
+	case !w.faultFree && w.rand.oneIn(20):
+		// Adding a server that is already a member must be harmless.
+		w.add(leader, drawFrom(w.rand, w.wanted()...))
 	}
 }
 
-// replaceDead starts new servers in the place of those that refuse to start, once they are removed.
+// replaceDead replaces each server that can never start again, once its removal is committed.
 func (w *world) replaceDead() {
 	for _, n := range w.nodes {
 		if n.dead && !n.wiped && !w.check.isMember(n.id) {
@@ -59,19 +63,22 @@ func (w *world) replaceDead() {
 	}
 }
 
-// changeMembers sends one server, mostly the leader, up to three changes at once.
+// changeMembers sends up to three random requests at once to one server, usually the leader.
 func (w *world) changeMembers() {
 	n := w.leader()
-	if n == nil || w.rand.IntN(10) == 0 {
+	if n == nil || w.rand.oneIn(10) {
 		n = w.anyNode()
 	}
-	for range [...]int{1, 1, 1, 2, 3}[w.rand.IntN(5)] {
+	for range drawFrom(w.rand, 1, 1, 1, 2, 3) {
 		if n.up {
 			w.changeOnce(n)
 		}
 	}
 }
 
+// changeOnce sends one random request to the server at. The request transfers the leadership,
+// removes an unknown server, adds a removed server again, or removes a member. A removed member
+// may be marked for replacement.
 func (w *world) changeOnce(at *node) {
 	members := w.wanted()
 	mayRemove := len(members) > 1 && w.profile.maxCorrupted == 0
@@ -79,39 +86,45 @@ func (w *world) changeOnce(at *node) {
 	case k < 20:
 		w.transfer(at)
 	case k < 25:
-		w.ask(at, func(done func(error)) { at.replica.RemoveServer("unknown.1", done) }, func(err error) {
+		removeUnknown := func(done func(error)) { at.replica.RemoveServer("unknown.1", done) }
+		w.ask(at, removeUnknown, func(err error) {
 			if err == nil {
 				fail(trueAnswers, "%v has removed a server that does not exist", at)
 			}
 		})
 	case k < 50:
-		removed := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n.wanted || n.wiped || n.replaced })
+		cannotRejoin := func(n *node) bool { return n.wanted || n.wiped || n.replaced }
+		removed := slices.DeleteFunc(slices.Clone(w.nodes), cannotRejoin)
 		if len(removed) > 0 {
-			again := removed[w.rand.IntN(len(removed))]
+			again := drawFrom(w.rand, removed...)
 			again.wanted = true
 			w.add(at, again)
 		}
 	case k < 65 && mayRemove && len(w.nodes) < w.profile.maxNodes():
-		n := members[w.rand.IntN(len(members))]
-		n.wanted, n.replaced = false, true
+		n := drawFrom(w.rand, members...)
+		n.wanted = false
+		n.replaced = true
 		w.remove(at, n)
 	case k >= 65 && mayRemove:
-		n := members[w.rand.IntN(len(members))]
-		if at.wanted && w.rand.IntN(3) == 0 {
+		n := drawFrom(w.rand, members...)
+		if at.wanted && w.rand.oneIn(3) {
 			n = at
 		}
 		n.wanted = false
 		w.remove(at, n)
-		if w.rand.IntN(4) == 0 && at.up {
+		if w.rand.oneIn(4) && at.up {
 			w.remove(at, n)
 		}
 	}
 }
 
-// wipe destroys the disk of a removed server and starts a new server on its machine. Before the
-// removal is committed, that would cost the others a vote.
+// wipe erases the disk of a removed server, and starts a new server on its machine. The removal
+// must be committed first, because the cluster would otherwise lose a voter.
 func (w *world) wipe(n *node) {
-	if n.wiped || w.faultFree && (!n.dead || w.survivors != nil) || len(w.nodes) == w.profile.maxNodes() {
+	// In the recovery phase, the operator replaces only servers that cannot start, and only if all
+	// servers are meant to recover.
+	allowed := !w.faultFree || (n.dead && w.survivors == nil)
+	if n.wiped || !allowed || len(w.nodes) == w.profile.maxNodes() {
 		return
 	}
 	w.note("IS WIPED", n)
@@ -121,9 +134,9 @@ func (w *world) wipe(n *node) {
 	w.replaceMachine(n)
 }
 
-// replaceMachine starts a new server on the machine of one whose disk is gone.
+// replaceMachine retires n, and starts a new server with an empty disk on n's machine.
 func (w *world) replaceMachine(n *node) {
-	n.phase++ // cancels a planned restart
+	n.phase++ // cancels any scheduled restart
 	n.wiped = true
 	replacement := newNode(w, len(w.nodes), n.name)
 	replacement.wanted = true
@@ -133,17 +146,19 @@ func (w *world) replaceMachine(n *node) {
 	replacement.start()
 }
 
-// ask sends a request of the operator to a server. It has one answer, unless the server crashes.
-func (w *world) ask(n *node, request func(done func(error)), answered func(error)) {
-	answers := 0
+// ask sends an operator's request to n, and passes the result to onResult. The request must get
+// exactly one result, unless n crashes.
+func (w *world) ask(n *node, request func(done func(error)), onResult func(error)) {
+	results := 0
 	n.operatorRequests++
 	n.input(func() {
 		request(func(err error) {
-			if answers++; answers > 1 {
+			results++
+			if results > 1 {
 				fail(oneAnswer, "%v answers the operator twice", n)
 			}
 			n.operatorRequests--
-			answered(err)
+			onResult(err)
 		})
 	})
 	if n.up && n.operatorRequests > 1 {
@@ -151,10 +166,10 @@ func (w *world) ask(n *node, request func(done func(error)), answered func(error
 	}
 }
 
-// isOneOf reports whether an answer is one of these errors, or one that any request may have.
+// isOneOf reports whether err is an error that any operator request may return, or is in others.
 func isOneOf(err error, others ...error) bool {
-	return slices.ContainsFunc(append(others, raft.ErrNotLeader, raft.ErrConfigurationBusy, raft.ErrOutcomeUnknown, raft.ErrStopped),
-		func(target error) bool { return errors.Is(err, target) })
+	expected := append(others, raft.ErrNotLeader, raft.ErrConfigurationBusy, raft.ErrOutcomeUnknown, raft.ErrStopped)
+	return slices.ContainsFunc(expected, func(target error) bool { return errors.Is(err, target) })
 }
 
 func (w *world) add(leader, n *node) {
@@ -176,16 +191,19 @@ func (w *world) remove(leader, n *node) {
 	})
 }
 
-// removed checks the answer to a removal. After "done" and "not a member" an operator wipes the
-// machine, so both must be about a committed configuration.
+// removed checks the result of a request to remove n, and wipes n if it is to be replaced. An
+// operator wipes a machine after success or ErrUnknownMember, so both results must reflect a
+// committed configuration.
 func (w *world) removed(leader, n *node, err error) {
 	switch {
 	case err == nil, errors.Is(err, raft.ErrUnknownMember):
-		w.check.step(leader) // it may just have committed the removal
+		w.check.step(leader) // The checker may not have seen the commit of the removal yet.
 		confs := w.check.configurationsUpTo(leader.replica.Raft().Status().CommitIndex)
 		if len(confs) > 0 {
-			if _, member := confs[len(confs)-1].Member(n.id); member {
-				fail(trueAnswers, "%v says of the removal of %v: %v; the configuration at %d, which is committed, has it", leader, n, err, confs[len(confs)-1].index)
+			latest := confs[len(confs)-1]
+			if _, member := latest.Member(n.id); member {
+				fail(trueAnswers, "%v says of the removal of %v: %v; the configuration at %d, which is committed, has it",
+					leader, n, err, latest.index)
 			}
 		}
 		if n.replaced && !w.check.isMember(n.id) {
@@ -196,8 +214,8 @@ func (w *world) removed(leader, n *node, err error) {
 	}
 }
 
-// transfer asks for a leadership transfer to any server, also one that cannot lead, or to none in
-// particular.
+// transfer asks n to transfer its leadership. The target is either left to n, or is a random
+// server, which may be unable to lead.
 func (w *world) transfer(n *node) {
 	to := raft.NodeID("")
 	if w.rand.IntN(3) > 0 {
@@ -206,10 +224,10 @@ func (w *world) transfer(n *node) {
 		w.recorder.write("transfer to %v at %v", target, n)
 	}
 	w.note("is asked to transfer its leadership", n)
-	asked := n.ticks
-	n.transfers = append(n.transfers, asked)
+	requestedAt := n.ticks
+	n.transfers = append(n.transfers, requestedAt)
 	w.ask(n, func(done func(error)) { n.replica.TransferLeadership(to, done) }, func(err error) {
-		k := slices.Index(n.transfers, asked)
+		k := slices.Index(n.transfers, requestedAt)
 		n.transfers = slices.Delete(n.transfers, k, k+1)
 		switch leads := n.replica.Raft().State() == raft.Leader; {
 		case err == nil && leads && to != n.id:
@@ -222,12 +240,16 @@ func (w *world) transfer(n *node) {
 	})
 }
 
-// maxTransferTicks is ten election timeouts, and the delay of a batch.
+// maxTransferTicks is how long the operator may have to wait for the result of a leadership
+// transfer. It allows ten election timeouts, plus the delay of a batch.
 const maxTransferTicks = 10*electionTicks + 5
 
-// checkTransferEnds: the operator hears of the end of a transfer in time (thesis §3.10).
+// checkTransferEnds checks that every leadership transfer succeeds or fails in time (thesis §3.10).
 func (n *node) checkTransferEnds() {
-	if len(n.transfers) > 0 && n.ticks-n.transfers[0] > maxTransferTicks && !n.inLargeBatch() {
-		fail(transferEnds, "%v has not answered after %d ticks", n, n.ticks-n.transfers[0])
+	if len(n.transfers) == 0 || n.inLargeBatch() {
+		return
+	}
+	if waited := n.ticks - n.transfers[0]; waited > maxTransferTicks {
+		fail(transferEnds, "%v has not answered after %d ticks", n, waited)
 	}
 }

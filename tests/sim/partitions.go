@@ -2,19 +2,35 @@ package sim
 
 import "slices"
 
-// partition cuts the network in one of several ways, and ends that later.
+// This file injects the faults that cut, clog or overflow network links. A first reading can skip
+// it.
+
+// These are the kinds of partition. Kinds 3 and 4 have no name: they split the servers at random.
+const (
+	leaderIsolated = 0 // The leader is alone on its side.
+	anyIsolated    = 1 // A random server is alone on its side.
+	bridgedSplit   = 2 // The split is random, and one server still reaches both sides.
+	downwardSplit  = 5 // The split is random, and packets still reach lower-numbered servers.
+	partitionKinds = 6
+)
+
+// partition splits the network in a random way, and schedules the end of the partition.
 func (w *world) partition() {
-	kind := w.rand.IntN(6)
+	kind := w.rand.IntN(partitionKinds)
 	w.marks.hit(markPartition)
 	w.note("FAULT: partition", nil, uint64(kind))
 	w.endFault(50*millisecond+w.rand.exponential(w.profile.partitionMean), func() {
 		w.note("the partition ends", nil)
 		w.network.mend()
 	})
-	if w.profile.rings && w.rand.IntN(3) == 0 && w.ring() {
-		return
+	if w.profile.rings && w.rand.oneIn(3) {
+		formed := w.ring()
+		if formed {
+			return
+		}
 	}
-	side, heard := w.drawSides(kind), 0
+	side := w.drawSides(kind)
+	heard := 0 // the side whose packets still cross a one-way partition
 	if w.profile.oneWay {
 		w.marks.hit(markOneWay)
 		heard = 1 + w.rand.IntN(2)
@@ -22,40 +38,44 @@ func (w *world) partition() {
 	for _, from := range w.nodes {
 		for _, to := range w.nodes {
 			a, b := side[from.place], side[to.place]
-			open := a == heard || kind == 5 && from.place > to.place // in this direction only
-			if a != b && a*b != 0 && !open {
+			crosses := a != b && a != 0 && b != 0
+			open := a == heard || (kind == downwardSplit && from.place > to.place)
+			if crosses && !open {
 				w.network.cut[from.place][to.place] = true
 			}
 		}
 	}
 }
 
-// drawSides gives each server a side of the partition. Side 0 reaches both others.
+// drawSides assigns each server to side 1 or side 2 of a partition. A server on side 0 is a bridge,
+// which reaches both sides.
 func (w *world) drawSides(kind int) []int {
 	side := make([]int, len(w.nodes))
 	for k := range side {
 		side[k] = 1 + w.rand.IntN(2)
 	}
 	alone := w.anyNode()
-	if leader := w.leader(); kind == 0 && leader != nil {
+	if leader := w.leader(); kind == leaderIsolated && leader != nil {
 		alone = leader
 	}
 	switch kind {
-	case 0, 1: // isolate the leader, or any server
+	case leaderIsolated, anyIsolated:
 		for k := range side {
 			side[k] = 1
 		}
 		side[alone.place] = 2
-	case 2: // a bridge between two halves
+	case bridgedSplit:
 		side[alone.place] = 0
 	}
 	return side
 }
 
-// ring cuts the network so that each server hears a majority and no two hear the same one
-// (Jepsen's majorities-ring). The servers form a ring in random order. With cuts in both
-// directions each hears its neighbours on both sides, which takes four servers; otherwise it
-// hears those that come after it.
+// ring cuts the network so that each server hears a majority, but no two servers hear the same
+// majority (Jepsen's majorities-ring). It returns false if there are too few servers.
+//
+// The servers form a ring in random order. If links are cut in both directions, which needs at
+// least four servers, each server hears its nearest neighbours on both sides. Otherwise each
+// server hears the servers that follow it in the ring.
 func (w *world) ring() bool {
 	order := w.wanted()
 	n := len(order)
@@ -63,12 +83,16 @@ func (w *world) ring() bool {
 		return false
 	}
 	w.rand.Shuffle(n, func(i, j int) { order[i], order[j] = order[j], order[i] })
-	near := (n/2 + 1) / 2 // neighbours on each side that make a majority, or more
+	near := (n/2 + 1) / 2 // how many neighbours on each side are enough for a majority
 	oneWay := w.profile.oneWay || n == 3
 	for i, from := range order {
 		for j, to := range order {
 			away := (i - j + n) % n
-			if oneWay && away > n/2 || !oneWay && min(away, n-away) > near {
+			tooFar := min(away, n-away) > near
+			if oneWay {
+				tooFar = away > n/2
+			}
+			if tooFar {
 				w.network.cut[from.place][to.place] = true
 			}
 		}
@@ -77,16 +101,16 @@ func (w *world) ring() bool {
 	return true
 }
 
-// swizzle stops links one after the other and starts them again in another random order
-// (FoundationDB's swizzle-clog): what was sent meanwhile arrives with what was sent long after.
+// swizzle clogs random links one after another, and unclogs them in a different random order
+// (FoundationDB's swizzle-clog). Old packets then arrive together with much newer packets.
 func (w *world) swizzle() {
 	var links [][2]int
 	for a := range w.nodes {
 		for b := range a {
-			if w.rand.IntN(2) == 0 {
+			if w.rand.oneIn(2) {
 				links = append(links, [2]int{a, b})
 			}
-			if w.profile.oneWay && w.rand.IntN(2) == 0 {
+			if w.profile.oneWay && w.rand.oneIn(2) {
 				links = append(links, [2]int{b, a})
 			}
 		}
@@ -108,7 +132,8 @@ func (w *world) swizzle() {
 	}
 }
 
-// clog holds back what is sent on a link, in both directions unless links are cut in one.
+// clog holds back the packets on a link until the given time. It clogs both directions, unless the
+// profile asks for one-way faults.
 func (w *world) clog(link [2]int, until int64) {
 	a, b := link[0], link[1]
 	w.network.clogs[a][b] = max(w.network.clogs[a][b], until)
@@ -117,21 +142,22 @@ func (w *world) clog(link [2]int, until int64) {
 	}
 }
 
-// park holds back one kind of message on one link until the next call, while all others pass: an
-// acknowledgement can then arrive after the leadership that it was for.
+// park holds back one kind of message on one link until park is called again. All other messages
+// pass, so an acknowledgement can arrive after the leadership that it belongs to has ended.
 func (w *world) park() {
 	w.network.unpark()
-	if len(w.nodes) < 2 || w.rand.IntN(3) == 0 {
+	if len(w.nodes) < 2 || w.rand.oneIn(3) {
 		return
 	}
-	from, to := w.anyNode(), w.anyNodeOrLeader()
+	from := w.anyNode()
+	to := w.anyNodeOrLeader()
 	w.marks.hit(markParked)
 	m := message(1 + w.rand.IntN(int(messageKinds)-1))
 	w.network.parked = parked{from: from, to: to, message: m}
 	w.noteMessage("FAULT: holds back to", m, from, to, nil)
 }
 
-// mute lets the others hear nothing of a server for a while.
+// mute drops all packets from n for a while. The server still receives packets.
 func (w *world) mute(n *node) {
 	w.marks.hit(markPartition)
 	w.note("FAULT: it is not heard", n)
@@ -141,19 +167,20 @@ func (w *world) mute(n *node) {
 	w.endFault(w.rand.between(100, 1200)*millisecond, func() { clear(w.network.cut[n.place]) })
 }
 
-// cutOff isolates a server until the others have had time for an election.
+// cutOff isolates n for a random time, which usually lets the other servers elect a leader.
 func (w *world) cutOff(n *node) { w.cutOffFor(n, w.rand.between(100, 1200)*millisecond) }
 
-func (w *world) cutOffFor(n *node, time int64) {
+// cutOffFor isolates n for the given duration.
+func (w *world) cutOffFor(n *node, duration int64) {
 	w.isolate(n)
-	w.endFault(time, func() {
+	w.endFault(duration, func() {
 		for _, o := range w.nodes {
 			w.connect(n, o)
 		}
 	})
 }
 
-// isolate cuts all links of a server.
+// isolate cuts all links to and from n.
 func (w *world) isolate(n *node) {
 	w.marks.hit(markPartition)
 	w.note("FAULT: isolated", n)
@@ -162,18 +189,19 @@ func (w *world) isolate(n *node) {
 	}
 }
 
-// connect ends the cuts between two servers.
+// connect restores both directions of the link between a and b.
 func (w *world) connect(a, b *node) {
 	w.network.cut[a.place][b.place], w.network.cut[b.place][a.place] = false, false
 }
 
-// link has the packets in flight from one server to another, the oldest first, if there is a
-// bound for them.
+// link lists the packets in flight from one server to another, oldest first. It is used only if
+// the profile limits their number.
 type link []*packet
 
 type packet struct{ lost bool }
 
-// enter adds a packet to its link. A full link loses its oldest packet.
+// enter adds a packet to a link. If the link is full, its oldest packet is lost. If links have no
+// limit, enter returns nil.
 func (nw *network) enter(from, to *node) *packet {
 	capacity := nw.w.profile.linkCapacity
 	if capacity == 0 || nw.w.faultFree {
@@ -190,7 +218,7 @@ func (nw *network) enter(from, to *node) *packet {
 	return p
 }
 
-// leave takes a packet off its link, and reports whether it arrives.
+// leave removes a packet from its link. It returns false if the packet was lost to an overflow.
 func (nw *network) leave(from, to *node, p *packet) bool {
 	if p == nil {
 		return true

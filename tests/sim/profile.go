@@ -7,112 +7,127 @@ import (
 	"dbdb/raft"
 )
 
-// profile is what one run is like. Each kind of fault is on in some runs only, with a strength
-// of its own: runs without a fault find other bugs than runs with all of them (swarm testing,
-// Groce et al. 2012). Shares are per mille, times are in µs.
+// This file draws the parameters of a run from its seed. Skim the profile type to see which faults
+// exist. A first reading can skip the rest.
+
+// profile holds the parameters of one run. Each kind of fault is enabled in only some runs, and
+// with varying strength, because runs without a fault find different bugs than runs with all
+// faults (swarm testing, Groce et al. 2012).
+//
+// Times are in µs, and shares are per mille. A field whose name ends in Every is the mean time
+// between two occurrences of a fault, where 0 means never.
 type profile struct {
-	nodes     int
-	founders  int // servers in the first configuration
+	nodes     int // number of servers at the start
+	founders  int // number of servers in the first configuration
 	growth    growth
 	scenario  scenario
-	faultTime int64 // when the faults end
+	faultTime int64 // when the fault phase ends
 
+	// These fields configure the servers.
 	raft             raft.Config
 	segmentBytes     int64
-	markIdle         bool // mark the log as idle after a pause
+	markIdle         bool // whether an idle server appends an idle mark to its WAL
 	readTimeoutTicks int
-	batching         int // share of inputs that wait for others before the Flush
-	batchDelay       int64
-	largeBatches     int // share of candidates' inputs after which the Flush waits for long
+	batching         int   // share of inputs after which the Flush is delayed
+	batchDelay       int64 // longest delay of such a Flush
+	largeBatches     int   // share of a candidate's inputs that begin a large batch (see faults.go)
 
-	delayMin, delayMean int64
-	loss, duplicate     int
-	maxRepeatDelay      int64 // of a repeated packet
-	slowReplies         bool
-	clog                int
-	clogMean            int64
-	linkCapacity        int   // packets in flight on a link; 0 is no bound
-	uplink              int64 // large packets of a server leave one after the other, so many bytes a second; 0 is no bound
-	callDeadline        int64
-	refuseConnections   bool // of a server that is down
+	// These fields configure the network. See network.go and partitions.go.
+	delayMin, delayMean int64 // fixed part and mean random part of a packet's delay
+	loss, duplicate     int   // shares of packets that are lost and duplicated
+	maxRepeatDelay      int64 // longest extra delay of a duplicate
+	slowReplies         bool  // whether most replies are delayed by up to 2.2 s
+	clog                int   // share of packets that clog their link
+	clogMean            int64 // mean duration of a clog
+	linkCapacity        int   // limit on the packets in flight on a link, or 0 for no limit
+	uplink              int64 // bytes per second for a server's large packets, or 0 for no limit
+	callDeadline        int64 // how long a caller waits for a reply
+	refuseConnections   bool  // whether a call to a server that is down fails before the deadline
 	parkEvery           int64
 	partitionEvery      int64
-	partitionMean       int64
-	oneWay              bool // links are cut and clogged in one direction
-	rings               bool // some partitions let each server hear another majority
+	partitionMean       int64 // mean duration of a partition
+	oneWay              bool  // whether partitions and swizzles affect only one direction of a link
+	rings               bool  // whether some partitions are rings (see world.ring)
 	swizzleEvery        int64
 
-	crashEvery      int64 // of any server
-	downMean        int64
-	stops           int // share of crashes that are orderly stops instead
-	crashAtEdge     int
-	crashInRecovery int
+	// These fields configure crashes, pauses and clocks. See faults.go.
+	crashEvery      int64
+	downMean        int64 // mean time until a server restarts
+	stops           int   // share of crashes that are replaced by an orderly stop
+	crashAtEdge     int   // share of crash points at which the server crashes (see crashPoint)
+	crashInRecovery int   // share of starts that crash during recovery
 	allCrashEvery   int64
-	clockSkew       bool
-	fastestClock    int64 // the shortest time between two ticks
+	clockSkew       bool  // whether the servers' clocks run at different speeds
+	fastestClock    int64 // shortest time between two ticks
 	pauseEvery      int64
-	pauseMean       int64
+	pauseMean       int64 // mean duration of a pause
 	rare            rareEvents
 
-	writeDelay        int64 // of the log, for other Saves to join
-	diskMin, diskMean int64 // of a sync
-	slowDisk          int   // number of a server with a disk ten times slower
-	slowEvery         int64 // a disk becomes slow for a while
-	slowMean          int64
+	// These fields configure the disks. See faults.go and corruption.go.
+	writeDelay        int64 // longest time that a WAL write waits for more Saves
+	diskMin, diskMean int64 // fixed part and mean random part of a sync's duration
+	slowDisk          int   // the server (from 1) whose disk is ten times slower, or 0 for none
+	slowEvery         int64
+	slowMean          int64 // mean duration of a sync while a disk is temporarily slow
 	diskFailEvery     int64
 	fullEvery         int64
-	fullMean          int64
+	fullMean          int64 // mean time for which a disk stays full
 	corruptEvery      int64
-	maxCorrupted      int // disks, each a server to replace
-	readErrors        int // share of starts in which a read fails
+	maxCorrupted      int // limit on the number of corrupted disks
+	readErrors        int // share of starts in which a disk read fails
 
-	snapshotBytes int
-	chunkBytes    int   // of a snapshot in one message
-	filesMean     int64 // between some operations on a snapshot's file
-	fileFaults    int   // share of those in which one fails
-	fileCuts      int   // share of those in which the power fails
-	damage        int   // share of chunks with a flipped bit
+	// These fields configure snapshots. See snapshotworker.go.
+	snapshotBytes int   // log size at which a server takes a snapshot
+	chunkBytes    int   // largest size of a snapshot chunk
+	filesMean     int64 // mean time between two steps of a snapshot job
+	fileFaults    int   // share of job steps in which a file operation fails
+	fileCuts      int   // share of job steps in which the power fails
+	damage        int   // share of snapshot chunks with a flipped bit
 
-	changeEvery int64 // the operator changes the members
-	spares      int   // servers that can be replaced
-	raiseEvery  int64 // a leader raises the version of the cluster, if there is no earlier one
-	quorumOnly  bool  // in the end only a quorum comes back
+	// These fields configure the operator. See operator.go, versions.go and survivors.go.
+	changeEvery int64 // mean time between membership changes
+	spares      int   // number of extra servers available as replacements
+	raiseEvery  int64 // mean time between attempts to raise the cluster's version
+	quorumOnly  bool  // whether only a quorum recovers after the fault phase
 
+	// These fields configure the clients. See clients.go.
 	clients, keys          int
-	think, clientTimeout   int64
-	readShare, removeShare int
-	expiring               int // share of operations on keys with a ttl
-	repeats                int // of a write whose outcome its client does not know
-	repeatDelay            int64
-	accepted               int   // share of writes that a node accepts and repeats
-	newSessions            int   // share of writes before which a client opens a session; 0: there are none
+	think                  int64 // mean pause between two operations of a client
+	clientTimeout          int64 // how long a client waits for a result
+	readShare, removeShare int   // shares of operations that are reads and deletes
+	expiring               int   // share of operations on keys with a TTL
+	repeats                int   // limit on the retries of a write whose outcome is unknown
+	repeatDelay            int64 // mean delay before such a retry
+	accepted               int   // share of writes that a node retries for its client (see accepting.go)
+	newSessions            int   // share of writes that open a session instead, or 0 for no sessions
 	keyed                  int   // share of writes with an idempotency key
-	window                 int   // how many of their results the store remembers
-	copyDelay              int64 // mean delay of a late copy of one
+	window                 int   // number of keyed writes whose results the store remembers
+	copyDelay              int64 // mean delay of a duplicate of a keyed write
 	idleOn                 int   // share of operations that begin a pause of all clients
-	idleOff                int   // and that end one
+	idleOff                int   // share of attempted operations that end such a pause
 }
 
-// growth is how the servers of a run become a cluster.
+// growth says how the servers of a run join the cluster.
 type growth uint8
 
 const (
-	allFounders       growth = iota // all are in the first configuration
-	growsBeforeFaults               // the founders are; the others are added before the faults
-	growsDuringFaults               // and here during the faults
+	allFounders       growth = iota // All servers are in the first configuration.
+	growsBeforeFaults               // The faults wait while the operator adds the other servers.
+	growsDuringFaults               // The operator adds the other servers during the faults.
 )
 
-// electionTicks is the smallest election timeout of all runs; the longest is twice that.
+// electionTicks is the shortest election timeout, in every run. The longest is twice as long.
 const electionTicks = 15
 
-// noSnapshots is more than the log of any run.
+// noSnapshots is a value of snapshotBytes that no log ever reaches, so it disables snapshots.
 const noSnapshots = 1 << 30
 
-// drawProfile draws what a run is like.
+// drawProfile draws the parameters of a run. Adding or reordering a draw changes what every seed
+// does.
 func drawProfile(r chance) profile {
 	p := profile{faultTime: r.between(4, 15) * second}
-	p.nodes = [...]int{1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 5, 5, 7}[r.IntN(13)]
-	p.growth = [...]growth{allFounders, allFounders, growsBeforeFaults, growsDuringFaults}[r.IntN(4)]
+	p.nodes = drawFrom(r, 1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 5, 5, 7)
+	p.growth = drawFrom(r, allFounders, allFounders, growsBeforeFaults, growsDuringFaults)
 	p.drawServer(r)
 	p.drawNetwork(r)
 	p.drawLinks(r)
@@ -121,161 +136,177 @@ func drawProfile(r chance) profile {
 	p.drawCorruption(r)
 	p.drawSnapshots(r)
 	p.drawClients(r)
-	if r.IntN(3) == 0 {
-		p.changeEvery, p.spares = r.between(200, 3000)*millisecond, r.IntN(3)
+	if r.oneIn(3) {
+		p.changeEvery = r.between(200, 3000) * millisecond
+		p.spares = r.IntN(3)
 	}
-	p.quorumOnly = r.IntN(2) == 0
-	if r.IntN(3) == 0 {
+	p.quorumOnly = r.oneIn(2)
+	if r.oneIn(3) {
 		p.drawScenario(r)
 	}
-	if r.IntN(6) == 0 {
+	if r.oneIn(6) {
 		p.raiseEvery = r.between(200, 3000) * millisecond
 	}
-	if p.fastestClock = tickPeriod / 2; p.raiseEvery == 0 && r.IntN(3) == 0 {
+	p.fastestClock = tickPeriod / 2
+	if p.raiseEvery == 0 && r.oneIn(3) {
 		p.expiring = int(r.between(50, 800))
-		// A leader counts a quarter longer than a ttl. This is what clocks may differ.
-		p.fastestClock, p.rare.doubleTick = tickPeriod*9/10, 0
+		// A leader waits a quarter longer than a TTL, to allow for clock drift. A clock that is
+		// faster than this margin allows would expire keys early.
+		p.fastestClock = tickPeriod * 9 / 10
+		p.rare.doubleTick = 0
 	}
 	switch {
 	case p.growth == allFounders:
 		p.founders = p.nodes
-	case p.founders == 0 && r.IntN(3) == 0: // two leaders can be about to make different changes
+	case p.founders == 0 && r.oneIn(3):
+		// With several founders, two leaders can attempt different membership changes.
 		p.founders = 1 + r.IntN(p.nodes)
 	case p.founders == 0:
 		p.founders = 1
 	}
-	if r.IntN(3) == 0 {
-		p.keyed, p.window = int(r.between(100, 1000)), int(r.between(1, 8))
-		p.copyDelay = [...]int64{20, 200, 2000}[r.IntN(3)] * millisecond
+	if r.oneIn(3) {
+		p.keyed = int(r.between(100, 1000))
+		p.window = int(r.between(1, 8))
+		p.copyDelay = drawFrom[int64](r, 20, 200, 2000) * millisecond
 	}
 	return p
 }
 
 func (p *profile) drawServer(r chance) {
 	p.raft = raft.Config{ElectionTicks: electionTicks, HeartbeatTicks: 5}
-	p.raft.MaxInflight = [...]int{1, 2, 4, 16}[r.IntN(4)]
-	p.raft.MaxBatchBytes = [...]int{1, 64, 512, 1 << 20}[r.IntN(4)]
-	p.raft.MaxUncommittedBytes = [...]int{256, 1 << 20, 1 << 20}[r.IntN(3)]
-	p.raft.NoPreVote = r.IntN(5) == 0
-	p.raft.NoCheckQuorum = r.IntN(8) == 0
-	p.readTimeoutTicks = [...]int{20, 200}[r.IntN(2)]
-	p.segmentBytes = [...]int64{1 << 10, 2 << 10, 8 << 10, 64 << 10}[r.IntN(4)]
-	p.markIdle = r.IntN(2) == 0
-	if r.IntN(2) == 0 {
-		p.batching, p.batchDelay = int(r.between(100, 900)), r.between(1, 10)*millisecond
+	p.raft.MaxInflight = drawFrom(r, 1, 2, 4, 16)
+	p.raft.MaxBatchBytes = drawFrom(r, 1, 64, 512, 1<<20)
+	p.raft.MaxUncommittedBytes = drawFrom(r, 256, 1<<20, 1<<20)
+	p.raft.NoPreVote = r.oneIn(5)
+	p.raft.NoCheckQuorum = r.oneIn(8)
+	p.readTimeoutTicks = drawFrom(r, 20, 200)
+	p.segmentBytes = drawFrom[int64](r, 1<<10, 2<<10, 8<<10, 64<<10)
+	p.markIdle = r.oneIn(2)
+	if r.oneIn(2) {
+		p.batching = int(r.between(100, 900))
+		p.batchDelay = r.between(1, 10) * millisecond
 	}
-	if r.IntN(8) == 0 {
+	if r.oneIn(8) {
 		p.largeBatches = int(r.between(20, 300))
 	}
 }
 
 func (p *profile) drawNetwork(r chance) {
 	p.delayMin, p.delayMean = 200, 500
-	if r.IntN(2) == 0 {
-		p.delayMin, p.delayMean = r.between(0, 15)*millisecond, r.between(1, 40)*millisecond
+	if r.oneIn(2) {
+		p.delayMin = r.between(0, 15) * millisecond
+		p.delayMean = r.between(1, 40) * millisecond
 	}
-	if r.IntN(8) == 0 { // another continent
+	if r.oneIn(8) { // The servers are on different continents.
 		p.delayMin = r.between(0, 200) * millisecond
 	}
-	if r.IntN(2) == 0 {
+	if r.oneIn(2) {
 		p.loss = int(r.between(1, 300))
 	}
-	if r.IntN(2) == 0 {
+	if r.oneIn(2) {
 		p.duplicate = int(r.between(1, 300))
-		p.maxRepeatDelay = [...]int64{20, 300, 20 * electionTicks * 10}[r.IntN(3)] * millisecond
+		p.maxRepeatDelay = drawFrom[int64](r, 20, 300, 20*electionTicks*10) * millisecond
 	}
-	p.slowReplies = r.IntN(8) == 0
-	p.callDeadline = [...]int64{60, 200, 1000, 3000}[r.IntN(4)] * millisecond
-	p.refuseConnections = r.IntN(2) == 0
+	p.slowReplies = r.oneIn(8)
+	p.callDeadline = drawFrom[int64](r, 60, 200, 1000, 3000) * millisecond
+	p.refuseConnections = r.oneIn(2)
 }
 
 func (p *profile) drawLinks(r chance) {
-	if r.IntN(4) == 0 {
-		p.uplink = [...]int64{10_000, 40_000, 200_000}[r.IntN(3)]
+	if r.oneIn(4) {
+		p.uplink = drawFrom[int64](r, 10_000, 40_000, 200_000)
 	}
-	if r.IntN(4) == 0 {
-		p.clog, p.clogMean = int(r.between(1, 10)), r.between(10, 2000)*millisecond
+	if r.oneIn(4) {
+		p.clog = int(r.between(1, 10))
+		p.clogMean = r.between(10, 2000) * millisecond
 	}
-	if r.IntN(4) == 0 {
+	if r.oneIn(4) {
 		p.linkCapacity = int(r.between(2, 20))
 	}
-	if r.IntN(4) == 0 {
+	if r.oneIn(4) {
 		p.parkEvery = r.between(300, 3000) * millisecond
 	}
-	if r.IntN(2) == 0 {
-		p.partitionEvery, p.partitionMean = r.between(300, 4000)*millisecond, r.between(100, 2000)*millisecond
+	if r.oneIn(2) {
+		p.partitionEvery = r.between(300, 4000) * millisecond
+		p.partitionMean = r.between(100, 2000) * millisecond
 	}
-	p.oneWay = r.IntN(2) == 0
-	p.rings = r.IntN(2) == 0
-	if r.IntN(4) == 0 {
+	p.oneWay = r.oneIn(2)
+	p.rings = r.oneIn(2)
+	if r.oneIn(4) {
 		p.swizzleEvery = r.between(500, 4000) * millisecond
 	}
 }
 
 func (p *profile) drawCrashes(r chance) {
 	p.downMean = r.between(1, 1500) * millisecond
-	if r.IntN(2) == 0 {
+	if r.oneIn(2) {
 		p.crashEvery = r.between(300, 5000) * millisecond
 		p.stops = int(r.between(0, 300))
 	}
-	if r.IntN(4) == 0 {
+	if r.oneIn(4) {
 		p.crashAtEdge = int(r.between(1, 6))
 	}
-	if r.IntN(2) == 0 {
+	if r.oneIn(2) {
 		p.crashInRecovery = int(r.between(50, 500))
 	}
-	if r.IntN(4) == 0 {
+	if r.oneIn(4) {
 		p.allCrashEvery = r.between(1, 8) * second
 	}
-	p.clockSkew = r.IntN(2) == 0
-	if r.IntN(4) == 0 {
-		p.pauseEvery, p.pauseMean = r.between(500, 5000)*millisecond, r.between(20, 600)*millisecond
+	p.clockSkew = r.oneIn(2)
+	if r.oneIn(4) {
+		p.pauseEvery = r.between(500, 5000) * millisecond
+		p.pauseMean = r.between(20, 600) * millisecond
 	}
 	p.rare.draw(r)
 }
 
 func (p *profile) drawDisk(r chance) {
-	p.writeDelay = [...]int64{0, 50, 5000}[r.IntN(3)]
+	p.writeDelay = drawFrom[int64](r, 0, 50, 5000)
 	p.diskMin, p.diskMean = 100, 300
-	if r.IntN(2) == 0 {
-		p.diskMin, p.diskMean = r.between(0, 10)*millisecond, r.between(1, 60)*millisecond
+	if r.oneIn(2) {
+		p.diskMin = r.between(0, 10) * millisecond
+		p.diskMean = r.between(1, 60) * millisecond
 	}
-	if r.IntN(5) == 0 {
+	if r.oneIn(5) {
 		p.slowDisk = 1 + r.IntN(p.nodes)
 	}
-	if r.IntN(5) == 0 {
-		p.slowEvery, p.slowMean = r.between(500, 6000)*millisecond, r.between(20, 1000)*millisecond
+	if r.oneIn(5) {
+		p.slowEvery = r.between(500, 6000) * millisecond
+		p.slowMean = r.between(20, 1000) * millisecond
 	}
-	if r.IntN(4) == 0 {
+	if r.oneIn(4) {
 		p.diskFailEvery = r.between(1, 6) * second
 	}
-	if r.IntN(5) == 0 {
-		p.fullEvery, p.fullMean = r.between(500, 6000)*millisecond, r.between(50, 2000)*millisecond
+	if r.oneIn(5) {
+		p.fullEvery = r.between(500, 6000) * millisecond
+		p.fullMean = r.between(50, 2000) * millisecond
 	}
 }
 
 func (p *profile) drawCorruption(r chance) {
-	if r.IntN(4) == 0 && p.nodes >= 3 {
-		p.corruptEvery, p.maxCorrupted = r.between(300, 3000)*millisecond, int(r.between(1, 4))
+	if r.oneIn(4) && p.nodes >= 3 {
+		p.corruptEvery = r.between(300, 3000) * millisecond
+		p.maxCorrupted = int(r.between(1, 4))
 	}
-	if r.IntN(4) == 0 {
+	if r.oneIn(4) {
 		p.readErrors = int(r.between(20, 400))
 	}
 }
 
-// drawSnapshots has snapshots all the time, now and then or never.
+// drawSnapshots decides whether servers take snapshots constantly, occasionally or never, and
+// which faults the snapshot files suffer.
 func (p *profile) drawSnapshots(r chance) {
-	p.snapshotBytes = [...]int{1, 1, 200, 1000, noSnapshots}[r.IntN(5)]
-	p.raft.TrailingBytes = [...]int{-1, -1, 100, 500, 4 << 20}[r.IntN(5)]
-	p.chunkBytes = [...]int{64, 256, raft.MaxChunkBytes}[r.IntN(3)]
-	p.filesMean = [...]int64{100, 1000, 30 * millisecond}[r.IntN(3)]
-	if r.IntN(4) == 0 {
+	p.snapshotBytes = drawFrom(r, 1, 1, 200, 1000, noSnapshots)
+	p.raft.TrailingBytes = drawFrom(r, -1, -1, 100, 500, 4<<20)
+	p.chunkBytes = drawFrom(r, 64, 256, raft.MaxChunkBytes)
+	p.filesMean = drawFrom[int64](r, 100, 1000, 30*millisecond)
+	if r.oneIn(4) {
 		p.fileFaults = int(r.between(10, 200))
 	}
-	if r.IntN(4) == 0 {
+	if r.oneIn(4) {
 		p.fileCuts = int(r.between(10, 150))
 	}
-	if r.IntN(6) == 0 {
+	if r.oneIn(6) {
 		p.damage = int(r.between(5, 100))
 	}
 }
@@ -283,25 +314,30 @@ func (p *profile) drawSnapshots(r chance) {
 func (p *profile) drawClients(r chance) {
 	p.clients = int(r.between(1, 12))
 	p.keys = int(r.between(1, 5))
-	// At most 10 to 200 operations in a second of virtual time, all clients together.
+	// Together, the clients send up to between 10 and 200 operations per virtual second.
 	p.think = int64(p.clients) * r.between(5, 100) * millisecond
-	p.clientTimeout = [...]int64{200, 1000, 5000}[r.IntN(3)] * millisecond
+	p.clientTimeout = drawFrom[int64](r, 200, 1000, 5000) * millisecond
 	p.readShare = int(r.between(100, 800))
 	p.removeShare = int(r.between(0, 80))
-	if r.IntN(2) == 0 {
-		p.repeats, p.repeatDelay = int(r.between(1, 4)), r.between(0, 300)*millisecond
+	if r.oneIn(2) {
+		p.repeats = int(r.between(1, 4))
+		p.repeatDelay = r.between(0, 300) * millisecond
 	}
-	p.newSessions = [...]int{0, 20, 20, 800}[r.IntN(4)]
-	p.accepted = [...]int{0, 300, 1000}[r.IntN(3)]
-	if r.IntN(2) == 0 {
-		p.idleOn, p.idleOff = int(r.between(1, 200)), int(r.between(100, 200))
+	p.newSessions = drawFrom(r, 0, 20, 20, 800)
+	p.accepted = drawFrom(r, 0, 300, 1000)
+	if r.oneIn(2) {
+		p.idleOn = int(r.between(1, 200))
+		p.idleOff = int(r.between(100, 200))
 	}
 }
 
-// endFaults switches off what the profile still does when the faults end.
+// endFaults changes the profile for the recovery phase: disks become fast, and crash points and
+// rare events are disabled.
 func (p *profile) endFaults() {
 	p.batching = 0
-	p.writeDelay, p.diskMin, p.diskMean, p.slowDisk = 50, 100, 200, 0
+	p.writeDelay = 50
+	p.diskMin, p.diskMean = 100, 200
+	p.slowDisk = 0
 	p.crashAtEdge, p.crashInRecovery = 0, 0
 	p.rare = rareEvents{}
 	p.filesMean = 200
@@ -309,10 +345,11 @@ func (p *profile) endFaults() {
 	p.refuseConnections = true
 }
 
-// maxNodes is how many servers a run may come to have.
+// maxNodes returns the largest number of servers that a run can have, including replacements.
 func (p *profile) maxNodes() int { return p.nodes + p.spares + p.maxCorrupted }
 
+// unset matches a field with a zero value in the output of %+v.
 var unset = regexp.MustCompile(`\w+:(0|false|<nil>)? `)
 
-// String names the fields that are set.
+// String lists the fields that are not zero.
 func (p *profile) String() string { return unset.ReplaceAllString(fmt.Sprintf("%+v", *p), "") }

@@ -1,17 +1,18 @@
 package sim
 
-// event happens at a moment of virtual time. If it belongs to a phase of a server, it does not
-// happen in a later phase.
+// This file holds the queue of scheduled events, a plain binary heap. A first reading can skip it.
+
+// event is a function that runs at a given virtual time.
 type event struct {
-	at    int64 // µs of virtual time
-	seq   uint64
-	node  *node
-	phase uint64
+	at    int64  // virtual time, in µs
+	seq   uint64 // the order in which the events were scheduled
+	node  *node  // the server on which the event runs, or nil
+	phase uint64 // the server's generation that the event requires, or 0 for any
 	run   func()
 }
 
-// queue is a binary heap of events, ordered by time and then by the order in which they were
-// planned.
+// queue is a binary heap of events, ordered by time. Events with the same time run in the order
+// in which they were scheduled.
 type queue struct {
 	events []event
 	seq    uint64
@@ -37,7 +38,8 @@ func (q *queue) push(e event) {
 }
 
 func (q *queue) pop() event {
-	first, last := q.events[0], len(q.events)-1
+	first := q.events[0]
+	last := len(q.events) - 1
 	q.events[0] = q.events[last]
 	q.events[last] = event{}
 	q.events = q.events[:last]

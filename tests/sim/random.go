@@ -2,15 +2,17 @@ package sim
 
 import "math/rand/v2"
 
-// The random streams of a run. Each start of a server has its own, so that a script can leave
-// out one server without a change in the timeouts of another.
+// This file holds the simulator's random numbers. A first reading can skip it.
+
+// A run derives several random streams from its seed. Each start of a server gets its own stream,
+// so that a script can leave out one server without changing the election timeouts of the others.
 const (
 	profileStream uint64 = iota
 	worldStream
-	serverStreams // and above
+	serverStreams // the first of the servers' streams
 )
 
-// chance is a source of randomness.
+// chance is one seeded stream of random numbers.
 type chance struct{ *rand.Rand }
 
 func newChance(seed, stream uint64) chance { return chance{rand.New(rand.NewPCG(seed, stream))} }
@@ -23,21 +25,27 @@ func (c chance) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// perMille is true n times out of 1000.
+// oneIn returns true with probability 1/n.
+func (c chance) oneIn(n int) bool { return c.IntN(n) == 0 }
+
+// drawFrom returns one of choices at random. Callers repeat a choice to make it more likely.
+func drawFrom[T any](c chance, choices ...T) T { return choices[c.IntN(len(choices))] }
+
+// perMille returns true with probability n/1000.
 func (c chance) perMille(n int) bool { return n > 0 && c.IntN(1000) < n }
 
 // between returns a number in [low, high].
 func (c chance) between(low, high int64) int64 { return low + c.Int64N(high-low+1) }
 
-// exponential returns a number with this mean, at most ten times as large. It uses no floats, as
-// their rounding differs between machines.
+// exponential returns a roughly exponentially distributed number with the given mean, capped at
+// about ten times the mean. It avoids floats, because their rounding differs between machines.
 func (c chance) exponential(mean int64) int64 {
 	if mean <= 0 {
 		return 0
 	}
-	half := mean*7/10 + 1 // half of all numbers are below ln 2 of the mean
+	half := mean*7/10 + 1 // the median, which is mean × ln 2
 	total := int64(0)
-	for steps := 0; steps < 14 && c.IntN(2) == 0; steps++ {
+	for steps := 0; steps < 14 && c.oneIn(2); steps++ {
 		total += half
 	}
 	return total + c.Int64N(half)

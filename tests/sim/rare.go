@@ -2,25 +2,28 @@ package sim
 
 import "dbdb/raft"
 
-// rareEvents are what a server may do at any time and hardly ever does ("buggify" in
-// FoundationDB). Each is possible in a quarter of the runs. Shares are per mille.
+// This file provokes events that are legal but rare in production. A first reading can skip it.
+
+// rareEvents says how often servers do things that are always allowed but hardly ever happen
+// ("buggify" in FoundationDB). Each event is enabled in a quarter of the runs. Shares are per
+// mille.
 type rareEvents struct {
-	earlyTimer  int // of ticks after which a timer fires early
-	doubleTick  int // of ticks
-	snapshotNow int // of ticks after which a server takes a snapshot of a short log
-	lateSync    int // of syncs of which the replica hears later
-	lateReply   int // of replies that leave later
+	earlyTimer  int // share of ticks after which a timer fires early
+	doubleTick  int // share of ticks that are followed by a second tick at once
+	snapshotNow int // share of ticks after which the server takes a snapshot of a short log
+	lateSync    int // share of syncs that are reported to the replica late
+	lateReply   int // share of replies that are sent late
 }
 
 func (e *rareEvents) draw(r chance) {
 	for _, share := range []*int{&e.earlyTimer, &e.doubleTick, &e.snapshotNow, &e.lateSync, &e.lateReply} {
-		if r.IntN(4) == 0 {
+		if r.oneIn(4) {
 			*share = int(r.between(1, 50))
 		}
 	}
 }
 
-// afterTick lets rare events happen.
+// afterTick sometimes triggers the rare events that can follow a tick.
 func (n *node) afterTick() {
 	w, rare := n.w, &n.w.profile.rare
 	if n.up && w.rand.perMille(rare.doubleTick) {
@@ -35,7 +38,7 @@ func (n *node) afterTick() {
 	}
 }
 
-// fireTimer fires the heartbeat timer of a leader, or the election timer of another server.
+// fireTimer fires n's heartbeat timer if n is the leader, and its election timer otherwise.
 func (n *node) fireTimer() {
 	core := n.replica.Raft()
 	n.w.note("has an early timer", n)
@@ -48,7 +51,7 @@ func (n *node) fireTimer() {
 	n.input(core.ElectionTimeout)
 }
 
-// takeSnapshot takes a snapshot although the log is short, unless one is being written.
+// takeSnapshot takes a snapshot however short the log is, unless a snapshot is being written.
 func (n *node) takeSnapshot() {
 	core := n.replica.Raft()
 	m, _, ok := core.NextSnapshot()
@@ -63,10 +66,12 @@ func (n *node) takeSnapshot() {
 	})
 }
 
-// maxLate is how much later a sync is reported or a reply leaves: less than a heartbeat.
+// maxLate is the longest delay of a late sync report or a late reply. It is shorter than the
+// heartbeat interval.
 const maxLate = 4 * tickPeriod
 
-// maybeLater sends a reply, or sends it later. If the server crashes before, it sends none.
+// maybeLater calls send, usually at once but sometimes after a delay. If the server crashes during
+// the delay, the reply is never sent.
 func (n *node) maybeLater(send func()) {
 	w := n.w
 	if !w.rand.perMille(w.profile.rare.lateReply) {

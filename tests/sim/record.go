@@ -8,13 +8,17 @@ import (
 	"dbdb/tests/simdisk"
 )
 
-// recorder writes a run down as commands of package play: messages that arrive, timers, disks,
-// crashes, clients and the operator. Disks that fail, damaged files, batches, wiped machines and
-// idempotency keys have no commands, so the commands played by hand may go another way. A nil
-// recorder does nothing.
+// This file records a random run as a script, so that package play can replay and shrink a
+// failure. A first reading can skip it.
+
+// recorder records a run as commands of package play. It covers message deliveries, timers, disk
+// writes, crashes, clients and the operator. A nil recorder does nothing.
+//
+// There are no commands for disk failures, corruption, batches, wiped machines or idempotency keys,
+// so a replay may take a different course than the original run.
 type recorder struct{ commands []string }
 
-// newRecorder begins with the servers of a world.
+// newRecorder returns a recorder whose first commands set up a cluster like that of w.
 func newRecorder(w *world) *recorder {
 	p := &w.profile
 	line := fmt.Sprintf("cluster %d", p.founders)
@@ -51,12 +55,13 @@ func (r *recorder) write(format string, args ...any) {
 	}
 }
 
-// message writes what becomes of a message: the first of those that are the same.
-func (r *recorder) message(becomes string, m Message) {
-	r.write("%s one %v", becomes, m.Select)
+// message records a command, such as "deliver", for the first message that matches m.
+func (r *recorder) message(verb string, m Message) {
+	r.write("%s one %v", verb, m.Select)
 }
 
-// arrival writes that a request has arrived. If it arrives again, it was repeated.
+// arrival records the delivery of a request, and stores the number of the new line in *line. If
+// the request has arrived before, the earlier line becomes a "repeat", which leaves it in flight.
 func (r *recorder) arrival(line *int, from, to *node, args any) {
 	if r == nil {
 		return
@@ -68,7 +73,7 @@ func (r *recorder) arrival(line *int, from, to *node, args any) {
 	r.message("deliver", describe(from, to, args))
 }
 
-// rule writes that a timer has run out.
+// rule records the timeout that caused a transition of the core, if a timeout caused it.
 func (r *recorder) rule(n *node, e raft.Event) {
 	switch e.Rule {
 	case raft.RuleTimeout, raft.RuleElectionFailed:
@@ -78,12 +83,20 @@ func (r *recorder) rule(n *node, e raft.Event) {
 	}
 }
 
-// crash writes what the disk has kept.
+// crash records a crash. A script cannot keep only some of the unsynced writes, so such a crash is
+// recorded as losing all of them.
 func (r *recorder) crash(n *node, policy simdisk.CrashPolicy) {
-	r.write("crash %v%s", n, [...]string{simdisk.LoseUnsynced: "", simdisk.KeepPrefix: "", simdisk.KeepSectors: "", simdisk.KeepAll: " keeping", simdisk.KillProcess: " killed"}[policy])
+	suffix := ""
+	switch policy {
+	case simdisk.KeepAll:
+		suffix = " keeping"
+	case simdisk.KillProcess:
+		suffix = " killed"
+	}
+	r.write("crash %v%s", n, suffix)
 }
 
-// asks writes what a client asks for.
+// asks records a client's request.
 func (r *recorder) asks(op *operation) {
 	switch op.kind {
 	case opSet:
@@ -99,7 +112,7 @@ func (r *recorder) asks(op *operation) {
 	}
 }
 
-// lifetime is how a script gives a write its ttl.
+// lifetime returns the script argument for a write's TTL, or "" if the write has no TTL.
 func (op *operation) lifetime() string {
 	if op.ttl == 0 {
 		return ""
@@ -107,7 +120,7 @@ func (op *operation) lifetime() string {
 	return fmt.Sprintf(" ttl=%d", op.ttl)
 }
 
-// number is how a script gives a write its place in a session.
+// number returns the script arguments for a write's session, or "" if the write has no session.
 func (op *operation) number() string {
 	if op.session == 0 {
 		return ""

@@ -7,7 +7,11 @@ import (
 	"dbdb/rpc"
 )
 
-// codec encodes the arguments and the reply of an RPC with package rpc, as the real transport does.
+// This file follows one RPC from its request to its reply or its deadline. A first reading can
+// skip it.
+
+// codec encodes and decodes the request and the reply of one RPC. It uses package rpc, as the real
+// transport does.
 type codec[A, R any] struct {
 	encodeArgs  func([]byte, A) []byte
 	decodeArgs  func([]byte) (A, error)
@@ -38,47 +42,59 @@ var (
 	errRefused  = errors.New("connection refused")
 )
 
-// outgoing is a call of a server. It ends once: with the first reply, or with an error.
+// outgoing is one RPC. It ends exactly once, with the first reply or with an error, unless the
+// caller's process ends first.
 type outgoing[A, R any] struct {
 	from, to *node
-	phase    uint64 // of the caller, which forgets its calls when it restarts
+	phase    uint64 // the caller's generation, which tells whether the caller has restarted
 	message  message
 	codec    codec[A, R]
-	done     func(R, error) // nil when the call has ended
-	serve    func(*node, A, func(R))
-	old      bool     // made during the faults
-	line     int      // of its arrival, in a recording
-	request  *Message // on a stage
+	done     func(R, error)          // the caller's callback, or nil once the call has ended
+	serve    func(*node, A, func(R)) // the receiver's handler
+	old      bool                    // whether the call began in the fault phase
+	line     int                     // the line of the recording in which the request last arrived
+	request  *Message                // the request as a Stage sees it, or nil
 }
 
-// call makes an RPC. Its arguments are encoded once and decoded each time that they arrive, so no
-// two servers share memory.
+// call starts an RPC. The request is encoded once and decoded each time that it arrives, so two
+// servers never share memory.
 func call[A, R any](from *node, to raft.NodeID, m message, c codec[A, R], args A, done func(R, error),
 	serve func(*node, A, func(R)),
 ) {
 	w := from.w
-	o := &outgoing[A, R]{from: from, to: w.network.dial(from, to), phase: from.phase, message: m, codec: c, done: done, serve: serve, old: !w.faultFree}
+	o := &outgoing[A, R]{
+		from:    from,
+		to:      w.network.dial(from, to),
+		phase:   from.phase,
+		message: m,
+		codec:   c,
+		done:    done,
+		serve:   serve,
+		old:     !w.faultFree,
+	}
 	packet := c.encodeArgs(nil, args)
 	from.calls++
 	w.noteMessage("sends to", m, from, o.to, packet)
+	arrive := func() { o.arrive(packet) }
 	if w.played() {
-		o.request = w.stage.call(describe(from, o.to, args), func() { o.arrive(packet) }, func() { o.finish("gives up on", errDeadline, nil) })
+		expire := func() { o.finish("gives up on", errDeadline, nil) }
+		o.request = w.stage.call(describe(from, o.to, args), arrive, expire)
 		return
 	}
-	leaves := w.network.uplink(from, len(packet))
-	if leaves == 0 {
-		w.network.carry(m, from, o.to, o.old, func() { o.arrive(packet) })
+	uplinkDelay := w.network.uplink(from, len(packet))
+	if uplinkDelay == 0 {
+		w.network.carry(m, from, o.to, o.old, arrive)
 	} else {
-		w.inPhase(leaves, from, func() { w.network.carry(m, from, o.to, o.old, func() { o.arrive(packet) }) })
+		w.inPhase(uplinkDelay, from, func() { w.network.carry(m, from, o.to, o.old, arrive) })
 	}
 	from.mayCrash(crashAfterRequest)
-	w.inPhase(leaves+w.profile.callDeadline, from, func() { o.giveUp(args, errDeadline) })
+	w.inPhase(uplinkDelay+w.profile.callDeadline, from, func() { o.giveUp(args, errDeadline) })
 	if !o.to.up && w.profile.refuseConnections {
 		w.inPhase(w.network.delay(m), from, func() { o.giveUp(args, errRefused) })
 	}
 }
 
-// arrive handles the request at its receiver, maybe again.
+// arrive passes the request to its receiver. It runs again if the network duplicated the request.
 func (o *outgoing[A, R]) arrive(packet []byte) {
 	w, dest := o.from.w, o.to
 	w.noteMessage("receives from", o.message, dest, o.from, packet)
@@ -93,18 +109,20 @@ func (o *outgoing[A, R]) arrive(packet []byte) {
 		return
 	}
 	w.recorder.arrival(&o.line, o.from, dest, args)
-	phase, answers := dest.phase, 0
+	generation := dest.phase
+	replies := 0
 	dest.input(func() {
 		o.serve(dest, args, func(rep R) {
-			if answers++; answers > 1 || dest.phase != phase {
-				fail(oneAnswer, "%v answers a %s %d times", dest, messageNames[o.message], answers)
+			replies++
+			if replies > 1 || dest.phase != generation {
+				fail(oneAnswer, "%v answers a %s %d times", dest, messageNames[o.message], replies)
 			}
 			o.reply(args, rep)
 		})
 	})
 }
 
-// reply sends the receiver's reply.
+// reply sends the receiver's reply back to the caller.
 func (o *outgoing[A, R]) reply(args A, rep R) {
 	w := o.from.w
 	packet := o.codec.encodeReply(nil, rep)
@@ -116,7 +134,9 @@ func (o *outgoing[A, R]) reply(args A, rep R) {
 		return
 	}
 	o.to.maybeLater(func() {
-		w.network.carry(o.message+1, o.to, o.from, o.old && o.done != nil, func() {
+		replyKind := o.message + 1
+		old := o.old && o.done != nil // the reply to a call that has ended cannot affect the caller
+		w.network.carry(replyKind, o.to, o.from, old, func() {
 			if w.recorder != nil && o.isOpen() {
 				w.recorder.message("deliver", describeReply(o.to, o.from, args, rep))
 			}
@@ -126,8 +146,10 @@ func (o *outgoing[A, R]) reply(args A, rep R) {
 	o.to.mayCrash(crashAfterReply)
 }
 
-// isOpen reports whether the caller still waits.
-func (o *outgoing[A, R]) isOpen() bool { return o.done != nil && o.from.up && o.from.phase == o.phase }
+// isOpen reports whether the caller is still waiting for the reply.
+func (o *outgoing[A, R]) isOpen() bool {
+	return o.done != nil && o.from.up && o.from.phase == o.phase
+}
 
 // giveUp ends a call without a reply.
 func (o *outgoing[A, R]) giveUp(args A, err error) {
@@ -137,14 +159,16 @@ func (o *outgoing[A, R]) giveUp(args A, err error) {
 	o.finish("gives up on", err, nil)
 }
 
-// finish ends a call, unless it has ended.
+// finish passes err, or the reply in packet, to the caller. It does nothing if the call has already
+// ended. The text how describes the outcome in the trace.
 func (o *outgoing[A, R]) finish(how string, err error, packet []byte) {
 	if !o.isOpen() {
 		return
 	}
 	var rep R
 	if err == nil {
-		if rep, err = o.codec.decodeReply(packet); err != nil {
+		rep, err = o.codec.decodeReply(packet)
+		if err != nil {
 			fail(codecRoundTrip, "a reply from %v does not decode: %v", o.to, err)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"dbdb/raft"
 )
 
+// This file holds the world, which is the whole state of one run, and its event loop. Start here.
+
 // Virtual time is counted in microseconds.
 const (
 	millisecond int64 = 1000
@@ -15,49 +17,49 @@ const (
 	tickPeriod        = 10 * millisecond
 )
 
-// Options chooses a run.
+// Options configures a run.
 type Options struct {
 	Seed   uint64
-	Trace  io.Writer // nil: prints no events
-	All    bool      // print also messages and disk writes
-	Record bool      // record the run as a script
+	Trace  io.Writer // where to print the events, or nil
+	All    bool      // whether to print messages and disk writes too
+	Record bool      // whether to record the run as a script
 }
 
-// Result describes a run.
+// Result describes a finished run.
 type Result struct {
 	Seed    uint64
-	Hash    string // SHA-256 of all events: equal for equal runs
-	Virtual int64  // µs of virtual time
+	Hash    string // SHA-256 of all events, which identifies the run
+	Virtual int64  // virtual time that the run took, in µs
 	Events  int
-	Writes  int // acknowledged
-	Reads   int // answered
+	Writes  int // number of acknowledged writes
+	Reads   int // number of successful reads
 	marks   marks
 	Profile string
 	Failure *Failure // nil if no check failed
-	// Recording is the run as commands of package play, if Options.Record asks for it.
+	// Recording is the run as a script for package play. It is set if Options.Record is.
 	Recording []string
 }
 
-// Failure is a check that failed.
+// Failure describes a failed check, or a panic in the simulated code.
 type Failure struct {
 	Check   string
 	Detail  string
-	Virtual int64
-	Tail    []string // the last events
+	Virtual int64    // virtual time of the failure, in µs
+	Tail    []string // the last events before the failure
 }
 
 func (f *Failure) Error() string {
 	return fmt.Sprintf("at %d.%06d s: %s: %s", f.Virtual/second, f.Virtual%second, f.Check, f.Detail)
 }
 
-// world is one run.
+// world is the whole state of one run.
 type world struct {
 	options Options
 	profile profile
 	rand    chance
-	now     int64
+	now     int64 // the current virtual time
 	queue   queue
-	events  int
+	events  int // number of events run so far
 
 	nodes    []*node
 	network  *network
@@ -66,38 +68,58 @@ type world struct {
 	trace    *trace
 	marks    marks
 	recorder *recorder // nil if the run is not recorded
-	stage    *Stage    // nil unless a script plays the run
+	stage    *Stage    // nil unless a script drives the run
 
-	reconciles bool       // the operator compares the members with what it wants
-	corrupted  int        // disks so far
-	promotion  *promotion // the attempt in progress, in the scenario of a needed learner
-	faultFree  bool       // all faults have ended
-	tasks      []func()   // each ends one
-	survivors  []*node    // the only servers that come back then; nil if all do
+	reconciles bool       // whether the operator has started reconcileMembers
+	corrupted  int        // number of disks corrupted or destroyed so far
+	promotion  *promotion // the current attempt at the neededLearner scenario, or nil
+	faultFree  bool       // whether the fault phase is over
+	tasks      []func()   // the functions that stop the coroutines of runTask
+
+	// survivors lists the servers that recover after the fault phase, in a run in which only a
+	// quorum does. It is nil if all servers recover.
+	survivors []*node
 }
 
 // Run simulates one seed.
 func Run(o Options) Result {
-	return newWorld(o, drawProfile(newChance(o.Seed, profileStream))).run()
+	p := drawProfile(newChance(o.Seed, profileStream))
+	return newWorld(o, p).run()
 }
 
 func newWorld(o Options, p profile) *world {
-	w := &world{options: o, profile: p, rand: newChance(o.Seed, worldStream), trace: newTrace(o.Trace, o.All), marks: newMarks()}
+	w := &world{
+		options: o,
+		profile: p,
+		rand:    newChance(o.Seed, worldStream),
+		trace:   newTrace(o.Trace, o.All),
+		marks:   newMarks(),
+	}
 	w.network = newNetwork(w)
 	w.check = newChecker(w)
 	w.clients = newClients(w)
 	for place := range w.profile.nodes {
-		w.nodes = append(w.nodes, newNode(w, place, ""))
-		w.nodes[place].wanted = true
+		n := newNode(w, place, "")
+		n.wanted = true
+		w.nodes = append(w.nodes, n)
 	}
 	return w
 }
 
+// run simulates the fault phase and the recovery phase, and then makes the final checks. A failed
+// check panics, and run turns the panic into Result.Failure.
 func (w *world) run() (res Result) {
 	defer func() {
-		res.Seed, res.Hash, res.Virtual, res.Events = w.options.Seed, w.trace.hash(), w.now, w.events
-		res.Writes, res.Reads = w.clients.writes, w.clients.reads
-		res.marks, res.Profile = w.marks, w.profile.String()
+		res = Result{
+			Seed:    w.options.Seed,
+			Hash:    w.trace.hash(),
+			Virtual: w.now,
+			Events:  w.events,
+			Writes:  w.clients.writes,
+			Reads:   w.clients.reads,
+			marks:   w.marks,
+			Profile: w.profile.String(),
+		}
 		if caught := recover(); caught != nil {
 			res.Failure = w.failure(caught)
 		}
@@ -118,7 +140,7 @@ func (w *world) run() (res Result) {
 	return res
 }
 
-// stopJobs ends the goroutines of work on files, and of tasks.
+// stopJobs stops the coroutines of all tasks and snapshot jobs, so that a run leaks no goroutine.
 func (w *world) stopJobs() {
 	for _, stop := range w.tasks {
 		stop()
@@ -130,7 +152,7 @@ func (w *world) stopJobs() {
 	}
 }
 
-// failure describes what a run panicked with.
+// failure turns a recovered panic into a Failure.
 func (w *world) failure(caught any) *Failure {
 	f := &Failure{Check: "panic", Virtual: w.now}
 	if failed, ok := caught.(failedCheck); ok {
@@ -154,7 +176,7 @@ func (w *world) begin() {
 	w.beginFaults()
 }
 
-// format writes the first configuration to the founders' disks.
+// format writes the first configuration to the disks of its members, the founders.
 func (w *world) format() {
 	var members []raft.Member
 	for _, n := range w.nodes[:w.profile.founders] {
@@ -165,40 +187,47 @@ func (w *world) format() {
 	}
 }
 
-// played reports whether a script decides what happens.
+// played reports whether a script, rather than the seed, decides what happens next.
 func (w *world) played() bool { return w.stage != nil && !w.faultFree }
 
-// at plans an event.
+// at schedules run to be called after delay.
 func (w *world) at(delay int64, run func()) {
 	w.queue.push(event{at: w.now + delay, run: run})
 }
 
-// atNode plans an event on a server. A paused server handles it when the pause ends.
+// atNode schedules an event on n. If n is paused when the event is due, the event waits until the
+// pause ends.
 func (w *world) atNode(delay int64, n *node, run func()) {
 	w.queue.push(event{at: w.now + delay, node: n, run: run})
 }
 
-// inPhase plans an event on a server that does not happen if the server starts or ends before.
+// inPhase schedules an event on n, which is dropped if n's process starts or ends in the meantime.
+// The event also waits while n is paused.
 func (w *world) inPhase(delay int64, n *node, run func()) {
 	w.queue.push(event{at: w.now + delay, node: n, phase: n.phase, run: run})
 }
 
-// step runs the next event.
+// step advances the clock to the next event and runs the event, unless it is cancelled or its
+// server is paused.
 func (w *world) step() {
 	e := w.queue.pop()
 	w.now = e.at
-	switch {
-	case e.node != nil && e.phase != 0 && e.phase != e.node.phase:
-		return
-	case e.node != nil && e.node.pausedUntil > w.now:
-		e.at = e.node.pausedUntil
-		w.queue.push(e)
-		return
+	if n := e.node; n != nil {
+		cancelled := e.phase != 0 && e.phase != n.phase
+		if cancelled {
+			return
+		}
+		if n.pausedUntil > w.now {
+			e.at = n.pausedUntil
+			w.queue.push(e)
+			return
+		}
 	}
 	w.events++
 	e.run()
 }
 
+// runUntil runs all events that are due by time t, and leaves the clock at t.
 func (w *world) runUntil(t int64) {
 	for len(w.queue.events) > 0 && w.queue.events[0].at <= t {
 		w.step()
@@ -206,7 +235,7 @@ func (w *world) runUntil(t int64) {
 	w.now = t
 }
 
-// find returns the server with an ID.
+// find returns the server with the given ID. It fails the run if there is no such server.
 func (w *world) find(id raft.NodeID) *node {
 	for _, n := range w.nodes {
 		if n.id == id {

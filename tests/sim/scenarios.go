@@ -2,34 +2,42 @@ package sim
 
 import "dbdb/raft"
 
-// scenario is a sequence of events that independent faults produce too seldom.
+// This file steers some runs toward situations that random faults rarely produce. A first reading
+// can skip it.
+
+// scenario is a deliberate combination of faults. A run has at most one scenario.
 type scenario uint8
 
 const (
 	noScenario       scenario = iota
-	shortLeaderships          // leaders are cut off soon after they are elected
-	deposedReaders            // leaders are cut off in one direction, and clients read there
-	youngCluster              // server 1 crashes again and again, alone or nearly alone
-	powerCuts                 // servers crash right after a reply, a write or a sync
-	laggards                  // servers are cut off until they need a snapshot
-	memberChanges             // members come and go all the time, and so do leaders
-	neededLearner             // only a server that takes itself for a learner can be elected
+	shortLeaderships          // Leaders are isolated or crash soon after their election.
+	deposedReaders            // Clients read from a leader that does not know that it was deposed.
+	youngCluster              // The only founder crashes repeatedly while the cluster grows.
+	powerCuts                 // Servers often crash right after a reply, a write or a sync.
+	laggards                  // Servers are isolated until they need a snapshot.
+	memberChanges             // The membership and the leader change constantly.
+	neededLearner             // Only a server that believes itself a learner can win an election.
 )
 
 func (s scenario) String() string {
-	return [...]string{"none", "short leaderships", "deposed readers", "young cluster", "power cuts", "laggards", "member changes", "needed learner"}[s]
+	return [...]string{
+		"none", "short leaderships", "deposed readers", "young cluster", "power cuts", "laggards",
+		"member changes", "needed learner",
+	}[s]
 }
 
-// drawScenario adapts the profile to one scenario.
+// drawScenario picks a scenario, and adapts the profile to it.
 func (p *profile) drawScenario(r chance) {
-	p.scenario = [...]scenario{shortLeaderships, deposedReaders, youngCluster, powerCuts, laggards, laggards, laggards, memberChanges, neededLearner}[r.IntN(9)]
+	p.scenario = drawFrom(r, shortLeaderships, deposedReaders, youngCluster, powerCuts,
+		laggards, laggards, laggards, memberChanges, neededLearner)
 	switch p.scenario {
 	case shortLeaderships:
 		p.drawShortLeaderships(r)
 	case deposedReaders:
 		p.nodes = max(p.nodes, 3)
-		p.clockSkew, p.readShare = false, 600
-		p.raft.NoCheckQuorum = r.IntN(2) == 0
+		p.clockSkew = false
+		p.readShare = 600
+		p.raft.NoCheckQuorum = r.oneIn(2)
 		p.callDeadline = 3 * second
 		p.delayMean = min(p.delayMean, 5*millisecond)
 		p.loss = min(p.loss, 20)
@@ -46,28 +54,34 @@ func (p *profile) drawScenario(r chance) {
 		p.drawLaggards(r)
 	case memberChanges:
 		p.nodes = max(p.nodes, 2)
-		p.changeEvery, p.spares = r.between(50, 500)*millisecond, r.IntN(4)
+		p.changeEvery = r.between(50, 500) * millisecond
+		p.spares = r.IntN(4)
 		p.goodNetwork()
 	case neededLearner:
-		// Of more than three founders, those that are left would elect the first leader again.
-		p.nodes, p.founders, p.growth = 4+r.IntN(2), 3, growsDuringFaults
-		p.corruptEvery, p.maxCorrupted, p.quorumOnly = 0, 1+r.IntN(3), false
+		// With more than three founders, the remaining founders would re-elect the first leader.
+		p.nodes = 4 + r.IntN(2)
+		p.founders = 3
+		p.growth = growsDuringFaults
+		p.corruptEvery = 0
+		p.maxCorrupted = 1 + r.IntN(3)
+		p.quorumOnly = false
 		p.partitionEvery, p.allCrashEvery = 0, 0
 		p.goodNetwork()
 	}
 }
 
-// goodNetwork leaves servers time for an election between the faults.
+// goodNetwork limits delay and loss, so that elections can finish between the scenario's faults.
 func (p *profile) goodNetwork() {
 	p.delayMean = min(p.delayMean, 10*millisecond)
 	p.loss = min(p.loss, 50)
 	p.slowReplies = false
 }
 
-// drawLaggards lets snapshots meet logs that have diverged.
+// drawLaggards makes it likely that a snapshot is sent to a follower whose log has diverged.
 func (p *profile) drawLaggards(r chance) {
 	p.nodes = max(p.nodes, 3)
-	p.snapshotBytes, p.raft.TrailingBytes = [...]int{1, 400}[r.IntN(2)], [...]int{-1, 60}[r.IntN(2)]
+	p.snapshotBytes = drawFrom(r, 1, 400)
+	p.raft.TrailingBytes = drawFrom(r, -1, 60)
 	p.partitionEvery = 0
 	p.goodNetwork()
 	p.delayMin = 2 * millisecond
@@ -76,18 +90,20 @@ func (p *profile) drawLaggards(r chance) {
 	p.think = int64(p.clients) * r.between(3, 20) * millisecond
 }
 
-// drawShortLeaderships has two variants. With slow disks, leaders come back while their disk
-// still writes. With one entry in a message and one message at a time, a leader is cut off
-// between the entries of the term before and its own (Figure 8).
+// drawShortLeaderships picks one of two variants. In the first, disks are slow, so a leader returns
+// while its disk is still writing. In the second, a leader sends one entry at a time, so it can be
+// isolated after replicating an earlier term's entries but before replicating its own (Figure 8).
 func (p *profile) drawShortLeaderships(r chance) {
 	p.nodes = max(p.nodes, 3)
 	p.growth = allFounders
-	if r.IntN(4) == 0 { // two changes of one configuration, by two leaders
-		p.nodes, p.founders, p.growth = 6, 4, growsDuringFaults
+	if r.oneIn(4) {
+		// Let two leaders make different changes to the same configuration.
+		p.nodes, p.founders = 6, 4
+		p.growth = growsDuringFaults
 	}
 	p.partitionEvery = 0
 	p.goodNetwork()
-	if r.IntN(2) == 0 {
+	if r.oneIn(2) {
 		p.diskMean = r.between(10, 150) * millisecond
 		return
 	}
@@ -95,7 +111,8 @@ func (p *profile) drawShortLeaderships(r chance) {
 	p.diskMin, p.diskMean = 100, min(p.diskMean, 3*millisecond)
 }
 
-// beginScenario begins the scenarios that a clock drives. Events of the servers drive the others.
+// beginScenario starts the scenarios that inject faults periodically. The other scenarios react to
+// the servers' events, or only adapt the profile.
 func (w *world) beginScenario() {
 	switch w.profile.scenario {
 	case deposedReaders:
@@ -111,7 +128,8 @@ func (w *world) beginScenario() {
 	}
 }
 
-// wasElected cuts a new leader off soon.
+// wasElected is called when a server wins an election. In the shortLeaderships scenario, it
+// isolates or crashes the new leader within a few rounds of replication.
 func (w *world) wasElected(leader *node) {
 	w.electedAfterPromotion(leader)
 	if w.profile.scenario != shortLeaderships || w.faultFree {
@@ -119,19 +137,21 @@ func (w *world) wasElected(leader *node) {
 	}
 	round := w.profile.delayMin + w.profile.delayMean + w.profile.diskMean
 	w.inPhase(w.rand.between(0, 6*round), leader, func() {
-		switch {
-		case w.faultFree:
-		case w.rand.IntN(3) == 0:
+		if w.faultFree {
+			return
+		}
+		if w.rand.oneIn(3) {
 			leader.crash(crashAnytime)
-		default:
+		} else {
 			w.cutOff(leader)
 		}
 	})
 }
 
-// deposeReader cuts a leader off in one direction, so that the others elect another one, which
-// carries out writes. The old leader notices that late, clients go on reading there, and the
-// replies to its last messages come late: a reply that counts for a later read makes it stale.
+// deposeReader tries to provoke a stale read. It drops the leader's outgoing packets, so the other
+// servers elect a new leader, which commits writes. The old leader's clock runs slowly, so it
+// notices late, and clients continue to read from it. The replies to its last requests are delayed.
+// If it counted those replies toward a later read, that read would be stale.
 func (w *world) deposeReader() {
 	leader := w.leader()
 	if leader == nil {
@@ -160,33 +180,37 @@ func (w *world) deposeReader() {
 	})
 }
 
-// askOne is a client that asks once.
+// askOne sends a single operation to n, without retries. It does nothing if n is nil or down, or if
+// the fault phase is over.
 func (w *world) askOne(kind operationKind, n *node) {
 	if n != nil && n.up && !w.faultFree {
 		w.clients.ask(&operation{kind: kind, key: w.clients.drawKey(), node: n}, func(*operation) {})
 	}
 }
 
-// leaveBehind makes a server need a snapshot. It is cut off, alone or with another one; or it
-// hears everything and is not heard, so that the others believe that it lacks what it has.
+// leaveBehind makes a server fall behind, so that the leader sends it a snapshot. Usually the server
+// is isolated, alone or together with a second server. Sometimes only its outgoing packets are
+// dropped, so the leader believes that it lacks entries that it has.
 func (w *world) leaveBehind() {
-	n, leader := w.anyNode(), w.leader()
-	if w.rand.IntN(3) == 0 {
+	n := w.anyNode()
+	leader := w.leader()
+	if w.rand.oneIn(3) {
 		w.mute(n)
 		return
 	}
 	if leader != nil && w.rand.IntN(3) > 0 {
-		n = leader // its uncommitted entries are a log that diverges
+		n = leader // The leader's uncommitted entries will make its log diverge.
 	}
 	w.cutOff(n)
-	if other := w.anyNode(); other != n && w.rand.IntN(2) == 0 {
+	if other := w.anyNode(); other != n && w.rand.oneIn(2) {
 		w.cutOff(other)
 		w.connect(n, other)
 	}
 }
 
-// tookSnapshot cuts a follower off for a moment, just when the leader discards the log: the
-// follower may hold all of it, and more, and not know that it is committed.
+// tookSnapshot is called when a server compacts its log. In the laggards scenario, it briefly
+// isolates a follower just as the leader compacts. The follower may then hold all the compacted
+// entries, and more, without knowing that they are committed.
 func (w *world) tookSnapshot(leader *node) {
 	if w.profile.scenario != laggards || w.faultFree || leader.view.State != raft.Leader {
 		return
@@ -198,23 +222,29 @@ func (w *world) tookSnapshot(leader *node) {
 	})
 }
 
-// The scenario of a needed learner (thesis §4.2.1 and §4.2.2): a leader makes a learner a voter,
-// and no other server hears of that. The next leader's first entry takes the same place in the
-// log, and only the learner receives it. Then that leader's machine is destroyed. The first
-// leader needs the vote of the learner, which has the newer log; the others need the vote of the
-// first leader, whose log is newer than theirs.
+// The rest of this file is the neededLearner scenario (thesis §4.2.1 and §4.2.2):
+//
+//  1. A leader promotes a learner to voter, but is isolated before any other server hears of it.
+//  2. A second leader is elected. Its first entry has the same index as the promotion, and reaches
+//     only the learner.
+//  3. The second leader's machine is destroyed.
+//
+// Now the first leader needs the learner's vote, but the learner has a newer log. The other voters
+// need the first leader's vote, but the first leader has a newer log than they do. So only the
+// learner can win an election.
 
-// promotion is one attempt at it.
+// promotion is one attempt at the neededLearner scenario.
 type promotion struct {
 	learner, promoter *node
 }
 
-// longestPromotion is when an attempt is given up: a few elections.
+// longestPromotion is the time after which an attempt is abandoned. It allows for a few elections.
 const longestPromotion = 6 * longest
 
-// joins isolates a server that is added for a moment, so that all others know it as a learner.
+// joins is called when the operator adds n. In the neededLearner scenario, it briefly isolates n.
+// That delays n's promotion until all other servers know n as a learner.
 func (w *world) joins(n *node) {
-	if w.profile.scenario != neededLearner || w.faultFree || w.promotion != nil || w.check.isMember(n.id) || w.rand.IntN(3) == 0 {
+	if !w.mayBeginPromotion() || w.check.isMember(n.id) || w.rand.oneIn(3) {
 		return
 	}
 	w.isolate(n)
@@ -225,9 +255,15 @@ func (w *world) joins(n *node) {
 	})
 }
 
-// promotes isolates a leader that makes a learner a voter, before another server hears of it.
+// mayBeginPromotion reports whether a new attempt at the neededLearner scenario may begin.
+func (w *world) mayBeginPromotion() bool {
+	return w.profile.scenario == neededLearner && !w.faultFree && w.promotion == nil
+}
+
+// promotes is called when a leader promotes a learner. It performs step 1: it isolates the leader
+// before any other server hears of the promotion.
 func (w *world) promotes(leader *node, learner raft.NodeID) {
-	if w.profile.scenario != neededLearner || w.faultFree || w.promotion != nil || w.rand.IntN(4) == 0 {
+	if !w.mayBeginPromotion() || w.rand.oneIn(4) {
 		return
 	}
 	attempt := &promotion{w.find(learner), leader}
@@ -236,11 +272,15 @@ func (w *world) promotes(leader *node, learner raft.NodeID) {
 	w.endFault(longestPromotion, func() { w.endPromotion(attempt) })
 }
 
-// electedAfterPromotion lets a leader that does not know of the promotion reach the learner
-// alone, until the learner holds its first entry.
+// electedAfterPromotion performs step 2. If a new leader does not know of the promotion, it is cut
+// off from all servers except the learner.
 func (w *world) electedAfterPromotion(leader *node) {
 	attempt := w.promotion
-	if attempt == nil || w.faultFree || leader == attempt.promoter || leader.view.Configuration.IsVoter(attempt.learner.id) {
+	if attempt == nil || w.faultFree {
+		return
+	}
+	knowsPromotion := leader == attempt.promoter || leader.view.Configuration.IsVoter(attempt.learner.id)
+	if knowsPromotion {
 		return
 	}
 	w.isolate(leader)
@@ -248,16 +288,21 @@ func (w *world) electedAfterPromotion(leader *node) {
 	w.destroyAfterFirstEntry(attempt, leader, leader.view.Term)
 }
 
+// destroyAfterFirstEntry performs step 3. It polls until an entry of the second leader's term is
+// durable on the learner, and then destroys that leader.
 func (w *world) destroyAfterFirstEntry(attempt *promotion, leader *node, term raft.Term) {
 	w.inPhase(tickPeriod/2, leader, func() {
-		switch d := &attempt.learner.model.durable; {
-		case w.faultFree || w.promotion != attempt || leader.view.State != raft.Leader || leader.view.Term != term:
-		case d.at(d.last()).term != term:
-			w.destroyAfterFirstEntry(attempt, leader, term)
-		default:
-			w.destroy(leader)
-			w.endPromotion(attempt)
+		stillLeads := leader.view.State == raft.Leader && leader.view.Term == term
+		if w.faultFree || w.promotion != attempt || !stillLeads {
+			return
 		}
+		durable := &attempt.learner.model.durable
+		if durable.at(durable.last()).term != term {
+			w.destroyAfterFirstEntry(attempt, leader, term)
+			return
+		}
+		w.destroy(leader)
+		w.endPromotion(attempt)
 	})
 }
 
@@ -268,7 +313,7 @@ func (w *world) endPromotion(attempt *promotion) {
 	}
 }
 
-// destroy destroys a machine if the others can do without it. The operator replaces it.
+// destroy destroys n's machine, if the cluster can afford to lose it. The operator then replaces n.
 func (w *world) destroy(n *node) {
 	if w.corrupted >= w.profile.maxCorrupted || !w.mayCorrupt(n) {
 		return

@@ -7,28 +7,34 @@ import (
 	"dbdb/raft"
 )
 
-// session is one that a client has opened. It numbers its writes in two slots.
+// This file lets the simulated clients use sessions (§8). A first reading can skip it.
+
+// session is a client's view of a session that it has opened. The client numbers its writes
+// separately in each of two slots.
 type session struct {
 	id   raft.Index
-	seqs [2]uint64 // the last ones
+	seqs [2]uint64 // the last sequence number used in each slot
 }
 
-// number gives a write its number in a session, and sometimes a condition. Now and then the client
-// opens another session instead, or uses its oldest one, which the state machines may have forgotten.
+// number gives a write a session, a slot and a sequence number, and sometimes a condition. It
+// usually picks the client's newest session, but sometimes the oldest, which the state machine may
+// have evicted. Sometimes it turns the write into a request to open a new session instead.
 func (c *clients) number(op *operation) {
-	r, all := c.w.rand, c.sessions[op.client]
+	r := c.w.rand
+	all := c.sessions[op.client]
 	if len(all) == 0 || r.perMille(c.w.profile.newSessions) {
 		op.kind, op.key = opOpen, ""
 		return
 	}
 	s := all[len(all)-1]
-	if r.IntN(8) == 0 {
+	if r.oneIn(8) {
 		s = all[0]
 	}
-	op.session, op.slot = s.id, r.IntN(len(s.seqs))
+	op.session = s.id
+	op.slot = r.IntN(len(s.seqs))
 	s.seqs[op.slot]++
 	op.seq = s.seqs[op.slot]
-	if r.IntN(4) == 0 {
+	if r.oneIn(4) {
 		op.conditional, op.ifIndex = true, c.keyIndex[op.key]
 	}
 }
@@ -39,7 +45,7 @@ func (c *clients) openedBefore(id, i raft.Index) bool {
 	return id < i && e != nil && e.op.kind == opOpen
 }
 
-// learn notes what a client learns from the result of its write.
+// learn updates what the client knows from the result of its write.
 func (c *clients) learn(op *operation) {
 	op.outcome = done
 	switch op.result.Outcome {
@@ -47,7 +53,7 @@ func (c *clients) learn(op *operation) {
 		switch {
 		case op.kind != opOpen:
 			c.keyIndex[op.key] = op.result.Index
-		case op.accepted == nil: // else the session is that of a node
+		case op.accepted == nil: // An accepted write opens a session for the node, not the client.
 			c.sessions[op.client] = append(c.sessions[op.client], &session{id: op.result.Index})
 		}
 	case kvstore.ConditionFailed:
@@ -56,10 +62,13 @@ func (c *clients) learn(op *operation) {
 		c.keyIndex[op.key] = op.result.Index
 	case kvstore.UnknownSession:
 		c.w.marks.hit(markUnknownSession)
-		c.sessions[op.client] = slices.DeleteFunc(c.sessions[op.client], func(s *session) bool { return s.id == op.session })
+		isEvicted := func(s *session) bool { return s.id == op.session }
+		c.sessions[op.client] = slices.DeleteFunc(c.sessions[op.client], isEvicted)
+		// This attempt had no effect, but another attempt with the same command may have had.
 		op.outcome = pending
-		if cmd := c.commands[op.sum]; cmd.sent == 1 { // and that entry changed nothing
-			op.outcome, cmd.never = refused, true
+		if cmd := c.commands[op.sum]; cmd.sent == 1 {
+			op.outcome = refused
+			cmd.never = true
 		}
 	case kvstore.StalePosition:
 		op.outcome = pending

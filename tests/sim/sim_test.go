@@ -26,7 +26,8 @@ var (
 	hashesFlag   = flag.String("hashes", "", "compare the runs of TestDeterminism with this file; make it if it does not exist")
 )
 
-// seedsOr returns -seeds, or how many seeds are simulated without it.
+// seedsOr returns the number of seeds to simulate: the -seeds flag if it is set, and otherwise the
+// default for a usual or a short test run.
 func seedsOr(usual, short int) int {
 	switch {
 	case *seedsFlag > 0:
@@ -37,7 +38,7 @@ func seedsOr(usual, short int) int {
 	return usual
 }
 
-// TestMain lets the heap grow, as garbage collection would take a third of the time.
+// TestMain lets the heap grow, because garbage collection would otherwise take a third of the time.
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(800)
 	os.Exit(m.Run())
@@ -50,7 +51,8 @@ func TestSim(t *testing.T) {
 		return
 	}
 	c := &campaign{t: t, next: *fromFlag, began: time.Now()}
-	c.end, c.total.marks = c.next+uint64(seedsOr(100, 15)), newMarks()
+	c.end = c.next + uint64(seedsOr(100, 15))
+	c.total.marks = newMarks()
 	var workers sync.WaitGroup
 	for range 2 {
 		workers.Go(c.work)
@@ -111,7 +113,10 @@ func (c *campaign) add(res Result) {
 	defer c.mu.Unlock()
 	c.seeds++
 	t := &c.total
-	t.Virtual, t.Events, t.Writes, t.Reads = t.Virtual+res.Virtual, t.Events+res.Events, t.Writes+res.Writes, t.Reads+res.Reads
+	t.Virtual += res.Virtual
+	t.Events += res.Events
+	t.Writes += res.Writes
+	t.Reads += res.Reads
 	t.marks.add(res.marks)
 	if res.Failure != nil {
 		c.failed++
@@ -129,8 +134,8 @@ func (c *campaign) summary() string {
 		c.seeds, len(t.marks)-len(t.marks.missing()), len(t.marks), virtual/3600, virtual/time.Since(c.began).Seconds(), t.Events, t.Writes, t.Reads, c.failed)
 }
 
-// TestDeterminism: the same seed gives the same run. With -hashes, two processes are compared: one
-// may run under the race detector, or on another machine.
+// TestDeterminism checks that a seed always gives the same run. With -hashes, it also compares the
+// runs with those of an earlier process, which may have used the race detector or another machine.
 func TestDeterminism(t *testing.T) {
 	var hashes strings.Builder
 	for seed := *fromFlag; seed < *fromFlag+uint64(seedsOr(50, 10)); seed++ {

@@ -9,40 +9,47 @@ import (
 	"dbdb/tests/simdisk"
 )
 
-// snapshotWorker is the replica's Snapshots over the shipped files, as in package node: it has
-// three queues of jobs, which run beside each other and beside the log.
-type snapshotWorker struct {
-	n                       *node
-	own, incoming, outgoing jobQueue
+// This file runs the real code that writes, reads and receives snapshot files. It interleaves that
+// code with the server's other events, and injects faults into it. A first reading can skip it.
 
-	chunk, file source // of the newest chunk, and of the file that is being received
+// snapshotWorker implements replica.Snapshots, as package raft/node does. Its three job queues run
+// concurrently with each other and with the WAL.
+type snapshotWorker struct {
+	n        *node
+	own      jobQueue // writes the snapshots that the server takes itself
+	incoming jobQueue // stores the chunks that a leader sends
+	outgoing jobQueue // reads chunks to send to followers
+
+	chunk source // origin of the latest chunk
+	file  source // origin of the file that is being received
 }
 
-// source is where a received snapshot comes from.
+// source identifies a snapshot transfer by the leader, its term and the snapshot's last index.
 type source struct {
 	term  raft.Term
 	from  raft.NodeID
 	index raft.Index
 }
 
-// jobQueue runs jobs in order. A job is shipped code that makes one file operation after the
-// other. It runs in a coroutine, which stops before some of the operations, so that anything else
-// can happen to the server meanwhile.
+// jobQueue runs jobs one at a time, in order. A job is production code that performs a series of
+// file operations. It runs in a coroutine that pauses after a few operations, so that other events
+// can happen to the server in the middle of the job. The work between two pauses is a step.
 type jobQueue struct {
 	n       *node
-	jobs    []job
-	busy    bool
-	steps   int    // operations until the job stops
-	blocked func() // continues a job that waits for a slow disk
+	jobs    []job  // jobs that have not started
+	busy    bool   // whether a job has started and not finished
+	steps   int    // file operations left in the current step
+	blocked func() // continues a job that waits for a stalled disk, or is nil
 
+	// These functions control the coroutine of the current job.
 	pause   func()
 	resume  func() (struct{}, bool)
 	abandon func()
 }
 
 type job struct {
-	run  func() // makes the file operations
-	done func() // tells the replica
+	run  func() // performs the file operations
+	done func() // reports the outcome to the replica
 }
 
 func newSnapshotWorker(n *node) *snapshotWorker {
@@ -61,12 +68,14 @@ func (q *jobQueue) unfinished() int {
 	return len(q.jobs)
 }
 
+// next starts the next job, unless a job is in progress.
 func (q *jobQueue) next() {
 	if q.busy || len(q.jobs) == 0 {
 		return
 	}
 	j := q.jobs[0]
-	q.jobs, q.busy = q.jobs[1:], true
+	q.jobs = q.jobs[1:]
+	q.busy = true
 	q.resume, q.abandon = iter.Pull(func(yield func(struct{}) bool) {
 		q.pause = func() { yield(struct{}{}) }
 		j.run()
@@ -74,8 +83,11 @@ func (q *jobQueue) next() {
 	q.planStep(j)
 }
 
+// planStep schedules the next step of j. If the disk is stalled, j waits until drainDisk is called.
 func (q *jobQueue) planStep(j job) {
-	if n := q.n; n.slowFiles || n.slowOwn && q == &n.snapshots.own {
+	n := q.n
+	stalled := n.slowFiles || (n.slowOwn && q == &n.snapshots.own)
+	if stalled {
 		q.blocked = func() { q.planStep(j) }
 		return
 	}
@@ -83,12 +95,13 @@ func (q *jobQueue) planStep(j job) {
 	w.inPhase(w.rand.exponential(w.profile.filesMean), q.n, func() { q.step(j) })
 }
 
-// step lets the job make a few operations. Sometimes one fails, which costs only the file, or the
-// power fails.
+// step lets j perform a few file operations. Sometimes the power fails, which crashes the server.
+// Sometimes an operation fails, which must affect only the snapshot file.
 func (q *jobQueue) step(j job) {
 	n := q.n
 	w, d := n.w, n.disk
-	if q.steps = 4; !w.played() {
+	q.steps = 4
+	if !w.played() {
 		q.steps = 1 + w.rand.IntN(8)
 	}
 	disarm := n.failFileOperation()
@@ -101,7 +114,8 @@ func (q *jobQueue) step(j job) {
 	}
 	_, more := q.resume()
 	d.Before = nil
-	if n.powerFailed(crashInFile) {
+	crashed := n.powerFailed(crashInFile)
+	if crashed {
 		return
 	}
 	disarm()
@@ -110,12 +124,13 @@ func (q *jobQueue) step(j job) {
 		return
 	}
 	q.busy = false
-	if n.input(j.done) {
+	up := n.input(j.done)
+	if up {
 		q.next()
 	}
 }
 
-// stopJobs ends the coroutines.
+// stopJobs stops the coroutines of all three queues.
 func (f *snapshotWorker) stopJobs() {
 	for _, q := range []*jobQueue{&f.own, &f.incoming, &f.outgoing} {
 		if q.abandon != nil {
@@ -124,28 +139,32 @@ func (f *snapshotWorker) stopJobs() {
 	}
 }
 
-// failFileOperation sometimes makes the next operation of a kind fail, until disarm is called.
+// failFileOperation sometimes arms a fault that fails the next file operation of a random kind.
+// The returned function removes the fault, so that it cannot hit the WAL later.
 func (n *node) failFileOperation() (disarm func()) {
 	w := n.w
 	if w.faultFree || !w.rand.perMille(w.profile.fileFaults) {
 		return func() {}
 	}
-	op := [...]simdisk.Op{simdisk.OpCreate, simdisk.OpWrite, simdisk.OpWrite, simdisk.OpWrite, simdisk.OpSync, simdisk.OpSyncDir, simdisk.OpRename}[w.rand.IntN(7)]
+	op := drawFrom(w.rand, simdisk.OpCreate, simdisk.OpWrite, simdisk.OpWrite, simdisk.OpWrite,
+		simdisk.OpSync, simdisk.OpSyncDir, simdisk.OpRename)
 	if n.disk.IsArmed(op) {
-		return func() {} // for the log
+		return func() {} // Leave the fault that failDisk armed for the WAL.
 	}
 	n.disk.FailNext(op, errDisk)
 	return func() { n.disk.FailNext(op, nil) }
 }
 
-// cutPowerSoon cuts the power during one of the next operations, in this share of cases.
+// cutPowerSoon arms a power cut with probability share/1000. The cut hits one of the next file
+// operations, at most the given number of operations from now.
 func (n *node) cutPowerSoon(share, operations int) {
 	if w := n.w; !w.faultFree && w.rand.perMille(share) {
 		n.disk.CutPower(1 + w.rand.IntN(operations))
 	}
 }
 
-// powerFailed crashes the server if the power failed during this step.
+// powerFailed crashes the server and returns true if the power cut armed by cutPowerSoon has
+// happened. Otherwise it disarms the power cut.
 func (n *node) powerFailed(at crashPoint) bool {
 	n.disk.CutPower(0)
 	if !n.disk.Off {
@@ -155,11 +174,11 @@ func (n *node) powerFailed(at crashPoint) bool {
 	return true
 }
 
-// Write implements replica.Snapshots. The state is fixed when the snapshot is requested; the file
-// is written later, while commands are applied.
+// Write implements replica.Snapshots. The file is written later, while more commands are applied.
+// Write checks that the file still gets the state from the time of the call.
 func (f *snapshotWorker) Write(m raft.Snapshot, state io.WriterTo, done func(error)) {
 	n := f.n
-	n.w.check.step(n) // it may just have committed these entries
+	n.w.check.step(n) // The checker may not have seen the server's latest commit yet.
 	n.w.check.checkSnapshot(n, m)
 	n.w.check.checkState(n, m.Index)
 	n.w.check.removedServerRemembers(n)
@@ -180,7 +199,7 @@ func (f *snapshotWorker) Write(m raft.Snapshot, state io.WriterTo, done func(err
 				fail(snapshotState, "%v cannot write a snapshot to a good disk: %v", n, err)
 			case err != nil:
 				n.w.marks.hit(markSnapshotFailed)
-			case !bytes.Equal(requested.Bytes(), written.Bytes()): // (dragonboat 7d5dc73)
+			case !bytes.Equal(requested.Bytes(), written.Bytes()): // See dragonboat commit 7d5dc73.
 				fail(snapshotState, "%v writes a snapshot through %d that is not the state at that index", n, m.Index)
 			case n.replica.Raft().Snapshot().Index >= m.Index:
 				n.w.marks.hit(markOvertaken)
@@ -190,7 +209,7 @@ func (f *snapshotWorker) Write(m raft.Snapshot, state io.WriterTo, done func(err
 	})
 }
 
-// tee copies what a state writes.
+// tee wraps a state machine's snapshot, and keeps a copy of the bytes that the snapshot writes.
 type tee struct {
 	io.WriterTo
 	copy io.Writer
@@ -201,7 +220,7 @@ func (t tee) WriteTo(w io.Writer) (int64, error) {
 	return t.WriterTo.WriteTo(io.MultiWriter(w, t.copy))
 }
 
-// Read implements replica.Snapshots. Some chunks are damaged: the receiver must notice.
+// Read implements replica.Snapshots. It corrupts some chunks, which the receiver must detect.
 func (f *snapshotWorker) Read(index raft.Index, term raft.Term, offset uint64, done func([]byte, uint64, error)) {
 	var chunk []byte
 	var size uint64
@@ -214,7 +233,8 @@ func (f *snapshotWorker) Read(index raft.Index, term raft.Term, offset uint64, d
 		},
 		done: func() {
 			if err == nil && len(chunk) > 0 && !w.faultFree && w.rand.perMille(w.profile.damage) {
-				chunk[w.rand.IntN(len(chunk))] ^= byte(1 << w.rand.IntN(8))
+				k := w.rand.IntN(len(chunk))
+				chunk[k] ^= byte(1 << w.rand.IntN(8))
 			}
 			done(chunk, size, err)
 		},
@@ -234,8 +254,8 @@ func (f *snapshotWorker) Receive(offset uint64, chunk []byte, done func(error)) 
 	})
 }
 
-// checkSource: a file holds the chunks of one leader, from its beginning (Figure 13, rules 2 and 3).
-// The files of two leaders may differ, although both hold the same state.
+// checkSource checks that all chunks of a file, from offset 0 on, come from the same leader
+// (Figure 13, rules 2 and 3). Two leaders' files may differ even if they hold the same state.
 func (f *snapshotWorker) checkSource(offset uint64) {
 	if offset == 0 {
 		f.file = f.chunk
@@ -259,7 +279,8 @@ func (f *snapshotWorker) Received(restore func(io.Reader) (func(), error), done 
 			})
 		},
 		done: func() {
-			if n.w.noteDetail("has received a snapshot through", n, uint64(m.Index)); err != nil {
+			n.w.noteDetail("has received a snapshot through", n, uint64(m.Index))
+			if err != nil {
 				n.w.marks.hit(markReceivedBad)
 			}
 			done(m, install, err)

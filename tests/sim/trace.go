@@ -11,16 +11,18 @@ import (
 	"dbdb/raft"
 )
 
-// record is one event of the trace. It has a fixed size, as a trace that allocates would cost
-// more than the run.
+// This file hashes the events of a run and prints them. A first reading can skip it.
+
+// record is one event in the trace. It has a fixed size, because allocating for every event would
+// cost more than the rest of the run.
 type record struct {
 	at         int64
 	what       string
-	detail     bool // one of many: printed only if asked for
+	detail     bool // whether the event is printed only with Options.All
 	message    message
 	node, peer *node
 	values     [3]uint64
-	event      raft.Event // of a transition of the core
+	event      raft.Event // set if the event is a transition of the core
 }
 
 func (r record) String() string {
@@ -44,37 +46,39 @@ func (r record) String() string {
 	return s
 }
 
-// note traces an event.
+// note adds an event to the trace. The server n may be nil. At most three values are kept.
 func (w *world) note(what string, n *node, values ...uint64) {
 	r := record{at: w.now, what: what, node: n}
 	copy(r.values[:], values)
 	w.trace.add(r)
 }
 
-// noteDetail traces an event of which there are many.
+// noteDetail adds a frequent event to the trace. The event is printed only with Options.All.
 func (w *world) noteDetail(what string, n *node, values ...uint64) {
 	r := record{at: w.now, what: what, detail: true, node: n}
 	copy(r.values[:], values)
 	w.trace.add(r)
 }
 
-// noteMessage traces what happens to a message.
+// noteMessage adds an event about a message to the trace. It is printed only with Options.All.
 func (w *world) noteMessage(what string, m message, n, peer *node, packet []byte) {
-	w.trace.add(record{at: w.now, what: what, detail: true, message: m, node: n, peer: peer, values: [3]uint64{checksum(packet)}})
+	r := record{at: w.now, what: what, detail: true, message: m, node: n, peer: peer}
+	r.values[0] = checksum(packet)
+	w.trace.add(r)
 }
 
-// tailLength is how many events a failure shows.
+// tailLength is the number of recent events that a Failure shows.
 const tailLength = 60
 
-// trace hashes all events of a run, so that equal hashes prove equal runs. It remembers the last
-// events and prints all to out, if there is one.
+// trace hashes all events of a run, so that equal hashes prove that two runs were identical. It
+// also remembers the most recent events, and can print events as they happen.
 type trace struct {
 	sum   hash.Hash
-	buf   []byte // not hashed yet
-	ring  [tailLength]record
-	count int
-	out   io.Writer
-	all   bool // print details too
+	buf   []byte             // encoded events that are not hashed yet
+	ring  [tailLength]record // the most recent events
+	count int                // number of events added to ring so far
+	out   io.Writer          // where to print the events, or nil
+	all   bool               // whether to print the frequent events too
 }
 
 func newTrace(out io.Writer, all bool) *trace { return &trace{sum: sha256.New(), out: out, all: all} }
@@ -91,23 +95,28 @@ func (t *trace) add(r record) {
 	}
 }
 
-// tick is hashed, but never shown.
+// tick is the text of a tick in the trace. Ticks are hashed, but never printed.
 const tick = "ticks"
 
+// fold adds r to the hash.
 func (t *trace) fold(r record) {
 	b := binary.LittleEndian.AppendUint64(t.buf, uint64(r.at))
-	b = append(append(b, r.what...), byte(r.message), placeOf(r.node), placeOf(r.peer))
+	b = append(b, r.what...)
+	b = append(b, byte(r.message), placeOf(r.node), placeOf(r.peer))
 	for _, v := range r.values {
 		b = binary.LittleEndian.AppendUint64(b, v)
 	}
 	if e := r.event; e.Rule != "" {
-		b = append(append(append(b, e.Rule...), e.Node...), e.Peer...)
+		b = append(b, e.Rule...)
+		b = append(b, e.Node...)
+		b = append(b, e.Peer...)
 		b = append(b, byte(e.State))
 		for _, v := range [...]uint64{uint64(e.Term), uint64(e.Index), uint64(e.Of)} {
 			b = binary.LittleEndian.AppendUint64(b, v)
 		}
 	}
-	if t.buf = b; len(b) > 4096 {
+	t.buf = b
+	if len(b) > 4096 {
 		t.flush()
 	}
 }
