@@ -29,7 +29,7 @@ type outcome uint8
 
 const (
 	pending outcome = iota // The client is still waiting, or never learned what happened.
-	done                   // The operation succeeded.
+	done                   // The client got a result, which may be a failed condition.
 	refused                // The operation certainly had no effect.
 )
 
@@ -61,15 +61,15 @@ type operation struct {
 	sentAt    int64 // virtual time of the request
 	call, ret int64 // times of the request and the result, on the clients' logical clock
 	outcome   outcome
-	over      bool           // whether the client has stopped waiting
+	finished  bool           // whether the client has stopped waiting
 	answered  bool           // whether the server has returned a result or an error
 	unknown   bool           // whether the server returned ErrOutcomeUnknown
 	result    kvstore.Result // the decoded result of a write
 
 	// These fields let the checks follow a read.
-	before  raft.Index // the highest index that any client had seen when the read began
-	request uint64     // the read's position among all reads sent to its server
-	index   raft.Index // the read index that the leader returned for the read
+	minIndex raft.Index // the highest index that any client had seen when the read began
+	request  uint64     // the read's position among all reads sent to its server
+	index    raft.Index // the read index that the leader returned for the read
 }
 
 // clients holds the state of all clients, and the history of their operations. Never range over its
@@ -134,7 +134,7 @@ func (c *clients) think(client int) {
 		if w.faultFree {
 			return
 		}
-		c.idles()
+		c.updateIdle()
 		if c.idle {
 			c.think(client)
 			return
@@ -144,15 +144,15 @@ func (c *clients) think(client int) {
 		case op.keyed != nil:
 			c.beginKeyed(op)
 		case op.accepted != nil:
-			c.accept(op, c.next)
+			c.accept(op, c.retryOrContinue)
 		default:
-			c.ask(op, c.next)
+			c.ask(op, c.retryOrContinue)
 		}
 	})
 }
 
-// idles sometimes begins or ends a pause of all clients.
-func (c *clients) idles() {
+// updateIdle sometimes begins or ends a pause of all clients.
+func (c *clients) updateIdle() {
 	p := &c.w.profile
 	if p.idleOn == 0 {
 		return
@@ -160,7 +160,7 @@ func (c *clients) idles() {
 	if c.idle {
 		c.idle = !c.w.rand.perMille(p.idleOff)
 	} else if c.w.rand.perMille(p.idleOn) {
-		c.w.marks.hit(markIdle)
+		c.w.marks.hit(markClientsIdle)
 		c.idle = true
 	}
 }
@@ -188,7 +188,7 @@ func (c *clients) draw(client int) *operation {
 	case p.accepted > 0 && w.rand.perMille(p.accepted):
 		op.accepted = new(accepted)
 	case p.newSessions > 0:
-		c.number(op)
+		c.assignSession(op)
 	}
 	return op
 }
@@ -207,10 +207,10 @@ func (c *clients) ask(op *operation, then func(*operation)) {
 		w.at(millisecond, func() { then(op) })
 		return
 	}
-	w.recorder.asks(op)
+	w.recorder.request(op)
 	c.clock++
 	op.call = c.clock
-	op.before = c.lastKnown
+	op.minIndex = c.lastKnown
 	op.sentAt = w.now
 	c.history = append(c.history, op)
 	c.open[n.place] = append(c.open[n.place], op)
@@ -227,7 +227,7 @@ func (c *clients) ask(op *operation, then func(*operation)) {
 		n.reads++
 		op.request = n.reads
 		n.input(func() {
-			n.replica.Read(func(err error) { c.readAnswered(op, err, then) })
+			n.replica.Read(func(err error) { c.onReadResult(op, err, then) })
 		})
 		return
 	}
@@ -238,22 +238,23 @@ func (c *clients) ask(op *operation, then func(*operation)) {
 	cmd := c.send(op)
 	w.note("is asked to write", n, uint64(len(c.history)), op.sum)
 	n.input(func() {
-		n.replica.Propose(cmd, func(res replica.Result, err error) { c.writeAnswered(op, res, err, then) })
+		n.replica.Propose(cmd, func(res replica.Result, err error) { c.onWriteResult(op, res, err, then) })
 	})
 }
 
 // finish ends the client's wait for op and calls then, unless the wait has already ended.
 func (c *clients) finish(op *operation, then func(*operation)) {
-	if !op.over {
-		op.over = true
+	if !op.finished {
+		op.finished = true
 		c.w.note("client goes on from", op.node, uint64(op.call), uint64(op.outcome), checksum([]byte(op.value)))
 		then(op)
 	}
 }
 
-// next decides what a client does after op. If the outcome of a write is unknown, the client may
-// retry the same command, possibly on another server. Otherwise it starts a new operation.
-func (c *clients) next(op *operation) {
+// retryOrContinue decides what a client does after op. If the outcome of a write is unknown, the
+// client may retry the same command, possibly on another server. Otherwise it starts a new
+// operation.
+func (c *clients) retryOrContinue(op *operation) {
 	w := c.w
 	// If a retry is rejected, the outcome of the earlier attempts is still unknown.
 	unknown := op.outcome == pending || (op.outcome == refused && op.tries > 0)
@@ -276,7 +277,7 @@ func (c *clients) next(op *operation) {
 			again.node = w.nodes[c.hints[op.client]]
 		}
 		w.marks.hit(markRepeated)
-		c.ask(again, c.next)
+		c.ask(again, c.retryOrContinue)
 	})
 }
 
@@ -286,15 +287,15 @@ func (c *clients) answer(op *operation) bool {
 		fail(oneAnswer, "%v answers an operation twice", op.node)
 	}
 	op.answered = true
-	if !op.over {
+	if !op.finished {
 		c.clock++
 		op.ret = c.clock
 	}
-	return !op.over
+	return !op.finished
 }
 
-// writeAnswered checks the result of a write. If the client is still waiting, it gets the result.
-func (c *clients) writeAnswered(op *operation, res replica.Result, err error, then func(*operation)) {
+// onWriteResult checks the result of a write. If the client is still waiting, it gets the result.
+func (c *clients) onWriteResult(op *operation, res replica.Result, err error, then func(*operation)) {
 	switch {
 	case err == nil:
 		c.checkDone(op, res)
@@ -313,7 +314,7 @@ func (c *clients) writeAnswered(op *operation, res replica.Result, err error, th
 	switch {
 	case err == nil:
 		op.reply = &res
-		c.learn(op)
+		c.learnFromResult(op)
 		sentAt := c.commands[op.sum].op.sentAt
 		if op.keyed != nil {
 			op.keyed.answered(op)
@@ -369,15 +370,15 @@ func (c *clients) checkDone(op *operation, res replica.Result) {
 	op.result = result
 }
 
-// readAnswered runs when the replica allows or rejects a read. It reads the key from the server's
+// onReadResult runs when the replica allows or rejects a read. It reads the key from the server's
 // store at that moment, and checks that the store is not stale.
-func (c *clients) readAnswered(op *operation, err error, then func(*operation)) {
+func (c *clients) onReadResult(op *operation, err error, then func(*operation)) {
 	index := raft.Index(0)
 	switch {
 	case err == nil:
 		n := op.node
-		if n.replica.LastApplied() < op.before {
-			fail(noStaleRead, "%v serves a read at %d; %d was acknowledged or read before it began", n, n.replica.LastApplied(), op.before)
+		if n.replica.LastApplied() < op.minIndex {
+			fail(noStaleRead, "%v serves a read at %d; %d was acknowledged or read before it began", n, n.replica.LastApplied(), op.minIndex)
 		}
 		if n.view.State != raft.Leader {
 			c.w.marks.hit(markFollowerRead)

@@ -17,7 +17,7 @@ import (
 type command struct {
 	op        *operation      // the first operation that sent the command
 	sent      int             // how often the command was sent
-	refused   int             // how often a server rejected the command without appending it
+	rejected  int             // how often a server rejected the command without appending it
 	committed int             // how often the command was committed
 	result    *kvstore.Result // the result of its first application, if it belongs to a session
 	never     bool            // whether a client was told that the command has no effect
@@ -100,7 +100,7 @@ func (c *clients) register(op *operation, data []byte) []byte {
 func (c *clients) refuse(op *operation) {
 	op.outcome = refused
 	cmd := c.commands[op.sum]
-	cmd.refused++
+	cmd.rejected++
 	cmd.checkCount(fmt.Sprintf("%v refuses it", op.node))
 }
 
@@ -122,9 +122,9 @@ func (c *clients) committed(sum uint64, i raft.Index) {
 	c.effects = append(c.effects, effect{index: i, op: cmd.op, at: c.clock})
 }
 
-// checkCount checks that a command is not committed more often than servers have accepted it.
+// checkCount checks that a command is committed at most once for each attempt that was not rejected.
 func (cmd *command) checkCount(when string) {
-	if cmd.committed > cmd.sent-cmd.refused {
-		fail(committedAsOftenAsSent, "a command that was sent %d times and refused %d times is committed %d times (%s)", cmd.sent, cmd.refused, cmd.committed, when)
+	if cmd.committed > cmd.sent-cmd.rejected {
+		fail(committedAsOftenAsSent, "a command that was sent %d times and refused %d times is committed %d times (%s)", cmd.sent, cmd.rejected, cmd.committed, when)
 	}
 }

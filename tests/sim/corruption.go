@@ -23,7 +23,7 @@ import (
 // corrupt corrupts the disk of a random server. If the server is running, it crashes first.
 func (w *world) corrupt() {
 	n := w.anyNode()
-	if w.corrupted >= w.profile.maxCorrupted || !w.mayCorrupt(n) {
+	if w.corruptedDisks >= w.profile.maxCorrupted || !w.mayCorrupt(n) {
 		return
 	}
 	if n.up {
@@ -32,9 +32,9 @@ func (w *world) corrupt() {
 	// Decide now whether the unsynced writes survive. Otherwise a later power cut could remove
 	// the frames that prove that the corrupted data had been synced.
 	n.disk.Crash(drawFrom(w.rand, simdisk.LoseUnsynced, simdisk.KeepAll))
-	files := w.damage(n)
+	files := w.corruptFiles(n)
 	if len(files) > 0 {
-		w.corrupted++
+		w.corruptedDisks++
 		n.damaged = files
 	}
 }
@@ -59,13 +59,13 @@ func (w *world) mayCorrupt(n *node) bool {
 	return isHealthyVoter && c.Voters() >= 3 && corruptedVoters < largestMinority
 }
 
-// damage corrupts some bytes of n's WAL or snapshots. It returns the names of the files that it
-// changed, or nil if it found no suitable place.
+// corruptFiles corrupts some bytes of n's WAL or snapshots. It returns the names of the files that
+// it changed, or nil if it found no suitable place.
 //
 // It spares the end of the WAL, where recovery cannot tell corruption from a torn write that was
 // never acknowledged. A bit may flip in the newest frame of Saves only if an idle mark follows that
 // frame. Larger corruptions always spare both the frame and the mark.
-func (w *world) damage(n *node) []string {
+func (w *world) corruptFiles(n *node) []string {
 	spared := n.unprovedFrames()
 	if len(n.logFiles()) > 0 && w.rand.oneIn(4) {
 		return w.mixCopies(n, spared)
@@ -78,7 +78,7 @@ func (w *world) damage(n *node) []string {
 		return nil
 	}
 	name := drawFrom(w.rand, names...)
-	if _, used := n.used(name); used == 0 {
+	if _, used := n.readUsed(name); used == 0 {
 		return nil // The file was still being created.
 	}
 	switch w.rand.IntN(3) {
@@ -91,8 +91,8 @@ func (w *world) damage(n *node) []string {
 	}
 }
 
-// used returns the contents of a file, and their length without the trailing zeros.
-func (n *node) used(name string) (data []byte, used int64) {
+// readUsed returns the contents of a file, and their length without the trailing zeros.
+func (n *node) readUsed(name string) (data []byte, used int64) {
 	data, err := n.disk.ReadFile(name)
 	if err != nil {
 		panic(err)
@@ -106,7 +106,7 @@ func (n *node) used(name string) (data []byte, used int64) {
 
 // flipBit flips a random bit in the used part of a file.
 func (w *world) flipBit(n *node, name string, spared []extent) []string {
-	_, used := n.used(name)
+	_, used := n.readUsed(name)
 	at := w.rand.Int64N(used)
 	flipped := extent{name, at, at + 1}
 	if len(spared) == 1 && flipped.overlaps(spared[0]) {
@@ -118,10 +118,10 @@ func (w *world) flipBit(n *node, name string, spared []extent) []string {
 	return []string{name}
 }
 
-// sectors draws one to four consecutive sectors that begin in the used part of a file. It returns
-// ok == false if they overlap a spared extent.
-func (w *world) sectors(n *node, name string, spared []extent) (e extent, data []byte, ok bool) {
-	data, used := n.used(name)
+// drawSectors draws one to four consecutive sectors that begin in the used part of a file. It
+// returns ok == false if they overlap a spared extent.
+func (w *world) drawSectors(n *node, name string, spared []extent) (e extent, data []byte, ok bool) {
+	data, used := n.readUsed(name)
 	from := w.rand.Int64N(used) / simdisk.SectorBytes * simdisk.SectorBytes
 	length := simdisk.SectorBytes * w.rand.between(1, 4)
 	e = extent{name, from, min(int64(len(data)), from+length)}
@@ -130,7 +130,7 @@ func (w *world) sectors(n *node, name string, spared []extent) (e extent, data [
 
 // loseSectors zeroes a few sectors, as if a synced write had never reached the disk.
 func (w *world) loseSectors(n *node, name string, spared []extent) []string {
-	e, _, ok := w.sectors(n, name, spared)
+	e, _, ok := w.drawSectors(n, name, spared)
 	if !ok {
 		return nil
 	}
@@ -143,12 +143,12 @@ func (w *world) loseSectors(n *node, name string, spared []extent) []string {
 // misdirect copies a few sectors to the wrong place, in the same file or in another file. Half of
 // the time it also zeroes the original sectors, as if the write had never reached them.
 func (w *world) misdirect(n *node, name string, names []string, spared []extent) []string {
-	src, data, ok := w.sectors(n, name, spared)
+	src, data, ok := w.drawSectors(n, name, spared)
 	target := drawFrom(w.rand, names...)
-	if _, used := n.used(target); used == 0 || !ok {
+	if _, used := n.readUsed(target); used == 0 || !ok {
 		return nil
 	}
-	dst, _, ok := w.sectors(n, target, append(spared, src))
+	dst, _, ok := w.drawSectors(n, target, append(spared, src))
 	if !ok {
 		return nil
 	}
@@ -169,9 +169,9 @@ func (w *world) misdirect(n *node, name string, names []string, spared []extent)
 func (w *world) mixCopies(n *node, spared []extent) []string {
 	names := n.logFiles()
 	name := drawFrom(w.rand, names...)
-	data, _ := n.used(name)
+	data, _ := n.readUsed(name)
 	frames := slices.DeleteFunc(framesIn(name, data), func(f extent) bool {
-		holdsSaves := data[f.from+frameHeadBytes] == frameOfSaves
+		holdsSaves := data[f.from+frameHeaderBytes] == frameOfSaves
 		// A final zero may be an entry count or a length, rather than a byte of an entry's data.
 		endsInEntry := data[f.to-1] != 0
 		return slices.ContainsFunc(spared, f.overlaps) || !holdsSaves || !endsInEntry
@@ -183,7 +183,7 @@ func (w *world) mixCopies(n *node, spared []extent) []string {
 	frame := slices.Clone(data[f.from:f.to])
 	frame[len(frame)-1] ^= 1
 	salt := saltOf(data)
-	payloadCRC := crc32.Update(salt, castagnoli, frame[frameHeadBytes:])
+	payloadCRC := crc32.Update(salt, castagnoli, frame[frameHeaderBytes:])
 	binary.LittleEndian.PutUint32(frame[payloadCRCAt:], payloadCRC)
 	headerCRC := crc32.Update(salt, castagnoli, frame[:headerCRCAt])
 	binary.LittleEndian.PutUint32(frame[headerCRCAt:], headerCRC)
@@ -193,14 +193,14 @@ func (w *world) mixCopies(n *node, spared []extent) []string {
 	return []string{name}
 }
 
-// failedStart handles an error during recovery, and fails the run unless an injected fault explains
+// onStartError handles an error during recovery, and fails the run unless an injected fault explains
 // the error. The argument before is the fingerprint of the files before the failed step.
-func (n *node) failedStart(err error, before uint64) {
+func (n *node) onStartError(err error, before uint64) {
 	var found *wal.CorruptError
 	w := n.w
 	switch {
 	case errors.As(err, &found) && n.damaged != nil:
-		n.refusesToStart(found, before)
+		n.onCorruptionFound(found, before)
 	case errors.Is(err, errDisk):
 		w.marks.hit(markReadError)
 		n.startLater()
@@ -215,12 +215,12 @@ func (n *node) failedStart(err error, before uint64) {
 // startLater ends a process that failed to start, and schedules another attempt.
 func (n *node) startLater() {
 	n.disk.Crash(simdisk.KillProcess)
-	n.planRestart()
+	n.scheduleRestart()
 }
 
-// refusesToStart handles a server that has detected corruption. It checks that the server reports
+// onCorruptionFound handles a server that has detected corruption. It checks that the server reports
 // an offset in a corrupted file, and that the server has not modified any file.
-func (n *node) refusesToStart(found *wal.CorruptError, before uint64) {
+func (n *node) onCorruptionFound(found *wal.CorruptError, before uint64) {
 	data, err := n.disk.ReadFile(found.File)
 	rightFile := err == nil && slices.Contains(n.damaged, found.File)
 	offsetInFile := found.Offset >= 0 && found.Offset <= int64(len(data))
@@ -230,18 +230,18 @@ func (n *node) refusesToStart(found *wal.CorruptError, before uint64) {
 	if before != n.fingerprint() {
 		fail(damageReported, "%v reports %v, and has changed its files", n, found)
 	}
-	n.w.marks.hit(markRefused)
+	n.w.marks.hit(markCorruptionDetected)
 	n.w.note("REFUSES TO START", n, uint64(found.Offset))
 	n.disk.Crash(simdisk.KillProcess)
-	n.neverRestarts()
+	n.markUnrecoverable()
 }
 
-// neverRestarts keeps the server down for good, and has the operator replace it.
-func (n *node) neverRestarts() {
+// markUnrecoverable keeps the server down for good, and has the operator replace it.
+func (n *node) markUnrecoverable() {
 	n.phase++ // cancels any scheduled restart
 	n.dead = true
 	n.wanted = false
-	n.replaced = true
+	n.toBeReplaced = true
 	n.w.beginReconciling()
 }
 
@@ -252,17 +252,17 @@ func (n *node) fingerprint() uint64 {
 	}
 	var all []byte
 	for _, name := range n.disk.Files() {
-		data, _ := n.used(name)
+		data, _ := n.readUsed(name)
 		all = append(all, name...)
 		all = append(all, data...)
 	}
 	return checksum(all)
 }
 
-// startedWell records that recovery succeeded, which means that any corruption was harmless.
-func (n *node) startedWell() {
+// onRecovered records that recovery succeeded, which means that any corruption was harmless.
+func (n *node) onRecovered() {
 	if n.damaged != nil {
-		n.w.marks.hit(markHarmless)
+		n.w.marks.hit(markHarmlessCorruption)
 	}
 	n.damaged = nil
 }
@@ -279,7 +279,7 @@ func (e extent) overlaps(o extent) bool { return e.file == o.file && e.from < o.
 const (
 	segmentHeaderBytes = 512
 	segmentSaltAt      = 32
-	frameHeadBytes     = 24
+	frameHeaderBytes   = 24
 	payloadCRCAt       = 4  // offset of the payload's checksum in a frame header
 	headerCRCAt        = 20 // offset of the header's own checksum
 	frameOfSaves       = 1  // first payload byte of a frame that holds Saves
@@ -311,9 +311,9 @@ func (n *node) unprovedFrames() (unproved []extent) {
 		return nil
 	}
 	name := names[len(names)-1]
-	data, _ := n.used(name)
+	data, _ := n.readUsed(name)
 	for _, f := range framesIn(name, data) {
-		if data[f.from+frameHeadBytes] == frameOfSaves {
+		if data[f.from+frameHeaderBytes] == frameOfSaves {
 			unproved = nil
 		}
 		if len(unproved) > 1 {
@@ -330,10 +330,10 @@ func framesIn(name string, b []byte) (frames []extent) {
 		return nil
 	}
 	salt := saltOf(b)
-	for at := segmentHeaderBytes; at+frameHeadBytes < len(b); {
-		head := b[at : at+frameHeadBytes]
+	for at := segmentHeaderBytes; at+frameHeaderBytes < len(b); {
+		head := b[at : at+frameHeaderBytes]
 		length := int(binary.LittleEndian.Uint32(head))
-		end := at + frameHeadBytes + length
+		end := at + frameHeaderBytes + length
 		storedCRC := binary.LittleEndian.Uint32(head[headerCRCAt:])
 		if length == 0 || end > len(b) || crc32.Update(salt, castagnoli, head[:headerCRCAt]) != storedCRC {
 			break

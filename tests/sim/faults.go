@@ -52,9 +52,9 @@ func (w *world) repeat(mean int64, happen func()) {
 	})
 }
 
-// endFault schedules the end of a fault. If the fault phase is over by then, end is not called,
-// because checkRecovery has decided which faults remain.
-func (w *world) endFault(delay int64, end func()) {
+// scheduleFaultEnd schedules the end of a fault. If the fault phase is over by then, end is not
+// called, because checkRecovery has decided which faults remain.
+func (w *world) scheduleFaultEnd(delay int64, end func()) {
 	w.at(delay, func() {
 		if !w.faultFree {
 			end()
@@ -156,7 +156,7 @@ func (w *world) slowDisk() {
 		w.marks.hit(markDiskHung)
 		w.note("FAULT: its disk hangs", n)
 		n.slowLog, n.slowFiles = true, true
-		w.endFault(w.rand.between(100, 6000)*millisecond, n.drainDisk)
+		w.scheduleFaultEnd(w.rand.between(100, 6000)*millisecond, n.drainDisk)
 		return
 	}
 	w.marks.hit(markDiskSlow)
@@ -164,7 +164,8 @@ func (w *world) slowDisk() {
 	w.note("FAULT: its disk is slow", n)
 }
 
-// delayFlush sometimes postpones the next Flush of a candidate that has requested votes.
+// delayFlush sometimes postpones the next Flush of a candidate that has requested votes. The inputs
+// that arrive until that Flush form a large batch.
 //
 // A server that is held up, by a slow call or by the garbage collector, handles everything that
 // arrived meanwhile in one batch. A candidate's batch is the most eventful: the candidate may win
@@ -184,7 +185,7 @@ func (n *node) delayFlush() {
 	n.batchUntil = min(w.profile.faultTime, w.now+w.rand.between(10, 6*electionTicks)*tickPeriod)
 	w.note("FAULT: it does not Flush for µs", n, uint64(n.batchUntil-w.now))
 	for range 4 {
-		w.inPhase(w.rand.between(0, n.batchUntil-w.now), n, func() { w.askOne(opSet, n) })
+		w.scheduleInGeneration(w.rand.between(0, n.batchUntil-w.now), n, func() { w.sendOneOperation(opSet, n) })
 	}
 }
 

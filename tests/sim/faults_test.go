@@ -91,7 +91,7 @@ func TestEventsComeInTheOrderOfTimeAndThenOfPlanning(t *testing.T) {
 
 func TestExponentialDrawsHaveTheirMean(t *testing.T) {
 	const draws, mean = 20000, 10000
-	r, sum := newChance(1, 1), int64(0)
+	r, sum := newRandomStream(1, 1), int64(0)
 	for range draws {
 		sum += r.exponential(mean)
 	}

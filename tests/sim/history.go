@@ -13,8 +13,9 @@ import (
 // real time, so it is far longer than a check takes even on an overloaded machine.
 const historyTimeout = 5 * time.Minute
 
-// register is the sequential model of one key. Its state is the key's value, or "" for no value.
-var register = porcupine.Model{
+// registerModel is the sequential model of one key. Its state is the key's value, or "" for no
+// value.
+var registerModel = porcupine.Model{
 	Init: func() any { return "" },
 	Step: func(state, input, _ any) (bool, any) {
 		op := input.(*operation)
@@ -62,7 +63,7 @@ func (c *clients) checkHistory() {
 		}
 	}
 	for _, key := range keys {
-		switch porcupine.CheckOperationsTimeout(register, byKey[key], historyTimeout) {
+		switch porcupine.CheckOperationsTimeout(registerModel, byKey[key], historyTimeout) {
 		case porcupine.Illegal:
 			fail(linearizability, "no order of the operations on %s explains what its clients were told", key)
 		case porcupine.Unknown:

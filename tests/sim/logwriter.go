@@ -46,11 +46,12 @@ func (l *logWriter) next() {
 	}
 	l.busy = true
 	w := l.n.w
-	w.inPhase(w.rand.between(0, w.profile.writeDelay), l.n, l.write)
+	w.scheduleInGeneration(w.rand.between(0, w.profile.writeDelay), l.n, l.write)
 }
 
-// operationsOfSwitch is roughly how many file operations the WAL needs to switch to a new snapshot.
-const operationsOfSwitch = 14
+// snapshotSwitchOperations is roughly how many file operations it takes to make a new snapshot the
+// current one.
+const snapshotSwitchOperations = 14
 
 // write writes all queued Saves to the WAL as one batch, and schedules their sync.
 func (l *logWriter) write() {
@@ -64,15 +65,15 @@ func (l *logWriter) write() {
 		saves[k] = p.save
 	}
 	w.recorder.write("write %v", l.n)
-	w.noteDetail("writes Saves", l.n, saves[0].Seq, saves[len(saves)-1].Seq)
+	w.traceDetail("writes Saves", l.n, saves[0].Seq, saves[len(saves)-1].Seq)
 	hasSnapshot := slices.ContainsFunc(saves, func(s raft.Save) bool { return s.Snapshot.Index > 0 })
 	segmentsBefore := 0
 	if hasSnapshot {
-		l.n.cutPowerSoon(3*w.profile.fileCuts, operationsOfSwitch)
+		l.n.cutPowerSoon(3*w.profile.fileCuts, snapshotSwitchOperations)
 		segmentsBefore = len(l.n.logFiles())
 	}
 	err := l.n.dir.Log().Write(saves...)
-	crashed := l.n.powerFailed(crashInSwitch)
+	crashed := l.n.crashIfPowerFailed(crashInSwitch)
 	if crashed {
 		w.marks.hit(markCutInSwitch)
 		return
@@ -97,7 +98,7 @@ func (l *logWriter) planSync() {
 		return
 	}
 	planned := l.syncs
-	l.n.w.inPhase(l.n.diskLatency(), l.n, func() {
+	l.n.w.scheduleInGeneration(l.n.diskLatency(), l.n, func() {
 		if planned == l.syncs {
 			l.sync()
 		}
@@ -119,24 +120,24 @@ func (l *logWriter) sync() {
 	for _, p := range batch {
 		w.check.durable(l.n, p.save)
 	}
-	w.noteDetail("has synced Saves up to", l.n, batch[len(batch)-1].save.Seq)
+	w.traceDetail("has synced Saves up to", l.n, batch[len(batch)-1].save.Seq)
 	if w.rand.perMille(w.profile.crashAtEdge) {
 		l.n.crash(crashAfterSync)
 		return
 	}
-	up := l.reportLater(batch)
+	up := l.reportMaybeLate(batch)
 	if !up {
 		return
 	}
 	l.next()
 	if !l.busy && w.profile.markIdle {
-		w.inPhase(100*millisecond, l.n, l.markIdle)
+		w.scheduleInGeneration(100*millisecond, l.n, l.markIdle)
 	}
 }
 
-// reportLater reports a durable batch to the replica. It sometimes delays the report while the disk
-// continues to write, but it never reorders Saves. It returns false if the server has crashed.
-func (l *logWriter) reportLater(batch []pendingSave) bool {
+// reportMaybeLate reports a durable batch to the replica. It sometimes delays the report while the
+// disk continues to write, but it never reorders Saves. It returns false if the server has crashed.
+func (l *logWriter) reportMaybeLate(batch []pendingSave) bool {
 	w := l.n.w
 	alreadyDelayed := len(l.durable) > 0
 	l.durable = append(l.durable, batch...)
@@ -144,8 +145,8 @@ func (l *logWriter) reportLater(batch []pendingSave) bool {
 		return true // The delayed report will include this batch.
 	}
 	if w.rand.perMille(w.profile.rare.lateSync) {
-		w.marks.hit(markLateNote)
-		w.inPhase(w.rand.between(1, maxLate), l.n, func() { l.report() })
+		w.marks.hit(markLateSyncReport)
+		w.scheduleInGeneration(w.rand.between(1, maxLate), l.n, func() { l.report() })
 		return true
 	}
 	return l.report()

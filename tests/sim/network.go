@@ -25,10 +25,10 @@ const (
 	timeoutNowReply
 	readIndex
 	readIndexReply
-	messageKinds
+	numMessageKinds
 )
 
-var messageNames = [messageKinds]string{
+var messageNames = [numMessageKinds]string{
 	"", "RequestVote", "RequestVoteReply", "AppendEntries", "AppendEntriesReply", "InstallSnapshot",
 	"InstallSnapshotReply", "TimeoutNow", "TimeoutNowReply", "ReadIndex", "ReadIndexReply",
 }
@@ -62,7 +62,7 @@ type network struct {
 // parked holds back all messages of one kind on one link, until unpark releases them.
 type parked struct {
 	from, to *node
-	message  message
+	kind     message
 	held     []func()
 }
 
@@ -86,7 +86,7 @@ func (nw *network) carry(m message, from, to *node, old bool, arrive func()) {
 		nw.deliver(m, from, to, old, nw.delay(m), arrive)
 		return
 	}
-	if nw.parked.from == from && nw.parked.to == to && nw.parked.message == m {
+	if nw.parked.from == from && nw.parked.to == to && nw.parked.kind == m {
 		nw.parked.held = append(nw.parked.held, func() { nw.deliver(m, from, to, old, nw.delay(m), arrive) })
 		return
 	}
@@ -95,7 +95,7 @@ func (nw *network) carry(m message, from, to *node, old bool, arrive func()) {
 		nw.deliver(m, from, to, old, nw.delay(m)+w.rand.between(0, p.maxRepeatDelay), arrive)
 	}
 	if w.rand.perMille(p.loss) {
-		w.noteMessage("the network loses", m, from, to, nil)
+		w.traceMessage("the network loses", m, from, to, nil)
 		return
 	}
 	if w.rand.perMille(p.clog) {
@@ -109,8 +109,9 @@ func (nw *network) carry(m message, from, to *node, old bool, arrive func()) {
 // of large messages.
 const largePacket = 200
 
-// uplink queues a packet on its sender's uplink, and returns the time until the packet has left.
-func (nw *network) uplink(from *node, size int) int64 {
+// reserveUplink queues a packet on its sender's uplink, and returns the time until the packet has
+// left.
+func (nw *network) reserveUplink(from *node, size int) int64 {
 	w := nw.w
 	if w.profile.uplink == 0 || w.faultFree || size < largePacket {
 		return 0
@@ -148,7 +149,7 @@ func (nw *network) deliver(m message, from, to *node, old bool, delay int64, arr
 		overflowed := !nw.leave(from, to, p)
 		purged := nw.epoch != purgesBefore
 		if overflowed || purged || !to.up || nw.cut[from.place][to.place] {
-			w.noteMessage("the network loses", m, from, to, nil)
+			w.traceMessage("the network loses", m, from, to, nil)
 			return
 		}
 		if w.faultFree && old && w.mayDepose(m, to) {

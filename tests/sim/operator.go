@@ -18,8 +18,8 @@ func (w *world) wanted() []*node {
 
 // beginReconciling starts reconcileMembers, unless it is already running.
 func (w *world) beginReconciling() {
-	if !w.reconciles {
-		w.reconciles = true
+	if !w.reconciling {
+		w.reconciling = true
 		w.at(0, w.reconcileMembers)
 	}
 }
@@ -31,7 +31,7 @@ func (w *world) reconcileMembers() {
 		return
 	}
 	w.at(w.rand.between(10, 100)*millisecond, w.reconcileMembers)
-	w.replaceDead()
+	w.replaceUnrecoverable()
 	leader := w.leader()
 	if leader == nil {
 		return
@@ -53,11 +53,12 @@ func (w *world) reconcileMembers() {
 	}
 }
 
-// replaceDead replaces each server that can never start again, once its removal is committed.
-func (w *world) replaceDead() {
+// replaceUnrecoverable replaces each server that can never start again, once its removal is
+// committed.
+func (w *world) replaceUnrecoverable() {
 	for _, n := range w.nodes {
 		if n.dead && !n.wiped && !w.check.isMember(n.id) {
-			w.marks.hit(markExchanged)
+			w.marks.hit(markCorruptedReplaced)
 			w.wipe(n)
 		}
 	}
@@ -93,7 +94,7 @@ func (w *world) changeOnce(at *node) {
 			}
 		})
 	case k < 50:
-		cannotRejoin := func(n *node) bool { return n.wanted || n.wiped || n.replaced }
+		cannotRejoin := func(n *node) bool { return n.wanted || n.wiped || n.toBeReplaced }
 		removed := slices.DeleteFunc(slices.Clone(w.nodes), cannotRejoin)
 		if len(removed) > 0 {
 			again := drawFrom(w.rand, removed...)
@@ -103,7 +104,7 @@ func (w *world) changeOnce(at *node) {
 	case k < 65 && mayRemove && len(w.nodes) < w.profile.maxNodes():
 		n := drawFrom(w.rand, members...)
 		n.wanted = false
-		n.replaced = true
+		n.toBeReplaced = true
 		w.remove(at, n)
 	case k >= 65 && mayRemove:
 		n := drawFrom(w.rand, members...)
@@ -173,7 +174,7 @@ func isOneOf(err error, others ...error) bool {
 }
 
 func (w *world) add(leader, n *node) {
-	w.joins(n)
+	w.onAdd(n)
 	w.note("is asked to add", leader, uint64(n.place+1))
 	w.recorder.write("add %v at %v", n, leader)
 	w.ask(leader, func(done func(error)) { leader.replica.AddLearner(n.member(), done) }, func(err error) {
@@ -206,7 +207,7 @@ func (w *world) removed(leader, n *node, err error) {
 					leader, n, err, latest.index)
 			}
 		}
-		if n.replaced && !w.check.isMember(n.id) {
+		if n.toBeReplaced && !w.check.isMember(n.id) {
 			w.at(w.rand.between(0, 200)*millisecond, func() { w.wipe(n) })
 		}
 	case !isOneOf(err, raft.ErrLastVoter):
@@ -225,10 +226,10 @@ func (w *world) transfer(n *node) {
 	}
 	w.note("is asked to transfer its leadership", n)
 	requestedAt := n.ticks
-	n.transfers = append(n.transfers, requestedAt)
+	n.transferTicks = append(n.transferTicks, requestedAt)
 	w.ask(n, func(done func(error)) { n.replica.TransferLeadership(to, done) }, func(err error) {
-		k := slices.Index(n.transfers, requestedAt)
-		n.transfers = slices.Delete(n.transfers, k, k+1)
+		k := slices.Index(n.transferTicks, requestedAt)
+		n.transferTicks = slices.Delete(n.transferTicks, k, k+1)
 		switch leads := n.replica.Raft().State() == raft.Leader; {
 		case err == nil && leads && to != n.id:
 			fail(trueAnswers, "%v says that it has transferred its leadership, and leads", n)
@@ -246,10 +247,10 @@ const maxTransferTicks = 10*electionTicks + 5
 
 // checkTransferEnds checks that every leadership transfer succeeds or fails in time (thesis §3.10).
 func (n *node) checkTransferEnds() {
-	if len(n.transfers) == 0 || n.inLargeBatch() {
+	if len(n.transferTicks) == 0 || n.inLargeBatch() {
 		return
 	}
-	if waited := n.ticks - n.transfers[0]; waited > maxTransferTicks {
+	if waited := n.ticks - n.transferTicks[0]; waited > maxTransferTicks {
 		fail(transferEnds, "%v has not answered after %d ticks", n, waited)
 	}
 }

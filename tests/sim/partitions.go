@@ -19,7 +19,7 @@ func (w *world) partition() {
 	kind := w.rand.IntN(partitionKinds)
 	w.marks.hit(markPartition)
 	w.note("FAULT: partition", nil, uint64(kind))
-	w.endFault(50*millisecond+w.rand.exponential(w.profile.partitionMean), func() {
+	w.scheduleFaultEnd(50*millisecond+w.rand.exponential(w.profile.partitionMean), func() {
 		w.note("the partition ends", nil)
 		w.network.mend()
 	})
@@ -152,9 +152,9 @@ func (w *world) park() {
 	from := w.anyNode()
 	to := w.anyNodeOrLeader()
 	w.marks.hit(markParked)
-	m := message(1 + w.rand.IntN(int(messageKinds)-1))
-	w.network.parked = parked{from: from, to: to, message: m}
-	w.noteMessage("FAULT: holds back to", m, from, to, nil)
+	m := message(1 + w.rand.IntN(int(numMessageKinds)-1))
+	w.network.parked = parked{from: from, to: to, kind: m}
+	w.traceMessage("FAULT: holds back to", m, from, to, nil)
 }
 
 // mute drops all packets from n for a while. The server still receives packets.
@@ -164,16 +164,16 @@ func (w *world) mute(n *node) {
 	for k := range w.nodes {
 		w.network.cut[n.place][k] = true
 	}
-	w.endFault(w.rand.between(100, 1200)*millisecond, func() { clear(w.network.cut[n.place]) })
+	w.scheduleFaultEnd(w.rand.between(100, 1200)*millisecond, func() { clear(w.network.cut[n.place]) })
 }
 
-// cutOff isolates n for a random time, which usually lets the other servers elect a leader.
-func (w *world) cutOff(n *node) { w.cutOffFor(n, w.rand.between(100, 1200)*millisecond) }
+// isolateBriefly isolates n for a random time, which usually lets the other servers elect a leader.
+func (w *world) isolateBriefly(n *node) { w.isolateFor(n, w.rand.between(100, 1200)*millisecond) }
 
-// cutOffFor isolates n for the given duration.
-func (w *world) cutOffFor(n *node, duration int64) {
+// isolateFor isolates n for the given duration.
+func (w *world) isolateFor(n *node, duration int64) {
 	w.isolate(n)
-	w.endFault(duration, func() {
+	w.scheduleFaultEnd(duration, func() {
 		for _, o := range w.nodes {
 			w.connect(n, o)
 		}

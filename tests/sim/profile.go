@@ -98,7 +98,7 @@ type profile struct {
 	expiring               int   // share of operations on keys with a TTL
 	repeats                int   // limit on the retries of a write whose outcome is unknown
 	repeatDelay            int64 // mean delay before such a retry
-	accepted               int   // share of writes that a node retries for its client (see accepting.go)
+	accepted               int   // share of writes that a node retries itself (see accepting.go)
 	newSessions            int   // share of writes that open a session instead, or 0 for no sessions
 	keyed                  int   // share of writes with an idempotency key
 	window                 int   // number of keyed writes whose results the store remembers
@@ -124,7 +124,7 @@ const noSnapshots = 1 << 30
 
 // drawProfile draws the parameters of a run. Adding or reordering a draw changes what every seed
 // does.
-func drawProfile(r chance) profile {
+func drawProfile(r randomStream) profile {
 	p := profile{faultTime: r.between(4, 15) * second}
 	p.nodes = drawFrom(r, 1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 5, 5, 7)
 	p.growth = drawFrom(r, allFounders, allFounders, growsBeforeFaults, growsDuringFaults)
@@ -172,7 +172,7 @@ func drawProfile(r chance) profile {
 	return p
 }
 
-func (p *profile) drawServer(r chance) {
+func (p *profile) drawServer(r randomStream) {
 	p.raft = raft.Config{ElectionTicks: electionTicks, HeartbeatTicks: 5}
 	p.raft.MaxInflight = drawFrom(r, 1, 2, 4, 16)
 	p.raft.MaxBatchBytes = drawFrom(r, 1, 64, 512, 1<<20)
@@ -191,7 +191,7 @@ func (p *profile) drawServer(r chance) {
 	}
 }
 
-func (p *profile) drawNetwork(r chance) {
+func (p *profile) drawNetwork(r randomStream) {
 	p.delayMin, p.delayMean = 200, 500
 	if r.oneIn(2) {
 		p.delayMin = r.between(0, 15) * millisecond
@@ -212,7 +212,7 @@ func (p *profile) drawNetwork(r chance) {
 	p.refuseConnections = r.oneIn(2)
 }
 
-func (p *profile) drawLinks(r chance) {
+func (p *profile) drawLinks(r randomStream) {
 	if r.oneIn(4) {
 		p.uplink = drawFrom[int64](r, 10_000, 40_000, 200_000)
 	}
@@ -237,7 +237,7 @@ func (p *profile) drawLinks(r chance) {
 	}
 }
 
-func (p *profile) drawCrashes(r chance) {
+func (p *profile) drawCrashes(r randomStream) {
 	p.downMean = r.between(1, 1500) * millisecond
 	if r.oneIn(2) {
 		p.crashEvery = r.between(300, 5000) * millisecond
@@ -260,7 +260,7 @@ func (p *profile) drawCrashes(r chance) {
 	p.rare.draw(r)
 }
 
-func (p *profile) drawDisk(r chance) {
+func (p *profile) drawDisk(r randomStream) {
 	p.writeDelay = drawFrom[int64](r, 0, 50, 5000)
 	p.diskMin, p.diskMean = 100, 300
 	if r.oneIn(2) {
@@ -283,7 +283,7 @@ func (p *profile) drawDisk(r chance) {
 	}
 }
 
-func (p *profile) drawCorruption(r chance) {
+func (p *profile) drawCorruption(r randomStream) {
 	if r.oneIn(4) && p.nodes >= 3 {
 		p.corruptEvery = r.between(300, 3000) * millisecond
 		p.maxCorrupted = int(r.between(1, 4))
@@ -295,7 +295,7 @@ func (p *profile) drawCorruption(r chance) {
 
 // drawSnapshots decides whether servers take snapshots constantly, occasionally or never, and
 // which faults the snapshot files suffer.
-func (p *profile) drawSnapshots(r chance) {
+func (p *profile) drawSnapshots(r randomStream) {
 	p.snapshotBytes = drawFrom(r, 1, 1, 200, 1000, noSnapshots)
 	p.raft.TrailingBytes = drawFrom(r, -1, -1, 100, 500, 4<<20)
 	p.chunkBytes = drawFrom(r, 64, 256, raft.MaxChunkBytes)
@@ -311,10 +311,10 @@ func (p *profile) drawSnapshots(r chance) {
 	}
 }
 
-func (p *profile) drawClients(r chance) {
+func (p *profile) drawClients(r randomStream) {
 	p.clients = int(r.between(1, 12))
 	p.keys = int(r.between(1, 5))
-	// Together, the clients send up to between 10 and 200 operations per virtual second.
+	// This caps the clients' combined rate at 10 to 200 operations per virtual second.
 	p.think = int64(p.clients) * r.between(5, 100) * millisecond
 	p.clientTimeout = drawFrom[int64](r, 200, 1000, 5000) * millisecond
 	p.readShare = int(r.between(100, 800))
@@ -348,8 +348,8 @@ func (p *profile) endFaults() {
 // maxNodes returns the largest number of servers that a run can have, including replacements.
 func (p *profile) maxNodes() int { return p.nodes + p.spares + p.maxCorrupted }
 
-// unset matches a field with a zero value in the output of %+v.
-var unset = regexp.MustCompile(`\w+:(0|false|<nil>)? `)
+// zeroField matches a field with a zero value in the output of %+v.
+var zeroField = regexp.MustCompile(`\w+:(0|false|<nil>)? `)
 
 // String lists the fields that are not zero.
-func (p *profile) String() string { return unset.ReplaceAllString(fmt.Sprintf("%+v", *p), "") }
+func (p *profile) String() string { return zeroField.ReplaceAllString(fmt.Sprintf("%+v", *p), "") }

@@ -4,11 +4,11 @@ package sim
 
 // event is a function that runs at a given virtual time.
 type event struct {
-	at    int64  // virtual time, in µs
-	seq   uint64 // the order in which the events were scheduled
-	node  *node  // the server on which the event runs, or nil
-	phase uint64 // the server's generation that the event requires, or 0 for any
-	run   func()
+	at         int64  // virtual time, in µs
+	seq        uint64 // the order in which the events were scheduled
+	node       *node  // the server on which the event runs, or nil
+	generation uint64 // the server's generation that the event requires, or 0 for any
+	run        func()
 }
 
 // queue is a binary heap of events, ordered by time. Events with the same time run in the order

@@ -12,13 +12,15 @@ const (
 	serverStreams // the first of the servers' streams
 )
 
-// chance is one seeded stream of random numbers.
-type chance struct{ *rand.Rand }
+// randomStream is one seeded stream of random numbers.
+type randomStream struct{ *rand.Rand }
 
-func newChance(seed, stream uint64) chance { return chance{rand.New(rand.NewPCG(seed, stream))} }
+func newRandomStream(seed, stream uint64) randomStream {
+	return randomStream{rand.New(rand.NewPCG(seed, stream))}
+}
 
 // Read implements io.Reader.
-func (c chance) Read(p []byte) (int, error) {
+func (c randomStream) Read(p []byte) (int, error) {
 	for k := range p {
 		p[k] = byte(c.Uint32())
 	}
@@ -26,20 +28,20 @@ func (c chance) Read(p []byte) (int, error) {
 }
 
 // oneIn returns true with probability 1/n.
-func (c chance) oneIn(n int) bool { return c.IntN(n) == 0 }
+func (c randomStream) oneIn(n int) bool { return c.IntN(n) == 0 }
 
 // drawFrom returns one of choices at random. Callers repeat a choice to make it more likely.
-func drawFrom[T any](c chance, choices ...T) T { return choices[c.IntN(len(choices))] }
+func drawFrom[T any](c randomStream, choices ...T) T { return choices[c.IntN(len(choices))] }
 
 // perMille returns true with probability n/1000.
-func (c chance) perMille(n int) bool { return n > 0 && c.IntN(1000) < n }
+func (c randomStream) perMille(n int) bool { return n > 0 && c.IntN(1000) < n }
 
 // between returns a number in [low, high].
-func (c chance) between(low, high int64) int64 { return low + c.Int64N(high-low+1) }
+func (c randomStream) between(low, high int64) int64 { return low + c.Int64N(high-low+1) }
 
 // exponential returns a roughly exponentially distributed number with the given mean, capped at
 // about ten times the mean. It avoids floats, because their rounding differs between machines.
-func (c chance) exponential(mean int64) int64 {
+func (c randomStream) exponential(mean int64) int64 {
 	if mean <= 0 {
 		return 0
 	}

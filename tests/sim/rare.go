@@ -15,7 +15,7 @@ type rareEvents struct {
 	lateReply   int // share of replies that are sent late
 }
 
-func (e *rareEvents) draw(r chance) {
+func (e *rareEvents) draw(r randomStream) {
 	for _, share := range []*int{&e.earlyTimer, &e.doubleTick, &e.snapshotNow, &e.lateSync, &e.lateReply} {
 		if r.oneIn(4) {
 			*share = int(r.between(1, 50))
@@ -70,14 +70,14 @@ func (n *node) takeSnapshot() {
 // heartbeat interval.
 const maxLate = 4 * tickPeriod
 
-// maybeLater calls send, usually at once but sometimes after a delay. If the server crashes during
-// the delay, the reply is never sent.
-func (n *node) maybeLater(send func()) {
+// sendReplyMaybeLate calls send, usually at once but sometimes after a delay. If the server crashes
+// during the delay, the reply is never sent.
+func (n *node) sendReplyMaybeLate(send func()) {
 	w := n.w
 	if !w.rand.perMille(w.profile.rare.lateReply) {
 		send()
 		return
 	}
 	w.marks.hit(markLateReply)
-	w.inPhase(w.rand.between(1, maxLate), n, send)
+	w.scheduleInGeneration(w.rand.between(1, maxLate), n, send)
 }

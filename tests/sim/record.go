@@ -96,11 +96,11 @@ func (r *recorder) crash(n *node, policy simdisk.CrashPolicy) {
 	r.write("crash %v%s", n, suffix)
 }
 
-// asks records a client's request.
-func (r *recorder) asks(op *operation) {
+// request records a client's request.
+func (r *recorder) request(op *operation) {
 	switch op.kind {
 	case opSet:
-		r.write("set %v %s=%s%s%s", op.node, op.key, op.value, op.number(), op.lifetime())
+		r.write("set %v %s=%s%s%s", op.node, op.key, op.value, op.sessionArguments(), op.ttlArgument())
 	case opDel:
 		r.write("del %v %s", op.node, op.key)
 	case opOpen:
@@ -112,16 +112,17 @@ func (r *recorder) asks(op *operation) {
 	}
 }
 
-// lifetime returns the script argument for a write's TTL, or "" if the write has no TTL.
-func (op *operation) lifetime() string {
+// ttlArgument returns the script argument for a write's TTL, or "" if the write has no TTL.
+func (op *operation) ttlArgument() string {
 	if op.ttl == 0 {
 		return ""
 	}
 	return fmt.Sprintf(" ttl=%d", op.ttl)
 }
 
-// number returns the script arguments for a write's session, or "" if the write has no session.
-func (op *operation) number() string {
+// sessionArguments returns the script arguments for a write's session, or "" if the write has no
+// session.
+func (op *operation) sessionArguments() string {
 	if op.session == 0 {
 		return ""
 	}

@@ -42,18 +42,18 @@ var (
 	errRefused  = errors.New("connection refused")
 )
 
-// outgoing is one RPC. It ends exactly once, with the first reply or with an error, unless the
+// outgoingCall is one RPC. It ends exactly once, with the first reply or with an error, unless the
 // caller's process ends first.
-type outgoing[A, R any] struct {
-	from, to *node
-	phase    uint64 // the caller's generation, which tells whether the caller has restarted
-	message  message
-	codec    codec[A, R]
-	done     func(R, error)          // the caller's callback, or nil once the call has ended
-	serve    func(*node, A, func(R)) // the receiver's handler
-	old      bool                    // whether the call began in the fault phase
-	line     int                     // the line of the recording in which the request last arrived
-	request  *Message                // the request as a Stage sees it, or nil
+type outgoingCall[A, R any] struct {
+	from, to       *node
+	generation     uint64 // the caller's generation, which tells whether the caller has restarted
+	kind           message
+	codec          codec[A, R]
+	done           func(R, error)          // the caller's callback, or nil once the call has ended
+	serve          func(*node, A, func(R)) // the receiver's handler
+	fromFaultPhase bool                    // whether the call began in the fault phase
+	line           int                     // the recording's line for the request's latest arrival
+	request        *Message                // the request as a Stage sees it, or nil
 }
 
 // call starts an RPC. The request is encoded once and decoded each time that it arrives, so two
@@ -62,48 +62,48 @@ func call[A, R any](from *node, to raft.NodeID, m message, c codec[A, R], args A
 	serve func(*node, A, func(R)),
 ) {
 	w := from.w
-	o := &outgoing[A, R]{
-		from:    from,
-		to:      w.network.dial(from, to),
-		phase:   from.phase,
-		message: m,
-		codec:   c,
-		done:    done,
-		serve:   serve,
-		old:     !w.faultFree,
+	o := &outgoingCall[A, R]{
+		from:           from,
+		to:             w.network.dial(from, to),
+		generation:     from.phase,
+		kind:           m,
+		codec:          c,
+		done:           done,
+		serve:          serve,
+		fromFaultPhase: !w.faultFree,
 	}
 	packet := c.encodeArgs(nil, args)
 	from.calls++
-	w.noteMessage("sends to", m, from, o.to, packet)
+	w.traceMessage("sends to", m, from, o.to, packet)
 	arrive := func() { o.arrive(packet) }
 	if w.played() {
 		expire := func() { o.finish("gives up on", errDeadline, nil) }
 		o.request = w.stage.call(describe(from, o.to, args), arrive, expire)
 		return
 	}
-	uplinkDelay := w.network.uplink(from, len(packet))
+	uplinkDelay := w.network.reserveUplink(from, len(packet))
 	if uplinkDelay == 0 {
-		w.network.carry(m, from, o.to, o.old, arrive)
+		w.network.carry(m, from, o.to, o.fromFaultPhase, arrive)
 	} else {
-		w.inPhase(uplinkDelay, from, func() { w.network.carry(m, from, o.to, o.old, arrive) })
+		w.scheduleInGeneration(uplinkDelay, from, func() { w.network.carry(m, from, o.to, o.fromFaultPhase, arrive) })
 	}
 	from.mayCrash(crashAfterRequest)
-	w.inPhase(uplinkDelay+w.profile.callDeadline, from, func() { o.giveUp(args, errDeadline) })
+	w.scheduleInGeneration(uplinkDelay+w.profile.callDeadline, from, func() { o.giveUp(args, errDeadline) })
 	if !o.to.up && w.profile.refuseConnections {
-		w.inPhase(w.network.delay(m), from, func() { o.giveUp(args, errRefused) })
+		w.scheduleInGeneration(w.network.delay(m), from, func() { o.giveUp(args, errRefused) })
 	}
 }
 
 // arrive passes the request to its receiver. It runs again if the network duplicated the request.
-func (o *outgoing[A, R]) arrive(packet []byte) {
+func (o *outgoingCall[A, R]) arrive(packet []byte) {
 	w, dest := o.from.w, o.to
-	w.noteMessage("receives from", o.message, dest, o.from, packet)
-	if o.message == readIndex {
+	w.traceMessage("receives from", o.kind, dest, o.from, packet)
+	if o.kind == readIndex {
 		w.network.readIndexCalls++
 	}
 	args, err := o.codec.decodeArgs(packet)
 	if err != nil {
-		fail(codecRoundTrip, "a %s from %v does not decode: %v", messageNames[o.message], o.from, err)
+		fail(codecRoundTrip, "a %s from %v does not decode: %v", messageNames[o.kind], o.from, err)
 	}
 	if !speaks(o.from, dest, args) {
 		return
@@ -115,7 +115,7 @@ func (o *outgoing[A, R]) arrive(packet []byte) {
 		o.serve(dest, args, func(rep R) {
 			replies++
 			if replies > 1 || dest.phase != generation {
-				fail(oneAnswer, "%v answers a %s %d times", dest, messageNames[o.message], replies)
+				fail(oneAnswer, "%v answers a %s %d times", dest, messageNames[o.kind], replies)
 			}
 			o.reply(args, rep)
 		})
@@ -123,21 +123,22 @@ func (o *outgoing[A, R]) arrive(packet []byte) {
 }
 
 // reply sends the receiver's reply back to the caller.
-func (o *outgoing[A, R]) reply(args A, rep R) {
+func (o *outgoingCall[A, R]) reply(args A, rep R) {
 	w := o.from.w
 	packet := o.codec.encodeReply(nil, rep)
-	w.noteMessage("replies to", o.message, o.to, o.from, packet)
+	w.traceMessage("replies to", o.kind, o.to, o.from, packet)
 	if w.played() {
 		m := describeReply(o.to, o.from, args, rep)
 		m.request = o.request
 		w.stage.put(m, func() { o.finish("is answered by", nil, packet) })
 		return
 	}
-	o.to.maybeLater(func() {
-		replyKind := o.message + 1
-		old := o.old && o.done != nil // the reply to a call that has ended cannot affect the caller
+	o.to.sendReplyMaybeLate(func() {
+		replyKind := o.kind + 1
+		// The reply to a call that has ended is ignored, so it cannot depose a leader.
+		old := o.fromFaultPhase && o.done != nil
 		w.network.carry(replyKind, o.to, o.from, old, func() {
-			if w.recorder != nil && o.isOpen() {
+			if w.recorder != nil && o.isPending() {
 				w.recorder.message("deliver", describeReply(o.to, o.from, args, rep))
 			}
 			o.finish("is answered by", nil, packet)
@@ -146,14 +147,15 @@ func (o *outgoing[A, R]) reply(args A, rep R) {
 	o.to.mayCrash(crashAfterReply)
 }
 
-// isOpen reports whether the caller is still waiting for the reply.
-func (o *outgoing[A, R]) isOpen() bool {
-	return o.done != nil && o.from.up && o.from.phase == o.phase
+// isPending reports whether the caller is still waiting for the reply.
+func (o *outgoingCall[A, R]) isPending() bool {
+	return o.done != nil && o.from.up && o.from.phase == o.generation
 }
 
 // giveUp ends a call without a reply.
-func (o *outgoing[A, R]) giveUp(args A, err error) {
-	if w := o.from.w; w.recorder != nil && o.isOpen() {
+func (o *outgoingCall[A, R]) giveUp(args A, err error) {
+	w := o.from.w
+	if w.recorder != nil && o.isPending() {
 		w.recorder.message("expire", describe(o.from, o.to, args))
 	}
 	o.finish("gives up on", err, nil)
@@ -161,8 +163,8 @@ func (o *outgoing[A, R]) giveUp(args A, err error) {
 
 // finish passes err, or the reply in packet, to the caller. It does nothing if the call has already
 // ended. The text how describes the outcome in the trace.
-func (o *outgoing[A, R]) finish(how string, err error, packet []byte) {
-	if !o.isOpen() {
+func (o *outgoingCall[A, R]) finish(how string, err error, packet []byte) {
+	if !o.isPending() {
 		return
 	}
 	var rep R
@@ -172,7 +174,7 @@ func (o *outgoing[A, R]) finish(how string, err error, packet []byte) {
 			fail(codecRoundTrip, "a reply from %v does not decode: %v", o.to, err)
 		}
 	}
-	o.from.w.noteMessage(how, o.message, o.from, o.to, packet)
+	o.from.w.traceMessage(how, o.kind, o.from, o.to, packet)
 	done := o.done
 	o.done = nil
 	o.from.input(func() { done(rep, err) })

@@ -56,7 +56,7 @@ func (f *Failure) Error() string {
 type world struct {
 	options Options
 	profile profile
-	rand    chance
+	rand    randomStream
 	now     int64 // the current virtual time
 	queue   queue
 	events  int // number of events run so far
@@ -70,11 +70,11 @@ type world struct {
 	recorder *recorder // nil if the run is not recorded
 	stage    *Stage    // nil unless a script drives the run
 
-	reconciles bool       // whether the operator has started reconcileMembers
-	corrupted  int        // number of disks corrupted or destroyed so far
-	promotion  *promotion // the current attempt at the neededLearner scenario, or nil
-	faultFree  bool       // whether the fault phase is over
-	tasks      []func()   // the functions that stop the coroutines of runTask
+	reconciling    bool       // whether the operator has started reconcileMembers
+	corruptedDisks int        // number of disks corrupted or destroyed so far
+	promotion      *promotion // the current attempt at the neededLearner scenario, or nil
+	faultFree      bool       // whether the fault phase is over
+	tasks          []func()   // the functions that stop the coroutines of runTask
 
 	// survivors lists the servers that recover after the fault phase, in a run in which only a
 	// quorum does. It is nil if all servers recover.
@@ -83,7 +83,7 @@ type world struct {
 
 // Run simulates one seed.
 func Run(o Options) Result {
-	p := drawProfile(newChance(o.Seed, profileStream))
+	p := drawProfile(newRandomStream(o.Seed, profileStream))
 	return newWorld(o, p).run()
 }
 
@@ -91,7 +91,7 @@ func newWorld(o Options, p profile) *world {
 	w := &world{
 		options: o,
 		profile: p,
-		rand:    newChance(o.Seed, worldStream),
+		rand:    newRandomStream(o.Seed, worldStream),
 		trace:   newTrace(o.Trace, o.All),
 		marks:   newMarks(),
 	}
@@ -201,10 +201,10 @@ func (w *world) atNode(delay int64, n *node, run func()) {
 	w.queue.push(event{at: w.now + delay, node: n, run: run})
 }
 
-// inPhase schedules an event on n, which is dropped if n's process starts or ends in the meantime.
-// The event also waits while n is paused.
-func (w *world) inPhase(delay int64, n *node, run func()) {
-	w.queue.push(event{at: w.now + delay, node: n, phase: n.phase, run: run})
+// scheduleInGeneration schedules an event on n, which is dropped if n's process starts or ends in
+// the meantime. The event also waits while n is paused.
+func (w *world) scheduleInGeneration(delay int64, n *node, run func()) {
+	w.queue.push(event{at: w.now + delay, node: n, generation: n.phase, run: run})
 }
 
 // step advances the clock to the next event and runs the event, unless it is cancelled or its
@@ -213,7 +213,7 @@ func (w *world) step() {
 	e := w.queue.pop()
 	w.now = e.at
 	if n := e.node; n != nil {
-		cancelled := e.phase != 0 && e.phase != n.phase
+		cancelled := e.generation != 0 && e.generation != n.phase
 		if cancelled {
 			return
 		}

@@ -27,7 +27,7 @@ func (s scenario) String() string {
 }
 
 // drawScenario picks a scenario, and adapts the profile to it.
-func (p *profile) drawScenario(r chance) {
+func (p *profile) drawScenario(r randomStream) {
 	p.scenario = drawFrom(r, shortLeaderships, deposedReaders, youngCluster, powerCuts,
 		laggards, laggards, laggards, memberChanges, neededLearner)
 	switch p.scenario {
@@ -78,7 +78,7 @@ func (p *profile) goodNetwork() {
 }
 
 // drawLaggards makes it likely that a snapshot is sent to a follower whose log has diverged.
-func (p *profile) drawLaggards(r chance) {
+func (p *profile) drawLaggards(r randomStream) {
 	p.nodes = max(p.nodes, 3)
 	p.snapshotBytes = drawFrom(r, 1, 400)
 	p.raft.TrailingBytes = drawFrom(r, -1, 60)
@@ -93,7 +93,7 @@ func (p *profile) drawLaggards(r chance) {
 // drawShortLeaderships picks one of two variants. In the first, disks are slow, so a leader returns
 // while its disk is still writing. In the second, a leader sends one entry at a time, so it can be
 // isolated after replicating an earlier term's entries but before replicating its own (Figure 8).
-func (p *profile) drawShortLeaderships(r chance) {
+func (p *profile) drawShortLeaderships(r randomStream) {
 	p.nodes = max(p.nodes, 3)
 	p.growth = allFounders
 	if r.oneIn(4) {
@@ -131,19 +131,19 @@ func (w *world) beginScenario() {
 // wasElected is called when a server wins an election. In the shortLeaderships scenario, it
 // isolates or crashes the new leader within a few rounds of replication.
 func (w *world) wasElected(leader *node) {
-	w.electedAfterPromotion(leader)
+	w.isolateSecondLeader(leader)
 	if w.profile.scenario != shortLeaderships || w.faultFree {
 		return
 	}
 	round := w.profile.delayMin + w.profile.delayMean + w.profile.diskMean
-	w.inPhase(w.rand.between(0, 6*round), leader, func() {
+	w.scheduleInGeneration(w.rand.between(0, 6*round), leader, func() {
 		if w.faultFree {
 			return
 		}
 		if w.rand.oneIn(3) {
 			leader.crash(crashAnytime)
 		} else {
-			w.cutOff(leader)
+			w.isolateBriefly(leader)
 		}
 	})
 }
@@ -169,10 +169,10 @@ func (w *world) deposeReader() {
 	}
 	leader.period = 2 * tickPeriod
 	for range 20 {
-		w.at(w.rand.between(0, last-w.now), func() { w.askOne(opGet, leader) })
-		w.at(w.rand.between(0, last-w.now), func() { w.askOne(opSet, w.leader()) })
+		w.at(w.rand.between(0, last-w.now), func() { w.sendOneOperation(opGet, leader) })
+		w.at(w.rand.between(0, last-w.now), func() { w.sendOneOperation(opSet, w.leader()) })
 	}
-	w.endFault(last-w.now, func() {
+	w.scheduleFaultEnd(last-w.now, func() {
 		for k, n := range w.nodes {
 			n.period = tickPeriod
 			w.network.cut[leader.place][k] = false
@@ -180,9 +180,9 @@ func (w *world) deposeReader() {
 	})
 }
 
-// askOne sends a single operation to n, without retries. It does nothing if n is nil or down, or if
-// the fault phase is over.
-func (w *world) askOne(kind operationKind, n *node) {
+// sendOneOperation sends a single operation to n, without retries. It does nothing if n is nil or
+// down, or if the fault phase is over.
+func (w *world) sendOneOperation(kind operationKind, n *node) {
 	if n != nil && n.up && !w.faultFree {
 		w.clients.ask(&operation{kind: kind, key: w.clients.drawKey(), node: n}, func(*operation) {})
 	}
@@ -201,23 +201,23 @@ func (w *world) leaveBehind() {
 	if leader != nil && w.rand.IntN(3) > 0 {
 		n = leader // The leader's uncommitted entries will make its log diverge.
 	}
-	w.cutOff(n)
+	w.isolateBriefly(n)
 	if other := w.anyNode(); other != n && w.rand.oneIn(2) {
-		w.cutOff(other)
+		w.isolateBriefly(other)
 		w.connect(n, other)
 	}
 }
 
-// tookSnapshot is called when a server compacts its log. In the laggards scenario, it briefly
+// onSnapshotTaken is called when a server compacts its log. In the laggards scenario, it briefly
 // isolates a follower just as the leader compacts. The follower may then hold all the compacted
 // entries, and more, without knowing that they are committed.
-func (w *world) tookSnapshot(leader *node) {
+func (w *world) onSnapshotTaken(leader *node) {
 	if w.profile.scenario != laggards || w.faultFree || leader.view.State != raft.Leader {
 		return
 	}
 	w.at(0, func() {
 		if n := w.anyNode(); n != leader && !w.faultFree {
-			w.cutOffFor(n, w.rand.between(20, 300)*millisecond)
+			w.isolateFor(n, w.rand.between(20, 300)*millisecond)
 		}
 	})
 }
@@ -241,14 +241,14 @@ type promotion struct {
 // longestPromotion is the time after which an attempt is abandoned. It allows for a few elections.
 const longestPromotion = 6 * longest
 
-// joins is called when the operator adds n. In the neededLearner scenario, it briefly isolates n.
+// onAdd is called when the operator adds n. In the neededLearner scenario, it briefly isolates n.
 // That delays n's promotion until all other servers know n as a learner.
-func (w *world) joins(n *node) {
+func (w *world) onAdd(n *node) {
 	if !w.mayBeginPromotion() || w.check.isMember(n.id) || w.rand.oneIn(3) {
 		return
 	}
 	w.isolate(n)
-	w.endFault(w.rand.between(50, 600)*millisecond, func() {
+	w.scheduleFaultEnd(w.rand.between(50, 600)*millisecond, func() {
 		if w.promotion == nil {
 			w.network.mend()
 		}
@@ -260,21 +260,21 @@ func (w *world) mayBeginPromotion() bool {
 	return w.profile.scenario == neededLearner && !w.faultFree && w.promotion == nil
 }
 
-// promotes is called when a leader promotes a learner. It performs step 1: it isolates the leader
+// onPromotion is called when a leader promotes a learner. It performs step 1: it isolates the leader
 // before any other server hears of the promotion.
-func (w *world) promotes(leader *node, learner raft.NodeID) {
+func (w *world) onPromotion(leader *node, learner raft.NodeID) {
 	if !w.mayBeginPromotion() || w.rand.oneIn(4) {
 		return
 	}
 	attempt := &promotion{w.find(learner), leader}
 	w.promotion = attempt
 	w.at(0, func() { w.isolate(leader) })
-	w.endFault(longestPromotion, func() { w.endPromotion(attempt) })
+	w.scheduleFaultEnd(longestPromotion, func() { w.endPromotion(attempt) })
 }
 
-// electedAfterPromotion performs step 2. If a new leader does not know of the promotion, it is cut
+// isolateSecondLeader performs step 2. If a new leader does not know of the promotion, it is cut
 // off from all servers except the learner.
-func (w *world) electedAfterPromotion(leader *node) {
+func (w *world) isolateSecondLeader(leader *node) {
 	attempt := w.promotion
 	if attempt == nil || w.faultFree {
 		return
@@ -291,7 +291,7 @@ func (w *world) electedAfterPromotion(leader *node) {
 // destroyAfterFirstEntry performs step 3. It polls until an entry of the second leader's term is
 // durable on the learner, and then destroys that leader.
 func (w *world) destroyAfterFirstEntry(attempt *promotion, leader *node, term raft.Term) {
-	w.inPhase(tickPeriod/2, leader, func() {
+	w.scheduleInGeneration(tickPeriod/2, leader, func() {
 		stillLeads := leader.view.State == raft.Leader && leader.view.Term == term
 		if w.faultFree || w.promotion != attempt || !stillLeads {
 			return
@@ -315,13 +315,13 @@ func (w *world) endPromotion(attempt *promotion) {
 
 // destroy destroys n's machine, if the cluster can afford to lose it. The operator then replaces n.
 func (w *world) destroy(n *node) {
-	if w.corrupted >= w.profile.maxCorrupted || !w.mayCorrupt(n) {
+	if w.corruptedDisks >= w.profile.maxCorrupted || !w.mayCorrupt(n) {
 		return
 	}
 	w.marks.hit(markDestroyed)
 	w.note("IS DESTROYED", n)
 	n.crash(crashAnytime)
-	w.corrupted++
+	w.corruptedDisks++
 	n.damaged = n.disk.Files()
-	n.neverRestarts()
+	n.markUnrecoverable()
 }

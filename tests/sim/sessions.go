@@ -16,10 +16,10 @@ type session struct {
 	seqs [2]uint64 // the last sequence number used in each slot
 }
 
-// number gives a write a session, a slot and a sequence number, and sometimes a condition. It
+// assignSession gives a write a session, a slot and a sequence number, and sometimes a condition. It
 // usually picks the client's newest session, but sometimes the oldest, which the state machine may
 // have evicted. Sometimes it turns the write into a request to open a new session instead.
-func (c *clients) number(op *operation) {
+func (c *clients) assignSession(op *operation) {
 	r := c.w.rand
 	all := c.sessions[op.client]
 	if len(all) == 0 || r.perMille(c.w.profile.newSessions) {
@@ -45,8 +45,8 @@ func (c *clients) openedBefore(id, i raft.Index) bool {
 	return id < i && e != nil && e.op.kind == opOpen
 }
 
-// learn updates what the client knows from the result of its write.
-func (c *clients) learn(op *operation) {
+// learnFromResult updates what the client knows from the result of its write.
+func (c *clients) learnFromResult(op *operation) {
 	op.outcome = done
 	switch op.result.Outcome {
 	case kvstore.Done:

@@ -20,8 +20,8 @@ type snapshotWorker struct {
 	incoming jobQueue // stores the chunks that a leader sends
 	outgoing jobQueue // reads chunks to send to followers
 
-	chunk source // origin of the latest chunk
-	file  source // origin of the file that is being received
+	chunk      source // origin of the latest chunk
+	fileSource source // origin of the file that is being received
 }
 
 // source identifies a snapshot transfer by the leader, its term and the snapshot's last index.
@@ -35,11 +35,11 @@ type source struct {
 // file operations. It runs in a coroutine that pauses after a few operations, so that other events
 // can happen to the server in the middle of the job. The work between two pauses is a step.
 type jobQueue struct {
-	n       *node
-	jobs    []job  // jobs that have not started
-	busy    bool   // whether a job has started and not finished
-	steps   int    // file operations left in the current step
-	blocked func() // continues a job that waits for a stalled disk, or is nil
+	n              *node
+	jobs           []job  // jobs that have not started
+	busy           bool   // whether a job has started and not finished
+	operationsLeft int    // file operations left in the current step
+	blocked        func() // continues a job that waits for a stalled disk, or is nil
 
 	// These functions control the coroutine of the current job.
 	pause   func()
@@ -58,7 +58,7 @@ func newSnapshotWorker(n *node) *snapshotWorker {
 
 func (q *jobQueue) put(j job) {
 	q.jobs = append(q.jobs, j)
-	q.next()
+	q.startNext()
 }
 
 func (q *jobQueue) unfinished() int {
@@ -68,8 +68,8 @@ func (q *jobQueue) unfinished() int {
 	return len(q.jobs)
 }
 
-// next starts the next job, unless a job is in progress.
-func (q *jobQueue) next() {
+// startNext starts the next job, unless a job is in progress.
+func (q *jobQueue) startNext() {
 	if q.busy || len(q.jobs) == 0 {
 		return
 	}
@@ -80,19 +80,20 @@ func (q *jobQueue) next() {
 		q.pause = func() { yield(struct{}{}) }
 		j.run()
 	})
-	q.planStep(j)
+	q.scheduleStep(j)
 }
 
-// planStep schedules the next step of j. If the disk is stalled, j waits until drainDisk is called.
-func (q *jobQueue) planStep(j job) {
+// scheduleStep schedules the next step of j. If the disk is stalled, j waits until drainDisk is
+// called.
+func (q *jobQueue) scheduleStep(j job) {
 	n := q.n
 	stalled := n.slowFiles || (n.slowOwn && q == &n.snapshots.own)
 	if stalled {
-		q.blocked = func() { q.planStep(j) }
+		q.blocked = func() { q.scheduleStep(j) }
 		return
 	}
 	w := q.n.w
-	w.inPhase(w.rand.exponential(w.profile.filesMean), q.n, func() { q.step(j) })
+	w.scheduleInGeneration(w.rand.exponential(w.profile.filesMean), q.n, func() { q.step(j) })
 }
 
 // step lets j perform a few file operations. Sometimes the power fails, which crashes the server.
@@ -100,33 +101,33 @@ func (q *jobQueue) planStep(j job) {
 func (q *jobQueue) step(j job) {
 	n := q.n
 	w, d := n.w, n.disk
-	q.steps = 4
+	q.operationsLeft = 4
 	if !w.played() {
-		q.steps = 1 + w.rand.IntN(8)
+		q.operationsLeft = 1 + w.rand.IntN(8)
 	}
 	disarm := n.failFileOperation()
-	n.cutPowerSoon(w.profile.fileCuts, q.steps)
+	n.cutPowerSoon(w.profile.fileCuts, q.operationsLeft)
 	d.Before = func() {
-		if q.steps == 0 {
+		if q.operationsLeft == 0 {
 			q.pause()
 		}
-		q.steps--
+		q.operationsLeft--
 	}
 	_, more := q.resume()
 	d.Before = nil
-	crashed := n.powerFailed(crashInFile)
+	crashed := n.crashIfPowerFailed(crashInFile)
 	if crashed {
 		return
 	}
 	disarm()
 	if more {
-		q.planStep(j)
+		q.scheduleStep(j)
 		return
 	}
 	q.busy = false
 	up := n.input(j.done)
 	if up {
-		q.next()
+		q.startNext()
 	}
 }
 
@@ -158,14 +159,15 @@ func (n *node) failFileOperation() (disarm func()) {
 // cutPowerSoon arms a power cut with probability share/1000. The cut hits one of the next file
 // operations, at most the given number of operations from now.
 func (n *node) cutPowerSoon(share, operations int) {
-	if w := n.w; !w.faultFree && w.rand.perMille(share) {
+	w := n.w
+	if !w.faultFree && w.rand.perMille(share) {
 		n.disk.CutPower(1 + w.rand.IntN(operations))
 	}
 }
 
-// powerFailed crashes the server and returns true if the power cut armed by cutPowerSoon has
+// crashIfPowerFailed crashes the server and returns true if the power cut armed by cutPowerSoon has
 // happened. Otherwise it disarms the power cut.
-func (n *node) powerFailed(at crashPoint) bool {
+func (n *node) crashIfPowerFailed(at crashPoint) bool {
 	n.disk.CutPower(0)
 	if !n.disk.Off {
 		return false
@@ -190,7 +192,7 @@ func (f *snapshotWorker) Write(m raft.Snapshot, state io.WriterTo, done func(err
 	f.own.put(job{
 		run: func() { err = n.dir.Snapshots().Write(m, tee{state, &written}) },
 		done: func() {
-			n.w.noteDetail("has written a snapshot through", n, uint64(m.Index))
+			n.w.traceDetail("has written a snapshot through", n, uint64(m.Index))
 			if n.w.played() {
 				n.w.stage.report(Saved, n, "has written a snapshot through %s", at(m.Index, m.Term))
 			}
@@ -202,7 +204,7 @@ func (f *snapshotWorker) Write(m raft.Snapshot, state io.WriterTo, done func(err
 			case !bytes.Equal(requested.Bytes(), written.Bytes()): // See dragonboat commit 7d5dc73.
 				fail(snapshotState, "%v writes a snapshot through %d that is not the state at that index", n, m.Index)
 			case n.replica.Raft().Snapshot().Index >= m.Index:
-				n.w.marks.hit(markOvertaken)
+				n.w.marks.hit(markOwnSnapshotObsolete)
 			}
 			done(err)
 		},
@@ -258,10 +260,10 @@ func (f *snapshotWorker) Receive(offset uint64, chunk []byte, done func(error)) 
 // (Figure 13, rules 2 and 3). Two leaders' files may differ even if they hold the same state.
 func (f *snapshotWorker) checkSource(offset uint64) {
 	if offset == 0 {
-		f.file = f.chunk
+		f.fileSource = f.chunk
 	}
-	if f.chunk != f.file {
-		fail(installRules23, "%v stores a chunk of %v behind those of %v", f.n, f.chunk, f.file)
+	if f.chunk != f.fileSource {
+		fail(installRules23, "%v stores a chunk of %v behind those of %v", f.n, f.chunk, f.fileSource)
 	}
 }
 
@@ -279,9 +281,9 @@ func (f *snapshotWorker) Received(restore func(io.Reader) (func(), error), done 
 			})
 		},
 		done: func() {
-			n.w.noteDetail("has received a snapshot through", n, uint64(m.Index))
+			n.w.traceDetail("has received a snapshot through", n, uint64(m.Index))
 			if err != nil {
-				n.w.marks.hit(markReceivedBad)
+				n.w.marks.hit(markSnapshotRejected)
 			}
 			done(m, install, err)
 		},

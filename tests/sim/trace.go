@@ -13,19 +13,19 @@ import (
 
 // This file hashes the events of a run and prints them. A first reading can skip it.
 
-// record is one event in the trace. It has a fixed size, because allocating for every event would
-// cost more than the rest of the run.
-type record struct {
+// traceRecord is one event in the trace. It has a fixed size, because allocating for every event
+// would cost more than the rest of the run.
+type traceRecord struct {
 	at         int64
 	what       string
 	detail     bool // whether the event is printed only with Options.All
-	message    message
+	kind       message
 	node, peer *node
 	values     [3]uint64
 	event      raft.Event // set if the event is a transition of the core
 }
 
-func (r record) String() string {
+func (r traceRecord) String() string {
 	s := fmt.Sprintf("%4d.%06d", r.at/second, r.at%second)
 	if r.event.Rule != "" {
 		return fmt.Sprintf("%s %v", s, r.event)
@@ -37,8 +37,8 @@ func (r record) String() string {
 	if r.peer != nil {
 		s += fmt.Sprintf(" %v", r.peer)
 	}
-	if r.message != noMessage {
-		s += " " + messageNames[r.message]
+	if r.kind != noMessage {
+		s += " " + messageNames[r.kind]
 	}
 	if r.values != [3]uint64{} {
 		s += fmt.Sprintf(" %d", r.values)
@@ -48,21 +48,21 @@ func (r record) String() string {
 
 // note adds an event to the trace. The server n may be nil. At most three values are kept.
 func (w *world) note(what string, n *node, values ...uint64) {
-	r := record{at: w.now, what: what, node: n}
+	r := traceRecord{at: w.now, what: what, node: n}
 	copy(r.values[:], values)
 	w.trace.add(r)
 }
 
-// noteDetail adds a frequent event to the trace. The event is printed only with Options.All.
-func (w *world) noteDetail(what string, n *node, values ...uint64) {
-	r := record{at: w.now, what: what, detail: true, node: n}
+// traceDetail adds a frequent event to the trace. The event is printed only with Options.All.
+func (w *world) traceDetail(what string, n *node, values ...uint64) {
+	r := traceRecord{at: w.now, what: what, detail: true, node: n}
 	copy(r.values[:], values)
 	w.trace.add(r)
 }
 
-// noteMessage adds an event about a message to the trace. It is printed only with Options.All.
-func (w *world) noteMessage(what string, m message, n, peer *node, packet []byte) {
-	r := record{at: w.now, what: what, detail: true, message: m, node: n, peer: peer}
+// traceMessage adds an event about a message to the trace. It is printed only with Options.All.
+func (w *world) traceMessage(what string, m message, n, peer *node, packet []byte) {
+	r := traceRecord{at: w.now, what: what, detail: true, kind: m, node: n, peer: peer}
 	r.values[0] = checksum(packet)
 	w.trace.add(r)
 }
@@ -74,18 +74,18 @@ const tailLength = 60
 // also remembers the most recent events, and can print events as they happen.
 type trace struct {
 	sum   hash.Hash
-	buf   []byte             // encoded events that are not hashed yet
-	ring  [tailLength]record // the most recent events
-	count int                // number of events added to ring so far
-	out   io.Writer          // where to print the events, or nil
-	all   bool               // whether to print the frequent events too
+	buf   []byte                  // encoded events that are not hashed yet
+	ring  [tailLength]traceRecord // the most recent events
+	count int                     // number of events added to ring so far
+	out   io.Writer               // where to print the events, or nil
+	all   bool                    // whether to print the frequent events too
 }
 
 func newTrace(out io.Writer, all bool) *trace { return &trace{sum: sha256.New(), out: out, all: all} }
 
-func (t *trace) add(r record) {
-	t.fold(r)
-	if r.what == tick {
+func (t *trace) add(r traceRecord) {
+	t.addToHash(r)
+	if r.what == tickText {
 		return
 	}
 	t.ring[t.count%tailLength] = r
@@ -95,14 +95,14 @@ func (t *trace) add(r record) {
 	}
 }
 
-// tick is the text of a tick in the trace. Ticks are hashed, but never printed.
-const tick = "ticks"
+// tickText is the text of a tick in the trace. Ticks are hashed, but never printed.
+const tickText = "ticks"
 
-// fold adds r to the hash.
-func (t *trace) fold(r record) {
+// addToHash adds r to the hash.
+func (t *trace) addToHash(r traceRecord) {
 	b := binary.LittleEndian.AppendUint64(t.buf, uint64(r.at))
 	b = append(b, r.what...)
-	b = append(b, byte(r.message), placeOf(r.node), placeOf(r.peer))
+	b = append(b, byte(r.kind), placeOf(r.node), placeOf(r.peer))
 	for _, v := range r.values {
 		b = binary.LittleEndian.AppendUint64(b, v)
 	}
@@ -140,8 +140,8 @@ func (t *trace) hash() string {
 }
 
 // tail returns the last events, oldest first.
-func (t *trace) tail() []record {
-	var records []record
+func (t *trace) tail() []traceRecord {
+	var records []traceRecord
 	for i := max(0, t.count-tailLength); i < t.count; i++ {
 		records = append(records, t.ring[i%tailLength])
 	}
