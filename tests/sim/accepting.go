@@ -12,52 +12,71 @@ import (
 	"dbdb/raft/replica"
 )
 
-// accepted is a write that a node carries out for its client. The shipped package session repeats
-// it until its result is known; each attempt is an operation of its own.
+// This file simulates accepted writes. A dbdb node accepts a write from its client, and retries the
+// write in the node's own session until the result is known. The simulator runs the production
+// retry loop of package kvstore/session for this. A first reading can skip this file.
+
+// accepted is a write that a node retries for its client. Each attempt is a separate operation.
 type accepted struct {
-	backoff  int64 // the timeout of its latest attempt since the faults ended
+	// backoff is the timeout for the latest attempt. It grows with each attempt after the faults
+	// have ended.
+	backoff  int64
 	name     string
-	keyed    bool // it is one attempt of a keyedWrite
+	keyed    bool // whether this write is itself one attempt of a keyedWrite
 	attempts int
-	evicted  bool // the state machines had forgotten its session at the last attempt
-	answered bool // with err, or else with result
+	// evicted is set if the latest result said that the node's session had been evicted.
+	evicted bool
+
+	// finished is set once the client has been given either err or result.
+	finished bool
 	err      error
 	result   kvstore.Result
-	effects  []raft.Index // where it changed the map
+
+	effects []raft.Index // the log indexes at which the write changed the store
 }
 
 const (
-	// acceptingNodes is how many nodes accept writes. Each has a session, which its clients share.
+	// acceptingNodes is how many nodes accept writes. Each has one session, which its clients share.
 	acceptingNodes = 2
+	// acceptDeadline is how long a node keeps retrying a write while faults are being injected.
 	acceptDeadline = 5 * second
-	acceptPause    = 10 * millisecond
+	// acceptPause is how long a node waits before a retry.
+	acceptPause = 10 * millisecond
 )
 
-// accept carries out a write as the node that accepted it.
+// accept has a node accept a write and retry it. It calls then when the node returns a result or
+// an error to the client.
 func (c *clients) accept(op *operation, then func(*operation)) {
-	w, write := c.w, op.accepted
+	w := c.w
+	write := op.accepted
 	k := op.client % acceptingNodes
-	if op.keyed != nil { // its client fails over
+	if op.keyed != nil { // With an idempotency key, a client may send each attempt to another node.
 		k = w.rand.IntN(acceptingNodes)
 	}
-	if c.accepting[k] == nil || w.rand.IntN(50) == 0 { // the node has restarted
+	if c.accepting[k] == nil || w.rand.IntN(50) == 0 { // The node starts or restarts, without a session.
 		c.accepting[k] = nodesession.NewClient()
 		c.accepting[k].Pause = func(ctx context.Context) bool { return ctx.(*task).pause() }
 	}
-	node, cmd := c.accepting[k], c.encodeAccepted(op)
+	sessionClient := c.accepting[k]
+	cmd := c.encodeAccepted(op)
 	w.runTask(acceptDeadline, func(t *task) {
-		result, err := node.Write(t, cmd, func(_ context.Context, cmd []byte) (replica.Result, error) { return c.sendAccepted(t, op, cmd) })
-		if t.ended {
+		propose := func(_ context.Context, cmd []byte) (replica.Result, error) {
+			return c.sendAccepted(t, op, cmd)
+		}
+		result, err := sessionClient.Write(t, cmd, propose)
+		if t.stopped {
 			return
 		}
-		write.answered, write.err = true, err
+		write.finished = true
+		write.err = err
 		if err == nil {
 			write.result, _ = kvstore.DecodeResult(result.Index, result.Value)
 		}
 		if w.faultFree {
 			w.marks.hit(markAnsweredInTheEnd)
-			if err != nil && !(err == raft.ErrOutcomeUnknown && write.evicted) {
-				fail(acceptedAnswered, "without faults, %s ends in %v", write.name, err)
+			lostWithSession := err == raft.ErrOutcomeUnknown && write.evicted
+			if err != nil && !lostWithSession {
+				fail(acceptedGetsResult, "without faults, %s ends in %v", write.name, err)
 			}
 		}
 		w.note("client is told", op.node, uint64(write.result.Outcome), uint64(write.result.Index))
@@ -65,10 +84,12 @@ func (c *clients) accept(op *operation, then func(*operation)) {
 	})
 }
 
+// encodeAccepted records a new accepted write, chooses its value and condition, and returns its
+// command.
 func (c *clients) encodeAccepted(op *operation) []byte {
 	op.accepted.name = fmt.Sprintf("a%d", len(c.accepted))
 	c.accepted = append(c.accepted, op.accepted)
-	if op.keyed != nil { // all attempts must be the same write
+	if op.keyed != nil { // All attempts of a keyed write must keep the same value and condition.
 		op.accepted.keyed = true
 		return op.command()
 	}
@@ -81,56 +102,68 @@ func (c *clients) encodeAccepted(op *operation) []byte {
 	return op.command()
 }
 
-// sendAccepted makes an attempt. Without faults it waits for a leader, as a node does.
-func (c *clients) sendAccepted(t *task, op *operation, cmd []byte) (res replica.Result, err error) {
+// sendAccepted sends a command for the retry loop. After the faults have ended, it also waits for
+// a leader, as a real node does.
+func (c *clients) sendAccepted(t *task, op *operation, cmd []byte) (replica.Result, error) {
 	for {
-		res, err = c.attempt(t, op, cmd)
-		if err != raft.ErrNotLeader || !c.w.faultFree || !t.pause() {
+		res, err := c.attemptAccepted(t, op, cmd)
+		if err != raft.ErrNotLeader || !c.w.faultFree {
+			return res, err
+		}
+		if !t.pause() {
 			return res, err
 		}
 	}
 }
 
-// attempt sends a numbered write, or the opening of a session, to the server that seems to lead.
-func (c *clients) attempt(t *task, op *operation, cmd []byte) (replica.Result, error) {
+// attemptAccepted sends a command once, usually to the presumed leader, and waits for the result.
+// The command either opens the node's session or is the write with its sequence number.
+func (c *clients) attemptAccepted(t *task, op *operation, cmd []byte) (replica.Result, error) {
 	if t.Err() != nil {
 		return replica.Result{}, t.Err()
 	}
-	again := *op
+	attempt := *op
 	if slices.Equal(cmd, kvstore.OpenSession()) {
-		again = operation{client: op.client, kind: opOpen, accepted: op.accepted}
+		attempt = operation{client: op.client, kind: opOpen, accepted: op.accepted}
 	} else {
 		decoded, _ := kvstore.Decode(cmd)
-		again.session, again.slot, again.seq = decoded.Session, decoded.Slot, decoded.Seq
+		attempt.session, attempt.slot, attempt.seq = decoded.Session, decoded.Slot, decoded.Seq
 		op.accepted.attempts++
 	}
-	again.node = c.w.nodes[c.hints[op.client]]
-	switch leader := c.w.leads(); {
+
+	attempt.node = c.w.nodes[c.hints[op.client]]
+	leader := c.w.establishedLeader()
+	switch {
 	case c.w.faultFree && leader == nil:
 		return replica.Result{}, raft.ErrNotLeader
 	case c.w.faultFree:
-		again.node = leader
-	case c.w.rand.IntN(5) == 0 || !again.node.up:
-		again.node = c.w.anyNode()
+		attempt.node = leader
+	case c.w.rand.IntN(5) == 0 || !attempt.node.up:
+		attempt.node = c.w.anyNode()
 	}
-	c.register(&again, cmd)
-	t.await(func(resume func()) { c.ask(&again, func(*operation) { resume() }) })
+	c.register(&attempt, cmd)
+	t.await(func(resume func()) {
+		c.ask(&attempt, func(*operation) { resume() })
+	})
+
+	neverSent := attempt.call == 0
 	switch {
-	case again.reply != nil:
-		op.accepted.evicted = again.result.Outcome == kvstore.UnknownSession
-		return *again.reply, nil
-	case again.call == 0, again.outcome == refused:
+	case attempt.reply != nil:
+		op.accepted.evicted = attempt.result.Outcome == kvstore.UnknownSession
+		return *attempt.reply, nil
+	case neverSent, attempt.outcome == refused:
 		return replica.Result{}, raft.ErrNotLeader
 	}
 	return replica.Result{}, raft.ErrOutcomeUnknown
 }
 
-// acceptedAnswered reports whether no accepted write waits for its answer.
-func (c *clients) acceptedAnswered() bool {
-	return !slices.ContainsFunc(c.accepted, func(write *accepted) bool { return !write.answered })
+// allAcceptedFinished reports whether every accepted write has returned to its client.
+func (c *clients) allAcceptedFinished() bool {
+	return !slices.ContainsFunc(c.accepted, func(write *accepted) bool { return !write.finished })
 }
 
-// checkAccepted: a write takes effect at most once, and its answer is true.
+// checkAccepted checks that each accepted write took effect at most once, and that its result
+// agrees with what happened.
 func (c *clients) checkAccepted() {
 	for _, e := range c.effects {
 		if write := e.op.accepted; e.changed && write != nil {
@@ -144,33 +177,37 @@ func (c *clients) checkAccepted() {
 		if write.attempts > 1 {
 			c.w.marks.hit(markAcceptedAgain)
 		}
-		var ok bool
-		switch {
-		case !write.answered, write.err == raft.ErrOutcomeUnknown:
-			ok = true
-		case write.result.Replayed, write.result.Outcome == kvstore.StalePosition:
-			ok = write.keyed && len(write.effects) == 0
-		case write.err != nil, write.result.Outcome == kvstore.ConditionFailed:
-			ok = len(write.effects) == 0
-		default:
-			ok = write.result.Outcome == kvstore.Done && slices.Equal(write.effects, []raft.Index{write.result.Index})
-		}
-		if !ok {
+		if !write.resultMatchesEffects() {
 			fail(trueAnswers, "%s takes effect at %v, and its answer is %v %v", write.name, write.effects, write.result, write.err)
 		}
 	}
 }
 
-// task is code that waits, as the shipped code does in a goroutine. Here it runs only while the
-// simulation waits for it, so that a seed is still one run.
+func (write *accepted) resultMatchesEffects() bool {
+	switch {
+	case !write.finished, write.err == raft.ErrOutcomeUnknown:
+		return true
+	case write.result.Replayed, write.result.Outcome == kvstore.StalePosition:
+		return write.keyed && len(write.effects) == 0
+	case write.err != nil, write.result.Outcome == kvstore.ConditionFailed:
+		return len(write.effects) == 0
+	}
+	return write.result.Outcome == kvstore.Done && slices.Equal(write.effects, []raft.Index{write.result.Index})
+}
+
+// task runs blocking production code, which would normally have its own goroutine, as a coroutine.
+// A task and the simulator never run at the same time, so the run stays deterministic. The task is
+// also the context of that code, with a deadline in virtual time.
 type task struct {
 	context.Context
 	w        *world
 	deadline int64
-	ended    bool // the run is over
-	yield    func(begin func(resume func())) bool
+	stopped  bool // whether the run ended while the task was waiting
+	// yield suspends the task and has the simulator call begin. It returns false if the run ends.
+	yield func(begin func(resume func())) bool
 }
 
+// runTask starts do as a task, and returns when the task first waits or finishes.
 func (w *world) runTask(timeout int64, do func(*task)) {
 	t := &task{Context: context.Background(), w: w, deadline: w.now + timeout}
 	next, stop := iter.Pull(func(yield func(func(func())) bool) {
@@ -180,25 +217,36 @@ func (w *world) runTask(timeout int64, do func(*task)) {
 	w.tasks = append(w.tasks, stop)
 	var step func()
 	step = func() {
-		if begin, waits := next(); waits {
-			begin(func() { w.at(0, step) })
+		begin, waiting := next()
+		if waiting {
+			resume := func() { w.at(0, step) }
+			begin(resume)
 		}
 	}
 	step()
 }
 
-// await begins something, and returns when that calls resume.
-func (t *task) await(begin func(resume func())) { t.ended = t.ended || !t.yield(begin) }
+// await calls begin to start an asynchronous operation, and suspends the task until that operation
+// calls resume.
+func (t *task) await(begin func(resume func())) {
+	if t.stopped {
+		return
+	}
+	resumed := t.yield(begin)
+	t.stopped = !resumed
+}
 
-// Err implements context.Context. When the faults have ended, there is no deadline: then each write
-// must get its result.
+// Err implements context.Context. The deadline no longer applies after the faults have ended,
+// because every write must then get its result.
 func (t *task) Err() error {
-	if t.ended || !t.w.faultFree && t.w.now >= t.deadline {
+	timedOut := !t.w.faultFree && t.w.now >= t.deadline
+	if t.stopped || timedOut {
 		return context.DeadlineExceeded
 	}
 	return nil
 }
 
+// pause waits before a retry, and reports whether the task may continue.
 func (t *task) pause() bool {
 	if t.Err() == nil {
 		t.await(func(resume func()) { t.w.at(acceptPause, resume) })

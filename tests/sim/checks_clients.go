@@ -6,31 +6,38 @@ import (
 	"dbdb/raft"
 )
 
-// checkWaiters checks the requests that still wait after a Flush. Without this check, a
-// forgotten client would only get its answer later.
+// This file checks that a server keeps no client waiting longer than necessary. A first reading
+// can skip it.
+
+// checkWaiters checks the requests that still wait after a Flush. No other check would notice a
+// request that the server has overlooked, because its result would merely come later.
 func (c *checker) checkWaiters(n *node) {
 	open := slices.DeleteFunc(c.w.clients.open[n.place], func(op *operation) bool { return op.answered })
 	c.w.clients.open[n.place] = open
+	applied := n.replica.LastApplied()
 	for _, op := range open {
-		switch applied := n.replica.LastApplied(); {
-		case op.kind == opGet && op.index > 0 && op.index <= applied:
+		if op.kind == opGet && op.index > 0 && op.index <= applied {
 			fail(readWaitsForIndexOnly, "%v has applied %d, and a read that waits for %d is not served", n, applied, op.index)
-		case op.kind != opGet && op.kind != opRenew && n.view.State != raft.Leader:
-			fail(answersAtStepDown, "%v does not lead, and a client still waits for its write", n)
+		}
+		isWrite := op.kind != opGet && op.kind != opRenew
+		if isWrite && n.view.State != raft.Leader {
+			fail(resultsAtStepDown, "%v does not lead, and a client still waits for its write", n)
 		}
 	}
 	if n.readIndexCalls > 0 && n.view.State != raft.Leader {
-		fail(answersAtStepDown, "%v does not lead, and another server still waits for a read index", n)
+		fail(resultsAtStepDown, "%v does not lead, and another server still waits for a read index", n)
 	}
 }
 
-// readIndexAnswer notes the read index that a leader gives to another server, for all reads that
-// arrived there since it last led and have none. Each is served once the state machine has that
-// index (thesis §6.4, step 4), by entries or by a snapshot.
+// readIndexAnswer wraps the callback of a ReadIndex request that server n is about to send. The
+// request covers the reads that have reached n since n was last leader and have no read index yet.
+// The wrapper records the leader's read index in those reads. Server n must serve them as soon as
+// its state machine reaches that index, through entries or a snapshot (thesis §6.4, step 4).
 func (c *checker) readIndexAnswer(n *node, done func(raft.ReadIndexReply, error)) func(raft.ReadIndexReply, error) {
 	var reads []*operation
 	for _, op := range c.w.clients.open[n.place] {
-		if op.kind == opGet && !op.answered && op.index == 0 && op.request > n.lastReadAsLeader {
+		needsIndex := op.kind == opGet && !op.answered && op.index == 0
+		if needsIndex && op.request > n.lastReadAsLeader {
 			reads = append(reads, op)
 		}
 	}
@@ -44,8 +51,8 @@ func (c *checker) readIndexAnswer(n *node, done func(raft.ReadIndexReply, error)
 	}
 }
 
-// answerReadIndex notes that another server waits for a read index, until it gets one or hears
-// that this server does not lead.
+// answerReadIndex passes a ReadIndex request to server n. It counts the request as pending until n
+// replies, so that checkWaiters can notice a request that n forgets when it steps down.
 func answerReadIndex(n *node, a raft.ReadIndexArgs, reply func(raft.ReadIndexReply)) {
 	n.readIndexCalls++
 	n.replica.ReadIndex(a, func(rep raft.ReadIndexReply) {

@@ -5,63 +5,72 @@ import (
 	"dbdb/raft"
 )
 
-// kept is what a state machine has for a key.
-type kept struct {
+// This file checks that the key-value store executes each command correctly. Comparing servers is
+// not enough, because all of them may have the same wrong state. A first reading can skip this file.
+
+// keyState is what a state machine stores for one key.
+type keyState struct {
 	value string
-	at    raft.Index
+	index raft.Index // the entry that last set the key
 	ttl   int
 	found bool
 }
 
-func (n *node) kept(key string) (is kept) {
+// kept returns what the server's state machine stores for a key.
+func (n *node) kept(key string) keyState {
 	e, found := n.store.Entry(key)
-	return kept{e.Value, e.Index, e.TTL, found}
+	return keyState{e.Value, e.Index, e.TTL, found}
 }
 
-// carriedOut checks what a state machine did with the command at an index, and its result. States
-// that are equal on all servers may still be wrong. before is what it had for the key.
-func (c *checker) carriedOut(n *node, i raft.Index, cmd *command, before kept, result kvstore.Result) {
-	clients, op := c.w.clients, cmd.op
-	is, known := clients.results[i]
-	if known && is != result {
-		fail(stateMachineSafety, "%v's result for %d is %v; on another server it was %v", n, i, result, is)
+// carriedOut checks the effect and the result of the command that server n has just applied at
+// index i. The argument before is the state of the command's key before the command was applied.
+func (c *checker) carriedOut(n *node, i raft.Index, cmd *command, before keyState, result kvstore.Result) {
+	clients := c.w.clients
+	op := cmd.op
+	earlier, appliedElsewhere := clients.results[i]
+	if appliedElsewhere && earlier != result {
+		fail(stateMachineSafety, "%v's result for %d is %v; on another server it was %v", n, i, result, earlier)
 	}
 	clients.results[i] = result
-	changes := op.kind != opOpen && result == kvstore.Result{Outcome: kvstore.Done, Index: i}
-	goal := before
+
+	changesKey := op.kind != opOpen && result == kvstore.Result{Outcome: kvstore.Done, Index: i}
+	want := before
 	switch {
-	case changes && op.kind == opSet:
-		goal = kept{op.value, i, op.ttl, true}
-	case changes:
-		goal = kept{}
+	case changesKey && op.kind == opSet:
+		want = keyState{op.value, i, op.ttl, true}
+	case changesKey:
+		want = keyState{}
 	}
-	if is := n.kept(op.key); is != goal {
-		fail(commandEffect, "%v holds %v under %s after %d, with the result %v; it should be %v", n, is, op.key, i, result, goal)
+	if got := n.kept(op.key); got != want {
+		fail(commandEffect, "%v holds %v under %s after %d, with the result %v; it should be %v", n, got, op.key, i, result, want)
 	}
-	if changes && op.conditional && before.at != op.ifIndex {
-		fail(commandEffect, "%v changes %s at %d, which had index %d instead of %d", n, op.key, i, before.at, op.ifIndex)
+	if changesKey && op.conditional && before.index != op.ifIndex {
+		fail(commandEffect, "%v changes %s at %d, which had index %d instead of %d", n, op.key, i, before.index, op.ifIndex)
 	}
+
 	if op.keyed != nil {
-		passesSession := op.session == 0 || cmd.result == nil && result.Outcome != kvstore.UnknownSession && result.Outcome != kvstore.Superseded
-		if !known && passesSession {
+		rejectedBySession := result.Outcome == kvstore.UnknownSession || result.Outcome == kvstore.Superseded
+		passesSession := op.session == 0 || (cmd.result == nil && !rejectedBySession)
+		if !appliedElsewhere && passesSession {
 			clients.checkKeyed(op, i, before, result)
 		}
 		n.markKeyed(op.keyed, result)
 	}
-	c.carriedOutOnce(cmd, i, before, result)
-	if op.expiry && !clients.effectAt(i).changed {
-		clients.deleted(op, changes)
+	checkOutcomePossible(op, i, result)
+	if op.session != 0 {
+		c.checkOnceInSession(cmd, i, before, result)
 	}
-	if changes {
+	if op.expiry && !clients.effectAt(i).changed {
+		clients.recordExpiry(op, changesKey)
+	}
+	if changesKey {
 		clients.effectAt(i).changed = true
 	}
 }
 
-// carriedOutOnce: a write of a session takes effect at most once, and each further entry has the
-// result of the first (§8, thesis §6.3).
-func (c *checker) carriedOutOnce(cmd *command, i raft.Index, before kept, result kvstore.Result) {
-	op := cmd.op
-	first := cmd.result == nil
+// checkOutcomePossible checks that this kind of command can have this kind of result.
+func checkOutcomePossible(op *operation, i raft.Index, result kvstore.Result) {
+	mustSucceed := op.session == 0 && !op.expiry && op.keyed == nil
 	switch {
 	case result.Outcome == kvstore.Refused:
 		fail(commandEffect, "the command at %d was refused", i)
@@ -69,26 +78,41 @@ func (c *checker) carriedOutOnce(cmd *command, i raft.Index, before kept, result
 		fail(commandEffect, "the session of %d has the id %d", i, result.Index)
 	case op.keyed == nil && (result.Replayed || result.Outcome == kvstore.StalePosition):
 		fail(commandEffect, "the command at %d has no idempotency key, but the result %v", i, result)
-	case op.session == 0 && result.Outcome != kvstore.Done && !op.expiry && op.keyed == nil:
+	case mustSucceed && result.Outcome != kvstore.Done:
 		fail(commandEffect, "the command at %d has the result %v", i, result)
-	case op.session == 0:
-		return
-	case c.w.stage != nil && !c.w.clients.openedBefore(op.session, i): // a script may name any session
+	}
+}
+
+// checkOnceInSession checks that a write in a session takes effect at most once. If the log holds
+// several copies of the write, each later copy must get the result of the first (§8, thesis §6.3).
+func (c *checker) checkOnceInSession(cmd *command, i raft.Index, before keyState, result kvstore.Result) {
+	op := cmd.op
+	// A script may name a session that was never opened.
+	if c.w.stage != nil && !c.w.clients.openedBefore(op.session, i) {
 		if result.Outcome != kvstore.UnknownSession {
 			fail(onceInSession, "session %d was not opened before %d, but its write has the result %v", op.session, i, result)
 		}
 		return
-	case result.Outcome == kvstore.Superseded:
+	}
+	if result.Outcome == kvstore.Superseded {
 		return
-	case result.Outcome == kvstore.UnknownSession:
+	}
+	if result.Outcome == kvstore.UnknownSession {
+		// The store evicts a session only when it has too many.
 		if c.w.clients.openings <= kvstore.MaxSessions {
 			fail(onceInSession, "session %d is unknown at %d, after %d openings", op.session, i, c.w.clients.openings)
 		}
 		return
+	}
+
+	first := cmd.result == nil
+	reportsFailedCondition := !result.Replayed && result.Outcome == kvstore.ConditionFailed
+	conditionFails := op.conditional && before.index != op.ifIndex
+	switch {
 	case !first && *cmd.result != result:
 		fail(onceInSession, "a write has the result %v at %d, after %v", result, i, *cmd.result)
-	case first && !result.Replayed && result.Outcome == kvstore.ConditionFailed && (!op.conditional || before.at == op.ifIndex || before.at != result.Index):
-		fail(commandEffect, "a condition on index %d fails at %d with %v; the key had index %d", op.ifIndex, i, result, before.at)
+	case first && reportsFailedCondition && (!conditionFails || result.Index != before.index):
+		fail(commandEffect, "a condition on index %d fails at %d with %v; the key had index %d", op.ifIndex, i, result, before.index)
 	case first && cmd.never && result.Outcome == kvstore.Done:
 		fail(trueAnswers, "a write takes effect at %d, and its client was told that it never will", i)
 	case !first && result.Index != i:

@@ -8,61 +8,77 @@ import (
 	"dbdb/tests/simdisk"
 )
 
-// diskModel is what the checker knows of a server's disk.
+// This file checks durability. The checker keeps a model of each disk. It compares the model with
+// every message that depends on durable state, and with what the WAL restores after a crash. A
+// first reading can skip this file.
+
+// diskModel is what the checker knows about a server's disk.
 type diskModel struct {
-	durable   diskState                 // what recovery gives back if all unsynced writes are lost
-	submitted diskState                 // durable, with all Saves of the present process
-	seq       uint64                    // of the last of these Saves
-	unsynced  []raft.Save               // written when the process ended: the disk has the first few, or none
-	votes     map[raft.Term]raft.NodeID // each durable vote so far; looked up, never ranged over
+	// durable is the state that a restart must find if all unsynced writes are lost.
+	durable diskState
+	// submitted is the state that the disk will hold once all submitted Saves are durable.
+	submitted diskState
+	// seq is the sequence number of the last Save that the current process submitted.
+	seq uint64
+	// unsynced lists the Saves that were written but not synced when the process ended. The disk
+	// may have kept any prefix of this list.
+	unsynced []raft.Save
+	// votes holds the server's durable vote in each term. Never range over it, as map order is
+	// random.
+	votes map[raft.Term]raft.NodeID
 }
 
-// submits checks a Save that the core gives to the disk.
+// submits checks a Save that the core submits to the disk.
 func (c *checker) submits(n *node, s raft.Save) {
-	l := &n.model
-	if s.Seq != l.seq+1 {
-		fail(savesNumbered, "%v hands out Save %d after %d", n, s.Seq, l.seq)
+	model := &n.model
+	if s.Seq != model.seq+1 {
+		fail(savesNumbered, "%v hands out Save %d after %d", n, s.Seq, model.seq)
 	}
-	l.seq = s.Seq
+	model.seq = s.Seq
 	if s.Snapshot.Index > 0 {
 		c.checkSnapshot(n, s.Snapshot)
-		if s.Snapshot.Index <= l.submitted.snapshot || s.KeepFrom == 0 || s.KeepFrom > s.Snapshot.Index+1 {
-			fail(snapshotNewer, "%v hands out one through %d, to keep from %d, after one through %d", n, s.Snapshot.Index, s.KeepFrom, l.submitted.snapshot)
+		validKeepFrom := s.KeepFrom > 0 && s.KeepFrom <= s.Snapshot.Index+1
+		if s.Snapshot.Index <= model.submitted.snapshot || !validKeepFrom {
+			fail(snapshotNewer, "%v hands out one through %d, to keep from %d, after one through %d", n, s.Snapshot.Index, s.KeepFrom, model.submitted.snapshot)
 		}
 	}
-	if err := l.submitted.apply(s, c.committed); err != nil {
+	if err := model.submitted.apply(s, c.committed); err != nil {
 		fail(savesFitLog, "%v: %v", n, err)
 	}
 }
 
-// flushed: after a Flush, all persistent state was given to the disk.
+// flushed runs the checks that hold only after a Flush. Above all, the server must have submitted
+// all of its persistent state to the disk.
 func (c *checker) flushed(n *node) {
-	h, v := &n.model.submitted, &n.view
-	if h.term != v.Term || h.snapshot != v.SnapshotIndex || h.votedFor != v.VotedFor || h.last() != v.LastIndex || h.at(h.last()) != v.log.at(v.LastIndex) {
+	submitted := &n.model.submitted
+	v := &n.view
+	sameVote := submitted.term == v.Term && submitted.votedFor == v.VotedFor
+	sameLastEntry := submitted.last() == v.LastIndex && submitted.at(v.LastIndex) == v.log.at(v.LastIndex)
+	if !sameVote || !sameLastEntry || submitted.snapshot != v.SnapshotIndex {
 		fail(allStateSaved, "%v is in term %d, vote %q, log to %d@%d; it handed out %v", n,
-			v.Term, v.VotedFor, v.LastIndex, v.log.at(v.LastIndex).term, h)
+			v.Term, v.VotedFor, v.LastIndex, v.log.at(v.LastIndex).term, submitted)
 	}
 	if n.failed == nil {
-		c.transportKnows(n)
-		c.removedLeaderStepsDown(n)
+		c.checkTransportKnows(n)
+		c.checkRemovedLeaderStepsDown(n)
 		c.checkWaiters(n)
 	}
 }
 
-// logFails: a log may only fail because its disk failed. A log that refuses a Save ends the
-// process too, and hides the error.
+// logFails checks that an error from the WAL was caused by the disk. Any WAL error ends the
+// process, so without this check a WAL that rejects an invalid Save would look like a disk failure.
 func (c *checker) logFails(n *node, err error) {
 	if !isDiskError(err) {
 		fail(savesFitLog, "%v's log refuses what it is given: %v", n, err)
 	}
 }
 
-// isDiskError reports whether the simulated disk gave the error.
+// isDiskError reports whether an error comes from the simulated disk.
 func isDiskError(err error) bool {
 	return errors.Is(err, errDisk) || errors.Is(err, simdisk.ErrPowerCut) || errors.Is(err, syscall.ENOSPC)
 }
 
-// durable applies a synced Save to the model of the disk.
+// durable checks a Save that has become durable, and adds the Save to the model of the disk.
 func (c *checker) durable(n *node, s raft.Save) {
 	d := &n.model.durable
 	if s.Term < d.term {
@@ -73,19 +89,21 @@ func (c *checker) durable(n *node, s raft.Save) {
 			n.model.votes = map[raft.Term]raft.NodeID{}
 		}
 		if before, voted := n.model.votes[s.Term]; voted && before != s.VotedFor {
-			c.failInside(oneVote, "%v's disk holds a vote for %s in term %d; it held one for %s", n, s.VotedFor, s.Term, before)
+			c.failInternal(oneVote, "%v's disk holds a vote for %s in term %d; it held one for %s", n, s.VotedFor, s.Term, before)
 		}
 		n.model.votes[s.Term] = s.VotedFor
 	}
+	lastToCheck := min(d.last(), raft.Index(len(c.committed)))
 	if s.TruncateFrom > 0 {
-		for i := s.TruncateFrom; i <= d.last() && i <= raft.Index(len(c.committed)); i++ {
+		for i := s.TruncateFrom; i <= lastToCheck; i++ {
 			if c.mustKeep(i, d.at(i), d.term) {
 				fail(committedStays, "%v's disk loses entry %d@%d", n, i, d.at(i).term)
 			}
 		}
 	}
-	if i := s.Snapshot.Index; i > 0 && d.at(i).term != s.Snapshot.Term {
-		for i++; i <= d.last() && i <= raft.Index(len(c.committed)); i++ {
+	snapshotReplacesLog := s.Snapshot.Index > 0 && d.at(s.Snapshot.Index).term != s.Snapshot.Term
+	if snapshotReplacesLog {
+		for i := s.Snapshot.Index + 1; i <= lastToCheck; i++ {
 			if d.at(i) == c.committed[i-1].entryID {
 				fail(committedStays, "%v's disk loses entry %d@%d to a snapshot through %d", n, i, d.at(i).term, s.Snapshot.Index)
 			}
@@ -96,7 +114,7 @@ func (c *checker) durable(n *node, s raft.Save) {
 	}
 }
 
-// ended notes what the disk may hold beyond what was synced.
+// ended records the Saves that are written but not synced when a server's process ends.
 func (c *checker) ended(n *node) {
 	n.model.unsynced = nil
 	for _, p := range n.logWriter.batch {
@@ -104,115 +122,136 @@ func (c *checker) ended(n *node) {
 	}
 }
 
-// partialSaves are what a crash can leave of a Save: all or nothing, but a snapshot comes into
-// force between the term and the entries of its Save.
+// partialSaves splits a Save into the steps between which a crash can interrupt it. A Save without
+// a snapshot is atomic. A Save with a snapshot stores the term and vote first, then the snapshot,
+// and then the entries.
 func partialSaves(s raft.Save) []raft.Save {
 	if s.Snapshot.Index == 0 {
 		return []raft.Save{s}
 	}
-	term := raft.Save{Seq: s.Seq, Term: s.Term, VotedFor: s.VotedFor}
-	file := term
-	file.Snapshot, file.KeepFrom = s.Snapshot, s.KeepFrom
-	return []raft.Save{term, file, s}
+	termOnly := raft.Save{Seq: s.Seq, Term: s.Term, VotedFor: s.VotedFor}
+	withSnapshot := termOnly
+	withSnapshot.Snapshot, withSnapshot.KeepFrom = s.Snapshot, s.KeepFrom
+	return []raft.Save{termOnly, withSnapshot, s}
 }
 
-// recovered compares what recovery gives back with the model: all that was synced, and the first
-// few of the unsynced Saves, or none. The server acts on it, so it must last from now on.
-func (c *checker) recovered(n *node, found raft.Restored) {
-	l := &n.model
-	is, err := diskStateOf(found, c.committed)
+// recovered checks the state that the WAL restores at a start. That state must consist of all
+// synced Saves and a prefix, possibly empty, of the unsynced Saves. The server will act on the
+// restored state, so the model treats all of it as durable from now on.
+func (c *checker) recovered(n *node, restored raft.Restored) {
+	model := &n.model
+	got, err := diskStateOf(restored, c.committed)
 	if err != nil {
 		fail(recovery, "%v's disk gives back what cannot be: %v", n, err)
 	}
-	if found.Snapshot.Index > 0 {
-		c.checkSnapshot(n, found.Snapshot)
+	if restored.Snapshot.Index > 0 {
+		c.checkSnapshot(n, restored.Snapshot)
 	}
-	may := l.durable.clone()
-	k := 0
-	for ; !may.equal(&is) && k < len(l.unsynced); k++ {
-		if err := may.apply(l.unsynced[k], c.committed); err != nil {
+
+	// Add unsynced Saves to the durable state until it equals the restored state.
+	want := model.durable.clone()
+	survived := 0
+	for !want.equal(&got) && survived < len(model.unsynced) {
+		if err := want.apply(model.unsynced[survived], c.committed); err != nil {
 			fail(savesFitLog, "%v: %v", n, err)
 		}
+		survived++
 	}
-	if !may.equal(&is) {
-		fail(recovery, "%v's disk gives back %v; synced was %v, and %d Saves were not synced", n, &is, &l.durable, len(l.unsynced))
+	if !want.equal(&got) {
+		fail(recovery, "%v's disk gives back %v; synced was %v, and %d Saves were not synced", n, &got, &model.durable, len(model.unsynced))
 	}
-	if found.Snapshot.Index > l.durable.snapshot {
+
+	if restored.Snapshot.Index > model.durable.snapshot {
 		c.w.marks.hit(markSwitchSurvived)
 	}
-	for _, s := range l.unsynced[:k] {
+	for _, s := range model.unsynced[:survived] {
 		c.durable(n, s)
 	}
 	switch {
-	case k > 0:
+	case survived > 0:
 		c.w.marks.hit(markUnsyncedSurvived)
-	case len(l.unsynced) > 0:
+	case len(model.unsynced) > 0:
 		c.w.marks.hit(markTornBatch)
 	}
-	l.unsynced, l.seq = nil, 0
-	l.submitted = l.durable.clone()
+	model.unsynced = nil
+	model.seq = 0
+	model.submitted = model.durable.clone()
 }
 
-// sendsRequestVote: a candidate asks for votes when its own vote is durable.
+// voteIsDurable reports whether a crash can no longer make a server vote for anyone but candidate
+// in this term. That is so if the server's disk holds the vote, or holds a newer term.
+func (m *diskModel) voteIsDurable(term raft.Term, candidate raft.NodeID) bool {
+	d := &m.durable
+	return d.term > term || (d.term == term && d.votedFor == candidate)
+}
+
+// sendsRequestVote checks that a candidate requests votes only after its own vote is durable.
 func (c *checker) sendsRequestVote(n *node, a raft.RequestVoteArgs) {
-	d := &n.model.durable
-	if !a.PreVote && !(d.term > a.Term || d.term == a.Term && d.votedFor == n.id) {
-		c.failInside(durableBeforeSent, "%v asks for votes in term %d; its disk holds %v", n, a.Term, d)
+	if !a.PreVote && !n.model.voteIsDurable(a.Term, n.id) {
+		c.failInternal(durableBeforeSent, "%v asks for votes in term %d; its disk holds %v", n, a.Term, &n.model.durable)
 	}
 }
 
-// repliesVote: a vote is durable when it is sent, or a newer term is, in which the server cannot
-// vote for another candidate of this one.
+// repliesVote checks that a server sends its vote only after the vote is durable.
 func (c *checker) repliesVote(n *node, a raft.RequestVoteArgs, rep raft.RequestVoteReply) {
-	d := &n.model.durable
-	if !a.PreVote && rep.VoteGranted && !(d.term > a.Term || d.term == a.Term && d.votedFor == a.CandidateID) {
-		c.failInside(durableBeforeSent, "%v votes for %s in term %d; its disk holds %v", n, a.CandidateID, a.Term, d)
+	if !a.PreVote && rep.VoteGranted && !n.model.voteIsDurable(a.Term, a.CandidateID) {
+		c.failInternal(durableBeforeSent, "%v votes for %s in term %d; its disk holds %v", n, a.CandidateID, a.Term, &n.model.durable)
 	}
 	c.repliesTerm(n, rep.Term)
 }
 
-// repliesTerm: a reply has no term that a crash could make its sender forget.
+// repliesTerm checks that the term in a reply is durable, so that a crash cannot make the sender
+// forget that term.
 func (c *checker) repliesTerm(n *node, t raft.Term) {
 	if d := &n.model.durable; t > d.term {
-		c.failInside(durableBeforeSent, "%v answers in term %d; its disk holds %v", n, t, d)
+		c.failInternal(durableBeforeSent, "%v answers in term %d; its disk holds %v", n, t, d)
 	}
 }
 
-// ack is what a successful AppendEntries acknowledges.
+// ack describes what a follower acknowledges if it accepts an AppendEntries request.
 type ack struct {
-	term     raft.Term
-	last     raft.Index // that the request covers
-	lastTerm raft.Term
+	term     raft.Term  // the term of the request
+	last     raft.Index // the index of the request's last entry, or PrevLogIndex if it has no entries
+	lastTerm raft.Term  // the term of the entry at index last
 }
 
 func ackOf(a raft.AppendEntriesArgs) ack {
-	p := ack{a.Term, a.PrevLogIndex, a.PrevLogTerm}
-	if k := len(a.Entries); k > 0 {
-		p.last, p.lastTerm = a.Entries[k-1].Index, a.Entries[k-1].Term
+	if len(a.Entries) == 0 {
+		return ack{a.Term, a.PrevLogIndex, a.PrevLogTerm}
 	}
-	return p
+	last := a.Entries[len(a.Entries)-1]
+	return ack{a.Term, last.Index, last.Term}
 }
 
-// repliesAppendEntries: acknowledged entries are durable, or a newer term is: then they may have
-// been truncated since.
-func (c *checker) repliesAppendEntries(n *node, p ack, rep raft.AppendEntriesReply) {
+// repliesAppendEntries checks that a follower acknowledges only durable entries. A follower with a
+// newer durable term is exempt, because it may have truncated the entries since.
+func (c *checker) repliesAppendEntries(n *node, acked ack, rep raft.AppendEntriesReply) {
 	c.repliesTerm(n, rep.Term)
 	d := &n.model.durable
-	if rep.Success && d.term <= p.term && d.at(p.last).term != p.lastTerm {
-		c.failInside(durableBeforeSent, "%v acknowledges entry %d@%d in term %d; its disk holds %v", n, p.last, p.lastTerm, p.term, d)
+	if rep.Success && d.term <= acked.term && d.at(acked.last).term != acked.lastTerm {
+		c.failInternal(durableBeforeSent, "%v acknowledges entry %d@%d in term %d; its disk holds %v", n, acked.last, acked.lastTerm, acked.term, d)
 	}
 	if rep.Success && n.model.submitted.last() > d.last() {
 		c.w.marks.hit(markReplyAtOnce)
 	}
 }
 
-// sendsAppendEntries: a leader's vote is durable, and what it calls committed is committed.
+// sendsAppendEntries checks that the leader's own vote is durable, and that LeaderCommit covers
+// only committed entries.
 func (c *checker) sendsAppendEntries(n *node, a raft.AppendEntriesArgs) {
-	c.speaksAsLeader(n, a.Term)
+	c.checkLeaderVoteDurable(n, a.Term)
 	if a.LeaderCommit > raft.Index(len(c.committed)) {
-		c.step(n)
+		c.step(n) // The leader may have committed entries since the last check.
 	}
 	if a.LeaderCommit > raft.Index(len(c.committed)) {
 		fail(stateMachineSafety, "%v tells that %d is committed; %d is", n, a.LeaderCommit, len(c.committed))
+	}
+}
+
+// checkLeaderVoteDurable checks that a server sends requests as leader only after its vote for
+// itself is durable.
+func (c *checker) checkLeaderVoteDurable(n *node, term raft.Term) {
+	if !n.model.voteIsDurable(term, n.id) {
+		c.failInternal(durableBeforeSent, "%v leads term %d; its disk holds %v", n, term, &n.model.durable)
 	}
 }

@@ -6,81 +6,82 @@ import (
 	"dbdb/raft"
 )
 
-// variant is an entry that some log held at an index, and the term of the entry before it.
-type variant struct {
+// This file keeps the checker's copy of each server's log up to date. It checks every entry that a
+// server appends, truncates, commits or applies. A first reading can skip this file.
+
+// entryVariant is an entry that some log has held, together with the term of the preceding entry.
+type entryVariant struct {
 	entryID
-	prev raft.Term
+	prevTerm raft.Term
 }
 
-// commitment is the entry that was first committed at an index, and in which term.
+// commitment is a committed entry.
 type commitment struct {
 	entryID
-	inTerm raft.Term
+	inTerm raft.Term // the term of the leader that first committed the entry
 }
 
-// touched notes that a message with entries for this part of the log has reached the server in
-// this step.
+// touched records that a server has received entries with the indexes from through to. The next
+// call of trackLog compares that part of the server's log.
 func (c *checker) touched(n *node, from, to raft.Index) {
 	v := &n.view
-	if v.changed == (span{}) {
-		v.changed = span{from, to}
+	if v.touched == (indexRange{}) {
+		v.touched = indexRange{from, to}
 		return
 	}
-	v.changed = span{min(v.changed.from, from), max(v.changed.to, to)}
+	v.touched = indexRange{min(v.touched.from, from), max(v.touched.to, to)}
 }
 
-// followLog updates the checker's copy of a log. It compares only what a message of this step can
-// have changed; final compares everything.
-func (c *checker) followLog(n *node, st *raft.Status) {
+// trackLog updates the checker's copy of a server's log. To save time, it compares only the entries
+// that a message may have changed. The check at the end of the run compares all entries.
+func (c *checker) trackLog(n *node, st *raft.Status) {
 	v := &n.view
 	from := v.log.last() + 1
-	if v.changed != (span{}) {
+	if v.touched != (indexRange{}) {
 		from = min(from, c.firstDifference(n, st))
-		v.changed = span{}
+		v.touched = indexRange{}
 	}
 	if st.LastIndex+1 < from {
 		fail(truncationNeedsConflict, "%v's log of %d entries ends at %d", n, v.log.last(), st.LastIndex)
 	}
-	if from > v.log.last() && st.LastIndex == v.log.last() {
-		c.configurationInUse(n, st)
-		return
+	unchanged := from > v.log.last() && st.LastIndex == v.log.last()
+	if !unchanged {
+		c.trackTruncation(n, st, from)
+		for _, e := range n.replica.Raft().LogEntries(from, st.LastIndex) {
+			c.trackAppend(n, e)
+		}
 	}
-	c.forget(n, st, from)
-	for _, e := range n.replica.Raft().LogEntries(from, st.LastIndex) {
-		c.remember(n, e)
-	}
-	c.configurationInUse(n, st)
+	c.checkConfigurationInUse(n, st)
 }
 
-// firstDifference finds where the log differs from the copy. If the touched part is equal and the
-// log is not shorter, the rest is equal too.
+// firstDifference returns the first index at which a server's log differs from the checker's copy,
+// or the index after the copy if none differs. Unless the log has become shorter, only the touched
+// range can differ.
 func (c *checker) firstDifference(n *node, st *raft.Status) raft.Index {
 	v := &n.view
-	to := min(v.changed.to, v.log.last(), st.LastIndex)
+	to := min(v.touched.to, v.log.last(), st.LastIndex)
 	if st.LastIndex < v.log.last() {
 		to = st.LastIndex
 	}
-	for _, e := range n.replica.Raft().LogEntries(v.changed.from, to) {
+	for _, e := range n.replica.Raft().LogEntries(v.touched.from, to) {
 		if v.log.at(e.Index).term != e.Term {
 			return e.Index
 		}
 	}
-	if st.LastIndex < v.log.last() {
-		return st.LastIndex + 1
-	}
-	return v.log.last() + 1
+	return min(st.LastIndex, v.log.last()) + 1
 }
 
-// mustKeep reports whether a server in this term may not truncate an entry: it was committed by
-// then. The leader of an earlier term need not have it, and a server that has not seen the later
-// term may still follow that leader.
+// mustKeep reports whether a server in this term must keep its entry e at index i. It must if e was
+// committed in this term or earlier. A server in a term before the commit may still follow an old
+// leader, which need not have the entry and may overwrite it.
 func (c *checker) mustKeep(i raft.Index, e entryID, term raft.Term) bool {
-	is := &c.committed[i-1]
-	return e == is.entryID && term >= is.inTerm
+	committed := &c.committed[i-1]
+	return e == committed.entryID && term >= committed.inTerm
 }
 
-// forget removes truncated entries from the copy.
-func (c *checker) forget(n *node, st *raft.Status, from raft.Index) {
+// trackTruncation checks that a server was allowed to delete its entries starting at index from,
+// and deletes them from the checker's copy.
+func (c *checker) trackTruncation(n *node, st *raft.Status, from raft.Index) {
 	v := &n.view
 	if from > v.log.last() {
 		return
@@ -99,30 +100,32 @@ func (c *checker) forget(n *node, st *raft.Status, from raft.Index) {
 	}
 }
 
-// remember adds an entry to the copy. Log Matching: "if two logs contain an entry with the same
-// index and term, then the logs are identical in all entries up through the given index". That
-// follows if for each index and term there is only one entry, and one entry before it.
-func (c *checker) remember(n *node, e raft.Entry) {
+// trackAppend checks an entry that a server has appended, and appends it to the checker's copy.
+//
+// Log Matching says that "if two logs contain an entry with the same index and term, then the logs
+// are identical in all entries up through the given index". It follows by induction if all entries
+// with the same index and term have the same content and the same preceding term.
+func (c *checker) trackAppend(n *node, e raft.Entry) {
 	v := &n.view
-	is := variant{entryIDOf(e), v.log.at(e.Index - 1).term}
+	variant := entryVariant{entryIDOf(e), v.log.at(e.Index - 1).term}
 	if e.Index != v.log.last()+1 {
 		fail(logMatching, "%v has entry %v at position %d", n, e, v.log.last()+1)
 	}
 	for raft.Index(len(c.variants)) < e.Index {
 		c.variants = append(c.variants, nil)
 	}
-	at := &c.variants[e.Index-1]
-	k := slices.IndexFunc(*at, func(o variant) bool { return o.term == is.term })
+	seen := c.variants[e.Index-1]
+	k := slices.IndexFunc(seen, func(other entryVariant) bool { return other.term == variant.term })
 	switch {
 	case k < 0:
-		*at = append(*at, is)
-	case (*at)[k] != is:
-		fail(logMatching, "%v's entry %v, after term %d, is another one than was seen before, after term %d", n, e, is.prev, (*at)[k].prev)
+		c.variants[e.Index-1] = append(seen, variant)
+	case seen[k] != variant:
+		fail(logMatching, "%v's entry %v, after term %d, is another one than was seen before, after term %d", n, e, variant.prevTerm, seen[k].prevTerm)
 	}
-	v.log.log = append(v.log.log, is.entryID)
+	v.log.log = append(v.log.log, variant.entryID)
 	switch e.Kind {
 	case raft.EntryConfiguration:
-		c.rememberConfiguration(n, e)
+		c.trackConfiguration(n, e)
 	case raft.EntryCommand:
 		if v.transferring && v.Term == e.Term && n.replica.Raft().Transferring() {
 			fail(noCommandsDuringTransfer, "%v takes %v while it hands over", n, e)
@@ -130,105 +133,114 @@ func (c *checker) remember(n *node, e raft.Entry) {
 	}
 }
 
-// rememberConfiguration: a configuration differs from the one before it by one server, so
-// majorities of the two overlap (thesis §4.1).
-func (c *checker) rememberConfiguration(n *node, e raft.Entry) {
+// trackConfiguration checks a configuration entry that a server has appended, and adds it to the
+// server's view. Consecutive configurations may differ by only one server, so that their
+// majorities overlap (thesis §4.1).
+func (c *checker) trackConfiguration(n *node, e raft.Entry) {
 	v := &n.view
 	conf, err := raft.DecodeConfiguration(e.Data)
 	if err != nil {
 		fail(configurationRules, "%v has an unreadable one at %v: %v", n, e, err)
 	}
 	if k := len(v.configurations); k > 0 {
-		if old := v.configurations[k-1]; differences(old.Configuration, conf)+differences(conf, old.Configuration) > 2 ||
-			abs(len(old.Members)-len(conf.Members)) > 1 {
+		previous := v.configurations[k-1].Configuration
+		// A member that changes its role counts twice, once in each direction.
+		differences := membersNotIn(previous, conf) + membersNotIn(conf, previous)
+		if differences > 2 || abs(len(previous.Members)-len(conf.Members)) > 1 {
 			fail(configurationRules, "%v's at %v changes more than one server", n, e)
 		}
 	}
-	c.mayChange(n, e, conf)
+	c.checkChangeAllowed(n, e, conf)
 	v.configurations = append(v.configurations, configurationAt{e.Index, conf})
 }
 
 func abs(x int) int { return max(x, -x) }
 
-// differences counts the members of a that are missing or different in b.
-func differences(a, b raft.Configuration) int {
+// membersNotIn counts the members of a that are missing or different in b.
+func membersNotIn(a, b raft.Configuration) int {
 	count := 0
 	for _, m := range a.Members {
-		if o, found := b.Member(m.ID); !found || o != m {
+		if other, found := b.Member(m.ID); !found || other != m {
 			count++
 		}
 	}
 	return count
 }
 
-// configurationInUse: "a server always uses the latest configuration in its log, regardless of
-// whether the entry is committed" (§6).
-func (c *checker) configurationInUse(n *node, st *raft.Status) {
-	last := configurationAt{}
+// checkConfigurationInUse checks that "a server always uses the latest configuration in its log,
+// regardless of whether the entry is committed" (§6).
+func (c *checker) checkConfigurationInUse(n *node, st *raft.Status) {
+	latest := configurationAt{}
 	if k := len(n.view.configurations); k > 0 {
-		last = n.view.configurations[k-1]
+		latest = n.view.configurations[k-1]
 	}
-	if st.ConfigurationIndex != last.index {
-		fail(configurationRules, "%v uses the one at %d, the last in its log is at %d", n, st.ConfigurationIndex, last.index)
+	if st.ConfigurationIndex != latest.index {
+		fail(configurationRules, "%v uses the one at %d, the last in its log is at %d", n, st.ConfigurationIndex, latest.index)
 	}
-	if st.ConfigurationIndex != n.view.ConfigurationIndex && !slices.Equal(st.Configuration.Members, last.Members) {
-		fail(configurationRules, "%v uses %v, its log says %v", n, st.Configuration, last.Configuration)
+	changed := st.ConfigurationIndex != n.view.ConfigurationIndex
+	if changed && !slices.Equal(st.Configuration.Members, latest.Members) {
+		fail(configurationRules, "%v uses %v, its log says %v", n, st.Configuration, latest.Configuration)
 	}
 }
 
-// followCommit: the entry committed at an index is the same on each server, and was on the disks
-// of a majority when a leader first counted it.
-func (c *checker) followCommit(n *node, st *raft.Status) {
+// trackCommits checks the entries that a server has committed in this step. All servers must commit
+// the same entry at an index. The first server to commit an entry must be a leader, and the entry
+// must by then be durable on a majority.
+func (c *checker) trackCommits(n *node, st *raft.Status) {
 	v := &n.view
 	for i := v.CommitIndex + 1; i <= st.CommitIndex; i++ {
-		is := v.log.at(i)
+		e := v.log.at(i)
 		if i <= raft.Index(len(c.committed)) {
-			if c.committed[i-1].entryID != is {
-				fail(stateMachineSafety, "%v commits %d@%d, but %d@%d was committed", n, i, is.term, i, c.committed[i-1].term)
+			if c.committed[i-1].entryID != e {
+				fail(stateMachineSafety, "%v commits %d@%d, but %d@%d was committed", n, i, e.term, i, c.committed[i-1].term)
 			}
 			continue
 		}
+		// The step may also have changed the server's role or its configuration, so each of the
+		// next two checks accepts the state before the step as well as the state after it.
 		if st.State != raft.Leader && v.State != raft.Leader {
-			fail(leaderCommitsFirst, "%v, %v, commits %d@%d", n, st.State, i, is.term)
+			fail(leaderCommitsFirst, "%v, %v, commits %d@%d", n, st.State, i, e.term)
 		}
-		if !c.quorumHolds(v.Configuration, i, is) && !c.quorumHolds(st.Configuration, i, is) {
-			c.failInside(committedDurable, "%v commits %d@%d, which no majority has on its disks", n, i, is.term)
+		if !c.durableOnQuorum(v.Configuration, i, e) && !c.durableOnQuorum(st.Configuration, i, e) {
+			c.failInternal(committedDurable, "%v commits %d@%d, which no majority has on its disks", n, i, e.term)
 		}
-		c.committed = append(c.committed, commitment{is, st.Term})
-		if is.kind == raft.EntryConfiguration {
-			c.configurationCommitted(n, i)
+		c.committed = append(c.committed, commitment{e, st.Term})
+		if e.kind == raft.EntryConfiguration {
+			c.trackCommittedConfiguration(n, i)
 		}
-		c.w.note("commits first", n, uint64(i), uint64(is.term), is.sum)
-		if is.kind == raft.EntryCommand {
-			c.w.clients.committed(is.sum, i)
+		c.w.note("commits first", n, uint64(i), uint64(e.term), e.sum)
+		if e.kind == raft.EntryCommand {
+			c.w.clients.committed(e.sum, i)
 		}
 	}
 }
 
-func (c *checker) quorumHolds(conf raft.Configuration, i raft.Index, is entryID) bool {
+// durableOnQuorum reports whether a majority of the voters in conf has entry e on disk at index i.
+func (c *checker) durableOnQuorum(conf raft.Configuration, i raft.Index, e entryID) bool {
 	holders := 0
 	for _, m := range conf.Members {
-		if m.Role == raft.Voter && c.w.find(m.ID).model.durable.at(i) == is {
+		if m.Role == raft.Voter && c.w.find(m.ID).model.durable.at(i) == e {
 			holders++
 		}
 	}
 	return holders > conf.Voters()/2
 }
 
-// applies: a state machine gets each committed command once, in the order of the log.
+// applies checks a command that a server is about to apply. A state machine must get exactly the
+// committed commands, each once, in log order.
 func (c *checker) applies(n *node, i raft.Index, cmd []byte) {
 	if i > n.view.CommitIndex {
-		c.step(n)
+		c.step(n) // The server may have committed the entry since the last check.
 	}
 	if i > n.view.CommitIndex || i > raft.Index(len(c.committed)) {
 		fail(stateMachineSafety, "%v applies %d, which is not committed", n, i)
 	}
-	if is := c.committed[i-1]; is.kind != raft.EntryCommand || is.sum != checksum(cmd) {
+	if committed := c.committed[i-1]; committed.kind != raft.EntryCommand || committed.sum != checksum(cmd) {
 		fail(stateMachineSafety, "%v applies another command at %d than was committed", n, i)
 	}
-	for k := n.view.applied + 1; k < i; k++ {
-		if c.committed[k-1].kind == raft.EntryCommand {
-			fail(stateMachineSafety, "%v applies %d and leaves out %d", n, i, k)
+	for skipped := n.view.applied + 1; skipped < i; skipped++ {
+		if c.committed[skipped-1].kind == raft.EntryCommand {
+			fail(stateMachineSafety, "%v applies %d and leaves out %d", n, i, skipped)
 		}
 	}
 	if i <= n.view.applied {

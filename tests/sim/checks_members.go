@@ -6,7 +6,10 @@ import (
 	"dbdb/raft"
 )
 
-// configurationsUpTo returns the committed configurations up to an index, the oldest first.
+// This file checks membership changes (thesis chapter 4) and leadership transfers (thesis §3.10).
+// A first reading can skip it.
+
+// configurationsUpTo returns the committed configurations up to index i, the oldest first.
 func (c *checker) configurationsUpTo(i raft.Index) []configurationAt {
 	k := len(c.configurations)
 	for k > 0 && c.configurations[k-1].index > i {
@@ -15,30 +18,39 @@ func (c *checker) configurationsUpTo(i raft.Index) []configurationAt {
 	return slices.Clone(c.configurations[:k])
 }
 
-// isMember reports whether the newest committed configuration has a server.
+// has reports whether a server is a member of the configuration, as a voter or as a learner.
+func (conf configurationAt) has(id raft.NodeID) bool {
+	_, found := conf.Member(id)
+	return found
+}
+
+// isMember reports whether a server is in the newest committed configuration.
 func (c *checker) isMember(id raft.NodeID) bool {
 	if len(c.configurations) == 0 {
 		return false
 	}
-	_, found := c.configurations[len(c.configurations)-1].Member(id)
-	return found
+	return c.configurations[len(c.configurations)-1].has(id)
 }
 
-// configurationCommitted: each committed configuration differs from the one before it by one
-// server.
-func (c *checker) configurationCommitted(n *node, i raft.Index) {
+// trackCommittedConfiguration records the configuration that has just been committed at index i.
+// It checks that at most one member has left and at most one has joined since the previous
+// committed configuration. A member that changes its role counts as both.
+func (c *checker) trackCommittedConfiguration(n *node, i raft.Index) {
 	k := slices.IndexFunc(n.view.configurations, func(conf configurationAt) bool { return conf.index == i })
 	if k < 0 {
 		fail(configurationRules, "%v commits one at %d that the checker does not know", n, i)
 	}
 	conf := n.view.configurations[k]
-	if known := len(c.configurations); known > 0 {
-		old := c.configurations[known-1]
-		if gone, come := differences(old.Configuration, conf.Configuration), differences(conf.Configuration, old.Configuration); gone > 1 || come > 1 {
-			fail(configurationRules, "the one at %d changes more than one server of the one at %d", i, old.index)
+	if len(c.configurations) > 0 {
+		previous := c.configurations[len(c.configurations)-1]
+		left := membersNotIn(previous.Configuration, conf.Configuration)
+		joined := membersNotIn(conf.Configuration, previous.Configuration)
+		if left > 1 || joined > 1 {
+			fail(configurationRules, "the one at %d changes more than one server of the one at %d", i, previous.index)
 		}
 		for _, m := range conf.Members {
-			if _, was := old.Member(m.ID); !was && slices.ContainsFunc(c.configurations, func(o configurationAt) bool { _, was := o.Member(m.ID); return was }) {
+			wasEverMember := slices.ContainsFunc(c.configurations, func(old configurationAt) bool { return old.has(m.ID) })
+			if wasEverMember && !previous.has(m.ID) {
 				c.w.marks.hit(markReAdded)
 			}
 		}
@@ -46,42 +58,45 @@ func (c *checker) configurationCommitted(n *node, i raft.Index) {
 	c.configurations = append(c.configurations, conf)
 }
 
-// mayChange: a leader appends a configuration only when the one before it is committed (thesis
-// §4.1), and an entry of its own term is too (Ongaro, raft-dev, 2015).
-func (c *checker) mayChange(n *node, e raft.Entry, conf raft.Configuration) {
+// checkChangeAllowed checks a configuration entry that a leader has created. The leader must first
+// have committed the previous configuration (thesis §4.1) and an entry of its own term (Ongaro,
+// raft-dev, 2015).
+func (c *checker) checkChangeAllowed(n *node, e raft.Entry, conf raft.Configuration) {
 	core := n.replica.Raft()
 	if core.State() != raft.Leader || e.Term != core.Term() {
 		return
 	}
-	v, commit := &n.view, core.Status().CommitIndex
+	v := &n.view
+	commit := core.Status().CommitIndex
 	if k := len(v.configurations); k > 0 && v.configurations[k-1].index > commit {
 		fail(oneChange, "%v appends a configuration at %v while the one at %d is not committed", n, e, v.configurations[k-1].index)
 	}
 	if v.log.at(commit).term != e.Term {
 		fail(changeAfterOwnEntry, "%v appends a configuration at %v; it has committed %d@%d", n, e, commit, v.log.at(commit).term)
 	}
-	c.learnerCatchesUp(n, e, conf)
+	c.checkLearnerCaughtUp(n, e, conf)
 }
 
-// removedLeaderWaits: a leader without a vote steps down when the configuration that removes it
-// is committed, not earlier (thesis §4.2.2). If no other server had it, the next leader would
-// undo it.
-func (c *checker) removedLeaderWaits(n *node, conf, commit raft.Index) {
-	if conf > commit {
-		fail(removedLeaderWaits, "%v steps down for the configuration at %d; it has committed %d", n, conf, commit)
+// removedLeaderWaits checks a leader that steps down because it is no longer a voter. The
+// configuration that removes the leader must be committed by then (thesis §4.2.2). Otherwise the
+// next leader might lack that configuration, and undo the removal.
+func (c *checker) removedLeaderWaits(n *node, confIndex, commit raft.Index) {
+	if confIndex > commit {
+		fail(removedLeaderWaits, "%v steps down for the configuration at %d; it has committed %d", n, confIndex, commit)
 	}
 }
 
-// removedLeaderStepsDown: after a Flush, no server leads that has committed an entry of its own
-// term and has no vote in the newest committed configuration that it knows, nor in a later one. A
-// new leader may know less: its promotion may be in a configuration that only others know.
-func (c *checker) removedLeaderStepsDown(n *node) {
+// checkRemovedLeaderStepsDown checks, after a Flush, that a removed leader has stepped down. A
+// leader must be a voter in its newest committed configuration, or in a later configuration.
+//
+// A new leader is exempt until it has committed an entry of its own term. Its knowledge may be out
+// of date: the configuration that made it a voter may be known only to other servers.
+func (c *checker) checkRemovedLeaderStepsDown(n *node) {
 	v := &n.view
 	if v.State != raft.Leader || v.log.at(v.CommitIndex).term != v.Term {
 		return
 	}
-	for k := len(v.configurations) - 1; k >= 0; k-- {
-		conf := v.configurations[k]
+	for _, conf := range slices.Backward(v.configurations) {
 		if conf.IsVoter(n.id) {
 			return
 		}
@@ -91,30 +106,33 @@ func (c *checker) removedLeaderStepsDown(n *node) {
 	}
 }
 
-// removedServerQuiet: a server that knows of its removal starts no election.
-func (c *checker) removedServerQuiet(n *node, st *raft.Status) {
+// checkRemovedServerQuiet checks that a server starts no election once it knows of its removal.
+func (c *checker) checkRemovedServerQuiet(n *node, st *raft.Status) {
 	if st.RemovedAt > 0 && (st.State == raft.PreCandidate || st.State == raft.Candidate) {
 		fail(removedServerQuiet, "%v is a %v; it knows that it was removed at %d", n, st.State, st.RemovedAt)
 	}
 }
 
-// removedServerRemembers: a removed server takes no snapshot. It would start again from a
-// configuration without itself, and would not know that it was a member.
+// removedServerRemembers checks that a server which takes a snapshot has not been removed. The
+// snapshot would discard the configurations that included the server. After a restart, the server
+// could not tell that it had ever been a member.
 func (c *checker) removedServerRemembers(n *node) {
-	if at := n.view.RemovedAt; at > 0 {
-		fail(removedServerRemembers, "%v, removed at %d, takes a snapshot", n, at)
+	if n.view.RemovedAt > 0 {
+		fail(removedServerRemembers, "%v, removed at %d, takes a snapshot", n, n.view.RemovedAt)
 	}
 }
 
-// quorumsOverlap: each majority of a new leader's configuration shares a server with each
-// majority of the newest configuration that was committed in an earlier term. A leader of an old
-// term may have a disjoint majority, as all its servers may have been replaced since; it can
-// commit nothing more.
-func (c *checker) quorumsOverlap(n *node, st *raft.Status) {
-	for k := len(c.configurations) - 1; k >= 0; k-- {
-		conf := c.configurations[k]
+// checkQuorumsOverlap compares a new leader's configuration with the newest configuration that was
+// committed in an earlier term. Every majority of the first must overlap every majority of the
+// second.
+//
+// Configurations that were committed in later terms do not count. Delayed votes may elect the
+// leader of an old term after all of its servers have been replaced. That is harmless, because such
+// a leader can commit nothing.
+func (c *checker) checkQuorumsOverlap(n *node, st *raft.Status) {
+	for _, conf := range slices.Backward(c.configurations) {
 		if c.committed[conf.index-1].inTerm >= st.Term {
-			continue // n was elected late, in an old term
+			continue
 		}
 		if canBeDisjoint(conf.Configuration, st.Configuration) {
 			fail(quorumsOverlap, "%v leads term %d with %v; the configuration at %d, which is committed, has majorities apart from it", n, st.Term, st.Configuration, conf.index)
@@ -123,26 +141,26 @@ func (c *checker) quorumsOverlap(n *node, st *raft.Status) {
 	}
 }
 
-// canBeDisjoint reports whether a majority of a and a majority of b may have no common server.
+// canBeDisjoint reports whether some majority of a has no server in common with some majority of b.
 func canBeDisjoint(a, b raft.Configuration) bool {
-	onlyA, both := 0, 0
+	shared := 0
 	for _, m := range a.Members {
-		switch {
-		case m.Role != raft.Voter:
-		case b.IsVoter(m.ID):
-			both++
-		default:
-			onlyA++
+		if m.Role == raft.Voter && b.IsVoter(m.ID) {
+			shared++
 		}
 	}
-	onlyB := b.Voters() - both
-	// Each majority takes as few of the common servers as it can.
-	return max(0, a.Voters()/2+1-onlyA)+max(0, b.Voters()/2+1-onlyB) <= both
+	// Each majority takes its unshared voters first, and then as few shared voters as it needs.
+	sharedNeeded := func(conf raft.Configuration) int {
+		majority := conf.Voters()/2 + 1
+		unshared := conf.Voters() - shared
+		return max(0, majority-unshared)
+	}
+	return sharedNeeded(a)+sharedNeeded(b) <= shared
 }
 
-// transportKnows: the transport knows all servers that this one may call: the members and, on a
-// leader, the server that it is removing.
-func (c *checker) transportKnows(n *node) {
+// checkTransportKnows checks that a server has told its transport about every peer that it may call.
+// These peers are the members and, on a leader, any server that is being removed.
+func (c *checker) checkTransportKnows(n *node) {
 	contacts := n.replica.Raft().Contacts()
 	if !slices.Equal(n.contacts.Members, contacts.Members) {
 		fail(transportKnows, "%v may call %v; its transport was told %v", n, contacts, n.contacts)
@@ -159,52 +177,50 @@ func (c *checker) transportKnows(n *node) {
 	}
 }
 
-// speaksAsLeader: the vote of a server that sends as leader is durable.
-func (c *checker) speaksAsLeader(n *node, term raft.Term) {
-	d := &n.model.durable
-	if d.term < term || d.term == term && d.votedFor != n.id {
-		c.failInside(durableBeforeSent, "%v leads term %d; its disk holds %v", n, term, d)
-	}
+// sendsTimeoutNow checks a leader that tells the target of a leadership transfer to campaign.
+func (c *checker) sendsTimeoutNow(n, target *node, a raft.TimeoutNowArgs) {
+	c.checkLeaderVoteDurable(n, a.Term)
+	c.step(n) // The leader may have appended entries since the last check.
+	c.checkTransferTargetHasLog(n, target, a.Term)
 }
 
-func (c *checker) sendsTimeoutNow(n, to *node, a raft.TimeoutNowArgs) {
-	c.speaksAsLeader(n, a.Term)
-	c.step(n)
-	c.transferTargetHasLog(n, to, a.Term)
-}
-
-// transferTargetHasLog: the target of a leadership transfer has the whole log. Without it, it
-// would lose the election (thesis §3.10; hashicorp/raft#570).
-func (c *checker) transferTargetHasLog(n, to *node, term raft.Term) {
-	last, d := n.view.log.last(), &to.model.durable
+// checkTransferTargetHasLog checks that the target of a leadership transfer has the leader's whole
+// log. Otherwise the target could lose the election (thesis §3.10; hashicorp/raft#570).
+func (c *checker) checkTransferTargetHasLog(n, target *node, term raft.Term) {
+	last := n.view.log.last()
+	d := &target.model.durable
 	if d.term <= term && d.at(last) != n.view.log.at(last) {
-		c.failInside(transferTargetHasLog, "%v asks %v to take over at %d@%d; its disk holds %v", n, to, last, n.view.log.at(last).term, d)
+		c.failInternal(transferTargetHasLog, "%v asks %v to take over at %d@%d; its disk holds %v", n, target, last, n.view.log.at(last).term, d)
 	}
 }
 
-// learnerCatchesUp: a learner that becomes a voter has acknowledged at least the configuration
-// that added it (thesis §4.2.1). What it acknowledged before a removal does not count, as its
-// disk may be empty now (etcd-io/raft#349).
-func (c *checker) learnerCatchesUp(n *node, e raft.Entry, conf raft.Configuration) {
+// checkLearnerCaughtUp checks that a learner becomes a voter only after it has acknowledged the
+// configuration that added it (thesis §4.2.1). Acknowledgements from before an earlier removal do
+// not count, because the learner's disk may be empty by now (etcd-io/raft#349).
+func (c *checker) checkLearnerCaughtUp(n *node, e raft.Entry, conf raft.Configuration) {
 	confs := n.view.configurations
 	if len(confs) == 0 {
 		return
 	}
 	for _, m := range conf.Members {
-		old, was := confs[len(confs)-1].Member(m.ID)
-		if !was || old.Role == raft.Voter || m.Role != raft.Voter {
+		previous, wasMember := confs[len(confs)-1].Member(m.ID)
+		promoted := wasMember && previous.Role != raft.Voter && m.Role == raft.Voter
+		if !promoted {
 			continue
 		}
-		if since, match := memberSince(confs, m.ID), matchOf(n, m.ID); match < since {
-			fail(learnerCatchesUp, "%v makes %s a voter at %v; it is a member since %d, and has acknowledged what is up to %d", n, m.ID, e, since, match)
+		addedAt := memberSince(confs, m.ID)
+		match := matchIndexOf(n, m.ID)
+		if match < addedAt {
+			fail(learnerCatchesUp, "%v makes %s a voter at %v; it is a member since %d, and has acknowledged what is up to %d", n, m.ID, e, addedAt, match)
 		}
 	}
 }
 
-// memberSince returns the first of the newest consecutive configurations that have a server.
+// memberSince returns the index of the configuration that most recently added a server. It returns
+// 0 if the server is not in the newest configuration.
 func memberSince(confs []configurationAt, id raft.NodeID) (since raft.Index) {
 	for _, conf := range slices.Backward(confs) {
-		if _, is := conf.Member(id); !is {
+		if !conf.has(id) {
 			break
 		}
 		since = conf.index
@@ -212,21 +228,21 @@ func memberSince(confs []configurationAt, id raft.NodeID) (since raft.Index) {
 	return since
 }
 
-// matchOf returns a leader's matchIndex for a server.
-func matchOf(n *node, id raft.NodeID) raft.Index {
-	for _, p := range n.replica.Raft().Status().Peers {
-		if p.ID == id {
+// matchIndexOf returns a leader's matchIndex for a follower.
+func matchIndexOf(leader *node, follower raft.NodeID) raft.Index {
+	for _, p := range leader.replica.Raft().Status().Peers {
+		if p.ID == follower {
 			return p.MatchIndex
 		}
 	}
 	return 0
 }
 
-// memberMayCampaign: a server whose log has the newest committed configuration, and which is a
-// member there, does not believe an older removal (thesis §4.2.3). It may be the only server that
-// can win an election.
-func (c *checker) memberMayCampaign(n *node, st *raft.Status) {
-	if st.RemovedAt == 0 || len(c.configurations) == 0 || !c.isMember(n.id) {
+// checkMemberMayCampaign checks a server that was removed and then added again. Once its log holds
+// the newest committed configuration, the server must stop regarding itself as removed (thesis
+// §4.2.3). It may be the only server that can win an election.
+func (c *checker) checkMemberMayCampaign(n *node, st *raft.Status) {
+	if st.RemovedAt == 0 || !c.isMember(n.id) {
 		return
 	}
 	newest := c.configurations[len(c.configurations)-1].index

@@ -7,129 +7,158 @@ import (
 	"dbdb/raft"
 )
 
-// appliedTo: states are equal after the same entry on all servers.
+// This file checks that all state machines have the same state at the same index, and that
+// snapshots are taken, sent and installed correctly (§7). A first reading can skip it.
+
+// appliedTo checks a server's state machine after it has applied entry i. The first server to
+// apply the entry defines the state that all other servers must reach.
 func (c *checker) appliedTo(n *node, i raft.Index) {
-	for raft.Index(len(c.states)) < i-1 {
-		c.states = append(c.states, c.lastState())
+	// Entries that are not commands leave the state unchanged.
+	for raft.Index(len(c.stateHashes)) < i-1 {
+		c.stateHashes = append(c.stateHashes, c.lastStateHash())
 	}
-	if hash := n.store.Hash(); i > raft.Index(len(c.states)) {
-		c.states = append(c.states, hash)
-	} else if c.states[i-1] != hash {
+	hash := n.store.Hash()
+	if i > raft.Index(len(c.stateHashes)) {
+		c.stateHashes = append(c.stateHashes, hash)
+		return
+	}
+	if c.stateHashes[i-1] != hash {
 		fail(stateMachineSafety, "%v's state after %d differs from that of another server", n, i)
 	}
 }
 
-// emptyState is the hash of an empty state machine.
-var emptyState = kvstore.New().Hash()
+var emptyStateHash = kvstore.New().Hash()
 
-func (c *checker) lastState() uint64 {
-	if len(c.states) == 0 {
-		return emptyState
+func (c *checker) lastStateHash() uint64 {
+	if len(c.stateHashes) == 0 {
+		return emptyStateHash
 	}
-	return c.states[len(c.states)-1]
+	return c.stateHashes[len(c.stateHashes)-1]
 }
 
-// stateAt returns the hash of the state after an index that some server has applied.
-func (c *checker) stateAt(i raft.Index) uint64 {
+// stateHashAt returns the hash of the state after entry i. Some server must have applied every
+// command up to that index.
+func (c *checker) stateHashAt(i raft.Index) uint64 {
 	switch {
 	case i == 0:
-		return emptyState
-	case i <= raft.Index(len(c.states)):
-		return c.states[i-1]
+		return emptyStateHash
+	case i <= raft.Index(len(c.stateHashes)):
+		return c.stateHashes[i-1]
 	}
-	for k := raft.Index(len(c.states)); k < i; k++ {
+	for k := raft.Index(len(c.stateHashes)); k < i; k++ {
 		if c.committed[k].kind == raft.EntryCommand {
 			fail(snapshotState, "no server has applied %d, and there is a state after %d", k+1, i)
 		}
 	}
-	return c.lastState()
+	return c.lastStateHash()
 }
 
-// checkState: after a snapshot was loaded, the state is the same as on other servers at that
-// index.
+// checkState checks that a server's state machine has the state that was recorded for index i.
 func (c *checker) checkState(n *node, i raft.Index) {
-	if n.store.Hash() != c.stateAt(i) {
+	if n.store.Hash() != c.stateHashAt(i) {
 		fail(snapshotState, "%v's state is not what others had at %d", n, i)
 	}
 }
 
-// checkSnapshot: a snapshot covers committed entries, and has the term of its last entry and the
-// latest configuration up to it (thesis Figure 5.3).
-func (c *checker) checkSnapshot(n *node, m raft.Snapshot) {
-	if m.Index == 0 || m.Index > raft.Index(len(c.committed)) {
-		fail(snapshotCommitted, "%v has one through %d; %d entries are committed", n, m.Index, len(c.committed))
+// checkSnapshot checks a snapshot's metadata. The snapshot must cover only committed entries. It
+// must carry the term of its last entry, and the latest configuration as of that entry (thesis
+// Figure 5.3).
+func (c *checker) checkSnapshot(n *node, snap raft.Snapshot) {
+	if snap.Index == 0 || snap.Index > raft.Index(len(c.committed)) {
+		fail(snapshotCommitted, "%v has one through %d; %d entries are committed", n, snap.Index, len(c.committed))
 	}
-	if is := c.committed[m.Index-1]; is.term != m.Term {
-		fail(snapshotCommitted, "%v has one through %d@%d; %d@%d was committed", n, m.Index, m.Term, m.Index, is.term)
+	if committed := c.committed[snap.Index-1]; committed.term != snap.Term {
+		fail(snapshotCommitted, "%v has one through %d@%d; %d@%d was committed", n, snap.Index, snap.Term, snap.Index, committed.term)
 	}
-	confs := c.configurationsUpTo(m.Index)
-	if latest := confs[len(confs)-1]; latest.index != m.ConfigurationIndex || !slices.Equal(latest.Members, m.Configuration.Members) {
+	confs := c.configurationsUpTo(snap.Index)
+	latest := confs[len(confs)-1]
+	if latest.index != snap.ConfigurationIndex || !slices.Equal(latest.Members, snap.Configuration.Members) {
 		fail(snapshotConfiguration, "%v has one through %d with %v of %d; the latest is %v of %d",
-			n, m.Index, m.Configuration, m.ConfigurationIndex, latest.Configuration, latest.index)
+			n, snap.Index, snap.Configuration, snap.ConfigurationIndex, latest.Configuration, latest.index)
 	}
 }
 
-// installs checks a server that has just installed a leader's snapshot (Figure 13, rules 6 to 8),
-// and updates the copy of its log, as followLog sees only messages with entries.
+// installs checks a server that has just installed a leader's snapshot (Figure 13, rules 6 to 8).
+// It also updates the checker's copy of the log, because trackLog looks only for changes that
+// AppendEntries requests have made.
 func (c *checker) installs(n *node) {
-	v, core := &n.view, n.replica.Raft()
-	m, last := core.Snapshot(), core.Status().LastIndex
-	c.checkSnapshot(n, m)
-	c.checkState(n, m.Index)
-	if m.Index <= v.CommitIndex {
-		fail(snapshotNewer, "%v, which has committed %d, installs one through %d", n, v.CommitIndex, m.Index)
+	v := &n.view
+	core := n.replica.Raft()
+	snap := core.Snapshot()
+	last := core.Status().LastIndex
+	c.checkSnapshot(n, snap)
+	c.checkState(n, snap.Index)
+	if snap.Index <= v.CommitIndex {
+		fail(snapshotNewer, "%v, which has committed %d, installs one through %d", n, v.CommitIndex, snap.Index)
 	}
-	retained := v.log.at(m.Index).term == m.Term
-	switch {
-	case retained && last != v.log.last():
-		fail(installRule6, "%v's log held %d@%d and went on to %d; now it ends at %d", n, m.Index, m.Term, v.log.last(), last)
-	case retained && last > m.Index:
-		c.w.marks.hit(markInstalledSuffix)
-	case retained:
-	case last != m.Index:
-		fail(installRule7, "%v's log did not hold %d@%d; now it ends at %d", n, m.Index, m.Term, last)
-	case v.log.last() >= m.Index:
-		c.w.marks.hit(markInstalledDivergent)
-	}
-	confs := c.configurationsUpTo(m.Index)
-	if retained {
+	confs := c.configurationsUpTo(snap.Index)
+	if v.log.at(snap.Index).term == snap.Term {
+		c.checkLogRetained(n, snap, last)
 		for _, conf := range v.configurations {
-			if conf.index > m.Index {
+			if conf.index > snap.Index {
 				confs = append(confs, conf)
 			}
 		}
 	} else {
-		for i := m.Index + 1; i <= v.log.last() && i <= raft.Index(len(c.committed)); i++ {
-			if v.log.at(i) == c.committed[i-1].entryID {
-				fail(committedStays, "%v loses entry %d@%d to a snapshot through %d", n, i, v.log.at(i).term, m.Index)
-			}
-		}
-		v.log.log = entryIDsOf(c.committed[:m.Index])
+		c.checkLogDiscarded(n, snap, last)
+		v.log.log = entryIDsOf(c.committed[:snap.Index])
 	}
-	v.configurations, v.applied = confs, m.Index
+	v.configurations = confs
+	v.applied = snap.Index
 }
 
-// sendsChunk: a leader sends only a snapshot that is durable and in force.
+// checkLogRetained checks rule 6 of Figure 13: a server that has the snapshot's last entry retains
+// the entries after it. The argument last is the server's last index after the installation.
+func (c *checker) checkLogRetained(n *node, snap raft.Snapshot, last raft.Index) {
+	if last != n.view.log.last() {
+		fail(installRule6, "%v's log held %d@%d and went on to %d; now it ends at %d", n, snap.Index, snap.Term, n.view.log.last(), last)
+	}
+	if last > snap.Index {
+		c.w.marks.hit(markInstalledSuffix)
+	}
+}
+
+// checkLogDiscarded checks rule 7 of Figure 13: a server that lacks the snapshot's last entry
+// discards its whole log. No committed entry after the snapshot may be lost that way.
+func (c *checker) checkLogDiscarded(n *node, snap raft.Snapshot, last raft.Index) {
+	oldLog := &n.view.log
+	if last != snap.Index {
+		fail(installRule7, "%v's log did not hold %d@%d; now it ends at %d", n, snap.Index, snap.Term, last)
+	}
+	if oldLog.last() >= snap.Index {
+		c.w.marks.hit(markInstalledDivergent)
+	}
+	for i := snap.Index + 1; i <= oldLog.last() && i <= raft.Index(len(c.committed)); i++ {
+		if oldLog.at(i) == c.committed[i-1].entryID {
+			fail(committedStays, "%v loses entry %d@%d to a snapshot through %d", n, i, oldLog.at(i).term, snap.Index)
+		}
+	}
+}
+
+// sendsChunk checks a snapshot chunk that a leader sends. The snapshot must be durable on the
+// leader's disk, and the chunk may be empty only at the end of the snapshot.
 func (c *checker) sendsChunk(n *node, a raft.InstallSnapshotArgs) {
-	c.speaksAsLeader(n, a.Term)
+	c.checkLeaderVoteDurable(n, a.Term)
 	d := &n.model.durable
 	if a.LastIncludedIndex > d.snapshot || c.committed[a.LastIncludedIndex-1].term != a.LastIncludedTerm {
-		c.failInside(durableBeforeSent, "%v sends a snapshot through %d@%d; its disk holds %v", n, a.LastIncludedIndex, a.LastIncludedTerm, d)
+		c.failInternal(durableBeforeSent, "%v sends a snapshot through %d@%d; its disk holds %v", n, a.LastIncludedIndex, a.LastIncludedTerm, d)
 	}
 	if len(a.Data) == 0 && a.Offset < a.Size {
 		fail(chunkHasData, "%v sends nothing at %d of %d", n, a.Offset, a.Size)
 	}
 }
 
-// repliesInstallSnapshot: an installed snapshot is durable, as the leader counts it as a match.
-// An acknowledged chunk need not be: the leader will send it again.
+// repliesInstallSnapshot checks that a follower reports a snapshot as installed only after the
+// snapshot is durable, because the leader then advances matchIndex. A single chunk need not be
+// durable when it is acknowledged, because the leader can send the chunk again.
 func (c *checker) repliesInstallSnapshot(n *node, a raft.InstallSnapshotArgs, rep raft.InstallSnapshotReply) {
 	c.repliesTerm(n, rep.Term)
 	d := &n.model.durable
 	if rep.Installed && d.at(a.LastIncludedIndex) != c.committed[a.LastIncludedIndex-1].entryID {
-		c.failInside(durableBeforeSent, "%v acknowledges a snapshot through %d@%d; its disk holds %v", n, a.LastIncludedIndex, a.LastIncludedTerm, d)
+		c.failInternal(durableBeforeSent, "%v acknowledges a snapshot through %d@%d; its disk holds %v", n, a.LastIncludedIndex, a.LastIncludedTerm, d)
 	}
-	if a.Offset > 0 && rep.Offset < a.Offset && !rep.Installed && rep.Term == a.Term {
+	wantsEarlierChunk := rep.Offset < a.Offset && !rep.Installed && rep.Term == a.Term
+	if wantsEarlierChunk {
 		c.w.marks.hit(markTransferAgain)
 	}
 }

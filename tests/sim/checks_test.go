@@ -57,7 +57,7 @@ func elect(w *world, n *node, voters int) {
 	for _, voter := range w.nodes[:voters] {
 		w.check.durable(voter, raft.Save{Seq: 2, Term: 3, VotedFor: "n1"})
 	}
-	w.check.electedByQuorum(n, &raft.Status{Term: 3})
+	w.check.checkElectedByQuorum(n, &raft.Status{Term: 3})
 }
 
 var durabilityCases = []checkCase{
@@ -80,14 +80,14 @@ var durabilityCases = []checkCase{
 	{"leader with one durable vote", electionSafety, func(w *world, n *node) { elect(w, n, 1) }},
 	{"leader with two durable votes", "", func(w *world, n *node) { elect(w, n, 2) }},
 	{"leader without a committed entry", leaderCompleteness, func(w *world, n *node) {
-		w.check.leaderCompleteness(n, &raft.Status{Term: 3})
+		w.check.checkLeaderCompleteness(n, &raft.Status{Term: 3})
 	}},
 	{"late leader of the term of the commit", "", func(w *world, n *node) {
-		w.check.leaderCompleteness(n, &raft.Status{Term: 1})
+		w.check.checkLeaderCompleteness(n, &raft.Status{Term: 1})
 	}},
 	{"two entries of one index and term", logMatching, func(w *world, _ *node) {
-		w.check.remember(w.nodes[0], entry(2, 2, "a"))
-		w.check.remember(w.nodes[1], entry(2, 2, "b"))
+		w.check.trackAppend(w.nodes[0], entry(2, 2, "a"))
+		w.check.trackAppend(w.nodes[1], entry(2, 2, "b"))
 	}},
 	{"recovery of the first unsynced Save", "", func(w *world, n *node) { recoverFrom(w, n, 3, entry(2, 2, "a"), entry(3, 3, "b")) }},
 	{"recovery of less than was synced", recovery, func(w *world, n *node) { recoverFrom(w, n, 2) }},
@@ -137,7 +137,7 @@ var snapshotCases = []checkCase{
 		w.check.recovered(n, raft.Restored{Term: 2, Snapshot: m, Entries: []raft.Entry{entry(4, 2, "d")}})
 	}},
 	{"state that no server had", snapshotState, func(w *world, n *node) {
-		w.check.states = []uint64{emptyState, 4711}
+		w.check.stateHashes = []uint64{emptyStateHash, 4711}
 		w.check.checkState(n, 2)
 	}},
 	{"installed snapshot not durable", durableBeforeSent, func(w *world, _ *node) {
@@ -155,7 +155,7 @@ func voters(ids ...raft.NodeID) (c raft.Configuration) {
 }
 
 func leadWith(w *world, n *node, term raft.Term, ids ...raft.NodeID) {
-	w.check.quorumsOverlap(n, &raft.Status{Term: term, Configuration: voters(ids...)})
+	w.check.checkQuorumsOverlap(n, &raft.Status{Term: term, Configuration: voters(ids...)})
 }
 
 // leadWithoutVote lets n1 lead although the configuration at this index removes it.
@@ -163,7 +163,7 @@ func leadWithoutVote(w *world, n *node, removedAt raft.Index, term raft.Term) {
 	n.view.State, n.view.Term, n.view.CommitIndex = raft.Leader, term, 2
 	n.view.log = n.model.durable.clone()
 	n.view.configurations = append(n.view.configurations, configurationAt{removedAt, voters("n2", "n3")})
-	w.check.removedLeaderStepsDown(n)
+	w.check.checkRemovedLeaderStepsDown(n)
 }
 
 // promote makes n2 a voter, which was added at this index and has acknowledged index 0.
@@ -171,13 +171,13 @@ func promote(w *world, n *node, addedAt raft.Index) {
 	c := voters("n1", "n2")
 	c.Members[1].Role = raft.Learner
 	n.view.configurations = []configurationAt{{addedAt, c}}
-	w.check.learnerCatchesUp(n, raft.Entry{Index: 9}, voters("n1", "n2"))
+	w.check.checkLearnerCaughtUp(n, raft.Entry{Index: 9}, voters("n1", "n2"))
 }
 
 // believe lets n1 believe that it was removed at 1, although it was added again at 2.
 func believe(w *world, n *node) {
 	w.check.configurations = []configurationAt{{1, voters("n2", "n3")}, {2, voters("n1", "n2", "n3")}}
-	w.check.memberMayCampaign(n, &raft.Status{RemovedAt: 1})
+	w.check.checkMemberMayCampaign(n, &raft.Status{RemovedAt: 1})
 }
 
 var memberCases = []checkCase{
@@ -190,7 +190,7 @@ var memberCases = []checkCase{
 	{"new leader has committed no own entry", "", func(w *world, n *node) { leadWithoutVote(w, n, 2, 3) }},
 	{"removed leader leaves early", removedLeaderWaits, func(w *world, n *node) { w.check.removedLeaderWaits(n, 3, 2) }},
 	{"removed server campaigns", removedServerQuiet, func(w *world, n *node) {
-		w.check.removedServerQuiet(n, &raft.Status{State: raft.PreCandidate, RemovedAt: 3})
+		w.check.checkRemovedServerQuiet(n, &raft.Status{State: raft.PreCandidate, RemovedAt: 3})
 	}},
 	{"learner votes before it catches up", learnerCatchesUp, func(w *world, n *node) { promote(w, n, 1) }},
 	{"learner has caught up", "", func(w *world, n *node) { promote(w, n, 0) }},
@@ -201,11 +201,11 @@ var memberCases = []checkCase{
 	{"member has not heard that it was added again", "", believe},
 	{"transfer to a server without the whole log", transferTargetHasLog, func(w *world, n *node) {
 		n.view.log = n.model.durable.clone()
-		w.check.transferTargetHasLog(n, w.nodes[1], 2)
+		w.check.checkTransferTargetHasLog(n, w.nodes[1], 2)
 	}},
 	{"two servers change at once", configurationRules, func(w *world, n *node) {
 		n.view.configurations = append(n.view.configurations, configurationAt{2, voters("n3")})
-		w.check.configurationCommitted(n, 2)
+		w.check.trackCommittedConfiguration(n, 2)
 	}},
 }
 
@@ -246,7 +246,7 @@ func carryOut(w *world, n *node, op *operation, results ...kvstore.Result) {
 	for k, r := range results {
 		i := raft.Index(k + 2)
 		c.effects = append(c.effects, effect{index: i, op: op})
-		w.check.carriedOut(n, i, c.commands[op.sum], kept{}, r)
+		w.check.carriedOut(n, i, c.commands[op.sum], keyState{}, r)
 	}
 }
 
@@ -265,11 +265,11 @@ var clientCases = []checkCase{
 	{"read not served at its index", readWaitsForIndexOnly, func(w *world, n *node) { readAt(w, n, raft.ReadIndexReply{Success: true, Index: 1}) }},
 	{"read waits for its index", "", func(w *world, n *node) { readAt(w, n, raft.ReadIndexReply{Success: true, Index: 2}) }},
 	{"read has no index yet", "", func(w *world, n *node) { readAt(w, n, raft.ReadIndexReply{Index: 1}) }},
-	{"write forgotten at step-down", answersAtStepDown, func(w *world, n *node) {
+	{"write forgotten at step-down", resultsAtStepDown, func(w *world, n *node) {
 		wait(w, n, &operation{kind: opSet})
 		w.check.checkWaiters(n)
 	}},
-	{"read index forgotten at step-down", answersAtStepDown, func(w *world, n *node) {
+	{"read index forgotten at step-down", resultsAtStepDown, func(w *world, n *node) {
 		n.readIndexCalls = 1
 		w.check.checkWaiters(n)
 	}},

@@ -8,61 +8,78 @@ import (
 	"dbdb/raft"
 )
 
-// Keys that expire. The promise: a key is not deleted earlier than its ttl after the last acknowledged set
-// or renewal was sent. And when nobody renews it, it goes.
+// This file simulates keys with a TTL, and checks two properties. A key must stay for its whole
+// TTL, counted from when the last acknowledged set or renewal was sent. A key that nobody renews
+// must eventually be deleted. A first reading can skip this file.
 
-const maxTTL = 2 // seconds, of all runs
+// maxTTL is the longest TTL that a random run uses, in seconds.
+const maxTTL = 2
 
-// promise is what clients know of a key that was set at one index.
+// promise records how long a key was promised to stay, and when it actually expired. Each set with
+// a TTL has its own promise. Both fields are in virtual time.
 type promise struct {
-	until   int64 // it stays
-	expired int64 // when a leader's deletion took effect; 0: it did not
+	until     int64
+	expiredAt int64 // 0 if the key has not expired
 }
 
-// drawTTL has some operations concern a key that can expire. There are so many of these that each is used
-// once a second: often enough to be renewed, and rarely enough to go.
+// drawTTL redirects some operations to a separate group of keys that can expire. The size of the
+// group is chosen so that each key is used about once a second. At that rate some keys are renewed
+// in time and others expire.
 func (c *clients) drawTTL(op *operation) {
-	r, p := c.w.rand, &c.w.profile
+	r := c.w.rand
+	p := &c.w.profile
 	if !r.perMille(p.expiring) {
 		return
 	}
-	op.key = fmt.Sprintf("t%d", r.Int64N(1+int64(p.clients*p.expiring)*millisecond/p.think))
-	switch {
-	case op.kind != opSet:
-	case r.IntN(3) == 0:
+	usesPerSecond := int64(p.clients*p.expiring) * millisecond / p.think
+	op.key = fmt.Sprintf("t%d", r.Int64N(1+usesPerSecond))
+	if op.kind != opSet {
+		return
+	}
+	if r.IntN(3) == 0 {
 		op.ttl = 1 + r.IntN(maxTTL)
-	default:
+	} else {
 		op.kind = opRenew
 	}
 }
 
-// promise notes that a client has the answer to a set or a renewal that it sent at some time.
-func (c *clients) promise(set raft.Index, sentAt int64, ttl int) {
-	if c.promises[set] == nil {
-		c.promises[set] = &promise{}
-	}
-	p := c.promises[set]
+// promise records that a set or a renewal was acknowledged to a client. The key, which was set at
+// setIndex, must now stay until ttl seconds after sentAt.
+func (c *clients) promise(setIndex raft.Index, sentAt int64, ttl int) {
+	p := c.promiseFor(setIndex)
 	p.until = max(p.until, sentAt+int64(ttl)*second)
-	p.check(c.w, set)
+	p.check(c.w, setIndex)
 }
 
-func (p *promise) check(w *world, set raft.Index) {
-	if p.expired > 0 && p.expired < p.until && w.stage == nil { // a script has no clock
-		fail(noEarlyExpiry, "the key that was set at %d went at %d µs; a client was told that it stays until %d µs", set, p.expired, p.until)
+// promiseFor returns the promise for the set at an index, and creates the promise if necessary.
+func (c *clients) promiseFor(setIndex raft.Index) *promise {
+	if c.promises[setIndex] == nil {
+		c.promises[setIndex] = &promise{}
+	}
+	return c.promises[setIndex]
+}
+
+// check fails if the key expired too early. A Stage is exempt, because a script ticks the servers'
+// clocks without advancing virtual time.
+func (p *promise) check(w *world, setIndex raft.Index) {
+	expiredEarly := p.expiredAt > 0 && p.expiredAt < p.until
+	if expiredEarly && w.stage == nil {
+		fail(noEarlyExpiry, "the key that was set at %d went at %d µs; a client was told that it stays until %d µs", setIndex, p.expiredAt, p.until)
 	}
 }
 
-// expire has a leader propose the deletion of a key.
+// expire proposes the command with which a leader deletes an expired key. It first registers the
+// command like a client's write, because the checker accepts only commands that someone has sent.
 func (c *clients) expire(n *node, data []byte, propose func([]byte) error) error {
 	cmd, err := kvstore.Decode(data)
 	if err != nil {
 		fail(codecRoundTrip, "the deletion of an expired key does not decode: %v", err)
 	}
-	o := cmd.Operations[0]
-	op := &operation{kind: opDel, key: string(o.Key), conditional: o.Conditional, ifIndex: o.If, expiry: true, node: n}
+	del := cmd.Operations[0]
+	op := &operation{kind: opDel, key: string(del.Key), conditional: del.Conditional, ifIndex: del.If, expiry: true, node: n}
 	c.register(op, data)
 	c.commands[op.sum].sent++
-	if err = propose(data); err != nil {
+	if err := propose(data); err != nil {
 		c.refuse(op)
 		return err
 	}
@@ -70,71 +87,80 @@ func (c *clients) expire(n *node, data []byte, propose func([]byte) error) error
 	return nil
 }
 
-// deleted notes whether the deletion of an expired key took effect.
-func (c *clients) deleted(op *operation, changed bool) {
-	if !changed {
+// recordExpiry records that the deletion of an expired key was applied. The argument deleted is
+// false if the command had no effect, because the key had changed in the meantime.
+func (c *clients) recordExpiry(op *operation, deleted bool) {
+	if !deleted {
 		c.w.marks.hit(markSavedFromExpiry)
 		return
 	}
 	c.w.marks.hit(markExpired)
-	if c.promises[op.ifIndex] == nil {
-		c.promises[op.ifIndex] = &promise{}
-	}
-	p := c.promises[op.ifIndex]
-	p.expired = c.w.now
+	p := c.promiseFor(op.ifIndex)
+	p.expiredAt = c.w.now
 	p.check(c.w, op.ifIndex)
 }
 
-// renew asks a server to renew a key, as package cluster does.
+// renew has a server renew a key. As in package cluster, the server first confirms that it is
+// still the leader.
 func (c *clients) renew(op *operation, then func(*operation)) {
 	n := op.node
 	c.w.note("is asked to renew", n, uint64(len(c.history)))
 	n.input(func() {
-		n.replica.ReadAsLeader(func(err error) { c.renewalAnswered(op, err, then) })
+		n.replica.ReadAsLeader(func(err error) { c.finishRenewal(op, err, then) })
 	})
 }
 
-func (c *clients) renewalAnswered(op *operation, err error, then func(*operation)) {
-	var has raft.Index
+// finishRenewal renews the key if the server has confirmed its leadership, in which case err is
+// nil. It then gives the result to the client.
+func (c *clients) finishRenewal(op *operation, err error, then func(*operation)) {
+	var setIndex raft.Index
 	var ttl int
-	settled := false
+	var settled bool // The store does not settle a renewal while the key's deletion is in the log.
+	rejected := errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrNoLeader) ||
+		errors.Is(err, raft.ErrBusy) || errors.Is(err, raft.ErrStopped)
 	switch {
 	case err == nil:
-		if has, ttl, settled = op.node.store.Renew(op.key, 0); !settled {
+		setIndex, ttl, settled = op.node.store.Renew(op.key, 0)
+		if !settled {
 			c.w.marks.hit(markRenewalWaits)
 		}
-	case !errors.Is(err, raft.ErrNotLeader) && !errors.Is(err, raft.ErrNoLeader) && !errors.Is(err, raft.ErrBusy) && !errors.Is(err, raft.ErrStopped):
+	case !rejected:
 		fail(trueAnswers, "a renewal ends in %v", err)
 	}
-	if !c.answer(op) {
+	clientWaits := c.answer(op)
+	if !clientWaits {
 		return
 	}
 	op.outcome = refused
 	if settled {
-		op.outcome, op.result.Index = done, has
+		op.outcome = done
+		op.result.Index = setIndex
 	}
-	if ttl > 0 && settled {
+	if settled && ttl > 0 {
 		c.w.marks.hit(markRenewed)
-		c.promise(has, op.sentAt, ttl)
+		c.promise(setIndex, op.sentAt, ttl)
 	}
 	c.finish(op, then)
 }
 
-// checkExpiry: when nobody renews them, all keys with a ttl go, 2 s after one and a half times the ttl. If an
-// old message ends the leader's term, the next one counts from the beginning.
+// checkExpiry checks that all keys with a TTL are deleted once nobody renews them. It allows one
+// and a half times the longest TTL, plus two seconds. If a delayed message deposes the leader, the
+// time limit starts again, because the next leader restarts all TTL timers.
 func (w *world) checkExpiry() {
-	term, limit := raft.Term(0), int64(0)
+	var term raft.Term
+	var limit int64
 	for {
 		w.waitUntil(w.now+w.recoveryTime(), "one leads, and all have applied the same", w.converged)
-		leader := w.leads()
+		leader := w.establishedLeader()
 		if leader.view.Term != term {
-			term, limit = leader.view.Term, w.now+(maxTTL*3/2+2)*second
+			term = leader.view.Term
+			limit = w.now + (maxTTL*3/2+2)*second
 		}
 		switch {
 		case leader.store.Expiring() == 0:
 			return
 		case w.now >= limit:
-			fail(liveness, "without faults, %d keys do not expire: %s", leader.store.Expiring(), w.describe())
+			fail(liveness, "without faults, %d keys do not expire: %s", leader.store.Expiring(), w.describeServers())
 		}
 		w.runUntil(w.now + 10*tickPeriod)
 	}

@@ -5,60 +5,67 @@ import (
 	"dbdb/rpc"
 )
 
-// The address of a server may belong to another one by now: a replaced machine has a new server,
-// or another cluster uses the address. So servers introduce themselves when they connect, here by
-// the code that ships, and refuse calls that are for another server.
+// This file simulates calls that reach the wrong server. That happens when a replacement server
+// takes over the address of a wiped server, or when another cluster has the same address on record.
+// The production handshake must reject such calls. A first reading can skip this file.
 
 const (
 	thisCluster    = "this cluster"
 	anotherCluster = "another cluster"
 )
 
-// connection is from a caller, which looks for a server, to the server that it finds.
+// connection identifies a handshake, so that the network can cache its outcome.
 type connection struct {
-	from, to raft.NodeID
-	found    *node
+	from, to raft.NodeID // the caller, and the server that the caller wants
+	reached  *node       // the server that is listening at the address
 }
 
 func (n *node) identity() rpc.Identity { return rpc.Identity{Cluster: thisCluster, Self: n.id} }
 
-// dial returns the server that a call reaches: the one that it is for, or the one at its address
-// if that accepts the call.
+// dial returns the server that receives a call to the given ID. Normally that is the server with
+// this ID. A replacement at the same address receives the call only if the handshake wrongly
+// succeeds.
 func (nw *network) dial(from *node, to raft.NodeID) *node {
-	dest := nw.w.find(to)
-	found := nw.atAddress(dest)
-	c := connection{from.id, to, found}
-	accepted, known := nw.accepted[c]
-	if !known {
-		err := rpc.Meet(from.identity(), found.identity(), to)
-		if accepted = err == nil; !accepted && found == dest {
-			fail(memberNotRefused, "%v refuses %v: %v", found, from, err)
+	intended := nw.w.find(to)
+	reached := nw.serverAtAddressOf(intended)
+	conn := connection{from.id, to, reached}
+	accepted, cached := nw.accepted[conn]
+	if !cached {
+		err := rpc.Meet(from.identity(), reached.identity(), to)
+		accepted = err == nil
+		if !accepted && reached == intended {
+			fail(memberNotRejected, "%v refuses %v: %v", reached, from, err)
 		}
-		nw.accepted[c] = accepted
+		nw.accepted[conn] = accepted
 	}
 	if !accepted {
 		nw.w.marks.hit(markTakenAddress)
-		return dest // which is wiped and does not answer
+		return intended // This server was wiped, so the call gets no reply.
 	}
-	return found
+	return reached
 }
 
-// atAddress returns the server that has a server's address.
-func (nw *network) atAddress(n *node) *node {
-	for _, o := range nw.w.nodes {
-		if n.wiped && !o.wiped && o.name == n.name {
-			return o
+// serverAtAddressOf returns the server that now listens at n's address. That is n itself, unless n
+// was wiped and replaced.
+func (nw *network) serverAtAddressOf(n *node) *node {
+	for _, other := range nw.w.nodes {
+		if n.wiped && !other.wiped && other.name == n.name {
+			return other
 		}
 	}
 	return n
 }
 
-// foreignNodeCalls calls a server as the leader of another cluster, in a later term and with another
-// log, which takes it for one of its own members.
+// foreignNodeCalls has the leader of another cluster mistake a random server for its own follower.
+// The handshake must reject that leader. If the handshake succeeds, the foreign leader overwrites
+// the server's whole log in a later term, which makes a safety check fail.
 func (w *world) foreignNodeCalls() {
 	n := w.anyNode()
+	if !n.up {
+		return
+	}
 	foreign := rpc.Identity{Cluster: anotherCluster, Self: "foreign.1"}
-	if !n.up || rpc.Meet(foreign, n.identity(), n.id) != nil {
+	if err := rpc.Meet(foreign, n.identity(), n.id); err != nil {
 		return
 	}
 	a := raft.AppendEntriesArgs{Term: n.view.Term + 1, LeaderID: foreign.Self}

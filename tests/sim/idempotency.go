@@ -8,19 +8,30 @@ import (
 	"dbdb/raft"
 )
 
-// keyedWrite is a write with an idempotency key. Each attempt is an operation of its own.
-type keyedWrite struct {
-	name    string // also its idempotency key
-	request kvstore.Idempotency
-	sentAt  int64 // of the first attempt, in virtual time
+// This file simulates and checks keyed writes, which are writes with an idempotency key. A first
+// reading can skip it.
+//
+// The store remembers the results of the most recent keyed writes, and replays a result when it
+// sees a retry. Older results are evicted, and the floor is the index of the newest evicted result.
+// A write may also carry a position, which is an index that was committed before the first attempt.
+// The store rejects a write that it does not remember if the position is below the floor, because
+// that write may already have been executed.
 
-	// What its client knows. Without a final result, ret is 0 and the outcome is unknown.
+// keyedWrite is a write with an idempotency key. Each attempt is a separate operation.
+type keyedWrite struct {
+	name    string // the idempotency key, which also names the write in failures
+	request kvstore.Idempotency
+	sentAt  int64 // the virtual time of the first attempt
+
+	// call and ret are the times of the first attempt and of the final result, on the clients'
+	// logical clock. While the client has no final result, ret is 0.
 	call, ret int64
 	final     kvstore.Result
 
-	// Its latest execution in the log. Only a write without a position may have several.
+	// The remaining fields describe the write's latest execution. Only a write without a position
+	// may be executed more than once.
 	index   raft.Index
-	ordinal int // among all keyed executions, from 1; 0 if there was none
+	ordinal int // the execution's number among all keyed executions, from 1; 0 if never executed
 	result  kvstore.Result
 }
 
@@ -29,19 +40,28 @@ const (
 	keyedRetryDelay  = 50 * millisecond
 )
 
-// drawsKey decides whether a write gets an idempotency key. In a mixed-version run, clients wait
-// until the raise is committed.
+// drawsKey decides whether a write gets an idempotency key. In a run with mixed versions, clients
+// use no keys until a cluster version that supports them is committed.
 func (c *clients) drawsKey() bool {
-	p, confs := &c.w.profile, c.w.check.configurations
-	supported := p.raiseEvery == 0 || len(confs) > 0 && confs[len(confs)-1].Version >= kvstore.IdempotencyVersion
-	return supported && c.w.rand.perMille(p.keyed)
+	p := &c.w.profile
+	confs := c.w.check.configurations
+	mixedVersions := p.raiseEvery != 0
+	raised := len(confs) > 0 && confs[len(confs)-1].Version >= kvstore.IdempotencyVersion
+	if mixedVersions && !raised {
+		return false
+	}
+	return c.w.rand.perMille(p.keyed)
 }
 
-// beginKeyed fixes what all attempts of a write have in common, and sends the first.
+// beginKeyed chooses the key, value, condition and position that all attempts of a write share. It
+// then sends the first attempt.
 func (c *clients) beginKeyed(op *operation) {
-	w, write := c.w, op.keyed
+	w := c.w
+	write := op.keyed
 	c.clock++
-	write.name, write.call, write.sentAt = fmt.Sprintf("i%d", c.clock), c.clock, w.now
+	write.name = fmt.Sprintf("i%d", c.clock)
+	write.call = c.clock
+	write.sentAt = w.now
 	if op.kind == opSet {
 		op.value = write.name
 	}
@@ -57,16 +77,17 @@ func (c *clients) beginKeyed(op *operation) {
 	c.retryKeyed(op, maxKeyedAttempts)
 }
 
-// retryKeyed sends attempts until one has a result. An attempt that times out is not cancelled, and
-// some are duplicated, so copies arrive after the client has moved on.
-func (c *clients) retryKeyed(op *operation, attempts int) {
+// retryKeyed sends attempts until the write has a final result or no attempts are left. An attempt
+// that times out is not cancelled, and some attempts are duplicated. Copies of the write therefore
+// keep arriving after the client has begun its next operation.
+func (c *clients) retryKeyed(op *operation, attemptsLeft int) {
 	w := c.w
 	next := sync.OnceFunc(func() {
-		if op.keyed.ret > 0 || attempts == 1 {
+		if op.keyed.ret > 0 || attemptsLeft == 1 {
 			c.think(op.client)
 			return
 		}
-		w.at(w.rand.exponential(keyedRetryDelay), func() { c.retryKeyed(op, attempts-1) })
+		w.at(w.rand.exponential(keyedRetryDelay), func() { c.retryKeyed(op, attemptsLeft-1) })
 	})
 	c.sendKeyed(*op, next)
 	w.at(w.profile.clientTimeout, next)
@@ -75,91 +96,109 @@ func (c *clients) retryKeyed(op *operation, attempts int) {
 	}
 }
 
-// sendKeyed sends one attempt, either straight to a server or through the session of any node.
+// sendKeyed sends one attempt, either straight to a server or as an accepted write (accepting.go).
 func (c *clients) sendKeyed(op operation, then func()) {
 	w := c.w
 	if w.faultFree {
 		return
 	}
-	if op.node = w.nodes[c.hints[op.client]]; w.rand.IntN(5) == 0 || !op.node.up {
+	op.node = w.nodes[c.hints[op.client]]
+	if w.rand.IntN(5) == 0 || !op.node.up {
 		op.node = w.anyNode()
 	}
 	send := c.ask
 	if w.rand.perMille(w.profile.accepted) {
-		op.accepted, send = new(accepted), c.accept
+		op.accepted = new(accepted)
+		send = c.accept
 	}
 	send(&op, func(*operation) { then() })
 }
 
-// answered records the first result that reaches the client. StalePosition also ends its retries.
+// answered records the first result that reaches the client as the final result, which ends the
+// retries. Every outcome except UnknownSession is final, even StalePosition.
 func (write *keyedWrite) answered(op *operation) {
 	if write.ret == 0 && op.result.Outcome != kvstore.UnknownSession {
-		write.ret, write.final = op.ret, op.result
+		write.ret = op.ret
+		write.final = op.result
 		write.final.Replayed = false
 	}
 }
 
-// checkKeyed checks the result of an entry that its session, if any, has not deduplicated. It runs
-// once for each such entry, in log order. The expected table is derived from the list of executions,
-// and shares no code with the store.
-func (c *clients) checkKeyed(op *operation, i raft.Index, before kept, result kvstore.Result) {
-	write, marks := op.keyed, c.w.marks
-	evicted, floor := len(c.executions)-c.w.profile.window, raft.Index(0)
+// checkKeyed checks the result of the keyed write at index i. It runs once per entry, in log order,
+// except for entries that a session has already rejected or deduplicated. It derives the expected
+// result from its own list of executions, and shares no code with the store.
+func (c *clients) checkKeyed(op *operation, i raft.Index, before keyState, result kvstore.Result) {
+	write := op.keyed
+	marks := c.w.marks
+	evicted := max(0, len(c.executions)-c.w.profile.window)
+	var floor raft.Index
 	if evicted > 0 {
 		floor = c.executions[evicted-1]
 	}
 	executed := !result.Replayed && result.Outcome != kvstore.StalePosition
-	if executed && write.ordinal > 0 && write.request.HasPosition {
+	executedBefore := write.ordinal > 0
+	if executed && executedBefore && write.request.HasPosition {
 		fail(oncePerKey, "%s is executed at %d with %v, and again at %d with %v", write.name, write.index, write.result, i, result)
 	}
+
 	want := kvstore.Result{Outcome: kvstore.Done, Index: i}
+	remembered := write.ordinal > evicted
 	switch {
-	case write.ordinal > max(evicted, 0):
+	case remembered:
 		want = write.result
 		want.Replayed = true
-		if marks.hit(markReplayed); want.Outcome == kvstore.ConditionFailed {
+		marks.hit(markReplayed)
+		if want.Outcome == kvstore.ConditionFailed {
 			marks.hit(markReplayedFailure)
 		}
 	case write.request.HasPosition && write.request.Position < floor:
 		want = kvstore.Result{Outcome: kvstore.StalePosition}
-		if write.ordinal > 0 {
+		if executedBefore {
 			marks.hit(markStaleAfterEviction)
 		}
-	case op.conditional && before.at != op.ifIndex:
-		want = kvstore.Result{Outcome: kvstore.ConditionFailed, Index: before.at}
+	case op.conditional && before.index != op.ifIndex:
+		want = kvstore.Result{Outcome: kvstore.ConditionFailed, Index: before.index}
 	}
 	if result != want {
 		fail(keyedResult, "%s has the result %v at %d instead of %v; the floor is %d", write.name, result, i, want, floor)
 	}
+
 	if executed {
 		c.executions = append(c.executions, i)
-		write.index, write.ordinal, write.result = i, len(c.executions), result
+		write.index = i
+		write.ordinal = len(c.executions)
+		write.result = result
 	}
 }
 
-// markKeyed records the coverage points that depend on the server that applies a keyed write.
+// markKeyed records the coverage marks that depend on which server applies a keyed write.
 func (n *node) markKeyed(write *keyedWrite, result kvstore.Result) {
-	switch {
-	case !result.Replayed:
-	case write.index <= n.loaded:
-		n.w.marks.hit(markReplayedAfterRestart)
-	case write.index <= n.installed:
-		n.w.marks.hit(markReplayedAfterInstall)
+	if result.Replayed {
+		switch {
+		case write.index <= n.loaded:
+			n.w.marks.hit(markReplayedAfterRestart)
+		case write.index <= n.installed:
+			n.w.marks.hit(markReplayedAfterInstall)
+		}
 	}
 	if n.w.profile.raiseEvery > 0 {
 		n.w.marks.hit(markKeyedAfterUpgrade)
 	}
 }
 
-// checkKeyedAnswers: a write with a position is one operation. Its only execution lies between its
-// first attempt and its final result, and has that result. If the outcome is unknown, it may be
-// executed at any later time, or never.
+// checkKeyedAnswers checks that all attempts of a write with a position act as one linearizable
+// operation. The write's only execution must lie between the first attempt and the final result,
+// and must have produced that result. A write with an unknown outcome is not checked, because it
+// may be executed at any later time, or never.
 func (c *clients) checkKeyedAnswers() {
 	for _, write := range c.keyed {
-		if !write.request.HasPosition || write.ret == 0 || write.final.Outcome == kvstore.StalePosition {
+		outcomeUnknown := write.ret == 0 || write.final.Outcome == kvstore.StalePosition
+		if !write.request.HasPosition || outcomeUnknown {
 			continue
 		}
-		if e := c.effectAt(write.index); e == nil || e.at < write.call || e.at > write.ret || write.final != write.result {
+		e := c.effectAt(write.index)
+		executedInTime := e != nil && write.call <= e.at && e.at <= write.ret
+		if !executedInTime || write.final != write.result {
 			fail(linearizability, "%s ends in %v, which its execution at %d with %v does not explain", write.name, write.final, write.index, write.result)
 		}
 	}

@@ -8,11 +8,15 @@ import (
 	"dbdb/tests/simdisk"
 )
 
-// checkRecovery ends all faults. Within a bounded time the cluster must then have the members that
-// the operator wants, one leader and the same state everywhere, must carry out a write and a read on
-// each member, and each write that a node has accepted must get its result. Many bugs break no other
-// check and just stop a cluster (databendlabs/openraft#1796, #2080). Where only a quorum comes back,
-// it keeps its members.
+// This file is the second phase of a run: it ends the faults and checks liveness. Read
+// checkRecovery for the outline. A first reading can skip the rest.
+
+// checkRecovery ends the faults, and checks that the cluster recovers within a bounded time. Many
+// bugs violate no safety property and merely stall a cluster (databendlabs/openraft#1796, #2080).
+//
+// The cluster must reach the membership that the operator wants, elect one leader, execute a write,
+// serve a read on each member, and converge on one state. Every accepted write must get its result.
+// In runs where only a quorum recovers (survivors.go), the operator leaves the membership as it is.
 func (w *world) checkRecovery() {
 	if w.profile.quorumOnly {
 		w.survivors = w.drawSurvivors()
@@ -22,57 +26,65 @@ func (w *world) checkRecovery() {
 	w.beginReconciling()
 	w.waitUntil(limit, "the wanted servers are the voters, and one leads", func() bool {
 		w.writeAtFaultyLeader()
-		return w.leads() != nil && w.hasWantedMembers()
+		return w.establishedLeader() != nil && w.hasWantedMembers()
 	})
-	members := w.members()
+	members := w.mustRecover()
 	w.mustSucceed(limit, opSet, members[w.rand.IntN(len(members))])
 	for _, n := range members {
 		w.mustSucceed(limit, opGet, n)
 	}
 	w.waitUntil(limit, "all members have applied the same", w.converged)
-	w.waitUntil(limit, "removed servers know that they are, and all requests are answered", w.allAnswered)
+	w.waitUntil(limit, "removed servers know that they are, and all requests are answered", w.nothingPending)
 	w.waitUntil(w.now+w.profile.clientTimeout+w.recoveryTime(), "each accepted write has its result", func() bool {
-		return w.clients.acceptedAnswered() && w.converged()
+		return w.clients.allAcceptedFinished() && w.converged()
 	})
 	w.checkExpiry()
 	w.checkQuiet()
 	w.checkTransfer()
 }
 
-// writeAtFaultyLeader asks a leader that does not come back to write: a leader with nothing to
-// write cannot notice that its disk hangs.
+// writeAtFaultyLeader sends a write to the leader if the leader has a permanent fault. A leader
+// with nothing to write could not notice that its disk hangs.
 func (w *world) writeAtFaultyLeader() {
 	if n := w.leader(); n != nil && w.keepsFault(n) && !w.clients.waits(n) {
 		w.clients.ask(&operation{kind: opSet, key: w.clients.drawKey(), node: n}, func(*operation) {})
 	}
 }
 
+// endFaults repairs the network, the clocks and the disks, and starts the servers that are down. If
+// the run has survivors, every other server gets a permanent fault instead.
 func (w *world) endFaults() {
 	w.faultFree = true
 	w.note("ALL FAULTS END", nil)
 	w.profile.endFaults()
 	w.network.heal()
 	if w.stage != nil {
-		w.stage.continueAlone()
+		w.stage.runUnscripted()
 	}
 	if w.survivors != nil {
 		w.marks.hit(markSurvivors)
-		w.network.epoch++ // a message may have a configuration that no survivor has
+		// Drop all messages in flight, because they may carry a configuration that no survivor has.
+		w.network.epoch++
 	}
 	needsPreVote := w.needsPreVote()
-	w.profile.raft.NoPreVote = w.profile.raft.NoPreVote && !needsPreVote
+	if needsPreVote {
+		w.profile.raft.NoPreVote = false
+	}
 	for _, n := range w.nodes {
-		n.pausedUntil, n.slowUntil, n.batchUntil, n.period = 0, 0, 0, tickPeriod
+		n.pausedUntil, n.slowUntil, n.batchUntil = 0, 0, 0
+		n.period = tickPeriod
 		n.disk.Full = simdisk.HasRoom
 		n.disk.Disarm()
 		n.slowLog, n.slowFiles = false, false
-		if (needsPreVote || n.old) && n.up {
-			n.stop() // and starts again, with pre-votes, and with the new version
+		if n.up && (needsPreVote || n.old) {
+			n.stop() // A restart switches pre-votes on, and upgrades an old server.
+		}
+		if n.wiped || n.dead {
+			continue
 		}
 		switch {
-		case n.wiped, n.dead:
 		case w.keepsFault(n):
-			w.keepFault(n)
+			w.injectPermanentFault(n)
 		case !n.up:
 			n.start()
 		default:
@@ -82,55 +94,66 @@ func (w *world) endFaults() {
 	w.strandLeader()
 }
 
-// needsPreVote reports whether Raft without pre-votes may never elect a leader: not all servers
-// come back, and a member has not heard of the newest configuration, or has made a voter that no
-// other server knows. It then asks only some of the members for votes, again and again, and each
-// time raises the term that the only server which can win has to overtake (thesis §9.6). An
-// operator would switch pre-votes on, as they are by default.
+// needsPreVote reports whether a cluster without pre-votes might never elect a leader. An operator
+// would then switch pre-votes on, which is the default anyway.
+//
+// The problem arises when some servers stay faulty, and a working server disagrees with the others
+// about who the voters are. It may lack the newest committed configuration, or hold an uncommitted
+// promotion. Such a server requests votes from only some of the members, again and again. Each
+// attempt raises its term, and the only server that could win may never catch up with that term
+// (thesis §9.6).
 func (w *world) needsPreVote() bool {
 	confs := w.check.configurations
-	missing := func(n *node) bool { return n.damaged != nil || w.keepsFault(n) }
-	if !w.profile.raft.NoPreVote || len(confs) == 0 || !slices.ContainsFunc(w.nodes, missing) {
+	staysFaulty := func(n *node) bool { return n.damaged != nil || w.keepsFault(n) }
+	if !w.profile.raft.NoPreVote || len(confs) == 0 || !slices.ContainsFunc(w.nodes, staysFaulty) {
 		return false
 	}
 	newest := confs[len(confs)-1]
-	isBehind := func(n *node) bool {
+	lacksNewest := func(n *node) bool {
 		return newest.IsVoter(n.id) && n.model.durable.at(newest.index) != w.check.committed[newest.index-1].entryID
 	}
-	promotes := func(c raft.Configuration) bool {
+	hasNewVoter := func(c raft.Configuration) bool {
 		return slices.ContainsFunc(c.Members, func(m raft.Member) bool { return m.Role == raft.Voter && !newest.IsVoter(m.ID) })
 	}
 	return slices.ContainsFunc(w.nodes, func(n *node) bool {
-		return !n.wiped && !missing(n) && (isBehind(n) || w.hasUncommitted(n, promotes))
+		works := !n.wiped && !staysFaulty(n)
+		return works && (lacksNewest(n) || w.mayHaveUncommitted(n, hasNewVoter))
 	})
 }
 
-// longest is the longest election timeout.
+// longest is the longest election timeout, in virtual time.
 const longest = 2 * electionTicks * tickPeriod
 
-// recoveryTime is ten election timeouts, the time until old calls are given up, the time to send
-// the log in the smallest batches, and a second for each server that has to come or go.
+// recoveryTime returns how long the cluster may take to recover.
 func (w *world) recoveryTime() int64 {
 	servers := int64(len(w.nodes))
 	for _, n := range w.nodes {
 		if n.damaged != nil && !n.wiped {
-			servers++ // its replacement
+			servers++ // A replacement for this server will have to join.
 		}
 	}
-	return 10*longest + 4*second + int64(len(w.check.variants))*10*millisecond + servers*second
+	const forElections = 10 * longest
+	const forOldCallsToTimeOut = 4 * second
+	// In the worst case, the leader sends the whole log with one entry per request.
+	forReplication := int64(len(w.check.variants)) * 10 * millisecond
+	// Every server may have to be added or removed.
+	forMembershipChanges := servers * second
+	return forElections + forOldCallsToTimeOut + forReplication + forMembershipChanges
 }
 
-// waitUntil lets time pass until the goal is reached.
+// waitUntil runs the simulation until reached returns true. It fails the liveness check if virtual
+// time gets to limit first.
 func (w *world) waitUntil(limit int64, goal string, reached func() bool) {
 	for !reached() {
 		if w.now >= limit {
-			fail(liveness, "without faults, this takes too long: %s; %s", goal, w.describe())
+			fail(liveness, "without faults, this takes too long: %s; %s", goal, w.describeServers())
 		}
 		w.runUntil(w.now + tickPeriod)
 	}
 }
 
-func (w *world) describe() string {
+// describeServers summarizes the state of all servers for a failure message.
+func (w *world) describeServers() string {
 	s := ""
 	for _, n := range w.nodes {
 		v := &n.view
@@ -152,22 +175,25 @@ func (w *world) describe() string {
 	return s
 }
 
-// leads returns the leader if all members are in its term.
-func (w *world) leads() *node {
+// establishedLeader returns the leader if it has no permanent fault, and all servers that must
+// recover are up and in its term. Otherwise it returns nil.
+func (w *world) establishedLeader() *node {
 	leader := w.leader()
-	if leader != nil && w.keepsFault(leader) {
+	if leader == nil || w.keepsFault(leader) {
 		return nil
 	}
-	for _, n := range w.members() {
-		if leader == nil || !n.up || n.view.Term != leader.view.Term || n != leader && n.view.State == raft.Leader {
+	for _, n := range w.mustRecover() {
+		isRival := n != leader && n.view.State == raft.Leader
+		if !n.up || n.view.Term != leader.view.Term || isRival {
 			return nil
 		}
 	}
 	return leader
 }
 
-// hasWantedMembers reports whether exactly the wanted servers are voters, all of them know that,
-// and each server with a damaged disk is replaced.
+// hasWantedMembers reports whether the operator's work is done. Every server that found corruption
+// on its disk must have been replaced. Every wanted server must use a configuration that consists
+// of exactly the wanted servers, all as voters.
 func (w *world) hasWantedMembers() bool {
 	if w.survivors != nil {
 		return true
@@ -177,57 +203,77 @@ func (w *world) hasWantedMembers() bool {
 	}
 	wanted := w.wanted()
 	for _, n := range wanted {
-		c := n.view.Configuration
-		if len(c.Members) != len(wanted) || slices.ContainsFunc(wanted, func(o *node) bool { return !c.IsVoter(o.id) }) {
+		conf := n.view.Configuration
+		lacksVoter := slices.ContainsFunc(wanted, func(other *node) bool { return !conf.IsVoter(other.id) })
+		if lacksVoter || len(conf.Members) != len(wanted) {
 			return false
 		}
 	}
 	return true
 }
 
-// allAnswered reports whether removed servers know that they are removed, the leader no longer
-// sends to them, and no request waits for an answer.
-func (w *world) allAnswered() bool {
-	if slices.ContainsFunc(w.members(), w.clients.waits) {
+// nothingPending reports whether all requests and removals are complete. No client or operator may
+// still wait for a result. Removed servers must know of their removal, and the leader must have
+// stopped sending to them.
+func (w *world) nothingPending() bool {
+	if slices.ContainsFunc(w.mustRecover(), w.clients.waits) {
 		return false
 	}
-	leader := w.leads()
+	leader := w.establishedLeader()
 	if leader == nil || len(leader.view.Peers) != len(leader.view.Configuration.Members)-1 {
 		return false
 	}
 	if w.survivors != nil {
 		return !slices.ContainsFunc(w.survivors, func(n *node) bool { return n.operatorRequests > 0 })
 	}
-	return !slices.ContainsFunc(w.nodes, func(n *node) bool {
-		return !n.wiped && (n.operatorRequests > 0 || !n.wanted && w.canBeTold(n) && n.view.RemovedAt == 0)
-	})
+	for _, n := range w.nodes {
+		if n.wiped {
+			continue
+		}
+		unawareOfRemoval := !n.wanted && w.knowsAMember(n) && n.view.RemovedAt == 0
+		if n.operatorRequests > 0 || unawareOfRemoval {
+			return false
+		}
+	}
+	return true
 }
 
-// canBeTold reports whether a removed server knows a member that it can ask. If all its peers were
-// replaced while it was away, it knows none, and disturbs no member.
-func (w *world) canBeTold(n *node) bool {
+// knowsAMember reports whether a removed server knows a current member, from which it can learn of
+// its removal. It knows no member if all of them were replaced while it was away. Such a server
+// never learns of its removal, but it cannot disturb the cluster either.
+func (w *world) knowsAMember(n *node) bool {
 	return slices.ContainsFunc(w.wanted(), func(m *node) bool { return n.view.Configuration.IsVoter(m.id) })
 }
 
+// converged reports whether there is an established leader, and every server that must recover has
+// synced and applied the leader's whole log.
 func (w *world) converged() bool {
-	leader := w.leads()
-	return leader != nil && !slices.ContainsFunc(w.members(), func(n *node) bool {
-		v := &n.view
-		return v.LastApplied != leader.view.LastIndex || v.LastIndex != leader.view.LastIndex || n.model.durable.last() != v.LastIndex
-	})
+	leader := w.establishedLeader()
+	if leader == nil {
+		return false
+	}
+	last := leader.view.LastIndex
+	for _, n := range w.mustRecover() {
+		if n.view.LastIndex != last || n.view.LastApplied != last || n.model.durable.last() != last {
+			return false
+		}
+	}
+	return true
 }
 
-// mustSucceed repeats an operation until it succeeds.
+// mustSucceed retries a read or a write at server n until it succeeds, and fails the liveness check
+// if virtual time gets to limit first. A write goes to the established leader if there is one.
 func (w *world) mustSucceed(limit int64, kind operationKind, n *node) {
 	succeeded := false
 	var try func()
 	try = func() {
 		op := &operation{kind: kind, key: w.clients.drawKey(), node: n}
-		if leader := w.leads(); kind == opSet && leader != nil {
+		if leader := w.establishedLeader(); kind == opSet && leader != nil {
 			op.node = leader
 		}
 		w.clients.ask(op, func(op *operation) {
-			if succeeded = op.outcome == done; !succeeded {
+			succeeded = op.outcome == done
+			if !succeeded {
 				w.at(tickPeriod, try)
 			}
 		})
@@ -240,73 +286,92 @@ func (w *world) mustSucceed(limit int64, kind operationKind, n *node) {
 	w.waitUntil(limit, goal, func() bool { return succeeded })
 }
 
-// checkQuiet checks that the cluster stays quiet, and once more after an old message disturbed it:
-// a request from the time of the faults that reaches a server of a later term only now has a reply
-// that ends the leader's term. No rule of Raft can know how old a message is. Few are in flight,
-// so this ends.
+// checkQuiet checks that the recovered cluster keeps its leader and sends few messages.
+//
+// A message that was sent during the faults may arrive only now and depose the leader, for example
+// because its reply carries a later term. That is not a bug, since Raft cannot tell how old a
+// message is. The check then starts again. The loop ends because few such messages are in flight.
 func (w *world) checkQuiet() {
-	for !w.quiet() {
+	for !w.observeQuietPeriod() {
 		w.waitUntil(w.now+w.recoveryTime(), "one leads again after an old message, and all have applied the same", w.converged)
 	}
 }
 
-// quiet checks that a healthy cluster elects no leader and sends little, and that removed servers
-// send nothing. It returns false if an old message ended the leader's term. An old message of a
-// leader may wake up a removed server, which then asks that leader for read indexes, and looks for
-// another one when it hears no more.
-func (w *world) quiet() bool {
-	term, asked := w.leads().view.Term, w.network.readIndexCalls
-	before, members := make([]int, len(w.nodes)), w.members()
+// observeQuietPeriod runs the cluster for five election timeouts. It checks that the leader stays,
+// that members make few calls, and that removed servers make none. It returns false, without
+// failing, if a message from the time of the faults may have deposed the leader.
+func (w *world) observeQuietPeriod() bool {
+	term := w.establishedLeader().view.Term
+	members := w.mustRecover()
+	readIndexCallsBefore := w.network.readIndexCalls
+	callsBefore := make([]int, len(w.nodes))
 	for k, n := range w.nodes {
-		before[k] = n.calls
-		if n.snapshots != nil { // chunks that are being read will be sent
-			before[k] += n.snapshots.outgoing.unfinished()
+		callsBefore[k] = n.calls
+		if n.snapshots != nil {
+			// Snapshot chunks that are already being read from disk may still be sent.
+			callsBefore[k] += n.snapshots.outgoing.unfinished()
 		}
 	}
+
 	began := w.now
-	span := 5 * electionTicks * tickPeriod
-	w.runUntil(w.now + span)
-	if leader := w.leads(); leader == nil || leader.view.Term != term {
+	const duration = 5 * electionTicks * tickPeriod
+	w.runUntil(w.now + duration)
+
+	leader := w.establishedLeader()
+	if leader == nil || leader.view.Term != term {
 		if w.network.lateAt >= began-2*tickPeriod {
 			return false
 		}
-		fail(liveness, "without faults, the leader changes: %s", w.describe())
+		fail(liveness, "without faults, the leader changes: %s", w.describeServers())
 	}
-	// The leader calls each other server every five ticks, and once for each read index.
-	rounds, sent, peers := int(span/tickPeriod)/5+1+w.network.readIndexCalls-asked, 0, len(w.leads().view.Peers)
+	memberCalls := 0
 	for k, n := range w.nodes {
-		switch calls := n.calls - before[k]; {
-		case w.keepsFault(n):
+		if w.keepsFault(n) {
+			continue
+		}
+		calls := n.calls - callsBefore[k]
+		// A delayed message from a leader may wake up a removed server. That server may then request
+		// read indexes, and look for another leader when it hears nothing more.
+		wokenUp := n.leaderHeardAt >= began-longest
+		switch {
 		case slices.Contains(members, n):
-			sent += calls
-		case !n.wiped && calls > 0 && w.canBeTold(n) && n.leaderHeardAt < began-longest:
+			memberCalls += calls
+		case !n.wiped && calls > 0 && w.knowsAMember(n) && !wokenUp:
 			fail(liveness, "%v, which was removed, makes %d calls", n, calls)
 		}
 	}
-	if sent > 2*rounds*peers {
-		fail(liveness, "without faults, %d servers make %d calls in %d ms", peers+1, sent, span/millisecond)
+	// The leader calls each follower every five ticks, and once more for each ReadIndex request.
+	heartbeatRounds := int(duration/tickPeriod)/5 + 1
+	readRounds := w.network.readIndexCalls - readIndexCallsBefore
+	followers := len(leader.view.Peers)
+	if memberCalls > 2*(heartbeatRounds+readRounds)*followers {
+		fail(liveness, "without faults, %d servers make %d calls in %d ms", followers+1, memberCalls, duration/millisecond)
 	}
 	if !w.converged() {
-		fail(liveness, "without faults, servers diverge: %s", w.describe())
+		fail(liveness, "without faults, servers diverge: %s", w.describeServers())
 	}
 	return true
 }
 
-// checkTransfer: in a healthy cluster, a leadership transfer takes at most an election timeout
-// (thesis §3.10). All servers hear from the leader, so they vote only because the candidate says
-// that the leader wants the election.
+// checkTransfer checks that a leadership transfer in a healthy cluster takes at most one election
+// timeout (thesis §3.10). All servers have recently heard from the leader, so they vote only
+// because the RequestVote is marked as part of a leadership transfer.
 func (w *world) checkTransfer() {
-	members, leader := w.members(), w.leads()
-	to := members[w.rand.IntN(len(members))]
-	if to == leader {
+	members := w.mustRecover()
+	leader := w.establishedLeader()
+	target := members[w.rand.IntN(len(members))]
+	if target == leader {
 		return
 	}
-	w.note("operator transfers from", leader, uint64(to.place+1))
-	w.ask(leader, func(done func(error)) { leader.replica.TransferLeadership(to.id, done) }, func(err error) {
+	w.note("operator transfers from", leader, uint64(target.place+1))
+	request := func(done func(error)) { leader.replica.TransferLeadership(target.id, done) }
+	w.ask(leader, request, func(err error) {
 		if err != nil {
-			fail(liveness, "%v does not transfer its leadership to %v: %v", leader, to, err)
+			fail(liveness, "%v does not transfer its leadership to %v: %v", leader, target, err)
 		}
 	})
-	w.waitUntil(w.now+electionTicks*tickPeriod, "the chosen server leads", func() bool { return w.leads() == to && leader.operatorRequests == 0 })
+	w.waitUntil(w.now+electionTicks*tickPeriod, "the chosen server leads", func() bool {
+		return w.establishedLeader() == target && leader.operatorRequests == 0
+	})
 	w.waitUntil(w.now+second, "all members have applied the new leader's first entry", w.converged)
 }

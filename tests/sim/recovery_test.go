@@ -75,7 +75,7 @@ func TestRecoveredClusterKeepsItsLeader(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w, _ := busyWorld(t, 1, 3)
 			require.Empty(t, failing(w.checkRecovery))
-			leader := w.leads()
+			leader := w.establishedLeader()
 			n := w.nodes[(leader.place+1)%3]
 			w.addWiped(leader.view.Term + c.later)
 			w.network.deliver(c.old, leader, n, true, 100*millisecond, func() {
@@ -84,7 +84,7 @@ func TestRecoveredClusterKeepsItsLeader(t *testing.T) {
 				})
 			})
 			assert.Equal(t, c.fails, failing(w.checkQuiet))
-			assert.NotSame(t, leader, w.leads())
+			assert.NotSame(t, leader, w.establishedLeader())
 		})
 	}
 }
@@ -101,7 +101,7 @@ func TestReplyIsAsOldAsItsCall(t *testing.T) {
 	for old, fails := range map[bool]check{true: "", false: liveness} {
 		w, _ := busyWorld(t, 1, 3)
 		require.Empty(t, failing(w.checkRecovery))
-		leader := w.leads()
+		leader := w.establishedLeader()
 		to, args := w.nodes[(leader.place+1)%3].id, raft.RequestVoteArgs{Term: leader.view.Term, CandidateID: leader.id}
 		w.addWiped(args.Term + 1)
 		w.faultFree = !old

@@ -100,7 +100,7 @@ func TestStageRunsTheChecks(t *testing.T) {
 	s.Timeout(1)
 	s.Settle()
 	s.Set(1, "x", "1")
-	s.running(1, func(n *node) {
+	s.doIfUp(1, func(n *node) {
 		n.input(func() {
 			a := raft.AppendEntriesArgs{Term: 2, LeaderID: "n1", PrevLogIndex: 3, PrevLogTerm: 2}
 			a.Session = n.replica.Raft().Status().Peers[0].Session

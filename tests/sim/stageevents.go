@@ -9,21 +9,27 @@ import (
 	"dbdb/raft"
 )
 
-// StageEvent is one event on a Stage: a line of a transcript.
-type StageEvent struct {
-	Kind  StageEventKind
-	At    ServerRef // the server; the sender of a message, or its receiver if it is Received
-	Peer  ServerRef // the other end of a message
-	Label string    // of a message
-	Text  string
-	Event raft.Event // of a Transition
+// This file turns the events and the state of a Stage into the text of a transcript. A first
+// reading can skip it.
 
-	Message int    // the number of a message
-	Request int    // of a reply: the number of its request
-	Source  string // of a Transition: where its rule is, as election.go:82
+// StageEvent is one event on a Stage. It becomes one line of a transcript.
+type StageEvent struct {
+	Kind StageEventKind
+	// At is the server at which the event happens. That is the sender of a message that is Sent or
+	// Lost, and the receiver of a message that is Received.
+	At    ServerRef
+	Peer  ServerRef // the server at the other end of the message
+	Label string    // the message's type, as in Select
+	Text  string
+	Event raft.Event // the core's own record of a Transition
+
+	Message int    // the message's ID
+	Request int    // the ID of the request, if the message is a reply
+	Source  string // the line of the core that made a Transition, such as election.go:82
 }
 
-// ServerRef is a server's number, from 1 on, and its name. The zero ServerRef is none.
+// ServerRef identifies a server by its name and its number, which starts at 1. The zero value means
+// no server.
 type ServerRef struct {
 	Number int
 	Name   string
@@ -36,7 +42,7 @@ func refOf(n *node) ServerRef {
 	return ServerRef{n.place + 1, string(n.id)}
 }
 
-// StageEventKind is the kind of a StageEvent, as the page of tests/playground calls it.
+// StageEventKind is the kind of a StageEvent. The web UI in tests/playground uses the same strings.
 type StageEventKind string
 
 // The kinds of events.
@@ -44,16 +50,16 @@ const (
 	Sent       StageEventKind = "sent"
 	Received   StageEventKind = "received"
 	Lost       StageEventKind = "lost"
-	Transition StageEventKind = "rule"  // of a server's core, by one of its rules
-	Saved      StageEventKind = "saved" // to a server's disk
+	Transition StageEventKind = "rule"  // A server's core followed one of its rules.
+	Saved      StageEventKind = "saved" // A server submitted a Save or wrote a snapshot.
 	Crashed    StageEventKind = "crashed"
 	Started    StageEventKind = "started"
-	Told       StageEventKind = "told"   // to a client or the operator
-	Noted      StageEventKind = "noted"  // anything else
-	Broken     StageEventKind = "broken" // a check: nothing happens after it
+	Told       StageEventKind = "told"   // A client or the operator got a result.
+	Noted      StageEventKind = "noted"  // The event fits no other kind.
+	Broken     StageEventKind = "broken" // A check failed, which stops the Stage.
 )
 
-// String is the line of a transcript.
+// String formats the event as a line of a transcript.
 func (e StageEvent) String() string {
 	switch e.Kind {
 	case Sent:
@@ -74,7 +80,7 @@ func (e StageEvent) String() string {
 	return e.At.Name + " " + e.Text
 }
 
-// report reports an event of a server, which may be nil.
+// report passes an event at server n to the watcher. If the event concerns no server, n is nil.
 func (s *Stage) report(kind StageEventKind, n *node, format string, args ...any) {
 	if s.watch != nil {
 		s.watch(StageEvent{Kind: kind, At: refOf(n), Text: fmt.Sprintf(format, args...)})
@@ -95,14 +101,19 @@ func (s *Stage) reportMessage(kind StageEventKind, m *Message) {
 	s.watch(e)
 }
 
-// reportTransition reports a transition of the core, with the line that traced it.
+// reportTransition reports a transition of the core, with the source line that made the transition.
 func (s *Stage) reportTransition(n *node, e raft.Event) {
-	if s.watch != nil {
-		_, file, line, _ := runtime.Caller(3) // above are Raft.trace and node.traced
-		s.watch(StageEvent{Kind: Transition, At: refOf(n), Text: phrase(e), Event: e, Source: fmt.Sprintf("%s:%d", path.Base(file), line)})
+	if s.watch == nil {
+		return
 	}
+	// Skip three stack frames: this function, node.traced and Raft.trace.
+	_, file, line, _ := runtime.Caller(3)
+	source := fmt.Sprintf("%s:%d", path.Base(file), line)
+	s.watch(StageEvent{Kind: Transition, At: refOf(n), Text: transitionText(e), Event: e, Source: source})
 }
 
+// reportSave reports what a Save changes. It must run before the checker adds the Save to its model
+// of the disk.
 func (s *Stage) reportSave(n *node, save raft.Save) {
 	if s.watch == nil {
 		return
@@ -123,8 +134,13 @@ func (s *Stage) reportSave(n *node, save raft.Save) {
 	s.report(Saved, n, "saves %s", strings.Join(parts, "; "))
 }
 
-// phrases describe transitions: %i is an entry as index@term, %n its index, %o a term, %p the
-// other server.
+// phrases holds the transcript's text for each rule of the core. The placeholders are filled in
+// from the raft.Event:
+//
+//	%i  the entry, as index@term
+//	%n  the index alone
+//	%o  the term alone, or the version for RuleVersion
+//	%p  the other server
 var phrases = map[raft.Rule]string{
 	raft.RuleApply:             "applies up to %n",
 	raft.RuleHigherTerm:        "adopts term %o",
@@ -175,16 +191,22 @@ var phrases = map[raft.Rule]string{
 	raft.RuleReadConfirmed:     "still leads: reads may be served from %n on",
 }
 
-// phrase describes a transition.
-func phrase(e raft.Event) string {
+// transitionText returns the phrase for a transition, with its placeholders filled in.
+func transitionText(e raft.Event) string {
 	words := phrases[e.Rule]
 	if words == "" {
 		panic("sim: no words for " + string(e.Rule))
 	}
-	return strings.NewReplacer("%i", at(e.Index, e.Of), "%o", fmt.Sprint(e.Of), "%p", string(e.Peer), "%n", fmt.Sprint(e.Index)).Replace(words)
+	placeholders := strings.NewReplacer(
+		"%i", at(e.Index, e.Of),
+		"%o", fmt.Sprint(e.Of),
+		"%p", string(e.Peer),
+		"%n", fmt.Sprint(e.Index),
+	)
+	return placeholders.Replace(words)
 }
 
-// Messages lists the messages in flight.
+// Messages returns one line for each message in flight.
 func (s *Stage) Messages() string {
 	var b strings.Builder
 	for _, m := range s.inFlight {
@@ -193,33 +215,34 @@ func (s *Stage) Messages() string {
 	return choose(b.Len() == 0, "none\n", b.String())
 }
 
-// Status has a line for each server.
+// Status returns one line for each server that has not been wiped.
 func (s *Stage) Status() string {
 	var b strings.Builder
 	for _, n := range s.w.nodes {
-		switch {
-		case n.wiped:
-		case !n.up:
+		if n.wiped {
+			continue
+		}
+		if !n.up {
 			d := &n.model.durable
 			fmt.Fprintf(&b, "%s down; durable: term %d, vote %s, last %s\n", n.id, d.term, voteText(d.votedFor), at(d.last(), d.at(d.last()).term))
-		default:
-			st := n.replica.Raft().Status()
-			fmt.Fprintf(&b, "%s@%d %v, vote %s, last %s, commit %d, applied %d", n.id, st.Term, st.State, voteText(st.VotedFor), at(st.LastIndex, n.view.log.at(st.LastIndex).term), st.CommitIndex, st.LastApplied)
-			if st.SnapshotIndex > 0 {
-				fmt.Fprintf(&b, ", snapshot %d", st.SnapshotIndex)
-			}
-			if st.RemovedAt > 0 {
-				fmt.Fprintf(&b, ", removed at %d", st.RemovedAt)
-			}
-			fmt.Fprintf(&b, ", %s\n", membersText(st.Configuration))
+			continue
 		}
+		st := n.replica.Raft().Status()
+		fmt.Fprintf(&b, "%s@%d %v, vote %s, last %s, commit %d, applied %d", n.id, st.Term, st.State, voteText(st.VotedFor), at(st.LastIndex, n.view.log.at(st.LastIndex).term), st.CommitIndex, st.LastApplied)
+		if st.SnapshotIndex > 0 {
+			fmt.Fprintf(&b, ", snapshot %d", st.SnapshotIndex)
+		}
+		if st.RemovedAt > 0 {
+			fmt.Fprintf(&b, ", removed at %d", st.RemovedAt)
+		}
+		fmt.Fprintf(&b, ", %s\n", membersText(st.Configuration))
 	}
 	return b.String()
 }
 
 func voteText(id raft.NodeID) string { return choose(id == "", "none", string(id)) }
 
-// membersText writes a configuration, with learners in brackets.
+// membersText formats a configuration, with learners in parentheses.
 func membersText(c raft.Configuration) string {
 	text := "members"
 	for _, m := range c.Members {
@@ -228,9 +251,10 @@ func membersText(c raft.Configuration) string {
 	return choose(len(c.Members) == 0, "no members known", text)
 }
 
-// Progress has what a leader knows of the other servers.
+// Progress returns one line for each follower of a leader, with its matchIndex and nextIndex.
 func (s *Stage) Progress(number int) string {
-	n, text := s.node(number), ""
+	n := s.node(number)
+	text := ""
 	if n.up {
 		for _, p := range n.replica.Raft().Status().Peers {
 			text += fmt.Sprintf("%s: matchIndex %d, nextIndex %d\n", p.ID, p.MatchIndex, p.NextIndex)
@@ -239,12 +263,14 @@ func (s *Stage) Progress(number int) string {
 	return choose(text == "", "it has none\n", text)
 }
 
-// Logs draws the logs as the paper's figures do, by the terms of their entries. A dot marks an entry
-// that its server knows to be committed, and brackets one that a snapshot covers.
+// Logs draws all logs as the paper's figures do, showing the term of each entry. A dot marks an
+// entry that the server knows to be committed. Brackets mark an entry that a snapshot covers.
 func (s *Stage) Logs() string {
-	last, width := raft.Index(0), 0
+	var last raft.Index
+	var width int
 	for _, n := range s.w.nodes {
-		last, width = max(last, n.view.log.last()), max(width, len(n.id))
+		last = max(last, n.view.log.last())
+		width = max(width, len(n.id))
 	}
 	header := fmt.Sprintf("%-*s  ", width+4, "")
 	for i := raft.Index(1); i <= last; i++ {
@@ -257,7 +283,8 @@ func (s *Stage) Logs() string {
 		}
 		line := fmt.Sprintf("%-*s  ", width+4, fmt.Sprintf("%s@%d", n.id, n.view.Term))
 		for i := raft.Index(1); i <= n.view.log.last(); i++ {
-			switch term := n.view.log.at(i).term; {
+			term := n.view.log.at(i).term
+			switch {
 			case i <= n.view.SnapshotIndex:
 				line += fmt.Sprintf("%4s", fmt.Sprintf("[%d]", term))
 			case i <= n.view.CommitIndex:

@@ -8,17 +8,25 @@ import (
 	"dbdb/raft"
 )
 
-// Message is a message on a Stage.
+// This file is the network of a Stage. It holds the messages in flight, lets a script select,
+// deliver and lose them, and describes them for the transcript. A first reading can skip it.
+
+// Message is a request or a reply on a Stage.
 type Message struct {
-	Select // names it: its label, sender, receiver, term and index
-	Text   string
-	ID     int // its number on this stage, from 1 on
+	Select        // the message's label, sender, receiver, term and index
+	Text   string // the message's content, as a transcript shows it
+	ID     int    // the message's number in the order of sending, starting at 1
 
 	from, to *node
-	arrive   func()
-	request  *Message // of a reply
-	expire   func()   // of a request: its caller gives up
-	isLost   bool     // of a request: it or its reply is lost, and its caller does not know
+	// arrive hands the message to its receiver.
+	arrive func()
+	// request is the request to which this message replies. It is nil if this message is a request.
+	request *Message
+	// expire makes the sender of a request stop waiting for the reply. It does nothing if the
+	// sender has already stopped.
+	expire func()
+	// isLost is set on a request when the request or its reply has been lost.
+	isLost bool
 }
 
 func newMessage(from, to *node, label string, term raft.Term, index raft.Index, text string) Message {
@@ -26,18 +34,26 @@ func newMessage(from, to *node, label string, term raft.Term, index raft.Index, 
 	return Message{Select: which, Text: text, from: from, to: to}
 }
 
-// Select selects messages. Zero fields match any.
+// Select is a filter for messages. A field with its zero value matches every message.
 type Select struct {
-	Label    string // AppendEntries, AppendEntriesReply, Heartbeat, RequestVote, PreVote, …
-	From, To int    // numbers of servers
+	Label    string // the message's type, such as AppendEntries, Heartbeat or PreVoteReply
+	From, To int    // the numbers of the sender and the receiver
 	Term     raft.Term
-	// Index is the last index of a candidate's log, of a snapshot or of a success; the first entry
-	// of AppendEntries; the entry before a heartbeat; or a conflict.
+	// Index has a different meaning for each type of message:
+	//
+	//	RequestVote, PreVote            the last index of the candidate's log
+	//	AppendEntries                   the index of the first entry
+	//	Heartbeat                       PrevLogIndex
+	//	AppendEntriesReply              the last index acknowledged, or the index of the conflict
+	//	HeartbeatReply                  the same as for AppendEntriesReply
+	//	InstallSnapshot and its reply   the last index that the snapshot covers
 	Index raft.Index
-	With  string // is part of the text
-	Nth   int    // only the n-th of them, from 1 on
+	With  string // a substring of the message's Text
+	// Nth narrows the selection to the n-th matching message, starting at 1.
+	Nth int
 }
 
+// matches reports whether a message passes the filter. It ignores Nth.
 func (s Select) matches(m *Message) bool {
 	return (s.Label == "" || s.Label == m.Label) &&
 		(s.From == 0 || s.From == m.From) && (s.To == 0 || s.To == m.To) &&
@@ -45,7 +61,8 @@ func (s Select) matches(m *Message) bool {
 		strings.Contains(m.Text, s.With)
 }
 
-func (s Select) in(messages []*Message) []*Message {
+// filter returns the selected messages in a new slice.
+func (s Select) filter(messages []*Message) []*Message {
 	selected := slices.DeleteFunc(slices.Clone(messages), func(m *Message) bool { return !s.matches(m) })
 	switch {
 	case s.Nth == 0:
@@ -56,17 +73,17 @@ func (s Select) in(messages []*Message) []*Message {
 	return selected[s.Nth-1 : s.Nth]
 }
 
-// Among selects one message by its name, so that the words still select it when other messages are
-// missing.
+// Among returns a Select that picks only m out of all. It uses Nth only if another message has the
+// same fields. The Select thus keeps picking m when a script is shortened and other messages vanish.
 func (m *Message) Among(all []*Message) Select {
 	which := m.Select
-	if same := which.in(all); len(same) > 1 {
+	if same := which.filter(all); len(same) > 1 {
 		which.Nth = slices.Index(same, m) + 1
 	}
 	return which
 }
 
-// String is the selection in a script.
+// String formats the Select in the syntax of a script.
 func (s Select) String() string {
 	var words []string
 	add := func(isSet bool, format string, args ...any) {
@@ -84,13 +101,15 @@ func (s Select) String() string {
 	return strings.Join(words, " ")
 }
 
-// InFlight returns the messages that have not arrived, the oldest first.
+// InFlight returns the messages in flight, the oldest first.
 func (s *Stage) InFlight() []*Message { return s.inFlight }
 
-// Unanswered returns the requests whose callers still wait, the oldest first.
-func (s *Stage) Unanswered() []*Message { return s.calls }
+// Unanswered returns the requests that Expire can select, the oldest first. A request stays in the
+// list until Expire, Drop or Reconnect ends it, even if its reply has arrived.
+func (s *Stage) Unanswered() []*Message { return s.requests }
 
-// put takes a message that a server sends.
+// put puts a message in flight, or loses it at once if its link is cut. The Stage calls arrive when
+// it delivers the message.
 func (s *Stage) put(m Message, arrive func()) *Message {
 	m.arrive = arrive
 	s.sent++
@@ -104,15 +123,16 @@ func (s *Stage) put(m Message, arrive func()) *Message {
 	return &m
 }
 
-// call is put for a request.
+// call sends a request. The Stage calls arrive when it delivers the request, and expire when the
+// sender is to stop waiting for the reply.
 func (s *Stage) call(m Message, arrive, expire func()) *Message {
 	request := s.put(m, arrive)
 	request.expire = expire
-	s.calls = append(s.calls, request)
+	s.requests = append(s.requests, request)
 	return request
 }
 
-func (s *Stage) take(m *Message) {
+func (s *Stage) removeInFlight(m *Message) {
 	if k := slices.Index(s.inFlight, m); k >= 0 {
 		s.inFlight = slices.Delete(s.inFlight, k, k+1)
 	}
@@ -122,10 +142,12 @@ func (s *Stage) deliver(m *Message) {
 	if s.Arriving != nil {
 		s.Arriving(m.Among(s.inFlight))
 	}
-	s.take(m)
+	s.removeInFlight(m)
 	s.arrive(m)
 }
 
+// arrive hands a message to its receiver. The message is lost if the receiver is down or the link
+// is cut.
 func (s *Stage) arrive(m *Message) {
 	if !m.to.up || s.IsCut(m.From, m.To) {
 		s.lose(m)
@@ -135,9 +157,10 @@ func (s *Stage) arrive(m *Message) {
 	s.do(m.arrive)
 }
 
-// Deliver delivers the selected messages, not those that follow from them. It returns their number.
+// Deliver delivers the selected messages, and returns how many were selected. Any messages that the
+// receivers send in response stay in flight.
 func (s *Stage) Deliver(which Select) int {
-	selected := which.in(s.inFlight)
+	selected := which.filter(s.inFlight)
 	for _, m := range selected {
 		if s.failure == nil {
 			s.deliver(m)
@@ -146,112 +169,126 @@ func (s *Stage) Deliver(which Select) int {
 	return len(selected)
 }
 
-// Repeat delivers them and leaves them in flight, so they will arrive again.
+// Repeat delivers the selected messages but also leaves them in flight, so that they can arrive
+// again. It returns how many were selected.
 func (s *Stage) Repeat(which Select) int {
-	selected := which.in(s.inFlight)
+	selected := which.filter(s.inFlight)
 	for _, m := range selected {
 		s.arrive(m)
 	}
 	return len(selected)
 }
 
-// Lose loses them. Their senders wait until Expire.
+// Lose discards the selected messages, and returns how many were selected. The servers that made
+// the requests keep waiting for replies until Expire.
 func (s *Stage) Lose(which Select) int {
-	selected := which.in(s.inFlight)
+	selected := which.filter(s.inFlight)
 	for _, m := range selected {
-		s.take(m)
+		s.removeInFlight(m)
 		s.lose(m)
 	}
 	return len(selected)
 }
 
 func (s *Stage) lose(m *Message) {
-	m.call().isLost = true
+	m.originalRequest().isLost = true
 	s.reportMessage(Lost, m)
 }
 
-// call returns the request to which a message belongs.
-func (m *Message) call() *Message {
+// originalRequest returns the request to which m replies, or m itself if m is a request.
+func (m *Message) originalRequest() *Message {
 	if m.request != nil {
 		return m.request
 	}
 	return m
 }
 
-// Drop loses them, and their callers give up at once, as when a connection breaks.
+// Drop is like Lose, but the requests fail at once, as they do when a connection breaks.
 func (s *Stage) Drop(which Select) int {
-	selected := which.in(s.inFlight)
+	selected := which.filter(s.inFlight)
 	for _, m := range selected {
-		s.take(m)
+		s.removeInFlight(m)
 		s.lose(m)
-		s.giveUp(m.call())
+		s.expireRequest(m.originalRequest())
 	}
 	return len(selected)
 }
 
-func (s *Stage) giveUp(request *Message) {
-	s.calls = slices.DeleteFunc(s.calls, func(o *Message) bool { return o == request })
+func (s *Stage) expireRequest(request *Message) {
+	s.requests = slices.DeleteFunc(s.requests, func(m *Message) bool { return m == request })
 	s.do(request.expire)
 }
 
-// Expire lets callers give up the selected requests, whether they have arrived or not.
+// Expire makes the selected requests time out at their senders, whether or not the requests have
+// arrived. It returns how many were selected.
 func (s *Stage) Expire(which Select) int {
-	selected := which.in(s.calls)
+	selected := which.filter(s.requests)
 	for _, m := range selected {
-		s.giveUp(m)
+		s.expireRequest(m)
 	}
 	return len(selected)
 }
 
-// Hold makes Settle leave messages in flight, also those that are sent later, until Release.
+// Hold makes Settle skip the selected messages until Release is called. The hold also covers
+// matching messages that are sent later.
 func (s *Stage) Hold(which Select) { s.held = append(s.held, which) }
 
 // Release ends all holds.
 func (s *Stage) Release() { s.held = nil }
 
-// Settle delivers all messages, and what follows from them.
+func (s *Stage) isHeld(m *Message) bool {
+	return slices.ContainsFunc(s.held, func(hold Select) bool { return hold.matches(m) })
+}
+
+// Settle keeps delivering messages, the oldest first, until only held messages are in flight.
 func (s *Stage) Settle() {
-	const enough = 10_000 // for any script
-	for range enough {
-		k := slices.IndexFunc(s.inFlight, func(m *Message) bool {
-			return !slices.ContainsFunc(s.held, func(h Select) bool { return h.matches(m) })
-		})
+	const maxDeliveries = 10_000 // No script needs this many, unless the servers never stop sending.
+	for range maxDeliveries {
+		k := slices.IndexFunc(s.inFlight, func(m *Message) bool { return !s.isHeld(m) })
 		if k < 0 || s.failure != nil {
 			return
 		}
 		s.deliver(s.inFlight[k])
 	}
-	s.do(func() { fail(liveness, "the servers still send after %d messages", enough) })
+	s.do(func() { fail(liveness, "the servers still send after %d messages", maxDeliveries) })
 }
 
-// Cut lets nothing pass from one server to another. The other direction stays open.
+// Cut blocks all messages from one server to another. The opposite direction is not affected.
 func (s *Stage) Cut(from, to int) { s.w.network.cut[from-1][to-1] = true }
 
-// Heal ends all cuts. Lost messages stay lost: a leader does not send the entries in them again
-// until Expire ends its wait for the reply.
+// Heal ends all cuts. Lost messages stay lost. A leader resends the entries of a lost request only
+// after Expire has made that request time out.
 func (s *Stage) Heal() { s.w.network.mend() }
 
-// Reconnect ends a cut, and the callers of requests that were lost between the two servers give up.
+// Reconnect ends the cut from one server to another. It also expires every request between the two
+// servers, in either direction, that was lost or whose reply was lost.
 func (s *Stage) Reconnect(from, to int) {
 	s.w.network.cut[from-1][to-1] = false
-	for _, request := range slices.Clone(s.calls) {
-		if request.isLost && (request.From == from && request.To == to || request.From == to && request.To == from) {
-			s.giveUp(request)
+	for _, request := range slices.Clone(s.requests) {
+		forward := request.From == from && request.To == to
+		backward := request.From == to && request.To == from
+		if request.isLost && (forward || backward) {
+			s.expireRequest(request)
 		}
 	}
 }
 
-// describe describes a request by its kind and the fields of Figure 2.
+// describe returns the Message for a request. Its Text shows the request's main fields.
 func describe(from, to *node, args any) Message {
 	label := labelOf(args)
 	switch a := args.(type) {
 	case raft.RequestVoteArgs:
-		wanted := choose(a.LeadershipTransfer, ", the leader asks for it", "")
-		return newMessage(from, to, label, a.Term, a.LastLogIndex, fmt.Sprintf("term %d, last %s%s", a.Term, at(a.LastLogIndex, a.LastLogTerm), wanted))
+		text := fmt.Sprintf("term %d, last %s", a.Term, at(a.LastLogIndex, a.LastLogTerm))
+		if a.LeadershipTransfer {
+			text += ", the leader asks for it"
+		}
+		return newMessage(from, to, label, a.Term, a.LastLogIndex, text)
 	case raft.AppendEntriesArgs:
-		text, index := fmt.Sprintf("term %d, prev %s", a.Term, at(a.PrevLogIndex, a.PrevLogTerm)), a.PrevLogIndex
+		text := fmt.Sprintf("term %d, prev %s", a.Term, at(a.PrevLogIndex, a.PrevLogTerm))
+		index := a.PrevLogIndex
 		if len(a.Entries) > 0 {
-			text, index = text+", entries "+entriesText(a.Entries), index+1
+			text += ", entries " + entriesText(a.Entries)
+			index++
 		}
 		text += fmt.Sprintf(", commit %d", a.LeaderCommit)
 		if a.ReadRound > 0 {
@@ -259,7 +296,10 @@ func describe(from, to *node, args any) Message {
 		}
 		return newMessage(from, to, label, a.Term, index, text)
 	case raft.InstallSnapshotArgs:
-		text := fmt.Sprintf("term %d, through %s, offset %d%s", a.Term, at(a.LastIncludedIndex, a.LastIncludedTerm), a.Offset, choose(a.Done, ", done", ""))
+		text := fmt.Sprintf("term %d, through %s, offset %d", a.Term, at(a.LastIncludedIndex, a.LastIncludedTerm), a.Offset)
+		if a.Done {
+			text += ", done"
+		}
 		return newMessage(from, to, label, a.Term, a.LastIncludedIndex, text)
 	case raft.TimeoutNowArgs:
 		return newMessage(from, to, label, a.Term, 0, fmt.Sprintf("term %d", a.Term))
@@ -267,6 +307,7 @@ func describe(from, to *node, args any) Message {
 	return newMessage(from, to, label, 0, 0, "requests a read index")
 }
 
+// labelOf returns the Select.Label of a request.
 func labelOf(args any) string {
 	switch a := args.(type) {
 	case raft.RequestVoteArgs:
@@ -274,21 +315,25 @@ func labelOf(args any) string {
 	case raft.AppendEntriesArgs:
 		return choose(len(a.Entries) == 0, "Heartbeat", "AppendEntries")
 	}
-	return strings.TrimSuffix(strings.TrimPrefix(fmt.Sprintf("%T", args), "raft."), "Args")
+	typeName := strings.TrimPrefix(fmt.Sprintf("%T", args), "raft.")
+	return strings.TrimSuffix(typeName, "Args")
 }
 
-// describeReply describes a reply and, as the reply itself says only yes or no, what it is about.
+// describeReply returns the Message for a reply. It needs the request too, because a reply does not
+// say which entries or which snapshot it acknowledges.
 func describeReply(from, to *node, args, reply any) Message {
 	m := newMessage(from, to, labelOf(args)+"Reply", 0, 0, "")
 	switch r := reply.(type) {
 	case raft.RequestVoteReply:
-		m.Term, m.Text = r.Term, fmt.Sprintf("term %d, %s", r.Term, choose(r.VoteGranted, "granted", "refused"))
+		m.Term = r.Term
+		m.Text = fmt.Sprintf("term %d, %s", r.Term, choose(r.VoteGranted, "granted", "refused"))
 		if r.RemovedAt > 0 {
 			m.Text += fmt.Sprintf(", removed at %d, committed in term %d", r.RemovedAt, r.CommitTerm)
 		}
 	case raft.AppendEntriesReply:
 		a := args.(raft.AppendEntriesArgs)
-		m.Term, m.Text = r.Term, fmt.Sprintf("term %d, refused", r.Term)
+		m.Term = r.Term
+		m.Text = fmt.Sprintf("term %d, refused", r.Term)
 		switch {
 		case r.Success:
 			m.Index = a.PrevLogIndex + raft.Index(len(a.Entries))
@@ -308,16 +353,20 @@ func describeReply(from, to *node, args, reply any) Message {
 		case a.Size > 0 && r.Offset == a.Size:
 			text = fmt.Sprintf("has all of its %d bytes", a.Size)
 		}
-		m.Term, m.Index, m.Text = r.Term, a.LastIncludedIndex, fmt.Sprintf("term %d, %s", r.Term, text)
+		m.Term = r.Term
+		m.Index = a.LastIncludedIndex
+		m.Text = fmt.Sprintf("term %d, %s", r.Term, text)
 	case raft.TimeoutNowReply:
-		m.Term, m.Text = r.Term, fmt.Sprintf("term %d", r.Term)
+		m.Term = r.Term
+		m.Text = fmt.Sprintf("term %d", r.Term)
 	case raft.ReadIndexReply:
 		m.Text = choose(r.Success, fmt.Sprintf("from %d", r.Index), "I do not lead")
 	}
 	return m
 }
 
-// entriesText writes entries as 3@1, and several of one term as 3..7@1.
+// entriesText formats an entry as index@term, such as 3@1. It abbreviates consecutive entries of
+// one term, such as 3..7@1.
 func entriesText(entries []raft.Entry) string {
 	var runs []string
 	for k := 0; k < len(entries); {
@@ -335,11 +384,12 @@ func entriesText(entries []raft.Entry) string {
 	return strings.Join(runs, " ")
 }
 
+// at formats an index and a term as index@term.
 func at(i raft.Index, t raft.Term) string { return raft.Entry{Index: i, Term: t}.String() }
 
-func choose(yes bool, a, b string) string {
-	if yes {
-		return a
+func choose(condition bool, ifTrue, ifFalse string) string {
+	if condition {
+		return ifTrue
 	}
-	return b
+	return ifFalse
 }

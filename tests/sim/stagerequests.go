@@ -10,37 +10,41 @@ import (
 	"dbdb/raft"
 )
 
-// Set sends a write to a server.
+// This file lets a script send the requests of clients and of the operator to the servers of a
+// Stage. A first reading can skip it.
+
+// Set sends server n a request to set a key.
 func (s *Stage) Set(n int, key, value string) {
 	s.SetAs(n, Request{}, key, value)
 }
 
-// Renew sends the renewal of a key to a server.
+// Renew sends server n a request to renew a key's TTL.
 func (s *Stage) Renew(n int, key string) {
-	s.client(&operation{kind: opRenew, key: key, node: s.node(n)}, "renew "+key)
+	s.sendClientRequest(&operation{kind: opRenew, key: key, node: s.node(n)}, "renew "+key)
 }
 
-// Del sends the removal of a key to a server.
+// Del sends server n a request to delete a key.
 func (s *Stage) Del(n int, key string) {
-	s.client(&operation{kind: opDel, key: key, node: s.node(n)}, "del "+key)
+	s.sendClientRequest(&operation{kind: opDel, key: key, node: s.node(n)}, "del "+key)
 }
 
-// Open asks a server for a session.
+// Open sends server n a request to open a client session.
 func (s *Stage) Open(n int) {
-	s.client(&operation{kind: opOpen, node: s.node(n)}, "open a session")
+	s.sendClientRequest(&operation{kind: opOpen, node: s.node(n)}, "open a session")
 }
 
-// Request is what a write may have beside a key and a value.
+// Request holds the optional parts of a write.
 type Request struct {
 	TTL int // in seconds
 
-	// With a number in a session, it takes effect only once, however often it is sent.
+	// Session, Slot and Seq identify a write within a client session. Such a write takes effect
+	// only once, however often it is sent.
 	Session raft.Index
 	Slot    int
 	Seq     uint64
 }
 
-// SetAs sends a write to a server.
+// SetAs is like Set, with the options in r.
 func (s *Stage) SetAs(n int, r Request, key, value string) {
 	text := fmt.Sprintf("set %s=%s", key, value)
 	if r.TTL > 0 {
@@ -49,24 +53,30 @@ func (s *Stage) SetAs(n int, r Request, key, value string) {
 	if r.Session > 0 {
 		text += fmt.Sprintf(", number %d of session %d", r.Seq, r.Session)
 	}
-	s.client(&operation{kind: opSet, key: key, value: value, ttl: r.TTL, node: s.node(n), session: r.Session, slot: r.Slot, seq: r.Seq}, text)
+	op := &operation{
+		kind: opSet, key: key, value: value, ttl: r.TTL, node: s.node(n),
+		session: r.Session, slot: r.Slot, seq: r.Seq,
+	}
+	s.sendClientRequest(op, text)
 }
 
-// Get sends a read to a server.
+// Get sends server n a request to read a key.
 func (s *Stage) Get(n int, key string) {
-	s.client(&operation{kind: opGet, key: key, node: s.node(n)}, "get "+key)
+	s.sendClientRequest(&operation{kind: opGet, key: key, node: s.node(n)}, "get "+key)
 }
 
-func (s *Stage) client(op *operation, text string) {
-	s.running(op.node.place+1, func(n *node) {
+// sendClientRequest sends an operation to its server, and reports the result when it arrives. The
+// text describes the operation in the transcript.
+func (s *Stage) sendClientRequest(op *operation, text string) {
+	s.doIfUp(op.node.place+1, func(n *node) {
 		s.w.clients.ask(op, func(op *operation) {
-			s.report(Told, n, "client: %s at %s: %s", text, n.id, op.answer())
+			s.report(Told, n, "client: %s at %s: %s", text, n.id, op.resultText())
 		})
 	})
 }
 
-// answer is what the client knows.
-func (op *operation) answer() string {
+// resultText describes an operation's result, as far as the client knows it.
+func (op *operation) resultText() string {
 	switch {
 	case op.result.Outcome == kvstore.UnknownSession:
 		return "unknown session"
@@ -86,83 +96,95 @@ func (op *operation) answer() string {
 	return fmt.Sprintf("done at %d", op.result.Index)
 }
 
-// operator sends a request of the operator to a server.
-func (s *Stage) operator(at int, text string, request func(n *node, done func(error)), answered func(n *node, err error)) {
-	s.running(at, func(n *node) {
+// sendOperatorRequest runs an operator's request on a server. When the request ends, it reports the
+// result and calls then.
+func (s *Stage) sendOperatorRequest(number int, text string, request func(n *node, done func(error)), then func(n *node, err error)) {
+	s.doIfUp(number, func(n *node) {
 		s.w.ask(n, func(done func(error)) { request(n, done) }, func(err error) {
-			answer := "done"
+			result := "done"
 			if err != nil {
-				answer = strings.TrimPrefix(strings.TrimPrefix(err.Error(), "raft: "), "replica: ")
+				result = strings.TrimPrefix(err.Error(), "raft: ")
+				result = strings.TrimPrefix(result, "replica: ")
 			}
-			s.report(Told, n, "operator: %s at %s: %s", text, n.id, answer)
-			answered(n, err)
+			s.report(Told, n, "operator: %s at %s: %s", text, n.id, result)
+			then(n, err)
 		})
 	})
 }
 
-// membershipGoal is whether the operator wants a server as a member, since one of its requests.
+// membershipGoal records whether one request of the operator wants a server to be a member. Finish
+// brings about the latest goal for each server.
 type membershipGoal struct{ member bool }
 
-// setGoal notes a request. If the request is refused, undo returns to the goal of the last request
-// that was not.
-func (s *Stage) setGoal(m *node, member bool) (undo func()) {
-	if s.goals[m] == nil {
-		s.goals[m] = []*membershipGoal{{m.wanted}}
+// setGoal records that the operator wants server n to be a member, or not to be one. If the request
+// is rejected, the caller calls undo, and the latest of the remaining goals applies again.
+func (s *Stage) setGoal(n *node, member bool) (undo func()) {
+	if s.goals[n] == nil {
+		s.goals[n] = []*membershipGoal{{n.wanted}}
 	}
-	this := &membershipGoal{member}
-	s.goals[m], m.wanted = append(s.goals[m], this), member
+	goal := &membershipGoal{member}
+	s.goals[n] = append(s.goals[n], goal)
+	n.wanted = member
 	return func() {
-		rest := slices.DeleteFunc(s.goals[m], func(g *membershipGoal) bool { return g == this })
-		s.goals[m], m.wanted = rest, rest[len(rest)-1].member
+		remaining := slices.DeleteFunc(s.goals[n], func(g *membershipGoal) bool { return g == goal })
+		s.goals[n] = remaining
+		n.wanted = remaining[len(remaining)-1].member
 	}
 }
 
-// isRefused reports whether a request of the operator had certainly no effect.
-func (s *Stage) isRefused(err error) bool {
+// isRejected reports whether err means that an operator's request certainly had no effect. It
+// returns false once Finish has begun, so that the goals no longer change during recovery.
+func (s *Stage) isRejected(err error) bool {
 	return s.w.played() && err != nil && !errors.Is(err, raft.ErrOutcomeUnknown)
 }
 
-// Add asks a server to add another one. If that is not answered before Finish, the operator asks
-// again then.
+// Add tells the server numbered at to add the server numbered member. If the outcome is still
+// unknown when Finish is called, the operator retries the request then.
 func (s *Stage) Add(at, member int) {
-	m, undo := s.node(member), func() {}
-	s.operator(at, "add "+string(m.id), func(n *node, done func(error)) {
-		undo = s.setGoal(m, true)
-		n.replica.AddLearner(m.member(), done)
-	}, func(_ *node, err error) {
-		if s.isRefused(err) {
+	added := s.node(member)
+	undo := func() {}
+	request := func(n *node, done func(error)) {
+		undo = s.setGoal(added, true)
+		n.replica.AddLearner(added.member(), done)
+	}
+	s.sendOperatorRequest(at, "add "+string(added.id), request, func(_ *node, err error) {
+		if s.isRejected(err) {
 			undo()
 		}
 	})
 }
 
-// Remove asks a server to remove another one, or itself.
+// Remove tells the server numbered at to remove the server numbered member. The two may be the same.
 func (s *Stage) Remove(at, member int) {
-	m, undo := s.node(member), func() {}
-	s.operator(at, "remove "+string(m.id), func(n *node, done func(error)) {
-		undo = s.setGoal(m, false)
-		n.replica.RemoveServer(m.id, done)
-	}, func(n *node, err error) {
-		if s.isRefused(err) && !errors.Is(err, raft.ErrUnknownMember) {
+	removed := s.node(member)
+	undo := func() {}
+	request := func(n *node, done func(error)) {
+		undo = s.setGoal(removed, false)
+		n.replica.RemoveServer(removed.id, done)
+	}
+	s.sendOperatorRequest(at, "remove "+string(removed.id), request, func(n *node, err error) {
+		if s.isRejected(err) && !errors.Is(err, raft.ErrUnknownMember) {
 			undo()
 		}
-		s.w.removed(n, m, err)
+		s.w.removed(n, removed, err)
 	})
 }
 
-// Raise asks a leader to raise the version of the cluster.
+// Raise tells a leader to raise the cluster version.
 func (s *Stage) Raise(at int) {
-	s.operator(at, "raise the version", func(n *node, done func(error)) { n.replica.RaiseVersion(scriptedVersion, done) }, func(*node, error) {})
+	request := func(n *node, done func(error)) { n.replica.RaiseVersion(scriptedVersion, done) }
+	s.sendOperatorRequest(at, "raise the version", request, func(*node, error) {})
 }
 
-// Transfer asks a leader to transfer its leadership.
+// Transfer tells a leader to transfer its leadership to another server.
 func (s *Stage) Transfer(at, to int) {
 	id := s.node(to).id
-	s.operator(at, "transfer to "+string(id), func(n *node, done func(error)) { n.replica.TransferLeadership(id, done) }, func(*node, error) {})
+	request := func(n *node, done func(error)) { n.replica.TransferLeadership(id, done) }
+	s.sendOperatorRequest(at, "transfer to "+string(id), request, func(*node, error) {})
 }
 
-// Wipe destroys a server's disk. A new server, with the next number, starts on its machine. There
-// are as many such numbers as servers in the beginning.
+// Wipe destroys a server's disk. A new server, with the next unused number, starts on the same
+// machine. A Stage allows as many wipes as it initially had servers.
 func (s *Stage) Wipe(number int) {
 	n := s.node(number)
 	if n.wiped || s.Servers() == s.w.profile.maxNodes() {

@@ -6,9 +6,12 @@ import (
 	"dbdb/raft"
 )
 
-// In some runs only a quorum of the voters comes back when the faults end. The others keep a fault
-// until the end of the run, and the survivors must do without them. A server that half works can
-// keep a whole cluster from working (Cloudflare, 2020: it was heard and did not hear).
+// In some runs only a quorum of the voters recovers when the faults end. These servers are the
+// survivors. This file chooses them, and gives every other server a permanent fault. A first
+// reading can skip it.
+//
+// A server that half works can stall a whole cluster. In Cloudflare's outage of 2020, for example,
+// a server's messages got through while messages to that server were lost.
 
 // permanentFault is a fault that lasts until the end of a run.
 type permanentFault uint8
@@ -17,87 +20,110 @@ const (
 	staysDown permanentFault = iota
 	staysCut
 	staysPaused
-	staysMute // it hears, and no survivor hears it
-	staysDeaf // it hears no survivor, and asks for votes again and again
-	staysHung // its disk is silent, and some of its links may be cut; if it leads, it must give way
-	permanentFaults
+	// staysMute means that the server receives messages, but no survivor receives its messages.
+	staysMute
+	// staysDeaf means that the server receives nothing from the survivors, so it keeps campaigning.
+	staysDeaf
+	// staysHung means that the server's disk hangs, and some of its links may be cut. If the server
+	// is the leader, it must step down.
+	staysHung
+
+	permanentFaultCount
 )
 
-// drawSurvivors chooses a quorum, or nil if all servers are needed. No uncommitted configuration
-// may make it too small. A leader may make voters of members that do not vote, so it is a
-// majority of all members.
+// drawSurvivors chooses a quorum of the voters as the survivors. It returns nil if all servers must
+// recover, because no smaller set is certain to remain a quorum.
+//
+// The survivors must be a majority of all members, including learners, because a leader may promote
+// the learners. They must also be a quorum in every configuration that may yet be committed.
 func (w *world) drawSurvivors() []*node {
 	confs := w.check.configurations
-	if len(confs) == 0 || slices.ContainsFunc(w.nodes, func(n *node) bool { return n.up && n.operatorRequests > 0 }) {
+	operatorWaits := slices.ContainsFunc(w.nodes, func(n *node) bool { return n.up && n.operatorRequests > 0 })
+	if len(confs) == 0 || operatorWaits {
 		return nil
 	}
 	newest := confs[len(confs)-1]
-	var voters []*node
-	others := 0
+	var eligible []*node
+	ineligible := 0
 	for _, n := range w.nodes {
-		switch {
-		case n.wiped:
-		case newest.IsVoter(n.id) && n.damaged == nil:
-			voters = append(voters, n)
-		default:
-			others++
+		if n.wiped {
+			continue
+		}
+		if newest.IsVoter(n.id) && n.damaged == nil {
+			eligible = append(eligible, n)
+		} else {
+			ineligible++
 		}
 	}
 	size := len(newest.Members)/2 + 1
-	if len(voters) < size || len(voters)+others == size {
+	if len(eligible) < size || len(eligible)+ineligible == size {
 		return nil
 	}
-	if w.rand.IntN(3) == 0 && others > 0 {
-		size += w.rand.IntN(len(voters) - size + 1)
+	// Sometimes more than a bare majority survives. The ineligible servers still stay faulty.
+	if w.rand.IntN(3) == 0 && ineligible > 0 {
+		size += w.rand.IntN(len(eligible) - size + 1)
 	}
-	w.rand.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
-	survivors := voters[:size]
-	tooFew := func(c raft.Configuration) bool {
-		return size <= len(c.Members)/2 || slices.ContainsFunc(survivors, func(n *node) bool { return !c.IsVoter(n.id) })
+	w.rand.Shuffle(len(eligible), func(i, j int) { eligible[i], eligible[j] = eligible[j], eligible[i] })
+	survivors := eligible[:size]
+
+	needsOthers := func(conf raft.Configuration) bool {
+		hasNonVoter := slices.ContainsFunc(survivors, func(n *node) bool { return !conf.IsVoter(n.id) })
+		return hasNonVoter || size <= len(conf.Members)/2
 	}
-	if slices.ContainsFunc(w.nodes, func(n *node) bool { return !n.wiped && w.hasUncommitted(n, tooFew) }) {
-		return nil
+	for _, n := range w.nodes {
+		if !n.wiped && w.mayHaveUncommitted(n, needsOthers) {
+			return nil
+		}
 	}
 	return survivors
 }
 
-// hasUncommitted reports whether a server's log has an uncommitted configuration for which f is
-// true. It is not known which unsynced Saves a server that is down has, so there any counts.
-func (w *world) hasUncommitted(n *node, f func(raft.Configuration) bool) bool {
-	committed := raft.Index(len(w.check.committed))
-	if !n.up {
-		d := &n.model.durable
-		isConfiguration := func(e entryID) bool { return e.kind == raft.EntryConfiguration }
-		return slices.ContainsFunc(d.log[min(committed, d.last()):], isConfiguration) ||
-			slices.ContainsFunc(n.model.unsynced, func(s raft.Save) bool {
-				return slices.ContainsFunc(s.Entries, func(e raft.Entry) bool { return e.Kind == raft.EntryConfiguration })
-			})
+// mayHaveUncommitted reports whether a server's log may hold an uncommitted configuration that
+// satisfies matches. The checker does not know the exact log of a server that is down. For such a
+// server, any uncommitted configuration counts, even a configuration in an unsynced Save.
+func (w *world) mayHaveUncommitted(n *node, matches func(raft.Configuration) bool) bool {
+	commitIndex := raft.Index(len(w.check.committed))
+	if n.up {
+		return slices.ContainsFunc(n.view.configurations, func(conf configurationAt) bool {
+			return conf.index > commitIndex && matches(conf.Configuration)
+		})
 	}
-	return slices.ContainsFunc(n.view.configurations, func(c configurationAt) bool {
-		return c.index > committed && f(c.Configuration)
-	})
+	d := &n.model.durable
+	for _, e := range d.log[min(commitIndex, d.last()):] {
+		if e.kind == raft.EntryConfiguration {
+			return true
+		}
+	}
+	for _, save := range n.model.unsynced {
+		if slices.ContainsFunc(save.Entries, func(e raft.Entry) bool { return e.Kind == raft.EntryConfiguration }) {
+			return true
+		}
+	}
+	return false
 }
 
-// members returns the servers that must recover: the survivors, or all that the operator wants.
-func (w *world) members() []*node {
+// mustRecover returns the servers that must work again after the faults. These are the survivors
+// if the run has any, and otherwise all servers that the operator wants as members.
+func (w *world) mustRecover() []*node {
 	if w.survivors != nil {
 		return w.survivors
 	}
 	return w.wanted()
 }
 
-// keepsFault reports whether a server does not come back when the faults end.
+// keepsFault reports whether a server has a permanent fault, because it is not among the survivors.
 func (w *world) keepsFault(n *node) bool {
 	return w.survivors != nil && !slices.Contains(w.survivors, n)
 }
 
-// keepFault gives a server its permanent fault. A server that asks for votes, and hears no answer
-// or cannot save its own vote, disturbs a cluster without pre-votes or without the quorum check
-// (thesis §4.2.3, §9.6).
-func (w *world) keepFault(n *node) {
-	fault := permanentFault(w.rand.IntN(int(permanentFaults)))
-	disturbs := fault == staysDeaf || fault == staysHung
-	if p := &w.profile.raft; disturbs && (p.NoPreVote || p.NoCheckQuorum) || n.damaged != nil {
+// injectPermanentFault gives a server a random permanent fault.
+func (w *world) injectPermanentFault(n *node) {
+	fault := permanentFault(w.rand.IntN(int(permanentFaultCount)))
+	// A server that hears no replies, or cannot save its own vote, campaigns forever. A cluster
+	// tolerates that only with both pre-votes and the quorum check (thesis §4.2.3, §9.6).
+	campaignsForever := fault == staysDeaf || fault == staysHung
+	tolerated := !w.profile.raft.NoPreVote && !w.profile.raft.NoCheckQuorum
+	if (campaignsForever && !tolerated) || n.damaged != nil {
 		fault = staysDown
 	}
 	w.note("FAULT: until the end", n, uint64(fault))
@@ -106,7 +132,7 @@ func (w *world) keepFault(n *node) {
 		if n.up {
 			n.crash(crashAnytime)
 		}
-		n.phase++ // cancels a planned restart
+		n.phase++ // This cancels the scheduled restart.
 		return
 	}
 	if !n.up {
@@ -121,45 +147,53 @@ func (w *world) keepFault(n *node) {
 		w.cutSomeLinks(n)
 		return
 	}
-	for _, o := range w.nodes {
-		if survives := !w.keepsFault(o); o != n {
-			if fault == staysCut || fault == staysMute && survives {
-				w.network.cut[n.place][o.place] = true
-			}
-			if fault == staysCut || fault == staysDeaf && survives {
-				w.network.cut[o.place][n.place] = true
-			}
-		}
-	}
-}
-
-// cutSomeLinks cuts about half of a server's links, in one direction or in both.
-func (w *world) cutSomeLinks(n *node) {
-	for _, o := range w.nodes {
-		if o == n || w.rand.IntN(2) == 0 {
+	for _, other := range w.nodes {
+		if other == n {
 			continue
 		}
-		direction := w.rand.IntN(4)
-		if direction != 0 {
-			w.network.cut[n.place][o.place] = true
+		survives := !w.keepsFault(other)
+		if fault == staysCut || (fault == staysMute && survives) {
+			w.network.cut[n.place][other.place] = true
 		}
-		if direction != 1 {
-			w.network.cut[o.place][n.place] = true
+		if fault == staysCut || (fault == staysDeaf && survives) {
+			w.network.cut[other.place][n.place] = true
 		}
 	}
 }
 
-// strandLeader combines the faults of two servers: a faulty leader reaches only one survivor and
-// the servers whose disks hang. With five voters, they may pass its quorum check but cannot commit.
+// cutSomeLinks cuts about half of a server's links, each in one direction or in both.
+func (w *world) cutSomeLinks(n *node) {
+	for _, other := range w.nodes {
+		if other == n || w.rand.IntN(2) == 0 {
+			continue
+		}
+		const onlyIncoming, onlyOutgoing = 0, 1 // The other two values cut both directions.
+		direction := w.rand.IntN(4)
+		if direction != onlyIncoming {
+			w.network.cut[n.place][other.place] = true
+		}
+		if direction != onlyOutgoing {
+			w.network.cut[other.place][n.place] = true
+		}
+	}
+}
+
+// strandLeader lets a faulty leader reach only one survivor and the followers whose disks hang.
+// With five or more voters, the leader may then get enough replies to pass its quorum check, and
+// yet be unable to commit anything.
 func (w *world) strandLeader() {
 	leader := w.leader()
-	isHung := func(n *node) bool { return n != leader && n.up && n.slowLog }
-	if leader == nil || !w.keepsFault(leader) || leader.view.Configuration.Voters() < 5 || !slices.ContainsFunc(w.nodes, isHung) {
+	if leader == nil || !w.keepsFault(leader) || leader.view.Configuration.Voters() < 5 {
+		return
+	}
+	isHungFollower := func(n *node) bool { return n != leader && n.up && n.slowLog }
+	if !slices.ContainsFunc(w.nodes, isHungFollower) {
 		return
 	}
 	w.note("FAULT: depends on a hung follower until the end", leader)
-	for _, o := range w.nodes {
-		cut := o != leader && o != w.survivors[0] && !isHung(o)
-		w.network.cut[leader.place][o.place], w.network.cut[o.place][leader.place] = cut, cut
+	for _, other := range w.nodes {
+		reachable := other == leader || other == w.survivors[0] || isHungFollower(other)
+		w.network.cut[leader.place][other.place] = !reachable
+		w.network.cut[other.place][leader.place] = !reachable
 	}
 }

@@ -7,24 +7,33 @@ import (
 	"dbdb/raft"
 )
 
-// In some runs, each server that starts has this version of the program or an earlier one, as in an
-// upgrade that is tried, undone and tried again. A server of the earlier version refuses a configuration
-// with the version of the cluster. If it applied anything after one, it would skip what it does not know.
+// This file simulates a rolling upgrade that is begun, rolled back and begun again. In some runs, a
+// server starts at random with either the old or the new version of the program. A first reading
+// can skip this file.
+//
+// Once all members run the new version, the leader appends a configuration that raises the cluster
+// version. An old server must reject that entry. If the old server applied later entries, it would
+// skip the commands that it does not know.
 
 const (
-	newVersion      = kvstore.IdempotencyVersion // what the leader raises the cluster to in a random run
-	scriptedVersion = kvstore.TTLVersion         // and in a script, which has no keyed writes
+	// newVersion is the cluster version after the raise in a random run.
+	newVersion = kvstore.IdempotencyVersion
+	// scriptedVersion is the cluster version after the raise in a script, which has no keyed writes.
+	scriptedVersion = kvstore.TTLVersion
 )
 
-// chooseProgram decides which version a server starts with. One of the earlier version cannot read a log
-// that has the version of the cluster.
+// chooseProgram decides whether a starting server runs the old version. The old version cannot
+// read a disk on which the cluster version has been raised.
 func (n *node) chooseProgram(disk raft.Restored) {
 	w := n.w
-	n.old = w.profile.raiseEvery > 0 && !w.faultFree && !isRaised(disk.Snapshot.Configuration) && !hasRaise(disk.Entries) && w.rand.IntN(3) == 0
+	mixedVersions := w.profile.raiseEvery > 0 && !w.faultFree
+	mayRunOld := mixedVersions && !isRaised(disk.Snapshot.Configuration) && !hasRaise(disk.Entries)
+	n.old = mayRunOld && w.rand.IntN(3) == 0
 }
 
 func isRaised(c raft.Configuration) bool { return c.Version > 0 }
 
+// hasRaise reports whether any of the entries is a configuration with a raised cluster version.
 func hasRaise(entries []raft.Entry) bool {
 	return slices.ContainsFunc(entries, func(e raft.Entry) bool {
 		c, err := raft.DecodeConfiguration(e.Data)
@@ -32,7 +41,7 @@ func hasRaise(entries []raft.Entry) bool {
 	})
 }
 
-// raise has a leader raise the version of the cluster if all its members run the new program.
+// raise has the leader raise the cluster version, if all members are up and run the new version.
 func (w *world) raise() {
 	leader := w.leader()
 	if leader == nil || leader.old {
@@ -45,27 +54,31 @@ func (w *world) raise() {
 	}
 	w.marks.hit(markRaised)
 	w.recorder.write("raise %v", leader)
-	w.ask(leader, func(done func(error)) { leader.replica.RaiseVersion(newVersion, done) }, func(err error) {
+	request := func(done func(error)) { leader.replica.RaiseVersion(newVersion, done) }
+	w.ask(leader, request, func(err error) {
 		if err != nil && !isOneOf(err) {
 			fail(trueAnswers, "raising the version ends in %v", err)
 		}
 	})
 }
 
-// speaks reports whether two servers have a connection, and the message may pass. See hello.go of package
-// rpc for the rule.
+// speaks reports whether the versions of two servers let a request pass between them. As in the
+// handshake of package rpc, a server that knows of the raise does not connect with an old server.
+// An old server also rejects a request that contains the raise.
 func speaks(from, to *node, args any) bool {
-	leftBehind := func(n *node) bool { return !n.old && n.up && n.replica.Raft().Version() > 0 }
-	if from.old != to.old && (leftBehind(from) || leftBehind(to)) {
+	requiresNew := func(n *node) bool { return !n.old && n.up && n.replica.Raft().Version() > 0 }
+	if from.old != to.old && (requiresNew(from) || requiresNew(to)) {
 		from.w.marks.hit(markLeftBehind)
 		return false
 	}
-	a, isAppend := args.(raft.AppendEntriesArgs)
-	return !to.old || !isAppend || !hasRaise(a.Entries)
+	if a, isAppend := args.(raft.AppendEntriesArgs); isAppend && to.old {
+		return !hasRaise(a.Entries)
+	}
+	return true
 }
 
-// appliesWhatItKnows: no server of the earlier version applies an entry after the raise, or a
-// command that needs it.
+// appliesWhatItKnows checks that an old server applies no command that needs the new version, and
+// no command that follows the raise in the log.
 func (c *checker) appliesWhatItKnows(n *node, i raft.Index, cmd []byte) {
 	if !n.old {
 		return
