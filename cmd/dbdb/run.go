@@ -33,7 +33,7 @@ type network struct {
 	dial   func(ctx context.Context, addr string) (net.Conn, error)
 }
 
-// run carries out a command line and returns the exit code.
+// run executes a command line and returns the exit code.
 func run(ctx context.Context, sockets network, args, env []string, s cli.Streams) int {
 	err := dispatch(ctx, sockets, args, cli.NewEnvironment(env), s)
 	if code := cli.Report(err, s.Err); code != exitFailure {

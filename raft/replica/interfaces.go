@@ -38,8 +38,9 @@ type Snapshots interface {
 	Received(restore func(io.Reader) (install func(), err error), done func(m raft.Snapshot, install func(), err error))
 }
 
-// Transport sends requests to other servers. Requests to one server arrive in the order in which
-// they were sent.
+// Transport sends requests to other servers. Raft is safe if they arrive in any order. But requests
+// with entries should reach a server in the order in which they were sent, because a follower rejects
+// a request that overtakes an earlier one.
 //
 // The transport must call each done exactly once, with the reply or with an error, and it must do
 // so soon. The leader keeps only a few requests in flight to each follower, so a lost request holds

@@ -46,7 +46,7 @@ func stormWithRemovals(n *nemesis, order []int) {
 	n.healLinks()
 	n.setAll(order[1:], nodeState{})
 	n.set(victim, nodeState{unreliable: true, down: true})
-	n.sleep(nodeTimeout + 3*time.Second) // until no removal is under way
+	n.sleep(nodeTimeout + 3*time.Second) // until no removal is in flight
 	n.set(victim, nodeState{unreliable: true})
 	n.awaitRecovery()
 }

@@ -78,7 +78,7 @@ func (v *virtual) newDisk() *simdisk.Device {
 	return simdisk.NewDevice(stream(v.rand.Uint64(), 0), v.world.Fsync)
 }
 
-// newGuest returns a node that is no member of the cluster. The checkers ignore its log.
+// newGuest returns a node that is not a member of the cluster. The checkers ignore its log.
 func (v *virtual) newGuest(name string, host int) *virtualNode {
 	n := v.newNode(name, host)
 	v.guests = append(v.guests, n)

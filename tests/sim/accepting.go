@@ -16,8 +16,8 @@ import (
 // write in the node's own session until the result is known. The simulator runs the production
 // retry loop of package kvstore/session for this. A first reading can skip this file.
 
-// accepted is a write that a node retries for its client. Each attempt is a separate operation.
-type accepted struct {
+// acceptedWrite is a write that a node retries for its client. Each attempt is a separate operation.
+type acceptedWrite struct {
 	// backoff is the timeout for the latest attempt. It grows with each attempt after the faults
 	// have ended.
 	backoff  int64
@@ -79,7 +79,7 @@ func (c *clients) accept(op *operation, then func(*operation)) {
 				fail(acceptedGetsResult, "without faults, %s ends in %v", write.name, err)
 			}
 		}
-		w.note("client is told", op.node, uint64(write.result.Outcome), uint64(write.result.Index))
+		w.traceEvent("client is told", op.node, uint64(write.result.Outcome), uint64(write.result.Index))
 		then(op)
 	})
 }
@@ -131,7 +131,7 @@ func (c *clients) attemptAccepted(t *task, op *operation, cmd []byte) (replica.R
 		op.accepted.attempts++
 	}
 
-	attempt.node = c.w.nodes[c.hints[op.client]]
+	attempt.node = c.w.nodes[c.leaderHints[op.client]]
 	leader := c.w.establishedLeader()
 	switch {
 	case c.w.faultFree && leader == nil:
@@ -143,15 +143,15 @@ func (c *clients) attemptAccepted(t *task, op *operation, cmd []byte) (replica.R
 	}
 	c.register(&attempt, cmd)
 	t.await(func(resume func()) {
-		c.ask(&attempt, func(*operation) { resume() })
+		c.submit(&attempt, func(*operation) { resume() })
 	})
 
-	neverSent := attempt.call == 0
+	neverSent := attempt.calledAt == 0
 	switch {
-	case attempt.reply != nil:
+	case attempt.rawResult != nil:
 		op.accepted.evicted = attempt.result.Outcome == kvstore.UnknownSession
-		return *attempt.reply, nil
-	case neverSent, attempt.outcome == refused:
+		return *attempt.rawResult, nil
+	case neverSent, attempt.outcome == outcomeRejected:
 		return replica.Result{}, raft.ErrNotLeader
 	}
 	return replica.Result{}, raft.ErrOutcomeUnknown
@@ -159,7 +159,7 @@ func (c *clients) attemptAccepted(t *task, op *operation, cmd []byte) (replica.R
 
 // allAcceptedFinished reports whether every accepted write has returned to its client.
 func (c *clients) allAcceptedFinished() bool {
-	return !slices.ContainsFunc(c.accepted, func(write *accepted) bool { return !write.finished })
+	return !slices.ContainsFunc(c.accepted, func(write *acceptedWrite) bool { return !write.finished })
 }
 
 // checkAccepted checks that each accepted write took effect at most once, and that its result
@@ -178,12 +178,12 @@ func (c *clients) checkAccepted() {
 			c.w.marks.hit(markAcceptedAgain)
 		}
 		if !write.resultMatchesEffects() {
-			fail(trueAnswers, "%s takes effect at %v, and its answer is %v %v", write.name, write.effects, write.result, write.err)
+			fail(trueResults, "%s takes effect at %v, and its answer is %v %v", write.name, write.effects, write.result, write.err)
 		}
 	}
 }
 
-func (write *accepted) resultMatchesEffects() bool {
+func (write *acceptedWrite) resultMatchesEffects() bool {
 	switch {
 	case !write.finished, write.err == raft.ErrOutcomeUnknown:
 		return true
@@ -214,12 +214,12 @@ func (w *world) runTask(timeout int64, do func(*task)) {
 		t.yield = yield
 		do(t)
 	})
-	w.tasks = append(w.tasks, stop)
+	w.taskStoppers = append(w.taskStoppers, stop)
 	var step func()
 	step = func() {
 		begin, waiting := next()
 		if waiting {
-			resume := func() { w.at(0, step) }
+			resume := func() { w.schedule(0, step) }
 			begin(resume)
 		}
 	}
@@ -249,7 +249,7 @@ func (t *task) Err() error {
 // pause waits before a retry, and reports whether the task may continue.
 func (t *task) pause() bool {
 	if t.Err() == nil {
-		t.await(func(resume func()) { t.w.at(acceptPause, resume) })
+		t.await(func(resume func()) { t.w.schedule(acceptPause, resume) })
 	}
 	return t.Err() == nil
 }

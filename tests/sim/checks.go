@@ -41,10 +41,10 @@ const (
 	allStateSaved          check = "All state is saved"
 	savesNumbered          check = "Saves are numbered"
 	savesFitLog            check = "Saves fit the log"
-	recovery               check = "Recovery gives back what was durable"
+	restoresDurableState   check = "Recovery gives back what was durable"
 	diskFailureEndsProcess check = "A disk failure ends the process"
 	noLostEntries          check = "A server loses no entries"
-	damageReported         check = "Damage is reported and left as it is"
+	corruptionReported     check = "Damage is reported and left as it is"
 
 	// Properties of snapshots. The numbered rules are those of Figure 13.
 	snapshotCommitted     check = "A snapshot covers only committed entries"
@@ -81,10 +81,10 @@ const (
 	oncePerKey               check = "A keyed write with a position is executed at most once"
 	keyedResult              check = "A keyed write is replayed until evicted, then rejected by its position"
 	committedAsOftenAsSent   check = "A command is committed at most as often as it was sent"
-	trueAnswers              check = "Answers are true"
-	oneAnswer                check = "One answer to each request"
+	trueResults              check = "Answers are true"
+	respondsOnce             check = "One answer to each request"
 	resultsAtStepDown        check = "A leader that steps down answers its clients"
-	allAnsweredAtStop        check = "A server that stops answers its clients"
+	resultsAtStop            check = "A server that stops answers its clients"
 	readWaitsForIndexOnly    check = "A read waits only for its index"
 	noCommandsDuringTransfer check = "No commands during a transfer"
 	transferEnds             check = "A transfer ends"
@@ -166,15 +166,15 @@ type configurationAt struct {
 	raft.Configuration
 }
 
-// started checks that a server starts as a follower with exactly the state on its disk. It also
+// checkStart checks that a server starts as a follower with exactly the state on its disk. It also
 // creates the server's view.
-func (c *checker) started(n *node) {
+func (c *checker) checkStart(n *node) {
 	st := n.replica.Raft().Status()
 	d := &n.model.durable
 	matchesDisk := st.Term == d.term && st.VotedFor == d.votedFor && st.LastIndex == d.last()
 	startsAtSnapshot := st.SnapshotIndex == d.snapshot && st.CommitIndex == d.snapshot && st.LastApplied == d.snapshot
 	if !matchesDisk || !startsAtSnapshot || st.State != raft.Follower {
-		fail(recovery, "%v starts as %v in term %d, vote %q, log to %d; its disk holds %v", n, st.State, st.Term, st.VotedFor, st.LastIndex, d)
+		fail(restoresDurableState, "%v starts as %v in term %d, vote %q, log to %d; its disk holds %v", n, st.State, st.Term, st.VotedFor, st.LastIndex, d)
 	}
 	n.view = view{applied: d.snapshot, configurations: c.configurationsUpTo(d.snapshot)}
 	n.view.log.log = entryIDsOf(c.committed[:d.snapshot])
@@ -183,9 +183,9 @@ func (c *checker) started(n *node) {
 	n.view.Status = st
 }
 
-// step checks a server that has just handled an event, and then updates the server's view. In the
+// checkStep checks a server that has just handled an event, and then updates the server's view. In the
 // functions called from here, st is the new status and n.view.Status is still the previous status.
-func (c *checker) step(n *node) {
+func (c *checker) checkStep(n *node) {
 	st := n.replica.Raft().Status()
 	v := &n.view
 	if st.Term < v.Term || st.CommitIndex < v.CommitIndex || st.LastApplied < v.LastApplied {
@@ -202,7 +202,7 @@ func (c *checker) step(n *node) {
 	previousLast := v.log.last()
 	c.trackLog(n, &st)
 	if st.State == raft.Leader {
-		n.lastReadAsLeader = n.reads
+		n.lastReadAsLeader = n.readsReceived
 		if v.State != raft.Leader || v.Term != st.Term {
 			c.checkNewLeader(n, &st, previousLast)
 		}
@@ -240,8 +240,8 @@ func (c *checker) checkNewLeader(n *node, st *raft.Status, previousLast raft.Ind
 	if !st.Configuration.IsVoter(n.id) && c.isMember(n.id) {
 		c.w.marks.hit(markLearnerElected)
 	}
-	n.elected = true
-	c.w.wasElected(n)
+	n.electedSinceFlush = true
+	c.w.onElected(n)
 }
 
 // checkElectedByQuorum checks that a majority of the voters has a durable vote for a new leader.
@@ -325,10 +325,10 @@ func (c *checker) checkMatchIndexDurable(n *node, st *raft.Status, p *raft.PeerS
 	}
 }
 
-// final runs at the end of a run, and compares every server's committed entries and state machine
+// checkEndOfRun runs at the end of a run, and compares every server's committed entries and state machine
 // in full with the checker's record. A member must hold the whole committed log. Any other server,
 // such as a removed server, may hold only a prefix.
-func (c *checker) final() {
+func (c *checker) checkEndOfRun() {
 	for _, n := range c.w.nodes {
 		stayedDown := !n.up && c.w.survivors != nil
 		if n.wiped || stayedDown {

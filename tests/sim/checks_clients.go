@@ -16,47 +16,47 @@ func (c *checker) checkWaiters(n *node) {
 	c.w.clients.open[n.place] = open
 	applied := n.replica.LastApplied()
 	for _, op := range open {
-		if op.kind == opGet && op.index > 0 && op.index <= applied {
-			fail(readWaitsForIndexOnly, "%v has applied %d, and a read that waits for %d is not served", n, applied, op.index)
+		if op.kind == opGet && op.readIndex > 0 && op.readIndex <= applied {
+			fail(readWaitsForIndexOnly, "%v has applied %d, and a read that waits for %d is not served", n, applied, op.readIndex)
 		}
 		isWrite := op.kind != opGet && op.kind != opRenew
 		if isWrite && n.view.State != raft.Leader {
 			fail(resultsAtStepDown, "%v does not lead, and a client still waits for its write", n)
 		}
 	}
-	if n.readIndexCalls > 0 && n.view.State != raft.Leader {
+	if n.pendingReadIndexes > 0 && n.view.State != raft.Leader {
 		fail(resultsAtStepDown, "%v does not lead, and another server still waits for a read index", n)
 	}
 }
 
-// readIndexAnswer wraps the callback of a ReadIndex request that server n is about to send. The
+// trackReadIndexReply wraps the callback of a ReadIndex request that server n is about to send. The
 // request covers the reads that have reached n since n was last leader and have no read index yet.
 // The wrapper records the leader's read index in those reads. Server n must serve them as soon as
 // its state machine reaches that index, through entries or a snapshot (thesis §6.4, step 4).
-func (c *checker) readIndexAnswer(n *node, done func(raft.ReadIndexReply, error)) func(raft.ReadIndexReply, error) {
+func (c *checker) trackReadIndexReply(n *node, done func(raft.ReadIndexReply, error)) func(raft.ReadIndexReply, error) {
 	var reads []*operation
 	for _, op := range c.w.clients.open[n.place] {
-		needsIndex := op.kind == opGet && !op.answered && op.index == 0
-		if needsIndex && op.request > n.lastReadAsLeader {
+		needsIndex := op.kind == opGet && !op.answered && op.readIndex == 0
+		if needsIndex && op.readNumber > n.lastReadAsLeader {
 			reads = append(reads, op)
 		}
 	}
 	return func(rep raft.ReadIndexReply, err error) {
 		if err == nil && rep.Success {
 			for _, op := range reads {
-				op.index = rep.Index
+				op.readIndex = rep.Index
 			}
 		}
 		done(rep, err)
 	}
 }
 
-// answerReadIndex passes a ReadIndex request to server n. It counts the request as pending until n
+// serveReadIndex passes a ReadIndex request to server n. It counts the request as pending until n
 // replies, so that checkWaiters can notice a request that n forgets when it steps down.
-func answerReadIndex(n *node, a raft.ReadIndexArgs, reply func(raft.ReadIndexReply)) {
-	n.readIndexCalls++
+func serveReadIndex(n *node, a raft.ReadIndexArgs, reply func(raft.ReadIndexReply)) {
+	n.pendingReadIndexes++
 	n.replica.ReadIndex(a, func(rep raft.ReadIndexReply) {
-		n.readIndexCalls--
+		n.pendingReadIndexes--
 		reply(rep)
 	})
 }

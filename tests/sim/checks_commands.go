@@ -16,15 +16,15 @@ type keyState struct {
 	found bool
 }
 
-// kept returns what the server's state machine stores for a key.
-func (n *node) kept(key string) keyState {
+// stateOfKey returns what the server's state machine stores for a key.
+func (n *node) stateOfKey(key string) keyState {
 	e, found := n.store.Entry(key)
 	return keyState{e.Value, e.Index, e.TTL, found}
 }
 
-// carriedOut checks the effect and the result of the command that server n has just applied at
+// checkCommandResult checks the effect and the result of the command that server n has just applied at
 // index i. The argument before is the state of the command's key before the command was applied.
-func (c *checker) carriedOut(n *node, i raft.Index, cmd *command, before keyState, result kvstore.Result) {
+func (c *checker) checkCommandResult(n *node, i raft.Index, cmd *command, before keyState, result kvstore.Result) {
 	clients := c.w.clients
 	op := cmd.op
 	earlier, appliedElsewhere := clients.results[i]
@@ -41,7 +41,7 @@ func (c *checker) carriedOut(n *node, i raft.Index, cmd *command, before keyStat
 	case changesKey:
 		want = keyState{}
 	}
-	if got := n.kept(op.key); got != want {
+	if got := n.stateOfKey(op.key); got != want {
 		fail(commandEffect, "%v holds %v under %s after %d, with the result %v; it should be %v", n, got, op.key, i, result, want)
 	}
 	if changesKey && op.conditional && before.index != op.ifIndex {
@@ -113,8 +113,8 @@ func (c *checker) checkOnceInSession(cmd *command, i raft.Index, before keyState
 		fail(onceInSession, "a write has the result %v at %d, after %v", result, i, *cmd.result)
 	case first && reportsFailedCondition && (!conditionFails || result.Index != before.index):
 		fail(commandEffect, "a condition on index %d fails at %d with %v; the key had index %d", op.ifIndex, i, result, before.index)
-	case first && cmd.never && result.Outcome == kvstore.Done:
-		fail(trueAnswers, "a write takes effect at %d, and its client was told that it never will", i)
+	case first && cmd.reportedNoEffect && result.Outcome == kvstore.Done:
+		fail(trueResults, "a write takes effect at %d, and its client was told that it never will", i)
 	case !first && result.Index != i:
 		c.w.marks.hit(markAnsweredAgain)
 	}

@@ -28,8 +28,8 @@ type diskModel struct {
 	votes map[raft.Term]raft.NodeID
 }
 
-// submits checks a Save that the core submits to the disk.
-func (c *checker) submits(n *node, s raft.Save) {
+// checkSubmittedSave checks a Save that the core submits to the disk.
+func (c *checker) checkSubmittedSave(n *node, s raft.Save) {
 	model := &n.model
 	if s.Seq != model.seq+1 {
 		fail(savesNumbered, "%v hands out Save %d after %d", n, s.Seq, model.seq)
@@ -47,9 +47,9 @@ func (c *checker) submits(n *node, s raft.Save) {
 	}
 }
 
-// flushed runs the checks that hold only after a Flush. Above all, the server must have submitted
+// checkFlush runs the checks that hold only after a Flush. Above all, the server must have submitted
 // all of its persistent state to the disk.
-func (c *checker) flushed(n *node) {
+func (c *checker) checkFlush(n *node) {
 	submitted := &n.model.submitted
 	v := &n.view
 	sameVote := submitted.term == v.Term && submitted.votedFor == v.VotedFor
@@ -65,9 +65,9 @@ func (c *checker) flushed(n *node) {
 	}
 }
 
-// logFails checks that an error from the WAL was caused by the disk. Any WAL error ends the
+// checkWALError checks that an error from the WAL was caused by the disk. Any WAL error ends the
 // process, so without this check a WAL that rejects an invalid Save would look like a disk failure.
-func (c *checker) logFails(n *node, err error) {
+func (c *checker) checkWALError(n *node, err error) {
 	if !isDiskError(err) {
 		fail(savesFitLog, "%v's log refuses what it is given: %v", n, err)
 	}
@@ -78,8 +78,8 @@ func isDiskError(err error) bool {
 	return errors.Is(err, errDisk) || errors.Is(err, simdisk.ErrPowerCut) || errors.Is(err, syscall.ENOSPC)
 }
 
-// durable checks a Save that has become durable, and adds the Save to the model of the disk.
-func (c *checker) durable(n *node, s raft.Save) {
+// trackDurableSave checks a Save that has become durable, and adds the Save to the model of the disk.
+func (c *checker) trackDurableSave(n *node, s raft.Save) {
 	d := &n.model.durable
 	if s.Term < d.term {
 		fail(durableTermRises, "%v: %d after %d", n, s.Term, d.term)
@@ -114,8 +114,8 @@ func (c *checker) durable(n *node, s raft.Save) {
 	}
 }
 
-// ended records the Saves that are written but not synced when a server's process ends.
-func (c *checker) ended(n *node) {
+// trackProcessEnd records the Saves that are written but not synced when a server's process ends.
+func (c *checker) trackProcessEnd(n *node) {
 	n.model.unsynced = nil
 	for _, p := range n.logWriter.batch {
 		n.model.unsynced = append(n.model.unsynced, partialSaves(p.save)...)
@@ -135,14 +135,14 @@ func partialSaves(s raft.Save) []raft.Save {
 	return []raft.Save{termOnly, withSnapshot, s}
 }
 
-// recovered checks the state that the WAL restores at a start. That state must consist of all
+// checkRestored checks the state that the WAL restores at a start. That state must consist of all
 // synced Saves and a prefix, possibly empty, of the unsynced Saves. The server will act on the
 // restored state, so the model treats all of it as durable from now on.
-func (c *checker) recovered(n *node, restored raft.Restored) {
+func (c *checker) checkRestored(n *node, restored raft.Restored) {
 	model := &n.model
 	got, err := diskStateOf(restored, c.committed)
 	if err != nil {
-		fail(recovery, "%v's disk gives back what cannot be: %v", n, err)
+		fail(restoresDurableState, "%v's disk gives back what cannot be: %v", n, err)
 	}
 	if restored.Snapshot.Index > 0 {
 		c.checkSnapshot(n, restored.Snapshot)
@@ -158,14 +158,14 @@ func (c *checker) recovered(n *node, restored raft.Restored) {
 		survived++
 	}
 	if !want.equal(&got) {
-		fail(recovery, "%v's disk gives back %v; synced was %v, and %d Saves were not synced", n, &got, &model.durable, len(model.unsynced))
+		fail(restoresDurableState, "%v's disk gives back %v; synced was %v, and %d Saves were not synced", n, &got, &model.durable, len(model.unsynced))
 	}
 
 	if restored.Snapshot.Index > model.durable.snapshot {
 		c.w.marks.hit(markSwitchSurvived)
 	}
 	for _, s := range model.unsynced[:survived] {
-		c.durable(n, s)
+		c.trackDurableSave(n, s)
 	}
 	switch {
 	case survived > 0:
@@ -185,24 +185,24 @@ func (m *diskModel) voteIsDurable(term raft.Term, candidate raft.NodeID) bool {
 	return d.term > term || (d.term == term && d.votedFor == candidate)
 }
 
-// sendsRequestVote checks that a candidate requests votes only after its own vote is durable.
-func (c *checker) sendsRequestVote(n *node, a raft.RequestVoteArgs) {
+// checkRequestVote checks that a candidate requests votes only after its own vote is durable.
+func (c *checker) checkRequestVote(n *node, a raft.RequestVoteArgs) {
 	if !a.PreVote && !n.model.voteIsDurable(a.Term, n.id) {
 		c.failInternal(durableBeforeSent, "%v asks for votes in term %d; its disk holds %v", n, a.Term, &n.model.durable)
 	}
 }
 
-// repliesVote checks that a server sends its vote only after the vote is durable.
-func (c *checker) repliesVote(n *node, a raft.RequestVoteArgs, rep raft.RequestVoteReply) {
+// checkRequestVoteReply checks that a server sends its vote only after the vote is durable.
+func (c *checker) checkRequestVoteReply(n *node, a raft.RequestVoteArgs, rep raft.RequestVoteReply) {
 	if !a.PreVote && rep.VoteGranted && !n.model.voteIsDurable(a.Term, a.CandidateID) {
 		c.failInternal(durableBeforeSent, "%v votes for %s in term %d; its disk holds %v", n, a.CandidateID, a.Term, &n.model.durable)
 	}
-	c.repliesTerm(n, rep.Term)
+	c.checkReplyTerm(n, rep.Term)
 }
 
-// repliesTerm checks that the term in a reply is durable, so that a crash cannot make the sender
+// checkReplyTerm checks that the term in a reply is durable, so that a crash cannot make the sender
 // forget that term.
-func (c *checker) repliesTerm(n *node, t raft.Term) {
+func (c *checker) checkReplyTerm(n *node, t raft.Term) {
 	if d := &n.model.durable; t > d.term {
 		c.failInternal(durableBeforeSent, "%v answers in term %d; its disk holds %v", n, t, d)
 	}
@@ -223,25 +223,25 @@ func ackOf(a raft.AppendEntriesArgs) ack {
 	return ack{a.Term, last.Index, last.Term}
 }
 
-// repliesAppendEntries checks that a follower acknowledges only durable entries. A follower with a
+// checkAppendEntriesReply checks that a follower acknowledges only durable entries. A follower with a
 // newer durable term is exempt, because it may have truncated the entries since.
-func (c *checker) repliesAppendEntries(n *node, acked ack, rep raft.AppendEntriesReply) {
-	c.repliesTerm(n, rep.Term)
+func (c *checker) checkAppendEntriesReply(n *node, acked ack, rep raft.AppendEntriesReply) {
+	c.checkReplyTerm(n, rep.Term)
 	d := &n.model.durable
 	if rep.Success && d.term <= acked.term && d.at(acked.last).term != acked.lastTerm {
 		c.failInternal(durableBeforeSent, "%v acknowledges entry %d@%d in term %d; its disk holds %v", n, acked.last, acked.lastTerm, acked.term, d)
 	}
 	if rep.Success && n.model.submitted.last() > d.last() {
-		c.w.marks.hit(markReplyAtOnce)
+		c.w.marks.hit(markReplyBeforeSync)
 	}
 }
 
-// sendsAppendEntries checks that the leader's own vote is durable, and that LeaderCommit covers
+// checkAppendEntries checks that the leader's own vote is durable, and that LeaderCommit covers
 // only committed entries.
-func (c *checker) sendsAppendEntries(n *node, a raft.AppendEntriesArgs) {
+func (c *checker) checkAppendEntries(n *node, a raft.AppendEntriesArgs) {
 	c.checkLeaderVoteDurable(n, a.Term)
 	if a.LeaderCommit > raft.Index(len(c.committed)) {
-		c.step(n) // The leader may have committed entries since the last check.
+		c.checkStep(n) // The leader may have committed entries since the last check.
 	}
 	if a.LeaderCommit > raft.Index(len(c.committed)) {
 		fail(stateMachineSafety, "%v tells that %d is committed; %d is", n, a.LeaderCommit, len(c.committed))

@@ -21,9 +21,9 @@ type commitment struct {
 	inTerm raft.Term // the term of the leader that first committed the entry
 }
 
-// touched records that a server has received entries with the indexes from through to. The next
+// trackReceivedEntries records that a server has received entries with the indexes from through to. The next
 // call of trackLog compares that part of the server's log.
-func (c *checker) touched(n *node, from, to raft.Index) {
+func (c *checker) trackReceivedEntries(n *node, from, to raft.Index) {
 	v := &n.view
 	if v.touched == (indexRange{}) {
 		v.touched = indexRange{from, to}
@@ -208,9 +208,9 @@ func (c *checker) trackCommits(n *node, st *raft.Status) {
 		if e.kind == raft.EntryConfiguration {
 			c.trackCommittedConfiguration(n, i)
 		}
-		c.w.note("commits first", n, uint64(i), uint64(e.term), e.sum)
+		c.w.traceEvent("commits first", n, uint64(i), uint64(e.term), e.sum)
 		if e.kind == raft.EntryCommand {
-			c.w.clients.committed(e.sum, i)
+			c.w.clients.recordCommit(e.sum, i)
 		}
 	}
 }
@@ -226,11 +226,11 @@ func (c *checker) durableOnQuorum(conf raft.Configuration, i raft.Index, e entry
 	return holders > conf.Voters()/2
 }
 
-// applies checks a command that a server is about to apply. A state machine must get exactly the
+// checkApply checks a command that a server is about to apply. A state machine must get exactly the
 // committed commands, each once, in log order.
-func (c *checker) applies(n *node, i raft.Index, cmd []byte) {
+func (c *checker) checkApply(n *node, i raft.Index, cmd []byte) {
 	if i > n.view.CommitIndex {
-		c.step(n) // The server may have committed the entry since the last check.
+		c.checkStep(n) // The server may have committed the entry since the last check.
 	}
 	if i > n.view.CommitIndex || i > raft.Index(len(c.committed)) {
 		fail(stateMachineSafety, "%v applies %d, which is not committed", n, i)
@@ -247,5 +247,5 @@ func (c *checker) applies(n *node, i raft.Index, cmd []byte) {
 		fail(stateMachineSafety, "%v applies %d after %d", n, i, n.view.applied)
 	}
 	n.view.applied = i
-	c.w.note("applies", n, uint64(i))
+	c.w.traceEvent("applies", n, uint64(i))
 }

@@ -77,10 +77,10 @@ func (c *checker) checkChangeAllowed(n *node, e raft.Entry, conf raft.Configurat
 	c.checkLearnerCaughtUp(n, e, conf)
 }
 
-// removedLeaderWaits checks a leader that steps down because it is no longer a voter. The
+// checkRemovedLeaderWaited checks a leader that steps down because it is no longer a voter. The
 // configuration that removes the leader must be committed by then (thesis §4.2.2). Otherwise the
 // next leader might lack that configuration, and undo the removal.
-func (c *checker) removedLeaderWaits(n *node, confIndex, commit raft.Index) {
+func (c *checker) checkRemovedLeaderWaited(n *node, confIndex, commit raft.Index) {
 	if confIndex > commit {
 		fail(removedLeaderWaits, "%v steps down for the configuration at %d; it has committed %d", n, confIndex, commit)
 	}
@@ -113,10 +113,10 @@ func (c *checker) checkRemovedServerQuiet(n *node, st *raft.Status) {
 	}
 }
 
-// removedServerRemembers checks that a server which takes a snapshot has not been removed. The
+// checkRemovedServerRemembers checks that a server which takes a snapshot has not been removed. The
 // snapshot would discard the configurations that included the server. After a restart, the server
 // could not tell that it had ever been a member.
-func (c *checker) removedServerRemembers(n *node) {
+func (c *checker) checkRemovedServerRemembers(n *node) {
 	if n.view.RemovedAt > 0 {
 		fail(removedServerRemembers, "%v, removed at %d, takes a snapshot", n, n.view.RemovedAt)
 	}
@@ -177,10 +177,10 @@ func (c *checker) checkTransportKnows(n *node) {
 	}
 }
 
-// sendsTimeoutNow checks a leader that tells the target of a leadership transfer to campaign.
-func (c *checker) sendsTimeoutNow(n, target *node, a raft.TimeoutNowArgs) {
+// checkTimeoutNow checks a leader that tells the target of a leadership transfer to campaign.
+func (c *checker) checkTimeoutNow(n, target *node, a raft.TimeoutNowArgs) {
 	c.checkLeaderVoteDurable(n, a.Term)
-	c.step(n) // The leader may have appended entries since the last check.
+	c.checkStep(n) // The leader may have appended entries since the last check.
 	c.checkTransferTargetHasLog(n, target, a.Term)
 }
 

@@ -10,9 +10,9 @@ import (
 // This file checks that all state machines have the same state at the same index, and that
 // snapshots are taken, sent and installed correctly (§7). A first reading can skip it.
 
-// appliedTo checks a server's state machine after it has applied entry i. The first server to
+// checkStateAfterApply checks a server's state machine after it has applied entry i. The first server to
 // apply the entry defines the state that all other servers must reach.
-func (c *checker) appliedTo(n *node, i raft.Index) {
+func (c *checker) checkStateAfterApply(n *node, i raft.Index) {
 	// Entries that are not commands leave the state unchanged.
 	for raft.Index(len(c.stateHashes)) < i-1 {
 		c.stateHashes = append(c.stateHashes, c.lastStateHash())
@@ -78,10 +78,10 @@ func (c *checker) checkSnapshot(n *node, snap raft.Snapshot) {
 	}
 }
 
-// installs checks a server that has just installed a leader's snapshot (Figure 13, rules 6 to 8).
+// checkInstalledSnapshot checks a server that has just installed a leader's snapshot (Figure 13, rules 6 to 8).
 // It also updates the checker's copy of the log, because trackLog looks only for changes that
 // AppendEntries requests have made.
-func (c *checker) installs(n *node) {
+func (c *checker) checkInstalledSnapshot(n *node) {
 	v := &n.view
 	core := n.replica.Raft()
 	snap := core.Snapshot()
@@ -135,9 +135,9 @@ func (c *checker) checkLogDiscarded(n *node, snap raft.Snapshot, last raft.Index
 	}
 }
 
-// sendsChunk checks a snapshot chunk that a leader sends. The snapshot must be durable on the
+// checkInstallSnapshot checks a snapshot chunk that a leader sends. The snapshot must be durable on the
 // leader's disk, and the chunk may be empty only at the end of the snapshot.
-func (c *checker) sendsChunk(n *node, a raft.InstallSnapshotArgs) {
+func (c *checker) checkInstallSnapshot(n *node, a raft.InstallSnapshotArgs) {
 	c.checkLeaderVoteDurable(n, a.Term)
 	d := &n.model.durable
 	if a.LastIncludedIndex > d.snapshot || c.committed[a.LastIncludedIndex-1].term != a.LastIncludedTerm {
@@ -148,17 +148,17 @@ func (c *checker) sendsChunk(n *node, a raft.InstallSnapshotArgs) {
 	}
 }
 
-// repliesInstallSnapshot checks that a follower reports a snapshot as installed only after the
+// checkInstallSnapshotReply checks that a follower reports a snapshot as installed only after the
 // snapshot is durable, because the leader then advances matchIndex. A single chunk need not be
 // durable when it is acknowledged, because the leader can send the chunk again.
-func (c *checker) repliesInstallSnapshot(n *node, a raft.InstallSnapshotArgs, rep raft.InstallSnapshotReply) {
-	c.repliesTerm(n, rep.Term)
+func (c *checker) checkInstallSnapshotReply(n *node, a raft.InstallSnapshotArgs, rep raft.InstallSnapshotReply) {
+	c.checkReplyTerm(n, rep.Term)
 	d := &n.model.durable
 	if rep.Installed && d.at(a.LastIncludedIndex) != c.committed[a.LastIncludedIndex-1].entryID {
 		c.failInternal(durableBeforeSent, "%v acknowledges a snapshot through %d@%d; its disk holds %v", n, a.LastIncludedIndex, a.LastIncludedTerm, d)
 	}
 	wantsEarlierChunk := rep.Offset < a.Offset && !rep.Installed && rep.Term == a.Term
 	if wantsEarlierChunk {
-		c.w.marks.hit(markTransferAgain)
+		c.w.marks.hit(markSnapshotResent)
 	}
 }

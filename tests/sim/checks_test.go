@@ -34,13 +34,13 @@ type checkCase struct {
 
 // truncate removes the command of committedWorld from the disk of n.
 func truncate(w *world, n *node, term, committedIn raft.Term) {
-	w.check.durable(n, raft.Save{Seq: 2, Term: term})
+	w.check.trackDurableSave(n, raft.Save{Seq: 2, Term: term})
 	w.check.committed[1].inTerm = committedIn
-	w.check.durable(n, raft.Save{Seq: 3, Term: 3, TruncateFrom: 2, Entries: []raft.Entry{entry(2, 3, "b")}})
+	w.check.trackDurableSave(n, raft.Save{Seq: 3, Term: 3, TruncateFrom: 2, Entries: []raft.Entry{entry(2, 3, "b")}})
 }
 
 func acknowledge(w *world, n *node, last raft.Index) {
-	w.check.repliesAppendEntries(n, ack{term: 2, last: last, lastTerm: 2}, raft.AppendEntriesReply{Term: 2, Success: true})
+	w.check.checkAppendEntriesReply(n, ack{term: 2, last: last, lastTerm: 2}, raft.AppendEntriesReply{Term: 2, Success: true})
 }
 
 // recoverFrom lets n1 find this after a crash during two Saves.
@@ -50,32 +50,32 @@ func recoverFrom(w *world, n *node, term raft.Term, entries ...raft.Entry) {
 		{Seq: 2, Term: 3, Entries: []raft.Entry{entry(4, 3, "c")}},
 	}
 	first := n.replica.Raft().LogEntries(1, 1)[0]
-	w.check.recovered(n, raft.Restored{Term: term, Entries: append([]raft.Entry{first}, entries...)})
+	w.check.checkRestored(n, raft.Restored{Term: term, Entries: append([]raft.Entry{first}, entries...)})
 }
 
 func elect(w *world, n *node, voters int) {
 	for _, voter := range w.nodes[:voters] {
-		w.check.durable(voter, raft.Save{Seq: 2, Term: 3, VotedFor: "n1"})
+		w.check.trackDurableSave(voter, raft.Save{Seq: 2, Term: 3, VotedFor: "n1"})
 	}
 	w.check.checkElectedByQuorum(n, &raft.Status{Term: 3})
 }
 
 var durabilityCases = []checkCase{
 	{"second vote", oneVote, func(w *world, n *node) {
-		w.check.durable(n, raft.Save{Seq: 2, Term: 3, VotedFor: "n1"})
-		w.check.durable(n, raft.Save{Seq: 3, Term: 3, VotedFor: "n2"})
+		w.check.trackDurableSave(n, raft.Save{Seq: 2, Term: 3, VotedFor: "n1"})
+		w.check.trackDurableSave(n, raft.Save{Seq: 3, Term: 3, VotedFor: "n2"})
 	}},
-	{"term falls", durableTermRises, func(w *world, n *node) { w.check.durable(n, raft.Save{Seq: 2, Term: 1}) }},
+	{"term falls", durableTermRises, func(w *world, n *node) { w.check.trackDurableSave(n, raft.Save{Seq: 2, Term: 1}) }},
 	{"committed entry truncated", committedStays, func(w *world, n *node) { truncate(w, n, 2, 2) }},
 	{"entry truncated that was committed in a later term", "", func(w *world, n *node) { truncate(w, n, 2, 4) }},
 	{"acknowledged entry not durable", durableBeforeSent, func(w *world, n *node) { acknowledge(w, n, 3) }},
 	{"acknowledged entry durable", "", func(w *world, n *node) { acknowledge(w, n, 2) }},
 	{"acknowledged entry truncated in a newer term", "", func(w *world, n *node) {
-		w.check.durable(n, raft.Save{Seq: 2, Term: 3})
+		w.check.trackDurableSave(n, raft.Save{Seq: 2, Term: 3})
 		acknowledge(w, n, 3)
 	}},
 	{"vote not durable", durableBeforeSent, func(w *world, n *node) {
-		w.check.repliesVote(n, raft.RequestVoteArgs{Term: 2, CandidateID: "n2"}, raft.RequestVoteReply{Term: 2, VoteGranted: true})
+		w.check.checkRequestVoteReply(n, raft.RequestVoteArgs{Term: 2, CandidateID: "n2"}, raft.RequestVoteReply{Term: 2, VoteGranted: true})
 	}},
 	{"leader with one durable vote", electionSafety, func(w *world, n *node) { elect(w, n, 1) }},
 	{"leader with two durable votes", "", func(w *world, n *node) { elect(w, n, 2) }},
@@ -90,15 +90,15 @@ var durabilityCases = []checkCase{
 		w.check.trackAppend(w.nodes[1], entry(2, 2, "b"))
 	}},
 	{"recovery of the first unsynced Save", "", func(w *world, n *node) { recoverFrom(w, n, 3, entry(2, 2, "a"), entry(3, 3, "b")) }},
-	{"recovery of less than was synced", recovery, func(w *world, n *node) { recoverFrom(w, n, 2) }},
-	{"recovery of an entry that was not written", recovery, func(w *world, n *node) { recoverFrom(w, n, 3, entry(2, 2, "a"), entry(3, 3, "x")) }},
-	{"recovery of an entry without its term", recovery, func(w *world, n *node) { recoverFrom(w, n, 2, entry(2, 2, "a"), entry(3, 3, "b")) }},
+	{"recovery of less than was synced", restoresDurableState, func(w *world, n *node) { recoverFrom(w, n, 2) }},
+	{"recovery of an entry that was not written", restoresDurableState, func(w *world, n *node) { recoverFrom(w, n, 3, entry(2, 2, "a"), entry(3, 3, "x")) }},
+	{"recovery of an entry without its term", restoresDurableState, func(w *world, n *node) { recoverFrom(w, n, 2, entry(2, 2, "a"), entry(3, 3, "b")) }},
 	{"log fails with its disk", "", func(w *world, n *node) {
 		for _, err := range []error{errDisk, simdisk.ErrPowerCut, syscall.ENOSPC} {
-			w.check.logFails(n, fmt.Errorf("write-ahead log: %w", err))
+			w.check.checkWALError(n, fmt.Errorf("write-ahead log: %w", err))
 		}
 	}},
-	{"log refuses a Save", savesFitLog, func(w *world, n *node) { w.check.logFails(n, errors.New("entry 7@3 follows index 5")) }},
+	{"log refuses a Save", savesFitLog, func(w *world, n *node) { w.check.checkWALError(n, errors.New("entry 7@3 follows index 5")) }},
 }
 
 // takeSnapshot gives the disk a snapshot through the command of committedWorld, changed by change.
@@ -106,14 +106,14 @@ func takeSnapshot(w *world, n *node, change func(*raft.Snapshot)) {
 	m := raft.Snapshot{Index: 2, Term: 2, Configuration: w.check.configurations[0].Configuration, ConfigurationIndex: 1}
 	change(&m)
 	n.model.seq = 0
-	w.check.submits(n, raft.Save{Seq: 1, Term: 2, Snapshot: m, KeepFrom: m.Index + 1})
+	w.check.checkSubmittedSave(n, raft.Save{Seq: 1, Term: 2, Snapshot: m, KeepFrom: m.Index + 1})
 }
 
-func storeChunks(n *node, second source) {
+func storeChunks(n *node, second snapshotSource) {
 	f := n.snapshots
-	f.chunk = source{2, "n2", 7}
+	f.chunkSource = snapshotSource{2, "n2", 7}
 	f.checkSource(0)
-	f.chunk = second
+	f.chunkSource = second
 	f.checkSource(64)
 }
 
@@ -130,21 +130,21 @@ var snapshotCases = []checkCase{
 	}},
 	{"snapshot that is gone", risingIndexes, func(w *world, n *node) {
 		n.view.SnapshotIndex = 1
-		w.check.step(n)
+		w.check.checkStep(n)
 	}},
-	{"hole after the snapshot", recovery, func(w *world, n *node) {
+	{"hole after the snapshot", restoresDurableState, func(w *world, n *node) {
 		m := raft.Snapshot{Index: 2, Term: 2, Configuration: n.view.Configuration, ConfigurationIndex: 1}
-		w.check.recovered(n, raft.Restored{Term: 2, Snapshot: m, Entries: []raft.Entry{entry(4, 2, "d")}})
+		w.check.checkRestored(n, raft.Restored{Term: 2, Snapshot: m, Entries: []raft.Entry{entry(4, 2, "d")}})
 	}},
 	{"state that no server had", snapshotState, func(w *world, n *node) {
 		w.check.stateHashes = []uint64{emptyStateHash, 4711}
 		w.check.checkState(n, 2)
 	}},
 	{"installed snapshot not durable", durableBeforeSent, func(w *world, _ *node) {
-		w.check.repliesInstallSnapshot(w.nodes[1], raft.InstallSnapshotArgs{Term: 1, LastIncludedIndex: 2, LastIncludedTerm: 2}, raft.InstallSnapshotReply{Term: 1, Installed: true})
+		w.check.checkInstallSnapshotReply(w.nodes[1], raft.InstallSnapshotArgs{Term: 1, LastIncludedIndex: 2, LastIncludedTerm: 2}, raft.InstallSnapshotReply{Term: 1, Installed: true})
 	}},
-	{"file of one leader", "", func(_ *world, n *node) { storeChunks(n, source{2, "n2", 7}) }},
-	{"file of two leaders", installRules23, func(_ *world, n *node) { storeChunks(n, source{3, "n3", 7}) }},
+	{"file of one leader", "", func(_ *world, n *node) { storeChunks(n, snapshotSource{2, "n2", 7}) }},
+	{"file of two leaders", installRules23, func(_ *world, n *node) { storeChunks(n, snapshotSource{3, "n3", 7}) }},
 }
 
 func voters(ids ...raft.NodeID) (c raft.Configuration) {
@@ -188,7 +188,7 @@ var memberCases = []checkCase{
 	{"removed leader stays", removedLeaderStepsDown, func(w *world, n *node) { leadWithoutVote(w, n, 2, 2) }},
 	{"removed leader waits for the commit", "", func(w *world, n *node) { leadWithoutVote(w, n, 3, 2) }},
 	{"new leader has committed no own entry", "", func(w *world, n *node) { leadWithoutVote(w, n, 2, 3) }},
-	{"removed leader leaves early", removedLeaderWaits, func(w *world, n *node) { w.check.removedLeaderWaits(n, 3, 2) }},
+	{"removed leader leaves early", removedLeaderWaits, func(w *world, n *node) { w.check.checkRemovedLeaderWaited(n, 3, 2) }},
 	{"removed server campaigns", removedServerQuiet, func(w *world, n *node) {
 		w.check.checkRemovedServerQuiet(n, &raft.Status{State: raft.PreCandidate, RemovedAt: 3})
 	}},
@@ -220,33 +220,33 @@ func wait(w *world, n *node, op *operation) *operation {
 func readAt(w *world, n *node, rep raft.ReadIndexReply) {
 	n.replica.AppendEntries(raft.AppendEntriesArgs{Term: 2, LeaderID: "n2", PrevLogIndex: 1, PrevLogTerm: 1, LeaderCommit: 1}, func(raft.AppendEntriesReply) {})
 	n.replica.Flush()
-	wait(w, n, &operation{kind: opGet, request: 1})
-	w.check.readIndexAnswer(n, func(raft.ReadIndexReply, error) {})(rep, nil)
+	wait(w, n, &operation{kind: opGet, readNumber: 1})
+	w.check.trackReadIndexReply(n, func(raft.ReadIndexReply, error) {})(rep, nil)
 	w.check.checkWaiters(n)
 }
 
 // commit sends one command to two servers. The second may refuse it. Then it is committed.
 func commit(w *world, refused bool, times int) {
 	c, first := w.clients, &operation{kind: opSet, key: "k", node: w.nodes[0]}
-	c.send(first)
+	c.recordSend(first)
 	again := &operation{kind: opSet, key: "k", data: first.data, sum: first.sum, node: w.nodes[1]}
-	c.send(again)
+	c.recordSend(again)
 	if refused {
-		c.refuse(again)
+		c.recordRejection(again)
 	}
 	for i := range times {
-		c.committed(first.sum, raft.Index(i+2))
+		c.recordCommit(first.sum, raft.Index(i+2))
 	}
 }
 
 // carryOut has the same write in the log from index 2 on, with these results.
 func carryOut(w *world, n *node, op *operation, results ...kvstore.Result) {
 	c := w.clients
-	c.send(op)
+	c.recordSend(op)
 	for k, r := range results {
 		i := raft.Index(k + 2)
 		c.effects = append(c.effects, effect{index: i, op: op})
-		w.check.carriedOut(n, i, c.commands[op.sum], keyState{}, r)
+		w.check.checkCommandResult(n, i, c.commands[op.sum], keyState{}, r)
 	}
 }
 
@@ -255,8 +255,8 @@ func answerReads(w *world, first, second string) {
 	c := w.clients
 	c.effects = []effect{{index: 2, op: &operation{kind: opSet, key: "k", value: "new"}, at: 10, changed: true}}
 	c.history = []*operation{
-		{kind: opGet, key: "k", value: first, call: 5, ret: 15, outcome: done},
-		{kind: opGet, key: "k", value: second, call: 20, ret: 25, outcome: done},
+		{kind: opGet, key: "k", value: first, calledAt: 5, returnedAt: 15, outcome: outcomeDone},
+		{kind: opGet, key: "k", value: second, calledAt: 20, returnedAt: 25, outcome: outcomeDone},
 	}
 	c.checkHistory()
 }
@@ -270,13 +270,13 @@ var clientCases = []checkCase{
 		w.check.checkWaiters(n)
 	}},
 	{"read index forgotten at step-down", resultsAtStepDown, func(w *world, n *node) {
-		n.readIndexCalls = 1
+		n.pendingReadIndexes = 1
 		w.check.checkWaiters(n)
 	}},
 	{"command committed twice, sent twice", "", func(w *world, _ *node) { commit(w, false, 2) }},
 	{"command committed three times", committedAsOftenAsSent, func(w *world, _ *node) { commit(w, false, 3) }},
 	{"refused command committed", committedAsOftenAsSent, func(w *world, _ *node) { commit(w, true, 2) }},
-	{"unknown command committed", stateMachineSafety, func(w *world, _ *node) { w.clients.committed(4711, 2) }},
+	{"unknown command committed", stateMachineSafety, func(w *world, _ *node) { w.clients.recordCommit(4711, 2) }},
 	{"command without effect", commandEffect, func(w *world, n *node) {
 		carryOut(w, n, &operation{kind: opSet, key: "k"}, kvstore.Result{Index: 2})
 	}},

@@ -28,9 +28,9 @@ const (
 type outcome uint8
 
 const (
-	pending outcome = iota // The client is still waiting, or never learned what happened.
-	done                   // The client got a result, which may be a failed condition.
-	refused                // The operation certainly had no effect.
+	outcomePending  outcome = iota // The client is still waiting, or never learned what happened.
+	outcomeDone                    // The client got a result, which may be a failed condition.
+	outcomeRejected                // The operation certainly had no effect.
 )
 
 // operation is one request from a client to a server. A retry is a new operation.
@@ -50,26 +50,26 @@ type operation struct {
 	ttl         int  // in seconds, or 0
 	expiry      bool // whether this is a leader's deletion of an expired key
 
-	accepted *accepted       // the accepted write that this operation belongs to, or nil
-	keyed    *keyedWrite     // the write with an idempotency key that this operation belongs to, or nil
-	reply    *replica.Result // the undecoded result, if it arrived while the client was waiting
+	accepted  *acceptedWrite  // the accepted write that this operation belongs to, or nil
+	keyed     *keyedWrite     // the write with an idempotency key that this operation belongs to, or nil
+	rawResult *replica.Result // the undecoded result, if it arrived while the client was waiting
 
 	sum   uint64 // checksum of the encoded command
 	tries int    // number of earlier attempts with the same command
 	node  *node  // the server that receives the request
 
-	sentAt    int64 // virtual time of the request
-	call, ret int64 // times of the request and the result, on the clients' logical clock
-	outcome   outcome
-	finished  bool           // whether the client has stopped waiting
-	answered  bool           // whether the server has returned a result or an error
-	unknown   bool           // whether the server returned ErrOutcomeUnknown
-	result    kvstore.Result // the decoded result of a write
+	sentAt               int64 // virtual time of the request
+	calledAt, returnedAt int64 // times of the request and the result, on the clients' logical clock
+	outcome              outcome
+	finished             bool           // whether the client has stopped waiting
+	answered             bool           // whether the server has returned a result or an error
+	unknown              bool           // whether the server returned ErrOutcomeUnknown
+	result               kvstore.Result // the decoded result of a write
 
 	// These fields let the checks follow a read.
-	minIndex raft.Index // the highest index that any client had seen when the read began
-	request  uint64     // the read's position among all reads sent to its server
-	index    raft.Index // the read index that the leader returned for the read
+	minIndex   raft.Index // the highest index that any client had seen when the read began
+	readNumber uint64     // the read's position among all reads sent to its server
+	readIndex  raft.Index // the read index that the leader returned for the read
 }
 
 // clients holds the state of all clients, and the history of their operations. Never range over its
@@ -80,24 +80,24 @@ type clients struct {
 	// events that have the same virtual time.
 	clock int64
 
-	history    []*operation                  // all operations that were sent
-	commands   map[uint64]*command           // all commands, by checksum
-	doneAt     map[raft.Index]*operation     // the write that a server acknowledged at each index
-	effects    []effect                      // the committed commands, in log order
-	results    map[raft.Index]kvstore.Result // the state machine's result at each index
-	sessions   [][]*session                  // each client's sessions, oldest first
-	openings   int                           // number of committed commands that open a session
-	keyIndex   map[string]raft.Index         // the index that a client last saw for each key
-	promises   map[raft.Index]*promise       // lifetimes of keys with a TTL, by the index of their set
-	accepted   []*accepted
-	keyed      []*keyedWrite
-	executions []raft.Index // the indexes at which keyed writes took effect or failed their condition
-	accepting  [acceptingNodes]*nodesession.Client
-	open       [][]*operation // for each server, the operations waiting at its current process
-	hints      []int          // for each client, the place of the server that it takes for the leader
-	lastKnown  raft.Index     // highest index of a write that was acknowledged or read
-	keyUses    []int          // how often each key was drawn
-	idle       bool           // whether all clients are pausing
+	history     []*operation                  // all operations that were sent
+	commands    map[uint64]*command           // all commands, by checksum
+	doneAt      map[raft.Index]*operation     // the write that a server acknowledged at each index
+	effects     []effect                      // the committed commands, in log order
+	results     map[raft.Index]kvstore.Result // the state machine's result at each index
+	sessions    [][]*session                  // each client's sessions, oldest first
+	openings    int                           // number of committed commands that open a session
+	keyIndex    map[string]raft.Index         // the index that a client last saw for each key
+	promises    map[raft.Index]*ttlPromise    // lifetimes of keys with a TTL, by the index of their set
+	accepted    []*acceptedWrite
+	keyed       []*keyedWrite
+	executions  []raft.Index // the indexes at which keyed writes took effect or failed their condition
+	accepting   [acceptingNodes]*nodesession.Client
+	open        [][]*operation // for each server, the operations waiting at its current process
+	leaderHints []int          // for each client, the place of the server that it takes for the leader
+	lastKnown   raft.Index     // highest index of a write that was acknowledged or read
+	keyUses     []int          // how often each key was drawn
+	idle        bool           // whether all clients are pausing
 
 	writes, reads int // numbers of acknowledged writes and successful reads
 }
@@ -108,35 +108,35 @@ const usesOfKey = 200
 
 func newClients(w *world) *clients {
 	return &clients{
-		w:        w,
-		commands: map[uint64]*command{},
-		doneAt:   map[raft.Index]*operation{},
-		results:  map[raft.Index]kvstore.Result{},
-		sessions: make([][]*session, w.profile.clients),
-		keyIndex: map[string]raft.Index{},
-		promises: map[raft.Index]*promise{},
-		open:     make([][]*operation, w.profile.nodes),
-		hints:    make([]int, w.profile.clients),
-		keyUses:  make([]int, w.profile.keys),
+		w:           w,
+		commands:    map[uint64]*command{},
+		doneAt:      map[raft.Index]*operation{},
+		results:     map[raft.Index]kvstore.Result{},
+		sessions:    make([][]*session, w.profile.clients),
+		keyIndex:    map[string]raft.Index{},
+		promises:    map[raft.Index]*ttlPromise{},
+		open:        make([][]*operation, w.profile.nodes),
+		leaderHints: make([]int, w.profile.clients),
+		keyUses:     make([]int, w.profile.keys),
 	}
 }
 
 func (c *clients) begin() {
 	for client := range c.w.profile.clients {
-		c.think(client)
+		c.scheduleOperation(client)
 	}
 }
 
-// think schedules a client's next operation. Clients start no operations after the fault phase.
-func (c *clients) think(client int) {
+// scheduleOperation schedules a client's next operation. Clients start no operations after the fault phase.
+func (c *clients) scheduleOperation(client int) {
 	w := c.w
-	w.at(millisecond+w.rand.exponential(w.profile.think), func() {
+	w.schedule(millisecond+w.rand.exponential(w.profile.think), func() {
 		if w.faultFree {
 			return
 		}
 		c.updateIdle()
 		if c.idle {
-			c.think(client)
+			c.scheduleOperation(client)
 			return
 		}
 		op := c.draw(client)
@@ -146,7 +146,7 @@ func (c *clients) think(client int) {
 		case op.accepted != nil:
 			c.accept(op, c.retryOrContinue)
 		default:
-			c.ask(op, c.retryOrContinue)
+			c.submit(op, c.retryOrContinue)
 		}
 	})
 }
@@ -168,7 +168,7 @@ func (c *clients) updateIdle() {
 // draw chooses a client's next operation, and the server to send it to.
 func (c *clients) draw(client int) *operation {
 	w, p := c.w, &c.w.profile
-	op := &operation{client: client, kind: opSet, key: c.drawKey(), node: w.nodes[c.hints[client]]}
+	op := &operation{client: client, kind: opSet, key: c.drawKey(), node: w.nodes[c.leaderHints[client]]}
 	switch k := w.rand.IntN(1000); {
 	case k < p.readShare:
 		op.kind = opGet
@@ -183,10 +183,10 @@ func (c *clients) draw(client int) *operation {
 		return op
 	}
 	switch {
-	case c.drawsKey():
+	case c.drawHasIdempotencyKey():
 		op.keyed = new(keyedWrite)
 	case p.accepted > 0 && w.rand.perMille(p.accepted):
-		op.accepted = new(accepted)
+		op.accepted = new(acceptedWrite)
 	case p.newSessions > 0:
 		c.assignSession(op)
 	}
@@ -199,17 +199,17 @@ func (c *clients) drawKey() string {
 	return fmt.Sprintf("k%d.%d", k, c.keyUses[k]/usesOfKey)
 }
 
-// ask sends op to its server. It calls then exactly once, when the client gets a result or gives
+// submit sends op to its server. It calls then exactly once, when the client gets a result or gives
 // up.
-func (c *clients) ask(op *operation, then func(*operation)) {
+func (c *clients) submit(op *operation, then func(*operation)) {
 	w, n := c.w, op.node
 	if !n.up {
-		w.at(millisecond, func() { then(op) })
+		w.schedule(millisecond, func() { then(op) })
 		return
 	}
 	w.recorder.request(op)
 	c.clock++
-	op.call = c.clock
+	op.calledAt = c.clock
 	op.minIndex = c.lastKnown
 	op.sentAt = w.now
 	c.history = append(c.history, op)
@@ -221,12 +221,12 @@ func (c *clients) ask(op *operation, then func(*operation)) {
 		op.accepted.backoff += timeout
 		timeout = min(op.accepted.backoff, acceptDeadline)
 	}
-	w.at(timeout, func() { c.finish(op, then) })
+	w.schedule(timeout, func() { c.finish(op, then) })
 	if op.kind == opGet {
-		w.note("is asked to read", n, uint64(len(c.history)))
-		n.reads++
-		op.request = n.reads
-		n.input(func() {
+		w.traceEvent("is asked to read", n, uint64(len(c.history)))
+		n.readsReceived++
+		op.readNumber = n.readsReceived
+		n.handleInput(func() {
 			n.replica.Read(func(err error) { c.onReadResult(op, err, then) })
 		})
 		return
@@ -235,9 +235,9 @@ func (c *clients) ask(op *operation, then func(*operation)) {
 		c.renew(op, then)
 		return
 	}
-	cmd := c.send(op)
-	w.note("is asked to write", n, uint64(len(c.history)), op.sum)
-	n.input(func() {
+	cmd := c.recordSend(op)
+	w.traceEvent("is asked to write", n, uint64(len(c.history)), op.sum)
+	n.handleInput(func() {
 		n.replica.Propose(cmd, func(res replica.Result, err error) { c.onWriteResult(op, res, err, then) })
 	})
 }
@@ -246,7 +246,7 @@ func (c *clients) ask(op *operation, then func(*operation)) {
 func (c *clients) finish(op *operation, then func(*operation)) {
 	if !op.finished {
 		op.finished = true
-		c.w.note("client goes on from", op.node, uint64(op.call), uint64(op.outcome), checksum([]byte(op.value)))
+		c.w.traceEvent("client goes on from", op.node, uint64(op.calledAt), uint64(op.outcome), checksum([]byte(op.value)))
 		then(op)
 	}
 }
@@ -257,39 +257,39 @@ func (c *clients) finish(op *operation, then func(*operation)) {
 func (c *clients) retryOrContinue(op *operation) {
 	w := c.w
 	// If a retry is rejected, the outcome of the earlier attempts is still unknown.
-	unknown := op.outcome == pending || (op.outcome == refused && op.tries > 0)
+	unknown := op.outcome == outcomePending || (op.outcome == outcomeRejected && op.tries > 0)
 	sentWrite := op.kind != opGet && op.data != nil
 	mayRetry := op.tries < w.profile.repeats && !w.faultFree
 	if !sentWrite || !unknown || !mayRetry {
-		c.think(op.client)
+		c.scheduleOperation(op.client)
 		return
 	}
 	again := &operation{
 		client: op.client, kind: op.kind, key: op.key, value: op.value, ttl: op.ttl,
 		session: op.session, slot: op.slot, seq: op.seq, data: op.data, sum: op.sum, tries: op.tries + 1,
 	}
-	w.at(w.rand.exponential(w.profile.repeatDelay), func() {
+	w.schedule(w.rand.exponential(w.profile.repeatDelay), func() {
 		if w.faultFree {
 			return
 		}
 		again.node = w.anyNode()
 		if w.rand.oneIn(2) {
-			again.node = w.nodes[c.hints[op.client]]
+			again.node = w.nodes[c.leaderHints[op.client]]
 		}
 		w.marks.hit(markRepeated)
-		c.ask(again, c.retryOrContinue)
+		c.submit(again, c.retryOrContinue)
 	})
 }
 
-// answer records that the server has completed op, and reports whether the client is still waiting.
-func (c *clients) answer(op *operation) bool {
+// recordReturn records that the server has completed op, and reports whether the client is still waiting.
+func (c *clients) recordReturn(op *operation) bool {
 	if op.answered {
-		fail(oneAnswer, "%v answers an operation twice", op.node)
+		fail(respondsOnce, "%v answers an operation twice", op.node)
 	}
 	op.answered = true
 	if !op.finished {
 		c.clock++
-		op.ret = c.clock
+		op.returnedAt = c.clock
 	}
 	return !op.finished
 }
@@ -300,36 +300,36 @@ func (c *clients) onWriteResult(op *operation, res replica.Result, err error, th
 	case err == nil:
 		c.checkDone(op, res)
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrBusy), errors.Is(err, raft.ErrStopped):
-		c.refuse(op)
+		c.recordRejection(op)
 	case errors.Is(err, raft.ErrOutcomeUnknown):
 		op.unknown = true
 		c.w.marks.hit(markOutcomeUnknown)
 	default:
-		fail(trueAnswers, "a write ends in %v", err)
+		fail(trueResults, "a write ends in %v", err)
 	}
-	waiting := c.answer(op)
+	waiting := c.recordReturn(op)
 	if !waiting {
 		return // The client has given up, so it never learns the outcome.
 	}
 	switch {
 	case err == nil:
-		op.reply = &res
+		op.rawResult = &res
 		c.learnFromResult(op)
 		sentAt := c.commands[op.sum].op.sentAt
 		if op.keyed != nil {
-			op.keyed.answered(op)
+			op.keyed.recordResult(op)
 			sentAt = op.keyed.sentAt // a replay does not restart the TTL
 		}
 		if op.ttl > 0 && op.result.Outcome == kvstore.Done {
-			c.promise(op.result.Index, sentAt, op.ttl)
+			c.recordTTLPromise(op.result.Index, sentAt, op.ttl)
 		}
 		c.writes++
 		c.lastKnown = max(c.lastKnown, res.Index)
-		c.hints[op.client] = op.node.place
+		c.leaderHints[op.client] = op.node.place
 		op.node.mayCrash(crashAfterAck)
 	case !op.unknown:
-		op.outcome = refused
-		c.hints[op.client] = c.guessLeader(op.node)
+		op.outcome = outcomeRejected
+		c.leaderHints[op.client] = c.guessLeader(op.node)
 	}
 	c.finish(op, then)
 }
@@ -349,23 +349,23 @@ func (c *clients) guessLeader(n *node) int {
 func (c *clients) checkDone(op *operation, res replica.Result) {
 	committed := c.w.check.committed
 	if res.Index == 0 || res.Index > raft.Index(len(committed)) {
-		fail(trueAnswers, "%v says that a write is done at %d, which is not committed", op.node, res.Index)
+		fail(trueResults, "%v says that a write is done at %d, which is not committed", op.node, res.Index)
 	}
 	entry := committed[res.Index-1]
 	if entry.sum != op.sum || entry.term != res.Term || entry.kind != raft.EntryCommand {
-		fail(trueAnswers, "%v says that a write is done at %d@%d; another entry, of term %d, was committed there",
+		fail(trueResults, "%v says that a write is done at %d@%d; another entry, of term %d, was committed there",
 			op.node, res.Index, res.Term, entry.term)
 	}
-	if e := c.effectAt(res.Index); e == nil || e.at < op.call {
-		fail(trueAnswers, "%v says that a write is done at %d, which was committed before the request", op.node, res.Index)
+	if e := c.effectAt(res.Index); e == nil || e.at < op.calledAt {
+		fail(trueResults, "%v says that a write is done at %d, which was committed before the request", op.node, res.Index)
 	}
 	if c.doneAt[res.Index] != nil {
-		fail(trueAnswers, "%v says of two writes that they are done at %d", op.node, res.Index)
+		fail(trueResults, "%v says of two writes that they are done at %d", op.node, res.Index)
 	}
 	c.doneAt[res.Index] = op
 	result, err := kvstore.DecodeResult(res.Index, res.Value)
 	if applied, known := c.results[res.Index]; err != nil || !known || result != applied {
-		fail(trueAnswers, "%v answers a write at %d with %q; the result was %v", op.node, res.Index, res.Value, applied)
+		fail(trueResults, "%v answers a write at %d with %q; the result was %v", op.node, res.Index, res.Value, applied)
 	}
 	op.result = result
 }
@@ -390,16 +390,16 @@ func (c *clients) onReadResult(op *operation, err error, then func(*operation)) 
 		}
 		c.keyIndex[op.key] = index
 	case errors.Is(err, raft.ErrNoLeader), errors.Is(err, raft.ErrBusy), errors.Is(err, raft.ErrStopped):
-		op.outcome = refused
+		op.outcome = outcomeRejected
 	default:
-		fail(trueAnswers, "a read ends in %v", err)
+		fail(trueResults, "a read ends in %v", err)
 	}
-	waiting := c.answer(op)
+	waiting := c.recordReturn(op)
 	if !waiting {
 		return
 	}
 	if err == nil {
-		op.outcome = done
+		op.outcome = outcomeDone
 		c.lastKnown = max(c.lastKnown, index)
 		c.reads++
 	}
@@ -409,14 +409,14 @@ func (c *clients) onReadResult(op *operation, err error, then func(*operation)) 
 // disconnect forgets the operations that are waiting at n, because n's process has ended.
 func (c *clients) disconnect(n *node) { c.open[n.place] = nil }
 
-// waits reports whether any operation is waiting for a result from n.
-func (c *clients) waits(n *node) bool {
+// isWaitingFor reports whether any operation is waiting for a result from n.
+func (c *clients) isWaitingFor(n *node) bool {
 	return slices.ContainsFunc(c.open[n.place], func(op *operation) bool { return !op.answered })
 }
 
 // checkAllAnswered checks that a server that stops in an orderly way leaves no operation waiting.
 func (c *clients) checkAllAnswered(n *node) {
-	if c.waits(n) {
-		fail(allAnsweredAtStop, "%v stops and does not answer a client", n)
+	if c.isWaitingFor(n) {
+		fail(resultsAtStop, "%v stops and does not answer a client", n)
 	}
 }

@@ -15,12 +15,12 @@ import (
 // command tracks one encoded command. Several operations may send the same bytes, because a client
 // retries a write whose outcome is unknown, and because all plain deletes of a key are identical.
 type command struct {
-	op        *operation      // the first operation that sent the command
-	sent      int             // how often the command was sent
-	rejected  int             // how often a server rejected the command without appending it
-	committed int             // how often the command was committed
-	result    *kvstore.Result // the result of its first application, if it belongs to a session
-	never     bool            // whether a client was told that the command has no effect
+	op               *operation      // the first operation that sent the command
+	sent             int             // how often the command was sent
+	rejected         int             // how often a server rejected the command without appending it
+	committed        int             // how often the command was committed
+	result           *kvstore.Result // the result of its first application, if it belongs to a session
+	reportedNoEffect bool            // whether a client was told that the command has no effect
 }
 
 // effect is one committed occurrence of a command.
@@ -31,8 +31,8 @@ type effect struct {
 	changed bool       // whether applying the command changed the store
 }
 
-// send returns the encoded command of a write, and counts it as sent once more.
-func (c *clients) send(op *operation) []byte {
+// recordSend returns the encoded command of a write, and counts it as sent once more.
+func (c *clients) recordSend(op *operation) []byte {
 	data := c.encode(op)
 	c.commands[op.sum].sent++
 	return data
@@ -96,16 +96,16 @@ func (c *clients) register(op *operation, data []byte) []byte {
 	return data
 }
 
-// refuse records that a server rejected a write, so this attempt must never be committed.
-func (c *clients) refuse(op *operation) {
-	op.outcome = refused
+// recordRejection records that a server rejected a write, so this attempt must never be committed.
+func (c *clients) recordRejection(op *operation) {
+	op.outcome = outcomeRejected
 	cmd := c.commands[op.sum]
 	cmd.rejected++
 	cmd.checkCount(fmt.Sprintf("%v refuses it", op.node))
 }
 
-// committed records that the command with the given checksum was committed at index i.
-func (c *clients) committed(sum uint64, i raft.Index) {
+// recordCommit records that the command with the given checksum was committed at index i.
+func (c *clients) recordCommit(sum uint64, i raft.Index) {
 	cmd := c.commands[sum]
 	if cmd == nil {
 		fail(stateMachineSafety, "a command that no client sent is committed at %d", i)

@@ -35,7 +35,7 @@ func (w *world) corrupt() {
 	files := w.corruptFiles(n)
 	if len(files) > 0 {
 		w.corruptedDisks++
-		n.damaged = files
+		n.corruptedFiles = files
 	}
 }
 
@@ -50,11 +50,11 @@ func (w *world) mayCorrupt(n *node) bool {
 	c := confs[len(confs)-1]
 	corruptedVoters := 0
 	for _, o := range w.nodes {
-		if o.damaged != nil && c.IsVoter(o.id) {
+		if o.corruptedFiles != nil && c.IsVoter(o.id) {
 			corruptedVoters++
 		}
 	}
-	isHealthyVoter := n.damaged == nil && !n.wiped && n.wanted && c.IsVoter(n.id)
+	isHealthyVoter := n.corruptedFiles == nil && !n.wiped && n.wanted && c.IsVoter(n.id)
 	largestMinority := (c.Voters()+1)/2 - 1
 	return isHealthyVoter && c.Voters() >= 3 && corruptedVoters < largestMinority
 }
@@ -114,7 +114,7 @@ func (w *world) flipBit(n *node, name string, spared []extent) []string {
 	}
 	w.marks.hit(markFlip)
 	n.disk.Corrupt(name, at, byte(1<<w.rand.IntN(8)))
-	w.note("BAD DISK: a bit flips", n, uint64(at))
+	w.traceEvent("BAD DISK: a bit flips", n, uint64(at))
 	return []string{name}
 }
 
@@ -136,7 +136,7 @@ func (w *world) loseSectors(n *node, name string, spared []extent) []string {
 	}
 	w.marks.hit(markLostWrite)
 	n.disk.Overwrite(e.file, e.from, make([]byte, e.to-e.from))
-	w.note("BAD DISK: it loses synced sectors", n, uint64(e.from), uint64(e.to))
+	w.traceEvent("BAD DISK: it loses synced sectors", n, uint64(e.from), uint64(e.to))
 	return []string{name}
 }
 
@@ -155,7 +155,7 @@ func (w *world) misdirect(n *node, name string, names []string, spared []extent)
 	w.marks.hit(markMisdirected)
 	dst.to = min(dst.to, dst.from+int64(len(data)))
 	n.disk.Overwrite(dst.file, dst.from, data[:dst.to-dst.from])
-	w.note("BAD DISK: it writes sectors to another place", n, uint64(dst.from), uint64(dst.to))
+	w.traceEvent("BAD DISK: it writes sectors to another place", n, uint64(dst.from), uint64(dst.to))
 	if w.rand.oneIn(2) {
 		return []string{dst.file}
 	}
@@ -189,7 +189,7 @@ func (w *world) mixCopies(n *node, spared []extent) []string {
 	binary.LittleEndian.PutUint32(frame[headerCRCAt:], headerCRC)
 	w.marks.hit(markCopiesMixed)
 	n.disk.Overwrite(name, f.from, frame)
-	w.note("BAD DISK: a frame is from another copy of the log", n, uint64(f.from), uint64(f.to))
+	w.traceEvent("BAD DISK: a frame is from another copy of the log", n, uint64(f.from), uint64(f.to))
 	return []string{name}
 }
 
@@ -199,7 +199,7 @@ func (n *node) onStartError(err error, before uint64) {
 	var found *wal.CorruptError
 	w := n.w
 	switch {
-	case errors.As(err, &found) && n.damaged != nil:
+	case errors.As(err, &found) && n.corruptedFiles != nil:
 		n.onCorruptionFound(found, before)
 	case errors.Is(err, errDisk):
 		w.marks.hit(markReadError)
@@ -208,7 +208,7 @@ func (n *node) onStartError(err error, before uint64) {
 		w.marks.hit(markNoRoomToStart)
 		n.startLater()
 	default:
-		fail(recovery, "%v does not start from what its disk holds: %v", n, err)
+		fail(restoresDurableState, "%v does not start from what its disk holds: %v", n, err)
 	}
 }
 
@@ -222,24 +222,24 @@ func (n *node) startLater() {
 // an offset in a corrupted file, and that the server has not modified any file.
 func (n *node) onCorruptionFound(found *wal.CorruptError, before uint64) {
 	data, err := n.disk.ReadFile(found.File)
-	rightFile := err == nil && slices.Contains(n.damaged, found.File)
+	rightFile := err == nil && slices.Contains(n.corruptedFiles, found.File)
 	offsetInFile := found.Offset >= 0 && found.Offset <= int64(len(data))
 	if !rightFile || !offsetInFile {
-		fail(damageReported, "%v reports %v; the damage is in %v", n, found, n.damaged)
+		fail(corruptionReported, "%v reports %v; the damage is in %v", n, found, n.corruptedFiles)
 	}
 	if before != n.fingerprint() {
-		fail(damageReported, "%v reports %v, and has changed its files", n, found)
+		fail(corruptionReported, "%v reports %v, and has changed its files", n, found)
 	}
 	n.w.marks.hit(markCorruptionDetected)
-	n.w.note("REFUSES TO START", n, uint64(found.Offset))
+	n.w.traceEvent("REFUSES TO START", n, uint64(found.Offset))
 	n.disk.Crash(simdisk.KillProcess)
 	n.markUnrecoverable()
 }
 
 // markUnrecoverable keeps the server down for good, and has the operator replace it.
 func (n *node) markUnrecoverable() {
-	n.phase++ // cancels any scheduled restart
-	n.dead = true
+	n.generation++ // cancels any scheduled restart
+	n.unrecoverable = true
 	n.wanted = false
 	n.toBeReplaced = true
 	n.w.beginReconciling()
@@ -247,7 +247,7 @@ func (n *node) markUnrecoverable() {
 
 // fingerprint hashes all files of a corrupted disk. It returns 0 for a healthy disk.
 func (n *node) fingerprint() uint64 {
-	if n.damaged == nil {
+	if n.corruptedFiles == nil {
 		return 0
 	}
 	var all []byte
@@ -261,10 +261,10 @@ func (n *node) fingerprint() uint64 {
 
 // onRecovered records that recovery succeeded, which means that any corruption was harmless.
 func (n *node) onRecovered() {
-	if n.damaged != nil {
+	if n.corruptedFiles != nil {
 		n.w.marks.hit(markHarmlessCorruption)
 	}
-	n.damaged = nil
+	n.corruptedFiles = nil
 }
 
 // extent is the range of bytes [from, to) in a file.

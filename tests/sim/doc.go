@@ -33,7 +33,7 @@
 //	network.go           packets between servers
 //	clients.go           clients that read and write
 //	checks.go            the list of all checks, and the checks after each step
-//	recovery.go          the recovery phase
+//	liveness.go          the recovery phase
 //
 // The simulation's machinery:
 //

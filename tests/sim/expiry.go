@@ -15,9 +15,9 @@ import (
 // maxTTL is the longest TTL that a random run uses, in seconds.
 const maxTTL = 2
 
-// promise records how long a key was promised to stay, and when it actually expired. Each set with
+// ttlPromise records how long a key was promised to stay, and when it actually expired. Each set with
 // a TTL has its own promise. Both fields are in virtual time.
-type promise struct {
+type ttlPromise struct {
 	until     int64
 	expiredAt int64 // 0 if the key has not expired
 }
@@ -43,34 +43,34 @@ func (c *clients) drawTTL(op *operation) {
 	}
 }
 
-// promise records that a set or a renewal was acknowledged to a client. The key, which was set at
+// recordTTLPromise records that a set or a renewal was acknowledged to a client. The key, which was set at
 // setIndex, must now stay until ttl seconds after sentAt.
-func (c *clients) promise(setIndex raft.Index, sentAt int64, ttl int) {
+func (c *clients) recordTTLPromise(setIndex raft.Index, sentAt int64, ttl int) {
 	p := c.promiseFor(setIndex)
 	p.until = max(p.until, sentAt+int64(ttl)*second)
 	p.check(c.w, setIndex)
 }
 
 // promiseFor returns the promise for the set at an index, and creates the promise if necessary.
-func (c *clients) promiseFor(setIndex raft.Index) *promise {
+func (c *clients) promiseFor(setIndex raft.Index) *ttlPromise {
 	if c.promises[setIndex] == nil {
-		c.promises[setIndex] = &promise{}
+		c.promises[setIndex] = &ttlPromise{}
 	}
 	return c.promises[setIndex]
 }
 
 // check fails if the key expired too early. A Stage is exempt, because a script ticks the servers'
 // clocks without advancing virtual time.
-func (p *promise) check(w *world, setIndex raft.Index) {
+func (p *ttlPromise) check(w *world, setIndex raft.Index) {
 	expiredEarly := p.expiredAt > 0 && p.expiredAt < p.until
 	if expiredEarly && w.stage == nil {
 		fail(noEarlyExpiry, "the key that was set at %d went at %d µs; a client was told that it stays until %d µs", setIndex, p.expiredAt, p.until)
 	}
 }
 
-// expire proposes the command with which a leader deletes an expired key. It first registers the
+// proposeExpiry proposes the command with which a leader deletes an expired key. It first registers the
 // command like a client's write, because the checker accepts only commands that someone has sent.
-func (c *clients) expire(n *node, data []byte, propose func([]byte) error) error {
+func (c *clients) proposeExpiry(n *node, data []byte, propose func([]byte) error) error {
 	cmd, err := kvstore.Decode(data)
 	if err != nil {
 		fail(codecRoundTrip, "the deletion of an expired key does not decode: %v", err)
@@ -80,10 +80,10 @@ func (c *clients) expire(n *node, data []byte, propose func([]byte) error) error
 	c.register(op, data)
 	c.commands[op.sum].sent++
 	if err := propose(data); err != nil {
-		c.refuse(op)
+		c.recordRejection(op)
 		return err
 	}
-	c.w.note("deletes an expired key", n, op.sum)
+	c.w.traceEvent("deletes an expired key", n, op.sum)
 	return nil
 }
 
@@ -104,8 +104,8 @@ func (c *clients) recordExpiry(op *operation, deleted bool) {
 // still the leader.
 func (c *clients) renew(op *operation, then func(*operation)) {
 	n := op.node
-	c.w.note("is asked to renew", n, uint64(len(c.history)))
-	n.input(func() {
+	c.w.traceEvent("is asked to renew", n, uint64(len(c.history)))
+	n.handleInput(func() {
 		n.replica.ReadAsLeader(func(err error) { c.finishRenewal(op, err, then) })
 	})
 }
@@ -125,20 +125,20 @@ func (c *clients) finishRenewal(op *operation, err error, then func(*operation))
 			c.w.marks.hit(markRenewalWaits)
 		}
 	case !rejected:
-		fail(trueAnswers, "a renewal ends in %v", err)
+		fail(trueResults, "a renewal ends in %v", err)
 	}
-	clientWaits := c.answer(op)
+	clientWaits := c.recordReturn(op)
 	if !clientWaits {
 		return
 	}
-	op.outcome = refused
+	op.outcome = outcomeRejected
 	if settled {
-		op.outcome = done
+		op.outcome = outcomeDone
 		op.result.Index = setIndex
 	}
 	if settled && ttl > 0 {
 		c.w.marks.hit(markRenewed)
-		c.promise(setIndex, op.sentAt, ttl)
+		c.recordTTLPromise(setIndex, op.sentAt, ttl)
 	}
 	c.finish(op, then)
 }

@@ -20,7 +20,7 @@ func (w *world) beginFaults() {
 	if p.growth == growsBeforeFaults {
 		begin = 2 * second
 	}
-	w.at(begin, func() {
+	w.schedule(begin, func() {
 		w.repeat(p.partitionEvery, w.partition)
 		w.repeat(p.parkEvery, w.park)
 		w.repeat(p.swizzleEvery, w.swizzle)
@@ -32,8 +32,8 @@ func (w *world) beginFaults() {
 		w.repeat(p.fullEvery, w.fillDisk)
 		w.repeat(p.slowEvery, w.slowDisk)
 		w.repeat(p.changeEvery, w.changeMembers)
-		w.repeat(p.raiseEvery, w.raise)
-		w.repeat(second, w.foreignNodeCalls)
+		w.repeat(p.raiseEvery, w.raiseVersion)
+		w.repeat(second, w.callFromForeignCluster)
 		w.beginScenario()
 	})
 }
@@ -44,7 +44,7 @@ func (w *world) repeat(mean int64, happen func()) {
 	if mean == 0 {
 		return
 	}
-	w.at(w.rand.exponential(mean), func() {
+	w.schedule(w.rand.exponential(mean), func() {
 		if !w.faultFree {
 			happen()
 			w.repeat(mean, happen)
@@ -55,7 +55,7 @@ func (w *world) repeat(mean int64, happen func()) {
 // scheduleFaultEnd schedules the end of a fault. If the fault phase is over by then, end is not
 // called, because checkRecovery has decided which faults remain.
 func (w *world) scheduleFaultEnd(delay int64, end func()) {
-	w.at(delay, func() {
+	w.schedule(delay, func() {
 		if !w.faultFree {
 			end()
 		}
@@ -111,7 +111,7 @@ func (w *world) pause() {
 	n := w.anyNodeOrLeader()
 	w.marks.hit(markPaused)
 	n.pausedUntil = min(w.profile.faultTime, w.now+w.rand.exponential(w.profile.pauseMean))
-	w.note("FAULT: paused for µs", n, uint64(n.pausedUntil-w.now))
+	w.traceEvent("FAULT: paused for µs", n, uint64(n.pausedUntil-w.now))
 }
 
 var errDisk = errors.New("input/output error")
@@ -145,8 +145,8 @@ func (w *world) fillDisk() {
 	}
 	w.marks.hit(markDiskFull)
 	n.disk.Full = simdisk.NoGrowth + simdisk.Fullness(w.rand.IntN(2))
-	w.note("FAULT: its disk is full", n)
-	w.at(w.rand.exponential(w.profile.fullMean), func() { n.disk.Full = simdisk.HasRoom })
+	w.traceEvent("FAULT: its disk is full", n)
+	w.schedule(w.rand.exponential(w.profile.fullMean), func() { n.disk.Full = simdisk.HasRoom })
 }
 
 // slowDisk makes a random server's disk slow, or makes it hang, for a while.
@@ -154,14 +154,14 @@ func (w *world) slowDisk() {
 	n := w.anyNodeOrLeader()
 	if w.rand.oneIn(3) {
 		w.marks.hit(markDiskHung)
-		w.note("FAULT: its disk hangs", n)
-		n.slowLog, n.slowFiles = true, true
-		w.scheduleFaultEnd(w.rand.between(100, 6000)*millisecond, n.drainDisk)
+		w.traceEvent("FAULT: its disk hangs", n)
+		n.logStalled, n.snapshotsStalled = true, true
+		w.scheduleFaultEnd(w.rand.between(100, 6000)*millisecond, n.resumeDisk)
 		return
 	}
 	w.marks.hit(markDiskSlow)
 	n.slowUntil = w.now + w.rand.between(100, 3000)*millisecond
-	w.note("FAULT: its disk is slow", n)
+	w.traceEvent("FAULT: its disk is slow", n)
 }
 
 // delayFlush sometimes postpones the next Flush of a candidate that has requested votes. The inputs
@@ -183,7 +183,7 @@ func (n *node) delayFlush() {
 	}
 	w.marks.hit(markLargeBatch)
 	n.batchUntil = min(w.profile.faultTime, w.now+w.rand.between(10, 6*electionTicks)*tickPeriod)
-	w.note("FAULT: it does not Flush for µs", n, uint64(n.batchUntil-w.now))
+	w.traceEvent("FAULT: it does not Flush for µs", n, uint64(n.batchUntil-w.now))
 	for range 4 {
 		w.scheduleInGeneration(w.rand.between(0, n.batchUntil-w.now), n, func() { w.sendOneOperation(opSet, n) })
 	}

@@ -57,7 +57,7 @@ func TestCallsReachOnlyTheServerTheyAreFor(t *testing.T) {
 	assert.Same(t, wiped, w.network.dial(w.nodes[0], wiped.id), "the server at its address refuses")
 	assert.Same(t, w.nodes[3], w.network.dial(w.nodes[0], w.nodes[3].id))
 	for range 10 {
-		w.foreignNodeCalls()
+		w.callFromForeignCluster()
 	}
 	assert.Empty(t, w.nodes[0].view.Leader)
 }

@@ -29,14 +29,14 @@ func (nw *network) dial(from *node, to raft.NodeID) *node {
 	intended := nw.w.find(to)
 	reached := nw.serverAtAddressOf(intended)
 	conn := connection{from.id, to, reached}
-	accepted, cached := nw.accepted[conn]
+	accepted, cached := nw.handshakes[conn]
 	if !cached {
 		err := rpc.Meet(from.identity(), reached.identity(), to)
 		accepted = err == nil
 		if !accepted && reached == intended {
 			fail(memberNotRejected, "%v refuses %v: %v", reached, from, err)
 		}
-		nw.accepted[conn] = accepted
+		nw.handshakes[conn] = accepted
 	}
 	if !accepted {
 		nw.w.marks.hit(markTakenAddress)
@@ -56,10 +56,10 @@ func (nw *network) serverAtAddressOf(n *node) *node {
 	return n
 }
 
-// foreignNodeCalls has the leader of another cluster mistake a random server for its own follower.
+// callFromForeignCluster has the leader of another cluster mistake a random server for its own follower.
 // The handshake must reject that leader. If the handshake succeeds, the foreign leader overwrites
 // the server's whole log in a later term, which makes a safety check fail.
-func (w *world) foreignNodeCalls() {
+func (w *world) callFromForeignCluster() {
 	n := w.anyNode()
 	if !n.up {
 		return
@@ -72,6 +72,6 @@ func (w *world) foreignNodeCalls() {
 	for i := range n.view.log.last() + 1 {
 		a.Entries = append(a.Entries, raft.Entry{Index: i + 1, Term: a.Term, Kind: raft.EntryNoop})
 	}
-	w.check.touched(n, 1, a.Entries[len(a.Entries)-1].Index)
-	n.input(func() { n.replica.AppendEntries(a, func(raft.AppendEntriesReply) {}) })
+	w.check.trackReceivedEntries(n, 1, a.Entries[len(a.Entries)-1].Index)
+	n.handleInput(func() { n.replica.AppendEntries(a, func(raft.AppendEntriesReply) {}) })
 }

@@ -38,9 +38,9 @@ var registerModel = porcupine.Model{
 // overlap all later operations.
 //
 // A keyed write with a position (see idempotency.go) appears once, at its only execution.
-// checkKeyedAnswers checks that this execution lies between the first attempt and the final result.
+// checkKeyedLinearizable checks that this execution lies between the first attempt and the final result.
 func (c *clients) checkHistory() {
-	c.checkKeyedAnswers()
+	c.checkKeyedLinearizable()
 	var keys []string
 	byKey := map[string][]porcupine.Operation{} // iterated through keys, for a deterministic order
 	add := func(op *operation, from, to int64) {
@@ -56,8 +56,8 @@ func (c *clients) checkHistory() {
 	}
 	for _, op := range c.history {
 		switch {
-		case op.kind == opGet && op.outcome == done:
-			add(op, op.call, op.ret)
+		case op.kind == opGet && op.outcome == outcomeDone:
+			add(op, op.calledAt, op.returnedAt)
 		case op.kind == opSet && op.unknown && c.commands[op.sum].committed == 0:
 			c.w.marks.hit(markWriteLost)
 		}

@@ -40,9 +40,9 @@ const (
 	keyedRetryDelay  = 50 * millisecond
 )
 
-// drawsKey decides whether a write gets an idempotency key. In a run with mixed versions, clients
+// drawHasIdempotencyKey decides whether a write gets an idempotency key. In a run with mixed versions, clients
 // use no keys until a cluster version that supports them is committed.
-func (c *clients) drawsKey() bool {
+func (c *clients) drawHasIdempotencyKey() bool {
 	p := &c.w.profile
 	confs := c.w.check.configurations
 	mixedVersions := p.raiseEvery != 0
@@ -84,15 +84,15 @@ func (c *clients) retryKeyed(op *operation, attemptsLeft int) {
 	w := c.w
 	next := sync.OnceFunc(func() {
 		if op.keyed.ret > 0 || attemptsLeft == 1 {
-			c.think(op.client)
+			c.scheduleOperation(op.client)
 			return
 		}
-		w.at(w.rand.exponential(keyedRetryDelay), func() { c.retryKeyed(op, attemptsLeft-1) })
+		w.schedule(w.rand.exponential(keyedRetryDelay), func() { c.retryKeyed(op, attemptsLeft-1) })
 	})
 	c.sendKeyed(*op, next)
-	w.at(w.profile.clientTimeout, next)
+	w.schedule(w.profile.clientTimeout, next)
 	if w.rand.IntN(3) == 0 {
-		w.at(w.rand.exponential(w.profile.copyDelay), func() { c.sendKeyed(*op, func() {}) })
+		w.schedule(w.rand.exponential(w.profile.copyDelay), func() { c.sendKeyed(*op, func() {}) })
 	}
 }
 
@@ -102,23 +102,23 @@ func (c *clients) sendKeyed(op operation, then func()) {
 	if w.faultFree {
 		return
 	}
-	op.node = w.nodes[c.hints[op.client]]
+	op.node = w.nodes[c.leaderHints[op.client]]
 	if w.rand.IntN(5) == 0 || !op.node.up {
 		op.node = w.anyNode()
 	}
-	send := c.ask
+	send := c.submit
 	if w.rand.perMille(w.profile.accepted) {
-		op.accepted = new(accepted)
+		op.accepted = new(acceptedWrite)
 		send = c.accept
 	}
 	send(&op, func(*operation) { then() })
 }
 
-// answered records the first result that reaches the client as the final result, which ends the
+// recordResult records the first result that reaches the client as the final result, which ends the
 // retries. Every outcome except UnknownSession is final, even StalePosition.
-func (write *keyedWrite) answered(op *operation) {
+func (write *keyedWrite) recordResult(op *operation) {
 	if write.ret == 0 && op.result.Outcome != kvstore.UnknownSession {
-		write.ret = op.ret
+		write.ret = op.returnedAt
 		write.final = op.result
 		write.final.Replayed = false
 	}
@@ -175,9 +175,9 @@ func (c *clients) checkKeyed(op *operation, i raft.Index, before keyState, resul
 func (n *node) markKeyed(write *keyedWrite, result kvstore.Result) {
 	if result.Replayed {
 		switch {
-		case write.index <= n.loaded:
+		case write.index <= n.loadedIndex:
 			n.w.marks.hit(markReplayedAfterRestart)
-		case write.index <= n.installed:
+		case write.index <= n.installedIndex:
 			n.w.marks.hit(markReplayedAfterInstall)
 		}
 	}
@@ -186,11 +186,11 @@ func (n *node) markKeyed(write *keyedWrite, result kvstore.Result) {
 	}
 }
 
-// checkKeyedAnswers checks that all attempts of a write with a position act as one linearizable
+// checkKeyedLinearizable checks that all attempts of a write with a position act as one linearizable
 // operation. The write's only execution must lie between the first attempt and the final result,
 // and must have produced that result. A write with an unknown outcome is not checked, because it
 // may be executed at any later time, or never.
-func (c *clients) checkKeyedAnswers() {
+func (c *clients) checkKeyedLinearizable() {
 	for _, write := range c.keyed {
 		outcomeUnknown := write.ret == 0 || write.final.Outcome == kvstore.StalePosition
 		if !write.request.HasPosition || outcomeUnknown {

@@ -30,7 +30,7 @@ func quietWorld() *world {
 func committedWorld() (*world, *node) {
 	w := quietWorld()
 	n := w.nodes[0]
-	w.check.durable(n, raft.Save{Seq: 1, Term: 2, Entries: []raft.Entry{entry(2, 2, "a")}})
+	w.check.trackDurableSave(n, raft.Save{Seq: 1, Term: 2, Entries: []raft.Entry{entry(2, 2, "a")}})
 	w.check.committed = []commitment{{n.model.durable.at(1), 1}, {n.model.durable.at(2), 2}}
 	w.check.configurations = []configurationAt{{1, n.view.Configuration}}
 	n.model.submitted = n.model.durable.clone()

@@ -28,20 +28,20 @@ type pendingSave struct {
 
 // Save implements replica.Disk.
 func (l *logWriter) Save(save raft.Save, done func(error)) {
-	if l.n.w.played() {
+	if l.n.w.isScripted() {
 		l.n.w.stage.reportSave(l.n, save)
 	}
-	l.n.w.check.submits(l.n, save)
+	l.n.w.check.checkSubmittedSave(l.n, save)
 	l.queue = append(l.queue, pendingSave{save, done})
 	if len(l.batch) > 0 {
 		l.n.w.marks.hit(markSavesQueued)
 	}
-	l.next()
+	l.scheduleWrite()
 }
 
-// next schedules a write of all queued Saves, unless the disk is busy or stalled.
-func (l *logWriter) next() {
-	if l.busy || len(l.queue) == 0 || l.n.slowLog {
+// scheduleWrite schedules a write of all queued Saves, unless the disk is busy or stalled.
+func (l *logWriter) scheduleWrite() {
+	if l.busy || len(l.queue) == 0 || l.n.logStalled {
 		return
 	}
 	l.busy = true
@@ -85,16 +85,16 @@ func (l *logWriter) write() {
 	if hasSnapshot && len(l.n.logFiles()) < segmentsBefore {
 		w.marks.hit(markSegmentsRemoved)
 	}
-	l.planSync()
+	l.scheduleSync()
 	if w.rand.perMille(w.profile.crashAtEdge) {
 		l.n.crash(crashAfterWrite)
 	}
 }
 
-// planSync schedules the sync of the current batch. It may be called again for the same batch when
+// scheduleSync schedules the sync of the current batch. It may be called again for the same batch when
 // the disk becomes fast again. Only the earlier of the two events then syncs.
-func (l *logWriter) planSync() {
-	if l.n.slowLog {
+func (l *logWriter) scheduleSync() {
+	if l.n.logStalled {
 		return
 	}
 	planned := l.syncs
@@ -118,7 +118,7 @@ func (l *logWriter) sync() {
 	l.batch = nil
 	l.busy = false
 	for _, p := range batch {
-		w.check.durable(l.n, p.save)
+		w.check.trackDurableSave(l.n, p.save)
 	}
 	w.traceDetail("has synced Saves up to", l.n, batch[len(batch)-1].save.Seq)
 	if w.rand.perMille(w.profile.crashAtEdge) {
@@ -129,7 +129,7 @@ func (l *logWriter) sync() {
 	if !up {
 		return
 	}
-	l.next()
+	l.scheduleWrite()
 	if !l.busy && w.profile.markIdle {
 		w.scheduleInGeneration(100*millisecond, l.n, l.markIdle)
 	}
@@ -157,7 +157,7 @@ func (l *logWriter) report() bool {
 	for len(l.durable) > 0 {
 		p := l.durable[0]
 		l.durable = l.durable[1:]
-		up := l.n.input(func() { p.done(nil) })
+		up := l.n.handleInput(func() { p.done(nil) })
 		if !up {
 			return false
 		}
@@ -172,7 +172,7 @@ func (l *logWriter) markIdle() {
 		return
 	}
 	if err := l.n.dir.Log().MarkIdle(); err != nil {
-		l.n.w.check.logFails(l.n, err)
+		l.n.w.check.checkWALError(l.n, err)
 		l.n.failed = err
 		l.n.finishStep()
 	}
@@ -181,10 +181,10 @@ func (l *logWriter) markIdle() {
 // fail reports a disk error to the replica, and checks that the process then ends. It must end,
 // because the contents of the disk are unknown after a failed sync.
 func (l *logWriter) fail(err error) {
-	l.n.w.check.logFails(l.n, err)
+	l.n.w.check.checkWALError(l.n, err)
 	l.n.w.marks.hit(markDiskFailed)
 	batch := l.batch
-	l.n.input(func() { batch[0].done(err) })
+	l.n.handleInput(func() { batch[0].done(err) })
 	if l.n.up {
 		fail(diskFailureEndsProcess, "%v goes on after %v", l.n, err)
 	}

@@ -26,7 +26,7 @@ var (
 	markUncommittedTail     = newMark("elections won with an uncommitted tail")
 	markGroupCommit         = newMark("several Saves in one frame")
 	markSavesQueued         = newMark("Saves queued behind a write")
-	markReplyAtOnce         = newMark("heartbeats answered before the disk")
+	markReplyBeforeSync     = newMark("heartbeats answered before the disk")
 	markDuplicate           = newMark("packets repeated late")
 	markTornBatch           = newMark("unsynced frames lost at a crash")
 	markTornFrame           = newMark("torn frames repaired")
@@ -55,7 +55,7 @@ var (
 	markSnapshotFailed      = newMark("snapshots that failed")
 	markOwnSnapshotObsolete = newMark("own snapshots that were older than a received one")
 	markLaterChunk          = newMark("chunks after the first")
-	markTransferAgain       = newMark("snapshots sent again from the beginning")
+	markSnapshotResent      = newMark("snapshots sent again from the beginning")
 	markSnapshotRejected    = newMark("received snapshots refused")
 	markInstalledDivergent  = newMark("snapshots installed over a divergent log")
 	markInstalledSuffix     = newMark("snapshots installed with entries after them")
@@ -156,7 +156,7 @@ func (m marks) String() string {
 // markOfRule has a mark for each rule by which the core makes a transition.
 var markOfRule = func() map[raft.Rule]mark {
 	marks := map[raft.Rule]mark{}
-	for _, rule := range slices.Sorted(maps.Keys(phrases)) {
+	for _, rule := range slices.Sorted(maps.Keys(rulePhrases)) {
 		if rule == raft.RuleLostEntries {
 			continue // A correct server never loses entries.
 		}

@@ -9,12 +9,12 @@ import (
 // This file simulates the network: it loses, duplicates and delays packets. It also implements the
 // replica's Transport. Read it after node.go.
 
-// message identifies the type of an RPC message. Each request is directly followed by its reply,
+// messageKind identifies the type of an RPC message. Each request is directly followed by its reply,
 // so requests have odd values and replies have even values.
-type message uint8
+type messageKind uint8
 
 const (
-	noMessage message = iota
+	noMessage messageKind = iota
 	requestVote
 	requestVoteReply
 	appendEntries
@@ -33,7 +33,7 @@ var messageNames = [numMessageKinds]string{
 	"InstallSnapshotReply", "TimeoutNow", "TimeoutNowReply", "ReadIndex", "ReadIndexReply",
 }
 
-func (m message) isReply() bool { return m%2 == 0 }
+func (m messageKind) isReply() bool { return m%2 == 0 }
 
 // network carries packets between servers, and loses, duplicates, delays and reorders them. Even
 // two requests on the same link may overtake each other. That happens in production when a
@@ -48,26 +48,26 @@ type network struct {
 
 	parked  parked
 	uplinks []int64 // for each server, when its last large packet will have left
-	// epoch is incremented to drop all packets that are in flight.
-	epoch int
-	// accepted caches the outcome of each handshake. Never range over it: the order is random.
-	accepted map[connection]bool
+	// purges is incremented to drop all packets that are in flight.
+	purges int
+	// handshakes caches the outcome of each handshake. Never range over it: the order is random.
+	handshakes map[connection]bool
 
-	readIndexCalls int // number of ReadIndex requests that have arrived
-	// lateAt is the last time in the recovery phase at which a packet from the fault phase arrived
+	readIndexRequests int // number of ReadIndex requests that have arrived
+	// deposingPacketAt is the last time in the recovery phase at which a packet from the fault phase arrived
 	// that may end the leader's term.
-	lateAt int64
+	deposingPacketAt int64
 }
 
 // parked holds back all messages of one kind on one link, until unpark releases them.
 type parked struct {
 	from, to *node
-	kind     message
+	kind     messageKind
 	held     []func()
 }
 
 func newNetwork(w *world) *network {
-	nw := &network{w: w, accepted: map[connection]bool{}}
+	nw := &network{w: w, handshakes: map[connection]bool{}}
 	nodes := w.profile.maxNodes()
 	for range nodes {
 		nw.cut = append(nw.cut, make([]bool, nodes))
@@ -80,7 +80,7 @@ func newNetwork(w *world) *network {
 
 // carry sends a packet and calls arrive when it arrives, which may be never or twice. The flag old
 // says that the packet belongs to a call from the fault phase.
-func (nw *network) carry(m message, from, to *node, old bool, arrive func()) {
+func (nw *network) carry(m messageKind, from, to *node, old bool, arrive func()) {
 	w, p := nw.w, &nw.w.profile
 	if w.faultFree {
 		nw.deliver(m, from, to, old, nw.delay(m), arrive)
@@ -124,7 +124,7 @@ func (nw *network) reserveUplink(from *node, size int) int64 {
 }
 
 // delay draws the travel time of a packet.
-func (nw *network) delay(m message) int64 {
+func (nw *network) delay(m messageKind) int64 {
 	w, p := nw.w, &nw.w.profile
 	if w.faultFree {
 		return w.rand.between(millisecond/5, 2*millisecond)
@@ -138,22 +138,22 @@ func (nw *network) delay(m message) int64 {
 
 // deliver schedules the arrival of a packet. The packet is lost if, by then, its link has
 // overflowed or is cut, or its receiver is down.
-func (nw *network) deliver(m message, from, to *node, old bool, delay int64, arrive func()) {
+func (nw *network) deliver(m messageKind, from, to *node, old bool, delay int64, arrive func()) {
 	w := nw.w
 	if clogged := nw.clogs[from.place][to.place] - w.now; clogged > delay {
 		delay = clogged + w.rand.between(0, millisecond)
 	}
 	p := nw.enter(from, to)
-	purgesBefore := nw.epoch
-	w.atNode(delay, to, func() {
+	purgesBefore := nw.purges
+	w.scheduleOnNode(delay, to, func() {
 		overflowed := !nw.leave(from, to, p)
-		purged := nw.epoch != purgesBefore
+		purged := nw.purges != purgesBefore
 		if overflowed || purged || !to.up || nw.cut[from.place][to.place] {
 			w.traceMessage("the network loses", m, from, to, nil)
 			return
 		}
 		if w.faultFree && old && w.mayDepose(m, to) {
-			nw.lateAt = w.now
+			nw.deposingPacketAt = w.now
 		}
 		arrive()
 	})
@@ -167,7 +167,7 @@ func (nw *network) deliver(m message, from, to *node, old bool, delay int64, arr
 //   - The packet wakes up a removed server, which then campaigns without a pre-vote.
 //
 // A leader that steps down because of any other old packet has a bug.
-func (w *world) mayDepose(m message, to *node) bool {
+func (w *world) mayDepose(m messageKind, to *node) bool {
 	leader := w.leader()
 	if leader == nil {
 		return false
@@ -186,8 +186,8 @@ func (nw *network) unpark() {
 	}
 }
 
-// mend restores all links that are cut.
-func (nw *network) mend() {
+// endPartitions restores all links that are cut.
+func (nw *network) endPartitions() {
 	for k := range nw.cut {
 		clear(nw.cut[k])
 	}
@@ -195,7 +195,7 @@ func (nw *network) mend() {
 
 // heal ends all partitions, clogs and parking. Packets in flight still arrive.
 func (nw *network) heal() {
-	nw.mend()
+	nw.endPartitions()
 	for k := range nw.clogs {
 		clear(nw.clogs[k])
 	}
@@ -219,10 +219,10 @@ func (t *transport) Configure(c raft.Configuration) {
 
 // RequestVote implements replica.Transport.
 func (t *transport) RequestVote(to raft.NodeID, a raft.RequestVoteArgs, done func(raft.RequestVoteReply, error)) {
-	t.n.w.check.sendsRequestVote(t.n, a)
+	t.n.w.check.checkRequestVote(t.n, a)
 	serve := func(dest *node, a raft.RequestVoteArgs, reply func(raft.RequestVoteReply)) {
 		dest.replica.RequestVote(a, func(rep raft.RequestVoteReply) {
-			dest.w.check.repliesVote(dest, a, rep)
+			dest.w.check.checkRequestVoteReply(dest, a, rep)
 			reply(rep)
 		})
 	}
@@ -231,13 +231,13 @@ func (t *transport) RequestVote(to raft.NodeID, a raft.RequestVoteArgs, done fun
 
 // AppendEntries implements replica.Transport.
 func (t *transport) AppendEntries(to raft.NodeID, a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply, error)) {
-	t.n.w.check.sendsAppendEntries(t.n, a)
+	t.n.w.check.checkAppendEntries(t.n, a)
 	serve := func(dest *node, a raft.AppendEntriesArgs, reply func(raft.AppendEntriesReply)) {
 		dest.leaderHeardAt = dest.w.now
 		acked := ackOf(a) // computed first, because the replica may modify a.Entries
-		dest.w.check.touched(dest, a.PrevLogIndex+1, a.PrevLogIndex+raft.Index(len(a.Entries)))
+		dest.w.check.trackReceivedEntries(dest, a.PrevLogIndex+1, a.PrevLogIndex+raft.Index(len(a.Entries)))
 		dest.replica.AppendEntries(a, func(rep raft.AppendEntriesReply) {
-			dest.w.check.repliesAppendEntries(dest, acked, rep)
+			dest.w.check.checkAppendEntriesReply(dest, acked, rep)
 			reply(rep)
 		})
 	}
@@ -246,17 +246,17 @@ func (t *transport) AppendEntries(to raft.NodeID, a raft.AppendEntriesArgs, done
 
 // ReadIndex implements replica.Transport.
 func (t *transport) ReadIndex(to raft.NodeID, a raft.ReadIndexArgs, done func(raft.ReadIndexReply, error)) {
-	call(t.n, to, readIndex, readCodec, a, t.n.w.check.readIndexAnswer(t.n, done), answerReadIndex)
+	call(t.n, to, readIndex, readCodec, a, t.n.w.check.trackReadIndexReply(t.n, done), serveReadIndex)
 }
 
 // InstallSnapshot implements replica.Transport.
 func (t *transport) InstallSnapshot(to raft.NodeID, a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply, error)) {
-	t.n.w.check.sendsChunk(t.n, a)
+	t.n.w.check.checkInstallSnapshot(t.n, a)
 	serve := func(dest *node, a raft.InstallSnapshotArgs, reply func(raft.InstallSnapshotReply)) {
 		dest.leaderHeardAt = dest.w.now
-		dest.snapshots.chunk = source{a.Term, a.LeaderID, a.LastIncludedIndex}
+		dest.snapshots.chunkSource = snapshotSource{a.Term, a.LeaderID, a.LastIncludedIndex}
 		dest.replica.InstallSnapshot(a, func(rep raft.InstallSnapshotReply) {
-			dest.w.check.repliesInstallSnapshot(dest, a, rep)
+			dest.w.check.checkInstallSnapshotReply(dest, a, rep)
 			reply(rep)
 		})
 	}
@@ -265,10 +265,10 @@ func (t *transport) InstallSnapshot(to raft.NodeID, a raft.InstallSnapshotArgs, 
 
 // TimeoutNow implements replica.Transport.
 func (t *transport) TimeoutNow(to raft.NodeID, a raft.TimeoutNowArgs, done func(raft.TimeoutNowReply, error)) {
-	t.n.w.check.sendsTimeoutNow(t.n, t.n.w.find(to), a)
+	t.n.w.check.checkTimeoutNow(t.n, t.n.w.find(to), a)
 	serve := func(dest *node, a raft.TimeoutNowArgs, reply func(raft.TimeoutNowReply)) {
 		dest.replica.TimeoutNow(a, func(rep raft.TimeoutNowReply) {
-			dest.w.check.repliesTerm(dest, rep.Term)
+			dest.w.check.checkReplyTerm(dest, rep.Term)
 			reply(rep)
 		})
 	}

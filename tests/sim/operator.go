@@ -11,8 +11,8 @@ import (
 // leadership at random times. By the end of a run, the members must be the servers that the
 // operator wants. A first reading can skip this file.
 
-// wanted returns the servers that the operator wants as members.
-func (w *world) wanted() []*node {
+// wantedNodes returns the servers that the operator wants as members.
+func (w *world) wantedNodes() []*node {
 	return slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return !n.wanted })
 }
 
@@ -20,7 +20,7 @@ func (w *world) wanted() []*node {
 func (w *world) beginReconciling() {
 	if !w.reconciling {
 		w.reconciling = true
-		w.at(0, w.reconcileMembers)
+		w.schedule(0, w.reconcileMembers)
 	}
 }
 
@@ -30,7 +30,7 @@ func (w *world) reconcileMembers() {
 	if w.survivors != nil {
 		return
 	}
-	w.at(w.rand.between(10, 100)*millisecond, w.reconcileMembers)
+	w.schedule(w.rand.between(10, 100)*millisecond, w.reconcileMembers)
 	w.replaceUnrecoverable()
 	leader := w.leader()
 	if leader == nil {
@@ -49,7 +49,7 @@ func (w *world) reconcileMembers() {
 		w.remove(leader, w.nodes[unwanted])
 	case !w.faultFree && w.rand.oneIn(20):
 		// Adding a server that is already a member must be harmless.
-		w.add(leader, drawFrom(w.rand, w.wanted()...))
+		w.add(leader, drawFrom(w.rand, w.wantedNodes()...))
 	}
 }
 
@@ -57,7 +57,7 @@ func (w *world) reconcileMembers() {
 // committed.
 func (w *world) replaceUnrecoverable() {
 	for _, n := range w.nodes {
-		if n.dead && !n.wiped && !w.check.isMember(n.id) {
+		if n.unrecoverable && !n.wiped && !w.check.isMember(n.id) {
 			w.marks.hit(markCorruptedReplaced)
 			w.wipe(n)
 		}
@@ -81,16 +81,16 @@ func (w *world) changeMembers() {
 // removes an unknown server, adds a removed server again, or removes a member. A removed member
 // may be marked for replacement.
 func (w *world) changeOnce(at *node) {
-	members := w.wanted()
+	members := w.wantedNodes()
 	mayRemove := len(members) > 1 && w.profile.maxCorrupted == 0
 	switch k := w.rand.IntN(100); {
 	case k < 20:
 		w.transfer(at)
 	case k < 25:
 		removeUnknown := func(done func(error)) { at.replica.RemoveServer("unknown.1", done) }
-		w.ask(at, removeUnknown, func(err error) {
+		w.sendOperatorRequest(at, removeUnknown, func(err error) {
 			if err == nil {
-				fail(trueAnswers, "%v has removed a server that does not exist", at)
+				fail(trueResults, "%v has removed a server that does not exist", at)
 			}
 		})
 	case k < 50:
@@ -124,11 +124,11 @@ func (w *world) changeOnce(at *node) {
 func (w *world) wipe(n *node) {
 	// In the recovery phase, the operator replaces only servers that cannot start, and only if all
 	// servers are meant to recover.
-	allowed := !w.faultFree || (n.dead && w.survivors == nil)
+	allowed := !w.faultFree || (n.unrecoverable && w.survivors == nil)
 	if n.wiped || !allowed || len(w.nodes) == w.profile.maxNodes() {
 		return
 	}
-	w.note("IS WIPED", n)
+	w.traceEvent("IS WIPED", n)
 	if n.up {
 		n.crash(crashAnytime)
 	}
@@ -137,7 +137,7 @@ func (w *world) wipe(n *node) {
 
 // replaceMachine retires n, and starts a new server with an empty disk on n's machine.
 func (w *world) replaceMachine(n *node) {
-	n.phase++ // cancels any scheduled restart
+	n.generation++ // cancels any scheduled restart
 	n.wiped = true
 	replacement := newNode(w, len(w.nodes), n.name)
 	replacement.wanted = true
@@ -147,16 +147,16 @@ func (w *world) replaceMachine(n *node) {
 	replacement.start()
 }
 
-// ask sends an operator's request to n, and passes the result to onResult. The request must get
+// sendOperatorRequest sends an operator's request to n, and passes the result to onResult. The request must get
 // exactly one result, unless n crashes.
-func (w *world) ask(n *node, request func(done func(error)), onResult func(error)) {
+func (w *world) sendOperatorRequest(n *node, request func(done func(error)), onResult func(error)) {
 	results := 0
 	n.operatorRequests++
-	n.input(func() {
+	n.handleInput(func() {
 		request(func(err error) {
 			results++
 			if results > 1 {
-				fail(oneAnswer, "%v answers the operator twice", n)
+				fail(respondsOnce, "%v answers the operator twice", n)
 			}
 			n.operatorRequests--
 			onResult(err)
@@ -167,51 +167,51 @@ func (w *world) ask(n *node, request func(done func(error)), onResult func(error
 	}
 }
 
-// isOneOf reports whether err is an error that any operator request may return, or is in others.
-func isOneOf(err error, others ...error) bool {
+// isExpectedError reports whether err is an error that any operator request may return, or is in others.
+func isExpectedError(err error, others ...error) bool {
 	expected := append(others, raft.ErrNotLeader, raft.ErrConfigurationBusy, raft.ErrOutcomeUnknown, raft.ErrStopped)
 	return slices.ContainsFunc(expected, func(target error) bool { return errors.Is(err, target) })
 }
 
 func (w *world) add(leader, n *node) {
 	w.onAdd(n)
-	w.note("is asked to add", leader, uint64(n.place+1))
+	w.traceEvent("is asked to add", leader, uint64(n.place+1))
 	w.recorder.write("add %v at %v", n, leader)
-	w.ask(leader, func(done func(error)) { leader.replica.AddLearner(n.member(), done) }, func(err error) {
-		if err != nil && !isOneOf(err) {
-			fail(trueAnswers, "adding %v ends in %v", n, err)
+	w.sendOperatorRequest(leader, func(done func(error)) { leader.replica.AddLearner(n.member(), done) }, func(err error) {
+		if err != nil && !isExpectedError(err) {
+			fail(trueResults, "adding %v ends in %v", n, err)
 		}
 	})
 }
 
 func (w *world) remove(leader, n *node) {
-	w.note("is asked to remove", leader, uint64(n.place+1))
+	w.traceEvent("is asked to remove", leader, uint64(n.place+1))
 	w.recorder.write("remove %v at %v", n, leader)
-	w.ask(leader, func(done func(error)) { leader.replica.RemoveServer(n.id, done) }, func(err error) {
-		w.removed(leader, n, err)
+	w.sendOperatorRequest(leader, func(done func(error)) { leader.replica.RemoveServer(n.id, done) }, func(err error) {
+		w.onRemovalResult(leader, n, err)
 	})
 }
 
-// removed checks the result of a request to remove n, and wipes n if it is to be replaced. An
+// onRemovalResult checks the result of a request to remove n, and wipes n if it is to be replaced. An
 // operator wipes a machine after success or ErrUnknownMember, so both results must reflect a
 // committed configuration.
-func (w *world) removed(leader, n *node, err error) {
+func (w *world) onRemovalResult(leader, n *node, err error) {
 	switch {
 	case err == nil, errors.Is(err, raft.ErrUnknownMember):
-		w.check.step(leader) // The checker may not have seen the commit of the removal yet.
+		w.check.checkStep(leader) // The checker may not have seen the commit of the removal yet.
 		confs := w.check.configurationsUpTo(leader.replica.Raft().Status().CommitIndex)
 		if len(confs) > 0 {
 			latest := confs[len(confs)-1]
 			if _, member := latest.Member(n.id); member {
-				fail(trueAnswers, "%v says of the removal of %v: %v; the configuration at %d, which is committed, has it",
+				fail(trueResults, "%v says of the removal of %v: %v; the configuration at %d, which is committed, has it",
 					leader, n, err, latest.index)
 			}
 		}
 		if n.toBeReplaced && !w.check.isMember(n.id) {
-			w.at(w.rand.between(0, 200)*millisecond, func() { w.wipe(n) })
+			w.schedule(w.rand.between(0, 200)*millisecond, func() { w.wipe(n) })
 		}
-	case !isOneOf(err, raft.ErrLastVoter):
-		fail(trueAnswers, "removing %v ends in %v", n, err)
+	case !isExpectedError(err, raft.ErrLastVoter):
+		fail(trueResults, "removing %v ends in %v", n, err)
 	}
 }
 
@@ -224,19 +224,19 @@ func (w *world) transfer(n *node) {
 		to = target.id
 		w.recorder.write("transfer to %v at %v", target, n)
 	}
-	w.note("is asked to transfer its leadership", n)
+	w.traceEvent("is asked to transfer its leadership", n)
 	requestedAt := n.ticks
 	n.transferTicks = append(n.transferTicks, requestedAt)
-	w.ask(n, func(done func(error)) { n.replica.TransferLeadership(to, done) }, func(err error) {
+	w.sendOperatorRequest(n, func(done func(error)) { n.replica.TransferLeadership(to, done) }, func(err error) {
 		k := slices.Index(n.transferTicks, requestedAt)
 		n.transferTicks = slices.Delete(n.transferTicks, k, k+1)
 		switch leads := n.replica.Raft().State() == raft.Leader; {
 		case err == nil && leads && to != n.id:
-			fail(trueAnswers, "%v says that it has transferred its leadership, and leads", n)
+			fail(trueResults, "%v says that it has transferred its leadership, and leads", n)
 		case err == nil && !leads:
 			w.marks.hit(markTransferDone)
-		case err != nil && !isOneOf(err, raft.ErrNoTransfer, raft.ErrUnknownMember):
-			fail(trueAnswers, "a transfer ends in %v", err)
+		case err != nil && !isExpectedError(err, raft.ErrNoTransfer, raft.ErrUnknownMember):
+			fail(trueResults, "a transfer ends in %v", err)
 		}
 	})
 }

@@ -18,10 +18,10 @@ const (
 func (w *world) partition() {
 	kind := w.rand.IntN(partitionKinds)
 	w.marks.hit(markPartition)
-	w.note("FAULT: partition", nil, uint64(kind))
+	w.traceEvent("FAULT: partition", nil, uint64(kind))
 	w.scheduleFaultEnd(50*millisecond+w.rand.exponential(w.profile.partitionMean), func() {
-		w.note("the partition ends", nil)
-		w.network.mend()
+		w.traceEvent("the partition ends", nil)
+		w.network.endPartitions()
 	})
 	if w.profile.rings && w.rand.oneIn(3) {
 		formed := w.ring()
@@ -77,7 +77,7 @@ func (w *world) drawSides(kind int) []int {
 // least four servers, each server hears its nearest neighbours on both sides. Otherwise each
 // server hears the servers that follow it in the ring.
 func (w *world) ring() bool {
-	order := w.wanted()
+	order := w.wantedNodes()
 	n := len(order)
 	if n < 3 {
 		return false
@@ -119,12 +119,12 @@ func (w *world) swizzle() {
 		return
 	}
 	w.marks.hit(markSwizzle)
-	w.note("FAULT: stops links one after the other", nil, uint64(len(links)))
+	w.traceEvent("FAULT: stops links one after the other", nil, uint64(len(links)))
 	step := w.rand.between(10, 1500) * millisecond / int64(len(links))
 	w.rand.Shuffle(len(links), func(i, j int) { links[i], links[j] = links[j], links[i] })
 	begin := w.now
 	for k, place := range w.rand.Perm(len(links)) {
-		w.at(int64(k)*step, func() {
+		w.schedule(int64(k)*step, func() {
 			if !w.faultFree {
 				w.clog(links[place], begin+int64(len(links)+place)*step)
 			}
@@ -152,7 +152,7 @@ func (w *world) park() {
 	from := w.anyNode()
 	to := w.anyNodeOrLeader()
 	w.marks.hit(markParked)
-	m := message(1 + w.rand.IntN(int(numMessageKinds)-1))
+	m := messageKind(1 + w.rand.IntN(int(numMessageKinds)-1))
 	w.network.parked = parked{from: from, to: to, kind: m}
 	w.traceMessage("FAULT: holds back to", m, from, to, nil)
 }
@@ -160,7 +160,7 @@ func (w *world) park() {
 // mute drops all packets from n for a while. The server still receives packets.
 func (w *world) mute(n *node) {
 	w.marks.hit(markPartition)
-	w.note("FAULT: it is not heard", n)
+	w.traceEvent("FAULT: it is not heard", n)
 	for k := range w.nodes {
 		w.network.cut[n.place][k] = true
 	}
@@ -183,7 +183,7 @@ func (w *world) isolateFor(n *node, duration int64) {
 // isolate cuts all links to and from n.
 func (w *world) isolate(n *node) {
 	w.marks.hit(markPartition)
-	w.note("FAULT: isolated", n)
+	w.traceEvent("FAULT: isolated", n)
 	for k := range w.nodes {
 		w.network.cut[n.place][k], w.network.cut[k][n.place] = true, true
 	}

@@ -34,21 +34,21 @@ func (n *node) afterTick() {
 		n.fireTimer()
 	}
 	if n.up && w.rand.perMille(rare.snapshotNow) {
-		n.input(n.takeSnapshot)
+		n.handleInput(n.takeSnapshot)
 	}
 }
 
 // fireTimer fires n's heartbeat timer if n is the leader, and its election timer otherwise.
 func (n *node) fireTimer() {
 	core := n.replica.Raft()
-	n.w.note("has an early timer", n)
+	n.w.traceEvent("has an early timer", n)
 	if core.State() == raft.Leader {
 		n.w.marks.hit(markEarlyHeartbeat)
-		n.input(core.HeartbeatTimeout)
+		n.handleInput(core.HeartbeatTimeout)
 		return
 	}
 	n.w.marks.hit(markEarlyElection)
-	n.input(core.ElectionTimeout)
+	n.handleInput(core.ElectionTimeout)
 }
 
 // takeSnapshot takes a snapshot however short the log is, unless a snapshot is being written.

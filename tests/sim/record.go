@@ -70,7 +70,7 @@ func (r *recorder) arrival(line *int, from, to *node, args any) {
 		r.commands[*line] = strings.Replace(r.commands[*line], "deliver", "repeat", 1)
 	}
 	*line = len(r.commands)
-	r.message("deliver", describe(from, to, args))
+	r.message("deliver", describeRequest(from, to, args))
 }
 
 // rule records the timeout that caused a transition of the core, if a timeout caused it.

@@ -47,7 +47,7 @@ var (
 type outgoingCall[A, R any] struct {
 	from, to       *node
 	generation     uint64 // the caller's generation, which tells whether the caller has restarted
-	kind           message
+	kind           messageKind
 	codec          codec[A, R]
 	done           func(R, error)          // the caller's callback, or nil once the call has ended
 	serve          func(*node, A, func(R)) // the receiver's handler
@@ -58,14 +58,14 @@ type outgoingCall[A, R any] struct {
 
 // call starts an RPC. The request is encoded once and decoded each time that it arrives, so two
 // servers never share memory.
-func call[A, R any](from *node, to raft.NodeID, m message, c codec[A, R], args A, done func(R, error),
+func call[A, R any](from *node, to raft.NodeID, m messageKind, c codec[A, R], args A, done func(R, error),
 	serve func(*node, A, func(R)),
 ) {
 	w := from.w
 	o := &outgoingCall[A, R]{
 		from:           from,
 		to:             w.network.dial(from, to),
-		generation:     from.phase,
+		generation:     from.generation,
 		kind:           m,
 		codec:          c,
 		done:           done,
@@ -73,12 +73,12 @@ func call[A, R any](from *node, to raft.NodeID, m message, c codec[A, R], args A
 		fromFaultPhase: !w.faultFree,
 	}
 	packet := c.encodeArgs(nil, args)
-	from.calls++
+	from.requestsSent++
 	w.traceMessage("sends to", m, from, o.to, packet)
 	arrive := func() { o.arrive(packet) }
-	if w.played() {
+	if w.isScripted() {
 		expire := func() { o.finish("gives up on", errDeadline, nil) }
-		o.request = w.stage.call(describe(from, o.to, args), arrive, expire)
+		o.request = w.stage.sendRequest(describeRequest(from, o.to, args), arrive, expire)
 		return
 	}
 	uplinkDelay := w.network.reserveUplink(from, len(packet))
@@ -99,23 +99,23 @@ func (o *outgoingCall[A, R]) arrive(packet []byte) {
 	w, dest := o.from.w, o.to
 	w.traceMessage("receives from", o.kind, dest, o.from, packet)
 	if o.kind == readIndex {
-		w.network.readIndexCalls++
+		w.network.readIndexRequests++
 	}
 	args, err := o.codec.decodeArgs(packet)
 	if err != nil {
 		fail(codecRoundTrip, "a %s from %v does not decode: %v", messageNames[o.kind], o.from, err)
 	}
-	if !speaks(o.from, dest, args) {
+	if !versionsAllow(o.from, dest, args) {
 		return
 	}
 	w.recorder.arrival(&o.line, o.from, dest, args)
-	generation := dest.phase
+	generation := dest.generation
 	replies := 0
-	dest.input(func() {
+	dest.handleInput(func() {
 		o.serve(dest, args, func(rep R) {
 			replies++
-			if replies > 1 || dest.phase != generation {
-				fail(oneAnswer, "%v answers a %s %d times", dest, messageNames[o.kind], replies)
+			if replies > 1 || dest.generation != generation {
+				fail(respondsOnce, "%v answers a %s %d times", dest, messageNames[o.kind], replies)
 			}
 			o.reply(args, rep)
 		})
@@ -127,10 +127,10 @@ func (o *outgoingCall[A, R]) reply(args A, rep R) {
 	w := o.from.w
 	packet := o.codec.encodeReply(nil, rep)
 	w.traceMessage("replies to", o.kind, o.to, o.from, packet)
-	if w.played() {
+	if w.isScripted() {
 		m := describeReply(o.to, o.from, args, rep)
 		m.request = o.request
-		w.stage.put(m, func() { o.finish("is answered by", nil, packet) })
+		w.stage.send(m, func() { o.finish("is answered by", nil, packet) })
 		return
 	}
 	o.to.sendReplyMaybeLate(func() {
@@ -149,14 +149,14 @@ func (o *outgoingCall[A, R]) reply(args A, rep R) {
 
 // isPending reports whether the caller is still waiting for the reply.
 func (o *outgoingCall[A, R]) isPending() bool {
-	return o.done != nil && o.from.up && o.from.phase == o.generation
+	return o.done != nil && o.from.up && o.from.generation == o.generation
 }
 
 // giveUp ends a call without a reply.
 func (o *outgoingCall[A, R]) giveUp(args A, err error) {
 	w := o.from.w
 	if w.recorder != nil && o.isPending() {
-		w.recorder.message("expire", describe(o.from, o.to, args))
+		w.recorder.message("expire", describeRequest(o.from, o.to, args))
 	}
 	o.finish("gives up on", err, nil)
 }
@@ -177,5 +177,5 @@ func (o *outgoingCall[A, R]) finish(how string, err error, packet []byte) {
 	o.from.w.traceMessage(how, o.kind, o.from, o.to, packet)
 	done := o.done
 	o.done = nil
-	o.from.input(func() { done(rep, err) })
+	o.from.handleInput(func() { done(rep, err) })
 }

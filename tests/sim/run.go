@@ -74,7 +74,7 @@ type world struct {
 	corruptedDisks int        // number of disks corrupted or destroyed so far
 	promotion      *promotion // the current attempt at the neededLearner scenario, or nil
 	faultFree      bool       // whether the fault phase is over
-	tasks          []func()   // the functions that stop the coroutines of runTask
+	taskStoppers   []func()   // the functions that stop the coroutines of runTask
 
 	// survivors lists the servers that recover after the fault phase, in a run in which only a
 	// quorum does. It is nil if all servers recover.
@@ -134,7 +134,7 @@ func (w *world) run() (res Result) {
 	w.begin()
 	w.runUntil(w.profile.faultTime)
 	w.checkRecovery()
-	w.check.final()
+	w.check.checkEndOfRun()
 	w.clients.checkHistory()
 	w.clients.checkAccepted()
 	return res
@@ -142,7 +142,7 @@ func (w *world) run() (res Result) {
 
 // stopJobs stops the coroutines of all tasks and snapshot jobs, so that a run leaks no goroutine.
 func (w *world) stopJobs() {
-	for _, stop := range w.tasks {
+	for _, stop := range w.taskStoppers {
 		stop()
 	}
 	for _, n := range w.nodes {
@@ -187,24 +187,24 @@ func (w *world) format() {
 	}
 }
 
-// played reports whether a script, rather than the seed, decides what happens next.
-func (w *world) played() bool { return w.stage != nil && !w.faultFree }
+// isScripted reports whether a script, rather than the seed, decides what happens next.
+func (w *world) isScripted() bool { return w.stage != nil && !w.faultFree }
 
-// at schedules run to be called after delay.
-func (w *world) at(delay int64, run func()) {
+// schedule schedules run to be called after delay.
+func (w *world) schedule(delay int64, run func()) {
 	w.queue.push(event{at: w.now + delay, run: run})
 }
 
-// atNode schedules an event on n. If n is paused when the event is due, the event waits until the
+// scheduleOnNode schedules an event on n. If n is paused when the event is due, the event waits until the
 // pause ends.
-func (w *world) atNode(delay int64, n *node, run func()) {
+func (w *world) scheduleOnNode(delay int64, n *node, run func()) {
 	w.queue.push(event{at: w.now + delay, node: n, run: run})
 }
 
 // scheduleInGeneration schedules an event on n, which is dropped if n's process starts or ends in
 // the meantime. The event also waits while n is paused.
 func (w *world) scheduleInGeneration(delay int64, n *node, run func()) {
-	w.queue.push(event{at: w.now + delay, node: n, generation: n.phase, run: run})
+	w.queue.push(event{at: w.now + delay, node: n, generation: n.generation, run: run})
 }
 
 // step advances the clock to the next event and runs the event, unless it is cancelled or its
@@ -213,7 +213,7 @@ func (w *world) step() {
 	e := w.queue.pop()
 	w.now = e.at
 	if n := e.node; n != nil {
-		cancelled := e.generation != 0 && e.generation != n.phase
+		cancelled := e.generation != 0 && e.generation != n.generation
 		if cancelled {
 			return
 		}

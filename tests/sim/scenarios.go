@@ -128,9 +128,9 @@ func (w *world) beginScenario() {
 	}
 }
 
-// wasElected is called when a server wins an election. In the shortLeaderships scenario, it
+// onElected is called when a server wins an election. In the shortLeaderships scenario, it
 // isolates or crashes the new leader within a few rounds of replication.
-func (w *world) wasElected(leader *node) {
+func (w *world) onElected(leader *node) {
 	w.isolateSecondLeader(leader)
 	if w.profile.scenario != shortLeaderships || w.faultFree {
 		return
@@ -158,7 +158,7 @@ func (w *world) deposeReader() {
 		return
 	}
 	w.marks.hit(markDeposedReader)
-	w.note("FAULT: it is not heard, and hears late", leader)
+	w.traceEvent("FAULT: it is not heard, and hears late", leader)
 	last := w.now + w.rand.between(200, 900)*millisecond
 	for k, n := range w.nodes {
 		n.period = w.profile.fastestClock
@@ -169,8 +169,8 @@ func (w *world) deposeReader() {
 	}
 	leader.period = 2 * tickPeriod
 	for range 20 {
-		w.at(w.rand.between(0, last-w.now), func() { w.sendOneOperation(opGet, leader) })
-		w.at(w.rand.between(0, last-w.now), func() { w.sendOneOperation(opSet, w.leader()) })
+		w.schedule(w.rand.between(0, last-w.now), func() { w.sendOneOperation(opGet, leader) })
+		w.schedule(w.rand.between(0, last-w.now), func() { w.sendOneOperation(opSet, w.leader()) })
 	}
 	w.scheduleFaultEnd(last-w.now, func() {
 		for k, n := range w.nodes {
@@ -184,7 +184,7 @@ func (w *world) deposeReader() {
 // down, or if the fault phase is over.
 func (w *world) sendOneOperation(kind operationKind, n *node) {
 	if n != nil && n.up && !w.faultFree {
-		w.clients.ask(&operation{kind: kind, key: w.clients.drawKey(), node: n}, func(*operation) {})
+		w.clients.submit(&operation{kind: kind, key: w.clients.drawKey(), node: n}, func(*operation) {})
 	}
 }
 
@@ -215,7 +215,7 @@ func (w *world) onSnapshotTaken(leader *node) {
 	if w.profile.scenario != laggards || w.faultFree || leader.view.State != raft.Leader {
 		return
 	}
-	w.at(0, func() {
+	w.schedule(0, func() {
 		if n := w.anyNode(); n != leader && !w.faultFree {
 			w.isolateFor(n, w.rand.between(20, 300)*millisecond)
 		}
@@ -239,7 +239,7 @@ type promotion struct {
 }
 
 // longestPromotion is the time after which an attempt is abandoned. It allows for a few elections.
-const longestPromotion = 6 * longest
+const longestPromotion = 6 * maxElectionTimeout
 
 // onAdd is called when the operator adds n. In the neededLearner scenario, it briefly isolates n.
 // That delays n's promotion until all other servers know n as a learner.
@@ -250,7 +250,7 @@ func (w *world) onAdd(n *node) {
 	w.isolate(n)
 	w.scheduleFaultEnd(w.rand.between(50, 600)*millisecond, func() {
 		if w.promotion == nil {
-			w.network.mend()
+			w.network.endPartitions()
 		}
 	})
 }
@@ -268,7 +268,7 @@ func (w *world) onPromotion(leader *node, learner raft.NodeID) {
 	}
 	attempt := &promotion{w.find(learner), leader}
 	w.promotion = attempt
-	w.at(0, func() { w.isolate(leader) })
+	w.schedule(0, func() { w.isolate(leader) })
 	w.scheduleFaultEnd(longestPromotion, func() { w.endPromotion(attempt) })
 }
 
@@ -309,7 +309,7 @@ func (w *world) destroyAfterFirstEntry(attempt *promotion, leader *node, term ra
 func (w *world) endPromotion(attempt *promotion) {
 	if w.promotion == attempt {
 		w.promotion = nil
-		w.network.mend()
+		w.network.endPartitions()
 	}
 }
 
@@ -319,9 +319,9 @@ func (w *world) destroy(n *node) {
 		return
 	}
 	w.marks.hit(markDestroyed)
-	w.note("IS DESTROYED", n)
+	w.traceEvent("IS DESTROYED", n)
 	n.crash(crashAnytime)
 	w.corruptedDisks++
-	n.damaged = n.disk.Files()
+	n.corruptedFiles = n.disk.Files()
 	n.markUnrecoverable()
 }

@@ -47,7 +47,7 @@ func (c *clients) openedBefore(id, i raft.Index) bool {
 
 // learnFromResult updates what the client knows from the result of its write.
 func (c *clients) learnFromResult(op *operation) {
-	op.outcome = done
+	op.outcome = outcomeDone
 	switch op.result.Outcome {
 	case kvstore.Done:
 		switch {
@@ -58,23 +58,23 @@ func (c *clients) learnFromResult(op *operation) {
 		}
 	case kvstore.ConditionFailed:
 		c.w.marks.hit(markConditionFailed)
-		c.commands[op.sum].never = true
+		c.commands[op.sum].reportedNoEffect = true
 		c.keyIndex[op.key] = op.result.Index
 	case kvstore.UnknownSession:
 		c.w.marks.hit(markUnknownSession)
 		isEvicted := func(s *session) bool { return s.id == op.session }
 		c.sessions[op.client] = slices.DeleteFunc(c.sessions[op.client], isEvicted)
 		// This attempt had no effect, but another attempt with the same command may have had.
-		op.outcome = pending
+		op.outcome = outcomePending
 		if cmd := c.commands[op.sum]; cmd.sent == 1 {
-			op.outcome = refused
-			cmd.never = true
+			op.outcome = outcomeRejected
+			cmd.reportedNoEffect = true
 		}
 	case kvstore.StalePosition:
-		op.outcome = pending
+		op.outcome = outcomePending
 	case kvstore.Superseded:
-		if !c.w.played() {
-			fail(trueAnswers, "%v tells a client that waits that its write is superseded", op.node)
+		if !c.w.isScripted() {
+			fail(trueResults, "%v tells a client that waits that its write is superseded", op.node)
 		}
 	}
 }

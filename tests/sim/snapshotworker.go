@@ -20,12 +20,12 @@ type snapshotWorker struct {
 	incoming jobQueue // stores the chunks that a leader sends
 	outgoing jobQueue // reads chunks to send to followers
 
-	chunk      source // origin of the latest chunk
-	fileSource source // origin of the file that is being received
+	chunkSource snapshotSource // origin of the latest chunk
+	fileSource  snapshotSource // origin of the file that is being received
 }
 
-// source identifies a snapshot transfer by the leader, its term and the snapshot's last index.
-type source struct {
+// snapshotSource identifies a snapshot transfer by the leader, its term and the snapshot's last index.
+type snapshotSource struct {
 	term  raft.Term
 	from  raft.NodeID
 	index raft.Index
@@ -83,11 +83,11 @@ func (q *jobQueue) startNext() {
 	q.scheduleStep(j)
 }
 
-// scheduleStep schedules the next step of j. If the disk is stalled, j waits until drainDisk is
+// scheduleStep schedules the next step of j. If the disk is stalled, j waits until resumeDisk is
 // called.
 func (q *jobQueue) scheduleStep(j job) {
 	n := q.n
-	stalled := n.slowFiles || (n.slowOwn && q == &n.snapshots.own)
+	stalled := n.snapshotsStalled || (n.ownSnapshotsStalled && q == &n.snapshots.own)
 	if stalled {
 		q.blocked = func() { q.scheduleStep(j) }
 		return
@@ -102,7 +102,7 @@ func (q *jobQueue) step(j job) {
 	n := q.n
 	w, d := n.w, n.disk
 	q.operationsLeft = 4
-	if !w.played() {
+	if !w.isScripted() {
 		q.operationsLeft = 1 + w.rand.IntN(8)
 	}
 	disarm := n.failFileOperation()
@@ -125,7 +125,7 @@ func (q *jobQueue) step(j job) {
 		return
 	}
 	q.busy = false
-	up := n.input(j.done)
+	up := n.handleInput(j.done)
 	if up {
 		q.startNext()
 	}
@@ -180,10 +180,10 @@ func (n *node) crashIfPowerFailed(at crashPoint) bool {
 // Write checks that the file still gets the state from the time of the call.
 func (f *snapshotWorker) Write(m raft.Snapshot, state io.WriterTo, done func(error)) {
 	n := f.n
-	n.w.check.step(n) // The checker may not have seen the server's latest commit yet.
+	n.w.check.checkStep(n) // The checker may not have seen the server's latest commit yet.
 	n.w.check.checkSnapshot(n, m)
 	n.w.check.checkState(n, m.Index)
-	n.w.check.removedServerRemembers(n)
+	n.w.check.checkRemovedServerRemembers(n)
 	var requested, written bytes.Buffer
 	if _, err := state.WriteTo(&requested); err != nil {
 		fail(snapshotState, "a state cannot be written to memory: %v", err)
@@ -193,8 +193,8 @@ func (f *snapshotWorker) Write(m raft.Snapshot, state io.WriterTo, done func(err
 		run: func() { err = n.dir.Snapshots().Write(m, tee{state, &written}) },
 		done: func() {
 			n.w.traceDetail("has written a snapshot through", n, uint64(m.Index))
-			if n.w.played() {
-				n.w.stage.report(Saved, n, "has written a snapshot through %s", at(m.Index, m.Term))
+			if n.w.isScripted() {
+				n.w.stage.report(Saved, n, "has written a snapshot through %s", indexAtTerm(m.Index, m.Term))
 			}
 			switch {
 			case err != nil && !isDiskError(err):
@@ -260,10 +260,10 @@ func (f *snapshotWorker) Receive(offset uint64, chunk []byte, done func(error)) 
 // (Figure 13, rules 2 and 3). Two leaders' files may differ even if they hold the same state.
 func (f *snapshotWorker) checkSource(offset uint64) {
 	if offset == 0 {
-		f.fileSource = f.chunk
+		f.fileSource = f.chunkSource
 	}
-	if f.chunk != f.fileSource {
-		fail(installRules23, "%v stores a chunk of %v behind those of %v", f.n, f.chunk, f.fileSource)
+	if f.chunkSource != f.fileSource {
+		fail(installRules23, "%v stores a chunk of %v behind those of %v", f.n, f.chunkSource, f.fileSource)
 	}
 }
 

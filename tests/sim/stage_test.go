@@ -57,7 +57,7 @@ func TestRefusedChangeIsNotWantedAtTheEnd(t *testing.T) {
 	s.Crash(2, simdisk.KeepAll)
 	s.Add(2, 4)
 	s.Remove(2, 1)
-	assert.Equal(t, s.w.nodes[:3], s.w.wanted())
+	assert.Equal(t, s.w.nodes[:3], s.w.wantedNodes())
 	assert.Nil(t, s.Finish())
 }
 
@@ -71,7 +71,7 @@ func TestTwoRefusedChangesAreNotWantedAtTheEnd(t *testing.T) {
 	s.Timeout(2)
 	s.Settle()
 	assert.Equal(t, 2, strings.Count(told.String(), "not the leader"), "%s", told)
-	assert.Equal(t, s.w.nodes[:3], s.w.wanted())
+	assert.Equal(t, s.w.nodes[:3], s.w.wantedNodes())
 	assert.Nil(t, s.Finish())
 }
 
@@ -101,7 +101,7 @@ func TestStageRunsTheChecks(t *testing.T) {
 	s.Settle()
 	s.Set(1, "x", "1")
 	s.doIfUp(1, func(n *node) {
-		n.input(func() {
+		n.handleInput(func() {
 			a := raft.AppendEntriesArgs{Term: 2, LeaderID: "n1", PrevLogIndex: 3, PrevLogTerm: 2}
 			a.Session = n.replica.Raft().Status().Peers[0].Session
 			n.replica.Raft().HandleAppendEntriesReply("n2", a, raft.AppendEntriesReply{Term: 2, Success: true})

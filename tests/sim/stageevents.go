@@ -126,7 +126,7 @@ func (s *Stage) reportSave(n *node, save raft.Save) {
 		parts = append(parts, fmt.Sprintf("nothing from %d on", save.TruncateFrom))
 	}
 	if save.Snapshot.Index > 0 {
-		parts = append(parts, "snapshot through "+at(save.Snapshot.Index, save.Snapshot.Term))
+		parts = append(parts, "snapshot through "+indexAtTerm(save.Snapshot.Index, save.Snapshot.Term))
 	}
 	if len(save.Entries) > 0 {
 		parts = append(parts, "entries "+entriesText(save.Entries))
@@ -134,14 +134,14 @@ func (s *Stage) reportSave(n *node, save raft.Save) {
 	s.report(Saved, n, "saves %s", strings.Join(parts, "; "))
 }
 
-// phrases holds the transcript's text for each rule of the core. The placeholders are filled in
+// rulePhrases holds the transcript's text for each rule of the core. The placeholders are filled in
 // from the raft.Event:
 //
 //	%i  the entry, as index@term
 //	%n  the index alone
 //	%o  the term alone, or the version for RuleVersion
 //	%p  the other server
-var phrases = map[raft.Rule]string{
+var rulePhrases = map[raft.Rule]string{
 	raft.RuleApply:             "applies up to %n",
 	raft.RuleHigherTerm:        "adopts term %o",
 	raft.RuleTimeout:           "hears from no leader",
@@ -193,12 +193,12 @@ var phrases = map[raft.Rule]string{
 
 // transitionText returns the phrase for a transition, with its placeholders filled in.
 func transitionText(e raft.Event) string {
-	words := phrases[e.Rule]
+	words := rulePhrases[e.Rule]
 	if words == "" {
 		panic("sim: no words for " + string(e.Rule))
 	}
 	placeholders := strings.NewReplacer(
-		"%i", at(e.Index, e.Of),
+		"%i", indexAtTerm(e.Index, e.Of),
 		"%o", fmt.Sprint(e.Of),
 		"%p", string(e.Peer),
 		"%n", fmt.Sprint(e.Index),
@@ -224,11 +224,11 @@ func (s *Stage) Status() string {
 		}
 		if !n.up {
 			d := &n.model.durable
-			fmt.Fprintf(&b, "%s down; durable: term %d, vote %s, last %s\n", n.id, d.term, voteText(d.votedFor), at(d.last(), d.at(d.last()).term))
+			fmt.Fprintf(&b, "%s down; durable: term %d, vote %s, last %s\n", n.id, d.term, voteText(d.votedFor), indexAtTerm(d.last(), d.at(d.last()).term))
 			continue
 		}
 		st := n.replica.Raft().Status()
-		fmt.Fprintf(&b, "%s@%d %v, vote %s, last %s, commit %d, applied %d", n.id, st.Term, st.State, voteText(st.VotedFor), at(st.LastIndex, n.view.log.at(st.LastIndex).term), st.CommitIndex, st.LastApplied)
+		fmt.Fprintf(&b, "%s@%d %v, vote %s, last %s, commit %d, applied %d", n.id, st.Term, st.State, voteText(st.VotedFor), indexAtTerm(st.LastIndex, n.view.log.at(st.LastIndex).term), st.CommitIndex, st.LastApplied)
 		if st.SnapshotIndex > 0 {
 			fmt.Fprintf(&b, ", snapshot %d", st.SnapshotIndex)
 		}

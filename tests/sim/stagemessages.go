@@ -108,9 +108,9 @@ func (s *Stage) InFlight() []*Message { return s.inFlight }
 // list until Expire, Drop or Reconnect ends it, even if its reply has arrived.
 func (s *Stage) Unanswered() []*Message { return s.requests }
 
-// put puts a message in flight, or loses it at once if its link is cut. The Stage calls arrive when
+// send puts a message in flight, or loses it at once if its link is cut. The Stage calls arrive when
 // it delivers the message.
-func (s *Stage) put(m Message, arrive func()) *Message {
+func (s *Stage) send(m Message, arrive func()) *Message {
 	m.arrive = arrive
 	s.sent++
 	m.ID = s.sent
@@ -123,10 +123,10 @@ func (s *Stage) put(m Message, arrive func()) *Message {
 	return &m
 }
 
-// call sends a request. The Stage calls arrive when it delivers the request, and expire when the
+// sendRequest sends a request. The Stage calls arrive when it delivers the request, and expire when the
 // sender is to stop waiting for the reply.
-func (s *Stage) call(m Message, arrive, expire func()) *Message {
-	request := s.put(m, arrive)
+func (s *Stage) sendRequest(m Message, arrive, expire func()) *Message {
+	request := s.send(m, arrive)
 	request.expire = expire
 	s.requests = append(s.requests, request)
 	return request
@@ -258,7 +258,7 @@ func (s *Stage) Cut(from, to int) { s.w.network.cut[from-1][to-1] = true }
 
 // Heal ends all cuts. Lost messages stay lost. A leader resends the entries of a lost request only
 // after Expire has made that request time out.
-func (s *Stage) Heal() { s.w.network.mend() }
+func (s *Stage) Heal() { s.w.network.endPartitions() }
 
 // Reconnect ends the cut from one server to another. It also expires every request between the two
 // servers, in either direction, that was lost or whose reply was lost.
@@ -273,18 +273,18 @@ func (s *Stage) Reconnect(from, to int) {
 	}
 }
 
-// describe returns the Message for a request. Its Text shows the request's main fields.
-func describe(from, to *node, args any) Message {
+// describeRequest returns the Message for a request. Its Text shows the request's main fields.
+func describeRequest(from, to *node, args any) Message {
 	label := labelOf(args)
 	switch a := args.(type) {
 	case raft.RequestVoteArgs:
-		text := fmt.Sprintf("term %d, last %s", a.Term, at(a.LastLogIndex, a.LastLogTerm))
+		text := fmt.Sprintf("term %d, last %s", a.Term, indexAtTerm(a.LastLogIndex, a.LastLogTerm))
 		if a.LeadershipTransfer {
 			text += ", the leader asks for it"
 		}
 		return newMessage(from, to, label, a.Term, a.LastLogIndex, text)
 	case raft.AppendEntriesArgs:
-		text := fmt.Sprintf("term %d, prev %s", a.Term, at(a.PrevLogIndex, a.PrevLogTerm))
+		text := fmt.Sprintf("term %d, prev %s", a.Term, indexAtTerm(a.PrevLogIndex, a.PrevLogTerm))
 		index := a.PrevLogIndex
 		if len(a.Entries) > 0 {
 			text += ", entries " + entriesText(a.Entries)
@@ -296,7 +296,7 @@ func describe(from, to *node, args any) Message {
 		}
 		return newMessage(from, to, label, a.Term, index, text)
 	case raft.InstallSnapshotArgs:
-		text := fmt.Sprintf("term %d, through %s, offset %d", a.Term, at(a.LastIncludedIndex, a.LastIncludedTerm), a.Offset)
+		text := fmt.Sprintf("term %d, through %s, offset %d", a.Term, indexAtTerm(a.LastIncludedIndex, a.LastIncludedTerm), a.Offset)
 		if a.Done {
 			text += ", done"
 		}
@@ -340,7 +340,7 @@ func describeReply(from, to *node, args, reply any) Message {
 			m.Text = fmt.Sprintf("term %d, success up to %d", r.Term, m.Index)
 		case r.Term == a.Term:
 			m.Index = r.ConflictIndex
-			m.Text += ": conflict " + at(r.ConflictIndex, r.ConflictTerm)
+			m.Text += ": conflict " + indexAtTerm(r.ConflictIndex, r.ConflictTerm)
 		}
 	case raft.InstallSnapshotReply:
 		a := args.(raft.InstallSnapshotArgs)
@@ -384,8 +384,8 @@ func entriesText(entries []raft.Entry) string {
 	return strings.Join(runs, " ")
 }
 
-// at formats an index and a term as index@term.
-func at(i raft.Index, t raft.Term) string { return raft.Entry{Index: i, Term: t}.String() }
+// indexAtTerm formats an index and a term as index@term.
+func indexAtTerm(i raft.Index, t raft.Term) string { return raft.Entry{Index: i, Term: t}.String() }
 
 func choose(condition bool, ifTrue, ifFalse string) string {
 	if condition {

@@ -69,7 +69,7 @@ func (s *Stage) Get(n int, key string) {
 // text describes the operation in the transcript.
 func (s *Stage) sendClientRequest(op *operation, text string) {
 	s.doIfUp(op.node.place+1, func(n *node) {
-		s.w.clients.ask(op, func(op *operation) {
+		s.w.clients.submit(op, func(op *operation) {
 			s.report(Told, n, "client: %s at %s: %s", text, n.id, op.resultText())
 		})
 	})
@@ -82,11 +82,11 @@ func (op *operation) resultText() string {
 		return "unknown session"
 	case op.result.Outcome == kvstore.Superseded:
 		return "superseded"
-	case op.outcome == refused:
+	case op.outcome == outcomeRejected:
 		return "not done"
-	case op.outcome == pending && op.unknown:
+	case op.outcome == outcomePending && op.unknown:
 		return "outcome unknown"
-	case op.outcome == pending:
+	case op.outcome == outcomePending:
 		return "no answer"
 	case op.kind == opGet:
 		return choose(op.value == "", "nothing there", op.value)
@@ -100,7 +100,7 @@ func (op *operation) resultText() string {
 // result and calls then.
 func (s *Stage) sendOperatorRequest(number int, text string, request func(n *node, done func(error)), then func(n *node, err error)) {
 	s.doIfUp(number, func(n *node) {
-		s.w.ask(n, func(done func(error)) { request(n, done) }, func(err error) {
+		s.w.sendOperatorRequest(n, func(done func(error)) { request(n, done) }, func(err error) {
 			result := "done"
 			if err != nil {
 				result = strings.TrimPrefix(err.Error(), "raft: ")
@@ -135,7 +135,7 @@ func (s *Stage) setGoal(n *node, member bool) (undo func()) {
 // isRejected reports whether err means that an operator's request certainly had no effect. It
 // returns false once Finish has begun, so that the goals no longer change during recovery.
 func (s *Stage) isRejected(err error) bool {
-	return s.w.played() && err != nil && !errors.Is(err, raft.ErrOutcomeUnknown)
+	return s.w.isScripted() && err != nil && !errors.Is(err, raft.ErrOutcomeUnknown)
 }
 
 // Add tells the server numbered at to add the server numbered member. If the outcome is still
@@ -166,7 +166,7 @@ func (s *Stage) Remove(at, member int) {
 		if s.isRejected(err) && !errors.Is(err, raft.ErrUnknownMember) {
 			undo()
 		}
-		s.w.removed(n, removed, err)
+		s.w.onRemovalResult(n, removed, err)
 	})
 }
 

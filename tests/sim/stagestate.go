@@ -55,7 +55,7 @@ func (s *Stage) State(number int) ServerState {
 		Role: choose(n.wiped, "wiped", "down"),
 		Term: durable.term,
 		Vote: durable.votedFor,
-		Slow: n.slowLog || n.slowFiles,
+		Slow: n.logStalled || n.snapshotsStalled,
 		Disk: DurableState{Term: durable.term, Vote: durable.votedFor, Log: []raft.Term{}},
 	}
 	for _, e := range durable.log {

@@ -49,7 +49,7 @@ func (w *world) drawSurvivors() []*node {
 		if n.wiped {
 			continue
 		}
-		if newest.IsVoter(n.id) && n.damaged == nil {
+		if newest.IsVoter(n.id) && n.corruptedFiles == nil {
 			eligible = append(eligible, n)
 		} else {
 			ineligible++
@@ -108,7 +108,7 @@ func (w *world) mustRecover() []*node {
 	if w.survivors != nil {
 		return w.survivors
 	}
-	return w.wanted()
+	return w.wantedNodes()
 }
 
 // keepsFault reports whether a server has a permanent fault, because it is not among the survivors.
@@ -123,16 +123,16 @@ func (w *world) injectPermanentFault(n *node) {
 	// tolerates that only with both pre-votes and the quorum check (thesis §4.2.3, §9.6).
 	campaignsForever := fault == staysDeaf || fault == staysHung
 	tolerated := !w.profile.raft.NoPreVote && !w.profile.raft.NoCheckQuorum
-	if (campaignsForever && !tolerated) || n.damaged != nil {
+	if (campaignsForever && !tolerated) || n.corruptedFiles != nil {
 		fault = staysDown
 	}
-	w.note("FAULT: until the end", n, uint64(fault))
+	w.traceEvent("FAULT: until the end", n, uint64(fault))
 	w.marks.hit(markStaysDown + mark(fault))
 	if fault == staysDown {
 		if n.up {
 			n.crash(crashAnytime)
 		}
-		n.phase++ // This cancels the scheduled restart.
+		n.generation++ // This cancels the scheduled restart.
 		return
 	}
 	if !n.up {
@@ -143,7 +143,7 @@ func (w *world) injectPermanentFault(n *node) {
 		n.pausedUntil = 1 << 62
 		return
 	case staysHung:
-		n.slowLog, n.slowFiles = true, true
+		n.logStalled, n.snapshotsStalled = true, true
 		w.cutSomeLinks(n)
 		return
 	}
@@ -186,11 +186,11 @@ func (w *world) strandLeader() {
 	if leader == nil || !w.keepsFault(leader) || leader.view.Configuration.Voters() < 5 {
 		return
 	}
-	isHungFollower := func(n *node) bool { return n != leader && n.up && n.slowLog }
+	isHungFollower := func(n *node) bool { return n != leader && n.up && n.logStalled }
 	if !slices.ContainsFunc(w.nodes, isHungFollower) {
 		return
 	}
-	w.note("FAULT: depends on a hung follower until the end", leader)
+	w.traceEvent("FAULT: depends on a hung follower until the end", leader)
 	for _, other := range w.nodes {
 		reachable := other == leader || other == w.survivors[0] || isHungFollower(other)
 		w.network.cut[leader.place][other.place] = !reachable

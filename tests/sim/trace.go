@@ -19,7 +19,7 @@ type traceRecord struct {
 	at         int64
 	what       string
 	detail     bool // whether the event is printed only with Options.All
-	kind       message
+	kind       messageKind
 	node, peer *node
 	values     [3]uint64
 	event      raft.Event // set if the event is a transition of the core
@@ -46,8 +46,8 @@ func (r traceRecord) String() string {
 	return s
 }
 
-// note adds an event to the trace. The server n may be nil. At most three values are kept.
-func (w *world) note(what string, n *node, values ...uint64) {
+// traceEvent adds an event to the trace. The server n may be nil. At most three values are kept.
+func (w *world) traceEvent(what string, n *node, values ...uint64) {
 	r := traceRecord{at: w.now, what: what, node: n}
 	copy(r.values[:], values)
 	w.trace.add(r)
@@ -61,7 +61,7 @@ func (w *world) traceDetail(what string, n *node, values ...uint64) {
 }
 
 // traceMessage adds an event about a message to the trace. It is printed only with Options.All.
-func (w *world) traceMessage(what string, m message, n, peer *node, packet []byte) {
+func (w *world) traceMessage(what string, m messageKind, n, peer *node, packet []byte) {
 	r := traceRecord{at: w.now, what: what, detail: true, kind: m, node: n, peer: peer}
 	r.values[0] = checksum(packet)
 	w.trace.add(r)

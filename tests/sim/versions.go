@@ -22,13 +22,13 @@ const (
 	scriptedVersion = kvstore.TTLVersion
 )
 
-// chooseProgram decides whether a starting server runs the old version. The old version cannot
+// chooseVersion decides whether a starting server runs the old version. The old version cannot
 // read a disk on which the cluster version has been raised.
-func (n *node) chooseProgram(disk raft.Restored) {
+func (n *node) chooseVersion(disk raft.Restored) {
 	w := n.w
 	mixedVersions := w.profile.raiseEvery > 0 && !w.faultFree
 	mayRunOld := mixedVersions && !isRaised(disk.Snapshot.Configuration) && !hasRaise(disk.Entries)
-	n.old = mayRunOld && w.rand.IntN(3) == 0
+	n.runsOldVersion = mayRunOld && w.rand.IntN(3) == 0
 }
 
 func isRaised(c raft.Configuration) bool { return c.Version > 0 }
@@ -41,46 +41,46 @@ func hasRaise(entries []raft.Entry) bool {
 	})
 }
 
-// raise has the leader raise the cluster version, if all members are up and run the new version.
-func (w *world) raise() {
+// raiseVersion has the leader raise the cluster version, if all members are up and run the new version.
+func (w *world) raiseVersion() {
 	leader := w.leader()
-	if leader == nil || leader.old {
+	if leader == nil || leader.runsOldVersion {
 		return
 	}
 	for _, m := range leader.view.Configuration.Members {
-		if n := w.find(m.ID); !n.up || n.old {
+		if n := w.find(m.ID); !n.up || n.runsOldVersion {
 			return
 		}
 	}
 	w.marks.hit(markRaised)
 	w.recorder.write("raise %v", leader)
 	request := func(done func(error)) { leader.replica.RaiseVersion(newVersion, done) }
-	w.ask(leader, request, func(err error) {
-		if err != nil && !isOneOf(err) {
-			fail(trueAnswers, "raising the version ends in %v", err)
+	w.sendOperatorRequest(leader, request, func(err error) {
+		if err != nil && !isExpectedError(err) {
+			fail(trueResults, "raising the version ends in %v", err)
 		}
 	})
 }
 
-// speaks reports whether the versions of two servers let a request pass between them. As in the
+// versionsAllow reports whether the versions of two servers let a request pass between them. As in the
 // handshake of package rpc, a server that knows of the raise does not connect with an old server.
 // An old server also rejects a request that contains the raise.
-func speaks(from, to *node, args any) bool {
-	requiresNew := func(n *node) bool { return !n.old && n.up && n.replica.Raft().Version() > 0 }
-	if from.old != to.old && (requiresNew(from) || requiresNew(to)) {
+func versionsAllow(from, to *node, args any) bool {
+	requiresNew := func(n *node) bool { return !n.runsOldVersion && n.up && n.replica.Raft().Version() > 0 }
+	if from.runsOldVersion != to.runsOldVersion && (requiresNew(from) || requiresNew(to)) {
 		from.w.marks.hit(markLeftBehind)
 		return false
 	}
-	if a, isAppend := args.(raft.AppendEntriesArgs); isAppend && to.old {
+	if a, isAppend := args.(raft.AppendEntriesArgs); isAppend && to.runsOldVersion {
 		return !hasRaise(a.Entries)
 	}
 	return true
 }
 
-// appliesWhatItKnows checks that an old server applies no command that needs the new version, and
+// checkVersionOnApply checks that an old server applies no command that needs the new version, and
 // no command that follows the raise in the log.
-func (c *checker) appliesWhatItKnows(n *node, i raft.Index, cmd []byte) {
-	if !n.old {
+func (c *checker) checkVersionOnApply(n *node, i raft.Index, cmd []byte) {
+	if !n.runsOldVersion {
 		return
 	}
 	if needs := kvstore.Needs(cmd); needs >= newVersion {

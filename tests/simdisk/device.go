@@ -106,7 +106,7 @@ func (m mount) ReadDir(dir string) ([]string, error) {
 	return get(m, func() ([]string, error) { return m.device.disk.ReadDir(dir) })
 }
 
-// Create is slow, so that a node goes on applying entries before it writes a snapshot.
+// Create is slow, so that a node continues to apply entries before it writes a snapshot.
 func (m mount) Create(name string) (wal.File, error) {
 	m.wait()
 	return m.open(func() (wal.File, error) { return m.device.disk.Create(name) })

@@ -46,8 +46,8 @@ func (w *world) checkRecovery() {
 // writeAtFaultyLeader sends a write to the leader if the leader has a permanent fault. A leader
 // with nothing to write could not notice that its disk hangs.
 func (w *world) writeAtFaultyLeader() {
-	if n := w.leader(); n != nil && w.keepsFault(n) && !w.clients.waits(n) {
-		w.clients.ask(&operation{kind: opSet, key: w.clients.drawKey(), node: n}, func(*operation) {})
+	if n := w.leader(); n != nil && w.keepsFault(n) && !w.clients.isWaitingFor(n) {
+		w.clients.submit(&operation{kind: opSet, key: w.clients.drawKey(), node: n}, func(*operation) {})
 	}
 }
 
@@ -55,7 +55,7 @@ func (w *world) writeAtFaultyLeader() {
 // the run has survivors, every other server gets a permanent fault instead.
 func (w *world) endFaults() {
 	w.faultFree = true
-	w.note("ALL FAULTS END", nil)
+	w.traceEvent("ALL FAULTS END", nil)
 	w.profile.endFaults()
 	w.network.heal()
 	if w.stage != nil {
@@ -64,7 +64,7 @@ func (w *world) endFaults() {
 	if w.survivors != nil {
 		w.marks.hit(markSurvivors)
 		// Drop all messages in flight, because they may carry a configuration that no survivor has.
-		w.network.epoch++
+		w.network.purges++
 	}
 	needsPreVote := w.needsPreVote()
 	if needsPreVote {
@@ -75,11 +75,11 @@ func (w *world) endFaults() {
 		n.period = tickPeriod
 		n.disk.Full = simdisk.HasRoom
 		n.disk.Disarm()
-		n.slowLog, n.slowFiles = false, false
-		if n.up && (needsPreVote || n.old) {
+		n.logStalled, n.snapshotsStalled = false, false
+		if n.up && (needsPreVote || n.runsOldVersion) {
 			n.stop() // A restart switches pre-votes on, and upgrades an old server.
 		}
-		if n.wiped || n.dead {
+		if n.wiped || n.unrecoverable {
 			continue
 		}
 		switch {
@@ -88,7 +88,7 @@ func (w *world) endFaults() {
 		case !n.up:
 			n.start()
 		default:
-			n.drainDisk()
+			n.resumeDisk()
 		}
 	}
 	w.strandLeader()
@@ -104,7 +104,7 @@ func (w *world) endFaults() {
 // (thesis §9.6).
 func (w *world) needsPreVote() bool {
 	confs := w.check.configurations
-	staysFaulty := func(n *node) bool { return n.damaged != nil || w.keepsFault(n) }
+	staysFaulty := func(n *node) bool { return n.corruptedFiles != nil || w.keepsFault(n) }
 	if !w.profile.raft.NoPreVote || len(confs) == 0 || !slices.ContainsFunc(w.nodes, staysFaulty) {
 		return false
 	}
@@ -121,18 +121,18 @@ func (w *world) needsPreVote() bool {
 	})
 }
 
-// longest is the longest election timeout, in virtual time.
-const longest = 2 * electionTicks * tickPeriod
+// maxElectionTimeout is the longest election timeout, in virtual time.
+const maxElectionTimeout = 2 * electionTicks * tickPeriod
 
 // recoveryTime returns how long the cluster may take to recover.
 func (w *world) recoveryTime() int64 {
 	servers := int64(len(w.nodes))
 	for _, n := range w.nodes {
-		if n.damaged != nil && !n.wiped {
+		if n.corruptedFiles != nil && !n.wiped {
 			servers++ // A replacement for this server will have to join.
 		}
 	}
-	const forElections = 10 * longest
+	const forElections = 10 * maxElectionTimeout
 	const forOldCallsToTimeOut = 4 * second
 	// In the worst case, the leader sends the whole log with one entry per request.
 	forReplication := int64(len(w.check.variants)) * 10 * millisecond
@@ -198,10 +198,10 @@ func (w *world) hasWantedMembers() bool {
 	if w.survivors != nil {
 		return true
 	}
-	if slices.ContainsFunc(w.nodes, func(n *node) bool { return n.dead && !n.wiped }) {
+	if slices.ContainsFunc(w.nodes, func(n *node) bool { return n.unrecoverable && !n.wiped }) {
 		return false
 	}
-	wanted := w.wanted()
+	wanted := w.wantedNodes()
 	for _, n := range wanted {
 		conf := n.view.Configuration
 		lacksVoter := slices.ContainsFunc(wanted, func(other *node) bool { return !conf.IsVoter(other.id) })
@@ -216,7 +216,7 @@ func (w *world) hasWantedMembers() bool {
 // still wait for a result. Removed servers must know of their removal, and the leader must have
 // stopped sending to them.
 func (w *world) nothingPending() bool {
-	if slices.ContainsFunc(w.mustRecover(), w.clients.waits) {
+	if slices.ContainsFunc(w.mustRecover(), w.clients.isWaitingFor) {
 		return false
 	}
 	leader := w.establishedLeader()
@@ -242,7 +242,7 @@ func (w *world) nothingPending() bool {
 // its removal. It knows no member if all of them were replaced while it was away. Such a server
 // never learns of its removal, but it cannot disturb the cluster either.
 func (w *world) knowsAMember(n *node) bool {
-	return slices.ContainsFunc(w.wanted(), func(m *node) bool { return n.view.Configuration.IsVoter(m.id) })
+	return slices.ContainsFunc(w.wantedNodes(), func(m *node) bool { return n.view.Configuration.IsVoter(m.id) })
 }
 
 // converged reports whether there is an established leader, and every server that must recover has
@@ -271,10 +271,10 @@ func (w *world) mustSucceed(limit int64, kind operationKind, n *node) {
 		if leader := w.establishedLeader(); kind == opSet && leader != nil {
 			op.node = leader
 		}
-		w.clients.ask(op, func(op *operation) {
-			succeeded = op.outcome == done
+		w.clients.submit(op, func(op *operation) {
+			succeeded = op.outcome == outcomeDone
 			if !succeeded {
-				w.at(tickPeriod, try)
+				w.schedule(tickPeriod, try)
 			}
 		})
 	}
@@ -303,10 +303,10 @@ func (w *world) checkQuiet() {
 func (w *world) observeQuietPeriod() bool {
 	term := w.establishedLeader().view.Term
 	members := w.mustRecover()
-	readIndexCallsBefore := w.network.readIndexCalls
+	readIndexCallsBefore := w.network.readIndexRequests
 	callsBefore := make([]int, len(w.nodes))
 	for k, n := range w.nodes {
-		callsBefore[k] = n.calls
+		callsBefore[k] = n.requestsSent
 		if n.snapshots != nil {
 			// Snapshot chunks that are already being read from disk may still be sent.
 			callsBefore[k] += n.snapshots.outgoing.unfinished()
@@ -319,7 +319,7 @@ func (w *world) observeQuietPeriod() bool {
 
 	leader := w.establishedLeader()
 	if leader == nil || leader.view.Term != term {
-		if w.network.lateAt >= began-2*tickPeriod {
+		if w.network.deposingPacketAt >= began-2*tickPeriod {
 			return false
 		}
 		fail(liveness, "without faults, the leader changes: %s", w.describeServers())
@@ -329,10 +329,10 @@ func (w *world) observeQuietPeriod() bool {
 		if w.keepsFault(n) {
 			continue
 		}
-		calls := n.calls - callsBefore[k]
+		calls := n.requestsSent - callsBefore[k]
 		// A delayed message from a leader may wake up a removed server. That server may then request
 		// read indexes, and look for another leader when it hears nothing more.
-		wokenUp := n.leaderHeardAt >= began-longest
+		wokenUp := n.leaderHeardAt >= began-maxElectionTimeout
 		switch {
 		case slices.Contains(members, n):
 			memberCalls += calls
@@ -342,7 +342,7 @@ func (w *world) observeQuietPeriod() bool {
 	}
 	// The leader calls each follower every five ticks, and once more for each ReadIndex request.
 	heartbeatRounds := int(duration/tickPeriod)/5 + 1
-	readRounds := w.network.readIndexCalls - readIndexCallsBefore
+	readRounds := w.network.readIndexRequests - readIndexCallsBefore
 	followers := len(leader.view.Peers)
 	if memberCalls > 2*(heartbeatRounds+readRounds)*followers {
 		fail(liveness, "without faults, %d servers make %d calls in %d ms", followers+1, memberCalls, duration/millisecond)
@@ -363,9 +363,9 @@ func (w *world) checkTransfer() {
 	if target == leader {
 		return
 	}
-	w.note("operator transfers from", leader, uint64(target.place+1))
+	w.traceEvent("operator transfers from", leader, uint64(target.place+1))
 	request := func(done func(error)) { leader.replica.TransferLeadership(target.id, done) }
-	w.ask(leader, request, func(err error) {
+	w.sendOperatorRequest(leader, request, func(err error) {
 		if err != nil {
 			fail(liveness, "%v does not transfer its leadership to %v: %v", leader, target, err)
 		}

@@ -14,12 +14,12 @@ import (
 // seconds, in each of which writes succeed.
 func checkStable(t *testing.T, w *world) {
 	t.Helper()
-	w.runUntil(w.now + 10*longest)
+	w.runUntil(w.now + 10*maxElectionTimeout)
 	leader := w.leader()
 	require.NotNil(t, leader)
 	term, writes := leader.view.Term, w.clients.writes
 	for range 10 {
-		require.Empty(t, failing(func() { w.mustSucceed(w.now+longest, opSet, leader) }))
+		require.Empty(t, failing(func() { w.mustSucceed(w.now+maxElectionTimeout, opSet, leader) }))
 		w.runUntil(w.now + second)
 		require.Same(t, leader, w.leader())
 		require.Equal(t, term, leader.view.Term)
@@ -64,7 +64,7 @@ func TestFollowerCutOffInOneDirectionDeposesNoLeader(t *testing.T) {
 // each bug in the handling of old messages.
 func TestRecoveredClusterKeepsItsLeader(t *testing.T) {
 	for name, c := range map[string]struct {
-		old   message
+		old   messageKind
 		later raft.Term // of a removed server, above the leader's
 		fails check
 	}{
@@ -79,7 +79,7 @@ func TestRecoveredClusterKeepsItsLeader(t *testing.T) {
 			n := w.nodes[(leader.place+1)%3]
 			w.addWiped(leader.view.Term + c.later)
 			w.network.deliver(c.old, leader, n, true, 100*millisecond, func() {
-				n.input(func() {
+				n.handleInput(func() {
 					n.replica.Raft().HandleTimeoutNow(raft.TimeoutNowArgs{Term: leader.view.Term, LeaderID: leader.id})
 				})
 			})
@@ -108,7 +108,7 @@ func TestReplyIsAsOldAsItsCall(t *testing.T) {
 		call(leader, to, requestVote, voteCodec, args, func(rep raft.RequestVoteReply, err error) {
 			leader.replica.Raft().HandleRequestVoteReply(to, args, rep)
 		}, func(_ *node, _ raft.RequestVoteArgs, reply func(raft.RequestVoteReply)) {
-			w.at(100*millisecond, func() { reply(raft.RequestVoteReply{Term: args.Term + 1}) })
+			w.schedule(100*millisecond, func() { reply(raft.RequestVoteReply{Term: args.Term + 1}) })
 		})
 		w.faultFree = true
 		assert.Equal(t, fails, failing(w.checkQuiet), "old: %v", old)
@@ -119,7 +119,7 @@ func TestSurvivorsAreAQuorumAndNotAllServers(t *testing.T) {
 	for nodes, least := range map[int]int{3: 2, 4: 3, 5: 3, 7: 4} {
 		w := stillWorld(nodes, profile{})
 		w.check.configurations = []configurationAt{{1, configurationOf(w.nodes)}}
-		w.nodes[0].damaged = []string{"a file"}
+		w.nodes[0].corruptedFiles = []string{"a file"}
 		survivors := w.drawSurvivors()
 		assert.GreaterOrEqual(t, len(survivors), least)
 		assert.Less(t, len(survivors), nodes)
