@@ -142,25 +142,23 @@ func (c *checker) trackConfiguration(n *node, e raft.Entry) {
 	if err != nil {
 		fail(configurationRules, "%v has an unreadable one at %v: %v", n, e, err)
 	}
-	if k := len(v.configurations); k > 0 {
-		previous := v.configurations[k-1].Configuration
-		// A member that changes its role counts twice, once in each direction.
-		differences := membersNotIn(previous, conf) + membersNotIn(conf, previous)
-		if differences > 2 || abs(len(previous.Members)-len(conf.Members)) > 1 {
-			fail(configurationRules, "%v's at %v changes more than one server", n, e)
-		}
+	if k := len(v.configurations); k > 0 && changedServers(v.configurations[k-1].Configuration, conf) > 1 {
+		fail(configurationRules, "%v's at %v changes more than one server", n, e)
 	}
 	c.checkChangeAllowed(n, e, conf)
 	v.configurations = append(v.configurations, configurationAt{e.Index, conf})
 }
 
-func abs(x int) int { return max(x, -x) }
-
-// membersNotIn counts the members of a that are missing or different in b.
-func membersNotIn(a, b raft.Configuration) int {
+// changedServers counts the servers that were removed, changed or added between two configurations.
+func changedServers(before, after raft.Configuration) int {
 	count := 0
-	for _, m := range a.Members {
-		if other, found := b.Member(m.ID); !found || other != m {
+	for _, m := range before.Members {
+		if now, found := after.Member(m.ID); !found || now != m {
+			count++
+		}
+	}
+	for _, m := range after.Members {
+		if _, found := before.Member(m.ID); !found {
 			count++
 		}
 	}

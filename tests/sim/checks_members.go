@@ -33,8 +33,7 @@ func (c *checker) isMember(id raft.NodeID) bool {
 }
 
 // trackCommittedConfiguration records the configuration that has just been committed at index i.
-// It checks that at most one member has left and at most one has joined since the previous
-// committed configuration. A member that changes its role counts as both.
+// It checks that at most one server has changed since the previous committed configuration.
 func (c *checker) trackCommittedConfiguration(n *node, i raft.Index) {
 	k := slices.IndexFunc(n.view.configurations, func(conf configurationAt) bool { return conf.index == i })
 	if k < 0 {
@@ -43,9 +42,7 @@ func (c *checker) trackCommittedConfiguration(n *node, i raft.Index) {
 	conf := n.view.configurations[k]
 	if len(c.configurations) > 0 {
 		previous := c.configurations[len(c.configurations)-1]
-		left := membersNotIn(previous.Configuration, conf.Configuration)
-		joined := membersNotIn(conf.Configuration, previous.Configuration)
-		if left > 1 || joined > 1 {
+		if changedServers(previous.Configuration, conf.Configuration) > 1 {
 			fail(configurationRules, "the one at %d changes more than one server of the one at %d", i, previous.index)
 		}
 		for _, m := range conf.Members {

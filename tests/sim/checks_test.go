@@ -207,6 +207,10 @@ var memberCases = []checkCase{
 		n.view.configurations = append(n.view.configurations, configurationAt{2, voters("n3")})
 		w.check.trackCommittedConfiguration(n, 2)
 	}},
+	{"one server replaces another", configurationRules, func(w *world, n *node) {
+		n.view.configurations = append(n.view.configurations, configurationAt{2, voters("n1", "n2", "n4")})
+		w.check.trackCommittedConfiguration(n, 2)
+	}},
 }
 
 // wait lets a client wait for an answer of n.
