@@ -15,9 +15,9 @@ var (
 	ErrBusy = errors.New("raft: too many pending requests")
 	// ErrStopped means that this server is stopping.
 	ErrStopped = errors.New("raft: stopped")
-	// ErrOutcomeUnknown means that the leader appended the command but did not see it committed. A
-	// later leader may commit the command or discard it. If a client treats this as a failure and
-	// retries, the command may be applied twice (thesis §6.3).
+	// ErrOutcomeUnknown means that the request may or may not take effect. For example, a leader
+	// stepped down after appending a command, and the next leader may commit it or discard it. If a
+	// client treats this as a failure and retries, the command may be applied twice (thesis §6.3).
 	ErrOutcomeUnknown = errors.New("raft: outcome unknown")
 
 	// ErrConfigurationBusy means that the configuration cannot change yet. Either another change is

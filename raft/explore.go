@@ -17,8 +17,9 @@ import (
 //
 // The encoding leaves out what makes no difference to the search:
 //
-//   - Timers, because the search calls ElectionTimeout and HeartbeatTimeout at any time. It does
-//     include whether the server has heard from a leader recently enough to ignore candidates.
+//   - The election, heartbeat and stall timers, because the search calls ElectionTimeout and
+//     HeartbeatTimeout at any time. The encoding does include whether the server has heard from a
+//     leader recently enough to ignore candidates.
 //   - The numbers of Saves and epochs, which are only ever compared. The search itself must encode
 //     whether a message belongs to the current epoch, which PeerStatus.Session gives.
 //   - Fields that only Status uses, and the number of heartbeats in flight.

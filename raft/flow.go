@@ -9,7 +9,8 @@ type flowControl struct {
 	inflight int
 	// heartbeatsInFlight counts the heartbeats that await a reply.
 	heartbeatsInFlight int
-	// paused stops entries and snapshot chunks after a failure. The next heartbeat clears it.
+	// paused stops entries and snapshot chunks after a failure. The leader clears it when it sends
+	// the next heartbeat or, outside snapshotMode, when a reply arrives.
 	paused bool
 
 	// batchBytes limits the entries of the next request. It halves after a failure and grows after

@@ -4,7 +4,7 @@ import "slices"
 
 // This file is the leader's side of log replication (§5.3), and follower.go is the other side. A
 // first reading needs both. It can skip every call into p.flow, p.stall and p.catchUp, which only
-// decide when to send or to step down.
+// decide when to send, to step down, or to promote a learner.
 //
 // The leader sends each follower the entries from that follower's nextIndex on. If the follower
 // accepts them, its matchIndex rises, and commitIndex may follow. If the follower rejects them, its
@@ -84,7 +84,8 @@ func (r *Raft) addPeer(m Member, p *progress) {
 // --- Client commands ---
 
 // Propose is rule "Leaders 2": if command received from client: append entry to local log, respond
-// after entry applied to state machine. Package replica does the responding.
+// after entry applied to state machine. Propose only appends. The next call of Effects sends the
+// entries, and package replica responds to the client.
 //
 // Propose returns the index of the first command's entry, and the term of all the new entries. A
 // command has taken effect when an entry with its index and its term is applied. The log keeps the
@@ -237,11 +238,12 @@ func (r *Raft) HandleAppendEntriesReply(from NodeID, a AppendEntriesArgs, rep Ap
 			return
 		}
 	}
-	// Even a rejection shows that the follower accepted this leader after the request was sent.
+	// A follower that rejects entries still recognizes this leader. So every reply counts for the
+	// quorum check, and confirms reads.
 	p.silentTicks = 0
 	p.ackedRound = max(p.ackedRound, a.ReadRound)
 	if a.Session != p.epoch {
-		return // The leader has moved nextIndex since it sent the request.
+		return // Since sending the request, the leader has started over with a probe or a snapshot.
 	}
 	p.recordReply(a)
 	if rep.Success {
@@ -255,7 +257,7 @@ func (r *Raft) HandleAppendEntriesReply(from NodeID, a AppendEntriesArgs, rep Ap
 // and commits the entries that a majority now has.
 func (r *Raft) handleSuccess(from NodeID, p *progress, a AppendEntriesArgs) {
 	if !a.isHeartbeat() {
-		r.speedUp(p)
+		r.recordEntriesAccepted(p)
 	}
 	before := p.matchIndex
 	r.matched(p, a.lastIndex())
@@ -270,8 +272,8 @@ func (r *Raft) handleSuccess(from NodeID, p *progress, a AppendEntriesArgs) {
 // inconsistency: decrement nextIndex and retry (§5.3). The next call of replicate retries.
 func (r *Raft) handleRejection(from NodeID, p *progress, a AppendEntriesArgs, rep AppendEntriesReply) {
 	r.probeFrom(p, r.backtrack(p, a, rep))
-	// The follower has since acknowledged the very entry that it claims to lack. Either the
-	// rejection is stale or the follower is faulty, so retry only after the next heartbeat.
+	// If the follower has already acknowledged the entry that it claims to lack, then the rejection
+	// is stale or the follower is faulty. In that case, retry only after the next heartbeat.
 	p.flow.paused = a.PrevLogIndex <= p.matchIndex
 	r.trace(RuleBacktrack, from, p.nextIndex, rep.ConflictTerm)
 }
@@ -289,7 +291,8 @@ func (r *Raft) backtrack(p *progress, a AppendEntriesArgs, rep AppendEntriesRepl
 		lastPossible := r.log.lastIndexWithTermUpTo(rep.ConflictTerm, a.PrevLogIndex-1)
 		next = lastPossible + 1
 		if r.log.term(lastPossible) != rep.ConflictTerm {
-			// The leader has no entry of ConflictTerm, so all of the follower's conflict.
+			// The leader has no entry of ConflictTerm, so all the follower's entries of that term
+			// conflict.
 			next = min(next, rep.ConflictIndex)
 		}
 	}

@@ -25,8 +25,10 @@ func (r *Raft) AddLearner(m Member) (Index, Term, error) {
 		return index, term, nil
 	}
 	c := r.Configuration().with(m)
-	if _, err := DecodeConfiguration(c.Encode()); err != nil {
-		return 0, 0, ErrBadMember // The other servers would reject this configuration.
+	// Append only a configuration that the other servers can decode.
+	_, err := DecodeConfiguration(c.Encode())
+	if err != nil {
+		return 0, 0, ErrBadMember
 	}
 	if !r.mayChangeConfiguration() {
 		return 0, 0, ErrConfigurationBusy
@@ -56,7 +58,7 @@ func (r *Raft) trackCatchUp(p *progress) {
 	p.catchUp = catchUp{roundEnd: r.log.lastIndex(), done: wasShort || hasWholeLog}
 }
 
-// promoteCaughtUp makes a learner that has caught up a voter.
+// promoteCaughtUp promotes one learner to a voter, if any learner has caught up.
 func (r *Raft) promoteCaughtUp() {
 	if !r.mayChangeConfiguration() {
 		return

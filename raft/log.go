@@ -1,7 +1,7 @@
 package raft
 
-// This file has the log as a data structure in memory. A first reading needs only to know that
-// matches is the consistency check of §5.3.
+// This file has the log as a data structure in memory. A first reading needs only the method
+// log.matches, which is the consistency check of §5.3.
 
 // log is the server's log in memory. It holds the entries after the index base, which is 0 until a
 // snapshot replaces the first entries (§7). The base may lag behind the snapshot's index, so that a

@@ -6,8 +6,8 @@ import "slices"
 // thesis §4.1). learner.go adds servers, and removal.go removes them. A first reading can skip all
 // three, and assume that Configuration never changes.
 //
-// A configuration is a log entry. Each change adds or removes one server, so every majority of the
-// old configuration overlaps every majority of the new one.
+// A configuration is a log entry. Each change adds or removes at most one voter, so every majority
+// of the old configuration overlaps every majority of the new one.
 
 // configurationAt is a configuration together with the index of its entry.
 type configurationAt struct {
@@ -52,11 +52,11 @@ func (r *Raft) ConfigurationIndex() Index {
 func (r *Raft) restoreConfigurations() {
 	r.configurations = []configurationAt{r.snapshot.configurationAt()}
 	r.recordIfAdded(r.snapshot.Configuration)
-	r.switchConfigurations(r.log.between(r.snapshot.Index+1, r.log.lastIndex()))
+	r.useAndTraceConfigurations(r.log.between(r.snapshot.Index+1, r.log.lastIndex()))
 }
 
-// switchConfigurations calls useConfigurations, and traces each configuration that it finds.
-func (r *Raft) switchConfigurations(entries []Entry) {
+// useAndTraceConfigurations calls useConfigurations, and traces each configuration that it finds.
+func (r *Raft) useAndTraceConfigurations(entries []Entry) {
 	known := len(r.configurations)
 	r.useConfigurations(entries)
 	for _, c := range r.configurations[known:] {

@@ -17,7 +17,7 @@ package raft
 //	        │ snapshot │ ◀────────────────────────┘
 //	        └──────────┘
 //
-// probeFrom, startSnapshot and speedUp make these transitions.
+// probeFrom, startSnapshot and recordEntriesAccepted make these transitions.
 type mode uint8
 
 const (
@@ -78,9 +78,9 @@ func (r *Raft) newProgress(nextIndex Index) *progress {
 	return p
 }
 
-// progressOf returns the progress of a follower that has replied to a request from the term called.
-// It returns nil if the reply must be ignored: this server no longer leads that term, or the
-// follower has been removed or has lost entries.
+// progressOf returns the progress of a follower that has replied to a request. The argument named
+// "called" is the term in which the request was sent. The result is nil if the reply must be
+// ignored: this server no longer leads that term, or the follower was removed or has lost entries.
 func (r *Raft) progressOf(peer NodeID, called Term) *progress {
 	if r.state != Leader || called != r.currentTerm {
 		return nil
@@ -106,9 +106,10 @@ func (r *Raft) startSnapshot(p *progress) {
 	p.snapshot = &outgoingSnapshot{index: r.snapshot.Index}
 }
 
-// speedUp is called when a follower has accepted entries. An accepted probe shows where the logs
-// match, so the leader enters pipelineMode. After that, each success allows larger requests.
-func (r *Raft) speedUp(p *progress) {
+// recordEntriesAccepted is called when a follower has accepted entries. An accepted probe shows
+// where the logs match, so the leader enters pipelineMode. In pipelineMode, each accepted request
+// raises the size limit for the next one.
+func (r *Raft) recordEntriesAccepted(p *progress) {
 	switch p.mode {
 	case probeMode:
 		p.mode = pipelineMode

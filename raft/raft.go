@@ -38,6 +38,7 @@ type Raft struct {
 	// disk records how much of the persistent state is durable (save.go).
 	disk diskState
 	// failedElections counts the elections that timed out since this server last knew a leader.
+	// A higher count lengthens the next election. HandleTimeoutNow sets it for that effect.
 	failedElections int
 
 	// snapshot replaces the entries up to its Index (§7). It is persistent, like the log.
@@ -127,7 +128,7 @@ func (r *Raft) becomeFollower(leader NodeID) {
 // append adds entries to the end of the log. A configuration among them takes effect at once (§6).
 func (r *Raft) append(entries ...Entry) {
 	r.log.append(entries...)
-	r.switchConfigurations(entries)
+	r.useAndTraceConfigurations(entries)
 	if r.state == Leader {
 		r.leader.uncommittedBytes += sizeOf(entries)
 	}

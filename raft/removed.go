@@ -21,8 +21,9 @@ type ownMembership struct {
 	// wasUpToDateMember is set if this server has been a member with an up-to-date log since it
 	// started. Only Status uses it.
 	wasUpToDateMember bool
-	// blocksCandidate is set if a candidate takes this server for a voter, but cannot get its vote
-	// because this server's log is more up-to-date. See mayCampaign.
+	// blocksCandidate is set if this server is not a voter, but a candidate has requested its vote
+	// and was rejected for having an outdated log. That candidate may be unable to win, so
+	// mayCampaign lets this server start an election instead.
 	blocksCandidate bool
 }
 
@@ -60,8 +61,8 @@ func (r *Raft) RemovedAt() Index {
 	return r.membership.reportedRemoval
 }
 
-// removalInLog returns the index from which on all known configurations lack this server, whether
-// they are committed or not. It returns 0 if the server is a member or has never been one.
+// removalInLog returns the index of the configuration that removed this server, even if that
+// configuration is not committed. It returns 0 if the server is a member or has never been one.
 func (r *Raft) removalInLog() Index {
 	if !r.membership.wasAdded {
 		return 0
@@ -108,8 +109,8 @@ func (r *Raft) askWhetherRemoved() {
 	r.requestPreVotes()
 }
 
-// believesRemoval reports whether a voter's reply proves that this server was removed. The voter
-// may be out of date, since a later configuration may have added this server again.
+// believesRemoval reports whether this server should believe a voter's reply that says that it was
+// removed. It does not believe the reply if a later configuration may have added it again.
 func (r *Raft) believesRemoval(rep RequestVoteReply) bool {
 	if rep.RemovedAt == 0 {
 		return false
@@ -130,14 +131,14 @@ func (r *Raft) believesRemoval(rep RequestVoteReply) bool {
 	return true
 }
 
-// acceptRemoval records that the configuration at the given index removed this server, as the voter
-// from has reported. The server starts no more elections.
-func (r *Raft) acceptRemoval(from NodeID, index Index) {
+// acceptRemoval records a voter's report that the configuration at the given index removed this
+// server. The server starts no more elections.
+func (r *Raft) acceptRemoval(reporter NodeID, index Index) {
 	if r.state != Follower {
 		r.becomeFollower(nobody)
 	}
 	r.membership.reportedRemoval = index
-	r.trace(RuleToldRemoved, from, index, 0)
+	r.trace(RuleToldRemoved, reporter, index, 0)
 }
 
 // --- The voter's replies ---

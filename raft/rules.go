@@ -3,8 +3,9 @@ package raft
 // This file has the rules of Figure 2 that make Raft safe. Read it first.
 //
 // The receiver r is one server, and raft.go declares its state under the names of Figure 2. The
-// callers of these functions add what a real system needs. They apply observeTerm first, ignore
-// messages from earlier terms, and send no reply until the state behind it is durable.
+// callers of these functions add what a real system needs. They apply observeTerm first, reject
+// requests and ignore replies from earlier terms, and send no reply until the state behind it is
+// durable.
 //
 // An election: a follower that hears from no leader calls startElection, and requests votes. Each
 // server decides in vote. countVote makes the candidate the leader once it has the votes of a
@@ -107,7 +108,8 @@ func (r *Raft) store(a AppendEntriesArgs) bool {
 	// 5. If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new
 	// entry). Any entries after the last new entry may differ from the leader's (scylladb#9965).
 	lastNew := a.PrevLogIndex + Index(len(a.Entries))
-	if commit := min(a.LeaderCommit, lastNew); commit > r.commitIndex {
+	commit := min(a.LeaderCommit, lastNew)
+	if commit > r.commitIndex {
 		r.setCommitIndex(commit)
 	}
 	return true

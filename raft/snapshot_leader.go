@@ -35,8 +35,9 @@ func (s *outgoingSnapshot) continueAt(offset, size uint64) {
 	s.size = size
 }
 
-// sendSnapshot sends a follower the next chunk of the leader's snapshot, if flow control allows it.
-// If the leader has taken a newer snapshot since the previous chunk, it starts over.
+// sendSnapshot sends a follower the next chunk of the leader's snapshot. If the leader has taken a
+// newer snapshot since the previous chunk, it starts over. Flow control delays only the chunks
+// after the first.
 func (r *Raft) sendSnapshot(to NodeID, p *progress) {
 	if p.mode != snapshotMode || p.snapshot.index < r.snapshot.Index {
 		r.startSnapshot(p)
@@ -91,7 +92,9 @@ func (p *progress) awaitsChunkReply(a InstallSnapshotArgs) bool {
 
 // handleInstalled leaves snapshotMode when the follower has everything that the snapshot covers.
 func (r *Raft) handleInstalled(from NodeID, p *progress, a InstallSnapshotArgs) {
-	p.mode = probeMode // installed is an exercise of the course, whose solutions know no modes.
+	// The mode is set here because students replace the method installed with their own version
+	// ("make learn"), which need not call probeFrom.
+	p.mode = probeMode
 	p.stall.restart()
 	r.installed(p, a)
 	r.trace(RuleSnapshotAccepted, from, a.LastIncludedIndex, a.LastIncludedTerm)

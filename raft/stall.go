@@ -4,9 +4,9 @@ package raft
 // not cover this, and a first reading can skip it.
 //
 // Heartbeats need no disk. So a leader can pass the check in checkquorum.go although its own disk
-// hangs, or the disks of the followers that it can reach. Its followers then ignore all candidates,
-// even if they could form a healthy majority with voters that the leader cannot reach
-// (databendlabs/openraft#2080). There are two remedies:
+// or its followers' disks hang. Those followers then ignore all candidates, even if they could form
+// a healthy majority with voters that the leader cannot reach (databendlabs/openraft#2080). There
+// are two remedies:
 //
 //   - A leader whose own disk hangs transfers its leadership (DiskSilent).
 //   - A leader that cannot commit steps down, if another leader might do better (isStalled).

@@ -80,7 +80,9 @@ type Event struct {
 	Term  Term
 	Peer  NodeID // the other server, if there is one
 	Index Index  // the index of the entry or the snapshot concerned, or 0
-	Of    Term   // the term of the entry at Index or, without an Index, of the message; may be 0
+	// Of is the term of the entry or the message concerned, or 0. For RuleVersion, it is the new
+	// cluster version.
+	Of Term
 }
 
 // String formats an event on one line, as "n1@2 follower [RequestVote 2] n2 1@1".

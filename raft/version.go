@@ -11,7 +11,8 @@ package raft
 // it does not know. So a server of an old release can store neither the entry that raises the
 // version nor any later entry, and it can never lead once that entry is committed.
 
-// OldestVersion is the oldest supported version. A cluster has it until its version is first raised.
+// OldestVersion is the oldest supported version. Until a cluster's version is first raised, its
+// configuration has Version 0, which stands for OldestVersion.
 const OldestVersion = 6
 
 // MaxVersion returns the newest supported version. Version 7 adds message fragments, 8 adds TTLs,

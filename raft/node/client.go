@@ -49,7 +49,8 @@ type outcome struct {
 }
 
 func (req *requestEvent) handle(n *Node) {
-	if req.claim() {
+	claimed := req.claim()
+	if claimed {
 		req.op.start(n, req)
 	}
 }
@@ -64,8 +65,9 @@ func (req *requestEvent) finishWithResult(result replica.Result, err error) {
 
 func (req *requestEvent) finish(err error) { req.outcome <- outcome{err: err} }
 
-// submit has the loop start op, and waits for the outcome. If ctx ends first, submit returns
-// ctx.Err() if op will never start, and errIfStarted if op has already started.
+// submit has the loop start op, and waits for the outcome. When ctx ends first, there are two
+// cases. An op that has not started is canceled, and the error is ctx.Err(). An op that has started
+// may still take effect, and the error is errIfStarted.
 func (n *Node) submit(ctx context.Context, op operation, errIfStarted error) (replica.Result, error) {
 	pending := n.requests.Add(1)
 	defer n.requests.Add(-1)
@@ -83,7 +85,8 @@ func (n *Node) submit(ctx context.Context, op operation, errIfStarted error) (re
 	case <-ctx.Done():
 	}
 
-	if req.claim() {
+	canceled := req.claim()
+	if canceled {
 		return replica.Result{}, ctx.Err()
 	}
 	// The loop has started the request, and may have finished it just as ctx ended.

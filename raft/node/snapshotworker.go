@@ -194,7 +194,7 @@ func (w *snapshotWorker) logResult(verb string, m raft.Snapshot, begin time.Time
 // snapshot would otherwise delay Close.
 var errStopping = errors.New("the node is stopping")
 
-// stoppableState is the state of a snapshot whose WriteTo fails once ctx is canceled.
+// stoppableState wraps a snapshot's state, so that WriteTo fails once ctx is canceled.
 type stoppableState struct {
 	state io.WriterTo
 	ctx   context.Context

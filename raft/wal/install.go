@@ -14,9 +14,9 @@ import (
 func (l *Log) install(saves []raft.Save) error {
 	first := saves[0]
 
-	// Step 1: make currentTerm and all earlier frames durable, with evidence. Otherwise a crash
-	// could leave a snapshot whose term is greater than currentTerm. And without the evidence,
-	// recovery could mistake corruption of the entries that the snapshot covers for a torn write.
+	// Step 1: save currentTerm, so that a crash cannot leave a snapshot with a later term. Then
+	// write an idle marker, so that recovery cannot mistake corruption of the entries that the
+	// snapshot covers for a torn write.
 	if first.Term != l.state.term || first.VotedFor != l.state.vote {
 		if err := l.writeSaves([]raft.Save{{Term: first.Term, VotedFor: first.VotedFor}}); err != nil {
 			return err

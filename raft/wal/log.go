@@ -20,8 +20,9 @@ type Log struct {
 	random       io.Reader
 	segmentBytes int64
 	snapshots    snapshotFiles
-	// requireVersionedFormat makes older versions of dbdb reject the data directory. It must be
-	// called before a cluster version reaches the disk. See Dir.requireVersionedFormat.
+	// requireVersionedFormat raises the format number of the data directory. It must be called
+	// before saving a configuration that has a Version, which older releases would report as
+	// corruption. See Dir.requireVersionedFormat.
 	requireVersionedFormat func() error
 
 	restored *raft.Restored // what Restored will return, or nil once it has been called

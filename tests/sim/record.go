@@ -83,8 +83,8 @@ func (r *recorder) rule(n *node, e raft.Event) {
 	}
 }
 
-// crash records a crash. A script cannot keep only some of the unsynced writes, so such a crash is
-// recorded as losing all of them.
+// crash records a crash. If the crash keeps only some unsynced writes, it is recorded as losing
+// them all, because a script cannot express a partial loss.
 func (r *recorder) crash(n *node, policy simdisk.CrashPolicy) {
 	suffix := ""
 	switch policy {

@@ -138,7 +138,7 @@ func (s *Stage) isRejected(err error) bool {
 	return s.w.isScripted() && err != nil && !errors.Is(err, raft.ErrOutcomeUnknown)
 }
 
-// Add tells the server numbered at to add the server numbered member. If the outcome is still
+// Add asks one server to add another. Both arguments are server numbers. If the outcome is still
 // unknown when Finish is called, the operator retries the request then.
 func (s *Stage) Add(at, member int) {
 	added := s.node(member)
@@ -154,7 +154,7 @@ func (s *Stage) Add(at, member int) {
 	})
 }
 
-// Remove tells the server numbered at to remove the server numbered member. The two may be the same.
+// Remove asks one server to remove another, or itself. Both arguments are server numbers.
 func (s *Stage) Remove(at, member int) {
 	removed := s.node(member)
 	undo := func() {}

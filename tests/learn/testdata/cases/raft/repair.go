@@ -106,7 +106,7 @@ func labProgressOf(c *lab.Cases) {
 	const stale = "The request is of an earlier term. Other leaders may have overwritten those entries since, so the reply says nothing about the present log."
 	const deposed = "Only a leader keeps nextIndex and matchIndex. A leader may step down even within its term."
 	try("n2", 4, "", nothing, current)
-	try("n3", 4, "n3 has acknowledged index 3 before.", func(r *Raft) { r.stored("n3", r.leader.peers["n3"], AppendEntriesArgs{PrevLogIndex: 3}) }, current)
+	try("n3", 4, "n3 has acknowledged index 3 before.", func(r *Raft) { r.handleSuccess("n3", r.leader.peers["n3"], AppendEntriesArgs{PrevLogIndex: 3}) }, current)
 	const anyPeer = "The reply of every peer in r.leader.peers counts, whatever its role and state, unless lostEntries is set. Otherwise replication to it stops."
 	change := func(c Configuration) func(*Raft) { return func(r *Raft) { labPropose(r, c) } }
 	three := labSetup{}.members()
