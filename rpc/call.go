@@ -10,9 +10,9 @@ import (
 
 // This file defines a call, which Client creates and a sender queues. Read it after client.go.
 
-// These errors end a call that has no reply. A call can also end with a network error, a
-// *RefusedError, or an error that the peer reports. An error does not prove that the request was
-// lost: after errTimeout, for example, the peer may have handled the request.
+// A call can end with one of these errors instead of a reply. A call can also end with a network
+// error, a *RefusedError, or an error that the peer reports. An error does not prove that the
+// request was lost: after errTimeout, for example, the peer may have handled the request.
 var (
 	errTimeout          = errors.New("no reply within the deadline")
 	errBusy             = fmt.Errorf("%w: too many pending calls to this server", raft.ErrBusy)
@@ -25,8 +25,8 @@ var (
 	errHandshakeTimeout = errors.New("the handshake timed out")
 )
 
-// A call is a request that is waiting for its reply. Its three functions hide the types of the
-// request and the reply, so that one queue can hold calls of every kind.
+// A call is a request that is waiting for its reply. Its three function fields hide the types of
+// the request and the reply, so that one queue can hold calls of every kind.
 type call struct {
 	kind     frameKind // the kind of the request
 	queuedAt time.Time
@@ -36,24 +36,26 @@ type call struct {
 	// sent is set when the call leaves the sender's queue. From then on, the peer may receive the
 	// request.
 	sent bool
-	// bulk marks a request that carries entries, a snapshot chunk or a long client request. Only
-	// such a request can be large enough to be fragmented. Bulk requests never overtake each other,
-	// but other requests may overtake them.
+	// bulk marks a request that may be large enough to be fragmented: an AppendEntries with
+	// entries, an InstallSnapshot, or a long client request. Bulk requests never overtake each
+	// other, but other requests may overtake them.
 	bulk bool
 
 	encode func(buf []byte) []byte  // appends the request to buf
-	decode func(reply []byte) error // decodes the reply and keeps it for end
-	end    func(err error)          // calls done with the decoded reply, or with err
+	decode func(reply []byte) error // decodes the reply and stores it in the call
+	end    func(err error)          // passes the stored reply or err to the done callback
 }
 
-// newCall returns a call that sends args, and passes the reply or an error to done.
+// newCall returns a call whose request is args. When the call ends, the done callback receives the
+// reply or an error.
 func newCall[A, R any](kind frameKind, args A, encode func([]byte, A) []byte, decode func([]byte) (R, error), done func(R, error)) *call {
 	var reply R
 	return &call{
 		kind: kind,
 		encode: func(buf []byte) []byte {
 			buf = encode(buf, args)
-			// Release the arguments. net/rpc keeps the call until its reply arrives, which may be never.
+			// Let the garbage collector free the arguments. Otherwise they would stay in memory
+			// with the call, which net/rpc keeps even if no reply ever arrives.
 			args = *new(A)
 			return buf
 		},
@@ -66,8 +68,8 @@ func newCall[A, R any](kind frameKind, args A, encode func([]byte, A) []byte, de
 }
 
 // readReply decodes the call's reply from f. If the peer sent an error in place of a reply,
-// readReply returns it as remoteErr, which ends only this call. A non-nil err means that the frame
-// is malformed, which ends the connection.
+// readReply returns that error as remoteErr, and only this call fails. A non-nil err means that the
+// frame is malformed, and the connection must be closed.
 func (c *call) readReply(f frame) (remoteErr, err error) {
 	switch f.kind {
 	case c.kind.reply():

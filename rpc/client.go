@@ -16,15 +16,16 @@ import (
 
 // These calls have fixed timeouts. The other Raft RPCs use Options.CallTimeout.
 const (
-	// voteTimeout applies to a RequestVote that is not a pre-vote. A voter replies only once its
-	// vote is durable, so with a disk slower than CallTimeout no election would ever succeed. A
-	// late vote is harmless, because it counts only in its own term.
+	// voteTimeout applies to a RequestVote that is not a pre-vote. It is long because a voter
+	// replies only once its vote is durable. If every disk took longer than the timeout, no
+	// election would ever succeed. A late vote is harmless, because it counts only in its own term.
 	voteTimeout = 5 * time.Second
 	// readIndexTimeout is longer than the default CallTimeout, because the leader must hear from a
 	// majority before it replies.
 	readIndexTimeout = 2 * time.Second
-	// snapshotTimeout applies to one snapshot chunk. A chunk of 1 MiB takes 8.4 s over a link of
-	// 1 Mbit/s, and the follower must then write it to disk. The long timeout delays no election.
+	// snapshotTimeout applies to one snapshot chunk. A chunk of 1 MiB takes 8.4 s over a link of 1
+	// Mbit/s, and the follower must then write it to disk. Chunks have their own connection, so
+	// this long timeout does not delay elections.
 	snapshotTimeout = 10 * time.Second
 )
 
@@ -42,9 +43,9 @@ type Options struct {
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// Key enables mutual TLS. By default, connections do not use TLS.
 	Key *Key
-	// Advertise returns the address at which peers can reach this server, to be sent in the
-	// handshake. Its argument is the local host of the new connection. By default, no address is
-	// sent.
+	// Advertise returns the address at which peers can reach this server. The client sends that
+	// address in each handshake. The argument is the new connection's local address, without the
+	// port. By default, no address is sent.
 	Advertise func(local string) string
 	// ClusterVersion returns the cluster version (see raft.Raft.RaiseVersion). The client sends no
 	// requests to a member that supports only older versions. The default is raft.OldestVersion.
@@ -69,32 +70,32 @@ func (o Options) withDefaults() Options {
 // each Raft RPC returns without blocking. Its done callback is called exactly once, and never from
 // within the method.
 //
-// Requests arrive at a peer in the order in which they were made, with two exceptions that keep
-// heartbeats from waiting. Snapshot chunks use a separate connection, so they are ordered only
-// among themselves. And a request without entries, such as a heartbeat, may overtake requests with
-// entries that have not yet been sent in full.
+// Requests arrive at a peer in the order in which they were made. There are two exceptions, so that
+// heartbeats need not wait. First, snapshot chunks use a separate connection, so they are ordered
+// only among themselves. Second, while a request with entries is queued or partly sent, a request
+// without entries, such as a heartbeat, may overtake it.
 //
-// A done callback runs on one of the client's goroutines. While it blocks, other calls to the same
-// peer may make no progress, and Close waits for it.
+// A done callback runs on one of the client's goroutines. A callback that blocks may stall other
+// calls to the same peer. Close waits for running callbacks.
 type Client struct {
 	me   Identity
 	opts Options
-	// logLimiter is keyed by peer, not by connection, because all connections to a peer tend to
-	// fail together.
+	// logLimiter limits the warnings about unreachable peers. The limit is per peer, not per
+	// connection, because all connections to a peer tend to fail together.
 	logLimiter *logLimiter
 
 	// wg counts the goroutines and callbacks that Close waits for.
 	wg sync.WaitGroup
 
-	// mu guards the fields below it. It is locked before any sender's mu.
+	// mu guards the fields below it. To hold both this mu and a sender's mu, lock this one first.
 	mu      sync.Mutex
 	closed  bool
 	members raft.Configuration
-	senders map[senderKey]*sender // each started by its first call
+	senders map[senderKey]*sender // A sender starts when a call first needs it.
 
 	// The keys of these maps are the NodeIDs of peers. The maps do not need mu.
-	advertisedAddrs sync.Map // the addresses recorded by Moved
-	loggedReachable sync.Map // the peers last logged as reachable
+	advertisedAddrs sync.Map // fallback addresses, recorded by Client.Moved
+	loggedReachable sync.Map // the peers whose latest log line says "reachable"
 	loggedSlow      sync.Map // the peers whose link has been logged as slow
 	pinging         sync.Map // the peers to which ClientRequest has a ping pending
 }
@@ -106,8 +107,8 @@ type senderKey struct {
 
 var _ replica.Transport = (*Client)(nil)
 
-// NewClient returns a client that identifies itself to peers as me. It can call only the members
-// that are passed to Configure.
+// NewClient returns a client that identifies itself to peers as me. Before calling a peer, pass the
+// cluster's members to Configure.
 func NewClient(me Identity, opts Options) *Client {
 	return &Client{
 		me:         me,
@@ -176,8 +177,8 @@ func (c *Client) ReadIndex(to raft.NodeID, a raft.ReadIndexArgs, done func(raft.
 // start queues a call with the sender for the given peer and kind of connection. It returns that
 // sender, or nil if the client is closed or the peer is not a member.
 //
-// A call that cannot be queued is ended on a new goroutine, because done must never run within the
-// method that it was passed to.
+// If the call cannot be queued, a new goroutine ends it. Client promises that a done callback never
+// runs within the method that made the call.
 func (c *Client) start(to raft.NodeID, kind connKind, call *call, timeout time.Duration) *sender {
 	c.mu.Lock()
 	defer c.mu.Unlock()

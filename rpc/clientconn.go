@@ -17,18 +17,20 @@ type clientConn struct {
 	rpc     *netrpc.Client
 	version byte // the protocol version agreed in the handshake
 
-	// out holds the frames that send has yet to write. Only the sender's goroutine uses it.
+	// out holds the frames that clientConn.send has yet to write. Only the sender's goroutine uses
+	// it.
 	out []byte
 
 	// Only net/rpc's reader goroutine uses these fields.
 	frames    frameReader
-	lastFrame frame // the reply that ReadResponseHeader read for ReadResponseBody
+	lastFrame frame // carries a reply from ReadResponseHeader to ReadResponseBody
 
 	// missingReplies counts the requests that have no reply yet, including those that timed out.
-	// net/rpc keeps each of these calls in memory until the connection closes or the reply arrives.
+	// net/rpc keeps each of these calls in memory until its reply arrives or the connection closes.
+	// To limit that memory, the connection is closed once the count exceeds maxMissingReplies.
 	missingReplies atomic.Int64
 
-	flow flowControl // guarded by sender.mu
+	flow flowControl // limits the bytes in flight (see flow.go); guarded by sender.mu
 }
 
 var _ netrpc.ClientCodec = (*clientConn)(nil)
@@ -38,8 +40,8 @@ var _ netrpc.ClientCodec = (*clientConn)(nil)
 // later notifications.
 var ignoredDone = make(chan *netrpc.Call, 1)
 
-// send writes the requests of calls in as few system calls as possible, and then the next fragment
-// if one is ready. If the peer stops reading, send blocks until the connection is closed.
+// send writes the request of each call, using as few writes as possible. It then writes the next
+// fragment, if one is ready. If the peer stops reading, send blocks until the connection is closed.
 func (c *clientConn) send(calls []*call) error {
 	const flushBytes = 256 << 10
 	if c.version < clusterVersion(c.sender.client.opts.ClusterVersion) {
@@ -49,8 +51,8 @@ func (c *clientConn) send(calls []*call) error {
 		return errMissingReplies
 	}
 	for i, call := range calls {
-		// Go calls WriteRequest before it returns. The call serves as both the arguments and the
-		// reply, so net/rpc passes it to WriteRequest now, and to ReadResponseBody later.
+		// c.rpc.Go runs WriteRequest before returning. The call is passed as both the arguments and
+		// the reply, so that net/rpc hands it to WriteRequest now, and to ReadResponseBody later.
 		c.rpc.Go(call.kind.method(), call, call, ignoredDone)
 		isLast := i == len(calls)-1
 		if len(c.out) < flushBytes && !isLast {
@@ -64,7 +66,8 @@ func (c *clientConn) send(calls []*call) error {
 	return c.sendFragment()
 }
 
-// WriteRequest encodes a request as a frame and appends it to c.out, for send to write.
+// WriteRequest encodes a request as a frame and appends it to c.out. clientConn.send writes it
+// later.
 func (c *clientConn) WriteRequest(r *netrpc.Request, body any) error {
 	call := body.(*call)
 	start := len(c.out)
@@ -87,7 +90,7 @@ func (c *clientConn) WriteRequest(r *netrpc.Request, body any) error {
 }
 
 // ReadResponseHeader waits for the next reply, and gives net/rpc its sequence number. It also
-// handles the flow control acks that arrive between replies.
+// handles any acks that arrive between replies (see flow.go).
 func (c *clientConn) ReadResponseHeader(r *netrpc.Response) error {
 	for {
 		var err error
@@ -117,8 +120,8 @@ func (c *clientConn) ReadResponseBody(body any) error {
 	return nil
 }
 
-// stopReading closes the connection after a read error, and returns err. net/rpc's reader exits
-// after any error, so stopReading also removes the reader from the client's WaitGroup.
+// stopReading closes the connection after a read error, and returns err. net/rpc's reader goroutine
+// exits after any error, so stopReading also marks that goroutine as done in Client.wg.
 func (c *clientConn) stopReading(err error) error {
 	c.sender.disconnect(c, err)
 	c.sender.client.wg.Done()

@@ -8,27 +8,28 @@ import (
 )
 
 // This file forwards client requests to the leader. They are not Raft RPCs, so a first reading can
-// skip it.
+// skip this file.
 
 const (
 	// clientRequestTimeout limits a ClientRequest whose context has no earlier deadline.
 	clientRequestTimeout = 10 * time.Second
 	// pingInterval is how often a waiting ClientRequest checks that its connection still works. A
-	// late reply alone proves nothing, because the leader may be waiting for a majority.
+	// late reply does not show that the connection is broken, because the leader may be waiting for
+	// a majority.
 	pingInterval = 200 * time.Millisecond
 )
 
 // ClientRequest asks the leader to execute a client's request (thesis, figure 6.1), and waits for
 // the reply. It returns raft.ErrOutcomeUnknown if the call failed but the request may have arrived.
 // Any other error means that the request did not arrive and never will. The caller must not modify
-// request afterwards.
+// the request's bytes afterwards.
 func (c *Client) ClientRequest(ctx context.Context, to raft.NodeID, request []byte) (reply []byte, err error) {
 	ended := make(chan struct{})
 	call := newCall(kindClientRequestArgs, request, encodeRaw, decodeRaw, func(r []byte, e error) {
 		reply, err = r, e
 		close(ended)
 	})
-	call.bulk = len(request) > largeFrameBytes/2 // The margin covers the frame's header.
+	call.bulk = len(request) > largeFrameBytes/2 // Halving leaves ample room for the frame's header.
 	s := c.start(to, forClientRequests, call, clientRequestTimeout)
 	ticker := time.NewTicker(pingInterval)
 	defer ticker.Stop()
@@ -55,8 +56,8 @@ func (c *Client) ClientRequest(ctx context.Context, to raft.NodeID, request []by
 	}
 }
 
-// ping sends an empty client request, to which the peer's Server replies at once. It calls done
-// when the call ends, whether or not the call succeeded.
+// ping sends an empty client request, to which the peer's Server replies at once. The done callback
+// runs when the call ends, whether or not the call succeeded.
 func (c *Client) ping(to raft.NodeID, kind connKind, timeout time.Duration, done func()) {
 	call := newCall(kindClientRequestArgs, nil, encodeRaw, decodeRaw, func([]byte, error) { done() })
 	c.start(to, kind, call, timeout)

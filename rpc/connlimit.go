@@ -5,15 +5,14 @@ import (
 	"slices"
 )
 
-// This file limits the number of connections that other programs can make a Server hold. A first
-// reading can skip it.
+// This file limits the number of connections that a Server keeps open. A first reading can skip it.
 
 const (
 	defaultMaxConns = 256
-	// maxConnsPerPeer limits the connections of one kind from one peer. It is more than 1, because a
-	// peer may dial again before this server notices that the old connection broke. Each kind is
-	// counted separately, so that a snapshot transfer that keeps reconnecting cannot displace the
-	// connection that carries heartbeats.
+	// maxConnsPerPeer limits the connections of one kind from one peer. It is more than 1, because
+	// a peer may dial again before this server notices that the old connection broke. Each kind is
+	// counted separately. Otherwise repeated reconnects for a snapshot could evict the connection
+	// that carries heartbeats.
 	maxConnsPerPeer = 4
 )
 
@@ -35,9 +34,9 @@ func (s *Server) makeRoom() bool {
 	return true
 }
 
-// registerPeer records the peer and the kind of a connection that has completed its handshake. If
-// the peer now has too many connections of that kind, registerPeer closes the oldest. It returns
-// false if c has already been closed.
+// registerPeer sets c.peer and c.kind after a successful handshake. If the peer now has too many
+// connections of that kind, registerPeer closes the oldest. It returns false if c has already been
+// closed.
 func (s *Server) registerPeer(c *serverConn, h hello) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -17,7 +17,7 @@ import (
 // reachable. A first reading can skip it.
 
 // connect opens a connection to the peer's configured address. If that fails, the peer may have
-// moved, so connect tries the address recorded by Moved.
+// moved, so it then tries the fallback address that Client.Moved recorded.
 func (s *sender) connect() error {
 	err := s.connectTo(s.addr)
 	if err == nil {
@@ -35,11 +35,12 @@ func (s *sender) connect() error {
 }
 
 // Moved records the address that a member advertises as its own. The client falls back to that
-// address when it cannot connect to the member's configured address. The fallback is needed after a
-// majority has moved, because then there is no leader to update the configuration.
+// address when it cannot connect to the member's configured address. Normally the leader puts a new
+// address in the configuration. But once a majority of the members have moved, no leader can be
+// elected without this fallback.
 //
-// Moved does nothing while the member is reachable, because the new address may belong to a server
-// that runs on a copy of the member's data directory.
+// Moved does nothing while the member is reachable. The new address may then come from a second
+// server, which has the same ID because it runs on a copy of the member's data directory.
 func (c *Client) Moved(id raft.NodeID, addr string) {
 	c.mu.Lock()
 	_, isMember := c.members.Member(id)
@@ -75,13 +76,13 @@ func (s *sender) connectTo(addr string) error {
 	s.connAddr = addr
 	s.conn = conn // From here on, sender.close closes the connection.
 	s.lastReceived = time.Now()
-	s.client.wg.Add(1) // This counts net/rpc's reader, until stopReading.
+	s.client.wg.Add(1) // for net/rpc's reader goroutine; stopReading calls wg.Done
 	conn.rpc = netrpc.NewClientWithCodec(conn)
 	return nil
 }
 
-// isReplicating reports whether an AppendEntries or an InstallSnapshot is pending. That is how the
-// transport knows that this server is the leader.
+// isReplicating reports whether an AppendEntries or an InstallSnapshot is pending. Only a leader
+// makes these calls, so the result tells whether this server is the leader.
 func (s *sender) isReplicating() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -91,8 +92,8 @@ func (s *sender) isReplicating() bool {
 // dial connects to a server and completes the handshake, in the newest protocol version that both
 // sides support.
 //
-// A server that is too old for the cluster is rejected only after it has received the hello. That
-// server may belong to a cluster that was started by accident, and the hello is its only way to
+// A peer whose version is below the cluster version is rejected, but only after it has received the
+// hello. The peer may have started a second cluster by accident, and the hello is its only way to
 // learn of this cluster. See Server.OnRival.
 func (o Options) dial(ctx context.Context, addr string, h hello) (*clientConn, error) {
 	conn, err := o.dialVersion(ctx, addr, h, newestVersion)
@@ -145,23 +146,24 @@ func (s *sender) pingOtherConns() {
 		// dialing then would delay the election by several round trips.
 		s.client.ping(s.peer, forRaft, s.client.opts.CallTimeout, func() {})
 	case s.kind == forRaft && s.client.isConnected(s.peer, forSnapshots):
-		// The peer's machine may have rebooted, leaving the snapshot connection dead. A chunk in
-		// flight would then wait for its whole timeout, and could hold up commits. Sending any data
-		// makes the rebooted machine reset the old connection at once.
+		// If the Raft connection was redialed because the peer's machine rebooted, the snapshot
+		// connection is dead too. A chunk in flight would then wait for its whole timeout, and
+		// could hold up commits. The ping makes the rebooted machine reset the dead connection at
+		// once.
 		s.client.ping(s.peer, forSnapshots, snapshotTimeout, func() {})
 	}
 }
 
-// recordFailure records and logs why a dial or a connection failed, and returns the error for the
-// pending calls. The caller holds mu.
+// recordFailure records and logs why a dial or a connection failed, and returns the error with
+// which the pending calls should end. The caller holds mu.
 //
 // If the peer has sent a frame since the last dial, the sender may dial again at once. Otherwise it
-// backs off. A successful handshake is not enough, because a peer that closes every connection
-// after the handshake would then be dialed once per call.
+// backs off. It backs off even after a successful handshake, because a peer might close every
+// connection right after the handshake. Without a backoff, every call would dial that peer again.
 func (s *sender) recordFailure(err error) error {
 	if isOrdinaryClose(err) {
-		// The system's error text contains a port that differs for each connection, so the log
-		// limiter would not recognize repeats.
+		// Use a fixed error text, so that the log limiter recognizes repeats. The system's text
+		// includes a port number, which differs for each connection.
 		err = errClosedByPeer
 	}
 	s.lastErr = err
@@ -178,16 +180,16 @@ func (s *sender) recordFailure(err error) error {
 }
 
 // backoff returns how long to wait after the given number of unsuccessful dials. The wait starts at
-// 50 ms and doubles up to 1 s. It varies randomly by up to a quarter, so that servers that lost the
-// same peer do not all dial it at the same moment.
+// 50 ms and doubles up to 1 s. It varies randomly by up to a quarter. Otherwise, when a peer fails,
+// all other servers would redial it at the same moment.
 func backoff(dials int) time.Duration {
 	doublings := min(dials-1, 5)
 	wait := min(50*time.Millisecond<<doublings, time.Second)
 	return wait - wait/4 + rand.N(wait/2)
 }
 
-// logReachable logs the peer's first reply, and its first reply after each logged failure. The
-// caller holds mu.
+// logReachable logs that the peer is reachable. It logs once at the peer's first reply, and once
+// more after each logged failure. The caller holds mu.
 func (s *sender) logReachable() {
 	_, alreadyLogged := s.client.loggedReachable.LoadOrStore(s.peer, true)
 	if !alreadyLogged {

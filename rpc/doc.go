@@ -6,7 +6,7 @@
 // net/rpc numbers the requests, dispatches each request to a method, and matches each reply to its
 // request. This package adds four things:
 //
-//   - an encoding that is safe for untrusted input, which gob is not designed for;
+//   - its own encoding, because gob, net/rpc's default, is not designed for untrusted input;
 //   - deadlines, because a net/rpc call waits indefinitely;
 //   - reconnection, because a net/rpc client does not recover from a broken connection;
 //   - ordering, because net/rpc's ServeCodec starts a goroutine for each request.
@@ -20,11 +20,14 @@
 //     and the sequence number of the call.
 //   - The handshake opens a connection. The dialing side sends a hello, the accepting side replies
 //     with a welcome, and each side checks the other's identity and protocol version.
-//   - A sender holds the pending calls to one peer for one connection, and dials that connection.
+//   - A sender dials one connection to one peer, and holds the pending calls of that connection.
 //   - A fragment is a part of a large frame. On a slow link, a large frame is sent in fragments, so
 //     that heartbeats can be sent between them.
 //   - A client request comes from the layer above Raft: for example, a user's write that a follower
 //     forwards to the leader.
+//   - A ping is an empty client request. It opens a connection, or checks that one still works.
+//   - The cluster version is the oldest protocol version that the cluster accepts from a server.
+//   - The node's loop is the goroutine that runs Raft on a node.
 //
 // # The path of one call
 //
@@ -39,7 +42,7 @@
 //
 // On the follower:
 //
-//  4. The connection's goroutine, serverConn.serve, has net/rpc read one request at a time.
+//  4. The connection's goroutine, serverConn.serve, asks net/rpc to read one request at a time.
 //     serverConn.ReadRequestHeader reads the frame, and ReadRequestBody decodes and validates the
 //     request.
 //  5. net/rpc calls service.AppendEntries, which passes the request to the Handler with a callback.
@@ -50,21 +53,22 @@
 // Back on the leader:
 //
 //  7. net/rpc's reader goroutine reads the frame with clientConn.ReadResponseHeader, and finds the
-//     call by its sequence number. ReadResponseBody passes both to sender.receive, which decodes
-//     the reply and calls done.
+//     call by its sequence number. ReadResponseBody passes the frame and the call to
+//     sender.receive, which decodes the reply and calls done.
 //
-// If no reply arrives, done receives an error instead: from sender.expire at the call's deadline,
-// or from sender.disconnect when the connection breaks.
+// If no reply arrives, the done callback receives an error instead. The error comes from
+// sender.expire at the call's deadline, or from sender.disconnect when the connection breaks.
 //
 // # Connections
 //
 // A server sends its requests only over connections that it dialed, and each reply returns on the
 // connection of its request. A server has up to three connections to each peer: one for snapshot
-// chunks, one for client requests, and the Raft connection for all other RPCs. Thus neither a chunk
-// that takes seconds nor a burst of forwarded writes delays a heartbeat.
+// chunks, one for client requests, and the Raft connection for all other RPCs. Heartbeats therefore
+// do not wait behind a slow chunk or a burst of forwarded writes.
 //
-// A connection is dialed when a call needs it, with a backoff after failures. Nodes send client
-// requests all the time, so opening that connection also opens the Raft connection, which is then
+// A connection is dialed when a call needs it, with a backoff after failures. A follower may not
+// need its Raft connections until an election, but nodes send client requests all the time. So when
+// a node opens a connection for client requests, it also opens the Raft connection to that peer,
 // ready for the next election.
 //
 // The requests on a connection are read, decoded and dispatched one at a time, so pipelined entries
@@ -73,8 +77,9 @@
 //
 // # Files
 //
-// These files hold the plain path above, in reading order. The two ends of a connection are also
-// the codecs through which net/rpc reads and writes.
+// These files implement the seven steps above, and are listed in reading order. clientConn and
+// serverConn are the two ends of a connection. They also serve as net/rpc's codecs: net/rpc reads
+// and writes messages through them.
 //
 //	client.go         Client, with a method for each Raft RPC
 //	call.go           one pending call
@@ -102,10 +107,10 @@
 // # Caveats
 //
 //   - Without a [Key] there is no authentication and no encryption. Any program that can reach the
-//     port, and knows the cluster ID and a server's ID, can depose leaders. Bind the port to a
-//     network that you trust.
-//   - Order holds only within one connection. A request sent after a reconnect may overtake a
-//     request that the old connection had already delivered. Raft allows that.
+//     port can then depose leaders, if it knows the cluster ID and a server's ID. Bind the port to
+//     a network that you trust.
+//   - Order holds only within one connection. After a reconnect, a new request may reach the
+//     Handler before an earlier request from the old connection. Raft tolerates such reordering.
 //   - Once a frame starts to arrive, each 64 KiB of it must arrive within 5 s. A link must therefore
 //     carry at least 105 kbit/s.
 package rpc

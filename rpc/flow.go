@@ -5,16 +5,17 @@ import "time"
 // This file implements flow control for large frames. A first reading can skip it.
 //
 // On a slow link, a large frame would delay the leader's heartbeats long enough to cause an
-// election. Heartbeats would wait behind the frame on their own connection, and also in the queues
-// of routers, which all connections share.
+// election. Heartbeats would wait behind the frame on the same connection. A separate connection
+// would not be enough, because all connections share the queues of the routers on the link.
 //
 // Each connection therefore has a window, which limits how many bytes of large frames are in flight.
 // A frame that does not fit in the window is sent in fragments (see fragment.go). Small frames
 // ignore the window, and are sent between the fragments.
 //
-// The peer sends an ack for each large frame and each fragment. The time from sending to the ack is
-// the delivery time. When the delivery time rises above its minimum, data is queueing somewhere on
-// the link. The window adapts to keep that extra delay within maxQueueDelay.
+// The peer confirms each large frame and each fragment with an ack. The delivery time is the time
+// from sending the data until its ack arrives. When the delivery time rises above its minimum, data
+// is queueing somewhere on the link. The window adapts to keep that extra delay within
+// maxQueueDelay.
 
 const (
 	// largeFrameBytes is the size above which a frame is subject to flow control.
@@ -31,8 +32,9 @@ const (
 	minFragmentBytes = 2 << 10
 	maxFragmentBytes = readStepBytes
 
-	// fastLinkBytesPerSecond is 200 Mbit/s. On a link this fast, a late ack indicates a busy machine
-	// rather than a queue, and fragments would only add to that machine's load.
+	// fastLinkBytesPerSecond is 200 Mbit/s. On a link this fast, a late ack indicates a busy
+	// machine rather than a queue. The window then does not shrink, because more fragments would
+	// only add to that machine's load.
 	fastLinkBytesPerSecond = 25_000_000
 )
 
@@ -46,8 +48,8 @@ type flowControl struct {
 	// minDelivery is the shortest delivery time seen. It estimates the delivery time of the link
 	// when nothing is queued.
 	minDelivery time.Duration
-	// shrunkAt is when the window last shrank. Data sent before then was sent under the old window,
-	// so its delay must not shrink the window again.
+	// shrunkAt is when the window last shrank. Late acks for data sent before then must not shrink
+	// the window again, because the old, larger window caused their delay.
 	shrunkAt time.Time
 
 	unsent           []byte    // the rest of the frame that is being sent in fragments
@@ -56,7 +58,7 @@ type flowControl struct {
 	// recentBytes divided by busyTime estimates the link's throughput.
 	recentBytes int           // the bytes acknowledged recently
 	busyTime    time.Duration // the recent time during which data was in flight
-	busyUntil   time.Time     // the time up to which busyTime has been counted
+	busyUntil   time.Time     // the end of the latest period that was added to busyTime
 }
 
 // A transmission is a large frame or a fragment that has been sent but not yet acknowledged.
@@ -102,7 +104,8 @@ func (f *flowControl) recordAck(now time.Time) {
 			f.window = min(f.window+acked.bytes/2, maxWindow)
 		}
 	case f.window == minWindow:
-		// So small a window cannot have caused the delay. The route itself must have become slower.
+		// The window is at its minimum, so it cannot have caused the delay. The network path itself
+		// must have become slower, so take this delivery time as the new minimum.
 		f.minDelivery = delivery
 	case acked.sentAt.After(f.shrunkAt):
 		// Shrink the window to the number of bytes that the link delivers in the allowed time.
@@ -126,8 +129,8 @@ func (f *flowControl) measureThroughput(bytes int, now time.Time) (isFastLink bo
 	return isFastLink
 }
 
-// startFragmenting keeps a frame to be sent in fragments. All fragments of the previous frame must
-// have been sent, which sender.dequeue ensures.
+// startFragmenting stores a frame, so that takeFragment can return it in parts. sender.dequeue
+// ensures that all fragments of the previous frame have already been sent.
 func (f *flowControl) startFragmenting(frame []byte, now time.Time) {
 	f.unsent = frame
 	f.fragmentingSince = now

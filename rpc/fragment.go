@@ -7,18 +7,18 @@ import (
 )
 
 // This file sends large requests in fragments, reassembles them, and exchanges the acks that flow
-// control needs. A first reading can skip it. Otherwise, read flow.go first.
+// control needs. A first reading can skip it. Read it after flow.go.
 //
-// A large frame is split as it is, including its header and checksum. Each part becomes the payload
-// of a kindFragment frame. A connection fragments only one frame at a time, so fragments need no
-// numbers. Replies are never fragmented.
+// The whole encoded frame is split into parts, including its header and checksum. Each part becomes
+// the payload of a kindFragment frame. A connection fragments only one frame at a time, so
+// fragments need no numbers. Replies are never fragmented.
 
 // fragmentsVersion is the first protocol version with fragments and acks.
 const fragmentsVersion = 7
 
-// fragmentIfNeeded decides how a large frame is sent. If the frame fits in the window, it returns
-// false, and the caller must send the frame whole. Otherwise it keeps a copy of the frame for
-// sendFragment, and returns true.
+// fragmentIfNeeded decides how a large frame is sent. If the frame fits in the window, the result
+// is false, and the caller must send the frame whole. Otherwise fragmentIfNeeded keeps a copy of
+// the frame for sendFragment, and returns true.
 func (c *clientConn) fragmentIfNeeded(frame []byte) bool {
 	c.sender.mu.Lock()
 	defer c.sender.mu.Unlock()
@@ -49,11 +49,12 @@ func (c *clientConn) sendFragment() error {
 	return err
 }
 
-// receiveAck handles the peer's ack of a large frame or a fragment, and wakes the sender to use the
-// room that the ack frees in the window.
+// receiveAck handles the peer's ack of a large frame or a fragment. The ack frees room in the
+// window, so receiveAck wakes the sender's goroutine.
 //
-// An ack shows that the link is making progress, so receiveAck also restarts the timeouts of pending
-// AppendEntries and InstallSnapshot calls. Letting them time out and retrying would only take longer.
+// An ack shows that the link is making progress, so receiveAck also restarts the timeouts of
+// pending AppendEntries and InstallSnapshot calls. If these calls timed out instead, their retries
+// would have to send the same data again.
 func (s *sender) receiveAck(conn *clientConn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -92,7 +93,7 @@ func (c *serverConn) nextRequest() (frame, error) {
 		isFragment := f.kind == kindFragment
 		isLarge := prefixBytes+f.length > largeFrameBytes
 		if c.version >= fragmentsVersion && (isFragment || isLarge) {
-			c.missingReplies.Add(1) // writeReplies counts an ack as a reply.
+			c.missingReplies.Add(1) // writeReplies subtracts 1 for every frame, including an ack.
 			c.queueReply(kindAck, 0, func(out []byte) []byte { return out })
 		}
 		if !isFragment {

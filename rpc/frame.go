@@ -26,7 +26,7 @@ import (
 const (
 	lengthBytes = 4
 	crcBytes    = 4
-	// prefixBytes is the size of the fields that a frame's length does not count.
+	// prefixBytes is the size of the length and crc fields. A frame's length excludes these two.
 	prefixBytes = lengthBytes + crcBytes
 	headerBytes = prefixBytes + 1
 
@@ -34,17 +34,17 @@ const (
 	// longer request is never sent, and its call fails.
 	MaxFrameBytes = 16 << 20
 
-	// maxReplyBytes limits the length of the frames that a Client accepts. The longest real reply,
-	// which lists all members, is shorter.
+	// maxReplyBytes limits the length of the frames that a Client accepts. The longest legitimate
+	// reply is the list of all members, and it fits within this limit.
 	maxReplyBytes = 1 << 20
 
-	// readStepBytes is how much of a frame's body is read at a time. It is also the most memory that
-	// a peer can make this server allocate merely by claiming a length.
+	// readStepBytes is how much of a frame's body is read at a time. However long a header claims
+	// its frame to be, this server allocates at most this much before the body starts to arrive.
 	readStepBytes = 64 << 10
 
-	// readStepTimeout limits the wait for a frame's header, and for each readStepBytes of its body,
-	// so that a peer that stops in the middle of a frame loses its connection. There is no limit for
-	// the whole frame, because a snapshot chunk takes 8 s at 1 Mbit/s.
+	// readStepTimeout limits the wait for a frame's header, and for each readStepBytes of its body.
+	// A peer that stops in the middle of a frame therefore loses its connection. There is no limit
+	// for the whole frame, because a snapshot chunk takes 8 s at 1 Mbit/s.
 	readStepTimeout = 5 * time.Second
 
 	readBufferBytes = 32 << 10
@@ -107,7 +107,7 @@ func frameCRC(header, body []byte) uint32 {
 	return crc32.Update(crc, castagnoli, body)
 }
 
-// A frame holds the fields of a received frame whose checksum was correct.
+// A frame is a received frame, split into its fields. Its checksum has been verified.
 type frame struct {
 	kind    frameKind
 	seq     uint64
@@ -121,15 +121,16 @@ type frameReader struct {
 	in          *bufio.Reader
 	limit       int // the maximum length of a frame
 	header      [headerBytes]byte
-	fragments   []byte // the received part of a fragmented frame
+	fragments   []byte // the fragments received so far, joined (see fragment.go)
 	hasDeadline bool   // whether conn has a read deadline
 }
 
 // next reads the next frame. It returns io.EOF if the connection ended between two frames. Each
 // payload is newly allocated, because the Handler keeps references into it.
 //
-// An idle connection may stay silent indefinitely. But once a frame has begun, or while a fragmented
-// frame is incomplete, each read must finish within readStepTimeout.
+// An idle connection may stay silent indefinitely. But once a frame has begun, each read must
+// finish within readStepTimeout. The same limit applies to the wait between the fragments of a
+// frame.
 func (r *frameReader) next() (frame, error) {
 	if len(r.fragments) > 0 {
 		r.setDeadlineFor(1)
@@ -174,8 +175,8 @@ func parseFrame(header, body []byte) (frame, error) {
 	return frame{kind: kind, seq: seq, payload: body[seqBytes:], length: 1 + len(body)}, nil
 }
 
-// setDeadlineFor gives the next n bytes readStepTimeout to arrive. It sets no deadline if the bytes
-// are already buffered, which is the usual case, because most frames are small and arrive whole.
+// setDeadlineFor requires the next n bytes to arrive within readStepTimeout. It sets no deadline if
+// the bytes are already buffered. They usually are, because most frames are small and arrive whole.
 func (r *frameReader) setDeadlineFor(n int) {
 	if r.in.Buffered() < n {
 		r.hasDeadline = true

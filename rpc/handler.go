@@ -12,10 +12,10 @@ import (
 // Handler receives the requests of other servers. Package node implements it. The requests of one
 // connection reach the Handler one at a time, in the order in which they arrived.
 //
-// A method returns as soon as it has passed the request to the node's loop. The Handler calls done
-// with the reply later, after any fsync that the reply depends on. It may call done from any
-// goroutine, but at most once, and not after the node has closed. If done is never called, the
-// request is forgotten when its connection closes.
+// A method returns as soon as it has passed the request to the node's loop. The Handler passes the
+// reply to the done callback later, after any fsync that the reply depends on. It may run the
+// callback on any goroutine, but at most once, and not after the node has closed. If the callback
+// never runs, the request is forgotten when its connection closes.
 //
 // The Handler owns the arguments, including the memory that their Data fields point to.
 type Handler interface {
@@ -26,15 +26,15 @@ type Handler interface {
 	ReadIndex(a raft.ReadIndexArgs, done func(raft.ReadIndexReply))
 }
 
-// service has a method for each RPC, with the signature that net/rpc requires. Each connection has
-// its own service.
+// A service is the object whose methods net/rpc calls. It has a method for each RPC, with the
+// signature that net/rpc requires. Each connection has its own service.
 //
 // The methods ignore net/rpc's reply parameter. To fill it in, a method would have to wait for the
-// Handler's fsync, which would hold up later requests that could share the same fsync. The Handler
+// Handler's fsync. Later requests would then wait too, and could not share that fsync. The Handler
 // replies through replyFunc instead.
 //
-// A panic in the Handler is not recovered, and ends the process. Once an invariant is broken, no
-// reply can be trusted.
+// A panic in the Handler is not recovered, and ends the process. Such a panic means that an
+// invariant is broken, so no later reply could be trusted.
 type service struct{ conn *serverConn }
 
 func (s service) RequestVote(a *raft.RequestVoteArgs, _ *struct{}) error {
@@ -92,7 +92,7 @@ func replyFunc[R any](c *serverConn, encode func([]byte, R) []byte) func(R) {
 	}
 }
 
-// method returns net/rpc's name for the method of service that handles requests of kind k.
+// method returns the name under which net/rpc finds the method for requests of kind k.
 func (k frameKind) method() string {
 	switch k {
 	case kindRequestVoteArgs:

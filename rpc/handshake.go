@@ -14,8 +14,8 @@ import (
 	"dbdb/raft"
 )
 
-// This file implements the handshake, which ensures that a connection joins the intended two
-// servers of one cluster. A first reading can skip it.
+// This file implements the handshake. The handshake checks that the dialing server has reached the
+// server that it expected, and that both belong to the same cluster. A first reading can skip it.
 //
 // The dialing side sends a hello, and the accepting side replies with a welcome, which either
 // accepts or rejects the connection. Both messages use the same envelope. Every future version must
@@ -27,8 +27,8 @@ import (
 //	payload  a hello or a welcome, encoded as in wire.go
 //	crc      4 bytes, big endian: the CRC32C of all preceding bytes
 //
-// The payload of a hello is the fields of the hello struct, in order. The payload of a welcome is 0
-// for accepted or 1 for rejected, followed by the fields of the welcome struct.
+// A hello's payload holds the fields of the hello struct, in order. A welcome's payload starts with
+// one byte, 0 for accepted or 1 for rejected. The fields of the welcome struct follow.
 
 const (
 	envelopeMagic       = "dbdb-raft"
@@ -58,8 +58,8 @@ const (
 func (k connKind) String() string { return [...]string{"calls", "snapshots", "requests"}[k] }
 
 // Identity names one server of one cluster. Each side of a connection checks the other's identity.
-// A server at a member's address is therefore not mistaken for the member if its data was wiped, or
-// if it belongs to another cluster.
+// An address alone would not identify a member. The server at that address may belong to another
+// cluster, or may have lost its data and so have a new NodeID.
 type Identity struct {
 	// Cluster is the cluster ID, which all members share. It has 1 to MaxClusterBytes bytes.
 	Cluster string
@@ -130,8 +130,9 @@ func envelope(payload []byte, version byte) []byte {
 	return binary.BigEndian.AppendUint32(buf, crc32.Checksum(buf, castagnoli))
 }
 
-// readEnvelope reads the envelope of a hello or a welcome. It checks the magic one byte at a time,
-// so that an HTTP or TLS client that dialed this port by mistake fails at once.
+// readEnvelope reads the envelope of a hello or a welcome. An HTTP or TLS client may dial this port
+// by mistake. To reject such a client at once, readEnvelope checks each byte of the magic as it
+// arrives.
 func readEnvelope(in *bufio.Reader) (version byte, payload []byte, err error) {
 	const firstByteOfTLS = 0x16
 	var header []byte
@@ -177,7 +178,7 @@ func clientHandshake(conn io.Writer, in *bufio.Reader, h hello, version byte) er
 }
 
 // awaitWelcome reads the reply to hello h. It returns nil only if the expected server accepted the
-// hello, in the hello's version.
+// hello, and replied in the same protocol version.
 func awaitWelcome(in *bufio.Reader, h hello, helloVersion byte) error {
 	version, payload, err := readEnvelope(in)
 	if errors.Is(err, io.EOF) {
@@ -207,8 +208,8 @@ func awaitWelcome(in *bufio.Reader, h hello, helloVersion byte) error {
 // serverHandshake is the accepting side of the handshake. It reads a hello, sends a welcome, and
 // returns the hello and the connection's protocol version. minVersion is the cluster version.
 //
-// If it rejects the peer, serverHandshake returns a *RefusedError, together with the hello if the
-// hello could be decoded.
+// If it rejects the peer, serverHandshake returns a *RefusedError. It still returns the hello,
+// provided that the hello could be decoded.
 func serverHandshake(conn io.Writer, in *bufio.Reader, me Identity, minVersion byte) (hello, byte, error) {
 	version, payload, err := readEnvelope(in)
 	if err != nil {
@@ -235,7 +236,8 @@ func serverHandshake(conn io.Writer, in *bufio.Reader, me Identity, minVersion b
 		return hello{}, 0, err
 	}
 	if version > newestVersion {
-		// The peer will dial again in replyVersion. Report an ordinary close, which is not logged.
+		// The peer will dial again in replyVersion. Nothing is wrong, so return io.EOF, which the
+		// server does not log.
 		return hello{}, 0, io.EOF
 	}
 	if reason != "" {
@@ -247,13 +249,15 @@ func serverHandshake(conn io.Writer, in *bufio.Reader, me Identity, minVersion b
 // reasonToReject returns why this server rejects the identities in a hello, or "" if it accepts
 // them.
 //
-// The peer need not be a member of this server's configuration. A joining server has no
-// configuration yet, and votes and entries must pass between servers whose configurations differ
-// (thesis §4.1).
+// The peer need not be a member of this server's configuration. Raft requires servers to exchange
+// votes and entries even when their configurations differ (thesis §4.1). Also, a joining server has
+// no configuration yet.
 func (me Identity) reasonToReject(h hello) string {
 	switch {
 	case h.cluster != me.Cluster && h.to == me.Self:
-		// Only "dbdb recover" moves a server to another cluster without changing its ID.
+		// The peer knows this server's exact ID, so the two servers were once in the same cluster.
+		// This server must have left through "dbdb recover", the only way to change a server's
+		// cluster and keep its ID.
 		theirs, ours := abbreviate(h.cluster, me.Cluster)
 		return fmt.Sprintf("two clusters: %s left %s when it was recovered, and is in %s now. Keep one of them; stop the servers of the other, and empty their data directories",
 			me.Self.Name(), theirs, ours)
@@ -268,8 +272,8 @@ func (me Identity) reasonToReject(h hello) string {
 	return ""
 }
 
-// isRivalOf reports whether a hello comes from another cluster, and is meant for a member that has
-// this server's name but another data directory. See Server.OnRival.
+// isRivalOf reports whether a hello comes from another cluster, and is addressed to this server's
+// name but to a different NodeID. See Server.OnRival.
 func (me Identity) isRivalOf(h hello) bool {
 	return h.cluster != me.Cluster && h.to.Name() == me.Self.Name() && h.to != me.Self
 }
@@ -283,9 +287,9 @@ func abbreviate(a, b string) (string, string) {
 	return a[:keep] + "…", b[:keep] + "…"
 }
 
-// Meet runs a handshake in memory, for simulations, which have no connections. The server caller
-// dials the member whose ID is to, and reaches the server found. Meet returns an error if either
-// side rejects the other.
+// Meet runs a handshake in memory, because simulations have no connections. Its arguments are the
+// dialing server, the server that answers, and the ID that the dialing server expects to reach.
+// Meet returns an error if either side rejects the other.
 func Meet(caller, found Identity, to raft.NodeID) error {
 	var request, reply bytes.Buffer
 	h := hello{cluster: caller.Cluster, from: caller.Self, to: to}

@@ -29,16 +29,16 @@ import (
 // the other's public key comes from a secret in the file. There are no host names and no certificate
 // authorities, and so no certificates to manage.
 //
-// A node presents the key of the first line, and accepts the keys of all lines. To replace a secret
-// without a restart, take three steps, finishing each on all nodes before the next: add the new
-// line, move it to the top, and remove the old line.
+// A node identifies itself with the secret on the first line, and accepts a peer that uses any
+// line. A secret can thus be replaced without a restart, in three steps: add the new line, move it
+// to the top, and remove the old line. Finish each step on all nodes before starting the next.
 type Key struct {
 	path string
 
 	mu    sync.Mutex
 	keys  []ed25519.PrivateKey
 	cert  tls.Certificate       // the certificate for keys[0]
-	conns map[*tlsConn]struct{} // the open connections, which Read may have to close
+	conns map[*tlsConn]struct{} // the open connections; Key.Read closes those with a removed key
 }
 
 const (
@@ -53,9 +53,9 @@ func NewSecret() string {
 	return encodeSecret(seed)
 }
 
-// encodeSecret returns a seed and its checksum as text. The checksum keeps people from using a
-// password as a secret. Anyone who connects sees the public key, and could use it to guess a
-// password offline.
+// encodeSecret returns a seed and its checksum as text. A password has no valid checksum, so it
+// cannot be used as a secret. A password would be unsafe, because anyone who connects sees the
+// public key and could test guesses against it offline.
 func encodeSecret(seed []byte) string {
 	sum := sha256.Sum256(seed)
 	return base64.RawURLEncoding.EncodeToString(append(bytes.Clone(seed), sum[:checksumBytes]...))
@@ -94,8 +94,8 @@ func OpenKey(path string) (*Key, error) {
 	return k, k.Read()
 }
 
-// Read reloads the key file, and closes every connection that uses a key that is no longer in the
-// file. If Read fails, the previous keys remain in use.
+// Read reloads the key file, and closes the connections whose keys were removed from the file. If
+// Read fails, the previous keys remain in use.
 func (k *Key) Read() error {
 	text, err := os.ReadFile(k.path)
 	if err != nil {
@@ -131,13 +131,15 @@ type tlsConn struct {
 	*tls.Conn
 	key *Key
 
-	// key.mu guards the public keys of the two sides. peerPublic is nil until verify accepts it.
+	// These are the public keys of the two sides. Key.Read closes the connection if either is
+	// removed from the file. peerPublic is nil until tlsConn.verify accepts the peer. key.mu guards
+	// both fields.
 	ownPublic  ed25519.PublicKey
 	peerPublic ed25519.PublicKey
 }
 
-// secure wraps a connection in TLS, or returns it unchanged if k is nil. side is tls.Client or
-// tls.Server.
+// secure wraps a connection in TLS, or returns it unchanged if k is nil. The second argument is
+// tls.Client or tls.Server.
 func (k *Key) secure(raw net.Conn, side func(net.Conn, *tls.Config) *tls.Conn) net.Conn {
 	if k == nil {
 		return raw
@@ -149,7 +151,7 @@ func (k *Key) secure(raw net.Conn, side func(net.Conn, *tls.Config) *tls.Conn) n
 		MinVersion:                  tls.VersionTLS13,
 		Certificates:                []tls.Certificate{k.cert},
 		ClientAuth:                  tls.RequireAnyClientCert,
-		InsecureSkipVerify:          true, // There is no certificate authority. verify checks the key.
+		InsecureSkipVerify:          true, // c.verify replaces the certificate authority check.
 		VerifyConnection:            c.verify,
 		SessionTicketsDisabled:      true,
 		DynamicRecordSizingDisabled: true,
@@ -182,7 +184,8 @@ func (c *tlsConn) verify(s tls.ConnectionState) error {
 	return nil
 }
 
-// Read replaces the errors of a failed TLS handshake with errors that tell the operator what to fix.
+// Read reads from the connection. If the TLS handshake fails, Read returns an error that tells the
+// operator what to fix.
 func (c *tlsConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	if _, notTLS := errors.AsType[tls.RecordHeaderError](err); notTLS {

@@ -9,11 +9,11 @@ import (
 // This file keeps repeated connection failures from flooding the log. A first reading can skip it.
 
 const (
-	// logInterval is the minimum time between two lines with the same key.
+	// logInterval is the minimum time between two log lines with the same key (see logLimiter).
 	logInterval = 10 * time.Second
 	// logRepeatInterval replaces logInterval if the two lines also have the same text.
 	logRepeatInterval = time.Minute
-	// maxLogKeys limits the limiter's memory, because any host that connects can add a key.
+	// maxLogKeys bounds the memory of a logLimiter. Any host that connects can add a key.
 	maxLogKeys = 256
 )
 

@@ -11,8 +11,10 @@ import (
 // This file contacts a server by its address, without using the identity of a member. A node does
 // so to join a cluster, or to check who is at an address. A first reading can skip it.
 
-// nonMemberIdentity returns a temporary identity in the given server's cluster. The ID is random,
-// because a server rejects a peer with the server's own ID, and limits the connections of each ID.
+// nonMemberIdentity returns a temporary identity in the given server's cluster. The NodeID is
+// random, for two reasons. It must differ from the server's own ID, or the server rejects it. It
+// should also differ from the IDs of other callers, because the server limits the connections per
+// ID.
 func nonMemberIdentity(server Identity) Identity {
 	return Identity{server.Cluster, raft.NewNodeID("stranger", rand.Text())}
 }
@@ -22,7 +24,7 @@ func Greet(ctx context.Context, key *Key, expected Identity, addr string) error 
 	return Options{Key: key}.Greet(ctx, expected, addr)
 }
 
-// Greet is like the function Greet, but dials with the options in o.
+// Greet is like the package-level function [Greet], but dials with the options in o.
 func (o Options) Greet(ctx context.Context, expected Identity, addr string) error {
 	me := nonMemberIdentity(expected)
 	h := hello{cluster: me.Cluster, from: me.Self, to: expected.Self}
@@ -39,7 +41,7 @@ func Ask(ctx context.Context, key *Key, server Identity, addr string, request []
 	return Options{Key: key}.Ask(ctx, server, addr, request)
 }
 
-// Ask is like the function Ask, but dials with the options in o.
+// Ask is like the package-level function [Ask], but dials with the options in o.
 func (o Options) Ask(ctx context.Context, server Identity, addr string, request []byte) (reply []byte, err error) {
 	o.Logger = slog.New(slog.DiscardHandler)
 	c := NewClient(nonMemberIdentity(server), o)

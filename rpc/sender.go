@@ -10,7 +10,7 @@ import (
 )
 
 // This file follows a call from the moment it is queued until it ends with a reply, a timeout or a
-// broken connection. A first reading needs enqueue, run and receive.
+// broken connection. A first reading needs only the methods enqueue, run and receive.
 
 // maxPendingCalls limits the pending calls of one sender. Further calls fail instead of filling
 // memory. The limit matches the number of client requests that a node accepts at once. Raft itself
@@ -20,31 +20,33 @@ const maxPendingCalls = 4096
 // A sender makes the calls to one peer over one kind of connection. It has at most one connection
 // at a time, and when that connection breaks, all its pending calls end.
 //
-// Three goroutines work on a sender: run dials and sends requests, net/rpc's reader passes replies
-// to receive, and the timer runs expire. Whichever goroutine removes a call from pending must end
-// the call, after releasing mu. That is how every call ends exactly once.
+// Three goroutines use a sender. The sender's own goroutine, sender.run, dials and sends requests.
+// net/rpc's reader passes replies to sender.receive. The timer calls sender.expire.
+//
+// Whichever goroutine removes a call from s.pending must end the call, after releasing mu. This
+// rule ensures that every call ends exactly once.
 type sender struct {
 	client *Client
 	peer   raft.NodeID
 	addr   string // the peer's address in the configuration
 	kind   connKind
 
-	ctx    context.Context // canceled by close
+	ctx    context.Context // canceled by sender.close
 	cancel context.CancelCauseFunc
-	timer  *time.Timer // runs expire
+	timer  *time.Timer // calls sender.expire at the earliest deadline
 
 	mu sync.Mutex
-	// wake is signaled when run may have something to send, or the sender is closed.
+	// wake is signaled when sender.run may have something to send, and when the sender is closed.
 	wake    *sync.Cond
 	pending []*call   // the calls that have not ended, oldest first
 	queue   []*call   // the pending calls that have not been sent
-	timerAt time.Time // when timer will fire, or zero if no deadline has armed it
+	timerAt time.Time // when the timer will fire, or zero if it is not set for any deadline
 
 	conn         *clientConn // nil while disconnected
-	connAddr     string      // the address of the latest connection
+	connAddr     string      // the address of the latest connection, for the log
 	lastReceived time.Time   // when the latest frame or welcome arrived
 
-	dials    int       // the number of dials since the peer last sent a frame
+	dials    int       // dials since the peer last sent a frame; more dials mean a longer backoff
 	nextDial time.Time // the end of the current backoff
 	lastErr  error     // why the latest dial or connection failed
 }
@@ -86,7 +88,8 @@ func (s *sender) run() {
 	for {
 		conn, calls, err := s.awaitWork()
 		if err != nil {
-			// The sender is closed. If a connection remains, its reader ends the calls instead.
+			// The sender is closed. If it has no connection, end the pending calls here. Otherwise
+			// s.disconnect does nothing, and the connection's reader ends the calls.
 			s.disconnect(nil, err)
 			return
 		}
@@ -130,8 +133,8 @@ func (s *sender) awaitWork() (*clientConn, []*call, error) {
 // dequeue removes and returns the queued calls that may be sent now. The caller holds mu.
 //
 // A connection can fragment only one frame at a time, and any bulk request may need fragmenting. So
-// dequeue returns at most one bulk call, and none while fragments remain to be sent. The limit does
-// not apply if the connection's protocol version has no fragments.
+// dequeue returns at most one bulk call, and returns no bulk call while fragments remain to be
+// sent. These limits do not apply in older protocol versions, which have no fragments.
 func (s *sender) dequeue() (calls []*call) {
 	bulkMustWait := len(s.conn.flow.unsent) > 0
 	s.queue = slices.DeleteFunc(s.queue, func(c *call) bool {
@@ -148,8 +151,8 @@ func (s *sender) dequeue() (calls []*call) {
 	return calls
 }
 
-// receive ends call c with the reply in f. It ignores the reply if c has already ended, or if c is
-// nil because the reply matches no call.
+// receive ends call c with the reply in f. c is nil if the reply matches no call. The reply is
+// ignored when c is nil or has already ended.
 //
 // An error means that the reply is malformed. The caller then disconnects, which ends c.
 func (s *sender) receive(c *call, f frame) error {
@@ -204,13 +207,14 @@ func (s *sender) armTimer(deadline time.Time) {
 
 // expire ends the calls whose deadlines have passed, and arms the timer for the remaining calls.
 //
-// It also closes the connection if nothing was received during the whole life of an expired call.
-// If anything was received, the connection works, and the peer may only be waiting for a slow disk.
+// It also closes the connection if nothing has been received since an expired call was queued. A
+// timeout alone does not show that the connection is broken, because the peer may be waiting for a
+// slow disk.
 func (s *sender) expire() {
 	now := time.Now()
 	isExpired := func(c *call) bool { return !c.deadline.After(now) }
 	s.mu.Lock()
-	if s.ctx.Err() != nil { // The sender is closed, so disconnect ends the calls.
+	if s.ctx.Err() != nil { // The sender is closed, so sender.disconnect ends the calls.
 		s.mu.Unlock()
 		return
 	}
@@ -243,7 +247,7 @@ func (s *sender) expire() {
 // connection, as after a failed dial.
 //
 // Several goroutines may report the failure of the same connection. Only the first report ends
-// calls, because conn is no longer the sender's connection after it.
+// calls. Later reports find that s.conn no longer equals conn.
 func (s *sender) disconnect(conn *clientConn, cause error) {
 	var calls []*call
 	s.mu.Lock()
@@ -259,8 +263,9 @@ func (s *sender) disconnect(conn *clientConn, cause error) {
 	}
 	s.mu.Unlock()
 	if conn != nil {
-		// Close only after recording the cause. Otherwise the connection's reader could report
-		// first, and the peer would be blamed for closing the connection.
+		// Close the connection only after recording the cause. Closing makes the connection's
+		// reader fail. If the reader's error were recorded first, the log would wrongly say that
+		// the peer closed the connection.
 		conn.Close()
 	}
 	for _, c := range calls {
@@ -269,7 +274,7 @@ func (s *sender) disconnect(conn *clientConn, cause error) {
 }
 
 // close tells the sender's goroutines to exit, and does not wait for them. As they exit, they end
-// the pending calls with cause.
+// the pending calls with the given error.
 func (s *sender) close(cause error) {
 	s.mu.Lock()
 	s.cancel(cause)

@@ -26,12 +26,13 @@ type Server struct {
 	MaxConnections int
 	// Key enables mutual TLS. By default, connections do not use TLS.
 	Key *Key
-	// OnRival is called when the leader of another cluster dials this server, expecting a member
-	// with the same name but another data directory. This server may then have lost its data, and
-	// started a second cluster by accident.
+	// OnRival is called when the leader of another cluster dials this server, and expects to reach
+	// a member with this server's name but a different NodeID. A server gets a new NodeID when it
+	// loses its data. So this server may be that member, and may have started a second cluster by
+	// accident after losing its data.
 	OnRival func(cluster string, leader raft.NodeID)
-	// OnRequest executes a request that a peer sent with Client.ClientRequest. The rules for done
-	// are the same as for a Handler.
+	// OnRequest executes a request that a peer sent with Client.ClientRequest. Its done callback
+	// follows the same rules as a Handler's.
 	OnRequest func(request []byte, done func(reply []byte))
 	// OnAddress is called with the address that a peer advertises in its handshake.
 	OnAddress func(from raft.NodeID, addr string)
@@ -97,8 +98,8 @@ func (s *Server) Serve(l net.Listener) error {
 }
 
 // Close closes all listeners and connections, and waits for the goroutines of the connections to
-// exit. Close the server before the node that handles its requests, because a Handler that blocks
-// would also block Close.
+// exit. If a Handler method blocks, Close blocks too. So close the server first, while the node
+// behind the Handler is still running.
 func (s *Server) Close() {
 	s.mu.Lock()
 	s.cancel()

@@ -20,9 +20,9 @@ import (
 // server.go.
 
 const (
-	// maxMissingReplies and maxHandlerBytes limit the number and the total size of the requests that
-	// wait for a reply on one connection. The server closes a connection that exceeds either limit.
-	// Normal traffic stays below both.
+	// maxMissingReplies limits how many requests may wait for a reply on one connection, and
+	// maxHandlerBytes limits their total size. The server closes a connection that exceeds either
+	// limit. Normal traffic stays below both.
 	maxMissingReplies = 4 * maxPendingCalls
 	maxHandlerBytes   = 96 << 20
 
@@ -33,14 +33,15 @@ const (
 // A serverConn is the accepting side of a connection. It is also the codec through which its
 // net/rpc server reads requests.
 //
-// One goroutine, serve, passes the requests to the Handler in order. With a goroutine for each
-// request, as in net/rpc's ServeCodec, an AppendEntries could overtake its predecessor and fail the
-// consistency check. A second goroutine, writeReplies, writes the replies.
+// One goroutine, serverConn.serve, passes the requests to the Handler in order. With a goroutine
+// for each request, as in net/rpc's ServeCodec, an AppendEntries could overtake its predecessor and
+// fail Raft's consistency check. A second goroutine, serverConn.writeReplies, writes the replies.
 type serverConn struct {
 	server *Server
 	conn   net.Conn
 
-	// registerPeer sets peer and kind after the handshake, while holding server.mu.
+	// These fields say who dialed the connection, and what it carries. Server.registerPeer sets
+	// them after the handshake, while holding server.mu.
 	peer raft.NodeID
 	kind connKind
 
@@ -52,7 +53,7 @@ type serverConn struct {
 	cancel    context.CancelFunc
 	closeOnce sync.Once
 
-	// missingReplies counts the replies and acks that the peer is owed and that are not yet written.
+	// missingReplies counts the replies and acks (see flow.go) that this server still has to write.
 	missingReplies atomic.Int64
 	// handlerBytes is the total size of the requests to which the Handler has not yet replied.
 	handlerBytes atomic.Int64
@@ -84,9 +85,9 @@ func (c *serverConn) serve() {
 		panic("rpc: " + err.Error())
 	}
 	for c.ctx.Err() == nil {
-		// ServeRequest calls ReadRequestHeader, ReadRequestBody, a method of service, and
-		// WriteResponse. Its error can be ignored, because the codec closes the connection itself
-		// after a fatal error.
+		// ServeRequest calls ReadRequestHeader, ReadRequestBody, the request's method in
+		// handler.go, and WriteResponse. Its error can be ignored, because c closes the connection
+		// itself after a fatal error.
 		_ = rpc.ServeRequest(c)
 	}
 }
@@ -98,7 +99,8 @@ func (c *serverConn) handshake(in *bufio.Reader) (hello, error) {
 	_ = c.conn.SetDeadline(time.Now().Add(handshakeTimeout))
 	h, version, err := serverHandshake(c.conn, in, c.server.me, clusterVersion(c.server.ClusterVersion))
 	c.version = version
-	// A rival's hello is always rejected, so this check must come before the check of err.
+	// Call OnRival before checking err. A rival is in another cluster, so its handshake always
+	// fails.
 	if h.isLeader && c.server.me.isRivalOf(h) && c.server.OnRival != nil {
 		c.server.OnRival(h.cluster, h.from)
 	}
@@ -126,8 +128,9 @@ func (c *serverConn) ReadRequestHeader(r *netrpc.Request) (err error) {
 	return nil
 }
 
-// admitRequest counts a new request. It returns an error if the connection's protocol version has
-// become too old, or if too many requests are waiting for a reply.
+// admitRequest counts a new request in missingReplies. It returns an error if the connection's
+// protocol version is now below the cluster version, or if too many requests are waiting for a
+// reply.
 func (c *serverConn) admitRequest() error {
 	if c.version < clusterVersion(c.server.ClusterVersion) {
 		return errVersionRaised
@@ -139,8 +142,9 @@ func (c *serverConn) admitRequest() error {
 	return nil
 }
 
-// ReadRequestBody decodes the request into body, which is nil if the request names no known method.
-// The server ID in the request must be the ID of the peer that opened the connection.
+// ReadRequestBody decodes the request into body. net/rpc passes a nil body if the request names no
+// known method. A Raft request includes the NodeID of the server that sent it. That ID must match
+// the ID from the handshake.
 //
 // An error closes the connection. The frame's checksum was correct, so a malformed request means
 // that the peer does not follow the protocol.
@@ -160,7 +164,7 @@ func (c *serverConn) ReadRequestBody(body any) error {
 }
 
 // WriteResponse sends only errors, such as net/rpc's error for an unknown method. Ordinary replies
-// bypass net/rpc, as the comment on service explains.
+// bypass net/rpc, as the comment on the service type explains.
 func (c *serverConn) WriteResponse(r *netrpc.Response, _ any) error {
 	if r.Error != "" && c.ctx.Err() == nil {
 		c.queueReply(kindError, r.Seq, func(out []byte) []byte { return append(out, r.Error...) })
@@ -188,8 +192,8 @@ func (c *serverConn) queueReply(kind frameKind, seq uint64, appendPayload func(o
 	}
 }
 
-// writeReplies writes queued replies until the connection is closed. One fsync often releases many
-// replies, so it writes all that are queued with a single system call.
+// writeReplies writes queued replies until the connection is closed. Many replies often become
+// ready after the same fsync, so writeReplies sends all queued replies in a single system call.
 func (c *serverConn) writeReplies() {
 	var frames []byte
 	for {
@@ -224,8 +228,8 @@ func (c *serverConn) Close() error {
 // close closes the connection, and logs err if it is unusual. Only the first call has an effect.
 func (c *serverConn) close(err error) {
 	c.closeOnce.Do(func() {
-		// Canceling ctx would close conn too, but on another goroutine. The file descriptor must be
-		// free before the server accepts the next connection.
+		// Close conn here, so that its file descriptor is free before the server accepts the next
+		// connection. Canceling ctx also closes conn, but later, on another goroutine.
 		c.conn.Close()
 		c.cancel()
 		if !isOrdinaryClose(err) {
@@ -235,8 +239,9 @@ func (c *serverConn) close(err error) {
 }
 
 // isOrdinaryClose reports whether err means only that one side closed the connection, or that the
-// cluster version was raised. A Server does not log such errors. If the peer has gone away, the
-// peer's own log or this node's Client already says so.
+// cluster version was raised. A Server does not log such errors. A peer that goes away is logged
+// elsewhere: either by the peer itself, or by this node's Client, which reports the peer as
+// unreachable.
 func isOrdinaryClose(err error) bool {
 	if err == nil || err == io.EOF {
 		return true
@@ -245,7 +250,8 @@ func isOrdinaryClose(err error) bool {
 	return slices.ContainsFunc(ordinary, func(target error) bool { return errors.Is(err, target) })
 }
 
-// hostOf returns an address without its port, which differs for each connection.
+// hostOf returns the host part of an address. It drops the port, because the dialing side uses a
+// different port for each connection.
 func hostOf(addr net.Addr) string {
 	if host, _, err := net.SplitHostPort(addr.String()); err == nil {
 		return host

@@ -7,23 +7,24 @@ import (
 	"dbdb/raft"
 )
 
-// This file holds the rules for protocol versions, which let a cluster be upgraded one node at a
-// time. A first reading can skip it.
+// This file holds the rules for choosing a protocol version. They allow a cluster to be upgraded
+// one node at a time. A first reading can skip it.
 //
 // A protocol version covers everything on a connection: the handshake, the messages, and the
-// commands in their entries.
+// commands inside log entries.
 //
 // The dialing side always starts with the newest version that it supports, because the peer may
 // have been upgraded since the last connection. If the peer replies in an older version, the dialing
 // side dials again in that version. A connection thus uses the newest version that both support.
 //
-// The cluster version is the minimum that every member must support (see raft.Raft.RaiseVersion).
-// Both sides reject a connection whose version is below the cluster version.
+// The cluster version is the oldest protocol version that the cluster accepts. Every member must
+// support it (see raft.Raft.RaiseVersion). Both sides reject a connection whose version is below
+// the cluster version.
 
 var newestVersion = byte(raft.MaxVersion())
 
-// errVersionRaised closes an open connection after the cluster version has been raised above the
-// connection's version.
+// errVersionRaised is the reason for closing a connection once the cluster version has been raised
+// above the connection's version.
 var errVersionRaised = errors.New("the cluster has a newer version now")
 
 // An olderVersionError reports that the peer does not support the version of the hello. Its value

@@ -10,9 +10,10 @@ import (
 // This file encodes and decodes messages. A first reading needs only the layout method, which lists
 // the fields of every message.
 //
-// A message is its fields, one after another. A number is a uvarint, a bool is the byte 0 or 1, and
-// a string is its length followed by its bytes. There are no field names and no optional fields, so
-// any change to a layout needs a new protocol version. The golden files in testdata pin every byte.
+// A message is encoded as its fields, one after another. A number is a uvarint, a bool is the byte
+// 0 or 1, and a string is its length followed by its bytes. There are no field names and no
+// optional fields, so any change to a layout needs a new protocol version. Tests compare every
+// encoded byte with the golden files in testdata.
 //
 // Each Encode function appends a message to buf, and returns the extended buffer. Each Decode
 // function reads exactly one message. It returns an error if bytes are left over, or if the
@@ -22,7 +23,7 @@ import (
 // These functions are exported so that the simulator can pass all its messages through them.
 
 // MaxEntries is the maximum number of entries in one AppendEntries. An entry without data takes 4
-// bytes on the wire but 48 in memory, so without this limit, decoding the largest frame could take
+// bytes on the wire but 48 in memory. Without this limit, decoding the largest frame could take
 // twelve times the frame's size.
 const MaxEntries = 1 << 16
 
@@ -36,7 +37,7 @@ type wire struct {
 	decoding bool
 	out      []byte       // the output, when encoding
 	in       raft.Decoder // the input, when decoding
-	from     raft.NodeID  // if not empty, the only NodeID that a decoded message may contain
+	from     raft.NodeID  // the peer that sent the input, to detect forged IDs (see decodeInto)
 }
 
 func encode[M any](buf []byte, m M) []byte {
@@ -54,8 +55,10 @@ func decode[M any](data []byte) (M, error) {
 	return m, nil
 }
 
-// decodeInto decodes data into message, which is a pointer, and validates the message. If from is
-// not empty, any NodeID in the message must equal from, so that a peer cannot speak for another.
+// decodeInto decodes and validates a message, and stores it through the given pointer.
+//
+// The last argument is the ID of the peer that sent the data. Every NodeID in the message must
+// equal that ID, so that a peer cannot impersonate another server. An empty ID skips this check.
 func decodeInto(message any, data []byte, from raft.NodeID) error {
 	w := wire{in: raft.Decoder{Data: data}, decoding: true, from: from}
 	w.layout(message)
@@ -71,7 +74,8 @@ func (w *wire) layout(message any) {
 	case *hello:
 		w.fields(&m.cluster, &m.from, &m.to, (*uint64)(&m.kind), &m.isLeader, &m.addr)
 	case *welcome:
-		// The rejected flag is redundant, so a decoded flag must agree with the decoded reason.
+		// On the wire, a welcome starts with a flag that is set exactly when it has a reason for
+		// rejection. When decoding, check that the flag and the reason agree.
 		rejected := m.reason != ""
 		w.fields(&rejected, &m.cluster, &m.self, &m.reason)
 		if rejected != (m.reason != "") {
@@ -108,7 +112,7 @@ func (w *wire) fields(fields ...any) {
 	}
 }
 
-// encodeFields appends the values that fields point to.
+// encodeFields appends the value of each field. The fields are given as pointers.
 func encodeFields(out []byte, fields []any) []byte {
 	for _, field := range fields {
 		switch f := field.(type) {
@@ -144,8 +148,8 @@ func appendString[S ~string | ~[]byte](out []byte, s S) []byte {
 	return append(binary.AppendUvarint(out, uint64(len(s))), s...)
 }
 
-// decodeFields reads values into the variables that fields point to. The decoder records the first
-// error, which decodeInto checks at the end.
+// decodeFields reads a value into each field. The fields are given as pointers. The decoder records
+// the first error, which decodeInto checks at the end.
 func decodeFields(in *raft.Decoder, from raft.NodeID, fields []any) {
 	for _, field := range fields {
 		switch f := field.(type) {
@@ -169,7 +173,7 @@ func decodeFields(in *raft.Decoder, from raft.NodeID, fields []any) {
 	}
 }
 
-// decodeNodeID reads a NodeID, which must equal from unless from is empty.
+// decodeNodeID reads a NodeID, and checks it against the peer's ID as decodeInto describes.
 func decodeNodeID(in *raft.Decoder, from raft.NodeID) raft.NodeID {
 	id := in.Bytes(raft.MaxNodeIDBytes)
 	if from == "" {
@@ -178,7 +182,7 @@ func decodeNodeID(in *raft.Decoder, from raft.NodeID) raft.NodeID {
 	if string(id) != string(from) {
 		in.Fail(malformed("%s sent a message with another server's ID", from))
 	}
-	return from // Reusing from avoids allocating a string for every request.
+	return from // The two IDs are equal. Reusing this one saves an allocation per request.
 }
 
 // decodeEntries reads a count, followed by that many entries. Before allocating, it checks that the
@@ -218,8 +222,8 @@ func DecodeRequestVoteReply(data []byte) (raft.RequestVoteReply, error) {
 // EncodeAppendEntriesArgs appends m to buf.
 func EncodeAppendEntriesArgs(buf []byte, m raft.AppendEntriesArgs) []byte { return encode(buf, m) }
 
-// DecodeAppendEntriesArgs reads what EncodeAppendEntriesArgs wrote. The Data of each entry points
-// into data, which must not be modified afterwards.
+// DecodeAppendEntriesArgs reads what EncodeAppendEntriesArgs wrote. Each entry's Data field points
+// into the input, so the input must not be modified afterwards.
 func DecodeAppendEntriesArgs(data []byte) (raft.AppendEntriesArgs, error) {
 	return decode[raft.AppendEntriesArgs](data)
 }
@@ -235,8 +239,8 @@ func DecodeAppendEntriesReply(data []byte) (raft.AppendEntriesReply, error) {
 // EncodeInstallSnapshotArgs appends m to buf.
 func EncodeInstallSnapshotArgs(buf []byte, m raft.InstallSnapshotArgs) []byte { return encode(buf, m) }
 
-// DecodeInstallSnapshotArgs reads what EncodeInstallSnapshotArgs wrote. The chunk's Data points into
-// data, which must not be modified afterwards.
+// DecodeInstallSnapshotArgs reads what EncodeInstallSnapshotArgs wrote. The chunk's Data field
+// points into the input, so the input must not be modified afterwards.
 func DecodeInstallSnapshotArgs(data []byte) (raft.InstallSnapshotArgs, error) {
 	return decode[raft.InstallSnapshotArgs](data)
 }
