@@ -3,15 +3,16 @@ package raft
 // This file has two rules that keep leadership stable. A first reading can skip it.
 //
 //   - A server that hears from a leader ignores candidates, so that one server cannot depose a
-//     leader that works (thesis §4.2.3).
+//     healthy leader (thesis §4.2.3).
 //   - A leader that hears from no majority steps down (thesis §6.2). Its clients then try another
 //     server, and its remaining followers may vote again.
 //
-// The first rule depends on the second, so Config.NoCheckQuorum disables both.
+// Without the second rule, the first could keep a useless leader in office. So Config.NoCheckQuorum
+// disables both.
 
 // hearsLeader reports whether this server is the leader, or has heard from the leader within the
-// minimum election timeout. It reports false if the candidate is that leader, which must then have
-// restarted or stepped down (hashicorp/raft 99125f5).
+// minimum election timeout. There is one exception. If the candidate is that same leader, it must
+// have restarted or stepped down, so the result is false (hashicorp/raft 99125f5).
 func (r *Raft) hearsLeader(candidate NodeID) bool {
 	if r.cfg.NoCheckQuorum || r.leaderID == nobody || r.leaderID == candidate {
 		return false
@@ -19,8 +20,8 @@ func (r *Raft) hearsLeader(candidate NodeID) bool {
 	return r.state == Leader || r.electionElapsed < r.cfg.ElectionTicks
 }
 
-// quorumTimeouts is the number of election timeouts for which a leader waits for replies from a
-// majority. One timeout would be too short for a round trip on a slow link.
+// quorumTimeouts is how long a leader waits for replies from a majority, in election timeouts. One
+// timeout would be too short for a round trip on a slow link.
 const quorumTimeouts = 5
 
 // hasLostQuorum reports whether the leader must step down because no majority replies to it.
@@ -31,8 +32,8 @@ func (r *Raft) hasLostQuorum() bool {
 	return !r.cfg.NoCheckQuorum && !r.Configuration().majority(hasReplied)
 }
 
-// responsiveTimeouts is the number of election timeouts after which a silent follower seems to be
-// down. A running follower replies to every heartbeat.
+// responsiveTimeouts is how long a follower may be silent before it counts as down, in election
+// timeouts. A running follower replies to every heartbeat.
 const responsiveTimeouts = 2
 
 // isResponsive reports whether a follower seems to be running and reachable.

@@ -35,9 +35,9 @@ type Config struct {
 	// MaxUncommittedBytes limits the size of a leader's uncommitted entries. Beyond it, Propose
 	// returns ErrBusy. Default 64 MiB.
 	MaxUncommittedBytes int
-	// TrailingBytes is how much of the log to keep although a snapshot covers it, so that a
-	// follower that is only a little behind needs no snapshot. Default 4 MiB. A negative value
-	// keeps nothing.
+	// TrailingBytes is how many bytes of entries stay in the log after a snapshot has covered them.
+	// A follower that is only a little behind can then get entries instead of the snapshot. Default
+	// 4 MiB. A negative value keeps nothing.
 	TrailingBytes int
 
 	// NoPreVote disables pre-votes (thesis §9.6).

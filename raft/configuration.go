@@ -78,7 +78,7 @@ func (c Configuration) Voters() int {
 // (hashicorp/raft 163a55f).
 func (c Configuration) Quorum() int { return c.Voters()/2 + 1 }
 
-// majority reports whether the function yes returns true for a majority of the voters.
+// majority reports whether the given predicate is true for a majority of the voters.
 func (c Configuration) majority(yes func(voter NodeID) bool) bool {
 	n := 0
 	for _, m := range c.Members {

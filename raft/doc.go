@@ -18,14 +18,14 @@
 //
 // A section number such as §5.3 refers to the paper. "Thesis" is Ongaro's "Consensus: Bridging
 // Theory and Practice". A rule of Figure 2 or Figure 13 is named by its box and its position there:
-// "Leaders 4" is the fourth rule for leaders. A citation such as etcd#4887 names a bug report of
-// another Raft implementation that the code beside it prevents.
+// "Leaders 4" is the fourth rule for leaders. A citation such as etcd#4887 names a bug in another
+// Raft implementation. The code beside the citation prevents that bug.
 //
 // # Limits
 //
 //   - One server joins or leaves at a time; there is no joint consensus (§6).
-//   - A command that is in the log twice is applied twice. The client sessions of §8, which prevent
-//     that, are part of the state machine: see package kvstore.
+//   - A command that is in the log twice is applied twice. It is up to the state machine to
+//     detect duplicates, with the client sessions of §8: see package kvstore.
 //   - There are no leases: a linearizable read costs a round of heartbeats, which concurrent
 //     reads share.
 //   - A violated invariant panics, and the server must not continue.

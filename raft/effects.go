@@ -11,10 +11,11 @@ import (
 // Effects is the work that a batch of inputs has caused. Package replica executes it. Raft is safe
 // only if the caller keeps to the order that the fields describe.
 //
-// The replies that the RPC handlers returned during the batch must wait as SendAfter does, since
-// the persistent state is "updated on stable storage before responding to RPCs" (Figure 2). A reply
-// is a promise: a vote, or a copy of some entries. If the server crashed after replying and before
-// saving, it would restart without knowing what it had promised.
+// The RPC handlers return their replies directly, but the caller must hold those replies until Save
+// and all earlier Saves are durable. Figure 2 requires that persistent state is "updated on stable
+// storage before responding to RPCs". A reply is a promise: a vote, or a copy of some entries. If
+// the server crashed after replying and before saving, it would restart without knowing what it had
+// promised.
 type Effects struct {
 	// Send has requests that may be sent at once, even before Save is durable. The followers thus
 	// write new entries to their disks in parallel with the leader (thesis §10.2.1).
@@ -29,8 +30,8 @@ type Effects struct {
 	Reads []ReadState
 }
 
-// Effects ends a batch of inputs, and returns the work that they have caused. A leader decides only
-// here what to send, so that one request can carry the entries of many inputs.
+// Effects ends a batch of inputs, and returns the work that they have caused. A leader waits until
+// this call to send new entries, so that one request can carry the entries of many inputs.
 func (r *Raft) Effects() Effects {
 	if r.state == Leader {
 		r.stepDownIfRemoved()
@@ -62,8 +63,8 @@ type Call struct {
 	To            NodeID
 	RequestVote   *RequestVoteArgs
 	AppendEntries *AppendEntriesArgs
-	// InstallSnapshot has no Data, Size or Done yet. The caller fills them in by reading the
-	// snapshot's file at Offset.
+	// InstallSnapshot is incomplete: its fields Data, Size and Done are not set. The caller fills
+	// them in by reading the snapshot's file at Offset.
 	InstallSnapshot *InstallSnapshotArgs
 	TimeoutNow      *TimeoutNowArgs
 }
@@ -101,8 +102,8 @@ func (s Save) lastIndex() Index {
 	return s.Snapshot.Index
 }
 
-// ReadState is the result of a call of ReadIndex with the same ID. Any server may serve that read
-// once its state machine has applied Index (thesis §6.4).
+// ReadState is the result of a call of ReadIndex, and ID is the argument of that call. Any server
+// may serve that read once its state machine has applied Index (thesis §6.4).
 type ReadState struct {
 	ID    uint64
 	Index Index
@@ -119,7 +120,8 @@ type Restored struct {
 	Entries []Entry
 }
 
-// After returns what the disk holds once s is durable too. It is the specification of a Save.
+// After returns what the disk holds after the Save s has become durable. This method specifies what
+// a Save must do.
 func (r Restored) After(s Save) Restored {
 	r.Term = s.Term
 	r.VotedFor = s.VotedFor

@@ -1,8 +1,8 @@
 package raft
 
 // This file has leader election (§5.2): the election timer, and both sides of the RequestVote RPC.
-// A first reading needs it, and can assume that Config.NoPreVote is set. prevote.go adds a trial
-// run before each election.
+// A first reading needs this file. Assume for now that Config.NoPreVote is set, which turns off the
+// trial election of prevote.go.
 
 // candidateState is the volatile state of a candidate or a pre-candidate.
 type candidateState struct {
@@ -72,8 +72,8 @@ func (r *Raft) ElectionTimeout() {
 // currentTerm, vote for self, reset election timer, send RequestVote RPCs to all other servers
 // (§5.2). isTransfer is set if the leader asked for this election (transfer.go).
 //
-// The requests are sent only when the candidate's new term and its own vote are durable. Saved then
-// calls countOwnVote.
+// The requests are sent only when the candidate's new term and its own vote are durable. At that
+// point, the method Saved calls countOwnVote.
 func (r *Raft) becomeCandidate(isTransfer bool) {
 	r.state = Candidate
 	r.leaderID = nobody
@@ -84,8 +84,8 @@ func (r *Raft) becomeCandidate(isTransfer bool) {
 	r.sendAfterSave(requests...)
 }
 
-// voteRequests adds this server's ID and last log entry to a, and addresses a copy to each of the
-// other voters.
+// voteRequests returns a copy of the request for each of the other voters. It fills in this
+// server's ID, and the index and the term of its last entry.
 func (r *Raft) voteRequests(a RequestVoteArgs) []Call {
 	a.CandidateID = r.cfg.ID
 	a.LastLogIndex = r.log.lastIndex()
@@ -100,25 +100,26 @@ func (r *Raft) voteRequests(a RequestVoteArgs) []Call {
 	return calls
 }
 
-// maxTimeoutDoublings limits an election to four times the usual timeout, so that a lost request
-// does not leave the cluster without a leader for long.
+// maxTimeoutDoublings limits how often failed elections double a candidate's timeout (see
+// countOwnVote). Without a limit, a lost request could leave the cluster without a leader for long.
 const maxTimeoutDoublings = 2
 
-// countOwnVote counts the candidate's own vote when s makes it durable. If the vote counted
-// earlier, the server could win, crash, forget the term, and win the same term again.
+// countOwnVote counts the candidate's vote for itself, once the Save s has made that vote durable.
+// If the vote counted earlier, the server could win, crash, forget the term, and win the same term
+// again.
 func (r *Raft) countOwnVote(s Save) {
 	if s.Term != r.currentTerm {
 		return
 	}
-	// The requests for votes are sent now, so the wait for the replies starts now. It doubles with
-	// each failed election. Otherwise, voters whose disks need longer than an election timeout to
-	// save a vote could never elect a leader.
+	// The requests for votes are sent now, so the wait for the replies starts now. The timeout
+	// doubles with each failed election, because a slow disk may need more than one timeout to save
+	// a vote. With a fixed timeout, voters with such disks could never elect a leader.
 	r.resetElectionTimer()
 	r.electionTimeout <<= min(r.failedElections, maxTimeoutDoublings)
 	r.countVote(r.cfg.ID)
 }
 
-// HandleRequestVoteReply handles a voter's reply to this server's request a. A vote counts only in
+// HandleRequestVoteReply handles a voter's reply to this server's request. A vote counts only in
 // the election for which it was requested (akka-raft#45).
 func (r *Raft) HandleRequestVoteReply(from NodeID, a RequestVoteArgs, rep RequestVoteReply) {
 	r.receiveTerm(rep.Term)
@@ -144,8 +145,9 @@ func (r *Raft) won() {
 
 // --- The voter's side ---
 
-// HandleRequestVote is the receiver of the RequestVote RPC. It considers even a candidate that is
-// not in this server's configuration, because that configuration may be out of date (thesis §4.1).
+// HandleRequestVote is the receiver of the RequestVote RPC. A candidate can get the vote even if it
+// is missing from this server's configuration, because that configuration may be out of date
+// (thesis §4.1).
 func (r *Raft) HandleRequestVote(a RequestVoteArgs) RequestVoteReply {
 	// These three cases are not in Figure 2: see lostentries.go, checkquorum.go and prevote.go.
 	if r.lostEntries {

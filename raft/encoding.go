@@ -16,7 +16,7 @@ func AppendEntry(buf []byte, e Entry) []byte {
 }
 
 // DecodeEntry is the inverse of AppendEntry. It also returns the bytes after the entry. The entry's
-// Data is a slice of data, not a copy.
+// Data points into the input, and is not a copy.
 func DecodeEntry(data []byte) (e Entry, rest []byte, err error) {
 	d := Decoder{Data: data}
 	e = d.Entry()

@@ -20,9 +20,9 @@ var (
 	// client treats this as a failure and retries, the command may be applied twice (thesis §6.3).
 	ErrOutcomeUnknown = errors.New("raft: outcome unknown")
 
-	// ErrConfigurationBusy means that the configuration cannot change yet. Either another change is
-	// uncommitted, or the leader has not committed an entry of its own term, or it is about to
-	// step down.
+	// ErrConfigurationBusy means that the configuration cannot change yet. There are three causes:
+	// another change is uncommitted, the leader has not yet committed an entry of its own term, or
+	// the leader is about to step down.
 	ErrConfigurationBusy = errors.New("raft: a configuration change is in progress")
 	// ErrBadMember means that a server cannot be added: its ID or an address is too long,
 	// or there are MaxMembers already.

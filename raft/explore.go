@@ -12,16 +12,17 @@ import (
 
 // AppendState appends an encoding of everything that influences what the server will do: two
 // servers with the same encoding respond to the same inputs in the same way. An exhaustive search
-// uses it to visit each state once. Every ID passes through rename, so that states that differ only
-// in the names of their servers can share an encoding. Call Effects before AppendState.
+// uses it to visit each state once. The function rename is applied to every ID. Two states can thus
+// share an encoding if they differ only in the names of their servers. Call Effects before
+// AppendState.
 //
 // The encoding leaves out what makes no difference to the search:
 //
 //   - The election, heartbeat and stall timers, because the search calls ElectionTimeout and
 //     HeartbeatTimeout at any time. The encoding does include whether the server has heard from a
 //     leader recently enough to ignore candidates.
-//   - The numbers of Saves and epochs, which are only ever compared. The search itself must encode
-//     whether a message belongs to the current epoch, which PeerStatus.Session gives.
+//   - The sequence numbers of Saves and epochs, which are only ever compared. The search itself must
+//     encode whether a message belongs to the current epoch (see PeerStatus.Session).
 //   - Fields that only Status uses, and the number of heartbeats in flight.
 //   - The catch-up rounds of a follower that is already a voter.
 //   - The Config, which does not change.
@@ -142,8 +143,8 @@ func (e *encoder) disk(d *diskState) {
 	e.numbers(uint64(d.submittedTerm), uint64(d.submittedSnapshot))
 	e.numbers(uint64(d.durableTerm), uint64(d.durableSnapshot), uint64(d.durableIndex))
 	e.id(d.submittedVote)
-	// Encode truncationSeq by its distance from seq, which grows without bound. It is at most seq+1,
-	// so adding 2 keeps the value 0 free for "no truncation".
+	// seq grows without bound, so encode truncationSeq relative to seq. truncationSeq is at most
+	// seq+1, so the distance below is at least 1. That leaves 0 to mean "no truncation".
 	distance := uint64(0)
 	if d.truncationSeq != 0 {
 		distance = d.seq + 2 - d.truncationSeq

@@ -9,18 +9,20 @@ type flowControl struct {
 	inflight int
 	// heartbeatsInFlight counts the heartbeats that await a reply.
 	heartbeatsInFlight int
-	// paused stops entries and snapshot chunks after a failure. The leader clears it when it sends
-	// the next heartbeat or, outside snapshotMode, when a reply arrives.
+	// paused is set after a failure, and keeps the leader from sending entries and snapshot chunks.
+	// The next heartbeat clears it. Outside snapshotMode, a reply clears it too.
 	paused bool
 
-	// batchBytes limits the entries of the next request. It halves after a failure and grows after
-	// a success, because large requests on a slow link would always miss their deadline.
+	// batchBytes limits the entries of the next request. On a slow link, large requests would
+	// always miss their deadline. So the limit halves after a failure, and grows again after a
+	// success.
 	batchBytes int
 	// batchIsDue is set by each tick, and cleared when entries are sent. While it is set, a batch
 	// is sent even if it is not full.
 	batchIsDue bool
 
-	// sentCommit is the highest commitIndex that the requests so far let the follower reach.
+	// sentCommit is the highest commitIndex that the follower can have learned from the requests
+	// sent so far.
 	sentCommit Index
 }
 
@@ -39,7 +41,7 @@ func (r *Raft) maySend(p *progress) bool {
 	return !p.flow.paused && p.flow.inflight < r.maxInflight(p)
 }
 
-// recordRequest records that the leader is sending request a.
+// recordRequest records that the leader is sending a request.
 func (f *flowControl) recordRequest(a AppendEntriesArgs) {
 	f.sentCommit = max(f.sentCommit, min(a.LeaderCommit, a.lastIndex()))
 	if a.isHeartbeat() {
@@ -65,8 +67,8 @@ func (r *Raft) slowDown(p *progress) {
 	p.flow.shrinkBatch(r.cfg.MaxBatchBytes)
 }
 
-// unpauseAtHeartbeat lets the leader send to a paused follower again, unless the follower's
-// snapshot must wait for more heartbeats.
+// unpauseAtHeartbeat lets the leader send to a paused follower again. During a snapshot's backoff
+// (see continueAt), it counts down one heartbeat instead.
 func (p *progress) unpauseAtHeartbeat() {
 	if p.mode == snapshotMode && p.snapshot.backoffHeartbeats > 0 {
 		p.snapshot.backoffHeartbeats--
@@ -99,7 +101,7 @@ func (f *flowControl) shrinkBatch(maxBytes int) {
 	f.batchBytes = max(f.batchBytes/2, minBytes)
 }
 
-// waitsForMoreEntries reports whether the leader should delay request a, so that later entries can
+// waitsForMoreEntries reports whether the leader should delay a request, so that later entries can
 // join it. One large request costs the follower a single disk write. The delay ends when the batch
 // is full, when no request is in flight, or at the next tick.
 func (r *Raft) waitsForMoreEntries(p *progress, a AppendEntriesArgs) bool {
@@ -110,8 +112,9 @@ func (r *Raft) waitsForMoreEntries(p *progress, a AppendEntriesArgs) bool {
 // --- Announcing commits ---
 
 // AnnounceCommit sends an early heartbeat to each idle follower that does not know the current
-// commitIndex, because reads and watches on that follower are waiting for it. Every tick does this.
-// Calling it more often lowers their latency, at the cost of more messages.
+// commitIndex. Reads and watches on that follower may be waiting for the new commitIndex. The
+// leader calls AnnounceCommit on every tick. Extra calls lower the latency of those reads and
+// watches, at the cost of more messages.
 func (r *Raft) AnnounceCommit() {
 	if r.state != Leader {
 		return
@@ -130,7 +133,8 @@ func (r *Raft) AnnounceCommit() {
 // --- Limiting the uncommitted entries ---
 
 // hasRoomFor reports whether the leader may append cmds. A leader that cannot commit must not fill
-// its memory with entries. If nothing is uncommitted, it accepts commands of any size.
+// its memory with entries. The limit does not apply while nothing is uncommitted, so that even a
+// very large command can be appended.
 func (r *Raft) hasRoomFor(cmds [][]byte) bool {
 	if Index(len(cmds)) > MaxIndex-r.log.lastIndex() {
 		return false
@@ -143,7 +147,7 @@ func (r *Raft) hasRoomFor(cmds [][]byte) bool {
 }
 
 // releaseUncommittedBytes makes room for new commands when commitIndex is about to rise to
-// newCommitIndex. Entries of earlier terms were never counted.
+// newCommitIndex. It skips entries of earlier terms, because uncommittedBytes never included them.
 func (r *Raft) releaseUncommittedBytes(newCommitIndex Index) {
 	for _, e := range r.log.between(r.commitIndex+1, newCommitIndex) {
 		if e.Term == r.currentTerm {

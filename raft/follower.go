@@ -3,8 +3,8 @@ package raft
 // This file is the follower's side of log replication (§5.3), and leader.go is the other side. A
 // first reading needs both.
 //
-// No function here waits for the disk. Package replica holds each reply until the changes behind it
-// are durable: see Effects.
+// No function here waits for the disk. Package replica holds each reply until the changes that it
+// depends on are durable: see Effects.
 
 // HandleAppendEntries is the receiver of the AppendEntries RPC. receiveAppendEntries makes the
 // decisions, and this function traces and records their outcome.
@@ -50,7 +50,8 @@ func (r *Raft) receiveAppendEntries(a AppendEntriesArgs) AppendEntriesReply {
 	if r.lostEntries {
 		return AppendEntriesReply{Term: r.currentTerm} // See lostentries.go.
 	}
-	// Rules 2 to 5 are in store. Until the first snapshot, storeAboveBase only calls store.
+	// The method store has rules 2 to 5. storeAboveBase wraps it, and adds nothing until the server
+	// has a snapshot.
 	stored := r.storeAboveBase(a)
 	if !stored {
 		return r.conflict(a.PrevLogIndex)
@@ -79,8 +80,8 @@ func (r *Raft) follow(term Term, leader NodeID) {
 	r.resetElectionTimer()
 }
 
-// truncate deletes the entry at index from, which conflicts with the leader's log, and all entries
-// after it.
+// truncate deletes the entry at the given index and all entries after it. The caller has found that
+// this entry conflicts with the leader's log.
 func (r *Raft) truncate(from Index) {
 	assert(from > r.commitIndex,
 		"State Machine Safety: entry %v conflicts, but %d is committed", r.log.entry(from), r.commitIndex)
@@ -91,9 +92,9 @@ func (r *Raft) truncate(from Index) {
 	r.logShrank(from - 1)
 }
 
-// conflict builds the rejection of a request whose entry at index prev is missing from this log or
-// has another term. To speed up the leader's search, "the follower can include the term of the
-// conflicting entry and the first index it stores for that term" (end of §5.3).
+// conflict builds the reply to a request that failed the consistency check. The argument is the
+// request's PrevLogIndex. To speed up the leader's search, "the follower can include the term of
+// the conflicting entry and the first index it stores for that term" (end of §5.3).
 func (r *Raft) conflict(prev Index) AppendEntriesReply {
 	if prev > r.log.lastIndex() {
 		// No entry conflicts. The log is too short, so the reply says where it ends.

@@ -5,8 +5,8 @@ import "fmt"
 // This file checks the server's invariants after each batch of inputs, in production too. A first
 // reading can skip it. A violation panics, because a server that continued could corrupt the others.
 
-// assert panics unless ok is true. Its arguments are allocated on the heap even then, so hot paths
-// test the condition themselves and call broken.
+// assert panics unless ok is true. Go allocates the arguments on the heap even if ok is true. To
+// avoid that cost, hot paths test the condition themselves and call the function broken.
 func assert(ok bool, format string, args ...any) {
 	if !ok {
 		broken(format, args...)
@@ -18,7 +18,7 @@ func broken(format string, args ...any) {
 	panic("raft: " + fmt.Sprintf(format, args...))
 }
 
-// checkedState is the part of the state whose changes checkTransition checks.
+// checkedState holds the fields that checkTransition compares from one batch to the next.
 type checkedState struct {
 	term        Term
 	vote        NodeID
@@ -71,7 +71,7 @@ func (r *Raft) checkInvariants() {
 	}
 }
 
-// checkTransition panics if no correct server can go from the state before to the state now.
+// checkTransition panics if no correct server can go from the first state to the second.
 func checkTransition(before, now checkedState) {
 	sameTerm := now.term == before.term
 	switch {

@@ -3,12 +3,12 @@ package raft
 import "slices"
 
 // This file is the leader's side of log replication (§5.3), and follower.go is the other side. A
-// first reading needs both. It can skip every call into p.flow, p.stall and p.catchUp, which only
-// decide when to send, to step down, or to promote a learner.
+// first reading needs both. Skip the calls into p.flow, p.stall and p.catchUp for now. They only
+// decide when to send, when to step down, and when to promote a learner.
 //
 // The leader sends each follower the entries from that follower's nextIndex on. If the follower
-// accepts them, its matchIndex rises, and commitIndex may follow. If the follower rejects them, its
-// log lacks the preceding entry, so the leader lowers nextIndex and tries again until the logs
+// accepts them, its matchIndex rises, and commitIndex may rise too. If the follower rejects them,
+// its log lacks the preceding entry, so the leader lowers nextIndex and tries again until the logs
 // match. The follower then replaces its conflicting entries. If nextIndex falls so far that the
 // leader has already discarded that entry, the leader sends its snapshot instead.
 
@@ -38,13 +38,14 @@ type leaderState struct {
 	// sentTimeoutNow is set if the latest leadership transfer sent TimeoutNow. It stays set when
 	// that transfer times out.
 	sentTimeoutNow bool
-	// matches is a buffer that majorityHas reuses, to avoid an allocation per reply.
+	// matches is a buffer for the voters' matchIndex values. majorityHas reuses it to avoid an
+	// allocation per reply.
 	matches []Index
 }
 
 // --- Starting a term ---
 
-// becomeLeader makes a candidate that has won its election the leader.
+// becomeLeader is called when a candidate has won its election.
 func (r *Raft) becomeLeader() {
 	assert(r.state == Candidate, "a %v cannot win an election", r.state)
 	r.state = Leader
@@ -84,8 +85,8 @@ func (r *Raft) addPeer(m Member, p *progress) {
 // --- Client commands ---
 
 // Propose is rule "Leaders 2": if command received from client: append entry to local log, respond
-// after entry applied to state machine. Propose only appends. The next call of Effects sends the
-// entries, and package replica responds to the client.
+// after entry applied to state machine. The method Propose does only the first part. The next call
+// of Effects sends the entries, and package replica responds to the client.
 //
 // Propose returns the index of the first command's entry, and the term of all the new entries. A
 // command has taken effect when an entry with its index and its term is applied. The log keeps the
@@ -116,8 +117,8 @@ func (r *Raft) isAboutToStepDown() bool {
 // tickLeader advances the leader's timers.
 func (r *Raft) tickLeader() {
 	r.tickPeers()
-	// In Figure 2, only a newer term ends a leadership. These two checks also end one that serves
-	// no client: see checkquorum.go and stall.go.
+	// In Figure 2, a leader steps down only when it sees a newer term. Here it also steps down when
+	// it can no longer serve clients: see checkquorum.go and stall.go.
 	if r.hasLostQuorum() {
 		r.trace(RuleQuorumLost, nobody, 0, r.currentTerm)
 		r.becomeFollower(nobody)
@@ -156,7 +157,8 @@ func (r *Raft) HeartbeatTimeout() {
 
 // sendHeartbeat sends an AppendEntries without entries. Its PrevLogIndex is matchIndex, which is
 // known to be durable on the follower. The follower can therefore reply without waiting for its
-// disk (see MayReplyAtOnce), and a rejection proves that it has lost entries (see lostentries.go).
+// disk (see MayReplyAtOnce). If the follower rejects the heartbeat, it must have lost entries (see
+// lostentries.go).
 func (r *Raft) sendHeartbeat(to NodeID, p *progress) {
 	a := AppendEntriesArgs{Term: r.currentTerm, LeaderID: r.cfg.ID, LeaderCommit: r.commitIndex}
 	// If a snapshot has replaced the entry at matchIndex, PrevLogIndex stays 0, where all logs match.
@@ -200,8 +202,9 @@ func (r *Raft) sendEntries(to NodeID, p *progress) {
 	}
 }
 
-// buildAppendEntries returns a request with the entries from nextIndex on that fit into maxBytes.
-// The request names the preceding entry, so that the follower can check that their logs match.
+// buildAppendEntries returns a request whose entries start at nextIndex. It includes as many
+// entries as fit into maxBytes, but at least one. The request names the preceding entry, so that
+// the follower can check that their logs match.
 func (r *Raft) buildAppendEntries(nextIndex Index, maxBytes int) AppendEntriesArgs {
 	return AppendEntriesArgs{
 		Term:         r.currentTerm,
@@ -224,7 +227,7 @@ func (r *Raft) sendAppendEntries(to NodeID, p *progress, a AppendEntriesArgs) {
 
 // --- Handling replies ---
 
-// HandleAppendEntriesReply handles a follower's reply to the leader's request a.
+// HandleAppendEntriesReply handles a follower's reply to the leader's request.
 func (r *Raft) HandleAppendEntriesReply(from NodeID, a AppendEntriesArgs, rep AppendEntriesReply) {
 	r.receiveTerm(rep.Term)
 	p := r.progressOf(from, a.Term)
@@ -238,8 +241,8 @@ func (r *Raft) HandleAppendEntriesReply(from NodeID, a AppendEntriesArgs, rep Ap
 			return
 		}
 	}
-	// A follower that rejects entries still recognizes this leader. So every reply counts for the
-	// quorum check, and confirms reads.
+	// A follower that rejects entries still recognizes this leader. So every reply counts as a sign
+	// of life (checkquorum.go), and helps to confirm reads (read.go).
 	p.silentTicks = 0
 	p.ackedRound = max(p.ackedRound, a.ReadRound)
 	if a.Session != p.epoch {
@@ -253,8 +256,8 @@ func (r *Raft) HandleAppendEntriesReply(from NodeID, a AppendEntriesArgs, rep Ap
 	}
 }
 
-// handleSuccess records that the follower's log matches the leader's up to the end of request a,
-// and commits the entries that a majority now has.
+// handleSuccess records that the follower's log matches the leader's up to the end of the request.
+// It then commits the entries that a majority now has.
 func (r *Raft) handleSuccess(from NodeID, p *progress, a AppendEntriesArgs) {
 	if !a.isHeartbeat() {
 		r.recordEntriesAccepted(p)
@@ -268,7 +271,7 @@ func (r *Raft) handleSuccess(from NodeID, p *progress, a AppendEntriesArgs) {
 	r.trackCatchUp(p)
 }
 
-// handleRejection is rule "Leaders 3", on failure: if AppendEntries fails because of log
+// handleRejection is the failure case of rule "Leaders 3": if AppendEntries fails because of log
 // inconsistency: decrement nextIndex and retry (§5.3). The next call of replicate retries.
 func (r *Raft) handleRejection(from NodeID, p *progress, a AppendEntriesArgs, rep AppendEntriesReply) {
 	r.probeFrom(p, r.backtrack(p, a, rep))
@@ -278,12 +281,11 @@ func (r *Raft) handleRejection(from NodeID, p *progress, a AppendEntriesArgs, re
 	r.trace(RuleBacktrack, from, p.nextIndex, rep.ConflictTerm)
 }
 
-// backtrack returns the nextIndex to try after a follower has rejected request a. Stepping back by
-// one entry would be correct. The follower's reply lets the leader skip a whole term instead (end
-// of §5.3): see conflict.
+// backtrack returns the nextIndex to try after a follower has rejected a request. Stepping back by
+// one entry would be correct, but slow. The hints in the reply let the leader skip a whole term
+// instead (end of §5.3). The follower sets them in the method conflict.
 func (r *Raft) backtrack(p *progress, a AppendEntriesArgs, rep AppendEntriesReply) Index {
-	// Without more information, go to the end of the follower's log, or to the start of its
-	// conflicting term.
+	// Start from the follower's hint: the end of its log, or the start of its conflicting term.
 	next := min(rep.ConflictIndex, a.PrevLogIndex)
 	if rep.ConflictTerm != 0 && a.PrevLogIndex > r.log.base {
 		// The follower's entries before PrevLogIndex have terms up to ConflictTerm, so none of the
@@ -296,13 +298,14 @@ func (r *Raft) backtrack(p *progress, a AppendEntriesArgs, rep AppendEntriesRepl
 			next = min(next, rep.ConflictIndex)
 		}
 	}
-	// The logs match up to matchIndex, whatever the reply says. A follower also rejects a request
-	// that overtook an earlier one, and may have accepted the earlier one since.
+	// Never go back beyond matchIndex, because the logs are known to match up to there. The
+	// rejection may be outdated: if two requests arrive out of order, the follower rejects the
+	// later one and then accepts the earlier one.
 	return max(next, p.matchIndex+1)
 }
 
-// HandleAppendEntriesFailed reports that no reply to request a will arrive. The follower may or may
-// not have stored the entries, so the leader sends them again.
+// HandleAppendEntriesFailed tells the leader that a request will get no reply. The follower may or
+// may not have stored the entries, so the leader sends them again.
 func (r *Raft) HandleAppendEntriesFailed(to NodeID, a AppendEntriesArgs) {
 	p := r.progressOf(to, a.Term)
 	if p == nil {
@@ -315,8 +318,9 @@ func (r *Raft) HandleAppendEntriesFailed(to NodeID, a AppendEntriesArgs) {
 	if a.Session != p.epoch {
 		return
 	}
-	// Any pipelined request may have been lost, so start again after matchIndex. A lost probe is
-	// repeated as it was, because matchIndex may be far behind the end of the follower's log.
+	// Any pipelined request may have been lost, so start again after matchIndex. A probe is
+	// different: it is still searching for the point where the logs match, and matchIndex may be
+	// far below that point. So a lost probe is repeated at the same index.
 	next := p.matchIndex + 1
 	if p.mode == probeMode {
 		next = max(next, a.PrevLogIndex+1)
@@ -348,8 +352,8 @@ func (r *Raft) majorityHas() Index {
 		}
 	}
 	r.leader.matches = matches
-	// After sorting, the last Quorum() voters form a majority, and each of them has reached the
-	// index of the first.
+	// In ascending order, the last Quorum() indexes belong to a majority. Every voter in that
+	// majority has reached the lowest of those indexes.
 	slices.Sort(matches)
 	return matches[len(matches)-c.Quorum()]
 }

@@ -6,8 +6,8 @@ package raft
 // as a learner, which receives the log but does not vote. The leader promotes it to a voter once it
 // has caught up.
 
-// AddLearner adds the server m as a learner. If m is already a member, it keeps its role and gets
-// the new addresses.
+// AddLearner adds the server m as a learner. If m is already a member, only its addresses are
+// updated, and its role stays the same.
 //
 // AddLearner returns the index and the term of the new configuration's entry. The change is
 // complete when that entry is applied.
@@ -51,9 +51,11 @@ func (r *Raft) trackCatchUp(p *progress) {
 	if p.matchIndex < p.catchUp.roundEnd {
 		return
 	}
-	// The thesis allows one election timeout, but every round takes longer than that on a slow link.
+	// The thesis calls a round short if it takes less than one election timeout. The limit here is
+	// higher, because on a slow link no round is that fast.
 	wasShort := p.catchUp.roundTicks < quorumTimeouts*r.cfg.ElectionTicks
-	// After a long round, an idle leader has no entries with which to start a shorter one.
+	// A learner with the whole log has caught up even if its round was long. An idle leader has no
+	// new entries for another round.
 	hasWholeLog := p.matchIndex == r.log.lastIndex()
 	p.catchUp = catchUp{roundEnd: r.log.lastIndex(), done: wasShort || hasWholeLog}
 }

@@ -3,9 +3,10 @@ package raft
 // This file has the log as a data structure in memory. A first reading needs only the method
 // log.matches, which is the consistency check of §5.3.
 
-// log is the server's log in memory. It holds the entries after the index base, which is 0 until a
-// snapshot replaces the first entries (§7). The base may lag behind the snapshot's index, so that a
-// follower that is only a little behind needs no snapshot.
+// log is the server's log in memory. It holds the entries whose index is greater than base. The
+// base is 0 until a snapshot replaces the first entries (§7). The log may keep some entries that
+// the snapshot covers, for followers that are only a little behind. The base is then below the
+// snapshot's index.
 //
 // Messages and Saves point into the array of entries, so no element of it is ever overwritten.
 // After a truncation, the next append copies the entries to a new array (etcd-io/raft#34).
@@ -72,7 +73,7 @@ func (l *log) matches(i Index, t Term) bool {
 	return i >= l.base && i <= l.lastIndex() && l.term(i) == t
 }
 
-// between returns the entries from one index to another, both included, or nil if from > to.
+// between returns the entries in the inclusive range [from, to], or nil if that range is empty.
 func (l *log) between(from, to Index) []Entry {
 	if from > to {
 		return nil
@@ -84,7 +85,8 @@ func (l *log) between(from, to Index) []Entry {
 	return l.entries[start:end:end]
 }
 
-// firstOfTerm returns the first index after the base whose entry has the same term as entry i.
+// firstOfTerm returns the index of the first entry that has the same term as entry i. It searches
+// only the entries after the base.
 func (l *log) firstOfTerm(i Index) Index {
 	t := l.term(i)
 	for i > l.base+1 && l.term(i-1) == t {
@@ -148,8 +150,8 @@ func (l *log) reset(i Index, t Term) {
 
 // --- Sizes ---
 
-// entryOverhead is the memory that an entry needs in addition to its Data. Counting it makes each
-// limit on bytes also limit the number of tiny entries.
+// entryOverhead is the memory that an entry needs in addition to its Data. Because sizes include
+// it, a limit in bytes also limits the number of tiny entries.
 const entryOverhead = 64
 
 func (e Entry) size() int { return len(e.Data) + entryOverhead }

@@ -7,13 +7,15 @@ package raft
 // votes. A majority that relies on such a server could lose committed entries.
 //
 // Heartbeats reveal the loss. A heartbeat's PrevLogIndex names an entry that the follower has
-// already acknowledged in this term (see sendHeartbeat), and a follower never deletes an entry that
-// its current leader has. So a follower rejects a heartbeat of its current term only if it has lost
-// entries. Both sides notice the rejection, and from then on the follower counts toward no quorum.
+// already acknowledged in this term (see sendHeartbeat). The current leader has that entry too, so
+// the follower had no reason to delete it. So a follower rejects a heartbeat of its current term
+// only if it has lost entries. Both sides notice the rejection, and from then on the follower
+// counts toward no quorum.
 
-// detectLostEntries is called on a follower whose log failed the consistency check of request a.
-// A follower that has lost entries neither votes nor starts elections. It also rejects every later
-// AppendEntries, so that later leaders notice the loss too.
+// detectLostEntries is called on a follower when a request fails the consistency check. If the
+// request is a heartbeat, the follower has lost entries. From then on, the follower neither votes
+// nor starts elections. It also rejects every later AppendEntries, so that later leaders notice the
+// loss too.
 func (r *Raft) detectLostEntries(a AppendEntriesArgs) {
 	if a.isHeartbeat() {
 		r.lostEntries = true
@@ -22,8 +24,8 @@ func (r *Raft) detectLostEntries(a AppendEntriesArgs) {
 }
 
 // excludeFollower is called on the leader when a follower has rejected a heartbeat. The leader
-// ignores all further replies from that follower (see progressOf). It keeps sending heartbeats, so
-// that the follower detects its loss again after a restart.
+// ignores all further replies from that follower (see progressOf). It keeps sending heartbeats,
+// because a follower that restarts forgets its loss and must detect it again.
 func (r *Raft) excludeFollower(from NodeID, p *progress) {
 	p.lostEntries = true
 	p.catchUp.done = false

@@ -19,8 +19,9 @@ func (s Snapshot) configurationAt() configurationAt {
 	return configurationAt{index: s.ConfigurationIndex, Configuration: s.Configuration}
 }
 
-// Bootstrap returns the first Save of a new cluster. Each of the first members must store the same
-// Save. Its only entry has term 1, and is a configuration in which all those members are voters.
+// Bootstrap returns the first Save of a new cluster. Every founding member must store the same
+// Save. The Save has one entry, of term 1: a configuration that lists the founding members as
+// voters.
 func Bootstrap(members ...Member) Save {
 	var c Configuration
 	for _, m := range members {
@@ -47,8 +48,8 @@ func (r *Raft) ConfigurationIndex() Index {
 	return r.configurations[len(r.configurations)-1].index
 }
 
-// restoreConfigurations finds the configurations in the snapshot and the log after a restart.
-// Uncommitted configurations count then too (NuRaft#67).
+// restoreConfigurations finds the configurations in the snapshot and the log after a restart. It
+// includes the uncommitted configurations (NuRaft#67).
 func (r *Raft) restoreConfigurations() {
 	r.configurations = []configurationAt{r.snapshot.configurationAt()}
 	r.recordIfAdded(r.snapshot.Configuration)
@@ -77,8 +78,9 @@ func (r *Raft) useConfigurations(entries []Entry) {
 	}
 }
 
-// dropConfigurations falls back to the latest configuration before the index at which the log was
-// truncated. One truncation may delete several configurations (canonical/raft#250).
+// dropConfigurations is called when the log is truncated at the given index. It drops the
+// configurations of the deleted entries, so the server falls back to an earlier configuration. One
+// truncation may delete several configurations (canonical/raft#250).
 func (r *Raft) dropConfigurations(from Index) {
 	for r.ConfigurationIndex() >= from {
 		r.configurations = r.configurations[:len(r.configurations)-1]
@@ -117,9 +119,10 @@ func (r *Raft) mayChangeConfiguration() bool {
 	if r.ConfigurationIndex() > r.commitIndex {
 		return false
 	}
-	// An earlier leader may have begun a change that this leader has never seen. Committing an
-	// entry of the current term rules that change out. Otherwise two leaders could derive two
-	// configurations from one, and their majorities might not overlap (Ongaro, raft-dev, 2015).
+	// An earlier leader may have begun a change that this leader has never seen. So this leader
+	// first commits an entry of its own term, after which the unseen change can never be committed.
+	// Otherwise the two leaders could change the same configuration in different ways, and the
+	// majorities of the two results might not overlap (Ongaro, raft-dev, 2015).
 	if !r.committedInTerm() {
 		return false
 	}
@@ -132,8 +135,8 @@ func (r *Raft) appendConfiguration(c Configuration) {
 	r.updatePeers()
 }
 
-// updatePeers makes the leader replicate to exactly the other servers of Contacts. It forgets the
-// progress of a removed server. If that server is added again it starts from nothing, because its
+// updatePeers rebuilds the leader's list of followers from the method Contacts. It forgets the
+// progress of a removed server. If that server is added again, it gets a new progress, because its
 // old acknowledgments may no longer hold (etcd-io/raft#349).
 func (r *Raft) updatePeers() {
 	oldPeers := r.leader.peers
@@ -153,9 +156,10 @@ func (r *Raft) updatePeers() {
 	}
 }
 
-// configurationEntry returns the index and the term that a caller must wait for if the
-// configuration in use already has the change that it asked for. If a snapshot has replaced the
-// configuration's entry, the entry is applied already and its term does not matter.
+// configurationEntry returns the index and the term of the entry that holds the configuration in
+// use. A caller waits for this entry when the change that it requested is already in the log. If a
+// snapshot has replaced the configuration's entry, the entry is applied already and its term does
+// not matter.
 func (r *Raft) configurationEntry() (Index, Term) {
 	index := r.ConfigurationIndex()
 	return index, r.log.term(max(index, r.log.base))

@@ -27,7 +27,7 @@ type RequestVoteReply struct {
 	// committed configuration that does not include the candidate.
 	RemovedAt Index
 	// CommitTerm is set together with RemovedAt. It is the term of the voter's last committed
-	// entry, from which the candidate can tell whether the voter is out of date.
+	// entry. The candidate uses it to tell whether the report is out of date (see believesRemoval).
 	CommitTerm Term
 }
 
@@ -44,8 +44,8 @@ type AppendEntriesArgs struct {
 	// ReadRound is the number of the leader's newest read round (read.go). Any reply to this
 	// request acknowledges that round. The follower ignores this field.
 	ReadRound uint64
-	// Session is the leader's current epoch for this follower (progress.go), by which the leader
-	// recognizes stale replies. It is not a client session. The follower ignores this field.
+	// Session is the leader's current epoch for this follower (progress.go). The leader uses it to
+	// recognize stale replies. It is not a client session. The follower ignores this field.
 	Session uint64
 }
 
@@ -68,8 +68,9 @@ type AppendEntriesReply struct {
 	Success bool // true if follower contained entry matching PrevLogIndex and PrevLogTerm
 
 	// These fields help the leader to backtrack after a rejection (end of §5.3). ConflictTerm is
-	// the term of the follower's entry at PrevLogIndex, and ConflictIndex is its first index with
-	// that term. If its log ends before PrevLogIndex, they are 0 and its last index + 1.
+	// the term of the follower's entry at PrevLogIndex, and ConflictIndex is the follower's first
+	// index with that term. If the follower's log ends before PrevLogIndex, ConflictTerm is 0 and
+	// ConflictIndex is the follower's last index + 1.
 	ConflictIndex Index
 	ConflictTerm  Term
 }
@@ -110,8 +111,8 @@ type TimeoutNowReply struct {
 	Term Term // currentTerm, for leader to update itself
 }
 
-// ReadIndexArgs asks the leader for an index from which a follower may serve a linearizable
-// read (thesis §6.4).
+// ReadIndexArgs asks the leader for a read index. Once a follower has applied that index, it may
+// serve a linearizable read (thesis §6.4).
 type ReadIndexArgs struct {
 	From NodeID // the follower
 }

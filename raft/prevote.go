@@ -4,11 +4,11 @@ package raft
 //
 // In Figure 2, a server that is cut off starts one election after another, and its term keeps
 // rising. When it reconnects, that term deposes a working leader (logcabin#56). With the pre-vote,
-// a server first asks the voters whether they would vote for it, which changes nobody's term. It
-// starts the real election only if a majority would.
+// a server first asks the voters whether they would vote for it. Asking changes no server's term.
+// The server starts the real election only if a majority says yes.
 
-// becomePreCandidate starts a pre-vote. Nothing has to be saved, so the requests are sent and the
-// server's own vote counts at once.
+// becomePreCandidate starts a pre-vote. A pre-vote changes no persistent state, so nothing waits
+// for the disk. The requests leave at once, and the server counts its own vote at once.
 func (r *Raft) becomePreCandidate() {
 	r.state = PreCandidate
 	r.candidate = newCandidateState()
@@ -23,7 +23,7 @@ func (r *Raft) requestPreVotes() {
 	r.send(requests...)
 }
 
-// isCurrentPreVote reports whether this server sent a for the pre-vote that it is holding now.
+// isCurrentPreVote reports whether a request belongs to this server's pre-vote in progress.
 func (r *Raft) isCurrentPreVote(a RequestVoteArgs) bool {
 	return r.state == PreCandidate && a.PreVote && a.Term == r.currentTerm+1
 }

@@ -46,10 +46,10 @@ type progress struct {
 	mode mode
 	// snapshot is the snapshot that the leader is sending to the follower.
 	snapshot *outgoingSnapshot
-	// epoch changes whenever the leader starts over with a probe or a snapshot. Each request
-	// carries it in the field Session, and a reply to a request of an earlier epoch changes neither
-	// index. No epoch is used twice in a term, so this also holds for a server that was removed and
-	// added again (etcd-io/raft#349).
+	// epoch lets the leader recognize stale replies. It changes whenever the leader starts over
+	// with a probe or a snapshot, and each request carries it in the field Session. A reply to a
+	// request of an earlier epoch changes neither nextIndex nor matchIndex. No epoch is used twice
+	// in a term, even for a server that was removed and added again (etcd-io/raft#349).
 	epoch uint64
 
 	// silentTicks is the time since the follower's last reply (checkquorum.go).
@@ -68,7 +68,7 @@ type progress struct {
 	catchUp catchUp
 }
 
-// newProgress returns the progress of a follower about whose log the leader knows nothing yet.
+// newProgress returns the initial progress of a follower, whose log is still unknown to the leader.
 func (r *Raft) newProgress(nextIndex Index) *progress {
 	p := &progress{
 		flow:    flowControl{batchBytes: r.cfg.MaxBatchBytes},
@@ -78,9 +78,9 @@ func (r *Raft) newProgress(nextIndex Index) *progress {
 	return p
 }
 
-// progressOf returns the progress of a follower that has replied to a request. The argument named
-// "called" is the term in which the request was sent. The result is nil if the reply must be
-// ignored: this server no longer leads that term, or the follower was removed or has lost entries.
+// progressOf returns the progress of a follower that has replied to a request. The second argument
+// is the term in which the request was sent. The result is nil if the reply must be ignored: this
+// server no longer leads that term, or the follower was removed or has lost entries.
 func (r *Raft) progressOf(peer NodeID, called Term) *progress {
 	if r.state != Leader || called != r.currentTerm {
 		return nil
@@ -92,7 +92,7 @@ func (r *Raft) progressOf(peer NodeID, called Term) *progress {
 	return p
 }
 
-// probeFrom enters probeMode, and makes the entry at index next the first probe.
+// probeFrom enters probeMode. The first probe will carry the entry at the given index.
 func (r *Raft) probeFrom(p *progress, next Index) {
 	r.startEpoch(p)
 	p.mode = probeMode
@@ -125,9 +125,10 @@ func (r *Raft) startEpoch(p *progress) {
 	p.flow.inflight = 0
 }
 
-// recordReply records that a follower has replied to request a in the current epoch.
+// recordReply records that a follower has replied to a request of the current epoch.
 func (p *progress) recordReply(a AppendEntriesArgs) {
-	// In snapshotMode, a reply to a heartbeat does not show that the next chunk is welcome.
+	// A follower in snapshotMode stays paused. Its reply to a heartbeat does not show that it is
+	// ready for the next chunk.
 	if p.mode != snapshotMode {
 		p.flow.paused = false
 	}

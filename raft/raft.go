@@ -4,13 +4,13 @@ package raft
 // rules.go.
 
 // Raft is the state of one server. Its methods are the server's inputs: messages, timeouts and
-// client requests. An input does no I/O. It records what the disk, the network and the state
-// machine must do, and Effects returns that. A Raft is not safe for concurrent use.
+// client requests. These methods do no I/O. They record the work for the disk, the network and the
+// state machine, and the method Effects returns that work. A Raft is not safe for concurrent use.
 type Raft struct {
 	cfg Config
 
-	// Persistent state on all servers (Figure 2). Effects finds the changes to this state by
-	// itself, so no rule can forget to save one.
+	// Persistent state on all servers (Figure 2). The method Effects detects every change to this
+	// state, so no rule can forget to save a change.
 	currentTerm Term   // latest term server has seen
 	votedFor    NodeID // candidateId that received vote in current term (or nobody)
 	log         log    // log entries
@@ -37,8 +37,9 @@ type Raft struct {
 
 	// disk records how much of the persistent state is durable (save.go).
 	disk diskState
-	// failedElections counts the elections that timed out since this server last knew a leader.
-	// A higher count lengthens the next election. HandleTimeoutNow sets it for that effect.
+	// failedElections counts the elections that timed out since this server last knew a leader. A
+	// higher count lengthens the next election. HandleTimeoutNow also sets the count, to get a long
+	// election.
 	failedElections int
 
 	// snapshot replaces the entries up to its Index (§7). It is persistent, like the log.
@@ -48,9 +49,9 @@ type Raft struct {
 	// appliedBytes is the size of the applied entries after the snapshot.
 	appliedBytes int
 
-	// configurations starts with the newest committed configuration, which the uncommitted ones
-	// follow in log order. The last is in use (thesis §4.1). The slice is never empty: a new
-	// server has a configuration without members at index 0.
+	// configurations holds the newest committed configuration, and then the uncommitted
+	// configurations in log order. The server uses the last one (thesis §4.1). The slice is never
+	// empty: a new server has a configuration without members at index 0.
 	configurations []configurationAt
 	// membership records whether this server was added or removed (removed.go).
 	membership ownMembership
@@ -109,9 +110,9 @@ func (r *Raft) receiveTerm(t Term) {
 	}
 }
 
-// becomeFollower makes this server a follower of leader, which is nobody if it is unknown. It does
-// not reset votedFor: a candidate that steps down within its term must not vote a second time
-// (eliben/raft#27).
+// becomeFollower makes this server a follower of the given leader. If the leader is unknown, pass
+// the constant nobody. It does not reset votedFor: a candidate that steps down within its term must
+// not vote a second time (eliben/raft#27).
 func (r *Raft) becomeFollower(leader NodeID) {
 	if r.state == Leader {
 		r.resetElectionTimer() // The timer does not run on a leader, so its value is stale.

@@ -18,9 +18,9 @@ type readRounds struct {
 	active bool     // whether the newest round still waits for a majority
 }
 
-// ReadIndex requests an index at which a read sees every write that was acknowledged before the
-// call. The result is a ReadState with the same id in a later Effects. There is no result if this
-// server stops leading first.
+// ReadIndex requests the index for a linearizable read. The log up to that index holds every write
+// that was acknowledged before this call. A later Effects returns the index in a ReadState with the
+// same id. There is no result if this server stops leading first.
 //
 // A read never joins the active round. That round recorded its index earlier, and a write may have
 // been acknowledged since.
@@ -35,8 +35,8 @@ func (r *Raft) ReadIndex(id uint64) error {
 	return nil
 }
 
-// confirmReads finishes the active round if it can, and starts the next. It loops because a leader
-// that is the only voter can finish a round as soon as it has started it.
+// confirmReads finishes the active round if it can, and starts the next. It loops for the sake of a
+// cluster with one voter, where a round can finish as soon as it starts.
 func (r *Raft) confirmReads() {
 	q := &r.leader.reads
 	for q.active || len(q.waiting) > 0 {
@@ -72,7 +72,8 @@ func (r *Raft) startReadRound() bool {
 // maxHeartbeatsInFlight keeps the heartbeats of read rounds from piling up on a slow link.
 const maxHeartbeatsInFlight = 16
 
-// sendReadRound sends the heartbeats of a new round. It may skip a follower, because every later
+// sendReadRound sends the heartbeats of a new round. It skips a follower that has too many
+// heartbeats in flight. That follower can still acknowledge the round, because every later
 // AppendEntries carries the round's number too.
 func (r *Raft) sendReadRound() {
 	for _, m := range r.leader.receivers {
@@ -83,8 +84,9 @@ func (r *Raft) sendReadRound() {
 	}
 }
 
-// finishReadRound releases the reads of the active round once a majority has replied to a request
-// that was sent after the round began. It reports whether it did.
+// finishReadRound releases the reads of the active round if a majority has acknowledged the round,
+// and reports whether it did. A follower acknowledges a round by replying to a request that was
+// sent after the round began.
 func (r *Raft) finishReadRound() bool {
 	q := &r.leader.reads
 	hasAcknowledged := func(voter NodeID) bool {

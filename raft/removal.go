@@ -34,8 +34,9 @@ func (r *Raft) RemoveServer(id NodeID) (Index, Term, error) {
 // […] once it has committed the Cnew log entry" (§6). If it stepped down earlier, the change could
 // be lost.
 //
-// A learner that won an election (see mayCampaign) steps down here too. It waits until it has
-// committed an entry of its term, because from then on the voters can elect one of themselves.
+// A learner can win an election in rare cases (see mayCampaign), and then steps down here too. It
+// first commits an entry of its term. From then on, the voters have logs that are recent enough to
+// win an election.
 func (r *Raft) stepDownIfRemoved() {
 	if r.Configuration().IsVoter(r.cfg.ID) {
 		return
@@ -57,8 +58,9 @@ func (r *Raft) stepDownIfRemoved() {
 // configuration and, on the leader, a server whose removal is not committed yet.
 func (r *Raft) Contacts() Configuration {
 	c := r.Configuration()
-	// Until the leader commits an entry of its term, any uncommitted removal was made by an earlier
-	// leader, and this leader never replicated to that server.
+	// A leader includes only the servers that it is removing itself. Before it has committed an
+	// entry of its term, any uncommitted removal comes from an earlier leader. This leader has
+	// never replicated to the server in question.
 	if r.state == Leader && r.committedInTerm() {
 		for _, m := range r.leaving() {
 			c = c.with(m)
@@ -67,7 +69,8 @@ func (r *Raft) Contacts() Configuration {
 	return c
 }
 
-// leaving returns the members that the latest configuration removes, until it is committed.
+// leaving returns the members that the latest configuration removes. It returns nil once that
+// configuration is committed.
 func (r *Raft) leaving() []Member {
 	n := len(r.configurations)
 	if n == 1 || r.ConfigurationIndex() <= r.commitIndex {

@@ -5,25 +5,26 @@ import "slices"
 // This file lets a server find out that it was removed, so that it stops starting elections. A
 // first reading can skip it.
 //
-// The server's own log is often not enough. If the server was running, it has the configuration
-// that removes it, but the leader stops sending before the server learns that this configuration is
-// committed. If the server was down, its log still lists it as a member. In both cases it hears
-// from no leader and sends RequestVote RPCs, and the voters' replies report the removal.
+// The server's own log is often not enough. A server that was running has received the
+// configuration that removes it. But it does not learn that this configuration is committed,
+// because the leader then stops sending to it. A server that was down still finds itself listed as
+// a member. In both cases, the server hears from no leader and sends RequestVote RPCs, and the
+// voters' replies report the removal.
 
 // ownMembership is what a server knows about its own membership in addition to its configurations.
 type ownMembership struct {
-	// reportedRemoval is the index of a committed configuration without this server, as a voter
-	// reported it, or 0.
+	// reportedRemoval is 0 unless a voter has reported that this server was removed. It is then the
+	// index of a committed configuration without this server.
 	reportedRemoval Index
-	// wasAdded is set if any configuration in the log or the snapshot has included this server.
-	// It tells a removed server from one that is yet to be added.
+	// wasAdded is set if any configuration in the log or the snapshot has included this server. It
+	// distinguishes a removed server from a server that has not been added yet.
 	wasAdded bool
 	// wasUpToDateMember is set if this server has been a member with an up-to-date log since it
 	// started. Only Status uses it.
 	wasUpToDateMember bool
-	// blocksCandidate is set if this server is not a voter, but a candidate has requested its vote
-	// and was rejected for having an outdated log. That candidate may be unable to win, so
-	// mayCampaign lets this server start an election instead.
+	// blocksCandidate is set if this server, while not a voter, has rejected a candidate whose log
+	// was outdated. The candidate may be unable to win without this server's vote. So mayCampaign
+	// lets this server start an election itself.
 	blocksCandidate bool
 }
 
@@ -42,8 +43,9 @@ func (r *Raft) recordIfAdded(c Configuration) {
 	}
 }
 
-// recordUpToDate is called when this server has every committed entry. Only then does its
-// configuration prove that it is a member, and was not removed while it was down.
+// recordUpToDate is called when this server has every committed entry. It records whether the
+// server is a member. An earlier check would prove nothing, because the server may have been
+// removed while it was down.
 func (r *Raft) recordUpToDate() {
 	if !r.membership.wasUpToDateMember {
 		r.membership.wasUpToDateMember = r.Configuration().isMember(r.cfg.ID)
@@ -78,8 +80,8 @@ func (r *Raft) removalInLog() Index {
 }
 
 // mayCampaign reports whether this server may start an election. Usually, only voters may. There
-// are two exceptions, because this server may have the only log that can win (thesis §4.2.2,
-// cowsql/raft#150):
+// are two exceptions, because a server that is not a voter may be the only one whose log is recent
+// enough to win (thesis §4.2.2, cowsql/raft#150):
 //
 //   - A voter whose removal is not yet committed may campaign.
 //   - A learner may campaign if its log keeps another candidate from winning.
@@ -109,8 +111,8 @@ func (r *Raft) askWhetherRemoved() {
 	r.requestPreVotes()
 }
 
-// believesRemoval reports whether this server should believe a voter's reply that says that it was
-// removed. It does not believe the reply if a later configuration may have added it again.
+// believesRemoval reports whether a voter's reply proves that this server was removed. A reported
+// removal is not proof if a later configuration may have added the server again.
 func (r *Raft) believesRemoval(rep RequestVoteReply) bool {
 	if rep.RemovedAt == 0 {
 		return false
@@ -120,11 +122,11 @@ func (r *Raft) believesRemoval(rep RequestVoteReply) bool {
 	}
 	for k, next := range r.configurations[1:] {
 		if r.configurations[k].index == rep.RemovedAt {
-			// In this server's log, the configuration next follows the reported one. The removal
-			// stands only if next can never be committed. That is certain if the voter has
-			// committed an entry of a later term without next, because terms never decrease along
-			// a log. Comparing indexes would prove nothing: a leader that was cut off can append
-			// entries at any higher index.
+			// This server's log has a later configuration, which may add the server again. The
+			// removal stands only if that configuration can never be committed. That is certain if
+			// the voter has committed an entry of a later term without committing the
+			// configuration, because terms never decrease along a log. Comparing indexes would
+			// prove nothing: a leader that was cut off can append entries at any higher index.
 			return r.log.term(next.index) < rep.CommitTerm
 		}
 	}

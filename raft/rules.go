@@ -3,18 +3,19 @@ package raft
 // This file has the rules of Figure 2 that make Raft safe. Read it first.
 //
 // The receiver r is one server, and raft.go declares its state under the names of Figure 2. The
-// callers of these functions add what a real system needs. They apply observeTerm first, reject
-// requests and ignore replies from earlier terms, and send no reply until the state behind it is
-// durable.
+// callers of these functions add what a real system needs. They apply observeTerm first. They
+// reject requests from earlier terms, and ignore replies from earlier terms. They send a reply only
+// when the state that it depends on is durable.
 //
 // An election: a follower that hears from no leader calls startElection, and requests votes. Each
-// server decides in vote. countVote makes the candidate the leader once it has the votes of a
-// majority, including its own. A server has one vote per term, and any two majorities share a
-// server, so a term has at most one leader.
+// server decides by calling the method vote. Once the candidate has the votes of a majority,
+// including its own, countVote makes it the leader. A server has one vote per term, and any two
+// majorities share a server, so a term has at most one leader.
 //
-// A write: the leader calls appendAsLeader and sends the entry to its followers, which call store.
-// Once a majority has the entry on disk, advanceCommitIndex commits it. The leader then applies the
-// entry and responds to the client. Its next request tells the followers the new commitIndex.
+// A write: the leader calls appendAsLeader and sends the entry to its followers. Each follower adds
+// the entry to its log with the method store. Once a majority has the entry on disk,
+// advanceCommitIndex commits it. The leader then applies the entry and responds to the client. Its
+// next request tells the followers the new commitIndex.
 
 // observeTerm is rule "All Servers 2": if RPC request or response contains term T > currentTerm:
 // set currentTerm = T, convert to follower (§5.1).
@@ -96,8 +97,8 @@ func (r *Raft) store(a AppendEntriesArgs) bool {
 			continue
 		}
 		// 3. If an existing entry conflicts with a new one (same index but different terms), delete
-		// the existing entry and all that follow it (§5.3). Without a conflict nothing is deleted,
-		// because a delayed request may end before entries that the follower has acknowledged.
+		// the existing entry and all that follow it (§5.3). Without a conflict, delete nothing: the
+		// request may be a delayed one, and the follower may have acknowledged later entries since.
 		if e.Index <= r.log.lastIndex() {
 			r.truncate(e.Index)
 		}
@@ -106,7 +107,8 @@ func (r *Raft) store(a AppendEntriesArgs) bool {
 		break
 	}
 	// 5. If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new
-	// entry). Any entries after the last new entry may differ from the leader's (scylladb#9965).
+	// entry). The follower must not commit beyond that entry, because the rest of its log may
+	// differ from the leader's (scylladb#9965).
 	lastNew := a.PrevLogIndex + Index(len(a.Entries))
 	commit := min(a.LeaderCommit, lastNew)
 	if commit > r.commitIndex {
@@ -115,8 +117,8 @@ func (r *Raft) store(a AppendEntriesArgs) bool {
 	return true
 }
 
-// matched is rule "Leaders 3", if successful: update nextIndex and matchIndex for follower (§5.3).
-// The follower's log is now known to match the leader's up to the index last.
+// matched is the success case of rule "Leaders 3": update nextIndex and matchIndex for follower
+// (§5.3). The follower's log is now known to match the leader's up to the given index.
 func (r *Raft) matched(p *progress, last Index) {
 	// Replies may arrive out of order, so an old reply must not lower either index. If matchIndex
 	// could fall, so could commitIndex (ongardie/raft.tla#18).
@@ -127,9 +129,10 @@ func (r *Raft) matched(p *progress, last Index) {
 // advanceCommitIndex is rule "Leaders 4": if there exists an N such that N > commitIndex, a
 // majority of matchIndex[i] ≥ N, and log[N].term == currentTerm: set commitIndex = N (§5.3, §5.4).
 //
-// An entry of an earlier term can still be lost when a majority has it (Figure 8): a server whose
-// last entry has a later term can win an election and overwrite it. Such an entry is committed
-// together with the first entry of the current term, which every new leader appends at once.
+// An entry of an earlier term can be lost even though a majority has it (Figure 8): a server whose
+// last entry has a later term can win an election and overwrite it. So the leader commits older
+// entries only indirectly, by committing an entry of its own term. Every new leader appends such an
+// entry at once.
 func (r *Raft) advanceCommitIndex() {
 	n := r.majorityHas()
 	if n > r.commitIndex && r.log.term(n) == r.currentTerm {

@@ -4,8 +4,8 @@ package raft
 // assume that every change is durable before the reply that depends on it is sent.
 //
 // The server never waits for its disk. After a batch of inputs, takeSave describes the changes in a
-// Save, and package replica submits that Save to the disk. When the disk has synced the Save,
-// replica calls Saved. Several Saves may be in flight, and they become durable in order.
+// Save, and package replica submits that Save to the disk. When the disk has synced the Save, the
+// replica calls the method Saved. Several Saves may be in flight, and they become durable in order.
 
 // diskState is what the server knows about its own disk.
 type diskState struct {
@@ -22,7 +22,8 @@ type diskState struct {
 	durableIndex    Index
 
 	// truncationSeq is the Seq of the newest Save that deletes entries, or 0 once that Save is
-	// durable. An earlier Save may contain the deleted entries, so it must not raise durableIndex.
+	// durable. While it is set, earlier Saves must not raise durableIndex, because they may contain
+	// the deleted entries.
 	truncationSeq uint64
 }
 
@@ -85,17 +86,17 @@ func (r *Raft) Saved(s Save) {
 	}
 }
 
-// logShrank records that the entries after index last were deleted from the log. No later index
-// counts as durable until the next Save, which deletes them from the disk, is durable.
+// logShrank records that the log now ends at the given index. The next Save will delete the later
+// entries from the disk. Until that Save is durable, durableIndex must not rise.
 func (r *Raft) logShrank(last Index) {
 	r.disk.durableIndex = min(r.disk.durableIndex, last)
 	r.disk.truncationSeq = r.disk.seq + 1
 }
 
-// MayReplyAtOnce reports whether the reply rep to request a may be sent without waiting for the
-// Saves in flight. That holds for an accepted heartbeat if its term and the log up to its
-// PrevLogIndex are durable already. Without this exception, a leader whose followers have slow
-// disks would hear from no majority, and step down.
+// MayReplyAtOnce reports whether a reply may be sent without waiting for the Saves in flight. Only
+// the reply to an accepted heartbeat qualifies. Its term must already be durable, and so must the
+// log up to the heartbeat's PrevLogIndex. Without this exception, a leader whose followers have
+// slow disks would hear from no majority, and step down.
 func (r *Raft) MayReplyAtOnce(a AppendEntriesArgs, rep AppendEntriesReply) bool {
 	isDurable := rep.Term == r.disk.durableTerm && a.PrevLogIndex <= r.disk.durableIndex
 	return a.isHeartbeat() && rep.Success && isDurable

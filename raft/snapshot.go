@@ -25,12 +25,13 @@ func (r *Raft) NextSnapshot() (s Snapshot, logBytes int, ok bool) {
 	}
 	c := r.configurations[0]
 	if c.index > r.lastApplied {
-		// The snapshot would need an older configuration, which this server no longer keeps.
+		// A snapshot must hold the configuration as of lastApplied. This server has already
+		// forgotten that configuration, because a newer one is committed.
 		return Snapshot{}, 0, false
 	}
 	if r.RemovedAt() != 0 {
-		// After a restart, the log shows that this server was a member and was removed. A snapshot
-		// would only show that it is not a member, as for a server that is yet to be added.
+		// A removed server keeps its log, which shows after a restart that it was once a member.
+		// With only a snapshot, it would look like a server that has not been added yet.
 		return Snapshot{}, 0, false
 	}
 	s = Snapshot{

@@ -3,7 +3,7 @@ package raft
 // This file is the follower's side of snapshots (§7, Figure 13). A first reading can skip it.
 //
 // HandleInstallSnapshot accepts the chunks in order, and package replica writes them to a file.
-// When the file is complete and verified, replica calls FinishSnapshot, which installs it.
+// When the file is complete and verified, the replica calls FinishSnapshot to install the snapshot.
 
 // incomingSnapshot is the snapshot that a leader is sending to this server. The term and the index
 // identify the file, so that chunks of two files cannot mix (camunda#8381). The term matters
@@ -18,8 +18,8 @@ type incomingSnapshot struct {
 // --- Receiving chunks ---
 
 // HandleInstallSnapshot is the receiver of the InstallSnapshot RPC. It follows rules 1 to 5 of
-// Figure 13, and FinishSnapshot follows the others. If store is true, the caller must store the
-// chunk before it sends the reply.
+// Figure 13, and FinishSnapshot follows the others. If the second result is true, the caller must
+// store the chunk before it sends the reply.
 func (r *Raft) HandleInstallSnapshot(a InstallSnapshotArgs) (rep InstallSnapshotReply, store bool) {
 	// 1. Reply immediately if term < currentTerm.
 	if a.Term < r.currentTerm {
@@ -87,8 +87,8 @@ func (r *Raft) FinishSnapshot(s Snapshot) bool {
 		return false
 	}
 	r.appliedBytes = 0
-	// A candidate must give up if it requested votes for a log that it has now discarded, or if
-	// the snapshot shows that it was removed.
+	// A candidate gives up in two cases. Either it has just discarded the log that its vote
+	// requests described, or the snapshot shows that it was removed.
 	if r.state != Follower && (!keepsLog || r.RemovedAt() > 0) {
 		r.becomeFollower(nobody)
 	}
@@ -107,8 +107,8 @@ func (r *Raft) installSnapshot(s Snapshot) bool {
 		// retain log entries following it.
 		r.log.compact(s.Index)
 	} else {
-		// 7. Discard the entire log. A server that kept conflicting entries would reject every
-		// later AppendEntries (hashicorp/raft#697).
+		// 7. Discard the entire log. If the conflicting entries stayed, the server would reject
+		// every later AppendEntries (hashicorp/raft#697).
 		r.log.reset(s.Index, s.Term)
 		r.logShrank(r.commitIndex)
 	}
@@ -135,8 +135,8 @@ func (r *Raft) adoptConfiguration(s Snapshot) {
 
 // --- AppendEntries on a compacted log ---
 
-// storeAboveBase calls store for a request that may begin with entries that this server has already
-// replaced with a snapshot.
+// storeAboveBase wraps the method store. A request may begin with entries that this server's
+// snapshot already covers, and storeAboveBase skips those entries.
 func (r *Raft) storeAboveBase(a AppendEntriesArgs) bool {
 	r.checkAgainstBase(a)
 	a = r.aboveBase(a)
@@ -146,7 +146,7 @@ func (r *Raft) storeAboveBase(a AppendEntriesArgs) bool {
 	return r.store(a)
 }
 
-// aboveBase returns the request without its entries up to the log's base. Those entries are
+// aboveBase strips from a request the entries at or below the log's base. Those entries are
 // committed, so they are the same in every leader's log and need no consistency check. If the
 // follower rejected them, the leader would keep sending earlier entries (scylladb#9552).
 func (r *Raft) aboveBase(a AppendEntriesArgs) AppendEntriesArgs {
@@ -162,8 +162,8 @@ func (r *Raft) aboveBase(a AppendEntriesArgs) AppendEntriesArgs {
 	return a
 }
 
-// checkAgainstBase panics if a request has an entry at the log's base that differs from the
-// committed entry there.
+// checkAgainstBase panics if a request contradicts the snapshot. The entry at the log's base is
+// committed, so the request's entry at that index must have the same term.
 func (r *Raft) checkAgainstBase(a AppendEntriesArgs) {
 	if a.PrevLogIndex >= r.log.base || a.lastIndex() < r.log.base {
 		return

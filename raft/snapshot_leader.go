@@ -24,8 +24,9 @@ type outgoingSnapshot struct {
 const maxRestartDoublings = 7
 
 // continueAt moves to the offset that the follower needs. If that offset is lower than before, the
-// follower has lost chunks. Once, that may be a reboot. Repeatedly, it suggests a full or broken
-// disk, so the backoff doubles each time instead of sending the snapshot in an endless loop.
+// follower has lost chunks. A single loss may be due to a reboot, but repeated losses suggest a
+// full or broken disk. So the backoff doubles with each loss, which keeps the leader from resending
+// the snapshot in a tight loop.
 func (s *outgoingSnapshot) continueAt(offset, size uint64) {
 	if offset < s.offset {
 		s.backoffHeartbeats = 1<<min(s.restarts, maxRestartDoublings) - 1
@@ -59,7 +60,7 @@ func (r *Raft) sendSnapshot(to NodeID, p *progress) {
 	}})
 }
 
-// HandleInstallSnapshotReply handles a follower's reply to the chunk in request a.
+// HandleInstallSnapshotReply handles a follower's reply to a chunk.
 func (r *Raft) HandleInstallSnapshotReply(from NodeID, a InstallSnapshotArgs, rep InstallSnapshotReply) {
 	r.receiveTerm(rep.Term)
 	p := r.progressOf(from, a.Term)
@@ -85,15 +86,15 @@ func (r *Raft) HandleInstallSnapshotReply(from NodeID, a InstallSnapshotArgs, re
 	p.snapshot.continueAt(min(rep.Offset, a.Size), a.Size)
 }
 
-// awaitsChunkReply reports whether request a belongs to the snapshot that is being sent now.
+// awaitsChunkReply reports whether a request belongs to the snapshot that is being sent now.
 func (p *progress) awaitsChunkReply(a InstallSnapshotArgs) bool {
 	return p.mode == snapshotMode && a.Session == p.epoch
 }
 
 // handleInstalled leaves snapshotMode when the follower has everything that the snapshot covers.
 func (r *Raft) handleInstalled(from NodeID, p *progress, a InstallSnapshotArgs) {
-	// The mode is set here because students replace the method installed with their own version
-	// ("make learn"), which need not call probeFrom.
+	// r.installed normally sets the mode, by calling probeFrom. But students replace r.installed
+	// with their own version ("make learn"), which may not. So the mode is set here too.
 	p.mode = probeMode
 	p.stall.restart()
 	r.installed(p, a)
@@ -102,15 +103,15 @@ func (r *Raft) handleInstalled(from NodeID, p *progress, a InstallSnapshotArgs) 
 	r.advanceCommitIndex()
 }
 
-// installed records that a follower has all entries that the snapshot in request a covers, and
-// continues with the next entry.
+// installed records that a follower has installed the snapshot, and so has every entry up to
+// LastIncludedIndex. Replication continues with the next entry.
 func (r *Raft) installed(p *progress, a InstallSnapshotArgs) {
 	p.snapshot = nil
 	p.matchIndex = max(p.matchIndex, a.LastIncludedIndex)
 	r.probeFrom(p, p.matchIndex+1)
 }
 
-// HandleInstallSnapshotFailed reports that no reply to request a will arrive, or that the chunk
+// HandleInstallSnapshotFailed tells the leader that a request will get no reply, or that its chunk
 // could not be read from the snapshot's file. The leader retries after the next heartbeat.
 func (r *Raft) HandleInstallSnapshotFailed(to NodeID, a InstallSnapshotArgs) {
 	p := r.progressOf(to, a.Term)

@@ -3,17 +3,17 @@ package raft
 // This file replaces a leader that still sends heartbeats but cannot do its work. The paper does
 // not cover this, and a first reading can skip it.
 //
-// Heartbeats need no disk. So a leader can pass the check in checkquorum.go although its own disk
-// or its followers' disks hang. Those followers then ignore all candidates, even if they could form
-// a healthy majority with voters that the leader cannot reach (databendlabs/openraft#2080). There
-// are two remedies:
+// Heartbeats need no disk. So a leader can pass the check in checkquorum.go even though its own
+// disk or its followers' disks hang. Its followers keep hearing from it, so they ignore all
+// candidates. That can block a healthy majority, made up of some of those followers and of voters
+// that the leader cannot reach (databendlabs/openraft#2080). There are two remedies:
 //
 //   - A leader whose own disk hangs transfers its leadership (DiskSilent).
 //   - A leader that cannot commit steps down, if another leader might do better (isStalled).
 
 const (
-	// hungTimeouts is the number of election timeouts for which a leader waits for its own disk
-	// before it transfers its leadership.
+	// hungTimeouts is how long a leader waits for its own disk before it transfers its leadership.
+	// The unit is election timeouts.
 	hungTimeouts = 10
 	// stallTimeouts is the number of election timeouts that a voter may take to store something.
 	// It exceeds hungTimeouts so that a leadership transfer, which is less disruptive, comes first.
@@ -33,7 +33,8 @@ func (r *Raft) DiskSilent(ticks int) {
 	if r.leader.transfer != nil || ticks < hungTimeouts*r.cfg.ElectionTicks {
 		return
 	}
-	// A successor with a shorter log might need a snapshot, which this disk cannot provide.
+	// The successor must have every entry that is on this disk. Otherwise it might need a snapshot,
+	// which a hung disk cannot provide.
 	to := r.successor()
 	if to == nobody || r.leader.peers[to].matchIndex < r.disk.durableIndex {
 		return
@@ -48,9 +49,11 @@ func (r *Raft) DiskSilent(ticks int) {
 
 // --- Stalled commits ---
 
-// stallDetector measures how long a follower that replies to heartbeats has stored nothing new.
+// stallDetector measures how long a follower has been replying to heartbeats without storing
+// anything new.
 type stallDetector struct {
-	// waitTicks is how long the leader has waited for a reply to entries, or for a stored chunk.
+	// waitTicks is how long the leader has waited for the follower to reply to entries or to store
+	// a snapshot chunk.
 	waitTicks int
 	// requestFailed is set if a request with entries or a chunk has failed during that wait.
 	requestFailed bool
@@ -63,7 +66,7 @@ func (d *stallDetector) restart() {
 	d.requestFailed = false
 }
 
-// recordRequest records that the leader is sending request a.
+// recordRequest records that the leader is sending a request.
 func (d *stallDetector) recordRequest(a AppendEntriesArgs) {
 	if sizeOf(a.Entries) > smallBatchBytes {
 		d.lastLargeIndex = a.lastIndex()
@@ -79,8 +82,9 @@ func (r *Raft) tickStall(p *progress) {
 	}
 }
 
-// isStalled reports whether the leader must step down because it cannot commit, while a majority
-// without it might. If no such majority can exist, an election would only interrupt reads.
+// isStalled reports whether the leader must step down because it cannot commit. The leader steps
+// down only if the other voters might form a working majority. Otherwise an election would not
+// help, and would interrupt reads.
 func (r *Raft) isStalled() bool {
 	if r.cfg.NoCheckQuorum || r.commitIndex >= r.log.lastIndex() {
 		return false
@@ -113,7 +117,7 @@ func (r *Raft) isReceivingLargeRequest(p *progress) bool {
 		return false
 	}
 	if p.mode == snapshotMode {
-		return r.ownDiskWorks() // A chunk is large, but it leaves only once the leader has read it.
+		return r.ownDiskWorks() // A chunk is on its way only if the leader's disk could read it.
 	}
 	return p.stall.lastLargeIndex > p.matchIndex
 }

@@ -16,19 +16,21 @@ type transfer struct {
 
 const (
 	// transferTimeouts is the number of election timeouts that a transfer may take. The thesis
-	// proposes one. But the target needs up to two round trips for the last entries and another to
-	// start its election, and on a slow link each of them can exceed an election timeout.
+	// proposes one. That is too short on a slow link, where a single round trip can exceed an
+	// election timeout. The target needs up to two round trips for the last entries, and another to
+	// start its election.
 	transferTimeouts = 10
 	// targetSilentTimeouts is the number of election timeouts for which the target may be silent.
-	// On a slow link, one lost packet delays all replies behind it by a round trip.
+	// The limit is generous, because one lost packet on a slow link delays all later replies by a
+	// round trip.
 	targetSilentTimeouts = 4
 )
 
 // --- The leader's side ---
 
-// TransferLeadership starts a leadership transfer to another voter. If to is empty, it picks the
-// responsive voter with the longest log. The transfer has succeeded when this server no longer
-// leads, and has timed out if Transferring returns false before that.
+// TransferLeadership starts a leadership transfer to another voter. If no target is given, it picks
+// the responsive voter with the longest log. The transfer has succeeded when this server no longer
+// leads. It has timed out if Transferring returns false while this server still leads.
 func (r *Raft) TransferLeadership(to NodeID) error {
 	if r.state != Leader {
 		return ErrNotLeader
@@ -139,11 +141,13 @@ func (r *Raft) HandleTimeoutNow(a TimeoutNowArgs) TimeoutNowReply {
 		return TimeoutNowReply{Term: r.currentTerm}
 	}
 	r.receiveTerm(a.Term)
-	// A delayed request may arrive after the entry that removes this server.
+	// Check that this server is still a voter: it may have been removed while the request was
+	// delayed.
 	isVoter := r.Configuration().IsVoter(r.cfg.ID)
 	if r.state == Follower && isVoter && r.mayCampaign() {
 		r.trace(RuleTimeoutNow, a.LeaderID, 0, a.Term)
-		// No rival is campaigning, so use the longest timeout: the votes may cross a slow link.
+		// Use the longest election timeout, in case the votes cross a slow link. Waiting does no
+		// harm, because no rival is campaigning.
 		r.failedElections = maxTimeoutDoublings
 		r.becomeCandidate(true)
 	}

@@ -8,8 +8,8 @@ package raft
 // and the servers may use the new formats.
 //
 // The version is a field of the configuration, and a server rejects a configuration whose version
-// it does not know. So a server of an old release can store neither the entry that raises the
-// version nor any later entry, and it can never lead once that entry is committed.
+// it does not know. So a server of an old release cannot store the entry that raises the version,
+// or any later entry. Once that entry is committed, such a server can never become the leader.
 
 // OldestVersion is the oldest supported version. Until a cluster's version is first raised, its
 // configuration has Version 0, which stands for OldestVersion.

@@ -33,7 +33,8 @@ func (p *Replica) Propose(cmd []byte, done func(Result, error)) {
 }
 
 // applyCommitted applies newly committed entries in log order, and then serves the reads that
-// waited for them. The replica fails at the first command that needs a newer version.
+// waited for them. If a command needs a newer version of the software, the replica stops there (see
+// version.go).
 func (p *Replica) applyCommitted(entries []raft.Entry) {
 	if len(entries) == 0 {
 		return
@@ -49,9 +50,9 @@ func (p *Replica) applyCommitted(entries []raft.Entry) {
 }
 
 // applyEntry applies e, which is the committed entry that follows p.lastApplied (Figure 2, "All
-// Servers 1"). Only a command goes to the state machine. But an entry of any kind advances
-// p.lastApplied and is reported to p.waiters, because clients also wait for configuration entries,
-// and a new leader's no-op may have replaced a client's command.
+// Servers 1"). Only commands go to the state machine, but p.waiters learns of every entry. There
+// are two reasons: clients also wait for configuration entries, and a new leader's no-op may have
+// replaced a client's command.
 func (p *Replica) applyEntry(e raft.Entry) {
 	var value []byte
 	if e.Kind == raft.EntryCommand {

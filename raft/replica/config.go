@@ -20,15 +20,15 @@ type Config struct {
 	ReadTimeoutTicks int
 	// MaxReads bounds the number of pending reads. Further reads get raft.ErrBusy. Default 65,536.
 	MaxReads int
-	// SnapshotBytes is how much the log may grow before a snapshot replaces it. The limit is higher
-	// if the last snapshot was larger, and each server lowers it at random by up to a third.
-	// Default 16 MiB.
+	// SnapshotBytes is how much the log may grow before a snapshot replaces it. If the last
+	// snapshot was larger than SnapshotBytes, its size is the limit instead. Each server subtracts
+	// a random amount, up to a third of the limit. Default 16 MiB.
 	SnapshotBytes int
-	// Failed is called with a disk error or a raft.ErrNewerVersion. The process must then exit,
-	// because the disk may have lost data, or this version cannot apply the log.
+	// Failed is called when the replica cannot continue, and the process must then exit. The error
+	// is either a disk error, after which data may be lost, or a raft.ErrNewerVersion.
 	Failed func(error)
-	// Forged, if set, is called with the term of each message that was dropped because no correct
-	// server can have reached that term.
+	// Forged, if set, is called for each message that is dropped for having an impossibly high term
+	// (see forged.go). The argument is that term.
 	Forged func(raft.Term)
 }
 

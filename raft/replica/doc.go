@@ -1,6 +1,6 @@
-// Package replica connects the core of package raft to a disk, a transport and a state machine.
-// It has no goroutines, locks or clock, so the same code runs in production, where the loop of
-// package node drives it, and in the simulator.
+// Package replica connects a raft.Raft, called the core, to a disk, a transport and a state
+// machine. It has no goroutines, locks or clock, so the same code runs in production and in the
+// simulator. In production, the loop of package node drives it.
 //
 // The owner of a Replica gives it a batch of inputs (ticks, client requests, RPCs, and callbacks
 // from the disk and the transport) and then calls Flush, which executes the core's effects.

@@ -10,9 +10,9 @@ import "dbdb/raft"
 // largest term would prevent all further elections, because there would be no next term.
 const maxTermJump = 1 << 32
 
-// isForged reports whether no correct server can be in term t. If so, it also calls Config.Forged.
-// A new server, whose term is 0, accepts any term, because it learns the term of its cluster from
-// the first message.
+// isForged reports whether term t is too high for any correct server to have reached it. If so, it
+// also calls Config.Forged. A new server, whose term is 0, accepts any term, because it learns the
+// term of its cluster from the first message.
 func (p *Replica) isForged(t raft.Term) bool {
 	own := p.raft.Term()
 	forged := own != 0 && t > own+maxTermJump

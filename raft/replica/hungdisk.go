@@ -4,8 +4,9 @@ package replica
 // failure, and a first reading can skip the file.
 
 // maxUnsavedBytes bounds the size of the entries that wait for a leader's disk. Above the bound,
-// Propose rejects commands. The core's bound on uncommitted entries is not enough to keep a hung
-// disk from filling the memory, because the followers can commit entries without the leader's disk.
+// Propose rejects commands. The core's bound on uncommitted entries does not help here. The
+// followers' disks are enough to commit entries, so committed entries would fill the memory of a
+// leader whose disk hangs.
 const maxUnsavedBytes = 64 << 20
 
 // reportDiskWait tells the core for how many ticks this server has been waiting for its disk,

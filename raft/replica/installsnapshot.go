@@ -14,10 +14,10 @@ import (
 
 // chunks tracks the snapshot chunks that the disk is working on, oldest first.
 type chunks struct {
-	// readingSince has an element for each chunk that is being read: the tick when the read began.
+	// readingSince holds the start tick of each chunk read in progress.
 	readingSince []int
-	// storing has an element for each chunk that is being stored: the replies that wait for the
-	// chunk. Calling one of the functions passes its reply to replyWhenDurable.
+	// storing holds one list for each chunk that is being stored. The list has the replies that
+	// wait for that chunk. Each reply is a function that calls replyWhenDurable.
 	storing [][]func()
 }
 
@@ -63,9 +63,9 @@ func (p *Replica) handleInstallSnapshotReply(from raft.NodeID, a raft.InstallSna
 	p.raft.HandleInstallSnapshotReply(from, a, reply)
 }
 
-// InstallSnapshot handles a chunk of the leader's snapshot. It calls done when the reply may leave,
-// which is after the chunk is stored and all earlier Saves are durable. It drops a request with a
-// forged term, as RequestVote does.
+// InstallSnapshot handles a chunk of the leader's snapshot. It calls done with the reply once the
+// chunk is stored and all earlier Saves are durable. It drops a request with a forged term, as
+// RequestVote does.
 func (p *Replica) InstallSnapshot(a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply)) {
 	if p.isForged(a.Term) {
 		return
@@ -83,9 +83,10 @@ func (p *Replica) InstallSnapshot(a raft.InstallSnapshotArgs, done func(raft.Ins
 			p.restoreSnapshot(a.LastIncludedIndex, a.LastIncludedTerm)
 		}
 	case reply.Offset > 0 && len(storing) > 0:
-		// The request is typically a retry. The offset in its reply counts a chunk that is not yet
-		// stored, so the reply waits for that chunk. Otherwise a hung disk would look like
-		// progress, and a leader that depends on this server would not step down.
+		// The request is typically a retry. Its reply acknowledges every chunk received so far, but
+		// the disk is still storing the newest chunk. So hold the reply until that chunk is stored.
+		// Otherwise the leader would see progress on a hung disk, and would not step down even if
+		// it cannot commit without this server.
 		newest := len(storing) - 1
 		storing[newest] = append(storing[newest], queueReply)
 	default:
@@ -93,9 +94,9 @@ func (p *Replica) InstallSnapshot(a raft.InstallSnapshotArgs, done func(raft.Ins
 	}
 }
 
-// chunkStored handles the disk's report on the oldest chunk that is being stored, and queues the
-// replies that waited for it. After an error, it changes the chunk's own reply to make the leader
-// start over.
+// chunkStored is the disk's callback for the oldest chunk in p.chunks.storing. It queues the
+// replies that waited for that chunk. After an error, it sets the offset in the chunk's own reply
+// to 0, so that the leader starts over.
 func (p *Replica) chunkStored(reply *raft.InstallSnapshotReply, err error) {
 	if err != nil && !p.closed {
 		p.raft.DropIncomingSnapshot()
@@ -132,7 +133,8 @@ func (p *Replica) restoreSnapshot(index raft.Index, term raft.Term) {
 }
 
 // finishSnapshot resets the state machine to a verified snapshot (Figure 13, rule 8). The core may
-// reject the snapshot, for example because the log has overtaken it in the meantime.
+// reject the snapshot, for example because this server has meanwhile committed every entry that the
+// snapshot covers.
 func (p *Replica) finishSnapshot(m raft.Snapshot, install func()) {
 	accepted := p.raft.FinishSnapshot(m)
 	if !accepted {

@@ -10,8 +10,8 @@ import (
 // in-memory store, and the simulator simulates the disk and the network. A first reading can skip
 // the file.
 //
-// No method may block. A done callback must run on the replica's goroutine, and only after the
-// method that received the callback has returned.
+// No method may block. A method reports its result later, through a callback named done. The
+// callback must run on the replica's goroutine, and only after the method has returned.
 
 // Disk makes the persistent state of Figure 2 durable.
 type Disk interface {
@@ -20,21 +20,23 @@ type Disk interface {
 	Save(s raft.Save, done func(error))
 }
 
-// Snapshots stores snapshots of the state machine. Storing a snapshot does not yet replace the log.
-// That happens when a Save that names the snapshot reaches the Disk. So after an error the replica
-// only gives up the snapshot, and the process continues.
+// Snapshots stores snapshots of the state machine. An error here is not fatal: the replica gives up
+// the snapshot, and still has its log. The log is discarded only later, when the Disk gets a Save
+// that names the stored snapshot.
 type Snapshots interface {
-	// Write stores state as snapshot m. It calls done(nil) when the snapshot is durable.
+	// Write stores the given state as the snapshot that m describes. It calls done(nil) when the
+	// snapshot is durable.
 	Write(m raft.Snapshot, state io.WriterTo, done func(error))
-	// Read reads a chunk of up to raft.MaxChunkBytes from a snapshot. It passes done the chunk and
-	// the size of the whole snapshot.
+	// Read reads a chunk of up to raft.MaxChunkBytes from a snapshot. It calls done with the chunk
+	// and the size of the whole snapshot.
 	Read(index raft.Index, term raft.Term, offset uint64, done func(chunk []byte, size uint64, err error))
 
 	// Receive stores a chunk of the leader's snapshot. Offset 0 begins a new snapshot. Calls
 	// complete in order.
 	Receive(offset uint64, chunk []byte, done func(error))
-	// Received completes the leader's snapshot after its last chunk. It verifies the snapshot while
-	// restore reads the state. If done gets no error, the snapshot is durable.
+	// Received is called after the last chunk of the leader's snapshot. It passes the snapshot's
+	// state to the function restore, and verifies the snapshot while that function reads. If done
+	// is called without an error, the snapshot is durable.
 	Received(restore func(io.Reader) (install func(), err error), done func(m raft.Snapshot, install func(), err error))
 }
 
@@ -42,9 +44,9 @@ type Snapshots interface {
 // with entries should reach a server in the order in which they were sent, because a follower rejects
 // a request that overtakes an earlier one.
 //
-// The transport must call each done exactly once, with the reply or with an error, and it must do
-// so soon. The leader keeps only a few requests in flight to each follower, so a lost request holds
-// up replication until its done is called.
+// The transport must call each done callback exactly once, with the reply or with an error. It must
+// report a lost request soon. The leader keeps only a few requests in flight to each follower, so
+// an unreported loss holds up replication.
 type Transport interface {
 	// Configure sets the servers that may be called, and their addresses. These are the members
 	// and, for a while, servers that were removed.
@@ -69,23 +71,26 @@ type StateMachine interface {
 	// Snapshot returns the current state. Another goroutine writes the returned state to disk while
 	// Apply continues, so later commands must not change it (§7).
 	Snapshot() io.WriterTo
-	// Restore reads a state that Snapshot produced. It may run on another goroutine, so the state
-	// machine must keep its current state until the replica's goroutine calls install.
+	// Restore reads a state that Snapshot produced. It may run on another goroutine, so it must not
+	// change the current state. It returns a function that installs the new state, and the replica
+	// calls that function on its own goroutine.
 	Restore(r io.Reader) (install func(), err error)
 }
 
-// Checker is a StateMachine that may share a cluster with newer versions of itself.
+// Checker is an optional interface of a StateMachine, for clusters whose servers may run different
+// versions.
 type Checker interface {
 	// Check returns a raft.ErrNewerVersion if only a newer version can apply cmd. The replica then
 	// fails instead of applying cmd. It also fails if Restore returns a raft.ErrNewerVersion.
 	Check(cmd []byte) error
 }
 
-// Timekeeper is a StateMachine that acts as time passes, for example to expire keys. The log has no
-// clock, so the leader decides when the time has come, and proposes a command.
+// Timekeeper is an optional interface of a StateMachine that acts as time passes, for example to
+// expire keys. The log has no clock, so the leader's state machine watches the time and proposes a
+// command when an action is due.
 type Timekeeper interface {
-	// Tick is called once per tick. leads is the current term if this server is the leader, and 0
-	// otherwise. If propose returns nil, the command has entered the log in that term. If propose
-	// returns an error, the command will never enter the log.
+	// Tick is called once per tick. The first argument is the current term if this server is the
+	// leader, and 0 otherwise. If propose returns nil, the command has entered the log in that
+	// term. If propose returns an error, the command will never enter the log.
 	Tick(leads raft.Term, propose func(cmd []byte) error)
 }

@@ -17,8 +17,9 @@ func (p *Replica) leaderTerm() raft.Term {
 // fails the pending commands and configuration changes, and requeues the unconfirmed reads.
 //
 // Flush calls it for every batch. It must also run before a new request is accepted, because
-// leadership can begin and end within a batch. The request could otherwise be failed along with an
-// earlier leadership, or be left waiting by a leadership that Flush never saw.
+// leadership can change within a batch. Otherwise two things could go wrong. The end of an earlier
+// leadership could fail the new request. Or a leadership could begin and end without Flush
+// noticing, and the request would be left waiting.
 func (p *Replica) noticeLeadership() {
 	term := p.leaderTerm()
 	if p.ledTerm != 0 && term != p.ledTerm {

@@ -49,8 +49,8 @@ func (p *Replica) queueChange(propose func() (raft.Index, raft.Term, error), don
 	}
 }
 
-// proposeChanges proposes the queued changes in order, until the core reports that the
-// configuration cannot change yet. Each Flush then retries, until the change's deadline.
+// proposeChanges proposes the queued changes in order. If the configuration cannot change yet, the
+// first change stays in the queue. Every Flush retries that change until its deadline.
 func (p *Replica) proposeChanges() {
 	if len(p.changes) == 0 {
 		return

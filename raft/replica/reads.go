@@ -10,7 +10,7 @@ import (
 //
 // Every server serves reads from its own state machine. It first needs a read index from the
 // leader: a commit index that covers every write acknowledged before the read began. A read passes
-// through three stages, and the fields of reads are named after what it waits for in each:
+// through three stages. The struct reads keeps the reads of each stage in the fields named here:
 //
 //  1. awaitingRequest: The read waits for this server to request a read index. Flush makes one
 //     request for all reads in this stage, which from then on form a batch.
@@ -33,26 +33,27 @@ type reads struct {
 	byDeadline []*read
 
 	lastID        uint64      // the last ID that was passed to raft.ReadIndex
-	requestedFrom raft.NodeID // the leader whose reply awaitingLeader waits for
+	requestedFrom raft.NodeID // the leader that was sent the latest ReadIndex RPC
 	retryAt       int         // the earliest tick for the next ReadIndex RPC
 }
 
-// read is one client's read.
+// read is a pending call of Replica.Read.
 type read struct {
 	done     func(error) // nil once the read has finished
 	deadline int         // the tick at which the read times out
 }
 
-// readBatch is a group of reads that share a read index. On the leader, a batch can instead stand
-// for a follower's ReadIndex request. Such a batch has no reads, and ends after stage 2.
+// readBatch is a group of reads that share a read index. The leader also creates a batch for each
+// ReadIndex request from a follower. Such a batch has no reads, and ends after stage 2.
 type readBatch struct {
 	reads           []*read
 	index           raft.Index                // the read index, known from stage 3 on
 	replyToFollower func(raft.ReadIndexReply) // set only for a follower's request
 }
 
-// finish calls the client back, unless the read has already finished. That happens because a read
-// stays in its batch after a timeout, and can be in two batches after a leader change.
+// finish calls the client's callback, and does nothing on later calls. There are two causes of a
+// second call: a read that timed out stays in its batch, and a leader change can put a read into
+// two batches.
 func (rd *read) finish(err error) {
 	if rd.done == nil {
 		return
@@ -90,7 +91,8 @@ func (p *Replica) ReadAsLeader(done func(error)) {
 		return
 	}
 	p.Read(func(err error) {
-		// Read also succeeds if this server stepped down and the next leader gave the read index.
+		// Success does not prove that this server still leads. It may have stepped down, and
+		// received the read index from the next leader.
 		if err == nil && p.leaderTerm() != term {
 			err = raft.ErrNotLeader
 		}
@@ -189,8 +191,9 @@ func (p *Replica) handleReadIndexReply(b *readBatch, reply raft.ReadIndexReply, 
 		return
 	}
 	q := &p.reads
-	// If the leader has changed, requestReadIndex has already requeued the reads of b. A read index
-	// from the old leader is still valid for them, but a failure must not requeue them again.
+	// After a leader change, this batch is no longer awaited: requestReadIndex has already requeued
+	// its reads. A successful reply can still serve them, because the old leader's read index is
+	// valid. A failure is ignored, so that they are not requeued twice.
 	isAwaited := q.awaitingLeader == b
 	if isAwaited {
 		q.awaitingLeader = nil
@@ -257,7 +260,8 @@ func (p *Replica) expireReads() {
 	}
 	q.byDeadline = q.byDeadline[finished:]
 	if finished > 0 {
-		// While there is no leader, nothing else removes reads from stage 1.
+		// Remove the finished reads from stage 1. While there is no leader, they would otherwise
+		// pile up there.
 		q.awaitingRequest = slices.DeleteFunc(q.awaitingRequest, (*read).isFinished)
 	}
 }

@@ -10,9 +10,9 @@ import "dbdb/raft"
 // leaders, or a committed entry could be lost. So a reply takes three steps:
 //
 //  1. The RPC handler gets the reply from the core, and passes it to replyWhenDurable.
-//  2. Flush ends the batch. It calls save, which submits the batch's changes to the disk as one
-//     Save, and attaches the batch's replies to that Save.
-//  3. The disk reports that the Save is durable, and saved releases the replies.
+//  2. Flush ends the batch. It submits the batch's changes to the disk as one raft.Save, and
+//     attaches the batch's replies to that Save (see the method save).
+//  3. The disk reports that the Save is durable, and the replies are sent (see the method saved).
 
 // Replica is one Raft server. Its owner calls Flush after each batch of inputs. A Replica is not
 // safe for concurrent use.
@@ -30,7 +30,7 @@ type Replica struct {
 	// These fields give clients the results of their commands.
 	lastApplied raft.Index
 	waiters     waiters
-	ledTerm     raft.Term // what leaderTerm returned when noticeLeadership last ran
+	ledTerm     raft.Term // the term that this server led at the last noticeLeadership, or 0
 
 	reads     reads
 	snapshots snapshots
@@ -38,12 +38,13 @@ type Replica struct {
 	changes   []change // the configuration changes that wait to be proposed, oldest first
 	transfer  transfer
 
-	// contacts is the configuration that the transport was last given.
+	// contacts is the argument of the latest call of Transport.Configure.
 	contacts raft.Configuration
 	// leaderMessages counts the AppendEntries requests received from a current leader.
 	// handleRequestVoteReply uses the count to recognize an outdated pre-vote.
 	leaderMessages int
-	// saveProgressAt is the last tick at which a Save became durable or no Save was in flight.
+	// saveProgressAt is the last tick at which the disk was known to keep up: either a Save became
+	// durable, or no Save was in flight.
 	saveProgressAt int
 }
 
@@ -98,16 +99,16 @@ func (p *Replica) Flush() {
 	}
 	p.handleConfirmedReads(effects.Reads)
 
-	// noticeLeadership follows applyCommitted, so that a command succeeds even if it is applied in
-	// the batch in which this server steps down.
+	// A leader may apply a command and step down in the same batch. That command must succeed, so
+	// noticeLeadership, which fails the pending commands, runs after applyCommitted.
 	p.noticeLeadership()
 	p.noticeTransfer()
 	p.snapshotIfDue()
 }
 
-// save submits the batch's Save to the disk, and holds the batch's messages until that Save and all
-// earlier Saves are durable. The messages are p.replies and sendAfter. If the batch changed no
-// persistent state, s.Seq is 0.
+// save submits the batch's Save to the disk. It holds back p.replies and sendAfter until that Save
+// and all earlier Saves are durable. If the batch changed no persistent state, s.Seq is 0 and
+// nothing is submitted.
 func (p *Replica) save(s raft.Save, sendAfter []raft.Call) {
 	replies := p.replies
 	p.replies = nil
@@ -131,8 +132,8 @@ func (p *Replica) save(s raft.Save, sendAfter []raft.Call) {
 	p.release(replies, sendAfter)
 }
 
-// saved handles the disk's report that s is durable or has failed. The report is an input of a
-// later batch, just as an RPC is.
+// saved is the disk's callback for a Save, which is now durable or has failed. The callback is an
+// input of a later batch, just as an RPC is.
 func (p *Replica) saved(s *save, err error) {
 	if p.closed {
 		return

@@ -11,8 +11,9 @@ import (
 // server's request, and one handles the reply. The other RPCs follow the same pattern in
 // installsnapshot.go, transfer.go and reads.go.
 
-// RequestVote handles a candidate's request, and calls done when the reply may leave. If the
-// request has a forged term (see Config.Forged), it is dropped and done is never called.
+// RequestVote handles a candidate's request, and calls done when the reply may be sent. If the
+// request's term is impossibly high, the request counts as forged (see forged.go). It is then
+// dropped, and done is never called.
 func (p *Replica) RequestVote(a raft.RequestVoteArgs, done func(raft.RequestVoteReply)) {
 	if p.isForged(a.Term) {
 		return
@@ -21,7 +22,7 @@ func (p *Replica) RequestVote(a raft.RequestVoteArgs, done func(raft.RequestVote
 	p.replyWhenDurable(func() { done(reply) })
 }
 
-// AppendEntries handles a leader's request, and calls done when the reply may leave. It drops a
+// AppendEntries handles a leader's request, and calls done when the reply may be sent. It drops a
 // request with a forged term, as RequestVote does.
 func (p *Replica) AppendEntries(a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply)) {
 	if p.isForged(a.Term) {
@@ -70,8 +71,9 @@ func (p *Replica) handleRequestVoteReply(from raft.NodeID, a raft.RequestVoteArg
 		return
 	}
 	if a.PreVote && heardFromLeader {
-		// The pre-vote is outdated. On a slow link it could arrive during the next short gap in the
-		// leader's heartbeats, and counting it would depose a healthy leader.
+		// This server has heard from a leader since it sent the request, so the pre-vote is
+		// outdated and must not count. On a slow link, the reply could arrive during the next short
+		// gap in the leader's heartbeats, and start an election that deposes a healthy leader.
 		reply.VoteGranted = false
 	}
 	p.raft.HandleRequestVoteReply(from, a, reply)
@@ -96,7 +98,7 @@ func (p *Replica) handleAppendEntriesReply(from raft.NodeID, a raft.AppendEntrie
 	p.raft.HandleAppendEntriesReply(from, a, reply)
 }
 
-// configureTransport gives the transport the servers that it may call, if they have changed. It
+// configureTransport tells the transport which servers it may call, whenever that list changes. It
 // compares the members rather than the index of the configuration, because a new leader may have
 // put a different configuration at the same index.
 func (p *Replica) configureTransport() {

@@ -14,15 +14,14 @@ type snapshots struct {
 	requested bool  // whether TakeSnapshot has been called since the last snapshot began
 	writing   bool  // whether a snapshot is being written
 	lastSize  int64 // the size of the last snapshot that this replica wrote
-	logLimit  int64 // the log growth in bytes that makes a snapshot due; 0 until it is drawn
+	logLimit  int64 // the log growth in bytes that makes a snapshot due; 0 until drawLogLimit runs
 	retryAt   int   // the earliest tick for another attempt after an error
 }
 
-// sendingFactor multiplies the log limit while a follower is receiving a snapshot. A new snapshot
-// replaces the file, which forces the follower to start over, so the leader postpones it. The
-// leader cannot postpone it forever, or a slow follower would make the log fill the leader's
-// memory. A follower that receives twice as fast as the log grows catches up, perhaps after several
-// snapshots.
+// sendingFactor multiplies logLimit while a follower is receiving the leader's snapshot. This
+// postpones the next snapshot, which would force the follower to start over. The delay is bounded,
+// because a slow follower must not make the log fill the leader's memory. A follower still catches
+// up if it receives data twice as fast as the log grows, though it may need several snapshots.
 const sendingFactor = 2
 
 // jitterDivisor sets how much of the log limit is random: up to 1/jitterDivisor is subtracted. All
@@ -60,15 +59,15 @@ func (p *Replica) snapshotIfDue() {
 	}
 	s.requested = false
 	s.writing = true
-	// The state is captured in the same step as m, so that both describe the same index.
+	// No entry is applied between NextSnapshot and this line, so the state matches m.Index.
 	state := &measuredState{state: p.cfg.StateMachine.Snapshot()}
 	p.cfg.Snapshots.Write(m, state, func(err error) { p.snapshotWritten(m, state.size, err) })
 }
 
 // drawLogLimit chooses how much the log may grow before the next snapshot. Apart from jitter, the
-// limit is SnapshotBytes or the size of the last snapshot, whichever is larger. So a large state
-// needs about as much memory again for its log, and snapshots add only a small multiple of the
-// log's size to the disk's writes.
+// limit is SnapshotBytes or the size of the last snapshot, whichever is larger. Growing the limit
+// with the state keeps snapshots cheap: they write only a small multiple of the bytes that the log
+// writes. The price is memory, because the log can grow as large as the state.
 func (p *Replica) drawLogLimit() int64 {
 	limit := max(int64(p.cfg.SnapshotBytes), p.snapshots.lastSize)
 	jitter := p.cfg.Raft.Rand.IntN(int(limit)/jitterDivisor + 1)

@@ -7,8 +7,8 @@ package replica
 func (p *Replica) Tick() {
 	p.now++
 	p.raft.Tick()
-	// If a leadership transfer has just timed out, its clients must learn that before
-	// reportDiskWait can start another transfer.
+	// noticeTransfer runs first, because reportDiskWait may start a new leadership transfer. The
+	// clients of a transfer that has just timed out would then wait for the new one.
 	p.noticeTransfer()
 	p.reportDiskWait()
 	p.expireReads()

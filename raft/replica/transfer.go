@@ -21,15 +21,18 @@ func (t *transfer) finish(err error) {
 }
 
 // TransferLeadership makes another server the leader (see raft.TransferLeadership). It calls
-// done(nil) when another server has begun a newer term. If the transfer has ended but its target
-// may still start an election, done gets raft.ErrOutcomeUnknown.
+// done(nil) when another server has begun a newer term. A transfer can also end without a clear
+// result, because the target may still start its election later. The error is then
+// raft.ErrOutcomeUnknown.
 func (p *Replica) TransferLeadership(to raft.NodeID, done func(error)) {
 	if p.closed {
 		done(raft.ErrStopped)
 		return
 	}
 	p.noticeLeadership()
-	p.noticeTransfer() // the clients of a transfer that has just ended must not wait for a new one
+	// If an earlier transfer has just ended, give its clients their result now. Otherwise they would
+	// get the result of the new transfer.
+	p.noticeTransfer()
 	if err := p.raft.TransferLeadership(to); err != nil {
 		done(err)
 		return
@@ -58,8 +61,8 @@ func (p *Replica) noticeTransfer() {
 	}
 }
 
-// TimeoutNow handles a leader's request to start an election, and calls done when the reply may
-// leave. It drops a request with a forged term, as RequestVote does.
+// TimeoutNow handles a leader's request to start an election, and calls done when the reply may be
+// sent. It drops a request with a forged term, as RequestVote does.
 func (p *Replica) TimeoutNow(a raft.TimeoutNowArgs, done func(raft.TimeoutNowReply)) {
 	if p.isForged(a.Term) {
 		return
