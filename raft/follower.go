@@ -14,7 +14,7 @@ func (r *Raft) HandleAppendEntries(a AppendEntriesArgs) AppendEntriesReply {
 
 	rep := r.receiveAppendEntries(a)
 
-	if a.Term < r.currentTerm {
+	if !rep.Success && rep.Term > a.Term {
 		r.trace(RuleAppendStale, a.LeaderID, 0, a.Term)
 		return rep
 	}
@@ -50,9 +50,13 @@ func (r *Raft) receiveAppendEntries(a AppendEntriesArgs) AppendEntriesReply {
 	if r.lostEntries {
 		return AppendEntriesReply{Term: r.currentTerm} // See lostentries.go.
 	}
-	// The method store has rules 2 to 5. storeAboveBase wraps it, and adds nothing until the server
-	// has a snapshot.
-	stored := r.storeAboveBase(a)
+	// This step changes nothing until the server has a snapshot (snapshot_follower.go).
+	a, isCovered := r.skipCoveredEntries(a)
+	if isCovered {
+		return AppendEntriesReply{Term: r.currentTerm, Success: true}
+	}
+	// Rules 2 to 5 are in the method store.
+	stored := r.store(a)
 	if !stored {
 		return r.conflict(a.PrevLogIndex)
 	}

@@ -17,7 +17,7 @@ package raft
 //	        │ snapshot │ ◀────────────────────────┘
 //	        └──────────┘
 //
-// probeFrom, startSnapshot and recordEntriesAccepted make these transitions.
+// probeFrom, recordEntriesAccepted, startSnapshot and handleInstalled make these transitions.
 type mode uint8
 
 const (

@@ -135,15 +135,12 @@ func (r *Raft) adoptConfiguration(s Snapshot) {
 
 // --- AppendEntries on a compacted log ---
 
-// storeAboveBase wraps the method store. A request may begin with entries that this server's
-// snapshot already covers, and storeAboveBase skips those entries.
-func (r *Raft) storeAboveBase(a AppendEntriesArgs) bool {
+// skipCoveredEntries returns the request without the entries that this server's snapshot already
+// covers. isCovered is true if the request ends before the log's base, so nothing is left to check.
+func (r *Raft) skipCoveredEntries(a AppendEntriesArgs) (rest AppendEntriesArgs, isCovered bool) {
 	r.checkAgainstBase(a)
-	a = r.aboveBase(a)
-	if a.PrevLogIndex < r.log.base {
-		return true // The snapshot covers the whole request.
-	}
-	return r.store(a)
+	rest = r.aboveBase(a)
+	return rest, rest.PrevLogIndex < r.log.base
 }
 
 // aboveBase strips from a request the entries at or below the log's base. Those entries are

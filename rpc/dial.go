@@ -216,7 +216,7 @@ func (s *sender) isConnected() bool {
 }
 
 // Refusal returns the reason why the latest handshake with a member was rejected, by either side.
-// It returns "" if the member is connected, or is unreachable for another reason.
+// It returns "" unless a connection for Raft or for client requests is down because of a rejection.
 func (c *Client) Refusal(id raft.NodeID) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -78,14 +78,14 @@ func (x *explorer) after(before *server, e event) (o outcome) {
 	next := d.server
 	next.observe()
 	for peer := range ids {
-		if session := before.session(peer); session != 0 && (next.session(peer) != session || next.Term != before.Term) {
+		if epoch := before.epoch(peer); epoch != 0 && (next.epoch(peer) != epoch || next.Term != before.Term) {
 			o.restarted |= 1 << peer
 		}
 	}
 	for _, m := range d.sent {
 		if a := m.call.AppendEntries; a != nil && !m.isReply {
-			m.abandoned = next.Term != a.Term || next.session(m.to) != a.Session
-			a.Session = 0 // see inSession
+			m.abandoned = next.Term != a.Term || next.epoch(m.to) != a.Session
+			a.Session = 0 // see inEpoch
 		}
 		o.sent = append(o.sent, x.messageNumber(m))
 	}
@@ -98,8 +98,8 @@ func (s *server) observe() {
 	s.log = s.core.LogEntries(1, s.LastIndex)
 }
 
-// session numbers a leader's run of replication to a peer; 0 if there is none.
-func (s *server) session(peer int) uint64 {
+// epoch returns the leader's current epoch for a peer, or 0 if it does not replicate to that peer.
+func (s *server) epoch(peer int) uint64 {
 	for _, p := range s.Peers {
 		if p.ID == ids[peer] {
 			return p.Session
@@ -108,11 +108,11 @@ func (s *server) session(peer int) uint64 {
 	return 0
 }
 
-// inSession is the AppendEntries of a message in the present session with the peer. It has no
-// number of its own, as states that differ only in such numbers are the same.
-func (s *server) inSession(m *message) raft.AppendEntriesArgs {
+// inEpoch returns the AppendEntries of a message, with the current epoch for its peer filled in.
+// Messages store no epoch, so that states that differ only in their epochs count as the same.
+func (s *server) inEpoch(m *message) raft.AppendEntriesArgs {
 	a := *m.call.AppendEntries
-	a.Session = s.session(m.peer())
+	a.Session = s.epoch(m.peer())
 	return a
 }
 
@@ -138,7 +138,7 @@ func (d *driver) happen(e event) bool {
 		d.deliver(d.messages.all[e.about])
 	case expire:
 		m := d.messages.all[e.about]
-		d.core.HandleAppendEntriesFailed(ids[m.peer()], d.inSession(m))
+		d.core.HandleAppendEntriesFailed(ids[m.peer()], d.inEpoch(m))
 	}
 	return err == nil
 }
@@ -151,7 +151,7 @@ func (d *driver) deliver(m *message) {
 		d.core.HandleRequestVoteReply(ids[m.from], *c.RequestVote, m.vote)
 		return
 	case m.isReply:
-		d.core.HandleAppendEntriesReply(ids[m.from], d.inSession(m), m.entries)
+		d.core.HandleAppendEntriesReply(ids[m.from], d.inEpoch(m), m.entries)
 		return
 	case c.RequestVote != nil:
 		reply.vote = d.core.HandleRequestVote(*c.RequestVote)
