@@ -54,7 +54,7 @@ func (f *flowControl) recordRequest(a AppendEntriesArgs) {
 
 // endHeartbeat records that a heartbeat has received its reply, or has failed.
 func (f *flowControl) endHeartbeat() {
-	// The count is already 0 if the follower was removed and added again since the heartbeat.
+	// If the follower was removed and added again, its new progress never counted this heartbeat.
 	if f.heartbeatsInFlight > 0 {
 		f.heartbeatsInFlight--
 	}
@@ -67,8 +67,9 @@ func (r *Raft) slowDown(p *progress) {
 	p.flow.shrinkBatch(r.cfg.MaxBatchBytes)
 }
 
-// unpauseAtHeartbeat lets the leader send to a paused follower again. During a snapshot's backoff
-// (see continueAt), it counts down one heartbeat instead.
+// unpauseAtHeartbeat is called at each heartbeat, and lets the leader send to a paused follower
+// again. A follower that keeps losing its snapshot stays paused for several heartbeats: see
+// continueAt.
 func (p *progress) unpauseAtHeartbeat() {
 	if p.mode == snapshotMode && p.snapshot.backoffHeartbeats > 0 {
 		p.snapshot.backoffHeartbeats--
@@ -121,8 +122,8 @@ func (r *Raft) AnnounceCommit() {
 	}
 	for _, m := range r.leader.receivers {
 		p := r.leader.peers[m.ID]
-		// A heartbeat commits entries only up to its PrevLogIndex. That index is matchIndex, or 0
-		// if the leader has discarded the entry there.
+		// Send a heartbeat only if it would raise the follower's commitIndex. It can do that only
+		// up to matchIndex, and only if the leader still has the entry at matchIndex.
 		bringsNews := p.matchIndex >= r.log.base && p.flow.sentCommit < min(r.commitIndex, p.matchIndex)
 		if bringsNews && p.flow.inflight == 0 {
 			r.sendHeartbeat(m.ID, p)

@@ -161,7 +161,8 @@ func (r *Raft) HeartbeatTimeout() {
 // lostentries.go).
 func (r *Raft) sendHeartbeat(to NodeID, p *progress) {
 	a := AppendEntriesArgs{Term: r.currentTerm, LeaderID: r.cfg.ID, LeaderCommit: r.commitIndex}
-	// If a snapshot has replaced the entry at matchIndex, PrevLogIndex stays 0, where all logs match.
+	// If the leader has discarded the entry at matchIndex, it sends PrevLogIndex 0 instead. All
+	// logs match at index 0.
 	if p.matchIndex >= r.log.base {
 		a.PrevLogIndex = p.matchIndex
 		a.PrevLogTerm = r.log.term(p.matchIndex)
@@ -288,8 +289,8 @@ func (r *Raft) backtrack(p *progress, a AppendEntriesArgs, rep AppendEntriesRepl
 	// Start from the follower's hint: the end of its log, or the start of its conflicting term.
 	next := min(rep.ConflictIndex, a.PrevLogIndex)
 	if rep.ConflictTerm != 0 && a.PrevLogIndex > r.log.base {
-		// The follower's entries before PrevLogIndex have terms up to ConflictTerm, so none of the
-		// leader's entries with a later term can match.
+		// Before PrevLogIndex, the follower has no entry with a term above ConflictTerm. So the
+		// leader can skip all of its own entries that have a higher term.
 		lastPossible := r.log.lastIndexWithTermUpTo(rep.ConflictTerm, a.PrevLogIndex-1)
 		next = lastPossible + 1
 		if r.log.term(lastPossible) != rep.ConflictTerm {
@@ -352,8 +353,8 @@ func (r *Raft) majorityHas() Index {
 		}
 	}
 	r.leader.matches = matches
-	// In ascending order, the last Quorum() indexes belong to a majority. Every voter in that
-	// majority has reached the lowest of those indexes.
+	// Sort the indexes, and count Quorum() places from the end. The voter there and all voters
+	// after it have reached that index, and together they are a majority.
 	slices.Sort(matches)
 	return matches[len(matches)-c.Quorum()]
 }

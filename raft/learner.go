@@ -54,8 +54,8 @@ func (r *Raft) trackCatchUp(p *progress) {
 	// The thesis calls a round short if it takes less than one election timeout. The limit here is
 	// higher, because on a slow link no round is that fast.
 	wasShort := p.catchUp.roundTicks < quorumTimeouts*r.cfg.ElectionTicks
-	// A learner with the whole log has caught up even if its round was long. An idle leader has no
-	// new entries for another round.
+	// A learner that has the whole log has caught up, even if its round was long. Waiting for a
+	// short round could take forever, because an idle leader has nothing more to send.
 	hasWholeLog := p.matchIndex == r.log.lastIndex()
 	p.catchUp = catchUp{roundEnd: r.log.lastIndex(), done: wasShort || hasWholeLog}
 }

@@ -150,16 +150,17 @@ func (r *Raft) updatePeers() {
 		if p == nil {
 			p = r.newProgress(r.log.lastIndex()) // The first probe carries the new configuration.
 		}
-		// Send the change without delay. Once it is committed, a removed server gets nothing more.
+		// Send the change without delay. A server that is being removed must get it before the
+		// commit, because the leader then stops sending to that server.
 		p.flow.batchIsDue = true
 		r.addPeer(m, p)
 	}
 }
 
-// configurationEntry returns the index and the term of the entry that holds the configuration in
-// use. A caller waits for this entry when the change that it requested is already in the log. If a
-// snapshot has replaced the configuration's entry, the entry is applied already and its term does
-// not matter.
+// configurationEntry returns the index and the term of the current configuration's entry.
+// AddLearner and RaiseVersion return them if the requested change is already in the log. If the log
+// has discarded the entry, the term is that of the log's base. That is harmless, because the entry
+// is already applied.
 func (r *Raft) configurationEntry() (Index, Term) {
 	index := r.ConfigurationIndex()
 	return index, r.log.term(max(index, r.log.base))

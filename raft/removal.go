@@ -13,8 +13,8 @@ func (r *Raft) RemoveServer(id NodeID) (Index, Term, error) {
 	if r.state != Leader {
 		return 0, 0, ErrNotLeader
 	}
-	// This check comes first, so that ErrUnknownMember always describes a committed configuration.
-	// An operator who gets that error may safely wipe the server.
+	// Check this before the membership, so that ErrUnknownMember means that the removal is
+	// committed. An operator who gets that error may safely wipe the server.
 	if !r.mayChangeConfiguration() {
 		return 0, 0, ErrConfigurationBusy
 	}
@@ -58,9 +58,8 @@ func (r *Raft) stepDownIfRemoved() {
 // configuration and, on the leader, a server whose removal is not committed yet.
 func (r *Raft) Contacts() Configuration {
 	c := r.Configuration()
-	// A leader includes only the servers that it is removing itself. Before it has committed an
-	// entry of its term, any uncommitted removal comes from an earlier leader. This leader has
-	// never replicated to the server in question.
+	// A leader contacts a leaving server only if this leader began the removal. A new leader begins
+	// none until it has committed an entry of its term.
 	if r.state == Leader && r.committedInTerm() {
 		for _, m := range r.leaving() {
 			c = c.with(m)

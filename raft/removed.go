@@ -43,8 +43,8 @@ func (r *Raft) recordIfAdded(c Configuration) {
 	}
 }
 
-// recordUpToDate is called when this server has every committed entry. It records whether the
-// server is a member. An earlier check would prove nothing, because the server may have been
+// recordUpToDate is called when this server has every committed entry, and records whether the
+// server is a member. Until then, its configuration cannot be trusted: the server may have been
 // removed while it was down.
 func (r *Raft) recordUpToDate() {
 	if !r.membership.wasUpToDateMember {
@@ -111,8 +111,8 @@ func (r *Raft) askWhetherRemoved() {
 	r.requestPreVotes()
 }
 
-// believesRemoval reports whether a voter's reply proves that this server was removed. A reported
-// removal is not proof if a later configuration may have added the server again.
+// believesRemoval reports whether this server should accept a voter's claim that it was removed.
+// The claim may be out of date, because a later configuration can add a server again.
 func (r *Raft) believesRemoval(rep RequestVoteReply) bool {
 	if rep.RemovedAt == 0 {
 		return false
@@ -122,11 +122,12 @@ func (r *Raft) believesRemoval(rep RequestVoteReply) bool {
 	}
 	for k, next := range r.configurations[1:] {
 		if r.configurations[k].index == rep.RemovedAt {
-			// This server's log has a later configuration, which may add the server again. The
-			// removal stands only if that configuration can never be committed. That is certain if
-			// the voter has committed an entry of a later term without committing the
-			// configuration, because terms never decrease along a log. Comparing indexes would
-			// prove nothing: a leader that was cut off can append entries at any higher index.
+			// The log has a configuration after the reported removal, which may add this server
+			// again. Believe the removal only if that later configuration can never be committed.
+			// The terms show this. Suppose that the voter has committed an entry of a higher term.
+			// Terms never decrease along a log, so the later configuration would have to come
+			// before that entry, and the voter would know it. Indexes would prove nothing, because
+			// a leader that was cut off can append entries at any index.
 			return r.log.term(next.index) < rep.CommitTerm
 		}
 	}

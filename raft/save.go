@@ -86,8 +86,8 @@ func (r *Raft) Saved(s Save) {
 	}
 }
 
-// logShrank records that the log now ends at the given index. The next Save will delete the later
-// entries from the disk. Until that Save is durable, durableIndex must not rise.
+// logShrank records that the log was cut back to the given index. The disk still holds the deleted
+// entries until the next Save is durable, so durableIndex must not rise before then.
 func (r *Raft) logShrank(last Index) {
 	r.disk.durableIndex = min(r.disk.durableIndex, last)
 	r.disk.truncationSeq = r.disk.seq + 1

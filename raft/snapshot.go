@@ -25,13 +25,13 @@ func (r *Raft) NextSnapshot() (s Snapshot, logBytes int, ok bool) {
 	}
 	c := r.configurations[0]
 	if c.index > r.lastApplied {
-		// A snapshot must hold the configuration as of lastApplied. This server has already
-		// forgotten that configuration, because a newer one is committed.
+		// A snapshot must hold the configuration as of lastApplied. But even c, the oldest
+		// configuration that this server still keeps, is newer than lastApplied.
 		return Snapshot{}, 0, false
 	}
 	if r.RemovedAt() != 0 {
-		// A removed server keeps its log, which shows after a restart that it was once a member.
-		// With only a snapshot, it would look like a server that has not been added yet.
+		// A removed server takes no snapshot. After a restart, it needs its log to see that it was
+		// once a member. Without the log, it would look like a server that has not been added yet.
 		return Snapshot{}, 0, false
 	}
 	s = Snapshot{
@@ -44,9 +44,9 @@ func (r *Raft) NextSnapshot() (s Snapshot, logBytes int, ok bool) {
 }
 
 // Compact tells the server that its state machine has finished the snapshot s. The server discards
-// the entries that s covers, except for the last Config.TrailingBytes, and the next Save carries s.
-// If a leader has sent a newer snapshot in the meantime, Compact does nothing and returns false
-// (hashicorp/raft#248).
+// the entries that the snapshot covers, but keeps the last Config.TrailingBytes of them. The next
+// Save makes the change durable. If a leader has sent a newer snapshot in the meantime, Compact
+// does nothing and returns false (hashicorp/raft#248).
 func (r *Raft) Compact(s Snapshot) bool {
 	if s.Index <= r.snapshot.Index {
 		return false

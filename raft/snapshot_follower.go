@@ -135,8 +135,8 @@ func (r *Raft) adoptConfiguration(s Snapshot) {
 
 // --- AppendEntries on a compacted log ---
 
-// skipCoveredEntries returns the request without the entries that this server's snapshot already
-// covers. isCovered is true if the request ends before the log's base, so nothing is left to check.
+// skipCoveredEntries returns the request without its entries at or below the log's base. isCovered
+// is true if the whole request lies below the base. Such a request needs no consistency check.
 func (r *Raft) skipCoveredEntries(a AppendEntriesArgs) (rest AppendEntriesArgs, isCovered bool) {
 	r.checkAgainstBase(a)
 	rest = r.aboveBase(a)

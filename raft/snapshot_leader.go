@@ -93,8 +93,8 @@ func (p *progress) awaitsChunkReply(a InstallSnapshotArgs) bool {
 
 // handleInstalled leaves snapshotMode when the follower has everything that the snapshot covers.
 func (r *Raft) handleInstalled(from NodeID, p *progress, a InstallSnapshotArgs) {
-	// r.installed normally sets the mode, by calling probeFrom. But students replace r.installed
-	// with their own version ("make learn"), which may not. So the mode is set here too.
+	// The next call of probeFrom would set the mode too. It is set here because students of the
+	// course ("make learn") write their own r.installed, and need not know about modes.
 	p.mode = probeMode
 	p.stall.restart()
 	r.installed(p, a)

@@ -3,10 +3,10 @@ package raft
 // This file replaces a leader that still sends heartbeats but cannot do its work. The paper does
 // not cover this, and a first reading can skip it.
 //
-// Heartbeats need no disk. So a leader can pass the check in checkquorum.go even though its own
-// disk or its followers' disks hang. Its followers keep hearing from it, so they ignore all
-// candidates. That can block a healthy majority, made up of some of those followers and of voters
-// that the leader cannot reach (databendlabs/openraft#2080). There are two remedies:
+// Heartbeats need no disk, so a leader can pass the check in checkquorum.go while disks hang and
+// nothing is committed. Its followers keep hearing from it, so they ignore all candidates. That
+// prevents an election, even if enough healthy voters could form a majority without this leader
+// (databendlabs/openraft#2080). There are two remedies:
 //
 //   - A leader whose own disk hangs transfers its leadership (DiskSilent).
 //   - A leader that cannot commit steps down, if another leader might do better (isStalled).
@@ -33,8 +33,8 @@ func (r *Raft) DiskSilent(ticks int) {
 	if r.leader.transfer != nil || ticks < hungTimeouts*r.cfg.ElectionTicks {
 		return
 	}
-	// The successor must have every entry that is on this disk. Otherwise it might need a snapshot,
-	// which a hung disk cannot provide.
+	// The successor must already have every entry that is durable on the leader. Otherwise it might
+	// need a snapshot, which the hung disk cannot provide.
 	to := r.successor()
 	if to == nobody || r.leader.peers[to].matchIndex < r.disk.durableIndex {
 		return

@@ -53,13 +53,13 @@ const (
 	RuleSnapshotInstalled Rule = "InstallSnapshot 8"     // reset the state machine from the snapshot
 
 	// Membership (thesis chapter 4).
-	RuleConfigAppend   Rule = "latest configuration"    // use a configuration once it is in the log (§4.1)
-	RuleConfigRollback Rule = "configuration truncated" // fall back to the previous configuration (§4.1)
-	RuleCaughtUp       Rule = "caught up"               // make a learner a voter (§4.2.1)
-	RuleRemove         Rule = "removal"                 // append a configuration without a server (§4.1)
-	RuleRemovedLeader  Rule = "leader removed"          // step down once the leader's own removal is committed (§4.2.2)
+	RuleConfigAppend   Rule = "latest configuration"    // use a configuration once it is in the log (thesis §4.1)
+	RuleConfigRollback Rule = "configuration truncated" // fall back to the previous configuration (thesis §4.1)
+	RuleCaughtUp       Rule = "caught up"               // make a learner a voter (thesis §4.2.1)
+	RuleRemove         Rule = "removal"                 // append a configuration without a server (thesis §4.1)
+	RuleRemovedLeader  Rule = "leader removed"          // step down once the leader's own removal is committed (thesis §4.2.2)
 	RuleVersion        Rule = "version"                 // all members support a new cluster version: use it
-	RuleToldRemoved    Rule = "told of removal"         // a voter reports that this server was removed: start no more elections (§4.2.3)
+	RuleToldRemoved    Rule = "told of removal"         // a voter reports that this server was removed: start no more elections (thesis §4.2.3)
 
 	// Leadership transfer (thesis §3.10).
 	RuleTransfer     Rule = "leadership transfer" // accept no more commands, and let the target take over

@@ -146,10 +146,9 @@ func (s *sender) pingOtherConns() {
 		// dialing then would delay the election by several round trips.
 		s.client.ping(s.peer, forRaft, s.client.opts.CallTimeout, func() {})
 	case s.kind == forRaft && s.client.isConnected(s.peer, forSnapshots):
-		// If the Raft connection was redialed because the peer's machine rebooted, the snapshot
-		// connection is dead too. A chunk in flight would then wait for its whole timeout, and
-		// could hold up commits. The ping makes the rebooted machine reset the dead connection at
-		// once.
+		// Ping the snapshot connection, which is dead too if the peer's machine has rebooted. The
+		// ping makes that machine reset the connection at once. Without the ping, a chunk in flight
+		// would wait for its whole timeout, and could hold up commits.
 		s.client.ping(s.peer, forSnapshots, snapshotTimeout, func() {})
 	}
 }
@@ -215,8 +214,8 @@ func (s *sender) isConnected() bool {
 	return s.conn != nil
 }
 
-// Refusal returns the reason why the latest handshake with a member was rejected, by either side.
-// It returns "" unless a connection for Raft or for client requests is down because of a rejection.
+// Refusal returns why the Raft connection or the client-request connection to a member is down, if
+// either side rejected the handshake. Otherwise it returns "".
 func (c *Client) Refusal(id raft.NodeID) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

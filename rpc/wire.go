@@ -74,8 +74,8 @@ func (w *wire) layout(message any) {
 	case *hello:
 		w.fields(&m.cluster, &m.from, &m.to, (*uint64)(&m.kind), &m.isLeader, &m.addr)
 	case *welcome:
-		// On the wire, a welcome starts with a flag that is set exactly when it has a reason for
-		// rejection. When decoding, check that the flag and the reason agree.
+		// On the wire, a welcome starts with a "rejected" flag, which must be true exactly when the
+		// reason is not empty. When decoding, check that the two agree.
 		rejected := m.reason != ""
 		w.fields(&rejected, &m.cluster, &m.self, &m.reason)
 		if rejected != (m.reason != "") {

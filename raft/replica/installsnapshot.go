@@ -16,8 +16,9 @@ import (
 type chunks struct {
 	// readingSince holds the start tick of each chunk read in progress.
 	readingSince []int
-	// storing holds one list for each chunk that is being stored. The list has the replies that
-	// wait for that chunk. Each reply is a function that calls replyWhenDurable.
+	// storing has one element for each chunk that the disk is still storing, oldest first. The
+	// element lists the replies that wait for the chunk: the reply to the chunk itself, and the
+	// replies to any retries. Calling a function passes its reply to replyWhenDurable.
 	storing [][]func()
 }
 
