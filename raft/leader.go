@@ -299,9 +299,8 @@ func (r *Raft) backtrack(p *progress, a AppendEntriesArgs, rep AppendEntriesRepl
 			next = min(next, rep.ConflictIndex)
 		}
 	}
-	// Never go back beyond matchIndex, because the logs are known to match up to there. The
-	// rejection may be outdated: if two requests arrive out of order, the follower rejects the
-	// later one and then accepts the earlier one.
+	// Keep nextIndex above matchIndex, because the logs are known to match up to there. The
+	// follower's hint can be lower if the rejection was delayed in the network.
 	return max(next, p.matchIndex+1)
 }
 

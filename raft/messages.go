@@ -26,8 +26,9 @@ type RequestVoteReply struct {
 	// RemovedAt, unless it is 0, tells the candidate that it was removed. It is the index of a
 	// committed configuration that does not include the candidate.
 	RemovedAt Index
-	// CommitTerm is set together with RemovedAt. It is the term of the voter's last committed
-	// entry. The candidate uses it to tell whether the report is out of date (see believesRemoval).
+	// CommitTerm is the term of the voter's last committed entry, and is set only with RemovedAt.
+	// It helps the candidate decide whether a later configuration may have added it again (see
+	// believesRemoval).
 	CommitTerm Term
 }
 

@@ -5,9 +5,10 @@ package raft
 // HandleInstallSnapshot accepts the chunks in order, and package replica writes them to a file.
 // When the file is complete and verified, the replica calls FinishSnapshot to install the snapshot.
 
-// incomingSnapshot is the snapshot that a leader is sending to this server. The term and the index
-// identify the file, so that chunks of two files cannot mix (camunda#8381). The term matters
-// because two leaders may have different files for the same index.
+// incomingSnapshot is the snapshot that a leader is sending to this server. The sending leader's
+// term and the snapshot's index identify the file, so that chunks of two files cannot mix
+// (camunda#8381). The index alone would not do, because two leaders may have different files for
+// the same index.
 type incomingSnapshot struct {
 	term   Term   // the term of the leader that sends the file
 	index  Index  // the snapshot's lastIncludedIndex
@@ -87,8 +88,8 @@ func (r *Raft) FinishSnapshot(s Snapshot) bool {
 		return false
 	}
 	r.appliedBytes = 0
-	// A candidate gives up in two cases. Either it has just discarded the log that its vote
-	// requests described, or the snapshot shows that it was removed.
+	// A candidate ends its election if the snapshot has replaced its log, because its vote requests
+	// described the old log. It also ends its election if it has been removed from the cluster.
 	if r.state != Follower && (!keepsLog || r.RemovedAt() > 0) {
 		r.becomeFollower(nobody)
 	}

@@ -3,9 +3,9 @@ package raft
 // This file replaces a leader that still sends heartbeats but cannot do its work. The paper does
 // not cover this, and a first reading can skip it.
 //
-// Heartbeats need no disk, so a leader can pass the check in checkquorum.go while disks hang and
-// nothing is committed. Its followers keep hearing from it, so they ignore all candidates. That
-// prevents an election, even if enough healthy voters could form a majority without this leader
+// A heartbeat needs no disk. So a majority can keep replying to the leader although hung disks
+// prevent every commit. The followers keep hearing from the leader, so they ignore all candidates.
+// Then no election takes place, even if healthy voters could form a majority without this leader
 // (databendlabs/openraft#2080). There are two remedies:
 //
 //   - A leader whose own disk hangs transfers its leadership (DiskSilent).
@@ -66,7 +66,7 @@ func (d *stallDetector) restart() {
 	d.requestFailed = false
 }
 
-// recordRequest records that the leader is sending a request.
+// recordRequest remembers the last index of an outgoing request, if the request is large.
 func (d *stallDetector) recordRequest(a AppendEntriesArgs) {
 	if sizeOf(a.Entries) > smallBatchBytes {
 		d.lastLargeIndex = a.lastIndex()

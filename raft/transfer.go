@@ -146,8 +146,9 @@ func (r *Raft) HandleTimeoutNow(a TimeoutNowArgs) TimeoutNowReply {
 	isVoter := r.Configuration().IsVoter(r.cfg.ID)
 	if r.state == Follower && isVoter && r.mayCampaign() {
 		r.trace(RuleTimeoutNow, a.LeaderID, 0, a.Term)
-		// Use the longest election timeout, in case the votes cross a slow link. Waiting does no
-		// harm, because no rival is campaigning.
+		// Set the count of failed elections as high as it matters, which selects the longest
+		// election timeout. The votes may have to cross a slow link, and no rival is campaigning
+		// meanwhile.
 		r.failedElections = maxTimeoutDoublings
 		r.becomeCandidate(true)
 	}
