@@ -7,12 +7,12 @@ package raft
 //   - A leader that hears from no majority steps down (thesis §6.2). Its clients then try another
 //     server, and its remaining followers may vote again.
 //
-// Without the second rule, the first could keep a useless leader in office. So Config.NoCheckQuorum
-// disables both.
+// The first rule needs the second. A leader that can send but not receive commits nothing, yet its
+// heartbeats would keep the followers from voting. So Config.NoCheckQuorum disables both rules.
 
 // hearsLeader reports whether this server is the leader, or has heard from the leader within the
-// minimum election timeout. There is one exception. If the candidate is that same leader, it must
-// have restarted or stepped down, so the result is false (hashicorp/raft 99125f5).
+// minimum election timeout. It returns false if the candidate is that very leader: a server that
+// asks for votes no longer leads (hashicorp/raft 99125f5).
 func (r *Raft) hearsLeader(candidate NodeID) bool {
 	if r.cfg.NoCheckQuorum || r.leaderID == nobody || r.leaderID == candidate {
 		return false
@@ -40,7 +40,8 @@ const responsiveTimeouts = 2
 func (r *Raft) isResponsive(p *progress) bool { return r.repliedWithin(responsiveTimeouts, p) }
 
 // repliedWithin reports whether a follower has replied within the given number of election
-// timeouts. The replies of a follower that lost entries do not count.
+// timeouts. It returns false for a follower that lost entries that it had acknowledged, because
+// such a follower counts toward no majority.
 func (r *Raft) repliedWithin(timeouts int, p *progress) bool {
 	return !p.lostEntries && p.silentTicks < timeouts*r.cfg.ElectionTicks
 }

@@ -26,14 +26,14 @@ type Config struct {
 	ElectionTicks int
 	// HeartbeatTicks is the time between two heartbeats. Default 5.
 	HeartbeatTicks int
-	// MaxBatchBytes limits the size of the entries in one AppendEntries. A single entry may exceed
-	// it. The default, 1 MiB, is also the maximum.
+	// MaxBatchBytes limits the total size of the entries in one AppendEntries. An entry that is
+	// larger than the limit is sent alone. The default, 1 MiB, is also the highest allowed value.
 	MaxBatchBytes int
 	// MaxInflight limits the pipelined requests to one follower, not counting heartbeats. A deeper
 	// pipeline is no faster (hashicorp/raft#541). Default 4.
 	MaxInflight int
-	// MaxUncommittedBytes limits the size of a leader's uncommitted entries. Beyond it, Propose
-	// returns ErrBusy. Default 64 MiB.
+	// MaxUncommittedBytes limits the total size of a leader's uncommitted entries. Propose returns
+	// ErrBusy if new commands would exceed the limit. Default 64 MiB.
 	MaxUncommittedBytes int
 	// TrailingBytes is how many bytes of entries stay in the log after a snapshot has covered them.
 	// A follower that is only a little behind can then get entries instead of the snapshot. Default
@@ -46,7 +46,8 @@ type Config struct {
 	// lets a server vote although it hears from a leader (thesis §4.2.3).
 	NoCheckQuorum bool
 
-	// Tracer, if set, is called for each rule that the server follows.
+	// Tracer, if set, is called with an Event at each step of the algorithm, such as granting a
+	// vote or committing an entry.
 	Tracer func(Event)
 }
 

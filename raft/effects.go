@@ -8,30 +8,33 @@ import (
 // This file has the server's outputs: what it needs its network, its disk and its state machine to
 // do. A first reading needs the type Effects and the method Effects.
 
-// Effects is the work that a batch of inputs has caused. Package replica executes it. Raft is safe
-// only if the caller keeps to the order that the fields describe.
+// Effects is the work that a server needs done after a batch of inputs (messages, timeouts and
+// client requests). Package replica does this work. Each field says when its part may be done, and
+// Raft's safety depends on that timing.
 //
-// The RPC handlers return their replies directly, but the caller must hold those replies until Save
-// and all earlier Saves are durable. Figure 2 requires that persistent state is "updated on stable
-// storage before responding to RPCs". A reply is a promise: a vote, or a copy of some entries. If
-// the server crashed after replying and before saving, it would restart without knowing what it had
-// promised.
+// Replies are not in Effects: the RPC handlers return them. The caller must hold each reply until
+// the changes in the field Save, and all earlier changes, are durable. Figure 2 requires that
+// persistent state is "updated on stable storage before responding to RPCs". For example, a server
+// that granted a vote and crashed before saving it could vote again in the same term.
 type Effects struct {
-	// Send has requests that may be sent at once, even before Save is durable. The followers thus
-	// write new entries to their disks in parallel with the leader (thesis §10.2.1).
+	// Send has requests that may be sent at once, without waiting for the disk. The followers can
+	// thus write new entries to their disks while the leader writes to its own (thesis §10.2.1).
 	Send []Call
-	// Save has the changes to the persistent state. Call Saved when it is durable.
+	// Save has the changes to write to the disk. Once they are durable, call Raft.Saved.
 	Save Save
-	// SendAfter has requests that may be sent only when Save and all earlier Saves are durable.
+	// SendAfter has requests that must wait for the disk. Send them only when the changes in the
+	// field Save, and all earlier changes, are durable.
 	SendAfter []Call
 	// Apply has committed entries, which the state machine must apply in order.
 	Apply []Entry
-	// Reads has confirmed reads. Each may be served once the state machine has applied its Index.
+	// Reads has the linearizable reads for which the leader has confirmed that it still leads.
+	// Serve each read once the state machine has applied the entry at the read's Index.
 	Reads []ReadState
 }
 
-// Effects ends a batch of inputs, and returns the work that they have caused. A leader waits until
-// this call to send new entries, so that one request can carry the entries of many inputs.
+// Effects returns the work that has accumulated since the previous call: what to send, save and
+// apply. A leader builds its requests for new entries only here, so that one request can carry many
+// clients' commands.
 func (r *Raft) Effects() Effects {
 	if r.state == Leader {
 		r.stepDownIfRemoved()
@@ -69,8 +72,8 @@ type Call struct {
 	TimeoutNow      *TimeoutNowArgs
 }
 
-// Save is one atomic change to the persistent state. The disk must perform its parts in the order
-// of the fields. Restored.After defines the result exactly.
+// Save is one atomic change to the persistent state. The disk must apply the fields in the order in
+// which they are declared. The method Restored.After defines the result exactly.
 type Save struct {
 	// Seq numbers the Saves since the server started, from 1 on. 0 means that nothing has changed.
 	Seq uint64
@@ -80,12 +83,13 @@ type Save struct {
 	VotedFor NodeID
 	// TruncateFrom, unless it is 0, deletes the entry at this index and all entries after it.
 	TruncateFrom Index
-	// Snapshot, unless its Index is 0, replaces the previous snapshot. If the log has an entry with
-	// the snapshot's Index and Term, the entries from KeepFrom on remain. Otherwise the whole log
-	// is discarded (Figure 13, rules 6 and 7).
+	// Snapshot, unless its Index is 0, replaces the previous snapshot. If the log contains the
+	// snapshot's last entry (same index and term), the disk keeps the entries from KeepFrom on. If
+	// not, the disk discards the whole log (Figure 13, rules 6 and 7).
 	Snapshot Snapshot
-	// KeepFrom is set together with Snapshot. It may be below the snapshot's Index, so that a
-	// follower that is only a little behind can still get entries.
+	// KeepFrom is the index of the first entry to keep, and is set only with Snapshot. Some of the
+	// kept entries may be covered by the snapshot. They let a follower that is only a little behind
+	// catch up without the snapshot.
 	KeepFrom Index
 	// Entries are appended to the log.
 	Entries []Entry
@@ -102,8 +106,8 @@ func (s Save) lastIndex() Index {
 	return s.Snapshot.Index
 }
 
-// ReadState is the result of a call of ReadIndex, and ID is the argument of that call. Any server
-// may serve that read once its state machine has applied Index (thesis §6.4).
+// ReadState says when a linearizable read may be served: once the state machine has applied the
+// entry at Index (thesis §6.4). ID is the number that the caller gave the read in Raft.ReadIndex.
 type ReadState struct {
 	ID    uint64
 	Index Index
@@ -116,7 +120,8 @@ type Restored struct {
 	VotedFor NodeID
 	// Snapshot has Index 0 if the server has no snapshot.
 	Snapshot Snapshot
-	// Entries are consecutive. The first has an index between 1 and the snapshot's Index + 1.
+	// Entries have consecutive indexes. They may overlap the snapshot, but there is no gap between
+	// the snapshot and the first entry.
 	Entries []Entry
 }
 

@@ -47,7 +47,7 @@ func (r *Raft) ElectionTimeout() {
 	rule := RuleTimeout
 	if r.state == Candidate {
 		if r.disk.durableTerm < r.currentTerm {
-			return // The election has not begun: its requests are still waiting for a slow disk.
+			return // Keep waiting: the vote requests cannot leave until the new term is on disk.
 		}
 		rule = RuleElectionFailed
 		r.failedElections++
@@ -72,8 +72,8 @@ func (r *Raft) ElectionTimeout() {
 // currentTerm, vote for self, reset election timer, send RequestVote RPCs to all other servers
 // (§5.2). isTransfer is set if the leader asked for this election (transfer.go).
 //
-// The requests are sent only when the candidate's new term and its own vote are durable. At that
-// point, the method Saved calls countOwnVote.
+// The requests are held until the candidate's new term and its own vote are durable. The candidate
+// also waits until then to count its own vote: see countOwnVote.
 func (r *Raft) becomeCandidate(isTransfer bool) {
 	r.state = Candidate
 	r.leaderID = nobody
@@ -100,20 +100,19 @@ func (r *Raft) voteRequests(a RequestVoteArgs) []Call {
 	return calls
 }
 
-// maxTimeoutDoublings limits how often failed elections double a candidate's timeout (see
-// countOwnVote). Without a limit, a lost request could leave the cluster without a leader for long.
+// maxTimeoutDoublings limits how many times a candidate doubles its election timeout after failed
+// elections. Without a limit, the cluster could wait very long for its next election.
 const maxTimeoutDoublings = 2
 
-// countOwnVote counts the candidate's vote for itself, once the Save s has made that vote durable.
-// If the vote counted earlier, the server could win, crash, forget the term, and win the same term
-// again.
+// countOwnVote counts the candidate's vote for itself. It is called when the disk write s has
+// finished, because the vote must be durable first. A server that won with an unsaved vote could
+// crash, forget the term, and win the same term again.
 func (r *Raft) countOwnVote(s Save) {
 	if s.Term != r.currentTerm {
 		return
 	}
-	// The requests for votes are sent now, so the wait for the replies starts now. The timeout
-	// doubles with each failed election, because a slow disk may need more than one timeout to save
-	// a vote. With a fixed timeout, voters with such disks could never elect a leader.
+	// Restart the timer, because the requests for votes leave only now. Double the timeout for each
+	// failed election, so that voters with slow disks eventually have time to save their votes.
 	r.resetElectionTimer()
 	r.electionTimeout <<= min(r.failedElections, maxTimeoutDoublings)
 	r.countVote(r.cfg.ID)
@@ -149,7 +148,8 @@ func (r *Raft) won() {
 // is missing from this server's configuration, because that configuration may be out of date
 // (thesis §4.1).
 func (r *Raft) HandleRequestVote(a RequestVoteArgs) RequestVoteReply {
-	// These three cases are not in Figure 2: see lostentries.go, checkquorum.go and prevote.go.
+	// The next three if statements are extensions of Figure 2. They are explained in
+	// lostentries.go, checkquorum.go and prevote.go, in that order.
 	if r.lostEntries {
 		return r.voteReply(a.CandidateID, false)
 	}

@@ -9,7 +9,7 @@ import "errors"
 var (
 	// ErrNotLeader means that this server is not the leader, or is about to step down.
 	ErrNotLeader = errors.New("raft: not the leader")
-	// ErrNoLeader means that no leader confirmed a read in time.
+	// ErrNoLeader means that a linearizable read timed out while waiting for a leader.
 	ErrNoLeader = errors.New("raft: no leader")
 	// ErrBusy means that too many requests are pending.
 	ErrBusy = errors.New("raft: too many pending requests")
@@ -32,7 +32,7 @@ var (
 	// ErrLastVoter means that a cluster cannot lose its only voter.
 	ErrLastVoter = errors.New("raft: the only voter cannot be removed")
 	// ErrNoTransfer means that a leadership transfer failed and this server is still the leader.
-	// Either no suitable voter replied, or the target did not catch up in time.
+	// Either no suitable successor replied, or the successor did not catch up in time.
 	ErrNoTransfer = errors.New("raft: leadership transfer failed")
 )
 

@@ -5,24 +5,26 @@ package raft
 
 // flowControl paces the leader's requests to one follower.
 type flowControl struct {
-	// inflight counts the requests of the current epoch that await a reply, apart from heartbeats.
+	// inflight counts the requests that await a reply. It excludes heartbeats, and requests that
+	// the leader has abandoned.
 	inflight int
 	// heartbeatsInFlight counts the heartbeats that await a reply.
 	heartbeatsInFlight int
-	// paused is set after a failure, and keeps the leader from sending entries and snapshot chunks.
-	// The next heartbeat clears it. Outside snapshotMode, a reply clears it too.
+	// paused stops the leader from sending entries and snapshot chunks after a request has failed.
+	// The pause ends at the next heartbeat. It also ends when the follower replies, unless the
+	// leader is sending a snapshot.
 	paused bool
 
-	// batchBytes limits the entries of the next request. On a slow link, large requests would
-	// always miss their deadline. So the limit halves after a failure, and grows again after a
-	// success.
+	// batchBytes limits the total size of the entries in the next request. The limit halves after a
+	// failed request and grows after a successful one, because large requests time out on a slow
+	// link.
 	batchBytes int
 	// batchIsDue is set by each tick, and cleared when entries are sent. While it is set, a batch
 	// is sent even if it is not full.
 	batchIsDue bool
 
-	// sentCommit is the highest commitIndex that the follower can have learned from the requests
-	// sent so far.
+	// sentCommit is the commitIndex that the follower will have if it accepts all the requests sent
+	// so far.
 	sentCommit Index
 }
 
@@ -54,22 +56,24 @@ func (f *flowControl) recordRequest(a AppendEntriesArgs) {
 
 // endHeartbeat records that a heartbeat has received its reply, or has failed.
 func (f *flowControl) endHeartbeat() {
-	// If the follower was removed and added again, its new progress never counted this heartbeat.
+	// Do not count below 0. The count restarts if the follower is removed and added again while a
+	// heartbeat is in flight.
 	if f.heartbeatsInFlight > 0 {
 		f.heartbeatsInFlight--
 	}
 }
 
-// slowDown is called when a request with entries has failed. The leader retries only after the next
-// heartbeat, because a request to a follower that is down would fail again at once.
+// slowDown pauses sending to a follower until the next heartbeat, and halves the size limit for
+// requests. It is called when a request with entries has failed. If the follower is down, an
+// immediate retry would only fail again.
 func (r *Raft) slowDown(p *progress) {
 	p.flow.paused = true
 	p.flow.shrinkBatch(r.cfg.MaxBatchBytes)
 }
 
-// unpauseAtHeartbeat is called at each heartbeat, and lets the leader send to a paused follower
-// again. A follower that keeps losing its snapshot stays paused for several heartbeats: see
-// continueAt.
+// unpauseAtHeartbeat lets the leader send to a paused follower again, and is called at each
+// heartbeat. If sending a snapshot has had to start over repeatedly, the pause lasts for several
+// heartbeats: see continueAt.
 func (p *progress) unpauseAtHeartbeat() {
 	if p.mode == snapshotMode && p.snapshot.backoffHeartbeats > 0 {
 		p.snapshot.backoffHeartbeats--
@@ -81,14 +85,14 @@ func (p *progress) unpauseAtHeartbeat() {
 
 // --- Batching ---
 
-// smallBatchBytes is the size of a request that even a slow link delivers in time. The limit on a
-// batch grows in steps of this size, and does not shrink below it.
+// smallBatchBytes is the size of a request that even a slow link delivers in time.
+// flowControl.batchBytes grows in steps of this size, and does not shrink below this size.
 const smallBatchBytes = 16 << 10
 
 // maxRequestBytes returns the size limit for the entries of the next request to a follower.
 func (p *progress) maxRequestBytes() int {
 	if p.mode == probeMode {
-		return 0 // A probe may well be rejected, so it carries the minimum of one entry.
+		return 0 // Send only one entry, because the logs may not match yet.
 	}
 	return p.flow.batchBytes
 }
@@ -113,17 +117,18 @@ func (r *Raft) waitsForMoreEntries(p *progress, a AppendEntriesArgs) bool {
 // --- Announcing commits ---
 
 // AnnounceCommit sends an early heartbeat to each idle follower that does not know the current
-// commitIndex. Reads and watches on that follower may be waiting for the new commitIndex. The
-// leader calls AnnounceCommit on every tick. Extra calls lower the latency of those reads and
-// watches, at the cost of more messages.
+// commitIndex, because clients of that follower may be waiting for it to apply entries. The leader
+// calls AnnounceCommit on every tick. Calling it more often shortens the clients' wait, but costs
+// more messages.
 func (r *Raft) AnnounceCommit() {
 	if r.state != Leader {
 		return
 	}
 	for _, m := range r.leader.receivers {
 		p := r.leader.peers[m.ID]
-		// Send a heartbeat only if it would raise the follower's commitIndex. It can do that only
-		// up to matchIndex, and only if the leader still has the entry at matchIndex.
+		// Send a heartbeat only if it would raise the follower's commitIndex. A heartbeat commits
+		// entries only up to its PrevLogIndex. PrevLogIndex is matchIndex, or 0 if the leader has
+		// discarded the entry at matchIndex.
 		bringsNews := p.matchIndex >= r.log.base && p.flow.sentCommit < min(r.commitIndex, p.matchIndex)
 		if bringsNews && p.flow.inflight == 0 {
 			r.sendHeartbeat(m.ID, p)
@@ -133,9 +138,9 @@ func (r *Raft) AnnounceCommit() {
 
 // --- Limiting the uncommitted entries ---
 
-// hasRoomFor reports whether the leader may append cmds. A leader that cannot commit must not fill
-// its memory with entries. The limit does not apply while nothing is uncommitted, so that even a
-// very large command can be appended.
+// hasRoomFor reports whether cmds fit within Config.MaxUncommittedBytes, and within the range of
+// log indexes. The size limit keeps a leader that cannot commit from filling its memory. If nothing
+// is uncommitted, commands of any size fit.
 func (r *Raft) hasRoomFor(cmds [][]byte) bool {
 	if Index(len(cmds)) > MaxIndex-r.log.lastIndex() {
 		return false
@@ -147,8 +152,8 @@ func (r *Raft) hasRoomFor(cmds [][]byte) bool {
 	return r.leader.uncommittedBytes <= 0 || r.leader.uncommittedBytes+size <= r.cfg.MaxUncommittedBytes
 }
 
-// releaseUncommittedBytes makes room for new commands when commitIndex is about to rise to
-// newCommitIndex. It skips entries of earlier terms, because uncommittedBytes never included them.
+// releaseUncommittedBytes subtracts the entries up to newCommitIndex from uncommittedBytes, just
+// before the leader commits them. It skips entries of earlier terms, which were never counted.
 func (r *Raft) releaseUncommittedBytes(newCommitIndex Index) {
 	for _, e := range r.log.between(r.commitIndex+1, newCommitIndex) {
 		if e.Term == r.currentTerm {

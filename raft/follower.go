@@ -6,8 +6,8 @@ package raft
 // No function here waits for the disk. Package replica holds each reply until the changes that it
 // depends on are durable: see Effects.
 
-// HandleAppendEntries is the receiver of the AppendEntries RPC. receiveAppendEntries makes the
-// decisions, and this function traces and records their outcome.
+// HandleAppendEntries is the receiver of the AppendEntries RPC. It calls receiveAppendEntries,
+// which has the rules of Figure 2. The rest of this function is tracing and bookkeeping.
 func (r *Raft) HandleAppendEntries(a AppendEntriesArgs) AppendEntriesReply {
 	oldLastIndex, oldLastTerm := r.LastEntry()
 	oldCommitIndex := r.commitIndex
@@ -41,7 +41,8 @@ func (r *Raft) HandleAppendEntries(a AppendEntriesArgs) AppendEntriesReply {
 
 // receiveAppendEntries follows the box "AppendEntries RPC" of Figure 2.
 func (r *Raft) receiveAppendEntries(a AppendEntriesArgs) AppendEntriesReply {
-	// 1. Reply false if term < currentTerm (§5.1). A deposed leader must not reset the election timer.
+	// 1. Reply false if term < currentTerm (§5.1). This check comes first, so that a deposed
+	// leader's request does not reset the election timer.
 	if a.Term < r.currentTerm {
 		return AppendEntriesReply{Term: r.currentTerm}
 	}
@@ -50,7 +51,8 @@ func (r *Raft) receiveAppendEntries(a AppendEntriesArgs) AppendEntriesReply {
 	if r.lostEntries {
 		return AppendEntriesReply{Term: r.currentTerm} // See lostentries.go.
 	}
-	// This step changes nothing until the server has a snapshot (snapshot_follower.go).
+	// Drop the request's entries that a snapshot has already replaced in this server's log. If the
+	// whole request lies within the snapshot, accept it (snapshot_follower.go).
 	a, isCovered := r.skipCoveredEntries(a)
 	if isCovered {
 		return AppendEntriesReply{Term: r.currentTerm, Success: true}

@@ -4,28 +4,29 @@ import "slices"
 
 // This file is the leader's side of log replication (§5.3), and follower.go is the other side. A
 // first reading needs both. Skip the calls into p.flow, p.stall and p.catchUp for now. They only
-// decide when to send, when to step down, and when to promote a learner.
+// decide when to send, when to step down, and when a new member may start to vote.
 //
 // The leader sends each follower the entries from that follower's nextIndex on. If the follower
 // accepts them, its matchIndex rises, and commitIndex may rise too. If the follower rejects them,
-// its log lacks the preceding entry, so the leader lowers nextIndex and tries again until the logs
-// match. The follower then replaces its conflicting entries. If nextIndex falls so far that the
-// leader has already discarded that entry, the leader sends its snapshot instead.
+// the leader lowers nextIndex and tries again until the logs match. The follower then replaces its
+// conflicting entries. If the leader has already discarded the entry at nextIndex, the leader sends
+// its snapshot instead.
 
 // leaderState is the "volatile state on leaders", which is "reinitialized after election"
 // (Figure 2).
 type leaderState struct {
 	// peers has the nextIndex and the matchIndex of each follower.
 	peers map[NodeID]*progress
-	// receivers lists the same followers in a fixed order. Ranging over the map would send
-	// messages in a random order, and no run could be repeated.
+	// receivers lists the followers in a fixed order. Ranging over the map peers would send
+	// messages in a random order, so a test could not repeat a run.
 	receivers []Member
 	// heartbeatElapsed counts the ticks since the last heartbeat.
 	heartbeatElapsed int
 
 	// A first reading can skip the remaining fields.
 
-	// lastEpoch is the newest epoch of any follower (progress.go).
+	// lastEpoch is the counter from which the leader draws epochs. An epoch is a number that the
+	// leader puts into its requests, to recognize stale replies (progress.go).
 	lastEpoch uint64
 	// uncommittedBytes is the size of the current term's uncommitted entries (flow.go).
 	uncommittedBytes int
@@ -35,8 +36,9 @@ type leaderState struct {
 	reads readRounds
 	// transfer is nil unless a leadership transfer is in progress (transfer.go).
 	transfer *transfer
-	// sentTimeoutNow is set if the latest leadership transfer sent TimeoutNow. It stays set when
-	// that transfer times out.
+	// sentTimeoutNow is set once a leadership transfer has told its target to start an election.
+	// Only the next transfer clears the flag, because the target may act even after a transfer has
+	// timed out.
 	sentTimeoutNow bool
 	// matches is a buffer for the voters' matchIndex values. majorityHas reuses it to avoid an
 	// allocation per reply.
@@ -64,8 +66,8 @@ func (r *Raft) becomeLeader() {
 func (r *Raft) startLeading() {
 	// nextIndex is "initialized to leader last log index + 1", and matchIndex to 0 (Figure 2).
 	nextIndex := r.log.lastIndex() + 1
-	// A leader cannot commit entries of earlier terms by counting replicas (§5.4.2). It appends an
-	// empty entry of its own term, and committing that entry commits all earlier ones (§8).
+	// Append an empty entry of the new term. Committing this entry also commits all earlier entries
+	// (§8), which the leader may not commit by counting their replicas (§5.4.2).
 	r.appendAsLeader(EntryNoop, nil)
 	for _, m := range r.Configuration().Members {
 		if m.ID != r.cfg.ID {
@@ -106,8 +108,8 @@ func (r *Raft) Propose(cmds ...[]byte) (first Index, term Term, err error) {
 	return first, r.currentTerm, nil
 }
 
-// isAboutToStepDown reports whether the leader is transferring its leadership, or is not a voter of
-// its latest configuration. Such a leader leaves new entries to the next leader.
+// isAboutToStepDown reports whether the leader is handing over its leadership, or is being removed
+// from the voters. Such a leader accepts no new commands.
 func (r *Raft) isAboutToStepDown() bool {
 	return r.leader.transfer != nil || !r.Configuration().IsVoter(r.cfg.ID)
 }
@@ -155,14 +157,12 @@ func (r *Raft) HeartbeatTimeout() {
 	}
 }
 
-// sendHeartbeat sends an AppendEntries without entries. Its PrevLogIndex is matchIndex, which is
-// known to be durable on the follower. The follower can therefore reply without waiting for its
-// disk (see MayReplyAtOnce). If the follower rejects the heartbeat, it must have lost entries (see
-// lostentries.go).
+// sendHeartbeat sends an AppendEntries without entries. PrevLogIndex is the follower's matchIndex.
+// The follower already has that entry on disk, so it can reply at once (see MayReplyAtOnce).
 func (r *Raft) sendHeartbeat(to NodeID, p *progress) {
 	a := AppendEntriesArgs{Term: r.currentTerm, LeaderID: r.cfg.ID, LeaderCommit: r.commitIndex}
-	// If the leader has discarded the entry at matchIndex, it sends PrevLogIndex 0 instead. All
-	// logs match at index 0.
+	// Name the entry at matchIndex, unless a snapshot has replaced it and its term is unknown. In
+	// that case PrevLogIndex stays 0, where all logs match.
 	if p.matchIndex >= r.log.base {
 		a.PrevLogIndex = p.matchIndex
 		a.PrevLogTerm = r.log.term(p.matchIndex)
@@ -238,16 +238,17 @@ func (r *Raft) HandleAppendEntriesReply(from NodeID, a AppendEntriesArgs, rep Ap
 	if a.isHeartbeat() {
 		p.flow.endHeartbeat()
 		if !rep.Success {
-			r.excludeFollower(from, p) // See lostentries.go.
+			r.excludeFollower(from, p) // The follower has lost entries that it had acknowledged.
 			return
 		}
 	}
-	// A follower that rejects entries still recognizes this leader. So every reply counts as a sign
-	// of life (checkquorum.go), and helps to confirm reads (read.go).
+	// Count any reply as a sign of life (checkquorum.go), and as a confirmation of this server's
+	// leadership for pending reads (read.go). Even a follower that rejects entries recognizes this
+	// leader.
 	p.silentTicks = 0
 	p.ackedRound = max(p.ackedRound, a.ReadRound)
 	if a.Session != p.epoch {
-		return // Since sending the request, the leader has started over with a probe or a snapshot.
+		return // The reply is stale: the leader has abandoned this request (see startEpoch).
 	}
 	p.recordReply(a)
 	if rep.Success {
@@ -276,26 +277,26 @@ func (r *Raft) handleSuccess(from NodeID, p *progress, a AppendEntriesArgs) {
 // inconsistency: decrement nextIndex and retry (§5.3). The next call of replicate retries.
 func (r *Raft) handleRejection(from NodeID, p *progress, a AppendEntriesArgs, rep AppendEntriesReply) {
 	r.probeFrom(p, r.backtrack(p, a, rep))
-	// If the follower has already acknowledged the entry that it claims to lack, then the rejection
-	// is stale or the follower is faulty. In that case, retry only after the next heartbeat.
+	// Delay the retry if the follower claims to lack an entry that it has already acknowledged.
+	// Such a rejection is stale or faulty, and retrying at once could loop.
 	p.flow.paused = a.PrevLogIndex <= p.matchIndex
 	r.trace(RuleBacktrack, from, p.nextIndex, rep.ConflictTerm)
 }
 
 // backtrack returns the nextIndex to try after a follower has rejected a request. Stepping back by
-// one entry would be correct, but slow. The hints in the reply let the leader skip a whole term
-// instead (end of §5.3). The follower sets them in the method conflict.
+// one entry would be correct, but slow. The reply's ConflictTerm and ConflictIndex let the leader
+// skip a whole term instead (end of §5.3).
 func (r *Raft) backtrack(p *progress, a AppendEntriesArgs, rep AppendEntriesReply) Index {
 	// Start from the follower's hint: the end of its log, or the start of its conflicting term.
 	next := min(rep.ConflictIndex, a.PrevLogIndex)
 	if rep.ConflictTerm != 0 && a.PrevLogIndex > r.log.base {
-		// Before PrevLogIndex, the follower has no entry with a term above ConflictTerm. So the
-		// leader can skip all of its own entries that have a higher term.
+		// Step back over the leader's entries with a term above ConflictTerm. They cannot match: up
+		// to PrevLogIndex, the follower's terms are at most ConflictTerm.
 		lastPossible := r.log.lastIndexWithTermUpTo(rep.ConflictTerm, a.PrevLogIndex-1)
 		next = lastPossible + 1
 		if r.log.term(lastPossible) != rep.ConflictTerm {
-			// The leader has no entry of ConflictTerm, so all the follower's entries of that term
-			// conflict.
+			// Step back over all the follower's entries of ConflictTerm too, because the leader has
+			// no entry of that term.
 			next = min(next, rep.ConflictIndex)
 		}
 	}
@@ -318,9 +319,9 @@ func (r *Raft) HandleAppendEntriesFailed(to NodeID, a AppendEntriesArgs) {
 	if a.Session != p.epoch {
 		return
 	}
-	// Any pipelined request may have been lost, so start again after matchIndex. A probe is
-	// different: it is still searching for the point where the logs match, and matchIndex may be
-	// far below that point. So a lost probe is repeated at the same index.
+	// Resend everything after matchIndex, because any request in flight may have been lost. The
+	// exception is probeMode, in which the leader is still searching backward for the point where
+	// the logs match. There, repeat only the failed request: matchIndex may still be 0.
 	next := p.matchIndex + 1
 	if p.mode == probeMode {
 		next = max(next, a.PrevLogIndex+1)
@@ -352,8 +353,8 @@ func (r *Raft) majorityHas() Index {
 		}
 	}
 	r.leader.matches = matches
-	// Sort the indexes, and count Quorum() places from the end. The voter there and all voters
-	// after it have reached that index, and together they are a majority.
+	// Take the Quorum()-th highest index. For example, with the indexes 3, 5 and 9, the quorum is
+	// two voters, and two voters have reached index 5.
 	slices.Sort(matches)
 	return matches[len(matches)-c.Quorum()]
 }

@@ -2,13 +2,15 @@ package raft
 
 // This file has the log as a data structure in memory. A first reading needs only the method
 // log.matches, which is the consistency check of §5.3.
+//
+// The base is the index just before the first entry in memory. A Save is one write of changes to
+// the disk (effects.go).
 
 // log is the server's log in memory. It holds the entries whose index is greater than base. The
-// base is 0 until a snapshot replaces the first entries (§7). The log may keep some entries that
-// the snapshot covers, for followers that are only a little behind. The base is then below the
-// snapshot's index.
+// base is 0 until a snapshot lets the server discard the first entries (§7). The base can be below
+// the snapshot's last index, because the log keeps some older entries for slow followers.
 //
-// Messages and Saves point into the array of entries, so no element of it is ever overwritten.
+// No element of the slice entries is ever overwritten, because messages and Saves share its array.
 // After a truncation, the next append copies the entries to a new array (etcd-io/raft#34).
 type log struct {
 	base     Index
@@ -25,8 +27,8 @@ type log struct {
 func newLog(s Snapshot, entries []Entry) log {
 	l := log{base: s.Index, baseTerm: s.Term, entries: entries[:len(entries):len(entries)]}
 	if len(entries) > 0 && entries[0].Index <= s.Index {
-		// The disk has kept entries that the snapshot covers. The base needs a known term, so the
-		// first of those entries becomes the base.
+		// The restored entries overlap the snapshot. Use the first entry as the base, because
+		// baseTerm must be known, and the term of the entry before it is not.
 		l.base = entries[0].Index
 		l.baseTerm = entries[0].Term
 		l.entries = l.entries[1:]
@@ -52,7 +54,8 @@ func (l *log) lastIndex() Index { return l.base + Index(len(l.entries)) }
 func (l *log) lastTerm() Term { return l.term(l.lastIndex()) }
 
 // term returns the term of the entry at index i, which may be the base. It panics for an index
-// outside the log, because returning 0 could pass a consistency check (logcabin 8b8e948).
+// outside the log. If it returned 0 instead, a missing entry could match a request whose
+// PrevLogTerm is 0 (logcabin 8b8e948).
 func (l *log) term(i Index) Term {
 	if i == l.base {
 		return l.baseTerm

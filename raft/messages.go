@@ -23,11 +23,11 @@ type RequestVoteReply struct {
 	Term        Term // currentTerm, for candidate to update itself
 	VoteGranted bool // true means candidate received vote
 
-	// RemovedAt, unless it is 0, tells the candidate that it was removed. It is the index of a
-	// committed configuration that does not include the candidate.
+	// RemovedAt, unless it is 0, tells the candidate that it was removed from the cluster.
+	// RemovedAt is the log index of a committed configuration that does not include the candidate.
 	RemovedAt Index
 	// CommitTerm is the term of the voter's last committed entry, and is set only with RemovedAt.
-	// It helps the candidate decide whether a later configuration may have added it again (see
+	// The candidate uses CommitTerm to judge whether the news of its removal is out of date (see
 	// believesRemoval).
 	CommitTerm Term
 }
@@ -42,11 +42,13 @@ type AppendEntriesArgs struct {
 	Entries      []Entry // log entries to store (empty for heartbeat)
 	LeaderCommit Index   // leader's commitIndex
 
-	// ReadRound is the number of the leader's newest read round (read.go). Any reply to this
-	// request acknowledges that round. The follower ignores this field.
+	// ReadRound numbers the rounds of heartbeats with which the leader confirms linearizable reads
+	// (read.go). The leader counts a reply to this request toward that round. The follower ignores
+	// this field.
 	ReadRound uint64
-	// Session is the leader's current epoch for this follower (progress.go). The leader uses it to
-	// recognize stale replies. It is not a client session. The follower ignores this field.
+	// Session lets the leader recognize stale replies. The leader changes the number whenever it
+	// abandons its earlier requests to this follower (see progress.epoch). The follower ignores
+	// this field. It is unrelated to client sessions.
 	Session uint64
 }
 
@@ -89,7 +91,7 @@ type InstallSnapshotArgs struct {
 	Done              bool   // true if this is the last chunk
 
 	Size    uint64 // the size of the whole file, for reporting progress
-	Session uint64 // the leader's epoch for this follower, as in AppendEntriesArgs
+	Session uint64 // lets the leader recognize stale replies, as in AppendEntriesArgs
 }
 
 // InstallSnapshotReply is the reply to an InstallSnapshot.
@@ -112,7 +114,7 @@ type TimeoutNowReply struct {
 	Term Term // currentTerm, for leader to update itself
 }
 
-// ReadIndexArgs asks the leader for a read index. Once a follower has applied that index, it may
+// ReadIndexArgs asks the leader how much of the log a follower must apply before the follower may
 // serve a linearizable read (thesis §6.4).
 type ReadIndexArgs struct {
 	From NodeID // the follower

@@ -46,15 +46,16 @@ type progress struct {
 	mode mode
 	// snapshot is the snapshot that the leader is sending to the follower.
 	snapshot *outgoingSnapshot
-	// epoch lets the leader recognize stale replies. It changes whenever the leader starts over
-	// with a probe or a snapshot, and each request carries it in the field Session. A reply to a
-	// request of an earlier epoch changes neither nextIndex nor matchIndex. No epoch is used twice
+	// epoch is a number that lets the leader recognize stale replies. Each request carries the
+	// epoch in its field Session. The leader picks a new epoch whenever it abandons the requests in
+	// flight, and their replies then move neither nextIndex nor matchIndex. No epoch is used twice
 	// in a term, even for a server that was removed and added again (etcd-io/raft#349).
 	epoch uint64
 
 	// silentTicks is the time since the follower's last reply (checkquorum.go).
 	silentTicks int
-	// ackedRound is the newest read round that the follower has acknowledged (read.go).
+	// ackedRound is the newest round of heartbeats that the follower has replied to. The leader
+	// numbers these rounds, and uses them to confirm linearizable reads (read.go).
 	ackedRound uint64
 	// lostEntries is set if the follower lost entries that it had acknowledged. It then counts
 	// toward no quorum (lostentries.go).
@@ -64,7 +65,7 @@ type progress struct {
 	flow flowControl
 	// stall detects a follower that replies but stores nothing (stall.go).
 	stall stallDetector
-	// catchUp decides when a learner becomes a voter (learner.go).
+	// catchUp decides when a new, non-voting member has enough of the log to vote (learner.go).
 	catchUp catchUp
 }
 
@@ -78,9 +79,9 @@ func (r *Raft) newProgress(nextIndex Index) *progress {
 	return p
 }
 
-// progressOf returns the progress of a follower that has replied to a request. The second argument
-// is the term in which the request was sent. The result is nil if the reply must be ignored: this
-// server no longer leads that term, or the follower was removed or has lost entries.
+// progressOf returns the progress of the follower peer, for handling the outcome of a request. The
+// parameter called is the term in which the request was sent. The result is nil if this server no
+// longer leads that term, if peer was removed, or if peer lost entries that it had acknowledged.
 func (r *Raft) progressOf(peer NodeID, called Term) *progress {
 	if r.state != Leader || called != r.currentTerm {
 		return nil
@@ -92,7 +93,8 @@ func (r *Raft) progressOf(peer NodeID, called Term) *progress {
 	return p
 }
 
-// probeFrom enters probeMode. The first probe will carry the entry at the given index.
+// probeFrom puts a follower into probeMode. The leader will next send only the entry at index next,
+// to test whether the logs match before that entry.
 func (r *Raft) probeFrom(p *progress, next Index) {
 	r.startEpoch(p)
 	p.mode = probeMode
@@ -106,9 +108,9 @@ func (r *Raft) startSnapshot(p *progress) {
 	p.snapshot = &outgoingSnapshot{index: r.snapshot.Index}
 }
 
-// recordEntriesAccepted is called when a follower has accepted entries. An accepted probe shows
-// where the logs match, so the leader enters pipelineMode. In pipelineMode, each accepted request
-// raises the size limit for the next one.
+// recordEntriesAccepted is called when a follower has accepted entries. In probeMode, this shows
+// that the logs match, so the follower moves to pipelineMode. In pipelineMode, it raises the size
+// limit for the next request.
 func (r *Raft) recordEntriesAccepted(p *progress) {
 	switch p.mode {
 	case probeMode:
@@ -118,17 +120,19 @@ func (r *Raft) recordEntriesAccepted(p *progress) {
 	}
 }
 
-// startEpoch abandons the requests that are in flight to a follower.
+// startEpoch abandons the requests that are in flight to a follower. It changes p.epoch, the number
+// that each request carries, so that the leader can recognize their replies as stale.
 func (r *Raft) startEpoch(p *progress) {
 	r.leader.lastEpoch++
 	p.epoch = r.leader.lastEpoch
 	p.flow.inflight = 0
 }
 
-// recordReply records that a follower has replied to a request of the current epoch.
+// recordReply records a follower's reply to the request a. The caller has checked that the reply is
+// not stale.
 func (p *progress) recordReply(a AppendEntriesArgs) {
-	// A follower in snapshotMode stays paused. Its reply to a heartbeat does not show that it is
-	// ready for the next chunk.
+	// Resume sending, except in snapshotMode. There, the reply is only to a heartbeat, and does not
+	// show that the follower is ready for the next chunk of the snapshot.
 	if p.mode != snapshotMode {
 		p.flow.paused = false
 	}

@@ -37,9 +37,9 @@ type Raft struct {
 
 	// disk records how much of the persistent state is durable (save.go).
 	disk diskState
-	// failedElections counts the elections that timed out since this server last knew a leader. A
-	// higher count lengthens the next election. HandleTimeoutNow also sets the count, to get a long
-	// election.
+	// failedElections counts the elections that timed out since this server last knew a leader. The
+	// higher the count, the longer this server waits for votes. A leadership transfer sets the
+	// count artificially, to get the longest wait.
 	failedElections int
 
 	// snapshot replaces the entries up to its Index (§7). It is persistent, like the log.
@@ -49,9 +49,9 @@ type Raft struct {
 	// appliedBytes is the size of the applied entries after the snapshot.
 	appliedBytes int
 
-	// configurations holds the newest committed configuration, and then the uncommitted
-	// configurations in log order. The server uses the last one (thesis §4.1). The slice is never
-	// empty: a new server has a configuration without members at index 0.
+	// configurations holds the newest committed configuration of the cluster, followed by any
+	// uncommitted configurations in log order. The last element is in effect (thesis §4.1). The
+	// slice is never empty: a new server starts with a configuration that has no members.
 	configurations []configurationAt
 	// membership records whether this server was added or removed (removed.go).
 	membership ownMembership
@@ -63,12 +63,13 @@ type Raft struct {
 	leaderCommit Index
 	// ticksSinceLeader is the time since this server heard from a leader. Only Status uses it.
 	ticksSinceLeader int
-	// lastChecked is the state in which the invariants were last checked (invariants.go).
+	// lastChecked is a copy of part of this server's state. The next check of the invariants
+	// compares the new state with this copy (invariants.go).
 	lastChecked checkedState
 }
 
-// New starts a server from what its disk holds. It panics if cfg is invalid, or if no correct
-// server could have written that state to its disk.
+// New starts a server from the state that was restored from its disk. It panics if cfg is invalid,
+// or if the restored state is inconsistent.
 func New(cfg Config, disk Restored) *Raft {
 	if err := cfg.Validate(); err != nil {
 		panic(err)
@@ -110,9 +111,9 @@ func (r *Raft) receiveTerm(t Term) {
 	}
 }
 
-// becomeFollower makes this server a follower of the given leader. If the leader is unknown, pass
-// the constant nobody. It does not reset votedFor: a candidate that steps down within its term must
-// not vote a second time (eliben/raft#27).
+// becomeFollower makes this server a follower of the given leader, which is the constant nobody if
+// the leader is unknown. votedFor stays unchanged, because a candidate that steps down within its
+// term must not vote a second time (eliben/raft#27).
 func (r *Raft) becomeFollower(leader NodeID) {
 	if r.state == Leader {
 		r.resetElectionTimer() // The timer does not run on a leader, so its value is stale.
@@ -126,7 +127,8 @@ func (r *Raft) becomeFollower(leader NodeID) {
 	r.leader = nil
 }
 
-// append adds entries to the end of the log. A configuration among them takes effect at once (§6).
+// append adds entries to the end of the log. If an entry changes the cluster's configuration, the
+// server uses the new configuration at once, before the entry is committed (§6).
 func (r *Raft) append(entries ...Entry) {
 	r.log.append(entries...)
 	r.useAndTraceConfigurations(entries)
@@ -145,8 +147,8 @@ func (r *Raft) setCommitIndex(i Index) {
 	r.forgetOldConfigurations()
 }
 
-// maxApplyBytes limits the entries of one Effects.Apply. After a restart, the whole log must be
-// applied. Doing that in one step would keep the server from handling messages for too long.
+// maxApplyBytes limits the total size of the entries in one Effects.Apply. Without a limit, a
+// restarted server would apply its whole log in one step, and handle no messages meanwhile.
 const maxApplyBytes = 1 << 20
 
 // advanceLastApplied is rule "All Servers 1": if commitIndex > lastApplied: increment lastApplied,

@@ -3,9 +3,9 @@ package raft
 // This file has the rules of Figure 2 that make Raft safe. Read it first.
 //
 // The receiver r is one server, and raft.go declares its state under the names of Figure 2. The
-// callers of these functions add what a real system needs. They apply observeTerm first. They
-// reject requests from earlier terms, and ignore replies from earlier terms. They send a reply only
-// when the state that it depends on is durable.
+// functions here rely on their callers for three things. Callers pass a message's term to
+// observeTerm first. Callers reject or ignore messages from earlier terms. And callers send a reply
+// only when the state that the reply depends on is durable.
 //
 // An election: a follower that hears from no leader calls startElection, and requests votes. Each
 // server decides by calling the method vote. Once the candidate has the votes of a majority,
@@ -79,8 +79,8 @@ func (r *Raft) countVote(from NodeID) {
 // appendAsLeader is rule "Leaders 2": if command received from client: append entry to local log
 // (§5.3).
 func (r *Raft) appendAsLeader(kind EntryKind, data []byte) {
-	// The entry keeps this term forever, even if a later leader replicates it. Its index and its
-	// term therefore identify it in every log.
+	// Stamp the entry with currentTerm. The stamp never changes, even if a later leader replicates
+	// the entry. An index and a term therefore identify the same entry in every log.
 	r.append(Entry{Index: r.log.lastIndex() + 1, Term: r.currentTerm, Kind: kind, Data: data})
 }
 
@@ -107,8 +107,8 @@ func (r *Raft) store(a AppendEntriesArgs) bool {
 		break
 	}
 	// 5. If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new
-	// entry). The follower must not commit beyond that entry, because the rest of its log may
-	// differ from the leader's (scylladb#9965).
+	// entry). The min is needed because the follower's entries after lastNew may differ from the
+	// leader's (scylladb#9965).
 	lastNew := a.PrevLogIndex + Index(len(a.Entries))
 	commit := min(a.LeaderCommit, lastNew)
 	if commit > r.commitIndex {

@@ -3,9 +3,10 @@ package raft
 // This file tracks which part of the persistent state is durable. A first reading can skip it, and
 // assume that every change is durable before the reply that depends on it is sent.
 //
-// The server never waits for its disk. After a batch of inputs, takeSave describes the changes in a
-// Save, and package replica submits that Save to the disk. When the disk has synced the Save, the
-// replica calls the method Saved. Several Saves may be in flight, and they become durable in order.
+// The server never waits for its disk. After a batch of inputs, takeSave collects the changes to
+// the persistent state in a Save, which is one disk write. Package replica submits the Save to the
+// disk, and calls the method Saved once the Save is durable. Several Saves may be in flight, and
+// they become durable in order.
 
 // diskState is what the server knows about its own disk.
 type diskState struct {
@@ -21,9 +22,9 @@ type diskState struct {
 	durableSnapshot Index
 	durableIndex    Index
 
-	// truncationSeq is the Seq of the newest Save that deletes entries, or 0 once that Save is
-	// durable. While it is set, earlier Saves must not raise durableIndex, because they may contain
-	// the deleted entries.
+	// truncationSeq is the sequence number of the newest Save that deletes entries, or 0 once that
+	// Save is durable. Saves with a lower number must not raise durableIndex, because their entries
+	// may be among the deleted ones.
 	truncationSeq uint64
 }
 
@@ -86,17 +87,18 @@ func (r *Raft) Saved(s Save) {
 	}
 }
 
-// logShrank records that the log was cut back to the given index. The disk still holds the deleted
-// entries until the next Save is durable, so durableIndex must not rise before then.
+// logShrank records that the log in memory was cut back to the index last. It lowers durableIndex
+// to at most last, and holds it there until the next Save has deleted the same entries from the
+// disk.
 func (r *Raft) logShrank(last Index) {
 	r.disk.durableIndex = min(r.disk.durableIndex, last)
 	r.disk.truncationSeq = r.disk.seq + 1
 }
 
-// MayReplyAtOnce reports whether a reply may be sent without waiting for the Saves in flight. Only
-// the reply to an accepted heartbeat qualifies. Its term must already be durable, and so must the
-// log up to the heartbeat's PrevLogIndex. Without this exception, a leader whose followers have
-// slow disks would hear from no majority, and step down.
+// MayReplyAtOnce reports whether a follower may send rep without waiting for its pending disk
+// writes. It may if rep accepts a heartbeat, and the follower's term and its log up to PrevLogIndex
+// are already durable. These quick replies keep a leader from stepping down just because its
+// followers have slow disks.
 func (r *Raft) MayReplyAtOnce(a AppendEntriesArgs, rep AppendEntriesReply) bool {
 	isDurable := rep.Term == r.disk.durableTerm && a.PrevLogIndex <= r.disk.durableIndex
 	return a.isHeartbeat() && rep.Success && isDurable

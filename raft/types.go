@@ -58,8 +58,7 @@ type Entry struct {
 // String formats an entry as index@term, the notation of scripts and traces.
 func (e Entry) String() string { return fmt.Sprintf("%d@%d", e.Index, e.Term) }
 
-// State is a server's role (§5.1, Figure 4). It is not the box "State" of Figure 2, whose variables
-// are in the struct Raft.
+// State is a server's role, such as follower or leader (§5.1, Figure 4).
 type State uint8
 
 const (
