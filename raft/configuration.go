@@ -29,14 +29,14 @@ type Member struct {
 	HTTPAddr string // host:port of its HTTP API
 }
 
-// Name returns the operator's name for the member.
+// Name returns the name that the operator gave to the member. The name is part of the member's ID.
 func (m Member) Name() string { return m.ID.Name() }
 
 // Configuration is the set of servers in the cluster (§6), sorted by ID. It is never modified:
 // each change creates a new Configuration.
 type Configuration struct {
 	Members []Member
-	// Version is the cluster version, which every member supports. See RaiseVersion.
+	// Version says which message and command formats the members may use (version.go).
 	Version uint64
 }
 
@@ -120,7 +120,8 @@ func (c Configuration) Encode() []byte {
 			buf = append(buf, s...)
 		}
 	}
-	// Version 0 is left out, because the oldest releases reject a configuration with this field.
+	// Write the version only if it is above 0. The oldest releases know no version field, and
+	// reject a configuration that has one.
 	if c.Version > 0 {
 		buf = binary.AppendUvarint(buf, c.Version)
 	}

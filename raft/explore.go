@@ -10,21 +10,23 @@ import (
 // This file lets the model checker in tests/explore compare and copy servers. A running server
 // uses none of it, and a first reading can skip it.
 
-// AppendState appends an encoding of everything that influences what the server will do: two
-// servers with the same encoding respond to the same inputs in the same way. An exhaustive search
-// uses it to visit each state once. The function rename is applied to every ID. Two states can thus
-// share an encoding if they differ only in the names of their servers. Call Effects before
-// AppendState.
+// AppendState appends an encoding of the server's state to buf. Two servers with the same encoding
+// respond to the same inputs in the same way, so the model checker's search visits each encoding
+// only once. Call Effects before AppendState.
+//
+// AppendState passes every server ID through rename. This lets the search recognize states that
+// differ only in the names of their servers.
 //
 // The encoding leaves out what makes no difference to the search:
 //
 //   - The election, heartbeat and stall timers, because the search calls ElectionTimeout and
 //     HeartbeatTimeout at any time. The encoding does include whether the server has heard from a
 //     leader recently enough to ignore candidates.
-//   - The sequence numbers of Saves and epochs, which are only ever compared. The search itself must
-//     encode whether a message belongs to the current epoch (see PeerStatus.Session).
+//   - The counters that number disk writes and replication attempts, because their absolute values
+//     do not matter. The search itself must encode whether a message's Session is still current
+//     (see PeerStatus.Session).
 //   - Fields that only Status uses, and the number of heartbeats in flight.
-//   - The catch-up rounds of a follower that is already a voter.
+//   - progress.catchUp for a voter, because it only decides when a non-voter becomes a voter.
 //   - The Config, which does not change.
 func (r *Raft) AppendState(buf []byte, rename func(NodeID) NodeID) []byte {
 	e := &encoder{buf: buf, rename: rename}
@@ -101,7 +103,7 @@ func (e *encoder) log(l *log) {
 
 func (e *encoder) entry(entry Entry) {
 	e.numbers(uint64(entry.Index), uint64(entry.Term), uint64(entry.Kind))
-	// A configuration must be decoded, so that its members can be renamed.
+	// Decode a configuration entry, so that e.configuration can rename the server IDs in it.
 	if entry.Kind == EntryConfiguration {
 		if c, err := DecodeConfiguration(entry.Data); err == nil {
 			e.configuration(c)
@@ -143,8 +145,9 @@ func (e *encoder) disk(d *diskState) {
 	e.numbers(uint64(d.submittedTerm), uint64(d.submittedSnapshot))
 	e.numbers(uint64(d.durableTerm), uint64(d.durableSnapshot), uint64(d.durableIndex))
 	e.id(d.submittedVote)
-	// seq grows without bound, so encode truncationSeq relative to seq. truncationSeq is at most
-	// seq+1, so the distance below is at least 1. That leaves 0 to mean "no truncation".
+	// Encode how far truncationSeq is behind seq. Both are ever-growing numbers of disk writes, so
+	// their absolute values would make equal states look different. A distance of 0 means "no
+	// truncation". Adding 2 keeps every other distance above 0, as truncationSeq can be seq+1.
 	distance := uint64(0)
 	if d.truncationSeq != 0 {
 		distance = d.seq + 2 - d.truncationSeq
@@ -201,8 +204,8 @@ func (e *encoder) progress(p *progress, isVoter bool) {
 // and data that is never modified: entries, lists of members, and the arguments of calls.
 func (r *Raft) Clone() *Raft {
 	c := *r
-	// The two logs can share an array. The original appends only beyond the end of the copy, and
-	// the copy has no spare capacity, so its first append moves it to a new array.
+	// Share the array of entries, but give the clone no spare capacity. The clone's first append
+	// then moves it to a new array, so neither server overwrites the other's entries.
 	c.log.entries = r.log.entries[:len(r.log.entries):len(r.log.entries)]
 	c.configurations = slices.Clone(r.configurations)
 	if r.candidate != nil {

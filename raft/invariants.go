@@ -5,8 +5,8 @@ import "fmt"
 // This file checks the server's invariants after each batch of inputs, in production too. A first
 // reading can skip it. A violation panics, because a server that continued could corrupt the others.
 
-// assert panics unless ok is true. Go allocates the arguments on the heap even if ok is true. To
-// avoid that cost, hot paths test the condition themselves and call the function broken.
+// assert panics unless ok is true. Hot paths use an if statement and the function broken instead,
+// because a call of assert allocates its args on the heap even if ok is true.
 func assert(ok bool, format string, args ...any) {
 	if !ok {
 		broken(format, args...)
@@ -18,7 +18,8 @@ func broken(format string, args ...any) {
 	panic("raft: " + fmt.Sprintf(format, args...))
 }
 
-// checkedState holds the fields that checkTransition compares from one batch to the next.
+// checkedState is a copy of some of the server's fields. checkTransition compares two successive
+// copies, for example to check that the term never decreases.
 type checkedState struct {
 	term        Term
 	vote        NodeID
@@ -102,7 +103,8 @@ func (r *Raft) checkLeader() {
 	}
 }
 
-// checkProgress checks the invariants that are listed at the type progress.
+// checkProgress panics if the leader's record of one follower is inconsistent. The comment on the
+// type progress lists the invariants.
 func (r *Raft) checkProgress(id NodeID, p *progress) {
 	switch {
 	case p.matchIndex >= p.nextIndex:

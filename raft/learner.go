@@ -46,16 +46,17 @@ type catchUp struct {
 	done       bool  // whether the learner had caught up at the end of the last round
 }
 
-// trackCatchUp ends a learner's round if the learner has stored that round's entries.
+// trackCatchUp checks whether a learner has stored the log up to catchUp.roundEnd. If so, it
+// records whether the learner has caught up with the leader, and starts the next catch-up round.
 func (r *Raft) trackCatchUp(p *progress) {
 	if p.matchIndex < p.catchUp.roundEnd {
 		return
 	}
-	// The thesis calls a round short if it takes less than one election timeout. The limit here is
-	// higher, because on a slow link no round is that fast.
+	// A learner has caught up if its round was short. The thesis allows one election timeout. This
+	// code allows several, because on a slow link every round takes longer than one.
 	wasShort := p.catchUp.roundTicks < quorumTimeouts*r.cfg.ElectionTicks
-	// A learner that has the whole log has caught up, even if its round was long. Waiting for a
-	// short round could take forever, because an idle leader has nothing more to send.
+	// A learner with the whole log has also caught up, however long its round took. An idle leader
+	// has nothing more to send, so a shorter round might never come.
 	hasWholeLog := p.matchIndex == r.log.lastIndex()
 	p.catchUp = catchUp{roundEnd: r.log.lastIndex(), done: wasShort || hasWholeLog}
 }

@@ -7,10 +7,9 @@ package raft
 // votes. A majority that relies on such a server could lose committed entries.
 //
 // Heartbeats reveal the loss. A heartbeat's PrevLogIndex names an entry that the follower has
-// already acknowledged in this term (see sendHeartbeat). The current leader has that entry too, so
-// the follower had no reason to delete it. So a follower rejects a heartbeat of its current term
-// only if it has lost entries. Both sides notice the rejection, and from then on the follower
-// counts toward no quorum.
+// already acknowledged to this leader (see sendHeartbeat). So a heartbeat fails the consistency
+// check only if the follower has lost that entry. Both sides notice the failure, and from then on
+// the follower counts toward no quorum.
 
 // detectLostEntries is called on a follower when a request fails the consistency check. If the
 // request is a heartbeat, the follower has lost entries. From then on, the follower neither votes
@@ -23,9 +22,9 @@ func (r *Raft) detectLostEntries(a AppendEntriesArgs) {
 	}
 }
 
-// excludeFollower is called on the leader when a follower has rejected a heartbeat. The leader
-// ignores all further replies from that follower (see progressOf). It keeps sending heartbeats,
-// because a follower that restarts forgets its loss and must detect it again.
+// excludeFollower stops counting a follower toward any quorum. The leader calls it when the
+// follower has rejected a heartbeat, and ignores the follower's later replies (see progressOf). The
+// leader still sends heartbeats, so that the follower detects its loss again after a restart.
 func (r *Raft) excludeFollower(from NodeID, p *progress) {
 	p.lostEntries = true
 	p.catchUp.done = false

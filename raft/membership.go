@@ -19,9 +19,9 @@ func (s Snapshot) configurationAt() configurationAt {
 	return configurationAt{index: s.ConfigurationIndex, Configuration: s.Configuration}
 }
 
-// Bootstrap returns the first Save of a new cluster. Every founding member must store the same
-// Save. The Save has one entry, of term 1: a configuration that lists the founding members as
-// voters.
+// Bootstrap returns what each founding member of a new cluster must write to its disk before it
+// starts. The result has one log entry, of term 1: a configuration that lists the founding members
+// as voters. Every founding member must pass the same members.
 func Bootstrap(members ...Member) Save {
 	var c Configuration
 	for _, m := range members {
@@ -66,7 +66,8 @@ func (r *Raft) useAndTraceConfigurations(entries []Entry) {
 	}
 }
 
-// useConfigurations switches to the configurations among the entries that were just appended.
+// useConfigurations adds to r.configurations every configuration among the given log entries. The
+// last configuration added becomes the configuration in use.
 func (r *Raft) useConfigurations(entries []Entry) {
 	for _, e := range entries {
 		if e.Kind != EntryConfiguration {
@@ -96,8 +97,8 @@ func (r *Raft) traceDroppedConfigurations(from Index) {
 	}
 }
 
-// forgetOldConfigurations forgets the configurations before the newest committed one. No truncation
-// can make the server fall back to them.
+// forgetOldConfigurations forgets every configuration that is older than the newest committed
+// configuration. A committed entry is never truncated, so the server cannot need them again.
 func (r *Raft) forgetOldConfigurations() {
 	newestCommitted := 0
 	for k, c := range r.configurations {
@@ -119,10 +120,9 @@ func (r *Raft) mayChangeConfiguration() bool {
 	if r.ConfigurationIndex() > r.commitIndex {
 		return false
 	}
-	// An earlier leader may have begun a change that this leader has never seen. So this leader
-	// first commits an entry of its own term, after which the unseen change can never be committed.
-	// Otherwise the two leaders could change the same configuration in different ways, and the
-	// majorities of the two results might not overlap (Ongaro, raft-dev, 2015).
+	// Wait until this leader has committed an entry of its own term. An earlier leader may have
+	// left an uncommitted change on other servers, and that commit rules the change out. Two
+	// competing changes could have majorities that do not overlap (Ongaro, raft-dev, 2015).
 	if !r.committedInTerm() {
 		return false
 	}
@@ -135,9 +135,9 @@ func (r *Raft) appendConfiguration(c Configuration) {
 	r.updatePeers()
 }
 
-// updatePeers rebuilds the leader's list of followers from the method Contacts. It forgets the
-// progress of a removed server. If that server is added again, it gets a new progress, because its
-// old acknowledgments may no longer hold (etcd-io/raft#349).
+// updatePeers rebuilds the leader's list of followers after a configuration change. It forgets the
+// matchIndex and all other progress of a removed server. That server may have lost its log by the
+// time it is added again (etcd-io/raft#349).
 func (r *Raft) updatePeers() {
 	oldPeers := r.leader.peers
 	r.leader.peers = map[NodeID]*progress{}
@@ -148,19 +148,20 @@ func (r *Raft) updatePeers() {
 		}
 		p := oldPeers[m.ID]
 		if p == nil {
-			p = r.newProgress(r.log.lastIndex()) // The first probe carries the new configuration.
+			p = r.newProgress(r.log.lastIndex()) // Start by sending the new configuration's entry.
 		}
-		// Send the change without delay. A server that is being removed must get it before the
-		// commit, because the leader then stops sending to that server.
+		// Send the new configuration at once, without waiting for a larger batch. A server that is
+		// being removed must receive it quickly: once the removal is committed, the leader stops
+		// sending to that server.
 		p.flow.batchIsDue = true
 		r.addPeer(m, p)
 	}
 }
 
-// configurationEntry returns the index and the term of the current configuration's entry.
-// AddLearner and RaiseVersion return them if the requested change is already in the log. If the log
-// has discarded the entry, the term is that of the log's base. That is harmless, because the entry
-// is already applied.
+// configurationEntry returns the index and the term of the current configuration's entry, so that a
+// caller can wait for the entry to be applied. If a snapshot has replaced the entry, it returns the
+// term of the last discarded entry instead. The configuration is already applied in that case, so
+// the term does not matter.
 func (r *Raft) configurationEntry() (Index, Term) {
 	index := r.ConfigurationIndex()
 	return index, r.log.term(max(index, r.log.base))

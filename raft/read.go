@@ -22,8 +22,8 @@ type readRounds struct {
 // that was acknowledged before this call. A later Effects returns the index in a ReadState with the
 // same id. There is no result if this server stops leading first.
 //
-// A read never joins the active round. That round recorded its index earlier, and a write may have
-// been acknowledged since.
+// The read waits for the next round of heartbeats, even if a round is in progress. The round in
+// progress recorded commitIndex before this call, and may miss a newer write.
 func (r *Raft) ReadIndex(id uint64) error {
 	if r.state != Leader {
 		return ErrNotLeader
@@ -35,8 +35,9 @@ func (r *Raft) ReadIndex(id uint64) error {
 	return nil
 }
 
-// confirmReads finishes the active round if it can, and starts the next. It loops for the sake of a
-// cluster with one voter, where a round can finish as soon as it starts.
+// confirmReads finishes the active round of heartbeats if a majority has replied. It then starts a
+// new round if reads are waiting. It loops because, with only one voter, the new round finishes at
+// once.
 func (r *Raft) confirmReads() {
 	q := &r.leader.reads
 	for q.active || len(q.waiting) > 0 {
@@ -69,12 +70,13 @@ func (r *Raft) startReadRound() bool {
 	return true
 }
 
-// maxHeartbeatsInFlight keeps the heartbeats of read rounds from piling up on a slow link.
+// maxHeartbeatsInFlight is the number of unanswered heartbeats at which read rounds stop sending to
+// a follower. The limit keeps heartbeats from piling up on a slow link.
 const maxHeartbeatsInFlight = 16
 
 // sendReadRound sends the heartbeats of a new round. It skips a follower that has too many
-// heartbeats in flight. That follower can still acknowledge the round, because every later
-// AppendEntries carries the round's number too.
+// unanswered heartbeats. That follower's reply to any later AppendEntries counts for the round
+// instead.
 func (r *Raft) sendReadRound() {
 	for _, m := range r.leader.receivers {
 		p := r.leader.peers[m.ID]

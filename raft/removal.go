@@ -5,7 +5,7 @@ package raft
 //
 // The leader appends a configuration without the server. Until that entry is committed, the leader
 // keeps replicating to the server, so that the server's own log usually shows the removal. A leader
-// that removes itself keeps leading until then, but does not count itself in majorities.
+// that removes itself keeps leading until the commit, but does not count itself in majorities.
 
 // RemoveServer removes a server from the cluster. It returns the index and the term of the new
 // configuration's entry. The removal is complete when that entry is applied.
@@ -13,8 +13,9 @@ func (r *Raft) RemoveServer(id NodeID) (Index, Term, error) {
 	if r.state != Leader {
 		return 0, 0, ErrNotLeader
 	}
-	// Check this before the membership, so that ErrUnknownMember means that the removal is
-	// committed. An operator who gets that error may safely wipe the server.
+	// Return ErrConfigurationBusy while an earlier change is uncommitted, even if id is not a
+	// member. That way, ErrUnknownMember below means that the server's removal is committed, and an
+	// operator may safely wipe the server.
 	if !r.mayChangeConfiguration() {
 		return 0, 0, ErrConfigurationBusy
 	}
@@ -30,13 +31,12 @@ func (r *Raft) RemoveServer(id NodeID) (Index, Term, error) {
 	return r.ConfigurationIndex(), r.currentTerm, nil
 }
 
-// stepDownIfRemoved ends the leadership of a server that is not a voter: "the leader steps down
-// […] once it has committed the Cnew log entry" (§6). If it stepped down earlier, the change could
-// be lost.
+// stepDownIfRemoved makes a leader step down if it is no longer a voter: "the leader steps down […]
+// once it has committed the Cnew log entry" (§6). Cnew is the configuration that removes the
+// leader, and could be lost if the leader stepped down earlier.
 //
-// A learner can win an election in rare cases (see mayCampaign), and then steps down here too. It
-// first commits an entry of its term. From then on, the voters have logs that are recent enough to
-// win an election.
+// In rare cases, a learner (a member without a vote) wins an election: see mayCampaign. Such a
+// leader steps down here too, once it has committed an entry of its own term.
 func (r *Raft) stepDownIfRemoved() {
 	if r.Configuration().IsVoter(r.cfg.ID) {
 		return
@@ -45,7 +45,8 @@ func (r *Raft) stepDownIfRemoved() {
 	if hasUncommittedChange || !r.committedInTerm() {
 		return
 	}
-	// A voter that has the whole log can take over without waiting for an election timeout.
+	// Ask a voter that has the whole log to start an election now, if there is such a voter. This
+	// saves the cluster from waiting for an election timeout.
 	to := r.successor()
 	if to != nobody && r.leader.peers[to].matchIndex == r.log.lastIndex() {
 		r.sendTimeoutNow(to)
@@ -58,8 +59,8 @@ func (r *Raft) stepDownIfRemoved() {
 // configuration and, on the leader, a server whose removal is not committed yet.
 func (r *Raft) Contacts() Configuration {
 	c := r.Configuration()
-	// A leader contacts a leaving server only if this leader began the removal. A new leader begins
-	// none until it has committed an entry of its term.
+	// Add the servers that this leader is removing. committedInTerm excludes a removal that an
+	// earlier leader began: such a removal is committed by the time committedInTerm is true.
 	if r.state == Leader && r.committedInTerm() {
 		for _, m := range r.leaving() {
 			c = c.with(m)

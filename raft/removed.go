@@ -5,16 +5,16 @@ import "slices"
 // This file lets a server find out that it was removed, so that it stops starting elections. A
 // first reading can skip it.
 //
-// The server's own log is often not enough. A server that was running has received the
-// configuration that removes it. But it does not learn that this configuration is committed,
-// because the leader then stops sending to it. A server that was down still finds itself listed as
-// a member. In both cases, the server hears from no leader and sends RequestVote RPCs, and the
-// voters' replies report the removal.
+// A removed server often cannot tell from its own log. If it was running, it has the configuration
+// that removes it, but the leader stops sending before announcing the commit. If it was down, its
+// log still lists it as a member. In both cases, the server times out and sends RequestVote RPCs.
+// The voters' replies tell the server that it was removed.
 
-// ownMembership is what a server knows about its own membership in addition to its configurations.
+// ownMembership holds the facts about this server's own membership that r.configurations does not
+// show.
 type ownMembership struct {
-	// reportedRemoval is 0 unless a voter has reported that this server was removed. It is then the
-	// index of a committed configuration without this server.
+	// reportedRemoval is the index of a committed configuration that excludes this server, as
+	// reported in a voter's RequestVote reply. It is 0 if no voter has reported a removal.
 	reportedRemoval Index
 	// wasAdded is set if any configuration in the log or the snapshot has included this server. It
 	// distinguishes a removed server from a server that has not been added yet.
@@ -22,20 +22,22 @@ type ownMembership struct {
 	// wasUpToDateMember is set if this server has been a member with an up-to-date log since it
 	// started. Only Status uses it.
 	wasUpToDateMember bool
-	// blocksCandidate is set if this server, while not a voter, has rejected a candidate whose log
-	// was outdated. The candidate may be unable to win without this server's vote. So mayCampaign
-	// lets this server start an election itself.
+	// blocksCandidate is set if this server is not a voter, and has rejected a candidate whose log
+	// was behind its own. The candidate may count this server as a voter, and be unable to win
+	// without it. To break that deadlock, mayCampaign lets this server start an election.
 	blocksCandidate bool
 }
 
-// recordLeaderContact records that a leader is replicating to this server. So the cluster still
-// includes this server, and needs no election.
+// recordLeaderContact is called when this server hears from a leader. It clears reportedRemoval,
+// because a leader sends only to servers in its cluster. It clears blocksCandidate, because no
+// election is needed.
 func (m *ownMembership) recordLeaderContact() {
 	m.reportedRemoval = 0
 	m.blocksCandidate = false
 }
 
-// recordIfAdded records whether the new configuration c includes this server.
+// recordIfAdded sets wasAdded and forgets any reported removal, if the new configuration c includes
+// this server.
 func (r *Raft) recordIfAdded(c Configuration) {
 	if c.isMember(r.cfg.ID) {
 		r.membership.wasAdded = true
@@ -43,9 +45,8 @@ func (r *Raft) recordIfAdded(c Configuration) {
 	}
 }
 
-// recordUpToDate is called when this server has every committed entry, and records whether the
-// server is a member. Until then, its configuration cannot be trusted: the server may have been
-// removed while it was down.
+// recordUpToDate sets wasUpToDateMember if this server is a member. Call it only when the server
+// has every committed entry. A log that is behind may lack the entry that removed the server.
 func (r *Raft) recordUpToDate() {
 	if !r.membership.wasUpToDateMember {
 		r.membership.wasUpToDateMember = r.Configuration().isMember(r.cfg.ID)
@@ -84,7 +85,8 @@ func (r *Raft) removalInLog() Index {
 // enough to win (thesis §4.2.2, cowsql/raft#150):
 //
 //   - A voter whose removal is not yet committed may campaign.
-//   - A learner may campaign if its log keeps another candidate from winning.
+//   - A learner (a member without a vote) may campaign after it has rejected a candidate whose log
+//     was behind its own: see blocksCandidate.
 func (r *Raft) mayCampaign() bool {
 	if r.lostEntries || r.RemovedAt() > 0 {
 		return false
@@ -102,8 +104,9 @@ func (r *Raft) mayCampaign() bool {
 
 // --- Asking the voters ---
 
-// askWhetherRemoved is called on a server that hears from no leader but may not campaign. It sends
-// pre-vote requests only to learn from the replies whether it was removed, and counts no votes.
+// askWhetherRemoved asks the voters whether this server was removed. It is called when the server
+// hears from no leader but may not start an election. It sends pre-vote requests (thesis §9.6),
+// because their replies report a removal and the requests change no voter's term.
 func (r *Raft) askWhetherRemoved() {
 	if r.RemovedAt() > 0 || r.currentTerm >= MaxTerm {
 		return
@@ -111,23 +114,23 @@ func (r *Raft) askWhetherRemoved() {
 	r.requestPreVotes()
 }
 
-// believesRemoval reports whether this server should accept a voter's claim that it was removed.
-// The claim may be out of date, because a later configuration can add a server again.
+// believesRemoval reports whether a voter's reply proves that this server was removed. The reply
+// may be out of date, because a later configuration can add the server again.
 func (r *Raft) believesRemoval(rep RequestVoteReply) bool {
 	if rep.RemovedAt == 0 {
 		return false
 	}
 	if rep.RemovedAt < r.configurations[0].index {
-		return false // This server knows a committed configuration that is newer than the voter's.
+		return false // The reply is out of date: a newer configuration is committed.
 	}
 	for k, next := range r.configurations[1:] {
 		if r.configurations[k].index == rep.RemovedAt {
-			// The log has a configuration after the reported removal, which may add this server
-			// again. Believe the removal only if that later configuration can never be committed.
-			// The terms show this. Suppose that the voter has committed an entry of a higher term.
-			// Terms never decrease along a log, so the later configuration would have to come
-			// before that entry, and the voter would know it. Indexes would prove nothing, because
-			// a leader that was cut off can append entries at any index.
+			// next follows the reported removal, and may add this server again. So believe the
+			// removal only if next can never be committed.
+			//
+			// For example, next has term 3, and the voter has committed an entry of term 4. A
+			// committed next would come before that entry, so the voter would have reported next or
+			// a later configuration. The voter did not, so next is lost.
 			return r.log.term(next.index) < rep.CommitTerm
 		}
 	}
@@ -147,7 +150,7 @@ func (r *Raft) acceptRemoval(reporter NodeID, index Index) {
 // --- The voter's replies ---
 
 // rejectCandidate builds the reply to a candidate that does not get this server's vote. It also
-// records whether this server may have to campaign in the candidate's place.
+// sets blocksCandidate if this server may not campaign but has a newer log than the candidate.
 func (r *Raft) rejectCandidate(a RequestVoteArgs) RequestVoteReply {
 	if !r.mayCampaign() && !r.isUpToDate(a) {
 		r.membership.blocksCandidate = true

@@ -25,13 +25,13 @@ func (r *Raft) NextSnapshot() (s Snapshot, logBytes int, ok bool) {
 	}
 	c := r.configurations[0]
 	if c.index > r.lastApplied {
-		// A snapshot must hold the configuration as of lastApplied. But even c, the oldest
-		// configuration that this server still keeps, is newer than lastApplied.
+		// Wait until c is applied. A snapshot must include the configuration that was in use at
+		// lastApplied, and this server has already forgotten the configurations before c.
 		return Snapshot{}, 0, false
 	}
 	if r.RemovedAt() != 0 {
-		// A removed server takes no snapshot. After a restart, it needs its log to see that it was
-		// once a member. Without the log, it would look like a server that has not been added yet.
+		// A removed server takes no snapshot, because only its log shows that it was once a member.
+		// Without the log, a restart would make it look like a server that is waiting to be added.
 		return Snapshot{}, 0, false
 	}
 	s = Snapshot{
@@ -43,10 +43,12 @@ func (r *Raft) NextSnapshot() (s Snapshot, logBytes int, ok bool) {
 	return s, r.appliedBytes, true
 }
 
-// Compact tells the server that its state machine has finished the snapshot s. The server discards
-// the entries that the snapshot covers, but keeps the last Config.TrailingBytes of them. The next
-// Save makes the change durable. If a leader has sent a newer snapshot in the meantime, Compact
-// does nothing and returns false (hashicorp/raft#248).
+// Compact is called when the state machine has finished writing the snapshot s. It discards the log
+// entries that s covers, except for the last Config.TrailingBytes of them. The next Effects.Save
+// writes this change to disk.
+//
+// If a leader has sent a newer snapshot in the meantime, Compact does nothing and returns false
+// (hashicorp/raft#248).
 func (r *Raft) Compact(s Snapshot) bool {
 	if s.Index <= r.snapshot.Index {
 		return false

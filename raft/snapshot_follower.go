@@ -4,11 +4,12 @@ package raft
 //
 // HandleInstallSnapshot accepts the chunks in order, and package replica writes them to a file.
 // When the file is complete and verified, the replica calls FinishSnapshot to install the snapshot.
+//
+// The log's base is the index of the last entry that was discarded in favor of a snapshot.
 
-// incomingSnapshot is the snapshot that a leader is sending to this server. The sending leader's
-// term and the snapshot's index identify the file, so that chunks of two files cannot mix
-// (camunda#8381). The index alone would not do, because two leaders may have different files for
-// the same index.
+// incomingSnapshot is the snapshot that a leader is sending to this server. The fields term and
+// index together identify the snapshot's file. Two leaders may have different files for the same
+// index, and chunks of different files must not mix (camunda#8381).
 type incomingSnapshot struct {
 	term   Term   // the term of the leader that sends the file
 	index  Index  // the snapshot's lastIncludedIndex
@@ -29,8 +30,8 @@ func (r *Raft) HandleInstallSnapshot(a InstallSnapshotArgs) (rep InstallSnapshot
 	}
 	r.follow(a.Term, a.LeaderID)
 	if a.LastIncludedIndex <= r.commitIndex {
-		// This server already has everything in the snapshot. Installing it would undo newer
-		// entries (camunda#6092).
+		// Reply Installed without storing the chunk, because this server already has everything in
+		// the snapshot. Installing the snapshot would undo newer entries (camunda#6092).
 		return InstallSnapshotReply{Term: r.currentTerm, Installed: true}, false
 	}
 	in := &r.incoming
@@ -71,10 +72,10 @@ func (r *Raft) receivedSoFar() Transferred {
 
 // --- Installing a snapshot ---
 
-// FinishSnapshot tells the server that a received snapshot is complete, durable and valid. It
-// returns false if the server has no use for the snapshot any more. If it returns true, the next
-// Save carries the snapshot, and the caller must follow rule 8 of Figure 13: "reset state machine
-// using snapshot contents".
+// FinishSnapshot installs a received snapshot, whose file must be complete, durable and valid. It
+// returns false if the server no longer needs the snapshot. If it returns true, the caller must
+// follow rule 8 of Figure 13: "reset state machine using snapshot contents". The next Effects.Save
+// records the snapshot on disk.
 func (r *Raft) FinishSnapshot(s Snapshot) bool {
 	if r.incoming.index <= s.Index {
 		r.incoming = incomingSnapshot{}
@@ -88,8 +89,8 @@ func (r *Raft) FinishSnapshot(s Snapshot) bool {
 		return false
 	}
 	r.appliedBytes = 0
-	// A candidate ends its election if the snapshot has replaced its log, because its vote requests
-	// described the old log. It also ends its election if it has been removed from the cluster.
+	// End this server's election, if it is running one, in two cases. Either the snapshot has
+	// replaced the log that the vote requests described, or the server has been removed.
 	if r.state != Follower && (!keepsLog || r.RemovedAt() > 0) {
 		r.becomeFollower(nobody)
 	}
@@ -121,7 +122,7 @@ func (r *Raft) installSnapshot(s Snapshot) bool {
 }
 
 // adoptConfiguration follows the end of rule 8 of Figure 13: "load snapshot's cluster
-// configuration". Later configurations remain if their entries are still in the log.
+// configuration". It also keeps any configurations that the log holds after the snapshot.
 func (r *Raft) adoptConfiguration(s Snapshot) {
 	configurations := []configurationAt{s.configurationAt()}
 	for _, c := range r.configurations {
@@ -136,8 +137,9 @@ func (r *Raft) adoptConfiguration(s Snapshot) {
 
 // --- AppendEntries on a compacted log ---
 
-// skipCoveredEntries returns the request without its entries at or below the log's base. isCovered
-// is true if the whole request lies below the base. Such a request needs no consistency check.
+// skipCoveredEntries returns the request without the entries that this server has already replaced
+// with a snapshot. isCovered is true if the request ends before the log's base. The caller can then
+// reply with success at once.
 func (r *Raft) skipCoveredEntries(a AppendEntriesArgs) (rest AppendEntriesArgs, isCovered bool) {
 	r.checkAgainstBase(a)
 	rest = r.aboveBase(a)
@@ -145,8 +147,8 @@ func (r *Raft) skipCoveredEntries(a AppendEntriesArgs) (rest AppendEntriesArgs, 
 }
 
 // aboveBase strips from a request the entries at or below the log's base. Those entries are
-// committed, so they are the same in every leader's log and need no consistency check. If the
-// follower rejected them, the leader would keep sending earlier entries (scylladb#9552).
+// committed, so they match the leader's log without a consistency check. Rejecting the request
+// instead would only make the leader retry with even older entries (scylladb#9552).
 func (r *Raft) aboveBase(a AppendEntriesArgs) AppendEntriesArgs {
 	if a.PrevLogIndex >= r.log.base {
 		return a

@@ -6,7 +6,7 @@ package raft
 // A follower needs a snapshot when "the leader has already discarded the next log entry that it
 // needs to send" (§7). The leader sends one chunk at a time, and each reply names the offset that
 // the follower needs next. After the last chunk, the leader asks once per heartbeat whether the
-// follower has installed the snapshot. Then it probes with the entry after the snapshot.
+// follower has installed the snapshot. Then AppendEntries resumes after the snapshot.
 
 // outgoingSnapshot is the snapshot that the leader is sending to one follower.
 type outgoingSnapshot struct {
@@ -20,13 +20,13 @@ type outgoingSnapshot struct {
 	backoffHeartbeats int
 }
 
-// maxRestartDoublings limits the backoff to 127 heartbeats, or about six seconds by default.
+// maxRestartDoublings limits how often backoffHeartbeats doubles for a follower that keeps losing
+// chunks. The longest wait is 127 heartbeats, or about six seconds by default.
 const maxRestartDoublings = 7
 
-// continueAt moves to the offset that the follower needs. If that offset is lower than before, the
-// follower has lost chunks. A single loss may be due to a reboot, but repeated losses suggest a
-// full or broken disk. So the backoff doubles with each loss, which keeps the leader from resending
-// the snapshot in a tight loop.
+// continueAt records the offset that the follower needs next. A lower offset than before means that
+// the follower has lost chunks. The leader resends at once after the first loss, and waits 1, 3, 7,
+// … heartbeats after later losses, because the follower's disk may be full or broken.
 func (s *outgoingSnapshot) continueAt(offset, size uint64) {
 	if offset < s.offset {
 		s.backoffHeartbeats = 1<<min(s.restarts, maxRestartDoublings) - 1
@@ -36,9 +36,9 @@ func (s *outgoingSnapshot) continueAt(offset, size uint64) {
 	s.size = size
 }
 
-// sendSnapshot sends a follower the next chunk of the leader's snapshot. If the leader has taken a
-// newer snapshot since the previous chunk, it starts over. Flow control delays only the chunks
-// after the first.
+// sendSnapshot sends a follower the next chunk of the leader's snapshot, unless flow control says
+// to wait. If the leader has taken a newer snapshot since the previous chunk, sendSnapshot starts
+// over with the newer snapshot.
 func (r *Raft) sendSnapshot(to NodeID, p *progress) {
 	if p.mode != snapshotMode || p.snapshot.index < r.snapshot.Index {
 		r.startSnapshot(p)
@@ -47,7 +47,7 @@ func (r *Raft) sendSnapshot(to NodeID, p *progress) {
 		return
 	}
 	if r.disk.durableSnapshot < r.snapshot.Index {
-		return // The snapshot's file can be read only once its Save is durable.
+		return // Send nothing until the leader's own snapshot is safely on disk.
 	}
 	p.flow.inflight++
 	r.send(Call{To: to, InstallSnapshot: &InstallSnapshotArgs{
@@ -80,7 +80,8 @@ func (r *Raft) HandleInstallSnapshotReply(from NodeID, a InstallSnapshotArgs, re
 	if storedChunk {
 		p.stall.restart()
 	}
-	// If the follower has rejected the chunk or is busy installing, wait for the next heartbeat.
+	// Pause until the next heartbeat if the follower has rejected the chunk, or if it has every
+	// chunk and is busy installing the snapshot.
 	isInstalling := rep.Offset >= a.Size
 	p.flow.paused = !storedChunk || isInstalling
 	p.snapshot.continueAt(min(rep.Offset, a.Size), a.Size)
@@ -91,10 +92,11 @@ func (p *progress) awaitsChunkReply(a InstallSnapshotArgs) bool {
 	return p.mode == snapshotMode && a.Session == p.epoch
 }
 
-// handleInstalled leaves snapshotMode when the follower has everything that the snapshot covers.
+// handleInstalled handles a follower's reply that it has everything in the snapshot. The leader
+// goes back to sending log entries to that follower.
 func (r *Raft) handleInstalled(from NodeID, p *progress, a InstallSnapshotArgs) {
-	// The next call of probeFrom would set the mode too. It is set here because students of the
-	// course ("make learn") write their own r.installed, and need not know about modes.
+	// Leave snapshotMode. r.installed below does so too, but the course ("make learn") replaces
+	// r.installed with a student's version, which need not know about modes.
 	p.mode = probeMode
 	p.stall.restart()
 	r.installed(p, a)

@@ -3,10 +3,9 @@ package raft
 // This file replaces a leader that still sends heartbeats but cannot do its work. The paper does
 // not cover this, and a first reading can skip it.
 //
-// A heartbeat needs no disk. So a majority can keep replying to the leader although hung disks
-// prevent every commit. The followers keep hearing from the leader, so they ignore all candidates.
-// Then no election takes place, even if healthy voters could form a majority without this leader
-// (databendlabs/openraft#2080). There are two remedies:
+// Heartbeats need no disk, so they continue even if hung disks prevent every commit. Followers that
+// hear heartbeats ignore all candidates. So the leader stays in place, even if the healthy voters
+// could form a majority without it (databendlabs/openraft#2080). There are two remedies:
 //
 //   - A leader whose own disk hangs transfers its leadership (DiskSilent).
 //   - A leader that cannot commit steps down, if another leader might do better (isStalled).
@@ -15,16 +14,18 @@ const (
 	// hungTimeouts is how long a leader waits for its own disk before it transfers its leadership.
 	// The unit is election timeouts.
 	hungTimeouts = 10
-	// stallTimeouts is the number of election timeouts that a voter may take to store something.
-	// It exceeds hungTimeouts so that a leadership transfer, which is less disruptive, comes first.
+	// stallTimeouts is how long a voter may go without storing new entries before the leader counts
+	// it as stalled. The unit is election timeouts. It exceeds hungTimeouts, so that a leader with
+	// a hung disk tries a leadership transfer before it steps down.
 	stallTimeouts = 2 * hungTimeouts
 )
 
 // --- A hung disk on the leader ---
 
-// DiskSilent tells the server for how many ticks it has been waiting for its disk. A leader with a
-// hung disk can neither send snapshots nor add its own copy of an entry to a majority. It transfers
-// its leadership if the other voters can do without it.
+// DiskSilent tells the server for how many ticks it has been waiting for its disk. After
+// hungTimeouts election timeouts, a leader transfers its leadership, provided that a majority of
+// the voters is responsive without it. A leader with a hung disk can neither store entries nor send
+// snapshots.
 func (r *Raft) DiskSilent(ticks int) {
 	if r.state != Leader {
 		return
@@ -33,8 +34,8 @@ func (r *Raft) DiskSilent(ticks int) {
 	if r.leader.transfer != nil || ticks < hungTimeouts*r.cfg.ElectionTicks {
 		return
 	}
-	// The successor must already have every entry that is durable on the leader. Otherwise it might
-	// need a snapshot, which the hung disk cannot provide.
+	// Transfer only to a voter that already has every entry on the leader's disk. A voter that is
+	// further behind might need a snapshot, which the hung disk cannot provide.
 	to := r.successor()
 	if to == nobody || r.leader.peers[to].matchIndex < r.disk.durableIndex {
 		return
@@ -55,9 +56,11 @@ type stallDetector struct {
 	// waitTicks is how long the leader has waited for the follower to reply to entries or to store
 	// a snapshot chunk.
 	waitTicks int
-	// requestFailed is set if a request with entries or a chunk has failed during that wait.
+	// requestFailed is set if a request with entries or a snapshot chunk has failed since waitTicks
+	// was last reset.
 	requestFailed bool
-	// lastLargeIndex is the last entry of the newest request that exceeded smallBatchBytes.
+	// lastLargeIndex is the index of the last entry in the most recent large request to the
+	// follower. A request is large if its entries exceed smallBatchBytes.
 	lastLargeIndex Index
 }
 
@@ -73,8 +76,8 @@ func (d *stallDetector) recordRequest(a AppendEntriesArgs) {
 	}
 }
 
-// tickStall advances a follower's stallDetector. The wait counts only while the follower lacks
-// entries and replies to heartbeats.
+// tickStall adds one tick to the time that the leader has waited for a follower to store entries.
+// It resets that time if the follower has the whole log, or has stopped replying altogether.
 func (r *Raft) tickStall(p *progress) {
 	p.stall.waitTicks++
 	if p.matchIndex == r.log.lastIndex() || !r.repliedWithin(quorumTimeouts, p) {
@@ -82,9 +85,9 @@ func (r *Raft) tickStall(p *progress) {
 	}
 }
 
-// isStalled reports whether the leader must step down because it cannot commit. The leader steps
-// down only if the other voters might form a working majority. Otherwise an election would not
-// help, and would interrupt reads.
+// isStalled reports whether the leader must step down because it cannot commit. Two things must
+// hold: no majority is storing the leader's entries, and the other voters might form a working
+// majority. If they cannot, an election would not help, and would only interrupt reads.
 func (r *Raft) isStalled() bool {
 	if r.cfg.NoCheckQuorum || r.commitIndex >= r.log.lastIndex() {
 		return false
@@ -110,8 +113,9 @@ func (r *Raft) ownDiskWorks() bool {
 	return r.leader.diskSilentTicks < stallTimeouts*r.cfg.ElectionTicks
 }
 
-// isReceivingLargeRequest reports whether a large request is on its way to a follower. Such a
-// request needs no time limit here, because the transport fails it once its bytes stop arriving.
+// isReceivingLargeRequest reports whether a large batch of entries or a snapshot chunk is on its
+// way to a follower. The follower does not count as stalled meanwhile, however slow the link. If
+// the bytes stop arriving, the transport reports the request as failed.
 func (r *Raft) isReceivingLargeRequest(p *progress) bool {
 	if p.flow.inflight == 0 || p.stall.requestFailed {
 		return false
@@ -132,8 +136,8 @@ func (r *Raft) mightWorkWithAnotherLeader(voter NodeID) bool {
 	case !r.repliedWithin(quorumTimeouts, p):
 		return true // Perhaps only the voter's link to this leader is down.
 	case p.mode == snapshotMode:
-		return p.stall.requestFailed || !r.ownDiskWorks() // The fault may be the sender's.
+		return p.stall.requestFailed || !r.ownDiskWorks() // This leader may be at fault.
 	default:
-		return p.matchIndex > r.commitIndex // The voter has stored entries that the others have not.
+		return p.matchIndex > r.commitIndex // The voter is ahead of the stalled majority.
 	}
 }

@@ -16,12 +16,12 @@ const (
 	RuleTimeout        Rule = "Followers 2"       // the election timer expired: convert to candidate (§5.2)
 	RuleCampaign       Rule = "Candidates 1"      // start an election (§5.2)
 	RuleWonElection    Rule = "Candidates 2"      // a majority voted: become leader (§5.2)
-	RuleLostElection   Rule = "Candidates 3"      // the term has a leader: convert to follower (§5.2)
+	RuleLostElection   Rule = "Candidates 3"      // another server won this term: convert to follower (§5.2)
 	RuleElectionFailed Rule = "Candidates 4"      // no majority in time: start a new election (§5.2)
 	RulePropose        Rule = "Leaders 2"         // append a client's command (§5.3)
 	RuleMatch          Rule = "Leaders 3 success" // a follower stored entries: raise matchIndex (§5.3)
 	RuleBacktrack      Rule = "Leaders 3 failure" // a follower's log differs: lower nextIndex (§5.3)
-	RuleCommit         Rule = "Leaders 4"         // a majority has an entry of this term (§5.3, §5.4.2)
+	RuleCommit         Rule = "Leaders 4"         // a majority has an entry of the current term: commit it (§5.3, §5.4.2)
 
 	// Figure 2, "RequestVote RPC" and "AppendEntries RPC".
 	RuleVoteStaleTerm  Rule = "RequestVote 1"         // reject a candidate of an older term (§5.1)
@@ -33,14 +33,14 @@ const (
 	RuleAppend         Rule = "AppendEntries 4"       // append the new entries (§5.3)
 	RuleFollowCommit   Rule = "AppendEntries 5"       // advance commitIndex to the leader's (§5.3)
 
-	// Elections and leaders, beyond Figure 2.
+	// Rules for elections and leaders that are not in Figure 2.
 	RulePreVote        Rule = "pre-vote"         // ask whether an election could be won (thesis §9.6)
-	RulePreVoteGranted Rule = "pre-vote granted" // the candidate would get this vote (thesis §9.6)
-	RulePreVoteRefused Rule = "pre-vote refused" // the candidate would not get this vote (thesis §9.6)
+	RulePreVoteGranted Rule = "pre-vote granted" // this server would vote for the candidate (thesis §9.6)
+	RulePreVoteRefused Rule = "pre-vote refused" // this server would not vote for the candidate (thesis §9.6)
 	RuleLeaderKnown    Rule = "leader heard"     // ignore a candidate while there is a leader (thesis §4.2.3)
 	RuleNewLeader      Rule = "new leader"       // a follower learns who leads its term (§5.2)
 	RuleNoop           Rule = "no-op"            // a new leader appends an empty entry (§8)
-	RuleLostEntries    Rule = "lost entries"     // a follower lost acknowledged entries: count it toward no quorum
+	RuleLostEntries    Rule = "lost entries"     // a follower lost entries that it had acknowledged: leave it out of quorums
 	RuleQuorumLost     Rule = "check quorum"     // no majority replied: step down (thesis §6.2)
 	RuleCommitStalled  Rule = "commit stalled"   // a majority replies but does not store entries: step down
 
@@ -55,16 +55,16 @@ const (
 	// Membership (thesis chapter 4).
 	RuleConfigAppend   Rule = "latest configuration"    // use a configuration once it is in the log (thesis §4.1)
 	RuleConfigRollback Rule = "configuration truncated" // fall back to the previous configuration (thesis §4.1)
-	RuleCaughtUp       Rule = "caught up"               // make a learner a voter (thesis §4.2.1)
-	RuleRemove         Rule = "removal"                 // append a configuration without a server (thesis §4.1)
+	RuleCaughtUp       Rule = "caught up"               // a new server has caught up with the log: make it a voter (thesis §4.2.1)
+	RuleRemove         Rule = "removal"                 // append a configuration that removes a server (thesis §4.1)
 	RuleRemovedLeader  Rule = "leader removed"          // step down once the leader's own removal is committed (thesis §4.2.2)
 	RuleVersion        Rule = "version"                 // all members support a new cluster version: use it
 	RuleToldRemoved    Rule = "told of removal"         // a voter reports that this server was removed: start no more elections (thesis §4.2.3)
 
 	// Leadership transfer (thesis §3.10).
-	RuleTransfer     Rule = "leadership transfer" // accept no more commands, and let the target take over
+	RuleTransfer     Rule = "leadership transfer" // accept no more commands, and let a chosen follower take over
 	RuleTimeoutNow   Rule = "TimeoutNow"          // start an election because the leader asks for it
-	RuleTransferOver Rule = "transfer timeout"    // the target did not take over: continue to lead
+	RuleTransferOver Rule = "transfer timeout"    // the chosen follower did not take over: continue to lead
 
 	// Linearizable reads (§8, thesis §6.4).
 	RuleReadWaits     Rule = "read waits"     // delay reads until the leader has committed an entry of its term
@@ -80,8 +80,8 @@ type Event struct {
 	Term  Term
 	Peer  NodeID // the other server, if there is one
 	Index Index  // the index of the entry or the snapshot concerned, or 0
-	// Of is the term of the entry or the message concerned, or 0. For RuleVersion, it is the new
-	// cluster version.
+	// Of is the term of the entry at Index, or of the message that triggered the rule. It is 0 if
+	// the rule needs neither. For RuleVersion, Of holds the new cluster version instead.
 	Of Term
 }
 

@@ -9,20 +9,19 @@ package raft
 type transfer struct {
 	to    NodeID // the target
 	ticks int    // the duration of the transfer so far
-	// paused is set when TimeoutNow is sent, and cleared by the next heartbeat. The request is
-	// thus repeated once per heartbeat, in case it was lost.
+	// paused limits TimeoutNow to one request per heartbeat. Sending TimeoutNow sets paused. The
+	// next heartbeat clears it, so that a lost request is repeated.
 	paused bool
 }
 
 const (
-	// transferTimeouts is the number of election timeouts that a transfer may take. The thesis
-	// proposes one. That is too short on a slow link, where a single round trip can exceed an
-	// election timeout. The target needs up to two round trips for the last entries, and another to
-	// start its election.
+	// transferTimeouts is the number of election timeouts after which the leader gives up a
+	// transfer. The thesis proposes one. But a transfer needs up to three round trips, and on a
+	// slow link each round trip can exceed an election timeout.
 	transferTimeouts = 10
-	// targetSilentTimeouts is the number of election timeouts for which the target may be silent.
-	// The limit is generous, because one lost packet on a slow link delays all later replies by a
-	// round trip.
+	// targetSilentTimeouts is the number of election timeouts without a reply from the target,
+	// after which the leader gives up a transfer. The limit is generous, so that one lost packet on
+	// a slow link does not end the transfer.
 	targetSilentTimeouts = 4
 )
 
@@ -91,8 +90,8 @@ func (r *Raft) successor() NodeID {
 // Transferring reports whether this server is the leader and a leadership transfer is in progress.
 func (r *Raft) Transferring() bool { return r.state == Leader && r.leader.transfer != nil }
 
-// MayStillHandOver reports whether the latest leadership transfer has sent TimeoutNow. If so, its
-// target may still start an election, even after the transfer has timed out.
+// MayStillHandOver reports whether this leader has sent TimeoutNow during its latest leadership
+// transfer. If so, the target may still start an election, even after the transfer has timed out.
 func (r *Raft) MayStillHandOver() bool { return r.state == Leader && r.leader.sentTimeoutNow }
 
 // tickTransfer gives up a transfer that takes too long, or whose target has fallen silent.
@@ -135,7 +134,7 @@ func (r *Raft) HandleTimeoutNowReply(_ NodeID, _ TimeoutNowArgs, rep TimeoutNowR
 // --- The target's side ---
 
 // HandleTimeoutNow is the receiver of the TimeoutNow RPC. It starts an election as if the election
-// timer had expired, but without a pre-vote.
+// timer had expired. It skips the pre-vote (thesis §9.6), which would fail while there is a leader.
 func (r *Raft) HandleTimeoutNow(a TimeoutNowArgs) TimeoutNowReply {
 	if a.Term < r.currentTerm {
 		return TimeoutNowReply{Term: r.currentTerm}
@@ -146,9 +145,8 @@ func (r *Raft) HandleTimeoutNow(a TimeoutNowArgs) TimeoutNowReply {
 	isVoter := r.Configuration().IsVoter(r.cfg.ID)
 	if r.state == Follower && isVoter && r.mayCampaign() {
 		r.trace(RuleTimeoutNow, a.LeaderID, 0, a.Term)
-		// Set the count of failed elections as high as it matters, which selects the longest
-		// election timeout. The votes may have to cross a slow link, and no rival is campaigning
-		// meanwhile.
+		// Give this election the longest timeout, by pretending that earlier elections have failed.
+		// The votes may be slow to arrive, and there is no rival candidate to hurry for.
 		r.failedElections = maxTimeoutDoublings
 		r.becomeCandidate(true)
 	}

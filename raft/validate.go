@@ -6,12 +6,13 @@ import "fmt"
 // everything that it receives, so a server handles only messages that a correct server could have
 // sent.
 
-// These constants limit the values in a message or a file. No real cluster comes near MaxTerm or
-// MaxIndex, which only keep arithmetic from overflowing.
+// These constants limit the values in a message or a file. MaxTerm and MaxIndex exist only to keep
+// arithmetic from overflowing: no real cluster comes near them.
 const (
 	MaxTerm  Term  = 1 << 62
 	MaxIndex Index = 1 << 62
-	// MaxNodeIDBytes limits a NodeID. It leaves room for a name of 63 bytes, a dot and a suffix.
+	// MaxNodeIDBytes limits the length of a NodeID. An ID is a server's name of up to 63 bytes,
+	// followed by a dot and a suffix.
 	MaxNodeIDBytes = 128
 	// MaxChunkBytes limits the Data of one InstallSnapshot.
 	MaxChunkBytes = 1 << 20

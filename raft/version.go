@@ -15,17 +15,18 @@ package raft
 // configuration has Version 0, which stands for OldestVersion.
 const OldestVersion = 6
 
-// MaxVersion returns the newest supported version. Version 7 adds message fragments, 8 adds TTLs,
-// and 9 adds idempotency keys. It is a function because the value of an exported constant must not
-// change between releases.
+// MaxVersion returns the newest cluster version that this release supports. Version 7 adds the
+// splitting of large messages, 8 adds keys that expire, and 9 adds idempotency keys. MaxVersion is
+// not a constant, because exported constants must keep their values between releases.
 func MaxVersion() uint64 { return 9 }
 
 // Version returns the cluster version in the newest committed configuration. An uncommitted
 // configuration does not count, because it may still be truncated.
 func (r *Raft) Version() uint64 { return r.configurations[0].Version }
 
-// RaiseVersion raises the cluster version. The caller must know that all members support the new
-// version. It returns the index and the term of a configuration with at least that version.
+// RaiseVersion appends a configuration with the given cluster version, unless the version is
+// already that high. The caller must know that all members support the new version. RaiseVersion
+// returns the index and the term of the latest configuration's entry.
 func (r *Raft) RaiseVersion(to uint64) (Index, Term, error) {
 	if r.state != Leader {
 		return 0, 0, ErrNotLeader
