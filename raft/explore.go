@@ -145,9 +145,9 @@ func (e *encoder) disk(d *diskState) {
 	e.numbers(uint64(d.submittedTerm), uint64(d.submittedSnapshot))
 	e.numbers(uint64(d.durableTerm), uint64(d.durableSnapshot), uint64(d.durableIndex))
 	e.id(d.submittedVote)
-	// Encode how far truncationSeq is behind seq. Both are ever-growing numbers of disk writes, so
-	// their absolute values would make equal states look different. A distance of 0 means "no
-	// truncation". Adding 2 keeps every other distance above 0, as truncationSeq can be seq+1.
+	// Encode truncationSeq relative to seq. Both count Saves, so their absolute values would make
+	// equivalent states look different. The value 0 is reserved for "no truncation is pending".
+	// Since truncationSeq is at most seq+1, adding 2 makes every other value at least 1.
 	distance := uint64(0)
 	if d.truncationSeq != 0 {
 		distance = d.seq + 2 - d.truncationSeq

@@ -10,8 +10,9 @@ package raft
 // base is 0 until a snapshot lets the server discard the first entries (§7). The base can be below
 // the snapshot's last index, because the log keeps some older entries for slow followers.
 //
-// No element of the slice entries is ever overwritten, because messages and Saves share its array.
-// After a truncation, the next append copies the entries to a new array (etcd-io/raft#34).
+// Messages and Saves share the array behind l.entries, so its elements must never be overwritten.
+// The method truncate therefore also cuts the slice's capacity, which forces the next append to
+// copy (etcd-io/raft#34).
 type log struct {
 	base     Index
 	baseTerm Term    // the term of the entry at base, or 0 if base is 0

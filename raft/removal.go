@@ -13,9 +13,9 @@ func (r *Raft) RemoveServer(id NodeID) (Index, Term, error) {
 	if r.state != Leader {
 		return 0, 0, ErrNotLeader
 	}
-	// Return ErrConfigurationBusy while an earlier change is uncommitted, even if id is not a
-	// member. That way, ErrUnknownMember below means that the server's removal is committed, and an
-	// operator may safely wipe the server.
+	// Check this before membership. An uncommitted removal already hides the server from the
+	// configuration, but may be rolled back. Returning ErrUnknownMember then would wrongly tell an
+	// operator that the server is safe to wipe.
 	if !r.mayChangeConfiguration() {
 		return 0, 0, ErrConfigurationBusy
 	}

@@ -12,7 +12,7 @@ package raft
 type outgoingSnapshot struct {
 	index  Index  // the snapshot's lastIncludedIndex
 	offset uint64 // the next byte that the follower needs
-	size   uint64 // the size of the whole file, or 0 until the first reply
+	size   uint64 // the file's size, as the last answered request gave it, or 0 before that
 
 	// restarts counts how often the follower has lost the chunks that it had received.
 	restarts int
