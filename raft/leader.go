@@ -242,9 +242,8 @@ func (r *Raft) HandleAppendEntriesReply(from NodeID, a AppendEntriesArgs, rep Ap
 			return
 		}
 	}
-	// Count any reply as a sign of life (checkquorum.go), and as a confirmation of this server's
-	// leadership for pending reads (read.go). Even a follower that rejects entries recognizes this
-	// leader.
+	// Even if the follower rejects the entries, its reply shows that it is alive (checkquorum.go)
+	// and accepts this server as its leader. Pending reads wait for that confirmation (read.go).
 	p.silentTicks = 0
 	p.ackedRound = max(p.ackedRound, a.ReadRound)
 	if a.Session != p.epoch {

@@ -18,7 +18,8 @@ type log struct {
 	baseTerm Term    // the term of the entry at base, or 0 if base is 0
 	entries  []Entry // entries[k] has the index base+1+k
 
-	// These fields tell takeSave how the log differs from what was submitted to the disk.
+	// These fields record the changes to the log that no Save contains yet. takeSave (save.go) puts
+	// those changes into the next Save.
 	unsavedFrom  Index // the first entry that no Save contains yet
 	truncateFrom Index // the first entry that the disk must delete, or 0 for none
 }

@@ -22,7 +22,7 @@ const (
 	RulePropose        Rule = "Leaders 2"         // append a client's command (§5.3)
 	RuleMatch          Rule = "Leaders 3 success" // a follower stored entries: raise matchIndex (§5.3)
 	RuleBacktrack      Rule = "Leaders 3 failure" // a follower's log differs: lower nextIndex (§5.3)
-	RuleCommit         Rule = "Leaders 4"         // a majority has an entry of the current term: commit it (§5.3, §5.4.2)
+	RuleCommit         Rule = "Leaders 4"         // a majority has an entry of this term (§5.3, §5.4.2)
 
 	// Figure 2, "RequestVote RPC" and "AppendEntries RPC".
 	RuleVoteStaleTerm  Rule = "RequestVote 1"         // reject a candidate of an older term (§5.1)
@@ -34,7 +34,7 @@ const (
 	RuleAppend         Rule = "AppendEntries 4"       // append the new entries (§5.3)
 	RuleFollowCommit   Rule = "AppendEntries 5"       // advance commitIndex to the leader's (§5.3)
 
-	// Rules for elections and leaders that are not in Figure 2.
+	// Additions to Figure 2, for elections and leadership.
 	RulePreVote        Rule = "pre-vote"         // ask whether an election could be won (thesis §9.6)
 	RulePreVoteGranted Rule = "pre-vote granted" // this server would vote for the candidate (thesis §9.6)
 	RulePreVoteRefused Rule = "pre-vote refused" // this server would not vote for the candidate (thesis §9.6)

@@ -30,7 +30,8 @@ const nobody NodeID = ""
 // Term is a logical clock: each term has at most one leader (§5.1).
 type Term uint64
 
-// Index is a position in the log. The first entry has index 1, so all logs match at index 0.
+// Index is a position in the log. The first entry has index 1. Index 0 stands for the empty prefix,
+// which all logs share.
 type Index uint64
 
 // EntryKind says what an entry's Data contains.
