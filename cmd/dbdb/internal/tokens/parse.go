@@ -30,13 +30,22 @@ type line struct {
 	indented    bool
 	permissions api.Permissions
 	err         error
+
+	hidesPermissions bool // its first # is followed by a permission
 }
+
+// grant is the meaning of a line, whatever its formatting.
+type grant struct{ token, scope string }
+
+func (l line) grant() grant { return grant{l.token, l.permissions.Scope()} }
 
 var (
 	// normalize also removes the byte order marks that concatenated files have in the middle.
 	normalize = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "")
 	// permissionLike matches "read:a/" and "token,read:a/", but not a token such as "ci-read:3f2a".
 	permissionLike = regexp.MustCompile(`(?i)(^\W*|[,;])(read|write):`)
+	// hiddenPermission matches "token #read:a/" and "token#read:a/".
+	hiddenPermission = regexp.MustCompile(`^[^#]*#+\s*(read|write):\S`)
 	// prefixEnd matches how a key prefix usually ends.
 	prefixEnd = regexp.MustCompile(`[/:.*]\W*$`)
 )
@@ -53,6 +62,7 @@ func parse(text string) (lines []line) {
 		}
 		l := line{number: k + 1, text: strings.Join(words, " "), token: words[0], indented: !strings.HasPrefix(text, words[0])}
 		l.permissions, l.err = parsePermissions(words[1:])
+		l.hidesPermissions = hiddenPermission.MatchString(text)
 		lines = append(lines, l)
 	}
 	return lines

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"os"
+	"slices"
 	"sync/atomic"
 
 	"dbdb/cmd/dbdb/cli"
@@ -26,6 +27,11 @@ type table struct {
 	permissions      map[[sha256.Size]byte]*api.Permissions
 	first, firstFull string
 	lines            []line
+}
+
+// enabled returns the lines that are in effect.
+func (t *table) enabled() []line {
+	return slices.DeleteFunc(slices.Clone(t.lines), func(l line) bool { return t.permissions[hash(l.token)] == nil })
 }
 
 // Open reads a token file. Any invalid line is an error.
