@@ -1,7 +1,9 @@
 package httpapi
 
 import (
+	"errors"
 	"net/http"
+	"slices"
 
 	"dbdb/kvstore"
 	"dbdb/kvstore/api"
@@ -18,7 +20,7 @@ const (
 )
 
 // parseIdempotency reads the Idempotency-Key and position of a write. It returns the zero value if there is
-// no key, or if the cluster's version is too old for one.
+// no key, if the cluster's version is too old for one, or if the operations change nothing.
 func (s *Server) parseIdempotency(r *http.Request, operations []kvstore.Operation) (none kvstore.Idempotency, err error) {
 	keys, positions := r.Header[idempotencyKeyHeader], r.Header[positionHeader]
 	switch {
@@ -29,6 +31,7 @@ func (s *Server) parseIdempotency(r *http.Request, operations []kvstore.Operatio
 	}
 	switch supported, err := s.cluster.HasVersion(r.Context(), kvstore.IdempotencyVersion); {
 	case err != nil:
+		s.cluster.CountFailedWrite(err)
 		return none, err
 	case !supported && len(positions) > 0: // its client relies on the key
 		return none, api.OtherVersion.Because("idempotency keys need cluster version %d: run dbdb finalize; nothing was done", kvstore.IdempotencyVersion)
@@ -47,7 +50,27 @@ func (s *Server) parseIdempotency(r *http.Request, operations []kvstore.Operatio
 		request.HasPosition = true
 		request.Position, err = s.parsePosition(positions[0])
 	}
+	stale := hasCode(err, api.StalePosition)
+	switch {
+	case err != nil && !stale:
+		return none, err
+	case onlyChecks(operations):
+		// Repeating checks is harmless. Storing their result is not: a token that may only read could evict the
+		// results of other clients, whose retries would then be applied twice.
+		return none, nil
+	case stale:
+		s.cluster.CountFailedWrite(raft.ErrOutcomeUnknown)
+	}
 	return request, err
+}
+
+func onlyChecks(operations []kvstore.Operation) bool {
+	return !slices.ContainsFunc(operations, func(o kvstore.Operation) bool { return o.Op != kvstore.Check })
+}
+
+func hasCode(err error, kind api.Problem) bool {
+	p, ok := errors.AsType[*api.Problem](err)
+	return ok && p.Code == kind.Code
 }
 
 // parsePosition checks the cluster ID before the write is proposed. The state machine must not: recovery

@@ -107,3 +107,28 @@ func TestMalformedIdempotencyHeadersChangeNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestRetryOfChecksIsEvaluatedAnew(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		const checks = `[{"op":"check","key":"x","if":0},{"op":"check","key":"y","if":0}]`
+		first := send(n, "POST", "/apply", checks, keyed("k"), header("Dbdb-Position", n.position()))
+		assert.Equal(t, 200, first.Code)
+		assert.Equal(t, "ignored", first.Header().Get("Dbdb-Idempotency"))
+		n.put("x", "1")
+		assert.Equal(t, 412, send(n, "POST", "/apply", checks, keyed("k"), header("Dbdb-Position", "0bad0bad-1")).Code)
+		assert.Equal(t, 400, send(n, "POST", "/apply", checks, keyed("k"), header("Dbdb-Position", "17")).Code)
+	})
+}
+
+func TestStalePositionCountsAsAnUnknownOutcome(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		for _, position := range []string{"0bad0bad-1", n.Status().Cluster[:8] + "-999"} {
+			require.Equal(t, 504, send(n, "POST", "/apply", setX, keyed("k"), header("Dbdb-Position", position)).Code)
+		}
+		for _, line := range []string{"dbdb_unknown_outcomes_total 2", "dbdb_refused_total 0", "dbdb_write_seconds_count 0"} {
+			assert.Contains(t, n.get("/metrics"), "\n"+line+"\n")
+		}
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"time"
 
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
@@ -16,31 +17,35 @@ var metricsType = []string{"text/plain; version=0.0.4; charset=utf-8"}
 
 // families are the metrics of a node, with the help text that Prometheus shows.
 var families = map[string]string{
-	"dbdb_has_leader":               "1 if this node knows a leader.",
-	"dbdb_is_leader":                "1 if this node is the leader.",
-	"dbdb_split_brain":              "1 if one of this node's --peers belongs to another cluster.",
-	"dbdb_term":                     "Current Raft term.",
-	"dbdb_version":                  "Highest cluster version that this node supports.",
-	"dbdb_cluster_version":          "Current cluster version.",
-	"dbdb_leader_changes_total":     "Leader changes seen since this node started.",
-	"dbdb_committed_index":          "Index of the last committed log entry.",
-	"dbdb_commit_stall_seconds":     "How long entries, including committed ones that this node lacks, have waited without its commit index advancing.",
-	"dbdb_applied_index":            "Index of the last log entry applied to the state machine.",
-	"dbdb_keys":                     "Number of keys.",
-	"dbdb_keys_with_ttl":            "Number of keys with a TTL.",
-	"dbdb_bytes":                    "Total size of all keys and values.",
-	"dbdb_size_bytes":               "Size of the store as the quota counts it: keys, values and their overhead.",
-	"dbdb_quota_bytes":              "Smallest storage quota of the voters, or 0 if none has one.",
-	"dbdb_quota_warning":            "1 if the store has reached 80% of the quota.",
-	"dbdb_watches":                  "Open watches and waiting lock requests.",
-	"dbdb_max_watches":              "Limit of dbdb_watches.",
-	"dbdb_peer_lag_entries":         "Replication lag of a peer, in log entries. Reported by the leader only.",
-	"dbdb_snapshot_percent":         "Progress of a snapshot transfer, by receiving node.",
-	"dbdb_write_seconds":            "Latency of client writes on this node.",
-	"dbdb_read_seconds":             "Latency of client reads on this node.",
-	"dbdb_fsync_seconds":            "Latency of WAL writes, including fsync.",
-	"dbdb_refused_total":            "Requests that failed without effect.",
-	"dbdb_unknown_outcomes_total":   "Writes with an unknown outcome.",
+	"dbdb_has_leader":             "1 if this node knows a leader.",
+	"dbdb_is_leader":              "1 if this node is the leader.",
+	"dbdb_split_brain":            "1 if one of this node's --peers belongs to another cluster.",
+	"dbdb_term":                   "Current Raft term.",
+	"dbdb_version":                "Highest cluster version that this node supports.",
+	"dbdb_cluster_version":        "Current cluster version.",
+	"dbdb_leader_changes_total":   "Leader changes seen since this node started.",
+	"dbdb_committed_index":        "Index of the last committed log entry.",
+	"dbdb_commit_stall_seconds":   "How long entries, including committed ones that this node lacks, have waited without its commit index advancing.",
+	"dbdb_applied_index":          "Index of the last log entry applied to the state machine.",
+	"dbdb_keys":                   "Number of keys.",
+	"dbdb_keys_with_ttl":          "Number of keys with a TTL.",
+	"dbdb_bytes":                  "Total size of all keys and values.",
+	"dbdb_size_bytes":             "Size of the store as the quota counts it: keys, values and their overhead.",
+	"dbdb_quota_bytes":            "Smallest storage quota of the voters, or 0 if none has one.",
+	"dbdb_quota_warning":          "1 if the store has reached 80% of the quota.",
+	"dbdb_watches":                "Open watches and waiting lock requests.",
+	"dbdb_max_watches":            "Limit of dbdb_watches.",
+	"dbdb_peer_lag_entries":       "Replication lag of a peer, in log entries. Reported by the leader only.",
+	"dbdb_snapshot_percent":       "Progress of a snapshot transfer, by receiving node.",
+	"dbdb_write_seconds":          "Latency of client writes on this node.",
+	"dbdb_read_seconds":           "Latency of client reads on this node.",
+	"dbdb_fsync_seconds":          "Latency of WAL writes, including fsync.",
+	"dbdb_refused_total":          "Requests that failed without effect.",
+	"dbdb_unknown_outcomes_total": "Writes with an unknown outcome, including those with a stale position.",
+
+	"dbdb_certificate_expiry_timestamp_seconds": "When this node's HTTPS certificate or one of its issuers expires, since the Unix epoch.",
+	"dbdb_certificate_warning":                  "1 if this node's HTTPS certificate expires soon, has expired or is not valid yet.",
+
 	"process_cpu_seconds_total":     "CPU time of this process.",
 	"process_resident_memory_bytes": "Resident memory of this process.",
 	"process_start_time_seconds":    "Start time of this process since the Unix epoch.",
@@ -54,6 +59,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) error {
 	metrics.ExposeMetadata(true) // the types, and places for the help texts
 	s.writeState(&text)
 	s.cluster.WriteFigures(&text)
+	s.writeCertificate(&text)
 	metrics.WriteProcessMetrics(&text)
 	metrics.WriteFDMetrics(&text)
 	reply(w, http.StatusOK, metricsType, explained(text.String()))
@@ -83,15 +89,9 @@ func explained(text string) []byte {
 
 func (s *Server) writeState(w io.Writer) {
 	info := s.backend.Info()
-	number := func(condition bool) uint64 {
-		if condition {
-			return 1
-		}
-		return 0
-	}
-	metrics.WriteGaugeUint64(w, "dbdb_has_leader", number(info.Leader != ""))
-	metrics.WriteGaugeUint64(w, "dbdb_is_leader", number(info.Leads()))
-	metrics.WriteGaugeUint64(w, "dbdb_split_brain", number(info.SplitBrain != ""))
+	metrics.WriteGaugeUint64(w, "dbdb_has_leader", oneIf(info.Leader != ""))
+	metrics.WriteGaugeUint64(w, "dbdb_is_leader", oneIf(info.Leads()))
+	metrics.WriteGaugeUint64(w, "dbdb_split_brain", oneIf(info.SplitBrain != ""))
 	metrics.WriteGaugeUint64(w, "dbdb_term", uint64(info.Term))
 	metrics.WriteGaugeUint64(w, fmt.Sprintf("dbdb_version{release=%q}", cluster.Release()), raft.MaxVersion())
 	metrics.WriteGaugeUint64(w, "dbdb_cluster_version", s.cluster.Status(info).ClusterVersion)
@@ -115,6 +115,23 @@ func (s *Server) writeState(w io.Writer) {
 	if info.Receiving.Size > 0 {
 		metrics.WriteGaugeUint64(w, label("dbdb_snapshot_percent", info.Name), uint64(info.Receiving.Percent()))
 	}
+}
+
+// writeCertificate writes nothing on a node that serves plain HTTP.
+func (s *Server) writeCertificate(w io.Writer) {
+	c := s.cluster.Status(s.backend.Info()).Certificate
+	if c == nil {
+		return
+	}
+	metrics.WriteGaugeUint64(w, "dbdb_certificate_expiry_timestamp_seconds", uint64(max(c.NotAfter, 0)))
+	metrics.WriteGaugeUint64(w, "dbdb_certificate_warning", oneIf(c.Warning(time.Now()) != ""))
+}
+
+func oneIf(condition bool) uint64 {
+	if condition {
+		return 1
+	}
+	return 0
 }
 
 // label adds the name of a node, which needs no escapes: see NodeNamePattern.

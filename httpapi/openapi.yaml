@@ -705,7 +705,8 @@ components:
       description: >
         A new random key for each write, such as a UUID: up to 128 bytes, not counting optional quotes. The
         cluster applies the write once, and gives each retry with the same key and operations the first
-        result, even a 412. It remembers the last 100,000 keyed writes. Ignored below cluster version 9.
+        result, even a 412. It remembers the last 100,000 keyed writes. Ignored below cluster version 9,
+        and if all operations are `check`: each retry of those is evaluated anew.
       schema: {type: string, minLength: 1, maxLength: 130}
     Position:
       name: Dbdb-Position
@@ -734,7 +735,7 @@ components:
     Idempotency:
       description: >
         Sent with the result of a keyed write: `stored` for the first result, `replayed` for a retry, or
-        `ignored` below cluster version 9.
+        `ignored` below cluster version 9 and if all operations are `check`.
       schema: {type: string, enum: [stored, replayed, ignored]}
     Position:
       description: >
@@ -772,14 +773,15 @@ components:
           required: true
           schema: {type: string, format: uri}
     BadRequest:
-      description: The request is malformed. Unknown or repeated query parameters and fields are errors.
+      description: The request is malformed. On the routes that have this response, unknown or repeated query parameters and fields are errors.
       content: *problem
     Unauthorized:
       description: The token is missing or wrong.
       headers:
         WWW-Authenticate:
+          description: Sent twice, to offer the schemes `Basic` and `Bearer`.
           required: true
-          schema: {type: string, example: Basic realm="dbdb"}
+          schema: {type: string, example: Bearer realm="dbdb"}
       content: *problem
     Forbidden:
       description: The token lacks a permission, a browser sent the request from another site, or `Host` is not a name of this cluster.
@@ -1045,6 +1047,15 @@ components:
         commitsStalled: {type: boolean, description: Entries have waited for a commit longer than a write may take.}
         splitBrain: {type: string, description: Describes the node's `--peers` that belong to another cluster.}
         storage: {$ref: "#/components/schemas/Storage"}
+        certificate: {$ref: "#/components/schemas/Certificate"}
+    Certificate:
+      description: The validity of this node's HTTPS certificate, in seconds since 1970. Absent without HTTPS, and in older releases.
+      type: object
+      required: [notBefore, notAfter]
+      properties:
+        notBefore: {type: integer, format: int64}
+        notAfter: {type: integer, format: int64}
+        ca: {type: boolean, description: "These are the dates of an issuer, which expires before the node's own certificate."}
     Storage:
       description: The size of this node's store and the cluster's quota, in bytes. Absent in older releases.
       type: object
@@ -1100,8 +1111,9 @@ components:
         text: {type: string}
         level:
           description: >
-            `warning` if no further node may fail, the cluster is available but this node reaches no quorum, or
-            the store has reached 80% of its quota. `bad` if the cluster is unavailable or has a split brain.
+            `warning` if no further node may fail, the cluster is available but this node reaches no quorum,
+            the store has reached 80% of its quota, or a node's certificate expires soon or is not valid.
+            `bad` if the cluster is unavailable or has a split brain.
           type: string
           enum: [good, warning, bad]
     NodeReport:

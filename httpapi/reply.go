@@ -21,6 +21,8 @@ var (
 	noStore     = []string{"no-store"}
 	noLength    = []string{"0"}
 	noSniff     = []string{"nosniff"}
+	// challenges has Basic first, for clients that read only one line of the header.
+	challenges = []string{`Basic realm="dbdb"`, `Bearer realm="dbdb"`}
 )
 
 // reply sends an answer with a body.
@@ -90,7 +92,7 @@ func (s *Server) fail(w http.ResponseWriter, err error) {
 		w.Header().Set("Retry-After", "1")
 	}
 	if p.Status == http.StatusUnauthorized {
-		w.Header().Set("Www-Authenticate", `Basic realm="dbdb"`)
+		w.Header()["Www-Authenticate"] = challenges
 	}
 	reply(w, p.Status, problemType, cluster.JSON(p))
 }

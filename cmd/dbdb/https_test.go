@@ -20,10 +20,14 @@ import (
 
 // writeCertificate makes tls.crt, which signs itself, and tls.key.
 func writeCertificate(t *testing.T, dir string) (certFile, keyFile string) {
+	return writeCertificateUntil(t, dir, time.Now().Add(time.Hour))
+}
+
+func writeCertificateUntil(t *testing.T, dir string, expiry time.Time) (certFile, keyFile string) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(t, err)
 	c := &x509.Certificate{
-		SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour), DNSNames: []string{"localhost"},
+		SerialNumber: big.NewInt(1), NotBefore: time.Now(), NotAfter: expiry, DNSNames: []string{"localhost"},
 		IsCA: true, BasicConstraintsValid: true,
 	}
 	cert, err := x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)

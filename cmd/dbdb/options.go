@@ -21,6 +21,7 @@ import (
 type options struct {
 	server.Config
 	tlsCert, tlsKey string
+	tlsCA           string
 	logFormat       string
 	logLevel        slog.Level
 	help, version   bool
@@ -52,7 +53,7 @@ func (o *options) specs() []cli.Flag {
 		{Name: "token-file", Value: "<file>", Help: "require clients to send a token from this file: one per line,\noptionally followed by read:<prefix> and write:<prefix>; the node\nitself sends the first token that has neither", Set: access.ReadTokens},
 		{Name: "tls-cert", Value: "<file>", Help: "serve HTTPS with this certificate", Set: cli.Text(&o.tlsCert)},
 		{Name: "tls-key", Value: "<file>", Help: "private key for --tls-cert", Set: cli.Text(&o.tlsKey)},
-		{Name: "tls-ca", Value: "<file>", Help: "use HTTPS for requests to other nodes, and trust this CA certificate", Set: access.Trust},
+		{Name: "tls-ca", Value: "<file>", Help: "use HTTPS for requests to other nodes, and trust this CA certificate", Set: o.trust},
 		{Name: "join-timeout", Value: "<duration>", Help: "how long to retry a join (default 60s)", Set: cli.Parsed(&o.JoinTimeout, duration(1, "it must be a positive duration, such as 60s"))},
 		{Name: "stop-delay", Value: "<duration>", Help: "how long to keep serving after SIGTERM while /readyz returns 503,\nso that load balancers drain the node (default 0s)", Set: cli.Parsed(&o.StopDelay, duration(0, "it must be a duration, such as 10s"))},
 		{Name: "log-format", Value: "<format>", Help: "text or json (default text)", Set: cli.OneOf(&o.logFormat, "text", "json")},
@@ -72,6 +73,12 @@ func (o *options) specs() []cli.Flag {
 		}
 	}
 	return specs
+}
+
+// trust reads a --tls-ca, and keeps its path for the warnings about expiry.
+func (o *options) trust(path string) error {
+	o.tlsCA = path
+	return (*client.Access)(&o.Client).Trust(path)
 }
 
 // parseOptions reads the command line, then the environment, then the defaults.
@@ -124,8 +131,9 @@ func (o *options) validate() error {
 	case o.tlsCert == "" || o.tlsKey == "":
 		return misuse("--tls-cert and --tls-key must be used together")
 	}
-	o.Certificate = &server.Certificate{CertFile: o.tlsCert, KeyFile: o.tlsKey}
-	if err := o.Certificate.Read(); err != nil {
+	var err error
+	o.Certificate, err = server.OpenCertificate(o.tlsCert, o.tlsKey, o.tlsCA)
+	if err != nil {
 		return misuse("--tls-cert and --tls-key: %v", err)
 	}
 	return nil

@@ -58,7 +58,7 @@ func TestDisabledTokensAreLoggedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		reload(ctx, slog.New(slog.NewTextHandler(&log, nil)), map[string]func() error{"--token-file": file.Read})
+		reload(ctx, slog.New(slog.NewTextHandler(&log, nil)), []secretFile{{"--token-file", file.Read, func() {}}})
 	})
 	assert.Equal(t, 1, strings.Count(log.String(), `their tokens are disabled" err="line 1: `), log.String())
 	assert.Nil(t, file.Permissions("secret"))

@@ -3,14 +3,11 @@ package server
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"net"
 	"time"
 
-	"dbdb/cmd/dbdb/internal/tokens"
 	"dbdb/cmd/dbdb/internal/transport"
-	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 	"dbdb/raft/wal"
 	"dbdb/rpc"
@@ -58,25 +55,4 @@ func (c Config) withDefaults() Config {
 		c.Dial = transport.Dial
 	}
 	return c
-}
-
-// reload rereads files every second, so that rotating secrets needs no restart. It logs each error
-// once.
-func reload(ctx context.Context, log *slog.Logger, files map[string]func() error) {
-	logged := map[string]string{}
-	for cluster.Pause(ctx, time.Second) {
-		for flag, read := range files {
-			why, warning := "", "cannot reload "+flag+"; keeping its last valid content"
-			if err := read(); err != nil {
-				why = err.Error()
-				if _, applied := errors.AsType[*tokens.LineError](err); applied {
-					warning = flag + " has invalid lines; their tokens are disabled"
-				}
-			}
-			if why != "" && why != logged[flag] {
-				log.Warn(warning, "err", why)
-			}
-			logged[flag] = why
-		}
-	}
 }

@@ -50,13 +50,13 @@ func TestReloadLogsEachErrorOnce(t *testing.T) {
 		missing, forbidden := errors.New("missing"), errors.New("forbidden")
 		results := []error{nil, missing, missing, forbidden, forbidden, nil, forbidden}
 		var log strings.Builder
-		reload(ctx, slog.New(slog.NewTextHandler(&log, nil)), map[string]func() error{"--token-file": func() error {
+		reload(ctx, slog.New(slog.NewTextHandler(&log, nil)), []secretFile{{flag: "--token-file", report: func() {}, read: func() error {
 			err := results[0]
 			if results = results[1:]; len(results) == 0 {
 				stop()
 			}
 			return err
-		}})
+		}}})
 		lines := strings.SplitAfter(log.String(), "\n")
 		require.Len(t, lines, 3+1, log.String())
 		for k, why := range []error{missing, forbidden, forbidden} {

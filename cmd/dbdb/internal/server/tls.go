@@ -1,50 +1,29 @@
 package server
 
 import (
-	"cmp"
 	"crypto/tls"
 	"errors"
 	"io"
 	"net"
 	"runtime"
-	"sync/atomic"
 
-	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/internal/transport"
 )
-
-// Certificate is a reloadable server certificate.
-type Certificate struct {
-	CertFile, KeyFile string
-	valid             atomic.Pointer[tls.Certificate]
-}
-
-// Read loads the files. After an error, the last valid certificate stays in use.
-func (c *Certificate) Read() error {
-	cert, err1 := cli.ReadText(c.CertFile)
-	key, err2 := cli.ReadText(c.KeyFile)
-	if err := cmp.Or(err1, err2); err != nil {
-		return err
-	}
-	pair, err := tls.X509KeyPair(cert, key)
-	if err == nil {
-		c.valid.Store(&pair)
-	}
-	return err
-}
 
 // tlsListener accepts tlsConns.
 type tlsListener struct {
 	net.Listener
-	yielding chan struct{}
+	config    *tls.Config
+	yielding  chan struct{}
+	lingering chan struct{} // see tlsSocket
 }
 
 func (c *Certificate) listen(l net.Listener) net.Listener {
-	t := &tlsListener{yielding: make(chan struct{}, 1)}
-	t.Listener = tls.NewListener(l, &tls.Config{
-		GetCertificate:     func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return c.valid.Load(), nil },
+	t := &tlsListener{Listener: l, yielding: make(chan struct{}, 1), lingering: make(chan struct{}, maxLingering)}
+	t.config = &tls.Config{
+		GetCertificate:     func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &c.current.Load().pair, nil },
 		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { t.yield(); return nil, nil },
-	})
+	}
 	return t
 }
 
@@ -62,10 +41,14 @@ func (l *tlsListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return tlsConn{conn.(*tls.Conn)}, nil
+	socket := &tlsSocket{Conn: conn, lingering: l.lingering}
+	return tlsConn{tls.Server(socket, l.config), socket}, nil
 }
 
-type tlsConn struct{ *tls.Conn }
+type tlsConn struct {
+	*tls.Conn
+	socket *tlsSocket
+}
 
 // Read tells a client that uses plain HTTP why it gets no answer.
 func (c tlsConn) Read(p []byte) (int, error) {
@@ -76,5 +59,11 @@ func (c tlsConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Close skips TLS's close_notify, which could block while other clients need the slot.
-func (c tlsConn) Close() error { return c.NetConn().Close() }
+// Close sends close_notify, without which a client must assume that a response was truncated (RFC 8446 §6.1).
+// It never waits for the client: callers hold locks that all other connections need.
+func (c tlsConn) Close() error {
+	if !c.socket.beginClose() {
+		return c.socket.Close()
+	}
+	return c.Conn.Close()
+}

@@ -1,0 +1,138 @@
+package server
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"log/slog"
+	"os"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"dbdb/cmd/dbdb/cli"
+	"dbdb/kvstore/api"
+)
+
+// expiryReminder is how often the log repeats a warning about a certificate.
+const expiryReminder = 24 * time.Hour
+
+// Certificate is a reloadable server certificate.
+type Certificate struct {
+	CertFile, KeyFile string
+	authorities       []*x509.Certificate // of --tls-ca; one may expire before the certificates that it signed
+	current           atomic.Pointer[loadedCertificate]
+}
+
+// loadedCertificate is one version of the files.
+type loadedCertificate struct {
+	text     []byte // of both files
+	pair     tls.Certificate
+	validity api.Certificate
+}
+
+// OpenCertificate reads the files of --tls-cert, --tls-key and, unless caFile is empty, --tls-ca.
+func OpenCertificate(certFile, keyFile, caFile string) (*Certificate, error) {
+	c := &Certificate{CertFile: certFile, KeyFile: keyFile}
+	// The flag has read caFile already and reported any error. Opening a named pipe again would block.
+	if info, err := os.Stat(caFile); err == nil && info.Mode().IsRegular() {
+		text, _ := cli.ReadText(caFile)
+		c.authorities = parseCertificates(text)
+	}
+	return c, c.Read()
+}
+
+// Read loads the files. After an error, the last valid certificate stays in use. An expired certificate is no
+// error: the node must still start, because the cluster needs its vote.
+func (c *Certificate) Read() error {
+	cert, err1 := cli.ReadText(c.CertFile)
+	key, err2 := cli.ReadText(c.KeyFile)
+	if err := cmp.Or(err1, err2); err != nil {
+		return err
+	}
+	text := slices.Concat(cert, key)
+	if old := c.current.Load(); old != nil && bytes.Equal(text, old.text) {
+		return nil // checking the signatures every second would be wasteful
+	}
+	pair, err := tls.X509KeyPair(cert, key)
+	if err != nil {
+		return err
+	}
+	pair.Leaf, err = x509.ParseCertificate(pair.Certificate[0]) // a GODEBUG setting can leave it nil
+	if err != nil {
+		return err
+	}
+	known := slices.Concat(parseCertificates(cert), c.authorities)
+	c.current.Store(&loadedCertificate{text, pair, firstToExpire(pair.Leaf, known)})
+	return nil
+}
+
+// parseCertificates skips whatever is not a certificate, as x509.CertPool does.
+func parseCertificates(text []byte) (list []*x509.Certificate) {
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		cert, err := x509.ParseCertificate(block.Bytes)
+		if err == nil {
+			list = append(list, cert)
+		}
+	}
+	return list
+}
+
+// firstToExpire follows the chain of issuers from leaf, and describes the certificate that ends its validity.
+func firstToExpire(leaf *x509.Certificate, known []*x509.Certificate) api.Certificate {
+	first, cert := leaf, leaf
+	for range known { // CAs may sign each other, so the chain needs a bound
+		issuer := issuerOf(cert, known)
+		if issuer == nil || issuer.Equal(cert) {
+			break
+		}
+		cert = issuer
+		if cert.NotAfter.Before(first.NotAfter) {
+			first = cert
+		}
+	}
+	return api.Certificate{NotBefore: first.NotBefore.Unix(), NotAfter: first.NotAfter.Unix(), CA: first != leaf}
+}
+
+// issuerOf returns nil if the issuer is unknown. Of a CA that was renewed, it returns the longest-lived certificate.
+func issuerOf(cert *x509.Certificate, known []*x509.Certificate) (issuer *x509.Certificate) {
+	for _, candidate := range known {
+		signed := bytes.Equal(candidate.RawSubject, cert.RawIssuer) && cert.CheckSignatureFrom(candidate) == nil
+		if signed && (issuer == nil || candidate.NotAfter.After(issuer.NotAfter)) {
+			issuer = candidate
+		}
+	}
+	return issuer
+}
+
+// certificateReporter returns a secretFile.report that also warns about expiry, and publishes the validity.
+func certificateReporter(c *Certificate, publish func(api.Certificate), log *slog.Logger) func() {
+	var loaded, warned string
+	var warnedAt time.Time
+	return func() {
+		current := c.current.Load()
+		publish(current.validity)
+		sum := sha256.Sum256(current.pair.Leaf.Raw)
+		message := loadedMessage("--tls-cert", len(current.pair.Certificate), sum[:])
+		if message != loaded {
+			log.Info(message, "expires", current.pair.Leaf.NotAfter)
+			loaded, warned = message, ""
+		}
+		warning := current.validity.Warning(time.Now())
+		if warning != "" && (warning != warned || time.Since(warnedAt) >= expiryReminder) {
+			log.Warn("this node's " + warning + ": " + renewalAdvice(current.validity))
+			warnedAt = time.Now()
+		}
+		warned = warning
+	}
+}
+
+func renewalAdvice(c api.Certificate) string {
+	if c.CA {
+		return "renew it in --tls-cert or --tls-ca, whichever holds it; a new --tls-ca needs a restart"
+	}
+	return "replace the files of --tls-cert and --tls-key, which needs no restart"
+}

@@ -1,0 +1,114 @@
+package server
+
+import (
+	"bytes"
+	"net"
+	"sync"
+	"syscall"
+	"time"
+)
+
+const (
+	// lingerTimeout is how long a closed connection waits for room to send its close_notify.
+	lingerTimeout = 5 * time.Second
+	// maxLingering bounds the file descriptors of such connections, which the connection limit no longer counts.
+	maxLingering = 32
+)
+
+// tlsSocket lies beneath a tls.Conn, and keeps its Close from blocking. After beginClose, it holds back the
+// next record, which is close_notify. Close sends that record at once if the kernel has room, and otherwise in
+// the background.
+type tlsSocket struct {
+	net.Conn
+	lingering chan struct{} // a semaphore that all connections share
+
+	mu         sync.Mutex
+	incomplete bool // a write is in progress, or has failed
+	closing    bool
+	closed     bool
+	lastRecord []byte
+}
+
+// beginClose reports whether close_notify can follow what was sent. It cannot follow half a record, and the
+// client then rightly sees a truncated response.
+func (s *tlsSocket) beginClose() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.closing = true
+	return !s.incomplete
+}
+
+// Write is not called concurrently, because tls.Conn holds a lock.
+func (s *tlsSocket) Write(p []byte) (int, error) {
+	s.mu.Lock()
+	if s.closing {
+		defer s.mu.Unlock()
+		if s.closed || s.lastRecord != nil {
+			return 0, net.ErrClosed
+		}
+		s.lastRecord = bytes.Clone(p)
+		return len(p), nil
+	}
+	s.incomplete = true
+	s.mu.Unlock()
+
+	n, err := s.Conn.Write(p)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.incomplete = err != nil
+	return n, err
+}
+
+func (s *tlsSocket) Close() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return net.ErrClosed
+	}
+	s.closed = true
+	if s.lastRecord == nil {
+		return s.Conn.Close()
+	}
+	_ = s.Conn.SetWriteDeadline(time.Time{}) // tls.Conn has set one in the past
+	rest := writeWithoutWaiting(s.Conn, s.lastRecord)
+	if len(rest) == 0 {
+		return s.Conn.Close()
+	}
+	select {
+	case s.lingering <- struct{}{}:
+		_ = s.Conn.SetReadDeadline(time.Unix(1, 0)) // callers expect Close to end a Read
+		go s.linger(rest)
+		return nil
+	default:
+		return s.Conn.Close()
+	}
+}
+
+// linger sends the rest to a client that is still reading its response. It uses a timer, because the goroutine
+// that served the connection may still move the deadlines.
+func (s *tlsSocket) linger(rest []byte) {
+	timeout := time.AfterFunc(lingerTimeout, func() { s.Conn.Close() })
+	_, _ = s.Conn.Write(rest)
+	timeout.Stop()
+	s.Conn.Close()
+	<-s.lingering
+}
+
+// writeWithoutWaiting returns the part of p that the kernel did not take. A simulated connection takes nothing.
+func writeWithoutWaiting(conn net.Conn, p []byte) (rest []byte) {
+	socket, ok := conn.(syscall.Conn)
+	if !ok {
+		return p
+	}
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return p
+	}
+	written := 0
+	_ = raw.Write(func(fd uintptr) (done bool) {
+		written, _ = syscall.Write(int(fd), p) // -1 after an error, which linger then meets again
+		return true
+	})
+	return p[max(written, 0):]
+}

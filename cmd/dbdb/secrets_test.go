@@ -1,0 +1,141 @@
+package main
+
+import (
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"dbdb/httpapi/client"
+	"dbdb/rpc"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// loaded returns what the node has logged about the versions of a file.
+func (n *testNode) loaded(flag string) []string {
+	return regexp.MustCompile(`loaded `+flag+`: \d+ entr\w+, fingerprint \w+`).FindAllString(n.log.String(), -1)
+}
+
+func TestNodesLogTheSameFingerprintForEachRotationStep(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		key, tokens := filepath.Join(t.TempDir(), "key"), filepath.Join(t.TempDir(), "tokens")
+		old, next := rpc.NewSecret()+"\n", rpc.NewSecret()+"\n"
+		require.NoError(t, os.WriteFile(key, []byte(old), 0o600))
+		require.NoError(t, os.WriteFile(tokens, []byte("admin\n"), 0o600))
+		flags := []string{"--cluster-key", key, "--token-file", tokens}
+		node1 := m.newNode("node1").start(append(flags, "--bootstrap")...).ready()
+		node2 := m.newNode("node2").start(append(flags, "--join", node1.addr())...).ready()
+		for _, step := range [][2]string{{key, old + next}, {key, next + old}, {key, next}, {tokens, "admin\nhunter2\n"}, {tokens, "hunter2\n"}} {
+			require.NoError(t, os.WriteFile(step[0], []byte(step[1]), 0o600))
+			time.Sleep(3 * time.Second)
+		}
+		for _, flag := range []string{"--cluster-key", "--token-file"} {
+			assert.Len(t, node1.loaded(flag), 4, "the tokens' fingerprint also changes with the first key")
+			assert.Equal(t, node1.loaded(flag), node2.loaded(flag))
+		}
+		assert.NotRegexp(t, "admin|hunter2|"+old[:8]+"|"+next[:8], node1.log.String())
+	})
+}
+
+func TestReloadWarnsAboutAccidentalFullTokens(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		tokens, app := filepath.Join(t.TempDir(), "tokens"), rpc.NewSecret()
+		require.NoError(t, os.WriteFile(tokens, []byte(app+" read:config/\n"), 0o600))
+		n := m.newNode("node1").start("--bootstrap", "--token-file", tokens).ready()
+		require.NoError(t, os.WriteFile(tokens, []byte("[apps]\n"+app+" #read:config/\n"), 0o600))
+		time.Sleep(5 * time.Second)
+		assert.Regexp(t, `omits 1 .*\n.*easy to guess.* line=1\n.*now has full access.* line=2\n`, n.log.String())
+		assert.Equal(t, 2, strings.Count(n.log.String(), "level=WARN"))
+	})
+}
+
+func TestEveryNodeWarnsBeforeAndAfterACertificateExpires(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		cert1, key1 := writeCertificateUntil(t, t.TempDir(), time.Now().Add(time.Hour))
+		cert2, key2 := writeCertificateUntil(t, t.TempDir(), time.Now().Add(30*time.Second))
+		text1, _ := os.ReadFile(cert1)
+		text2, _ := os.ReadFile(cert2)
+		ca := filepath.Join(t.TempDir(), "ca")
+		require.NoError(t, os.WriteFile(ca, append(text1, text2...), 0o600))
+		node1 := m.newNode("node1").start("--bootstrap", "--tls-cert", cert1, "--tls-key", key1, "--tls-ca", ca)
+		node2 := m.newNode("node2").start("--join", node1.addr(), "--tls-cert", cert2, "--tls-key", key2, "--tls-ca", ca)
+		status := func(n *testNode) string {
+			_, stdout, stderr := m.runOnce(nil, "status", "--tls-ca", ca, "--http", n.addr())
+			first, _, _ := strings.Cut(stdout+stderr, "\n")
+			return first
+		}
+		expect := func(after time.Duration, summary, metric string) {
+			t.Helper()
+			time.Sleep(after)
+			assert.Regexp(t, summary, status(node1))
+			scraper := m.client.WithTLS(&tls.Config{InsecureSkipVerify: true}).WithDial(m.dial)
+			resp, err := scraper.Send(t.Context(), node2.addr(), client.Request{Path: "/metrics"})
+			require.NoError(t, err)
+			assert.Regexp(t, `(?s)\ndbdb_certificate_expiry_timestamp_seconds 9466\d{5}\n.*\ndbdb_certificate_warning `+metric, string(resp.Body))
+		}
+
+		expect(20*time.Second, `must be up\.$`, "0")
+		expect(7*time.Second, `On node2, the certificate expires at 2000-01-01T00:00:30Z\.$`, "1")
+		expect(7*time.Second, `On node2, the certificate expired at 2000-01-01T00:00:30Z\.$`, "1")
+		assert.Contains(t, status(node2), "the certificate of "+node2.addr()+" expired at 2000-01-01T00:00:30Z: renew it")
+		writeCertificateUntil(t, filepath.Dir(cert2), time.Now().Add(time.Hour))
+		expect(3*time.Second, `must be up\.$`, "0")
+		assert.Equal(t, 1, strings.Count(node2.log.String(), "this node's certificate expires at"))
+		assert.Equal(t, 1, strings.Count(node2.log.String(), "this node's certificate expired at"))
+		assert.Len(t, node2.loaded("--tls-cert"), 2)
+	})
+}
+
+// strictConn tells a bare EOF from close_notify, which crypto/tls does not do between records.
+type strictConn struct{ net.Conn }
+
+func (c strictConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if err == io.EOF {
+		err = errors.New("EOF without close_notify")
+	}
+	return n, err
+}
+
+func TestHTTPSConnectionsEndWithCloseNotify(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		cert, key := writeCertificate(t, t.TempDir())
+		n := m.newNode("node1").start("--bootstrap", "--tls-cert", cert, "--tls-key", key)
+		time.Sleep(3 * time.Second)
+		open := func(request string) net.Conn {
+			conn := tls.Client(strictConn{m.connect(n.addr())}, &tls.Config{InsecureSkipVerify: true})
+			_, err := io.WriteString(conn, strings.ReplaceAll(request, "\n", "\r\n"))
+			require.NoError(t, err)
+			return conn
+		}
+		for name, request := range map[string]string{
+			"HTTP/1.0":          "GET /v1/kv HTTP/1.0\n\n",
+			"Connection: close": "GET /healthz HTTP/1.1\nHost: localhost\nConnection: close\n\n",
+			"malformed":         "nonsense\n\n",
+			"header timeout":    "",
+			"unread body":       "PUT /unknown HTTP/1.1\nHost: localhost\nContent-Length: 9000000\n\n",
+		} {
+			_, err := io.ReadAll(open(request))
+			assert.NoError(t, err, name)
+		}
+		atShutdown := map[string]net.Conn{
+			"idle on the fast path": open("GET /healthz HTTP/1.1\nHost: localhost\n\n"),
+			"idle in net/http":      open("HEAD /healthz HTTP/1.1\nHost: localhost\n\n"),
+			"watch":                 open("GET /v1/kv?watch=true HTTP/1.1\nHost: localhost\n\n"),
+		}
+		time.Sleep(time.Second)
+		n.halt()
+		for name, conn := range atShutdown {
+			_, err := io.ReadAll(conn)
+			assert.NoError(t, err, name)
+		}
+	})
+}

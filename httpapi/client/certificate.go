@@ -1,0 +1,29 @@
+package client
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// isOutsideValidity reports whether a TLS handshake failed because of a certificate's dates.
+func isOutsideValidity(err error) bool {
+	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
+	return ok && invalid.Reason == x509.Expired && invalid.Cert != nil
+}
+
+// describeValidity explains such a failure. Package x509 says neither whose certificate it is, nor what to do.
+func describeValidity(node string, err error) string {
+	invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
+	cert, name := invalid.Cert, "certificate"
+	handshake, ok := errors.AsType[*tls.CertificateVerificationError](err)
+	if ok && len(handshake.UnverifiedCertificates) > 0 && !cert.Equal(handshake.UnverifiedCertificates[0]) {
+		name = "CA certificate"
+	}
+	if time.Now().After(cert.NotAfter) {
+		return fmt.Sprintf("the %s of %s expired at %s: renew it, or correct this machine's clock", name, node, cert.NotAfter.Format(time.RFC3339))
+	}
+	return fmt.Sprintf("the %s of %s is not valid until %s: check this machine's clock", name, node, cert.NotBefore.Format(time.RFC3339))
+}
