@@ -87,6 +87,7 @@ type Server struct {
 
 	accepts     func(token string) bool
 	permissions func(token string) *api.Permissions
+	denials     *denialLog
 
 	maxConnections int                 // see limiter
 	lists          *semaphore.Weighted // see maxLists
@@ -143,6 +144,7 @@ func New(o Options) *Server {
 		origins:        http.NewCrossOriginProtection(),
 		accepts:        o.Accepts,
 		permissions:    o.Permissions,
+		denials:        newDenialLog(o.Logger),
 		scheme:         "http://",
 		maxConnections: cmp.Or(o.MaxConnections, 1024),
 		lists:          semaphore.NewWeighted(maxLists),
@@ -223,6 +225,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Connection", "close")
 	}
 	if err := s.route(w, r); err != nil {
+		s.denials.record(r, err)
 		s.fail(w, err)
 	}
 }

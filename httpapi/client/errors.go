@@ -49,6 +49,8 @@ func (e *Error) Error() string {
 		return e.Detail
 	case e.Status == 0 && e.unknown:
 		return fmt.Sprintf("%s did not respond: %s", e.Node, mayHaveEffect)
+	case e.Status == 0 && isOutsideValidity(e.cause):
+		return describeValidity(e.Node, e.cause)
 	case e.Status == 0:
 		return fmt.Sprintf("no response from %s: %v", e.Node, rootCause(e.cause))
 	case e.Status < 300 && e.unknown:

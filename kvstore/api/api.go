@@ -84,6 +84,8 @@ type StatusReply struct {
 	SplitBrain string `json:"splitBrain,omitempty"`
 	// Storage is missing in older releases.
 	Storage *Storage `json:"storage,omitempty"`
+	// Certificate is missing without HTTPS, and in older releases.
+	Certificate *Certificate `json:"certificate,omitempty"`
 }
 
 // MemberStatus is a member as this node sees it. Only a leader knows the others' progress.

@@ -17,7 +17,7 @@ const leaderPoll = 10 * time.Millisecond
 
 // Write carries out a command, once, and returns its result and the leader that gave it.
 func (s *Server) Write(ctx context.Context, cmd []byte) (res replica.Result, by raft.NodeID, err error) {
-	defer func(begin time.Time) { s.monitor.Metrics.Record(&s.monitor.Metrics.Writes, begin, err) }(time.Now())
+	defer func(begin time.Time) { s.recordWrite(begin, res, err) }(time.Now())
 	ctx, cancel := context.WithTimeout(ctx, s.writeDeadline)
 	defer cancel()
 	res, err = s.session.Write(ctx, cmd, func(ctx context.Context, cmd []byte) (replica.Result, error) {

@@ -138,7 +138,7 @@ var mayImport = map[string][]string{
 	"cmd/dbdb":                {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/internal/server", "cmd/dbdb/internal/transport", "kvstore/cluster", "raft", "raft/wal", "rpc"},
 
 	"cmd/dbdb/internal/server":     {"cmd/dbdb/cli", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "httpapi", "kvstore", "kvstore/api", "kvstore/cluster", "kvstore/cluster/history", "raft", "raft/node", "raft/wal", "rpc"},
-	"cmd/dbdb/internal/tokens":     {"cmd/dbdb/cli", "kvstore/api"},
+	"cmd/dbdb/internal/tokens":     {"cmd/dbdb/cli", "kvstore/api", "rpc"},
 	"cmd/dbdb/internal/transport":  {"cmd/dbdb/internal/tokens", "httpapi/client", "kvstore/api"},
 	"cmd/dbdb/internal/supervisor": {"cmd/dbdb/cli"},
 

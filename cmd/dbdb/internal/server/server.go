@@ -69,22 +69,18 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		Hosts: []string{cfg.Bind, cfg.AdvertiseHost}, PageHosts: cfg.PageHosts, MaxConnections: s.maxClients,
 		MaxWatches: min(maxWatches, watchLimit(availableMemory())), IdempotencyWindow: cfg.IdempotencyWindow,
 	}
-	files := map[string]func() error{}
-	if cfg.ClusterKey != nil {
-		files["--cluster-key"] = cfg.ClusterKey.Read
-	}
 	if cfg.Client.Tokens != nil {
-		options.Permissions, files["--token-file"] = cfg.Client.Tokens.Permissions, cfg.Client.Tokens.Read
+		options.Permissions = cfg.Client.Tokens.Permissions
 		warnAmbiguousTokens(cfg.Client.Tokens, s.log)
 	}
 	if cfg.Certificate != nil {
-		httpListener, options.HTTPS, files["--tls-cert"] = cfg.Certificate.listen(httpListener), true, cfg.Certificate.Read
+		httpListener, options.HTTPS = cfg.Certificate.listen(httpListener), true
 	}
 	s.api = httpapi.New(options)
 	s.logStart()
 
 	g, ctx := errgroup.WithContext(ctx)
-	go reload(ctx, s.log, files)
+	go reload(ctx, s.log, s.secretFiles())
 	g.Go(func() error {
 		if err := s.api.Serve(httpListener); !errors.Is(err, http.ErrServerClosed) {
 			return fmt.Errorf("the HTTP server failed: %w", err)

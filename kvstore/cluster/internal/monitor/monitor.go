@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dbdb/kvstore"
@@ -32,6 +33,8 @@ type Monitor struct {
 	observations sync.Map // the latest observation, by node name
 	quotas       sync.Map // the last reported quota, by raft.NodeID
 	warned       bool     // see LogStorage
+
+	certificate atomic.Pointer[api.Certificate] // nil without HTTPS
 }
 
 // PollTimeout is shorter than the sampling interval, so polls of a peer never overlap.

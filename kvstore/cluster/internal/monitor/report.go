@@ -69,6 +69,7 @@ func (mon *Monitor) Report() api.ClusterReply {
 	c.Requests = slices.DeleteFunc(requests, func(r api.Requests) bool { return r.At == 0 })
 	c.Events = mon.events(names)
 	c.Summary = withStorage(summaryOf(info, c.Leader, c.Nodes), *status.Storage)
+	c.Summary = withCertificates(c.Summary, c.Nodes)
 	return c
 }
 

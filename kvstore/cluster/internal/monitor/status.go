@@ -54,6 +54,7 @@ func (mon *Monitor) Status(info Info) api.StatusReply {
 		Version: raft.MaxVersion(), Release: mon.Release(), CommitsStalled: mon.commitsStalled(info), SplitBrain: info.SplitBrain,
 		Storage: new(mon.storage(info)),
 	}
+	st.Certificate = mon.certificate.Load()
 	if info.Cluster != "" {
 		st.State, st.ClusterVersion = info.State.String(), max(info.Version, raft.OldestVersion)
 	}
