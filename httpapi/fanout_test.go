@@ -4,9 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
-	"net/http/httptest"
-	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -63,16 +60,16 @@ func TestEachWatchGetsExactlyItsChanges(t *testing.T) {
 	}
 }
 
-func TestWatchSendsABurstThatExceedsAnUpdate(t *testing.T) {
+func TestWatchSendsABurstOfSeveralBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, f := leaderServer(t)
 		w := watch(t, s, "")
 		defer w.leave()
 		synctest.Wait() // the fanout now pauses
-		for range 3 * maxUpdateChanges {
+		for range 3000 {
 			put(t, f, "x", "")
 		}
-		assert.Equal(t, 3*maxUpdateChanges, strings.Count(w.next(), `"key"`))
+		assert.Equal(t, 3000, strings.Count(w.next(), `"key"`))
 	})
 }
 
@@ -104,32 +101,6 @@ func TestWatchesShareOneReadBarrier(t *testing.T) {
 	})
 }
 
-// unread is a client that reads nothing: a write blocks until its deadline.
-type unread struct {
-	discard
-	deadline *time.Timer
-}
-
-func (w *unread) SetWriteDeadline(at time.Time) error { w.deadline.Reset(time.Until(at)); return nil }
-func (w *unread) Write([]byte) (int, error)           { <-w.deadline.C; return 0, os.ErrDeadlineExceeded }
-
-func TestBlockedWatchEndsEarlyOnlyIfItPinsDroppedValues(t *testing.T) {
-	for writes, want := range map[int]time.Duration{1: streamTimeout, 20: time.Second} {
-		synctest.Test(t, func(t *testing.T) {
-			s, f := leaderServer(t)
-			put(t, f, "x", "")
-			time.AfterFunc(time.Millisecond, func() {
-				for range writes {
-					put(t, f, "x", strings.Repeat("v", kvstore.MaxValueBytes))
-				}
-			})
-			begin := time.Now()
-			s.ServeHTTP(&unread{discard{http.Header{}}, time.NewTimer(time.Hour)}, httptest.NewRequest("GET", "/v1/kv?watch=true", nil))
-			assert.Equal(t, want, time.Since(begin))
-		})
-	}
-}
-
 func TestBlockedWatchesDoNotHoldUpALargeState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, f := leaderServer(t)
@@ -137,31 +108,12 @@ func TestBlockedWatchesDoNotHoldUpALargeState(t *testing.T) {
 			put(t, f, fmt.Sprint(k), "")
 		}
 		for range 100 {
-			go s.ServeHTTP(&unread{discard{http.Header{}}, time.NewTimer(time.Hour)}, httptest.NewRequest("GET", "/v1/kv?watch=true", nil))
+			go newReader(neverReads).get(s, "/v1/kv?watch=true")
 		}
 		synctest.Wait()
 		w := watch(t, s, "")
-		time.Sleep(100 * turnStall / maxTurns)
 		assert.Contains(t, w.next(), `"since"`)
 		w.leave()
 		time.Sleep(streamTimeout)
 	})
-}
-
-// Blocked watches time out together. If each then encoded the rest of its batch, the node would stall.
-func TestWatchStopsEncodingWhenAWriteFails(t *testing.T) {
-	for _, char := range []string{"\x01", "\xff"} { // as JSON text and as base64
-		changes := make([]kvstore.Change, maxUpdateChanges)
-		for k := range changes {
-			changes[k].Entry = kvstore.Entry{Key: strings.Repeat("k", kvstore.MaxKeyBytes), Index: 1}
-		}
-		changes[0].Value = strings.Repeat(char, kvstore.MaxValueBytes)
-		s, _ := leaderServer(t)
-		w := &watcher{
-			Server: s, listQuery: listQuery{values: true}, request: httptest.NewRequest("GET", "/v1/kv?watch=true", nil),
-			out: s.newLines(&watching{ResponseRecorder: httptest.NewRecorder(), failed: os.ErrDeadlineExceeded}, httptest.NewRequest("GET", listPath, nil)),
-		}
-		assert.False(t, w.sendChanges(t.Context(), changes, 1))
-		assert.Less(t, len(w.out.buf), pieceBytes, "bytes encoded after the error")
-	}
 }

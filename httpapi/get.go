@@ -13,9 +13,6 @@ import (
 	"dbdb/raft"
 )
 
-// pieceBytes is how much of a value is encoded at a time.
-const pieceBytes = 16 << 10
-
 // get answers GET /get?key=. It is linearizable on every node: before the read, the leader
 // confirms that it still leads, and this node applies all that was committed by then (thesis
 // §6.4). With consistency=stale it answers at once with what this node has; Dbdb-Age is how
@@ -39,7 +36,7 @@ func (s *Server) get(w http.ResponseWriter, r *http.Request) error {
 	if found && replyNotModified(w, r, e.Index) {
 		return nil
 	}
-	replyData(w, e.Value)
+	s.replyData(w, e)
 	return nil
 }
 
@@ -84,12 +81,28 @@ func replyNotModified(w http.ResponseWriter, r *http.Request, index raft.Index) 
 	return false
 }
 
+// streamValue returns the stream for a response that sends e's value, and a function that the caller
+// must call afterwards. Only an overwritten value costs extra memory, so a slow client is cut off
+// only if its value is overwritten.
+func (s *Server) streamValue(w http.ResponseWriter, e kvstore.Entry) (out *stream, release func()) {
+	out = &stream{w: w}
+	release, isReserved := s.reserve(len(e.Value))
+	if !isReserved {
+		at := s.store.Applied()
+		out.pin(func() bool {
+			_, index, _ := s.store.Get(e.Key)
+			return index != e.Index && !s.store.Remembers(at)
+		})
+	}
+	return out, release
+}
+
 // replyData answers {"data":value}. It encodes a large value twice, first for its length:
 // complete answers for hundreds of readers would not fit into memory.
-func replyData(w http.ResponseWriter, value string) {
+func (s *Server) replyData(w http.ResponseWriter, e kvstore.Entry) {
 	var buf []byte
 	length := 0
-	for piece := range encodeData(&buf, value) {
+	for piece := range encodeData(&buf, e.Value) {
 		length += len(piece)
 	}
 	replyHead(w, http.StatusOK, jsonType, length)
@@ -97,8 +110,11 @@ func replyData(w http.ResponseWriter, value string) {
 		_, _ = w.Write(buf)
 		return
 	}
-	for piece := range encodeData(&buf, value) {
-		if _, err := w.Write(piece); err != nil {
+	out, release := s.streamValue(w, e)
+	defer release()
+	for piece := range encodeData(&buf, e.Value) {
+		out.write(piece)
+		if out.err != nil {
 			return
 		}
 	}
@@ -109,9 +125,8 @@ func encodeData(buf *[]byte, value string) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		out := append((*buf)[:0], `{"data":"`...)
 		for rest := value; ; out = out[:0] {
-			n := pieceEnd(rest)
-			out = appendJSONText(out, rest[:n])
-			if rest = rest[n:]; rest == "" {
+			out, rest = appendPiece(out, rest, true)
+			if rest == "" {
 				out = append(out, "\"}\n"...)
 			}
 			*buf = out
@@ -120,15 +135,6 @@ func encodeData(buf *[]byte, value string) iter.Seq[[]byte] {
 			}
 		}
 	}
-}
-
-// pieceEnd is where the first piece of a valid text ends, between two characters.
-func pieceEnd(s string) int {
-	n := min(len(s), pieceBytes)
-	for n < len(s) && !utf8.RuneStart(s[n]) {
-		n--
-	}
-	return n
 }
 
 // setETag sets the header as RFC 9110 spells it; http.Header.Set would write "Etag".

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/url"
 	"unicode/utf8"
+	"unsafe"
 
 	"dbdb/kvstore"
 	"dbdb/kvstore/api"
@@ -50,13 +51,10 @@ func (s *Server) getValue(w http.ResponseWriter, r *http.Request) error {
 		contentType = bytesType
 	}
 	replyHead(w, http.StatusOK, contentType, len(value))
-	var buf []byte
-	for rest := value; rest != ""; rest = rest[len(buf):] {
-		buf = append(buf[:0], rest[:min(pieceBytes, len(rest))]...)
-		if _, err := w.Write(buf); err != nil {
-			return nil // the client left
-		}
-	}
+	out, release := s.streamValue(w, e)
+	defer release()
+	// A writer never modifies its argument, so all clients can share the store's copy of the value.
+	out.write(unsafe.Slice(unsafe.StringData(value), len(value)))
 	return nil
 }
 

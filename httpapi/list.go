@@ -2,16 +2,11 @@ package httpapi
 
 import (
 	"cmp"
-	"encoding/base64"
-	"fmt"
 	"iter"
 	"net/http"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
-	"unicode/utf8"
 
 	"dbdb/kvstore"
 	"dbdb/kvstore/api"
@@ -24,15 +19,12 @@ const (
 	// maxLists limits the scans in progress that exceed a page, not counting watches. Each pins the values that
 	// are overwritten meanwhile.
 	maxLists = 2
-	// maxPageKeys and maxPageBytes bound a page, whose entries are collected before they leave.
+	// maxPageKeys and maxPageBytes bound a page.
 	maxPageKeys  = 10_000
 	maxPageBytes = 1 << 20
-	// A reader must take streamBytes within streamTimeout.
-	streamBytes   = 1 << 20
-	streamTimeout = 10 * time.Second
+	// entryBytes is the memory of a kvstore.Entry, apart from its key and its value.
+	entryBytes = 48
 )
-
-var linesType = []string{"application/x-ndjson"}
 
 // keyRange is all keys with a prefix, or exactly that key.
 type keyRange struct {
@@ -105,29 +97,35 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) error {
 	if err := s.cluster.ClientRead(r.Context(), q.stale); err != nil {
 		return err
 	}
-	all, at := s.scan(q.keyRange, q.after)
+	entries, at := s.scan(q.keyRange, q.after)
 	if err := s.authorize(r); err != nil { // the barrier may have taken seconds
 		return err
 	}
-	entries, more := page(all, cmp.Or(q.limit, maxPageKeys), q.values)
-	if more && q.limit == 0 {
-		if !s.lists.TryAcquire(1) {
+	first := measurePage(entries, cmp.Or(q.limit, maxPageKeys), q.values)
+	isLarge := first.more && q.limit == 0
+	if isLarge {
+		admitted := s.lists.TryAcquire(1)
+		if !admitted {
 			return api.Busy.Because("%d large unpaginated scans are already in progress; try another node, or paginate with limit and after", maxLists)
 		}
 		defer s.lists.Release(1)
-		entries, more = all, false
 	}
 	if !q.stale {
 		s.setPosition(w.Header(), at)
 	}
 	out := s.newLines(w, r)
-	out.buf = make([]byte, 0, 4<<10)
-	out.entries(entries, q.values)
-	out.marker(at, more)
+	out.buf = make([]byte, 0, lineBufferBytes)
+	if isLarge {
+		out.entries(entries, q.values)
+		out.marker(at, false)
+	} else {
+		s.sendPage(out, first, entries, at)
+	}
 	return nil
 }
 
-// scan returns the entries of a range that sort after a key, and their index.
+// scan returns the entries of a range that sort after a key, and their index. The entries may come
+// from a snapshot of the whole store.
 func (s *Server) scan(keys keyRange, after string) (entries iter.Seq[kvstore.Entry], at raft.Index) {
 	all, at := s.store.List(keys.prefix, after)
 	return func(yield func(kvstore.Entry) bool) {
@@ -135,112 +133,70 @@ func (s *Server) scan(keys keyRange, after string) (entries iter.Seq[kvstore.Ent
 	}, at
 }
 
-// page collects the first entries, and reports whether there are more.
-func page(entries iter.Seq[kvstore.Entry], limit int, values bool) (first iter.Seq[kvstore.Entry], more bool) {
-	var kept []kvstore.Entry
-	size := 0
+// page describes the first entries of a scan.
+type page struct {
+	keys       int
+	bytes      int  // the size of the keys, and of the values if they are sent
+	withValues bool // whether the values are sent
+	more       bool // whether further entries follow
+}
+
+// measurePage finds where the first page ends, without collecting its entries.
+func measurePage(entries iter.Seq[kvstore.Entry], limit int, withValues bool) page {
+	p := page{withValues: withValues}
 	for e := range entries {
-		size += len(e.Key)
-		if values {
+		size := len(e.Key)
+		if withValues {
 			size += len(e.Value)
 		}
-		if more = len(kept) == limit || size > maxPageBytes && len(kept) > 0; more {
+		isFull := p.keys == limit || (p.keys > 0 && p.bytes+size > maxPageBytes)
+		if isFull {
+			p.more = true
 			break
 		}
-		kept = append(kept, e)
+		p.keys++
+		p.bytes += size
 	}
-	return slices.Values(kept), more
+	return p
 }
 
-// lines sends JSON lines in pieces. After an error, which means that the client left or is too
-// slow, it does nothing.
-type lines struct {
-	w         http.ResponseWriter
-	cluster   string       // see clusterPrefix
-	yield     func()       // runs between the pieces of a long response
-	authorize func() error // so does this, as the token may have been narrowed
-	buf       []byte
-	left      int // bytes until the reader gets more time
-	err       error
+// of returns the page's part of the entries.
+func (p page) of(entries iter.Seq[kvstore.Entry]) iter.Seq[kvstore.Entry] {
+	return func(yield func(kvstore.Entry) bool) {
+		left := p.keys
+		for e := range entries {
+			if !p.withValues {
+				e.Value = ""
+			}
+			if left == 0 || !yield(e) {
+				return
+			}
+			left--
+		}
+	}
 }
 
-func (s *Server) newLines(w http.ResponseWriter, r *http.Request) *lines {
-	h := w.Header()
-	h["Content-Type"], h["Cache-Control"], h["X-Content-Type-Options"] = linesType, noStore, noSniff
-	// When the time for the request ends, net/http would cancel it.
-	_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
-	authorize := func() error { return s.authorize(r) }
-	return &lines{w: w, yield: s.yield, authorize: authorize, cluster: clusterPrefix(s.backend.Info().Cluster)}
+// sendPage sends a page and its marker. If the budget has room, it first copies the page's entries,
+// so that a slow client pins only those. Otherwise it sends them straight from the snapshot.
+func (s *Server) sendPage(out *lines, p page, entries iter.Seq[kvstore.Entry], at raft.Index) {
+	entries = p.of(entries)
+	release, isReserved := s.reserve(p.bytes + p.keys*entryBytes)
+	defer release()
+	if isReserved {
+		copied := slices.AppendSeq(make([]kvstore.Entry, 0, p.keys), entries)
+		entries = slices.Values(copied)
+	} else {
+		out.pinIndex(at)
+	}
+	out.entries(entries, p.withValues)
+	out.marker(at, p.more)
 }
 
-func (l *lines) entries(entries iter.Seq[kvstore.Entry], values bool) {
+func (l *lines) entries(entries iter.Seq[kvstore.Entry], withValues bool) {
 	for e := range entries {
-		if l.entry(e, values); l.err != nil {
+		l.entry(e, withValues)
+		if l.err != nil {
 			return
 		}
 	}
-}
-
-// entry sends {"key":…,"value":…,"index":…}, with "base64" for a value that is not UTF-8, and "ttl" if the
-// key has one. It encodes a value piece by piece, and stops at an error: thousands of blocked watches may time out
-// at once.
-func (l *lines) entry(e kvstore.Entry, value bool) {
-	l.buf = appendJSONString(append(l.buf, `{"key":`...), e.Key)
-	if value && utf8.ValidString(e.Value) {
-		l.buf = append(l.buf, `,"value":"`...)
-		for rest := e.Value; rest != "" && l.err == nil; l.send(pieceBytes) {
-			n := pieceEnd(rest)
-			l.buf, rest = appendJSONText(l.buf, rest[:n]), rest[n:]
-		}
-		l.buf = append(l.buf, '"')
-	} else if value {
-		l.buf = append(l.buf, `,"base64":"`...)
-		for rest := e.Value; rest != "" && l.err == nil; l.send(pieceBytes) {
-			n := min(len(rest), pieceBytes/3*3) // without padding between two pieces
-			l.buf, rest = base64.StdEncoding.AppendEncode(l.buf, []byte(rest[:n])), rest[n:]
-		}
-		l.buf = append(l.buf, '"')
-	}
-	l.buf = strconv.AppendUint(append(l.buf, `,"index":`...), uint64(e.Index), 10)
-	if e.TTL > 0 {
-		l.buf = strconv.AppendInt(append(l.buf, `,"ttl":`...), int64(e.TTL), 10)
-	}
-	l.buf = append(l.buf, "}\n"...)
-	l.send(pieceBytes)
-}
-
-// marker says that everything up to an index has been sent, and how a watch goes on from there.
-func (l *lines) marker(at raft.Index, more bool) {
-	l.buf = fmt.Appendf(l.buf, `{"index":%d,"since":"%s-%d"`, uint64(at), l.cluster, uint64(at))
-	if more {
-		l.buf = append(l.buf, `,"more":true`...)
-	}
-	l.buf = append(l.buf, "}\n"...)
-	l.send(0)
-}
-
-// send sends what there is, if that is at least a number of bytes.
-func (l *lines) send(least int) {
-	if l.err != nil || len(l.buf) < max(least, 1) {
-		return
-	}
-	if l.left <= 0 {
-		l.left = streamBytes
-		_ = http.NewResponseController(l.w).SetWriteDeadline(time.Now().Add(streamTimeout))
-	}
-	l.left -= len(l.buf)
-	_, l.err = l.w.Write(l.buf)
-	l.buf = l.buf[:0]
-	if least > 0 {
-		l.yield()
-		l.err = cmp.Or(l.err, l.authorize())
-	}
-}
-
-// yield lets other goroutines run between the steps of a long response. Only one caller at a time is in the
-// scheduler's queue: thousands would delay heartbeats, and depose the leader.
-func (s *Server) yield() {
-	s.yielding <- struct{}{}
-	runtime.Gosched()
-	<-s.yielding
 }

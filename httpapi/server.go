@@ -94,10 +94,12 @@ type Server struct {
 	maxWatches     int
 	openWatches    atomic.Int64 // see admitLongRequest
 	queueWaits     *semaphore.Weighted
-	starting       *semaphore.Weighted // see maxStarting
-	turns          *semaphore.Weighted // see maxTurns
-	yielding       chan struct{}       // see yield
-	fanout         *fanout
+	reserved       *semaphore.Weighted // see reserve
+
+	fanout     *fanout
+	pieces     pieceCache
+	pacer      pacer
+	statePacer pacer // for the large states of watches, so that they do not hold up other responses
 
 	onLoopback atomic.Bool // only this machine can connect
 	http       fastpath.Server
@@ -150,9 +152,7 @@ func New(o Options) *Server {
 		lists:          semaphore.NewWeighted(maxLists),
 		maxWatches:     cmp.Or(o.MaxWatches, 256),
 		queueWaits:     semaphore.NewWeighted(maxQueueWaits),
-		starting:       semaphore.NewWeighted(maxStarting),
-		turns:          semaphore.NewWeighted(maxTurns),
-		yielding:       make(chan struct{}, 1),
+		reserved:       semaphore.NewWeighted(maxReservedBytes),
 		fanout:         &fanout{store: o.Store, cluster: o.Cluster},
 
 		idempotencyWindow: cmp.Or(o.IdempotencyWindow, kvstore.IdempotencyWindow),

@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"dbdb/kvstore"
 
@@ -98,39 +97,4 @@ func TestScanYieldsAfterEachFragment(t *testing.T) {
 	s.ServeHTTP(&discard{http.Header{}}, httptest.NewRequest("GET", "/v1/kv", nil))
 	ended.Store(true)
 	assert.Greater(t, int(turns.Load()), 4*kvstore.MaxValueBytes/pieceBytes/2)
-}
-
-// timed notes how much was written before each deadline.
-type timed struct {
-	discard
-	written   int
-	deadlines []int
-}
-
-func (w *timed) Write(p []byte) (int, error) {
-	w.written += len(p)
-	return len(p), nil
-}
-
-func (w *timed) SetWriteDeadline(at time.Time) error {
-	if left := time.Until(at); left != 10*time.Second {
-		return fmt.Errorf("%v for the next MiB", left)
-	}
-	w.deadlines = append(w.deadlines, w.written)
-	return nil
-}
-
-func TestScanWriteDeadlinePerMiB(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := &timed{discard: discard{http.Header{}}}
-		s, _ := leaderServer(t)
-		out := s.newLines(w, httptest.NewRequest("GET", listPath, nil))
-		for range 4 {
-			out.entry(kvstore.Entry{Key: "x", Value: strings.Repeat("v", kvstore.MaxValueBytes)}, true)
-		}
-		require.Len(t, w.deadlines, 4)
-		for k, written := range w.deadlines {
-			assert.InDelta(t, k*kvstore.MaxValueBytes, written, 4*2*pieceBytes)
-		}
-	})
 }

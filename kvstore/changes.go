@@ -7,130 +7,138 @@ import (
 	"dbdb/raft"
 )
 
+// This file has the history: the latest changes to the store, which watches follow. It is not part
+// of the replicated state.
+
 // Change is what a command did to a key. If it deleted the key, there is no value.
 type Change struct {
 	Entry
 	Deleted bool
 }
 
-// The store remembers the latest commands, for those who follow the changes. A reader gets a block
-// at a time: it keeps that in memory while it sends it to a slow client, and there are hundreds.
 const (
-	maxBlocks      = 64
-	maxChangeBytes = 16 << 20 // in all blocks
-	blockChanges   = 1 << 10
-	blockBytes     = 256 << 10
+	// The history drops its oldest block when it exceeds either of these limits.
+	maxHistoryCommands = 1 << 16
+	maxHistoryBytes    = 16 << 20
+	// A block takes no more commands once it has reached either of these sizes. A reader gets one
+	// block at a time, so a slow reader keeps only that block in memory.
+	blockChanges = 1 << 10
+	blockBytes   = 256 << 10
+	// changeBytes is the memory of a Change, apart from its key and its value.
+	changeBytes = 56
 )
 
-// changes are the latest commands that changed something, in the order of the log, which has most
-// of them in memory too. They are no part of the replicated state.
-type changes struct {
+// history holds the latest changes in log order. Each command is decoded once, when it is applied,
+// and all readers share the result. Keys and values point into the command, which the Raft log
+// usually keeps in memory too.
+type history struct {
 	blocks []block
-	after  raft.Index    // all changes after this index are there
-	next   chan struct{} // closed by the next change; nil if nothing waits
-	// bytes is the size of all commands so far. One that changed nothing may have come in the same
-	// message as the next one, and stays in memory with it.
-	bytes int
+	// after is the index after which the history has every change.
+	after raft.Index
+	// commands counts the commands in blocks.
+	commands int
+	// bytes is the total size of all commands and changes so far. It includes commands that changed
+	// nothing, because such a command can share its memory with others from the same message.
+	bytes int64
+	// next is closed by the next change. It is nil if no reader waits.
+	next chan struct{}
 }
 
+// block holds the changes of consecutive commands. Its changes are only ever appended to.
 type block struct {
-	begin    int // changes.bytes before it
-	commands []change
+	changes  []Change
+	commands int
+	begin    int64 // history.bytes before the block's first command
 }
 
-type change struct {
-	index raft.Index
-	cmd   []byte
-}
+func (b *block) lastIndex() raft.Index { return b.changes[len(b.changes)-1].Index }
 
-func (b block) last() raft.Index { return b.commands[len(b.commands)-1].index }
-
-// add remembers the last command.
-func (c *changes) add(i raft.Index, cmd []byte) {
-	begin, last := c.bytes-len(cmd), &block{}
-	if n := len(c.blocks); n > 0 {
-		last = &c.blocks[n-1]
+// add records the changes of the command that was just applied. The caller has already added the
+// command's size to h.bytes.
+func (h *history) add(cmd []byte, changes []Change) {
+	b := h.openBlock(h.bytes - int64(len(cmd)))
+	b.changes = append(b.changes, changes...)
+	b.commands++
+	h.commands++
+	h.bytes += int64(len(changes)) * changeBytes
+	for h.commands > maxHistoryCommands || h.bytes-h.blocks[0].begin > maxHistoryBytes {
+		h.after = h.blocks[0].lastIndex()
+		h.commands -= h.blocks[0].commands
+		h.blocks = slices.Delete(h.blocks, 0, 1)
 	}
-	if size := len(last.commands); size == 0 || size == blockChanges || begin-last.begin >= blockBytes {
-		c.blocks = append(c.blocks, block{begin, make([]change, 0, size)}) // the next one is often alike
-		last = &c.blocks[len(c.blocks)-1]
-	}
-	last.commands = append(last.commands, change{i, cmd})
-	for len(c.blocks) > maxBlocks || c.bytes-c.blocks[0].begin > maxChangeBytes {
-		c.after = c.blocks[0].last()
-		c.blocks = slices.Delete(c.blocks, 0, 1)
-	}
-	c.wake()
+	h.wakeReaders()
 }
 
-func (c *changes) wake() {
-	if c.next != nil {
-		close(c.next)
-		c.next = nil
-	}
-}
-
-// restart forgets everything up to an index.
-func (c *changes) restart(after raft.Index) {
-	c.wake()
-	*c = changes{after: after}
-}
-
-// Changes returns what changed after an index, in the order of the log, and the index of the last
-// command that it includes. It reports false if the store no longer has all of that. The next
-// change closes the channel. If the channel is nil, there are more changes already.
-func (s *Store) Changes(after raft.Index) (list []Change, at raft.Index, next <-chan struct{}, complete bool) {
-	commands, at, next, complete := s.latest(after)
-	for k, c := range commands {
-		if len(list) >= blockChanges {
-			return list, commands[k-1].index, nil, true
+// openBlock returns the block for a command that begins at the given value of h.bytes.
+func (h *history) openBlock(begin int64) *block {
+	capacity := 0
+	if n := len(h.blocks); n > 0 {
+		last := &h.blocks[n-1]
+		if len(last.changes) < blockChanges && begin-last.begin < blockBytes {
+			return last
 		}
-		list = c.appendTo(list)
+		capacity = min(len(last.changes), blockChanges) // The next block is often similar.
 	}
-	return list, at, next, complete
+	h.blocks = append(h.blocks, block{changes: make([]Change, 0, capacity), begin: begin})
+	return &h.blocks[len(h.blocks)-1]
 }
 
-// latest returns the commands after an index that are in one block.
-func (s *Store) latest(after raft.Index) (commands []change, at raft.Index, next <-chan struct{}, complete bool) {
+func (h *history) wakeReaders() {
+	if h.next != nil {
+		close(h.next)
+		h.next = nil
+	}
+}
+
+// restart forgets all changes, because a snapshot has replaced the state up to the given index.
+func (h *history) restart(after raft.Index) {
+	h.wakeReaders()
+	*h = history{after: after}
+}
+
+// SharedChanges returns some of the changes after an index, in log order and without splitting a
+// command. The list covers the log up to the index at. All callers share it, so none may modify it.
+//
+// If there are no further changes yet, next is a channel that the next change closes. Otherwise it
+// is nil. complete is false if the store has already dropped a change after the given index.
+func (s *Store) SharedChanges(after raft.Index) (list []Change, at raft.Index, next <-chan struct{}, complete bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := &s.changes
-	if after < c.after {
+	h := &s.history
+	if after < h.after {
 		return nil, s.applied, nil, false
 	}
-	k := sort.Search(len(c.blocks), func(k int) bool { return c.blocks[k].last() > after })
-	if k < len(c.blocks) {
-		commands = c.blocks[k].commands
-		commands = commands[sort.Search(len(commands), func(k int) bool { return commands[k].index > after }):]
+	k := sort.Search(len(h.blocks), func(k int) bool { return h.blocks[k].lastIndex() > after })
+	if k < len(h.blocks) {
+		all := h.blocks[k].changes
+		first := sort.Search(len(all), func(k int) bool { return all[k].Index > after })
+		list = slices.Clip(all[first:])
 	}
-	if k < len(c.blocks)-1 {
-		return commands, c.blocks[k].last(), nil, true
+	if k < len(h.blocks)-1 {
+		return list, h.blocks[k].lastIndex(), nil, true
 	}
-	if c.next == nil {
-		c.next = make(chan struct{})
+	if h.next == nil {
+		h.next = make(chan struct{})
 	}
-	return commands, s.applied, c.next, true
+	return list, s.applied, h.next, true
 }
 
-// appendTo decodes a command. Of several operations, some may delete keys that did not exist.
-// Keys and values share the memory of the command: hundreds of readers may get the same block.
-func (c change) appendTo(list []Change) []Change {
-	var one [1]Operation
-	command, _ := decode(c.cmd, one[:0]) // it was carried out
-	for _, o := range command.Operations {
-		switch o.Op {
-		case Set:
-			list = append(list, Change{Entry: Entry{shared(o.Key), shared(o.Value), c.index, o.TTL}})
-		case Del:
-			list = append(list, Change{Entry{Key: shared(o.Key), Index: c.index}, true})
-		}
-	}
-	return list
+// Changes is SharedChanges, but returns a list that the caller may modify.
+func (s *Store) Changes(after raft.Index) (list []Change, at raft.Index, next <-chan struct{}, complete bool) {
+	list, at, next, complete = s.SharedChanges(after)
+	return slices.Clone(list), at, next, complete
 }
 
 // Remembers reports whether the store has all changes after an index.
 func (s *Store) Remembers(after raft.Index) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return after >= s.changes.after
+	return after >= s.history.after
+}
+
+// Applied returns the index of the last command that the store has applied.
+func (s *Store) Applied() raft.Index {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.applied
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"unsafe"
 
 	"dbdb/raft"
 
@@ -83,21 +84,21 @@ func TestNextChangeWakesThoseWhoWait(t *testing.T) {
 }
 
 func TestOldChangesAreForgotten(t *testing.T) {
-	for name, size := range map[string]int{"many": 1, "large": maxChangeBytes / 100} {
+	for name, size := range map[string]int{"many": 1, "large": maxHistoryBytes / 100} {
 		s := New()
 		value := strings.Repeat("v", size)
-		for i := range raft.Index(3*maxBlocks*blockChanges + 5) {
+		for i := range raft.Index(3*maxHistoryCommands + 5) {
 			s.Apply(i+1, command(t, Set, fmt.Sprint(uint64(i%7)), value))
 			if size > 1 && i > 250 {
 				break
 			}
 		}
-		c := &s.changes
+		c := &s.history
 		list := allChanges(t, s, c.after)
 		assert.Equal(t, c.after+1, list[0].Index)
 		assert.Equal(t, s.applied, list[len(list)-1].Index)
-		assert.LessOrEqual(t, len(list), maxBlocks*blockChanges)
-		assert.LessOrEqual(t, len(list)*size, maxChangeBytes)
+		assert.LessOrEqual(t, len(list), maxHistoryCommands)
+		assert.LessOrEqual(t, len(list)*size, maxHistoryBytes)
 		assert.Greater(t, len(list), 90, name)
 		_, _, _, complete := s.Changes(c.after - 1)
 		assert.False(t, complete)
@@ -108,12 +109,12 @@ func TestOldChangesAreForgotten(t *testing.T) {
 func TestCommandsWithoutAChangeCountToo(t *testing.T) {
 	s := New()
 	refused := Operation{Op: Set, Key: []byte("x"), Value: make([]byte, 1<<20), Conditional: true, If: 99}
-	for range 2 * maxChangeBytes >> 20 {
+	for range 2 * maxHistoryBytes >> 20 {
 		applied(t, s, refused)
 		applied(t, s, Operation{Op: Set, Key: []byte("small")})
 	}
-	list := allChanges(t, s, s.changes.after)
-	assert.InDelta(t, maxChangeBytes>>20, len(list), 1)
+	list := allChanges(t, s, s.history.after)
+	assert.InDelta(t, maxHistoryBytes>>20, len(list), 1)
 }
 
 func TestChangesBeforeASnapshotAreUnknown(t *testing.T) {
@@ -125,4 +126,36 @@ func TestChangesBeforeASnapshotAreUnknown(t *testing.T) {
 	_, _, _, complete = s.Changes(10)
 	assert.True(t, complete)
 	assert.True(t, s.Remembers(10))
+}
+
+func TestDeletingAMissingKeyIsNoChange(t *testing.T) {
+	s := New()
+	applied(t, s, Operation{Op: Del, Key: []byte("never there")}, Operation{Op: Set, Key: []byte("x")})
+	assert.Equal(t, []Change{{Entry: Entry{Key: "x", Index: 1}}}, allChanges(t, s, 0))
+}
+
+// largestTransaction returns the most operations that fit into one command.
+func largestTransaction() (operations []Operation) {
+	for k := range MaxListBytes / (OperationBytes + 5) {
+		operations = append(operations, Operation{Op: Set, Key: fmt.Appendf(nil, "%05d", k)})
+	}
+	return operations
+}
+
+// Hundreds of watches may read the same transaction at once.
+func TestReadersShareTheChanges(t *testing.T) {
+	s := New()
+	applied(t, s, largestTransaction()...)
+	assert.Zero(t, testing.AllocsPerRun(10, func() { s.SharedChanges(0) }))
+}
+
+// The changes of a transaction can take several times the memory of its command.
+func TestHistoryCountsTheMemoryOfItsChanges(t *testing.T) {
+	s := New()
+	for range 8 {
+		applied(t, s, largestTransaction()...)
+	}
+	kept := len(allChanges(t, s, s.history.after))
+	assert.Positive(t, kept)
+	assert.LessOrEqual(t, kept*int(unsafe.Sizeof(Change{})), maxHistoryBytes)
 }

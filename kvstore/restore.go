@@ -25,7 +25,7 @@ func (s *Store) Restore(r io.Reader) (install func(), err error) {
 		defer s.mu.Unlock()
 		s.state = d.state
 		s.updateSize()
-		s.changes.restart(s.applied)
+		s.history.restart(s.applied)
 	}, nil
 }
 

@@ -84,7 +84,7 @@ func TestSizeCoversTheHeapOfTinyKeys(t *testing.T) {
 		for k := range 30_000 {
 			applied(t, s, Operation{Op: Set, Key: fmt.Appendf(nil, "key/%06d", k), Value: []byte("0123456789"), TTL: ttl})
 		}
-		s.changes.restart(0) // bounded, and not part of the size
+		s.history.restart(0) // bounded, and not part of the size
 		used := heap() - before
 		assert.LessOrEqual(t, used, s.Size(), "TTL %d", ttl)
 		assert.Greater(t, used, s.Size()*2/3, "TTL %d", ttl)

@@ -2,6 +2,7 @@ package kvstore
 
 import (
 	"hash/fnv"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"unsafe"
@@ -17,7 +18,7 @@ type Store struct {
 	state
 
 	// No part of the replicated state:
-	changes    changes
+	history    history
 	countdowns countdowns
 	queues     queues
 	size       atomic.Int64 // see Size
@@ -61,7 +62,7 @@ func (s *Store) Apply(i raft.Index, cmd []byte) (result []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.applied = i
-	s.changes.bytes += len(cmd)
+	s.history.bytes += int64(len(cmd))
 	switch {
 	case err != nil:
 		return Result{Outcome: Refused}.encode(i)
@@ -83,11 +84,12 @@ func (s *Store) execute(i raft.Index, cmd []byte, operations []Operation) Result
 			}
 		}
 	}
-	changed := false
+	var one [1]Change // Most commands have no more, and need no allocation.
+	changes := slices.Grow(one[:0], len(operations))
 	for k := range operations {
 		switch o := &operations[k]; o.Op {
 		case Set:
-			changed = true
+			changes = append(changes, Change{Entry: Entry{shared(o.Key), shared(o.Value), i, o.TTL}})
 			s.bytes += len(o.Value)
 			key := string(o.Key)
 			s.setTTL(key, o.TTL)
@@ -99,15 +101,15 @@ func (s *Store) execute(i raft.Index, cmd []byte, operations []Operation) Result
 			s.advanceQueue(o.Key)
 		case Del:
 			if old, existed := s.entries.Delete(string(o.Key)); existed {
-				changed = true
+				changes = append(changes, Change{Entry: Entry{Key: shared(o.Key), Index: i}, Deleted: true})
 				s.setTTL(string(o.Key), 0)
 				s.bytes -= len(o.Key) + len(old.value)
 				s.advanceQueue(o.Key)
 			}
 		}
 	}
-	if changed {
-		s.changes.add(i, cmd)
+	if len(changes) > 0 {
+		s.history.add(cmd, changes)
 		s.updateSize()
 	}
 	return Result{Outcome: Done, Index: i}

@@ -182,7 +182,7 @@ func (c *conn) answer() bool {
 	if extend(&c.writeDeadline, c.SetWriteDeadline, c.server.WriteTimeout) != nil || !c.handle(w) {
 		return false
 	}
-	return w.send(true) == nil && !w.last
+	return w.send(nil, true) == nil && !w.last
 }
 
 // updateHeader copies the passed headers into the request. One that is the same as in the previous request,

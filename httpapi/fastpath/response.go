@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// maxKeptBytes is the largest part of an answer that is kept until the handler returns.
-const maxKeptBytes = 64 << 10
+// maxKeptBytes is the largest part of an answer that is kept until the handler returns. Every
+// connection whose client stops reading holds about twice as much.
+const maxKeptBytes = 16 << 10
 
 // responses are those without a request. Connections are idle most of the time, so each of
 // them must not keep the memory of its last answer.
@@ -37,7 +38,7 @@ func newResponse(c *conn) *response {
 
 func (w *response) release() {
 	w.conn = nil
-	if cap(w.body) <= 2*maxKeptBytes && w.out.Cap() <= 2*maxKeptBytes {
+	if w.out.Cap() <= 4*maxKeptBytes {
 		responses.Put(w)
 	}
 }
@@ -53,12 +54,24 @@ func (w *response) WriteHeader(status int) {
 // Write buffers a short response, and streams a long one: chunked, unless it has a Content-Length.
 func (w *response) Write(p []byte) (int, error) {
 	w.WriteHeader(http.StatusOK)
-	if w.body = append(w.body, p...); len(w.body) <= maxKeptBytes {
+	if len(w.body)+len(p) <= maxKeptBytes {
+		w.body = append(w.body, p...)
 		return len(p), nil
 	}
 	_, sized := w.header["Content-Length"]
 	w.chunked = !sized
-	return len(p), w.send(false)
+	if sized && len(p) > 2*maxKeptBytes {
+		return w.sendWithoutCopy(p)
+	}
+	return len(p), w.send(p, false)
+}
+
+// sendWithoutCopy sends the buffered part of a response that has a Content-Length, and then p.
+func (w *response) sendWithoutCopy(p []byte) (int, error) {
+	if err := w.send(nil, false); err != nil {
+		return 0, err
+	}
+	return w.conn.Write(p)
 }
 
 // SetWriteDeadline serves http.ResponseController.
@@ -68,17 +81,23 @@ func (w *response) SetWriteDeadline(deadline time.Time) error {
 }
 
 // send sends what net/http would: the handler's headers by name, those that the server adds,
-// and the buffered part of the body.
-func (w *response) send(final bool) error {
+// the buffered part of the body, and then more.
+func (w *response) send(more []byte, final bool) error {
 	w.out.Reset()
 	if !w.begun {
 		w.begun = true
 		w.appendHead(w.conn.server.stopping.Load())
 	}
-	if !w.chunked {
-		w.out.Write(w.body)
-	} else if len(w.body) > 0 {
-		fmt.Fprintf(&w.out, "%x\r\n%s\r\n", len(w.body), w.body)
+	size := len(w.body) + len(more)
+	isChunk := w.chunked && size > 0
+	w.out.Grow(size + len("ffffffff\r\n\r\n"))
+	if isChunk {
+		fmt.Fprintf(&w.out, "%x\r\n", size)
+	}
+	w.out.Write(w.body)
+	w.out.Write(more)
+	if isChunk {
+		w.out.WriteString("\r\n")
 	}
 	if w.chunked && final {
 		w.out.WriteString("0\r\n\r\n")

@@ -41,9 +41,15 @@ func connectionLimits() (clients, watches int, err error) {
 		return 0, 0, os.NewSyscallError("getrlimit", err)
 	}
 	files := int(min(limit.Cur, 1<<20))
-	clients = min(files/3, 4096)
+	clients = min(files/3, connectionLimit(availableMemory()))
 	draining, peers, other := clients/2, min(clients/2, 256), 64
 	return clients, min(max(files-clients-draining-peers-other, clients/4), 10_000), nil
+}
+
+// connectionLimit returns how many ordinary connections are safe in this much memory: 4 per MiB. An idle
+// connection takes about 30 kB, and one whose client does not read up to 100 kB.
+func connectionLimit(memory int64) int {
+	return int(min(max(memory/(256<<10), 1024), 4096))
 }
 
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }

@@ -1,0 +1,194 @@
+package httpapi
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+	"unicode/utf8"
+
+	"dbdb/kvstore"
+	"dbdb/raft"
+)
+
+// This file writes the JSON lines of scans and watches.
+
+const (
+	// A client may keep a scan or a watch waiting for streamTimeout per streamBytes that it reads.
+	streamBytes   = 1 << 20
+	streamTimeout = 10 * time.Second
+	// lineBufferBytes is how much a response collects before it writes. Each of thousands of watches
+	// may have such a buffer, so it is small. A larger value is sent as shared pieces instead.
+	lineBufferBytes = 4 << 10
+)
+
+var linesType = []string{"application/x-ndjson"}
+
+// lines is a response that consists of JSON lines.
+type lines struct {
+	stream
+	server  *Server
+	request *http.Request
+	cluster string // see clusterPrefix
+	pacer   *pacer
+	buf     []byte
+
+	// unpacedBytes counts the bytes written since the last call of the pacer.
+	unpacedBytes int
+	// The client must read the next bytesDue bytes before stream.waited reaches waitLimit.
+	bytesDue  int
+	waitLimit time.Duration
+}
+
+func (s *Server) newLines(w http.ResponseWriter, r *http.Request) *lines {
+	h := w.Header()
+	h["Content-Type"], h["Cache-Control"], h["X-Content-Type-Options"] = linesType, noStore, noSniff
+	// When the time for the request ends, net/http would cancel it.
+	_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
+	return &lines{
+		stream:  stream{w: w},
+		server:  s,
+		request: r,
+		cluster: clusterPrefix(s.backend.Info().Cluster),
+		pacer:   &s.pacer,
+	}
+}
+
+// pinIndex declares that the response refers to the store as it was at an index. See stream.pin.
+func (l *lines) pinIndex(at raft.Index) {
+	l.pin(func() bool { return !l.server.store.Remembers(at) })
+}
+
+// entry sends {"key":…,"value":…,"index":…}. It has "base64" instead of "value" if the value is not
+// UTF-8, and "ttl" if the key has a TTL.
+func (l *lines) entry(e kvstore.Entry, withValue bool) {
+	l.buf = append(l.buf, `{"key":`...)
+	l.buf = appendJSONString(l.buf, e.Key)
+	if withValue {
+		l.value(e)
+	}
+	l.buf = append(l.buf, `,"index":`...)
+	l.buf = strconv.AppendUint(l.buf, uint64(e.Index), 10)
+	if e.TTL > 0 {
+		l.buf = append(l.buf, `,"ttl":`...)
+		l.buf = strconv.AppendInt(l.buf, int64(e.TTL), 10)
+	}
+	l.endLine()
+}
+
+func (l *lines) value(e kvstore.Entry) {
+	if len(e.Value) > lineBufferBytes {
+		l.sharedValue(e)
+		return
+	}
+	// Encoding a short value costs little beside the system call that sends it.
+	isText := utf8.ValidString(e.Value)
+	l.beginValue(isText)
+	for rest := e.Value; rest != ""; {
+		l.buf, rest = appendPiece(l.buf, rest, isText)
+	}
+	l.buf = append(l.buf, '"')
+}
+
+// sharedValue sends a large value from the cache of pieces. It stops at an error, because thousands
+// of blocked watches may time out at once.
+func (l *lines) sharedValue(e kvstore.Entry) {
+	p := l.server.pieces.next(e, nil)
+	l.beginValue(p.isText)
+	l.sendBuffer()
+	l.send(p.data)
+	for p.end < len(e.Value) && l.err == nil {
+		p = l.server.pieces.next(e, p)
+		l.send(p.data)
+	}
+	l.buf = append(l.buf, '"')
+}
+
+func (l *lines) beginValue(isText bool) {
+	if isText {
+		l.buf = append(l.buf, `,"value":"`...)
+	} else {
+		l.buf = append(l.buf, `,"base64":"`...)
+	}
+}
+
+// change sends {"key":…,"deleted":true,"index":…} for a deletion, and otherwise the entry.
+func (l *lines) change(c kvstore.Change, withValue bool) {
+	if !c.Deleted {
+		l.entry(c.Entry, withValue)
+		return
+	}
+	l.buf = append(l.buf, `{"key":`...)
+	l.buf = appendJSONString(l.buf, c.Key)
+	l.buf = append(l.buf, `,"deleted":true,"index":`...)
+	l.buf = strconv.AppendUint(l.buf, uint64(c.Index), 10)
+	l.endLine()
+}
+
+// reset tells the client of a watch to drop all its keys.
+func (l *lines) reset() {
+	l.buf = append(l.buf, `{"reset":true`...)
+	l.endLine()
+}
+
+// marker says that everything up to an index has been sent, and how a watch resumes from there.
+func (l *lines) marker(at raft.Index, more bool) {
+	l.buf = fmt.Appendf(l.buf, `{"index":%d,"since":"%s-%d"`, uint64(at), l.cluster, uint64(at))
+	if more {
+		l.buf = append(l.buf, `,"more":true`...)
+	}
+	l.endLine()
+	l.sendBuffer()
+}
+
+func (l *lines) endLine() {
+	l.buf = append(l.buf, "}\n"...)
+	if len(l.buf) >= lineBufferBytes {
+		l.sendBuffer()
+	}
+}
+
+func (l *lines) sendBuffer() {
+	l.send(l.buf)
+	l.buf = l.buf[:0]
+}
+
+// send writes p, and calls the pacer after about every piece.
+func (l *lines) send(p []byte) {
+	if l.err != nil || len(p) == 0 {
+		return
+	}
+	if l.bytesDue <= 0 {
+		l.bytesDue = streamBytes
+		l.waitLimit = l.waited + streamTimeout
+	}
+	l.bytesDue -= len(p)
+	l.extendDeadline()
+	l.write(p)
+	l.unpacedBytes += len(p)
+	if l.unpacedBytes >= pieceBytes-encodeStepBytes {
+		l.step()
+	}
+}
+
+// extendDeadline lets the next write block for the time that the client has left.
+func (l *lines) extendDeadline() { l.setDeadline(time.Now().Add(l.waitLimit - l.waited)) }
+
+// step lets other goroutines run. It then checks the token, which may have been revoked meanwhile.
+func (l *lines) step() {
+	l.unpacedBytes = 0
+	l.pacer.step()
+	l.err = cmp.Or(l.err, l.server.authorize(l.request))
+}
+
+// endBatch sends a watch's buffered lines to its client. The next batch has a new time limit.
+func (l *lines) endBatch() {
+	l.extendDeadline()
+	l.flush()
+	l.bytesDue = 0
+	l.unpacedBytes = 0
+	if cap(l.buf) > 1<<10 {
+		l.buf = nil // Thousands of idle watches must not keep large buffers.
+	}
+}

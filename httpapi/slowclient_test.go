@@ -1,0 +1,287 @@
+package httpapi
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dbdb/kvstore"
+	"dbdb/raft"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+var largestValue = strings.Repeat("v", kvstore.MaxValueBytes)
+
+// reader is a client that reads at a fixed rate. Its writes obey deadlines, as a socket's do.
+type reader struct {
+	discard
+	perMiB   time.Duration // how long it takes to read 1 MiB
+	deadline *time.Timer
+	written  int
+	failed   bool
+}
+
+// neverReads is a value of reader.perMiB.
+const neverReads = 10_000 * time.Hour
+
+func newReader(perMiB time.Duration) *reader {
+	return &reader{discard: discard{http.Header{}}, perMiB: perMiB, deadline: time.NewTimer(time.Minute)}
+}
+
+func (w *reader) SetWriteDeadline(at time.Time) error {
+	w.deadline.Reset(time.Until(at))
+	return nil
+}
+
+func (w *reader) Write(p []byte) (int, error) {
+	select {
+	case <-time.After(w.perMiB / (1 << 20) * time.Duration(len(p))):
+		w.written += len(p)
+		return len(p), nil
+	case <-w.deadline.C:
+		w.failed = true
+		return 0, os.ErrDeadlineExceeded
+	}
+}
+
+// get serves a request to w, and returns how long that took.
+func (w *reader) get(s *Server, target string) time.Duration {
+	begin := time.Now()
+	s.ServeHTTP(w, httptest.NewRequest("GET", target, nil))
+	return time.Since(begin)
+}
+
+// outrunHistory overwrites a key until the store's history has dropped all earlier changes.
+func outrunHistory(t *testing.T, f *fake, key string) {
+	for range 17 {
+		put(t, f, key, largestValue)
+	}
+}
+
+// useUpBudget reserves the whole budget, as a few slow clients would.
+func useUpBudget(t *testing.T, s *Server) { require.True(t, s.reserved.TryAcquire(maxReservedBytes)) }
+
+func TestScanAllowsTenSecondsPerMiB(t *testing.T) {
+	for perMiB, fails := range map[time.Duration]bool{9 * time.Second: false, 11 * time.Second: true} {
+		synctest.Test(t, func(t *testing.T) {
+			s, f := leaderServer(t)
+			for k := range 4 {
+				put(t, f, fmt.Sprint(k), largestValue)
+			}
+			w := newReader(perMiB)
+			w.get(s, "/v1/kv")
+			assert.Equal(t, fails, w.failed, "%v per MiB", perMiB)
+		})
+	}
+}
+
+func TestTimeInTheNodeDoesNotCountAgainstAClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, f := leaderServer(t)
+		w := watch(t, s, "")
+		defer w.leave()
+		w.next()
+		s.pacer.enter(&s.pacer.continuing) // The node is busy with other watches.
+		put(t, f, "x", largestValue)
+		time.Sleep(3 * streamTimeout)
+		s.pacer.leave()
+		assert.Contains(t, w.next(), largestValue+`","index":`)
+		assert.False(t, w.ended)
+	})
+}
+
+func TestBlockedWatchEndsEarlyOnlyIfItPinsDroppedValues(t *testing.T) {
+	for name, target := range map[string]string{"state": "", "changes": "&since=3f2a0000-17"} {
+		for writes, want := range map[int]time.Duration{1: streamTimeout, 20: pinPatience} {
+			synctest.Test(t, func(t *testing.T) {
+				s, f := leaderServer(t)
+				put(t, f, "x", "")
+				put(t, f, "x", largestValue)
+				time.AfterFunc(time.Millisecond, func() {
+					for range writes {
+						put(t, f, "x", largestValue)
+					}
+				})
+				assert.Equal(t, want, newReader(neverReads).get(s, "/v1/kv?watch=true"+target), name)
+			})
+		}
+	}
+}
+
+// No single write blocks for long, but the client would pin its value for seconds.
+func TestTricklingWatchEndsIfItPinsDroppedValues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, f := leaderServer(t)
+		put(t, f, "x", largestValue)
+		time.AfterFunc(time.Second, func() { outrunHistory(t, f, "x") })
+		assert.Less(t, newReader(5*time.Second).get(s, "/v1/kv?watch=true"), time.Second+pinPatience)
+	})
+}
+
+// largeResponses each send the key x.
+var largeResponses = []string{"/v1/kv/x", "/get?key=x", "/v1/kv?limit=1"}
+
+func TestSlowResponseWithinTheBudgetOutlivesTheHistory(t *testing.T) {
+	for _, target := range largeResponses {
+		synctest.Test(t, func(t *testing.T) {
+			s, f := leaderServer(t)
+			put(t, f, "x", largestValue)
+			time.AfterFunc(time.Second, func() { outrunHistory(t, f, "x") })
+			w := newReader(5 * time.Second)
+			w.get(s, target)
+			assert.GreaterOrEqual(t, w.written, len(largestValue), target)
+			useUpBudget(t, s) // The response has returned its share.
+		})
+	}
+}
+
+func TestSlowResponseBeyondTheBudgetEndsWithTheHistory(t *testing.T) {
+	for _, target := range largeResponses {
+		synctest.Test(t, func(t *testing.T) {
+			s, f := leaderServer(t)
+			put(t, f, "x", largestValue)
+			useUpBudget(t, s)
+			time.AfterFunc(time.Second, func() { outrunHistory(t, f, "x") })
+			assert.LessOrEqual(t, newReader(5*time.Second).get(s, target), time.Second+pinPatience, target)
+		})
+	}
+}
+
+func TestSlowGetOfAnUnchangedValueNeedsNoBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, f := leaderServer(t)
+		put(t, f, "x", largestValue)
+		useUpBudget(t, s)
+		time.AfterFunc(time.Second, func() { outrunHistory(t, f, "other") })
+		w := newReader(5 * time.Second)
+		w.get(s, "/v1/kv/x")
+		assert.Equal(t, len(largestValue), w.written)
+	})
+}
+
+func TestPageIsTheSameBeyondTheBudget(t *testing.T) {
+	s, f := leaderServer(t)
+	for k := range 1000 {
+		put(t, f, fmt.Sprint(k), "value")
+	}
+	want := send(s, "GET", "/v1/kv?limit=900", "").Body.String()
+	useUpBudget(t, s)
+	assert.Equal(t, want, send(s, "GET", "/v1/kv?limit=900", "").Body.String())
+}
+
+// heapOfBlockedClients returns how much the heap grows while clients that do not read request target.
+// before runs before each request.
+func heapOfBlockedClients(s *Server, clients int, target string, before func()) int64 {
+	begin := liveHeap()
+	var all sync.WaitGroup
+	defer all.Wait()
+	for range clients {
+		before()
+		all.Go(func() { newReader(neverReads).get(s, target) })
+		synctest.Wait()
+	}
+	return liveHeap() - begin
+}
+
+func TestBlockedScansDoNotEachCollectAPage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, f := leaderServer(t)
+		for k := range maxPageKeys {
+			put(t, f, fmt.Sprint(k), "")
+		}
+		const clients = 200
+		assert.Less(t, heapOfBlockedClients(s, clients, "/v1/kv", func() {}), int64(maxReservedBytes+clients*20<<10))
+	})
+}
+
+func TestBlockedGetsPinABoundedNumberOfValues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, f := leaderServer(t)
+		overwrite := func() {
+			time.Sleep(20 * time.Millisecond)
+			put(t, f, "x", largestValue)
+		}
+		const history = 16 << 20
+		const sinceLastCheck = 13 << 20
+		assert.Less(t, heapOfBlockedClients(s, 100, "/v1/kv/x", overwrite), int64(maxReservedBytes+history+sinceLastCheck))
+	})
+}
+
+func allocatedBytes() uint64 {
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return m.TotalAlloc
+}
+
+func TestWatchesShareTheEncodingOfALargeValue(t *testing.T) {
+	s, _ := leaderServer(t)
+	e := kvstore.Entry{Key: "x", Value: strings.Repeat(`"`, kvstore.MaxValueBytes), Index: 1}
+	sendValue := func() {
+		s.newLines(&discard{http.Header{}}, httptest.NewRequest("GET", listPath, nil)).entry(e, true)
+	}
+	sendValue()
+	before := allocatedBytes()
+	sendValue()
+	assert.Less(t, allocatedBytes()-before, uint64(2*pieceBytes))
+}
+
+func TestValuesWithTheSameKeyOrIndexShareNoPiece(t *testing.T) {
+	var cache pieceCache
+	for k := range 3 * cachedPieces {
+		e := kvstore.Entry{Key: fmt.Sprint(k % 2), Value: fmt.Sprint(k), Index: raft.Index(k / 2)}
+		assert.Equal(t, e.Value, string(cache.next(e, nil).data))
+	}
+	for k := range 3 * cachedPieces {
+		e := kvstore.Entry{Key: fmt.Sprint("key", k), Value: fmt.Sprint(k), Index: 1}
+		assert.Equal(t, e.Value, string(cache.next(e, nil).data))
+	}
+}
+
+// Blocked watches time out together. If each then encoded the rest of its value, the node would stall.
+func TestEncodingStopsWhenAWriteFails(t *testing.T) {
+	for _, char := range []string{"\x01", "\xff"} { // as JSON text and as base64
+		s, _ := leaderServer(t)
+		w := &watching{ResponseRecorder: httptest.NewRecorder(), failed: os.ErrDeadlineExceeded}
+		out := s.newLines(w, httptest.NewRequest("GET", listPath, nil))
+		out.entry(kvstore.Entry{Key: "x", Value: strings.Repeat(char, kvstore.MaxValueBytes)}, true)
+		encoded := 0
+		for k := range s.pieces.slots {
+			if s.pieces.slots[k].Load() != nil {
+				encoded++
+			}
+		}
+		assert.Equal(t, 1, encoded)
+	}
+}
+
+// If all advanced side by side, none might finish before the history drops the changes that follow.
+func TestPacerFinishesResponsesBeforeItStartsOthers(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, func(t *testing.T) {
+		var p pacer
+		var inProgress, most atomic.Int64
+		var all sync.WaitGroup
+		for range 100 {
+			all.Go(func() {
+				p.firstStep()
+				most.Store(max(most.Load(), inProgress.Add(1)))
+				defer inProgress.Add(-1)
+				for range 100 {
+					p.step()
+				}
+			})
+		}
+		all.Wait()
+		assert.Less(t, most.Load(), int64(10))
+	})
+}
