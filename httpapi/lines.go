@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
-	"strconv"
 	"time"
-	"unicode/utf8"
 
 	"dbdb/kvstore"
 	"dbdb/raft"
@@ -19,7 +17,7 @@ const (
 	streamBytes   = 1 << 20
 	streamTimeout = 10 * time.Second
 	// lineBufferBytes is how much a response collects before it writes. Each of thousands of watches
-	// may have such a buffer, so it is small. A larger value is sent as shared pieces instead.
+	// may have such a buffer, so it is small. A longer line is sent as shared pieces instead.
 	lineBufferBytes = 4 << 10
 )
 
@@ -60,56 +58,33 @@ func (l *lines) pinIndex(at raft.Index) {
 	l.pin(func() bool { return !l.server.store.Remembers(at) })
 }
 
-// entry sends {"key":…,"value":…,"index":…}. It has "base64" instead of "value" if the value is not
-// UTF-8, and "ttl" if the key has a TTL.
+// entry sends the line of an entry.
 func (l *lines) entry(e kvstore.Entry, withValue bool) {
-	l.buf = append(l.buf, `{"key":`...)
-	l.buf = appendJSONString(l.buf, e.Key)
-	if withValue {
-		l.value(e)
+	switch {
+	case !withValue:
+		l.buf = appendKey(l.buf, e.Key)
+		l.buf = appendIndexAndTTL(l.buf, e)
+	case len(e.Value) > lineBufferBytes:
+		l.sharedEntry(e)
+	default:
+		// Encoding a short line costs little beside the system call that sends it.
+		encoder := newLineEncoder(e)
+		for !encoder.isDone {
+			l.buf = encoder.appendNext(l.buf, e)
+		}
 	}
-	l.buf = append(l.buf, `,"index":`...)
-	l.buf = strconv.AppendUint(l.buf, uint64(e.Index), 10)
-	if e.TTL > 0 {
-		l.buf = append(l.buf, `,"ttl":`...)
-		l.buf = strconv.AppendInt(l.buf, int64(e.TTL), 10)
-	}
-	l.endLine()
+	l.sendIfFull()
 }
 
-func (l *lines) value(e kvstore.Entry) {
-	if len(e.Value) > lineBufferBytes {
-		l.sharedValue(e)
-		return
-	}
-	// Encoding a short value costs little beside the system call that sends it.
-	isText := utf8.ValidString(e.Value)
-	l.beginValue(isText)
-	for rest := e.Value; rest != ""; {
-		l.buf, rest = appendPiece(l.buf, rest, isText)
-	}
-	l.buf = append(l.buf, '"')
-}
-
-// sharedValue sends a large value from the cache of pieces. It stops at an error, because thousands
-// of blocked watches may time out at once.
-func (l *lines) sharedValue(e kvstore.Entry) {
-	p := l.server.pieces.next(e, nil)
-	l.beginValue(p.isText)
+// sharedEntry sends a long line from the cache of pieces. It stops at an error, because thousands of
+// blocked watches may time out at once.
+func (l *lines) sharedEntry(e kvstore.Entry) {
 	l.sendBuffer()
+	p := l.server.pieces.next(e, nil)
 	l.send(p.data)
-	for p.end < len(e.Value) && l.err == nil {
+	for !p.encoder.isDone && l.err == nil {
 		p = l.server.pieces.next(e, p)
 		l.send(p.data)
-	}
-	l.buf = append(l.buf, '"')
-}
-
-func (l *lines) beginValue(isText bool) {
-	if isText {
-		l.buf = append(l.buf, `,"value":"`...)
-	} else {
-		l.buf = append(l.buf, `,"base64":"`...)
 	}
 }
 
@@ -119,17 +94,15 @@ func (l *lines) change(c kvstore.Change, withValue bool) {
 		l.entry(c.Entry, withValue)
 		return
 	}
-	l.buf = append(l.buf, `{"key":`...)
-	l.buf = appendJSONString(l.buf, c.Key)
-	l.buf = append(l.buf, `,"deleted":true,"index":`...)
-	l.buf = strconv.AppendUint(l.buf, uint64(c.Index), 10)
-	l.endLine()
+	l.buf = appendKey(l.buf, c.Key)
+	l.buf = append(l.buf, `,"deleted":true`...)
+	l.buf = appendIndexAndTTL(l.buf, c.Entry)
+	l.sendIfFull()
 }
 
 // reset tells the client of a watch to drop all its keys.
 func (l *lines) reset() {
-	l.buf = append(l.buf, `{"reset":true`...)
-	l.endLine()
+	l.buf = append(l.buf, `{"reset":true}`+"\n"...)
 }
 
 // marker says that everything up to an index has been sent, and how a watch resumes from there.
@@ -138,12 +111,11 @@ func (l *lines) marker(at raft.Index, more bool) {
 	if more {
 		l.buf = append(l.buf, `,"more":true`...)
 	}
-	l.endLine()
+	l.buf = append(l.buf, "}\n"...)
 	l.sendBuffer()
 }
 
-func (l *lines) endLine() {
-	l.buf = append(l.buf, "}\n"...)
+func (l *lines) sendIfFull() {
 	if len(l.buf) >= lineBufferBytes {
 		l.sendBuffer()
 	}

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"encoding/base64"
 	"hash/maphash"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"unicode/utf8"
@@ -11,8 +12,8 @@ import (
 	"dbdb/raft"
 )
 
-// This file encodes values for JSON. A value of 1 MiB can take 6 MiB as a JSON string, so a large
-// value is encoded and sent in pieces. All watches and scans share those pieces.
+// This file encodes entries as JSON. A value of 1 MiB can take 6 MiB as a JSON string, so a long
+// line is encoded and sent in pieces. All watches and scans share those pieces.
 
 const (
 	// pieceBytes is about the encoded size of a piece.
@@ -43,20 +44,68 @@ func appendPiece(buf []byte, value string, isText bool) (_ []byte, rest string) 
 	return buf, value
 }
 
-// piece is a part of an encoded value. It is never modified.
-type piece struct {
-	// A key and the index at which it was set identify a value.
-	key    string
-	index  raft.Index
-	number int // The first piece of a value has number 0.
-
-	isText bool
-	data   []byte
-	end    int // the number of the value's bytes that this piece and the earlier ones encode
+// appendKey begins a line.
+func appendKey(buf []byte, key string) []byte {
+	buf = append(buf, `{"key":`...)
+	return appendJSONString(buf, key)
 }
 
-// pieceCache holds recently encoded pieces, so that a value is encoded once however many watches
-// send it. Each piece has one possible slot, where it replaces the previous piece. A reader that has
+// appendIndexAndTTL ends a line.
+func appendIndexAndTTL(buf []byte, e kvstore.Entry) []byte {
+	buf = append(buf, `,"index":`...)
+	buf = strconv.AppendUint(buf, uint64(e.Index), 10)
+	if e.TTL > 0 {
+		buf = append(buf, `,"ttl":`...)
+		buf = strconv.AppendInt(buf, int64(e.TTL), 10)
+	}
+	return append(buf, "}\n"...)
+}
+
+// lineEncoder encodes the line {"key":…,"value":…,"index":…} piece by piece. The line has "base64"
+// instead of "value" if the value is not UTF-8, and "ttl" if the key has a TTL.
+type lineEncoder struct {
+	isText bool
+	offset int // how many bytes of the value are encoded
+	isDone bool
+}
+
+func newLineEncoder(e kvstore.Entry) lineEncoder {
+	return lineEncoder{isText: utf8.ValidString(e.Value)}
+}
+
+// appendNext appends the next piece of e's line to buf.
+func (l *lineEncoder) appendNext(buf []byte, e kvstore.Entry) []byte {
+	if l.offset == 0 {
+		buf = appendKey(buf, e.Key)
+		if l.isText {
+			buf = append(buf, `,"value":"`...)
+		} else {
+			buf = append(buf, `,"base64":"`...)
+		}
+	}
+	buf, rest := appendPiece(buf, e.Value[l.offset:], l.isText)
+	l.offset = len(e.Value) - len(rest)
+	l.isDone = rest == ""
+	if l.isDone {
+		buf = append(buf, '"')
+		buf = appendIndexAndTTL(buf, e)
+	}
+	return buf
+}
+
+// piece is a part of a line. It is never modified.
+type piece struct {
+	// A key and the index at which it was set identify a line.
+	key    string
+	index  raft.Index
+	number int // The first piece of a line has number 0.
+
+	data    []byte
+	encoder lineEncoder // the state after this piece
+}
+
+// pieceCache holds recently encoded pieces, so that a line is encoded once however many watches send
+// it. Each piece has one possible slot, where it replaces the previous piece. A reader that has
 // fallen far behind the others therefore encodes its pieces again.
 type pieceCache struct {
 	slots [cachedPieces]atomic.Pointer[piece]
@@ -64,35 +113,28 @@ type pieceCache struct {
 
 var slotSeed = maphash.MakeSeed()
 
-// next returns the piece of e's value that follows previous, or the first piece if previous is nil.
+// next returns the piece of e's line that follows previous, or the first piece if previous is nil.
 func (c *pieceCache) next(e kvstore.Entry, previous *piece) *piece {
 	number := 0
 	if previous != nil {
 		number = previous.number + 1
 	}
-	// The pieces of one value have consecutive slots, so they do not replace each other.
+	// The pieces of one line have consecutive slots, so they do not replace each other.
 	position := maphash.String(slotSeed, e.Key) + uint64(e.Index) + uint64(number)
 	slot := &c.slots[position%cachedPieces]
 	p := slot.Load()
-	if p == nil || p.key != e.Key || p.index != e.Index || p.number != number {
-		p = encodePiece(e, previous)
-		slot.Store(p)
+	if p != nil && p.key == e.Key && p.index == e.Index && p.number == number {
+		return p
 	}
-	return p
-}
-
-func encodePiece(e kvstore.Entry, previous *piece) *piece {
 	// The key is copied because it may share its memory with the value.
-	p := &piece{key: strings.Clone(e.Key), index: e.Index}
-	rest := e.Value
+	p = &piece{key: strings.Clone(e.Key), index: e.Index, number: number}
 	if previous == nil {
-		p.isText = utf8.ValidString(e.Value)
+		p.encoder = newLineEncoder(e)
 	} else {
-		p.number = previous.number + 1
-		p.isText = previous.isText
-		rest = rest[previous.end:]
+		p.encoder = previous.encoder
 	}
-	p.data, rest = appendPiece(make([]byte, 0, min(len(rest), pieceBytes)), rest, p.isText)
-	p.end = len(e.Value) - len(rest)
+	expectedBytes := min(len(e.Value)-p.encoder.offset+encodeStepBytes, pieceBytes)
+	p.data = p.encoder.appendNext(make([]byte, 0, expectedBytes), e)
+	slot.Store(p)
 	return p
 }

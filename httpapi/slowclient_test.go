@@ -239,11 +239,11 @@ func TestValuesWithTheSameKeyOrIndexShareNoPiece(t *testing.T) {
 	var cache pieceCache
 	for k := range 3 * cachedPieces {
 		e := kvstore.Entry{Key: fmt.Sprint(k % 2), Value: fmt.Sprint(k), Index: raft.Index(k / 2)}
-		assert.Equal(t, e.Value, string(cache.next(e, nil).data))
+		assert.Contains(t, string(cache.next(e, nil).data), `"value":"`+e.Value+`"`)
 	}
 	for k := range 3 * cachedPieces {
 		e := kvstore.Entry{Key: fmt.Sprint("key", k), Value: fmt.Sprint(k), Index: 1}
-		assert.Equal(t, e.Value, string(cache.next(e, nil).data))
+		assert.Contains(t, string(cache.next(e, nil).data), `"value":"`+e.Value+`"`)
 	}
 }
 
