@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"container/list"
 	"net"
 	"net/http"
@@ -16,6 +17,8 @@ import (
 const (
 	// largeRequest is the size from which a request counts against maxArriving.
 	largeRequest = 16 << 10
+	// headerFieldBytes is the memory that net/http needs for a header field, however short.
+	headerFieldBytes = 100
 	// maxArriving limits the bytes of all large requests without an answer. In memory each
 	// of them takes several times its size, on its way to the log and to the followers.
 	maxArriving = 16 << 20
@@ -134,8 +137,10 @@ type limitedConn struct {
 	net.Conn
 	limiter   *limiter
 	waitsFrom atomic.Int64 // in Unix nanoseconds, 1 while it reads; 0 while the server works
-	request   int          // bytes since the last answer
-	refused   bool         // the server drops the rest of the request and closes the connection
+	request   int          // the memory of what was read since the last answer
+	// headerBytes counts the bytes of the request's header, or is maxHeaderBytes after the header.
+	headerBytes int
+	refused     bool // the server drops the rest of the request and closes the connection
 
 	// Under limiter.mu:
 	place    *list.Element // nil after forget
@@ -157,11 +162,27 @@ func (c *limitedConn) Read(p []byte) (int, error) {
 	if !c.waitsFrom.CompareAndSwap(1, 0) {
 		return 0, os.ErrDeadlineExceeded // takeLongest was first, so the request must not be carried out
 	}
-	if c.request += n; err == nil && c.request > largeRequest && !c.refused {
+	c.request += n + headerFieldBytes*c.countHeaderFields(p[:n])
+	if err == nil && c.request > largeRequest && !c.refused {
 		err = c.limiter.count(c)
 		c.refused = err != nil
 	}
 	return n, err
+}
+
+// countHeaderFields returns how many header fields end in the bytes that were just read. It may count
+// a few lines of a body too, which only makes the request seem larger.
+func (c *limitedConn) countHeaderFields(read []byte) int {
+	if c.headerBytes >= maxHeaderBytes {
+		return 0
+	}
+	read = read[:min(len(read), maxHeaderBytes-c.headerBytes)]
+	header, _, isComplete := bytes.Cut(read, []byte("\r\n\r\n"))
+	c.headerBytes += len(header)
+	if isComplete {
+		c.headerBytes = maxHeaderBytes
+	}
+	return bytes.Count(header, []byte("\n"))
 }
 
 // Write sends an answer. Its client has some time to read it, as another one that takes the place
@@ -172,6 +193,7 @@ func (c *limitedConn) Write(p []byte) (int, error) {
 		c.limiter.answered(c)
 	}
 	c.request = 0
+	c.headerBytes = 0
 	return c.Conn.Write(p)
 }
 
