@@ -105,7 +105,7 @@ func TestNodeWaitsForClusterThatStartsLater(t *testing.T) {
 		code, stdout, stderr := m.runOnce([]string{"DBDB_HTTP=" + node2.addr()}, "status")
 		assert.Equal(t, 1, code)
 		assert.Contains(t, stdout, "node2 belongs to no cluster yet")
-		assert.Equal(t, "dbdb: "+node2.addr()+" reports that the cluster is unhealthy\n", stderr)
+		assert.Equal(t, "dbdb: "+node2.addr()+" reports a problem\n", stderr)
 		status, body := node2.call("GET", "/readyz", "")
 		assert.Equal(t, 503, status)
 		assert.Contains(t, body, "node2 is joining through "+node1.addr())
@@ -189,7 +189,8 @@ func TestNodeThatLostItsDirectoryIsRefused(t *testing.T) {
 		// With one of two voters there is no leader to refuse it, and none is needed.
 		testkit.Eventually(t, "node1 steps down", func() bool { return node1.status().Leader == "" })
 		node2.start("--join", node1.addr())
-		node2.fails(3, "node2 is already a member with different data (was its directory deleted?). Run: dbdb members remove node2 --http %s", node1.addr())
+		node2.fails(3, "node2 is already a member with different data (was its directory deleted?). Removing the old member requires a quorum, and node1 reaches 1 of 2 voters. "+
+			"If too few voters still have their data, stop node1 and run dbdb recover on it. Otherwise start them, and then run: dbdb members remove node2 --http %s", node1.addr())
 	})
 }
 

@@ -14,6 +14,8 @@ type MembersReply struct {
 	Members []Member `json:"members"`
 	Founder *Founder `json:"founder,omitempty"` // if this node is one
 	Joining bool     `json:"joining,omitempty"` // the node is empty, but a cluster may be about to add it
+	// Forming is StatusReply.Forming, but only from the founder.
+	Forming string `json:"forming,omitempty"`
 }
 
 // Member is one member of the cluster.
@@ -82,6 +84,8 @@ type StatusReply struct {
 	CommitsStalled bool `json:"commitsStalled,omitempty"`
 	// SplitBrain describes the node's --peers that belong to another cluster, if any.
 	SplitBrain string `json:"splitBrain,omitempty"`
+	// Forming says who is missing while a new cluster rejects writes until a majority of --peers are voters.
+	Forming string `json:"forming,omitempty"`
 	// Storage is missing in older releases.
 	Storage *Storage `json:"storage,omitempty"`
 	// Certificate is missing without HTTPS, and in older releases.
@@ -110,7 +114,8 @@ type CatchingUp struct {
 // Summary states whether the cluster is available and how many more failures it tolerates.
 type Summary struct {
 	Text string `json:"text"`
-	// Level is "good", "warning" if no node may fail or the store is nearly full, or "bad" if the cluster does not serve.
+	// Level is "good", "warning" if no node may fail or the store is nearly full, or "bad" if the cluster does not
+	// serve or this node is cut off from it.
 	Level string `json:"level"`
 }
 
@@ -139,6 +144,8 @@ type NodeReport struct {
 	Answers bool `json:"answers"`
 	// Refused is why this node has no connection to the running member.
 	Refused string `json:"refused,omitempty"`
+	// LostData reports that the member's node runs, but without the member's data.
+	LostData bool `json:"lostData,omitempty"`
 	// Behind reports that the member lacks entries that were committed a second ago.
 	Behind bool        `json:"behind"`
 	Status StatusReply `json:"status"` // as of its last answer

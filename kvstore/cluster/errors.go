@@ -89,6 +89,9 @@ func (s *Server) lostMajority() string {
 // noLeaderDetail explains why no leader served a request, and names the unreachable voters.
 func (s *Server) noLeaderDetail() string {
 	info := s.backend.Info()
+	if info.Forming != "" {
+		return info.Forming
+	}
 	have, voters, missing := Quorum(info, s.backend.Reachable)
 	reason := "no leader is elected yet"
 	switch {

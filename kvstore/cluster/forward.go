@@ -38,7 +38,11 @@ func (s *Server) Write(ctx context.Context, cmd []byte) (res replica.Result, by 
 // propose puts a command into the log of this leader. It raises the version of the cluster for the first
 // command that needs a newer one, and not before: until then, every node can go back.
 func (s *Server) propose(ctx context.Context, cmd []byte) (replica.Result, error) {
-	if needed := kvstore.Needs(cmd); needed > s.backend.Info().Version {
+	info := s.backend.Info()
+	if info.Forming != "" {
+		return replica.Result{}, raft.ErrNotLeader // the request waits as it would for an election
+	}
+	if needed := kvstore.Needs(cmd); needed > info.Version {
 		if err := s.raise(ctx, needed); err != nil {
 			return replica.Result{}, err
 		}

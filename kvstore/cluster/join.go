@@ -59,8 +59,11 @@ func (s *Server) Invite() (api.Invitation, error) {
 		return api.Invitation{}, errNotMember
 	case monitor.Removed(info):
 		return api.Invitation{}, errRemoved
+	case !known && info.Inviter != nil:
+		// A forming cluster withholds its log, and may be waiting for the very node that asks.
+		return *info.Inviter, nil
 	case !known:
-		return api.Invitation{}, raft.ErrNotLeader // it has only just joined
+		return api.Invitation{}, api.NoLeader.Because("%s has joined, but has not heard from the leader yet", info.Name)
 	}
 	return api.Invitation{Cluster: info.Cluster, ID: string(self.ID), RaftAddr: self.RaftAddr}, nil
 }
@@ -82,11 +85,14 @@ func (s *Server) join(ctx context.Context, request []byte) ([]byte, error) {
 	if ours := s.backend.Info().Cluster; ours != "" && j.Cluster != "" && j.Cluster != ours {
 		return nil, api.OtherCluster.Because("%s", OtherCluster(j.ID, "./data/"+j.ID, j.Cluster, ours))
 	}
+	if old, taken := namesake(s.backend.Info(), j); taken {
+		s.monitor.NoteLostData(old.ID)
+	}
 	members, err := s.atLeader(ctx, addServer, request)
 	if errors.Is(err, raft.ErrNotLeader) {
 		// If one of two voters lost its data and joins, there will never be a leader. "No
 		// leader" would hide the reason.
-		return nil, cmp.Or(refuseName(s.backend.Info(), j), err)
+		return nil, cmp.Or(s.refuseName(s.backend.Info(), j), err)
 	}
 	return members, err
 }
@@ -142,7 +148,7 @@ func ShortCluster(id string) string {
 // refuseJoin is the leader's part of the identity rules.
 func (s *Server) refuseJoin(ctx context.Context, j JoinRequest) error {
 	info := s.backend.Info()
-	if err := refuseName(info, j); err != nil {
+	if err := s.refuseName(info, j); err != nil {
 		return err
 	}
 	member, comesBack := info.Configuration.Member(j.NodeID())
@@ -233,11 +239,29 @@ func (s *Server) greet(ctx context.Context, id raft.NodeID, addr string) error {
 
 // refuseName refuses a node with a member's name but without its data. It has lost its vote,
 // so as the same member it could vote twice in one term.
-func refuseName(info Info, j JoinRequest) error {
+func (s *Server) refuseName(info Info, j JoinRequest) error {
+	old, taken := namesake(info, j)
+	if !taken {
+		return nil
+	}
+	if old.ID == info.ID {
+		return api.NameTaken.Because("%s is the name of a running member, at %s: give each node its own --node-id", j.ID, old.HTTPAddr)
+	}
+	advice := "Run:"
+	have, voters, _ := Quorum(info, s.backend.Reachable)
+	if have < info.Configuration.Quorum() {
+		advice = fmt.Sprintf("Removing the old member requires a quorum, and %[1]s reaches %[2]d of %[3]d voters. "+
+			"If too few voters still have their data, stop %[1]s and run dbdb recover on it. Otherwise start them, and then run:", info.Name, have, voters)
+	}
+	return suggestRemoval(j.ID, api.NameTaken.Because("%s is already a member with different data (was its directory deleted?). %s", j.ID, advice))
+}
+
+// namesake returns the member that has the joining node's name, but other data.
+func namesake(info Info, j JoinRequest) (raft.Member, bool) {
 	for _, m := range info.Configuration.Members {
 		if m.Name() == j.ID && m.ID != j.NodeID() {
-			return suggestRemoval(j.ID, api.NameTaken.Because("%s is already a member with different data (was its directory deleted?). Run:", j.ID))
+			return m, true
 		}
 	}
-	return nil
+	return raft.Member{}, false
 }

@@ -14,7 +14,11 @@ import (
 )
 
 func repliedMembers(info Info) api.MembersReply {
-	return api.MembersReply{Cluster: info.Cluster, Members: monitor.Members(info), Founder: info.Founder, Joining: info.Joining}
+	reply := api.MembersReply{Cluster: info.Cluster, Members: monitor.Members(info), Founder: info.Founder, Joining: info.Joining}
+	if info.Leads() { // the other nodes only repeat it
+		reply.Forming = info.Forming
+	}
+	return reply
 }
 
 // Members returns the members that this node knows. Only a new node has none; one that is starting does

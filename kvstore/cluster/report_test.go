@@ -80,7 +80,7 @@ func TestFollowerReportsAtOnceOnTheLeaderThatHangs(t *testing.T) {
 		time.Sleep(8 * time.Second)
 		begin, c := time.Now(), clusterSeenBy(t, servers[1])
 		assert.Zero(t, time.Since(begin))
-		assert.Equal(t, "The cluster does not serve: node2 reaches no other node, and 2 of 2 are needed. Start node1.", c.Summary.Text)
+		assert.Equal(t, "This node is cut off: node2 reaches no other node, and 2 of 2 are needed. If node1 is down, start node1; otherwise check the network.", c.Summary.Text)
 		assert.False(t, c.Nodes[0].Answers)
 		require.Len(t, c.Nodes[0].Lane, 2)
 		assert.Equal(t, "leader", c.Nodes[0].Lane[0].State)
@@ -113,6 +113,6 @@ func TestNodeThatLostItsEntriesIsMissing(t *testing.T) {
 		assert.Equal(t, "The cluster serves. No node may fail: 2 of 2 must be up.", clusterSeenBy(t, servers[0]).Summary.Text)
 		follower.Change(func(i *cluster.Info) { *i = cluster.Info{Name: "node2", Waits: "node2 lost entries"} })
 		time.Sleep(2 * time.Second)
-		assert.Contains(t, clusterSeenBy(t, servers[0]).Summary.Text, "Start node2.")
+		assert.Contains(t, clusterSeenBy(t, servers[0]).Summary.Text, "The cluster does not serve: node2 runs without its data")
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	dbdb "dbdb/httpapi/client"
 	"dbdb/kvstore"
 	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
@@ -24,7 +25,7 @@ func status(ctx context.Context, c *client) error {
 	if !c.refresh {
 		node, summary, err := printCluster(ctx, c)
 		if err == nil && summary.Level == "bad" {
-			err = fmt.Errorf("%s reports that the cluster is unhealthy", node)
+			err = fmt.Errorf("%s reports a problem", node)
 		}
 		return err
 	}
@@ -48,15 +49,80 @@ func status(ctx context.Context, c *client) error {
 }
 
 func printCluster(ctx context.Context, c *client) (node string, summary api.Summary, err error) {
-	resp, err := c.do(ctx, http.MethodGet, "/v1/cluster", nil)
+	r, err := bestReport(ctx, c)
 	if err != nil {
 		return "", summary, err
 	}
-	var reply api.ClusterReply
-	if err := json.Unmarshal(resp.Body, &reply); err != nil || reply.Summary.Text == "" {
-		return "", summary, notDbdb(resp)
+	return r.Node, r.reply.Summary, c.print(r.Body, func(w io.Writer) { describeCluster(w, r.reply) })
+}
+
+// report is one node's response to GET /v1/cluster.
+type report struct {
+	dbdb.Response
+	reply api.ClusterReply
+}
+
+func parseReport(resp dbdb.Response) (report, error) {
+	r := report{Response: resp}
+	err := json.Unmarshal(resp.Body, &r.reply)
+	if err != nil || r.reply.Summary.Text == "" {
+		return report{}, notDbdb(resp)
 	}
-	return resp.Node, reply.Summary, c.print(resp.Body, func(w io.Writer) { describeCluster(w, reply) })
+	return r, nil
+}
+
+// secondOpinionTimeout bounds the wait for the other addresses, which may well be unreachable.
+const secondOpinionTimeout = 2 * time.Second
+
+// bestReport prefers the report of a node with a quorum, because only such a node knows the state of the
+// cluster. The next best is that of any member.
+func bestReport(ctx context.Context, c *client) (report, error) {
+	resp, err := c.do(ctx, http.MethodGet, "/v1/cluster", nil)
+	if err != nil {
+		return report{}, err
+	}
+	best, err := parseReport(resp)
+	if err != nil || hasQuorum(best.reply) {
+		return best, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, secondOpinionTimeout)
+	defer cancel()
+	others := slices.DeleteFunc(slices.Clone(c.nodes), func(node string) bool { return node == best.Node })
+	reports := make(chan report, len(others))
+	for _, node := range others {
+		go func() {
+			// A failure yields an empty report, which is never preferred.
+			resp, _ := c.db.Send(ctx, node, dbdb.Request{Path: "/v1/cluster"})
+			r, _ := parseReport(resp)
+			reports <- r
+		}()
+	}
+	for range others {
+		r := <-reports
+		switch {
+		case best.reply.Cluster != "" && r.reply.Cluster != best.reply.Cluster: // it would hide this cluster's trouble
+		case hasQuorum(r.reply):
+			return r, nil
+		case len(best.reply.Nodes) == 0 && len(r.reply.Nodes) > 0:
+			best = r
+		}
+	}
+	return best, nil
+}
+
+// hasQuorum reports whether the reporting node is a member that reaches a leader and a majority of the voters.
+func hasQuorum(c api.ClusterReply) bool {
+	voters, reached := 0, 0
+	for _, n := range c.Nodes {
+		if n.Role != "voter" || n.Leaving {
+			continue
+		}
+		voters++
+		if n.Answers && !n.LostData {
+			reached++
+		}
+	}
+	return c.Leader != "" && c.RemovedAt == 0 && reached > voters/2
 }
 
 func describeCluster(w io.Writer, c api.ClusterReply) {
@@ -73,21 +139,27 @@ func describeCluster(w io.Writer, c api.ClusterReply) {
 	if canFinalize(c) {
 		fmt.Fprintf(w, "All nodes are upgraded. dbdb finalize enables idempotency keys (cluster version %d), and ends the ability to roll back.\n", kvstore.IdempotencyVersion)
 	}
+	from := timelineStart(c)
 	// Empty lines end the columns above.
 	if len(c.Nodes) > 0 {
-		fmt.Fprintln(w, "\nNODE\tHTTP\tSTATE\tLOG\tDISK\tLAST 10 MINUTES")
+		fmt.Fprintln(w, "\nNODE\tHTTP\tSTATE\tLOG\tDISK\tLAST "+period(c.To+1-from))
 	}
-	reasons := ""
+	reasons, silent := "", "down"
+	if !hasQuorum(c) {
+		silent = "unreachable" // the fault may be at this node
+	}
 	for _, n := range c.Nodes {
 		state, log, disk := n.Status.State, fmt.Sprint(n.Status.LastIndex), within(n.SyncTime)
 		switch {
 		case n.Leaving:
 			state = "leaving"
+		case n.LostData:
+			state, log, disk = "lost its data", "-", "-"
 		case n.Refused != "":
 			state, log, disk = "refused", "-", "-"
 			reasons += "\n" + n.Refused + "\n"
 		case !n.Answers:
-			state, log, disk = "down", "-", "-"
+			state, log, disk = silent, "-", "-"
 			if n.Seen > 0 {
 				state += " since " + time.Unix(n.Seen+1, 0).Format(time.TimeOnly)
 			}
@@ -96,7 +168,7 @@ func describeCluster(w io.Writer, c api.ClusterReply) {
 		case n.Behind:
 			log += ", behind"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", n.Name, n.HTTPAddr, state, log, disk, strip(n.Lane, c.From, c.To))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", n.Name, n.HTTPAddr, state, log, disk, strip(n.Lane, from, c.To))
 	}
 	fmt.Fprintln(w, reasons+"\nREQUESTS\tREQ/S\tP99")
 	var last api.Requests
@@ -154,13 +226,36 @@ func within(micros uint32) string {
 	return (time.Duration(micros) * time.Microsecond).Round(100 * time.Microsecond).String()
 }
 
-// strip draws the lane of a node with a character for each 20 s. It is thick while the node leads.
+// timelineStart is the first second of any lane. A report always spans ten minutes, most of them empty in
+// a young cluster.
+func timelineStart(c api.ClusterReply) int64 {
+	from := c.To - 1
+	for _, n := range c.Nodes {
+		if len(n.Lane) > 0 {
+			from = min(from, n.Lane[0].From)
+		}
+	}
+	return from
+}
+
+// period is the length of the timeline, for its heading.
+func period(seconds int64) string {
+	if seconds < 120 {
+		return fmt.Sprintf("%d SECONDS", seconds)
+	}
+	return fmt.Sprintf("%d MINUTES", (seconds+30)/60)
+}
+
+// strip draws the lane of a node between two seconds. It is thick while the node leads.
 func strip(lane []api.Span, from, to int64) string {
 	const width = 30
 	marks := map[string]rune{"leader": '━', "follower": '─', "down": '×'}
+	seconds := to + 1 - from
 	strip := []rune(strings.Repeat(" ", width))
 	for _, span := range lane {
-		for k := (span.From - from) * width / (to - from + 1); k <= (span.To-from)*width/(to-from+1); k++ {
+		first := (span.From - from) * width / seconds
+		last := ((span.To+1-from)*width - 1) / seconds
+		for k := first; k <= last; k++ {
 			strip[k] = cmp.Or(marks[span.State], '╌')
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dbdb/cmd/dbdb/cli"
+	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster/history"
 
@@ -46,6 +47,7 @@ func TestStatusShowsWhatHappened(t *testing.T) {
 		Requests: []api.Requests{{At: from + 598, Reads: 1}, {At: from + 599, Writes: 4812, WriteTime: 6000}},
 		Events:   []api.NodeEvent{{Node: "node2", Event: history.Event{At: at.UnixMicro(), Text: "node2 leads term 7, 0.29 s after last contact with node1"}}},
 	}
+	reply.Nodes[1].Role = "voter"
 	reply.Nodes[0].Seen = at.Unix() - 1
 	reply.ClusterVersion, reply.Nodes[1].Status.Release = 7, "v1.3.0"
 	old := node("node3", "", api.Span{From: from, To: from + 599, State: "down"})
@@ -101,5 +103,42 @@ func TestWatchedStatusGoesOnWhileTheNodeIsDown(t *testing.T) {
 		var out strings.Builder
 		require.Zero(t, n.exec(ctx, nil, &out, io.Discard, "status", "--watch"))
 		assert.Equal(t, 2, strings.Count(out.String(), "no response from "+n.addr+": connection refused; use --http to try another node\n"))
+	})
+}
+
+func TestStatusPrefersANodeWithAQuorum(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dbdbtest.NewVirtual(t, 3)
+		c.Partition(c.Nodes[1])
+		time.Sleep(3 * time.Second)
+		isolated := endpoint{t, c.Nodes[1].Addr, c}
+		code, stdout, _ := isolated.run("status")
+		assert.Equal(t, 1, code)
+		assert.Regexp(t, "^This node is cut off: node2 reaches no other node", stdout)
+		assert.Regexp(t, `node1 +\S+ +unreachable `, stdout)
+
+		stdout = isolated.ok("status", "--http", c.Nodes[1].Addr+","+c.Nodes[2].Addr)
+		assert.Regexp(t, "^The cluster serves. No other node may fail until node2 is back.", stdout)
+	})
+}
+
+func TestStatusShowsNoFollowerAheadOfTheLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dbdbtest.NewVirtual(t, 3)
+		follower := endpoint{t, c.Nodes[1].Addr, c}
+		time.Sleep(2 * time.Second)
+		follower.ok("set", "x", "1")
+		var reply api.ClusterReply
+		require.NoError(t, json.Unmarshal([]byte(follower.ok("status", "-o", "json")), &reply))
+		require.Equal(t, "node1", reply.Leader)
+		assert.Equal(t, reply.Nodes[1].Status.LastIndex, reply.Nodes[0].Status.LastIndex)
+	})
+}
+
+func TestTimelineOfAYoungClusterIsFull(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		time.Sleep(12 * time.Second)
+		assert.Regexp(t, "LAST 1[01] SECONDS\nnode1 .*━{27}\n", n.ok("status"))
 	})
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"slices"
+	"strconv"
 	"time"
 
 	"dbdb/kvstore/api"
@@ -57,6 +59,10 @@ func (s *server) updateAddress(ctx context.Context, b cluster.Backend) error {
 	self, ok := b.Info().Configuration.Member(s.identity().NodeID())
 	if !ok {
 		return nil
+	}
+	// A restarted node keeps the address that it took from --peers, unless it has moved away from there.
+	if s.listedHost.Load() == nil && s.mayAdvertise(self.HTTPAddr) && s.isRunning(ctx, string(self.ID), self.HTTPAddr) {
+		s.noteListedAddress(self.HTTPAddr)
 	}
 	var last error
 	for _, addr := range s.contacts(b, self.ID) {
@@ -118,6 +124,36 @@ func (s *server) raftAddress(local string) string {
 		return ""
 	}
 	return self.RaftAddr
+}
+
+// mayAdvertise reports whether addr is in --peers, and this node has no better host than that of addr.
+// Another port in the list means that something forwards it, and may not forward the Raft port.
+func (s *server) mayAdvertise(addr string) bool {
+	_, port, _ := net.SplitHostPort(addr)
+	hasNoHost := s.cfg.AdvertiseHost == "" && net.ParseIP(s.cfg.Bind).IsUnspecified()
+	return hasNoHost && port == strconv.Itoa(s.cfg.HTTPPort) && slices.Contains(s.cfg.Peers, addr)
+}
+
+// noteListedAddress records that this node has reached itself at addr. Of several such addresses, the
+// first one counts that is not loopback.
+func (s *server) noteListedAddress(addr string) {
+	host, _, _ := net.SplitHostPort(addr)
+	known := s.listedHost.Load()
+	isBetter := known == nil || cluster.IsLoopback(*known) && !cluster.IsLoopback(host)
+	if isBetter && s.mayAdvertise(addr) && !net.ParseIP(host).IsUnspecified() {
+		s.listedHost.Store(&host)
+	}
+}
+
+// advertisedHost prefers the host under which --peers lists this node, unless that is loopback and
+// the cluster is elsewhere. For local, see advertised.
+func (s *server) advertisedHost(local string) (string, error) {
+	listed := s.listedHost.Load()
+	isRemote := local != "" && !cluster.IsLoopback(local)
+	if listed == nil || cluster.IsLoopback(*listed) && isRemote {
+		return advertised(s.cfg, local)
+	}
+	return *listed, nil
 }
 
 // advertised is the host under which other nodes reach this one. local is this machine's

@@ -18,11 +18,13 @@ import (
 type backend struct {
 	rpc        rpc.Options // for connections outside the Raft transport
 	name       string
-	waits      atomic.Pointer[string]     // see waitFor
-	newcomer   atomic.Pointer[newcomer]   // nil unless the data directory is known to be empty
-	member     atomic.Pointer[membership] // nil until the node belongs to a cluster
-	halted     atomic.Bool                // see halt
-	splitBrain atomic.Pointer[string]     // see monitorPeers
+	waits      atomic.Pointer[string]         // see waitFor
+	newcomer   atomic.Pointer[newcomer]       // nil unless the data directory is known to be empty
+	member     atomic.Pointer[membership]     // nil until the node belongs to a cluster
+	halted     atomic.Bool                    // see halt
+	splitBrain atomic.Pointer[string]         // see monitorPeers
+	relayed    atomic.Pointer[string]         // see relayFormation
+	inviter    atomic.Pointer[api.Invitation] // the member through which this process has joined
 }
 
 // newcomer is what a node without data tells its peers.
@@ -33,14 +35,16 @@ type newcomer struct {
 
 // membership is a running node of a cluster.
 type membership struct {
-	cluster string
-	node    *node.Node
-	peers   *rpc.Client
+	cluster   string
+	node      *node.Node
+	peers     *rpc.Client
+	formation *formation // nil unless the node was opened as the founder of a forming cluster
 }
 
 func newBackend(cfg Config) *backend {
 	b := &backend{name: cfg.NodeID, rpc: rpc.Options{Key: cfg.ClusterKey, Dial: cfg.Dial}}
 	b.splitBrain.Store(new(""))
+	b.relayed.Store(new(""))
 	b.waitFor(b.name + " is starting")
 	return b
 }
@@ -75,7 +79,15 @@ func (b *backend) Info() cluster.Info {
 		return cluster.Info{Name: b.name, Waits: fmt.Sprintf("%[1]s lost entries that it had acknowledged: its data directory is an old copy, or its disk lost writes. "+
 			`Stop this node, run "dbdb members remove %[1]s" on another one, delete the directory, and start it with --join`, b.name)}
 	}
-	return cluster.Info{Name: b.name, Cluster: m.cluster, SplitBrain: *b.splitBrain.Load(), Status: status}
+	info := cluster.Info{Name: b.name, Cluster: m.cluster, SplitBrain: *b.splitBrain.Load(), Status: status}
+	switch {
+	case m.formation != nil && !m.formation.ended.Load():
+		info.Forming = *m.formation.why.Load()
+	case len(status.Configuration.Members) == 0:
+		info.Forming = *b.relayed.Load()
+		info.Inviter = b.inviter.Load()
+	}
+	return info
 }
 
 // clusterVersion is 0 while the node has no cluster.

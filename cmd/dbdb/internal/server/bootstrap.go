@@ -20,12 +20,13 @@ import (
 // lost its data waits until the operator removes the old member with its name.
 func (s *server) bootstrapOrJoin(ctx context.Context, dir *wal.Dir) (raft.Restored, error) {
 	for {
-		members, err := s.discover(ctx, string(dir.Identity().NodeID()))
+		c := newCandidate(s.cfg, string(dir.Identity().NodeID()))
+		members, err := s.discover(ctx, c)
 		if err != nil {
 			return raft.Restored{}, err
 		}
 		if len(members) == 0 {
-			return s.createCluster(dir)
+			return s.createCluster(dir, c.awaited)
 		}
 		err = s.joinCluster(ctx, dir, members)
 		if !hasCode(err, api.NameTaken.Code) {
@@ -42,16 +43,21 @@ func (s *server) bootstrapOrJoin(ctx context.Context, dir *wal.Dir) (raft.Restor
 //
 // A candidate announces its decision and then polls once more. Of two that decide at the same
 // time, at least one therefore sees the other's announcement and backs off.
-func (s *server) discover(ctx context.Context, id string) (members []string, err error) {
+func (s *server) discover(ctx context.Context, c *candidate) (members []string, err error) {
 	if len(s.cfg.Peers) > 0 {
 		what := fmt.Sprintf("%s is probing %s for an existing cluster", s.cfg.NodeID, strings.Join(s.cfg.Peers, ", "))
 		s.backend.waitFor(what)
 		s.log.Info(what)
 	}
-	c := newCandidate(s.cfg, id)
 	for begin := time.Now(); ; {
 		s.backend.newcomer.Store(&newcomer{founder: c.announcement()})
-		members, obstacle := c.evaluate(s.pollPeers(ctx, id, c.addresses()), time.Since(begin) > s.cfg.PeersTimeout)
+		peers := s.pollPeers(ctx, c.ID, c.addresses())
+		for _, p := range peers {
+			if p.err == nil && c.isSelf(p) {
+				s.noteListedAddress(p.addr)
+			}
+		}
+		members, obstacle := c.evaluate(peers, time.Since(begin) > s.cfg.PeersTimeout)
 		if ctx.Err() != nil || len(members) > 0 || obstacle == "" && c.Decided {
 			return members, ctx.Err()
 		}
@@ -91,9 +97,15 @@ func (s *server) pollPeers(ctx context.Context, id string, addrs []string) []pro
 
 // createCluster makes this node the only voter of a new cluster. The cluster ID is durable before
 // the configuration, so that ensureMember can finish or undo a bootstrap that crashed in between.
-func (s *server) createCluster(dir *wal.Dir) (restored raft.Restored, err error) {
+// If there are awaited peers, the cluster is forming; they are durable first, so that no crash skips that.
+func (s *server) createCluster(dir *wal.Dir, awaited []string) (restored raft.Restored, err error) {
 	self, _ := s.joinRequest("") // only a connection can show that the host is wrong
 	id := newClusterID()
+	if len(awaited) > 0 {
+		if err := dir.SetAwaitedPeers(id, awaited); err != nil {
+			return restored, err
+		}
+	}
 	if err := dir.SetCluster(id, true); err != nil {
 		return restored, err
 	}

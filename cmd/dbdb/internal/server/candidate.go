@@ -26,6 +26,7 @@ type candidate struct {
 
 	names    map[string]string // of the candidate that has responded at each address
 	balanced string            // describes an address at which two have responded; permanent
+	awaited  []string          // the other nodes in --peers, if this node is in that list
 }
 
 func newCandidate(cfg Config, id string) *candidate {
@@ -64,7 +65,10 @@ func (c *candidate) evaluate(peers []probe, timedOut bool) (members []string, ob
 	}
 	others := slices.DeleteFunc(slices.Clone(peers), c.isSelf)
 	listed := len(others) < len(peers)
-	c.unanimous = c.unanimous || listed
+	if listed {
+		c.unanimous = true
+		c.awaited = c.listedNodes(others)
+	}
 	c.unlisted = !listed && !c.cfg.Bootstrap && !slices.ContainsFunc(others, func(p probe) bool { return p.Members == nil })
 	if c.unlisted {
 		return nil, "none of them has a cluster yet, and only a node that is in the list may create one"
@@ -86,6 +90,22 @@ func (c *candidate) evaluate(peers []probe, timedOut bool) (members []string, ob
 		}
 	}
 	return nil, strings.Join(obstacles, "; ")
+}
+
+// listedNodes returns one address for each of these nodes that is in --peers.
+func (c *candidate) listedNodes(peers []probe) (addrs []string) {
+	seen := map[string]bool{}
+	for _, p := range peers {
+		node := p.addr
+		if p.Founder != nil {
+			node = p.Founder.ID
+		}
+		if !seen[node] && slices.Contains(c.cfg.Peers, p.addr) {
+			seen[node] = true
+			addrs = append(addrs, p.addr)
+		}
+	}
+	return addrs
 }
 
 // obstacle returns why a peer keeps this node from creating a cluster, or "".

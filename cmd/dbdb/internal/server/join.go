@@ -113,9 +113,12 @@ func (s *server) sendJoin(ctx context.Context, addr string, request cluster.Join
 	var members api.MembersReply
 	status, body := cluster.ReadReply(reply)
 	err = decodeResponse(addr, transport.Response{Status: status, Body: body}, &members)
-	if why, ok := errors.AsType[*api.Problem](err); ok && hasCode(why, api.NameTaken.Code, api.WouldLoseQuorum.Code) {
+	if why, ok := errors.AsType[*api.Problem](err); ok && strings.Contains(why.Detail, "dbdb members remove") {
 		command := cmp.Or(why.Command, why.Detail) // older leaders send no Command, but end Detail with it
 		why.Detail = strings.Replace(why.Detail, command, command+" --http "+addr+s.cfg.ClientFlags, 1)
+	}
+	if err == nil {
+		s.backend.inviter.Store(&api.Invitation{Cluster: member.Cluster, ID: string(member.Self), RaftAddr: raftAddr})
 	}
 	return members, err
 }
@@ -125,7 +128,8 @@ var (
 	errUnreachable = errors.New("cannot connect")
 )
 
-// findMember returns the identity and Raft address of the node at an HTTP address.
+// findMember returns the identity and Raft address of the node at an HTTP address, or of the member to
+// which that node refers.
 func (s *server) findMember(ctx context.Context, addr string) (member rpc.Identity, raftAddr string, err error) {
 	resp, err := s.probe.Get(ctx, addr, "/join")
 	if err != nil {
@@ -147,15 +151,18 @@ func (s *server) findMember(ctx context.Context, addr string) (member rpc.Identi
 	if err != nil {
 		return member, "", fmt.Errorf("%s did not respond like a dbdb node", addr)
 	}
-	if cluster.IsLoopback(host) { // the member's loopback, which may not be ours
-		host, _, _ = net.SplitHostPort(addr)
+	// The member's loopback may not be ours. If it is, its IP address stays, because the invitation may name
+	// another node than the one at addr.
+	asked, _, _ := net.SplitHostPort(addr)
+	if host == "localhost" || cluster.IsLoopback(host) && !cluster.IsLoopback(asked) {
+		host = asked
 	}
 	return rpc.Identity{Cluster: i.Cluster, Self: raft.NodeID(i.ID)}, net.JoinHostPort(host, port), nil
 }
 
 // joinRequest describes this node. For local, see advertised.
 func (s *server) joinRequest(local string) (cluster.JoinRequest, error) {
-	host, err := advertised(s.cfg, local)
+	host, err := s.advertisedHost(local)
 	id := s.identity()
 	return cluster.JoinRequest{
 		ID: id.Node, Instance: id.Instance, Cluster: id.Cluster,

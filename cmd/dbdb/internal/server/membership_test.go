@@ -72,7 +72,7 @@ func TestCandidatePollsAgainAfterAnnouncingItsDecision(t *testing.T) {
 		announced.Store(s.backend.newcomer.Load().founder.Decided)
 		return nil, syscall.ECONNREFUSED
 	}}.withDefaults())
-	members, err := s.discover(t.Context(), "node1.a")
+	members, err := s.discover(t.Context(), newCandidate(s.cfg, "node1.a"))
 	require.NoError(t, err)
 	require.Empty(t, members, "it creates the cluster")
 	assert.True(t, announced.Load())

@@ -35,6 +35,9 @@ func waitingFor(info cluster.Info, b cluster.Backend) string {
 	if info.Waits != "" {
 		return info.Waits
 	}
+	if info.Forming != "" {
+		return info.Forming
+	}
 	if len(info.Configuration.Members) == 0 {
 		return "waiting for the leader to send the log: this node's log is empty (can the leader reach its Raft port? If it was removed meanwhile, start it with --join)"
 	}

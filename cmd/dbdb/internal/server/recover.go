@@ -39,6 +39,7 @@ type recovery struct {
 	store   *kvstore.Store
 	before  raft.Configuration
 	self    raft.Member
+	forming bool // the new cluster ID ends the formation too
 }
 
 // Recover makes a stopped survivor the only voter of a new cluster. Raft cannot do that, because
@@ -51,7 +52,7 @@ func Recover(cfg RecoverConfig) error {
 	if err := r.read(wal.OS{}, cfg.NodeID); err != nil {
 		return err
 	}
-	if len(r.before.Members) == 1 {
+	if len(r.before.Members) == 1 && !r.forming {
 		fmt.Fprintf(r.Out, "Nothing to do: %s is the only member of cluster %s.\n", r.self.Name(), cluster.ShortCluster(r.cluster))
 		return nil
 	}
@@ -79,6 +80,11 @@ func (r *recovery) read(fsys wal.FS, name string) (err error) {
 	if err := r.replay(dir); err != nil {
 		return err
 	}
+	awaited, err := dir.AwaitedPeers()
+	if err != nil {
+		return err
+	}
+	r.forming = len(awaited) > 0
 	id, member := dir.Identity(), false
 	r.cluster, r.before = id.Cluster, configurationOf(r.state)
 	r.self, member = r.before.Member(id.NodeID())
@@ -221,7 +227,10 @@ func (r *recovery) describe() {
 Acknowledged writes that are missing from %[1]s's log are lost.
 Unacknowledged writes in %[1]s's log may become committed.
 The other members can return only as new nodes: delete their data, then start them with --join.
-`, r.self.Name(), r.self.Role, r.DataDir, last, term, strings.Join(dropped, ", "))
+`, r.self.Name(), r.self.Role, r.DataDir, last, term, cmp.Or(strings.Join(dropped, ", "), "none"))
+	if r.forming {
+		fmt.Fprintf(r.Out, "%s stops waiting for a majority of --peers, and accepts writes alone.\n", r.self.Name())
+	}
 }
 
 // lastEntry is the last entry of a log, or of the snapshot before it.

@@ -1,10 +1,11 @@
 // Package server runs a dbdb node. It wires the layers together, and owns startup, bootstrap,
 // joining, shutdown and recovery.
 //
-// Reading order: config.go, server.go, start.go, bootstrap.go, join.go, shutdown.go.
+// Reading order: config.go, server.go, start.go, bootstrap.go, forming.go, join.go, shutdown.go.
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -41,6 +43,7 @@ type server struct {
 	maxClients   int
 	restarted    bool // the data directory already belonged to a cluster
 	identity     func() wal.Identity
+	listedHost   atomic.Pointer[string] // see noteListedAddress
 }
 
 // Run runs a node until ctx ends, which returns nil, or until it fails. It listens first, so that
@@ -57,7 +60,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	if err != nil {
 		return err
 	}
-	defer s.raftListener.Close() // rpc closes it only if the node gets as far as serving it
+	defer func() { s.raftListener.Close() }() // rpc closes it only if the node gets as far as serving it
 	events := history.New(cfg.NodeID)
 	s.log = slog.New(events.Log(cfg.Logger.Handler())).With("node", cfg.NodeID)
 	s.cluster = cluster.New(cluster.Options{
@@ -124,8 +127,27 @@ func nextName(name string) string {
 	return fmt.Sprintf("%s%d", base, max(number+1, 2))
 }
 
-// run opens the data directory, makes this node a member of a cluster, and serves.
-func (s *server) run(ctx context.Context) (err error) {
+// run runs the Raft node. A founder reopens it to end the formation of its cluster; see forming.go.
+func (s *server) run(ctx context.Context) error {
+	var promote []raft.NodeID
+	for {
+		err := s.runNode(ctx, promote)
+		joined, reopen := errors.AsType[majorityJoined](err)
+		if !reopen {
+			return err
+		}
+		promote = joined.learners
+		listener, err := s.listenOn(s.cfg.RaftPort, "Raft")
+		if err != nil {
+			return err
+		}
+		s.raftListener = listener
+	}
+}
+
+// runNode opens the data directory, makes this node a member of a cluster, and serves. If promote is
+// set, it continues an earlier call, and first makes those learners voters.
+func (s *server) runNode(ctx context.Context, promote []raft.NodeID) (err error) {
 	dir, err := wal.Open(s.cfg.FS, s.cfg.DataDir, wal.Options{Node: s.cfg.NodeID, SegmentBytes: int64(s.cfg.SnapshotBytes / 4)})
 	if err != nil {
 		return err
@@ -139,12 +161,13 @@ func (s *server) run(ctx context.Context) (err error) {
 	if r := dir.Repaired(); r != nil {
 		s.log.Warn("removed an incomplete write from the end of the log; it was never acknowledged", "repair", fmt.Sprint(*r))
 	}
-	s.restarted = dir.Identity().Cluster != "" && !dir.Identity().Founding
-	restored, err := s.ensureMember(ctx, dir)
-	if err != nil {
-		return err
+	var restored raft.Restored
+	if promote == nil {
+		restored, err = s.start(ctx, dir)
+	} else {
+		restored, err = promoteTogether(dir, dir.Log().Restored(), promote)
 	}
-	if err := s.checkDuplicate(ctx, dir.Identity(), configurationOf(restored)); err != nil {
+	if err != nil {
 		return err
 	}
 	if restored.Snapshot.Index != 0 {
@@ -154,7 +177,7 @@ func (s *server) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if s.restarted {
+	if s.restarted && promote == nil {
 		s.logRestart(m.cluster, dir.Identity().NodeID(), restored)
 	}
 	return s.serveMember(ctx, dir, m)
@@ -162,11 +185,15 @@ func (s *server) run(ctx context.Context) (err error) {
 
 // open starts the Raft node.
 func (s *server) open(dir *wal.Dir, restored raft.Restored) (*membership, error) {
+	forming, err := loadFormation(dir, restored)
+	if err != nil {
+		return nil, err
+	}
 	id := dir.Identity()
 	peers := rpc.NewClient(rpc.Identity{Cluster: id.Cluster, Self: id.NodeID()}, rpc.Options{
 		Logger: s.log, Dial: s.cfg.Dial, Advertise: s.raftAddress, Key: s.cfg.ClusterKey, ClusterVersion: s.backend.clusterVersion,
 	})
-	n, err := node.Open(node.Config{
+	cfg := node.Config{
 		Raft:          raft.Config{ID: id.NodeID(), TrailingBytes: s.cfg.SnapshotBytes / 4},
 		Log:           timedLog{dir.Log(), s.cluster.Synced},
 		Snapshots:     dir.Snapshots(),
@@ -176,12 +203,18 @@ func (s *server) open(dir *wal.Dir, restored raft.Restored) (*membership, error)
 		Logger:        s.log,
 		ReadTimeout:   s.cfg.RequestTimeout,
 		SnapshotBytes: s.cfg.SnapshotBytes,
-	})
+	}
+	if forming != nil {
+		forming.why.Store(new(forming.describe(s.cfg.NodeID, nil)))
+		cfg.Log = formingLog{cfg.Log, dir, forming}
+		cfg.Transport = formingTransport{peers, forming}
+	}
+	n, err := node.Open(cfg)
 	if err != nil {
 		peers.Close()
 		return nil, err
 	}
-	return &membership{id.Cluster, n, peers}, nil
+	return &membership{id.Cluster, n, peers, forming}, nil
 }
 
 // serveMember serves peers and clients until ctx ends or a component fails.
@@ -203,6 +236,10 @@ func (s *server) serveMember(ctx context.Context, dir *wal.Dir, m *membership) e
 	})
 	g.Go(func() error { monitorQuorum(ctx, s.backend, s.log); return nil })
 	g.Go(func() error { s.monitorPeers(ctx, m.cluster); return nil })
+	if m.formation != nil {
+		g.Go(func() error { return s.awaitMajority(ctx, m.formation) })
+	}
+	g.Go(func() error { s.relayFormation(ctx); return nil })
 	g.Go(func() error { s.cluster.Observe(ctx); return nil })
 	if s.cfg.TuneGC {
 		go tuneGC(ctx)
@@ -210,7 +247,8 @@ func (s *server) serveMember(ctx context.Context, dir *wal.Dir, m *membership) e
 	g.Go(func() error { return s.maintainAddress(ctx, s.backend) })
 	g.Go(func() error { return s.watchRemoval(ctx, s.backend) })
 	g.Go(func() error { return s.stop(ctx, peers, m) })
-	return g.Wait()
+	err := g.Wait()
+	return cmp.Or(m.node.Close(), err) // a node whose disk has failed must not be reopened
 }
 
 // timedLog records fsync latency.

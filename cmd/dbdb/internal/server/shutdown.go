@@ -21,6 +21,10 @@ const (
 func (s *server) stop(ctx context.Context, peers *rpc.Server, m *membership) error {
 	select {
 	case <-ctx.Done():
+		_, reopens := errors.AsType[majorityJoined](context.Cause(ctx))
+		if reopens {
+			return closeNode(peers, m)
+		}
 		s.log.Info(s.cfg.NodeID + " stops")
 		switch context.Cause(ctx) {
 		case ErrAbort:
@@ -32,6 +36,10 @@ func (s *server) stop(ctx context.Context, peers *rpc.Server, m *membership) err
 	case <-m.node.Done():
 	}
 	s.stopHTTP(ctx)
+	return closeNode(peers, m)
+}
+
+func closeNode(peers *rpc.Server, m *membership) error {
 	peers.Close()
 	err := m.node.Close()
 	m.peers.Close()

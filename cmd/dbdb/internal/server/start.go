@@ -11,6 +11,16 @@ import (
 	"dbdb/raft/wal"
 )
 
+// start makes this process the only one that runs a member, and returns that member's log.
+func (s *server) start(ctx context.Context, dir *wal.Dir) (raft.Restored, error) {
+	s.restarted = dir.Identity().Cluster != "" && !dir.Identity().Founding
+	restored, err := s.ensureMember(ctx, dir)
+	if err != nil {
+		return restored, err
+	}
+	return restored, s.checkDuplicate(ctx, dir.Identity(), configurationOf(restored))
+}
+
 // ensureMember creates or joins a cluster unless the data directory has one, and returns the log. The
 // same flags therefore work for the first start and for restarts.
 func (s *server) ensureMember(ctx context.Context, dir *wal.Dir) (raft.Restored, error) {

@@ -1,9 +1,13 @@
 package server_test
 
 import (
+	"os"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestNodeThatReachesOnlyTheLeaderReportsAWorkingCluster(t *testing.T) {
@@ -14,5 +18,22 @@ func TestNodeThatReachesOnlyTheLeaderReportsAWorkingCluster(t *testing.T) {
 		cut.Store(true)
 		c.awaitResponse(c.Nodes[4], "GET", "/v1/cluster", 200, "The cluster serves, but node5 cannot reach ")
 		c.requireResponse(c.Nodes[4], "PUT", "/v1/kv/x", 204, "")
+	})
+}
+
+func TestAdviceAfterLostDisksNeedsNoQuorum(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		for _, n := range c.Nodes[1:] {
+			n.Stop()
+			require.NoError(t, os.RemoveAll(n.Dir))
+		}
+		c.Nodes[1].Start()
+		c.awaitResponse(c.Nodes[0], "GET", "/v1/cluster", 200, "node2 runs without its data. If node3 is down, start node3;")
+		c.Nodes[2].Start()
+		time.Sleep(20 * time.Second)
+		c.requireResponse(c.Nodes[0], "GET", "/v1/cluster", 200,
+			"node2 and node3 run without their data, and 2 of 3 are needed. If that data is gone, stop node1 and run dbdb recover on it.")
+		c.requireResponse(c.Nodes[1], "GET", "/v1/cluster", 200, "If too few voters still have their data, stop node1 and run dbdb recover on it.")
 	})
 }

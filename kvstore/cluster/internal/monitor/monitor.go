@@ -32,6 +32,7 @@ type Monitor struct {
 
 	observations sync.Map // the latest observation, by node name
 	quotas       sync.Map // the last reported quota, by raft.NodeID
+	lostData     sync.Map // the time of the last NoteLostData, by raft.NodeID
 	warned       bool     // see LogStorage
 
 	certificate atomic.Pointer[api.Certificate] // nil without HTTPS
@@ -97,6 +98,21 @@ func (mon *Monitor) observed(name string) observation {
 	last, _ := mon.observations.Load(name)
 	o, _ := last.(observation)
 	return o
+}
+
+// lostDataWindow is longer than the pause between two join requests of a node that is rejected.
+const lostDataWindow = 15 * time.Second
+
+// NoteLostData records that a node with this member's name, but without its data, has asked to join.
+func (mon *Monitor) NoteLostData(id raft.NodeID) { mon.lostData.Store(id, time.Now()) }
+
+// hasLostData reports whether a member's node runs without the member's data.
+func (mon *Monitor) hasLostData(n api.NodeReport) bool {
+	if n.Answers {
+		return n.Status.Cluster == "" // it lost entries, and takes no part anymore
+	}
+	noted, ok := mon.lostData.Load(raft.NodeID(n.ID))
+	return ok && time.Since(noted.(time.Time)) < lostDataWindow
 }
 
 // observe polls a peer. The first poll also backfills the history that this node lost in a restart.

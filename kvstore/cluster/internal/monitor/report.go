@@ -66,11 +66,28 @@ func (mon *Monitor) Report() api.ClusterReply {
 			n.Status.State = raft.Follower.String()
 		}
 	}
+	refreshLeaderLog(c.Nodes, c.Leader, c.Term)
 	c.Requests = slices.DeleteFunc(requests, func(r api.Requests) bool { return r.At == 0 })
 	c.Events = mon.events(names)
 	c.Summary = withStorage(summaryOf(info, c.Leader, c.Nodes), *status.Storage)
 	c.Summary = withCertificates(c.Summary, c.Nodes)
 	return c
+}
+
+// refreshLeaderLog brings the leader's sample up to date with newer samples of its followers. They got
+// their entries from the leader, so its log is at least as long.
+func refreshLeaderLog(nodes []api.NodeReport, leader string, term raft.Term) {
+	k := slices.IndexFunc(nodes, func(n api.NodeReport) bool { return n.Name == leader })
+	if k < 0 || !nodes[k].Answers {
+		return
+	}
+	status := &nodes[k].Status
+	for _, n := range nodes {
+		if n.Answers && n.Status.Leader == leader && n.Status.Term == term {
+			status.LastIndex = max(status.LastIndex, n.Status.LastIndex)
+			status.CommitIndex = max(status.CommitIndex, n.Status.CommitIndex)
+		}
+	}
 }
 
 // leads reports whether a node is a leader that answers.
@@ -92,6 +109,7 @@ func (mon *Monitor) nodeReports(info Info, own api.StatusReply) []api.NodeReport
 		if b, ok := mon.Backend.(interface{ Refusal(raft.NodeID) string }); ok && !n.Answers {
 			n.Refused = b.Refusal(raft.NodeID(m.ID))
 		}
+		n.LostData = mon.hasLostData(n)
 		nodes = append(nodes, n)
 	}
 	for _, m := range leader.status.Members {

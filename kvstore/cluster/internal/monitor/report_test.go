@@ -14,6 +14,7 @@ func TestSummary(t *testing.T) {
 	member := api.StatusReply{Cluster: "3f2a"}
 	up, down, behind := api.NodeReport{Answers: true, Status: member}, api.NodeReport{}, api.NodeReport{Answers: true, Status: member, Behind: true}
 	refuses := api.NodeReport{Refused: "cluster ID mismatch"}
+	led := api.NodeReport{Answers: true, Status: api.StatusReply{Cluster: "3f2a", Leader: "node3", Ready: true}}
 	for _, tc := range []struct {
 		voters      []api.NodeReport
 		leader      string
@@ -28,13 +29,14 @@ func TestSummary(t *testing.T) {
 		{[]api.NodeReport{up}, "node1", "The cluster serves. It has only one node, which must not fail.", "warning"},
 		{[]api.NodeReport{up, up}, "node1", "The cluster serves. No node may fail: 2 of 2 must be up.", "warning"},
 		{[]api.NodeReport{up, behind, down}, "node1", "The cluster cannot write until node2 has caught up.", "bad"},
+		{[]api.NodeReport{up, led, down}, "", "This node is cut off from the leader: node1 reaches none, but node2 last reported node3.", "bad"},
 		{[]api.NodeReport{up, up, down}, "", "The cluster does not serve: the nodes are electing a leader.", "bad"},
-		{[]api.NodeReport{up, down, down}, "", "The cluster does not serve: node1 reaches no other node, and 2 of 3 are needed. Start node2 or node3.", "bad"},
-		{[]api.NodeReport{up, refuses, down}, "", "The cluster does not serve: node1 reaches no other node, and 2 of 3 are needed. Start node3.", "bad"},
-		{[]api.NodeReport{up, refuses, refuses}, "", "The cluster does not serve: node1 reaches no other node, and 2 of 3 are needed. node2 and node3 run, but refuse it.", "bad"},
-		{[]api.NodeReport{up, down}, "", "The cluster does not serve: node1 reaches no other node, and 2 of 2 are needed. Start node2.", "bad"},
-		{[]api.NodeReport{up, down, down, down, down}, "", "The cluster does not serve: node1 reaches no other node, and 3 of 5 are needed. Start 2 of node2, node3, node4 and node5.", "bad"},
-		{[]api.NodeReport{up, up, down, down, down}, "", "The cluster does not serve: node1 reaches only node2, and 3 of 5 are needed. Start node3, node4 or node5.", "bad"},
+		{[]api.NodeReport{up, down, down}, "", "This node is cut off: node1 reaches no other node, and 2 of 3 are needed. If node2 and node3 are down, start node2 or node3; otherwise check the network.", "bad"},
+		{[]api.NodeReport{up, refuses, down}, "", "This node is cut off: node1 reaches no other node, and 2 of 3 are needed. If node3 is down, start node3; otherwise check the network.", "bad"},
+		{[]api.NodeReport{up, refuses, refuses}, "", "This node is cut off: node1 reaches no other node, and 2 of 3 are needed. node2 and node3 run, but refuse it.", "bad"},
+		{[]api.NodeReport{up, down}, "", "This node is cut off: node1 reaches no other node, and 2 of 2 are needed. If node2 is down, start node2; otherwise check the network.", "bad"},
+		{[]api.NodeReport{up, down, down, down, down}, "", "This node is cut off: node1 reaches no other node, and 3 of 5 are needed. If node2, node3, node4 and node5 are down, start 2 of node2, node3, node4 and node5; otherwise check the network.", "bad"},
+		{[]api.NodeReport{up, up, down, down, down}, "", "This node is cut off: node1 reaches only node2, and 3 of 5 are needed. If node3, node4 and node5 are down, start node3, node4 or node5; otherwise check the network.", "bad"},
 	} {
 		for k := range tc.voters {
 			tc.voters[k].Name = string(append([]byte("node"), byte('1'+k)))

@@ -17,9 +17,11 @@ type Info struct {
 	Waits       string // explains why it has no cluster yet
 	New         bool   // it has no stored cluster data
 	Founder     *api.Founder
-	Joining     bool   // it is New, but a cluster may be about to add it
-	SplitBrain  string // describes listed peers that belong to another cluster, if any
-	node.Status        // with the Version of the cluster
+	Joining     bool            // it is New, but a cluster may be about to add it
+	SplitBrain  string          // describes listed peers that belong to another cluster, if any
+	Forming     string          // explains why a new cluster accepts no writes yet
+	Inviter     *api.Invitation // the member through which it joined, until it has a log
+	node.Status                 // with the Version of the cluster
 }
 
 // Leads reports whether the node believes that it is the leader.
@@ -52,7 +54,7 @@ func (mon *Monitor) Status(info Info) api.StatusReply {
 		SnapshotIndex: info.SnapshotIndex, RemovedAt: info.RemovedAt, CatchingUp: snapshotProgress(info.Receiving),
 		Keys: mon.Store.Len(), Ready: api.Ready(mon.Checks(info)), Members: []api.MemberStatus{},
 		Version: raft.MaxVersion(), Release: mon.Release(), CommitsStalled: mon.commitsStalled(info), SplitBrain: info.SplitBrain,
-		Storage: new(mon.storage(info)),
+		Forming: info.Forming, Storage: new(mon.storage(info)),
 	}
 	st.Certificate = mon.certificate.Load()
 	if info.Cluster != "" {
@@ -136,6 +138,9 @@ func (mon *Monitor) Checks(info Info) []api.Check {
 		leader.Reason = fmt.Sprintf("last contact with %s was %v ago", info.Leader.Name(), info.LeaderContact)
 	}
 	checks := []api.Check{running, member, leader, appliedCheck(info)}
+	if info.Forming != "" {
+		checks = append(checks, api.Check{Name: "formed", Reason: info.Forming})
+	}
 	// Stalled entries may never have reached this node, so the leader's report counts too.
 	if o := mon.observed(info.Leader.Name()); mon.commitsStalled(info) || o.responding && o.status.CommitsStalled {
 		checks = append(checks, api.Check{Name: "commits", Reason: fmt.Sprintf("commits have been stalled for at least %v", mon.StallLimit)})

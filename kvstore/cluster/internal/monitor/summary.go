@@ -12,17 +12,11 @@ import (
 // summarize judges a cluster by its voters, as a node sees them.
 func summarize(self, leader string, voters []api.NodeReport) api.Summary {
 	quorum := len(voters)/2 + 1
-	var reached, missing, down, refusing, behind []string
+	var missing, behind []string
 	for _, v := range voters {
-		takesPart := v.Answers && v.Status.Cluster != "" // not if it lost its entries
-		if takesPart && v.Name != self {
-			reached = append(reached, v.Name)
-		}
 		switch {
-		case v.Refused != "":
-			missing, refusing = append(missing, v.Name), append(refusing, v.Name)
-		case !takesPart:
-			missing, down = append(missing, v.Name), append(down, v.Name)
+		case !v.Answers || v.LostData:
+			missing = append(missing, v.Name)
 		case v.Behind:
 			behind = append(behind, v.Name)
 		}
@@ -33,18 +27,9 @@ func summarize(self, leader string, voters []api.NodeReport) api.Summary {
 	case spare < 0 && len(missing) > 0 && leader != self && leaderHasQuorum(leader, voters):
 		return api.Summary{Level: "warning", Text: fmt.Sprintf("The cluster serves, but %s cannot reach %s.", self, joinNames(missing, "and"))}
 	case answering < quorum:
-		others := "no other node"
-		if len(reached) > 0 {
-			others = "only " + joinNames(reached, "and")
-		}
-		advice := "Start " + choose(quorum-answering, down)
-		if answering+len(down) < quorum {
-			advice = withVerb(refusing, "runs, but refuses", "run, but refuse") + " it"
-		}
-		return api.Summary{Level: "bad", Text: fmt.Sprintf("The cluster does not serve: %s reaches %s, and %d of %d are needed. %s.",
-			self, others, quorum, len(voters), advice)}
+		return api.Summary{Level: "bad", Text: withoutQuorum(self, voters)}
 	case leader == "":
-		return api.Summary{Level: "bad", Text: "The cluster does not serve: the nodes are electing a leader."}
+		return api.Summary{Level: "bad", Text: withoutLeader(self, voters)}
 	case spare < 0:
 		return api.Summary{Level: "bad", Text: fmt.Sprintf("The cluster cannot write until %s caught up.", withVerb(behind, "has", "have"))}
 	case slices.ContainsFunc(voters, func(v api.NodeReport) bool { return v.Name == leader && v.Status.CommitsStalled }):
@@ -59,6 +44,56 @@ func summarize(self, leader string, voters []api.NodeReport) api.Summary {
 		return api.Summary{Level: "good", Text: fmt.Sprintf("The cluster serves. %s may fail before %s.", count(spare, "other node"), recovery(missing, behind))}
 	}
 	return api.Summary{Level: "good", Text: fmt.Sprintf("The cluster serves. %s may fail.", count(spare, "node"))}
+}
+
+// withoutQuorum describes a node that reaches too few voters. It cannot tell whether the others are down, or
+// serve without it.
+func withoutQuorum(self string, voters []api.NodeReport) string {
+	quorum := len(voters)/2 + 1
+	var reached, lost, refusing, silent []string
+	needed := quorum // of the voters that do not answer
+	for _, v := range voters {
+		switch {
+		case v.LostData:
+			lost = append(lost, v.Name)
+		case v.Refused != "":
+			refusing = append(refusing, v.Name)
+		case !v.Answers:
+			silent = append(silent, v.Name)
+		case v.Name == self:
+			needed--
+		default:
+			needed--
+			reached = append(reached, v.Name)
+		}
+	}
+	withoutData := withVerb(lost, "runs without its data", "run without their data")
+	if len(voters)-len(lost) < quorum {
+		return fmt.Sprintf("The cluster does not serve: %s, and %d of %d are needed. If that data is gone, stop %s and run dbdb recover on it.",
+			withoutData, quorum, len(voters), self)
+	}
+	others := "no other node"
+	if len(reached) > 0 {
+		others = "only " + joinNames(reached, "and")
+	}
+	text := fmt.Sprintf("This node is cut off: %s reaches %s, and %d of %d are needed.", self, others, quorum, len(voters))
+	if len(lost) > 0 {
+		text += " " + withoutData + "."
+	}
+	if len(silent) < needed {
+		return text + " " + withVerb(refusing, "runs, but refuses", "run, but refuse") + " it."
+	}
+	return fmt.Sprintf("%s If %s down, start %s; otherwise check the network.", text, withVerb(silent, "is", "are"), choose(needed, silent))
+}
+
+// withoutLeader describes a node that reaches a quorum, but no leader. Another voter may still reach one.
+func withoutLeader(self string, voters []api.NodeReport) string {
+	for _, v := range voters {
+		if v.Answers && v.Name != self && v.Status.Ready && v.Status.Leader != self {
+			return fmt.Sprintf("This node is cut off from the leader: %s reaches none, but %s last reported %s.", self, v.Name, v.Status.Leader)
+		}
+	}
+	return "The cluster does not serve: the nodes are electing a leader."
 }
 
 // leaderHasQuorum reports whether the leader says that it can commit. In a partial partition, it reaches
@@ -136,6 +171,8 @@ func summaryOf(info Info, leader string, nodes []api.NodeReport) api.Summary {
 		return api.Summary{Level: "bad", Text: info.Name + " belongs to no cluster yet: " + info.Waits}
 	case Removed(info):
 		return api.Summary{Level: "bad", Text: info.Removal() + ". Ask another node about the cluster."}
+	case info.Forming != "":
+		return api.Summary{Level: "bad", Text: "The cluster has not formed: " + info.Forming + "."}
 	case len(nodes) == 0:
 		return api.Summary{Level: "bad", Text: info.Name + " waits for the leader to send the log."}
 	}

@@ -1,0 +1,309 @@
+package server_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/cmd/dbdb/internal/server"
+	"dbdb/rpc"
+	"dbdb/tests/simdisk"
+	"dbdb/tests/testkit"
+)
+
+// formingCluster has nodes that find each other, but cannot reach any Raft port until they are admitted.
+type formingCluster struct {
+	testCluster
+	founder  *dbdbtest.Node
+	admitted *sync.Map // by name
+}
+
+// newForming returns once node1 has created the cluster.
+func newForming(t *testing.T, size int, options ...dbdbtest.Option) formingCluster {
+	admitted := &sync.Map{}
+	firewall := func(cfg *server.Config) {
+		dial := cfg.Dial
+		cfg.JoinTimeout = time.Hour
+		cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			_, ok := admitted.Load(cfg.NodeID)
+			if !ok && strings.HasSuffix(addr, fmt.Sprint(":", cfg.RaftPort)) {
+				return nil, os.ErrPermission
+			}
+			return dial(ctx, addr)
+		}
+	}
+	c := formingCluster{testCluster: newUnstarted(t, size, append(options, firewall)...), admitted: admitted}
+	c.founder = c.Nodes[0]
+	c.admit(1)
+	for _, n := range c.Nodes {
+		n.Start()
+	}
+	testkit.Eventually(t, "node1 leads", func() bool { return c.founder.Status().State == "leader" })
+	return c
+}
+
+// admit lets the first nodes join.
+func (c formingCluster) admit(count int) {
+	for _, n := range c.Nodes[:count] {
+		c.admitted.Store(n.Name, true)
+	}
+}
+
+func (c formingCluster) awaitMembers(count int) {
+	testkit.Eventually(c.t, fmt.Sprint(count, " members"), func() bool { return len(c.founder.Status().Members) == count })
+}
+
+func (c formingCluster) requireNoWrites(nodes ...*dbdbtest.Node) {
+	c.t.Helper()
+	for _, n := range nodes {
+		c.requireResponse(n, "PUT", "/v1/kv/x", 503, "")
+	}
+}
+
+func voters(n *dbdbtest.Node) (count int) {
+	for _, m := range n.Status().Members {
+		if m.Role == "voter" {
+			count++
+		}
+	}
+	return count
+}
+
+func TestFounderSaysWhoIsMissingAndWhy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log testkit.Buffer
+		c := newUnstarted(t, 3, func(cfg *server.Config) {
+			file := filepath.Join(t.TempDir(), "key")
+			require.NoError(t, os.WriteFile(file, []byte(rpc.NewSecret()+"\n"), 0o600))
+			var err error
+			cfg.ClusterKey, err = rpc.OpenKey(file)
+			require.NoError(t, err)
+			cfg.Logger = slog.New(slog.DiscardHandler)
+			if cfg.NodeID == "node1" {
+				cfg.Logger = log.Logger()
+			}
+		})
+		for _, n := range c.Nodes {
+			n.Start()
+		}
+		time.Sleep(5 * time.Second)
+		c.Nodes[2].Stop()
+		time.Sleep(time.Second)
+
+		want := "node1 accepts no writes until 2 of the 3 nodes in --peers are voters. Missing: " +
+			c.Nodes[1].Addr + ` has not joined \(.*different cluster key.*\); ` +
+			c.Nodes[2].Addr + ` is unreachable \(it last said: .*different cluster key`
+		assert.Regexp(t, want, log.String())
+		_, report := c.call(c.Nodes[0], "GET", "/v1/cluster")
+		assert.Regexp(t, `^\{"summary":\{"text":"The cluster has not formed: `+want+`[^"]*","level":"bad"`, report)
+		c.requireResponse(c.Nodes[0], "PUT", "/v1/kv/x?ttl=5", 503, "accepts no writes")
+		c.requireResponse(c.Nodes[0], "GET", "/readyz", 503, "accepts no writes")
+	})
+}
+
+func TestNodesWithEqualNamesAreToldSo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newUnstarted(t, 2, func(cfg *server.Config) { cfg.NodeID = "node" })
+		for _, n := range c.Nodes {
+			n.Start()
+		}
+		time.Sleep(time.Second)
+		for _, n := range c.Nodes {
+			c.requireResponse(n, "PUT", "/v1/kv/x", 503, "give each node its own --node-id")
+		}
+	})
+}
+
+func TestWritesBeginWithAMajorityOfTheList(t *testing.T) {
+	for size, majority := range map[int]int{2: 2, 3: 2, 4: 3, 7: 4} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newForming(t, size)
+				c.admit(majority - 1)
+				c.awaitMembers(majority - 1)
+				time.Sleep(2 * time.Second)
+				for _, n := range c.Nodes[:majority-1] {
+					c.requireResponse(n, "PUT", "/v1/kv/x", 503, "node1 accepts no writes")
+				}
+				c.admit(majority)
+				c.awaitResponse(c.Nodes[1], "PUT", "/v1/kv/x", 204, "")
+				assert.Equal(t, majority, voters(c.founder))
+			})
+		})
+	}
+}
+
+func TestNoOtherNodeLeadsAFormingCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newForming(t, 6)
+		c.admit(3)
+		c.awaitMembers(3)
+		time.Sleep(time.Second)
+		c.requireResponse(c.founder, "POST", "/v1/leader/transfer?to=node2", 409, "not_a_voter")
+		c.requireResponse(c.founder, "DELETE", "/v1/members/node1", 409, "last_voter")
+		c.founder.Stop()
+		c.requireNoWrites(c.Nodes[1:3]...)
+		c.founder.Start()
+		c.requireNoWrites(c.Nodes[:3]...)
+	})
+}
+
+func TestUnlistedNodeDoesNotCompleteTheMajority(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newForming(t, 3)
+		outsider := newUnstarted(t, 1, func(cfg *server.Config) {
+			cfg.NodeID, cfg.Peers, cfg.Join = "outsider", nil, []string{c.founder.Addr}
+		}).Nodes[0]
+		outsider.Start()
+		c.awaitMembers(2)
+		c.requireNoWrites(c.founder)
+		c.requireResponse(outsider, "PUT", "/v1/kv/x", 503, "node1 accepts no writes")
+		c.admit(2)
+		testkit.Eventually(t, "the outsider votes", func() bool { return voters(outsider) == 3 })
+	})
+}
+
+func TestFormationSurvivesARestartWithoutPeers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var cfg server.Config
+		c := newForming(t, 3, saveConfig("node1", &cfg))
+		c.founder.Stop()
+		cfg.Peers = nil
+		defer start(t, cfg)()
+		c.awaitResponse(c.founder, "PUT", "/v1/kv/x", 503, "accepts no writes")
+		c.admit(2)
+		c.awaitResponse(c.founder, "PUT", "/v1/kv/x", 204, "")
+	})
+}
+
+func TestFormationEndsForGood(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 4, func(cfg *server.Config) { cfg.SnapshotBytes = 64 })
+		for _, n := range c.Nodes[1:] {
+			c.requireResponse(c.Nodes[0], "DELETE", "/v1/members/"+n.Name, 200, "")
+			n.Stop()
+		}
+		c.Nodes[0].Start()
+		c.requireResponse(c.Nodes[0], "PUT", "/v1/kv/x", 204, "")
+		assert.NoFileExists(t, filepath.Join(c.Nodes[0].Dir, "forming.json"))
+	})
+}
+
+func TestRecoverEndsTheFormation(t *testing.T) {
+	for _, members := range []int{1, 2} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newForming(t, 5)
+			c.admit(members)
+			c.awaitMembers(members)
+			for _, n := range c.Nodes {
+				n.Stop()
+			}
+			require.NoError(t, server.Recover(server.RecoverConfig{DataDir: c.founder.Dir, Confirmed: true, Client: c.sender, Out: t.Output()}))
+			c.founder.Start()
+			c.requireResponse(c.founder, "PUT", "/v1/kv/x", 204, "")
+		})
+	}
+}
+
+// Nodes lose power while the cluster forms, and so may forget entries that they have already sent.
+func TestNoMinorityLeadsUnderPowerFailures(t *testing.T) {
+	for seed := range *seeds / 2 {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				random, size := rand.New(rand.NewPCG(uint64(seed), 1)), 3+2*(seed%3)
+				var disks []*simdisk.Device
+				var configs []*server.Config
+				c := newUnstarted(t, size, func(cfg *server.Config) {
+					disks = append(disks, simdisk.NewDevice(rand.New(rand.NewPCG(random.Uint64(), 0)), 10*time.Millisecond))
+					cfg.SnapshotBytes = 64 << 10 // for small WAL segments
+					configs = append(configs, cfg)
+				})
+				stops := make([]func(), size)
+				for k := range size {
+					stops[k] = runUntilPowerFails(t, *configs[k], disks[k])
+					defer func() { stops[k]() }()
+				}
+				for range 12 {
+					for range random.IntN(30) {
+						time.Sleep(5 * time.Millisecond)
+						requireNoMinorityServes(t, c.Nodes)
+					}
+					k := random.IntN(2) * random.IntN(size) // mostly the founder
+					stops[k]()
+					stops[k] = runUntilPowerFails(t, *configs[k], disks[k])
+				}
+				testkit.Eventually(t, "all nodes vote", func() bool {
+					requireNoMinorityServes(t, c.Nodes)
+					return voters(c.Nodes[0]) == size
+				})
+				c.awaitResponse(c.Nodes[0], "PUT", "/v1/kv/x", 204, "")
+			})
+		})
+	}
+}
+
+// runUntilPowerFails runs a node, and returns a function that cuts its power.
+func runUntilPowerFails(t *testing.T, cfg server.Config, disk *simdisk.Device) (cut func()) {
+	ctx, cancel := context.WithCancelCause(t.Context())
+	cfg.FS = disk.Mount()
+	var running sync.WaitGroup
+	running.Go(func() { _ = server.Run(ctx, cfg) }) // it fails with its disk
+	return func() {
+		disk.Crash(simdisk.LoseUnsynced)
+		cancel(server.ErrAbort)
+		running.Wait()
+	}
+}
+
+func requireNoMinorityServes(t *testing.T, nodes []*dbdbtest.Node) {
+	for _, n := range nodes {
+		st := n.Status()
+		if st.State == "leader" && st.Forming == "" {
+			require.Greater(t, voters(n), len(nodes)/2, "%s accepts writes", n.Name)
+		}
+	}
+}
+
+func TestNodeBoundToAllAddressesAdvertisesItsListedOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		hosts := map[string]string{} // the addresses of the names in the list
+		c := newUnstarted(t, 3, func(cfg *server.Config) {
+			host, listen, dial := cfg.Bind, cfg.Listen, cfg.Dial
+			hosts[cfg.NodeID+"-host"] = host
+			cfg.Bind, cfg.Peers = "0.0.0.0", nil
+			for k := range 3 {
+				cfg.Peers = append(cfg.Peers, fmt.Sprintf("node%d-host:%d", k+1, cfg.HTTPPort))
+			}
+			cfg.Listen = func(addr string) (net.Listener, error) { return listen(strings.Replace(addr, "0.0.0.0", host, 1)) }
+			cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+				name, _, _ := net.SplitHostPort(addr)
+				return dial(ctx, strings.Replace(addr, name, hosts[name], 1))
+			}
+		})
+		for range 2 { // the second time, the nodes restart
+			for _, n := range slices.Backward(c.Nodes) {
+				n.Start()
+			}
+			time.Sleep(3 * time.Second)
+			require.Equal(t, 3, voters(c.Nodes[0]))
+			for _, m := range c.Nodes[0].Status().Members {
+				assert.True(t, strings.HasPrefix(m.RaftAddr, m.Name+"-host:"), m.RaftAddr)
+			}
+		}
+	})
+}
