@@ -974,6 +974,7 @@ components:
           items: {$ref: "#/components/schemas/Member"}
         founder: {$ref: "#/components/schemas/Founder"}
         joining: {type: boolean, description: "The node is empty, but a cluster may be about to add it."}
+        forming: {type: string, description: "As in the status, but only from the founder."}
     Member:
       type: object
       required: [name, id, role, raftAddr, httpAddr]
@@ -1046,6 +1047,7 @@ components:
         catchingUp: {$ref: "#/components/schemas/CatchingUp"}
         commitsStalled: {type: boolean, description: Entries have waited for a commit longer than a write may take.}
         splitBrain: {type: string, description: Describes the node's `--peers` that belong to another cluster.}
+        forming: {type: string, description: Says who is missing while a new cluster rejects writes until a majority of `--peers` are voters.}
         storage: {$ref: "#/components/schemas/Storage"}
         certificate: {$ref: "#/components/schemas/Certificate"}
     Certificate:
@@ -1125,6 +1127,7 @@ components:
           properties:
             answers: {type: boolean, description: The member responds to this node.}
             refused: {type: string, description: Why this node has no connection to the running member.}
+            lostData: {type: boolean, description: "The member's node runs, but without the member's data."}
             behind: {type: boolean, description: The member lacks entries that were committed a second ago.}
             status: {$ref: "#/components/schemas/Status"}
             seen: {type: integer, format: int64, description: "The Unix time of its latest sample, or 0."}

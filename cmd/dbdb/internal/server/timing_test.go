@@ -90,7 +90,7 @@ func TestWaitingForWithNoMissingVoter(t *testing.T) {
 func TestRestartWithEmptyLogRejoinsAfterContactTimeout(t *testing.T) {
 	cfg := Config{Join: []string{"node2:8221"}, JoinTimeout: time.Second}
 	cfg.Dial = func(context.Context, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED }
-	rejoins := func(within time.Duration, s server, info cluster.Info) bool {
+	rejoins := func(within time.Duration, s *server, info cluster.Info) bool {
 		log := logOf(t, within, func(ctx context.Context, log *slog.Logger) {
 			s.log, s.backend = log, newBackend(s.cfg)
 			assert.NoError(t, s.watchRemoval(ctx, &stubBackend{info: info}))
@@ -99,13 +99,13 @@ func TestRestartWithEmptyLogRejoinsAfterContactTimeout(t *testing.T) {
 	}
 	var empty, contacted cluster.Info
 	contacted.Leader = "node2.b"
-	restarted := server{cfg: cfg, restarted: true}
+	restarted := &server{cfg: cfg, restarted: true}
 	assert.True(t, rejoins(time.Minute, restarted, empty))
 	assert.False(t, rejoins(contactTimeout-removalPoll, restarted, empty), "before the timeout")
 	assert.False(t, rejoins(time.Minute, restarted, contacted), "contacted by a leader")
 	assert.False(t, rejoins(time.Minute, restarted, threeVoters()), "with members in its log")
-	assert.False(t, rejoins(time.Minute, server{restarted: true}, empty), "without --join")
-	assert.False(t, rejoins(time.Minute, server{cfg: cfg}, empty), "just joined")
+	assert.False(t, rejoins(time.Minute, &server{restarted: true}, empty), "without --join")
+	assert.False(t, rejoins(time.Minute, &server{cfg: cfg}, empty), "just joined")
 }
 
 func TestTransferLeadershipTimesOut(t *testing.T) {
