@@ -27,8 +27,8 @@ func (r *Raft) resetElectionTimer() {
 
 // tickElection advances the election timer of a server that is not the leader.
 func (r *Raft) tickElection() {
-	r.ticksSinceLeader++
-	r.electionElapsed++
+	r.ticksSinceLeader = addTick(r.ticksSinceLeader)
+	r.electionElapsed = addTick(r.electionElapsed)
 	// The only voter of a cluster needs no other vote, so it has no reason to wait.
 	winsAlone := r.state == Follower && r.Configuration().isOnlyVoter(r.cfg.ID)
 	if r.electionElapsed >= r.electionTimeout || winsAlone {

@@ -146,8 +146,8 @@ func (p *progress) recordReply(a AppendEntriesArgs) {
 func (r *Raft) tickPeers() {
 	for _, m := range r.leader.receivers {
 		p := r.leader.peers[m.ID]
-		p.silentTicks++
-		p.catchUp.roundTicks++
+		p.silentTicks = addTick(p.silentTicks)
+		p.catchUp.roundTicks = addTick(p.catchUp.roundTicks)
 		p.flow.batchIsDue = true
 		r.tickStall(p)
 	}

@@ -79,7 +79,7 @@ func (d *stallDetector) recordRequest(a AppendEntriesArgs) {
 // tickStall adds one tick to the time that the leader has waited for a follower to store entries.
 // It resets that time if the follower has the whole log, or has stopped replying altogether.
 func (r *Raft) tickStall(p *progress) {
-	p.stall.waitTicks++
+	p.stall.waitTicks = addTick(p.stall.waitTicks)
 	if p.matchIndex == r.log.lastIndex() || !r.repliedWithin(quorumTimeouts, p) {
 		p.stall.restart()
 	}

@@ -1,5 +1,7 @@
 package replica
 
+import "math"
+
 // This file limits the harm that a leader's hung disk can do. The paper does not cover that
 // failure, and a first reading can skip the file.
 
@@ -20,5 +22,6 @@ func (p *Replica) reportDiskWait() {
 	if len(p.chunks.readingSince) > 0 {
 		waitingSince = min(waitingSince, p.chunks.readingSince[0])
 	}
-	p.raft.DiskSilent(p.now - waitingSince)
+	waited := min(p.now-waitingSince, math.MaxInt32)
+	p.raft.DiskSilent(int(waited))
 }

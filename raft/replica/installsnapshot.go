@@ -15,7 +15,7 @@ import (
 // chunks tracks the snapshot chunks that the disk is working on, oldest first.
 type chunks struct {
 	// readingSince holds the start tick of each chunk read in progress.
-	readingSince []int
+	readingSince []int64
 	// storing has one element for each chunk that the disk is still storing, oldest first. The
 	// element lists the replies that wait for the chunk: the reply to the chunk itself, and the
 	// replies to any retries. Calling a function passes its reply to replyWhenDurable.

@@ -11,7 +11,7 @@ import "dbdb/raft"
 type change struct {
 	propose  func() (raft.Index, raft.Term, error) // asks the core to append the change
 	done     func(error)
-	deadline int // the tick from which the change is no longer retried
+	deadline int64 // the tick from which the change is no longer retried
 }
 
 // maxChanges bounds the number of queued changes. Further changes get raft.ErrConfigurationBusy.
@@ -44,7 +44,7 @@ func (p *Replica) queueChange(propose func() (raft.Index, raft.Term, error), don
 	case len(p.changes) >= maxChanges:
 		done(raft.ErrConfigurationBusy)
 	default:
-		deadline := p.now + p.cfg.ReadTimeoutTicks
+		deadline := p.now + int64(p.cfg.ReadTimeoutTicks)
 		p.changes = append(p.changes, change{propose, done, deadline})
 	}
 }

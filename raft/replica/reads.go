@@ -34,13 +34,13 @@ type reads struct {
 
 	lastID        uint64      // the last ID that was passed to raft.ReadIndex
 	requestedFrom raft.NodeID // the leader that was sent the latest ReadIndex RPC
-	retryAt       int         // the earliest tick for the next ReadIndex RPC
+	retryAt       int64       // the earliest tick for the next ReadIndex RPC
 }
 
 // read is a pending call of Replica.Read.
 type read struct {
 	done     func(error) // nil once the read has finished
-	deadline int         // the tick at which the read times out
+	deadline int64       // the tick at which the read times out
 }
 
 // readBatch is a group of reads that share a read index. The leader also creates a batch for each
@@ -77,7 +77,7 @@ func (p *Replica) Read(done func(error)) {
 		done(raft.ErrBusy)
 		return
 	}
-	rd := &read{done: done, deadline: p.now + p.cfg.ReadTimeoutTicks}
+	rd := &read{done: done, deadline: p.now + int64(p.cfg.ReadTimeoutTicks)}
 	q.awaitingRequest = append(q.awaitingRequest, rd)
 	q.byDeadline = append(q.byDeadline, rd)
 }
@@ -247,7 +247,7 @@ func (p *Replica) expireReads() {
 	cutoff := p.now
 	if p.raft.RemovedAt() > 0 {
 		// No leader sends entries to a removed server, so all of its reads expire at once.
-		cutoff += p.cfg.ReadTimeoutTicks
+		cutoff += int64(p.cfg.ReadTimeoutTicks)
 	}
 	finished := 0
 	for finished < len(q.byDeadline) {

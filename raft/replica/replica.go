@@ -19,7 +19,7 @@ import "dbdb/raft"
 type Replica struct {
 	cfg    Config
 	raft   *raft.Raft
-	now    int // ticks since the start
+	now    int64 // ticks since the start; 32 bits would overflow after 248 days
 	closed bool
 
 	// These fields make messages wait for the disk.
@@ -45,7 +45,7 @@ type Replica struct {
 	leaderMessages int
 	// saveProgressAt is the last tick at which the disk was known to keep up: either a Save became
 	// durable, or no Save was in flight.
-	saveProgressAt int
+	saveProgressAt int64
 }
 
 // save is a Save in flight, together with the messages that may leave once it is durable.

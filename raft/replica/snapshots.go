@@ -15,7 +15,7 @@ type snapshots struct {
 	writing   bool  // whether a snapshot is being written
 	lastSize  int64 // the size of the last snapshot that this replica wrote
 	logLimit  int64 // the log growth in bytes that makes a snapshot due; 0 until drawLogLimit runs
-	retryAt   int   // the earliest tick for another attempt after an error
+	retryAt   int64 // the earliest tick for another attempt after an error
 }
 
 // sendingFactor multiplies logLimit while a follower is receiving the leader's snapshot. This
@@ -70,7 +70,7 @@ func (p *Replica) snapshotIfDue() {
 // writes. The price is memory, because the log can grow as large as the state.
 func (p *Replica) drawLogLimit() int64 {
 	limit := max(int64(p.cfg.SnapshotBytes), p.snapshots.lastSize)
-	jitter := p.cfg.Raft.Rand.IntN(int(limit)/jitterDivisor + 1)
+	jitter := p.cfg.Raft.Rand.IntN(int(limit/jitterDivisor) + 1)
 	return limit - int64(jitter)
 }
 

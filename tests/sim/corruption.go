@@ -332,7 +332,7 @@ func framesIn(name string, b []byte) (frames []extent) {
 	salt := saltOf(b)
 	for at := segmentHeaderBytes; at+frameHeaderBytes < len(b); {
 		head := b[at : at+frameHeaderBytes]
-		length := int(binary.LittleEndian.Uint32(head))
+		length := int(min(binary.LittleEndian.Uint32(head), uint32(len(b)))) // garbage could overflow a 32-bit int
 		end := at + frameHeaderBytes + length
 		storedCRC := binary.LittleEndian.Uint32(head[headerCRCAt:])
 		if length == 0 || end > len(b) || crc32.Update(salt, castagnoli, head[:headerCRCAt]) != storedCRC {

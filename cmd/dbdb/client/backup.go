@@ -62,7 +62,7 @@ func (m manifest) verify(keys map[string]bool, force bool) error {
 		return fmt.Errorf("the prefix was widened from %q to %q, which covers keys that were not exported; to delete those, add --force", m.OriginalPrefix, *m.Prefix)
 	case m.Stale:
 		return errors.New("this is a stale export, which may lack keys; to delete those, add --force")
-	case len(keys) != int(*m.KeyCount):
+	case looseNumber(len(keys)) != *m.KeyCount:
 		return fmt.Errorf("the file's key count is %d, but the export's was %d; if that is intended, add --force", len(keys), *m.KeyCount)
 	case checksum != uint32(m.KeyChecksum):
 		return errors.New("keys were renamed or replaced after the export; if that is intended, add --force")

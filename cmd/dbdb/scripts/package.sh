@@ -38,10 +38,12 @@ trap 'rm -rf "$trees"' EXIT
 for target; do
 	os=${target%/*}
 	export ARCH=${target#*/} ROOT=$trees/$target
-	CGO_ENABLED=0 GOOS=$os GOARCH=$ARCH go build "$stamp" -trimpath -ldflags=-s -o "$ROOT.bin" ./cmd/dbdb
+	# ARMv6 code runs on every Raspberry Pi. Other architectures ignore GOARM.
+	CGO_ENABLED=0 GOOS=$os GOARCH=$ARCH GOARM=6 go build "$stamp" -trimpath -ldflags=-s -o "$ROOT.bin" ./cmd/dbdb
 	bash cmd/dbdb/scripts/install.sh "$ROOT.bin" "$ROOT"
 	archive >"bin/package/dbdb-$version-$os-$ARCH.tar.gz"
 	if [ "$os" != darwin ]; then
+		[ "$ARCH" != arm ] || ARCH=arm6 # nfpm's name for Debian's armhf
 		debianize
 		go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0 package -f cmd/dbdb/package/nfpm.yaml -p deb -t bin/package >/dev/null
 	fi

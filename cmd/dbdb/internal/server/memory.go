@@ -14,10 +14,20 @@ import (
 // NoQuota is the Config.Quota of a node that sets no limit.
 const NoQuota = -1
 
-// availableMemory is the smallest of RAM, the cgroup's limit and GOMEMLIMIT, or math.MaxInt64 if none is known.
+// availableMemory is the smallest of RAM, the cgroup's limit, GOMEMLIMIT and the address space, or
+// math.MaxInt64 if none is known.
 var availableMemory = sync.OnceValue(func() int64 {
-	return min(physicalMemory(), cgroupLimit(os.DirFS("/")), debug.SetMemoryLimit(-1))
+	return min(physicalMemory(), cgroupLimit(os.DirFS("/")), debug.SetMemoryLimit(-1), addressSpace())
 })
+
+// addressSpace is how much memory this process can use, however much the machine has. Linux gives a 32-bit
+// process 2 to 4 GiB of addresses, of which the binary, thread stacks and fragmentation take a part.
+func addressSpace() int64 {
+	if strconv.IntSize == 32 {
+		return 1536 << 20
+	}
+	return math.MaxInt64
+}
 
 // watchLimit is how many watches are safe in this much memory. An idle one takes about 35 kB, but one whose
 // client does not read takes three times that with its buffers, and the smallest nodes have nothing to spare.
@@ -62,14 +72,31 @@ func cgroupLimit(root fs.FS) int64 {
 			continue
 		}
 		for group = path.Join("/", group); ; group = path.Dir(group) {
-			for _, file := range []string{"memory.max", "memory.high", "memory.limit_in_bytes"} {
-				text, _ := fs.ReadFile(root, path.Join("sys/fs/cgroup", controller, group, file))
-				if n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil {
-					limit = min(limit, n)
-				}
-			}
+			limit = min(limit, groupLimit(root, path.Join("sys/fs/cgroup", controller, group)))
 			if group == "/" {
 				break
+			}
+		}
+	}
+	return limit
+}
+
+// groupLimit returns the smallest memory limit that the files of one cgroup name, or math.MaxInt64.
+func groupLimit(root fs.FS, dir string) int64 {
+	limit := int64(math.MaxInt64)
+	for _, source := range []struct{ file, label string }{
+		{"memory.max", ""},
+		{"memory.high", ""},
+		{"memory.limit_in_bytes", ""},
+		// In cgroup v1, this line also covers the ancestors that a container cannot see.
+		{"memory.stat", "hierarchical_memory_limit "},
+	} {
+		text, _ := fs.ReadFile(root, path.Join(dir, source.file))
+		for line := range strings.Lines(string(text)) {
+			number, hasLabel := strings.CutPrefix(strings.TrimSpace(line), source.label)
+			bytes, err := strconv.ParseInt(number, 10, 64)
+			if hasLabel && err == nil {
+				limit = min(limit, bytes)
 			}
 		}
 	}

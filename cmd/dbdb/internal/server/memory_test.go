@@ -20,6 +20,10 @@ func TestPhysicalMemoryIsKnown(t *testing.T) {
 	assert.Less(t, physicalMemory(), int64(1<<50))
 }
 
+func TestAvailableMemoryFitsAnInt(t *testing.T) {
+	assert.LessOrEqual(t, availableMemory(), int64(math.MaxInt))
+}
+
 func TestCgroupLimit(t *testing.T) {
 	for name, tc := range map[string]struct {
 		groups string
@@ -33,6 +37,10 @@ func TestCgroupLimit(t *testing.T) {
 		"v2 throttled": {"0::/a\n", map[string]string{"a/memory.max": "200\n", "a/memory.high": "100\n"}, 100},
 		"v1 host":      {"5:cpu:/c\n4:memory:/a\n0::/\n", map[string]string{"memory/a/memory.limit_in_bytes": "100\n", "memory/c/memory.limit_in_bytes": "1\n"}, 100},
 		"v1 container": {"4:memory:/docker/3f2a\n", map[string]string{"memory/memory.limit_in_bytes": "100\n"}, 100},
+		"v1 hidden parent": {"4:memory:/\n", map[string]string{
+			"memory/memory.limit_in_bytes": "9223372036854771712\n",
+			"memory/memory.stat":           "cache 1\nhierarchical_memory_limit 100\nhierarchical_memsw_limit 200\n",
+		}, 100},
 	} {
 		root := fstest.MapFS{"proc/self/cgroup": {Data: []byte(tc.groups)}}
 		for file, text := range tc.files {
