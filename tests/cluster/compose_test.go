@@ -21,6 +21,7 @@ type composition struct {
 	t       *testing.T
 	command []string // docker-compose, or docker compose
 	project string
+	dir     string // has the copy
 	servers []*server
 }
 
@@ -54,9 +55,9 @@ func newComposition(t *testing.T) *composition {
 		replace(fmt.Sprintf("127.0.0.1:%d:", 8221+k), fmt.Sprintf("127.0.0.1:%d:", port))
 		c.servers = append(c.servers, newServer(t, k+1, "", port, 0))
 	}
-	path := filepath.Join(t.TempDir(), "docker-compose.yml")
-	require.NoError(t, os.WriteFile(path, []byte(file), 0o600))
-	c.command = append(c.command, "-f", path, "-p", c.project)
+	c.dir = t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(c.dir, "docker-compose.yml"), []byte(file), 0o600))
+	c.command = append(c.command, "-p", c.project)
 
 	shell(t, "make", "-C", "../..", "docker", "IMAGE="+image)
 	t.Cleanup(func() {
@@ -71,7 +72,49 @@ func newComposition(t *testing.T) *composition {
 
 func (c *composition) run(args ...string) string {
 	c.t.Helper()
-	return shell(c.t, slices.Concat(c.command, args)...)
+	file := []string{"-f", filepath.Join(c.dir, "docker-compose.yml")}
+	return shell(c.t, slices.Concat(c.command, file, args)...)
+}
+
+// script prepares commands of the manual to run on this composition.
+func (c *composition) script(text string) *exec.Cmd {
+	own := strings.NewReplacer("docker-compose ", strings.Join(c.command, " ")+" ", "--rm dbdb ", "--rm dbdb:"+c.project+" ")
+	cmd := exec.Command("bash", "-ec", own.Replace(text))
+	cmd.Dir = c.dir
+	return cmd
+}
+
+// runScript runs commands of the manual that must succeed.
+func (c *composition) runScript(text string) {
+	c.t.Helper()
+	out, err := c.script(text).CombinedOutput()
+	require.NoError(c.t, err, "%s: %s", text, out)
+}
+
+// task returns the command of the manual's table whose task ends with these words.
+func (c *composition) task(ending string) string {
+	section := manualSection(c.t, "deployment.md", "Docker Compose")
+	return strings.Join(find(c.t, ending+" \\| `(.*)`", section), " ")
+}
+
+// restore backs up and restores as the manual says, while an application runs on the host.
+func (c *composition) restore() {
+	app := startApplication(c.t, c.servers)
+	c.runScript(c.task("Back up"))
+	for _, s := range c.servers {
+		s.markDown()
+	}
+	section := manualSection(c.t, "backup.md", "Restore with Compose")
+	blocks := regexp.MustCompile("(?s)```bash\n(.*?)```").FindAllStringSubmatch(section, -1)
+	require.Len(c.t, blocks, 2)
+	members := strings.Join(find(c.t, "When `(.*?)`", section), " ")
+
+	c.runScript(blocks[0][1])
+	awaitListedVoters(c.t, len(c.servers), func() *exec.Cmd { return c.script(members) })
+	app.awaitDenial()
+	c.runScript(blocks[1][1])
+	awaitVoters(c.servers)
+	app.awaitRecovery()
 }
 
 // shell runs a command that must succeed.
@@ -151,6 +194,16 @@ func TestDockerCompose(t *testing.T) {
 	})
 	set(others[0], "without node1")
 	c.run("exec", "-T", "node2", "dbdb", "members", "remove", "node1")
+	awaitVoters(c.servers)
+	kept("without node1")
+
+	c.restore()
+	kept("without node1")
+
+	// node2 and node3 lose their data, and node1 recovers the cluster.
+	c.run("rm", "-s", "-f", "node2", "node3")
+	shell(t, "docker", "volume", "rm", c.project+"_node2", c.project+"_node3")
+	c.runScript(c.task("lost their volumes"))
 	awaitVoters(c.servers)
 	kept("without node1")
 }

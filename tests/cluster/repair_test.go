@@ -157,6 +157,10 @@ var steps = regexp.MustCompile("[Ss]tart (node\\d(?:, node\\d)*(?: and node\\d)?
 // repair does what the table says.
 func repair(t *testing.T, servers []*server, text string) {
 	t.Helper()
+	if strings.Contains(text, "(#restore-into-a-new-cluster)") {
+		restore(t, servers, func() {})
+		return
+	}
 	ports := map[string]int{}
 	for k, s := range servers {
 		ports[strconv.Itoa(8221+k)] = s.httpPort

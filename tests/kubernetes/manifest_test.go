@@ -91,3 +91,23 @@ func TestMemoryRequestEqualsTheLimit(t *testing.T) {
 	assert.Positive(t, resources.Limits.Memory().Value())
 	assert.Equal(t, resources.Limits.Memory().Value(), resources.Requests.Memory().Value())
 }
+
+func TestPodsMeetTheRestrictedSecurityLevel(t *testing.T) {
+	pod := load(t).set.Spec.Template.Spec
+	assert.Equal(t, new(true), pod.SecurityContext.RunAsNonRoot)
+	assert.Equal(t, &core.SeccompProfile{Type: core.SeccompProfileTypeRuntimeDefault}, pod.SecurityContext.SeccompProfile)
+	assert.Equal(t, &core.SecurityContext{
+		AllowPrivilegeEscalation: new(false),
+		ReadOnlyRootFilesystem:   new(true),
+		Capabilities:             &core.Capabilities{Drop: []core.Capability{"ALL"}},
+	}, pod.Containers[0].SecurityContext)
+}
+
+func TestLocallyLoadedImageIsNotPulled(t *testing.T) {
+	assert.Equal(t, core.PullIfNotPresent, load(t).set.Spec.Template.Spec.Containers[0].ImagePullPolicy)
+}
+
+// Kubernetes would set DBDB_HTTP_PORT for the Service dbdb-http, and each node would log a warning.
+func TestServicesSetNoVariables(t *testing.T) {
+	assert.Equal(t, new(false), load(t).set.Spec.Template.Spec.EnableServiceLinks)
+}

@@ -37,13 +37,15 @@ kind: StatefulSet
 metadata: {name: dbdb}
 spec:
   serviceName: dbdb
+  # Change this line to scale: "kubectl apply" undoes "kubectl scale", and the pods that it deletes remain voters.
   replicas: 3
   podManagementPolicy: Parallel # readiness requires a quorum
   selector: {matchLabels: {app: dbdb}}
   template:
     metadata: {labels: {app: dbdb}}
     spec:
-      securityContext: {runAsNonRoot: true, fsGroup: 65532}
+      enableServiceLinks: false # the Service dbdb-http would set DBDB_HTTP_PORT, which is also a flag
+      securityContext: {runAsNonRoot: true, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
       affinity:
         podAntiAffinity: # preferred, so that the pods also start on a single machine
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -52,6 +54,8 @@ spec:
       containers:
         - name: dbdb
           image: dbdb
+          imagePullPolicy: IfNotPresent # the default for an untagged image ignores one that is loaded on the machine
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           args:
             - --node-id=$(POD)
             - --advertise-host=$(POD).dbdb
