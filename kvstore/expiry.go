@@ -37,21 +37,21 @@ const (
 // countdowns are those of the keys with a ttl.
 type countdowns struct {
 	term     raft.Term // that this server leads; 0: it does not count
-	now      int       // ticks in this term
+	now      int64     // ticks in this term
 	tick     time.Duration
-	ends     map[string]int
+	ends     map[string]int64
 	order    *btree.BTreeG[countdown] // those in ends, the next one first
 	deleting int                      // how many of them are being deleted
 	begun    string                   // the keys up to this one have a countdown: see beginCountdowns
 }
 
 type countdown struct {
-	end int // a tick
+	end int64 // a tick
 	key string
 }
 
 // isDeleted is the end of a key whose deletion is in the log.
-const isDeleted = math.MaxInt
+const isDeleted = math.MaxInt64
 
 // begin begins a countdown anew. A server that does not lead has none.
 func (c *countdowns) begin(key string, ttl int) {
@@ -61,10 +61,10 @@ func (c *countdowns) begin(key string, ttl int) {
 	c.cancel(key)
 	ticks := float64(ttl) * float64(time.Second) / float64(c.tick)
 	// The current tick may be almost over, which the slack does not cover if ticks are long.
-	c.set(key, c.now+int(max(ticks*slack, math.Ceil(ticks)+1)))
+	c.set(key, c.now+int64(max(ticks*slack, math.Ceil(ticks)+1)))
 }
 
-func (c *countdowns) set(key string, end int) {
+func (c *countdowns) set(key string, end int64) {
 	c.ends[key] = end
 	c.order.Set(countdown{end, key})
 	if end == isDeleted {
@@ -105,7 +105,7 @@ func (s *Store) Tick(leads raft.Term, propose func(cmd []byte) error) {
 	if leads != c.term {
 		*c = countdowns{term: leads, tick: cmp.Or(c.tick, defaultTick)}
 		if leads > 0 {
-			c.ends = map[string]int{}
+			c.ends = map[string]int64{}
 			c.order = btree.NewBTreeGOptions(countdown.less, btree.Options{NoLocks: true})
 		}
 	}

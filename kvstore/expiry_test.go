@@ -3,6 +3,7 @@ package kvstore
 import (
 	"errors"
 	"fmt"
+	"math"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -74,6 +75,18 @@ func TestKeyGoesWhenItsTTLIsOver(t *testing.T) {
 	assert.True(t, l.has("y"))
 	list, _, _, _ := l.Changes(2)
 	assert.Equal(t, []Change{{Entry{Key: "x", Index: 3}, true}}, list)
+}
+
+// An end that overflowed 32 bits would lie in the past, and a lock would expire under its holder.
+func TestKeyKeepsItsTTLAfter248DaysOfOneTerm(t *testing.T) {
+	l := lead(t, New())
+	l.pass(1)
+	l.countdowns.now = math.MaxInt32 - ticksPerSecond
+	l.set("x", 30)
+	l.pass(37)
+	assert.Empty(t, l.proposed)
+	l.pass(1)
+	assert.Len(t, l.proposed, 1)
 }
 
 func TestSetBeginsTheCountdownAnew(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"runtime"
+	"strconv"
 	"testing"
 
 	"dbdb/raft"
@@ -87,6 +88,8 @@ func TestSizeCoversTheHeapOfTinyKeys(t *testing.T) {
 		s.history.restart(0) // bounded, and not part of the size
 		used := heap() - before
 		assert.LessOrEqual(t, used, s.Size(), "TTL %d", ttl)
-		assert.Greater(t, used, s.Size()*2/3, "TTL %d", ttl)
+		if strconv.IntSize == 64 { // all nodes count the same overhead, although 32-bit pointers need less
+			assert.Greater(t, used, s.Size()*2/3, "TTL %d", ttl)
+		}
 	}
 }

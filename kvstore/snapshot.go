@@ -101,10 +101,10 @@ func (f *frozen) WriteTo(w io.Writer) (int64, error) {
 	}
 	f.entries.Scan(func(key string, e entry) bool {
 		if ttl, expires := f.ttls.Get(key); expires {
-			writeHeader(out, len(key), len(e.value)|hasTTL, uint64(e.modIndex))
+			writeHeader(out, len(key), uint32(len(e.value))|hasTTL, uint64(e.modIndex))
 			_, _ = out.Write(binary.BigEndian.AppendUint32(out.AvailableBuffer(), uint32(ttl)))
 		} else {
-			writeHeader(out, len(key), len(e.value), uint64(e.modIndex))
+			writeHeader(out, len(key), uint32(len(e.value)), uint64(e.modIndex))
 		}
 		_, _ = out.WriteString(key)
 		_, err := out.WriteString(e.value)
@@ -136,9 +136,9 @@ func writeResults(out *bufio.Writer, table resultTable) {
 	}
 }
 
-func writeHeader(out *bufio.Writer, keyLen, valueLen int, number uint64) {
+func writeHeader(out *bufio.Writer, keyLen int, valueLen uint32, number uint64) {
 	header := binary.BigEndian.AppendUint16(out.AvailableBuffer(), uint16(keyLen))
-	header = binary.BigEndian.AppendUint32(header, uint32(valueLen))
+	header = binary.BigEndian.AppendUint32(header, valueLen)
 	_, _ = out.Write(binary.BigEndian.AppendUint64(header, number))
 }
 
