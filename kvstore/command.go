@@ -140,32 +140,50 @@ func (o *Operation) Validate() error {
 
 // validate checks a command with its operations in the order of their keys.
 func (c *Command) validate() error {
+	var list listCheck
+	for k := range c.Operations {
+		if err := list.add(&c.Operations[k]); err != nil {
+			return err
+		}
+	}
+	return list.finish(c)
+}
+
+// listCheck validates the operations of a command one at a time, so that they need not all be in memory.
+type listCheck struct {
+	count, bytes int
+	lastKey      []byte
+}
+
+func (l *listCheck) add(o *Operation) error {
+	if err := o.Validate(); err != nil {
+		return err
+	}
+	if l.count > 0 {
+		switch bytes.Compare(l.lastKey, o.Key) {
+		case 0:
+			return fmt.Errorf("%w: %q appears twice", ErrKeyTwice, o.Key)
+		case 1:
+			return fmt.Errorf("%w: key %q after %q", ErrMalformed, o.Key, l.lastKey)
+		}
+	}
+	l.count++
+	l.bytes += len(o.Key) + len(o.Value) + OperationBytes
+	l.lastKey = o.Key
+	return nil
+}
+
+// finish checks the list as a whole, and the other fields of its command.
+func (l *listCheck) finish(c *Command) error {
 	numbered := c.Session > 0 && c.Session <= raft.MaxIndex && c.Slot >= 0 && c.Slot < MaxSlots && c.Seq > 0
 	switch {
 	case !numbered && (c.Session != 0 || c.Slot != 0 || c.Seq != 0):
 		return fmt.Errorf("%w: number %d in slot %d of session %d", ErrMalformed, c.Seq, c.Slot, c.Session)
-	case len(c.Operations) == 0:
+	case l.count == 0:
 		return fmt.Errorf("%w: no operation", ErrMalformed)
 	case !c.Idempotency.valid():
 		return fmt.Errorf("%w: idempotency %v", ErrMalformed, c.Idempotency)
-	}
-	size := 0
-	for k := range c.Operations {
-		o := &c.Operations[k]
-		if err := o.Validate(); err != nil {
-			return err
-		}
-		if k > 0 {
-			switch bytes.Compare(c.Operations[k-1].Key, o.Key) {
-			case 0:
-				return fmt.Errorf("%w: %q appears twice", ErrKeyTwice, o.Key)
-			case 1:
-				return fmt.Errorf("%w: key %q after %q", ErrMalformed, o.Key, c.Operations[k-1].Key)
-			}
-		}
-		size += len(o.Key) + len(o.Value) + OperationBytes
-	}
-	if len(c.Operations) > 1 && size > MaxListBytes {
+	case l.count > 1 && l.bytes > MaxListBytes:
 		return ErrListTooLarge
 	}
 	return nil
@@ -186,7 +204,8 @@ func Encode(c Command) ([]byte, error) {
 	for k := range c.Operations {
 		size += c.Operations[k].encodedBytes()
 	}
-	buf := append(make([]byte, 0, size), c.format())
+	expires := slices.ContainsFunc(c.Operations, func(o Operation) bool { return o.TTL > 0 })
+	buf := append(make([]byte, 0, size), c.format(expires))
 	buf = binary.BigEndian.AppendUint64(buf, uint64(c.Session))
 	buf = binary.BigEndian.AppendUint16(buf, uint16(c.Slot))
 	buf = binary.BigEndian.AppendUint64(buf, c.Seq)
@@ -203,12 +222,12 @@ func sortByKey(operations []Operation) {
 	slices.SortFunc(operations, func(a, b Operation) int { return bytes.Compare(a.Key, b.Key) })
 }
 
-// format is the oldest one that can express the command.
-func (c *Command) format() byte {
+// format is the oldest one that can express the command, given whether an operation has a TTL.
+func (c *Command) format(expires bool) byte {
 	if c.Idempotency.Window > 0 {
 		return keyedCommandFormat
 	}
-	if slices.ContainsFunc(c.Operations, func(o Operation) bool { return o.TTL > 0 }) {
+	if expires {
 		return ttlCommandFormat
 	}
 	return commandFormat
@@ -258,6 +277,12 @@ func OpenSession() []byte { return []byte{commandFormat} }
 // the memory of data.
 func Decode(data []byte) (Command, error) { return decode(data, nil) }
 
+// Validate returns the error that Decode would, without allocating the operations.
+func Validate(data []byte) error {
+	_, err := walk(data, func(Operation) {})
+	return err
+}
+
 // Needs returns the version of the cluster that an encoded command needs, or 0: until all members
 // understand it, it must not enter the log.
 func Needs(cmd []byte) uint64 {
@@ -279,7 +304,18 @@ func newer(what string, format, known byte) error {
 }
 
 // decode puts the operations into memory of the caller, if there is enough.
-func decode(data []byte, operations []Operation) (c Command, err error) {
+func decode(data []byte, operations []Operation) (Command, error) {
+	c, err := walk(data, func(o Operation) { operations = append(operations, o) })
+	if err == nil && len(operations) > 0 {
+		c.Operations = operations
+	}
+	return c, err
+}
+
+// walk validates an encoded command, and returns it without its operations. It passes each operation to
+// visit instead, even if a later one turns out to be malformed. Decoded operations can take eight times
+// the memory of their command.
+func walk(data []byte, visit func(Operation)) (c Command, err error) {
 	if len(data) == 0 {
 		return Command{}, fmt.Errorf("%w: no data", ErrMalformed)
 	}
@@ -289,7 +325,10 @@ func decode(data []byte, operations []Operation) (c Command, err error) {
 		return Command{}, fmt.Errorf("%w: format 0", ErrMalformed)
 	case format == 1:
 		o, err := decodeFormat1(data)
-		return Command{Operations: append(operations, o)}, err
+		if err == nil {
+			visit(o)
+		}
+		return Command{}, err
 	case format > keyedCommandFormat:
 		return Command{}, newer("the command", format, keyedCommandFormat)
 	case len(data) == 1 && format == commandFormat:
@@ -303,18 +342,24 @@ func decode(data []byte, operations []Operation) (c Command, err error) {
 	if format == keyedCommandFormat {
 		c.Idempotency, data = readIdempotency(data), data[idempotencyBytes:]
 	}
+	var list listCheck
+	expires := false
 	for len(data) > 0 {
 		var o Operation
-		if o, data, err = decodeOperation(data); err != nil {
+		o, data, err = decodeOperation(data)
+		if err == nil {
+			err = list.add(&o)
+		}
+		if err != nil {
 			return Command{}, err
 		}
-		operations = append(operations, o)
+		expires = expires || o.TTL > 0
+		visit(o)
 	}
-	c.Operations = operations
-	if c.format() != format {
-		return Command{}, fmt.Errorf("%w: format %d instead of %d", ErrMalformed, format, c.format())
+	if c.format(expires) != format {
+		return Command{}, fmt.Errorf("%w: format %d instead of %d", ErrMalformed, format, c.format(expires))
 	}
-	return c, c.validate()
+	return c, list.finish(&c)
 }
 
 // decodeOperation also returns the data after the operation.

@@ -2,12 +2,12 @@ package kvstore
 
 import (
 	"cmp"
+	"container/heap"
 	"math"
+	"strings"
 	"time"
 
 	"dbdb/raft"
-
-	"github.com/tidwall/btree"
 )
 
 // A key with a ttl goes when no client has set or renewed it for that time. All servers must delete it at the
@@ -39,15 +39,10 @@ type countdowns struct {
 	term     raft.Term // that this server leads; 0: it does not count
 	now      int64     // ticks in this term
 	tick     time.Duration
-	ends     map[string]int64
-	order    *btree.BTreeG[countdown] // those in ends, the next one first
-	deleting int                      // how many of them are being deleted
-	begun    string                   // the keys up to this one have a countdown: see beginCountdowns
-}
-
-type countdown struct {
-	end int64 // a tick
-	key string
+	byKey    map[string]*countdown
+	order    countdownHeap // those in byKey
+	deleting int           // how many of them are being deleted
+	begun    string        // the keys up to this one have a countdown: see beginCountdowns
 }
 
 // isDeleted is the end of a key whose deletion is in the log.
@@ -58,40 +53,46 @@ func (c *countdowns) begin(key string, ttl int) {
 	if c.term == 0 {
 		return
 	}
-	c.cancel(key)
 	ticks := float64(ttl) * float64(time.Second) / float64(c.tick)
 	// The current tick may be almost over, which the slack does not cover if ticks are long.
 	c.set(key, c.now+int64(max(ticks*slack, math.Ceil(ticks)+1)))
 }
 
+// set starts or moves the countdown of a key that is not being deleted.
 func (c *countdowns) set(key string, end int64) {
-	c.ends[key] = end
-	c.order.Set(countdown{end, key})
 	if end == isDeleted {
 		c.deleting++
 	}
+	if running := c.byKey[key]; running != nil {
+		running.end = end
+		heap.Fix(&c.order, running.place)
+		return
+	}
+	started := &countdown{end: end, key: key}
+	c.byKey[key] = started
+	heap.Push(&c.order, started)
 }
 
 func (c *countdowns) cancel(key string) {
-	end, known := c.ends[key]
-	if !known {
+	running := c.byKey[key]
+	if running == nil {
 		return
 	}
-	delete(c.ends, key)
-	c.order.Delete(countdown{end, key})
-	if end == isDeleted {
+	delete(c.byKey, key)
+	heap.Remove(&c.order, running.place)
+	if running.end == isDeleted {
 		c.deleting--
 	}
 }
 
 // setTTL notes with which ttl a key was set, or that it was deleted.
 func (s *Store) setTTL(key string, ttl int) {
+	s.countdowns.cancel(key) // Its copy of the key may share memory with the old value.
 	if ttl > 0 {
 		s.ttls.Set(key, ttl)
 		s.countdowns.begin(key, ttl)
 	} else if s.ttls.Len() > 0 {
 		s.ttls.Delete(key)
-		s.countdowns.cancel(key)
 	}
 }
 
@@ -105,8 +106,7 @@ func (s *Store) Tick(leads raft.Term, propose func(cmd []byte) error) {
 	if leads != c.term {
 		*c = countdowns{term: leads, tick: cmp.Or(c.tick, defaultTick)}
 		if leads > 0 {
-			c.ends = map[string]int64{}
-			c.order = btree.NewBTreeGOptions(countdown.less, btree.Options{NoLocks: true})
+			c.byKey = map[string]*countdown{}
 		}
 	}
 	if leads == 0 {
@@ -114,9 +114,9 @@ func (s *Store) Tick(leads raft.Term, propose func(cmd []byte) error) {
 	}
 	c.now++
 	s.beginCountdowns()
-	for c.deleting < maxDeletions {
-		next, some := c.order.Min()
-		if !some || next.end > c.now {
+	for c.deleting < maxDeletions && len(c.order) > 0 {
+		next := c.order[0]
+		if next.end > c.now {
 			return
 		}
 		_, index, _ := s.Get(next.key)
@@ -124,26 +124,27 @@ func (s *Store) Tick(leads raft.Term, propose func(cmd []byte) error) {
 		if err != nil || propose(cmd) != nil {
 			return // the leader takes no commands at the moment
 		}
-		c.cancel(next.key)
 		c.set(next.key, isDeleted)
 	}
 }
-
-func (a countdown) less(b countdown) bool { return a.end < b.end || a.end == b.end && a.key < b.key }
 
 // beginCountdowns begins those of the keys that were there before this server led.
 func (s *Store) beginCountdowns() {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	c, count := &s.countdowns, 0
+	c := &s.countdowns
+	count, last := 0, c.begun
 	s.ttls.Ascend(c.begun, func(key string, ttl int) bool {
-		if _, known := c.ends[key]; !known {
+		if c.byKey[key] == nil {
 			c.begin(key, ttl)
 		}
-		c.begun = key
+		last = key
 		count++
 		return count < maxBegun
 	})
+	if last != c.begun {
+		c.begun = strings.Clone(last) // A restored key shares memory with its value.
+	}
 }
 
 // Renew begins the countdown of a key anew, if the key has an index; 0 means any. It returns the index and
@@ -154,7 +155,7 @@ func (s *Store) Renew(key string, only raft.Index) (has raft.Index, ttl int, set
 	if e.TTL == 0 || only != 0 && e.Index != only {
 		return e.Index, e.TTL, true
 	}
-	if s.countdowns.ends[key] == isDeleted {
+	if running := s.countdowns.byKey[key]; running != nil && running.end == isDeleted {
 		return 0, 0, false
 	}
 	s.countdowns.begin(key, e.TTL)

@@ -92,7 +92,7 @@ func carryOut(entries map[string]entry, i raft.Index, operations []Operation) Re
 
 func entriesOf(s *Store) map[string]entry {
 	entries := map[string]entry{}
-	s.entries.Scan(func(key string, e entry) bool {
+	s.entries.Ascend("", func(key string, e entry) bool {
 		entries[key] = e
 		return true
 	})

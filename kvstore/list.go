@@ -6,8 +6,6 @@ import (
 	"strings"
 
 	"dbdb/raft"
-
-	"github.com/tidwall/btree"
 )
 
 // Entry is a key with its value, the index of the command that set it, and its ttl in seconds, or 0.
@@ -45,7 +43,7 @@ func (s *Store) listSmall(prefix, after string) (small []Entry, at raft.Index, o
 	return small, s.applied, true
 }
 
-func scan(entries *btree.Map[string, entry], ttls *btree.Map[string, int], prefix, after string) iter.Seq[Entry] {
+func scan(entries *tree[entry], ttls *tree[int], prefix, after string) iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
 		entries.Ascend(max(prefix, after), func(key string, e entry) bool {
 			if key == after {

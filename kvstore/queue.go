@@ -3,6 +3,7 @@ package kvstore
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"dbdb/raft"
@@ -18,11 +19,21 @@ import (
 // waiterGrace is how long a waiter keeps its place between two polls, and how long it has to use its turn.
 const waiterGrace = 2 * time.Second
 
+// A poll that does not wait leaves its waiter behind, so the limits on requests do not bound the queues.
+const (
+	// maxQueueBytes limits the memory of all queues. It is enough for 40,000 waiters for a few locks.
+	maxQueueBytes = 8 << 20
+	// waiterBytes is the memory of a waiter with its ID, and queueBytes that of a queue without its key.
+	waiterBytes = 200
+	queueBytes  = 400
+)
+
 // queues holds the waiters of each key. The store's mutex guards it.
 type queues struct {
 	term  raft.Term // that this server leads, or 0
 	byKey map[string]*queue
 	now   time.Duration // counted in ticks, since this server leads
+	bytes int           // see maxQueueBytes
 }
 
 type queue struct {
@@ -42,7 +53,8 @@ type waiter struct {
 }
 
 // AwaitTurn adds a waiter to a key's queue, unless it is there, and waits for its turn for up to wait. It also
-// returns the last applied index. The error is raft.ErrNotLeader unless this server leads.
+// returns the last applied index. The error is raft.ErrNotLeader unless this server leads, and raft.ErrBusy
+// if there is no room for a new waiter.
 func (s *Store) AwaitTurn(ctx context.Context, key, id string, wait time.Duration) (turn bool, at raft.Index, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -50,15 +62,9 @@ func (s *Store) AwaitTurn(ctx context.Context, key, id string, wait time.Duratio
 	if term == 0 {
 		return false, 0, raft.ErrNotLeader
 	}
-	q := s.queues.byKey[key]
-	if q == nil {
-		q = &queue{byID: map[string]*waiter{}}
-		s.queues.byKey[key] = q
-	}
-	w := q.byID[id]
-	if w == nil {
-		w = &waiter{id: id}
-		q.waiters, q.byID[id] = append(q.waiters, w), w
+	q, w, err := s.queues.join(key, id)
+	if err != nil {
+		return false, 0, err
 	}
 	if q.turn != w { // repeated polls do not extend a turn
 		w.passive, w.expires = false, max(w.expires, s.queues.now+wait+waiterGrace)
@@ -83,6 +89,27 @@ func (s *Store) AwaitTurn(ctx context.Context, key, id string, wait time.Duratio
 		q.told, w.expires = true, s.queues.now+waiterGrace
 	}
 	return q.turn == w, s.applied, nil
+}
+
+// join finds or adds a waiter. It copies the key and the ID, because each would keep its whole request in memory.
+func (all *queues) join(key, id string) (*queue, *waiter, error) {
+	q := all.byKey[key]
+	if q != nil && q.byID[id] != nil {
+		return q, q.byID[id], nil
+	}
+	if all.bytes >= maxQueueBytes {
+		return nil, nil, raft.ErrBusy
+	}
+	if q == nil {
+		q = &queue{byID: map[string]*waiter{}}
+		all.byKey[strings.Clone(key)] = q
+		all.bytes += queueBytes + len(key)
+	}
+	w := &waiter{id: strings.Clone(id)}
+	q.waiters = append(q.waiters, w)
+	q.byID[w.id] = w
+	all.bytes += waiterBytes
+	return q, w, nil
 }
 
 // LeaveQueue lets the next waiter pass one that has disconnected.
@@ -152,11 +179,13 @@ func (s *Store) tickQueues(leads raft.Term, tick time.Duration) {
 			if expired {
 				q.skip(w)
 				delete(q.byID, w.id)
+				all.bytes -= waiterBytes
 			}
 			return expired
 		})
 		if s.grantTurn(key, q); len(q.waiters) == 0 {
 			delete(all.byKey, key)
+			all.bytes -= queueBytes + len(key)
 		}
 	}
 	if termEnded {

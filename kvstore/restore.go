@@ -70,10 +70,6 @@ func (d *snapshotReader) read() error {
 	if err != io.EOF {
 		return err
 	}
-	// When btree splits a node, both halves share its array, and each keeps the overwritten values of the
-	// other in memory. ScanMut on a copy replaces every node.
-	d.entries = *d.entries.Copy()
-	d.entries.ScanMut(func(string, entry) bool { return true })
 	return nil
 }
 
@@ -144,7 +140,7 @@ func (d *snapshotReader) readResults() error {
 }
 
 // readEntries reads entries up to the end mark. A key and its value share one allocation, which
-// halves their number. btree's Set replaces both, so neither keeps the other in memory.
+// halves their number. tree.Set replaces both, so neither keeps the other in memory.
 func (d *snapshotReader) readEntries() error {
 	last := ""
 	for {
@@ -185,9 +181,9 @@ func (d *snapshotReader) readEntries() error {
 			return malformed("key %q after %q", key, last)
 		}
 		if expires {
-			d.ttls.Load(key, int(ttl))
+			d.ttls.Set(key, int(ttl))
 		}
-		d.entries.Load(key, entry{value: text[keyLen:], modIndex: raft.Index(number)})
+		d.entries.Set(key, entry{value: text[keyLen:], modIndex: raft.Index(number)})
 		last = key
 	}
 }

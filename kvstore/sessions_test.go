@@ -69,9 +69,9 @@ func TestSessionsUsedLastStay(t *testing.T) {
 		open(t, s)
 	}
 	assert.Equal(t, Result{Outcome: Done, Index: 3}, write(t, s, first, 0, 1, setTo("1")))
-	before := s.entries.Copy()
+	before := entriesOf(s)
 	assert.Equal(t, Result{Outcome: UnknownSession}, write(t, s, second, 0, 1, setTo("2")))
-	assert.Equal(t, before.Values(), s.entries.Values())
+	assert.Equal(t, before, entriesOf(s))
 }
 
 func TestSnapshotHasTheSessions(t *testing.T) {

@@ -29,12 +29,13 @@ func entrySize(keyBytes, valueBytes, ttl int) int64 {
 
 // MaxGrowth returns the most that an encoded command can add to the Size of any store.
 func MaxGrowth(cmd []byte) (bytes int64) {
-	var one [1]Operation
-	c, _ := decode(cmd, one[:0]) // a malformed command changes nothing
-	for _, o := range c.Operations {
+	_, err := walk(cmd, func(o Operation) {
 		if o.Op == Set {
 			bytes += entrySize(len(o.Key), len(o.Value), o.TTL)
 		}
+	})
+	if err != nil {
+		return 0 // A malformed command changes nothing.
 	}
 	return bytes
 }
@@ -51,13 +52,11 @@ type Growth struct {
 // Growth predicts the effect of an encoded command on the current state. It assumes that preconditions
 // hold, because they may by the time the command is applied.
 func (s *Store) Growth(cmd []byte) (g Growth) {
-	c, err := Decode(cmd)
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if err != nil || s.skips(c) {
-		return g
-	}
-	for _, o := range c.Operations {
+	count := 0
+	c, err := walk(cmd, func(o Operation) {
+		count++
 		var delta int64
 		if o.Op == Set {
 			delta = entrySize(len(o.Key), len(o.Value), o.TTL)
@@ -69,7 +68,10 @@ func (s *Store) Growth(cmd []byte) (g Growth) {
 		}
 		g.Added += max(delta, 0)
 		g.Freed += max(-delta, 0)
-		g.Lock = len(c.Operations) == 1 && o.TTL > 0 && o.Conditional && o.If == 0 && len(o.Value) <= maxLockBytes
+		g.Lock = count == 1 && o.TTL > 0 && o.Conditional && o.If == 0 && len(o.Value) <= maxLockBytes
+	})
+	if err != nil || s.skips(c) {
+		return Growth{}
 	}
 	return g
 }

@@ -71,7 +71,7 @@ func TestRetriesDoNotGrow(t *testing.T) {
 	assert.Positive(t, s.Growth(encode(Command{Session: 1, Seq: 2})).Added, "the next request in the slot")
 }
 
-// Keys in ascending order leave the B-tree's nodes half full, which is the worst case.
+// Keys in descending order leave the B-tree's nodes half full, which is the worst case.
 func TestSizeCoversTheHeapOfTinyKeys(t *testing.T) {
 	heap := func() int64 {
 		var stats runtime.MemStats
@@ -83,7 +83,7 @@ func TestSizeCoversTheHeapOfTinyKeys(t *testing.T) {
 		before, s := heap(), New()
 		s.Tick(1, nil) // a leader also has timers
 		for k := range 30_000 {
-			applied(t, s, Operation{Op: Set, Key: fmt.Appendf(nil, "key/%06d", k), Value: []byte("0123456789"), TTL: ttl})
+			applied(t, s, Operation{Op: Set, Key: fmt.Appendf(nil, "key/%06d", 30_000-k), Value: []byte("0123456789"), TTL: ttl})
 		}
 		s.history.restart(0) // bounded, and not part of the size
 		used := heap() - before

@@ -99,7 +99,7 @@ func (f *frozen) WriteTo(w io.Writer) (int64, error) {
 	if format == keyedSnapshotFormat {
 		writeResults(out, f.results)
 	}
-	f.entries.Scan(func(key string, e entry) bool {
+	f.entries.Ascend("", func(key string, e entry) bool {
 		if ttl, expires := f.ttls.Get(key); expires {
 			writeHeader(out, len(key), uint32(len(e.value))|hasTTL, uint64(e.modIndex))
 			_, _ = out.Write(binary.BigEndian.AppendUint32(out.AvailableBuffer(), uint32(ttl)))

@@ -8,8 +8,6 @@ import (
 	"unsafe"
 
 	"dbdb/raft"
-
-	"github.com/tidwall/btree"
 )
 
 // Store is an ordered map. One goroutine applies commands; any number may read meanwhile.
@@ -26,9 +24,9 @@ type Store struct {
 
 // state is what all servers have in common after the same command.
 type state struct {
-	entries  btree.Map[string, entry]
-	ttls     btree.Map[string, int] // of the keys that have one: few do, and an entry stays small
-	bytes    int                    // of all keys and values
+	entries  tree[entry]
+	ttls     tree[int] // of the keys that have one: few do, and an entry stays small
+	bytes    int       // of all keys and values
 	sessions sessions
 	results  resultTable
 	applied  raft.Index // of the last command
@@ -115,10 +113,10 @@ func (s *Store) execute(i raft.Index, cmd []byte, operations []Operation) Result
 	return Result{Outcome: Done, Index: i}
 }
 
-// sharedBytes is the size from which a value shares the memory of the command that set it. A
-// message carries up to 1 MiB of commands in one piece of memory, so at least half of what a
-// value keeps is the value.
-const sharedBytes = 512 << 10
+// sharedBytes is the size from which a value shares the memory of the command that set it. The value
+// then keeps the whole message of that command in memory. A message carries up to 1 MiB of commands,
+// so at most a sixteenth of it belongs to other keys.
+const sharedBytes = MaxValueBytes - MaxValueBytes/16
 
 // text returns a value as a string. The log keeps recent commands in memory, and large values
 // would be there twice.
