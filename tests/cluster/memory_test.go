@@ -28,17 +28,14 @@ func TestQuotaProtectsContainers(t *testing.T) {
 		t.Skip("takes minutes: run it with -memory 256m")
 	}
 	c := newComposition(t)
-	c.run("up", "--no-start", "--no-build")
-	for _, s := range c.servers {
-		shell(t, "docker", "update", "--restart", "no", "--memory", *containerMemory, "--memory-swap", *containerMemory, c.container(s))
-	}
-	c.up()
+	c.upWithMemory(*containerMemory)
 	db := connectTo(t, c.servers...)
 	for _, load := range []runaway{{writers: 64, valueBytes: 8, fill: 3, overwrite: 200}, {writers: 16, valueBytes: 1e6, fill: 1, overwrite: 1}} {
+		t.Logf("%d-byte values", load.valueBytes)
 		acknowledged := c.overloadDuringCatchUp(db, load)
 		for _, s := range c.servers {
 			requireContents(t, s, acknowledged)
-			c.logMemory(s, load)
+			c.checkMemory(s)
 		}
 		var deletes []dbdb.Op
 		for key := range acknowledged {
@@ -104,12 +101,23 @@ func (c *composition) container(s *server) string {
 	return regexp.MustCompile(`[0-9a-f]{64}`).FindString(c.run("ps", "-a", "-q", s.name))
 }
 
-// logMemory also checks that the container is alive.
-func (c *composition) logMemory(s *server, load runaway) {
+// upWithMemory is up with a memory limit for each container, such as 256m. A killed container stays down.
+func (c *composition) upWithMemory(limit string) {
+	c.run("up", "--no-start", "--no-build")
+	for _, s := range c.servers {
+		shell(c.t, "docker", "update", "--restart", "no", "--memory", limit, "--memory-swap", limit, c.container(s))
+	}
+	c.up()
+}
+
+// checkMemory checks that a container is alive, and logs the peak of its resident memory.
+func (c *composition) checkMemory(s *server) {
 	state := strings.Fields(shell(c.t, "docker", "inspect", "-f", "{{.State.Running}} {{.State.OOMKilled}} {{.State.Pid}}", c.container(s)))
-	require.Equal(c.t, []string{"true", "false"}, state[:2], "%s: running, killed for lack of memory", s.name)
+	if !assert.Equal(c.t, []string{"true", "false"}, state[:2], "%s: running, killed for lack of memory", s.name) {
+		return
+	}
 	status, _ := os.ReadFile("/proc/" + state[2] + "/status") // missing if Docker runs in a virtual machine
-	c.t.Logf("%d-byte values, %s: %+v, %s", load.valueBytes, s.name, s.storage(), regexp.MustCompile(`VmHWM:.*`).Find(status))
+	c.t.Logf("%s: %+v, %s", s.name, s.storage(), regexp.MustCompile(`VmHWM:.*`).Find(status))
 }
 
 // runaway is a load whose writers add keys until the quota rejects them, and then also overwrite their keys.
@@ -209,10 +217,12 @@ func requireContents(t *testing.T, s *server, want map[string]string) {
 	require.NoError(t, err)
 	found := map[string]string{}
 	for _, e := range entries {
-		require.NotEmpty(t, want[e.Key], "%s has the rejected key %s", s.name, e.Key)
+		_, wanted := want[e.Key]
+		require.True(t, wanted, "%s has the rejected or deleted key %s", s.name, e.Key)
 		found[e.Key] = e.Value
 	}
 	for key, value := range want {
-		require.True(t, value == unknownValue || found[key] == value, "%s has %s = %.8q, not %.8q", s.name, key, found[key], value)
+		got, exists := found[key]
+		require.True(t, value == unknownValue || exists && got == value, "%s has %s = %.8q (%t), not %.8q", s.name, key, got, exists, value)
 	}
 }
