@@ -19,7 +19,13 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	operations, err := s.parseOperations(body)
+	count := countOperations(body)
+	release, err := s.admitWrite(r.Context(), len(body), count)
+	if err != nil {
+		return err
+	}
+	defer release()
+	operations, err := s.parseOperations(body, count)
 	if err != nil {
 		return err
 	}

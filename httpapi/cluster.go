@@ -56,7 +56,8 @@ func (s *Server) report(w http.ResponseWriter, r *http.Request) error {
 	if _, err := parseQuery(r.URL.RawQuery); err != nil {
 		return err
 	}
-	return replyWith(w, s.cluster.Report(), nil)
+	s.reports.send(w, s.cluster)
+	return nil
 }
 
 // transfer answers POST /v1/leader/transfer: the leader hands over to the member in ?to= or

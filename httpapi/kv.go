@@ -64,6 +64,11 @@ func (s *Server) putValue(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	release, err := s.admitWrite(r.Context(), len(body), 1)
+	if err != nil {
+		return err
+	}
+	defer release()
 	return s.changeKey(w, r, kvstore.Operation{Op: kvstore.Set, Value: body}, "ttl")
 }
 

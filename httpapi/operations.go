@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"encoding/base64"
 	"net/http"
 	"strings"
@@ -14,9 +15,31 @@ import (
 // operationFields are the fields of an operation in JSON.
 var operationFields = []string{"op", "key", "value", "base64", conditionField, ttlField}
 
-// parseOperations reads the body of POST /apply: an operation, or a list of them. Keys and values
-// may share its memory.
-func (s *Server) parseOperations(body []byte) ([]kvstore.Operation, error) {
+// maxOperations is how many of the smallest operations fit into a transaction.
+const maxOperations = kvstore.MaxListBytes / (kvstore.OperationBytes + 1)
+
+// countOperations returns how many operations parseOperations can return for a body, without decoding it.
+func countOperations(body []byte) (count int) {
+	if !bytes.HasPrefix(bytes.TrimSpace(body), []byte("[")) {
+		return 1
+	}
+	inString := false
+	for k := 0; k < len(body); k++ {
+		switch c := body[k]; {
+		case c == '\\':
+			k++ // An escaped quote does not end its string.
+		case c == '"':
+			inString = !inString
+		case c == '{' && !inString:
+			count++
+		}
+	}
+	return min(count, maxOperations)
+}
+
+// parseOperations reads the body of POST /apply: an operation, or a list of about count operations. Keys
+// and values may share the body's memory.
+func (s *Server) parseOperations(body []byte, count int) ([]kvstore.Operation, error) {
 	d, err := newDecoder(body)
 	if err != nil {
 		return nil, err
@@ -28,7 +51,8 @@ func (s *Server) parseOperations(body []byte) ([]kvstore.Operation, error) {
 		}
 		return []kvstore.Operation{o}, d.end()
 	}
-	var list []kvstore.Operation
+	list := make([]kvstore.Operation, 0, count)
+	size := 0
 	for {
 		o, err := d.operation()
 		if err == nil {
@@ -37,6 +61,11 @@ func (s *Server) parseOperations(body []byte) ([]kvstore.Operation, error) {
 		if err != nil {
 			p := s.explain(err)
 			return nil, p.Because("operation %d: %s", len(list)+1, p.Detail)
+		}
+		// A body has room for six times the operations that a transaction may have.
+		size += len(o.Key) + len(o.Value) + kvstore.OperationBytes
+		if len(list) > 0 && size > kvstore.MaxListBytes {
+			return nil, kvstore.ErrListTooLarge
 		}
 		list = append(list, o)
 		switch {

@@ -84,6 +84,8 @@ type Server struct {
 	scheme  string   // before the addresses of nodes
 
 	idempotencyWindow uint32
+	writes            *semaphore.Weighted // see writeBudget
+	reports           reports
 
 	accepts     func(token string) bool
 	permissions func(token string) *api.Permissions
@@ -156,6 +158,7 @@ func New(o Options) *Server {
 		fanout:         &fanout{store: o.Store, cluster: o.Cluster},
 
 		idempotencyWindow: cmp.Or(o.IdempotencyWindow, kvstore.IdempotencyWindow),
+		writes:            semaphore.NewWeighted(writeBudget),
 	}
 	if o.HTTPS {
 		s.scheme = "https://"
