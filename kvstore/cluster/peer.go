@@ -38,7 +38,7 @@ func (s *Server) dispatch(ctx context.Context, p procedure, args []byte) ([]byte
 	switch p {
 	case applyCommand:
 		// A command that is too large for a message would end all replication.
-		if _, err := kvstore.Decode(args); err != nil {
+		if err := kvstore.Validate(args); err != nil {
 			return nil, err
 		}
 		res, err := s.propose(ctx, args)

@@ -38,6 +38,8 @@ type Config struct {
 	MaxRequests int
 	// SnapshotBytes is how much the log grows between snapshots (see replica.Config).
 	SnapshotBytes int
+	// MaxUnsavedBytes bounds the entries that wait for a leader's disk (see replica.Config).
+	MaxUnsavedBytes int
 }
 
 func (c Config) withDefaults() Config {
@@ -112,6 +114,7 @@ func Open(cfg Config) (*Node, error) {
 		ReadTimeoutTicks: int(cfg.ReadTimeout / cfg.TickInterval),
 		MaxReads:         cfg.MaxRequests,
 		SnapshotBytes:    cfg.SnapshotBytes,
+		MaxUnsavedBytes:  cfg.MaxUnsavedBytes,
 		Failed:           n.fail,
 		Forged:           n.logForged,
 	}, cfg.Restored)

@@ -19,7 +19,7 @@ func (p *Replica) Propose(cmd []byte, done func(Result, error)) {
 		done(Result{}, raft.ErrStopped)
 		return
 	}
-	if p.unsaved > maxUnsavedBytes {
+	if p.unsaved > p.cfg.MaxUnsavedBytes {
 		done(Result{}, raft.ErrBusy)
 		return
 	}

@@ -24,6 +24,11 @@ type Config struct {
 	// snapshot was larger than SnapshotBytes, its size is the limit instead. Each server subtracts
 	// a random amount, up to a third of the limit. Default 16 MiB.
 	SnapshotBytes int
+	// MaxUnsavedBytes bounds the size of the entries that wait for a leader's disk. Above the bound,
+	// Propose returns raft.ErrBusy. The core's bound on uncommitted entries does not help here. The
+	// followers' disks are enough to commit entries, so committed entries would fill the memory of a
+	// leader whose disk hangs. Default 64 MiB.
+	MaxUnsavedBytes int
 	// Failed is called when the replica cannot continue, and the process must then exit. The error
 	// is either a disk error, after which data may be lost, or a raft.ErrNewerVersion.
 	Failed func(error)
@@ -36,5 +41,6 @@ func (c Config) withDefaults() Config {
 	c.ReadTimeoutTicks = cmp.Or(c.ReadTimeoutTicks, 200)
 	c.MaxReads = cmp.Or(c.MaxReads, 1<<16)
 	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, 16<<20)
+	c.MaxUnsavedBytes = cmp.Or(c.MaxUnsavedBytes, 64<<20)
 	return c
 }

@@ -5,12 +5,6 @@ import "math"
 // This file limits the harm that a leader's hung disk can do. The paper does not cover that
 // failure, and a first reading can skip the file.
 
-// maxUnsavedBytes bounds the size of the entries that wait for a leader's disk. Above the bound,
-// Propose rejects commands. The core's bound on uncommitted entries does not help here. The
-// followers' disks are enough to commit entries, so committed entries would fill the memory of a
-// leader whose disk hangs.
-const maxUnsavedBytes = 64 << 20
-
 // reportDiskWait tells the core for how many ticks this server has been waiting for its disk,
 // either to complete a Save or to read a snapshot chunk. A leader that waits too long tries to
 // give up its leadership (see raft.DiskSilent). reportDiskWait runs once per tick.

@@ -145,6 +145,7 @@ func (p *Replica) saved(s *save, err error) {
 	if p.saves[0] != s {
 		panic("replica: the disk reordered Saves")
 	}
+	p.saves[0] = nil // lets the garbage collector free the entries after a compaction
 	p.saves = p.saves[1:]
 	p.unsaved -= s.EntryBytes()
 	p.saveProgressAt = p.now

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"dbdb/raft"
 )
@@ -172,7 +173,12 @@ func (l *Log) writeSaves(saves []raft.Save) error {
 // encodeFrame validates Saves, adds them to l.state, and encodes them as a frame. The frame's header
 // is left blank, because it depends on the segment that the frame ends up in.
 func (l *Log) encodeFrame(saves []raft.Save) ([]byte, error) {
-	frame := l.beginFrame(len(saves))
+	entryBytes := 0
+	for _, s := range saves {
+		entryBytes += s.EntryBytes()
+	}
+	// Growing a frame of many megabytes step by step would allocate five times its size.
+	frame := slices.Grow(l.beginFrame(len(saves)), entryBytes)
 	for _, s := range saves {
 		r := l.state.recordOf(s)
 		if err := l.state.accept(r); err != nil {

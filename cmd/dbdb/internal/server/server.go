@@ -193,16 +193,18 @@ func (s *server) open(dir *wal.Dir, restored raft.Restored) (*membership, error)
 	peers := rpc.NewClient(rpc.Identity{Cluster: id.Cluster, Self: id.NodeID()}, rpc.Options{
 		Logger: s.log, Dial: s.cfg.Dial, Advertise: s.raftAddress, Key: s.cfg.ClusterKey, ClusterVersion: s.backend.clusterVersion,
 	})
+	backlog := backlogLimit(availableMemory())
 	cfg := node.Config{
-		Raft:          raft.Config{ID: id.NodeID(), TrailingBytes: s.cfg.SnapshotBytes / 4},
-		Log:           timedLog{dir.Log(), s.cluster.Synced},
-		Snapshots:     dir.Snapshots(),
-		Restored:      restored,
-		Transport:     peers,
-		StateMachine:  s.store,
-		Logger:        s.log,
-		ReadTimeout:   s.cfg.RequestTimeout,
-		SnapshotBytes: s.cfg.SnapshotBytes,
+		Raft:            raft.Config{ID: id.NodeID(), TrailingBytes: s.cfg.SnapshotBytes / 4, MaxUncommittedBytes: backlog},
+		Log:             timedLog{dir.Log(), s.cluster.Synced},
+		Snapshots:       dir.Snapshots(),
+		Restored:        restored,
+		Transport:       peers,
+		StateMachine:    s.store,
+		Logger:          s.log,
+		ReadTimeout:     s.cfg.RequestTimeout,
+		SnapshotBytes:   s.cfg.SnapshotBytes,
+		MaxUnsavedBytes: backlog,
 	}
 	if forming != nil {
 		forming.why.Store(new(forming.describe(s.cfg.NodeID, nil)))
