@@ -110,7 +110,7 @@ func (f *fanout) run(ctx context.Context, after raft.Index, confirmed <-chan str
 		for k, sub := range subs {
 			sub.notify(after, through)
 			if k%16 == 15 {
-				runtime.Gosched() // Thousands of runnable watches would delay Raft: see pacer.
+				runtime.Gosched() // Thousands of runnable watches would delay Raft: see yield.
 			}
 		}
 		after = through

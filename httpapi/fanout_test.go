@@ -112,6 +112,7 @@ func TestBlockedWatchesDoNotHoldUpALargeState(t *testing.T) {
 		}
 		synctest.Wait()
 		w := watch(t, s, "")
+		time.Sleep(100 * stateSlotStall / maxStateSenders)
 		assert.Contains(t, w.next(), `"since"`)
 		w.leave()
 		time.Sleep(streamTimeout)

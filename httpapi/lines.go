@@ -29,11 +29,12 @@ type lines struct {
 	server  *Server
 	request *http.Request
 	cluster string // see clusterPrefix
-	pacer   *pacer
 	buf     []byte
 
-	// unpacedBytes counts the bytes written since the last call of the pacer.
-	unpacedBytes int
+	// stepBytes counts the bytes written since the last call of step.
+	stepBytes int
+	// onStep, if set, is called by step.
+	onStep func()
 	// The client must read the next bytesDue bytes before stream.waited reaches waitLimit.
 	bytesDue  int
 	waitLimit time.Duration
@@ -49,13 +50,7 @@ func (s *Server) newLines(w http.ResponseWriter, r *http.Request) *lines {
 		server:  s,
 		request: r,
 		cluster: clusterPrefix(s.backend.Info().Cluster),
-		pacer:   &s.pacer,
 	}
-}
-
-// pinIndex declares that the response refers to the store as it was at an index. See stream.pin.
-func (l *lines) pinIndex(at raft.Index) {
-	l.pin(func() bool { return !l.server.store.Remembers(at) })
 }
 
 // entry sends the line of an entry.
@@ -126,7 +121,7 @@ func (l *lines) sendBuffer() {
 	l.buf = l.buf[:0]
 }
 
-// send writes p, and calls the pacer after about every piece.
+// send writes p, and calls step after about every piece.
 func (l *lines) send(p []byte) {
 	if l.err != nil || len(p) == 0 {
 		return
@@ -138,8 +133,8 @@ func (l *lines) send(p []byte) {
 	l.bytesDue -= len(p)
 	l.extendDeadline()
 	l.write(p)
-	l.unpacedBytes += len(p)
-	if l.unpacedBytes >= pieceBytes-encodeStepBytes {
+	l.stepBytes += len(p)
+	if l.stepBytes >= pieceBytes-encodeStepBytes {
 		l.step()
 	}
 }
@@ -149,8 +144,11 @@ func (l *lines) extendDeadline() { l.setDeadline(time.Now().Add(l.waitLimit - l.
 
 // step lets other goroutines run. It then checks the token, which may have been revoked meanwhile.
 func (l *lines) step() {
-	l.unpacedBytes = 0
-	l.pacer.step()
+	l.stepBytes = 0
+	if l.onStep != nil {
+		l.onStep()
+	}
+	l.server.yield()
 	l.err = cmp.Or(l.err, l.server.authorize(l.request))
 }
 
@@ -159,7 +157,7 @@ func (l *lines) endBatch() {
 	l.extendDeadline()
 	l.flush()
 	l.bytesDue = 0
-	l.unpacedBytes = 0
+	l.stepBytes = 0
 	if cap(l.buf) > 1<<10 {
 		l.buf = nil // Thousands of idle watches must not keep large buffers.
 	}

@@ -186,7 +186,7 @@ func (s *Server) sendPage(out *lines, p page, entries iter.Seq[kvstore.Entry], a
 		copied := slices.AppendSeq(make([]kvstore.Entry, 0, p.keys), entries)
 		entries = slices.Values(copied)
 	} else {
-		out.pinIndex(at)
+		out.pin(s.store.Hold())
 	}
 	out.entries(entries, p.withValues)
 	out.marker(at, p.more)

@@ -1,60 +1,42 @@
 package httpapi
 
 import (
+	"context"
 	"runtime"
 	"sync"
+	"time"
 )
 
-// pacer keeps long responses from delaying Raft. If thousands of watches were runnable at once, the
+// This file decides in which order long responses use the CPU.
+
+// yield keeps long responses from delaying Raft. If thousands of watches were runnable at once, the
 // node's loop would wait behind all of them in Go's scheduler, miss its heartbeats, and lose its
-// leadership. So a long response calls the pacer before each step of its work, and the pacer lets
-// only one caller at a time into the scheduler's queue.
-//
-// A caller holds nothing while it works or waits for its client, so a slow client delays no other.
-type pacer struct {
-	mu   sync.Mutex
-	busy bool // A caller is in the scheduler's queue.
-	// These are the waiting callers, oldest first. Closing a channel lets its caller continue.
-	continuing, starting []chan struct{}
-}
-
-// step waits until the caller may take the next step of its response.
-func (p *pacer) step() { p.wait(&p.continuing) }
-
-// firstStep is step for a response that has not begun. It also waits until no other response is
-// waiting to continue, so that responses finish in order instead of all advancing slowly.
-func (p *pacer) firstStep() { p.wait(&p.starting) }
-
-func (p *pacer) wait(queue *[]chan struct{}) {
-	p.enter(queue)
+// leadership. So a long response calls yield before each step of its work, and only one caller at a
+// time is in the scheduler's queue. A caller holds nothing while it waits for its client.
+func (s *Server) yield() {
+	s.yielding <- struct{}{}
 	runtime.Gosched()
-	p.leave()
+	<-s.yielding
 }
 
-func (p *pacer) enter(queue *[]chan struct{}) {
-	p.mu.Lock()
-	if !p.busy {
-		p.busy = true
-		p.mu.Unlock()
-		return
-	}
-	admitted := make(chan struct{})
-	*queue = append(*queue, admitted)
-	p.mu.Unlock()
-	<-admitted
-}
+const (
+	// maxStateSenders is how many watches send a large state at a time. If thousands did, each would
+	// take so long that the history would drop the changes that must follow, and all would start over.
+	maxStateSenders = 2
+	// A watch stops counting toward that limit after stateSlotTime, or after stateSlotStall without
+	// progress, so that slow clients do not hold up the others.
+	stateSlotTime  = 100 * time.Millisecond
+	stateSlotStall = 5 * time.Millisecond
+)
 
-func (p *pacer) leave() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	switch {
-	case len(p.continuing) > 0:
-		close(p.continuing[0])
-		p.continuing = p.continuing[1:]
-	case len(p.starting) > 0:
-		close(p.starting[0])
-		p.starting = p.starting[1:]
-	default:
-		p.busy = false
+// acquireStateSlot waits until a watch may begin a large state. The watch calls progress after each
+// step, and release at the end.
+func (s *Server) acquireStateSlot(ctx context.Context) (progress, release func(), err error) {
+	if err := s.stateSlots.Acquire(ctx, 1); err != nil {
+		return nil, nil, err
 	}
+	release = sync.OnceFunc(func() { s.stateSlots.Release(1) })
+	time.AfterFunc(stateSlotTime, release)
+	stall := time.AfterFunc(stateSlotStall, release)
+	return func() { stall.Reset(stateSlotStall) }, release, nil
 }

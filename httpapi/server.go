@@ -100,8 +100,8 @@ type Server struct {
 
 	fanout     *fanout
 	pieces     pieceCache
-	pacer      pacer
-	statePacer pacer // for the large states of watches, so that they do not hold up other responses
+	yielding   chan struct{}       // see yield
+	stateSlots *semaphore.Weighted // see maxStateSenders
 
 	onLoopback atomic.Bool // only this machine can connect
 	http       fastpath.Server
@@ -154,6 +154,8 @@ func New(o Options) *Server {
 		lists:          semaphore.NewWeighted(maxLists),
 		maxWatches:     cmp.Or(o.MaxWatches, 256),
 		queueWaits:     semaphore.NewWeighted(maxQueueWaits),
+		yielding:       make(chan struct{}, 1),
+		stateSlots:     semaphore.NewWeighted(maxStateSenders),
 		reserved:       semaphore.NewWeighted(maxReservedBytes),
 		fanout:         &fanout{store: o.Store, cluster: o.Cluster},
 

@@ -8,7 +8,6 @@ import (
 	"runtime"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -91,30 +90,28 @@ func TestTimeInTheNodeDoesNotCountAgainstAClient(t *testing.T) {
 		w := watch(t, s, "")
 		defer w.leave()
 		w.next()
-		s.pacer.enter(&s.pacer.continuing) // The node is busy with other watches.
+		s.yielding <- struct{}{} // The node is busy with other watches.
 		put(t, f, "x", largestValue)
 		time.Sleep(3 * streamTimeout)
-		s.pacer.leave()
+		<-s.yielding
 		assert.Contains(t, w.next(), largestValue+`","index":`)
 		assert.False(t, w.ended)
 	})
 }
 
-func TestBlockedWatchEndsEarlyOnlyIfItPinsDroppedValues(t *testing.T) {
-	for name, target := range map[string]string{"state": "", "changes": "&since=3f2a0000-17"} {
-		for writes, want := range map[int]time.Duration{1: streamTimeout, 20: pinPatience} {
-			synctest.Test(t, func(t *testing.T) {
-				s, f := leaderServer(t)
-				put(t, f, "x", "")
-				put(t, f, "x", largestValue)
-				time.AfterFunc(time.Millisecond, func() {
-					for range writes {
-						put(t, f, "x", largestValue)
-					}
-				})
-				assert.Equal(t, want, newReader(neverReads).get(s, "/v1/kv?watch=true"+target), name)
+func TestBlockedWatchEndsEarlyOnlyIfItPinsDroppedChanges(t *testing.T) {
+	for writes, want := range map[int]time.Duration{1: streamTimeout, 20: pinPatience} {
+		synctest.Test(t, func(t *testing.T) {
+			s, f := leaderServer(t)
+			put(t, f, "x", "")
+			put(t, f, "x", largestValue)
+			time.AfterFunc(time.Millisecond, func() {
+				for range writes {
+					put(t, f, "x", largestValue)
+				}
 			})
-		}
+			assert.Equal(t, want, newReader(neverReads).get(s, "/v1/kv?watch=true&since=3f2a0000-17"))
+		})
 	}
 }
 
@@ -122,9 +119,10 @@ func TestBlockedWatchEndsEarlyOnlyIfItPinsDroppedValues(t *testing.T) {
 func TestTricklingWatchEndsIfItPinsDroppedValues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, f := leaderServer(t)
+		put(t, f, "x", "")
 		put(t, f, "x", largestValue)
 		time.AfterFunc(time.Second, func() { outrunHistory(t, f, "x") })
-		assert.Less(t, newReader(5*time.Second).get(s, "/v1/kv?watch=true"), time.Second+pinPatience)
+		assert.Less(t, newReader(5*time.Second).get(s, "/v1/kv?watch=true&since=3f2a0000-17"), time.Second+pinPatience)
 	})
 }
 
@@ -145,8 +143,8 @@ func TestSlowResponseWithinTheBudgetOutlivesTheHistory(t *testing.T) {
 	}
 }
 
-func TestSlowResponseBeyondTheBudgetEndsWithTheHistory(t *testing.T) {
-	for _, target := range largeResponses {
+func TestSlowGetBeyondTheBudgetEndsWithTheHistory(t *testing.T) {
+	for _, target := range []string{"/v1/kv/x", "/get?key=x"} {
 		synctest.Test(t, func(t *testing.T) {
 			s, f := leaderServer(t)
 			put(t, f, "x", largestValue)
@@ -155,6 +153,32 @@ func TestSlowResponseBeyondTheBudgetEndsWithTheHistory(t *testing.T) {
 			assert.LessOrEqual(t, newReader(5*time.Second).get(s, target), time.Second+pinPatience, target)
 		})
 	}
+}
+
+// Writes to other keys cost these watches no memory, and they need none of the dropped changes.
+func TestSlowStatesSurviveHeavyWritesToAnotherKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, f := leaderServer(t)
+		put(t, f, "app/1", largestValue)
+		put(t, f, "app/2", largestValue)
+		var watches []*watching
+		for range 10 {
+			w := watch(t, s, "&prefix=app/")
+			defer w.leave()
+			w.delay.Store(int64(20 * time.Millisecond))
+			watches = append(watches, w)
+		}
+		for range 40 {
+			time.Sleep(100 * time.Millisecond)
+			put(t, f, "other", largestValue)
+		}
+		for _, w := range watches {
+			sent := w.next()
+			assert.True(t, strings.Contains(sent, `"since"`), "the state is complete")
+			assert.False(t, strings.Contains(sent, `"reset"`), "the state was sent again")
+			assert.False(t, w.ended)
+		}
+	})
 }
 
 func TestSlowGetOfAnUnchangedValueNeedsNoBudget(t *testing.T) {
@@ -204,17 +228,47 @@ func TestBlockedScansDoNotEachCollectAPage(t *testing.T) {
 	})
 }
 
-func TestBlockedGetsPinABoundedNumberOfValues(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
-		overwrite := func() {
-			time.Sleep(20 * time.Millisecond)
-			put(t, f, "x", largestValue)
+func TestBlockedClientsPinABoundedNumberOfValues(t *testing.T) {
+	for _, target := range append(largeResponses, "/v1/kv?watch=true") {
+		synctest.Test(t, func(t *testing.T) {
+			s, f := leaderServer(t)
+			overwrite := func() {
+				time.Sleep(20 * time.Millisecond)
+				put(t, f, "x", largestValue)
+			}
+			const recent = 16 << 20
+			const sinceLastCheck = 13 << 20
+			const pieces = 2 << 20
+			assert.Less(t, heapOfBlockedClients(s, 100, target, overwrite), int64(maxReservedBytes+recent+sinceLastCheck+pieces), target)
+		})
+	}
+}
+
+// A small write after a scan copies a whole node of the tree, and the scan keeps the old node.
+func TestBlockedClientsPinABoundedNumberOfTreeNodes(t *testing.T) {
+	setEvery := func(t *testing.T, f *fake, step int) {
+		var operations []kvstore.Operation
+		for k := 0; k < 30_000; k += step {
+			operations = append(operations, kvstore.Operation{Op: kvstore.Set, Key: fmt.Appendf(nil, "%05d", k)})
 		}
-		const history = 16 << 20
-		const sinceLastCheck = 13 << 20
-		assert.Less(t, heapOfBlockedClients(s, 100, "/v1/kv/x", overwrite), int64(maxReservedBytes+history+sinceLastCheck))
-	})
+		cmd, err := kvstore.Encode(kvstore.Command{Operations: operations})
+		require.NoError(t, err)
+		_, err = f.Apply(t.Context(), cmd)
+		require.NoError(t, err)
+	}
+	for _, target := range []string{"/v1/kv?limit=10000", "/v1/kv?watch=true"} {
+		synctest.Test(t, func(t *testing.T) {
+			s, f := leaderServer(t)
+			setEvery(t, f, 1)
+			useUpBudget(t, s)
+			touchEveryNode := func() {
+				time.Sleep(50 * time.Millisecond)
+				setEvery(t, f, 32)
+			}
+			// Without a bound, each of the clients keeps more than 1 MiB.
+			assert.Less(t, heapOfBlockedClients(s, 100, target, touchEveryNode), int64(50<<20), target)
+		})
+	}
 }
 
 func allocatedBytes() uint64 {
@@ -262,26 +316,4 @@ func TestEncodingStopsWhenAWriteFails(t *testing.T) {
 		}
 		assert.Equal(t, 1, encoded)
 	}
-}
-
-// If all advanced side by side, none might finish before the history drops the changes that follow.
-func TestPacerFinishesResponsesBeforeItStartsOthers(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	synctest.Test(t, func(t *testing.T) {
-		var p pacer
-		var inProgress, most atomic.Int64
-		var all sync.WaitGroup
-		for range 100 {
-			all.Go(func() {
-				p.firstStep()
-				most.Store(max(most.Load(), inProgress.Add(1)))
-				defer inProgress.Add(-1)
-				for range 100 {
-					p.step()
-				}
-			})
-		}
-		all.Wait()
-		assert.Less(t, most.Load(), int64(10))
-	})
 }

@@ -12,8 +12,9 @@ import (
 // that the response pins them. A response that is not small does one of two things about that:
 //
 //   - It reserves the size of what it pins from a fixed budget (Server.reserve).
-//   - It pins an index (stream.pin), and ends if its client keeps it waiting while the store's
-//     history drops that index. All such responses together pin only recent values.
+//   - It says how to tell that its data is outdated (stream.pin), and ends if its client keeps it
+//     waiting after that. Changes are outdated once the store's history has dropped them. For a
+//     state or a page, kvstore.Store.Hold decides.
 //
 // Watches always do the second. Other responses do it when the budget is used up.
 
@@ -25,6 +26,8 @@ const (
 	// pinPatience is how long a client may keep a response waiting before its pin is checked, and
 	// the time between checks.
 	pinPatience = 250 * time.Millisecond
+	// minBlockedWrite is how long a write must take to count as blocked by the client.
+	minBlockedWrite = 10 * time.Millisecond
 )
 
 // reserve takes memory from the budget for a response that pins the given number of bytes. It never
@@ -107,11 +110,7 @@ func (s *stream) beginWrite() time.Time {
 	defer s.mu.Unlock()
 	if s.isOutdated != nil {
 		s.isWriting = true
-		if s.waited >= s.checkAt {
-			s.checkPin()
-		} else {
-			s.checkPinAfter(s.checkAt - s.waited)
-		}
+		s.checkPinAfter(max(s.checkAt-s.waited, minBlockedWrite))
 	}
 	return time.Now()
 }

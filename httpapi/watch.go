@@ -21,7 +21,7 @@ import (
 // watches to finish theirs.
 const maxSmallState = 128
 
-var errStateOutdated = errors.New("the history has dropped the changes after the state")
+var errStateTooOld = errors.New("the state keeps too many overwritten values in memory")
 
 // watch serves GET /v1/kv?watch=true: the state, and then each change in log order. With since, it
 // begins with the changes after that marker.
@@ -43,7 +43,11 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request, q listQuery) erro
 		return err
 	}
 	defer release()
-	s.pacer.step() // One barrier can release thousands of watches.
+	s.yield() // One barrier can release thousands of watches.
+	// This node is now current, so no marker can have named a later index.
+	if !q.stale && since > s.store.Applied() {
+		canResume = false
+	}
 
 	w.Header()["X-Accel-Buffering"] = []string{"no"} // Otherwise nginx buffers the lines.
 	client := &watcher{server: s, query: q, out: s.newLines(w, r), at: since, markerDue: true}
@@ -133,7 +137,8 @@ func (w *watcher) sendChanges(ctx context.Context, through raft.Index) {
 			w.sendState(ctx)
 			return
 		}
-		w.out.pinIndex(w.at)
+		from := w.at
+		w.out.pin(func() bool { return !w.server.store.Remembers(from) })
 		for k := 0; k < len(changes) && w.out.err == nil; k++ {
 			if w.query.contains(changes[k].Key) {
 				w.out.change(changes[k], w.query.values)
@@ -152,24 +157,27 @@ func (w *watcher) sendChanges(ctx context.Context, through raft.Index) {
 func (w *watcher) sendState(ctx context.Context) {
 	entries, at := w.server.scan(w.query.keyRange, "")
 	if measurePage(entries, maxSmallState, w.query.values).more {
-		// If thousands of watches sent large states side by side, each would take so long that the
-		// history would drop the changes that must follow. So they finish one after the other, and
-		// each reads the store only when it begins.
-		w.server.statePacer.firstStep()
-		w.out.pacer = &w.server.statePacer
-		defer func() { w.out.pacer = &w.server.pacer }()
+		progress, release, err := w.server.acquireStateSlot(ctx)
+		if err != nil {
+			w.out.err = err
+			return
+		}
+		defer release()
+		w.out.onStep = progress
+		defer func() { w.out.onStep = nil }()
+		// The first result is dropped, so that a waiting watch keeps nothing in memory.
 		entries, at = w.server.scan(w.query.keyRange, "")
 	}
+	isTooOld := w.server.store.Hold()
+	w.out.pin(isTooOld)
 	w.checkAllowed(ctx)
-	w.out.pinIndex(at)
 	if w.query.since != "" || w.at > 0 {
 		w.out.reset()
 	}
 	for e := range entries {
-		// A state pins every value that is overwritten meanwhile, so even a prompt client may not
-		// keep it for longer than the history lasts.
-		if !w.server.store.Remembers(at) {
-			w.out.err = cmp.Or(w.out.err, errStateOutdated)
+		// A state can be as large as the store, so even a prompt client may not keep it for too long.
+		if isTooOld() {
+			w.out.err = cmp.Or(w.out.err, errStateTooOld)
 		}
 		if w.out.err != nil {
 			return

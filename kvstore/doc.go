@@ -23,6 +23,6 @@
 // A client's own retries are deduplicated by an idempotency key: see Idempotency.
 //
 // Reading order: command.go (operations), store.go (the map), result.go, sessions.go and idempotency.go
-// (deduplication), expiry.go and timers.go (TTLs), list.go (prefix scans), changes.go (watches), queue.go (lock
+// (deduplication), expiry.go and timers.go (TTLs), list.go and hold.go (prefix scans), changes.go (watches), queue.go (lock
 // queues), size.go (the quota), snapshot.go and restore.go. tree.go is the B-tree.
 package kvstore

@@ -23,6 +23,7 @@ func (s *Store) Restore(r io.Reader) (install func(), err error) {
 	return func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
+		s.countReplacedState()
 		s.state = d.state
 		s.updateSize()
 		s.history.restart(s.applied)

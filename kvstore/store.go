@@ -17,6 +17,7 @@ type Store struct {
 
 	// No part of the replicated state:
 	history    history
+	holds      holds
 	countdowns countdowns
 	queues     queues
 	size       atomic.Int64 // see Size
@@ -91,14 +92,18 @@ func (s *Store) execute(i raft.Index, cmd []byte, operations []Operation) Result
 			s.bytes += len(o.Value)
 			key := string(o.Key)
 			s.setTTL(key, o.TTL)
-			if old, existed := s.entries.Set(key, entry{value: text(o.Value), modIndex: i}); existed {
+			old, existed := s.entries.Set(key, entry{value: text(o.Value), modIndex: i})
+			if existed {
 				s.bytes -= len(old.value)
+				s.holds.countReplaced(o.Key, old)
 			} else {
 				s.bytes += len(o.Key)
 			}
 			s.advanceQueue(o.Key)
 		case Del:
-			if old, existed := s.entries.Delete(string(o.Key)); existed {
+			old, existed := s.entries.Delete(string(o.Key))
+			if existed {
+				s.holds.countReplaced(o.Key, old)
 				changes = append(changes, Change{Entry: Entry{Key: shared(o.Key), Index: i}, Deleted: true})
 				s.setTTL(string(o.Key), 0)
 				s.bytes -= len(o.Key) + len(old.value)

@@ -3,6 +3,7 @@ package kvstore
 import (
 	"slices"
 	"strings"
+	"unsafe"
 )
 
 // tree is an ordered map: a B-tree that can be copied in constant time. Its zero value is empty.
@@ -18,7 +19,22 @@ type tree[V any] struct {
 
 // An owner is the identity of a tree since its last Copy. The tree changes only the nodes that have
 // its owner. Other nodes may be shared, so it replaces them with copies.
-type owner struct{ _ byte } // Values without a size could have the same address.
+// A tree that was never copied has the owner nil.
+type owner struct {
+	generation int64 // how often the tree was copied before it got this owner
+	// A slow reader may have the nodes of the generations below heldBelow. replacedBytes is the total
+	// size of such nodes that the tree has replaced so far. See Store.Hold.
+	heldBelow     int64
+	replacedBytes int64
+}
+
+// value returns the owner's fields, which are zero for nil.
+func (o *owner) value() owner {
+	if o == nil {
+		return owner{}
+	}
+	return *o
+}
 
 // A treeNode has minItems to maxItems items, in the order of their keys. Only the root may have fewer.
 type treeNode[V any] struct {
@@ -43,9 +59,20 @@ func (t *tree[V]) Len() int { return t.count }
 
 // Copy returns a tree with the same items. Changes of either tree do not affect the other.
 func (t *tree[V]) Copy() *tree[V] {
-	t.owner = new(owner)
+	next := t.owner.value()
+	next.generation++
+	t.owner = &next
 	return &tree[V]{root: t.root, count: t.count, owner: new(owner)}
 }
+
+// holdCopies records that a slow reader may have any of the copies made so far.
+func (t *tree[V]) holdCopies() {
+	if t.owner != nil {
+		t.owner.heldBelow = t.owner.generation
+	}
+}
+
+func (t *tree[V]) replacedBytes() int64 { return t.owner.value().replacedBytes }
 
 // Get returns the value of a key.
 func (t *tree[V]) Get(key string) (value V, found bool) {
@@ -142,6 +169,9 @@ func (n *treeNode[V]) ascend(from string, visit func(string, V) bool) (more bool
 func (n *treeNode[V]) ownedBy(o *owner) *treeNode[V] {
 	if n.owner == o {
 		return n
+	}
+	if n.owner.value().generation < o.heldBelow {
+		o.replacedBytes += int64(cap(n.items)) * int64(unsafe.Sizeof(item[V]{}))
 	}
 	items := make([]item[V], len(n.items), cap(n.items))
 	copy(items, n.items)
