@@ -87,8 +87,9 @@ func TestRemovedMemberExitsIfItsNameIsTaken(t *testing.T) {
 		node1, _, node3 := m.newTrio()
 		node3.halt()
 		node1.remove("node3")
-		m.newNode("node3").start("--join", node1.addr()).ready()
+		successor := m.newNode("node3")
+		successor.start("--join", node1.addr()).ready()
 		node3.start("--join", node1.addr())
-		node3.fails(3, "node3 is already a member with different data (was its directory deleted?). Run: dbdb members remove node3 --http %s", node1.addr())
+		node3.fails(3, "node3 is the name of a running member, at %s: give each node its own --node-id", successor.addr())
 	})
 }

@@ -124,7 +124,7 @@ function labels(lane) {
   const width = $('axis').clientWidth
   let free = width
   return lane.toReversed().flatMap((span) => {
-    const text = { leader: `${span === lane.at(-1) ? 'leader,' : 'led'} term ${span.term}`, down: 'down' }[span.state]
+    const text = { leader: `${span === lane.at(-1) ? 'leader,' : 'led'} term ${span.term}`, down: silent() }[span.state]
     if (!text) return []
     const size = 7 * text.length
     const left = fraction(span.from) * width
@@ -135,14 +135,25 @@ function labels(lane) {
   })
 }
 
-const tell = (name, { from, to, state, term }) => `${name}: ${state}${term ? ` in term ${term}` : ''}, ${clock(from)} to ${clock(to + 1)}`
+// silent is the word for a node that does not respond. Without a quorum, the fault may be at this node.
+function silent() {
+  const voters = report.nodes.filter((n) => n.role === 'voter' && !n.leaving)
+  const reached = voters.filter((n) => n.answers && !n.lostData)
+  const hasQuorum = report.leader && !report.removedAt && reached.length > voters.length / 2
+  return hasQuorum ? 'down' : 'unreachable'
+}
+
+const tell = (name, { from, to, state, term }) => `${name}: ${state === 'down' ? silent() : state}${term ? ` in term ${term}` : ''}, ${clock(from)} to ${clock(to + 1)}`
 
 // state returns what a node does now: names, texts, and how bad each is.
 function state(node) {
   const { status } = node
   if (node.leaving) return [['leaving', 'removal not yet committed', 'warning']]
   if (node.refused) return [['rejected', node.refused, 'bad']]
-  if (!node.answers) return [['down', node.seen ? `unreachable since ${clock(node.seen + 1)}` : 'unreachable', 'bad']]
+  if (!node.answers) {
+    const detail = silent() === 'down' ? 'unreachable' : 'no response'
+    return [[silent(), node.seen ? `${detail} since ${clock(node.seen + 1)}` : detail, 'bad']]
+  }
   if (!status.cluster) return [['stopped', 'not participating; see its log', 'bad']]
   const missing = Math.max(0, (report.nodes.find((n) => n.name === report.leader)?.status.lastIndex ?? 0) - status.lastIndex)
   const others = report.nodes.filter((n) => n.name !== node.name)

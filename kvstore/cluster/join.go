@@ -62,6 +62,8 @@ func (s *Server) Invite() (api.Invitation, error) {
 	case !known && info.Inviter != nil:
 		// A forming cluster withholds its log, and may be waiting for the very node that asks.
 		return *info.Inviter, nil
+	case !known && info.Forming != "":
+		return api.Invitation{}, api.NoLeader.Because("%s", info.Forming)
 	case !known:
 		return api.Invitation{}, api.NoLeader.Because("%s has joined, but has not heard from the leader yet", info.Name)
 	}
@@ -92,7 +94,7 @@ func (s *Server) join(ctx context.Context, request []byte) ([]byte, error) {
 	if errors.Is(err, raft.ErrNotLeader) {
 		// If one of two voters lost its data and joins, there will never be a leader. "No
 		// leader" would hide the reason.
-		return nil, cmp.Or(s.refuseName(s.backend.Info(), j), err)
+		return nil, cmp.Or(s.refuseName(ctx, s.backend.Info(), j), err)
 	}
 	return members, err
 }
@@ -103,6 +105,12 @@ func (s *Server) addServer(ctx context.Context, request []byte) (members []byte,
 	if err != nil {
 		return nil, err
 	}
+	// Joins take turns. Otherwise two nodes with one name or address could both pass the checks.
+	err = s.joins.Acquire(ctx, 1)
+	if err != nil {
+		return nil, err
+	}
+	defer s.joins.Release(1)
 	if err := s.refuseJoin(ctx, j); err != nil {
 		return nil, err
 	}
@@ -148,7 +156,7 @@ func ShortCluster(id string) string {
 // refuseJoin is the leader's part of the identity rules.
 func (s *Server) refuseJoin(ctx context.Context, j JoinRequest) error {
 	info := s.backend.Info()
-	if err := s.refuseName(info, j); err != nil {
+	if err := s.refuseName(ctx, info, j); err != nil {
 		return err
 	}
 	member, comesBack := info.Configuration.Member(j.NodeID())
@@ -239,12 +247,13 @@ func (s *Server) greet(ctx context.Context, id raft.NodeID, addr string) error {
 
 // refuseName refuses a node with a member's name but without its data. It has lost its vote,
 // so as the same member it could vote twice in one term.
-func (s *Server) refuseName(info Info, j JoinRequest) error {
+func (s *Server) refuseName(ctx context.Context, info Info, j JoinRequest) error {
 	old, taken := namesake(info, j)
 	if !taken {
 		return nil
 	}
-	if old.ID == info.ID {
+	isRunning := old.ID == info.ID || s.greet(ctx, old.ID, old.RaftAddr) == nil
+	if isRunning {
 		return api.NameTaken.Because("%s is the name of a running member, at %s: give each node its own --node-id", j.ID, old.HTTPAddr)
 	}
 	advice := "Run:"

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -282,5 +283,50 @@ func FuzzJoin(f *testing.F) {
 		slices.SortFunc(f.State.Configuration.Members, func(a, b raft.Member) int { return cmp.Compare(a.ID, b.ID) })
 		_, err := raft.DecodeConfiguration(f.State.Configuration.Encode())
 		require.NoError(t, err)
+	})
+}
+
+func TestOnlyOneOfTwoSimultaneousConflictingJoinsSucceeds(t *testing.T) {
+	for code, rival := range map[string]string{
+		"name_taken":    joinBody("instance", "dddddd", "raftAddr", "localhost:2224", "httpAddr", "localhost:8224"),
+		"address_taken": joinBody("id", "node4"),
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, f := leaderServer(t, func(o *httpapi.Options) { o.Backend = slowToConnect{o.Backend} })
+			var first sync.WaitGroup
+			first.Go(func() { requireJoin(t, s, joinBody()) })
+			defer first.Wait()
+			time.Sleep(time.Millisecond)
+			requireNoJoin(t, s, rival, 409, code)
+			assert.Len(t, f.Learners, 1)
+		})
+	}
+}
+
+// slowToConnect delays the leader's last check of a joining node.
+type slowToConnect struct{ httpapi.Backend }
+
+func (slowToConnect) Connect(context.Context, string) error {
+	time.Sleep(100 * time.Millisecond)
+	return nil
+}
+
+func TestNamesakeOfARunningFollowerIsNotToldToRemoveIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 2)
+		_, body := c.listeningAt("id", "node2")
+		detail := requireNoJoin(t, remote{c, c.Nodes[0]}, body, 409, "name_taken")
+		assert.Contains(t, detail, "give each node its own --node-id")
+		assert.NotContains(t, c.call(c.Nodes[0], "GET", "/v1/cluster", "").Body.String(), "members remove")
+	})
+}
+
+func TestFounderOfAFormingClusterRejectsWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, f := leaderServer(t)
+		f.Change(func(i *cluster.Info) { i.Forming = "node1 accepts no writes" })
+		detail := requireProblem(t, send(s, "PUT", "/v1/kv/x", "1").Result(), 503, "no_leader")
+		assert.Contains(t, detail, "node1 accepts no writes")
+		assert.Zero(t, f.Store.Len())
 	})
 }

@@ -11,8 +11,8 @@ import (
 
 // This file tells the monitor what it cannot observe itself.
 
-// recordWrite counts a finished write. One with a stale position was committed like any other, but its client
-// is told that the outcome is unknown.
+// recordWrite counts a finished write. A write with a stale position was committed like any other, but its
+// client is told that the outcome is unknown.
 func (s *Server) recordWrite(begin time.Time, res replica.Result, err error) {
 	if err == nil && hasStalePosition(res) {
 		err = raft.ErrOutcomeUnknown

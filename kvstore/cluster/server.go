@@ -106,6 +106,7 @@ type Server struct {
 
 	leaderWait, writeDeadline time.Duration
 	removals                  *semaphore.Weighted // one: see removeServer
+	joins                     *semaphore.Weighted // one: see addServer
 	reservations              reservations
 
 	stopsSoon atomic.Bool
@@ -121,6 +122,7 @@ func New(o Options) *Server {
 		leaderWait:    cmp.Or(o.LeaderWait, LeaderWait),
 		writeDeadline: cmp.Or(o.WriteDeadline, WriteDeadline),
 		removals:      semaphore.NewWeighted(1),
+		joins:         semaphore.NewWeighted(1),
 	}
 	if o.History == nil {
 		o.History = history.New(o.Backend.Info().Name)

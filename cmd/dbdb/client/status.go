@@ -130,7 +130,7 @@ func describeCluster(w io.Writer, c api.ClusterReply) {
 	if c.Leader != "" {
 		fmt.Fprintf(w, "Leader: %s%s, term %d.\n", c.Leader, since(c), c.Term)
 	}
-	if c.ClusterVersion > 0 {
+	if c.ClusterVersion > 0 && len(c.Nodes) > 0 {
 		fmt.Fprintf(w, "Cluster version: %d. Release: %s.\n", c.ClusterVersion, releases(c.Nodes))
 	}
 	if c.Storage != nil {
@@ -150,6 +150,9 @@ func describeCluster(w io.Writer, c api.ClusterReply) {
 	}
 	for _, n := range c.Nodes {
 		state, log, disk := n.Status.State, fmt.Sprint(n.Status.LastIndex), within(n.SyncTime)
+		if n.Role == "learner" {
+			state = "learner"
+		}
 		switch {
 		case n.Leaving:
 			state = "leaving"

@@ -142,3 +142,19 @@ func TestTimelineOfAYoungClusterIsFull(t *testing.T) {
 		assert.Regexp(t, "LAST 1[01] SECONDS\nnode1 .*━{27}\n", n.ok("status"))
 	})
 }
+
+func TestStatusWithoutNodesNamesNoRelease(t *testing.T) {
+	var out strings.Builder
+	var reply api.ClusterReply
+	reply.ClusterVersion = 6
+	describeCluster(&out, reply)
+	assert.NotContains(t, out.String(), "Release")
+}
+
+func TestStatusCallsALearnerALearner(t *testing.T) {
+	var n api.NodeReport
+	n.Role, n.Answers, n.Status.State = "learner", true, "follower"
+	var out strings.Builder
+	describeCluster(&out, api.ClusterReply{Nodes: []api.NodeReport{n}})
+	assert.Contains(t, out.String(), "\tlearner\t")
+}

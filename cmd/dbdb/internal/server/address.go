@@ -135,7 +135,7 @@ func (s *server) mayAdvertise(addr string) bool {
 }
 
 // noteListedAddress records that this node has reached itself at addr. Of several such addresses, the
-// first one counts that is not loopback.
+// node keeps the first address that is not a loopback address.
 func (s *server) noteListedAddress(addr string) {
 	host, _, _ := net.SplitHostPort(addr)
 	known := s.listedHost.Load()

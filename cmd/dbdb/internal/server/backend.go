@@ -16,15 +16,16 @@ import (
 
 // backend implements cluster.Backend.
 type backend struct {
-	rpc        rpc.Options // for connections outside the Raft transport
-	name       string
-	waits      atomic.Pointer[string]         // see waitFor
-	newcomer   atomic.Pointer[newcomer]       // nil unless the data directory is known to be empty
-	member     atomic.Pointer[membership]     // nil until the node belongs to a cluster
-	halted     atomic.Bool                    // see halt
-	splitBrain atomic.Pointer[string]         // see monitorPeers
-	relayed    atomic.Pointer[string]         // see relayFormation
-	inviter    atomic.Pointer[api.Invitation] // the member through which this process has joined
+	rpc         rpc.Options // for connections outside the Raft transport
+	name        string
+	waits       atomic.Pointer[string]         // see waitFor
+	newcomer    atomic.Pointer[newcomer]       // nil unless the data directory is known to be empty
+	member      atomic.Pointer[membership]     // nil until the node belongs to a cluster
+	halted      atomic.Bool                    // see halt
+	splitBrain  atomic.Pointer[string]         // see monitorPeers
+	relayed     atomic.Pointer[string]         // see relayFormation
+	founderLost atomic.Bool                    // see relayFormation
+	inviter     atomic.Pointer[api.Invitation] // the member through which this process has joined
 }
 
 // newcomer is what a node without data tells its peers.
@@ -85,7 +86,9 @@ func (b *backend) Info() cluster.Info {
 		info.Forming = *m.formation.why.Load()
 	case len(status.Configuration.Members) == 0:
 		info.Forming = *b.relayed.Load()
-		info.Inviter = b.inviter.Load()
+		if !b.founderLost.Load() {
+			info.Inviter = b.inviter.Load()
+		}
 	}
 	return info
 }

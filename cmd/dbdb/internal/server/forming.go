@@ -23,7 +23,7 @@ import (
 //   - Otherwise it waits until enough listed learners run, and then calls promoteTogether. Raft
 //     would promote them one by one, and the first could take over before the last was a voter.
 //
-// This file enforces the rule. rollcall.go finds out which of the listed nodes have joined.
+// This file enforces the rule. forming_probe.go finds out which of the listed nodes have joined.
 
 // formation is the founder's state while its cluster is forming.
 type formation struct {
@@ -102,7 +102,7 @@ type formingTransport struct {
 }
 
 // Configure recognizes the members that advertise their listed address. They need not wait for a
-// roll call.
+// probe.
 func (t formingTransport) Configure(c raft.Configuration) {
 	for _, m := range c.Members {
 		if slices.Contains(t.formation.peers, m.HTTPAddr) {

@@ -105,13 +105,54 @@ func TestFounderSaysWhoIsMissingAndWhy(t *testing.T) {
 		time.Sleep(time.Second)
 
 		want := "node1 accepts no writes until 2 of the 3 nodes in --peers are voters. Missing: " +
-			c.Nodes[1].Addr + ` has not joined \(.*different cluster key.*\); ` +
-			c.Nodes[2].Addr + ` is unreachable \(it last said: .*different cluster key`
+			c.Nodes[1].Addr + ` \(not joined: .*different cluster key.*\); ` +
+			c.Nodes[2].Addr + ` \(unreachable, and last reported: .*different cluster key`
 		assert.Regexp(t, want, log.String())
 		_, report := c.call(c.Nodes[0], "GET", "/v1/cluster")
 		assert.Regexp(t, `^\{"summary":\{"text":"The cluster has not formed: `+want+`[^"]*","level":"bad"`, report)
 		c.requireResponse(c.Nodes[0], "PUT", "/v1/kv/x?ttl=5", 503, "accepts no writes")
 		c.requireResponse(c.Nodes[0], "GET", "/readyz", 503, "accepts no writes")
+	})
+}
+
+func TestMissingNodesAreGroupedByReason(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newForming(t, 3)
+		time.Sleep(5 * time.Second)
+		assert.Contains(t, c.founder.Status().Forming, "Missing: "+c.Nodes[1].Addr+", "+c.Nodes[2].Addr+" (not joined: ")
+	})
+}
+
+func TestLearnerLogsAnUnchangedReasonOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log testkit.Buffer
+		c := newForming(t, 4, func(cfg *server.Config) {
+			if cfg.NodeID == "node2" {
+				cfg.Logger = log.Logger()
+			}
+		})
+		c.admit(2)
+		c.awaitMembers(2)
+		c.Nodes[2].Stop()
+		c.Nodes[3].Stop()
+		time.Sleep(10 * time.Second)
+		before := log.String()
+		require.Contains(t, before, "accepts no writes")
+		time.Sleep(10 * time.Second)
+		assert.Equal(t, before, log.String())
+	})
+}
+
+func TestLearnerRefersNoNodeToALostFounder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newForming(t, 4)
+		c.admit(2)
+		c.awaitMembers(2)
+		time.Sleep(2 * time.Second)
+		c.founder.Stop()
+		c.awaitResponse(c.Nodes[1], "GET", "/join", 503, "delete the data directory of node2")
+		c.founder.Start()
+		c.awaitResponse(c.Nodes[1], "GET", "/join", 200, "node1")
 	})
 }
 
@@ -213,6 +254,7 @@ func TestRecoverEndsTheFormation(t *testing.T) {
 				n.Stop()
 			}
 			require.NoError(t, server.Recover(server.RecoverConfig{DataDir: c.founder.Dir, Confirmed: true, Client: c.sender, Out: t.Output()}))
+			assert.NoFileExists(t, filepath.Join(c.founder.Dir, "forming.json"))
 			c.founder.Start()
 			c.requireResponse(c.founder, "PUT", "/v1/kv/x", 204, "")
 		})

@@ -18,15 +18,18 @@ const (
 // monitorQuorum periodically logs which voters are missing while there is no leader, so that a
 // restarted node does not seem to hang.
 func monitorQuorum(ctx context.Context, b cluster.Backend, log *slog.Logger) {
-	warnAt := time.Now().Add(quorumDelay)
+	warnAt, logged := time.Now().Add(quorumDelay), ""
 	for cluster.Pause(ctx, quorumPoll) {
 		info, now := b.Info(), time.Now()
 		switch {
 		case info.Leader != "" || info.RemovedAt != 0:
 			warnAt = now.Add(quorumDelay)
 		case !now.Before(warnAt):
-			log.Warn(waitingFor(info, b))
-			warnAt = now.Add(quorumRepeat)
+			why := waitingFor(info, b)
+			if why != logged || why != info.Forming { // the text of a forming cluster is too long to repeat
+				log.Warn(why)
+			}
+			warnAt, logged = now.Add(quorumRepeat), why
 		}
 	}
 }

@@ -158,6 +158,10 @@ func (r *recovery) rewrite(fsys wal.FS) (err error) {
 	if err := dir.Log().Save(jump); err != nil {
 		return err
 	}
+	err = dir.ClearAwaitedPeers()
+	if err != nil {
+		return err
+	}
 	fmt.Fprintf(r.Out, "The log index jumped to %d, so that fencing tokens keep rising.\n", index)
 	fmt.Fprintf(r.Out, "Done: %s is the only member of the new cluster %s. Start it with its old command line.\n", r.self.Name(), cluster.ShortCluster(id))
 	return nil
