@@ -23,8 +23,10 @@ const expiryReminder = 24 * time.Hour
 // Certificate is a reloadable server certificate.
 type Certificate struct {
 	CertFile, KeyFile string
-	authorities       []*x509.Certificate // of --tls-ca; one may expire before the certificates that it signed
-	current           atomic.Pointer[loadedCertificate]
+	// authorities is the PEM text of --tls-ca. An authority may expire before the certificates that
+	// it signed.
+	authorities string
+	current     atomic.Pointer[loadedCertificate]
 }
 
 // loadedCertificate is one version of the files.
@@ -40,7 +42,7 @@ func OpenCertificate(certFile, keyFile, caFile string) (*Certificate, error) {
 	// The flag has read caFile already and reported any error. Opening a named pipe again would block.
 	if info, err := os.Stat(caFile); err == nil && info.Mode().IsRegular() {
 		text, _ := cli.ReadText(caFile)
-		c.authorities = parseCertificates(text)
+		c.authorities = string(text)
 	}
 	return c, c.Read()
 }
@@ -65,7 +67,7 @@ func (c *Certificate) Read() error {
 	if err != nil {
 		return err
 	}
-	known := slices.Concat(parseCertificates(cert), c.authorities)
+	known := slices.Concat(parseCertificates(cert), parseCertificates([]byte(c.authorities)))
 	c.current.Store(&loadedCertificate{text, pair, firstToExpire(pair.Leaf, known)})
 	return nil
 }
