@@ -2,8 +2,8 @@ package httpapi
 
 import (
 	"cmp"
-	"fmt"
 	"net/http"
+	"strconv"
 	"time"
 
 	"dbdb/kvstore"
@@ -102,7 +102,13 @@ func (l *lines) reset() {
 
 // marker says that everything up to an index has been sent, and how a watch resumes from there.
 func (l *lines) marker(at raft.Index, more bool) {
-	l.buf = fmt.Appendf(l.buf, `{"index":%d,"since":"%s-%d"`, uint64(at), l.cluster, uint64(at))
+	l.buf = append(l.buf, `{"index":`...)
+	l.buf = strconv.AppendUint(l.buf, uint64(at), 10)
+	l.buf = append(l.buf, `,"since":"`...)
+	l.buf = append(l.buf, l.cluster...)
+	l.buf = append(l.buf, '-')
+	l.buf = strconv.AppendUint(l.buf, uint64(at), 10)
+	l.buf = append(l.buf, '"')
 	if more {
 		l.buf = append(l.buf, `,"more":true`...)
 	}
@@ -121,26 +127,24 @@ func (l *lines) sendBuffer() {
 	l.buf = l.buf[:0]
 }
 
-// send writes p, and calls step after about every piece.
+// send writes p. It first calls step if about a piece has been written since the last call.
 func (l *lines) send(p []byte) {
 	if l.err != nil || len(p) == 0 {
 		return
+	}
+	if l.stepBytes >= pieceBytes-encodeStepBytes {
+		l.step()
 	}
 	if l.bytesDue <= 0 {
 		l.bytesDue = streamBytes
 		l.waitLimit = l.waited + streamTimeout
 	}
 	l.bytesDue -= len(p)
-	l.extendDeadline()
-	l.write(p)
 	l.stepBytes += len(p)
-	if l.stepBytes >= pieceBytes-encodeStepBytes {
-		l.step()
-	}
+	// The write may block for the time that the client has left.
+	l.setDeadline(time.Now().Add(l.waitLimit - l.waited))
+	l.write(p)
 }
-
-// extendDeadline lets the next write block for the time that the client has left.
-func (l *lines) extendDeadline() { l.setDeadline(time.Now().Add(l.waitLimit - l.waited)) }
 
 // step lets other goroutines run. It then checks the token, which may have been revoked meanwhile.
 func (l *lines) step() {
@@ -152,9 +156,9 @@ func (l *lines) step() {
 	l.err = cmp.Or(l.err, l.server.authorize(l.request))
 }
 
-// endBatch sends a watch's buffered lines to its client. The next batch has a new time limit.
+// endBatch follows a watch's marker, and makes the HTTP server send it. The next batch has a new time
+// limit.
 func (l *lines) endBatch() {
-	l.extendDeadline()
 	l.flush()
 	l.bytesDue = 0
 	l.stepBytes = 0

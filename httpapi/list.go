@@ -79,8 +79,7 @@ func parseListQuery(raw string) (q listQuery, err error) {
 	return q, nil
 }
 
-// list serves GET /v1/kv: a JSON line for each key, all at one index, and a marker. A response without a
-// marker is incomplete.
+// list serves GET /v1/kv, which is a scan or a watch.
 func (s *Server) list(w http.ResponseWriter, r *http.Request) error {
 	q, err := parseListQuery(r.URL.RawQuery)
 	if err != nil {
@@ -92,8 +91,14 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	if q.watch && r.Method != http.MethodHead {
-		return s.watch(w, r, q)
+		return s.watch(w, r, &q)
 	}
+	return s.serveScan(w, r, &q)
+}
+
+// serveScan sends a JSON line for each key, all at one index, and a marker. A response without a
+// marker is incomplete.
+func (s *Server) serveScan(w http.ResponseWriter, r *http.Request, q *listQuery) error {
 	if err := s.cluster.ClientRead(r.Context(), q.stale); err != nil {
 		return err
 	}

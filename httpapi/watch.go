@@ -25,7 +25,7 @@ var errStateTooOld = errors.New("the state keeps too many overwritten values in 
 
 // watch serves GET /v1/kv?watch=true: the state, and then each change in log order. With since, it
 // begins with the changes after that marker.
-func (s *Server) watch(w http.ResponseWriter, r *http.Request, q listQuery) error {
+func (s *Server) watch(w http.ResponseWriter, r *http.Request, q *listQuery) error {
 	since, canResume, err := s.parseSince(q.since)
 	if err != nil {
 		return err
@@ -49,16 +49,10 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request, q listQuery) erro
 		canResume = false
 	}
 
-	w.Header()["X-Accel-Buffering"] = []string{"no"} // Otherwise nginx buffers the lines.
-	client := &watcher{server: s, query: q, out: s.newLines(w, r), at: since, markerDue: true}
-	client.sub.wake = make(chan raft.Index, 1)
-	client.sub.silence = time.AfterFunc(watchSilence, end)
-	defer client.sub.silence.Stop()
-	s.fanout.subscribe(q.keyRange, &client.sub)
-	defer s.fanout.unsubscribe(q.keyRange, &client.sub)
+	client := s.openWatcher(w, r, q, end)
+	defer client.close()
+	client.at = since
 	client.run(ctx, canResume)
-	// The last deadline may have passed, and the response still needs its final chunk.
-	client.out.setDeadline(time.Now().Add(streamTimeout))
 	return nil
 }
 
@@ -89,6 +83,26 @@ type watcher struct {
 	at raft.Index
 	// markerDue is set if the current batch must end with a marker.
 	markerDue bool
+}
+
+// openWatcher subscribes a new watch, which calls end if it goes unconfirmed.
+//
+// This work has a function of its own to keep the frame of Server.watch small. A watch's goroutine
+// only just fits into a stack of 8 KiB, and the next size costs a quarter more memory per watch.
+func (s *Server) openWatcher(response http.ResponseWriter, r *http.Request, q *listQuery, end func()) *watcher {
+	response.Header()["X-Accel-Buffering"] = []string{"no"} // Otherwise nginx buffers the lines.
+	w := &watcher{server: s, query: *q, out: s.newLines(response, r), markerDue: true}
+	w.sub.wake = make(chan raft.Index, 1)
+	w.sub.silence = time.AfterFunc(watchSilence, end)
+	s.fanout.subscribe(q.keyRange, &w.sub)
+	return w
+}
+
+func (w *watcher) close() {
+	w.server.fanout.unsubscribe(w.query.keyRange, &w.sub)
+	w.sub.silence.Stop()
+	// The last deadline may have passed, and the response still needs its final chunk.
+	w.out.setDeadline(time.Now().Add(streamTimeout))
 }
 
 // run sends batches until the watch ends.
