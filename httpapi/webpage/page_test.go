@@ -77,3 +77,14 @@ func TestPageOfAnElection(t *testing.T) {
 	p.Read(`[...document.querySelectorAll('.address, #story pre')].filter((e) => e.scrollWidth > e.clientWidth).map((e) => e.textContent)`, &cut)
 	assert.Empty(t, cut, "cut off on a phone")
 }
+
+// A node without a quorum cannot tell whether the others are down, or its own link is.
+func TestCutOffNodeCallsTheOthersUnreachable(t *testing.T) {
+	p := openPage(t, func() string {
+		return strings.Replace(fmt.Sprintf(report, ""), `"answers": true`, `"answers": false`, 1)
+	})
+	var labels []string
+	p.Read(`[...document.querySelectorAll('#node-node1 .state > :first-child')]
+		.filter((e) => e.scrollWidth <= e.clientWidth).map((e) => e.textContent)`, &labels)
+	assert.Equal(t, []string{"unreachable"}, labels, "the label, if it fits into its column")
+}
