@@ -26,6 +26,7 @@ var rules = map[endpoint]rule{
 	{"POST", keyPattern}:   writesPath,
 	{"DELETE", keyPattern}: writesPath,
 	{"POST", queuePath}:    writesQuery,
+	{"DELETE", queuePath}:  writesQuery,
 	{"POST", "/apply"}:     anyToken, // its keys are in the body, so change authorizes each operation
 
 	{"GET", "/join"}:                 fullToken,

@@ -62,6 +62,7 @@ var accessCases = []struct{ method, target, body, allowed string }{
 	{"PUT", "/v1/kv/a/../b/x?redirect=1", "1", writers},
 	{"POST", "/v1/kv/a/x?renew=true", "", writers},
 	{"POST", "/v1/queue?key=a/x&waiter=w", "", writers},
+	{"DELETE", "/v1/queue?key=a/x&waiter=w", "", writers},
 	{"DELETE", "/v1/kv/a%2Fx", "", writers},
 	{"POST", "/apply", `{"op":"set","key":"a/x","value":"1"}`, writers},
 	{"POST", "/apply", `{"op":"del","key":"a/x"}`, writers},

@@ -178,7 +178,7 @@ func New(o Options) *Server {
 		"/get":                 {"GET": s.redirectable(s.get)},
 		"/join":                {"GET": asJSON(s.cluster.Invite), "POST": s.refuseOldJoin},
 		listPath:               {"GET": s.redirectable(s.list)},
-		queuePath:              {"POST": s.pollQueue},
+		queuePath:              {"POST": s.pollQueue, "DELETE": s.leaveQueue},
 		"/v1/status":           {"GET": s.status},
 		"/v1/cluster":          {"GET": s.report},
 		"/v1/members":          {"GET": asJSON(s.cluster.Members)},
@@ -195,7 +195,7 @@ func New(o Options) *Server {
 		},
 	}
 	s.http.Unusual, s.http.NeedsNetHTTP = []string{"/"}, endsAtEOF
-	s.http.PassedHeaders = []string{"Authorization", idempotencyKeyHeader, positionHeader}
+	s.http.PassedHeaders = []string{"Authorization", idempotencyKeyHeader, positionHeader, clusterHeader}
 	s.http.Server = http.Server{
 		Handler:           http.HandlerFunc(s.serveAccepted),
 		ConnContext:       withConn,
@@ -236,6 +236,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) route(w http.ResponseWriter, r *http.Request) error {
+	if err := s.identify(w, r); err != nil {
+		return err
+	}
 	if r.Method == http.MethodOptions && r.URL.Path == "/" { // haproxy's default health check
 		w.Header().Set("Allow", "GET, HEAD, OPTIONS")
 		if err := s.refuseForeignHost(r); err != nil {

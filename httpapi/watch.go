@@ -70,9 +70,6 @@ func (s *Server) parseSince(since string) (at raft.Index, canResume bool, err er
 	return at, of == clusterPrefix(s.backend.Info().Cluster), nil
 }
 
-// clusterPrefix returns the part of a cluster's ID that a resume token contains.
-func clusterPrefix(id string) string { return id[:min(8, len(id))] }
-
 // watcher sends the lines of one watch. The watch ends once out.err is set.
 type watcher struct {
 	server *Server

@@ -47,7 +47,7 @@ type waiter struct {
 	id      string
 	expires time.Duration
 	wake    chan struct{} // closed to end its polls; nil if there are none
-	// passive waiters are skipped until they poll again. They have disconnected, or their turn ended with a
+	// passive waiters are skipped until they poll again. They have left, or their turn ended with a
 	// write, which may have been another client's.
 	passive bool
 }
@@ -112,7 +112,7 @@ func (all *queues) join(key, id string) (*queue, *waiter, error) {
 	return q, w, nil
 }
 
-// LeaveQueue lets the next waiter pass one that has disconnected.
+// LeaveQueue lets the next waiter pass one that has given up or disconnected.
 func (s *Store) LeaveQueue(key, id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -26,10 +26,8 @@ const (
 // AwaitTurn polls a key's lock queue at the leader; see kvstore.Store.AwaitTurn. If ctx ends, the waiter leaves
 // the queue. Its ID contains no space.
 func (s *Server) AwaitTurn(ctx context.Context, key, waiter string, wait bool) (turn bool, at raft.Index, err error) {
-	if supported, err := s.HasVersion(ctx, kvstore.IdempotencyVersion); err != nil {
+	if err := s.requireQueues(ctx); err != nil {
 		return false, 0, err
-	} else if !supported { // the leader may not know the procedure
-		return false, 0, api.OtherVersion.Because("lock queues need cluster version %d: run dbdb finalize; nothing was done", kvstore.IdempotencyVersion)
 	}
 	polling, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -38,10 +36,10 @@ func (s *Server) AwaitTurn(ctx context.Context, key, waiter string, wait bool) (
 	if wait {
 		action = queueJoinAndWait
 	}
-	body, err := s.atLeader(polling, pollQueue, append([]byte{action}, waiter+" "+key...))
+	body, err := s.atLeader(polling, pollQueue, queueRequest(action, key, waiter))
 	switch {
 	case ctx.Err() != nil:
-		_, _ = s.atLeader(context.WithoutCancel(ctx), pollQueue, append([]byte{queueLeave}, waiter+" "+key...)) // otherwise it expires
+		_, _ = s.atLeader(context.WithoutCancel(ctx), pollQueue, queueRequest(queueLeave, key, waiter)) // otherwise it expires
 		return false, 0, ctx.Err()
 	case s.draining.Err() != nil: // the waiter keeps its place, and polls through another node
 		return false, 0, raft.ErrStopped
@@ -50,6 +48,31 @@ func (s *Server) AwaitTurn(ctx context.Context, key, waiter string, wait bool) (
 	}
 	index, rest, _ := cutUvarint(body)
 	return len(rest) > 0, raft.Index(index), err
+}
+
+// LeaveQueue lets the next waiter pass this one; see kvstore.Store.LeaveQueue.
+func (s *Server) LeaveQueue(ctx context.Context, key, waiter string) error {
+	if err := s.requireQueues(ctx); err != nil {
+		return err
+	}
+	_, err := s.atLeader(ctx, pollQueue, queueRequest(queueLeave, key, waiter))
+	if errors.Is(err, raft.ErrOutcomeUnknown) { // leaving is safe to repeat
+		return raft.ErrNoLeader
+	}
+	return err
+}
+
+// requireQueues returns an error if the leader may not know the procedure pollQueue.
+func (s *Server) requireQueues(ctx context.Context) error {
+	supported, err := s.HasVersion(ctx, kvstore.IdempotencyVersion)
+	if err == nil && !supported {
+		return api.OtherVersion.Because("lock queues need cluster version %d: run dbdb finalize; nothing was done", kvstore.IdempotencyVersion)
+	}
+	return err
+}
+
+func queueRequest(action byte, key, waiter string) []byte {
+	return append([]byte{action}, waiter+" "+key...)
 }
 
 // pollQueueAsLeader returns the applied index, and one more byte if it is the waiter's turn.
