@@ -6,8 +6,13 @@
 //
 // Keys are UTF-8. Values are strings, and may hold any bytes.
 //
-// Reading order: send.go (one attempt), failover.go (the retry policy), endpoints.go (membership),
-// idempotency.go, then read.go, write.go, update.go, watch.go, lock.go and lease.go.
+// Reading order:
+//
+//  1. call.go, send.go and failover.go: a request, one attempt, and the retry policy.
+//  2. errors.go, context.go and idempotency.go: what a failed call says about its outcome.
+//  3. conn.go, dial.go, endpoints.go, discovery.go and identity.go: which node and which cluster get an attempt.
+//  4. read.go, write.go and update.go; watch.go and backlog.go.
+//  5. claim.go, and what builds on it: lease.go, lock.go, queue.go and register.go.
 package client
 
 import (
@@ -17,7 +22,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -38,7 +42,8 @@ type Config struct {
 	Token, TokenFile string
 	// TLS enables HTTPS. So do https:// endpoints, with the system's CAs.
 	TLS *tls.Config
-	// Dial opens a TCP connection. The environment's HTTP proxy is never used.
+	// Dial opens a TCP connection. By default, the connections to a name take its IP addresses in turn. The
+	// environment's HTTP proxy is never used.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 
 	// RetryTimeout is how long a request starts new attempts, 30 s by default. A client that has never
@@ -48,14 +53,12 @@ type Config struct {
 
 // Client talks to one cluster. It is safe for concurrent use.
 type Client struct {
-	http         *http.Client
-	scheme       string
+	pool         pool
 	token        tokenSource
 	endpoints    endpoints
+	identity     identity
+	position     atomic.Pointer[position]
 	retryTimeout time.Duration
-
-	reached  atomic.Bool // a connection has been established
-	position atomic.Pointer[position]
 
 	lifetime context.Context
 	close    context.CancelFunc
@@ -63,7 +66,11 @@ type Client struct {
 
 // New returns a Client. It does not wait for a connection.
 func New(cfg Config) (*Client, error) {
-	c := &Client{http: newHTTPClient(cfg), retryTimeout: cmp.Or(cfg.RetryTimeout, 30*time.Second)}
+	c := &Client{retryTimeout: cmp.Or(cfg.RetryTimeout, 30*time.Second)}
+	c.pool = pool{tls: cfg.TLS, dial: cfg.Dial, idle: map[string][]*conn{}}
+	if cfg.Dial == nil {
+		c.pool.dial = newRoundRobin().dial
+	}
 	if cfg.Token != "" && cfg.TokenFile != "" {
 		return nil, errors.New("set either Token or TokenFile, not both")
 	}
@@ -72,7 +79,7 @@ func New(cfg Config) (*Client, error) {
 		return nil, err
 	}
 	if cfg.TLS != nil {
-		c.scheme = "https"
+		c.pool.scheme = "https"
 	}
 	if len(cfg.Endpoints) == 0 {
 		cfg.Endpoints = []string{"localhost:8221"}
@@ -82,8 +89,10 @@ func New(cfg Config) (*Client, error) {
 			return nil, err
 		}
 	}
-	c.scheme = cmp.Or(c.scheme, "http")
+	c.pool.scheme = cmp.Or(c.pool.scheme, "http")
+	c.identity.configured = len(c.endpoints.configured)
 	c.lifetime, c.close = context.WithCancel(context.Background())
+	c.pool.lifetime = c.lifetime
 	if !cfg.FixedEndpoints {
 		go c.trackMembers(c.lifetime)
 	}
@@ -93,48 +102,23 @@ func New(cfg Config) (*Client, error) {
 func (c *Client) addEndpoint(endpoint string) error {
 	scheme, addr, isURL := strings.Cut(strings.TrimSuffix(endpoint, "/"), "://")
 	if !isURL {
-		scheme, addr = c.scheme, scheme
+		scheme, addr = c.pool.scheme, scheme
 	}
 	u, err := url.Parse("http://" + addr)
 	switch {
 	case err != nil || u.Host != addr || u.Hostname() == "" || !isURL && u.Port() == "" || isURL && scheme != "http" && scheme != "https":
 		return fmt.Errorf("invalid endpoint %q: use host:port or a URL, such as localhost:8221", endpoint)
-	case c.scheme != "" && scheme != c.scheme:
+	case c.pool.scheme != "" && scheme != c.pool.scheme:
 		return fmt.Errorf("invalid endpoint %q: a client cannot mix HTTP and HTTPS", endpoint)
 	case !slices.Contains(c.endpoints.configured, addr): // the rotation would never get past a duplicate
 		c.endpoints.configured = append(c.endpoints.configured, addr)
 	}
-	c.scheme = scheme
+	c.pool.scheme = scheme
 	return nil
 }
 
-// Close ends the client's requests, watches and leases. It does not release locks: they expire.
+// Close ends the client's requests, watches, leases and registrations. It does not delete their keys: they expire.
 func (c *Client) Close() {
 	c.close()
-	c.http.CloseIdleConnections()
+	c.pool.dropAll()
 }
-
-// bind returns a context that also ends when the client is closed.
-func (c *Client) bind(ctx context.Context) (context.Context, context.CancelCauseFunc) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	if c.lifetime.Err() != nil { // AfterFunc would race with the caller
-		cancel(ErrClosed)
-	}
-	stop := context.AfterFunc(c.lifetime, func() { cancel(ErrClosed) })
-	return ctx, func(cause error) {
-		stop()
-		cancel(cause)
-	}
-}
-
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
-}
-
-// age is time.Since, but also counts time during which the machine was suspended.
-func age(t time.Time) time.Duration { return max(time.Since(t), time.Since(t.Round(0))) }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 )
 
 // Test for these errors with errors.Is.
@@ -24,7 +26,8 @@ var (
 )
 
 // Error describes a failed request. It matches one of ErrOutcomeUnknown, ErrUnavailable, ErrRejected and
-// ErrConditionFailed, and also the context's error if that ended the request.
+// ErrConditionFailed. If a context ended the request, it also matches the context's Err, but not its cause, unless
+// that is ErrLeaseLost or ErrLeaseExpired.
 type Error struct {
 	Node      string // the address that failed
 	Connected bool   // the node accepted the connection
@@ -35,10 +38,12 @@ type Error struct {
 	Key   string
 	Index uint64
 
-	sent    bool  // the request may have reached the node
-	unknown bool  // it may have taken effect
-	cause   error // of the network
-	ended   error // of the context, or ErrClosed
+	sent     bool   // the request may have reached the node
+	unknown  bool   // it may have taken effect
+	isTooOld bool   // the node does not know the request
+	cluster  string // set if the node belongs to another cluster than expected
+	cause    error  // of the network
+	ended    error  // of the context, or ErrClosed
 }
 
 const mayHaveEffect = "the request may or may not have taken effect"
@@ -79,9 +84,27 @@ func (e *Error) Is(target error) bool {
 	return target == ErrRejected
 }
 
+func isRejection(err error) bool { return errors.Is(err, ErrRejected) }
+
+// isResult reports whether the error comes from the state machine, which settles all attempts of a call.
+func (e *Error) isResult() bool { return e.Code == "condition_failed" || e.Code == "unknown_key" }
+
+// blamesNode reports whether later requests should avoid the node, which is not so if only the request was wrong.
+func (e *Error) blamesNode() bool {
+	switch {
+	case e == errOutdatedPosition || e.isResult():
+		return false
+	case e.Code == "" || e.isTooOld:
+		return true
+	}
+	return e.Status != http.StatusBadRequest && e.Status != http.StatusNotFound && e.Status != http.StatusMethodNotAllowed
+}
+
 // transient reports whether another node, or a later attempt, might succeed.
 func (e *Error) transient() bool {
 	switch e.Code {
+	case "other_cluster":
+		return true
 	case "stale_position", "quota_exceeded", "no_transfer": // another leadership transfer would pause writes again
 		return false
 	}
@@ -92,27 +115,68 @@ func (e *Error) transient() bool {
 // and 507 promise that it has not.
 func (e *Error) ambiguous() bool {
 	if e.Status == http.StatusServiceUnavailable || e.Status == http.StatusInsufficientStorage {
-		return e.Code == ""
+		return e.sent && e.Code == ""
 	}
 	return e.sent && (e.Status < 300 || e.Status >= 500)
 }
 
+// problem is the body of a node's error response.
+type problem struct {
+	Code, Detail, Key string
+	Index             uint64
+}
+
+// oldServerCodes are the codes of 5xx responses from nodes that do not send clusterHeader: old ones, and those
+// without a cluster.
+var oldServerCodes = []string{
+	"internal", "no_leader", "not_member", "removed", "stopping", "not_done", "configuration_busy", "no_transfer",
+	"outcome_unknown", "stale_position", "quota_exceeded",
+}
+
+// parseProblem returns the zero value unless a node sent the response. Gateways also send JSON with a code, and
+// their 503 may follow a write that was applied.
+func parseProblem(r Response) (p problem) {
+	if string(r.Body) == "this node speaks HTTPS\n" {
+		return problem{Code: "https_required", Detail: r.Node + " uses HTTPS"}
+	}
+	isProblem := r.Status >= 300 && strings.HasPrefix(r.Header.Get("Content-Type"), "application/problem+json")
+	if !isProblem || json.Unmarshal(r.Body, &p) != nil || p.Code == "" || p.Detail == "" {
+		return problem{}
+	}
+	if r.Status >= 500 && r.Header.Get(clusterHeader) == "" && !slices.Contains(oldServerCodes, p.Code) {
+		return problem{}
+	}
+	return p
+}
+
 // responseError describes an error response, or a success that is not dbdb's.
 func responseError(r Response) *Error {
-	var problem struct {
-		Code, Detail, Key string
-		Index             uint64
-	}
-	if string(r.Body) == "this node speaks HTTPS\n" {
-		problem.Code, problem.Detail = "https_required", r.Node+" uses HTTPS"
-	} else if r.Status >= 300 {
-		_ = json.Unmarshal(r.Body, &problem) // a proxy's response leaves Code empty
+	p := parseProblem(r)
+	if p.Code == "other_cluster" {
+		return otherCluster(r.Node, clusterOf(r))
 	}
 	return &Error{
 		Node: r.Node, Connected: true, sent: true, Status: r.Status,
-		Code: problem.Code, Detail: problem.Detail, Key: problem.Key, Index: problem.Index,
+		Code: p.Code, Detail: p.Detail, Key: p.Key, Index: p.Index,
 	}
 }
+
+func otherCluster(node, cluster string) *Error {
+	return &Error{
+		Node: node, Connected: true, Status: http.StatusConflict, cluster: cluster,
+		Code: "other_cluster", Detail: node + " belongs to another cluster",
+	}
+}
+
+// replacedCluster is the error of a call that is bound to a cluster that the client has left.
+func replacedCluster() *Error {
+	return &Error{
+		Status: http.StatusPreconditionFailed, Code: "condition_failed",
+		Detail: "the request relies on a cluster that another one has replaced; nothing was done",
+	}
+}
+
+var errUnidentified = errors.New("it does not identify itself as a node of this cluster")
 
 // invalid is the error for a request that the client rejects itself, with the code that a node would use.
 func invalid(code, format string, args ...any) *Error {

@@ -4,24 +4,18 @@ import (
 	"context"
 	"fmt"
 	"log"
-	"time"
 
 	"dbdb/httpapi/client"
 )
 
-func register(ctx context.Context, c *client.Client, addr string) {
-	for ; ctx.Err() == nil; time.Sleep(time.Second) {
-		if lease, err := c.Lock(ctx, "workers/"+addr, client.LockOptions{Value: addr}); err != nil {
-			log.Print("not registered: ", err)
-		} else {
-			<-lease.Context().Done()
-			lease.Release()
-		}
-	}
+func register(ctx context.Context, c *client.Client, addr string) error {
+	return c.Register(ctx, "workers/"+addr, addr, client.RegisterOptions{
+		OnChange: func(err error) { log.Printf("registered: %t (%v)", err == nil, err) },
+	})
 }
 
-// A worker is listed while it runs, and registers again after an outage.
-func ExampleClient_Lock_registration() {
+// A worker is listed while it runs, and stays listed through an outage.
+func ExampleClient_Register() {
 	c, err := connect()
 	if err != nil {
 		log.Fatal(err)
@@ -29,7 +23,7 @@ func ExampleClient_Lock_registration() {
 	defer c.Close()
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
-	go register(ctx, c, "10.0.0.7:80")
+	go func() { log.Print(register(ctx, c, "10.0.0.7:80")) }()
 	for batch, err := range c.Watch(ctx, "workers/") {
 		if err != nil {
 			log.Fatal(err)

@@ -1,12 +1,9 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"io"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -16,78 +13,17 @@ import (
 // A dead node refuses connections, but a frozen or partitioned one looks like a slow one. So a request that is
 // safe to repeat is hedged: if the response is late, the client also tries the next node, and takes whichever
 // result comes first. Canceling the slow attempt instead would never succeed on a slow link.
+//
+// One address may lead to several nodes, through a load balancer or DNS. So a call that returns to an address
+// uses a new connection.
 const (
 	hedgeDelay = 500 * time.Millisecond
 	// After a failure at every node, the client backs off exponentially between these bounds.
 	minBackoff = 25 * time.Millisecond
 	maxBackoff = 400 * time.Millisecond
+	// oldNodeRounds is how often a call tries each address for a node that is new enough.
+	oldNodeRounds = 5
 )
-
-// call is a request and the policy for its attempts.
-type call struct {
-	Request
-	hedged    bool // attempts may overlap
-	write     bool // a failed attempt may have taken effect
-	indexed   bool // a success names its log index
-	stream    bool // the caller reads the body
-	unbounded bool // the body may exceed maxResponseBytes
-
-	retryTimeout time.Duration // 0 for the client's
-	progress     atomic.Bool   // a response body is arriving
-}
-
-// uploadTime is how long the request's body takes at 2 Mbit/s.
-func (c *call) uploadTime() time.Duration { return time.Duration(len(c.Body)) * 4 * time.Microsecond }
-
-// succeeded reports whether a response is a node's success. Another program may have taken over the address.
-func (c *call) succeeded(r Response) bool {
-	switch {
-	case r.Status/100 != 2:
-		return false
-	case c.indexed:
-		return r.Header.Get("Dbdb-Index") != ""
-	case strings.HasPrefix(c.Path, "/v1/kv?"):
-		return strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-ndjson")
-	case strings.HasSuffix(c.Path, "?renew=true"):
-		return r.Status == http.StatusNoContent
-	}
-	return true
-}
-
-// Do sends a request with failover, and returns an error for any status but 2xx. It adds an idempotency key to
-// writes of keys, unless they have one. Other writes, such as membership changes, are retried only if they
-// certainly had no effect.
-func (c *Client) Do(ctx context.Context, r Request) (Response, error) {
-	call := &call{Request: r, write: r.Method != "" && r.Method != http.MethodGet && r.Method != http.MethodHead}
-	var err error
-	switch path, _, _ := strings.Cut(r.Path, "?"); {
-	case !call.write:
-		call.hedged = true
-	case path == "/apply" || strings.HasPrefix(path, "/v1/kv/") && r.Method != http.MethodPost:
-		call.indexed = true
-		err = c.addIdempotencyKey(ctx, call)
-	case len(c.endpoints.all()) > 1: // find a live node before anything is at stake
-		_, err = c.Do(ctx, Request{Path: "/v1/members"})
-	}
-	if err != nil {
-		return Response{}, err
-	}
-	a, err := c.run(ctx, call)
-	return a.response, err
-}
-
-// Open is Do for a GET whose response may be long. It fails over only until the response begins.
-func (c *Client) Open(ctx context.Context, path string) (io.ReadCloser, error) {
-	a, err := c.open(ctx, path, 0)
-	if err != nil {
-		return nil, err
-	}
-	return a.body, nil
-}
-
-func (c *Client) open(ctx context.Context, path string, retryTimeout time.Duration) (*attempt, error) {
-	return c.run(ctx, &call{Request: Request{Path: path}, hedged: true, stream: true, unbounded: true, retryTimeout: retryTimeout})
-}
 
 // failover is the state of one call.
 type failover struct {
@@ -96,68 +32,108 @@ type failover struct {
 	pending  []*attempt
 	finished chan *attempt
 	returned chan struct{} // closed when nothing receives from finished anymore
-	last     string        // the node of the newest attempt
+	tried    []string      // the addresses that have had an attempt
+	last     string        // the address of the newest attempt
+	progress atomic.Bool   // a response body is arriving
+	stakes   stakes
 
 	failures, unsent int
 	failure          *Error // the most informative one so far
 	givingUp         bool   // only the pending attempts can still succeed
 }
 
-// run makes attempts until one has a final result, or it gives up.
-func (c *Client) run(ctx context.Context, call *call) (*attempt, error) {
-	f := &failover{Client: c, call: call, finished: make(chan *attempt), returned: make(chan struct{})}
+// run makes attempts until one has a final result, or it gives up. It never returns a nil attempt.
+func (c *Client) run(ctx context.Context, call call) (*attempt, error) {
+	begin := time.Now()
+	if call.giveUpAt.IsZero() {
+		call.giveUpAt = begin.Add(c.retryTimeout)
+	}
+	f := &failover{Client: c, call: &call, finished: make(chan *attempt), returned: make(chan struct{})}
+	defer close(f.returned)
 	defer f.cancelPending()
-	begin, canceled := time.Now(), ctx.Done()
 	next := time.NewTimer(f.start(ctx))
 	defer next.Stop()
+	canceled, closed := ctx.Done(), c.lifetime.Done()
 	for len(f.pending) > 0 || !f.givingUp {
 		select {
 		case <-canceled:
 			canceled, f.givingUp = nil, true
+		case <-closed:
+			closed, f.givingUp = nil, true
 		case <-next.C:
-			switch f.givingUp = f.givingUp || time.Since(begin) > cmp.Or(call.retryTimeout, c.retryTimeout); {
+			f.givingUp = f.givingUp || f.isOutOfTime()
+			switch {
 			case f.givingUp || len(f.pending) > 0 && !call.hedged:
-			case len(f.pending) > 0 && call.progress.Swap(false):
+			case len(f.pending) > 0 && f.progress.Swap(false):
 				next.Reset(hedgeDelay)
 			default:
 				next.Reset(f.start(ctx))
 			}
 		case a := <-f.finished:
 			f.pending = slices.DeleteFunc(f.pending, func(other *attempt) bool { return other == a })
-			call.progress.Store(false)
-			if a.err == nil || a.err.Code == "condition_failed" || a.err.Code == "unknown_key" {
+			f.progress.Store(false)
+			if a.err == errOutdatedPosition {
+				return &attempt{}, errOutdatedPosition
+			}
+			if a.err == nil || a.err.isResult() {
 				return a, f.finish(a, begin)
 			}
-			if f.fail(a.err); f.givingUp && errors.Is(a.err, errSilent) { // the others would time out too
-				return &attempt{}, f.failure
-			}
+			f.fail(a)
 			next.Reset(f.backoff())
 		}
 	}
 	return &attempt{}, f.giveUp(ctx)
 }
 
+func (f *failover) isOutOfTime() bool {
+	isUnsettled := len(f.pending) > 0 || f.failure.unknown
+	return time.Now().After(f.call.giveUpAt) && !(f.call.untilSettled && isUnsettled)
+}
+
 // start makes an attempt at the next node. It returns when to hedge.
 func (f *failover) start(ctx context.Context) time.Duration {
-	a := &attempt{call: f.call, node: f.nextNode()}
-	ctx, a.cancel = f.bind(ctx)
-	f.pending, f.last = append(f.pending, a), a.node
+	if f.call.cluster != "" && f.call.cluster != f.identity.current() {
+		f.record(replacedCluster())
+		f.givingUp = true
+		return 0
+	}
+	a := f.newAttempt(ctx, f.call, f.nextNode())
+	a.isTrusted = f.endpoints.isConfigured(a.node)
+	a.expected = f.call.cluster
+	if a.expected == "" {
+		a.expected = f.identity.expected(a.isTrusted)
+	}
+	a.progress = &f.progress
+	if p := f.call.position; p != nil {
+		isFirst := len(f.tried) == 0
+		a.admit = func() *Error { return f.stakes.admit(a, f.isOutdated(p, isFirst)) }
+	}
+	a.redial = slices.Contains(f.tried, a.node)
+	if !a.redial {
+		f.tried = append(f.tried, a.node)
+	}
+	f.pending = append(f.pending, a)
+	f.last = a.node
 	a.overdue = time.Now().Add(f.hedgeDelayAt(a.node))
-	go func() {
-		if a.err = f.send(ctx, a); a.err == nil && !a.succeeded(a.response) {
-			a.err = responseError(a.response)
-		} else if since := resumeToken(a.response.Body); a.err == nil && since != "" && f.endpoints.isForeign(a.node, since) {
-			a.err = &Error{Node: a.node, Status: http.StatusServiceUnavailable, Code: "other_cluster", Detail: a.node + " belongs to another cluster"}
-		}
-		if a.body == nil || a.err != nil {
-			a.cancel(nil)
-		}
-		select {
-		case f.finished <- a:
-		case <-f.returned:
-		}
-	}()
+	go f.try(a)
 	return f.hedgeDelayAt(f.nextNode())
+}
+
+// try sends an attempt, and reports to run. It is the only method that runs on another goroutine.
+func (f *failover) try(a *attempt) {
+	a.err = f.send(a)
+	if a.err == nil && !a.succeeded(a.response) {
+		a.err = responseError(a.response)
+		a.err.isTooOld = a.needsNewNode && a.err.Code == "invalid_query"
+	}
+	if a.body == nil || a.err != nil {
+		f.release(a, a.err != nil && a.err.blamesNode())
+		a.cancel(nil)
+	}
+	select {
+	case f.finished <- a:
+	case <-f.returned:
+	}
 }
 
 // nextNode skips nodes with a pending attempt, but only until that is overdue: its response may be lost, and
@@ -184,15 +160,15 @@ func (f *failover) hedgeDelayAt(node string) time.Duration {
 }
 
 func (f *failover) cancelPending() {
-	close(f.returned)
 	for _, a := range f.pending {
-		a.cancel(nil)
+		a.cancel(errSilent)
 	}
 }
 
 // finish handles a result of the state machine, which settles all attempts.
 func (f *failover) finish(a *attempt, begin time.Time) error {
 	f.endpoints.prefer(a.node)
+	f.identity.served(a.servedBy, a.expected)
 	if value := a.response.Header.Get(positionHeader); value != "" {
 		f.position.Store(&position{value, begin})
 	}
@@ -203,30 +179,53 @@ func (f *failover) finish(a *attempt, begin time.Time) error {
 }
 
 // fail records a failed attempt, and decides whether to make more.
-func (f *failover) fail(e *Error) {
-	if e.Code == "" || e.Status != http.StatusBadRequest && e.Status != http.StatusNotFound { // else the node works
-		f.endpoints.avoid(e.Node)
+func (f *failover) fail(a *attempt) {
+	e := a.err
+	if e.blamesNode() {
+		f.endpoints.avoid(a.node)
+	}
+	if e.cluster != "" && a.isTrusted {
+		f.identity.report(a.node, e.cluster)
 	}
 	f.failures++
 	if !e.sent {
 		f.unsent++
 	}
 	e.unknown = f.call.write && e.ambiguous()
-	// An unknown outcome is never replaced: a later failure says nothing about the earlier attempt.
-	// A rejection is replaced only by an unknown outcome, not by a slower node's 503.
+	if !e.unknown {
+		f.stakes.withdraw(a)
+	}
+	f.record(e)
+	f.givingUp = f.givingUp || f.isFinal(e)
+	if f.givingUp && errors.Is(e, errSilent) {
+		f.cancelPending() // they would time out too
+	}
+}
+
+// record keeps the most informative error. An unknown outcome is never replaced: a later failure says nothing
+// about the earlier attempt. A rejection is replaced only by an unknown outcome, not by a slower node's 503.
+func (f *failover) record(e *Error) {
 	if f.failure == nil || !f.failure.unknown && (e.unknown || e.Status != 0 && f.failure.transient()) {
 		f.failure = e
 	}
+}
+
+// isFinal reports whether further attempts are useless or unsafe after this error.
+func (f *failover) isFinal(e *Error) bool {
+	nodes := len(f.endpoints.all())
 	switch {
-	case e.Status == http.StatusUnauthorized && f.failure.unknown: // a rotated token may still settle it
+	case e.Code == "unauthorized" && f.failure.unknown: // a rotated token may still settle it
+		return false
 	case e.Code == "quota_exceeded" && f.failure.unknown: // once the earlier attempt is applied, a replay passes
-	case !e.transient(), errors.Is(e, ErrClosed):
-		f.givingUp = true
+		return false
+	case e.isTooOld:
+		return f.failures >= oldNodeRounds*nodes
+	case !e.transient():
+		return true
 	case e.unknown && !f.call.hedged && !f.call.Idempotent:
-		f.givingUp = true
-	case !f.reached.Load() && f.unsent >= len(f.endpoints.all()):
-		f.givingUp = true
+		return true
 	}
+	return !f.pool.reached.Load() && f.unsent >= nodes
 }
 
 func (f *failover) backoff() time.Duration {
@@ -240,16 +239,13 @@ func (f *failover) backoff() time.Duration {
 
 // giveUp returns the error of a call whose attempts have all failed.
 func (f *failover) giveUp(ctx context.Context) error {
-	if nodes := f.endpoints.all(); f.unsent == f.failures && f.failures >= len(nodes) {
+	nodes := f.endpoints.all()
+	if f.failure.Status == 0 && f.unsent == f.failures && f.failures >= len(nodes) {
 		f.failure.Node = strings.Join(nodes, ", ")
 	}
 	if f.failure.unknown {
 		f.position.Store(nil) // it may be stale
 	}
-	if ctx.Err() != nil {
-		f.failure.ended = ctx.Err()
-	} else if f.lifetime.Err() != nil {
-		f.failure.ended = ErrClosed
-	}
+	f.failure.ended = f.ended(ctx)
 	return f.failure
 }

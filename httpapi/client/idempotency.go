@@ -4,19 +4,19 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
-	"maps"
 	"net/http"
+	"slices"
+	"sync"
 	"time"
 )
 
 const (
-	positionHeader = "Dbdb-Position"
-	// idempotencyKeyHeader is in lower case to hide it from net/http, which would resend the request after
-	// a broken connection and report only the second attempt.
-	idempotencyKeyHeader = "idempotency-key"
+	positionHeader       = "Dbdb-Position"
+	idempotencyKeyHeader = "Idempotency-Key"
 	// positionLifetime is short enough that the cluster has evicted no result since.
 	positionLifetime = 2 * time.Second
+	// positionPath is a scan that any token may send.
+	positionPath = "/v1/kv?limit=1&values=false"
 )
 
 // position is a log index that was committed when the client received it. The value is empty if the
@@ -26,30 +26,99 @@ type position struct {
 	requested time.Time
 }
 
-// addIdempotencyKey makes a write safe to repeat, if the cluster is known to deduplicate. Finding that out
-// after the first attempt would be too late: that attempt may have been applied without its key.
-func (c *Client) addIdempotencyKey(ctx context.Context, write *call) error {
-	p := c.position.Load()
-	if p == nil || age(p.requested) > positionLifetime {
-		// This read also finds a node with a quorum before anything is at stake. Any token may send this
-		// exact query.
-		p = &position{requested: time.Now()}
-		resp, err := c.Do(ctx, Request{Path: "/v1/kv?limit=1&values=false"})
-		if err != nil && !errors.Is(err, ErrRejected) { // a node that rejects the scan may still take the write
-			return err
+// errOutdatedPosition tells writeKeys to start over. It never reaches the caller.
+var errOutdatedPosition = &Error{}
+
+// writeKeys runs a write with an idempotency key and a position, which make it safe to repeat. It finds out
+// first whether the cluster deduplicates: an attempt may otherwise be applied without its key.
+func (c *Client) writeKeys(ctx context.Context, write call) (*attempt, error) {
+	write.write, write.indexed = true, true
+	given := canonical(write.Header)
+	key := cmp.Or(given.Get(idempotencyKeyHeader), rand.Text())
+	for {
+		p, err := c.recentPosition(ctx, write)
+		if err != nil {
+			return &attempt{}, err
 		}
-		if p.value = resp.Header.Get(positionHeader); err == nil {
-			c.position.Store(p)
+		write.Header, write.position, write.hedged = given.Clone(), nil, p.value != ""
+		if p.value != "" {
+			write.Header.Set(idempotencyKeyHeader, key)
+		}
+		if p.value != "" && given.Get(positionHeader) == "" {
+			write.Header.Set(positionHeader, p.value)
+			write.position = p
+		}
+		if write.giveUpAt.IsZero() {
+			write.giveUpAt = time.Now().Add(c.retryTimeout)
+		}
+		a, err := c.run(ctx, write)
+		if err != error(errOutdatedPosition) {
+			return a, err
 		}
 	}
-	key, header := write.Header.Get(idempotencyKeyHeader), http.Header{}
-	if p.value != "" {
-		key, header[positionHeader], write.hedged = cmp.Or(key, rand.Text()), []string{p.value}, true
+}
+
+// canonical returns a copy of a header in which Get finds every field.
+func canonical(h http.Header) http.Header {
+	copied := http.Header{}
+	for name, values := range h {
+		copied[http.CanonicalHeaderKey(name)] = values
 	}
-	maps.Copy(header, write.Header)
-	if header.Del(idempotencyKeyHeader); key != "" { // Del removes only the canonical spelling
-		header[idempotencyKeyHeader] = []string{key}
+	return copied
+}
+
+// recentPosition returns the position for a write. If it must ask for one, that read also finds a node with a
+// quorum before anything is at stake.
+func (c *Client) recentPosition(ctx context.Context, write call) (*position, error) {
+	if p := c.position.Load(); p != nil && !c.isOutdated(p, false) {
+		return p, nil
 	}
-	write.Header = header
+	requested := time.Now()
+	a, err := c.run(ctx, call{Request: Request{Path: positionPath}, binding: write.binding, hedged: true, giveUpAt: write.giveUpAt})
+	if isRejection(err) { // a node that rejects the scan may still take the write
+		return &position{}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	p := &position{a.response.Header.Get(positionHeader), requested}
+	c.position.Store(p)
+	return p, nil
+}
+
+// isOutdated reports whether the cluster might reject a position as stale. The first attempt of a write takes a
+// position of any age, because on a very slow link each is old when it arrives.
+func (c *Client) isOutdated(p *position, isFirstAttempt bool) bool {
+	isForeign := p.value != "" && clusterOfPosition(p.value) != c.identity.current()
+	return isForeign || !isFirstAttempt && age(p.requested) > positionLifetime
+}
+
+// stakes tracks the attempts of a write that may take effect. While there is one, all attempts must have the same
+// position. While there is none, an outdated position can be replaced. That must happen before it is sent: a
+// proxy may send a request twice, so a stale position never proves that a write had no effect.
+type stakes struct {
+	mu        sync.Mutex
+	attempts  []*attempt
+	abandoned bool // the write starts over, so no attempt with this position may be sent anymore
+}
+
+// admit decides whether an attempt that is about to be sent may be.
+func (s *stakes) admit(a *attempt, isOutdated bool) *Error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if isOutdated && len(s.attempts) == 0 {
+		s.abandoned = true
+	}
+	if s.abandoned {
+		return errOutdatedPosition
+	}
+	s.attempts = append(s.attempts, a)
 	return nil
+}
+
+// withdraw records that an attempt certainly had no effect.
+func (s *stakes) withdraw(a *attempt) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.attempts = slices.DeleteFunc(s.attempts, func(other *attempt) bool { return other == a })
 }

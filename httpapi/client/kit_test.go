@@ -196,6 +196,7 @@ func delayResponse(d time.Duration) fault {
 
 func respond(status int, code string) fault {
 	return func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(status)
 		_, _ = io.WriteString(w, `{"code":"`+code+`","detail":"injected"}`)
 	}

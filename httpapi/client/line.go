@@ -61,12 +61,3 @@ func cutPlainField(text []byte, prefix string) (field, rest []byte) {
 	}
 	return nil, nil
 }
-
-// resumeToken returns that of the marker with which a scan's response ends, or "".
-func resumeToken(body []byte) string {
-	var marker line
-	if last := body[bytes.LastIndexByte(bytes.TrimSpace(body), '\n')+1:]; bytes.HasPrefix(last, []byte(`{"index":`)) {
-		marker, _ = parseLine(last)
-	}
-	return marker.Since
-}

@@ -1,25 +1,30 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"net/http"
 	"net/url"
+	"strconv"
 	"time"
 )
 
-// pollTimeout is a second longer than a node waits for a turn. A waiter that gives up on a frozen node
-// then reaches the next one before it loses its place.
-const pollTimeout = 4 * time.Second
+const (
+	// pollTimeout is a second longer than a node waits for a turn. A waiter that gives up on a frozen node
+	// then reaches the next one before it loses its place.
+	pollTimeout = 4 * time.Second
+	// leaveTimeout is how long the leader keeps an unused turn anyway.
+	leaveTimeout = 2 * time.Second
+)
 
 // waiter is a client's place in the leader's queue for a lock.
 type waiter struct {
-	client  *Client
-	key, id string
-	onWait  func(holder Entry)
-	holder  uint64 // the index last reported to onWait
+	client   *Client
+	key, id  string
+	onWait   func(holder Entry)
+	holder   uint64 // the index last reported to onWait
+	isQueued bool   // the leader may have the waiter in its queue
 }
 
 // awaitTurn returns nil when the lock is free and all earlier waiters have been served, and a *LockedError if
@@ -27,14 +32,15 @@ type waiter struct {
 func (w *waiter) awaitTurn(ctx, waiting context.Context) error {
 	for {
 		// This request fails over, and keeps the waiter's place after an error below.
-		turn, err := w.poll(ctx, &call{hedged: true}, "false")
+		turn, err := w.poll(ctx, call{hedged: true}, false)
+		w.isQueued = !isRejection(err)
 		if turn || err != nil {
 			return err
 		}
 		for !turn && err == nil && waiting.Err() == nil {
 			w.report(waiting)
-			polling, cancel := context.WithTimeout(waiting, pollTimeout)
-			turn, err = w.poll(polling, &call{retryTimeout: hedgeDelay}, "true")
+			polling, cancel := withTimeLimit(waiting, pollTimeout)
+			turn, err = w.poll(polling, call{giveUpAt: time.Now().Add(hedgeDelay)}, true)
 			cancel()
 		}
 		if turn {
@@ -46,10 +52,13 @@ func (w *waiter) awaitTurn(ctx, waiting context.Context) error {
 	}
 }
 
-func (w *waiter) poll(ctx context.Context, c *call, wait string) (turn bool, err error) {
-	query := url.Values{"key": {w.key}, "waiter": {w.id}, "wait": {wait}}
-	c.Request = Request{Method: http.MethodPost, Path: "/v1/queue?" + query.Encode()}
-	a, err := w.client.run(ctx, c)
+func (w *waiter) path() string {
+	return "/v1/queue?" + url.Values{"key": {w.key}, "waiter": {w.id}}.Encode()
+}
+
+func (w *waiter) poll(ctx context.Context, policy call, wait bool) (turn bool, err error) {
+	policy.Request = Request{Method: http.MethodPost, Path: w.path() + "&wait=" + strconv.FormatBool(wait)}
+	a, err := w.client.run(ctx, policy)
 	if err != nil {
 		return false, err
 	}
@@ -58,6 +67,21 @@ func (w *waiter) poll(ctx context.Context, c *call, wait string) (turn bool, err
 		return false, responseError(a.response)
 	}
 	return *reply.Turn, nil
+}
+
+// leave lets the next waiter pass. Canceling a poll is not enough: the waiter may be between two polls, or its turn
+// may be on the way.
+func (w *waiter) leave() {
+	if !w.isQueued {
+		return
+	}
+	w.isQueued = false
+	linger(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
+		defer cancel()
+		// After an error, as on an old node, the place expires.
+		_, _ = w.client.run(ctx, call{Request: Request{Method: http.MethodDelete, Path: w.path()}, hedged: true})
+	})
 }
 
 // report calls onWait if the lock has a new holder.
@@ -73,12 +97,17 @@ func (w *waiter) report(ctx context.Context) {
 	}
 }
 
+// giveUp leaves the queue, and returns an error that names the holder.
 func (w *waiter) giveUp(ctx context.Context) error {
+	w.leave()
 	holder, err := w.client.Get(ctx, w.key)
-	if errors.Is(err, ErrNotFound) { // it is another waiter's turn
-		holder, err = Entry{Key: w.key}, nil
+	switch {
+	case errors.Is(err, ErrNotFound): // it is another waiter's turn
+		return &LockedError{Entry{Key: w.key}}
+	case err != nil:
+		return err
 	}
-	return cmp.Or[error](ctx.Err(), err, &LockedError{holder})
+	return &LockedError{holder}
 }
 
 // awaitRelease is how a waiter waits if the cluster has no queues. It returns once the key has been deleted,
@@ -87,7 +116,8 @@ func (w *waiter) awaitRelease(ctx context.Context, holder Entry) {
 	if w.onWait != nil {
 		w.onWait(holder)
 	}
-	for batch, err := range w.client.watch(ctx, "/v1/kv?watch=true&values=false&prefix="+url.QueryEscape(w.key), time.Second) {
+	request := streamOf("/v1/kv?watch=true&values=false&prefix=" + url.QueryEscape(w.key))
+	for batch, err := range w.client.watch(ctx, request, time.Second) {
 		if err != nil {
 			sleep(ctx, maxBackoff)
 			return

@@ -41,18 +41,24 @@ func validateKey(key string) error {
 
 // Get is a linearizable read of one key. If it does not exist, the error matches ErrNotFound.
 func (c *Client) Get(ctx context.Context, key string) (Entry, error) {
+	e, _, err := c.get(ctx, key, binding{})
+	return e, err
+}
+
+// get also returns the cluster that responded, even if the key does not exist there.
+func (c *Client) get(ctx context.Context, key string, b binding) (_ Entry, cluster string, _ error) {
 	if err := validateKey(key); err != nil {
-		return Entry{}, err
+		return Entry{}, "", err
 	}
 	// A key sorts first among those with itself as a prefix. In a path, proxies might alter it.
-	entries, _, err := c.Page(ctx, PageOptions{Prefix: key, Limit: 1})
+	p, err := c.scan(ctx, url.Values{"prefix": {key}, "limit": {"1"}}, b)
 	switch {
 	case err != nil:
-		return Entry{}, err
-	case len(entries) == 0 || entries[0].Key != key:
-		return Entry{}, notFound(key)
+		return Entry{}, "", err
+	case len(p.entries) == 0 || p.entries[0].Key != key:
+		return Entry{}, p.cluster, notFound(key)
 	}
-	return entries[0], nil
+	return p.entries[0], p.cluster, nil
 }
 
 func notFound(key string) error { return fmt.Errorf("key %q %w", key, ErrNotFound) }
@@ -62,10 +68,11 @@ func notFound(key string) error { return fmt.Errorf("key %q %w", key, ErrNotFoun
 func (c *Client) List(ctx context.Context, prefix string) ([]Entry, error) {
 	// A node serves any number of pages at a time, but few full scans.
 	entries, more, err := c.Page(ctx, PageOptions{Prefix: prefix})
-	if more {
-		entries, _, err = c.scan(ctx, url.Values{"prefix": {prefix}})
+	if !more {
+		return entries, err
 	}
-	return entries, err
+	all, err := c.scan(ctx, url.Values{"prefix": {prefix}}, binding{})
+	return all.entries, err
 }
 
 // PageOptions selects a page of entries.
@@ -92,27 +99,36 @@ func (c *Client) Page(ctx context.Context, o PageOptions) (entries []Entry, more
 	if o.Stale {
 		query.Set("consistency", "stale")
 	}
-	return c.scan(ctx, query)
+	p, err := c.scan(ctx, query, binding{})
+	return p.entries, p.more, err
+}
+
+// page is the result of a scan.
+type page struct {
+	entries []Entry
+	more    bool
+	cluster string
 }
 
 // scan receives the whole response before it returns any entry, so that it can fail over at any point.
-func (c *Client) scan(ctx context.Context, query url.Values) (entries []Entry, more bool, err error) {
-	a, err := c.run(ctx, &call{Request: Request{Path: "/v1/kv?" + query.Encode()}, hedged: true, unbounded: !query.Has("limit")})
+func (c *Client) scan(ctx context.Context, query url.Values, b binding) (page, error) {
+	a, err := c.run(ctx, call{Request: Request{Path: "/v1/kv?" + query.Encode()}, binding: b, hedged: true, unbounded: !query.Has("limit")})
 	if err != nil {
-		return nil, false, err
+		return page{}, err
 	}
+	var entries []Entry
 	for text := range bytes.Lines(a.response.Body) {
 		l, ok := parseLine(text)
 		if !ok {
 			break
 		}
 		if l.Since != "" {
-			return entries, l.More, nil
+			return page{entries, l.More, a.servedBy}, nil
 		}
 		if entries == nil {
 			entries = make([]Entry, 0, bytes.Count(a.response.Body, []byte("\n")))
 		}
 		entries = append(entries, l.entry())
 	}
-	return nil, false, responseError(a.response)
+	return page{}, responseError(a.response)
 }

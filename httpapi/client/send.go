@@ -2,21 +2,19 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
-	"net/http/httptrace"
+	"slices"
 	"sync/atomic"
 	"time"
 )
 
 const (
-	// dialTimeout bounds the TCP handshake, and then the TLS handshake.
-	dialTimeout = 3 * time.Second
 	// responseTimeout is how long a node may be silent. One that works responds sooner, even without a leader.
 	responseTimeout = 15 * time.Second
 	// maxResponseBytes fits the largest value with every byte escaped.
@@ -31,52 +29,24 @@ type timeoutError struct{}
 func (timeoutError) Error() string        { return "timed out waiting for data" }
 func (timeoutError) Is(target error) bool { return target == context.DeadlineExceeded }
 
-// Request is a raw request to the HTTP API, for endpoints that have no method here.
-type Request struct {
-	Method string // GET if empty
-	Path   string // with its query
-	Header http.Header
-	Body   []byte
-	// Idempotent lets Do repeat a write whose outcome is unknown, even if the cluster cannot deduplicate it.
-	Idempotent bool
-}
-
-// Response is a complete HTTP response.
-type Response struct {
-	Node   string // the address that sent it
-	Status int
-	Header http.Header
-	Body   []byte
-}
-
-func newHTTPClient(cfg Config) *http.Client {
-	transport := &http.Transport{
-		TLSClientConfig: cfg.TLS, TLSHandshakeTimeout: dialTimeout,
-		MaxIdleConnsPerHost: 256, IdleConnTimeout: time.Minute, DisableCompression: true,
-		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
-			ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-			defer cancel()
-			if cfg.Dial == nil {
-				return new(net.Dialer).DialContext(ctx, network, addr)
-			}
-			conn, err := cfg.Dial(ctx, addr)
-			// Only a net.Dialer reports this itself. Without it, a stalled TLS handshake looks like a node that is down.
-			if trace := httptrace.ContextClientTrace(ctx); trace != nil && trace.ConnectDone != nil {
-				trace.ConnectDone(network, addr, err)
-			}
-			return conn, err
-		},
-	}
-	return &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-}
-
 // Send makes one attempt at the node with this host:port, without failover. It is for endpoints that describe
 // a single node, such as /readyz. Any status is a response, not an error.
 func (c *Client) Send(ctx context.Context, node string, r Request) (Response, error) {
-	ctx, cancel := c.bind(ctx)
-	defer cancel(nil)
-	a := &attempt{call: &call{Request: r}, node: node, cancel: cancel}
-	if err := c.send(ctx, a); err != nil {
+	isDiscovered := !c.endpoints.isConfigured(node) && slices.Contains(c.endpoints.all(), node)
+	return c.sendOnce(ctx, node, r, !isDiscovered)
+}
+
+func (c *Client) sendOnce(ctx context.Context, node string, r Request, isTrusted bool) (Response, error) {
+	a := c.newAttempt(ctx, &call{Request: r, write: r.isWrite()}, node)
+	defer a.cancel(nil)
+	a.isTrusted = isTrusted
+	if !isTrusted {
+		a.expected = c.identity.current()
+	}
+	err := c.send(a)
+	c.release(a, err != nil)
+	if err != nil {
+		err.unknown = a.write && err.ambiguous()
 		return Response{}, err
 	}
 	return a.response, nil
@@ -85,75 +55,180 @@ func (c *Client) Send(ctx context.Context, node string, r Request) (Response, er
 // attempt is one request to one node.
 type attempt struct {
 	*call
-	node    string
-	cancel  context.CancelCauseFunc
-	overdue time.Time // when its node may get another attempt
+	node string
+	// isTrusted is set if the user has named the address. Any other address gets nothing before it is verified.
+	isTrusted bool
+	// expected is the cluster that must respond, or "" if any may.
+	expected string
+	// redial is set if the call has tried this address before, perhaps with a connection that is still idle.
+	redial bool
+	// admit, if set, is asked just before the request is sent.
+	admit func() *Error
+	// progress, if set, records that a response body is arriving.
+	progress *atomic.Bool
+	overdue  time.Time // when its node may get another attempt
 
+	caller context.Context // the call's context
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+
+	conn     *conn
 	response Response
-	body     *body // still open, if the call is a stream
+	servedBy string // the cluster that responded, or "" if that is unknown
+	body     *body  // still open, if the call is a stream
 	err      *Error
 }
 
+func (c *Client) newAttempt(ctx context.Context, call *call, node string) *attempt {
+	a := &attempt{call: call, node: node, caller: ctx}
+	a.ctx, a.cancel = c.withLifetime(ctx)
+	return a
+}
+
 // send fills in the attempt's response. It returns an error only if there is none.
-func (c *Client) send(ctx context.Context, a *attempt) *Error {
-	var connected, sent atomic.Bool
-	fail := func(err error) *Error {
-		if ctx.Err() != nil {
-			err = context.Cause(ctx)
-		} else if errors.Is(err, io.EOF) {
-			err = errors.New("connection closed; is that the HTTP port of a running node?")
-		}
-		return &Error{Node: a.node, Connected: connected.Load() || sent.Load(), sent: sent.Load(), cause: err}
+func (c *Client) send(a *attempt) *Error {
+	if err := c.connect(a); err != nil {
+		return err
 	}
-	req, err := c.newRequest(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		ConnectDone: func(_, _ string, err error) { connected.CompareAndSwap(false, err == nil) },
-		GotConn: func(httptrace.GotConnInfo) {
-			sent.Store(true)
-			c.reached.Store(true)
-		},
-	}), a.node, a.Request)
+	if a.ctx.Err() != nil { // net/http would still send the request, and leave its outcome unknown
+		return c.networkError(a, a.ctx.Err(), true)
+	}
+	if a.admit != nil {
+		if err := a.admit(); err != nil {
+			return err
+		}
+	}
+	err := c.exchange(a.conn, a)
+	a.servedBy = a.conn.cluster
+	return err
+}
+
+// connect gives the attempt a connection to a node that may get it.
+func (c *Client) connect(a *attempt) *Error {
+	if a.redial {
+		c.pool.drop(a.node)
+	} else {
+		a.conn = c.pool.take(a.node)
+	}
+	if a.conn == nil {
+		if err := c.dial(a); err != nil {
+			return err
+		}
+	}
+	if !a.needsVerification(a.conn) {
+		return nil
+	}
+	if err := c.verify(a.conn, a); err != nil {
+		return err
+	}
+	if a.conn.Available() == 0 && a.isTrusted { // some proxies close each connection after one response
+		cluster := a.conn.cluster
+		a.conn.Close()
+		if err := c.dial(a); err != nil {
+			return err
+		}
+		a.conn.cluster = cluster
+	}
+	return nil
+}
+
+func (c *Client) dial(a *attempt) *Error {
+	if a.ctx.Err() != nil {
+		return c.networkError(a, a.ctx.Err(), false)
+	}
+	conn, accepted, err := c.pool.open(a.ctx, a.node)
+	if err != nil {
+		return c.networkError(a, err, accepted)
+	}
+	a.conn = conn
+	return nil
+}
+
+// release returns the connection of a finished attempt to the pool, unless its node has failed.
+func (c *Client) release(a *attempt, hasFailed bool) {
+	switch {
+	case a.conn == nil:
+	case hasFailed:
+		a.conn.Close()
+	default:
+		c.pool.put(a.conn)
+	}
+}
+
+// exchange sends the attempt's request on a connection, and receives its response.
+func (c *Client) exchange(conn *conn, a *attempt) *Error {
+	req, err := c.newRequest(a)
 	if err != nil {
 		return invalid("invalid_request", "%v", err)
 	}
+	writtenBefore := conn.written.Load()
+	fail := func(err error) *Error {
+		e := c.networkError(a, err, true)
+		e.sent = conn.written.Load() > writtenBefore || a.response.Status != 0
+		return e
+	}
 	silence := time.AfterFunc(responseTimeout+a.uploadTime(), func() { a.cancel(errSilent) })
 	defer silence.Stop()
-	resp, err := c.http.Do(req)
+	resp, err := conn.RoundTrip(req)
 	if err != nil {
 		return fail(err)
 	}
 	a.response = Response{Node: a.node, Status: resp.StatusCode, Header: resp.Header}
-	in := &body{ReadCloser: resp.Body, attempt: a, silence: silence, timeout: responseTimeout}
-	if a.stream && resp.StatusCode == http.StatusOK {
+	if cluster := clusterOf(a.response); cluster != "" {
+		conn.cluster = cluster
+	}
+	in := &body{ReadCloser: resp.Body, client: c, attempt: a, silence: silence, timeout: responseTimeout}
+	if a.stream && resp.StatusCode/100 == 2 {
 		a.body = in
 		return nil
 	}
 	defer resp.Body.Close()
 	buf := bytes.NewBuffer(make([]byte, 0, min(max(resp.ContentLength, 0), maxResponseBytes)+bytes.MinRead))
-	_, err = buf.ReadFrom(in)
-	if a.response.Body = buf.Bytes(); err != nil {
+	if _, err := buf.ReadFrom(in); err != nil {
 		return fail(err)
 	}
+	a.response.Body = buf.Bytes()
 	return nil
 }
 
-func (c *Client) newRequest(ctx context.Context, node string, r Request) (*http.Request, error) {
-	req, err := http.NewRequestWithContext(ctx, r.Method, c.scheme+"://"+node+r.Path, bytes.NewReader(r.Body))
+func (c *Client) newRequest(a *attempt) (*http.Request, error) {
+	req, err := http.NewRequestWithContext(a.ctx, a.Method, c.pool.scheme+"://"+a.node+a.Path, bytes.NewReader(a.Body))
 	if err != nil {
 		return nil, err
 	}
-	if len(r.Body) > 0 {
+	if len(a.Body) > 0 {
 		req.Header.Set("Content-Type", "application/json")
 	}
-	if token, _ := c.token.get(); token != "" {
+	if token, _ := c.token.get(); token != "" && !a.isAnonymous {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
-	maps.Copy(req.Header, r.Header)
+	req.Header.Set(clusterHeader, cmp.Or(a.expected, anyCluster))
+	maps.Copy(req.Header, a.Header)
 	return req, nil
+}
+
+// networkError describes an attempt that got no complete response.
+func (c *Client) networkError(a *attempt, err error, isConnected bool) *Error {
+	return &Error{Node: a.node, Connected: isConnected, cause: c.causeOf(a, err)}
+}
+
+// causeOf replaces an error of net/http, which may be the cause of the caller's context.
+func (c *Client) causeOf(a *attempt, err error) error {
+	switch ended := c.ended(a.caller); {
+	case ended != nil:
+		return ended
+	case context.Cause(a.ctx) == errSilent:
+		return errSilent
+	case errors.Is(err, io.EOF):
+		return errors.New("connection closed; is that the HTTP port of a running node?")
+	}
+	return err
 }
 
 // body ends its attempt if the node is silent during a Read. The reader may take its time between Reads.
 type body struct {
 	io.ReadCloser
+	client  *Client
 	attempt *attempt
 	silence *time.Timer
 	timeout time.Duration
@@ -164,19 +239,22 @@ func (b *body) Read(p []byte) (int, error) {
 	b.silence.Reset(b.timeout)
 	n, err := b.ReadCloser.Read(p)
 	b.silence.Stop()
-	if n > 0 {
+	if n > 0 && b.attempt.progress != nil {
 		b.attempt.progress.Store(true)
 	}
-	if b.size += n; b.size > maxResponseBytes && !b.attempt.unbounded {
+	b.size += n
+	if b.size > maxResponseBytes && !b.attempt.unbounded {
 		return n, fmt.Errorf("response exceeds %d bytes", maxResponseBytes)
 	}
 	if err != nil && err != io.EOF {
-		err = fmt.Errorf("the response from %s was truncated: %w", b.attempt.node, err)
+		err = fmt.Errorf("the response from %s was truncated: %w", b.attempt.node, b.client.causeOf(b.attempt, err))
 	}
 	return n, err
 }
 
+// Close also closes the connection of a stream: a watch ends mostly because of its node.
 func (b *body) Close() error {
 	defer b.attempt.cancel(nil)
+	defer b.attempt.conn.Close()
 	return b.ReadCloser.Close()
 }

@@ -17,6 +17,8 @@ type Tx struct {
 	reads  map[string]Entry // the index is 0 if the key did not exist
 	writes map[string]Op
 	err    error // of a failed read, which prevents the commit even if the function ignores it
+	// cluster is the cluster of the first read, to which the other reads and the commit are bound.
+	cluster string
 }
 
 // Update runs a read-modify-write as a serializable transaction, with optimistic concurrency control: the
@@ -36,7 +38,7 @@ func (c *Client) Update(ctx context.Context, fn func(*Tx) error) error {
 			return cmp.Or(err, result)
 		}
 		if !sleep(ctx, rand.N(time.Millisecond<<min(conflicts, 6))) {
-			return ctx.Err()
+			return c.ended(ctx)
 		}
 	}
 }
@@ -47,15 +49,16 @@ func (tx *Tx) Get(key string) (Entry, error) {
 		if o.kind == "del" {
 			return Entry{}, notFound(key)
 		}
-		return Entry{Key: key, Value: o.value}, nil
+		return Entry{Key: key, Value: o.value, TTL: o.ttl}, nil
 	}
 	if _, read := tx.reads[key]; !read {
-		e, err := tx.client.Get(tx.ctx, key)
+		e, cluster, err := tx.client.get(tx.ctx, key, boundTo(tx.cluster))
 		if err != nil && !errors.Is(err, ErrNotFound) {
 			tx.err = err
 			return Entry{}, err
 		}
 		tx.reads[key] = e
+		tx.cluster = cmp.Or(tx.cluster, cluster)
 	}
 	if tx.reads[key].Index == 0 {
 		return Entry{}, notFound(key)
@@ -63,8 +66,14 @@ func (tx *Tx) Get(key string) (Entry, error) {
 	return tx.reads[key], nil
 }
 
-// Set sets a key when the transaction commits.
+// Set sets a key when the transaction commits. The key is then permanent, even if it had a TTL.
 func (tx *Tx) Set(key, value string) { tx.writes[key] = Set(key, value) }
+
+// SetWithTTL is Set for a key that expires; see [Op.WithTTL]. With the TTL of the entry that Get returned, a key
+// stays permanent, or keeps its TTL, which starts again.
+func (tx *Tx) SetWithTTL(key, value string, ttl time.Duration) {
+	tx.writes[key] = Set(key, value).WithTTL(ttl)
+}
 
 // Delete deletes a key when the transaction commits.
 func (tx *Tx) Delete(key string) { tx.writes[key] = Delete(key) }
@@ -77,7 +86,11 @@ func (tx *Tx) commit() error {
 	for key, e := range tx.reads {
 		tx.writes[key] = cmp.Or(tx.writes[key], Check(key, e.Index)).If(e.Index)
 	}
-	_, err := tx.client.txn(tx.ctx, readOnly, slices.Collect(maps.Values(tx.writes))...)
+	policy := call{Request: Request{Idempotent: readOnly}}
+	if tx.cluster != "" {
+		policy.binding = boundTo(tx.cluster)
+	}
+	_, err := tx.client.txn(tx.ctx, policy, slices.Collect(maps.Values(tx.writes))...)
 	if e, ok := errors.AsType[*Error](err); ok && readOnly {
 		e.unknown = false // checks have no effect
 	}

@@ -47,50 +47,74 @@ func (b Batch) ApplyTo(cache map[string]string) {
 }
 
 // Watch yields the entries whose keys begin with prefix, and then every change, without gaps or repeats. If
-// its node fails, it resumes on another.
+// its node fails, it resumes on another. Batches that arrive while the loop's body runs are merged, up to 4 MiB.
 //
 // It yields an error when the nodes reject the watch, or none has served it for Config.RetryTimeout. The
 // watcher's state is then stale; if the loop continues, the watch keeps trying. When ctx ends or the client
 // is closed, it yields that error and stops.
 func (c *Client) Watch(ctx context.Context, prefix string) iter.Seq2[Batch, error] {
-	return c.watch(ctx, "/v1/kv?watch=true&prefix="+url.QueryEscape(prefix), c.retryTimeout)
+	return c.watch(ctx, streamOf("/v1/kv?watch=true&prefix="+url.QueryEscape(prefix)), c.retryTimeout)
 }
 
 // WatchKey is Watch for exactly one key. Its first batch has no event if the key does not exist.
 func (c *Client) WatchKey(ctx context.Context, key string) iter.Seq2[Batch, error] {
-	return c.watch(ctx, "/v1/kv?watch=true&key="+url.QueryEscape(key), c.retryTimeout)
+	request := streamOf("/v1/kv?watch=true&key=" + url.QueryEscape(key))
+	request.needsNewNode = true
+	return c.watch(ctx, request, c.retryTimeout)
 }
 
-func (c *Client) watch(ctx context.Context, path string, retryTimeout time.Duration) iter.Seq2[Batch, error] {
+func (c *Client) watch(ctx context.Context, request call, retryTimeout time.Duration) iter.Seq2[Batch, error] {
 	return func(yield func(Batch, error) bool) {
-		ctx, cancel := c.bind(ctx)
-		defer cancel(nil)
-		since, served := "0-0", time.Now() // this token forces a reset
-		for pause := time.Duration(0); sleep(ctx, pause); {
-			a, err := c.open(ctx, path+"&since="+url.QueryEscape(since), retryTimeout)
-			if pause = reconnectPause; err == nil {
-				for batch := range batches(a.body) {
-					if c.endpoints.isForeign(a.node, batch.Since) {
-						break
-					}
-					if !yield(batch, nil) {
-						return
-					}
-					since, served = batch.Since, time.Now()
-				}
-				c.endpoints.avoid(a.node)
-				if time.Since(served) > retryTimeout+watchSilence {
-					err = &Error{Node: a.node, Connected: true, cause: errors.New("the watch ended without a progress marker")}
-				}
+		receiving, stop := c.withLifetime(ctx)
+		defer stop(nil)
+		waiting := newBacklog()
+		go c.receive(receiving, request, retryTimeout, waiting)
+		for {
+			var next delivery
+			select {
+			case next = <-waiting:
+			case <-receiving.Done():
 			}
-			if err != nil && ctx.Err() == nil {
-				if !yield(Batch{}, err) {
-					return
-				}
-				served, pause = time.Now(), time.Second
+			if err := c.ended(ctx); err != nil {
+				yield(Batch{}, err)
+				return
+			}
+			if !yield(next.batch, next.err) {
+				return
 			}
 		}
-		yield(Batch{}, context.Cause(ctx))
+	}
+}
+
+// receive adds the batches and errors of a watch to its backlog, from one node after another, until ctx ends.
+func (c *Client) receive(ctx context.Context, request call, retryTimeout time.Duration, waiting backlog) {
+	path := request.Path
+	since := "0-0" // this token forces a reset
+	served := time.Now()
+	for pause := time.Duration(0); sleep(ctx, pause); {
+		request.Path = path + "&since=" + url.QueryEscape(since)
+		request.giveUpAt = time.Now().Add(retryTimeout)
+		a, err := c.run(ctx, request)
+		if err == nil {
+			for batch := range batches(a.body) {
+				if !waiting.add(ctx, deliveryOf(batch)) {
+					return
+				}
+				since, served = batch.Since, time.Now()
+			}
+			if ctx.Err() != nil {
+				return
+			}
+			c.endpoints.avoid(a.node)
+			if time.Since(served) > retryTimeout+watchSilence {
+				err = &Error{Node: a.node, Connected: true, cause: errors.New("the watch ended without a progress marker")}
+			}
+		}
+		pause = reconnectPause
+		if err != nil {
+			waiting.add(ctx, delivery{err: err})
+			served, pause = time.Now(), time.Second
+		}
 	}
 }
 

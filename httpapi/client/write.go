@@ -14,9 +14,10 @@ type Op struct {
 	kind, key, value string
 	index            *uint64 // the precondition
 	ttl              time.Duration
+	binding          binding // of a lease's check
 }
 
-// Set returns an operation that sets a key.
+// Set returns an operation that sets a key. Without [Op.WithTTL], it removes any TTL that the key had.
 func Set(key, value string) Op { return Op{kind: "set", key: key, value: value} }
 
 // Delete returns an operation that deletes a key, if it exists.
@@ -82,24 +83,39 @@ type Result struct {
 // Txn applies operations on distinct keys atomically and at most once. If a precondition fails, it applies
 // none, and the error matches ErrConditionFailed.
 func (c *Client) Txn(ctx context.Context, ops ...Op) (Result, error) {
-	return c.txn(ctx, false, ops...)
+	var policy call
+	for _, o := range ops {
+		if o.binding.cluster != "" && policy.cluster != "" && o.binding != policy.binding {
+			return Result{}, replacedCluster()
+		}
+		if o.binding.cluster != "" {
+			policy.binding = o.binding
+		}
+	}
+	a, err := c.txn(ctx, policy, ops...)
+	if err != nil {
+		return Result{}, err
+	}
+	return resultOf(a), nil
 }
 
-// txn is Txn with the option of Request.Idempotent.
-func (c *Client) txn(ctx context.Context, idempotent bool, ops ...Op) (r Result, err error) {
+// txn is Txn with a policy, to which it adds the request.
+func (c *Client) txn(ctx context.Context, policy call, ops ...Op) (*attempt, error) {
 	body, err := encode(ops)
 	if err != nil {
-		return r, err
+		return nil, err
 	}
-	resp, err := c.Do(ctx, Request{Method: http.MethodPost, Path: "/apply", Body: body, Idempotent: idempotent})
-	if err == nil {
-		r.Index, _ = strconv.ParseUint(resp.Header.Get("Dbdb-Index"), 10, 64)
-		r.Term, _ = strconv.ParseUint(resp.Header.Get("Dbdb-Term"), 10, 64)
-	}
-	return r, err
+	policy.Method, policy.Path, policy.Body = http.MethodPost, "/apply", body
+	return c.writeKeys(ctx, policy)
 }
 
-// Set sets a key.
+func resultOf(a *attempt) (r Result) {
+	r.Index, _ = strconv.ParseUint(a.response.Header.Get("Dbdb-Index"), 10, 64)
+	r.Term, _ = strconv.ParseUint(a.response.Header.Get("Dbdb-Term"), 10, 64)
+	return r
+}
+
+// Set sets a key, which is then permanent even if it had a TTL.
 func (c *Client) Set(ctx context.Context, key, value string) (Result, error) {
 	return c.Txn(ctx, Set(key, value))
 }

@@ -133,6 +133,9 @@ func (e endpoint) pipeExits(want int, input string, args ...string) (stderr stri
 
 func answering(status int, body string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
+		if strings.HasPrefix(body, `{"code":`) {
+			w.Header().Set("Content-Type", "application/problem+json")
+		}
 		w.WriteHeader(status)
 		_, _ = io.WriteString(w, body)
 	}

@@ -1,0 +1,67 @@
+package client
+
+import "context"
+
+const (
+	// maxMergedBytes limits a merged batch. Beyond it, the watch stops reading until its consumer has caught up.
+	maxMergedBytes = 4 << 20
+	// eventBytes is about the memory of an Event, apart from its key and its value.
+	eventBytes = 64
+)
+
+// delivery is one step of a watch's loop: a batch or an error.
+type delivery struct {
+	batch Batch
+	err   error
+	bytes int // of the batch's events
+}
+
+func deliveryOf(b Batch) delivery {
+	d := delivery{batch: b}
+	for _, e := range b.Events {
+		d.bytes += eventBytes + len(e.Key) + len(e.Value)
+	}
+	return d
+}
+
+// backlog holds the one delivery that waits for a watch's consumer. Batches that arrive meanwhile are merged into
+// it, so that a slow consumer skips intermediate states instead of falling ever further behind.
+type backlog chan delivery
+
+func newBacklog() backlog { return make(backlog, 1) }
+
+// add adds a delivery, and returns false if ctx ends first. Only one goroutine may call it.
+func (b backlog) add(ctx context.Context, next delivery) bool {
+	select {
+	case waiting := <-b:
+		if merged, ok := merge(waiting, next); ok {
+			next = merged
+		} else {
+			b <- waiting
+		}
+	default:
+	}
+	select {
+	case b <- next:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// merge returns one delivery that takes the place of two, if there is one.
+func merge(first, second delivery) (merged delivery, ok bool) {
+	switch {
+	case first.err != nil || second.err != nil:
+		return second, first.err != nil && second.err != nil
+	case second.batch.Reset:
+		return second, true
+	case first.batch.Reset: // its events must remain a state, without deletions or repeated keys
+		return delivery{}, false
+	case first.bytes+second.bytes > maxMergedBytes:
+		return delivery{}, false
+	}
+	second.batch.Events = append(first.batch.Events, second.batch.Events...)
+	second.bytes += first.bytes
+	return second, true
+}

@@ -1,0 +1,116 @@
+package client
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+)
+
+// Request is a raw request to the HTTP API, for endpoints that have no method here.
+type Request struct {
+	Method string // GET if empty
+	Path   string // with its query
+	Header http.Header
+	Body   []byte
+	// Idempotent lets Do repeat a write whose outcome is unknown, even if the cluster cannot deduplicate it.
+	Idempotent bool
+}
+
+func (r Request) isWrite() bool {
+	return r.Method != "" && r.Method != http.MethodGet && r.Method != http.MethodHead
+}
+
+// Response is a complete HTTP response.
+type Response struct {
+	Node   string // the address that sent it
+	Status int
+	Header http.Header
+	Body   []byte
+}
+
+// call is a request and the policy for its attempts.
+type call struct {
+	Request
+	binding
+	hedged      bool // attempts may overlap
+	write       bool // a failed attempt may have taken effect
+	indexed     bool // a success names its log index
+	stream      bool // the caller reads the body
+	unbounded   bool // the body may exceed maxResponseBytes
+	isAnonymous bool // the request has no token
+	// needsNewNode is set if the query is valid, so that only an old node rejects it.
+	needsNewNode bool
+
+	// position, if set, is the position that the client chose for a write.
+	position *position
+	// giveUpAt is when the call stops starting attempts. The zero value stands for the client's RetryTimeout.
+	giveUpAt time.Time
+	// untilSettled keeps a write going beyond giveUpAt while its outcome is unknown.
+	untilSettled bool
+}
+
+// binding ties a call to one cluster, because it relies on a key's index, which means nothing in another cluster.
+// Once the client has followed its endpoints into another cluster, a bound call fails with ErrConditionFailed.
+type binding struct {
+	isBound bool
+	// cluster is "" for the first of such calls, which only learns the cluster.
+	cluster string
+}
+
+func boundTo(cluster string) binding { return binding{isBound: true, cluster: cluster} }
+
+// uploadTime is how long the request's body takes at 2 Mbit/s.
+func (c *call) uploadTime() time.Duration { return time.Duration(len(c.Body)) * 4 * time.Microsecond }
+
+// succeeded reports whether a response is a node's success. Another program may have taken over the address.
+func (c *call) succeeded(r Response) bool {
+	switch {
+	case r.Status/100 != 2:
+		return false
+	case c.indexed:
+		return r.Header.Get("Dbdb-Index") != ""
+	case strings.HasPrefix(c.Path, "/v1/kv?"):
+		return strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-ndjson")
+	case strings.HasSuffix(c.Path, "?renew=true"):
+		return r.Status == http.StatusNoContent
+	}
+	return true
+}
+
+// Do sends a request with failover, and returns an error for any status but 2xx. It adds an idempotency key to
+// writes of keys, unless they have one. Other writes, such as membership changes, are retried only if they
+// certainly had no effect.
+func (c *Client) Do(ctx context.Context, r Request) (Response, error) {
+	a, err := c.do(ctx, r)
+	return a.response, err
+}
+
+func (c *Client) do(ctx context.Context, r Request) (*attempt, error) {
+	path, _, _ := strings.Cut(r.Path, "?")
+	switch {
+	case !r.isWrite():
+		return c.run(ctx, call{Request: r, hedged: true})
+	case path == "/apply" || strings.HasPrefix(path, "/v1/kv/") && r.Method != http.MethodPost:
+		return c.writeKeys(ctx, call{Request: r})
+	}
+	// This read finds a live connection before anything is at stake. Any response will do.
+	if a, err := c.do(ctx, Request{Path: membersPath}); err != nil && !isRejection(err) {
+		return a, err
+	}
+	return c.run(ctx, call{Request: r, write: true})
+}
+
+// Open is Do for a GET whose response may be long. It fails over only until the response begins.
+func (c *Client) Open(ctx context.Context, path string) (io.ReadCloser, error) {
+	a, err := c.run(ctx, streamOf(path))
+	if err != nil {
+		return nil, err
+	}
+	return a.body, nil
+}
+
+func streamOf(path string) call {
+	return call{Request: Request{Path: path}, hedged: true, stream: true, unbounded: true}
+}

@@ -1,0 +1,97 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path"
+	"strings"
+	"time"
+)
+
+const (
+	defaultTTL     = 10 * time.Second
+	releaseTimeout = 5 * time.Second
+	// lingerTime is how long a call that has ended still waits for a write that cleans up after it.
+	lingerTime = 500 * time.Millisecond
+)
+
+// claim is a key with a TTL that this client owns, for a lease or a registration. The key is its own as long as
+// it has the index with which the client created it, in the same cluster.
+type claim struct {
+	client *Client
+	key    string
+	ttl    time.Duration
+
+	index   uint64 // 0 while the client does not own the key
+	cluster string
+}
+
+// validateClaim rejects now what a node would reject only after a wait.
+func validateClaim(key, value string, ttl time.Duration) error {
+	switch {
+	case ttl < 0 || ttl > maxTTL || ttl%time.Second != 0:
+		return invalid("invalid_ttl", "the TTL %v is not whole seconds from 1 s to 24 h", ttl)
+	case len(value) > maxValueBytes:
+		return invalid("value_too_large", "the value is larger than %d bytes", maxValueBytes)
+	}
+	return validateKey(key)
+}
+
+// renewalInterval is short, so that the owner soon notices that it has lost the key.
+func (c *claim) renewalInterval() time.Duration { return min(c.ttl/10, time.Second) }
+
+// create creates the key unless it exists. It outlasts ctx by a moment, so that a key whose creation races with
+// the cancellation can be deleted again. Each call is a new write: a retry of a failed one would fail forever.
+func (c *claim) create(ctx context.Context, value string, policy call) error {
+	if err := c.client.ended(ctx); err != nil {
+		return &Error{Node: c.client.endpoints.after("")[0], cause: err}
+	}
+	writing, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer cancel(nil)
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(lingerTime, func() { cancel(errTimeUp) }) })
+	defer stop()
+	policy.Idempotent, policy.binding = true, boundTo("")
+	a, err := c.client.txn(writing, policy, Set(c.key, value).If(0).WithTTL(c.ttl))
+	if e, failed := errors.AsType[*Error](err); failed {
+		e.ended = c.client.ended(ctx)
+		return e
+	}
+	c.index, c.cluster = resultOf(a).Index, a.servedBy
+	return nil
+}
+
+// renew restarts the key's TTL. It returns ErrLeaseLost itself if the key is no longer the client's.
+func (c *claim) renew(ctx context.Context) error {
+	_, err := c.client.run(ctx, call{hedged: true, binding: boundTo(c.cluster), Request: Request{
+		Method: http.MethodPost, Path: keyPath(c.key) + "?renew=true",
+		Header: http.Header{"If-Match": {fmt.Sprintf(`"%d"`, c.index)}},
+	}})
+	if e, ok := errors.AsType[*Error](err); ok && (e.Code == "unknown_key" || e.Code == "condition_failed") {
+		return ErrLeaseLost
+	}
+	return err
+}
+
+// release deletes the key unless another client has it. After an error, the key expires by itself.
+func (c *claim) release() error {
+	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
+	defer cancel()
+	policy := call{Request: Request{Idempotent: true}, binding: boundTo(c.cluster)}
+	_, err := c.client.txn(ctx, policy, Delete(c.key).If(c.index))
+	if errors.Is(err, ErrConditionFailed) {
+		return nil
+	}
+	return err
+}
+
+// keyPath escapes slashes only if a proxy that cleans paths would alter the key, because Apache rejects %2F.
+func keyPath(key string) string {
+	escaped := url.PathEscape(key)
+	if path.Clean("/"+key) == "/"+key {
+		escaped = strings.ReplaceAll(escaped, "%2F", "/")
+	}
+	return "/v1/kv/" + escaped
+}

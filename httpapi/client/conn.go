@@ -1,0 +1,167 @@
+package client
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/http"
+	"net/url"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// dialTimeout bounds the TCP handshake, and then the TLS handshake.
+	dialTimeout = 3 * time.Second
+	// idleTimeout is how long a connection stays open without a request.
+	idleTimeout = time.Minute
+	// maxIdleConns is the number of idle connections that the client keeps to one address.
+	maxIdleConns = 256
+)
+
+// conn is an HTTP connection, which serves one attempt at a time. An address may lead to a different node each
+// time that it is dialed, but a connection stays with its node.
+type conn struct {
+	*http.ClientConn
+	node string
+	// cluster is the cluster that last responded on the connection, or "" if that is unknown.
+	cluster string
+
+	accepted atomic.Bool  // the TCP handshake has succeeded
+	written  atomic.Int64 // counts bytes, to tell whether a request that failed was sent
+	expiry   *time.Timer  // runs while the connection is idle
+}
+
+// countingSocket counts the bytes that are written to a connection.
+type countingSocket struct {
+	net.Conn
+	written *atomic.Int64
+}
+
+func (s countingSocket) Write(p []byte) (int, error) {
+	n, err := s.Conn.Write(p)
+	s.written.Add(int64(n))
+	return n, err
+}
+
+// pool holds a client's idle connections. It replaces the pool of http.Transport, which cannot be told to avoid
+// a connection, and which silently sends some requests twice.
+type pool struct {
+	scheme   string
+	tls      *tls.Config
+	dial     dialFunc
+	lifetime context.Context
+	reached  atomic.Bool // a connection has been established
+
+	mu   sync.Mutex
+	idle map[string][]*conn // by address, with the most recently used connection last
+}
+
+// take returns an idle connection, or nil.
+func (p *pool) take(node string) *conn {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for len(p.idle[node]) > 0 {
+		last := len(p.idle[node]) - 1
+		c := p.idle[node][last]
+		p.idle[node][last] = nil
+		p.idle[node] = p.idle[node][:last]
+		if c.expiry.Stop() && c.Err() == nil {
+			return c
+		}
+	}
+	return nil
+}
+
+// put keeps a connection for later attempts, or closes it.
+func (p *pool) put(c *conn) {
+	p.mu.Lock()
+	keep := c.Available() > 0 && len(p.idle[c.node]) < maxIdleConns && p.lifetime.Err() == nil
+	if keep {
+		c.expiry = time.AfterFunc(idleTimeout, func() { c.Close() })
+		p.idle[c.node] = append(p.idle[c.node], c)
+	}
+	p.mu.Unlock()
+	if !keep {
+		c.Close()
+	}
+}
+
+// drop closes the idle connections to an address.
+func (p *pool) drop(node string) {
+	p.mu.Lock()
+	dropped := p.idle[node]
+	delete(p.idle, node)
+	p.mu.Unlock()
+	for _, c := range dropped {
+		c.expiry.Stop()
+		c.Close()
+	}
+}
+
+// dropAll closes all idle connections.
+func (p *pool) dropAll() {
+	p.mu.Lock()
+	var nodes []string
+	for node := range p.idle {
+		nodes = append(nodes, node)
+	}
+	p.mu.Unlock()
+	for _, node := range nodes {
+		p.drop(node)
+	}
+}
+
+// open returns a new connection, or an error and whether the node accepted the connection. If ctx ends first, the
+// connection still joins the pool: otherwise a caller whose deadline is shorter than a handshake would never succeed.
+func (p *pool) open(ctx context.Context, node string) (_ *conn, accepted bool, _ error) {
+	c := &conn{node: node}
+	result := make(chan error)
+	go func() {
+		err := p.establish(c)
+		select {
+		case result <- err:
+		case <-ctx.Done():
+			if err == nil {
+				p.put(c)
+			}
+		}
+	}()
+	select {
+	case err := <-result:
+		if err != nil {
+			return nil, c.accepted.Load(), err
+		}
+		return c, true, nil
+	case <-ctx.Done():
+		return nil, c.accepted.Load(), ctx.Err()
+	}
+}
+
+// establish makes the TCP and TLS handshakes.
+func (p *pool) establish(c *conn) (err error) {
+	transport := &http.Transport{
+		TLSClientConfig: p.tls, TLSHandshakeTimeout: dialTimeout, DisableCompression: true,
+		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+			defer cancel()
+			socket, err := p.dial(ctx, addr)
+			if err != nil {
+				return nil, err
+			}
+			c.accepted.Store(true)
+			return countingSocket{socket, &c.written}, nil
+		},
+	}
+	address := url.URL{Host: c.node} // a URL may lack its port, which net/http then takes from the scheme
+	c.ClientConn, err = transport.NewClientConn(p.lifetime, p.scheme, net.JoinHostPort(address.Hostname(), address.Port()))
+	if e, ok := errors.AsType[tls.RecordHeaderError](err); ok && string(e.RecordHeader[:]) == "HTTP/" {
+		return http.ErrSchemeMismatch
+	}
+	if err == nil {
+		p.reached.Store(true)
+	}
+	return err
+}

@@ -1,0 +1,69 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// errTimeUp ends the contexts with which the client limits its own requests. It does not match
+// context.DeadlineExceeded, which would blame the caller's context.
+var errTimeUp = errors.New("timed out")
+
+func withTimeLimit(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, limit, errTimeUp)
+}
+
+// ended returns why a call with this context must end, or nil if it may go on.
+func (c *Client) ended(ctx context.Context) error {
+	err := contextError(ctx)
+	switch {
+	case c.lifetime.Err() == nil:
+		return err
+	case err == nil:
+		return ErrClosed
+	}
+	return fmt.Errorf("%w: %w", err, ErrClosed)
+}
+
+// contextError returns ctx.Err, and adds the context's cause only if the client itself set that cause. Any other
+// cause may be the error of another request, as in an errgroup, and would then misreport this request's outcome.
+func contextError(ctx context.Context) error {
+	cause := context.Cause(ctx)
+	if _, rejected := cause.(*rejectedLeaseError); rejected {
+		cause = ErrLeaseExpired // it was the renewal that the nodes rejected, not this request
+	}
+	switch cause {
+	case errTimeUp:
+		return errTimeUp
+	case ErrLeaseLost, ErrLeaseExpired:
+		return fmt.Errorf("%w: %w", ctx.Err(), cause)
+	}
+	return ctx.Err()
+}
+
+// withLifetime returns a context that also ends when the client is closed.
+func (c *Client) withLifetime(ctx context.Context) (context.Context, context.CancelCauseFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	if c.lifetime.Err() != nil { // AfterFunc would race with the caller
+		cancel(ErrClosed)
+	}
+	stop := context.AfterFunc(c.lifetime, func() { cancel(ErrClosed) })
+	return ctx, func(cause error) {
+		stop()
+		cancel(cause)
+	}
+}
+
+// sleep returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+// age is time.Since, but also counts time during which the machine was suspended.
+func age(t time.Time) time.Duration { return max(time.Since(t), time.Since(t.Round(0))) }

@@ -1,0 +1,104 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	discoveryPeriod  = 10 * time.Second
+	discoveryTimeout = 3 * time.Second
+)
+
+// views holds what each address has reported in one discovery.
+type views map[string]membership
+
+func (c *Client) trackMembers(ctx context.Context) {
+	for pause := time.Duration(0); sleep(ctx, pause); {
+		c.discover(ctx)
+		pause = discoveryPeriod
+		if c.identity.current() == "" {
+			pause = time.Second
+		}
+	}
+}
+
+// discover updates the discovered endpoints. It asks every known node, since some may be removed or partitioned.
+// An address is added only once the client's cluster has responded there.
+func (c *Client) discover(ctx context.Context) {
+	known, reported := c.endpoints.all(), views{}
+	c.fetchMembers(ctx, known, reported)
+	cluster := c.followConfigured(reported)
+	if cluster == "" {
+		return
+	}
+	members := reported.membersOf(cluster, known)
+	if len(members) == 0 { // no node responded, so nothing is known to have changed
+		members = known
+	} else {
+		isOld := func(node string) bool { return reported[node].Cluster == cluster && reported[node].isOld }
+		c.identity.setHasOldNodes(slices.ContainsFunc(known, isOld))
+	}
+	c.fetchMembers(ctx, members, reported)
+	c.endpoints.setDiscovered(slices.DeleteFunc(members, func(node string) bool {
+		isDown := reported[node].Cluster == "" && slices.Contains(known, node)
+		return c.endpoints.isConfigured(node) || reported[node].Cluster != cluster && !isDown
+	}))
+}
+
+// followConfigured returns the client's cluster, which changes only if no configured endpoint reports it.
+func (c *Client) followConfigured(reported views) string {
+	cluster := c.identity.current()
+	isLoyal := func(node string) bool { return reported[node].Cluster == cluster }
+	if cluster != "" && slices.ContainsFunc(c.endpoints.configured, isLoyal) {
+		return cluster
+	}
+	for _, node := range c.endpoints.configured {
+		if other := reported[node].Cluster; other != "" && c.identity.current() == cluster {
+			c.identity.report(node, other)
+		}
+	}
+	return c.identity.current()
+}
+
+// membersOf returns the addresses that those of the nodes list that belong to a cluster.
+func (v views) membersOf(cluster string, nodes []string) (members []string) {
+	for _, node := range nodes {
+		for _, m := range v[node].Members {
+			if v[node].Cluster == cluster && m.HTTPAddr != "" && !slices.Contains(members, m.HTTPAddr) {
+				members = append(members, m.HTTPAddr)
+			}
+		}
+	}
+	return members
+}
+
+// fetchMembers adds the views of the nodes that have none yet.
+func (c *Client) fetchMembers(ctx context.Context, nodes []string, reported views) {
+	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
+	defer cancel()
+	fetched := make([]membership, len(nodes))
+	var requests sync.WaitGroup
+	for k, node := range nodes {
+		if view, asked := reported[node]; asked {
+			fetched[k] = view
+			continue
+		}
+		requests.Go(func() { fetched[k] = c.fetchView(ctx, node) })
+	}
+	requests.Wait()
+	for k, node := range nodes {
+		reported[node] = fetched[k]
+	}
+}
+
+func (c *Client) fetchView(ctx context.Context, node string) membership {
+	resp, err := c.sendOnce(ctx, node, Request{Path: membersPath}, c.endpoints.isConfigured(node))
+	if e, failed := errors.AsType[*Error](err); failed {
+		return membership{Cluster: e.cluster}
+	}
+	return parseMembership(resp)
+}

@@ -1,0 +1,188 @@
+package client
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+)
+
+// An address says nothing about who responds there: through a tunnel, localhost:8222 may be another cluster, in
+// which every lock is free. So each attempt names the cluster that it expects, and a node of another cluster
+// rejects it. That comes too late for a token, and old nodes ignore it, so a connection that matters is verified
+// first. All this prevents accidents; only TLS prevents impersonation.
+
+const (
+	// clusterHeader names the expected cluster in a request, and the node's cluster in a response.
+	clusterHeader = "Dbdb-Cluster"
+	// anyCluster only asks a node for its cluster.
+	anyCluster = "*"
+	// clusterIDLength is the part of a cluster's ID that this header and positions contain.
+	clusterIDLength = 8
+	// followDelay outlasts an election, so that the client does not leave a cluster that only lacks a leader.
+	followDelay = 2 * time.Second
+)
+
+// identity is the cluster that a client talks to. The configured endpoints define it: its ID changes with theirs in
+// a recovery or a restore.
+type identity struct {
+	configured int // the number of configured endpoints
+
+	mu      sync.Mutex
+	cluster string // or "" until a node has responded
+	// hasServed is set once the cluster has served a request. Until then, any configured endpoint may serve one:
+	// after a recovery, a former member still reports the old ID.
+	hasServed bool
+	// defectors are the configured endpoints that have reported another cluster since this one last served a
+	// request. The first of them did so at firstDefection.
+	defectors      map[string]bool
+	firstDefection time.Time
+	// hasOldNodes is set while the cluster is known to have nodes that identify themselves only to a token.
+	hasOldNodes bool
+}
+
+func (i *identity) current() string {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return i.cluster
+}
+
+// expected returns the cluster that must respond at an address, or "" if any may.
+func (i *identity) expected(isConfigured bool) string {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if isConfigured && !i.hasServed {
+		return ""
+	}
+	return i.cluster
+}
+
+// served records that a cluster has served an attempt that expected this or another one. They differ only at a
+// configured endpoint, for the first request or on an old node.
+func (i *identity) served(cluster, expected string) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	isLate := cluster == expected && cluster != i.cluster // the client has moved on during the attempt
+	if cluster != "" && !isLate {
+		i.cluster, i.hasServed, i.defectors = cluster, true, nil
+	}
+}
+
+// report records the cluster that a configured endpoint belongs to. The client follows it into another cluster
+// once all configured endpoints have left its own, or its own has served nothing for followDelay.
+func (i *identity) report(node, cluster string) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if cluster == i.cluster {
+		return
+	}
+	if i.defectors == nil {
+		i.defectors, i.firstDefection = map[string]bool{}, time.Now()
+	}
+	i.defectors[node] = true
+	if i.cluster == "" || len(i.defectors) == i.configured || time.Since(i.firstDefection) >= followDelay {
+		i.cluster, i.defectors = cluster, nil
+	}
+}
+
+func (i *identity) setHasOldNodes(has bool) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.hasOldNodes = has
+}
+
+func (i *identity) mayHaveOldNodes() bool {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return i.hasOldNodes
+}
+
+// clusterOf returns the cluster that sent a response, or "" if the response does not say.
+func clusterOf(r Response) string {
+	if cluster := r.Header.Get(clusterHeader); cluster != "" {
+		return cluster
+	}
+	return clusterOfPosition(r.Header.Get(positionHeader))
+}
+
+func clusterOfPosition(position string) string {
+	cluster, _, _ := strings.Cut(position, "-")
+	return cluster
+}
+
+// needsVerification reports whether the node on a connection must identify itself before an attempt is sent.
+func (a *attempt) needsVerification(conn *conn) bool {
+	if conn.cluster == "" {
+		return !a.isTrusted || a.isBound
+	}
+	return a.expected != "" && conn.cluster != a.expected
+}
+
+// verify returns an error unless the node on a connection may get the attempt. A trusted address need not
+// identify itself, since it may be a proxy that passes only some paths.
+func (c *Client) verify(conn *conn, a *attempt) *Error {
+	err := c.identify(conn, a)
+	switch {
+	case err != nil:
+		err.sent = false // only the client's own question was
+		return err
+	case conn.cluster == "" && !a.isTrusted:
+		return &Error{Node: a.node, Connected: true, cause: errUnidentified}
+	case conn.cluster != "" && a.expected != "" && conn.cluster != a.expected:
+		return otherCluster(a.node, conn.cluster)
+	}
+	return nil
+}
+
+// identify asks the node on a connection for its cluster, and sets conn.cluster to the answer.
+func (c *Client) identify(conn *conn, a *attempt) *Error {
+	conn.cluster = ""
+	if _, err := c.ask(conn, a, call{Request: Request{Path: "/healthz"}, isAnonymous: true}); err != nil {
+		return err
+	}
+	token, _ := c.token.get()
+	mayGetToken := token == "" || a.isTrusted || c.identity.mayHaveOldNodes()
+	if conn.cluster != "" || !mayGetToken || conn.Available() == 0 {
+		return nil
+	}
+	resp, err := c.ask(conn, a, call{Request: Request{Path: membersPath}})
+	if err != nil {
+		return err
+	}
+	if problem := responseError(resp); problem.Code == "not_member" { // it may yet join any cluster
+		return problem
+	}
+	conn.cluster = parseMembership(resp).Cluster
+	return nil
+}
+
+// ask sends a question on the connection of an attempt, before the attempt itself.
+func (c *Client) ask(conn *conn, a *attempt, question call) (Response, *Error) {
+	q := &attempt{call: &question, node: a.node, caller: a.caller, ctx: a.ctx, cancel: a.cancel}
+	err := c.exchange(conn, q)
+	return q.response, err
+}
+
+const membersPath = "/v1/members"
+
+// membership is what a response to GET /v1/members says. Cluster is empty if the response is not from a member.
+type membership struct {
+	Cluster string
+	Members []struct{ HTTPAddr string }
+
+	isOld bool // the node does not send clusterHeader
+}
+
+func parseMembership(r Response) (m membership) {
+	if r.Status == http.StatusOK {
+		_ = json.Unmarshal(r.Body, &m) // another program's response has no cluster
+	}
+	m.Cluster = m.Cluster[:min(len(m.Cluster), clusterIDLength)]
+	if cluster := r.Header.Get(clusterHeader); cluster != "" {
+		m.Cluster = cluster
+	} else {
+		m.isOld = true
+	}
+	return m
+}
