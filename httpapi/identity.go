@@ -39,5 +39,6 @@ func (s *Server) identify(w http.ResponseWriter, r *http.Request) error {
 // describesNode reports whether a request only reads the state of the node, which needs no cluster.
 func describesNode(r *http.Request) bool {
 	e := endpointOf(r)
-	return e.method == http.MethodGet && e.pattern != "/get" && e.pattern != listPath && e.pattern != keyPattern
+	isRead := e.method == http.MethodGet || e.method == http.MethodOptions
+	return isRead && e.pattern != "/get" && e.pattern != listPath && e.pattern != keyPattern
 }

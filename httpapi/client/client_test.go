@@ -1,13 +1,11 @@
 package client_test
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"log"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -186,34 +184,6 @@ func TestDiscoveryIgnoresOtherClustersAndUnreachableAddresses(t *testing.T) {
 		c := open(client.Config{}, tunnel)
 		time.Sleep(latency)
 		assert.Equal(t, []string{tunnel.addr, ours.addr}, c.Endpoints())
-	})
-}
-
-func TestDiscoveredAddressThatAnotherClusterTakesOverIsSkipped(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ours, foreign := newNode(t), newNode(t)
-		set(t, dial(foreign), "x", "foreign")
-		var takenOver atomic.Bool
-		redirect := func(ctx context.Context, addr string) (net.Conn, error) {
-			if addr == ours.addr && takenOver.Load() {
-				addr = foreign.addr
-			}
-			return ours.cluster.Dial(ctx, addr)
-		}
-		// The client gives up before its next discovery, which would drop the address.
-		c := open(client.Config{Dial: redirect, RetryTimeout: time.Second}, proxy(t, ours, pass))
-		time.Sleep(latency)
-		require.Contains(t, c.Endpoints(), ours.addr)
-
-		takenOver.Store(true)
-		ours.cluster.Nodes[0].Stop()
-		_, err := c.Get(t.Context(), "x")
-		assert.ErrorIs(t, err, client.ErrUnavailable)
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		for batch := range c.Watch(ctx, "") {
-			assert.Empty(t, batch.Events)
-		}
 	})
 }
 

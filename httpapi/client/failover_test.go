@@ -324,3 +324,62 @@ func TestWriteAfterAStalePositionFetchesANewOne(t *testing.T) {
 		assert.Equal(t, []string{"GET", "POST", "GET", "POST"}, strings.Fields(methods.String()))
 	})
 }
+
+func TestWriteThatWasNotAtStakeGetsANewPosition(t *testing.T) {
+	for name, outage := range map[string]func(t *testing.T, node endpoint) endpoint{
+		"unsent":  func(t *testing.T, _ endpoint) endpoint { return deadNode(t) },
+		"refused": func(t *testing.T, node endpoint) endpoint { return proxy(t, node, respond(503, "no_leader")) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				node := newNode(t)
+				board := newSwitchboard(node.cluster)
+				c := open(client.Config{FixedEndpoints: true, Dial: board.dial}, node)
+				old, err := c.Do(t.Context(), client.Request{Method: "PUT", Path: "/v1/kv/x"})
+				require.NoError(t, err)
+				set(t, dial(node), "other", "")
+				evicting := proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+					if r.Header.Get("Dbdb-Position") == old.Header.Get("Dbdb-Position") {
+						respond(504, "stale_position")(w, r, node)
+						return
+					}
+					node.ServeHTTP(w, r)
+				})
+				board.takeOver(node.addr, outage(t, node))
+				time.AfterFunc(5*time.Second, func() { board.takeOver(node.addr, evicting) })
+				set(t, c, "x", "2")
+			})
+		})
+	}
+}
+
+func TestWriteAtStakeKeepsItsPositionHoweverOld(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		other, positions := dial(node), map[string]bool{}
+		healed := time.Now().Add(10 * time.Second)
+		set(t, dial(proxy(t, node, onWrites(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			positions[r.Header.Get("Dbdb-Position")] = true
+			set(t, other, "other", "")
+			if time.Now().Before(healed) {
+				loseResponse(w, r, node)
+			}
+			node.ServeHTTP(w, r)
+		}))), "x", "1")
+		assert.Len(t, positions, 1)
+	})
+}
+
+func TestGatewaysErrorIsNotTakenForANodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		for contentType, code := range map[string]string{"application/json": "no_leader", "application/problem+json": "upstream_reset"} {
+			_, err := dial(proxy(t, node, onWrites(func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+				w.Header().Set("Content-Type", contentType)
+				w.WriteHeader(http.StatusServiceUnavailable)
+				fmt.Fprintf(w, `{"code":%q,"detail":"try again"}`, code)
+			}))).Set(t.Context(), "x", "1")
+			assert.ErrorIs(t, err, client.ErrOutcomeUnknown, contentType)
+		}
+	})
+}

@@ -162,3 +162,29 @@ func TestSlowGrantIsRenewedBeforeLockReturns(t *testing.T) {
 		assertAbout(t, ttl, lease.Remaining())
 	})
 }
+
+func TestLeaseThatARejectionEndsNamesIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lease := lock(t, dial(proxy(t, newNode(t), onRenewals(respond(403, "permission_denied")))), client.LockOptions{})
+		<-lease.Context().Done()
+		cause := context.Cause(lease.Context())
+		assert.ErrorIs(t, cause, client.ErrLeaseExpired)
+		assert.ErrorIs(t, cause, client.ErrRejected)
+		assert.EqualError(t, cause, "lease expired: its last renewal was rejected: injected")
+		assert.ErrorIs(t, lease.RenewalError(), client.ErrRejected)
+	})
+}
+
+func TestLeaseWithoutItsKeyHasNoTimeRemaining(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
+		released := lock(t, c, client.LockOptions{})
+		require.NoError(t, released.Release())
+		assert.Zero(t, released.Remaining())
+
+		lost := lock(t, c, client.LockOptions{})
+		set(t, c, "a/../job", "another holder")
+		<-lost.Context().Done()
+		assert.Zero(t, lost.Remaining())
+	})
+}

@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"math"
 	"net/http"
 	"strings"
 	"testing"
@@ -181,5 +182,23 @@ func TestWaiterWatchesIfTheClusterHasNoQueues(t *testing.T) {
 		defer releaseAfter(t, first, time.Minute/7)()
 		lock(t, c, client.LockOptions{})
 		assertAbout(t, time.Minute/7, time.Since(begin))
+	})
+}
+
+// The node has reported the turn, so closing the poll's connection tells it nothing.
+func TestWaiterThatGivesUpWhileItsTurnIsOnTheWayLeavesTheQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		near, far := dial(node), dial(proxy(t, node, delayResponse(100*time.Millisecond)))
+		defer releaseAfter(t, lock(t, near, client.LockOptions{}), 950*time.Millisecond)()
+		_, err := far.Lock(t.Context(), "a/../job", client.LockOptions{MaxWait: time.Second})
+		require.IsType(t, &client.LockedError{}, err)
+		lock(t, near, client.LockOptions{MaxWait: time.Millisecond})
+	})
+}
+
+func TestLongestMaxWaitDoesNotOverflow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lock(t, dial(newNode(t)), client.LockOptions{MaxWait: math.MaxInt64})
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"dbdb/httpapi/client"
 
@@ -89,5 +90,21 @@ func TestUpdateFailsIfItsFunctionIgnoresAFailedRead(t *testing.T) {
 			tx.Set("n", e.Value+"1")
 			return nil
 		}), client.ErrRejected)
+	})
+}
+
+func TestUpdateCanKeepATTL(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
+		_, err := c.Txn(t.Context(), client.Set("kept", "1").WithTTL(time.Hour), client.Set("removed", "1").WithTTL(time.Hour))
+		require.NoError(t, err)
+		require.NoError(t, c.Update(t.Context(), func(tx *client.Tx) error {
+			e, err := tx.Get("kept")
+			tx.SetWithTTL("kept", "2", e.TTL)
+			tx.Set("removed", "2")
+			return err
+		}))
+		assert.Equal(t, time.Hour, get(t, c, "kept").TTL)
+		assert.Zero(t, get(t, c, "removed").TTL)
 	})
 }

@@ -142,3 +142,34 @@ func TestWatchReportsAnOutageAndGoesOn(t *testing.T) {
 		assert.Equal(t, []string{"a"}, keys(b))
 	})
 }
+
+func TestSlowWatcherGetsAllThatHasArrivedInOneBatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
+		next := watch(t, c)
+		next()
+		var last uint64
+		for _, key := range []string{"c", "a", "c", "b"} {
+			last = set(t, c, key, "1")
+			time.Sleep(100 * time.Millisecond) // each write is a batch of its own
+		}
+		b := next()
+		assert.Equal(t, []string{"c", "a", "c", "b"}, keys(b))
+		assert.Equal(t, last, b.Index)
+	})
+}
+
+func TestWatchKeyMovesOnFromAnOldNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		old := proxy(t, node, respond(400, "invalid_query"))
+		for _, err := range dial(old, node).WatchKey(t.Context(), "x") {
+			assert.NoError(t, err)
+			break
+		}
+		for _, err := range dial(old).WatchKey(t.Context(), "x") {
+			assert.ErrorIs(t, err, client.ErrRejected, "if all nodes are old")
+			break
+		}
+	})
+}

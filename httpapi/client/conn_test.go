@@ -1,0 +1,115 @@
+package client_test
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dbdb/httpapi/client"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+const balancer = "balancer:80"
+
+// behindBalancer returns a client whose only address leads to a node, with many idle connections.
+func behindBalancer(t *testing.T, node endpoint) (*client.Client, *switchboard) {
+	board := newSwitchboard(node.cluster)
+	board.route(balancer, node)
+	c := open(client.Config{FixedEndpoints: true, Dial: board.dial}, endpoint{balancer, node.cluster})
+	var readers sync.WaitGroup
+	for range 100 {
+		readers.Go(func() {
+			_, err := c.List(t.Context(), "")
+			assert.NoError(t, err)
+		})
+	}
+	readers.Wait()
+	return c, board
+}
+
+func TestRetryLeavesAFailingNodeBehindABalancer(t *testing.T) {
+	for name, failure := range map[string]fault{"full": respond(429, "busy"), "removed": respond(503, "removed"), "frozen": freeze} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				node := newNode(t)
+				c, board := behindBalancer(t, proxy(t, node, onWrites(failure)))
+				board.route(balancer, node)
+				begin := time.Now()
+				set(t, c, "x", "1")
+				assert.Less(t, time.Since(begin), 1100*time.Millisecond, "the first retry must succeed")
+			})
+		})
+	}
+}
+
+func TestLeaseOutlivesAPoolOfSilentConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, board := behindBalancer(t, newNode(t))
+		lease := lock(t, c, client.LockOptions{TTL: 5 * time.Second})
+		board.silence()
+		time.Sleep(time.Minute)
+		assert.NoError(t, context.Cause(lease.Context()))
+	})
+}
+
+// Such a write cannot be retried, so it must not be the one that finds the connection dead.
+func TestMembershipChangeIsNotSentOnASilentConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, board := behindBalancer(t, newNode(t))
+		board.silence()
+		_, err := c.Do(t.Context(), client.Request{Method: http.MethodDelete, Path: "/v1/members/nobody"})
+		assert.ErrorIs(t, err, client.ErrRejected)
+	})
+}
+
+func TestCallsShareOneConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		board := newSwitchboard(node.cluster)
+		c := open(client.Config{FixedEndpoints: true, Dial: board.dial}, node)
+		set(t, c, "x", "1")
+		_, err := c.Get(t.Context(), "missing")
+		require.ErrorIs(t, err, client.ErrNotFound)
+		_, err = c.Txn(t.Context(), client.Set("x", "2").If(0))
+		require.ErrorIs(t, err, client.ErrConditionFailed)
+		require.NoError(t, lock(t, c, client.LockOptions{}).Release())
+		assert.Len(t, board.opened(), 1)
+	})
+}
+
+func TestDeadlineShorterThanADialDoesNotFailForever(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		c := open(client.Config{FixedEndpoints: true, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+			time.Sleep(150 * time.Millisecond)
+			return node.cluster.Dial(ctx, addr)
+		}}, node)
+		list := func() error {
+			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+			defer cancel()
+			_, err := c.List(ctx, "")
+			return err
+		}
+		require.ErrorIs(t, list(), context.DeadlineExceeded)
+		time.Sleep(100 * time.Millisecond)
+		assert.NoError(t, list())
+	})
+}
+
+func TestLeaseWorksThroughAProxyThatClosesEachConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			w.Header().Set("Connection", "close")
+			node.ServeHTTP(w, r)
+		}))
+		lease := lock(t, c, client.LockOptions{})
+		time.Sleep(time.Minute)
+		assert.NoError(t, context.Cause(lease.Context()))
+	})
+}

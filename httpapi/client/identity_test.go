@@ -1,0 +1,219 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/httpapi/client"
+	"dbdb/tests/testkit"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// withoutIdentity makes the node look like one of a release that ignores Dbdb-Cluster.
+func withoutIdentity(w http.ResponseWriter, r *http.Request, node http.Handler) {
+	r.Header.Del("Dbdb-Cluster")
+	node.ServeHTTP(w, r)
+}
+
+// onNewAndOldNodes runs a test in virtual time, with a function that starts single-node clusters.
+func onNewAndOldNodes(t *testing.T, test func(t *testing.T, start func() endpoint)) {
+	for name, release := range map[string]fault{"new nodes": pass, "old nodes": withoutIdentity} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				test(t, func() endpoint { return proxy(t, newNode(t), release) })
+			})
+		})
+	}
+}
+
+// replaceable returns a client of a node, and a function that replaces its cluster with another.
+func replaceable(node endpoint) (c *client.Client, replace func(endpoint)) {
+	board := newSwitchboard(node.cluster)
+	c = open(client.Config{FixedEndpoints: true, Dial: board.dial}, node)
+	return c, func(other endpoint) { board.takeOver(node.addr, other) }
+}
+
+func TestDiscoveredAddressThatAnotherClusterTakesOverGetsNothing(t *testing.T) {
+	onNewAndOldNodes(t, func(t *testing.T, start func() endpoint) {
+		ours := start()
+		advertised := ours.cluster.Nodes[0].Addr
+		board := newSwitchboard(ours.cluster)
+		board.route(advertised, ours)
+		// The client gives up before its next discovery, which would drop the address.
+		c := open(client.Config{Dial: board.dial, RetryTimeout: time.Second}, ours)
+		set(t, c, "x", "1")
+		time.Sleep(latency)
+		require.Contains(t, c.Endpoints(), advertised)
+
+		board.takeOver(advertised, proxy(t, start(), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			assert.Contains(t, []string{"/healthz", "/v1/members"}, r.URL.Path)
+			node.ServeHTTP(w, r)
+		}))
+		board.takeOver(ours.addr, deadNode(t))
+		_, err := c.Set(t.Context(), "x", "2")
+		assert.ErrorIs(t, err, client.ErrUnavailable)
+		_, err = c.Lock(t.Context(), "job", client.LockOptions{})
+		assert.ErrorIs(t, err, client.ErrUnavailable)
+		_, err = c.Send(t.Context(), advertised, client.Request{Path: "/v1/status"})
+		assert.ErrorIs(t, err, client.ErrUnavailable)
+		for _, err := range c.Watch(t.Context(), "") {
+			assert.ErrorIs(t, err, client.ErrUnavailable)
+			break
+		}
+	})
+}
+
+func TestTokenIsNotSentToAStranger(t *testing.T) {
+	strangers := map[string]fault{"another cluster": pass, "an old cluster": withoutIdentity, "another program": respond(404, "")}
+	for name, stranger := range strangers {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				ours := newNode(t)
+				var received testkit.Buffer
+				board := newSwitchboard(ours.cluster)
+				board.route(ours.addr, proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+					fmt.Fprintln(&received, r.URL.Path, r.Header.Get("Authorization"))
+					stranger(w, r, node)
+				}))
+				tunnel := proxy(t, ours, pass)
+				c := open(client.Config{Dial: board.dial, Token: "secret"}, tunnel)
+				time.Sleep(time.Second)
+				assert.Equal(t, "/healthz \n", received.String())
+				assert.Equal(t, []string{tunnel.addr}, c.Endpoints())
+			})
+		})
+	}
+}
+
+func TestClientWithATokenDiscoversOldNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		board := newSwitchboard(node.cluster)
+		board.route(node.addr, proxy(t, node, withoutIdentity))
+		configured := proxy(t, node, withoutIdentity)
+		c := open(client.Config{Dial: board.dial, Token: "secret"}, configured)
+		time.Sleep(time.Second)
+		board.takeOver(configured.addr, deadNode(t))
+		board.takeOver(node.addr, proxy(t, node, withoutIdentity))
+		set(t, c, "x", "1")
+	})
+}
+
+func TestClientFollowsItsEndpointIntoANewCluster(t *testing.T) {
+	onNewAndOldNodes(t, func(t *testing.T, start func() endpoint) {
+		c, replace := replaceable(start())
+		set(t, c, "x", "old")
+		restored := start()
+		replace(restored)
+		require.NoError(t, lock(t, c, client.LockOptions{}).Release())
+		set(t, c, "x", "new")
+		assert.Equal(t, "new", get(t, dial(restored), "x").Value)
+	})
+}
+
+func TestWriteWithTheOldClustersPositionProceedsInTheNewOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old, restored := newNode(t), newNode(t)
+		c, replace := replaceable(old)
+		set(t, c, "x", "old")
+		replace(restored)
+		set(t, c, "x", "new")
+		assert.Equal(t, "new", get(t, dial(restored), "x").Value)
+	})
+}
+
+func TestClientDoesNotFollowOneEndpointDuringAnElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, foreign := dbdbtest.NewVirtual(t, 3), newNode(t)
+		board := newSwitchboard(cluster)
+		c := open(client.Config{Dial: board.dial}, endpointsOf(cluster)...)
+		set(t, c, "x", "1")
+		leader := cluster.Leader()
+		leader.Stop()
+		board.takeOver(leader.Addr, foreign)
+		set(t, c, "x", "2")
+		time.Sleep(time.Minute) // several discoveries
+		set(t, c, "x", "3")
+		_, err := dial(foreign).Get(t.Context(), "x")
+		assert.ErrorIs(t, err, client.ErrNotFound)
+	})
+}
+
+// After a recovery, a former member may come back with the old cluster ID, and without a quorum.
+func TestClientFollowsTheOneEndpointThatWasRecovered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		former, recovered := dbdbtest.NewVirtual(t, 2), newNode(t)
+		board := newSwitchboard(former)
+		c := open(client.Config{Dial: board.dial}, endpointsOf(former)...)
+		set(t, c, "x", "1")
+		former.Nodes[1].Stop()
+		board.takeOver(former.Nodes[1].Addr, recovered)
+		time.Sleep(time.Minute)
+		set(t, c, "x", "2")
+		assert.Equal(t, "2", get(t, dial(recovered), "x").Value)
+	})
+}
+
+// twinLeases returns a lease whose cluster has just been replaced, and the lease that has the same key and token
+// in the new cluster.
+func twinLeases(t *testing.T, start func() endpoint, handle fault) (c *client.Client, old, twin *client.Lease) {
+	first, second := start(), start()
+	c, replace := replaceable(first)
+	old = lock(t, c, client.LockOptions{})
+	twin = lock(t, dial(second), client.LockOptions{})
+	require.Equal(t, old.Token(), twin.Token())
+	replace(proxy(t, second, handle))
+	return c, old, twin
+}
+
+func TestLeaseDoesNotRenewItsTwinInANewCluster(t *testing.T) {
+	onNewAndOldNodes(t, func(t *testing.T, start func() endpoint) {
+		_, old, _ := twinLeases(t, start, onRenewals(func(http.ResponseWriter, *http.Request, http.Handler) {
+			t.Error("a renewal has reached the new cluster")
+		}))
+		time.Sleep(2 * time.Second)
+		assert.Equal(t, client.ErrLeaseLost, context.Cause(old.Context()))
+	})
+}
+
+func TestLeaseDoesNotReleaseItsTwinInANewCluster(t *testing.T) {
+	onNewAndOldNodes(t, func(t *testing.T, start func() endpoint) {
+		c, old, twin := twinLeases(t, start, pass)
+		require.NoError(t, old.Release())
+		assert.Equal(t, twin.Token(), get(t, c, "a/../job").Index)
+	})
+}
+
+func TestLeasesCheckFailsOnItsTwinInANewCluster(t *testing.T) {
+	onNewAndOldNodes(t, func(t *testing.T, start func() endpoint) {
+		c, old, _ := twinLeases(t, start, pass)
+		_, err := c.Txn(t.Context(), old.Check(), client.Set("x", "1"))
+		assert.ErrorIs(t, err, client.ErrConditionFailed)
+	})
+}
+
+func TestUpdateDoesNotCommitTheReadsOfAReplacedCluster(t *testing.T) {
+	onNewAndOldNodes(t, func(t *testing.T, start func() endpoint) {
+		old, restored := start(), start()
+		require.Equal(t, set(t, dial(old), "x", "old"), set(t, dial(restored), "x", "restored"))
+		c, replace := replaceable(old)
+		var isReplaced atomic.Bool
+		require.NoError(t, c.Update(t.Context(), func(tx *client.Tx) error {
+			e, err := tx.Get("x")
+			if !isReplaced.Swap(true) {
+				replace(restored)
+			}
+			tx.Set("x", e.Value+"!")
+			return err
+		}))
+		assert.Equal(t, "restored!", get(t, dial(restored), "x").Value)
+	})
+}
