@@ -2,8 +2,6 @@ package httpapi
 
 import (
 	"net/http"
-	"net/url"
-	"slices"
 	"strings"
 
 	"dbdb/kvstore"
@@ -160,20 +158,4 @@ func denied(p *api.Permissions, needed string) error {
 	problem := api.PermissionDenied.Because("permission denied: this request needs %s, and the token has only %s", needed, scope)
 	problem.Scope = scope
 	return problem
-}
-
-// positionQuery is the scan with which clients obtain a position for keyed writes.
-const positionQuery = "limit=1&values=false"
-
-// scopePositionQuery confines that scan to a prefix that the token may read, so that a client need not know
-// its own scope to retry writes safely. It returns other requests unchanged.
-func scopePositionQuery(p *api.Permissions, r *http.Request) *http.Request {
-	if r.URL.RawQuery != positionQuery || r.URL.Path != listPath || p.CanRead("") {
-		return r
-	}
-	if prefixes := slices.Concat(p.Read, p.Write); len(prefixes) > 0 {
-		r = r.Clone(r.Context())
-		r.URL.RawQuery += "&prefix=" + url.QueryEscape(prefixes[0])
-	}
-	return r
 }

@@ -49,6 +49,48 @@ func TestScopedWriteIsKeyedAndNotReplayedToAnotherScope(t *testing.T) {
 	})
 }
 
+func TestPositionQueryInAnySpelling(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodeOf(t, dbdbtest.NewVirtual(t, 1, scopedTokens(t)), 0)
+		for _, key := range []string{"a/x", "b/x"} {
+			require.Equal(t, 204, send(n, "PUT", "/v1/kv/"+key, "1", header("Authorization", "Bearer root")).Code)
+		}
+		for _, query := range []string{
+			"limit=1&values=false",
+			"values=false&limit=1",
+			"%6Cimit=%31&values=fals%65&",
+			"values=false&limit=1&after=&watch=false&since=&consistency=linearizable&redirect=0",
+			"redirect=1&limit=1&values=false",
+		} {
+			w := send(n, "GET", "/v1/kv?"+query, "", header("Authorization", "Bearer other"))
+			assert.NotEmpty(t, w.Header().Get("Dbdb-Position"), query)
+			assert.Regexp(t, `^{"key":"b/x",`, w.Body.String(), query)
+		}
+	})
+}
+
+func TestScanOfAllKeysIsDeniedInsteadOfNarrowed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dbdbtest.NewVirtual(t, 1, scopedTokens(t))
+		for _, query := range []string{
+			"limit=1",
+			"values=false",
+			"limit=2&values=false",
+			"limit=1&limit=2&values=false",
+			"limit=1&values=false&prefix=",
+			"limit=1&values=false&after=a",
+			"limit=1&values=false&since=0-0",
+			"limit=1&values=false&watch=true",
+			"limit=1&values=false&consistency=stale",
+		} {
+			w := send(nodeOf(t, c, 0), "GET", "/v1/kv?"+query, "", header("Authorization", "Bearer other"))
+			assert.Equal(t, 403, w.Code, query)
+		}
+		_, _, err := c.Client().Page(t.Context(), client.PageOptions{Limit: 1, KeysOnly: true})
+		assert.ErrorIs(t, err, client.ErrRejected)
+	})
+}
+
 func TestScopedLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := dbdbtest.NewVirtual(t, 1, scopedTokens(t)).Client()
