@@ -3,6 +3,7 @@ package httpapi_test
 import (
 	"bufio"
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -66,11 +67,30 @@ func TestPythonExample(t *testing.T) {
 	assert.Equal(t, "{'config/mode': b'fast'}", next())
 }
 
-// Faults of writeProxy, beside the statuses that it sends without forwarding.
+// Faults of writeProxy, beside the statuses that it sends without forwarding. All but the first happen after
+// the node has applied the write.
 const (
 	forwardWrite = iota
-	dropResponse // after the node has applied the write
+	dropResponse
+	gatewayText
+	gatewayJSON
+	gatewayProblem
 )
+
+// gatewayErrors are the content types and bodies of the 503s that replace a node's response.
+var gatewayErrors = map[int]struct{ contentType, body string }{
+	gatewayText:    {"text/html", "<h1>Service Unavailable</h1>"},
+	gatewayJSON:    {"application/json", `{"code":"no_leader"}`},
+	gatewayProblem: {"application/problem+json", `{"status":503,"code":"upstream_reset"}`},
+}
+
+// refuse responds like a node that has done nothing.
+func refuse(w http.ResponseWriter, status int) {
+	code := map[int]string{503: "no_leader", 507: "quota_exceeded"}[status]
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(status)
+	fmt.Fprintf(w, `{"status":%d,"code":%q}`, status, code)
+}
 
 // writeProxy injects faults into the attempts of a write, but not into the request for a position.
 type writeProxy struct {
@@ -91,14 +111,20 @@ func (p *writeProxy) before(n *dbdbtest.Node) string {
 			assert.Equal(p.t, *p.identity.Load(), identity, "a retry changed the key or position")
 			assert.Equal(p.t, p.old, identity[1] == "", "position %q", identity[1])
 		}
-		if fault > dropResponse {
-			w.WriteHeader(fault)
+		if fault >= http.StatusBadRequest {
+			refuse(w, fault)
 			return
 		}
 		body, _ := io.ReadAll(r.Body)
 		response := send(apitest.Remote(n.Addr), r.Method, r.RequestURI, string(body), func(out *http.Request) { out.Header = r.Header })
 		if fault == dropResponse {
 			panic(http.ErrAbortHandler)
+		}
+		if e, found := gatewayErrors[fault]; found {
+			w.Header().Set("Content-Type", e.contentType)
+			w.WriteHeader(http.StatusServiceUnavailable)
+			_, _ = io.WriteString(w, e.body)
+			return
 		}
 		if !p.old {
 			w.Header().Set("Dbdb-Position", response.Header().Get("Dbdb-Position"))
@@ -136,6 +162,11 @@ except (dbdb.NotApplied, dbdb.OutcomeUnknown) as error:
 		{"invalid", "e", "30", false, []int{400}, "NotApplied", false, false},
 		{"old cluster, rejected", "f", "30", true, []int{429, forwardWrite}, "True", true, true},
 		{"old cluster, lost response", "g", "30", true, []int{dropResponse, forwardWrite}, "OutcomeUnknown", false, true},
+		{"full", "i", "30", false, []int{507}, "NotApplied", false, false},
+		{"gateway's 503", "j", "30", false, []int{gatewayProblem, 400, forwardWrite}, "True", true, true},
+		{"old cluster, gateway's text", "k", "30", true, []int{gatewayText, forwardWrite}, "OutcomeUnknown", false, true},
+		{"old cluster, gateway's JSON", "l", "30", true, []int{gatewayJSON, forwardWrite}, "OutcomeUnknown", false, true},
+		{"old cluster, gateway's problem", "m", "30", true, []int{gatewayProblem, forwardWrite}, "OutcomeUnknown", false, true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			p := &writeProxy{t: t, faults: tc.faults, old: tc.old}
@@ -149,6 +180,25 @@ except (dbdb.NotApplied, dbdb.OutcomeUnknown) as error:
 		})
 	}
 	assert.Equal(t, "NotApplied", r.start(t, script, "h", "0", dead)(), "no attempt was made")
+}
+
+// The first node hangs up. The recipe treats that like a frozen node's timeout, which would take 7 s.
+func TestPythonRemembersWhichNodeResponded(t *testing.T) {
+	const script = `
+import dbdb, sys
+nodes = sys.argv[1:]
+for key in "abc":
+    dbdb.write(nodes, [{"op": "set", "key": key, "value": "1"}])
+print(sorted(next(dbdb.watch(nodes, ""))))`
+	r, n := loadRecipe(t), dbdbtest.New(t, 1).Nodes[0]
+	var requests atomic.Int64
+	broken := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		requests.Add(1)
+		panic(http.ErrAbortHandler)
+	}))
+	t.Cleanup(broken.Close)
+	assert.Equal(t, "['a', 'b', 'c']", r.start(t, script, broken.URL, n.URL)())
+	assert.EqualValues(t, 1, requests.Load())
 }
 
 // cuttingProxy passes on two and a half lines of a watch, and then stays silent. With forceReset, they are
