@@ -54,6 +54,22 @@ func TestDeleteIsIdempotent(t *testing.T) {
 	})
 }
 
+func TestNullInAnOptionalFieldMeansAbsent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		n.put("gone", "1")
+		w := send(n, "POST", "/apply", `[
+			{"op":"set","key":"bytes","value":null,"base64":"AP8=","ttl":null},
+			{"op":"set","key":"text","value":"null","base64": null ,"ttl":30},
+			{"op":"del","key":"gone","value":null,"base64":null,"ttl":null},
+			{"op":"check","key":"absent","value":null,"base64":null,"ttl":null,"if":0}]`)
+		require.Equal(t, 200, w.Code, w.Body)
+		index := w.Header().Get("Dbdb-Index")
+		assert.Equal(t, `{"key":"bytes","base64":"AP8=","index":`+index+"}\n"+
+			`{"key":"text","value":"null","index":`+index+`,"ttl":30}`+"\n"+n.marker(index), n.get("/v1/kv"))
+	})
+}
+
 func TestInvalidWriteNeverReachesTheLog(t *testing.T) {
 	for _, tc := range []struct {
 		body   string
@@ -98,6 +114,16 @@ func TestInvalidWriteNeverReachesTheLog(t *testing.T) {
 		{`{"op":"set","key":"x","key":"y","value":"1"}`, 400, "duplicate_field"},
 		{`{"op":"set","key":"x","value":23}`, 400, "not_a_string"},
 		{`{"op":"set","key":"x","value":null}`, 400, "not_a_string"},
+		{`{"op":"set","key":"x","value":null,"base64":null}`, 400, "not_a_string"},
+		{`{"op":"set","key":"x","base64":null}`, 400, "missing_value"},
+		{`{"op":"set","key":null,"value":"1"}`, 400, "not_a_string"},
+		{`{"op":null,"key":"x","value":"1"}`, 400, "not_a_string"},
+		{`{"op":"set","key":"x","value":null,"value":"1"}`, 400, "duplicate_field"},
+		{`{"op":"set","key":"x","value":"1","ttl":30,"ttl":null}`, 400, "duplicate_field"},
+		{`{"op":"set","key":"x","value":"1","expires":null}`, 400, "unknown_field"},
+		{`{"op":"set","key":"x","value":"1","ttl":null5}`, 400, "invalid_json"},
+		{`{"op":"set","key":"x","value":"1","if":null}`, 400, "invalid_condition"},
+		{`[` + setX + `,null]`, 400, "invalid_json"},
 		{`{"op":"set","key":"x","value":{"a":1}}`, 400, "not_a_string"},
 		{`{"op":"set","key":["x"],"value":"1"}`, 400, "not_a_string"},
 		{`{"op":true,"key":"x","value":"1"}`, 400, "not_a_string"},

@@ -19,6 +19,7 @@ type field struct {
 	value   []byte // of a string: part of the body, unless it has escapes
 	number  uint64
 	present bool
+	null    bool // whether the member is null, which does not count as present
 }
 
 // These fields are numbers. All others are strings.
@@ -28,10 +29,11 @@ const (
 )
 
 // decodeFields reads a JSON object of strings. It accepts only names, each at most once, and
-// returns a member for each, in that order.
+// returns a member for each, in that order. Generated clients send null for what is not set, so
+// a null member is absent, and a null body has no members.
 //
-// encoding/json is too lenient for a database. It ignores the case of names, unknown names
-// and null, keeps the last of two equal names, and replaces invalid UTF-8 and half surrogate
+// encoding/json is too lenient for a database. It ignores the case of names and unknown
+// names, keeps the last of two equal names, and replaces invalid UTF-8 and half surrogate
 // pairs by U+FFFD, so that two different keys become one.
 func decodeFields(body []byte, names ...string) ([]field, error) {
 	d, err := newDecoder(body)
@@ -39,6 +41,9 @@ func decodeFields(body []byte, names ...string) ([]field, error) {
 		return nil, err
 	}
 	found := make([]field, len(names))
+	if d.null() {
+		return found, d.end()
+	}
 	if err := d.object(names, found); err != nil {
 		return nil, err
 	}
@@ -94,10 +99,13 @@ func (d *decoder) field(names []string, found []field) error {
 	if at < 0 {
 		return api.UnknownField.Because("unknown field %q: use %s", cluster.Shorten(string(name)), strings.Join(names, ", "))
 	}
-	if found[at].present {
+	if found[at].present || found[at].null {
 		return api.DuplicateField.Because("duplicate field %q", name)
 	}
-	d.space()
+	if d.null() {
+		found[at].null = true
+		return nil
+	}
 	switch string(name) {
 	case conditionField:
 		index, ok := parseIndex(d.word())
@@ -136,6 +144,13 @@ func (d *decoder) token(c byte) bool {
 	}
 	d.rest = d.rest[1:]
 	return true
+}
+
+// null skips white space, and reads null or returns false.
+func (d *decoder) null() (found bool) {
+	d.space()
+	d.rest, found = bytes.CutPrefix(d.rest, []byte("null"))
+	return found
 }
 
 // word reads what comes before the next separator, such as a number.

@@ -44,6 +44,8 @@ func FuzzRequest(f *testing.F) {
 	f.Add("POST", "/apply", "", "", set)
 	f.Add("POST", "/apply?redirect=1", "Content-Type", "application/json", []byte(`{"op":"del","key":"x"}`))
 	f.Add("POST", "/apply", "", "", []byte(`[{"op":"set","key":"k","base64":"/w==","if":0},{"op":"check","key":"x","if":17}]`))
+	f.Add("POST", "/apply", "", "", []byte(`{"op":"set","key":"k","value":"v","base64":null,"ttl":null}`))
+	f.Add("POST", "/apply", "", "", []byte(`{"op":"set","key":"k","value":null,"base64":"/w==","ttl":30}`))
 	f.Add("POST", "/apply", "If-Match", `W/"17"`, []byte(`{"op":"del","key":"x"}`))
 	f.Add("PUT", "/v1/kv/a%2Fb", "If-None-Match", "*", []byte("\xff"))
 	f.Add("DELETE", "/v1/kv/a//../b", "", "", []byte{})
@@ -138,8 +140,10 @@ func requireCommand(t *testing.T, f *fake, body []byte) {
 	var operations []kvstore.Operation
 	for _, m := range list {
 		text := func(name string) []byte { s, _ := m[name].(string); return []byte(s) }
-		index, conditional := m["if"].(float64)
-		o := kvstore.Operation{Key: text("key"), Value: text("value"), Conditional: conditional, If: raft.Index(index)}
+		_, conditional := m["if"] // even null must not make a write unconditional
+		index, _ := m["if"].(float64)
+		ttl, _ := m["ttl"].(float64)
+		o := kvstore.Operation{Key: text("key"), Value: text("value"), Conditional: conditional, If: raft.Index(index), TTL: int(ttl)}
 		o.Op = map[string]kvstore.Op{"set": kvstore.Set, "del": kvstore.Del, "check": kvstore.Check}[string(text("op"))]
 		if encoded, ok := m["base64"].(string); ok {
 			var err error

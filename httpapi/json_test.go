@@ -31,7 +31,7 @@ func FuzzFieldsAreDecodedLikeEncodingJSON(f *testing.F) {
 	for _, s := range []string{
 		`{}`, `{"op":"set","key":"x","value":"23"}`, ` { "key" : "\u00e9\ud83d\ude00\n" } `, `{"key":"\ud800"}`, `{"key":1}`,
 		`{"key":"x","key":"y"}`, `{"KEY":"x"}`, `{"key":"x"} x`, `null`, `[]`, "{\"key\":\"\xff\"}", `{"value":"\/\b\f\r\t\"\\"}`,
-		`{"\u006bey":"x"}`, `{"key":"\uD83D\u0041"}`, `{"key":"\ufffd"}`,
+		`{"\u006bey":"x"}`, `{"key":"\uD83D\u0041"}`, `{"key":"\ufffd"}`, `{"key":null,"op":"null"}`, `{"key":nullx}`,
 	} {
 		f.Add([]byte(s))
 	}
@@ -44,16 +44,19 @@ func FuzzFieldsAreDecodedLikeEncodingJSON(f *testing.F) {
 			return
 		}
 		require.NoError(t, json.Unmarshal(body, &want), "accepted invalid JSON")
-		present := 0
+		known := 0
 		for i, name := range names {
 			value, ok := want[name]
-			require.Equal(t, ok, got[i].present)
+			require.Equal(t, value != nil, got[i].present)
+			require.Equal(t, ok && value == nil, got[i].null)
 			if ok {
-				present++
+				known++
+			}
+			if value != nil {
 				require.Equal(t, value, string(got[i].value))
 			}
 		}
-		require.Len(t, want, present, "accepted an unknown field")
+		require.Len(t, want, known, "accepted an unknown field")
 	})
 }
 

@@ -84,6 +84,16 @@ func (d *decoder) operation() (o kvstore.Operation, err error) {
 		return o, err
 	}
 	op, key, value, encoded, condition, ttl := m[0], m[1], m[2], m[3], m[4], m[5]
+	// Null means absent only in a field that is optional, and harmless to omit. A null precondition may be the
+	// index of a key that the client did not find. Without it, the write would overwrite another client's.
+	switch {
+	case op.null:
+		return o, api.NotAString.Because("op must be a JSON string")
+	case key.null:
+		return o, api.NotAString.Because("key must be a JSON string")
+	case condition.null:
+		return o, api.InvalidCondition.Because(`"if" is null: omit it to write unconditionally, or use 0 if the key must not exist`)
+	}
 	if encoded.present {
 		if value.present {
 			return o, api.UnexpectedValue.Because(`use "value" or "base64", not both`)
@@ -97,6 +107,9 @@ func (d *decoder) operation() (o kvstore.Operation, err error) {
 	switch string(op.value) {
 	case "set":
 		o.Op = kvstore.Set
+		if value.null && !value.present {
+			return o, api.NotAString.Because("value must be a JSON string")
+		}
 		if !value.present {
 			return o, api.MissingValue.Because(`set needs a "value" (it may be "")`)
 		}
