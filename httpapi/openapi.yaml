@@ -70,7 +70,7 @@ paths:
             Dbdb-Leader: {$ref: "#/components/headers/Leader"}
             Dbdb-Idempotency: {$ref: "#/components/headers/Idempotency"}
             Dbdb-Position: {$ref: "#/components/headers/Position"}
-        "307": {$ref: "#/components/responses/Redirect"}
+        "307": {$ref: "#/components/responses/RedirectToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -114,7 +114,7 @@ paths:
             application/json:
               schema: {$ref: "#/components/schemas/Data"}
         "304": {$ref: "#/components/responses/NotModified"}
-        "307": {$ref: "#/components/responses/Redirect"}
+        "307": {$ref: "#/components/responses/RedirectToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -156,7 +156,7 @@ paths:
             application/octet-stream:
               schema: {type: string, format: binary}
         "304": {$ref: "#/components/responses/NotModified"}
-        "307": {$ref: "#/components/responses/Redirect"}
+        "307": {$ref: "#/components/responses/RedirectToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -196,7 +196,7 @@ paths:
             Dbdb-Leader: {$ref: "#/components/headers/Leader"}
             Dbdb-Idempotency: {$ref: "#/components/headers/Idempotency"}
             Dbdb-Position: {$ref: "#/components/headers/Position"}
-        "307": {$ref: "#/components/responses/Redirect"}
+        "307": {$ref: "#/components/responses/RedirectToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -226,7 +226,7 @@ paths:
           description: Renewed.
           headers:
             ETag: {$ref: "#/components/headers/ETag"}
-        "307": {$ref: "#/components/responses/Redirect"}
+        "307": {$ref: "#/components/responses/RedirectToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -256,7 +256,7 @@ paths:
             Dbdb-Leader: {$ref: "#/components/headers/Leader"}
             Dbdb-Idempotency: {$ref: "#/components/headers/Idempotency"}
             Dbdb-Position: {$ref: "#/components/headers/Position"}
-        "307": {$ref: "#/components/responses/Redirect"}
+        "307": {$ref: "#/components/responses/RedirectToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -284,9 +284,10 @@ paths:
         - name: prefix
           in: query
           description: >
-            The default matches all keys. A scoped token must be allowed to read the whole prefix, except that
-            the exact query `limit=1&values=false` scans one of its prefixes, to obtain a `Dbdb-Position`.
-          schema: {type: string, default: ""}
+            An empty or absent prefix matches all keys. A scoped token must be allowed to read the whole prefix.
+            As an exception, `limit=1` with `values=false` scans one of the token's prefixes, to obtain a
+            `Dbdb-Position`, if `prefix` and `key` are absent and the other parameters have their defaults.
+          schema: {type: string} # With a default, some generated clients could never omit it.
         - name: key
           in: query
           description: Matches exactly this key, instead of a prefix.
@@ -323,7 +324,8 @@ paths:
           content:
             application/x-ndjson:
               schema: {$ref: "#/components/schemas/Line"}
-        "307": {$ref: "#/components/responses/Redirect"}
+              x-ogen-raw-response: true # Otherwise ogen's client waits for the end of a watch.
+        "307": {$ref: "#/components/responses/RedirectToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -442,7 +444,7 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Members"}
-        "307": {$ref: "#/components/responses/Redirect"}
+        "307": {$ref: "#/components/responses/RedirectToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -470,16 +472,17 @@ paths:
           application/json:
             schema:
               type: object
+              nullable: true
               additionalProperties: false
               properties:
-                to: {type: string, minLength: 1, description: The target's name or ID.}
+                to: {type: string, minLength: 1, nullable: true, description: The target's name or ID.}
       responses:
         "200":
           description: The target is the leader.
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Transfer"}
-        "307": {$ref: "#/components/responses/Redirect"}
+        "307": {$ref: "#/components/responses/RedirectToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -765,7 +768,7 @@ components:
     NotModified:
       description: The key matches `If-None-Match`.
       headers: *readHeaders
-    Redirect:
+    RedirectToLeader:
       description: The request has `redirect=1`, and this node is not the leader.
       headers:
         Location:
@@ -856,7 +859,9 @@ components:
       pattern: "^[0-9a-f]+-[0-9]+$"
       example: 3f2a0000-18
     Precondition:
-      description: The index that the key must have, or 0 if it must not exist.
+      description: >
+        The index that the key must have, or 0 if it must not exist. Omit it to write unconditionally. Null is
+        rejected, because it could mean both "no key" and "no precondition".
       type: integer
       format: int64
       minimum: 0
@@ -879,20 +884,26 @@ components:
           del: "#/components/schemas/Delete"
           check: "#/components/schemas/Check"
     Set:
-      description: Stores a value of up to 1 MiB. Without `ttl`, the key becomes permanent.
+      description: >
+        Stores a value of up to 1 MiB, from either `value` or `base64`. Without `ttl`, the key becomes permanent.
+        In these three fields, null means absent.
       type: object
       additionalProperties: false
       required: [op, key]
-      oneOf:
-        - required: [value]
-        - required: [base64]
+      not: # Generators take a plain oneOf for a choice of types. Negated twice, it only concerns validators.
+        not:
+          oneOf:
+            - {required: [value], properties: {value: {type: string}}}
+            - {required: [base64], properties: {base64: {type: string}}}
       properties:
         op: {type: string, enum: [set]}
         key: {$ref: "#/components/schemas/Key"}
-        value: {type: string}
-        base64: {type: string, format: byte, description: Replaces `value` for a value that is not UTF-8.}
+        value: {type: string, nullable: true}
+        base64: {type: string, format: byte, nullable: true, description: Replaces `value` for a value that is not UTF-8.}
         if: {$ref: "#/components/schemas/Precondition"}
-        ttl: {$ref: "#/components/schemas/TTL"}
+        ttl:
+          nullable: true
+          allOf: [{$ref: "#/components/schemas/TTL"}]
     Delete:
       description: Deletes a key, if it exists.
       type: object
@@ -901,7 +912,7 @@ components:
       properties:
         op: {type: string, enum: [del]}
         key: {$ref: "#/components/schemas/Key"}
-        value: &noValue {type: string, maxLength: 0, description: Tolerated if empty.}
+        value: &noValue {type: string, maxLength: 0, nullable: true, description: Tolerated if empty.}
         base64: *noValue
         if: {$ref: "#/components/schemas/Precondition"}
     Check:

@@ -152,6 +152,17 @@ func TestKeys(t *testing.T) {
 	})
 }
 
+func TestNullFields(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const transaction = `[{"op":"set","key":"a","value":"1","base64":null,"ttl":null},{"op":"set","key":"b","value":null,"base64":"/w=="},
+		{"op":"del","key":"c","value":null,"base64":null},{"op":"check","key":"d","value":null,"base64":null,"if":0}]`
+		newValidator(t).run(startNode(t), call{request: "POST /apply", body: transaction, status: 200},
+			call{request: "POST /v1/leader/transfer?to=node1", body: `{"to":null}`, status: 200},
+			call{request: "POST /v1/leader/transfer", body: `{"to":null}`, status: 409, code: "no_other_voter"},
+			call{request: "POST /v1/leader/transfer", body: `null`, status: 409, code: "no_other_voter"})
+	})
+}
+
 func TestKeyedWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v, url := newValidator(t), startNode(t)
@@ -191,6 +202,8 @@ func TestRejectedRequests(t *testing.T) {
 			`{"op":"del","key":1}`:   "not_a_string",
 			`{"op":"set","key":"x"}`: "missing_value",
 
+			`{"op":"set","key":"x","value":null,"base64":null}`:  "not_a_string",
+			`{"op":"set","key":"x","value":"1","if":null}`:       "invalid_condition",
 			`{"op":"check","key":"x"}`:                           "invalid_condition",
 			`{"op":"del","key":"x","new":1}`:                     "unknown_field",
 			`{"op":"del","key":"x","value":"1"}`:                 "unexpected_value",
