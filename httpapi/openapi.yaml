@@ -34,6 +34,8 @@ tags:
 
 paths:
   /apply:
+    parameters:
+      - $ref: "#/components/parameters/ExpectedCluster"
     post:
       operationId: apply
       tags: [keys]
@@ -70,6 +72,7 @@ paths:
             Dbdb-Leader: {$ref: "#/components/headers/Leader"}
             Dbdb-Idempotency: {$ref: "#/components/headers/Idempotency"}
             Dbdb-Position: {$ref: "#/components/headers/Position"}
+            Dbdb-Cluster: {$ref: "#/components/headers/Cluster"}
         "307": {$ref: "#/components/responses/RedirectToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
@@ -86,6 +89,8 @@ paths:
         "507": {$ref: "#/components/responses/QuotaExceeded"}
 
   /get:
+    parameters:
+      - $ref: "#/components/parameters/ExpectedCluster"
     get:
       operationId: get
       tags: [keys]
@@ -110,6 +115,7 @@ paths:
             Dbdb-Age: {$ref: "#/components/headers/Age"}
             Dbdb-Term: {$ref: "#/components/headers/Term"}
             Dbdb-Leader: {$ref: "#/components/headers/Leader"}
+            Dbdb-Cluster: {$ref: "#/components/headers/Cluster"}
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Data"}
@@ -124,6 +130,7 @@ paths:
           content: &problem
             application/problem+json:
               schema: {$ref: "#/components/schemas/Problem"}
+        "409": {$ref: "#/components/responses/Conflict"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/Busy"}
         "500": {$ref: "#/components/responses/Internal"}
@@ -139,6 +146,7 @@ paths:
           server never normalizes it.
         schema: {$ref: "#/components/schemas/Key"}
       - $ref: "#/components/parameters/Redirect"
+      - $ref: "#/components/parameters/ExpectedCluster"
     get:
       operationId: getValue
       tags: [keys]
@@ -164,6 +172,7 @@ paths:
           description: "`unknown_key`: the key does not exist."
           headers: *readHeaders
           content: *problem
+        "409": {$ref: "#/components/responses/Conflict"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/Busy"}
         "500": {$ref: "#/components/responses/Internal"}
@@ -196,6 +205,7 @@ paths:
             Dbdb-Leader: {$ref: "#/components/headers/Leader"}
             Dbdb-Idempotency: {$ref: "#/components/headers/Idempotency"}
             Dbdb-Position: {$ref: "#/components/headers/Position"}
+            Dbdb-Cluster: {$ref: "#/components/headers/Cluster"}
         "307": {$ref: "#/components/responses/RedirectToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
@@ -226,6 +236,7 @@ paths:
           description: Renewed.
           headers:
             ETag: {$ref: "#/components/headers/ETag"}
+            Dbdb-Cluster: {$ref: "#/components/headers/Cluster"}
         "307": {$ref: "#/components/responses/RedirectToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
@@ -256,6 +267,7 @@ paths:
             Dbdb-Leader: {$ref: "#/components/headers/Leader"}
             Dbdb-Idempotency: {$ref: "#/components/headers/Idempotency"}
             Dbdb-Position: {$ref: "#/components/headers/Position"}
+            Dbdb-Cluster: {$ref: "#/components/headers/Cluster"}
         "307": {$ref: "#/components/responses/RedirectToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
@@ -269,6 +281,8 @@ paths:
         "504": {$ref: "#/components/responses/OutcomeUnknown"}
 
   /v1/kv:
+    parameters:
+      - $ref: "#/components/parameters/ExpectedCluster"
     get:
       operationId: scan
       tags: [keys]
@@ -321,6 +335,7 @@ paths:
             X-Accel-Buffering:
               description: Sent with watches, so that nginx does not buffer them.
               schema: {type: string, enum: ["no"]}
+            Dbdb-Cluster: {$ref: "#/components/headers/Cluster"}
           content:
             application/x-ndjson:
               schema: {$ref: "#/components/schemas/Line"}
@@ -329,12 +344,24 @@ paths:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/Busy"}
         "500": {$ref: "#/components/responses/Internal"}
         "503": {$ref: "#/components/responses/Unavailable"}
 
   /v1/queue:
+    parameters:
+      - name: key
+        in: query
+        required: true
+        schema: {$ref: "#/components/schemas/Key"}
+      - name: waiter
+        in: query
+        required: true
+        description: A new random ID for each acquisition, without spaces.
+        schema: {type: string, minLength: 1, maxLength: 64}
+      - $ref: "#/components/parameters/ExpectedCluster"
     post:
       operationId: pollQueue
       tags: [keys]
@@ -343,15 +370,6 @@ paths:
         Poll until `turn` is true, and then create the key with `"if":0`. Poll again, or write, within 2 s.
         The queue is advisory, and a leader change empties it. It needs cluster version 9.
       parameters:
-        - name: key
-          in: query
-          required: true
-          schema: {$ref: "#/components/schemas/Key"}
-        - name: waiter
-          in: query
-          required: true
-          description: A new random ID for each acquisition, without spaces.
-          schema: {type: string, minLength: 1, maxLength: 64}
         - name: wait
           in: query
           description: Waits up to 3 s for the turn. Closing the connection lets the next waiter pass.
@@ -361,6 +379,7 @@ paths:
           description: The waiter is in the queue.
           headers:
             Dbdb-Position: {$ref: "#/components/headers/Position"}
+            Dbdb-Cluster: {$ref: "#/components/headers/Cluster"}
           content:
             application/json:
               schema:
@@ -376,8 +395,28 @@ paths:
         "429": {$ref: "#/components/responses/Busy"}
         "500": {$ref: "#/components/responses/Internal"}
         "503": {$ref: "#/components/responses/Unavailable"}
+    delete:
+      operationId: leaveQueue
+      tags: [keys]
+      summary: Stop waiting for a lock
+      description: The next waiter passes this one at once. It is safe to retry, and needs cluster version 9.
+      responses:
+        "204":
+          description: The waiter no longer holds up the queue, even if it never was in it.
+          headers: &clusterHeader
+            Dbdb-Cluster: {$ref: "#/components/headers/Cluster"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "429": {$ref: "#/components/responses/Busy"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
 
   /v1/status:
+    parameters:
+      - $ref: "#/components/parameters/ExpectedCluster"
     get:
       operationId: getStatus
       tags: [cluster]
@@ -385,16 +424,20 @@ paths:
       responses:
         "200":
           description: The node's local state. It needs no quorum.
+          headers: *clusterHeader
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Status"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
         "429": {$ref: "#/components/responses/Busy"}
         "500": {$ref: "#/components/responses/Internal"}
         "503": {$ref: "#/components/responses/Unavailable"}
 
   /v1/cluster:
+    parameters:
+      - $ref: "#/components/parameters/ExpectedCluster"
     get:
       operationId: getCluster
       tags: [cluster]
@@ -402,15 +445,19 @@ paths:
       responses:
         "200":
           description: All members, with ten minutes of history. It never waits for other nodes.
+          headers: *clusterHeader
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Cluster"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
         "500": {$ref: "#/components/responses/Internal"}
 
   /v1/members:
+    parameters:
+      - $ref: "#/components/parameters/ExpectedCluster"
     get:
       operationId: listMembers
       tags: [cluster]
@@ -418,15 +465,19 @@ paths:
       responses:
         "200":
           description: The members that this node knows. A new node knows none.
+          headers: *clusterHeader
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Members"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
         "500": {$ref: "#/components/responses/Internal"}
         "503": {$ref: "#/components/responses/Unavailable"}
 
   /v1/members/{name}:
+    parameters:
+      - $ref: "#/components/parameters/ExpectedCluster"
     delete:
       operationId: removeMember
       tags: [cluster]
@@ -441,6 +492,7 @@ paths:
       responses:
         "200":
           description: The remaining members, once the removal is committed.
+          headers: *clusterHeader
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Members"}
@@ -456,6 +508,8 @@ paths:
         "504": {$ref: "#/components/responses/OutcomeUnknown"}
 
   /v1/leader/transfer:
+    parameters:
+      - $ref: "#/components/parameters/ExpectedCluster"
     post:
       operationId: transferLeadership
       tags: [cluster]
@@ -475,10 +529,11 @@ paths:
               nullable: true
               additionalProperties: false
               properties:
-                to: {type: string, minLength: 1, nullable: true, description: The target's name or ID.}
+                to: {type: string, minLength: 1, nullable: true, x-omitempty: true, description: The target's name or ID.}
       responses:
         "200":
           description: The target is the leader.
+          headers: *clusterHeader
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Transfer"}
@@ -497,6 +552,8 @@ paths:
         "504": {$ref: "#/components/responses/OutcomeUnknown"}
 
   /v1/upgrade/finalize:
+    parameters:
+      - $ref: "#/components/parameters/ExpectedCluster"
     post:
       operationId: finalizeUpgrade
       tags: [cluster]
@@ -507,6 +564,7 @@ paths:
       responses:
         "200":
           description: The cluster is at this version.
+          headers: *clusterHeader
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Finalized"}
@@ -520,6 +578,8 @@ paths:
         "504": {$ref: "#/components/responses/OutcomeUnknown"}
 
   /join:
+    parameters:
+      - $ref: "#/components/parameters/ExpectedCluster"
     get:
       operationId: getInvitation
       tags: [cluster]
@@ -527,11 +587,13 @@ paths:
       responses:
         "200":
           description: Where to send a join request.
+          headers: *clusterHeader
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Invitation"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
         "500": {$ref: "#/components/responses/Internal"}
         "503": {$ref: "#/components/responses/Unavailable"}
     post:
@@ -545,8 +607,11 @@ paths:
         "403": {$ref: "#/components/responses/Forbidden"}
         "409": {$ref: "#/components/responses/Conflict"}
         "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
 
   /healthz:
+    parameters:
+      - $ref: "#/components/parameters/ExpectedCluster"
     get:
       operationId: checkLiveness
       tags: [node]
@@ -557,21 +622,26 @@ paths:
       responses: &checkResponses
         "200":
           description: "`ok`, or with `verbose` one line per check, such as `[+]leader ok`."
+          headers: *clusterHeader
           content:
             text/plain:
               schema: {type: string}
         "400": {$ref: "#/components/responses/BadRequest"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
         "500": {$ref: "#/components/responses/Internal"}
         "503":
           description: "One line per check, such as `[-]leader failed: no leader is known`."
           headers:
             Retry-After: {$ref: "#/components/headers/RetryAfter"}
+            Dbdb-Cluster: {$ref: "#/components/headers/Cluster"}
           content:
             text/plain:
               schema: {type: string}
 
   /readyz:
+    parameters:
+      - $ref: "#/components/parameters/ExpectedCluster"
     get:
       operationId: checkReadiness
       tags: [node]
@@ -583,6 +653,8 @@ paths:
       responses: *checkResponses
 
   /metrics:
+    parameters:
+      - $ref: "#/components/parameters/ExpectedCluster"
     get:
       operationId: getMetrics
       tags: [node]
@@ -590,14 +662,18 @@ paths:
       responses:
         "200":
           description: The Prometheus text format, version 0.0.4.
+          headers: *clusterHeader
           content:
             text/plain:
               schema: {type: string}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
         "500": {$ref: "#/components/responses/Internal"}
 
   /openapi.yaml:
+    parameters:
+      - $ref: "#/components/parameters/ExpectedCluster"
     get:
       operationId: getOpenAPI
       tags: [node]
@@ -605,13 +681,17 @@ paths:
       responses:
         "200":
           description: The OpenAPI description of this node's release.
+          headers: *clusterHeader
           content:
             application/yaml: {}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
         "500": {$ref: "#/components/responses/Internal"}
 
   /:
+    parameters:
+      - $ref: "#/components/parameters/ExpectedCluster"
     get:
       operationId: getWebUI
       tags: [node]
@@ -620,11 +700,13 @@ paths:
       responses:
         "200":
           description: The web UI.
+          headers: *clusterHeader
           content:
             text/html: {}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
         "500": {$ref: "#/components/responses/Internal"}
     options:
       operationId: checkReadinessWithOptions
@@ -637,6 +719,8 @@ paths:
       responses: *checkResponses
 
   /page/{file}:
+    parameters:
+      - $ref: "#/components/parameters/ExpectedCluster"
     get:
       operationId: getWebUIFile
       tags: [node]
@@ -650,11 +734,13 @@ paths:
       responses:
         "200":
           description: A script, style sheet or HTML page.
+          headers: *clusterHeader
           content:
             "*/*": {}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
         "500": {$ref: "#/components/responses/Internal"}
 
 components:
@@ -671,6 +757,15 @@ components:
       description: The token as the password, with any user name.
 
   parameters:
+    ExpectedCluster:
+      name: Dbdb-Cluster
+      in: header
+      description: >
+        The cluster that must serve the request, from the `Dbdb-Cluster` of an earlier response, or `*` to only
+        ask for the node's cluster. A node of another cluster does nothing, and responds with 409 `other_cluster`
+        before it checks the token. A node without a cluster responds to writes and to reads of keys with 503
+        `not_member`. Older releases ignore this header.
+      schema: {type: string, example: 3f2a0000}
     Consistency:
       name: consistency
       in: query
@@ -721,6 +816,11 @@ components:
       schema: {$ref: "#/components/schemas/Position"}
 
   headers:
+    Cluster:
+      description: >
+        The first 8 characters of the node's cluster ID, if the request has `Dbdb-Cluster`. Absent if the node
+        belongs to no cluster, and in older releases.
+      schema: {type: string, example: 3f2a0000}
     ETag:
       description: The key's index, in quotes. Absent if the key does not exist.
       schema: {type: string, pattern: '^"[1-9][0-9]*"$'}
@@ -775,8 +875,10 @@ components:
           description: The same request at the leader, without `redirect`.
           required: true
           schema: {type: string, format: uri}
+        Dbdb-Cluster: {$ref: "#/components/headers/Cluster"}
     BadRequest:
       description: The request is malformed. On the routes that have this response, unknown or repeated query parameters and fields are errors.
+      headers: *clusterHeader
       content: *problem
     Unauthorized:
       description: The token is missing or wrong.
@@ -785,51 +887,66 @@ components:
           description: Sent twice, to offer the schemes `Basic` and `Bearer`.
           required: true
           schema: {type: string, example: Bearer realm="dbdb"}
+        Dbdb-Cluster: {$ref: "#/components/headers/Cluster"}
       content: *problem
     Forbidden:
       description: The token lacks a permission, a browser sent the request from another site, or `Host` is not a name of this cluster.
+      headers: *clusterHeader
       content: *problem
     NotFound:
       description: The key, member or file does not exist.
+      headers: *clusterHeader
       content: *problem
     RequestTimeout:
       description: The body did not arrive within 30 s.
+      headers: *clusterHeader
       content: *problem
     Conflict:
-      description: The state of the key, the membership or the cluster version does not allow the request.
+      description: >
+        The state of the key, the membership or the cluster version does not allow the request, or `Dbdb-Cluster`
+        names another cluster.
+      headers: *clusterHeader
       content: *problem
     ConditionFailed:
       description: A precondition failed, and nothing was changed. `key` and `index` give the key and its index.
       headers:
         Dbdb-Idempotency: {$ref: "#/components/headers/Idempotency"}
         Dbdb-Position: {$ref: "#/components/headers/Position"}
+        Dbdb-Cluster: {$ref: "#/components/headers/Cluster"}
       content: *problem
     TooLarge:
       description: The body, key, value or transaction exceeds its limit.
+      headers: *clusterHeader
       content: *problem
     EncodedBody:
       description: The request has a `Content-Encoding`.
+      headers: *clusterHeader
       content: *problem
     Busy:
       description: The node is at a concurrency or memory limit. This attempt had no effect.
       headers:
         Retry-After: {$ref: "#/components/headers/RetryAfter"}
+        Dbdb-Cluster: {$ref: "#/components/headers/Cluster"}
       content: *problem
     Internal:
       description: A bug; see the node's log. The outcome of a write is unknown.
+      headers: *clusterHeader
       content: *problem
     Unavailable:
       description: The node cannot serve the request now. This attempt had no effect; try another node.
       headers:
         Retry-After: {$ref: "#/components/headers/RetryAfter"}
+        Dbdb-Cluster: {$ref: "#/components/headers/Cluster"}
       content: *problem
     OutcomeUnknown:
       description: >
         The outcome is unknown. After `outcome_unknown`, the request may have been applied, or may be applied
         later. After `stale_position`, this attempt changed nothing, but an earlier one may have been applied.
+      headers: *clusterHeader
       content: *problem
     QuotaExceeded:
       description: The write would grow the store beyond its quota. This attempt had no effect.
+      headers: *clusterHeader
       content: *problem
 
   schemas:
@@ -866,7 +983,7 @@ components:
       format: int64
       minimum: 0
 
-    # Writes
+    # Writes. Older releases reject null, so x-omitempty asks oapi-codegen to send none.
     Transaction:
       description: Each key may appear once. At most 1 MiB of keys and values, counting 16 more bytes per operation.
       type: array
@@ -898,11 +1015,12 @@ components:
       properties:
         op: {type: string, enum: [set]}
         key: {$ref: "#/components/schemas/Key"}
-        value: {type: string, nullable: true}
-        base64: {type: string, format: byte, nullable: true, description: Replaces `value` for a value that is not UTF-8.}
+        value: {type: string, nullable: true, x-omitempty: true}
+        base64: {type: string, format: byte, nullable: true, x-omitempty: true, description: Replaces `value` for a value that is not UTF-8.}
         if: {$ref: "#/components/schemas/Precondition"}
         ttl:
           nullable: true
+          x-omitempty: true
           allOf: [{$ref: "#/components/schemas/TTL"}]
     Delete:
       description: Deletes a key, if it exists.
@@ -912,7 +1030,7 @@ components:
       properties:
         op: {type: string, enum: [del]}
         key: {$ref: "#/components/schemas/Key"}
-        value: &noValue {type: string, maxLength: 0, nullable: true, description: Tolerated if empty.}
+        value: &noValue {type: string, maxLength: 0, nullable: true, x-omitempty: true, description: Tolerated if empty.}
         base64: *noValue
         if: {$ref: "#/components/schemas/Precondition"}
     Check:

@@ -39,6 +39,7 @@ var (
 
 	renew    = call{request: "POST /v1/kv/x?renew=true", status: 204}
 	queue    = call{request: "POST /v1/queue?key=job&waiter=a&wait=true", status: 200}
+	leave    = call{request: "DELETE /v1/queue?key=job&waiter=a", status: 204}
 	transfer = call{request: "POST /v1/leader/transfer?to=node1", status: 200}
 	remove   = call{request: "DELETE /v1/members/node2", status: 200}
 	atLeader = []call{renew, transfer, remove}
@@ -60,7 +61,7 @@ var (
 		{request: "GET /readyz?verbose", status: 200},
 		{request: "OPTIONS /", status: 200},
 	}
-	protected = slices.Concat(writes, reads, local, []call{finalize, invitation}, atLeader)
+	protected = slices.Concat(writes, reads, local, []call{finalize, invitation, queue, leave}, atLeader)
 )
 
 // expecting returns the calls with another expected response.
@@ -113,7 +114,7 @@ func TestServedDocumentIsValid(t *testing.T) {
 func TestEveryOperation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v, url := newValidator(t), startNode(t)
-		v.run(url, slices.Concat(checks, writes, reads, local, []call{finalize, invitation, renew, queue, transfer})...)
+		v.run(url, slices.Concat(checks, writes, reads, local, []call{finalize, invitation, renew, queue, leave, transfer})...)
 		c := dbdbtest.NewVirtual(t, 2)
 		v.run(c.Leader().URL, remove)
 		for path, item := range v.doc.Paths.Map() {
@@ -212,7 +213,7 @@ func TestRejectedRequests(t *testing.T) {
 		} {
 			v.run(url, call{request: "POST /apply", body: body, invalid: true, status: 400, code: code})
 		}
-		withParameters := slices.Concat(writes, reads, atLeader, checks, []call{finalize, {request: "GET /v1/cluster"}})
+		withParameters := slices.Concat(writes, reads, atLeader, checks, []call{finalize, leave, {request: "GET /v1/cluster"}})
 		v.run(url, invalid(withQuery("new=1", expecting(400, "invalid_query", withParameters...)...)...)...)
 
 		key := strings.Repeat("k", 1025)
@@ -230,6 +231,31 @@ func TestRejectedRequests(t *testing.T) {
 			call{request: "DELETE /v1/members/node1", status: 409, code: "last_voter"},
 			call{request: "POST /v1/leader/transfer", body: `{"to":"node9"}`, status: 404, code: "unknown_member"},
 			call{request: "POST /v1/leader/transfer", status: 409, code: "no_other_voter"})
+	})
+}
+
+func TestClusterHeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v, url := newValidator(t), startNode(t)
+		own := v.run(url, withHeaders(headers{"Dbdb-Cluster": "*"}, checks...)...).Get("Dbdb-Cluster")
+		require.Len(t, own, 8)
+		served := slices.Concat(checks, writes, reads, local, []call{finalize, invitation, renew, queue, leave, transfer})
+		for _, c := range withHeaders(headers{"Dbdb-Cluster": own, "Accept": "text/html"}, served...) {
+			assert.Equal(t, own, v.run(url, c).Get("Dbdb-Cluster"), c.request)
+		}
+		v.run(url, withHeaders(headers{"Dbdb-Cluster": "00000000"}, expecting(409, "other_cluster", slices.Concat(checks, protected)...)...)...)
+	})
+}
+
+func TestClusterHeaderBeforeBootstrap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v, n := newValidator(t), dbdbtest.NewVirtualUnstarted(t, 2).Nodes[0]
+		n.Start()
+		expected := headers{"Dbdb-Cluster": "00000000"}
+		needCluster := slices.Concat(writes, reads, atLeader, []call{finalize, queue, leave, {request: "POST /join"}})
+		v.run(n.URL, withHeaders(expected, expecting(503, "not_member", needCluster...)...)...)
+		v.run(n.URL, withHeaders(expected, call{request: "GET /healthz", status: 200}, call{request: "GET /v1/cluster", status: 200})...)
+		v.run(n.URL, withHeaders(expected, call{request: "GET /readyz", status: 503})...)
 	})
 }
 
@@ -311,6 +337,6 @@ func TestOldClusterVersion(t *testing.T) {
 		url := v.startFake(nil)
 		assert.Equal(t, "ignored", v.run(url, withHeaders(headers{"Idempotency-Key": "a"}, apply, del)...).Get("Dbdb-Idempotency"))
 		v.run(url, withHeaders(headers{"Idempotency-Key": "a", "Dbdb-Position": "0-0"}, expecting(409, "other_version", writes...)...)...)
-		v.run(url, expecting(409, "other_version", finalize)...)
+		v.run(url, expecting(409, "other_version", finalize, queue, leave)...)
 	})
 }

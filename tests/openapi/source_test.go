@@ -92,7 +92,7 @@ func TestNamesMatch(t *testing.T) {
 	assert.ElementsMatch(t, matches(`NewProblem\(\d+, "(\w+)"`, code), codes)
 	assert.Subset(t, distinct(statuses), matches(`NewProblem\((\d+)`, code))
 	assert.Equal(t, matches(`"(Dbdb-[\w-]+)"`, code), matches(`(Dbdb-\S+)`, strings.Join(headers, " ")))
-	parsers := matches(`(?:parseQuery|parseKeyURL|changeKey)\((.*)`, code)
+	parsers := matches(`(?:parseQuery|parseQueueRequest|parseKeyURL|changeKey)\((.*)`, code)
 	assert.Equal(t, matches(`"(\w+)"`, strings.Join(parsers, " ")), distinct(parameters))
 }
 
