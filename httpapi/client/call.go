@@ -94,6 +94,8 @@ func (c *Client) do(ctx context.Context, r Request) (*attempt, error) {
 		return c.run(ctx, call{Request: r, hedged: true})
 	case path == "/apply" || strings.HasPrefix(path, "/v1/kv/") && r.Method != http.MethodPost:
 		return c.writeKeys(ctx, call{Request: r})
+	case r.Idempotent:
+		return c.run(ctx, call{Request: r, write: true, hedged: true})
 	}
 	// This read finds a live connection before anything is at stake. Any response will do.
 	if a, err := c.do(ctx, Request{Path: membersPath}); err != nil && !isRejection(err) {
