@@ -75,7 +75,10 @@ func (c *Client) Lock(ctx context.Context, key string, o LockOptions) (*Lease, e
 		lease.start(ctx)
 		return lease, nil
 	case lease != nil && lease.Token() != 0:
-		linger(func() { _ = lease.claim.release() }) // otherwise it expires
+		isDeleted := linger(lease.claim.release)
+		if !isDeleted {
+			err = fmt.Errorf("%w (%w: the key may remain until it expires)", err, ErrOutcomeUnknown)
+		}
 	default:
 		w.leave()
 	}
@@ -131,16 +134,16 @@ func (c *Client) lockError(ctx context.Context, err error) error {
 	return err
 }
 
-// linger runs a cleanup, and waits for it only briefly, because the call that needs it has ended.
-func linger(cleanup func()) {
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		cleanup()
-	}()
+// linger runs a cleanup, and waits for it only briefly, because the call that needs it has ended. It reports
+// whether the cleanup has succeeded by then.
+func linger(cleanup func() error) bool {
+	done := make(chan error, 1)
+	go func() { done <- cleanup() }()
 	select {
-	case <-done:
+	case err := <-done:
+		return err == nil
 	case <-time.After(lingerTime):
+		return false
 	}
 }
 

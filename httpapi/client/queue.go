@@ -76,11 +76,12 @@ func (w *waiter) leave() {
 		return
 	}
 	w.isQueued = false
-	linger(func() {
+	linger(func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
 		defer cancel()
 		// After an error, as on an old node, the place expires.
-		_, _ = w.client.run(ctx, call{Request: Request{Method: http.MethodDelete, Path: w.path()}, hedged: true})
+		_, err := w.client.run(ctx, call{Request: Request{Method: http.MethodDelete, Path: w.path()}, hedged: true})
+		return err
 	})
 }
 
