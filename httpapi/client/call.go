@@ -104,7 +104,8 @@ func (c *Client) do(ctx context.Context, r Request) (*attempt, error) {
 	return c.run(ctx, call{Request: r, write: true})
 }
 
-// Open is Do for a GET whose response may be long. It fails over only until the response begins.
+// Open is Do for a GET whose response may be long. It fails over only until the response begins. If the body
+// breaks off later, the error of Read matches ErrUnavailable.
 func (c *Client) Open(ctx context.Context, path string) (io.ReadCloser, error) {
 	a, err := c.run(ctx, streamOf(path))
 	if err != nil {

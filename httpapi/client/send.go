@@ -246,11 +246,21 @@ func (b *body) Read(p []byte) (int, error) {
 	if b.size > maxResponseBytes && !b.attempt.unbounded {
 		return n, fmt.Errorf("response exceeds %d bytes", maxResponseBytes)
 	}
-	if err != nil && err != io.EOF {
-		err = fmt.Errorf("the response from %s was truncated: %w", b.attempt.node, b.client.causeOf(b.attempt, err))
+	if err == nil || err == io.EOF {
+		return n, err
+	}
+	err = fmt.Errorf("the response from %s was truncated: %w", b.attempt.node, b.client.causeOf(b.attempt, err))
+	if b.attempt.stream { // otherwise the attempt's Error has the kind, which may be an unknown outcome
+		err = brokenStreamError{err}
 	}
 	return n, err
 }
+
+// brokenStreamError matches ErrUnavailable, like the error of any other read that is safe to repeat.
+type brokenStreamError struct{ error }
+
+func (e brokenStreamError) Unwrap() error      { return e.error }
+func (brokenStreamError) Is(target error) bool { return target == ErrUnavailable }
 
 // Close also closes the connection of a stream: a watch ends mostly because of its node.
 func (b *body) Close() error {
