@@ -1,0 +1,146 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dbdb/httpapi/client"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// This test crosses the table of calls (endings_calls_test.go) with the table of endings (endings_ways_test.go).
+// A cell is one call that meets one ending at one moment; endings_scene_test.go plays it. This file judges the
+// outcome, and knows only the documented contract and what the store did.
+func TestEveryCallMeetsEveryEnding(t *testing.T) {
+	for _, e := range endings {
+		t.Run(e.name, func(t *testing.T) {
+			t.Parallel()
+			var cells []*endingCell
+			synctest.Test(t, func(t *testing.T) { cells = playEnding(t, e) })
+			for _, c := range cells {
+				t.Run(c.call.name+"/"+string(c.moment), c.check)
+			}
+		})
+	}
+}
+
+func TestEveryPublicCallHasARow(t *testing.T) {
+	var public []string
+	for _, receiver := range []reflect.Type{
+		reflect.TypeFor[*client.Client](), reflect.TypeFor[*client.Lease](), reflect.TypeFor[*client.Tx](),
+	} {
+		for method := range receiver.Methods() {
+			public = append(public, receiver.Elem().Name()+"."+method.Name)
+		}
+	}
+	listed := slices.Clone(methodsWithoutRequest)
+	for _, call := range endingCalls {
+		listed = append(listed, call.methods...)
+	}
+	slices.Sort(listed)
+	assert.ElementsMatch(t, public, slices.Compact(listed), "add the method to endingCalls or to methodsWithoutRequest")
+}
+
+func (c *endingCell) check(t *testing.T) {
+	assert.True(t, c.hasReachedMoment, "the call was not at its moment when the ending struck")
+	assert.Empty(t, c.leaks, "requests reached the foreign cluster")
+	assert.LessOrEqual(t, c.returned, c.latestReturn()+latency, "the call returned too late: %v", c.err)
+	assert.GreaterOrEqual(t, c.returned, c.struck-latency, "the call returned before the ending struck: %v", c.err)
+	c.checkStore(t)
+	if c.err != nil {
+		c.checkKind(t)
+		c.checkReason(t)
+	}
+}
+
+// isInterrupted reports whether the ending tells the call to stop, rather than making its requests fail.
+func (c *endingCell) isInterrupted() bool {
+	if c.call.takesNoContext {
+		return slices.Contains(c.ending.reasons, client.ErrClosed)
+	}
+	return len(c.ending.reasons) > 0
+}
+
+func (c *endingCell) latestReturn() time.Duration {
+	// A call may be in a backoff when RetryTimeout passes, or have just begun an attempt.
+	const backoff = 400 * time.Millisecond
+	switch {
+	case c.isInterrupted():
+		return c.struck + c.call.cleanup
+	case c.call.limit != 0:
+		return c.began + c.call.limit
+	}
+	noticed := c.struck
+	if c.moment == whileWaiting {
+		noticed += c.call.patience
+	}
+	return noticed + endingRetryTimeout + backoff + c.ending.attemptTime + c.call.cleanup
+}
+
+// checkStore compares what the call said about its write with what the store did.
+func (c *endingCell) checkStore(t *testing.T) {
+	switch {
+	case c.call.effect == nil:
+		assert.NotErrorIs(t, c.err, client.ErrOutcomeUnknown, "a read has no outcome")
+	case c.call.isRegistration:
+		assert.False(t, c.hasEffectLater, "the key has neither been deleted nor expired")
+	case c.err == errNoVerdict:
+	case c.err == nil:
+		assert.True(t, c.hasEffectAtReturn, "the call succeeded without an effect")
+	case errors.Is(c.err, client.ErrOutcomeUnknown):
+		assert.True(t, c.hasSentWrite, "the outcome is unknown, but no write was sent: %v", c.err)
+	default:
+		assert.False(t, c.hasEffectAtReturn, "the error denies an effect that the store has: %v", c.err)
+		assert.False(t, c.hasEffectLater, "the error denies an effect that the store has later: %v", c.err)
+	}
+}
+
+// checkKind relies on every request of the table being valid, and its preconditions true. Only two of the five
+// kinds can then be true of it.
+func (c *endingCell) checkKind(t *testing.T) {
+	if c.err == errNoVerdict {
+		return
+	}
+	for _, kind := range []error{client.ErrRejected, client.ErrConditionFailed, client.ErrNotFound} {
+		assert.NotErrorIs(t, c.err, kind)
+	}
+	isUnknown := errors.Is(c.err, client.ErrOutcomeUnknown)
+	isUnavailable := errors.Is(c.err, client.ErrUnavailable)
+	switch {
+	case c.call.isLock && isUnknown:
+		assert.True(t, isUnavailable, "it is safe to repeat Lock after any failure: %v", c.err)
+	case isUnknown || isUnavailable:
+		assert.NotEqual(t, isUnknown, isUnavailable, "the error is of two kinds: %v", c.err)
+	default:
+		assert.True(t, c.isInterrupted(), "the error is of no kind: %v", c.err)
+	}
+	if c.ending.isBrief && !c.call.hasOneAttempt {
+		t.Errorf("the call did not get over a brief fault: %v", c.err)
+	}
+}
+
+// checkReason checks that the error names what interrupted the call, and nothing else.
+func (c *endingCell) checkReason(t *testing.T) {
+	// The limit on a node's silence and Release's own limit are deadlines too.
+	mayTimeOut := c.returned-c.began >= endingSilence || c.call.takesNoContext
+	for _, reason := range []error{
+		context.Canceled, context.DeadlineExceeded, client.ErrClosed, client.ErrLeaseLost, client.ErrLeaseExpired,
+	} {
+		switch {
+		case c.isInterrupted() && slices.Contains(c.ending.reasons, reason):
+			assert.ErrorIs(t, c.err, reason)
+		case reason != context.DeadlineExceeded || !mayTimeOut:
+			assert.NotErrorIs(t, c.err, reason)
+		}
+	}
+	if own, ok := errors.AsType[*client.Error](c.err); ok {
+		assert.NotContains(t, []string{"condition_failed", "permission_denied"}, own.Code,
+			"errors.As finds the error of another request: %v", c.err)
+	}
+}
