@@ -71,7 +71,7 @@ func (c *client) connect(command string) (err error) {
 		cfg.RetryTimeout = longRetry
 	case "lock":
 		if !c.try {
-			cfg.RetryTimeout = min(max(cmp.Or(c.wait, longRetry), shortRetry), longRetry)
+			cfg.RetryTimeout = longRetry
 		}
 	default:
 		cfg.FixedEndpoints = true

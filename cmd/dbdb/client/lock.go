@@ -132,8 +132,16 @@ func (c *client) supervise(ctx context.Context, cmd *supervisor.Command, lease *
 			fmt.Fprintf(c.Err, "dbdb: not permitted to kill process %d, which keeps running without the lock: run dbdb lock as its user\n", e.Unkillable)
 		}
 		if e.Expiring && !lost.Swap(true) {
-			fmt.Fprintf(c.Err, "dbdb: no node has renewed the lock %q for %v: terminating the command\n", c.words[0], c.ttl/2)
+			c.reportExpiry(lease)
 		}
 	})
 	return code, lost.Load(), nil
+}
+
+// reportExpiry says why the command is terminated. A rejected token would otherwise look like an outage.
+func (c *client) reportExpiry(lease *dbdb.Lease) {
+	fmt.Fprintf(c.Err, "dbdb: no node has renewed the lock %q for %v: terminating the command\n", c.words[0], c.ttl/2)
+	if err := lease.RenewalError(); errors.Is(err, dbdb.ErrRejected) {
+		fmt.Fprintf(c.Err, "dbdb: the last renewal was rejected: %v\n", c.explain(err))
+	}
 }

@@ -10,6 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dbdb/cmd/dbdb/cli"
+	"dbdb/cmd/dbdb/dbdbtest"
+	dbdb "dbdb/httpapi/client"
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
@@ -98,6 +101,44 @@ func TestWaitLimitsTheWait(t *testing.T) {
 		assert.Contains(t, n.exits(201, "lock", "--wait", "1m", "job", "true"), `web3 holds the lock "job"`)
 		assert.Equal(t, time.Minute, time.Since(begin).Truncate(10*time.Millisecond))
 	})
+}
+
+func TestWaitLimitsTheWaitForAQuorum(t *testing.T) {
+	for name, fault := range map[string]func(*dbdbtest.Node){"stopped": (*dbdbtest.Node).Stop, "frozen": (*dbdbtest.Node).Freeze} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := dbdbtest.NewVirtual(t, 2)
+				fault(cluster.Nodes[1])
+				for _, node := range cluster.Nodes {
+					begin := time.Now()
+					firstNode(t, cluster).exits(exitNoLock, "lock", "--http", node.Addr, "--wait", "1s", "job", "true")
+					assert.Less(t, time.Since(begin), 5*time.Second, node.Name)
+				}
+			})
+		})
+	}
+}
+
+// A child process cannot run in virtual time, so this test holds the lease without one.
+func TestExpiryNamesARejectedRenewal(t *testing.T) {
+	const expiry = `^dbdb: no node has renewed the lock "a/job" for 5s: terminating the command\n`
+	for tokens, want := range map[string]string{
+		"app write:b/\nroot\n": "dbdb: the last renewal was rejected: permission denied: this request needs write:a/job,.*\n$",
+		"root\n":               "dbdb: the last renewal was rejected: authentication failed: .*\n$",
+		"app write:a/\nroot\n": "$",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n, _, path := scopedNode(t, appScope)
+			var errs strings.Builder
+			c := &client{db: n.cluster.ClientWith(dbdb.Config{Token: "app"}), words: []string{"a/job"}, ttl: 10 * time.Second, Streams: cli.Streams{Err: &errs}}
+			lease, err := c.acquire(t.Context())
+			require.NoError(t, err)
+			require.NoError(t, os.WriteFile(path, []byte(tokens), 0o600))
+			time.Sleep(c.ttl / 2)
+			c.reportExpiry(lease)
+			assert.Regexp(t, expiry+want, errs.String())
+		})
+	}
 }
 
 func TestWaitDoesNotLimitTheCommand(t *testing.T) {
