@@ -61,9 +61,7 @@ func defaultNode(env cli.Environment) string {
 // connect creates c.db. Only long-running commands discover other members: the rest may be meant for one node.
 func (c *client) connect(command string) (err error) {
 	cfg := c.access.Config()
-	if c.program.Dial != nil {
-		cfg.Dial = c.program.Dial
-	}
+	cfg.Dial = c.program.Dial
 	cfg.Endpoints, cfg.RetryTimeout = c.nodes, shortRetry
 	switch command {
 	case "watch":
@@ -94,6 +92,10 @@ func (c *client) explain(err error) error {
 		return errors.New(transport.AuthenticationHint)
 	case e.Code == "https_required":
 		return fmt.Errorf("%w, which needs --tls-ca", err)
+	case errors.Is(e.Unwrap(), context.Canceled): // no node is to blame
+		return errors.New("interrupted")
+	case errors.Is(transport.ExplainMDNS(err), transport.ErrMDNS):
+		return fmt.Errorf("no response from %s: %w", e.Node, transport.ErrMDNS)
 	case e.Status == 0 && !e.Connected && e.Node == c.nodes[0] && len(c.nodes) == 1:
 		return fmt.Errorf("%w; use --http to try another node", err)
 	}

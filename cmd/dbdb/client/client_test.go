@@ -4,10 +4,15 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"net/http"
+	"runtime"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/dbdbtest"
@@ -94,6 +99,7 @@ func TestChangeTellsNotDoneFromUnknown(t *testing.T) {
 		"unknown":           {answering(504, `{"code":"outcome_unknown","detail":"unknown outcome"}`), 4, "unknown outcome"},
 		"a broken answer":   {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, 4, unknown},
 		"a proxy's timeout": {answering(504, "<html>"), 4, "returned status 504: " + unknown},
+		"a gateway's 503":   {answering(503, `{"code":"upstream_reset","detail":"try again"}`), 4, "returned status 503: " + unknown},
 		"a fault":           {answering(500, `{"code":"internal","detail":"see this node's log for details"}`), 4, "returned status 500: " + unknown},
 		"another program":   {answering(200, "hello"), 4, "did not respond like a dbdb node: " + unknown},
 		"no such page":      {answering(404, "hello"), 1, "returned status 404, and does not look like a dbdb node"},
@@ -183,6 +189,53 @@ func TestInterruptedWriteReportsUnknownOutcome(t *testing.T) {
 		})
 		assert.Equal(t, exitUnknown, n.exec(ctx, nil, io.Discard, io.Discard, "set", "x", "1"))
 	})
+}
+
+// The node is frozen, so each command is interrupted during the read that precedes its change.
+func TestInterruptedCommandThatSentNoChangeDidNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.cluster.Nodes[0].Freeze()
+		for _, line := range []string{"set x 1", "del x", "del --prefix x", "import", "members remove node2", "transfer", "finalize"} {
+			ctx, interrupt := context.WithCancel(t.Context())
+			time.AfterFunc(time.Second, interrupt)
+			var errs strings.Builder
+			assert.Equal(t, 1, n.exec(ctx, nil, io.Discard, &errs, strings.Fields(line)...), line)
+			assert.Equal(t, "dbdb: interrupted\n", errs.String(), line)
+		}
+	})
+}
+
+// The proxy closes each connection, so the write needs a new one after it has read its position.
+func TestWriteThatWasNeverSentDidNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		proxy := node.proxy()
+		var isDown atomic.Bool
+		n := node.serve(func(w http.ResponseWriter, r *http.Request) {
+			isDown.Store(true)
+			w.Header().Set("Connection", "close")
+			proxy.ServeHTTP(w, r)
+		})
+		n.dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			if isDown.Load() {
+				return nil, syscall.ECONNREFUSED
+			}
+			return node.cluster.Dial(ctx, addr)
+		}
+		assert.Contains(t, n.exits(1, "set", "x", "1"), "connection refused")
+		node.exits(exitNotFound, "get", "x")
+	})
+}
+
+func TestFailedLookupOfAnMDNSNameIsExplained(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only the Linux binary lacks mDNS")
+	}
+	n := endpoint{t: t, addr: "pi1.local:8221", dial: func(context.Context, string) (net.Conn, error) {
+		return nil, &net.DNSError{Err: "no such host", Name: "pi1.local"}
+	}}
+	assert.Contains(t, n.exits(1, "get", "x"), "no response from pi1.local:8221: lookup failed (a static build cannot resolve mDNS names")
 }
 
 func TestCommandFindsItsNode(t *testing.T) {

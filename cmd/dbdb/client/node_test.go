@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
@@ -23,10 +24,14 @@ type endpoint struct {
 	addr string
 	// cluster gives access to the endpoint's network. In virtual time, all clusters of a test share one.
 	cluster *dbdbtest.Cluster
+	// dial, if set, connects the commands instead of the cluster's network.
+	dial func(ctx context.Context, addr string) (net.Conn, error)
 }
 
 // firstNode returns the endpoint of a cluster's node1.
-func firstNode(t *testing.T, c *dbdbtest.Cluster) endpoint { return endpoint{t, c.Nodes[0].Addr, c} }
+func firstNode(t *testing.T, c *dbdbtest.Cluster) endpoint {
+	return endpoint{t: t, addr: c.Nodes[0].Addr, cluster: c}
+}
 
 // newNode starts a single-node cluster in virtual time. Its term and indexes are predictable.
 func newNode(t *testing.T) endpoint { return firstNode(t, dbdbtest.NewVirtual(t, 1)) }
@@ -87,8 +92,8 @@ func (e endpoint) ask(access Access, path string) string {
 
 // exec runs a command and returns its exit code.
 func (e endpoint) exec(ctx context.Context, in io.Reader, out, errs io.Writer, args ...string) int {
-	var program Program
-	if e.cluster != nil {
+	program := Program{Dial: e.dial}
+	if e.dial == nil && e.cluster != nil {
 		program.Dial = e.cluster.Dial
 	}
 	err := program.Run(ctx, args, cli.Environment{"DBDB_HTTP": e.addr}, cli.Streams{In: in, Out: out, Err: errs})

@@ -1,6 +1,9 @@
 package client
 
 import (
+	"context"
+	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -64,6 +67,25 @@ func TestPrefixDeletionNeedsTheWholePrefix(t *testing.T) {
 		assert.Contains(t, n.exits(1, "del", token, "--prefix", "a"), "permission denied: this request needs write:a,")
 		assert.Contains(t, n.pipeExits(1, backup, "import", token, "--exact"), "needs write:*,")
 		assert.Equal(t, "2", n.ok("get", token, "a/y"))
+	})
+}
+
+// As through a tunnel, the CLI reaches the node at one address, and another program at the advertised one.
+func TestDiscoverySendsNoTokenToAnotherProgram(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, token, _ := scopedNode(t, appScope)
+		var received testkit.Buffer
+		other := n.serve(func(w http.ResponseWriter, r *http.Request) {
+			_ = r.Write(&received)
+			http.NotFound(w, r)
+		})
+		routes := map[string]string{"127.0.0.1:1": n.addr, n.addr: other.addr}
+		n.dial = func(ctx context.Context, addr string) (net.Conn, error) { return n.cluster.Dial(ctx, routes[addr]) }
+		n.addr = "127.0.0.1:1"
+		n.ok("set", token, "--ttl", "1h", "a/job", "web3")
+		n.exits(exitHeld, "lock", token, "--wait", "1m", "a/job", "true")
+		assert.Contains(t, received.String(), "GET /healthz")
+		assert.NotContains(t, received.String(), "Authorization")
 	})
 }
 

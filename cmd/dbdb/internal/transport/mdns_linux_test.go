@@ -11,7 +11,7 @@ import (
 func TestOnlyLookupsOfMDNSNamesGetTheHint(t *testing.T) {
 	for name, hinted := range map[string]bool{"pi1.local": true, "PI1.LOCAL": true, "local": false, "dbdb-0.dbdb.default.svc.cluster.local": false} {
 		err := &net.OpError{Op: "dial", Err: &net.DNSError{Err: "no such host", Name: name}}
-		assert.Equal(t, hinted, errors.Is(explainMDNS(err), ErrMDNS), name)
+		assert.Equal(t, hinted, errors.Is(ExplainMDNS(err), ErrMDNS), name)
 	}
-	assert.NoError(t, explainMDNS(nil))
+	assert.NoError(t, ExplainMDNS(nil))
 }

@@ -41,7 +41,7 @@ func (c Client) WithTLS(config *tls.Config) Client {
 // Dial opens a TCP connection.
 func Dial(ctx context.Context, addr string) (net.Conn, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
-	return conn, explainMDNS(err)
+	return conn, ExplainMDNS(err)
 }
 
 // WithDial returns a client with its own connections.
@@ -52,7 +52,7 @@ func (c Client) WithDial(dial func(ctx context.Context, addr string) (net.Conn, 
 
 // Config returns the credentials as the configuration of a client with failover.
 func (c Client) Config() client.Config {
-	cfg := client.Config{TLS: c.tls, Dial: Dial}
+	cfg := client.Config{TLS: c.tls}
 	if c.Tokens != nil {
 		if cfg.TokenFile = c.Tokens.RegularPath(); cfg.TokenFile == "" {
 			cfg.Token = c.Tokens.First()
