@@ -3,10 +3,13 @@ package dbdbtest
 import (
 	"context"
 	"log/slog"
+	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -20,10 +23,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// set does not use the Go client, which gives up on a node that is silent for 15 s, as one is at a breakpoint.
 func (n *Node) set(value string) int {
-	resp, err := n.observer.Send(n.t.Context(), n.Addr, client.Request{Method: "POST", Path: "/apply", Body: []byte(`{"op":"set","key":"x","value":"` + value + `"}`)})
+	db := http.Client{Transport: &http.Transport{
+		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return n.network.dial(ctx, addr) },
+	}}
+	defer db.CloseIdleConnections()
+	resp, err := db.Post(n.URL+"/apply", "application/json", strings.NewReader(`{"op":"set","key":"x","value":"`+value+`"}`))
 	require.NoError(n.t, err)
-	return resp.Status
+	defer resp.Body.Close()
+	return resp.StatusCode
 }
 
 func (n *Node) awaitValue(want string) {
@@ -43,6 +52,16 @@ func TestFollowOneWrite(t *testing.T) {
 			n.awaitValue("23")
 			require.Equal(t, term, n.Status().Term, "a pause in the debugger causes no election")
 		}
+	})
+}
+
+// The partition stands in for a breakpoint in real time.
+func TestWriteWaitsAsLongAsRequestTimeoutAllows(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := NewVirtual(t, 3, RequestTimeout(time.Hour))
+		c.Partition(c.Nodes[1])
+		time.AfterFunc(17*time.Second, c.Heal)
+		require.Equal(t, 200, c.Nodes[1].set("23"))
 	})
 }
 
