@@ -35,6 +35,7 @@ type client struct {
 	nodes   []string // of --http
 	access  transport.Client
 	db      *dbdb.Client
+	cluster string // that the command is bound to, or ""; see identity.go
 	words   []string
 	cli.Streams
 
@@ -110,7 +111,7 @@ func isDenied(err error) bool {
 
 // do sends a request for which the client has no method, or whose response is printed unchanged.
 func (c *client) do(ctx context.Context, method, path string, body []byte) (dbdb.Response, error) {
-	resp, err := c.db.Do(ctx, dbdb.Request{Method: method, Path: path, Body: body})
+	resp, err := c.db.Do(ctx, c.bound(dbdb.Request{Method: method, Path: path, Body: body}))
 	return resp, c.explain(err)
 }
 

@@ -2,7 +2,8 @@
 // Go programs.
 //
 // Reading order: commands.go (the list of commands), flags.go, client.go (connection and exit codes),
-// access.go (tokens and HTTPS), then kv.go, list.go and the other commands. terminal.go has the tables.
+// access.go (tokens and HTTPS), then kv.go, list.go and the other commands. terminal.go has the tables,
+// and identity.go keeps a command with several requests in one cluster.
 package client
 
 import (

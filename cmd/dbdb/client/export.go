@@ -49,11 +49,14 @@ func exportKeys(ctx context.Context, c *client) error {
 func (c *client) checkLogApplied(ctx context.Context) error {
 	resp, err := c.do(ctx, http.MethodGet, "/v1/status", nil)
 	var st api.StatusReply
-	if err == nil && json.Unmarshal(resp.Body, &st) == nil && st.Leader == "" && st.AppliedIndex == st.SnapshotIndex && st.LastIndex > st.AppliedIndex {
+	if err != nil || json.Unmarshal(resp.Body, &st) != nil {
+		return err
+	}
+	if st.Leader == "" && st.AppliedIndex == st.SnapshotIndex && st.LastIndex > st.AppliedIndex {
 		return fmt.Errorf("nothing was exported: %s cannot apply its log without a quorum. Start the other nodes, or stop it and run dbdb recover; "+
 			"--force exports its last snapshot, if it has one", st.Name)
 	}
-	return err
+	return c.bind(st.Cluster)
 }
 
 // exportTo writes all keys as they are at one index, and then the marker.
@@ -74,6 +77,11 @@ func (c *client) exportTo(ctx context.Context, w io.Writer) error {
 		complete = bytes.HasPrefix(line, []byte(`{"index":`))
 		switch {
 		case complete:
+			var marker pageLine
+			_ = json.Unmarshal(line, &marker) // a damaged marker names no cluster
+			if err := c.bind(marker.Since); err != nil {
+				return err
+			}
 			m := manifest{Prefix: &prefix, KeyCount: new(looseNumber(count.keys)), KeyChecksum: looseNumber(checksum), Stale: c.stale, OriginalPrefix: []byte(prefix)}
 			line = fmt.Appendf(bytes.TrimSuffix(line, []byte("}\n")), ",%s", cluster.JSON(m)[1:])
 		case bytes.Contains(line, []byte(`,"ttl":`)): // an older dbdb import would make the key permanent

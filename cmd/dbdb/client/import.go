@@ -90,9 +90,9 @@ func importAll(ctx context.Context, c *client) error {
 }
 
 // clusterIndex returns the applied index. A linearizable read first lets a follower catch up; its marker would
-// not do, as that has index 0 until the first write.
+// not do, as that has index 0 until the first write. That read also binds the import to its cluster.
 func (c *client) clusterIndex(ctx context.Context) (uint64, error) {
-	if _, err := c.do(ctx, http.MethodGet, "/v1/kv?limit=1&values=false", nil); err != nil { // any token may send this
+	if _, _, err := c.readPage(ctx, "/v1/kv?limit=1&values=false"); err != nil { // any token may send this
 		return 0, err
 	}
 	var status struct{ AppliedIndex uint64 }
@@ -190,7 +190,7 @@ func (i *importer) send(last int) {
 	i.requests.Go(func() error {
 		list[0] = '['
 		request := dbdb.Request{Method: http.MethodPost, Path: "/apply", Body: append(list, ']'), Idempotent: true}
-		if _, err := i.db.Do(ctx, request); err != nil {
+		if _, err := i.db.Do(ctx, i.bound(request)); err != nil {
 			return fmt.Errorf("lines %d to %d: %w", first, last, i.explain(err))
 		}
 		i.count.add(size)

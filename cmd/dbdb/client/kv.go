@@ -73,16 +73,22 @@ func del(ctx context.Context, c *client) error {
 // deleteKeys is how many keys one transaction deletes, which may have 1 MiB.
 const deleteKeys = 500
 
+// deletion is an operation of POST /apply.
+type deletion struct {
+	Op  string `json:"op"`
+	Key string `json:"key"`
+}
+
 // deleteExcept deletes the keys with a prefix that are not in kept. Unless kept is nil, it also spares keys with a
 // TTL, which no backup has.
 func (c *client) deleteExcept(ctx context.Context, prefix string, kept map[string]bool) error {
 	count := c.counter("deleted")
 	mayDelete := sync.OnceValue(func() error { return c.checkWritable(ctx, prefix) })
 	err := c.eachPage(ctx, dbdb.PageOptions{Prefix: prefix, Limit: deleteKeys, KeysOnly: true}, func(page []dbdb.Entry) error {
-		var ops []dbdb.Op
+		var ops []deletion
 		for _, e := range page {
 			if kept == nil || !kept[e.Key] && e.TTL == 0 {
-				ops = append(ops, dbdb.Delete(e.Key))
+				ops = append(ops, deletion{Op: "del", Key: e.Key})
 			}
 		}
 		if len(ops) == 0 {
@@ -91,11 +97,11 @@ func (c *client) deleteExcept(ctx context.Context, prefix string, kept map[strin
 		if err := mayDelete(); err != nil {
 			return err
 		}
-		_, err := c.db.Txn(ctx, ops...)
-		if err == nil {
-			count.add(len(ops))
+		if _, err := c.do(ctx, http.MethodPost, "/apply", cluster.JSON(ops)); err != nil {
+			return err
 		}
-		return c.explain(err)
+		count.add(len(ops))
+		return nil
 	})
 	if err == nil {
 		count.end()

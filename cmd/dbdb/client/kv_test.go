@@ -142,8 +142,8 @@ func TestNothingIsStoredFromAFileInUse(t *testing.T) {
 func TestNextNodeIsAskedIfNothingListens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, a, b := newNode(t), stoppedNode(t).addr, stoppedNode(t).addr
-		endpoint{t, a + "," + b + "," + n.addr, n.cluster}.ok("set", "x", "1")
-		assert.Equal(t, "dbdb: no response from "+a+", "+b+": connection refused\n", endpoint{t, a + "," + b, n.cluster}.exits(1, "get", "x"))
+		endpoint{t: t, addr: a + "," + b + "," + n.addr, cluster: n.cluster}.ok("set", "x", "1")
+		assert.Equal(t, "dbdb: no response from "+a+", "+b+": connection refused\n", endpoint{t: t, addr: a + "," + b, cluster: n.cluster}.exits(1, "get", "x"))
 	})
 }
 

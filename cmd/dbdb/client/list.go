@@ -105,19 +105,6 @@ func list(ctx context.Context, c *client) error {
 	})
 }
 
-func (c *client) eachPage(ctx context.Context, o dbdb.PageOptions, use func([]dbdb.Entry) error) error {
-	for {
-		page, more, err := c.db.Page(ctx, o)
-		if err != nil {
-			return c.explain(err)
-		}
-		if err := use(page); err != nil || !more {
-			return err
-		}
-		o.After = page[len(page)-1].Key
-	}
-}
-
 // watch prints the keys, and then each change. Once it has begun, it outlasts any outage, but not
 // the loss of its permission.
 func watch(ctx context.Context, c *client) error {

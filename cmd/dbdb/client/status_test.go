@@ -111,7 +111,7 @@ func TestStatusPrefersANodeWithAQuorum(t *testing.T) {
 		c := dbdbtest.NewVirtual(t, 3)
 		c.Partition(c.Nodes[1])
 		time.Sleep(3 * time.Second)
-		isolated := endpoint{t, c.Nodes[1].Addr, c}
+		isolated := endpoint{t: t, addr: c.Nodes[1].Addr, cluster: c}
 		code, stdout, _ := isolated.run("status")
 		assert.Equal(t, 1, code)
 		assert.Regexp(t, "^This node is cut off: node2 reaches no other node", stdout)
@@ -125,7 +125,7 @@ func TestStatusPrefersANodeWithAQuorum(t *testing.T) {
 func TestStatusShowsNoFollowerAheadOfTheLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dbdbtest.NewVirtual(t, 3)
-		follower := endpoint{t, c.Nodes[1].Addr, c}
+		follower := endpoint{t: t, addr: c.Nodes[1].Addr, cluster: c}
 		time.Sleep(2 * time.Second)
 		follower.ok("set", "x", "1")
 		var reply api.ClusterReply

@@ -1,0 +1,36 @@
+package client
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+
+	dbdb "dbdb/httpapi/client"
+)
+
+// The Go client follows --http into another cluster, as it must after a recovery or a restore. A command whose
+// requests rely on each other must not: it would print a list that is half of each cluster, or delete keys in a
+// cluster that never got the imported ones. So such a command binds itself to the first cluster that responds.
+
+// clusterIDLength is the part of a cluster's ID that a marker contains.
+const clusterIDLength = 8
+
+// bind binds the command to a cluster, and fails if it is bound to another one. It takes the cluster's ID, or the
+// resume token of a marker, which nodes of all releases send.
+func (c *client) bind(id string) error {
+	id, _, _ = strings.Cut(id, "-")
+	id = id[:min(len(id), clusterIDLength)]
+	if c.cluster != "" && id != c.cluster {
+		return fmt.Errorf("the command began in cluster %s, but cluster %s responds now", c.cluster, id)
+	}
+	c.cluster = id
+	return nil
+}
+
+// bound returns a request that the nodes of another cluster reject. Nodes of earlier releases ignore the header.
+func (c *client) bound(r dbdb.Request) dbdb.Request {
+	if c.cluster != "" {
+		r.Header = http.Header{"Dbdb-Cluster": {c.cluster}}
+	}
+	return r
+}

@@ -1,0 +1,89 @@
+package client
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// replacedAt returns one address of two clusters. The second takes it over at the first request whose URL
+// contains trigger. With isOld, the nodes do not see the header that names a cluster, like earlier releases.
+func replacedAt(trigger string, first, second endpoint, isOld bool) endpoint {
+	before, after := first.proxy(), second.proxy()
+	var isReplaced atomic.Bool
+	return first.serve(func(w http.ResponseWriter, r *http.Request) {
+		if isOld {
+			r.Header.Del("Dbdb-Cluster")
+		}
+		if strings.Contains(r.URL.String(), trigger) {
+			isReplaced.Store(true)
+		}
+		if isReplaced.Load() {
+			after.ServeHTTP(w, r)
+		} else {
+			before.ServeHTTP(w, r)
+		}
+	})
+}
+
+// nodeWithKeys starts a cluster that has the keys 0000, 0001 and so on.
+func nodeWithKeys(t *testing.T, count int) endpoint {
+	var lines strings.Builder
+	for k := range count {
+		fmt.Fprintf(&lines, `{"key":"%04d","value":""}`+"\n", k)
+	}
+	n := newNode(t)
+	n.pipeOK(lines.String(), "import")
+	return n
+}
+
+func TestCommandChangesNothingInAClusterThatReplacesItsOwn(t *testing.T) {
+	for _, tc := range []struct{ line, trigger string }{
+		{"import", "/v1/status"},
+		{"import", "/apply"},
+		{"import --exact", "limit=500"},
+		{"import --exact", "/v1/queue"},
+		{"del --prefix 0", "/v1/queue"},
+		{"del --prefix 0", "/apply"},
+	} {
+		t.Run(tc.line+" at "+tc.trigger, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				first, second := nodeWithKeys(t, 2), nodeWithKeys(t, 2)
+				backup := first.ok("export")
+				first.ok("set", "0002", "")
+				second.ok("set", "0002", "")
+				want := second.ok("list")
+				n := replacedAt(tc.trigger, first, second, false)
+				assert.Contains(t, n.pipeExits(1, backup, strings.Fields(tc.line)...), "belongs to another cluster")
+				assert.Equal(t, want, second.ok("list"))
+			})
+		})
+	}
+}
+
+func TestListPrintsThePagesOfOneCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first, second := nodeWithKeys(t, pageKeys+1), newNode(t)
+		second.ok("set", "foreign", "")
+		for isOld, want := range map[bool]string{false: "belongs to another cluster", true: "the command began in cluster"} {
+			code, stdout, stderr := replacedAt("after=", first, second, isOld).run("list", "--keys")
+			assert.Equal(t, 1, code)
+			assert.NotContains(t, stdout, "foreign")
+			assert.Contains(t, stderr, want)
+		}
+	})
+}
+
+func TestStaleExportIsOfTheClusterThatItChecked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		code, stdout, stderr := replacedAt("/v1/kv", newNode(t), newNode(t), false).run("export", "--stale")
+		assert.Equal(t, 1, code)
+		assert.Empty(t, stdout)
+		assert.Contains(t, stderr, "the export is incomplete: the command began in cluster")
+	})
+}
