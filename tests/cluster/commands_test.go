@@ -202,7 +202,7 @@ func TestLeaseRecipes(t *testing.T) {
 	for script, want := range map[string]string{
 		"backup.sh":  "begin\nnightly\nend\n",
 		"reindex.sh": strings.Repeat("begin\nreindex\nend\n", 3),
-		"server":     strings.Repeat("begin\nworker/7\nend\n", 3),
+		"server":     strings.Repeat("begin\nleader\nend\n", 3),
 	} {
 		line := regexp.MustCompile(`(?m)^dbdb .* \./` + script + ` .*$`).FindString(string(text))
 		require.NotEmpty(t, line, script)

@@ -62,7 +62,7 @@ its command, normally in arrival order. For a job that must run on only one mach
 
   dbdb lock reindex ./reindex.sh --all
   dbdb lock reindex sh -c './reindex.sh | sort > report'
-  dbdb lock --value 10.0.0.7 worker/7 ./server
+  dbdb lock --value 10.0.0.7 leader ./server
 
 If the lock cannot be renewed, or dbdb lock is killed, the command and its descendants end before the next
 holder starts. A frozen machine or another user's process can escape this: use $DBDB_LOCK_INDEX, which is
