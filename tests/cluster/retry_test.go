@@ -150,8 +150,13 @@ func useEveryCommand(t *testing.T, binary string, servers []*server) {
 		dbdb del --prefix user/
 		dbdb import --exact < backup
 		dbdb list --keys user/
-		touch lines; "$0" watch user/ > lines & until grep -q Ada lines; do sleep 0.05; done; kill $!
+		await() { until grep -qs "$1" "$2"; do kill -0 $!; sleep 0.05; done; }
+		"$0" watch user/ > lines & await Ada lines
 		dbdb del user/1
+		await deleted lines; kill $!
+		dbdb set --ttl 1h job web3
+		"$0" lock job true 2> waiter & await web3 waiter
+		dbdb del job; wait $!
 		dbdb health > /dev/null; dbdb members > /dev/null`, binary, t.TempDir())
 	script.Env = append(script.Environ(), "DBDB_HTTP="+strings.Join(addresses(servers), ","))
 	out, err := script.CombinedOutput()
@@ -163,6 +168,14 @@ func TestHistoricCLIWorksWithNewNodes(t *testing.T) {
 	for _, commit := range []string{release8, release9} {
 		t.Run(commit, func(t *testing.T) { useEveryCommand(t, buildRelease(t, commit), startCluster(t, 3)) })
 	}
+}
+
+// Without a renewal, the command would be terminated after half the TTL.
+func TestHistoricCLIRenewsItsLockOnNewNodes(t *testing.T) {
+	old := buildRelease(t, release9)
+	t.Parallel()
+	code, out := cli(t, old, startCluster(t, 1), "lock", "--ttl", "5s", "job", "sleep", "3")
+	assert.Zero(t, code, out)
 }
 
 func TestHistoricNodesWorkWithTheNewCLI(t *testing.T) {
