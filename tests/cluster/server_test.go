@@ -130,9 +130,22 @@ type run struct {
 
 func freePorts(n int) (free []int) {
 	for range n {
-		free = append(free, ports.Free())
+		port := ports.Free()
+		// A parallel test's child process holds a copy of the socket that probed the port, until it calls exec.
+		for accepts(net.JoinHostPort("localhost", strconv.Itoa(port))) {
+			time.Sleep(time.Millisecond)
+		}
+		free = append(free, port)
 	}
 	return free
+}
+
+func accepts(address string) bool {
+	c, err := net.Dial("tcp", address)
+	if err == nil {
+		_ = c.Close()
+	}
+	return err == nil
 }
 
 // newServer prepares nodeK.
@@ -216,13 +229,7 @@ func (s *server) launch() {
 func (s *server) start() {
 	s.t.Helper()
 	s.launch()
-	testkit.Eventually(s.t, s.name+" listens", func() bool {
-		c, err := net.Dial("tcp", s.address())
-		if err == nil {
-			_ = c.Close()
-		}
-		return err == nil
-	})
+	testkit.Eventually(s.t, s.name+" listens", func() bool { return accepts(s.address()) })
 	s.markUp()
 }
 
