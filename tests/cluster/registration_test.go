@@ -94,8 +94,9 @@ func TestRegistrationRecipeEndsWithItsServer(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1)[0]
 	r := register(t, s, "1s")
-	r.await("renewed")
+	isListed := func() bool { return strings.Contains(contents(t, s), "worker/7") }
+	testkit.Eventually(t, "the key is created", isListed)
 	require.NoError(t, r.server.Process.Kill())
 	assert.Error(t, r.server.Wait()) // This returns once the loop has closed its output too.
-	testkit.Eventually(t, "the key expires", func() bool { return !strings.Contains(contents(t, s), "worker/7") })
+	testkit.Eventually(t, "the key expires", func() bool { return !isListed() })
 }
