@@ -29,7 +29,7 @@ func newCredentials(dir string, w world) (c credentials) {
 	if w.Tokens {
 		c.tokenFile = filepath.Join(dir, "tokens")
 		c.operatorToken, c.appToken = rand.Text(), rand.Text()
-		c.allowApp(true)
+		c.permitApp(everything)
 	}
 	if w.TLS {
 		c.clusterKeyFile = filepath.Join(dir, "cluster.key")
@@ -40,11 +40,15 @@ func newCredentials(dir string, w world) (c credentials) {
 	return c
 }
 
-// allowApp adds or revokes the application's token. Each node notices within a second.
-func (c credentials) allowApp(allowed bool) {
+// everything is the permission that the application's token usually has.
+const everything = "write:*"
+
+// permitApp sets the permission of the application's token, or revokes the token if that is "". Each node notices
+// within a second.
+func (c credentials) permitApp(permission string) {
 	text := c.operatorToken + "\n"
-	if allowed {
-		text += c.appToken + " write:*\n"
+	if permission != "" {
+		text += c.appToken + " " + permission + "\n"
 	}
 	replaceFile(c.tokenFile, []byte(text))
 }

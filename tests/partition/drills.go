@@ -1,8 +1,6 @@
 package partition
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -12,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dbdb/httpapi/client"
 	"dbdb/kvstore"
 	"dbdb/tests/simnet"
 )
@@ -29,6 +26,7 @@ func virtualFaults(w world) []fault {
 	add(2, fault{"storm, with removals of %s", anyMember, stormWithRemovals})
 	add(1, fault{"slow links, and kill of leader %s", leaderNode, killLeaderOnSlowLinks})
 	add(1, fault{"long partition of all nodes, %s first", anyNode, separateAllNodes})
+	add(1, fault{"takeover of the address of %s by another cluster", anyMember, takeOverAddress})
 	if w.runs(ttls) {
 		add(3, fault{"leadership transfers back and forth, from %s", leaderNode, transferBackAndForth})
 		add(3, fault{"leadership transfer to paused %s", followerNode, transferToPausedNode})
@@ -37,9 +35,12 @@ func virtualFaults(w world) []fault {
 		add(3, fault{"failure of leader %s, watched from the other nodes", leaderNode, failLeader})
 		add(1, fault{"narrow uplink of leader %s, and a large value", leaderNode, writeOverNarrowUplink})
 		add(2, fault{"deletion of a held lock, through %s", anyMember, deleteHeldLock})
+		add(2, fault{"failure of %s behind a load balancer", followerNode, failBehindBalancer})
+		add(1, fault{"waiters that give up, at %s", anyMember, abandonQueue})
 	}
 	if w.Tokens {
 		add(8, fault{"revocation of a token at all nodes, %s first", anyNode, revokeToken})
+		add(2, fault{"loss of a lock holder's permission, at %s", anyMember, denyRenewals})
 	}
 	if w.ClusterVersion != 0 {
 		add(8, fault{"finalization of an upgrade, with distant %s", followerNode, finalizeUpgrade})
@@ -107,9 +108,9 @@ func separateAllNodes(n *nemesis, order []int) {
 
 func revokeToken(n *nemesis, _ []int) {
 	for range 3 {
-		n.virtual.secrets.allowApp(false)
+		n.virtual.secrets.permitApp("")
 		n.sleep(time.Second + n.upTo(3*time.Second))
-		n.virtual.secrets.allowApp(true)
+		n.virtual.secrets.permitApp(everything)
 		n.sleep(time.Second + n.upTo(time.Second))
 	}
 }
@@ -207,26 +208,6 @@ func writeOverNarrowUplink(n *nemesis, _ []int) {
 	n.checked(failover, 1)
 	if after := c.status().Term; after != before {
 		n.violate(failover, fmt.Sprintf("a large value on a slow link caused an election: the term rose from %d to %d", before, after), upload.op)
-	}
-}
-
-// deleteHeldLock requires that a holder learns of the loss at its next renewal, and not when its TTL is over.
-func deleteHeldLock(n *nemesis, order []int) {
-	n.awaitFreshConnections()
-	c := n.newClient(order[0], &clientLink{patient: true})
-	defer c.Close()
-	lease, err := c.Lock(n.ctx, "registration", client.LockOptions{})
-	if err != nil { // with few remembered writes, even a healthy cluster may reject its position
-		return
-	}
-	deleted := n.newHTTPClient(locks, "operator", order[0], nodeTimeout).send(http.MethodDelete, "/v1/kv/registration", "")
-	if deleted.Outcome != succeeded {
-		return
-	}
-	<-lease.Context().Done()
-	n.checked(locks, 1)
-	if cause := context.Cause(lease.Context()); !errors.Is(cause, client.ErrLeaseLost) && n.ctx.Err() == nil {
-		n.violate(locks, "a holder was not told that its lock was deleted", deleted.op, n.event("holder", "the lease ends: %v", cause))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -16,16 +17,36 @@ type clientLink struct {
 	lossy   bool // some responses are held back, and then lost
 	cut     atomic.Bool
 	delay   atomic.Int64 // of each response
+
+	route  atomic.Pointer[route]
+	dials  atomic.Int64
+	silent atomic.Int64 // the connections up to this number lose all that they send
 }
+
+// route returns where a new connection to an address really goes.
+type route func(addr string) string
+
+// reroute affects only new connections, as a TCP load balancer does. The old ones stay where they are.
+func (l *clientLink) reroute(to route) { l.route.Store(&to) }
+
+// sendTo routes all new connections to one address.
+func (l *clientLink) sendTo(addr string) { l.reroute(func(string) string { return addr }) }
+
+// silence breaks the connections that exist, without telling either end. A firewall that forgets them does that.
+func (l *clientLink) silence() { l.silent.Store(l.dials.Load()) }
 
 type clientConn struct {
 	net.Conn
-	link *clientLink
+	link   *clientLink
+	number int64
 }
 
 func (c clientConn) Write(p []byte) (int, error) {
 	if c.link.cut.Load() {
 		return 0, net.ErrClosed
+	}
+	if c.number <= c.link.silent.Load() {
+		return len(p), nil
 	}
 	return c.Conn.Write(p)
 }
@@ -41,28 +62,58 @@ func (c clientConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// newClient returns a Go client that begins at a node.
+// newClient returns a Go client that begins at a node, and is configured as the world says.
 func (r *run) newClient(first int, l *clientLink) *client.Client {
-	secrets := r.backend.credentials()
-	cfg := client.Config{FixedEndpoints: r.world.FixedEndpoints, Token: secrets.appToken, TLS: secrets.tls}
+	cfg := client.Config{FixedEndpoints: r.world.FixedEndpoints}
 	for k := range r.size {
 		cfg.Endpoints = append(cfg.Endpoints, r.backend.addr((first+k)%r.size))
 	}
-	if r.world.OneEndpoint && !l.patient {
+	switch {
+	case l.patient:
+	case r.world.Balanced:
+		cfg.Endpoints = []string{balancerAddr}
+		l.reroute(r.balance)
+	case r.world.OneEndpoint:
 		cfg.Endpoints = cfg.Endpoints[:1]
 	}
 	if r.world.Impatient && !l.patient {
 		cfg.RetryTimeout = time.Second
 	}
+	return r.connect(cfg, l)
+}
+
+// balance is the route of a load balancer without health checks.
+func (r *run) balance(addr string) string {
+	if addr != balancerAddr {
+		return addr
+	}
+	return r.backend.addr(rand.IntN(r.size))
+}
+
+// newClientAt returns a Go client that only ever uses one address.
+func (r *run) newClientAt(addr string, l *clientLink) *client.Client {
+	return r.connect(client.Config{Endpoints: []string{addr}, FixedEndpoints: true}, l)
+}
+
+// connect adds the credentials and the link to a configuration, and returns its client.
+func (r *run) connect(cfg client.Config, l *clientLink) *client.Client {
+	secrets := r.backend.credentials()
+	cfg.Token, cfg.TLS = secrets.appToken, secrets.tls
 	if l.patient {
 		cfg.Token = secrets.operatorToken // no fault revokes it
 	}
 	cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		number := l.dials.Add(1)
+		if r.isTakenOver(addr, cfg.Endpoints) {
+			addr = strangerAddr
+		} else if route := l.route.Load(); route != nil {
+			addr = (*route)(addr)
+		}
 		conn, err := r.backend.dial(ctx, addr)
 		if err != nil {
 			return nil, err
 		}
-		return clientConn{conn, l}, nil
+		return clientConn{conn, l, number}, nil
 	}
 	c, err := client.New(cfg)
 	check(err)
@@ -70,11 +121,18 @@ func (r *run) newClient(first int, l *clientLink) *client.Client {
 	return c
 }
 
+// isTakenOver reports whether an address leads a client to another cluster: see takeOverAddress. A client's
+// configured addresses never do, because it would be right to follow them.
+func (r *run) isTakenOver(addr string, configured []string) bool {
+	taken := r.takenOver.Load()
+	return taken != nil && *taken == addr && !slices.Contains(configured, addr)
+}
+
 // callContext returns the context for one call. An impatient client cancels some calls, after any time from a
-// fraction of a round trip to seconds.
+// fraction of a round trip to seconds. Like an errgroup, it gives the error of another call as the cause.
 func (r *run) callContext() (context.Context, context.CancelFunc) {
 	if r.world.Impatient && oneIn(4) {
-		return context.WithTimeout(r.ctx, rand.N(time.Millisecond<<rand.IntN(13)))
+		return context.WithTimeoutCause(r.ctx, rand.N(time.Millisecond<<rand.IntN(13)), errSibling)
 	}
 	return context.WithCancel(r.ctx)
 }

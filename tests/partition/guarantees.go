@@ -18,6 +18,8 @@ const (
 	failover        = "failover"
 	membership      = "membership"
 	upgrades        = "upgrades"
+	honestErrors    = "errors"
+	identity        = "identity"
 )
 
 // guarantee is a documented promise, with the workload that exercises and checks it.
@@ -47,5 +49,7 @@ func guarantees() []guarantee {
 		{failover, "A leader's failure fails no request elsewhere, and a slow link is no failure", nil, true},
 		{membership, "Nodes form one cluster, and an operator's mistakes do not damage it", nil, true},
 		{upgrades, "New features work on every node as soon as the cluster has them", nil, true},
+		{honestErrors, "An error of the Go client describes its own request", useGateway, true},
+		{identity, "The Go client never mistakes another cluster for its own", replaceCluster, true},
 	}
 }

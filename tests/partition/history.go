@@ -71,6 +71,7 @@ func (r *run) record(clientName string, call func() error) op {
 	} else if err != nil {
 		o.Outcome = failed
 	}
+	r.checkError(o, err)
 	r.addSample(o, true)
 	return o
 }

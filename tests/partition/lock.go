@@ -56,12 +56,15 @@ func (c *contender) contend() {
 	if oneIn(2) {
 		options.Value = "the same for all"
 	}
-	lock := c.client.Lock
-	if oneIn(5) {
+	lock, waits := c.client.Lock, !oneIn(5)
+	if !waits {
 		lock = c.client.TryLock
 	}
 	called := c.now()
 	lease, err := lock(ctx, "lock", options)
+	if waits {
+		c.checkWait(called, options.MaxWait, err)
+	}
 	if err != nil {
 		return
 	}
@@ -74,6 +77,21 @@ func (c *contender) contend() {
 		c.sleep(rand.N(2 * time.Second)) // its Release may then find another holder
 	}
 	c.last.release(lease)
+}
+
+// lockGrace is how long after its MaxWait a Lock may return.
+const lockGrace = 4 * time.Second
+
+// checkWait judges a Lock that has just returned. In real time, a slow machine could delay it for any time.
+func (c *contender) checkWait(called, maxWait time.Duration, err error) {
+	returned := c.event(c.name, "lock with a MaxWait of %v → %v", maxWait, err)
+	returned.Call = called
+	if c.virtual != nil && c.now()-called > maxWait+lockGrace {
+		c.violate(locks, fmt.Sprintf("Lock returned more than %v after its MaxWait", lockGrace), returned)
+	}
+	if errors.Is(err, errSibling) {
+		c.violate(honestErrors, "a canceled Lock returned the error of another call", returned)
+	}
 }
 
 // work returns when the work is done, or the lease has ended.

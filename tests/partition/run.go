@@ -37,6 +37,8 @@ type run struct {
 	sequence     sequence
 	// increments is the highest acknowledged value of the counter, for other checkers.
 	increments atomic.Pointer[increment]
+	// takenOver is the address of a node at which Go clients find another cluster, or nil.
+	takenOver atomic.Pointer[string]
 	// registerOps is checked when the run has stopped.
 	registerOps []registerOp
 

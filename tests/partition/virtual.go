@@ -21,22 +21,38 @@ import (
 const (
 	otherClusterHost = 10 + iota
 	newcomerHost
+	strangerHost
+	successorHost
 	unusedHost
+	balancerHost
+	gatewayHost
+	fullNodeHost
+	takeoverHost
 	clientHost
 )
+
+var (
+	balancerAddr = hostAddr(balancerHost) // nothing listens there: a clientLink routes its connections
+	gatewayAddr  = hostAddr(gatewayHost)
+	fullNodeAddr = hostAddr(fullNodeHost)
+	strangerAddr = hostAddr(takeoverHost)
+)
+
+func hostAddr(host int) string { return fmt.Sprint(simnet.Host(host), ":", httpPort) }
 
 // virtual is the backend that runs inside a testing/synctest bubble, on a network and disks in memory. Computation
 // takes no time there, all nodes share one clock, and the timers of a paused node keep running.
 type virtual struct {
-	world   world
-	secrets credentials
-	rand    *rand.Rand
-	network *simnet.Network
-	clients *simnet.Process
-	nodes   []*virtualNode
-	guests  []*virtualNode // nodes outside the cluster
-	other   *virtualNode   // see startOtherCluster
-	history hash.Hash      // of all that the network delivers
+	world     world
+	secrets   credentials
+	rand      *rand.Rand
+	network   *simnet.Network
+	clients   *simnet.Process
+	nodes     []*virtualNode
+	guests    []*virtualNode // nodes outside the cluster
+	successor *virtualNode   // see replaceCluster; it is created early, because only the nemesis may use rand later
+	other     *virtualNode   // see startOtherCluster
+	history   hash.Hash      // of all that the network delivers
 
 	mu        sync.Mutex
 	links     links
@@ -60,6 +76,7 @@ func newVirtual(seed uint64, w world, dir string) *virtual {
 		n.config.Peers = peers
 		v.nodes = append(v.nodes, n)
 	}
+	v.successor = v.newGuest("successor", successorHost)
 	return v
 }
 
@@ -138,7 +155,7 @@ func (v *virtual) startOtherCluster() string {
 
 const httpPort = 8221
 
-func (v *virtual) addr(node int) string         { return fmt.Sprint(simnet.Host(node+1), ":", httpPort) }
+func (v *virtual) addr(node int) string         { return hostAddr(node + 1) }
 func (v *virtual) log(node int) string          { return v.nodes[node].log.String() }
 func (v *virtual) credentials() credentials     { return v.secrets }
 func (v *virtual) start(node int)               { v.nodes[node].start() }

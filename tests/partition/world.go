@@ -30,6 +30,7 @@ type world struct {
 	Pace           int      // multiplies their think times
 	OneEndpoint    bool     // Go clients must discover the other nodes
 	FixedEndpoints bool     // they know all nodes, and discover none
+	Balanced       bool     // their one configured address is that of a TCP load balancer
 	Impatient      bool     // they cancel calls, and stop retrying early
 	Idle           []string // the guarantees whose workloads do not run
 }
@@ -71,11 +72,12 @@ func drawWorld(seed uint64) world {
 	if oneIn(6) {
 		w.ClusterVersion = raft.OldestVersion
 	}
-	for _, optional := range []string{atomicity, exactlyOnce, watches, locks, fairness, ttls, backups, status} {
+	for _, optional := range []string{atomicity, exactlyOnce, watches, locks, fairness, ttls, backups, status, honestErrors, identity} {
 		if oneIn(2) {
 			w.Idle = append(w.Idle, optional)
 		}
 	}
+	w.Balanced = oneIn(4)
 	return w
 }
 
@@ -109,6 +111,7 @@ func (w world) String() string {
 	describe(w.ClusterVersion != 0, fmt.Sprint("cluster version ", w.ClusterVersion))
 	describe(w.StormAtStart, "bootstrap under faults")
 	describe(w.OneEndpoint, "clients that discover nodes")
+	describe(w.Balanced, "a load balancer")
 	describe(w.Impatient, "impatient clients")
 	describe(len(w.Idle) > 0, "no workload for "+strings.Join(w.Idle, ", "))
 	return strings.Join(parts, "; ")

@@ -1,0 +1,54 @@
+package partition
+
+import (
+	"context"
+	"crypto/tls"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"net/netip"
+	"net/url"
+	"strings"
+)
+
+// startProxy runs an HTTP proxy at an address, in front of a node. The function intercept sees each of the node's
+// responses together with its request, and may change the response.
+func (v *virtual) startProxy(addr, node string, intercept func(*http.Response)) (stop func()) {
+	process := v.network.Start(netip.MustParseAddrPort(addr).Addr())
+	listener, err := process.Listen(addr)
+	check(err)
+	if v.secrets.tls != nil {
+		certificate, err := tls.LoadX509KeyPair(v.secrets.certFile, v.secrets.keyFile)
+		check(err)
+		listener = tls.NewListener(listener, &tls.Config{Certificates: []tls.Certificate{certificate}})
+	}
+	target, err := url.Parse(v.secrets.url(node))
+	check(err)
+	quiet := log.New(io.Discard, "", 0)
+	proxy := &httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) },
+		Transport: &http.Transport{
+			TLSClientConfig: v.secrets.tls,
+			DialContext:     func(ctx context.Context, _, addr string) (net.Conn, error) { return process.Dial(ctx, addr) },
+		},
+		ModifyResponse: func(resp *http.Response) error {
+			intercept(resp)
+			return nil
+		},
+		ErrorLog: quiet,
+	}
+	server := &http.Server{Handler: proxy, ErrorLog: quiet}
+	go server.Serve(listener) // it returns when the process is killed
+	return process.Kill
+}
+
+// replaceResponse turns a response into an error.
+func replaceResponse(resp *http.Response, status int, contentType, body string) {
+	resp.Body.Close()
+	resp.StatusCode = status
+	resp.Header.Set("Content-Type", contentType)
+	resp.Header.Del("Content-Length")
+	resp.Body = io.NopCloser(strings.NewReader(body))
+}
