@@ -14,7 +14,8 @@
 //  3. nemesis.go and faults.go: the faults of both backends.
 //  4. world.go, seed.go, virtual.go and virtualnode.go: one run in virtual time.
 //  5. storm.go, drills.go and mistakes.go: the faults that only the virtual backend has.
-//  6. proxy.go, clientdrills.go, errors.go and identity.go: the Go client among proxies and other clusters.
+//  6. proxy.go, clientdrills.go, errors.go, identity.go and registration.go: the Go client among proxies and
+//     other clusters, and through outages.
 //  7. partition_test.go, campaign.go, processes_linux.go and report.go: the flags, many seeds, real processes,
 //     and the verdicts.
 package partition

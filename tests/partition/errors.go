@@ -76,10 +76,14 @@ func (u gatewayUser) set(value string, timeout time.Duration) op {
 
 // loseResponses has the gateway pass a write on, and then respond with a 503 that resembles a node's.
 func (u gatewayUser) loseResponses(value string) {
+	contentType := "application/json"
+	if oneIn(2) {
+		contentType = "application/problem+json"
+	}
 	stop := u.startGateway(func(resp *http.Response) {
 		if resp.Request.Method != http.MethodGet {
 			clear(resp.Header)
-			replaceResponse(resp, http.StatusServiceUnavailable, "application/json", `{"code":"upstream_reset"}`)
+			replaceResponse(resp, http.StatusServiceUnavailable, contentType, `{"code":"upstream_reset","detail":"try again"}`)
 		}
 	})
 	defer stop()

@@ -20,6 +20,7 @@ const (
 	upgrades        = "upgrades"
 	honestErrors    = "errors"
 	identity        = "identity"
+	registrations   = "registrations"
 )
 
 // guarantee is a documented promise, with the workload that exercises and checks it.
@@ -51,5 +52,6 @@ func guarantees() []guarantee {
 		{upgrades, "New features work on every node as soon as the cluster has them", nil, true},
 		{honestErrors, "An error of the Go client describes its own request", useGateway, true},
 		{identity, "The Go client never mistakes another cluster for its own", replaceCluster, true},
+		{registrations, "Live instances stay listed, dead ones expire, and no other key is touched", registerInstances, true},
 	}
 }

@@ -83,9 +83,9 @@ func (k *expiringKey) awaitExpiry() {
 			resp = k.read()
 		}
 		if resp.status == http.StatusNotFound {
-			k.checked(ttls, 1)
+			k.checked(k.guarantee, 1)
 			if resp.Return < k.extended.Call+earliestExpiry {
-				k.violate(ttls, fmt.Sprintf("a key expired before its TTL of %v had passed on a slow clock", ttl), k.extended, resp.as("%s → not found", resp.Text))
+				k.violate(k.guarantee, fmt.Sprintf("a key expired before its TTL of %v had passed on a slow clock", ttl), k.extended, resp.as("%s → not found", resp.Text))
 			}
 			return
 		}
@@ -122,7 +122,7 @@ func (k *expiringKey) read() response {
 	case resp.leadership() != k.stable.leadership():
 		k.stable = resp
 	case deletionIsCommitted || k.overdue(k.stable.Return, latestExpiry+progressBound):
-		k.violate(ttls, fmt.Sprintf("a key with a TTL of %v did not expire in time under one leader", ttl), k.extended, resp.as("get %s → found", k.name))
+		k.violate(k.guarantee, fmt.Sprintf("a key with a TTL of %v did not expire in time under one leader", ttl), k.extended, resp.as("get %s → found", k.name))
 	}
 	return resp
 }

@@ -72,7 +72,7 @@ func drawWorld(seed uint64) world {
 	if oneIn(6) {
 		w.ClusterVersion = raft.OldestVersion
 	}
-	for _, optional := range []string{atomicity, exactlyOnce, watches, locks, fairness, ttls, backups, status, honestErrors, identity} {
+	for _, optional := range []string{atomicity, exactlyOnce, watches, locks, fairness, ttls, backups, status, honestErrors, identity, registrations} {
 		if oneIn(2) {
 			w.Idle = append(w.Idle, optional)
 		}
