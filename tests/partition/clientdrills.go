@@ -88,19 +88,25 @@ func deleteHeldLock(n *nemesis, order []int) {
 
 // denyRenewals requires that a holder whose token has lost its permission is told so, and not of an outage.
 func denyRenewals(n *nemesis, order []int) {
+	const leaseTTL = 3 * time.Second
 	n.awaitFreshConnections() // also lets the nodes notice that an earlier drill has restored the token
 	c := n.newClientAt(n.backend.addr(order[0]), &clientLink{})
 	defer c.Close()
-	lease, err := c.Lock(n.ctx, "denied/"+n.now().String(), client.LockOptions{TTL: 3 * time.Second})
+	lease, err := c.Lock(n.ctx, "denied/"+n.now().String(), client.LockOptions{TTL: leaseTTL})
 	if err != nil {
 		return
 	}
+	acquired := n.event("holder", "lock with a TTL of %v", leaseTTL)
 	n.virtual.secrets.permitApp("read:*")
 	defer n.virtual.secrets.permitApp(everything)
 	denied := n.event("operator", "the holder's token may only read")
 	<-lease.Context().Done()
+	if n.ctx.Err() != nil {
+		return
+	}
+	n.checkMargin(lease, leaseTTL, acquired)
 	n.checkLeaseEnd(c, lease, client.ErrLeaseExpired, denied)
-	if cause := context.Cause(lease.Context()); !errors.Is(cause, client.ErrRejected) && n.ctx.Err() == nil {
+	if cause := context.Cause(lease.Context()); !errors.Is(cause, client.ErrRejected) {
 		n.violate(locks, "a holder was not told that its renewals were rejected", denied, n.event("holder", "the lease ends: %v", cause))
 	}
 }

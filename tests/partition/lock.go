@@ -112,15 +112,15 @@ func (c *contender) work(lease *client.Lease, slow bool) {
 }
 
 // checkMargin judges a lease that has just expired. In real time, its holder may notice that too late to tell.
-func (c *contender) checkMargin(lease *client.Lease, ttl time.Duration, acquired op) {
+func (r *run) checkMargin(lease *client.Lease, ttl time.Duration, acquired op) {
 	remaining := lease.Remaining()
-	expired := c.event(c.name, "the lease expires with %v remaining", remaining)
+	expired := r.event(acquired.Client, "the lease expires with %v remaining", remaining)
 	switch {
-	case c.virtual == nil:
+	case r.virtual == nil:
 	case remaining == 0:
-		c.violate(locks, "a lease ended only when its TTL was over, which leaves its holder no time to stop", acquired, expired)
+		r.violate(locks, "a lease ended only when its TTL was over, which leaves its holder no time to stop", acquired, expired)
 	case remaining > ttl/2:
-		c.violate(locks, "a lease that no node had renewed still promised most of its TTL", acquired, expired)
+		r.violate(locks, "a lease that no node had renewed still promised most of its TTL", acquired, expired)
 	}
 }
 
