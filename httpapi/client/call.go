@@ -40,7 +40,7 @@ type call struct {
 	stream      bool // the caller reads the body
 	unbounded   bool // the body may exceed maxResponseBytes
 	isAnonymous bool // the request has no token
-	// needsNewNode is set if the query is valid, so that only an old node rejects it.
+	// needsNewNode marks a query that old nodes reject as invalid. The call then tries other nodes.
 	needsNewNode bool
 
 	// position, if set, is the position that the client chose for a write.
@@ -55,7 +55,8 @@ type call struct {
 // Once the client has followed its endpoints into another cluster, a bound call fails with ErrConditionFailed.
 type binding struct {
 	isBound bool
-	// cluster is "" for the first of such calls, which only learns the cluster.
+	// cluster is "" if the call may go to any cluster, but must find out to which, so that later calls can be
+	// bound to it.
 	cluster string
 }
 

@@ -10,7 +10,8 @@
 //
 //  1. call.go, send.go and failover.go: a request, one attempt, and the retry policy.
 //  2. errors.go, context.go and idempotency.go: what a failed call says about its outcome.
-//  3. conn.go, dial.go, endpoints.go, discovery.go and identity.go: which node and which cluster get an attempt.
+//  3. conn.go, dial.go, endpoints.go and discovery.go: which node gets an attempt. identity.go and census.go:
+//     which cluster.
 //  4. read.go, write.go and update.go; watch.go and backlog.go.
 //  5. claim.go, and what builds on it: lease.go, lock.go, queue.go and register.go.
 package client
@@ -57,6 +58,7 @@ type Client struct {
 	token        tokenSource
 	endpoints    endpoints
 	identity     identity
+	isCounting   atomic.Bool // a census is running
 	position     atomic.Pointer[position]
 	retryTimeout time.Duration
 
@@ -67,7 +69,7 @@ type Client struct {
 // New returns a Client. It does not wait for a connection.
 func New(cfg Config) (*Client, error) {
 	c := &Client{retryTimeout: cmp.Or(cfg.RetryTimeout, 30*time.Second)}
-	c.pool = pool{tls: cfg.TLS, dial: cfg.Dial, idle: map[string][]*conn{}}
+	c.pool = pool{tls: cfg.TLS, dial: cfg.Dial, idle: map[string][]*conn{}, redialed: map[string]time.Time{}}
 	if cfg.Dial == nil {
 		c.pool.dial = newRoundRobin().dial
 	}
@@ -90,7 +92,6 @@ func New(cfg Config) (*Client, error) {
 		}
 	}
 	c.pool.scheme = cmp.Or(c.pool.scheme, "http")
-	c.identity.configured = len(c.endpoints.configured)
 	c.lifetime, c.close = context.WithCancel(context.Background())
 	c.pool.lifetime = c.lifetime
 	if !cfg.FixedEndpoints {

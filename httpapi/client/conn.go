@@ -19,6 +19,9 @@ const (
 	idleTimeout = time.Minute
 	// maxIdleConns is the number of idle connections that the client keeps to one address.
 	maxIdleConns = 256
+	// redialInterval is how often all calls together may replace the connections to one address. Otherwise
+	// each retry would cost an overloaded node a handshake.
+	redialInterval = hedgeDelay
 )
 
 // conn is an HTTP connection, which serves one attempt at a time. An address may lead to a different node each
@@ -57,6 +60,8 @@ type pool struct {
 
 	mu   sync.Mutex
 	idle map[string][]*conn // by address, with the most recently used connection last
+	// redialed is when the connections to each address were last replaced.
+	redialed map[string]time.Time
 }
 
 // take returns an idle connection, or nil.
@@ -87,6 +92,17 @@ func (p *pool) put(c *conn) {
 	if !keep {
 		c.Close()
 	}
+}
+
+// mayRedial reports whether the caller may replace the connections to an address now.
+func (p *pool) mayRedial(node string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if time.Since(p.redialed[node]) < redialInterval {
+		return false
+	}
+	p.redialed[node] = time.Now()
+	return true
 }
 
 // drop closes the idle connections to an address.

@@ -113,3 +113,29 @@ func TestLeaseWorksThroughAProxyThatClosesEachConnection(t *testing.T) {
 		assert.NoError(t, context.Cause(lease.Context()))
 	})
 }
+
+func TestRetriesAtABusyNodeOpenFewConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const callers = 50
+		busy := proxy(t, newNode(t), respond(429, "busy"))
+		board := newSwitchboard(busy.cluster)
+		c := open(client.Config{FixedEndpoints: true, Dial: board.dial, RetryTimeout: 10 * time.Second}, busy)
+		var readers sync.WaitGroup
+		for range callers {
+			readers.Go(func() {
+				_, err := c.Get(t.Context(), "x")
+				assert.ErrorIs(t, err, client.ErrUnavailable)
+			})
+		}
+		readers.Wait()
+		assert.Less(t, len(board.opened()), 3*callers, "each caller has made about 35 attempts")
+	})
+}
+
+func TestTokenWithALineBreakIsRejectedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, err := open(client.Config{Token: "secret\n"}, newNode(t)).Get(t.Context(), "x")
+		assert.ErrorIs(t, err, client.ErrRejected)
+		assert.EqualError(t, err, "the header Authorization has a line break or another control character")
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"time"
 )
 
 type dialFunc = func(ctx context.Context, addr string) (net.Conn, error)
@@ -46,13 +47,23 @@ func (r *roundRobin) dial(ctx context.Context, addr string) (net.Conn, error) {
 	var firstErr error
 	for k := range ips {
 		ip := ips[(first+k)%len(ips)]
-		socket, err := r.dialIP(ctx, "tcp", net.JoinHostPort(ip.String(), port))
+		socket, err := r.dialOne(ctx, net.JoinHostPort(ip.String(), port), k == len(ips)-1)
 		if err == nil {
 			return socket, nil
 		}
 		firstErr = cmp.Or(firstErr, err)
 	}
 	return nil, firstErr
+}
+
+// dialOne leaves half of the remaining time to the other addresses, in case this one is silent.
+func (r *roundRobin) dialOne(ctx context.Context, addr string, isLast bool) (net.Conn, error) {
+	if deadline, ok := ctx.Deadline(); ok && !isLast {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+	}
+	return r.dialIP(ctx, "tcp", addr)
 }
 
 // count counts one dial of an address, and returns the number of earlier dials.

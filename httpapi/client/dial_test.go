@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -40,4 +41,23 @@ func TestConnectionsToANameTakeItsAddressesInTurn(t *testing.T) {
 
 func TestDialSkipsAnAddressThatRefusesIt(t *testing.T) {
 	assert.Equal(t, []string{"127.0.0.1:8221", "127.0.0.2:8221", "127.0.0.1:8221", "127.0.0.1:8221"}, dialFourTimes(t, "[::1]:8221"))
+}
+
+func TestSilentAddressLeavesTimeForTheNext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRoundRobin()
+		r.lookup = func(context.Context, string, string) ([]netip.Addr, error) {
+			return []netip.Addr{netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2")}, nil
+		}
+		r.dialIP = func(ctx context.Context, _, addr string) (net.Conn, error) {
+			if addr == "127.0.0.1:8221" {
+				<-ctx.Done()
+			}
+			return nil, ctx.Err()
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), dialTimeout)
+		defer cancel()
+		_, err := r.dial(ctx, "nodes:8221")
+		assert.NoError(t, err)
+	})
 }

@@ -49,22 +49,19 @@ func (c *Client) discover(ctx context.Context) {
 	}))
 }
 
-// followConfigured returns the client's cluster, which changes only if no configured endpoint reports it.
+// followConfigured returns the client's cluster. A new client takes that of its first endpoint that has one.
 func (c *Client) followConfigured(reported views) string {
-	cluster := c.identity.current()
-	isLoyal := func(node string) bool { return reported[node].Cluster == cluster }
-	if cluster != "" && slices.ContainsFunc(c.endpoints.configured, isLoyal) {
-		return cluster
-	}
 	for _, node := range c.endpoints.configured {
-		if other := reported[node].Cluster; other != "" && c.identity.current() == cluster {
-			c.identity.report(node, other)
+		cluster := reported[node].Cluster
+		c.identity.replace("", cluster)
+		if cluster != "" && cluster != c.identity.current() {
+			c.reconsiderCluster()
 		}
 	}
 	return c.identity.current()
 }
 
-// membersOf returns the addresses that those of the nodes list that belong to a cluster.
+// membersOf returns a cluster's members, as far as these nodes belong to the cluster and have listed them.
 func (v views) membersOf(cluster string, nodes []string) (members []string) {
 	for _, node := range nodes {
 		for _, m := range v[node].Members {

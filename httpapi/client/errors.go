@@ -27,7 +27,7 @@ var (
 
 // Error describes a failed request. It matches one of ErrOutcomeUnknown, ErrUnavailable, ErrRejected and
 // ErrConditionFailed. If a context ended the request, it also matches the context's Err, but not its cause, unless
-// that is ErrLeaseLost or ErrLeaseExpired.
+// that is ErrLeaseLost or ErrLeaseExpired. [Client.Lock] may wrap it in a second kind.
 type Error struct {
 	Node      string // the address that failed
 	Connected bool   // the node accepted the connection
@@ -98,6 +98,12 @@ func (e *Error) blamesNode() bool {
 		return true
 	}
 	return e.Status != http.StatusBadRequest && e.Status != http.StatusNotFound && e.Status != http.StatusMethodNotAllowed
+}
+
+// spoilsConnection reports whether the connection must not be used again. A node that is busy or has no leader
+// keeps its connections, because each new one would add to its load.
+func (e *Error) spoilsConnection() bool {
+	return e.blamesNode() && e.Status != http.StatusTooManyRequests && e.Status < 500
 }
 
 // transient reports whether another node, or a later attempt, might succeed.

@@ -15,7 +15,7 @@ import (
 // result comes first. Canceling the slow attempt instead would never succeed on a slow link.
 //
 // One address may lead to several nodes, through a load balancer or DNS. So a call that returns to an address
-// uses a new connection.
+// uses a new connection, as far as redialInterval allows.
 const (
 	hedgeDelay = 500 * time.Millisecond
 	// After a failure at every node, the client backs off exponentially between these bounds.
@@ -40,6 +40,7 @@ type failover struct {
 	failures, unsent int
 	failure          *Error // the most informative one so far
 	givingUp         bool   // only the pending attempts can still succeed
+	needsPosition    bool   // the write starts over, unless its outcome is unknown
 }
 
 // run makes attempts until one has a final result, or it gives up. It never returns a nil attempt.
@@ -97,6 +98,10 @@ func (f *failover) start(ctx context.Context) time.Duration {
 		f.givingUp = true
 		return 0
 	}
+	if p := f.call.position; p != nil && f.isForeign(p) { // the new cluster would only reject it as stale
+		f.givingUp, f.needsPosition = true, true
+		return 0
+	}
 	a := f.newAttempt(ctx, f.call, f.nextNode())
 	a.isTrusted = f.endpoints.isConfigured(a.node)
 	a.expected = f.call.cluster
@@ -105,8 +110,9 @@ func (f *failover) start(ctx context.Context) time.Duration {
 	}
 	a.progress = &f.progress
 	if p := f.call.position; p != nil {
-		isFirst := len(f.tried) == 0
-		a.admit = func() *Error { return f.stakes.admit(a, f.isOutdated(p, isFirst)) }
+		// The first attempt takes a position of any age, because on a very slow link each is old when it arrives.
+		isRetry := len(f.tried) > 0
+		a.admit = func() *Error { return f.stakes.admit(a, isRetry && p.isOld()) }
 	}
 	a.redial = slices.Contains(f.tried, a.node)
 	if !a.redial {
@@ -126,8 +132,12 @@ func (f *failover) try(a *attempt) {
 		a.err = responseError(a.response)
 		a.err.isTooOld = a.needsNewNode && a.err.Code == "invalid_query"
 	}
+	isForeign := a.expected != "" && a.servedBy != "" && a.servedBy != a.expected
+	if a.err == nil && isForeign && !a.write { // an old node serves requests for any cluster
+		a.err = otherCluster(a.node, a.servedBy)
+	}
 	if a.body == nil || a.err != nil {
-		f.release(a, a.err != nil && a.err.blamesNode())
+		f.release(a, a.err != nil && a.err.spoilsConnection())
 		a.cancel(nil)
 	}
 	select {
@@ -168,7 +178,7 @@ func (f *failover) cancelPending() {
 // finish handles a result of the state machine, which settles all attempts.
 func (f *failover) finish(a *attempt, begin time.Time) error {
 	f.endpoints.prefer(a.node)
-	f.identity.served(a.servedBy, a.expected)
+	f.identity.served(a.servedBy)
 	if value := a.response.Header.Get(positionHeader); value != "" {
 		f.position.Store(&position{value, begin})
 	}
@@ -185,7 +195,7 @@ func (f *failover) fail(a *attempt) {
 		f.endpoints.avoid(a.node)
 	}
 	if e.cluster != "" && a.isTrusted {
-		f.identity.report(a.node, e.cluster)
+		f.reconsiderCluster()
 	}
 	f.failures++
 	if !e.sent {
@@ -239,6 +249,9 @@ func (f *failover) backoff() time.Duration {
 
 // giveUp returns the error of a call whose attempts have all failed.
 func (f *failover) giveUp(ctx context.Context) error {
+	if f.needsPosition && (f.failure == nil || !f.failure.unknown) {
+		return errOutdatedPosition
+	}
 	nodes := f.endpoints.all()
 	if f.failure.Status == 0 && f.unsent == f.failures && f.failures >= len(nodes) {
 		f.failure.Node = strings.Join(nodes, ", ")

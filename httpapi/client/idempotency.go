@@ -70,7 +70,7 @@ func canonical(h http.Header) http.Header {
 // recentPosition returns the position for a write. If it must ask for one, that read also finds a node with a
 // quorum before anything is at stake.
 func (c *Client) recentPosition(ctx context.Context, write call) (*position, error) {
-	if p := c.position.Load(); p != nil && !c.isOutdated(p, false) {
+	if p := c.position.Load(); p != nil && !p.isOld() && !c.isForeign(p) {
 		return p, nil
 	}
 	requested := time.Now()
@@ -86,11 +86,12 @@ func (c *Client) recentPosition(ctx context.Context, write call) (*position, err
 	return p, nil
 }
 
-// isOutdated reports whether the cluster might reject a position as stale. The first attempt of a write takes a
-// position of any age, because on a very slow link each is old when it arrives.
-func (c *Client) isOutdated(p *position, isFirstAttempt bool) bool {
-	isForeign := p.value != "" && clusterOfPosition(p.value) != c.identity.current()
-	return isForeign || !isFirstAttempt && age(p.requested) > positionLifetime
+// isOld reports whether the cluster may have evicted results since the position.
+func (p *position) isOld() bool { return age(p.requested) > positionLifetime }
+
+// isForeign reports whether a position is from a cluster that the client has left.
+func (c *Client) isForeign(p *position) bool {
+	return p.value != "" && clusterOfPosition(p.value) != c.identity.current()
 }
 
 // stakes tracks the attempts of a write that may take effect. While there is one, all attempts must have the same

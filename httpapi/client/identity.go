@@ -1,11 +1,11 @@
 package client
 
 import (
+	"context"
 	"encoding/json"
 	"net/http"
 	"strings"
 	"sync"
-	"time"
 )
 
 // An address says nothing about who responds there: through a tunnel, localhost:8222 may be another cluster, in
@@ -20,24 +20,18 @@ const (
 	anyCluster = "*"
 	// clusterIDLength is the part of a cluster's ID that this header and positions contain.
 	clusterIDLength = 8
-	// followDelay outlasts an election, so that the client does not leave a cluster that only lacks a leader.
-	followDelay = 2 * time.Second
 )
 
-// identity is the cluster that a client talks to. The configured endpoints define it: its ID changes with theirs in
-// a recovery or a restore.
+// identity is the cluster that a client talks to.
 type identity struct {
-	configured int // the number of configured endpoints
-
 	mu      sync.Mutex
 	cluster string // or "" until a node has responded
 	// hasServed is set once the cluster has served a request. Until then, any configured endpoint may serve one:
 	// after a recovery, a former member still reports the old ID.
 	hasServed bool
-	// defectors are the configured endpoints that have reported another cluster since this one last served a
-	// request. The first of them did so at firstDefection.
-	defectors      map[string]bool
-	firstDefection time.Time
+	// tenure ends when the client leaves the cluster.
+	tenure context.Context
+	leave  context.CancelFunc
 	// hasOldNodes is set while the cluster is known to have nodes that identify themselves only to a token.
 	hasOldNodes bool
 }
@@ -58,32 +52,47 @@ func (i *identity) expected(isConfigured bool) string {
 	return i.cluster
 }
 
-// served records that a cluster has served an attempt that expected this or another one. They differ only at a
-// configured endpoint, for the first request or on an old node.
-func (i *identity) served(cluster, expected string) {
+// served makes the first cluster that serves a request the client's own.
+func (i *identity) served(cluster string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	isLate := cluster == expected && cluster != i.cluster // the client has moved on during the attempt
-	if cluster != "" && !isLate {
-		i.cluster, i.hasServed, i.defectors = cluster, true, nil
+	if cluster != "" && !i.hasServed {
+		i.hasServed = true
+		i.moveTo(cluster)
 	}
 }
 
-// report records the cluster that a configured endpoint belongs to. The client follows it into another cluster
-// once all configured endpoints have left its own, or its own has served nothing for followDelay.
-func (i *identity) report(node, cluster string) {
+// replace moves the client to another cluster, unless it has left the old one meanwhile.
+func (i *identity) replace(old, cluster string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
+	if i.cluster == old {
+		i.moveTo(cluster)
+	}
+}
+
+func (i *identity) moveTo(cluster string) {
 	if cluster == i.cluster {
 		return
 	}
-	if i.defectors == nil {
-		i.defectors, i.firstDefection = map[string]bool{}, time.Now()
+	if i.cluster != "" {
+		i.leave()
 	}
-	i.defectors[node] = true
-	if i.cluster == "" || len(i.defectors) == i.configured || time.Since(i.firstDefection) >= followDelay {
-		i.cluster, i.defectors = cluster, nil
+	i.cluster = cluster
+	i.tenure, i.leave = context.WithCancel(context.Background())
+}
+
+// afterLeaving calls f once the client has left a cluster, unless stop is called first.
+func (i *identity) afterLeaving(cluster string, f func()) (stop func() bool) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if cluster != "" && cluster == i.cluster {
+		return context.AfterFunc(i.tenure, f)
 	}
+	if cluster != "" {
+		f()
+	}
+	return func() bool { return false }
 }
 
 func (i *identity) setHasOldNodes(has bool) {
@@ -169,7 +178,7 @@ const membersPath = "/v1/members"
 // membership is what a response to GET /v1/members says. Cluster is empty if the response is not from a member.
 type membership struct {
 	Cluster string
-	Members []struct{ HTTPAddr string }
+	Members []struct{ ID, HTTPAddr string }
 
 	isOld bool // the node does not send clusterHeader
 }

@@ -130,35 +130,73 @@ func TestWriteWithTheOldClustersPositionProceedsInTheNewOne(t *testing.T) {
 	})
 }
 
-func TestClientDoesNotFollowOneEndpointDuringAnElection(t *testing.T) {
+func TestWriteThatTheOldClusterRefusesLateProceedsInTheNewOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old, restored := newNode(t), newNode(t)
+		slow := proxy(t, old, onWrites(pass, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			time.Sleep(5 * time.Second)
+			respond(503, "no_leader")(w, r, node)
+		}))
+		board := newSwitchboard(old.cluster)
+		c := open(client.Config{FixedEndpoints: true, Dial: board.dial}, slow)
+		set(t, c, "x", "old")
+		board.route(slow.addr, restored)
+		set(t, c, "x", "new")
+		assert.Equal(t, "new", get(t, dial(restored), "x").Value)
+	})
+}
+
+func TestClientDoesNotFollowOneEndpointDuringAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster, foreign := dbdbtest.NewVirtual(t, 3), newNode(t)
 		board := newSwitchboard(cluster)
 		c := open(client.Config{Dial: board.dial}, endpointsOf(cluster)...)
 		set(t, c, "x", "1")
-		leader := cluster.Leader()
-		leader.Stop()
-		board.takeOver(leader.Addr, foreign)
-		set(t, c, "x", "2")
-		time.Sleep(time.Minute) // several discoveries
-		set(t, c, "x", "3")
-		_, err := dial(foreign).Get(t.Context(), "x")
-		assert.ErrorIs(t, err, client.ErrNotFound)
+		cluster.Nodes[0].Stop()
+		board.takeOver(cluster.Nodes[0].Addr, foreign)
+		cluster.Nodes[1].Stop()
+		_, err := c.Get(t.Context(), "x")
+		assert.ErrorIs(t, err, client.ErrUnavailable)
+		cluster.Nodes[1].Start()
+		assert.Equal(t, "1", get(t, c, "x").Value)
 	})
 }
 
-// After a recovery, a former member may come back with the old cluster ID, and without a quorum.
+// After a recovery, a former member may still run with the old cluster ID, and without a quorum.
 func TestClientFollowsTheOneEndpointThatWasRecovered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		former, recovered := dbdbtest.NewVirtual(t, 2), newNode(t)
 		board := newSwitchboard(former)
-		c := open(client.Config{Dial: board.dial}, endpointsOf(former)...)
+		c := open(client.Config{Dial: board.dial, FixedEndpoints: true}, endpointsOf(former)...)
 		set(t, c, "x", "1")
+		survivor := former.Nodes[1].Status().ID
 		former.Nodes[1].Stop()
-		board.takeOver(former.Nodes[1].Addr, recovered)
+		board.takeOver(former.Nodes[1].Addr, proxy(t, recovered, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			if r.URL.Path != "/v1/members" {
+				node.ServeHTTP(w, r)
+				return
+			}
+			fmt.Fprintf(w, `{"cluster":%q,"members":[{"id":%q}]}`, recovered.cluster.Nodes[0].Status().Cluster, survivor)
+		}))
 		time.Sleep(time.Minute)
 		set(t, c, "x", "2")
 		assert.Equal(t, "2", get(t, dial(recovered), "x").Value)
+	})
+}
+
+func TestWatchLeavesItsClusterWithTheClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old, restored := newNode(t), newNode(t)
+		set(t, dial(restored), "restored", "")
+		board := newSwitchboard(old.cluster)
+		c := open(client.Config{Dial: board.dial, FixedEndpoints: true}, old)
+		next := watch(t, c)
+		next()
+		board.route(old.addr, restored) // the watch's connection stays with the old cluster
+		get(t, c, "restored")
+		b := next()
+		assert.True(t, b.Reset)
+		assert.Equal(t, []string{"restored"}, keys(b))
 	})
 }
 

@@ -12,7 +12,7 @@ import (
 
 // lockGrace is how long Lock may still make requests after MaxWait, so that it takes a free lock however small
 // MaxWait is. It outlasts a node's wait for a leader, whose error says more than a timeout would.
-const lockGrace = 3 * time.Second
+const lockGrace = 2500 * time.Millisecond
 
 // LockOptions configures a lock. All fields are optional.
 type LockOptions struct {

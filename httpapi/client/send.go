@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -105,7 +106,7 @@ func (c *Client) send(a *attempt) *Error {
 
 // connect gives the attempt a connection to a node that may get it.
 func (c *Client) connect(a *attempt) *Error {
-	if a.redial {
+	if a.redial && c.pool.mayRedial(a.node) {
 		c.pool.drop(a.node)
 	} else {
 		a.conn = c.pool.take(a.node)
@@ -121,14 +122,23 @@ func (c *Client) connect(a *attempt) *Error {
 	if err := c.verify(a.conn, a); err != nil {
 		return err
 	}
-	if a.conn.Available() == 0 && a.isTrusted { // some proxies close each connection after one response
-		cluster := a.conn.cluster
-		a.conn.Close()
-		if err := c.dial(a); err != nil {
-			return err
-		}
-		a.conn.cluster = cluster
+	if a.isTrusted {
+		return c.reopen(a)
 	}
+	return nil
+}
+
+// reopen replaces the attempt's connection if that has closed, as some proxies do after each response.
+func (c *Client) reopen(a *attempt) *Error {
+	if a.conn.Available() > 0 {
+		return nil
+	}
+	cluster := a.conn.cluster
+	a.conn.Close()
+	if err := c.dial(a); err != nil {
+		return err
+	}
+	a.conn.cluster = cluster
 	return nil
 }
 
@@ -144,7 +154,7 @@ func (c *Client) dial(a *attempt) *Error {
 	return nil
 }
 
-// release returns the connection of a finished attempt to the pool, unless its node has failed.
+// release returns the connection of a finished attempt to the pool, unless the connection has failed.
 func (c *Client) release(a *attempt, hasFailed bool) {
 	switch {
 	case a.conn == nil:
@@ -204,7 +214,16 @@ func (c *Client) newRequest(a *attempt) (*http.Request, error) {
 	}
 	req.Header.Set(clusterHeader, cmp.Or(a.expected, anyCluster))
 	maps.Copy(req.Header, a.Header)
+	for name, values := range req.Header {
+		if slices.ContainsFunc(values, hasControlCharacter) { // net/http's error would look like the network's
+			return nil, fmt.Errorf("the header %s has a line break or another control character", name)
+		}
+	}
 	return req, nil
+}
+
+func hasControlCharacter(s string) bool {
+	return strings.ContainsFunc(s, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f })
 }
 
 // networkError describes an attempt that got no complete response.

@@ -52,6 +52,9 @@ func (tx *Tx) Get(key string) (Entry, error) {
 		return Entry{Key: key, Value: o.value, TTL: o.ttl}, nil
 	}
 	if _, read := tx.reads[key]; !read {
+		if tx.err != nil { // the transaction has failed, so another wait for the cluster would be in vain
+			return Entry{}, tx.err
+		}
 		e, cluster, err := tx.client.get(tx.ctx, key, boundTo(tx.cluster))
 		if err != nil && !errors.Is(err, ErrNotFound) {
 			tx.err = err

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -96,12 +97,14 @@ func (c *Client) receive(ctx context.Context, request call, retryTimeout time.Du
 		request.giveUpAt = time.Now().Add(retryTimeout)
 		a, err := c.run(ctx, request)
 		if err == nil {
+			stop := c.identity.afterLeaving(cmp.Or(a.servedBy, a.expected), func() { a.cancel(nil) })
 			for batch := range batches(a.body) {
 				if !waiting.add(ctx, deliveryOf(batch)) {
-					return
+					break
 				}
 				since, served = batch.Since, time.Now()
 			}
+			stop()
 			if ctx.Err() != nil {
 				return
 			}

@@ -196,7 +196,7 @@ func TestInterruptedCommandThatSentNoChangeDidNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		n.cluster.Nodes[0].Freeze()
-		for _, line := range []string{"set x 1", "del x", "del --prefix x", "import", "members remove node2", "transfer", "finalize"} {
+		for _, line := range []string{"set x 1", "del x", "del --prefix x", "import", "members remove node2", "transfer"} {
 			ctx, interrupt := context.WithCancel(t.Context())
 			time.AfterFunc(time.Second, interrupt)
 			var errs strings.Builder

@@ -20,8 +20,8 @@ func replacedAt(trigger string, first, second endpoint, isOld bool) endpoint {
 		if isOld {
 			r.Header.Del("Dbdb-Cluster")
 		}
-		if strings.Contains(r.URL.String(), trigger) {
-			isReplaced.Store(true)
+		if strings.Contains(r.URL.String(), trigger) && !isReplaced.Swap(true) {
+			first.cluster.Nodes[0].Stop() // otherwise a command may finish at the address that it has discovered
 		}
 		if isReplaced.Load() {
 			after.ServeHTTP(w, r)
@@ -68,9 +68,10 @@ func TestCommandChangesNothingInAClusterThatReplacesItsOwn(t *testing.T) {
 
 func TestListPrintsThePagesOfOneCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		first, second := nodeWithKeys(t, pageKeys+1), newNode(t)
+		second := newNode(t)
 		second.ok("set", "foreign", "")
 		for isOld, want := range map[bool]string{false: "belongs to another cluster", true: "the command began in cluster"} {
+			first := nodeWithKeys(t, pageKeys+1)
 			code, stdout, stderr := replacedAt("after=", first, second, isOld).run("list", "--keys")
 			assert.Equal(t, 1, code)
 			assert.NotContains(t, stdout, "foreign")

@@ -112,7 +112,7 @@ func TestWaitLimitsTheWaitForAQuorum(t *testing.T) {
 				for _, node := range cluster.Nodes {
 					begin := time.Now()
 					firstNode(t, cluster).exits(exitNoLock, "lock", "--http", node.Addr, "--wait", "1s", "job", "true")
-					assert.LessOrEqual(t, time.Since(begin), 5*time.Second, node.Name)
+					assert.Less(t, time.Since(begin), 5*time.Second, node.Name)
 				}
 			})
 		})
