@@ -71,7 +71,8 @@ func (r *run) exercise(disturb func()) {
 	defer workloads.Wait()
 	defer r.abort() // in case disturb ends the test
 	for _, g := range guarantees() {
-		if g.workload != nil && r.world.runs(g.Name) {
+		isPossible := r.virtual != nil || !g.virtualOnly
+		if g.workload != nil && isPossible && r.world.runs(g.Name) {
 			workloads.Go(func() { g.workload(r) })
 		}
 	}
