@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -198,23 +199,38 @@ func cpuTime(pid int) (time.Duration, error) {
 	return time.Duration(t.Nano()), err
 }
 
-// Fields of /proc/PID/status.
-const resident, peakResident = "VmRSS:", "VmHWM:"
-
-// memory is the mean of a field over all servers, in MiB.
-func (c *cluster) memory(field string) (float64, error) {
+// residentMemory is the mean over all servers, in MiB.
+func (c *cluster) residentMemory() (float64, error) {
+	all, err := c.memory("VmRSS:")
 	sum := 0.0
+	for _, size := range all {
+		sum += size
+	}
+	return sum / float64(len(c.nodes)), err
+}
+
+// peakMemory is the most that any server has had resident, in MiB.
+func (c *cluster) peakMemory() (float64, error) {
+	all, err := c.memory("VmHWM:")
+	if err != nil {
+		return 0, err
+	}
+	return slices.Max(all), nil
+}
+
+// memory returns a field of each server's /proc/PID/status, in MiB.
+func (c *cluster) memory(field string) (all []float64, _ error) {
 	for _, n := range c.nodes {
 		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.process.Pid))
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
 		_, rest, _ := strings.Cut(string(text), field)
 		var kib float64
 		if _, err := fmt.Sscan(rest, &kib); err != nil {
-			return 0, err
+			return nil, err
 		}
-		sum += kib / 1024
+		all = append(all, kib/1024)
 	}
-	return sum / float64(len(c.nodes)), nil
+	return all, nil
 }

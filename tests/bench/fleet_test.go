@@ -14,9 +14,9 @@ func TestSubscriberAcceptsOnlyEachWriteOnceInOrder(t *testing.T) {
 	for name, writes := range map[string][]uint32{"gap": {1, 3}, "repeat": {1, 1}, "extra": {1, 2, 3, 4}} {
 		s, last := subscriber{feed: newFeed(3)}, len(writes)-1
 		for _, write := range writes[:last] {
-			require.NoError(t, s.receive(value(0, write)), name)
+			require.NoError(t, s.receive(value(0, write, defaultValueBytes)), name)
 		}
-		assert.ErrorContains(t, s.receive(value(0, writes[last])), "out of order", name)
+		assert.ErrorContains(t, s.receive(value(0, writes[last], defaultValueBytes)), "out of order", name)
 	}
 }
 
@@ -24,25 +24,25 @@ func TestFeedIsIncompleteWhileOneSubscriberLacksAWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFeed(1)
 		f.incomplete.Store(2)
-		require.NoError(t, (&subscriber{feed: f}).receive(value(0, 1)))
+		require.NoError(t, (&subscriber{feed: f}).receive(value(0, 1, defaultValueBytes)))
 		assert.ErrorContains(t, await(context.Background(), f.complete, "missing"), "missing")
-		require.NoError(t, (&subscriber{feed: f}).receive(value(0, 1)))
+		require.NoError(t, (&subscriber{feed: f}).receive(value(0, 1, defaultValueBytes)))
 		assert.NoError(t, await(context.Background(), f.complete, "missing"))
 	})
 }
 
 func TestListMustBeCompleteAndCurrent(t *testing.T) {
-	ks := make(keys, 2)
-	for k := range ks {
-		ks[k].sent.Store(2)
-		ks[k].acked.Store(2)
+	ks := newKeys(2, defaultValueBytes)
+	for k := range ks.writes {
+		ks.writes[k].sent.Store(2)
+		ks.writes[k].acked.Store(2)
 	}
 	list := func(values ...string) error {
 		return ks.list(func(string) ([]string, error) { return values, nil })
 	}
-	assert.NoError(t, list(value(0, 2), value(1, 2)))
-	assert.ErrorContains(t, list(value(0, 2)), "incomplete")
-	assert.ErrorContains(t, list(value(0, 2), value(1, 1)), "stale")
+	assert.NoError(t, list(value(0, 2, defaultValueBytes), value(1, 2, defaultValueBytes)))
+	assert.ErrorContains(t, list(value(0, 2, defaultValueBytes)), "incomplete")
+	assert.ErrorContains(t, list(value(0, 2, defaultValueBytes), value(1, 1, defaultValueBytes)), "stale")
 }
 
 func TestLockThatExcludesNobodyIsDetected(t *testing.T) {

@@ -13,21 +13,28 @@ import (
 // keys records which writes were sent and which were acknowledged, so that every answer can
 // be checked. Each key has one writer, who numbers the writes to it, and a value contains
 // its number: this orders the writes to a key without a clock.
-type keys []struct {
+type keys struct {
+	valueBytes int
+	writes     []writes // by key
+}
+
+type writes struct {
 	sent  atomic.Uint32 // the number of the newest write
 	acked atomic.Uint32 // the number of the newest write that was acknowledged
 }
 
+func newKeys(n, valueBytes int) keys { return keys{valueBytes, make([]writes, n)} }
+
 func keyName(k int) string { return fmt.Sprintf("key%08d", k) }
 
 const (
-	valueBytes = 100
-	filler     = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-" // no escapes in JSON
+	defaultValueBytes = 100
+	filler            = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-" // no escapes in JSON
 )
 
 // value is what a write puts under a key: the key, the number of the write, and bytes that
 // depend on both.
-func value(k int, write uint32) string {
+func value(k int, write uint32, valueBytes int) string {
 	b := make([]byte, 0, valueBytes+len(filler))
 	b = append(strconv.AppendInt(b, int64(k), 10), ' ')
 	b = append(strconv.AppendUint(b, uint64(write), 10), ' ')
@@ -45,7 +52,7 @@ func (w *wrongAnswer) Error() string { return w.kind + ": " + w.detail }
 // check compares an answer with what was written. A read may return any write from the last
 // one that was acknowledged before the read began to the last one that was sent before it
 // ended.
-func check(k int, answer string, found bool, acked, sent uint32) error {
+func (ks keys) check(k int, answer string, found bool, acked, sent uint32) error {
 	if !found {
 		if acked > 0 {
 			return &wrongAnswer{"lost", fmt.Sprintf("%s has no value, but write %d was acknowledged", keyName(k), acked)}
@@ -56,8 +63,8 @@ func check(k int, answer string, found bool, acked, sent uint32) error {
 	digits, _, _ := strings.Cut(rest, " ")
 	write, err := strconv.ParseUint(digits, 10, 32)
 	switch {
-	case err != nil || write == 0 || write > uint64(sent) || answer != value(k, uint32(write)):
-		return &wrongAnswer{"invented", fmt.Sprintf("%s has the value %q, which was never written", keyName(k), answer)}
+	case err != nil || write == 0 || write > uint64(sent) || answer != value(k, uint32(write), ks.valueBytes):
+		return &wrongAnswer{"invented", fmt.Sprintf("%s has the value %.200q, which was never written", keyName(k), answer)}
 	case write < uint64(acked):
 		return &wrongAnswer{"stale", fmt.Sprintf("%s has write %d, but write %d was acknowledged before", keyName(k), write, acked)}
 	}
@@ -65,38 +72,38 @@ func check(k int, answer string, found bool, acked, sent uint32) error {
 }
 
 func (ks keys) read(c *client, k int) error {
-	acked := ks[k].acked.Load()
+	acked := ks.writes[k].acked.Load()
 	answer, found, err := c.get(keyName(k))
 	if err != nil {
 		return err
 	}
-	return check(k, answer, found, acked, ks[k].sent.Load())
+	return ks.check(k, answer, found, acked, ks.writes[k].sent.Load())
 }
 
 // list checks that a prefix scan returns every key, each with a value that a get could return.
 func (ks keys) list(scan func(prefix string) ([]string, error)) error {
-	acked := make([]uint32, len(ks))
-	for k := range ks {
-		acked[k] = ks[k].acked.Load()
+	acked := make([]uint32, len(ks.writes))
+	for k := range ks.writes {
+		acked[k] = ks.writes[k].acked.Load()
 	}
 	values, err := scan("key")
-	if err == nil && len(values) != len(ks) {
-		return &wrongAnswer{"incomplete", fmt.Sprintf("a list has %d of %d keys", len(values), len(ks))}
+	if err == nil && len(values) != len(ks.writes) {
+		return &wrongAnswer{"incomplete", fmt.Sprintf("a list has %d of %d keys", len(values), len(ks.writes))}
 	}
 	for k := 0; k < len(values) && err == nil; k++ {
-		err = check(k, values[k], true, acked[k], ks[k].sent.Load())
+		err = ks.check(k, values[k], true, acked[k], ks.writes[k].sent.Load())
 	}
 	return err
 }
 
 func (ks keys) write(c *client, k int) error {
-	write := ks[k].sent.Add(1)
-	err := c.set(keyName(k), value(k, write))
+	write := ks.writes[k].sent.Add(1)
+	err := c.set(keyName(k), value(k, write, ks.valueBytes))
 	switch {
 	case err == nil:
-		ks[k].acked.Store(write)
+		ks.writes[k].acked.Store(write)
 	case errors.Is(err, errNotDone):
-		ks[k].sent.Store(write - 1)
+		ks.writes[k].sent.Store(write - 1)
 	}
 	return err
 }
@@ -106,9 +113,9 @@ func (ks keys) sets(clients []*client) (work []func() error) {
 	for w, c := range clients {
 		work = append(work, func() error {
 			// A write with an unknown outcome may still happen later, so no other follows it.
-			for range ks {
-				k := w + len(clients)*rand.IntN(len(ks)/len(clients))
-				if ks[k].sent.Load() == ks[k].acked.Load() {
+			for range ks.writes {
+				k := w + len(clients)*rand.IntN(len(ks.writes)/len(clients))
+				if ks.writes[k].sent.Load() == ks.writes[k].acked.Load() {
 					return ks.write(c, k)
 				}
 			}
@@ -129,7 +136,7 @@ func (ks keys) gets(clients []*client) (work []func() error) {
 			if rand.IntN(8) == 0 {
 				return ks.read(c, rand.IntN(hotKeys))
 			}
-			return ks.read(c, rand.IntN(len(ks)))
+			return ks.read(c, rand.IntN(len(ks.writes)))
 		})
 	}
 	return work
@@ -150,7 +157,7 @@ func (ks keys) slowSets(c *client) func() error {
 func (ks keys) each(clients []*client, do func(c *client, k int) error) (work []func() error) {
 	for k, c := range clients {
 		work = append(work, func() error {
-			if k >= len(ks) {
+			if k >= len(ks.writes) {
 				return errNoWork
 			}
 			err := do(c, k)

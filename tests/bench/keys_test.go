@@ -19,21 +19,21 @@ func kind(err error) string {
 func TestCheckFindsWrongAnswers(t *testing.T) {
 	const key, acked, sent = 1, 2, 3
 	for answer, want := range map[string]string{
-		value(key, 1): "stale",
-		value(key, 2): "",
-		value(key, 3): "",
-		value(key, 4): "invented",
-		value(0, 2):   "invented",
-		"":            "invented",
-		"1 2 ":        "invented",
-		"1 -2 ":       "invented",
-		strings.Replace(value(key, 2), "Z", "z", 1): "invented",
-		value(key, 2) + "x":                         "invented",
+		value(key, 1, defaultValueBytes): "stale",
+		value(key, 2, defaultValueBytes): "",
+		value(key, 3, defaultValueBytes): "",
+		value(key, 4, defaultValueBytes): "invented",
+		value(0, 2, defaultValueBytes):   "invented",
+		"":                               "invented",
+		"1 2 ":                           "invented",
+		"1 -2 ":                          "invented",
+		strings.Replace(value(key, 2, defaultValueBytes), "Z", "z", 1): "invented",
+		value(key, 2, defaultValueBytes) + "x":                         "invented",
 	} {
-		assert.Equal(t, want, kind(check(key, answer, true, acked, sent)), "%q", answer)
+		assert.Equal(t, want, kind(newKeys(0, defaultValueBytes).check(key, answer, true, acked, sent)), "%q", answer)
 	}
-	assert.Equal(t, "lost", kind(check(key, "", false, acked, sent)))
-	assert.NoError(t, check(key, "", false, 0, sent), "no write was acknowledged")
+	assert.Equal(t, "lost", kind(newKeys(0, defaultValueBytes).check(key, "", false, acked, sent)))
+	assert.NoError(t, newKeys(0, defaultValueBytes).check(key, "", false, 0, sent), "no write was acknowledged")
 }
 
 // fakeServer is a map that can forget writes which it acknowledged.
@@ -72,7 +72,7 @@ func clientsOf(s *fakeServer, n int) (clients []*client) {
 func TestReadingBackFindsForgottenWrites(t *testing.T) {
 	// Of the 2,000 writes the server forgets none, some second ones, or all.
 	for forgets, want := range map[int]string{0: "", 1999: "stale", 1: "lost"} {
-		clients, ks := clientsOf(&fakeServer{values: map[string]string{}, forgets: forgets}, 7), make(keys, 1000)
+		clients, ks := clientsOf(&fakeServer{values: map[string]string{}, forgets: forgets}, 7), newKeys(1000, defaultValueBytes)
 		for range 2 {
 			require.NoError(t, finish(t.Context(), ks.each(clients, ks.write), false))
 		}
@@ -81,7 +81,7 @@ func TestReadingBackFindsForgottenWrites(t *testing.T) {
 }
 
 func TestReadersNoticeWhenTheServerForgetsAWrite(t *testing.T) {
-	s, ks := &fakeServer{values: map[string]string{}}, make(keys, 100)
+	s, ks := &fakeServer{values: map[string]string{}}, newKeys(100, defaultValueBytes)
 	clients := clientsOf(s, 3)
 	require.NoError(t, finish(t.Context(), ks.each(clients, ks.write), false))
 	s.forgets = 1
@@ -92,7 +92,7 @@ func TestReadersNoticeWhenTheServerForgetsAWrite(t *testing.T) {
 }
 
 func TestEachKeyHasOneWriter(t *testing.T) {
-	ks, owner := make(keys, 100), map[string]int{}
+	ks, owner := newKeys(100, defaultValueBytes), map[string]int{}
 	var clients []*client
 	var servers []*fakeServer
 	for range 7 {

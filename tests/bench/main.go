@@ -115,6 +115,10 @@ func (r *results) measure(ctx context.Context, o options, tmp string) error {
 	begin, done, total := time.Now(), 0, o.rounds*len(r.rows)
 	for round := range o.rounds {
 		for _, row := range r.rows {
+			done++
+			if row.once && round > 0 {
+				continue
+			}
 			peers := slices.DeleteFunc(slices.Clone(r.peers), row.skips)
 			first := round % len(peers)
 			peers = slices.Concat(peers[first:], peers[:first])
@@ -131,7 +135,6 @@ func (r *results) measure(ctx context.Context, o options, tmp string) error {
 					r.add(row, group[k], f)
 				}
 			}
-			done++
 			left := time.Since(begin) / time.Duration(done) * time.Duration(total-done)
 			fmt.Fprintf(os.Stderr, "round %d of %d, %v left\n", round+1, o.rounds, left.Round(time.Second))
 		}

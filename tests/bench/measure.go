@@ -33,6 +33,7 @@ type contestant struct {
 	used             used
 	apps             []app
 	work             []func() error // the closed loop: a function for each client
+	beside           []func() error // clients that run during each turn, but are not measured
 	extra            figures        // other than those of the closed loop
 	fail             func(error)    // ends the row, from any goroutine
 }
@@ -47,7 +48,7 @@ func (r row) measure(ctx context.Context, peers []peer, tmp string, o options) (
 	defer fail(nil)
 	var contestants []*contestant
 	for _, p := range peers {
-		c := &contestant{cluster: cluster{peer: p, security: r.security}, keys: make(keys, r.keys), extra: figures{}, fail: fail}
+		c := &contestant{cluster: cluster{peer: p, security: r.security}, keys: newKeys(r.keys, cmp.Or(r.valueBytes, defaultValueBytes)), extra: figures{}, fail: fail}
 		if o.profile != "" {
 			c.profilePath = filepath.Join(o.profile, r.name+"-"+filepath.Base(p.binary)+".perf")
 		}
@@ -114,6 +115,7 @@ func (r row) prepare(ctx context.Context, c *contestant, tmp string) (err error)
 	default:
 		c.work = c.keys.sets(c.clients[:r.clients])
 	}
+	c.beside = c.keys.sets(c.fillers[:r.writers])
 	return err
 }
 
@@ -128,14 +130,21 @@ func (r row) connect(c *contestant) (err error) {
 	if r.crash != nil {
 		timeout = 500 * time.Millisecond // so that clients leave a dead server soon
 	}
-	c.clients, err = c.connect(r.clients+1, timeout)
-	return err
+	if c.clients, err = c.connect(r.clients+1, timeout); err != nil {
+		return err
+	}
+	if r.atFollower {
+		for _, reader := range c.clients[:r.clients] {
+			reader.at = (reader.at + 1) % len(c.nodes)
+		}
+	}
+	return nil
 }
 
 // takeTurns measures each contestant for a window, after a warm-up. The turns are short, because the
 // speed of the machine can change by a tenth from one second to the next.
 func (r row) takeTurns(ctx context.Context, contestants []*contestant, warm, window time.Duration) (err error) {
-	if r.reads {
+	if r.reads && r.writers == 0 {
 		for _, c := range contestants {
 			writer := startLoad(ctx, []func() error{c.keys.slowSets(c.clients[r.clients])}, false)
 			defer func() {
@@ -163,12 +172,14 @@ func (r row) takeTurns(ctx context.Context, contestants []*contestant, warm, win
 func (c *contestant) takeTurn(ctx context.Context) error {
 	from, err1 := c.usage()
 	l := startLoad(ctx, c.work, false)
+	beside := startLoad(ctx, c.beside, false)
 	pause(ctx, turn)
 	samples, err2 := l.stop()
+	_, besideErr := beside.stop()
 	to, err3 := c.usage()
 	c.samples = append(c.samples, samples...)
 	c.used.add(to, from)
-	return errors.Join(err1, err2, err3, context.Cause(ctx))
+	return errors.Join(err1, err2, besideErr, err3, context.Cause(ctx))
 }
 
 func (r row) figures(c *contestant) figures {
@@ -194,7 +205,7 @@ func (r row) figures(c *contestant) figures {
 func (r row) outage(ctx context.Context, c *contestant) (figures, error) {
 	f := figures{}
 	if r.filled {
-		memory, err := c.memory(peakResident)
+		memory, err := c.peakMemory()
 		if err != nil {
 			return nil, err
 		}

@@ -19,7 +19,8 @@ type peer struct {
 	dial     func(addr string, n int, timeout time.Duration) ([]conn, error)
 	status   func(n *node, creds credentials) (status, error)
 
-	// open connects the store's official client. A store without one skips the fleet rows.
+	// open connects the store's official client. A store without one is only a library, and skips the
+	// fleet rows, those at a follower, and the large store.
 	open func(c *cluster, n *node, watcher bool) (app, error)
 	// enableAuth is for a store whose flags cannot require a token.
 	enableAuth func(ctx context.Context, c *cluster) error

@@ -13,6 +13,10 @@ type row struct {
 	name, about string
 	clients     int
 	keys        int
+	valueBytes  int  // 0 for the default
+	atFollower  bool // the clients are at one follower, instead of the leader
+	writers     int  // write at the leader as fast as they can, beside clients that read
+	once        bool // the row is too long for more than one round
 	reads       bool // the clients get, otherwise they set
 	filled      bool // every key has a value before the load
 	// crash, if there is one, kills servers under the load; the row measures the outage.
@@ -33,8 +37,8 @@ type loadFunc func(ctx context.Context, c *contestant) ([]func() error, error)
 // would disturb those that recover, and their watchers would exhaust the file descriptors.
 func (r row) closedLoop() bool { return r.crash == nil && r.scenario == nil }
 
-// skips reports whether a store cannot run the row.
-func (r row) skips(p peer) bool { return r.fleet && p.open == nil }
+// skips reports whether a store does not run the row.
+func (r row) skips(p peer) bool { return (r.fleet || r.atFollower || r.once) && p.open == nil }
 
 const (
 	serverCPU = "server-µs/op"
@@ -56,11 +60,38 @@ var metrics = []struct{ unit, title string }{
 	{"entries/turn", "log entries (etcd: revisions) per lock turn"},
 	{"displacement", "mean distance from arrival order, places"},
 	{"outage-ms", "longest outage for writes after kill -9, ms"},
-	{"peak-MiB", "peak memory per server, MiB"},
+	{"peak-MiB", "peak memory of a server, MiB"},
 }
 
 // rowsAgainst are measured against another commit, unless others are asked for.
 const rowsAgainst = "set1,set64,set256,get1,get64,get256"
+
+// readRows are the gets at a follower, and those of large values.
+func readRows() []row {
+	rows := []row{
+		{name: "follower1", about: "get at a follower, 1 client", clients: 1, keys: 10_000, atFollower: true},
+		{name: "follower16", about: "get at a follower, 16 clients", clients: 16, keys: 10_000, atFollower: true},
+		{name: "follower-busy", about: "the same beside 4 writers", clients: 16, keys: 10_000, atFollower: true, writers: 4},
+		{name: "large-json", about: "get 500 kB as JSON, 4 clients", clients: 4, keys: 16, valueBytes: 500_000},
+		{name: "large-get", about: "fleet: get 500 kB, 4 clients", clients: 4, keys: 16, valueBytes: 500_000, fleet: true},
+	}
+	for k := range rows {
+		rows[k].reads, rows[k].filled = true, true
+	}
+	return rows
+}
+
+// overwriteAll writes every key twice. The second pass is as large as the store, so it includes a snapshot of
+// the full store.
+func overwriteAll(ctx context.Context, c *contestant, _ time.Duration) (err error) {
+	for range 2 {
+		if err := finish(ctx, c.keys.each(c.clients, c.keys.write), false); err != nil {
+			return err
+		}
+	}
+	c.extra["peak-MiB"], err = c.peakMemory()
+	return err
+}
 
 // pickRows finds rows by name; "" are all, and "fleet" are the fleet rows.
 func pickRows(names string, manyKeys int) (picked []row, err error) {
@@ -76,12 +107,16 @@ func pickRows(names string, manyKeys int) (picked []row, err error) {
 			})
 		}
 	}
+	all = append(all, readRows()...)
 	all = append(all, row{
 		name: "kill", about: "of the leader", clients: 16, keys: 10_000,
 		crash: func(c *cluster) error { kill(c.leader); return nil },
 	}, row{
 		name: "restart", about: "of all servers, " + number(float64(manyKeys)) + " keys", clients: 16, keys: manyKeys, filled: true,
 		crash: func(c *cluster) error { kill(c.nodes...); return c.start() },
+	}, row{
+		name: "large-store", about: "500,000 values of 400 bytes", keys: 500_000, valueBytes: 400,
+		clients: 256, scenario: overwriteAll, once: true,
 	})
 	all = append(all, fleetRows()...)
 	if names == "" {

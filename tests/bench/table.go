@@ -121,7 +121,7 @@ func describe(o options, dir string) string {
 		text += "The data is in memory, where a sync costs nothing: set TMPDIR to a directory on a disk.\n"
 	}
 	return text + fmt.Sprintf(`Rounds: %d, with new servers for each load. The stores take turns of %v until each was measured for %g s (fleet: %g s).
-Values have %d bytes. Servers and clients share the machine. Clients are on the leader, except in the fleet, watch and
-lock rows: those spread official clients over all nodes (fleet: %d), with a connection each.
-`, o.rounds, turn, cmp.Or(o.seconds, defaultSeconds), cmp.Or(o.seconds, fleetSeconds), valueBytes, fleetClients)
+Unless a row says otherwise, values have %d bytes and clients are on the leader. The fleet, watch and lock rows spread
+official clients over all nodes (fleet: %d), with a connection each. Servers and clients share the machine.
+`, o.rounds, turn, cmp.Or(o.seconds, defaultSeconds), cmp.Or(o.seconds, fleetSeconds), defaultValueBytes, fleetClients)
 }

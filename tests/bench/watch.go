@@ -61,7 +61,7 @@ func (n notifications) run(ctx context.Context, c *contestant, window time.Durat
 	// The window is doubled because slow rates have few writes.
 	warmUpWrites, measuredWrites := max(1, int(fleetWarmUp/period)), max(1, int(2*window/period))
 	feed := newFeed(warmUpWrites + measuredWrites)
-	before, err := c.memory(resident)
+	before, err := c.residentMemory()
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (n notifications) run(ctx context.Context, c *contestant, window time.Durat
 	}
 	c.extra["notify-p50-ms"] = percentile(delays, 0.5).Seconds() * 1e3
 	c.extra["notify-p99-ms"] = percentile(delays, 0.99).Seconds() * 1e3
-	after, err := c.memory(resident)
+	after, err := c.residentMemory()
 	if n.memory {
 		c.extra["kB/watch"] = (after - before) * (1 << 20) / 1e3 * float64(len(c.nodes)) / float64(accepted)
 	}
@@ -113,7 +113,7 @@ type feed struct {
 func newFeed(writes int) *feed {
 	f := &feed{begin: time.Now(), sent: make([]atomic.Int64, writes), complete: make(chan struct{})}
 	for write := range uint32(writes) {
-		f.values = append(f.values, value(0, write+1))
+		f.values = append(f.values, value(0, write+1, defaultValueBytes))
 	}
 	return f
 }
