@@ -31,6 +31,22 @@ func BenchmarkGet(b *testing.B) {
 	}
 }
 
+func BenchmarkGetLarge(b *testing.B) {
+	for name, accept := range map[string]string{"JSON": "*/*", "raw": "application/octet-stream"} {
+		b.Run(name, func(b *testing.B) {
+			s, f := leaderServer(b)
+			value := strings.Repeat("abcde", 100_000)
+			put(b, f, "x", value)
+			r := httptest.NewRequest("GET", "/get?key=x", nil)
+			r.Header.Set("Accept", accept)
+			b.SetBytes(int64(len(value)))
+			for b.Loop() {
+				s.ServeHTTP(&discard{http.Header{}}, r)
+			}
+		})
+	}
+}
+
 func BenchmarkApply(b *testing.B) {
 	s, _ := leaderServer(b, alwaysResult(replica.Result{}))
 	body := strings.NewReader("")

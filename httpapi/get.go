@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+	"unsafe"
 
 	"dbdb/kvstore"
 	"dbdb/kvstore/api"
@@ -16,7 +17,7 @@ import (
 // get answers GET /get?key=. It is linearizable on every node: before the read, the leader
 // confirms that it still leads, and this node applies all that was committed by then (thesis
 // §6.4). With consistency=stale it answers at once with what this node has; Dbdb-Age is how
-// long ago it heard from the leader.
+// long ago it heard from the leader. The value is sent as JSON, unless the client accepts only bytes.
 func (s *Server) get(w http.ResponseWriter, r *http.Request) error {
 	params, err := parseQuery(r.URL.RawQuery, "key", "consistency")
 	if err != nil {
@@ -25,18 +26,27 @@ func (s *Server) get(w http.ResponseWriter, r *http.Request) error {
 	if params["key"] == "" {
 		return api.MissingKey.Because("the key is missing or empty: GET /get?key=x")
 	}
-	e, found, err := s.read(w, r, params["key"], params["consistency"] == "stale")
+	stale := params["consistency"] == "stale"
+	e, found, err := s.read(w, r, params["key"], stale)
 	if err != nil {
 		return err
 	}
-	if !utf8.ValidString(e.Value) {
+	isRaw := r.Header.Get("Accept") == bytesType[0]
+	if !isRaw && !utf8.ValidString(e.Value) {
 		path := url.URL{Path: keyPath + params["key"]}
 		return api.NotText.Because("the value is not UTF-8; GET %s returns the raw bytes", path.EscapedPath())
 	}
 	if found && replyNotModified(w, r, e.Index) {
 		return nil
 	}
-	s.replyData(w, e)
+	if !isRaw {
+		s.replyData(w, e)
+		return nil
+	}
+	if !stale {
+		s.setPosition(w.Header(), s.store.Applied()) // saves a read-modify-write a round trip
+	}
+	s.replyValue(w, e, bytesType)
 	return nil
 }
 
@@ -95,6 +105,15 @@ func (s *Server) streamValue(w http.ResponseWriter, e kvstore.Entry) (out *strea
 		})
 	}
 	return out, release
+}
+
+// replyValue responds with the bytes of a value.
+func (s *Server) replyValue(w http.ResponseWriter, e kvstore.Entry, contentType []string) {
+	replyHead(w, http.StatusOK, contentType, len(e.Value))
+	out, release := s.streamValue(w, e)
+	defer release()
+	// A writer never modifies its argument, so all clients can share the store's copy of the value.
+	out.write(unsafe.Slice(unsafe.StringData(e.Value), len(e.Value)))
 }
 
 // replyData answers {"data":value}. It encodes a large value twice, first for its length:

@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"net/url"
 	"unicode/utf8"
-	"unsafe"
 
 	"dbdb/kvstore"
 	"dbdb/kvstore/api"
@@ -46,15 +45,11 @@ func (s *Server) getValue(w http.ResponseWriter, r *http.Request) error {
 	if replyNotModified(w, r, e.Index) {
 		return nil
 	}
-	value, contentType := e.Value, textType
-	if !utf8.ValidString(value) {
+	contentType := textType
+	if !utf8.ValidString(e.Value) {
 		contentType = bytesType
 	}
-	replyHead(w, http.StatusOK, contentType, len(value))
-	out, release := s.streamValue(w, e)
-	defer release()
-	// A writer never modifies its argument, so all clients can share the store's copy of the value.
-	out.write(unsafe.Slice(unsafe.StringData(value), len(value)))
+	s.replyValue(w, e, contentType)
 	return nil
 }
 

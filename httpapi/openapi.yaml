@@ -95,7 +95,9 @@ paths:
       operationId: get
       tags: [keys]
       summary: Read a text value as JSON
-      description: Prefer this for user-supplied keys, which clients and proxies may normalize in a path.
+      description: >
+        Prefer this for user-supplied keys, which clients and proxies may normalize in a path. With exactly
+        `Accept: application/octet-stream`, the body is the raw value, which need not be text.
       parameters:
         - name: key
           in: query
@@ -115,10 +117,13 @@ paths:
             Dbdb-Age: {$ref: "#/components/headers/Age"}
             Dbdb-Term: {$ref: "#/components/headers/Term"}
             Dbdb-Leader: {$ref: "#/components/headers/Leader"}
+            Dbdb-Position: {$ref: "#/components/headers/Position"}
             Dbdb-Cluster: {$ref: "#/components/headers/Cluster"}
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Data"}
+            application/octet-stream:
+              schema: {type: string, format: binary}
         "304": {$ref: "#/components/responses/NotModified"}
         "307": {$ref: "#/components/responses/RedirectToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}

@@ -195,7 +195,7 @@ func New(o Options) *Server {
 		},
 	}
 	s.http.Unusual, s.http.NeedsNetHTTP = []string{"/"}, endsAtEOF
-	s.http.PassedHeaders = []string{"Authorization", idempotencyKeyHeader, positionHeader, clusterHeader}
+	s.http.PassedHeaders = []string{"Accept", "Authorization", idempotencyKeyHeader, positionHeader, clusterHeader}
 	s.http.Server = http.Server{
 		Handler:           http.HandlerFunc(s.serveAccepted),
 		ConnContext:       withConn,

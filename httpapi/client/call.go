@@ -72,6 +72,8 @@ func (c *call) succeeded(r Response) bool {
 		return false
 	case c.indexed:
 		return r.Header.Get("Dbdb-Index") != ""
+	case strings.HasPrefix(c.Path, getPath):
+		return r.Header.Get("Dbdb-Found") != ""
 	case strings.HasPrefix(c.Path, "/v1/kv?"):
 		return strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-ndjson")
 	case strings.HasSuffix(c.Path, "?renew=true"):

@@ -12,7 +12,7 @@
 //  2. errors.go, context.go and idempotency.go: what a failed call says about its outcome.
 //  3. conn.go, dial.go, endpoints.go and discovery.go: which node gets an attempt. identity.go and census.go:
 //     which cluster.
-//  4. read.go, write.go and update.go; watch.go and backlog.go.
+//  4. get.go, read.go, write.go and update.go; watch.go and backlog.go.
 //  5. claim.go, and what builds on it: lease.go, lock.go, queue.go and register.go.
 package client
 

@@ -24,23 +24,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestEntriesSurviveARoundTrip(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := dial(newNode(t))
-		for key, value := range map[string]string{"a/../b": "", "%2F ?&#": "\xff\x00", "☃\n": `<"\`} {
-			r, err := c.Txn(t.Context(), client.Set(key, value).WithTTL(time.Hour))
-			require.NoError(t, err)
-			assert.Equal(t, client.Entry{Key: key, Value: value, Index: r.Index, TTL: time.Hour}, get(t, c, key))
-			_, err = c.Get(t.Context(), key[:len(key)-1])
-			assert.ErrorIs(t, err, client.ErrNotFound, "only a prefix of a key")
-			_, err = c.Delete(t.Context(), key)
-			require.NoError(t, err)
-			_, err = c.Get(t.Context(), key)
-			assert.ErrorIs(t, err, client.ErrNotFound)
-		}
-	})
-}
-
 func TestFailedPreconditionNamesItsKeyAndAppliesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))

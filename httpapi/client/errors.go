@@ -97,7 +97,8 @@ func (e *Error) blamesNode() bool {
 	case e.Code == "" || e.isTooOld:
 		return true
 	}
-	return e.Status != http.StatusBadRequest && e.Status != http.StatusNotFound && e.Status != http.StatusMethodNotAllowed
+	wrongRequests := []int{http.StatusBadRequest, http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotAcceptable}
+	return !slices.Contains(wrongRequests, e.Status)
 }
 
 // spoilsConnection reports whether the connection must not be used again. A node that is busy or has no leader

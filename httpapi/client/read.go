@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"net/url"
 	"strconv"
 	"time"
@@ -38,30 +37,6 @@ func validateKey(key string) error {
 	}
 	return nil
 }
-
-// Get is a linearizable read of one key. If it does not exist, the error matches ErrNotFound.
-func (c *Client) Get(ctx context.Context, key string) (Entry, error) {
-	e, _, err := c.get(ctx, key, binding{})
-	return e, err
-}
-
-// get also returns the cluster that responded, even if the key does not exist there.
-func (c *Client) get(ctx context.Context, key string, b binding) (_ Entry, cluster string, _ error) {
-	if err := validateKey(key); err != nil {
-		return Entry{}, "", err
-	}
-	// A key sorts first among those with itself as a prefix. In a path, proxies might alter it.
-	p, err := c.scan(ctx, url.Values{"prefix": {key}, "limit": {"1"}}, b)
-	switch {
-	case err != nil:
-		return Entry{}, "", err
-	case len(p.entries) == 0 || p.entries[0].Key != key:
-		return Entry{}, p.cluster, notFound(key)
-	}
-	return p.entries[0], p.cluster, nil
-}
-
-func notFound(key string) error { return fmt.Errorf("key %q %w", key, ErrNotFound) }
 
 // List returns all entries whose keys begin with prefix, in key order. It is linearizable, and shows them
 // at one log index.

@@ -1,0 +1,84 @@
+package client_test
+
+import (
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dbdb/httpapi/client"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// withoutRawValues makes the node look like one of a release whose /get sends only JSON.
+func withoutRawValues(w http.ResponseWriter, r *http.Request, node http.Handler) {
+	r.Header.Del("Accept")
+	node.ServeHTTP(w, r)
+}
+
+func editingHeader(edit func(http.Header)) fault {
+	return func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		node.ServeHTTP(editHeader{w, edit}, r)
+	}
+}
+
+func TestEntriesSurviveARoundTrip(t *testing.T) {
+	for name, between := range map[string]fault{
+		"a new node":                 pass,
+		"an old node":                withoutRawValues,
+		"a proxy that weakens ETags": editingHeader(func(h http.Header) { h.Set("ETag", "W/"+h.Get("ETag")) }),
+		"a proxy that removes ETags": editingHeader(func(h http.Header) { h.Del("ETag") }),
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := dial(proxy(t, newNode(t), between))
+				for key, value := range map[string]string{"a/../b": "", "%2F ?&#+;": "\xff\x00", "☃\n": `<"\`, "//": `{"data":"x"}`} {
+					r, err := c.Txn(t.Context(), client.Set(key, value).WithTTL(time.Hour))
+					require.NoError(t, err)
+					assert.Equal(t, client.Entry{Key: key, Value: value, Index: r.Index, TTL: time.Hour}, get(t, c, key))
+					_, err = c.Get(t.Context(), key[:len(key)-1])
+					assert.ErrorIs(t, err, client.ErrNotFound, "only a prefix of a key")
+					_, err = c.Delete(t.Context(), key)
+					require.NoError(t, err)
+					_, err = c.Get(t.Context(), key)
+					assert.ErrorIs(t, err, client.ErrNotFound)
+				}
+			})
+		})
+	}
+}
+
+func TestGetDownloadsOnlyTheBytesOfItsValue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		value := strings.Repeat("\x00\"", 50_000)
+		set(t, dial(node), "a/../long", value)
+		var downloaded atomic.Int64
+		c := dial(proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			assert.Equal(t, "/get", r.URL.Path, "a proxy may rewrite a key in the path")
+			node.ServeHTTP(editBody{w, func(p []byte) { downloaded.Add(int64(len(p))) }}, r)
+		}))
+		_, err := c.Get(t.Context(), "a/../lo")
+		require.ErrorIs(t, err, client.ErrNotFound)
+		assert.Equal(t, value, get(t, c, "a/../long").Value)
+		assert.EqualValues(t, len(value), downloaded.Load())
+	})
+}
+
+func TestUpdateTakesItsPositionFromItsRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			assert.NotEqual(t, "/v1/kv", r.URL.Path)
+			node.ServeHTTP(w, r)
+		}))
+		require.NoError(t, c.Update(t.Context(), func(tx *client.Tx) error {
+			_, _ = tx.Get("x")
+			tx.Set("x", "1")
+			return nil
+		}))
+	})
+}
