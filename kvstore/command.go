@@ -305,11 +305,23 @@ func newer(what string, format, known byte) error {
 
 // decode puts the operations into memory of the caller, if there is enough.
 func decode(data []byte, operations []Operation) (Command, error) {
-	c, err := walk(data, func(o Operation) { operations = append(operations, o) })
+	c, err := walk(data, func(o Operation) {
+		if len(operations) == cap(operations) {
+			// Growing step by step would allocate five times the memory of a long list.
+			operations = slices.Grow(operations, countOperations(data))
+		}
+		operations = append(operations, o)
+	})
 	if err == nil && len(operations) > 0 {
 		c.Operations = operations
 	}
 	return c, err
+}
+
+// countOperations returns how many operations walk visits.
+func countOperations(data []byte) (count int) {
+	_, _ = walk(data, func(Operation) { count++ })
+	return count
 }
 
 // walk validates an encoded command, and returns it without its operations. It passes each operation to

@@ -34,13 +34,20 @@ const (
 	maxBegun = 5000
 )
 
+// lease is what the store has for each key with a ttl.
+type lease struct {
+	ttl int
+	// countdown is not part of the replicated state. It is here because a command that changes the
+	// key finds it without a second lookup. It may be nil, or left over from an earlier term.
+	countdown *countdown
+}
+
 // countdowns are those of the keys with a ttl.
 type countdowns struct {
 	term     raft.Term // that this server leads; 0: it does not count
 	now      int64     // ticks in this term
 	tick     time.Duration
-	byKey    map[string]*countdown
-	order    countdownHeap // those in byKey
+	order    countdownHeap // the countdowns of this term
 	deleting int           // how many of them are being deleted
 	begun    string        // the keys up to this one have a countdown: see beginCountdowns
 }
@@ -48,51 +55,58 @@ type countdowns struct {
 // isDeleted is the end of a key whose deletion is in the log.
 const isDeleted = math.MaxInt64
 
-// begin begins a countdown anew. A server that does not lead has none.
-func (c *countdowns) begin(key string, ttl int) {
-	if c.term == 0 {
-		return
-	}
+// endAfter returns the tick at which a countdown ends if it begins now.
+func (c *countdowns) endAfter(ttl int) int64 {
 	ticks := float64(ttl) * float64(time.Second) / float64(c.tick)
 	// The current tick may be almost over, which the slack does not cover if ticks are long.
-	c.set(key, c.now+int64(max(ticks*slack, math.Ceil(ticks)+1)))
+	return c.now + int64(max(ticks*slack, math.Ceil(ticks)+1))
 }
 
-// set starts or moves the countdown of a key that is not being deleted.
-func (c *countdowns) set(key string, end int64) {
+// begin returns a new countdown. It returns nil on a server that does not lead.
+func (c *countdowns) begin(key string, ttl int) *countdown {
+	if c.term == 0 {
+		return nil
+	}
+	started := &countdown{end: c.endAfter(ttl), key: key}
+	heap.Push(&c.order, started)
+	return started
+}
+
+// move changes the end of a running countdown whose key is not being deleted.
+func (c *countdowns) move(running *countdown, end int64) {
 	if end == isDeleted {
 		c.deleting++
 	}
-	if running := c.byKey[key]; running != nil {
-		running.end = end
-		heap.Fix(&c.order, running.place)
-		return
-	}
-	started := &countdown{end: end, key: key}
-	c.byKey[key] = started
-	heap.Push(&c.order, started)
+	running.end = end
+	heap.Fix(&c.order, running.place)
 }
 
-func (c *countdowns) cancel(key string) {
-	running := c.byKey[key]
-	if running == nil {
+// cancel stops a countdown, if it is running.
+func (c *countdowns) cancel(old *countdown) {
+	if !c.order.has(old) {
 		return
 	}
-	delete(c.byKey, key)
-	heap.Remove(&c.order, running.place)
-	if running.end == isDeleted {
+	heap.Remove(&c.order, old.place)
+	if old.end == isDeleted {
 		c.deleting--
 	}
 }
 
-// setTTL notes with which ttl a key was set, or that it was deleted.
+// setTTL gives a key a ttl, or none if ttl is 0, and begins its countdown anew.
 func (s *Store) setTTL(key string, ttl int) {
-	s.countdowns.cancel(key) // Its copy of the key may share memory with the old value.
-	if ttl > 0 {
-		s.ttls.Set(key, ttl)
-		s.countdowns.begin(key, ttl)
-	} else if s.ttls.Len() > 0 {
+	if ttl == 0 {
+		s.removeTTL(key)
+		return
+	}
+	old, _ := s.ttls.Set(key, lease{ttl, s.countdowns.begin(key, ttl)})
+	s.countdowns.cancel(old.countdown)
+}
+
+func (s *Store) removeTTL(key string) {
+	// Delete copies the nodes that a snapshot shares even if the key is missing, and Get does not.
+	if old, expires := s.ttls.Get(key); expires {
 		s.ttls.Delete(key)
+		s.countdowns.cancel(old.countdown)
 	}
 }
 
@@ -105,9 +119,6 @@ func (s *Store) Tick(leads raft.Term, propose func(cmd []byte) error) {
 	c := &s.countdowns
 	if leads != c.term {
 		*c = countdowns{term: leads, tick: cmp.Or(c.tick, defaultTick)}
-		if leads > 0 {
-			c.byKey = map[string]*countdown{}
-		}
 	}
 	if leads == 0 {
 		return
@@ -124,24 +135,28 @@ func (s *Store) Tick(leads raft.Term, propose func(cmd []byte) error) {
 		if err != nil || propose(cmd) != nil {
 			return // the leader takes no commands at the moment
 		}
-		c.set(next.key, isDeleted)
+		c.move(next, isDeleted)
 	}
 }
 
 // beginCountdowns begins those of the keys that were there before this server led.
 func (s *Store) beginCountdowns() {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	c := &s.countdowns
+	var inherited []item[lease] // The tree must not change during Ascend.
 	count, last := 0, c.begun
-	s.ttls.Ascend(c.begun, func(key string, ttl int) bool {
-		if c.byKey[key] == nil {
-			c.begin(key, ttl)
+	s.ttls.Ascend(c.begun, func(key string, l lease) bool {
+		if !c.order.has(l.countdown) {
+			inherited = append(inherited, item[lease]{key, l})
 		}
 		last = key
 		count++
 		return count < maxBegun
 	})
+	for _, next := range inherited {
+		s.setTTL(next.key, next.value.ttl)
+	}
 	if last != c.begun {
 		c.begun = strings.Clone(last) // A restored key shares memory with its value.
 	}
@@ -151,13 +166,19 @@ func (s *Store) beginCountdowns() {
 // the ttl that the key has, or 0 if there is none. If it reports false, the key is being deleted, and the
 // caller asks again. This server must have confirmed that it leads: see node.AsLeader.
 func (s *Store) Renew(key string, only raft.Index) (has raft.Index, ttl int, settled bool) {
-	e, _ := s.Entry(key)
-	if e.TTL == 0 || only != 0 && e.Index != only {
-		return e.Index, e.TTL, true
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e, _ := s.entries.Get(key)
+	l, _ := s.ttls.Get(key)
+	if l.ttl == 0 || only != 0 && e.modIndex != only {
+		return e.modIndex, l.ttl, true
 	}
-	if running := s.countdowns.byKey[key]; running != nil && running.end == isDeleted {
-		return 0, 0, false
+	// A key without a running countdown needs none yet: beginCountdowns will reach it later.
+	if c := &s.countdowns; c.order.has(l.countdown) {
+		if l.countdown.end == isDeleted {
+			return 0, 0, false
+		}
+		c.move(l.countdown, c.endAfter(l.ttl))
 	}
-	s.countdowns.begin(key, e.TTL)
-	return e.Index, e.TTL, true
+	return e.modIndex, l.ttl, true
 }

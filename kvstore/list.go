@@ -43,14 +43,14 @@ func (s *Store) listSmall(prefix, after string) (small []Entry, at raft.Index, o
 	return small, s.applied, true
 }
 
-func scan(entries *tree[entry], ttls *tree[int], prefix, after string) iter.Seq[Entry] {
+func scan(entries *tree[entry], ttls *tree[lease], prefix, after string) iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
 		entries.Ascend(max(prefix, after), func(key string, e entry) bool {
 			if key == after {
 				return true
 			}
-			ttl, _ := ttls.Get(key)
-			return strings.HasPrefix(key, prefix) && yield(Entry{key, e.value, e.modIndex, ttl})
+			l, _ := ttls.Get(key)
+			return strings.HasPrefix(key, prefix) && yield(Entry{key, e.value, e.modIndex, l.ttl})
 		})
 	}
 }

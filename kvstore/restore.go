@@ -182,7 +182,7 @@ func (d *snapshotReader) readEntries() error {
 			return malformed("key %q after %q", key, last)
 		}
 		if expires {
-			d.ttls.Set(key, int(ttl))
+			d.ttls.Set(key, lease{ttl: int(ttl)})
 		}
 		d.entries.Set(key, entry{value: text[keyLen:], modIndex: raft.Index(number)})
 		last = key

@@ -62,9 +62,9 @@ func (s *Store) Growth(cmd []byte) (g Growth) {
 			delta = entrySize(len(o.Key), len(o.Value), o.TTL)
 		}
 		if old, exists := s.entries.Get(shared(o.Key)); exists && o.Op != Check {
-			ttl, _ := s.ttls.Get(shared(o.Key))
-			delta -= entrySize(len(o.Key), len(old.value), ttl)
-			g.Persists = g.Persists || o.Op == Set && ttl > 0 && o.TTL == 0
+			l, _ := s.ttls.Get(shared(o.Key))
+			delta -= entrySize(len(o.Key), len(old.value), l.ttl)
+			g.Persists = g.Persists || o.Op == Set && l.ttl > 0 && o.TTL == 0
 		}
 		g.Added += max(delta, 0)
 		g.Freed += max(-delta, 0)

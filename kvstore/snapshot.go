@@ -100,9 +100,9 @@ func (f *frozen) WriteTo(w io.Writer) (int64, error) {
 		writeResults(out, f.results)
 	}
 	f.entries.Ascend("", func(key string, e entry) bool {
-		if ttl, expires := f.ttls.Get(key); expires {
+		if l, expires := f.ttls.Get(key); expires {
 			writeHeader(out, len(key), uint32(len(e.value))|hasTTL, uint64(e.modIndex))
-			_, _ = out.Write(binary.BigEndian.AppendUint32(out.AvailableBuffer(), uint32(ttl)))
+			_, _ = out.Write(binary.BigEndian.AppendUint32(out.AvailableBuffer(), uint32(l.ttl)))
 		} else {
 			writeHeader(out, len(key), uint32(len(e.value)), uint64(e.modIndex))
 		}

@@ -26,8 +26,8 @@ type Store struct {
 // state is what all servers have in common after the same command.
 type state struct {
 	entries  tree[entry]
-	ttls     tree[int] // of the keys that have one: few do, and an entry stays small
-	bytes    int       // of all keys and values
+	ttls     tree[lease] // of the keys that have one: few do, and an entry stays small
+	bytes    int         // of all keys and values
 	sessions sessions
 	results  resultTable
 	applied  raft.Index // of the last command
@@ -78,7 +78,7 @@ func (s *Store) Apply(i raft.Index, cmd []byte) (result []byte) {
 func (s *Store) execute(i raft.Index, cmd []byte, operations []Operation) Result {
 	for k := range operations {
 		if o := &operations[k]; o.Conditional {
-			if e, _ := s.entries.Get(string(o.Key)); e.modIndex != o.If {
+			if e, _ := s.entries.Get(shared(o.Key)); e.modIndex != o.If {
 				return Result{Outcome: ConditionFailed, Index: e.modIndex, Operation: k}
 			}
 		}
@@ -101,11 +101,11 @@ func (s *Store) execute(i raft.Index, cmd []byte, operations []Operation) Result
 			}
 			s.advanceQueue(o.Key)
 		case Del:
-			old, existed := s.entries.Delete(string(o.Key))
+			old, existed := s.entries.Delete(shared(o.Key))
 			if existed {
 				s.holds.countReplaced(o.Key, old)
 				changes = append(changes, Change{Entry: Entry{Key: shared(o.Key), Index: i}, Deleted: true})
-				s.setTTL(string(o.Key), 0)
+				s.removeTTL(shared(o.Key))
 				s.bytes -= len(o.Key) + len(old.value)
 				s.advanceQueue(o.Key)
 			}
@@ -148,8 +148,8 @@ func (s *Store) Entry(key string) (e Entry, found bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	is, found := s.entries.Get(key)
-	ttl, _ := s.ttls.Get(key)
-	return Entry{key, is.value, is.modIndex, ttl}, found
+	l, _ := s.ttls.Get(key)
+	return Entry{key, is.value, is.modIndex, l.ttl}, found
 }
 
 // Len returns the number of keys.

@@ -10,6 +10,11 @@ type countdown struct {
 // countdownHeap implements heap.Interface. The countdown that ends next comes first.
 type countdownHeap []*countdown
 
+// has reports whether a countdown, which may be nil, is in the heap.
+func (h countdownHeap) has(c *countdown) bool {
+	return c != nil && c.place < len(h) && h[c.place] == c
+}
+
 func (h countdownHeap) Len() int { return len(h) }
 
 func (h countdownHeap) Less(i, j int) bool {

@@ -173,9 +173,7 @@ func (n *treeNode[V]) ownedBy(o *owner) *treeNode[V] {
 	if n.owner.value().generation < o.heldBelow {
 		o.replacedBytes += int64(cap(n.items)) * int64(unsafe.Sizeof(item[V]{}))
 	}
-	items := make([]item[V], len(n.items), cap(n.items))
-	copy(items, n.items)
-	return &treeNode[V]{owner: o, items: items, children: slices.Clone(n.children)}
+	return &treeNode[V]{owner: o, items: withRoom(n.items, 0), children: slices.Clone(n.children)}
 }
 
 func (n *treeNode[V]) ownChild(k int) *treeNode[V] {
@@ -185,11 +183,18 @@ func (n *treeNode[V]) ownChild(k int) *treeNode[V] {
 	return n.children[k]
 }
 
-// insert adds items at position k. The array grows only to the size that a node can need, because
-// KeyOverhead depends on that size.
+// withRoom copies items to an array with room for n more, and a few spare slots. Doubling the array
+// would slow down a transaction that adds a key to each of many nodes. The array never exceeds the
+// size that a node can need, because KeyOverhead depends on that size.
+func withRoom[V any](items []item[V], n int) []item[V] {
+	const spare = 7
+	return append(make([]item[V], 0, min(len(items)+n+spare, maxItems+1)), items...)
+}
+
+// insert adds items at position k.
 func (n *treeNode[V]) insert(k int, items ...item[V]) {
 	if len(n.items)+len(items) > cap(n.items) {
-		n.items = append(make([]item[V], 0, maxItems+1), n.items...)
+		n.items = withRoom(n.items, len(items))
 	}
 	n.items = slices.Insert(n.items, k, items...)
 }
