@@ -1,5 +1,10 @@
 package raft
 
+import (
+	"cmp"
+	"slices"
+)
+
 // This file has the log as a data structure in memory. A first reading needs only the method
 // log.matches, which is the consistency check of §5.3.
 //
@@ -93,21 +98,20 @@ func (l *log) between(from, to Index) []Entry {
 // firstOfTerm returns the index of the first entry that has the same term as entry i. It searches
 // only the entries after the base.
 func (l *log) firstOfTerm(i Index) Index {
-	t := l.term(i)
-	for i > l.base+1 && l.term(i-1) == t {
-		i--
-	}
-	return i
+	return min(i, l.lastIndexWithTermUpTo(l.term(i)-1, i)+1)
 }
 
-// lastIndexWithTermUpTo searches backward from index i for an entry whose term is at most t. It
-// returns that entry's index, or the base if there is no such entry.
+// lastIndexWithTermUpTo finds the last entry up to index i whose term is at most t. It returns that
+// entry's index, or the base if there is no such entry. Terms never decrease along the log, so a
+// binary search works, and one term may have millions of entries.
 func (l *log) lastIndexWithTermUpTo(t Term, i Index) Index {
 	i = min(i, l.lastIndex())
-	for i > l.base && l.term(i) > t {
-		i--
+	if i <= l.base {
+		return i
 	}
-	return i
+	compareTerm := func(e Entry, term Term) int { return cmp.Compare(e.Term, term) }
+	count, _ := slices.BinarySearchFunc(l.entries[:i-l.base], t+1, compareTerm)
+	return l.base + Index(count)
 }
 
 // --- Changing ---

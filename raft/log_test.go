@@ -87,3 +87,13 @@ func TestLogEntriesOmitsWhatLogLacks(t *testing.T) {
 	require.Empty(t, s.LogEntries(0, 99))
 	require.Empty(t, s.LogEntries(2, 1))
 }
+
+// When the log's array is full, append copies it. That step of the Raft loop grows with the log.
+func BenchmarkLogOutgrowsAMillionEntries(b *testing.B) {
+	const count = 1_000_000
+	full := make([]Entry, count)
+	for b.Loop() {
+		l := log{entries: full}
+		l.append(Entry{Index: count + 1})
+	}
+}
