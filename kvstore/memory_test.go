@@ -1,7 +1,9 @@
 package kvstore
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"runtime"
 	"strings"
@@ -62,6 +64,42 @@ func TestStoreKeepsNoDeadKeyOrValue(t *testing.T) {
 			runtime.KeepAlive(s)
 		}
 	}
+}
+
+func TestSingleUseSnapshotReleasesWhatItHasWritten(t *testing.T) {
+	s := New()
+	setAll := func() {
+		for k := range threeLevels {
+			applied(t, s, Operation{Op: Set, Key: []byte(numberedKey(k)), Value: make([]byte, 100)})
+		}
+	}
+	setAll()
+	first, _, _ := s.Get(numberedKey(0))
+	overwritten := weak.Make(unsafe.StringData(first))
+	want, snapshot := written(t, s.Snapshot()), s.SingleUseSnapshot()
+	setAll()
+
+	var got []byte
+	released := false
+	_, err := snapshot.WriteTo(writerFunc(func(p []byte) (int, error) {
+		if tenth := len(want) / 10; len(got) < tenth && len(got)+len(p) >= tenth {
+			runtime.GC()
+			released = overwritten.Value() == nil
+		}
+		got = append(got, p...)
+		return len(p), nil
+	}))
+	require.NoError(t, err)
+	assert.True(t, released)
+	assert.True(t, bytes.Equal(want, got), "it writes the same bytes as Snapshot")
+}
+
+// A second snapshot without entries would look valid, and lose all keys.
+func TestSingleUseSnapshotCannotBeWrittenTwice(t *testing.T) {
+	snapshot := New().SingleUseSnapshot()
+	written(t, snapshot)
+	_, err := snapshot.WriteTo(io.Discard)
+	assert.Error(t, err)
 }
 
 func TestLargeValueDoesNotKeepItsTransaction(t *testing.T) {

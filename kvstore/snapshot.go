@@ -65,7 +65,13 @@ type frozen state
 
 // Snapshot returns the current state, to be written while Apply continues. It takes the same
 // short time for any number of keys; the sessions are copied.
-func (s *Store) Snapshot() io.WriterTo {
+func (s *Store) Snapshot() io.WriterTo { return s.freeze() }
+
+// SingleUseSnapshot is like Snapshot, but its result can be written only once. In return, a value
+// that Apply overwrites meanwhile stays in memory only until the snapshot has written it.
+func (s *Store) SingleUseSnapshot() io.WriterTo { return &singleUse{s.freeze()} }
+
+func (s *Store) freeze() *frozen {
 	s.mu.Lock() // not RLock: Copy also changes the original
 	defer s.mu.Unlock()
 	return &frozen{
@@ -88,8 +94,28 @@ func (s *state) format() byte {
 	return snapshotFormat
 }
 
+// singleUse is a snapshot that writing consumes.
+type singleUse struct {
+	state *frozen // nil once WriteTo has been called
+}
+
+func (s *singleUse) WriteTo(w io.Writer) (int64, error) {
+	f := s.state
+	if f == nil {
+		return 0, errors.New("kvstore: a single-use snapshot was written twice")
+	}
+	s.state = nil
+	return f.drainTo(w)
+}
+
 // WriteTo writes the snapshot. It returns the errors of w.
 func (f *frozen) WriteTo(w io.Writer) (int64, error) {
+	spare := *f // Draining a tree changes none of its nodes, so f stays complete.
+	return spare.drainTo(w)
+}
+
+// drainTo writes the snapshot, and leaves f without entries.
+func (f *frozen) drainTo(w io.Writer) (int64, error) {
 	counted := &countingWriter{w: w}
 	out := bufio.NewWriter(counted) // after an error of w it does nothing
 	format := (*state)(f).format()
@@ -99,7 +125,8 @@ func (f *frozen) WriteTo(w io.Writer) (int64, error) {
 	if format == keyedSnapshotFormat {
 		writeResults(out, f.results)
 	}
-	f.entries.Ascend("", func(key string, e entry) bool {
+	count := f.entries.Len()
+	f.entries.Drain(func(key string, e entry) bool {
 		if l, expires := f.ttls.Get(key); expires {
 			writeHeader(out, len(key), uint32(len(e.value))|hasTTL, uint64(e.modIndex))
 			_, _ = out.Write(binary.BigEndian.AppendUint32(out.AvailableBuffer(), uint32(l.ttl)))
@@ -110,7 +137,7 @@ func (f *frozen) WriteTo(w io.Writer) (int64, error) {
 		_, err := out.WriteString(e.value)
 		return err == nil
 	})
-	writeHeader(out, 0, 0, uint64(f.entries.Len()))
+	writeHeader(out, 0, 0, uint64(count))
 	err := out.Flush()
 	return counted.n, err
 }

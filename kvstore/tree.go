@@ -96,6 +96,16 @@ func (t *tree[V]) Ascend(from string, visit func(key string, value V) bool) {
 	}
 }
 
+// Drain visits all keys in order, until visit returns false, and leaves the tree empty. It gives up each
+// node on the way, so that the garbage collector can free what no copy of the tree still has.
+func (t *tree[V]) Drain(visit func(key string, value V) bool) {
+	root := t.root
+	*t = tree[V]{}
+	if root != nil {
+		root.drain(visit)
+	}
+}
+
 // Set gives a key a value. It replaces the stored key too, which may share memory with the old value.
 func (t *tree[V]) Set(key string, value V) (old V, existed bool) {
 	if t.root == nil {
@@ -158,6 +168,24 @@ func (n *treeNode[V]) ascend(from string, visit func(string, V) bool) (more bool
 			return false
 		}
 		if !n.isLeaf() && !n.children[k+1].ascend("", visit) {
+			return false
+		}
+	}
+	return true
+}
+
+func (n *treeNode[V]) drain(visit func(string, V) bool) (more bool) {
+	if n.isLeaf() {
+		return n.ascend("", visit)
+	}
+	// Other trees may share n, so its own list of children must not change.
+	items, children := n.items, slices.Clone(n.children)
+	for k, child := range children {
+		children[k] = nil
+		if !child.drain(visit) {
+			return false
+		}
+		if k < len(items) && !visit(items[k].key, items[k].value) {
 			return false
 		}
 	}
