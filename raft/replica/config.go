@@ -22,7 +22,8 @@ type Config struct {
 	MaxReads int
 	// SnapshotBytes is how much the log may grow before a snapshot replaces it. If the last
 	// snapshot was larger than SnapshotBytes, its size is the limit instead. Each server subtracts
-	// a random amount, up to a third of the limit. Default 16 MiB.
+	// a random amount, up to a third of the limit. Unless a follower is behind, a limit of
+	// several times SnapshotBytes is divided by up to four, to save memory. Default 16 MiB.
 	SnapshotBytes int
 	// MaxUnsavedBytes bounds the size of the entries that wait for a leader's disk. Above the bound,
 	// Propose returns raft.ErrBusy. The core's bound on uncommitted entries does not help here. The

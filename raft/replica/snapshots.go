@@ -2,6 +2,7 @@ package replica
 
 import (
 	"io"
+	"slices"
 
 	"dbdb/raft"
 )
@@ -16,7 +17,14 @@ type snapshots struct {
 	lastSize  int64 // the size of the last snapshot that this replica wrote
 	logLimit  int64 // the log growth in bytes that makes a snapshot due; 0 until drawLogLimit runs
 	retryAt   int64 // the earliest tick for another attempt after an error
+	// earlyIndex is the last applied index at the moment when the log had grown enough for an early
+	// snapshot, or 0 if it has not. See isEarlySnapshotDue.
+	earlyIndex raft.Index
 }
+
+// earlyDivisor sets how soon a large state may be written again: when the log has grown by
+// 1/earlyDivisor of logLimit. A larger divisor saves memory, but writes more snapshots.
+const earlyDivisor = 4
 
 // sendingFactor multiplies logLimit while a follower is receiving the leader's snapshot. This
 // postpones the next snapshot, which would force the follower to start over. The delay is bounded,
@@ -37,7 +45,7 @@ const snapshotRetryTicks = 500
 func (p *Replica) TakeSnapshot() { p.snapshots.requested = true }
 
 // snapshotIfDue starts writing a snapshot if the log has grown by the limit since the last
-// snapshot, or if TakeSnapshot has requested one.
+// snapshot, if an early snapshot is due, or if TakeSnapshot has requested one.
 func (p *Replica) snapshotIfDue() {
 	s := &p.snapshots
 	if s.writing || p.now < s.retryAt {
@@ -54,7 +62,8 @@ func (p *Replica) snapshotIfDue() {
 	if p.raft.SendsSnapshot() {
 		limit *= sendingFactor
 	}
-	if int64(logBytes) < limit && !s.requested {
+	isDue := s.requested || int64(logBytes) >= limit || p.isEarlySnapshotDue(int64(logBytes))
+	if !isDue {
 		return
 	}
 	s.requested = false
@@ -64,10 +73,29 @@ func (p *Replica) snapshotIfDue() {
 	p.cfg.Snapshots.Write(m, state, func(err error) { p.snapshotWritten(m, state.size, err) })
 }
 
+// isEarlySnapshotDue reports whether to take a snapshot before the log has reached its limit. The
+// log is in memory, so a log as large as a large state would double the server's memory. But a
+// leader keeps its log while a follower still needs it, because that follower would otherwise need
+// the whole state.
+func (p *Replica) isEarlySnapshotDue(logBytes int64) bool {
+	s := &p.snapshots
+	// A small state has a short log anyway, so its divisor is smaller, down to 1.
+	divisor := min(s.lastSize/int64(p.cfg.SnapshotBytes), earlyDivisor)
+	if divisor <= 1 || logBytes < s.logLimit/divisor {
+		return false
+	}
+	if s.earlyIndex == 0 {
+		// The followers get a fixed goal. Under load, a distant follower never has the newest entry.
+		s.earlyIndex = p.lastApplied
+	}
+	isBehind := func(follower raft.PeerStatus) bool { return follower.MatchIndex < s.earlyIndex }
+	return !slices.ContainsFunc(p.raft.Status().Peers, isBehind)
+}
+
 // drawLogLimit chooses how much the log may grow before the next snapshot. Apart from jitter, the
 // limit is SnapshotBytes or the size of the last snapshot, whichever is larger. Growing the limit
 // with the state keeps snapshots cheap: they write only a small multiple of the bytes that the log
-// writes. The price is memory, because the log can grow as large as the state.
+// writes. The price is memory, which isEarlySnapshotDue lowers when it can.
 func (p *Replica) drawLogLimit() int64 {
 	limit := max(int64(p.cfg.SnapshotBytes), p.snapshots.lastSize)
 	jitter := p.cfg.Raft.Rand.IntN(int(limit/jitterDivisor) + 1)
@@ -88,6 +116,7 @@ func (p *Replica) snapshotWritten(m raft.Snapshot, size int64, err error) {
 	}
 	s.lastSize = size
 	s.logLimit = 0
+	s.earlyIndex = 0
 	p.raft.Compact(m)
 }
 

@@ -3,6 +3,7 @@ package replica_test
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -67,20 +68,40 @@ func TestOneSnapshotIsWrittenAtATime(t *testing.T) {
 	require.Len(t, r.store.writes, 2)
 }
 
-// Otherwise the disk would spend its time on writing the same large state.
-func TestLargeSnapshotIsFollowedByALargeLog(t *testing.T) {
-	r := smallLog(t, 1)
-	r.write(strings.Repeat("x", 3000))
+// afterLargeSnapshot returns a leader whose last snapshot had 12,000 bytes. Its log limit is
+// therefore 8,000 to 12,000 bytes, and ten commands count as 650.
+func afterLargeSnapshot(t *testing.T, voters int) *rig {
+	r := smallLog(t, voters)
+	r.write(strings.Repeat("x", 12_000))
+	r.answer()
 	w := r.store.writes[0]
 	_, err := w.state.WriteTo(&bytes.Buffer{})
 	require.NoError(t, err)
 	w.done(nil)
-	r.write(ten...)
-	r.write(ten...)
+	return r
+}
+
+// With a shorter log, the disk would spend its time on writing the same large state. A longer log
+// would take too much memory.
+func TestLargeSnapshotIsFollowedByALogOfAQuarterOfItsSize(t *testing.T) {
+	r := afterLargeSnapshot(t, 1)
+	r.write(slices.Repeat(ten, 3)...)
 	require.Len(t, r.store.writes, 1)
-	for range 5 {
-		r.write(ten...)
-	}
+	r.write(slices.Repeat(ten, 2)...)
+	require.Len(t, r.store.writes, 2)
+}
+
+func TestEarlySnapshotWaitsUntilAFollowerHasCaughtUp(t *testing.T) {
+	r := afterLargeSnapshot(t, 3)
+	r.write(slices.Repeat(ten, 12)...)
+	require.Len(t, r.store.writes, 1)
+	r.answer("n3")
+	require.Len(t, r.store.writes, 2)
+}
+
+func TestAbsentFollowerDelaysASnapshotOnlyUntilTheLogLimit(t *testing.T) {
+	r := afterLargeSnapshot(t, 3)
+	r.write(slices.Repeat(ten, 19)...)
 	require.Len(t, r.store.writes, 2)
 }
 
