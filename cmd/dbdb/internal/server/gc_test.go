@@ -8,10 +8,11 @@ import (
 )
 
 func TestGCPercent(t *testing.T) {
-	assert.Equal(t, 200, gcPercent(10<<20, 1<<20))
-	assert.Equal(t, 100, gcPercent(64<<20, 1<<20))
-	assert.Equal(t, 50, gcPercent(200<<20, 50<<20))
-	assert.Equal(t, 10, gcPercent(200<<20, 5<<20), "large values")
+	assert.Equal(t, 200, gcPercent(10<<20, 1<<20, 5<<20))
+	assert.Equal(t, 100, gcPercent(64<<20, 1<<20, 5<<20))
+	assert.Equal(t, 50, gcPercent(200<<20, 50<<20, 30<<20), "tiny keys, or many connections")
+	assert.Equal(t, 20, gcPercent(200<<20, 50<<20, 150<<20), "a large store")
+	assert.Equal(t, 10, gcPercent(200<<20, 5<<20, 150<<20), "large values")
 }
 
 func TestHeapSamplesExist(t *testing.T) {

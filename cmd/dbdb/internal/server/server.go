@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -200,7 +201,7 @@ func (s *server) open(dir *wal.Dir, restored raft.Restored) (*membership, error)
 		Snapshots:       dir.Snapshots(),
 		Restored:        restored,
 		Transport:       peers,
-		StateMachine:    s.store,
+		StateMachine:    stateMachine{s.store},
 		Logger:          s.log,
 		ReadTimeout:     s.cfg.RequestTimeout,
 		SnapshotBytes:   s.cfg.SnapshotBytes,
@@ -244,7 +245,7 @@ func (s *server) serveMember(ctx context.Context, dir *wal.Dir, m *membership) e
 	g.Go(func() error { s.relayFormation(ctx); return nil })
 	g.Go(func() error { s.cluster.Observe(ctx); return nil })
 	if s.cfg.TuneGC {
-		go tuneGC(ctx)
+		go tuneGC(ctx, s.store)
 	}
 	g.Go(func() error { return s.maintainAddress(ctx, s.backend) })
 	g.Go(func() error { return s.watchRemoval(ctx, s.backend) })
@@ -252,6 +253,11 @@ func (s *server) serveMember(ctx context.Context, dir *wal.Dir, m *membership) e
 	err := g.Wait()
 	return cmp.Or(m.node.Close(), err) // a node whose disk has failed must not be reopened
 }
+
+// stateMachine is the store with snapshots that need less memory. A node writes each snapshot only once.
+type stateMachine struct{ *kvstore.Store }
+
+func (m stateMachine) Snapshot() io.WriterTo { return m.SingleUseSnapshot() }
 
 // timedLog records fsync latency.
 type timedLog struct {
