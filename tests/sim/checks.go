@@ -76,6 +76,8 @@ const (
 	// Properties of the results that clients and the operator get.
 	linearizability          check = "Linearizability"
 	noStaleRead              check = "No stale read"
+	readIndexCurrent         check = "A read index covers all earlier commits"
+	asksCurrentLeader        check = "A follower asks only the leader of its term"
 	commandEffect            check = "A command takes effect"
 	onceInSession            check = "A write of a session takes effect once"
 	oncePerKey               check = "A keyed write with a position is executed at most once"

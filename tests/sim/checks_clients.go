@@ -6,8 +6,8 @@ import (
 	"dbdb/raft"
 )
 
-// This file checks that a server keeps no client waiting longer than necessary. A first reading
-// can skip it.
+// This file checks the read indexes of followers, and that a server keeps no client waiting longer
+// than necessary. A first reading can skip it.
 
 // checkWaiters checks the requests that still wait after a Flush. No other check would notice a
 // request that the server has overlooked, because its result would merely come later.
@@ -48,6 +48,23 @@ func (c *checker) trackReadIndexReply(n *node, done func(raft.ReadIndexReply, er
 			}
 		}
 		done(rep, err)
+	}
+}
+
+// checkReadIndexRequest checks that server n asks the leader of its current term for a read index.
+// That leader takes the request as proof that n has voted in no later term.
+func (c *checker) checkReadIndexRequest(n *node, to raft.NodeID) {
+	term := n.replica.Raft().Term()
+	if c.leaders[term] != to {
+		c.failInternal(asksCurrentLeader, "%v, in term %d, asks %s, which has not led that term", n, term, to)
+	}
+}
+
+// checkReadIndexReply checks that a read index covers the entries that were committed when the
+// request was sent. This finds a wrong index even if the reply is lost, or no client notices.
+func (c *checker) checkReadIndexReply(n *node, committed raft.Index, rep raft.ReadIndexReply) {
+	if rep.Success && rep.Index < committed {
+		c.failInternal(readIndexCurrent, "%v returns the read index %d; %d was committed before the request", n, rep.Index, committed)
 	}
 }
 

@@ -229,6 +229,12 @@ func readAt(w *world, n *node, rep raft.ReadIndexReply) {
 	w.check.checkWaiters(n)
 }
 
+// askLeaderOf lets n1, which is in term 1, ask the leader of this term for a read index.
+func askLeaderOf(w *world, n *node, term raft.Term) {
+	w.check.leaders[term] = "n2"
+	w.check.checkReadIndexRequest(n, "n2")
+}
+
 // commit sends one command to two servers. The second may refuse it. Then it is committed.
 func commit(w *world, refused bool, times int) {
 	c, first := w.clients, &operation{kind: opSet, key: "k", node: w.nodes[0]}
@@ -269,6 +275,12 @@ var clientCases = []checkCase{
 	{"read not served at its index", readWaitsForIndexOnly, func(w *world, n *node) { readAt(w, n, raft.ReadIndexReply{Success: true, Index: 1}) }},
 	{"read waits for its index", "", func(w *world, n *node) { readAt(w, n, raft.ReadIndexReply{Success: true, Index: 2}) }},
 	{"read has no index yet", "", func(w *world, n *node) { readAt(w, n, raft.ReadIndexReply{Index: 1}) }},
+	{"read index before a commit", readIndexCurrent, func(w *world, n *node) {
+		w.check.checkReadIndexReply(n, 2, raft.ReadIndexReply{Success: true, Index: 1})
+	}},
+	{"read index refused", "", func(w *world, n *node) { w.check.checkReadIndexReply(n, 2, raft.ReadIndexReply{}) }},
+	{"leader of the term asked", "", func(w *world, n *node) { askLeaderOf(w, n, 1) }},
+	{"leader of an earlier term asked", asksCurrentLeader, func(w *world, n *node) { askLeaderOf(w, n, 0) }},
 	{"write forgotten at step-down", resultsAtStepDown, func(w *world, n *node) {
 		wait(w, n, &operation{kind: opSet})
 		w.check.checkWaiters(n)

@@ -51,6 +51,7 @@
 //	corruption.go        corrupted files
 //	rare.go              legal but rare events, such as early timers
 //	scenarios.go         deliberate combinations of faults
+//	strandedreaders.go   reads on the followers of a deposed leader
 //	operator.go          membership changes and leadership transfers
 //	foreignnodes.go      requests that reach the wrong server or cluster
 //	versions.go          clusters with two versions of the program
@@ -72,7 +73,7 @@
 //	checks_snapshots.go  snapshots
 //	checks_members.go    membership changes
 //	checks_commands.go   the effects and results of commands
-//	checks_clients.go    requests that wait for too long
+//	checks_clients.go    read indexes, and requests that wait for too long
 //	history.go           linearizability
 //
 // The output of a run:

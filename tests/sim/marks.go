@@ -44,6 +44,7 @@ var (
 	markParked              = newMark("links parked")
 	markPaused              = newMark("servers paused")
 	markDeposedReader       = newMark("deposed leaders asked to read")
+	markStranded            = newMark("leaders cut off with a minority that reads")
 	markOutcomeUnknown      = newMark("writes of unknown outcome")
 	markConditionFailed     = newMark("conditions that failed")
 	markAnsweredAgain       = newMark("repeated writes answered with their first result")

@@ -246,7 +246,16 @@ func (t *transport) AppendEntries(to raft.NodeID, a raft.AppendEntriesArgs, done
 
 // ReadIndex implements replica.Transport.
 func (t *transport) ReadIndex(to raft.NodeID, a raft.ReadIndexArgs, done func(raft.ReadIndexReply, error)) {
-	call(t.n, to, readIndex, readCodec, a, t.n.w.check.trackReadIndexReply(t.n, done), serveReadIndex)
+	check := t.n.w.check
+	check.checkReadIndexRequest(t.n, to)
+	committed := raft.Index(len(check.committed))
+	serve := func(dest *node, a raft.ReadIndexArgs, reply func(raft.ReadIndexReply)) {
+		serveReadIndex(dest, a, func(rep raft.ReadIndexReply) {
+			check.checkReadIndexReply(dest, committed, rep)
+			reply(rep)
+		})
+	}
+	call(t.n, to, readIndex, readCodec, a, check.trackReadIndexReply(t.n, done), serve)
 }
 
 // InstallSnapshot implements replica.Transport.

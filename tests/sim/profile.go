@@ -89,6 +89,9 @@ type profile struct {
 	spares      int   // number of extra servers available as replacements
 	raiseEvery  int64 // mean time between attempts to raise the cluster's version
 	quorumOnly  bool  // whether only a quorum recovers after the fault phase
+	// visitingLearner is set if the last server is added and removed again and again (see
+	// strandedreaders.go).
+	visitingLearner bool
 
 	// These fields configure the clients. See clients.go.
 	clients, keys          int
@@ -143,6 +146,8 @@ func drawProfile(r randomStream) profile {
 	p.quorumOnly = r.oneIn(2)
 	if r.oneIn(3) {
 		p.drawScenario(r)
+	} else if r.oneIn(7) {
+		p.drawStrandedReaders(r)
 	}
 	if r.oneIn(6) {
 		p.raiseEvery = r.between(200, 3000) * millisecond

@@ -17,12 +17,13 @@ const (
 	laggards                  // Servers are isolated until they need a snapshot.
 	memberChanges             // The membership and the leader change constantly.
 	neededLearner             // Only a server that believes itself a learner can win an election.
+	strandedReaders           // Clients read from the followers of a deposed leader.
 )
 
 func (s scenario) String() string {
 	return [...]string{
 		"none", "short leaderships", "deposed readers", "young cluster", "power cuts", "laggards",
-		"member changes", "needed learner",
+		"member changes", "needed learner", "stranded readers",
 	}[s]
 }
 
@@ -117,6 +118,8 @@ func (w *world) beginScenario() {
 	switch w.profile.scenario {
 	case deposedReaders:
 		w.repeat(second, w.deposeReader)
+	case strandedReaders:
+		w.scheduleStranding()
 	case laggards:
 		w.repeat(500*millisecond, w.leaveBehind)
 	case youngCluster:
@@ -132,6 +135,7 @@ func (w *world) beginScenario() {
 // isolates or crashes the new leader within a few rounds of replication.
 func (w *world) onElected(leader *node) {
 	w.isolateSecondLeader(leader)
+	w.readFromNewLeader()
 	if w.profile.scenario != shortLeaderships || w.faultFree {
 		return
 	}
