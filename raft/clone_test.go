@@ -36,6 +36,7 @@ var leftOut = map[string]string{
 	"leader.peers[].epoch":                   "a number; see AppendState",
 	"leader.peers[].flow.heartbeatsInFlight": "to send no heartbeat is like losing it",
 	"leader.peers[].flow.sentCommit":         "decides only when a heartbeat leaves",
+	"leader.peers[].flow.awaitedCommit":      "decides only when a heartbeat leaves",
 }
 
 // everything is a server with all fields set, an impossible state.

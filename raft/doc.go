@@ -26,7 +26,7 @@
 //   - One server joins or leaves at a time; there is no joint consensus (§6).
 //   - A command that is in the log twice is applied twice. It is up to the state machine to
 //     detect duplicates, with the client sessions of §8: see package kvstore.
-//   - There are no leases: a linearizable read costs a round of heartbeats, which concurrent
-//     reads share.
+//   - There are no leases: a linearizable read costs a round trip to a majority, which
+//     concurrent reads share.
 //   - A violated invariant panics, and the server must not continue.
 package raft

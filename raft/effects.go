@@ -43,6 +43,7 @@ func (r *Raft) Effects() Effects {
 		r.promoteCaughtUp()
 		r.confirmReads()
 		r.replicate()
+		r.announceCommitToReaders()
 		r.continueTransfer()
 	}
 	r.takeSave()

@@ -26,6 +26,9 @@ type flowControl struct {
 	// sentCommit is the commitIndex that the follower will have if it accepts all the requests sent
 	// so far.
 	sentCommit Index
+	// awaitedCommit is the newest read index that the follower got without a round of heartbeats.
+	// The follower's reads wait until its commitIndex gets there.
+	awaitedCommit Index
 }
 
 // --- Limiting the requests in flight ---
@@ -126,14 +129,29 @@ func (r *Raft) AnnounceCommit() {
 	}
 	for _, m := range r.leader.receivers {
 		p := r.leader.peers[m.ID]
-		// Send a heartbeat only if it would raise the follower's commitIndex. A heartbeat commits
-		// entries only up to its PrevLogIndex. PrevLogIndex is matchIndex, or 0 if the leader has
-		// discarded the entry at matchIndex.
-		bringsNews := p.matchIndex >= r.log.base && p.flow.sentCommit < min(r.commitIndex, p.matchIndex)
-		if bringsNews && p.flow.inflight == 0 {
+		if r.heartbeatRaisesCommit(p) && p.flow.inflight == 0 {
 			r.sendHeartbeat(m.ID, p)
 		}
 	}
+}
+
+// announceCommitToReaders sends an early heartbeat to each follower whose reads wait to learn that
+// their read index is committed. Effects calls it after replicate, because a request with entries
+// makes the heartbeat unnecessary.
+func (r *Raft) announceCommitToReaders() {
+	for _, m := range r.leader.receivers {
+		p := r.leader.peers[m.ID]
+		if p.flow.sentCommit < p.flow.awaitedCommit && r.heartbeatRaisesCommit(p) {
+			r.sendHeartbeat(m.ID, p)
+		}
+	}
+}
+
+// heartbeatRaisesCommit reports whether a heartbeat would raise a follower's commitIndex. A
+// heartbeat commits entries only up to its PrevLogIndex. PrevLogIndex is matchIndex, or 0 if the
+// leader has discarded the entry at matchIndex.
+func (r *Raft) heartbeatRaisesCommit(p *progress) bool {
+	return p.matchIndex >= r.log.base && p.flow.sentCommit < min(r.commitIndex, p.matchIndex)
 }
 
 // --- Limiting the uncommitted entries ---

@@ -66,6 +66,8 @@ func (r *Raft) checkInvariants() {
 		broken("leader's data in state %v", r.state)
 	case (r.candidate != nil) != (r.state == Candidate || r.state == PreCandidate):
 		broken("candidate's data in state %v", r.state)
+	case r.state == Candidate && r.leaderID != nobody:
+		broken("candidate of term %d believes in leader %q", r.currentTerm, r.leaderID)
 	}
 	if r.state == Leader {
 		r.checkLeader()

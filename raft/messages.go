@@ -115,7 +115,8 @@ type TimeoutNowReply struct {
 }
 
 // ReadIndexArgs asks the leader how much of the log a follower must apply before the follower may
-// serve a linearizable read (thesis §6.4).
+// serve a linearizable read (thesis §6.4). A follower sends it only to the leader of its current
+// term, so the request also confirms that leader (see ReadIndexAtOnce).
 type ReadIndexArgs struct {
 	From NodeID // the follower
 }

@@ -1,12 +1,15 @@
 package raft
 
-// This file has the leader's part of linearizable reads, known as ReadIndex (§8, thesis §6.4). A
-// first reading can skip it.
+// This file has linearizable reads, known as ReadIndex (§8, thesis §6.4). A first reading can skip
+// it.
 //
 // A leader that is cut off may have been replaced without knowing it, so its state may be stale.
 // Before a read, the leader therefore records its commitIndex, and sends a round of heartbeats. If
 // a majority replies, no newer leader had committed anything when the read began. The read can be
 // served once the recorded index is applied. One round serves all reads that were waiting for it.
+//
+// A follower asks the leader for that index. If the two of them are a majority, the leader needs no
+// round: see ReadIndexAtOnce.
 
 // readRounds is the state of the leader's read rounds. At most one round is active at a time.
 type readRounds struct {
@@ -103,4 +106,38 @@ func (r *Raft) finishReadRound() bool {
 	q.reads = nil
 	q.active = false
 	return true
+}
+
+// --- Reads on a follower ---
+
+// LeaderForReads returns the server that this server may ask for a read index, or "" if there is
+// none. That server is always the leader of currentTerm, which ReadIndexAtOnce relies on. A server
+// that has lost entries asks nobody, because it may also have forgotten a vote in a later term.
+func (r *Raft) LeaderForReads() NodeID {
+	if r.lostEntries {
+		return nobody
+	}
+	return r.leaderID
+}
+
+// ReadIndexAtOnce returns the read index for a follower's request, if the leader and that follower
+// are a majority, as they are among three voters. Otherwise ok is false, and the request needs a
+// round of heartbeats: see ReadIndex.
+//
+// The request proves as much as a reply to a heartbeat would. The follower sent it after its reads
+// began, and to the leader of its current term. So the follower had not voted in a later term than
+// this leader's, and neither has this leader. Without a vote from that majority, no later leader
+// existed when the reads began. This stays true however long the request was delayed.
+func (r *Raft) ReadIndexAtOnce(follower NodeID) (index Index, ok bool) {
+	p := r.progressOf(follower, r.currentTerm)
+	if p == nil || !r.committedInTerm() {
+		return 0, false
+	}
+	isLeaderOrFollower := func(voter NodeID) bool { return voter == r.cfg.ID || voter == follower }
+	if !r.Configuration().majority(isLeaderOrFollower) {
+		return 0, false
+	}
+	p.flow.awaitedCommit = r.commitIndex
+	r.trace(RuleReadAtOnce, follower, r.commitIndex, r.currentTerm)
+	return r.commitIndex, true
 }

@@ -124,3 +124,130 @@ func TestRoundEndsWhenMissingVoterIsRemoved(t *testing.T) {
 	s.settle()
 	require.Equal(t, ReadState{ID: 2, Index: 3}, s.reads[1])
 }
+
+// answersAtOnce reports whether the leader needs no round for a follower's request.
+func answersAtOnce(s *server, follower NodeID) bool {
+	_, ok := s.ReadIndexAtOnce(follower)
+	return ok
+}
+
+func TestFollowersRequestNeedsNoRoundAmongTwoOrThreeVoters(t *testing.T) {
+	for voters, want := range map[int]bool{2: true, 3: true, 4: false, 5: false} {
+		require.Equal(t, want, answersAtOnce(leaderOf(t, voters), "n2"), "%d voters", voters)
+	}
+}
+
+func TestOnlyAnotherVoterCompletesTheMajority(t *testing.T) {
+	s := leaderOf(t, 3)
+	_, _, err := s.AddLearner(Member{ID: "n4"})
+	require.NoError(t, err)
+	require.True(t, answersAtOnce(s, "n2"))
+	require.False(t, answersAtOnce(s, "n4"), "a learner")
+	require.False(t, answersAtOnce(s, "n5"), "no member")
+	require.False(t, answersAtOnce(s, "n1"), "the leader itself")
+}
+
+func TestFollowersRequestCountsInTheUncommittedConfiguration(t *testing.T) {
+	for name, c := range map[string]struct {
+		voters  int
+		removed NodeID
+		want    bool
+	}{
+		"two of the three that remain":      {4, "n4", true},
+		"the follower is being removed":     {3, "n2", false},
+		"the leader is being removed":       {3, "n1", false},
+		"only the follower remains a voter": {2, "n1", true},
+	} {
+		s := leaderOf(t, c.voters)
+		_, _, err := s.RemoveServer(c.removed)
+		require.NoError(t, err)
+		require.Equal(t, c.want, answersAtOnce(s, "n2"), name)
+	}
+}
+
+func TestFollowersRequestNeedsEntryOfCurrentTerm(t *testing.T) {
+	s := newServer(t, 3, 1, 1)
+	require.False(t, answersAtOnce(s, "n2"), "n1 does not lead")
+	s.elect()
+	require.False(t, answersAtOnce(s, "n2"), "3@2 is not committed yet")
+	s.answer("n3")
+	index, ok := s.ReadIndexAtOnce("n2")
+	require.True(t, ok)
+	require.Equal(t, Index(3), index)
+}
+
+func TestRequestOfFollowerThatLostEntriesDoesNotCount(t *testing.T) {
+	leader, n2 := oldCopy(t)
+	leader.HeartbeatTimeout()
+	leader.settle()
+	leader.replicateTo(n2)
+	require.False(t, answersAtOnce(leader, "n2"))
+}
+
+func TestFollowerAsksOnlyTheLeaderOfItsTerm(t *testing.T) {
+	transferVote := RequestVoteArgs{Term: 3, CandidateID: "n3", LastLogIndex: 1, LastLogTerm: 1, LeadershipTransfer: true}
+	for name, leave := range map[string]func(*server){
+		"it votes":      func(s *server) { s.HandleRequestVote(transferVote) },
+		"it campaigns":  func(s *server) { s.campaign() },
+		"it takes over": func(s *server) { s.HandleTimeoutNow(TimeoutNowArgs{Term: 2, LeaderID: "n2"}) },
+		"it restarts":   func(s *server) { *s = *s.restart() },
+	} {
+		s := newServer(t, 3, 1)
+		s.HandleAppendEntries(from(2, 1, 1))
+		s.settle()
+		require.Equal(t, NodeID("n2"), s.LeaderForReads())
+		leave(s)
+		require.Equal(t, nobody, s.LeaderForReads(), name)
+	}
+}
+
+// commitWith commits a new entry, 3@2, with the help of one follower.
+func commitWith(s *server, follower NodeID) {
+	s.Propose([]byte("x"))
+	s.settle()
+	s.answer(follower)
+	require.Equal(s.t, Index(3), s.commitIndex)
+}
+
+// commitsTold returns the commitIndex that each request among sent gives a follower.
+func commitsTold(follower NodeID, sent []Call) []Index {
+	var told []Index
+	for _, a := range appendsTo(follower, sent) {
+		told = append(told, min(a.LeaderCommit, a.lastIndex()))
+	}
+	return told
+}
+
+func TestFollowerIsToldOnceThatItsReadIndexIsCommitted(t *testing.T) {
+	s := leaderOf(t, 3)
+	commitWith(s, "n2")
+	s.takeSent()
+	for range 2 {
+		s.ReadIndexAtOnce("n2")
+		s.flush()
+	}
+	require.Equal(t, []Index{3}, commitsTold("n2", s.sent))
+	require.Empty(t, appendsTo("n3", s.sent), "n3 has no reads")
+}
+
+func TestSlowFollowerIsToldOfItsReadIndexWhenItHasTheEntry(t *testing.T) {
+	s := leaderOf(t, 3)
+	commitWith(s, "n3")
+	unanswered := withEntries("n2", s.takeSent())[0]
+	s.ReadIndexAtOnce("n2")
+	s.flush()
+	require.Empty(t, s.sent, "a heartbeat commits only up to matchIndex")
+	s.HandleAppendEntriesReply("n2", unanswered, AppendEntriesReply{Term: 2, Success: true})
+	s.flush()
+	require.Equal(t, []Index{3}, commitsTold("n2", s.sent))
+}
+
+func TestNewEntriesTellAFollowerOfItsReadIndex(t *testing.T) {
+	s := leaderOf(t, 3)
+	commitWith(s, "n2")
+	s.takeSent()
+	s.ReadIndexAtOnce("n2")
+	s.Propose([]byte("y"))
+	s.flush()
+	require.Equal(t, []Index{3}, commitsTold("n2", s.sent), "no heartbeat is needed")
+}

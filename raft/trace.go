@@ -71,6 +71,7 @@ const (
 	RuleReadWaits     Rule = "read waits"     // delay reads until the leader has committed an entry of its term
 	RuleReadRound     Rule = "read round"     // send heartbeats to confirm that this server still leads
 	RuleReadConfirmed Rule = "read confirmed" // a majority replied: the reads may be served
+	RuleReadAtOnce    Rule = "read at once"   // the leader and the follower that asks are a majority: no round is needed
 )
 
 // Event tells Config.Tracer that the server Node has followed a rule.

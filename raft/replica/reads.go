@@ -44,7 +44,8 @@ type read struct {
 }
 
 // readBatch is a group of reads that share a read index. The leader also creates a batch for each
-// ReadIndex request from a follower. Such a batch has no reads, and ends after stage 2.
+// ReadIndex request from a follower that needs a round of heartbeats. Such a batch has no reads,
+// and ends after stage 2.
 type readBatch struct {
 	reads           []*read
 	index           raft.Index                // the read index, known from stage 3 on
@@ -102,10 +103,14 @@ func (p *Replica) ReadAsLeader(done func(error)) {
 
 // ReadIndex handles a follower's request for a read index. The reply promises nothing about this
 // server's disk, so it does not wait for the disk.
-func (p *Replica) ReadIndex(_ raft.ReadIndexArgs, done func(raft.ReadIndexReply)) {
+func (p *Replica) ReadIndex(a raft.ReadIndexArgs, done func(raft.ReadIndexReply)) {
 	p.noticeLeadership()
 	if p.closed || p.raft.State() != raft.Leader {
 		done(raft.ReadIndexReply{})
+		return
+	}
+	if index, ok := p.raft.ReadIndexAtOnce(a.From); ok {
+		done(raft.ReadIndexReply{Success: true, Index: index})
 		return
 	}
 	p.requestQuorum(&readBatch{replyToFollower: done})
@@ -117,7 +122,7 @@ func (p *Replica) ReadIndex(_ raft.ReadIndexArgs, done func(raft.ReadIndexReply)
 // because the leader may have chosen that read index before they began.
 func (p *Replica) requestReadIndex() {
 	q := &p.reads
-	leader := p.raft.Leader()
+	leader := p.raft.LeaderForReads()
 	leaderChanged := leader != "" && leader != q.requestedFrom
 	if q.awaitingLeader != nil && leaderChanged {
 		// The old leader may be down, so the reads do not wait for its reply.

@@ -189,6 +189,7 @@ var rulePhrases = map[raft.Rule]string{
 	raft.RuleReadWaits:         "delays the read: nothing of its term is committed",
 	raft.RuleReadRound:         "asks the members whether it still leads, for reads at %n",
 	raft.RuleReadConfirmed:     "still leads: reads may be served from %n on",
+	raft.RuleReadAtOnce:        "is a majority with %p, whose reads may be served from %n on",
 }
 
 // transitionText returns the phrase for a transition, with its placeholders filled in.
