@@ -50,6 +50,9 @@ func (x *explorer) next(c cluster) []transition {
 			x.try(c, event{expire, uint8(m.caller()), n})
 		}
 	}
+	if x.level.Reads {
+		x.tryRead(c)
+	}
 	return x.transitions
 }
 
@@ -64,15 +67,15 @@ func (x *explorer) tryLeader(c cluster, at uint8, s *server) {
 	if commands < x.level.Commands {
 		x.try(c, event{kind: propose, place: at})
 	}
-	if int(c.changes) == x.level.Changes {
+	if int(c.changes) == x.level.Changes || x.level.OnlyLearner && s.Term > 2 {
 		return
 	}
 	for other := range x.level.servers() {
-		kind := add
-		if _, isMember := s.Configuration.Member(ids[other]); isMember {
-			kind = remove
+		if _, isMember := s.Configuration.Member(ids[other]); !isMember {
+			x.try(c, event{add, at, uint32(other)})
+		} else if !x.level.OnlyLearner {
+			x.try(c, event{remove, at, uint32(other)})
 		}
-		x.try(c, event{kind, at, uint32(other)})
 	}
 }
 
@@ -124,7 +127,7 @@ func (x *explorer) happen(c *cluster, e event) (sent []uint32, violation error, 
 		o = x.after(x.servers.all[old], e)
 		x.outcomes[input{old, e}] = o
 	}
-	if o.next == 0 || int(x.servers.all[o.next].Term) > x.level.Terms {
+	if o.next == 0 || x.level.excludes(x.servers.all[o.next]) {
 		return nil, o.violation, false
 	}
 	c.servers[e.place] = o.next

@@ -1,6 +1,7 @@
 // Package explore is a bounded model checker. It visits every reachable state of a small cluster
 // and checks the safety properties of Figure 3 in each: Election Safety, Leader Append-Only,
-// Log Matching, Leader Completeness and State Machine Safety.
+// Log Matching, Leader Completeness and State Machine Safety. Some levels also check that a read
+// index, which a follower gets without a round of heartbeats, is never stale.
 // The simulator runs long histories at random; this package runs all short ones.
 //
 //	make explore                      all levels, in a few minutes
@@ -16,6 +17,7 @@
 //	message.go     requests and replies in flight
 //	cluster.go     a state of the whole cluster, and its successors
 //	properties.go  Figure 3
+//	reads.go       a follower's read
 //	search.go      the search, which visits each state once
 //	script.go      the path to a state, as a script
 //
@@ -26,7 +28,7 @@
 //     for the reply gives up at once. Only messages that will arrive are in flight.
 //   - Late replies: the caller has given up or restarted, or a leader replicates to that peer from
 //     another index by now. The core ignores all but their term.
-//   - Snapshots, reads, leadership transfers and CheckQuorum.
+//   - Snapshots, read rounds, leadership transfers and CheckQuorum.
 //
 // The model drives the core itself, in place of package replica. TestPathsCanBePlayed compares
 // the two.

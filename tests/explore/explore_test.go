@@ -26,7 +26,7 @@ var levelFlag = flag.String("level", "", "explore these levels, with commas betw
 func TestExplore(t *testing.T) {
 	names, progress := *levelFlag, io.Writer(os.Stdout)
 	if names == "" {
-		names, progress = "even,elections,pre-vote,commands,crash,alone,add", io.Discard
+		names, progress = "even,elections,pre-vote,commands,crash,alone,add,reads", io.Discard
 	}
 	chosen := slices.DeleteFunc(slices.Clone(Levels), func(l Level) bool {
 		return names != "all" && !slices.Contains(strings.Split(names, ","), l.Name)
@@ -42,7 +42,7 @@ func TestExplore(t *testing.T) {
 		searches.Go(func() {
 			for l := range levels {
 				if script := Explore(ctx, l, progress); script != "" {
-					fmt.Printf("A state of %v breaks a property of Figure 3. This script leads there:\n\n%s\nTo play it in the browser:\n\n%s\n", l, script, play.ParseScript(script).Playground())
+					fmt.Printf("A state of %v breaks a safety property. This script leads there:\n\n%s\nTo play it in the browser:\n\n%s\n", l, script, play.ParseScript(script).Playground())
 					t.Fail()
 					stop()
 				}

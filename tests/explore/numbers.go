@@ -75,18 +75,18 @@ func (x *explorer) hash(c *cluster) (sum uint64) {
 // renaming gives servers other names.
 type renaming func(raft.NodeID) raft.NodeID
 
-// renamings are all ways to rename the voters. The first one changes nothing. Where the configuration
-// changes, it is the only one: the core prefers the first of equal servers.
+// renamings are all ways to rename the voters. The first one changes nothing. Where a server may be
+// removed, it is the only one: the core prefers the first of equal servers.
 func (l Level) renamings() (all []renaming) {
-	if l.Changes > 0 {
+	if l.Changes > 0 && !l.OnlyLearner {
 		return []renaming{func(id raft.NodeID) raft.NodeID { return id }}
 	}
 	var extend func(names []raft.NodeID)
 	extend = func(names []raft.NodeID) {
 		if len(names) == l.Voters {
 			all = append(all, func(id raft.NodeID) raft.NodeID {
-				if id == "" {
-					return ""
+				if id == "" || placeOf(id) >= l.Voters {
+					return id
 				}
 				return names[placeOf(id)]
 			})

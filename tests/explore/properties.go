@@ -13,6 +13,7 @@ import (
 type history struct {
 	leaders   []raft.NodeID // by term
 	committed []commitment  // from index 1 on
+	read      read
 }
 
 // commitment is an entry and the term in which it was committed.
@@ -21,7 +22,7 @@ type commitment struct {
 	in raft.Term
 }
 
-// violation names the property of Figure 3 that does not hold.
+// violation names the property that does not hold.
 func violation(property, format string, args ...any) error {
 	return errors.New(property + ": " + fmt.Sprintf(format, args...))
 }
@@ -122,6 +123,7 @@ func same(a, b raft.Entry) bool {
 }
 
 func (h *history) encode(rename renaming) (b []byte) {
+	b = fmt.Appendf(b, "%s %s %d ", rename(h.read.from), rename(h.read.to), h.read.committed)
 	for _, id := range h.leaders {
 		b = append(append(b, rename(id)...), 0)
 	}

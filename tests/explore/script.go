@@ -110,6 +110,10 @@ func (w *writer) event(e event) {
 		w.deliver(w.messages.all[e.about])
 	case expire:
 		w.giveUp(w.messages.all[e.about])
+	case ask:
+		w.write("get %s x", id)
+	case answer:
+		w.write("deliver ReadIndex %s->%s", ids[e.about], id)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 // replicas, logs and disks, leads to the same state.
 func TestPathsCanBePlayed(t *testing.T) {
 	for _, l := range Levels {
+		l.Reads = false // a replica repeats its read after an election, which the model does not
 		x, rnd := newExplorer(l), rand.New(rand.NewPCG(1, 2))
 		for range 20 {
 			path, state := x.wander(rnd, 60)
@@ -25,6 +26,34 @@ func TestPathsCanBePlayed(t *testing.T) {
 				require.False(t, play.HadNoEffect(answer), "%s: %s: %s\n%s", l.Name, line, answer, script)
 			}
 			require.Equal(t, x.status(state), p.Do("status"), "%s:\n%s", l.Name, script)
+		}
+	}
+}
+
+// A real leader answers a read as the model does. The model finds that answer stale if it is told
+// that more was committed.
+func TestReadCanBePlayed(t *testing.T) {
+	x := newExplorer(Level{Voters: 3, Terms: 2, InFlight: 1, Reads: true, Crashes: 1})
+	x.visit(x.first(), 0)
+	for k := 0; ; k++ {
+		c := x.visited[k].cluster
+		if r := x.histories.all[c.history].read; r.from != "" {
+			r.committed = 3 // the leader's first entry, at 2, is the last
+			x.transitions = nil
+			x.tryAnswer(c, r)
+			if len(x.transitions) > 0 {
+				stale := x.transitions[0]
+				require.ErrorContains(t, stale.violation, "the read index 2")
+				p := &play.Player{}
+				for _, line := range lines(x.script(x.path(k, stale))) {
+					p.Do(line)
+				}
+				require.Contains(t, p.Do("messages"), "ReadIndexReply from 2")
+				return
+			}
+		}
+		for _, next := range x.next(c) {
+			x.visit(next.cluster, k)
 		}
 	}
 }

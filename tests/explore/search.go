@@ -66,7 +66,7 @@ func Explore(ctx context.Context, l Level, progress io.Writer) (script string) {
 			fmt.Fprintf(progress, "  %s: %d states visited, %d more found\n", l.Name, k, len(x.visited)-k)
 		}
 	}
-	fmt.Fprintf(progress, "Every state of %v was visited: none breaks a property of Figure 3.\n  %s: complete, %d states, %.0f s\n",
+	fmt.Fprintf(progress, "Every state of %v was visited: none breaks a safety property.\n  %s: complete, %d states, %.0f s\n",
 		l, l.Name, len(x.visited), time.Since(began).Seconds())
 	return ""
 }

@@ -11,7 +11,8 @@ import (
 type server struct {
 	core *raft.Raft
 	raft.Status
-	log []raft.Entry
+	log         []raft.Entry
+	readReplies [maxServers]raft.ReadIndexReply // its answer to each follower, in a level with reads
 
 	disk     raft.Restored // a crash leaves this
 	unsynced []raft.Save   // and loses these
@@ -42,6 +43,8 @@ const (
 	crash                      // the server crashes and starts again
 	deliver                    // a message arrives
 	expire                     // a leader gives up a request
+	ask                        // a follower sends a request for a read index
+	answer                     // that request arrives at a leader
 )
 
 // outcome is what an event makes of a server in one of its states. The core is a pure value, so
@@ -77,6 +80,9 @@ func (x *explorer) after(before *server, e event) (o outcome) {
 	d.flush()
 	next := d.server
 	next.observe()
+	if x.level.Reads {
+		next.readReplies = readReplies(next.core)
+	}
 	for peer := range ids {
 		if epoch := before.epoch(peer); epoch != 0 && (next.epoch(peer) != epoch || next.Term != before.Term) {
 			o.restarted |= 1 << peer
