@@ -1,0 +1,111 @@
+package dbdbtest_test
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// This file counts, in virtual time, the round trips between nodes and the fsyncs that a request
+// waits for.
+
+// slow is the delay that is being counted: that of a link between nodes, or that of an fsync.
+const slow = 20 * time.Millisecond
+
+var (
+	read  = request{method: "GET", path: "/get?key=x"}
+	write = request{method: "POST", path: "/apply", body: `{"op":"set","key":"x","value":"1","ttl":3600}`}
+)
+
+// kinds lists the rows of the table. Without clocks, a linearizable request must hear from a
+// majority, and a write must be on the disks of a majority. A lock queue needs only the leader.
+var kinds = []struct {
+	name string
+	request
+	minRoundTrips string
+	minFsyncs     int
+}{
+	{"Read", read, "1", 0},
+	{"Stale read", request{method: "GET", path: "/v1/kv/x?consistency=stale"}, "0", 0},
+	{"Write", write, "1", 1},
+	{"Write with an idempotency key", request{method: write.method, path: write.path, body: write.body, idempotencyKey: "k"}, "1", 1},
+	{"TTL renewal", request{method: "POST", path: "/v1/kv/x?renew=true"}, "1", 0},
+	{"Poll of a lock queue", request{method: "POST", path: "/v1/queue?key=lock&waiter=w"}, "0 at the leader, else 1", 0},
+}
+
+// counts says how many slow steps a kind of request waits for, one after the other.
+type counts struct{ leader, follower int }
+
+// measure returns the counts of each kind, in a cluster whose only slow step takes this long.
+func measure(t *testing.T, size int, d delays, step time.Duration) (all []counts) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, size, d)
+		for _, addr := range append(c.followers, c.leader) {
+			c.timed(addr, write) // a node's first write also opens its session
+		}
+		count := func(addr string, r request) int {
+			if r.idempotencyKey != "" {
+				r.idempotencyKey += addr // the same key would only be replayed
+			}
+			time.Sleep(300 * time.Millisecond) // lets the disks finish, including the WAL's idle marker
+			return int(c.timed(addr, r) / step)
+		}
+		for _, kind := range kinds {
+			measured := counts{leader: count(c.leader, kind.request), follower: count(c.followers[0], kind.request)}
+			for _, addr := range c.followers[1:] {
+				require.Equal(t, measured.follower, count(addr, kind.request), "%s at %s", kind.name, addr)
+			}
+			all = append(all, measured)
+		}
+	})
+	return all
+}
+
+func TestRoundTripsAndFsyncsAreThoseOfTheBenchmarkPage(t *testing.T) {
+	three := measure(t, 3, delays{link: slow}, 2*slow)
+	five := measure(t, 5, delays{link: slow}, 2*slow)
+	fsyncs := measure(t, 3, delays{link: negligible, fsync: slow}, slow)
+	require.Equal(t, fsyncs, measure(t, 5, delays{link: negligible, fsync: slow}, slow), "fsyncs with five nodes")
+	require.Equal(t, counts{leader: 1, follower: 1}, three[0], "round trips of a read with three nodes")
+
+	var rows strings.Builder
+	for k, kind := range kinds {
+		require.Equal(t, fsyncs[k].leader, fsyncs[k].follower, "%s: fsyncs at a follower", kind.name)
+		fmt.Fprintf(&rows, "| %s | %d | %d | %d | %d | %s | %d | %d |\n", kind.name,
+			three[k].leader, three[k].follower, five[k].leader, five[k].follower, kind.minRoundTrips, fsyncs[k].leader, kind.minFsyncs)
+	}
+	page, err := os.ReadFile("../../../tests/bench/README.md")
+	require.NoError(t, err)
+	require.True(t, strings.Contains(string(page), rows.String()), "tests/bench/README.md must have these rows:\n%s", &rows)
+}
+
+// A busy leader lets its next entries tell the followers of a commit. After a burst of writes there
+// are none, and yet a follower's read must wait for neither a heartbeat nor a tick.
+func TestFollowersReadBesideWritesWaitsForNoTimer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const link = 100 * time.Microsecond
+		c := newCluster(t, 3, delays{link: link, fsync: link})
+		for _, addr := range c.followers {
+			c.timed(addr, write) // opens the follower's connection to the leader
+		}
+		for burst := range 20 {
+			var writers sync.WaitGroup
+			for range 32 {
+				writers.Go(func() {
+					_, err := c.send(c.leader, write)
+					assert.NoError(t, err)
+				})
+			}
+			writers.Wait()
+			// The follower may first have to acknowledge the last entries, so allow two round trips.
+			require.Less(t, c.timed(c.followers[burst%2], read), 5*link, "after burst %d", burst)
+		}
+	})
+}
