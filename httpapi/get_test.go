@@ -166,3 +166,16 @@ func TestSpecialCharactersRoundTrip(t *testing.T) {
 		}
 	})
 }
+
+func TestGetSendsBytesOnlyToAClientThatAcceptsNothingElse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		n.put("x", `"`)
+		for accept, want := range map[string]string{
+			"application/octet-stream":      `"`,
+			"application/octet-stream, */*": `{"data":"\""}` + "\n",
+		} {
+			assert.Equal(t, want, send(n, "GET", "/get?key=x", "", header("Accept", accept)).Body.String(), accept)
+		}
+	})
+}

@@ -151,7 +151,7 @@ func TestDeposedLeaderAnswersNoRequestTwice(t *testing.T) {
 	r := newLeader(t)
 	var got answers
 	confirmed := got.next()
-	r.ReadIndex(raft.ReadIndexArgs{From: "n2"}, func(raft.ReadIndexReply) { confirmed(nil) })
+	r.ReadIndex(raft.ReadIndexArgs{From: "n4"}, func(raft.ReadIndexReply) { confirmed(nil) })
 	r.Flush()
 	r.answer()
 	r.propose("x", got.next())
