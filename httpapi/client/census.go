@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"sync"
@@ -12,10 +13,12 @@ import (
 // a response of another cluster only starts a census, which asks all configured endpoints at once.
 
 const (
-	// censusConns is the number of new connections on which a census asks each address, which may lead to
-	// several nodes.
-	censusConns   = 5
-	censusTimeout = 2 * time.Second
+	// An address may lead to several nodes, so a census asks it on censusConns new connections. If only other
+	// clusters answer, that may still be chance, so it asks again, censusRounds times in all.
+	censusConns  = 5
+	censusRounds = 5
+	// censusTimeout limits each question. It outlasts a node's wait for a leader.
+	censusTimeout = 3 * time.Second
 	censusPause   = 500 * time.Millisecond
 )
 
@@ -35,7 +38,7 @@ func (c *Client) reconsiderCluster() {
 	go func() {
 		defer c.isCounting.Store(false)
 		own := c.identity.current()
-		chosen := chooseCluster(own, c.takeCensus(), len(c.endpoints.configured))
+		chosen := chooseCluster(own, c.takeCensus(own), len(c.endpoints.configured))
 		c.identity.replace(own, chosen)
 		sleep(c.lifetime, censusPause)
 	}()
@@ -94,40 +97,69 @@ func (s sighting) wasRecoveredFrom(former []sighting) bool {
 }
 
 // takeCensus returns the answers of the configured endpoints, in their order.
-func (c *Client) takeCensus() []sighting {
-	census := make([]sighting, len(c.endpoints.configured)*censusConns)
+func (c *Client) takeCensus(own string) []sighting {
+	answers := make([][]sighting, len(c.endpoints.configured))
 	var questions sync.WaitGroup
-	for k := range census {
-		questions.Go(func() { census[k] = c.sight(c.endpoints.configured[k/censusConns]) })
+	for k, node := range c.endpoints.configured {
+		questions.Go(func() { answers[k] = c.sample(node, own) })
 	}
 	questions.Wait()
-	return census
+	return slices.Concat(answers...)
+}
+
+// sample returns the answers of the nodes behind one address.
+func (c *Client) sample(node, own string) (answers []sighting) {
+	isOwn := func(s sighting) bool { return s.cluster == own }
+	isReady := func(s sighting) bool { return s.isReady }
+	for range censusRounds {
+		round := make([]sighting, censusConns)
+		var questions sync.WaitGroup
+		for k := range round {
+			questions.Go(func() { round[k] = c.sight(node) })
+		}
+		questions.Wait()
+		answers = append(answers, round...)
+		if slices.ContainsFunc(round, isOwn) || !slices.ContainsFunc(round, isReady) {
+			break
+		}
+	}
+	return answers
 }
 
 // sight asks the node behind one new connection.
 func (c *Client) sight(node string) sighting {
-	ctx, cancel := withTimeLimit(c.lifetime, censusTimeout)
-	defer cancel()
 	s := sighting{node: node}
-	a := c.newAttempt(ctx, &call{}, node)
+	a := c.newAttempt(c.lifetime, &call{}, node)
 	defer a.cancel(nil)
 	if c.dial(a) != nil {
 		return s
 	}
 	defer func() { a.conn.Close() }()
-	resp, err := c.ask(a.conn, a, call{Request: Request{Path: membersPath}})
-	if err != nil {
-		return s
-	}
-	view := parseMembership(resp)
-	s.cluster, a.conn.cluster = view.Cluster, view.Cluster
+	view := parseMembership(c.question(a, membersPath))
 	for _, m := range view.Members {
 		s.members = append(s.members, m.ID)
 	}
-	if s.cluster == "" || c.reopen(a) != nil {
-		return s
+	readiness := c.question(a, "/readyz")
+	if readiness.Status/100 == 4 { // a proxy may pass only the requests for keys
+		readiness = c.question(a, positionPath)
 	}
-	resp, err = c.ask(a.conn, a, call{Request: Request{Path: "/readyz"}, isAnonymous: true})
-	s.isReady = err == nil && resp.Status == http.StatusOK && a.conn.cluster == s.cluster
+	s.cluster = cmp.Or(view.Cluster, clusterOf(readiness))
+	// An HTTP proxy may have sent the second question to another node. An old node names no cluster there.
+	isSameCluster := cmp.Or(clusterOf(readiness), s.cluster) == s.cluster
+	s.isReady = s.cluster != "" && isSameCluster && readiness.Status == http.StatusOK
 	return s
+}
+
+// question returns the response to a GET on the connection of an attempt, or the zero value if there is none.
+func (c *Client) question(a *attempt, path string) Response {
+	timeout := time.AfterFunc(censusTimeout, func() { a.cancel(errSilent) })
+	defer timeout.Stop()
+	if c.reopen(a) != nil {
+		return Response{}
+	}
+	resp, err := c.ask(a.conn, a, call{Request: Request{Path: path}})
+	if err != nil {
+		return Response{}
+	}
+	return resp
 }

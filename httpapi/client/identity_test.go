@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -127,6 +128,45 @@ func TestWriteWithTheOldClustersPositionProceedsInTheNewOne(t *testing.T) {
 		replace(restored)
 		set(t, c, "x", "new")
 		assert.Equal(t, "new", get(t, dial(restored), "x").Value)
+	})
+}
+
+func TestClientFollowsThroughAnAwkwardProxy(t *testing.T) {
+	for name, awkward := range map[string]fault{
+		"that is slow": delayResponse(1500 * time.Millisecond),
+		"that passes only keys": func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			if !slices.Contains([]string{"/v1/kv", "/apply"}, r.URL.Path) {
+				node = http.NotFoundHandler()
+			}
+			node.ServeHTTP(w, r)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				old, restored := newNode(t), newNode(t)
+				c, replace := replaceable(old)
+				set(t, c, "x", "old")
+				replace(proxy(t, restored, awkward))
+				set(t, c, "x", "new")
+				assert.Equal(t, "new", get(t, dial(restored), "x").Value)
+			})
+		})
+	}
+}
+
+func TestClientDoesNotFollowAStrangerThatABalancerChoosesManyTimesInARow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		foreign := forward(newNode(t))
+		var misled atomic.Int64 // the number of requests that will go to the stranger
+		c := dial(proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			if misled.Add(-1) >= 0 {
+				node = foreign
+			}
+			node.ServeHTTP(w, r)
+		}))
+		set(t, c, "x", "own")
+		misled.Store(30)
+		assert.Equal(t, "own", get(t, c, "x").Value)
 	})
 }
 
