@@ -43,6 +43,9 @@ func (r *Raft) NextSnapshot() (s Snapshot, logBytes int, ok bool) {
 	return s, r.appliedBytes, true
 }
 
+// TrailingBytes returns Config.TrailingBytes, or its default.
+func (r *Raft) TrailingBytes() int { return r.cfg.TrailingBytes }
+
 // Compact is called when the state machine has finished writing the snapshot s. It discards the log
 // entries that s covers, except for the last Config.TrailingBytes of them. The next Effects.Save
 // writes this change to disk.

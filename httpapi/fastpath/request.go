@@ -21,8 +21,8 @@ type passedHeader struct {
 	present bool
 }
 
-// ignoredHeaders may be in a simple request. The handler does not see them. A browser's
-// requests are not simple, so that the handler can recognize them.
+// ignoredHeaders may be in a simple request. The handler does not see them unless they are
+// also in Server.PassedHeaders. A browser's requests are not simple, so that the handler can recognize them.
 var ignoredHeaders = []string{"Accept", "Accept-Encoding", "Content-Type", "User-Agent"}
 
 var lineEnd = []byte("\r\n")

@@ -17,9 +17,10 @@ type snapshots struct {
 	lastSize  int64 // the size of the last snapshot that this replica wrote
 	logLimit  int64 // the log growth in bytes that makes a snapshot due; 0 until drawLogLimit runs
 	retryAt   int64 // the earliest tick for another attempt after an error
-	// earlyIndex is the last applied index at the moment when the log had grown enough for an early
-	// snapshot, or 0 if it has not. See isEarlySnapshotDue.
+	// earlyIndex is the index that the followers must have before an early snapshot, or 0 if none is
+	// due. It was the last applied index when the log had earlyBytes. See isEarlySnapshotDue.
 	earlyIndex raft.Index
+	earlyBytes int64
 }
 
 // earlyDivisor sets how soon a large state may be written again: when the log has grown by
@@ -84,9 +85,10 @@ func (p *Replica) isEarlySnapshotDue(logBytes int64) bool {
 	if divisor <= 1 || logBytes < s.logLimit/divisor {
 		return false
 	}
-	if s.earlyIndex == 0 {
-		// The followers get a fixed goal. Under load, a distant follower never has the newest entry.
-		s.earlyIndex = p.lastApplied
+	// Under load, a distant follower never has the newest entry, so the followers get a goal that stays
+	// for a while. It must stay among the entries that the snapshot will leave in the log.
+	if s.earlyIndex == 0 || logBytes-s.earlyBytes > int64(p.raft.TrailingBytes()) {
+		s.earlyIndex, s.earlyBytes = p.lastApplied, logBytes
 	}
 	isBehind := func(follower raft.PeerStatus) bool { return follower.MatchIndex < s.earlyIndex }
 	return !slices.ContainsFunc(p.raft.Status().Peers, isBehind)

@@ -99,6 +99,22 @@ func TestEarlySnapshotWaitsUntilAFollowerHasCaughtUp(t *testing.T) {
 	require.Len(t, r.store.writes, 2)
 }
 
+// After a snapshot, this follower would need the whole state, and then be just as far behind again.
+func TestEarlySnapshotWaitsForAFollowerThatHasOnlyReachedAnOldGoal(t *testing.T) {
+	r := afterLargeSnapshot(t, 3)
+	r.write(slices.Repeat(ten, 6)...)
+	late := r.transport.appends
+	r.transport.appends = nil
+	r.write(slices.Repeat(ten, 6)...)
+	for _, call := range late {
+		call.done(raft.AppendEntriesReply{Term: call.args.Term, Success: true}, nil)
+	}
+	r.Flush()
+	require.Len(t, r.store.writes, 1)
+	r.answer("n3")
+	require.Len(t, r.store.writes, 2)
+}
+
 func TestAbsentFollowerDelaysASnapshotOnlyUntilTheLogLimit(t *testing.T) {
 	r := afterLargeSnapshot(t, 3)
 	r.write(slices.Repeat(ten, 19)...)
