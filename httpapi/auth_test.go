@@ -23,6 +23,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+const positionQuery = "limit=1&values=false"
+
 var testTokens = map[string]*api.Permissions{
 	"full":    {Full: true},
 	"all":     {Write: []string{""}},

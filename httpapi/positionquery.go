@@ -8,8 +8,7 @@ import (
 	"dbdb/kvstore/api"
 )
 
-// positionQuery is the scan with which clients obtain a position for keyed writes.
-const positionQuery = "limit=1&values=false"
+// Clients obtain a position for keyed writes with the position query: the scan limit=1&values=false.
 
 // scopePositionQuery confines that scan to a prefix that the token may read, so that a client need not know
 // its own scope to retry writes safely. It returns other requests unchanged.
@@ -24,8 +23,8 @@ func scopePositionQuery(p *api.Permissions, r *http.Request) *http.Request {
 	return r
 }
 
-// isPositionQuery reports whether a query means the same as positionQuery. Generated clients choose the order
-// and the encoding of parameters, and some spell out defaults.
+// isPositionQuery reports whether a query means the same as the position query. Generated clients choose the
+// order and the encoding of parameters, and some spell out defaults.
 //
 // A query with a prefix never qualifies, even if the prefix is empty. Its sender asks for the first of all
 // keys, perhaps to learn whether the store is empty, and would take the token's part for the whole store.

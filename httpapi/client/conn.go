@@ -4,9 +4,11 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -120,10 +122,7 @@ func (p *pool) drop(node string) {
 // dropAll closes all idle connections.
 func (p *pool) dropAll() {
 	p.mu.Lock()
-	var nodes []string
-	for node := range p.idle {
-		nodes = append(nodes, node)
-	}
+	nodes := slices.Collect(maps.Keys(p.idle))
 	p.mu.Unlock()
 	for _, node := range nodes {
 		p.drop(node)

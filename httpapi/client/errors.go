@@ -179,7 +179,7 @@ func otherCluster(node, cluster string) *Error {
 func replacedCluster() *Error {
 	return &Error{
 		Status: http.StatusPreconditionFailed, Code: "condition_failed",
-		Detail: "the request relies on a cluster that another one has replaced; nothing was done",
+		Detail: "the request relies on a cluster that has been replaced; nothing was done",
 	}
 }
 

@@ -83,7 +83,7 @@ func replaceCluster(r *run) {
 	var taken response
 	for index := uint64(0); index < lease.Token() && r.ctx.Err() == nil; {
 		taken = rival.send(http.MethodPut, "/v1/kv/"+key+"?ttl=600", "the rival")
-		index, _ = strconv.ParseUint(taken.header.Get("Dbdb-Index"), 10, 64) // after a failure, the loop goes on
+		index, _ = strconv.ParseUint(taken.header.Get("Dbdb-Index"), 10, 64) // a failed write has no index, and is retried
 	}
 	r.think(100 * time.Millisecond)
 

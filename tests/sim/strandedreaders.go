@@ -88,7 +88,7 @@ func (w *world) drawCompanions(leader *node) []*node {
 	return others[:max(0, len(others)-conf.Quorum())]
 }
 
-// absentVisitor returns the server that comes and goes, if the run has one and it is no member now.
+// absentVisitor returns the server that joins and leaves, if the run has one and it is not a member now.
 func (w *world) absentVisitor(leader *node) *node {
 	if !w.profile.visitingLearner {
 		return nil
