@@ -150,8 +150,9 @@ func (r *Raft) setCommitIndex(i Index) {
 }
 
 // maxApplyBytes limits the total size of the entries in one Effects.Apply. Without a limit, a
-// restarted server would apply its whole log in one step, and handle no messages meanwhile.
-const maxApplyBytes = 1 << 20
+// restarted server would apply its whole log in one step, and handle no messages meanwhile. The
+// limit is small, because a few hundred kilobytes of short keys take tens of milliseconds to apply.
+const maxApplyBytes = 256 << 10
 
 // advanceLastApplied is rule "All Servers 1": if commitIndex > lastApplied: increment lastApplied,
 // apply log[lastApplied] to state machine (§5.3). It returns the next entries to apply, in order.
