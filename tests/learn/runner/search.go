@@ -15,13 +15,13 @@ import (
 
 // introducedIn has the chapter that introduces a word of a script. Other words belong to chapter 1.
 var introducedIn = map[string]int{
-	"crash": 4, "start": 4, "slow": 4,
-	"compacting": 5,
-	"get":        6, "open": 6, "ttl": 6,
-	"add": 7, "remove": 7, "spares": 7, "wipe": 7, "raise": 7, "transfer": 7, "pre-vote": 7, "check-quorum": 7,
+	"crash": 6, "start": 6, "slow": 6,
+	"compacting": 7,
+	"get":        8, "open": 8, "ttl": 8,
+	"add": 9, "remove": 9, "spares": 9, "wipe": 9, "raise": 9, "transfer": 9, "pre-vote": 9, "check-quorum": 9,
 }
 
-const lastChapter = 7
+const lastChapter = 9
 
 var word = regexp.MustCompile(`[a-z-]+`)
 
