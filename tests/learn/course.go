@@ -2,7 +2,6 @@ package main
 
 import (
 	"embed"
-	"fmt"
 	"io/fs"
 	"path"
 	"regexp"
@@ -40,6 +39,9 @@ type exercise struct {
 	stub   string // the specification, and the function with an empty body
 	empty  method // in stub
 
+	// isOptional is set if the function is mostly bookkeeping: it teaches this code more than Raft.
+	isOptional bool
+
 	// reference is the shipped body. The judge needs a copy: the shipped file may be edited.
 	reference string
 }
@@ -63,6 +65,7 @@ func loadCourse() (chapters []*chapter, exercises []*exercise) {
 				chapter: c, place: len(exercises), name: s.title,
 				alias: h["alias"], file: h["file"], paper: h["paper"], hint: h["hint"], why: h["why"], puzzle: h["puzzle"],
 				stub: stub, empty: parse(file, "package p\n\n"+stub).methods()[0], reference: references[s.title],
+				isOptional: h["optional"] == "yes",
 			}
 			c.exercises, exercises = append(c.exercises, e), append(exercises, e)
 		}
@@ -104,23 +107,3 @@ func headers(text string) (values map[string]string, rest string) {
 }
 
 func (e *exercise) studentFile() string { return path.Dir(e.file) + "/" + mutant.StudentFile }
-
-// choose returns the exercise or the exercises of the chapter with a name; for "", all.
-func choose(name string) ([]*exercise, error) {
-	if name == "" {
-		return exercises, nil
-	}
-	list := ""
-	for _, c := range chapters {
-		if c.name == name {
-			return c.exercises, nil
-		}
-		list += fmt.Sprintf("\n  %-12s", c.name)
-		for _, e := range c.exercises {
-			if list += " " + e.name; e.name == name || e.alias == name {
-				return []*exercise{e}, nil
-			}
-		}
-	}
-	return nil, fmt.Errorf("there is no exercise or chapter %q. These exist:%s", name, list)
-}

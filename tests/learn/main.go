@@ -5,7 +5,7 @@
 //	make learn RULE=vote    goes to an exercise, or to a chapter such as snapshots
 //	make learn < /dev/null  judges the current exercise once
 //	make learn CHECK=1      judges all that you wrote, and fails if something is wrong
-//	make learn GRADE=1      also fails unwritten exercises, and prints JSON
+//	make learn GRADE=1      also fails unwritten exercises, and prints JSON; RULE=course grades all
 //	make learn RESTORE=1    restores the shipped code, and keeps yours for the next make learn
 //
 // raft/README.md describes the judge.
@@ -64,7 +64,7 @@ func run(o options) error {
 	case err != nil:
 		return err
 	case o.own:
-		if slices.ContainsFunc(exercises, func(e *exercise) bool { return w.solution(e) != nil }) {
+		if slices.ContainsFunc(exercises, w.isBegun) {
 			fmt.Println("yes")
 		}
 		return nil
@@ -86,9 +86,19 @@ func run(o options) error {
 		}
 		return learn(&student{out: os.Stdout, judge: j, book: w}, chosen)
 	}
-	switch grades := gradeAll(j, w, chosen); {
-	case ctx.Err() != nil:
-		return context.Cause(ctx)
+	return report(j, w, o)
+}
+
+// report judges the solutions, and prints the grades for CHECK=1 or GRADE=1.
+func report(j *judge, w *workbook, o options) error {
+	chosen, err := graded(w, o.rule)
+	if err != nil {
+		return err
+	}
+	grades := gradeAll(j, w, chosen)
+	switch {
+	case j.ctx.Err() != nil:
+		return context.Cause(j.ctx)
 	case o.grade:
 		return printJSON(os.Stdout, grades)
 	default:

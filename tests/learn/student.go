@@ -29,15 +29,18 @@ type student struct {
 
 // start begins with the first unwritten exercise of those chosen; with none, where the student left.
 func (s *student) start(chosen []*exercise) error {
-	fmt.Fprint(s.out, indent("", fmt.Sprintf("You implement Raft in %d exercises. In the output, 3@2 is the log entry with index 3 and term 2.", len(exercises))))
+	fmt.Fprint(s.out, indent("", fmt.Sprintf("You implement Raft in %d exercises. In the output, 3@2 is the log entry with index 3 and term 2.", len(mainPath))))
 	e := exercises[0]
 	for _, other := range exercises { // the empty function, or else the last one that was written
-		if s.book.solution(other) != nil && !s.book.isEmpty(e) {
+		if s.book.isBegun(other) && !s.book.isEmpty(e) {
 			e = other
 		}
 	}
+	if len(chosen) > 1 {
+		chosen = where(chosen, isRequired)
+	}
 	if len(chosen) > 0 {
-		e = chosen[max(0, slices.IndexFunc(chosen, func(e *exercise) bool { return !s.book.isWritten(e) }))]
+		e = chosen[max(0, slices.IndexFunc(chosen, s.isUnwritten))]
 	}
 	if s.book.syntaxError() != nil { // the verdict shows it
 		s.current = e
@@ -68,20 +71,27 @@ func (s *student) begin(e *exercise) error {
 	if m == nil {
 		return s.book.syntaxError()
 	}
-	fmt.Fprintf(s.out, "\nExercise %d of %d, %s: %s\nWrite it in %s:%d. Each time you save, the verdict appears here.\n",
-		e.place+1, len(exercises), e.name, e.paper, m.path, m.line()+1)
+	title := fmt.Sprintf("Exercise %d of %d", slices.Index(mainPath, e)+1, len(mainPath))
+	if e.isOptional {
+		title = "Optional exercise"
+	}
+	fmt.Fprintf(s.out, "\n%s, %s: %s\nWrite it in %s:%d. Each time you save, the verdict appears here.\n",
+		title, e.name, e.paper, m.path, m.line()+1)
 	return nil
 }
 
 func (s *student) showChapter() {
 	c := s.current.chapter
-	fmt.Fprintf(s.out, "\n── Chapter %d of %d: %s ──\n\n%s\nPress l for this chapter's lesson in the playground.\n", c.number, len(chapters), c.title, c.page)
+	fmt.Fprintf(s.out, "\n── Chapter %d of %d: %s ──\n\n%s\n", c.number, len(chapters), c.title, c.page)
+	fmt.Fprintln(s.out, "Press l for this chapter's lesson in the playground. Beware: its code pane shows the answers.")
 }
 
-// next returns the next exercise that is not written, or nil.
+func (s *student) isUnwritten(e *exercise) bool { return !s.book.isWritten(e) }
+
+// next returns the next exercise of the main path that is not written, or nil.
 func (s *student) next() *exercise {
 	for _, e := range slices.Concat(exercises[s.current.place+1:], exercises[:s.current.place]) {
-		if !s.book.isWritten(e) {
+		if isRequired(e) && s.isUnwritten(e) {
 			return e
 		}
 	}
@@ -95,7 +105,7 @@ func (s *student) answer() {
 	s.found, s.isRight = nil, false
 	err := s.verdict()
 	progress("")
-	const keys = "? hint · l lesson · c chapter · b start over · s skip · q quit\n"
+	const keys = "? hint · l lesson (shows answers) · c chapter · b start over · s skip · q quit\n"
 	switch e := s.current; {
 	case err != nil:
 		fmt.Fprint(s.out, failure(err), keys)
@@ -138,24 +148,16 @@ func (s *student) praise() {
 	if !sameCode(s.book.solution(e).body(), e.reference) {
 		fmt.Fprintf(s.out, "The reference, for comparison:\n%s\n", strings.ReplaceAll(e.reference, "\t", "    "))
 	}
-	written := len(slices.DeleteFunc(slices.Clone(exercises), func(e *exercise) bool { return !s.book.isWritten(e) }))
-	fmt.Fprintf(s.out, "%s\nYou have written %d of %d functions.", indent("", e.why), written, len(exercises))
+	written := len(where(mainPath, s.book.isWritten))
+	fmt.Fprintf(s.out, "%s\nYou have written %d of %d functions.", indent("", e.why), written, len(mainPath))
 	if e.puzzle != "" {
 		fmt.Fprintf(s.out, " Puzzle %s is Raft without this rule: press p to open it.", e.puzzle)
 	}
-	if next := s.next(); next != nil {
-		fmt.Fprintf(s.out, "\nPress Enter for the next exercise, %s, or q to quit.\n", next.name)
+	if s.isAtEndOfChapter() {
+		fmt.Fprint(s.out, "\nPress Enter to finish this chapter with a harder test of all your functions, or q to quit.\n")
 		return
 	}
-	fmt.Fprint(s.out, `
-
-This is the end of the course. Press q, and try your Raft:
-  make partition          checks every guarantee on real nodes, under faults
-  make run                runs three nodes of a database
-  make sim SEEDS=200      simulates 200 clusters with partitions, crashes and disk faults
-  make learn RULE=vote    goes back to an exercise
-  make learn RESTORE=1    restores the shipped code, and keeps yours
-`)
+	fmt.Fprintf(s.out, "\nPress Enter for the next exercise, %s, or q to quit.\n", s.next().name)
 }
 
 // press does what a key says.
@@ -175,6 +177,8 @@ func (s *student) press(key byte) error {
 		return s.open("#puzzle/" + s.current.puzzle)
 	case key == 'd' && hasScript:
 		return s.debug()
+	case key == '\n' && s.isRight && s.isAtEndOfChapter():
+		return s.finishChapter()
 	case key == '\n' && s.isRight, key == 'b', key == 's':
 		return s.moveOn(key, wasAsked)
 	}

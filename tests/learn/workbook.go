@@ -107,12 +107,14 @@ func (w *workbook) solution(e *exercise) *method {
 	return nil
 }
 
+func (w *workbook) isBegun(e *exercise) bool { return w.solution(e) != nil }
+
 func (w *workbook) isEmpty(e *exercise) bool {
 	m := w.solution(e)
 	return m != nil && sameCode(m.body(), e.empty.body())
 }
 
-func (w *workbook) isWritten(e *exercise) bool { return w.solution(e) != nil && !w.isEmpty(e) }
+func (w *workbook) isWritten(e *exercise) bool { return w.isBegun(e) && !w.isEmpty(e) }
 
 // isUntouched reports whether a function is the stub, without as much as a comment by the student.
 func (w *workbook) isUntouched(e *exercise) bool {
@@ -124,7 +126,7 @@ func (w *workbook) isUntouched(e *exercise) bool {
 func (w *workbook) reached() int {
 	number := 1
 	for _, e := range exercises {
-		if w.solution(e) != nil {
+		if w.isBegun(e) {
 			number = e.number
 		}
 	}

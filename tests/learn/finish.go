@@ -1,0 +1,58 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+)
+
+// This file has the end of a chapter. Until then, each function has run only beside the shipped
+// ones, so two of the student's functions may still rely on each other in ways that clash.
+
+func (s *student) isAtEndOfChapter() bool {
+	next := s.next()
+	return next == nil || next.chapter != s.current.chapter
+}
+
+// finishChapter runs all the student's functions together, and goes on if they pass.
+func (s *student) finishChapter() error {
+	if err := s.book.reopen(nil); err != nil {
+		return err
+	}
+	fmt.Fprintln(s.out, "\nYour functions now run together, in clusters with faults. This takes some seconds.")
+	grades := gradeAll(s.judge, s.book, where(exercises, s.book.isWritten))
+	if s.judge.ctx.Err() != nil {
+		return context.Cause(s.judge.ctx)
+	}
+	return s.concludeChapter(grades)
+}
+
+// concludeChapter shows the grades that are failures. Without one, it begins the next chapter.
+func (s *student) concludeChapter(grades []*grade) error {
+	failures := slices.DeleteFunc(grades, func(g *grade) bool { return g.Status == passed })
+	if len(failures) > 0 {
+		_ = printGrades(s.out, failures) // Its error only says that there are failures.
+		fmt.Fprintln(s.out, "Correct the code, save, and press Enter again. Or press s to go on regardless.")
+		return nil
+	}
+	fmt.Fprintln(s.out, "✓ Together, your functions keep every cluster safe and live.")
+	for _, e := range s.current.chapter.exercises {
+		if e.isOptional && s.isUnwritten(e) {
+			fmt.Fprintf(s.out, "Optional, and mostly bookkeeping: make learn RULE=%s\n", e.name)
+		}
+	}
+	if s.next() == nil {
+		fmt.Fprint(s.out, farewell)
+		return nil
+	}
+	return s.moveOn('\n', false)
+}
+
+const farewell = `
+This is the end of the course. Press q, and try your Raft:
+  make partition          simulates the whole database under faults, and checks every guarantee
+  make run                runs three nodes of a database
+  make sim SEEDS=2000     simulates 2,000 clusters with partitions, crashes and disk faults
+  make learn RULE=vote    goes back to an exercise
+  make learn RESTORE=1    restores the shipped code, and keeps yours
+`

@@ -1,0 +1,88 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+)
+
+// This file decides which exercises a student is led through, and which ones a grade covers.
+
+// wholeCourse is the name for RULE= of all exercises that are not optional.
+const wholeCourse = "course"
+
+// mainPath has the exercises that make learn leads a student through.
+var mainPath = where(exercises, isRequired)
+
+func isRequired(e *exercise) bool { return !e.isOptional }
+
+// where returns the exercises for which a condition holds.
+func where(all []*exercise, holds func(*exercise) bool) (found []*exercise) {
+	for _, e := range all {
+		if holds(e) {
+			found = append(found, e)
+		}
+	}
+	return found
+}
+
+// choose returns the exercises that a name stands for. It is the name of an exercise, of a chapter,
+// or of the whole course. The empty name stands for every exercise.
+func choose(name string) ([]*exercise, error) {
+	switch name {
+	case "":
+		return exercises, nil
+	case wholeCourse:
+		return mainPath, nil
+	}
+	for _, c := range chapters {
+		if c.name == name {
+			return c.exercises, nil
+		}
+	}
+	for _, e := range exercises {
+		if e.name == name || e.alias == name {
+			return []*exercise{e}, nil
+		}
+	}
+	return nil, fmt.Errorf("there is no exercise or chapter %q. These exist, with optional ones in parentheses:%s", name, contents())
+}
+
+// contents lists the chapters and their exercises.
+func contents() (list string) {
+	for _, c := range chapters {
+		list += fmt.Sprintf("\n  %-12s", c.name)
+		for _, e := range c.exercises {
+			if e.isOptional {
+				list += " (" + e.name + ")"
+			} else {
+				list += " " + e.name
+			}
+		}
+	}
+	return list
+}
+
+// addedChapters are not in the first edition of the course, which requires the optional exercises
+// instead. Submissions for that edition must keep their grades.
+var addedChapters = []string{"leading", "serving"}
+
+// graded returns the exercises that the grade for a name covers. Whatever the student has begun
+// counts, and so does an exercise that is named.
+func graded(w *workbook, name string) ([]*exercise, error) {
+	chosen, err := choose(name)
+	if err != nil || len(chosen) == 1 {
+		return chosen, err
+	}
+	isAdded := func(e *exercise) bool { return slices.Contains(addedChapters, e.chapter.name) }
+	isFirstEdition := !slices.ContainsFunc(where(exercises, isAdded), w.isBegun)
+	return where(chosen, func(e *exercise) bool {
+		switch {
+		case e.isOptional:
+			return isFirstEdition || w.isBegun(e)
+		case isAdded(e) && name == "":
+			return slices.ContainsFunc(e.chapter.exercises, w.isBegun)
+		default:
+			return true
+		}
+	}), nil
+}
