@@ -23,7 +23,11 @@ var acceptRaw = http.Header{"Accept": {rawType}}
 
 // Get is a linearizable read of one key. If it does not exist, the error matches ErrNotFound.
 func (c *Client) Get(ctx context.Context, key string) (Entry, error) {
-	e, _, err := c.get(ctx, key, binding{})
+	e, cluster, err := c.get(ctx, key, binding{})
+	if cluster == "" && (err == nil || errors.Is(err, ErrNotFound)) {
+		// An old node does not name its cluster, and may be a stranger. A bound call asks it first.
+		e, _, err = c.get(ctx, key, boundTo(""))
+	}
 	return e, err
 }
 

@@ -72,6 +72,31 @@ func TestDiscoveredAddressThatAnotherClusterTakesOverGetsNothing(t *testing.T) {
 	})
 }
 
+func TestGetIgnoresAStrangerAtAConfiguredAddress(t *testing.T) {
+	oldRelease := func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		r.Header.Del("Dbdb-Cluster")
+		withoutRawValues(w, r, node)
+	}
+	for name, release := range map[string]fault{"a new node": pass, "an old node": oldRelease} {
+		for _, strangersKey := range []string{"x", "y"} {
+			t.Run(name+" with "+strangersKey, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					ours, stranger := newNode(t), newNode(t)
+					set(t, dial(stranger), strangersKey, "theirs")
+					first, second := proxy(t, ours, pass), proxy(t, ours, pass)
+					board := newSwitchboard(ours.cluster)
+					c := open(client.Config{FixedEndpoints: true, Dial: board.dial}, first, second, ours)
+					set(t, c, "x", "ours")
+
+					board.takeOver(first.addr, deadNode(t))
+					board.takeOver(second.addr, proxy(t, stranger, release))
+					assert.Equal(t, "ours", get(t, c, "x").Value)
+				})
+			})
+		}
+	}
+}
+
 func TestTokenIsNotSentToAStranger(t *testing.T) {
 	strangers := map[string]fault{"another cluster": pass, "an old cluster": withoutIdentity, "another program": respond(404, "")}
 	for name, stranger := range strangers {
