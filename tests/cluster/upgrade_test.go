@@ -180,6 +180,29 @@ func upgradeAndRollBack(t *testing.T, old string) {
 	t.Logf("%d requests, %d errors, the longest took %v", c.requests, c.errors, c.longest)
 }
 
+// A new leader gives a follower its read index without a round of heartbeats, and an old leader does not.
+func TestHistoricMixedClusterReadsTheLatestWriteOnEveryNode(t *testing.T) {
+	old := buildRelease(t, release9)
+	for name, binaries := range map[string][]string{"old leader": {old, binary, binary}, "new leader": {binary, old, old}} {
+		t.Run(name, func(t *testing.T) {
+			servers := newCluster(t, 3)
+			for k, s := range servers {
+				s.binary = binaries[k]
+			}
+			startAll(servers) // The first server bootstraps the cluster, and so leads it.
+			for round := range 100 {
+				value := fmt.Sprint(round)
+				status, answer := servers[round%3].call("PUT", "/v1/kv/x", value)
+				require.Equal(t, http.StatusNoContent, status, answer)
+				for _, s := range servers {
+					_, answer = s.call("GET", "/v1/kv/x", "")
+					require.Equal(t, value, answer, s.name)
+				}
+			}
+		})
+	}
+}
+
 // A container gets a new address when it starts with the new image.
 func TestHistoricLeaderLetsANodeMove(t *testing.T) {
 	for _, commit := range []string{release6, release9} {
