@@ -1,0 +1,305 @@
+package raft
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+
+	"dbdb/tests/learn/lab"
+)
+
+func init() {
+	lab.Register("resetElectionTimer", labResetElectionTimer)
+	lab.Register("startLeading", labStartLeading)
+	lab.Register("buildAppendEntries", labBuildAppendEntries)
+}
+
+// --- resetElectionTimer ---
+
+const (
+	labResets = 1000
+	// labMaxTies is above the quarter that the specification allows, so that bad luck fails nobody.
+	labMaxTies = labResets * 3 / 10
+)
+
+func labResetElectionTimer(c *lab.Cases) {
+	for _, start := range labRoles[1:4] {
+		c.Try(func(t *lab.Trial) { labTryReset(t, start()) })
+	}
+	c.Try(labTrySameSeed)
+	for _, ticks := range []int{20, 5, 150, 5000} {
+		c.Try(func(t *lab.Trial) { labTryTimeoutBounds(t, ticks) })
+	}
+	for _, ticks := range []int{20, 150, 5000} {
+		c.Try(func(t *lab.Trial) { labTrySplitVotes(t, ticks) })
+	}
+}
+
+// labSeededServer starts a server of a new cluster. Unlike other servers here, it gets random numbers.
+func labSeededServer(id NodeID, seed uint64, electionTicks int) *Raft {
+	cfg := Config{ID: id, Rand: rand.New(rand.NewPCG(seed, 1)), ElectionTicks: electionTicks, HeartbeatTicks: 1, NoPreVote: true}
+	return New(cfg, Restored{Term: 1, Entries: labSetup{}.entries([]Term{1})})
+}
+
+// labTimeouts resets a server's timer many times, and returns the timeouts.
+func labTimeouts(r *Raft) (timeouts []int) {
+	for range labResets {
+		r.resetElectionTimer()
+		timeouts = append(timeouts, r.electionTimeout)
+	}
+	return timeouts
+}
+
+func labTryReset(t *lab.Trial, r *Raft) {
+	labGiven(t, r)
+	t.Given("Its election timer has run for %d ticks.", r.electionElapsed)
+	t.Call("resetElectionTimer()", r.resetElectionTimer)
+	t.See("electionElapsed", r.electionElapsed, "A reset starts the count again at 0. Otherwise the timer expires although the leader's heartbeats arrive.")
+	labSee(t, r, nil)
+}
+
+func labTrySameSeed(t *lab.Trial) {
+	var first, second []int
+	t.Call("A server resets its timer many times. The run is then repeated, with the same numbers from r.cfg.Rand.", func() {
+		first = labTimeouts(labSeededServer("n1", 1, 20))
+		second = labTimeouts(labSeededServer("n1", 1, 20))
+	})
+	t.See("timeouts", labIf(slices.Equal(first, second), "are the same in both runs", "differ between the runs"),
+		"Use only r.cfg.Rand, and neither package rand nor a clock. The simulator can then repeat a run that has failed.")
+}
+
+func labTryTimeoutBounds(t *lab.Trial, ticks int) {
+	var timeouts []int
+	t.Given("r.cfg.ElectionTicks is %d.", ticks)
+	t.Call(fmt.Sprintf("n1 starts, and resets its timer %d times.", labResets), func() { timeouts = labTimeouts(labSeededServer("n1", 1, ticks)) })
+	shortest, longest := slices.Min(timeouts), slices.Max(timeouts)
+	t.Allow("shortest timeout", shortest, shortest >= ticks,
+		"A timeout is at least r.cfg.ElectionTicks. A shorter one can expire between two heartbeats, and depose a healthy leader (§5.6).")
+	t.Allow("longest timeout", longest, longest <= 2*ticks,
+		"A timeout is at most twice r.cfg.ElectionTicks. After a leader fails, the cluster serves nobody until a timer expires.")
+}
+
+// labTrySplitVotes lets two candidates retry. A retry splits again if both time out in the same tick.
+func labTrySplitVotes(t *lab.Trial, ticks int) {
+	t.Given("r.cfg.ElectionTicks is %d. n3 is down, so n1 and n2 each need the other's vote.", ticks)
+	t.Given("Both time out in the same tick. Each votes for itself and refuses the other: a split vote.")
+	ties, distinct := 0, map[int]bool{}
+	t.Call(fmt.Sprintf("Both reset their timers for the next election. This situation occurs %d times.", labResets), func() {
+		n1, n2 := labSeededServer("n1", 1, ticks), labSeededServer("n2", 2, ticks)
+		for range labResets {
+			n1.startElection()
+			n2.startElection()
+			distinct[n1.electionTimeout] = true
+			if n1.electionTimeout == n2.electionTimeout {
+				ties++
+			}
+		}
+	})
+	because := "The timeouts are too often equal, so the vote splits again and again. Spread them over more of the allowed range (§5.2)."
+	if ties == labResets {
+		because = "Both servers always get the same timeout, so they become candidates together in every term. These split votes are endless, and no leader is ever elected. Choose each timeout at random (§5.2)."
+	}
+	t.Allow("the vote splits again", fmt.Sprintf("%d times of %d", ties, labResets), ties <= labMaxTies, because)
+	if ties <= labMaxTies {
+		t.Allow("n1's timeout", labIf(len(distinct) > 1, "varies", "never changes"), len(distinct) > 1,
+			"Two servers may happen to get the same timeout. If they keep it, their split votes are endless. Choose a new random timeout at each reset (§5.2).")
+	}
+}
+
+// --- startLeading ---
+
+func labStartLeading(c *lab.Cases) {
+	log := []Term{1, 2, 2}
+	for _, s := range []labSetup{
+		{log: []Term{1}},
+		{log: log},
+		{log: log, commit: 2},
+		{log: log, commit: 3},
+		{log: []Term{1, 2, 4}, term: 6, commit: 2},
+		{log: log, voters: 5},
+		{log: log, voters: 1},
+		{log: log, learners: 1},
+		{log: log, voters: 7, learners: 2},
+		{log: log, base: 2},
+		{log: log, base: 3},
+	} {
+		c.Try(func(t *lab.Trial) { labTryStartLeading(t, s.candidate()) })
+	}
+	for _, n := range labLarge {
+		c.Try(func(t *lab.Trial) {
+			r := labEndingAt(Index(n), Term(n), Term(n))
+			r.becomeCandidate(false)
+			labTryStartLeading(t, r)
+		})
+	}
+}
+
+func labTryStartLeading(t *lab.Trial, r *Raft) {
+	last := r.log.lastIndex()
+	labGiven(t, r)
+	t.Call("It wins the election: startLeading().", r.becomeLeader)
+
+	var peers []NodeID
+	for _, m := range r.leader.receivers {
+		peers = append(peers, m.ID)
+	}
+	slices.Sort(peers)
+	t.See("peers", peers, "Add each other member once, with r.addPeer. A member that does not vote needs the log too. The leader is not its own peer: it would send requests to itself.")
+	t.See("log", labLog(r), "A leader may commit only an entry of its own term by counting (§5.4.2). So it appends one no-op at once (§8). Otherwise it could not commit its log, or learn what is committed, until a client writes.")
+	if r.log.lastIndex() > last {
+		isNoop := r.log.entry(last+1).Kind == EntryNoop
+		t.See("new entry", labIf(isNoop, "is a no-op", "is not a no-op"), "The entry must have the kind EntryNoop, so that it is not given to the state machine.")
+	}
+	for _, id := range peers {
+		labSeeNewPeer(t, r, id, last)
+	}
+	t.See("heartbeats to", labHeartbeatReceivers(r), "Leaders 1: upon election, send a heartbeat to each server, so that none starts another election. r.HeartbeatTimeout() reaches only the peers that have been added.")
+	labSee(t, r, labReasons{
+		"log":            "-",
+		"election timer": "-", // It does not run on a leader.
+		"commitIndex":    "Winning an election commits nothing. The leader's last entries may be on no other server, and a later leader may overwrite them.",
+	})
+}
+
+// labSeeNewPeer observes a peer's progress. last is where the log ended when the leader won.
+func labSeeNewPeer(t *lab.Trial, r *Raft, id NodeID, last Index) {
+	p := r.leader.peers[id]
+	t.See("matchIndex of "+string(id), p.matchIndex, "matchIndex starts at 0 (Figure 2): the leader does not know yet what the peer has stored. With a guess, it could commit an entry that no majority has.")
+
+	next := p.nextIndex
+	for _, call := range r.effects.Send { // A solution may already have sent the first entries.
+		if call.To == id && !call.AppendEntries.isHeartbeat() {
+			next = min(next, call.AppendEntries.PrevLogIndex+1)
+		}
+	}
+	because := "nextIndex starts just after the log with which the leader was elected (Figure 2). Most followers have that log, so a lower start would send them entries, or even a snapshot, that they do not need."
+	if next > last+1 {
+		because = "nextIndex is beyond the no-op, so the no-op is not sent, and nothing is committed until a client writes. nextIndex starts just after the log with which the leader was elected."
+	}
+	t.See("nextIndex of "+string(id), next, because)
+
+	isShared := false
+	for other, q := range r.leader.peers {
+		isShared = isShared || other != id && q == p
+	}
+	t.See("progress of "+string(id), labIf(isShared, "is shared with another peer", "is its own"), "Each peer needs its own *progress. With a shared one, the reply of one follower would count for all of them.")
+	t.See("origin of the progress of "+string(id), labIf(p.epoch == 0, "is a literal", "is r.newProgress"), "Make each progress with r.newProgress, which also sets up flow control.")
+}
+
+func labHeartbeatReceivers(r *Raft) (ids []NodeID) {
+	for _, call := range r.effects.Send {
+		if call.AppendEntries.isHeartbeat() {
+			ids = append(ids, call.To)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// --- buildAppendEntries ---
+
+func labBuildAppendEntries(c *lab.Cases) {
+	each := func(s labSetup, commands int, commit Index, limits ...int) {
+		last := Index(len(s.log) + 1 + commands)
+		for _, maxBytes := range limits {
+			for next := last; next > s.base; next-- {
+				c.Try(func(t *lab.Trial) {
+					r := s.leader(commands)
+					r.setCommitIndex(max(commit, r.commitIndex))
+					labGiven(t, r)
+					labTryBuild(t, r, next, maxBytes)
+				})
+			}
+		}
+	}
+	log := []Term{1, 2, 2}
+	each(labSetup{log: []Term{1}}, 1, 0, maxBatchBytes)
+	each(labSetup{log: log, commit: 2}, 2, 0, maxBatchBytes)
+	each(labSetup{log: []Term{1, 2, 4}, term: 5}, 2, 5, maxBatchBytes)
+	each(labSetup{log: log, commit: 2}, 3, 0, 200, 134, 133, 67, 66, 0) // "x=1" takes 67 bytes.
+	each(labSetup{log: log, base: 2}, 2, 0, maxBatchBytes, 134, 0)
+	each(labSetup{log: log, base: 3}, 2, 5, maxBatchBytes, 134, 0)
+
+	for _, sizes := range [][]int{{10, 2000, 10, 10}, {2 * maxBatchBytes, 10}, slices.Repeat([]int{10}, 20_000)} {
+		for _, maxBytes := range []int{1000, maxBatchBytes} {
+			for _, next := range []Index{3, 4} {
+				c.Try(func(t *lab.Trial) { labTryBuild(t, labLeaderWithCommands(t, sizes), next, maxBytes) })
+			}
+		}
+	}
+	for _, n := range labLarge {
+		c.Try(func(t *lab.Trial) {
+			r := labEndingAt(Index(n), Term(n), Term(n))
+			r.becomeCandidate(false)
+			r.becomeLeader()
+			labGiven(t, r)
+			labTryBuild(t, r, r.log.lastIndex(), maxBatchBytes)
+		})
+	}
+}
+
+// labLeaderWithCommands returns a leader that has appended commands of these sizes, from index 3 on.
+func labLeaderWithCommands(t *lab.Trial, sizes []int) *Raft {
+	r := labSetup{log: []Term{1}}.leader(0)
+	data := make([]byte, slices.Max(sizes))
+	for _, size := range sizes {
+		r.appendAsLeader(EntryCommand, data[:size])
+	}
+	t.Given("n1 is the leader of term 2, with the log %s.", labEntryRange(r.log.entries))
+	return r
+}
+
+func labTryBuild(t *lab.Trial, r *Raft, next Index, maxBytes int) {
+	log := slices.Clone(r.log.entries)
+	unsent := log[next-r.log.base-1:]
+	if sizeOf(unsent) > maxBytes {
+		t.Given("From index %d on, the sizes of the entries are %s.", next, labSizes(unsent))
+	}
+	var a AppendEntriesArgs
+	t.Call(fmt.Sprintf("A follower has nextIndex %d: buildAppendEntries(%[1]d, %d).", next, maxBytes), func() { a = r.buildAppendEntries(next, maxBytes) })
+
+	t.See("Term", a.Term, "Term is the leader's currentTerm, whatever the terms of the entries. Followers use it to tell the current leader from a deposed one.")
+	t.See("LeaderID", labName(a.LeaderID), "LeaderID is r.cfg.ID. Followers need it to redirect clients.")
+	t.See("PrevLogIndex", a.PrevLogIndex, "PrevLogIndex is the index just before nextIndex, wherever the leader's log ends. The follower checks that its log matches up to there.")
+	t.See("PrevLogTerm", a.PrevLogTerm, "PrevLogTerm is the term of the entry at PrevLogIndex, which may be older than the leader and than the entries that follow. With another term, the consistency check rejects a matching log, or accepts a different one.")
+	because := "The entries begin at nextIndex, and follow the log without a gap. Each keeps the term in which it was created, as index and term identify it in every log (§5.3)."
+	if len(a.Entries) == 0 {
+		because = "A request carries at least one entry, even if that entry exceeds maxBytes. Otherwise the follower would never get past it."
+	}
+	t.Allow("Entries", labEntryRange(a.Entries), len(a.Entries) > 0 && labIsPrefix(a.Entries, unsent), because)
+	t.Allow("size of the entries", sizeOf(a.Entries), len(a.Entries) <= 1 || sizeOf(a.Entries) <= maxBytes,
+		"Several entries must fit into maxBytes together, as measured by e.size(). A request that is too large for the link times out on every retry.")
+	t.See("LeaderCommit", a.LeaderCommit, "LeaderCommit is the leader's commitIndex. With more, followers would apply entries that can still be overwritten. With less, they would not learn how far the cluster has committed.")
+	t.Allow("leader's log", labEntryRange(r.log.entries), len(log) == len(r.log.entries) && labIsPrefix(log, r.log.entries),
+		"A leader never changes its entries (Leader Append-Only). r.log.between returns a part of the log itself, not a copy.")
+	labSee(t, r, labReasons{"log": "-"})
+}
+
+// labIsPrefix reports whether all begins with these entries, including their kinds and their data.
+func labIsPrefix(entries, all []Entry) bool {
+	same := func(a, b Entry) bool {
+		return a.Index == b.Index && a.Term == b.Term && a.Kind == b.Kind && bytes.Equal(a.Data, b.Data)
+	}
+	return len(entries) <= len(all) && slices.EqualFunc(entries, all[:len(entries)], same)
+}
+
+// labMaxListed is the number of entries that a counterexample lists in full.
+const labMaxListed = 8
+
+// labEntryRange is labEntries for a list that may be long.
+func labEntryRange(entries []Entry) string {
+	if len(entries) <= labMaxListed {
+		return labEntries(entries)
+	}
+	return fmt.Sprintf("[%v %v … %v] (%d entries)", entries[0], entries[1], entries[len(entries)-1], len(entries))
+}
+
+func labSizes(entries []Entry) string {
+	var words []string
+	for _, e := range entries[:min(len(entries), labMaxListed)] {
+		words = append(words, fmt.Sprint(e.size()))
+	}
+	return strings.Join(words, ", ") + labIf(len(entries) > labMaxListed, " and so on", "")
+}

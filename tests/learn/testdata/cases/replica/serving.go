@@ -1,0 +1,157 @@
+package replica
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"dbdb/raft"
+	"dbdb/tests/learn/lab"
+)
+
+func init() { lab.Register("applied", labApplied) }
+
+// labWaiterTerm is the term of all waiters: a server fails its waiters before it leads another term.
+// Its no-op is at index 3, so its clients wait for index 4 or later.
+const labWaiterTerm raft.Term = 3
+
+func labApplied(c *lab.Cases) {
+	try := func(waitFor []raft.Index, entries ...raft.Entry) {
+		c.Try(func(t *lab.Trial) { labTryApplied(t, waitFor, entries) })
+	}
+	command := func(index raft.Index, term raft.Term) raft.Entry {
+		return raft.Entry{Index: index, Term: term, Kind: raft.EntryCommand, Data: []byte("x=1")}
+	}
+	noop := func(index raft.Index, term raft.Term) raft.Entry {
+		return raft.Entry{Index: index, Term: term, Kind: raft.EntryNoop}
+	}
+	configuration := raft.Entry{Index: 4, Term: 3, Kind: raft.EntryConfiguration}
+	snapshot := func(last raft.Index) raft.Entry { return raft.Entry{Index: last} }
+
+	try([]raft.Index{4}, command(4, 3), command(5, 3))
+	try(nil, command(4, 3))
+	try([]raft.Index{4, 5, 6}, command(4, 3), command(5, 3), command(6, 3))
+	try([]raft.Index{4}, noop(2, 2), noop(3, 3), command(4, 3))
+
+	// The next leader keeps none, some or all of the entries. Its log may also have older entries there.
+	try([]raft.Index{4}, command(4, 4))
+	try([]raft.Index{4, 5, 6}, command(4, 3), noop(5, 4), command(6, 4))
+	try([]raft.Index{4, 5}, command(4, 3), command(5, 3), noop(6, 4))
+	try([]raft.Index{4, 5}, noop(3, 4), command(4, 4), command(5, 4))
+	try([]raft.Index{4, 5}, command(3, 2), command(4, 2), noop(5, 4))
+
+	// Clients that request the same change of the members wait for the same entry.
+	try([]raft.Index{4}, configuration)
+	try([]raft.Index{4, 4, 5}, configuration, command(5, 3))
+	try([]raft.Index{4, 4, 5}, noop(4, 4), command(5, 4))
+
+	try([]raft.Index{4}, snapshot(4))
+	try([]raft.Index{4}, snapshot(9))
+	try([]raft.Index{4, 5, 6}, snapshot(5), command(6, 3))
+
+	var many []raft.Index
+	for k := range raft.Index(5000) {
+		many = append(many, 4+k)
+	}
+	try(many, command(4, 3), snapshot(5000))
+	try([]raft.Index{1<<32 + 4}, command(1<<32+3, 3), command(1<<32+4, 1<<32+3))
+}
+
+// labClient records the answers that a waiter gets.
+type labClient struct {
+	index   raft.Index
+	answers []string
+}
+
+func (c *labClient) done(result Result, err error) {
+	answer := fmt.Sprintf("the result %q of %d@%d", result.Value, result.Index, result.Term)
+	if err != nil {
+		answer = fmt.Sprintf("the error %q", err)
+	}
+	c.answers = append(c.answers, answer)
+}
+
+func (c *labClient) String() string {
+	if len(c.answers) == 0 {
+		return "has no answer"
+	}
+	return "got " + strings.Join(c.answers, ", and then ")
+}
+
+func labTryApplied(t *lab.Trial, waitFor []raft.Index, entries []raft.Entry) {
+	var w waiters
+	var clients []*labClient
+	for _, index := range waitFor {
+		client := &labClient{index: index}
+		clients = append(clients, client)
+		w.add(index, labWaiterTerm, client.done)
+	}
+	t.Given("%s", labDescribeWaiters(waitFor))
+	for _, e := range entries {
+		var value []byte
+		if e.Kind == raft.EntryCommand {
+			value = fmt.Appendf(nil, "value %d", e.Index)
+		}
+		t.Call(labDescribeApplied(e, value), func() { w.applied(e, value) })
+		unanswered := 0
+		for k, client := range clients {
+			if k < labEndClients || k >= len(clients)-labEndClients {
+				labSeeClient(t, fmt.Sprint("client ", k+1), client, e)
+			}
+			if len(client.answers) == 0 {
+				unanswered++
+			}
+		}
+		t.Allow("len(w.queue)", len(w.queue), len(w.queue) == unanswered,
+			"Remove exactly the waiters that you answer. One that stays is answered again, and one that is dropped waits forever.")
+	}
+}
+
+// labEndClients is how many clients are observed at each end of a long queue.
+const labEndClients = 10
+
+func labSeeClient(t *lab.Trial, name string, client *labClient, e raft.Entry) {
+	because := "This entry is the client's own, so the client gets its index, its term and the value, once. So does every other client that waits for this entry."
+	switch {
+	case client.index > e.Index && e.Term > labWaiterTerm:
+		// The client's entry can no longer be committed, so a solution may already say so.
+		failed := &labClient{}
+		failed.done(Result{}, raft.ErrOutcomeUnknown)
+		t.Allow(name, client, len(client.answers) == 0 || slices.Equal(client.answers, failed.answers), "The client's index has not been reached, so there is no result for it.")
+		return
+	case client.index > e.Index:
+		because = "The client's index has not been reached. Its entry may still be committed, so it keeps waiting."
+	case e.Term == 0:
+		because = "The snapshot covers the client's index, so no later call will name that index. It does not show whose entry was there: the client gets raft.ErrOutcomeUnknown, once."
+	case client.index < e.Index:
+		because = "This client has had its answer. Each client is answered once."
+	case e.Term != labWaiterTerm:
+		because = fmt.Sprintf("Another leader has overwritten index %d: the client's entry had term %d, and this one has term %d. Only index and term together identify an entry (§5.3). A result would acknowledge a write that was lost, and silence would leave the client waiting. It gets raft.ErrOutcomeUnknown.", e.Index, labWaiterTerm, e.Term)
+	}
+	t.See(name, client, because)
+}
+
+func labDescribeWaiters(waitFor []raft.Index) string {
+	switch n := len(waitFor); {
+	case n == 0:
+		return "n1 is a follower, and no client waits."
+	case n == 1:
+		return fmt.Sprintf("As the leader of term %d, n1 has appended the request of client 1 at index %d.", labWaiterTerm, waitFor[0])
+	case n > labEndClients:
+		return fmt.Sprintf("As the leader of term %d, n1 has appended the requests of %d clients, at the indexes %d to %d.", labWaiterTerm, n, waitFor[0], waitFor[n-1])
+	default:
+		return fmt.Sprintf("As the leader of term %d, n1 has appended the requests of %d clients, which wait for the indexes %v.", labWaiterTerm, n, waitFor)
+	}
+}
+
+func labDescribeApplied(e raft.Entry, value []byte) string {
+	switch {
+	case e.Term == 0:
+		return fmt.Sprintf("n1 installs another leader's snapshot through index %d: applied(raft.Entry{Index: %[1]d}, nil).", e.Index)
+	case e.Kind == raft.EntryNoop:
+		return fmt.Sprintf("n1 applies the no-op %v: applied(e, nil).", e)
+	case e.Kind == raft.EntryConfiguration:
+		return fmt.Sprintf("n1 applies %v, which changes the cluster's members: applied(e, nil).", e)
+	}
+	return fmt.Sprintf("n1 applies the command %v: applied(e, %q).", e, value)
+}
