@@ -25,7 +25,8 @@ const (
 )
 
 func labResetElectionTimer(c *lab.Cases) {
-	for _, start := range labRoles[1:4] {
+	s := labSetup{log: []Term{1, 2}}
+	for _, start := range []func() *Raft{s.follower, s.candidate, func() *Raft { return s.leader(0) }} {
 		c.Try(func(t *lab.Trial) { labTryReset(t, start()) })
 	}
 	c.Try(labTrySameSeed)
@@ -146,7 +147,9 @@ func labTryStartLeading(t *lab.Trial, r *Raft) {
 		peers = append(peers, m.ID)
 	}
 	slices.Sort(peers)
-	t.See("peers", peers, "Add each other member once, with r.addPeer. A member that does not vote needs the log too. The leader is not its own peer: it would send requests to itself.")
+	t.See("peers", peers, labIf(slices.Contains(peers, r.cfg.ID),
+		"The members include the leader, which is not its own peer: it would send requests to itself.",
+		"Add each other member once, with r.addPeer. A member that does not vote needs the log too."))
 	t.See("log", labLog(r), "A leader may commit only an entry of its own term by counting (§5.4.2). So it appends one no-op at once (§8). Otherwise it could not commit its log, or learn what is committed, until a client writes.")
 	if r.log.lastIndex() > last {
 		isNoop := r.log.entry(last+1).Kind == EntryNoop
@@ -156,8 +159,10 @@ func labTryStartLeading(t *lab.Trial, r *Raft) {
 		labSeeNewPeer(t, r, id, last)
 	}
 	t.See("heartbeats to", labHeartbeatReceivers(r), "Leaders 1: upon election, send a heartbeat to each server, so that none starts another election. r.HeartbeatTimeout() reaches only the peers that have been added.")
+	if r.log.lastIndex() != last+1 {
+		return // Further differences would only follow from the wrong log.
+	}
 	labSee(t, r, labReasons{
-		"log":            "-",
 		"election timer": "-", // It does not run on a leader.
 		"commitIndex":    "Winning an election commits nothing. The leader's last entries may be on no other server, and a later leader may overwrite them.",
 	})
@@ -204,7 +209,7 @@ func labBuildAppendEntries(c *lab.Cases) {
 	each := func(s labSetup, commands int, commit Index, limits ...int) {
 		last := Index(len(s.log) + 1 + commands)
 		for _, maxBytes := range limits {
-			for next := last; next > s.base; next-- {
+			for next := last; next > max(s.base, 1); next-- {
 				c.Try(func(t *lab.Trial) {
 					r := s.leader(commands)
 					r.setCommitIndex(max(commit, r.commitIndex))
@@ -221,8 +226,13 @@ func labBuildAppendEntries(c *lab.Cases) {
 	each(labSetup{log: log, commit: 2}, 3, 0, 200, 134, 133, 67, 66, 0) // "x=1" takes 67 bytes.
 	each(labSetup{log: log, base: 2}, 2, 0, maxBatchBytes, 134, 0)
 	each(labSetup{log: log, base: 3}, 2, 5, maxBatchBytes, 134, 0)
+	c.Try(func(t *lab.Trial) { // A new member's log is empty.
+		r := labSetup{log: log, learners: 1}.leader(0)
+		labGiven(t, r)
+		labTryBuild(t, r, 1, maxBatchBytes)
+	})
 
-	for _, sizes := range [][]int{{10, 2000, 10, 10}, {2 * maxBatchBytes, 10}, slices.Repeat([]int{10}, 20_000)} {
+	for _, sizes := range [][]int{{10, 2000, 10, 10}, {2 * maxBatchBytes, 10}, slices.Repeat([]int{500}, 2000)} {
 		for _, maxBytes := range []int{1000, maxBatchBytes} {
 			for _, next := range []Index{3, 4} {
 				c.Try(func(t *lab.Trial) { labTryBuild(t, labLeaderWithCommands(t, sizes), next, maxBytes) })

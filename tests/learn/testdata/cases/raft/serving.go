@@ -86,8 +86,8 @@ func labReceiveAppendEntries(c *lab.Cases) {
 		try(labSetup{log: short}.follower, AppendEntriesArgs{Term: Term(term), LeaderID: "n2"})
 		try(labSetup{log: short, term: Term(term)}.follower, firstHeartbeat)
 	}
-	long := labSetup{}.entries(slices.Concat(labSenderLog, slices.Repeat([]Term{4}, 10_000)))
-	try(labFollowing("n2", labSetup{log: labSenderLog[:4]}), labRequest(4, long, 4, Index(len(long)), 9000))
+	long := labSetup{}.entries(slices.Concat(labSenderLog, slices.Repeat([]Term{4}, 5000)))
+	try(labFollowing("n2", labSetup{log: labSenderLog[:4]}), labRequest(4, long, 4, Index(len(long)), 4500))
 }
 
 func labTryReceive(t *lab.Trial, r *Raft, a AppendEntriesArgs) {
@@ -212,7 +212,11 @@ func labTryApply(t *lab.Trial, r *Raft, commit Index) {
 		because = "commitIndex can rise by many entries at once, and Figure 2's rule applies until lastApplied has caught up. Return all the entries that are due, or at least firstBatch(entries, maxApplyBytes)."
 	}
 	isComplete := len(entries) >= len(firstBatch(due, maxApplyBytes))
-	t.Allow("returns", labEntryRange(entries), labIsPrefix(entries, due) && isComplete, because)
+	isRight := isComplete && labIsPrefix(entries, due)
+	t.Allow("returns", labEntryRange(entries), isRight, because)
+	if !isRight {
+		return
+	}
 	t.Allow("lastApplied", r.lastApplied, r.lastApplied == before+Index(len(entries)),
 		"lastApplied must advance over exactly the entries that are returned. If it stays behind, they are applied twice. If it runs ahead, entries are never applied.")
 	labSee(t, r, labReasons{"lastApplied": "-", "log": "Applied entries stay in the log, because followers may still need them."})

@@ -34,10 +34,9 @@ func labApplied(c *lab.Cases) {
 	try([]raft.Index{4}, noop(2, 2), noop(3, 3), command(4, 3))
 
 	// The next leader keeps none, some or all of the entries. Its log may also have older entries there.
-	try([]raft.Index{4}, command(4, 4))
+	try([]raft.Index{4}, noop(3, 4), command(4, 4))
 	try([]raft.Index{4, 5, 6}, command(4, 3), noop(5, 4), command(6, 4))
 	try([]raft.Index{4, 5}, command(4, 3), command(5, 3), noop(6, 4))
-	try([]raft.Index{4, 5}, noop(3, 4), command(4, 4), command(5, 4))
 	try([]raft.Index{4, 5}, command(3, 2), command(4, 2), noop(5, 4))
 
 	// Clients that request the same change of the members wait for the same entry.
@@ -54,7 +53,7 @@ func labApplied(c *lab.Cases) {
 		many = append(many, 4+k)
 	}
 	try(many, command(4, 3), snapshot(5000))
-	try([]raft.Index{1<<32 + 4}, command(1<<32+3, 3), command(1<<32+4, 1<<32+3))
+	try([]raft.Index{1<<32 + 4}, command(1<<32+3, 3), noop(1<<32+4, 1<<32+3))
 }
 
 // labClient records the answers that a waiter gets.
@@ -93,16 +92,16 @@ func labTryApplied(t *lab.Trial, waitFor []raft.Index, entries []raft.Entry) {
 			value = fmt.Appendf(nil, "value %d", e.Index)
 		}
 		t.Call(labDescribeApplied(e, value), func() { w.applied(e, value) })
-		unanswered := 0
+		waiting := 0
 		for k, client := range clients {
 			if k < labEndClients || k >= len(clients)-labEndClients {
 				labSeeClient(t, fmt.Sprint("client ", k+1), client, e)
 			}
-			if len(client.answers) == 0 {
-				unanswered++
+			if client.index > e.Index && len(client.answers) == 0 {
+				waiting++
 			}
 		}
-		t.Allow("len(w.queue)", len(w.queue), len(w.queue) == unanswered,
+		t.Allow("len(w.queue)", len(w.queue), len(w.queue) == waiting,
 			"Remove exactly the waiters that you answer. One that stays is answered again, and one that is dropped waits forever.")
 	}
 }
