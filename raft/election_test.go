@@ -115,6 +115,7 @@ func TestLeaderWithoutMajorityStepsDown(t *testing.T) {
 // --- Timers (§5.2) ---
 
 func TestElectionTimeoutIsDrawnOncePerReset(t *testing.T) {
+	skipIfExercise(t, "resetElectionTimer")
 	s := newServer(t, 3, 1)
 	drawn := map[int]bool{}
 	for range 1000 {
@@ -179,6 +180,7 @@ func TestMaxTermAndMaxIndex(t *testing.T) {
 
 // The time for the replies begins when the requests leave, and doubles until there is a leader.
 func TestElectionTimeoutDoublesWithoutResult(t *testing.T) {
+	skipIfExercise(t, "resetElectionTimer")
 	s := newServer(t, 3, 1)
 	s.cfg.NoPreVote = true
 	s.ElectionTimeout()

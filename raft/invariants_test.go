@@ -8,6 +8,7 @@ import (
 )
 
 func TestViolatedInvariantPanics(t *testing.T) {
+	skipIfExercise(t, "advanceLastApplied")
 	follower := func() *server { return newServer(t, 3, 1, 2, 2) }
 	leader := func() *server { return leaderOf(t, 3) }
 	for theorem, c := range map[string]struct {

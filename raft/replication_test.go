@@ -10,6 +10,7 @@ import (
 // be lost, reordered or late.
 
 func TestMaxInflight(t *testing.T) {
+	skipIfExercise(t, "buildAppendEntries")
 	skipIfExercise(t, "matched")
 	s := newServer(t, 3, 1)
 	s.elect()
@@ -30,6 +31,7 @@ func TestMaxInflight(t *testing.T) {
 }
 
 func TestMaxBatchBytes(t *testing.T) {
+	skipIfExercise(t, "buildAppendEntries")
 	s := newServer(t, 3, 1)
 	s.cfg.MaxBatchBytes = 200
 	s.elect()
@@ -46,6 +48,7 @@ func TestMaxBatchBytes(t *testing.T) {
 }
 
 func TestSmallBatchesWaitForReplyOrTick(t *testing.T) {
+	skipIfExercise(t, "buildAppendEntries")
 	s := newServer(t, 3, 1)
 	s.elect()
 	s.answer("n2")
@@ -239,6 +242,7 @@ func TestMaxHeartbeats(t *testing.T) {
 }
 
 func TestLongLogIsAppliedInParts(t *testing.T) {
+	skipIfExercise(t, "advanceLastApplied")
 	s := newServer(t, 1, 1)
 	s.Tick()
 	s.settle()

@@ -45,6 +45,7 @@ func TestForgedRequestChangesNothing(t *testing.T) {
 }
 
 func TestForgedReplyChangesNothing(t *testing.T) {
+	skipIfExercise(t, "buildAppendEntries") // as startSending does, which cannot skip a subtest
 	for name, forge := range map[string]func() *rig{
 		"RequestVote": func() *rig {
 			r := newRig(t, 3)

@@ -429,6 +429,7 @@ func validScripts(f testing.TB) [][]byte {
 }
 
 func TestValidScriptsReachTheirEnd(t *testing.T) {
+	skipIfExercise(t, "buildAppendEntries")
 	var servers []*fuzzServer
 	for _, s := range validScripts(t) {
 		w := newFuzzServer(t)
