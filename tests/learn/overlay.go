@@ -77,8 +77,10 @@ func instrument(w *workbook, s *source, d *dispatchers) string {
 			}
 		}
 		isHelper := own == nil && ofReceiver != nil && w.own[s.path] == s
+		function := yoursPrefix + m.Name.Name
 		if isHelper {
-			d.add(m, "0", []string{yoursPrefix + m.Name.Name})
+			function = yoursPrefix + qualifiedName(m)
+			d.add(m, "0", []string{function})
 		}
 		switch {
 		case isHelper, own != nil && w.solution(own) != nil && w.solution(own).source == s:
@@ -86,7 +88,7 @@ func instrument(w *workbook, s *source, d *dispatchers) string {
 			if len(m.Recv.List[0].Names) == 0 {
 				receiver = "_ " + receiver
 			}
-			text = text[:m.offset(m.Recv.Opening)] + yoursPrefix + m.Name.Name + "(" + receiver + ", " + text[m.offset(m.Type.Params.Opening)+1:]
+			text = text[:m.offset(m.Recv.Opening)] + function + "(" + receiver + ", " + text[m.offset(m.Type.Params.Opening)+1:]
 		case own != nil:
 			text = text[:m.offset(m.Name.Pos())] + "_" + text[m.offset(m.Name.End()):]
 		}
@@ -95,6 +97,9 @@ func instrument(w *workbook, s *source, d *dispatchers) string {
 }
 
 const yoursPrefix = "labYours_"
+
+// qualifiedName is unique in a package, in which two types may have methods of the same name.
+func qualifiedName(m method) string { return m.receiver() + "_" + m.Name.Name }
 
 // dispatchers is the generated code of a package. The methods come first, as their positions are exported.
 type dispatchers struct{ methods, tables string }
@@ -125,12 +130,13 @@ func (d *dispatchers) add(m method, index string, functions []string) {
 			arguments[k] += "..."
 		}
 	}
-	name, results := m.Name.Name, "("+strings.Join(out, ", ")+")"
+	name := qualifiedName(m)
+	results := "(" + strings.Join(out, ", ") + ")"
 	call := fmt.Sprintf("labAll_%s[%s](%s)", name, index, strings.Join(arguments, ", "))
 	if len(out) > 0 {
 		call = "return " + call
 	}
-	d.methods += fmt.Sprintf("func (%s) %s(%s) %s { %s }\n", parameters[0], name, strings.Join(parameters[1:], ", "), results, call)
+	d.methods += fmt.Sprintf("func (%s) %s(%s) %s { %s }\n", parameters[0], m.Name.Name, strings.Join(parameters[1:], ", "), results, call)
 	table := fmt.Sprintf("[]func(%s) %s", strings.Join(in, ", "), results)
 	d.tables += fmt.Sprintf("var labAll_%s %s\nfunc init() { labAll_%[1]s = %[2]s{%[3]s} }\n", name, table, strings.Join(functions, ", "))
 }
