@@ -13,15 +13,28 @@ func init() {
 	lab.Register("finishReadRound", labFinishReadRound)
 }
 
+func labReads(ids []uint64) string {
+	word := func(id uint64) string { return fmt.Sprint(id) }
+	return labList(ids, word, func(last, next uint64) bool { return next == last+1 })
+}
+
+// labManyReads returns IDs that no other read of a case has.
+func labManyReads() (ids []uint64) {
+	for k := range uint64(labMany) {
+		ids = append(ids, 10+k)
+	}
+	return ids
+}
+
 func labRounds(q *readRounds) string {
-	return fmt.Sprintf("round %d, index %d, active %v, reads %v, waiting %v", q.round, q.index, q.active, q.reads, q.waiting)
+	return fmt.Sprintf("round %d, index %d, active %v, reads %s, waiting %s", q.round, q.index, q.active, labReads(q.reads), labReads(q.waiting))
 }
 
 func labStartReadRound(c *lab.Cases) {
 	try := func(base, commit Index, before readRounds) {
 		c.Try(func(t *lab.Trial) {
 			r := labSetup{log: []Term{1, 2}, base: base}.leader(2)
-			r.setCommitIndex(commit)
+			labCommit(r, commit)
 			q := &r.leader.reads
 			*q = before
 			q.waiting, q.reads = slices.Clone(q.waiting), slices.Clone(q.reads)
@@ -44,12 +57,12 @@ func labStartReadRound(c *lab.Cases) {
 			t.See("round", q.round, labIf(starts, "Each round needs a new number, or a reply from before the read would confirm it.", because))
 			t.See("index", q.index, labIf(starts, "The read index is commitIndex. A lower one misses acknowledged writes, and a higher one may never be committed.", because))
 			t.See("active", q.active, because)
-			t.See("reads", fmt.Sprint(q.reads, ", waiting ", q.waiting), labIf(starts, "All waiting reads move into the round, and none stays behind.", because))
+			t.See("reads", labReads(q.reads)+", waiting "+labReads(q.waiting), labIf(starts, "All waiting reads move into the round, and none stays behind.", because))
 			t.See("released reads", r.effects.Reads, "No read may be served before a majority has confirmed the round.")
 			labSee(t, r, nil)
 			t.Given("Read 9 arrives.")
 			_ = r.ReadIndex(9)
-			t.See("reads", q.reads, "q.reads and q.waiting must not share an array, or a later read overwrites one of the round.")
+			t.See("reads", labReads(q.reads), "q.reads and q.waiting must not share an array, or a later read overwrites one of the round.")
 		})
 	}
 	for _, base := range []Index{0, 2} {
@@ -63,26 +76,48 @@ func labStartReadRound(c *lab.Cases) {
 			}
 		}
 	}
+	try(0, 3, readRounds{waiting: labManyReads()})
 }
 
 func labFinishReadRound(c *lab.Cases) {
+	try := func(s labSetup, acked []uint64, before readRounds) {
+		c.Try(func(t *lab.Trial) { labTryFinish(t, s, acked, before) })
+	}
+	active := readRounds{round: 2, index: 2, active: true, reads: []uint64{7, 8}, waiting: []uint64{9}}
 	for _, s := range []labSetup{{voters: 3}, {voters: 5}, {voters: 4}, {voters: 2}, {voters: 1}, {voters: 3, learners: 2}, {voters: 3, outside: true}, {voters: 3, leaving: true}} {
 		s.log = []Term{1}
-		peers := len(s.members().Members) - 1
+		members := s.members()
+		peers := len(members.Members) - 1
 		lab.Sequences([]uint64{2, 1, 0}, max(peers, 1), func(acked []uint64) {
-			if len(acked) >= peers {
-				c.Try(func(t *lab.Trial) { labTryFinish(t, s, acked, true) })
-				c.Try(func(t *lab.Trial) { labTryFinish(t, s, acked, false) })
+			if len(acked) < peers {
+				return
+			}
+			// A round has ended only if a majority has acknowledged it.
+			hasEnded := func(round uint64) bool {
+				return members.majority(func(id NodeID) bool {
+					k := slices.IndexFunc(members.Members, func(m Member) bool { return m.ID == id })
+					return k == 0 || acked[k-1] >= round
+				})
+			}
+			if hasEnded(1) {
+				try(s, acked, active)
+			}
+			if hasEnded(2) {
+				try(s, acked, readRounds{round: 2, index: 2, waiting: []uint64{9}})
 			}
 		})
+		try(s, make([]uint64, peers), readRounds{waiting: []uint64{9}})
 	}
+	active.reads = labManyReads()
+	try(labSetup{log: []Term{1}}, []uint64{2, 1}, active)
 }
 
-func labTryFinish(t *lab.Trial, s labSetup, acked []uint64, active bool) {
+func labTryFinish(t *lab.Trial, s labSetup, acked []uint64, before readRounds) {
 	r := s.leader(2)
-	r.setCommitIndex(3)
+	labCommit(r, 3)
 	q := &r.leader.reads
-	*q = readRounds{round: 2, index: 2, active: active, waiting: []uint64{9}}
+	*q = before
+	q.waiting, q.reads = slices.Clone(q.waiting), slices.Clone(q.reads)
 	words := []string{"none for itself"}
 	for k, m := range r.leader.receivers {
 		r.leader.peers[m.ID].ackedRound = acked[k]
@@ -91,26 +126,28 @@ func labTryFinish(t *lab.Trial, s labSetup, acked []uint64, active bool) {
 	all := r.Configuration()
 	because := fmt.Sprintf("The round ends when %d of the %d voters have acknowledged it. The leader counts itself if it is a voter, and other members do not count. An earlier round does not count: a new leader may have been elected since.", all.Quorum(), all.Voters())
 	const over = "A round ends once. While none is active, there is nothing to release."
-	if active {
-		q.reads = []uint64{7, 8}
-	} else {
+	if !q.active {
 		because = over
 	}
 	labGiven(t, r)
 	t.Given("r.leader.reads has %s. ackedRound is %s.", labRounds(q), strings.Join(words, ", "))
-	r.effects.Reads = []ReadState{{ID: 6, Index: 2}}
-	t.Given("r.effects.Reads already has read 6.")
+	if all.Voters() == 1 && q.active { // Only without other voters can two rounds end in one batch.
+		r.effects.Reads = []ReadState{{ID: 6, Index: 2}}
+		t.Given("r.effects.Reads already has read 6, of the previous round.")
+	}
 	for range 2 {
 		var finished bool
 		t.Call("finishReadRound()", func() { finished = r.finishReadRound() })
 		t.See("returns", finished, because)
 		var ids []uint64
+		var indexes []Index
 		for _, read := range r.effects.Reads {
 			ids = append(ids, read.ID)
+			indexes = append(indexes, read.Index)
 		}
 		slices.Sort(ids)
-		t.See("released reads", ids, "Append each read of the round exactly once, when the round ends. The waiting reads arrived after it began, so its replies prove nothing for them.")
-		t.Allow("at indexes", r.effects.Reads, !slices.ContainsFunc(r.effects.Reads, func(read ReadState) bool { return read.Index < 2 || read.Index > 3 }),
+		t.See("released reads", labReads(ids), "Append each read of the round exactly once, when the round ends. The waiting reads arrived after it began, so its replies prove nothing for them.")
+		t.Allow("at indexes", slices.Compact(slices.Clone(indexes)), !slices.ContainsFunc(indexes, func(i Index) bool { return i < 2 || i > 3 }),
 			"A read is served at the index of its round. A lower one misses acknowledged writes, and one beyond commitIndex may never be committed.")
 		t.See("active", q.active, "The round stays active exactly until it is confirmed. No other can start before.")
 		t.See("round", fmt.Sprint(q.round, ", waiting ", q.waiting), "The round's number and the waiting reads belong to startReadRound.")

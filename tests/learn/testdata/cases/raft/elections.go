@@ -3,6 +3,7 @@ package raft
 import (
 	"fmt"
 	"maps"
+	"slices"
 
 	"dbdb/tests/learn/lab"
 )
@@ -38,7 +39,7 @@ func labObserveTerm(c *lab.Cases) {
 		"currentTerm":    "All Servers 2: set currentTerm to the term of the message, however far ahead it is.",
 		"votedFor":       "votedFor is the vote of the current term. A new term begins without one, or this server could not vote in it.",
 		"role":           "All Servers 2: a newer term ends every candidacy and every leadership, so the server converts to a follower.",
-		"known leader":   "The leader of the old term is not the leader of the new one. A follower must forget it too: r.becomeFollower(nobody).",
+		"known leader":   "The leader of the old term is not the leader of the new one. A follower must forget it too: r.becomeFollower does that.",
 		"election timer": "A newer term alone does not reset the election timer: only a granted vote or the current leader does. Otherwise a candidate that cannot win would keep delaying one that can.",
 	}
 	const stays = "Only a term greater than currentTerm changes anything. Otherwise a server could vote twice in a term, or a leader would step down on its own replies."
@@ -80,11 +81,14 @@ func labStartElection(c *lab.Cases) {
 	}
 }
 
-// labRivals calls f with the request of a candidate for each possible end of its log.
-func labRivals(term Term, f func(RequestVoteArgs)) {
-	for lastTerm := Term(1); lastTerm < min(term, 4); lastTerm++ {
-		for last := Index(min(lastTerm, 2)); last <= 4; last++ {
-			f(RequestVoteArgs{Term: term, CandidateID: "n2", LastLogIndex: last, LastLogTerm: lastTerm})
+// labRivals calls f with each request that a candidate of a term can send to the voter s.
+func labRivals(s labSetup, term Term, f func(RequestVoteArgs)) {
+	var sent []RequestVoteArgs
+	for _, log := range labLogs(4) {
+		a := RequestVoteArgs{Term: term, CandidateID: "n2", LastLogIndex: Index(len(log)), LastLogTerm: labLast(log)}
+		if a.LastLogTerm < term && labCanCoexist(s, labSetup{log: log}) && !slices.Contains(sent, a) {
+			sent = append(sent, a)
+			f(a)
 		}
 	}
 }
@@ -92,10 +96,14 @@ func labRivals(term Term, f func(RequestVoteArgs)) {
 // labLargeRivals calls f with a voter and a candidate for each pair of large log ends.
 func labLargeRivals(f func(start func() *Raft, a RequestVoteArgs)) {
 	lab.Sequences(labLarge, 4, func(n []uint64) {
-		if len(n) == 4 {
-			term := Term(max(n[1], n[3]) + 1)
-			f(func() *Raft { return labEndingAt(Index(n[0]), Term(n[1]), term) },
-				RequestVoteArgs{Term: term, CandidateID: "n2", LastLogIndex: Index(n[2]), LastLogTerm: Term(n[3])})
+		if len(n) < 4 {
+			return
+		}
+		index, lastTerm := Index(n[0]), Term(n[1])
+		a := RequestVoteArgs{Term: Term(max(n[1], n[3]) + 1), CandidateID: "n2", LastLogIndex: Index(n[2]), LastLogTerm: Term(n[3])}
+		// The voter's whole log is committed, so an entry of a later term can only follow it.
+		if a.LastLogTerm <= lastTerm || a.LastLogIndex > index {
+			f(func() *Raft { return labEndingAt(index, lastTerm, a.Term) }, a)
 		}
 	})
 }
@@ -140,12 +148,17 @@ func labVote(c *lab.Cases) {
 	labServers(3, func(s labSetup) {
 		s.term = 4
 		for _, s.vote = range []NodeID{nobody, "n3", "n2", "n1"} {
-			labRivals(4, func(a RequestVoteArgs) { try(s.follower, a) })
-			labRivals(3, func(a RequestVoteArgs) { try(s.follower, a) })
+			labRivals(s, 4, func(a RequestVoteArgs) {
+				// If n2 has the vote already, then its log was good enough.
+				if s.vote != "n2" || s.follower().isUpToDate(a) {
+					try(s.follower, a)
+				}
+			})
+			labRivals(s, 3, func(a RequestVoteArgs) { try(s.follower, a) })
 		}
 	})
 	for _, start := range labRoles[2:4] {
-		labRivals(3, func(a RequestVoteArgs) { try(start, a) })
+		labRivals(labSetup{log: []Term{1}}, 3, func(a RequestVoteArgs) { try(start, a) })
 	}
 	labLargeRivals(try)
 }
@@ -163,7 +176,7 @@ func labIsUpToDate(c *lab.Cases) {
 	}
 	small := func(s labSetup) {
 		for _, s.term = range []Term{4, 3} {
-			labRivals(4, func(a RequestVoteArgs) { try(s.follower, a) })
+			labRivals(s, 4, func(a RequestVoteArgs) { try(s.follower, a) })
 		}
 	}
 	labServers(4, small)
@@ -198,6 +211,12 @@ func labCountVote(c *lab.Cases) {
 		s.log = []Term{1}
 		lab.Sequences([]NodeID{"n2", "n3", "n4"}, 3, func(others []NodeID) { try(s, s.candidate, others) })
 	}
+	largest := labSetup{log: []Term{1}, voters: MaxMembers}
+	var others []NodeID
+	for _, m := range largest.members().Members[1:] {
+		others = append(others, m.ID)
+	}
+	try(largest, largest.candidate, others)
 	s := labSetup{log: []Term{1}}
 	try(s, func() *Raft {
 		r := s.follower()

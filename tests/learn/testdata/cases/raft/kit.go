@@ -23,7 +23,7 @@ type labSetup struct {
 	voters   int     // default 3
 	learners int     // they follow the voters
 	outside  bool    // n1 is a learner, and the voters begin with n2
-	changes  []Index // entries that hold a configuration, beside the first
+	changes  []Index // entries that hold a configuration, unless they are the first of a term
 	leaving  bool    // a leader's last entry removes the last member, instead of holding a command
 
 	change func(*Configuration) // what each of changes does; default: it adds a learner
@@ -33,7 +33,7 @@ type labRand struct{}
 
 func (labRand) IntN(int) int { return 0 }
 
-func labID(n int) NodeID { return NodeID("n" + string(rune('0'+n))) }
+func labID(n int) NodeID { return NodeID(fmt.Sprint("n", n)) }
 
 func (s labSetup) members() (c Configuration) {
 	first := 1
@@ -46,23 +46,26 @@ func (s labSetup) members() (c Configuration) {
 		if k < voters {
 			m.Role = Voter
 		}
-		c.Members = append(c.Members, m)
+		c = c.with(m)
 	}
 	return c
 }
 
 // entries returns a log with these terms. Equal index and term make equal entries.
 func (s labSetup) entries(terms []Term) (entries []Entry) {
+	c := s.members()
 	for k, term := range terms {
 		e := Entry{Index: Index(k + 1), Term: term, Kind: EntryCommand, Data: []byte{byte(k), byte(term)}}
 		switch {
 		case k == 0:
-			e.Kind, e.Data = EntryConfiguration, s.members().Encode()
+			e.Kind, e.Data = EntryConfiguration, c.Encode()
+		case labIsNoop(terms, e.Index):
+			e.Kind, e.Data = EntryNoop, nil
 		case slices.Contains(s.changes, e.Index):
-			c := s.members().with(Member{ID: labID(3 + k), RaftAddr: e.String()})
 			if s.change != nil {
-				c = s.members()
 				s.change(&c)
+			} else {
+				c = c.with(Member{ID: labID(len(c.Members) + 1)})
 			}
 			e.Kind, e.Data = EntryConfiguration, c.Encode()
 		}
@@ -135,71 +138,21 @@ func labEndingAt(index Index, term, currentTerm Term) *Raft {
 	return r
 }
 
+// labCommit gives a leader this commitIndex. An entry of its own term is committed only by replies,
+// so the followers have acknowledged it. The leader knew of any other commit before its election.
+func labCommit(r *Raft, index Index) {
+	if r.log.term(index) == r.currentTerm {
+		for _, p := range r.leader.peers {
+			r.matched(p, index)
+		}
+	}
+	r.setCommitIndex(index)
+}
+
 // labPropose makes a leader commit its log, as it must before a change, and append a configuration.
 func labPropose(r *Raft, c Configuration) {
-	r.setCommitIndex(r.log.lastIndex())
+	labCommit(r, r.log.lastIndex())
 	r.appendConfiguration(c)
-}
-
-func labLast(log []Term) Term {
-	if len(log) == 0 {
-		return 0
-	}
-	return log[len(log)-1]
-}
-
-// labLogs returns all logs of terms 1 to 3 up to a length, the short ones first.
-func labLogs(longest int) [][]Term {
-	logs := [][]Term{{1}}
-	for k := 0; len(logs[k]) < longest; k++ {
-		for term := labLast(logs[k]); term <= 3; term++ {
-			logs = append(logs, append(slices.Clone(logs[k]), term))
-		}
-	}
-	return logs
-}
-
-// labServers calls f with small logs: uncommitted, committed, and at last partly compacted.
-func labServers(longest int, f func(labSetup)) {
-	for _, log := range labLogs(longest) {
-		f(labSetup{log: log})
-		f(labSetup{log: log, commit: Index(len(log)+1) / 2})
-	}
-	for _, log := range labLogs(longest)[1:] {
-		for base := 2; base <= len(log); base++ {
-			f(labSetup{log: log, base: Index(base)})
-		}
-	}
-}
-
-// labPair is the log of a follower and that of a leader. They agree up to common.
-type labPair struct {
-	follower, leader []Term
-	common           Index
-	term             Term // the lowest that the leader can have
-}
-
-// labPairs returns all pairs of logs that satisfy Log Matching, the short ones first.
-func labPairs(longest int) (pairs []labPair) {
-	for _, follower := range labLogs(longest) {
-		for _, leader := range labLogs(longest) {
-			p, possible := labPair{follower, leader, 0, labLast(leader)}, true
-			for k := range min(len(follower), len(leader)) {
-				if follower[k] == leader[k] {
-					possible = possible && p.common == Index(k)
-					p.common++
-				}
-			}
-			if int(p.common) < len(follower) && labLast(follower) >= p.term {
-				p.term = labLast(follower) + 1
-			}
-			if possible {
-				pairs = append(pairs, p)
-			}
-		}
-	}
-	slices.SortStableFunc(pairs, func(a, b labPair) int { return len(a.follower) + len(a.leader) - len(b.follower) - len(b.leader) })
-	return pairs
 }
 
 // labRequest is an AppendEntries of n2 with the entries after prev, up to last.
@@ -215,14 +168,33 @@ func labRequestText(a AppendEntriesArgs) string {
 	return fmt.Sprintf("PrevLogIndex %d, PrevLogTerm %d, Entries %s, LeaderCommit %d", a.PrevLogIndex, a.PrevLogTerm, labEntries(a.Entries), a.LeaderCommit)
 }
 
-func labEntries(entries []Entry) string {
-	words := make([]string, len(entries))
-	for k, e := range entries {
-		if words[k] = e.String(); e.Kind == EntryConfiguration && e.Index > 1 {
-			words[k] += "(configuration)"
+// labList writes a list. Of a long run in which each item follows the last, it writes only the ends.
+func labList[T Entry | uint64](items []T, word func(T) string, follows func(last, next T) bool) string {
+	const longestRun = 8
+	var words []string
+	for len(items) > 0 {
+		n := 1
+		for n < len(items) && follows(items[n-1], items[n]) {
+			n++
 		}
+		if n > longestRun {
+			words = append(words, word(items[0]), "…", word(items[n-1]))
+		} else {
+			for _, item := range items[:n] {
+				words = append(words, word(item))
+			}
+		}
+		items = items[n:]
 	}
 	return "[" + strings.Join(words, " ") + "]"
+}
+
+func labEntries(entries []Entry) string {
+	isChange := func(e Entry) bool { return e.Kind == EntryConfiguration && e.Index > 1 }
+	word := func(e Entry) string { return e.String() + labIf(isChange(e), "(configuration)", "") }
+	return labList(entries, word, func(last, next Entry) bool {
+		return next.Index == last.Index+1 && next.Term == last.Term && !isChange(last) && !isChange(next)
+	})
 }
 
 func labLog(r *Raft) string {
@@ -271,7 +243,7 @@ func labIf(condition bool, yes, no string) string {
 func labGiven(t *lab.Trial, r *Raft) {
 	t.Given("n1 is a %v with currentTerm %d, votedFor %s, commitIndex %d and the log %s.", r.state, r.currentTerm, labName(r.votedFor), r.commitIndex, labLog(r))
 	if r.log.base > 0 {
-		t.Given("The snapshot has replaced the entries up to %d: r.log.base is %[1]d, and len(r.log.entries) is %d.", r.log.base, len(r.log.entries))
+		t.Given("A snapshot (§7) has replaced the entries up to %d: r.log.base is %[1]d, and len(r.log.entries) is %d.", r.log.base, len(r.log.entries))
 	}
 	if r.snapshot.Index > r.log.base {
 		t.Given("Its newest snapshot goes further, through index %d: the log keeps some entries that it covers.", r.snapshot.Index)
@@ -299,7 +271,8 @@ func labLeaving(r *Raft) NodeID {
 // labReasons says why a part of the state must be as in the reference.
 type labReasons map[string]string
 
-// labSee observes the state of the server, except the parts with the reason "-".
+// labSee observes the state of the server, except the parts with the reason "-". It shows the fields
+// of later chapters only to an exercise that has a reason for them.
 func labSee(t *lab.Trial, r *Raft, why labReasons) {
 	see := func(name string, value any, otherwise string) {
 		if why[name] != "-" {
@@ -315,13 +288,47 @@ func labSee(t *lab.Trial, r *Raft, why labReasons) {
 	see("log", labLog(r), "")
 	see("commitIndex", r.commitIndex, "")
 	see("lastApplied", r.lastApplied, "The caller applies committed entries. If lastApplied moves without that, the state machine misses them.")
-	see("durableIndex", r.disk.durableIndex, labUseHelpers)
-	see("to save", fmt.Sprintf("entries from %d, truncation at %d", r.log.unsavedFrom, r.log.truncateFrom), labUseHelpers)
-	see("configurations", labConfigurations(r), labUseHelpers)
-	see("role state", fmt.Sprintf("r.candidate set: %v, r.leader set: %v", r.candidate != nil, r.leader != nil), "Do not assign r.state. The functions that change the role also replace the state that belongs to it.")
-	if r.leader != nil {
-		see("uncommitted bytes", r.leader.uncommittedBytes, labUseHelpers)
+	if why["durableIndex"] != "" {
+		see("durableIndex", r.disk.durableIndex, "")
 	}
+	if why["configurations"] != "" {
+		see("configurations", labConfigurations(r), "")
+	}
+	if why["deleted entries"] != "" {
+		see("deleted entries", labIf(r.log.truncateFrom == 0, "none", fmt.Sprintf("from index %d on", r.log.truncateFrom)), "")
+	}
+	fitsRole := (r.leader != nil) == (r.state == Leader) && (r.candidate != nil) == (r.state == Candidate || r.state == PreCandidate)
+	see("r.candidate and r.leader", labIf(fitsRole, "fit the role", "do not fit the role"), "Do not assign r.state. The functions that change the role also replace the state that belongs to it.")
+	see("bookkeeping", labIf(labKeepsBooks(r), "is up to date", "is out of date"), labUseHelpers)
+}
+
+// labKeepsBooks reports whether the fields that depend on the log and on commitIndex have followed
+// them. It tolerates a wrong log or commitIndex, so that a verdict names only that mistake.
+func labKeepsBooks(r *Raft) bool {
+	if len(r.configurations) == 0 {
+		return false
+	}
+	var inLog, listed []Index // the uncommitted configurations
+	var ownBytes, allBytes int
+	for _, e := range r.log.entries {
+		if e.Index <= r.commitIndex {
+			continue
+		}
+		if e.Kind == EntryConfiguration && e.Index > r.configurations[0].index {
+			inLog = append(inLog, e.Index)
+		}
+		allBytes += e.size()
+		if e.Term == r.currentTerm {
+			ownBytes += e.size()
+		}
+	}
+	for _, c := range r.configurations[1:] {
+		listed = append(listed, c.index)
+	}
+	if r.leader != nil && (r.leader.uncommittedBytes < ownBytes || r.leader.uncommittedBytes > allBytes) {
+		return false
+	}
+	return slices.Equal(inLog, listed) && r.disk.durableIndex < r.log.unsavedFrom
 }
 
 const labUseHelpers = "Change the log only with r.append and r.truncate, and commitIndex only with r.setCommitIndex. They also update what depends on it."

@@ -16,10 +16,10 @@ func init() {
 // the changes that add no member.
 func labChanges(f func(labSetup)) {
 	lab.Sequences([]bool{true, false}, 4, func(isChange []bool) {
-		s := labSetup{log: []Term{1}}
+		s := labSetup{log: []Term{1, 2}}
 		for k, is := range isChange {
 			if s.log = append(s.log, 2); is {
-				s.changes = append(s.changes, Index(k+2))
+				s.changes = append(s.changes, Index(k+3))
 			}
 		}
 		f(s)
@@ -30,48 +30,63 @@ func labChanges(f func(labSetup)) {
 		func(c *Configuration) { c.Version++ },
 		func(c *Configuration) { c.Members[1].RaftAddr = "elsewhere" },
 	} {
-		f(labSetup{log: []Term{1, 2, 2}, changes: []Index{2}, change: change})
+		f(labSetup{log: []Term{1, 2, 2, 2}, changes: []Index{3}, change: change})
 	}
 }
 
+// labManyChanges returns a long log with many configurations. The last is at its very end.
+func labManyChanges() labSetup {
+	s := labSetup{log: labLongLog(2), change: func(c *Configuration) { c.Members[1].RaftAddr += "x" }}
+	for k := range Index(20) {
+		s.changes = append(s.changes, 3+k)
+	}
+	s.changes = append(s.changes, labMany+1)
+	return s
+}
+
 func labUseConfigurations(c *lab.Cases) {
+	try := func(whole labSetup, known, commit Index) {
+		c.Try(func(t *lab.Trial) {
+			s := whole
+			s.log, s.term, s.commit = whole.log[:known], 2, commit
+			r, entries := s.follower(), whole.entries(whole.log)[known:]
+			labGiven(t, r)
+			t.Given("Its configurations are: %s.", labConfigurations(r))
+			r.log.append(entries...)
+			t.Call(fmt.Sprintf("It appends %s, and passes them to useConfigurations.", labEntries(entries)), func() { r.useConfigurations(entries) })
+			labSee(t, r, labReasons{"bookkeeping": "-", "configurations": "A server uses a configuration as soon as it is in its log, committed or not (§6). Add each one, whatever it changes, in order and with the index of its entry, and keep the earlier ones: the server may not know yet which are committed."})
+		})
+	}
 	labChanges(func(whole labSetup) {
 		for known := len(whole.log); known >= 0; known-- {
-			for _, commit := range []Index{Index(known), 0} {
-				c.Try(func(t *lab.Trial) {
-					s := whole
-					s.log, s.term, s.commit = whole.log[:known], 2, commit
-					r, entries := s.follower(), whole.entries(whole.log)[known:]
-					if n := len(entries); n > 1 && entries[n-1].Kind == EntryCommand {
-						entries[n-1].Kind, entries[n-1].Data = EntryNoop, nil
-					}
-					labGiven(t, r)
-					t.Given("Its configurations are: %s.", labConfigurations(r))
-					r.log.append(entries...)
-					t.Call(fmt.Sprintf("It appends %s, and passes them to useConfigurations.", labEntries(entries)), func() { r.useConfigurations(entries) })
-					labSee(t, r, labReasons{"configurations": "A server uses a configuration as soon as it is in its log, committed or not (§6). Add each one, whatever it changes, in order and with the index of its entry, and keep the earlier ones: a truncation may return to any of them."})
-				})
-			}
+			try(whole, Index(known), Index(known))
+			try(whole, Index(known), 0)
 		}
 	})
+	try(labManyChanges(), 1, 1)
 }
 
 func labDropConfigurations(c *lab.Cases) {
+	try := func(s labSetup, from Index) {
+		c.Try(func(t *lab.Trial) {
+			r := s.follower()
+			labGiven(t, r)
+			t.Given("Its configurations are: %s.", labConfigurations(r))
+			r.log.truncate(from)
+			t.Call(fmt.Sprintf("It deletes its entries from index %d on: dropConfigurations(%[1]d).", from), func() { r.dropConfigurations(from) })
+			labSee(t, r, labReasons{"bookkeeping": "-", "configurations": fmt.Sprintf("Drop every configuration at index %d or later, and keep all earlier ones, whether or not this server knows that they are committed. Otherwise it counts majorities among members that its log does not have.", from)})
+		})
+	}
 	labChanges(func(s labSetup) {
-		for from := Index(len(s.log)); from >= 1; from-- {
+		committed := max(s.committed(), 1)
+		for from := Index(len(s.log)); from > committed; from-- {
 			for _, s.commit = range []Index{from - 1, 0} {
-				c.Try(func(t *lab.Trial) {
-					r := s.follower()
-					labGiven(t, r)
-					t.Given("Its configurations are: %s.", labConfigurations(r))
-					r.log.truncate(from)
-					t.Call(fmt.Sprintf("It deletes its entries from index %d on: dropConfigurations(%[1]d).", from), func() { r.dropConfigurations(from) })
-					t.See("configurations", labConfigurations(r), fmt.Sprintf("Drop every configuration at index %d or later, as there may be several, and keep all earlier ones, committed or not. Otherwise the server counts majorities among members that its log does not have.", from))
-					labSee(t, r, labReasons{"configurations": "-"})
-				})
+				try(s, from)
 			}
 		}
 	})
+	long := labManyChanges()
+	try(long, long.committed()+1)
 }
 
 func labMayChangeConfiguration(c *lab.Cases) {
@@ -88,10 +103,10 @@ func labMayChangeConfiguration(c *lab.Cases) {
 	}
 	leader := func(s labSetup, commit Index, happen func(*Raft)) func() *Raft {
 		return func() *Raft {
-			s.log = []Term{1, 2}
+			s.log = []Term{1, 2, 2}
 			r := s.leader(1)
 			happen(r)
-			r.setCommitIndex(commit)
+			labCommit(r, commit)
 			return r
 		}
 	}
@@ -103,22 +118,23 @@ func labMayChangeConfiguration(c *lab.Cases) {
 	const safe = "The last change and an entry of this term are committed, so the next change is safe. Uncommitted commands do not matter."
 	const early = "The leader has committed no entry of its own term. An earlier leader may have begun another change that can still win, and the majorities of the two need not overlap."
 	const pending = "The last change is not committed. With two changes at once, an old and a new majority need not overlap, and both could elect a leader (thesis §4.1)."
-	for _, s := range []labSetup{{}, {changes: []Index{2}}, {base: 2}, {voters: 1}, {learners: 1}} {
-		for commit, because := range []string{2: early, 3: safe, 4: safe}[2:] {
-			try(leader(s, Index(commit+2), nothing), "", because)
-		}
-		for commit, because := range []string{3: pending, 4: pending, 5: safe, 6: safe}[3:] {
-			try(leader(s, Index(commit+3), change), "", because)
-		}
+	for _, s := range []labSetup{{}, {changes: []Index{3}}, {base: 2}, {voters: 1}, {learners: 1}} {
+		try(leader(s, 3, nothing), "", early)
+		try(leader(s, 4, nothing), "", safe)
+		try(leader(s, 5, nothing), "", safe)
+		try(leader(s, 4, change), "", pending)
+		try(leader(s, 5, change), "", pending)
+		try(leader(s, 6, change), "", safe)
+		try(leader(s, 7, change), "", safe)
 	}
 	try(leader(labSetup{}, 0, nothing), "", early)
-	try(leader(labSetup{}, 4, func(r *Raft) { r.leader.transfer = &transfer{} }), "r.leader.transfer is set.", "During a leadership transfer the log must not grow, or the target never catches up.")
-	try(leader(labSetup{outside: true}, 4, nothing), "", "A leader that is no voter is about to step down, and leaves changes to its successor.")
+	try(leader(labSetup{}, 5, func(r *Raft) { r.leader.transfer = &transfer{to: "n2"} }), "r.leader.transfer is set.", "During a leadership transfer the log must not grow, or the target never catches up.")
+	try(leader(labSetup{outside: true}, 5, nothing), "", "A leader that is no voter is about to step down, and leaves changes to its successor.")
 	try(func() *Raft {
-		r := labSetup{log: []Term{1}}.leader(0)
-		r.log.reset(MaxIndex-1, r.currentTerm)
-		r.commitIndex = MaxIndex - 1
-		r.appendAsLeader(EntryCommand, nil)
+		r := labEndingAt(MaxIndex-1, 2, 2)
+		r.becomeCandidate(false)
+		r.becomeLeader()
+		labCommit(r, MaxIndex)
 		return r
 	}, "The log ends at MaxIndex.", "The log has no index left for another entry.")
 }

@@ -20,7 +20,7 @@ func labNewTerm(r *Raft) string {
 }
 
 func labCastVote(r *Raft) string {
-	if r.votedFor != nobody {
+	if r.votedFor != nobody || r.log.lastTerm() == r.currentTerm {
 		return ""
 	}
 	r.votedFor = "n2"
@@ -28,35 +28,55 @@ func labCastVote(r *Raft) string {
 }
 
 func labCampaign(r *Raft) string {
+	if r.state == Candidate && r.disk.durableTerm < r.currentTerm {
+		return ""
+	}
 	r.becomeCandidate(false)
 	return fmt.Sprintf("It becomes a candidate of term %d.", r.currentTerm)
 }
 
-func labAppend(r *Raft) string {
-	r.becomeFollower("n2")
-	e := Entry{Index: r.log.lastIndex() + 1, Term: r.currentTerm, Kind: EntryCommand}
-	r.append(e)
-	return fmt.Sprintf("It appends %v.", e)
+func labAppend(r *Raft) string { return "It appends " + labAppendCommands(r, 1, nil) + "." }
+
+// labAppendMany and labAppendLarge stand for a batch of requests to a follower that catches up.
+func labAppendMany(r *Raft) string { return "It appends " + labAppendCommands(r, labMany, nil) + "." }
+
+func labAppendLarge(r *Raft) string {
+	return "It appends " + labAppendCommands(r, 40, make([]byte, 512<<10)) + ", with commands of 512 KiB."
 }
 
+func labAppendCommands(r *Raft, count int, data []byte) string {
+	r.becomeFollower("n2")
+	first := r.log.lastIndex() + 1
+	for range count {
+		e := Entry{Index: r.log.lastIndex() + 1, Term: r.currentTerm, Kind: EntryCommand, Data: data}
+		if r.log.lastTerm() < r.currentTerm {
+			e.Kind, e.Data = EntryNoop, nil
+		}
+		r.append(e)
+	}
+	return labEntries(r.log.between(first, r.log.lastIndex()))
+}
+
+// labTruncate deletes entries without adding any, as store may when it rejects a request.
 func labTruncate(r *Raft) string {
 	from := max(3, r.commitIndex+1)
 	if from > r.log.lastIndex() {
 		return ""
 	}
+	if r.log.lastTerm() == r.currentTerm { // A leader never conflicts with its own entries.
+		r.observeTerm(r.currentTerm + 1)
+	}
 	r.becomeFollower("n2")
 	r.truncate(from)
-	return fmt.Sprintf("It deletes its entries from index %d on.", from)
+	return fmt.Sprintf("The leader of term %d has other entries, so it deletes its own from index %d on.", r.currentTerm, from)
 }
 
 func labOverwrite(r *Raft) string {
-	if r.log.lastTerm() == r.currentTerm {
-		r.observeTerm(r.currentTerm + 1)
+	text := labTruncate(r)
+	if text == "" {
+		return ""
 	}
-	if text := labTruncate(r); text != "" {
-		return fmt.Sprintf("A leader of term %d has other entries. %s %s", r.currentTerm, text, labAppend(r))
-	}
-	return ""
+	return text + " " + labAppend(r)
 }
 
 func labCompact(r *Raft) string {
@@ -86,7 +106,7 @@ func labSaveText(s Save) string {
 	return text + "}"
 }
 
-var labStored = labSetup{log: []Term{1, 1, 1}, term: 2}
+var labStored = labSetup{log: []Term{1, 2, 2}, term: 3}
 
 func labTakeSave(c *lab.Cases) {
 	try := func(changes []labChange) {
@@ -107,6 +127,8 @@ func labTakeSave(c *lab.Cases) {
 	}
 	lab.Sequences([]labChange{nil, labNewTerm, labCastVote, labAppend, labOverwrite, labTruncate}, 3, try)
 	lab.Sequences([]labChange{nil, labCompact, labInstall, labAppend, labOverwrite}, 3, try)
+	try([]labChange{labAppendMany})
+	try([]labChange{labAppendLarge})
 }
 
 func labTryTakeSave(t *lab.Trial, r *Raft) {
@@ -122,7 +144,7 @@ func labTryTakeSave(t *lab.Trial, r *Raft) {
 	t.See("r.disk.seq", r.disk.seq, "r.disk.seq is the Seq of the newest Save. A truncation uses it to name the next one.")
 	t.See("Term and VotedFor", fmt.Sprint(s.Term, " ", labName(s.VotedFor)), "Every Save carries both term and vote, changed or not, and overwrites those on disk. A server that forgets its vote can vote twice.")
 	t.See("TruncateFrom", s.TruncateFrom, "The disk must delete what the log has deleted, exactly once. Otherwise conflicting entries return after a restart, or good ones vanish.")
-	t.See("Entries", labEntries(s.Entries), "A Save has exactly the entries that no earlier Save had: from r.log.unsavedFrom to the end of the log. Afterwards, move that mark.")
+	t.See("Entries", labEntries(s.Entries), "A Save has exactly the entries that no earlier Save had: from r.log.unsavedFrom to the end of the log, however many they are. The replies of this batch wait for this Save only, and may acknowledge them all. Afterwards, move that mark.")
 	t.See("Snapshot", fmt.Sprintf("%d@%d, KeepFrom %d", s.Snapshot.Index, s.Snapshot.Term, s.KeepFrom), "A new snapshot goes into exactly one Save, with KeepFrom = r.log.base+1.")
 	t.See("durable", fmt.Sprintf("term %d, index %d", r.disk.durableTerm, r.disk.durableIndex), "A Save is only submitted here. Nothing is durable until the disk says so.")
 }
@@ -143,7 +165,7 @@ func labSaved(c *lab.Cases) {
 					complete()
 					continue
 				}
-				if change == nil || r.state == Leader && r.commitIndex > 0 {
+				if change == nil {
 					return
 				}
 				text := change(r)
@@ -163,12 +185,14 @@ func labSaved(c *lab.Cases) {
 	propose := func(r *Raft) string {
 		r.appendAsLeader(EntryCommand, nil)
 		p := r.leader.peers["n2"]
-		p.matchIndex, p.nextIndex = r.log.lastIndex(), r.log.lastIndex()+1
+		r.matched(p, r.log.lastIndex())
+		r.advanceCommitIndex()
 		return fmt.Sprintf("It appends index %d, and n2 acknowledges it.", p.matchIndex)
 	}
 	try(func() *Raft { return labStored.leader(0) }, []labChange{propose, propose})
 	try(labSetup{log: []Term{1}, voters: 1}.follower, []labChange{labCampaign})
 	lab.Sequences([]labChange{labCompact, labInstall, labAppend, labNewTerm, nil}, 3, func(changes []labChange) { try(labStored.follower, changes) })
+	try(labStored.follower, []labChange{labAppendMany, labAppendLarge})
 }
 
 func labTrySaved(t *lab.Trial, r *Raft, s Save) {

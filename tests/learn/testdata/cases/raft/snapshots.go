@@ -43,26 +43,37 @@ func labAboveBase(c *lab.Cases) {
 			log := s.entries(p.leader)
 			for prev := range Index(len(log) + 1) {
 				for last := prev; int(last) <= len(log); last++ {
-					try(s, labRequest(p.term, log, prev, last, Index(len(log))))
+					try(s, labRequest(p.term, log, prev, last, p.commit))
 				}
 			}
 		}
 	}
+	long := labLongLog(2)
+	for _, base := range []Index{2, labMany} {
+		s := labSetup{log: long[:base], base: base}
+		try(s, labRequest(2, s.entries(long), 1, labMany+1, labMany+1))
+	}
 }
 
 func labInstallSnapshot(c *lab.Cases) {
+	try := func(s labSetup, covered []Term) {
+		c.Try(func(t *lab.Trial) { labTryInstall(t, s, labSnapshot(s.entries(covered))) })
+	}
 	for _, changes := range [][]Index{nil, {3}} {
 		for _, p := range labPairs(4) {
 			for _, s := range []labSetup{{commit: 1}, {commit: p.common}, {base: p.common}, {commit: 0}, {base: 1, trailing: p.common - 1}} {
 				s.log, s.term, s.changes = p.follower, p.term, changes
-				for end := 2; end <= len(p.leader); end++ {
-					if end == len(p.leader) || end == 2 && s.commit+s.base > 2 {
-						c.Try(func(t *lab.Trial) { labTryInstall(t, s, labSnapshot(s.entries(p.leader[:end]))) })
+				for end := Index(2); int(end) <= len(p.leader); end++ {
+					isWorthTrying := int(end) == len(p.leader) || end == 2 && s.commit+s.base > 2
+					if isWorthTrying && labCanCoexist(s, labSetup{log: p.leader, base: end, changes: changes}) {
+						try(s, p.leader[:end])
 					}
 				}
 			}
 		}
 	}
+	try(labSetup{log: labLongLog(2)}, []Term{1, 2})
+	try(labSetup{log: labLongLog(2), term: 3}, []Term{1, 3})
 }
 
 func labTryInstall(t *lab.Trial, s labSetup, m Snapshot) {
@@ -74,18 +85,19 @@ func labTryInstall(t *lab.Trial, s labSetup, m Snapshot) {
 	switch {
 	case isOld:
 		because = "This snapshot is old: the server has already committed all that it covers. Installing it would roll the state machine back, or apply entries twice. Change nothing."
-		why = labReasons{"commitIndex": because, "lastApplied": because}
+		why = labReasons{"commitIndex": because, "lastApplied": because, "durableIndex": because, "configurations": because}
 	case keeps:
 		because = "Rule 6: the log has the snapshot's last entry. Drop the entries up to it, and retain those that follow: they may be acknowledged."
-		why["durableIndex"], why["to save"] = "Rule 6: the log has the snapshot's last entry, so it is compacted and not discarded. What is on disk stays valid: no logShrank.", because
-	default:
-		why["durableIndex"], why["to save"] = "-", because
+		why["durableIndex"] = "Rule 6: the log has the snapshot's last entry, so it is compacted and not discarded. What is on disk stays valid: no logShrank."
 	}
 	why["log"] = because
 	labGiven(t, r)
 	var done bool
 	t.Call(fmt.Sprintf("The leader's snapshot through %d@%d is complete: installSnapshot(s).", m.Index, m.Term), func() { done = r.installSnapshot(m) })
 	t.See("returns", done, labIf(isOld, because, "The snapshot goes beyond commitIndex, so it is installed."))
+	if !isOld && !keeps {
+		why["bookkeeping"] = "-" // The last observation says more precisely what can be out of date.
+	}
 	labSee(t, r, why)
 	t.See("r.snapshot", fmt.Sprintf("%d@%d", r.snapshot.Index, r.snapshot.Term), labIf(isOld, because, "Keep the snapshot in r.snapshot, so that the next Save stores it."))
 	if !isOld && !keeps {
@@ -98,7 +110,7 @@ func labInstalled(c *lab.Cases) {
 	for _, s := range []labSetup{{base: 3}, {base: 4}, {base: 3, commit: 5}, {base: 2, trailing: 1}} {
 		for match := range min(s.base, 3) {
 			c.Try(func(t *lab.Trial) {
-				s.log, s.voters = []Term{1, 1, 2, 2, 2}, 3
+				s.log = []Term{1, 2, 2, 3, 3}
 				r := s.leader(1)
 				p := r.leader.peers["n2"]
 				r.probeFrom(p, match+1)

@@ -16,6 +16,7 @@ type labWorld struct {
 	Transport
 	submitted []uint64      // the Seq of each Save
 	pending   []func(error) // their callbacks
+	entries   int           // in all Saves
 	left      []string      // replies and calls
 	failed    bool
 }
@@ -25,6 +26,7 @@ func (w *labWorld) Configure(raft.Configuration) {}
 
 func (w *labWorld) Save(s raft.Save, done func(error)) {
 	w.submitted, w.pending = append(w.submitted, s.Seq), append(w.pending, done)
+	w.entries += len(s.Entries)
 }
 
 func (w *labWorld) RequestVote(to raft.NodeID, _ raft.RequestVoteArgs, _ func(raft.RequestVoteReply, error)) {
@@ -46,11 +48,55 @@ func labSave(c *lab.Cases) {
 	try := func(events []labEvent) { c.Try(func(t *lab.Trial) { labTrySave(t, events) }) }
 	lab.Sequences([]labEvent{labBatchWithSave, labBatchWithoutSave, labDurable}, 5, try)
 	lab.Sequences([]labEvent{labBatchWithSave, labBatchWithoutSave, labSilentSave, labTermSave, labDiskError}, 3, try)
+	c.Try(func(t *lab.Trial) { labTryLoad(t, 2, labMany) })
+	c.Try(func(t *lab.Trial) { labTryLoad(t, labMany, 2) })
+}
+
+// labMany is more than a solution is likely to handle if it has a hidden limit.
+const labMany = 5000
+
+func (w *labWorld) replica() *Replica {
+	return New(Config{Raft: raft.Config{ID: "n1", Rand: w}, Disk: w, Transport: w, Failed: func(error) { w.failed = true }}, raft.Restored{})
+}
+
+// labTryLoad ends some batches while the disk is busy. Each has size entries, replies and calls.
+func labTryLoad(t *lab.Trial, batches, size int) {
+	const because = "Each Save goes to the disk whole, and all messages wait for it, however many Saves, entries and messages there are."
+	w := &labWorld{}
+	p := w.replica()
+	endBatch := func(s raft.Save) {
+		var calls []raft.Call
+		for k := range size {
+			calls = append(calls, w.messages(p, k)...)
+		}
+		p.save(s, calls)
+	}
+	see := func() {
+		t.See("submitted", fmt.Sprintf("%d Saves with %d entries", len(w.submitted), w.entries), because)
+		t.See("sent so far", fmt.Sprintf("%d messages", len(w.left)), because)
+	}
+	t.Call(fmt.Sprintf("%d batches end with a Save, and then one without. Each has %d replies and %[2]d calls, and each Save has %[2]d entries.", batches, size), func() {
+		for k := range batches {
+			s := raft.Save{Seq: uint64(k + 1), Term: 1}
+			for n := range size {
+				s.Entries = append(s.Entries, raft.Entry{Index: raft.Index(k*size + n + 1), Term: 1})
+			}
+			endBatch(s)
+		}
+		endBatch(raft.Save{})
+	})
+	see()
+	t.Call("The disk reports that all Saves are durable.", func() {
+		for _, done := range w.pending {
+			done(nil)
+		}
+	})
+	see()
 }
 
 func labTrySave(t *lab.Trial, events []labEvent) {
 	w := &labWorld{}
-	p := New(Config{Raft: raft.Config{ID: "n1", Rand: w}, Disk: w, Transport: w, Failed: func(error) { w.failed = true }}, raft.Restored{})
+	p := w.replica()
 	seq := uint64(0)
 	for k, event := range append(slices.Clone(events), labDurable, labDurable, labDurable) {
 		because := "Each reply and call leaves exactly once, as soon as the Save of its batch and all earlier Saves are durable."

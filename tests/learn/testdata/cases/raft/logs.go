@@ -1,0 +1,130 @@
+package raft
+
+// This file generates logs, and decides which of them one cluster can hold at the same time. A case
+// must not use any others, or it could reject a solution that is correct in every cluster.
+//
+// As in a real cluster, the only entry of term 1 is the first, which lists the members. Each later
+// term begins with its leader's no-op.
+
+import "slices"
+
+func labLast(log []Term) Term {
+	if len(log) == 0 {
+		return 0
+	}
+	return log[len(log)-1]
+}
+
+// labLogs returns all logs of terms 1 to 3 up to a length, the short ones first.
+func labLogs(longest int) [][]Term { return labLogsUpTo(longest, 3) }
+
+func labLogsUpTo(longest int, lastTerm Term) [][]Term {
+	logs := [][]Term{{1}}
+	for k := 0; len(logs[k]) < longest; k++ {
+		for term := max(2, labLast(logs[k])); term <= lastTerm; term++ {
+			logs = append(logs, append(slices.Clone(logs[k]), term))
+		}
+	}
+	return logs
+}
+
+// labMany is more entries, reads or replies than a solution is likely to handle if it has a hidden
+// limit. That many small entries still fit into one request.
+const labMany = 5000
+
+// labLongLog returns a log whose first entry is followed by labMany entries of one term.
+func labLongLog(term Term) []Term { return append([]Term{1}, slices.Repeat([]Term{term}, labMany)...) }
+
+// labServers calls f with small logs: uncommitted, committed, and at last partly compacted.
+func labServers(longest int, f func(labSetup)) {
+	for _, log := range labLogs(longest) {
+		f(labSetup{log: log})
+		f(labSetup{log: log, commit: Index(len(log)+1) / 2})
+	}
+	for _, log := range labLogs(longest)[1:] {
+		for base := 2; base <= len(log); base++ {
+			f(labSetup{log: log, base: Index(base)})
+		}
+	}
+}
+
+// labCommon returns the last index up to which two logs agree.
+func labCommon(a, b []Term) Index {
+	common := 0
+	for common < min(len(a), len(b)) && a[common] == b[common] {
+		common++
+	}
+	return Index(common)
+}
+
+// labCanCoexist reports whether two servers of one cluster can have these logs.
+func labCanCoexist(a, b labSetup) bool {
+	common := labCommon(a.log, b.log)
+	// A term has one leader, and each log with an entry of that term is a copy of the leader's log
+	// up to that entry. So no term can occur in both logs after they have diverged.
+	for _, term := range a.log[common:] {
+		if slices.Contains(b.log[common:], term) {
+			return false
+		}
+	}
+	// Leader Completeness: a log cannot reach a later term without an entry that is committed.
+	skipsCommitted := func(s, other labSetup) bool {
+		committed := other.committed()
+		return committed > common && labLast(s.log) > other.log[committed-1]
+	}
+	return !skipsCommitted(a, b) && !skipsCommitted(b, a)
+}
+
+// committed returns the highest index that must be committed, whether or not the server knows it.
+func (s labSetup) committed() Index {
+	committed := max(s.commit, s.base+s.trailing)
+	// A leader appends a configuration only after committing its no-op and the previous change.
+	previous := Index(1)
+	for _, change := range s.changes {
+		if int(change) <= len(s.log) && !labIsNoop(s.log, change) {
+			noop := Index(slices.Index(s.log, s.log[change-1]) + 1)
+			committed = max(committed, noop, previous)
+			previous = change
+		}
+	}
+	return committed
+}
+
+// labIsNoop reports whether the entry at an index is the first of its leader.
+func labIsNoop(log []Term, i Index) bool { return i > 1 && log[i-1] != log[i-2] }
+
+// labPair is the log of a follower and that of a leader. They agree up to common.
+type labPair struct {
+	follower, leader []Term
+	common           Index
+	term             Term  // the lowest that the leader can have
+	commit           Index // the highest index of its log that the leader can have committed
+}
+
+// labPairs returns all pairs of logs that can coexist, the short ones first.
+func labPairs(longest int) (pairs []labPair) {
+	logs := labLogsUpTo(longest, 4)
+	for _, follower := range logs {
+		for _, leader := range logs {
+			if labCanCoexist(labSetup{log: follower}, labSetup{log: leader}) {
+				pairs = append(pairs, labNewPair(follower, leader))
+			}
+		}
+	}
+	size := func(p labPair) int { return len(p.follower) + len(p.leader) }
+	slices.SortStableFunc(pairs, func(a, b labPair) int { return size(a) - size(b) })
+	return pairs
+}
+
+func labNewPair(follower, leader []Term) labPair {
+	p := labPair{follower: follower, leader: leader, common: labCommon(follower, leader)}
+	p.term = max(2, labLast(leader))
+	if int(p.common) < len(follower) && labLast(follower) >= p.term {
+		p.term = labLast(follower) + 1
+	}
+	p.commit = Index(len(leader))
+	for !labCanCoexist(labSetup{log: follower}, labSetup{log: leader, commit: p.commit}) {
+		p.commit--
+	}
+	return p
+}
