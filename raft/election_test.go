@@ -3,6 +3,8 @@ package raft
 import (
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -115,7 +117,7 @@ func TestLeaderWithoutMajorityStepsDown(t *testing.T) {
 // --- Timers (§5.2) ---
 
 func TestElectionTimeoutIsDrawnOncePerReset(t *testing.T) {
-	skipIfExercise(t, "resetElectionTimer")
+	testkit.SkipIfExercise(t, "resetElectionTimer")
 	s := newServer(t, 3, 1)
 	drawn := map[int]bool{}
 	for range 1000 {
@@ -180,7 +182,7 @@ func TestMaxTermAndMaxIndex(t *testing.T) {
 
 // The time for the replies begins when the requests leave, and doubles until there is a leader.
 func TestElectionTimeoutDoublesWithoutResult(t *testing.T) {
-	skipIfExercise(t, "resetElectionTimer")
+	testkit.SkipIfExercise(t, "resetElectionTimer")
 	s := newServer(t, 3, 1)
 	s.cfg.NoPreVote = true
 	s.ElectionTimeout()

@@ -3,6 +3,8 @@ package raft
 import (
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -258,7 +260,7 @@ func TestSnapshotCoversOnlyAppliedEntries(t *testing.T) {
 // Effects.Apply is limited, so a newer configuration may be committed than the state machine has
 // reached. The core has forgotten the older one by then.
 func TestNoSnapshotBeforeNewestCommittedConfiguration(t *testing.T) {
-	skipIfExercise(t, "advanceLastApplied")
+	testkit.SkipIfExercise(t, "advanceLastApplied")
 	s := newServer(t, 3, 1)
 	a := configured(from(1, 1, 1, 1, 1, 1), members(4))
 	a.Entries[0].Data, a.Entries[1].Data = make([]byte, maxApplyBytes), make([]byte, maxApplyBytes)

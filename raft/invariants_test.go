@@ -4,11 +4,13 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/require"
 )
 
 func TestViolatedInvariantPanics(t *testing.T) {
-	skipIfExercise(t, "advanceLastApplied")
+	testkit.SkipIfExercise(t, "advanceLastApplied")
 	follower := func() *server { return newServer(t, 3, 1, 2, 2) }
 	leader := func() *server { return leaderOf(t, 3) }
 	for theorem, c := range map[string]struct {

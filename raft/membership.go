@@ -80,8 +80,8 @@ func (r *Raft) useConfigurations(entries []Entry) {
 }
 
 // dropConfigurations is called when the log is truncated at the given index. It drops the
-// configurations of the deleted entries, so the server falls back to an earlier configuration. One
-// truncation may delete several configurations (canonical/raft#250).
+// configurations of the deleted entries, so the server falls back to an earlier configuration. That
+// one is the latest in the remaining log, which the server may not know to be committed.
 func (r *Raft) dropConfigurations(from Index) {
 	for r.ConfigurationIndex() >= from {
 		r.configurations = r.configurations[:len(r.configurations)-1]

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -46,9 +48,10 @@ func TestConfigurationCountsFromAppend(t *testing.T) {
 	require.Equal(t, 3, f.restart().Configuration().Quorum())
 }
 
-// "A server must be prepared to fall back to the previous configuration in its log." Several
-// configurations may be truncated at once (canonical/raft#250).
+// "A server must be prepared to fall back to the previous configuration in its log." No leader
+// appends two uncommitted configurations, but the fallback does not rely on that.
 func TestTruncationRestoresPreviousConfiguration(t *testing.T) {
+	testkit.SkipIfExercise(t, "dropConfigurations")
 	s := newServer(t, 2, 1)
 	s.HandleAppendEntries(configured(from(2, 1, 1, 2), members(3)))
 	s.HandleAppendEntries(configured(from(2, 2, 2, 2), members(4)))

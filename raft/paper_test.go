@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -79,7 +81,7 @@ func TestCommitIndexAndLastAppliedOnlyRise(t *testing.T) {
 // "nextIndex[]: for each server, index of the next log entry to send to that server
 // (initialized to leader last log index + 1)"; "matchIndex[]: … (initialized to 0)"
 func TestNextIndexAndMatchIndexAfterElection(t *testing.T) {
-	skipIfExercise(t, "startLeading")
+	testkit.SkipIfExercise(t, "startLeading")
 	s := newServer(t, 3, 1, 1, 1)
 	s.campaign()
 	s.takeSent()
@@ -457,7 +459,7 @@ func TestCandidateStartsNewElectionAfterTimeout(t *testing.T) {
 // "Raft uses randomized election timeouts to ensure that split votes are rare". The votes
 // split again if the first two of the candidates time out in the same tick.
 func TestTimeoutsOfCandidatesRarelyCollide(t *testing.T) {
-	skipIfExercise(t, "resetElectionTimer")
+	testkit.SkipIfExercise(t, "resetElectionTimer")
 	const rounds = 1000
 	s := newServer(t, 5, 1)
 	s.cfg.NoPreVote = true
@@ -529,7 +531,7 @@ func TestCommandIsAppliedOnceCommitted(t *testing.T) {
 // "If last log index >= nextIndex for a follower: send AppendEntries RPC with log
 // entries starting at nextIndex"
 func TestEntriesAreSentStartingAtNextIndex(t *testing.T) {
-	skipIfExercise(t, "buildAppendEntries")
+	testkit.SkipIfExercise(t, "buildAppendEntries")
 	s := newServer(t, 3, 1)
 	s.elect()
 	s.answer("n2")

@@ -3,6 +3,8 @@ package raft
 import (
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -10,8 +12,8 @@ import (
 // be lost, reordered or late.
 
 func TestMaxInflight(t *testing.T) {
-	skipIfExercise(t, "buildAppendEntries")
-	skipIfExercise(t, "matched")
+	testkit.SkipIfExercise(t, "buildAppendEntries")
+	testkit.SkipIfExercise(t, "matched")
 	s := newServer(t, 3, 1)
 	s.elect()
 	s.answer("n2")
@@ -31,7 +33,7 @@ func TestMaxInflight(t *testing.T) {
 }
 
 func TestMaxBatchBytes(t *testing.T) {
-	skipIfExercise(t, "buildAppendEntries")
+	testkit.SkipIfExercise(t, "buildAppendEntries")
 	s := newServer(t, 3, 1)
 	s.cfg.MaxBatchBytes = 200
 	s.elect()
@@ -48,7 +50,7 @@ func TestMaxBatchBytes(t *testing.T) {
 }
 
 func TestSmallBatchesWaitForReplyOrTick(t *testing.T) {
-	skipIfExercise(t, "buildAppendEntries")
+	testkit.SkipIfExercise(t, "buildAppendEntries")
 	s := newServer(t, 3, 1)
 	s.elect()
 	s.answer("n2")
@@ -242,7 +244,7 @@ func TestMaxHeartbeats(t *testing.T) {
 }
 
 func TestLongLogIsAppliedInParts(t *testing.T) {
-	skipIfExercise(t, "advanceLastApplied")
+	testkit.SkipIfExercise(t, "advanceLastApplied")
 	s := newServer(t, 1, 1)
 	s.Tick()
 	s.settle()

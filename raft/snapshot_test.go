@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -411,7 +413,7 @@ func TestHeartbeatBelowBaseStartsAtZero(t *testing.T) {
 }
 
 func TestRefusalBelowBaseLeadsToSnapshot(t *testing.T) {
-	skipIfExercise(t, "backtrack")
+	testkit.SkipIfExercise(t, "backtrack")
 	for name, rep := range map[string]AppendEntriesReply{
 		"the log is too short":       {Term: 3, ConflictIndex: 2},
 		"it ends with an older term": {Term: 3, ConflictIndex: 2, ConflictTerm: 1},

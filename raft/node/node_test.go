@@ -22,7 +22,7 @@ import (
 // --- Clients ---
 
 func TestClientsShareFsyncs(t *testing.T) {
-	skipIfExercise(t, "buildAppendEntries")
+	testkit.SkipIfExercise(t, "buildAppendEntries")
 	start(t, 3, nil, func(t *testing.T, c *cluster) {
 		l := c.leader()
 		var clients sync.WaitGroup

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"dbdb/raft"
+	"dbdb/tests/testkit"
 )
 
 const furthest = raft.Term(1 << 32) // above the own term
@@ -45,7 +46,7 @@ func TestForgedRequestChangesNothing(t *testing.T) {
 }
 
 func TestForgedReplyChangesNothing(t *testing.T) {
-	skipIfExercise(t, "buildAppendEntries") // as startSending does, which cannot skip a subtest
+	testkit.SkipIfExercise(t, "buildAppendEntries") // as startSending does, which cannot skip a subtest
 	for name, forge := range map[string]func() *rig{
 		"RequestVote": func() *rig {
 			r := newRig(t, 3)

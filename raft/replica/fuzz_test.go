@@ -18,6 +18,7 @@ import (
 	"dbdb/raft/wal"
 	"dbdb/rpc"
 	"dbdb/tests/simdisk"
+	"dbdb/tests/testkit"
 )
 
 // FuzzAnyMessages gives a replica any sequence of encoded messages, ticks and clients'
@@ -429,7 +430,7 @@ func validScripts(f testing.TB) [][]byte {
 }
 
 func TestValidScriptsReachTheirEnd(t *testing.T) {
-	skipIfExercise(t, "buildAppendEntries")
+	testkit.SkipIfExercise(t, "buildAppendEntries")
 	var servers []*fuzzServer
 	for _, s := range validScripts(t) {
 		w := newFuzzServer(t)

@@ -11,6 +11,7 @@ import (
 
 	"dbdb/raft"
 	"dbdb/raft/replica"
+	"dbdb/tests/testkit"
 )
 
 // smallLog takes a snapshot after some ten commands, and keeps no entry that it covers.
@@ -161,7 +162,7 @@ func TestClosedReplicaIgnoresItsSnapshot(t *testing.T) {
 // startSending starts a leader that is about to send n3 the first chunk of a snapshot
 // through index 12.
 func startSending(t *testing.T) *rig {
-	skipIfExercise(t, "buildAppendEntries")
+	testkit.SkipIfExercise(t, "buildAppendEntries")
 	r := smallLog(t, 3)
 	r.write(ten...)
 	r.store.writes[0].done(nil)

@@ -257,7 +257,7 @@ func labLeaderWithCommands(t *lab.Trial, sizes []int) *Raft {
 	for _, size := range sizes {
 		r.appendAsLeader(EntryCommand, data[:size])
 	}
-	t.Given("n1 is the leader of term 2, with the log %s.", labEntryRange(r.log.entries))
+	t.Given("n1 is the leader of term 2, with the log %s.", labEntries(r.log.entries))
 	return r
 }
 
@@ -278,11 +278,11 @@ func labTryBuild(t *lab.Trial, r *Raft, next Index, maxBytes int) {
 	if len(a.Entries) == 0 {
 		because = "A request carries at least one entry, even if that entry exceeds maxBytes. Otherwise the follower would never get past it."
 	}
-	t.Allow("Entries", labEntryRange(a.Entries), len(a.Entries) > 0 && labIsPrefix(a.Entries, unsent), because)
+	t.Allow("Entries", labEntries(a.Entries), len(a.Entries) > 0 && labIsPrefix(a.Entries, unsent), because)
 	t.Allow("size of the entries", sizeOf(a.Entries), len(a.Entries) <= 1 || sizeOf(a.Entries) <= maxBytes,
 		"Several entries must fit into maxBytes together, as measured by e.size(). A request that is too large for the link times out on every retry.")
 	t.See("LeaderCommit", a.LeaderCommit, "LeaderCommit is the leader's commitIndex. With more, followers would apply entries that can still be overwritten. With less, they would not learn how far the cluster has committed.")
-	t.Allow("leader's log", labEntryRange(r.log.entries), len(log) == len(r.log.entries) && labIsPrefix(log, r.log.entries),
+	t.Allow("leader's log", labEntries(r.log.entries), len(log) == len(r.log.entries) && labIsPrefix(log, r.log.entries),
 		"A leader never changes its entries (Leader Append-Only). r.log.between returns a part of the log itself, not a copy.")
 	labSee(t, r, labReasons{"log": "-"})
 }
@@ -295,16 +295,8 @@ func labIsPrefix(entries, all []Entry) bool {
 	return len(entries) <= len(all) && slices.EqualFunc(entries, all[:len(entries)], same)
 }
 
-// labMaxListed is the number of entries that a counterexample lists in full.
+// labMaxListed is the number of sizes that a counterexample lists.
 const labMaxListed = 8
-
-// labEntryRange is labEntries for a list that may be long.
-func labEntryRange(entries []Entry) string {
-	if len(entries) <= labMaxListed {
-		return labEntries(entries)
-	}
-	return fmt.Sprintf("[%v %v … %v] (%d entries)", entries[0], entries[1], entries[len(entries)-1], len(entries))
-}
 
 func labSizes(entries []Entry) string {
 	var words []string

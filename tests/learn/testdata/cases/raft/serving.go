@@ -100,10 +100,10 @@ func labTryReceive(t *lab.Trial, r *Raft, a AppendEntriesArgs) {
 	}
 	var rep AppendEntriesReply
 	t.Call(fmt.Sprintf("AppendEntries of n2 arrives: Term %d, PrevLogIndex %d, PrevLogTerm %d, Entries %s, LeaderCommit %d.",
-		a.Term, a.PrevLogIndex, a.PrevLogTerm, labEntryRange(a.Entries), a.LeaderCommit), func() { rep = r.receiveAppendEntries(a) })
+		a.Term, a.PrevLogIndex, a.PrevLogTerm, labEntries(a.Entries), a.LeaderCommit), func() { rep = r.receiveAppendEntries(a) })
 
 	t.See("Success", rep.Success, success)
-	t.See("log", labEntryRange(r.log.entries), why["log"])
+	t.See("log", labEntries(r.log.entries), why["log"])
 	why["log"] = "-"
 	labSee(t, r, why)
 	t.See("reply's Term", rep.Term, labIf(isStale,
@@ -213,7 +213,7 @@ func labTryApply(t *lab.Trial, r *Raft, commit Index) {
 	}
 	isComplete := len(entries) >= len(firstBatch(due, maxApplyBytes))
 	isRight := isComplete && labIsPrefix(entries, due)
-	t.Allow("returns", labEntryRange(entries), isRight, because)
+	t.Allow("returns", labEntries(entries), isRight, because)
 	if !isRight {
 		return
 	}
