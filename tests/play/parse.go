@@ -159,6 +159,8 @@ func (c command) options() sim.StageOptions {
 			o.PreVote = true
 		case "check-quorum":
 			o.CheckQuorum = true
+		case "random-timeouts":
+			o.RandomTimeouts = true
 		case "inflight":
 			o.MaxInflight = number(value(a))
 		case "batch":

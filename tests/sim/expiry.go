@@ -150,7 +150,7 @@ func (w *world) checkExpiry() {
 	var term raft.Term
 	var limit int64
 	for {
-		w.waitUntil(w.now+w.recoveryTime(), "one leads, and all have applied the same", w.converged)
+		w.waitUntil(w.now+w.recoveryTime(), notConverged, w.converged)
 		leader := w.establishedLeader()
 		if leader.view.Term != term {
 			term = leader.view.Term

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"dbdb/raft"
 	"dbdb/tests/simdisk"
@@ -24,18 +25,21 @@ func (w *world) checkRecovery() {
 	w.endFaults()
 	limit := w.now + w.recoveryTime()
 	w.beginReconciling()
-	w.waitUntil(limit, "the wanted servers are the voters, and one leads", func() bool {
+	hasLeader := func() bool {
 		w.writeAtFaultyLeader()
-		return w.establishedLeader() != nil && w.hasWantedMembers()
-	})
+		return w.establishedLeader() != nil
+	}
+	w.waitUntil(limit, "no leader is elected that all servers follow", hasLeader)
+	w.waitUntil(limit, "the membership changes do not finish", func() bool { return hasLeader() && w.hasWantedMembers() })
 	members := w.mustRecover()
 	w.mustSucceed(limit, opSet, members[w.rand.IntN(len(members))])
 	for _, n := range members {
 		w.mustSucceed(limit, opGet, n)
 	}
-	w.waitUntil(limit, "all members have applied the same", w.converged)
-	w.waitUntil(limit, "removed servers know that they are, and all requests are answered", w.nothingPending)
-	w.waitUntil(w.now+w.profile.clientTimeout+w.recoveryTime(), "each accepted write has its result", func() bool {
+	w.waitUntil(limit, notConverged, w.converged)
+	w.waitUntil(limit, "a client never gets an answer", w.clientsAnswered)
+	w.waitUntil(limit, "a removal or another request of the operator does not finish", w.nothingPending)
+	w.waitUntil(w.now+w.profile.clientTimeout+w.recoveryTime(), "a write that a server retries for its client never gets a result", func() bool {
 		return w.clients.allAcceptedFinished() && w.converged()
 	})
 	w.checkExpiry()
@@ -141,12 +145,12 @@ func (w *world) recoveryTime() int64 {
 	return forElections + forOldCallsToTimeOut + forReplication + forMembershipChanges
 }
 
-// waitUntil runs the simulation until reached returns true. It fails the liveness check if virtual
-// time gets to limit first.
-func (w *world) waitUntil(limit int64, goal string, reached func() bool) {
+// waitUntil runs the simulation until reached returns true. If virtual time gets to limit first, it
+// fails the liveness check and reports the problem.
+func (w *world) waitUntil(limit int64, problem string, reached func() bool) {
 	for !reached() {
 		if w.now >= limit {
-			fail(liveness, "without faults, this takes too long: %s; %s", goal, w.describeServers())
+			fail(liveness, "without faults, %s: %s", problem, w.describeServers())
 		}
 		w.runUntil(w.now + tickPeriod)
 	}
@@ -154,25 +158,29 @@ func (w *world) waitUntil(limit int64, goal string, reached func() bool) {
 
 // describeServers summarizes the state of all servers for a failure message.
 func (w *world) describeServers() string {
-	s := ""
+	var all []string
 	for _, n := range w.nodes {
 		v := &n.view
 		if n.wiped {
 			continue
 		}
+		last := indexAtTerm(v.LastIndex, v.log.at(v.LastIndex).term)
+		s := fmt.Sprintf("%s is %v in term %d, log to %s, commit %d, applied %d", n.id, v.State, v.Term, last, v.CommitIndex, v.LastApplied)
 		if !n.wanted {
-			s += "removed "
+			s += ", removed"
 		}
-		s += fmt.Sprintf("%s %v %d@%d of %d voters, commit %d@%d", n.id, v.State, v.LastIndex, v.Term, v.Configuration.Voters(), v.CommitIndex, v.log.at(v.CommitIndex).term)
+		if voters := v.Configuration.Voters(); voters != len(w.nodes) {
+			s += fmt.Sprintf(", %d voters", voters)
+		}
 		if n.operatorRequests > 0 {
 			s += fmt.Sprintf(", %d requests of the operator", n.operatorRequests)
 		}
-		if v.State == raft.Leader {
+		if v.State == raft.Leader && len(v.Peers) != len(w.nodes)-1 {
 			s += fmt.Sprintf(", %d peers", len(v.Peers))
 		}
-		s += "; "
+		all = append(all, s)
 	}
-	return s
+	return strings.Join(all, "; ")
 }
 
 // establishedLeader returns the leader if it has no permanent fault, and all servers that must
@@ -212,11 +220,16 @@ func (w *world) hasWantedMembers() bool {
 	return true
 }
 
+// clientsAnswered reports whether no client waits for a server that must recover.
+func (w *world) clientsAnswered() bool {
+	return !slices.ContainsFunc(w.mustRecover(), w.clients.isWaitingFor)
+}
+
 // nothingPending reports whether all requests and removals are complete. No client or operator may
 // still wait for a result. Removed servers must know of their removal, and the leader must have
 // stopped sending to them.
 func (w *world) nothingPending() bool {
-	if slices.ContainsFunc(w.mustRecover(), w.clients.isWaitingFor) {
+	if !w.clientsAnswered() {
 		return false
 	}
 	leader := w.establishedLeader()
@@ -244,6 +257,9 @@ func (w *world) nothingPending() bool {
 func (w *world) knowsAMember(n *node) bool {
 	return slices.ContainsFunc(w.wantedNodes(), func(m *node) bool { return n.view.Configuration.IsVoter(m.id) })
 }
+
+// notConverged is the problem of a cluster for which converged stays false.
+const notConverged = "not every server stores and applies the leader's whole log"
 
 // converged reports whether there is an established leader, and every server that must recover has
 // synced and applied the leader's whole log.
@@ -279,11 +295,11 @@ func (w *world) mustSucceed(limit int64, kind operationKind, n *node) {
 		})
 	}
 	try()
-	goal := "a write succeeds"
+	problem := "no write succeeds"
 	if kind == opGet {
-		goal = "a read succeeds on " + string(n.id)
+		problem = "no read succeeds on " + string(n.id)
 	}
-	w.waitUntil(limit, goal, func() bool { return succeeded })
+	w.waitUntil(limit, problem, func() bool { return succeeded })
 }
 
 // checkQuiet checks that the recovered cluster keeps its leader and sends few messages.
@@ -293,7 +309,7 @@ func (w *world) mustSucceed(limit int64, kind operationKind, n *node) {
 // message is. The check then starts again. The loop ends because few such messages are in flight.
 func (w *world) checkQuiet() {
 	for !w.observeQuietPeriod() {
-		w.waitUntil(w.now+w.recoveryTime(), "one leads again after an old message, and all have applied the same", w.converged)
+		w.waitUntil(w.now+w.recoveryTime(), "an old message deposes the leader, and then "+notConverged, w.converged)
 	}
 }
 
@@ -370,8 +386,8 @@ func (w *world) checkTransfer() {
 			fail(liveness, "%v does not transfer its leadership to %v: %v", leader, target, err)
 		}
 	})
-	w.waitUntil(w.now+electionTicks*tickPeriod, "the chosen server leads", func() bool {
+	w.waitUntil(w.now+electionTicks*tickPeriod, "the target of a leadership transfer does not become the leader", func() bool {
 		return w.establishedLeader() == target && leader.operatorRequests == 0
 	})
-	w.waitUntil(w.now+second, "all members have applied the new leader's first entry", w.converged)
+	w.waitUntil(w.now+second, "not every server applies the new leader's first entry", w.converged)
 }
