@@ -1,12 +1,14 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestTheCodePaneSpoilsNoExercise(t *testing.T) {
@@ -28,5 +30,25 @@ func TestTheCodePaneSpoilsNoExercise(t *testing.T) {
 		v.Await("Boolean(document.querySelector('#code pre'))")
 		assert.Contains(t, v.Text("#code"), c.shown, name)
 		assert.NotContains(t, v.Text("#code"), "theAnswer", name)
+	}
+}
+
+// A counterexample of make learn often has many events in one step, which leave little room for the code.
+func TestTheHighlightedLineIsVisible(t *testing.T) {
+	const cluster = "cluster+3+term%3D3+n1%3D(1,3)+n2%3D(1,2)+n3%3D(1)"
+	v := visit(t, serveHere(t)+"#free/3/"+cluster+"/timeout+n1/timeout+n3/settle")
+	v.Resize(1440, 900)
+	var events int
+	v.Read("document.querySelectorAll('#events button:enabled').length", &events)
+	require.Greater(t, events, 4)
+	for k := range events {
+		v.Read(fmt.Sprintf(`document.querySelector('#code').replaceChildren(), document.querySelectorAll('#events button:enabled')[%d].click(), true`, k), new(bool))
+		v.Await("Boolean(document.querySelector('#code .hit'))")
+		for _, selector := range []string{"#code .hit", "#events [aria-current]"} {
+			var isVisible bool
+			v.Read(`((e, { x, top, bottom } = e.getBoundingClientRect()) =>
+				[top + 2, bottom - 2].every((y) => e.contains(document.elementFromPoint(x + 20, y))))(document.querySelector('`+selector+`'))`, &isVisible)
+			assert.True(t, isVisible, "%s of event %d is cut off", selector, k)
+		}
 	}
 }

@@ -1,5 +1,5 @@
 // The events of a step, and the code that followed the rule of one of them.
-import { el, fill } from './dom.js'
+import { $, el, fill } from './dom.js'
 import { play, told } from './play.js'
 import { happened, rich, weight } from './words.js'
 
@@ -7,6 +7,15 @@ const files = new Map()
 function load(path, read) {
   if (!files.has(path)) files.set(path, fetch(path).then((r) => (r.ok ? read(r) : null)))
   return files.get(path)
+}
+
+// reveal scrolls a box so that its child is in the middle. scrollIntoView would scroll a phone's whole page too.
+function reveal(box, child) {
+  if (!child) return
+  const outer = box.getBoundingClientRect()
+  const inner = child.getBoundingClientRect()
+  if (inner.top >= outer.top && inner.bottom <= outer.bottom) return
+  box.scrollTop += inner.top - outer.top - (outer.height - inner.height) / 2
 }
 
 // drawEvents lists what happened in a step, and returns the event whose rule is shown: the chosen one, the
@@ -21,6 +30,7 @@ export function drawEvents(chosen) {
   fill('events', events.map((e, k) => el('li', {},
     el('button', { 'data-event': k, 'aria-current': e === event && 'true', disabled: !e.src },
       el('b', {}, e.who), el('span', {}, rich(e.text))))))
+  reveal($('events'), $('events').querySelector('[aria-current]'))
   return event?.src ? event : best
 }
 
@@ -76,12 +86,14 @@ export async function drawCode(event) {
   const cause = lines.findLastIndex((line, k) => k < hit && line && depth(line) < depth(lines[hit]))
   const end = lines.findIndex((line, k) => k >= hit && line === '}')
   const until = asked ? end : Math.min(end, hit + 1)
-  const shown = [...lines.keys()].filter((k) => k >= start && k <= until && !/^\s*\/\//.test(lines[k])).slice(-8)
+  const code = [...lines.keys()].filter((k) => k >= start && k <= until && !/^\s*\/\//.test(lines[k]))
+  const shown = code.filter((k, place) => k >= hit || place >= code.length - 8) // a student's function may be long
   const looks = (k) => (k === hit && 'hit') || (k === cause && k > start && 'cause')
   const rule = rules?.[name]
   fill('code',
     el('p', {}, el('b', {}, asked && 'commits only if ', rule?.text), el('small', {}, `${name}, ${rule?.paper} · raft/${file}:${hit + 1}`)),
     el('pre', {}, shown.map((k) => codeLine(lines[k], k, looks(k)))))
+  reveal($('code').querySelector('pre'), $('code').querySelector('.hit'))
 }
 
 function codeLine(line, k, looks) {
