@@ -58,6 +58,7 @@ const (
 
 	// Properties of membership changes, and of the connections between servers.
 	configurationRules     check = "Configurations differ by one server"
+	latestConfiguration    check = "A server uses the latest configuration in its log"
 	oneChange              check = "One change at a time"
 	changeAfterOwnEntry    check = "A change waits for an entry of the leader's term"
 	learnerCatchesUp       check = "A learner catches up before it votes"

@@ -32,14 +32,14 @@ type diskModel struct {
 func (c *checker) checkSubmittedSave(n *node, s raft.Save) {
 	model := &n.model
 	if s.Seq != model.seq+1 {
-		fail(savesNumbered, "%v hands out Save %d after %d", n, s.Seq, model.seq)
+		fail(savesNumbered, "%v submits Save %d after %d", n, s.Seq, model.seq)
 	}
 	model.seq = s.Seq
 	if s.Snapshot.Index > 0 {
 		c.checkSnapshot(n, s.Snapshot)
 		validKeepFrom := s.KeepFrom > 0 && s.KeepFrom <= s.Snapshot.Index+1
 		if s.Snapshot.Index <= model.submitted.snapshot || !validKeepFrom {
-			fail(snapshotNewer, "%v hands out one through %d, to keep from %d, after one through %d", n, s.Snapshot.Index, s.KeepFrom, model.submitted.snapshot)
+			fail(snapshotNewer, "%v submits a snapshot through %d, to keep from %d, after a snapshot through %d", n, s.Snapshot.Index, s.KeepFrom, model.submitted.snapshot)
 		}
 	}
 	if err := model.submitted.apply(s, c.committed); err != nil {
@@ -55,7 +55,7 @@ func (c *checker) checkFlush(n *node) {
 	sameVote := submitted.term == v.Term && submitted.votedFor == v.VotedFor
 	sameLastEntry := submitted.last() == v.LastIndex && submitted.at(v.LastIndex) == v.log.at(v.LastIndex)
 	if !sameVote || !sameLastEntry || submitted.snapshot != v.SnapshotIndex {
-		fail(allStateSaved, "%v is in term %d, vote %q, log to %d@%d; it handed out %v", n,
+		fail(allStateSaved, "%v is in term %d, vote %q, log to %d@%d; its Saves hold only %v", n,
 			v.Term, v.VotedFor, v.LastIndex, v.log.at(v.LastIndex).term, submitted)
 	}
 	if n.failed == nil {

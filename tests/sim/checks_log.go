@@ -140,10 +140,10 @@ func (c *checker) trackConfiguration(n *node, e raft.Entry) {
 	v := &n.view
 	conf, err := raft.DecodeConfiguration(e.Data)
 	if err != nil {
-		fail(configurationRules, "%v has an unreadable one at %v: %v", n, e, err)
+		fail(configurationRules, "%v has an unreadable configuration at %v: %v", n, e, err)
 	}
 	if k := len(v.configurations); k > 0 && changedServers(v.configurations[k-1].Configuration, conf) > 1 {
-		fail(configurationRules, "%v's at %v changes more than one server", n, e)
+		fail(configurationRules, "%v's configuration at %v changes more than one server", n, e)
 	}
 	c.checkChangeAllowed(n, e, conf)
 	v.configurations = append(v.configurations, configurationAt{e.Index, conf})
@@ -173,11 +173,11 @@ func (c *checker) checkConfigurationInUse(n *node, st *raft.Status) {
 		latest = n.view.configurations[k-1]
 	}
 	if st.ConfigurationIndex != latest.index {
-		fail(configurationRules, "%v uses the one at %d, the last in its log is at %d", n, st.ConfigurationIndex, latest.index)
+		fail(latestConfiguration, "%v uses the configuration at %d, but the last one in its log is at %d", n, st.ConfigurationIndex, latest.index)
 	}
 	changed := st.ConfigurationIndex != n.view.ConfigurationIndex
 	if changed && !slices.Equal(st.Configuration.Members, latest.Members) {
-		fail(configurationRules, "%v uses %v, its log says %v", n, st.Configuration, latest.Configuration)
+		fail(latestConfiguration, "%v uses %v, its log says %v", n, st.Configuration, latest.Configuration)
 	}
 }
 

@@ -37,13 +37,13 @@ func (c *checker) isMember(id raft.NodeID) bool {
 func (c *checker) trackCommittedConfiguration(n *node, i raft.Index) {
 	k := slices.IndexFunc(n.view.configurations, func(conf configurationAt) bool { return conf.index == i })
 	if k < 0 {
-		fail(configurationRules, "%v commits one at %d that the checker does not know", n, i)
+		fail(configurationRules, "%v commits a configuration at %d that the checker does not know", n, i)
 	}
 	conf := n.view.configurations[k]
 	if len(c.configurations) > 0 {
 		previous := c.configurations[len(c.configurations)-1]
 		if changedServers(previous.Configuration, conf.Configuration) > 1 {
-			fail(configurationRules, "the one at %d changes more than one server of the one at %d", i, previous.index)
+			fail(configurationRules, "the configuration at %d differs by more than one server from the one at %d", i, previous.index)
 		}
 		for _, m := range conf.Members {
 			wasEverMember := slices.ContainsFunc(c.configurations, func(old configurationAt) bool { return old.has(m.ID) })

@@ -65,15 +65,15 @@ func (c *checker) checkState(n *node, i raft.Index) {
 // Figure 5.3).
 func (c *checker) checkSnapshot(n *node, snap raft.Snapshot) {
 	if snap.Index == 0 || snap.Index > raft.Index(len(c.committed)) {
-		fail(snapshotCommitted, "%v has one through %d; %d entries are committed", n, snap.Index, len(c.committed))
+		fail(snapshotCommitted, "%v has a snapshot through %d; %d entries are committed", n, snap.Index, len(c.committed))
 	}
 	if committed := c.committed[snap.Index-1]; committed.term != snap.Term {
-		fail(snapshotCommitted, "%v has one through %d@%d; %d@%d was committed", n, snap.Index, snap.Term, snap.Index, committed.term)
+		fail(snapshotCommitted, "%v has a snapshot through %d@%d; %d@%d was committed", n, snap.Index, snap.Term, snap.Index, committed.term)
 	}
 	confs := c.configurationsUpTo(snap.Index)
 	latest := confs[len(confs)-1]
 	if latest.index != snap.ConfigurationIndex || !slices.Equal(latest.Members, snap.Configuration.Members) {
-		fail(snapshotConfiguration, "%v has one through %d with %v of %d; the latest is %v of %d",
+		fail(snapshotConfiguration, "%v has a snapshot through %d with %v of %d; the latest is %v of %d",
 			n, snap.Index, snap.Configuration, snap.ConfigurationIndex, latest.Configuration, latest.index)
 	}
 }
@@ -89,7 +89,7 @@ func (c *checker) checkInstalledSnapshot(n *node) {
 	c.checkSnapshot(n, snap)
 	c.checkState(n, snap.Index)
 	if snap.Index <= v.CommitIndex {
-		fail(snapshotNewer, "%v, which has committed %d, installs one through %d", n, v.CommitIndex, snap.Index)
+		fail(snapshotNewer, "%v, which has committed %d, installs a snapshot through %d", n, v.CommitIndex, snap.Index)
 	}
 	confs := c.configurationsUpTo(snap.Index)
 	if v.log.at(snap.Index).term == snap.Term {

@@ -125,5 +125,9 @@ func (m *diskState) apply(s raft.Save, committed []commitment) error {
 }
 
 func (m *diskState) String() string {
-	return fmt.Sprintf("term %d, vote %q, snapshot to %d, log to %d@%d", m.term, m.votedFor, m.snapshot, m.last(), m.at(m.last()).term)
+	text := fmt.Sprintf("term %d, vote %q, log to %d@%d", m.term, m.votedFor, m.last(), m.at(m.last()).term)
+	if m.snapshot > 0 {
+		text += fmt.Sprintf(", snapshot to %d", m.snapshot)
+	}
+	return text
 }
