@@ -14,7 +14,10 @@ import (
 
 // describe writes a finding for a student who has reached a chapter.
 func describe(f *lab.Finding, reached int) string {
-	text := ""
+	text, first := "", 1
+	if len(f.Steps) > 0 && strings.HasPrefix(f.Steps[0].Text, "cluster ") {
+		first = 0 // as in the playground, creating the cluster is no step
+	}
 	for k, step := range f.Steps {
 		if hidden := len(f.Steps) - maxSteps; k > 0 && k <= hidden {
 			if k == 1 {
@@ -22,24 +25,52 @@ func describe(f *lab.Finding, reached int) string {
 			}
 			continue
 		}
-		text += indent(fmt.Sprintf("  %2d. ", k+1), step.Text) + printed(step.Printed)
+		text += indent(fmt.Sprintf("  %2d. ", first+k), step.Text) + printed(step.Printed)
 	}
 	text += labelled("yours", f.Yours) + labelled("Raft's", f.Rafts) + labelled("because", []string{f.Because})
-	var cluster string // counts steps as the playground does: the first line of a script creates the cluster
 	switch {
-	case f.Script == nil:
-		return text
-	case f.Property == "":
-		cluster = fmt.Sprintf("your server first departs from Raft in step %d of a scenario.", max(f.At, 1))
-	case f.Property == "panic":
-		cluster = fmt.Sprintf("a %d-step scenario makes a server panic: %s.", max(len(f.Script)-1, 1), f.Detail)
-	default:
-		cluster = fmt.Sprintf("a %d-step scenario violates %q: %s.", max(len(f.Script)-1, 1), f.Property, f.Detail)
+	case f.Seed != 0:
+		run := fmt.Sprintf("seed %d of the simulator", f.Seed)
+		return labelled("cluster", []string{violation(f, run)}) + text + labelled("replay", []string{lab.ReplayCommand(f.Seed)})
+	case f.Script != nil:
+		return text + labelled("cluster", scenario(f, reached)) + labelled("events", f.Events)
+	}
+	return text
+}
+
+// scenario describes the script of a finding.
+func scenario(f *lab.Finding, reached int) (lines []string) {
+	switch {
+	case !f.Departs:
+		lines = append(lines, violation(f, fmt.Sprintf("a scenario of %s", countSteps(len(f.Script)-1))))
+	case f.Property != "":
+		lines = append(lines, violation(f, "a longer scenario"))
+	}
+	if f.Departs {
+		lines = append(lines, fmt.Sprintf("Your server first departs from Raft in step %d of the playground's scenario.", f.At))
 	}
 	if f.Chapter > reached {
-		cluster += fmt.Sprintf(" It looks ahead to chapter %d, %s.", f.Chapter, chapters[f.Chapter-1].title)
+		lines = append(lines, fmt.Sprintf("This looks ahead to chapter %d, %s.", f.Chapter, chapters[f.Chapter-1].title))
 	}
-	return text + labelled("cluster", []string{cluster})
+	return lines
+}
+
+func countSteps(n int) string {
+	if n <= 1 {
+		return "one step"
+	}
+	return fmt.Sprintf("%d steps", n)
+}
+
+// violation says what goes wrong in a run.
+func violation(f *lab.Finding, run string) string {
+	switch {
+	case f.Property == "panic":
+		return fmt.Sprintf("In %s, a server panics: %s.", run, f.Detail)
+	case f.Harm == "":
+		return fmt.Sprintf("In %s, your code violates %q: %s.", run, f.Property, f.Detail)
+	}
+	return fmt.Sprintf("In %s, %s. That violates %q: %s.", run, f.Harm, f.Property, f.Detail)
 }
 
 const (

@@ -86,6 +86,9 @@ const maxRun = 5 * time.Minute
 
 var crash = regexp.MustCompile(`(?m)^(?:panic|fatal error): .*`)
 
+// replayLine matches the lab.ReplayCommand that the runner prints before each seed.
+var replayLine = regexp.MustCompile(`^go test .*`)
+
 // run starts the runner for a job. It returns nil if the solutions pass.
 func (j *judge) run(job lab.Job) (found *lab.Finding, err error) {
 	output, err := os.CreateTemp(j.dir, "output")
@@ -125,6 +128,9 @@ func crashed(output string, ended error) error {
 	why := cmp.Or(crash.FindString(string(text)), ended.Error())
 	if strings.Contains(why, "stack overflow") {
 		why += ". Does a function call itself without end?"
+	}
+	if command := replayLine.Find(text); command != nil {
+		why += fmt.Sprintf(" (in the simulator: %s)", command)
 	}
 	return fmt.Errorf("your code ended the process%s: %s", lab.Where(string(text)), why)
 }

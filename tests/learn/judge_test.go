@@ -104,6 +104,7 @@ func TestJudge(t *testing.T) {
 	t.Run("accidents", func(t *testing.T) { testAccidents(t, j) })
 	assert.Equal(t, base, j.archives[runnerPackage], "nor do helper functions and common imports")
 	t.Run("grades", func(t *testing.T) { testGrades(t, j) })
+	t.Run("together", func(t *testing.T) { testTogether(t, j) })
 }
 
 func testVariants(t *testing.T, j *judge, variants []variant) {
@@ -140,7 +141,6 @@ func testClusters(t *testing.T, j *judge, find func(title string) variant) {
 		require.NoError(t, err)
 		require.NotNil(t, found)
 		t.Log("\n" + describe(found, 1))
-		assert.Equal(t, "isUpToDate", found.Exercise)
 		assert.Equal(t, "Leader Completeness", found.Property)
 		assert.Equal(t, 1, found.Chapter)
 		assert.LessOrEqual(t, len(found.Script), 15)
@@ -153,6 +153,22 @@ func testClusters(t *testing.T, j *judge, find func(title string) variant) {
 		require.NotNil(t, found)
 		assert.Empty(t, found.Property)
 		assert.NotEmpty(t, found.Script)
+	})
+	t.Run("the mistake of Figure 8 loses a committed entry, with the concepts of its own chapter", func(t *testing.T) {
+		v := find("advanceCommitIndex wrong old-entries-are-committed-by-counting")
+		found, err := j.run(v.job(2))
+		require.NoError(t, err)
+		require.NotNil(t, found)
+		verdict := describe(found, v.chapter.number)
+		t.Log("\n" + verdict)
+		assert.Regexp(t, `a committed entry is lost.*n3 leads term \d without entry 2@2.*n1 COMMITS up to 2@2 n3 WINS`, oneLine(verdict))
+		assert.NotContains(t, verdict, "looks ahead")
+	})
+	t.Run("a cluster that is stuck names its problem", func(t *testing.T) {
+		found, err := j.run(find("countVote wrong empty").job(2))
+		require.NoError(t, err)
+		require.NotNil(t, found)
+		assert.Regexp(t, `gets stuck.*no leader is elected.*first departs from Raft`, oneLine(describe(found, 1)))
 	})
 	t.Run("the paper's own backtracking passes", func(t *testing.T) {
 		found, err := j.run(find("backtrack right decrement").job(20))

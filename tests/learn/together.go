@@ -1,20 +1,168 @@
 package main
 
-import "dbdb/tests/learn/lab"
+import (
+	"fmt"
+	"slices"
+	"strings"
 
-// gradeTogether fails the solution that breaks a cluster, and repeats without it. If none does so alone, all fail.
+	"dbdb/tests/learn/lab"
+)
+
+// How many seeds of the simulator judge all solutions together. The thorough ones are those of
+// make sim SEEDS=200, so that a grade never accepts what that command rejects.
+const (
+	quickSeeds    = 30
+	thoroughSeeds = 200
+)
+
+// gradeTogether runs the passing solutions together, in scripted clusters and in the simulator. If they
+// fail, it fails the fewest solutions that are to blame, removes them from passing, and goes on with the rest.
 func gradeTogether(j *judge, w *workbook, grades []*grade, passing lab.Solutions) {
-	for len(passing) > 0 {
+	t := together{j, w, grades, passing}
+	t.grade(lab.Job{Schedules: thoroughSchedules})
+	t.grade(lab.Job{FirstSeed: 1, Seeds: thoroughSeeds})
+}
+
+// gradeTogetherQuickly is gradeTogether for a student who waits. It runs fewer clusters.
+func gradeTogetherQuickly(j *judge, w *workbook, grades []*grade, passing lab.Solutions) {
+	t := together{j, w, grades, passing}
+	t.grade(lab.Job{Schedules: quickSchedules})
+	t.grade(lab.Job{FirstSeed: 1, Seeds: quickSeeds})
+}
+
+// together judges sets of solutions. All functions outside a set are the reference.
+type together struct {
+	judge   *judge
+	book    *workbook
+	grades  []*grade
+	passing lab.Solutions
+}
+
+// breakdown is a set of solutions that fails a job, with a finding or with a crash of the runner.
+type breakdown struct {
+	names []string // of the exercises, in the order of the course
+	found *lab.Finding
+	err   error
+}
+
+// grade repeats a job until the solutions that are left pass it.
+func (t together) grade(job lab.Job) {
+	for len(t.passing) > 0 {
 		progress("Running your solutions together, under faults …")
-		found, err := j.run(lab.Job{Solutions: passing, Schedules: thoroughSchedules, Chapter: w.reached()})
-		if found == nil && err == nil {
+		all := t.run(job, namesOf(func(e *exercise) bool { return t.passing[e.name] != lab.Reference }))
+		if all == nil {
 			return
 		}
-		for _, g := range grades {
-			if g.Status == passed && (err != nil || found.Exercise == "" || found.Exercise == g.Exercise) {
-				g.fail(found, err, w.reached())
-				delete(passing, g.Exercise)
+		progress("They fail. Looking for the functions that are to blame …")
+		t.fail(all, t.blame(job, all))
+	}
+}
+
+func namesOf(chosen func(*exercise) bool) (names []string) {
+	for _, e := range exercises {
+		if chosen(e) {
+			names = append(names, e.name)
+		}
+	}
+	return names
+}
+
+// run returns nil if the solutions of these exercises pass a job.
+func (t together) run(job lab.Job, names []string) *breakdown {
+	job.Solutions, job.Chapter = lab.Solutions{}, t.book.reached()
+	for _, name := range names {
+		job.Solutions[name] = t.passing[name]
+	}
+	found, err := t.judge.run(job)
+	if found == nil && err == nil {
+		return nil
+	}
+	return &breakdown{names, found, err}
+}
+
+// blame returns a minimal part of the solutions that fails too. If it has several, each passes alone.
+func (t together) blame(job lab.Job, b *breakdown) *breakdown {
+	replay, ok := b.replay()
+	if ok && t.run(replay, b.names) != nil && t.run(replay, nil) == nil {
+		b = t.minimize(replay, b) // which is much quicker than with the whole job
+		if len(b.names) > 2 {
+			b = t.minimize(job, b)
+		}
+	} else {
+		b = t.minimize(job, b)
+	}
+	if len(b.names) < 2 {
+		return b
+	}
+	// A correct function can change the course of a seed, and so expose the rare mistake of another
+	// function. With more seeds, that mistake shows without the correct function.
+	job.Seeds *= 3
+	for _, name := range b.names {
+		if alone := t.run(job, []string{name}); alone != nil {
+			return alone
+		}
+	}
+	return b
+}
+
+// replay returns a job with only the run that has failed. A crash or a hang leaves no such run.
+func (b *breakdown) replay() (job lab.Job, ok bool) {
+	switch {
+	case b.found == nil || b.found.Hangs:
+		return job, false
+	case b.found.Seed != 0:
+		return lab.Job{FirstSeed: b.found.Seed, Seeds: 1}, true
+	}
+	return lab.Job{Script: b.found.Script}, true
+}
+
+// minimize leaves out solutions as long as the job still fails: first all of them, then each half, each
+// quarter, and at last single ones.
+func (t together) minimize(job lab.Job, b *breakdown) *breakdown {
+	for size := len(b.names); size > 0; size /= 2 {
+		for from := 0; from < len(b.names); {
+			to := min(from+size, len(b.names))
+			if fewer := t.run(job, slices.Concat(b.names[:from], b.names[to:])); fewer != nil {
+				b = fewer
+			} else {
+				from = to
 			}
 		}
 	}
+	return b
+}
+
+// fail fails the blamed solutions. If none is blamed, the mistake is elsewhere, and no solution can be judged.
+func (t together) fail(all, blamed *breakdown) {
+	names, note := blamed.names, ""
+	switch last := len(names) - 1; {
+	case len(names) == 0:
+		names = all.names
+		note = labelled("note", []string{"This fails with the reference for every exercise too. Did you change other code?"})
+	case len(names) > 1:
+		note = labelled("clash", []string{fmt.Sprintf("%s and %s each pass alone, but fail together. Does one rely on something that the specification of another does not promise?",
+			strings.Join(names[:last], ", "), names[last])})
+	}
+	// The command that replays a seed runs all of the student's functions, so prefer the seed that failed with them.
+	shown := blamed
+	if all.found != nil && blamed.found != nil && all.found.Seed != 0 && all.found.Property == blamed.found.Property {
+		shown = all
+	}
+	for _, g := range t.grades {
+		if slices.Contains(names, g.Exercise) {
+			g.fail(shown.found, shown.err, t.book.reached())
+			g.Message = note + g.Message + t.replayCaveat(shown)
+		}
+	}
+	for _, name := range names {
+		delete(t.passing, name)
+	}
+}
+
+// replayCaveat warns if the command that replays a seed would run more solutions than the judge did.
+func (t together) replayCaveat(b *breakdown) string {
+	if b.found == nil || b.found.Seed == 0 || slices.Equal(b.names, namesOf(t.book.isWritten)) {
+		return ""
+	}
+	return labelled("note", []string{"This run used the reference for some functions that you wrote. The command uses all of yours, so its run may differ. make sim SEEDS=200 tries other seeds."})
 }

@@ -164,7 +164,7 @@ var mayImport = map[string][]string{
 	"tests/mutants/mutant":    {},
 	"tests/learn":             {"tests/learn/lab", "tests/mutants/mutant"},
 	"tests/learn/lab":         {}, // the judge compiles it into the core
-	"tests/learn/runner":      {"tests/learn/lab", "tests/play", "tests/sim"},
+	"tests/learn/runner":      {"raft", "tests/learn/lab", "tests/play", "tests/sim"},
 	"tests/cluster":           {"httpapi/client", "tests/browser", "tests/ports", "tests/replay", "tests/testkit"}, // and it knows the binary
 	"tests/partition":         {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/dbdbtest", "httpapi/client", "kvstore", "kvstore/api", "raft", "rpc", "tests/simdisk", "tests/simnet", "tests/testkit"},
 	"tests/simruntime":        {},

@@ -24,9 +24,6 @@ func Check(exercise string, solution int) *Finding {
 	Use(nil)
 	c := &Cases{slot: slots[exercise], solution: solution}
 	registered[exercise](c)
-	if c.found != nil {
-		c.found.Exercise = exercise
-	}
 	return c.found
 }
 

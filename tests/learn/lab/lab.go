@@ -3,7 +3,10 @@
 // raft imports lab in that build, so lab imports nothing of this module.
 package lab
 
-import "sync"
+import (
+	"fmt"
+	"sync"
+)
 
 // Reference is the number of the shipped solution of each exercise.
 const Reference = 0
@@ -30,26 +33,43 @@ func Use(s Solutions) {
 type Job struct {
 	Solutions Solutions
 	Cases     bool // run their direct cases
-	Schedules int  // random ones, after the transcripts; 0 runs no cluster
+	Schedules int  // random ones, after the transcripts; 0 runs neither
 	Chapter   int  // the last one that the student has reached
+
+	Script []string // if set, play only this script
+
+	// Seeds is the number of seeds of the simulator to run, from FirstSeed on. Seeds begin at 1.
+	Seeds     int
+	FirstSeed uint64
 }
 
 // Finding is a counterexample: a direct case, a run of a cluster, or both.
 type Finding struct {
-	Exercise string // "" if only several solutions together fail
-	Steps    []Step
-	Yours    []string
-	Rafts    []string
-	Because  string
-	Hangs    bool
+	Steps   []Step
+	Yours   []string
+	Rafts   []string
+	Because string
+	Hangs   bool
 
-	// Script shows the mistake in a cluster. It violates Property, or else it is the transcript
-	// whose step At is the first that differs from the reference.
-	Script   []string
-	At       int
+	// Property is what a cluster violates, if anything: in Script, in the simulator's run of Seed, or,
+	// if Departs is set, in a run that the playground cannot show well.
 	Property string
-	Detail   string
-	Chapter  int // the last one whose concepts Script uses
+	Harm     string   // what the violation means, in plain words; may be empty
+	Detail   string   // what the check saw
+	Events   []string // the last elections, commits and crashes before the violation
+	Seed     uint64
+
+	// Script shows the mistake in its step At. If Departs is set, that step violates nothing, but is the
+	// first that differs from the reference.
+	Script  []string
+	At      int
+	Departs bool
+	Chapter int // the last one whose concepts the runs use
+}
+
+// ReplayCommand returns the command that repeats a seed of the simulator with the student's code.
+func ReplayCommand(seed uint64) string {
+	return fmt.Sprintf("go test ./tests/sim -run TestSim -seed=%d -v", seed)
 }
 
 // Step is a line of a counterexample, with what the student's code printed during it.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"dbdb/raft"
 	"dbdb/tests/learn/lab"
 	"dbdb/tests/play"
 	"dbdb/tests/sim"
@@ -13,8 +14,9 @@ import (
 
 // step is what happened during a command of a script.
 type step struct {
-	events  []string
-	printed string
+	events     []string
+	milestones []string // the few events that tell the story of a violation
+	printed    string
 }
 
 // record plays a script until its end, or until a check fails.
@@ -22,21 +24,40 @@ func record(script play.Script, solutions lab.Solutions) (steps []step) {
 	lab.Use(solutions)
 	lab.Begin()
 	lab.Printed()
-	var events []string
+	var current step
 	p := &play.Player{Step: lab.Note, Watch: func(e sim.StageEvent) {
 		if e.Kind != sim.Broken {
-			events = append(events, strings.Join(strings.Fields(e.String()), " "))
+			current.events = append(current.events, strings.Join(strings.Fields(e.String()), " "))
+		}
+		switch {
+		case e.Kind == sim.Told:
+			current.milestones = append(current.milestones, e.Text)
+		case e.Kind == sim.Crashed, slices.Contains(milestoneRules, e.Event.Rule):
+			current.milestones = append(current.milestones, e.At.Name+" "+e.Text)
 		}
 	}}
 	for _, line := range script {
 		p.Do(line)
-		steps, events = append(steps, step{events, lab.Printed()}), nil
+		current.printed = lab.Printed()
+		steps = append(steps, current)
+		current = step{}
 		if p.Stage.Failure() != nil {
 			break
 		}
 	}
 	p.Stage.Abandon()
 	return steps
+}
+
+var milestoneRules = []raft.Rule{raft.RuleWonElection, raft.RuleCommit, raft.RuleTruncate}
+
+// milestones returns the last elections, commits, truncations, crashes and answers to clients.
+func milestones(steps []step) (all []string) {
+	const most = 5
+	for _, s := range steps {
+		all = append(all, s.milestones...)
+	}
+	return all[max(0, len(all)-most):]
 }
 
 // firstDifference returns the first step with other events, and those events; -1 if there is none.
@@ -54,16 +75,44 @@ func firstDifference(yours, rafts []step) (at int, extra, missing []string) {
 	return -1, nil, nil
 }
 
-// properties says what the main checks of package sim protect.
-var properties = map[string]string{
-	"Election Safety":      "At most one leader can be elected in a given term (Figure 3).",
-	"Leader Append-Only":   "A leader never overwrites or deletes entries in its log (Figure 3).",
-	"Log Matching":         "If two logs contain an entry with the same index and term, they are identical up to it (Figure 3).",
-	"Leader Completeness":  "A committed entry is in the logs of the leaders of all later terms (Figure 3).",
-	"State Machine Safety": "No two servers apply different entries at the same index (Figure 3).",
-	"Linearizability":      "Each operation must appear to take effect once, between its request and its response (§8).",
-	"No stale read":        "A read must see every write that was acknowledged before it began (§8).",
-	"Recovery in time":     "Once all faults end, the cluster must elect a leader, commit, and bring every server up to date.",
+// properties explains the main checks of package sim: the harm of a violation, and the rule.
+var properties = map[string]struct{ harm, rule string }{
+	"Election Safety":      {"a server becomes the leader without the right to", "At most one leader can be elected in a given term (Figure 3)."},
+	"Leader Append-Only":   {"a leader deletes its own entries", "A leader never overwrites or deletes entries in its log (Figure 3)."},
+	"Log Matching":         {"the logs diverge", "If two logs contain an entry with the same index and term, they are identical up to it (Figure 3)."},
+	"Leader Completeness":  {"a committed entry is lost", "A committed entry is in the logs of the leaders of all later terms (Figure 3)."},
+	"State Machine Safety": {"the state machines can diverge", "All servers apply the same committed entries, in the same order (Figure 3)."},
+	"Linearizability":      {"clients get results that contradict each other", "Each operation must appear to take effect once, between its request and its response (§8)."},
+	"No stale read":        {"a client reads an outdated value", "A read must see every write that was acknowledged before it began (§8)."},
+	"Answers are true":     {"a client gets a wrong answer", "A client gets the result of its own command, and only once that command is committed and applied (Figure 2)."},
+	liveness:               {"the cluster gets stuck", "Once all faults end, the cluster must elect a leader, commit, answer its clients, and bring every server up to date."},
+
+	"No committed entry is truncated": {"a committed entry is deleted", "A committed entry stays in the log forever (§5.3)."},
+	"Durable before it is sent":       {"a server promises what a crash would erase", "Term, vote and log are updated on stable storage before responding to RPCs (Figure 2)."},
+}
+
+const liveness = "Recovery in time"
+
+// addViolation records in a finding which check has failed.
+func addViolation(f *lab.Finding, failure *sim.Failure) {
+	f.Property, f.Harm = failure.Check, properties[failure.Check].harm
+	f.Detail, _, _ = strings.Cut(failure.Detail, "\n")
+	if failure.Check == liveness { // the state of all servers follows, long after the last step that is shown
+		f.Detail, _, _ = strings.Cut(f.Detail, ": ")
+	}
+}
+
+// addReason says why the check that has failed matters.
+func addReason(f *lab.Finding, failure *sim.Failure) {
+	f.Because = cmp.Or(properties[failure.Check].rule, "This must hold after every step: "+failure.Check+".")
+	if failure.Check == "panic" {
+		var what string
+		what, f.Because = lab.ExplainPanic(failure.Detail)
+		f.Yours = append(f.Yours, what)
+		if strings.HasPrefix(failure.Detail, "runtime error") && lab.Where(failure.Detail) == "" {
+			f.Because = "The panic is outside your functions. An earlier call of one of them left a state that the rest of the server does not expect."
+		}
+	}
 }
 
 // explain describes a failure that no direct case has shown. The reference serves only as the explanation.
@@ -72,20 +121,26 @@ func explain(script play.Script, failure *sim.Failure, solutions lab.Solutions) 
 	for k, s := range yours {
 		f.Steps = append(f.Steps, lab.Step{Text: script[k], Printed: s.printed})
 	}
-	if script.Play(false) == nil {
+	if replay(script, false) == nil {
 		f.Steps = append(f.Steps, lab.Step{Text: faultsEnd})
 	}
 	if at, extra, missing := firstDifference(yours, rafts); at >= 0 {
-		list := func(events []string) []string {
-			return []string{fmt.Sprintf("in step %d: %s", at+1, cmp.Or(strings.Join(events, "; "), "nothing of the kind"))}
-		}
-		f.Yours, f.Rafts = list(extra), list(missing)
+		f.Yours, f.Rafts = contrast(at, extra, missing)
 	}
-	f.Because = cmp.Or(properties[failure.Check], "This must hold after every step: "+failure.Check+".")
-	if failure.Check == "panic" {
-		var what string
-		what, f.Because = lab.ExplainPanic(failure.Detail)
-		f.Yours = append(f.Yours, what)
-	}
+	addReason(&f, failure)
 	return f
+}
+
+// contrast describes a step in which the solutions cause extra events, lack events of the reference, or both.
+func contrast(step int, extra, missing []string) (yours, rafts []string) {
+	line := func(verb string, events []string) []string {
+		return []string{fmt.Sprintf("step %d %s: %s", step, verb, strings.Join(events, "; "))}
+	}
+	switch {
+	case len(extra) == 0:
+		return line("lacks", missing), []string{fmt.Sprintf("step %d has that", step)}
+	case len(missing) == 0:
+		return line("has", extra), []string{fmt.Sprintf("step %d does not have that", step)}
+	}
+	return line("has", extra), line("has", missing)
 }

@@ -23,17 +23,27 @@ func main() {
 		fmt.Fprintln(os.Stderr, "runner: make learn starts this program")
 		os.Exit(2)
 	}
-	debug.SetGCPercent(1600) // the heap is tiny, and collecting it would take a third of the time
+	debug.SetGCPercent(1600)          // the heap is tiny, and collecting it would take a third of the time
+	debug.SetMemoryLimit(maxHeap / 2) // so that garbage alone never looks like endless allocation
 	debug.SetMaxStack(16 << 20)
 	v := &verdict{file: os.Args[2]}
-	go v.watch()
+	if job.Seeds > 0 {
+		go v.watch(maxSeed)
+	} else {
+		go v.watch(maxStep)
+	}
 	if job.Cases {
 		for exercise, solution := range job.Solutions {
 			v.report(lab.Check(exercise, solution))
 		}
 	}
-	if job.Schedules > 0 {
+	switch {
+	case job.Script != nil:
+		search{job, v}.replayScript()
+	case job.Schedules > 0:
 		search{job, v}.run()
+	case job.Seeds > 0:
+		v.report(simulate(job))
 	}
 	v.end()
 }
@@ -73,13 +83,15 @@ func (v *verdict) end() {
 
 const (
 	// maxStep is far more than a step takes. It is CPU time, so that load does not change a verdict.
-	maxStep     = 2 * time.Second
+	maxStep = 2 * time.Second
+	// maxSeed replaces maxStep in the simulator, where a whole seed counts as one step.
+	maxSeed     = 10 * time.Second
 	maxHeap     = 1 << 30
 	watchPeriod = 25 * time.Millisecond
 )
 
 // watch ends the process if a step computes, allocates or blocks without end.
-func (v *verdict) watch() {
+func (v *verdict) watch(limit time.Duration) {
 	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	var count int
 	var began, last, blocked time.Duration
@@ -92,7 +104,8 @@ func (v *verdict) watch() {
 		if last = used; now != count {
 			count, began = now, used
 		}
-		if metrics.Read(heap); used-began > maxStep || blocked > maxStep || heap[0].Value.Uint64() > maxHeap {
+		metrics.Read(heap)
+		if used-began > limit || blocked > maxStep || heap[0].Value.Uint64() > maxHeap {
 			v.mu.Lock()
 			if v.found == nil {
 				v.found = hang(steps)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -50,15 +49,17 @@ type search struct {
 }
 
 // run tries the concepts that the student has reached before the others. After a direct case has
-// failed, the search only illustrates that mistake.
+// failed, the search shows what that mistake leads to: a violation if it finds one, and otherwise the
+// first step that differs from the reference.
 func (s search) run() {
 	reached, later := s.transcripts()
 	direct := s.found
 	lab.Use(s.Solutions)
-	script, failure := s.try(reached, s.Schedules/2, 1, s.Chapter)
-	if failure == nil && direct != nil && s.illustrate(reached, *direct) {
+	if f := splitVotes(direct); f != nil {
+		s.report(f)
 		return
 	}
+	script, failure := s.try(reached, s.Schedules/2, 1, s.Chapter)
 	if failure == nil {
 		script, failure = s.try(later, s.Schedules/2, 1+s.Schedules/2, lastChapter)
 	}
@@ -70,7 +71,15 @@ func (s search) run() {
 	}
 	// The playground cannot show a failure that comes only after the script.
 	if direct != nil && (failure == nil || len(script) > maxIllustration || replay(script, false) == nil) {
-		s.illustrate(slices.Concat(reached, later), *direct)
+		s.illustrate(slices.Concat(reached, later), *s.found)
+	}
+}
+
+// replayScript plays only the script of the job.
+func (s search) replayScript() {
+	lab.Use(s.Solutions)
+	if failure := replay(s.Script, true); failure != nil {
+		s.reportFailure(s.Script, failure, nil)
 	}
 }
 
@@ -80,10 +89,22 @@ const maxIllustration = 30
 // storiesPerSchedule makes both take about as long.
 const storiesPerSchedule = 6
 
-// transcripts returns the scripts of tests/scripts, the short ones first.
+// figure8 is Figure 8 with three servers. The transcripts of that figure crash servers, which is a
+// concept of a later chapter than commitment.
+var figure8 = play.Script{
+	"cluster 3 term=3 n1=(1,2) n2=(1) n3=(1,3)",
+	// n1 wins term 4, and replicates only its old entry 2@2 to n2.
+	"timeout n1", "deliver RequestVote", "deliver RequestVoteReply",
+	"deliver AppendEntries n1->n2", "deliver AppendEntriesReply", "deliver AppendEntries n1->n2", "deliver AppendEntriesReply",
+	// n3 wins term 5 with the vote of n2, although it lacks that entry.
+	"timeout n3", "deliver RequestVote n3->n2", "deliver RequestVoteReply",
+}
+
+// transcripts returns figure8 and the scripts of tests/scripts, the short ones first. The scripts of
+// later chapters are in the order of their chapters.
 func (s search) transcripts() (reached, later []play.Script) {
 	paths, _ := filepath.Glob("tests/scripts/0*/*.txt")
-	var all []play.Script
+	all := []play.Script{figure8}
 	for _, path := range paths {
 		text, err := os.ReadFile(path)
 		if err != nil {
@@ -99,6 +120,7 @@ func (s search) transcripts() (reached, later []play.Script) {
 			later = append(later, script)
 		}
 	}
+	slices.SortStableFunc(later, func(a, b play.Script) int { return chapterOf(a) - chapterOf(b) })
 	return reached, later
 }
 
@@ -114,9 +136,6 @@ func (s search) try(scripts []play.Script, schedules, firstSeed, chapter int) (p
 		if failure := replay(script, false); failure != nil {
 			return script, failure
 		}
-	}
-	if s.found != nil { // a long schedule would illustrate nothing
-		return nil, nil
 	}
 	for seed := range schedules {
 		lab.Begin()
@@ -164,34 +183,24 @@ func (s search) reportFailure(script play.Script, failure *sim.Failure, direct *
 		f = *direct
 	} else {
 		f = explain(script, failure, s.Solutions)
-		f.Exercise = s.blame(script)
 	}
 	f.Script, f.At, f.Chapter = script, len(script)-1, chapterOf(script)
-	f.Property = failure.Check
-	f.Detail, _, _ = strings.Cut(failure.Detail, "\n")
+	addViolation(&f, failure)
+	if replay(script, false) != nil {
+		f.Events = milestones(record(script, s.Solutions))
+	}
 	s.report(&f)
 }
 
-// blame returns an exercise whose solution alone fails a script, or "".
-func (s search) blame(script play.Script) string {
-	defer lab.Use(s.Solutions)
-	for _, exercise := range slices.Sorted(maps.Keys(s.Solutions)) {
-		if lab.Use(lab.Solutions{exercise: s.Solutions[exercise]}); replay(script, true) != nil {
-			return exercise
-		}
-	}
-	return ""
-}
-
-// illustrate adds the first script that runs differently from the reference to a finding.
-func (s search) illustrate(scripts []play.Script, f lab.Finding) bool {
+// illustrate gives a finding the first script that runs differently from the reference.
+func (s search) illustrate(scripts []play.Script, f lab.Finding) {
 	for _, script := range scripts {
 		if at, _, _ := firstDifference(record(script, s.Solutions), record(script, nil)); at > 0 {
-			f.Script, f.At, f.Chapter = script[:at+1], at, chapterOf(script[:at+1])
+			f.Script, f.At, f.Departs = script[:at+1], at, true
+			f.Chapter = max(f.Chapter, chapterOf(f.Script))
+			f.Events = nil // they belong to the script that this one replaces
 			s.report(&f)
-			return true
+			return
 		}
 	}
-	lab.Use(s.Solutions)
-	return false
 }

@@ -1,0 +1,28 @@
+package main
+
+import (
+	"fmt"
+
+	"dbdb/tests/learn/lab"
+	"dbdb/tests/sim"
+)
+
+// simulate runs seeds of the simulator exactly as make sim does, and returns the first failure, or nil.
+// Like make sim with a student's code, it does not require that the seeds hit all coverage marks.
+func simulate(job lab.Job) *lab.Finding {
+	lab.Use(job.Solutions)
+	for k := range job.Seeds {
+		seed := job.FirstSeed + uint64(k)
+		lab.Begin()
+		lab.Note(fmt.Sprintf("The simulator runs seed %d: %s", seed, lab.ReplayCommand(seed)))
+		lab.Printed()                        // discards what the solutions printed during the previous seed
+		fmt.Println(lab.ReplayCommand(seed)) // for the judge, in case a solution ends the process
+		if failure := sim.Run(sim.Options{Seed: seed}).Failure; failure != nil {
+			f := &lab.Finding{Seed: seed}
+			addViolation(f, failure)
+			addReason(f, failure)
+			return f
+		}
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+
+	"dbdb/raft"
+	"dbdb/tests/learn/lab"
+	"dbdb/tests/play"
+	"dbdb/tests/sim"
+)
+
+// In other runs, the servers' clocks and messages are out of step, and that alone decides an election.
+// Here three servers start together, tick together and exchange messages at once. Only their election
+// timeouts can tell them apart.
+
+const (
+	symmetricServers = 3
+
+	// maxSplitVotes is the number of split votes in a row that counts as endless. Even if a timer had
+	// only two values, three servers would draw the same one so often with a chance of 4^-20.
+	maxSplitVotes = 20
+	// shownSplitVotes is the number of split votes in the counterexample.
+	shownSplitVotes = 3
+	// maxWait is far more ticks than any election timeout.
+	maxWait = 1000
+)
+
+var symmetricCluster = fmt.Sprintf("cluster %d random-timeouts", symmetricServers)
+
+// splitVotes returns a finding if all servers become candidates in the same tick, again and again.
+// It keeps the steps and the reason of a direct case that has failed.
+func splitVotes(direct *lab.Finding) *lab.Finding {
+	waits := simultaneousTimeouts()
+	if len(waits) < maxSplitVotes {
+		return nil
+	}
+	script := play.Script{symmetricCluster}
+	for _, ticks := range waits[:shownSplitVotes] {
+		script = slices.Concat(script, tickAll(ticks), play.Script{"settle"})
+	}
+	f := lab.Finding{Because: "Election timeouts must be random, and drawn anew for each election. Then one server usually times out first, and wins before the others do (§5.2)."}
+	for _, line := range script {
+		f.Steps = append(f.Steps, lab.Step{Text: line})
+	}
+	if direct != nil {
+		f = *direct
+	}
+	f.Script, f.At, f.Chapter = script, len(script)-1, 1
+	f.Harm, f.Property = "split votes repeat without end", "A leader is elected"
+	f.Detail = fmt.Sprintf("all %d servers time out in the same tick, and each votes for itself. The scenario shows the first %d of %d such elections in a row",
+		symmetricServers, shownSplitVotes, maxSplitVotes)
+	return &f
+}
+
+// simultaneousTimeouts returns the number of ticks before each election that all servers start in the
+// same tick. It stops at the first election that only some of them start.
+func simultaneousTimeouts() (waits []int) {
+	candidates := map[string]bool{}
+	lab.Begin()
+	p := &play.Player{Step: lab.Note, Watch: func(e sim.StageEvent) {
+		if e.Event.Rule == raft.RuleCampaign {
+			candidates[e.At.Name] = true
+		}
+	}}
+	p.Do(symmetricCluster)
+	defer p.Stage.Abandon()
+	for len(waits) < maxSplitVotes {
+		clear(candidates)
+		ticks := 0
+		for ; len(candidates) == 0 && ticks < maxWait; ticks++ {
+			for _, line := range tickAll(1) {
+				p.Do(line)
+			}
+		}
+		if len(candidates) < symmetricServers {
+			break
+		}
+		p.Do("settle")
+		waits = append(waits, ticks)
+	}
+	return waits
+}
+
+func tickAll(ticks int) (script play.Script) {
+	for n := 1; n <= symmetricServers; n++ {
+		script = append(script, fmt.Sprintf("tick n%d %d", n, ticks))
+	}
+	return script
+}
