@@ -44,7 +44,7 @@ func scenario(f *lab.Finding, reached int) (lines []string) {
 	case !f.Departs:
 		lines = append(lines, violation(f, fmt.Sprintf("a scenario of %s", countSteps(len(f.Script)-1))))
 	case f.Property != "":
-		lines = append(lines, violation(f, "a longer scenario"))
+		lines = append(lines, violation(f, "a simulation"))
 	}
 	if f.Departs {
 		lines = append(lines, fmt.Sprintf("Your server first departs from Raft in step %d of the playground's scenario.", f.At))

@@ -120,7 +120,7 @@ func (c *checker) trackAppend(n *node, e raft.Entry) {
 	case k < 0:
 		c.variants[e.Index-1] = append(seen, variant)
 	case seen[k] != variant:
-		fail(logMatching, "%v's entry %v, after term %d, is another one than was seen before, after term %d", n, e, variant.prevTerm, seen[k].prevTerm)
+		fail(logMatching, "%v's entry %v follows an entry of term %d; another log had a different %[2]v, or had it after term %[4]d", n, e, variant.prevTerm, seen[k].prevTerm)
 	}
 	v.log.log = append(v.log.log, variant.entryID)
 	switch e.Kind {

@@ -73,8 +73,8 @@ func (c *checker) checkSnapshot(n *node, snap raft.Snapshot) {
 	confs := c.configurationsUpTo(snap.Index)
 	latest := confs[len(confs)-1]
 	if latest.index != snap.ConfigurationIndex || !slices.Equal(latest.Members, snap.Configuration.Members) {
-		fail(snapshotConfiguration, "%v has a snapshot through %d with %v of %d; the latest is %v of %d",
-			n, snap.Index, snap.Configuration, snap.ConfigurationIndex, latest.Configuration, latest.index)
+		fail(snapshotConfiguration, "%v has a snapshot through %d with %s, from index %d; the latest configuration has %s, from index %d",
+			n, snap.Index, membersText(snap.Configuration), snap.ConfigurationIndex, membersText(latest.Configuration), latest.index)
 	}
 }
 

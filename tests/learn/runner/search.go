@@ -89,22 +89,11 @@ const maxIllustration = 30
 // storiesPerSchedule makes both take about as long.
 const storiesPerSchedule = 6
 
-// figure8 is Figure 8 with three servers. The transcripts of that figure crash servers, which is a
-// concept of a later chapter than commitment.
-var figure8 = play.Script{
-	"cluster 3 term=3 n1=(1,2) n2=(1) n3=(1,3)",
-	// n1 wins term 4, and replicates only its old entry 2@2 to n2.
-	"timeout n1", "deliver RequestVote", "deliver RequestVoteReply",
-	"deliver AppendEntries n1->n2", "deliver AppendEntriesReply", "deliver AppendEntries n1->n2", "deliver AppendEntriesReply",
-	// n3 wins term 5 with the vote of n2, although it lacks that entry.
-	"timeout n3", "deliver RequestVote n3->n2", "deliver RequestVoteReply",
-}
-
-// transcripts returns figure8 and the scripts of tests/scripts, the short ones first. The scripts of
+// transcripts returns the scenarios and the scripts of tests/scripts, the short ones first. The scripts of
 // later chapters are in the order of their chapters.
 func (s search) transcripts() (reached, later []play.Script) {
 	paths, _ := filepath.Glob("tests/scripts/0*/*.txt")
-	all := []play.Script{figure8}
+	all := slices.Clone(scenarios)
 	for _, path := range paths {
 		text, err := os.ReadFile(path)
 		if err != nil {
