@@ -77,20 +77,22 @@ func firstDifference(yours, rafts []step) (at int, extra, missing []string) {
 
 // properties explains the main checks of package sim: the harm of a violation, and the rule.
 var properties = map[string]struct{ harm, rule string }{
-	"Election Safety":      {"a term can get two leaders", "At most one leader can be elected in a given term (Figure 3)."},
-	"Leader Append-Only":   {"a leader deletes its own entries", "A leader never overwrites or deletes entries in its log (Figure 3)."},
-	"Log Matching":         {"the logs diverge", "If two logs contain an entry with the same index and term, they are identical up to it (Figure 3)."},
-	"Leader Completeness":  {"a committed entry is lost", "A committed entry is in the logs of the leaders of all later terms (Figure 3)."},
-	"State Machine Safety": {"the state machines can diverge", "All servers apply the same committed entries, in the same order (Figure 3)."},
-	"Linearizability":      {"clients get results that contradict each other", "Each operation must appear to take effect once, between its request and its response (§8)."},
-	"No stale read":        {"a client reads an outdated value", "A read must see every write that was acknowledged before it began (§8)."},
-	"Answers are true":     {"a client gets a wrong answer", "A client gets the result of its own command, and only once that command is committed and applied (Figure 2)."},
-	liveness:               {"the cluster gets stuck", "Once all faults end, the cluster must elect a leader, commit, answer its clients, and bring every server up to date."},
+	"Election Safety":            {"a term can get two leaders", "At most one leader can be elected in a given term (Figure 3)."},
+	"Leader Append-Only":         {"a leader deletes its own entries", "A leader never overwrites or deletes entries in its log (Figure 3)."},
+	"Log Matching":               {"the logs diverge", "If two logs contain an entry with the same index and term, they are identical up to it (Figure 3)."},
+	"Leader Completeness":        {"a committed entry is lost", "A committed entry is in the logs of the leaders of all later terms (Figure 3)."},
+	"State Machine Safety":       {"the state machines can diverge", "All servers apply the same committed entries, in the same order (Figure 3)."},
+	"Linearizability":            {"clients get results that contradict each other", "Each operation must appear to take effect once, between its request and its response (§8)."},
+	"No stale read":              {"a client reads an outdated value", "A read must see every write that was acknowledged before it began (§8)."},
+	"Answers are true":           {"a client gets a wrong answer", "A client gets the result of its own command, and only once that command is committed and applied (Figure 2)."},
+	"One answer to each request": {"a client gets two answers", "Each request is answered exactly once."},
+	liveness:                     {"the cluster gets stuck", "Once all faults end, the cluster must elect a leader, commit, answer its clients, and bring every server up to date."},
 
-	"No committed entry is truncated":            {"a committed entry is deleted", "A committed entry stays in the log forever (§5.3)."},
-	"A committed entry is durable on a majority": {"an entry is committed too early, and can be lost", "An entry is committed only once a majority has stored it (§5.3)."},
-	"matchIndex is durable":                      {"the leader counts an entry that a follower lacks", "matchIndex is the highest entry known to be replicated on a server (Figure 2)."},
-	"Durable before it is sent":                  {"a server promises what a crash would erase", "Term, vote and log are updated on stable storage before responding to RPCs (Figure 2)."},
+	"A leader that steps down answers its clients": {"a client never gets an answer", "Each request is answered exactly once, even if its outcome is unknown."},
+	"No committed entry is truncated":              {"a committed entry is deleted", "A committed entry stays in the log forever (§5.3)."},
+	"A committed entry is durable on a majority":   {"an entry is committed too early, and can be lost", "An entry is committed only once a majority has stored it (§5.3)."},
+	"matchIndex is durable":                        {"the leader counts an entry that a follower lacks", "matchIndex is the highest entry known to be replicated on a server (Figure 2)."},
+	"Durable before it is sent":                    {"a server promises what a crash would erase", "Term, vote and log are updated on stable storage before responding to RPCs (Figure 2)."},
 }
 
 const liveness = "Recovery in time"

@@ -16,4 +16,10 @@ var scenarios = []play.Script{
 	},
 	// The conflicting entry of n2 has a later term than the leader's entry at that index.
 	{"cluster 3 term=4 n1=(1,2,4) n2=(1,3) n3=(1,2)", "timeout n1", "settle"},
+	// A client still waits at a deposed leader when another leader's entry is applied at its index.
+	{
+		"cluster 3", "timeout n1", "settle", "cut n1 n2 n3", "set n1 x=1", "timeout n2", "settle",
+		// The request overtakes the heartbeat, which would have made n1 step down and answer its client first.
+		"reconnect", "heartbeat n2", "deliver AppendEntries n2->n1",
+	},
 }
