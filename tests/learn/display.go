@@ -40,14 +40,14 @@ func describe(f *lab.Finding, reached int) string {
 
 // scenario describes the script of a finding.
 func scenario(f *lab.Finding, reached int) (lines []string) {
+	departure := fmt.Sprintf("Your server first departs from Raft in step %d of the playground's scenario.", f.At)
 	switch {
-	case !f.Departs:
-		lines = append(lines, violation(f, fmt.Sprintf("a scenario of %s", countSteps(len(f.Script)-1))))
-	case f.Property != "":
-		lines = append(lines, violation(f, "a simulation"))
-	}
-	if f.Departs {
-		lines = append(lines, fmt.Sprintf("Your server first departs from Raft in step %d of the playground's scenario.", f.At))
+	case f.Property == "":
+		lines = []string{departure}
+	case f.Departs:
+		lines = []string{violation(f, "a simulation"), departure}
+	default:
+		lines = []string{violation(f, scenarioOf(max(len(f.Script)-1, 1)))}
 	}
 	if f.Chapter > reached {
 		lines = append(lines, fmt.Sprintf("This looks ahead to chapter %d, %s.", f.Chapter, chapters[f.Chapter-1].title))
@@ -55,11 +55,13 @@ func scenario(f *lab.Finding, reached int) (lines []string) {
 	return lines
 }
 
-func countSteps(n int) string {
-	if n <= 1 {
-		return "one step"
+// scenarioOf names a scenario by its number of steps, with the article that fits the spoken number.
+func scenarioOf(steps int) string {
+	name := fmt.Sprintf("%d-step scenario", steps)
+	if name[0] == '8' || steps == 11 || steps == 18 {
+		return "an " + name
 	}
-	return fmt.Sprintf("%d steps", n)
+	return "a " + name
 }
 
 // violation says what goes wrong in a run.

@@ -353,8 +353,8 @@ func (c *clients) checkDone(op *operation, res replica.Result) {
 	}
 	entry := committed[res.Index-1]
 	if entry.sum != op.sum || entry.term != res.Term || entry.kind != raft.EntryCommand {
-		fail(trueResults, "%v says that a write is done at %d@%d; another entry, of term %d, was committed there",
-			op.node, res.Index, res.Term, entry.term)
+		fail(trueResults, "%v tells a client that its write is the entry %d@%d, but the committed entry %d@%d is not that client's",
+			op.node, res.Index, res.Term, res.Index, entry.term)
 	}
 	if e := c.effectAt(res.Index); e == nil || e.at < op.calledAt {
 		fail(trueResults, "%v says that a write is done at %d, which was committed before the request", op.node, res.Index)
