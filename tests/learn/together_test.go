@@ -161,13 +161,12 @@ func testTogether(t *testing.T, j *judge) {
 	for _, name := range unsafe {
 		t.Run("the simulator finds an unsafe "+name, func(t *testing.T) {
 			t.Parallel()
-			if *allFlag {
-				found, err := j.run(lab.Job{Solutions: lab.Solutions{name: variant}, Schedules: thoroughSchedules, Chapter: len(chapters)})
-				require.NoError(t, err)
-				require.Nil(t, found, "the scripted clusters miss it")
-			}
 			all, grades := passingSolutions(j, w, lab.Solutions{name: variant})
-			all.grade(lab.Job{FirstSeed: 1, Seeds: thoroughSeeds})
+			if *allFlag {
+				gradeTogether(j, w, all.grades, all.passing) // its scripted clusters come first, and miss the mistake
+			} else {
+				all.grade(lab.Job{FirstSeed: 1, Seeds: thoroughSeeds})
+			}
 			t.Log("\n" + grades[name].Message)
 			assert.Equal(t, failed, grades[name].Status)
 			assert.Regexp(t, `^cluster In seed \d+ of the simulator, .*violates ".+ replay go test ./tests/sim -run TestSim -seed=\d+ -v`, oneLine(grades[name].Message))
