@@ -170,6 +170,23 @@ func testClusters(t *testing.T, j *judge, find func(title string) variant) {
 		require.NotNil(t, found)
 		assert.Regexp(t, `gets stuck.*no leader is elected.*first departs from Raft`, oneLine(describe(found, 1)))
 	})
+	for title, harm := range map[string]string{
+		"resetElectionTimer wrong fixed":              "split votes repeat without end",
+		"applied wrong index-alone":                   "a client gets a wrong answer",
+		"applied wrong overwritten-client-is-dropped": "a client never gets an answer",
+	} {
+		t.Run("a cluster shows that "+harm, func(t *testing.T) {
+			v := find(title)
+			job := v.job(2)
+			job.Cases = false
+			found, err := j.run(job)
+			require.NoError(t, err)
+			require.NotNil(t, found)
+			verdict := describe(found, v.chapter.number)
+			t.Log("\n" + verdict)
+			assert.Contains(t, oneLine(verdict), harm)
+		})
+	}
 	t.Run("the paper's own backtracking passes", func(t *testing.T) {
 		found, err := j.run(find("backtrack right decrement").job(20))
 		require.NoError(t, err)

@@ -8,26 +8,16 @@ import (
 	"dbdb/tests/learn/lab"
 )
 
-// How many seeds of the simulator judge all solutions together. The thorough ones are those of
+// simulatorSeeds is the number of seeds that judge all solutions together. They are those of
 // make sim SEEDS=200, so that a grade never accepts what that command rejects.
-const (
-	quickSeeds    = 30
-	thoroughSeeds = 200
-)
+const simulatorSeeds = 200
 
 // gradeTogether runs the passing solutions together, in scripted clusters and in the simulator. If they
 // fail, it fails the fewest solutions that are to blame, removes them from passing, and goes on with the rest.
 func gradeTogether(j *judge, w *workbook, grades []*grade, passing lab.Solutions) {
 	t := together{j, w, grades, passing}
 	t.grade(lab.Job{Schedules: thoroughSchedules})
-	t.grade(lab.Job{FirstSeed: 1, Seeds: thoroughSeeds})
-}
-
-// gradeTogetherQuickly is gradeTogether for a student who waits. It runs fewer clusters.
-func gradeTogetherQuickly(j *judge, w *workbook, grades []*grade, passing lab.Solutions) {
-	t := together{j, w, grades, passing}
-	t.grade(lab.Job{Schedules: quickSchedules})
-	t.grade(lab.Job{FirstSeed: 1, Seeds: quickSeeds})
+	t.grade(lab.Job{FirstSeed: 1, Seeds: simulatorSeeds})
 }
 
 // together judges sets of solutions. All functions outside a set are the reference.

@@ -165,7 +165,7 @@ func testTogether(t *testing.T, j *judge) {
 			if *allFlag {
 				gradeTogether(j, w, all.grades, all.passing) // its scripted clusters come first, and miss the mistake
 			} else {
-				all.grade(lab.Job{FirstSeed: 1, Seeds: thoroughSeeds})
+				all.grade(lab.Job{FirstSeed: 1, Seeds: simulatorSeeds})
 			}
 			t.Log("\n" + grades[name].Message)
 			assert.Equal(t, failed, grades[name].Status)
