@@ -36,6 +36,7 @@ func labResetElectionTimer(c *lab.Cases) {
 	for _, ticks := range []int{20, 150, 5000} {
 		c.Try(func(t *lab.Trial) { labTrySplitVotes(t, ticks) })
 	}
+	c.Try(labTryResetOfDoubledTimeout)
 }
 
 // labSeededServer starts a server of a new cluster. Unlike other servers here, it gets random numbers.
@@ -44,9 +45,10 @@ func labSeededServer(id NodeID, seed uint64, electionTicks int) *Raft {
 	return New(cfg, Restored{Term: 1, Entries: labSetup{}.entries([]Term{1})})
 }
 
-// labTimeouts resets a server's timer many times, and returns the timeouts.
+// labTimeouts lets a server's timer expire and resets it many times, and returns the timeouts.
 func labTimeouts(r *Raft) (timeouts []int) {
 	for range labResets {
+		r.electionElapsed = r.electionTimeout
 		r.resetElectionTimer()
 		timeouts = append(timeouts, r.electionTimeout)
 	}
@@ -59,6 +61,15 @@ func labTryReset(t *lab.Trial, r *Raft) {
 	t.Call("resetElectionTimer()", r.resetElectionTimer)
 	t.See("electionElapsed", r.electionElapsed, "A reset starts the count again at 0. Otherwise the timer expires although the leader's heartbeats arrive.")
 	labSee(t, r, nil)
+}
+
+func labTryResetOfDoubledTimeout(t *lab.Trial) {
+	r := labSeededServer("n1", 1, 20)
+	r.electionElapsed, r.electionTimeout = labElapsed, 60
+	t.Given("r.cfg.ElectionTicks is 20. After a failed election, a caller has doubled n1's timeout to 60.")
+	t.Call("n1 now hears from a leader: resetElectionTimer().", r.resetElectionTimer)
+	t.Allow("timeout", r.electionTimeout, r.electionTimeout >= 20 && r.electionTimeout <= 40,
+		"After each reset, the timeout is between r.cfg.ElectionTicks and twice that, whatever it was before.")
 }
 
 func labTrySameSeed(t *lab.Trial) {
@@ -90,8 +101,10 @@ func labTrySplitVotes(t *lab.Trial, ticks int) {
 	t.Call(fmt.Sprintf("Both reset their timers for the next election. This situation occurs %d times.", labResets), func() {
 		n1, n2 := labSeededServer("n1", 1, ticks), labSeededServer("n2", 2, ticks)
 		for range labResets {
-			n1.startElection()
-			n2.startElection()
+			for _, r := range []*Raft{n1, n2} {
+				r.electionElapsed = r.electionTimeout
+				r.startElection()
+			}
 			distinct[n1.electionTimeout] = true
 			if n1.electionTimeout == n2.electionTimeout {
 				ties++
@@ -105,7 +118,7 @@ func labTrySplitVotes(t *lab.Trial, ticks int) {
 	t.Allow("the vote splits again", fmt.Sprintf("%d times of %d", ties, labResets), ties <= labMaxTies, because)
 	if ties <= labMaxTies {
 		t.Allow("n1's timeout", labIf(len(distinct) > 1, "varies", "never changes"), len(distinct) > 1,
-			"Two servers may happen to get the same timeout. If they keep it, their split votes are endless. Choose a new random timeout at each reset (§5.2).")
+			"Two servers may happen to get the same timeout. If they keep it, their split votes are endless. Choose a new random timeout for each election (§5.2).")
 	}
 }
 

@@ -2,6 +2,7 @@ package raft
 
 import (
 	"fmt"
+	"slices"
 
 	"dbdb/tests/learn/lab"
 )
@@ -157,7 +158,7 @@ func labSaved(c *lab.Cases) {
 			t.Given("All of that is on disk.")
 			var pending []Save
 			complete := func() {
-				labTrySaved(t, r, pending[0])
+				labTrySaved(t, r, pending)
 				pending = pending[1:]
 			}
 			for _, change := range changes {
@@ -195,8 +196,12 @@ func labSaved(c *lab.Cases) {
 	try(labStored.follower, []labChange{labAppendMany, labAppendLarge})
 }
 
-func labTrySaved(t *lab.Trial, r *Raft, s Save) {
-	isOutdated := s.Seq < r.disk.truncationSeq
+// labTrySaved completes the first of the pending Saves.
+func labTrySaved(t *lab.Trial, r *Raft, pending []Save) {
+	s := pending[0]
+	// A solution may have changed truncationSeq, so look at the later Saves too.
+	truncates := func(later Save) bool { return later.TruncateFrom != 0 }
+	isOutdated := s.Seq < r.disk.truncationSeq || slices.ContainsFunc(pending[1:], truncates)
 	t.Call(fmt.Sprintf("Save %d is durable: Saved(s).", s.Seq), func() { r.Saved(s) })
 	t.See("durableTerm", r.disk.durableTerm, "The disk has the term of this Save. currentTerm may be ahead of it.")
 	t.See("durableSnapshot", r.disk.durableSnapshot, "The disk has the snapshot of this Save. A Save without one leaves the earlier snapshot in place.")

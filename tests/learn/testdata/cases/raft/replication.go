@@ -235,8 +235,9 @@ func labLeaders(f func(start func(*lab.Trial) *Raft)) {
 	for _, s := range []labSetup{{log: log, base: 2}, {log: log, learners: 2}, {log: log, voters: 2, learners: 1}, {log: log, outside: true}, {log: log, voters: 2, outside: true}, {log: log, leaving: true}} {
 		each(s, 0, false)
 	}
-	each(labSetup{log: log}, 0, true)
-	each(labSetup{log: log, voters: 2}, 0, true)
+	for _, voters := range []int{3, 2, 4, 5} {
+		each(labSetup{log: log, voters: voters}, 0, true)
+	}
 	largest := labCopies{labSetup: labSetup{log: log, voters: MaxMembers}, commands: MaxMembers}
 	for k := range Index(MaxMembers - 1) {
 		largest.matches = append(largest.matches, 3+k)

@@ -218,6 +218,6 @@ func labTryApply(t *lab.Trial, r *Raft, commit Index) {
 		return
 	}
 	t.Allow("lastApplied", r.lastApplied, r.lastApplied == before+Index(len(entries)),
-		"lastApplied must advance over exactly the entries that are returned. If it stays behind, they are applied twice. If it runs ahead, entries are never applied.")
+		"You returned "+labEntries(entries)+", and lastApplied must advance over exactly those entries. If it stays behind, they are applied twice. If it runs ahead, entries are never applied.")
 	labSee(t, r, labReasons{"lastApplied": "-", "log": "Applied entries stay in the log, because followers may still need them."})
 }
