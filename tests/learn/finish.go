@@ -32,20 +32,30 @@ func (s *student) concludeChapter(grades []*grade) error {
 	failures := slices.DeleteFunc(grades, func(g *grade) bool { return g.Status == passed })
 	if len(failures) > 0 {
 		_ = printGrades(s.out, failures) // Its error only says that there are failures.
-		fmt.Fprintln(s.out, "Correct the code, save, and press Enter again. Or press s to go on regardless.")
+		fmt.Fprintf(s.out, "Correct the code, save, and press Enter again. For hints, quit and run make learn RULE=%s.\n", failures[0].Exercise)
+		if s.next() != nil {
+			fmt.Fprintln(s.out, "Or press s to go on regardless.")
+		}
 		return nil
 	}
 	fmt.Fprintln(s.out, "✓ Together, your functions keep every cluster safe and live.")
-	for _, e := range s.current.chapter.exercises {
-		if e.isOptional && s.isUnwritten(e) {
-			fmt.Fprintf(s.out, "Optional, and mostly bookkeeping: make learn RULE=%s\n", e.name)
-		}
-	}
+	s.offerOptionalExercises()
 	if s.next() == nil {
 		fmt.Fprint(s.out, farewell)
 		return nil
 	}
 	return s.moveOn('\n', false)
+}
+
+func (s *student) offerOptionalExercises() {
+	left := where(s.current.chapter.exercises, s.isUnwritten)
+	left = where(left, func(e *exercise) bool { return e.isOptional })
+	for _, e := range left {
+		fmt.Fprintf(s.out, "Optional, and mostly bookkeeping: make learn RULE=%s\n", e.name)
+	}
+	if len(left) > 0 && s.book.isFirstEdition() {
+		fmt.Fprintln(s.out, "GRADE=1 requires the optional exercises until you have written a function of chapter 3 or 5.")
+	}
 }
 
 const farewell = `

@@ -24,7 +24,7 @@ func having(t *testing.T, written []*exercise) (s *student, out *strings.Builder
 func TestAFailureAtTheEndOfAChapterKeepsTheStudentThere(t *testing.T) {
 	s, out := having(t, chapters[0].exercises)
 	require.NoError(t, s.press('\n'))
-	assert.Regexp(t, `(?s)run together.*✗ observeTerm.*press Enter again`, out.String())
+	assert.Regexp(t, `(?s)run together.*✗ observeTerm.*press Enter again.*RULE=observeTerm`, out.String())
 	assert.Equal(t, "countVote", s.current.name)
 
 	require.NoError(t, s.press('s'))

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -58,7 +59,9 @@ func gradeAll(j *judge, w *workbook, chosen []*exercise) []*grade {
 			progress("Judging " + e.name + " …")
 			found, err := j.judge(w, e, 0)
 			if found != nil && !found.Hangs {
-				found, err = j.judge(w, e, quickSchedules) // adds a scenario
+				// The second run adds a scenario. A mistake that depends on chance may not show again.
+				illustrated, _ := j.judge(w, e, quickSchedules)
+				found = cmp.Or(illustrated, found)
 			}
 			if found != nil || err != nil {
 				g.fail(found, err, w.reached())

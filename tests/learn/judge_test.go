@@ -242,6 +242,9 @@ func testGrades(t *testing.T, j *judge) {
 	assert.Regexp(t, `^raft/exercises.go:2:\d+: r.term undefined`, err)
 	err = j.compile(withSolutions(t, "func (r *Raft) startElection() bool { return true }"), nil)
 	assert.ErrorContains(t, err, "its callers need this signature: func (r *Raft) startElection()")
+	fromWindows := shippedWorkbook(t)
+	fromWindows.own[ownFile] = parse(ownFile, byteOrderMark+"package raft\r\nfunc (r *Raft) startElection() { r.currentTerm++ }\r\n")
+	assert.NoError(t, j.compile(fromWindows, nil))
 
 	w := withSolutions(t, "func (r *Raft) startElection() { r.currentTerm++ }\n"+named(t, "vote").stub)
 	grades := gradeAll(j, w, chapters[0].exercises)

@@ -86,19 +86,13 @@ func run(o options) error {
 		}
 		return learn(&student{out: os.Stdout, judge: j, book: w}, chosen)
 	}
-	return report(j, w, o)
-}
-
-// report judges the solutions, and prints the grades for CHECK=1 or GRADE=1.
-func report(j *judge, w *workbook, o options) error {
-	chosen, err := graded(w, o.rule)
-	if err != nil {
-		return err
+	if o.grade {
+		chosen = graded(w, o.rule, chosen)
 	}
 	grades := gradeAll(j, w, chosen)
 	switch {
-	case j.ctx.Err() != nil:
-		return context.Cause(j.ctx)
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
 	case o.grade:
 		return printJSON(os.Stdout, grades)
 	default:

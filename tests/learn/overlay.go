@@ -44,13 +44,16 @@ func newOverlay(w *workbook, variants map[*exercise][]string) (overlay, error) {
 	}
 	for _, s := range slices.Concat(slices.Collect(maps.Values(w.shipped)), slices.Collect(maps.Values(w.own))) {
 		// Without the slash, the name would be relative to the temporary directory, and defeat Go's cache.
-		o[s.path] = "//line /" + s.path + ":1:1\n" + instrument(w, s, generated[path.Dir(s.path)])
+		o[s.path] = "//line /" + s.path + ":1:1\n" + strings.TrimPrefix(instrument(w, s, generated[path.Dir(s.path)]), byteOrderMark)
 	}
 	for dir, d := range generated {
 		o[dir+dispatchFile] = fmt.Sprintf(dispatchHeader, path.Base(dir), importRaft(dir)) + d.methods + d.tables
 	}
 	return o, nil
 }
+
+// byteOrderMark is what some editors on Windows put at the start of a file. Go allows it only there.
+const byteOrderMark = "\ufeff"
 
 // dispatchFile comes first in its package, so that a student's imports do not change the order of all imports.
 const dispatchFile = "/0dispatch.go"

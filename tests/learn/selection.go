@@ -7,7 +7,7 @@ import (
 
 // This file decides which exercises a student is led through, and which ones a grade covers.
 
-// wholeCourse is the name for RULE= of all exercises that are not optional.
+// wholeCourse is the name for RULE= of all chapters.
 const wholeCourse = "course"
 
 // mainPath has the exercises that make learn leads a student through.
@@ -26,13 +26,10 @@ func where(all []*exercise, holds func(*exercise) bool) (found []*exercise) {
 }
 
 // choose returns the exercises that a name stands for. It is the name of an exercise, of a chapter,
-// or of the whole course. The empty name stands for every exercise.
+// or of the whole course, which is the default.
 func choose(name string) ([]*exercise, error) {
-	switch name {
-	case "":
+	if name == "" || name == wholeCourse {
 		return exercises, nil
-	case wholeCourse:
-		return mainPath, nil
 	}
 	for _, c := range chapters {
 		if c.name == name {
@@ -66,23 +63,28 @@ func contents() (list string) {
 // instead. Submissions for that edition must keep their grades.
 var addedChapters = []string{"leading", "serving"}
 
-// graded returns the exercises that the grade for a name covers. Whatever the student has begun
-// counts, and so does an exercise that is named.
-func graded(w *workbook, name string) ([]*exercise, error) {
-	chosen, err := choose(name)
-	if err != nil || len(chosen) == 1 {
-		return chosen, err
+func isAdded(e *exercise) bool { return slices.Contains(addedChapters, e.chapter.name) }
+
+// isFirstEdition reports whether the student's work may be a submission for the first edition.
+func (w *workbook) isFirstEdition() bool {
+	return !slices.ContainsFunc(where(exercises, isAdded), w.isWritten)
+}
+
+// graded returns those of the chosen exercises that the grade for a name covers. A function that
+// the student has written always counts, because the student's database runs on it.
+func graded(w *workbook, name string, chosen []*exercise) []*exercise {
+	if len(chosen) == 1 {
+		return chosen
 	}
-	isAdded := func(e *exercise) bool { return slices.Contains(addedChapters, e.chapter.name) }
-	isFirstEdition := !slices.ContainsFunc(where(exercises, isAdded), w.isBegun)
+	requiresOptional := w.isFirstEdition() && name != wholeCourse
 	return where(chosen, func(e *exercise) bool {
 		switch {
 		case e.isOptional:
-			return isFirstEdition || w.isBegun(e)
+			return requiresOptional || w.isWritten(e)
 		case isAdded(e) && name == "":
-			return slices.ContainsFunc(e.chapter.exercises, w.isBegun)
+			return slices.ContainsFunc(e.chapter.exercises, w.isWritten)
 		default:
 			return true
 		}
-	}), nil
+	})
 }

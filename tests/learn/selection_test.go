@@ -23,19 +23,28 @@ func names(all []*exercise) (list []string) {
 	return list
 }
 
-// gradedAfter returns what RULE=rule grades for a student who has begun some exercises.
-func gradedAfter(t *testing.T, rule string, begun ...string) []string {
+// workbookWith returns a workbook in which some exercises have a body.
+func workbookWith(t *testing.T, body string, exercises ...string) *workbook {
 	w, texts := shippedWorkbook(t), map[string]string{}
-	for _, name := range begun {
+	for _, name := range exercises {
 		e := named(t, name)
-		texts[e.studentFile()] += e.stub
+		texts[e.studentFile()] += strings.Replace(e.stub, "// Your code here.", body, 1)
 	}
 	for file, text := range texts {
 		w.own[file] = parse(file, fmt.Sprintf("package %s\n%s", path.Base(path.Dir(file)), text))
 	}
-	chosen, err := graded(w, rule)
+	return w
+}
+
+func gradedIn(t *testing.T, w *workbook, rule string) []string {
+	chosen, err := choose(rule)
 	require.NoError(t, err)
-	return names(chosen)
+	return names(graded(w, rule, chosen))
+}
+
+// gradedAfter returns what RULE=rule grades for a student who has written some exercises.
+func gradedAfter(t *testing.T, rule string, written ...string) []string {
+	return gradedIn(t, workbookWith(t, "mine()", written...), rule)
 }
 
 func TestASubmissionForTheFirstEditionIsGradedOnItsExercises(t *testing.T) {
@@ -44,22 +53,26 @@ func TestASubmissionForTheFirstEditionIsGradedOnItsExercises(t *testing.T) {
 	assert.Equal(t, []string{"takeSave", "Saved", "save"}, gradedAfter(t, "persistence", "save"))
 }
 
-func TestAnAddedChapterIsGradedOnceItIsNamedOrBegun(t *testing.T) {
-	assert.Contains(t, gradedAfter(t, "leading"), "startLeading")
-	begun := gradedAfter(t, "", "resetElectionTimer")
-	assert.Contains(t, begun, "startLeading")
-	assert.NotContains(t, begun, "receiveAppendEntries")
+func TestLookingAtAnAddedChapterChangesNoGrade(t *testing.T) {
+	assert.Equal(t, firstEdition, gradedIn(t, workbookWith(t, "", "resetElectionTimer"), ""))
 }
 
-func TestAnOptionalExerciseIsGradedOnceItIsNamedOrBegun(t *testing.T) {
+func TestAnAddedChapterIsGradedOnceItIsNamedOrStarted(t *testing.T) {
+	assert.Contains(t, gradedAfter(t, "leading"), "startLeading")
+	started := gradedAfter(t, "", "resetElectionTimer")
+	assert.Contains(t, started, "startLeading")
+	assert.NotContains(t, started, "receiveAppendEntries")
+}
+
+func TestAnOptionalExerciseIsGradedOnceItIsNamedOrWritten(t *testing.T) {
 	assert.Equal(t, names(mainPath), gradedAfter(t, "", names(mainPath)...))
 	assert.Equal(t, []string{"Saved", "save"}, gradedAfter(t, "persistence", "startLeading", "Saved"))
 	assert.Equal(t, []string{"Saved"}, gradedAfter(t, "Saved", "startLeading"))
 }
 
-func TestTheWholeCourseIsTheSameForEveryStudent(t *testing.T) {
+func TestTheWholeCourseIsItsMainPathAndWhateverElseIsWritten(t *testing.T) {
 	assert.Equal(t, names(mainPath), gradedAfter(t, wholeCourse))
-	assert.Equal(t, names(mainPath), gradedAfter(t, wholeCourse, firstEdition...))
+	assert.ElementsMatch(t, append(names(mainPath), "Saved"), gradedAfter(t, wholeCourse, "Saved"))
 }
 
 func TestTheMainPathPassesOverOptionalExercises(t *testing.T) {

@@ -44,7 +44,7 @@ func (t together) grade(job lab.Job) {
 			return
 		}
 		progress("They fail. Looking for the functions that are to blame …")
-		t.fail(all, t.blame(job, all))
+		t.fail(job, all, t.blame(job, all))
 	}
 }
 
@@ -123,12 +123,14 @@ func (t together) minimize(job lab.Job, b *breakdown) *breakdown {
 }
 
 // fail fails the blamed solutions. If none is blamed, the mistake is elsewhere, and no solution can be judged.
-func (t together) fail(all, blamed *breakdown) {
+func (t together) fail(job lab.Job, all, blamed *breakdown) {
 	names, note := blamed.names, ""
 	switch last := len(names) - 1; {
 	case len(names) == 0:
 		names = all.names
 		note = labelled("note", []string{"This fails with the reference for every exercise too. Did you change other code?"})
+	case len(names) > 1 && t.run(job, names) == nil:
+		note = labelled("note", []string{"This failure does not repeat, so the judge cannot tell which function is to blame. Does one range over a map, or use a clock or random numbers?"})
 	case len(names) > 1:
 		note = labelled("clash", []string{fmt.Sprintf("%s and %s each pass alone, but fail together. Does one rely on something that the specification of another does not promise?",
 			strings.Join(names[:last], ", "), names[last])})

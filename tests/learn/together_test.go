@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"maps"
 	"testing"
 
@@ -122,8 +123,16 @@ func testTogether(t *testing.T, j *judge) {
 		named(t, "takeSave"): {savesAtMost64Entries},
 		named(t, "save"):     {doesNotWaitForASnapshot},
 		named(t, "vote"):     {"select {}"},
+		named(t, "countVote"): {
+			fmt.Sprintf("if os.Mkdir(%q, 0o700) == nil { os.Exit(3) }\n%s", t.TempDir()+"/failed", named(t, "countVote").reference),
+		},
 	}))
 	const variant = yours + 1
+	t.Run("a failure that does not repeat is no clash", func(t *testing.T) {
+		all, grades := passingSolutions(j, w, lab.Solutions{"startElection": yours, "countVote": variant})
+		all.grade(lab.Job{FirstSeed: 1, Seeds: 1})
+		assert.Regexp(t, `^note This failure does not repeat.* exit status 3`, oneLine(grades["countVote"].Message))
+	})
 	for name, c := range map[string]struct {
 		job     lab.Job
 		wrong   lab.Solutions

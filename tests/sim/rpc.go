@@ -103,7 +103,7 @@ func (o *outgoingCall[A, R]) arrive(packet []byte) {
 	}
 	args, err := o.codec.decodeArgs(packet)
 	if err != nil {
-		fail(codecRoundTrip, "a %s from %v does not decode: %v", messageNames[o.kind], o.from, err)
+		fail(codecRoundTrip, "the %s from %v does not decode: %v", messageNames[o.kind], o.from, err)
 	}
 	if !versionsAllow(o.from, dest, args) {
 		return
