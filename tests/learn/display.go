@@ -47,21 +47,12 @@ func scenario(f *lab.Finding, reached int) (lines []string) {
 	case f.Departs:
 		lines = []string{violation(f, "a simulation"), departure}
 	default:
-		lines = []string{violation(f, scenarioOf(max(len(f.Script)-1, 1)))}
+		lines = []string{violation(f, fmt.Sprintf("the playground's %d-step scenario", max(len(f.Script)-1, 1)))}
 	}
 	if f.Chapter > reached {
 		lines = append(lines, fmt.Sprintf("This looks ahead to chapter %d, %s.", f.Chapter, chapters[f.Chapter-1].title))
 	}
 	return lines
-}
-
-// scenarioOf names a scenario by its number of steps, with the article that fits the spoken number.
-func scenarioOf(steps int) string {
-	name := fmt.Sprintf("%d-step scenario", steps)
-	if name[0] == '8' || steps == 11 || steps == 18 {
-		return "an " + name
-	}
-	return "a " + name
 }
 
 // violation says what goes wrong in a run.

@@ -61,7 +61,7 @@ func (s *student) offerOptionalExercises() {
 const farewell = `
 This is the end of the course. Press q, and try your Raft:
   make partition          simulates the whole database under faults, and checks every guarantee
-  make run                runs three nodes of a database
+  make run                runs three nodes of a database, until Ctrl-C
   make sim SEEDS=2000     simulates 2,000 clusters with partitions, crashes and disk faults
   make learn RULE=vote    goes back to an exercise
   make learn RESTORE=1    restores the shipped code, and keeps yours

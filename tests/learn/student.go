@@ -213,6 +213,9 @@ func (s *student) moveOn(key byte, isSure bool) error {
 			return err
 		}
 	}
+	if givesUp && key == 's' {
+		fmt.Fprintf(s.out, "The shipped %s is in use. make learn RULE=%[1]s returns to this exercise.\n", e.name)
+	}
 	defer s.answer()
 	return s.begin(to)
 }

@@ -140,7 +140,7 @@ func testTogether(t *testing.T, j *judge) {
 	}{
 		"a clash": {
 			lab.Job{Schedules: 2}, lab.Solutions{"startReadRound": yours, "finishReadRound": yours},
-			`^clash startReadRound and finishReadRound each pass alone, but fail together.* cluster In a \d+-step scenario`,
+			`^clash startReadRound and finishReadRound each pass alone, but fail together.* cluster In the playground's \d+-step scenario`,
 		},
 		"a crash": {
 			lab.Job{FirstSeed: 1, Seeds: 1}, lab.Solutions{"isUpToDate": yours, "appendAsLeader": yours},

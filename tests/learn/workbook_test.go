@@ -113,7 +113,7 @@ func TestStepsAreCountedAsInThePlayground(t *testing.T) {
 	assert.Contains(t, describe(f, 1), "in step 2 of")
 	assert.True(t, strings.HasPrefix(address(f), "#free/1/"), "it opens before that step")
 	f.Property = "Election Safety"
-	assert.Contains(t, describe(f, 1), "a 2-step scenario")
+	assert.Contains(t, describe(f, 1), "playground's 2-step scenario")
 }
 
 func TestStartingOverAsksAndKeepsACopy(t *testing.T) {

@@ -353,7 +353,7 @@ func (c *clients) checkDone(op *operation, res replica.Result) {
 	}
 	entry := committed[res.Index-1]
 	if entry.sum != op.sum || entry.term != res.Term || entry.kind != raft.EntryCommand {
-		fail(trueResults, "%v tells a client that its write is the entry %d@%d, but the committed entry %d@%d is not that client's",
+		fail(trueResults, "%v tells a client that its write is done at %d@%d, but the committed entry %d@%d holds another request",
 			op.node, res.Index, res.Term, res.Index, entry.term)
 	}
 	if e := c.effectAt(res.Index); e == nil || e.at < op.calledAt {

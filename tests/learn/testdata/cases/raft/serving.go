@@ -123,8 +123,8 @@ func labReceiveReasons(r *Raft, a AppendEntriesArgs) (success string, why labRea
 		const deposed = "AppendEntries 1: the sender's term is over, so reject the request and change nothing. A deposed leader could otherwise overwrite committed entries."
 		return deposed, labReasons{
 			"log": deposed, "commitIndex": deposed, "currentTerm": deposed, "votedFor": deposed,
-			"role":           "The sender's term is over, so it is not the leader. Check the term before you follow it.",
-			"known leader":   "The sender's term is over, so it is not the leader. Check the term before you follow it.",
+			"role":           "The sender's term is over, so it is not the leader. Check the term before you follow it. Otherwise a deposed leader can end a valid leadership, or keep an election from starting.",
+			"known leader":   "The sender's term is over, so it is not the leader. Check the term before you follow it. Otherwise a deposed leader can end a valid leadership, or keep an election from starting.",
 			"election timer": "Only the current leader resets the election timer (Followers 2). A deposed leader could otherwise keep this server from starting an election.",
 		}
 	}
