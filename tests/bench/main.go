@@ -2,7 +2,7 @@
 // commit of dbdb. The stores take turns with three servers on this machine, and every value
 // that a client reads is checked. It needs Linux.
 //
-//	make bench                             all rows, 3 rounds: about 22 minutes
+//	make bench                             all rows, 3 rounds: about 32 minutes
 //	make bench ROWS=set64,get64 ROUNDS=5
 //	make bench ROWS=fleet                  watches, locks, lists, tokens and TLS: 6 minutes
 //	make bench AGAINST=HEAD~3              this tree and that commit, 10 rounds: 14 minutes
