@@ -14,7 +14,7 @@ func (s *student) isAtEndOfChapter() bool {
 	return next == nil || next.chapter != s.current.chapter
 }
 
-// finishChapter runs all the student's functions together, and goes on if they pass.
+// finishChapter runs all the student's functions together, and begins the next chapter if they pass.
 func (s *student) finishChapter() error {
 	if err := s.book.reopen(nil); err != nil {
 		return err

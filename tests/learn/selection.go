@@ -25,6 +25,13 @@ func where(all []*exercise, holds func(*exercise) bool) (found []*exercise) {
 	return found
 }
 
+func namesOf(all []*exercise) (names []string) {
+	for _, e := range all {
+		names = append(names, e.name)
+	}
+	return names
+}
+
 // choose returns the exercises that a name stands for. It is the name of an exercise, of a chapter,
 // or of the whole course, which is the default.
 func choose(name string) ([]*exercise, error) {

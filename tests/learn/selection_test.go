@@ -16,13 +16,6 @@ var firstEdition = strings.Fields(`
 	conflict backtrack progressOf majorityHas takeSave Saved save aboveBase installSnapshot installed
 	executeOnce startReadRound finishReadRound useConfigurations dropConfigurations mayChangeConfiguration`)
 
-func names(all []*exercise) (list []string) {
-	for _, e := range all {
-		list = append(list, e.name)
-	}
-	return list
-}
-
 // workbookWith returns a workbook in which some exercises have a body.
 func workbookWith(t *testing.T, body string, exercises ...string) *workbook {
 	w, texts := shippedWorkbook(t), map[string]string{}
@@ -39,7 +32,7 @@ func workbookWith(t *testing.T, body string, exercises ...string) *workbook {
 func gradedIn(t *testing.T, w *workbook, rule string) []string {
 	chosen, err := choose(rule)
 	require.NoError(t, err)
-	return names(graded(w, rule, chosen))
+	return namesOf(graded(w, rule, chosen))
 }
 
 // gradedAfter returns what RULE=rule grades for a student who has written some exercises.
@@ -65,14 +58,14 @@ func TestAnAddedChapterIsGradedOnceItIsNamedOrStarted(t *testing.T) {
 }
 
 func TestAnOptionalExerciseIsGradedOnceItIsNamedOrWritten(t *testing.T) {
-	assert.Equal(t, names(mainPath), gradedAfter(t, "", names(mainPath)...))
+	assert.Equal(t, namesOf(mainPath), gradedAfter(t, "", namesOf(mainPath)...))
 	assert.Equal(t, []string{"Saved", "save"}, gradedAfter(t, "persistence", "startLeading", "Saved"))
 	assert.Equal(t, []string{"Saved"}, gradedAfter(t, "Saved", "startLeading"))
 }
 
 func TestTheWholeCourseIsItsMainPathAndWhateverElseIsWritten(t *testing.T) {
-	assert.Equal(t, names(mainPath), gradedAfter(t, wholeCourse))
-	assert.ElementsMatch(t, append(names(mainPath), "Saved"), gradedAfter(t, wholeCourse, "Saved"))
+	assert.Equal(t, namesOf(mainPath), gradedAfter(t, wholeCourse))
+	assert.ElementsMatch(t, append(namesOf(mainPath), "Saved"), gradedAfter(t, wholeCourse, "Saved"))
 }
 
 func TestTheMainPathPassesOverOptionalExercises(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 const simulatorSeeds = 200
 
 // gradeTogether runs the passing solutions together, in scripted clusters and in the simulator. If they
-// fail, it fails the fewest solutions that are to blame, removes them from passing, and goes on with the rest.
+// fail, it fails the fewest solutions that are to blame, removes them from passing, and repeats with the rest.
 func gradeTogether(j *judge, w *workbook, grades []*grade, passing lab.Solutions) {
 	t := together{j, w, grades, passing}
 	t.grade(lab.Job{Schedules: thoroughSchedules})
@@ -37,24 +37,16 @@ type breakdown struct {
 
 // grade repeats a job until the solutions that are left pass it.
 func (t together) grade(job lab.Job) {
+	isPassing := func(e *exercise) bool { return t.passing[e.name] != lab.Reference }
 	for len(t.passing) > 0 {
 		progress("Running your solutions together, under faults …")
-		all := t.run(job, namesOf(func(e *exercise) bool { return t.passing[e.name] != lab.Reference }))
+		all := t.run(job, namesOf(where(exercises, isPassing)))
 		if all == nil {
 			return
 		}
 		progress("They fail. Looking for the functions that are to blame …")
 		t.fail(job, all, t.blame(job, all))
 	}
-}
-
-func namesOf(chosen func(*exercise) bool) (names []string) {
-	for _, e := range exercises {
-		if chosen(e) {
-			names = append(names, e.name)
-		}
-	}
-	return names
 }
 
 // run returns nil if the solutions of these exercises pass a job.
@@ -153,7 +145,7 @@ func (t together) fail(job lab.Job, all, blamed *breakdown) {
 
 // replayCaveat warns if the command that replays a seed would run more solutions than the judge did.
 func (t together) replayCaveat(b *breakdown) string {
-	if b.found == nil || b.found.Seed == 0 || slices.Equal(b.names, namesOf(t.book.isWritten)) {
+	if b.found == nil || b.found.Seed == 0 || slices.Equal(b.names, namesOf(where(exercises, t.book.isWritten))) {
 		return ""
 	}
 	return labelled("note", []string{"This run used the reference for some functions that you wrote. The command uses all of yours, so its run may differ. make sim SEEDS=200 tries other seeds."})

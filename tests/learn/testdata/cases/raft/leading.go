@@ -225,7 +225,7 @@ func labBuildAppendEntries(c *lab.Cases) {
 			for next := last; next > max(s.base, 1); next-- {
 				c.Try(func(t *lab.Trial) {
 					r := s.leader(commands)
-					r.setCommitIndex(max(commit, r.commitIndex))
+					labCommit(r, max(commit, r.commitIndex))
 					labGiven(t, r)
 					labTryBuild(t, r, next, maxBytes)
 				})

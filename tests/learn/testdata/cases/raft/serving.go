@@ -86,7 +86,7 @@ func labReceiveAppendEntries(c *lab.Cases) {
 		try(labSetup{log: short}.follower, AppendEntriesArgs{Term: Term(term), LeaderID: "n2"})
 		try(labSetup{log: short, term: Term(term)}.follower, firstHeartbeat)
 	}
-	long := labSetup{}.entries(slices.Concat(labSenderLog, slices.Repeat([]Term{4}, 5000)))
+	long := labSetup{}.entries(slices.Concat(labSenderLog, slices.Repeat([]Term{4}, labMany)))
 	try(labFollowing("n2", labSetup{log: labSenderLog[:4]}), labRequest(4, long, 4, Index(len(long)), 4500))
 }
 
@@ -99,8 +99,7 @@ func labTryReceive(t *lab.Trial, r *Raft, a AppendEntriesArgs) {
 		t.Given("Its disk has lost acknowledged entries: r.lostEntries is set.")
 	}
 	var rep AppendEntriesReply
-	t.Call(fmt.Sprintf("AppendEntries of n2 arrives: Term %d, PrevLogIndex %d, PrevLogTerm %d, Entries %s, LeaderCommit %d.",
-		a.Term, a.PrevLogIndex, a.PrevLogTerm, labEntries(a.Entries), a.LeaderCommit), func() { rep = r.receiveAppendEntries(a) })
+	t.Call(fmt.Sprintf("AppendEntries of n2 arrives: Term %d, %s.", a.Term, labRequestText(a)), func() { rep = r.receiveAppendEntries(a) })
 
 	t.See("Success", rep.Success, success)
 	t.See("log", labEntries(r.log.entries), why["log"])
@@ -121,10 +120,10 @@ func labTryReceive(t *lab.Trial, r *Raft, a AppendEntriesArgs) {
 func labReceiveReasons(r *Raft, a AppendEntriesArgs) (success string, why labReasons) {
 	if a.Term < r.currentTerm {
 		const deposed = "AppendEntries 1: the sender's term is over, so reject the request and change nothing. A deposed leader could otherwise overwrite committed entries."
+		const follows = "The sender's term is over, so it is not the leader. Check the term before you follow it. Otherwise a deposed leader can end a valid leadership, or keep an election from starting."
 		return deposed, labReasons{
 			"log": deposed, "commitIndex": deposed, "currentTerm": deposed, "votedFor": deposed,
-			"role":           "The sender's term is over, so it is not the leader. Check the term before you follow it. Otherwise a deposed leader can end a valid leadership, or keep an election from starting.",
-			"known leader":   "The sender's term is over, so it is not the leader. Check the term before you follow it. Otherwise a deposed leader can end a valid leadership, or keep an election from starting.",
+			"role": follows, "known leader": follows,
 			"election timer": "Only the current leader resets the election timer (Followers 2). A deposed leader could otherwise keep this server from starting an election.",
 		}
 	}
