@@ -243,6 +243,20 @@ func TestMaxHeartbeats(t *testing.T) {
 	require.Equal(t, maxHeartbeatsInFlight-1, s.leader.peers["n2"].flow.heartbeatsInFlight)
 }
 
+// The store's slowest transaction has 55,000 short keys. Two in one step would delay a heartbeat.
+func TestLargeTransactionsAreAppliedInSeparateSteps(t *testing.T) {
+	testkit.SkipIfExercise(t, "advanceLastApplied")
+	s := newServer(t, 1, 1)
+	s.Tick()
+	s.settle()
+	transaction := make([]byte, 300_000)
+	s.Propose(transaction, transaction)
+	s.flush()
+	s.syncOne()
+	require.Len(t, s.flush().Apply, 1)
+	require.True(t, s.MoreToApply())
+}
+
 func TestLongLogIsAppliedInParts(t *testing.T) {
 	testkit.SkipIfExercise(t, "advanceLastApplied")
 	s := newServer(t, 1, 1)

@@ -104,6 +104,7 @@ func TestJudge(t *testing.T) {
 	t.Run("accidents", func(t *testing.T) { testAccidents(t, j) })
 	assert.Equal(t, base, j.archives[runnerPackage], "nor do helper functions and common imports")
 	t.Run("grades", func(t *testing.T) { testGrades(t, j) })
+	t.Run("a mistake that shows only once", func(t *testing.T) { testRareMistake(t, j) })
 	t.Run("together", func(t *testing.T) { testTogether(t, j) })
 }
 
@@ -263,6 +264,15 @@ func testGrades(t *testing.T, j *judge) {
 	require.NoError(t, json.Unmarshal([]byte(document.String()), &report))
 	assert.Equal(t, []int{1, 6}, []int{report.Passed, report.Total})
 	assert.Equal(t, []status{unwritten, failed, unwritten}, []status{report.Exercises[0].Status, report.Exercises[1].Status, report.Exercises[2].Status})
+}
+
+func testRareMistake(t *testing.T, j *judge) {
+	e := named(t, "startElection")
+	skipsOnce := fmt.Sprintf("if os.Mkdir(%q, 0o700) == nil { return }\n", t.TempDir()+"/skipped")
+	w := withSolutions(t, "import \"os\"\nfunc (r *Raft) startElection() {\n"+skipsOnce+e.reference+"}")
+	grades := gradeAll(j, w, []*exercise{e})
+	assert.Equal(t, failed, grades[0].Status)
+	assert.Contains(t, grades[0].Message, "currentTerm")
 }
 
 func TestASignalLeavesNoFiles(t *testing.T) {

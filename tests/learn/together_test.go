@@ -171,11 +171,7 @@ func testTogether(t *testing.T, j *judge) {
 		t.Run("the simulator finds an unsafe "+name, func(t *testing.T) {
 			t.Parallel()
 			all, grades := passingSolutions(j, w, lab.Solutions{name: variant})
-			if *allFlag {
-				gradeTogether(j, w, all.grades, all.passing) // its scripted clusters come first, and miss the mistake
-			} else {
-				all.grade(lab.Job{FirstSeed: 1, Seeds: simulatorSeeds})
-			}
+			gradeTogether(j, w, all.grades, all.passing) // its scripted clusters come first, and miss the mistake
 			t.Log("\n" + grades[name].Message)
 			assert.Equal(t, failed, grades[name].Status)
 			assert.Regexp(t, `^cluster In seed \d+ of the simulator, .*violates ".+ replay go test ./tests/sim -run TestSim -seed=\d+ -v`, oneLine(grades[name].Message))
