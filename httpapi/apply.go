@@ -54,6 +54,7 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, operations []kvs
 	if err != nil {
 		return 0, err
 	}
+	s.logRequest("write")
 	res, leader, err := s.cluster.Write(r.Context(), cmd)
 	if err != nil {
 		return 0, err
@@ -77,5 +78,6 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, operations []kvs
 	}
 	values := []string{decimal(result.Index), decimal(res.Term), leader.Name()}
 	h["Dbdb-Index"], h["Dbdb-Term"], h["Dbdb-Leader"] = values[0:1:1], values[1:2:2], values[2:3:3]
+	s.logWriteResponse(result.Index, res.Index, res.Term)
 	return result.Index, nil
 }

@@ -55,6 +55,7 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, key string, stale 
 	if len(key) > kvstore.MaxKeyBytes {
 		return e, false, kvstore.ErrKeyTooLarge
 	}
+	s.logRequest("read")
 	if err := s.cluster.ClientRead(r.Context(), stale); err != nil {
 		return e, false, err
 	}
@@ -75,6 +76,7 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, key string, stale 
 	if e.TTL > 0 {
 		h["Dbdb-Ttl"] = []string{strconv.Itoa(e.TTL)}
 	}
+	s.logReadResponse(info.LastApplied, info.Term)
 	return e, found, nil
 }
 

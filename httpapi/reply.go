@@ -94,5 +94,6 @@ func (s *Server) fail(w http.ResponseWriter, err error) {
 	if p.Status == http.StatusUnauthorized {
 		w.Header()["Www-Authenticate"] = challenges
 	}
+	s.logErrorResponse(p)
 	reply(w, p.Status, problemType, cluster.JSON(p))
 }

@@ -77,6 +77,7 @@ type Server struct {
 	backend cluster.Backend
 	store   *kvstore.Store
 	cluster *cluster.Server
+	log     *slog.Logger
 
 	routes  map[string]byMethod // by path
 	origins *http.CrossOriginProtection
@@ -144,7 +145,7 @@ func New(o Options) *Server {
 		o.Cluster = defaultCluster(o)
 	}
 	s := &Server{
-		backend: o.Backend, store: o.Store, cluster: o.Cluster,
+		backend: o.Backend, store: o.Store, cluster: o.Cluster, log: o.Logger,
 		origins:        http.NewCrossOriginProtection(),
 		accepts:        o.Accepts,
 		permissions:    o.Permissions,

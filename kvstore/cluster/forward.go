@@ -26,13 +26,23 @@ func (s *Server) Write(ctx context.Context, cmd []byte) (res replica.Result, by 
 			if here {
 				return s.propose(ctx, cmd)
 			}
-			if err := s.refuseOldNodes(ctx, kvstore.Needs(cmd)); err != nil { // the leader may be one
-				return replica.Result{}, err
-			}
-			return decodeResult(s.callPeer(ctx, leader.ID, applyCommand, cmd))
+			return s.forward(ctx, leader.ID, cmd)
 		})
 	})
 	return res, by, err
+}
+
+// forward sends a command to the leader, and returns the leader's result. At the leader, the request
+// continues in ClientRequest.
+func (s *Server) forward(ctx context.Context, leader raft.NodeID, cmd []byte) (replica.Result, error) {
+	// The leader may run a release that cannot apply this command.
+	if err := s.refuseOldNodes(ctx, kvstore.Needs(cmd)); err != nil {
+		return replica.Result{}, err
+	}
+	s.logForward(leader)
+	result, err := decodeResult(s.callPeer(ctx, leader, applyCommand, cmd))
+	s.logForwardResult(leader, result, err)
+	return result, err
 }
 
 // propose puts a command into the log of this leader. It raises the version of the cluster for the first

@@ -41,6 +41,7 @@ func (s *Server) dispatch(ctx context.Context, p procedure, args []byte) ([]byte
 		if err := kvstore.Validate(args); err != nil {
 			return nil, err
 		}
+		s.logForwarded()
 		res, err := s.propose(ctx, args)
 		header := binary.AppendUvarint(binary.AppendUvarint(nil, uint64(res.Index)), uint64(res.Term))
 		return append(header, res.Value...), err

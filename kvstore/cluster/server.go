@@ -117,7 +117,8 @@ type Server struct {
 // New returns a Server.
 func New(o Options) *Server {
 	s := &Server{
-		backend: o.Backend, store: o.Store, log: o.Logger,
+		backend: o.Backend, store: o.Store,
+		log:           cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
 		session:       session.NewClient(),
 		leaderWait:    cmp.Or(o.LeaderWait, LeaderWait),
 		writeDeadline: cmp.Or(o.WriteDeadline, WriteDeadline),

@@ -1,0 +1,50 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"dbdb/kvstore/api"
+	"dbdb/raft"
+)
+
+// This file logs requests and responses at debug level. No line holds a key, a value or a token, so
+// none holds a path or an error's detail either. A first reading can skip the file.
+
+func (s *Server) logsDebug() bool { return s.log.Enabled(context.Background(), slog.LevelDebug) }
+
+// logRequest logs that a valid request has arrived. Its kind is "read" or "write".
+func (s *Server) logRequest(kind string) {
+	if s.logsDebug() {
+		s.log.Debug(s.backend.Info().Name+" receives a "+kind+" from a client", "event", "request")
+	}
+}
+
+// logWriteResponse logs the response to a write that took effect at the given index. The entry is
+// that of the write's last attempt. It is a later one if that attempt was a duplicate.
+func (s *Server) logWriteResponse(index, entry raft.Index, term raft.Term) {
+	if !s.logsDebug() {
+		return
+	}
+	text := fmt.Sprintf("%s responds with Dbdb-Index %d", s.backend.Info().Name, index)
+	if entry != index {
+		text += fmt.Sprintf("; entry %d was a duplicate", entry)
+	}
+	s.log.Debug(text, "event", "response", "index", uint64(index), "term", uint64(term))
+}
+
+// logReadResponse logs the response to a read from a store that has applied the given index.
+func (s *Server) logReadResponse(applied raft.Index, term raft.Term) {
+	if s.logsDebug() {
+		text := fmt.Sprintf("%s responds with Dbdb-Applied %d", s.backend.Info().Name, applied)
+		s.log.Debug(text, "event", "response", "applied", uint64(applied), "term", uint64(term))
+	}
+}
+
+// logErrorResponse logs the response to a request that has failed.
+func (s *Server) logErrorResponse(p *api.Problem) {
+	if s.logsDebug() {
+		s.log.Debug(fmt.Sprintf("%s responds with %d %s", s.backend.Info().Name, p.Status, p.Code), "event", "response")
+	}
+}
