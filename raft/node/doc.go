@@ -25,6 +25,6 @@
 //   - mailbox.go: the queue that carries work from one goroutine to another.
 //   - snapshotworker.go: the goroutines that work on snapshots.
 //   - optimizations.go: when a leader announces a commit, and when it delays an fsync.
-//   - status.go and logging.go: what an operator sees.
+//   - status.go, logging.go and debuglog.go: what an operator sees.
 //   - memorydisk.go and memorynetwork.go: a disk and a network for tests and examples.
 package node

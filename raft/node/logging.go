@@ -54,6 +54,9 @@ func (n *Node) trace(e raft.Event) {
 	case raft.RuleRemove:
 		n.logTransition(e, "thesis §4.1", "%s removes %s from the cluster", me, peer)
 	}
+	if n.ruleLog != nil {
+		n.ruleLog.logTransition(e)
+	}
 	if n.cfg.Raft.Tracer != nil {
 		n.cfg.Raft.Tracer(e)
 	}

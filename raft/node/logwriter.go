@@ -32,10 +32,11 @@ const markIdleAfter = 100 * time.Millisecond
 // logWriter implements replica.Disk on top of a Log. All Saves that are queued during one fsync
 // share the next fsync.
 type logWriter struct {
-	log  Log
-	post func(event)
-	wake chan struct{} // signaled when the queue should be written
-	stop chan struct{} // closed to make run return
+	log   Log
+	post  func(event)
+	debug debugLog
+	wake  chan struct{} // signaled when the queue should be written
+	stop  chan struct{} // closed to make run return
 
 	mu        sync.Mutex
 	queue     []queuedSave
@@ -47,8 +48,8 @@ type queuedSave struct {
 	done func(error)
 }
 
-func newLogWriter(log Log, post func(event)) *logWriter {
-	return &logWriter{log: log, post: post, wake: make(chan struct{}, 1), stop: make(chan struct{})}
+func newLogWriter(log Log, post func(event), debug debugLog) *logWriter {
+	return &logWriter{log: log, post: post, debug: debug, wake: make(chan struct{}, 1), stop: make(chan struct{})}
 }
 
 // Save implements replica.Disk. It only queues the Save, and schedule starts the write.
@@ -101,7 +102,11 @@ func (w *logWriter) writeQueue() {
 	for k, queued := range queue {
 		saves[k] = queued.save
 	}
+	begin := time.Now()
 	err := w.log.Save(saves...)
+	if err == nil {
+		w.debug.logSync(saves, begin)
+	}
 	w.post(savedEvent{queue, err})
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"log/slog"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -36,7 +37,7 @@ func saveEntry(w *logWriter, i raft.Index, isLeader bool, commitIndex raft.Index
 }
 
 func newTestWriter(log Log) *logWriter {
-	return newLogWriter(log, handleAtOnce)
+	return newLogWriter(log, handleAtOnce, debugLog{logger: slog.New(slog.DiscardHandler)})
 }
 
 func TestLeadersEntriesWaitForTheCommitOfEarlierOnes(t *testing.T) {

@@ -59,6 +59,7 @@ type Node struct {
 	inbox     *mailbox[event]
 	logWriter *logWriter
 	snapshots *snapshotWorker
+	debug     debugLog
 	requests  atomic.Int64 // the number of pending client requests
 	status    atomic.Pointer[Status]
 
@@ -68,6 +69,7 @@ type Node struct {
 	leaderHeardAt    time.Time     // the start of Status.LeaderContact
 	stalledSince     time.Time     // the start of Status.CommitStall
 	leaders          leaderHistory
+	ruleLog          *ruleLog  // nil unless the debug level is enabled
 	progressLoggedAt time.Time // when logSnapshotProgress last wrote a line
 	forgedLoggedAt   time.Time // when logForged last wrote a line
 
@@ -98,10 +100,11 @@ func Open(cfg Config) (*Node, error) {
 	n := &Node{
 		cfg:     cfg,
 		inbox:   newMailbox[event](),
+		debug:   debugLog{cfg.Logger, cfg.Raft.ID.Name()},
 		stop:    make(chan struct{}),
 		stopped: make(chan struct{}),
 	}
-	n.logWriter = newLogWriter(cfg.Log, n.post)
+	n.logWriter = newLogWriter(cfg.Log, n.post, n.debug)
 	n.snapshots = newSnapshotWorker(cfg.Snapshots, n.post, cfg.Logger)
 	raftConfig := cfg.Raft
 	raftConfig.Tracer = n.trace
@@ -109,7 +112,7 @@ func Open(cfg Config) (*Node, error) {
 		Raft:             raftConfig,
 		Disk:             n.logWriter,
 		Snapshots:        n.snapshots,
-		Transport:        loopTransport{cfg.Transport, n.post},
+		Transport:        loopTransport{cfg.Transport, n.post, n.debug},
 		StateMachine:     cfg.StateMachine,
 		ReadTimeoutTicks: int(cfg.ReadTimeout / cfg.TickInterval),
 		MaxReads:         cfg.MaxRequests,

@@ -13,10 +13,12 @@ import (
 // and the callback as an event.
 type loopTransport struct {
 	replica.Transport
-	post func(event)
+	post  func(event)
+	debug debugLog
 }
 
 func (t loopTransport) AppendEntries(to raft.NodeID, a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply, error)) {
+	t.debug.logSend(to, a)
 	t.Transport.AppendEntries(to, a, func(reply raft.AppendEntriesReply, err error) {
 		t.post(appendEntriesReplyEvent{reply, err, done})
 	})
@@ -33,6 +35,7 @@ func (e appendEntriesReplyEvent) handle(*Node) { e.done(e.reply, e.err) }
 
 func (t loopTransport) RequestVote(to raft.NodeID, a raft.RequestVoteArgs, done func(raft.RequestVoteReply, error)) {
 	t.Transport.RequestVote(to, a, func(reply raft.RequestVoteReply, err error) {
+		t.debug.logVoteReply(to, a, reply, err)
 		t.post(requestVoteReplyEvent{reply, err, done})
 	})
 }
@@ -77,7 +80,9 @@ type timeoutNowReplyEvent struct {
 func (e timeoutNowReplyEvent) handle(*Node) { e.done(e.reply, e.err) }
 
 func (t loopTransport) ReadIndex(to raft.NodeID, a raft.ReadIndexArgs, done func(raft.ReadIndexReply, error)) {
+	t.debug.logReadIndexRequest(to)
 	t.Transport.ReadIndex(to, a, func(reply raft.ReadIndexReply, err error) {
+		t.debug.logReadIndexReply(to, reply, err)
 		t.post(readIndexReplyEvent{reply, err, done})
 	})
 }

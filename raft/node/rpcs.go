@@ -18,7 +18,10 @@ type appendEntriesEvent struct {
 	done func(raft.AppendEntriesReply)
 }
 
-func (e appendEntriesEvent) handle(n *Node) { n.replica.AppendEntries(e.args, e.done) }
+func (e appendEntriesEvent) handle(n *Node) {
+	sendReply := n.debug.withAcknowledgment(e.args, e.done)
+	n.replica.AppendEntries(e.args, sendReply)
+}
 
 // RequestVote handles a candidate's request for a vote.
 func (n *Node) RequestVote(a raft.RequestVoteArgs, done func(raft.RequestVoteReply)) {

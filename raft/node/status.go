@@ -33,6 +33,7 @@ func (n *Node) publishStatus() {
 	previous := n.status.Load()
 	current := n.nextStatus(previous)
 	n.status.Store(current)
+	n.ruleLog = n.debug.newRuleLog(current)
 	if previous == nil {
 		return
 	}
