@@ -6,11 +6,12 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"dbdb/raft"
 	"dbdb/tests/sim"
 )
+
+// This file draws a script as a sequence diagram. lanes.go lays the diagram out.
 
 // Draw plays a script and draws it, with the logs and the failed check at its end. With recover, all
 // faults then end, and the cluster must recover.
@@ -88,50 +89,15 @@ func (s Script) File(found string, f *sim.Failure) string {
 const Legend = `│ follower  ┆ candidate  ┃ leader, nothing: down  ├──▶│ arrives  ├──╳│ is lost  ○ sends  ▪ saves
 F3 L3 C3 P3: follower, leader, candidate, pre-candidate of term 3, which does what is said`
 
-// drawing has a lane for each server. Time goes down, messages are arrows between lanes, and beside
-// them is what happened, and by which rule.
+// drawing turns the commands of a script, and the events that they cause, into a Diagram.
 type drawing struct {
-	title string
-	step  string // a command that is not drawn yet
-	steps int
-	lanes []lane
-	rows  []row
+	Diagram
+	title string // the script's first command
+	step  string // a command that has not been drawn yet
+	steps int    // the number of commands after the first
 }
 
-// lane is a server at one moment.
-type lane struct {
-	name  string
-	up    bool
-	state raft.State
-}
-
-type row struct {
-	lanes []lane
-	step  int // its number, in the first row of a step
-	mark  mark
-	arrow arrow
-	text  string
-}
-
-// mark is a short word in a server's lane; the zero mark is none.
-type mark struct {
-	server int
-	word   string
-}
-
-// arrow is a message that arrives or is lost; the zero arrow is none.
-type arrow struct {
-	from, to int
-	lost     bool
-}
-
-// In columns.
-const (
-	diagramWidth = 100
-	marginWidth  = 6
-)
-
-// begin begins a command.
+// begin is called before each command.
 func (d *drawing) begin(command string) {
 	d.flush()
 	if d.title == "" {
@@ -142,20 +108,21 @@ func (d *drawing) begin(command string) {
 	d.step = command
 }
 
-// flush draws a command without an event.
+// flush draws the current command in a row of its own, unless the command has been drawn already.
 func (d *drawing) flush() {
 	if d.step != "" {
-		d.add(row{text: d.step})
+		d.add(Row{Text: d.step})
 	}
 }
 
+// watch draws an event, and then updates the lane of its server.
 func (d *drawing) watch(e sim.StageEvent) {
 	for _, s := range []sim.ServerRef{e.At, e.Peer} {
-		for s.Number > len(d.lanes) {
-			d.lanes = append(d.lanes, lane{})
+		for s.Number > len(d.Lanes) {
+			d.Lanes = append(d.Lanes, Lane{})
 		}
 		if s.Number > 0 {
-			d.lanes[s.Number-1].name = s.Name
+			d.Lanes[s.Number-1].Name = s.Name
 		}
 	}
 	if d.steps > 0 && e.Kind != sim.Broken {
@@ -164,190 +131,91 @@ func (d *drawing) watch(e sim.StageEvent) {
 	if e.At.Number == 0 {
 		return
 	}
-	switch lane := &d.lanes[e.At.Number-1]; e.Kind {
+	lane := &d.Lanes[e.At.Number-1]
+	switch e.Kind {
 	case sim.Transition:
-		lane.up, lane.state = true, e.Event.State
+		lane.Up = true
+		lane.State = e.Event.State
 	case sim.Started:
-		lane.up, lane.state = true, raft.Follower
+		lane.Up = true
+		lane.State = raft.Follower
 	case sim.Crashed:
-		lane.up = false
+		lane.Up = false
 	}
 }
 
-// draw adds the rows of an event.
+// draw adds the rows of an event. An arrow replaces the command that delivered or lost its message.
 func (d *drawing) draw(e sim.StageEvent) {
-	message := e.Kind == sim.Received || e.Kind == sim.Lost
-	if !message {
-		d.flush()
+	switch e.Kind {
+	case sim.Received:
+		d.add(Row{From: e.Peer.Number, To: e.At.Number, Text: e.Label + " " + e.Text})
+		return
+	case sim.Lost:
+		d.add(Row{From: e.At.Number, To: e.Peer.Number, Lost: true, Text: e.Label + " " + e.Text})
+		return
 	}
-	r := row{mark: mark{server: e.At.Number}, text: e.Text}
+	d.flush()
+	r := Row{At: e.At.Number, Text: e.Text}
 	switch e.Kind {
 	case sim.Sent:
-		if d.sentAlso(e) {
+		merged := d.mergeWithRowAbove(e)
+		if merged {
 			return
 		}
-		r.mark.word, r.text = "○", fmt.Sprintf("%s %s%s%s", e.Label, e.Text, sentTo, e.Peer.Name)
-	case sim.Received, sim.Lost:
-		r = row{arrow: arrow{from: e.At.Number, to: e.Peer.Number, lost: e.Kind == sim.Lost}, text: e.Label + " " + e.Text}
-		if e.Kind == sim.Received {
-			r.arrow.from, r.arrow.to = r.arrow.to, r.arrow.from
-		}
+		r.Mark = MarkSent
+		r.Text = e.Label + " " + e.Text + sentTo + e.Peer.Name
 	case sim.Transition:
-		r.mark.word = roles[e.Event.State] + fmt.Sprint(e.Event.Term)
-		r.text += "  [" + string(e.Event.Rule) + "]"
+		r.Mark = RoleMark(e.Event)
+		r.Text += "  [" + string(e.Event.Rule) + "]"
 	case sim.Saved:
-		r.mark.word = "▪"
+		r.Mark = MarkSaved
 	case sim.Crashed:
-		r.mark.word = "✗"
+		r.Mark = MarkCrashed
 	case sim.Started, sim.Told, sim.Noted:
-		r.mark.word = "•"
+		r.Mark = MarkOther
 	}
 	d.add(r)
 }
 
-var roles = map[raft.State]string{raft.Follower: "F", raft.PreCandidate: "P", raft.Candidate: "C", raft.Leader: "L"}
-
+// sentTo separates a message from the list of its receivers.
 const sentTo = "  → "
 
-// sentAlso adds a receiver to the row above, if that has the same message for others.
-func (d *drawing) sentAlso(e sim.StageEvent) bool {
+// mergeWithRowAbove adds the receiver of a message to the last row, if that row sends the same message
+// to other servers. It reports whether it did.
+func (d *drawing) mergeWithRowAbove(e sim.StageEvent) bool {
 	if len(d.rows) == 0 {
 		return false
 	}
 	above := &d.rows[len(d.rows)-1]
-	words, receivers, _ := strings.Cut(above.text, sentTo)
-	if above.mark != (mark{e.At.Number, "○"}) || words != e.Label+" "+e.Text || slices.Contains(strings.Split(receivers, ", "), e.Peer.Name) {
+	message, receivers, _ := strings.Cut(above.Text, sentTo)
+	isSameMessage := above.At == e.At.Number && above.Mark == MarkSent && message == e.Label+" "+e.Text
+	if !isSameMessage || slices.Contains(strings.Split(receivers, ", "), e.Peer.Name) {
 		return false
 	}
-	above.text += ", " + e.Peer.Name
+	above.Text += ", " + e.Peer.Name
 	return true
 }
 
-func (d *drawing) add(r row) {
-	if r.lanes = slices.Clone(d.lanes); d.step != "" {
-		r.step, d.step = d.steps, ""
+// add adds a row. The first row of a command has the command's number in its margin.
+func (d *drawing) add(r Row) {
+	if d.step != "" {
+		r.Margin = fmt.Sprintf("%3d", d.steps)
+		d.step = ""
 	}
-	d.rows = append(d.rows, r)
+	d.Add(r)
 }
 
 func (d *drawing) String() string {
 	d.flush()
-	var b strings.Builder
-	names := newCanvas(d.column(len(d.lanes) + 1))
-	for k, lane := range d.lanes {
-		names.put(d.column(k+1), lane.name)
-	}
-	fmt.Fprintf(&b, "%s\n\n%s\n", paragraph(d.title), names)
-	for _, r := range d.rows {
-		d.write(&b, r)
-	}
-	fmt.Fprintf(&b, "%s\n", names)
-	return b.String()
-}
-
-// column is where a server's lane is.
-func (d *drawing) column(server int) int {
-	width := 8
-	if len(d.lanes) > 5 {
-		width = 6
-	}
-	return marginWidth + width*(server-1)
-}
-
-func (d *drawing) write(b *strings.Builder, r row) {
-	width := d.column(len(d.lanes) + 1)
-	words, receivers, _ := strings.Cut(r.text, sentTo)
-	if r.mark.word == "○" && len(d.lanes) > 3 && strings.Count(receivers, ",") == len(d.lanes)-2 {
-		r.text = words + sentTo + "all"
-	}
-	for k, text := range wrap(r.text, diagramWidth-width) {
-		line := newCanvas(width)
-		for k, lane := range r.lanes {
-			line.put(d.column(k+1), lane.line())
-		}
-		if k == 0 {
-			if r.step > 0 {
-				line.put(0, fmt.Sprintf("%3d", r.step))
-			}
-			if r.mark.server > 0 {
-				line.put(d.column(r.mark.server), r.mark.word)
-			}
-			d.point(line, r)
-		}
-		fmt.Fprintf(b, "%s\n", strings.TrimRight(strings.Join(line, "")+text, " "))
-	}
-}
-
-func (n lane) line() string {
-	switch {
-	case !n.up:
-		return " "
-	case n.state == raft.Leader:
-		return "┃"
-	case n.state == raft.Follower:
-		return "│"
-	}
-	return "┆"
-}
-
-// point draws an arrow over the lanes between its ends.
-func (d *drawing) point(line canvas, r row) {
-	a := r.arrow
-	if a.from == a.to {
-		return
-	}
-	left, right := d.column(min(a.from, a.to)), d.column(max(a.from, a.to))
-	for c := left + 1; c < right; c++ {
-		line[c] = choose(line[c] == " ", "─", "┼")
-	}
-	tail, head, toRight := left, right-1, a.from < a.to
-	if !toRight {
-		tail, head = right, left+1
-	}
-	switch sender := r.lanes[a.from-1]; {
-	case !sender.up:
-		line[tail] = choose(toRight, "╶", "╴")
-	case sender.state == raft.Leader:
-		line[tail] = choose(toRight, "┣", "┫")
-	default:
-		line[tail] = choose(toRight, "├", "┤")
-	}
-	line[head] = choose(a.lost, "╳", choose(toRight, "▶", "◀"))
-}
-
-// canvas is a line, by columns.
-type canvas []string
-
-func newCanvas(columns int) canvas { return strings.Split(strings.Repeat(" ", columns), "") }
-
-func (line canvas) put(column int, word string) {
-	for _, r := range word {
-		if column < len(line) {
-			line[column] = string(r)
-			column++
+	for k := range d.rows {
+		r := &d.rows[k]
+		message, receivers, _ := strings.Cut(r.Text, sentTo)
+		goesToAll := strings.Count(receivers, ",") == len(d.Lanes)-2
+		if r.Mark == MarkSent && len(d.Lanes) > 3 && goesToAll {
+			r.Text = message + sentTo + "all"
 		}
 	}
-}
-
-func (line canvas) String() string { return strings.TrimRight(strings.Join(line, ""), " ") }
-
-// wrap breaks a text into lines and indents all but the first. A word that is longer than a line loses
-// its end.
-func wrap(text string, width int) []string {
-	const indent = "    "
-	var lines []string
-	line := ""
-	for _, word := range strings.SplitAfter(text, " ") {
-		if most := width - len(indent); utf8.RuneCountInString(word) > most {
-			word = string([]rune(word)[:most-2]) + "… "
-		}
-		if line != "" && utf8.RuneCountInString(line)+utf8.RuneCountInString(strings.TrimRight(word, " ")) > width {
-			lines = append(lines, line)
-			line = indent
-		}
-		line += word
-	}
-	return append(lines, line)
+	return paragraph(d.title) + "\n\n" + d.Diagram.String()
 }
 
 // paragraph breaks a text into lines that are not longer than a diagram.
