@@ -7,6 +7,7 @@ SEEDS ?= 2000
 FROM ?= 1
 FOR ?= 20s
 LEVEL ?= all
+OF ?= write
 FUZZTIME ?= 30s
 PACKAGES ?= ./...
 # TEST_TIMEOUT ends a package's tests if they hang. A busy machine can exceed Go's default of 10 minutes without a hang.
@@ -24,7 +25,7 @@ STAMP = -buildvcs=$(if $(shell git log -1 --format=%h 2>/dev/null),auto,false)
 SCRIPTS := cmd/dbdb/scripts
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
-.PHONY: build test test-all quick race sim partition explore mutants mutant learn playground site bench fuzz lint cover run stop install package docker clean clean-data help
+.PHONY: build test test-all quick race sim partition explore mutants mutant learn timeline playground site bench fuzz lint cover run stop install package docker clean clean-data help
 
 build: ## Build ./bin/dbdb
 	$(if $(wildcard */exercises.go raft/*/exercises.go),@go run ./tests/learn -ready)
@@ -68,6 +69,10 @@ mutant: ## List mutants as exercises; M=1 shows the symptom, then the answer
 
 learn: ## Implement Raft yourself; RULE=vote jumps, CHECK=1 checks, GRADE=1 prints JSON, RESTORE=1 undoes
 	@go run ./tests/learn $(if $(CHECK),-check) $(if $(GRADE),-grade) $(if $(RESTORE),-restore) $(RULE)
+
+timeline: ## Print the path of a request through three real nodes: OF=write, OF=read or OF=crash
+	$(if $(filter write read crash,$(OF)),,$(error OF must be write, read or crash))
+	@go test -C tests/timeline -run '^TestTimeline$$/^$(OF)$$'
 
 playground: ## Step through Raft in the browser; REPORT=night.json replays your cluster's elections
 	go run ./tests/playground -open $(REPORT)

@@ -109,7 +109,7 @@ func (s *Stage) reportTransition(n *node, e raft.Event) {
 	// Skip three stack frames: this function, node.traced and Raft.trace.
 	_, file, line, _ := runtime.Caller(3)
 	source := fmt.Sprintf("%s:%d", path.Base(file), line)
-	s.watch(StageEvent{Kind: Transition, At: refOf(n), Text: transitionText(e), Event: e, Source: source})
+	s.watch(StageEvent{Kind: Transition, At: refOf(n), Text: TransitionText(e), Event: e, Source: source})
 }
 
 // reportSave reports what a Save changes. It must run before the checker adds the Save to its model
@@ -192,8 +192,8 @@ var rulePhrases = map[raft.Rule]string{
 	raft.RuleReadAtOnce:        "is a majority with %p, whose reads may be served from %n on",
 }
 
-// transitionText returns the phrase for a transition, with its placeholders filled in.
-func transitionText(e raft.Event) string {
+// TransitionText returns the phrase for a transition, with its placeholders filled in.
+func TransitionText(e raft.Event) string {
 	words := rulePhrases[e.Rule]
 	if words == "" {
 		panic("sim: no words for " + string(e.Rule))

@@ -20,9 +20,10 @@ import (
 // Link describes one direction between two hosts.
 type Link struct {
 	Delay     time.Duration // one way; jitter adds up to a quarter
-	Loss      int           // the percentage of segments that are lost; 100 cuts the link
-	Bandwidth int           // in bits per second; the default is 1 Gbit/s
-	Window    int           // how many bytes a writer may be ahead of the reader; the default is 256 KiB
+	NoJitter  bool
+	Loss      int // the percentage of segments that are lost; 100 cuts the link
+	Bandwidth int // in bits per second; the default is 1 Gbit/s
+	Window    int // how many bytes a writer may be ahead of the reader; the default is 256 KiB
 }
 
 // Network connects the processes of several hosts. Create it inside the bubble.

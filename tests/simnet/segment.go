@@ -50,7 +50,10 @@ func (c *conn) send(s segment) {
 // segment has spent in the queue counts toward its delay.
 func (c *conn) transmit(wait time.Duration) {
 	link, s := c.link(), c.queue[0]
-	jitter := time.Duration(c.network.rand.Int64N(int64(link.Delay)/4 + 1))
+	var jitter time.Duration
+	if !link.NoJitter {
+		jitter = time.Duration(c.network.rand.Int64N(int64(link.Delay)/4 + 1))
+	}
 	propagation := max(link.Delay+jitter-time.Since(s.sent), 0)
 	bits := time.Duration(8 * (headerBytes + len(s.data)))
 	serialization := time.Second * bits / time.Duration(cmp.Or(link.Bandwidth, defaultBandwidth))

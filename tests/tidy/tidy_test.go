@@ -134,7 +134,7 @@ var mayImport = map[string][]string{
 	"httpapi":                 {"httpapi/fastpath", "httpapi/webpage", "kvstore", "kvstore/api", "kvstore/cluster", "kvstore/cluster/history", "raft"},
 	"cmd/dbdb/cli":            {},
 	"cmd/dbdb/client":         {"cmd/dbdb/cli", "cmd/dbdb/internal/supervisor", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "httpapi/client", "kvstore", "kvstore/api", "kvstore/cluster", "raft"},
-	"cmd/dbdb/dbdbtest":       {"cmd/dbdb/internal/server", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "httpapi/client", "kvstore/api", "kvstore/cluster", "raft/wal", "rpc", "tests/simnet", "tests/testkit"},
+	"cmd/dbdb/dbdbtest":       {"cmd/dbdb/internal/server", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "httpapi/client", "kvstore/api", "kvstore/cluster", "raft", "raft/wal", "rpc", "tests/simnet", "tests/testkit"},
 	"cmd/dbdb":                {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/internal/server", "cmd/dbdb/internal/transport", "kvstore/cluster", "raft", "raft/wal", "rpc"},
 
 	"cmd/dbdb/internal/server":     {"cmd/dbdb/cli", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "httpapi", "kvstore", "kvstore/api", "kvstore/cluster", "kvstore/cluster/history", "raft", "raft/node", "raft/wal", "rpc"},
@@ -168,6 +168,7 @@ var mayImport = map[string][]string{
 	"tests/cluster":           {"httpapi/client", "tests/browser", "tests/ports", "tests/replay", "tests/testkit"}, // and it knows the binary
 	"tests/partition":         {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/dbdbtest", "httpapi/client", "kvstore", "kvstore/api", "raft", "rpc", "tests/simdisk", "tests/simnet", "tests/testkit"},
 	"tests/simruntime":        {},
+	"tests/timeline":          {"cmd/dbdb/dbdbtest", "kvstore/api", "raft", "raft/wal", "tests/mutants/mutant", "tests/play", "tests/sim", "tests/simdisk", "tests/simnet", "tests/testkit"},
 	"tests/counter":           {"raft", "raft/node", "raft/wal", "rpc"},
 	"tests/openapi":           {"cmd/dbdb/dbdbtest", "httpapi", "kvstore/api", "raft", "tests/apitest", "tests/fakenode"},
 	"tests/openapi/generated": {"cmd/dbdb/dbdbtest"},

@@ -3,7 +3,7 @@
 //
 // Call its methods from the test's goroutine; only those that dial or create clients may run on others. The nodes log to the test's output.
 //
-// Reading order: cluster.go, node.go, client.go, faults.go, then the two networks, loopback.go and virtual.go.
+// Reading order: cluster.go, options.go, node.go, client.go, faults.go, then the two networks, loopback.go and virtual.go.
 // Harnesses that bring their own network and disk use serve.go.
 package dbdbtest
 

@@ -42,19 +42,6 @@ func (n *Node) awaitValue(want string) {
 	})
 }
 
-// README.md steps through this test.
-func TestFollowOneWrite(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := NewVirtual(t, 3)
-		term := c.Leader().Status().Term
-		require.Equal(t, 200, c.Nodes[1].set("23"))
-		for _, n := range c.Nodes {
-			n.awaitValue("23")
-			require.Equal(t, term, n.Status().Term, "a pause in the debugger causes no election")
-		}
-	})
-}
-
 // The partition stands in for a breakpoint in real time.
 func TestWriteWaitsAsLongAsRequestTimeoutAllows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

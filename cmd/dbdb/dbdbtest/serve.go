@@ -9,6 +9,7 @@ import (
 
 	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/cmd/dbdb/internal/tokens"
+	"dbdb/raft"
 	"dbdb/rpc"
 )
 
@@ -35,6 +36,10 @@ type ServeConfig struct {
 	SnapshotBytes     int    // how much the log grows between snapshots
 	IdempotencyWindow uint32 // how many results of keyed writes the cluster remembers
 	ClusterVersion    uint64 // of a new cluster, as if an older release had created it
+
+	// These are passed to the Raft core, to choose its election timeouts and to observe its rules.
+	Rand   raft.Rand
+	Tracer func(raft.Event)
 }
 
 // Serve runs one node until ctx ends, and then stops it gracefully. It is for harnesses that simulate the network
@@ -47,6 +52,7 @@ func Serve(ctx context.Context, c ServeConfig) error {
 		HTTPPort: cmp.Or(c.HTTPPort, httpPort), RaftPort: cmp.Or(c.RaftPort, raftPort),
 		Bootstrap: c.Bootstrap, Join: c.Join, Peers: c.Peers, Quota: cmp.Or(c.Quota, 256<<20),
 		SnapshotBytes: c.SnapshotBytes, IdempotencyWindow: c.IdempotencyWindow, ClusterVersion: c.ClusterVersion,
+		Rand: c.Rand, Tracer: c.Tracer,
 	}
 	if err := c.readCredentials(&cfg); err != nil {
 		return err

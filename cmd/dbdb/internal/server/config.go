@@ -36,6 +36,8 @@ type Config struct {
 	SnapshotBytes     int           // log growth between snapshots; WAL segments and the retained log are a quarter of it
 	IdempotencyWindow uint32        // how many results of keyed writes the cluster remembers
 	ClusterVersion    uint64        // the version at which a new cluster starts
+	Rand              raft.Rand     // for election timeouts
+	Tracer            func(raft.Event)
 	Listen            func(addr string) (net.Listener, error)
 	Dial              func(ctx context.Context, addr string) (net.Conn, error)
 	FS                wal.FS

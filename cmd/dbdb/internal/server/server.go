@@ -196,7 +196,7 @@ func (s *server) open(dir *wal.Dir, restored raft.Restored) (*membership, error)
 	})
 	backlog := backlogLimit(availableMemory())
 	cfg := node.Config{
-		Raft:            raft.Config{ID: id.NodeID(), TrailingBytes: s.cfg.SnapshotBytes / 4, MaxUncommittedBytes: backlog},
+		Raft:            raft.Config{ID: id.NodeID(), TrailingBytes: s.cfg.SnapshotBytes / 4, MaxUncommittedBytes: backlog, Rand: s.cfg.Rand, Tracer: s.cfg.Tracer},
 		Log:             timedLog{dir.Log(), s.cluster.Synced},
 		Snapshots:       dir.Snapshots(),
 		Restored:        restored,

@@ -1,0 +1,220 @@
+package timeline
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/kvstore/api"
+	"dbdb/raft/wal"
+	"dbdb/tests/simdisk"
+	"dbdb/tests/simnet"
+	"dbdb/tests/testkit"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// This file runs the shipped servers with chosen delays, on a network and disks in memory.
+
+// negligible is the delay of a link that is not being measured, such as that of a client.
+const negligible = time.Microsecond
+
+// delays says what takes time in a cluster.
+type delays struct {
+	link  time.Duration // one way between two nodes; simnet adds a jitter of up to a quarter
+	fsync time.Duration
+	// skew, if set, replaces the jitter. The link between node1 and node2 then takes exactly the
+	// time above, and each further link takes this much longer than the one before it.
+	skew time.Duration
+}
+
+// exactDelays makes every run the same, and no two messages arrive at the same moment.
+var exactDelays = delays{link: time.Millisecond, skew: 200 * time.Microsecond, fsync: 2 * time.Millisecond}
+
+var clientHost = simnet.Host(254)
+
+func (d delays) between(from, to netip.Addr) simnet.Link {
+	if from == clientHost || to == clientHost {
+		return simnet.Link{Delay: negligible, NoJitter: true}
+	}
+	sumOfNumbers := time.Duration(from.As4()[3] + to.As4()[3])
+	return simnet.Link{Delay: d.link + d.skew*(sumOfNumbers-3), NoJitter: d.skew != 0}
+}
+
+// cluster is a set of nodes that have elected a leader.
+type cluster struct {
+	t         *testing.T
+	http      *http.Client
+	processes []*simnet.Process
+	crashed   atomic.Int64 // the number of the node that has lost power, or 0
+	leader    string       // its HTTP address
+	followers []string
+}
+
+// startInterval is the time from one node's start to the next one's. It is no multiple of a tick, so
+// the nodes never tick at the same moment.
+const startInterval = 1003 * time.Millisecond
+
+// newCluster starts a cluster, which stops when the test ends. Call it inside synctest.Test. Each of
+// the edits may change a node's configuration before the node starts.
+func newCluster(t *testing.T, size int, d delays, edits ...func(number int, config *dbdbtest.ServeConfig)) *cluster {
+	network := simnet.New(1)
+	network.Links = d.between
+	var nodes sync.WaitGroup
+	t.Cleanup(func() {
+		nodes.Wait()
+		network.Close()
+		time.Sleep(time.Minute) // the clock stops when the test ends, so let all timeouts pass first
+	})
+	client := network.Start(clientHost)
+	dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return client.Dial(ctx, addr) }
+	c := &cluster{t: t, http: &http.Client{Transport: &http.Transport{DialContext: dial}}}
+
+	// The nodes join one after the other, so that the log is the same in every run.
+	var addrs []string
+	for number := 1; number <= size; number++ {
+		host := simnet.Host(number)
+		process := network.Start(host)
+		disk := simdisk.NewDevice(rand.New(rand.NewPCG(1, 1)), 0)
+		config := dbdbtest.ServeConfig{NodeID: nodeName(number), Bind: host.String(), Bootstrap: number == 1, Join: addrs}
+		config.Environment = dbdbtest.Environment{
+			Listen: process.Listen, Dial: process.Dial, FS: slowFS{disk.Mount(), d.fsync}, Logger: slog.New(slog.DiscardHandler),
+		}
+		for _, edit := range edits {
+			edit(number, &config)
+		}
+		nodes.Go(func() {
+			err := dbdbtest.Serve(t.Context(), config)
+			if c.crashed.Load() != int64(number) {
+				assert.NoError(t, err)
+			}
+		})
+		c.processes = append(c.processes, process)
+		addrs = append(addrs, httpAddress(number))
+		time.Sleep(startInterval)
+	}
+	testkit.Eventually(t, "all nodes are ready voters", func() bool { return c.findRoles(addrs) })
+	return c
+}
+
+// powerOff crashes a node without closing its connections, so the other nodes hear only silence.
+func (c *cluster) powerOff(number int) {
+	c.crashed.Store(int64(number))
+	c.processes[number-1].PowerOff()
+}
+
+func nodeName(number int) string { return fmt.Sprint("node", number) }
+
+func httpAddress(number int) string { return fmt.Sprint(simnet.Host(number), ":8221") }
+
+// findRoles sets the leader and the followers, and reports whether the cluster has formed.
+func (c *cluster) findRoles(addrs []string) bool {
+	c.leader, c.followers = "", nil
+	for _, addr := range addrs {
+		var status api.StatusReply
+		resp, err := c.send(addr, request{method: "GET", path: "/v1/status"})
+		if err != nil || json.Unmarshal([]byte(resp.body), &status) != nil || !status.Ready || voters(status) < len(addrs) {
+			return false
+		}
+		if status.State == "leader" {
+			c.leader = addr
+		} else {
+			c.followers = append(c.followers, addr)
+		}
+	}
+	return c.leader != ""
+}
+
+func voters(status api.StatusReply) (count int) {
+	for _, m := range status.Members {
+		if m.Role == "voter" {
+			count++
+		}
+	}
+	return count
+}
+
+// token is sent with every request. A node without a token file ignores it.
+const token = "secret-token-of-sufficient-length"
+
+// request is an HTTP request to any node.
+type request struct {
+	method, path, body string
+	idempotencyKey     string
+}
+
+// response is the response to a request that has succeeded.
+type response struct {
+	header http.Header
+	body   string
+}
+
+// send returns an error unless the request has succeeded.
+func (c *cluster) send(addr string, r request) (response, error) {
+	req, err := http.NewRequestWithContext(c.t.Context(), r.method, "http://"+addr+r.path, strings.NewReader(r.body))
+	if err != nil {
+		return response{}, err
+	}
+	if r.idempotencyKey != "" {
+		req.Header.Set("Idempotency-Key", r.idempotencyKey)
+	}
+	req.Header.Set("Authorization", "Bearer "+token)
+	resp, err := c.http.Do(req)
+	if err != nil {
+		return response{}, err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	if resp.StatusCode >= 300 {
+		return response{}, fmt.Errorf("%s %s: %s: %s", r.method, r.path, resp.Status, body)
+	}
+	return response{resp.Header, string(body)}, err
+}
+
+// timed sends a request that must succeed, and returns how long it took.
+func (c *cluster) timed(addr string, r request) time.Duration {
+	began := time.Now()
+	_, err := c.send(addr, r)
+	require.NoError(c.t, err)
+	return time.Since(began)
+}
+
+// slowFS makes each fsync of a file take exactly the given time. That of a simdisk.Device varies
+// too much to count fsyncs by their duration.
+type slowFS struct {
+	wal.FS
+	fsync time.Duration
+}
+
+func (fs slowFS) Create(name string) (wal.File, error) { return fs.slow(fs.FS.Create(name)) }
+func (fs slowFS) Open(name string) (wal.File, error)   { return fs.slow(fs.FS.Open(name)) }
+
+func (fs slowFS) slow(f wal.File, err error) (wal.File, error) {
+	if err != nil {
+		return nil, err
+	}
+	return slowFile{f, fs.fsync}, nil
+}
+
+type slowFile struct {
+	wal.File
+	fsync time.Duration
+}
+
+func (f slowFile) Sync() error {
+	time.Sleep(f.fsync)
+	return f.File.Sync()
+}

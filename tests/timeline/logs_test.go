@@ -1,0 +1,134 @@
+package timeline
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/tests/testkit"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// This file reads the nodes' logs as an operator would.
+
+// logs has the text that each of three nodes has logged.
+type logs [3]testkit.Buffer
+
+// at returns an edit for newCluster, which makes the nodes log at this level.
+func (l *logs) at(level slog.Level) func(int, *dbdbtest.ServeConfig) {
+	return func(number int, config *dbdbtest.ServeConfig) {
+		config.Logger = slog.New(slog.NewTextHandler(&l[number-1], &slog.HandlerOptions{Level: level}))
+	}
+}
+
+func (l *logs) String() string { return l[0].String() + l[1].String() + l[2].String() }
+
+// story returns the node and the event of each line about an index.
+func (l *logs) story(index string) (steps []string) {
+	for _, match := range regexp.MustCompile(`node=(\w+) event=(\w+) index=`+index+` `).FindAllStringSubmatch(l.String(), -1) {
+		steps = append(steps, match[1]+" "+match[2])
+	}
+	return steps
+}
+
+// Concurrent writes share messages and fsyncs, and yet each of them has lines of its own.
+func TestIndexFindsEveryStepOfItsWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l logs
+		c := newCluster(t, 3, exactDelays, l.at(slog.LevelDebug))
+		indexes := make([]string, 40)
+		var writers sync.WaitGroup
+		for k := range indexes {
+			writers.Go(func() {
+				resp, err := c.send(httpAddress(2), write)
+				assert.NoError(t, err)
+				indexes[k] = resp.header.Get("Dbdb-Index")
+			})
+		}
+		writers.Wait()
+		time.Sleep(time.Second)
+
+		for _, index := range indexes {
+			require.ElementsMatch(t, []string{
+				"node1 append", "node1 send", "node1 send", "node1 sync", "node1 match", "node1 match", "node1 commit", "node1 apply",
+				"node2 append", "node2 sync", "node2 acknowledge", "node2 commit", "node2 apply", "node2 result", "node2 response",
+				"node3 append", "node3 sync", "node3 acknowledge", "node3 commit", "node3 apply",
+			}, l.story(index), "index %s", index)
+		}
+	})
+}
+
+func TestDebugLogHoldsNoKeyValueOrToken(t *testing.T) {
+	tokenFile := filepath.Join(t.TempDir(), "tokens")
+	require.NoError(t, os.WriteFile(tokenFile, []byte(token+"\n"), 0o600))
+	requireToken := func(_ int, config *dbdbtest.ServeConfig) { config.TokenFile = tokenFile }
+
+	synctest.Test(t, func(t *testing.T) {
+		var l logs
+		c := newCluster(t, 3, exactDelays, l.at(slog.LevelDebug), requireToken)
+		for _, r := range []request{
+			{method: "PUT", path: "/v1/kv/secret-key", body: "secret-value", idempotencyKey: "secret-idempotency-key"},
+			{method: "GET", path: "/get?key=secret-key"},
+			{method: "GET", path: "/v1/kv/secret-missing-key"},
+			{method: "POST", path: "/apply", body: `{"op":"set","key":"secret-key","value":"secret-value","if":1}`},
+			{method: "POST", path: "/apply", body: `{"op":"secret-operation"}`},
+			{method: "GET", path: "/secret-path"},
+		} {
+			_, _ = c.send(httpAddress(2), r) // the log below shows that each has had the intended outcome
+		}
+		for _, outcome := range []string{"Dbdb-Index", "Dbdb-Applied", "404 unknown_key", "412", "400", "404 not_found"} {
+			require.Contains(t, l.String(), "node2 responds with "+outcome)
+		}
+		require.NotContains(t, l.String(), "secret-")
+	})
+}
+
+func TestRequestsLogNothingAtTheDefaultLevel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l logs
+		c := newCluster(t, 3, exactDelays, l.at(slog.LevelInfo))
+		time.Sleep(2 * time.Second) // by then, each node has logged that it reaches the others
+		before := l.String()
+		c.timed(httpAddress(2), write)
+		c.timed(httpAddress(2), read)
+		require.Equal(t, before, l.String())
+	})
+}
+
+// The manual shows a command and its output.
+func TestManualsSearchPrintsWhatItShows(t *testing.T) {
+	manual, err := os.ReadFile("../../cmd/dbdb/docs/monitoring.md")
+	require.NoError(t, err)
+	block := regexp.MustCompile("(?s)\\$ (grep [^\n]+)\n(.*?)```").FindStringSubmatch(string(manual))
+	require.NotNil(t, block)
+
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		var l logs
+		c := newCluster(t, 3, exactDelays, l.at(slog.LevelDebug))
+		c.timed(httpAddress(2), write)
+		time.Sleep(time.Second)
+		for k := range l {
+			require.NoError(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("node%d.log", k+1)), []byte(l[k].String()), 0o644))
+		}
+	})
+	search := exec.Command("sh", "-c", block[1])
+	search.Dir = dir
+	printed, err := search.CombinedOutput()
+	require.NoError(t, err, "%s", printed)
+	// The manual leaves out lines, and marks the gaps with "…".
+	for line := range strings.Lines(strings.ReplaceAll(block[2], "…\n", "")) {
+		require.Contains(t, string(printed), line)
+	}
+}

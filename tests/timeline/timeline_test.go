@@ -1,0 +1,138 @@
+package timeline
+
+import (
+	"fmt"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/raft"
+
+	"github.com/stretchr/testify/require"
+)
+
+// This file has the three scenarios. In each of them, node1 leads and the client talks to node2.
+
+const legend = `Time is in milliseconds. A message takes 1.0 to 1.4 ms, and an fsync 2 ms. 7@2 is entry 7, of term 2.
+│ follower  ┆ candidate  ┃ leader  ○ sends  ├──▶ arrives  ▪ fsync done  • client or forwarding
+F2 P2 C2 L2: a follower, pre-candidate, candidate or leader of term 2 follows the [rule] of the paper
+`
+
+var scenarios = []struct {
+	name string
+	run  func(*testing.T, *stage)
+}{
+	{"write", writeAtFollower},
+	{"read", readAtFollower},
+	{"crash", leaderCrashesDuringWrite},
+}
+
+// TestTimeline prints the timeline of each scenario. The clock stands still at a breakpoint, so a
+// debugger may pause it for any length of time.
+func TestTimeline(t *testing.T) {
+	for _, scenario := range scenarios {
+		t.Run(scenario.name, func(t *testing.T) {
+			fmt.Printf("%s\n%s\n", legend, record(t, scenario.run))
+		})
+	}
+}
+
+func writeAtFollower(t *testing.T, s *stage) {
+	resp := s.send(request{method: "PUT", path: "/v1/kv/x", body: "23"})
+	s.settle()
+
+	proposals := s.transitions(raft.RulePropose)
+	require.Len(t, proposals, 1, "there is no retry")
+	require.Equal(t, fmt.Sprint(proposals[0].Index), resp.header.Get("Dbdb-Index"))
+	require.Empty(t, s.transitions(raft.RulePreVote), "there is no election")
+}
+
+func readAtFollower(t *testing.T, s *stage) {
+	resp := s.send(request{method: "GET", path: "/v1/kv/x"})
+	s.settle()
+
+	require.Equal(t, firstValue, resp.body)
+	require.Empty(t, s.transitions(raft.RulePropose), "a read needs no entry")
+}
+
+// The leader loses power when both followers have the entry, but before it hears that they do.
+func leaderCrashesDuringWrite(t *testing.T, s *stage) {
+	time.AfterFunc(3500*time.Microsecond, func() {
+		s.add(event{node: 1, kind: crash, text: "LOSES POWER"})
+		s.powerOff(1)
+	})
+	resp := s.send(request{method: "PUT", path: "/v1/kv/x", body: "23"})
+	s.settle()
+
+	proposals := s.transitions(raft.RulePropose)
+	require.Len(t, proposals, 2, "both leaders append the write")
+	require.Equal(t, fmt.Sprint(proposals[0].Index), resp.header.Get("Dbdb-Index"), "only the first entry takes effect")
+}
+
+// stage is a cluster whose events are being recorded.
+type stage struct {
+	*cluster
+	recorder
+}
+
+// firstValue is the value of the key x when a scenario begins.
+const firstValue = "1"
+
+// record runs a scenario on a new cluster, and returns its timeline.
+func record(t *testing.T, scenario func(*testing.T, *stage)) (timeline string) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &stage{}
+		s.cluster = newCluster(t, 3, exactDelays, s.observe)
+
+		// A node's first write also opens its session and a connection, which would only distract.
+		_, err := s.cluster.send(httpAddress(2), request{method: "POST", path: "/apply", body: `{"op":"set","key":"x","value":"` + firstValue + `"}`})
+		require.NoError(t, err)
+		time.Sleep(quietAfter)
+
+		s.start()
+		scenario(t, s)
+		timeline = draw(s.recorded())
+	})
+	return timeline
+}
+
+// quietAfter is how long after the first write the recording begins. By then the disks are idle, all
+// nodes are connected to each other, and the next heartbeat is too far away to cross the request.
+const quietAfter = 1220 * time.Millisecond
+
+// observe connects a node to the recorder, and fixes its election timeout so that node3 wins.
+func (s *stage) observe(number int, config *dbdbtest.ServeConfig) {
+	config.Logger = slog.New(logHandler{&s.recorder, number})
+	config.Tracer = s.trace
+	config.Rand = fixedPercent(90)
+	if number == 3 {
+		config.Rand = fixedPercent(25)
+	}
+}
+
+// fixedPercent is a raft.Rand that always returns this percentage of the range.
+type fixedPercent int64
+
+func (p fixedPercent) IntN(n int) int { return int(int64(n) * int64(p) / 100) }
+
+// send sends a request to node2, which must succeed.
+func (s *stage) send(r request) response {
+	resp, err := s.cluster.send(httpAddress(2), r)
+	require.NoError(s.t, err)
+	return resp
+}
+
+// settle lets the slower follower finish what the request has started.
+func (s *stage) settle() { time.Sleep(100 * time.Millisecond) }
+
+// transitions returns the recorded transitions that follow one rule.
+func (s *stage) transitions(rule raft.Rule) (found []raft.Event) {
+	for _, e := range s.recorded() {
+		if e.rule.Rule == rule {
+			found = append(found, e.rule)
+		}
+	}
+	return found
+}

@@ -1,0 +1,49 @@
+package timeline
+
+import (
+	"flag"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"dbdb/tests/mutants/mutant"
+
+	"github.com/stretchr/testify/require"
+)
+
+// This file compares the timelines in the tour with those that the servers produce.
+
+// shouldRewrite reports whether the flag -rewrite is set. The transcripts' library declares it.
+func shouldRewrite() bool { return flag.Lookup("rewrite").Value.String() == "true" }
+
+const tourPath = "../../raft/TOUR.md"
+
+var lineNumbers = regexp.MustCompile(`\.go:\d+`)
+
+func TestTourShowsTodaysTimelines(t *testing.T) {
+	if len(mutant.StudentFiles("../..")) > 0 {
+		t.Skip("the tour shows the shipped code, and a correct solution of the course may behave differently")
+	}
+	for _, scenario := range scenarios {
+		t.Run(scenario.name, func(t *testing.T) {
+			tour, err := os.ReadFile(tourPath)
+			require.NoError(t, err)
+			command := "$ make timeline OF=" + scenario.name + "\n"
+			before, rest, found := strings.Cut(string(tour), command)
+			require.True(t, found, "the tour has no block that begins with %s", command)
+			shown, after, _ := strings.Cut(rest, "```")
+
+			recorded := record(t, scenario.run)
+			if shouldRewrite() {
+				require.NoError(t, os.WriteFile(tourPath, []byte(before+command+recorded+"```"+after), 0o644))
+				return
+			}
+			if testing.Short() { // a Println that a student adds must not fail make test
+				shown = lineNumbers.ReplaceAllString(shown, ".go")
+				recorded = lineNumbers.ReplaceAllString(recorded, ".go")
+			}
+			require.Equal(t, recorded, shown, "run go test ./tests/timeline -rewrite, and check that the tour's text still fits")
+		})
+	}
+}
