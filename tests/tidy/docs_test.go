@@ -75,7 +75,10 @@ func TestLinksLeadSomewhere(t *testing.T) {
 			if slices.Contains(installed, path) {
 				assert.Contains(t, installed, target, "%s links to a file that make install leaves out", path)
 			}
-			if hasHash {
+			if hasHash && strings.HasSuffix(target, ".go") {
+				// TestLinksToCodeNameADeclaration checks the number.
+				assert.Regexp(t, lineAnchor, "#"+anchor, "%s links to %s, which is no line", path, link[1])
+			} else if hasHash {
 				assert.True(t, hasAnchor(read(t, target), anchor), "%s links to %s, which is no heading", path, link[1])
 			}
 		}

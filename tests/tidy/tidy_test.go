@@ -172,7 +172,7 @@ var mayImport = map[string][]string{
 	"tests/counter":           {"raft", "raft/node", "raft/wal", "rpc"},
 	"tests/openapi":           {"cmd/dbdb/dbdbtest", "httpapi", "kvstore/api", "raft", "tests/apitest", "tests/fakenode"},
 	"tests/openapi/generated": {"cmd/dbdb/dbdbtest"},
-	"tests/tidy":              {},
+	"tests/tidy":              {"tests/mutants/mutant"},
 	"tests/bench":             {"httpapi/client", "rpc"},
 	"tests/kubernetes":        {},
 	"tests/bench/hashicorp":   {"httpapi", "kvstore", "kvstore/cluster", "raft", "raft/replica", "rpc"},
