@@ -12,7 +12,20 @@
 //   - election.go: the election timer and the RequestVote RPC.
 //   - leader.go, follower.go: the two sides of the AppendEntries RPC.
 //
-// Every file opens by saying whether a first reading can skip it. README.md lists the files.
+// Their types are in types.go, messages.go, log.go and configuration.go. Every file opens by saying
+// whether a first reading can skip it. The other files add one thing each:
+//
+//   - progress.go, flow.go: pipelining and flow control.
+//   - save.go: which state is durable.
+//   - snapshot.go, snapshot_leader.go, snapshot_follower.go: log compaction (§7).
+//   - read.go: linearizable reads (§8).
+//   - membership.go, learner.go, removal.go, removed.go: membership changes.
+//   - prevote.go, checkquorum.go, stall.go, transfer.go: when a leader stays, and when it goes.
+//   - lostentries.go: detecting a start from an old copy of the data.
+//   - version.go, compat.go: rolling upgrades, and released names.
+//   - config.go, errors.go, ticks.go, encoding.go: settings, errors, timers and the format of entries.
+//   - validate.go, invariants.go: checks of messages, and of the server's own state.
+//   - status.go, trace.go, explore.go: what operators, transcripts and the model checker see.
 //
 // # Notation
 //

@@ -97,6 +97,7 @@
 //	handshake.go      the hello and the welcome
 //	version.go        the choice of a protocol version
 //	key.go            mutual TLS from a shared secret
+//	fingerprint.go    comparing secrets across nodes without revealing them
 //	flow.go           flow control: how many bytes of large frames may be in flight
 //	fragment.go       sending and reassembling fragments
 //	clientrequest.go  forwarding of client requests

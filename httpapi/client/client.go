@@ -14,6 +14,7 @@
 //     which cluster.
 //  4. get.go, read.go, write.go and update.go; watch.go and backlog.go.
 //  5. claim.go, and what builds on it: lease.go, lock.go, queue.go and register.go.
+//  6. token.go, certificate.go and line.go: token files, certificate errors, and the lines of a scan or watch.
 package client
 
 import (

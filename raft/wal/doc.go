@@ -52,13 +52,13 @@
 // To learn how Figure 2's state becomes durable, read this comment and log.go. The other files can
 // wait until you need them, and are best read in this order:
 //
-//  1. Opening a data directory: dir.go and identity.go.
+//  1. Opening a data directory: dir.go, identity.go and forming.go.
 //  2. The WAL's format: segment.go, header.go, frame.go and record.go.
 //  3. The rules that every Save must obey: state.go.
 //  4. Recovery: recover.go and scan.go.
 //  5. Snapshots: install.go, snapshots.go and snapshotdir.go. Their format is in snapshotfile.go
 //     and snapshotreader.go.
-//  6. Support: errors.go, fs.go, files.go and os*.go.
+//  6. Support: errors.go, fs.go, files.go, os.go, os_linux.go and os_other.go.
 //
 // # Torn writes and corruption
 //

@@ -11,7 +11,14 @@
 //	make bench FLAGS='-profile /tmp/p'     also profiles the servers with perf
 //
 // To read the code, begin with rows.go and fleet.go (what is measured), measure.go (how),
-// peers.go (the stores) and keys.go (how responses are verified).
+// peers.go (the stores) and keys.go (how responses are verified). The other files are:
+//
+//   - cluster.go and security.go: starting a store's three servers, with or without tokens and TLS.
+//   - load.go and client.go: clients in a closed loop. http.go and etcd.go send their requests.
+//   - app.go, app_dbdb.go and app_etcd.go: the official clients, for the fleet rows.
+//   - watch.go and lock.go: the watch and lock rows.
+//   - table.go and picture.go: the results, as text and as charts.
+//   - against.go and profile.go: checking out another commit, and profiling the servers.
 package main
 
 import (

@@ -19,6 +19,7 @@
 //	properties.go  Figure 3
 //	reads.go       a follower's read
 //	search.go      the search, which visits each state once
+//	numbers.go     the table that stores each distinct server and message once
 //	script.go      the path to a state, as a script
 //
 // What the model leaves out:

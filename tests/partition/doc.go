@@ -18,4 +18,9 @@
 //     other clusters, and through outages.
 //  7. partition_test.go, campaign.go, processes_linux.go and report.go: the flags, many seeds, real processes,
 //     and the verdicts.
+//
+// The other workloads and checkers are in register.go, linearizability.go, bank.go, retries.go, watch.go,
+// lock.go, queue.go, ttl.go, backup.go, quota.go, replicas.go, availability.go and logs.go.
+// credentials.go creates a run's tokens and certificates, and timeline.go draws a run. The processes backend
+// also uses namespaces_linux.go and disk_linux.go, and processes_other.go replaces it outside Linux.
 package partition

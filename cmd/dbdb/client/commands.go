@@ -1,9 +1,24 @@
 // Package client implements the CLI's commands on top of dbdb/httpapi/client, which is the package for
 // Go programs.
 //
-// Reading order: commands.go (the list of commands), flags.go, client.go (connection and exit codes),
-// access.go (tokens and HTTPS), then kv.go, list.go and the other commands. terminal.go has the tables,
-// and identity.go keeps a command with several requests in one cluster.
+// Read these files first:
+//
+//   - commands.go: the list of commands.
+//   - flags.go: their flags.
+//   - client.go: the connection, and the exit codes.
+//   - access.go: tokens and HTTPS.
+//   - kv.go and list.go: the commands that read and write keys.
+//
+// A first reading can skip the other files:
+//
+//   - lock.go: running a command while holding a lock.
+//   - status.go, health.go and members.go: inspecting and changing the cluster.
+//   - backup.go, export.go and import.go: the format of a backup, and its two commands.
+//   - values.go: reading the JSON values of an import.
+//   - identity.go and pages.go: keeping a command with several requests in one cluster.
+//   - terminal.go and counter.go: tables, and the progress counter.
+//   - help.go and completion.go: help, and shell completion.
+//   - compat.go: released names.
 package client
 
 import (

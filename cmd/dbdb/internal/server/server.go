@@ -1,7 +1,28 @@
 // Package server runs a dbdb node. It wires the layers together, and owns startup, bootstrap,
 // joining, shutdown and recovery.
 //
-// Reading order: config.go, server.go, start.go, bootstrap.go, forming.go, join.go, shutdown.go.
+// These files follow a node from its start to its end:
+//
+//   - config.go: the settings.
+//   - server.go and start.go: starting and running a node.
+//   - bootstrap.go and candidate.go: deciding whether to create a cluster or to join one.
+//   - forming.go and forming_probe.go: waiting for a new cluster's initial voters.
+//   - join.go: joining a cluster.
+//   - shutdown.go: graceful shutdown.
+//
+// A first reading can skip the other files:
+//
+//   - backend.go: what package cluster needs from the node.
+//   - probe.go: asking other nodes for their state.
+//   - address.go, rejoin.go, quorum.go and splitbrain.go: reacting to a changed address, a removal,
+//     a missing quorum and a second cluster.
+//   - recover.go and indexjump.go: recovery from the loss of a majority.
+//   - listen.go, listen_drain.go, listen_linux.go and listen_other.go: the two ports.
+//   - tls.go, tlssocket.go and certificate.go: HTTPS.
+//   - secrets.go and auth.go: reloading the secrets, and logging their state.
+//   - memory.go, memory_linux.go, memory_other.go, backlog.go and gc.go: the limits that depend on
+//     the available memory, and the tuning of the garbage collector.
+//   - errors.go: the errors of Run and Recover.
 package server
 
 import (
