@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -150,5 +151,28 @@ func (r *Raft) vote() {
 	} {
 		assert.Equal(t, want, declarationLines(t, source, name), name)
 		assert.Equal(t, want, declarationLines(t, mutant.Disable(source, "vote"), name), "%s during the course", name)
+	}
+}
+
+// TestLinksLeadSomewhere and TestLinksToCodeNameADeclaration check the targets of these links.
+func TestInvariantsLinkToCodeAndMutant(t *testing.T) {
+	enterRoot(t)
+	_, section, found := strings.Cut(read(t, "DESIGN.md"), "\n## Why it is safe\n")
+	require.True(t, found)
+	section, _, _ = strings.Cut(section, "\n## ")
+	const function = "\\[`\\w+(\\.\\w+)?`\\]\\([\\w/]+\\.go\\)"
+	ending := regexp.MustCompile(` Code: ` + function + `(, ` + function + `)*\. Mutant: \[(?P<name>[\w-]+)\]\((?P<file>\S+)\)\.$`)
+	invariants := regexp.MustCompile(`(?m)^(\d+)\. .*$`).FindAllStringSubmatch(section, -1)
+	require.NotEmpty(t, invariants)
+	for k, invariant := range invariants {
+		text, number := invariant[0], invariant[1]
+		assert.Equal(t, strconv.Itoa(k+1), number, "mutants cite invariants by number")
+		match := ending.FindStringSubmatch(text)
+		if match == nil {
+			t.Errorf("invariant %s must end with links to its code and its mutant, as the others do", number)
+			continue
+		}
+		name, file := match[ending.SubexpIndex("name")], match[ending.SubexpIndex("file")]
+		assert.Equal(t, "tests/mutants/"+name+".mutant", file, "invariant %s", number)
 	}
 }
