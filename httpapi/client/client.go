@@ -35,8 +35,15 @@ import (
 type Config struct {
 	// Endpoints are the HTTP addresses of one or more nodes, as host:port or as URLs. The default is
 	// localhost:8221.
+	//
+	// The endpoints define the cluster, whose ID changes in a recovery or a restore. When one endpoint reports
+	// another cluster, the client asks all of them. It moves to the other cluster if that cluster is ready and
+	//   - no endpoint belongs to the client's cluster anymore, or
+	//   - most endpoints belong to the other cluster, or
+	//   - the client's cluster is no longer ready, and shares a member with the other cluster.
 	Endpoints []string
-	// FixedEndpoints keeps the client from discovering the cluster's other members.
+	// FixedEndpoints turns discovery off. Otherwise the client asks its nodes for the members every 10 s, and
+	// uses their addresses in addition to Endpoints.
 	FixedEndpoints bool
 
 	// Token authenticates the client. TokenFile names a file to take it from instead. The file is read

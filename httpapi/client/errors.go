@@ -27,7 +27,8 @@ var (
 
 // Error describes a failed request. It matches one of ErrOutcomeUnknown, ErrUnavailable, ErrRejected and
 // ErrConditionFailed. If a context ended the request, it also matches the context's Err, but not its cause, unless
-// that is ErrLeaseLost or ErrLeaseExpired. [Client.Lock] may wrap it in a second kind.
+// the cause is ErrLeaseLost or ErrLeaseExpired. If [Client.Close] ended the request, the error also matches
+// ErrClosed. An error of [Client.Lock] may match both ErrOutcomeUnknown and ErrUnavailable.
 type Error struct {
 	Node      string // the address that failed
 	Connected bool   // the node accepted the connection

@@ -39,14 +39,18 @@ type Lease struct {
 	isGone     bool // the key was lost or released
 }
 
-// Context ends before the lock can expire, and so before another client can hold it. If the key is deleted or
-// overwritten, it ends at the next renewal. context.Cause says why.
+// Context returns a context that ends before the lock can expire, and so before another client can hold it.
+//
+// After 90% of the TTL without a renewal, the context ends with the cause [ErrLeaseExpired]. If the nodes rejected
+// the last renewal, the cause also wraps that rejection. If the key is deleted or overwritten, or the client moves
+// to another cluster, the context ends at the next renewal with the cause [ErrLeaseLost].
 func (l *Lease) Context() context.Context { return l.ctx }
 
 // Token returns the fencing token, which is larger for each later holder. It is the key's index.
 func (l *Lease) Token() uint64 { return l.claim.index }
 
-// Check returns an operation that makes a transaction fail unless the lock is still held.
+// Check returns an operation that makes a transaction fail unless the lock is still held, in the cluster that
+// granted it. In [Client.Update], read the lock's key instead, and compare its Index with [Lease.Token].
 func (l *Lease) Check() Op {
 	check := Check(l.claim.key, l.claim.index)
 	check.binding = boundTo(l.claim.cluster)
@@ -75,7 +79,8 @@ func (l *Lease) RenewalError() error {
 }
 
 // Release ends the lease, and deletes its key unless another client has it. It takes no context, so that it
-// also works during a shutdown, and waits for up to 5 s. After an error, the key expires by itself.
+// also works during a shutdown, and waits for up to 5 s. After an error, the key expires by itself. If the
+// client has moved to another cluster, Release deletes nothing.
 func (l *Lease) Release() error {
 	l.end(nil)
 	l.mu.Lock()

@@ -22,8 +22,9 @@ type LockOptions struct {
 	// Value is the key's value while the lock is held, such as the address of a leader. The
 	// default is the hostname, the process ID and a random suffix.
 	Value string
-	// MaxWait limits the wait for other holders. With 0, there is no limit. Lock returns at most 4 s later,
-	// with ErrUnavailable if no node has served it by then.
+	// MaxWait limits the wait for other holders, after which Lock returns a *LockedError. With 0, there is no
+	// limit. Lock takes a free lock however small MaxWait is. If no node serves Lock, it returns ErrUnavailable
+	// at most 4 s after MaxWait.
 	MaxWait time.Duration
 	// OnWait is called when the caller begins to wait, and every few seconds if the holder has changed.
 	// It must not block.

@@ -20,11 +20,12 @@ type RegisterOptions struct {
 // closed. When ctx ends, it takes up to 5 s to delete the key; failing that, the key expires.
 //
 // Unlike a lease, a registration outlasts an outage: it keeps renewing its own key, and creates a new one only if
-// the key is absent. It never touches another owner's key, but waits until that is gone. So it promises no mutual
-// exclusion.
+// the key is absent. It never touches another owner's key, but waits until that key is gone. It promises no mutual
+// exclusion. A key from before a crash of this program, or from before a recovery of the cluster, counts as another
+// owner's. When that key expires, the instance is unlisted for up to a second.
 //
 // Register always returns an error: that of ctx, ErrClosed, or ErrRejected if the nodes reject the registration
-// before it was ever listed. After that, it reports errors to OnChange, and keeps trying.
+// before it was ever listed. Once the key has been listed, Register reports errors to OnChange, and keeps trying.
 func (c *Client) Register(ctx context.Context, key, value string, o RegisterOptions) error {
 	if err := validateClaim(key, value, o.TTL); err != nil {
 		return err

@@ -32,6 +32,9 @@ func (timeoutError) Is(target error) bool { return target == context.DeadlineExc
 
 // Send makes one attempt at the node with this host:port, without failover. It is for endpoints that describe
 // a single node, such as /readyz. Any status is a response, not an error.
+//
+// Send trusts the address and sends it the token, unless the client knows the address only from discovery. Such an
+// address must first identify itself as a node of the client's cluster.
 func (c *Client) Send(ctx context.Context, node string, r Request) (Response, error) {
 	isDiscovered := !c.endpoints.isConfigured(node) && slices.Contains(c.endpoints.all(), node)
 	return c.sendOnce(ctx, node, r, !isDiscovered)

@@ -50,9 +50,9 @@ func (b Batch) ApplyTo(cache map[string]string) {
 // Watch yields the entries whose keys begin with prefix, and then every change, without gaps or repeats. If
 // its node fails, it resumes on another. Batches that arrive while the loop's body runs are merged, up to 4 MiB.
 //
-// It yields an error when the nodes reject the watch, or none has served it for Config.RetryTimeout. The
-// watcher's state is then stale; if the loop continues, the watch keeps trying. When ctx ends or the client
-// is closed, it yields that error and stops.
+// Watch yields an error when the nodes reject it, or when no node serves it for Config.RetryTimeout after its
+// stream has broken or fallen silent. The watcher's state is then stale; if the loop continues, Watch keeps
+// trying. When ctx ends or the client is closed, Watch yields that error and stops.
 func (c *Client) Watch(ctx context.Context, prefix string) iter.Seq2[Batch, error] {
 	return c.watch(ctx, streamOf("/v1/kv?watch=true&prefix="+url.QueryEscape(prefix)), c.retryTimeout)
 }
