@@ -15,12 +15,13 @@
 // Their types are in types.go, messages.go, log.go and configuration.go. Every file opens by saying
 // whether a first reading can skip it. The other files add one thing each:
 //
-//   - progress.go, flow.go: pipelining and flow control.
-//   - save.go: which state is durable.
+//   - progress.go, flow.go: pipelining and flow control (thesis §10.2.2).
+//   - save.go: which state is durable (thesis §10.2.1).
 //   - snapshot.go, snapshot_leader.go, snapshot_follower.go: log compaction (§7).
-//   - read.go: linearizable reads (§8).
-//   - membership.go, learner.go, removal.go, removed.go: membership changes.
-//   - prevote.go, checkquorum.go, stall.go, transfer.go: when a leader stays, and when it goes.
+//   - read.go: linearizable reads (§8, thesis §6.4).
+//   - membership.go, learner.go, removal.go, removed.go: membership changes (thesis chapter 4).
+//   - prevote.go, checkquorum.go, stall.go: when a leader stays or steps down (thesis §9.6, §6.2).
+//   - transfer.go: leadership transfer (thesis §3.10).
 //   - lostentries.go: detecting a start from an old copy of the data.
 //   - version.go, compat.go: rolling upgrades, and released names.
 //   - config.go, errors.go, ticks.go, encoding.go: settings, errors, timers and the format of entries.
