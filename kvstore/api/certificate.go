@@ -2,19 +2,23 @@ package api
 
 import "time"
 
-// maxExpiryNotice is how long before its expiry a long-lived certificate causes a warning.
+// This file decides when to warn about an HTTPS certificate. A first reading can skip it.
+
+// maxExpiryNotice is the longest time before a certificate's expiry at which warnings start.
 const maxExpiryNotice = 30 * 24 * time.Hour
 
-// Certificate is the validity of a node's HTTPS certificate, in seconds since 1970.
+// Certificate is the validity period of a node's HTTPS certificate, in Unix time.
 type Certificate struct {
 	NotBefore int64 `json:"notBefore"`
 	NotAfter  int64 `json:"notAfter"`
-	// CA is set if these are the dates of an issuer, which expires before the node's own certificate.
+	// CA is set if the dates belong to an issuer's certificate, because that certificate expires
+	// before the node's own.
 	CA bool `json:"ca,omitempty"`
 }
 
-// Warning returns a phrase such as "certificate expires at …", or "" if there is no need to act yet. It warns
-// for at most the last fifth of the lifetime, because automatic renewal usually happens when a third is left.
+// Warning returns a phrase such as "certificate expires at …", or "" if there is no need to act yet.
+// It warns of an expiry only within the last fifth of the certificate's lifetime, because automatic
+// renewal usually happens when a third is left.
 func (c Certificate) Warning(now time.Time) string {
 	name := "certificate"
 	if c.CA {

@@ -5,15 +5,19 @@ import (
 	"strings"
 )
 
-// Permissions is what a token allows. The zero value allows no access to keys.
+// This file decides which keys a token may read and write. A first reading can skip it.
+
+// Permissions describes what a token allows. The zero value allows no access to keys.
 type Permissions struct {
 	// Full allows everything, including changes of membership and leadership.
 	Full bool
-	// Read and Write are key prefixes; "" matches all keys. Write implies read.
+	// Read and Write list key prefixes. The prefix "" matches all keys. A token may also read every
+	// key that it may write.
 	Read, Write []string
 }
 
-// CanRead reports whether the token may read this key, and therefore all keys with it as a prefix.
+// CanRead reports whether the token may read this key. If so, the token may also read every key that
+// starts with this key.
 func (p *Permissions) CanRead(key string) bool { return covers(p.Read, key) || p.CanWrite(key) }
 
 // CanWrite reports whether the token may set, delete and renew this key.
@@ -23,7 +27,8 @@ func covers(prefixes []string, key string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 
-// Scope returns the prefixes in the syntax of a token file. It is empty for a full token.
+// Scope formats the Read and Write prefixes in the syntax of a token file. A token with full access
+// has no prefixes, so its scope is empty.
 func (p *Permissions) Scope() string {
 	var words []string
 	for _, prefix := range p.Read {

@@ -6,23 +6,26 @@ import (
 	"dbdb/raft"
 )
 
-// Problem is an RFC 9457 error response. Code is stable; Title and Detail are for people.
+// This file defines the error response, and lists all error codes. Read it first.
+
+// Problem is an error response in the format of RFC 9457. Programs should test Code, which is stable.
+// Title and Detail are human-readable text.
 type Problem struct {
 	Title  string `json:"title"`
-	Status int    `json:"status"` // of HTTP
+	Status int    `json:"status"` // the HTTP status code
 	Code   string `json:"code"`
 	Detail string `json:"detail"`
 
-	// Key and Index are those of a condition that failed.
+	// Key and Index are set if a condition failed. Index is the index that the key actually had.
 	Key   *string     `json:"key,omitempty"`
 	Index *raft.Index `json:"index,omitempty"`
-	// Command is the remedy that the Detail of a rejected join quotes.
+	// Command is a shell command that removes the obstacle to a rejected join. Detail quotes it.
 	Command string `json:"command,omitempty"`
-	// Scope is the permissions of a token that was denied, separated by spaces.
+	// Scope lists the token's permissions, separated by spaces, if the request exceeded them.
 	Scope string `json:"scope,omitempty"`
 }
 
-// NewProblem returns a kind of problem, without a Detail.
+// NewProblem returns a Problem without a Detail. The method Because adds the Detail.
 func NewProblem(status int, code, title string) Problem {
 	return Problem{Status: status, Code: code, Title: title}
 }
@@ -35,8 +38,10 @@ func (p Problem) Because(format string, args ...any) *Problem {
 	return &p
 }
 
-// The error codes. Compare them by Code: p.Code == api.NoLeader.Code. After 4xx, 503 and 507 the request had
-// no effect; after 504 its outcome is unknown. A client that confuses the two loses or repeats writes.
+// These are all the errors of the API. Compare them by code, as in p.Code == api.NoLeader.Code.
+//
+// A status of 4xx, 503 or 507 means that the request had no effect. A status of 504 means that its
+// outcome is unknown. A client that confuses the two cases loses writes or applies them twice.
 var (
 	InvalidJSON        = NewProblem(400, "invalid_json", "Invalid JSON")
 	InvalidUTF8        = NewProblem(400, "invalid_utf8", "Invalid UTF-8")

@@ -1,0 +1,77 @@
+package api
+
+import (
+	"slices"
+
+	"dbdb/raft"
+)
+
+// This file defines what a node reports about itself. A first reading needs only StatusReply.
+
+// StatusReply is the response to GET /v1/status. It describes one node's local state.
+type StatusReply struct {
+	Name         string     `json:"name"`
+	ID           string     `json:"id"`
+	Cluster      string     `json:"cluster"` // the cluster's ID, or "" if this node has no cluster
+	State        string     `json:"state"`   // the name of a raft.State, or "none" without a cluster
+	Term         raft.Term  `json:"term"`
+	Leader       string     `json:"leader"` // the leader's name, or "" if this node knows no leader
+	CommitIndex  raft.Index `json:"commitIndex"`
+	AppliedIndex raft.Index `json:"appliedIndex"`
+	LastIndex    raft.Index `json:"lastIndex"`
+	// SnapshotIndex is the last index that this node's snapshot covers.
+	SnapshotIndex raft.Index `json:"snapshotIndex"`
+	Keys          int        `json:"keys"`
+	// Version is the newest protocol version that this node supports.
+	Version uint64 `json:"version"`
+	// Release identifies this node's build, by its release or else by its commit.
+	Release string `json:"release"`
+	// ClusterVersion is the protocol version that the cluster uses.
+	ClusterVersion uint64         `json:"clusterVersion"`
+	Ready          bool           `json:"ready"`
+	Members        []MemberStatus `json:"members"`
+	// RemovedAt is the index of the configuration that removed this node, or 0 if it was not removed.
+	RemovedAt raft.Index `json:"removedAt,omitempty"`
+	// CatchingUp is set while this node receives a snapshot from the leader.
+	CatchingUp *CatchingUp `json:"catchingUp,omitempty"`
+	// CommitsStalled is set if entries have waited to be committed for longer than a write may take.
+	CommitsStalled bool `json:"commitsStalled,omitempty"`
+	// SplitBrain is a warning that is set if nodes in this node's --peers belong to another cluster.
+	SplitBrain string `json:"splitBrain,omitempty"`
+	// Forming names the nodes that a new cluster is still waiting for. The cluster rejects writes
+	// until a majority of --peers are voters.
+	Forming string `json:"forming,omitempty"`
+	// Storage is nil if the node runs an older release.
+	Storage *Storage `json:"storage,omitempty"`
+	// Certificate is nil if the node does not serve HTTPS, or runs an older release.
+	Certificate *Certificate `json:"certificate,omitempty"`
+}
+
+// MemberStatus describes a member as this node sees it. Only a leader knows the replication progress
+// of the other members.
+type MemberStatus struct {
+	Member
+	// Reachable is nil while this node follows a leader, because a follower exchanges no Raft
+	// messages with the other followers.
+	Reachable  *bool       `json:"reachable,omitempty"`
+	MatchIndex *raft.Index `json:"matchIndex,omitempty"`
+	NextIndex  *raft.Index `json:"nextIndex,omitempty"`
+	// CatchingUp is set while the member receives a snapshot or lags far behind the leader.
+	CatchingUp *CatchingUp `json:"catchingUp,omitempty"`
+	// Quota is the storage quota that the member last reported, in bytes, or 0 if it has none.
+	Quota int64 `json:"quota,omitempty"`
+}
+
+// CatchingUp is the progress of a node that lags far behind the leader.
+type CatchingUp struct {
+	Percent int    `json:"percent"` // from 0 to 99
+	Detail  string `json:"detail"`  // the progress as human-readable text
+}
+
+// Check is the result of a health or readiness check. Reason is empty if the check passed.
+type Check struct{ Name, Reason string }
+
+// Ready reports whether all checks passed.
+func Ready(checks []Check) bool {
+	return !slices.ContainsFunc(checks, func(c Check) bool { return c.Reason != "" })
+}
