@@ -1,15 +1,9 @@
-// Package session retries writes across leader changes and ensures that each is applied at most once.
-//
-// When a leader fails, the outcome of in-flight writes is unknown. Client.Write resends them to the
-// next leader until it has their results, and the state machine deduplicates them by sequence number
-// (kvstore/sessions.go). In the paper (§8) clients do this; here the node that serves them does.
 package session
 
 import (
 	"bytes"
 	"context"
 	"errors"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,87 +14,77 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// Send puts a command into the leader's log, and returns its result. The error is
-// raft.ErrOutcomeUnknown if the command may be in a log. After any other error it is in none,
-// and never will be.
+// This file numbers a write, and retries it until it has a result. Start at Client.Write.
+
+// Send makes one attempt to get a command into the leader's log, and returns the command's result.
+// The error raft.ErrOutcomeUnknown means that the command may be in a log. Any other error means
+// that this attempt put the command into no log, and never will.
 type Send func(ctx context.Context, cmd []byte) (replica.Result, error)
 
-// Client writes for one node.
+// Client sends the writes of one node. It is safe for concurrent use, and all its writes share one
+// session.
 type Client struct {
-	// Pause lets a request wait for a moment, and reports whether it has more time. Set it only
-	// where requests share one goroutine, as in a simulation: then none of them may block.
+	// Pause is for simulations, where all requests share one goroutine and so must not block. If it
+	// is set, a request that has to wait calls Pause instead of blocking. Pause returns false if the
+	// request has run out of time.
 	Pause func(ctx context.Context) bool
 
-	current atomic.Pointer[session] // nil if there is none
-	opening *semaphore.Weighted     // one: a request that opens a session
+	current atomic.Pointer[session] // nil until a write opens a session
+	opening *semaphore.Weighted     // held by the one request that is opening a session
 }
 
-// NewClient returns a Client without a session. The first write opens one.
+// NewClient returns a Client without a session. The first write opens a session.
 func NewClient() *Client { return &Client{opening: semaphore.NewWeighted(1)} }
 
-// Write carries out a command of kvstore.Encode that has no number. Its errors are those of Send.
-// It keeps cmd and changes it.
+// Write sends a command until it gets a result, and ensures that the command takes effect at most
+// once. The error raft.ErrOutcomeUnknown means that the command may have taken effect, or may still
+// take effect. After any other error, the command never takes effect.
+//
+// cmd must come from kvstore.Encode, without a session. Write modifies cmd and the log keeps it, so
+// the caller must not reuse it.
 func (c *Client) Write(ctx context.Context, cmd []byte, send Send) (replica.Result, error) {
+	// This loop repeats only if the state machine has evicted the session.
 	for {
-		// All requests share a session.
-		s, err := c.session(ctx, send)
+		s, err := c.currentSession(ctx, send)
 		if err != nil {
 			return replica.Result{}, err
 		}
-		// Each request has a slot for itself, and a number that was never used there.
-		if err := c.acquire(ctx, s.room); err != nil {
+		err = c.acquire(ctx, s.inFlight)
+		if err != nil {
 			return replica.Result{}, err
 		}
-		slot := s.take()
-		kvstore.SetNumber(cmd, s.id, slot.place, slot.seq)
-		// The same bytes are sent until there is a result, or no more time.
-		result, attempts, err := c.repeat(ctx, cmd, send)
-		s.release(slot)
-		// A result is final. It may be that of an earlier attempt.
-		if err != nil || !isUnknown(result) {
+
+		// Every attempt carries the same session, slot and sequence number. That is how
+		// kvstore.Store.executeOnce recognizes a retry.
+		slot := s.takeSlot()
+		kvstore.SetNumber(cmd, s.id, slot.number, slot.seq)
+		result, attempts, err := c.sendWithRetries(ctx, cmd, send)
+		s.releaseSlot(slot)
+		if err != nil {
 			return result, err
 		}
-		// The state machines have forgotten the session. An earlier attempt may have worked.
+		if !isUnknownSession(result) {
+			return result, nil
+		}
+
+		// The session was evicted, so the last attempt changed nothing. But an earlier attempt may
+		// have taken effect before the eviction, and a new session would execute the write again.
 		if attempts > 1 {
 			return replica.Result{}, raft.ErrOutcomeUnknown
 		}
-		// This was the only one, and it changed nothing. Another session, another number.
+		// No earlier attempt reached a log, so it is safe to start over in a new session.
 		c.current.CompareAndSwap(s, nil)
-		cmd = bytes.Clone(cmd) // the log keeps the old one
+		cmd = bytes.Clone(cmd) // The log still holds the old bytes, so SetNumber must not change them.
 	}
 }
 
-// pauseTime is how long a request waits before it is sent again.
-const pauseTime = 10 * time.Millisecond
-
-func (c *Client) pause(ctx context.Context) bool {
-	if c.Pause != nil {
-		return c.Pause(ctx)
-	}
-	select {
-	case <-time.After(pauseTime):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
-// acquire waits for one of several places.
-func (c *Client) acquire(ctx context.Context, places *semaphore.Weighted) error {
-	if c.Pause == nil {
-		return places.Acquire(ctx, 1)
-	}
-	for !places.TryAcquire(1) {
-		if !c.Pause(ctx) {
-			return ctx.Err()
-		}
-	}
-	return nil
-}
-
-// repeat sends a command until it has a result. An attempt counts if the command may be in a log.
-// If one counts and there is no result, the outcome is unknown, whatever the last attempt says.
-func (c *Client) repeat(ctx context.Context, cmd []byte, send Send) (result replica.Result, attempts int, err error) {
+// sendWithRetries sends a command, and retries for as long as its outcome is unknown. attempts
+// counts only the attempts that may have reached a log.
+//
+// Once an attempt may have reached a log, only a result can settle the outcome. The error of a later
+// attempt says nothing about the earlier attempt. So from then on, the only error that
+// sendWithRetries returns is raft.ErrOutcomeUnknown.
+func (c *Client) sendWithRetries(ctx context.Context, cmd []byte, send Send) (result replica.Result, attempts int, err error) {
 	for {
 		result, err = send(ctx, cmd)
 		switch {
@@ -109,81 +93,79 @@ func (c *Client) repeat(ctx context.Context, cmd []byte, send Send) (result repl
 		case errors.Is(err, raft.ErrOutcomeUnknown):
 			attempts++
 		case attempts == 0:
+			// The command is in no log, so the failure is definite.
 			return result, 0, err
-		case errors.Is(err, raft.ErrStopped): // there is no next attempt
+		case errors.Is(err, raft.ErrStopped):
+			// The node is stopping, so it cannot retry.
 			return result, attempts, raft.ErrOutcomeUnknown
 		}
-		if !c.pause(ctx) {
+		hasTime := c.pause(ctx)
+		if !hasTime {
 			return result, attempts, raft.ErrOutcomeUnknown
 		}
 	}
 }
 
-func isUnknown(r replica.Result) bool {
+// isUnknownSession reports whether the state machine rejected a command because it does not have
+// the command's session.
+func isUnknownSession(r replica.Result) bool {
 	result, err := kvstore.DecodeResult(r.Index, r.Value)
 	return err == nil && result.Outcome == kvstore.UnknownSession
 }
 
-// session returns the current session. If there is none, one request opens it, and the others
-// wait. If that one gives up, another one goes on.
-func (c *Client) session(ctx context.Context, send Send) (*session, error) {
+// currentSession returns the node's session, and opens a session if there is none. Only one request
+// opens it, while the other requests wait. If that request fails, the next request tries.
+func (c *Client) currentSession(ctx context.Context, send Send) (*session, error) {
 	if s := c.current.Load(); s != nil {
 		return s, nil
 	}
-	if err := c.acquire(ctx, c.opening); err != nil {
+	err := c.acquire(ctx, c.opening)
+	if err != nil {
 		return nil, err
 	}
 	defer c.opening.Release(1)
 	if s := c.current.Load(); s != nil {
-		return s, nil
+		return s, nil // Another request opened the session while this request waited.
 	}
-	opened, _, err := c.repeat(ctx, kvstore.OpenSession(), send)
+	opened, _, err := c.sendWithRetries(ctx, kvstore.OpenSession(), send)
 	if errors.Is(err, raft.ErrOutcomeUnknown) {
-		return nil, raft.ErrNoLeader // whether the session is open or not, nothing was written
+		// The session may be open, but the write itself was never sent. So its failure is definite.
+		return nil, raft.ErrNoLeader
 	}
 	if err != nil {
 		return nil, err
 	}
-	s := &session{id: opened.Index, room: semaphore.NewWeighted(kvstore.MaxSlots)}
+	s := &session{id: opened.Index, inFlight: semaphore.NewWeighted(kvstore.MaxSlots)}
 	c.current.Store(s)
 	return s, nil
 }
 
-// session is one that the state machines know, unless they have forgotten it.
-type session struct {
-	id   raft.Index
-	room *semaphore.Weighted // for requests
+// retryPause is how long a request waits before a retry.
+const retryPause = 10 * time.Millisecond
 
-	mu   sync.Mutex
-	free []slot // those that were used, the last one at the end
-	used int    // how many there are
-}
-
-// slot is the place of one request at a time. The next one has the number seq.
-type slot struct {
-	place int
-	seq   uint64
-}
-
-// take returns a free slot, the last used one if possible: the state machines remember each slot
-// that was ever used. The caller has a place in room.
-func (s *session) take() slot {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if n := len(s.free); n > 0 {
-		next := s.free[n-1]
-		s.free = s.free[:n-1]
-		return next
+// pause waits before a retry. It returns false if the request has run out of time.
+func (c *Client) pause(ctx context.Context) bool {
+	if c.Pause != nil {
+		return c.Pause(ctx)
 	}
-	s.used++
-	return slot{place: s.used - 1, seq: 1}
+	select {
+	case <-time.After(retryPause):
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }
 
-// release frees a slot. Its number is used up, even if the request got no answer: it may still be
-// in a log, and would be taken for the next one.
-func (s *session) release(used slot) {
-	s.mu.Lock()
-	s.free = append(s.free, slot{used.place, used.seq + 1})
-	s.mu.Unlock()
-	s.room.Release(1)
+// acquire takes one unit of a semaphore. If c.Pause is set, it polls instead of blocking.
+func (c *Client) acquire(ctx context.Context, sem *semaphore.Weighted) error {
+	if c.Pause == nil {
+		return sem.Acquire(ctx, 1)
+	}
+	for !sem.TryAcquire(1) {
+		hasTime := c.Pause(ctx)
+		if !hasTime {
+			return ctx.Err()
+		}
+	}
+	return nil
 }
