@@ -7,10 +7,16 @@ import (
 	"dbdb/raft"
 )
 
-// This file has the history: the latest changes to the store, which watches follow. It is not part
-// of the replicated state.
+// This file keeps the history: the latest changes to the store, in log order. Watches read it. Read
+// this file after store.go.
+//
+// Store.execute appends each command's changes. A reader remembers the last index that it has seen,
+// and calls SharedChanges for the changes after that index. So Apply never waits for a slow reader.
+// The history is bounded, and a reader that falls too far behind is told that it has missed changes.
+//
+// Each server builds its own history as it applies commands. The history is not part of snapshots.
 
-// Change is what a command did to a key. If it deleted the key, there is no value.
+// Change describes what a command did to one key. If Deleted is set, it has no value and no TTL.
 type Change struct {
 	Entry
 	Deleted bool
@@ -20,125 +26,143 @@ const (
 	// The history drops its oldest block when it exceeds either of these limits.
 	maxHistoryCommands = 1 << 16
 	maxHistoryBytes    = 16 << 20
-	// A block takes no more commands once it has reached either of these sizes. A reader gets one
-	// block at a time, so a slow reader keeps only that block in memory.
+	// A block is full once it has reached either of these limits. A reader gets one block at a time,
+	// so a slow reader keeps only that block in memory.
 	blockChanges = 1 << 10
 	blockBytes   = 256 << 10
-	// changeBytes is the memory of a Change, apart from its key and its value.
+	// changeBytes is the memory of a Change, excluding its key and its value.
 	changeBytes = 56
 )
 
-// history holds the latest changes in log order. Each command is decoded once, when it is applied,
-// and all readers share the result. Keys and values point into the command, which the Raft log
-// usually keeps in memory too.
+// history holds the latest changes in log order. Store.mu guards it. All readers share the same
+// changes. Their keys and values point into the commands, which the Raft log usually keeps in
+// memory too.
 type history struct {
-	blocks []block
-	// after is the index after which the history has every change.
+	blocks []block // oldest first
+	// after is the index at which the history starts. It has every change with a higher index.
 	after raft.Index
 	// commands counts the commands in blocks.
 	commands int
-	// bytes is the total size of all commands and changes so far. It includes commands that changed
-	// nothing, because such a command can share its memory with others from the same message.
+	// bytes is a running total of the sizes of all commands and changes, including dropped ones. The
+	// history's current size is bytes minus the first block's startBytes.
 	bytes int64
-	// next is closed by the next change. It is nil if no reader waits.
-	next chan struct{}
+	// changed is the channel on which readers wait, or nil if no reader has requested it. The next
+	// change closes it.
+	changed chan struct{}
 }
 
-// block holds the changes of consecutive commands. Its changes are only ever appended to.
+// block holds the changes of consecutive commands. A change is never modified once it is in a block,
+// so readers can use it without the lock.
 type block struct {
-	changes  []Change
-	commands int
-	begin    int64 // history.bytes before the block's first command
+	changes    []Change
+	commands   int
+	startBytes int64 // the value of history.bytes before the block's first command
 }
 
 func (b *block) lastIndex() raft.Index { return b.changes[len(b.changes)-1].Index }
 
-// add records the changes of the command that was just applied. The caller has already added the
-// command's size to h.bytes.
+// countCommand adds a command's size to h.bytes. Apply calls it even for a command that changes
+// nothing. Commands from one message can share an allocation, so the history may keep that command
+// in memory too.
+func (h *history) countCommand(cmd []byte) { h.bytes += int64(len(cmd)) }
+
+// add appends the changes of the command that is being applied, and wakes the waiting readers. The
+// command must already have been passed to countCommand.
 func (h *history) add(cmd []byte, changes []Change) {
-	b := h.openBlock(h.bytes - int64(len(cmd)))
+	bytesBefore := h.bytes - int64(len(cmd))
+	b := h.blockWithRoom(bytesBefore)
 	b.changes = append(b.changes, changes...)
 	b.commands++
 	h.commands++
 	h.bytes += int64(len(changes)) * changeBytes
-	for h.commands > maxHistoryCommands || h.bytes-h.blocks[0].begin > maxHistoryBytes {
-		h.after = h.blocks[0].lastIndex()
-		h.commands -= h.blocks[0].commands
-		h.blocks = slices.Delete(h.blocks, 0, 1)
-	}
+	h.trim()
 	h.wakeReaders()
 }
 
-// openBlock returns the block for a command that begins at the given value of h.bytes.
-func (h *history) openBlock(begin int64) *block {
+// blockWithRoom returns the newest block, or appends a new block if the newest is full. bytesBefore
+// is the value of h.bytes before the current command.
+func (h *history) blockWithRoom(bytesBefore int64) *block {
 	capacity := 0
 	if n := len(h.blocks); n > 0 {
 		last := &h.blocks[n-1]
-		if len(last.changes) < blockChanges && begin-last.begin < blockBytes {
+		if len(last.changes) < blockChanges && bytesBefore-last.startBytes < blockBytes {
 			return last
 		}
-		capacity = min(len(last.changes), blockChanges) // The next block is often similar.
+		// Consecutive blocks tend to hold a similar number of changes.
+		capacity = min(len(last.changes), blockChanges)
 	}
-	h.blocks = append(h.blocks, block{changes: make([]Change, 0, capacity), begin: begin})
+	h.blocks = append(h.blocks, block{changes: make([]Change, 0, capacity), startBytes: bytesBefore})
 	return &h.blocks[len(h.blocks)-1]
 }
 
-func (h *history) wakeReaders() {
-	if h.next != nil {
-		close(h.next)
-		h.next = nil
+// trim drops the oldest blocks until the history is within its limits.
+func (h *history) trim() {
+	for h.commands > maxHistoryCommands || h.bytes-h.blocks[0].startBytes > maxHistoryBytes {
+		oldest := &h.blocks[0]
+		h.after = oldest.lastIndex()
+		h.commands -= oldest.commands
+		h.blocks = slices.Delete(h.blocks, 0, 1)
 	}
 }
 
-// restart forgets all changes, because a snapshot has replaced the state up to the given index.
+func (h *history) wakeReaders() {
+	if h.changed != nil {
+		close(h.changed)
+		h.changed = nil
+	}
+}
+
+// restart empties the history when a snapshot replaces the state. after is the index of the
+// snapshot's last command. Readers that have not reached that index learn that they missed changes.
 func (h *history) restart(after raft.Index) {
 	h.wakeReaders()
 	*h = history{after: after}
 }
 
-// SharedChanges returns some of the changes after an index, in log order and without splitting a
-// command. The list covers the log up to the index at. All callers share it, so none may modify it.
+// SharedChanges returns the next batch of changes whose index is above after. The batch is in log
+// order, and never splits a command. All callers share the list, so no caller may modify it.
 //
-// If there are no further changes yet, next is a channel that the next change closes. Otherwise it
-// is nil. complete is false if the store has already dropped a change after the given index.
+//   - at is the index up to which the list covers the log. The caller passes it to its next call.
+//   - next is nil if more changes are available already. Otherwise it is a channel that the next
+//     change closes.
+//   - complete is false if the history no longer reaches back to after. The list is then empty, and
+//     the caller has to read the current state instead.
 func (s *Store) SharedChanges(after raft.Index) (list []Change, at raft.Index, next <-chan struct{}, complete bool) {
-	s.mu.Lock()
+	s.mu.Lock() // RLock is not enough, because this method may create h.changed.
 	defer s.mu.Unlock()
 	h := &s.history
 	if after < h.after {
 		return nil, s.applied, nil, false
 	}
+
+	// The batch is the rest of the first block that has a change above after.
 	k := sort.Search(len(h.blocks), func(k int) bool { return h.blocks[k].lastIndex() > after })
 	if k < len(h.blocks) {
-		all := h.blocks[k].changes
-		first := sort.Search(len(all), func(k int) bool { return all[k].Index > after })
-		list = slices.Clip(all[first:])
+		changes := h.blocks[k].changes
+		first := sort.Search(len(changes), func(n int) bool { return changes[n].Index > after })
+		list = slices.Clip(changes[first:])
 	}
-	if k < len(h.blocks)-1 {
+	moreBlocks := k < len(h.blocks)-1
+	if moreBlocks {
 		return list, h.blocks[k].lastIndex(), nil, true
 	}
-	if h.next == nil {
-		h.next = make(chan struct{})
+
+	// With this batch, the caller has caught up.
+	if h.changed == nil {
+		h.changed = make(chan struct{})
 	}
-	return list, s.applied, h.next, true
+	return list, s.applied, h.changed, true
 }
 
-// Changes is SharedChanges, but returns a list that the caller may modify.
+// Changes is like SharedChanges, but returns a list that the caller may modify.
 func (s *Store) Changes(after raft.Index) (list []Change, at raft.Index, next <-chan struct{}, complete bool) {
 	list, at, next, complete = s.SharedChanges(after)
 	return slices.Clone(list), at, next, complete
 }
 
-// Remembers reports whether the store has all changes after an index.
+// Remembers reports whether the history still has every change whose index is above after.
 func (s *Store) Remembers(after raft.Index) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return after >= s.history.after
-}
-
-// Applied returns the index of the last command that the store has applied.
-func (s *Store) Applied() raft.Index {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return s.applied
 }

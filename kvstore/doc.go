@@ -1,28 +1,46 @@
-// Package kvstore is the state machine behind the replicated log: an ordered map from keys
-// to values.
+// Package kvstore is the state machine behind the replicated log: an ordered map from keys to
+// values. All data is in memory.
 //
-// Every replica applies the same commands in the same order and must end in the same state.
-// So nothing here depends on the network, the order of a Go map or time. The leader decides when keys
-// expire and records that in the log. All data is in memory.
+// Every replica applies the same commands in the same order, and must reach the same state. So the
+// replicated state never depends on a clock, on the network or on the iteration order of a Go map.
+// When a key expires, the leader decides that by its own clock and proposes an ordinary deletion.
 //
-// # Request deduplication
+// # Terms
 //
-// A node opens a session and gives each request a sequence number: see Command. It can then safely
-// propose the same request again until it gets a result, as package session does. The result has an
-// Outcome:
+//   - A command is the data of one log entry. It holds operations, which take effect together or
+//     not at all. Each operation sets, deletes or checks one key.
+//   - A key's index is the log index of the command that last set the key. An operation's
+//     condition names the index that its key must have.
+//   - To apply a command is to process its log entry. To execute a command is to check its
+//     conditions and run its operations. A retry is applied, but it is not executed again.
+//   - A session lets the store recognize a node's retries (§8). It has one slot for each request in
+//     flight, and each slot numbers its requests. Package session is the node's side of this.
+//   - An idempotency key lets the store recognize a client's own retries, even if they arrive
+//     through different nodes. A write that has an idempotency key is a keyed write.
 //
-//	Done             all operations took effect at Result.Index, which a retry also returns
-//	ConditionFailed  none did, nor will: the key of the operation Result.Operation has index Result.Index
-//	UnknownSession   this entry changed nothing. If the request was sent only once, nothing
-//	                 happened: open another session. If it was sent more often, the outcome is unknown
-//	Superseded       a later request has used the slot, so nothing waits for this answer
+// # Reading order
 //
-// A slot has one request at a time, and each one has a higher Seq than the one before, from 1 on.
-// A Seq is used up even if its request got no answer.
+// These files follow a write through the store:
 //
-// A client's own retries are deduplicated by an idempotency key: see Idempotency.
+//   - command.go: commands and operations, and the rules that make them valid.
+//   - store.go: the map, and Store.Apply.
+//   - sessions.go: how the store recognizes a node's retry.
+//   - idempotency.go: how the store recognizes a client's retry.
+//   - result.go: the result of a command.
 //
-// Reading order: command.go (operations), store.go (the map), result.go, sessions.go and idempotency.go
-// (deduplication), expiry.go and timers.go (TTLs), list.go and hold.go (prefix scans), changes.go (watches), queue.go (lock
-// queues), size.go (the quota), snapshot.go and restore.go. tree.go is the B-tree.
+// These files add watches, TTLs and locks:
+//
+//   - changes.go: the history of recent changes, which watches read.
+//   - expiry.go: how the leader deletes keys whose TTL has elapsed.
+//   - queue.go: the queues in which clients wait for a lock.
+//
+// A first reading can skip the other files:
+//
+//   - encoding.go: the bytes of a command.
+//   - snapshot.go and restore.go: writing and reading a snapshot.
+//   - list.go: prefix scans.
+//   - hold.go: the limit on the memory that slow readers keep alive.
+//   - size.go: the size estimates for the storage quota.
+//   - timers.go: the heap of TTL timers.
+//   - tree.go: the copy-on-write B-tree.
 package kvstore

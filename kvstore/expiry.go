@@ -10,175 +10,222 @@ import (
 	"dbdb/raft"
 )
 
-// A key with a ttl goes when no client has set or renewed it for that time. All servers must delete it at the
-// same place in the log, and their clocks differ. So the log has no times: the leader alone counts, and then
-// deletes the key with an ordinary command.
+// This file deletes a key when no client has set or renewed it for the length of its TTL. Read it
+// after store.go, and start at Tick.
 //
-//   - The command has the index of the key as its condition. A key that was set meanwhile stays.
-//   - A renewal changes nothing in the log, so the condition does not protect it. While the deletion is in
-//     the log and its outcome is open, a renewal waits.
-//   - A new leader does not know of renewals at the last one, so it counts from the beginning. It does that
-//     in each term, also if it led an earlier one. A key may live longer than its ttl, never shorter.
-//   - What a leader decided counts in its own term only: the next one may have renewed the key.
+// All replicas must delete the key at the same log index, but their clocks differ. So only the
+// leader runs TTL timers. When a timer expires, the leader proposes an ordinary deletion. Four
+// rules ensure that a key may outlive its TTL, but never expires early:
 //
-// Only the goroutine that applies commands uses what is in this file.
+//   - The deletion is conditional on the key's index. If a client sets the key before the deletion
+//     is applied, the condition fails and the key stays.
+//   - A renewal only restarts the timer. It does not change the key's index, so the condition does
+//     not protect it. Therefore a key cannot be renewed while its deletion is in flight.
+//   - A new leader does not know when the previous leader last renewed a key, so it starts every
+//     timer from the full TTL. A re-elected leader does the same.
+//   - A deletion enters the log in the term in which its timer expired, or never. It is not passed
+//     on to a later leader, because that leader may have renewed the key.
+//
+// Only the goroutine that applies commands uses the timers, so they need no lock of their own.
 
 const (
-	defaultTick = 10 * time.Millisecond // see SetTickInterval
-	// slack is how much longer than a ttl the leader counts, as clocks run at different speeds.
+	// defaultTick is the tick interval if SetTickInterval was not called.
+	defaultTick = 10 * time.Millisecond
+	// slack is the factor by which the leader stretches each TTL, because the leader's clock may
+	// run faster than the client's clock.
 	slack = 1.25
-	// maxDeletions is how many are in the log at a time, so that clients can write between them.
+	// maxDeletions limits the deletions in flight, so that many keys that expire together do not
+	// crowd out the clients' writes.
 	maxDeletions = 200
-	// maxBegun is how many countdowns a new leader begins in a tick. A million at once would end its
-	// leadership.
-	maxBegun = 5000
+	// maxInheritedPerTick limits the keys that startInheritedTimers visits in one tick. Starting a
+	// million timers at once would block the leader for so long that it would lose its leadership.
+	maxInheritedPerTick = 5000
 )
 
-// lease is what the store has for each key with a ttl.
-type lease struct {
-	ttl int
-	// countdown is not part of the replicated state. It is here because a command that changes the
-	// key finds it without a second lookup. It may be nil, or left over from an earlier term.
-	countdown *countdown
+// keyTTL is the TTL of one key, together with its timer.
+type keyTTL struct {
+	seconds int
+	// timer is not part of the replicated state. It is stored here so that a command that changes
+	// the key finds the timer without a second lookup. It may be nil, or left over from an earlier
+	// term: ttlTimers.isRunning recognizes both cases.
+	timer *ttlTimer
 }
 
-// countdowns are those of the keys with a ttl.
-type countdowns struct {
-	term     raft.Term // that this server leads; 0: it does not count
-	now      int64     // ticks in this term
-	tick     time.Duration
-	order    countdownHeap // the countdowns of this term
-	deleting int           // how many of them are being deleted
-	begun    string        // the keys up to this one have a countdown: see beginCountdowns
+// ttlTimers holds the TTL timers of the current term. Only a leader has any.
+type ttlTimers struct {
+	term     raft.Term     // the term that this server leads, or 0 if it is not the leader
+	now      int64         // the number of ticks that this server has counted in term
+	tick     time.Duration // the tick interval
+	running  ttlTimerHeap
+	deleting int // the number of running timers whose deadline is deletionInFlight
+	// startedThrough is the last key that startInheritedTimers has visited. Every key up to it
+	// that has a TTL also has a running timer.
+	startedThrough string
 }
 
-// isDeleted is the end of a key whose deletion is in the log.
-const isDeleted = math.MaxInt64
+// deletionInFlight replaces a timer's deadline once the leader has proposed to delete the key. The
+// timer then sorts last in the heap, so Tick does not propose the deletion twice.
+const deletionInFlight = math.MaxInt64
 
-// endAfter returns the tick at which a countdown ends if it begins now.
-func (c *countdowns) endAfter(ttl int) int64 {
-	ticks := float64(ttl) * float64(time.Second) / float64(c.tick)
-	// The current tick may be almost over, which the slack does not cover if ticks are long.
-	return c.now + int64(max(ticks*slack, math.Ceil(ticks)+1))
-}
+// SetTickInterval tells the store how much time passes between calls of Tick. node.Open calls it
+// before the first tick.
+func (s *Store) SetTickInterval(d time.Duration) { s.timers.tick = d }
 
-// begin returns a new countdown. It returns nil on a server that does not lead.
-func (c *countdowns) begin(key string, ttl int) *countdown {
-	if c.term == 0 {
-		return nil
-	}
-	started := &countdown{end: c.endAfter(ttl), key: key}
-	heap.Push(&c.order, started)
-	return started
-}
-
-// move changes the end of a running countdown whose key is not being deleted.
-func (c *countdowns) move(running *countdown, end int64) {
-	if end == isDeleted {
-		c.deleting++
-	}
-	running.end = end
-	heap.Fix(&c.order, running.place)
-}
-
-// cancel stops a countdown, if it is running.
-func (c *countdowns) cancel(old *countdown) {
-	if !c.order.has(old) {
-		return
-	}
-	heap.Remove(&c.order, old.place)
-	if old.end == isDeleted {
-		c.deleting--
-	}
-}
-
-// setTTL gives a key a ttl, or none if ttl is 0, and begins its countdown anew.
-func (s *Store) setTTL(key string, ttl int) {
-	if ttl == 0 {
-		s.removeTTL(key)
-		return
-	}
-	old, _ := s.ttls.Set(key, lease{ttl, s.countdowns.begin(key, ttl)})
-	s.countdowns.cancel(old.countdown)
-}
-
-func (s *Store) removeTTL(key string) {
-	// Delete copies the nodes that a snapshot shares even if the key is missing, and Get does not.
-	if old, expires := s.ttls.Get(key); expires {
-		s.ttls.Delete(key)
-		s.countdowns.cancel(old.countdown)
-	}
-}
-
-// SetTickInterval sets the time between calls of Tick. node.Open calls it before the first tick.
-func (s *Store) SetTickInterval(d time.Duration) { s.countdowns.tick = d }
-
-// Tick implements replica.Timekeeper: the leader expires keys and lock waiters.
+// Tick implements replica.Timekeeper. On the leader, it expires keys and the waiters in lock
+// queues. leads is the current term if this server is the leader, and 0 otherwise.
 func (s *Store) Tick(leads raft.Term, propose func(cmd []byte) error) {
-	s.tickQueues(leads, cmp.Or(s.countdowns.tick, defaultTick))
-	c := &s.countdowns
-	if leads != c.term {
-		*c = countdowns{term: leads, tick: cmp.Or(c.tick, defaultTick)}
+	tick := cmp.Or(s.timers.tick, defaultTick)
+	s.tickQueues(leads, tick)
+	if leads != s.timers.term {
+		s.timers = ttlTimers{term: leads, tick: tick} // timers never outlive their term
 	}
 	if leads == 0 {
 		return
 	}
-	c.now++
-	s.beginCountdowns()
-	for c.deleting < maxDeletions && len(c.order) > 0 {
-		next := c.order[0]
-		if next.end > c.now {
+	s.timers.now++
+	s.startInheritedTimers()
+	s.proposeDeletions(propose)
+}
+
+// proposeDeletions proposes a conditional deletion for each key whose timer has expired, until
+// maxDeletions are in flight.
+func (s *Store) proposeDeletions(propose func(cmd []byte) error) {
+	timers := &s.timers
+	for timers.deleting < maxDeletions && len(timers.running) > 0 {
+		earliest := timers.running[0]
+		if earliest.deadline > timers.now {
 			return
 		}
-		_, index, _ := s.Get(next.key)
-		cmd, err := Encode(Command{Operations: []Operation{{Op: Del, Key: []byte(next.key), Conditional: true, If: index}}})
-		if err != nil || propose(cmd) != nil {
-			return // the leader takes no commands at the moment
+		_, index, _ := s.Get(earliest.key)
+		deletion := Operation{Op: Del, Key: []byte(earliest.key), Conditional: true, If: index}
+		cmd, err := Encode(Command{Operations: []Operation{deletion}})
+		if err != nil {
+			return
 		}
-		c.move(next, isDeleted)
+		err = propose(cmd)
+		if err != nil {
+			return // The deletion is not in the log, so the next tick tries again.
+		}
+		timers.setDeadline(earliest, deletionInFlight)
 	}
 }
 
-// beginCountdowns begins those of the keys that were there before this server led.
-func (s *Store) beginCountdowns() {
+// startInheritedTimers starts the TTL timers of keys written before this server became leader. Each
+// call continues where the previous call stopped.
+func (s *Store) startInheritedTimers() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := &s.countdowns
-	var inherited []item[lease] // The tree must not change during Ascend.
-	count, last := 0, c.begun
-	s.ttls.Ascend(c.begun, func(key string, l lease) bool {
-		if !c.order.has(l.countdown) {
-			inherited = append(inherited, item[lease]{key, l})
+	timers := &s.timers
+
+	// The tree must not change during Ascend, so the keys are collected first.
+	var inherited []item[keyTTL]
+	visited := 0
+	lastKey := timers.startedThrough
+	s.ttls.Ascend(timers.startedThrough, func(key string, ttl keyTTL) bool {
+		if !timers.isRunning(ttl.timer) {
+			inherited = append(inherited, item[keyTTL]{key, ttl})
 		}
-		last = key
-		count++
-		return count < maxBegun
+		lastKey = key
+		visited++
+		return visited < maxInheritedPerTick
 	})
 	for _, next := range inherited {
-		s.setTTL(next.key, next.value.ttl)
+		s.setTTL(next.key, next.value.seconds)
 	}
-	if last != c.begun {
-		c.begun = strings.Clone(last) // A restored key shares memory with its value.
+	if lastKey != timers.startedThrough {
+		// A key from a snapshot shares an allocation with its value. The clone lets both be freed.
+		timers.startedThrough = strings.Clone(lastKey)
 	}
 }
 
-// Renew begins the countdown of a key anew, if the key has an index; 0 means any. It returns the index and
-// the ttl that the key has, or 0 if there is none. If it reports false, the key is being deleted, and the
-// caller asks again. This server must have confirmed that it leads: see node.AsLeader.
-func (s *Store) Renew(key string, only raft.Index) (has raft.Index, ttl int, settled bool) {
+// Renew restarts a key's TTL timer. If ifIndex is not 0, it does so only if the key has that index.
+// The caller must have confirmed that this server is the leader: see node.Node.AsLeader.
+//
+// Renew returns the key's index, or 0 if the key does not exist, and the key's TTL in seconds, or 0
+// if it has none. If settled is false, the key's deletion is in flight and the caller must retry.
+func (s *Store) Renew(key string, ifIndex raft.Index) (index raft.Index, ttl int, settled bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e, _ := s.entries.Get(key)
-	l, _ := s.ttls.Get(key)
-	if l.ttl == 0 || only != 0 && e.modIndex != only {
-		return e.modIndex, l.ttl, true
+	current, expires := s.ttls.Get(key)
+	wrongIndex := ifIndex != 0 && e.modIndex != ifIndex
+	if !expires || wrongIndex {
+		return e.modIndex, current.seconds, true
 	}
-	// A key without a running countdown needs none yet: beginCountdowns will reach it later.
-	if c := &s.countdowns; c.order.has(l.countdown) {
-		if l.countdown.end == isDeleted {
-			return 0, 0, false
-		}
-		c.move(l.countdown, c.endAfter(l.ttl))
+	if !s.timers.isRunning(current.timer) {
+		// startInheritedTimers has not reached the key yet. It will start the timer from the full
+		// TTL, which is at least as good as a renewal now.
+		return e.modIndex, current.seconds, true
 	}
-	return e.modIndex, l.ttl, true
+	if current.timer.deadline == deletionInFlight {
+		return 0, 0, false
+	}
+	s.timers.setDeadline(current.timer, s.timers.deadlineAfter(current.seconds))
+	return e.modIndex, current.seconds, true
+}
+
+// setTTL replaces a key's TTL, and on the leader also its timer. If seconds is 0, it removes both.
+func (s *Store) setTTL(key string, seconds int) {
+	if seconds == 0 {
+		s.removeTTL(key)
+		return
+	}
+	timer := s.timers.start(key, seconds)
+	old, _ := s.ttls.Set(key, keyTTL{seconds, timer})
+	s.timers.stop(old.timer)
+}
+
+func (s *Store) removeTTL(key string) {
+	// Most keys have no TTL. Get comes first because Delete copies the tree nodes that a snapshot
+	// shares, even if the key is missing.
+	old, found := s.ttls.Get(key)
+	if found {
+		s.ttls.Delete(key)
+		s.timers.stop(old.timer)
+	}
+}
+
+// start starts a timer for a key. It returns nil if this server is not the leader.
+func (t *ttlTimers) start(key string, seconds int) *ttlTimer {
+	if t.term == 0 {
+		return nil
+	}
+	timer := &ttlTimer{deadline: t.deadlineAfter(seconds), key: key}
+	heap.Push(&t.running, timer)
+	return timer
+}
+
+// deadlineAfter returns the tick at which a timer expires if it starts now.
+func (t *ttlTimers) deadlineAfter(seconds int) int64 {
+	ticks := float64(seconds) * float64(time.Second) / float64(t.tick)
+	// The current tick may be almost over, so the timer needs at least one extra tick. If ticks are
+	// long, the slack alone adds less than that.
+	atLeast := math.Ceil(ticks) + 1
+	return t.now + int64(max(ticks*slack, atLeast))
+}
+
+// setDeadline changes the deadline of a running timer. The key's deletion must not be in flight.
+func (t *ttlTimers) setDeadline(timer *ttlTimer, deadline int64) {
+	if deadline == deletionInFlight {
+		t.deleting++
+	}
+	timer.deadline = deadline
+	heap.Fix(&t.running, timer.heapIndex)
+}
+
+// stop stops a timer. It ignores a timer that is nil or not running.
+func (t *ttlTimers) stop(timer *ttlTimer) {
+	if !t.isRunning(timer) {
+		return
+	}
+	heap.Remove(&t.running, timer.heapIndex)
+	if timer.deadline == deletionInFlight {
+		t.deleting--
+	}
+}
+
+// isRunning reports whether a timer is in the heap. It returns false for nil, and for a timer from
+// an earlier term.
+func (t *ttlTimers) isRunning(timer *ttlTimer) bool {
+	return timer != nil && timer.heapIndex < len(t.running) && t.running[timer.heapIndex] == timer
 }

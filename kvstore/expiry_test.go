@@ -81,7 +81,7 @@ func TestKeyGoesWhenItsTTLIsOver(t *testing.T) {
 func TestKeyKeepsItsTTLAfter248DaysOfOneTerm(t *testing.T) {
 	l := lead(t, New())
 	l.pass(1)
-	l.countdowns.now = math.MaxInt32 - ticksPerSecond
+	l.timers.now = math.MaxInt32 - ticksPerSecond
 	l.set("x", 30)
 	l.pass(37)
 	assert.Empty(t, l.proposed)
@@ -89,7 +89,7 @@ func TestKeyKeepsItsTTLAfter248DaysOfOneTerm(t *testing.T) {
 	assert.Len(t, l.proposed, 1)
 }
 
-func TestSetBeginsTheCountdownAnew(t *testing.T) {
+func TestSetRestartsTheTTLTimer(t *testing.T) {
 	for ttl, wantAfter40 := range map[int]bool{30: true, 60: true, 0: true, 1: false} {
 		l := lead(t, New())
 		l.set("x", 30)
@@ -115,7 +115,7 @@ func TestKeyThatIsSetMeanwhileStays(t *testing.T) {
 	assert.False(t, l.has("x"))
 }
 
-func TestRenewalBeginsTheCountdownAnew(t *testing.T) {
+func TestRenewalRestartsTheTTLTimer(t *testing.T) {
 	l := lead(t, New())
 	l.set("x", 30)
 	for range 5 {
@@ -204,7 +204,7 @@ func TestDeletionThatTheLeaderRefusesIsProposedAgain(t *testing.T) {
 // Clients write between the deletions.
 func TestThousandsOfKeysGoInPortions(t *testing.T) {
 	l := lead(t, New())
-	const keys = 2*maxBegun + 1
+	const keys = 2*maxInheritedPerTick + 1
 	for k := range keys {
 		l.set(fmt.Sprint(k), 1)
 	}

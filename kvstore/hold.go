@@ -2,22 +2,26 @@ package kvstore
 
 import "dbdb/raft"
 
-// This file measures what slow readers cost. A reader that keeps the result of List also keeps the
-// values and the tree nodes that later commands replace. One reader keeps at most one old copy of the
-// store, but many readers that started at different times can each keep another.
+// This file limits the memory that slow readers keep alive. A first reading can skip it.
+//
+// A reader that holds the result of List keeps old values and tree nodes alive after later commands
+// have replaced them. One reader keeps at most one old copy of the store. But readers that started
+// at different times can each keep a different copy, so the total needs a limit.
 
 // holdAllowance is how much old data all readers together may keep, beyond one copy of the store.
 const holdAllowance = 16 << 20
 
-// holds is what the store knows about such readers. It is not part of the replicated state.
+// holds tracks the old values that slow readers may keep alive.
 type holds struct {
-	// through is the index at which the latest reader started. No reader has a newer value.
+	// through is the applied index at the latest call of Hold. No reader holds a value with a higher
+	// index.
 	through raft.Index
-	// bytes is the total size of the values so far that were replaced while a reader may have had them.
+	// bytes is a running total. It counts the keys and values that were overwritten or deleted while
+	// a reader may have held them.
 	bytes int64
 }
 
-// countReplaced records that an entry has left the store.
+// countReplaced counts an entry that was overwritten or deleted, if a reader may still hold it.
 func (h *holds) countReplaced(key []byte, old entry) {
 	if old.modIndex <= h.through {
 		h.bytes += int64(len(key) + len(old.value))
@@ -25,9 +29,9 @@ func (h *holds) countReplaced(key []byte, old entry) {
 }
 
 // Hold tells the store that the caller will keep the result of its latest List for a while. The
-// returned function reports whether the caller must give that result up, because the readers that
-// have started since keep too much old data. If all callers obey, they keep at most one copy of the
-// store and 16 MiB.
+// caller must drop that result once isTooOld returns true, which means that too much held data has
+// been replaced since the call. If all callers do so, they together keep at most one copy of the
+// store plus 16 MiB.
 func (s *Store) Hold() (isTooOld func() bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -42,11 +46,12 @@ func (s *Store) Hold() (isTooOld func() bool) {
 	}
 }
 
-// heldBytes returns how much has been replaced so far while a reader may have had it. It only grows.
-// The caller holds mu.
+// heldBytes returns the running total of the entries and tree nodes that were replaced while a
+// reader may have held them. The total never decreases. The caller must hold s.mu.
 func (s *Store) heldBytes() int64 {
 	return s.holds.bytes + s.entries.replacedBytes() + s.ttls.replacedBytes()
 }
 
-// countReplacedState records that a snapshot is about to replace the whole state. The caller holds mu.
+// countReplacedState counts the whole state as replaced, just before a snapshot is installed. The
+// caller must hold s.mu.
 func (s *Store) countReplacedState() { s.holds.bytes = s.heldBytes() + s.Size() }

@@ -8,81 +8,88 @@ import (
 	"dbdb/raft"
 )
 
-// Sessions make a node's retries safe. They do not help a client whose node dies, because its retry at
-// another node is a new request there. So a client can give a write an idempotency key, and the state machine
-// remembers the results of the latest keyed writes.
+// This file ensures that a write is executed only once, even if the client itself retries it. Read
+// it after sessions.go.
 //
-// The table is bounded, so a late retry could find its result evicted and be applied again. To prevent that,
-// a write can carry a position: an index that was committed before its first attempt. Every attempt gets a
-// higher index. If one was applied and then evicted, the table's floor is therefore above the position, and
-// the retry is rejected.
+// Sessions protect only the retries that a node makes. If that node crashes, the client retries at
+// another node, which sees a new request. So a client can give its write an idempotency key, and
+// the store keeps the results of the latest keyed writes in a table.
+//
+// The table is bounded, so a late retry could miss its evicted result and be executed again. Two
+// indexes prevent that:
+//
+//   - The write's position is an index that was committed before the client's first attempt. Every
+//     attempt therefore enters the log above the position.
+//   - The table's floor is the log index of the latest write whose result was evicted.
+//
+// If an attempt was executed and its result evicted, then the floor is above the position. So the
+// store rejects a write whose position is below the floor, unless its result is still in the table.
+// A write without a position is protected only until its result is evicted.
 
 const (
 	// IdempotencyVersion is the cluster version that adds idempotency keys.
 	IdempotencyVersion = 9
-	// IdempotencyWindow is how many results a cluster remembers.
+	// IdempotencyWindow is how many results of keyed writes a cluster keeps.
 	IdempotencyWindow = 100_000
 )
 
-// RequestID identifies a keyed write.
+// RequestID identifies a keyed write. All attempts of the write have the same RequestID.
 type RequestID [16]byte
 
 // Idempotency is the part of a command that lets the store recognize a client's retries.
 type Idempotency struct {
 	ID RequestID
-	// Window is how many results to remember, or 0 in a command without an idempotency key. It is in the
-	// log, so that all replicas evict the same results.
+	// Window is how many results the store keeps, or 0 if the command has no idempotency key. The
+	// limit is part of the command so that all replicas evict the same results.
 	Window uint32
-	// Position was committed before the first attempt. It counts only if HasPosition is set.
+	// Position is an index that was committed before the client's first attempt. It is valid only
+	// if HasPosition is set.
 	Position    raft.Index
 	HasPosition bool
 }
 
-// NewRequestID hashes an idempotency key with the write's operations, so that two applications can
-// use the same key for different writes. Like Encode, it sorts the operations.
-func NewRequestID(key string, operations []Operation) RequestID {
-	sortByKey(operations)
-	buf := append(binary.AppendUvarint(make([]byte, 0, 512), uint64(len(key))), key...)
-	for k := range operations {
-		buf = operations[k].append(buf)
+// executeKeyed executes a command, unless it is a keyed write that may have been executed before.
+//
+// Like executeOnce, it also stores a failed condition. Otherwise a late copy of the write could
+// succeed after the client was told that the write had failed.
+func (s *Store) executeKeyed(i raft.Index, cmd []byte, c Command) Result {
+	request := c.Idempotency
+	if request.Window == 0 {
+		return s.execute(i, cmd, c.Operations) // The command has no idempotency key.
 	}
-	sum := sha256.Sum256(buf)
-	return RequestID(sum[:])
-}
-
-const idempotencyBytes = len(RequestID{}) + 4 + 8
-
-func (r Idempotency) valid() bool {
-	return r == Idempotency{} || r.Window > 0 && r.Position <= raft.MaxIndex && (r.HasPosition || r.Position == 0)
-}
-
-func (r Idempotency) append(buf []byte) []byte {
-	buf = binary.BigEndian.AppendUint32(append(buf, r.ID[:]...), r.Window)
-	if r.HasPosition {
-		return binary.BigEndian.AppendUint64(buf, uint64(r.Position)+1)
+	first, found := s.results.find(request.ID)
+	if found {
+		first.Replayed = true
+		return first
 	}
-	return binary.BigEndian.AppendUint64(buf, 0)
-}
-
-func readIdempotency(data []byte) Idempotency {
-	r := Idempotency{ID: RequestID(data), Window: binary.BigEndian.Uint32(data[16:])}
-	if position := binary.BigEndian.Uint64(data[20:]); position > 0 {
-		r.Position, r.HasPosition = raft.Index(position-1), true
+	if request.HasPosition {
+		// An earlier attempt may have been executed, and its result evicted.
+		belowFloor := request.Position < s.results.floor
+		// A correct client never sends a position from the future. Such a position would still
+		// pass the floor check after this write's result was evicted.
+		inFuture := request.Position >= i
+		if belowFloor || inFuture {
+			return Result{Outcome: StalePosition}
+		}
 	}
-	return r
+	result := s.execute(i, cmd, c.Operations)
+	s.results.add(record{request.ID, i, result})
+	s.results.evict(request.Window)
+	return result
 }
 
 // resultTable holds the results of the latest keyed writes.
 type resultTable struct {
-	// records is in log order. Its elements never change, so a snapshot can share them.
+	// records is in log order. A record never changes, so a snapshot can share the slice.
 	records []record
-	indexes map[RequestID]raft.Index // of the records
-	floor   raft.Index               // the highest index whose record was evicted
+	indexes map[RequestID]raft.Index // the log index of each record, by which find searches records
+	floor   raft.Index               // the highest log index whose record was evicted
 }
 
+// record is the result of one keyed write.
 type record struct {
 	id     RequestID
-	index  raft.Index // of the entry that was executed
+	index  raft.Index // the log index at which the write was executed
 	result Result
 }
 
@@ -103,31 +110,37 @@ func (t *resultTable) add(r record) {
 	t.indexes[r.id] = r.index
 }
 
+// evict removes the oldest records until at most window remain, and raises the floor.
 func (t *resultTable) evict(window uint32) {
 	for uint64(len(t.records)) > uint64(window) {
 		oldest := t.records[0]
+		t.records = t.records[1:]
 		delete(t.indexes, oldest.id)
-		t.records, t.floor = t.records[1:], oldest.index
+		t.floor = oldest.index
 	}
 }
 
-// executeKeyed executes a command, unless it has an idempotency key and may have been executed before.
-// Failed preconditions are remembered too: a late copy must not succeed after its client saw it fail.
-func (s *Store) executeKeyed(i raft.Index, cmd []byte, c Command) Result {
-	request := c.Idempotency
-	if request.Window == 0 {
-		return s.execute(i, cmd, c.Operations)
+// NewRequestID hashes an idempotency key together with the write's operations, so that two
+// applications can use the same key for different writes. Like Encode, it sorts operations in place.
+func NewRequestID(key string, operations []Operation) RequestID {
+	sortByKey(operations)
+	buf := make([]byte, 0, 512)
+	buf = binary.AppendUvarint(buf, uint64(len(key)))
+	buf = append(buf, key...)
+	for k := range operations {
+		buf = operations[k].append(buf)
 	}
-	if first, found := s.results.find(request.ID); found {
-		first.Replayed = true
-		return first
+	sum := sha256.Sum256(buf)
+	return RequestID(sum[:])
+}
+
+// valid reports whether r is either empty or describes a keyed write consistently.
+func (r Idempotency) valid() bool {
+	if r.Window == 0 {
+		return r == Idempotency{}
 	}
-	// A position from the future could still be above the floor after this result is evicted.
-	if request.HasPosition && (request.Position < s.results.floor || request.Position >= i) {
-		return Result{Outcome: StalePosition}
+	if !r.HasPosition {
+		return r.Position == 0
 	}
-	result := s.execute(i, cmd, c.Operations)
-	s.results.add(record{request.ID, i, result})
-	s.results.evict(request.Window)
-	return result
+	return r.Position <= raft.MaxIndex
 }

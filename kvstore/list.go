@@ -8,29 +8,35 @@ import (
 	"dbdb/raft"
 )
 
-// Entry is a key with its value, the index of the command that set it, and its ttl in seconds, or 0.
+// This file lists the keys that have a given prefix. A first reading can skip it.
+
+// Entry is a key together with everything that the store has for it.
 type Entry struct {
 	Key, Value string
-	Index      raft.Index
-	TTL        int
+	Index      raft.Index // the index of the command that last set the key
+	TTL        int        // in seconds, or 0 if the key never expires
 }
 
-// maxCopiedEntries is the size up to which List copies a range. For a larger one it makes the tree copy-on-write,
-// which blocks other readers and slows the next writes.
+// maxCopiedEntries is the largest number of entries that List copies into a slice. For a larger
+// range, List takes a copy-on-write copy of the trees. That briefly blocks other readers, and makes
+// the next writes copy tree nodes.
 const maxCopiedEntries = 128
 
-// List returns the entries whose key begins with prefix and sorts after a key, in order, and the index of the
-// last command that they include. Later commands do not change them, so overwritten values stay in memory until
-// the caller is done.
+// List returns the entries whose keys start with prefix and are greater than after, in key order.
+//
+// The entries show the state at the applied index at, and later commands do not change them. So
+// overwritten values stay in memory for as long as the caller keeps the iterator: see Hold.
 func (s *Store) List(prefix, after string) (entries iter.Seq[Entry], at raft.Index) {
-	if small, at, ok := s.listSmall(prefix, after); ok {
+	small, at, ok := s.listSmall(prefix, after)
+	if ok {
 		return slices.Values(small), at
 	}
-	s.mu.Lock() // not RLock: Copy also changes the original
+	s.mu.Lock() // RLock is not enough, because Copy also modifies the original tree.
 	defer s.mu.Unlock()
 	return scan(s.entries.Copy(), s.ttls.Copy(), prefix, after), s.applied
 }
 
+// listSmall copies a range into a slice. ok is false if the range exceeds maxCopiedEntries.
 func (s *Store) listSmall(prefix, after string) (small []Entry, at raft.Index, ok bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -43,14 +49,18 @@ func (s *Store) listSmall(prefix, after string) (small []Entry, at raft.Index, o
 	return small, s.applied, true
 }
 
-func scan(entries *tree[entry], ttls *tree[lease], prefix, after string) iter.Seq[Entry] {
+// scan iterates over the range that List describes. The trees must not change meanwhile.
+func scan(entries *tree[entry], ttls *tree[keyTTL], prefix, after string) iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
 		entries.Ascend(max(prefix, after), func(key string, e entry) bool {
 			if key == after {
 				return true
 			}
-			l, _ := ttls.Get(key)
-			return strings.HasPrefix(key, prefix) && yield(Entry{key, e.value, e.modIndex, l.ttl})
+			if !strings.HasPrefix(key, prefix) {
+				return false
+			}
+			ttl, _ := ttls.Get(key)
+			return yield(Entry{Key: key, Value: e.value, Index: e.modIndex, TTL: ttl.seconds})
 		})
 	}
 }

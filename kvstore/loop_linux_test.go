@@ -153,7 +153,7 @@ func BenchmarkInheritedTimers(b *testing.B) {
 		l.fill(interleaved)
 		l.term = 1
 		l.tickFor(timer, 2)
-		require.Len(b, l.countdowns.order, largeStoreKeys)
+		require.Len(b, l.timers.running, largeStoreKeys)
 	})
 }
 

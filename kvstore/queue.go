@@ -9,52 +9,71 @@ import (
 	"dbdb/raft"
 )
 
-// A lock is a key that its holder creates with a conditional write. If all waiters raced for it after each
-// release, the log would fill with failed writes and the nearest client would always win. So the leader keeps
-// a FIFO queue for each contended key, and tells one waiter at a time that it is its turn to write.
+// This file queues the clients that wait for a lock. Read it after store.go.
 //
-// Queues are advisory, and not replicated. Mutual exclusion rests on the conditional write alone, so a client
-// that ignores the queue, or a leader change that loses it, affects only the order.
+// A lock is a key that its holder creates with a conditional write. If all waiters raced for the
+// key after each release, the log would fill with failed writes, and the nearest client would always
+// win. So the leader keeps a FIFO queue for each contended key:
+//
+//  1. A client polls the queue by calling AwaitTurn repeatedly. Its first poll adds it as a waiter.
+//  2. When the key does not exist, grantTurn gives the first active waiter the turn, which is an
+//     invitation to attempt the conditional write. The waiter's poll reports the turn.
+//  3. The client writes the key, and advanceQueue ends the turn. If the client does not write in
+//     time, tickQueues removes the waiter and passes the turn on.
+//
+// Queues are advisory, and they are not replicated. Mutual exclusion rests on the conditional write
+// alone. If a client ignores the queue, or a leader change discards it, only the order suffers.
 
-// waiterGrace is how long a waiter keeps its place between two polls, and how long it has to use its turn.
-const waiterGrace = 2 * time.Second
-
-// A poll that does not wait leaves its waiter behind, so the limits on requests do not bound the queues.
 const (
-	// maxQueueBytes limits the memory of all queues. It is enough for 40,000 waiters for a few locks.
+	// waiterGrace is how long a waiter keeps its place between two polls. It is also how long a
+	// waiter has to use its turn.
+	waiterGrace = 2 * time.Second
+
+	// maxQueueBytes limits the memory of all queues together. It allows about 40,000 waiters for a
+	// few locks. The limit on concurrent requests is not enough, because a waiter stays in its queue
+	// after its poll has returned.
 	maxQueueBytes = 8 << 20
-	// waiterBytes is the memory of a waiter with its ID, and queueBytes that of a queue without its key.
+	// waiterBytes estimates the memory of a waiter, including its ID.
 	waiterBytes = 200
-	queueBytes  = 400
+	// queueBytes estimates the memory of an empty queue, excluding its key.
+	queueBytes = 400
 )
 
-// queues holds the waiters of each key. The store's mutex guards it.
+// queues holds the lock queues of the current term. Store.mu guards it.
 type queues struct {
-	term  raft.Term // that this server leads, or 0
+	term  raft.Term // the term that this server leads, or 0 if it is not the leader
 	byKey map[string]*queue
-	now   time.Duration // counted in ticks, since this server leads
-	bytes int           // see maxQueueBytes
+	now   time.Duration // the time since term last changed; each tick advances it
+	bytes int           // the estimated memory of all queues and waiters
 }
 
+// queue holds the waiters for one key.
 type queue struct {
 	waiters []*waiter // in arrival order
 	byID    map[string]*waiter
-	turn    *waiter // nil while the key exists
-	told    bool    // a poll has reported the turn
+	// turn is the waiter that has the turn, or nil. It is always nil while the key exists.
+	turn *waiter
+	// turnReported is set once a poll has reported the current turn to its waiter.
+	turnReported bool
 }
 
+// waiter is a client's place in a queue.
 type waiter struct {
 	id      string
-	expires time.Duration
-	wake    chan struct{} // closed to end its polls; nil if there are none
-	// passive waiters are skipped until they poll again. They have left, or their turn ended with a
-	// write, which may have been another client's.
+	expires time.Duration // the value of queues.now from which tickQueues may remove the waiter
+	wake    chan struct{} // wakePolls closes it; it is nil until a poll blocks
+	// A passive waiter keeps its place, but gets no turn until it polls again. A waiter becomes
+	// passive when it leaves the queue, or when the key is written during its turn. That write may
+	// have come from another client, in which case the waiter still needs its place.
 	passive bool
 }
 
-// AwaitTurn adds a waiter to a key's queue, unless it is there, and waits for its turn for up to wait. It also
-// returns the last applied index. The error is raft.ErrNotLeader unless this server leads, and raft.ErrBusy
-// if there is no room for a new waiter.
+// AwaitTurn is one poll of a key's queue. It adds the waiter with this id unless it is already
+// queued, and then blocks for at most the duration wait. It reports whether the waiter has the turn,
+// and returns the index of the last applied command.
+//
+// The error is raft.ErrNotLeader if this server is not the leader, and raft.ErrBusy if the queues
+// have no room for a new waiter.
 func (s *Store) AwaitTurn(ctx context.Context, key, id string, wait time.Duration) (turn bool, at raft.Index, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -66,10 +85,15 @@ func (s *Store) AwaitTurn(ctx context.Context, key, id string, wait time.Duratio
 	if err != nil {
 		return false, 0, err
 	}
-	if q.turn != w { // repeated polls do not extend a turn
-		w.passive, w.expires = false, max(w.expires, s.queues.now+wait+waiterGrace)
+	// A poll extends the waiter's stay in the queue, but it must not extend a turn. Otherwise a
+	// client that can poll but cannot write would block the lock forever.
+	if q.turn != w {
+		w.passive = false
+		w.expires = max(w.expires, s.queues.now+wait+waiterGrace)
 	}
-	if s.grantTurn(key, q); q.turn != w && wait > 0 {
+	s.grantTurn(key, q)
+
+	if q.turn != w && wait > 0 {
 		if w.wake == nil {
 			w.wake = make(chan struct{})
 		}
@@ -85,13 +109,18 @@ func (s *Store) AwaitTurn(ctx context.Context, key, id string, wait time.Duratio
 	if s.queues.term != term {
 		return false, 0, raft.ErrNotLeader
 	}
-	if q.turn == w && !q.told { // a turn that began between two polls may be nearly over
-		q.told, w.expires = true, s.queues.now+waiterGrace
+
+	// A turn that began between two polls may be nearly over. So the first poll that reports a turn
+	// restarts its time limit.
+	if q.turn == w && !q.turnReported {
+		q.turnReported = true
+		w.expires = s.queues.now + waiterGrace
 	}
 	return q.turn == w, s.applied, nil
 }
 
-// join finds or adds a waiter. It copies the key and the ID, because each would keep its whole request in memory.
+// join returns a key's queue and the waiter with this id, and creates either if it is missing. It
+// stores clones of key and id, because the originals would keep their whole request in memory.
 func (all *queues) join(key, id string) (*queue, *waiter, error) {
 	q := all.byKey[key]
 	if q != nil && q.byID[id] != nil {
@@ -112,83 +141,104 @@ func (all *queues) join(key, id string) (*queue, *waiter, error) {
 	return q, w, nil
 }
 
-// LeaveQueue lets the next waiter pass one that has given up or disconnected.
+// grantTurn gives the turn to the first active waiter. It does nothing if the lock is held, or if a
+// waiter already has the turn.
+func (s *Store) grantTurn(key string, q *queue) {
+	_, held := s.entries.Get(key)
+	if held || q.turn != nil {
+		return
+	}
+	k := slices.IndexFunc(q.waiters, func(w *waiter) bool { return !w.passive })
+	if k < 0 {
+		return
+	}
+	w := q.waiters[k]
+	q.turn = w
+	q.turnReported = false
+	w.expires = min(w.expires, s.queues.now+waiterGrace)
+	w.wakePolls()
+}
+
+// advanceQueue updates a key's queue, if it has one, after a command has set or deleted the key.
+func (s *Store) advanceQueue(key []byte) {
+	q := s.queues.byKey[string(key)]
+	if q == nil {
+		return
+	}
+	if q.turn == nil {
+		s.grantTurn(string(key), q) // If the command deleted the key, the lock is now free.
+		return
+	}
+	// The key does not exist during a turn, so the command created it. That ends the turn. The
+	// waiter keeps its place for a while, in case another client wrote the key.
+	q.turn.expires = s.queues.now + waiterGrace
+	q.makePassive(q.turn)
+}
+
+// LeaveQueue is called for a waiter that has given up or disconnected. The waiters behind it may
+// then pass it. If it has the turn, the next waiter gets the turn.
 func (s *Store) LeaveQueue(key, id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if q := s.queues.byKey[key]; q != nil {
-		if w := q.byID[id]; w != nil {
-			q.skip(w)
-			s.grantTurn(key, q)
-		}
+	q := s.queues.byKey[key]
+	if q == nil {
+		return
 	}
+	w := q.byID[id]
+	if w == nil {
+		return
+	}
+	q.makePassive(w)
+	s.grantTurn(key, q)
 }
 
-// skip makes a waiter passive.
-func (q *queue) skip(w *waiter) {
-	if w.passive = true; q.turn == w {
+// makePassive marks a waiter as passive, ends its turn if it has the turn, and wakes its polls.
+func (q *queue) makePassive(w *waiter) {
+	w.passive = true
+	if q.turn == w {
 		q.turn = nil
 	}
-	w.endPolls()
+	w.wakePolls()
 }
 
-func (w *waiter) endPolls() {
+// wakePolls wakes the calls of AwaitTurn that are blocked for this waiter.
+func (w *waiter) wakePolls() {
 	if w.wake != nil {
 		close(w.wake)
 		w.wake = nil
 	}
 }
 
-// grantTurn gives the first active waiter its turn, if the lock is free and no other waiter has it.
-func (s *Store) grantTurn(key string, q *queue) {
-	if _, held := s.entries.Get(key); held || q.turn != nil {
-		return
-	}
-	if k := slices.IndexFunc(q.waiters, func(w *waiter) bool { return !w.passive }); k >= 0 {
-		q.turn, q.told = q.waiters[k], false
-		q.turn.expires = min(q.turn.expires, s.queues.now+waiterGrace)
-		q.turn.endPolls()
-	}
-}
-
-// advanceQueue runs after a key was set or deleted.
-func (s *Store) advanceQueue(key []byte) {
-	q := s.queues.byKey[string(key)]
-	switch {
-	case q == nil:
-	case q.turn != nil: // the key did not exist, so it was set
-		q.turn.expires = s.queues.now + waiterGrace
-		q.skip(q.turn)
-	default:
-		s.grantTurn(string(key), q)
-	}
-}
-
-// tickQueues drops expired waiters, and all of them when the term changes.
+// tickQueues advances the clock of the queues, and periodically removes expired waiters. If this
+// server has gained or lost leadership since the last tick, it removes all waiters.
 func (s *Store) tickQueues(leads raft.Term, tick time.Duration) {
+	const sweepPeriod = 100 * time.Millisecond
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	const sweepPeriod = 100 * time.Millisecond
-	all, termEnded := &s.queues, leads != s.queues.term
-	if all.now += tick; all.now%sweepPeriod >= tick && !termEnded {
+	all := &s.queues
+	all.now += tick
+	sweepDue := all.now%sweepPeriod < tick // This tick reached a multiple of sweepPeriod.
+	termChanged := leads != all.term
+	if !sweepDue && !termChanged {
 		return
 	}
 	for key, q := range all.byKey {
 		q.waiters = slices.DeleteFunc(q.waiters, func(w *waiter) bool {
-			expired := termEnded || w.expires <= all.now
+			expired := termChanged || w.expires <= all.now
 			if expired {
-				q.skip(w)
+				q.makePassive(w)
 				delete(q.byID, w.id)
 				all.bytes -= waiterBytes
 			}
 			return expired
 		})
-		if s.grantTurn(key, q); len(q.waiters) == 0 {
+		s.grantTurn(key, q)
+		if len(q.waiters) == 0 {
 			delete(all.byKey, key)
 			all.bytes -= queueBytes + len(key)
 		}
 	}
-	if termEnded {
+	if termChanged {
 		*all = queues{term: leads, byKey: map[string]*queue{}}
 	}
 }

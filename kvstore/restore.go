@@ -10,11 +10,13 @@ import (
 	"dbdb/raft"
 )
 
-// Restore reads a snapshot to its end. The store does not change until the caller calls
-// install, once; that takes the same short time for any number of keys.
+// This file reads and validates the snapshots that snapshot.go writes. A first reading can skip it.
+
+// Restore reads a whole snapshot from r, but does not change the store. The caller replaces the
+// state by calling install once, which takes the same short time for any number of keys.
 //
-// Bytes that WriteTo does not write are an ErrMalformedSnapshot, or a raft.ErrNewerVersion if a
-// later version wrote them. An error of r is wrapped.
+// The error wraps ErrMalformedSnapshot if the input is invalid, raft.ErrNewerVersion if a newer
+// version of dbdb wrote it, and the error of r if reading fails.
 func (s *Store) Restore(r io.Reader) (install func(), err error) {
 	d := snapshotReader{in: bufio.NewReaderSize(r, maxEntryBytes)}
 	if err := d.read(); err != nil {
@@ -30,42 +32,50 @@ func (s *Store) Restore(r io.Reader) (install func(), err error) {
 	}, nil
 }
 
-// snapshotReader reads a snapshot. Its buffer has room for the largest entry, so a false
-// length allocates nothing.
+// snapshotReader decodes a snapshot. Its buffer has room for the largest valid entry, and it reads
+// each entry into that buffer first. So a corrupt length cannot cause a large allocation.
 type snapshotReader struct {
 	in    *bufio.Reader
-	state // what was read so far
+	state // the state that has been read so far
 }
 
 func (d *snapshotReader) read() error {
-	// In another format, what follows may be shorter.
-	format, err := d.number(1, "its format")
+	// The format is checked before anything else is read, because a snapshot in a newer format may
+	// be shorter than this version's header.
+	format, err := d.readUint(1, "its format")
 	switch {
 	case err != nil:
 		return err
 	case format == 0:
 		return malformed("format 0")
 	case format > keyedSnapshotFormat:
-		return newer("the snapshot", byte(format), keyedSnapshotFormat)
+		return newerFormatError("the snapshot", byte(format), keyedSnapshotFormat)
 	}
-	applied, err := d.number(8, "its index")
-	d.applied = raft.Index(applied)
-	if err == nil && format > 1 {
-		err = d.readSessions()
-	}
-	if err == nil && format == keyedSnapshotFormat {
-		err = d.readResults()
-	}
-	if err == nil {
-		err = d.readEntries()
-	}
+	applied, err := d.readUint(8, "its index")
 	if err != nil {
 		return err
 	}
+	d.applied = raft.Index(applied)
+	if format >= snapshotFormat {
+		if err := d.readSessions(); err != nil {
+			return err
+		}
+	}
+	if format == keyedSnapshotFormat {
+		if err := d.readResults(); err != nil {
+			return err
+		}
+	}
+	if err := d.readEntries(); err != nil {
+		return err
+	}
+
+	// The format must be the one that WriteTo would choose for this state. Format 1 counts as 2.
 	if max(byte(format), snapshotFormat) != d.format() {
 		return malformed("format %d with %d keys that have a ttl and %d keyed writes", format, d.ttls.Len(), len(d.results.records))
 	}
-	if _, err = d.in.Peek(1); err == nil {
+	_, err = d.in.Peek(1)
+	if err == nil {
 		return malformed("trailing bytes")
 	}
 	if err != io.EOF {
@@ -75,7 +85,7 @@ func (d *snapshotReader) read() error {
 }
 
 func (d *snapshotReader) readSessions() error {
-	count, err := d.number(1, "its sessions")
+	count, err := d.readUint(1, "its sessions")
 	if err != nil {
 		return err
 	}
@@ -87,14 +97,16 @@ func (d *snapshotReader) readSessions() error {
 		if err != nil {
 			return err
 		}
-		id, slots := raft.Index(binary.BigEndian.Uint64(header)), binary.BigEndian.Uint16(header[8:])
-		known := slices.ContainsFunc(d.sessions, func(s session) bool { return s.id == id })
-		if id == 0 || id > d.applied || known || slots > MaxSlots {
+		id := raft.Index(binary.BigEndian.Uint64(header))
+		slots := binary.BigEndian.Uint16(header[8:])
+		duplicate := slices.ContainsFunc(d.sessions, func(s session) bool { return s.id == id })
+		if id == 0 || id > d.applied || duplicate || slots > MaxSlots {
 			return malformed("session %d with %d slots in a state of index %d", id, slots, d.applied)
 		}
 		next := session{id: id, slots: make([]slot, slots)}
 		for n := range next.slots {
-			if next.slots[n], err = d.slot(); err != nil {
+			next.slots[n], err = d.readSlot()
+			if err != nil {
 				return err
 			}
 		}
@@ -103,15 +115,17 @@ func (d *snapshotReader) readSessions() error {
 	return nil
 }
 
-func (d *snapshotReader) slot() (slot, error) {
+func (d *snapshotReader) readSlot() (slot, error) {
 	data, err := d.take(slotBytes, "a slot")
 	if err != nil {
 		return slot{}, err
 	}
 	last := slot{seq: binary.BigEndian.Uint64(data), result: readResult(data[8:])}
 	r := last.result
-	storable := r.Outcome <= ConditionFailed || r == Result{Outcome: StalePosition}
-	if last.seq == 0 && r != (Result{}) || !storable || r.Index > d.applied {
+	// A slot can hold only a result that executeKeyed returns.
+	storable := r.Outcome == Done || r.Outcome == ConditionFailed || r == Result{Outcome: StalePosition}
+	unusedWithResult := last.seq == 0 && r != Result{}
+	if unusedWithResult || !storable || r.Index > d.applied {
 		return slot{}, malformed("a request %d with the result %v in a state of index %d", last.seq, r, d.applied)
 	}
 	return last, nil
@@ -124,14 +138,21 @@ func (d *snapshotReader) readResults() error {
 	}
 	d.results.floor = raft.Index(binary.BigEndian.Uint64(header))
 	previous := d.results.floor
-	for range binary.BigEndian.Uint32(header[8:]) {
+	count := binary.BigEndian.Uint32(header[8:])
+	for range count {
 		data, err := d.take(recordBytes, "a keyed write")
 		if err != nil {
 			return err
 		}
-		r := record{RequestID(data), raft.Index(binary.BigEndian.Uint64(data[16:])), readResult(data[24:])}
-		_, known := d.results.find(r.id)
-		if known || r.index <= previous || r.index > d.applied || r.result.Outcome > ConditionFailed || r.result.Index > r.index {
+		r := record{
+			id:     RequestID(data),
+			index:  raft.Index(binary.BigEndian.Uint64(data[16:])),
+			result: readResult(data[24:]),
+		}
+		_, duplicate := d.results.find(r.id)
+		inOrder := r.index > previous && r.index <= d.applied
+		executed := r.result.Outcome == Done || r.result.Outcome == ConditionFailed
+		if duplicate || !inOrder || !executed || r.result.Index > r.index {
 			return malformed("a keyed write of index %d after %d, with the result %v, in a state of index %d", r.index, previous, r.result, d.applied)
 		}
 		d.results.add(r)
@@ -140,18 +161,22 @@ func (d *snapshotReader) readResults() error {
 	return nil
 }
 
-// readEntries reads entries up to the end mark. A key and its value share one allocation, which
-// halves their number. tree.Set replaces both, so neither keeps the other in memory.
+// readEntries reads entries up to the end marker. Each key shares one allocation with its value,
+// which halves the number of allocations. tree.Set replaces the key together with the value, so an
+// old key does not keep an overwritten value in memory.
 func (d *snapshotReader) readEntries() error {
-	last := ""
+	lastKey := ""
 	for {
 		header, err := d.take(entryHeaderBytes, "a header")
 		if err != nil {
 			return err
 		}
-		keyLen, keys := int(binary.BigEndian.Uint16(header)), d.entries.Len()
-		valueLen, expires := binary.BigEndian.Uint32(header[2:])&^hasTTL, header[2]&0x80 != 0
-		number := binary.BigEndian.Uint64(header[6:])
+		keyLen := int(binary.BigEndian.Uint16(header))
+		flaggedLen := binary.BigEndian.Uint32(header[2:])
+		valueLen := flaggedLen &^ hasTTL
+		expires := flaggedLen&hasTTL != 0
+		number := binary.BigEndian.Uint64(header[6:]) // the modIndex, or the end marker's entry count
+		keys := d.entries.Len()
 		switch {
 		case keyLen == 0 && valueLen == 0 && !expires && number == uint64(keys):
 			return nil
@@ -164,7 +189,8 @@ func (d *snapshotReader) readEntries() error {
 		}
 		ttl := uint64(0)
 		if expires {
-			if ttl, err = d.number(ttlBytes, "a ttl"); err != nil {
+			ttl, err = d.readUint(ttlBytes, "a ttl")
+			if err != nil {
 				return err
 			}
 			if ttl == 0 || ttl > MaxTTL {
@@ -175,22 +201,22 @@ func (d *snapshotReader) readEntries() error {
 		if err != nil {
 			return err
 		}
-		text := string(data)
-		d.bytes += len(text)
-		key := text[:keyLen]
-		if key <= last {
-			return malformed("key %q after %q", key, last)
+		keyAndValue := string(data)
+		key, value := keyAndValue[:keyLen], keyAndValue[keyLen:]
+		if key <= lastKey {
+			return malformed("key %q after %q", key, lastKey)
 		}
 		if expires {
-			d.ttls.Set(key, lease{ttl: int(ttl)})
+			d.ttls.Set(key, keyTTL{seconds: int(ttl)})
 		}
-		d.entries.Set(key, entry{value: text[keyLen:], modIndex: raft.Index(number)})
-		last = key
+		d.entries.Set(key, entry{value: value, modIndex: raft.Index(number)})
+		d.bytes += len(keyAndValue)
+		lastKey = key
 	}
 }
 
-// number returns the next n bytes as a number.
-func (d *snapshotReader) number(n int, what string) (number uint64, err error) {
+// readUint is like take, but decodes the n bytes as a big-endian number.
+func (d *snapshotReader) readUint(n int, what string) (number uint64, err error) {
 	data, err := d.take(n, what)
 	for _, b := range data {
 		number = number<<8 | uint64(b)
@@ -198,8 +224,8 @@ func (d *snapshotReader) number(n int, what string) (number uint64, err error) {
 	return number, err
 }
 
-// take returns the next n bytes, which are valid until the next call. An error names them as
-// what.
+// take consumes and returns the next n bytes, which stay valid only until the next call. what
+// describes the bytes, for the error message if the snapshot is truncated.
 func (d *snapshotReader) take(n int, what string) ([]byte, error) {
 	data, err := d.in.Peek(n)
 	if err == io.EOF {

@@ -7,38 +7,53 @@ import (
 	"dbdb/raft"
 )
 
-// Outcome is how a command ended.
+// This file defines the result of a command, and its encoding. A first reading needs only the
+// outcomes.
+
+// Outcome says whether a command took effect, and if not, why not.
 type Outcome byte
 
-// The numbers travel between servers, so they never change.
+// Servers send these numbers to each other and store them in snapshots, so they must never change.
 const (
-	Done            Outcome = iota // all operations took effect
-	ConditionFailed                // none did
-	UnknownSession                 // this entry changed nothing; an earlier one of the same request may have
-	Superseded                     // the slot has a newer request, so this one is no longer answered
-	Refused                        // the command does not decode, and changed nothing
-	StalePosition                  // this entry changed nothing; an earlier one with the same idempotency key may have
+	// Done means that all operations took effect.
+	Done Outcome = iota
+	// ConditionFailed means that a condition did not hold, so no operation took effect.
+	ConditionFailed
+	// UnknownSession means that the store does not have the request's session, so this log entry
+	// changed nothing. If the request was sent more than once, an earlier attempt may have taken
+	// effect.
+	UnknownSession
+	// Superseded means that a later request has used the same slot, so this log entry changed
+	// nothing. Nobody waits for this result.
+	Superseded
+	// Refused means that the command is malformed, and changed nothing.
+	Refused
+	// StalePosition means that the store cannot tell whether a keyed write is a retry, so this log
+	// entry changed nothing. An earlier attempt may have taken effect.
+	StalePosition
 )
 
-// Result is what happened to a command.
+// Result is the state machine's response to a command.
 type Result struct {
 	Outcome Outcome
 	// Replayed is set if this is the result of an earlier write with the same idempotency key.
 	Replayed bool
-	// Index is where a request was done, or the id of the session that was opened. If a condition
-	// failed, it is the index of the key, or 0 if the key did not exist.
+	// Index depends on the outcome. With Done, it is the log index at which the command took effect,
+	// which for OpenSession is also the session's ID. With ConditionFailed, it is the index that the
+	// key actually had, or 0 if the key did not exist.
 	Index raft.Index
-	// Operation is the place of the failed condition in Command.Operations, as Encode left them.
+	// Operation identifies the operation whose condition failed. It is a position in
+	// Command.Operations, after Encode has sorted them.
 	Operation int
 }
 
 const (
-	resultBytes  = 1 + 8 + 4
-	replayedFlag = 128 // in the outcome
+	resultBytes  = 1 + 8 + 4 // the outcome, the index and the operation
+	replayedFlag = 128       // the bit of the outcome byte that stores Result.Replayed
 )
 
-// encode returns the result of the entry at index i as Apply does. Nearly all are done there:
-// that needs no bytes.
+// encode returns the bytes that Apply returns for the entry at index i. Nearly every command takes
+// effect at its own index, so that result is encoded as nil and needs no allocation.
 func (r Result) encode(i raft.Index) []byte {
 	if r == (Result{Outcome: Done, Index: i}) {
 		return nil
@@ -55,7 +70,7 @@ func (r Result) append(buf []byte) []byte {
 	return binary.BigEndian.AppendUint32(buf, uint32(r.Operation))
 }
 
-// DecodeResult reads what Apply returned for the entry at index i.
+// DecodeResult decodes the bytes that Apply returned for the entry at index i.
 func DecodeResult(i raft.Index, data []byte) (Result, error) {
 	switch {
 	case len(data) == 0:
@@ -66,7 +81,7 @@ func DecodeResult(i raft.Index, data []byte) (Result, error) {
 	return readResult(data), nil
 }
 
-// readResult reads what append appended.
+// readResult is the inverse of Result.append. data must hold at least resultBytes bytes.
 func readResult(data []byte) Result {
 	return Result{
 		Outcome:   Outcome(data[0] &^ replayedFlag),

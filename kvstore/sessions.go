@@ -6,41 +6,73 @@ import (
 	"dbdb/raft"
 )
 
-// When a leader dies, a client that waits for its answer does not know whether its request was
-// carried out. It has to send it again, and "Raft can execute a command multiple times". In §8,
-// "the solution is for clients to assign unique serial numbers to every command. Then, the state
-// machine tracks the latest serial number processed for each client, along with the associated
-// response. If it receives a command whose serial number has already been executed, it responds
-// immediately without re-executing the request."
+// This file ensures that a request is executed only once, even if retries put it into the log
+// several times. Read it after store.go.
 //
-// Here the paper's clients are the nodes: a node repeats the requests that it has accepted. Many
-// are under way at a time, so its session has slots. A slot has one request at a time, with serial
-// numbers of its own, and needs to remember only the last one.
+// When a leader crashes, a waiting client cannot know whether its request was committed. The client
+// has to retry, so "Raft can execute a command multiple times". In §8, "the solution is for clients
+// to assign unique serial numbers to every command. Then, the state machine tracks the latest serial
+// number processed for each client, along with the associated response. If it receives a command
+// whose serial number has already been executed, it responds immediately without re-executing the
+// request."
 //
-// All replicas must forget the same sessions at the same moment (thesis §6.3). Clocks cannot
-// decide that. The log can: the sessions that were used last stay.
+// In dbdb, the nodes play the role of the paper's clients: a node retries the requests that it has
+// accepted (see package session). A node has many requests in flight, so its session is divided
+// into slots. Each slot carries one request at a time, and numbers its requests from 1 upwards. The
+// store therefore needs to remember only the latest request of each slot.
+//
+// All replicas must evict a session at the same log index (thesis §6.3), so eviction cannot depend
+// on a clock. Instead, a new session evicts the least recently used session if the table is full.
+
 const (
-	// MaxSessions is enough for the nodes of a cluster, with the sessions that they had before
-	// they restarted.
+	// MaxSessions is how many sessions the store keeps. That is enough for all nodes of a cluster,
+	// and for the sessions that they abandoned when they restarted.
 	MaxSessions = 64
-	// MaxSlots is how many requests of one session may be under way.
+	// MaxSlots is how many requests one session may have in flight.
 	MaxSlots = 1024
 )
 
-// sessions is in the order of their last use, the latest at the end.
+// sessions is the session table. The least recently used session comes first.
 type sessions []session
 
 type session struct {
-	id    raft.Index // of the entry that opened it
-	slots []slot     // up to the highest one that was used
+	id    raft.Index // the index of the log entry that opened the session
+	slots []slot     // indexed by Command.Slot, and grown on demand
 }
 
-// slot is the last request of a slot. If seq is 0, there was none.
+// slot holds the sequence number and the result of the slot's latest request. seq is 0 if the slot
+// has never been used.
 type slot struct {
 	seq    uint64
 	result Result
 }
 
+// executeOnce executes a request that belongs to a session, unless the request is a retry or has
+// been superseded.
+//
+// It stores every result, including a failed condition. Otherwise a late copy of the request could
+// succeed after the client was told that the request had failed.
+func (s *Store) executeOnce(i raft.Index, cmd []byte, c Command) Result {
+	last := s.sessions.use(c.Session, c.Slot)
+	switch {
+	case last == nil:
+		// The session was evicted, so the store cannot tell whether this request is a retry.
+		return Result{Outcome: UnknownSession}
+	case c.Seq == last.seq:
+		// This request is a retry, and gets the result of the first attempt.
+		return last.result
+	case c.Seq < last.seq:
+		// The slot has moved on to a later request, so nobody waits for this result.
+		return Result{Outcome: Superseded}
+	}
+	result := s.executeKeyed(i, cmd, c)
+	last.seq = c.Seq
+	last.result = result
+	return result
+}
+
+// open adds a session whose ID is i. If the table is full, it evicts the least recently used
+// session.
 func (all *sessions) open(i raft.Index) {
 	if len(*all) == MaxSessions {
 		*all = slices.Delete(*all, 0, 1)
@@ -48,7 +80,8 @@ func (all *sessions) open(i raft.Index) {
 	*all = append(*all, session{id: i})
 }
 
-// use returns a slot of a session that is now the last used one, or nil if it is unknown.
+// use marks a session as the most recently used, and returns its slot with the given number. It
+// returns nil if the session is unknown.
 func (all sessions) use(id raft.Index, number int) *slot {
 	k := slices.IndexFunc(all, func(s session) bool { return s.id == id })
 	if k < 0 {
@@ -58,29 +91,13 @@ func (all sessions) use(id raft.Index, number int) *slot {
 	if missing := number + 1 - len(used.slots); missing > 0 {
 		used.slots = append(used.slots, make([]slot, missing)...)
 	}
+	// The session moves to the end of the table.
 	copy(all[k:], all[k+1:])
 	all[len(all)-1] = used
 	return &used.slots[number]
 }
 
-// executeOnce carries out a request unless it was carried out before. A failed condition is a
-// result, too: it might hold when the request comes again, and the client may know by then that
-// nothing was done.
-func (s *Store) executeOnce(i raft.Index, cmd []byte, c Command) Result {
-	last := s.sessions.use(c.Session, c.Slot)
-	switch {
-	case last == nil:
-		return Result{Outcome: UnknownSession}
-	case c.Seq == last.seq:
-		return last.result
-	case c.Seq < last.seq:
-		return Result{Outcome: Superseded}
-	}
-	last.seq, last.result = c.Seq, s.executeKeyed(i, cmd, c)
-	return last.result
-}
-
-// copy returns sessions that later commands do not change.
+// copy returns a deep copy of the table, which later commands do not change.
 func (all sessions) copy() sessions {
 	all = slices.Clone(all)
 	for k := range all {

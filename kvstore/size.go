@@ -1,24 +1,31 @@
 package kvstore
 
-// The memory that a key takes beyond its bytes. These are constants, so all replicas report the same size.
+// This file estimates the store's memory, and how a command would change it. Package cluster uses
+// the estimates to enforce the storage quota. A first reading can skip this file.
+
+// These constants estimate the memory that a key needs on top of its own bytes and its value. They
+// are fixed, so all replicas report the same size.
 const (
-	// KeyOverhead covers a slot in a half-full B-tree node, and the rounding of two allocations.
+	// KeyOverhead covers an item in a half-full B-tree node, and the allocator's rounding of the
+	// key and the value.
 	KeyOverhead = 128
-	// TTLOverhead covers the TTL index and the leader's timer.
+	// TTLOverhead covers an item in the tree of TTLs, and the leader's TTL timer.
 	TTLOverhead = 192
 )
 
-// maxLockBytes is the largest value that counts as a lock's.
+// maxLockBytes is the largest value with which a key still counts as a lock: see Growth.Lock.
 const maxLockBytes = 1 << 10
 
 // Size estimates the memory of all keys and values, including their overhead. It never blocks.
 func (s *Store) Size() int64 { return s.size.Load() }
 
-// updateSize must follow every change of the state. The caller holds mu.
+// updateSize must be called after every change to the keys. The caller must hold s.mu.
 func (s *Store) updateSize() {
-	s.size.Store(int64(s.bytes) + int64(s.entries.Len())*KeyOverhead + int64(s.ttls.Len())*TTLOverhead)
+	overhead := int64(s.entries.Len())*KeyOverhead + int64(s.ttls.Len())*TTLOverhead
+	s.size.Store(int64(s.bytes) + overhead)
 }
 
+// entrySize returns how much one key contributes to Size.
 func entrySize(keyBytes, valueBytes, ttl int) int64 {
 	size := int64(keyBytes + valueBytes + KeyOverhead)
 	if ttl > 0 {
@@ -42,15 +49,17 @@ func MaxGrowth(cmd []byte) (bytes int64) {
 
 // Growth is the effect of a command on a store's Size.
 type Growth struct {
-	Added int64 // by the keys that are created or grow
-	Freed int64 // by the keys that are deleted or shrink
-	Lock  bool  // the command only creates one small key with a TTL
-	// Persists is set if a key loses its TTL and stays.
+	Added int64 // the bytes added by keys that are created or grow
+	Freed int64 // the bytes freed by keys that are deleted or shrink
+	// Lock is set if the command looks like the acquisition of a lock. Its only operation creates a
+	// small key with a TTL, on the condition that the key does not exist.
+	Lock bool
+	// Persists is set if the command overwrites a key that has a TTL, and gives it no new TTL.
 	Persists bool
 }
 
-// Growth predicts the effect of an encoded command on the current state. It assumes that preconditions
-// hold, because they may by the time the command is applied.
+// Growth predicts the effect of an encoded command on the current state. It assumes that all
+// conditions hold, because they may hold by the time that the command is applied.
 func (s *Store) Growth(cmd []byte) (g Growth) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -61,14 +70,18 @@ func (s *Store) Growth(cmd []byte) (g Growth) {
 		if o.Op == Set {
 			delta = entrySize(len(o.Key), len(o.Value), o.TTL)
 		}
-		if old, exists := s.entries.Get(shared(o.Key)); exists && o.Op != Check {
-			l, _ := s.ttls.Get(shared(o.Key))
-			delta -= entrySize(len(o.Key), len(old.value), l.ttl)
-			g.Persists = g.Persists || o.Op == Set && l.ttl > 0 && o.TTL == 0
+		old, exists := s.entries.Get(sharedString(o.Key))
+		if exists && o.Op != Check {
+			oldTTL, _ := s.ttls.Get(sharedString(o.Key))
+			delta -= entrySize(len(o.Key), len(old.value), oldTTL.seconds)
+			if o.Op == Set && oldTTL.seconds > 0 && o.TTL == 0 {
+				g.Persists = true
+			}
 		}
 		g.Added += max(delta, 0)
 		g.Freed += max(-delta, 0)
-		g.Lock = count == 1 && o.TTL > 0 && o.Conditional && o.If == 0 && len(o.Value) <= maxLockBytes
+		onlyIfAbsent := o.Conditional && o.If == 0
+		g.Lock = count == 1 && onlyIfAbsent && o.TTL > 0 && len(o.Value) <= maxLockBytes
 	})
 	if err != nil || s.skips(c) {
 		return Growth{}
@@ -76,7 +89,8 @@ func (s *Store) Growth(cmd []byte) (g Growth) {
 	return g
 }
 
-// skips reports whether Apply would answer a command without executing it, because it is or may be a retry.
+// skips reports whether Apply would not execute a command because the command is, or may be, a
+// retry. Unlike executeOnce and executeKeyed, it changes nothing.
 func (s *state) skips(c Command) bool {
 	for _, known := range s.sessions {
 		if known.id == c.Session && c.Slot < len(known.slots) && c.Seq <= known.slots[c.Slot].seq {
@@ -84,6 +98,10 @@ func (s *state) skips(c Command) bool {
 		}
 	}
 	request := c.Idempotency
-	_, replay := s.results.find(request.ID)
-	return request.Window > 0 && (replay || request.HasPosition && request.Position < s.results.floor)
+	if request.Window == 0 {
+		return false
+	}
+	_, found := s.results.find(request.ID)
+	belowFloor := request.HasPosition && request.Position < s.results.floor
+	return found || belowFloor
 }

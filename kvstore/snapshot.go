@@ -8,71 +8,81 @@ import (
 	"io"
 )
 
-// A snapshot (§7) is the whole state as bytes. Numbers are big endian:
+// This file writes snapshots (§7), and restore.go reads them. A first reading can skip both.
 //
-//	format   1 byte
-//	applied  8 bytes: the index of the last command that was applied
-//	how many sessions there are, 1 byte; then, in the order of their last use:
-//	  id     8 bytes
-//	  slots  2 bytes: how many; then, for each:
-//	    seq        8 bytes; if it is 0, so is the rest
+// A snapshot holds the whole replicated state, in this layout:
+//
+//	format         1 byte
+//	applied        8 bytes: the index of the last applied command
+//	session count  1 byte
+//	each session, least recently used first:
+//	  id           8 bytes
+//	  slot count   2 bytes
+//	  each slot, which is all zeros if it was never used:
+//	    seq        8 bytes
 //	    outcome    1 byte
 //	    index      8 bytes
 //	    operation  4 bytes
 //	only in format 4, the results of keyed writes:
-//	  floor  8 bytes
-//	  count  4 bytes, never 0; then, in log order:
+//	  floor         8 bytes
+//	  record count  4 bytes, never 0
+//	  each record, in log order:
 //	    request ID  16 bytes
 //	    log index   8 bytes
 //	    outcome, index and operation, as in a slot
-//	entries, in the order of their keys:
+//	each entry, in key order:
 //	  key length    2 bytes, never 0
-//	  value length  4 bytes; 2^31 more if the key has a ttl
+//	  value length  4 bytes, which may include the flag hasTTL
 //	  modIndex      8 bytes
-//	  ttl           4 bytes, only if there is one
+//	  ttl           4 bytes, only with hasTTL
 //	  key
 //	  value
-//	end      6 bytes of zeros where the lengths would be, and
-//	         8 bytes: how many entries there were
+//	the end marker:
+//	  zeros        6 bytes, in place of the two lengths
+//	  entry count  8 bytes
 //
-// Replicas with the same state write the same bytes. The file around them has a checksum.
-const (
-	// Format 1 had no sessions. A state uses the oldest later format that can express it.
-	snapshotFormat      = 2
-	ttlSnapshotFormat   = 3
-	keyedSnapshotFormat = 4
+// Numbers are big endian. Replicas with the same state write the same bytes. The layout has no
+// checksum, because the file that contains the snapshot has one.
 
+// A snapshot uses the oldest of the formats 2 to 4 that can express the state. Format 1 has no
+// sessions, and is only read.
+const (
+	snapshotFormat      = 2
+	ttlSnapshotFormat   = 3 // adds TTLs
+	keyedSnapshotFormat = 4 // adds the results of keyed writes
+)
+
+const (
 	sessionBytes     = 8 + 2
 	slotBytes        = 8 + resultBytes
 	recordBytes      = len(RequestID{}) + 8 + resultBytes
 	entryHeaderBytes = 2 + 4 + 8
 	maxEntryBytes    = entryHeaderBytes + MaxKeyBytes + MaxValueBytes
-	hasTTL           = 1 << 31 // in a value's length
+	hasTTL           = 1 << 31 // the flag in an entry's value length that says that a TTL follows
 )
 
-// ErrMalformedSnapshot is the error for bytes that WriteTo does not write.
+// ErrMalformedSnapshot is the error that Restore wraps if its input is not a valid snapshot.
 var ErrMalformedSnapshot = errors.New("malformed snapshot")
 
 func malformed(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrMalformedSnapshot, fmt.Sprintf(format, args...))
 }
 
-// frozen is the state as it was at one index. Its tree is a copy-on-write copy: after Copy,
-// both trees replace a shared node before they change it. So Apply never changes a node that
-// frozen can reach, and WriteTo needs no lock. In return, what Apply changes meanwhile is in
-// memory twice.
+// frozen is a copy of the state at one index. Its trees are copy-on-write copies, so Apply never
+// modifies a node that frozen can reach, and WriteTo needs no lock. The price is that data which
+// Apply replaces in the meantime stays in memory.
 type frozen state
 
-// Snapshot returns the current state, to be written while Apply continues. It takes the same
-// short time for any number of keys; the sessions are copied.
+// Snapshot captures the current state, which the caller can then write while Apply continues. It
+// copies the sessions but not the keys, so it takes the same short time for any number of keys.
 func (s *Store) Snapshot() io.WriterTo { return s.freeze() }
 
 // SingleUseSnapshot is like Snapshot, but its result can be written only once. In return, a value
-// that Apply overwrites meanwhile stays in memory only until the snapshot has written it.
+// that Apply overwrites in the meantime stays in memory only until the snapshot has written it.
 func (s *Store) SingleUseSnapshot() io.WriterTo { return &singleUse{s.freeze()} }
 
 func (s *Store) freeze() *frozen {
-	s.mu.Lock() // not RLock: Copy also changes the original
+	s.mu.Lock() // RLock is not enough, because Copy also modifies the original tree.
 	defer s.mu.Unlock()
 	return &frozen{
 		entries:  *s.entries.Copy(),
@@ -83,7 +93,7 @@ func (s *Store) freeze() *frozen {
 	}
 }
 
-// format is the oldest snapshot format that can express the state.
+// format returns the oldest snapshot format that can express the state.
 func (s *state) format() byte {
 	switch {
 	case len(s.results.records) > 0:
@@ -94,7 +104,7 @@ func (s *state) format() byte {
 	return snapshotFormat
 }
 
-// singleUse is a snapshot that writing consumes.
+// singleUse is a snapshot that releases its entries as it writes them.
 type singleUse struct {
 	state *frozen // nil once WriteTo has been called
 }
@@ -108,7 +118,7 @@ func (s *singleUse) WriteTo(w io.Writer) (int64, error) {
 	return f.drainTo(w)
 }
 
-// WriteTo writes the snapshot. It returns the errors of w.
+// WriteTo writes the snapshot. It fails only if w fails.
 func (f *frozen) WriteTo(w io.Writer) (int64, error) {
 	spare := *f // Draining a tree changes none of its nodes, so f stays complete.
 	return spare.drainTo(w)
@@ -117,27 +127,28 @@ func (f *frozen) WriteTo(w io.Writer) (int64, error) {
 // drainTo writes the snapshot, and leaves f without entries.
 func (f *frozen) drainTo(w io.Writer) (int64, error) {
 	counted := &countingWriter{w: w}
-	out := bufio.NewWriter(counted) // after an error of w it does nothing
+	out := bufio.NewWriter(counted) // If w fails, out ignores later writes, and Flush returns the error.
 	format := (*state)(f).format()
-	start := append(out.AvailableBuffer(), format)
-	_, _ = out.Write(binary.BigEndian.AppendUint64(start, uint64(f.applied)))
+	header := append(out.AvailableBuffer(), format)
+	header = binary.BigEndian.AppendUint64(header, uint64(f.applied))
+	_, _ = out.Write(header)
 	writeSessions(out, f.sessions)
 	if format == keyedSnapshotFormat {
 		writeResults(out, f.results)
 	}
 	count := f.entries.Len()
 	f.entries.Drain(func(key string, e entry) bool {
-		if l, expires := f.ttls.Get(key); expires {
-			writeHeader(out, len(key), uint32(len(e.value))|hasTTL, uint64(e.modIndex))
-			_, _ = out.Write(binary.BigEndian.AppendUint32(out.AvailableBuffer(), uint32(l.ttl)))
+		if ttl, expires := f.ttls.Get(key); expires {
+			writeEntryHeader(out, len(key), uint32(len(e.value))|hasTTL, uint64(e.modIndex))
+			_, _ = out.Write(binary.BigEndian.AppendUint32(out.AvailableBuffer(), uint32(ttl.seconds)))
 		} else {
-			writeHeader(out, len(key), uint32(len(e.value)), uint64(e.modIndex))
+			writeEntryHeader(out, len(key), uint32(len(e.value)), uint64(e.modIndex))
 		}
 		_, _ = out.WriteString(key)
 		_, err := out.WriteString(e.value)
 		return err == nil
 	})
-	writeHeader(out, 0, 0, uint64(count))
+	writeEntryHeader(out, 0, 0, uint64(count)) // the end marker
 	err := out.Flush()
 	return counted.n, err
 }
@@ -146,30 +157,38 @@ func writeSessions(out *bufio.Writer, all sessions) {
 	_ = out.WriteByte(byte(len(all)))
 	for _, s := range all {
 		header := binary.BigEndian.AppendUint64(out.AvailableBuffer(), uint64(s.id))
-		_, _ = out.Write(binary.BigEndian.AppendUint16(header, uint16(len(s.slots))))
+		header = binary.BigEndian.AppendUint16(header, uint16(len(s.slots)))
+		_, _ = out.Write(header)
 		for _, last := range s.slots {
-			seq := binary.BigEndian.AppendUint64(out.AvailableBuffer(), last.seq)
-			_, _ = out.Write(last.result.append(seq))
+			buf := binary.BigEndian.AppendUint64(out.AvailableBuffer(), last.seq)
+			buf = last.result.append(buf)
+			_, _ = out.Write(buf)
 		}
 	}
 }
 
 func writeResults(out *bufio.Writer, table resultTable) {
 	header := binary.BigEndian.AppendUint64(out.AvailableBuffer(), uint64(table.floor))
-	_, _ = out.Write(binary.BigEndian.AppendUint32(header, uint32(len(table.records))))
+	header = binary.BigEndian.AppendUint32(header, uint32(len(table.records)))
+	_, _ = out.Write(header)
 	for _, r := range table.records {
-		start := binary.BigEndian.AppendUint64(append(out.AvailableBuffer(), r.id[:]...), uint64(r.index))
-		_, _ = out.Write(r.result.append(start))
+		buf := append(out.AvailableBuffer(), r.id[:]...)
+		buf = binary.BigEndian.AppendUint64(buf, uint64(r.index))
+		buf = r.result.append(buf)
+		_, _ = out.Write(buf)
 	}
 }
 
-func writeHeader(out *bufio.Writer, keyLen int, valueLen uint32, number uint64) {
+// writeEntryHeader writes the header of an entry, or the end marker, which has the same layout.
+// number is the entry's modIndex, or the end marker's entry count.
+func writeEntryHeader(out *bufio.Writer, keyLen int, valueLen uint32, number uint64) {
 	header := binary.BigEndian.AppendUint16(out.AvailableBuffer(), uint16(keyLen))
 	header = binary.BigEndian.AppendUint32(header, valueLen)
-	_, _ = out.Write(binary.BigEndian.AppendUint64(header, number))
+	header = binary.BigEndian.AppendUint64(header, number)
+	_, _ = out.Write(header)
 }
 
-// countingWriter counts the bytes that w took.
+// countingWriter counts the bytes that were written to w.
 type countingWriter struct {
 	w io.Writer
 	n int64

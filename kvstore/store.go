@@ -10,38 +10,47 @@ import (
 	"dbdb/raft"
 )
 
-// Store is an ordered map. One goroutine applies commands; any number may read meanwhile.
+// This file holds the map and applies commands to it. Start at Apply.
+//
+// A write passes through three functions. executeOnce filters out a node's retries, executeKeyed
+// filters out a client's retries, and execute changes the map.
+
+// Store is the state machine: an ordered map from keys to values. One goroutine applies commands,
+// while any number of goroutines may read.
 type Store struct {
 	mu sync.RWMutex
 	state
 
-	// No part of the replicated state:
-	history    history
-	holds      holds
-	countdowns countdowns
-	queues     queues
-	size       atomic.Int64 // see Size
+	// These fields are local to this server. They are not replicated, and not part of snapshots.
+	history history
+	holds   holds
+	timers  ttlTimers
+	queues  queues
+	size    atomic.Int64 // the result of Size, which reads it without locking mu
 }
 
-// state is what all servers have in common after the same command.
+// state is the replicated state. It is equal on all replicas that have applied the same commands.
 type state struct {
-	entries  tree[entry]
-	ttls     tree[lease] // of the keys that have one: few do, and an entry stays small
-	bytes    int         // of all keys and values
+	entries tree[entry]
+	// ttls holds the keys that have a TTL. Few keys do, so a separate tree keeps entry small.
+	ttls     tree[keyTTL]
+	bytes    int // the total length of all keys and values
 	sessions sessions
-	results  resultTable
-	applied  raft.Index // of the last command
+	results  resultTable // the results of the latest keyed writes
+	applied  raft.Index  // the index of the last applied command
 }
 
+// entry is what the map stores for a key.
 type entry struct {
 	value    string
-	modIndex raft.Index // of the command that set it
+	modIndex raft.Index // the key's index: the index of the command that last set the key
 }
 
 // New returns an empty store.
 func New() *Store { return &Store{} }
 
-// Check implements replica.Checker: it finds the commands of later versions.
+// Check implements replica.Checker. It returns a raft.ErrNewerVersion if cmd has a format that only
+// a newer version of dbdb can apply.
 func (s *Store) Check(cmd []byte) error {
 	if len(cmd) > 0 && cmd[0] > keyedCommandFormat {
 		_, err := Decode(cmd)
@@ -50,92 +59,120 @@ func (s *Store) Check(cmd []byte) error {
 	return nil
 }
 
-// Apply carries out the command of the log entry at index i; DecodeResult reads its result. The
-// store may keep cmd, which must not change afterwards.
+// Apply applies the committed command at log index i, and returns a result for DecodeResult. The
+// store may keep cmd, so the caller must not change it afterwards.
 //
-// A command that does not decode changes nothing. A panic would stop every replica at this
-// index, and again after each restart.
-func (s *Store) Apply(i raft.Index, cmd []byte) (result []byte) {
-	var one [1]Operation // most commands have no more, and need no allocation
+// A malformed command changes no key, and gets the outcome Refused. Apply must not panic instead,
+// because that would stop every replica at this index, and again after each restart.
+func (s *Store) Apply(i raft.Index, cmd []byte) []byte {
+	var one [1]Operation // Most commands have one operation, which then needs no allocation.
 	c, err := decode(cmd, one[:0])
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.applied = i
-	s.history.bytes += int64(len(cmd))
+	s.history.countCommand(cmd)
+
+	var result Result
 	switch {
 	case err != nil:
-		return Result{Outcome: Refused}.encode(i)
+		result = Result{Outcome: Refused}
 	case len(c.Operations) == 0:
+		// The command comes from OpenSession. Its index becomes the session's ID.
 		s.sessions.open(i)
-		return Result{Outcome: Done, Index: i}.encode(i)
+		result = Result{Outcome: Done, Index: i}
 	case c.Session == 0:
-		return s.executeKeyed(i, cmd, c).encode(i)
+		// The command has no session. The leader's deletion of an expired key is an example.
+		result = s.executeKeyed(i, cmd, c)
+	default:
+		result = s.executeOnce(i, cmd, c)
 	}
-	return s.executeOnce(i, cmd, c).encode(i)
+	return result.encode(i)
 }
 
-// execute carries out all operations of a command, or none.
+// execute runs the operations of a command. It checks all conditions before it changes any key, so
+// the operations take effect together or not at all.
 func (s *Store) execute(i raft.Index, cmd []byte, operations []Operation) Result {
 	for k := range operations {
-		if o := &operations[k]; o.Conditional {
-			if e, _ := s.entries.Get(shared(o.Key)); e.modIndex != o.If {
-				return Result{Outcome: ConditionFailed, Index: e.modIndex, Operation: k}
+		o := &operations[k]
+		if o.Conditional {
+			current, _ := s.entries.Get(sharedString(o.Key)) // A missing key has index 0.
+			if current.modIndex != o.If {
+				return Result{Outcome: ConditionFailed, Index: current.modIndex, Operation: k}
 			}
 		}
 	}
-	var one [1]Change // Most commands have no more, and need no allocation.
+
+	var one [1]Change // Most commands make one change, which then needs no allocation.
 	changes := slices.Grow(one[:0], len(operations))
 	for k := range operations {
-		switch o := &operations[k]; o.Op {
+		o := &operations[k]
+		key := sharedString(o.Key)
+		switch o.Op {
 		case Set:
-			changes = append(changes, Change{Entry: Entry{shared(o.Key), shared(o.Value), i, o.TTL}})
-			s.bytes += len(o.Value)
-			key := string(o.Key)
-			s.setTTL(key, o.TTL)
-			old, existed := s.entries.Set(key, entry{value: text(o.Value), modIndex: i})
-			if existed {
-				s.bytes -= len(old.value)
-				s.holds.countReplaced(o.Key, old)
-			} else {
-				s.bytes += len(o.Key)
-			}
-			s.advanceQueue(o.Key)
+			s.setKey(i, o)
+			written := Entry{Key: key, Value: sharedString(o.Value), Index: i, TTL: o.TTL}
+			changes = append(changes, Change{Entry: written})
 		case Del:
-			old, existed := s.entries.Delete(shared(o.Key))
+			existed := s.deleteKey(o.Key)
 			if existed {
-				s.holds.countReplaced(o.Key, old)
-				changes = append(changes, Change{Entry: Entry{Key: shared(o.Key), Index: i}, Deleted: true})
-				s.removeTTL(shared(o.Key))
-				s.bytes -= len(o.Key) + len(old.value)
-				s.advanceQueue(o.Key)
+				changes = append(changes, Change{Entry: Entry{Key: key, Index: i}, Deleted: true})
 			}
 		}
 	}
 	if len(changes) > 0 {
-		s.history.add(cmd, changes)
+		s.history.add(cmd, changes) // This wakes the watches.
 		s.updateSize()
 	}
 	return Result{Outcome: Done, Index: i}
 }
 
-// sharedBytes is the size from which a value shares the memory of the command that set it. The value
-// then keeps the whole message of that command in memory. A message carries up to 1 MiB of commands,
-// so at most a sixteenth of it belongs to other keys.
-const sharedBytes = MaxValueBytes - MaxValueBytes/16
-
-// text returns a value as a string. The log keeps recent commands in memory, and large values
-// would be there twice.
-func text(value []byte) string {
-	if len(value) < sharedBytes {
-		return string(value)
+// setKey runs a Set operation of the command at index i.
+func (s *Store) setKey(i raft.Index, o *Operation) {
+	key := string(o.Key) // The copy keeps the map from holding the whole command in memory.
+	old, existed := s.entries.Set(key, entry{value: storedValue(o.Value), modIndex: i})
+	if existed {
+		s.bytes += len(o.Value) - len(old.value)
+		s.holds.countReplaced(o.Key, old)
+	} else {
+		s.bytes += len(o.Key) + len(o.Value)
 	}
-	return shared(value)
+	s.setTTL(key, o.TTL)
+	s.advanceQueue(o.Key)
 }
 
-// shared returns a part of a command as a string. The command never changes.
-func shared(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+// deleteKey runs a Del operation, and reports whether the key existed.
+func (s *Store) deleteKey(key []byte) bool {
+	old, existed := s.entries.Delete(sharedString(key))
+	if !existed {
+		return false
+	}
+	s.bytes -= len(key) + len(old.value)
+	s.holds.countReplaced(key, old)
+	s.removeTTL(sharedString(key))
+	s.advanceQueue(key)
+	return true
+}
 
-// Get returns the value of a key and the index of the command that set it.
+// minSharedValueBytes is the size from which the map shares a value's memory with its command. A
+// shared value keeps alive the whole message that carried the command. A message holds up to 1 MiB
+// of commands, so at this size other commands make up at most a sixteenth of it.
+const minSharedValueBytes = MaxValueBytes - MaxValueBytes/16
+
+// storedValue returns the string that the map stores for a value. It copies a small value. It shares
+// a large value with its command, which the Raft log keeps in memory for a while anyway.
+func storedValue(value []byte) string {
+	if len(value) < minSharedValueBytes {
+		return string(value)
+	}
+	return sharedString(value)
+}
+
+// sharedString converts a part of a command to a string without copying it. That is safe because
+// the bytes of an applied command never change.
+func sharedString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+
+// Get returns a key's value, and the index of the command that last set the key.
 func (s *Store) Get(key string) (value string, modIndex raft.Index, found bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -143,13 +180,20 @@ func (s *Store) Get(key string) (value string, modIndex raft.Index, found bool) 
 	return e.value, e.modIndex, found
 }
 
-// Entry returns all that the store has of a key.
+// Entry is like Get, but also returns the key's TTL.
 func (s *Store) Entry(key string) (e Entry, found bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	is, found := s.entries.Get(key)
-	l, _ := s.ttls.Get(key)
-	return Entry{key, is.value, is.modIndex, l.ttl}, found
+	stored, found := s.entries.Get(key)
+	ttl, _ := s.ttls.Get(key)
+	return Entry{Key: key, Value: stored.value, Index: stored.modIndex, TTL: ttl.seconds}, found
+}
+
+// Applied returns the index of the last command that the store has applied.
+func (s *Store) Applied() raft.Index {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.applied
 }
 
 // Len returns the number of keys.
@@ -159,21 +203,21 @@ func (s *Store) Len() int {
 	return s.entries.Len()
 }
 
-// Expiring returns the number of keys that have a ttl.
+// Expiring returns the number of keys that have a TTL.
 func (s *Store) Expiring() int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.ttls.Len()
 }
 
-// Bytes returns the size of all keys and values.
+// Bytes returns the total length of all keys and values. Unlike Size, it counts no overhead.
 func (s *Store) Bytes() int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.bytes
 }
 
-// Hash returns a checksum of the snapshot's bytes, by which tests compare replicas.
+// Hash returns a checksum of the replicated state. Tests use it to compare replicas.
 func (s *Store) Hash() uint64 {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -1,42 +1,42 @@
 package kvstore
 
-// countdown is the TTL timer of one key.
-type countdown struct {
-	end   int64 // a tick
-	key   string
-	place int // its position in the countdownHeap
+// This file orders the TTL timers by deadline, for expiry.go. A first reading can skip it.
+
+// ttlTimer is the leader's TTL timer for one key.
+type ttlTimer struct {
+	deadline  int64 // the tick at which the timer expires, or deletionInFlight
+	key       string
+	heapIndex int // the timer's position in the ttlTimerHeap
 }
 
-// countdownHeap implements heap.Interface. The countdown that ends next comes first.
-type countdownHeap []*countdown
+// ttlTimerHeap implements heap.Interface. The timer with the earliest deadline comes first.
+type ttlTimerHeap []*ttlTimer
 
-// has reports whether a countdown, which may be nil, is in the heap.
-func (h countdownHeap) has(c *countdown) bool {
-	return c != nil && c.place < len(h) && h[c.place] == c
-}
+func (h ttlTimerHeap) Len() int { return len(h) }
 
-func (h countdownHeap) Len() int { return len(h) }
-
-func (h countdownHeap) Less(i, j int) bool {
+func (h ttlTimerHeap) Less(i, j int) bool {
 	a, b := h[i], h[j]
-	return a.end < b.end || a.end == b.end && a.key < b.key
+	if a.deadline != b.deadline {
+		return a.deadline < b.deadline
+	}
+	return a.key < b.key
 }
 
-func (h countdownHeap) Swap(i, j int) {
+func (h ttlTimerHeap) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]
-	h[i].place, h[j].place = i, j
+	h[i].heapIndex, h[j].heapIndex = i, j
 }
 
-func (h *countdownHeap) Push(x any) {
-	added := x.(*countdown)
-	added.place = len(*h)
+func (h *ttlTimerHeap) Push(x any) {
+	added := x.(*ttlTimer)
+	added.heapIndex = len(*h)
 	*h = append(*h, added)
 }
 
-func (h *countdownHeap) Pop() any {
+func (h *ttlTimerHeap) Pop() any {
 	last := len(*h) - 1
 	removed := (*h)[last]
-	(*h)[last] = nil // The slot would keep the key in memory.
+	(*h)[last] = nil // lets the garbage collector free the timer and its key
 	*h = (*h)[:last]
 	return removed
 }

@@ -6,29 +6,34 @@ import (
 	"unsafe"
 )
 
-// tree is an ordered map: a B-tree that can be copied in constant time. Its zero value is empty.
+// This file implements the B-tree that holds the keys. It has nothing to do with Raft, and a first
+// reading can skip it.
+
+// tree is an ordered map: a copy-on-write B-tree that can be copied in constant time. Its zero
+// value is an empty tree.
 //
-// It keeps no replaced or deleted item reachable, because one forgotten slot could hold a value of
-// 1 MiB. So no two nodes share an array, and items leave a node only through slices.Delete, which
-// clears their slots. tidwall/btree lacks this property, and google/btree is slower by half.
+// A replaced or deleted item must not stay reachable, because a single stale array element could
+// keep a 1 MiB value in memory. So no two nodes share an array, and items leave a node only through
+// slices.Delete, which clears the vacated elements. tidwall/btree lacks this property, and
+// google/btree is slower by half.
 type tree[V any] struct {
 	root  *treeNode[V]
 	count int
 	owner *owner
 }
 
-// An owner is the identity of a tree since its last Copy. The tree changes only the nodes that have
-// its owner. Other nodes may be shared, so it replaces them with copies.
-// A tree that was never copied has the owner nil.
+// owner marks the nodes that a tree may modify in place. Copy gives both trees new owners. A node
+// with any other owner may be shared, so the tree copies that node before it modifies it. A tree
+// that has never been copied has a nil owner.
 type owner struct {
-	generation int64 // how often the tree was copied before it got this owner
-	// A slow reader may have the nodes of the generations below heldBelow. replacedBytes is the total
-	// size of such nodes that the tree has replaced so far. See Store.Hold.
+	generation int64 // how many times the tree had been copied when it got this owner
+	// A slow reader may hold the nodes whose generation is below heldBelow. replacedBytes is the
+	// total size of such nodes that the tree has replaced with copies. See Store.Hold.
 	heldBelow     int64
 	replacedBytes int64
 }
 
-// value returns the owner's fields, which are zero for nil.
+// value returns *o, or the zero value if o is nil.
 func (o *owner) value() owner {
 	if o == nil {
 		return owner{}
@@ -36,7 +41,7 @@ func (o *owner) value() owner {
 	return *o
 }
 
-// A treeNode has minItems to maxItems items, in the order of their keys. Only the root may have fewer.
+// treeNode holds between minItems and maxItems items, sorted by key. Only the root may hold fewer.
 type treeNode[V any] struct {
 	owner *owner
 	items []item[V]
@@ -57,7 +62,7 @@ const (
 // Len returns the number of keys.
 func (t *tree[V]) Len() int { return t.count }
 
-// Copy returns a tree with the same items. Changes of either tree do not affect the other.
+// Copy returns a tree with the same items. Changes to either tree do not affect the other.
 func (t *tree[V]) Copy() *tree[V] {
 	next := t.owner.value()
 	next.generation++
@@ -65,7 +70,7 @@ func (t *tree[V]) Copy() *tree[V] {
 	return &tree[V]{root: t.root, count: t.count, owner: new(owner)}
 }
 
-// holdCopies records that a slow reader may have any of the copies made so far.
+// holdCopies records that a slow reader may hold any of the copies made so far.
 func (t *tree[V]) holdCopies() {
 	if t.owner != nil {
 		t.owner.heldBelow = t.owner.generation
@@ -96,8 +101,9 @@ func (t *tree[V]) Ascend(from string, visit func(key string, value V) bool) {
 	}
 }
 
-// Drain visits all keys in order, until visit returns false, and leaves the tree empty. It gives up each
-// node on the way, so that the garbage collector can free what no copy of the tree still has.
+// Drain visits all keys in order, until visit returns false, and leaves the tree empty. It drops its
+// reference to each visited node, so the garbage collector can free the node unless another copy of
+// the tree shares it.
 func (t *tree[V]) Drain(visit func(key string, value V) bool) {
 	root := t.root
 	*t = tree[V]{}
@@ -106,7 +112,8 @@ func (t *tree[V]) Drain(visit func(key string, value V) bool) {
 	}
 }
 
-// Set gives a key a value. It replaces the stored key too, which may share memory with the old value.
+// Set gives a key a value. It also replaces the stored key, because the old key may share an
+// allocation with the old value.
 func (t *tree[V]) Set(key string, value V) (old V, existed bool) {
 	if t.root == nil {
 		t.root = &treeNode[V]{owner: t.owner}
@@ -146,7 +153,8 @@ func (n *treeNode[V]) search(key string) (k int, found bool) {
 	low, high := 0, len(n.items)
 	for low < high {
 		middle := (low + high) / 2
-		switch order := strings.Compare(key, n.items[middle].key); {
+		order := strings.Compare(key, n.items[middle].key)
+		switch {
 		case order > 0:
 			low = middle + 1
 		case order < 0:
@@ -178,8 +186,10 @@ func (n *treeNode[V]) drain(visit func(string, V) bool) (more bool) {
 	if n.isLeaf() {
 		return n.ascend("", visit)
 	}
-	// Other trees may share n, so its own list of children must not change.
-	items, children := n.items, slices.Clone(n.children)
+	// Other trees may share n, so the loop clears a clone of n.children. The loop must not refer to
+	// n itself, which would keep all children reachable.
+	items := n.items
+	children := slices.Clone(n.children)
 	for k, child := range children {
 		children[k] = nil
 		if !child.drain(visit) {
@@ -192,8 +202,8 @@ func (n *treeNode[V]) drain(visit func(string, V) bool) (more bool) {
 	return true
 }
 
-// ownedBy returns a node that the owner may change: n itself, or a copy. The methods below may be
-// called only on such a node.
+// ownedBy returns n if o owns it, and otherwise a copy of n that o owns. The methods below modify
+// their receiver, so they may be called only on a node that the tree owns.
 func (n *treeNode[V]) ownedBy(o *owner) *treeNode[V] {
 	if n.owner == o {
 		return n
@@ -204,6 +214,7 @@ func (n *treeNode[V]) ownedBy(o *owner) *treeNode[V] {
 	return &treeNode[V]{owner: o, items: withRoom(n.items, 0), children: slices.Clone(n.children)}
 }
 
+// ownChild returns child k, after replacing it with a copy if it may be shared.
 func (n *treeNode[V]) ownChild(k int) *treeNode[V] {
 	if n.children[k].owner != n.owner {
 		n.children[k] = n.children[k].ownedBy(n.owner)
@@ -216,7 +227,8 @@ func (n *treeNode[V]) ownChild(k int) *treeNode[V] {
 // size that a node can need, because KeyOverhead depends on that size.
 func withRoom[V any](items []item[V], n int) []item[V] {
 	const spare = 7
-	return append(make([]item[V], 0, min(len(items)+n+spare, maxItems+1)), items...)
+	capacity := min(len(items)+n+spare, maxItems+1)
+	return append(make([]item[V], 0, capacity), items...)
 }
 
 // insert adds items at position k.
@@ -233,7 +245,8 @@ func (n *treeNode[V]) remove(k int) item[V] {
 	return removed
 }
 
-// set may leave n with one item too many. The caller then splits n.
+// set stores an item in n's subtree. It may leave n with one item too many, and the caller must then
+// split n.
 func (n *treeNode[V]) set(key string, value V) (old V, existed bool) {
 	k, found := n.search(key)
 	if found {
@@ -253,8 +266,8 @@ func (n *treeNode[V]) set(key string, value V) (old V, existed bool) {
 	return old, existed
 }
 
-// split divides child k in two, and moves its middle item up to n. The left half gets an array
-// without spare room, which it never needs if keys arrive in ascending order, as from a snapshot.
+// split divides child k in two, and moves the child's middle item up to n. The left half gets no
+// spare capacity, because it never grows if keys arrive in ascending order, as during Restore.
 func (n *treeNode[V]) split(k int) {
 	right := n.children[k]
 	left := &treeNode[V]{owner: n.owner, items: slices.Clone(right.items[:minItems])}
@@ -267,7 +280,8 @@ func (n *treeNode[V]) split(k int) {
 	n.children = slices.Insert(n.children, k, left)
 }
 
-// delete may leave n with one item too few. The caller then refills n.
+// delete removes a key from n's subtree. It may leave n with one item too few, and the caller must
+// then refill n.
 func (n *treeNode[V]) delete(key string) (old V, existed bool) {
 	k, found := n.search(key)
 	switch {
@@ -296,16 +310,17 @@ func (n *treeNode[V]) removeLast() item[V] {
 	return last
 }
 
-// refill gives child k an item of a neighbor if it has too few. If the neighbor has none to spare,
-// the two merge.
+// refill repairs child k if it has too few items. The child borrows an item from a sibling, or
+// merges with the sibling if the sibling has no item to spare.
 func (n *treeNode[V]) refill(k int) {
 	if len(n.children[k].items) >= minItems {
 		return
 	}
-	k = min(k, len(n.items)-1) // The last child has no right neighbor.
+	k = min(k, len(n.items)-1) // The last child has no right sibling, so it uses its left sibling.
 	left, right := n.ownChild(k), n.ownChild(k+1)
 	switch {
 	case len(left.items) > minItems:
+		// The right child borrows from the left child.
 		right.insert(0, n.items[k])
 		n.items[k] = left.remove(len(left.items) - 1)
 		if last := len(left.children) - 1; last >= 0 {
@@ -313,6 +328,7 @@ func (n *treeNode[V]) refill(k int) {
 			left.children = slices.Delete(left.children, last, last+1)
 		}
 	case len(right.items) > minItems:
+		// The left child borrows from the right child.
 		left.insert(len(left.items), n.items[k])
 		n.items[k] = right.remove(0)
 		if !right.isLeaf() {
@@ -320,6 +336,7 @@ func (n *treeNode[V]) refill(k int) {
 			right.children = slices.Delete(right.children, 0, 1)
 		}
 	default:
+		// The left child absorbs the separating item and the right child.
 		left.insert(len(left.items), n.remove(k))
 		left.insert(len(left.items), right.items...)
 		left.children = append(left.children, right.children...)

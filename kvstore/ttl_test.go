@@ -24,7 +24,7 @@ func TestSnapshotHasNoLaterTTLs(t *testing.T) {
 }
 
 // Otherwise a former holder would keep the lock of a dead successor alive.
-func TestRenewalForAnotherIndexLeavesTheCountdown(t *testing.T) {
+func TestRenewalForAnotherIndexLeavesTheTTLTimer(t *testing.T) {
 	l := lead(t, New())
 	l.set("x", 10)
 	l.pass(9)
