@@ -6,7 +6,9 @@ import (
 	"dbdb/kvstore/api"
 )
 
-// This file keeps released names working. New code uses package api.
+// This file keeps the names that earlier releases exported. A first reading can skip it.
+
+// These types have moved to package api, which new code should use.
 type (
 	CatchingUp    = api.CatchingUp
 	Check         = api.Check
@@ -26,12 +28,12 @@ type (
 	TransferReply = api.TransferReply
 )
 
-// Released names of values that moved to package api.
+// These values have moved to package api, which new code should use.
 var (
 	Busy       = api.Busy
 	NewProblem = api.NewProblem
 	Ready      = api.Ready
 )
 
-// Read is ClientRead for a linearizable read.
+// Read calls ClientRead for a linearizable read.
 func (s *Server) Read(ctx context.Context) error { return s.ClientRead(ctx, false) }

@@ -11,37 +11,23 @@ import (
 	"dbdb/raft"
 )
 
-// suggestRemoval adds the command that removes a member. It comes last, because older nodes append flags to Detail.
-func suggestRemoval(name string, p *api.Problem) *api.Problem {
-	p.Command = "dbdb members remove " + name
-	p.Detail += " " + p.Command
-	return p
-}
+// This file turns errors into the responses that clients get. A first reading can skip it.
 
-// Shorten limits what an answer repeats of a request.
-func Shorten(s string) string {
-	const most = 64
-	if len(s) <= most {
-		return s
-	}
-	return strings.ToValidUTF8(s[:most], "") + "…"
-}
-
-// Errors of requests, beside those of package raft. Nothing was done.
+// A request that fails with one of these errors has had no effect.
 var (
 	errNotMember = errors.New("this process belongs to no cluster yet")
 	errRemoved   = errors.New("this node was removed")
 )
 
-// Explain returns what an error means to a client. The text of an unexpected error stays
-// inside: it may name files or addresses.
+// Explain converts an error into the response for a client. An unexpected error is logged, and the
+// client does not get its text, because the text may name files or addresses.
 func (s *Server) Explain(err error) *api.Problem {
 	if p, ok := errors.AsType[*api.Problem](err); ok {
 		return p
 	}
 	switch {
 	case errors.Is(err, raft.ErrOutcomeUnknown):
-		return api.OutcomeUnknown.Because("the write may or may not have taken effect; retry only if it is idempotent, or with the same Idempotency-Key%s", s.lostMajority())
+		return api.OutcomeUnknown.Because("the write may or may not have taken effect; retry only if it is idempotent, or with the same Idempotency-Key%s", s.lostQuorumDetail())
 	case errors.Is(err, errNotMember):
 		return api.NotMember.Because("%s", s.backend.Info().Waits)
 	case errors.Is(err, errRemoved):
@@ -71,16 +57,18 @@ func (s *Server) Explain(err error) *api.Problem {
 	return api.Internal.Because("see this node's log for details")
 }
 
-// Panicked logs a panic in a request, and returns its error.
-func (s *Server) Panicked(request string, p any) error {
-	s.log.Error("panic in a request", "request", request, "panic", p, "stack", string(debug.Stack()))
+// Panicked logs a panic that a request caused, and returns the error for the client.
+func (s *Server) Panicked(request string, cause any) error {
+	s.log.Error("panic in a request", "request", request, "panic", cause, "stack", string(debug.Stack()))
 	return api.Internal.Because("see this node's log for details")
 }
 
-// lostMajority names the unreachable voters if the quorum is lost, and is empty otherwise.
-func (s *Server) lostMajority() string {
+// lostQuorumDetail returns a sentence to append to an error message if this node cannot reach a
+// quorum. Otherwise it returns "".
+func (s *Server) lostQuorumDetail() string {
 	info := s.backend.Info()
-	if have, _, _ := Quorum(info, s.backend.Reachable); info.Cluster == "" || have >= info.Configuration.Quorum() {
+	reached, _, _ := Quorum(info, s.backend.Reachable)
+	if info.Cluster == "" || reached >= info.Configuration.Quorum() {
 		return ""
 	}
 	return ". " + s.noLeaderDetail()
@@ -92,7 +80,7 @@ func (s *Server) noLeaderDetail() string {
 	if info.Forming != "" {
 		return info.Forming
 	}
-	have, voters, missing := Quorum(info, s.backend.Reachable)
+	reached, voters, missing := Quorum(info, s.backend.Reachable)
 	reason := "no leader is elected yet"
 	switch {
 	case missing != "":
@@ -100,5 +88,22 @@ func (s *Server) noLeaderDetail() string {
 	case info.Leader != "":
 		reason = info.Leader.Name() + " is the leader, but the request timed out: check the disks and the links between the nodes"
 	}
-	return fmt.Sprintf("%s can reach %d of %d voters; %s", info.Name, have, voters, reason)
+	return fmt.Sprintf("%s can reach %d of %d voters; %s", info.Name, reached, voters, reason)
+}
+
+// suggestRemoval adds the command that removes a member to a problem. The command must be at the end
+// of Detail, because nodes of older releases append flags to that text.
+func suggestRemoval(name string, p *api.Problem) *api.Problem {
+	p.Command = "dbdb members remove " + name
+	p.Detail += " " + p.Command
+	return p
+}
+
+// Shorten truncates a client's input, so that an error message can quote it.
+func Shorten(s string) string {
+	const maxBytes = 64
+	if len(s) <= maxBytes {
+		return s
+	}
+	return strings.ToValidUTF8(s[:maxBytes], "") + "…"
 }

@@ -11,8 +11,8 @@ const (
 )
 
 // AskToJoin and AskToApply are messages to another node, whatever they contain.
-func AskToJoin(request []byte) []byte { return message(joinCluster, request) }
-func AskToApply(cmd []byte) []byte    { return message(applyCommand, cmd) }
+func AskToJoin(request []byte) []byte { return encodeRequest(joinCluster, request) }
+func AskToApply(cmd []byte) []byte    { return encodeRequest(applyCommand, cmd) }
 
 // The errors of a process that belongs to no cluster.
 var ErrNotMember, ErrRemoved = errNotMember, errRemoved

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -13,112 +12,128 @@ import (
 	"dbdb/raft"
 )
 
-func repliedMembers(info Info) api.MembersReply {
-	reply := api.MembersReply{Cluster: info.Cluster, Members: monitor.Members(info), Founder: info.Founder, Joining: info.Joining}
-	if info.Leads() { // the other nodes only repeat it
-		reply.Forming = info.Forming
-	}
-	return reply
-}
+// This file lists and removes members (thesis §4.2). A first reading can skip it.
 
-// Members returns the members that this node knows. Only a new node has none; one that is starting does
-// not know its cluster yet.
+// Members returns the members that this node knows. A node without stored data returns an empty
+// list. Any other node without a cluster returns an error, because its data may belong to one.
 func (s *Server) Members() (api.MembersReply, error) {
 	info := s.backend.Info()
 	if info.Cluster == "" && !info.New {
 		return api.MembersReply{}, errNotMember
 	}
-	return repliedMembers(info), nil
+	return membersReply(info), nil
 }
 
-// Remove removes a member, and returns a MembersReply with those that remain, once the configuration
-// without the member is committed (thesis §4.2).
-func (s *Server) Remove(ctx context.Context, name string) (rest json.RawMessage, err error) {
+func membersReply(info Info) api.MembersReply {
+	reply := api.MembersReply{Cluster: info.Cluster, Members: monitor.Members(info), Founder: info.Founder, Joining: info.Joining}
+	// Only the leader knows firsthand whether the cluster is forming. Other nodes have a copy.
+	if info.Leads() {
+		reply.Forming = info.Forming
+	}
+	return reply
+}
+
+// recoveryAdvice tells an operator how to continue without a quorum.
+const recoveryAdvice = "if it is permanently lost, stop a survivor and run dbdb recover on it"
+
+// Remove removes the member with this name or ID, and waits until the removal is committed. The
+// result is an api.MembersReply with the remaining members. On the leader, the request continues in
+// removeServer.
+func (s *Server) Remove(ctx context.Context, name string) (json.RawMessage, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.writeDeadline)
 	defer cancel()
 	leader := s.backend.Info().Leader
-	rest, err = s.atLeader(ctx, removeServer, []byte(name))
-	isLeader := name == leader.Name() || name == string(leader)
+	remaining, err := s.callLeader(ctx, removeServer, []byte(name))
 	switch {
-	case errors.Is(err, raft.ErrOutcomeUnknown) && isLeader && s.hasLeft(ctx, leader):
-		return JSON(repliedMembers(s.backend.Info())), nil
 	case errors.Is(err, raft.ErrOutcomeUnknown):
+		// A leader's response to its own removal gets lost, because the other nodes close their
+		// connections to it as soon as the removal is in their logs.
+		removesLeader := name == leader.Name() || name == string(leader)
+		if removesLeader && s.awaitRemoval(ctx, leader) {
+			return JSON(membersReply(s.backend.Info())), nil
+		}
 		err = api.OutcomeUnknown.Because("%s may or may not have been removed: check GET /v1/members", name)
 	case errors.Is(err, raft.ErrNotLeader):
-		err = api.NoLeader.Because("%s; removing a member requires a quorum: %s", s.noLeaderDetail(), lostForGood)
+		err = api.NoLeader.Because("%s; removing a member requires a quorum: %s", s.noLeaderDetail(), recoveryAdvice)
 	}
-	return rest, err
+	return remaining, err
 }
 
-// hasLeft waits until the removal of a leader is committed. The others close their connections to it as soon
-// as their logs have the removal, so its answer does not arrive.
-func (s *Server) hasLeft(ctx context.Context, leader raft.NodeID) bool {
+// awaitRemoval waits until this node knows that a member's removal is committed. It returns false if
+// ctx ends first.
+func (s *Server) awaitRemoval(ctx context.Context, id raft.NodeID) bool {
 	for Pause(ctx, leaderPoll) {
-		if !slices.ContainsFunc(monitor.Members(s.backend.Info()), func(m api.Member) bool { return m.ID == string(leader) }) {
+		members := monitor.Members(s.backend.Info())
+		listed := slices.ContainsFunc(members, func(m api.Member) bool { return m.ID == string(id) })
+		if !listed {
 			return true
 		}
 	}
 	return false
 }
 
-// removeServer is the leader's part. It makes one removal at a time: each of two may be
-// harmless, and both together leave no majority.
-func (s *Server) removeServer(ctx context.Context, name string) (rest []byte, err error) {
-	// The next removal must wait for the outcome of this one even if the client hangs up.
+// removeServer runs on the leader. It makes one removal at a time, because two removals that each
+// pass checkRemoval could together leave no reachable quorum.
+func (s *Server) removeServer(ctx context.Context, name string) ([]byte, error) {
+	// The next removal must wait for the outcome of this one, even if the client disconnects.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.writeDeadline)
 	defer cancel()
 	if err := s.removals.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
 	defer s.removals.Release(1)
+
+	// If the member's removal is already in the log, this request is a retry. It skips the checks,
+	// and waits for the existing entry.
 	info := s.backend.Info()
-	m, err := find(info, name)
-	// An earlier request may have removed it, without an answer so far. This one waits for the same one.
-	again := slices.IndexFunc(info.Leaving, func(m raft.Member) bool { return m.Name() == name || string(m.ID) == name })
-	if again >= 0 {
-		m, err = info.Leaving[again], nil
-	} else if err == nil {
-		err = s.refuseRemoval(info, m)
+	m, isRetry := findLeaving(info, name)
+	if !isRetry {
+		var err error
+		m, err = findMember(info, name)
+		if err != nil {
+			return nil, err
+		}
+		if err := s.checkRemoval(info, m); err != nil {
+			return nil, err
+		}
 	}
-	if err != nil {
-		return nil, err
-	}
-	switch err := s.backend.Node().RemoveServer(ctx, m.ID); {
-	case again >= 0 && errors.Is(err, raft.ErrUnknownMember): // it is removed
-	case again >= 0 && errors.Is(err, raft.ErrConfigurationBusy):
+	err := s.backend.Node().RemoveServer(ctx, m.ID)
+	switch {
+	case isRetry && errors.Is(err, raft.ErrUnknownMember):
+		// The earlier removal has been committed in the meantime.
+	case isRetry && errors.Is(err, raft.ErrConfigurationBusy):
 		return nil, raft.ErrOutcomeUnknown
 	case err != nil:
 		return nil, err
 	}
 	info = s.backend.Info()
-	info.Leaving = nil // that is committed, but Info may be a moment old
-	return JSON(repliedMembers(info)), nil
+	info.Leaving = nil // the removal is committed, but Info may not show that yet
+	return JSON(membersReply(info)), nil
 }
 
-// lostForGood is the way out that needs no majority.
-const lostForGood = "if it is permanently lost, stop a survivor and run dbdb recover on it"
-
-// refuseRemoval refuses to remove a member if this leader cannot reach a majority of the remaining
-// voters. Such a configuration could never be committed, and neither could any later write.
-func (s *Server) refuseRemoval(info Info, m raft.Member) error {
+// checkRemoval rejects a removal if this leader cannot reach a majority of the remaining voters. The
+// new configuration could not be committed, and neither could any later write.
+func (s *Server) checkRemoval(info Info, m raft.Member) error {
 	if m.Role != raft.Voter {
 		return nil
 	}
-	rest := info
-	rest.Configuration.Members = slices.DeleteFunc(slices.Clone(info.Configuration.Members), func(other raft.Member) bool { return other.ID == m.ID })
-	have, voters, missing := Quorum(rest, s.backend.Reachable)
+	after := info
+	members := slices.Clone(info.Configuration.Members)
+	after.Configuration.Members = slices.DeleteFunc(members, func(other raft.Member) bool { return other.ID == m.ID })
+	reached, voters, missing := Quorum(after, s.backend.Reachable)
+	quorum := after.Configuration.Quorum()
 	switch {
 	case voters == 0:
 		return api.LastVoter.Because("%s is the only voter: without it the cluster could not store anything", m.Name())
-	case have < rest.Configuration.Quorum():
+	case reached < quorum:
 		return api.WouldLoseQuorum.Because("without %s, %d of %d voters would be up, and a quorum is %d; not reachable: %s. Start them, or remove them first; %s",
-			m.Name(), have, voters, rest.Configuration.Quorum(), missing, lostForGood)
+			m.Name(), reached, voters, quorum, missing, recoveryAdvice)
 	}
 	return nil
 }
 
-// find returns the member with this whole id, or with this name.
-func find(info Info, name string) (raft.Member, error) {
+// findMember returns the member with this ID or name.
+func findMember(info Info, name string) (raft.Member, error) {
 	if m, ok := info.Configuration.Member(raft.NodeID(name)); ok {
 		return m, nil
 	}
@@ -132,26 +147,13 @@ func find(info Info, name string) (raft.Member, error) {
 	return raft.Member{}, api.UnknownMember.Because("unknown member %q; the members are %s", Shorten(name), strings.Join(names, ", "))
 }
 
-// Quorum counts the voters that a node can reach, itself included, and lists the missing ones
-// with their Raft addresses: "node2 (localhost:2222), node3 (…)".
-func Quorum(info Info, reachable func(raft.NodeID) bool) (have, voters int, missing string) {
-	voters, members := info.Configuration.Voters(), missingVoters(info, reachable)
-	return voters - len(members), voters, withAddresses(members)
-}
-
-func missingVoters(info Info, reachable func(raft.NodeID) bool) (missing []raft.Member) {
-	for _, m := range info.Configuration.Members {
-		if m.Role == raft.Voter && m.ID != info.ID && !reachable(m.ID) {
-			missing = append(missing, m)
+// findLeaving returns the server with this ID or name, if its removal is in the log but is not
+// committed yet.
+func findLeaving(info Info, name string) (raft.Member, bool) {
+	for _, m := range info.Leaving {
+		if m.Name() == name || string(m.ID) == name {
+			return m, true
 		}
 	}
-	return missing
-}
-
-func withAddresses(members []raft.Member) string {
-	var names []string
-	for _, m := range members {
-		names = append(names, fmt.Sprintf("%s (%s)", m.Name(), m.RaftAddr))
-	}
-	return strings.Join(names, ", ")
+	return raft.Member{}, false
 }

@@ -1,180 +1,158 @@
 package cluster
 
 import (
-	"bytes"
 	"context"
-	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"net/http"
-	"slices"
 	"time"
 
 	"dbdb/kvstore"
-	"dbdb/kvstore/api"
 	"dbdb/raft"
-	"dbdb/raft/replica"
 )
 
-// procedure identifies a peer request. All but joinCluster and readHistory require the leader.
+// This file sends and serves peer requests. Read it after leader.go.
+//
+// The sender calls callPeer. On the receiver, the request passes through ClientRequest, servePeer
+// and dispatch. The bytes in between are described in encoding.go.
+
+// procedure says what a peer request asks for. It is the first byte of the request, so its values
+// must never change.
 type procedure byte
 
+// Each procedure's comment names its arguments.
 const (
 	applyCommand       procedure = 1 + iota // a command for the log
 	addServer                               // a JoinRequest
-	removeServer                            // the name of a member
-	transferLeadership                      // the name of a member, or nothing
-	joinCluster                             // a JoinRequest to any member, which asks the leader
-	readHistory                             // a monitor.HistoryQuery to any member
-	renewKey                                // an index and a key: see Renew
-	raiseVersion                            // a cluster version: see Finalize
-	pollQueue                               // an action, a waiter and a key: see AwaitTurn
+	removeServer                            // the name or ID of a member
+	transferLeadership                      // the name or ID of a member, or nothing
+	joinCluster                             // a JoinRequest
+	readHistory                             // a monitor.HistoryQuery
+	renewKey                                // an index and a key
+	raiseVersion                            // a cluster version
+	pollQueue                               // a queueAction, a waiter and a key
 )
 
-// errUnknownProcedure indicates a bug: nodes of different versions connect, but must call only what both support.
+// needsLeader reports whether only the leader may serve p. Any member serves joinCluster, because a
+// joining node does not know the leader.
+func (p procedure) needsLeader() bool { return p != joinCluster && p != readHistory }
+
+// isRetryable reports whether a call of p with an unknown outcome can safely be sent to the next
+// leader. The store deduplicates a retried command, and renewals and polls are idempotent.
+func (p procedure) isRetryable() bool { return p == applyCommand || p == renewKey || p == pollQueue }
+
+// errUnknownProcedure indicates a bug. Nodes of different releases can connect to each other, but
+// they must call only the procedures that both support.
 var errUnknownProcedure = errors.New("another node called an unknown procedure")
 
-func (s *Server) dispatch(ctx context.Context, p procedure, args []byte) ([]byte, error) {
-	switch p {
-	case applyCommand:
-		// A command that is too large for a message would end all replication.
-		if err := kvstore.Validate(args); err != nil {
-			return nil, err
-		}
-		s.logForwarded()
-		res, err := s.propose(ctx, args)
-		header := binary.AppendUvarint(binary.AppendUvarint(nil, uint64(res.Index)), uint64(res.Term))
-		return append(header, res.Value...), err
-	case addServer:
-		return s.addServer(ctx, args)
-	case removeServer:
-		return s.removeServer(ctx, string(args))
-	case transferLeadership:
-		return s.transferLeadership(ctx, string(args))
-	case joinCluster:
-		return s.join(ctx, args)
-	case readHistory:
-		reply, err := s.monitor.ServeHistory(args)
-		return JSON(reply), err
-	case renewKey:
-		return s.renewAsLeader(ctx, args)
-	case pollQueue:
-		return s.pollQueueAsLeader(ctx, args)
-	case raiseVersion:
-		if len(args) == 1 && uint64(args[0]) <= raft.MaxVersion() {
-			return nil, s.raise(ctx, uint64(args[0]))
-		}
-	}
-	return nil, errUnknownProcedure
-}
-
-// leaderCheck is how often a forwarded request checks for a new leader.
-const leaderCheck = 100 * time.Millisecond
-
-// callPeer runs a procedure on a peer. Retryable calls are canceled when the leader changes, because
-// a connection does not report a hung or powered-off machine.
-func (s *Server) callPeer(ctx context.Context, to raft.NodeID, p procedure, args []byte) (body []byte, err error) {
+// callPeer runs a procedure on a peer, and waits for the body of the response. It returns
+// raft.ErrOutcomeUnknown if the request may have arrived, but no response did.
+func (s *Server) callPeer(ctx context.Context, peer raft.NodeID, p procedure, args []byte) ([]byte, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if p == applyCommand || p == renewKey || p == pollQueue {
-		go func() {
-			for Pause(ctx, leaderCheck) {
-				if now := s.backend.Info().Leader; now != "" && now != to {
-					cancel()
-				}
-			}
-		}()
+	if p.isRetryable() {
+		go s.cancelOnLeaderChange(ctx, cancel, peer)
 	}
-	reply, err := s.backend.Ask(ctx, to, message(p, args))
-	switch {
-	case errors.Is(err, raft.ErrOutcomeUnknown), errors.Is(err, raft.ErrBusy):
+
+	// Ask continues in rpc.Client.ClientRequest, and then in the peer's Server.ClientRequest.
+	reply, err := s.backend.Ask(ctx, peer, encodeRequest(p, args))
+	if errors.Is(err, raft.ErrOutcomeUnknown) || errors.Is(err, raft.ErrBusy) {
 		return nil, err
-	case err != nil:
-		return nil, raft.ErrNotLeader // it never arrived
+	}
+	if err != nil {
+		// The request did not arrive and never will, so WithLeader may safely retry it.
+		return nil, raft.ErrNotLeader
 	}
 	status, body := ReadReply(reply)
-	if status == http.StatusOK {
-		return body, nil
+	if status != http.StatusOK {
+		return nil, decodeError(status, body)
 	}
-	return nil, decodeError(status, body)
+	return body, nil
 }
 
-func message(p procedure, args []byte) []byte { return append([]byte{byte(p)}, args...) }
+// leaderCheck is how often cancelOnLeaderChange checks for a new leader.
+const leaderCheck = 100 * time.Millisecond
 
-// decodeError converts a peer's error response into a local error.
-func decodeError(status int, body []byte) error {
-	p := &api.Problem{Status: status}
-	_ = json.Unmarshal(body, p)
-	switch {
-	case slices.Contains([]string{api.NoLeader.Code, api.NotMember.Code, api.Removed.Code, api.Stopping.Code}, p.Code):
-		return raft.ErrNotLeader
-	case p.Code == api.OutcomeUnknown.Code || p.Code == "":
-		return raft.ErrOutcomeUnknown
+// cancelOnLeaderChange cancels a call to the leader once this node learns of a different leader. It
+// runs on its own goroutine until the call ends.
+//
+// A leader that hangs or loses power does not close its connections. Without the cancellation, the
+// call would wait for a timeout, although a new leader could already serve the retry.
+func (s *Server) cancelOnLeaderChange(ctx context.Context, cancel context.CancelFunc, called raft.NodeID) {
+	for Pause(ctx, leaderCheck) {
+		current := s.backend.Info().Leader
+		if current != "" && current != called {
+			cancel()
+			return
+		}
 	}
-	return p
 }
 
-// ClientRequest handles a peer request for rpc.Server.
+// ClientRequest receives a peer request, and later calls done with the response. It is the
+// OnRequest callback of rpc.Server. On the sender, the response continues in callPeer.
+//
+// The request runs on a new goroutine, because it may wait for a commit. Meanwhile, the connection
+// must keep delivering the peer's other requests.
 func (s *Server) ClientRequest(message []byte, done func(reply []byte)) {
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), s.writeDeadline)
 		defer cancel()
+		p, args := decodeRequest(message)
+		body, err := s.servePeer(ctx, p, args)
 		status := http.StatusOK
-		body, err := s.servePeer(ctx, procedure(message[0]), message[1:])
 		if err != nil {
-			p := s.Explain(err)
-			status, body = p.Status, JSON(p)
+			problem := s.Explain(err)
+			status = problem.Status
+			body = JSON(problem)
 		}
-		done(append(binary.BigEndian.AppendUint16(nil, uint16(status)), body...))
+		done(encodeReply(status, body))
 	}()
 }
 
-// servePeer forwards only join requests, because a joining node does not know the leader.
+// servePeer runs a peer's request, and turns a panic into an error. If the request needs the leader
+// and this node does not lead, servePeer rejects the request instead of forwarding it again. The
+// sender's WithLeader then retries.
 func (s *Server) servePeer(ctx context.Context, p procedure, args []byte) (body []byte, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			err = s.Panicked("peer request", cause)
 		}
 	}()
-	if _, here, err := s.leader(); (err != nil || !here) && p != joinCluster && p != readHistory {
+	_, isLocal, _ := s.leader()
+	if p.needsLeader() && !isLocal {
 		return nil, raft.ErrNotLeader
 	}
 	return s.dispatch(ctx, p, args)
 }
 
-// JSON encodes a response body.
-func JSON(v any) []byte {
-	var body bytes.Buffer
-	e := json.NewEncoder(&body)
-	e.SetEscapeHTML(false) // people read it
-	if err := e.Encode(v); err != nil {
-		panic(err) // our own types always marshal
+// dispatch runs a procedure on this node, and returns the body of the response.
+func (s *Server) dispatch(ctx context.Context, p procedure, args []byte) ([]byte, error) {
+	switch p {
+	case applyCommand:
+		// The leader validates a forwarded command itself. An entry that is too large for an
+		// AppendEntries request would stop all replication.
+		if err := kvstore.Validate(args); err != nil {
+			return nil, err
+		}
+		s.logForwarded()
+		result, err := s.propose(ctx, args)
+		return encodeResult(result), err
+	case renewKey:
+		return s.renewAsLeader(ctx, args)
+	case pollQueue:
+		return s.pollQueueAsLeader(ctx, args)
+	case joinCluster:
+		return s.join(ctx, args)
+	case addServer:
+		return s.addServer(ctx, args)
+	case removeServer:
+		return s.removeServer(ctx, string(args))
+	case transferLeadership:
+		return s.transferLeadership(ctx, string(args))
+	case raiseVersion:
+		return nil, s.finalizeAsLeader(ctx, args)
+	case readHistory:
+		reply, err := s.monitor.ServeHistory(args)
+		return JSON(reply), err
 	}
-	return body.Bytes()
-}
-
-// ReadReply splits a peer's response into an HTTP status and a body.
-func ReadReply(reply []byte) (status int, body []byte) {
-	if len(reply) < 2 {
-		return http.StatusInternalServerError, nil
-	}
-	return int(binary.BigEndian.Uint16(reply)), reply[2:]
-}
-
-func decodeResult(body []byte, err error) (replica.Result, error) {
-	if err != nil {
-		return replica.Result{}, err
-	}
-	index, rest, ok := cutUvarint(body)
-	term, value, complete := cutUvarint(rest)
-	if !ok || !complete {
-		return replica.Result{}, raft.ErrOutcomeUnknown
-	}
-	return replica.Result{Index: raft.Index(index), Term: raft.Term(term), Value: value}, nil
-}
-
-// cutUvarint returns the leading uvarint of b and the remaining bytes.
-func cutUvarint(b []byte) (n uint64, rest []byte, ok bool) {
-	n, size := binary.Uvarint(b)
-	return n, b[max(size, 0):], size > 0
+	return nil, errUnknownProcedure
 }

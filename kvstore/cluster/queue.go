@@ -12,57 +12,80 @@ import (
 	"dbdb/raft"
 )
 
-// queueWait is how long one poll of a lock queue waits. It is short, so that a client soon notices a frozen
-// node, and the leader a frozen client.
+// This file carries the requests of clients that wait for a lock to the leader. Read it after
+// renew.go.
+//
+// The leader keeps a queue of waiters for each contended key (see kvstore/queue.go). A waiter polls
+// the queue until it gets its turn, and then tries to take the lock with a conditional write. The
+// queues are not replicated, so these requests add nothing to the log.
+
+// queueWait is the longest time that one poll waits for a turn. It is short, so that a client soon
+// notices a hung node, and so that the leader soon notices a hung client.
 const queueWait = 3 * time.Second
 
-// What a pollQueue request does.
+// queueAction is the first byte of a pollQueue request.
+type queueAction byte
+
 const (
-	queueJoin byte = iota
-	queueJoinAndWait
-	queueLeave
+	queueJoin        queueAction = iota // join the queue or stay in it, and respond at once
+	queueJoinAndWait                    // join the queue or stay in it, and wait for the turn
+	queueLeave                          // let the next waiter pass
 )
 
-// AwaitTurn polls a key's lock queue at the leader; see kvstore.Store.AwaitTurn. If ctx ends, the waiter leaves
-// the queue. Its ID contains no space.
-func (s *Server) AwaitTurn(ctx context.Context, key, waiter string, wait bool) (turn bool, at raft.Index, err error) {
+// AwaitTurn adds a waiter to a key's lock queue, unless the waiter is already in it. It returns
+// whether the waiter has its turn, and the leader's last applied index. If wait is set, AwaitTurn
+// waits up to three seconds for the turn. If ctx ends, the waiter leaves the queue. The waiter's ID
+// must not contain a space.
+//
+// On the leader, the request continues in pollQueueAsLeader.
+func (s *Server) AwaitTurn(ctx context.Context, key, waiter string, wait bool) (turn bool, applied raft.Index, err error) {
 	if err := s.requireQueues(ctx); err != nil {
 		return false, 0, err
 	}
-	polling, cancel := context.WithCancel(ctx)
+	// The poll also ends when this node drains, so that it does not delay the shutdown.
+	pollCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(s.draining, cancel)()
+	unregister := context.AfterFunc(s.draining, cancel)
+	defer unregister()
+
 	action := queueJoin
 	if wait {
 		action = queueJoinAndWait
 	}
-	body, err := s.atLeader(polling, pollQueue, queueRequest(action, key, waiter))
+	body, err := s.callLeader(pollCtx, pollQueue, encodeQueueRequest(action, key, waiter))
 	switch {
 	case ctx.Err() != nil:
-		_, _ = s.atLeader(context.WithoutCancel(ctx), pollQueue, queueRequest(queueLeave, key, waiter)) // otherwise it expires
+		// The client is gone. If this request fails, the waiter stays in the queue until it expires.
+		leave := encodeQueueRequest(queueLeave, key, waiter)
+		_, _ = s.callLeader(context.WithoutCancel(ctx), pollQueue, leave)
 		return false, 0, ctx.Err()
-	case s.draining.Err() != nil: // the waiter keeps its place, and polls through another node
+	case s.draining.Err() != nil:
+		// The waiter keeps its place, and can poll through another node.
 		return false, 0, raft.ErrStopped
-	case errors.Is(err, raft.ErrOutcomeUnknown): // a poll is safe to repeat
+	case errors.Is(err, raft.ErrOutcomeUnknown):
+		// A poll is idempotent, so the client gets an error that tells it to retry.
 		return false, 0, raft.ErrNoLeader
 	}
-	index, rest, _ := cutUvarint(body)
-	return len(rest) > 0, raft.Index(index), err
+	turn, applied = decodeQueueResponse(body)
+	return turn, applied, err
 }
 
-// LeaveQueue lets the next waiter pass this one; see kvstore.Store.LeaveQueue.
+// LeaveQueue gives up a waiter's claim to its turn, so that the next waiter can pass. On the leader,
+// the request continues in pollQueueAsLeader.
 func (s *Server) LeaveQueue(ctx context.Context, key, waiter string) error {
 	if err := s.requireQueues(ctx); err != nil {
 		return err
 	}
-	_, err := s.atLeader(ctx, pollQueue, queueRequest(queueLeave, key, waiter))
-	if errors.Is(err, raft.ErrOutcomeUnknown) { // leaving is safe to repeat
+	_, err := s.callLeader(ctx, pollQueue, encodeQueueRequest(queueLeave, key, waiter))
+	if errors.Is(err, raft.ErrOutcomeUnknown) {
+		// Leaving is idempotent, so the client gets an error that tells it to retry.
 		return raft.ErrNoLeader
 	}
 	return err
 }
 
-// requireQueues returns an error if the leader may not know the procedure pollQueue.
+// requireQueues returns an error if the cluster version is so old that the leader may not know the
+// procedure pollQueue. Lock queues need the same version as idempotency keys.
 func (s *Server) requireQueues(ctx context.Context) error {
 	supported, err := s.HasVersion(ctx, kvstore.IdempotencyVersion)
 	if err == nil && !supported {
@@ -71,28 +94,44 @@ func (s *Server) requireQueues(ctx context.Context) error {
 	return err
 }
 
-func queueRequest(action byte, key, waiter string) []byte {
-	return append([]byte{action}, waiter+" "+key...)
-}
-
-// pollQueueAsLeader returns the applied index, and one more byte if it is the waiter's turn.
+// pollQueueAsLeader serves the procedure pollQueue. The request continues in kvstore.Store.AwaitTurn
+// or kvstore.Store.LeaveQueue.
 func (s *Server) pollQueueAsLeader(ctx context.Context, args []byte) ([]byte, error) {
 	if len(args) == 0 {
 		return nil, errUnknownProcedure
 	}
-	waiter, key, _ := strings.Cut(string(args[1:]), " ")
-	var wait time.Duration
-	switch args[0] {
-	case queueLeave:
+	action, key, waiter := decodeQueueRequest(args)
+	if action == queueLeave {
 		s.store.LeaveQueue(key, waiter)
 		return nil, nil
-	case queueJoinAndWait:
+	}
+	var wait time.Duration
+	if action == queueJoinAndWait {
 		wait = queueWait
 	}
-	turn, at, err := s.store.AwaitTurn(ctx, key, waiter, wait)
-	body := binary.AppendUvarint(nil, uint64(at))
+	turn, applied, err := s.store.AwaitTurn(ctx, key, waiter, wait)
+	return encodeQueueResponse(turn, applied), err
+}
+
+func encodeQueueRequest(action queueAction, key, waiter string) []byte {
+	return append([]byte{byte(action)}, waiter+" "+key...)
+}
+
+func decodeQueueRequest(args []byte) (action queueAction, key, waiter string) {
+	waiter, key, _ = strings.Cut(string(args[1:]), " ")
+	return queueAction(args[0]), key, waiter
+}
+
+// encodeQueueResponse encodes the applied index, followed by one byte if the waiter has its turn.
+func encodeQueueResponse(turn bool, applied raft.Index) []byte {
+	body := binary.AppendUvarint(nil, uint64(applied))
 	if turn {
 		body = append(body, 1)
 	}
-	return body, err
+	return body
+}
+
+func decodeQueueResponse(body []byte) (turn bool, applied raft.Index) {
+	index, rest, _ := cutUvarint(body)
+	return len(rest) > 0, raft.Index(index)
 }

@@ -12,80 +12,101 @@ import (
 	"dbdb/raft/replica"
 )
 
-// The leader enforces the storage quota before it proposes a write. The state machine cannot: nodes have
-// different limits, and all must apply a committed entry alike.
-const (
-	// quotaHeadroom is how far locks, and transactions that free as much as they add, may exceed the quota.
-	quotaHeadroom = 1 << 20
-	// guaranteedLocks keeps locks working in a store that is far above its quota, as after lowering it.
-	guaranteedLocks = 1000
-)
+// This file enforces the storage quota. A first reading needs only applyWithinQuota.
+//
+// The leader checks the quota before it proposes a write. The state machine cannot do that, because
+// nodes have different quotas, and all nodes must apply a committed entry in the same way.
+//
+// The store's size does not include the writes in flight. So the leader reserves room for each write
+// that it admits, and releases the reservation when the write has been applied.
 
-// reservations accounts for the writes that this leader has admitted and its store may not include yet.
-type reservations struct {
-	mu      sync.Mutex
-	term    raft.Term // the store includes all writes of earlier terms
-	pending int64     // bytes of writes that wait for their result
-	// abandoned is the bytes of writes that timed out. They may still be applied, up to abandonedUntil.
-	abandoned      int64
-	abandonedUntil raft.Index
-	logged         time.Time // the last rejection
-}
-
-// applyWithinQuota is RaftNode.Apply, unless the command would grow the store beyond the quota.
+// applyWithinQuota passes a command to Raft, unless the command would grow the store beyond the
+// quota. It waits for the command's result.
 func (s *Server) applyWithinQuota(ctx context.Context, cmd []byte) (replica.Result, error) {
 	reserved, err := s.admit(ctx, cmd)
 	if err != nil {
 		return replica.Result{}, err
 	}
+	// The write continues in node.Node.Apply, which succeeds once the command is committed and this
+	// node has applied it.
 	result, err := s.backend.Node().Apply(ctx, cmd)
 	if reserved > 0 {
-		r := &s.reservations
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.pending -= reserved
-		if errors.Is(err, raft.ErrOutcomeUnknown) {
-			r.abandoned += reserved
-			r.abandonedUntil = s.backend.Info().LastIndex
-		}
+		s.release(reserved, err)
 	}
 	return result, err
 }
 
-// admit reserves room for a command. It passes a read barrier at the start of a term, because the log may
-// hold writes that the previous leader admitted, and before a rejection, because a new leader may have
-// made room.
+const (
+	// quotaHeadroom is how many bytes beyond the quota the store may use for locks, and for writes
+	// that free at least as much as they add.
+	quotaHeadroom = 1 << 20
+	// guaranteedLocks keeps locks working in a store that is far above its quota, for example after
+	// the quota was lowered. A lock is always admitted while fewer keys than this have a TTL.
+	guaranteedLocks = 1000
+)
+
+// reservations counts the bytes of writes that this leader has admitted, but that its store may not
+// include yet.
+type reservations struct {
+	mu sync.Mutex
+	// term is the latest term in which admit has passed a read barrier. The store includes all
+	// writes of earlier terms.
+	term raft.Term
+	// pending is the room reserved for writes that are waiting for their results.
+	pending int64
+	// abandoned is the room reserved for writes whose outcome is unknown. They may still be applied,
+	// so the room stays reserved until this node has applied the index abandonedUntil.
+	abandoned      int64
+	abandonedUntil raft.Index
+	// lastLogged is when a rejection was last logged.
+	lastLogged time.Time
+}
+
+// admit reserves room for a command, and returns the number of bytes reserved. It returns an error
+// if the command does not fit.
 func (s *Server) admit(ctx context.Context, cmd []byte) (reserved int64, err error) {
 	info := s.backend.Info()
-	quota, owner := s.monitor.ClusterQuota(info)
-	most := kvstore.MaxGrowth(cmd)
-	if quota == 0 || most == 0 {
+	quota, limitedBy := s.monitor.ClusterQuota(info)
+	maxGrowth := kvstore.MaxGrowth(cmd)
+	if quota == 0 || maxGrowth == 0 {
 		return 0, nil
 	}
-	if reserved, ok := s.reserve(info, cmd, most, quota); ok {
+	reserved, ok := s.reserve(info, cmd, maxGrowth, quota)
+	if ok {
 		return reserved, nil
 	}
+
+	// reserve fails in two cases, and each needs a read barrier before the second try:
+	//
+	//   - The term is new. The log may hold writes that the previous leader admitted, and that the
+	//     store does not include yet.
+	//   - The command does not fit. This node may have been deposed without knowing it, and the new
+	//     leader may have made room.
 	if err := s.backend.Node().Read(ctx); err != nil {
 		return 0, err
 	}
-	now := s.backend.Info()
-	if !now.Leads() || now.Term != info.Term {
+	current := s.backend.Info()
+	if !current.Leads() || current.Term != info.Term {
 		return 0, raft.ErrNotLeader
 	}
-	s.reservations.beginTerm(now.Term)
-	if reserved, ok := s.reserve(now, cmd, most, quota); ok {
+	s.reservations.beginTerm(current.Term)
+	reserved, ok = s.reserve(current, cmd, maxGrowth, quota)
+	if ok {
 		return reserved, nil
 	}
+
 	if s.reservations.shouldLog() {
 		s.log.Warn("rejecting writes that would exceed the storage quota", "size", s.store.Size(), "quota", quota)
 	}
-	// An earlier attempt with the same idempotency key may be in flight, so this cannot say "nothing was done".
+	// The message cannot say "nothing was done", because an earlier attempt with the same
+	// idempotency key may be in flight.
 	return 0, api.QuotaExceeded.Because("the write would exceed the storage quota (%s of %s used): delete keys, or give %s more memory "+
-		"or a larger --quota; this attempt was not applied", api.FormatBytes(s.store.Size()), api.FormatBytes(quota), owner)
+		"or a larger --quota; this attempt was not applied", api.FormatBytes(s.store.Size()), api.FormatBytes(quota), limitedBy)
 }
 
-// reserve adds a command's growth, which is at most the given bytes, to the pending writes if it fits.
-func (s *Server) reserve(info Info, cmd []byte, most, quota int64) (reserved int64, ok bool) {
+// reserve adds a command's growth to the pending bytes. It fails if the command does not fit, or if
+// beginTerm has not been called for the term in info. maxGrowth is an upper bound on the growth.
+func (s *Server) reserve(info Info, cmd []byte, maxGrowth, quota int64) (reserved int64, ok bool) {
 	r := &s.reservations
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -96,28 +117,61 @@ func (s *Server) reserve(info Info, cmd []byte, most, quota int64) (reserved int
 		r.abandoned = 0
 	}
 	used := s.store.Size() + r.pending + r.abandoned
-	// Far below the quota, the upper bound saves looking up the keys.
-	if reserved = most; used+most > quota/2 {
-		g := s.store.Growth(cmd)
-		switch reserved = g.Added; {
-		case used+g.Added <= quota:
-		case g.Added == 0 && !g.Persists: // a lock that loses its TTL would make room for another guaranteed one
-		case g.Lock && (used+g.Added <= quota+quotaHeadroom || s.store.Expiring() < guaranteedLocks):
-		case g.Added <= g.Freed && used <= quota+quotaHeadroom: // bounded, as concurrent ones may free the same key
-		default:
-			return 0, false
-		}
+
+	// Far below the quota, reserving the upper bound avoids looking up the command's keys.
+	if used+maxGrowth <= quota/2 {
+		r.pending += maxGrowth
+		return maxGrowth, true
 	}
-	r.pending += reserved
-	return reserved, true
+	growth := s.store.Growth(cmd)
+	if !s.fits(growth, used, quota) {
+		return 0, false
+	}
+	r.pending += growth.Added
+	return growth.Added, true
 }
 
-// beginTerm records that the store includes all writes of earlier terms.
+// fits reports whether the leader may admit a write with this growth. A write must stay within the
+// quota, with three exceptions that keep a full store usable.
+func (s *Server) fits(growth kvstore.Growth, used, quota int64) bool {
+	if used+growth.Added <= quota {
+		return true
+	}
+	// A write that adds nothing fits, unless it removes a key's TTL. Otherwise a client could take
+	// a guaranteed lock, make the key permanent, and repeat that without limit.
+	if growth.Added == 0 && !growth.Persists {
+		return true
+	}
+	// A lock may use the headroom, and a guaranteed lock may even exceed it.
+	limit := quota + quotaHeadroom
+	if growth.Lock && (used+growth.Added <= limit || s.store.Expiring() < guaranteedLocks) {
+		return true
+	}
+	// A write that frees as much as it adds may use the headroom. It needs a limit too, because
+	// concurrent writes may all count on freeing the same key.
+	return growth.Added <= growth.Freed && used <= limit
+}
+
+// release ends a write's reservation. applyErr is the error that RaftNode.Apply returned. If the
+// outcome is unknown, the room stays reserved as abandoned.
+func (s *Server) release(reserved int64, applyErr error) {
+	r := &s.reservations
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.pending -= reserved
+	if errors.Is(applyErr, raft.ErrOutcomeUnknown) {
+		r.abandoned += reserved
+		r.abandonedUntil = s.backend.Info().LastIndex
+	}
+}
+
+// beginTerm records that the store includes all writes of the terms before term.
 func (r *reservations) beginTerm(term raft.Term) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if term > r.term {
-		r.term, r.abandoned = term, 0
+		r.term = term
+		r.abandoned = 0
 	}
 }
 
@@ -125,9 +179,9 @@ func (r *reservations) beginTerm(term raft.Term) {
 func (r *reservations) shouldLog() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if time.Since(r.logged) < time.Minute {
+	if time.Since(r.lastLogged) < time.Minute {
 		return false
 	}
-	r.logged = time.Now()
+	r.lastLogged = time.Now()
 	return true
 }

@@ -9,53 +9,62 @@ import (
 	"dbdb/raft"
 )
 
-// Transfer transfers leadership to a member, or to any if to is empty (thesis §3.10). It returns a TransferReply.
+// This file serves an operator's request to transfer leadership (thesis §3.10). A first reading can
+// skip it.
+
+// Transfer makes the named member the leader. If to is empty, the current leader picks a voter.
+// The result is an api.TransferReply. On the leader, the request continues in transferLeadership.
 func (s *Server) Transfer(ctx context.Context, to string) (json.RawMessage, error) {
-	reply, err := s.atLeader(ctx, transferLeadership, []byte(to))
+	reply, err := s.callLeader(ctx, transferLeadership, []byte(to))
 	if errors.Is(err, raft.ErrOutcomeUnknown) {
 		err = api.OutcomeUnknown.Because("leadership may or may not have been transferred: check GET /v1/status")
 	}
 	return reply, err
 }
 
-// transferLeadership is the leader's part. It returns a TransferReply.
+// transferLeadership runs on the leader. The transfer continues in node.Node.TransferLeadership.
 func (s *Server) transferLeadership(ctx context.Context, to string) ([]byte, error) {
-	before := s.backend.Info()
+	info := s.backend.Info()
 	var target raft.Member
 	if to != "" {
 		var err error
-		switch target, err = find(before, to); {
+		target, err = findMember(info, to)
+		switch {
 		case err != nil:
 			return nil, err
-		case target.ID == before.ID:
-			return JSON(api.TransferReply{Leader: before.Name}), nil
+		case target.ID == info.ID:
+			return JSON(api.TransferReply{Leader: info.Name}), nil
 		case target.Role != raft.Voter:
 			return nil, api.NotAVoter.Because("%s is a learner: it can lead once it has caught up and become a voter", target.Name())
 		}
 	}
-	if before.Configuration.Voters() == 1 && before.Configuration.IsVoter(before.ID) {
-		return nil, api.NoOtherVoter.Because("%s is the only voter, so no other node can lead", before.Name)
+	if info.Configuration.Voters() == 1 && info.Configuration.IsVoter(info.ID) {
+		return nil, api.NoOtherVoter.Because("%s is the only voter, so no other node can lead", info.Name)
 	}
 	if err := s.backend.Node().TransferLeadership(ctx, target.ID); err != nil {
 		return nil, err
 	}
-	return s.newLeader(ctx, before, target)
+
+	leader, err := s.awaitLeaderAfter(ctx, info.Term)
+	if err != nil {
+		return nil, err
+	}
+	if target.ID != "" && leader != target.ID {
+		return nil, api.OtherLeader.Because("the leader is now %s, not %s", leader.Name(), target.Name())
+	}
+	return JSON(api.TransferReply{Leader: leader.Name()}), nil
 }
 
-// newLeader waits until the new leader is known. Until then Info may be from the old term. On a
-// slow link, the election takes several attempts.
-func (s *Server) newLeader(ctx context.Context, before Info, target raft.Member) ([]byte, error) {
+// awaitLeaderAfter waits until this node knows the leader of a term after oldTerm. Just after a
+// transfer, Info may still show the old term. On a slow link, the election may take several terms.
+func (s *Server) awaitLeaderAfter(ctx context.Context, oldTerm raft.Term) (raft.NodeID, error) {
 	for {
-		now := s.backend.Info()
-		switch {
-		case now.Term <= before.Term || now.Leader == "":
-		case target.ID != "" && now.Leader != target.ID:
-			return nil, api.OtherLeader.Because("the leader is now %s, not %s", now.Leader.Name(), target.Name())
-		default:
-			return JSON(api.TransferReply{Leader: now.Leader.Name()}), nil
+		info := s.backend.Info()
+		if info.Term > oldTerm && info.Leader != "" {
+			return info.Leader, nil
 		}
 		if !Pause(ctx, leaderPoll) {
-			return nil, raft.ErrOutcomeUnknown
+			return "", raft.ErrOutcomeUnknown
 		}
 	}
 }

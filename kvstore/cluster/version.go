@@ -9,40 +9,75 @@ import (
 	"dbdb/raft"
 )
 
-// HasVersion reports whether the cluster has at least this version. Before it says no, it passes a read
-// barrier, because this node may not have learned of a raise yet.
+// This file raises the cluster version, which says what formats the leader may write. A first
+// reading can skip it.
+//
+// Nodes are upgraded one at a time, so they may run different releases. The cluster version rises
+// only when every member supports the new version. Either an operator calls Finalize, or propose
+// gets the first command that needs the new version.
+
+// HasVersion reports whether the cluster version is at least version. Before it reports false, it
+// passes a read barrier, because this node may not have learned of a recent upgrade yet.
 func (s *Server) HasVersion(ctx context.Context, version uint64) (bool, error) {
 	if s.backend.Info().Version >= version {
 		return true, nil
 	}
 	err := s.Readable(ctx, false)
 	if err == nil {
-		err = s.backend.Node().Ping(ctx) // Info is updated only after the round that released the read
+		// The node's loop updates Info at the end of the iteration that completed the read. Ping
+		// runs in a later iteration, so Info is up to date when Ping returns.
+		err = s.backend.Node().Ping(ctx)
 	}
 	return s.backend.Info().Version >= version, err
 }
 
-// Finalize raises the cluster to the newest version of this release, after which no node can be rolled back.
+// Finalize raises the cluster version to the newest one that this release supports. After that, no
+// node can be rolled back. On the leader, the request continues in finalizeAsLeader.
 func (s *Server) Finalize(ctx context.Context) (api.FinalizeReply, error) {
-	reply := api.FinalizeReply{ClusterVersion: raft.MaxVersion()}
-	if done, err := s.HasVersion(ctx, reply.ClusterVersion); done || err != nil {
+	version := raft.MaxVersion()
+	reply := api.FinalizeReply{ClusterVersion: version}
+	finalized, err := s.HasVersion(ctx, version)
+	if finalized || err != nil {
 		return reply, err
 	}
-	if err := s.refuseOldNodes(ctx, reply.ClusterVersion); err != nil { // an old leader does not know the procedure
+	// This node checks versions too, because an old leader does not know the procedure raiseVersion.
+	if err := s.checkMemberVersions(ctx, version); err != nil {
 		return reply, err
 	}
-	_, err := s.atLeader(ctx, raiseVersion, []byte{byte(reply.ClusterVersion)})
+	_, err = s.callLeader(ctx, raiseVersion, []byte{byte(version)})
 	if errors.Is(err, raft.ErrOutcomeUnknown) {
 		err = api.OutcomeUnknown.Because("the upgrade may or may not have been finalized; it is safe to repeat this")
 	}
 	return reply, err
 }
 
-// refuseOldNodes returns an error unless all members understand a version. Another member could never store
-// what needs it, nor anything after that.
-func (s *Server) refuseOldNodes(ctx context.Context, version uint64) error {
+// finalizeAsLeader serves the procedure raiseVersion.
+func (s *Server) finalizeAsLeader(ctx context.Context, args []byte) error {
+	if len(args) != 1 || uint64(args[0]) > raft.MaxVersion() {
+		return errUnknownProcedure
+	}
+	return s.raiseVersion(ctx, uint64(args[0]))
+}
+
+// raiseVersion runs on the leader. It raises the cluster version if all members support the new one.
+func (s *Server) raiseVersion(ctx context.Context, version uint64) error {
+	if err := s.checkMemberVersions(ctx, version); err != nil {
+		return err
+	}
+	leader, ok := s.backend.Node().(leaderOperations)
+	if !ok {
+		return raft.ErrNewerVersion
+	}
+	return leader.RaiseVersion(ctx, version)
+}
+
+// checkMemberVersions returns an error unless all members support a version. An older member would
+// reject the entry that raises the version, and so every later entry too. The check sends no
+// requests if the cluster already has the version.
+func (s *Server) checkMemberVersions(ctx context.Context, version uint64) error {
 	info := s.backend.Info()
-	// After a restart, the node does not know yet that its configuration is committed.
+	// The version of the latest configuration counts too, because a node that has just restarted
+	// does not know yet that this configuration is committed.
 	if version <= max(info.Version, info.Configuration.Version) {
 		return nil
 	}
@@ -50,27 +85,25 @@ func (s *Server) refuseOldNodes(ctx context.Context, version uint64) error {
 		if m.ID == info.ID {
 			continue
 		}
-		asking, cancel := context.WithTimeout(ctx, monitor.PollTimeout)
-		r, err := s.monitor.FetchHistory(asking, m, m.Name(), 1)
-		cancel()
+		supported, err := s.fetchVersion(ctx, m)
 		if err != nil {
 			return api.OtherVersion.Because("this needs version %d on all nodes, and %s is unreachable; nothing was done", version, m.Name())
 		}
-		if speaks := max(r.Status.Version, raft.OldestVersion); speaks < version { // an old node does not tell its own
-			return api.OtherVersion.Because("this needs version %d on all nodes, and %s has version %d; nothing was done", version, m.Name(), speaks)
+		if supported < version {
+			return api.OtherVersion.Because("this needs version %d on all nodes, and %s has version %d; nothing was done", version, m.Name(), supported)
 		}
 	}
 	return nil
 }
 
-// raise raises the version of the cluster if all members understand the new one.
-func (s *Server) raise(ctx context.Context, to uint64) error {
-	if err := s.refuseOldNodes(ctx, to); err != nil {
-		return err
+// fetchVersion asks a peer for the newest version that it supports. The version is part of the
+// peer's status, which comes with the response to any history query.
+func (s *Server) fetchVersion(ctx context.Context, peer raft.Member) (uint64, error) {
+	ctx, cancel := context.WithTimeout(ctx, monitor.PollTimeout)
+	defer cancel()
+	reply, err := s.monitor.FetchHistory(ctx, peer, peer.Name(), 1)
+	if err != nil {
+		return 0, err
 	}
-	leader, ok := s.backend.Node().(leaderOperations)
-	if !ok {
-		return raft.ErrNewerVersion
-	}
-	return leader.RaiseVersion(ctx, to)
+	return max(reply.Status.Version, raft.OldestVersion), nil // an old release reports no version
 }

@@ -1,0 +1,50 @@
+// Package cluster connects the HTTP API to Raft. Any node accepts any client request, and this
+// package gets the request to the leader if it needs the leader. The package also handles the
+// requests that change the cluster: joins, removals, leadership transfers and upgrades.
+//
+// A follower forwards a write instead of redirecting its client, because curl does not follow
+// redirects by default, and because container hostnames do not resolve outside their network.
+//
+// # Terms
+//
+// A peer request is a request from one node to another that is not a Raft RPC. It names a procedure
+// for the receiver to run. Peer requests use the Raft port, whose handshake verifies the peer's
+// identity.
+//
+// A read barrier is a call of RaftNode.Read. When the call succeeds, the local store holds every
+// write that was acknowledged before the call.
+//
+// The outcome of a request is unknown if the request may have taken effect, or may still do so. The
+// error is then raft.ErrOutcomeUnknown.
+//
+// # Reading order
+//
+// These files follow a write from a follower to the leader's log:
+//
+//   - write.go: writes, from Server.Write to Server.propose.
+//   - leader.go: finding the leader, and waiting while there is none.
+//   - peer.go: sending and serving peer requests.
+//   - quota.go: the storage quota, which is the last check before Raft gets the write.
+//
+// These files serve the other client requests:
+//
+//   - read.go: linearizable and stale reads.
+//   - renew.go: renewals of a key's TTL.
+//   - queue.go: the queues in which clients wait for a lock.
+//
+// A first reading can skip the other files:
+//
+//   - server.go: the Server, its options, and its interface to the rest of the process.
+//   - encoding.go: the bytes of peer requests and their responses.
+//   - errors.go: what an error means to a client.
+//   - join.go: the path of a join request.
+//   - joinchecks.go: the reasons to reject a join.
+//   - members.go: listing and removing members.
+//   - quorum.go: counting the voters that a node can reach.
+//   - transfer.go: leadership transfer.
+//   - version.go: raising the cluster version.
+//   - address.go: validating hosts and addresses.
+//   - monitoring.go: status, readiness and metrics, which package internal/monitor computes.
+//   - debuglog.go: the debug log of forwarded writes.
+//   - compat.go: names that earlier releases exported.
+package cluster

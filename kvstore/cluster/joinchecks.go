@@ -1,0 +1,147 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"time"
+
+	"dbdb/kvstore/api"
+	"dbdb/raft"
+)
+
+// This file rejects the joins that would endanger the cluster. A first reading can skip it.
+
+// checkJoin runs on the leader. It returns nil if the node may join, or may change its addresses.
+func (s *Server) checkJoin(ctx context.Context, j JoinRequest) error {
+	info := s.backend.Info()
+	if err := s.checkName(ctx, info, j); err != nil {
+		return err
+	}
+	member, isMember := info.Configuration.Member(j.NodeID())
+	if j.Moved && !isMember {
+		return raft.ErrUnknownMember
+	}
+	for _, other := range info.Configuration.Members {
+		sharesAddress := other.RaftAddr == j.RaftAddr || other.HTTPAddr == j.HTTPAddr
+		if other.ID == member.ID || !sharesAddress {
+			continue
+		}
+		// Restarted containers may swap addresses. So a member may take over another member's
+		// address, but only if the other member no longer responds there.
+		if !isMember || s.probe(ctx, other.ID, other.RaftAddr) == nil {
+			return api.AddressTaken.Because("%s (%s) has the address of %s, which is a member: give %s other ports or another --advertise-host", j.ID, j.RaftAddr, other.Name(), j.ID)
+		}
+	}
+	if isMember {
+		return s.checkMove(ctx, member, j)
+	}
+
+	self, _ := info.Configuration.Member(info.ID)
+	leaderHost, _, _ := net.SplitHostPort(self.RaftAddr)
+	joinerHost, _, _ := net.SplitHostPort(j.RaftAddr)
+	if IsLoopback(leaderHost) && !IsLoopback(joinerHost) {
+		return api.LeaderUnreachable.Because("%s advertises %s, which %s (%s) cannot reach: restart %s with --advertise-host <name>",
+			info.Name, self.RaftAddr, j.ID, joinerHost, info.Name)
+	}
+	if err := s.checkReachable(ctx, "", j); err != nil {
+		return err
+	}
+	return s.checkQuorumAfterJoin(info, j)
+}
+
+// checkName rejects a node that has a member's name, but not that member's data. Such a node does
+// not know how the member voted. If it took the member's place, it could vote twice in one term.
+func (s *Server) checkName(ctx context.Context, info Info, j JoinRequest) error {
+	old, taken := findNamesake(info, j)
+	if !taken {
+		return nil
+	}
+	isRunning := old.ID == info.ID || s.probe(ctx, old.ID, old.RaftAddr) == nil
+	if isRunning {
+		return api.NameTaken.Because("%s is the name of a running member, at %s: give each node its own --node-id", j.ID, old.HTTPAddr)
+	}
+	advice := "Run:"
+	reached, voters, _ := Quorum(info, s.backend.Reachable)
+	if reached < info.Configuration.Quorum() {
+		advice = fmt.Sprintf("Removing the old member requires a quorum, and %[1]s reaches %[2]d of %[3]d voters. "+
+			"If too few voters still have their data, stop %[1]s and run dbdb recover on it. Otherwise start them, and then run:", info.Name, reached, voters)
+	}
+	return suggestRemoval(j.ID, api.NameTaken.Because("%s is already a member with different data (was its directory deleted?). %s", j.ID, advice))
+}
+
+// findNamesake returns the member that has the joining node's name, but another data directory.
+func findNamesake(info Info, j JoinRequest) (raft.Member, bool) {
+	for _, m := range info.Configuration.Members {
+		if m.Name() == j.ID && m.ID != j.NodeID() {
+			return m, true
+		}
+	}
+	return raft.Member{}, false
+}
+
+// checkMove checks the request of a node that is already the member m, and may have new addresses.
+func (s *Server) checkMove(ctx context.Context, m raft.Member, j JoinRequest) error {
+	// If the member still responds at its old address, its data directory was copied. Two processes
+	// would then vote and acknowledge entries as one server.
+	//
+	// A new host with the same port proves nothing, because both hosts may be names of one machine.
+	// A copy on another machine with the same port detects the original itself, when it starts.
+	_, oldPort, _ := net.SplitHostPort(m.RaftAddr)
+	_, newPort, _ := net.SplitHostPort(j.RaftAddr)
+	if oldPort != newPort && s.probe(ctx, m.ID, m.RaftAddr) == nil {
+		return api.UsedTwice.Because("%s is still running at %s: is its data directory used twice? Stop that process before starting the node at %s", j.ID, m.RaftAddr, j.RaftAddr)
+	}
+	if m.RaftAddr == j.RaftAddr {
+		return nil
+	}
+	if m.Role != raft.Voter {
+		// A learner may not know its cluster yet, so it only has to accept a connection.
+		return s.checkReachable(ctx, "", j)
+	}
+	// A voter must identify itself at the new address. Otherwise a wrong --advertise-host on a
+	// majority of the voters would stop the cluster.
+	return s.checkReachable(ctx, m.ID, j)
+}
+
+// checkReachable rejects a node that this leader cannot reach at j.RaftAddr, because that node would
+// never receive the log. id has the same meaning as in probe.
+func (s *Server) checkReachable(ctx context.Context, id raft.NodeID, j JoinRequest) error {
+	if err := s.probe(ctx, id, j.RaftAddr); err != nil {
+		return api.WrongAddress.Because("%s is unreachable at %s: is its --advertise-host correct? (%v)", j.ID, j.RaftAddr, err)
+	}
+	return nil
+}
+
+// checkQuorumAfterJoin rejects a join while voters are unreachable, if the larger cluster would need
+// the new member for its quorum. If the new member then failed, not even its removal could be
+// committed.
+func (s *Server) checkQuorumAfterJoin(info Info, j JoinRequest) error {
+	voters := info.Configuration.Voters()
+	missing := unreachableVoters(info, s.backend.Reachable)
+	newQuorum := (voters+1)/2 + 1
+	if len(missing) == 0 || voters-len(missing) >= newQuorum {
+		return nil
+	}
+	problem := api.WouldLoseQuorum.Because("with %s, %d of %d voters would have to be up; not reachable: %s. Start those nodes, or run:",
+		j.ID, newQuorum, voters+1, namesWithAddresses(missing))
+	return suggestRemoval(missing[0].Name(), problem)
+}
+
+// probeTimeout is how long a node may take to respond to a probe. With a --cluster-key, a new
+// connection needs three round trips, and each may take up to 600 ms.
+const probeTimeout = 2 * time.Second
+
+// probe returns nil if the member with this ID responds at addr. If id is empty, it is enough that
+// any process accepts a connection there.
+func (s *Server) probe(ctx context.Context, id raft.NodeID, addr string) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	if id != "" {
+		return s.backend.Greet(ctx, id, addr)
+	}
+	if prober, ok := s.backend.(addressProber); ok {
+		return prober.Connect(ctx, addr)
+	}
+	return nil
+}

@@ -1,0 +1,89 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"dbdb/kvstore/cluster/internal/monitor"
+	"dbdb/raft"
+)
+
+// This file finds the leader for a request, and waits while there is none. Read it after write.go.
+
+// leaderPoll is how long a waiting request pauses before it checks again, usually for a leader.
+const leaderPoll = 10 * time.Millisecond
+
+// WithLeader calls try with the current leader. isLocal is set if this node is the leader, and
+// leader then holds only an ID.
+//
+// WithLeader retries for up to Options.LeaderWait while no leader is known, or while try returns
+// raft.ErrNotLeader. Such a retry is safe, because the request has had no effect. WithLeader never
+// retries after raft.ErrOutcomeUnknown: only its caller knows whether that is safe.
+func WithLeader[T any](ctx context.Context, s *Server, try func(leader raft.Member, isLocal bool) (T, error)) (T, error) {
+	deadline := time.Now().Add(s.leaderWait)
+	var result T
+	for {
+		leader, isLocal, err := s.leader()
+		if err == nil {
+			result, err = try(leader, isLocal)
+		}
+		retryable := errors.Is(err, raft.ErrNotLeader) || errors.Is(err, errNotMember)
+		if !retryable || !pauseBeforeRetry(ctx, deadline) {
+			return result, err
+		}
+	}
+}
+
+// leader returns the member that this node believes to be the leader. The belief may be out of
+// date, in which case that member rejects the request with raft.ErrNotLeader.
+func (s *Server) leader() (leader raft.Member, isLocal bool, err error) {
+	info := s.backend.Info()
+	if info.Cluster == "" {
+		return raft.Member{}, false, errNotMember
+	}
+	if info.Leads() {
+		// A leader that is removing itself is no longer in its own configuration.
+		return raft.Member{ID: info.ID}, true, nil
+	}
+	if monitor.Removed(info) {
+		return raft.Member{}, false, errRemoved
+	}
+	leader, known := info.Configuration.Member(info.Leader)
+	if !known || leader.ID == info.ID {
+		return raft.Member{}, false, raft.ErrNotLeader
+	}
+	return leader, false, nil
+}
+
+// callLeader runs a procedure on the leader, and returns the body of the response. The request
+// continues in the leader's dispatch, whether the leader is this node or a peer.
+func (s *Server) callLeader(ctx context.Context, p procedure, args []byte) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.writeDeadline)
+	defer cancel()
+	return WithLeader(ctx, s, func(leader raft.Member, isLocal bool) ([]byte, error) {
+		if isLocal {
+			return s.dispatch(ctx, p, args)
+		}
+		return s.callPeer(ctx, leader.ID, p, args)
+	})
+}
+
+// pauseBeforeRetry waits for leaderPoll, and returns true. It returns false instead if the deadline
+// has already passed, or if ctx ends.
+func pauseBeforeRetry(ctx context.Context, deadline time.Time) bool {
+	if !time.Now().Before(deadline) {
+		return false
+	}
+	return Pause(ctx, leaderPoll)
+}
+
+// Pause waits for d. It returns false if ctx ends first.
+func Pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

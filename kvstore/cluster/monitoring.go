@@ -1,0 +1,111 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"runtime/debug"
+	"strings"
+	"sync"
+	"time"
+
+	"dbdb/kvstore"
+	"dbdb/kvstore/api"
+	"dbdb/kvstore/cluster/internal/monitor"
+	"dbdb/raft"
+	"dbdb/raft/replica"
+)
+
+// This file connects the Server to package monitor, which computes status, readiness and metrics. A
+// first reading can skip it.
+
+// Ping returns nil if the Raft node's loop responds within a second. It also returns nil while the
+// process belongs to no cluster.
+func (s *Server) Ping(ctx context.Context) error {
+	if s.backend.Info().Cluster == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	return s.backend.Node().Ping(ctx)
+}
+
+// Status returns this node's status.
+func (s *Server) Status(info Info) api.StatusReply { return s.monitor.Status(info) }
+
+// Checks returns the results of this node's readiness checks.
+func (s *Server) Checks(info Info) []api.Check { return s.monitor.Checks(info) }
+
+// Report describes the whole cluster from the data that Observe has collected.
+func (s *Server) Report() api.ClusterReply { return s.monitor.Report() }
+
+// Observe samples this node and polls its peers once a second, until ctx ends.
+func (s *Server) Observe(ctx context.Context) {
+	var polls sync.WaitGroup
+	defer polls.Wait()
+	var delay time.Duration
+	for Pause(ctx, delay) {
+		s.monitor.Sample(ctx, &polls)
+		s.monitor.LogStorage(s.log)
+		// Wake up in the middle of the next second, so that a late timer does not skip a second.
+		elapsed := time.Duration(time.Now().Nanosecond())
+		delay = time.Second - elapsed + time.Second/2
+	}
+}
+
+// queryHistory sends the monitor's query to a peer, where it continues in Monitor.ServeHistory.
+func (s *Server) queryHistory(ctx context.Context, peer raft.NodeID, query monitor.HistoryQuery) ([]byte, error) {
+	return s.callPeer(ctx, peer, readHistory, JSON(query))
+}
+
+// WriteFigures writes this node's request and storage metrics in the Prometheus text format.
+func (s *Server) WriteFigures(w io.Writer) {
+	s.monitor.Metrics.WritePrometheus(w)
+	s.monitor.WriteStorageMetrics(w)
+}
+
+// Synced records the latency of one WAL write and its fsync.
+func (s *Server) Synced(d time.Duration) { s.monitor.Metrics.Syncs.Add(d) }
+
+func (s *Server) recordRead(begin time.Time, err error) {
+	s.monitor.Metrics.Record(&s.monitor.Metrics.Reads, begin, err)
+}
+
+// recordRenewal counts a finished renewal as a write.
+func (s *Server) recordRenewal(begin time.Time, err error) {
+	s.monitor.Metrics.Record(&s.monitor.Metrics.Writes, begin, err)
+}
+
+// recordWrite counts a finished write. A write with the outcome kvstore.StalePosition was committed,
+// but it counts as an unknown outcome, because that is what its client is told.
+func (s *Server) recordWrite(begin time.Time, result replica.Result, err error) {
+	if err == nil && hasStalePosition(result) {
+		err = raft.ErrOutcomeUnknown
+	}
+	s.monitor.Metrics.Record(&s.monitor.Metrics.Writes, begin, err)
+}
+
+func hasStalePosition(result replica.Result) bool {
+	decoded, err := kvstore.DecodeResult(result.Index, result.Value)
+	return err == nil && decoded.Outcome == kvstore.StalePosition
+}
+
+// CountFailedWrite counts a client's write that failed before it reached Write. err must not be nil.
+func (s *Server) CountFailedWrite(err error) { s.recordWrite(time.Now(), replica.Result{}, err) }
+
+// SetCertificate records the validity period of this node's HTTPS certificate. The status shows the
+// period, and Report warns before it ends.
+func (s *Server) SetCertificate(c api.Certificate) { s.monitor.SetCertificate(c) }
+
+// Release returns the release of this binary, or its commit if it was built between two releases.
+func Release() string {
+	build, _ := debug.ReadBuildInfo()
+	// If dbdb was installed through a replace directive, the replacement has the version.
+	module := cmp.Or(build.Main.Replace, &build.Main)
+	// A pseudo-version ends with the commit, as in v1.2.1-0.20261231235959-2564bd55988b.
+	parts := strings.Split(module.Version, "-")
+	if len(parts) > 2 {
+		return parts[len(parts)-1]
+	}
+	return module.Version
+}

@@ -1,0 +1,37 @@
+package cluster
+
+import (
+	"fmt"
+	"strings"
+
+	"dbdb/raft"
+)
+
+// This file counts the voters that a node can reach, for membership checks and error messages. A
+// first reading can skip it.
+
+// Quorum returns how many voters a node can reach, including itself, and how many voters there are.
+// missing lists the unreachable voters with their Raft addresses, as in "node2 (localhost:2222)".
+func Quorum(info Info, reachable func(raft.NodeID) bool) (reached, voters int, missing string) {
+	voters = info.Configuration.Voters()
+	unreachable := unreachableVoters(info, reachable)
+	return voters - len(unreachable), voters, namesWithAddresses(unreachable)
+}
+
+func unreachableVoters(info Info, reachable func(raft.NodeID) bool) []raft.Member {
+	var unreachable []raft.Member
+	for _, m := range info.Configuration.Members {
+		if m.Role == raft.Voter && m.ID != info.ID && !reachable(m.ID) {
+			unreachable = append(unreachable, m)
+		}
+	}
+	return unreachable
+}
+
+func namesWithAddresses(members []raft.Member) string {
+	var names []string
+	for _, m := range members {
+		names = append(names, fmt.Sprintf("%s (%s)", m.Name(), m.RaftAddr))
+	}
+	return strings.Join(names, ", ")
+}
