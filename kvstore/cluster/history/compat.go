@@ -2,5 +2,7 @@ package history
 
 import "dbdb/kvstore/api"
 
-// Event is a released name, kept for compatibility. New code uses [api.Event].
+// This file keeps a name that earlier releases exported. A first reading can skip it.
+
+// Event has moved to package api. New code should use [api.Event].
 type Event = api.Event

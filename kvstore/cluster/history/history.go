@@ -1,5 +1,3 @@
-// Package history keeps recent events and ten minutes of metrics for all nodes, in memory. Every node
-// holds a copy, so a node's history survives its restart and is available while it is down.
 package history
 
 import (
@@ -13,98 +11,107 @@ import (
 	"dbdb/kvstore/api"
 )
 
+// This file stores the samples and events of all nodes. Read it first.
+
 const (
-	// Length is how many seconds are remembered.
+	// Length is how many samples are kept for each node. A node takes one sample a second.
 	Length = 600
-	// maxEvents is how many events of a node are remembered, however old they are: so many that follow
-	// a rule of Raft, and so many others. Warnings of a long night must not replace its elections.
+	// maxEvents is how many Raft events are kept for each node, however old they are. Other events
+	// have a separate limit of the same size, so that a flood of warnings cannot evict elections.
 	maxEvents = 200
-	// maxText bounds the text of an event.
+	// maxText limits the text of an event, in bytes.
 	maxText = 400
-	// goesOn is how long an event that is logged again counts as the same one.
-	goesOn = 2 * time.Minute
+	// repeatWindow is the time within which an identical event counts as a repeat. See Memory.Note.
+	repeatWindow = 2 * time.Minute
 )
 
-// Second is what a node did in one second.
+// Second is a sample: one node's state and requests during one second.
 type Second struct {
-	At    int64  `json:"at"` // in seconds since 1970
+	At    int64  `json:"at"` // Unix time in seconds
 	State string `json:"state"`
 	Term  uint64 `json:"term"`
-	// Requests of this node's own clients. Failed ones were refused, or their outcome is unknown.
+	// These fields count the requests of the node's own clients. Writes and Reads count successes.
+	// Failed counts the requests that were rejected, or whose outcome is unknown.
 	Writes uint32 `json:"writes,omitempty"`
 	Reads  uint32 `json:"reads,omitempty"`
 	Failed uint32 `json:"failed,omitempty"`
-	// 99 % of the writes, reads and fsyncs took at most so many microseconds.
+	// These fields are the 99th percentile latencies of writes, reads and fsyncs, in microseconds.
 	WriteTime uint32 `json:"writeTime,omitempty"`
 	ReadTime  uint32 `json:"readTime,omitempty"`
 	SyncTime  uint32 `json:"syncTime,omitempty"`
 }
 
-// Newest returns the newest n transitions of the core and the newest n other events, in their order.
-func Newest[E interface{ IsRaft() bool }](events []E, n int) []E {
-	count := map[bool]int{}
-	for _, e := range events {
-		count[e.IsRaft()]++
-	}
-	return slices.DeleteFunc(events, func(e E) bool {
-		count[e.IsRaft()]--
-		return count[e.IsRaft()] >= n
-	})
-}
-
-// Part is what is known of one node, in the order of time.
+// Part is the history of one node. Both lists are sorted by time, oldest first.
 type Part struct {
 	Seconds []Second    `json:"seconds"`
 	Events  []api.Event `json:"events"`
 }
 
-// Memory has a part for each node, by its name.
+// Memory holds the history of all nodes. It is safe for concurrent use.
 type Memory struct {
-	self  string
+	self string // the name of this node
+
 	mu    sync.Mutex
-	nodes map[string]Part
-	noted map[string]int64 // when an event was last logged, by its first word
+	nodes map[string]Part // by node name
+	// lastLogged maps a word to the time at which this node last logged an event that starts with
+	// the word. The times are Unix times in microseconds.
+	lastLogged map[string]int64
 }
 
-// New returns the memory of a node.
+// New returns an empty Memory for the node with the name self.
 func New(self string) *Memory {
-	return &Memory{self: self, nodes: map[string]Part{}, noted: map[string]int64{}}
+	return &Memory{self: self, nodes: map[string]Part{}, lastLogged: map[string]int64{}}
 }
 
-// Add remembers a second of this node. Seconds after it are from before its clock was set back.
-// They would hide the next ones.
+// Add records a sample of this node.
 func (m *Memory) Add(s Second) {
-	m.mu.Lock()
-	for name, n := range m.nodes {
-		n.Seconds = slices.DeleteFunc(n.Seconds, func(other Second) bool { return other.At > s.At })
-		m.nodes[name] = n
-	}
-	m.mu.Unlock()
+	m.dropSamplesAfter(s.At)
 	m.Learn(m.self, Part{Seconds: []Second{s}}, 0)
 }
 
-// Note remembers an event of this node. What is logged again and again, such as a warning that
-// repeats every few seconds, is one event: it must not replace those that led to it. It is the
-// same if the last event with the same first word was.
-func (m *Memory) Note(e api.Event) {
-	e.Text = e.Text[:min(len(e.Text), maxText)]
+// dropSamplesAfter drops all nodes' samples that lie in the future, as they do after this node's
+// clock was set back. Learn never overwrites a sample, so they would block the new samples.
+func (m *Memory) dropSamplesAfter(now int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	own, word := m.nodes[m.self], firstWord(e.Text)
-	maps.DeleteFunc(m.noted, func(_ string, at int64) bool { return e.At-at >= goesOn.Microseconds() })
-	_, recent := m.noted[word]
-	m.noted[word] = e.At
-	for _, last := range slices.Backward(own.Events) {
-		if firstWord(last.Text) != word {
-			continue
-		}
-		if last.Text == e.Text && last.Term == e.Term && recent {
-			return
-		}
-		break
+	for name, part := range m.nodes {
+		part.Seconds = slices.DeleteFunc(part.Seconds, func(s Second) bool { return s.At > now })
+		m.nodes[name] = part
 	}
-	own.add(e)
+}
+
+// Note records an event of this node, unless the event is a repeat. Otherwise a warning that is
+// logged every few seconds would evict the events that explain it.
+//
+// Note compares the event with the latest event that starts with the same word, which is usually a
+// node's name. The event is a repeat if both have the same text and term, and an event with that
+// first word was logged in the last two minutes.
+func (m *Memory) Note(e api.Event) {
+	e.Text = e.Text[:min(len(e.Text), maxText)]
+	word := firstWord(e.Text)
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.lastLogged, func(_ string, at int64) bool { return e.At-at >= repeatWindow.Microseconds() })
+	_, isRecent := m.lastLogged[word]
+	m.lastLogged[word] = e.At
+
+	own := m.nodes[m.self]
+	previous, found := own.lastEventStartingWith(word)
+	if isRecent && found && previous.Text == e.Text && previous.Term == e.Term {
+		return
+	}
+	own.addEvent(e)
 	m.nodes[m.self] = own
+}
+
+func (p *Part) lastEventStartingWith(word string) (api.Event, bool) {
+	for _, e := range slices.Backward(p.Events) {
+		if firstWord(e.Text) == word {
+			return e, true
+		}
+	}
+	return api.Event{}, false
 }
 
 func firstWord(text string) string {
@@ -112,52 +119,75 @@ func firstWord(text string) string {
 	return word
 }
 
-// add inserts an event in its place.
-func (p *Part) add(e api.Event) {
+// addEvent inserts an event in time order, unless an event with the same time and text is present.
+func (p *Part) addEvent(e api.Event) {
 	k, found := slices.BinarySearchFunc(p.Events, e, func(a, b api.Event) int {
 		return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Text, b.Text))
 	})
-	if !found {
-		p.Events = Newest(slices.Insert(p.Events, k, e), maxEvents)
+	if found {
+		return
 	}
+	p.Events = slices.Insert(p.Events, k, e)
+	p.Events = Newest(p.Events, maxEvents)
 }
 
-// Learn remembers what another node said of itself, or of a third one. That node's clock differs
-// from ours by shift. To learn the same again changes nothing.
+// Newest returns the newest n Raft events and the newest n other events. The events must be sorted
+// oldest first, and they keep that order. Newest modifies the slice.
+func Newest[E interface{ IsRaft() bool }](events []E, n int) []E {
+	remaining := map[bool]int{} // how many events of each kind DeleteFunc has yet to visit
+	for _, e := range events {
+		remaining[e.IsRaft()]++
+	}
+	return slices.DeleteFunc(events, func(e E) bool {
+		remaining[e.IsRaft()]--
+		return remaining[e.IsRaft()] >= n
+	})
+}
+
+// Learn merges p into the history of the named node. It adds shift to the times in p, to convert
+// them from the sender's clock to this node's clock. Learn is idempotent.
 func (m *Memory) Learn(name string, p Part, shift time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	n := m.nodes[name]
+	part := m.nodes[name]
 	for _, s := range p.Seconds {
 		s.At += int64(shift / time.Second)
-		if k, known := secondAt(n.Seconds, s.At); !known {
-			n.Seconds = slices.Insert(n.Seconds, k, s)
+		k, found := searchSamples(part.Seconds, s.At)
+		if !found {
+			part.Seconds = slices.Insert(part.Seconds, k, s)
 		}
 	}
-	n.Seconds = slices.Delete(n.Seconds, 0, max(0, len(n.Seconds)-Length))
+	excess := max(0, len(part.Seconds)-Length)
+	part.Seconds = slices.Delete(part.Seconds, 0, excess)
 	for _, e := range p.Events {
 		e.At += shift.Microseconds()
-		n.add(e)
+		part.addEvent(e)
 	}
-	m.nodes[name] = n
+	m.nodes[name] = part
 }
 
-// Part returns what is known of a node since a time.
+// Part returns a copy of the named node's history, starting at since.
 func (m *Memory) Part(name string, since time.Time) Part {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	n := m.nodes[name]
-	second, _ := secondAt(n.Seconds, since.Unix())
-	event, _ := slices.BinarySearchFunc(n.Events, since.UnixMicro(), func(e api.Event, at int64) int { return cmp.Compare(e.At, at) })
-	return Part{append([]Second{}, n.Seconds[second:]...), append([]api.Event{}, n.Events[event:]...)}
+	part := m.nodes[name]
+	firstSample, _ := searchSamples(part.Seconds, since.Unix())
+	firstEvent, _ := slices.BinarySearchFunc(part.Events, since.UnixMicro(), func(e api.Event, at int64) int {
+		return cmp.Compare(e.At, at)
+	})
+	// The lists are never nil, so that JSON encodes an empty list as [].
+	return Part{
+		Seconds: append([]Second{}, part.Seconds[firstSample:]...),
+		Events:  append([]api.Event{}, part.Events[firstEvent:]...),
+	}
 }
 
-// secondAt returns the place of a second, and whether it is there.
-func secondAt(seconds []Second, at int64) (place int, known bool) {
-	return slices.BinarySearchFunc(seconds, at, func(s Second, at int64) int { return cmp.Compare(s.At, at) })
+// searchSamples returns the position of the sample with this time, or where it would be inserted.
+func searchSamples(samples []Second, at int64) (position int, found bool) {
+	return slices.BinarySearchFunc(samples, at, func(s Second, at int64) int { return cmp.Compare(s.At, at) })
 }
 
-// Keep forgets the nodes with other names.
+// Keep drops the history of every node except this node and the named nodes.
 func (m *Memory) Keep(names []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -154,9 +154,9 @@ func TestNinetyNineInAHundredTookAtMost(t *testing.T) {
 func TestEveryDurationIsBelowTheEndOfItsBucket(t *testing.T) {
 	for micros := uint64(0); micros < 100_000; micros++ {
 		k := bucketOf(micros)
-		assert.Less(t, micros, uint64(end(k)))
+		assert.Less(t, micros, uint64(upperBound(k)))
 		if k > 0 {
-			assert.GreaterOrEqual(t, micros, uint64(end(k-1)))
+			assert.GreaterOrEqual(t, micros, uint64(upperBound(k-1)))
 		}
 	}
 }

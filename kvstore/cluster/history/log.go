@@ -9,29 +9,31 @@ import (
 	"dbdb/kvstore/api"
 )
 
-// Log returns a handler that remembers what an operator reads in the log, and gives it to next.
+// This file turns log records into events. A first reading can skip it.
+
+// Log returns a handler that passes log records to next, and also records them as events in m.
 func (m *Memory) Log(next slog.Handler) slog.Handler { return slog.NewMultiHandler(handler{m}, next) }
 
 type handler struct{ memory *Memory }
 
-// Enabled implements slog.Handler: a node remembers also what --log-level leaves out.
+// Enabled ignores --log-level, so the history has its events even if the log omits them.
 func (handler) Enabled(_ context.Context, l slog.Level) bool { return l >= slog.LevelInfo }
 
 func (h handler) Handle(_ context.Context, r slog.Record) error {
-	h.memory.Note(event(r))
+	h.memory.Note(newEvent(r))
 	return nil
 }
 
-// An event has the attributes of its own record only.
+// WithAttrs and WithGroup do nothing, because an event takes only its own record's attributes.
 func (h handler) WithAttrs([]slog.Attr) slog.Handler { return h }
 func (h handler) WithGroup(string) slog.Handler      { return h }
 
-func event(r slog.Record) api.Event {
+func newEvent(r slog.Record) api.Event {
 	e := api.Event{At: r.Time.UnixMicro(), Text: r.Message, Grave: r.Level >= slog.LevelWarn}
 	r.Attrs(func(a slog.Attr) bool {
 		switch a.Key {
 		case "err":
-			e.Text += ": " + reason(a.Value)
+			e.Text += ": " + errorText(a.Value)
 		case "start":
 			e.Start = true
 		case "rule":
@@ -50,17 +52,17 @@ func event(r slog.Record) api.Event {
 	return e
 }
 
-// reason is the text of an error. Those of the network repeat the address before the reason.
-func reason(v slog.Value) string {
+// errorText returns the text of an "err" attribute. It shortens a network error to its root cause.
+func errorText(v slog.Value) string {
 	err, _ := v.Any().(error)
-	if network, ok := errors.AsType[*net.OpError](err); ok {
-		return RootCause(network).Error()
+	if netErr, ok := errors.AsType[*net.OpError](err); ok {
+		return RootCause(netErr).Error()
 	}
 	return v.String()
 }
 
-// RootCause returns the innermost error: "connection refused" instead of a sentence that repeats the
-// address.
+// RootCause returns the innermost error that err wraps. For a failed dial, that is an error such as
+// "connection refused", without the operation and the address.
 func RootCause(err error) error {
 	for errors.Unwrap(err) != nil {
 		err = errors.Unwrap(err)
