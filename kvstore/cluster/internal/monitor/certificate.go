@@ -7,14 +7,19 @@ import (
 	"dbdb/kvstore/api"
 )
 
-// SetCertificate sets the validity that this node reports in its status, from which its peers learn it.
+// This file warns about HTTPS certificates that are invalid or expire soon. A first reading can skip
+// it.
+
+// SetCertificate records the validity period of this node's certificate. Peers learn the period from
+// this node's status.
 func (mon *Monitor) SetCertificate(c api.Certificate) { mon.certificate.Store(&c) }
 
-// withCertificates adds the warnings about certificates to a summary. It leaves out nodes that do not respond,
-// whose files may have been replaced since. Nodes with the same warning share a sentence.
+// withCertificates adds the nodes' certificate warnings to a summary. Nodes with the same warning
+// share a sentence. A node that does not respond is skipped, because its certificate may have been
+// replaced since its last response.
 func withCertificates(summary api.Summary, nodes []api.NodeReport) api.Summary {
 	var warnings []string
-	names := map[string][]string{}
+	names := map[string][]string{} // the nodes that have each warning
 	for _, n := range nodes {
 		if !n.Answers || n.Status.Certificate == nil {
 			continue

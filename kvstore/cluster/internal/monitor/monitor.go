@@ -1,4 +1,3 @@
-// Package monitor reports on a node and its cluster: status, readiness, history and metrics.
 package monitor
 
 import (
@@ -14,60 +13,76 @@ import (
 	"dbdb/raft"
 )
 
+// This file samples this node and polls its peers. Read it after info.go.
+
 // Monitor observes a cluster from one node. All exported fields are required.
 type Monitor struct {
 	Backend interface {
 		Info() Info
 		Reachable(id raft.NodeID) bool
 	}
-	Store      *kvstore.Store
-	History    *history.Memory
-	Metrics    *Metrics
-	Release    func() string
-	Stopping   func() bool
-	StallLimit time.Duration // how long commits may stall on a ready node
-	Quota      int64         // of this node, or 0
-	// Call sends a query to a peer's ServeHistory.
+	Store   *kvstore.Store
+	History *history.Memory
+	Metrics *Metrics
+	// Release returns the release of this binary.
+	Release func() string
+	// Stopping reports whether this node has begun to shut down.
+	Stopping func() bool
+	// StallLimit is how long commits may stall before this node stops being ready.
+	StallLimit time.Duration
+	// Quota is this node's storage quota in bytes, or 0 for no limit.
+	Quota int64
+	// Call sends a query to a peer's ServeHistory, and returns the peer's HistoryReply in JSON.
 	Call func(ctx context.Context, to raft.NodeID, q HistoryQuery) ([]byte, error)
 
-	observations sync.Map // the latest observation, by node name
-	quotas       sync.Map // the last reported quota, by raft.NodeID
-	lostData     sync.Map // the time of the last NoteLostData, by raft.NodeID
-	warned       bool     // see LogStorage
+	observations  sync.Map // maps a node's name to its latest observation
+	quotas        sync.Map // maps a peer's raft.NodeID to its last reported quota
+	lostData      sync.Map // maps a raft.NodeID to the time of its last NoteLostData
+	storageWarned bool     // set while the warning of LogStorage is in effect
 
 	certificate atomic.Pointer[api.Certificate] // nil without HTTPS
 }
 
-// PollTimeout is shorter than the sampling interval, so polls of a peer never overlap.
+// PollTimeout limits a poll. It is shorter than the interval between two polls of a peer, so that
+// they do not overlap.
 const PollTimeout = 900 * time.Millisecond
 
-// observation is what this node last saw of a member.
+// observation is what this node knows of a member from polling it.
 type observation struct {
-	responding bool // to the last poll
-	status     api.StatusReply
-	committed  raft.Index    // one second before
-	shift      time.Duration // from its clock to ours, in whole seconds
-	complete   bool          // backfill has succeeded
+	// responding is set if the latest poll succeeded.
+	responding bool
+	// status comes from the latest poll that succeeded.
+	status api.StatusReply
+	// previousCommit is the commit index in the status before this one, normally a second earlier.
+	previousCommit raft.Index
+	// clockShift converts the member's clock to this node's clock. It is a whole number of seconds.
+	clockShift time.Duration
+	// backfilled is set once a backfill from this member has succeeded.
+	backfilled bool
 }
 
-// HistoryQuery requests the most recent seconds of a node's history.
+// HistoryQuery requests the history of the node named Node, for the Last seconds.
 type HistoryQuery struct {
 	Node string `json:"node"`
 	Last int    `json:"last"`
 }
 
-// HistoryReply is the response to a HistoryQuery.
+// HistoryReply is the response to a HistoryQuery. Now and Status describe the responding node, even
+// if the query named another node.
 type HistoryReply struct {
-	Now    int64           `json:"now"` // in milliseconds since 1970
+	Now    int64           `json:"now"` // Unix time in milliseconds
 	Status api.StatusReply `json:"status"`
 	Part   history.Part    `json:"part"`
 }
 
-// Sample records this node's last second and starts a poll of each peer.
+// Sample records a sample of this node, and starts a goroutine in polls to poll each peer. It must be
+// called once a second.
 func (mon *Monitor) Sample(ctx context.Context, polls *sync.WaitGroup) {
 	info := mon.Backend.Info()
-	mon.History.Add(mon.second(info))
-	mon.observations.Store(info.Name, observation{committed: mon.observed(info.Name).status.CommitIndex, status: mon.Status(info)})
+	mon.History.Add(mon.takeSample(info))
+	previous := mon.observed(info.Name)
+	mon.observations.Store(info.Name, observation{status: mon.Status(info), previousCommit: previous.status.CommitIndex})
+
 	names := []string{info.Name}
 	for _, m := range info.Configuration.Members {
 		if m.ID != info.ID {
@@ -78,103 +93,105 @@ func (mon *Monitor) Sample(ctx context.Context, polls *sync.WaitGroup) {
 	mon.History.Keep(names)
 }
 
-// second samples this node's activity since the last call.
-func (mon *Monitor) second(info Info) history.Second {
-	now := history.Second{At: time.Now().Unix(), State: info.State.String(), Term: uint64(info.Term), Failed: mon.Metrics.failed.Swap(0)}
+// takeSample returns this node's state, and its requests since the previous call.
+func (mon *Monitor) takeSample(info Info) history.Second {
+	sample := history.Second{At: time.Now().Unix(), State: info.State.String(), Term: uint64(info.Term)}
 	switch {
 	case info.Cluster == "":
-		now.State = "none"
+		sample.State = "none"
 	case !info.Leads() && appliedCheck(info).Reason != "":
-		now.State = "catching up"
+		sample.State = "catching up"
 	}
-	now.Writes, now.WriteTime = mon.Metrics.Writes.recent.Take()
-	now.Reads, now.ReadTime = mon.Metrics.Reads.recent.Take()
-	_, now.SyncTime = mon.Metrics.Syncs.recent.Take()
-	return now
+	sample.Failed = mon.Metrics.recentFailures.Swap(0)
+	sample.Writes, sample.WriteTime = mon.Metrics.Writes.recent.Take()
+	sample.Reads, sample.ReadTime = mon.Metrics.Reads.recent.Take()
+	_, sample.SyncTime = mon.Metrics.Syncs.recent.Take()
+	return sample
 }
 
-// observed returns what this node last saw of a member.
+// observed returns the latest observation of a member, or a zero observation if there is none.
 func (mon *Monitor) observed(name string) observation {
-	last, _ := mon.observations.Load(name)
-	o, _ := last.(observation)
+	stored, _ := mon.observations.Load(name)
+	o, _ := stored.(observation)
 	return o
 }
 
-// lostDataWindow is longer than the pause between two join requests of a node that is rejected.
-const lostDataWindow = 15 * time.Second
-
-// NoteLostData records that a node with this member's name, but without its data, has asked to join.
-func (mon *Monitor) NoteLostData(id raft.NodeID) { mon.lostData.Store(id, time.Now()) }
-
-// hasLostData reports whether a member's node runs without the member's data.
-func (mon *Monitor) hasLostData(n api.NodeReport) bool {
-	if n.Answers {
-		return n.Status.Cluster == "" // it lost entries, and takes no part anymore
-	}
-	noted, ok := mon.lostData.Load(raft.NodeID(n.ID))
-	return ok && time.Since(noted.(time.Time)) < lostDataWindow
-}
-
-// observe polls a peer. The first poll also backfills the history that this node lost in a restart.
-func (mon *Monitor) observe(ctx context.Context, m raft.Member) {
+// observe polls a peer once, and records the observation.
+func (mon *Monitor) observe(ctx context.Context, peer raft.Member) {
 	ctx, cancel := context.WithTimeout(ctx, PollTimeout)
 	defer cancel()
-	before := mon.observed(m.Name())
-	last := 5 // seconds; overlap is harmless
-	if !before.responding {
-		last = history.Length
+	previous := mon.observed(peer.Name())
+	seconds := 5 // successive polls overlap, which is harmless
+	if !previous.responding {
+		seconds = history.Length
 	}
-	r, err := mon.FetchHistory(ctx, m, m.Name(), last)
+	reply, err := mon.FetchHistory(ctx, peer, peer.Name(), seconds)
 	if err != nil {
-		before.responding = false
-		mon.observations.Store(m.Name(), before)
+		previous.responding = false
+		mon.observations.Store(peer.Name(), previous)
 		return
 	}
-	mon.learnQuotas(m.ID, r.Status)
-	// Clocks that differ by less than a second count as equal: the network is no better clock.
-	if apart := time.Since(time.UnixMilli(r.Now)); (apart - before.shift).Abs() >= time.Second {
-		before.shift = apart.Round(time.Second)
+	mon.learnQuotas(peer.ID, reply.Status)
+
+	// The measured shift includes the network's delay, so a change of less than a second is ignored.
+	shift := previous.clockShift
+	measured := time.Since(time.UnixMilli(reply.Now))
+	if (measured - shift).Abs() >= time.Second {
+		shift = measured.Round(time.Second)
 	}
-	mon.History.Learn(m.Name(), r.Part, before.shift)
-	mon.observations.Store(m.Name(), observation{
-		responding: true, status: r.Status, committed: before.status.CommitIndex, shift: before.shift,
-		complete: before.complete || mon.backfill(ctx, m, before.shift),
+	mon.History.Learn(peer.Name(), reply.Part, shift)
+
+	backfilled := previous.backfilled
+	if !backfilled {
+		backfilled = mon.backfill(ctx, peer, shift)
+	}
+	mon.observations.Store(peer.Name(), observation{
+		responding:     true,
+		status:         reply.Status,
+		previousCommit: previous.status.CommitIndex,
+		clockShift:     shift,
+		backfilled:     backfilled,
 	})
 }
 
-// backfill fetches a peer's history of all other members and reports whether it succeeded.
-func (mon *Monitor) backfill(ctx context.Context, m raft.Member, shift time.Duration) bool {
+// backfill fetches a peer's copy of the history of all other members, and reports whether it
+// succeeded. This restores the history that this node lost when it restarted.
+func (mon *Monitor) backfill(ctx context.Context, peer raft.Member, shift time.Duration) bool {
 	for _, other := range mon.Backend.Info().Configuration.Members {
-		if other.ID == m.ID {
+		if other.ID == peer.ID {
 			continue
 		}
-		r, err := mon.FetchHistory(ctx, m, other.Name(), history.Length)
+		reply, err := mon.FetchHistory(ctx, peer, other.Name(), history.Length)
 		if err != nil {
 			return false
 		}
-		mon.History.Learn(other.Name(), r.Part, shift)
+		mon.History.Learn(other.Name(), reply.Part, shift)
 	}
 	return true
 }
 
-// FetchHistory requests a peer's status and its history of the named node.
-func (mon *Monitor) FetchHistory(ctx context.Context, from raft.Member, of string, last int) (r HistoryReply, err error) {
-	body, err := mon.Call(ctx, from.ID, HistoryQuery{of, last})
+// FetchHistory requests a peer's status, and the last seconds of the peer's copy of the named node's
+// history. On the peer, the request continues in ServeHistory.
+func (mon *Monitor) FetchHistory(ctx context.Context, peer raft.Member, name string, seconds int) (HistoryReply, error) {
+	var reply HistoryReply
+	body, err := mon.Call(ctx, peer.ID, HistoryQuery{Node: name, Last: seconds})
 	if err == nil {
-		err = json.Unmarshal(body, &r)
+		err = json.Unmarshal(body, &reply)
 	}
-	return r, err
+	return reply, err
 }
 
-// ServeHistory handles an encoded HistoryQuery.
+// ServeHistory responds to a HistoryQuery in JSON.
 func (mon *Monitor) ServeHistory(args []byte) (HistoryReply, error) {
-	var q HistoryQuery
-	if err := json.Unmarshal(args, &q); err != nil {
+	var query HistoryQuery
+	if err := json.Unmarshal(args, &query); err != nil {
 		return HistoryReply{}, err
 	}
 	now := time.Now()
+	since := now.Add(-time.Duration(query.Last) * time.Second)
 	return HistoryReply{
-		Now: now.UnixMilli(), Status: mon.Status(mon.Backend.Info()),
-		Part: mon.History.Part(q.Node, now.Add(-time.Duration(q.Last)*time.Second)),
+		Now:    now.UnixMilli(),
+		Status: mon.Status(mon.Backend.Info()),
+		Part:   mon.History.Part(query.Node, since),
 	}, nil
 }

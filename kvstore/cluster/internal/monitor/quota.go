@@ -10,24 +10,33 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 )
 
+// This file works out the cluster's storage quota, and warns when the store approaches it. Package
+// cluster enforces the quota. A first reading can skip the file.
+
 const (
-	// warnPercent is the share of the quota from which a node warns.
+	// warnPercent is the percentage of the quota at which a node starts to warn.
 	warnPercent = 80
-	// clearPercent ends the warning in the log. It is lower, so that a store at the threshold logs once.
+	// clearPercent is the percentage below which LogStorage ends its warning. It is lower than
+	// warnPercent, so that a store whose size hovers around warnPercent logs only one warning.
 	clearPercent = 75
 )
 
-// ClusterQuota returns the smallest quota that the voters last reported, and the name of that voter. It
-// returns 0 if none has a quota, as in older releases.
-func (mon *Monitor) ClusterQuota(info Info) (quota int64, owner string) {
+// ClusterQuota returns the smallest quota that any voter last reported, and the name of that voter.
+// It returns 0 if no voter has a quota. Nodes of older releases have none.
+func (mon *Monitor) ClusterQuota(info Info) (quota int64, limitedBy string) {
 	for _, m := range info.Configuration.Members {
-		if q := mon.quotaOf(info, m.ID); m.Role == raft.Voter && q > 0 && (quota == 0 || q < quota) {
-			quota, owner = q, m.Name()
+		memberQuota := mon.quotaOf(info, m.ID)
+		if m.Role != raft.Voter || memberQuota <= 0 {
+			continue
+		}
+		if quota == 0 || memberQuota < quota {
+			quota, limitedBy = memberQuota, m.Name()
 		}
 	}
-	return quota, owner
+	return quota, limitedBy
 }
 
+// quotaOf returns a member's quota, or 0 if the member has none or its quota is not known.
 func (mon *Monitor) quotaOf(info Info, id raft.NodeID) int64 {
 	if id == info.ID {
 		return mon.Quota
@@ -37,18 +46,20 @@ func (mon *Monitor) quotaOf(info Info, id raft.NodeID) int64 {
 	return quota
 }
 
-// learnQuotas records a peer's quota. It also takes the peer's word for members that this node has not
-// heard from, so that a restart does not forget the quota of a voter that is down.
+// learnQuotas records a peer's quota from the peer's status. It also copies the quotas of members
+// for which this node has none yet. That is how a restarted node learns the quota of a voter that
+// is down.
 func (mon *Monitor) learnQuotas(peer raft.NodeID, status api.StatusReply) {
-	var own int64
+	var peerQuota int64
 	for _, m := range status.Members {
-		if id := raft.NodeID(m.ID); id == peer {
-			own = m.Quota
+		id := raft.NodeID(m.ID)
+		if id == peer {
+			peerQuota = m.Quota
 		} else if m.Quota > 0 {
 			mon.quotas.LoadOrStore(id, m.Quota)
 		}
 	}
-	mon.quotas.Store(peer, own)
+	mon.quotas.Store(peer, peerQuota)
 }
 
 func (mon *Monitor) storage(info Info) api.Storage {
@@ -58,14 +69,16 @@ func (mon *Monitor) storage(info Info) api.Storage {
 	return s
 }
 
-// LogStorage logs when the store approaches its quota, and when it has room again. Only one goroutine may call it.
+// LogStorage logs when the store approaches its quota, and when it has room again. It is not safe
+// for concurrent use.
 func (mon *Monitor) LogStorage(log *slog.Logger) {
-	switch s := mon.storage(mon.Backend.Info()); {
-	case s.Warning && !mon.warned:
-		mon.warned = true
+	s := mon.storage(mon.Backend.Info())
+	switch {
+	case s.Warning && !mon.storageWarned:
+		mon.storageWarned = true
 		log.Warn("the store is running out of room: " + s.String())
-	case s.Percent() < clearPercent && mon.warned:
-		mon.warned = false
+	case s.Percent() < clearPercent && mon.storageWarned:
+		mon.storageWarned = false
 		log.Info("the store has room again")
 	}
 }

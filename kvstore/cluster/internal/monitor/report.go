@@ -1,9 +1,7 @@
 package monitor
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"dbdb/kvstore/api"
@@ -11,71 +9,140 @@ import (
 	"dbdb/raft"
 )
 
-// stateDown marks the seconds for which a node has no sample.
-const stateDown = "down"
+// This file combines the observations of all members into one report. A first reading can skip it.
 
 const (
-	// reportDelay is how many seconds pass until all nodes have told what they did.
+	// reportDelay is how many seconds a report's timeline ends before the present. By then, polls
+	// have fetched the peers' samples.
 	reportDelay = 2
-	// historySeconds is how much of the history a report has.
+	// historySeconds is the length of a report's timeline.
 	historySeconds = history.Length - reportDelay
-	// MaxEvents is how many transitions of Raft a report has, and how many other events.
-	MaxEvents = 100
-	// duplicateWindow is the time within which several nodes log the same event.
-	duplicateWindow = 10 * time.Second
 )
 
-// Report describes the cluster from memory: nodes that are down or hang delay nothing.
+// Report describes the whole cluster. It sends no requests, so a node that is down or hung cannot
+// delay it.
 func (mon *Monitor) Report() api.ClusterReply {
 	info := mon.Backend.Info()
 	status := mon.Status(info)
 	to := time.Now().Unix() - reportDelay
-	c := api.ClusterReply{
-		Name: info.Name, Cluster: info.Cluster, Keys: mon.Store.Len(),
-		From: to - historySeconds + 1, To: to,
-		Nodes: mon.nodeReports(info, status), StatusReply: status,
+	report := api.ClusterReply{
+		Name:        info.Name,
+		Cluster:     info.Cluster,
+		Keys:        mon.Store.Len(),
+		From:        to - historySeconds + 1,
+		To:          to,
+		Nodes:       mon.nodeReports(info, status),
+		StatusReply: status,
 	}
+	report.Leader, report.Term = newestLeader(info, report.Nodes)
+	correctStates(report.Nodes, report.Leader)
+	refreshLeaderLog(report.Nodes, report.Leader, report.Term)
+	mon.addTimeline(&report)
+
+	report.Summary = summaryOf(info, report.Leader, report.Nodes)
+	report.Summary = withStorage(report.Summary, *status.Storage)
+	report.Summary = withCertificates(report.Summary, report.Nodes)
+	return report
+}
+
+// refusalReporter is an optional extension of Monitor.Backend.
+type refusalReporter interface {
+	// Refusal returns why the handshake with a peer was rejected, or "" if it was not.
+	Refusal(id raft.NodeID) string
+}
+
+// nodeReports returns one report for each member, from this node's own status and from the latest
+// observations of its peers.
+func (mon *Monitor) nodeReports(info Info, own api.StatusReply) []api.NodeReport {
+	nodes := []api.NodeReport{}
+	var leader observation
+	for _, m := range Members(info) {
+		o := mon.observed(m.Name)
+		if m.Name == info.Name {
+			o.responding = true
+			o.status = own
+		}
+		n := api.NodeReport{Member: m, Answers: o.responding, Status: o.status, Lane: []api.Span{}}
+		if claimsToLead(&n) && n.Status.Term >= leader.status.Term {
+			leader = o
+		}
+		if backend, ok := mon.Backend.(refusalReporter); ok && !n.Answers {
+			n.Refused = backend.Refusal(raft.NodeID(m.ID))
+		}
+		n.LostData = mon.hasLostData(n)
+		nodes = append(nodes, n)
+	}
+	markBehind(nodes, leader)
+	return nodes
+}
+
+// claimsToLead reports whether a node responded to the latest poll, and said that it is the leader.
+func claimsToLead(n *api.NodeReport) bool { return n.Answers && n.Status.State == raft.Leader.String() }
+
+// markBehind marks the nodes that are receiving a snapshot, or that lack entries which the leader
+// had committed a second earlier. leader is a zero observation if no node claims to lead.
+func markBehind(nodes []api.NodeReport, leader observation) {
+	upToDate := map[string]bool{}
+	for _, m := range leader.status.Members {
+		upToDate[m.ID] = m.MatchIndex == nil || *m.MatchIndex >= leader.previousCommit
+	}
+	hasLeader := leader.status.Name != ""
+	for k := range nodes {
+		n := &nodes[k]
+		n.Behind = n.Status.CatchingUp != nil || (hasLeader && !upToDate[n.ID])
+	}
+}
+
+// lostDataWindow is how long a NoteLostData stays in effect. A rejected node retries its join request
+// sooner than that, so the note lasts while the node runs.
+const lostDataWindow = 15 * time.Second
+
+// NoteLostData records that a node with this member's name, but without its data, has asked to join.
+func (mon *Monitor) NoteLostData(id raft.NodeID) { mon.lostData.Store(id, time.Now()) }
+
+// hasLostData reports whether a member's process is running without the member's data.
+func (mon *Monitor) hasLostData(n api.NodeReport) bool {
+	if n.Answers {
+		// A member that has lost acknowledged entries still responds, but reports no cluster.
+		return n.Status.Cluster == ""
+	}
+	noted, ok := mon.lostData.Load(raft.NodeID(n.ID))
+	return ok && time.Since(noted.(time.Time)) < lostDataWindow
+}
+
+// newestLeader returns the leader with the highest term, among the leader that this node has recently
+// heard from and the nodes that claim to lead. The name is "" if there is no such leader.
+func newestLeader(info Info, nodes []api.NodeReport) (name string, term raft.Term) {
 	if info.Leader != "" && info.LeaderContact <= leaderSilence {
-		c.Leader, c.Term = info.Leader.Name(), info.Term
+		name, term = info.Leader.Name(), info.Term
 	}
-	names, requests := []string{info.Name}, make([]api.Requests, historySeconds)
-	for k := range c.Nodes {
-		n := &c.Nodes[k]
-		if n.Name != info.Name {
-			names = append(names, n.Name)
-		}
-		if leads(n) && n.Status.Term > c.Term {
-			c.Leader, c.Term = n.Name, n.Status.Term
-		}
-		part := mon.History.Part(n.Name, time.Time{})
-		addRequests(requests, part.Seconds, c.From)
-		existed := len(part.Events) > 0 && part.Events[0].At < c.From*1e6
-		n.Lane = lane(part.Seconds, c.From, c.To, existed)
-		if len(part.Seconds) > 0 {
-			last := part.Seconds[len(part.Seconds)-1]
-			n.Seen, n.SyncTime = last.At, last.SyncTime
+	for k := range nodes {
+		n := &nodes[k]
+		if claimsToLead(n) && n.Status.Term > term {
+			name, term = n.Name, n.Status.Term
 		}
 	}
-	// A node may have answered last before it knew the leader.
-	for k := range c.Nodes {
-		switch n := &c.Nodes[k]; {
-		case c.Leader == "" || !n.Answers:
-		case n.Name == c.Leader:
+	return name, term
+}
+
+// correctStates makes the responding nodes' states agree with the report's leader. A node's latest
+// status may be older than the latest election.
+func correctStates(nodes []api.NodeReport, leader string) {
+	if leader == "" {
+		return
+	}
+	for k := range nodes {
+		n := &nodes[k]
+		if n.Answers && n.Name == leader {
 			n.Status.State = raft.Leader.String()
-		case leads(n):
+		} else if claimsToLead(n) {
 			n.Status.State = raft.Follower.String()
 		}
 	}
-	refreshLeaderLog(c.Nodes, c.Leader, c.Term)
-	c.Requests = slices.DeleteFunc(requests, func(r api.Requests) bool { return r.At == 0 })
-	c.Events = mon.events(names)
-	c.Summary = withStorage(summaryOf(info, c.Leader, c.Nodes), *status.Storage)
-	c.Summary = withCertificates(c.Summary, c.Nodes)
-	return c
 }
 
-// refreshLeaderLog brings the leader's sample up to date with newer samples of its followers. They got
-// their entries from the leader, so its log is at least as long.
+// refreshLeaderLog raises the leader's indexes to those of its followers, whose status may be newer.
+// Otherwise a follower could appear to be ahead of the leader from which it got its entries.
 func refreshLeaderLog(nodes []api.NodeReport, leader string, term raft.Term) {
 	k := slices.IndexFunc(nodes, func(n api.NodeReport) bool { return n.Name == leader })
 	if k < 0 || !nodes[k].Answers {
@@ -88,102 +155,4 @@ func refreshLeaderLog(nodes []api.NodeReport, leader string, term raft.Term) {
 			status.CommitIndex = max(status.CommitIndex, n.Status.CommitIndex)
 		}
 	}
-}
-
-// leads reports whether a node is a leader that answers.
-func leads(n *api.NodeReport) bool { return n.Answers && n.Status.State == raft.Leader.String() }
-
-// nodeReports combines this node's own status with the latest observations of its peers.
-func (mon *Monitor) nodeReports(info Info, own api.StatusReply) []api.NodeReport {
-	nodes, matched := []api.NodeReport{}, map[string]bool{}
-	var leader observation
-	for _, m := range Members(info) {
-		o := mon.observed(m.Name)
-		if m.Name == info.Name {
-			o.responding, o.status = true, own
-		}
-		n := api.NodeReport{Member: m, Answers: o.responding, Status: o.status, Lane: []api.Span{}}
-		if leads(&n) && n.Status.Term >= leader.status.Term {
-			leader = o
-		}
-		if b, ok := mon.Backend.(interface{ Refusal(raft.NodeID) string }); ok && !n.Answers {
-			n.Refused = b.Refusal(raft.NodeID(m.ID))
-		}
-		n.LostData = mon.hasLostData(n)
-		nodes = append(nodes, n)
-	}
-	for _, m := range leader.status.Members {
-		matched[m.ID] = m.MatchIndex == nil || *m.MatchIndex >= leader.committed
-	}
-	for k := range nodes {
-		n := &nodes[k]
-		n.Behind = n.Status.CatchingUp != nil || leader.status.Name != "" && !matched[n.ID]
-	}
-	return nodes
-}
-
-// lane merges consecutive samples with the same state into spans. One missing sample is only late.
-// A node that existed before its first sample was down until then.
-func lane(seconds []history.Second, from, to int64, existed bool) []api.Span {
-	spans := []api.Span{}
-	add := func(next api.Span) {
-		if n := len(spans) - 1; n >= 0 && spans[n].State == next.State && spans[n].Term == next.Term {
-			spans[n].To = next.To
-		} else {
-			spans = append(spans, next)
-		}
-	}
-	last := from - 1
-	missing := func(until int64) {
-		switch n := len(spans); {
-		case until-last > 2 && (n > 0 || existed):
-			add(api.Span{From: last + 1, To: until - 1, State: stateDown})
-		case n > 0:
-			spans[n-1].To = until - 1
-		}
-	}
-	for _, s := range seconds {
-		if s.At >= from && s.At <= to {
-			missing(s.At)
-			add(api.Span{From: s.At, To: s.At, State: s.State, Term: s.Term})
-			last = s.At
-		}
-	}
-	missing(to + 1)
-	return spans
-}
-
-// addRequests adds one node's samples to the totals. The largest P99 of any node bounds the overall P99.
-func addRequests(all []api.Requests, seconds []history.Second, from int64) {
-	for _, s := range seconds {
-		if k := s.At - from; k >= 0 && k < historySeconds && s.Writes+s.Reads+s.Failed > 0 {
-			r := &all[k]
-			r.At, r.Writes, r.Reads, r.Failed = s.At, r.Writes+s.Writes, r.Reads+s.Reads, r.Failed+s.Failed
-			r.WriteTime, r.ReadTime = max(r.WriteTime, s.WriteTime), max(r.ReadTime, s.ReadTime)
-		}
-	}
-}
-
-// events returns all nodes' events, newest first. An event that several nodes logged appears once.
-func (mon *Monitor) events(nodes []string) []api.NodeEvent {
-	all := []api.NodeEvent{}
-	for _, name := range nodes {
-		for _, e := range mon.History.Part(name, time.Time{}).Events {
-			if first, _, _ := strings.Cut(e.Text, " "); !slices.Contains(nodes, strings.TrimSuffix(first, ",")) {
-				e.Text = name + ": " + e.Text
-			}
-			all = append(all, api.NodeEvent{Node: name, Event: e})
-		}
-	}
-	slices.SortStableFunc(all, func(a, b api.NodeEvent) int { return cmp.Compare(a.At, b.At) })
-	seen := map[string]api.NodeEvent{}
-	all = slices.DeleteFunc(all, func(e api.NodeEvent) bool {
-		before, again := seen[e.Text]
-		seen[e.Text] = e
-		apart := e.At - before.At // of the same node: whole seconds, if only its clock was corrected
-		return again && apart < duplicateWindow.Microseconds() && (e.Node != before.Node || apart%1e6 == 0)
-	})
-	all = history.Newest(all, MaxEvents)
-	slices.Reverse(all)
-	return all
 }

@@ -9,7 +9,41 @@ import (
 	"dbdb/raft"
 )
 
-// summarize judges a cluster by its voters, as a node sees them.
+// This file writes the sentences that tell an operator whether the cluster serves, and how many more
+// nodes may fail. A first reading can skip it.
+
+// summaryOf returns the summary of a report. A node that is not yet, or no longer, part of a working
+// cluster explains its own state instead.
+func summaryOf(info Info, leader string, nodes []api.NodeReport) api.Summary {
+	switch {
+	case info.Cluster == "":
+		return api.Summary{Level: "bad", Text: info.Name + " belongs to no cluster yet: " + info.Waits}
+	case Removed(info):
+		return api.Summary{Level: "bad", Text: info.Removal() + ". Ask another node about the cluster."}
+	case info.Forming != "":
+		return api.Summary{Level: "bad", Text: "The cluster has not formed: " + info.Forming + "."}
+	case len(nodes) == 0:
+		return api.Summary{Level: "bad", Text: info.Name + " waits for the leader to send the log."}
+	}
+	for _, n := range nodes {
+		if n.Answers && n.Status.SplitBrain != "" {
+			return api.Summary{Level: "bad", Text: "Split brain: " + n.Status.SplitBrain + "; stop the nodes of the wrong cluster, or correct --peers."}
+		}
+	}
+	voters := slices.DeleteFunc(slices.Clone(nodes), func(n api.NodeReport) bool { return n.Role != raft.Voter.String() || n.Leaving })
+	return summarize(info.Name, leader, voters)
+}
+
+// withStorage adds the quota warning to a summary, unless the summary reports a worse problem.
+func withStorage(summary api.Summary, s api.Storage) api.Summary {
+	if !s.Warning || summary.Level == "bad" {
+		return summary
+	}
+	return api.Summary{Level: "warning", Text: fmt.Sprintf("%s The store is at %d%% of its quota.", summary.Text, s.Percent())}
+}
+
+// summarize describes the cluster's availability, as the node named self sees it. Only the voters
+// matter. The first case that applies decides the summary.
 func summarize(self, leader string, voters []api.NodeReport) api.Summary {
 	quorum := len(voters)/2 + 1
 	var missing, behind []string
@@ -21,18 +55,20 @@ func summarize(self, leader string, voters []api.NodeReport) api.Summary {
 			behind = append(behind, v.Name)
 		}
 	}
-	answering := len(voters) - len(missing)
-	spare := answering - len(behind) - quorum // of nodes that may fail
+	responding := len(voters) - len(missing)
+	// spare is how many more voters may fail before the cluster cannot commit.
+	spare := responding - len(behind) - quorum
+	leaderStalled := slices.ContainsFunc(voters, func(v api.NodeReport) bool { return v.Name == leader && v.Status.CommitsStalled })
 	switch {
 	case spare < 0 && len(missing) > 0 && leader != self && leaderHasQuorum(leader, voters):
 		return api.Summary{Level: "warning", Text: fmt.Sprintf("The cluster serves, but %s cannot reach %s.", self, joinNames(missing, "and"))}
-	case answering < quorum:
+	case responding < quorum:
 		return api.Summary{Level: "bad", Text: withoutQuorum(self, voters)}
 	case leader == "":
 		return api.Summary{Level: "bad", Text: withoutLeader(self, voters)}
 	case spare < 0:
 		return api.Summary{Level: "bad", Text: fmt.Sprintf("The cluster cannot write until %s caught up.", withVerb(behind, "has", "have"))}
-	case slices.ContainsFunc(voters, func(v api.NodeReport) bool { return v.Name == leader && v.Status.CommitsStalled }):
+	case leaderStalled:
 		return api.Summary{Level: "bad", Text: "The cluster cannot write: commits are stalled at " + leader + ". Check the disks and the links between the nodes."}
 	case spare == 0 && len(missing)+len(behind) > 0:
 		return api.Summary{Level: "warning", Text: "The cluster serves. No other node may fail until " + recovery(missing, behind) + "."}
@@ -46,18 +82,18 @@ func summarize(self, leader string, voters []api.NodeReport) api.Summary {
 	return api.Summary{Level: "good", Text: fmt.Sprintf("The cluster serves. %s may fail.", count(spare, "node"))}
 }
 
-// withoutQuorum describes a node that reaches too few voters. It cannot tell whether the others are down, or
-// serve without it.
+// withoutQuorum returns the summary for a node that reaches too few voters. That node cannot tell
+// whether the other voters are down, or are serving without it.
 func withoutQuorum(self string, voters []api.NodeReport) string {
 	quorum := len(voters)/2 + 1
-	var reached, lost, refusing, silent []string
-	needed := quorum // of the voters that do not answer
+	var reached, lost, rejecting, silent []string
+	needed := quorum // how many more voters must respond to make a quorum
 	for _, v := range voters {
 		switch {
 		case v.LostData:
 			lost = append(lost, v.Name)
 		case v.Refused != "":
-			refusing = append(refusing, v.Name)
+			rejecting = append(rejecting, v.Name)
 		case !v.Answers:
 			silent = append(silent, v.Name)
 		case v.Name == self:
@@ -81,12 +117,13 @@ func withoutQuorum(self string, voters []api.NodeReport) string {
 		text += " " + withoutData + "."
 	}
 	if len(silent) < needed {
-		return text + " " + withVerb(refusing, "runs, but refuses", "run, but refuse") + " it."
+		return text + " " + withVerb(rejecting, "runs, but refuses", "run, but refuse") + " it."
 	}
 	return fmt.Sprintf("%s If %s down, start %s; otherwise check the network.", text, withVerb(silent, "is", "are"), choose(needed, silent))
 }
 
-// withoutLeader describes a node that reaches a quorum, but no leader. Another voter may still reach one.
+// withoutLeader returns the summary for a node that reaches a quorum, but no leader. If another voter
+// is ready, that voter has a leader, and only this node is cut off.
 func withoutLeader(self string, voters []api.NodeReport) string {
 	for _, v := range voters {
 		if v.Answers && v.Name != self && v.Status.Ready && v.Status.Leader != self {
@@ -96,23 +133,25 @@ func withoutLeader(self string, voters []api.NodeReport) string {
 	return "The cluster does not serve: the nodes are electing a leader."
 }
 
-// leaderHasQuorum reports whether the leader says that it can commit. In a partial partition, it reaches
-// voters that this node does not.
+// leaderHasQuorum reports whether the leader's own status shows that it can commit. In a partial
+// partition, the leader may reach voters that this node cannot reach.
 func leaderHasQuorum(leader string, voters []api.NodeReport) bool {
 	k := slices.IndexFunc(voters, func(v api.NodeReport) bool { return v.Name == leader })
 	if k < 0 || !voters[k].Answers || voters[k].Status.CommitsStalled {
 		return false
 	}
-	current := 0
+	available := 0
 	for _, m := range voters[k].Status.Members {
-		if m.Reachable != nil && *m.Reachable && slices.ContainsFunc(voters, func(v api.NodeReport) bool { return v.ID == m.ID && !v.Behind }) {
-			current++
+		reachable := m.Reachable != nil && *m.Reachable
+		isUpToDateVoter := slices.ContainsFunc(voters, func(v api.NodeReport) bool { return v.ID == m.ID && !v.Behind })
+		if reachable && isUpToDateVoter {
+			available++
 		}
 	}
-	return current > len(voters)/2
+	return available > len(voters)/2
 }
 
-// recovery is what the operator waits for: "node2 is back and node3 has caught up".
+// recovery returns a phrase such as "node2 is back and node3 has caught up".
 func recovery(missing, behind []string) string {
 	var parts []string
 	if len(missing) > 0 {
@@ -124,34 +163,36 @@ func recovery(missing, behind []string) string {
 	return strings.Join(parts, " and ")
 }
 
-// withVerb is "node2 has" or "node2 and node3 have".
-func withVerb(names []string, one, many string) string {
+// withVerb returns a phrase such as "node2 has" or "node2 and node3 have".
+func withVerb(names []string, singular, plural string) string {
 	if len(names) == 1 {
-		return names[0] + " " + one
+		return names[0] + " " + singular
 	}
-	return joinNames(names, "and") + " " + many
+	return joinNames(names, "and") + " " + plural
 }
 
-// choose names nodes of which some are enough: "node2 or node3", "2 of node3, node4 and node5".
-func choose(enough int, names []string) string {
-	switch enough {
+// choose returns a phrase for any n of the names, such as "node2 or node3" or "2 of node3, node4 and
+// node5".
+func choose(n int, names []string) string {
+	switch n {
 	case len(names):
 		return joinNames(names, "and")
 	case 1:
 		return joinNames(names, "or")
 	}
-	return fmt.Sprintf("%d of %s", enough, joinNames(names, "and"))
+	return fmt.Sprintf("%d of %s", n, joinNames(names, "and"))
 }
 
-func joinNames(names []string, last string) string {
+// joinNames returns a phrase such as "node1, node2 and node3".
+func joinNames(names []string, conjunction string) string {
 	n := len(names) - 1
 	if n < 1 {
 		return strings.Join(names, "")
 	}
-	return strings.Join(names[:n], ", ") + " " + last + " " + names[n]
+	return strings.Join(names[:n], ", ") + " " + conjunction + " " + names[n]
 }
 
-// count begins a sentence: "One node", "Two nodes".
+// count returns the start of a sentence, such as "One node" or "Two nodes".
 func count(n int, noun string) string {
 	numbers := []string{"No", "One", "Two", "Three", "Four", "Five"}
 	word := fmt.Sprint(n)
@@ -162,33 +203,4 @@ func count(n int, noun string) string {
 		noun += "s"
 	}
 	return word + " " + noun
-}
-
-// summaryOf judges the cluster, or says what this node waits for.
-func summaryOf(info Info, leader string, nodes []api.NodeReport) api.Summary {
-	switch {
-	case info.Cluster == "":
-		return api.Summary{Level: "bad", Text: info.Name + " belongs to no cluster yet: " + info.Waits}
-	case Removed(info):
-		return api.Summary{Level: "bad", Text: info.Removal() + ". Ask another node about the cluster."}
-	case info.Forming != "":
-		return api.Summary{Level: "bad", Text: "The cluster has not formed: " + info.Forming + "."}
-	case len(nodes) == 0:
-		return api.Summary{Level: "bad", Text: info.Name + " waits for the leader to send the log."}
-	}
-	for _, n := range nodes {
-		if n.Answers && n.Status.SplitBrain != "" {
-			return api.Summary{Level: "bad", Text: "Split brain: " + n.Status.SplitBrain + "; stop the nodes of the wrong cluster, or correct --peers."}
-		}
-	}
-	voters := slices.DeleteFunc(slices.Clone(nodes), func(n api.NodeReport) bool { return n.Role != raft.Voter.String() || n.Leaving })
-	return summarize(info.Name, leader, voters)
-}
-
-// withStorage adds the quota warning to the summary of an available cluster.
-func withStorage(summary api.Summary, s api.Storage) api.Summary {
-	if !s.Warning || summary.Level == "bad" {
-		return summary
-	}
-	return api.Summary{Level: "warning", Text: fmt.Sprintf("%s The store is at %d%% of its quota.", summary.Text, s.Percent())}
 }

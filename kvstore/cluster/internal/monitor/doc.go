@@ -1,0 +1,21 @@
+// Package monitor reports on a node and its cluster: status, readiness, history and metrics.
+//
+// Once a second, each node takes a sample of its own state and requests, and polls every peer for
+// the peer's status and recent history. An observation is what the latest poll of a member showed.
+// A report describes the whole cluster from these observations, so it never waits for a peer.
+//
+// # Reading order
+//
+// A first reading of dbdb can skip the package. A write needs only Info and Monitor.ClusterQuota.
+//
+//   - info.go: the local state of a process.
+//   - monitor.go: sampling this node and polling its peers.
+//   - status.go: the status of this node.
+//   - readiness.go: the checks that decide whether this node is ready.
+//   - report.go: the report on the whole cluster.
+//   - timeline.go: the report's history of states, requests and events.
+//   - summary.go: the report's verdict on the cluster's health.
+//   - quota.go: the cluster's storage quota, and the warnings about it.
+//   - certificate.go: the warnings about HTTPS certificates.
+//   - metrics.go: request counts and latencies.
+package monitor

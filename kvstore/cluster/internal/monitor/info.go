@@ -1,0 +1,45 @@
+package monitor
+
+import (
+	"fmt"
+
+	"dbdb/kvstore/api"
+	"dbdb/raft"
+	"dbdb/raft/node"
+)
+
+// This file defines the local state that every request consults. Read it first.
+
+// Info is the local state of a process.
+type Info struct {
+	// Name is the node's --node-id.
+	Name string
+	// Cluster is the cluster ID, or "" while the process belongs to no cluster.
+	Cluster string
+	// Waits explains why the process belongs to no cluster.
+	Waits string
+	// New is set if the process has no stored cluster data.
+	New bool
+	// Founder is set if the process is New and may create a cluster.
+	Founder *api.Founder
+	// Joining is set if the process is New, but a cluster may be about to add it.
+	Joining bool
+	// SplitBrain describes the nodes in --peers that belong to another cluster, if there are any.
+	SplitBrain string
+	// Forming explains why a new cluster accepts no writes yet. It is "" once the cluster has formed.
+	Forming string
+	// Inviter is the member through which this node joined. It is set only until the node has a log.
+	Inviter *api.Invitation
+	// Status is the state of the Raft node. Its Version is the cluster version.
+	node.Status
+}
+
+// Leads reports whether the node believes that it is the leader.
+func (i Info) Leads() bool { return i.State == raft.Leader }
+
+// Removed reports whether the node was removed from its cluster. A leader that removes itself does
+// not count as removed until it steps down, because it must still commit the removal.
+func Removed(i Info) bool { return i.RemovedAt != 0 && !i.Leads() }
+
+// Removal describes the node's removal, for error messages.
+func (i Info) Removal() string { return fmt.Sprintf("%s was removed at index %d", i.Name, i.RemovedAt) }
