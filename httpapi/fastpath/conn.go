@@ -16,11 +16,13 @@ import (
 	"time"
 )
 
+// This file serves the requests of one connection, one after another. Read it after server.go.
+
 const (
-	// maxRequestBytes is the size of the largest simple request, with its body.
+	// maxRequestBytes is the size of the largest simple request, including its body.
 	maxRequestBytes = 8 << 10
-	// deadlineSlack is how early a connection may time out: a request moves a deadline only
-	// if that moves it by more.
+	// deadlineSlack is how much too early a connection may time out. In return, a busy connection
+	// updates each deadline only about once per deadlineSlack, instead of once per request.
 	deadlineSlack = time.Second
 )
 
@@ -28,18 +30,23 @@ const (
 type conn struct {
 	net.Conn
 	server *Server
-	busy   atomic.Bool // a request is being answered, or Shutdown closed the connection
-	// undecided is set while the next request may turn out to need net/http, which answers nothing that it
-	// has not read when it stops. That of a new connection is on its way.
-	undecided atomic.Bool
+	// busy is set while a request is in flight, and once closeConns has closed the connection.
+	busy atomic.Bool
+	// pending is set while the connection may still need net/http for a request: before its first
+	// request arrives, while a request is parsed, and during a handover. Shutdown waits for pending
+	// connections, because net/http drops any request that it has not read by the time it stops.
+	pending atomic.Bool
 
-	buf     []byte // received and not answered yet
+	buf    []byte             // the bytes that have been received but not yet served
+	cancel context.CancelFunc // cancels the context of request
+
+	// Every request reuses these fields, which saves their allocations.
 	passed  []passedHeader
 	request *http.Request
-	cancel  context.CancelFunc // of request
 	url     url.URL
 	body    bytes.Reader
 
+	// These are the deadlines that were last set on the connection.
 	readDeadline, writeDeadline time.Time
 }
 
@@ -48,55 +55,82 @@ func newConn(s *Server, accepted net.Conn) *conn {
 	for _, name := range s.PassedHeaders {
 		c.passed = append(c.passed, passedHeader{name: name})
 	}
-	c.undecided.Store(true)
+	c.pending.Store(true)
 	ctx, cancel := context.WithCancel(context.Background())
 	c.cancel = cancel
-	c.request = (&http.Request{
-		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, URL: &c.url, Body: io.NopCloser(&c.body),
-		Header: http.Header{}, RemoteAddr: accepted.RemoteAddr().String(),
-	}).WithContext(ctx)
+	request := &http.Request{
+		Proto:      "HTTP/1.1",
+		ProtoMajor: 1,
+		ProtoMinor: 1,
+		URL:        &c.url,
+		Header:     http.Header{},
+		Body:       io.NopCloser(&c.body),
+		RemoteAddr: accepted.RemoteAddr().String(),
+	}
+	c.request = request.WithContext(ctx)
 	return c
 }
 
-// serve answers requests until the connection ends or a request is not simple.
+// serve serves requests until the connection ends, or until a request needs net/http.
 func (c *conn) serve() {
 	defer c.cancel()
 	for c.receive() {
-		c.undecided.Store(true)
-		if !c.busy.CompareAndSwap(false, true) {
+		c.pending.Store(true)
+		claimed := c.claim()
+		if !claimed {
 			break
 		}
-		r, ok := parse(c.buf, c.passed)
-		if !ok || c.server.isUnusual(c.setRequest(r)) {
-			c.leave()
+		r, isSimple := parse(c.buf, c.passed)
+		if isSimple {
+			c.setRequest(r)
+		}
+		if !isSimple || c.server.isUnusual(c.request) {
+			c.handOver()
 			return
 		}
-		c.undecided.Store(false)
-		if !c.answer() {
+		c.pending.Store(false)
+		keepAlive := c.respond()
+		if !keepAlive {
 			break
 		}
-		c.buf = c.buf[:copy(c.buf, c.buf[r.size:])]
+		c.discard(r.size)
 		c.busy.Store(false)
-		if c.server.stopping.Load() { // since answer, when closeConns found c busy
+		if c.server.stopping.Load() {
+			// closeConns may have skipped this connection while it was busy.
 			break
 		}
 	}
 	c.Close()
 }
 
+// claim marks an idle connection as busy, and reports whether it was idle. serve claims a connection
+// to start a request, and closeConns claims it to close it. So a graceful shutdown never closes a
+// connection whose request has started.
+func (c *conn) claim() bool { return c.busy.CompareAndSwap(false, true) }
+
+// isUnusual reports whether the server's settings send a simple request to net/http.
 func (s *Server) isUnusual(r *http.Request) bool {
-	return slices.Contains(s.Unusual, r.URL.Path) || s.NeedsNetHTTP != nil && s.NeedsNetHTTP(r)
+	if slices.Contains(s.Unusual, r.URL.Path) {
+		return true
+	}
+	return s.NeedsNetHTTP != nil && s.NeedsNetHTTP(r)
 }
 
-// receive waits for the start of the next request; nearly always all of it arrives at once.
-// Like net/http, it ignores less than four bytes after an answer, and line ends after a body.
+// receive waits until buf holds the start of the next request, and returns false if the connection
+// ends first. It does not wait for the whole request. A small request nearly always arrives in one
+// read, and an incomplete request goes to net/http.
 func (c *conn) receive() bool {
-	timeout, least := c.server.ReadHeaderTimeout, 1
-	if c.request.Method != "" {
-		timeout, least = c.server.IdleTimeout, 4
+	timeout := c.server.ReadHeaderTimeout
+	minBytes := 1
+	isFirstRequest := c.request.Method == ""
+	if !isFirstRequest {
+		// Like net/http, consider the connection idle until four bytes have arrived.
+		timeout = c.server.IdleTimeout
+		minBytes = 4
 	}
-	for len(c.buf) < least {
-		if extend(&c.readDeadline, c.SetReadDeadline, timeout) != nil {
+	for len(c.buf) < minBytes {
+		err := extendDeadline(&c.readDeadline, c.SetReadDeadline, timeout)
+		if err != nil {
 			return false
 		}
 		n, err := c.Read(c.buf[len(c.buf):cap(c.buf)])
@@ -106,15 +140,23 @@ func (c *conn) receive() bool {
 		c.buf = c.buf[:len(c.buf)+n]
 	}
 	if c.request.Method == http.MethodPost {
+		// Some clients send an extra line end after a POST body. Like net/http, skip up to four such bytes.
 		rest := bytes.TrimLeft(c.buf[:4], "\r\n")
-		c.buf = c.buf[:copy(c.buf, c.buf[4-len(rest):])]
+		c.discard(4 - len(rest))
 	}
 	return true
 }
 
-// extend moves a deadline to timeout from now, unless it is there already but for
+// discard removes the first n bytes of buf. It moves the rest to the front, so that buf keeps its
+// capacity.
+func (c *conn) discard(n int) {
+	remaining := copy(c.buf, c.buf[n:])
+	c.buf = c.buf[:remaining]
+}
+
+// extendDeadline moves a deadline to timeout from now, unless that would gain no more than
 // deadlineSlack.
-func extend(deadline *time.Time, set func(time.Time) error, timeout time.Duration) error {
+func extendDeadline(deadline *time.Time, set func(time.Time) error, timeout time.Duration) error {
 	next := time.Now().Add(timeout)
 	if next.Sub(*deadline) <= deadlineSlack {
 		return nil
@@ -123,85 +165,63 @@ func extend(deadline *time.Time, set func(time.Time) error, timeout time.Duratio
 	return set(next)
 }
 
-// leave hands the connection to net/http, with the bytes that have no answer yet. It returns when net/http
-// answers them.
-func (c *conn) leave() {
-	_ = c.SetDeadline(time.Time{})
-	decided, decide := context.WithCancel(context.Background())
-	l := &single{resumed{c.Conn, io.MultiReader(bytes.NewReader(c.buf), c.Conn), decide}}
-	_ = c.server.Server.Serve(l)
-	if l.Conn != nil { // the server is stopping
-		c.Close()
-		return
-	}
-	<-decided.Done()
-}
-
-// resumed is a connection whose first bytes were received already.
-type resumed struct {
-	net.Conn
-	in     io.Reader
-	decide context.CancelFunc // see leave
-}
-
-// NetConn returns the connection that the listener accepted, for use in Server.ConnContext.
-func (c resumed) NetConn() net.Conn { return c.Conn }
-
-func (c resumed) Read(p []byte) (int, error) { return c.in.Read(p) }
-
-func (c resumed) Write(p []byte) (int, error) {
-	c.decide()
-	return c.Conn.Write(p)
-}
-
-func (c resumed) Close() error {
-	c.decide()
-	return c.Conn.Close()
-}
-
-// setRequest fills in the connection's reusable request.
-func (c *conn) setRequest(r simpleRequest) *http.Request {
-	c.request.Method, c.request.ContentLength = r.method, int64(len(r.body))
+// setRequest fills in the connection's reusable http.Request. Comparing bytes with a string allocates
+// nothing, so a host or a target that repeats the previous request's costs no allocation.
+func (c *conn) setRequest(r simpleRequest) {
+	c.request.Method = r.method
+	c.request.ContentLength = int64(len(r.body))
 	if string(r.host) != c.request.Host {
 		c.request.Host = string(r.host)
 	}
 	if string(r.target) != c.request.RequestURI {
 		c.request.RequestURI = string(r.target)
 	}
-	c.url = url.URL{}
-	c.url.Path, c.url.RawQuery, _ = strings.Cut(c.request.RequestURI, "?")
+	path, query, _ := strings.Cut(c.request.RequestURI, "?")
+	c.url = url.URL{Path: path, RawQuery: query}
 	c.updateHeader()
 	c.body.Reset(r.body)
-	return c.request
 }
 
-// answer reports whether the connection can take another request.
-func (c *conn) answer() bool {
-	w := newResponse(c)
-	defer w.release()
-	if extend(&c.writeDeadline, c.SetWriteDeadline, c.server.WriteTimeout) != nil || !c.handle(w) {
-		return false
-	}
-	return w.send(nil, true) == nil && !w.last
-}
-
-// updateHeader copies the passed headers into the request. One that is the same as in the previous request,
-// such as a token, costs no allocation.
+// updateHeader copies the passed headers into the request. A header that has the same value as in the
+// previous request, such as a token, costs no allocation.
 func (c *conn) updateHeader() {
 	for _, h := range c.passed {
 		if !h.present {
 			delete(c.request.Header, h.name)
-		} else if old := c.request.Header[h.name]; len(old) != 1 || old[0] != string(h.value) {
+			continue
+		}
+		previous := c.request.Header[h.name]
+		if len(previous) != 1 || previous[0] != string(h.value) {
 			c.request.Header[h.name] = []string{string(h.value)}
 		}
 	}
 }
 
-// handle reports whether the handler returned. A panic ends the connection, as in net/http.
-func (c *conn) handle(w http.ResponseWriter) (returned bool) {
+// respond runs the handler and sends its response. It reports whether the connection can take another
+// request.
+func (c *conn) respond() (keepAlive bool) {
+	w := newResponse(c)
+	defer w.release()
+	err := extendDeadline(&c.writeDeadline, c.SetWriteDeadline, c.server.WriteTimeout)
+	if err != nil {
+		return false
+	}
+	returned := c.callHandler(w)
+	if !returned {
+		return false
+	}
+	err = w.send(nil, true)
+	return err == nil && !w.closeAfter
+}
+
+// callHandler runs the handler, and returns false if it panics. As in net/http, a panic ends only the
+// connection, and is logged unless it is http.ErrAbortHandler.
+func (c *conn) callHandler(w http.ResponseWriter) (returned bool) {
 	defer func() {
-		if p := recover(); p != nil && p != http.ErrAbortHandler {
-			cmp.Or(c.server.ErrorLog, log.Default()).Printf("panic serving %v: %v\n%s", c.RemoteAddr(), p, debug.Stack())
+		p := recover()
+		if p != nil && p != http.ErrAbortHandler {
+			logger := cmp.Or(c.server.ErrorLog, log.Default())
+			logger.Printf("panic serving %v: %v\n%s", c.RemoteAddr(), p, debug.Stack())
 		}
 	}()
 	c.server.Handler.ServeHTTP(w, c.request)

@@ -46,7 +46,7 @@ func run(t *testing.T, handler http.HandlerFunc, test func(c *client)) {
 				}
 			},
 		}}
-		require.ErrorIs(t, c.server.Serve(&single{far}), net.ErrClosed)
+		require.ErrorIs(t, c.server.Serve(&oneConnListener{far}), net.ErrClosed)
 		test(c)
 		near.Close()
 		assert.NoError(t, c.server.Shutdown(context.Background()))
@@ -161,7 +161,7 @@ func TestSlowRequestMayFillTheBuffer(t *testing.T) {
 
 // Complete answers for hundreds of readers would not fit into memory.
 func TestLongAnswerLeavesBeforeItIsComplete(t *testing.T) {
-	piece := strings.Repeat("v", maxKeptBytes+1)
+	piece := strings.Repeat("v", maxBufferedBytes+1)
 	run(t, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", strconv.Itoa(2*len(piece)))
 		for range 2 {
@@ -183,7 +183,7 @@ func TestLongAnswerLeavesBeforeItIsComplete(t *testing.T) {
 }
 
 func TestLongResponseWithoutALengthIsChunked(t *testing.T) {
-	piece := strings.Repeat("v", maxKeptBytes+1)
+	piece := strings.Repeat("v", maxBufferedBytes+1)
 	for _, tail := range []string{"", "end"} {
 		run(t, func(w http.ResponseWriter, _ *http.Request) {
 			for _, text := range []string{piece, piece, tail} {
@@ -256,7 +256,7 @@ func TestShutdownAnswersWhoHasJustConnected(t *testing.T) {
 			done := make(chan error, 1)
 			go func() { done <- c.server.Shutdown(context.Background()) }()
 			for _, part := range request {
-				time.Sleep(firstRequest / 3)
+				time.Sleep(firstRequestGrace / 3)
 				c.send(part)
 			}
 			c.receive()
@@ -267,15 +267,15 @@ func TestShutdownAnswersWhoHasJustConnected(t *testing.T) {
 
 // late is a listener that has just accepted a connection when it is closed.
 type late struct {
-	single
+	oneConnListener
 	context.Context
 	close context.CancelFunc
 }
 
 func (l *late) Accept() (net.Conn, error) {
 	<-l.Done()
-	time.Sleep(firstRequest / 2)
-	return l.single.Accept()
+	time.Sleep(firstRequestGrace / 2)
+	return l.oneConnListener.Accept()
 }
 
 func (l *late) Close() error {
@@ -290,7 +290,7 @@ func TestShutdownAnswersWhoWasAcceptedLast(t *testing.T) {
 		near, far := net.Pipe()
 		c.Conn, c.in = near, bufio.NewReader(near)
 		open, closePort := context.WithCancel(context.Background())
-		go c.server.Serve(&late{single{far}, open, closePort})
+		go c.server.Serve(&late{oneConnListener{far}, open, closePort})
 		synctest.Wait()
 		done := make(chan error, 1)
 		go func() { done <- c.server.Shutdown(context.Background()) }()
@@ -304,7 +304,7 @@ func TestShutdownWaitsForNoFirstRequestForLong(t *testing.T) {
 	run(t, ok, func(c *client) {
 		start := time.Now()
 		assert.NoError(t, c.server.Shutdown(context.Background()))
-		assert.Equal(t, firstRequest, time.Since(start))
+		assert.Equal(t, firstRequestGrace, time.Since(start))
 	})
 }
 

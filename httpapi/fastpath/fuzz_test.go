@@ -103,8 +103,8 @@ func FuzzServer(f *testing.F) {
 				Handler: http.HandlerFunc(echo), MaxHeaderBytes: 16 << 10,
 				ReadHeaderTimeout: time.Second, IdleTimeout: time.Second, WriteTimeout: time.Second,
 			}}
-			require.ErrorIs(t, s.Serve(&single{fast}), net.ErrClosed)
-			require.ErrorIs(t, s.Server.Serve(&single{plain}), net.ErrClosed)
+			require.ErrorIs(t, s.Serve(&oneConnListener{fast}), net.ErrClosed)
+			require.ErrorIs(t, s.Server.Serve(&oneConnListener{plain}), net.ErrClosed)
 			time.Sleep(time.Second) // net/http closes some connections late
 			synctest.Wait()
 			require.Equal(t, plain.out.String(), fast.out.String())

@@ -2,69 +2,94 @@ package fastpath
 
 import (
 	"bytes"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 )
 
-// simpleRequest consists of slices of what was received.
+// This file parses simple requests. It never rejects a request: whatever it does not recognize is not
+// simple, and net/http decides what to do with it. Read it after conn.go.
+
+// simpleRequest is a parsed request. Its slices point into the connection's buffer.
 type simpleRequest struct {
 	method             string
 	target, host, body []byte
-	size               int // of the whole request
+	size               int // the length of the whole request, in bytes
 }
 
-// passedHeader is one of Server.PassedHeaders in the current request.
+// passedHeader holds the current request's value for one of Server.PassedHeaders.
 type passedHeader struct {
 	name    string
 	value   []byte
 	present bool
 }
 
-// ignoredHeaders may be in a simple request. The handler does not see them unless they are
-// also in Server.PassedHeaders. A browser's requests are not simple, so that the handler can recognize them.
+// ignoredHeaders may appear in a simple request, but the handler does not see them unless they are also
+// in Server.PassedHeaders.
 var ignoredHeaders = []string{"Accept", "Accept-Encoding", "Content-Type", "User-Agent"}
 
 var lineEnd = []byte("\r\n")
 
-// parse reads a simple request: GET without a body or POST with one, HTTP/1.1, printable
-// ASCII, a path without escapes, no unusual header, and all of it received. About any other
-// request it reports only that it is not simple. It fills in the values of passed.
-func parse(data []byte, passed []passedHeader) (r simpleRequest, simple bool) {
-	head, rest, ended := bytes.Cut(data, []byte("\r\n\r\n"))
+// noContentLength is the length that parseHeaders returns for a request without a Content-Length.
+const noContentLength = -1
+
+// parse parses the request at the start of data, and stores the values of its passed headers in passed.
+// The request is simple if all of these conditions hold:
+//
+//   - It uses HTTP/1.1, and data contains all of it.
+//   - It is a GET without a Content-Length, or a POST with one.
+//   - Its path needs no unescaping (see isPlainTarget).
+//   - The fast path knows all its headers (see parseHeaders).
+func parse(data []byte, passed []passedHeader) (r simpleRequest, isSimple bool) {
+	head, rest, hasWholeHead := bytes.Cut(data, []byte("\r\n\r\n"))
 	line, headers, _ := bytes.Cut(head, lineEnd)
-	line, http11 := bytes.CutSuffix(line, []byte(" HTTP/1.1"))
-	if !ended || !http11 {
+	line, isHTTP11 := bytes.CutSuffix(line, []byte(" HTTP/1.1"))
+	if !hasWholeHead || !isHTTP11 {
 		return r, false
 	}
-	if r.target, simple = bytes.CutPrefix(line, []byte("GET ")); simple {
-		r.method = "GET"
-	} else if r.target, simple = bytes.CutPrefix(line, []byte("POST ")); simple {
-		r.method = "POST"
+	method, target, _ := bytes.Cut(line, []byte(" "))
+	switch string(method) {
+	case http.MethodGet:
+		r.method = http.MethodGet // unlike string(method), a constant needs no allocation
+	case http.MethodPost:
+		r.method = http.MethodPost
+	default:
+		return r, false
 	}
+	if !isPlainTarget(target) {
+		return r, false
+	}
+	r.target = target
+
 	length, ok := r.parseHeaders(headers, passed)
-	if !simple || !ok || !isPlainTarget(r.target) || length > len(rest) || (length >= 0) != (r.method == "POST") {
+	hasBody := length != noContentLength
+	needsBody := r.method == http.MethodPost
+	if !ok || hasBody != needsBody || length > len(rest) {
 		return r, false
 	}
-	r.body = rest[:max(length, 0)]
+	if hasBody {
+		r.body = rest[:length]
+	}
 	r.size = len(data) - len(rest) + len(r.body)
 	return r, true
 }
 
-// parseHeaders returns the Content-Length, or -1 if there is none.
+// parseHeaders stores the Host header in r and the passed headers in passed, and returns the
+// Content-Length. ok is false if Host is missing, or if any header keeps the request from being simple.
 func (r *simpleRequest) parseHeaders(lines []byte, passed []passedHeader) (length int, ok bool) {
-	length = -1
+	length = noContentLength
 	for k := range passed {
 		passed[k].present = false
 	}
 	for len(lines) > 0 {
 		var line []byte
 		line, lines, _ = bytes.Cut(lines, lineEnd)
-		name, value, ok := bytes.Cut(line, []byte(":"))
+		name, value, hasColon := bytes.Cut(line, []byte(":"))
 		value = bytes.Trim(value, " ")
 		k := slices.IndexFunc(passed, func(h passedHeader) bool { return isNamed(name, h.name) })
 		switch {
-		case !ok || !isPrintable(line):
+		case !hasColon || !isPrintable(line):
 			return 0, false
 		case isNamed(name, "Host"):
 			if r.host != nil || len(value) == 0 || !isPlain(value, ".:-[]") {
@@ -73,7 +98,7 @@ func (r *simpleRequest) parseHeaders(lines []byte, passed []passedHeader) (lengt
 			r.host = value
 		case isNamed(name, "Content-Length"):
 			n, err := strconv.ParseUint(string(value), 10, 16)
-			if length >= 0 || err != nil {
+			if length != noContentLength || err != nil {
 				return 0, false
 			}
 			length = int(n)
@@ -81,9 +106,14 @@ func (r *simpleRequest) parseHeaders(lines []byte, passed []passedHeader) (lengt
 			if !strings.EqualFold(string(value), "keep-alive") {
 				return 0, false
 			}
-		case k >= 0 && !passed[k].present: // a repeated one is not simple
-			passed[k].value, passed[k].present = value, true
-		case !isIgnored(name) || isNamed(name, "User-Agent") && bytes.HasPrefix(value, []byte("Mozilla")):
+		case k >= 0 && !passed[k].present:
+			passed[k].value = value
+			passed[k].present = true
+		case !isIgnored(name):
+			// The header is unknown, or it is a passed header that appears twice.
+			return 0, false
+		case isNamed(name, "User-Agent") && bytes.HasPrefix(value, []byte("Mozilla")):
+			// A browser's request goes to net/http, so that the handler sees its headers and recognizes it.
 			return 0, false
 		}
 	}
@@ -98,16 +128,21 @@ func isNamed(name []byte, header string) bool {
 	return len(name) == len(header) && strings.EqualFold(string(name), header)
 }
 
-// isPlainTarget reports whether net/url would take path and query as they are.
+// isPlainTarget reports whether a request's target can be split into its path and its query without any
+// decoding, with the same result as net/url would give.
 func isPlainTarget(target []byte) bool {
 	path, query, _ := bytes.Cut(target, []byte("?"))
-	return bytes.HasPrefix(path, []byte("/")) && isPlain(path, "/.-_") && isPrintable(query) && !bytes.ContainsAny(query, " #")
+	isPlainPath := bytes.HasPrefix(path, []byte("/")) && isPlain(path, "/.-_")
+	isPlainQuery := isPrintable(query) && !bytes.ContainsAny(query, " #")
+	return isPlainPath && isPlainQuery
 }
 
-// isPlain reports whether text has only letters, digits and the characters of others.
-func isPlain(text []byte, others string) bool {
+// isPlain reports whether text contains only ASCII letters, digits and the given punctuation.
+func isPlain(text []byte, punctuation string) bool {
 	for _, c := range text {
-		if (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && strings.IndexByte(others, c) < 0 {
+		isLetter := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+		isDigit := '0' <= c && c <= '9'
+		if !isLetter && !isDigit && strings.IndexByte(punctuation, c) < 0 {
 			return false
 		}
 	}

@@ -1,6 +1,3 @@
-// Package webpage embeds the web UI that every node serves: cluster status, up to ten minutes of
-// history, and a key editor. It is plain HTML, CSS and JavaScript, and calls only the API of the
-// node that served it. Tests find its elements by ID.
 package webpage
 
 import (
@@ -11,32 +8,38 @@ import (
 	"strings"
 )
 
+// This file finds the file that a request asks for, and sets its security headers.
+
 //go:embed index.html *.css *.js
 var files embed.FS
 
-// dir comes before the names of the files that the page loads.
+// dir is the URL path under which index.html loads its scripts and its style sheet.
 const dir = "/page/"
 
-// policy allows nothing but the page's own files and requests to this node. So a key or a value
-// that contains markup could do nothing, even if the page showed it as such.
+// policy is a Content-Security-Policy that allows only the web UI's own files, inline images, and
+// requests to this node. So markup in a key or a value could run no script, even if a bug rendered it as
+// HTML.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// File returns what a browser gets for a path, and its content type. At / only browsers get the
-// page: they ask for HTML, while curl and others ask for anything.
+// File returns the file of the web UI that a request asks for, and its content type. The path / means
+// index.html only if the request explicitly accepts HTML. Browsers do, while curl accepts */*.
 func File(r *http.Request) (body []byte, contentType string, found bool) {
+	if r.Method != http.MethodGet && r.Method != http.MethodHead {
+		return nil, "", false
+	}
 	name, isFile := strings.CutPrefix(r.URL.Path, dir)
 	if r.URL.Path == "/" && strings.Contains(r.Header.Get("Accept"), "text/html") {
-		name, isFile = "index.html", true
-	}
-	if !isFile || r.Method != http.MethodGet && r.Method != http.MethodHead {
+		name = "index.html"
+	} else if !isFile {
 		return nil, "", false
 	}
 	body, err := files.ReadFile(name)
 	return body, mime.TypeByExtension(path.Ext(name)), err == nil
 }
 
-// Protect sets the headers that keep other sites and the contents of keys out of the page.
+// Protect sets the security headers for a file of the web UI. They keep other websites from framing the
+// web UI, and keep it from loading their content or telling them its URL.
 func Protect(h http.Header) {
 	h.Set("Content-Security-Policy", policy)
 	h.Set("Referrer-Policy", "no-referrer")

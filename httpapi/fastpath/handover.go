@@ -1,0 +1,71 @@
+package fastpath
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"net"
+	"time"
+)
+
+// This file hands a connection over to net/http. A first reading can skip it.
+
+// handOver gives the connection to net/http, together with the bytes that the fast path has read but
+// not served. It returns when net/http first writes to the connection, or closes it. Until then the
+// connection stays pending, so that Shutdown waits for it.
+func (c *conn) handOver() {
+	_ = c.SetDeadline(time.Time{})
+	takenOver, markTakenOver := context.WithCancel(context.Background())
+	l := &oneConnListener{handedConn{
+		Conn:          c.Conn,
+		in:            io.MultiReader(bytes.NewReader(c.buf), c.Conn),
+		markTakenOver: markTakenOver,
+	}}
+	// Serve starts a goroutine for the connection, and returns when its second Accept fails.
+	_ = c.server.Server.Serve(l)
+	if l.Conn != nil {
+		// net/http did not accept the connection, because it has already stopped.
+		c.Close()
+		return
+	}
+	<-takenOver.Done()
+}
+
+// handedConn is the connection as net/http sees it. It first replays the bytes that the fast path has
+// already read.
+type handedConn struct {
+	net.Conn
+	in            io.Reader
+	markTakenOver context.CancelFunc // lets handOver return
+}
+
+// NetConn returns the connection that the listener accepted, for use in Server.ConnContext.
+func (c handedConn) NetConn() net.Conn { return c.Conn }
+
+func (c handedConn) Read(p []byte) (int, error) { return c.in.Read(p) }
+
+func (c handedConn) Write(p []byte) (int, error) {
+	c.markTakenOver()
+	return c.Conn.Write(p)
+}
+
+func (c handedConn) Close() error {
+	c.markTakenOver()
+	return c.Conn.Close()
+}
+
+// oneConnListener is a listener that returns one connection, and then fails. It exists because an
+// http.Server takes connections only from a listener.
+type oneConnListener struct{ net.Conn }
+
+func (l *oneConnListener) Accept() (net.Conn, error) {
+	c := l.Conn
+	if c == nil {
+		return nil, net.ErrClosed
+	}
+	l.Conn = nil
+	return c, nil
+}
+
+func (l *oneConnListener) Addr() net.Addr { return nil }
+func (l *oneConnListener) Close() error   { return nil }
