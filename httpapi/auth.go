@@ -9,13 +9,17 @@ import (
 	"dbdb/kvstore/cluster"
 )
 
-// This file makes every access decision. It uses only the request and the token, never the store, so a
-// denial reveals nothing about a key.
+// This file decides what a request's token allows. A first reading can skip it.
+//
+// A full token allows everything, and a scoped token allows reading or writing certain key prefixes. A
+// decision depends only on the request and the token, never on the store, so a denial reveals nothing
+// about a key.
 
 // rule returns an error unless a scoped token may make the request.
 type rule func(*api.Permissions, *http.Request) error
 
-// rules has an entry for every endpoint. One without an entry is denied to all scoped tokens.
+// rules has an entry for every endpoint. If an entry were missing, permit would deny that endpoint to all
+// scoped tokens.
 var rules = map[endpoint]rule{
 	{"GET", "/get"}:        readsQuery,
 	{"GET", listPath}:      readsQuery,
@@ -25,7 +29,7 @@ var rules = map[endpoint]rule{
 	{"DELETE", keyPattern}: writesPath,
 	{"POST", queuePath}:    writesQuery,
 	{"DELETE", queuePath}:  writesQuery,
-	{"POST", "/apply"}:     anyToken, // its keys are in the body, so change authorizes each operation
+	{"POST", "/apply"}:     anyToken, // the keys are in the body, so Server.change authorizes them
 
 	{"GET", "/join"}:                 fullToken,
 	{"POST", "/join"}:                fullToken,
@@ -39,15 +43,19 @@ var rules = map[endpoint]rule{
 	{"GET", "/metrics"}:      anyToken,
 	{"GET", "/openapi.yaml"}: anyToken,
 	{"GET", "/"}:             anyToken,
-	{"GET", pagePattern}:     anyToken,
-	{"GET", "/healthz"}:      anyToken, // or none: see authenticate
+	{"GET", uiFilePattern}:   anyToken,
+	{"GET", "/healthz"}:      anyToken, // authenticate admits both health checks without a token
 	{"GET", "/readyz"}:       anyToken,
 }
 
-var fullAccess, noKeys = &api.Permissions{Full: true}, &api.Permissions{}
+var (
+	fullAccess = &api.Permissions{Full: true}
+	noKeys     = &api.Permissions{}
+)
 
-// authorize checks a request, and the operations that it writes, against the current tokens. It does no I/O
-// and takes no lock. A handler that waits or streams calls it again before it acts, as tokens may have changed.
+// authorize checks that the request's token currently allows the request and the given operations.
+// route has already checked the request once. Writes, scans and watches check again after they have
+// waited, because the token may have been revoked meanwhile. authorize does no I/O and takes no lock.
 func (s *Server) authorize(r *http.Request, operations ...kvstore.Operation) error {
 	granted, err := s.authenticate(r)
 	if err != nil {
@@ -56,8 +64,8 @@ func (s *Server) authorize(r *http.Request, operations ...kvstore.Operation) err
 	return permit(granted, r, operations)
 }
 
-// authenticate returns the permissions of the request's token. Programs send it as a bearer token, and
-// browsers as a password. Health checks need none.
+// authenticate returns the permissions of the request's token. Programs send the token as a bearer
+// token, and browsers send it as the password of Basic authentication. Health checks need no token.
 func (s *Server) authenticate(r *http.Request) (*api.Permissions, error) {
 	if s.accepts == nil && s.permissions == nil {
 		return fullAccess, nil
@@ -67,21 +75,24 @@ func (s *Server) authenticate(r *http.Request) (*api.Permissions, error) {
 	}
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	token = strings.TrimLeft(token, " ")
-	if !strings.EqualFold(scheme, "Bearer") { // RFC 9110 §11.1
+	if !strings.EqualFold(scheme, "Bearer") { // the scheme is case-insensitive (RFC 9110 §11.1)
 		_, token, _ = r.BasicAuth()
 	}
 	granted := fullAccess
 	if s.permissions != nil {
 		granted = s.permissions(token)
 	}
-	if granted == nil || s.accepts != nil && !s.accepts(token) {
+	isValid := granted != nil && (s.accepts == nil || s.accepts(token))
+	if !isValid {
 		return nil, api.Unauthorized.Because(`send one of the tokens in this node's --token-file, as "Authorization: Bearer <token>" or as a password`)
 	}
 	return granted, nil
 }
 
-// permit applies the endpoint's rule, and checks each operation. That also protects the stored results of keyed
-// writes: only a request with the same operations replays one.
+// permit checks a request against its endpoint's rule, and then checks the key of each operation.
+//
+// This also protects the stored results of keyed writes. A result is replayed only to a request with the
+// same operations, so that request's token must allow the same keys.
 func permit(p *api.Permissions, r *http.Request, operations []kvstore.Operation) error {
 	if p.Full {
 		return nil
@@ -90,15 +101,22 @@ func permit(p *api.Permissions, r *http.Request, operations []kvstore.Operation)
 	if !found {
 		check = fullToken
 	}
-	err := check(p, r)
-	for k := 0; err == nil && k < len(operations); k++ {
-		if o := operations[k]; o.Op == kvstore.Check {
-			err = mayRead(p, string(o.Key))
-		} else {
-			err = mayWrite(p, string(o.Key))
+	if err := check(p, r); err != nil {
+		return err
+	}
+	for _, o := range operations {
+		if err := permitOperation(p, o); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
+}
+
+func permitOperation(p *api.Permissions, o kvstore.Operation) error {
+	if o.Op == kvstore.Check {
+		return mayRead(p, string(o.Key))
+	}
+	return mayWrite(p, string(o.Key))
 }
 
 func anyToken(*api.Permissions, *http.Request) error { return nil }
@@ -116,20 +134,25 @@ func writesPath(p *api.Permissions, r *http.Request) error {
 func readsQuery(p *api.Permissions, r *http.Request) error  { return checkQuery(p, r, mayRead) }
 func writesQuery(p *api.Permissions, r *http.Request) error { return checkQuery(p, r, mayWrite) }
 
-// checkQuery checks every key and prefix parameter, so it does not matter which one the handler uses. Without
-// any, the request concerns all keys. It decodes like parseQuery; URL.Query would skip some pairs.
+// checkQuery calls may for every key and prefix parameter, so it does not matter which of them the
+// handler uses. A request with neither parameter concerns all keys. checkQuery decodes the query as
+// parseQuery does, because URL.Query would skip some pairs that the handler sees.
 func checkQuery(p *api.Permissions, r *http.Request, may func(*api.Permissions, string) error) error {
-	limited := false
+	namesKeys := false
 	for pair := range strings.SplitSeq(r.URL.RawQuery, "&") {
 		name, value, err := decodePair(pair)
-		if err == nil && (name == "key" || name == "prefix") {
-			limited, err = true, may(p, value)
-		}
 		if err != nil {
 			return err
 		}
+		if name != "key" && name != "prefix" {
+			continue
+		}
+		namesKeys = true
+		if err := may(p, value); err != nil {
+			return err
+		}
 	}
-	if !limited {
+	if !namesKeys {
 		return may(p, "")
 	}
 	return nil

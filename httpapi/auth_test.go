@@ -90,7 +90,7 @@ var accessCases = []struct{ method, target, body, allowed string }{
 
 func TestEveryRouteHasARuleAndACase(t *testing.T) {
 	s, _ := leaderServer(t)
-	routes := []endpoint{{"GET", "/"}, {"GET", pagePattern}}
+	routes := []endpoint{{"GET", "/"}, {"GET", uiFilePattern}}
 	for pattern, methods := range s.routes {
 		for method := range methods {
 			routes = append(routes, endpoint{method, pattern})

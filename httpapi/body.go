@@ -9,13 +9,16 @@ import (
 	"dbdb/kvstore/api"
 )
 
-// body reads the body of a request. Its memory grows as bytes arrive, whatever length the header
-// promises.
-func (s *Server) body(w http.ResponseWriter, r *http.Request) (body []byte, err error) {
+// This file reads a request's body. A first reading can skip it.
+
+// readBody reads the whole body of a request. Its buffer grows only as bytes arrive, so a client cannot
+// make the node allocate memory merely by claiming a large Content-Length.
+func readBody(w http.ResponseWriter, r *http.Request) (body []byte, err error) {
 	if enc := r.Header.Get("Content-Encoding"); enc != "" && enc != "identity" {
 		return nil, api.EncodedBody.Because("Content-Encoding is not supported: send the body unencoded")
 	}
-	if r.Header.Get("Content-Range") != "" { // curl -C sends the rest of a file: it would replace the whole
+	if r.Header.Get("Content-Range") != "" {
+		// curl -C sends only the rest of a file, and that part would replace the whole value.
 		return nil, api.PartialBody.Because("send the whole body, without Content-Range")
 	}
 	if r.ContentLength > maxBodyBytes {
@@ -26,13 +29,13 @@ func (s *Server) body(w http.ResponseWriter, r *http.Request) (body []byte, err 
 	if err == nil {
 		return body, nil
 	}
-	w.Header().Set("Connection", "close") // instead of reading the rest
-	var limit *http.MaxBytesError
-	var refused *api.Problem // of limiter
+	w.Header().Set("Connection", "close") // the rest of the body will not be read
+	var tooLarge *http.MaxBytesError
+	var rejection *api.Problem // limitedConn.Read returns one if the node lacks memory for the body
 	switch {
-	case errors.As(err, &refused):
-		return nil, refused
-	case errors.As(err, &limit):
+	case errors.As(err, &rejection):
+		return nil, rejection
+	case errors.As(err, &tooLarge):
 		return nil, api.BodyTooLarge.Because("the body is larger than %d bytes", maxBodyBytes)
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return nil, api.RequestTimeout.Because("timed out reading the body")

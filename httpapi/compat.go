@@ -8,7 +8,9 @@ import (
 	"dbdb/kvstore/cluster"
 )
 
-// This file keeps released names working. New code uses packages api and cluster.
+// This file keeps names from earlier releases working. A first reading can skip it.
+
+// These types have moved. New code imports them from packages api and cluster.
 type (
 	Backend       = cluster.Backend
 	CatchingUp    = api.CatchingUp
@@ -30,10 +32,10 @@ type (
 	TransferReply = api.TransferReply
 )
 
-// Deprecated: use that of package cluster.
+// Deprecated: use cluster.NodeNamePattern.
 const NodeNamePattern = cluster.NodeNamePattern
 
-// Deprecated: use those of package cluster.
+// Deprecated: use the functions of the same names in package cluster.
 var (
 	IsLoopback   = cluster.IsLoopback
 	OtherCluster = cluster.OtherCluster
@@ -45,7 +47,7 @@ var (
 	ValidHost    = cluster.ValidHost
 )
 
-// defaultCluster serves callers that predate Options.Cluster.
+// defaultCluster creates the cluster.Server for a caller that does not set Options.Cluster.
 func defaultCluster(o Options) *cluster.Server {
 	return cluster.New(cluster.Options{
 		Backend: o.Backend, Store: o.Store, Logger: o.Logger,

@@ -14,12 +14,18 @@ import (
 	"dbdb/raft"
 )
 
-// field is one member of an object.
+// This file is a strict JSON decoder for request bodies. A first reading can skip it.
+//
+// encoding/json is too lenient for a database. It matches names regardless of case, ignores unknown
+// names, and keeps the last of two duplicates. It also replaces invalid UTF-8 and unpaired surrogates
+// with U+FFFD, which would turn two different keys into the same key.
+
+// field is the decoded value of one field of a JSON object.
 type field struct {
-	value   []byte // of a string: part of the body, unless it has escapes
-	number  uint64
-	present bool
-	null    bool // whether the member is null, which does not count as present
+	value   []byte // a string's value; it shares memory with the body unless the string has escapes
+	number  uint64 // a number's value
+	present bool   // set if the object has the field, and the field is not null
+	null    bool   // set if the field is null
 }
 
 // These fields are numbers. All others are strings.
@@ -28,13 +34,9 @@ const (
 	ttlField       = "ttl"
 )
 
-// decodeFields reads a JSON object of strings. It accepts only names, each at most once, and
-// returns a member for each, in that order. Generated clients send null for what is not set, so
-// a null member is absent, and a null body has no members.
-//
-// encoding/json is too lenient for a database. It ignores the case of names and unknown
-// names, keeps the last of two equal names, and replaces invalid UTF-8 and half surrogate
-// pairs by U+FFFD, so that two different keys become one.
+// decodeFields decodes a body that is one JSON object, and returns a field for each of the names, in the
+// same order. It rejects unknown and repeated names. Generated clients send null for whatever is unset,
+// so a null field counts as absent, and a null body counts as an empty object.
 func decodeFields(body []byte, names ...string) ([]field, error) {
 	d, err := newDecoder(body)
 	if err != nil {
@@ -44,13 +46,14 @@ func decodeFields(body []byte, names ...string) ([]field, error) {
 	if d.null() {
 		return found, d.end()
 	}
-	if err := d.object(names, found); err != nil {
+	err = d.object(names, found)
+	if err != nil {
 		return nil, err
 	}
 	return found, d.end()
 }
 
-// decoder removes from rest what it has read.
+// decoder reads JSON from the front of rest, which is the unread part of the body.
 type decoder struct{ rest []byte }
 
 func newDecoder(body []byte) (decoder, error) {
@@ -60,14 +63,16 @@ func newDecoder(body []byte) (decoder, error) {
 	return decoder{rest: body}, nil
 }
 
-// end checks that nothing follows.
+// end returns an error if anything but white space remains.
 func (d *decoder) end() error {
-	if d.space(); len(d.rest) > 0 {
+	d.skipSpace()
+	if len(d.rest) > 0 {
 		return api.InvalidJSON.Because("unexpected data after the JSON value")
 	}
 	return nil
 }
 
+// object reads a JSON object, and stores the value of the field names[k] in found[k].
 func (d *decoder) object(names []string, found []field) error {
 	if !d.token('{') {
 		return api.InvalidJSON.Because("the body must be a JSON object")
@@ -89,8 +94,9 @@ func (d *decoder) object(names []string, found []field) error {
 	}
 }
 
+// field reads one "name":value pair of an object into found.
 func (d *decoder) field(names []string, found []field) error {
-	d.space()
+	d.skipSpace()
 	name, ok := d.string()
 	if !ok || !d.token(':') {
 		return api.InvalidJSON.Because("the body is not valid JSON: a member is malformed")
@@ -119,7 +125,8 @@ func (d *decoder) field(names []string, found []field) error {
 		found[at] = field{number: uint64(ttl), present: true}
 		return err
 	}
-	if len(d.rest) > 0 && bytes.IndexByte([]byte("-0123456789tfn{["), d.rest[0]) >= 0 {
+	// These characters begin the other JSON values: numbers, booleans, null, objects and arrays.
+	if len(d.rest) > 0 && strings.IndexByte("-0123456789tfn{[", d.rest[0]) >= 0 {
 		return api.NotAString.Because("%s must be a JSON string", name)
 	}
 	value, ok := d.string()
@@ -130,15 +137,15 @@ func (d *decoder) field(names []string, found []field) error {
 	return nil
 }
 
-func (d *decoder) space() {
-	if len(d.rest) > 0 && d.rest[0] <= ' ' { // nearly always there is none
+func (d *decoder) skipSpace() {
+	if len(d.rest) > 0 && d.rest[0] <= ' ' { // most bodies have no white space, so this test saves the call
 		d.rest = bytes.TrimLeft(d.rest, " \n\r\t")
 	}
 }
 
-// token reads c, with white space before it, or returns false.
+// token skips white space. If the next byte is c, it consumes that byte and returns true.
 func (d *decoder) token(c byte) bool {
-	d.space()
+	d.skipSpace()
 	if len(d.rest) == 0 || d.rest[0] != c {
 		return false
 	}
@@ -146,14 +153,15 @@ func (d *decoder) token(c byte) bool {
 	return true
 }
 
-// null skips white space, and reads null or returns false.
+// null skips white space. If the literal null follows, it consumes the literal and returns true.
 func (d *decoder) null() (found bool) {
-	d.space()
+	d.skipSpace()
 	d.rest, found = bytes.CutPrefix(d.rest, []byte("null"))
 	return found
 }
 
-// word reads what comes before the next separator, such as a number.
+// word reads an unquoted value, such as a number, up to the next separator. It returns at most the first
+// 64 bytes, which is more than any valid number needs.
 func (d *decoder) word() string {
 	n := bytes.IndexAny(d.rest, ",}] \n\r\t")
 	if n < 0 {
@@ -164,7 +172,7 @@ func (d *decoder) word() string {
 	return word
 }
 
-// parseTTL reads a number of seconds.
+// parseTTL parses a TTL, which is a whole number of seconds.
 func parseTTL(word string) (int, error) {
 	ttl, err := strconv.ParseUint(word, 10, 32)
 	if err != nil || ttl < 1 || ttl > kvstore.MaxTTL {
@@ -173,18 +181,24 @@ func parseTTL(word string) (int, error) {
 	return int(ttl), nil
 }
 
-func parseIndex(digits string) (raft.Index, bool) {
+// parseIndex parses a log index in decimal. It rejects leading zeros, so each index has one spelling.
+func parseIndex(digits string) (index raft.Index, ok bool) {
 	n, err := strconv.ParseUint(digits, 10, 64)
-	return raft.Index(n), err == nil && n <= uint64(raft.MaxIndex) && (digits == "0" || digits[0] != '0')
+	if err != nil || n > uint64(raft.MaxIndex) {
+		return 0, false
+	}
+	hasLeadingZero := len(digits) > 1 && digits[0] == '0'
+	return raft.Index(n), !hasLeadingZero
 }
 
-// string reads a JSON string.
+// string reads a JSON string, and reports whether it was well-formed. A string without escapes is
+// returned as a slice of the body, which saves a copy.
 func (d *decoder) string() ([]byte, bool) {
 	if len(d.rest) == 0 || d.rest[0] != '"' {
 		return nil, false
 	}
 	d.rest = d.rest[1:]
-	n := d.plain()
+	n := d.countPlain()
 	if n < len(d.rest) && d.rest[n] == '"' {
 		s := d.rest[:n:n]
 		d.rest = d.rest[n+1:]
@@ -193,8 +207,8 @@ func (d *decoder) string() ([]byte, bool) {
 	return d.escapedString()
 }
 
-// plain counts the bytes before the next quote, backslash or control character.
-func (d *decoder) plain() int {
+// countPlain counts the bytes before the next quote, backslash or control character.
+func (d *decoder) countPlain() int {
 	for n, c := range d.rest {
 		if c == '"' || c == '\\' || c < ' ' {
 			return n
@@ -203,15 +217,16 @@ func (d *decoder) plain() int {
 	return len(d.rest)
 }
 
+// escapedString reads a string whose opening quote has been consumed, and decodes it into a new slice.
 func (d *decoder) escapedString() ([]byte, bool) {
 	s := []byte{}
 	for {
-		n := d.plain()
+		n := d.countPlain()
 		s = append(s, d.rest[:n]...)
 		d.rest = d.rest[n:]
 		switch {
 		case len(d.rest) == 0 || d.rest[0] < ' ':
-			return nil, false // cut off, or a raw control character
+			return nil, false // the string is unterminated, or has an unescaped control character
 		case d.rest[0] == '"':
 			d.rest = d.rest[1:]
 			return s, true
@@ -228,8 +243,8 @@ var escapes = map[byte]rune{
 	'"': '"', '\\': '\\', '/': '/', 'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t',
 }
 
-// escape reads one escape sequence, or the two of a surrogate pair. Half a pair is invalid:
-// \ud800 and \udbff would both become U+FFFD.
+// escape reads one escape sequence, or the two sequences of a surrogate pair. It rejects an unpaired
+// surrogate, because \ud800 and \udbff would both decode to U+FFFD.
 func (d *decoder) escape() (rune, bool) {
 	if len(d.rest) < 2 {
 		return 0, false

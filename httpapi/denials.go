@@ -12,21 +12,23 @@ import (
 	"dbdb/kvstore/cluster"
 )
 
-// Anyone who reaches the port can cause denials, so the log takes at most maxDenialLines per denialWindow.
+// This file logs the requests that were denied with 401 or 403. A first reading can skip it.
+
+// Anyone who can reach the port can cause denials, so at most maxDenialLines are logged per denialWindow.
 const (
 	denialWindow   = time.Minute
 	maxDenialLines = 10
 )
 
-// denialLog logs the requests that got a 401 or 403. Each host gets one line per error code and window, so that
-// one noisy client does not hide the others.
+// denialLog limits the rate at which denials are logged. In each window, it logs at most one line per
+// client host and error code, so that one noisy client does not hide the others.
 type denialLog struct {
 	log *slog.Logger
 
 	mu          sync.Mutex
 	windowStart time.Time
-	logged      map[denial]bool // in this window
-	suppressed  int             // since the last line
+	logged      map[denial]bool // the denials logged in the current window
+	suppressed  int             // the number of denials skipped since the last line
 }
 
 type denial struct{ host, code string }
@@ -35,11 +37,15 @@ func newDenialLog(log *slog.Logger) *denialLog {
 	return &denialLog{log: log, logged: map[denial]bool{}}
 }
 
-// record ignores other errors. It logs neither the token nor the query, where a client may have put one. The
-// details must stay out of the message and of an "err" attribute: any token can read those in the cluster's events.
+// record logs err if it is a denial, and ignores any other error.
+//
+// It logs neither the token nor the query, where a client may have put a token. The details must stay out
+// of the log message and out of an "err" attribute, because those two appear in the cluster's events,
+// which any token can read.
 func (d *denialLog) record(r *http.Request, err error) {
 	p, ok := errors.AsType[*api.Problem](err)
-	if !ok || p.Status != http.StatusUnauthorized && p.Status != http.StatusForbidden {
+	isDenial := ok && (p.Status == http.StatusUnauthorized || p.Status == http.StatusForbidden)
+	if !isDenial {
 		return
 	}
 	host, _, _ := net.SplitHostPort(r.RemoteAddr)
@@ -58,7 +64,8 @@ func (d *denialLog) record(r *http.Request, err error) {
 		"code", p.Code, "reason", reason, "suppressed", suppressed)
 }
 
-// admit reports whether a denial may be logged. If so, it also returns how many were suppressed before it.
+// admit reports whether a denial may be logged. If so, it also returns the number of denials that were
+// suppressed since the last line.
 func (d *denialLog) admit(key denial) (suppressed int, admitted bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -1,9 +1,73 @@
-// Package httpapi serves the HTTP API for clients, operators and joining nodes; README.md is the reference.
+// Package httpapi serves the HTTP API for clients, operators and joining nodes. README.md is the
+// API's reference.
 //
-// Any node accepts any request. Package cluster handles those that involve other nodes.
+// Any node accepts any request. A handler parses the request, calls package cluster, and writes the
+// response. Package cluster does everything that involves Raft or other nodes, such as forwarding a
+// write to the leader. Handlers read keys directly from this node's kvstore.Store.
 //
-// Reading order: server.go (routes), apply.go (a write from request to response), idempotency.go, reply.go,
-// get.go, kv.go, list.go, watch.go with fanout.go, and cluster.go. lines.go and pieces.go encode scans and
-// watches. limit.go, writebudget.go, stream.go and pacer.go bound what clients cost. Package fastpath makes simple
-// requests cheaper; no handler depends on it.
+// Connections reach the handlers through package fastpath, which serves simple requests with less CPU
+// than net/http. No handler depends on it.
+//
+// # Terms
+//
+//   - A key's index is the log index of the write that last set the key.
+//   - A read barrier waits until this node has applied every write that was acknowledged before the
+//     barrier began. A stale read skips the barrier.
+//   - A keyed write has an Idempotency-Key header, so that a retry is not applied twice. Its position
+//     is an index that was committed before its first attempt.
+//   - A scan returns the keys in a range. A watch returns those keys, which are its state, and then
+//     their changes. Its cursor is the index up to which it has sent them.
+//   - The history is the store's list of recent changes, which all watches read.
+//   - A marker is the line that ends a scan, or a batch of a watch. It contains a resume token, with
+//     which a client can continue a watch on any node.
+//   - A waiter is a client in a lock's queue. The waiter that may try to acquire the lock has the turn.
+//   - A long request is a watch, or a poll of a lock queue that waits for the turn.
+//
+// # Reading order
+//
+// These files follow a write and a read:
+//
+//   - route.go: the endpoints, and the checks that every request passes.
+//   - kv.go: PUT, GET, DELETE and renewal of one key.
+//   - apply.go: a write, from its operations to its response.
+//   - get.go: a read of one key.
+//
+// These files follow a watch and a lock:
+//
+//   - list.go: the request that starts a watch or a scan.
+//   - watch.go: the loop of one watch.
+//   - fanout.go: the goroutines that wake watches.
+//   - lines.go: the lines that a watch or a scan sends.
+//   - stream.go: writing to a client that may read slowly.
+//   - queue.go: lock queues.
+//
+// A first reading can skip the other files. These serve the rest of the API:
+//
+//   - server.go: the options, and starting and stopping a Server.
+//   - scan.go: scans and their pages.
+//   - condition.go: ETags and conditional requests.
+//   - idempotency.go and positionquery.go: keyed writes and their positions.
+//   - redirect.go: optional redirects to the leader.
+//   - cluster.go and report.go: status, membership, leadership transfer and upgrades.
+//   - health.go, metrics.go and debuglog.go: what an operator sees.
+//   - openapi.go: the OpenAPI description.
+//   - compat.go: names from earlier releases.
+//
+// These parse requests and encode responses:
+//
+//   - query.go and body.go: a request's query and its body.
+//   - decode.go and operations.go: strict JSON, and the operations of POST /apply.
+//   - reply.go: complete responses, including errors.
+//   - value.go: a value as the body of a response.
+//   - pieces.go and jsonstring.go: entries and strings as JSON.
+//
+// These protect a node from its clients:
+//
+//   - auth.go and denials.go: tokens, and the log of denied requests.
+//   - host.go: requests that other websites send through a browser.
+//   - identity.go: requests that are meant for another cluster.
+//   - limit.go and longrequest.go: the limits on connections, large requests and long requests.
+//   - writebudget.go: the limit on large writes in flight.
+//   - scheduling.go: sharing the CPU between long responses and Raft.
+//   - teardown.go: closing a connection without losing its response.
 package httpapi

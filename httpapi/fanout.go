@@ -14,48 +14,59 @@ import (
 	"dbdb/raft"
 )
 
-// This file wakes watches. The fanout follows the store's history, and tells each watch which part
-// of the history has changes for it. The watch then reads those changes itself (watch.go).
+// This file wakes watches. Read it after watch.go.
+//
+// One goroutine (fanout.run) follows the store's history, and notifies each watch whose keys have
+// changed. A notification is only a range of indexes: the watch reads the changes from the history
+// itself. A second goroutine (fanout.confirmCurrent) checks that this node is not cut off from the
+// cluster, because a watch on such a node would silently miss changes.
 
 const (
-	// markerPeriod is how often the node confirms that it is current, and all watches send a marker.
+	// markerPeriod is how often the node confirms that it is current. Every watch then sends a marker.
 	markerPeriod = 5 * time.Second
-	// watchSilence is how long a watch may go unconfirmed. It then ends, so that its client fails
-	// over. This bounds how stale a watcher can be.
+	// watchSilence is how long a watch may last without such a confirmation. The watch then ends, so that
+	// its client fails over to another node. This bounds how stale the client's view can be.
 	watchSilence = 15 * time.Second
 	// After a round, the fanout pauses for as long as the round took, within these bounds. So a
 	// change on an idle node is delivered at once, and batches grow with the load.
-	minBatchPause, maxBatchPause = time.Millisecond, 10 * time.Millisecond
+	minBatchPause = time.Millisecond
+	maxBatchPause = 10 * time.Millisecond
+	// notificationsPerYield is how many watches the fanout wakes before it lets them run.
+	notificationsPerYield = 16
 )
 
-// fanout wakes only the watches that a change concerns, and never waits for any of them. Its
-// goroutines run only while there are watches.
+// fanout wakes the watches that a change concerns, and never waits for a watch. Its goroutines run
+// only while at least one watch exists.
 type fanout struct {
 	store   *kvstore.Store
 	cluster *cluster.Server
 
-	mu     sync.Mutex
+	mu sync.Mutex
+	// topics groups the subscriptions by the keys that they watch. Each such key range is a topic.
 	topics map[keyRange]map[*subscription]struct{}
-	// lengths has the distinct lengths of the topics' prefixes. It is nil if it must be recomputed.
+	// lengths caches the result of prefixLengths. It is nil if it must be recomputed.
 	lengths []int
-	stop    context.CancelFunc
+	// stop ends the goroutines.
+	stop context.CancelFunc
 }
 
-// subscription is one watch's connection to the fanout.
+// subscription is the state that one watch shares with the fanout.
 type subscription struct {
-	// wake holds an index while the watch has work. The watch has already been told of every change
-	// up to that index that concerns it, so it may skip that part of the history.
+	// wake holds the pending notification, if there is one. Its value is the index after which the new
+	// changes begin. The watch already knows of every change to its keys up to that index.
 	wake chan raft.Index
-	// through is the index up to which the woken watch must read the history.
+	// through is the index at which the latest notification ends.
 	through atomic.Uint64
-	// isConfirmed is set when the watch should send a marker even if it has no changes.
+	// isConfirmed is set when the node has confirmed that it is current. The watch then sends a marker,
+	// even if it has no changes.
 	isConfirmed atomic.Bool
-	// silence ends the watch unless the fanout keeps resetting it.
+	// silence ends the watch when it fires. Each confirmation resets it.
 	silence *time.Timer
 }
 
-// notify tells the watch that the history between two indexes concerns it. If the watch has not
-// taken its previous notification yet, the two merge: the range keeps its start and gets a new end.
+// notify wakes the watch for the changes in the range (after, through]. It never blocks. If the previous
+// notification is still pending, the two merge: the pending range keeps its start and gets the new end.
+// So a slow watch misses no change.
 func (sub *subscription) notify(after, through raft.Index) {
 	sub.through.Store(uint64(through))
 	select {
@@ -64,8 +75,8 @@ func (sub *subscription) notify(after, through raft.Index) {
 	}
 }
 
-// subscribe notifies sub of all changes that the store has not applied yet, and perhaps of earlier
-// changes too.
+// subscribe registers a watch. The fanout will notify it of every change to its keys that the store
+// applies from now on, and possibly of some earlier changes.
 func (f *fanout) subscribe(keys keyRange, sub *subscription) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -109,45 +120,49 @@ func (f *fanout) run(ctx context.Context, after raft.Index, confirmed <-chan str
 		subs, through, next := f.findWatches(ctx, after, wakeAll)
 		for k, sub := range subs {
 			sub.notify(after, through)
-			if k%16 == 15 {
-				runtime.Gosched() // Thousands of runnable watches would delay Raft: see yield.
+			if (k+1)%notificationsPerYield == 0 {
+				runtime.Gosched() // thousands of runnable watches would delay Raft (see Server.yield)
 			}
 		}
 		after = through
-		cluster.Pause(ctx, min(max(time.Since(begin), minBatchPause), maxBatchPause))
+		pause := min(max(time.Since(begin), minBatchPause), maxBatchPause)
+		cluster.Pause(ctx, pause)
+
 		wakeAll = false
 		select {
-		case <-next:
+		case <-next: // the store has applied another change
 		case <-confirmed:
-			wakeAll = true
+			wakeAll = true // every watch must send a marker
 		case <-ctx.Done():
 		}
 	}
 }
 
-// findWatches reads the history from after to its end, and returns the watches that those changes
-// concern. It also returns the index of that end, and a channel that the next change closes.
-func (f *fanout) findWatches(ctx context.Context, after raft.Index, all bool) (subs []*subscription, through raft.Index, next <-chan struct{}) {
+// findWatches reads all changes after an index, and returns the subscriptions that they concern, or
+// every subscription if wakeAll is set. through is the index up to which it has read, and next is a
+// channel that the store closes at its next change.
+func (f *fanout) findWatches(ctx context.Context, after raft.Index, wakeAll bool) (subs []*subscription, through raft.Index, next <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if ctx.Err() != nil {
-		return nil, after, nil // The topics may already belong to the next goroutine.
+		// This goroutine was stopped. The topics may already belong to the goroutine of a later start.
+		return nil, after, nil
 	}
 	changed := map[keyRange]bool{}
 	through = after
-	for next == nil {
+	for next == nil { // next is nil until the end of the history
 		var changes []kvstore.Change
 		var complete bool
 		changes, through, next, complete = f.store.SharedChanges(through)
 		if !complete {
-			all = true // The dropped changes may concern any watch.
+			wakeAll = true // the history has dropped changes, and they may concern any watch
 		}
 		for k := range changes {
 			f.markTopics(changed, changes[k].Key)
 		}
 	}
 	topics := maps.Keys(changed)
-	if all {
+	if wakeAll {
 		topics = maps.Keys(f.topics)
 	}
 	for keys := range topics {
@@ -156,7 +171,8 @@ func (f *fanout) findWatches(ctx context.Context, after raft.Index, all bool) (s
 	return subs, through, next
 }
 
-// markTopics adds the topics that contain key to changed. The caller holds mu.
+// markTopics adds every topic that contains key to changed. It looks up the key's own prefixes, so its
+// cost depends on the number of distinct prefix lengths, not of topics. The caller holds mu.
 func (f *fanout) markTopics(changed map[keyRange]bool, key string) {
 	exact := keyRange{prefix: key, exact: true}
 	if f.topics[exact] != nil {
@@ -173,6 +189,7 @@ func (f *fanout) markTopics(changed map[keyRange]bool, key string) {
 	}
 }
 
+// prefixLengths returns the distinct lengths of the topics' prefixes. The caller holds mu.
 func (f *fanout) prefixLengths() []int {
 	if f.lengths == nil {
 		distinct := map[int]bool{}
@@ -184,15 +201,17 @@ func (f *fanout) prefixLengths() []int {
 	return f.lengths
 }
 
-// confirmCurrent passes a linearizable read barrier every markerPeriod, and then extends the life of
-// all watches. Heartbeats would not be proof: a follower may hear its leader and still receive no
-// entries.
+// confirmCurrent tries to pass a read barrier every markerPeriod. Each success confirms that this node is
+// current, and extends the life of all watches. Heartbeats would not be enough: a follower may hear from
+// its leader and still receive no entries.
 func (f *fanout) confirmCurrent(ctx context.Context, confirmed chan<- struct{}) {
 	for cluster.Pause(ctx, markerPeriod) {
 		begin := time.Now()
-		if f.cluster.Readable(ctx, false) != nil {
+		err := f.cluster.Readable(ctx, false)
+		if err != nil {
 			continue
 		}
+		// The barrier proves only that the node was current when the barrier began.
 		f.extendWatches(watchSilence - time.Since(begin))
 		select {
 		case confirmed <- struct{}{}:

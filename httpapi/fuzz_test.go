@@ -26,7 +26,7 @@ func fuzzServer(t *testing.T) (*Server, *fake) {
 	put(t, f, "x", "23")
 	f.OnTransfer = func() { f.State.Term, f.State.Leader = f.State.Term+1, node2.ID }
 	s := newServer(t, f, func(o *Options) { o.Logger = slog.New(slog.DiscardHandler) })
-	s.openWatches.Store(int64(s.maxWatches)) // a watch would not end
+	s.openLongRequests.Store(int64(s.maxLongRequests)) // a watch would not end
 	return s, f
 }
 

@@ -13,26 +13,59 @@ import (
 	"dbdb/raft"
 )
 
-// refuseForeignHost protects against DNS rebinding: a web page lets its own host name point
-// to 127.0.0.1, and then reads from a node on this machine. For the browser that is the same
-// origin, but the Host header has the page's name.
+// This file keeps other websites from reaching a node through the browser of someone who can reach it. A
+// first reading can skip it.
+
+// newOriginProtection returns the cross-origin check. It trusts the public hostnames of the web UI,
+// because a reverse proxy may rewrite the Host header, which then no longer matches the Origin header.
+func newOriginProtection(uiHosts []string) *http.CrossOriginProtection {
+	origins := http.NewCrossOriginProtection()
+	for _, host := range uiHosts {
+		for _, scheme := range []string{"http://", "https://"} {
+			// The error is safe to ignore: a malformed origin is simply not trusted.
+			_ = origins.AddTrustedOrigin(scheme + strings.ToLower(host))
+		}
+	}
+	return origins
+}
+
+// checkOrigin rejects a write that a browser sends on behalf of another website. Without this check, any
+// website that the operator opens could write to a node on localhost.
+func (s *Server) checkOrigin(r *http.Request) error {
+	if s.origins.Check(r) != nil {
+		return api.CrossOrigin.Because("cross-origin browser requests are not allowed%s", proxyHint(r.Header.Get("Origin")))
+	}
+	return nil
+}
+
+// checkHost protects against DNS rebinding. In that attack, a website points its own hostname at
+// 127.0.0.1, and then reads from a node on the visitor's machine. The browser considers such a request
+// same-origin, but the Host header still contains the website's hostname.
 //
-// Programs may use any name, such as a load balancer's, unless only this machine can reach the
-// node. Names without a dot, such as those of Compose, do not exist on the internet.
-func (s *Server) refuseForeignHost(r *http.Request) error {
+// A client that is not a browser may use any hostname, such as a load balancer's, unless the node
+// listens only on a loopback address.
+func (s *Server) checkHost(r *http.Request) error {
 	if !isBrowser(r.Header) && !s.onLoopback.Load() {
 		return nil
 	}
 	host := bareHost(r.Host)
-	_, err := netip.ParseAddr(host)
-	if isIP := err == nil; isIP || !strings.Contains(host, ".") || strings.HasSuffix(host, ".localhost") || s.isOurs(host) {
+	if !isPublicName(host) || s.isOwnHost(host) {
 		return nil
 	}
 	return api.ForeignHost.Because("%q is not an allowed hostname: use localhost, an IP address, or start all nodes with --page-host %s", cluster.Shorten(host), cluster.Shorten(host))
 }
 
-// pageHint is for the operator of a proxy: over plain HTTP, only the names tell his page from another site.
-func pageHint(origin string) string {
+// isPublicName reports whether a website could own a hostname. It cannot own an IP address, a name under
+// .localhost, or a name without a dot, such as a service name in Docker Compose.
+func isPublicName(host string) bool {
+	_, err := netip.ParseAddr(host)
+	isIP := err == nil
+	return !isIP && strings.Contains(host, ".") && !strings.HasSuffix(host, ".localhost")
+}
+
+// proxyHint tells an operator how to allow an origin. Over plain HTTP, the node cannot tell its own web
+// UI behind a proxy from another website, unless it knows the proxy's hostname.
+func proxyHint(origin string) string {
 	_, host, ok := strings.Cut(origin, "://")
 	if !ok {
 		return ""
@@ -40,25 +73,30 @@ func pageHint(origin string) string {
 	return fmt.Sprintf(". If this cluster's web UI is at %s, start all nodes with --page-host %s", cluster.Shorten(origin), cluster.Shorten(host))
 }
 
-// isBrowser reports whether a browser may have sent a request. When a page reads from its own
-// origin over plain HTTP, there is neither an Origin nor a Sec-Fetch-Site. But browsers send an
-// Accept-Language with every request, which a page can change and not remove.
+// isBrowser reports whether a browser may have sent a request. A same-origin read over plain HTTP has
+// neither an Origin nor a Sec-Fetch-Site header. But browsers send Accept-Language with every request,
+// and a script can change that header but cannot remove it.
 func isBrowser(h http.Header) bool {
 	_, hasLanguage := h["Accept-Language"]
 	if h.Get("Sec-Fetch-Mode") != "" && h.Get("Sec-Fetch-Site") == "" {
-		hasLanguage = false // fetch of Node.js: browsers send both or none, and pages cannot set them
+		// This is Node.js's fetch, which also sends Accept-Language. A browser sends both of these headers
+		// or neither, and a script cannot set them.
+		hasLanguage = false
 	}
 	return hasLanguage || h.Get("Origin") != "" || strings.HasPrefix(h.Get("User-Agent"), "Mozilla")
 }
 
-// isOurs reports whether host is a name of a member or of this node.
-func (s *Server) isOurs(host string) bool {
-	return slices.Contains(s.hosts, host) || slices.ContainsFunc(s.backend.Info().Configuration.Members, func(m raft.Member) bool {
+// isOwnHost reports whether host is one of the configured hostnames, or the hostname of a member.
+func (s *Server) isOwnHost(host string) bool {
+	if slices.Contains(s.hosts, host) {
+		return true
+	}
+	return slices.ContainsFunc(s.backend.Info().Configuration.Members, func(m raft.Member) bool {
 		return bareHost(m.HTTPAddr) == host || bareHost(m.RaftAddr) == host
 	})
 }
 
-// bareHost removes the port, the brackets of IPv6 and the final dot, and ignores case.
+// bareHost returns a host in lower case, without its port, IPv6 brackets or final dot.
 func bareHost(hostport string) string {
 	host, _, err := net.SplitHostPort(hostport)
 	if err != nil {

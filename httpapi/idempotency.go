@@ -11,6 +11,16 @@ import (
 	"dbdb/raft"
 )
 
+// This file reads and writes the headers of keyed writes. A first reading can skip it.
+//
+// A client that gets no response cannot know whether its write was applied. To retry safely, it sends
+// the same Idempotency-Key with every attempt. The state machine stores the results of recent keyed
+// writes, and returns the stored result to a retry instead of applying the write again.
+//
+// Old results are evicted. So the client may also send a position: a log index that was committed
+// before its first attempt. From the position, the state machine can tell whether the result of an
+// earlier attempt may have been evicted. If so, the position is stale, and the write is rejected.
+
 const (
 	idempotencyKeyHeader = "Idempotency-Key"
 	positionHeader       = "Dbdb-Position"
@@ -19,49 +29,63 @@ const (
 	maxIdempotencyKeyBytes = 128
 )
 
-// parseIdempotency reads the Idempotency-Key and position of a write. It returns the zero value if there is
-// no key, if the cluster's version is too old for one, or if the operations change nothing.
-func (s *Server) parseIdempotency(r *http.Request, operations []kvstore.Operation) (none kvstore.Idempotency, err error) {
-	keys, positions := r.Header[idempotencyKeyHeader], r.Header[positionHeader]
+// parseIdempotency reads the Idempotency-Key and the position of a write. It returns the zero value if
+// the write is not to be deduplicated: the write has no idempotency key, the cluster's version is too
+// old, or the operations change nothing.
+func (s *Server) parseIdempotency(r *http.Request, operations []kvstore.Operation) (kvstore.Idempotency, error) {
+	var none kvstore.Idempotency
+	keys := r.Header[idempotencyKeyHeader]
+	positions := r.Header[positionHeader]
+	hasPosition := len(positions) > 0
 	switch {
-	case len(keys) == 0 && len(positions) == 0:
+	case len(keys) == 0 && !hasPosition:
 		return none, nil
 	case len(keys) == 0 || len(positions) > 1:
 		return none, api.InvalidIdempotency.Because("a write takes one %s, and only with an %s", positionHeader, idempotencyKeyHeader)
 	}
-	switch supported, err := s.cluster.HasVersion(r.Context(), kvstore.IdempotencyVersion); {
+
+	supported, err := s.cluster.HasVersion(r.Context(), kvstore.IdempotencyVersion)
+	switch {
 	case err != nil:
 		s.cluster.CountFailedWrite(err)
 		return none, err
-	case !supported && len(positions) > 0: // its client relies on the key
+	case !supported && hasPosition:
+		// A client that sends a position relies on deduplication, so its key must not be ignored.
 		return none, api.OtherVersion.Because("idempotency keys need cluster version %d: run dbdb finalize; nothing was done", kvstore.IdempotencyVersion)
 	case !supported:
 		return none, nil
 	}
-	key := keys[0]
-	if len(key) >= 2 && key[0] == '"' && key[len(key)-1] == '"' {
-		key = key[1 : len(key)-1]
-	}
+
+	key := trimQuotes(keys[0])
 	if len(keys) > 1 || key == "" || len(key) > maxIdempotencyKeyBytes {
 		return none, api.InvalidIdempotency.Because("send one %s of 1 to %d bytes, such as a UUID", idempotencyKeyHeader, maxIdempotencyKeyBytes)
 	}
-	request := kvstore.Idempotency{ID: kvstore.NewRequestID(key, operations), Window: s.idempotencyWindow}
-	if len(positions) > 0 {
-		request.HasPosition = true
-		request.Position, err = s.parsePosition(positions[0])
+	idempotency := kvstore.Idempotency{ID: kvstore.NewRequestID(key, operations), Window: s.idempotencyWindow}
+	if hasPosition {
+		idempotency.HasPosition = true
+		idempotency.Position, err = s.parsePosition(positions[0])
 	}
-	stale := hasCode(err, api.StalePosition)
+	isStale := hasCode(err, api.StalePosition)
 	switch {
-	case err != nil && !stale:
+	case err != nil && !isStale:
 		return none, err
 	case onlyChecks(operations):
-		// Repeating checks is harmless. Storing their result is not: a token that may only read could evict the
-		// results of other clients, whose retries would then be applied twice.
+		// Checks are safe to repeat, so their result is not stored. Otherwise a read-only token could
+		// evict the results of other clients, whose retries would then be applied twice.
 		return none, nil
-	case stale:
+	case isStale:
 		s.cluster.CountFailedWrite(raft.ErrOutcomeUnknown)
+		return none, err
 	}
-	return request, err
+	return idempotency, nil
+}
+
+// trimQuotes removes the double quotes around s, if it has both.
+func trimQuotes(s string) string {
+	if len(s) >= 2 && s[0] == '"' && s[len(s)-1] == '"' {
+		return s[1 : len(s)-1]
+	}
+	return s
 }
 
 func onlyChecks(operations []kvstore.Operation) bool {
@@ -73,25 +97,29 @@ func hasCode(err error, kind api.Problem) bool {
 	return ok && p.Code == kind.Code
 }
 
-// parsePosition checks the cluster ID before the write is proposed. The state machine must not: recovery
-// changes the ID, and replaying the log would then skip acknowledged writes.
+// parsePosition returns the index in a position, which has the same form as a watch's resume token.
+//
+// It rejects a position from another cluster. That check belongs here, before the write is proposed,
+// and not in the state machine. A recovery changes the cluster's ID, so a state machine that compared
+// IDs would skip acknowledged writes when it replayed the log.
 func (s *Server) parsePosition(position string) (raft.Index, error) {
-	index, ours, err := s.parseSince(position)
+	index, isThisCluster, err := s.parseSince(position)
 	switch {
 	case err != nil || position == "":
 		return 0, api.InvalidIdempotency.Because("%s %q is malformed: copy it from a response", positionHeader, cluster.Shorten(position))
-	case !ours:
+	case !isThisCluster:
 		return 0, api.StalePosition.Because("the position is from another cluster, or from before a recovery: %s", earlierAttempt)
 	}
 	return index, nil
 }
 
+// earlierAttempt ends the message of every error about a stale position.
 const earlierAttempt = "this attempt was not applied, but an earlier one may have been"
 
-// describeIdempotency says what became of a write's idempotency key.
-func describeIdempotency(request kvstore.Idempotency, result kvstore.Result) string {
+// describeIdempotency returns the value of the Dbdb-Idempotency response header.
+func describeIdempotency(idempotency kvstore.Idempotency, result kvstore.Result) string {
 	switch {
-	case request.Window == 0:
+	case idempotency.Window == 0:
 		return "ignored"
 	case result.Replayed:
 		return "replayed"
@@ -99,8 +127,8 @@ func describeIdempotency(request kvstore.Idempotency, result kvstore.Result) str
 	return "stored"
 }
 
-// setPosition offers a committed index for later keyed writes. Its presence tells clients that the cluster
-// deduplicates.
+// setPosition gives the client a position for its later keyed writes. It sets no header if the cluster's
+// version is too old to deduplicate, so clients take the header as proof that the cluster deduplicates.
 func (s *Server) setPosition(h http.Header, committed raft.Index) {
 	if info := s.backend.Info(); info.Version >= kvstore.IdempotencyVersion {
 		h[positionHeader] = []string{clusterPrefix(info.Cluster) + "-" + decimal(committed)}

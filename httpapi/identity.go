@@ -7,19 +7,23 @@ import (
 	"dbdb/kvstore/cluster"
 )
 
+// This file keeps a client from using the wrong cluster, for example after an address has been reused.
+// A first reading can skip it.
+
 const (
-	// clusterHeader names the cluster that the client expects in a request, and this node's cluster in the response.
+	// In a request, clusterHeader names the cluster that the client expects. In the response, it names
+	// this node's cluster.
 	clusterHeader = "Dbdb-Cluster"
-	// anyCluster only asks for this node's cluster.
+	// A client sends anyCluster to learn this node's cluster without expecting a particular one.
 	anyCluster = "*"
 )
 
-// clusterPrefix returns the part of a cluster's ID that clusterHeader, positions and resume tokens contain.
+// clusterPrefix shortens a cluster's ID to the form used in clusterHeader, positions and resume tokens.
 func clusterPrefix(id string) string { return id[:min(8, len(id))] }
 
-// identify handles clusterHeader, and rejects a request that is meant for another cluster. It comes before
-// authentication, so that a client can check an address before it sends its token there.
-func (s *Server) identify(w http.ResponseWriter, r *http.Request) error {
+// checkCluster rejects a request that is meant for another cluster. It runs before authentication, so that
+// a client can check an address before it sends its token there.
+func (s *Server) checkCluster(w http.ResponseWriter, r *http.Request) error {
 	for _, expected := range r.Header[clusterHeader] {
 		own := clusterPrefix(s.backend.Info().Cluster)
 		if own != "" {
@@ -27,7 +31,9 @@ func (s *Server) identify(w http.ResponseWriter, r *http.Request) error {
 		}
 		switch {
 		case expected == anyCluster:
-		case own == "" && !describesNode(r): // the request would wait, and the node may join any cluster meanwhile
+			continue
+		case own == "" && !describesNode(r):
+			// The request would wait for this node to join a cluster, which might be the wrong one.
 			return api.NotMember.Because("%s", s.backend.Info().Waits)
 		case own != "" && clusterPrefix(expected) != own:
 			return api.OtherCluster.Because("this node belongs to cluster %s, not %q; nothing was done", own, cluster.Shorten(expected))
@@ -36,7 +42,8 @@ func (s *Server) identify(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// describesNode reports whether a request only reads the state of the node, which needs no cluster.
+// describesNode reports whether a request only reads the state of the node, and no keys. Such a request
+// is harmless on a node that belongs to no cluster yet.
 func describesNode(r *http.Request) bool {
 	e := endpointOf(r)
 	isRead := e.method == http.MethodGet || e.method == http.MethodOptions

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"container/list"
 	"net"
-	"net/http"
 	"os"
 	"runtime"
 	"sync"
@@ -14,31 +13,39 @@ import (
 	"dbdb/kvstore/api"
 )
 
+// This file limits the number of connections, and the memory of the large requests that arrive on
+// them. A first reading can skip it.
+//
+// When either runs out, the node evicts the connection that has waited longest for its own client. It
+// never evicts a connection while it is working on that connection's request.
+
 const (
-	// largeRequest is the size from which a request counts against maxArriving.
-	largeRequest = 16 << 10
-	// headerFieldBytes is the memory that net/http needs for a header field, however short.
+	// largeRequestBytes is the size above which a request is charged to largeRequestBudget.
+	largeRequestBytes = 16 << 10
+	// largeRequestBudget limits the total size of the large requests that have no response yet. Each
+	// of them takes several times its size in memory, on its way to the log and to the followers.
+	largeRequestBudget = 16 << 20
+	// headerFieldBytes is the memory that net/http needs for a header field, however short the field is.
 	headerFieldBytes = 100
-	// maxArriving limits the bytes of all large requests without an answer. In memory each
-	// of them takes several times its size, on its way to the log and to the followers.
-	maxArriving = 16 << 20
-	// stalledAfter is how long a client may let others wait: with the next byte of a large
-	// request when they need its memory, and with its answer when they need its connection.
+	// stalledAfter is how long a client may pause before it risks eviction, either in the middle of
+	// sending a large request, or before it has read its response.
 	stalledAfter = 2 * time.Second
 )
 
-// limiter is a listener that bounds what clients occupy: connections, which need file
-// descriptors, and the memory of large requests. When a new client needs some, it closes the
-// connection that has waited longest for its own client.
+// limiter is a listener that enforces the limits on the connections that it accepts.
 type limiter struct {
 	net.Listener
-	maxConns int
-	accepts  atomic.Uint64
+	maxConns    int
+	acceptCount atomic.Uint64
 
-	mu       sync.Mutex
-	conns    list.List // of *limitedConn; the one whose wait began first is first
-	arriving int       // bytes of large requests
-	changed  *sync.Cond
+	mu sync.Mutex
+	// conns holds the tracked connections as *limitedConn, ordered by when each last began to wait
+	// for its client.
+	conns list.List
+	// charged is the part of largeRequestBudget that is in use.
+	charged int
+	// changed wakes Accept when a connection has left conns or has become evictable.
+	changed *sync.Cond
 }
 
 func newLimiter(ln net.Listener, maxConns int) *limiter {
@@ -47,11 +54,13 @@ func newLimiter(ln net.Listener, maxConns int) *limiter {
 	return l
 }
 
-// Accept returns a new connection when there is room for it. If all others have a request in
-// progress, it waits until the first client has its answer, or does not read it.
+// Accept returns the next connection. At the connection limit, it first evicts another connection, and
+// waits if none is evictable yet.
 func (l *limiter) Accept() (net.Conn, error) {
-	if l.accepts.Add(1)%16 == 0 {
-		runtime.Gosched() // a full backlog would start thousands of goroutines at once, and delay heartbeats
+	count := l.acceptCount.Add(1)
+	if count%16 == 0 {
+		// A full backlog would otherwise start thousands of goroutines at once, and delay heartbeats.
+		runtime.Gosched()
 	}
 	accepted, err := l.Listener.Accept()
 	if err != nil {
@@ -60,114 +69,151 @@ func (l *limiter) Accept() (net.Conn, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for l.conns.Len() >= l.maxConns {
-		if longest := l.takeLongest(func(*limitedConn) bool { return true }); longest != nil {
-			longest.Conn.Close()
-		} else {
-			again := time.AfterFunc(stalledAfter, l.changed.Signal)
-			l.changed.Wait()
-			again.Stop()
+		victim := l.takeEvictable(func(*limitedConn) bool { return true })
+		if victim != nil {
+			victim.Conn.Close()
+			continue
 		}
+		// A client that does not read its response becomes evictable without a signal, so look again later.
+		timer := time.AfterFunc(stalledAfter, l.changed.Signal)
+		l.changed.Wait()
+		timer.Stop()
 	}
 	c := &limitedConn{Conn: accepted, limiter: l}
-	c.waitsFrom.Store(1)
-	c.place = l.conns.PushBack(c)
+	c.evictableAt.Store(evictableNow)
+	c.element = l.conns.PushBack(c)
 	return c, nil
 }
 
-// takeLongest removes the connection that has waited longest, of those that may go, or returns
-// nil. The caller holds mu, and ends the Read or Write in which the connection waits.
-func (l *limiter) takeLongest(mayGo func(*limitedConn) bool) *limitedConn {
+// takeEvictable untracks and returns the longest-waiting connection that is evictable and qualifies.
+// It returns nil if there is none. The caller holds mu, and must interrupt the Read or Write in which
+// the connection is blocked.
+func (l *limiter) takeEvictable(qualifies func(*limitedConn) bool) *limitedConn {
 	now := time.Now().UnixNano()
 	for e := l.conns.Front(); e != nil; e = e.Next() {
 		c := e.Value.(*limitedConn)
-		from := c.waitsFrom.Load()
-		if from != 0 && from <= now && mayGo(c) && c.waitsFrom.CompareAndSwap(from, 0) {
-			l.forget(c)
+		at := c.evictableAt.Load()
+		if at == notEvictable || at > now || !qualifies(c) {
+			continue
+		}
+		// This races with limitedConn.Read, which makes the same swap when bytes arrive. Only one wins.
+		taken := c.evictableAt.CompareAndSwap(at, notEvictable)
+		if taken {
+			l.untrack(c)
 			return c
 		}
 	}
 	return nil
 }
 
-// admitLongRequest admits a watch or a wait for a lock. These have a limit of their own, and meanwhile leave the
-// limiter, so that they neither evict other connections nor are evicted as idle.
-func (s *Server) admitLongRequest(r *http.Request) (release func(), err error) {
-	if !s.takeWatchSlot() {
-		return nil, api.Busy.Because("this node has reached its limit of %d watches and lock waiters", s.maxWatches)
+// untrack stops counting a connection toward both limits. Calling it twice is harmless. The caller
+// holds mu.
+func (l *limiter) untrack(c *limitedConn) {
+	if c.element != nil {
+		l.conns.Remove(c.element)
+		c.element = nil
 	}
-	c, _ := r.Context().Value(connKey{}).(*limitedConn)
-	if c != nil {
-		c.limiter.mu.Lock()
-		defer c.limiter.mu.Unlock()
-		c.limiter.forget(c)
-	}
-	return func() {
-		if c != nil {
-			c.limiter.mu.Lock()
-			defer c.limiter.mu.Unlock()
-			c.place = c.limiter.conns.PushBack(c)
-		}
-		s.openWatches.Add(-1)
-	}, nil
-}
-
-func (s *Server) takeWatchSlot() bool {
-	for n := s.openWatches.Load(); n < int64(s.maxWatches); n = s.openWatches.Load() {
-		if s.openWatches.CompareAndSwap(n, n+1) {
-			return true
-		}
-	}
-	return false
-}
-
-// forget may be called twice. The caller holds mu.
-func (l *limiter) forget(c *limitedConn) {
-	if c.place != nil {
-		l.conns.Remove(c.place)
-		c.place = nil
-	}
-	l.arriving -= c.arriving
-	c.arriving = 0
+	l.charged -= c.charged
+	c.charged = 0
 	l.changed.Signal()
 }
 
-// limitedConn waits for its client while it reads a request, and when the client does not read
-// the answer.
+// charge charges the newly arrived bytes of a large request to the budget. If the budget has no room,
+// it evicts stalled requests. If that is not enough, it returns api.Busy.
+func (l *limiter) charge(c *limitedConn) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	arrived := c.requestBytes - c.charged
+	for l.charged+arrived > largeRequestBudget {
+		stalled := l.takeEvictable((*limitedConn).isStalled)
+		if stalled == nil {
+			return api.Busy.Because("too many large requests are in progress on this node; nothing was done")
+		}
+		_ = stalled.SetReadDeadline(time.Unix(1, 0)) // the blocked Read fails, and its client gets a 408
+	}
+	l.charged += arrived
+	c.charged += arrived
+	c.lastCharge = time.Now()
+	return nil
+}
+
+// refund returns the bytes of a large request to the budget.
+func (l *limiter) refund(c *limitedConn) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.charged -= c.charged
+	c.charged = 0
+}
+
+// These are the special values of limitedConn.evictableAt.
+const (
+	notEvictable = 0 // the node is working on the connection's request, or has already evicted it
+	evictableNow = 1 // the node is waiting for the bytes of a request
+)
+
+// limitedConn is a connection that tells its limiter when it waits for the client, and how large its
+// current request is.
 type limitedConn struct {
 	net.Conn
-	limiter   *limiter
-	waitsFrom atomic.Int64 // in Unix nanoseconds, 1 while it reads; 0 while the server works
-	request   int          // the memory of what was read since the last answer
-	// headerBytes counts the bytes of the request's header, or is maxHeaderBytes after the header.
+	limiter *limiter
+	// evictableAt is the time from which the connection may be evicted, in Unix nanoseconds.
+	evictableAt atomic.Int64
+	// requestBytes estimates the memory of everything that was read since the last response.
+	requestBytes int
+	// headerBytes counts the bytes of the request's header. It jumps to maxHeaderBytes when the header ends.
 	headerBytes int
-	refused     bool // the server drops the rest of the request and closes the connection
+	// rejected is set once a request did not fit into the budget. The rest of that request is not charged,
+	// because the server discards it and closes the connection.
+	rejected bool
 
-	// Under limiter.mu:
-	place    *list.Element // nil after forget
-	arriving int           // part of limiter.arriving
-	lastByte time.Time     // of a large request
+	// limiter.mu guards these fields.
+	element    *list.Element // the connection's place in limiter.conns, or nil if it is not tracked
+	charged    int           // the connection's share of limiter.charged
+	lastCharge time.Time     // when bytes of a large request last arrived
 }
 
+// isStalled reports whether the client has paused for too long in the middle of a large request.
 func (c *limitedConn) isStalled() bool {
-	return c.arriving > 0 && time.Since(c.lastByte) > stalledAfter
+	return c.charged > 0 && time.Since(c.lastCharge) > stalledAfter
 }
 
-// Read returns the busy failure if there is no memory for a large request.
+// Read reads part of a request. The connection is evictable while Read waits. The error is api.Busy if
+// the request is large and the budget has no room for it.
 func (c *limitedConn) Read(p []byte) (int, error) {
-	if len(p) == 1 { // the server watches for a client that hangs up while it works
+	if len(p) == 1 {
+		// While a handler runs, net/http reads one byte to detect a disconnect. That read must not make
+		// the connection evictable.
 		return c.Conn.Read(p)
 	}
-	c.wait()
+	c.beginWait()
 	n, err := c.Conn.Read(p)
-	if !c.waitsFrom.CompareAndSwap(1, 0) {
-		return 0, os.ErrDeadlineExceeded // takeLongest was first, so the request must not be carried out
+	survived := c.evictableAt.CompareAndSwap(evictableNow, notEvictable)
+	if !survived {
+		// The connection was evicted during the read, so its request must not be executed.
+		return 0, os.ErrDeadlineExceeded
 	}
-	c.request += n + headerFieldBytes*c.countHeaderFields(p[:n])
-	if err == nil && c.request > largeRequest && !c.refused {
-		err = c.limiter.count(c)
-		c.refused = err != nil
+	c.requestBytes += n + headerFieldBytes*c.countHeaderFields(p[:n])
+	if err == nil && c.requestBytes > largeRequestBytes && !c.rejected {
+		err = c.limiter.charge(c)
+		c.rejected = err != nil
 	}
 	return n, err
+}
+
+// beginWait makes the connection evictable, and moves it to the back of the eviction order. A
+// connection that is already waiting keeps its place.
+func (c *limitedConn) beginWait() {
+	if c.evictableAt.Load() == evictableNow {
+		return
+	}
+	l := c.limiter
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if c.element != nil {
+		l.conns.MoveToBack(c.element)
+	}
+	c.evictableAt.Store(evictableNow)
+	l.changed.Signal()
 }
 
 // countHeaderFields returns how many header fields end in the bytes that were just read. It may count
@@ -185,62 +231,33 @@ func (c *limitedConn) countHeaderFields(read []byte) int {
 	return bytes.Count(header, []byte("\n"))
 }
 
-// Write sends an answer. Its client has some time to read it, as another one that takes the place
-// at once would leave it without an answer to a write.
+// Write sends part of a response. The connection becomes evictable stalledAfter after the response
+// begins. An immediate eviction could keep a client from learning the result of its write.
 func (c *limitedConn) Write(p []byte) (int, error) {
-	c.waitsFrom.CompareAndSwap(0, time.Now().Add(stalledAfter).UnixNano())
-	if c.request > largeRequest {
-		c.limiter.answered(c)
+	c.evictableAt.CompareAndSwap(notEvictable, time.Now().Add(stalledAfter).UnixNano())
+	if c.requestBytes > largeRequestBytes {
+		c.limiter.refund(c)
 	}
-	c.request = 0
+	c.requestBytes = 0
 	c.headerBytes = 0
 	return c.Conn.Write(p)
 }
 
 func (c *limitedConn) Close() error {
-	c.limiter.mu.Lock()
-	c.limiter.forget(c)
-	c.limiter.mu.Unlock()
+	c.leaveLimiter()
 	return c.Conn.Close()
 }
 
-// wait moves c to the end of the list, unless it waits already.
-func (c *limitedConn) wait() {
-	if c.waitsFrom.Load() == 1 {
-		return
-	}
-	l := c.limiter
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if c.place != nil {
-		l.conns.MoveToBack(c.place)
-	}
-	c.waitsFrom.Store(1)
-	l.changed.Signal()
+// leaveLimiter stops counting the connection toward the limits.
+func (c *limitedConn) leaveLimiter() {
+	c.limiter.mu.Lock()
+	defer c.limiter.mu.Unlock()
+	c.limiter.untrack(c)
 }
 
-// count adds what arrived of a large request.
-func (l *limiter) count(c *limitedConn) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	more := c.request - c.arriving
-	for l.arriving+more > maxArriving {
-		stalled := l.takeLongest((*limitedConn).isStalled)
-		if stalled == nil {
-			return api.Busy.Because("too many large requests are in progress on this node; nothing was done")
-		}
-		_ = stalled.SetReadDeadline(time.Unix(1, 0)) // its client gets a 408
-	}
-	l.arriving += more
-	c.arriving += more
-	c.lastByte = time.Now()
-	return nil
-}
-
-// answered ends a large request.
-func (l *limiter) answered(c *limitedConn) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.arriving -= c.arriving
-	c.arriving = 0
+// rejoinLimiter counts the connection toward the connection limit again, even if that exceeds the limit.
+func (c *limitedConn) rejoinLimiter() {
+	c.limiter.mu.Lock()
+	defer c.limiter.mu.Unlock()
+	c.element = c.limiter.conns.PushBack(c)
 }

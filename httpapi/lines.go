@@ -1,7 +1,7 @@
 package httpapi
 
 import (
-	"cmp"
+	"iter"
 	"net/http"
 	"strconv"
 	"time"
@@ -10,40 +10,44 @@ import (
 	"dbdb/raft"
 )
 
-// This file writes the JSON lines of scans and watches.
+// This file writes the body of a scan or a watch, which has one JSON object per line. Read it after
+// fanout.go.
+//
+// Lines collect in a small buffer, and lines.send passes the buffer to the stream (stream.go). The work
+// is divided into steps of about 16 KiB. Between two steps, the response lets other goroutines run.
 
 const (
-	// A client may keep a scan or a watch waiting for streamTimeout per streamBytes that it reads.
+	// A client must read each streamBytes of a response without blocking the node's writes for more than
+	// streamTimeout in total. Otherwise it is disconnected.
 	streamBytes   = 1 << 20
 	streamTimeout = 10 * time.Second
-	// lineBufferBytes is how much a response collects before it writes. Each of thousands of watches
-	// may have such a buffer, so it is small. A longer line is sent as shared pieces instead.
+	// lineBufferBytes is how many bytes a response buffers before it writes them. It is small, because each
+	// of thousands of watches may have a buffer. A longer value bypasses the buffer (see sharedEntry).
 	lineBufferBytes = 4 << 10
+	// maxIdleBufferBytes is the largest buffer that a watch keeps between batches.
+	maxIdleBufferBytes = 1 << 10
 )
-
-var linesType = []string{"application/x-ndjson"}
 
 // lines is a response that consists of JSON lines.
 type lines struct {
 	stream
 	server  *Server
 	request *http.Request
-	cluster string // see clusterPrefix
-	buf     []byte
+	cluster string // the first part of a resume token (see clusterPrefix)
+	buf     []byte // lines that have not been written yet
 
 	// stepBytes counts the bytes written since the last call of step.
 	stepBytes int
 	// onStep, if set, is called by step.
 	onStep func()
-	// The client must read the next bytesDue bytes before stream.waited reaches waitLimit.
+	// The next bytesDue bytes must be written before stream.waited reaches waitLimit.
 	bytesDue  int
 	waitLimit time.Duration
 }
 
 func (s *Server) newLines(w http.ResponseWriter, r *http.Request) *lines {
-	h := w.Header()
-	h["Content-Type"], h["Cache-Control"], h["X-Content-Type-Options"] = linesType, noStore, noSniff
-	// When the time for the request ends, net/http would cancel it.
+	setContentHeaders(w.Header(), linesType)
+	// net/http cancels a request when its read deadline passes, and this response may take longer.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
 	return &lines{
 		stream:  stream{w: w},
@@ -53,7 +57,7 @@ func (s *Server) newLines(w http.ResponseWriter, r *http.Request) *lines {
 	}
 }
 
-// entry sends the line of an entry.
+// entry sends {"key":…,"value":…,"index":…}, or the same line without the value.
 func (l *lines) entry(e kvstore.Entry, withValue bool) {
 	switch {
 	case !withValue:
@@ -62,7 +66,7 @@ func (l *lines) entry(e kvstore.Entry, withValue bool) {
 	case len(e.Value) > lineBufferBytes:
 		l.sharedEntry(e)
 	default:
-		// Encoding a short line costs little beside the system call that sends it.
+		// A short line is not worth caching: encoding it costs little compared with the system call.
 		encoder := newLineEncoder(e)
 		for !encoder.isDone {
 			l.buf = encoder.appendNext(l.buf, e)
@@ -71,8 +75,19 @@ func (l *lines) entry(e kvstore.Entry, withValue bool) {
 	l.sendIfFull()
 }
 
-// sharedEntry sends a long line from the cache of pieces. It stops at an error, because thousands of
-// blocked watches may time out at once.
+// entries sends a line for each entry, and stops at the first error.
+func (l *lines) entries(entries iter.Seq[kvstore.Entry], withValues bool) {
+	for e := range entries {
+		l.entry(e, withValues)
+		if l.err != nil {
+			return
+		}
+	}
+}
+
+// sharedEntry sends a long line from the piece cache (pieces.go), so that all responses share one
+// encoding. It stops at the first error. Otherwise thousands of watches that time out together would
+// each encode the rest of the line.
 func (l *lines) sharedEntry(e kvstore.Entry) {
 	l.sendBuffer()
 	p := l.server.pieces.next(e, nil)
@@ -83,7 +98,7 @@ func (l *lines) sharedEntry(e kvstore.Entry) {
 	}
 }
 
-// change sends {"key":…,"deleted":true,"index":…} for a deletion, and otherwise the entry.
+// change sends {"key":…,"deleted":true,"index":…} for a deletion, and the new entry otherwise.
 func (l *lines) change(c kvstore.Change, withValue bool) {
 	if !c.Deleted {
 		l.entry(c.Entry, withValue)
@@ -100,7 +115,8 @@ func (l *lines) reset() {
 	l.buf = append(l.buf, `{"reset":true}`+"\n"...)
 }
 
-// marker says that everything up to an index has been sent, and how a watch resumes from there.
+// marker tells the client that it has received everything up to an index, and gives it the resume token
+// for that index. more is set if the marker ends a page of a scan, and further pages follow.
 func (l *lines) marker(at raft.Index, more bool) {
 	l.buf = append(l.buf, `{"index":`...)
 	l.buf = strconv.AppendUint(l.buf, uint64(at), 10)
@@ -127,7 +143,7 @@ func (l *lines) sendBuffer() {
 	l.buf = l.buf[:0]
 }
 
-// send writes p. It first calls step if about a piece has been written since the last call.
+// send writes p to the client. It first calls step if the current step has written enough.
 func (l *lines) send(p []byte) {
 	if l.err != nil || len(p) == 0 {
 		return
@@ -141,28 +157,28 @@ func (l *lines) send(p []byte) {
 	}
 	l.bytesDue -= len(p)
 	l.stepBytes += len(p)
-	// The write may block for the time that the client has left.
+	// This write may block for whatever remains of the client's streamTimeout.
 	l.setDeadline(time.Now().Add(l.waitLimit - l.waited))
 	l.write(p)
 }
 
-// step lets other goroutines run. It then checks the token, which may have been revoked meanwhile.
+// step separates two steps of a long response. It lets other goroutines run, and then checks the
+// client's token, which may have been revoked since the response began.
 func (l *lines) step() {
 	l.stepBytes = 0
 	if l.onStep != nil {
 		l.onStep()
 	}
 	l.server.yield()
-	l.err = cmp.Or(l.err, l.server.authorize(l.request))
+	l.fail(l.server.authorize(l.request))
 }
 
-// endBatch follows a watch's marker, and makes the HTTP server send it. The next batch has a new time
-// limit.
+// endBatch flushes a watch's batch to the client. The next batch gets a new streamTimeout.
 func (l *lines) endBatch() {
 	l.flush()
 	l.bytesDue = 0
 	l.stepBytes = 0
-	if cap(l.buf) > 1<<10 {
-		l.buf = nil // Thousands of idle watches must not keep large buffers.
+	if cap(l.buf) > maxIdleBufferBytes {
+		l.buf = nil // thousands of idle watches must not keep large buffers
 	}
 }

@@ -13,10 +13,12 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 )
 
+// This file serves metrics in the text format of Prometheus. A first reading can skip it.
+
 var metricsType = []string{"text/plain; version=0.0.4; charset=utf-8"}
 
-// families are the metrics of a node, with the help text that Prometheus shows.
-var families = map[string]string{
+// helpTexts maps the name of each metric to its description. Only the metrics listed here are served.
+var helpTexts = map[string]string{
 	"dbdb_has_leader":             "1 if this node knows a leader.",
 	"dbdb_is_leader":              "1 if this node is the leader.",
 	"dbdb_split_brain":            "1 if one of this node's --peers belongs to another cluster.",
@@ -24,9 +26,9 @@ var families = map[string]string{
 	"dbdb_version":                "Highest cluster version that this node supports.",
 	"dbdb_cluster_version":        "Current cluster version.",
 	"dbdb_leader_changes_total":   "Leader changes seen since this node started.",
-	"dbdb_committed_index":        "Index of the last committed log entry.",
+	"dbdb_committed_index":        "Index of the previous committed log entry.",
 	"dbdb_commit_stall_seconds":   "How long entries, including committed ones that this node lacks, have waited without its commit index advancing.",
-	"dbdb_applied_index":          "Index of the last log entry applied to the state machine.",
+	"dbdb_applied_index":          "Index of the previous log entry applied to the state machine.",
 	"dbdb_keys":                   "Number of keys.",
 	"dbdb_keys_with_ttl":          "Number of keys with a TTL.",
 	"dbdb_bytes":                  "Total size of all keys and values.",
@@ -53,36 +55,38 @@ var families = map[string]string{
 	"process_max_fds":               "Maximum number of open file descriptors.",
 }
 
-// metrics answers GET /metrics for Prometheus.
+// metrics serves GET /metrics.
 func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) error {
 	var text strings.Builder
-	metrics.ExposeMetadata(true) // the types, and places for the help texts
+	metrics.ExposeMetadata(true) // makes the library write a TYPE line and an empty HELP line per metric
 	s.writeState(&text)
 	s.cluster.WriteFigures(&text)
 	s.writeCertificate(&text)
 	metrics.WriteProcessMetrics(&text)
 	metrics.WriteFDMetrics(&text)
-	reply(w, http.StatusOK, metricsType, explained(text.String()))
+	reply(w, http.StatusOK, metricsType, addHelpTexts(text.String()))
 	return nil
 }
 
-// explained adds the help texts. It leaves out dozens of figures about Go and the process.
-func explained(text string) []byte {
+// addHelpTexts fills in the HELP lines. It drops every metric that has no help text, which removes dozens
+// of metrics that the library reports about Go and the process.
+func addHelpTexts(text string) []byte {
 	var out []byte
-	last := ""
+	previous := ""
 	for family := range strings.SplitSeq(text, "# HELP ") {
-		name, figures, _ := strings.Cut(family, "\n")
-		help, known := families[name]
+		name, samples, _ := strings.Cut(family, "\n")
+		help, known := helpTexts[name]
 		switch {
 		case !known:
 			continue
-		case name == last: // the same for another node
-			_, figures, _ = strings.Cut(figures, "\n")
+		case name == previous:
+			// The metric repeats with another label. Its HELP and TYPE lines must appear only once.
+			_, samples, _ = strings.Cut(samples, "\n")
 		default:
 			out = fmt.Appendf(out, "# HELP %s %s\n", name, help)
 		}
-		out = append(out, figures...)
-		last = name
+		out = append(out, samples...)
+		previous = name
 	}
 	return out
 }
@@ -102,10 +106,11 @@ func (s *Server) writeState(w io.Writer) {
 	metrics.WriteGaugeUint64(w, "dbdb_keys", uint64(s.store.Len()))
 	metrics.WriteGaugeUint64(w, "dbdb_keys_with_ttl", uint64(s.store.Expiring()))
 	metrics.WriteGaugeUint64(w, "dbdb_bytes", uint64(s.store.Bytes()))
-	metrics.WriteGaugeUint64(w, "dbdb_watches", uint64(s.openWatches.Load()))
-	metrics.WriteGaugeUint64(w, "dbdb_max_watches", uint64(s.maxWatches))
+	metrics.WriteGaugeUint64(w, "dbdb_watches", uint64(s.openLongRequests.Load()))
+	metrics.WriteGaugeUint64(w, "dbdb_max_watches", uint64(s.maxLongRequests))
 	for _, p := range info.Peers {
-		metrics.WriteGaugeUint64(w, label("dbdb_peer_lag_entries", p.ID.Name()), uint64(info.LastIndex-min(p.MatchIndex, info.LastIndex)))
+		lag := info.LastIndex - min(p.MatchIndex, info.LastIndex)
+		metrics.WriteGaugeUint64(w, label("dbdb_peer_lag_entries", p.ID.Name()), uint64(lag))
 	}
 	for _, p := range info.Peers {
 		if p.Snapshot.Size > 0 {
@@ -117,7 +122,7 @@ func (s *Server) writeState(w io.Writer) {
 	}
 }
 
-// writeCertificate writes nothing on a node that serves plain HTTP.
+// writeCertificate writes the metrics of the HTTPS certificate, if the node has one.
 func (s *Server) writeCertificate(w io.Writer) {
 	c := s.cluster.Status(s.backend.Info()).Certificate
 	if c == nil {
@@ -134,5 +139,6 @@ func oneIf(condition bool) uint64 {
 	return 0
 }
 
-// label adds the name of a node, which needs no escapes: see NodeNamePattern.
+// label adds the label to="node" to a metric's name. A node's name never needs escaping (see
+// cluster.NodeNamePattern).
 func label(name, node string) string { return fmt.Sprintf("%s{to=%q}", name, node) }

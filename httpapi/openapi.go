@@ -5,6 +5,8 @@ import (
 	"net/http"
 )
 
+// This file serves the API's OpenAPI description. A first reading can skip it.
+
 //go:embed openapi.yaml
 var openAPI []byte
 

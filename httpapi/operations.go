@@ -3,8 +3,6 @@ package httpapi
 import (
 	"bytes"
 	"encoding/base64"
-	"net/http"
-	"strings"
 
 	"dbdb/kvstore"
 	"dbdb/kvstore/api"
@@ -12,20 +10,24 @@ import (
 	"dbdb/raft"
 )
 
-// operationFields are the fields of an operation in JSON.
+// This file decodes the body of POST /apply into operations. A first reading can skip it.
+
+// operationFields are the JSON fields of an operation, in the order that decoder.operation expects.
 var operationFields = []string{"op", "key", "value", "base64", conditionField, ttlField}
 
-// maxOperations is how many of the smallest operations fit into a transaction.
+// maxOperations is the most operations that fit into a transaction, when each has a one-byte key.
 const maxOperations = kvstore.MaxListBytes / (kvstore.OperationBytes + 1)
 
-// countOperations returns how many operations parseOperations can return for a body, without decoding it.
+// countOperations returns an upper bound on the number of operations in a body. It only counts
+// opening braces, so it allocates nothing.
 func countOperations(body []byte) (count int) {
 	if !bytes.HasPrefix(bytes.TrimSpace(body), []byte("[")) {
 		return 1
 	}
 	inString := false
 	for k := 0; k < len(body); k++ {
-		switch c := body[k]; {
+		c := body[k]
+		switch {
 		case c == '\\':
 			k++ // An escaped quote does not end its string.
 		case c == '"':
@@ -37,8 +39,8 @@ func countOperations(body []byte) (count int) {
 	return min(count, maxOperations)
 }
 
-// parseOperations reads the body of POST /apply: an operation, or a list of about count operations. Keys
-// and values may share the body's memory.
+// parseOperations decodes one operation or a list of operations. count is the result of
+// countOperations. The returned keys and values may share memory with the body.
 func (s *Server) parseOperations(body []byte, count int) ([]kvstore.Operation, error) {
 	d, err := newDecoder(body)
 	if err != nil {
@@ -62,7 +64,8 @@ func (s *Server) parseOperations(body []byte, count int) ([]kvstore.Operation, e
 			p := s.explain(err)
 			return nil, p.Because("operation %d: %s", len(list)+1, p.Detail)
 		}
-		// A body has room for six times the operations that a transaction may have.
+		// A body can hold six times as many operations as a transaction may have. Checking the size here
+		// stops the decoding before such a list fills the memory.
 		size += len(o.Key) + len(o.Value) + kvstore.OperationBytes
 		if len(list) > 0 && size > kvstore.MaxListBytes {
 			return nil, kvstore.ErrListTooLarge
@@ -78,14 +81,17 @@ func (s *Server) parseOperations(body []byte, count int) ([]kvstore.Operation, e
 	}
 }
 
+// operation decodes one JSON object of the form {"op":…,"key":…}.
 func (d *decoder) operation() (o kvstore.Operation, err error) {
-	var m [6]field
-	if err := d.object(operationFields, m[:]); err != nil {
+	var fields [6]field
+	err = d.object(operationFields, fields[:])
+	if err != nil {
 		return o, err
 	}
-	op, key, value, encoded, condition, ttl := m[0], m[1], m[2], m[3], m[4], m[5]
-	// Null means absent only in a field that is optional, and harmless to omit. A null precondition may be the
-	// index of a key that the client did not find. Without it, the write would overwrite another client's.
+	op, key, value, encoded, condition, ttl := fields[0], fields[1], fields[2], fields[3], fields[4], fields[5]
+	// A null counts as absent only in a field that is safe to omit, and "if" is not such a field. A client
+	// may send null as the index of a key that it did not find. Ignoring that null would make the write
+	// unconditional, and it could overwrite another client's write.
 	switch {
 	case op.null:
 		return o, api.NotAString.Because("op must be a JSON string")
@@ -98,12 +104,19 @@ func (d *decoder) operation() (o kvstore.Operation, err error) {
 		if value.present {
 			return o, api.UnexpectedValue.Because(`use "value" or "base64", not both`)
 		}
-		if value.value, err = base64.StdEncoding.Strict().AppendDecode(nil, encoded.value); err != nil {
+		value.value, err = base64.StdEncoding.Strict().AppendDecode(nil, encoded.value)
+		if err != nil {
 			return o, api.InvalidBase64.Because(`"base64" is not valid: %v`, err)
 		}
 		value.present = true
 	}
-	o = kvstore.Operation{Key: key.value, Value: value.value, Conditional: condition.present, If: raft.Index(condition.number), TTL: int(ttl.number)}
+	o = kvstore.Operation{
+		Key:         key.value,
+		Value:       value.value,
+		Conditional: condition.present,
+		If:          raft.Index(condition.number),
+		TTL:         int(ttl.number),
+	}
 	switch string(op.value) {
 	case "set":
 		o.Op = kvstore.Set
@@ -135,50 +148,4 @@ func (d *decoder) operation() (o kvstore.Operation, err error) {
 		return o, api.InvalidTTL.Because(`%v takes no "ttl"`, o.Op)
 	}
 	return o, nil
-}
-
-// addCondition adds the condition in the headers of a write, if there is one. A header that this
-// node ignored would lose another client's update.
-func addCondition(h http.Header, operations []kvstore.Operation) error {
-	count := 0
-	for name := range h {
-		if strings.HasPrefix(name, "If-") {
-			count += len(h[name])
-		}
-	}
-	if count == 0 {
-		return nil
-	}
-	o := &operations[0]
-	match := strings.TrimPrefix(h.Get("If-Match"), "W/") // proxies weaken tags
-	tag, quoted := strings.CutPrefix(match, `"`)
-	tag, closed := strings.CutSuffix(tag, `"`)
-	index, isIndex := parseIndex(tag)
-	switch {
-	case len(operations) > 1:
-		return api.InvalidCondition.Because(`a transaction takes no precondition header: use "%s" in its operations`, conditionField)
-	case o.Conditional:
-		return api.InvalidCondition.Because(`use "%s" or a header, not both`, conditionField)
-	case count == 1 && quoted && closed && isIndex && index > 0:
-		o.If = index
-	case count > 1 || h.Get("If-None-Match") != "*":
-		return api.InvalidCondition.Because(`the supported precondition headers are If-Match with one ETag, such as "17", or If-None-Match: *, but not both`)
-	}
-	o.Conditional = true
-	return nil
-}
-
-// failedCondition is the answer when the key of an operation has another index than its condition
-// wants.
-func failedCondition(o kvstore.Operation, has raft.Index) error {
-	key := string(o.Key)
-	f := api.ConditionFailed.Because("%q has index %d, not %d; nothing was done", cluster.Shorten(key), has, o.If)
-	switch {
-	case has == 0:
-		f = api.ConditionFailed.Because("%q does not exist; nothing was done", cluster.Shorten(key))
-	case o.If == 0:
-		f = api.ConditionFailed.Because("%q exists, with index %d; nothing was done", cluster.Shorten(key), has)
-	}
-	f.Key, f.Index = &key, &has
-	return f
 }

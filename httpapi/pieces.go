@@ -12,26 +12,27 @@ import (
 	"dbdb/raft"
 )
 
-// This file encodes entries as JSON. A value of 1 MiB can take 6 MiB as a JSON string, so a long
-// line is encoded and sent in pieces. All watches and scans share those pieces.
+// This file encodes entries as JSON lines. A value of 1 MiB can take 6 MiB as a JSON string, so a long
+// line is encoded and sent in pieces, which all watches and scans share. A first reading can skip the file.
 
 const (
-	// pieceBytes is about the encoded size of a piece.
+	// pieceBytes is the approximate size of an encoded piece.
 	pieceBytes = 16 << 10
 	// encodeStepBytes is how much of a value is encoded between two checks of the piece's size. It
 	// is a multiple of 3, so that base64 needs no padding in the middle of a value.
 	encodeStepBytes = 3 << 9
-	// cachedPieces bounds the cache, at about 4 MiB.
+	// cachedPieces is the number of slots in the cache. Full slots take about 4 MiB in total.
 	cachedPieces = 256
 )
 
-// appendPiece appends the next piece of a value to buf, and returns the rest of the value. It
-// encodes text for a JSON string, and anything else as base64.
+// appendPiece encodes the start of a value, appends it to buf, and returns the rest of the value. If
+// isText is set, the encoding is that of a JSON string. Otherwise it is base64.
 func appendPiece(buf []byte, value string, isText bool) (_ []byte, rest string) {
 	end := len(buf) + pieceBytes - encodeStepBytes
 	for value != "" && len(buf) < end {
 		n := min(len(value), encodeStepBytes)
 		if isText {
+			// A UTF-8 sequence must not be split.
 			for n < len(value) && !utf8.RuneStart(value[n]) {
 				n--
 			}
@@ -65,7 +66,7 @@ func appendIndexAndTTL(buf []byte, e kvstore.Entry) []byte {
 // instead of "value" if the value is not UTF-8, and "ttl" if the key has a TTL.
 type lineEncoder struct {
 	isText bool
-	offset int // how many bytes of the value are encoded
+	offset int // the number of bytes of the value that have been encoded
 	isDone bool
 }
 
@@ -98,15 +99,15 @@ type piece struct {
 	// A key and the index at which it was set identify a line.
 	key    string
 	index  raft.Index
-	number int // The first piece of a line has number 0.
+	number int // the piece's place in its line, starting at 0
 
 	data    []byte
-	encoder lineEncoder // the state after this piece
+	encoder lineEncoder // the encoder's state after this piece
 }
 
-// pieceCache holds recently encoded pieces, so that a line is encoded once however many watches send
-// it. Each piece has one possible slot, where it replaces the previous piece. A reader that has
-// fallen far behind the others therefore encodes its pieces again.
+// pieceCache holds recently encoded pieces, so that watches that send the same line need not each encode
+// it. A piece has one possible slot, and replaces whatever that slot held. So a response that has fallen
+// far behind the others encodes its pieces again.
 type pieceCache struct {
 	slots [cachedPieces]atomic.Pointer[piece]
 }
@@ -120,13 +121,13 @@ func (c *pieceCache) next(e kvstore.Entry, previous *piece) *piece {
 		number = previous.number + 1
 	}
 	// The pieces of one line have consecutive slots, so they do not replace each other.
-	position := maphash.String(slotSeed, e.Key) + uint64(e.Index) + uint64(number)
-	slot := &c.slots[position%cachedPieces]
+	hash := maphash.String(slotSeed, e.Key) + uint64(e.Index) + uint64(number)
+	slot := &c.slots[hash%cachedPieces]
 	p := slot.Load()
 	if p != nil && p.key == e.Key && p.index == e.Index && p.number == number {
 		return p
 	}
-	// The key is copied because it may share its memory with the value.
+	// The key may share an allocation with the value. Cloning it keeps the cache from pinning the value.
 	p = &piece{key: strings.Clone(e.Key), index: e.Index, number: number}
 	if previous == nil {
 		p.encoder = newLineEncoder(e)

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -10,7 +11,10 @@ import (
 	"dbdb/kvstore/cluster"
 )
 
-// choices are the parameters that must be one of these words. The first is the default.
+// This file parses a URL's query strictly. A first reading can skip it.
+
+// choices lists the allowed values of the parameters that have a fixed set of them. The first value is
+// the default.
 var choices = map[string][]string{
 	"consistency": {"linearizable", "stale"},
 	"redirect":    {"0", "1"},
@@ -19,8 +23,9 @@ var choices = map[string][]string{
 	"watch":       {"false", "true"},
 }
 
-// parseQuery accepts known parameters only, each at most once. With URL.Query, which drops
-// what it cannot parse, a client could get the value of another key.
+// parseQuery returns the parameters of a query. It rejects a parameter that is malformed, repeated or
+// not among the known names. URL.Query silently drops what it cannot parse, so a client could get the
+// value of a different key than it meant.
 func parseQuery(raw string, known ...string) (map[string]string, error) {
 	if raw == "" {
 		return nil, nil
@@ -44,19 +49,26 @@ func parseQuery(raw string, known ...string) (map[string]string, error) {
 	}
 	for _, name := range known {
 		value, given := params[name]
-		if words := choices[name]; given && words != nil && !slices.Contains(words, value) {
-			return nil, api.InvalidQuery.Because("%s=%s: use %s", name, cluster.Shorten(value), strings.Join(words, " or "))
+		allowed := choices[name]
+		if given && allowed != nil && !slices.Contains(allowed, value) {
+			return nil, api.InvalidQuery.Because("%s=%s: use %s", name, cluster.Shorten(value), strings.Join(allowed, " or "))
 		}
 	}
 	return params, nil
 }
 
-// decodePair decodes one name=value of a query.
+// requireNoQuery rejects a request that has query parameters.
+func requireNoQuery(r *http.Request) error {
+	_, err := parseQuery(r.URL.RawQuery)
+	return err
+}
+
+// decodePair decodes one name=value pair of a query.
 func decodePair(pair string) (name, value string, err error) {
 	rawName, rawValue, _ := strings.Cut(pair, "=")
-	name, err1 := url.QueryUnescape(rawName)
-	value, err2 := url.QueryUnescape(rawValue)
-	if err1 != nil || err2 != nil {
+	name, nameErr := url.QueryUnescape(rawName)
+	value, valueErr := url.QueryUnescape(rawValue)
+	if nameErr != nil || valueErr != nil {
 		return "", "", api.InvalidQuery.Because("the query has a malformed %% escape")
 	}
 	if !utf8.ValidString(name) || !utf8.ValidString(value) {

@@ -8,22 +8,32 @@ import (
 	"dbdb/kvstore/api"
 )
 
+// This file serves lock queues. A first reading can skip it until it follows a lock.
+//
+// A lock is an ordinary key, which a client acquires with a conditional write. The lock's queue only
+// decides which waiter tries next: that waiter has the turn. The queue is in the leader's memory and not
+// in the log. It provides fairness, and mutual exclusion never depends on it.
+
 const (
 	queuePath      = "/v1/queue"
 	maxWaiterBytes = 64
-	// maxQueueWaits leaves half of a follower's calls to its leader for writes, such as the release.
+	// maxQueueWaits limits the waiting polls on one node. On a follower, each of them is an RPC in flight
+	// to the leader. The limit leaves half of those RPCs for writes, such as the write that releases the lock.
 	maxQueueWaits = 2048
 )
 
-// pollQueue serves POST /v1/queue, which orders the waiters for a lock.
+// pollQueue serves POST /v1/queue. It adds the waiter to the key's queue, unless the waiter is already
+// there, and responds with whether the waiter has the turn. With wait=true, it waits a few seconds
+// for the turn before it responds with false.
 func (s *Server) pollQueue(w http.ResponseWriter, r *http.Request) error {
 	params, err := parseQueueRequest(r, "key", "waiter", "wait")
 	if err != nil {
 		return err
 	}
-	key, waiter, wait := params["key"], params["waiter"], params["wait"] == "true"
+	wait := params["wait"] == "true"
 	if wait {
-		if !s.queueWaits.TryAcquire(1) {
+		admitted := s.queueWaits.TryAcquire(1)
+		if !admitted {
 			return api.Busy.Because("this node has reached its limit of %d waiting lock clients", maxQueueWaits)
 		}
 		defer s.queueWaits.Release(1)
@@ -33,30 +43,40 @@ func (s *Server) pollQueue(w http.ResponseWriter, r *http.Request) error {
 		}
 		defer release()
 	}
-	turn, at, err := s.cluster.AwaitTurn(r.Context(), key, waiter, wait)
+	// If a waiting client disconnects, the context ends, and AwaitTurn makes the waiter leave the queue.
+	hasTurn, applied, err := s.cluster.AwaitTurn(r.Context(), params["key"], params["waiter"], wait)
 	if err != nil {
 		return err
 	}
-	s.setPosition(w.Header(), at) // saves the waiter a round trip during its turn
-	return replyWith(w, map[string]bool{"turn": turn}, nil)
+	// The write that acquires the lock needs a position. Sending one now saves the waiter a round trip
+	// during its turn.
+	s.setPosition(w.Header(), applied)
+	replyJSON(w, pollResponse{Turn: hasTurn})
+	return nil
 }
 
-// leaveQueue serves DELETE /v1/queue, with which a waiter that gives up lets the next one pass.
+type pollResponse struct {
+	Turn bool `json:"turn"`
+}
+
+// leaveQueue serves DELETE /v1/queue. A waiter that gives up sends this request, so that the next waiter
+// need not wait for it to time out.
 func (s *Server) leaveQueue(w http.ResponseWriter, r *http.Request) error {
 	params, err := parseQueueRequest(r, "key", "waiter")
 	if err != nil {
 		return err
 	}
-	if err := s.cluster.LeaveQueue(r.Context(), params["key"], params["waiter"]); err != nil {
+	err = s.cluster.LeaveQueue(r.Context(), params["key"], params["waiter"])
+	if err != nil {
 		return err
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }
 
-// parseQueueRequest returns the parameters of a request, among which are a valid key and waiter.
-func parseQueueRequest(r *http.Request, known ...string) (map[string]string, error) {
-	params, err := parseQuery(r.URL.RawQuery, known...)
+// parseQueueRequest returns the query parameters of a request, after validating its key and its waiter.
+func parseQueueRequest(r *http.Request, knownParams ...string) (map[string]string, error) {
+	params, err := parseQuery(r.URL.RawQuery, knownParams...)
 	if err != nil {
 		return nil, err
 	}
@@ -64,12 +84,15 @@ func parseQueueRequest(r *http.Request, known ...string) (map[string]string, err
 		return nil, err
 	}
 	waiter := params["waiter"]
-	if waiter == "" || len(waiter) > maxWaiterBytes || strings.Contains(waiter, " ") || r.ContentLength != 0 {
+	isValid := waiter != "" && len(waiter) <= maxWaiterBytes && !strings.Contains(waiter, " ")
+	if !isValid || r.ContentLength != 0 {
 		return nil, api.InvalidQuery.Because("send no body, and a unique waiter of 1 to %d bytes without spaces, such as a UUID", maxWaiterBytes)
 	}
 	return params, nil
 }
 
+// validateKey returns an error if no write could use the key.
 func validateKey(key string) error {
-	return (&kvstore.Operation{Op: kvstore.Del, Key: []byte(key)}).Validate()
+	o := kvstore.Operation{Op: kvstore.Del, Key: []byte(key)}
+	return o.Validate()
 }

@@ -12,8 +12,12 @@ import (
 	"dbdb/raft"
 )
 
-// redirectable adds the redirect parameter to a handler: with redirect=1, a follower answers 307 with
-// the leader's URL. Neither that URL nor the handler gets the parameter.
+// This file redirects a client to the leader, if the client asks for that. By default a follower serves
+// the request itself, so a first reading can skip the file.
+
+// redirectable wraps a handler so that it accepts the redirect parameter. With redirect=1, a follower
+// responds with 307 and the leader's URL instead of calling the handler. The parameter is removed from
+// both that URL and the request that the handler sees.
 func (s *Server) redirectable(handle handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		pairs := strings.Split(r.URL.RawQuery, "&")
@@ -29,9 +33,11 @@ func (s *Server) redirectable(handle handler) handler {
 			return api.InvalidQuery.Because(`duplicate query parameter "redirect"`)
 		}
 		r = r.Clone(r.Context())
-		r.URL.RawQuery = strings.Join(slices.Delete(pairs, k, k+1), "&")
+		pairs = slices.Delete(pairs, k, k+1)
+		r.URL.RawQuery = strings.Join(pairs, "&")
 		if params["redirect"] == "1" {
-			if sent, err := s.redirect(w, r); sent || err != nil {
+			sent, err := s.redirect(w, r)
+			if sent || err != nil {
 				return err
 			}
 		}
@@ -45,18 +51,21 @@ func isRedirectParameter(pair string) bool {
 	return name == "redirect"
 }
 
-// redirect answers with the leader's URL, unless this node leads.
+// redirect responds with the leader's URL. If this node is the leader, it sends nothing.
 func (s *Server) redirect(w http.ResponseWriter, r *http.Request) (sent bool, err error) {
 	target := *r.URL
-	if key, isKey := strings.CutPrefix(target.Path, keyPath); isKey && path.Clean(target.Path) != target.Path {
-		target.RawPath = keyPath + url.PathEscape(key) // clients would resolve a/../b to the key b
+	key, isKey := strings.CutPrefix(target.Path, keyPath)
+	if isKey && path.Clean(target.Path) != target.Path {
+		// Unless its slashes are escaped, a client would resolve the key a/../b to the key b.
+		target.RawPath = keyPath + url.PathEscape(key)
 	}
 	return cluster.WithLeader(r.Context(), s.cluster, func(leader raft.Member, here bool) (bool, error) {
-		if !here {
-			w.Header().Set("Location", s.scheme+leader.HTTPAddr+target.RequestURI())
-			w.Header()["Content-Length"] = noLength
-			w.WriteHeader(http.StatusTemporaryRedirect)
+		if here {
+			return false, nil
 		}
-		return !here, nil
+		w.Header().Set("Location", s.scheme+leader.HTTPAddr+target.RequestURI())
+		w.Header()["Content-Length"] = zeroLength
+		w.WriteHeader(http.StatusTemporaryRedirect)
+		return true, nil
 	})
 }

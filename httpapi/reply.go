@@ -1,74 +1,61 @@
 package httpapi
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"strconv"
-	"unicode/utf8"
 
 	"dbdb/kvstore"
 	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
+	"dbdb/raft"
 )
 
-// Header values that handlers share, and must not change.
+// This file writes complete responses, including all error responses. A first reading can skip it.
+
+// All responses share these header values, because http.Header.Set would allocate a new slice each
+// time. Nothing may modify them.
 var (
 	jsonType    = []string{"application/json"}
+	bytesType   = []string{"application/octet-stream"}
+	linesType   = []string{"application/x-ndjson"}
 	problemType = []string{"application/problem+json"}
 	textType    = []string{"text/plain; charset=utf-8"}
 	noStore     = []string{"no-store"}
-	noLength    = []string{"0"}
+	zeroLength  = []string{"0"}
 	noSniff     = []string{"nosniff"}
-	// challenges has Basic first, for clients that read only one line of the header.
+	// challenges lists Basic first, because some clients read only the first WWW-Authenticate line.
 	challenges = []string{`Basic realm="dbdb"`, `Bearer realm="dbdb"`}
 )
 
-// reply sends an answer with a body.
+// reply sends a response with a body.
 func reply(w http.ResponseWriter, status int, contentType []string, body []byte) {
 	replyHead(w, status, contentType, len(body))
 	_, _ = w.Write(body)
 }
 
-// replyHead starts an answer with a body. No cache may keep it.
+// replyJSON sends a 200 response whose body is v as JSON.
+func replyJSON[T any](w http.ResponseWriter, v T) {
+	reply(w, http.StatusOK, jsonType, cluster.JSON(v))
+}
+
+// replyHead writes the status and the headers of a response. The caller then writes the body.
 func replyHead(w http.ResponseWriter, status int, contentType []string, length int) {
 	h := w.Header()
-	h["Content-Type"], h["Cache-Control"], h["X-Content-Type-Options"] = contentType, noStore, noSniff
+	setContentHeaders(h, contentType)
 	h["Content-Length"] = []string{strconv.Itoa(length)}
 	w.WriteHeader(status)
 }
 
-// appendJSONString writes s like encoding/json without HTML escaping, so that curl shows
-// "<" as "<".
-func appendJSONString(buf []byte, s string) []byte {
-	return append(appendJSONText(append(buf, '"'), s), '"')
+// setContentHeaders sets a body's type. It forbids caches to store the body, and browsers to guess
+// another type.
+func setContentHeaders(h http.Header, contentType []string) {
+	h["Content-Type"] = contentType
+	h["Cache-Control"] = noStore
+	h["X-Content-Type-Options"] = noSniff
 }
 
-// appendJSONText is appendJSONString without the quotes.
-func appendJSONText(buf []byte, s string) []byte {
-	if isPlain(s) {
-		return append(buf, s...)
-	}
-	out := bytes.NewBuffer(buf)
-	e := json.NewEncoder(out)
-	e.SetEscapeHTML(false)
-	_ = e.Encode(s) // every string can be encoded
-	quoted := out.Bytes()[len(buf):]
-	return append(out.Bytes()[:len(buf)], quoted[1:len(quoted)-2]...)
-}
-
-// isPlain reports whether a text has no character that JSON might escape.
-func isPlain(s string) bool {
-	for k := range len(s) {
-		if c := s[k]; c < ' ' || c == '"' || c == '\\' || c >= utf8.RuneSelf {
-			return false
-		}
-	}
-	return true
-}
-
-// explain returns what an error means to a client.
+// explain converts an error into the status, code and message that the client receives.
 func (s *Server) explain(err error) *api.Problem {
 	switch {
 	case errors.Is(err, kvstore.ErrEmptyKey):
@@ -85,8 +72,8 @@ func (s *Server) explain(err error) *api.Problem {
 	return s.cluster.Explain(err)
 }
 
-// fail answers a request with its error.
-func (s *Server) fail(w http.ResponseWriter, err error) {
+// replyError sends the response for a request that has failed.
+func (s *Server) replyError(w http.ResponseWriter, err error) {
 	p := s.explain(err)
 	if p.Status == http.StatusServiceUnavailable || p.Status == http.StatusTooManyRequests {
 		w.Header().Set("Retry-After", "1")
@@ -97,3 +84,5 @@ func (s *Server) fail(w http.ResponseWriter, err error) {
 	s.logErrorResponse(p)
 	reply(w, p.Status, problemType, cluster.JSON(p))
 }
+
+func decimal[N raft.Index | raft.Term](n N) string { return strconv.FormatUint(uint64(n), 10) }

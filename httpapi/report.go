@@ -8,8 +8,11 @@ import (
 	"dbdb/kvstore/cluster"
 )
 
-// With ten minutes of history, a report has about 100 kB, and stays in memory until its client has read it.
-// So when maxOwnReports responses are in progress, further clients share a report for up to sharedReportAge.
+// This file limits the memory of the responses to GET /v1/cluster. A first reading can skip it.
+
+// A report with ten minutes of history takes about 100 kB, and stays in memory until its client has read
+// it. So once maxOwnReports responses are in flight, further clients share the latest report, as long as
+// it is no older than sharedReportAge.
 const (
 	maxOwnReports   = 8
 	sharedReportAge = time.Second
@@ -18,7 +21,7 @@ const (
 // reports builds the responses to GET /v1/cluster, one at a time.
 type reports struct {
 	mu      sync.Mutex
-	sending int // responses in progress
+	sending int // the number of responses in flight
 	latest  []byte
 	builtAt time.Time
 }
@@ -29,6 +32,7 @@ func (r *reports) send(w http.ResponseWriter, c *cluster.Server) {
 	reply(w, http.StatusOK, jsonType, body)
 }
 
+// begin returns the report for a new response. The caller must call end after sending it.
 func (r *reports) begin(c *cluster.Server) []byte {
 	r.mu.Lock()
 	defer r.mu.Unlock()

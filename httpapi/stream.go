@@ -7,64 +7,70 @@ import (
 	"time"
 )
 
-// This file protects a node from clients that read slowly. Such a client costs memory: its response
-// refers to keys and values, and these stay in memory even if they are overwritten meanwhile. We say
-// that the response pins them. A response that is not small does one of two things about that:
+// This file protects a node from clients that read slowly. A first reading can skip it.
 //
-//   - It reserves the size of what it pins from a fixed budget (Server.reserve).
-//   - It says how to tell that its data is outdated (stream.pin), and ends if its client keeps it
-//     waiting after that. Changes are outdated once the store's history has dropped them. For a
-//     state or a page, kvstore.Store.Hold decides.
+// A response refers to keys and values, and keeps them in memory even if they are overwritten meanwhile.
+// The response is said to pin them. Unless it is small, a response limits that cost in one of two ways:
 //
-// Watches always do the second. Other responses do it when the budget is used up.
+//   - It reserves the size of the pinned data from a fixed budget (Server.reserve).
+//   - It gives its stream a function that reports whether the data is outdated (stream.pin). The stream
+//     ends if its client blocks a write while the data is outdated. Changes are outdated once the
+//     store's history has dropped them. For a state or a page, kvstore.Store.Hold decides.
+//
+// Watches always use stream.pin. Values and pages use it only when the budget is exhausted. The exception
+// is a scan that is larger than a page: such scans are limited in number instead (maxLargeScans).
 
 const (
-	// smallResponseBytes is how much a response may pin without doing either.
+	// smallResponseBytes is how much a response may pin without a reservation.
 	smallResponseBytes = 16 << 10
-	// maxReservedBytes is the budget.
+	// maxReservedBytes is the budget that all reservations share.
 	maxReservedBytes = 16 << 20
-	// pinPatience is how long a client may keep a response waiting before its pin is checked, and
-	// the time between checks.
+	// pinPatience is how long a client may block a response, in total, before the response's pin is first
+	// checked. It is also the time between checks while one write stays blocked.
 	pinPatience = 250 * time.Millisecond
-	// minBlockedWrite is how long a write must take to count as blocked by the client.
+	// minBlockedWrite is how long a write must last before the stream considers it blocked by the client.
 	minBlockedWrite = 10 * time.Millisecond
 )
 
-// reserve takes memory from the budget for a response that pins the given number of bytes. It never
-// waits, because clients that do not read would then hold up the others.
+// reserve takes bytes from the budget, and returns the function that gives them back. If the budget has
+// no room, ok is false. reserve never waits, because clients that do not read would then delay the others.
 func (s *Server) reserve(bytes int) (release func(), ok bool) {
 	if bytes <= smallResponseBytes {
 		return func() {}, true
 	}
-	if !s.reserved.TryAcquire(int64(bytes)) {
+	ok = s.reserved.TryAcquire(int64(bytes))
+	if !ok {
 		return func() {}, false
 	}
 	return func() { s.reserved.Release(int64(bytes)) }, true
 }
 
-// stream writes the body of a response, and measures how long it waits for the client. Time that the
-// node spends on other work never counts against the client. After an error, which means that the
-// client has left or is too slow, a stream writes nothing more.
+// stream writes the body of a response, and measures how long the client blocks its writes. Time that
+// the node spends on other work never counts against the client.
 type stream struct {
-	w   http.ResponseWriter
+	w http.ResponseWriter
+	// err is the reason why the response has ended early. Once it is set, the stream writes nothing.
 	err error
 
-	// waited is the total time for which writes have blocked.
+	// waited is the total time spent in writes.
 	waited time.Duration
 	// checkAt is the value of waited at which the pin is first checked.
 	checkAt time.Duration
-	timer   *time.Timer
+	// timer calls checkPin, on another goroutine, while a write is blocked.
+	timer *time.Timer
 
 	// mu guards the remaining fields, which the timer's goroutine uses too.
 	mu sync.Mutex
 	// isOutdated reports whether the pinned data is too old to keep. It is nil if nothing is pinned.
 	isOutdated func() bool
-	isWriting  bool
-	isAborted  bool
+	// isWriting is set during a write, but only if something is pinned.
+	isWriting bool
+	// isAborted is set once checkPin has ended the stream.
+	isAborted bool
 }
 
-// pin makes the stream end if it is waiting for its client while isOutdated returns true. Passing
-// nil removes the pin.
+// pin declares that the response holds data that can become outdated. The stream ends if a write is
+// blocked while isOutdated returns true. Passing nil removes the pin.
 func (s *stream) pin(isOutdated func() bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -74,7 +80,7 @@ func (s *stream) pin(isOutdated func() bool) {
 	s.isOutdated = isOutdated
 }
 
-// setDeadline sets the time at which a blocked write fails.
+// setDeadline sets the time at which a blocked write fails. An aborted stream keeps its expired deadline.
 func (s *stream) setDeadline(deadline time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -83,6 +89,14 @@ func (s *stream) setDeadline(deadline time.Time) {
 	}
 }
 
+// fail ends the stream with err, unless it has already ended. A nil err is ignored.
+func (s *stream) fail(err error) {
+	if s.err == nil {
+		s.err = err
+	}
+}
+
+// write passes p to the HTTP server. It blocks if the client reads too slowly.
 func (s *stream) write(p []byte) {
 	if s.err != nil {
 		return
@@ -92,7 +106,7 @@ func (s *stream) write(p []byte) {
 	s.endWrite(begin)
 }
 
-// flush sends what the HTTP server has buffered.
+// flush makes the HTTP server write its buffer to the socket. It blocks as write does.
 func (s *stream) flush() {
 	if s.err != nil {
 		return
@@ -105,6 +119,7 @@ func (s *stream) flush() {
 	s.endWrite(begin)
 }
 
+// beginWrite schedules a check of the pin in case the write blocks. It returns the current time.
 func (s *stream) beginWrite() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -115,6 +130,7 @@ func (s *stream) beginWrite() time.Time {
 	return time.Now()
 }
 
+// endWrite adds the write's duration to waited, and cancels the check.
 func (s *stream) endWrite(begin time.Time) {
 	s.waited += time.Since(begin)
 	s.mu.Lock()
@@ -125,7 +141,7 @@ func (s *stream) endWrite(begin time.Time) {
 	}
 }
 
-// checkPin aborts the stream if its pin is outdated. The caller holds mu.
+// checkPin aborts the stream if the pinned data is outdated. The caller holds mu.
 func (s *stream) checkPin() {
 	s.checkPinAfter(pinPatience)
 	if s.isOutdated() {
@@ -136,8 +152,8 @@ func (s *stream) checkPin() {
 	}
 }
 
-// checkPinAfter schedules a check, which takes place only if a write is blocked then. The caller
-// holds mu.
+// checkPinAfter schedules a call of checkPin. The call is skipped unless a write is in progress at that
+// time. The caller holds mu.
 func (s *stream) checkPinAfter(delay time.Duration) {
 	if s.timer != nil {
 		s.timer.Reset(delay)

@@ -86,15 +86,15 @@ func TestScanYieldsAfterEachFragment(t *testing.T) {
 		put(t, f, fmt.Sprint(k), strings.Repeat("v", kvstore.MaxValueBytes))
 	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	var turns atomic.Int32
+	var runs atomic.Int32
 	var ended atomic.Bool
 	go func() {
 		for !ended.Load() {
-			turns.Add(1)
+			runs.Add(1)
 			runtime.Gosched()
 		}
 	}()
 	s.ServeHTTP(&discard{http.Header{}}, httptest.NewRequest("GET", "/v1/kv", nil))
 	ended.Store(true)
-	assert.Greater(t, int(turns.Load()), 4*kvstore.MaxValueBytes/pieceBytes/2)
+	assert.Greater(t, int(runs.Load()), 4*kvstore.MaxValueBytes/pieceBytes/2)
 }

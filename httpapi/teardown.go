@@ -8,52 +8,58 @@ import (
 	"time"
 )
 
-// connKey is the context key of the *limitedConn of a request that net/http serves.
+// This file makes sure that a client receives its response even if it half-closes the connection, or is
+// still sending a request that the node has rejected. A first reading can skip it.
+
+// connKey is the context key for a request's *limitedConn. Requests on the fast path do not have it.
 type connKey struct{}
 
+// withConn stores a connection's *limitedConn in its context. Package fastpath wraps every connection
+// that it hands to net/http, and NetConn unwraps it.
 func withConn(ctx context.Context, c net.Conn) context.Context {
-	return context.WithValue(ctx, connKey{}, c.(interface{ NetConn() net.Conn }).NetConn())
+	wrapper := c.(interface{ NetConn() net.Conn })
+	return context.WithValue(ctx, connKey{}, wrapper.NetConn())
 }
 
-// serveAccepted is ServeHTTP plus the connection teardown of RFC 9112 §9.6, which net/http lacks.
+// serveAccepted is the handler for the connections that Serve accepts. It calls ServeHTTP, and adds the
+// connection teardown of RFC 9112 §9.6, which net/http lacks.
 func (s *Server) serveAccepted(w http.ResponseWriter, r *http.Request) {
 	conn, viaNetHTTP := r.Context().Value(connKey{}).(*limitedConn)
-	// net/http cancels a request at EOF, but a client that half-closes still expects the response.
-	if viaNetHTTP && !endsAtEOF(r) {
+	// net/http cancels a request when it reads EOF, but a client that half-closes its connection still
+	// expects the response. Only long requests keep that cancellation.
+	if viaNetHTTP && !isLongRequest(r) {
 		r = r.WithContext(context.WithoutCancel(r.Context()))
 	}
 	s.ServeHTTP(w, r)
 	if viaNetHTTP && r.ContentLength != 0 {
-		// This completes the response, unless it is a list, which has read the body. net/http skips a short
-		// unread body, and disables keep-alive otherwise.
+		// The handler may have responded without reading the body. Flushing sends that response. It also
+		// makes net/http discard a short unread body, or disable keep-alive if the body is long.
 		_ = http.NewResponseController(w).Flush()
-		if _, err := r.Body.Read(nil); err != io.EOF && err != http.ErrBodyReadAfterClose {
+		_, err := r.Body.Read(nil)
+		hasUnreadBody := err != io.EOF && err != http.ErrBodyReadAfterClose
+		if hasUnreadBody {
 			conn.linger()
 		}
 	}
 }
 
-// endsAtEOF reports whether a request must notice that its client has left: a watch releases its slot, and a
-// lock waiter leaves the queue.
-func endsAtEOF(r *http.Request) bool {
-	return r.URL.Path == listPath && r.URL.Query().Get("watch") == "true" ||
-		r.URL.Path == queuePath && r.URL.Query().Get("wait") == "true"
-}
-
-// linger discards the rest of a request that was answered early. Closing with unread data would reset
-// the connection, and many clients read the response only after sending the whole body.
+// linger reads and discards the rest of a request whose response has already been sent. Closing a socket
+// with unread data would reset the connection. Many clients would then lose the response, because they
+// read it only after sending the whole body.
 func (c *limitedConn) linger() {
 	if !c.isTracked() {
 		return
 	}
-	c.wait() // a new client may evict it
+	c.beginWait() // lets a new client evict this connection
 	if conn, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		_ = conn.CloseWrite()
 	}
 	buf := make([]byte, pieceBytes)
 	for begin := time.Now(); time.Since(begin) < transferTimeout; {
 		_ = c.SetReadDeadline(time.Now().Add(stalledAfter))
-		if _, err := c.Conn.Read(buf); err != nil { // discarded bytes do not count against maxArriving
+		// Discarded bytes take no memory, so this read bypasses the accounting of limitedConn.Read.
+		_, err := c.Conn.Read(buf)
+		if err != nil {
 			return
 		}
 	}
@@ -63,5 +69,5 @@ func (c *limitedConn) linger() {
 func (c *limitedConn) isTracked() bool {
 	c.limiter.mu.Lock()
 	defer c.limiter.mu.Unlock()
-	return c.place != nil
+	return c.element != nil
 }

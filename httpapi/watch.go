@@ -13,29 +13,41 @@ import (
 	"dbdb/raft"
 )
 
-// This file serves watches. A watch is a position in the store's history. It sleeps until the fanout
-// wakes it, sends the changes from its position on, and sends a marker. If the history no longer has
-// those changes, the watch sends the whole state again.
+// This file serves watches. A first reading can skip it until it follows a watch.
+//
+// A watch has no queue of its own. It is only a cursor into the store's history of changes, so changes
+// never pile up for a slow client. The watch runs on its handler's goroutine. It first sends the state,
+// which is all the watched keys, and then repeats three steps:
+//
+//  1. It sleeps until the fanout (fanout.go) wakes it.
+//  2. It reads the changes after its cursor from the history, and sends those that match its keys. If
+//     the history has already dropped some of them, it sends the state again instead.
+//  3. It ends the batch with a marker, which tells the client where it can resume.
+//
+// The goroutine only just fits into a stack of 8 KiB, and the next size costs a quarter more memory per
+// watch. So add no calls and no large variables between ServeHTTP and the write to the socket.
 
-// maxSmallState is the number of keys up to which a watch sends its state without waiting for other
-// watches to finish theirs.
+// maxSmallState is the most keys that a watch may send as its state without waiting for a state slot
+// (see acquireStateSlot).
 const maxSmallState = 128
 
 var errStateTooOld = errors.New("the state keeps too many overwritten values in memory")
 
-// watch serves GET /v1/kv?watch=true: the state, and then each change in log order. With since, it
-// begins with the changes after that marker.
+// watch serves GET /v1/kv?watch=true. It sends the state, and then every change in log order. A client
+// that passes a marker's resume token as since gets only the changes after that marker, if possible.
 func (s *Server) watch(w http.ResponseWriter, r *http.Request, q *listQuery) error {
 	since, canResume, err := s.parseSince(q.since)
 	if err != nil {
 		return err
 	}
-	// A client that half-closes its connection cancels the request, but still gets the pending lines.
+	// A client that half-closes its connection cancels r.Context(), but should still get the current
+	// batch. So ctx ignores that cancellation, and only watcher.sleep checks for it.
 	ctx, end := context.WithCancel(context.WithoutCancel(r.Context()))
 	defer end()
-	// A watch is an ordinary request until it has passed the barrier, so the limit on connections
-	// also limits the watches that wait there.
-	if err := s.cluster.Readable(ctx, q.stale); err != nil {
+	// The read barrier comes before admitLongRequest, so that a watch counts toward the connection limit
+	// while it waits at the barrier.
+	err = s.cluster.Readable(ctx, q.stale)
+	if err != nil {
 		return err
 	}
 	release, err := s.admitLongRequest(r)
@@ -43,31 +55,32 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request, q *listQuery) err
 		return err
 	}
 	defer release()
-	s.yield() // One barrier can release thousands of watches.
-	// This node is now current, so no marker can have named a later index.
+	s.yield() // one barrier can release thousands of watches at once
+
+	// After the barrier, this node has applied every index that a valid resume token can contain.
 	if !q.stale && since > s.store.Applied() {
 		canResume = false
 	}
 
-	client := s.openWatcher(w, r, q, end)
-	defer client.close()
-	client.at = since
-	client.run(ctx, canResume)
+	watcher := s.openWatcher(w, r, q, end)
+	defer watcher.close()
+	watcher.cursor = since
+	watcher.run(ctx, canResume)
 	return nil
 }
 
-// parseSince reads the index in a resume token. canResume is false if there is no token, or if it
-// comes from another cluster.
-func (s *Server) parseSince(since string) (at raft.Index, canResume bool, err error) {
+// parseSince returns the index in a resume token, which has the form <cluster>-<index>. isThisCluster
+// is false if the token is empty or comes from another cluster.
+func (s *Server) parseSince(since string) (index raft.Index, isThisCluster bool, err error) {
 	if since == "" {
 		return 0, false, nil
 	}
-	of, index, _ := strings.Cut(since, "-")
-	at, ok := parseIndex(index)
+	clusterID, digits, _ := strings.Cut(since, "-")
+	index, ok := parseIndex(digits)
 	if !ok {
 		return 0, false, api.InvalidQuery.Because(`since=%s: use the "since" token of a progress marker`, cluster.Shorten(since))
 	}
-	return at, of == clusterPrefix(s.backend.Info().Cluster), nil
+	return index, clusterID == clusterPrefix(s.backend.Info().Cluster), nil
 }
 
 // watcher sends the lines of one watch. The watch ends once out.err is set.
@@ -76,18 +89,18 @@ type watcher struct {
 	query  listQuery
 	sub    subscription
 	out    *lines
-	// at is the watch's position: the client has been sent every change up to this index.
-	at raft.Index
+	// cursor is the index up to which the client has been sent every change to its keys.
+	cursor raft.Index
 	// markerDue is set if the current batch must end with a marker.
 	markerDue bool
 }
 
-// openWatcher subscribes a new watch, which calls end if it goes unconfirmed.
+// openWatcher creates a watcher and subscribes it to the fanout. A timer calls end if the node goes
+// unconfirmed for watchSilence (see fanout.confirmCurrent).
 //
-// This work has a function of its own to keep the frame of Server.watch small. A watch's goroutine
-// only just fits into a stack of 8 KiB, and the next size costs a quarter more memory per watch.
+// This is a separate function to keep the stack frame of Server.watch small.
 func (s *Server) openWatcher(response http.ResponseWriter, r *http.Request, q *listQuery, end func()) *watcher {
-	response.Header()["X-Accel-Buffering"] = []string{"no"} // Otherwise nginx buffers the lines.
+	response.Header()["X-Accel-Buffering"] = []string{"no"} // otherwise nginx would buffer the lines
 	w := &watcher{server: s, query: *q, out: s.newLines(response, r), markerDue: true}
 	w.sub.wake = make(chan raft.Index, 1)
 	w.sub.silence = time.AfterFunc(watchSilence, end)
@@ -98,7 +111,7 @@ func (s *Server) openWatcher(response http.ResponseWriter, r *http.Request, q *l
 func (w *watcher) close() {
 	w.server.fanout.unsubscribe(w.query.keyRange, &w.sub)
 	w.sub.silence.Stop()
-	// The last deadline may have passed, and the response still needs its final chunk.
+	// The HTTP server still has to write the final chunk, and the last write deadline may have passed.
 	w.out.setDeadline(time.Now().Add(streamTimeout))
 }
 
@@ -115,40 +128,48 @@ func (w *watcher) run(ctx context.Context, canResume bool) {
 		if !isWoken {
 			return
 		}
-		w.at = max(w.at, after)
+		// No unsent change up to after concerns this watch, so the cursor skips that part of the history.
+		w.cursor = max(w.cursor, after)
 		w.markerDue = w.sub.isConfirmed.Swap(false)
-		w.sendChanges(ctx, raft.Index(w.sub.through.Load()))
+		through := raft.Index(w.sub.through.Load())
+		w.sendChanges(ctx, through)
 		w.endBatch()
 	}
 }
 
-// sleep waits for the fanout. isWoken is false if the watch must end instead.
+// sleep waits for a notification from the fanout, and returns the index after which the new changes
+// begin. isWoken is false if the watch must end instead.
 func (w *watcher) sleep(ctx context.Context) (after raft.Index, isWoken bool) {
 	select {
 	case after := <-w.sub.wake:
 		return after, true
-	case <-ctx.Done():
-	case <-w.out.request.Context().Done():
-	case <-w.server.cluster.Draining():
+	case <-ctx.Done(): // the node has gone unconfirmed for too long
+	case <-w.out.request.Context().Done(): // the client has disconnected
+	case <-w.server.cluster.Draining(): // the node is stopping
 	}
 	return 0, false
 }
 
-// checkAllowed ends the watch if it has gone unconfirmed, or if its token no longer allows it.
+// checkAllowed ends the watch if the node has gone unconfirmed for too long, or if the client's token
+// may no longer read the keys. It runs before every batch. During a long batch, lines.step checks the
+// token again.
 func (w *watcher) checkAllowed(ctx context.Context) {
 	w.out.err = cmp.Or(w.out.err, ctx.Err(), w.server.authorize(w.out.request))
 }
 
-// sendChanges sends the watched changes from the watch's position up to at least the index through.
+// sendChanges sends the changes to the watched keys, and advances the cursor to at least through.
 func (w *watcher) sendChanges(ctx context.Context, through raft.Index) {
 	w.checkAllowed(ctx)
-	for w.at < through && w.out.err == nil {
-		changes, at, _, complete := w.server.store.SharedChanges(w.at)
+	for w.cursor < through && w.out.err == nil {
+		// The store returns its history one block at a time.
+		changes, blockEnd, _, complete := w.server.store.SharedChanges(w.cursor)
 		if !complete {
+			// The watch has fallen behind, and the history has dropped changes that it has not read.
 			w.sendState(ctx)
 			return
 		}
-		from := w.at
+		// A blocked client must not keep these changes in memory after the history has dropped them.
+		from := w.cursor
 		w.out.pin(func() bool { return !w.server.store.Remembers(from) })
 		for k := 0; k < len(changes) && w.out.err == nil; k++ {
 			if w.query.contains(changes[k].Key) {
@@ -156,18 +177,21 @@ func (w *watcher) sendChanges(ctx context.Context, through raft.Index) {
 				w.markerDue = true
 			}
 		}
-		w.at = at
-		if w.at < through {
+		w.cursor = blockEnd
+		if w.cursor < through {
+			// Filtering a block takes CPU time even if nothing is sent, so each block counts as a step.
 			w.out.step()
-			w.checkAllowed(ctx)
+			w.out.fail(ctx.Err())
 		}
 	}
 }
 
-// sendState sends all watched keys, after a reset if the client may have older ones.
+// sendState sends all watched keys as of one index, and moves the cursor to that index. If the client
+// may hold keys from earlier batches or from an earlier watch, a reset line first tells it to drop them.
 func (w *watcher) sendState(ctx context.Context) {
 	entries, at := w.server.scan(w.query.keyRange, "")
-	if measurePage(entries, maxSmallState, w.query.values).more {
+	isLarge := measurePage(entries, maxSmallState, w.query.values).more
+	if isLarge {
 		progress, release, err := w.server.acquireStateSlot(ctx)
 		if err != nil {
 			w.out.err = err
@@ -176,34 +200,35 @@ func (w *watcher) sendState(ctx context.Context) {
 		defer release()
 		w.out.onStep = progress
 		defer func() { w.out.onStep = nil }()
-		// The first result is dropped, so that a waiting watch keeps nothing in memory.
+		// Scanning again means that the watch did not keep the first result in memory while it waited.
 		entries, at = w.server.scan(w.query.keyRange, "")
 	}
 	isTooOld := w.server.store.Hold()
 	w.out.pin(isTooOld)
 	w.checkAllowed(ctx)
-	if w.query.since != "" || w.at > 0 {
+	if w.query.since != "" || w.cursor > 0 {
 		w.out.reset()
 	}
 	for e := range entries {
-		// A state can be as large as the store, so even a prompt client may not keep it for too long.
+		// The pin is checked only while a write blocks. But a state can be as large as the store, so even a
+		// client that never blocks must not keep it for too long.
 		if isTooOld() {
-			w.out.err = cmp.Or(w.out.err, errStateTooOld)
+			w.out.fail(errStateTooOld)
 		}
 		if w.out.err != nil {
 			return
 		}
 		w.out.entry(e, w.query.values)
 	}
-	w.at = at
+	w.cursor = at
 	w.markerDue = true
 }
 
-// endBatch completes a batch with its marker.
+// endBatch removes the batch's pin. If a marker is due, it sends the marker and flushes the batch.
 func (w *watcher) endBatch() {
 	w.out.pin(nil)
 	if w.markerDue {
-		w.out.marker(w.at, false)
+		w.out.marker(w.cursor, false)
 		w.out.endBatch()
 	}
 }

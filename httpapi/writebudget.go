@@ -8,29 +8,35 @@ import (
 	"dbdb/kvstore/cluster"
 )
 
+// This file limits the memory of the writes in flight. A first reading can skip it.
+//
 // A write takes several times the memory of its body: as decoded operations, as a command, and in the
 // messages and WAL frames of all nodes. So only a few large writes proceed at a time, and the others wait
-// as undecoded bodies. This also bounds what each follower can forward to the leader.
+// with their bodies still undecoded. This also bounds what each follower can forward to the leader.
+
 const (
-	// writeBudget limits the commands and decoded operations of one node. It is enough for the largest
-	// transaction, and for twice the entries that a leader pipelines to a follower.
+	// writeBudget limits the bytes of commands and decoded operations on one node. It fits the largest
+	// transaction, and it fits twice the entries that a leader pipelines to a follower.
 	writeBudget = 8 << 20
-	// operationBytes is the memory of one kvstore.Operation.
+	// operationBytes is the size of a kvstore.Operation in memory, without its key and its value.
 	operationBytes = 80
-	// smallWriteBytes is the cost up to which a write never waits, so that no lock is released late.
+	// A write that costs at most smallWriteBytes bypasses the budget, so that large writes cannot delay
+	// the release of a lock.
 	smallWriteBytes = 2 << 10
 )
 
-// admitWrite waits until the budget has room for a write. The caller calls release once it has the result.
+// admitWrite waits until the budget has room for a write. The caller must call release when the write
+// has finished.
 func (s *Server) admitWrite(ctx context.Context, bodyBytes, operations int) (release func(), err error) {
-	// Escapes can make a body much larger than its command.
+	// JSON escapes can make a body much larger than its command, so the body's share of the cost is capped.
 	cost := int64(min(bodyBytes, kvstore.MaxListBytes) + operations*operationBytes)
 	if cost <= smallWriteBytes {
 		return func() {}, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, cluster.WriteDeadline)
 	defer cancel()
-	if err := s.writes.Acquire(ctx, cost); err != nil {
+	err = s.writes.Acquire(ctx, cost)
+	if err != nil {
 		return nil, api.Busy.Because("this write waited too long for other large writes on this node; nothing was done")
 	}
 	return func() { s.writes.Release(cost) }, nil

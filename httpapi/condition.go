@@ -1,0 +1,94 @@
+package httpapi
+
+import (
+	"net/http"
+	"strings"
+
+	"dbdb/kvstore"
+	"dbdb/kvstore/api"
+	"dbdb/kvstore/cluster"
+	"dbdb/raft"
+)
+
+// This file handles the headers of conditional requests (RFC 9110 §13). A key's ETag is its index: the
+// log index of the write that last set the key. A first reading can skip the file.
+
+// setETag assigns to the map directly, because http.Header.Set would spell the name "Etag".
+func setETag(h http.Header, index raft.Index) { h["ETag"] = []string{`"` + decimal(index) + `"`} }
+
+// addCondition copies a write's If-Match or If-None-Match header into its only operation. It rejects
+// every other If- header, because ignoring a condition could overwrite another client's write.
+func addCondition(h http.Header, operations []kvstore.Operation) error {
+	count := 0
+	for name := range h {
+		if strings.HasPrefix(name, "If-") {
+			count += len(h[name])
+		}
+	}
+	if count == 0 {
+		return nil
+	}
+	if len(operations) > 1 {
+		return api.InvalidCondition.Because(`a transaction takes no precondition header: use "%s" in its operations`, conditionField)
+	}
+	o := &operations[0]
+	if o.Conditional {
+		return api.InvalidCondition.Because(`use "%s" or a header, not both`, conditionField)
+	}
+	index, isETag := parseETag(h.Get("If-Match"))
+	switch {
+	case count == 1 && isETag:
+		o.If = index
+	case count == 1 && h.Get("If-None-Match") == "*":
+		o.If = 0 // the key must not exist
+	default:
+		return api.InvalidCondition.Because(`the supported precondition headers are If-Match with one ETag, such as "17", or If-None-Match: *, but not both`)
+	}
+	o.Conditional = true
+	return nil
+}
+
+// parseETag returns the index in an ETag such as "17". It also accepts the weak form W/"17", because
+// some proxies weaken the ETags that they pass on.
+func parseETag(tag string) (index raft.Index, ok bool) {
+	tag = strings.TrimPrefix(tag, "W/")
+	tag, opened := strings.CutPrefix(tag, `"`)
+	tag, closed := strings.CutSuffix(tag, `"`)
+	index, isIndex := parseIndex(tag)
+	return index, opened && closed && isIndex && index > 0
+}
+
+// failedCondition returns the error for an operation whose condition did not hold. keyIndex is the
+// key's actual index, or 0 if the key does not exist.
+func failedCondition(o kvstore.Operation, keyIndex raft.Index) error {
+	key := string(o.Key)
+	var p *api.Problem
+	switch {
+	case keyIndex == 0:
+		p = api.ConditionFailed.Because("%q does not exist; nothing was done", cluster.Shorten(key))
+	case o.If == 0:
+		p = api.ConditionFailed.Because("%q exists, with index %d; nothing was done", cluster.Shorten(key), keyIndex)
+	default:
+		p = api.ConditionFailed.Because("%q has index %d, not %d; nothing was done", cluster.Shorten(key), keyIndex, o.If)
+	}
+	p.Key = &key
+	p.Index = &keyIndex
+	return p
+}
+
+// isNotModified reports whether a read's If-None-Match header matches the key's index. A weak ETag
+// matches too (RFC 9110 §13.1.2).
+func isNotModified(r *http.Request, keyIndex raft.Index) bool {
+	for _, tags := range r.Header["If-None-Match"] {
+		// An ETag cannot contain a quote, so a substring search finds only whole ETags.
+		if tags == "*" || strings.Contains(tags, `"`+decimal(keyIndex)+`"`) {
+			return true
+		}
+	}
+	return false
+}
+
+func replyNotModified(w http.ResponseWriter) {
+	w.Header()["Cache-Control"] = noStore
+	w.WriteHeader(http.StatusNotModified)
+}

@@ -1,0 +1,66 @@
+package httpapi
+
+import (
+	"fmt"
+	"net/http"
+
+	"dbdb/kvstore/api"
+)
+
+// This file serves health checks. A first reading can skip it.
+
+// healthz serves GET /healthz, which reports whether this process is responsive. The result must not
+// depend on other nodes. Otherwise an orchestrator would kill healthy nodes that merely lack a quorum.
+func (s *Server) healthz(w http.ResponseWriter, r *http.Request) error {
+	check := api.Check{Name: "loop"}
+	if s.cluster.Ping(r.Context()) != nil {
+		check.Reason = "the node is unresponsive"
+	}
+	return replyChecks(w, r, []api.Check{check})
+}
+
+// readyz serves GET /readyz, which reports whether this node can serve clients.
+func (s *Server) readyz(w http.ResponseWriter, r *http.Request) error {
+	return replyChecks(w, r, s.cluster.Checks(s.backend.Info()))
+}
+
+// haproxyCheck serves OPTIONS /, which is HAProxy's default health check. It responds as readyz does.
+func (s *Server) haproxyCheck(w http.ResponseWriter, r *http.Request) error {
+	w.Header().Set("Allow", "GET, HEAD, OPTIONS")
+	if err := s.checkHost(r); err != nil {
+		return err
+	}
+	return s.readyz(w, r)
+}
+
+// replyChecks responds with "ok" if all checks pass. If a check fails, or if the query has the verbose
+// parameter, it lists every check in the format that Kubernetes uses.
+func replyChecks(w http.ResponseWriter, r *http.Request, checks []api.Check) error {
+	params, err := parseQuery(r.URL.RawQuery, "verbose")
+	if err != nil {
+		return err
+	}
+	_, verbose := params["verbose"]
+	switch {
+	case !api.Ready(checks):
+		w.Header().Set("Retry-After", "1")
+		reply(w, http.StatusServiceUnavailable, textType, listChecks(checks))
+	case verbose:
+		reply(w, http.StatusOK, textType, listChecks(checks))
+	default:
+		reply(w, http.StatusOK, textType, []byte("ok\n"))
+	}
+	return nil
+}
+
+func listChecks(checks []api.Check) []byte {
+	var text []byte
+	for _, c := range checks {
+		if c.Reason == "" {
+			text = fmt.Appendf(text, "[+]%s ok\n", c.Name)
+		} else {
+			text = fmt.Appendf(text, "[-]%s failed: %s\n", c.Name, c.Reason)
+		}
+	}
+	return text
+}

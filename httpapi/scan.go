@@ -1,0 +1,130 @@
+package httpapi
+
+import (
+	"cmp"
+	"iter"
+	"net/http"
+	"slices"
+
+	"dbdb/kvstore"
+	"dbdb/kvstore/api"
+	"dbdb/raft"
+)
+
+// This file serves scans, which return the keys in a range as of one index. A first reading can skip it.
+
+const (
+	// A page is the most that a scan with a limit returns. maxPageKeys and maxPageBytes bound its size.
+	maxPageKeys  = 10_000
+	maxPageBytes = 1 << 20
+	// maxLargeScans limits the scans in flight that are larger than a page. Each of them keeps a
+	// snapshot of the store, and so pins the values that are overwritten meanwhile.
+	maxLargeScans = 2
+	// entryBytes is the size of a kvstore.Entry in memory, without the bytes of its key and its value.
+	entryBytes = 48
+)
+
+// serveScan sends a line for each key, and then a marker. A client that receives no marker knows that
+// the response is incomplete.
+func (s *Server) serveScan(w http.ResponseWriter, r *http.Request, q *listQuery) error {
+	err := s.cluster.ClientRead(r.Context(), q.stale) // waits for the read barrier
+	if err != nil {
+		return err
+	}
+	entries, at := s.scan(q.keyRange, q.after)
+	// The barrier may have taken seconds, and the token may have been revoked meanwhile.
+	if err := s.authorize(r); err != nil {
+		return err
+	}
+	first := measurePage(entries, cmp.Or(q.limit, maxPageKeys), q.values)
+	isLarge := first.more && q.limit == 0
+	if isLarge {
+		admitted := s.largeScans.TryAcquire(1)
+		if !admitted {
+			return api.Busy.Because("%d large unpaginated scans are already in progress; try another node, or paginate with limit and after", maxLargeScans)
+		}
+		defer s.largeScans.Release(1)
+	}
+	if !q.stale {
+		s.setPosition(w.Header(), at)
+	}
+	out := s.newLines(w, r)
+	out.buf = make([]byte, 0, lineBufferBytes)
+	if isLarge {
+		out.entries(entries, q.values)
+		out.marker(at, false)
+	} else {
+		s.sendPage(out, first, entries, at)
+	}
+	return nil
+}
+
+// scan returns the entries in a key range that sort after the given key, and the index as of which they
+// were read. The iterator may hold a snapshot of the whole store.
+func (s *Server) scan(keys keyRange, after string) (entries iter.Seq[kvstore.Entry], at raft.Index) {
+	all, at := s.store.List(keys.prefix, after)
+	// List matches by prefix. An exact key sorts first, so the iteration can stop at the first other key.
+	entries = func(yield func(kvstore.Entry) bool) {
+		all(func(e kvstore.Entry) bool { return keys.contains(e.Key) && yield(e) })
+	}
+	return entries, at
+}
+
+// page describes the first entries of a scan.
+type page struct {
+	keys       int  // the number of entries
+	bytes      int  // the size of the keys, and of the values if they are sent
+	withValues bool // whether the values are sent
+	more       bool // whether further entries follow
+}
+
+// measurePage finds where the first page ends, without collecting its entries.
+func measurePage(entries iter.Seq[kvstore.Entry], limit int, withValues bool) page {
+	p := page{withValues: withValues}
+	for e := range entries {
+		size := len(e.Key)
+		if withValues {
+			size += len(e.Value)
+		}
+		isFull := p.keys == limit || (p.keys > 0 && p.bytes+size > maxPageBytes)
+		if isFull {
+			p.more = true
+			break
+		}
+		p.keys++
+		p.bytes += size
+	}
+	return p
+}
+
+// of returns the entries that belong to the page. It omits their values unless the page sends values.
+func (p page) of(entries iter.Seq[kvstore.Entry]) iter.Seq[kvstore.Entry] {
+	return func(yield func(kvstore.Entry) bool) {
+		left := p.keys
+		for e := range entries {
+			if !p.withValues {
+				e.Value = ""
+			}
+			if left == 0 || !yield(e) {
+				return
+			}
+			left--
+		}
+	}
+}
+
+// sendPage sends a page and its marker. If it can reserve the memory, it first collects the page's
+// entries, so that a slow client pins only the page. Otherwise it sends them straight from the snapshot.
+func (s *Server) sendPage(out *lines, p page, entries iter.Seq[kvstore.Entry], at raft.Index) {
+	entries = p.of(entries)
+	release, isReserved := s.reserve(p.bytes + p.keys*entryBytes)
+	defer release()
+	if isReserved {
+		copied := slices.AppendSeq(make([]kvstore.Entry, 0, p.keys), entries)
+		entries = slices.Values(copied)
+	} else {
+		out.pin(s.store.Hold())
+	}
+	out.entries(entries, p.withValues)
+	out.marker(at, p.more)
+}

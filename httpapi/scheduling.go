@@ -1,0 +1,49 @@
+package httpapi
+
+import (
+	"context"
+	"runtime"
+	"sync"
+	"time"
+)
+
+// This file shares the CPU between Raft and long responses, such as watches and scans. A first reading
+// can skip it.
+
+// yield keeps long responses from delaying Raft. If thousands of watches were runnable at once, the
+// node's loop would wait behind all of them in Go's scheduler. The node would then miss its heartbeats
+// and lose its leadership.
+//
+// So a long response calls yield between the steps of its work. One caller at a time waits in the
+// scheduler's queue, while the others sleep on the channel. A caller holds nothing after yield returns,
+// so a response that is blocked by its client delays no other response.
+func (s *Server) yield() {
+	s.yielding <- struct{}{}
+	runtime.Gosched()
+	<-s.yielding
+}
+
+const (
+	// maxStateSenders is the number of state slots. A watch needs a slot to begin sending a large state.
+	// If thousands of watches sent their states at once, each would take so long that the history would
+	// drop the changes that must follow the state, and every watch would have to start over.
+	maxStateSenders = 2
+	// A watch loses its slot after stateSlotTime, or after stateSlotStall without progress, so that a slow
+	// client does not delay the others. The watch then continues without a slot.
+	stateSlotTime  = 100 * time.Millisecond
+	stateSlotStall = 5 * time.Millisecond
+)
+
+// acquireStateSlot waits for a free state slot. The watch calls progress after each step, and release
+// when it has sent the state.
+func (s *Server) acquireStateSlot(ctx context.Context) (progress, release func(), err error) {
+	err = s.stateSlots.Acquire(ctx, 1)
+	if err != nil {
+		return nil, nil, err
+	}
+	release = sync.OnceFunc(func() { s.stateSlots.Release(1) })
+	time.AfterFunc(stateSlotTime, release)
+	stall := time.AfterFunc(stateSlotStall, release)
+	progress = func() { stall.Reset(stateSlotStall) }
+	return progress, release, nil
+}

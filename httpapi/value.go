@@ -1,0 +1,85 @@
+package httpapi
+
+import (
+	"iter"
+	"net/http"
+	"unsafe"
+
+	"dbdb/kvstore"
+)
+
+// This file sends one value as the body of a response. It never copies a large value in full, because
+// hundreds of clients may read that value at once. A first reading can skip the file.
+
+// replyValue responds with the raw bytes of a value.
+func (s *Server) replyValue(w http.ResponseWriter, e kvstore.Entry, contentType []string) {
+	replyHead(w, http.StatusOK, contentType, len(e.Value))
+	out, release := s.streamValue(w, e)
+	defer release()
+	// Converting the string to []byte would copy it. An io.Writer never modifies its argument, so all
+	// responses can share the store's own bytes.
+	out.write(unsafe.Slice(unsafe.StringData(e.Value), len(e.Value)))
+}
+
+// replyData responds with {"data":value}. To hold only one piece in memory at a time, it encodes a
+// large value twice: first to compute the Content-Length, and then to send it.
+func (s *Server) replyData(w http.ResponseWriter, e kvstore.Entry) {
+	var buf []byte
+	length := 0
+	for piece := range encodeData(&buf, e.Value) {
+		length += len(piece)
+	}
+	replyHead(w, http.StatusOK, jsonType, length)
+	if len(buf) == length {
+		// There was only one piece, and buf still holds it.
+		_, _ = w.Write(buf)
+		return
+	}
+	out, release := s.streamValue(w, e)
+	defer release()
+	for piece := range encodeData(&buf, e.Value) {
+		out.write(piece)
+		if out.err != nil {
+			return
+		}
+	}
+}
+
+// encodeData yields {"data":value} piece by piece. Each piece overwrites the previous piece in *buf.
+func encodeData(buf *[]byte, value string) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		piece := append((*buf)[:0], `{"data":"`...)
+		rest := value
+		for {
+			piece, rest = appendPiece(piece, rest, true)
+			isLast := rest == ""
+			if isLast {
+				piece = append(piece, "\"}\n"...)
+			}
+			*buf = piece
+			if !yield(piece) || isLast {
+				return
+			}
+			piece = piece[:0]
+		}
+	}
+}
+
+// streamValue returns the stream for a response that sends e's value. The caller must call release
+// when the response is complete.
+//
+// A response costs extra memory only once the store has dropped the value. So even without a
+// reservation, a slow client is disconnected only if the key has changed and the store's history no
+// longer reaches back to this read.
+func (s *Server) streamValue(w http.ResponseWriter, e kvstore.Entry) (out *stream, release func()) {
+	out = &stream{w: w}
+	release, isReserved := s.reserve(len(e.Value))
+	if !isReserved {
+		readAt := s.store.Applied()
+		out.pin(func() bool {
+			_, index, _ := s.store.Get(e.Key)
+			return index != e.Index && !s.store.Remembers(readAt)
+		})
+	}
+	return out, release
+}
