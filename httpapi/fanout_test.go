@@ -32,8 +32,8 @@ func TestEachWatchGetsExactlyItsChanges(t *testing.T) {
 						if r.exact = random.IntN(2) == 0; r.exact {
 							param = "&key="
 						}
-						w := watch(t, s, fmt.Sprint(param, key, "&since=3f2a0000-", f.Info().LastApplied))
-						w.delay.Store(random.Int64N(2) * random.Int64N(int64(20*time.Millisecond)))
+						delay := time.Duration(random.Int64N(2) * random.Int64N(int64(20*time.Millisecond)))
+						w := slowWatch(t, s, fmt.Sprint(param, key, "&since=3f2a0000-", f.Info().LastApplied), delay)
 						ranges[w] = r
 						defer w.leave()
 					}

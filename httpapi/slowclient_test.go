@@ -163,9 +163,8 @@ func TestSlowStatesSurviveHeavyWritesToAnotherKey(t *testing.T) {
 		put(t, f, "app/2", largestValue)
 		var watches []*watching
 		for range 10 {
-			w := watch(t, s, "&prefix=app/")
+			w := slowWatch(t, s, "&prefix=app/", 20*time.Millisecond)
 			defer w.leave()
-			w.delay.Store(int64(20 * time.Millisecond))
 			watches = append(watches, w)
 		}
 		for range 40 {
