@@ -47,3 +47,15 @@ func TestTourShowsTodaysTimelines(t *testing.T) {
 		})
 	}
 }
+
+// Package tidy checks the links, so a breakpoint on a linked function cannot outlive that function.
+func TestToursBreakpointsAreOnFunctionsThatItLinksTo(t *testing.T) {
+	tour, err := os.ReadFile(tourPath)
+	require.NoError(t, err)
+	breakpoints := regexp.MustCompile(`\(dlv\) break \w+\.(\S+)`).FindAllStringSubmatch(string(tour), -1)
+	require.NotEmpty(t, breakpoints)
+	for _, breakpoint := range breakpoints {
+		name := strings.NewReplacer("(*", "", ")", "").Replace(breakpoint[1])
+		require.True(t, strings.Contains(string(tour), "[`"+name+"`]("), "the tour does not link to %s", name)
+	}
+}
