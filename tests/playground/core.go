@@ -13,46 +13,61 @@ import (
 	"dbdb/tests/mutants/mutant"
 )
 
-// brokenCores are running copies of the core that lack a rule, by mutant.
-type brokenCores struct {
+// This file runs the scripts of puzzles. A puzzle's bug is a change to the source of the Raft code, so
+// each puzzle needs a binary of its own, which runs as a child process. A first reading can skip it.
+
+// mutantCores holds the running child processes, by the name of their mutant.
+type mutantCores struct {
 	mu    sync.Mutex
-	cores map[string]*brokenCore
+	cores map[string]*mutantCore
 }
 
-type brokenCore struct {
+// mutantCore is a running instance of the program in the directory core.
+type mutantCore struct {
 	process *exec.Cmd
-	scripts *json.Encoder
-	films   *json.Decoder
+	scripts *json.Encoder // writes to the standard input of the process
+	films   *json.Decoder // reads from the standard output of the process
 }
 
-// film plays a script without a rule. The first time, it builds the core without that.
-func (b *brokenCores) film(name, script string) (film json.RawMessage, err error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	core := b.cores[name]
+// film runs a script on the named mutant's core, and returns the film as JSON. The first call for a
+// mutant builds and starts the core.
+func (m *mutantCores) film(name, script string) (json.RawMessage, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	core := m.cores[name]
 	if core == nil {
-		if core, err = startBroken(name); err != nil {
+		var err error
+		core, err = startMutantCore(name)
+		if err != nil {
 			return nil, err
 		}
-		b.cores[name] = core
+		m.cores[name] = core
 	}
-	if err = core.scripts.Encode(script); err == nil {
-		err = core.films.Decode(&film)
-	}
-	if err != nil { // it has crashed: the next play starts another one
-		delete(b.cores, name)
+	film, err := core.film(script)
+	if err != nil {
+		// The process has probably crashed. The next call starts a new one.
+		delete(m.cores, name)
 		core.process.Process.Kill()
 		return nil, errors.Join(err, core.process.Wait())
 	}
 	return film, nil
 }
 
-func startBroken(name string) (*brokenCore, error) {
+func (c *mutantCore) film(script string) (json.RawMessage, error) {
+	if err := c.scripts.Encode(script); err != nil {
+		return nil, err
+	}
+	var film json.RawMessage
+	err := c.films.Decode(&film)
+	return film, err
+}
+
+func startMutantCore(name string) (*mutantCore, error) {
 	dir, err := os.MkdirTemp("", "playground")
 	if err != nil {
 		return nil, err
 	}
-	defer os.RemoveAll(dir) // the program runs on without its file
+	defer os.RemoveAll(dir) // A started process keeps running after its binary is removed.
 	file := filepath.Join(dir, "core")
 	if err := buildCore(file, name); err != nil {
 		return nil, err
@@ -67,10 +82,14 @@ func startBroken(name string) (*brokenCore, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &brokenCore{core, json.NewEncoder(in), json.NewDecoder(out)}, core.Start()
+	if err := core.Start(); err != nil {
+		return nil, err
+	}
+	return &mutantCore{process: core, scripts: json.NewEncoder(in), films: json.NewDecoder(out)}, nil
 }
 
-// buildCore builds the command core; with the name of a mutant, without that rule.
+// buildCore compiles the program in the directory core into file. If name is not empty, the build
+// includes that mutant's bug. env holds additional environment variables for go build.
 func buildCore(file, name string, env ...string) error {
 	args := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", file}
 	if name != "" {
@@ -89,9 +108,11 @@ func buildCore(file, name string, env ...string) error {
 		defer os.RemoveAll(overlay)
 		args = append(args, "-overlay", filepath.Join(overlay, "overlay.json"))
 	}
-	build := exec.Command("go", append(args, "./tests/playground/core")...)
+	args = append(args, "./tests/playground/core")
+	build := exec.Command("go", args...)
 	build.Env = append(os.Environ(), env...)
-	if out, err := build.CombinedOutput(); err != nil {
+	out, err := build.CombinedOutput()
+	if err != nil {
 		return fmt.Errorf("go build: %w\n%s", err, out)
 	}
 	return nil

@@ -38,7 +38,7 @@ func TestPlayWithoutARule(t *testing.T) {
 		require.NoError(t, err)
 		assert.Contains(t, string(film.(json.RawMessage)), `"promise":"Election Safety"`)
 	}
-	scripts, err := loadTranscripts()
+	scripts, err := loadScenarios()
 	require.NoError(t, err)
 	for _, script := range scripts { // the same commands do harm without the rule that they show
 		if script.Name == "08-figure-8" {

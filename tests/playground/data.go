@@ -12,23 +12,27 @@ import (
 	"dbdb/tests/replay"
 )
 
-// data is what the page loads, by file name.
-var data = map[string]func() (any, error){
-	"scripts.json": func() (any, error) { return loadTranscripts() },
+// This file loads the scenarios, puzzles and rules that the web UI fetches as JSON. A first reading
+// can skip it.
+
+// dataFiles maps the name of each JSON file to the function that loads its content.
+var dataFiles = map[string]func() (any, error){
+	"scripts.json": func() (any, error) { return loadScenarios() },
 	"mutants.json": func() (any, error) { return loadPuzzles() },
 	"rules.json":   func() (any, error) { return loadRules() },
 }
 
-// script is a file of tests/scripts for the page.
+// script is a scenario, as scripts.json lists it.
 type script struct {
 	Chapter string `json:"chapter"`
 	Name    string `json:"name"`
 	Title   string `json:"title"`
 	Script  string `json:"script"`
-	Puzzle  int    `json:"puzzle,omitempty"` // the number of the puzzle that lacks its rule, from 1 on
+	// Puzzle is the number of the puzzle whose missing rule this script depends on, or 0.
+	Puzzle int `json:"puzzle,omitempty"`
 }
 
-// elections are those of the reports and logs that the command line names.
+// elections holds the scenarios that replay the elections in the files named on the command line.
 var elections []script
 
 func loadElections(files []string) error {
@@ -42,7 +46,8 @@ func loadElections(files []string) error {
 	return err
 }
 
-func loadTranscripts() ([]script, error) {
+// loadScenarios returns the lessons and transcripts in tests/scripts, followed by the elections.
+func loadScenarios() ([]script, error) {
 	scripts, err := loadScripts("tests/scripts/[0-9]*/*.txt")
 	if err != nil {
 		return nil, err
@@ -59,6 +64,8 @@ func loadTranscripts() ([]script, error) {
 	return append(scripts, elections...), err
 }
 
+// loadScripts reads the script files that match a glob pattern. A path such as
+// 00-lessons/03-one-write.txt gives the chapter "lessons" and the title "One write".
 func loadScripts(pattern string) ([]script, error) {
 	paths, err := filepath.Glob(pattern)
 	if err != nil || len(paths) == 0 {
@@ -79,7 +86,7 @@ func loadScripts(pattern string) ([]script, error) {
 	return scripts, nil
 }
 
-// puzzle is a mutant whose broken rule a person can find by playing.
+// puzzle describes a mutant whose bug the user can expose with a short script.
 type puzzle struct {
 	Name    string `json:"name"`
 	Symptom string `json:"symptom"`
@@ -87,20 +94,22 @@ type puzzle struct {
 	How     string `json:"how"`
 	Seen    string `json:"seen"`
 	Diff    string `json:"diff"`
-	Script  string `json:"script"` // the shortest known play that breaks a promise
+	Script  string `json:"script"` // the shortest known script that violates a safety property
 
-	transcript string // that depends on the rule
+	// transcript names the script in tests/scripts that depends on the missing rule, if there is one.
+	transcript string
 }
 
-// loadPuzzles reads the folder puzzles: a play for each chosen mutant, from easy to hard.
+// loadPuzzles returns the puzzles, from easy to hard. Each file in the directory puzzles is named after
+// a mutant, and holds the solution.
 func loadPuzzles() ([]puzzle, error) {
-	plays, err := loadScripts("tests/playground/puzzles/*.txt")
+	solutions, err := loadScripts("tests/playground/puzzles/*.txt")
 	if err != nil {
 		return nil, err
 	}
 	puzzles := []puzzle{}
-	for _, p := range plays {
-		_, name, _ := strings.Cut(p.Name, "-")
+	for _, solution := range solutions {
+		_, name, _ := strings.Cut(solution.Name, "-")
 		found, err := mutant.Load("tests/mutants", []string{name})
 		if err != nil {
 			return nil, err
@@ -110,24 +119,29 @@ func loadPuzzles() ([]puzzle, error) {
 		if err != nil {
 			return nil, err
 		}
-		puzzles = append(puzzles, puzzle{name, m.Symptom(), m.Rule, m.How, m.Seen, diff, p.Script, m.Script})
+		puzzles = append(puzzles, puzzle{
+			Name: name, Symptom: m.Symptom(), Rule: m.Rule, How: m.How, Seen: m.Seen,
+			Diff: diff, Script: solution.Script, transcript: m.Script,
+		})
 	}
 	return puzzles, nil
 }
 
-// rule is a rule of raft/trace.go.
+// rule describes a raft.Rule, for the heading of the code pane.
 type rule struct {
 	Text  string `json:"text"`
-	Paper string `json:"paper"` // its section
+	Paper string `json:"paper"` // the section of the paper or the thesis
 }
 
+// ruleLine matches the declaration of a raft.Rule in raft/trace.go. It captures the rule's value, the
+// text of its comment, and the section in parentheses at the end of the comment.
 var ruleLine = regexp.MustCompile(`Rule\w+ +Rule += "(.+)" +// (.+?)(?: \((.+)\))?\n`)
 
 func loadRules() (map[string]rule, error) {
 	text, err := os.ReadFile("raft/trace.go")
 	rules := map[string]rule{}
 	for _, m := range ruleLine.FindAllStringSubmatch(string(text), -1) {
-		rules[m[1]] = rule{m[2], m[3]}
+		rules[m[1]] = rule{Text: m[2], Paper: m[3]}
 	}
 	return rules, err
 }

@@ -1,16 +1,3 @@
-// Command playground serves an interactive Raft visualization. It runs the production core, and you
-// control message delivery, timeouts, crashes and disks.
-//
-//	go run ./tests/playground                    prints the page's address
-//	go run ./tests/playground -open '#puzzle/3'  opens the page in a browser, here at a puzzle
-//	go run ./tests/playground night.json         replays your cluster's elections: dbdb status -o json > night.json
-//	go run ./tests/playground -site DIRECTORY    builds a static site
-//
-// To step through a rule, start three servers in a debugger, and deliver a message on the page:
-//
-//	$ dlv debug ./tests/playground -- '#free/0/cluster+3'
-//	(dlv) break raft.(*Raft).HandleRequestVote
-//	(dlv) continue
 package main
 
 import (
@@ -26,19 +13,18 @@ import (
 	"syscall"
 )
 
-const usualAddress = "localhost:8280"
+// This file parses the command line and starts the HTTP server. A first reading can skip it.
+
+const defaultAddress = "localhost:8280"
 
 func main() {
-	address := flag.String("http", usualAddress, "serve the page at this address")
+	address := flag.String("http", defaultAddress, "serve the page at this address")
 	open := flag.Bool("open", false, "open the page in a browser")
 	site := flag.String("site", "", "write the page to this new directory instead")
 	flag.Parse()
 	var err error
 	if *site != "" {
-		var puzzles []puzzle
-		if puzzles, err = loadPuzzles(); err == nil {
-			err = writeSite(*site, puzzles)
-		}
+		err = buildSite(*site)
 	} else {
 		err = serve(*address, flag.Args(), *open)
 	}
@@ -48,35 +34,38 @@ func main() {
 	}
 }
 
-// serve takes the address of a play, as '#puzzle/3', and reports or logs of a cluster.
+// serve runs the HTTP server until it fails. The first of args may be a URL fragment to open, such as
+// #puzzle/3. The other args are files with a cluster's reports or logs, whose elections become scenarios.
 func serve(address string, args []string, open bool) error {
 	if _, err := os.Stat("tests/playground/page"); err != nil {
 		return fmt.Errorf("%w: run this in the root of the project", err)
 	}
-	play := ""
+	fragment := ""
 	if len(args) > 0 && strings.HasPrefix(args[0], "#") {
-		play, args = args[0], args[1:]
+		fragment = args[0]
+		args = args[1:]
 	}
 	if err := loadElections(args); err != nil {
 		return err
 	}
 	l, err := net.Listen("tcp", address)
-	if address == usualAddress && errors.Is(err, syscall.EADDRINUSE) { // another playground is open
+	if address == defaultAddress && errors.Is(err, syscall.EADDRINUSE) {
+		// Another playground is probably running, so this one takes any free port.
 		l, err = net.Listen("tcp", "localhost:0")
 	}
 	if err != nil {
 		return err
 	}
-	url := "http://" + l.Addr().String() + "/" + play
+	url := "http://" + l.Addr().String() + "/" + fragment
 	fmt.Println("Serving the playground (Ctrl-C stops it): " + url)
 	if open {
-		openPage(url)
+		openBrowser(url)
 	}
 	return http.Serve(l, newServer())
 }
 
-// openPage opens a browser. Where there is none, the printed address is enough.
-func openPage(url string) {
+// openBrowser opens url in the default browser. It ignores errors, because serve has printed the URL.
+func openBrowser(url string) {
 	command := "xdg-open"
 	if runtime.GOOS == "darwin" {
 		command = "open"

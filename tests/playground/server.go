@@ -13,38 +13,40 @@ import (
 	"dbdb/tests/play"
 )
 
-// maxScript is far more than any play has.
-const maxScript = 1 << 20
+// This file is the HTTP server. It serves the web UI's files, and runs the scripts that the web UI
+// posts to /play.
 
-// server answers the requests of the page.
+// maxScriptBytes limits the body of a request. Real scripts are far smaller.
+const maxScriptBytes = 1 << 20
+
 type server struct {
 	*http.ServeMux
-	mu     sync.Mutex
-	camera play.Camera
-	broken brokenCores
+	mu      sync.Mutex // guards camera
+	camera  play.Camera
+	mutants mutantCores
 }
 
 func newServer() *server {
-	s := &server{ServeMux: http.NewServeMux(), broken: brokenCores{cores: map[string]*brokenCore{}}}
+	s := &server{ServeMux: http.NewServeMux(), mutants: mutantCores{cores: map[string]*mutantCore{}}}
 	s.Handle("GET /", http.FileServer(http.Dir("tests/playground/page")))
-	s.Handle("GET /raft/", http.FileServerFS(sources()))
-	for name, load := range data {
-		s.HandleFunc("GET /"+name, func(w http.ResponseWriter, _ *http.Request) { answer(w, load) })
+	s.Handle("GET /raft/", http.FileServerFS(snapshotSources()))
+	for name, load := range dataFiles {
+		s.HandleFunc("GET /"+name, func(w http.ResponseWriter, _ *http.Request) { respondJSON(w, load) })
 	}
 	s.HandleFunc("POST /play", func(w http.ResponseWriter, r *http.Request) {
-		text, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxScript))
+		text, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxScriptBytes))
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		answer(w, func() (any, error) { return s.film(string(text), r.FormValue("mutant")) })
+		respondJSON(w, func() (any, error) { return s.film(string(text), r.FormValue("mutant")) })
 	})
 	return s
 }
 
-// sources are the files that this program was built from. They may be edited while the page is open, and
-// the lines that it shows would be others.
-func sources() fstest.MapFS {
+// snapshotSources copies the source files of package raft into memory. Events refer to line numbers in
+// the compiled code, so the code pane must not show edits that are made while the server runs.
+func snapshotSources() fstest.MapFS {
 	files := fstest.MapFS{}
 	paths, _ := filepath.Glob("raft/*.go")
 	for _, path := range paths {
@@ -55,17 +57,18 @@ func sources() fstest.MapFS {
 	return files
 }
 
-// film plays a script, without a rule if a mutant is named.
+// film runs a script and returns its film. If a mutant is named, the script runs on that mutant's core.
+// Otherwise it runs in this process, where a debugger can stop it.
 func (s *server) film(script, mutant string) (any, error) {
 	if mutant != "" {
-		return s.broken.film(mutant, script)
+		return s.mutants.film(mutant, script)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.camera.Film(script), nil
 }
 
-func answer(w http.ResponseWriter, load func() (any, error)) {
+func respondJSON(w http.ResponseWriter, load func() (any, error)) {
 	value, err := load()
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
@@ -73,6 +76,6 @@ func answer(w http.ResponseWriter, load func() (any, error)) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	if err := json.NewEncoder(w).Encode(value); err != nil {
-		fmt.Fprintln(os.Stderr, "playground:", err) // the page has gone
+		fmt.Fprintln(os.Stderr, "playground:", err) // The browser has probably disconnected.
 	}
 }

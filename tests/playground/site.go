@@ -12,54 +12,80 @@ import (
 	"strings"
 )
 
-// writeSite writes the page and all that it needs into a new folder, for any web server. Only these
-// puzzles can be played there.
+// This file builds the static site, which runs scripts as WebAssembly and needs no Go server. A first
+// reading can skip it.
+
+func buildSite(dir string) error {
+	puzzles, err := loadPuzzles()
+	if err != nil {
+		return err
+	}
+	return writeSite(dir, puzzles)
+}
+
+// writeSite writes the static site into a new directory. The site lists all puzzles, but only the
+// given puzzles get a core and can be played.
 func writeSite(dir string, puzzles []puzzle) error {
 	if err := os.CopyFS(dir, os.DirFS("tests/playground/page")); err != nil {
 		return err
 	}
-	files := map[string]string{"tests/playground/site.js": "site.js"}
-	sources, err := filepath.Glob("raft/*.go")
-	if err != nil {
+	if err := copySources(dir); err != nil {
 		return err
 	}
-	for _, path := range sources {
-		files[path] = path
-	}
-	wasmExec, err := wasmExecFile()
-	if err != nil {
+	if err := writeDataFiles(dir); err != nil {
 		return err
 	}
-	files[wasmExec] = "wasm_exec.js"
-	for from, to := range files {
-		text, err := os.ReadFile(from)
-		if err == nil {
-			err = write(text, dir, to)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	for name, load := range data {
-		value, err := load()
-		if err != nil {
-			return err
-		}
-		text, err := json.Marshal(value)
-		if err == nil {
-			err = write(text, dir, name)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	if err := addPlayer(filepath.Join(dir, "index.html")); err != nil {
+	if err := addScriptTags(filepath.Join(dir, "index.html")); err != nil {
 		return err
 	}
 	return writeCores(dir, puzzles)
 }
 
-// wasmExecFile is Go's script for WebAssembly.
+// copySources copies the Go files that the code pane shows, and the JavaScript that loads the cores.
+func copySources(dir string) error {
+	destinations := map[string]string{"tests/playground/site.js": "site.js"}
+	sources, err := filepath.Glob("raft/*.go")
+	if err != nil {
+		return err
+	}
+	for _, path := range sources {
+		destinations[path] = path
+	}
+	wasmExec, err := wasmExecFile()
+	if err != nil {
+		return err
+	}
+	destinations[wasmExec] = "wasm_exec.js"
+	for from, to := range destinations {
+		text, err := os.ReadFile(from)
+		if err != nil {
+			return err
+		}
+		if err := write(text, dir, to); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func writeDataFiles(dir string) error {
+	for name, load := range dataFiles {
+		value, err := load()
+		if err != nil {
+			return err
+		}
+		text, err := json.Marshal(value)
+		if err != nil {
+			return err
+		}
+		if err := write(text, dir, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// wasmExecFile returns the path of the JavaScript file that Go programs need to run as WebAssembly.
 func wasmExecFile() (string, error) {
 	root, err := exec.Command("go", "env", "GOROOT").Output()
 	return filepath.Join(strings.TrimSpace(string(root)), "lib/wasm/wasm_exec.js"), err
@@ -73,8 +99,8 @@ func write(text []byte, path ...string) error {
 	return os.WriteFile(file, text, 0o644)
 }
 
-// addPlayer lets the page play scripts without a server.
-func addPlayer(page string) error {
+// addScriptTags makes an HTML file load wasm_exec.js and site.js before its own scripts.
+func addScriptTags(page string) error {
 	text, err := os.ReadFile(page)
 	if err != nil {
 		return err
@@ -83,16 +109,20 @@ func addPlayer(page string) error {
 	if !found {
 		return fmt.Errorf("%s has no script", page)
 	}
-	player := `<script src="wasm_exec.js"></script><script src="site.js"></script>`
-	return os.WriteFile(page, []byte(before+player+"<script"+after), 0o644)
+	tags := `<script src="wasm_exec.js"></script><script src="site.js"></script>`
+	return os.WriteFile(page, []byte(before+tags+"<script"+after), 0o644)
 }
 
-// writeCores builds the core as WebAssembly, and again for each puzzle. It compresses them, as many web
-// servers do not.
+// writeCores compiles the core to WebAssembly, once without a bug and once for each puzzle. It
+// compresses the binaries, because many web servers would send them uncompressed.
 func writeCores(dir string, puzzles []puzzle) error {
-	for _, p := range append([]puzzle{{}}, puzzles...) {
-		file := filepath.Join(dir, "core", cmp.Or(p.Name, "shipped")+".wasm")
-		if err := buildCore(file, p.Name, "GOOS=js", "GOARCH=wasm"); err != nil {
+	mutants := []string{""} // The empty name selects the core without a bug.
+	for _, p := range puzzles {
+		mutants = append(mutants, p.Name)
+	}
+	for _, name := range mutants {
+		file := filepath.Join(dir, "core", cmp.Or(name, "shipped")+".wasm")
+		if err := buildCore(file, name, "GOOS=js", "GOARCH=wasm"); err != nil {
 			return err
 		}
 		wasm, err := os.ReadFile(file)

@@ -1,8 +1,10 @@
-// On the static site, the browser plays the scripts itself: play(script, mutant) is a promise of the
-// film. The core is loaded when it is first needed, and so is each core that lacks a rule.
+// This file replaces the Go server on the static site. It defines window.play(script, mutant), which runs
+// a script in WebAssembly and returns a promise of the film as JSON. A first reading can skip it.
 'use strict'
 
-window.films = {} // functions, set by the Go program
+// Each WebAssembly program registers its function in window.films (see core/main_js.go).
+window.films = {}
+// cores maps a mutant's name, or "shipped", to a promise of that function. A core is loaded on first use.
 const cores = {}
 
 async function load(name) {
@@ -23,7 +25,7 @@ window.play = async (script, mutant) => {
   try {
     return (await cores[name])(script)
   } catch (problem) {
-    delete cores[name] // the next call tries again
+    delete cores[name] // The next call loads the core again.
     throw problem
   }
 }

@@ -1,8 +1,11 @@
 //go:build !js
 
-// Command core runs scripts for the playground, and is built with a mutant for each puzzle. It reads
-// each script as a JSON string and writes its trace, a play.Film. The static site calls it as
-// WebAssembly, with or without a mutant.
+// Command core runs scripts for the playground, which compiles it once for each puzzle, with that
+// puzzle's bug. It has two versions:
+//
+//   - main.go: a child process of the playground. It reads each script from its standard input as a
+//     JSON string, and writes the play.Film to its standard output as JSON.
+//   - main_js.go: a WebAssembly program for the static site, which also has a build without a bug.
 package main
 
 import (

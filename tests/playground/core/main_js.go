@@ -8,16 +8,16 @@ import (
 	"dbdb/tests/play"
 )
 
-// main gives the page a function from a script to its film, as films[NAME]. NAME, the argument, is a
-// mutant or "shipped".
+// main registers the JavaScript function window.films[NAME], which takes a script and returns its film
+// as JSON. NAME is the program's argument: the name of a mutant, or "shipped" for the core without a bug.
 func main() {
 	camera := &play.Camera{PromisesOnly: os.Args[1] != "shipped"}
 	js.Global().Get("films").Set(os.Args[1], js.FuncOf(func(_ js.Value, args []js.Value) any {
 		film, err := json.Marshal(camera.Film(args[0].String()))
 		if err != nil {
-			panic(err) // a film has only strings and numbers
+			panic(err) // A Film contains no value that JSON cannot encode.
 		}
 		return string(film)
 	}))
-	select {}
+	select {} // JavaScript can call the function only while the program runs.
 }

@@ -1,15 +1,18 @@
-// The events of a step, and the code that followed the rule of one of them.
+// This file draws the pane that lists a step's events and shows the Go code behind the selected event.
+// A first reading can skip it.
 import { $, el, fill } from './dom.js'
-import { play, told } from './play.js'
-import { happened, rich, weight } from './words.js'
+import { narratedStep, play } from './play.js'
+import { importance, mergedEvents, rich } from './words.js'
 
+// files caches a promise for each fetched file. The promise resolves to null if the response is an error.
 const files = new Map()
 function load(path, read) {
   if (!files.has(path)) files.set(path, fetch(path).then((r) => (r.ok ? read(r) : null)))
   return files.get(path)
 }
 
-// reveal scrolls a box so that its child is in the middle. scrollIntoView would scroll a phone's whole page too.
+// reveal scrolls a box to center its child, unless the child is already fully visible. It avoids
+// scrollIntoView, which on a phone would also scroll the whole document.
 function reveal(box, child) {
   if (!child) return
   const outer = box.getBoundingClientRect()
@@ -18,24 +21,27 @@ function reveal(box, child) {
   box.scrollTop += inner.top - outer.top - (outer.height - inner.height) / 2
 }
 
-// drawEvents lists what happened in a step, and returns the event whose rule is shown: the chosen one, the
-// key of the step, or the most important one.
+// drawEvents lists the events of the narrated step, and returns the event whose code should be shown. It
+// prefers the event with index chosen, then the event that the script highlights with a "!" comment, and
+// then the most important event.
 export function drawEvents(chosen) {
-  const step = play.film.steps[told()]
-  const isKey = (e) => step.key && e.text.includes(step.key)
-  const all = told() === 0 ? [] : happened(step)
-  const events = all.length < 5 ? all : all.filter((e) => e.k !== 'rule' || weight(e) > 4 || isKey(e))
-  const best = events.reduce((a, b) => (a && weight(a) >= weight(b) ? a : b), null)
-  const event = events[chosen] ?? events.find(isKey) ?? best
+  const step = play.film.steps[narratedStep()]
+  const isHighlighted = (e) => step.key && e.text.includes(step.key)
+  const all = narratedStep() === 0 ? [] : mergedEvents(step)
+  // A long list omits the less important rules.
+  const events = all.length < 5 ? all : all.filter((e) => e.k !== 'rule' || importance(e) > 4 || isHighlighted(e))
+  const mostImportant = events.reduce((a, b) => (a && importance(a) >= importance(b) ? a : b), null)
+  const event = events[chosen] ?? events.find(isHighlighted) ?? mostImportant
   fill('events', events.map((e, k) => el('li', {},
     el('button', { 'data-event': k, 'aria-current': e === event && 'true', disabled: !e.src },
       el('b', {}, e.who), el('span', {}, rich(e.text))))))
   reveal($('events'), $('events').querySelector('[aria-current]'))
-  return event?.src ? event : best
+  return event?.src ? event : mostImportant
 }
 
-// The rules of Figure 2 are traced by their callers. These are their functions in rules.go, and the lines
-// that carry them out.
+// An event's src is the line that traced the event. The functions in raft/rules.go leave the tracing to
+// their callers, so for their rules src is the wrong line to show. This table maps each such rule to its
+// function and to a pattern that finds the line. An optional third element names another rule to show.
 const rulesOfFigure2 = {
   'All Servers 2': ['observeTerm', /becomeFollower/],
   'RequestVote 1': ['vote', /return false/],
@@ -45,16 +51,16 @@ const rulesOfFigure2 = {
   'AppendEntries 4': ['store', /r\.append\(/],
   'AppendEntries 5': ['store', /setCommitIndex/],
   'Leaders 4': ['advanceCommitIndex', /setCommitIndex/],
-  // After a reply, a leader asks whether it may commit. If it may not, this is the code that says so.
+  // After a successful reply, the leader checks whether it can commit. The pane shows that condition.
   'Leaders 3 success': ['advanceCommitIndex', /if /, 'Leaders 4'],
 }
 
 const linesOf = async (file) => ((await load(`raft/${file}`, (r) => r.text())) ?? '').split('\n')
 
-// locateRule finds the function of a rule of Figure 2. During make learn it finds only those that the student
-// has written: the shipped ones are the answers to the exercises.
+// locateRule finds the line of a rule in rulesOfFigure2, or returns null. During make learn, the functions
+// in rules.go would give away the solutions, so it looks only at those that the student has written.
 async function locateRule(rule) {
-  const [method, pattern, asked] = rulesOfFigure2[rule] ?? []
+  const [method, pattern, shownRule] = rulesOfFigure2[rule] ?? []
   if (!method) return null
   const isLearning = (await linesOf('rules.go')).some((line) => line.includes(' is in exercises.go'))
   const file = isLearning ? 'exercises.go' : 'rules.go'
@@ -63,10 +69,11 @@ async function locateRule(rule) {
   if (start < 0 || lines[start + 1]?.includes('// Your code here.')) return null
   const end = lines.findIndex((line, k) => k > start && line.startsWith('}'))
   const hit = lines.findIndex((line, k) => k > start && k < end && pattern.test(line.split('//')[0]))
-  return { file, lines, hit: Math.max(hit, start), asked }
+  return { file, lines, hit: Math.max(hit, start), shownRule }
 }
 
-// locate finds the line of an event: in its rule, or else where it was traced.
+// locate returns the file of an event, the file's lines, and hit, which is the index of the line to
+// highlight. If locateRule finds nothing, locate falls back to the line that traced the event.
 async function locate(event) {
   const rule = await locateRule(event.rule)
   if (rule) return rule
@@ -74,37 +81,41 @@ async function locate(event) {
   return { file, lines: await linesOf(file), hit: number - 1 }
 }
 
-// drawCode shows what led to a traced rule, without comments. The line that decided is pale, the traced one
-// strong.
+// drawCode shows the lines of a function that lead up to an event's line, without the comment lines. It
+// highlights the event's line strongly, and the statement that encloses it, such as an if, faintly.
 export async function drawCode(event) {
-  if (!event?.src) return fill('code') // the help shows then
-  const [{ file, lines, hit, asked }, rules] = await Promise.all([locate(event), load('rules.json', (r) => r.json())])
-  const name = asked ?? event.rule
-  if (!play.film.steps[told()].events.some((e) => e.src === event.src)) return // another step is shown by now
-  const depth = (line) => line.search(/\S/)
+  if (!event?.src) return fill('code') // style.css shows the legend while #code is empty.
+  const [{ file, lines, hit, shownRule }, rules] = await Promise.all([locate(event), load('rules.json', (r) => r.json())])
+  // The user may have moved to another step while the files were loading.
+  const isStillShown = play.film.steps[narratedStep()].events.some((e) => e.src === event.src)
+  if (!isStillShown) return
+
+  const indent = (line) => line.search(/\S/)
   const start = lines.findLastIndex((line, k) => k <= hit && line.startsWith('func '))
-  const cause = lines.findLastIndex((line, k) => k < hit && line && depth(line) < depth(lines[hit]))
+  const enclosing = lines.findLastIndex((line, k) => k < hit && line && indent(line) < indent(lines[hit]))
   const end = lines.findIndex((line, k) => k >= hit && line === '}')
-  const until = asked ? end : Math.min(end, hit + 1)
+  const until = shownRule ? end : Math.min(end, hit + 1)
   const code = [...lines.keys()].filter((k) => k >= start && k <= until && !/^\s*\/\//.test(lines[k]))
-  const shown = code.filter((k, place) => k >= hit || place >= code.length - 8) // a student's function may be long
-  const looks = (k) => (k === hit && 'hit') || (k === cause && k > start && 'cause')
+  // A student's function may be long, so earlier lines are shown only up to a total of eight lines.
+  const shown = code.filter((k, position) => k >= hit || position >= code.length - 8)
+  const classes = (k) => (k === hit && 'hit') || (k === enclosing && k > start && 'cause')
+  const name = shownRule ?? event.rule
   const rule = rules?.[name]
   fill('code',
-    el('p', {}, el('b', {}, asked && 'commits only if ', rule?.text), el('small', {}, `${name}, ${rule?.paper} · raft/${file}:${hit + 1}`)),
-    el('pre', {}, shown.map((k) => codeLine(lines[k], k, looks(k)))))
+    el('p', {}, el('b', {}, shownRule && 'commits only if ', rule?.text), el('small', {}, `${name}, ${rule?.paper} · raft/${file}:${hit + 1}`)),
+    el('pre', {}, shown.map((k) => codeLine(lines[k], k, classes(k)))))
   reveal($('code').querySelector('pre'), $('code').querySelector('.hit'))
 }
 
-function codeLine(line, k, looks) {
+function codeLine(line, k, classes) {
   const [, code, comment] = line.replaceAll('\t', '   ').match(/^(.*?)(\/\/.*)?$/)
-  return el('div', { class: looks }, el('i', {}, k + 1), code || ' ', comment && el('em', {}, comment))
+  return el('div', { class: classes }, el('i', {}, k + 1), code || ' ', comment && el('em', {}, comment))
 }
 
-// drawDifference shows what a puzzle had changed.
-export function drawDifference(diff) {
-  const looks = { '+': 'added', '-': 'removed' }
+// drawDiff shows the change that a puzzle's mutant made to the Raft code.
+export function drawDiff(diff) {
+  const classes = { '+': 'added', '-': 'removed' }
   const lines = diff.trimEnd().split('\n').filter((line) => !/^(---|\+\+\+|diff|index)/.test(line))
   fill('code', el('p', {}, el('b', {}, 'What was changed in the code')),
-    el('pre', {}, lines.map((line) => el('div', { class: looks[line[0]] }, line.replaceAll('\t', '   ') || ' '))))
+    el('pre', {}, lines.map((line) => el('div', { class: classes[line[0]] }, line.replaceAll('\t', '   ') || ' '))))
 }

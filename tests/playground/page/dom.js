@@ -1,14 +1,16 @@
-// Elements are made here. Text never becomes markup.
+// This file has the helpers that build DOM elements. They insert strings as text nodes, never as HTML,
+// so a script from a URL cannot inject markup.
 
-const drawn = new Set(['svg', 'g', 'line', 'path', 'rect', 'circle', 'text', 'title'])
+const svgTags = new Set(['svg', 'g', 'line', 'path', 'rect', 'circle', 'text', 'title'])
 
 export const $ = (id) => document.getElementById(id)
 
-// el makes an element. Attributes that are undefined or false are left out, and so are such children.
-export function el(name, attributes = {}, ...children) {
-  const element = drawn.has(name)
-    ? document.createElementNS('http://www.w3.org/2000/svg', name)
-    : document.createElement(name)
+// el creates an element. It omits attributes that are undefined or false, and children that are falsy
+// (except 0), so callers can write `condition && value`. Children may be nested in arrays.
+export function el(tag, attributes = {}, ...children) {
+  const element = svgTags.has(tag)
+    ? document.createElementNS('http://www.w3.org/2000/svg', tag)
+    : document.createElement(tag)
   for (const [key, value] of Object.entries(attributes)) {
     if (value !== undefined && value !== false) element.setAttribute(key, value === true ? '' : value)
   }
@@ -16,10 +18,11 @@ export function el(name, attributes = {}, ...children) {
   return element
 }
 
-// fill replaces what is in an element.
+// fill replaces the children of the element with the given id. It omits falsy children.
 export const fill = (id, ...children) => $(id).replaceChildren(...children.flat(Infinity).filter(Boolean))
 
-// colour is that of a term.
-export const colour = (term) => `var(--term${term < 2 ? 1 : ((term - 2) % 6) + 2})`
+// termColor returns the CSS color of a term. Terms 0 and 1 are gray, and later terms cycle through six colors.
+export const termColor = (term) => `var(--term${term < 2 ? 1 : ((term - 2) % 6) + 2})`
 
+// rem returns the size of the CSS unit rem in pixels. The size depends on the width of the window.
 export const rem = () => parseFloat(getComputedStyle(document.documentElement).fontSize)

@@ -1,6 +1,12 @@
-// What comes next: the next step of the script, or what a beginner could try.
+// This file decides what the Next button does: show the next step, open the next scenario, or in free
+// play execute a command that helps a beginner. A first reading needs only upcoming.
 
-// upcoming returns the next command, or a link to go on; and the messages that will arrive.
+// upcoming describes what the Next button does. Only messages is always set.
+//
+//   command      the command that Next executes
+//   reason       the advice that explains a suggested command
+//   link, title  the address that Next opens instead of executing a command, and its caption
+//   messages     the IDs of the messages that the command delivers
 export function upcoming(play) {
   const { film, at, source, puzzle } = play
   const next = film.steps[at + 1]
@@ -8,45 +14,65 @@ export function upcoming(play) {
     const arriving = next.events.filter((e) => e.k === 'received').map((e) => e.id)
     return { command: next.cmd, messages: new Set(arriving) }
   }
-  if (source || film.broken) return { ...following(play), messages: new Set() }
-  const [command, reason] = suggest(film)
-  const kind = command?.match(/^deliver (\w+)/)?.[1]
-  const messages = film.steps[at].way.filter((m) => m.label === kind).map((m) => m.id)
-  return { command, reason: !puzzle && reason, messages: new Set(messages) }
+  if (source || film.broken) return { ...nextScenario(play), messages: new Set() }
+  const { command, reason } = suggest(film)
+  const label = command?.match(/^deliver (\w+)/)?.[1]
+  const arriving = film.steps[at].way.filter((m) => m.label === label).map((m) => m.id)
+  return { command, reason: !puzzle && reason, messages: new Set(arriving) }
 }
 
-// following leads to what comes after a script or a solved puzzle.
-function following({ source, scripts, puzzle, puzzles }) {
-  const next = scripts[scripts.indexOf(source) + 1]
-  const same = puzzles.find(({ name }) => source?.name.endsWith(name))
-  if (source && next?.chapter === source.chapter) return { link: `#${next.chapter}/${next.name}`, title: `“${next.title}”` }
-  if (same) return { link: `#solution/${same.number}`, title: 'the same without this rule' }
-  if (source?.chapter === 'lessons' && puzzles.length) return { link: '#puzzle/1', title: 'the first puzzle' }
-  const number = puzzle && !puzzle.shown && puzzle.number + 1
-  if (number && puzzles[number - 1]) return { link: `#puzzle/${number}`, title: 'the next puzzle' }
+// nextScenario returns the link that Next opens after the end of a scenario or after a failed check.
+function nextScenario({ source, scripts, puzzle, puzzles }) {
+  if (source) {
+    const next = scripts[scripts.indexOf(source) + 1]
+    if (next?.chapter === source.chapter) return { link: `#${next.chapter}/${next.name}`, title: `“${next.title}”` }
+    const namesake = puzzles.find(({ name }) => source.name.endsWith(name))
+    if (namesake) return { link: `#solution/${namesake.number}`, title: 'the same without this rule' }
+    if (source.chapter === 'lessons' && puzzles.length) return { link: '#puzzle/1', title: 'the first puzzle' }
+  }
+  if (puzzle && !puzzle.showsSolution && puzzle.number < puzzles.length) {
+    return { link: `#puzzle/${puzzle.number + 1}`, title: 'the next puzzle' }
+  }
   return { link: '#', title: 'choose a scenario' }
 }
 
-// suggest leads to a first write, and leaves the rest to the player. It returns a command, and why.
+// suggest returns a command and the reason for it. The suggestions elect a leader and commit a first
+// write. When nothing is left to suggest, the result has only a reason.
 function suggest(film) {
-  const now = situation(film)
-  return deliver(now) ?? elect(now) ?? write(now) ?? [undefined,
-    'Now try to lose an acknowledged write: crash servers, partition the network, drop messages.']
+  const now = analyze(film)
+  const challenge = { reason: 'Now try to lose an acknowledged write: crash servers, partition the network, drop messages.' }
+  return suggestDelivery(now) ?? suggestElection(now) ?? suggestWrite(now) ?? challenge
 }
 
-function situation({ steps }) {
-  const { servers, way, cuts } = steps.at(-1)
-  const asker = (m) => servers[(m.label.endsWith('Reply') ? m.to : m.from) - 1]
-  const isWaiting = (m) => m.label.startsWith('PreVote') ? asker(m).role === 'pre-candidate' : asker(m).term === m.term && asker(m).role === (m.label.includes('Vote') ? 'candidate' : 'leader')
+// isRelevant reports whether a message's requester still has the role in which it sent the request.
+// Except in a pre-vote, the requester's term must also match the message's.
+function isRelevant({ label, from, to, term }, servers) {
+  const requester = servers[(label.endsWith('Reply') ? to : from) - 1]
+  if (label.startsWith('PreVote')) return requester.role === 'pre-candidate'
+  const role = label.includes('Vote') ? 'candidate' : 'leader'
+  return requester.term === term && requester.role === role
+}
+
+// analyze summarizes the last step of a film:
+//
+//   messages    the relevant messages in flight
+//   reachable   a function that lists the running servers to which a server can send, itself included
+//   withQuorum  the running servers that can reach a majority
+//   leader      the leader with the highest term in withQuorum, if there is one
+//   hasWrite    whether the script contains a write
+function analyze({ steps }) {
+  const { servers, way: inFlight, cuts } = steps.at(-1)
   const all = servers.map((s, k) => ({ ...s, number: k + 1 })).filter((s) => s.role !== 'wiped')
-  const up = all.filter((s) => s.role !== 'down')
-  const reached = (a) => up.filter((b) => !cuts.some(([from, to]) => from === a.number && to === b.number))
-  const able = up.filter((s) => reached(s).length > all.length / 2)
-  const leader = able.filter((s) => s.role === 'leader').sort((a, b) => b.term - a.term)[0]
-  return { way: way.filter(isWaiting), able, leader, reached, hasWrite: steps.some((s) => s.cmd.startsWith('set')) }
+  const running = all.filter((s) => s.role !== 'down')
+  const reachable = (a) => running.filter((b) => !cuts.some(([from, to]) => from === a.number && to === b.number))
+  const withQuorum = running.filter((s) => reachable(s).length > all.length / 2)
+  const [leader] = withQuorum.filter((s) => s.role === 'leader').sort((a, b) => b.term - a.term)
+  const messages = inFlight.filter((m) => isRelevant(m, servers))
+  const hasWrite = steps.some((s) => s.cmd.startsWith('set'))
+  return { messages, reachable, withQuorum, leader, hasWrite }
 }
 
-function deliver({ way }) {
+function suggestDelivery({ messages }) {
   const reasons = {
     PreVote: 'In a pre-vote, a server checks whether it could win an election. Deliver its requests.',
     PreVoteReply: 'If a quorum would vote for it, it starts the election.',
@@ -55,21 +81,31 @@ function deliver({ way }) {
     AppendEntries: 'The leader replicates its log with AppendEntries. Deliver the requests.',
     AppendEntriesReply: 'Followers acknowledge an entry once it is on disk. The leader commits it when a quorum has it.',
   }
-  const kind = Object.keys(reasons).find((label) => way.some((m) => m.label === label))
-  return kind && [`deliver ${kind}`, reasons[kind]]
+  const label = Object.keys(reasons).find((key) => messages.some((m) => m.label === key))
+  return label && { command: `deliver ${label}`, reason: reasons[label] }
 }
 
-function elect({ able, leader }) {
+// suggestElection picks the server with the most up-to-date log, because no voter can reject that
+// server for its log (§5.4.1).
+function suggestElection({ withQuorum, leader }) {
   if (leader) return
   const lastTerm = (s) => s.log.at(-1)?.t ?? 0
-  const [best] = able.sort((a, b) => lastTerm(b) - lastTerm(a) || b.log.length - a.log.length)
-  return best && [`timeout ${best.name}`, 'The cluster needs a leader. The first server whose election timeout expires becomes a candidate.']
+  const [best] = withQuorum.sort((a, b) => lastTerm(b) - lastTerm(a) || b.log.length - a.log.length)
+  return best && {
+    command: `timeout ${best.name}`,
+    reason: 'The cluster needs a leader. The first server whose election timeout expires becomes a candidate.',
+  }
 }
 
-function write({ way, leader, reached, hasWrite }) {
+// suggestWrite suggests a first write, and then heartbeats until the followers know that it is committed.
+function suggestWrite({ messages, leader, reachable, hasWrite }) {
   if (!leader) return
-  if (!hasWrite) return [`set ${leader.name} x=1`, `${leader.name} is the leader. Send it a write.`]
-  if (!reached(leader).some((s) => s.commit < leader.commit)) return
-  return [way.some((m) => m.label === 'Heartbeat' && m.text.endsWith(`commit ${leader.commit}`)) ? 'deliver Heartbeat' : `heartbeat ${leader.name}`,
-    'The leader has committed the entry. Heartbeats carry the new commit index to the followers.']
+  if (!hasWrite) return { command: `set ${leader.name} x=1`, reason: `${leader.name} is the leader. Send it a write.` }
+  const someFollowerLags = reachable(leader).some((s) => s.commit < leader.commit)
+  if (!someFollowerLags) return
+  const isAnnounced = messages.some((m) => m.label === 'Heartbeat' && m.text.endsWith(`commit ${leader.commit}`))
+  return {
+    command: isAnnounced ? 'deliver Heartbeat' : `heartbeat ${leader.name}`,
+    reason: 'The leader has committed the entry. Heartbeats carry the new commit index to the followers.',
+  }
 }

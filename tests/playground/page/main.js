@@ -1,64 +1,86 @@
-// The page: addresses, clicks and keys.
-import { drawCode, drawDifference, drawEvents } from './code.js'
+// This file is the entry point. It turns clicks, keys and URL changes into actions, and redraws all
+// panes after each action. Read it first, and then play.js.
+import { drawCode, drawDiff, drawEvents } from './code.js'
 import { $, rem } from './dom.js'
 import { upcoming } from './guide.js'
 import { drawLanes } from './lanes.js'
 import { drawMoves } from './moves.js'
 import { drawNetwork, listenForCuts } from './network.js'
-import { act, back, begin, first, follow, forward, go, isBroken, last, link, play, text } from './play.js'
+import { address, back, begin, execute, forward, goTo, isViolated, lastStep, openAddress, play, rewind, scriptFile } from './play.js'
 import { drawServers } from './servers.js'
-import { drawStart, finish } from './start.js'
+import { drawStart, markFinished } from './start.js'
 import { drawStory } from './story.js'
 
-const list = (path) => fetch(path).then((r) => (r.ok ? r.json() : []))
+const fetchList = (path) => fetch(path).then((r) => (r.ok ? r.json() : []))
 const numbered = (puzzles) => puzzles.map((p, k) => ({ ...p, number: k + 1 }))
-const lists = Promise.all([list('scripts.json'), list('mutants.json').then(numbered)])
+const lists = Promise.all([fetchList('scripts.json'), fetchList('mutants.json').then(numbered)])
 
-let next // what the next key does
-let timer // until the address is written
-
-// One action follows the other, so that no quick click is lost.
+// next describes what the Next button does (see upcoming in guide.js).
+let next
+// addressTimer is the timer of the pending update of the URL.
+let addressTimer
+// queue is a promise that resolves when the last enqueued action has run and has been drawn.
 let queue = Promise.resolve()
-function soon(action) {
+
+// enqueue runs an action after all earlier actions, and then redraws. An action may wait for the Go
+// server, so without the queue a quick second click would start from an outdated state.
+//
+// The body has the attribute data-ready while the queue is empty. The browser tests wait for it.
+function enqueue(action) {
   delete document.body.dataset.ready
-  const drawn = queue.then(action).catch(report).then(draw).catch(console.error)
+  const drawn = queue.then(action).catch(showError).then(draw).catch(console.error)
   queue = drawn
-  drawn.then(() => { if (queue === drawn) document.body.dataset.ready = '' }) // browser tests wait for it
+  drawn.then(() => {
+    if (queue === drawn) document.body.dataset.ready = ''
+  })
 }
 
-function report(error) {
+function showError(error) {
   console.error(error)
-  play.refusal = error.message
+  play.error = error.message
   if (!play.film) $('telling').textContent = error.message
 }
 
-async function open() {
+// route shows what the URL selects: the start page or a play.
+async function route() {
   const [scripts, puzzles] = await lists
-  clearTimeout(timer)
+  clearTimeout(addressTimer)
   Object.assign(play, { scripts, puzzles })
   const atStart = location.hash.length < 2
   try {
-    await (atStart ? drawStart(scripts, puzzles) : follow(location.hash))
+    if (atStart) drawStart(scripts, puzzles)
+    else await openAddress(location.hash)
   } finally {
     $('start').hidden = !atStart
     $('stage').hidden = atStart
   }
 }
 
-// bandHeight gives the servers of all clusters the same room together, so that "Next" stays under the pointer.
-function bandHeight(count) {
+// bandHeight returns the height in pixels of a band, which is one server's row across the three upper
+// panes. The bands share a fixed part of the window if they fit. The Next button below them thus
+// stays under the pointer when the next lesson has a different number of servers.
+function bandHeight(serverCount) {
   if (innerWidth <= 760) return 2.7 * rem()
-  return Math.round(Math.max(4.7 * rem(), 0.54 * innerHeight / count))
+  return Math.round(Math.max(4.7 * rem(), 0.54 * innerHeight / serverCount))
 }
 
+// bandStyle returns the value of data-bands, by which style.css fits the log entries into a band.
+function bandStyle(height) {
+  if (height < 6 * rem()) return 'low'
+  if (height > 8 * rem()) return 'high'
+  return ''
+}
+
+// draw rebuilds every pane from the state in play.
 function draw() {
   if (!play.film || $('stage').hidden) return
   const focused = document.activeElement
-  const count = play.film.steps[play.at].servers.length
-  document.documentElement.dataset.servers = count // few servers are drawn larger
-  const height = bandHeight(count)
+  const serverCount = play.film.steps[play.at].servers.length
+  document.documentElement.dataset.servers = serverCount // style.css uses a larger font for three servers.
+  const height = bandHeight(serverCount)
   document.body.style.setProperty('--band', `${height}px`)
-  document.body.dataset.bands = height < 6 * rem() ? 'low' : height > 8 * rem() ? 'high' : ''
+  document.body.dataset.bands = bandStyle(height)
+
   next = upcoming(play)
   drawLanes(play, height, next.messages)
   drawServers(play)
@@ -66,90 +88,136 @@ function draw() {
   drawNetwork(play)
   drawStory(next)
   const event = drawEvents()
-  if (isBroken() && play.puzzle) drawDifference(play.puzzle.diff)
+  if (isViolated() && play.puzzle) drawDiff(play.puzzle.diff)
   else drawCode(event)
-  if (!focused.isConnected || focused.disabled) focusLike(focused)
-  remember()
+
+  if (!focused.isConnected || focused.disabled) restoreFocus(focused)
+  updateAddress()
+  recordProgress()
 }
 
-// focusLike keeps the keyboard where it was: at the same button, or at the same server.
-function focusLike({ dataset }) {
+// restoreFocus moves the keyboard focus away from a button that draw has removed or disabled. It
+// prefers a button with the same command, then a button of the same server or link, and then Next.
+function restoreFocus({ dataset }) {
   const buttons = [...document.querySelectorAll('button, [role=button]')]
-  const like = (key) => dataset[key] && buttons.find((b) => b.dataset[key] === dataset[key] && !b.disabled)
-  const button = like('cmd') ?? like('of') ?? $('on')
+  const withSame = (key) => dataset[key] && buttons.find((b) => b.dataset[key] === dataset[key] && !b.disabled)
+  const button = withSame('cmd') ?? withSame('of') ?? $('on')
   button.focus({ preventScroll: true })
 }
 
-function remember() {
-  clearTimeout(timer)
-  const { hash } = location // a link that was followed in the meantime counts
-  timer = setTimeout(() => location.hash === hash && history.replaceState(null, '', link()), 200)
-  if (play.at !== last()) return
-  if (play.source) finish(`#${play.source.chapter}/${play.source.name}`)
-  if (play.puzzle && !play.puzzle.shown && isBroken()) finish(`#puzzle/${play.puzzle.number}`)
+// updateAddress writes the current play into the URL, once nothing has been drawn for 200 ms.
+function updateAddress() {
+  clearTimeout(addressTimer)
+  const { hash } = location
+  addressTimer = setTimeout(() => {
+    // If the user has followed a link in the meantime, the new URL must not be overwritten.
+    if (location.hash === hash) history.replaceState(null, '', address())
+  }, 200)
 }
 
-function continuePlay() {
-  if (play.at < last()) return forward()
-  if (!next.link) return next.command && act(next.command)
-  history.pushState(null, '', next.link)
-  return open()
+// recordProgress marks a scenario as finished at its last step, and a puzzle when the user solves it.
+function recordProgress() {
+  const { at, source, puzzle } = play
+  if (at !== lastStep()) return
+  if (source) markFinished(`#${source.chapter}/${source.name}`)
+  if (puzzle && !puzzle.showsSolution && isViolated()) markFinished(`#puzzle/${puzzle.number}`)
 }
 
-function answer(k) {
-  if (play.film.steps[play.at + 1].question.answers[k].right) forward()
-  else play.wrong.add(Number(k))
+// pressNext shows the next step. After the last step, it opens the next scenario or executes the
+// suggested command.
+async function pressNext() {
+  if (play.at < lastStep()) {
+    forward()
+  } else if (next.link) {
+    history.pushState(null, '', next.link)
+    await route()
+  } else if (next.command) {
+    await execute(next.command)
+  }
+}
+
+// pressCommand executes a button's command. In a scenario, a highlighted button acts like Next, even
+// if it delivers only one of the next step's messages. The user thus stays in the scenario.
+async function pressCommand(command, button) {
+  if (play.source && button.matches('.expected')) forward()
+  else await execute(command)
+}
+
+function chooseAnswer(k) {
+  const { answers } = play.film.steps[play.at + 1].question
+  if (answers[k].right) forward()
+  else play.wrongAnswers.add(Number(k))
 }
 
 function showScript() {
-  $('text').value = text()
+  $('text').value = scriptFile()
   $('test').showModal()
 }
 
-const steps = { first, back, on: continuePlay }
+// navigation maps the values of data-go to functions. Any other value is the number of a step.
+const navigation = { first: rewind, back, on: pressNext }
 
-// actions are what buttons do: data-cmd="timeout n1" calls the first.
+// actions maps a button's data attribute to its handler, which receives the attribute's value. For
+// example, a click on <button data-cmd="timeout n1"> calls actions.cmd('timeout n1', button).
 const actions = {
-  cmd: (command, button) => soon(() => (play.source && button.matches('.expected') ? forward() : act(command))),
-  go: (where) => soon(steps[where] ?? (() => go(Number(where)))),
-  answer: (k) => soon(() => answer(k)),
+  cmd: (command, button) => enqueue(() => pressCommand(command, button)),
+  go: (where) => enqueue(navigation[where] ?? (() => goTo(Number(where)))),
+  answer: (k) => enqueue(() => chooseAnswer(k)),
   event: (k) => drawCode(drawEvents(k)),
-  play: () => soon(() => begin($('text').value, { puzzle: play.puzzle })),
+  play: () => enqueue(() => begin($('text').value, { puzzle: play.puzzle })),
   script: showScript,
 }
 
-function perform(target) {
+// dispatch calls the handler of the button that contains target, if there is such a button.
+function dispatch(target) {
   const element = target.closest('button, [data-cmd], [data-go]')
-  const name = Object.keys(actions).find((key) => key in (element?.dataset ?? {}))
-  if (name && !element.disabled) actions[name](element.dataset[name], element)
+  if (!element || element.disabled) return
+  const name = Object.keys(actions).find((key) => key in element.dataset)
+  if (name) actions[name](element.dataset[name], element)
 }
 
-// A drawing may replace a button between press and release, so the press decides what is meant.
+// A redraw may replace a button between the press and the release, and then the button gets no click
+// event. So these listeners detect clicks themselves, and use the element that was pressed.
 let pressed
 addEventListener('pointerdown', (event) => {
   pressed = event.button === 0 ? event : null
+  // A press outside an open menu closes the menu.
   for (const menu of document.querySelectorAll('#moves details[open]')) menu.open = menu.contains(event.target)
 })
 addEventListener('pointercancel', () => { pressed = null })
 addEventListener('pointerup', (event) => {
-  if (pressed && Math.hypot(event.x - pressed.x, event.y - pressed.y) < 15) perform(pressed.target)
+  const isClick = pressed && Math.hypot(event.x - pressed.x, event.y - pressed.y) < 15
+  if (isClick) dispatch(pressed.target)
   pressed = null
 })
-addEventListener('click', (event) => { if (event.detail === 0) perform(event.target) }) // by keyboard
+addEventListener('click', (event) => {
+  // A click that comes from the keyboard or from code has detail 0, and has no pointer events.
+  if (event.detail === 0) dispatch(event.target)
+})
 
-const keys = { ArrowRight: 'on', ' ': 'on', ArrowLeft: 'back', Home: 'first' }
+// navigationKeys maps a key to the data-go value of the button that it stands for.
+const navigationKeys = { ArrowRight: 'on', ' ': 'on', ArrowLeft: 'back', Home: 'first' }
+
 addEventListener('keydown', (event) => {
   if ($('stage').hidden || $('test').open || event.ctrlKey || event.metaKey || event.altKey) return
   const { key, target } = event
-  if (target.matches('[role=button]') && (key === 'Enter' || key === ' ')) return perform(target)
-  if (keys[key] && !(key === ' ' && target.matches('button, summary, a'))) {
+  const isSpaceOnControl = key === ' ' && target.matches('button, summary, a')
+  if (target.matches('[role=button]') && (key === 'Enter' || key === ' ')) {
+    // The links of the network are SVG elements, which the browser does not activate by keyboard.
+    dispatch(target)
+  } else if (navigationKeys[key] && !isSpaceOnControl) {
     event.preventDefault()
-    actions.go(keys[key])
-  } else if (/^[1-9]$/.test(key)) document.querySelector(`#moves .band:nth-child(${key}) button`)?.focus()
-  else document.querySelector(`[data-answer="${'abcdef'.indexOf(key)}"]`)?.click()
+    actions.go(navigationKeys[key])
+  } else if (/^[1-9]$/.test(key)) {
+    // A digit focuses the first button of the server with that number.
+    document.querySelector(`#moves .band:nth-child(${key}) button`)?.focus()
+  } else {
+    // The letters a to f choose an answer to the current question.
+    document.querySelector(`[data-answer="${'abcdef'.indexOf(key)}"]`)?.click()
+  }
 })
 
-// A message under the pointer, or with the focus, is drawn in the lanes.
+// While a message's button is hovered or focused, the timeline shows the message as a dashed arrow.
 for (const type of ['pointerover', 'focusin']) {
   addEventListener(type, ({ target }) => {
     const id = target.closest?.('[data-message]')?.dataset.message
@@ -157,7 +225,7 @@ for (const type of ['pointerover', 'focusin']) {
   })
 }
 
-addEventListener('hashchange', () => soon(open))
+addEventListener('hashchange', () => enqueue(route))
 addEventListener('resize', draw)
-listenForCuts((command) => soon(() => act(command)))
-soon(open)
+listenForCuts((command) => enqueue(() => execute(command)))
+enqueue(route)

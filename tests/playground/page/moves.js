@@ -1,57 +1,60 @@
-// What may happen next: the messages under way, as buttons at their receiver, and what a server can do.
+// This file draws the Actions pane. Each server's band has buttons for the server's moves, such as a
+// timeout or a crash, and a row of buttons for each type of message that is in flight to the server.
 import { el, fill } from './dom.js'
-import { isBroken } from './play.js'
+import { isViolated } from './play.js'
 import { inWords, kindName, rich } from './words.js'
 
 const heartbeatsLast = (a, b) => a.startsWith('Heartbeat') - b.startsWith('Heartbeat')
 
-// places gives each kind of message a row at its receiver, which it keeps as long as such messages are
-// under way. So no button moves when another is pressed.
-function places({ film, at }) {
-  const rows = []
-  for (const { servers, way } of film.steps.slice(0, at + 1)) {
+// assignRows returns, for each server, the type of message in each of its rows, or null for an empty
+// row. A type keeps its row for as long as such a message is in flight, so that pressing one button
+// does not move the others. The rows therefore depend on all earlier steps.
+function assignRows({ film, at }) {
+  const rowsByServer = []
+  for (const { servers, way: inFlight } of film.steps.slice(0, at + 1)) {
     servers.forEach((_, k) => {
-      const kinds = new Set(way.filter((m) => m.to === k + 1).map((m) => m.label).sort(heartbeatsLast))
-      const row = (rows[k] ?? []).map((kind) => (kinds.has(kind) ? kind : null))
-      for (const kind of kinds) {
-        if (row.includes(kind)) continue
-        const free = row.indexOf(null)
-        row[free < 0 ? row.length : free] = kind
+      const labels = new Set(inFlight.filter((m) => m.to === k + 1).map((m) => m.label).sort(heartbeatsLast))
+      const rows = (rowsByServer[k] ?? []).map((label) => (labels.has(label) ? label : null))
+      for (const label of labels) {
+        if (rows.includes(label)) continue
+        const free = rows.indexOf(null)
+        rows[free < 0 ? rows.length : free] = label
       }
-      while (row.length && !row.at(-1)) row.pop()
-      rows[k] = row
+      while (rows.length && !rows.at(-1)) rows.pop()
+      rowsByServer[k] = rows
     })
   }
-  return rows
+  return rowsByServer
 }
 
-// isFirst reports whether a message has the button of its kind and sender: the first one of the latest term.
-// The others are in the menu.
-function isFirst(message, _, all) {
-  return !all.some((m) => m.label === message.label && m.from === message.from
-    && (m.term > message.term || (m.term === message.term && m.id < message.id)))
+// hasChip reports whether a message gets a chip. A row has room for one chip per sender, which goes to
+// the sender's oldest message of the highest term. The sender's other messages are in the menu.
+function hasChip(message, incoming) {
+  const rivals = incoming.filter((m) => m.label === message.label && m.from === message.from)
+  return !rivals.some((m) => m.term > message.term || (m.term === message.term && m.id < message.id))
 }
 
-// detail is the part of a message that matters for a choice.
+// detail shortens a message's text to the part that helps the user choose which message to deliver.
 function detail({ label, text, term }) {
   if (label.startsWith('Heartbeat')) return ''
   if (label === 'RequestVote' || label === 'PreVote') return `term ${term}`
   return text.replace(/term \d+,? ?|prev \d+@\d+,? ?|,? ?commit \d+|entries /g, '').replace('success', 'ack')
 }
 
-// chip delivers or loses a message. It has a fixed place for each sender.
+// chip returns a pair of buttons: one delivers the message, and the other drops it. Each sender has a
+// fixed column. The set expected holds the IDs of the messages that the Next button would deliver.
 function chip(message, expected) {
   const { id, from, to, label, text, which } = message
   const what = `${label} from n${from}`
-  const common = { disabled: isBroken(), 'data-of': `n${to}` }
+  const common = { disabled: isViolated(), 'data-of': `n${to}` }
   return el('span', { class: 'chip', style: `grid-column:${from > to ? from - 1 : from}` },
     el('button', { ...common, class: expected.has(id) && 'expected', 'data-message': id, 'data-cmd': `deliver ${which}`,
       title: `${what}: ${text}`, 'aria-label': `deliver ${what}` }, `n${from}`),
     el('button', { ...common, class: 'lose', 'data-cmd': `drop ${which}`, title: `drop ${what}` }, '✕'))
 }
 
-// row has the messages of one kind.
-function row(messages, count, expected) {
+// row returns the row for the messages of one type. It shows their detail only if all have the same.
+function row(messages, serverCount, expected) {
   if (!messages.length) return el('div', { class: 'row' })
   const details = new Set(messages.map(detail))
   const detailed = el('span', { class: 'detail' },
@@ -59,42 +62,48 @@ function row(messages, count, expected) {
   const { label } = messages[0]
   return el('div', { class: label.startsWith('Heartbeat') ? 'row quiet' : 'row' },
     el('span', { class: 'kind' }, kindName(label), detailed),
-    el('span', { class: 'chips', style: `--places:${count - 1}` }, messages.map((m) => chip(m, expected))))
+    el('span', { class: 'chips', style: `--places:${serverCount - 1}` }, messages.map((m) => chip(m, expected))))
 }
 
-const slots = { timeout: 1, heartbeat: 1, start: 1, crash: 2, cut: 3, set: 4 }
+// columns gives each frequent command a fixed column. Commands that share a column are never offered together.
+const columns = { timeout: 1, heartbeat: 1, start: 1, crash: 2, cut: 3, set: 4 }
 
-function actions(moves, expected, server) {
-  const slot = ({ cmd, rare }) => !rare && slots[cmd.split(' ')[0]]
+// moveButtons returns the buttons for a server's moves. Moves without a column go into the "⋯" menu.
+function moveButtons(moves, nextCommand, server) {
+  const column = ({ cmd, rare }) => !rare && columns[cmd.split(' ')[0]]
   const button = (move) => el('button', {
-    class: move.cmd === expected && 'expected', 'data-cmd': move.cmd, 'data-of': server,
-    style: slot(move) && `grid-column:${slot(move)}`,
+    class: move.cmd === nextCommand && 'expected', 'data-cmd': move.cmd, 'data-of': server,
+    style: column(move) && `grid-column:${column(move)}`,
   }, move.label)
-  const others = moves.filter((move) => !slot(move))
-  return el('div', { class: 'actions' }, moves.filter(slot).map(button),
-    others.length > 0 && el('details', {},
-      el('summary', { 'aria-label': 'more', title: 'more' }, '⋯'), el('div', {}, others.map(button))))
+  const inMenu = moves.filter((move) => !column(move))
+  return el('div', { class: 'actions' }, moves.filter(column).map(button),
+    inMenu.length > 0 && el('details', {},
+      el('summary', { 'aria-label': 'more', title: 'more' }, '⋯'), el('div', {}, inMenu.map(button))))
 }
 
-// menu has what is seldom done with messages.
-function menu(messages) {
-  const words = (m) => `${kindName(m.label)} of term ${m.term} from n${m.from}`
-  return messages.flatMap((m, k) => [
-    !isFirst(m, k, messages) && { cmd: `deliver ${m.which}`, label: words(m) },
-    { cmd: `repeat ${m.which}`, label: `${words(m)}, twice` },
+// messageMoves returns the menu's moves for the messages in flight to one server: delivering a message
+// that has no chip, and duplicating any message.
+function messageMoves(incoming) {
+  const describe = (m) => `${kindName(m.label)} of term ${m.term} from n${m.from}`
+  return incoming.flatMap((m) => [
+    !hasChip(m, incoming) && { cmd: `deliver ${m.which}`, label: describe(m) },
+    { cmd: `repeat ${m.which}`, label: `${describe(m)}, twice` },
   ]).filter(Boolean)
 }
 
+// drawMoves draws the pane, and highlights the buttons that do what the Next button would do.
 export function drawMoves(play, { messages: expected, command }) {
-  const { servers, way, moves } = play.film.steps[play.at]
-  const rows = places(play)
+  const { servers, way: inFlight, moves } = play.film.steps[play.at]
+  const rows = assignRows(play)
   fill('moves', servers.map(({ name }, k) => {
-    const mine = way.filter((m) => m.to === k + 1)
-    const first = mine.filter(isFirst)
+    const incoming = inFlight.filter((m) => m.to === k + 1)
+    const withChip = incoming.filter((m) => hasChip(m, incoming))
+    const serverMoves = moves.filter((m) => m.at === k + 1)
+    if (!isViolated()) serverMoves.push(...messageMoves(incoming))
     return el('div', { class: 'band', role: 'group', 'aria-label': name, 'data-server': name, style: `order:${k + 10}` },
-      actions([...moves.filter((m) => m.at === k + 1), ...(isBroken() ? [] : menu(mine))], command, name),
+      moveButtons(serverMoves, command, name),
       el('div', { class: 'rows' },
-        rows[k].map((kind) => row(first.filter((m) => m.label === kind), servers.length, expected))))
+        rows[k].map((label) => row(withChip.filter((m) => m.label === label), servers.length, expected))))
   }))
   const common = { deliver: 'deliver all', settle: 'until idle', reconnect: 'reconnect' }
   fill('common', Object.entries(common).map(([cmd, label]) => el('button', {

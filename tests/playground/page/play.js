@@ -1,117 +1,155 @@
-// A play is a script, and the server's film of it says what happened. The rest is where the reader stands.
+// This file holds the state of the web UI, and the functions that change it. No Raft logic runs in
+// JavaScript: runScript sends a script to the Go code, which returns a film. A film has one step per
+// command, with the command's events and the resulting state (see tests/play/film.go).
 
 export const play = {
-  scripts: [], // lessons and transcripts
+  // scripts lists the scenarios: lessons, transcripts and replayed elections.
+  scripts: [],
   puzzles: [],
   film: null,
-  at: 0, // the step that is shown
-  seen: 0, // the last step that was shown before
-  source: null, // the lesson or transcript, until a move leaves it
-  left: null, // what a move has left, with a link to that step
+  // at is the index of the current step in film.steps.
+  at: 0,
+  // seen is the highest value that at has had in this film. The timeline hides all later steps.
+  seen: 0,
+  // source is the scenario that is being played. It becomes null when the user deviates from it.
+  source: null,
+  // abandoned is the scenario from which the user deviated. Its field link leads back to that step.
+  abandoned: null,
+  // puzzle is the puzzle that is being played. Its field showsSolution is set for a #solution address.
   puzzle: null,
-  wrong: new Set(), // answers that were tried
-  refusal: '', // why the last command had no effect
+  // wrongAnswers holds the indexes of the wrong answers that the user has given to the current question.
+  wrongAnswers: new Set(),
+  // error says why the user's last action had no effect.
+  error: '',
 }
 
-export const last = () => play.film.steps.length - 1
-export const isBroken = () => Boolean(play.film.broken) && play.at === last()
+export const lastStep = () => play.film.steps.length - 1
 
-// run plays a script. A static site has window.play, which is the same code as WebAssembly.
-export async function run(text, mutant = '') {
-  if (window.play) return JSON.parse(await window.play(text, mutant))
-  const response = await fetch(`play${mutant && `?mutant=${encodeURIComponent(mutant)}`}`, { method: 'POST', body: text })
+// isViolated reports whether the current step failed a check. Only the last step of a film can fail.
+export const isViolated = () => Boolean(play.film.broken) && play.at === lastStep()
+
+// runScript returns the film of a script. If a mutant is named, the Raft core has that mutant's bug.
+export async function runScript(script, mutant = '') {
+  // On the static site, site.js defines window.play, which runs the same Go code as WebAssembly.
+  if (window.play) return JSON.parse(await window.play(script, mutant))
+  const query = mutant && `?mutant=${encodeURIComponent(mutant)}`
+  const response = await fetch(`play${query}`, { method: 'POST', body: script })
   if (!response.ok) throw new Error(await response.text())
   return response.json()
 }
 
-// begin plays a script and shows step at of it, or the last one.
-export async function begin(text, { at, source = null, puzzle = null }) {
-  const film = await run(text, puzzle?.name)
+// begin replaces the current play. It shows the step with index at, or by default the last step.
+export async function begin(script, { at, source = null, puzzle = null }) {
+  const film = await runScript(script, puzzle?.name)
   const [start] = film.steps
   if (!start?.servers.length) throw new Error(start?.answer ?? 'a script begins with a command such as cluster 3')
-  Object.assign(play, { film, source, puzzle, left: null, seen: 0 })
-  go(at ?? last())
-  if (at === 0) first()
+  Object.assign(play, { film, source, puzzle, abandoned: null, seen: 0 })
+  goTo(at ?? lastStep())
+  if (at === 0) rewind()
 }
 
-export function go(to) {
-  play.at = Math.max(0, Math.min(last(), to))
+export function goTo(step) {
+  play.at = Math.max(0, Math.min(lastStep(), step))
   play.seen = Math.max(play.seen, play.at)
-  play.wrong.clear()
-  play.refusal = ''
+  play.wrongAnswers.clear()
+  play.error = ''
 }
 
+// A quiet step comes from a command that is marked "quietly", because it only sets up later steps.
+// Next and Back do not stop between a step and the quiet steps that follow it.
 const isQuiet = (k) => play.film.steps[k]?.quiet
 
-// afterQuiet passes over steps that only prepare what follows.
-function afterQuiet(k) {
+// skipQuiet returns the last of the quiet steps that directly follow step k, or k if there are none.
+function skipQuiet(k) {
   while (isQuiet(k + 1)) k++
   return k
 }
 
-// told is the step that the story is about: the last one that was not quiet.
-export function told() {
+// narratedStep returns the index of the step whose narration and events are shown. That is the
+// current step or, if the current step is quiet, the last earlier step that is not.
+export function narratedStep() {
   let k = play.at
   while (k > 0 && isQuiet(k)) k--
   return k
 }
 
-export const first = () => go(afterQuiet(0))
-export const forward = () => go(afterQuiet(play.at + 1))
-export const back = () => go(afterQuiet(told() - 1))
+export const rewind = () => goTo(skipQuiet(0))
+export const forward = () => goTo(skipQuiet(play.at + 1))
+export const back = () => goTo(skipQuiet(narratedStep() - 1))
 
-const commands = (steps) => steps.map((step) => step.cmd + (step.quiet ? ' quietly' : ''))
+const commandsOf = (steps) => steps.map((step) => step.cmd + (step.quiet ? ' quietly' : ''))
 
-// act carries out a command after the step that is shown. What followed that step is cut.
-export async function act(command) {
+// execute runs a command after the current step. It discards all later steps, unless the next step
+// has the same command. If the command has no effect, execute only sets play.error.
+export async function execute(command) {
   if (play.film.steps[play.at + 1]?.cmd === command) return forward()
-  const script = [...commands(play.film.steps.slice(0, play.at + 1)), command]
-  const film = await run(script.join('\n'), play.puzzle?.name)
+  const script = [...commandsOf(play.film.steps.slice(0, play.at + 1)), command]
+  const film = await runScript(script.join('\n'), play.puzzle?.name)
   const step = film.steps[script.length - 1]
   if (!step || step.answer) {
-    play.refusal = step?.answer ?? ''
+    play.error = step?.answer ?? ''
     return
   }
-  const here = link()
-  const cuts = play.at < last()
-  if (play.source) Object.assign(play, { left: { ...play.source, link: here }, source: null })
-  Object.assign(play, { film, seen: 0 })
-  go(last())
-  if (!cuts) return
-  history.replaceState(null, '', here)
-  history.pushState(null, '', link()) // the browser's way back restores what was cut
+
+  const oldAddress = address()
+  const discardsSteps = play.at < lastStep()
+  if (play.source) {
+    play.abandoned = { ...play.source, link: oldAddress }
+    play.source = null
+  }
+  play.film = film
+  play.seen = 0
+  goTo(lastStep())
+  if (discardsSteps) {
+    // A new history entry lets the browser's back button restore the discarded steps.
+    history.replaceState(null, '', oldAddress)
+    history.pushState(null, '', address())
+  }
 }
 
-// text is the play as a file of tests/scripts.
-export function text() {
+// scriptFile returns the play's commands in the format of the files in tests/scripts.
+export function scriptFile() {
   const title = `# ${play.source?.title ?? 'Say here what this shows.'}`
-  return [title, ...commands(play.film.steps).map((line) => `${line}\n----\n`)].join('\n')
+  return [title, ...commandsOf(play.film.steps).map((line) => `${line}\n----\n`)].join('\n')
 }
 
 const encode = (part) => encodeURIComponent(part).replace(/%20/g, '+').replace(/%3D/g, '=')
 const decode = (part) => decodeURIComponent(part.replace(/\+/g, ' '))
 
-// link is an address that contains the play: #CHAPTER/NAME/STEP, #free/STEP/COMMAND/… or
-// #puzzle/NUMBER/STEP/COMMAND/…
-export function link() {
+// address returns a URL fragment from which openAddress can restore the play and its current step:
+//
+//   #CHAPTER/NAME/STEP                a scenario
+//   #free/STEP/COMMAND/…              free play
+//   #puzzle/NUMBER/STEP/COMMAND/…     an attempt at a puzzle
+//   #solution/NUMBER/STEP/COMMAND/…   a puzzle's solution
+export function address() {
   const { source, puzzle, at, film } = play
   if (source) return `#${source.chapter}/${source.name}/${at}`
-  const kind = puzzle ? [puzzle.shown ? 'solution' : 'puzzle', puzzle.number] : ['free']
-  return `#${[...kind, at, ...commands(film.steps).map(encode)].join('/')}`
+  const kind = puzzle ? [puzzle.showsSolution ? 'solution' : 'puzzle', puzzle.number] : ['free']
+  return `#${[...kind, at, ...commandsOf(film.steps).map(encode)].join('/')}`
 }
 
-// follow plays what such an address contains.
-export async function follow(address) {
-  const [kind, ...rest] = address.slice(1).split('/').map(decode)
-  const step = (part) => (part ? Number(part) || 0 : undefined)
-  if (kind === 'free') return begin(rest.slice(1).join('\n'), { at: step(rest[0]) })
-  const puzzle = play.puzzles[rest[0] - 1]
-  if ((kind === 'puzzle' || kind === 'solution') && puzzle) {
-    const shown = kind === 'solution'
-    const start = shown ? puzzle.script : puzzle.script.match(/^cluster.*/m)[0]
-    return begin(rest.slice(2).join('\n') || start, { at: step(rest[1]) ?? 0, puzzle: { ...puzzle, shown } })
+const parseStep = (part) => (part ? Number(part) || 0 : undefined)
+
+// openAddress begins the play that a URL fragment describes. See address for the formats.
+export async function openAddress(fragment) {
+  const [kind, ...rest] = fragment.slice(1).split('/').map(decode)
+  if (kind === 'free') {
+    const [step, ...commands] = rest
+    return begin(commands.join('\n'), { at: parseStep(step) })
   }
-  const source = play.scripts.find((s) => s.chapter === kind && s.name === rest[0])
+
+  const [name, step, ...commands] = rest
+  const at = parseStep(step) ?? 0
+  const puzzle = play.puzzles[name - 1]
+  if ((kind === 'puzzle' || kind === 'solution') && puzzle) {
+    const showsSolution = kind === 'solution'
+    // A new attempt at a puzzle gets only the solution's first command, which creates the cluster.
+    const initial = showsSolution ? puzzle.script : puzzle.script.match(/^cluster.*/m)[0]
+    return begin(commands.join('\n') || initial, { at, puzzle: { ...puzzle, showsSolution } })
+  }
+
+  const source = play.scripts.find((s) => s.chapter === kind && s.name === name)
   if (!source) throw new Error('this page has no such script')
-  return begin(source.script, { at: step(rest[1]) ?? 0, source })
+  return begin(source.script, { at, source })
 }

@@ -1,0 +1,67 @@
+// Command playground serves an interactive Raft visualization. It runs the production core, and you
+// control message delivery, timeouts, crashes and disks.
+//
+//	go run ./tests/playground                    prints the URL of the web UI
+//	go run ./tests/playground -open '#puzzle/3'  opens the web UI in a browser, here at a puzzle
+//	go run ./tests/playground night.json         replays your cluster's elections: dbdb status -o json > night.json
+//	go run ./tests/playground -site DIRECTORY    builds a static site
+//
+// To step through a rule, start three servers in a debugger, and deliver a message in the web UI:
+//
+//	$ dlv debug ./tests/playground -- '#free/0/cluster+3'
+//	(dlv) break raft.(*Raft).HandleRequestVote
+//	(dlv) continue
+//
+// # Terms
+//
+//   - A script is a list of commands, such as "timeout n1". Package play defines the commands.
+//   - A film is the result of running a script. It has one step per command, which holds the
+//     command's events and the resulting state of the cluster.
+//   - A play is the script that the user has open, together with its film and its current step.
+//   - A scenario is a prepared script: a lesson or a transcript from tests/scripts, or a replayed
+//     election (see package replay).
+//   - A puzzle runs a core with a deliberate bug, which is a mutant from tests/mutants. The user
+//     must find commands that violate a safety property. The directory puzzles holds the solutions.
+//
+// # From a click to Raft and back
+//
+//  1. Each action button holds a command, as in data-cmd="timeout n1". On a click, dispatch in
+//     page/main.js enqueues an action that passes the command to execute in page/play.js.
+//  2. execute appends the command to the commands up to the current step. runScript sends that
+//     whole script to POST /play.
+//  3. server.film passes the script to a play.Camera. If the script extends the previous script,
+//     the Camera runs only the new commands. Otherwise it starts over with a new cluster.
+//  4. A play.Player executes each command on a sim.Stage, whose servers run the production code.
+//     For "timeout n1", the Stage calls ElectionTimeout on n1's raft.Raft.
+//  5. The Camera records the step, and the server responds with the whole film as JSON.
+//  6. draw in page/main.js redraws every pane from the film's last step.
+//
+// Back runs no script, because the browser already has every step. For a puzzle, a child process
+// that was compiled with the bug does steps 3 to 5. On the static site, WebAssembly does them.
+//
+// # Reading order
+//
+// These files follow a click:
+//
+//   - page/index.html: the start page, and the empty panes of a play.
+//   - page/main.js: input handling and redrawing.
+//   - page/play.js: the state of the web UI, the requests for films, and the format of addresses.
+//   - server.go: the HTTP routes.
+//   - page/servers.js: the Servers pane.
+//   - page/moves.js: the Actions pane.
+//
+// A first reading can skip the other files:
+//
+//   - page/lanes.js: the Timeline pane.
+//   - page/story.js: the narration pane.
+//   - page/code.js: the pane that shows events and their Go code.
+//   - page/network.js: the network pane.
+//   - page/start.js: the start page.
+//   - page/guide.js: what the Next button does.
+//   - page/words.js: commands and events in English.
+//   - page/dom.js and page/style.css: helpers that build elements, and the styles.
+//   - main.go: the command line.
+//   - data.go: the scenarios, puzzles and rules that the web UI loads.
+//   - core.go: building and running a puzzle's core. The directory core holds that program.
+//   - site.go and site.js: the static site.
+package main
