@@ -7,40 +7,43 @@ import (
 	"dbdb/tests/sim"
 )
 
-// Film is a play as data: what the page of tests/playground draws. The page has no other state.
+// This file records a script's run as a Film, which the web UI in tests/playground receives as JSON.
+// A first reading can skip it.
+
+// Film is the record of a script's run, with one Step for each command that was executed.
 type Film struct {
 	Steps  []Step   `json:"steps"`
-	Broken *Verdict `json:"broken"`
-	End    string   `json:"end,omitempty"` // narration after the last command
+	Broken *Verdict `json:"broken"`        // nil unless the last step failed a check
+	End    string   `json:"end,omitempty"` // the narration after the last command
 }
 
-// Verdict is the promise that the last step has broken.
+// Verdict describes a failed check.
 type Verdict struct {
 	Promise string `json:"promise"`
 	Detail  string `json:"detail"`
 }
 
-// Step is a command, what happened, and how everything is then.
+// Step holds a command, the events that it caused, and the state of the cluster afterwards.
 type Step struct {
 	Command   string            `json:"cmd"`
-	Narration                   // before it
-	Quiet     bool              `json:"quiet,omitempty"`  // it prepares what follows: pass over it
-	Answer    string            `json:"answer,omitempty"` // why the command had no effect
+	Narration                   // from the comments above the command
+	Quiet     bool              `json:"quiet,omitempty"`  // whether the web UI skips the step, because it is only setup
+	Answer    string            `json:"answer,omitempty"` // why the command had no effect, or ""
 	Events    []Event           `json:"events"`
 	Servers   []sim.ServerState `json:"servers"`
-	Way       []Message         `json:"way"` // in flight
-	Cuts      [][2]int          `json:"cuts"`
-	Why       []string          `json:"why"` // something did not happen
+	Way       []Message         `json:"way"`  // the messages in flight
+	Cuts      [][2]int          `json:"cuts"` // the blocked links, each as sender and receiver
+	Why       []string          `json:"why"`  // why servers rejected a request or are waiting (see why.go)
 	Moves     []Move            `json:"moves"`
 }
 
-// Event is a sim.StageEvent for the page.
+// Event is the JSON form of a sim.StageEvent, which documents the fields.
 type Event struct {
 	Kind   string `json:"k"`
 	At     int    `json:"at,omitempty"`
 	Peer   int    `json:"to,omitempty"`
-	ID     int    `json:"id,omitempty"`    // of a message
-	About  int    `json:"about,omitempty"` // of a reply: its request
+	ID     int    `json:"id,omitempty"`    // the ID of the message
+	About  int    `json:"about,omitempty"` // the ID of the request, if the message is a reply
 	Label  string `json:"label,omitempty"`
 	Text   string `json:"text"`
 	Rule   string `json:"rule,omitempty"`
@@ -57,25 +60,27 @@ type Message struct {
 	Label string `json:"label"`
 	Text  string `json:"text"`
 	Term  int    `json:"term,omitempty"`
-	Which string `json:"which"` // the words that select it, after deliver, drop, …
+	Which string `json:"which"` // the filters that select only this message in a command
 }
 
-// Camera films a script. If that is the script of the last film and more, only the new commands run:
-// a debugger then stops where the last command leads.
+// Camera runs scripts and records their films. It keeps the cluster of the previous script, so if a
+// script extends the previous script, only the new commands run. A breakpoint in the Raft code is
+// then hit only by the new commands.
 type Camera struct {
-	PromisesOnly bool // see Player
+	PromisesOnly bool // see Player.PromisesOnly
 
-	player  Player
-	steps   []Step
-	events  []Event  // of the present command
-	why     []string // and what did not happen
-	written int      // commands set
+	player Player
+	steps  []Step   // the steps that the player has executed, without their narration
+	events []Event  // the events of the command that is running
+	why    []string // the explanations for the command that is running
+	writes int      // the number of set commands so far
 }
 
-// Film plays a script until its end or until a check fails.
+// Film runs a script until it ends or a check fails. The text may be a file of tests/scripts, or just
+// one command per line.
 func (c *Camera) Film(text string) *Film {
 	scenes, end := parseScenes(text)
-	if !c.isContinuedBy(scenes) {
+	if !c.isExtendedBy(scenes) {
 		c.Close()
 		*c = Camera{PromisesOnly: c.PromisesOnly}
 		c.player = Player{Watch: c.watch, PromisesOnly: c.PromisesOnly}
@@ -89,20 +94,22 @@ func (c *Camera) Film(text string) *Film {
 			c.steps = append(c.steps, c.play(scene.command))
 		}
 		step := c.steps[k]
-		step.Narration, step.Quiet = narrate(scene.comments), scene.quiet
+		step.Narration = narrate(scene.comments)
+		step.Quiet = scene.quiet
 		f.Steps = append(f.Steps, step)
 	}
 	if len(f.Steps) == len(scenes) {
 		f.End = narrate(end).Note
 	}
 	if c.player.failed() {
-		x := c.player.Stage.Failure()
-		f.Broken = &Verdict{x.Check, firstLine(x.Detail)}
+		failure := c.player.Stage.Failure()
+		f.Broken = &Verdict{Promise: failure.Check, Detail: firstLine(failure.Detail)}
 	}
 	return f
 }
 
-func (c *Camera) isContinuedBy(scenes []scene) bool {
+// isExtendedBy reports whether scenes begins with all the commands that have already run.
+func (c *Camera) isExtendedBy(scenes []scene) bool {
 	if len(c.steps) == 0 || len(scenes) < len(c.steps) {
 		return false
 	}
@@ -114,36 +121,43 @@ func (c *Camera) isContinuedBy(scenes []scene) bool {
 	return true
 }
 
-// isOver reports whether no command can follow: the first one made no servers, or a check has failed.
+// isOver reports whether the script must stop, because its first command created no cluster or a
+// check has failed.
 func (c *Camera) isOver() bool { return c.player.Stage == nil || c.player.failed() }
 
-// Close ends the play.
+// Close releases the goroutines of the current cluster.
 func (c *Camera) Close() { c.player.end(false) }
 
-// play carries out a command and describes how everything is then.
+// play executes a command and returns its Step. The Step's own lists are never nil, so that JSON
+// encodes them as arrays.
 func (c *Camera) play(command string) Step {
 	c.events, c.why = []Event{}, []string{}
-	answer := c.player.Do(command)
+	output := c.player.Do(command)
 	if commandName(command) == "set" {
-		c.written++
+		c.writes++
 	}
 	step := Step{Command: command, Events: c.events, Servers: []sim.ServerState{}, Way: []Message{}, Cuts: [][2]int{}, Moves: []Move{}}
-	if HadNoEffect(answer) {
-		step.Answer = strings.TrimSpace(strings.TrimPrefix(answer, mistake))
+	if HadNoEffect(output) {
+		step.Answer = strings.TrimSpace(strings.TrimPrefix(output, mistake))
 	}
 	if c.player.Stage != nil {
 		step.describe(c.player.Stage)
-		c.why = append(c.why, whyNotYet(step.Servers, c.events)...)
+		c.why = append(c.why, whyWaiting(step.Servers, c.events)...)
 	}
-	if step.Why = c.why; !c.isOver() {
-		step.Moves = moves(c.player.Stage, c.written+1, len(step.Cuts) > 0)
+	step.Why = c.why
+	if !c.isOver() {
+		step.Moves = moves(c.player.Stage, c.writes+1, len(step.Cuts) > 0)
 	}
 	return step
 }
 
+// describe fills in the messages in flight, the state of each server, and the cuts.
 func (step *Step) describe(s *sim.Stage) {
 	for _, m := range s.InFlight() {
-		step.Way = append(step.Way, Message{m.ID, m.From, m.To, m.Label, m.Text, int(m.Term), m.Among(s.InFlight()).String()})
+		which := m.Among(s.InFlight()).String()
+		step.Way = append(step.Way, Message{
+			ID: m.ID, From: m.From, To: m.To, Label: m.Label, Text: m.Text, Term: int(m.Term), Which: which,
+		})
 	}
 	for from := 1; from <= s.Servers(); from++ {
 		step.Servers = append(step.Servers, s.State(from))
@@ -155,19 +169,26 @@ func (step *Step) describe(s *sim.Stage) {
 	}
 }
 
+// watch records an event. It explains a rejection at once, because the server's state may change
+// again before the command ends.
 func (c *Camera) watch(e sim.StageEvent) {
 	c.events = append(c.events, eventOf(e))
-	if slices.Contains(refusals, e.Event.Rule) {
-		if why := whyNot(e.Event, c.player.Stage.State(e.At.Number)); why != "" && !slices.Contains(c.why, why) {
-			c.why = append(c.why, why)
-		}
+	if !slices.Contains(rejections, e.Event.Rule) {
+		return
+	}
+	why := whyRejected(e.Event, c.player.Stage.State(e.At.Number))
+	if why != "" && !slices.Contains(c.why, why) {
+		c.why = append(c.why, why)
 	}
 }
 
 func eventOf(e sim.StageEvent) Event {
 	event := Event{Kind: string(e.Kind), At: e.At.Number, Peer: e.Peer.Number, ID: e.Message, About: e.Request, Label: e.Label, Text: e.Text}
 	if e.Kind == sim.Transition {
-		event.Rule, event.State, event.Term, event.Source = string(e.Event.Rule), e.Event.State.String(), int(e.Event.Term), e.Source
+		event.Rule = string(e.Event.Rule)
+		event.State = e.Event.State.String()
+		event.Term = int(e.Event.Term)
+		event.Source = e.Source
 	}
 	return event
 }

@@ -7,20 +7,25 @@ import (
 	"dbdb/tests/sim"
 )
 
-// Move is something that may happen next, other than the arrival of one message.
+// This file lists the commands that the web UI offers as buttons after a step. A first reading can
+// skip it.
+
+// Move is a command that the user can choose next. The commands for single messages are not Moves:
+// the web UI derives them from Step.Way.
 type Move struct {
-	At      int    `json:"at,omitempty"` // a server
+	At      int    `json:"at,omitempty"` // the number of the server, or 0 for the whole cluster
 	Label   string `json:"label"`
 	Command string `json:"cmd"`
-	Rare    bool   `json:"rare,omitempty"`
+	Rare    bool   `json:"rare,omitempty"` // whether the move is too rarely needed for a button of its own
 }
 
-// moves lists what may happen next. A client would write this value.
+// moves lists the available moves. value is the value that the next write will use, and isCut says
+// whether any link is cut.
 func moves(s *sim.Stage, value int, isCut bool) []Move {
 	all := []Move{}
 	for n := 1; n <= s.Servers(); n++ {
 		m := serverMoves{s: s, n: s.Server(n)}
-		m.choose(value)
+		m.addAll(value)
 		all = append(all, m.moves...)
 	}
 	if len(s.InFlight()) > 0 {
@@ -36,7 +41,7 @@ func moves(s *sim.Stage, value int, isCut bool) []Move {
 	return all
 }
 
-// serverList names servers, each after a space.
+// serverList returns the names of a range of servers, each preceded by a space, as in " n1 n2".
 func serverList(from, to int) string {
 	var b strings.Builder
 	for n := from; n <= to; n++ {
@@ -45,66 +50,74 @@ func serverList(from, to int) string {
 	return b.String()
 }
 
-// serverMoves are the moves of one server.
+// serverMoves collects the moves of one server.
 type serverMoves struct {
 	s     *sim.Stage
 	n     sim.Server
 	moves []Move
 }
 
-// add adds a move. In the command, %n is the server.
-func (m *serverMoves) add(rare bool, label, command string) {
+// These constants name the first argument of add.
+const (
+	frequent = false
+	rare     = true
+)
+
+// add appends a move. It replaces %n in the command with the server's name.
+func (m *serverMoves) add(isRare bool, label, command string) {
 	command = strings.ReplaceAll(command, "%n", fmt.Sprintf("n%d", m.n.Number))
-	m.moves = append(m.moves, Move{m.n.Number, label, command, rare})
+	m.moves = append(m.moves, Move{At: m.n.Number, Label: label, Command: command, Rare: isRare})
 }
 
-func (m *serverMoves) choose(value int) {
+func (m *serverMoves) addAll(value int) {
 	switch {
 	case m.n.Wiped:
 		return
 	case !m.n.Up:
-		m.add(false, "start", "start %n")
+		m.add(frequent, "start", "start %n")
 		return
 	case m.n.Leads:
-		m.add(false, fmt.Sprintf("write x=%d", value), fmt.Sprintf("set %%n x=%d", value))
-		m.add(false, "heartbeat", "heartbeat %n")
+		m.add(frequent, fmt.Sprintf("write x=%d", value), fmt.Sprintf("set %%n x=%d", value))
+		m.add(frequent, "heartbeat", "heartbeat %n")
 	default:
-		m.add(false, "time out", "timeout %n")
+		m.add(frequent, "time out", "timeout %n")
 	}
 	if m.n.Slow {
-		m.add(false, "sync", "sync %n")
-		m.add(false, "fast disk", "fast %n")
+		m.add(frequent, "sync", "sync %n")
+		m.add(frequent, "fast disk", "fast %n")
 	}
-	m.add(false, "crash", "crash %n")
+	m.add(frequent, "crash", "crash %n")
 	if others := m.reachable(); others != "" {
-		m.add(false, "isolate", "cut %n"+others)
+		m.add(frequent, "isolate", "cut %n"+others)
 	}
-	m.add(true, "read x", "get %n x")
+	m.add(rare, "read x", "get %n x")
 	if !m.n.Slow {
-		m.add(true, "slow disk", "slow %n")
+		m.add(rare, "slow disk", "slow %n")
 	}
 	if m.n.Leads {
-		m.members()
+		m.addMembershipMoves()
 	}
 }
 
-// members are the leader's moves for other servers.
-func (m *serverMoves) members() {
+// addMembershipMoves appends a leader's moves that add a server, remove a server or transfer leadership.
+func (m *serverMoves) addMembershipMoves() {
 	for n := 1; n <= m.s.Servers(); n++ {
-		switch o := m.s.Server(n); {
-		case o.Wiped:
-		case !o.Wanted:
-			m.add(true, fmt.Sprintf("add n%d", n), fmt.Sprintf("add n%d at %%n", n))
+		server := m.s.Server(n)
+		switch {
+		case server.Wiped:
+		case !server.Wanted:
+			m.add(rare, fmt.Sprintf("add n%d", n), fmt.Sprintf("add n%d at %%n", n))
 		default:
-			m.add(true, fmt.Sprintf("remove n%d", n), fmt.Sprintf("remove n%d at %%n", n))
+			m.add(rare, fmt.Sprintf("remove n%d", n), fmt.Sprintf("remove n%d at %%n", n))
 			if n != m.n.Number {
-				m.add(true, fmt.Sprintf("transfer leadership to n%d", n), fmt.Sprintf("transfer to n%d at %%n", n))
+				m.add(rare, fmt.Sprintf("transfer leadership to n%d", n), fmt.Sprintf("transfer to n%d at %%n", n))
 			}
 		}
 	}
 }
 
-// reachable names the servers that are not cut off from this one.
+// reachable returns the names of the other servers to which this server can send, in the format of
+// serverList.
 func (m *serverMoves) reachable() (names string) {
 	for n := 1; n <= m.s.Servers(); n++ {
 		if n != m.n.Number && !m.s.Server(n).Wiped && !m.s.IsCut(m.n.Number, n) {

@@ -6,9 +6,17 @@ import (
 	"strings"
 )
 
-// Narration is what the comments above a command say. In a comment, ? begins a question, - and + wrong
-// and right answers, = a reply to the answers above it that have none, and ! what to look at in the
-// step: a part of an event or of a sentence about what did not happen.
+// This file splits a script file into its commands, and parses the comments above each command as
+// narration for the web UI. A first reading can skip it.
+
+// Narration is the content of the comments above a command. A comment may begin with a marker:
+//
+//   - "?" asks a question.
+//   - "-" adds a wrong answer, and "+" adds a right answer.
+//   - "=" gives the explanation for all answers above it that have no explanation yet.
+//   - "!" highlights the step's first event that contains the given text.
+//
+// All other comments form the note. For example:
 //
 //	# n1 and n2 want to lead.
 //	# ? Who can win?
@@ -19,57 +27,61 @@ import (
 type Narration struct {
 	Note     string    `json:"note,omitempty"`
 	Question *Question `json:"question"`
-	Key      string    `json:"key,omitempty"` // what to look at
+	Key      string    `json:"key,omitempty"` // the text after "!"
 }
 
-// Question is asked before a step.
+// Question is a multiple-choice question that the web UI asks before it shows a step.
 type Question struct {
 	Text    string   `json:"text"`
 	Answers []Answer `json:"answers"`
 }
 
-// Answer is one of the answers to choose from.
+// Answer is one choice of a Question.
 type Answer struct {
 	Text  string `json:"text"`
 	Right bool   `json:"right"`
-	Reply string `json:"reply"`
+	Reply string `json:"reply"` // the explanation that the user sees after choosing this answer
 }
 
 // scene is a command of a script with the comments above it.
 type scene struct {
-	comments []string // without #
+	comments []string // each without its leading #
 	command  string
-	quiet    bool // it prepares what follows
+	quiet    bool // whether the word quietly applies to the command
 }
 
-// parseScenes reads a file of tests/scripts, or commands without output. It leaves out what changes
-// nothing: output, the word quietly and the commands that only show something.
+// parseScenes parses a file of tests/scripts, or a plain list of commands. It skips output and
+// queries. It also returns the comments that follow the last command.
 func parseScenes(text string) (scenes []scene, end []string) {
 	var comments []string
-	output, quiet := false, false
-	for line := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) { // Notepad's mark
+	// A line "----" starts output, and a line "quietly" starts a block of quiet commands. An empty
+	// line ends both.
+	inOutput, inQuietBlock := false, false
+	text = strings.TrimPrefix(text, "\ufeff") // Notepad may write a byte order mark.
+	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
 		comment, isComment := strings.CutPrefix(line, "#")
 		switch {
 		case line == "----":
-			output = true
+			inOutput = true
 		case line == "":
-			output, quiet = false, false
+			inOutput, inQuietBlock = false, false
 		case line == "quietly":
-			quiet = true
-		case output || slices.Contains(queries, commandName(line)):
+			inQuietBlock = true
+		case inOutput || slices.Contains(queries, commandName(line)):
 		case isComment:
 			comments = append(comments, strings.TrimSpace(comment))
 		default:
 			command, isQuiet := strings.CutSuffix(line, " quietly")
-			scenes = append(scenes, scene{comments, command, quiet || isQuiet})
+			scenes = append(scenes, scene{comments, command, inQuietBlock || isQuiet})
 			comments = nil
 		}
 	}
 	return scenes, comments
 }
 
-// Narrated returns a file of tests/scripts as a page plays it: its commands and comments, a line each.
+// Narrated reduces a file of tests/scripts to its comments and commands, one per line. The web UI
+// loads scripts in this form.
 func Narrated(text string) string {
 	var b strings.Builder
 	scenes, end := parseScenes(text)
@@ -86,21 +98,22 @@ func Narrated(text string) string {
 
 func narrate(comments []string) (n Narration) {
 	for _, line := range comments {
-		mark, text, _ := strings.Cut(line, " ")
-		switch q := n.Question; {
-		case mark == "?":
+		marker, text, _ := strings.Cut(line, " ")
+		q := n.Question
+		switch {
+		case marker == "?":
 			n.Question = &Question{Text: text, Answers: []Answer{}}
-		case mark == "!":
+		case marker == "!":
 			n.Key = text
-		case q != nil && (mark == "-" || mark == "+"):
-			q.Answers = append(q.Answers, Answer{Text: text, Right: mark == "+"})
-		case q != nil && mark == "=":
+		case q != nil && (marker == "-" || marker == "+"):
+			q.Answers = append(q.Answers, Answer{Text: text, Right: marker == "+"})
+		case q != nil && marker == "=":
 			for k := range q.Answers {
 				if a := &q.Answers[k]; a.Reply == "" {
 					a.Reply = text
 				}
 			}
-		case line == "": // a new paragraph
+		case line == "": // An empty comment starts a new paragraph.
 			n.Note += "\n"
 		default:
 			n.Note += line + " "

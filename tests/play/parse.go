@@ -12,14 +12,17 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
+// This file parses the arguments of commands. See commands.go for their syntax.
+
 // command is a parsed line of a script.
 type command struct {
 	name    string
 	args    []datadriven.CmdArg
-	servers int // that exist
+	servers int // the number of servers in the cluster
 }
 
-// usageError is wrong use of a command. It becomes the output, so that the author sees it.
+// usageError describes an invalid command. The parsing functions panic with a usageError, and
+// Player.Command recovers it and returns it as the command's output.
 type usageError string
 
 func misuse(format string, args ...any) { panic(usageError(fmt.Sprintf(format, args...))) }
@@ -40,17 +43,18 @@ func (c command) has(word string) bool {
 func (c command) number(k int) int { return number(c.arg(k).Key) }
 
 func number(word string) int {
-	const most = 1 << 20 // a play with more would never end
+	const limit = 1 << 20 // The limit keeps a command such as tick from running almost forever.
 	n, err := strconv.Atoi(word)
-	if err != nil || n < 0 || n > most {
-		misuse("%q is not a number up to %d", word, most)
+	if err != nil || n < 0 || n > limit {
+		misuse("%q is not a number up to %d", word, limit)
 	}
 	return n
 }
 
-func (c command) server(k int) int { return c.existing(c.arg(k).Key) }
+func (c command) server(k int) int { return c.existingServer(c.arg(k).Key) }
 
-func (c command) existing(word string) int {
+// existingServer returns the number in a name such as n2. The server must be in the cluster.
+func (c command) existingServer(word string) int {
 	n := server(word)
 	if n < 1 || n > c.servers {
 		misuse("there is no server %q", word)
@@ -66,20 +70,20 @@ func server(word string) int {
 	return number(digits)
 }
 
-// each calls f for each server in the line.
+// each calls f with the number of each server that the command names.
 func (c command) each(f func(int)) {
 	for _, a := range c.args {
 		if strings.HasPrefix(a.Key, "n") {
-			f(c.existing(a.Key))
+			f(c.existingServer(a.Key))
 		}
 	}
 }
 
-// links calls cut for n->m, or for both directions between the servers before | and after it. Without
-// that, the first server is alone.
-func (c command) links(cut func(from, to int)) {
+// links calls visit for each direction of each link that the arguments name. They have one of three
+// forms: "n1->n2", "n1 n2 | n3 n4", or "n1 n2 n3", which means "n1 | n2 n3".
+func (c command) links(visit func(from, to int)) {
 	if from, to, oneWay := strings.Cut(c.arg(0).Key, "->"); oneWay {
-		cut(c.existing(from), c.existing(to))
+		visit(c.existingServer(from), c.existingServer(to))
 		return
 	}
 	one, other := c.args[:1], c.args[1:]
@@ -88,13 +92,13 @@ func (c command) links(cut func(from, to int)) {
 	}
 	for _, a := range one {
 		for _, b := range other {
-			cut(c.existing(a.Key), c.existing(b.Key))
-			cut(c.existing(b.Key), c.existing(a.Key))
+			visit(c.existingServer(a.Key), c.existingServer(b.Key))
+			visit(c.existingServer(b.Key), c.existingServer(a.Key))
 		}
 	}
 }
 
-// selection reads which messages are meant.
+// selection parses the filters that select messages.
 func (c command) selection() (which sim.Select) {
 	for _, a := range c.args {
 		from, to, isLink := strings.Cut(a.Key, "->")
@@ -111,10 +115,10 @@ func (c command) selection() (which sim.Select) {
 			which.Index = raft.Index(number(value(a)))
 		case isLink:
 			if from != "" {
-				which.From = c.existing(from)
+				which.From = c.existingServer(from)
 			}
 			if to != "" {
-				which.To = c.existing(to)
+				which.To = c.existingServer(to)
 			}
 		default:
 			which.Label = a.Key
@@ -123,7 +127,7 @@ func (c command) selection() (which sim.Select) {
 	return which
 }
 
-// request reads what follows the key and the value of a write.
+// request parses the options of the command set, which follow the server and KEY=VALUE.
 func (c command) request() (r sim.Request) {
 	for _, a := range c.args[min(2, len(c.args)):] {
 		switch a.Key {
@@ -140,7 +144,7 @@ func (c command) request() (r sim.Request) {
 	return r
 }
 
-// options reads the command cluster: the number of voters, options, and logs as n1=(1,1,2).
+// options parses the arguments of the command cluster.
 func (c command) options() sim.StageOptions {
 	o := sim.StageOptions{Voters: c.number(0), Logs: map[int][]raft.Term{}}
 	for _, a := range c.args[1:] {
@@ -148,13 +152,14 @@ func (c command) options() sim.StageOptions {
 			o.Spares = number(value(a))
 		}
 	}
-	const most = 20
-	if c.servers = o.Voters + o.Spares; o.Voters == 0 || c.servers > most {
-		misuse("a cluster has 1 to %d servers", most)
+	const limit = 20
+	c.servers = o.Voters + o.Spares
+	if o.Voters == 0 || c.servers > limit {
+		misuse("a cluster has 1 to %d servers", limit)
 	}
 	for _, a := range c.args[1:] {
 		switch a.Key {
-		case "spares":
+		case "spares": // The loop above has parsed this option.
 		case "pre-vote":
 			o.PreVote = true
 		case "check-quorum":
@@ -171,19 +176,28 @@ func (c command) options() sim.StageOptions {
 			o.Term = raft.Term(number(value(a)))
 		case "compacting":
 			for _, v := range a.Vals {
-				o.Compacting = append(o.Compacting, c.existing(v))
+				o.Compacting = append(o.Compacting, c.existingServer(v))
 			}
 		default:
-			n := c.existing(a.Key)
+			n := c.existingServer(a.Key)
 			for _, v := range a.Vals {
 				o.Logs[n] = append(o.Logs[n], raft.Term(number(v)))
 			}
 		}
 	}
 	for n := 1; n <= c.servers; n++ {
-		if log := o.Logs[n]; len(log) > 0 && (log[0] != 1 || !slices.IsSorted(log) || log[len(log)-1] > o.Term) {
+		if !isValidLog(o.Logs[n], o.Term) {
 			misuse("the terms in the log of n%d begin with 1 and rise to at most term=%d", n, o.Term)
 		}
 	}
 	return o
+}
+
+// isValidLog reports whether a server in currentTerm could have a log with the given terms. The first
+// entry of every log is the initial configuration, which has term 1.
+func isValidLog(terms []raft.Term, currentTerm raft.Term) bool {
+	if len(terms) == 0 {
+		return true
+	}
+	return terms[0] == 1 && slices.IsSorted(terms) && terms[len(terms)-1] <= currentTerm
 }

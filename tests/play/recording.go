@@ -7,20 +7,28 @@ import (
 	"dbdb/tests/sim"
 )
 
-// FromRecording returns a script that fails the same check as a recorded run; nil if none does.
-// Nothing happens by chance in a script, so it may go another way than the run. It is tried with
-// fewer options too: without a clock, servers that hear their leader would never vote, and
-// snapshots at other moments would lead to other messages.
+// This file converts a recorded random run of package sim into a script, which can then be shrunk. A
+// first reading can skip it.
+
+// FromRecording returns a script that fails the same check as a recorded run, or nil if it finds none.
+//
+// A script has none of the run's randomness, so it may diverge from the run. FromRecording therefore
+// also tries the script without some options of the command cluster. It removes check-quorum and
+// pre-vote because, unless time passes, a server that has heard from its leader never votes. It removes
+// compacting because snapshots at different moments cause different messages.
 func FromRecording(res *sim.Result) Script {
 	if res.Failure == nil || len(res.Recording) == 0 {
 		return nil
 	}
 	for _, off := range []string{"", " check-quorum", " pre-vote check-quorum"} {
-		line := strings.TrimSuffix(res.Recording[0], off)
-		for _, line := range []string{line, compacting.ReplaceAllString(line, "")} {
-			s := append(Script{line}, res.Recording[1:]...).adapted()
+		withSnapshots := strings.TrimSuffix(res.Recording[0], off)
+		withoutSnapshots := compacting.ReplaceAllString(withSnapshots, "")
+		for _, cluster := range []string{withSnapshots, withoutSnapshots} {
+			recorded := append(Script{cluster}, res.Recording[1:]...)
+			s := recorded.adapted()
 			for _, recover := range []bool{false, true} {
-				if f := s.Play(recover); f != nil && isSame(f, res.Failure) {
+				f := s.Play(recover)
+				if f != nil && isSameFailure(f, res.Failure) {
 					return s
 				}
 			}
@@ -35,8 +43,9 @@ var (
 	labels       = regexp.MustCompile(`one \w+ `)
 )
 
-// adapted replaces messages that do not exist in the script by others of the same kind or, if there
-// are none, of the same sender and receiver.
+// adapted runs the script and repairs each command whose message does not exist. It selects another
+// message of the same type on the same link or, failing that, any message on that link. It omits
+// commands that still have no effect.
 func (s Script) adapted() Script {
 	var adapted Script
 	p := &Player{}
@@ -44,10 +53,12 @@ func (s Script) adapted() Script {
 		if p.failed() {
 			break
 		}
-		ofKind := termAndIndex.ReplaceAllString(line, "")
-		for _, line := range []string{line, ofKind, labels.ReplaceAllString(ofKind, "one ")} {
-			if !HadNoEffect(p.Do(line)) {
-				adapted = append(adapted, line)
+		sameType := termAndIndex.ReplaceAllString(line, "")
+		sameLink := labels.ReplaceAllString(sameType, "one ")
+		for _, attempt := range []string{line, sameType, sameLink} {
+			output := p.Do(attempt)
+			if !HadNoEffect(output) {
+				adapted = append(adapted, attempt)
 				break
 			}
 		}

@@ -9,89 +9,104 @@ import (
 	"dbdb/tests/sim"
 )
 
-// Schedule plays the random script of a seed, and then ends all faults. The script avoids the
-// commands and the options of cluster that are in without.
+// This file generates random scripts, called schedules. A first reading can skip it.
+
+// Schedule generates and runs the random script of a seed, and then checks that the cluster recovers.
+// without lists commands, and options of the command cluster, that the script should avoid.
 func (p *Player) Schedule(seed uint64, without []string) (Script, *sim.Failure) {
 	s := newSchedule(p, rand.New(rand.NewPCG(seed, 0)), without)
 	failure := s.play()
 	return s.script, failure
 }
 
-// random makes choices.
+// random is the source of a schedule's choices: a seeded generator, or the input of a fuzzer.
 type random interface{ IntN(n int) int }
 
-// schedule writes a script, a command at a time, from what can happen next. Each schedule has only
-// some kinds of commands, with weights of its own (swarm testing, Groce et al., ISSTA '12): if all
-// were equally likely, servers would crash before any of them had won an election.
+// schedule generates a script while running it, so that it can choose each command from those that are
+// possible in the current state.
 //
-// It has phases. In each, only some servers hear each other and have timeouts, and in some only
-// votes arrive. So leaders follow each other with entries that no other server has, and then one
-// sends its own to a few. That is how logs come to be like those of Figures 7 and 8.
+// Each schedule uses a random subset of the commands, with its own random weights (swarm testing,
+// Groce et al., ISSTA '12). If all commands were equally likely, servers would crash before any of
+// them had won an election.
+//
+// A schedule runs in phases. In each phase, only a random group of servers exchanges messages and
+// times out, and in some phases only election messages are delivered. Successive leaders thus append
+// entries that reach few servers or none, which produces logs like those of Figures 7 and 8.
 type schedule struct {
 	*Player
 	random
-	without []string // commands and options
-	script  Script
-	values  int // written so far
+	without   []string // the commands and options to avoid
+	script    Script   // the commands so far
+	lastValue int      // the value in the most recently generated write
 
-	weights []weight
-	total   int
-	ahead   int    // how many of the messages in flight may arrive next
-	newest  bool   // these, and not the oldest
-	longest int    // commands of a phase; 0 is a schedule without phases
-	left    int    // commands of this phase
-	group   []bool // [server-1]: it takes part in this phase
-	votes   bool   // only they arrive in this phase
+	// These fields are chosen once per schedule.
+	weights     []weight
+	totalWeight int
+	window      int  // a message is chosen from this many of the oldest eligible messages
+	newestFirst bool // whether the window holds the newest messages instead
+	maxPhase    int  // the approximate limit on commands per phase; 0 means that phases restrict nothing
+
+	// These fields describe the current phase.
+	remaining int    // the number of commands left in the phase
+	group     []bool // group[n-1] is set if server n takes part
+	onlyVotes bool   // whether only RequestVote, PreVote and their replies are eligible
 }
 
-// weight is how likely a kind of command is.
+// weight is the relative probability of a command.
 type weight struct {
-	name string
-	of   int
+	name  string
+	share int
 }
 
-// optional are the kinds of commands that only some schedules have, each in so many of 8.
+// optional lists the commands that only some schedules use. Here, share is the number of schedules
+// out of 8 that use the command.
 var optional = []weight{
 	{"set", 6}, {"heartbeat", 5}, {"crash", 4}, {"lose", 3}, {"repeat", 4}, {"expire", 3},
 	{"settle", 3}, {"cut", 2}, {"heal", 2}, {"tick", 3}, {"get", 4},
 	{"add", 5}, {"remove", 5}, {"transfer", 3}, {"slow", 4},
 }
 
+// oneOf returns a random element of choices.
+func oneOf[T any](r random, choices ...T) T { return choices[r.IntN(len(choices))] }
+
 func newSchedule(p *Player, r random, without []string) *schedule {
 	s := &schedule{Player: p, random: r, without: without}
-	s.weigh("deliver", []int{8, 15, 30}[r.IntN(3)])
-	s.weigh("timeout", []int{1, 2, 4}[r.IntN(3)])
-	s.weigh("start", 2)
+	s.addWeight("deliver", oneOf(r, 8, 15, 30))
+	s.addWeight("timeout", oneOf(r, 1, 2, 4))
+	s.addWeight("start", 2)
 	for _, k := range optional {
-		if r.IntN(8) < k.of && s.allows(k.name) {
-			s.weigh(k.name, 1+r.IntN(4))
+		if r.IntN(8) < k.share && s.allows(k.name) {
+			s.addWeight(k.name, 1+r.IntN(4))
 			if k.name == "slow" {
-				s.weigh("sync", 2)
-				s.weigh("fast", 1)
+				s.addWeight("sync", 2)
+				s.addWeight("fast", 1)
 			}
 		}
 	}
-	s.newest = r.IntN(2) == 0
-	s.ahead = []int{1, 3, 5, 20, 1000}[r.IntN(5)]
-	s.longest = []int{0, 10, 20, 40, 80}[r.IntN(5)]
+	s.newestFirst = r.IntN(2) == 0
+	s.window = oneOf(r, 1, 3, 5, 20, 1000)
+	s.maxPhase = oneOf(r, 0, 10, 20, 40, 80)
 	s.do(s.cluster())
 	return s
 }
 
-// cluster draws the first command.
+// cluster returns the script's first command, with a random size and random options.
 func (s *schedule) cluster() string {
-	voters, spares := []int{1, 2, 3, 3, 3, 4, 5, 5}[s.IntN(8)], []int{0, 1, 1, 2}[s.IntN(4)]
+	voters := oneOf(s, 1, 2, 3, 3, 3, 4, 5, 5)
+	spares := oneOf(s, 0, 1, 1, 2)
 	if !s.allows("spares") {
 		spares = 0
 	}
-	line := fmt.Sprintf("%s inflight=%d batch=%d", clusterSize{voters, spares}.join(nil), []int{1, 2, 4, 16}[s.IntN(4)], []int{1, 1 << 20}[s.IntN(2)])
+	inflight := oneOf(s, 1, 2, 4, 16)
+	batch := oneOf(s, 1, 1<<20)
+	line := fmt.Sprintf("%s inflight=%d batch=%d", clusterSize{voters, spares}.join(nil), inflight, batch)
 	if s.IntN(4) == 0 && s.allows("pre-vote") {
 		line += " pre-vote"
 	}
 	if s.IntN(4) == 0 && s.allows("check-quorum") {
 		line += " check-quorum"
 	}
-	if compacting := s.IntN(2) == 0; compacting && s.allows("compacting") {
+	if s.IntN(2) == 0 && s.allows("compacting") {
 		var names []string
 		for n := 1; n <= voters+spares; n++ {
 			if s.IntN(2) == 0 {
@@ -107,37 +122,48 @@ func (s *schedule) cluster() string {
 
 func (s *schedule) allows(word string) bool { return !slices.Contains(s.without, word) }
 
-func (s *schedule) weigh(name string, of int) {
-	s.weights = append(s.weights, weight{name, of})
-	s.total += of
+func (s *schedule) addWeight(name string, share int) {
+	s.weights = append(s.weights, weight{name, share})
+	s.totalWeight += share
 }
 
-// play plays the schedule, and then ends all faults.
+// play generates and runs the commands, and then checks that the cluster recovers.
 func (s *schedule) play() *sim.Failure {
-	for range s.IntN(256) * (1 + s.IntN(3)) {
-		if s.left--; s.left < 0 {
+	length := s.IntN(256) * (1 + s.IntN(3))
+	for range length {
+		s.remaining--
+		if s.remaining < 0 {
 			s.beginPhase()
 		}
-		s.do(s.draw())
-		if c, isFinite := s.random.(interface{ isExhausted() bool }); s.failed() || isFinite && c.isExhausted() {
+		s.do(s.nextCommand())
+		if s.failed() || s.isOutOfChoices() {
 			break
 		}
 	}
 	return s.end(true)
 }
 
+// isOutOfChoices reports whether the choices come from a fuzzer's input, and that input is used up.
+func (s *schedule) isOutOfChoices() bool {
+	input, isFinite := s.random.(interface{ isExhausted() bool })
+	return isFinite && input.isExhausted()
+}
+
+// do appends a command to the script and executes it. A command without effect is a bug in the generator.
 func (s *schedule) do(line string) {
 	s.script = append(s.script, line)
-	if answer := s.Do(line); HadNoEffect(answer) {
-		panic(line + ": " + answer)
+	output := s.Do(line)
+	if HadNoEffect(output) {
+		panic(line + ": " + output)
 	}
 }
 
-// beginPhase chooses the servers that take part: in one of four phases all do.
+// beginPhase chooses the next phase's length and group, and may fire an election timer in the group.
 func (s *schedule) beginPhase() {
-	s.left, s.votes = 2+s.IntN(max(10, s.longest)), s.longest > 0 && s.IntN(3) == 0
+	s.remaining = 2 + s.IntN(max(10, s.maxPhase))
+	s.onlyVotes = s.maxPhase > 0 && s.IntN(3) == 0
 	s.group = make([]bool, s.Stage.Servers())
-	all := s.longest == 0 || s.IntN(4) == 0
+	all := s.maxPhase == 0 || s.IntN(4) == 0
 	for k := range s.group {
 		s.group[k] = all || s.IntN(2) == 0
 	}
@@ -146,27 +172,36 @@ func (s *schedule) beginPhase() {
 	}
 }
 
-// draw draws a command that is enabled in the current state.
-func (s *schedule) draw() string {
+// nextCommand returns a random command that is possible in the current state. After ten failed
+// attempts, it falls back to commands that are valid in every state.
+func (s *schedule) nextCommand() string {
 	for range 10 {
-		k := s.IntN(s.total)
-		for _, w := range s.weights {
-			if k -= w.of; k < 0 {
-				if line := s.command(w.name); line != "" {
-					return line
-				}
-				break
-			}
+		line := s.command(s.weightedName())
+		if line != "" {
+			return line
 		}
 	}
-	always := []string{"timeout n%d", "heartbeat n%d", "tick n%d 5", "start n%d"}
-	if !s.allows("start") {
-		always = always[:3]
+	fallbacks := []string{"timeout n%d", "heartbeat n%d", "tick n%d 5"}
+	if s.allows("start") {
+		fallbacks = append(fallbacks, "start n%d")
 	}
-	return s.server(always[s.IntN(len(always))], func(n sim.Server) bool { return !n.Wiped })
+	return s.server(oneOf(s, fallbacks...), func(n sim.Server) bool { return !n.Wiped })
 }
 
-// command returns a command of this name, or "" if none is enabled.
+// weightedName returns the name of a random command, with probabilities according to s.weights.
+func (s *schedule) weightedName() string {
+	k := s.IntN(s.totalWeight)
+	for _, w := range s.weights {
+		if k < w.share {
+			return w.name
+		}
+		k -= w.share
+	}
+	panic("the weights do not add up to totalWeight")
+}
+
+// command returns a command with the given name and random arguments, or "" if it finds none that is
+// possible in the current state.
 func (s *schedule) command(name string) string {
 	up := func(n sim.Server) bool { return n.Up }
 	leads := func(n sim.Server) bool { return n.Leads }
@@ -186,41 +221,48 @@ func (s *schedule) command(name string) string {
 		return s.server("start n%d", func(n sim.Server) bool { return !n.Up && !n.Wiped })
 	case "tick":
 		return s.server("tick n%d 5", up)
-	case "set": // a value of its own tells which write a read has seen
-		s.values++
-		return s.server(fmt.Sprintf("set n%%d x=%d", s.values), func(n sim.Server) bool { return n.Up && (n.Leads || s.IntN(4) == 0) })
+	case "set":
+		// Every write has a unique value, so that the checks can tell which write a read has seen.
+		s.lastValue++
+		return s.server(fmt.Sprintf("set n%%d x=%d", s.lastValue), func(n sim.Server) bool { return n.Up && (n.Leads || s.IntN(4) == 0) })
 	case "get":
 		return s.server("get n%d x", up)
 	case "crash":
-		return s.server([]string{"crash n%d", "crash n%d keeping"}[s.IntN(2)], up)
+		return s.server(oneOf(s, "crash n%d", "crash n%d keeping"), up)
 	case "slow":
 		return s.server("slow n%d", up)
 	case "sync", "fast":
 		return s.server(name+" n%d", func(n sim.Server) bool { return n.Up && n.Slow })
 	case "cut":
-		if from, to := 1+s.IntN(s.Stage.Servers()), 1+s.IntN(s.Stage.Servers()); from != to {
-			return fmt.Sprintf([]string{"cut n%d n%d", "cut n%d->n%d"}[s.IntN(2)], from, to)
+		from := 1 + s.IntN(s.Stage.Servers())
+		to := 1 + s.IntN(s.Stage.Servers())
+		if from != to {
+			return fmt.Sprintf(oneOf(s, "cut n%d n%d", "cut n%d->n%d"), from, to)
 		}
 		return ""
 	case "add", "remove", "transfer":
-		return s.change(name)
+		return s.operatorRequest(name)
 	}
-	return name // heal, settle
+	return name // The commands heal and settle take no arguments.
 }
 
-// server returns a command for one of the servers for which f is true.
-func (s *schedule) server(command string, f func(n sim.Server) bool) string {
-	servers := s.Stage.Servers()
-	for k, from := 0, s.IntN(servers); k < servers; k++ {
-		if n := s.Stage.Server(1 + (from+k)%servers); f(n) {
-			return fmt.Sprintf(command, n.Number)
+// server picks a random eligible server and puts its number into format. It returns "" if no server is
+// eligible.
+func (s *schedule) server(format string, isEligible func(n sim.Server) bool) string {
+	count := s.Stage.Servers()
+	offset := s.IntN(count)
+	for k := range count {
+		n := s.Stage.Server(1 + (offset+k)%count)
+		if isEligible(n) {
+			return fmt.Sprintf(format, n.Number)
 		}
 	}
 	return ""
 }
 
-// change returns a request of the operator to a leader. The last member stays.
-func (s *schedule) change(name string) string {
+// operatorRequest returns an add, remove or transfer command that is sent to a leader, or "" if none is
+// possible. It never removes the last member.
+func (s *schedule) operatorRequest(name string) string {
 	members := 0
 	for n := 1; n <= s.Stage.Servers(); n++ {
 		if s.Stage.Server(n).Wanted {
@@ -231,38 +273,42 @@ func (s *schedule) change(name string) string {
 	if at == "" {
 		return ""
 	}
+	var request string
 	switch name {
 	case "add":
-		name = s.server("add n%d ", func(n sim.Server) bool { return !n.Wanted && !n.Wiped })
+		request = s.server("add n%d ", func(n sim.Server) bool { return !n.Wanted && !n.Wiped })
 	case "remove":
-		name = s.server("remove n%d ", func(n sim.Server) bool { return n.Wanted && members > 1 })
+		request = s.server("remove n%d ", func(n sim.Server) bool { return n.Wanted && members > 1 })
 	case "transfer":
-		name = s.server("transfer to n%d ", func(n sim.Server) bool { return !n.Wiped && "at "+fmt.Sprintf("n%d", n.Number) != at })
+		request = s.server("transfer to n%d ", func(n sim.Server) bool { return !n.Wiped && fmt.Sprintf("at n%d", n.Number) != at })
 	}
-	if name == "" {
+	if request == "" {
 		return ""
 	}
-	return name + at
+	return request + at
 }
 
-// message returns a command for one of the messages between servers that take part.
+// message returns a command with the given name for a random message that the current phase allows, or
+// "" if there is no such message.
 func (s *schedule) message(name string) string {
 	all := s.Stage.InFlight()
-	var near []*sim.Message
+	var candidates []*sim.Message
 	for k := range all {
 		m := all[k]
-		if s.newest {
+		if s.newestFirst {
 			m = all[len(all)-1-k]
 		}
 		isVote := strings.HasPrefix(m.Label, "RequestVote") || strings.HasPrefix(m.Label, "PreVote")
-		if s.group[m.From-1] && s.group[m.To-1] && (!s.votes || isVote) {
-			if near = append(near, m); len(near) == s.ahead {
+		if s.group[m.From-1] && s.group[m.To-1] && (!s.onlyVotes || isVote) {
+			candidates = append(candidates, m)
+			if len(candidates) == s.window {
 				break
 			}
 		}
 	}
-	if len(near) == 0 {
+	if len(candidates) == 0 {
 		return ""
 	}
-	return name + " " + near[s.IntN(len(near))].Among(all).String()
+	chosen := oneOf(s, candidates...)
+	return name + " " + chosen.Among(all).String()
 }

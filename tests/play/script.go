@@ -1,11 +1,3 @@
-// Package play runs Raft scenarios. A Script has one command per line; tests/scripts shows what each
-// does. The servers run on a sim.Stage, where nothing happens without a command.
-//
-// A script that fails a check can be shrunk to a short one, and drawn as a diagram. Recordings of
-// package sim and random schedules are scripts too:
-//
-//	go test ./tests/play -run TestSchedules -seeds=10000              random scripts
-//	go test ./tests/play -run TestRecordings -from=8412 -seeds=1      a failing seed of tests/sim, shrunk
 package play
 
 import (
@@ -17,12 +9,14 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
-// Script is a list of commands. The first is cluster. A command that cannot be carried out has no
-// effect, so that what is left of a shortened script is a script.
+// This file defines Script, and the Player that executes a script's commands on a sim.Stage.
+
+// Script is a list of commands, of which the first is cluster. A command that cannot be executed has
+// no effect, so a script remains valid when the shrinker removes other commands.
 type Script []string
 
-// ParseScript reads the commands of a file of tests/scripts, without the output, the word quietly and
-// the commands that only show something.
+// ParseScript extracts the commands from a file in the format of tests/scripts. It omits comments,
+// output, queries and the word quietly.
 func ParseScript(text string) Script {
 	var s Script
 	scenes, _ := parseScenes(text)
@@ -32,7 +26,7 @@ func ParseScript(text string) Script {
 	return s
 }
 
-// String is the script as a file for tests/scripts, without output.
+// String formats the script as a file for tests/scripts, with empty output.
 func (s Script) String() string {
 	var b strings.Builder
 	for _, line := range s {
@@ -41,24 +35,25 @@ func (s Script) String() string {
 	return b.String()
 }
 
-// Play plays a script until its end or until a check fails. With recover, all faults then end, and
-// the cluster must recover.
+// Play runs a script until it ends or a check fails, and returns the failure, if any. If recover is
+// set and no check has failed, Play then ends all faults and checks that the cluster recovers.
 func (s Script) Play(recover bool) *sim.Failure {
 	p := &Player{}
 	p.play(s)
 	return p.end(recover)
 }
 
-// Player plays a script, a command at a time.
+// Player executes a script, one command at a time.
 type Player struct {
-	Stage *sim.Stage // nil before the command cluster
-	// PromisesOnly lets a play go on until it breaks what the paper's Figure 3 or a client was
-	// promised, and not only a rule inside a server.
+	Stage *sim.Stage // nil until the command cluster has run
+	// PromisesOnly turns off the checks of rules inside a server. The script then continues until
+	// it violates a property of the paper's Figure 3, or a guarantee to a client.
 	PromisesOnly bool
 
-	Tell  func(line string)
-	Watch func(sim.StageEvent)
-	Step  func(line string) // called before each command
+	// The following callbacks are optional.
+	Tell  func(line string)    // called with each event, as a line of a transcript
+	Watch func(sim.StageEvent) // called with each event
+	Step  func(line string)    // called by Do before each command
 }
 
 func (p *Player) play(s Script) {
@@ -72,7 +67,8 @@ func (p *Player) play(s Script) {
 
 func (p *Player) failed() bool { return p.Stage != nil && p.Stage.Failure() != nil }
 
-// end ends a play.
+// end releases the Stage, and returns the check that has failed, or nil. If recover is set and no
+// check has failed yet, end first checks that the cluster recovers.
 func (p *Player) end(recover bool) *sim.Failure {
 	switch {
 	case p.Stage == nil:
@@ -84,7 +80,8 @@ func (p *Player) end(recover bool) *sim.Failure {
 	return p.Stage.Failure()
 }
 
-// Do carries out a command. It returns the output of a query, or what is wrong with the command.
+// Do executes one line of a script. It returns the output of a query, the initial logs for the
+// command cluster, or the reason why the command had no effect.
 func (p *Player) Do(line string) string {
 	if p.Step != nil {
 		p.Step(line)
@@ -102,12 +99,13 @@ const (
 	noSuchMessage = "there is no such message\n"
 )
 
-// HadNoEffect reports whether a command had no effect: it is wrong, or there is no such message.
+// HadNoEffect reports whether a command's output says that the command was invalid or selected no
+// message.
 func HadNoEffect(output string) bool {
 	return strings.HasPrefix(output, mistake) || strings.Contains(output, noSuchMessage)
 }
 
-// Command is Do for a parsed line.
+// Command is like Do, for a line that is already parsed.
 func (p *Player) Command(name string, args []datadriven.CmdArg) (output string) {
 	defer func() {
 		switch caught := recover().(type) {
@@ -121,7 +119,8 @@ func (p *Player) Command(name string, args []datadriven.CmdArg) (output string) 
 	c := command{name: name, args: args}
 	if name == "cluster" {
 		o := c.options()
-		o.Tell, o.Watch, o.PromisesOnly = p.Tell, p.Watch, p.PromisesOnly
+		o.Tell, o.Watch = p.Tell, p.Watch
+		o.PromisesOnly = p.PromisesOnly
 		p.Stage = sim.NewStage(o)
 		return p.Stage.Logs()
 	}

@@ -9,59 +9,70 @@ import (
 	"dbdb/tests/sim"
 )
 
-// Shrink returns the shortest script that it finds of those that fail the same check, and the
-// failure. Without the same check it would end with another bug. It leaves out commands as long as
-// the script still fails (delta debugging; DEMi, Scott et al., NSDI '16):
+// This file shrinks a failing script to a short script that fails in the same way. A first reading can
+// skip it.
+
+// Shrink returns the shortest script that it can find that fails the same check as s, and that script's
+// failure. Requiring the same check keeps the search from drifting to a different bug. If s does not
+// fail, Shrink returns s and nil.
 //
-//  1. all after the failure; whole kinds of commands; whole servers
-//  2. blocks of half of the commands, a quarter, … down to single ones
-//  3. words of each command
-//  4. pairs of commands; all that a block says of one server; a block that one timer can replace
+// Shrink tries many edits, and keeps each edit after which the script still fails (delta debugging;
+// DEMi, Scott et al., NSDI '16):
 //
-// and again from 2 until nothing helps. Then the script does not fail with any one command less. A
-// script that does not fail is returned as it is.
+//  1. It removes the commands after the failure, all commands of one name, and whole servers.
+//  2. It removes blocks of commands: half of the script, then a quarter, down to single commands.
+//  3. It simplifies the arguments of each command.
+//  4. It removes a server's commands within a block, removes pairs of commands, and replaces a block
+//     with a single timer.
+//
+// It repeats steps 2 to 4 until the script no longer changes or the budget is used up.
 func (s Script) Shrink() (Script, *sim.Failure) { return s.ShrinkWithin(maxPlayed) }
 
-// ShrinkWithin is Shrink with a bound on the commands that it plays.
+// ShrinkWithin is like Shrink, with a budget for the total number of commands that it executes.
 func (s Script) ShrinkWithin(commands int) (Script, *sim.Failure) {
-	first := s.Play(false)
-	k := &shrinker{script: s, played: maxPlayed - commands, recover: first == nil, fails: func(s Script, recover bool) bool {
-		f := s.Play(recover)
-		return f != nil && isSame(f, first)
-	}}
-	if k.recover {
-		if first = s.Play(true); first == nil {
-			return s, nil
-		}
+	original := s.Play(false)
+	needsRecovery := original == nil
+	if needsRecovery {
+		original = s.Play(true)
 	}
+	if original == nil {
+		return s, nil
+	}
+	fails := func(candidate Script, recover bool) bool {
+		f := candidate.Play(recover)
+		return f != nil && isSameFailure(f, original)
+	}
+	k := &shrinker{script: s, fails: fails, recover: needsRecovery, played: maxPlayed - commands}
 	k.shrink()
 	return k.script, k.script.Play(k.recover)
 }
 
 var digits = regexp.MustCompile(`\d+`)
 
-// isSame reports whether the same check failed, or the same panic but for its numbers.
-func isSame(a, b *sim.Failure) bool {
+// isSameFailure reports whether a and b are failures of the same check. Two panics must also have the
+// same message, ignoring the numbers in it.
+func isSameFailure(a, b *sim.Failure) bool {
 	text := func(f *sim.Failure) string { return digits.ReplaceAllString(firstLine(f.Detail), "#") }
 	return a.Check == b.Check && (a.Check != "panic" || text(a) == text(b))
 }
 
 type shrinker struct {
-	script  Script
+	script  Script // the best failing script so far
 	fails   func(s Script, recover bool) bool
-	recover bool            // it fails only when all faults end
-	tried   map[string]bool // and did not fail
-	played  int             // commands
+	recover bool            // whether the script fails only during recovery
+	tried   map[string]bool // the texts of the scripts that were tried and did not fail
+	played  int             // the part of maxPlayed that is used up
 }
 
-// maxPlayed bounds the commands that are played. They are counted, not timed, so that a script always
-// shrinks to the same one.
+// maxPlayed is the default budget of Shrink. It counts executed commands rather than time, so that a
+// script always shrinks to the same result.
 const maxPlayed = 1_500_000
 
-// Starting a cluster, and letting it recover, take about as long as so many commands.
+// These constants are the approximate costs of starting a cluster and of recovery, in commands.
 const startCost, recoveryCost = 10, 200
 
-// try replaces the script by another one if that fails too.
+// try runs s and reports whether it fails. If so, s becomes the best script. Once the budget is used up,
+// try always returns false.
 func (k *shrinker) try(s Script) bool {
 	if k.played >= maxPlayed || len(s) == 0 || commandName(s[0]) != "cluster" {
 		return false
@@ -70,10 +81,11 @@ func (k *shrinker) try(s Script) bool {
 	if k.tried[text] {
 		return false
 	}
+	k.played += startCost + len(s)
 	if k.recover {
 		k.played += recoveryCost
 	}
-	if k.played += startCost + len(s); !k.fails(s, k.recover) {
+	if !k.fails(s, k.recover) {
 		k.tried[text] = true
 		return false
 	}
@@ -85,23 +97,24 @@ func (k *shrinker) shrink() {
 	k.tried = map[string]bool{}
 	k.recoverInScript()
 	k.truncate()
+	// With one command per delivery, the later edits can remove single messages.
 	k.try(slices.Concat(k.script.arrivals()...))
-	k.kinds()
-	k.servers()
+	k.removeByName()
+	k.removeServers()
 	for before := Script(nil); !slices.Equal(before, k.script); {
 		before = k.script
-		k.blocks()
-		k.words()
-		k.servers()
-		k.serverInBlock()
-		k.pairs()
-		k.timers()
+		k.removeBlocks()
+		k.simplifyCommands()
+		k.removeServers()
+		k.removeServerInBlock()
+		k.removePairs()
+		k.replaceWithTimer()
 	}
-	k.singleMessages()
+	k.narrowDeliveries()
 }
 
-// recoverInScript lets a failure that comes when all faults end come in the script, where one can
-// see how: it adds commands after which all servers should agree.
+// recoverInScript tries to move a failure from recovery into the script, where a reader can see its
+// cause. It appends commands that end all faults and, if necessary, elect a leader.
 func (k *shrinker) recoverInScript() {
 	if !k.recover {
 		return
@@ -109,7 +122,7 @@ func (k *shrinker) recoverInScript() {
 	k.recover = false
 	defer func() { clear(k.tried) }()
 	all := func(command string) string {
-		for n := 1; n <= servers(k.script[0]); n++ {
+		for n := 1; n <= k.script.serverCount(); n++ {
 			command += fmt.Sprintf(" n%d", n)
 		}
 		return command
@@ -118,16 +131,17 @@ func (k *shrinker) recoverInScript() {
 	if k.try(longer) {
 		return
 	}
-	for n := 1; n <= servers(k.script[0]); n++ {
+	for n := 1; n <= k.script.serverCount(); n++ {
 		name := fmt.Sprintf(" n%d", n)
-		if k.try(append(slices.Clone(longer), "timeout"+name, "settle", "heartbeat"+name, "settle", "timeout"+name, "settle", "heartbeat"+name, "settle")) {
+		election := Script{"timeout" + name, "settle", "heartbeat" + name, "settle"}
+		if k.try(slices.Concat(longer, election, election)) {
 			return
 		}
 	}
 	k.recover = true
 }
 
-// truncate finds the shortest beginning that fails, by halves.
+// truncate finds the shortest failing prefix of the script by binary search.
 func (k *shrinker) truncate() {
 	low, high := 1, len(k.script)
 	for low < high {
@@ -140,8 +154,8 @@ func (k *shrinker) truncate() {
 	}
 }
 
-// arrivals returns for each command the commands that deliver the same messages one by one. Any
-// other command stands for itself.
+// arrivals runs the script and returns an equivalent list of commands for each command. For deliver and
+// settle, the list has one deliver command per message. For any other command, it holds that command.
 func (s Script) arrivals() [][]string {
 	var all [][]string
 	p := &Player{}
@@ -164,8 +178,8 @@ func (s Script) arrivals() [][]string {
 	return all
 }
 
-// kinds leaves out all commands of one name, for each name.
-func (k *shrinker) kinds() {
+// removeByName tries to remove all commands with the same name, such as all crashes.
+func (k *shrinker) removeByName() {
 	var names []string
 	for _, line := range k.script[1:] {
 		if name := commandName(line); !slices.Contains(names, name) {
@@ -173,15 +187,15 @@ func (k *shrinker) kinds() {
 		}
 	}
 	for _, name := range names {
-		k.without(1, len(k.script), func(line string) bool { return commandName(line) == name })
+		k.removeMatching(1, len(k.script), func(line string) bool { return commandName(line) == name })
 	}
 }
 
-// without leaves out the commands in a block for which f is true.
-func (k *shrinker) without(from, to int, f func(line string) bool) bool {
+// removeMatching tries to remove the commands in k.script[from:to] for which matches returns true.
+func (k *shrinker) removeMatching(from, to int, matches func(line string) bool) bool {
 	s := slices.Clone(k.script[:from])
 	for _, line := range k.script[from:to] {
-		if !f(line) {
+		if !matches(line) {
 			s = append(s, line)
 		}
 	}
@@ -189,41 +203,47 @@ func (k *shrinker) without(from, to int, f func(line string) bool) bool {
 	return len(s) < len(k.script) && k.try(s)
 }
 
-// servers leaves out servers with all their commands. The others are renumbered. Two may have to go at
-// once, to keep the majority; and another server may take over the commands of one that goes.
-func (k *shrinker) servers() {
-	for n := servers(k.script[0]); n > 1; n-- {
+// removeServers tries to remove each server from the cluster or, failing that, all of its commands. It
+// then tries pairs of servers, because removing only one may leave the size of a majority unchanged.
+func (k *shrinker) removeServers() {
+	for n := k.script.serverCount(); n > 1; n-- {
 		if !k.try(k.script.withoutServer(n, noServer)) {
-			k.without(1, len(k.script), func(line string) bool { return mentions(line, n) })
+			k.removeMatching(1, len(k.script), func(line string) bool { return mentions(line, n) })
 		}
 	}
-	for a := servers(k.script[0]); a > 1; a-- {
-		for b := a - 1; b >= 1 && a <= servers(k.script[0]); b-- {
-			k.withoutTwo(a, b)
+	for a := k.script.serverCount(); a > 1; a-- {
+		for b := a - 1; b >= 1 && a <= k.script.serverCount(); b-- {
+			k.removeTwoServers(a, b)
 		}
 	}
 }
 
-func (k *shrinker) withoutTwo(a, b int) {
-	for insteadA := noServer; insteadA < a; insteadA++ {
-		one := k.script.withoutServer(a, insteadA)
-		if k.try(one) {
+// removeTwoServers tries to remove server a, either alone or together with server b. A removed
+// server's commands are either dropped or given to another server.
+func (k *shrinker) removeTwoServers(a, b int) {
+	for heirA := noServer; heirA < a; heirA++ {
+		withoutA := k.script.withoutServer(a, heirA)
+		if k.try(withoutA) {
 			return
 		}
-		for insteadB := noServer; len(one) > 0 && insteadB <= servers(one[0]); insteadB++ {
-			if insteadB != b && k.try(one.withoutServer(b, insteadB)) {
+		for heirB := noServer; len(withoutA) > 0 && heirB <= withoutA.serverCount(); heirB++ {
+			if heirB != b && k.try(withoutA.withoutServer(b, heirB)) {
 				return
 			}
 		}
 	}
 }
 
-// blocks leaves out blocks of half of the commands, then of a quarter, and so on.
-func (k *shrinker) blocks() {
+// removeBlocks tries to remove blocks of half the script, then of a quarter, and so on. It repeats the
+// pass over single commands until that pass removes nothing.
+func (k *shrinker) removeBlocks() {
 	for size := len(k.script) / 2; size >= 1; {
 		shorter := false
 		for from := len(k.script) - size; from >= 1; from -= size {
-			shorter = k.try(slices.Delete(slices.Clone(k.script), from, from+size)) || shorter
+			candidate := slices.Delete(slices.Clone(k.script), from, from+size)
+			if k.try(candidate) {
+				shorter = true
+			}
 		}
 		switch {
 		case size > 1:
@@ -234,25 +254,35 @@ func (k *shrinker) blocks() {
 	}
 }
 
-// words leaves out words of each command.
-func (k *shrinker) words() {
+// simplifyCommands simplifies each command for as long as the script still fails.
+func (k *shrinker) simplifyCommands() {
 	for at := range k.script {
-		for again := true; again; {
-			again = slices.ContainsFunc(simpler(k.script[at]), func(line string) bool { return k.replace(at, at+1, line) })
+		for k.simplify(at) {
 		}
 	}
 }
 
-// replace puts one command in the place of a block.
+// simplify tries the simpler versions of the command at one position, and reports whether it kept one.
+func (k *shrinker) simplify(at int) bool {
+	for _, line := range simpler(k.script[at]) {
+		if k.replace(at, at+1, line) {
+			return true
+		}
+	}
+	return false
+}
+
+// replace tries to replace k.script[from:to] with a single command.
 func (k *shrinker) replace(from, to int, line string) bool {
 	return k.try(slices.Replace(slices.Clone(k.script), from, to, line))
 }
 
-// pairs leaves out two commands at once, as a timeout and a vote.
-func (k *shrinker) pairs() {
+// removePairs tries to remove two commands at once, such as a timeout and the delivery of a vote.
+func (k *shrinker) removePairs() {
 	for a := len(k.script) - 1; a >= 1; a-- {
 		for b := a - 1; b >= 1; b-- {
-			if k.try(slices.Delete(slices.Delete(slices.Clone(k.script), a, a+1), b, b+1)) {
+			candidate := slices.Concat(k.script[:b], k.script[b+1:a], k.script[a+1:])
+			if k.try(candidate) {
 				a = min(a, len(k.script))
 				break
 			}
@@ -260,22 +290,24 @@ func (k *shrinker) pairs() {
 	}
 }
 
-// serverInBlock leaves out what a block says of one server.
-func (k *shrinker) serverInBlock() {
-	for n := 1; n <= servers(k.script[0]); n++ {
+// removeServerInBlock tries, for each server and each block, to remove the block's commands that name
+// the server.
+func (k *shrinker) removeServerInBlock() {
+	for n := 1; n <= k.script.serverCount(); n++ {
 		for from := 1; from < len(k.script); from++ {
 			for to := len(k.script); to > from+1; to = min(to-1, len(k.script)) {
-				k.without(from, to, func(line string) bool { return mentions(line, n) })
+				k.removeMatching(from, to, func(line string) bool { return mentions(line, n) })
 			}
 		}
 	}
 }
 
-// timers replaces a block by one timer: a heartbeat may do what took an election.
-func (k *shrinker) timers() {
+// replaceWithTimer tries to replace a block with one heartbeat or timeout. For example, a heartbeat may
+// have the same effect as a whole election. It stops at the first success.
+func (k *shrinker) replaceWithTimer() {
 	for size := len(k.script) - 1; size > 1; size-- {
 		for from := 1; from+size <= len(k.script); from++ {
-			for n := 1; n <= servers(k.script[0]); n++ {
+			for n := 1; n <= k.script.serverCount(); n++ {
 				if k.replace(from, from+size, fmt.Sprintf("heartbeat n%d", n)) || k.replace(from, from+size, fmt.Sprintf("timeout n%d", n)) {
 					return
 				}
@@ -284,9 +316,9 @@ func (k *shrinker) timers() {
 	}
 }
 
-// singleMessages replaces a command that delivers several messages by one that delivers only the
-// message that is needed.
-func (k *shrinker) singleMessages() {
+// narrowDeliveries tries to replace each command that delivers several messages with a command that
+// delivers only one of those messages.
+func (k *shrinker) narrowDeliveries() {
 	for at, single := range k.script.arrivals() {
 		for _, line := range single {
 			if len(single) > 1 && k.replace(at, at+1, line) {

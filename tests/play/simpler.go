@@ -7,58 +7,63 @@ import (
 	"strings"
 )
 
-// simpler returns shorter versions of a command, the best first.
+// This file has the text edits that the shrinker tries: simplifying a command, and removing a server
+// from a script. A first reading can skip it.
+
+// simpler returns simpler versions of a command, in the order in which the shrinker should try them.
 func simpler(line string) []string {
 	words := wordsOf(line)
-	var list []string
-	without := func(isExtra func(word string) bool) {
+	var versions []string
+	// dropEach adds one version for each optional argument, without that argument.
+	dropEach := func(isOptional func(word string) bool) {
 		for k, word := range words {
-			if k > 0 && isExtra(word) {
-				list = append(list, strings.Join(slices.Delete(slices.Clone(words), k, k+1), " "))
+			if k > 0 && isOptional(word) {
+				versions = append(versions, strings.Join(slices.Delete(slices.Clone(words), k, k+1), " "))
 			}
 		}
 	}
 	switch words[0] {
 	case "cluster":
 		options, size := splitCluster(line)
-		without(func(word string) bool { return slices.Contains(options, word) && !strings.HasPrefix(word, "term=") })
+		dropEach(func(word string) bool { return slices.Contains(options, word) && !strings.HasPrefix(word, "term=") })
 		if size.spares > 0 {
 			size.spares--
-			list = append(list, size.join(options))
+			versions = append(versions, size.join(options))
 		}
 	case "deliver", "repeat", "lose", "expire":
-		without(func(word string) bool {
+		dropEach(func(word string) bool {
 			key, _, isValue := strings.Cut(word, "=")
 			return isValue && slices.Contains([]string{"nth", "term", "index", "with"}, key) || word == "one"
 		})
 		if rest, repeats := strings.CutPrefix(line, "repeat"); repeats {
-			list = append(list, "deliver"+rest)
+			versions = append(versions, "deliver"+rest)
 		}
 	case "crash":
-		without(func(word string) bool { return !strings.HasPrefix(word, "n") })
+		dropEach(func(word string) bool { return !strings.HasPrefix(word, "n") })
 	case "slow":
 		if len(words) == 2 {
-			list = append(list, line+" log", line+" files")
+			versions = append(versions, line+" log", line+" files")
 		}
 	case "tick":
 		if words[2] != "1" {
-			list = append(list, words[0]+" "+words[1]+" 1", "timeout "+words[1])
+			versions = append(versions, words[0]+" "+words[1]+" 1", "timeout "+words[1])
 		}
 	case "set":
 		if !strings.HasSuffix(line, "=1") {
-			list = append(list, words[0]+" "+words[1]+" x=1")
+			versions = append(versions, words[0]+" "+words[1]+" x=1")
 		}
 	}
-	return list
+	return versions
 }
 
-// clusterSize is the number of servers in the first command.
+// clusterSize holds the numbers of servers that the command cluster starts.
 type clusterSize struct{ voters, spares int }
 
-// splitCluster takes the numbers out of the first command.
+// splitCluster separates the arguments of the command cluster into the size and the other options.
 func splitCluster(line string) (options []string, size clusterSize) {
 	for k, word := range wordsOf(line) {
-		switch spares, isSpares := strings.CutPrefix(word, "spares="); {
+		spares, isSpares := strings.CutPrefix(word, "spares=")
+		switch {
 		case k == 1:
 			size.voters, _ = strconv.Atoi(word)
 		case isSpares:
@@ -70,6 +75,7 @@ func splitCluster(line string) (options []string, size clusterSize) {
 	return options, size
 }
 
+// join is the inverse of splitCluster.
 func (size clusterSize) join(options []string) string {
 	words := []string{"cluster", strconv.Itoa(size.voters)}
 	if size.spares > 0 {
@@ -78,16 +84,18 @@ func (size clusterSize) join(options []string) string {
 	return strings.Join(append(words, options...), " ")
 }
 
-// servers is the number of servers in the beginning.
-func servers(cluster string) int {
-	_, size := splitCluster(cluster)
+// serverCount returns the number of servers that the script's first command starts.
+func (s Script) serverCount() int {
+	_, size := splitCluster(s[0])
 	return size.voters + size.spares
 }
 
 const noServer = 0
 
-// withoutServer returns the script without a server. Another one may take over its commands.
-func (s Script) withoutServer(n, instead int) Script {
+// withoutServer returns the script without server n, and renumbers the higher servers. Server heir takes
+// over n's commands. If heir is noServer, those commands are dropped. The result is nil if n is the only
+// voter.
+func (s Script) withoutServer(n, heir int) Script {
 	options, size := splitCluster(s[0])
 	switch {
 	case n > size.voters:
@@ -101,7 +109,7 @@ func (s Script) withoutServer(n, instead int) Script {
 		return serverNames.ReplaceAllStringFunc(line, func(name string) string {
 			number, _ := strconv.Atoi(name[1:])
 			if number == n {
-				number = instead
+				number = heir
 			}
 			if number > n {
 				number--
@@ -111,15 +119,15 @@ func (s Script) withoutServer(n, instead int) Script {
 	}
 	shorter := Script{renumber(size.join(withoutName(options, n)))}
 	for _, line := range s[1:] {
-		if instead != noServer || !mentions(line, n) {
+		if heir != noServer || !mentions(line, n) {
 			shorter = append(shorter, renumber(line))
 		}
 	}
 	return shorter
 }
 
-// withoutName removes a server from the options of the first command: n1=(1,1,2) and
-// compacting=(n1, n2).
+// withoutName removes server n from the options of the command cluster. The options that name servers
+// look like n1=(1,1,2) and compacting=(n1, n2).
 func withoutName(options []string, n int) []string {
 	name := fmt.Sprintf("n%d", n)
 	var kept []string
@@ -128,9 +136,10 @@ func withoutName(options []string, n int) []string {
 		if key == "compacting" {
 			names := strings.Split(strings.TrimSuffix(value, ")"), ", ")
 			names = slices.DeleteFunc(names, func(other string) bool { return other == name })
-			if word = key + "=(" + strings.Join(names, ", ") + ")"; len(names) == 0 {
+			if len(names) == 0 {
 				continue
 			}
+			word = key + "=(" + strings.Join(names, ", ") + ")"
 		}
 		if key != name {
 			kept = append(kept, word)
@@ -139,7 +148,7 @@ func withoutName(options []string, n int) []string {
 	return kept
 }
 
-// wordsOf splits a command. A list in brackets is one word.
+// wordsOf splits a command at its spaces, except for spaces inside parentheses.
 func wordsOf(line string) []string {
 	var words []string
 	for _, word := range strings.Fields(line) {

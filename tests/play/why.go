@@ -9,12 +9,17 @@ import (
 	"dbdb/tests/sim"
 )
 
-// refusals are the rules that whyNot explains.
-var refusals = []raft.Rule{raft.RuleVoteRefused, raft.RulePreVoteRefused, raft.RuleLeaderKnown, raft.RuleAppendMismatch}
+// This file explains to the playground's user why something did not happen: why a server rejected a
+// request, or what a server is waiting for. A first reading can skip it.
 
-// whyNot explains a refusal, with the server as it was at that moment.
-func whyNot(e raft.Event, n sim.ServerState) string {
-	last, lastTerm := raft.Index(len(n.Log)), raft.Term(0)
+// rejections are the rules that whyRejected explains.
+var rejections = []raft.Rule{raft.RuleVoteRefused, raft.RulePreVoteRefused, raft.RuleLeaderKnown, raft.RuleAppendMismatch}
+
+// whyRejected explains a rejection, given the state of the rejecting server n at that moment. It
+// returns "" if it has no explanation.
+func whyRejected(e raft.Event, n sim.ServerState) string {
+	last := raft.Index(len(n.Log))
+	var lastTerm raft.Term
 	if last > 0 {
 		lastTerm = n.Log[last-1].Term
 	}
@@ -37,8 +42,9 @@ func whyNot(e raft.Event, n sim.ServerState) string {
 	return ""
 }
 
-// whyNotYet explains what the servers of some events wait for.
-func whyNotYet(servers []sim.ServerState, events []Event) (all []string) {
+// whyWaiting explains what each server is waiting for. It covers only servers at which one of the
+// events happened.
+func whyWaiting(servers []sim.ServerState, events []Event) (all []string) {
 	for k, n := range servers {
 		if !slices.ContainsFunc(events, func(e Event) bool { return e.At == k+1 }) {
 			continue
@@ -60,7 +66,7 @@ func whyNotYet(servers []sim.ServerState, events []Event) (all []string) {
 		case "leader":
 			all = append(all, whyUncommitted(n)...)
 			commits := func(e Event) bool { return e.At == k+1 && e.Rule == string(raft.RuleCommit) }
-			if unaware := unawareOf(n, servers); len(unaware) > 0 && slices.ContainsFunc(events, commits) {
+			if unaware := unawareFollowers(n, servers); len(unaware) > 0 && slices.ContainsFunc(events, commits) {
 				all = append(all, fmt.Sprintf("%s: the next message from %s says that entry %d is committed", strings.Join(unaware, ", "), n.Name, n.Commit))
 			}
 		}
@@ -68,9 +74,10 @@ func whyNotYet(servers []sim.ServerState, events []Event) (all []string) {
 	return all
 }
 
-// whyUncommitted explains why a leader has not committed its log. It commits the first entry of its
-// term, and all before it, once a majority has that one.
+// whyUncommitted explains why a leader has uncommitted entries. The commit index can advance only once
+// a majority has an entry of the leader's own term (§5.4.2).
 func whyUncommitted(n sim.ServerState) (all []string) {
+	// own becomes the first uncommitted index of the leader's term, or else the last index of the log.
 	own := n.Commit
 	for own < raft.Index(len(n.Log)) && (own == n.Commit || n.Log[own-1].Term < n.Term) {
 		own++
@@ -79,40 +86,42 @@ func whyUncommitted(n sim.ServerState) (all []string) {
 		return nil
 	}
 	for i := own - 1; i > n.Commit; i-- {
-		if has, of := copies(n, i); has >= n.Quorum {
-			all = append(all, fmt.Sprintf("entry %d is on %d of %d servers, but it is of term %d: a leader of term %d does not commit it by counting replicas", i, has, of, n.Log[i-1].Term, n.Term))
+		if count, voters := countReplicas(n, i); count >= n.Quorum {
+			all = append(all, fmt.Sprintf("entry %d is on %d of %d servers, but it is of term %d: a leader of term %d does not commit it by counting replicas", i, count, voters, n.Log[i-1].Term, n.Term))
 			break
 		}
 	}
-	has, of := copies(n, own)
-	return append(all, fmt.Sprintf("entry %d is on %d of %d servers, as far as %s knows: committing it takes a quorum of %d", own, has, of, n.Name, n.Quorum))
+	count, voters := countReplicas(n, own)
+	return append(all, fmt.Sprintf("entry %d is on %d of %d servers, as far as %s knows: committing it takes a quorum of %d", own, count, voters, n.Name, n.Quorum))
 }
 
-// copies counts the voters that have an entry on their disks, as far as the leader knows.
-func copies(leader sim.ServerState, i raft.Index) (has, of int) {
+// countReplicas returns how many voters have entry i on disk, as far as the leader knows, and the total
+// number of voters.
+func countReplicas(leader sim.ServerState, i raft.Index) (count, voters int) {
 	if leader.Voter {
-		of++
+		voters++
 		if raft.Index(len(leader.Disk.Log)) >= i {
-			has++
+			count++
 		}
 	}
 	for _, p := range leader.Peers {
 		if p.Voter {
-			of++
+			voters++
 			if p.Match >= i {
-				has++
+				count++
 			}
 		}
 	}
-	return has, of
+	return count, voters
 }
 
-// unawareOf names the followers that have the leader's last committed entry and do not know that it
-// is committed.
-func unawareOf(leader sim.ServerState, servers []sim.ServerState) (names []string) {
+// unawareFollowers names the followers that have the leader's last committed entry but do not yet know
+// that it is committed.
+func unawareFollowers(leader sim.ServerState, servers []sim.ServerState) (names []string) {
 	i := int(leader.Commit)
 	for _, n := range servers {
-		if n.Role == "follower" && n.Term == leader.Term && n.Commit < leader.Commit && len(n.Log) >= i && n.Log[i-1] == leader.Log[i-1] {
+		isBehind := n.Role == "follower" && n.Term == leader.Term && n.Commit < leader.Commit
+		if isBehind && len(n.Log) >= i && n.Log[i-1] == leader.Log[i-1] {
 			names = append(names, n.Name)
 		}
 	}

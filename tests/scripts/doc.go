@@ -1,31 +1,34 @@
-// Package scripts holds Raft scenarios as golden files: a command, four dashes, and its exact output.
-// Each file shows one idea, in the order of the paper. The servers are real: core, replica, log and
-// state machine. The checks of package sim run after each step. At the end all faults stop, and the
-// cluster must recover.
+// Package scripts holds Raft scenarios as golden files, in which each command is followed by four
+// dashes and its exact output. Each file shows one idea, in the order of the paper. The servers run
+// the production core, replica, WAL and state machine. The checks of package sim run after each step.
+// After the last command, all faults end, and the cluster must recover.
+//
+// The output has one line per event:
 //
 //	n2 ⇐ n1  AppendEntries term 2, …   n2 receives a message from n1
 //	  n2@2 follower appends up to 2@2  [AppendEntries 4]
 //	                                   n2, in term 2, follows rule 4 of the AppendEntries box in Figure 2
-//	  n2 saves entries 2@2             it writes them to disk
-//	n2 → n1  AppendEntriesReply …      it sends a message
-//	n2 ⇥ n1  …                         a message is lost
+//	  n2 saves entries 2@2             n2 writes the entry to disk
+//	n2 → n1  AppendEntriesReply …      n2 sends a message to n1
+//	n2 ⇥ n1  …                         a message from n2 to n1 is lost
 //	  client: set x=1 at n1: done at 3 a client gets its response
 //
-// 2@2 is the entry with index 2 and term 2. 0@0 stands before the first entry. A Heartbeat is an
-// AppendEntries without entries. raft/trace.go lists the rules.
+// 2@2 is the entry with index 2 and term 2, and 0@0 is the position before the first entry. A
+// Heartbeat is an AppendEntries request without entries. raft/trace.go lists the rules.
 //
-// Nothing happens without a command: timers fire, messages arrive and disks write when the script says
-// so. tests/play/commands.go lists the commands. The word quietly hides what a command does.
+// Nothing happens without a command: timers fire and messages arrive only when the script says so. A
+// script begins with the command cluster, as in "cluster 3 pre-vote". tests/play/commands.go explains
+// the options of cluster, and all other commands. The word quietly after a command hides its output.
+// On a line of its own, quietly hides the output of the commands below it, up to the dashes.
 //
-// 00-lessons are for the page of tests/playground, which asks their questions. In a comment, ? begins
-// a question, - and + are wrong and right answers, = replies to the answers above it, and ! says what
-// to look at in the next step.
+// The scripts in 00-lessons are the lessons of tests/playground. Their comments contain the narration
+// and the questions, in the format that play.Narration describes.
 //
-// To write a script, put commands with ---- below into a new file such as 99-mine/01-try.txt, with a
-// sentence in its first line. Then let the test add the output, and read it:
+// To write a script, create a file such as 99-mine/01-try.txt. Begin it with a comment that says what
+// the script shows, and put a line ---- below each command. Then let the test add the output, and read it:
 //
-//	go test ./tests/scripts -rewrite                               only new files
-//	go test ./tests/scripts -rewrite -run TestScripts/99-mine      these files; -run . is all
+//	go test ./tests/scripts -rewrite                               fills in only new files
+//	go test ./tests/scripts -rewrite -run TestScripts/99-mine      rewrites these files; -run . rewrites all
 //	go test ./tests/scripts -run TestScripts/03-commit/06 -lanes -v    draws a script
 //
 // To step through an election:
