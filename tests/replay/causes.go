@@ -7,30 +7,39 @@ import (
 	"dbdb/raft"
 )
 
-// causes has, for each rule that decides who leads and that nodes log, the commands that can lead to it:
-// the usual ones first. %n is the server, %p the other one, %l the last leader, %t the term. Commands without effect are
-// left out.
+// This file lists the commands that can cause each type of decision.
+
+// causes maps each logged election rule to the command sequences that can trigger it, the most common
+// first. The empty rule stands for a node's start. A trial drops any command that has no effect.
+//
+// The commands have four placeholders: %n is the server that makes the decision, %p is its peer in that
+// decision, %l is the old leader, and %t is the term.
 var causes = map[raft.Rule][]string{
-	"": {"start %n", "crash %n killed; start %n"}, // the node starts
+	"": {"start %n", "crash %n killed; start %n"},
 	raft.RulePreVote: {
 		"timeout %n; deliver PreVote %n->",
-		"deliver PreVoteReply ->%n with=refused; timeout %n; deliver PreVote %n->", // a reply told it the term
+		// The server first learns the term from a rejected pre-vote.
+		"deliver PreVoteReply ->%n with=refused; timeout %n; deliver PreVote %n->",
 	},
 	raft.RuleCampaign: {
 		"deliver TimeoutNow ->%n",
 		"deliver PreVoteReply ->%n with=granted",
-		"timeout %n; deliver PreVote %n->; deliver PreVoteReply ->%n with=granted", // it has asked again
-		"transfer to %n at %l; deliver TimeoutNow ->%n",                            // the old leader has forgotten it
+		// The server repeats its pre-vote, which nodes log only the first time.
+		"timeout %n; deliver PreVote %n->; deliver PreVoteReply ->%n with=granted",
+		// The old leader's line about the transfer is missing.
+		"transfer to %n at %l; deliver TimeoutNow ->%n",
 	},
-	raft.RuleVoteGranted: votes,
-	raft.RuleVoteRefused: votes,
+	raft.RuleVoteGranted: voteCauses,
+	raft.RuleVoteRefused: voteCauses,
 	raft.RuleWonElection: {
 		"deliver RequestVoteReply ->%n term=%t",
-		"deliver RequestVote %n-> term=%t; deliver RequestVoteReply ->%n term=%t", // the voters have forgotten it
+		// The voters' lines are missing.
+		"deliver RequestVote %n-> term=%t; deliver RequestVoteReply ->%n term=%t",
 	},
-	raft.RuleNewLeader:    contacts,
-	raft.RuleLostElection: contacts,
-	raft.RuleHigherTerm: { // of a leader
+	raft.RuleNewLeader:    newLeaderCauses,
+	raft.RuleLostElection: newLeaderCauses,
+	// Only a leader logs this rule, when it steps down.
+	raft.RuleHigherTerm: {
 		"deliver Heartbeat ->%n term=%t",
 		"deliver RequestVote ->%n term=%t",
 		"heartbeat %n; deliver Heartbeat %n->; deliver HeartbeatReply ->%n term=%t",
@@ -42,35 +51,38 @@ var causes = map[raft.Rule][]string{
 	},
 }
 
-var votes = []string{
+var voteCauses = []string{
 	"deliver RequestVote %p-> term=%t",
 	"deliver RequestVote %p->%n term=%t",
-	"timeout %p; deliver PreVote %p->; deliver PreVoteReply ->%p; deliver RequestVote %p->%n term=%t", // the candidate has forgotten it
+	// The candidate's lines are missing.
+	"timeout %p; deliver PreVote %p->; deliver PreVoteReply ->%p; deliver RequestVote %p->%n term=%t",
 }
 
-var contacts = []string{
+var newLeaderCauses = []string{
 	"deliver Heartbeat %p-> term=%t",
 	"deliver Heartbeat %p->%n term=%t",
 	"heartbeat %p; deliver Heartbeat %p->%n term=%t",
-	"deliver RequestVoteReply ->%p term=%t; deliver Heartbeat %p-> term=%t", // the leader has forgotten that it won
+	// The new leader's line about its win is missing.
+	"deliver RequestVoteReply ->%p term=%t; deliver Heartbeat %p-> term=%t",
 }
 
-// causesOf lists what can lead to a line of a node's log. A leader that hung, or was cut off, gets its
-// messages later than the others.
-func (d *director) causesOf(l Line) (all [][]string) {
-	words := strings.NewReplacer("%n", fmt.Sprintf("n%d", d.number(l.Node)), "%p", fmt.Sprintf("n%d", d.number(l.Peer)),
-		"%l", fmt.Sprintf("n%d", d.leader), "%t", fmt.Sprint(l.Term))
-	old := d.lines[d.leader-1]
-	isLate := len(old) > 0 && !old[0].isStart() && d.now.next[d.leader-1] == 0
+// causesOf returns the command sequences that may reproduce a line, with their placeholders filled in.
+func (s *search) causesOf(l Line) (all [][]string) {
+	placeholders := strings.NewReplacer("%n", fmt.Sprintf("n%d", s.number(l.Node)), "%p", fmt.Sprintf("n%d", s.number(l.Peer)),
+		"%l", fmt.Sprintf("n%d", s.oldLeader), "%t", fmt.Sprint(l.Term))
+	// An old leader that hung or was cut off receives messages later than the other servers. So until
+	// its first line is reproduced, broadcasts are delivered only to the other servers.
+	old := s.lines[s.oldLeader-1]
+	isLate := len(old) > 0 && !old[0].isStart() && s.current.next[s.oldLeader-1] == 0
 	for _, commands := range causes[l.rule()] {
 		var list []string
-		for command := range strings.SplitSeq(words.Replace(commands), "; ") {
-			before, after, toAll := strings.Cut(command+" ", "-> ")
-			if !toAll || !isLate {
+		for command := range strings.SplitSeq(placeholders.Replace(commands), "; ") {
+			before, after, isBroadcast := strings.Cut(command+" ", "-> ")
+			if !isBroadcast || !isLate {
 				list = append(list, command)
 				continue
 			}
-			for _, follower := range d.followers() {
+			for _, follower := range s.followers() {
 				list = append(list, strings.TrimSpace(before+"->"+follower+" "+after))
 			}
 		}

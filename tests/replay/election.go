@@ -1,8 +1,3 @@
-// Package replay reconstructs a real cluster's election from its logs, and replays it on the
-// production core, so that one can step through it and try other orderings.
-//
-// Clocks of nodes differ, so only the order of each node's own lines counts. The rest follows from Raft:
-// a vote needs its request. causes has, for each logged rule, what can lead to it.
 package replay
 
 import (
@@ -15,84 +10,127 @@ import (
 	"dbdb/raft"
 )
 
-// Election is one of a real cluster. It has no keys and no values.
+// This file splits the lines of all nodes into elections.
+
+// Election is a change of leader in a real cluster. It contains no keys or values.
 type Election struct {
 	Title string
-	Term  raft.Term // that was won
+	Term  raft.Term // the term that was won
 
-	begun  time.Time // by the clock of one of the nodes
-	before raft.Term // the term until then
-	leader int       // of it, as all servers from 1 on
-	winner int       // who leads Term; 0 if it was no member yet
-	nodes  []string
-	lines  [][]Line // by server, in its own order
+	begun     time.Time // the time of the earliest line, by its node's clock
+	oldTerm   raft.Term // the last earlier term that is known to have had a leader
+	oldLeader int       // the server number of that term's leader
+	winner    int       // the server number of Term's leader, or 0 if that node is not in nodes
+	nodes     []string  // the names of the participants; server n1 stands for nodes[0]
+	lines     [][]Line  // lines[k] holds the lines of nodes[k], in that node's order
 }
 
-// elections cuts what nodes logged into elections. Each begins when all follow the last leader: of the
-// first one, nobody knows what led to it.
-func elections(lines map[string][]Line) (all []Election) {
+// leadership is what the lines reveal about the leader of one term.
+type leadership struct {
+	leader string
+	title  string
+	voters []string // empty unless the leader's own line lists them
+}
+
+// elections returns the elections in the lines, the newest first. It omits the earliest term that had a
+// leader, because a script must start from the previous leader.
+func elections(lines linesByNode) (all []Election) {
 	nodes := slices.Sorted(maps.Keys(lines))
-	leaders, titles, voters := map[raft.Term]string{}, map[raft.Term]string{}, map[raft.Term][]string{}
-	for _, node := range nodes {
-		for _, l := range lines[node] {
-			switch {
-			case l.rule() == raft.RuleWonElection:
-				leaders[l.Term], titles[l.Term], voters[l.Term] = node, l.Text, l.voters()
-			case l.follows() && l.Peer != "" && leaders[l.Term] == "": // the leader may have forgotten it
-				leaders[l.Term], titles[l.Term] = l.Peer, fmt.Sprintf("%s leads term %d", l.Peer, l.Term)
-			}
-		}
-	}
-	terms := slices.Sorted(maps.Keys(leaders))
+	leaderships := findLeaderships(nodes, lines)
+	terms := slices.Sorted(maps.Keys(leaderships))
 	for _, term := range terms {
-		if !slices.Contains(nodes, leaders[term]) {
-			nodes = append(nodes, leaders[term])
+		if leader := leaderships[term].leader; !slices.Contains(nodes, leader) {
+			nodes = append(nodes, leader)
 		}
 	}
 	for k := len(terms) - 1; k > 0; k-- {
-		e := Election{Title: titles[terms[k]], Term: terms[k], before: terms[k-1]}
+		previous, won := leaderships[terms[k-1]], leaderships[terms[k]]
+		e := Election{Title: won.title, Term: terms[k], oldTerm: terms[k-1]}
 		for _, node := range nodes {
-			start, end := e.part(lines[node])
-			first := slices.IndexFunc(lines[node], func(l Line) bool { return l.Term > 0 })
-			takesPart := first < max(start, end-1) || lines[node][first].logEnd().index > 0 // with an empty log, it joined later
-			if known := voters[e.Term]; len(known) > 0 {                                    // one more server would change the majority
-				takesPart = slices.Contains(known, node) || node == leaders[e.before]
+			start, end := e.lineRange(lines[node])
+			takesPart := !joinedLater(lines[node], start, end)
+			if len(won.voters) > 0 {
+				// The winner's list is exact. That matters, because an extra server could change the majority.
+				takesPart = slices.Contains(won.voters, node) || node == previous.leader
 			}
 			if takesPart {
-				e.nodes, e.lines = append(e.nodes, node), append(e.lines, lines[node][start:end])
+				e.nodes = append(e.nodes, node)
+				e.lines = append(e.lines, lines[node][start:end])
 			}
 		}
-		e.leader, e.winner = e.number(leaders[e.before]), e.number(leaders[e.Term])
-		if lines := slices.Concat(e.lines...); e.leader > 0 && len(lines) > 0 {
-			e.begun = slices.MinFunc(lines, func(a, b Line) int { return cmp.Compare(a.At, b.At) }).time()
+		e.oldLeader = e.number(previous.leader)
+		e.winner = e.number(won.leader)
+		allLines := slices.Concat(e.lines...)
+		if e.oldLeader > 0 && len(allLines) > 0 {
+			earliest := slices.MinFunc(allLines, func(a, b Line) int { return cmp.Compare(a.At, b.At) })
+			e.begun = earliest.time()
 			all = append(all, e)
 		}
 	}
 	return all
 }
 
-// part finds the lines of a node that belong to this election: from when it followed the last leader for
-// the last time, until it follows the new one, or loses that.
-func (e *Election) part(lines []Line) (start, end int) {
-	isLoss := func(l Line, term raft.Term) bool {
-		return l.Term == term && slices.Contains([]raft.Rule{raft.RulePreVote, raft.RuleQuorumLost, raft.RuleTransfer}, l.rule())
+// findLeaderships returns an element for each term whose leader some line names.
+func findLeaderships(nodes []string, lines linesByNode) map[raft.Term]leadership {
+	found := map[raft.Term]leadership{}
+	for _, node := range nodes {
+		for _, l := range lines[node] {
+			switch {
+			case l.rule() == raft.RuleWonElection:
+				found[l.Term] = leadership{leader: node, title: l.Text, voters: l.voters()}
+			case l.learnsLeader() && l.Peer != "" && found[l.Term].leader == "":
+				// The leader's own line may be missing, so a follower's line counts too.
+				found[l.Term] = leadership{leader: l.Peer, title: fmt.Sprintf("%s leads term %d", l.Peer, l.Term)}
+			}
+		}
 	}
+	return found
+}
+
+// joinedLater guesses whether a node joined the cluster only after the election to which
+// lines[start:end] belong. Such a node makes its first decision with an empty Raft log, and no earlier
+// than its last line of the election.
+func joinedLater(lines []Line, start, end int) bool {
+	first := slices.IndexFunc(lines, func(l Line) bool { return l.Term > 0 })
+	return first >= max(start, end-1) && lines[first].logEnd().index == 0
+}
+
+// lineRange returns the range of one node's lines that belongs to the election. The range starts after
+// the node's last line under the old leader. It ends once the node has learned of the new leader and
+// has truncated any conflicting entries.
+func (e *Election) lineRange(lines []Line) (start, end int) {
 	for k, l := range lines {
-		if l.Term > 0 && l.Term <= e.before && !isLoss(l, e.before) {
+		if l.Term > 0 && l.Term <= e.oldTerm && !endsLeadership(l, e.oldTerm) {
 			start = k + 1
 		}
 	}
-	if k := slices.IndexFunc(lines[start:], func(l Line) bool { return l.follows() && l.Term == e.Term }); k >= 0 {
-		for end = start + k + 1; end < len(lines) && lines[end].rule() == raft.RuleTruncate; end++ {
+	learned := slices.IndexFunc(lines[start:], func(l Line) bool { return l.learnsLeader() && l.Term == e.Term })
+	if learned >= 0 {
+		end = start + learned + 1
+		for end < len(lines) && lines[end].rule() == raft.RuleTruncate {
+			end++
 		}
 		return start, end
 	}
-	for end = start; end < len(lines) && lines[end].Term <= e.Term && !isLoss(lines[end], e.Term); end++ {
+
+	// The node never logged the new leader, so the range ends where a later election begins.
+	end = start
+	for end < len(lines) && lines[end].Term <= e.Term && !endsLeadership(lines[end], e.Term) {
+		end++
 	}
-	for end > start && lines[end-1].isStart() { // for a later election
+	// A restart at the end of the range belongs to a later election.
+	for end > start && lines[end-1].isStart() {
 		end--
 	}
 	return start, end
 }
 
+// endsLeadership reports whether a line is a first sign that the leadership of a term is ending: a
+// pre-vote, a lost quorum or a leadership transfer.
+func endsLeadership(l Line, term raft.Term) bool {
+	signs := []raft.Rule{raft.RulePreVote, raft.RuleQuorumLost, raft.RuleTransfer}
+	return l.Term == term && slices.Contains(signs, l.rule())
+}
+
+// number returns the number of the server that stands for a node, or 0 if the node takes no part.
 func (e *Election) number(node string) int { return slices.Index(e.nodes, node) + 1 }

@@ -15,17 +15,20 @@ import (
 	"dbdb/raft"
 )
 
-// Line is a line of a node's log about an election: see package history.
+// This file reads the lines about elections from status reports and log files.
+
+// Line is a log record about an election or about a node's start. Its JSON form is that of an event in
+// the output of dbdb status -o json.
 type Line struct {
 	At     int64     `json:"at"` // in microseconds since 1970, by the node's own clock
 	Node   string    `json:"node"`
 	Text   string    `json:"text"`
-	Rule   string    `json:"rule"` // with its section; "" if the node starts
+	Rule   string    `json:"rule"` // the raft.Rule, a comma and the paper's section; "" for a start
 	Term   raft.Term `json:"term"`
 	Peer   string    `json:"peer"`
-	Last   string    `json:"last"`   // where the node's log ends
-	Voters string    `json:"voters"` // with commas, if the node has won
-	Start  bool      `json:"start"`  // older nodes only say so in Text
+	Last   string    `json:"last"`   // the last entry of the node's Raft log, as index@term
+	Voters string    `json:"voters"` // the voters' names, separated by commas; set only if the node won
+	Start  bool      `json:"start"`  // whether the node started; older versions say so only in Text
 }
 
 func (l Line) String() string {
@@ -37,7 +40,8 @@ func (l Line) time() time.Time { return time.UnixMicro(l.At) }
 func (l Line) rule() raft.Rule {
 	rule, _, _ := strings.Cut(l.Rule, ", ")
 	if raft.Rule(rule) == raft.RuleCommitStalled {
-		return raft.RuleQuorumLost // the same step-down; logs do not show which disk hung
+		// The lines do not show which disk hung, so the script reproduces this step-down as a lost quorum.
+		return raft.RuleQuorumLost
 	}
 	return raft.Rule(rule)
 }
@@ -46,12 +50,12 @@ func (l Line) voters() []string { return strings.Fields(strings.ReplaceAll(l.Vot
 
 func (l Line) isStart() bool { return l.Start || l.Text == l.Node+" starts" }
 
-// follows reports whether the node knows from here on who leads the term.
-func (l Line) follows() bool {
+// learnsLeader reports whether the line shows the node learning who leads the term, possibly itself.
+func (l Line) learnsLeader() bool {
 	return slices.Contains([]raft.Rule{raft.RuleWonElection, raft.RuleNewLeader, raft.RuleLostElection}, l.rule())
 }
 
-// logEnd is the last entry of a log. The greater one is of the more up-to-date log.
+// logEnd identifies the last entry of a Raft log.
 type logEnd struct {
 	term  raft.Term
 	index raft.Index
@@ -62,50 +66,29 @@ func (l Line) logEnd() (end logEnd) {
 	return end
 }
 
+// compareLogs returns a positive number if a is more up to date than b (§5.4.1), a negative number if b
+// is more up to date, and otherwise 0.
 func compareLogs(a, b logEnd) int {
 	return cmp.Or(cmp.Compare(a.term, b.term), cmp.Compare(a.index, b.index))
 }
 
-// maxNodes is how many servers a script may have.
+// maxNodes is the largest cluster that package play supports.
 const maxNodes = 20
 
-// Read returns the elections in files: reports of dbdb status -o json, and logs of nodes. The newest
-// is the first.
+// Read returns the elections in the given files, the newest first. Each file is either the output of
+// dbdb status -o json, or a log of one or more nodes.
 func Read(files []string) ([]Election, error) {
-	lines := map[string][]Line{} // by node
-	add := func(node string, more ...Line) { lines[node] = append(lines[node], more...) }
+	lines := linesByNode{}
 	for _, file := range files {
-		text, err := os.ReadFile(file)
+		r, err := readFile(file)
 		if err != nil {
 			return nil, err
 		}
-		if bytes.HasPrefix(text, []byte("\xff\xfe")) { // zeros alone do not tell: a power cut leaves some in a log
-			return nil, fmt.Errorf("%s is UTF-16, as PowerShell writes it: save it as UTF-8", file)
-		}
-		text = bytes.TrimPrefix(text, []byte("\ufeff")) // Notepad's mark
-		var report struct {
-			Nodes  []struct{ Name string }
-			Events []Line
-		}
-		if json.Unmarshal(text, &report) != nil || report.Events == nil {
-			report.Events = readLog(string(text))
-		}
-		for _, node := range report.Nodes {
-			add(node.Name) // it may have logged nothing
-		}
-		for _, l := range report.Events {
-			for _, voter := range l.voters() {
-				add(voter)
-			}
-			l.Start = l.isStart() // an older node drops the field when it relays the event
-			if l.Start || causes[l.rule()] != nil && l.Last != "" {
-				add(l.Node, l)
-			}
-		}
+		lines.addReport(r)
 	}
 	for node := range lines {
 		slices.SortStableFunc(lines[node], func(a, b Line) int { return cmp.Compare(a.At, b.At) })
-		lines[node] = slices.Compact(lines[node]) // two reports may have the same
+		lines[node] = slices.Compact(lines[node]) // Several files may contain the same line.
 	}
 	if len(lines) > maxNodes {
 		return nil, fmt.Errorf("these are %d nodes, and there is room for %d", len(lines), maxNodes)
@@ -121,22 +104,61 @@ func Read(files []string) ([]Election, error) {
 	return all, nil
 }
 
-// field is one of a line that slog has written as text.
+// report is the part of a status report that this package needs.
+type report struct {
+	Nodes  []struct{ Name string }
+	Events []Line
+}
+
+// readFile reads a status report. It treats any other file as a log, and returns its lines as Events.
+func readFile(file string) (report, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return report{}, err
+	}
+	// Only the byte order mark identifies UTF-16. Zero bytes do not, because a power cut can leave them in a log.
+	if bytes.HasPrefix(text, []byte("\xff\xfe")) {
+		return report{}, fmt.Errorf("%s is UTF-16, as PowerShell writes it: save it as UTF-8", file)
+	}
+	text = bytes.TrimPrefix(text, []byte("\ufeff")) // Notepad may write a UTF-8 byte order mark.
+	var r report
+	err = json.Unmarshal(text, &r)
+	if err != nil || r.Events == nil {
+		r.Events = readLog(string(text))
+	}
+	return r, nil
+}
+
+// linesByNode maps the name of each known node to its lines. A node may have no lines.
+type linesByNode map[string][]Line
+
+func (m linesByNode) add(node string, lines ...Line) { m[node] = append(m[node], lines...) }
+
+// addReport adds a report's nodes and voters, its starts, and the decisions that a script can reproduce.
+func (m linesByNode) addReport(r report) {
+	for _, node := range r.Nodes {
+		m.add(node.Name)
+	}
+	for _, l := range r.Events {
+		for _, voter := range l.voters() {
+			m.add(voter)
+		}
+		// An older node drops the field Start when it relays a line. Restoring it makes all copies equal.
+		l.Start = l.isStart()
+		isDecision := causes[l.rule()] != nil && l.Last != ""
+		if l.Start || isDecision {
+			m.add(l.Node, l)
+		}
+	}
+}
+
+// field matches one key=value pair in slog's text format.
 var field = regexp.MustCompile(`(\w+)=("(?:[^"\\]|\\.)*"|\S*)`)
 
-// readLog reads what nodes logged, as text or as JSON. Docker and journald write a prefix before it.
+// readLog converts every line of a log to a Line, whether or not it concerns an election.
 func readLog(text string) (lines []Line) {
 	for line := range strings.Lines(text) {
-		fields := map[string]any{}
-		if k := strings.Index(line, "{"); k < 0 || json.Unmarshal([]byte(line[k:]), &fields) != nil {
-			for _, m := range field.FindAllStringSubmatch(line, -1) {
-				value, err := strconv.Unquote(m[2])
-				if err != nil {
-					value = m[2]
-				}
-				fields[m[1]] = value
-			}
-		}
+		fields := parseFields(line)
 		get := func(name string) string {
 			if fields[name] == nil {
 				return ""
@@ -145,7 +167,30 @@ func readLog(text string) (lines []Line) {
 		}
 		at, _ := time.Parse(time.RFC3339Nano, get("time"))
 		term, _ := strconv.ParseUint(get("term"), 10, 64)
-		lines = append(lines, Line{at.UnixMicro(), get("node"), get("msg"), get("rule"), raft.Term(term), get("peer"), get("last"), get("voters"), get("start") == "true"})
+		lines = append(lines, Line{
+			At: at.UnixMicro(), Node: get("node"), Text: get("msg"), Rule: get("rule"), Term: raft.Term(term),
+			Peer: get("peer"), Last: get("last"), Voters: get("voters"), Start: get("start") == "true",
+		})
 	}
 	return lines
+}
+
+// parseFields parses a log line in slog's JSON or text format. The line may have a prefix, as Docker
+// and journald add one.
+func parseFields(line string) map[string]any {
+	fields := map[string]any{}
+	if start := strings.Index(line, "{"); start >= 0 {
+		err := json.Unmarshal([]byte(line[start:]), &fields)
+		if err == nil {
+			return fields
+		}
+	}
+	for _, m := range field.FindAllStringSubmatch(line, -1) {
+		value, err := strconv.Unquote(m[2])
+		if err != nil {
+			value = m[2] // The value is not quoted.
+		}
+		fields[m[1]] = value
+	}
+	return fields
 }

@@ -169,10 +169,10 @@ func TestWhatDiffersIsNamed(t *testing.T) {
 
 // One difference leads to others, and a page has no room for all.
 func TestOnlyTheFirstDifferencesAreNamed(t *testing.T) {
-	d := &director{now: &take{extra: []string{"a", "b", "c", "d"}}}
-	assert.Contains(t, d.verdict(), "Only the servers here: a, b, c, d.")
-	d.now.extra = append(d.now.extra, "e")
-	assert.Contains(t, d.verdict(), "Only the servers here: a, b, c, and 2 more.")
+	s := &search{current: &trial{extra: []string{"a", "b", "c", "d"}}}
+	assert.Contains(t, s.verdict(), "Only the servers here: a, b, c, d.")
+	s.current.extra = append(s.current.extra, "e")
+	assert.Contains(t, s.verdict(), "Only the servers here: a, b, c, and 2 more.")
 }
 
 func TestWhyThisOneLeads(t *testing.T) {

@@ -10,274 +10,132 @@ import (
 	"dbdb/raft"
 )
 
-// director looks for a script that leads to what the nodes logged, and to nothing else.
-type director struct {
+// This file searches for a script that reproduces an election. The search is greedy: it starts with
+// the setup, and repeatedly appends the commands that best reproduce one more line.
+
+// search looks for a script that causes the decisions that the nodes logged, and no other decisions.
+type search struct {
 	Election
-	notes map[string]string // on commands of the opening
-	now   *take             // what the script leads to until now
-	lost  []Line            // what nothing leads to
+	notes     map[string]string // maps a command to a comment that the script shows above it
+	current   *trial            // the trial of the script so far
+	unmatched []Line            // the lines that no commands could reproduce
 }
 
-// Script returns the election as a script, with the lines of the nodes as comments. Its end says whether
-// the decisions were the same.
+// Script returns the election as a script, with the nodes' lines as comments. The script's last
+// comments say whether the servers made the same decisions as the nodes.
 func (e Election) Script() string {
-	e.lines = slices.Clone(e.lines) // some may be lost
-	d := &director{Election: e, notes: map[string]string{}}
-	d.now = d.perform(d.opening())
-	for d.improve() {
+	e.lines = slices.Clone(e.lines) // The search removes unmatched lines.
+	s := &search{Election: e, notes: map[string]string{}}
+	s.current = s.runTrial(s.setup())
+	for s.matchNextLine() {
 	}
-	end := prepared("settle; heartbeat n%d; settle", d.winner)
-	if t := d.perform(d.now.script, end...); len(t.extra) == len(d.now.extra) { // else messages stay under way
-		d.now = t
+	// The script ends by delivering all messages, unless that causes decisions that no node logged.
+	ending := quietCommands("settle; heartbeat n%d; settle", s.winner)
+	settled := s.runTrial(s.current.script, ending...)
+	if len(settled.extra) == len(s.current.extra) {
+		s.current = settled
 	}
-	return d.narrate()
+	return s.narrate()
 }
 
-// opening lets the old leader lead, with logs that differ as those of the nodes, and then loses it.
-func (d *director) opening() []string {
-	script := prepared("cluster %d pre-vote check-quorum term=%d; timeout n%d; settle; set n%[3]d k=1; settle; heartbeat n%[3]d; settle",
-		len(d.nodes), max(d.before, 2)-1, d.leader)
-	script = append(script, d.differentLogs()...)
-	if d.isHandover() {
-		return script
+// quietCommands formats a list of commands that are separated by semicolons. It marks each command as
+// quiet, so that the web UI skips it.
+func quietCommands(format string, args ...any) []string {
+	commands := strings.Split(fmt.Sprintf(format, args...), "; ")
+	for k := range commands {
+		commands[k] += " quietly"
 	}
-	for _, follower := range d.followers() { // an election timeout passes: they no longer count on the leader
-		script = append(script, prepared("tick %s 15", follower)...)
-	}
-	for k, lines := range d.lines {
-		note := "%s started again later, so its process had ended."
-		if len(lines) == 0 {
-			note = "%s has told nothing since. It may have been down, or cut off: here, it crashes."
-		}
-		if d.isSilent(k) && (k+1 == d.leader || d.isMajorityHeard()) || len(lines) > 0 && lines[0].isStart() {
-			command := fmt.Sprintf("crash n%d killed", k+1)
-			script, d.notes[command] = append(script, command), fmt.Sprintf(note, d.nodes[k])
-		}
-	}
-	return script
+	return commands
 }
 
-// isHandover reports whether the old leader chose the new one.
-func (d *director) isHandover() bool {
-	return slices.ContainsFunc(d.lines, func(lines []Line) bool {
-		return len(lines) > 0 && (lines[0].rule() == raft.RuleTransfer || lines[0].rule() == raft.RuleCampaign)
-	})
-}
-
-// isSilent reports whether a server has no lines, and no other one voted for it or follows it.
-func (d *director) isSilent(k int) bool {
-	return len(d.lines[k]) == 0 && !slices.ContainsFunc(slices.Concat(d.lines...), func(l Line) bool { return l.Peer == d.nodes[k] })
-}
-
-// isMajorityHeard reports whether the election needed no silent server. Else some of them voted, and
-// the report was made before they told so.
-func (d *director) isMajorityHeard() bool {
-	heard := 0
-	for k := range d.nodes {
-		if !d.isSilent(k) {
-			heard++
-		}
-	}
-	return 2*heard > len(d.nodes)
-}
-
-// prepared returns commands that the page passes over.
-func prepared(format string, args ...any) []string {
-	return strings.Split(strings.ReplaceAll(fmt.Sprintf(format, args...), ";", " quietly;")+" quietly", "; ")
-}
-
-func (d *director) followers() (names []string) {
-	for k := range d.nodes {
-		if k+1 != d.leader {
-			names = append(names, fmt.Sprintf("n%d", k+1))
-		}
-	}
-	return names
-}
-
-// logEnds is where the log of each server ended before the election, or 0@0 if no line says it.
-func (d *director) logEnds() []logEnd {
-	ends := make([]logEnd, len(d.nodes))
-	for k, lines := range d.lines {
-		if i := slices.IndexFunc(lines, func(l Line) bool { return l.Last != "" }); i >= 0 && lines[i].logEnd().term <= d.before {
-			ends[k] = lines[i].logEnd()
-		}
-	}
-	return ends
-}
-
-// differentLogs writes an entry for each different end of a log, to the servers whose logs go so far.
-func (d *director) differentLogs() (script []string) {
-	ends := d.logEnds()
-	different := slices.Compact(slices.SortedFunc(slices.Values(ends), compareLogs))
-	different = slices.DeleteFunc(different, func(end logEnd) bool { return end == logEnd{} })
-	for i := 1; i < len(different); i++ {
-		script = append(script, prepared("set n%d k=%d", d.leader, i+1)...)
-		for k, end := range ends {
-			if k+1 != d.leader && compareLogs(end, different[i]) >= 0 {
-				script = append(script, prepared("deliver AppendEntries n%d->n%d", d.leader, k+1)...)
-			}
-		}
-		script = append(script, prepared("deliver AppendEntriesReply ->n%d; drop AppendEntries n%[1]d->", d.leader)...)
-	}
-	return script
-}
-
-// improve adds commands that lead to the next line of a node, the oldest if possible. If they also lead to
-// decisions that no node logged, the next line of another node may do better. A line that nothing leads to
-// is lost.
-func (d *director) improve() bool {
-	var next []Line
-	for k, lines := range d.lines {
-		if d.now.next[k] < len(lines) {
-			next = append(next, lines[d.now.next[k]])
-		}
-	}
-	if len(next) == 0 {
+// matchNextLine extends the script so that it reproduces the next line of one node. It prefers the
+// oldest line, but also tries the other nodes' lines if the oldest causes decisions that no node logged.
+// If no line can be reproduced, it gives up on the oldest. It returns false when no lines are left.
+func (s *search) matchNextLine() bool {
+	candidates := s.nextLines()
+	if len(candidates) == 0 {
 		return false
+	}
+	var best *trial
+	for _, l := range candidates {
+		t := s.bestTrialFor(l)
+		if t != nil && (best == nil || t.penalty() < best.penalty()) {
+			best = t
+		}
+		if best != nil && len(best.extra) == len(s.current.extra) {
+			break
+		}
+	}
+	if best == nil {
+		s.giveUpOn(candidates[0])
+		return true
+	}
+	s.current = best
+	s.replicate()
+	return true
+}
+
+// nextLines returns each node's first line that the script does not reproduce yet, the oldest first.
+func (s *search) nextLines() []Line {
+	var next []Line
+	for k, lines := range s.lines {
+		if s.current.next[k] < len(lines) {
+			next = append(next, lines[s.current.next[k]])
+		}
 	}
 	when := func(l Line) int64 {
 		if l.rule() == raft.RuleHigherTerm {
-			return math.MaxInt64 // an old leader learns it last, whatever its clock says
+			return math.MaxInt64 // The old leader's step-down sorts last, whatever its clock says.
 		}
 		return l.At
 	}
 	slices.SortFunc(next, func(a, b Line) int { return cmp.Compare(when(a), when(b)) })
-	var best *take
-	for _, l := range next {
-		if t := d.leadTo(l); t != nil && (best == nil || t.surprises() < best.surprises()) {
-			best = t
-		}
-		if best != nil && len(best.extra) == len(d.now.extra) {
-			break
-		}
-	}
-	if best != nil {
-		d.now = best
-		d.replicate()
-		return true
-	}
-	k := d.number(next[0].Node) - 1
-	d.lines[k] = slices.Concat(d.lines[k][:d.now.next[k]], d.lines[k][d.now.next[k]+1:])
-	d.lost = append(d.lost, next[0])
-	return true
+	return next
 }
 
-// replicate gives the first entry of the new leader to the servers that follow it. In a cluster, that takes
-// a millisecond.
-func (d *director) replicate() {
-	followers := []string{""} // all at once, or else one after the other
-	for k, lines := range d.lines {
-		if slices.ContainsFunc(lines[:d.now.next[k]], func(l Line) bool { return l.follows() && l.Term == d.Term }) {
-			followers = append(followers, fmt.Sprintf("n%d", k+1))
-		}
-	}
-	for _, follower := range followers {
-		t := d.perform(d.now.script, prepared("deliver AppendEntries n%d->%s term=%d; deliver AppendEntriesReply %[2]s->n%[1]d term=%[3]d; expire AppendEntries n%[1]d->%[2]s",
-			d.winner, follower, d.Term)...)
-		if t.repeated() == d.now.repeated() && t.surprises() == d.now.surprises() { // a line about it has its own step
-			d.now = t
-		}
-	}
+// giveUpOn moves l, which must be its node's next line, to s.unmatched.
+func (s *search) giveUpOn(l Line) {
+	k := s.number(l.Node) - 1
+	at := s.current.next[k]
+	s.lines[k] = slices.Concat(s.lines[k][:at], s.lines[k][at+1:])
+	s.unmatched = append(s.unmatched, l)
 }
 
-// leadTo adds the cause of a line that has the fewest surprises. It returns nil if there is none.
-func (d *director) leadTo(l Line) (best *take) {
-	for _, commands := range d.causesOf(l) {
-		t := d.perform(d.now.script, commands...)
-		if t.repeated() > d.now.repeated() && (best == nil || t.surprises() < best.surprises()) {
+// bestTrialFor tries each possible cause of a line. Of the trials that reproduce more lines than the
+// current script, it returns the one with the lowest penalty, or nil if there is none.
+func (s *search) bestTrialFor(l Line) (best *trial) {
+	for _, commands := range s.causesOf(l) {
+		t := s.runTrial(s.current.script, commands...)
+		if t.matchedLines() > s.current.matchedLines() && (best == nil || t.penalty() < best.penalty()) {
 			best = t
 		}
-		if best != nil && best.surprises() == d.now.surprises() {
+		if best != nil && best.penalty() == s.current.penalty() {
 			break
 		}
 	}
 	return best
 }
 
-// narrate writes the script, with the lines that each command has led to above it.
-func (d *director) narrate() string {
-	var b strings.Builder
-	b.WriteString(d.introduction())
-	for k, command := range d.now.script {
-		if note := d.notes[command]; note != "" {
-			fmt.Fprintf(&b, "# %s\n", note)
-			delete(d.notes, command) // it may crash again
-		}
-		for n, l := range d.now.led[k] {
-			if n > 0 {
-				fmt.Fprintln(&b, "#")
-			}
-			fmt.Fprintf(&b, "# %s\n", l)
-		}
-		fmt.Fprintln(&b, command)
-	}
-	fmt.Fprintf(&b, "# %s\n#\n# %s\n", d.verdict(), strings.TrimSpace(d.whyThisOne()))
-	return b.String()
-}
-
-// introduction has a first line, which is also on the card of the election, and a paragraph.
-func (d *director) introduction() string {
-	text := fmt.Sprintf("# Until %s, %s led term %d of your cluster.\n#\n# ", d.begun.Format("2 January at 15:04:05"), d.nodes[d.leader-1], d.before)
-	for k, name := range d.nodes {
-		if name != fmt.Sprintf("node%d", k+1) {
-			text += fmt.Sprintf("n%d is %s. ", k+1, name)
+// replicate quietly delivers the new leader's first entry to its followers. A real cluster does that
+// at once and logs nothing about it, so no line would cause these deliveries.
+func (s *search) replicate() {
+	// The empty name selects all followers at once. The named followers are then tried one by one.
+	followers := []string{""}
+	followsWinner := func(l Line) bool { return l.learnsLeader() && l.Term == s.Term }
+	for k, lines := range s.lines {
+		if slices.ContainsFunc(lines[:s.current.next[k]], followsWinner) {
+			followers = append(followers, fmt.Sprintf("n%d", k+1))
 		}
 	}
-	if lines := d.lines[d.leader-1]; len(lines) > 0 && !lines[0].isStart() && lines[0].rule() != raft.RuleTransfer {
-		text += fmt.Sprintf("%s hung, or was cut off: what the others sent reached it later. ", d.nodes[d.leader-1])
-		d.notes[fmt.Sprintf("heartbeat n%d", d.leader)] = d.nodes[d.leader-1] + " works again, and does not know yet that it leads no more."
-	}
-	if !d.isHandover() {
-		text += fmt.Sprintf("The others have not heard from %s for an election timeout. ", d.nodes[d.leader-1])
-	}
-	return text + "The logs and votes until here are made up: k=1 stands for your keys and values.\n"
-}
-
-// whyThisOne says why this server leads now, and none of the others.
-func (d *director) whyThisOne() (text string) {
-	var voters []string
-	for _, l := range slices.Concat(d.lines...) {
-		if l.rule() == raft.RuleVoteGranted && l.Term == d.Term && d.number(l.Peer) == d.winner {
-			voters = append(voters, l.Node)
+	const exchange = "deliver AppendEntries n%[1]d->%[2]s term=%[3]d; " +
+		"deliver AppendEntriesReply %[2]s->n%[1]d term=%[3]d; " +
+		"expire AppendEntries n%[1]d->%[2]s"
+	for _, follower := range followers {
+		commands := quietCommands(exchange, s.winner, follower, s.Term)
+		t := s.runTrial(s.current.script, commands...)
+		// A delivery that causes a decision must not be quiet, so it is left to matchNextLine.
+		if t.matchedLines() == s.current.matchedLines() && t.penalty() == s.current.penalty() {
+			s.current = t
 		}
 	}
-	if len(voters) > 0 {
-		text = fmt.Sprintf("%s voted for %s, and a majority decides. ", strings.Join(voters, ", "), d.nodes[d.winner-1])
-	}
-	if d.isHandover() {
-		return text // the title says who chose
-	}
-	text += "Whose timer runs out first is chance. "
-	ends := d.logEnds()
-	for k, end := range ends {
-		if k+1 != d.leader && d.winner > 0 && end != (logEnd{}) && compareLogs(end, ends[d.winner-1]) < 0 {
-			text += fmt.Sprintf("%s lacked entries, so %s would not have voted for it. ", d.nodes[k], d.nodes[d.winner-1])
-		}
-	}
-	return text
-}
-
-// verdict says what was compared, and what could not be.
-func (d *director) verdict() string {
-	text := fmt.Sprintf("✓ Your servers logged %d decisions. The servers here made the same ones, by the same rules.", d.now.decisions())
-	if len(d.lost)+len(d.now.extra) > 0 {
-		text = fmt.Sprintf("%d decisions were the same as in your cluster.", d.now.decisions())
-	}
-	var lost []string
-	for _, l := range d.lost {
-		lost = append(lost, "“"+l.Text+"”")
-	}
-	for _, part := range []struct {
-		name string
-		what []string
-	}{{"Only your servers", lost}, {"Only the servers here", d.now.extra}, {"Not compared, as no log has it", d.now.unknown}} {
-		if more := len(part.what) - 3; more > 1 { // one difference leads to others
-			part.what = append(part.what[:3:3], fmt.Sprintf("and %d more", more))
-		}
-		if len(part.what) > 0 {
-			text += " " + part.name + ": " + strings.Join(part.what, ", ") + "."
-		}
-	}
-	return text
 }

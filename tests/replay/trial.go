@@ -10,55 +10,73 @@ import (
 	"dbdb/tests/sim"
 )
 
-// take is what a script leads to, compared with the lines of an election.
-type take struct {
-	Election
-	script  []string // without commands that have no effect
-	led     [][]Line // by command: the lines that it has led to
-	next    []int    // by server: which of its lines comes next
-	extra   []string // decisions that no node logged
-	unknown []string // decisions of nodes that have forgotten theirs
+// This file runs a candidate script, and compares the servers' decisions with the nodes' lines.
 
-	isOpening bool         // nothing is compared before the first command that a reader sees
-	roles     []raft.State // by server
+// trial is the result of running a script and comparing its events with the lines of an election.
+type trial struct {
+	Election
+	script  []string // the commands that had an effect
+	matched [][]Line // matched[i] holds the lines that script[i] reproduced
+	next    []int    // next[k] is the index in lines[k] of the first line that is not reproduced yet
+	// extra describes the servers' decisions that their nodes did not log.
+	extra []string
+	// unverifiable describes the servers' decisions for which their nodes' lines may have been lost.
+	unverifiable []string
+
+	inSetup bool         // set until the first command that is not quiet; nothing is compared until then
+	roles   []raft.State // roles[k] is the role of server k+1 after its latest transition
 }
 
-// perform plays a script, and more commands.
-func (e Election) perform(script []string, more ...string) *take {
-	t := &take{Election: e, isOpening: true, next: make([]int, len(e.nodes)), roles: make([]raft.State, len(e.nodes))}
+// runTrial runs a script, followed by more commands, on a new cluster.
+func (e Election) runTrial(script []string, more ...string) *trial {
+	t := &trial{Election: e, inSetup: true, next: make([]int, len(e.nodes)), roles: make([]raft.State, len(e.nodes))}
 	p := &play.Player{Watch: t.watch}
 	for _, line := range slices.Concat(script, more) {
 		command, isQuiet := strings.CutSuffix(line, " quietly")
-		t.isOpening, t.script, t.led = t.isOpening && isQuiet, append(t.script, line), append(t.led, nil)
-		if play.HadNoEffect(p.Do(command)) {
-			t.script, t.led = t.script[:len(t.script)-1], t.led[:len(t.led)-1]
+		if !isQuiet {
+			t.inSetup = false
 		}
+		t.matched = append(t.matched, nil) // watch fills this element while the command runs.
+		output := p.Do(command)
+		if play.HadNoEffect(output) {
+			t.matched = t.matched[:len(t.matched)-1]
+			continue
+		}
+		t.script = append(t.script, line)
 	}
 	p.Stage.Abandon()
 	return t
 }
 
-// watch compares a transition with the next line of the same server.
-func (t *take) watch(e sim.StageEvent) {
+// watch compares a server's decision or start with the next line of its node.
+func (t *trial) watch(e sim.StageEvent) {
 	k := e.At.Number - 1
-	if e.Kind != sim.Started && (e.Kind != sim.Transition || !t.isLogged(k, e.Event)) || t.isOpening {
+	isDecision := false
+	if e.Kind == sim.Transition {
+		isDecision = t.noteTransition(k, e.Event)
+	}
+	if t.inSetup || !isDecision && e.Kind != sim.Started {
 		return
 	}
 	lines := t.lines[k][t.next[k]:]
 	switch {
 	case len(lines) > 0 && isSame(lines[0], e, t.nodes):
-		t.led[len(t.led)-1] = append(t.led[len(t.led)-1], lines[0])
+		last := len(t.matched) - 1
+		t.matched[last] = append(t.matched[last], lines[0])
 		t.next[k]++
 	case e.Kind == sim.Started:
-	case len(t.lines[k]) == 0 || len(lines) > 0 && lines[0].isStart(): // who is killed forgets its last second
-		t.unknown = append(t.unknown, t.nodes[k]+" "+e.Text)
+		// A start without a line is not a decision, so it does not count as a difference.
+	case len(t.lines[k]) == 0 || len(lines) > 0 && lines[0].isStart():
+		// Nodes exchange their lines once a second, so a report may lack a killed node's last lines.
+		t.unverifiable = append(t.unverifiable, t.nodes[k]+" "+e.Text)
 	default:
 		t.extra = append(t.extra, t.nodes[k]+" "+e.Text)
 	}
 }
 
-// isLogged reports whether a node would log a transition: see trace in package node.
-func (t *take) isLogged(k int, e raft.Event) bool {
+// noteTransition updates t.roles[k], and reports whether the transition is a decision that a node would
+// log. It must agree with the method trace in raft/node/logging.go.
+func (t *trial) noteTransition(k int, e raft.Event) (isLogged bool) {
 	before := t.roles[k]
 	t.roles[k] = e.State
 	switch e.Rule {
@@ -72,6 +90,7 @@ func (t *take) isLogged(k int, e raft.Event) bool {
 	return causes[e.Rule] != nil
 }
 
+// isSame reports whether a node's line and a server's event describe the same decision, or both a start.
 func isSame(l Line, e sim.StageEvent, nodes []string) bool {
 	if e.Kind == sim.Started || l.isStart() {
 		return e.Kind == sim.Started && l.isStart()
@@ -80,22 +99,23 @@ func isSame(l Line, e sim.StageEvent, nodes []string) bool {
 	return l.rule() == e.Event.Rule && l.Term == e.Event.Term && slices.Index(nodes, l.Peer)+1 == peer
 }
 
-// surprises is greater for decisions that differ than for any that cannot be compared. Those of the old
-// leader are none: it may hand over, and vote, before it stops.
-func (t *take) surprises() int {
+// penalty measures how far the trial departs from the lines. An extra decision costs far more than an
+// unverifiable decision. The old leader's unverifiable decisions cost nothing, because it may have
+// transferred leadership and voted just before it stopped.
+func (t *trial) penalty() int {
 	n := 1000 * len(t.extra)
-	for _, text := range t.unknown {
-		if !strings.HasPrefix(text, t.nodes[t.leader-1]+" ") {
+	for _, text := range t.unverifiable {
+		if !strings.HasPrefix(text, t.nodes[t.oldLeader-1]+" ") {
 			n++
 		}
 	}
 	return n
 }
 
-// repeated is how many lines the script has led to.
-func (t *take) repeated() int { return len(slices.Concat(t.led...)) }
+// matchedLines returns the number of lines that the script reproduced.
+func (t *trial) matchedLines() int { return len(slices.Concat(t.matched...)) }
 
-// decisions is how many of them are more than the start of a node.
-func (t *take) decisions() int {
-	return len(slices.DeleteFunc(slices.Concat(t.led...), Line.isStart))
+// matchedDecisions is like matchedLines, but does not count the starts of nodes.
+func (t *trial) matchedDecisions() int {
+	return len(slices.DeleteFunc(slices.Concat(t.matched...), Line.isStart))
 }
