@@ -36,5 +36,5 @@
 //   - recording.go: scripts from recorded runs.
 //   - shrink.go: the search for a shorter script that fails the same check.
 //   - simpler.go: the text edits that simplify a command or remove a server.
-//   - diagram.go: text diagrams, with a lane for each server.
+//   - diagram.go and lanes.go: text diagrams, with a lane for each server.
 package play
