@@ -21,12 +21,25 @@ type logQueue struct {
 func newLogger(w io.Writer, o options) (log *slog.Logger, closeLog func()) {
 	q := &logQueue{lines: make(chan []byte, 1024), closed: make(chan struct{})}
 	opts := &slog.HandlerOptions{Level: o.logLevel}
-	log = slog.New(slog.NewTextHandler(q, opts))
 	if o.logFormat == "json" {
 		log = slog.New(slog.NewJSONHandler(q, opts))
+	} else {
+		if o.logLevel <= slog.LevelDebug {
+			opts.ReplaceAttr = withMicroseconds
+		}
+		log = slog.New(slog.NewTextHandler(q, opts))
 	}
 	go q.copyTo(w, log)
 	return log, q.close
+}
+
+// withMicroseconds makes a line's time precise enough to sort the steps of one write. On a fast disk,
+// most of them happen within the same millisecond.
+func withMicroseconds(_ []string, a slog.Attr) slog.Attr {
+	if a.Key == slog.TimeKey && a.Value.Kind() == slog.KindTime {
+		a.Value = slog.StringValue(a.Value.Time().Format("2006-01-02T15:04:05.000000Z07:00"))
+	}
+	return a
 }
 
 // Write never blocks and never fails.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"io"
+	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -42,4 +43,16 @@ func TestDroppedLogLinesAreReported(t *testing.T) {
 		synctest.Wait()
 		assert.Contains(t, written.String(), "log lines were dropped")
 	})
+}
+
+func TestOnlyTheDebugLevelLogsMicroseconds(t *testing.T) {
+	for level, digits := range map[slog.Level]string{slog.LevelDebug: "6", slog.LevelInfo: "3"} {
+		synctest.Test(t, func(t *testing.T) {
+			var written testkit.Buffer
+			log, closeLog := newLogger(&written, options{logLevel: level})
+			log.Info("a line")
+			closeLog()
+			assert.Regexp(t, `^time=[\d-]+T[\d:]+\.\d{`+digits+`}\D`, written.String())
+		})
+	}
 }
