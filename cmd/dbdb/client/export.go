@@ -72,6 +72,7 @@ func (c *client) exportTo(ctx context.Context, w io.Writer) error {
 		query.Set("consistency", "stale")
 	}
 	var checksum uint32
+	skippedTTL := false
 	// Decoding whole lines would be several times slower. The patterns cannot occur inside a JSON string.
 	err := c.eachLine(ctx, "/v1/kv?"+query.Encode(), func(line []byte) error {
 		complete = bytes.HasPrefix(line, []byte(`{"index":`))
@@ -85,6 +86,7 @@ func (c *client) exportTo(ctx context.Context, w io.Writer) error {
 			m := manifest{Prefix: &prefix, KeyCount: new(looseNumber(count.keys)), KeyChecksum: looseNumber(checksum), Stale: c.stale, OriginalPrefix: []byte(prefix)}
 			line = fmt.Appendf(bytes.TrimSuffix(line, []byte("}\n")), ",%s", cluster.JSON(m)[1:])
 		case bytes.Contains(line, []byte(`,"ttl":`)): // an older dbdb import would make the key permanent
+			skippedTTL = true
 			return nil
 		default:
 			quoted, _, _ := bytes.Cut(bytes.TrimPrefix(line, []byte(`{"key":`)), []byte(`,"value":`))
@@ -111,7 +113,11 @@ func (c *client) exportTo(ctx context.Context, w io.Writer) error {
 	if err = cmp.Or(err, out.Flush()); err != nil {
 		return fmt.Errorf("the export is incomplete: %w", err)
 	}
-	if prefix != "" && count.keys == 0 { // it may be the name of a file
+	if prefix != "" && count.keys == 0 {
+		if skippedTTL {
+			return cli.Exit(exitNotFound, "every key that begins with %q has a TTL, and such keys are not exported", prefix)
+		}
+		// The user may have meant the prefix as the name of a file.
 		return cli.Exit(exitNotFound, "no key begins with %q; --to names a file", prefix)
 	}
 	count.end()

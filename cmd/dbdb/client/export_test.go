@@ -94,6 +94,14 @@ func TestExportOfAnUnknownPrefixFails(t *testing.T) {
 	})
 }
 
+func TestExportOfOnlyExpiringKeysSaysWhyItIsEmpty(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.ok("set", "locks/a", "x", "--ttl", "60s")
+		assert.Contains(t, n.exits(3, "export", "locks/"), `every key that begins with "locks/" has a TTL`)
+	})
+}
+
 func TestOnlyStaleReadsWorkWithoutAQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dbdbtest.NewVirtual(t, 2)
