@@ -10,7 +10,7 @@ import (
 )
 
 // This file takes a write from its request to its response. Every write passes through Server.change,
-// whether it comes from apply or from changeKey (kv.go). Read it after kv.go.
+// whether it comes from Server.apply or from changeKey (kv.go). Read it after kv.go.
 
 // apply serves POST /apply. The body is one operation, such as {"op":"set","key":…,"value":…}, or a
 // list of operations, which form a transaction.
@@ -22,7 +22,8 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	// Decoded operations can take far more memory than the body, so the write is admitted first.
+	// Decoded operations can take far more memory than the body, so the request waits for room in the write
+	// budget before it decodes them.
 	count := countOperations(body)
 	release, err := s.admitWrite(r.Context(), len(body), count)
 	if err != nil {
@@ -46,7 +47,7 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request) error {
 // the log index at which the operations took effect. It sets the response's Dbdb headers, and leaves
 // the status to the caller.
 func (s *Server) change(w http.ResponseWriter, r *http.Request, operations []kvstore.Operation) (raft.Index, error) {
-	// route has authorized the request, but it did not see the keys in the body.
+	// Server.route has authorized the request, but it did not see the keys in the body.
 	if err := s.authorize(r, operations...); err != nil {
 		return 0, err
 	}
@@ -71,8 +72,8 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, operations []kvs
 		return 0, err
 	}
 
-	// applied.Index is the entry that produced this result. If that entry was a duplicate,
-	// result.Index is the earlier entry at which the write took effect.
+	// applied.Index is the index of this attempt's log entry. result.Index differs if the attempt is a
+	// retry of a keyed write that has already taken effect: it is then the earlier attempt's index.
 	result, err := kvstore.DecodeResult(applied.Index, applied.Value)
 	switch {
 	case err != nil:

@@ -15,7 +15,7 @@ import (
 // decision depends only on the request and the token, never on the store, so a denial reveals nothing
 // about a key.
 
-// rule returns an error unless a scoped token may make the request.
+// A rule returns an error unless the permissions of a scoped token allow the request.
 type rule func(*api.Permissions, *http.Request) error
 
 // rules has an entry for every endpoint. If an entry were missing, permit would deny that endpoint to all
@@ -53,9 +53,12 @@ var (
 	noKeys     = &api.Permissions{}
 )
 
-// authorize checks that the request's token currently allows the request and the given operations.
-// route has already checked the request once. Writes, scans and watches check again after they have
-// waited, because the token may have been revoked meanwhile. authorize does no I/O and takes no lock.
+// authorize checks that the request's token currently allows the request and the given operations. It
+// does no I/O and takes no lock.
+//
+// Server.route has already checked the request once, but a token can be revoked while a request is in
+// flight. So a write checks again just before it is proposed, a scan after its read barrier, and a watch
+// before each batch.
 func (s *Server) authorize(r *http.Request, operations ...kvstore.Operation) error {
 	granted, err := s.authenticate(r)
 	if err != nil {
@@ -91,8 +94,8 @@ func (s *Server) authenticate(r *http.Request) (*api.Permissions, error) {
 
 // permit checks a request against its endpoint's rule, and then checks the key of each operation.
 //
-// This also protects the stored results of keyed writes. A result is replayed only to a request with the
-// same operations, so that request's token must allow the same keys.
+// The stored result of a keyed write needs no check of its own. It is replayed only to a request with
+// the same operations, and permit has checked that request's token against their keys.
 func permit(p *api.Permissions, r *http.Request, operations []kvstore.Operation) error {
 	if p.Full {
 		return nil
@@ -134,9 +137,10 @@ func writesPath(p *api.Permissions, r *http.Request) error {
 func readsQuery(p *api.Permissions, r *http.Request) error  { return checkQuery(p, r, mayRead) }
 func writesQuery(p *api.Permissions, r *http.Request) error { return checkQuery(p, r, mayWrite) }
 
-// checkQuery calls may for every key and prefix parameter, so it does not matter which of them the
-// handler uses. A request with neither parameter concerns all keys. checkQuery decodes the query as
-// parseQuery does, because URL.Query would skip some pairs that the handler sees.
+// checkQuery passes every key and prefix parameter to may (mayRead or mayWrite), so it does not matter
+// which parameter the handler uses. A request with neither parameter needs access to all keys.
+// checkQuery decodes the query as parseQuery does, because URL.Query would skip some pairs that the
+// handler sees.
 func checkQuery(p *api.Permissions, r *http.Request, may func(*api.Permissions, string) error) error {
 	namesKeys := false
 	for pair := range strings.SplitSeq(r.URL.RawQuery, "&") {

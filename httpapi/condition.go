@@ -16,8 +16,9 @@ import (
 // setETag assigns to the map directly, because http.Header.Set would spell the name "Etag".
 func setETag(h http.Header, index raft.Index) { h["ETag"] = []string{`"` + decimal(index) + `"`} }
 
-// addCondition copies a write's If-Match or If-None-Match header into its only operation. It rejects
-// every other If- header, because ignoring a condition could overwrite another client's write.
+// addCondition copies a write's If-Match or If-None-Match header into the write's only operation. It
+// rejects any other header that starts with "If-", because a write whose condition was ignored could
+// overwrite another client's write.
 func addCondition(h http.Header, operations []kvstore.Operation) error {
 	count := 0
 	for name := range h {

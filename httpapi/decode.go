@@ -138,7 +138,7 @@ func (d *decoder) field(names []string, found []field) error {
 }
 
 func (d *decoder) skipSpace() {
-	if len(d.rest) > 0 && d.rest[0] <= ' ' { // most bodies have no white space, so this test saves the call
+	if len(d.rest) > 0 && d.rest[0] <= ' ' { // most bodies have no white space, so this test saves a TrimLeft
 		d.rest = bytes.TrimLeft(d.rest, " \n\r\t")
 	}
 }

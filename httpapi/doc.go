@@ -14,12 +14,18 @@
 //   - A read barrier waits until this node has applied every write that was acknowledged before the
 //     barrier began. A stale read skips the barrier.
 //   - A keyed write has an Idempotency-Key header, so that a retry is not applied twice. Its position
-//     is an index that was committed before its first attempt.
-//   - A scan returns the keys in a range. A watch returns those keys, which are its state, and then
-//     their changes. Its cursor is the index up to which it has sent them.
+//     is a log index that was committed before the client first sent the write.
+//   - A scan returns the keys in a range. A watch first sends those keys, which are called its state,
+//     and then sends their changes in batches. Its cursor is the log index up to which it has sent changes.
 //   - The history is the store's list of recent changes, which all watches read.
 //   - A marker is the line that ends a scan, or a batch of a watch. It contains a resume token, with
 //     which a client can continue a watch on any node.
+//   - A node confirms that it is current by passing a read barrier. While it has watches, it does so
+//     periodically, and it ends the watches if it goes too long without a confirmation.
+//   - A step is the work that a scan or a watch does before it lets other goroutines run.
+//   - A piece is about 16 KiB of the JSON encoding of a large value.
+//   - A response pins the keys and values that it has yet to send: they stay in memory even if the
+//     store overwrites them.
 //   - A waiter is a client in a lock's queue. The waiter that may try to acquire the lock has the turn.
 //   - A long request is a watch, or a poll of a lock queue that waits for the turn.
 //

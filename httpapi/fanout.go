@@ -22,13 +22,14 @@ import (
 // cluster, because a watch on such a node would silently miss changes.
 
 const (
-	// markerPeriod is how often the node confirms that it is current. Every watch then sends a marker.
+	// markerPeriod is how often the node passes a read barrier to confirm that it is current. After each
+	// confirmation, every watch sends a marker.
 	markerPeriod = 5 * time.Second
 	// watchSilence is how long a watch may last without such a confirmation. The watch then ends, so that
 	// its client fails over to another node. This bounds how stale the client's view can be.
 	watchSilence = 15 * time.Second
-	// After a round, the fanout pauses for as long as the round took, within these bounds. So a
-	// change on an idle node is delivered at once, and batches grow with the load.
+	// After each round of notifications, fanout.run pauses for as long as the round took, within these
+	// bounds. So a change on an idle node is delivered at once, and batches grow with the load.
 	minBatchPause = time.Millisecond
 	maxBatchPause = 10 * time.Millisecond
 	// notificationsPerYield is how many watches the fanout wakes before it lets them run.
@@ -53,14 +54,14 @@ type fanout struct {
 // subscription is the state that one watch shares with the fanout.
 type subscription struct {
 	// wake holds the pending notification, if there is one. Its value is the index after which the new
-	// changes begin. The watch already knows of every change to its keys up to that index.
+	// changes begin. Earlier notifications have covered every change to the watched keys up to that index.
 	wake chan raft.Index
 	// through is the index at which the latest notification ends.
 	through atomic.Uint64
-	// isConfirmed is set when the node has confirmed that it is current. The watch then sends a marker,
-	// even if it has no changes.
+	// isConfirmed is set each time the node confirms that it is current. watcher.run clears it and sends a
+	// marker, even if no key has changed, so that the client knows that its watch is alive.
 	isConfirmed atomic.Bool
-	// silence ends the watch when it fires. Each confirmation resets it.
+	// silence is the timer that ends the watch after watchSilence. Each confirmation resets it.
 	silence *time.Timer
 }
 
@@ -145,7 +146,8 @@ func (f *fanout) findWatches(ctx context.Context, after raft.Index, wakeAll bool
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if ctx.Err() != nil {
-		// This goroutine was stopped. The topics may already belong to the goroutine of a later start.
+		// This goroutine has been stopped. If the fanout has restarted since, the topics belong to its new
+		// goroutine.
 		return nil, after, nil
 	}
 	changed := map[keyRange]bool{}
@@ -171,8 +173,9 @@ func (f *fanout) findWatches(ctx context.Context, after raft.Index, wakeAll bool
 	return subs, through, next
 }
 
-// markTopics adds every topic that contains key to changed. It looks up the key's own prefixes, so its
-// cost depends on the number of distinct prefix lengths, not of topics. The caller holds mu.
+// markTopics finds the topics that contain key, and adds them to the changed set. It looks up the key's
+// own prefixes, so its cost grows with the number of distinct prefix lengths, and not with the number
+// of topics. The caller holds mu.
 func (f *fanout) markTopics(changed map[keyRange]bool, key string) {
 	exact := keyRange{prefix: key, exact: true}
 	if f.topics[exact] != nil {
@@ -201,9 +204,9 @@ func (f *fanout) prefixLengths() []int {
 	return f.lengths
 }
 
-// confirmCurrent tries to pass a read barrier every markerPeriod. Each success confirms that this node is
-// current, and extends the life of all watches. Heartbeats would not be enough: a follower may hear from
-// its leader and still receive no entries.
+// confirmCurrent tries to pass a read barrier every markerPeriod. Each success confirms that this node
+// is current, and resets the silence timer of every watch. Heartbeats would not be enough: a follower
+// may hear from its leader and still receive no entries.
 func (f *fanout) confirmCurrent(ctx context.Context, confirmed chan<- struct{}) {
 	for cluster.Pause(ctx, markerPeriod) {
 		begin := time.Now()

@@ -11,8 +11,8 @@ import (
 	"dbdb/kvstore/cluster"
 )
 
-// This file reads one key. Every such read passes through Server.read, whether it comes from get or
-// from getValue (kv.go). Read it after apply.go.
+// This file reads one key. Every such read passes through Server.read, whether it comes from Server.get
+// or from getValue (kv.go). Read it after apply.go.
 
 // get serves GET /get?key=x. It responds with {"data":value}, or with the raw value if the Accept
 // header is application/octet-stream. Unlike getValue, it responds to a missing key with 200 and an
@@ -45,7 +45,8 @@ func (s *Server) get(w http.ResponseWriter, r *http.Request) error {
 		return nil
 	}
 	if !stale {
-		// A client that modifies the value and writes it back then needs no extra request for a position.
+		// A client may modify the value and write it back as a keyed write. Sending a position now saves that
+		// client a request.
 		s.setPosition(w.Header(), s.store.Applied())
 	}
 	s.replyValue(w, e, bytesType)
@@ -67,7 +68,8 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, key string, stale 
 	if err != nil {
 		return kvstore.Entry{}, false, err
 	}
-	// Info comes before the lookup, so that the value is at least as new as Dbdb-Applied says.
+	// Backend.Info is called before the lookup, so that the value is at least as new as the Dbdb-Applied
+	// header says.
 	info := s.backend.Info()
 	e, found = s.store.Entry(key)
 

@@ -13,8 +13,8 @@ import (
 	"dbdb/raft"
 )
 
-// This file keeps other websites from reaching a node through the browser of someone who can reach it. A
-// first reading can skip it.
+// This file keeps a website from using a visitor's browser to send requests to a node. A first reading
+// can skip it.
 
 // newOriginProtection returns the cross-origin check. It trusts the public hostnames of the web UI,
 // because a reverse proxy may rewrite the Host header, which then no longer matches the Origin header.
@@ -79,8 +79,8 @@ func proxyHint(origin string) string {
 func isBrowser(h http.Header) bool {
 	_, hasLanguage := h["Accept-Language"]
 	if h.Get("Sec-Fetch-Mode") != "" && h.Get("Sec-Fetch-Site") == "" {
-		// This is Node.js's fetch, which also sends Accept-Language. A browser sends both of these headers
-		// or neither, and a script cannot set them.
+		// The client is Node.js's fetch, which also sends Accept-Language. A browser sends Sec-Fetch-Mode only
+		// together with Sec-Fetch-Site, and a script cannot set either header.
 		hasLanguage = false
 	}
 	return hasLanguage || h.Get("Origin") != "" || strings.HasPrefix(h.Get("User-Agent"), "Mozilla")

@@ -50,7 +50,7 @@ func (s *Server) parseIdempotency(r *http.Request, operations []kvstore.Operatio
 		s.cluster.CountFailedWrite(err)
 		return none, err
 	case !supported && hasPosition:
-		// A client that sends a position relies on deduplication, so its key must not be ignored.
+		// A client that sends a position relies on deduplication, so its write must not proceed without it.
 		return none, api.OtherVersion.Because("idempotency keys need cluster version %d: run dbdb finalize; nothing was done", kvstore.IdempotencyVersion)
 	case !supported:
 		return none, nil
@@ -70,7 +70,7 @@ func (s *Server) parseIdempotency(r *http.Request, operations []kvstore.Operatio
 	case err != nil && !isStale:
 		return none, err
 	case onlyChecks(operations):
-		// Checks are safe to repeat, so their result is not stored. Otherwise a read-only token could
+		// Check operations are safe to repeat, so their result is not stored. Otherwise a read-only token could
 		// evict the results of other clients, whose retries would then be applied twice.
 		return none, nil
 	case isStale:
@@ -99,9 +99,9 @@ func hasCode(err error, kind api.Problem) bool {
 
 // parsePosition returns the index in a position, which has the same form as a watch's resume token.
 //
-// It rejects a position from another cluster. That check belongs here, before the write is proposed,
-// and not in the state machine. A recovery changes the cluster's ID, so a state machine that compared
-// IDs would skip acknowledged writes when it replayed the log.
+// It rejects a position from another cluster. The state machine must not make that check, because
+// disaster recovery changes the cluster's ID. A state machine that compared IDs would then skip
+// acknowledged writes when it replayed the log.
 func (s *Server) parsePosition(position string) (raft.Index, error) {
 	index, isThisCluster, err := s.parseSince(position)
 	switch {
@@ -127,8 +127,8 @@ func describeIdempotency(idempotency kvstore.Idempotency, result kvstore.Result)
 	return "stored"
 }
 
-// setPosition gives the client a position for its later keyed writes. It sets no header if the cluster's
-// version is too old to deduplicate, so clients take the header as proof that the cluster deduplicates.
+// setPosition gives the client a position for its later keyed writes. Clients take the header as proof
+// that the cluster deduplicates, so it is omitted if the cluster's version is too old for that.
 func (s *Server) setPosition(h http.Header, committed raft.Index) {
 	if info := s.backend.Info(); info.Version >= kvstore.IdempotencyVersion {
 		h[positionHeader] = []string{clusterPrefix(info.Cluster) + "-" + decimal(committed)}

@@ -96,8 +96,8 @@ func (s *Server) renewKey(w http.ResponseWriter, r *http.Request) error {
 	if params["renew"] != "true" || r.ContentLength > 0 {
 		return api.InvalidQuery.Because("POST %s with ?renew=true and no body renews a key; PUT sets it", cluster.Shorten(r.URL.EscapedPath()))
 	}
-	// A renewal's key and condition follow the same rules as a deletion's. This deletion exists only
-	// to parse and validate them, and is never proposed.
+	// A renewal's key and condition follow the same rules as a deletion's. So a Del operation is built to
+	// parse and validate them. It is never proposed.
 	operations := []kvstore.Operation{{Op: kvstore.Del, Key: []byte(key)}}
 	if err := addCondition(r.Header, operations); err != nil {
 		return err

@@ -16,8 +16,8 @@ import (
 // This file limits the number of connections, and the memory of the large requests that arrive on
 // them. A first reading can skip it.
 //
-// When either runs out, the node evicts the connection that has waited longest for its own client. It
-// never evicts a connection while it is working on that connection's request.
+// At either limit, the node evicts the connection that has waited longest for its client to send or to
+// read. It never evicts a connection while it is working on that connection's request.
 
 const (
 	// largeRequestBytes is the size above which a request is charged to largeRequestBudget.
@@ -74,7 +74,8 @@ func (l *limiter) Accept() (net.Conn, error) {
 			victim.Conn.Close()
 			continue
 		}
-		// A client that does not read its response becomes evictable without a signal, so look again later.
+		// Nothing signals l.changed when an unread response makes its connection evictable, so a timer triggers
+		// another search.
 		timer := time.AfterFunc(stalledAfter, l.changed.Signal)
 		l.changed.Wait()
 		timer.Stop()
@@ -85,9 +86,9 @@ func (l *limiter) Accept() (net.Conn, error) {
 	return c, nil
 }
 
-// takeEvictable untracks and returns the longest-waiting connection that is evictable and qualifies.
-// It returns nil if there is none. The caller holds mu, and must interrupt the Read or Write in which
-// the connection is blocked.
+// takeEvictable untracks and returns the longest-waiting evictable connection for which qualifies
+// returns true. It returns nil if there is none. The caller holds mu, and must interrupt the Read or
+// Write in which the connection is blocked.
 func (l *limiter) takeEvictable(qualifies func(*limitedConn) bool) *limitedConn {
 	now := time.Now().UnixNano()
 	for e := l.conns.Front(); e != nil; e = e.Next() {
@@ -96,7 +97,8 @@ func (l *limiter) takeEvictable(qualifies func(*limitedConn) bool) *limitedConn 
 		if at == notEvictable || at > now || !qualifies(c) {
 			continue
 		}
-		// This races with limitedConn.Read, which makes the same swap when bytes arrive. Only one wins.
+		// limitedConn.Read makes the same swap when bytes arrive. So either the connection is evicted or
+		// its request proceeds, but never both.
 		taken := c.evictableAt.CompareAndSwap(at, notEvictable)
 		if taken {
 			l.untrack(c)
@@ -160,7 +162,8 @@ type limitedConn struct {
 	evictableAt atomic.Int64
 	// requestBytes estimates the memory of everything that was read since the last response.
 	requestBytes int
-	// headerBytes counts the bytes of the request's header. It jumps to maxHeaderBytes when the header ends.
+	// headerBytes counts the bytes of the request's header. It is set to maxHeaderBytes when the header
+	// ends, so that countHeaderFields ignores the body.
 	headerBytes int
 	// rejected is set once a request did not fit into the budget. The rest of that request is not charged,
 	// because the server discards it and closes the connection.
@@ -231,8 +234,9 @@ func (c *limitedConn) countHeaderFields(read []byte) int {
 	return bytes.Count(header, []byte("\n"))
 }
 
-// Write sends part of a response. The connection becomes evictable stalledAfter after the response
-// begins. An immediate eviction could keep a client from learning the result of its write.
+// Write sends part of a response. The connection becomes evictable only once stalledAfter has passed
+// since the response began, because an immediate eviction could keep a client from learning the result
+// of its write.
 func (c *limitedConn) Write(p []byte) (int, error) {
 	c.evictableAt.CompareAndSwap(notEvictable, time.Now().Add(stalledAfter).UnixNano())
 	if c.requestBytes > largeRequestBytes {

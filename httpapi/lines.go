@@ -13,12 +13,12 @@ import (
 // This file writes the body of a scan or a watch, which has one JSON object per line. Read it after
 // fanout.go.
 //
-// Lines collect in a small buffer, and lines.send passes the buffer to the stream (stream.go). The work
-// is divided into steps of about 16 KiB. Between two steps, the response lets other goroutines run.
+// Lines collect in a small buffer, and lines.send passes the buffer to the stream (stream.go). After
+// about 16 KiB of output, which is one step, the response lets other goroutines run (lines.step).
 
 const (
-	// A client must read each streamBytes of a response without blocking the node's writes for more than
-	// streamTimeout in total. Otherwise it is disconnected.
+	// A client is disconnected if it blocks the node's writes for more than streamTimeout in total while it
+	// reads streamBytes of a response.
 	streamBytes   = 1 << 20
 	streamTimeout = 10 * time.Second
 	// lineBufferBytes is how many bytes a response buffers before it writes them. It is small, because each
@@ -36,11 +36,12 @@ type lines struct {
 	cluster string // the first part of a resume token (see clusterPrefix)
 	buf     []byte // lines that have not been written yet
 
-	// stepBytes counts the bytes written since the last call of step.
+	// stepBytes counts the bytes written since the last call of lines.step.
 	stepBytes int
-	// onStep, if set, is called by step.
+	// onStep, if set, is called by lines.step. A watch uses it to keep its state slot (scheduling.go).
 	onStep func()
-	// The next bytesDue bytes must be written before stream.waited reaches waitLimit.
+	// These fields enforce streamTimeout: the next bytesDue bytes must be written before stream.waited
+	// reaches waitLimit.
 	bytesDue  int
 	waitLimit time.Duration
 }
@@ -86,8 +87,8 @@ func (l *lines) entries(entries iter.Seq[kvstore.Entry], withValues bool) {
 }
 
 // sharedEntry sends a long line from the piece cache (pieces.go), so that all responses share one
-// encoding. It stops at the first error. Otherwise thousands of watches that time out together would
-// each encode the rest of the line.
+// encoding. It stops at the first error, because thousands of watches that time out together would
+// otherwise each encode the rest of the line.
 func (l *lines) sharedEntry(e kvstore.Entry) {
 	l.sendBuffer()
 	p := l.server.pieces.next(e, nil)
@@ -143,7 +144,7 @@ func (l *lines) sendBuffer() {
 	l.buf = l.buf[:0]
 }
 
-// send writes p to the client. It first calls step if the current step has written enough.
+// send writes p to the client. If the current step is full, it first calls lines.step.
 func (l *lines) send(p []byte) {
 	if l.err != nil || len(p) == 0 {
 		return

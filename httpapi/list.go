@@ -21,7 +21,8 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if r.ContentLength != 0 {
-		// The body is read and discarded, because a client may not start reading until it has sent its body.
+		// The body is read and discarded, because some clients do not read the response until they have sent
+		// their whole body.
 		if _, err := readBody(w, r); err != nil {
 			return err
 		}

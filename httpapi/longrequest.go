@@ -24,8 +24,8 @@ func isLongRequest(r *http.Request) bool {
 // admitLongRequest takes a slot for a long request, or rejects the request if no slot is free. The
 // caller must call release when the request ends.
 //
-// Until then, the limiter (limit.go) does not track the request's connection. So long requests do not
-// crowd out other connections, and are not evicted as idle.
+// While the request holds its slot, the limiter (limit.go) does not track its connection. So long
+// requests do not crowd out other connections, and are not evicted as idle.
 func (s *Server) admitLongRequest(r *http.Request) (release func(), err error) {
 	admitted := s.takeLongRequestSlot()
 	if !admitted {

@@ -25,8 +25,9 @@ const (
 	cachedPieces = 256
 )
 
-// appendPiece encodes the start of a value, appends it to buf, and returns the rest of the value. If
-// isText is set, the encoding is that of a JSON string. Otherwise it is base64.
+// appendPiece encodes the start of a value, up to about pieceBytes of output, and appends it to buf.
+// rest is the part of the value that is not encoded yet. The encoding is that of a JSON string if
+// isText is set, and base64 otherwise.
 func appendPiece(buf []byte, value string, isText bool) (_ []byte, rest string) {
 	end := len(buf) + pieceBytes - encodeStepBytes
 	for value != "" && len(buf) < end {
@@ -105,9 +106,9 @@ type piece struct {
 	encoder lineEncoder // the encoder's state after this piece
 }
 
-// pieceCache holds recently encoded pieces, so that watches that send the same line need not each encode
-// it. A piece has one possible slot, and replaces whatever that slot held. So a response that has fallen
-// far behind the others encodes its pieces again.
+// pieceCache holds recently encoded pieces, so that watches that send the same line need not each
+// encode it. The cache is direct-mapped: a piece has one possible slot, and replaces whatever that slot
+// held. So a response that has fallen far behind the others encodes its pieces again.
 type pieceCache struct {
 	slots [cachedPieces]atomic.Pointer[piece]
 }

@@ -13,8 +13,8 @@ import (
 // A client obtains a position with the position query, GET /v1/kv?limit=1&values=false. That query is a
 // scan of all keys, which a scoped token would normally be denied.
 
-// scopePositionQuery restricts the position query to a prefix that the token may read. So a client can
-// retry writes safely without knowing its token's scope. Any other request is returned unchanged.
+// scopePositionQuery restricts the position query to a prefix that the token may read, so that a client
+// can obtain a position without knowing its token's scope. Any other request is returned unchanged.
 func scopePositionQuery(p *api.Permissions, r *http.Request) *http.Request {
 	if r.URL.Path != listPath || p.CanRead("") || !isPositionQuery(r.URL.RawQuery) {
 		return r

@@ -24,8 +24,8 @@ var choices = map[string][]string{
 }
 
 // parseQuery returns the parameters of a query. It rejects a parameter that is malformed, repeated or
-// not among the known names. URL.Query silently drops what it cannot parse, so a client could get the
-// value of a different key than it meant.
+// not among the known names. It replaces URL.Query, which silently drops what it cannot parse, and so
+// could give a client the value of the wrong key.
 func parseQuery(raw string, known ...string) (map[string]string, error) {
 	if raw == "" {
 		return nil, nil

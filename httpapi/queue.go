@@ -8,7 +8,7 @@ import (
 	"dbdb/kvstore/api"
 )
 
-// This file serves lock queues. A first reading can skip it until it follows a lock.
+// This file serves lock queues. A first reading can skip it, unless you are following a lock.
 //
 // A lock is an ordinary key, which a client acquires with a conditional write. The lock's queue only
 // decides which waiter tries next: that waiter has the turn. The queue is in the leader's memory and not
@@ -17,8 +17,9 @@ import (
 const (
 	queuePath      = "/v1/queue"
 	maxWaiterBytes = 64
-	// maxQueueWaits limits the waiting polls on one node. On a follower, each of them is an RPC in flight
-	// to the leader. The limit leaves half of those RPCs for writes, such as the write that releases the lock.
+	// maxQueueWaits limits the polls with wait=true on one node. On a follower, each such poll is an RPC in
+	// flight to the leader, and package rpc allows 4096 of those. The limit leaves half of them for writes,
+	// such as the write that releases the lock.
 	maxQueueWaits = 2048
 )
 
@@ -59,8 +60,8 @@ type pollResponse struct {
 	Turn bool `json:"turn"`
 }
 
-// leaveQueue serves DELETE /v1/queue. A waiter that gives up sends this request, so that the next waiter
-// need not wait for it to time out.
+// leaveQueue serves DELETE /v1/queue. A waiter that gives up sends this request. Otherwise it would
+// hold up the waiters behind it until it timed out.
 func (s *Server) leaveQueue(w http.ResponseWriter, r *http.Request) error {
 	params, err := parseQueueRequest(r, "key", "waiter")
 	if err != nil {

@@ -10,9 +10,9 @@ import (
 
 // This file limits the memory of the responses to GET /v1/cluster. A first reading can skip it.
 
-// A report with ten minutes of history takes about 100 kB, and stays in memory until its client has read
-// it. So once maxOwnReports responses are in flight, further clients share the latest report, as long as
-// it is no older than sharedReportAge.
+// A report covers ten minutes of the cluster's activity in about 100 kB, and stays in memory until its
+// client has read it. So once maxOwnReports responses are in flight, further clients share the latest
+// report, as long as it is no older than sharedReportAge.
 const (
 	maxOwnReports   = 8
 	sharedReportAge = time.Second

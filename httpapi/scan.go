@@ -18,7 +18,7 @@ const (
 	maxPageKeys  = 10_000
 	maxPageBytes = 1 << 20
 	// maxLargeScans limits the scans in flight that are larger than a page. Each of them keeps a
-	// snapshot of the store, and so pins the values that are overwritten meanwhile.
+	// copy-on-write view of the store, so values that are overwritten meanwhile stay in memory.
 	maxLargeScans = 2
 	// entryBytes is the size of a kvstore.Entry in memory, without the bytes of its key and its value.
 	entryBytes = 48
@@ -60,10 +60,11 @@ func (s *Server) serveScan(w http.ResponseWriter, r *http.Request, q *listQuery)
 }
 
 // scan returns the entries in a key range that sort after the given key, and the index as of which they
-// were read. The iterator may hold a snapshot of the whole store.
+// were read. The iterator may hold a copy-on-write view of the whole store.
 func (s *Server) scan(keys keyRange, after string) (entries iter.Seq[kvstore.Entry], at raft.Index) {
 	all, at := s.store.List(keys.prefix, after)
-	// List matches by prefix. An exact key sorts first, so the iteration can stop at the first other key.
+	// Store.List matches only by prefix. If the range is one exact key, that key sorts first among the
+	// matches, so the iteration stops at the first key outside the range.
 	entries = func(yield func(kvstore.Entry) bool) {
 		all(func(e kvstore.Entry) bool { return keys.contains(e.Key) && yield(e) })
 	}
@@ -113,8 +114,9 @@ func (p page) of(entries iter.Seq[kvstore.Entry]) iter.Seq[kvstore.Entry] {
 	}
 }
 
-// sendPage sends a page and its marker. If it can reserve the memory, it first collects the page's
-// entries, so that a slow client pins only the page. Otherwise it sends them straight from the snapshot.
+// sendPage sends a page and its marker. If it can reserve the memory, it first copies the page's
+// entries, so that a slow client keeps only those entries in memory. Otherwise it sends them straight
+// from the iterator, which may hold a view of the whole store.
 func (s *Server) sendPage(out *lines, p page, entries iter.Seq[kvstore.Entry], at raft.Index) {
 	entries = p.of(entries)
 	release, isReserved := s.reserve(p.bytes + p.keys*entryBytes)

@@ -14,9 +14,9 @@ import (
 // node's loop would wait behind all of them in Go's scheduler. The node would then miss its heartbeats
 // and lose its leadership.
 //
-// So a long response calls yield between the steps of its work. One caller at a time waits in the
-// scheduler's queue, while the others sleep on the channel. A caller holds nothing after yield returns,
-// so a response that is blocked by its client delays no other response.
+// So a long response calls Server.yield at regular points in its work. One caller at a time waits in
+// the scheduler's queue, while the others sleep on s.yielding. A caller holds nothing after the call
+// returns, so a response that is blocked by its client delays no other response.
 func (s *Server) yield() {
 	s.yielding <- struct{}{}
 	runtime.Gosched()
@@ -24,9 +24,9 @@ func (s *Server) yield() {
 }
 
 const (
-	// maxStateSenders is the number of state slots. A watch needs a slot to begin sending a large state.
-	// If thousands of watches sent their states at once, each would take so long that the history would
-	// drop the changes that must follow the state, and every watch would have to start over.
+	// maxStateSenders is the number of state slots. A watch needs a slot to begin sending a large state
+	// (all its watched keys). If thousands of watches sent their states at once, each would take so long
+	// that the history would drop the changes made meanwhile, and every watch would have to start over.
 	maxStateSenders = 2
 	// A watch loses its slot after stateSlotTime, or after stateSlotStall without progress, so that a slow
 	// client does not delay the others. The watch then continues without a slot.
@@ -34,8 +34,8 @@ const (
 	stateSlotStall = 5 * time.Millisecond
 )
 
-// acquireStateSlot waits for a free state slot. The watch calls progress after each step, and release
-// when it has sent the state.
+// acquireStateSlot waits for a free state slot. The watch must call progress regularly to keep the
+// slot, and must call release when it has sent the state.
 func (s *Server) acquireStateSlot(ctx context.Context) (progress, release func(), err error) {
 	err = s.stateSlots.Acquire(ctx, 1)
 	if err != nil {

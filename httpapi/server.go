@@ -60,7 +60,7 @@ type Options struct {
 	// Accepts reports whether a token is valid. If Accepts and Permissions are both nil, clients need
 	// no token.
 	Accepts func(token string) bool
-	// HTTPS is set if all nodes serve HTTPS.
+	// HTTPS is set if all nodes serve HTTPS. It selects the scheme of redirects to the leader.
 	HTTPS bool
 
 	// MaxConnections limits the open client connections. The default is 1024.
@@ -96,7 +96,7 @@ type Server struct {
 	denials     *denialLog
 	origins     *http.CrossOriginProtection
 	hosts       []string    // the allowed hostnames from Options, normalized by bareHost
-	onLoopback  atomic.Bool // set if only this machine can connect
+	onLoopback  atomic.Bool // set if only this machine can connect; checkHost then checks every client
 
 	// These fields limit the connections and the memory that clients occupy.
 	maxConnections   int

@@ -14,19 +14,22 @@ import (
 //
 //   - It reserves the size of the pinned data from a fixed budget (Server.reserve).
 //   - It gives its stream a function that reports whether the data is outdated (stream.pin). The stream
-//     ends if its client blocks a write while the data is outdated. Changes are outdated once the
-//     store's history has dropped them. For a state or a page, kvstore.Store.Hold decides.
+//     ends if its client blocks a write while the data is outdated. A watch's changes are outdated
+//     once the store's history has dropped them. A watch's state or a scan's page is outdated once too
+//     much of the store has been overwritten (see kvstore.Store.Hold).
 //
-// Watches always use stream.pin. Values and pages use it only when the budget is exhausted. The exception
-// is a scan that is larger than a page: such scans are limited in number instead (maxLargeScans).
+// Watches always use stream.pin. Single values and pages use it only when the budget is exhausted. A
+// scan that is larger than a page uses neither way, because maxLargeScans limits the number of such
+// scans.
 
 const (
 	// smallResponseBytes is how much a response may pin without a reservation.
 	smallResponseBytes = 16 << 10
 	// maxReservedBytes is the budget that all reservations share.
 	maxReservedBytes = 16 << 20
-	// pinPatience is how long a client may block a response, in total, before the response's pin is first
-	// checked. It is also the time between checks while one write stays blocked.
+	// pinPatience is how long a client may block a response, in total, before the stream first checks
+	// whether the pinned data is outdated. It is also the time between checks while one write stays
+	// blocked.
 	pinPatience = 250 * time.Millisecond
 	// minBlockedWrite is how long a write must last before the stream considers it blocked by the client.
 	minBlockedWrite = 10 * time.Millisecond
@@ -54,7 +57,7 @@ type stream struct {
 
 	// waited is the total time spent in writes.
 	waited time.Duration
-	// checkAt is the value of waited at which the pin is first checked.
+	// checkAt is the value of waited from which a blocked write triggers checkPin.
 	checkAt time.Duration
 	// timer calls checkPin, on another goroutine, while a write is blocked.
 	timer *time.Timer
@@ -63,9 +66,11 @@ type stream struct {
 	mu sync.Mutex
 	// isOutdated reports whether the pinned data is too old to keep. It is nil if nothing is pinned.
 	isOutdated func() bool
-	// isWriting is set during a write, but only if something is pinned.
+	// isWriting is set during a write, if something is pinned. The timer reads it, so that a timer that
+	// fires just after the write has returned does not abort the stream.
 	isWriting bool
-	// isAborted is set once checkPin has ended the stream.
+	// isAborted is set once checkPin has ended the stream by expiring its write deadline. setDeadline then
+	// leaves the deadline alone.
 	isAborted bool
 }
 
@@ -119,7 +124,7 @@ func (s *stream) flush() {
 	s.endWrite(begin)
 }
 
-// beginWrite schedules a check of the pin in case the write blocks. It returns the current time.
+// beginWrite schedules a call of checkPin in case the write blocks. It returns the current time.
 func (s *stream) beginWrite() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -26,7 +26,7 @@ func withConn(ctx context.Context, c net.Conn) context.Context {
 func (s *Server) serveAccepted(w http.ResponseWriter, r *http.Request) {
 	conn, viaNetHTTP := r.Context().Value(connKey{}).(*limitedConn)
 	// net/http cancels a request when it reads EOF, but a client that half-closes its connection still
-	// expects the response. Only long requests keep that cancellation.
+	// expects the response. So only long requests, which must notice a disconnect, stay cancelable.
 	if viaNetHTTP && !isLongRequest(r) {
 		r = r.WithContext(context.WithoutCancel(r.Context()))
 	}

@@ -13,19 +13,20 @@ import (
 	"dbdb/raft"
 )
 
-// This file serves watches. A first reading can skip it until it follows a watch.
+// This file serves watches. A first reading can skip it, unless you are following a watch.
 //
 // A watch has no queue of its own. It is only a cursor into the store's history of changes, so changes
 // never pile up for a slow client. The watch runs on its handler's goroutine. It first sends the state,
-// which is all the watched keys, and then repeats three steps:
+// which is all the watched keys, and then runs this loop:
 //
 //  1. It sleeps until the fanout (fanout.go) wakes it.
 //  2. It reads the changes after its cursor from the history, and sends those that match its keys. If
 //     the history has already dropped some of them, it sends the state again instead.
 //  3. It ends the batch with a marker, which tells the client where it can resume.
 //
-// The goroutine only just fits into a stack of 8 KiB, and the next size costs a quarter more memory per
-// watch. So add no calls and no large variables between ServeHTTP and the write to the socket.
+// The goroutine only just fits into a stack of 8 KiB. If the stack doubled, each watch would take a
+// quarter more memory in total. So add no calls and no large variables between ServeHTTP and the write
+// to the socket.
 
 // maxSmallState is the most keys that a watch may send as its state without waiting for a state slot
 // (see acquireStateSlot).
@@ -33,8 +34,9 @@ const maxSmallState = 128
 
 var errStateTooOld = errors.New("the state keeps too many overwritten values in memory")
 
-// watch serves GET /v1/kv?watch=true. It sends the state, and then every change in log order. A client
-// that passes a marker's resume token as since gets only the changes after that marker, if possible.
+// watch serves GET /v1/kv?watch=true. It sends the state, and then every change in log order. If the
+// since parameter holds a marker's resume token, it sends only the changes after that marker, provided
+// that the history still has them.
 func (s *Server) watch(w http.ResponseWriter, r *http.Request, q *listQuery) error {
 	since, canResume, err := s.parseSince(q.since)
 	if err != nil {
@@ -57,7 +59,8 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request, q *listQuery) err
 	defer release()
 	s.yield() // one barrier can release thousands of watches at once
 
-	// After the barrier, this node has applied every index that a valid resume token can contain.
+	// After the barrier, this node has applied every index that a valid resume token can contain. So a
+	// token with a higher index is invalid, and the watch starts over with the state.
 	if !q.stale && since > s.store.Applied() {
 		canResume = false
 	}
@@ -91,12 +94,13 @@ type watcher struct {
 	out    *lines
 	// cursor is the index up to which the client has been sent every change to its keys.
 	cursor raft.Index
-	// markerDue is set if the current batch must end with a marker.
+	// markerDue tells endBatch to send a marker. It is set for the first batch, for a batch that has sent
+	// lines, and after the node has confirmed that it is current.
 	markerDue bool
 }
 
-// openWatcher creates a watcher and subscribes it to the fanout. A timer calls end if the node goes
-// unconfirmed for watchSilence (see fanout.confirmCurrent).
+// openWatcher creates a watcher and subscribes it to the fanout. A timer calls the end function if the
+// node passes no read barrier for watchSilence (see fanout.confirmCurrent).
 //
 // This is a separate function to keep the stack frame of Server.watch small.
 func (s *Server) openWatcher(response http.ResponseWriter, r *http.Request, q *listQuery, end func()) *watcher {
@@ -128,7 +132,8 @@ func (w *watcher) run(ctx context.Context, canResume bool) {
 		if !isWoken {
 			return
 		}
-		// No unsent change up to after concerns this watch, so the cursor skips that part of the history.
+		// The fanout found no unsent change to the watched keys at or below the index in after, so the cursor
+		// skips ahead to that index.
 		w.cursor = max(w.cursor, after)
 		w.markerDue = w.sub.isConfirmed.Swap(false)
 		through := raft.Index(w.sub.through.Load())
@@ -143,16 +148,16 @@ func (w *watcher) sleep(ctx context.Context) (after raft.Index, isWoken bool) {
 	select {
 	case after := <-w.sub.wake:
 		return after, true
-	case <-ctx.Done(): // the node has gone unconfirmed for too long
+	case <-ctx.Done(): // the node has passed no read barrier for watchSilence
 	case <-w.out.request.Context().Done(): // the client has disconnected
 	case <-w.server.cluster.Draining(): // the node is stopping
 	}
 	return 0, false
 }
 
-// checkAllowed ends the watch if the node has gone unconfirmed for too long, or if the client's token
-// may no longer read the keys. It runs before every batch. During a long batch, lines.step checks the
-// token again.
+// checkAllowed ends the watch if the node has passed no read barrier for watchSilence, or if the
+// client's token may no longer read the keys. It runs before every batch. During a long batch,
+// lines.step checks the token again.
 func (w *watcher) checkAllowed(ctx context.Context) {
 	w.out.err = cmp.Or(w.out.err, ctx.Err(), w.server.authorize(w.out.request))
 }
@@ -179,7 +184,8 @@ func (w *watcher) sendChanges(ctx context.Context, through raft.Index) {
 		}
 		w.cursor = blockEnd
 		if w.cursor < through {
-			// Filtering a block takes CPU time even if nothing is sent, so each block counts as a step.
+			// Filtering a block takes CPU time even if nothing is sent, so the watch lets other goroutines run
+			// between blocks.
 			w.out.step()
 			w.out.fail(ctx.Err())
 		}
@@ -200,7 +206,8 @@ func (w *watcher) sendState(ctx context.Context) {
 		defer release()
 		w.out.onStep = progress
 		defer func() { w.out.onStep = nil }()
-		// Scanning again means that the watch did not keep the first result in memory while it waited.
+		// The watch scans again, so that it need not keep the first result in memory while it waits for the
+		// slot.
 		entries, at = w.server.scan(w.query.keyRange, "")
 	}
 	isTooOld := w.server.store.Hold()
@@ -210,8 +217,8 @@ func (w *watcher) sendState(ctx context.Context) {
 		w.out.reset()
 	}
 	for e := range entries {
-		// The pin is checked only while a write blocks. But a state can be as large as the store, so even a
-		// client that never blocks must not keep it for too long.
+		// The stream calls isTooOld only while a write blocks. But a state can be as large as the store, so
+		// even a client that never blocks must not keep it in memory for too long.
 		if isTooOld() {
 			w.out.fail(errStateTooOld)
 		}

@@ -11,12 +11,14 @@ import (
 // This file limits the memory of the writes in flight. A first reading can skip it.
 //
 // A write takes several times the memory of its body: as decoded operations, as a command, and in the
-// messages and WAL frames of all nodes. So only a few large writes proceed at a time, and the others wait
-// with their bodies still undecoded. This also bounds what each follower can forward to the leader.
+// messages and WAL frames of all nodes. So only a few large writes proceed at a time, and the others
+// wait with their bodies still undecoded. The same limit bounds what each follower can forward to the
+// leader.
 
 const (
-	// writeBudget limits the bytes of commands and decoded operations on one node. It fits the largest
-	// transaction, and it fits twice the entries that a leader pipelines to a follower.
+	// writeBudget limits the bytes of commands and decoded operations on one node. It has room for the
+	// largest transaction, and is twice the size of the entries that a leader may have in flight to a
+	// follower.
 	writeBudget = 8 << 20
 	// operationBytes is the size of a kvstore.Operation in memory, without its key and its value.
 	operationBytes = 80

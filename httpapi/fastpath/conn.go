@@ -21,8 +21,9 @@ import (
 const (
 	// maxRequestBytes is the size of the largest simple request, including its body.
 	maxRequestBytes = 8 << 10
-	// deadlineSlack is how much too early a connection may time out. In return, a busy connection
-	// updates each deadline only about once per deadlineSlack, instead of once per request.
+	// deadlineSlack is how far a deadline may lag before it is updated, so a connection may time out up to
+	// that much early. In return, a connection with many requests updates each deadline only about once per
+	// deadlineSlack, instead of once per request.
 	deadlineSlack = time.Second
 )
 
@@ -30,7 +31,9 @@ const (
 type conn struct {
 	net.Conn
 	server *Server
-	// busy is set while a request is in flight, and once closeConns has closed the connection.
+	// busy keeps a graceful shutdown from closing the connection in the middle of a request. conn.serve
+	// sets it for each request. closeConns sets it before it closes an idle connection, so that no further
+	// request can begin (see conn.claim).
 	busy atomic.Bool
 	// pending is set while the connection may still need net/http for a request: before its first
 	// request arrives, while a request is parsed, and during a handover. Shutdown waits for pending
@@ -38,7 +41,7 @@ type conn struct {
 	pending atomic.Bool
 
 	buf    []byte             // the bytes that have been received but not yet served
-	cancel context.CancelFunc // cancels the context of request
+	cancel context.CancelFunc // cancels the context of c.request
 
 	// Every request reuses these fields, which saves their allocations.
 	passed  []passedHeader
@@ -96,19 +99,19 @@ func (c *conn) serve() {
 		c.discard(r.size)
 		c.busy.Store(false)
 		if c.server.stopping.Load() {
-			// closeConns may have skipped this connection while it was busy.
+			// closeConns may have skipped this connection while it was busy, so the connection closes itself.
 			break
 		}
 	}
 	c.Close()
 }
 
-// claim marks an idle connection as busy, and reports whether it was idle. serve claims a connection
-// to start a request, and closeConns claims it to close it. So a graceful shutdown never closes a
-// connection whose request has started.
+// claim marks an idle connection as busy, and reports whether it was idle. conn.serve calls it before
+// each request, and closeConns calls it before closing the connection. Only one of them can succeed, so
+// a graceful shutdown never closes a connection whose request has started.
 func (c *conn) claim() bool { return c.busy.CompareAndSwap(false, true) }
 
-// isUnusual reports whether the server's settings send a simple request to net/http.
+// isUnusual reports whether Server.Unusual or Server.NeedsNetHTTP sends a simple request to net/http.
 func (s *Server) isUnusual(r *http.Request) bool {
 	if slices.Contains(s.Unusual, r.URL.Path) {
 		return true
@@ -154,8 +157,8 @@ func (c *conn) discard(n int) {
 	c.buf = c.buf[:remaining]
 }
 
-// extendDeadline moves a deadline to timeout from now, unless that would gain no more than
-// deadlineSlack.
+// extendDeadline sets a deadline to the current time plus timeout, unless that would extend the
+// deadline by no more than deadlineSlack.
 func extendDeadline(deadline *time.Time, set func(time.Time) error, timeout time.Duration) error {
 	next := time.Now().Add(timeout)
 	if next.Sub(*deadline) <= deadlineSlack {
@@ -165,8 +168,9 @@ func extendDeadline(deadline *time.Time, set func(time.Time) error, timeout time
 	return set(next)
 }
 
-// setRequest fills in the connection's reusable http.Request. Comparing bytes with a string allocates
-// nothing, so a host or a target that repeats the previous request's costs no allocation.
+// setRequest fills in the connection's reusable http.Request. It allocates a string for the host or the
+// target only if the value differs from the previous request's. The comparison itself allocates
+// nothing.
 func (c *conn) setRequest(r simpleRequest) {
 	c.request.Method = r.method
 	c.request.ContentLength = int64(len(r.body))
@@ -182,8 +186,8 @@ func (c *conn) setRequest(r simpleRequest) {
 	c.body.Reset(r.body)
 }
 
-// updateHeader copies the passed headers into the request. A header that has the same value as in the
-// previous request, such as a token, costs no allocation.
+// updateHeader copies the values of Server.PassedHeaders into c.request. A header that has the same
+// value as in the previous request, such as a token, costs no allocation.
 func (c *conn) updateHeader() {
 	for _, h := range c.passed {
 		if !h.present {

@@ -34,8 +34,8 @@ var lineEnd = []byte("\r\n")
 // noContentLength is the length that parseHeaders returns for a request without a Content-Length.
 const noContentLength = -1
 
-// parse parses the request at the start of data, and stores the values of its passed headers in passed.
-// The request is simple if all of these conditions hold:
+// parse parses the request at the start of data, and fills passed with the values of
+// Server.PassedHeaders. The request is simple if all of these conditions hold:
 //
 //   - It uses HTTP/1.1, and data contains all of it.
 //   - It is a GET without a Content-Length, or a POST with one.
@@ -75,8 +75,9 @@ func parse(data []byte, passed []passedHeader) (r simpleRequest, isSimple bool) 
 	return r, true
 }
 
-// parseHeaders stores the Host header in r and the passed headers in passed, and returns the
-// Content-Length. ok is false if Host is missing, or if any header keeps the request from being simple.
+// parseHeaders stores the Host header in r, fills passed with the values of Server.PassedHeaders, and
+// returns the Content-Length. ok is false if Host is missing, or if any header keeps the request from
+// being simple.
 func (r *simpleRequest) parseHeaders(lines []byte, passed []passedHeader) (length int, ok bool) {
 	length = noContentLength
 	for k := range passed {
@@ -110,10 +111,11 @@ func (r *simpleRequest) parseHeaders(lines []byte, passed []passedHeader) (lengt
 			passed[k].value = value
 			passed[k].present = true
 		case !isIgnored(name):
-			// The header is unknown, or it is a passed header that appears twice.
+			// The header is unknown, or it is one of Server.PassedHeaders and appears twice.
 			return 0, false
 		case isNamed(name, "User-Agent") && bytes.HasPrefix(value, []byte("Mozilla")):
-			// A browser's request goes to net/http, so that the handler sees its headers and recognizes it.
+			// A browser's request goes to net/http, because the handler needs all its headers to recognize a
+			// browser.
 			return 0, false
 		}
 	}

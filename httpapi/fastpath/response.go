@@ -87,8 +87,8 @@ func (w *response) SetWriteDeadline(deadline time.Time) error {
 	return w.conn.SetWriteDeadline(deadline)
 }
 
-// send writes three things to the connection in one call: the head if it has not been sent, the buffered
-// body, and then extra. isFinal is set when the handler has returned.
+// send writes three things to the connection in one call: the status line and headers if they are
+// still unsent, the buffered body, and the bytes in extra. isFinal is set when the handler has returned.
 func (w *response) send(extra []byte, isFinal bool) error {
 	w.out.Reset()
 	if !w.headWritten {

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 )
 
-// This file accepts connections, and starts each of them on the fast path. Read it first.
+// This file accepts connections, and serves each of them on the fast path. Read it first.
 
 // Server is an http.Server with a fast path. Its ReadHeaderTimeout, IdleTimeout and WriteTimeout must
 // be set.
@@ -22,7 +22,7 @@ type Server struct {
 	// canonical form.
 	PassedHeaders []string
 
-	stopping atomic.Bool    // set once Shutdown or Close has been called
+	stopping atomic.Bool    // set by Shutdown and Close; each connection then closes after its response
 	running  sync.WaitGroup // counts the goroutines that serve conns
 
 	mu       sync.Mutex
@@ -40,19 +40,20 @@ func (s *Server) Serve(ln net.Listener) error {
 	return s.Server.Serve(l)
 }
 
-// listener keeps the accepted connections for the fast path, and passes only errors on to net/http.
-// net/http already knows how to retry after a temporary error, such as too many open files.
+// listener keeps the accepted connections for the fast path, and passes only errors on to net/http,
+// because net/http already knows how to retry after a temporary error, such as too many open files.
 type listener struct {
 	net.Listener
 	server *Server
 	// closed is closed when net/http closes the listener.
 	closed chan struct{}
-	// accepting is set while Accept runs. Until Accept fails, it may still start a connection that
-	// arrived just before the port closed.
+	// accepting is set while Accept runs. Shutdown waits for it to clear, because a connection that arrived
+	// just before the port closed may not be in Server.conns yet.
 	accepting atomic.Bool
 }
 
-// Accept starts every new connection on the fast path. It returns only when accepting fails.
+// Accept serves every new connection on the fast path instead of returning it. It returns only when the
+// underlying listener fails.
 func (l *listener) Accept() (net.Conn, error) {
 	l.accepting.Store(true)
 	for {

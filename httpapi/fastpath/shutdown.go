@@ -51,7 +51,7 @@ func (s *Server) Close() error {
 }
 
 // hasPendingConns reports whether any connection is pending (see conn.pending), or whether the listener
-// may still start another connection.
+// may still add a connection to s.conns.
 func (s *Server) hasPendingConns() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
