@@ -39,7 +39,7 @@ const (
 // memory too.
 type history struct {
 	blocks []block // oldest first
-	// after is the index at which the history starts. It has every change with a higher index.
+	// after is the index at which the history starts. The history has every change above this index.
 	after raft.Index
 	// commands counts the commands in blocks.
 	commands int
@@ -61,9 +61,8 @@ type block struct {
 
 func (b *block) lastIndex() raft.Index { return b.changes[len(b.changes)-1].Index }
 
-// countCommand adds a command's size to h.bytes. Apply calls it even for a command that changes
-// nothing. Commands from one message can share an allocation, so the history may keep that command
-// in memory too.
+// countCommand adds a command's size to h.bytes. Even a command that changes nothing counts, because
+// it may share an allocation with a command that the history keeps in memory.
 func (h *history) countCommand(cmd []byte) { h.bytes += int64(len(cmd)) }
 
 // add appends the changes of the command that is being applied, and wakes the waiting readers. The
@@ -119,14 +118,14 @@ func (h *history) restart(after raft.Index) {
 	*h = history{after: after}
 }
 
-// SharedChanges returns the next batch of changes whose index is above after. The batch is in log
-// order, and never splits a command. All callers share the list, so no caller may modify it.
+// SharedChanges lists the next changes that follow the index after. The list is in log order, and
+// never splits a command. All callers share the list, so no caller may modify it.
 //
-//   - at is the index up to which the list covers the log. The caller passes it to its next call.
+//   - at is the index up to which the list covers the log. It is the argument for the next call.
 //   - next is nil if more changes are available already. Otherwise it is a channel that the next
 //     change closes.
-//   - complete is false if the history no longer reaches back to after. The list is then empty, and
-//     the caller has to read the current state instead.
+//   - complete is false if the history has already dropped some of the requested changes. The list
+//     is then empty, and the caller has to read the current state instead.
 func (s *Store) SharedChanges(after raft.Index) (list []Change, at raft.Index, next <-chan struct{}, complete bool) {
 	s.mu.Lock() // RLock is not enough, because this method may create h.changed.
 	defer s.mu.Unlock()
@@ -135,7 +134,7 @@ func (s *Store) SharedChanges(after raft.Index) (list []Change, at raft.Index, n
 		return nil, s.applied, nil, false
 	}
 
-	// The batch is the rest of the first block that has a change above after.
+	// The list holds the requested changes of only one block: the oldest block that has any.
 	k := sort.Search(len(h.blocks), func(k int) bool { return h.blocks[k].lastIndex() > after })
 	if k < len(h.blocks) {
 		changes := h.blocks[k].changes
@@ -147,7 +146,7 @@ func (s *Store) SharedChanges(after raft.Index) (list []Change, at raft.Index, n
 		return list, h.blocks[k].lastIndex(), nil, true
 	}
 
-	// With this batch, the caller has caught up.
+	// With this list, the caller has caught up.
 	if h.changed == nil {
 		h.changed = make(chan struct{})
 	}
@@ -160,7 +159,7 @@ func (s *Store) Changes(after raft.Index) (list []Change, at raft.Index, next <-
 	return slices.Clone(list), at, next, complete
 }
 
-// Remembers reports whether the history still has every change whose index is above after.
+// Remembers reports whether the history still has every change that follows the given index.
 func (s *Store) Remembers(after raft.Index) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

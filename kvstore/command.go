@@ -55,8 +55,8 @@ type Operation struct {
 	// Only Set has a TTL. See expiry.go.
 	TTL int
 
-	// If Conditional is set, the whole command takes effect only if the key's index equals If. An
-	// If of 0 requires that the key does not exist.
+	// When Conditional is set, the whole command takes effect only if the key's index equals the
+	// field If. The index 0 means that the key must not exist.
 	Conditional bool
 	If          raft.Index
 }

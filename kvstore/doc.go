@@ -17,6 +17,13 @@
 //     flight, and each slot numbers its requests. Package session is the node's side of this.
 //   - An idempotency key lets the store recognize a client's own retries, even if they arrive
 //     through different nodes. A write that has an idempotency key is a keyed write.
+//   - The store keeps the results of only the latest keyed writes. The floor is the log index of
+//     the latest keyed write whose result was evicted. A keyed write's position is an index that
+//     was committed before the client's first attempt.
+//   - A lock is a key that a client creates with a conditional write. A waiter is a client in the
+//     leader's queue for a lock. The waiter that has the turn is invited to attempt that write.
+//   - A slow reader is a scan or a watch that is still sending old data to its client. The reader
+//     holds that data: the data stays in memory, even if later writes replace it.
 //
 // # Reading order
 //

@@ -19,13 +19,13 @@ import (
 //	seq      8 bytes
 //	only in format 4:
 //	  request ID    16 bytes
-//	  window        4 bytes
-//	  position      8 bytes: the position plus 1, or 0 if the command has no position
+//	  window        4 bytes: Idempotency.Window
+//	  position      8 bytes: Idempotency.Position plus 1, or 0 if the command has no position
 //	the operations, sorted by key:
 //	  op            1 byte, which may include conditionFlag and ttlFlag
 //	  key length    2 bytes
 //	  value length  4 bytes
-//	  if            8 bytes, only with conditionFlag
+//	  if            8 bytes, only with conditionFlag: the index that the key must have
 //	  ttl           4 bytes, only with ttlFlag
 //	  key
 //	  value
@@ -176,7 +176,7 @@ func Validate(data []byte) error {
 func decode(data []byte, operations []Operation) (Command, error) {
 	c, err := walk(data, func(o Operation) {
 		if len(operations) == cap(operations) {
-			// The slice grows once, to its full size. For a long list, the repeated growth of append
+			// The slice grows once, to its full size. For a large transaction, growing it with append
 			// would allocate five times as much memory.
 			operations = slices.Grow(operations, countOperations(data))
 		}
@@ -194,9 +194,9 @@ func countOperations(data []byte) (count int) {
 	return count
 }
 
-// walk validates an encoded command, and returns it without its operations. It passes the operations
-// to visit one at a time instead, because a slice of them can take eight times the memory of the
-// encoded command. If walk returns an error, it may already have visited some operations.
+// walk validates an encoded command, and calls visit for each operation. The returned Command has no
+// Operations, because that slice can take eight times the memory of the encoded command. If walk
+// returns an error, it may already have visited some operations.
 func walk(data []byte, visit func(Operation)) (c Command, err error) {
 	if len(data) == 0 {
 		return Command{}, fmt.Errorf("%w: no data", ErrMalformed)

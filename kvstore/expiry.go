@@ -19,8 +19,8 @@ import (
 //
 //   - The deletion is conditional on the key's index. If a client sets the key before the deletion
 //     is applied, the condition fails and the key stays.
-//   - A renewal only restarts the timer. It does not change the key's index, so the condition does
-//     not protect it. Therefore a key cannot be renewed while its deletion is in flight.
+//   - A key cannot be renewed while its deletion is in flight. A renewal only restarts the timer and
+//     leaves the key's index unchanged, so the deletion would still succeed.
 //   - A new leader does not know when the previous leader last renewed a key, so it starts every
 //     timer from the full TTL. A re-elected leader does the same.
 //   - A deletion enters the log in the term in which its timer expired, or never. It is not passed
@@ -46,20 +46,20 @@ const (
 type keyTTL struct {
 	seconds int
 	// timer is not part of the replicated state. It is stored here so that a command that changes
-	// the key finds the timer without a second lookup. It may be nil, or left over from an earlier
-	// term: ttlTimers.isRunning recognizes both cases.
+	// the key finds the timer without a second lookup. The timer may be nil, or left over from an
+	// earlier term, so check it with ttlTimers.isRunning.
 	timer *ttlTimer
 }
 
 // ttlTimers holds the TTL timers of the current term. Only a leader has any.
 type ttlTimers struct {
-	term     raft.Term     // the term that this server leads, or 0 if it is not the leader
-	now      int64         // the number of ticks that this server has counted in term
+	term     raft.Term     // the current term if this server is the leader, and 0 otherwise
+	now      int64         // the number of ticks since this server became leader
 	tick     time.Duration // the tick interval
 	running  ttlTimerHeap
 	deleting int // the number of running timers whose deadline is deletionInFlight
-	// startedThrough is the last key that startInheritedTimers has visited. Every key up to it
-	// that has a TTL also has a running timer.
+	// startedThrough is the last key that startInheritedTimers has visited. Up to this key, every
+	// key with a TTL has a running timer.
 	startedThrough string
 }
 
@@ -133,7 +133,8 @@ func (s *Store) startInheritedTimers() {
 		s.setTTL(next.key, next.value.seconds)
 	}
 	if lastKey != timers.startedThrough {
-		// A key from a snapshot shares an allocation with its value. The clone lets both be freed.
+		// The key is cloned because a key from a snapshot shares an allocation with its value, and
+		// would keep that value in memory.
 		timers.startedThrough = strings.Clone(lastKey)
 	}
 }
@@ -198,8 +199,8 @@ func (t *ttlTimers) start(key string, seconds int) *ttlTimer {
 // deadlineAfter returns the tick at which a timer expires if it starts now.
 func (t *ttlTimers) deadlineAfter(seconds int) int64 {
 	ticks := float64(seconds) * float64(time.Second) / float64(t.tick)
-	// The current tick may be almost over, so the timer needs at least one extra tick. If ticks are
-	// long, the slack alone adds less than that.
+	// The current tick may be almost over, so the timer needs at least one extra tick. The factor
+	// slack does not ensure that if the TTL is only a few ticks long.
 	atLeast := math.Ceil(ticks) + 1
 	return t.now + int64(max(ticks*slack, atLeast))
 }

@@ -13,11 +13,11 @@ const holdAllowance = 16 << 20
 
 // holds tracks the old values that slow readers may keep alive.
 type holds struct {
-	// through is the applied index at the latest call of Hold. No reader holds a value with a higher
-	// index.
+	// through is the applied index at the latest call of Store.Hold. No slow reader holds a value
+	// that was written after that index.
 	through raft.Index
-	// bytes is a running total. It counts the keys and values that were overwritten or deleted while
-	// a reader may have held them.
+	// bytes is the total length of all keys and values that were ever overwritten or deleted while a
+	// reader may have held them.
 	bytes int64
 }
 
@@ -29,9 +29,9 @@ func (h *holds) countReplaced(key []byte, old entry) {
 }
 
 // Hold tells the store that the caller will keep the result of its latest List for a while. The
-// caller must drop that result once isTooOld returns true, which means that too much held data has
-// been replaced since the call. If all callers do so, they together keep at most one copy of the
-// store plus 16 MiB.
+// caller must drop that result once isTooOld returns true, which means that writes have since
+// replaced too much of the data that slow readers keep. If all callers do so, they together keep at
+// most one copy of the store plus 16 MiB.
 func (s *Store) Hold() (isTooOld func() bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -46,12 +46,13 @@ func (s *Store) Hold() (isTooOld func() bool) {
 	}
 }
 
-// heldBytes returns the running total of the entries and tree nodes that were replaced while a
-// reader may have held them. The total never decreases. The caller must hold s.mu.
+// heldBytes returns how many bytes of entries and tree nodes have been replaced while a slow reader
+// may have been using them. The total never decreases, so only its growth since a call of Store.Hold
+// matters. s.mu must be locked.
 func (s *Store) heldBytes() int64 {
 	return s.holds.bytes + s.entries.replacedBytes() + s.ttls.replacedBytes()
 }
 
-// countReplacedState counts the whole state as replaced, just before a snapshot is installed. The
-// caller must hold s.mu.
+// countReplacedState counts the whole state as replaced, just before a snapshot is installed. s.mu
+// must be locked.
 func (s *Store) countReplacedState() { s.holds.bytes = s.heldBytes() + s.Size() }

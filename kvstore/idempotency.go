@@ -15,16 +15,16 @@ import (
 // another node, which sees a new request. So a client can give its write an idempotency key, and
 // the store keeps the results of the latest keyed writes in a table.
 //
-// The table is bounded, so a late retry could miss its evicted result and be executed again. Two
-// indexes prevent that:
+// The table is bounded, so a late retry could arrive after its result was evicted, and be executed
+// again. The store prevents that by comparing two log indexes:
 //
 //   - The write's position is an index that was committed before the client's first attempt. Every
 //     attempt therefore enters the log above the position.
 //   - The table's floor is the log index of the latest write whose result was evicted.
 //
-// If an attempt was executed and its result evicted, then the floor is above the position. So the
-// store rejects a write whose position is below the floor, unless its result is still in the table.
-// A write without a position is protected only until its result is evicted.
+// If an attempt was executed and its result evicted, then position < the attempt's index <= floor.
+// So the store rejects a write whose position is below the floor, unless its result is still in the
+// table. A write without a position is protected only until its result is evicted.
 
 const (
 	// IdempotencyVersion is the cluster version that adds idempotency keys.
@@ -63,10 +63,11 @@ func (s *Store) executeKeyed(i raft.Index, cmd []byte, c Command) Result {
 		return first
 	}
 	if request.HasPosition {
-		// An earlier attempt may have been executed, and its result evicted.
+		// If the position is below the floor, an earlier attempt may have been executed, and its
+		// result evicted.
 		belowFloor := request.Position < s.results.floor
-		// A correct client never sends a position from the future. Such a position would still
-		// pass the floor check after this write's result was evicted.
+		// A correct client's position is always below the write's own index. A higher position is
+		// rejected, because a retry could pass the floor check after its result was evicted.
 		inFuture := request.Position >= i
 		if belowFloor || inFuture {
 			return Result{Outcome: StalePosition}
@@ -82,7 +83,7 @@ func (s *Store) executeKeyed(i raft.Index, cmd []byte, c Command) Result {
 type resultTable struct {
 	// records is in log order. A record never changes, so a snapshot can share the slice.
 	records []record
-	indexes map[RequestID]raft.Index // the log index of each record, by which find searches records
+	indexes map[RequestID]raft.Index // each record's log index, for a binary search in records
 	floor   raft.Index               // the highest log index whose record was evicted
 }
 

@@ -22,10 +22,11 @@ type Entry struct {
 // the next writes copy tree nodes.
 const maxCopiedEntries = 128
 
-// List returns the entries whose keys start with prefix and are greater than after, in key order.
+// List returns the entries whose keys start with prefix and follow the key after, in key order. It
+// also returns the applied index whose state the entries show.
 //
-// The entries show the state at the applied index at, and later commands do not change them. So
-// overwritten values stay in memory for as long as the caller keeps the iterator: see Hold.
+// Later commands do not change the entries, so overwritten values stay in memory for as long as the
+// caller keeps the iterator: see Store.Hold.
 func (s *Store) List(prefix, after string) (entries iter.Seq[Entry], at raft.Index) {
 	small, at, ok := s.listSmall(prefix, after)
 	if ok {

@@ -16,8 +16,8 @@ import (
 // win. So the leader keeps a FIFO queue for each contended key:
 //
 //  1. A client polls the queue by calling AwaitTurn repeatedly. Its first poll adds it as a waiter.
-//  2. When the key does not exist, grantTurn gives the first active waiter the turn, which is an
-//     invitation to attempt the conditional write. The waiter's poll reports the turn.
+//  2. When the key does not exist, grantTurn gives the first waiter the turn, which is an invitation
+//     to attempt the conditional write. The waiter's poll reports the turn.
 //  3. The client writes the key, and advanceQueue ends the turn. If the client does not write in
 //     time, tickQueues removes the waiter and passes the turn on.
 //
@@ -41,7 +41,7 @@ const (
 
 // queues holds the lock queues of the current term. Store.mu guards it.
 type queues struct {
-	term  raft.Term // the term that this server leads, or 0 if it is not the leader
+	term  raft.Term // the current term if this server is the leader, and 0 otherwise
 	byKey map[string]*queue
 	now   time.Duration // the time since term last changed; each tick advances it
 	bytes int           // the estimated memory of all queues and waiters
@@ -53,7 +53,8 @@ type queue struct {
 	byID    map[string]*waiter
 	// turn is the waiter that has the turn, or nil. It is always nil while the key exists.
 	turn *waiter
-	// turnReported is set once a poll has reported the current turn to its waiter.
+	// turnReported is set once a poll has reported the current turn to its waiter. It keeps later
+	// polls from restarting the turn's time limit.
 	turnReported bool
 }
 
@@ -62,9 +63,9 @@ type waiter struct {
 	id      string
 	expires time.Duration // the value of queues.now from which tickQueues may remove the waiter
 	wake    chan struct{} // wakePolls closes it; it is nil until a poll blocks
-	// A passive waiter keeps its place, but gets no turn until it polls again. A waiter becomes
-	// passive when it leaves the queue, or when the key is written during its turn. That write may
-	// have come from another client, in which case the waiter still needs its place.
+	// A passive waiter keeps its place, but grantTurn skips it until it polls again. LeaveQueue makes
+	// a waiter passive. So does a write of the key during the waiter's turn: if another client wrote
+	// the key, the waiter still needs its place.
 	passive bool
 }
 
@@ -120,7 +121,7 @@ func (s *Store) AwaitTurn(ctx context.Context, key, id string, wait time.Duratio
 }
 
 // join returns a key's queue and the waiter with this id, and creates either if it is missing. It
-// stores clones of key and id, because the originals would keep their whole request in memory.
+// clones both strings, because the originals would keep the whole request in memory.
 func (all *queues) join(key, id string) (*queue, *waiter, error) {
 	q := all.byKey[key]
 	if q != nil && q.byID[id] != nil {
@@ -141,8 +142,8 @@ func (all *queues) join(key, id string) (*queue, *waiter, error) {
 	return q, w, nil
 }
 
-// grantTurn gives the turn to the first active waiter. It does nothing if the lock is held, or if a
-// waiter already has the turn.
+// grantTurn gives the turn to the first waiter that is not passive. It does nothing while the key
+// exists, which means that the lock is taken, or while a waiter already has the turn.
 func (s *Store) grantTurn(key string, q *queue) {
 	_, held := s.entries.Get(key)
 	if held || q.turn != nil {

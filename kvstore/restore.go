@@ -70,7 +70,8 @@ func (d *snapshotReader) read() error {
 		return err
 	}
 
-	// The format must be the one that WriteTo would choose for this state. Format 1 counts as 2.
+	// The format must be the one that WriteTo would choose for this state. WriteTo no longer writes
+	// format 1, so a snapshot in format 1 is checked as if it had format 2.
 	if max(byte(format), snapshotFormat) != d.format() {
 		return malformed("format %d with %d keys that have a ttl and %d keyed writes", format, d.ttls.Len(), len(d.results.records))
 	}
@@ -215,7 +216,7 @@ func (d *snapshotReader) readEntries() error {
 	}
 }
 
-// readUint is like take, but decodes the n bytes as a big-endian number.
+// readUint is like snapshotReader.take, but decodes the n bytes as a big-endian number.
 func (d *snapshotReader) readUint(n int, what string) (number uint64, err error) {
 	data, err := d.take(n, what)
 	for _, b := range data {
@@ -224,8 +225,8 @@ func (d *snapshotReader) readUint(n int, what string) (number uint64, err error)
 	return number, err
 }
 
-// take consumes and returns the next n bytes, which stay valid only until the next call. what
-// describes the bytes, for the error message if the snapshot is truncated.
+// take consumes and returns the next n bytes, which stay valid only until the next call. If the
+// snapshot is truncated, the error names the missing part with the argument what.
 func (d *snapshotReader) take(n int, what string) ([]byte, error) {
 	data, err := d.in.Peek(n)
 	if err == io.EOF {

@@ -37,13 +37,14 @@ const (
 type Result struct {
 	Outcome Outcome
 	// Replayed is set if this is the result of an earlier write with the same idempotency key.
+	// Package httpapi reports the flag to the client.
 	Replayed bool
 	// Index depends on the outcome. With Done, it is the log index at which the command took effect,
 	// which for OpenSession is also the session's ID. With ConditionFailed, it is the index that the
 	// key actually had, or 0 if the key did not exist.
 	Index raft.Index
-	// Operation identifies the operation whose condition failed. It is a position in
-	// Command.Operations, after Encode has sorted them.
+	// Operation identifies the operation whose condition failed. It counts from 0 in
+	// Command.Operations, after Encode has sorted the operations by key.
 	Operation int
 }
 
@@ -53,7 +54,7 @@ const (
 )
 
 // encode returns the bytes that Apply returns for the entry at index i. Nearly every command takes
-// effect at its own index, so that result is encoded as nil and needs no allocation.
+// effect at its own index. This common result is encoded as nil, so it needs no allocation.
 func (r Result) encode(i raft.Index) []byte {
 	if r == (Result{Outcome: Done, Index: i}) {
 		return nil

@@ -48,7 +48,7 @@ type slot struct {
 }
 
 // executeOnce executes a request that belongs to a session, unless the request is a retry or has
-// been superseded.
+// been superseded by a later request in the same slot.
 //
 // It stores every result, including a failed condition. Otherwise a late copy of the request could
 // succeed after the client was told that the request had failed.
@@ -80,7 +80,7 @@ func (all *sessions) open(i raft.Index) {
 	*all = append(*all, session{id: i})
 }
 
-// use marks a session as the most recently used, and returns its slot with the given number. It
+// use marks the session with this id as the most recently used, and returns one of its slots. It
 // returns nil if the session is unknown.
 func (all sessions) use(id raft.Index, number int) *slot {
 	k := slices.IndexFunc(all, func(s session) bool { return s.id == id })

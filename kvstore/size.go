@@ -51,10 +51,12 @@ func MaxGrowth(cmd []byte) (bytes int64) {
 type Growth struct {
 	Added int64 // the bytes added by keys that are created or grow
 	Freed int64 // the bytes freed by keys that are deleted or shrink
-	// Lock is set if the command looks like the acquisition of a lock. Its only operation creates a
-	// small key with a TTL, on the condition that the key does not exist.
+	// Lock is set if the command looks like the acquisition of a lock: its only operation sets a small
+	// value with a TTL, on the condition that the key does not exist. The leader lets such a command
+	// exceed the quota, so that locks keep working in a full store.
 	Lock bool
-	// Persists is set if the command overwrites a key that has a TTL, and gives it no new TTL.
+	// Persists is set if the command overwrites a key that has a TTL, and gives it no new TTL. The
+	// quota check uses it to keep clients from turning locks into permanent keys in a full store.
 	Persists bool
 }
 

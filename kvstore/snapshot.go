@@ -19,17 +19,15 @@ import (
 //	  id           8 bytes
 //	  slot count   2 bytes
 //	  each slot, which is all zeros if it was never used:
-//	    seq        8 bytes
-//	    outcome    1 byte
-//	    index      8 bytes
-//	    operation  4 bytes
+//	    seq        8 bytes: the sequence number of the slot's latest request
+//	    result     13 bytes: that request's Result, as Result.append encodes it
 //	only in format 4, the results of keyed writes:
-//	  floor         8 bytes
+//	  floor         8 bytes: the log index of the latest write whose result was evicted
 //	  record count  4 bytes, never 0
 //	  each record, in log order:
 //	    request ID  16 bytes
 //	    log index   8 bytes
-//	    outcome, index and operation, as in a slot
+//	    result      13 bytes, as in a slot
 //	each entry, in key order:
 //	  key length    2 bytes, never 0
 //	  value length  4 bytes, which may include the flag hasTTL
@@ -69,8 +67,8 @@ func malformed(format string, args ...any) error {
 }
 
 // frozen is a copy of the state at one index. Its trees are copy-on-write copies, so Apply never
-// modifies a node that frozen can reach, and WriteTo needs no lock. The price is that data which
-// Apply replaces in the meantime stays in memory.
+// modifies their nodes, and WriteTo needs no lock. The price is that data which Apply replaces in
+// the meantime stays in memory.
 type frozen state
 
 // Snapshot captures the current state, which the caller can then write while Apply continues. It
@@ -120,7 +118,7 @@ func (s *singleUse) WriteTo(w io.Writer) (int64, error) {
 
 // WriteTo writes the snapshot. It fails only if w fails.
 func (f *frozen) WriteTo(w io.Writer) (int64, error) {
-	spare := *f // Draining a tree changes none of its nodes, so f stays complete.
+	spare := *f // drainTo empties only this copy, because tree.Drain modifies no tree node.
 	return spare.drainTo(w)
 }
 

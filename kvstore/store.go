@@ -12,8 +12,8 @@ import (
 
 // This file holds the map and applies commands to it. Start at Apply.
 //
-// A write passes through three functions. executeOnce filters out a node's retries, executeKeyed
-// filters out a client's retries, and execute changes the map.
+// A write passes through three methods. Store.executeOnce filters out a node's retries,
+// Store.executeKeyed filters out a client's retries, and Store.execute changes the map.
 
 // Store is the state machine: an ordered map from keys to values. One goroutine applies commands,
 // while any number of goroutines may read.
@@ -32,7 +32,8 @@ type Store struct {
 // state is the replicated state. It is equal on all replicas that have applied the same commands.
 type state struct {
 	entries tree[entry]
-	// ttls holds the keys that have a TTL. Few keys do, so a separate tree keeps entry small.
+	// ttls holds the keys that have a TTL. It is a separate tree so that the many keys without a TTL
+	// use no memory for one.
 	ttls     tree[keyTTL]
 	bytes    int // the total length of all keys and values
 	sessions sessions
@@ -129,7 +130,7 @@ func (s *Store) execute(i raft.Index, cmd []byte, operations []Operation) Result
 
 // setKey runs a Set operation of the command at index i.
 func (s *Store) setKey(i raft.Index, o *Operation) {
-	key := string(o.Key) // The copy keeps the map from holding the whole command in memory.
+	key := string(o.Key) // Without this copy, the key would keep the whole command in memory.
 	old, existed := s.entries.Set(key, entry{value: storedValue(o.Value), modIndex: i})
 	if existed {
 		s.bytes += len(o.Value) - len(old.value)
@@ -154,9 +155,9 @@ func (s *Store) deleteKey(key []byte) bool {
 	return true
 }
 
-// minSharedValueBytes is the size from which the map shares a value's memory with its command. A
-// shared value keeps alive the whole message that carried the command. A message holds up to 1 MiB
-// of commands, so at this size other commands make up at most a sixteenth of it.
+// minSharedValueBytes is the size of the smallest value that the map does not copy out of its
+// command. Such a value keeps in memory the whole message that carried the command. A message holds
+// up to 1 MiB of commands, so at most a sixteenth of that memory is wasted on other commands.
 const minSharedValueBytes = MaxValueBytes - MaxValueBytes/16
 
 // storedValue returns the string that the map stores for a value. It copies a small value. It shares

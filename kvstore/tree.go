@@ -14,8 +14,8 @@ import (
 //
 // A replaced or deleted item must not stay reachable, because a single stale array element could
 // keep a 1 MiB value in memory. So no two nodes share an array, and items leave a node only through
-// slices.Delete, which clears the vacated elements. tidwall/btree lacks this property, and
-// google/btree is slower by half.
+// slices.Delete, which clears the vacated elements. No library is used, because tidwall/btree keeps
+// such items reachable, and google/btree is slower by half.
 type tree[V any] struct {
 	root  *treeNode[V]
 	count int
@@ -27,8 +27,9 @@ type tree[V any] struct {
 // that has never been copied has a nil owner.
 type owner struct {
 	generation int64 // how many times the tree had been copied when it got this owner
-	// A slow reader may hold the nodes whose generation is below heldBelow. replacedBytes is the
-	// total size of such nodes that the tree has replaced with copies. See Store.Hold.
+	// A slow reader may keep a node in memory if the generation of the node's owner is below
+	// heldBelow. replacedBytes is the total size of such nodes that the tree has replaced with
+	// copies. Store.Hold uses it to limit the memory of slow readers.
 	heldBelow     int64
 	replacedBytes int64
 }
@@ -94,7 +95,7 @@ func (t *tree[V]) Get(key string) (value V, found bool) {
 	return value, false
 }
 
-// Ascend visits the keys that are not less than from, in order, until visit returns false.
+// Ascend calls visit in key order for each key >= from, until visit returns false.
 func (t *tree[V]) Ascend(from string, visit func(key string, value V) bool) {
 	if t.root != nil {
 		t.root.ascend(from, visit)
@@ -222,9 +223,9 @@ func (n *treeNode[V]) ownChild(k int) *treeNode[V] {
 	return n.children[k]
 }
 
-// withRoom copies items to an array with room for n more, and a few spare slots. Doubling the array
-// would slow down a transaction that adds a key to each of many nodes. The array never exceeds the
-// size that a node can need, because KeyOverhead depends on that size.
+// withRoom copies items to an array with room for n more, and a few spare slots. It does not double
+// the array, because that would slow down a transaction that adds a key to each of many nodes. The
+// capacity never exceeds what a node can need, because the estimate KeyOverhead assumes that limit.
 func withRoom[V any](items []item[V], n int) []item[V] {
 	const spare = 7
 	capacity := min(len(items)+n+spare, maxItems+1)

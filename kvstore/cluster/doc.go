@@ -17,6 +17,14 @@
 // The outcome of a request is unknown if the request may have taken effect, or may still do so. The
 // error is then raft.ErrOutcomeUnknown.
 //
+// A new cluster is forming until a majority of its --peers are voters. It accepts no writes yet.
+//
+// The cluster version says which formats the leader may write. It rises only when every member
+// runs a release that supports the new version.
+//
+// A lock is a key that a client creates with a conditional write. A waiter is a client in the
+// leader's queue for a lock. The waiter that has the turn is invited to attempt that write.
+//
 // # Reading order
 //
 // These files follow a write from a follower to the leader's log:

@@ -91,8 +91,8 @@ func (s *Server) noLeaderDetail() string {
 	return fmt.Sprintf("%s can reach %d of %d voters; %s", info.Name, reached, voters, reason)
 }
 
-// suggestRemoval adds the command that removes a member to a problem. The command must be at the end
-// of Detail, because nodes of older releases append flags to that text.
+// suggestRemoval extends p with the shell command that removes the named member. The command must be
+// at the end of p.Detail, because nodes of older releases append flags to that text.
 func suggestRemoval(name string, p *api.Problem) *api.Problem {
 	p.Command = "dbdb members remove " + name
 	p.Detail += " " + p.Command

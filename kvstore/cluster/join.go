@@ -15,7 +15,7 @@ import (
 // This file adds a node to the cluster, or changes a member's addresses. A first reading can skip it.
 //
 //  1. The joining node asks any member over HTTP for a Raft address (see Invite).
-//  2. It sends a JoinRequest to that address. The member there passes it to the leader (see join).
+//  2. It sends a JoinRequest to that address, where Server.join passes the request to the leader.
 //  3. The leader checks the request, and adds the node as a learner (see addServer).
 
 // JoinRequest is a node's request to become a member, or to change its addresses.
@@ -55,8 +55,9 @@ func (s *Server) Invite() (api.Invitation, error) {
 	case monitor.Removed(info):
 		return api.Invitation{}, errRemoved
 	case !known && info.Inviter != nil:
-		// This node has joined, but has no log yet. It must not make the caller wait for the log:
-		// a forming cluster withholds its log, and may be waiting for the caller to join.
+		// This node has joined but has no log yet, so it refers the caller to the member through which
+		// it joined. Waiting for the log could deadlock, because a forming cluster withholds its log,
+		// and may be waiting for the caller to join.
 		return *info.Inviter, nil
 	case !known && info.Forming != "":
 		return api.Invitation{}, api.NoLeader.Because("%s", info.Forming)
@@ -91,7 +92,7 @@ func (s *Server) join(ctx context.Context, request []byte) ([]byte, error) {
 	members, err := s.callLeader(ctx, addServer, request)
 	if errors.Is(err, raft.ErrNotLeader) {
 		// The joining node may itself be why there is no leader, for example if it is one of two
-		// voters and has lost its data. The error of checkName then says more than "no leader".
+		// voters and has lost its data. checkName then returns a more helpful error than "no leader".
 		nameErr := s.checkName(ctx, s.backend.Info(), j)
 		return nil, cmp.Or(nameErr, err)
 	}

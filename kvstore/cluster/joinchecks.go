@@ -85,8 +85,9 @@ func (s *Server) checkMove(ctx context.Context, m raft.Member, j JoinRequest) er
 	// If the member still responds at its old address, its data directory was copied. Two processes
 	// would then vote and acknowledge entries as one server.
 	//
-	// A new host with the same port proves nothing, because both hosts may be names of one machine.
-	// A copy on another machine with the same port detects the original itself, when it starts.
+	// The probe is skipped if the port is unchanged, because the old and the new host may be names of
+	// one machine. The moving node would then respond itself. If that node really is a copy on
+	// another machine, its own startup check finds the original.
 	_, oldPort, _ := net.SplitHostPort(m.RaftAddr)
 	_, newPort, _ := net.SplitHostPort(j.RaftAddr)
 	if oldPort != newPort && s.probe(ctx, m.ID, m.RaftAddr) == nil {
@@ -105,7 +106,7 @@ func (s *Server) checkMove(ctx context.Context, m raft.Member, j JoinRequest) er
 }
 
 // checkReachable rejects a node that this leader cannot reach at j.RaftAddr, because that node would
-// never receive the log. id has the same meaning as in probe.
+// never receive the log. If id is empty, it is enough that any process accepts a connection there.
 func (s *Server) checkReachable(ctx context.Context, id raft.NodeID, j JoinRequest) error {
 	if err := s.probe(ctx, id, j.RaftAddr); err != nil {
 		return api.WrongAddress.Because("%s is unreachable at %s: is its --advertise-host correct? (%v)", j.ID, j.RaftAddr, err)

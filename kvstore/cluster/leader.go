@@ -14,8 +14,8 @@ import (
 // leaderPoll is how long a waiting request pauses before it checks again, usually for a leader.
 const leaderPoll = 10 * time.Millisecond
 
-// WithLeader calls try with the current leader. isLocal is set if this node is the leader, and
-// leader then holds only an ID.
+// WithLeader calls the function try with the current leader. If this node is the leader, isLocal is
+// true, and the raft.Member holds only an ID.
 //
 // WithLeader retries for up to Options.LeaderWait while no leader is known, or while try returns
 // raft.ErrNotLeader. Such a retry is safe, because the request has had no effect. WithLeader never
@@ -57,7 +57,7 @@ func (s *Server) leader() (leader raft.Member, isLocal bool, err error) {
 }
 
 // callLeader runs a procedure on the leader, and returns the body of the response. The request
-// continues in the leader's dispatch, whether the leader is this node or a peer.
+// continues in Server.dispatch on the leader, whether the leader is this node or a peer.
 func (s *Server) callLeader(ctx context.Context, p procedure, args []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.writeDeadline)
 	defer cancel()

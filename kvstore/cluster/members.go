@@ -14,8 +14,9 @@ import (
 
 // This file lists and removes members (thesis §4.2). A first reading can skip it.
 
-// Members returns the members that this node knows. A node without stored data returns an empty
-// list. Any other node without a cluster returns an error, because its data may belong to one.
+// Members returns the members that this node knows. While the node belongs to no cluster, it returns
+// an empty list only if it has no stored data. Otherwise it returns an error, because the data may
+// belong to a cluster.
 func (s *Server) Members() (api.MembersReply, error) {
 	info := s.backend.Info()
 	if info.Cluster == "" && !info.New {
@@ -26,7 +27,8 @@ func (s *Server) Members() (api.MembersReply, error) {
 
 func membersReply(info Info) api.MembersReply {
 	reply := api.MembersReply{Cluster: info.Cluster, Members: monitor.Members(info), Founder: info.Founder, Joining: info.Joining}
-	// Only the leader knows firsthand whether the cluster is forming. Other nodes have a copy.
+	// Only the leader reports that the cluster is forming, because other nodes know that only
+	// secondhand.
 	if info.Leads() {
 		reply.Forming = info.Forming
 	}

@@ -47,7 +47,8 @@ func (s *Server) Observe(ctx context.Context) {
 	for Pause(ctx, delay) {
 		s.monitor.Sample(ctx, &polls)
 		s.monitor.LogStorage(s.log)
-		// Wake up in the middle of the next second, so that a late timer does not skip a second.
+		// The next sample is taken in the middle of the next wall-clock second, so that every second
+		// gets a sample even if the timer fires late.
 		elapsed := time.Duration(time.Now().Nanosecond())
 		delay = time.Second - elapsed + time.Second/2
 	}

@@ -53,7 +53,7 @@ func (s *Server) callPeer(ctx context.Context, peer raft.NodeID, p procedure, ar
 		go s.cancelOnLeaderChange(ctx, cancel, peer)
 	}
 
-	// Ask continues in rpc.Client.ClientRequest, and then in the peer's Server.ClientRequest.
+	// The request continues in rpc.Client.ClientRequest, and then in the peer's Server.ClientRequest.
 	reply, err := s.backend.Ask(ctx, peer, encodeRequest(p, args))
 	if errors.Is(err, raft.ErrOutcomeUnknown) || errors.Is(err, raft.ErrBusy) {
 		return nil, err
@@ -90,8 +90,8 @@ func (s *Server) cancelOnLeaderChange(ctx context.Context, cancel context.Cancel
 // ClientRequest receives a peer request, and later calls done with the response. It is the
 // OnRequest callback of rpc.Server. On the sender, the response continues in callPeer.
 //
-// The request runs on a new goroutine, because it may wait for a commit. Meanwhile, the connection
-// must keep delivering the peer's other requests.
+// The request runs on a new goroutine, so that the connection keeps delivering the peer's other
+// requests while this request waits for a commit.
 func (s *Server) ClientRequest(message []byte, done func(reply []byte)) {
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), s.writeDeadline)
@@ -128,7 +128,7 @@ func (s *Server) servePeer(ctx context.Context, p procedure, args []byte) (body 
 func (s *Server) dispatch(ctx context.Context, p procedure, args []byte) ([]byte, error) {
 	switch p {
 	case applyCommand:
-		// The leader validates a forwarded command itself. An entry that is too large for an
+		// The leader validates a forwarded command itself, because an entry that is too large for an
 		// AppendEntries request would stop all replication.
 		if err := kvstore.Validate(args); err != nil {
 			return nil, err

@@ -12,7 +12,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file carries the requests of clients that wait for a lock to the leader. Read it after
+// This file lets clients wait for a lock. It forwards their requests to the leader. Read it after
 // renew.go.
 //
 // The leader keeps a queue of waiters for each contended key (see kvstore/queue.go). A waiter polls
@@ -33,16 +33,16 @@ const (
 )
 
 // AwaitTurn adds a waiter to a key's lock queue, unless the waiter is already in it. It returns
-// whether the waiter has its turn, and the leader's last applied index. If wait is set, AwaitTurn
-// waits up to three seconds for the turn. If ctx ends, the waiter leaves the queue. The waiter's ID
-// must not contain a space.
+// whether the waiter has its turn, and the leader's last applied index. If wait is true, AwaitTurn
+// blocks for up to three seconds until the turn comes. If ctx ends, the waiter leaves the queue. The
+// waiter's ID must not contain a space, because a space ends the ID in the peer request.
 //
 // On the leader, the request continues in pollQueueAsLeader.
 func (s *Server) AwaitTurn(ctx context.Context, key, waiter string, wait bool) (turn bool, applied raft.Index, err error) {
 	if err := s.requireQueues(ctx); err != nil {
 		return false, 0, err
 	}
-	// The poll also ends when this node drains, so that it does not delay the shutdown.
+	// Server.Drain also ends the poll, so that the poll does not delay a shutdown.
 	pollCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	unregister := context.AfterFunc(s.draining, cancel)
@@ -55,7 +55,8 @@ func (s *Server) AwaitTurn(ctx context.Context, key, waiter string, wait bool) (
 	body, err := s.callLeader(pollCtx, pollQueue, encodeQueueRequest(action, key, waiter))
 	switch {
 	case ctx.Err() != nil:
-		// The client is gone. If this request fails, the waiter stays in the queue until it expires.
+		// The client is gone, so its waiter leaves the queue. An error is ignored, because the leader
+		// soon removes a waiter that has stopped polling.
 		leave := encodeQueueRequest(queueLeave, key, waiter)
 		_, _ = s.callLeader(context.WithoutCancel(ctx), pollQueue, leave)
 		return false, 0, ctx.Err()

@@ -49,13 +49,14 @@ const (
 // include yet.
 type reservations struct {
 	mu sync.Mutex
-	// term is the latest term in which admit has passed a read barrier. The store includes all
-	// writes of earlier terms.
+	// term is the latest term in which Server.admit has completed a read barrier. Server.reserve
+	// fails in any other term, because the store's size may still lack an earlier leader's writes.
 	term raft.Term
 	// pending is the room reserved for writes that are waiting for their results.
 	pending int64
 	// abandoned is the room reserved for writes whose outcome is unknown. They may still be applied,
-	// so the room stays reserved until this node has applied the index abandonedUntil.
+	// so the room stays reserved until this node has applied the index abandonedUntil, which was the
+	// end of the log when the latest such write was abandoned.
 	abandoned      int64
 	abandonedUntil raft.Index
 	// lastLogged is when a rejection was last logged.
@@ -76,7 +77,7 @@ func (s *Server) admit(ctx context.Context, cmd []byte) (reserved int64, err err
 		return reserved, nil
 	}
 
-	// reserve fails in two cases, and each needs a read barrier before the second try:
+	// s.reserve fails in two cases, and each needs a read barrier before the second try:
 	//
 	//   - The term is new. The log may hold writes that the previous leader admitted, and that the
 	//     store does not include yet.
@@ -104,8 +105,8 @@ func (s *Server) admit(ctx context.Context, cmd []byte) (reserved int64, err err
 		"or a larger --quota; this attempt was not applied", api.FormatBytes(s.store.Size()), api.FormatBytes(quota), limitedBy)
 }
 
-// reserve adds a command's growth to the pending bytes. It fails if the command does not fit, or if
-// beginTerm has not been called for the term in info. maxGrowth is an upper bound on the growth.
+// reserve adds a command's growth to reservations.pending. It fails if the command does not fit, or
+// if beginTerm has not been called for info.Term. maxGrowth is an upper bound on the growth.
 func (s *Server) reserve(info Info, cmd []byte, maxGrowth, quota int64) (reserved int64, ok bool) {
 	r := &s.reservations
 	r.mu.Lock()
@@ -137,12 +138,12 @@ func (s *Server) fits(growth kvstore.Growth, used, quota int64) bool {
 	if used+growth.Added <= quota {
 		return true
 	}
-	// A write that adds nothing fits, unless it removes a key's TTL. Otherwise a client could take
-	// a guaranteed lock, make the key permanent, and repeat that without limit.
+	// A write that adds nothing fits, unless it removes a key's TTL. Otherwise a client could grow the
+	// store without limit, by taking a lock under the next exception and then making it permanent.
 	if growth.Added == 0 && !growth.Persists {
 		return true
 	}
-	// A lock may use the headroom, and a guaranteed lock may even exceed it.
+	// A lock may use the headroom. While few keys have a TTL, a lock may even exceed the headroom.
 	limit := quota + quotaHeadroom
 	if growth.Lock && (used+growth.Added <= limit || s.store.Expiring() < guaranteedLocks) {
 		return true
@@ -153,7 +154,7 @@ func (s *Server) fits(growth kvstore.Growth, used, quota int64) bool {
 }
 
 // release ends a write's reservation. applyErr is the error that RaftNode.Apply returned. If the
-// outcome is unknown, the room stays reserved as abandoned.
+// outcome is unknown, the reservation moves to reservations.abandoned.
 func (s *Server) release(reserved int64, applyErr error) {
 	r := &s.reservations
 	r.mu.Lock()
@@ -175,7 +176,7 @@ func (r *reservations) beginTerm(term raft.Term) {
 	}
 }
 
-// shouldLog limits the log to one rejection a minute.
+// shouldLog reports whether to log a rejection. It returns true at most once a minute.
 func (r *reservations) shouldLog() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

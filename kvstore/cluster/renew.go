@@ -27,8 +27,9 @@ func (s *Server) Renew(ctx context.Context, key string, ifIndex raft.Index) (ind
 	ctx, cancel := context.WithTimeout(ctx, s.writeDeadline)
 	defer cancel()
 
-	// Below TTLVersion, no key has a TTL and the leader may not know renewKey, so this node responds
-	// by itself. It needs a read barrier first, because it may have missed a recent upgrade.
+	// If the cluster version is below TTLVersion, no key has a TTL and the leader may not know the
+	// procedure renewKey. So this node responds from its own store. It needs a read barrier first,
+	// because it may have missed a recent upgrade.
 	if s.backend.Info().Version < kvstore.TTLVersion {
 		err := s.Readable(ctx, false)
 		entry, _ := s.store.Entry(key)

@@ -36,7 +36,7 @@ type Backend interface {
 	// returns raft.ErrOutcomeUnknown if the call failed but the message may have arrived. Any other
 	// error means that the message did not arrive and never will.
 	Ask(ctx context.Context, to raft.NodeID, message []byte) (reply []byte, err error)
-	// Greet returns nil if the member with this ID responds at a Raft address.
+	// Greet returns nil if the member with this ID responds at the Raft address addr.
 	Greet(ctx context.Context, id raft.NodeID, addr string) error
 }
 
@@ -86,7 +86,7 @@ type Options struct {
 	// WriteDeadline limits how long a write may take, including its retries.
 	WriteDeadline time.Duration
 	// Quota is the largest kvstore.Store.Size that this node can hold, or 0 for no limit. The leader
-	// enforces the smallest quota of the voters.
+	// enforces the smallest of the voters' quotas.
 	Quota int64
 }
 
@@ -108,7 +108,7 @@ type Server struct {
 	reservations reservations
 
 	// These fields track a graceful shutdown.
-	stopsSoon atomic.Bool
+	stopsSoon atomic.Bool     // makes the readiness check fail
 	draining  context.Context // Drain cancels this context
 	drain     context.CancelFunc
 }

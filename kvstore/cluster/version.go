@@ -13,11 +13,11 @@ import (
 // reading can skip it.
 //
 // Nodes are upgraded one at a time, so they may run different releases. The cluster version rises
-// only when every member supports the new version. Either an operator calls Finalize, or propose
-// gets the first command that needs the new version.
+// only when every member supports the new version. It rises when an operator calls Finalize, or when
+// Server.propose gets the first command that needs the new version.
 
-// HasVersion reports whether the cluster version is at least version. Before it reports false, it
-// passes a read barrier, because this node may not have learned of a recent upgrade yet.
+// HasVersion reports whether the cluster has reached the given version. Before it reports false, it
+// waits for a read barrier, because this node may not have learned of a recent upgrade yet.
 func (s *Server) HasVersion(ctx context.Context, version uint64) (bool, error) {
 	if s.backend.Info().Version >= version {
 		return true, nil
@@ -71,9 +71,9 @@ func (s *Server) raiseVersion(ctx context.Context, version uint64) error {
 	return leader.RaiseVersion(ctx, version)
 }
 
-// checkMemberVersions returns an error unless all members support a version. An older member would
-// reject the entry that raises the version, and so every later entry too. The check sends no
-// requests if the cluster already has the version.
+// checkMemberVersions returns an error unless all members support a version. A member with an older
+// release would reject the entry that raises the version, and could then accept no later entry. The
+// check sends no requests if the cluster already has the version.
 func (s *Server) checkMemberVersions(ctx context.Context, version uint64) error {
 	info := s.backend.Info()
 	// The version of the latest configuration counts too, because a node that has just restarted

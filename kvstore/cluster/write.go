@@ -15,9 +15,9 @@ import (
 //
 //  1. On the follower, Write passes the command to session.Client.Write, which numbers it.
 //  2. writeSender.send finds the leader with WithLeader.
-//  3. forward sends the command to the leader with callPeer.
+//  3. Server.forward sends the command to the leader with callPeer.
 //  4. On the leader, the request passes through ClientRequest, servePeer and dispatch.
-//  5. propose and applyWithinQuota check the command, and pass it to node.Node.Apply.
+//  5. Server.propose and applyWithinQuota check the command, and pass it to node.Node.Apply.
 //
 // The result returns along the same path. A write that arrives at the leader skips steps 3 and 4.
 
@@ -40,7 +40,7 @@ func (s *Server) Write(ctx context.Context, cmd []byte) (result replica.Result, 
 // writeSender sends the commands of one call of Write to the leader.
 type writeSender struct {
 	server *Server
-	// ctx and cmd are the arguments of the current call of send.
+	// ctx and cmd pass the arguments of writeSender.send to proposeOrForward.
 	ctx context.Context
 	cmd []byte
 	// lastLeader is the leader that the latest command was sent to.
@@ -83,8 +83,8 @@ func (s *Server) forward(ctx context.Context, leader raft.NodeID, cmd []byte) (r
 }
 
 // propose runs on the leader. It replicates a command, and waits until the leader has applied it.
-// The command comes from proposeOrForward if the client called this node, and from dispatch if a
-// follower forwarded it.
+// The command comes from proposeOrForward if the client called this node, and from Server.dispatch
+// if a follower forwarded it.
 func (s *Server) propose(ctx context.Context, cmd []byte) (replica.Result, error) {
 	info := s.backend.Info()
 	if info.Forming != "" {

@@ -28,7 +28,7 @@ type script struct {
 	Name    string `json:"name"`
 	Title   string `json:"title"`
 	Script  string `json:"script"`
-	// Puzzle is the number of the puzzle whose missing rule this script depends on, or 0.
+	// Puzzle is the number of the puzzle that removes the rule which this script shows, or 0.
 	Puzzle int `json:"puzzle,omitempty"`
 }
 
@@ -96,7 +96,8 @@ type puzzle struct {
 	Diff    string `json:"diff"`
 	Script  string `json:"script"` // the shortest known script that violates a safety property
 
-	// transcript names the script in tests/scripts that depends on the missing rule, if there is one.
+	// transcript names the script in tests/scripts that shows the rule which the puzzle removes. It is
+	// empty if there is no such script.
 	transcript string
 }
 

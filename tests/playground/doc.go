@@ -1,5 +1,5 @@
-// Command playground serves an interactive Raft visualization. It runs the production core, and you
-// control message delivery, timeouts, crashes and disks.
+// Command playground serves an interactive Raft visualization. It runs the production Raft code, and
+// you control message delivery, timeouts, crashes and disks.
 //
 //	go run ./tests/playground                    prints the URL of the web UI
 //	go run ./tests/playground -open '#puzzle/3'  opens the web UI in a browser, here at a puzzle
@@ -17,11 +17,18 @@
 //   - A script is a list of commands, such as "timeout n1". Package play defines the commands.
 //   - A film is the result of running a script. It has one step per command, which holds the
 //     command's events and the resulting state of the cluster.
-//   - A play is the script that the user has open, together with its film and its current step.
+//   - A play is the script that the user has open, together with its film and its current step. Its
+//     address is the URL fragment that restores it.
+//   - A quiet step only sets up later steps, so the Next and Back buttons pass over it.
+//   - A move is a command that the web UI offers as a button.
 //   - A scenario is a prepared script: a lesson or a transcript from tests/scripts, or a replayed
 //     election (see package replay).
-//   - A puzzle runs a core with a deliberate bug, which is a mutant from tests/mutants. The user
-//     must find commands that violate a safety property. The directory puzzles holds the solutions.
+//   - A puzzle runs Raft with a deliberate bug, which is a mutant from tests/mutants. The user must
+//     find commands that violate a safety property. The directory puzzles holds the solutions.
+//   - A core is a build of the program in the directory core, which turns scripts into films. Each
+//     puzzle has its own core, compiled with the puzzle's bug.
+//   - A band is one server's row across the Timeline, Servers and Actions panes. A lane is the
+//     server's horizontal line in the Timeline pane.
 //
 // # From a click to Raft and back
 //
@@ -36,8 +43,8 @@
 //  5. The Camera records the step, and the server responds with the whole film as JSON.
 //  6. draw in page/main.js redraws every pane from the film's last step.
 //
-// Back runs no script, because the browser already has every step. For a puzzle, a child process
-// that was compiled with the bug does steps 3 to 5. On the static site, WebAssembly does them.
+// The Back button runs no script, because the browser already has the whole film. For a puzzle, the
+// puzzle's core does 3 to 5 in a child process. On the static site, a core does them as WebAssembly.
 //
 // # Reading order
 //

@@ -24,7 +24,7 @@ func buildSite(dir string) error {
 }
 
 // writeSite writes the static site into a new directory. The site lists all puzzles, but only the
-// given puzzles get a core and can be played.
+// given puzzles are compiled to WebAssembly and can be played.
 func writeSite(dir string, puzzles []puzzle) error {
 	if err := os.CopyFS(dir, os.DirFS("tests/playground/page")); err != nil {
 		return err

@@ -1,11 +1,12 @@
 //go:build !js
 
-// Command core runs scripts for the playground, which compiles it once for each puzzle, with that
-// puzzle's bug. It has two versions:
+// Command core runs the playground's scripts and returns their films. The playground compiles it once
+// for each puzzle, with that puzzle's bug in the Raft code. The command has two entry points:
 //
 //   - main.go: a child process of the playground. It reads each script from its standard input as a
 //     JSON string, and writes the play.Film to its standard output as JSON.
-//   - main_js.go: a WebAssembly program for the static site, which also has a build without a bug.
+//   - main_js.go: a WebAssembly program for the static site. That site has no Go server, so it also
+//     needs a build without a bug, for the scenarios and for free play.
 package main
 
 import (

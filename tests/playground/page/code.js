@@ -22,8 +22,8 @@ function reveal(box, child) {
 }
 
 // drawEvents lists the events of the narrated step, and returns the event whose code should be shown. It
-// prefers the event with index chosen, then the event that the script highlights with a "!" comment, and
-// then the most important event.
+// prefers the event that the user clicked, whose index is the argument. Next comes the event that the
+// script highlights with a "!" comment, and then the most important event.
 export function drawEvents(chosen) {
   const step = play.film.steps[narratedStep()]
   const isHighlighted = (e) => step.key && e.text.includes(step.key)
@@ -57,8 +57,8 @@ const rulesOfFigure2 = {
 
 const linesOf = async (file) => ((await load(`raft/${file}`, (r) => r.text())) ?? '').split('\n')
 
-// locateRule finds the line of a rule in rulesOfFigure2, or returns null. During make learn, the functions
-// in rules.go would give away the solutions, so it looks only at those that the student has written.
+// locateRule finds the line of a rule in rulesOfFigure2, or returns null. During the exercises of "make
+// learn", rules.go would give away the solutions, so it searches only the student's own functions.
 async function locateRule(rule) {
   const [method, pattern, shownRule] = rulesOfFigure2[rule] ?? []
   if (!method) return null

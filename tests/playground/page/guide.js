@@ -1,7 +1,7 @@
 // This file decides what the Next button does: show the next step, open the next scenario, or in free
-// play execute a command that helps a beginner. A first reading needs only upcoming.
+// play execute a command that helps a beginner. A first reading needs only the function upcoming.
 
-// upcoming describes what the Next button does. Only messages is always set.
+// upcoming describes what the Next button does. All fields of the result except messages are optional.
 //
 //   command      the command that Next executes
 //   reason       the advice that explains a suggested command
@@ -44,8 +44,8 @@ function suggest(film) {
   return suggestDelivery(now) ?? suggestElection(now) ?? suggestWrite(now) ?? challenge
 }
 
-// isRelevant reports whether a message's requester still has the role in which it sent the request.
-// Except in a pre-vote, the requester's term must also match the message's.
+// isRelevant reports whether a request or its reply is still worth delivering. The server that sent the
+// request must still be in the same role and, except in a pre-vote, in the message's term.
 function isRelevant({ label, from, to, term }, servers) {
   const requester = servers[(label.endsWith('Reply') ? to : from) - 1]
   if (label.startsWith('PreVote')) return requester.role === 'pre-candidate'
@@ -85,8 +85,8 @@ function suggestDelivery({ messages }) {
   return label && { command: `deliver ${label}`, reason: reasons[label] }
 }
 
-// suggestElection picks the server with the most up-to-date log, because no voter can reject that
-// server for its log (§5.4.1).
+// suggestElection suggests an election timeout at one of the servers that can reach a majority. It picks
+// the most up-to-date log among them, so that none of them denies its vote because of the log (§5.4.1).
 function suggestElection({ withQuorum, leader }) {
   if (leader) return
   const lastTerm = (s) => s.log.at(-1)?.t ?? 0

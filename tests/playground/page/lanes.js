@@ -7,7 +7,8 @@ import { inWords } from './words.js'
 // markKinds lists the kinds of events that may change a lane or add a symbol or a label to it.
 const markKinds = ['rule', 'crashed', 'started', 'told']
 
-// A round is a group of events that share one column of the timeline. Its number is the index of its step.
+// A round is a group of events that share one column of the timeline. A step may have several rounds.
+// The field number is the index of the round's step.
 const emptyRound = (number) => ({ number, messages: [], lost: [], marks: [] })
 
 // rounds splits a step's events into rounds, such as one broadcast or all replies to one server. It omits
@@ -22,7 +23,7 @@ function rounds(step, number) {
   for (const event of step.events) {
     if (event.k === 'received') {
       if (!round || !belongsTo(event, round)) startRound()
-      // The event happens at the receiver, and its field "to" names the other server, here the sender.
+      // In a received event, event.at is the receiver, and event.to is the sender despite its name.
       round.messages.push({ from: event.to, to: event.at, label: event.label, term: termOf(event.text) })
     } else if (event.k === 'lost') {
       if (!round || (round.lost[0] && round.lost[0].at !== event.at)) startRound()
@@ -40,7 +41,7 @@ function rounds(step, number) {
 }
 
 // belongsTo reports whether a received message can join a round. The messages of a round have the same
-// type, and either the same sender or the same receiver.
+// type, and either the same sender (event.to) or the same receiver (event.at).
 function belongsTo(event, { messages }) {
   if (messages[0]?.label !== event.label) return false
   return messages.every((m) => m.from === event.to) || messages.every((m) => m.to === event.at)
@@ -51,18 +52,18 @@ const termOf = (text) => Number(text.match(/term (\d+)/)?.[1] ?? 1)
 // Picture builds the SVG elements of a timeline. SVG paints elements in document order, so Picture keeps
 // a list for each layer. From bottom to top, the layers are columns, lines, arrows, marks and labels.
 class Picture {
-  // The picture covers the steps up to index seen. height is the height of a band, and unit is the
-  // font size, both in pixels.
+  // seen is the index of the last step to draw. height is the height of one server's row, and unit is
+  // the font size, both in pixels.
   constructor(film, seen, height, unit) {
     Object.assign(this, { film, height, unit, columns: [], lines: [], arrows: [], marks: [], labels: [] })
-    // The timeline omits the command cluster and the quiet steps that directly follow it.
+    // The timeline omits the setup: the first command, "cluster", and the quiet steps directly after it.
     const first = Math.max(1, film.steps.findIndex((step, k) => k && !step.quiet))
     const all = film.steps.slice(first).flatMap((step, k) => rounds(step, k + first))
     // totalRounds includes the unseen steps, so that the columns keep their width as the user advances.
     this.totalRounds = all.length
     this.rounds = all.filter((round) => round.number <= seen)
-    // A lane's line has been drawn up to the x coordinate "from". Labels occupy the space above the line
-    // up to the x coordinate "above", and the space below it up to "below".
+    // Each lane tracks three x coordinates. lane.from is where its line ends so far. lane.above and
+    // lane.below are where the last label above and below the line ends.
     this.lanes = film.steps[seen].servers.map((_, k) => {
       const { role, term } = film.steps[first - 1].servers[k] ?? { role: 'down', term: 1 }
       return { role, term, from: 0, above: 0, below: 0 }
@@ -73,8 +74,8 @@ class Picture {
     return (server - 0.5) * this.height
   }
 
-  // draw draws one column per round, starting at the x coordinate left. It returns two x coordinates:
-  // now is the right edge of the step with index at, and end is the right edge of the last column.
+  // draw draws one column per round, starting at the x coordinate left. "at" is the index of the current
+  // step. The result holds the right edges of the current step (now) and of the last column (end).
   draw(width, at, left) {
     let now = left
     let order = 0 // order counts the rounds of the current step, which are animated in sequence.
@@ -106,8 +107,8 @@ class Picture {
     }
   }
 
-  // extendLane draws a lane's line up to x, in the style of the lane's role and term. Callers call it
-  // before they change the role or the term. A server that is down has no line.
+  // extendLane draws a lane's line up to x, in the style of the lane's role and term. So it must be
+  // called before the role or the term changes. A server that is down has no line.
   extendLane(server, x) {
     const lane = this.lanes[server - 1]
     const y = this.y(server)

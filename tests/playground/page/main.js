@@ -56,9 +56,10 @@ async function route() {
   }
 }
 
-// bandHeight returns the height in pixels of a band, which is one server's row across the three upper
-// panes. The bands share a fixed part of the window if they fit. The Next button below them thus
-// stays under the pointer when the next lesson has a different number of servers.
+// bandHeight returns the height in pixels of a band: one server's row across the Timeline, Servers and
+// Actions panes. Together, the bands take 54% of the window's height, so that the Next button below them
+// does not move when the number of servers changes. But a band has a minimum height, and in a narrow
+// window it has a fixed height.
 function bandHeight(serverCount) {
   if (innerWidth <= 760) return 2.7 * rem()
   return Math.round(Math.max(4.7 * rem(), 0.54 * innerHeight / serverCount))
@@ -71,7 +72,7 @@ function bandStyle(height) {
   return ''
 }
 
-// draw rebuilds every pane from the state in play.
+// draw rebuilds every pane from the object play, which holds the state of the web UI.
 function draw() {
   if (!play.film || $('stage').hidden) return
   const focused = document.activeElement
@@ -136,8 +137,8 @@ async function pressNext() {
   }
 }
 
-// pressCommand executes a button's command. In a scenario, a highlighted button acts like Next, even
-// if it delivers only one of the next step's messages. The user thus stays in the scenario.
+// pressCommand executes a button's command. In a scenario, a highlighted button acts like Next instead.
+// Its own command may deliver only one of the next step's messages, and would then leave the scenario.
 async function pressCommand(command, button) {
   if (play.source && button.matches('.expected')) forward()
   else await execute(command)

@@ -1,5 +1,6 @@
-// This file draws the Actions pane. Each server's band has buttons for the server's moves, such as a
-// timeout or a crash, and a row of buttons for each type of message that is in flight to the server.
+// This file draws the Actions pane. Each server has buttons for its moves, such as a timeout or a crash.
+// It also has one row for each type of message that is in flight to it. A row consists of chips: a chip is
+// the pair of buttons that deliver or drop one message.
 import { el, fill } from './dom.js'
 import { isViolated } from './play.js'
 import { inWords, kindName, rich } from './words.js'
@@ -53,7 +54,8 @@ function chip(message, expected) {
     el('button', { ...common, class: 'lose', 'data-cmd': `drop ${which}`, title: `drop ${what}` }, '✕'))
 }
 
-// row returns the row for the messages of one type. It shows their detail only if all have the same.
+// row returns the row for the messages of one type. It shows their shortened text (see the function
+// detail) only if that text is the same for all of them.
 function row(messages, serverCount, expected) {
   if (!messages.length) return el('div', { class: 'row' })
   const details = new Set(messages.map(detail))

@@ -9,11 +9,12 @@ export const play = {
   film: null,
   // at is the index of the current step in film.steps.
   at: 0,
-  // seen is the highest value that at has had in this film. The timeline hides all later steps.
+  // seen is the index of the furthest step that the user has reached. The timeline hides later steps.
   seen: 0,
   // source is the scenario that is being played. It becomes null when the user deviates from it.
   source: null,
-  // abandoned is the scenario from which the user deviated. Its field link leads back to that step.
+  // abandoned is the scenario from which the user deviated. abandoned.link is the address of the step
+  // at which the user left it.
   abandoned: null,
   // puzzle is the puzzle that is being played. Its field showsSolution is set for a #solution address.
   puzzle: null,
@@ -38,7 +39,7 @@ export async function runScript(script, mutant = '') {
   return response.json()
 }
 
-// begin replaces the current play. It shows the step with index at, or by default the last step.
+// begin replaces the current play. The option "at" selects the step to show, by default the last step.
 export async function begin(script, { at, source = null, puzzle = null }) {
   const film = await runScript(script, puzzle?.name)
   const [start] = film.steps

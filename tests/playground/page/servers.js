@@ -4,7 +4,7 @@ import { $, el, fill, termColor } from './dom.js'
 import { narratedStep } from './play.js'
 
 const symbols = { leader: '◆', follower: '○', candidate: '◇', 'pre-candidate': '◇', down: '✕', wiped: '✕' }
-// maxCells is the number of log entries that fit into a band at their full width.
+// maxCells is the number of log entries that fit into a server's row at their full width.
 const maxCells = 7
 
 // foldedCount returns how many entries at the start of the logs are collapsed into one cell, to make long

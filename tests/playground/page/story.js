@@ -22,7 +22,7 @@ function answeredQuestion({ text, answers }) {
     right && paragraph('', el('b', {}, '✓ ', rich(right.text), ' '), rich(right.reply)))
 }
 
-// commandsOf returns the commands of a script, except for the initial command cluster.
+// commandsOf returns the commands of a script, except for the first command, "cluster".
 const commandsOf = (script) => script.split('\n').filter((line) => line && !line.startsWith('#')).slice(1)
 
 function puzzleTask({ number, symptom }) {
@@ -45,7 +45,8 @@ function solution({ number, rule, how, script, showsSolution }) {
       el('a', { href: `#solution/${number}` }, 'Watch it')))
 }
 
-// narration returns the pane's paragraphs, from top to bottom. fill omits those whose condition is false.
+// narration returns the pane's paragraphs, from top to bottom. A paragraph whose condition fails becomes
+// a falsy value, which the function fill omits.
 function narration({ reason }) {
   const { film, at, abandoned, source, puzzle, error } = play
   const step = film.steps[narratedStep()]
