@@ -17,20 +17,34 @@ type logQueue struct {
 	dropped atomic.Int64
 }
 
+// The queue holds this many lines. At debug level, each write adds up to ten lines, so a burst of
+// concurrent writes needs a longer queue.
+const (
+	queueLines      = 1 << 10
+	debugQueueLines = 1 << 15
+)
+
 // newLogger returns a logger, and a function that closes it once its lines are written.
 func newLogger(w io.Writer, o options) (log *slog.Logger, closeLog func()) {
-	q := &logQueue{lines: make(chan []byte, 1024), closed: make(chan struct{})}
+	capacity := queueLines
+	if o.logLevel <= slog.LevelDebug {
+		capacity = debugQueueLines
+	}
+	q := &logQueue{lines: make(chan []byte, capacity), closed: make(chan struct{})}
+	// The warning about dropped lines bypasses the queue, because a full queue would drop it too.
+	go q.copyTo(w, slog.New(newHandler(w, o)))
+	return slog.New(newHandler(q, o)), q.close
+}
+
+func newHandler(w io.Writer, o options) slog.Handler {
 	opts := &slog.HandlerOptions{Level: o.logLevel}
 	if o.logFormat == "json" {
-		log = slog.New(slog.NewJSONHandler(q, opts))
-	} else {
-		if o.logLevel <= slog.LevelDebug {
-			opts.ReplaceAttr = withMicroseconds
-		}
-		log = slog.New(slog.NewTextHandler(q, opts))
+		return slog.NewJSONHandler(w, opts)
 	}
-	go q.copyTo(w, log)
-	return log, q.close
+	if o.logLevel <= slog.LevelDebug {
+		opts.ReplaceAttr = withMicroseconds
+	}
+	return slog.NewTextHandler(w, opts)
 }
 
 // withMicroseconds makes a line's time precise enough to sort the steps of one write. On a fast disk,
@@ -54,7 +68,9 @@ func (q *logQueue) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func (q *logQueue) copyTo(w io.Writer, log *slog.Logger) {
+// copyTo writes the queued lines to w until the queue is closed. It reports dropped lines to direct,
+// which must write to w too.
+func (q *logQueue) copyTo(w io.Writer, direct *slog.Logger) {
 	for {
 		select {
 		case <-q.closed:
@@ -63,7 +79,7 @@ func (q *logQueue) copyTo(w io.Writer, log *slog.Logger) {
 			_, _ = w.Write(line)
 		}
 		if n := q.dropped.Swap(0); n > 0 {
-			log.Warn("log lines were dropped: the log consumer was too slow", "lines", n)
+			direct.Warn("log lines were dropped: the log consumer was too slow", "lines", n)
 		}
 		q.waiting.Add(-1)
 	}

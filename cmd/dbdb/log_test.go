@@ -3,6 +3,9 @@ package main
 import (
 	"io"
 	"log/slog"
+	"regexp"
+	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,6 +13,7 @@ import (
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // A terminal after Ctrl-S, or a pipe that is not read, takes no more lines.
@@ -43,6 +47,37 @@ func TestDroppedLogLinesAreReported(t *testing.T) {
 		synctest.Wait()
 		assert.Contains(t, written.String(), "log lines were dropped")
 	})
+}
+
+// The queue is full again whenever the slow reader has taken a line.
+func TestEveryDroppedLogLineIsCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var w slowWriter
+		log, closeLog := newLogger(&w, options{})
+		defer closeLog()
+		const logged = 20_000
+		for range logged {
+			log.Info("a line")
+			time.Sleep(time.Microsecond)
+		}
+		time.Sleep(time.Minute)
+
+		seen := strings.Count(w.String(), `msg="a line"`)
+		require.Less(t, seen, logged)
+		for _, warning := range regexp.MustCompile(`lines=(\d+)`).FindAllStringSubmatch(w.String(), -1) {
+			dropped, _ := strconv.Atoi(warning[1])
+			seen += dropped
+		}
+		assert.Equal(t, logged, seen)
+	})
+}
+
+// slowWriter takes longer for a line than its test takes for ten.
+type slowWriter struct{ testkit.Buffer }
+
+func (w *slowWriter) Write(line []byte) (int, error) {
+	time.Sleep(10500 * time.Nanosecond)
+	return w.Buffer.Write(line)
 }
 
 func TestOnlyTheDebugLevelLogsMicroseconds(t *testing.T) {
