@@ -90,6 +90,7 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, operations []kvs
 		s.setPosition(h, applied.Index)
 	}
 	if result.Outcome == kvstore.ConditionFailed {
+		s.logFailedCondition(applied.Index, applied.Term)
 		return 0, failedCondition(operations[result.Operation], result.Index)
 	}
 	setWriteHeaders(h, result.Index, applied.Term, leader)

@@ -4,13 +4,14 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/http"
 
 	"dbdb/kvstore/api"
 	"dbdb/raft"
 )
 
-// This file logs requests and responses at debug level. No line holds a key, a value or a token, so
-// none holds a path or an error's detail either. A first reading can skip the file.
+// This file logs writes, reads of one key, and error responses at debug level. No line holds a key, a
+// value or a token, so none holds a path or an error's detail either. A first reading can skip the file.
 
 func (s *Server) logsDebug() bool { return s.log.Enabled(context.Background(), slog.LevelDebug) }
 
@@ -34,11 +35,18 @@ func (s *Server) logWriteResponse(index, entry raft.Index, term raft.Term) {
 	s.log.Debug(text, "event", "response", "index", uint64(index), "term", uint64(term))
 }
 
-// logReadResponse logs the response to a read from a store that has applied the given index.
-func (s *Server) logReadResponse(applied raft.Index, term raft.Term) {
+// logFailedCondition logs the entry of a write that gets a 412, because that response has no Dbdb-Index.
+func (s *Server) logFailedCondition(entry raft.Index, term raft.Term) {
 	if s.logsDebug() {
-		text := fmt.Sprintf("%s responds with Dbdb-Applied %d", s.backend.Info().Name, applied)
-		s.log.Debug(text, "event", "response", "applied", uint64(applied), "term", uint64(term))
+		text := fmt.Sprintf("%s finds that a condition of entry %d has failed", s.backend.Info().Name, entry)
+		s.log.Debug(text, "event", "condition", "index", uint64(entry), "term", uint64(term))
+	}
+}
+
+// logReadResponse logs the response to a read that has succeeded. Server.read has set the headers.
+func (s *Server) logReadResponse(h http.Header) {
+	if s.logsDebug() {
+		s.log.Debug(s.backend.Info().Name+" responds with Dbdb-Applied "+h.Get("Dbdb-Applied"), "event", "response")
 	}
 }
 

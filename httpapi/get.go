@@ -36,6 +36,7 @@ func (s *Server) get(w http.ResponseWriter, r *http.Request) error {
 		path := url.URL{Path: keyPath + key}
 		return api.NotText.Because("the value is not UTF-8; GET %s returns the raw bytes", path.EscapedPath())
 	}
+	s.logReadResponse(w.Header())
 	if found && isNotModified(r, e.Index) {
 		replyNotModified(w)
 		return nil
@@ -75,7 +76,6 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, key string, stale 
 
 	setReadHeaders(w.Header(), &info, stale)
 	setEntryHeaders(w.Header(), e, found)
-	s.logReadResponse(info.LastApplied, info.Term)
 	return e, found, nil
 }
 

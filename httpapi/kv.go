@@ -75,6 +75,7 @@ func (s *Server) getValue(w http.ResponseWriter, r *http.Request) error {
 	if !found {
 		return api.UnknownKey.Because("key %q not found", cluster.Shorten(key))
 	}
+	s.logReadResponse(w.Header())
 	if isNotModified(r, e.Index) {
 		replyNotModified(w)
 		return nil

@@ -88,12 +88,12 @@ func (d debugLog) logSync(saves []raft.Save, begin time.Time) {
 	}
 	took := slog.Duration("took", time.Since(begin))
 	for _, s := range saves {
-		if len(s.Entries) == 0 {
-			d.logger.Debug(fmt.Sprintf("%s has synced term %d and its vote", d.me, s.Term), "event", "sync", "term", uint64(s.Term), took)
-			continue
-		}
 		first, last := indexRange(s.Entries)
 		d.logStep(step{event: "sync", format: "has synced %s", first: first, last: last, term: s.Term, detail: took})
+		onlyTermOrVote := len(s.Entries) == 0 && s.Snapshot.Index == 0
+		if onlyTermOrVote {
+			d.logger.Debug(fmt.Sprintf("%s has synced term %d and its vote", d.me, s.Term), "event", "sync", "term", uint64(s.Term), took)
+		}
 	}
 }
 
@@ -167,6 +167,10 @@ func (l *ruleLog) logTransition(e raft.Event) {
 	switch e.Rule {
 	case raft.RulePropose, raft.RuleNoop:
 		l.appended = logAfter(e.Index-1, "append", "appends %s")
+	case raft.RuleConfigAppend:
+		if e.State == raft.Leader { // a follower also traces RuleAppend for this entry
+			l.appended = logAfter(e.Index-1, "append", "appends %s")
+		}
 	case raft.RuleAppend:
 		l.appended = logAfter(l.appended, "append", "appends %s from")
 	case raft.RuleMatch:

@@ -78,6 +78,34 @@ func TestEntriesOfASnapshotAreNotLoggedAsApplied(t *testing.T) {
 	})
 }
 
+func TestSnapshotIsNotLoggedAsAVote(t *testing.T) {
+	var logs testkit.Buffer
+	configure := func(c *Config) {
+		smallLogs(c)
+		logDebugTo(&logs)(c)
+	}
+	start(t, 1, configure, func(t *testing.T, c *cluster) {
+		leader := c.leader()
+		write(t, leader, 1)
+		leader.TakeSnapshot()
+		time.Sleep(time.Second)
+
+		require.NotZero(t, leader.Status().SnapshotIndex)
+		require.Equal(t, 1, strings.Count(logs.String(), "and its vote"), "only the election has saved a vote")
+	})
+}
+
+func TestLeaderLogsTheAppendOfAConfiguration(t *testing.T) {
+	var logs testkit.Buffer
+	start(t, 1, logDebugTo(&logs), func(t *testing.T, c *cluster) {
+		leader := c.leader()
+		require.NoError(t, leader.AddLearner(t.Context(), raft.Member{ID: "n2"}))
+		time.Sleep(time.Second)
+
+		require.Contains(t, logs.String(), fmt.Sprintf("n1 appends entry %d", leader.Status().ConfigurationIndex))
+	})
+}
+
 func TestDisabledDebugLogAllocatesNothing(t *testing.T) {
 	d := debugLog{logger: new(testkit.Buffer).Logger()}
 	request := raft.AppendEntriesArgs{Entries: []raft.Entry{{Index: 1000}}}

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -91,6 +92,31 @@ func TestDebugLogHoldsNoKeyValueOrToken(t *testing.T) {
 			require.Contains(t, l.String(), "node2 responds with "+outcome)
 		}
 		require.NotContains(t, l.String(), "secret-")
+	})
+}
+
+func TestFailedConditionIsLoggedWithItsEntry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l logs
+		c := newCluster(t, 3, exactDelays, l.at(slog.LevelDebug))
+		first, err := c.send(httpAddress(2), write)
+		require.NoError(t, err)
+		index, _ := strconv.Atoi(first.header.Get("Dbdb-Index"))
+
+		_, err = c.send(httpAddress(2), request{method: "POST", path: "/apply", body: `{"op":"del","key":"x","if":1}`})
+		require.ErrorContains(t, err, "412")
+		require.Contains(t, l.story(strconv.Itoa(index+1)), "node2 condition")
+	})
+}
+
+func TestReadOfAMissingKeyLogsOneResponse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l logs
+		c := newCluster(t, 3, exactDelays, l.at(slog.LevelDebug))
+		before := len(l[1].String())
+		_, err := c.send(httpAddress(2), request{method: "GET", path: "/v1/kv/missing"})
+		require.ErrorContains(t, err, "404")
+		require.Equal(t, 1, strings.Count(l[1].String()[before:], "event=response"))
 	})
 }
 
