@@ -8,7 +8,7 @@ import (
 )
 
 // This file forwards client requests to the leader. They are not Raft RPCs, so a first reading can
-// skip this file.
+// skip this file until it follows a write through a follower.
 
 const (
 	// clientRequestTimeout limits a ClientRequest whose context has no earlier deadline.
@@ -27,7 +27,7 @@ func (c *Client) ClientRequest(ctx context.Context, to raft.NodeID, request []by
 	ended := make(chan struct{})
 	call := newCall(kindClientRequestArgs, request, encodeRaw, decodeRaw, func(r []byte, e error) {
 		reply, err = r, e
-		close(ended)
+		close(ended) // This wakes the caller, which waits below.
 	})
 	call.bulk = len(request) > largeFrameBytes/2 // Halving leaves ample room for the frame's header.
 	s := c.start(to, forClientRequests, call, clientRequestTimeout)

@@ -32,7 +32,7 @@ type Row struct {
 	Text   string
 	Source string // the place in the code, to the right of the text
 
-	// Mark is drawn in the lane of the server At.
+	// Mark, unless it is empty, is drawn in the lane of the server At.
 	At   int
 	Mark string
 

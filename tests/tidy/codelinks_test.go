@@ -24,7 +24,7 @@ var rewrite = flag.Bool("rewrite", false, "correct the line numbers in links to 
 var (
 	// goLinks matches a link to a Go file of this repository. Its groups are the text, the file and the anchor.
 	goLinks    = regexp.MustCompile(`\[([^\[\]]*)\]\(([^)\s:#]+\.go)(#[^)\s]*)?\)`)
-	goName     = regexp.MustCompile("^`(\\w+(?:\\.\\w+)?)`$")
+	goName     = regexp.MustCompile("^`(\\w+(?:\\.\\w+){0,2})`$")
 	lineAnchor = regexp.MustCompile(`^#L\d+$`)
 )
 
@@ -39,12 +39,14 @@ func linkedName(text string) string {
 
 // declarationLines returns the lines on which a Go file declares a function, method or type with this name.
 // A method matches Type.method. It also matches its own name, unless a function or a type has that name.
+// The name may begin with that of the package.
 func declarationLines(t *testing.T, source, name string) []int {
 	t.Helper()
 	fset := token.NewFileSet()
 	// Shipped restores the names of the functions that a student has replaced.
 	file, err := parser.ParseFile(fset, "", mutant.Shipped(source), parser.SkipObjectResolution)
 	require.NoError(t, err)
+	name = strings.TrimPrefix(name, file.Name.Name+".")
 	var methods []int
 	for _, declaration := range file.Decls {
 		switch d := declaration.(type) {
@@ -140,14 +142,16 @@ func (r *Raft) vote() {
 }
 `
 	for name, want := range map[string][]int{
-		"queue":      {4},
-		"queue.push": {6},
-		"push":       {6, 7},
-		"start":      {9},
-		"vote":       {10},
-		"Raft.vote":  {10},
-		"queue.vote": nil,
-		"size":       nil,
+		"queue":       {4},
+		"queue.push":  {6},
+		"push":        {6, 7},
+		"start":       {9},
+		"vote":        {10},
+		"Raft.vote":   {10},
+		"p.Raft.vote": {10},
+		"q.Raft.vote": nil,
+		"queue.vote":  nil,
+		"size":        nil,
 	} {
 		assert.Equal(t, want, declarationLines(t, source, name), name)
 		assert.Equal(t, want, declarationLines(t, mutant.Disable(source, "vote"), name), "%s during the course", name)

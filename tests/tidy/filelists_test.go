@@ -28,7 +28,8 @@ func TestPackageDocumentsListTheirFiles(t *testing.T) {
 		fset := token.NewFileSet()
 		for _, f := range source(t, fset, dir) {
 			if f.Doc != nil {
-				document += f.Doc.Text()
+				assert.Empty(t, document, "two files of %s have a comment directly above their package clause", dir)
+				document = f.Doc.Text()
 			} else {
 				files = append(files, filepath.Base(fset.File(f.Pos()).Name()))
 			}

@@ -38,10 +38,10 @@ const (
 // resolution is the precision of a timeline. It hides the microseconds that a message needs per byte.
 const resolution = 100 * time.Microsecond
 
-// recorder collects the events of all nodes, from the call of start on.
+// recorder collects the events of all nodes, between the calls of start and stop.
 type recorder struct {
 	mu      sync.Mutex
-	began   time.Time
+	began   time.Time // zero unless the recorder is running
 	events  []event
 	crashed int // the node that has crashed, or 0
 }
@@ -50,6 +50,12 @@ func (r *recorder) start() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.began = time.Now()
+}
+
+func (r *recorder) stop() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.began = time.Time{}
 }
 
 func (r *recorder) add(e event) {
@@ -190,24 +196,25 @@ func mark(e event) string {
 }
 
 // sender returns the node whose message has caused events[k], or 0. One message may cause several
-// events at the same moment, and only the first of them gets the arrow.
+// transitions in a row, and only the first of them gets the arrow.
 func sender(events []event, k int) int {
 	first := events[k]
-	isSameMoment := func(e event) bool { return e.at == first.at && e.node == first.node }
-	if k > 0 && isSameMoment(events[k-1]) {
+	switch first.kind {
+	case "forwarded":
+		return lastForwarder(events[:k]) // the leader does not know the sender
+	case "vote", "read-index", "result":
+		return first.peer
+	}
+	isInRow := func(e event) bool { return e.kind == transition && e.at == first.at && e.node == first.node }
+	if k > 0 && isInRow(events[k-1]) {
 		return 0
 	}
 	for _, e := range events[k:] {
-		if !isSameMoment(e) {
+		if !isInRow(e) {
 			break
 		}
-		switch e.kind {
-		case "forwarded":
-			return lastForwarder(events[:k]) // the leader does not know the sender
-		case transition, "vote", "read-index", "result":
-			if e.peer != 0 {
-				return e.peer
-			}
+		if e.peer != 0 {
+			return e.peer
 		}
 	}
 	return 0

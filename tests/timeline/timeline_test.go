@@ -2,7 +2,9 @@ package timeline
 
 import (
 	"fmt"
+	"io"
 	"log/slog"
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -34,14 +36,17 @@ var scenarios = []struct {
 func TestTimeline(t *testing.T) {
 	for _, scenario := range scenarios {
 		t.Run(scenario.name, func(t *testing.T) {
-			fmt.Printf("%s\n%s\n", legend, record(t, scenario.run))
+			fmt.Print(legend, "\n")
+			record(t, scenario.run, os.Stdout)
 		})
 	}
 }
 
+var put = request{method: "PUT", path: "/v1/kv/x", body: "23"}
+
 func writeAtFollower(t *testing.T, s *stage) {
-	resp := s.send(request{method: "PUT", path: "/v1/kv/x", body: "23"})
-	s.settle()
+	resp := s.send(put)
+	s.finishAfter(10 * time.Millisecond)
 
 	proposals := s.transitions(raft.RulePropose)
 	require.Len(t, proposals, 1, "there is no retry")
@@ -51,24 +56,29 @@ func writeAtFollower(t *testing.T, s *stage) {
 
 func readAtFollower(t *testing.T, s *stage) {
 	resp := s.send(request{method: "GET", path: "/v1/kv/x"})
-	s.settle()
+	s.finishAfter(10 * time.Millisecond)
 
 	require.Equal(t, firstValue, resp.body)
 	require.Empty(t, s.transitions(raft.RulePropose), "a read needs no entry")
 }
 
-// The leader loses power when both followers have the entry, but before it hears that they do.
+// crashAt is when the leader loses power. At 3.5 ms, both followers have the entry, but the leader
+// has not heard so. The write must take effect exactly once, whatever moment you choose.
+const crashAt = 3500 * time.Microsecond
+
 func leaderCrashesDuringWrite(t *testing.T, s *stage) {
-	time.AfterFunc(3500*time.Microsecond, func() {
+	time.AfterFunc(crashAt, func() {
 		s.add(event{node: 1, kind: crash, text: "LOSES POWER"})
 		s.powerOff(1)
 	})
-	resp := s.send(request{method: "PUT", path: "/v1/kv/x", body: "23"})
-	s.settle()
+	resp := s.send(put)
+	s.finishAfter(400 * time.Millisecond) // long enough for an election, even if the write needs none
 
-	proposals := s.transitions(raft.RulePropose)
-	require.Len(t, proposals, 2, "both leaders append the write")
-	require.Equal(t, fmt.Sprint(proposals[0].Index), resp.header.Get("Dbdb-Index"), "only the first entry takes effect")
+	require.Len(t, s.transitions(raft.RuleWonElection), 1)
+	stored := s.send(request{method: "GET", path: "/v1/kv/x"})
+	require.Equal(t, put.body, stored.body)
+	// A key's ETag is the index of the last entry that set it. A second execution would have raised it.
+	require.Equal(t, `"`+resp.header.Get("Dbdb-Index")+`"`, stored.header.Get("ETag"))
 }
 
 // stage is a cluster whose events are being recorded.
@@ -80,8 +90,8 @@ type stage struct {
 // firstValue is the value of the key x when a scenario begins.
 const firstValue = "1"
 
-// record runs a scenario on a new cluster, and returns its timeline.
-func record(t *testing.T, scenario func(*testing.T, *stage)) (timeline string) {
+// record runs a scenario on a new cluster, and prints its timeline, even if the scenario fails.
+func record(t *testing.T, scenario func(*testing.T, *stage), out io.Writer) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &stage{}
 		s.cluster = newCluster(t, 3, exactDelays, s.observe)
@@ -91,11 +101,10 @@ func record(t *testing.T, scenario func(*testing.T, *stage)) (timeline string) {
 		require.NoError(t, err)
 		time.Sleep(quietAfter)
 
+		defer func() { fmt.Fprint(out, draw(s.recorded())) }()
 		s.start()
 		scenario(t, s)
-		timeline = draw(s.recorded())
 	})
-	return timeline
 }
 
 // quietAfter is how long after the first write the recording begins. By then the disks are idle, all
@@ -124,8 +133,11 @@ func (s *stage) send(r request) response {
 	return resp
 }
 
-// settle lets the slower follower finish what the request has started.
-func (s *stage) settle() { time.Sleep(100 * time.Millisecond) }
+// finishAfter ends the recording a while after the response, when the other nodes have caught up.
+func (s *stage) finishAfter(d time.Duration) {
+	time.Sleep(d)
+	s.stop()
+}
 
 // transitions returns the recorded transitions that follow one rule.
 func (s *stage) transitions(rule raft.Rule) (found []raft.Event) {

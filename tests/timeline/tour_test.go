@@ -34,7 +34,9 @@ func TestTourShowsTodaysTimelines(t *testing.T) {
 			require.True(t, found, "the tour has no block that begins with %s", command)
 			shown, after, _ := strings.Cut(rest, "```")
 
-			recorded := record(t, scenario.run)
+			var timeline strings.Builder
+			record(t, scenario.run, &timeline)
+			recorded := timeline.String()
 			if shouldRewrite() {
 				require.NoError(t, os.WriteFile(tourPath, []byte(before+command+recorded+"```"+after), 0o644))
 				return
@@ -56,6 +58,6 @@ func TestToursBreakpointsAreOnFunctionsThatItLinksTo(t *testing.T) {
 	require.NotEmpty(t, breakpoints)
 	for _, breakpoint := range breakpoints {
 		name := strings.NewReplacer("(*", "", ")", "").Replace(breakpoint[1])
-		require.True(t, strings.Contains(string(tour), "[`"+name+"`]("), "the tour does not link to %s", name)
+		require.True(t, strings.Contains(string(tour), name+"`]("), "the tour does not link to %s", name)
 	}
 }
