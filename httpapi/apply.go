@@ -43,9 +43,9 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// change replicates operations as one command, and waits for the state machine's result. It returns
-// the log index at which the operations took effect. It sets the response's Dbdb headers, and leaves
-// the status to the caller.
+// change replicates operations as one command, and waits for the state machine's result. It returns the
+// log index at which the operations took effect. It sets the Dbdb-* response headers, but the caller
+// writes the HTTP status.
 func (s *Server) change(w http.ResponseWriter, r *http.Request, operations []kvstore.Operation) (raft.Index, error) {
 	// Server.route has authorized the request, but it did not see the keys in the body.
 	if err := s.authorize(r, operations...); err != nil {
@@ -72,8 +72,9 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, operations []kvs
 		return 0, err
 	}
 
-	// applied.Index is the index of this attempt's log entry. result.Index differs if the attempt is a
-	// retry of a keyed write that has already taken effect: it is then the earlier attempt's index.
+	// applied.Index is the index of the log entry that the last attempt created. If an earlier attempt
+	// had already taken effect, the state machine did not execute the write again, and result.Index
+	// comes from that earlier attempt.
 	result, err := kvstore.DecodeResult(applied.Index, applied.Value)
 	switch {
 	case err != nil:

@@ -18,7 +18,7 @@ import (
 // A rule returns an error unless the permissions of a scoped token allow the request.
 type rule func(*api.Permissions, *http.Request) error
 
-// rules has an entry for every endpoint. If an entry were missing, permit would deny that endpoint to all
+// rules holds the rule of every endpoint. If an endpoint were missing here, permit would deny it to all
 // scoped tokens.
 var rules = map[endpoint]rule{
 	{"GET", "/get"}:        readsQuery,
@@ -94,8 +94,9 @@ func (s *Server) authenticate(r *http.Request) (*api.Permissions, error) {
 
 // permit checks a request against its endpoint's rule, and then checks the key of each operation.
 //
-// The stored result of a keyed write needs no check of its own. It is replayed only to a request with
-// the same operations, and permit has checked that request's token against their keys.
+// A retry of a keyed write cannot reveal another client's result for keys outside the token's scope.
+// The stored result is returned only to a request with the same operations, and permit checks the keys
+// of those operations.
 func permit(p *api.Permissions, r *http.Request, operations []kvstore.Operation) error {
 	if p.Full {
 		return nil
@@ -137,8 +138,10 @@ func writesPath(p *api.Permissions, r *http.Request) error {
 func readsQuery(p *api.Permissions, r *http.Request) error  { return checkQuery(p, r, mayRead) }
 func writesQuery(p *api.Permissions, r *http.Request) error { return checkQuery(p, r, mayWrite) }
 
-// checkQuery passes every key and prefix parameter to may (mayRead or mayWrite), so it does not matter
-// which parameter the handler uses. A request with neither parameter needs access to all keys.
+// checkQuery checks every key and prefix parameter of a request with the function may, which is mayRead
+// or mayWrite. So it does not matter which parameter the handler uses. A request with neither parameter
+// needs access to all keys.
+//
 // checkQuery decodes the query as parseQuery does, because URL.Query would skip some pairs that the
 // handler sees.
 func checkQuery(p *api.Permissions, r *http.Request, may func(*api.Permissions, string) error) error {

@@ -18,7 +18,7 @@ func readBody(w http.ResponseWriter, r *http.Request) (body []byte, err error) {
 		return nil, api.EncodedBody.Because("Content-Encoding is not supported: send the body unencoded")
 	}
 	if r.Header.Get("Content-Range") != "" {
-		// curl -C sends only the rest of a file, and that part would replace the whole value.
+		// A resumed upload (curl -C) sends only the end of a file, which would replace the whole value.
 		return nil, api.PartialBody.Because("send the whole body, without Content-Range")
 	}
 	if r.ContentLength > maxBodyBytes {

@@ -81,7 +81,8 @@ func failedCondition(o kvstore.Operation, keyIndex raft.Index) error {
 // matches too (RFC 9110 §13.1.2).
 func isNotModified(r *http.Request, keyIndex raft.Index) bool {
 	for _, tags := range r.Header["If-None-Match"] {
-		// An ETag cannot contain a quote, so a substring search finds only whole ETags.
+		// The header may list several ETags. The search includes both quotes, so "17" does not match
+		// "117".
 		if tags == "*" || strings.Contains(tags, `"`+decimal(keyIndex)+`"`) {
 			return true
 		}

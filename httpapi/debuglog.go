@@ -10,20 +10,22 @@ import (
 	"dbdb/raft"
 )
 
-// This file logs writes, reads of one key, and error responses at debug level. No line holds a key, a
-// value or a token, so none holds a path or an error's detail either. A first reading can skip the file.
+// This file logs writes, reads of one key, and error responses at debug level. A log line must not
+// contain a key, a value or a token. So the lines omit URL paths and error details, which can contain
+// keys. A first reading can skip the file.
 
 func (s *Server) logsDebug() bool { return s.log.Enabled(context.Background(), slog.LevelDebug) }
 
-// logRequest logs that a valid request has arrived. Its kind is "read" or "write".
+// logRequest logs that a valid request has arrived. kind is "read" or "write".
 func (s *Server) logRequest(kind string) {
 	if s.logsDebug() {
 		s.log.Debug(s.backend.Info().Name+" receives a "+kind+" from a client", "event", "request")
 	}
 }
 
-// logWriteResponse logs the response to a write that took effect at the given index. The entry is
-// that of the write's last attempt. It is a later one if that attempt was a duplicate.
+// logWriteResponse logs the response to a successful write. index is the log index at which the write
+// took effect, and entry is the log index of its last attempt. The two differ if the last attempt was a
+// duplicate of an earlier attempt.
 func (s *Server) logWriteResponse(index, entry raft.Index, term raft.Term) {
 	if !s.logsDebug() {
 		return
@@ -35,7 +37,8 @@ func (s *Server) logWriteResponse(index, entry raft.Index, term raft.Term) {
 	s.log.Debug(text, "event", "response", "index", uint64(index), "term", uint64(term))
 }
 
-// logFailedCondition logs the entry of a write that gets a 412, because that response has no Dbdb-Index.
+// logFailedCondition logs the log index and the term of a write whose condition failed. The write's 412
+// response has no Dbdb-Index header, so only this line connects the response to its log entry.
 func (s *Server) logFailedCondition(entry raft.Index, term raft.Term) {
 	if s.logsDebug() {
 		text := fmt.Sprintf("%s finds that a condition of entry %d has failed", s.backend.Info().Name, entry)
@@ -43,7 +46,8 @@ func (s *Server) logFailedCondition(entry raft.Index, term raft.Term) {
 	}
 }
 
-// logReadResponse logs the response to a read that has succeeded. Server.read has set the headers.
+// logReadResponse logs the response to a successful read. h holds the response headers that Server.read
+// has set.
 func (s *Server) logReadResponse(h http.Header) {
 	if s.logsDebug() {
 		s.log.Debug(s.backend.Info().Name+" responds with Dbdb-Applied "+h.Get("Dbdb-Applied"), "event", "response")

@@ -28,7 +28,7 @@ type field struct {
 	null    bool   // set if the field is null
 }
 
-// These fields are numbers. All others are strings.
+// These JSON fields hold numbers. All other fields of a request body hold strings.
 const (
 	conditionField = "if"
 	ttlField       = "ttl"
@@ -125,7 +125,8 @@ func (d *decoder) field(names []string, found []field) error {
 		found[at] = field{number: uint64(ttl), present: true}
 		return err
 	}
-	// These characters begin the other JSON values: numbers, booleans, null, objects and arrays.
+	// These characters begin a JSON value that is not a string: a number, boolean, null, object or
+	// array.
 	if len(d.rest) > 0 && strings.IndexByte("-0123456789tfn{[", d.rest[0]) >= 0 {
 		return api.NotAString.Because("%s must be a JSON string", name)
 	}
@@ -244,7 +245,7 @@ var escapes = map[byte]rune{
 }
 
 // escape reads one escape sequence, or the two sequences of a surrogate pair. It rejects an unpaired
-// surrogate, because \ud800 and \udbff would both decode to U+FFFD.
+// surrogate. All unpaired surrogates would decode to U+FFFD, so different keys could become equal.
 func (d *decoder) escape() (rune, bool) {
 	if len(d.rest) < 2 {
 		return 0, false

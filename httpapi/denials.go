@@ -39,9 +39,9 @@ func newDenialLog(log *slog.Logger) *denialLog {
 
 // record logs err if it is a denial, and ignores any other error.
 //
-// It logs neither the token nor the query, where a client may have put a token. The client, the path
-// and the reason are attributes of their own, because a log line's message and its "err" attribute
-// appear in the cluster's events, which any token can read.
+// record logs neither the token nor the query, where a client may have put a token. Any token can read
+// the cluster's events, which include each warning's message and its "err" attribute. So record puts
+// the client, the path and the reason in other attributes.
 func (d *denialLog) record(r *http.Request, err error) {
 	p, ok := errors.AsType[*api.Problem](err)
 	isDenial := ok && (p.Status == http.StatusUnauthorized || p.Status == http.StatusForbidden)

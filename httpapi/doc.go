@@ -6,22 +6,29 @@
 // write to the leader. Handlers read keys directly from this node's kvstore.Store.
 //
 // Connections reach the handlers through package fastpath, which serves simple requests with less CPU
-// than net/http. No handler depends on it.
+// than net/http. The handlers also work without that package.
 //
 // # Terms
 //
-//   - A key's index is the log index of the write that last set the key.
+//   - A key's index is the log index of the write that last set the key. A key's entry (kvstore.Entry)
+//     holds the key, its value, its index and its TTL. It is not a Raft log entry.
+//   - A client authenticates with a token. A full token allows every request. A scoped token allows
+//     reading or writing only certain key prefixes.
 //   - A read barrier waits until this node has applied every write that was acknowledged before the
 //     barrier began. A stale read skips the barrier.
 //   - A keyed write has an Idempotency-Key header, so that a retry is not applied twice. Its position
-//     is a log index that was committed before the client first sent the write.
-//   - A scan returns the keys in a range. A watch first sends those keys, which are called its state,
-//     and then sends their changes in batches. Its cursor is the log index up to which it has sent changes.
+//     is a log index that was committed before the client first sent the write. A position is
+//     stale if the cluster can no longer tell whether an earlier attempt was applied.
+//   - A scan returns the keys in a range. A page is the part of that range that a scan with a limit
+//     returns.
+//   - A watch first sends the keys in a range, which are called its state, and then sends their changes
+//     in batches. Its cursor is the log index up to which it has sent changes. The fanout wakes a watch
+//     when its keys change.
 //   - The history is the store's list of recent changes, which all watches read.
 //   - A marker is the line that ends a scan, or a batch of a watch. It contains a resume token, with
 //     which a client can continue a watch on any node.
-//   - A node confirms that it is current by passing a read barrier. While it has watches, it does so
-//     periodically, and it ends the watches if it goes too long without a confirmation.
+//   - A node confirms that it is current by passing a read barrier. A node that has watches confirms
+//     this periodically, and ends the watches if it goes too long without a confirmation.
 //   - A step is the work that a scan or a watch does before it lets other goroutines run.
 //   - A piece is about 16 KiB of the JSON encoding of a large value.
 //   - A response pins the keys and values that it has yet to send: they stay in memory even if the

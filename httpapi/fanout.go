@@ -25,18 +25,20 @@ const (
 	// markerPeriod is how often the node passes a read barrier to confirm that it is current. After each
 	// confirmation, every watch sends a marker.
 	markerPeriod = 5 * time.Second
-	// watchSilence is how long a watch may last without such a confirmation. The watch then ends, so that
-	// its client fails over to another node. This bounds how stale the client's view can be.
+	// watchSilence is how long a watch stays open while the node fails to confirm that it is current.
+	// The watch then ends, so that its client fails over to another node. This bounds how stale the
+	// client's view can be.
 	watchSilence = 15 * time.Second
 	// After each round of notifications, fanout.run pauses for as long as the round took, within these
-	// bounds. So a change on an idle node is delivered at once, and batches grow with the load.
+	// bounds. Changes that arrive during a pause form one batch, so batches grow with the load. On an
+	// idle node the pause is already over, so a change is delivered at once.
 	minBatchPause = time.Millisecond
 	maxBatchPause = 10 * time.Millisecond
 	// notificationsPerYield is how many watches the fanout wakes before it lets them run.
 	notificationsPerYield = 16
 )
 
-// fanout wakes the watches that a change concerns, and never waits for a watch. Its goroutines run
+// fanout wakes the watches whose keys have changed, and never waits for a watch. Its goroutines run
 // only while at least one watch exists.
 type fanout struct {
 	store   *kvstore.Store
@@ -139,20 +141,20 @@ func (f *fanout) run(ctx context.Context, after raft.Index, confirmed <-chan str
 	}
 }
 
-// findWatches reads all changes after an index, and returns the subscriptions that they concern, or
-// every subscription if wakeAll is set. through is the index up to which it has read, and next is a
-// channel that the store closes at its next change.
+// findWatches reads all changes since the given index. It returns the subscriptions whose keys have
+// changed, or every subscription if wakeAll is set. through is the index up to which findWatches has
+// read, and next is a channel that the store closes at its next change.
 func (f *fanout) findWatches(ctx context.Context, after raft.Index, wakeAll bool) (subs []*subscription, through raft.Index, next <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if ctx.Err() != nil {
-		// This goroutine has been stopped. If the fanout has restarted since, the topics belong to its new
-		// goroutine.
+		// The last watch has unsubscribed and stopped this goroutine. Any topics that exist now were
+		// added later, and a new goroutine notifies them.
 		return nil, after, nil
 	}
 	changed := map[keyRange]bool{}
 	through = after
-	for next == nil { // next is nil until the end of the history
+	for next == nil { // SharedChanges returns a channel only with the newest changes
 		var changes []kvstore.Change
 		var complete bool
 		changes, through, next, complete = f.store.SharedChanges(through)
@@ -173,9 +175,9 @@ func (f *fanout) findWatches(ctx context.Context, after raft.Index, wakeAll bool
 	return subs, through, next
 }
 
-// markTopics finds the topics that contain key, and adds them to the changed set. It looks up the key's
-// own prefixes, so its cost grows with the number of distinct prefix lengths, and not with the number
-// of topics. The caller holds mu.
+// markTopics adds the topics that contain key to the changed set. Instead of testing every topic, it
+// cuts key to each prefix length in use, and looks up that prefix. So its cost grows only with the
+// number of distinct lengths. The caller holds mu.
 func (f *fanout) markTopics(changed map[keyRange]bool, key string) {
 	exact := keyRange{prefix: key, exact: true}
 	if f.topics[exact] != nil {
@@ -214,7 +216,8 @@ func (f *fanout) confirmCurrent(ctx context.Context, confirmed chan<- struct{}) 
 		if err != nil {
 			continue
 		}
-		// The barrier proves only that the node was current when the barrier began.
+		// The barrier proves only that the node was current when the barrier began, so watchSilence
+		// counts from that moment.
 		f.extendWatches(watchSilence - time.Since(begin))
 		select {
 		case confirmed <- struct{}{}:

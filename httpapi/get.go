@@ -54,8 +54,8 @@ func (s *Server) get(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// read returns a key's entry from this node's own store, and sets the response headers that describe
-// the entry and its age.
+// read returns a key's entry from this node's own store. It sets the response headers that describe the
+// entry, and those that say how current this node is.
 //
 // The read is linearizable on any node, because it first passes a read barrier: the leader confirms
 // that it still leads, and this node applies every entry that was committed by then (thesis §6.4).
@@ -69,8 +69,8 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, key string, stale 
 	if err != nil {
 		return kvstore.Entry{}, false, err
 	}
-	// Backend.Info is called before the lookup, so that the value is at least as new as the Dbdb-Applied
-	// header says.
+	// Backend.Info supplies the index for the Dbdb-Applied header. Calling it before the lookup ensures
+	// that the value reflects every write up to that index.
 	info := s.backend.Info()
 	e, found = s.store.Entry(key)
 

@@ -42,8 +42,8 @@ func (s *Server) checkOrigin(r *http.Request) error {
 // 127.0.0.1, and then reads from a node on the visitor's machine. The browser considers such a request
 // same-origin, but the Host header still contains the website's hostname.
 //
-// A client that is not a browser may use any hostname, such as a load balancer's, unless the node
-// listens only on a loopback address.
+// A client that is not a browser may use any hostname, such as a load balancer's. But a node that
+// listens only on a loopback address checks the hostname of every request.
 func (s *Server) checkHost(r *http.Request) error {
 	if !isBrowser(r.Header) && !s.onLoopback.Load() {
 		return nil
@@ -73,14 +73,15 @@ func proxyHint(origin string) string {
 	return fmt.Sprintf(". If this cluster's web UI is at %s, start all nodes with --page-host %s", cluster.Shorten(origin), cluster.Shorten(host))
 }
 
-// isBrowser reports whether a browser may have sent a request. A same-origin read over plain HTTP has
-// neither an Origin nor a Sec-Fetch-Site header. But browsers send Accept-Language with every request,
-// and a script can change that header but cannot remove it.
+// isBrowser reports whether a browser may have sent a request. The Origin and Sec-Fetch-Site headers
+// are not enough to tell, because a same-origin read over plain HTTP has neither. So isBrowser also
+// looks for Accept-Language, which browsers send with every request and which a script cannot remove.
 func isBrowser(h http.Header) bool {
 	_, hasLanguage := h["Accept-Language"]
 	if h.Get("Sec-Fetch-Mode") != "" && h.Get("Sec-Fetch-Site") == "" {
-		// The client is Node.js's fetch, which also sends Accept-Language. A browser sends Sec-Fetch-Mode only
-		// together with Sec-Fetch-Site, and a script cannot set either header.
+		// Node.js's fetch also sends Accept-Language, but is not a browser. It is recognized by sending
+		// Sec-Fetch-Mode without Sec-Fetch-Site. A browser sends both headers or neither, and a
+		// website's script cannot change that.
 		hasLanguage = false
 	}
 	return hasLanguage || h.Get("Origin") != "" || strings.HasPrefix(h.Get("User-Agent"), "Mozilla")

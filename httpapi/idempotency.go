@@ -70,8 +70,9 @@ func (s *Server) parseIdempotency(r *http.Request, operations []kvstore.Operatio
 	case err != nil && !isStale:
 		return none, err
 	case onlyChecks(operations):
-		// Check operations are safe to repeat, so their result is not stored. Otherwise a read-only token could
-		// evict the results of other clients, whose retries would then be applied twice.
+		// Check operations are safe to repeat, so their result is not stored. If it were stored, a
+		// client with a read-only token could fill the table of results and evict those of other
+		// clients. The retries of those clients could then be applied twice.
 		return none, nil
 	case isStale:
 		s.cluster.CountFailedWrite(raft.ErrOutcomeUnknown)
@@ -99,9 +100,9 @@ func hasCode(err error, kind api.Problem) bool {
 
 // parsePosition returns the index in a position, which has the same form as a watch's resume token.
 //
-// It rejects a position from another cluster. The state machine must not make that check, because
-// disaster recovery changes the cluster's ID. A state machine that compared IDs would then skip
-// acknowledged writes when it replayed the log.
+// parsePosition rejects a position from another cluster. The state machine cannot make this check,
+// because disaster recovery changes the cluster's ID. When the state machine replayed the log after a
+// recovery, it would find the old ID in acknowledged writes, and would reject them.
 func (s *Server) parsePosition(position string) (raft.Index, error) {
 	index, isThisCluster, err := s.parseSince(position)
 	switch {
@@ -113,7 +114,8 @@ func (s *Server) parsePosition(position string) (raft.Index, error) {
 	return index, nil
 }
 
-// earlierAttempt ends the message of every error about a stale position.
+// earlierAttempt ends the message of every api.StalePosition error. That error means that the cluster
+// can no longer tell whether an earlier attempt of a keyed write was applied.
 const earlierAttempt = "this attempt was not applied, but an earlier one may have been"
 
 // describeIdempotency returns the value of the Dbdb-Idempotency response header.

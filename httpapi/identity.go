@@ -33,7 +33,8 @@ func (s *Server) checkCluster(w http.ResponseWriter, r *http.Request) error {
 		case expected == anyCluster:
 			continue
 		case own == "" && !describesNode(r):
-			// The request would wait for this node to join a cluster, which might be the wrong one.
+			// This node belongs to no cluster yet. If the request were admitted, it would wait for the
+			// node to join a cluster, which might not be the expected cluster.
 			return api.NotMember.Because("%s", s.backend.Info().Waits)
 		case own != "" && clusterPrefix(expected) != own:
 			return api.OtherCluster.Because("this node belongs to cluster %s, not %q; nothing was done", own, cluster.Shorten(expected))

@@ -36,8 +36,8 @@ func (s *Server) deleteKey(w http.ResponseWriter, r *http.Request) error {
 	return s.changeKey(w, r, kvstore.Operation{Op: kvstore.Del})
 }
 
-// changeKey completes an operation with the key and the TTL from the URL. It replicates the operation,
-// and responds with 204 once the operation has been applied.
+// changeKey fills in the operation's key and TTL from the URL. It replicates the operation, and
+// responds with 204 once the operation has been applied.
 func (s *Server) changeKey(w http.ResponseWriter, r *http.Request, o kvstore.Operation, knownParams ...string) error {
 	key, params, err := parseKeyURL(r.URL, knownParams...)
 	if err != nil {

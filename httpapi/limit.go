@@ -16,8 +16,10 @@ import (
 // This file limits the number of connections, and the memory of the large requests that arrive on
 // them. A first reading can skip it.
 //
-// At either limit, the node evicts the connection that has waited longest for its client to send or to
-// read. It never evicts a connection while it is working on that connection's request.
+// At the connection limit, the node evicts (closes) the connection that has waited longest for its
+// client to send or to read. At the memory limit, it evicts connections whose clients have stalled in
+// the middle of a large request. It never evicts a connection while it is working on that connection's
+// request.
 
 const (
 	// largeRequestBytes is the size above which a request is charged to largeRequestBudget.
@@ -27,8 +29,8 @@ const (
 	largeRequestBudget = 16 << 20
 	// headerFieldBytes is the memory that net/http needs for a header field, however short the field is.
 	headerFieldBytes = 100
-	// stalledAfter is how long a client may pause before it risks eviction, either in the middle of
-	// sending a large request, or before it has read its response.
+	// stalledAfter is how long a client may pause in the middle of sending a large request, and how
+	// long it may take to read a response. After that time, its connection may be evicted.
 	stalledAfter = 2 * time.Second
 )
 
@@ -74,8 +76,8 @@ func (l *limiter) Accept() (net.Conn, error) {
 			victim.Conn.Close()
 			continue
 		}
-		// Nothing signals l.changed when an unread response makes its connection evictable, so a timer triggers
-		// another search.
+		// A connection whose client does not read its response becomes evictable after stalledAfter,
+		// and nothing signals l.changed at that moment. So a timer wakes this loop to search again.
 		timer := time.AfterFunc(stalledAfter, l.changed.Signal)
 		l.changed.Wait()
 		timer.Stop()
@@ -86,9 +88,10 @@ func (l *limiter) Accept() (net.Conn, error) {
 	return c, nil
 }
 
-// takeEvictable untracks and returns the longest-waiting evictable connection for which qualifies
-// returns true. It returns nil if there is none. The caller holds mu, and must interrupt the Read or
-// Write in which the connection is blocked.
+// takeEvictable chooses a connection to evict, removes it from l.conns, and returns it. Among the
+// evictable connections for which qualifies returns true, it chooses the connection that has waited
+// longest for its client. It returns nil if there is none. The caller holds mu, and must interrupt the
+// Read or Write in which the connection is blocked.
 func (l *limiter) takeEvictable(qualifies func(*limitedConn) bool) *limitedConn {
 	now := time.Now().UnixNano()
 	for e := l.conns.Front(); e != nil; e = e.Next() {
@@ -120,8 +123,9 @@ func (l *limiter) untrack(c *limitedConn) {
 	l.changed.Signal()
 }
 
-// charge charges the newly arrived bytes of a large request to the budget. If the budget has no room,
-// it evicts stalled requests. If that is not enough, it returns api.Busy.
+// charge adds the newly arrived bytes of a large request to l.charged. If that would exceed
+// largeRequestBudget, it first evicts connections that have stalled in a large request. If there is
+// still no room, it returns api.Busy.
 func (l *limiter) charge(c *limitedConn) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -162,8 +166,8 @@ type limitedConn struct {
 	evictableAt atomic.Int64
 	// requestBytes estimates the memory of everything that was read since the last response.
 	requestBytes int
-	// headerBytes counts the bytes of the request's header. It is set to maxHeaderBytes when the header
-	// ends, so that countHeaderFields ignores the body.
+	// headerBytes counts the header bytes of the current request. When the header ends, the field is
+	// set to maxHeaderBytes, which stops countHeaderFields from counting the lines of the body.
 	headerBytes int
 	// rejected is set once a request did not fit into the budget. The rest of that request is not charged,
 	// because the server discards it and closes the connection.
@@ -234,9 +238,9 @@ func (c *limitedConn) countHeaderFields(read []byte) int {
 	return bytes.Count(header, []byte("\n"))
 }
 
-// Write sends part of a response. The connection becomes evictable only once stalledAfter has passed
-// since the response began, because an immediate eviction could keep a client from learning the result
-// of its write.
+// Write sends part of a response. The connection becomes evictable only stalledAfter after the response
+// began. An immediate eviction could lose the response, and the client would not learn whether its
+// request took effect.
 func (c *limitedConn) Write(p []byte) (int, error) {
 	c.evictableAt.CompareAndSwap(notEvictable, time.Now().Add(stalledAfter).UnixNano())
 	if c.requestBytes > largeRequestBytes {

@@ -17,8 +17,8 @@ import (
 // about 16 KiB of output, which is one step, the response lets other goroutines run (lines.step).
 
 const (
-	// A client is disconnected if it blocks the node's writes for more than streamTimeout in total while it
-	// reads streamBytes of a response.
+	// A client that reads too slowly is disconnected. For every streamBytes of a response, the node's
+	// writes to the client may block for at most streamTimeout in total.
 	streamBytes   = 1 << 20
 	streamTimeout = 10 * time.Second
 	// lineBufferBytes is how many bytes a response buffers before it writes them. It is small, because each
@@ -38,10 +38,11 @@ type lines struct {
 
 	// stepBytes counts the bytes written since the last call of lines.step.
 	stepBytes int
-	// onStep, if set, is called by lines.step. A watch uses it to keep its state slot (scheduling.go).
+	// onStep, if set, is called by lines.step. A watch that is sending a large state uses it to report
+	// progress (see acquireStateSlot).
 	onStep func()
-	// These fields enforce streamTimeout: the next bytesDue bytes must be written before stream.waited
-	// reaches waitLimit.
+	// These fields enforce streamTimeout. The response must write bytesDue more bytes before its total
+	// time in writes (stream.waited) reaches waitLimit.
 	bytesDue  int
 	waitLimit time.Duration
 }
@@ -67,7 +68,8 @@ func (l *lines) entry(e kvstore.Entry, withValue bool) {
 	case len(e.Value) > lineBufferBytes:
 		l.sharedEntry(e)
 	default:
-		// A short line is not worth caching: encoding it costs little compared with the system call.
+		// A short line bypasses the piece cache, because encoding it costs little compared with writing
+		// it to the socket.
 		encoder := newLineEncoder(e)
 		for !encoder.isDone {
 			l.buf = encoder.appendNext(l.buf, e)
@@ -144,7 +146,8 @@ func (l *lines) sendBuffer() {
 	l.buf = l.buf[:0]
 }
 
-// send writes p to the client. If the current step is full, it first calls lines.step.
+// send writes p to the client. If about pieceBytes have been written since the last call of lines.step,
+// it calls lines.step first.
 func (l *lines) send(p []byte) {
 	if l.err != nil || len(p) == 0 {
 		return

@@ -10,7 +10,7 @@ import (
 // reading can skip it.
 
 // isLongRequest reports whether r is a long request. Such a request must end when its client
-// disconnects, so that a watch frees its slot and a waiter leaves its queue.
+// disconnects, so that a watch stops counting toward Options.MaxWatches and a waiter leaves its queue.
 func isLongRequest(r *http.Request) bool {
 	switch r.URL.Path {
 	case listPath:
@@ -21,8 +21,8 @@ func isLongRequest(r *http.Request) bool {
 	return false
 }
 
-// admitLongRequest takes a slot for a long request, or rejects the request if no slot is free. The
-// caller must call release when the request ends.
+// admitLongRequest takes one of the Options.MaxWatches slots for long requests, or rejects the request
+// if no slot is free. The caller must call release when the request ends.
 //
 // While the request holds its slot, the limiter (limit.go) does not track its connection. So long
 // requests do not crowd out other connections, and are not evicted as idle.

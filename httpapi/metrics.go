@@ -80,7 +80,8 @@ func addHelpTexts(text string) []byte {
 		case !known:
 			continue
 		case name == previous:
-			// The metric repeats with another label. Its HELP and TYPE lines must appear only once.
+			// This is the previous metric again, with another label. A metric may have only one HELP
+			// line and one TYPE line, so the repeated TYPE line is dropped.
 			_, samples, _ = strings.Cut(samples, "\n")
 		default:
 			out = fmt.Appendf(out, "# HELP %s %s\n", name, help)

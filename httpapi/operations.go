@@ -89,9 +89,9 @@ func (d *decoder) operation() (o kvstore.Operation, err error) {
 		return o, err
 	}
 	op, key, value, encoded, condition, ttl := fields[0], fields[1], fields[2], fields[3], fields[4], fields[5]
-	// A null usually counts as an absent field, but "if" must not be null. A client may send null as the
-	// index of a key that it did not find. Ignoring that null would make the write unconditional, so the
-	// write could overwrite another client's value.
+	// A null usually counts as an absent field, but op, key and "if" must not be null. A client may
+	// send "if":null for a key that it did not find. Ignoring that null would make the write
+	// unconditional, so the write could overwrite another client's value.
 	switch {
 	case op.null:
 		return o, api.NotAString.Because("op must be a JSON string")

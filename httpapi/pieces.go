@@ -97,7 +97,7 @@ func (l *lineEncoder) appendNext(buf []byte, e kvstore.Entry) []byte {
 
 // piece is a part of a line. It is never modified.
 type piece struct {
-	// A key and the index at which it was set identify a line.
+	// key and index identify the line, because a key has only one value at a given index.
 	key    string
 	index  raft.Index
 	number int // the piece's place in its line, starting at 0

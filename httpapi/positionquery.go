@@ -10,8 +10,9 @@ import (
 
 // This file lets a scoped token obtain a position (see idempotency.go). A first reading can skip it.
 //
-// A client obtains a position with the position query, GET /v1/kv?limit=1&values=false. That query is a
-// scan of all keys, which a scoped token would normally be denied.
+// The position query is GET /v1/kv?limit=1&values=false. A client sends it to obtain the Dbdb-Position
+// header of the response. The query's range is all keys, so it would normally be denied to a scoped
+// token.
 
 // scopePositionQuery restricts the position query to a prefix that the token may read, so that a client
 // can obtain a position without knowing its token's scope. Any other request is returned unchanged.
@@ -30,9 +31,9 @@ func scopePositionQuery(p *api.Permissions, r *http.Request) *http.Request {
 // isPositionQuery reports whether a query is equivalent to the position query. Comparing strings would
 // not do, because generated clients reorder parameters, encode them differently, and spell out defaults.
 //
-// A query with a prefix parameter never qualifies, even if the prefix is empty. Its sender really wants
-// the first of all keys, perhaps to learn whether the store is empty, and a restricted result would
-// mislead it.
+// A query with a prefix parameter never qualifies, even if the prefix is empty. A client that sends an
+// empty prefix wants the first key of the whole store, perhaps to learn whether the store is empty. A
+// result that covered only the token's prefix would mislead that client.
 func isPositionQuery(raw string) bool {
 	params, err := parseQuery(raw, "limit", "values", "after", "since", "consistency", "watch", "redirect")
 	if err != nil {

@@ -11,15 +11,15 @@ import (
 // This file serves lock queues. A first reading can skip it, unless you are following a lock.
 //
 // A lock is an ordinary key, which a client acquires with a conditional write. The lock's queue only
-// decides which waiter tries next: that waiter has the turn. The queue is in the leader's memory and not
-// in the log. It provides fairness, and mutual exclusion never depends on it.
+// decides which waiter tries next: that waiter has the turn. The queue is in the leader's memory and
+// not in the log. The queue provides fairness, but mutual exclusion never depends on it.
 
 const (
 	queuePath      = "/v1/queue"
 	maxWaiterBytes = 64
-	// maxQueueWaits limits the polls with wait=true on one node. On a follower, each such poll is an RPC in
-	// flight to the leader, and package rpc allows 4096 of those. The limit leaves half of them for writes,
-	// such as the write that releases the lock.
+	// maxQueueWaits limits the polls with wait=true on one node. On a follower, each such poll is an
+	// RPC in flight to the leader, and package rpc allows 4096 RPCs in flight. This limit leaves half
+	// of that capacity for writes, such as the write that releases the lock.
 	maxQueueWaits = 2048
 )
 
@@ -49,8 +49,8 @@ func (s *Server) pollQueue(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	// The write that acquires the lock needs a position. Sending one now saves the waiter a round trip
-	// during its turn.
+	// The waiter acquires the lock with a keyed write, which needs a position. Sending a position now
+	// saves the waiter a round trip during its turn.
 	s.setPosition(w.Header(), applied)
 	replyJSON(w, pollResponse{Turn: hasTurn})
 	return nil
@@ -92,7 +92,8 @@ func parseQueueRequest(r *http.Request, knownParams ...string) (map[string]strin
 	return params, nil
 }
 
-// validateKey returns an error if no write could use the key.
+// validateKey returns an error if key is not valid in a write, for example because it is empty or too
+// long.
 func validateKey(key string) error {
 	o := kvstore.Operation{Op: kvstore.Del, Key: []byte(key)}
 	return o.Validate()

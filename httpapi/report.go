@@ -10,9 +10,10 @@ import (
 
 // This file limits the memory of the responses to GET /v1/cluster. A first reading can skip it.
 
-// A report covers ten minutes of the cluster's activity in about 100 kB, and stays in memory until its
-// client has read it. So once maxOwnReports responses are in flight, further clients share the latest
-// report, as long as it is no older than sharedReportAge.
+// A report is the body of a response to GET /v1/cluster. It takes about 100 kB, and stays in memory
+// until its client has read it. Each response normally gets a new report. But once maxOwnReports
+// responses are in flight, further responses share the latest report, unless it is older than
+// sharedReportAge.
 const (
 	maxOwnReports   = 8
 	sharedReportAge = time.Second

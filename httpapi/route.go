@@ -26,7 +26,8 @@ const (
 	uiFilePattern = "/page/{file}"
 )
 
-// newRoutes returns the handlers of the API, by pattern. Each also needs an access rule in auth.go.
+// newRoutes returns the handlers of the API, by pattern. Each endpoint also needs an access rule in
+// auth.go.
 func (s *Server) newRoutes() map[string]byMethod {
 	return map[string]byMethod{
 		keyPattern: {
@@ -60,7 +61,8 @@ func (s *Server) newRoutes() map[string]byMethod {
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer s.recoverPanic(w, r)
 	if s.cluster.StopsSoon() {
-		// Otherwise the client might send its next request just as the node closes the connection.
+		// The node is about to stop. If the client reused this connection, it might send its next
+		// request just as the node closes the connection.
 		w.Header().Set("Connection", "close")
 	}
 	err := s.route(w, r)
@@ -132,7 +134,7 @@ func endpointOf(r *http.Request) endpoint {
 	switch {
 	case strings.HasPrefix(r.URL.Path, keyPath):
 		e.pattern = keyPattern
-	case strings.HasPrefix(r.URL.EscapedPath(), memberPath): // /v1%2Fmembers/node2 must not match
+	case strings.HasPrefix(r.URL.EscapedPath(), memberPath): // Path would also match /v1%2Fmembers/node2
 		e.pattern = memberPattern
 	case strings.HasPrefix(r.URL.Path, "/page/"):
 		e.pattern = uiFilePattern

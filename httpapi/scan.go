@@ -14,7 +14,8 @@ import (
 // This file serves scans, which return the keys in a range as of one index. A first reading can skip it.
 
 const (
-	// A page is the most that a scan with a limit returns. maxPageKeys and maxPageBytes bound its size.
+	// maxPageKeys and maxPageBytes bound the size of a page, which is the response to a scan with a
+	// limit.
 	maxPageKeys  = 10_000
 	maxPageBytes = 1 << 20
 	// maxLargeScans limits the scans in flight that are larger than a page. Each of them keeps a
@@ -114,9 +115,10 @@ func (p page) of(entries iter.Seq[kvstore.Entry]) iter.Seq[kvstore.Entry] {
 	}
 }
 
-// sendPage sends a page and its marker. If it can reserve the memory, it first copies the page's
-// entries, so that a slow client keeps only those entries in memory. Otherwise it sends them straight
-// from the iterator, which may hold a view of the whole store.
+// sendPage sends a page and its marker. The entries iterator may hold a view of the whole store, which
+// a slow client would keep in memory. So sendPage copies the page's entries, if it can reserve memory
+// for them. Otherwise it sends from the iterator, and disconnects a slow client once the view is
+// outdated (see stream.pin).
 func (s *Server) sendPage(out *lines, p page, entries iter.Seq[kvstore.Entry], at raft.Index) {
 	entries = p.of(entries)
 	release, isReserved := s.reserve(p.bytes + p.keys*entryBytes)

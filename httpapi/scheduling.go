@@ -11,12 +11,12 @@ import (
 // can skip it.
 
 // yield keeps long responses from delaying Raft. If thousands of watches were runnable at once, the
-// node's loop would wait behind all of them in Go's scheduler. The node would then miss its heartbeats
-// and lose its leadership.
+// goroutine that runs Raft would wait behind all of them in Go's scheduler. A leader would then send
+// its heartbeats late, and lose its leadership.
 //
-// So a long response calls Server.yield at regular points in its work. One caller at a time waits in
-// the scheduler's queue, while the others sleep on s.yielding. A caller holds nothing after the call
-// returns, so a response that is blocked by its client delays no other response.
+// So a long response calls Server.yield at regular points in its work. Only one caller at a time is
+// runnable inside yield, while the others sleep on s.yielding. A caller releases s.yielding before it
+// returns, so a response that its client then blocks delays no other response.
 func (s *Server) yield() {
 	s.yielding <- struct{}{}
 	runtime.Gosched()
@@ -24,9 +24,10 @@ func (s *Server) yield() {
 }
 
 const (
-	// maxStateSenders is the number of state slots. A watch needs a slot to begin sending a large state
-	// (all its watched keys). If thousands of watches sent their states at once, each would take so long
-	// that the history would drop the changes made meanwhile, and every watch would have to start over.
+	// maxStateSenders limits how many watches send a large state (all their keys) at once. Each of
+	// these watches holds one state slot. If thousands of watches sent their states at once, each would
+	// take so long that the history would drop the changes made meanwhile. Every watch would then have
+	// to send its state again.
 	maxStateSenders = 2
 	// A watch loses its slot after stateSlotTime, or after stateSlotStall without progress, so that a slow
 	// client does not delay the others. The watch then continues without a slot.

@@ -43,8 +43,8 @@ type Options struct {
 	Backend cluster.Backend
 	Store   *kvstore.Store
 	Logger  *slog.Logger
-	// Cluster must use the same Backend and Store. If it is nil, New creates one from History,
-	// LeaderWait and WriteDeadline. Those three options have no other use.
+	// Cluster must have been created with the Backend and the Store above. If Cluster is nil, New
+	// creates it from History, LeaderWait and WriteDeadline. Otherwise New ignores those three options.
 	Cluster *cluster.Server
 	// History records the recent activity of all nodes. The default is a new, empty history.
 	History *history.Memory
@@ -165,7 +165,7 @@ func (s *Server) configureHTTP() {
 		ConnContext:       withConn,
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       transferTimeout,
-		WriteTimeout:      2 * transferTimeout, // net/http starts this timer before it reads the body
+		WriteTimeout:      2 * transferTimeout, // this timer also runs while the request's body is read
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
 		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),

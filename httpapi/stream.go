@@ -7,10 +7,11 @@ import (
 	"time"
 )
 
-// This file protects a node from clients that read slowly. A first reading can skip it.
+// This file protects a node from clients that read slowly. A first reading can skip it, unless you are
+// following a watch. In that case, read it after lines.go.
 //
-// A response refers to keys and values, and keeps them in memory even if they are overwritten meanwhile.
-// The response is said to pin them. Unless it is small, a response limits that cost in one of two ways:
+// A response pins the keys and values that it has yet to send: they stay in memory even if the store
+// overwrites them. A response that is not small limits that memory in one of two ways:
 //
 //   - It reserves the size of the pinned data from a fixed budget (Server.reserve).
 //   - It gives its stream a function that reports whether the data is outdated (stream.pin). The stream
@@ -18,9 +19,9 @@ import (
 //     once the store's history has dropped them. A watch's state or a scan's page is outdated once too
 //     much of the store has been overwritten (see kvstore.Store.Hold).
 //
-// Watches always use stream.pin. Single values and pages use it only when the budget is exhausted. A
-// scan that is larger than a page uses neither way, because maxLargeScans limits the number of such
-// scans.
+// Watches always use stream.pin. A response with one value or one page uses stream.pin only if the
+// budget has no room. A scan that is larger than a page does neither, because maxLargeScans limits the
+// number of such scans.
 
 const (
 	// smallResponseBytes is how much a response may pin without a reservation.
@@ -35,8 +36,9 @@ const (
 	minBlockedWrite = 10 * time.Millisecond
 )
 
-// reserve takes bytes from the budget, and returns the function that gives them back. If the budget has
-// no room, ok is false. reserve never waits, because clients that do not read would then delay the others.
+// reserve takes bytes from the budget of maxReservedBytes, and returns the function that gives them
+// back. If the budget has no room, ok is false. reserve never waits for room, because clients that do
+// not read their responses could then delay all other clients.
 func (s *Server) reserve(bytes int) (release func(), ok bool) {
 	if bytes <= smallResponseBytes {
 		return func() {}, true
@@ -57,7 +59,8 @@ type stream struct {
 
 	// waited is the total time spent in writes.
 	waited time.Duration
-	// checkAt is the value of waited from which a blocked write triggers checkPin.
+	// checkAt delays the first call of checkPin until the total time in writes (waited) reaches
+	// checkAt. stream.pin sets it so that the client can first block writes for pinPatience.
 	checkAt time.Duration
 	// timer calls checkPin, on another goroutine, while a write is blocked.
 	timer *time.Timer
@@ -146,7 +149,8 @@ func (s *stream) endWrite(begin time.Time) {
 	}
 }
 
-// checkPin aborts the stream if the pinned data is outdated. The caller holds mu.
+// checkPin aborts the stream if the pinned data is outdated. It also schedules the next check, in case
+// the write stays blocked. The caller holds mu.
 func (s *stream) checkPin() {
 	s.checkPinAfter(pinPatience)
 	if s.isOutdated() {

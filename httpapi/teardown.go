@@ -21,8 +21,9 @@ func withConn(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, wrapper.NetConn())
 }
 
-// serveAccepted is the handler for the connections that Serve accepts. It calls ServeHTTP, and adds the
-// connection teardown of RFC 9112 §9.6, which net/http lacks.
+// serveAccepted is the handler for the connections that Serve accepts. It calls ServeHTTP. If the
+// client is then still sending its body, serveAccepted closes the connection in stages (RFC 9112 §9.6),
+// so that the client does not lose the response.
 func (s *Server) serveAccepted(w http.ResponseWriter, r *http.Request) {
 	conn, viaNetHTTP := r.Context().Value(connKey{}).(*limitedConn)
 	// net/http cancels a request when it reads EOF, but a client that half-closes its connection still

@@ -68,9 +68,9 @@ func encodeData(buf *[]byte, value string) iter.Seq[[]byte] {
 // streamValue returns the stream for a response that sends e's value. The caller must call release
 // when the response is complete.
 //
-// The response shares the value with the store, so it costs extra memory only once the store has
-// dropped the value. So even without a reservation, a slow client is disconnected only if the key has
-// changed, and the store's history has dropped changes made since this read.
+// The response shares the value's memory with the store, so it costs nothing extra while the store or
+// its history still has the value. A slow client is therefore disconnected only if the value's size
+// could not be reserved, the key has changed, and the history no longer reaches back to this read.
 func (s *Server) streamValue(w http.ResponseWriter, e kvstore.Entry) (out *stream, release func()) {
 	out = &stream{w: w}
 	release, isReserved := s.reserve(len(e.Value))

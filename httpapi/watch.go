@@ -24,12 +24,12 @@ import (
 //     the history has already dropped some of them, it sends the state again instead.
 //  3. It ends the batch with a marker, which tells the client where it can resume.
 //
-// The goroutine only just fits into a stack of 8 KiB. If the stack doubled, each watch would take a
-// quarter more memory in total. So add no calls and no large variables between ServeHTTP and the write
-// to the socket.
+// A watch's goroutine only just fits into a stack of 8 KiB. If the stack doubled, each watch would take
+// a quarter more memory in total. So do not deepen the chain of calls from ServeHTTP to the write to
+// the socket, and do not add large local variables to it.
 
-// maxSmallState is the most keys that a watch may send as its state without waiting for a state slot
-// (see acquireStateSlot).
+// maxSmallState is the number of keys above which a watch's state is large. Only a few watches may send
+// a large state at once (see acquireStateSlot).
 const maxSmallState = 128
 
 var errStateTooOld = errors.New("the state keeps too many overwritten values in memory")
@@ -46,8 +46,8 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request, q *listQuery) err
 	// batch. So ctx ignores that cancellation, and only watcher.sleep checks for it.
 	ctx, end := context.WithCancel(context.WithoutCancel(r.Context()))
 	defer end()
-	// The read barrier comes before admitLongRequest, so that a watch counts toward the connection limit
-	// while it waits at the barrier.
+	// admitLongRequest exempts a connection from the connection limit. The read barrier comes first, so
+	// that a watch still counts toward that limit while it waits at the barrier.
 	err = s.cluster.Readable(ctx, q.stale)
 	if err != nil {
 		return err
@@ -115,7 +115,8 @@ func (s *Server) openWatcher(response http.ResponseWriter, r *http.Request, q *l
 func (w *watcher) close() {
 	w.server.fanout.unsubscribe(w.query.keyRange, &w.sub)
 	w.sub.silence.Stop()
-	// The HTTP server still has to write the final chunk, and the last write deadline may have passed.
+	// The HTTP server still has to write the end of the chunked response. The watch's last write
+	// deadline may have passed, so that write gets a new deadline.
 	w.out.setDeadline(time.Now().Add(streamTimeout))
 }
 
@@ -132,8 +133,8 @@ func (w *watcher) run(ctx context.Context, canResume bool) {
 		if !isWoken {
 			return
 		}
-		// The fanout found no unsent change to the watched keys at or below the index in after, so the cursor
-		// skips ahead to that index.
+		// The notification says where the new changes to the watched keys begin. All earlier changes to
+		// those keys have been sent, so the cursor can skip ahead to that index.
 		w.cursor = max(w.cursor, after)
 		w.markerDue = w.sub.isConfirmed.Swap(false)
 		through := raft.Index(w.sub.through.Load())
@@ -206,8 +207,8 @@ func (w *watcher) sendState(ctx context.Context) {
 		defer release()
 		w.out.onStep = progress
 		defer func() { w.out.onStep = nil }()
-		// The watch scans again, so that it need not keep the first result in memory while it waits for the
-		// slot.
+		// The wait for the slot may have been long. Scanning again lets the garbage collector free the
+		// first result during that wait.
 		entries, at = w.server.scan(w.query.keyRange, "")
 	}
 	isTooOld := w.server.store.Hold()
@@ -217,8 +218,9 @@ func (w *watcher) sendState(ctx context.Context) {
 		w.out.reset()
 	}
 	for e := range entries {
-		// The stream calls isTooOld only while a write blocks. But a state can be as large as the store, so
-		// even a client that never blocks must not keep it in memory for too long.
+		// The stream calls isTooOld only while a write blocks. But a state can be as large as the
+		// store, so this loop also checks isTooOld for a client that reads steadily and never blocks a
+		// write.
 		if isTooOld() {
 			w.out.fail(errStateTooOld)
 		}

@@ -12,13 +12,13 @@ import (
 //
 // A write takes several times the memory of its body: as decoded operations, as a command, and in the
 // messages and WAL frames of all nodes. So only a few large writes proceed at a time, and the others
-// wait with their bodies still undecoded. The same limit bounds what each follower can forward to the
-// leader.
+// wait with their bodies still undecoded. A follower admits a write before it forwards the write, so
+// the limit also bounds what each follower sends to the leader.
 
 const (
-	// writeBudget limits the bytes of commands and decoded operations on one node. It has room for the
-	// largest transaction, and is twice the size of the entries that a leader may have in flight to a
-	// follower.
+	// writeBudget limits the bytes of commands and decoded operations on one node. It must fit the
+	// largest transaction, which costs almost 6 MiB. It should also keep replication busy: by default,
+	// a leader pipelines up to 4 MiB of log entries to a follower.
 	writeBudget = 8 << 20
 	// operationBytes is the size of a kvstore.Operation in memory, without its key and its value.
 	operationBytes = 80

@@ -21,9 +21,8 @@ import (
 const (
 	// maxRequestBytes is the size of the largest simple request, including its body.
 	maxRequestBytes = 8 << 10
-	// deadlineSlack is how far a deadline may lag before it is updated, so a connection may time out up to
-	// that much early. In return, a connection with many requests updates each deadline only about once per
-	// deadlineSlack, instead of once per request.
+	// deadlineSlack saves the cost of setting deadlines for every request. A deadline is moved only if
+	// it would move by more than deadlineSlack, so a connection may time out up to that much too early.
 	deadlineSlack = time.Second
 )
 
@@ -35,9 +34,10 @@ type conn struct {
 	// sets it for each request. closeConns sets it before it closes an idle connection, so that no further
 	// request can begin (see conn.claim).
 	busy atomic.Bool
-	// pending is set while the connection may still need net/http for a request: before its first
+	// pending is set while the connection may yet have to hand a request to net/http: before its first
 	// request arrives, while a request is parsed, and during a handover. Shutdown waits for pending
-	// connections, because net/http drops any request that it has not read by the time it stops.
+	// connections before it stops net/http, because a stopped http.Server drops any request that it has
+	// not read.
 	pending atomic.Bool
 
 	buf    []byte             // the bytes that have been received but not yet served

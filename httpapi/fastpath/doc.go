@@ -3,10 +3,11 @@
 // context. The fast path avoids most of that work. It is only an optimization, so a first reading of
 // dbdb can skip the package.
 //
-// A request is simple if it is a small GET or POST that needs no interpretation (see parse). A PUT
-// or a DELETE is never simple. Every connection starts on the fast path. At its first request that is
-// not simple, the connection is handed over to net/http permanently. net/http reads that request again
-// from its first byte, so the two parsers cannot disagree about a request.
+// A request is simple if it is a GET or a POST of at most 8 KiB that has arrived completely, has no
+// escapes in its path, and has only headers that this package knows (see parse). Every connection
+// starts on the fast path. At its first request that is not simple, the connection is handed over to
+// net/http permanently. net/http reads that request again from its first byte, so the two parsers
+// cannot disagree about a request.
 //
 // Both paths call the same handler. On the fast path, the handler must allow for these differences:
 //

@@ -21,7 +21,9 @@ func (c *conn) handOver() {
 		in:            io.MultiReader(bytes.NewReader(c.buf), c.Conn),
 		markTakenOver: markTakenOver,
 	}}
-	// Serve starts a goroutine for the connection, and returns when its second Accept fails.
+	// http.Server.Serve accepts the connection from l, and starts a goroutine to serve it. Serve then
+	// calls l.Accept again. That call fails, so Serve returns at once while the goroutine keeps
+	// running.
 	_ = c.server.Server.Serve(l)
 	if l.Conn != nil {
 		// net/http did not accept the connection, because it has already stopped.
@@ -39,7 +41,8 @@ type handedConn struct {
 	markTakenOver context.CancelFunc // lets handOver return
 }
 
-// NetConn returns the connection that the listener accepted, for use in Server.ConnContext.
+// NetConn returns the underlying connection, so that an http.Server.ConnContext function can unwrap a
+// handedConn.
 func (c handedConn) NetConn() net.Conn { return c.Conn }
 
 func (c handedConn) Read(p []byte) (int, error) { return c.in.Read(p) }

@@ -114,8 +114,8 @@ func (r *simpleRequest) parseHeaders(lines []byte, passed []passedHeader) (lengt
 			// The header is unknown, or it is one of Server.PassedHeaders and appears twice.
 			return 0, false
 		case isNamed(name, "User-Agent") && bytes.HasPrefix(value, []byte("Mozilla")):
-			// A browser's request goes to net/http, because the handler needs all its headers to recognize a
-			// browser.
+			// The request comes from a browser, so it goes to net/http. The handler's security checks
+			// for browsers need headers that the fast path does not pass on.
 			return 0, false
 		}
 	}

@@ -40,8 +40,9 @@ func (s *Server) Serve(ln net.Listener) error {
 	return s.Server.Serve(l)
 }
 
-// listener keeps the accepted connections for the fast path, and passes only errors on to net/http,
-// because net/http already knows how to retry after a temporary error, such as too many open files.
+// listener is the listener that Serve gives to net/http. Its Accept diverts every connection to the
+// fast path, and returns only errors. net/http still runs the accept loop, because it knows how to
+// retry after a temporary error, such as too many open files.
 type listener struct {
 	net.Listener
 	server *Server
@@ -61,8 +62,9 @@ func (l *listener) Accept() (net.Conn, error) {
 		if err != nil {
 			l.accepting.Store(false)
 			if l.server.stopping.Load() {
-				// Shutdown closes the port before it stops net/http. Waiting until net/http has
-				// stopped makes Serve return http.ErrServerClosed instead of err.
+				// Shutdown closes the underlying listener before it stops net/http. If Accept returned
+				// now, Serve would return err. Once net/http has stopped, Serve returns
+				// http.ErrServerClosed instead.
 				<-l.closed
 			}
 			return nil, err
@@ -71,7 +73,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close must be called only by net/http, which calls it once.
+// Close panics if it is called twice. Only net/http may call it, and net/http calls it once.
 func (l *listener) Close() error {
 	close(l.closed)
 	return l.Listener.Close()

@@ -14,8 +14,9 @@ const firstRequestGrace = time.Second
 // Shutdown stops the server gracefully, in three steps:
 //
 //  1. It closes the listener.
-//  2. It waits up to a second for the first request of each new connection. If it dropped such a
-//     request, a proxy could not know whether retrying it on another server is safe.
+//  2. It waits up to a second for the first request of each new connection. If such a
+//     connection were closed instead, a proxy that had just sent a request on it could not know
+//     whether the request was executed, and so could not safely retry it on another server.
 //  3. It closes the idle connections, and waits for the requests in flight.
 //
 // If ctx ends first, Shutdown closes all remaining connections.
