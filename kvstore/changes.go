@@ -11,8 +11,9 @@ import (
 // this file after store.go.
 //
 // Store.execute appends each command's changes. A reader remembers the last index that it has seen,
-// and calls SharedChanges for the changes after that index. So Apply never waits for a slow reader.
-// The history is bounded, and a reader that falls too far behind is told that it has missed changes.
+// and calls SharedChanges for the changes after that index. Because readers pull the changes, Apply
+// never waits for a slow reader. The history is bounded, and a reader that falls too far behind is
+// told that it has missed changes.
 //
 // Each server builds its own history as it applies commands. The history is not part of snapshots.
 
@@ -39,7 +40,7 @@ const (
 // memory too.
 type history struct {
 	blocks []block // oldest first
-	// after is the index at which the history starts. The history has every change above this index.
+	// after is the log index at which the history starts: it has every change with a higher index.
 	after raft.Index
 	// commands counts the commands in blocks.
 	commands int
@@ -62,7 +63,8 @@ type block struct {
 func (b *block) lastIndex() raft.Index { return b.changes[len(b.changes)-1].Index }
 
 // countCommand adds a command's size to h.bytes. Even a command that changes nothing counts, because
-// it may share an allocation with a command that the history keeps in memory.
+// commands that arrive in one message share a buffer. If the history refers to any of them, the
+// whole buffer stays in memory.
 func (h *history) countCommand(cmd []byte) { h.bytes += int64(len(cmd)) }
 
 // add appends the changes of the command that is being applied, and wakes the waiting readers. The
@@ -111,15 +113,17 @@ func (h *history) wakeReaders() {
 	}
 }
 
-// restart empties the history when a snapshot replaces the state. after is the index of the
-// snapshot's last command. Readers that have not reached that index learn that they missed changes.
+// restart empties the history when a snapshot replaces the state. The argument after is the index of
+// the snapshot's last command. SharedChanges tells readers that are behind that index that they have
+// missed changes.
 func (h *history) restart(after raft.Index) {
 	h.wakeReaders()
 	*h = history{after: after}
 }
 
-// SharedChanges lists the next changes that follow the index after. The list is in log order, and
-// never splits a command. All callers share the list, so no caller may modify it.
+// SharedChanges lists the oldest changes whose log index is greater than the argument after. The
+// list is in log order, and has either all or none of a command's changes. All callers share the
+// list, so no caller may modify it.
 //
 //   - at is the index up to which the list covers the log. It is the argument for the next call.
 //   - next is nil if more changes are available already. Otherwise it is a channel that the next
@@ -146,7 +150,8 @@ func (s *Store) SharedChanges(after raft.Index) (list []Change, at raft.Index, n
 		return list, h.blocks[k].lastIndex(), nil, true
 	}
 
-	// With this list, the caller has caught up.
+	// No changes follow this list yet, so the caller gets a channel on which to wait for the next
+	// change.
 	if h.changed == nil {
 		h.changed = make(chan struct{})
 	}

@@ -15,8 +15,9 @@ import (
 const (
 	MaxKeyBytes   = 1 << 10
 	MaxValueBytes = 1 << 20
-	// MaxListBytes limits the size of a transaction, which is a command with several operations.
-	// Raft cannot split a command, so a larger one would block a slow link for too long.
+	// MaxListBytes limits the size of a transaction, which is a command with several operations. Raft
+	// sends each command in one message, so a larger transaction would occupy a slow network link for
+	// too long.
 	MaxListBytes = 1 << 20
 	// OperationBytes is what each operation counts toward MaxListBytes, on top of its key and value.
 	OperationBytes = 16
@@ -55,8 +56,8 @@ type Operation struct {
 	// Only Set has a TTL. See expiry.go.
 	TTL int
 
-	// When Conditional is set, the whole command takes effect only if the key's index equals the
-	// field If. The index 0 means that the key must not exist.
+	// If Conditional is set, the whole command takes effect only if the key's index equals
+	// Operation.If. The value 0 means that the key must not exist.
 	Conditional bool
 	If          raft.Index
 }

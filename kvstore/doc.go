@@ -19,9 +19,13 @@
 //     through different nodes. A write that has an idempotency key is a keyed write.
 //   - The store keeps the results of only the latest keyed writes. The floor is the log index of
 //     the latest keyed write whose result was evicted. A keyed write's position is an index that
-//     was committed before the client's first attempt.
+//     was committed before the client's first attempt. If the position is below the floor, the
+//     result of an earlier attempt may have been evicted.
 //   - A lock is a key that a client creates with a conditional write. A waiter is a client in the
 //     leader's queue for a lock. The waiter that has the turn is invited to attempt that write.
+//   - A watch streams changes to a client. It reads them from the history, which is the store's
+//     list of recent changes.
+//   - The cluster version says which formats of commands the leader may write to the log.
 //   - A slow reader is a scan or a watch that is still sending old data to its client. The reader
 //     holds that data: the data stays in memory, even if later writes replace it.
 //

@@ -176,8 +176,8 @@ func Validate(data []byte) error {
 func decode(data []byte, operations []Operation) (Command, error) {
 	c, err := walk(data, func(o Operation) {
 		if len(operations) == cap(operations) {
-			// The slice grows once, to its full size. For a large transaction, growing it with append
-			// would allocate five times as much memory.
+			// The slice grows once, to its full size. For a large transaction, letting append grow the slice
+			// step by step would allocate five times as much memory in total.
 			operations = slices.Grow(operations, countOperations(data))
 		}
 		operations = append(operations, o)
@@ -194,9 +194,9 @@ func countOperations(data []byte) (count int) {
 	return count
 }
 
-// walk validates an encoded command, and calls visit for each operation. The returned Command has no
-// Operations, because that slice can take eight times the memory of the encoded command. If walk
-// returns an error, it may already have visited some operations.
+// walk validates an encoded command, and calls visit for each operation. It leaves the returned
+// Command's Operations empty, because a slice of all operations can take eight times the memory of
+// the encoded command. If walk returns an error, it may already have visited some operations.
 func walk(data []byte, visit func(Operation)) (c Command, err error) {
 	if len(data) == 0 {
 		return Command{}, fmt.Errorf("%w: no data", ErrMalformed)
@@ -297,8 +297,8 @@ func decodeOperation(data []byte) (o Operation, rest []byte, err error) {
 	return o, data[end:], nil
 }
 
-// decodeFormat1 decodes a command from an old log. It holds a single operation: the format byte, the
-// op byte, the key's length in two bytes, the key and the value.
+// decodeFormat1 decodes a command that an old release wrote. Such a command holds a single
+// operation: the format byte, the op byte, the key's length in two bytes, the key and the value.
 func decodeFormat1(data []byte) (Operation, error) {
 	const headerBytes = 1 + 1 + 2
 	if len(data) < headerBytes {

@@ -31,8 +31,8 @@ import (
 const (
 	// defaultTick is the tick interval if SetTickInterval was not called.
 	defaultTick = 10 * time.Millisecond
-	// slack is the factor by which the leader stretches each TTL, because the leader's clock may
-	// run faster than the client's clock.
+	// slack is the factor by which the leader stretches each TTL. Without it, a leader whose clock runs
+	// faster than a client's clock would delete a key that the client still considers valid.
 	slack = 1.25
 	// maxDeletions limits the deletions in flight, so that many keys that expire together do not
 	// crowd out the clients' writes.
@@ -45,9 +45,9 @@ const (
 // keyTTL is the TTL of one key, together with its timer.
 type keyTTL struct {
 	seconds int
-	// timer is not part of the replicated state. It is stored here so that a command that changes
-	// the key finds the timer without a second lookup. The timer may be nil, or left over from an
-	// earlier term, so check it with ttlTimers.isRunning.
+	// timer is not part of the replicated state. It is stored here so that a command that changes the
+	// key finds the timer without a second lookup. The timer may be nil, or left over from an earlier
+	// term, so callers must check it with ttlTimers.isRunning.
 	timer *ttlTimer
 }
 
@@ -71,8 +71,9 @@ const deletionInFlight = math.MaxInt64
 // before the first tick.
 func (s *Store) SetTickInterval(d time.Duration) { s.timers.tick = d }
 
-// Tick implements replica.Timekeeper. On the leader, it expires keys and the waiters in lock
-// queues. leads is the current term if this server is the leader, and 0 otherwise.
+// Tick implements replica.Timekeeper. On the leader, it proposes the deletion of expired keys, and
+// removes expired waiters from the lock queues. The argument leads is the current term if this
+// server is the leader, and 0 otherwise.
 func (s *Store) Tick(leads raft.Term, propose func(cmd []byte) error) {
 	tick := cmp.Or(s.timers.tick, defaultTick)
 	s.tickQueues(leads, tick)
@@ -133,8 +134,8 @@ func (s *Store) startInheritedTimers() {
 		s.setTTL(next.key, next.value.seconds)
 	}
 	if lastKey != timers.startedThrough {
-		// The key is cloned because a key from a snapshot shares an allocation with its value, and
-		// would keep that value in memory.
+		// A key that was restored from a snapshot shares an allocation with its value. Cloning the key
+		// prevents startedThrough from keeping that value in memory.
 		timers.startedThrough = strings.Clone(lastKey)
 	}
 }
@@ -177,8 +178,8 @@ func (s *Store) setTTL(key string, seconds int) {
 }
 
 func (s *Store) removeTTL(key string) {
-	// Most keys have no TTL. Get comes first because Delete copies the tree nodes that a snapshot
-	// shares, even if the key is missing.
+	// Most keys have no TTL, so Get checks first. Delete would be costly even for a missing key,
+	// because it copies each tree node on its path that is shared with a snapshot.
 	old, found := s.ttls.Get(key)
 	if found {
 		s.ttls.Delete(key)
@@ -199,8 +200,9 @@ func (t *ttlTimers) start(key string, seconds int) *ttlTimer {
 // deadlineAfter returns the tick at which a timer expires if it starts now.
 func (t *ttlTimers) deadlineAfter(seconds int) int64 {
 	ticks := float64(seconds) * float64(time.Second) / float64(t.tick)
-	// The current tick may be almost over, so the timer needs at least one extra tick. The factor
-	// slack does not ensure that if the TTL is only a few ticks long.
+	// The current tick may be almost over, so the timer needs at least one extra tick, or it could
+	// expire early. Multiplying by slack adds less than a whole tick if the TTL is only a few ticks
+	// long.
 	atLeast := math.Ceil(ticks) + 1
 	return t.now + int64(max(ticks*slack, atLeast))
 }

@@ -8,7 +8,8 @@ import "dbdb/raft"
 // have replaced them. One reader keeps at most one old copy of the store. But readers that started
 // at different times can each keep a different copy, so the total needs a limit.
 
-// holdAllowance is how much old data all readers together may keep, beyond one copy of the store.
+// holdAllowance is part of the limit on the old data that all slow readers together may keep in
+// memory. That limit is the store's size plus holdAllowance.
 const holdAllowance = 16 << 20
 
 // holds tracks the old values that slow readers may keep alive.
@@ -28,10 +29,11 @@ func (h *holds) countReplaced(key []byte, old entry) {
 	}
 }
 
-// Hold tells the store that the caller will keep the result of its latest List for a while. The
-// caller must drop that result once isTooOld returns true, which means that writes have since
-// replaced too much of the data that slow readers keep. If all callers do so, they together keep at
-// most one copy of the store plus 16 MiB.
+// Hold tells the store that the caller will keep the result of its latest List for a while. As
+// writes replace data, that result keeps more and more old data in memory. The returned function
+// isTooOld reports when the old data of all slow readers has grown too much, and the caller must
+// then drop the result. If all callers do so, their old data totals at most the store's size plus 16
+// MiB.
 func (s *Store) Hold() (isTooOld func() bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -53,6 +55,7 @@ func (s *Store) heldBytes() int64 {
 	return s.holds.bytes + s.entries.replacedBytes() + s.ttls.replacedBytes()
 }
 
-// countReplacedState counts the whole state as replaced, just before a snapshot is installed. s.mu
-// must be locked.
+// countReplacedState adds the whole store's size to heldBytes. It is called just before a snapshot
+// replaces the state, because slow readers may keep all of the old state in memory. s.mu must be
+// locked.
 func (s *Store) countReplacedState() { s.holds.bytes = s.heldBytes() + s.Size() }

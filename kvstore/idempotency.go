@@ -50,8 +50,8 @@ type Idempotency struct {
 
 // executeKeyed executes a command, unless it is a keyed write that may have been executed before.
 //
-// Like executeOnce, it also stores a failed condition. Otherwise a late copy of the write could
-// succeed after the client was told that the write had failed.
+// executeKeyed stores the result even if a condition failed, as executeOnce does. Otherwise a
+// delayed duplicate of the write could succeed after the client was told that the write had failed.
 func (s *Store) executeKeyed(i raft.Index, cmd []byte, c Command) Result {
 	request := c.Idempotency
 	if request.Window == 0 {
@@ -66,8 +66,9 @@ func (s *Store) executeKeyed(i raft.Index, cmd []byte, c Command) Result {
 		// If the position is below the floor, an earlier attempt may have been executed, and its
 		// result evicted.
 		belowFloor := request.Position < s.results.floor
-		// A correct client's position is always below the write's own index. A higher position is
-		// rejected, because a retry could pass the floor check after its result was evicted.
+		// A position was committed before the write was sent, so a valid position is below the write's own
+		// index. Any other position is rejected. It could still be at or above the floor after this
+		// write's result was evicted, and a retry would then be executed again.
 		inFuture := request.Position >= i
 		if belowFloor || inFuture {
 			return Result{Outcome: StalePosition}
@@ -121,8 +122,9 @@ func (t *resultTable) evict(window uint32) {
 	}
 }
 
-// NewRequestID hashes an idempotency key together with the write's operations, so that two
-// applications can use the same key for different writes. Like Encode, it sorts operations in place.
+// NewRequestID hashes an idempotency key together with the write's operations. Different writes
+// therefore get different IDs, even if two applications choose the same idempotency key. Like
+// Encode, NewRequestID sorts the operations in place.
 func NewRequestID(key string, operations []Operation) RequestID {
 	sortByKey(operations)
 	buf := make([]byte, 0, 512)

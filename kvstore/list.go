@@ -18,15 +18,15 @@ type Entry struct {
 }
 
 // maxCopiedEntries is the largest number of entries that List copies into a slice. For a larger
-// range, List takes a copy-on-write copy of the trees. That briefly blocks other readers, and makes
-// the next writes copy tree nodes.
+// range, List takes a copy-on-write copy of the trees instead. Small ranges avoid such a copy,
+// because it briefly blocks other readers, and forces the next writes to copy tree nodes.
 const maxCopiedEntries = 128
 
-// List returns the entries whose keys start with prefix and follow the key after, in key order. It
-// also returns the applied index whose state the entries show.
+// List returns the entries whose keys start with prefix and are greater than the argument after, in
+// key order. The entries show the state at the returned log index.
 //
-// Later commands do not change the entries, so overwritten values stay in memory for as long as the
-// caller keeps the iterator: see Store.Hold.
+// Later commands do not change what the iterator yields. So overwritten values stay in memory for as
+// long as the caller keeps the iterator: see Store.Hold.
 func (s *Store) List(prefix, after string) (entries iter.Seq[Entry], at raft.Index) {
 	small, at, ok := s.listSmall(prefix, after)
 	if ok {

@@ -29,9 +29,9 @@ const (
 	// waiter has to use its turn.
 	waiterGrace = 2 * time.Second
 
-	// maxQueueBytes limits the memory of all queues together. It allows about 40,000 waiters for a
-	// few locks. The limit on concurrent requests is not enough, because a waiter stays in its queue
-	// after its poll has returned.
+	// maxQueueBytes limits the memory of all queues together. It allows about 40,000 waiters for a few
+	// locks. The HTTP server's limit on concurrent requests does not bound that memory, because a
+	// waiter stays in its queue after its poll has returned.
 	maxQueueBytes = 8 << 20
 	// waiterBytes estimates the memory of a waiter, including its ID.
 	waiterBytes = 200
@@ -43,7 +43,7 @@ const (
 type queues struct {
 	term  raft.Term // the current term if this server is the leader, and 0 otherwise
 	byKey map[string]*queue
-	now   time.Duration // the time since term last changed; each tick advances it
+	now   time.Duration // the time since the field term last changed; each tick advances it
 	bytes int           // the estimated memory of all queues and waiters
 }
 
@@ -61,11 +61,11 @@ type queue struct {
 // waiter is a client's place in a queue.
 type waiter struct {
 	id      string
-	expires time.Duration // the value of queues.now from which tickQueues may remove the waiter
+	expires time.Duration // tickQueues removes the waiter once queues.now reaches this time
 	wake    chan struct{} // wakePolls closes it; it is nil until a poll blocks
-	// A passive waiter keeps its place, but grantTurn skips it until it polls again. LeaveQueue makes
-	// a waiter passive. So does a write of the key during the waiter's turn: if another client wrote
-	// the key, the waiter still needs its place.
+	// A passive waiter keeps its place, but grantTurn skips it until it polls again. A waiter becomes
+	// passive when it calls LeaveQueue, or when the key is written during its turn. The store cannot
+	// tell who wrote the key. So the waiter is not removed, in case another client took the lock.
 	passive bool
 }
 
@@ -121,7 +121,7 @@ func (s *Store) AwaitTurn(ctx context.Context, key, id string, wait time.Duratio
 }
 
 // join returns a key's queue and the waiter with this id, and creates either if it is missing. It
-// clones both strings, because the originals would keep the whole request in memory.
+// stores clones of key and id, because they may be substrings that keep a whole request in memory.
 func (all *queues) join(key, id string) (*queue, *waiter, error) {
 	q := all.byKey[key]
 	if q != nil && q.byID[id] != nil {
@@ -170,8 +170,9 @@ func (s *Store) advanceQueue(key []byte) {
 		s.grantTurn(string(key), q) // If the command deleted the key, the lock is now free.
 		return
 	}
-	// The key does not exist during a turn, so the command created it. That ends the turn. The
-	// waiter keeps its place for a while, in case another client wrote the key.
+	// A turn is granted only while the key does not exist, so this command must have created the key.
+	// That ends the turn. The waiter keeps its place for waiterGrace, because the command may have come
+	// from another client, and the waiter then still needs the lock.
 	q.turn.expires = s.queues.now + waiterGrace
 	q.makePassive(q.turn)
 }

@@ -12,8 +12,9 @@ import (
 
 // This file reads and validates the snapshots that snapshot.go writes. A first reading can skip it.
 
-// Restore reads a whole snapshot from r, but does not change the store. The caller replaces the
-// state by calling install once, which takes the same short time for any number of keys.
+// Restore reads a whole snapshot from r, but does not change the store. To replace the store's
+// state, the caller calls the returned function install, at most once. install takes constant time,
+// regardless of the number of keys.
 //
 // The error wraps ErrMalformedSnapshot if the input is invalid, raft.ErrNewerVersion if a newer
 // version of dbdb wrote it, and the error of r if reading fails.
@@ -32,8 +33,9 @@ func (s *Store) Restore(r io.Reader) (install func(), err error) {
 	}, nil
 }
 
-// snapshotReader decodes a snapshot. Its buffer has room for the largest valid entry, and it reads
-// each entry into that buffer first. So a corrupt length cannot cause a large allocation.
+// snapshotReader decodes a snapshot. It reads each entry into a fixed buffer, which fits the largest
+// valid entry, before it allocates memory for the entry. So a corrupt length field cannot cause a
+// large allocation.
 type snapshotReader struct {
 	in    *bufio.Reader
 	state // the state that has been read so far
@@ -225,8 +227,8 @@ func (d *snapshotReader) readUint(n int, what string) (number uint64, err error)
 	return number, err
 }
 
-// take consumes and returns the next n bytes, which stay valid only until the next call. If the
-// snapshot is truncated, the error names the missing part with the argument what.
+// take consumes and returns the next n bytes, which stay valid only until the next call. The
+// argument "what" describes these bytes, for the error message if the snapshot is truncated.
 func (d *snapshotReader) take(n int, what string) ([]byte, error) {
 	data, err := d.in.Peek(n)
 	if err == io.EOF {

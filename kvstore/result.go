@@ -23,13 +23,15 @@ const (
 	// changed nothing. If the request was sent more than once, an earlier attempt may have taken
 	// effect.
 	UnknownSession
-	// Superseded means that a later request has used the same slot, so this log entry changed
-	// nothing. Nobody waits for this result.
+	// Superseded means that a later request has used the same slot of the session, so this log entry
+	// changed nothing. No client waits for this result, because a node reuses a slot only after it has
+	// stopped waiting for the slot's previous request.
 	Superseded
 	// Refused means that the command is malformed, and changed nothing.
 	Refused
-	// StalePosition means that the store cannot tell whether a keyed write is a retry, so this log
-	// entry changed nothing. An earlier attempt may have taken effect.
+	// StalePosition means that the store cannot tell whether a keyed write is a retry, because the
+	// result of an earlier attempt may have been evicted (see idempotency.go). This log entry changed
+	// nothing, but an earlier attempt may have taken effect.
 	StalePosition
 )
 
@@ -43,7 +45,7 @@ type Result struct {
 	// which for OpenSession is also the session's ID. With ConditionFailed, it is the index that the
 	// key actually had, or 0 if the key did not exist.
 	Index raft.Index
-	// Operation identifies the operation whose condition failed. It counts from 0 in
+	// Operation identifies the operation whose condition failed. It is a zero-based index into
 	// Command.Operations, after Encode has sorted the operations by key.
 	Operation int
 }

@@ -6,14 +6,15 @@ package kvstore
 // These constants estimate the memory that a key needs on top of its own bytes and its value. They
 // are fixed, so all replicas report the same size.
 const (
-	// KeyOverhead covers an item in a half-full B-tree node, and the allocator's rounding of the
-	// key and the value.
+	// KeyOverhead covers the key's share of a half-full B-tree node, and the bytes that are wasted when
+	// the Go allocator rounds up the sizes of the key and the value.
 	KeyOverhead = 128
 	// TTLOverhead covers an item in the tree of TTLs, and the leader's TTL timer.
 	TTLOverhead = 192
 )
 
-// maxLockBytes is the largest value with which a key still counts as a lock: see Growth.Lock.
+// maxLockBytes is the size limit on a lock's value. A write of a larger value does not count as a
+// lock: see Growth.Lock.
 const maxLockBytes = 1 << 10
 
 // Size estimates the memory of all keys and values, including their overhead. It never blocks.
@@ -91,8 +92,8 @@ func (s *Store) Growth(cmd []byte) (g Growth) {
 	return g
 }
 
-// skips reports whether Apply would not execute a command because the command is, or may be, a
-// retry. Unlike executeOnce and executeKeyed, it changes nothing.
+// skips reports whether Apply would skip a command because the command is, or may be, a retry. It
+// mirrors the checks for retries in executeOnce and executeKeyed, but does not change the state.
 func (s *state) skips(c Command) bool {
 	for _, known := range s.sessions {
 		if known.id == c.Session && c.Slot < len(known.slots) && c.Seq <= known.slots[c.Slot].seq {

@@ -67,16 +67,18 @@ func malformed(format string, args ...any) error {
 }
 
 // frozen is a copy of the state at one index. Its trees are copy-on-write copies, so Apply never
-// modifies their nodes, and WriteTo needs no lock. The price is that data which Apply replaces in
-// the meantime stays in memory.
+// modifies their nodes, and WriteTo needs no lock. The cost is that values stay in memory while the
+// copy exists, even if Apply has overwritten them.
 type frozen state
 
-// Snapshot captures the current state, which the caller can then write while Apply continues. It
-// copies the sessions but not the keys, so it takes the same short time for any number of keys.
+// Snapshot captures the current state. The caller can write the snapshot out while Apply continues.
+// Snapshot copies the sessions but not the keys, so its duration does not depend on the number of
+// keys.
 func (s *Store) Snapshot() io.WriterTo { return s.freeze() }
 
-// SingleUseSnapshot is like Snapshot, but its result can be written only once. In return, a value
-// that Apply overwrites in the meantime stays in memory only until the snapshot has written it.
+// SingleUseSnapshot is like Snapshot, but WriteTo may be called only once on its result. That saves
+// memory: the snapshot releases its entries as it writes them, so the values that Apply has
+// overwritten can be freed early.
 func (s *Store) SingleUseSnapshot() io.WriterTo { return &singleUse{s.freeze()} }
 
 func (s *Store) freeze() *frozen {
@@ -118,7 +120,7 @@ func (s *singleUse) WriteTo(w io.Writer) (int64, error) {
 
 // WriteTo writes the snapshot. It fails only if w fails.
 func (f *frozen) WriteTo(w io.Writer) (int64, error) {
-	spare := *f // drainTo empties only this copy, because tree.Drain modifies no tree node.
+	spare := *f // drainTo empties spare but leaves f intact, because tree.Drain modifies no tree node.
 	return spare.drainTo(w)
 }
 

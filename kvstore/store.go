@@ -155,9 +155,9 @@ func (s *Store) deleteKey(key []byte) bool {
 	return true
 }
 
-// minSharedValueBytes is the size of the smallest value that the map does not copy out of its
-// command. Such a value keeps in memory the whole message that carried the command. A message holds
-// up to 1 MiB of commands, so at most a sixteenth of that memory is wasted on other commands.
+// minSharedValueBytes is the size from which the map points into a command instead of copying the
+// value. Such a pointer keeps the whole message that carried the command in memory. A message holds
+// up to 1 MiB of commands, and the value fills at least 15/16 of that, so little memory is wasted.
 const minSharedValueBytes = MaxValueBytes - MaxValueBytes/16
 
 // storedValue returns the string that the map stores for a value. It copies a small value. It shares

@@ -14,22 +14,25 @@ import (
 //
 // A replaced or deleted item must not stay reachable, because a single stale array element could
 // keep a 1 MiB value in memory. So no two nodes share an array, and items leave a node only through
-// slices.Delete, which clears the vacated elements. No library is used, because tidwall/btree keeps
-// such items reachable, and google/btree is slower by half.
+// slices.Delete, which clears the vacated elements.
+//
+// Existing libraries do not fit: tidwall/btree keeps removed items reachable, and google/btree is
+// slower by half.
 type tree[V any] struct {
 	root  *treeNode[V]
 	count int
 	owner *owner
 }
 
-// owner marks the nodes that a tree may modify in place. Copy gives both trees new owners. A node
-// with any other owner may be shared, so the tree copies that node before it modifies it. A tree
-// that has never been copied has a nil owner.
+// owner identifies the nodes that a tree may modify in place: the nodes that have the same owner as
+// the tree. Any other node may be shared with a copy of the tree, so the tree clones that node
+// before modifying it. tree.Copy gives both trees new owners, which marks all existing nodes as
+// shared. A tree that has never been copied has a nil owner.
 type owner struct {
 	generation int64 // how many times the tree had been copied when it got this owner
-	// A slow reader may keep a node in memory if the generation of the node's owner is below
-	// heldBelow. replacedBytes is the total size of such nodes that the tree has replaced with
-	// copies. Store.Hold uses it to limit the memory of slow readers.
+	// heldBelow is the tree's generation at the latest call of Store.Hold. A slow reader may still
+	// refer to a node whose owner has a lower generation. replacedBytes is the total size of such nodes
+	// that the tree has replaced with clones. Store.Hold uses it to limit the memory of slow readers.
 	heldBelow     int64
 	replacedBytes int64
 }
@@ -223,9 +226,10 @@ func (n *treeNode[V]) ownChild(k int) *treeNode[V] {
 	return n.children[k]
 }
 
-// withRoom copies items to an array with room for n more, and a few spare slots. It does not double
-// the array, because that would slow down a transaction that adds a key to each of many nodes. The
-// capacity never exceeds what a node can need, because the estimate KeyOverhead assumes that limit.
+// withRoom copies items to a new array with room for n more items, plus a few spare slots. Unlike
+// append, it does not double the capacity: a transaction may add one key to each of many nodes, and
+// doubling all their arrays would be slow. The capacity is at most maxItems+1, because the memory
+// estimate KeyOverhead assumes that limit.
 func withRoom[V any](items []item[V], n int) []item[V] {
 	const spare = 7
 	capacity := min(len(items)+n+spare, maxItems+1)
@@ -268,7 +272,8 @@ func (n *treeNode[V]) set(key string, value V) (old V, existed bool) {
 }
 
 // split divides child k in two, and moves the child's middle item up to n. The left half gets no
-// spare capacity, because it never grows if keys arrive in ascending order, as during Restore.
+// spare capacity. That saves memory when keys arrive in ascending order, as during Restore, because
+// the left half then never grows.
 func (n *treeNode[V]) split(k int) {
 	right := n.children[k]
 	left := &treeNode[V]{owner: n.owner, items: slices.Clone(right.items[:minItems])}

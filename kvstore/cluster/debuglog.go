@@ -10,8 +10,8 @@ import (
 	"dbdb/raft/replica"
 )
 
-// This file logs the forwarding of writes at debug level. No line holds any part of a command. A
-// first reading can skip the file.
+// This file logs the forwarding of writes at debug level. The log lines never include a command's
+// keys or values. A first reading can skip this file.
 
 func (s *Server) logsDebug() bool { return s.log.Enabled(context.Background(), slog.LevelDebug) }
 

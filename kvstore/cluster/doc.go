@@ -19,8 +19,10 @@
 //
 // A new cluster is forming until a majority of its --peers are voters. It accepts no writes yet.
 //
-// The cluster version says which formats the leader may write. It rises only when every member
-// runs a release that supports the new version.
+// The cluster version says which formats the leader may write to the log. It rises only when every
+// member runs a release that supports the new version.
+//
+// The storage quota limits the size of the store. The leader rejects writes that would exceed it.
 //
 // A lock is a key that a client creates with a conditional write. A waiter is a client in the
 // leader's queue for a lock. The waiter that has the turn is invited to attempt that write.

@@ -18,7 +18,8 @@ import (
 
 func encodeRequest(p procedure, args []byte) []byte { return append([]byte{byte(p)}, args...) }
 
-// decodeRequest needs no length check, because package rpc handles an empty request as a ping.
+// decodeRequest splits a peer request into its procedure and its arguments. The message is never
+// empty, because package rpc treats an empty request as a ping, and responds to it directly.
 func decodeRequest(message []byte) (p procedure, args []byte) {
 	return procedure(message[0]), message[1:]
 }
@@ -57,8 +58,8 @@ func encodeResult(result replica.Result) []byte {
 	return append(body, result.Value...)
 }
 
-// decodeResult returns raft.ErrOutcomeUnknown for a malformed body, because the leader may have
-// applied the command.
+// decodeResult is the inverse of encodeResult. If the body is malformed, it returns
+// raft.ErrOutcomeUnknown, because the leader may have applied the command.
 func decodeResult(body []byte) (replica.Result, error) {
 	index, rest, hasIndex := cutUvarint(body)
 	term, value, hasTerm := cutUvarint(rest)

@@ -92,7 +92,8 @@ func (s *Server) noLeaderDetail() string {
 }
 
 // suggestRemoval extends p with the shell command that removes the named member. The command must be
-// at the end of p.Detail, because nodes of older releases append flags to that text.
+// at the end of p.Detail, because a node of an older release that receives this error appends the
+// command's flags to p.Detail.
 func suggestRemoval(name string, p *api.Problem) *api.Problem {
 	p.Command = "dbdb members remove " + name
 	p.Detail += " " + p.Command

@@ -21,7 +21,7 @@ import (
 // JoinRequest is a node's request to become a member, or to change its addresses.
 type JoinRequest struct {
 	ID       string `json:"id"`       // the node's --node-id
-	Instance string `json:"instance"` // the random suffix that identifies the node's data directory
+	Instance string `json:"instance"` // a random string that identifies the node's data directory
 	Cluster  string `json:"cluster"`  // the cluster that the node's data belongs to, or ""
 	RaftAddr string `json:"raftAddr"` // the host:port at which other members reach the node
 	HTTPAddr string `json:"httpAddr"`
@@ -55,9 +55,10 @@ func (s *Server) Invite() (api.Invitation, error) {
 	case monitor.Removed(info):
 		return api.Invitation{}, errRemoved
 	case !known && info.Inviter != nil:
-		// This node has joined but has no log yet, so it refers the caller to the member through which
-		// it joined. Waiting for the log could deadlock, because a forming cluster withholds its log,
-		// and may be waiting for the caller to join.
+		// This node has joined, but has not received the log with the configuration yet. So it refers the
+		// joining node to the member through which this node joined. Waiting for the log could deadlock:
+		// the leader of a forming cluster sends no log until enough nodes have joined, and it may be
+		// waiting for the very node that is asking.
 		return *info.Inviter, nil
 	case !known && info.Forming != "":
 		return api.Invitation{}, api.NoLeader.Because("%s", info.Forming)
@@ -67,7 +68,8 @@ func (s *Server) Invite() (api.Invitation, error) {
 	return api.Invitation{Cluster: info.Cluster, ID: string(self.ID), RaftAddr: self.RaftAddr}, nil
 }
 
-// RefuseOldJoin logs and rejects a join request that arrived over HTTP, as those of old releases do.
+// RefuseOldJoin logs and rejects a join request that arrived over HTTP. Only old releases send such
+// requests: this release joins through the Raft port.
 func (s *Server) RefuseOldJoin(from string) error {
 	s.log.Warn("rejected a join from another version of dbdb: run the same dbdb on all nodes", "from", from)
 	return api.OtherVersion.Because("%s runs another version of dbdb: run the same dbdb on all nodes", s.backend.Info().Name)
@@ -91,8 +93,9 @@ func (s *Server) join(ctx context.Context, request []byte) ([]byte, error) {
 	}
 	members, err := s.callLeader(ctx, addServer, request)
 	if errors.Is(err, raft.ErrNotLeader) {
-		// The joining node may itself be why there is no leader, for example if it is one of two
-		// voters and has lost its data. checkName then returns a more helpful error than "no leader".
+		// The cluster may have no leader because of the joining node. For example, the node may be one of
+		// two voters, and may have lost its data. checkName detects that case, and its error is more
+		// helpful than "no leader".
 		nameErr := s.checkName(ctx, s.backend.Info(), j)
 		return nil, cmp.Or(nameErr, err)
 	}
@@ -142,8 +145,9 @@ func parseJoin(body []byte) (JoinRequest, error) {
 	return j, nil
 }
 
-// OtherCluster returns the error message for a node that tries to join the cluster ours, although
-// its data directory belongs to the cluster theirs.
+// OtherCluster returns the error message for a node whose data directory belongs to a different
+// cluster. The argument ours is the ID of the cluster that the node tries to join, and theirs is the
+// cluster ID in its data directory.
 func OtherCluster(name, dir, theirs, ours string) string {
 	return fmt.Sprintf("%s already belongs to cluster %s; delete %s to join %s", name, ShortCluster(theirs), dir, ShortCluster(ours))
 }

@@ -85,9 +85,10 @@ func (s *Server) checkMove(ctx context.Context, m raft.Member, j JoinRequest) er
 	// If the member still responds at its old address, its data directory was copied. Two processes
 	// would then vote and acknowledge entries as one server.
 	//
-	// The probe is skipped if the port is unchanged, because the old and the new host may be names of
-	// one machine. The moving node would then respond itself. If that node really is a copy on
-	// another machine, its own startup check finds the original.
+	// The probe of the old address is skipped if the port is unchanged. The old and the new host may be
+	// two names of one machine, so the probe could reach the requesting node and mistake it for a
+	// second process. A real copy on another machine is still caught, because each node checks at
+	// startup whether another process runs with its ID.
 	_, oldPort, _ := net.SplitHostPort(m.RaftAddr)
 	_, newPort, _ := net.SplitHostPort(j.RaftAddr)
 	if oldPort != newPort && s.probe(ctx, m.ID, m.RaftAddr) == nil {
@@ -97,11 +98,12 @@ func (s *Server) checkMove(ctx context.Context, m raft.Member, j JoinRequest) er
 		return nil
 	}
 	if m.Role != raft.Voter {
-		// A learner may not know its cluster yet, so it only has to accept a connection.
+		// A learner may not know its cluster ID yet, and then cannot complete a handshake. So it only has
+		// to accept a connection.
 		return s.checkReachable(ctx, "", j)
 	}
-	// A voter must identify itself at the new address. Otherwise a wrong --advertise-host on a
-	// majority of the voters would stop the cluster.
+	// A voter must complete a handshake at the new address, which confirms its ID. Otherwise a wrong
+	// --advertise-host on a majority of the voters would make them unreachable, and stop the cluster.
 	return s.checkReachable(ctx, m.ID, j)
 }
 
@@ -114,9 +116,9 @@ func (s *Server) checkReachable(ctx context.Context, id raft.NodeID, j JoinReque
 	return nil
 }
 
-// checkQuorumAfterJoin rejects a join while voters are unreachable, if the larger cluster would need
-// the new member for its quorum. If the new member then failed, not even its removal could be
-// committed.
+// checkQuorumAfterJoin rejects a join if some voters are unreachable, and the reachable voters would
+// not be a quorum of the larger cluster. Every commit would then depend on the new member. If that
+// member failed, the cluster could not even commit its removal.
 func (s *Server) checkQuorumAfterJoin(info Info, j JoinRequest) error {
 	voters := info.Configuration.Voters()
 	missing := unreachableVoters(info, s.backend.Reachable)

@@ -11,7 +11,7 @@ import (
 
 // This file finds the leader for a request, and waits while there is none. Read it after write.go.
 
-// leaderPoll is how long a waiting request pauses before it checks again, usually for a leader.
+// leaderPoll is the polling interval of a request that waits for a change, such as a new leader.
 const leaderPoll = 10 * time.Millisecond
 
 // WithLeader calls the function try with the current leader. If this node is the leader, isLocal is
@@ -43,7 +43,8 @@ func (s *Server) leader() (leader raft.Member, isLocal bool, err error) {
 		return raft.Member{}, false, errNotMember
 	}
 	if info.Leads() {
-		// A leader that is removing itself is no longer in its own configuration.
+		// The leader is not looked up in the configuration, because a leader that is removing itself is no
+		// longer listed there.
 		return raft.Member{ID: info.ID}, true, nil
 	}
 	if monitor.Removed(info) {

@@ -14,9 +14,9 @@ import (
 
 // This file lists and removes members (thesis §4.2). A first reading can skip it.
 
-// Members returns the members that this node knows. While the node belongs to no cluster, it returns
-// an empty list only if it has no stored data. Otherwise it returns an error, because the data may
-// belong to a cluster.
+// Members returns the members that this node knows. A new node that belongs to no cluster yet
+// returns an empty list. A node that has stored data, but does not know its cluster yet, returns an
+// error, because an empty list would wrongly suggest that it has never been a member.
 func (s *Server) Members() (api.MembersReply, error) {
 	info := s.backend.Info()
 	if info.Cluster == "" && !info.New {
@@ -27,8 +27,8 @@ func (s *Server) Members() (api.MembersReply, error) {
 
 func membersReply(info Info) api.MembersReply {
 	reply := api.MembersReply{Cluster: info.Cluster, Members: monitor.Members(info), Founder: info.Founder, Joining: info.Joining}
-	// Only the leader reports that the cluster is forming, because other nodes know that only
-	// secondhand.
+	// Only the leader reports that the cluster is forming. Other nodes learn that from the leader, so
+	// their information may be out of date.
 	if info.Leads() {
 		reply.Forming = info.Forming
 	}
@@ -48,8 +48,9 @@ func (s *Server) Remove(ctx context.Context, name string) (json.RawMessage, erro
 	remaining, err := s.callLeader(ctx, removeServer, []byte(name))
 	switch {
 	case errors.Is(err, raft.ErrOutcomeUnknown):
-		// A leader's response to its own removal gets lost, because the other nodes close their
-		// connections to it as soon as the removal is in their logs.
+		// If the leader was asked to remove itself, its response is lost: the other nodes close their
+		// connections to it as soon as the removal is in their logs. So this node waits until it sees the
+		// removal committed.
 		removesLeader := name == leader.Name() || name == string(leader)
 		if removesLeader && s.awaitRemoval(ctx, leader) {
 			return JSON(membersReply(s.backend.Info())), nil
@@ -77,7 +78,8 @@ func (s *Server) awaitRemoval(ctx context.Context, id raft.NodeID) bool {
 // removeServer runs on the leader. It makes one removal at a time, because two removals that each
 // pass checkRemoval could together leave no reachable quorum.
 func (s *Server) removeServer(ctx context.Context, name string) ([]byte, error) {
-	// The next removal must wait for the outcome of this one, even if the client disconnects.
+	// This removal continues even if the client disconnects, so that it holds s.removals until its
+	// outcome is known.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.writeDeadline)
 	defer cancel()
 	if err := s.removals.Acquire(ctx, 1); err != nil {
@@ -113,8 +115,8 @@ func (s *Server) removeServer(ctx context.Context, name string) ([]byte, error) 
 	return JSON(membersReply(info)), nil
 }
 
-// checkRemoval rejects a removal if this leader cannot reach a majority of the remaining voters. The
-// new configuration could not be committed, and neither could any later write.
+// checkRemoval rejects a removal if this leader cannot reach a majority of the remaining voters.
+// After such a removal, the leader could commit neither the new configuration nor any later write.
 func (s *Server) checkRemoval(info Info, m raft.Member) error {
 	if m.Role != raft.Voter {
 		return nil

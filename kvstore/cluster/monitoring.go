@@ -39,7 +39,8 @@ func (s *Server) Checks(info Info) []api.Check { return s.monitor.Checks(info) }
 // Report describes the whole cluster from the data that Observe has collected.
 func (s *Server) Report() api.ClusterReply { return s.monitor.Report() }
 
-// Observe samples this node and polls its peers once a second, until ctx ends.
+// Observe records this node's status and metrics, and fetches those of its peers. It does so once a
+// second, until ctx ends.
 func (s *Server) Observe(ctx context.Context) {
 	var polls sync.WaitGroup
 	defer polls.Wait()
@@ -77,8 +78,9 @@ func (s *Server) recordRenewal(begin time.Time, err error) {
 	s.monitor.Metrics.Record(&s.monitor.Metrics.Writes, begin, err)
 }
 
-// recordWrite counts a finished write. A write with the outcome kvstore.StalePosition was committed,
-// but it counts as an unknown outcome, because that is what its client is told.
+// recordWrite counts a finished write. The result kvstore.StalePosition counts as an unknown
+// outcome, because it means that the store cannot tell whether an earlier attempt of the write took
+// effect.
 func (s *Server) recordWrite(begin time.Time, result replica.Result, err error) {
 	if err == nil && hasStalePosition(result) {
 		err = raft.ErrOutcomeUnknown
@@ -101,7 +103,7 @@ func (s *Server) SetCertificate(c api.Certificate) { s.monitor.SetCertificate(c)
 // Release returns the release of this binary, or its commit if it was built between two releases.
 func Release() string {
 	build, _ := debug.ReadBuildInfo()
-	// If dbdb was installed through a replace directive, the replacement has the version.
+	// If dbdb was built through a replace directive in go.mod, the version is in build.Main.Replace.
 	module := cmp.Or(build.Main.Replace, &build.Main)
 	// A pseudo-version ends with the commit, as in v1.2.1-0.20261231235959-2564bd55988b.
 	parts := strings.Split(module.Version, "-")

@@ -27,7 +27,7 @@ const (
 	transferLeadership                      // the name or ID of a member, or nothing
 	joinCluster                             // a JoinRequest
 	readHistory                             // a monitor.HistoryQuery
-	renewKey                                // an index and a key
+	renewKey                                // the index that the key must have, and the key
 	raiseVersion                            // a cluster version
 	pollQueue                               // a queueAction, a waiter and a key
 )
@@ -59,7 +59,8 @@ func (s *Server) callPeer(ctx context.Context, peer raft.NodeID, p procedure, ar
 		return nil, err
 	}
 	if err != nil {
-		// The request did not arrive and never will, so WithLeader may safely retry it.
+		// Any other error means that the request did not arrive and never will. Returning
+		// raft.ErrNotLeader makes WithLeader retry it.
 		return nil, raft.ErrNotLeader
 	}
 	status, body := ReadReply(reply)

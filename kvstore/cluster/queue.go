@@ -29,7 +29,7 @@ type queueAction byte
 const (
 	queueJoin        queueAction = iota // join the queue or stay in it, and respond at once
 	queueJoinAndWait                    // join the queue or stay in it, and wait for the turn
-	queueLeave                          // let the next waiter pass
+	queueLeave                          // give up the turn, and let later waiters go first
 )
 
 // AwaitTurn adds a waiter to a key's lock queue, unless the waiter is already in it. It returns
@@ -64,29 +64,30 @@ func (s *Server) AwaitTurn(ctx context.Context, key, waiter string, wait bool) (
 		// The waiter keeps its place, and can poll through another node.
 		return false, 0, raft.ErrStopped
 	case errors.Is(err, raft.ErrOutcomeUnknown):
-		// A poll is idempotent, so the client gets an error that tells it to retry.
+		// A poll is safe to repeat. So the client gets raft.ErrNoLeader, which tells it to retry.
 		return false, 0, raft.ErrNoLeader
 	}
 	turn, applied = decodeQueueResponse(body)
 	return turn, applied, err
 }
 
-// LeaveQueue gives up a waiter's claim to its turn, so that the next waiter can pass. On the leader,
-// the request continues in pollQueueAsLeader.
+// LeaveQueue tells the leader that a waiter has stopped waiting, so that the waiters behind it can
+// get the turn. On the leader, the request continues in pollQueueAsLeader.
 func (s *Server) LeaveQueue(ctx context.Context, key, waiter string) error {
 	if err := s.requireQueues(ctx); err != nil {
 		return err
 	}
 	_, err := s.callLeader(ctx, pollQueue, encodeQueueRequest(queueLeave, key, waiter))
 	if errors.Is(err, raft.ErrOutcomeUnknown) {
-		// Leaving is idempotent, so the client gets an error that tells it to retry.
+		// Leaving is safe to repeat. So the client gets raft.ErrNoLeader, which tells it to retry.
 		return raft.ErrNoLeader
 	}
 	return err
 }
 
-// requireQueues returns an error if the cluster version is so old that the leader may not know the
-// procedure pollQueue. Lock queues need the same version as idempotency keys.
+// requireQueues returns an error if the cluster version is too old for lock queues. The leader may
+// then run a release that lacks the procedure pollQueue. Lock queues have no version constant of
+// their own, because they need the same cluster version as idempotency keys.
 func (s *Server) requireQueues(ctx context.Context) error {
 	supported, err := s.HasVersion(ctx, kvstore.IdempotencyVersion)
 	if err == nil && !supported {

@@ -14,8 +14,9 @@ import (
 
 // This file enforces the storage quota. A first reading needs only applyWithinQuota.
 //
-// The leader checks the quota before it proposes a write. The state machine cannot do that, because
-// nodes have different quotas, and all nodes must apply a committed entry in the same way.
+// The leader checks the quota before it proposes a write. The state machine cannot make this check,
+// because each node configures its own quota, but all nodes must apply a committed entry in the same
+// way.
 //
 // The store's size does not include the writes in flight. So the leader reserves room for each write
 // that it admits, and releases the reservation when the write has been applied.
@@ -49,14 +50,16 @@ const (
 // include yet.
 type reservations struct {
 	mu sync.Mutex
-	// term is the latest term in which Server.admit has completed a read barrier. Server.reserve
-	// fails in any other term, because the store's size may still lack an earlier leader's writes.
+	// term is the latest term in which Server.admit has completed a read barrier. Until a new leader
+	// has completed a barrier, its store may lack an earlier leader's writes, and report too small a
+	// size. So Server.reserve fails in any other term.
 	term raft.Term
 	// pending is the room reserved for writes that are waiting for their results.
 	pending int64
-	// abandoned is the room reserved for writes whose outcome is unknown. They may still be applied,
-	// so the room stays reserved until this node has applied the index abandonedUntil, which was the
-	// end of the log when the latest such write was abandoned.
+	// abandoned is the room reserved for writes whose outcome is unknown, which may still be applied.
+	// abandonedUntil is the log's last index at the time of the latest such write. Once this node has
+	// applied that index, the store includes all of these writes that took effect, so the room is
+	// released.
 	abandoned      int64
 	abandonedUntil raft.Index
 	// lastLogged is when a rejection was last logged.
@@ -81,8 +84,8 @@ func (s *Server) admit(ctx context.Context, cmd []byte) (reserved int64, err err
 	//
 	//   - The term is new. The log may hold writes that the previous leader admitted, and that the
 	//     store does not include yet.
-	//   - The command does not fit. This node may have been deposed without knowing it, and the new
-	//     leader may have made room.
+	//   - The command does not fit. But this node's store may be out of date: this node may have been
+	//     deposed without knowing it, and the new leader may have deleted keys.
 	if err := s.backend.Node().Read(ctx); err != nil {
 		return 0, err
 	}
@@ -99,8 +102,8 @@ func (s *Server) admit(ctx context.Context, cmd []byte) (reserved int64, err err
 	if s.reservations.shouldLog() {
 		s.log.Warn("rejecting writes that would exceed the storage quota", "size", s.store.Size(), "quota", quota)
 	}
-	// The message cannot say "nothing was done", because an earlier attempt with the same
-	// idempotency key may be in flight.
+	// Unlike other errors, this message does not say "nothing was done". An earlier attempt of the same
+	// write, with the same idempotency key, may still be in flight and take effect.
 	return 0, api.QuotaExceeded.Because("the write would exceed the storage quota (%s of %s used): delete keys, or give %s more memory "+
 		"or a larger --quota; this attempt was not applied", api.FormatBytes(s.store.Size()), api.FormatBytes(quota), limitedBy)
 }
@@ -119,7 +122,8 @@ func (s *Server) reserve(info Info, cmd []byte, maxGrowth, quota int64) (reserve
 	}
 	used := s.store.Size() + r.pending + r.abandoned
 
-	// Far below the quota, reserving the upper bound avoids looking up the command's keys.
+	// If the store would stay at most half full, the upper bound is precise enough. Reserving it avoids
+	// computing the exact growth, which looks up every key of the command.
 	if used+maxGrowth <= quota/2 {
 		r.pending += maxGrowth
 		return maxGrowth, true
@@ -138,18 +142,21 @@ func (s *Server) fits(growth kvstore.Growth, used, quota int64) bool {
 	if used+growth.Added <= quota {
 		return true
 	}
-	// A write that adds nothing fits, unless it removes a key's TTL. Otherwise a client could grow the
-	// store without limit, by taking a lock under the next exception and then making it permanent.
+	// A write that adds nothing fits, unless it removes a key's TTL. Locks may exceed the quota (see
+	// below), so a client could otherwise grow the store without limit, by creating locks and then
+	// removing their TTLs.
 	if growth.Added == 0 && !growth.Persists {
 		return true
 	}
-	// A lock may use the headroom. While few keys have a TTL, a lock may even exceed the headroom.
+	// A lock may exceed the quota by quotaHeadroom. While fewer than guaranteedLocks keys have a TTL, a
+	// lock always fits.
 	limit := quota + quotaHeadroom
 	if growth.Lock && (used+growth.Added <= limit || s.store.Expiring() < guaranteedLocks) {
 		return true
 	}
-	// A write that frees as much as it adds may use the headroom. It needs a limit too, because
-	// concurrent writes may all count on freeing the same key.
+	// A write that frees at least as much as it adds fits while the store is within quotaHeadroom of
+	// the quota. That limit is needed because concurrent writes may all expect to free the same key,
+	// although only one of them will.
 	return growth.Added <= growth.Freed && used <= limit
 }
 

@@ -50,8 +50,9 @@ func (s *Server) Readable(ctx context.Context, stale bool) error {
 // starts without a snapshot has an empty store until the leader tells it what is committed. A stale
 // read of that store would report every key as missing.
 //
-// An empty snapshot does not count as loaded. A cluster that was created with --advance-index starts
-// from an empty snapshot, so all its keys may be in the log entries that follow.
+// A store that holds only an empty snapshot does not count as loaded either. The flag
+// --advance-index gives a new cluster an empty snapshot, to start its log at a high index. All keys
+// may then be in the log entries after that snapshot.
 func (s *Server) canServeStaleRead(info Info) bool {
 	if info.LastApplied == 0 {
 		return false

@@ -27,9 +27,10 @@ func (s *Server) Renew(ctx context.Context, key string, ifIndex raft.Index) (ind
 	ctx, cancel := context.WithTimeout(ctx, s.writeDeadline)
 	defer cancel()
 
-	// If the cluster version is below TTLVersion, no key has a TTL and the leader may not know the
-	// procedure renewKey. So this node responds from its own store. It needs a read barrier first,
-	// because it may have missed a recent upgrade.
+	// If the cluster version is below TTLVersion, no key has a TTL, and the leader may not know the
+	// procedure renewKey. So this node responds from its own store. But this node may have missed a
+	// recent upgrade, so it waits for a read barrier first. If the key then has a TTL after all, the
+	// renewal goes to the leader.
 	if s.backend.Info().Version < kvstore.TTLVersion {
 		err := s.Readable(ctx, false)
 		entry, _ := s.store.Entry(key)
@@ -73,7 +74,8 @@ func (s *Server) renewAsLeader(ctx context.Context, args []byte) ([]byte, error)
 		if response != nil {
 			return response, nil
 		}
-		// The key has expired, and its deletion is in the log. Wait for that entry's outcome.
+		// The key has expired, and the leader has proposed its deletion. The loop retries until the
+		// deletion has been applied, or this node has lost its leadership.
 		if !Pause(ctx, leaderPoll) {
 			return nil, raft.ErrOutcomeUnknown
 		}

@@ -23,8 +23,8 @@ import (
 // Backend gives a Server access to the local Raft node and to the network. A Server exists before
 // its process belongs to a cluster, so that an operator can ask what the process is waiting for.
 //
-// A Backend may also have a method Refusal(raft.NodeID) string, which tells Report why the
-// handshake with a running peer fails.
+// A Backend may also have a method Refusal(raft.NodeID) string, which returns the reason why the
+// handshake with a running peer fails. Server.Report includes that reason.
 type Backend interface {
 	// Info returns the local state. It must not block, because every request calls it.
 	Info() Info
@@ -40,8 +40,9 @@ type Backend interface {
 	Greet(ctx context.Context, id raft.NodeID, addr string) error
 }
 
-// addressProber is an optional extension of Backend. It probes a joining node, which cannot respond
-// to Greet because it does not know its cluster yet.
+// addressProber is an optional extension of Backend, which checks that a joining node is reachable.
+// Backend.Greet cannot check that, because its handshake needs a cluster ID that the joining node
+// does not know yet.
 type addressProber interface {
 	// Connect returns nil if any process accepts a connection at addr.
 	Connect(ctx context.Context, addr string) error

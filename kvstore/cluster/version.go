@@ -24,15 +24,17 @@ func (s *Server) HasVersion(ctx context.Context, version uint64) (bool, error) {
 	}
 	err := s.Readable(ctx, false)
 	if err == nil {
-		// The node's loop updates Info at the end of the iteration that completed the read. Ping
-		// runs in a later iteration, so Info is up to date when Ping returns.
+		// Info may still be out of date, because the Raft node's event loop updates it only at the end of
+		// the iteration that completed the read. Ping runs in a later iteration, so Info is up to date
+		// when Ping returns.
 		err = s.backend.Node().Ping(ctx)
 	}
 	return s.backend.Info().Version >= version, err
 }
 
 // Finalize raises the cluster version to the newest one that this release supports. After that, no
-// node can be rolled back. On the leader, the request continues in finalizeAsLeader.
+// node can be downgraded to a release that lacks this version. On the leader, the request continues
+// in finalizeAsLeader.
 func (s *Server) Finalize(ctx context.Context) (api.FinalizeReply, error) {
 	version := raft.MaxVersion()
 	reply := api.FinalizeReply{ClusterVersion: version}
@@ -40,7 +42,8 @@ func (s *Server) Finalize(ctx context.Context) (api.FinalizeReply, error) {
 	if finalized || err != nil {
 		return reply, err
 	}
-	// This node checks versions too, because an old leader does not know the procedure raiseVersion.
+	// The leader may run an older release that lacks the procedure raiseVersion. So this node checks
+	// the members' versions before it calls the leader.
 	if err := s.checkMemberVersions(ctx, version); err != nil {
 		return reply, err
 	}
@@ -76,8 +79,9 @@ func (s *Server) raiseVersion(ctx context.Context, version uint64) error {
 // check sends no requests if the cluster already has the version.
 func (s *Server) checkMemberVersions(ctx context.Context, version uint64) error {
 	info := s.backend.Info()
-	// The version of the latest configuration counts too, because a node that has just restarted
-	// does not know yet that this configuration is committed.
+	// The version is stored in the configuration. info.Version reflects only a configuration that is
+	// known to be committed, so it lags just after a restart. The latest configuration's version
+	// therefore also counts.
 	if version <= max(info.Version, info.Configuration.Version) {
 		return nil
 	}
@@ -96,8 +100,9 @@ func (s *Server) checkMemberVersions(ctx context.Context, version uint64) error 
 	return nil
 }
 
-// fetchVersion asks a peer for the newest version that it supports. The version is part of the
-// peer's status, which comes with the response to any history query.
+// fetchVersion asks a peer for the newest version that it supports. No procedure exists for that
+// alone. So fetchVersion sends a query for the peer's monitoring history, whose response includes
+// the peer's status and version.
 func (s *Server) fetchVersion(ctx context.Context, peer raft.Member) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, monitor.PollTimeout)
 	defer cancel()

@@ -21,9 +21,10 @@ import (
 //
 // The result returns along the same path. A write that arrives at the leader skips steps 3 and 4.
 
-// Write replicates a command, and returns its result and the leader that it was last sent to. Write
-// retries after a leader change, for at most Options.WriteDeadline, but the command takes effect at
-// most once. Write modifies cmd and the log keeps it, so the caller must not use it afterwards.
+// Write replicates a command. It returns the command's result, and the leader to which it last sent
+// the command. Write retries after a leader change, for at most Options.WriteDeadline, but the
+// command takes effect at most once. The caller must not use cmd afterwards, because Write modifies
+// it and the log keeps a reference to it.
 func (s *Server) Write(ctx context.Context, cmd []byte) (result replica.Result, leader raft.NodeID, err error) {
 	begin := time.Now()
 	defer func() { s.recordWrite(begin, result, err) }()
@@ -47,8 +48,9 @@ type writeSender struct {
 	lastLeader raft.NodeID
 }
 
-// send is a session.Send: it makes one attempt to get a command into the leader's log. If this node
-// has no session yet, the first command is the one that opens a session.
+// send is a session.Send: it makes one attempt to get a command into the leader's log. The command
+// is usually the client's write. But if this node has no session yet, session.Client first sends a
+// command that opens a session (§8).
 func (w *writeSender) send(ctx context.Context, cmd []byte) (replica.Result, error) {
 	w.ctx = ctx
 	w.cmd = cmd
@@ -67,8 +69,8 @@ func (w *writeSender) proposeOrForward(leader raft.Member, isLocal bool) (replic
 // forward sends a command to the leader, and waits for the leader's result. On the leader, the
 // request continues in ClientRequest.
 func (s *Server) forward(ctx context.Context, leader raft.NodeID, cmd []byte) (replica.Result, error) {
-	// The follower checks versions too, because the leader may run a release that is too old to
-	// understand this command.
+	// The leader may run a release that is too old to understand this command. So the follower checks
+	// that all members support the command's format before it forwards the command.
 	if err := s.checkMemberVersions(ctx, kvstore.Needs(cmd)); err != nil {
 		return replica.Result{}, err
 	}
@@ -92,8 +94,8 @@ func (s *Server) propose(ctx context.Context, cmd []byte) (replica.Result, error
 		// makes WithLeader wait, as it does during an election.
 		return replica.Result{}, raft.ErrNotLeader
 	}
-	// The cluster version rises only when a command needs it, because after that no node can be
-	// rolled back to an older release.
+	// The leader raises the cluster version only when a command needs it, because nodes can no longer
+	// be downgraded to an older release afterwards.
 	if needed := kvstore.Needs(cmd); needed > info.Version {
 		if err := s.raiseVersion(ctx, needed); err != nil {
 			return replica.Result{}, err

@@ -13,8 +13,9 @@ import (
 	"dbdb/tests/mutants/mutant"
 )
 
-// This file runs the scripts of puzzles. A puzzle's bug is a change to the source of the Raft code, so
-// each puzzle needs a binary of its own, which runs as a child process. A first reading can skip it.
+// This file runs the scripts of puzzles. A puzzle's bug is a change to the source of the Raft code,
+// so each puzzle needs a binary of its own, which runs as a child process. A first reading can skip
+// this file.
 
 // mutantCores holds the running child processes, by the name of their mutant.
 type mutantCores struct {

@@ -28,7 +28,8 @@ type script struct {
 	Name    string `json:"name"`
 	Title   string `json:"title"`
 	Script  string `json:"script"`
-	// Puzzle is the number of the puzzle that removes the rule which this script shows, or 0.
+	// Puzzle is the number of the puzzle whose bug breaks the Raft rule that this script demonstrates.
+	// It is 0 if there is no such puzzle.
 	Puzzle int `json:"puzzle,omitempty"`
 }
 
@@ -96,8 +97,8 @@ type puzzle struct {
 	Diff    string `json:"diff"`
 	Script  string `json:"script"` // the shortest known script that violates a safety property
 
-	// transcript names the script in tests/scripts that shows the rule which the puzzle removes. It is
-	// empty if there is no such script.
+	// transcript names the script in tests/scripts that demonstrates the Raft rule that the bug breaks.
+	// It is empty if there is no such script.
 	transcript string
 }
 

@@ -23,6 +23,7 @@
 //   - A move is a command that the web UI offers as a button.
 //   - A scenario is a prepared script: a lesson or a transcript from tests/scripts, or a replayed
 //     election (see package replay).
+//   - In free play, the user chooses the commands, without a scenario or a puzzle.
 //   - A puzzle runs Raft with a deliberate bug, which is a mutant from tests/mutants. The user must
 //     find commands that violate a safety property. The directory puzzles holds the solutions.
 //   - A core is a build of the program in the directory core, which turns scripts into films. Each
@@ -43,8 +44,9 @@
 //  5. The Camera records the step, and the server responds with the whole film as JSON.
 //  6. draw in page/main.js redraws every pane from the film's last step.
 //
-// The Back button runs no script, because the browser already has the whole film. For a puzzle, the
-// puzzle's core does 3 to 5 in a child process. On the static site, a core does them as WebAssembly.
+// The Back button runs no script, because the browser already has the whole film. For a puzzle,
+// stages 3 to 5 of this list run in the puzzle's core, which is a child process. On the static site,
+// they run in the browser, in a core that is compiled to WebAssembly.
 //
 // # Reading order
 //

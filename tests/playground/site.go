@@ -23,8 +23,8 @@ func buildSite(dir string) error {
 	return writeSite(dir, puzzles)
 }
 
-// writeSite writes the static site into a new directory. The site lists all puzzles, but only the
-// given puzzles are compiled to WebAssembly and can be played.
+// writeSite writes the static site into a new directory. The site lists every puzzle, but only the
+// puzzles in the argument are compiled to WebAssembly and can be played.
 func writeSite(dir string, puzzles []puzzle) error {
 	if err := os.CopyFS(dir, os.DirFS("tests/playground/page")); err != nil {
 		return err

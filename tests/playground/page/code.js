@@ -21,9 +21,10 @@ function reveal(box, child) {
   box.scrollTop += inner.top - outer.top - (outer.height - inner.height) / 2
 }
 
-// drawEvents lists the events of the narrated step, and returns the event whose code should be shown. It
-// prefers the event that the user clicked, whose index is the argument. Next comes the event that the
-// script highlights with a "!" comment, and then the most important event.
+// drawEvents lists the events of the narrated step (see narratedStep in play.js), and returns the event
+// whose code should be shown. The argument chosen is the index of the event that the user clicked, if
+// any. Without a click, drawEvents selects the event that the script highlights with a "!" comment, or
+// else the most important event.
 export function drawEvents(chosen) {
   const step = play.film.steps[narratedStep()]
   const isHighlighted = (e) => step.key && e.text.includes(step.key)
@@ -39,9 +40,10 @@ export function drawEvents(chosen) {
   return event?.src ? event : mostImportant
 }
 
-// An event's src is the line that traced the event. The functions in raft/rules.go leave the tracing to
-// their callers, so for their rules src is the wrong line to show. This table maps each such rule to its
-// function and to a pattern that finds the line. An optional third element names another rule to show.
+// An event's src is the line of Go code that reported the event. The functions in raft/rules.go
+// implement Figure 2, but their callers report the events, so src would show the caller instead of the
+// rule. This table maps the name of each such rule to [function, pattern of the line to highlight]. An
+// optional third element names a different rule, whose text becomes the pane's heading.
 const rulesOfFigure2 = {
   'All Servers 2': ['observeTerm', /becomeFollower/],
   'RequestVote 1': ['vote', /return false/],
@@ -51,14 +53,16 @@ const rulesOfFigure2 = {
   'AppendEntries 4': ['store', /r\.append\(/],
   'AppendEntries 5': ['store', /setCommitIndex/],
   'Leaders 4': ['advanceCommitIndex', /setCommitIndex/],
-  // After a successful reply, the leader checks whether it can commit. The pane shows that condition.
+  // After a successful reply, the leader checks whether it can commit. So the pane shows the commit
+  // rule.
   'Leaders 3 success': ['advanceCommitIndex', /if /, 'Leaders 4'],
 }
 
 const linesOf = async (file) => ((await load(`raft/${file}`, (r) => r.text())) ?? '').split('\n')
 
-// locateRule finds the line of a rule in rulesOfFigure2, or returns null. During the exercises of "make
-// learn", rules.go would give away the solutions, so it searches only the student's own functions.
+// locateRule finds the line that implements a rule listed in rulesOfFigure2, or returns null. During
+// "make learn", a student rewrites the functions of rules.go in exercises.go. locateRule then searches
+// only exercises.go, because rules.go would give away the solutions.
 async function locateRule(rule) {
   const [method, pattern, shownRule] = rulesOfFigure2[rule] ?? []
   if (!method) return null
@@ -72,8 +76,8 @@ async function locateRule(rule) {
   return { file, lines, hit: Math.max(hit, start), shownRule }
 }
 
-// locate returns the file of an event, the file's lines, and hit, which is the index of the line to
-// highlight. If locateRule finds nothing, locate falls back to the line that traced the event.
+// locate returns the code to show for an event: the file's name, its lines, and the index of the line
+// to highlight (hit). If locateRule finds nothing, locate uses the line that reported the event.
 async function locate(event) {
   const rule = await locateRule(event.rule)
   if (rule) return rule
@@ -81,8 +85,8 @@ async function locate(event) {
   return { file, lines: await linesOf(file), hit: number - 1 }
 }
 
-// drawCode shows the lines of a function that lead up to an event's line, without the comment lines. It
-// highlights the event's line strongly, and the statement that encloses it, such as an if, faintly.
+// drawCode shows an excerpt of the function that contains an event's line, without comment lines. The
+// event's line gets a strong highlight. The enclosing statement, such as an if, gets a faint highlight.
 export async function drawCode(event) {
   if (!event?.src) return fill('code') // style.css shows the legend while #code is empty.
   const [{ file, lines, hit, shownRule }, rules] = await Promise.all([locate(event), load('rules.json', (r) => r.json())])
@@ -96,7 +100,8 @@ export async function drawCode(event) {
   const end = lines.findIndex((line, k) => k >= hit && line === '}')
   const until = shownRule ? end : Math.min(end, hit + 1)
   const code = [...lines.keys()].filter((k) => k >= start && k <= until && !/^\s*\/\//.test(lines[k]))
-  // A student's function may be long, so earlier lines are shown only up to a total of eight lines.
+  // A function may be long, so its first lines are omitted to keep the excerpt to eight lines. The
+  // event's line and the lines after it are always shown.
   const shown = code.filter((k, position) => k >= hit || position >= code.length - 8)
   const classes = (k) => (k === hit && 'hit') || (k === enclosing && k > start && 'cause')
   const name = shownRule ?? event.rule

@@ -1,11 +1,12 @@
-// This file decides what the Next button does: show the next step, open the next scenario, or in free
-// play execute a command that helps a beginner. A first reading needs only the function upcoming.
+// This file decides what the Next button does. Next shows the next step if there is one, and opens the
+// next scenario when a scenario ends. If the user is not following a scenario, Next executes a command
+// that this file suggests. A first reading needs only the function upcoming.
 
 // upcoming describes what the Next button does. All fields of the result except messages are optional.
 //
 //   command      the command that Next executes
 //   reason       the advice that explains a suggested command
-//   link, title  the address that Next opens instead of executing a command, and its caption
+//   link, title  the address that Next opens instead of executing a command, and a caption for it
 //   messages     the IDs of the messages that the command delivers
 export function upcoming(play) {
   const { film, at, source, puzzle } = play
@@ -21,7 +22,8 @@ export function upcoming(play) {
   return { command, reason: !puzzle && reason, messages: new Set(arriving) }
 }
 
-// nextScenario returns the link that Next opens after the end of a scenario or after a failed check.
+// nextScenario returns the address that Next opens after a scenario's last step, or after a safety
+// check has failed. It also returns a caption for the address.
 function nextScenario({ source, scripts, puzzle, puzzles }) {
   if (source) {
     const next = scripts[scripts.indexOf(source) + 1]
@@ -44,8 +46,9 @@ function suggest(film) {
   return suggestDelivery(now) ?? suggestElection(now) ?? suggestWrite(now) ?? challenge
 }
 
-// isRelevant reports whether a request or its reply is still worth delivering. The server that sent the
-// request must still be in the same role and, except in a pre-vote, in the message's term.
+// isRelevant reports whether a request or its reply is still worth delivering. The requester must still
+// have the role that sends such requests. Its term must also equal the message's term, unless the
+// message belongs to a pre-vote.
 function isRelevant({ label, from, to, term }, servers) {
   const requester = servers[(label.endsWith('Reply') ? to : from) - 1]
   if (label.startsWith('PreVote')) return requester.role === 'pre-candidate'
@@ -85,8 +88,9 @@ function suggestDelivery({ messages }) {
   return label && { command: `deliver ${label}`, reason: reasons[label] }
 }
 
-// suggestElection suggests an election timeout at one of the servers that can reach a majority. It picks
-// the most up-to-date log among them, so that none of them denies its vote because of the log (§5.4.1).
+// suggestElection suggests an election timeout if there is no leader. Among the servers that can reach
+// a majority, it picks the server with the most up-to-date log, so that the election restriction
+// (§5.4.1) does not make the others deny their votes.
 function suggestElection({ withQuorum, leader }) {
   if (leader) return
   const lastTerm = (s) => s.log.at(-1)?.t ?? 0

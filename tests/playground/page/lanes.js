@@ -4,15 +4,17 @@ import { $, el, fill, rem, termColor } from './dom.js'
 import { narratedStep } from './play.js'
 import { inWords } from './words.js'
 
-// markKinds lists the kinds of events that may change a lane or add a symbol or a label to it.
+// markKinds lists the kinds of events that Picture.mark draws. Such an event may change the style of a
+// server's lane, or add a symbol or a label to the lane.
 const markKinds = ['rule', 'crashed', 'started', 'told']
 
 // A round is a group of events that share one column of the timeline. A step may have several rounds.
 // The field number is the index of the round's step.
 const emptyRound = (number) => ({ number, messages: [], lost: [], marks: [] })
 
-// rounds splits a step's events into rounds, such as one broadcast or all replies to one server. It omits
-// rounds whose messages changed nothing, but always returns at least one round.
+// rounds splits a step's events into rounds, each of which becomes a column of the timeline. Examples
+// are one broadcast, or all replies to one server. A round is omitted if its messages had no effect on
+// their receivers, but the result always has at least one round.
 function rounds(step, number) {
   const all = []
   let round
@@ -31,7 +33,8 @@ function rounds(step, number) {
     } else if (markKinds.includes(event.k)) {
       if (!round) startRound()
       round.marks.push(event)
-      // Applying an entry ("All Servers 1") does not count as an effect of the message.
+      // A message had an effect if a mark follows it. Applying an entry ("All Servers 1") does not
+      // count.
       if (round.messages.length && event.rule !== 'All Servers 1') round.messages.at(-1).hadEffect = true
     }
   }
@@ -62,8 +65,9 @@ class Picture {
     // totalRounds includes the unseen steps, so that the columns keep their width as the user advances.
     this.totalRounds = all.length
     this.rounds = all.filter((round) => round.number <= seen)
-    // Each lane tracks three x coordinates. lane.from is where its line ends so far. lane.above and
-    // lane.below are where the last label above and below the line ends.
+    // Each lane tracks three x coordinates. The lane's line has been drawn up to lane.from. lane.above
+    // is the right edge of the last label above the line, and lane.below is the same for the labels
+    // below.
     this.lanes = film.steps[seen].servers.map((_, k) => {
       const { role, term } = film.steps[first - 1].servers[k] ?? { role: 'down', term: 1 }
       return { role, term, from: 0, above: 0, below: 0 }
@@ -74,8 +78,9 @@ class Picture {
     return (server - 0.5) * this.height
   }
 
-  // draw draws one column per round, starting at the x coordinate left. "at" is the index of the current
-  // step. The result holds the right edges of the current step (now) and of the last column (end).
+  // draw draws one column of the given width per round, starting at x = left. The argument "at" is the
+  // index of the current step. draw returns two x coordinates: "now" is the right edge of the current
+  // step, and "end" is the right edge of the last column.
   draw(width, at, left) {
     let now = left
     let order = 0 // order counts the rounds of the current step, which are animated in sequence.
@@ -100,15 +105,16 @@ class Picture {
     for (const message of messages) this.message(message, x, end, isCurrent, order)
     for (const event of marks) this.mark(event, end, cmd)
     if (lost.length) this.losses(lost, end)
-    // A dotted wall marks a cut link. Only a cut between adjacent lanes can be drawn.
+    // A dotted line between two lanes marks a cut network link. It is drawn only if the lanes are
+    // adjacent.
     for (const [from, to] of cuts) {
       const y = from * this.height
       if (to === from + 1) this.marks.push(el('line', { class: 'wall', x1: x, x2: x + width, y1: y, y2: y }))
     }
   }
 
-  // extendLane draws a lane's line up to x, in the style of the lane's role and term. So it must be
-  // called before the role or the term changes. A server that is down has no line.
+  // extendLane draws a lane's line up to x, in the style of the lane's current role and term. Callers
+  // must therefore call it before they change the role or the term. A server that is down has no line.
   extendLane(server, x) {
     const lane = this.lanes[server - 1]
     const y = this.y(server)
@@ -190,8 +196,9 @@ class Picture {
   }
 }
 
-// columnWidth returns the largest of three widths at which count columns fit into the available space,
-// or else the smallest. With only three widths, a new step rarely moves the existing columns.
+// columnWidth returns the largest of three fixed widths at which all columns fit into the available
+// space. If none fits, it returns the smallest width. The widths are fixed so that adding a step rarely
+// moves the existing columns.
 function columnWidth(count, available, unit) {
   const widths = [3.4, 2.3, 1.5].map((w) => w * unit)
   return widths.find((w) => (count + 1.4) * w <= available) ?? widths.at(-1)
@@ -217,7 +224,8 @@ export function drawLanes({ film, at, seen }, height, expected) {
   const width = columnWidth(picture.totalRounds, box.clientWidth, unit)
   const { now, end } = picture.draw(width, at, unit * 0.6)
   const total = Math.max(box.clientWidth, end + width * 1.2)
-  // After a failed check, a red circle marks the first server that the failure's text names.
+  // After a safety check has failed, a red circle marks the first server named in the failure's
+  // description.
   const breach = at === film.steps.length - 1 && film.broken?.detail.match(/n(\d+)/)
   const border = (k) => el('line', { class: 'border', x1: 0, x2: total, y1: k * height + 0.5, y2: k * height + 0.5 })
   fill('lanes', picture.columns, servers.map((_, k) => border(k)),

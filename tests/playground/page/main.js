@@ -25,7 +25,8 @@ let queue = Promise.resolve()
 // enqueue runs an action after all earlier actions, and then redraws. An action may wait for the Go
 // server, so without the queue a quick second click would start from an outdated state.
 //
-// The body has the attribute data-ready while the queue is empty. The browser tests wait for it.
+// document.body has the attribute data-ready while the queue is empty. The browser tests wait for that
+// attribute.
 function enqueue(action) {
   delete document.body.dataset.ready
   const drawn = queue.then(action).catch(showError).then(draw).catch(console.error)
@@ -57,15 +58,16 @@ async function route() {
 }
 
 // bandHeight returns the height in pixels of a band: one server's row across the Timeline, Servers and
-// Actions panes. Together, the bands take 54% of the window's height, so that the Next button below them
-// does not move when the number of servers changes. But a band has a minimum height, and in a narrow
-// window it has a fixed height.
+// Actions panes. The bands share 54% of the window's height, so that the Next button below them stays
+// in place when the number of servers changes. There are two exceptions: a band never shrinks below a
+// minimum height, and in a narrow window its height is fixed.
 function bandHeight(serverCount) {
   if (innerWidth <= 760) return 2.7 * rem()
   return Math.round(Math.max(4.7 * rem(), 0.54 * innerHeight / serverCount))
 }
 
-// bandStyle returns the value of data-bands, by which style.css fits the log entries into a band.
+// bandStyle returns the value of the attribute data-bands. style.css uses the attribute to draw log
+// entries smaller in a low band, and larger in a high band.
 function bandStyle(height) {
   if (height < 6 * rem()) return 'low'
   if (height > 8 * rem()) return 'high'
@@ -98,7 +100,8 @@ function draw() {
 }
 
 // restoreFocus moves the keyboard focus away from a button that draw has removed or disabled. It
-// prefers a button with the same command, then a button of the same server or link, and then Next.
+// prefers a button with the same command. Its second choice is a button for the same server or network
+// link, and its last choice is the Next button.
 function restoreFocus({ dataset }) {
   const buttons = [...document.querySelectorAll('button, [role=button]')]
   const withSame = (key) => dataset[key] && buttons.find((b) => b.dataset[key] === dataset[key] && !b.disabled)
@@ -111,12 +114,13 @@ function updateAddress() {
   clearTimeout(addressTimer)
   const { hash } = location
   addressTimer = setTimeout(() => {
-    // If the user has followed a link in the meantime, the new URL must not be overwritten.
+    // If the user has navigated elsewhere in the meantime, the new URL must not be overwritten.
     if (location.hash === hash) history.replaceState(null, '', address())
   }, 200)
 }
 
-// recordProgress marks a scenario as finished at its last step, and a puzzle when the user solves it.
+// recordProgress marks a scenario as finished when the user reaches its last step. It marks a puzzle as
+// finished when the user solves it.
 function recordProgress() {
   const { at, source, puzzle } = play
   if (at !== lastStep()) return
@@ -137,8 +141,9 @@ async function pressNext() {
   }
 }
 
-// pressCommand executes a button's command. In a scenario, a highlighted button acts like Next instead.
-// Its own command may deliver only one of the next step's messages, and would then leave the scenario.
+// pressCommand executes a button's command. In a scenario, a button is highlighted if it does all or
+// part of the next step, such as delivering one of several messages. A highlighted button acts like
+// Next, because executing only a part of the step would abandon the scenario.
 async function pressCommand(command, button) {
   if (play.source && button.matches('.expected')) forward()
   else await execute(command)
@@ -177,8 +182,9 @@ function dispatch(target) {
   if (name) actions[name](element.dataset[name], element)
 }
 
-// A redraw may replace a button between the press and the release, and then the button gets no click
-// event. So these listeners detect clicks themselves, and use the element that was pressed.
+// A redraw may replace a button between the press and the release of the mouse, and the button then
+// gets no click event. So the listeners below detect a click from the pointer events, and dispatch it
+// to the element that was pressed.
 let pressed
 addEventListener('pointerdown', (event) => {
   pressed = event.button === 0 ? event : null
@@ -192,7 +198,8 @@ addEventListener('pointerup', (event) => {
   pressed = null
 })
 addEventListener('click', (event) => {
-  // A click that comes from the keyboard or from code has detail 0, and has no pointer events.
+  // This listener handles only the clicks that come from the keyboard or from code, because they cause
+  // no pointer events. For such a click, event.detail is 0.
   if (event.detail === 0) dispatch(event.target)
 })
 
@@ -204,7 +211,8 @@ addEventListener('keydown', (event) => {
   const { key, target } = event
   const isSpaceOnControl = key === ' ' && target.matches('button, summary, a')
   if (target.matches('[role=button]') && (key === 'Enter' || key === ' ')) {
-    // The links of the network are SVG elements, which the browser does not activate by keyboard.
+    // The lines in the network pane act as buttons, but they are SVG elements, so the browser does not
+    // activate them on Enter or Space.
     dispatch(target)
   } else if (navigationKeys[key] && !isSpaceOnControl) {
     event.preventDefault()

@@ -8,8 +8,8 @@ import { inWords, kindName, rich } from './words.js'
 const heartbeatsLast = (a, b) => a.startsWith('Heartbeat') - b.startsWith('Heartbeat')
 
 // assignRows returns, for each server, the type of message in each of its rows, or null for an empty
-// row. A type keeps its row for as long as such a message is in flight, so that pressing one button
-// does not move the others. The rows therefore depend on all earlier steps.
+// row. A type keeps its row while any message of that type is in flight to the server, so that
+// delivering a message does not move the other buttons. The rows therefore depend on all earlier steps.
 function assignRows({ film, at }) {
   const rowsByServer = []
   for (const { servers, way: inFlight } of film.steps.slice(0, at + 1)) {
@@ -28,8 +28,9 @@ function assignRows({ film, at }) {
   return rowsByServer
 }
 
-// hasChip reports whether a message gets a chip. A row has room for one chip per sender, which goes to
-// the sender's oldest message of the highest term. The sender's other messages are in the menu.
+// hasChip reports whether a message gets a chip, which is a pair of deliver and drop buttons. A row has
+// room for one chip per sender. Among a sender's messages of one type, the highest term wins, and then
+// the oldest message. The other messages are listed in the receiver's "⋯" menu.
 function hasChip(message, incoming) {
   const rivals = incoming.filter((m) => m.label === message.label && m.from === message.from)
   return !rivals.some((m) => m.term > message.term || (m.term === message.term && m.id < message.id))
@@ -54,8 +55,8 @@ function chip(message, expected) {
     el('button', { ...common, class: 'lose', 'data-cmd': `drop ${which}`, title: `drop ${what}` }, '✕'))
 }
 
-// row returns the row for the messages of one type. It shows their shortened text (see the function
-// detail) only if that text is the same for all of them.
+// row returns the row for the messages of one type. The row has room for only one summary, such as
+// "term 2", so it shows a summary only if all the messages have the same one.
 function row(messages, serverCount, expected) {
   if (!messages.length) return el('div', { class: 'row' })
   const details = new Set(messages.map(detail))
@@ -83,8 +84,9 @@ function moveButtons(moves, nextCommand, server) {
       el('summary', { 'aria-label': 'more', title: 'more' }, '⋯'), el('div', {}, inMenu.map(button))))
 }
 
-// messageMoves returns the menu's moves for the messages in flight to one server: delivering a message
-// that has no chip, and duplicating any message.
+// messageMoves returns the entries of a server's "⋯" menu that act on its incoming messages. Every
+// message gets an entry that duplicates it. A message without a chip also gets an entry that delivers
+// it.
 function messageMoves(incoming) {
   const describe = (m) => `${kindName(m.label)} of term ${m.term} from n${m.from}`
   return incoming.flatMap((m) => [

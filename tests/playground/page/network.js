@@ -1,5 +1,6 @@
-// This file draws the network pane, with the servers in a circle. A click on a link cuts or restores the
-// link, and dragging a line across the pane partitions the cluster. A first reading can skip it.
+// This file draws the network pane, with the servers in a circle. A click on the network link between
+// two servers cuts or restores that link. Dragging a line across the pane partitions the cluster. A
+// first reading can skip this file.
 import { $, el, fill, termColor } from './dom.js'
 
 const center = 100

@@ -11,10 +11,11 @@ export const play = {
   at: 0,
   // seen is the index of the furthest step that the user has reached. The timeline hides later steps.
   seen: 0,
-  // source is the scenario that is being played. It becomes null when the user deviates from it.
+  // source is the scenario that is being played. It becomes null when the user executes a command that
+  // is not the scenario's next step.
   source: null,
-  // abandoned is the scenario from which the user deviated. abandoned.link is the address of the step
-  // at which the user left it.
+  // abandoned is the scenario that the user left by executing such a command, or null. abandoned.link
+  // is the address that returns to the scenario, at the step where the user left it.
   abandoned: null,
   // puzzle is the puzzle that is being played. Its field showsSolution is set for a #solution address.
   puzzle: null,
@@ -26,10 +27,11 @@ export const play = {
 
 export const lastStep = () => play.film.steps.length - 1
 
-// isViolated reports whether the current step failed a check. Only the last step of a film can fail.
+// isViolated reports whether the current step failed a safety check. A film ends at its first failure,
+// so only the last step can have failed.
 export const isViolated = () => Boolean(play.film.broken) && play.at === lastStep()
 
-// runScript returns the film of a script. If a mutant is named, the Raft core has that mutant's bug.
+// runScript returns the film of a script. If a mutant is named, the script runs with that mutant's bug.
 export async function runScript(script, mutant = '') {
   // On the static site, site.js defines window.play, which runs the same Go code as WebAssembly.
   if (window.play) return JSON.parse(await window.play(script, mutant))
@@ -39,7 +41,8 @@ export async function runScript(script, mutant = '') {
   return response.json()
 }
 
-// begin replaces the current play. The option "at" selects the step to show, by default the last step.
+// begin runs a script and opens its film, in place of the film that was open. The option "at" selects
+// the step to show, by default the last step.
 export async function begin(script, { at, source = null, puzzle = null }) {
   const film = await runScript(script, puzzle?.name)
   const [start] = film.steps
@@ -80,8 +83,9 @@ export const back = () => goTo(skipQuiet(narratedStep() - 1))
 
 const commandsOf = (steps) => steps.map((step) => step.cmd + (step.quiet ? ' quietly' : ''))
 
-// execute runs a command after the current step. It discards all later steps, unless the next step
-// has the same command. If the command has no effect, execute only sets play.error.
+// execute runs a command after the current step, and discards all later steps. But if the next step
+// already has this command, execute only moves forward. If the command has no effect, execute only sets
+// play.error.
 export async function execute(command) {
   if (play.film.steps[play.at + 1]?.cmd === command) return forward()
   const script = [...commandsOf(play.film.steps.slice(0, play.at + 1)), command]

@@ -7,8 +7,9 @@ const symbols = { leader: '◆', follower: '○', candidate: '◇', 'pre-candida
 // maxCells is the number of log entries that fit into a server's row at their full width.
 const maxCells = 7
 
-// foldedCount returns how many entries at the start of the logs are collapsed into one cell, to make long
-// logs fit. An entry is collapsed only if all servers have it and all running servers have committed it.
+// foldedCount returns how many entries at the start of the logs are collapsed into one cell, to make
+// long logs fit. An entry is collapsed only if every server has it, and every running server has
+// committed it. Servers whose disks were wiped are ignored.
 function foldedCount(servers) {
   const all = servers.filter((s) => s.role !== 'wiped')
   const longest = Math.max(...all.map((s) => s.log.length))
@@ -18,14 +19,16 @@ function foldedCount(servers) {
   return count > 1 ? count : 0
 }
 
-// status returns the CSS classes of the log entry at position k: volatile or durable, and possibly committed.
+// status returns the CSS classes of the log entry at position k. The entry is "durable" if it is on
+// disk, and "volatile" otherwise. It may also be "committed".
 function status(server, k) {
   const entry = server?.log[k]
   if (!entry) return ''
   return `${server.disk.log[k] === entry.t ? 'durable' : 'volatile'} ${k < server.commit ? 'committed' : ''}`
 }
 
-// cell draws the log entry at position k. before is the server's earlier state, if there is one.
+// cell draws the log entry at position k, and highlights it if it has changed. The argument "before" is
+// the server's state before the step, or undefined.
 function cell(server, before, k) {
   const { t: term, c: text = '' } = server.log[k]
   const now = status(server, k)
@@ -59,7 +62,8 @@ function band(server, k, { before, leaders, folded }) {
     el('ol', { class: 'log' }, folded > 0 && fold, log.slice(folded).map((_, i) => cell(server, was, i + folded))))
 }
 
-// drawServers draws the pane. It highlights the terms and entries that the narrated step has changed.
+// drawServers draws the pane. It highlights the terms and entries that have changed in the narrated
+// step (see narratedStep in play.js), or in the quiet steps since then.
 export function drawServers({ film, at }) {
   const { servers } = film.steps[at]
   const folded = foldedCount(servers)

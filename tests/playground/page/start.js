@@ -25,8 +25,9 @@ export function markFinished(address) {
 
 const addressOf = (script) => `#${script.chapter}/${script.name}`
 
-// card returns the link to a lesson or a replayed election. Only a lesson has a number. A lesson's card
-// shows the script's first question, and an election's card shows the script's first comment.
+// card returns the start page's card for a lesson or a replayed election. The argument "number" is
+// false for an election. A lesson's card shows the script's first question, and an election's card
+// shows the script's first comment.
 function card(script, number, isDone) {
   const picture = el('div', { class: 'picture' })
   runScript(script.script).then((film) => picture.append(thumbnail(film)))

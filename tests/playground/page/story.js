@@ -1,5 +1,5 @@
-// This file draws the narration pane and the header. The pane shows a scenario's text and questions, the
-// advice in free play, or a puzzle's task. A first reading can skip it.
+// This file draws the narration pane and the header. The pane shows a scenario's text and questions, a
+// puzzle's task, or the reason for a suggested command. A first reading can skip this file.
 import { $, el, fill } from './dom.js'
 import { isViolated, lastStep, narratedStep, play } from './play.js'
 import { inWords, rich, sentence } from './words.js'
@@ -15,7 +15,8 @@ function question({ text, answers }) {
   }))
 }
 
-// answeredQuestion repeats a question with its right answer, once the step that it asked about has run.
+// answeredQuestion shows a question together with its right answer. A question asks the user to predict
+// a step, and this form appears after that step.
 function answeredQuestion({ text, answers }) {
   const right = answers.find((answer) => answer.right)
   return el('div', { class: 'resolved' }, paragraph('reason', rich(text)),
@@ -45,8 +46,8 @@ function solution({ number, rule, how, script, showsSolution }) {
       el('a', { href: `#solution/${number}` }, 'Watch it')))
 }
 
-// narration returns the pane's paragraphs, from top to bottom. A paragraph whose condition fails becomes
-// a falsy value, which the function fill omits.
+// narration returns the pane's paragraphs, from top to bottom. The list has a falsy value in place of
+// each paragraph that does not apply. The function fill in dom.js omits such values.
 function narration({ reason }) {
   const { film, at, abandoned, source, puzzle, error } = play
   const step = film.steps[narratedStep()]

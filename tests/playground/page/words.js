@@ -50,8 +50,9 @@ export function inWords(command) {
   return sentences[name]?.(rest.join(' ')) ?? command
 }
 
-// rich converts transcript text into children for el. An entry such as 3@2 becomes a badge in the color of
-// its term. Words that a transcript emphasizes in capitals, such as WINS, become lowercase.
+// rich formats the text of a transcript as a list of strings and DOM elements. A log entry such as 3@2
+// (index 3, term 2) becomes a badge in the color of its term. Words that a transcript emphasizes in
+// capitals, such as WINS, become lowercase.
 export function rich(text) {
   const words = text.replace(/\b[A-Z]{4,}\b/g, (word) => word.toLowerCase()).replace(/"(.*?)"/g, '“$1”')
   return words.split(/((?:entry )?\d+@\d+)/).map((part) => {
@@ -70,8 +71,8 @@ export function sentence(text) {
   return rich(capitalized.replace(/\.?$/, '.'))
 }
 
-// mergedEvents returns the events of a step that are worth listing. It merges events that have the same
-// kind and text, and names their servers in the field who.
+// mergedEvents returns the events of a step that are worth listing. Events with the same kind and text
+// are merged into one event, whose field "who" lists the servers at which they happened.
 export function mergedEvents(step) {
   const all = []
   for (const event of step.events) {
