@@ -206,9 +206,9 @@ func (f *fanout) prefixLengths() []int {
 	return f.lengths
 }
 
-// confirmCurrent tries to pass a read barrier every markerPeriod. Each success confirms that this node
-// is current, and resets the silence timer of every watch. Heartbeats would not be enough: a follower
-// may hear from its leader and still receive no entries.
+// confirmCurrent tries to pass a read barrier every markerPeriod. Each success confirms that this
+// node is current, and lets every watch stay open for another watchSilence. Heartbeats would not be
+// enough: a follower may hear from its leader and still receive no entries.
 func (f *fanout) confirmCurrent(ctx context.Context, confirmed chan<- struct{}) {
 	for cluster.Pause(ctx, markerPeriod) {
 		begin := time.Now()

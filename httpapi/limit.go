@@ -169,8 +169,9 @@ type limitedConn struct {
 	// headerBytes counts the header bytes of the current request. When the header ends, the field is
 	// set to maxHeaderBytes, which stops countHeaderFields from counting the lines of the body.
 	headerBytes int
-	// rejected is set once a request did not fit into the budget. The rest of that request is not charged,
-	// because the server discards it and closes the connection.
+	// rejected is set once a request did not fit into largeRequestBudget. The rest of that request
+	// does not count toward the budget, because the server discards the request and closes the
+	// connection.
 	rejected bool
 
 	// limiter.mu guards these fields.

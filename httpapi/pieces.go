@@ -52,7 +52,8 @@ func appendKey(buf []byte, key string) []byte {
 	return appendJSONString(buf, key)
 }
 
-// appendIndexAndTTL ends a line.
+// appendIndexAndTTL ends an entry's JSON line. It appends the index, the TTL if there is one, the
+// closing brace and a newline.
 func appendIndexAndTTL(buf []byte, e kvstore.Entry) []byte {
 	buf = append(buf, `,"index":`...)
 	buf = strconv.AppendUint(buf, uint64(e.Index), 10)

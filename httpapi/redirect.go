@@ -56,7 +56,8 @@ func (s *Server) redirect(w http.ResponseWriter, r *http.Request) (sent bool, er
 	target := *r.URL
 	key, isKey := strings.CutPrefix(target.Path, keyPath)
 	if isKey && path.Clean(target.Path) != target.Path {
-		// Unless its slashes are escaped, a client would resolve the key a/../b to the key b.
+		// A client would resolve the key a/../b in the Location header to the key b. Escaping the
+		// key's slashes prevents that.
 		target.RawPath = keyPath + url.PathEscape(key)
 	}
 	return cluster.WithLeader(r.Context(), s.cluster, func(leader raft.Member, here bool) (bool, error) {

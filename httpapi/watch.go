@@ -170,7 +170,8 @@ func (w *watcher) sendChanges(ctx context.Context, through raft.Index) {
 		// The store returns its history one block at a time.
 		changes, blockEnd, _, complete := w.server.store.SharedChanges(w.cursor)
 		if !complete {
-			// The watch has fallen behind, and the history has dropped changes that it has not read.
+			// The history has dropped changes that the watch has not read, so the watch sends its
+			// whole state again.
 			w.sendState(ctx)
 			return
 		}

@@ -200,9 +200,9 @@ func (t *ttlTimers) start(key string, seconds int) *ttlTimer {
 // deadlineAfter returns the tick at which a timer expires if it starts now.
 func (t *ttlTimers) deadlineAfter(seconds int) int64 {
 	ticks := float64(seconds) * float64(time.Second) / float64(t.tick)
-	// The current tick may be almost over, so the timer needs at least one extra tick, or it could
-	// expire early. Multiplying by slack adds less than a whole tick if the TTL is only a few ticks
-	// long.
+	// The current tick may be almost over, so the timer needs one extra tick, or it could expire
+	// early. The factor slack normally adds that tick, but not if the TTL is only a few ticks long.
+	// atLeast covers that case.
 	atLeast := math.Ceil(ticks) + 1
 	return t.now + int64(max(ticks*slack, atLeast))
 }

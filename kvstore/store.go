@@ -155,9 +155,10 @@ func (s *Store) deleteKey(key []byte) bool {
 	return true
 }
 
-// minSharedValueBytes is the size from which the map points into a command instead of copying the
-// value. Such a pointer keeps the whole message that carried the command in memory. A message holds
-// up to 1 MiB of commands, and the value fills at least 15/16 of that, so little memory is wasted.
+// minSharedValueBytes is the size of the smallest value that the store shares with its command
+// instead of copying. A shared value keeps in memory the whole Raft message that carried the
+// command. A message holds up to 1 MiB of commands, and a shared value takes at least 15/16 MiB, so
+// little memory is wasted.
 const minSharedValueBytes = MaxValueBytes - MaxValueBytes/16
 
 // storedValue returns the string that the map stores for a value. It copies a small value. It shares

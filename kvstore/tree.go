@@ -190,8 +190,9 @@ func (n *treeNode[V]) drain(visit func(string, V) bool) (more bool) {
 	if n.isLeaf() {
 		return n.ascend("", visit)
 	}
-	// Other trees may share n, so the loop clears a clone of n.children. The loop must not refer to
-	// n itself, which would keep all children reachable.
+	// The loop drops its reference to each child, so that the garbage collector can free the child
+	// once it has been visited. Other trees may share n, so the loop works on a clone of
+	// n.children. The loop must not use n, because n keeps all its children reachable.
 	items := n.items
 	children := slices.Clone(n.children)
 	for k, child := range children {

@@ -10,9 +10,9 @@ import (
 
 // This file hands a connection over to net/http. A first reading can skip it.
 
-// handOver gives the connection to net/http, together with the bytes that the fast path has read but
-// not served. It returns when net/http first writes to the connection, or closes it. Until then the
-// connection stays pending, so that Shutdown waits for it.
+// handOver gives the connection to net/http, together with the bytes that the fast path has read
+// but not served. It returns when net/http first writes to the connection, or closes it. Until then
+// c.pending stays set, so that Shutdown does not stop net/http before it has read the request.
 func (c *conn) handOver() {
 	_ = c.SetDeadline(time.Time{})
 	takenOver, markTakenOver := context.WithCancel(context.Background())

@@ -70,7 +70,8 @@ func (s *Server) checkName(ctx context.Context, info Info, j JoinRequest) error 
 	return suggestRemoval(j.ID, api.NameTaken.Because("%s is already a member with different data (was its directory deleted?). %s", j.ID, advice))
 }
 
-// findNamesake returns the member that has the joining node's name, but another data directory.
+// findNamesake returns the member that has the joining node's name, but a different Raft ID. An ID
+// consists of a name and the identifier of a data directory, so that member has another directory.
 func findNamesake(info Info, j JoinRequest) (raft.Member, bool) {
 	for _, m := range info.Configuration.Members {
 		if m.Name() == j.ID && m.ID != j.NodeID() {

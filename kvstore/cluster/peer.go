@@ -33,7 +33,8 @@ const (
 )
 
 // needsLeader reports whether only the leader may serve p. Any member serves joinCluster, because a
-// joining node does not know the leader.
+// joining node does not know the leader. Any member also serves readHistory, which asks for that
+// member's own monitoring history.
 func (p procedure) needsLeader() bool { return p != joinCluster && p != readHistory }
 
 // isRetryable reports whether a call of p with an unknown outcome can safely be sent to the next

@@ -29,13 +29,14 @@ type queueAction byte
 const (
 	queueJoin        queueAction = iota // join the queue or stay in it, and respond at once
 	queueJoinAndWait                    // join the queue or stay in it, and wait for the turn
-	queueLeave                          // give up the turn, and let later waiters go first
+	queueLeave                          // stop waiting: later waiters may pass this waiter until it polls again
 )
 
 // AwaitTurn adds a waiter to a key's lock queue, unless the waiter is already in it. It returns
 // whether the waiter has its turn, and the leader's last applied index. If wait is true, AwaitTurn
-// blocks for up to three seconds until the turn comes. If ctx ends, the waiter leaves the queue. The
-// waiter's ID must not contain a space, because a space ends the ID in the peer request.
+// blocks for up to three seconds until the turn comes. If ctx ends, later waiters may pass this
+// waiter. The waiter's ID must not contain a space, because a space ends the ID in the peer
+// request.
 //
 // On the leader, the request continues in pollQueueAsLeader.
 func (s *Server) AwaitTurn(ctx context.Context, key, waiter string, wait bool) (turn bool, applied raft.Index, err error) {
@@ -55,8 +56,8 @@ func (s *Server) AwaitTurn(ctx context.Context, key, waiter string, wait bool) (
 	body, err := s.callLeader(pollCtx, pollQueue, encodeQueueRequest(action, key, waiter))
 	switch {
 	case ctx.Err() != nil:
-		// The client is gone, so its waiter leaves the queue. An error is ignored, because the leader
-		// soon removes a waiter that has stopped polling.
+		// The client is gone, so later waiters may pass its waiter. An error is ignored, because
+		// the leader soon removes a waiter that has stopped polling.
 		leave := encodeQueueRequest(queueLeave, key, waiter)
 		_, _ = s.callLeader(context.WithoutCancel(ctx), pollQueue, leave)
 		return false, 0, ctx.Err()

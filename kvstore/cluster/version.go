@@ -79,9 +79,9 @@ func (s *Server) raiseVersion(ctx context.Context, version uint64) error {
 // check sends no requests if the cluster already has the version.
 func (s *Server) checkMemberVersions(ctx context.Context, version uint64) error {
 	info := s.backend.Info()
-	// The version is stored in the configuration. info.Version reflects only a configuration that is
-	// known to be committed, so it lags just after a restart. The latest configuration's version
-	// therefore also counts.
+	// No check is needed if the cluster already has this version. info.Version comes from the last
+	// configuration that is known to be committed, so it lags just after a restart. This test
+	// therefore also uses the version in the latest configuration.
 	if version <= max(info.Version, info.Configuration.Version) {
 		return nil
 	}

@@ -29,7 +29,8 @@ export function drawEvents(chosen) {
   const step = play.film.steps[narratedStep()]
   const isHighlighted = (e) => step.key && e.text.includes(step.key)
   const all = narratedStep() === 0 ? [] : mergedEvents(step)
-  // A long list omits the less important rules.
+  // An event of the kind 'rule' reports that a server followed a rule of Raft. A long list omits
+  // the less important of those events, unless they are highlighted.
   const events = all.length < 5 ? all : all.filter((e) => e.k !== 'rule' || importance(e) > 4 || isHighlighted(e))
   const mostImportant = events.reduce((a, b) => (a && importance(a) >= importance(b) ? a : b), null)
   const event = events[chosen] ?? events.find(isHighlighted) ?? mostImportant

@@ -52,7 +52,8 @@ function partitionCommand(a, b) {
   return names(true) && names(false) && `cut ${names(true)} | ${names(false)}`
 }
 
-// listenForCuts calls execute with a partition command whenever the user drags a line between servers.
+// listenForCuts calls execute with a partition command whenever the user drags across the pane
+// along a line that splits the servers into two groups.
 export function listenForCuts(execute) {
   const box = $('links')
   let start
