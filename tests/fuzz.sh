@@ -10,7 +10,13 @@ row() { printf '%-46s %11s %5s  %s\n' "$@" >>"$table"; }
 
 row target executions new result
 result=ok
-targets=$(go test -list '^Fuzz' "$@" | awk '/^Fuzz/ {names[n++] = $1} /^ok/ {for (k = 0; k < n; k++) print $2 ":" names[k]; n = 0}')
+# go test -list would first build the tests of every package, and most have no fuzz target.
+targets=$(
+	go list -f '{{range .TestGoFiles}}{{printf "%s %s/%s\n" $.ImportPath $.Dir .}}{{end}}{{range .XTestGoFiles}}{{printf "%s %s/%s\n" $.ImportPath $.Dir .}}{{end}}' "$@" |
+		while read -r package file; do
+			sed -n "s|^func \(Fuzz[A-Za-z0-9_]*\)(.*|$package:\1|p" "$file"
+		done
+)
 for target in ${targets:?these packages have no fuzz targets}; do
 	package=${target%:*} name=${target#*:}
 	echo "=== $name of $package"
