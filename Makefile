@@ -72,6 +72,7 @@ learn: ## Implement Raft yourself; RULE=vote jumps, CHECK=1 checks, GRADE=1 prin
 
 timeline: ## Print the path of a request through three real nodes: OF=write, OF=read or OF=crash
 	$(if $(filter write read crash,$(OF)),,$(error OF must be write, read or crash))
+	$(if $(wildcard */exercises.go raft/*/exercises.go),@go run ./tests/learn -ready)
 	@go test -C tests/timeline -run '^TestTimeline$$/^$(OF)$$'
 
 playground: ## Step through Raft in the browser; REPORT=night.json replays your cluster's elections
