@@ -80,11 +80,7 @@ func TestEntriesOfASnapshotAreNotLoggedAsApplied(t *testing.T) {
 
 func TestSnapshotIsNotLoggedAsAVote(t *testing.T) {
 	var logs testkit.Buffer
-	configure := func(c *Config) {
-		smallLogs(c)
-		logDebugTo(&logs)(c)
-	}
-	start(t, 1, configure, func(t *testing.T, c *cluster) {
+	start(t, 1, logDebugTo(&logs), func(t *testing.T, c *cluster) {
 		leader := c.leader()
 		write(t, leader, 1)
 		leader.TakeSnapshot()

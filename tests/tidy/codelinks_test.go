@@ -52,7 +52,7 @@ func declarationLines(t *testing.T, source, name string) []int {
 		switch d := declaration.(type) {
 		case *ast.FuncDecl:
 			line := fset.Position(d.Pos()).Line
-			if qualifiedName(d) == name {
+			if mutant.FuncName(d) == name {
 				return []int{line}
 			}
 			if d.Name.Name == name {
@@ -67,19 +67,6 @@ func declarationLines(t *testing.T, source, name string) []int {
 		}
 	}
 	return methods
-}
-
-// qualifiedName returns "name" for a function, and "Type.name" for a method.
-func qualifiedName(d *ast.FuncDecl) string {
-	if d.Recv != nil {
-		// The first identifier in a receiver's type, such as *queue[T], is the type's name.
-		for node := range ast.Preorder(d.Recv.List[0].Type) {
-			if typeName, ok := node.(*ast.Ident); ok {
-				return typeName.Name + "." + d.Name.Name
-			}
-		}
-	}
-	return d.Name.Name
 }
 
 // A link such as [`Raft.Tick`](ticks.go#L12) names a declaration of that file. The line number is optional.

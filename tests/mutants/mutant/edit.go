@@ -93,15 +93,15 @@ func (e Edit) scope(source string) (span, error) {
 	}
 	for _, declaration := range file.Decls {
 		function, ok := declaration.(*ast.FuncDecl)
-		if ok && funcName(function) == e.Func {
+		if ok && FuncName(function) == e.Func {
 			return span{positions.Position(function.Pos()).Offset, positions.Position(function.End()).Offset}, nil
 		}
 	}
 	return span{}, fmt.Errorf("%s has no function %s; a method is named Type.method", e.File, e.Func)
 }
 
-// funcName returns "name" for a function, and "Type.name" for a method.
-func funcName(function *ast.FuncDecl) string {
+// FuncName returns "name" for a function, and "Type.name" for a method.
+func FuncName(function *ast.FuncDecl) string {
 	if function.Recv != nil {
 		// The first identifier in a receiver's type, such as *queue[T], is the type's name.
 		for node := range ast.Preorder(function.Recv.List[0].Type) {
