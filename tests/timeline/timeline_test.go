@@ -42,10 +42,8 @@ func TestTimeline(t *testing.T) {
 	}
 }
 
-var put = request{method: "PUT", path: "/v1/kv/x", body: "23"}
-
 func writeAtFollower(t *testing.T, s *stage) {
-	resp := s.send(put)
+	resp := s.send(request{method: "PUT", path: "/v1/kv/x", body: "23"})
 	s.finishAfter(10 * time.Millisecond)
 
 	proposals := s.transitions(raft.RulePropose)
@@ -71,13 +69,14 @@ func leaderCrashesDuringWrite(t *testing.T, s *stage) {
 		s.add(event{node: 1, kind: crash, text: "LOSES POWER"})
 		s.powerOff(1)
 	})
-	resp := s.send(put)
+	// The write requires that its key does not exist, so a second execution would fail with 412.
+	resp := s.send(request{method: "POST", path: "/apply", body: `{"op":"set","key":"y","value":"23","if":0}`})
 	s.finishAfter(400 * time.Millisecond) // long enough for an election, even if the write needs none
 
 	require.Len(t, s.transitions(raft.RuleWonElection), 1)
-	stored := s.send(request{method: "GET", path: "/v1/kv/x"})
-	require.Equal(t, put.body, stored.body)
-	// A key's ETag is the index of the last entry that set it. A second execution would have raised it.
+	stored := s.send(request{method: "GET", path: "/v1/kv/y"})
+	require.Equal(t, "23", stored.body)
+	// A key's ETag is the index of the entry that set it.
 	require.Equal(t, `"`+resp.header.Get("Dbdb-Index")+`"`, stored.header.Get("ETag"))
 }
 
