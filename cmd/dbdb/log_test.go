@@ -80,6 +80,20 @@ func (w *slowWriter) Write(line []byte) (int, error) {
 	return w.Buffer.Write(line)
 }
 
+// A thousand concurrent writes log about this many lines on one node.
+func TestDebugLevelKeepsABurstOfLines(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var w slowWriter
+		log, closeLog := newLogger(&w, options{logLevel: slog.LevelDebug})
+		const logged = 10_000
+		for range logged {
+			log.Debug("a line")
+		}
+		closeLog()
+		assert.Equal(t, logged, strings.Count(w.String(), `msg="a line"`))
+	})
+}
+
 func TestOnlyTheDebugLevelLogsMicroseconds(t *testing.T) {
 	for level, digits := range map[slog.Level]string{slog.LevelDebug: "6", slog.LevelInfo: "3"} {
 		synctest.Test(t, func(t *testing.T) {
