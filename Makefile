@@ -15,6 +15,8 @@ TEST_TIMEOUT ?= 60m
 IMAGE ?= dbdb
 # OWN is "yes" while the code has functions that a student wrote with make learn.
 OWN = $(shell go run ./tests/learn -own)
+# A cluster cannot run while a function of make learn is still empty.
+REJECT_EMPTY_EXERCISES = $(if $(wildcard */exercises.go raft/*/exercises.go),@go run ./tests/learn -ready)
 PREFIX ?= /usr/local
 BINARY ?= bin/dbdb
 TARGETS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
@@ -28,7 +30,7 @@ STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 .PHONY: build test test-all quick race sim partition explore mutants mutant learn timeline playground site bench fuzz lint cover run stop install package docker clean clean-data help
 
 build: ## Build ./bin/dbdb
-	$(if $(wildcard */exercises.go raft/*/exercises.go),@go run ./tests/learn -ready)
+	$(REJECT_EMPTY_EXERCISES)
 	CGO_ENABLED=0 go build $(STAMP) -trimpath -o bin/dbdb ./cmd/dbdb
 
 # go test prints results in the order of its arguments, so a package that compiles quickly comes first.
@@ -72,7 +74,7 @@ learn: ## Implement Raft yourself; RULE=vote jumps, CHECK=1 checks, GRADE=1 prin
 
 timeline: ## Print the path of a request through three real nodes: OF=write, OF=read or OF=crash
 	$(if $(filter write read crash,$(OF)),,$(error OF must be write, read or crash))
-	$(if $(wildcard */exercises.go raft/*/exercises.go),@go run ./tests/learn -ready)
+	$(REJECT_EMPTY_EXERCISES)
 	@go test -C tests/timeline -run '^TestTimeline$$/^$(OF)$$'
 
 playground: ## Step through Raft in the browser; REPORT=night.json replays your cluster's elections
