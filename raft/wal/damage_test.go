@@ -178,6 +178,7 @@ func TestFileThatWasCutOrGrewIsRefused(t *testing.T) {
 func TestMissingSegmentIsDamage(t *testing.T) {
 	compacted, d := grown(t, 20)
 	install(t, d, 1, snapshotOf(11, 1))
+	require.NoError(t, d.Close()) // This removes the remaining obsolete segments.
 	compacted.Crash(simdisk.LoseUnsynced)
 	for _, disk := range []*simdisk.Disk{filled(t, several(24), tiny), compacted} {
 		names := segments(disk)

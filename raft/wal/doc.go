@@ -58,7 +58,7 @@
 //  4. Recovery: recover.go and scan.go.
 //  5. Snapshots: install.go, snapshots.go and snapshotdir.go. Their format is in snapshotfile.go
 //     and snapshotreader.go.
-//  6. Support: errors.go, fs.go, files.go, os.go, os_linux.go and os_other.go.
+//  6. Support: errors.go, progress.go, fs.go, files.go, os.go, os_linux.go and os_other.go.
 //
 // # Torn writes and corruption
 //
@@ -87,7 +87,8 @@
 //  2. It publishes the snapshot.
 //  3. It writes the record that names the snapshot.
 //  4. It removes the previous snapshot, and the segments whose entries the new snapshot covers.
-//     Segments with entries from Save.KeepFrom on are kept.
+//     Segments with entries from Save.KeepFrom on are kept. Each Write and MarkIdle removes only
+//     one segment.
 //
 // So recovery accepts these situations:
 //

@@ -53,23 +53,35 @@ func (l *Log) install(saves []raft.Save) error {
 	if first.KeepFrom != 0 {
 		keepFrom = min(keepFrom, first.KeepFrom)
 	}
-	return l.compact(keepFrom)
+	l.markObsolete(keepFrom)
+	return nil
 }
 
-// compact removes the oldest segments whose entries are all below keepFrom, but never the active
-// segment. Each removal is durable before the next begins. Otherwise a crash could leave a gap
-// between segments, which recovery would report as corruption.
-func (l *Log) compact(keepFrom raft.Index) error {
-	// The second segment's header tells where the log ended when the first segment was finished.
-	for len(l.segments) > 1 && l.segments[1].before.last.index < keepFrom {
-		oldest := path.Join(l.dir, segmentName(l.segments[0].sequence))
-		if err := l.fsys.Remove(oldest); err != nil {
-			return err
-		}
-		if err := l.fsys.SyncDir(l.dir); err != nil {
-			return err
-		}
-		l.segments = l.segments[1:]
+// markObsolete marks the oldest segments whose entries are all below keepFrom, but never the active
+// segment.
+func (l *Log) markObsolete(keepFrom raft.Index) {
+	// The next segment's header tells where the log ended when a segment was finished.
+	for l.obsolete+1 < len(l.segments) && l.segments[l.obsolete+1].before.last.index < keepFrom {
+		l.obsolete++
 	}
-	return nil
+}
+
+// removeObsoleteSegment removes the oldest segment if it is obsolete. Each removal is durable before
+// the next begins. Otherwise a crash could leave a gap between segments, which recovery would report
+// as corruption.
+//
+// A snapshot can make hundreds of segments obsolete, and that many syncs in a row would hold up all
+// Saves. So each Write and each MarkIdle removes only one. After a crash, the next snapshot marks the
+// remaining segments again.
+func (l *Log) removeObsoleteSegment() error {
+	if l.obsolete == 0 {
+		return nil
+	}
+	oldest := path.Join(l.dir, segmentName(l.segments[0].sequence))
+	if err := l.fsys.Remove(oldest); err != nil {
+		return err
+	}
+	l.segments = l.segments[1:]
+	l.obsolete--
+	return l.fsys.SyncDir(l.dir)
 }

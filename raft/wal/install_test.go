@@ -32,6 +32,7 @@ func TestWholeSegmentsBelowKeepFromAndTheSnapshotAreRemoved(t *testing.T) {
 		m := snapshotOf(17, 1)
 		require.NoError(t, makeOwn(d, m))
 		save(t, d, raft.Save{Term: 1, Snapshot: m, KeepFrom: keep})
+		require.NoError(t, d.Close())
 		_, r := restart(t, disk, tiny)
 		first := keep
 		if keep == 0 || keep > 18 {
@@ -40,6 +41,22 @@ func TestWholeSegmentsBelowKeepFromAndTheSnapshotAreRemoved(t *testing.T) {
 		require.LessOrEqual(t, r.Entries[0].Index, first)
 		require.Greater(t, r.Entries[0].Index+4, first)
 		require.Equal(t, raft.Index(20), lastIndex(r))
+	}
+}
+
+func TestEachSaveAndIdleMarkDurablyRemovesOneObsoleteSegment(t *testing.T) {
+	disk, d := grown(t, 309)
+	obsolete := segments(disk)[:100]
+	install(t, d, 1, snapshotOf(309, 1))
+	for k, oldest := range obsolete[1:] {
+		crashed := disk.Clone(scripted())
+		restart(t, crashed, tiny)
+		require.Equal(t, oldest, segments(crashed)[0])
+		if k%2 == 0 {
+			save(t, d, raft.Save{Term: raft.Term(2 + k)})
+		} else {
+			require.NoError(t, d.Log().MarkIdle())
+		}
 	}
 }
 

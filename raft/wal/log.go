@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync/atomic"
 
 	"dbdb/raft"
 )
@@ -36,6 +37,7 @@ type Log struct {
 	written summary
 
 	segments  []segmentHeader // the headers of all segments on disk, oldest first
+	obsolete  int             // how many of the oldest segments are waiting to be removed
 	active    *segment        // the newest segment
 	offset    int64           // the next frame's offset in the active segment
 	lastFrame frameID         // the newest frame
@@ -44,6 +46,8 @@ type Log struct {
 	// needsEvidence is set while the newest frame holds records. Nothing on disk then proves that
 	// those records were synced.
 	needsEvidence bool
+
+	progress atomic.Uint64 // see Progress
 
 	buf []byte // the reusable buffer for encoding frames
 	err error  // the first failure, or errClosed; every later operation returns it
@@ -70,6 +74,7 @@ func (l *Log) Restored() raft.Restored {
 
 // Write appends the Saves to the WAL, in order, as one frame. They are durable only after Sync. A
 // Save with a snapshot starts a new frame and takes longer, because Write installs the snapshot.
+// Write also removes one of the segments that a snapshot has made obsolete, if any are left.
 //
 // If the previous frame is not durable yet, Write syncs it first. Otherwise a crash could tear the
 // previous frame but keep the new frame, and recovery would mistake the torn write for corruption.
@@ -94,7 +99,7 @@ func (l *Log) Write(saves ...raft.Save) error {
 			}
 			saves = saves[n:]
 		}
-		return nil
+		return l.removeObsoleteSegment()
 	})
 }
 
@@ -130,10 +135,18 @@ func (l *Log) SaveRecovered(s raft.Save) error {
 // MarkIdle durably writes evidence that the newest frame was synced. From then on, recovery can
 // tell corruption of that frame from a torn write. MarkIdle costs a sync, so call it when traffic
 // pauses. It writes nothing if all records already have evidence.
-func (l *Log) MarkIdle() error { return l.unlessFailed(l.markIdle) }
+//
+// Like Write, MarkIdle also removes one of the segments that a snapshot has made obsolete.
+func (l *Log) MarkIdle() error {
+	if err := l.unlessFailed(l.markIdle); err != nil {
+		return err
+	}
+	return l.unlessFailed(l.removeObsoleteSegment)
+}
 
 // Close closes the WAL. It first does the work of MarkIdle, so that after a clean shutdown recovery
-// detects corruption of any record. If the Log has failed, Close only closes the file.
+// detects corruption of any record, and it removes all obsolete segments. If the Log has failed,
+// Close only closes the file.
 func (l *Log) Close() error {
 	if errors.Is(l.err, errClosed) {
 		return nil
@@ -141,6 +154,9 @@ func (l *Log) Close() error {
 	var err error
 	if l.err == nil {
 		err = l.markIdle()
+		for err == nil && l.obsolete > 0 {
+			err = l.removeObsoleteSegment()
+		}
 	}
 	l.err = errClosed
 	return errors.Join(err, l.active.file.Close())
@@ -236,6 +252,7 @@ func (l *Log) sync() error {
 		return err
 	}
 	l.unsynced = false
+	l.progress.Add(1)
 	return nil
 }
 
@@ -254,6 +271,7 @@ func (l *Log) sealAndWrite(frame []byte) error {
 	}
 	l.lastFrame = id
 	l.offset += int64(len(frame))
+	l.progress.Add(1)
 	l.unsynced = true
 	l.needsEvidence = false
 	return nil

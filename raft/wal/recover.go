@@ -44,13 +44,14 @@ const maxPreallocatedEntries = 1 << 22
 // is already closed.
 func recoverLog(fsys FS, dir, instance string, snapshots snapshotFiles, opt Options) (*Log, error) {
 	r := &recovery{Log: &Log{
-		fsys:         fsys,
 		dir:          dir,
 		instance:     instance,
 		random:       opt.Random,
 		segmentBytes: opt.SegmentBytes,
 		snapshots:    snapshots,
 	}}
+	r.fsys = progressFS{fsys, &r.progress}
+	r.snapshots.fsys = r.fsys
 	if err := r.scanSegments(); err != nil {
 		return nil, err
 	}

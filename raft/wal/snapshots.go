@@ -80,6 +80,9 @@ func (s *Snapshots) Received(load func(state io.Reader) error) (raft.Snapshot, e
 	if err == nil {
 		err = r.loadAndVerify(load)
 	}
+	if _, isCorrupt := errors.AsType[*CorruptError](err); isCorrupt {
+		err = fmt.Errorf("%w; if this repeats, the leader's file in %s/ is probably corrupt: transfer the leadership to another node", err, snapshotDir)
+	}
 	if err != nil {
 		// The verb is %v and not %w, so that the caller does not see a *CorruptError.
 		return raft.Snapshot{}, s.discardIncoming(fmt.Errorf("the received snapshot cannot be used: %v", err))

@@ -288,3 +288,11 @@ func TestCompleteSnapshotIsDurableBeforeItsSave(t *testing.T) {
 	require.True(t, bytes.Equal(fileOf(t, own, state), read(t, disk, names[0])))
 	require.True(t, bytes.Equal(fileOf(t, received, state), read(t, disk, names[1])))
 }
+
+func TestCorruptReceivedSnapshotNamesTheLeadersFile(t *testing.T) {
+	file := fileOf(t, snapshotOf(5, 1), varied(1000))
+	file[len(file)-500] ^= 1
+	_, d := newLog(t, tiny)
+	_, _, err := receive(d, file, 100)
+	require.ErrorContains(t, err, "the leader's file in snapshots/ is probably corrupt: transfer the leadership")
+}
