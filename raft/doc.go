@@ -21,6 +21,8 @@
 //   - read.go: linearizable reads (§8, thesis §6.4).
 //   - membership.go, learner.go, removal.go, removed.go: membership changes (thesis chapter 4).
 //   - prevote.go, checkquorum.go, stall.go: when a leader stays or steps down (thesis §9.6, §6.2).
+//   - slowelection.go: elections that outlast the election timeout.
+//   - leaderdown.go: an early election when the leader's process has ended.
 //   - transfer.go: leadership transfer (thesis §3.10).
 //   - lostentries.go: detecting a start from an old copy of the data.
 //   - version.go, compat.go: rolling upgrades, and released names.

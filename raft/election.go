@@ -9,10 +9,12 @@ type candidateState struct {
 	// votes is the set of servers that granted their vote. A counter would count a duplicated
 	// reply twice (xnnyygn/xraft#27).
 	votes map[NodeID]bool
+	// refusals is the set of servers that refused, or to which the request failed (slowelection.go).
+	refusals map[NodeID]bool
 }
 
 func newCandidateState() *candidateState {
-	return &candidateState{votes: map[NodeID]bool{}}
+	return &candidateState{votes: map[NodeID]bool{}, refusals: map[NodeID]bool{}}
 }
 
 // --- The election timer ---
@@ -28,6 +30,10 @@ func (r *Raft) resetElectionTimer() {
 // tickElection advances the election timer of a server that is not the leader.
 func (r *Raft) tickElection() {
 	r.ticksSinceLeader = addTick(r.ticksSinceLeader)
+	if r.isBusyWithElection() {
+		r.busyTicks-- // The election timer stands still meanwhile: see slowelection.go.
+		return
+	}
 	r.electionElapsed = addTick(r.electionElapsed)
 	// The only voter of a cluster needs no other vote, so it has no reason to wait.
 	winsAlone := r.state == Follower && r.Configuration().isOnlyVoter(r.cfg.ID)
@@ -53,6 +59,7 @@ func (r *Raft) ElectionTimeout() {
 		r.failedElections++
 	}
 	r.resetElectionTimer()
+	r.busyTicks = 0
 	r.leaderID = nobody
 	if !r.mayCampaign() {
 		r.askWhetherRemoved()
@@ -112,9 +119,11 @@ func (r *Raft) countOwnVote(s Save) {
 		return
 	}
 	// Restart the timer, because the requests for votes leave only now. Double the timeout for each
-	// failed election, so that voters with slow disks eventually have time to save their votes.
+	// failed election, so that voters with slow disks eventually have time to save their votes. With
+	// the pre-vote, awaitVotes gives them that time in the first election.
 	r.resetElectionTimer()
 	r.electionTimeout <<= min(r.failedElections, maxTimeoutDoublings)
+	r.awaitVotes()
 	r.countVote(r.cfg.ID)
 }
 
@@ -127,8 +136,13 @@ func (r *Raft) HandleRequestVoteReply(from NodeID, a RequestVoteArgs, rep Reques
 		return
 	}
 	isCurrentElection := r.state == Candidate && !a.PreVote && a.Term == r.currentTerm
-	if rep.VoteGranted && (isCurrentElection || r.isCurrentPreVote(a)) {
+	if !isCurrentElection && !r.isCurrentPreVote(a) {
+		return
+	}
+	if rep.VoteGranted {
 		r.countVote(from)
+	} else {
+		r.candidate.refusals[from] = true
 	}
 }
 
@@ -164,6 +178,7 @@ func (r *Raft) HandleRequestVote(a RequestVoteArgs) RequestVoteReply {
 	r.receiveTerm(a.Term)
 	granted := r.vote(a)
 	if granted {
+		r.awaitWinner() // See slowelection.go.
 		r.trace(RuleVoteGranted, a.CandidateID, a.LastLogIndex, a.LastLogTerm)
 		return RequestVoteReply{Term: r.currentTerm, VoteGranted: true}
 	}

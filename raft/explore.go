@@ -15,13 +15,14 @@ import (
 // only once. Call Effects before AppendState.
 //
 // AppendState passes every server ID through rename. This lets the search recognize states that
-// differ only in the names of their servers.
+// differ only in the names of their servers. With the pre-vote, such states are not equivalent,
+// because IDs break ties (see goesFirst).
 //
 // The encoding leaves out what makes no difference to the search:
 //
 //   - The election, heartbeat and stall timers, because the search calls ElectionTimeout and
 //     HeartbeatTimeout at any time. The encoding does include whether the server has heard from a
-//     leader recently enough to ignore candidates.
+//     leader recently enough to ignore candidates, and whether it is busy with an election.
 //   - The counters that number disk writes and replication attempts, because their absolute values
 //     do not matter. The search itself must encode whether a message's Session is still current
 //     (see PeerStatus.Session).
@@ -35,7 +36,7 @@ func (r *Raft) AppendState(buf []byte, rename func(NodeID) NodeID) []byte {
 	e.numbers(uint64(r.appliedBytes), uint64(r.membership.reportedRemoval))
 	e.id(r.votedFor)
 	e.id(r.leaderID)
-	e.flags(r.membership.wasAdded, r.membership.blocksCandidate, r.lostEntries, r.hearsLeader(nobody))
+	e.flags(r.membership.wasAdded, r.membership.blocksCandidate, r.lostEntries, r.hearsLeader(nobody), r.isBusyWithElection())
 	e.log(&r.log)
 	e.snapshot(r.snapshot)
 	e.number(uint64(len(r.configurations)))
@@ -48,6 +49,9 @@ func (r *Raft) AppendState(buf []byte, rename func(NodeID) NodeID) []byte {
 	e.flags(r.candidate != nil, r.leader != nil)
 	if r.candidate != nil {
 		e.votes(r.candidate.votes)
+		if !r.cfg.NoPreVote { // Otherwise refusals have no effect.
+			e.votes(r.candidate.refusals)
+		}
 	}
 	if r.leader != nil {
 		e.leader(r.leader, r.Configuration())
@@ -209,7 +213,7 @@ func (r *Raft) Clone() *Raft {
 	c.log.entries = r.log.entries[:len(r.log.entries):len(r.log.entries)]
 	c.configurations = slices.Clone(r.configurations)
 	if r.candidate != nil {
-		c.candidate = &candidateState{votes: maps.Clone(r.candidate.votes)}
+		c.candidate = &candidateState{votes: maps.Clone(r.candidate.votes), refusals: maps.Clone(r.candidate.refusals)}
 	}
 	c.leader = r.leader.clone()
 	c.effects = Effects{

@@ -55,10 +55,10 @@ func (r *Raft) trackCatchUp(p *progress) {
 	// A learner has caught up if its round was short. The thesis allows one election timeout. This
 	// code allows several, because on a slow link every round takes longer than one.
 	wasShort := p.catchUp.roundTicks < quorumTimeouts*r.cfg.ElectionTicks
-	// A learner with the whole log has also caught up, however long its round took. An idle leader
-	// has nothing more to send, so a shorter round might never come.
-	hasWholeLog := p.matchIndex == r.log.lastIndex()
-	p.catchUp = catchUp{roundEnd: r.log.lastIndex(), done: wasShort || hasWholeLog}
+	// A learner with all committed entries keeps up with the voters, however long its round took. A
+	// shorter round might never come, because the leader is idle or because all disks are slow.
+	keepsUp := p.matchIndex >= r.commitIndex
+	p.catchUp = catchUp{roundEnd: r.log.lastIndex(), done: wasShort || keepsUp}
 }
 
 // promoteCaughtUp promotes one learner to a voter, if any learner has caught up.

@@ -251,12 +251,28 @@ func TestLearnerBecomesVoterWithoutWholeLog(t *testing.T) {
 	acknowledge := func(ticks int) {
 		p.matchIndex, p.catchUp.roundTicks = p.catchUp.roundEnd, p.catchUp.roundTicks+ticks
 		s.Propose([]byte("x"))
+		s.commitIndex = s.log.lastIndex() // The learner lacks a committed entry.
 		s.trackCatchUp(p)
 	}
 	acknowledge(quorumTimeouts * s.cfg.ElectionTicks)
 	require.False(t, p.catchUp.done)
 	acknowledge(quorumTimeouts*s.cfg.ElectionTicks - 1)
 	require.True(t, p.catchUp.done)
+}
+
+// On slow disks every round is long, and a busy leader always has a newer entry.
+func TestLearnerAsSlowAsTheVotersBecomesVoter(t *testing.T) {
+	s := leaderOf(t, 3)
+	s.AddLearner(n9)
+	s.settle()
+	s.answer("n2")
+	sent := withEntries("n9", s.takeSent())
+	s.leader.peers["n9"].catchUp.roundTicks = quorumTimeouts * s.cfg.ElectionTicks
+	s.Propose([]byte("x"))
+	s.settle()
+	s.HandleAppendEntriesReply("n9", sent[0], AppendEntriesReply{Term: 2, Success: true})
+	s.settle()
+	require.True(t, s.Configuration().IsVoter("n9"))
 }
 
 // Without new entries, its next round would not end.

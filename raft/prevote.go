@@ -36,6 +36,11 @@ func (r *Raft) handlePreVote(a RequestVoteArgs) RequestVoteReply {
 		r.trace(RulePreVoteRefused, a.CandidateID, a.LastLogIndex, a.LastLogTerm)
 		return r.rejectCandidate(a)
 	}
+	if r.isBusyWithElection() || r.goesFirst(a) {
+		r.trace(RulePreVoteDeferred, a.CandidateID, 0, a.Term) // See slowelection.go.
+		return r.voteReply(a.CandidateID, false)
+	}
+	r.yieldToNewerLog(a)
 	r.trace(RulePreVoteGranted, a.CandidateID, a.LastLogIndex, a.LastLogTerm)
 	return r.voteReply(a.CandidateID, true)
 }

@@ -41,6 +41,8 @@ type Raft struct {
 	// higher the count, the longer this server waits for votes. A leadership transfer sets the
 	// count artificially, to get the longest wait.
 	failedElections int
+	// busyTicks is how much longer this server lets the current election run (slowelection.go).
+	busyTicks int
 
 	// snapshot replaces the entries up to its Index (§7). It is persistent, like the log.
 	snapshot Snapshot
@@ -123,6 +125,7 @@ func (r *Raft) becomeFollower(leader NodeID) {
 	if leader != nobody {
 		r.failedElections = 0
 	}
+	r.busyTicks = 0
 	r.state = Follower
 	r.leaderID = leader
 	r.candidate = nil

@@ -14,10 +14,12 @@ const (
 	// hungTimeouts is how long a leader waits for its own disk before it transfers its leadership.
 	// The unit is election timeouts.
 	hungTimeouts = 10
-	// stallTimeouts is how long a voter may go without storing new entries before the leader counts
-	// it as stalled. The unit is election timeouts. It exceeds hungTimeouts, so that a leader with
-	// a hung disk tries a leadership transfer before it steps down.
+	// stallTimeouts is how long a leader waits for its own disk before it counts itself as stalled.
+	// It exceeds hungTimeouts, so that the leader tries a leadership transfer before it steps down.
 	stallTimeouts = 2 * hungTimeouts
+	// followerStallTimeouts is how long a follower may store nothing. It covers a slow round trip
+	// and two slow fsyncs, because one fsync may be in progress when entries arrive.
+	followerStallTimeouts = 25
 )
 
 // --- A hung disk on the leader ---
@@ -25,8 +27,11 @@ const (
 // DiskSilent tells the server for how many ticks it has been waiting for its disk. After
 // hungTimeouts election timeouts, a leader transfers its leadership, provided that a majority of
 // the voters is responsive without it. A leader with a hung disk can neither store entries nor send
-// snapshots.
+// snapshots. A voter stays busy with its election while it waits (slowelection.go).
 func (r *Raft) DiskSilent(ticks int) {
+	if r.state == Follower && r.isBusyWithElection() && ticks > 0 {
+		r.awaitOtherVoters(ticks)
+	}
 	if r.state != Leader {
 		return
 	}
@@ -105,7 +110,7 @@ func (r *Raft) isStoring(voter NodeID) bool {
 	if !r.repliedWithin(quorumTimeouts, p) {
 		return false
 	}
-	return p.stall.waitTicks < stallTimeouts*r.cfg.ElectionTicks || r.isReceivingLargeRequest(p)
+	return p.stall.waitTicks < followerStallTimeouts*r.cfg.ElectionTicks || r.isReceivingLargeRequest(p)
 }
 
 // ownDiskWorks reports whether the leader's disk has responded recently enough.

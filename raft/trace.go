@@ -35,15 +35,17 @@ const (
 	RuleFollowCommit   Rule = "AppendEntries 5"       // advance commitIndex to the leader's (§5.3)
 
 	// Additions to Figure 2, for elections and leadership.
-	RulePreVote        Rule = "pre-vote"         // ask whether an election could be won (thesis §9.6)
-	RulePreVoteGranted Rule = "pre-vote granted" // this server would vote for the candidate (thesis §9.6)
-	RulePreVoteRefused Rule = "pre-vote refused" // this server would not vote for the candidate (thesis §9.6)
-	RuleLeaderKnown    Rule = "leader heard"     // ignore a candidate while there is a leader (thesis §4.2.3)
-	RuleNewLeader      Rule = "new leader"       // a follower learns who leads its term (§5.2)
-	RuleNoop           Rule = "no-op"            // a new leader appends an empty entry (§8)
-	RuleLostEntries    Rule = "lost entries"     // a follower lost entries that it had acknowledged: leave it out of quorums
-	RuleQuorumLost     Rule = "check quorum"     // no majority replied: step down (thesis §6.2)
-	RuleCommitStalled  Rule = "commit stalled"   // a majority replies but does not store entries: step down
+	RulePreVote         Rule = "pre-vote"          // ask whether an election could be won (thesis §9.6)
+	RulePreVoteGranted  Rule = "pre-vote granted"  // this server would vote for the candidate (thesis §9.6)
+	RulePreVoteRefused  Rule = "pre-vote refused"  // this server would not vote for the candidate (thesis §9.6)
+	RulePreVoteDeferred Rule = "pre-vote deferred" // refuse a pre-vote for now, because another election comes first
+	RuleLeaderDown      Rule = "leader down"       // the leader's process has ended: shorten the election timeout
+	RuleLeaderKnown     Rule = "leader heard"      // ignore a candidate while there is a leader (thesis §4.2.3)
+	RuleNewLeader       Rule = "new leader"        // a follower learns who leads its term (§5.2)
+	RuleNoop            Rule = "no-op"             // a new leader appends an empty entry (§8)
+	RuleLostEntries     Rule = "lost entries"      // a follower lost entries that it had acknowledged: leave it out of quorums
+	RuleQuorumLost      Rule = "check quorum"      // no majority replied: step down (thesis §6.2)
+	RuleCommitStalled   Rule = "commit stalled"    // a majority replies but does not store entries: step down
 
 	// Snapshots (§7) and Figure 13, "InstallSnapshot RPC".
 	RuleSnapshotTaken     Rule = "log compaction"        // replace the start of the log with a snapshot

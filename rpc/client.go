@@ -35,6 +35,9 @@ type Options struct {
 	// default is 1 s, because a round trip between continents takes up to 400 ms, and a slow fsync
 	// is not a failure. A longer timeout would delay the replacement of a broken connection.
 	CallTimeout time.Duration
+	// SyncTimeout is how much longer an AppendEntries with entries may take, because its reply waits
+	// for the peer's disk. The default is 0. Heartbeats still detect a broken connection in time.
+	SyncTimeout time.Duration
 	// DialTimeout limits the total time for name lookup, connecting and the handshake. The default
 	// is 2 s, because TCP retransmits a lost first packet after 1 s.
 	DialTimeout time.Duration
@@ -146,13 +149,22 @@ func (c *Client) RequestVote(to raft.NodeID, a raft.RequestVoteArgs, done func(r
 	}
 	call := newCall(kindRequestVoteArgs, a, EncodeRequestVoteArgs, DecodeRequestVoteReply, done)
 	c.start(to, forRaft, call, timeout)
+	if a.PreVote {
+		// The peer's replies may be waiting for its disk. Without a ping, the connection would look
+		// dead, and closing it would lose the vote that the peer is saving.
+		c.ping(to, forRaft, timeout, func() {})
+	}
 }
 
 // AppendEntries sends entries or a heartbeat to a server.
 func (c *Client) AppendEntries(to raft.NodeID, a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply, error)) {
 	call := newCall(kindAppendEntriesArgs, a, EncodeAppendEntriesArgs, DecodeAppendEntriesReply, done)
 	call.bulk = len(a.Entries) > 0
-	c.start(to, forRaft, call, c.opts.CallTimeout)
+	timeout := c.opts.CallTimeout
+	if call.bulk {
+		timeout += c.opts.SyncTimeout
+	}
+	c.start(to, forRaft, call, timeout)
 }
 
 // InstallSnapshot sends a snapshot chunk to a server.

@@ -587,3 +587,21 @@ func TestClientLogsThatServerWentAndCameBack(t *testing.T) {
 		assert.Contains(t, log.String(), `msg="node2 is reachable"`)
 	})
 }
+
+// slowVoter holds its replies to candidates while its disk syncs.
+type slowVoter struct{ answering }
+
+func (h slowVoter) RequestVote(a raft.RequestVoteArgs, done func(raft.RequestVoteReply)) {
+	time.AfterFunc(2*time.Second, func() { h.answering.RequestVote(a, done) })
+}
+
+func TestPreVoteThatTimesOutLosesNoVote(t *testing.T) {
+	inBubble(t, slowVoter{}, func(t *testing.T, c *Client, n *network) {
+		n.setLink(simnet.Link{Delay: time.Millisecond}) // Only a reply that is later than a call shows life.
+		require.NoError(t, callOnce(c))
+		preVote := start(c.RequestVote, raft.RequestVoteArgs{Term: 2, CandidateID: n1, PreVote: true})
+		vote := start(c.RequestVote, raft.RequestVoteArgs{Term: 2, CandidateID: n1})
+		require.ErrorIs(t, (<-preVote).err, errTimeout)
+		require.NoError(t, (<-vote).err)
+	})
+}

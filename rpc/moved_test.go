@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,6 +52,14 @@ func TestMemberThatMovedIsCalledAtAddressInItsHello(t *testing.T) {
 		hangUp(c)
 		assert.EqualError(t, callOnce(c), "nothing listens at old:2222", "the last hello was older than the last connection")
 	})
+}
+
+func TestRefusalAtAnOutdatedAddressDoesNotMeanDown(t *testing.T) {
+	refuse := func(context.Context, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED }
+	c := newClient(t, "old:2222", Options{Dial: refuse})
+	require.True(t, c.IsDown(t.Context(), n2))
+	c.Moved(n2, "new:2222")
+	require.False(t, c.IsDown(t.Context(), n2))
 }
 
 func TestCopyOfMemberThatAnswersIsNotCalled(t *testing.T) {

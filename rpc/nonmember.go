@@ -3,7 +3,9 @@ package rpc
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"log/slog"
+	"syscall"
 
 	"dbdb/raft"
 )
@@ -33,6 +35,26 @@ func (o Options) Greet(ctx context.Context, expected Identity, addr string) erro
 		return err
 	}
 	return conn.Close()
+}
+
+// IsDown dials a member once, and reports whether its host refuses or resets the connection, as it
+// does when the member's process has ended. A closed connection alone proves nothing, because a key
+// rotation or a firewall also closes connections. Nor does silence: IsDown then returns false.
+func (c *Client) IsDown(ctx context.Context, id raft.NodeID) bool {
+	c.mu.Lock()
+	m, isMember := c.members.Member(id)
+	c.mu.Unlock()
+	advertised, hasFallback := c.advertisedAddrs.Load(id)
+	hasMoved := hasFallback && advertised != m.RaftAddr // Its old address would refuse in any case.
+	if !isMember || hasMoved {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.opts.DialTimeout)
+	defer cancel()
+	// Wait for the handshake, because a dying process may close its port last. Its kernel then
+	// accepts the connection, and resets it a moment later.
+	err := c.opts.Greet(ctx, Identity{c.me.Cluster, id}, m.RaftAddr)
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
 // Ask sends one client request to the server at addr, as Client.ClientRequest does. The caller need

@@ -36,6 +36,10 @@ type Server struct {
 	OnRequest func(request []byte, done func(reply []byte))
 	// OnAddress is called with the address that a peer advertises in its handshake.
 	OnAddress func(from raft.NodeID, addr string)
+	// OnDisconnect is called when a peer's Raft connection has ended, after its last request has
+	// reached the Handler. Client.IsDown tells whether the peer's process has ended too. OnDisconnect
+	// may block until ctx ends, which happens when the server is closed.
+	OnDisconnect func(ctx context.Context, peer raft.NodeID)
 	// ClusterVersion returns the cluster version (see raft.Raft.RaiseVersion). The server rejects
 	// peers that support only older versions. The default is raft.OldestVersion.
 	ClusterVersion func() uint64

@@ -90,6 +90,9 @@ func (c *serverConn) serve() {
 		// itself after a fatal error.
 		_ = rpc.ServeRequest(c)
 	}
+	if c.kind == forRaft && c.server.OnDisconnect != nil && c.server.ctx.Err() == nil {
+		c.server.OnDisconnect(c.server.ctx, c.peer)
+	}
 }
 
 // handshake runs the server's half of the handshake under a deadline, and calls the OnRival and

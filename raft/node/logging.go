@@ -19,6 +19,10 @@ func (n *Node) trace(e raft.Event) {
 	switch e.Rule {
 	case raft.RulePreVote:
 		n.logPreVote(e)
+	case raft.RuleLeaderDown:
+		n.recordLastLeader()
+		n.leaders.isDown = true
+		n.logTransition(e, "beyond §5.2", "%s finds that its leader %s is down, and shortens its election timeout", me, peer)
 	case raft.RuleCampaign:
 		n.logTransition(e, "§5.2", "%s requests votes in term %d", me, e.Term)
 	case raft.RuleVoteGranted:
@@ -87,6 +91,7 @@ func (n *Node) logTransition(e raft.Event, section, format string, args ...any) 
 type leaderHistory struct {
 	last         raft.NodeID // the last known leader, which may be this server
 	lastContact  time.Time   // when that leader was last heard from, or when this server last led
+	isDown       bool        // that leader was found to be down, and no new leader is known yet
 	transferFrom raft.NodeID // the leader that sent TimeoutNow, until a new leader is known
 	changes      uint64      // the value of Status.LeaderChanges
 }
@@ -140,22 +145,24 @@ func (n *Node) logNewLeader(e raft.Event) {
 	}
 	sentence += n.leaders.explainChange(e)
 	n.leaders.transferFrom = ""
+	n.leaders.isDown = false
 	n.leaders.changes++
 	n.logTransition(e, "§5.2", "%s", sentence)
 }
 
-// minLoggedGap is the shortest time without a leader that a log line mentions. It equals two
-// heartbeat intervals with the default settings.
+// minLoggedGap is the shortest time without a leader that a log line mentions, unless the leader
+// was found to be down. It equals two heartbeat intervals with the default settings.
 const minLoggedGap = 100 * time.Millisecond
 
 // explainChange returns the end of the sentence about a new leader. It names the leadership
 // transfer that caused the change, or says how long there was no leader. It may be empty.
 func (h leaderHistory) explainChange(e raft.Event) string {
 	won := e.Rule == raft.RuleWonElection
+	hadOutage := h.isDown || time.Since(h.lastContact) >= minLoggedGap
 	switch {
 	case won && h.transferFrom != "":
 		return fmt.Sprintf(": %s transferred leadership to it", h.transferFrom.Name())
-	case h.last == "" || time.Since(h.lastContact) < minLoggedGap:
+	case h.last == "" || !hadOutage:
 		return ""
 	case won && h.last == e.Node:
 		return fmt.Sprintf(", %s after it stepped down", h.timeSinceContact())

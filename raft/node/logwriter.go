@@ -17,6 +17,10 @@ import (
 //
 // After an error the node stops. Until it has stopped, every later call must return the error too,
 // because a retried fsync can succeed although data was lost.
+//
+// A Log may also have a method Progress() uint64, as wal.Log does, which any goroutine may call.
+// While its result keeps changing, a long Save does not count as a hung disk, and an idle node
+// repeats MarkIdle.
 type Log interface {
 	// Save returns when the Saves are durable.
 	Save(saves ...raft.Save) error
@@ -85,8 +89,12 @@ func (w *logWriter) run() {
 			w.writeQueue()
 			idle.Reset(markIdleAfter)
 		case <-idle.C:
+			before := progressOf(w.log)
 			if err := w.log.MarkIdle(); err != nil {
 				w.post(markIdleFailedEvent{err})
+			}
+			if progressOf(w.log) != before {
+				idle.Reset(markIdleAfter) // The Log may have more housekeeping to do.
 			}
 		}
 	}
@@ -121,6 +129,23 @@ func (w *logWriter) takeQueue() []queuedSave {
 		}
 	}
 	return queue
+}
+
+// progressOf returns 0 for a Log without the optional method Progress.
+func progressOf(log Log) uint64 {
+	if log, ok := log.(interface{ Progress() uint64 }); ok {
+		return log.Progress()
+	}
+	return 0
+}
+
+// reportLogProgress tells the replica if the Log has completed a step since the previous tick.
+func (n *Node) reportLogProgress() {
+	progress := progressOf(n.cfg.Log)
+	if progress != n.logProgress {
+		n.logProgress = progress
+		n.replica.DiskProgressed()
+	}
 }
 
 // savedEvent reports that Saves have become durable, or that writing them failed.

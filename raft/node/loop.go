@@ -39,6 +39,7 @@ func (n *Node) loop() {
 			n.shutDown()
 			return
 		case <-ticker.C:
+			n.reportLogProgress()
 			n.replica.Tick()
 			ticked = true
 		case <-n.inbox.wake:

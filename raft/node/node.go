@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io"
 	"log/slog"
@@ -65,9 +66,12 @@ type Node struct {
 
 	// Only the loop uses these fields.
 	replica          *replica.Replica
-	lastIndexAtTicks [2]raft.Index // the log's last index at the two latest ticks, older first
-	leaderHeardAt    time.Time     // the start of Status.LeaderContact
-	stalledSince     time.Time     // the start of Status.CommitStall
+	lastIndexAtTicks [2]raft.Index      // the log's last index at the two latest ticks, older first
+	restoredIndex    raft.Index         // the log's last index at the start
+	leaderHeardAt    time.Time          // the start of Status.LeaderContact
+	stalledSince     time.Time          // the start of Status.CommitStall
+	logProgress      uint64             // the Log's Progress at the latest tick
+	endSameLeader    context.CancelFunc // ends the published Status.SameLeader
 	leaders          leaderHistory
 	ruleLog          *ruleLog  // nil unless the debug level is enabled
 	progressLoggedAt time.Time // when logSnapshotProgress last wrote a line
@@ -121,6 +125,7 @@ func Open(cfg Config) (*Node, error) {
 		Failed:           n.fail,
 		Forged:           n.logForged,
 	}, cfg.Restored)
+	n.restoredIndex, _ = n.replica.Raft().LastEntry()
 	n.publishStatus()
 
 	n.routines.Go(n.logWriter.run)

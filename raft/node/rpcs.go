@@ -71,3 +71,10 @@ type readIndexEvent struct {
 }
 
 func (e readIndexEvent) handle(n *Node) { n.replica.ReadIndex(e.args, e.done) }
+
+// PeerDown passes on the hint that a peer's process has ended (see raft.Raft.PeerDown).
+func (n *Node) PeerDown(peer raft.NodeID) { n.post(peerDownEvent{peer}) }
+
+type peerDownEvent struct{ peer raft.NodeID }
+
+func (e peerDownEvent) handle(n *Node) { n.replica.PeerDown(e.peer) }

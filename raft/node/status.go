@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"time"
 
 	"dbdb/raft"
@@ -22,6 +23,13 @@ type Status struct {
 	// commit index nor an incoming snapshot has advanced. Entries that the leader has committed and
 	// this server lacks count as waiting.
 	CommitStall time.Duration
+	// Replaying is set until the state machine has applied the log with which this server started, or
+	// a first entry if it had none. Until then, the state machine may lack any amount of its data.
+	Replaying bool
+	// SameLeader ends once a newer Status has another Leader or Term, or reports this server's
+	// removal. A request can wait for it instead of polling for a leader. It does not end when the
+	// node stops, so also wait for Node.Done or for a deadline.
+	SameLeader context.Context `json:"-"`
 }
 
 // Status returns the node's state after the latest batch of events. It never waits.
@@ -32,7 +40,7 @@ func (n *Node) Status() Status { return *n.status.Load() }
 func (n *Node) publishStatus() {
 	previous := n.status.Load()
 	current := n.nextStatus(previous)
-	n.status.Store(current)
+	n.storeStatus(previous, current)
 	n.ruleLog = n.debug.newRuleLog(current)
 	if previous == nil {
 		return
@@ -40,6 +48,26 @@ func (n *Node) publishStatus() {
 	n.logConfiguration(previous, current)
 	n.logLostEntries(previous, current)
 	n.logSnapshotProgress(current)
+}
+
+// storeStatus replaces the published status. If the leader has changed, it then wakes the waiting
+// requests, which thus find the new status.
+func (n *Node) storeStatus(previous, current *Status) {
+	if previous != nil && haveSameLeader(previous, current) {
+		current.SameLeader = previous.SameLeader
+		n.status.Store(current)
+		return
+	}
+	endPrevious := n.endSameLeader
+	current.SameLeader, n.endSameLeader = context.WithCancel(context.Background())
+	n.status.Store(current)
+	if endPrevious != nil {
+		endPrevious()
+	}
+}
+
+func haveSameLeader(a, b *Status) bool {
+	return a.Leader == b.Leader && a.Term == b.Term && a.RemovedAt == b.RemovedAt
 }
 
 // nextStatus returns the core's status with the durations added. The durations come from the clock,
@@ -53,9 +81,12 @@ func (n *Node) nextStatus(previous *Status) *Status {
 	if previous == nil || !isStalled(&previous.Status, &core) {
 		n.stalledSince = now
 	}
+	wasReplaying := previous == nil || previous.Replaying
+	hasReplayed := core.LastApplied > 0 && core.LastApplied >= min(n.restoredIndex, core.LastIndex)
 	return &Status{
 		Status:        core,
 		LeaderContact: now.Sub(n.leaderHeardAt),
+		Replaying:     wasReplaying && !hasReplayed,
 		LeaderChanges: n.leaders.changes,
 		CommitStall:   now.Sub(n.stalledSince),
 	}

@@ -142,6 +142,7 @@ func (p *Replica) finishSnapshot(m raft.Snapshot, install func()) {
 		return
 	}
 	install()
+	p.snapshots.baseBytes = p.stateBytes()
 	p.lastApplied = m.Index
 	p.waiters.coveredBySnapshot(m.Index)
 	p.reads.serve(m.Index)

@@ -85,6 +85,13 @@ type Checker interface {
 	Check(cmd []byte) error
 }
 
+// Sizer is an optional interface of a StateMachine whose state can shrink. A replica then takes a
+// snapshot after a large deletion, which frees the disk.
+type Sizer interface {
+	// Bytes returns roughly how large a snapshot of the current state would be.
+	Bytes() int
+}
+
 // Timekeeper is an optional interface of a StateMachine that acts as time passes, for example to
 // expire keys. The log has no clock, so the leader's state machine watches the time and proposes a
 // command when an action is due.

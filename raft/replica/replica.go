@@ -43,8 +43,8 @@ type Replica struct {
 	// leaderMessages counts the AppendEntries requests received from a current leader.
 	// handleRequestVoteReply uses the count to recognize an outdated pre-vote.
 	leaderMessages int
-	// saveProgressAt is the last tick at which the disk was known to keep up: either a Save became
-	// durable, or no Save was in flight.
+	// saveProgressAt is the last tick at which the disk was known to keep up: either it completed
+	// some work, or no Save was in flight.
 	saveProgressAt int64
 }
 
@@ -63,6 +63,7 @@ func New(cfg Config, disk raft.Restored) *Replica {
 		raft:        raft.New(cfg.Raft, disk),
 		lastApplied: disk.Snapshot.Index,
 	}
+	p.measureDisk(disk)
 	p.configureTransport()
 	return p
 }

@@ -40,6 +40,9 @@ func (p *Replica) AppendEntries(a raft.AppendEntriesArgs, done func(raft.AppendE
 	p.replyWhenDurable(func() { done(reply) })
 }
 
+// PeerDown passes on the hint that a peer's process has ended (see raft.Raft.PeerDown).
+func (p *Replica) PeerDown(peer raft.NodeID) { p.raft.PeerDown(peer) }
+
 // send passes the core's requests to the transport.
 func (p *Replica) send(calls []raft.Call) {
 	for _, c := range calls {
@@ -67,8 +70,11 @@ func (p *Replica) sendRequestVote(to raft.NodeID, a raft.RequestVoteArgs) {
 // handleRequestVoteReply passes a vote to the core. heardFromLeader is true if this server has
 // heard from a leader since it sent the request.
 func (p *Replica) handleRequestVoteReply(from raft.NodeID, a raft.RequestVoteArgs, reply raft.RequestVoteReply, err error, heardFromLeader bool) {
-	if p.closed || err != nil || p.isForged(reply.Term) {
+	if p.closed {
 		return
+	}
+	if err != nil || p.isForged(reply.Term) {
+		reply = raft.RequestVoteReply{} // A failure counts as a refusal, so the core stops awaiting it.
 	}
 	if a.PreVote && heardFromLeader {
 		// This server has heard from a leader since it sent the request, so the pre-vote is

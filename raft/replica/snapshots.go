@@ -21,6 +21,8 @@ type snapshots struct {
 	// due. It was the last applied index when the log had earlyBytes. See isEarlySnapshotDue.
 	earlyIndex raft.Index
 	earlyBytes int64
+	// baseBytes is roughly what the disk holds apart from the entries after the snapshot. See hasShrunk.
+	baseBytes int64
 }
 
 // earlyDivisor sets how soon a large state may be written again: when the log has grown by
@@ -46,7 +48,7 @@ const snapshotRetryTicks = 500
 func (p *Replica) TakeSnapshot() { p.snapshots.requested = true }
 
 // snapshotIfDue starts writing a snapshot if the log has grown by the limit since the last
-// snapshot, if an early snapshot is due, or if TakeSnapshot has requested one.
+// snapshot, if an early snapshot is due, if the state has shrunk, or if TakeSnapshot has requested one.
 func (p *Replica) snapshotIfDue() {
 	s := &p.snapshots
 	if s.writing || p.now < s.retryAt {
@@ -63,15 +65,15 @@ func (p *Replica) snapshotIfDue() {
 	if p.raft.SendsSnapshot() {
 		limit *= sendingFactor
 	}
-	isDue := s.requested || int64(logBytes) >= limit || p.isEarlySnapshotDue(int64(logBytes))
+	isDue := s.requested || int64(logBytes) >= limit || p.isEarlySnapshotDue(int64(logBytes)) || p.hasShrunk(int64(logBytes))
 	if !isDue {
 		return
 	}
 	s.requested = false
 	s.writing = true
 	// No entry is applied between NextSnapshot and this line, so the state matches m.Index.
-	state := &measuredState{state: p.cfg.StateMachine.Snapshot()}
-	p.cfg.Snapshots.Write(m, state, func(err error) { p.snapshotWritten(m, state.size, err) })
+	state := &measuredState{state: p.cfg.StateMachine.Snapshot(), estimate: p.stateBytes()}
+	p.cfg.Snapshots.Write(m, state, func(err error) { p.snapshotWritten(m, state, err) })
 }
 
 // isEarlySnapshotDue reports whether to take a snapshot before the log has reached its limit. The
@@ -94,6 +96,31 @@ func (p *Replica) isEarlySnapshotDue(logBytes int64) bool {
 	return !slices.ContainsFunc(p.raft.Status().Peers, isBehind)
 }
 
+// hasShrunk reports whether the disk holds more than twice what the state needs. Deletions add little
+// to the log, so the log limit alone could keep the deleted data for ever.
+func (p *Replica) hasShrunk(logBytes int64) bool {
+	_, isSizer := p.cfg.StateMachine.(Sizer)
+	if !isSizer || p.raft.SendsSnapshot() {
+		return false
+	}
+	return p.snapshots.baseBytes+logBytes > 2*p.stateBytes()+int64(p.cfg.SnapshotBytes)
+}
+
+// stateBytes returns 0 unless the state machine is a Sizer.
+func (p *Replica) stateBytes() int64 {
+	if sizer, ok := p.cfg.StateMachine.(Sizer); ok {
+		return int64(sizer.Bytes())
+	}
+	return 0
+}
+
+// measureDisk sets baseBytes at the start. A crash may have kept the disk from removing the entries
+// that the snapshot covers.
+func (p *Replica) measureDisk(disk raft.Restored) {
+	covered := raft.Save{Entries: p.raft.LogEntries(0, disk.Snapshot.Index)}
+	p.snapshots.baseBytes = p.stateBytes() + int64(covered.EntryBytes())
+}
+
 // drawLogLimit chooses how much the log may grow before the next snapshot. Apart from jitter, the
 // limit is SnapshotBytes or the size of the last snapshot, whichever is larger. Growing the limit
 // with the state keeps snapshots cheap: they write only a small multiple of the bytes that the log
@@ -106,7 +133,7 @@ func (p *Replica) drawLogLimit() int64 {
 
 // snapshotWritten handles the disk's report that snapshot m is durable or has failed. Once m is
 // durable, the core may discard the entries that m covers.
-func (p *Replica) snapshotWritten(m raft.Snapshot, size int64, err error) {
+func (p *Replica) snapshotWritten(m raft.Snapshot, state *measuredState, err error) {
 	s := &p.snapshots
 	s.writing = false
 	if p.closed {
@@ -116,7 +143,8 @@ func (p *Replica) snapshotWritten(m raft.Snapshot, size int64, err error) {
 		s.retryAt = p.now + snapshotRetryTicks
 		return
 	}
-	s.lastSize = size
+	s.lastSize = state.size
+	s.baseBytes = state.estimate
 	s.logLimit = 0
 	s.earlyIndex = 0
 	p.raft.Compact(m)
@@ -124,8 +152,9 @@ func (p *Replica) snapshotWritten(m raft.Snapshot, size int64, err error) {
 
 // measuredState wraps the state of a snapshot, and records its size when it is written.
 type measuredState struct {
-	state io.WriterTo
-	size  int64
+	state    io.WriterTo
+	size     int64
+	estimate int64 // the result of stateBytes for this state
 }
 
 // WriteTo implements io.WriterTo.

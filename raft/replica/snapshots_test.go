@@ -3,6 +3,7 @@ package replica_test
 import (
 	"bytes"
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -246,6 +247,16 @@ func TestLeaderThatCannotReadItsSnapshotHandsOver(t *testing.T) {
 	require.True(t, r.Raft().Transferring())
 }
 
+func TestFormerLeadersHungReadDelaysNoElection(t *testing.T) {
+	r := startSending(t)
+	vote := raft.RequestVoteArgs{Term: 3, CandidateID: "n2", LastLogIndex: 99, LastLogTerm: 2, LeadershipTransfer: true}
+	r.RequestVote(vote, func(reply raft.RequestVoteReply) { require.True(t, reply.VoteGranted) })
+	r.Flush()
+	r.sync()
+	r.tick(100)
+	require.Equal(t, raft.PreCandidate, r.Raft().State())
+}
+
 func TestClosedReplicaSendsNoChunks(t *testing.T) {
 	r := startSending(t)
 	r.store.reads[0].done([]byte("0123"), 6, nil)
@@ -442,4 +453,24 @@ func TestClosedReplicaInstallsNothing(t *testing.T) {
 	r.store.receives[0].done(errors.New("stopping"))
 	r.store.received[0].done(snapshotAt(9, 1), func() { panic("installed") }, nil)
 	require.Zero(t, r.LastApplied())
+}
+
+// emptied is a state machine whose data has all been deleted.
+type emptied struct{ machine }
+
+func (*emptied) Bytes() int { return 0 }
+
+// A crash came after the snapshot, but before the disk had removed the entries that it covers.
+func TestEntriesThatACrashLeftBehindCauseASnapshot(t *testing.T) {
+	r := newRig(t, 3)
+	disk := raft.Restored{}.After(raft.Bootstrap(r.Raft().Configuration().Members...))
+	disk.Entries = append(disk.Entries, raft.Entry{Index: 2, Term: 1, Kind: raft.EntryCommand, Data: make([]byte, 2000)})
+	disk.Snapshot = raft.Snapshot{Index: 2, Term: 1, Configuration: r.Raft().Configuration(), ConfigurationIndex: 1}
+	r.Replica = replica.New(replica.Config{
+		Raft: raft.Config{ID: "n1", Rand: rand.New(rand.NewPCG(1, 2))},
+		Disk: &r.disk, Snapshots: &r.store, Transport: &r.transport, StateMachine: &emptied{}, SnapshotBytes: 1000,
+	}, disk)
+	r.elect()
+	r.answer()
+	require.Len(t, r.store.writes, 1)
 }

@@ -10,6 +10,9 @@
 // A level (levels.go) bounds the number of servers, terms, commands and crashes. If a property is
 // violated, the result is the shortest counterexample, as a script for tests/scripts.
 //
+// States that differ only in the names of servers are visited once. Levels with pre-votes or removals
+// cannot use that symmetry, because IDs break ties.
+//
 // Read the files in this order:
 //
 //	levels.go      the bounds
@@ -29,6 +32,9 @@
 //     for the reply gives up at once. Only messages that will arrive are in flight.
 //   - Late replies: the caller has given up or restarted, or a leader replicates to that peer from
 //     another index by now. The core ignores all but their term.
+//   - The hint that a leader is down, which only makes a timer fire early.
+//   - Failed requests for votes. A server stays busy with an election (raft/slowelection.go) until
+//     a message or its election timer ends the wait.
 //   - Snapshots, read rounds, leadership transfers and CheckQuorum.
 //
 // The model drives the core itself, in place of package replica. TestPathsCanBePlayed compares

@@ -22,7 +22,7 @@ type Level struct {
 var Levels = []Level{
 	{Name: "even", Voters: 4, Terms: 2, InFlight: 2},
 	{Name: "elections", Voters: 3, Terms: 3, InFlight: 2},
-	{Name: "pre-vote", Voters: 3, Terms: 2, InFlight: 2, PreVote: true},
+	{Name: "pre-vote", Voters: 3, Terms: 2, InFlight: 1, PreVote: true},
 	{Name: "commands", Voters: 3, Terms: 2, Commands: 2, InFlight: 2},
 	{Name: "crash", Voters: 3, Terms: 2, Crashes: 1, InFlight: 2},
 	{Name: "alone", Voters: 1, Spares: 1, Terms: 3, Changes: 1, Crashes: 1, InFlight: 1, Reads: true},
@@ -30,6 +30,7 @@ var Levels = []Level{
 	{Name: "reads", Voters: 3, Terms: 3, Commands: 1, InFlight: 1, Reads: true},
 
 	{Name: "learner", Voters: 3, Spares: 1, Terms: 3, Changes: 1, OnlyLearner: true, InFlight: 1, Reads: true},
+	{Name: "crossing-pre-votes", Voters: 3, Terms: 2, InFlight: 2, PreVote: true},
 	{Name: "figure-8", Voters: 3, Terms: 5, InFlight: 1},
 	{Name: "remove", Voters: 3, Terms: 3, Changes: 2, InFlight: 1, Reads: true},
 	{Name: "leaders", Voters: 3, Terms: 3, Commands: 1, InFlight: 2},

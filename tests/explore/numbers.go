@@ -76,9 +76,9 @@ func (x *explorer) hash(c *cluster) (sum uint64) {
 type renaming func(raft.NodeID) raft.NodeID
 
 // renamings are all ways to rename the voters. The first one changes nothing. Where a server may be
-// removed, it is the only one: the core prefers the first of equal servers.
+// removed, and with the pre-vote, it is the only one: the core prefers the first of equal servers.
 func (l Level) renamings() (all []renaming) {
-	if l.Changes > 0 && !l.OnlyLearner {
+	if l.PreVote || l.Changes > 0 && !l.OnlyLearner {
 		return []renaming{func(id raft.NodeID) raft.NodeID { return id }}
 	}
 	var extend func(names []raft.NodeID)
