@@ -34,6 +34,9 @@ type StatusReply struct {
 	RemovedAt raft.Index `json:"removedAt,omitempty"`
 	// CatchingUp is set while this node receives a snapshot from the leader.
 	CatchingUp *CatchingUp `json:"catchingUp,omitempty"`
+	// Replaying is set until this node has applied the log with which it started. Until then, Keys,
+	// Storage.Size and ClusterVersion may be far out of date.
+	Replaying bool `json:"replaying,omitempty"`
 	// CommitsStalled is set if entries have waited to be committed for longer than a write may take.
 	CommitsStalled bool `json:"commitsStalled,omitempty"`
 	// SplitBrain is a warning that is set if nodes in this node's --peers belong to another cluster.

@@ -81,7 +81,7 @@ func (s *Server) noLeaderDetail() string {
 		return info.Forming
 	}
 	reached, voters, missing := Quorum(info, s.backend.Reachable)
-	reason := "no leader is elected yet"
+	reason := "no leader is elected yet, or the leader cannot reach this node"
 	switch {
 	case missing != "":
 		reason = "not reachable: " + missing

@@ -4,10 +4,9 @@ import "dbdb/kvstore/cluster/internal/monitor"
 
 // What the tests of other packages need not know.
 const (
-	LeaderPoll  = leaderPoll
-	LeaderCheck = leaderCheck
-	MaxLag      = monitor.MaxLag
-	MaxEvents   = monitor.MaxEvents
+	RetryPause = retryPause
+	MaxLag     = monitor.MaxLag
+	MaxEvents  = monitor.MaxEvents
 )
 
 // AskToJoin and AskToApply are messages to another node, whatever they contain.

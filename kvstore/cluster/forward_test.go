@@ -139,7 +139,7 @@ func TestWriteIsRetriedWhenOldLeaderRejectsIt(t *testing.T) {
 			depose(of)
 			s, f := followerOf(t, by(old))
 			of.Store = f.Store // sessions are replicated
-			electAfter(f, 5*cluster.LeaderPoll)
+			electAfter(f, 5*cluster.RetryPause)
 			assert.Equal(t, 200, send(s, "POST", "/apply", setX).Code, name)
 			assert.Equal(t, 1, f.Applied(), name)
 			assert.Zero(t, of.Applied(), name)
@@ -237,7 +237,7 @@ func TestWriteWithoutALeaderFailsAfterTwoSeconds(t *testing.T) {
 		begin := time.Now()
 		detail := requireProblem(t, c.call(n, "POST", "/apply", setX).Result(), 503, "no_leader")
 		assert.Equal(t, "node1 can reach 1 of 2 voters; not reachable: node2 ("+before.Members[1].RaftAddr+")", detail)
-		assert.InDelta(t, 2*time.Second, time.Since(begin), float64(2*cluster.LeaderPoll))
+		assert.InDelta(t, 2*time.Second, time.Since(begin), float64(2*cluster.RetryPause))
 		assert.Equal(t, before.LastIndex, n.Status().LastIndex)
 	})
 }

@@ -83,5 +83,5 @@ func (c realCluster) requirePromptFailover(t *testing.T, request func(follower *
 		return known != "" && known != leader.Name
 	})
 	elected := time.Now()
-	require.WithinDuration(t, elected, <-answered, 2*cluster.LeaderCheck)
+	require.WithinDuration(t, elected, <-answered, 2*cluster.RetryPause)
 }

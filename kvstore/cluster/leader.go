@@ -11,8 +11,9 @@ import (
 
 // This file finds the leader for a request, and waits while there is none. Read it after write.go.
 
-// leaderPoll is the polling interval of a request that waits for a change, such as a new leader.
-const leaderPoll = 10 * time.Millisecond
+// retryPause is how long a request waits for a change that nothing announces, such as a repaired
+// connection.
+const retryPause = 10 * time.Millisecond
 
 // WithLeader calls the function try with the current leader. If this node is the leader, isLocal is
 // true, and the raft.Member holds only an ID.
@@ -24,21 +25,21 @@ func WithLeader[T any](ctx context.Context, s *Server, try func(leader raft.Memb
 	deadline := time.Now().Add(s.leaderWait)
 	var result T
 	for {
-		leader, isLocal, err := s.leader()
+		info := s.backend.Info()
+		leader, isLocal, err := leaderOf(info)
 		if err == nil {
 			result, err = try(leader, isLocal)
 		}
 		retryable := errors.Is(err, raft.ErrNotLeader) || errors.Is(err, errNotMember)
-		if !retryable || !pauseBeforeRetry(ctx, deadline) {
+		if !retryable || !pauseBeforeRetry(ctx, info, deadline) {
 			return result, err
 		}
 	}
 }
 
-// leader returns the member that this node believes to be the leader. The belief may be out of
+// leaderOf returns the member that this node believes to be the leader. The belief may be out of
 // date, in which case that member rejects the request with raft.ErrNotLeader.
-func (s *Server) leader() (leader raft.Member, isLocal bool, err error) {
-	info := s.backend.Info()
+func leaderOf(info Info) (leader raft.Member, isLocal bool, err error) {
 	if info.Cluster == "" {
 		return raft.Member{}, false, errNotMember
 	}
@@ -70,13 +71,57 @@ func (s *Server) callLeader(ctx context.Context, p procedure, args []byte) ([]by
 	})
 }
 
-// pauseBeforeRetry waits for leaderPoll, and returns true. It returns false instead if the deadline
-// has already passed, or if ctx ends.
-func pauseBeforeRetry(ctx context.Context, deadline time.Time) bool {
-	if !time.Now().Before(deadline) {
+// pauseBeforeRetry waits until a request that failed under info is worth retrying. It returns false
+// if the deadline has already passed, or if ctx ends.
+func pauseBeforeRetry(ctx context.Context, info Info, deadline time.Time) bool {
+	wait := time.Until(deadline)
+	if wait <= 0 {
 		return false
 	}
-	return Pause(ctx, leaderPoll)
+	if info.Leader != "" {
+		wait = retryPause // The same leader may accept the request later, as after a failed transfer.
+	}
+	pause, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	awaitLeaderChange(pause, info)
+	return ctx.Err() == nil
+}
+
+// awaitLeaderChange waits until info may name the wrong leader. It returns false if ctx ends first.
+func awaitLeaderChange(ctx context.Context, info Info) bool {
+	changed := make(chan struct{})
+	stop := afterLeaderChange(info, func() { close(changed) })
+	defer stop()
+	select {
+	case <-changed:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// afterLeaderChange calls f on a new goroutine once info may name the wrong leader, unless stop is
+// called first.
+func afterLeaderChange(info Info, f func()) (stop func() bool) {
+	if info.SameLeader == nil {
+		// No node.Node announces changes, as in a process that has not joined a cluster yet.
+		return time.AfterFunc(retryPause, f).Stop
+	}
+	return context.AfterFunc(info.SameLeader, f)
+}
+
+// awaitLeader waits until this node knows a leader that isWanted accepts. It returns "" if ctx ends
+// first.
+func (s *Server) awaitLeader(ctx context.Context, isWanted func(Info) bool) raft.NodeID {
+	for {
+		info := s.backend.Info()
+		if info.Leader != "" && isWanted(info) {
+			return info.Leader
+		}
+		if !awaitLeaderChange(ctx, info) {
+			return ""
+		}
+	}
 }
 
 // Pause waits for d. It returns false if ctx ends first.

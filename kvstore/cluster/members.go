@@ -65,7 +65,7 @@ func (s *Server) Remove(ctx context.Context, name string) (json.RawMessage, erro
 // awaitRemoval waits until this node knows that a member's removal is committed. It returns false if
 // ctx ends first.
 func (s *Server) awaitRemoval(ctx context.Context, id raft.NodeID) bool {
-	for Pause(ctx, leaderPoll) {
+	for Pause(ctx, retryPause) {
 		members := monitor.Members(s.backend.Info())
 		listed := slices.ContainsFunc(members, func(m api.Member) bool { return m.ID == string(id) })
 		if !listed {

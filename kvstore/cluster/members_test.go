@@ -232,7 +232,7 @@ func TestRemovedLeaderRefusesAtOnce(t *testing.T) {
 		} {
 			begin := time.Now()
 			detail := requireProblem(t, c.call(n, r.method, r.path, r.body).Result(), 503, "removed")
-			assert.Less(t, time.Since(begin), cluster.LeaderPoll)
+			assert.Less(t, time.Since(begin), cluster.RetryPause)
 			assert.Equal(t, fmt.Sprintf("%s was removed at index %d; nothing was done", n.Name, n.Status().RemovedAt), detail)
 		}
 		for path, want := range map[string]int{"/get?key=x&consistency=stale": 200, "/healthz": 200, "/readyz": 503} {

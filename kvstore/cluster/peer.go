@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"time"
 
 	"dbdb/kvstore"
 	"dbdb/raft"
@@ -51,7 +50,17 @@ func (s *Server) callPeer(ctx context.Context, peer raft.NodeID, p procedure, ar
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if p.isRetryable() {
-		go s.cancelOnLeaderChange(ctx, cancel, peer)
+		info := s.backend.Info()
+		if info.Leader != peer {
+			return nil, raft.ErrNotLeader
+		}
+		// A leader that hangs or loses power does not close its connections. So cancel the call once
+		// another leader can serve the retry, instead of waiting for a timeout.
+		stop := afterLeaderChange(info, func() {
+			s.awaitLeader(ctx, func(now Info) bool { return now.Leader != peer })
+			cancel()
+		})
+		defer stop()
 	}
 
 	// The request continues in rpc.Client.ClientRequest, and then in the peer's Server.ClientRequest.
@@ -69,24 +78,6 @@ func (s *Server) callPeer(ctx context.Context, peer raft.NodeID, p procedure, ar
 		return nil, decodeError(status, body)
 	}
 	return body, nil
-}
-
-// leaderCheck is how often cancelOnLeaderChange checks for a new leader.
-const leaderCheck = 100 * time.Millisecond
-
-// cancelOnLeaderChange cancels a call to the leader once this node learns of a different leader. It
-// runs on its own goroutine until the call ends.
-//
-// A leader that hangs or loses power does not close its connections. Without the cancellation, the
-// call would wait for a timeout, although a new leader could already serve the retry.
-func (s *Server) cancelOnLeaderChange(ctx context.Context, cancel context.CancelFunc, called raft.NodeID) {
-	for Pause(ctx, leaderCheck) {
-		current := s.backend.Info().Leader
-		if current != "" && current != called {
-			cancel()
-			return
-		}
-	}
 }
 
 // ClientRequest receives a peer request, and later calls done with the response. It is the
@@ -119,7 +110,7 @@ func (s *Server) servePeer(ctx context.Context, p procedure, args []byte) (body 
 			err = s.Panicked("peer request", cause)
 		}
 	}()
-	_, isLocal, _ := s.leader()
+	_, isLocal, _ := leaderOf(s.backend.Info())
 	if p.needsLeader() && !isLocal {
 		return nil, raft.ErrNotLeader
 	}

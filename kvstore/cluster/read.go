@@ -40,7 +40,7 @@ func (s *Server) Readable(ctx context.Context, stale bool) error {
 			// from the leader, and waits until this node has applied that index.
 			return s.backend.Node().Read(ctx)
 		}
-		if !pauseBeforeRetry(ctx, deadline) {
+		if !pauseBeforeRetry(ctx, info, deadline) {
 			return errNotMember
 		}
 	}

@@ -41,10 +41,11 @@ func (s *Server) Renew(ctx context.Context, key string, ifIndex raft.Index) (ind
 
 	args := encodeRenewRequest(key, ifIndex)
 	for {
+		info := s.backend.Info()
 		body, err := s.callLeader(ctx, renewKey, args)
 		// A renewal is idempotent, so it is safe to retry when its outcome is unknown.
 		retryable := errors.Is(err, raft.ErrOutcomeUnknown)
-		if !retryable || !Pause(ctx, leaderPoll) {
+		if !retryable || !pauseBeforeRetry(ctx, info, begin.Add(s.writeDeadline)) {
 			index, ttl = decodeRenewResponse(body)
 			return index, ttl, err
 		}
@@ -76,7 +77,7 @@ func (s *Server) renewAsLeader(ctx context.Context, args []byte) ([]byte, error)
 		}
 		// The key has expired, and the leader has proposed its deletion. The loop retries until the
 		// deletion has been applied, or this node has lost its leadership.
-		if !Pause(ctx, leaderPoll) {
+		if !Pause(ctx, retryPause) {
 			return nil, raft.ErrOutcomeUnknown
 		}
 	}

@@ -45,26 +45,13 @@ func (s *Server) transferLeadership(ctx context.Context, to string) ([]byte, err
 		return nil, err
 	}
 
-	leader, err := s.awaitLeaderAfter(ctx, info.Term)
-	if err != nil {
-		return nil, err
+	// Just after a transfer, Info may still show the old term.
+	leader := s.awaitLeader(ctx, func(now Info) bool { return now.Term > info.Term })
+	if leader == "" {
+		return nil, raft.ErrOutcomeUnknown
 	}
 	if target.ID != "" && leader != target.ID {
 		return nil, api.OtherLeader.Because("the leader is now %s, not %s", leader.Name(), target.Name())
 	}
 	return JSON(api.TransferReply{Leader: leader.Name()}), nil
-}
-
-// awaitLeaderAfter waits until this node knows the leader of a term after oldTerm. Just after a
-// transfer, Info may still show the old term. On a slow link, the election may take several terms.
-func (s *Server) awaitLeaderAfter(ctx context.Context, oldTerm raft.Term) (raft.NodeID, error) {
-	for {
-		info := s.backend.Info()
-		if info.Term > oldTerm && info.Leader != "" {
-			return info.Leader, nil
-		}
-		if !Pause(ctx, leaderPoll) {
-			return "", raft.ErrOutcomeUnknown
-		}
-	}
 }

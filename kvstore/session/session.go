@@ -85,7 +85,9 @@ func (c *Client) Write(ctx context.Context, cmd []byte, send Send) (replica.Resu
 // attempt says nothing about the earlier attempt. So from then on, the only error that
 // sendWithRetries returns is raft.ErrOutcomeUnknown.
 func (c *Client) sendWithRetries(ctx context.Context, cmd []byte, send Send) (result replica.Result, attempts int, err error) {
-	for {
+	// The first retry usually follows a change of leader, for which send waits by itself. Later
+	// retries pause, so that a lasting failure causes no busy loop.
+	for wait := time.Duration(0); ; wait = retryPause {
 		result, err = send(ctx, cmd)
 		switch {
 		case err == nil:
@@ -99,7 +101,7 @@ func (c *Client) sendWithRetries(ctx context.Context, cmd []byte, send Send) (re
 			// The node is stopping, so it cannot retry.
 			return result, attempts, raft.ErrOutcomeUnknown
 		}
-		hasTime := c.pause(ctx)
+		hasTime := c.pause(ctx, wait)
 		if !hasTime {
 			return result, attempts, raft.ErrOutcomeUnknown
 		}
@@ -114,12 +116,14 @@ func isUnknownSession(r replica.Result) bool {
 }
 
 // currentSession returns the node's session, and opens a session if there is none. Only one request
-// opens it, while the other requests wait. If that request fails, the next request tries.
+// opens it, while the other requests wait. If that request fails, another request tries.
 func (c *Client) currentSession(ctx context.Context, send Send) (*session, error) {
 	if s := c.current.Load(); s != nil {
 		return s, nil
 	}
-	err := c.acquire(ctx, c.opening)
+	// The requests do not queue. Under load, the first in a queue would always be about to time out,
+	// so on a slow cluster no request would see its session open.
+	err := c.poll(ctx, c.opening)
 	if err != nil {
 		return nil, err
 	}
@@ -140,17 +144,17 @@ func (c *Client) currentSession(ctx context.Context, send Send) (*session, error
 	return s, nil
 }
 
-// retryPause is how long a request waits before a retry.
+// retryPause is how long a request waits before each retry but the first, and how often it polls.
 const retryPause = 10 * time.Millisecond
 
 // pause waits before a retry. It returns false if the request has run out of time.
-func (c *Client) pause(ctx context.Context) bool {
+func (c *Client) pause(ctx context.Context, wait time.Duration) bool {
 	if c.Pause != nil {
 		return c.Pause(ctx)
 	}
 	select {
-	case <-time.After(retryPause):
-		return true
+	case <-time.After(wait):
+		return ctx.Err() == nil
 	case <-ctx.Done():
 		return false
 	}
@@ -161,8 +165,13 @@ func (c *Client) acquire(ctx context.Context, sem *semaphore.Weighted) error {
 	if c.Pause == nil {
 		return sem.Acquire(ctx, 1)
 	}
+	return c.poll(ctx, sem)
+}
+
+// poll takes one unit of a semaphore, without favoring the request that has waited longest.
+func (c *Client) poll(ctx context.Context, sem *semaphore.Weighted) error {
 	for !sem.TryAcquire(1) {
-		hasTime := c.Pause(ctx)
+		hasTime := c.pause(ctx, retryPause)
 		if !hasTime {
 			return ctx.Err()
 		}

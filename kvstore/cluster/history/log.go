@@ -64,6 +64,13 @@ func errorText(v slog.Value) string {
 // RootCause returns the innermost error that err wraps. For a failed dial, that is an error such as
 // "connection refused", without the operation and the address.
 func RootCause(err error) error {
+	// The innermost error of a lookup would not mention DNS, or would name a new port each time.
+	if lookup, ok := errors.AsType[*net.DNSError](err); ok && !lookup.IsNotFound {
+		if lookup.IsTimeout {
+			return errors.New("the DNS lookup timed out")
+		}
+		return errors.New("the DNS lookup failed")
+	}
 	for errors.Unwrap(err) != nil {
 		err = errors.Unwrap(err)
 	}

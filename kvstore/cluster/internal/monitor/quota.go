@@ -65,7 +65,7 @@ func (mon *Monitor) learnQuotas(peer raft.NodeID, status api.StatusReply) {
 func (mon *Monitor) storage(info Info) api.Storage {
 	s := api.Storage{Size: mon.Store.Size()}
 	s.Quota, s.LimitedBy = mon.ClusterQuota(info)
-	s.Warning = s.Percent() >= warnPercent
+	s.Warning = !info.Replaying && s.Percent() >= warnPercent
 	return s
 }
 
@@ -85,12 +85,15 @@ func (mon *Monitor) LogStorage(log *slog.Logger) {
 
 // WriteStorageMetrics writes the store's size and quota in the Prometheus text format.
 func (mon *Monitor) WriteStorageMetrics(w io.Writer) {
-	s := mon.storage(mon.Backend.Info())
+	info := mon.Backend.Info()
+	s := mon.storage(info)
 	var warning uint64
 	if s.Warning {
 		warning = 1
 	}
-	metrics.WriteGaugeUint64(w, "dbdb_size_bytes", uint64(s.Size))
+	if !info.Replaying {
+		metrics.WriteGaugeUint64(w, "dbdb_size_bytes", uint64(s.Size))
+	}
 	metrics.WriteGaugeUint64(w, "dbdb_quota_bytes", uint64(s.Quota))
 	metrics.WriteGaugeUint64(w, "dbdb_quota_warning", warning)
 }

@@ -79,12 +79,15 @@ func (mon *Monitor) nodeReports(info Info, own api.StatusReply) []api.NodeReport
 // claimsToLead reports whether a node responded to the latest poll, and said that it is the leader.
 func claimsToLead(n *api.NodeReport) bool { return n.Answers && n.Status.State == raft.Leader.String() }
 
-// markBehind marks the nodes that are receiving a snapshot, or that lack entries which the leader
-// had committed a second earlier. leader is a zero observation if no node claims to lead.
+// markBehind marks the nodes that are receiving a snapshot, that the leader does not reach, or that
+// lack entries which the leader had committed a second earlier. leader is a zero observation if no
+// node claims to lead.
 func markBehind(nodes []api.NodeReport, leader observation) {
 	upToDate := map[string]bool{}
 	for _, m := range leader.status.Members {
-		upToDate[m.ID] = m.MatchIndex == nil || *m.MatchIndex >= leader.previousCommit
+		isReached := m.Reachable == nil || *m.Reachable
+		hasEntries := m.MatchIndex == nil || *m.MatchIndex >= leader.previousCommit
+		upToDate[m.ID] = isReached && hasEntries
 	}
 	hasLeader := leader.status.Name != ""
 	for k := range nodes {
@@ -110,11 +113,17 @@ func (mon *Monitor) hasLostData(n api.NodeReport) bool {
 	return ok && time.Since(noted.(time.Time)) < lostDataWindow
 }
 
+// cutOffAfter is how long a leader may take to reach this node. It covers the backoff between dials.
+const cutOffAfter = 2 * time.Second
+
 // newestLeader returns the leader with the highest term, among the leader that this node has recently
 // heard from and the nodes that claim to lead. The name is "" if there is no such leader.
 func newestLeader(info Info, nodes []api.NodeReport) (name string, term raft.Term) {
 	if info.Leader != "" && info.LeaderContact <= leaderSilence {
 		name, term = info.Leader.Name(), info.Term
+	}
+	if info.LeaderContact > cutOffAfter && !Removed(info) {
+		return "", 0 // Another node may lead, but it does not reach this node.
 	}
 	for k := range nodes {
 		n := &nodes[k]

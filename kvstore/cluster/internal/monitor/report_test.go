@@ -29,7 +29,7 @@ func TestSummary(t *testing.T) {
 		{[]api.NodeReport{up}, "node1", "The cluster serves. It has only one node, which must not fail.", "warning"},
 		{[]api.NodeReport{up, up}, "node1", "The cluster serves. No node may fail: 2 of 2 must be up.", "warning"},
 		{[]api.NodeReport{up, behind, down}, "node1", "The cluster cannot write until node2 has caught up.", "bad"},
-		{[]api.NodeReport{up, led, down}, "", "This node is cut off from the leader: node1 reaches none, but node2 last reported node3.", "bad"},
+		{[]api.NodeReport{up, led, down}, "", "This node is cut off from the leader: node1 hears from none, but node2 last reported node3 as the leader.", "bad"},
 		{[]api.NodeReport{up, up, down}, "", "The cluster does not serve: the nodes are electing a leader.", "bad"},
 		{[]api.NodeReport{up, down, down}, "", "This node is cut off: node1 reaches no other node, and 2 of 3 are needed. If node2 and node3 are down, start node2 or node3; otherwise check the network.", "bad"},
 		{[]api.NodeReport{up, refuses, down}, "", "This node is cut off: node1 reaches no other node, and 2 of 3 are needed. If node3 is down, start node3; otherwise check the network.", "bad"},

@@ -127,7 +127,7 @@ func withoutQuorum(self string, voters []api.NodeReport) string {
 func withoutLeader(self string, voters []api.NodeReport) string {
 	for _, v := range voters {
 		if v.Answers && v.Name != self && v.Status.Ready && v.Status.Leader != self {
-			return fmt.Sprintf("This node is cut off from the leader: %s reaches none, but %s last reported %s.", self, v.Name, v.Status.Leader)
+			return fmt.Sprintf("This node is cut off from the leader: %s hears from none, but %s last reported %s as the leader.", self, v.Name, v.Status.Leader)
 		}
 	}
 	return "The cluster does not serve: the nodes are electing a leader."
