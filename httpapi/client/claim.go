@@ -46,8 +46,8 @@ func (c *claim) renewalInterval() time.Duration { return min(c.ttl/10, time.Seco
 // create creates the key unless it exists. It outlasts ctx by a moment, so that a key whose creation races with
 // the cancellation can be deleted again. Each call is a new write: a retry of a failed one would fail forever.
 func (c *claim) create(ctx context.Context, value string, policy call) error {
-	if err := c.client.ended(ctx); err != nil {
-		return &Error{Node: c.client.endpoints.after("")[0], cause: err}
+	if err := c.client.checkEnded(ctx); err != nil {
+		return err
 	}
 	writing, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer cancel(nil)
@@ -65,7 +65,7 @@ func (c *claim) create(ctx context.Context, value string, policy call) error {
 
 // renew restarts the key's TTL. It returns ErrLeaseLost itself if the key is no longer the client's.
 func (c *claim) renew(ctx context.Context) error {
-	_, err := c.client.run(ctx, call{hedged: true, binding: boundTo(c.cluster), Request: Request{
+	_, err := c.client.run(exempt(ctx), call{hedged: true, binding: boundTo(c.cluster), Request: Request{
 		Method: http.MethodPost, Path: keyPath(c.key) + "?renew=true",
 		Header: http.Header{"If-Match": {fmt.Sprintf(`"%d"`, c.index)}},
 	}})
@@ -80,7 +80,7 @@ func (c *claim) release() error {
 	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
 	defer cancel()
 	policy := call{Request: Request{Idempotent: true}, binding: boundTo(c.cluster)}
-	_, err := c.client.txn(ctx, policy, Delete(c.key).If(c.index))
+	_, err := c.client.txn(exempt(ctx), policy, Delete(c.key).If(c.index))
 	if errors.Is(err, ErrConditionFailed) {
 		return nil
 	}

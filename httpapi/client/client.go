@@ -8,7 +8,7 @@
 //
 // Reading order:
 //
-//  1. call.go, send.go and failover.go: a request, one attempt, and the retry policy.
+//  1. call.go, send.go, failover.go and slots.go: a request, one attempt, the retry policy, and the limit of calls.
 //  2. errors.go, context.go and idempotency.go: what a failed call says about its outcome.
 //  3. conn.go, dial.go, endpoints.go and discovery.go: which node gets an attempt. identity.go and census.go:
 //     which cluster.
@@ -49,7 +49,7 @@ type Config struct {
 	// Token authenticates the client. TokenFile names a file to take it from instead. The file is read
 	// again while the client runs, so that tokens can be rotated.
 	Token, TokenFile string
-	// TLS enables HTTPS. So do https:// endpoints, with the system's CAs.
+	// TLS enables HTTPS. So do https:// endpoints, with the system's CAs. New copies the configuration.
 	TLS *tls.Config
 	// Dial opens a TCP connection. By default, the connections to a name take its IP addresses in turn. The
 	// environment's HTTP proxy is never used.
@@ -60,15 +60,19 @@ type Config struct {
 	RetryTimeout time.Duration
 }
 
-// Client talks to one cluster. It is safe for concurrent use.
+// Client talks to one cluster. It is safe for concurrent use. Beyond 128 reads and writes in flight, a call
+// waits, which counts toward its deadline and RetryTimeout. Leases, registrations and watches never wait.
 type Client struct {
 	pool         pool
 	token        tokenSource
 	endpoints    endpoints
 	identity     identity
 	isCounting   atomic.Bool // a census is running
+	isGetBlocked atomic.Bool // a proxy passes scans, but not getPath
 	position     atomic.Pointer[position]
 	retryTimeout time.Duration
+	slots        chan struct{} // holds one element for each call in flight
+	lockSlots    chan struct{} // Lock has its own limit, so that a burst of writes cannot delay it
 
 	lifetime context.Context
 	close    context.CancelFunc
@@ -77,7 +81,9 @@ type Client struct {
 // New returns a Client. It does not wait for a connection.
 func New(cfg Config) (*Client, error) {
 	c := &Client{retryTimeout: cmp.Or(cfg.RetryTimeout, 30*time.Second)}
-	c.pool = pool{tls: cfg.TLS, dial: cfg.Dial, idle: map[string][]*conn{}, redialed: map[string]time.Time{}}
+	c.slots = make(chan struct{}, maxCalls)
+	c.lockSlots = make(chan struct{}, maxCalls)
+	c.pool = pool{tls: cfg.TLS.Clone(), dial: cfg.Dial, idle: map[string][]*conn{}, redialed: map[string]time.Time{}}
 	if cfg.Dial == nil {
 		c.pool.dial = newRoundRobin().dial
 	}
@@ -90,6 +96,8 @@ func New(cfg Config) (*Client, error) {
 	}
 	if cfg.TLS != nil {
 		c.pool.scheme = "https"
+		// An http.Transport adds HTTP/2 to a configuration that it shares, but the pool speaks only HTTP/1.1.
+		c.pool.tls.NextProtos = slices.DeleteFunc(slices.Clone(cfg.TLS.NextProtos), func(p string) bool { return p == "h2" })
 	}
 	if len(cfg.Endpoints) == 0 {
 		cfg.Endpoints = []string{"localhost:8221"}

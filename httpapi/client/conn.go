@@ -30,7 +30,8 @@ const (
 // time that it is dialed, but a connection stays with its node.
 type conn struct {
 	*http.ClientConn
-	node string
+	socket net.Conn // as the dialer returned it
+	node   string
 	// cluster is the cluster that last responded on the connection, or "" if that is unknown.
 	cluster string
 
@@ -135,7 +136,7 @@ func (p *pool) open(ctx context.Context, node string) (_ *conn, accepted bool, _
 	c := &conn{node: node}
 	result := make(chan error)
 	go func() {
-		err := p.establish(c)
+		err := p.establish(context.WithoutCancel(ctx), c)
 		select {
 		case result <- err:
 		case <-ctx.Done():
@@ -155,8 +156,12 @@ func (p *pool) open(ctx context.Context, node string) (_ *conn, accepted bool, _
 	}
 }
 
-// establish makes the TCP and TLS handshakes.
-func (p *pool) establish(c *conn) (err error) {
+// establish makes the TCP and TLS handshakes. The values of ctx reach the dialer and the hooks of httptrace.
+func (p *pool) establish(ctx context.Context, c *conn) (err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stop := context.AfterFunc(p.lifetime, cancel)
+	defer stop()
 	transport := &http.Transport{
 		TLSClientConfig: p.tls, TLSHandshakeTimeout: dialTimeout, DisableCompression: true,
 		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
@@ -166,12 +171,13 @@ func (p *pool) establish(c *conn) (err error) {
 			if err != nil {
 				return nil, err
 			}
+			c.socket = socket
 			c.accepted.Store(true)
 			return countingSocket{socket, &c.written}, nil
 		},
 	}
 	address := url.URL{Host: c.node} // a URL may lack its port, which net/http then takes from the scheme
-	c.ClientConn, err = transport.NewClientConn(p.lifetime, p.scheme, net.JoinHostPort(address.Hostname(), address.Port()))
+	c.ClientConn, err = transport.NewClientConn(ctx, p.scheme, net.JoinHostPort(address.Hostname(), address.Port()))
 	if e, ok := errors.AsType[tls.RecordHeaderError](err); ok && string(e.RecordHeader[:]) == "HTTP/" {
 		return http.ErrSchemeMismatch
 	}

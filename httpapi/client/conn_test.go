@@ -2,8 +2,12 @@ package client_test
 
 import (
 	"context"
+	"crypto/tls"
+	"fmt"
 	"net"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httptrace"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -138,4 +142,52 @@ func TestTokenWithALineBreakIsRejectedAtOnce(t *testing.T) {
 		assert.ErrorIs(t, err, client.ErrRejected)
 		assert.EqualError(t, err, "the header Authorization has a line break or another control character")
 	})
+}
+
+func TestTraceGetsAConnectionBeforeEachRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
+		var events []string
+		ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{
+			GetConn: func(string) { events = append(events, "get") },
+			GotConn: func(info httptrace.GotConnInfo) {
+				assert.NotNil(t, info.Conn)
+				events = append(events, fmt.Sprint("reused: ", info.Reused))
+			},
+			WroteHeaders: func() { events = append(events, "wrote") },
+		})
+		for range 2 {
+			_, err := c.List(ctx, "")
+			require.NoError(t, err)
+		}
+		assert.Equal(t, []string{"get", "reused: false", "wrote", "get", "reused: true", "wrote"}, events)
+	})
+}
+
+func TestDialGetsTheValuesOfTheCallsContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		type tenant struct{}
+		node := newNode(t)
+		c := open(client.Config{FixedEndpoints: true, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+			assert.Equal(t, "a", ctx.Value(tenant{}))
+			return node.cluster.Dial(ctx, addr)
+		}}, node)
+		_, err := c.List(context.WithValue(t.Context(), tenant{}, "a"), "")
+		assert.NoError(t, err)
+	})
+}
+
+func TestTLSConfigMayBeSharedWithAnHTTP2Transport(t *testing.T) {
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	server.TLS = &tls.Config{NextProtos: []string{"h2", "http/1.1"}}
+	server.StartTLS()
+	defer server.Close()
+	shared := server.Client().Transport.(*http.Transport).TLSClientConfig
+	shared.NextProtos = []string{"h2", "http/1.1"}
+	c, err := client.New(client.Config{Endpoints: []string{server.URL}, TLS: shared, FixedEndpoints: true})
+	require.NoError(t, err)
+	defer c.Close()
+	_, err = c.Send(t.Context(), c.Endpoints()[0], client.Request{Path: "/healthz"})
+	assert.NoError(t, err)
+	assert.Equal(t, []string{"h2", "http/1.1"}, shared.NextProtos)
 }

@@ -27,6 +27,14 @@ func (c *Client) ended(ctx context.Context) error {
 	return fmt.Errorf("%w: %w", err, ErrClosed)
 }
 
+// checkEnded returns the error of a call that has ended before its first attempt, or nil.
+func (c *Client) checkEnded(ctx context.Context) error {
+	if err := c.ended(ctx); err != nil {
+		return &Error{Node: c.endpoints.after("")[0], cause: err, isUntried: true}
+	}
+	return nil
+}
+
 // contextError returns ctx.Err, and adds the context's cause only if the client itself set that cause. Any other
 // cause may be the error of another request, as in an errgroup, and would then misreport this request's outcome.
 func contextError(ctx context.Context) error {

@@ -10,6 +10,9 @@ import (
 	"time"
 )
 
+// fallbackDelay is the head start of one IP address over the next, as in net.Dialer.
+const fallbackDelay = 300 * time.Millisecond
+
 type dialFunc = func(ctx context.Context, addr string) (net.Conn, error)
 
 // roundRobin is the default dialer. A name with several IP addresses may stand for several nodes, so each
@@ -20,11 +23,11 @@ type roundRobin struct {
 	dialIP func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	mu    sync.Mutex
-	dials map[string]int // by name and port
+	turns map[string]int // where the next connection begins, by name and port; 0 before the first connection
 }
 
 func newRoundRobin() *roundRobin {
-	return &roundRobin{lookup: net.DefaultResolver.LookupNetIP, dialIP: new(net.Dialer).DialContext, dials: map[string]int{}}
+	return &roundRobin{lookup: net.DefaultResolver.LookupNetIP, dialIP: new(net.Dialer).DialContext, turns: map[string]int{}}
 }
 
 func (r *roundRobin) dial(ctx context.Context, addr string) (net.Conn, error) {
@@ -32,7 +35,7 @@ func (r *roundRobin) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := netip.ParseAddr(host); err == nil {
+	if _, err := netip.ParseAddr(host); err == nil || host == "" {
 		return r.dialIP(ctx, "tcp", addr)
 	}
 	ips, err := r.lookup(ctx, "ip", host)
@@ -42,34 +45,55 @@ func (r *roundRobin) dial(ctx context.Context, addr string) (net.Conn, error) {
 	for k, ip := range ips {
 		ips[k] = ip.Unmap()
 	}
-	slices.SortFunc(ips, netip.Addr.Compare) // a DNS server may shuffle them
-	first := r.count(addr)
-	var firstErr error
-	for k := range ips {
-		ip := ips[(first+k)%len(ips)]
-		socket, err := r.dialOne(ctx, net.JoinHostPort(ip.String(), port), k == len(ips)-1)
-		if err == nil {
-			return socket, nil
-		}
-		firstErr = cmp.Or(firstErr, err)
-	}
-	return nil, firstErr
+	return r.race(ctx, r.order(addr, ips), port)
 }
 
-// dialOne leaves half of the remaining time to the other addresses, in case this one is silent.
-func (r *roundRobin) dialOne(ctx context.Context, addr string, isLast bool) (net.Conn, error) {
-	if deadline, ok := ctx.Deadline(); ok && !isLast {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
-		defer cancel()
-	}
-	return r.dialIP(ctx, "tcp", addr)
-}
-
-// count counts one dial of an address, and returns the number of earlier dials.
-func (r *roundRobin) count(addr string) int {
+// order returns a name's addresses in the order for its next connection. The first connection follows the
+// resolver, so that a DNS server that rotates its records spreads the clients.
+func (r *roundRobin) order(addr string, resolved []netip.Addr) []netip.Addr {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.dials[addr]++
-	return r.dials[addr] - 1
+	ips := slices.SortedFunc(slices.Values(resolved), netip.Addr.Compare)
+	turn := cmp.Or(r.turns[addr], slices.Index(ips, resolved[0])) % len(ips)
+	r.turns[addr] = turn + 1
+	ips = slices.Concat(ips[turn:], ips[:turn])
+
+	// A firewall may drop all of IPv6 or IPv4, so the second address is of the other family.
+	others := slices.DeleteFunc(slices.Clone(ips), func(ip netip.Addr) bool { return ip.Is4() == ips[0].Is4() })
+	if len(others) > 0 {
+		k := slices.Index(ips, others[turn%len(others)])
+		ips[1], ips[k] = ips[k], ips[1]
+	}
+	return ips
+}
+
+// race dials the first address, and also the others once the first has failed or is late.
+func (r *roundRobin) race(ctx context.Context, ips []netip.Addr, port string) (net.Conn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	headStart, endHeadStart := context.WithTimeout(ctx, fallbackDelay)
+	var fallback net.Conn
+	var others sync.WaitGroup
+	others.Go(func() {
+		<-headStart.Done()
+		if len(ips) > 1 && ctx.Err() == nil {
+			fallback, _ = r.race(ctx, ips[1:], port) // the first address's error is reported
+		}
+		if fallback != nil {
+			cancel()
+		}
+	})
+	socket, err := r.dialIP(ctx, "tcp", net.JoinHostPort(ips[0].String(), port))
+	if err == nil {
+		cancel()
+	}
+	endHeadStart()
+	others.Wait()
+	if fallback == nil {
+		return socket, err
+	}
+	if err == nil {
+		socket.Close()
+	}
+	return fallback, nil
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -26,7 +27,7 @@ func dialFourTimes(t *testing.T, refusing string) (reached []string) {
 			return nil, errors.New("connection refused")
 		}
 		reached = append(reached, addr)
-		return nil, nil
+		return &net.TCPConn{}, nil
 	}
 	for range 4 {
 		_, err := r.dial(t.Context(), "nodes:8221")
@@ -52,12 +53,73 @@ func TestSilentAddressLeavesTimeForTheNext(t *testing.T) {
 		r.dialIP = func(ctx context.Context, _, addr string) (net.Conn, error) {
 			if addr == "127.0.0.1:8221" {
 				<-ctx.Done()
+				return nil, ctx.Err()
 			}
-			return nil, ctx.Err()
+			return &net.TCPConn{}, ctx.Err()
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), dialTimeout)
 		defer cancel()
 		_, err := r.dial(ctx, "nodes:8221")
 		assert.NoError(t, err)
+	})
+}
+
+// resolvingTo returns a dialer for a name with these addresses, whose handshakes take a time for each family.
+func resolvingTo(ipv4, ipv6 time.Duration, addrs ...string) *roundRobin {
+	r := newRoundRobin()
+	r.lookup = func(context.Context, string, string) (ips []netip.Addr, _ error) {
+		for _, addr := range addrs {
+			ips = append(ips, netip.MustParseAddr(addr))
+		}
+		return ips, nil
+	}
+	r.dialIP = func(ctx context.Context, _, addr string) (net.Conn, error) {
+		ip, handshake := netip.MustParseAddrPort(addr).Addr(), ipv4
+		if ip.Is6() {
+			handshake = ipv6
+		}
+		if !sleep(ctx, handshake) {
+			return nil, ctx.Err()
+		}
+		return &socketTo{ip: ip.String()}, nil
+	}
+	return r
+}
+
+type socketTo struct {
+	net.TCPConn
+	ip string
+}
+
+func reach(t *testing.T, r *roundRobin) string {
+	ctx, cancel := context.WithTimeout(t.Context(), dialTimeout)
+	defer cancel()
+	socket, err := r.dial(ctx, "nodes:8221")
+	require.NoError(t, err)
+	return socket.(*socketTo).ip
+}
+
+func TestFirstConnectionFollowsTheResolver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		assert.Equal(t, "127.0.0.2", reach(t, resolvingTo(0, 0, "127.0.0.2", "127.0.0.3", "127.0.0.1")))
+	})
+}
+
+func TestSilentAddressFamilyCostsOneShortDelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := resolvingTo(0, time.Hour, "::1", "::2", "::3", "127.0.0.1", "127.0.0.2", "127.0.0.3")
+		reached := map[string]int{}
+		for range 6 {
+			begin := time.Now()
+			reached[reach(t, r)]++
+			assert.LessOrEqual(t, time.Since(begin), 300*time.Millisecond)
+		}
+		assert.Equal(t, map[string]int{"127.0.0.1": 2, "127.0.0.2": 2, "127.0.0.3": 2}, reached)
+	})
+}
+
+func TestSlowAddressIsNotAbandonedForASilentOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		assert.Equal(t, "127.0.0.1", reach(t, resolvingTo(2*time.Second, time.Hour, "127.0.0.1", "::1")))
 	})
 }

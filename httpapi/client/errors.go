@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -39,18 +40,21 @@ type Error struct {
 	Key   string
 	Index uint64
 
-	sent     bool   // the request may have reached the node
-	unknown  bool   // it may have taken effect
-	isTooOld bool   // the node does not know the request
-	cluster  string // set if the node belongs to another cluster than expected
-	cause    error  // of the network
-	ended    error  // of the context, or ErrClosed
+	sent      bool   // the request may have reached the node
+	unknown   bool   // it may have taken effect
+	isUntried bool   // the call had ended before it began
+	isTooOld  bool   // the node does not know the request
+	cluster   string // set if the node belongs to another cluster than expected
+	cause     error  // of the network
+	ended     error  // of the context, or ErrClosed
 }
 
 const mayHaveEffect = "the request may or may not have taken effect"
 
 func (e *Error) Error() string {
 	switch {
+	case e.cause == errNoSlot:
+		return errNoSlot.Error()
 	case e.Code != "" && (!e.unknown || e.Status == http.StatusGatewayTimeout):
 		return e.Detail
 	case e.Status == 0 && e.unknown:
@@ -89,6 +93,15 @@ func isRejection(err error) bool { return errors.Is(err, ErrRejected) }
 
 // isResult reports whether the error comes from the state machine, which settles all attempts of a call.
 func (e *Error) isResult() bool { return e.Code == "condition_failed" || e.Code == "unknown_key" }
+
+// isInterruption reports whether the error says nothing about the nodes. An attempt that misses the caller's
+// deadline does count: otherwise a caller with short deadlines would never leave a frozen node.
+func (e *Error) isInterruption() bool {
+	if e.cause == errNoSlot {
+		return errors.Is(e.ended, context.Canceled)
+	}
+	return e.isUntried || errors.Is(e.cause, context.Canceled)
+}
 
 // blamesNode reports whether later requests should avoid the node, which is not so if only the request was wrong.
 func (e *Error) blamesNode() bool {

@@ -16,8 +16,10 @@ func cacheConfig(ctx context.Context, c *client.Client, publish func(map[string]
 			log.Print("the configuration may be stale: ", err)
 			continue
 		}
-		batch.ApplyTo(config)
-		publish(maps.Clone(config))
+		if batch.Reset || len(batch.Events) > 0 {
+			batch.ApplyTo(config)
+			publish(maps.Clone(config))
+		}
 	}
 }
 

@@ -45,6 +45,11 @@ type failover struct {
 
 // run makes attempts until one has a final result, or it gives up. It never returns a nil attempt.
 func (c *Client) run(ctx context.Context, call call) (*attempt, error) {
+	free, err := c.takeSlot(ctx, c.slots, &call)
+	if err != nil {
+		return &attempt{}, err
+	}
+	defer free()
 	begin := time.Now()
 	if call.giveUpAt.IsZero() {
 		call.giveUpAt = begin.Add(c.retryTimeout)
@@ -191,7 +196,7 @@ func (f *failover) finish(a *attempt, begin time.Time) error {
 // fail records a failed attempt, and decides whether to make more.
 func (f *failover) fail(a *attempt) {
 	e := a.err
-	if e.blamesNode() {
+	if e.blamesNode() && !e.isInterruption() {
 		f.endpoints.avoid(a.node)
 	}
 	if e.cluster != "" && a.isTrusted {

@@ -38,9 +38,18 @@ func (c *Client) get(ctx context.Context, key string, b binding) (_ Entry, clust
 	if err := validateKey(key); err != nil {
 		return Entry{}, "", err
 	}
-	a, err := c.run(ctx, call{Request: Request{Path: getPath + url.QueryEscape(key), Header: acceptRaw}, binding: b, hedged: true})
-	if e, failed := errors.AsType[*Error](err); failed && e.Code == "not_text" {
+	if c.isGetBlocked.Load() {
 		return c.getByScan(ctx, key, b)
+	}
+	a, err := c.run(ctx, call{Request: Request{Path: getPath + url.QueryEscape(key), Header: acceptRaw}, binding: b, hedged: true})
+	if e, failed := errors.AsType[*Error](err); failed && isRejection(e) && (e.Code == "not_text" || e.Code == "") {
+		entry, cluster, err := c.getByScan(ctx, key, b)
+		if e.Code == "" && cluster != "" {
+			// A proxy passes only scans. Each rejection costs a connection, but the proxy may soon be repaired.
+			c.isGetBlocked.Store(true)
+			time.AfterFunc(time.Minute, func() { c.isGetBlocked.Store(false) })
+		}
+		return entry, cluster, err
 	}
 	if err != nil {
 		return Entry{}, "", err
@@ -79,8 +88,8 @@ func parseEntry(key string, r Response) (_ Entry, isComplete bool) {
 	return e, true
 }
 
-// getByScan is for a binary value on an old node, and for a proxy that removes the ETag. A key sorts first among
-// those with itself as a prefix.
+// getByScan is for a binary value on an old node, and for a proxy that rejects getPath or removes the ETag. A key
+// sorts first among those with itself as a prefix.
 func (c *Client) getByScan(ctx context.Context, key string, b binding) (_ Entry, cluster string, _ error) {
 	p, err := c.scan(ctx, url.Values{"prefix": {key}, "limit": {"1"}}, b)
 	switch {

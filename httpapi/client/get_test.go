@@ -82,3 +82,49 @@ func TestUpdateTakesItsPositionFromItsRead(t *testing.T) {
 		}))
 	})
 }
+
+func TestClientWorksBehindAProxyThatPassesOnlyV1AndApply(t *testing.T) {
+	for _, status := range []int{http.StatusNotFound, http.StatusForbidden, http.StatusFound, http.StatusOK} {
+		synctest.Test(t, func(t *testing.T) {
+			var blocked atomic.Int64
+			c := dial(proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+				if r.URL.Path == "/apply" || strings.HasPrefix(r.URL.Path, "/v1/") {
+					node.ServeHTTP(w, r)
+					return
+				}
+				blocked.Add(1)
+				w.WriteHeader(status)
+			}))
+			require.NoError(t, c.Update(t.Context(), func(tx *client.Tx) error {
+				_, err := tx.Get("x")
+				assert.ErrorIs(t, err, client.ErrNotFound)
+				tx.Set("x", "1")
+				return nil
+			}))
+			blocked.Store(0)
+			assert.Equal(t, "1", get(t, c, "x").Value)
+			assert.NoError(t, lock(t, c, client.LockOptions{}).Release())
+			assert.Zero(t, blocked.Load(), "the client must remember the proxy's status %d", status)
+		})
+	}
+}
+
+// A scan for a missing key downloads its neighbor, so one stray rejection must not cause scans forever.
+func TestGetReturnsToARepairedProxy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var gets atomic.Int64
+		c := dial(proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			if r.URL.Path == "/get" && gets.Add(1) == 1 {
+				w.WriteHeader(http.StatusNotFound)
+				return
+			}
+			node.ServeHTTP(w, r)
+		}))
+		for range 2 {
+			_, err := c.Get(t.Context(), "x")
+			assert.ErrorIs(t, err, client.ErrNotFound)
+			time.Sleep(2 * time.Minute)
+		}
+		assert.EqualValues(t, 2, gets.Load())
+	})
+}

@@ -32,6 +32,13 @@ var errOutdatedPosition = &Error{}
 // writeKeys runs a write with an idempotency key and a position, which make it safe to repeat. It finds out
 // first whether the cluster deduplicates: an attempt may otherwise be applied without its key.
 func (c *Client) writeKeys(ctx context.Context, write call) (*attempt, error) {
+	// One slot covers the position and the write, so that the position does not age in a wait.
+	free, err := c.takeSlot(ctx, c.slots, &write)
+	if err != nil {
+		return &attempt{}, err
+	}
+	defer free()
+	ctx = exempt(ctx)
 	write.write, write.indexed = true, true
 	given := canonical(write.Header)
 	key := cmp.Or(given.Get(idempotencyKeyHeader), rand.Text())

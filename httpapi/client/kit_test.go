@@ -40,7 +40,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// exampleTB has what dbdbtest needs of a test.
+// exampleTB has only what dbdbtest may need of a test that passes.
 type exampleTB struct {
 	testing.TB
 	cleanups []func()
@@ -48,7 +48,6 @@ type exampleTB struct {
 
 func (e *exampleTB) Cleanup(f func()) { e.cleanups = append(e.cleanups, f) }
 func (*exampleTB) Output() io.Writer  { return io.Discard }
-func (*exampleTB) Helper()            {}
 
 func (e *exampleTB) TempDir() string {
 	dir, err := os.MkdirTemp("", "dbdb-examples")

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync"
 	"time"
 )
 
@@ -23,8 +24,8 @@ type LockOptions struct {
 	// default is the hostname, the process ID and a random suffix.
 	Value string
 	// MaxWait limits the wait for other holders, after which Lock returns a *LockedError. With 0, there is no
-	// limit. Lock takes a free lock however small MaxWait is. If no node serves Lock, it returns ErrUnavailable
-	// at most 4 s after MaxWait.
+	// limit. Lock takes a free lock however small MaxWait is. If no node serves Lock, or too many calls of Lock are
+	// in flight, it returns ErrUnavailable at most 4 s after MaxWait.
 	MaxWait time.Duration
 	// OnWait is called when the caller begins to wait, and every few seconds if the holder has changed.
 	// It must not block.
@@ -48,7 +49,7 @@ func (e *LockedError) Error() string {
 // context with a timeout for the wait, but set MaxWait.
 //
 // After an error, the caller does not hold the lock. If the error also matches ErrOutcomeUnknown, the key may
-// have been created, and then expires.
+// have been created, and then expires. If ctx ends while Lock waits for another holder, the error is that of ctx.
 //
 // A lock also serves as an election, in which Get and Watch name the leader.
 func (c *Client) Lock(ctx context.Context, key string, o LockOptions) (*Lease, error) {
@@ -98,6 +99,14 @@ func (c *Client) TryLock(ctx context.Context, key string, o LockOptions) (*Lease
 func (c *Client) contend(ctx, waiting context.Context, w *waiter, o LockOptions) (*Lease, error) {
 	host, _ := os.Hostname()
 	unique := fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:10])
+	// One slot lasts until the caller has the lock or must wait. A waiter that needed another would lose its turn.
+	free, err := c.takeSlot(ctx, c.lockSlots, &call{})
+	if err != nil {
+		return nil, err
+	}
+	w.freeSlot = sync.OnceFunc(free)
+	defer w.freeSlot()
+	ctx, waiting = exempt(ctx), exempt(waiting)
 	for {
 		if o.MaxWait >= 0 {
 			err := w.awaitTurn(ctx, waiting)
@@ -114,6 +123,7 @@ func (c *Client) contend(ctx, waiting context.Context, w *waiter, o LockOptions)
 		case waiting.Err() != nil:
 			return nil, &LockedError{holder}
 		case !w.isQueued:
+			w.freeSlot()
 			w.awaitRelease(waiting, holder)
 		}
 	}
@@ -123,7 +133,8 @@ func (c *Client) contend(ctx, waiting context.Context, w *waiter, o LockOptions)
 func (c *Client) lockError(ctx context.Context, err error) error {
 	_, isLocked := errors.AsType[*LockedError](err)
 	ended := c.ended(ctx)
-	if e, ok := errors.AsType[*Error](err); ok {
+	e, hasFailed := errors.AsType[*Error](err)
+	if hasFailed {
 		e.ended = ended
 	}
 	switch {
@@ -131,6 +142,8 @@ func (c *Client) lockError(ctx context.Context, err error) error {
 		return ended
 	case errors.Is(err, ErrOutcomeUnknown):
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	case hasFailed && e.isInterruption() && ctx.Err() != nil:
+		return ended
 	}
 	return err
 }

@@ -23,6 +23,7 @@ type waiter struct {
 	client   *Client
 	key, id  string
 	onWait   func(holder Entry)
+	freeSlot func() // see Client.contend
 	holder   uint64 // the index last reported to onWait
 	isQueued bool   // the leader may have the waiter in its queue
 }
@@ -37,10 +38,14 @@ func (w *waiter) awaitTurn(ctx, waiting context.Context) error {
 		if turn || err != nil {
 			return err
 		}
+		w.freeSlot()
 		for !turn && err == nil && waiting.Err() == nil {
 			w.report(waiting)
-			polling, cancel := withTimeLimit(waiting, pollTimeout)
+			// The end of the wait cancels the poll, because a deadline would count against the node.
+			polling, cancel := withTimeLimit(context.WithoutCancel(waiting), pollTimeout)
+			stop := context.AfterFunc(waiting, cancel)
 			turn, err = w.poll(polling, call{giveUpAt: time.Now().Add(hedgeDelay)}, true)
+			stop()
 			cancel()
 		}
 		if turn {
@@ -80,7 +85,7 @@ func (w *waiter) leave() {
 		ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
 		defer cancel()
 		// After an error, as on an old node, the place expires.
-		_, err := w.client.run(ctx, call{Request: Request{Method: http.MethodDelete, Path: w.path()}, hedged: true})
+		_, err := w.client.run(exempt(ctx), call{Request: Request{Method: http.MethodDelete, Path: w.path()}, hedged: true})
 		return err
 	})
 }

@@ -31,3 +31,13 @@ func TestREADMEShowsTheExamplesInAtMost50Lines(t *testing.T) {
 	assert.LessOrEqual(t, lines, 50)
 	t.Log(lines, "lines")
 }
+
+func TestRecipesShowTheElectionExample(t *testing.T) {
+	recipes, err := os.ReadFile("../../cmd/dbdb/docs/recipes.md")
+	require.NoError(t, err)
+	examples, err := os.ReadFile("example_election_test.go")
+	require.NoError(t, err)
+	program := regexp.MustCompile("(?s)```go\n(.*?)```").FindSubmatch(recipes)
+	require.NotNil(t, program)
+	assert.Contains(t, string(examples), string(program[1]))
+}

@@ -35,7 +35,7 @@ func (c *Client) Register(ctx context.Context, key, value string, o RegisterOpti
 	defer stop(nil)
 	for pause := time.Duration(0); sleep(running, pause); {
 		begin := time.Now()
-		err := r.refresh(ctx)
+		err := r.refresh(exempt(ctx))
 		if c.ended(ctx) != nil {
 			break
 		}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -109,15 +110,24 @@ func (c *Client) send(a *attempt) *Error {
 
 // connect gives the attempt a connection to a node that may get it.
 func (c *Client) connect(a *attempt) *Error {
+	// Tracers rely on these two hooks, which http.ClientConn leaves to its pool.
+	trace := httptrace.ContextClientTrace(a.ctx)
+	if trace != nil && trace.GetConn != nil {
+		trace.GetConn(a.node)
+	}
 	if a.redial && c.pool.mayRedial(a.node) {
 		c.pool.drop(a.node)
 	} else {
 		a.conn = c.pool.take(a.node)
 	}
-	if a.conn == nil {
+	wasIdle := a.conn != nil
+	if !wasIdle {
 		if err := c.dial(a); err != nil {
 			return err
 		}
+	}
+	if trace != nil && trace.GotConn != nil {
+		trace.GotConn(httptrace.GotConnInfo{Conn: a.conn.socket, Reused: wasIdle, WasIdle: wasIdle})
 	}
 	if !a.needsVerification(a.conn) {
 		return nil

@@ -62,6 +62,24 @@ func TestUpdateDecidesNothingOnATornRead(t *testing.T) {
 	})
 }
 
+// Without this check, two transactions could each write what the other has read (write skew).
+func TestUpdateRunsAgainIfAKeyThatItOnlyReadChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
+		for _, change := range []string{"created", "overwritten"} {
+			require.NoError(t, c.Update(t.Context(), func(tx *client.Tx) error {
+				source, _ := tx.Get("source")
+				if source.Value != change {
+					set(t, c, "source", change)
+				}
+				tx.Set("copy", source.Value)
+				return nil
+			}))
+			assert.Equal(t, change, get(t, c, "copy").Value)
+		}
+	})
+}
+
 func TestUpdateSeesItsOwnWritesAndDropsThemOnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, refused := dial(newNode(t)), errors.New("refused")

@@ -1,0 +1,69 @@
+package client_test
+
+import (
+	"context"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dbdb/httpapi/client"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func expiringAfter(t *testing.T, d time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), d)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func canceledAfter(t *testing.T, d time.Duration) context.Context {
+	ctx, cancel := context.WithCancel(t.Context())
+	time.AfterFunc(d, cancel)
+	return ctx
+}
+
+func TestInterruptedLockReturnsTheErrorOfItsContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
+		_, err := c.Lock(t.Context(), "job", client.LockOptions{})
+		require.NoError(t, err)
+		_, err = c.Lock(expiringAfter(t, time.Second), "job", client.LockOptions{})
+		assert.Equal(t, context.DeadlineExceeded, err, "in the queue")
+		_, err = c.Lock(canceledAfter(t, time.Nanosecond), "job", client.LockOptions{})
+		assert.Equal(t, context.Canceled, err, "in its first request")
+		_, err = c.TryLock(expiringAfter(t, 0), "job", client.LockOptions{})
+		assert.Equal(t, context.DeadlineExceeded, err, "before it began")
+	})
+}
+
+func TestOnlyAMissedDeadlineCountsAgainstANode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		first := proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			if r.URL.Query().Get("key") == "slow" {
+				<-r.Context().Done()
+				return
+			}
+			node.ServeHTTP(w, r)
+		})
+		c := dial(first, node)
+		preferred := func() string {
+			resp, err := c.Do(t.Context(), client.Request{Path: "/healthz"})
+			require.NoError(t, err)
+			return resp.Node
+		}
+		_, _ = c.Get(canceledAfter(t, 100*time.Millisecond), "slow")
+		require.Equal(t, first.addr, preferred(), "after a cancellation")
+		_, _ = c.Get(expiringAfter(t, 0), "x")
+		require.Equal(t, first.addr, preferred(), "after a call that never began")
+		for range 2 {
+			_, _ = c.Lock(t.Context(), "job", client.LockOptions{MaxWait: time.Second})
+		}
+		require.Equal(t, first.addr, preferred(), "after a wait for a lock")
+		_, _ = c.Get(expiringAfter(t, 100*time.Millisecond), "slow")
+		assert.Equal(t, node.addr, preferred())
+	})
+}

@@ -1,0 +1,45 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"time"
+
+	"dbdb/httpapi/client"
+)
+
+func campaign(ctx context.Context, c *client.Client, addr string, lead func(context.Context)) error {
+	for ctx.Err() == nil {
+		lease, err := c.Lock(ctx, "leader", client.LockOptions{Value: addr})
+		if errors.Is(err, client.ErrClosed) {
+			return err
+		}
+		if err != nil {
+			log.Print("not a candidate: ", err)
+			time.Sleep(time.Second)
+			continue
+		}
+		lead(lease.Context()) // it must return when this context ends
+		_ = lease.Release()   // otherwise the key expires
+	}
+	return ctx.Err()
+}
+
+// A candidate stands again after an outage has ended its lease or its wait.
+func ExampleClient_Lock_election() {
+	c, err := connect()
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	_ = campaign(ctx, c, "10.0.0.7:80", func(ctx context.Context) {
+		leader, err := c.Get(ctx, "leader")
+		fmt.Println(leader.Value, err)
+		stop()
+	})
+	// Output: 10.0.0.7:80 <nil>
+}

@@ -1,0 +1,177 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dbdb/httpapi/client"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+const maxCalls = 128
+
+// saturated returns a client whose slots are all taken for a time, of at most 15 s. Its RetryTimeout is 5 s.
+func saturated(t *testing.T, node endpoint, d time.Duration) *client.Client {
+	cfg := client.Config{FixedEndpoints: true, RetryTimeout: 5 * time.Second}
+	c := open(cfg, proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if r.URL.Path == "/slow" {
+			<-r.Context().Done()
+			return
+		}
+		node.ServeHTTP(w, r)
+	}))
+	ctx := expiringAfter(t, d)
+	for range maxCalls {
+		go func() { _, _ = c.Do(ctx, client.Request{Method: http.MethodPost, Path: "/slow"}) }()
+	}
+	time.Sleep(10 * latency)
+	return c
+}
+
+func TestBurstSharesFewConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		board := newSwitchboard(node.cluster)
+		c := open(client.Config{FixedEndpoints: true, Dial: board.dial}, node)
+		ctx := lock(t, c, client.LockOptions{}).Context() // it must not pass on the lock's exemption
+		var calls sync.WaitGroup
+		for k := range 2 * maxCalls {
+			calls.Go(func() {
+				assert.NoError(t, c.Update(ctx, func(tx *client.Tx) error {
+					_, _ = tx.Get(fmt.Sprint(k))
+					tx.Set(fmt.Sprint(k), "1")
+					return nil
+				}))
+			})
+		}
+		calls.Wait()
+		assert.LessOrEqual(t, len(board.opened()), maxCalls)
+	})
+}
+
+func TestWriteWithoutASlotFailsDefinitely(t *testing.T) {
+	for reason, after := range map[error]time.Duration{
+		context.DeadlineExceeded: time.Second, client.ErrClosed: time.Second, client.ErrUnavailable: 5 * time.Second,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c, ctx := saturated(t, newNode(t), 15*time.Second), t.Context()
+			switch reason {
+			case context.DeadlineExceeded:
+				ctx = expiringAfter(t, after)
+			case client.ErrClosed:
+				time.AfterFunc(after, c.Close)
+			}
+			begin := time.Now()
+			_, err := c.Set(ctx, "x", "1")
+			assertAbout(t, after, time.Since(begin))
+			assert.ErrorIs(t, err, reason)
+			assert.ErrorIs(t, err, client.ErrUnavailable)
+			assert.NotErrorIs(t, err, client.ErrOutcomeUnknown)
+		})
+	}
+}
+
+// A write that began so late would probably be cut off, and have an unknown outcome.
+func TestWaitingWriteDoesNotBeginJustBeforeItsDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := saturated(t, newNode(t), 2*time.Second)
+		_, err := c.Set(expiringAfter(t, 2200*time.Millisecond), "x", "1")
+		assert.ErrorIs(t, err, context.DeadlineExceeded)
+		assert.ErrorIs(t, err, client.ErrUnavailable)
+	})
+}
+
+func TestWaitingWriteBeginsWhileItHasTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := saturated(t, newNode(t), 2*time.Second)
+		_, err := c.Set(expiringAfter(t, 3*time.Second), "x", "1")
+		assert.NoError(t, err)
+	})
+}
+
+func TestLockWithoutASlotReportsAnOutageUnlessItIsCanceled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		silent := proxy(t, newNode(t), func(_ http.ResponseWriter, r *http.Request, _ http.Handler) { <-r.Context().Done() })
+		c := open(client.Config{FixedEndpoints: true}, silent)
+		for k := range maxCalls {
+			go func() { _, _ = c.Lock(t.Context(), fmt.Sprint(k), client.LockOptions{}) }()
+		}
+		synctest.Wait()
+		_, err := c.Lock(expiringAfter(t, 100*time.Millisecond), "job", client.LockOptions{})
+		assert.ErrorIs(t, err, client.ErrUnavailable)
+		_, err = c.Lock(canceledAfter(t, 100*time.Millisecond), "job", client.LockOptions{})
+		assert.Equal(t, context.Canceled, err)
+	})
+}
+
+func TestWaitForASlotCountsTowardRetryTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := saturated(t, proxy(t, newNode(t), onWrites(respond(429, "busy"))), 4*time.Second)
+		begin := time.Now()
+		_, err := c.Set(t.Context(), "x", "1")
+		assert.EqualError(t, err, "injected")
+		assert.Less(t, time.Since(begin), 6*time.Second)
+	})
+}
+
+func TestBurstOfLocksSharesFewConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		board := newSwitchboard(node.cluster)
+		c := open(client.Config{FixedEndpoints: true, Dial: board.dial}, node)
+		var calls sync.WaitGroup
+		for k := range 3 * maxCalls {
+			calls.Go(func() {
+				_, err := c.Lock(t.Context(), fmt.Sprint(k), client.LockOptions{})
+				assert.NoError(t, err)
+			})
+		}
+		calls.Wait()
+		assert.LessOrEqual(t, len(board.opened()), maxCalls)
+	})
+}
+
+func TestLockWaitersHoldNoSlot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := open(client.Config{FixedEndpoints: true}, newNode(t))
+		for range maxCalls + 1 {
+			go func() { _, _ = c.Lock(t.Context(), "contended", client.LockOptions{}) }()
+		}
+		time.Sleep(time.Second)
+		lock(t, c, client.LockOptions{MaxWait: time.Second})
+	})
+}
+
+func TestOtherCallsDoNotDelayALock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := saturated(t, newNode(t), 15*time.Second)
+		lease := lock(t, c, client.LockOptions{TTL: 2 * time.Second})
+		time.Sleep(3 * time.Second)
+		require.NoError(t, context.Cause(lease.Context()))
+		time.AfterFunc(time.Second, func() { assert.NoError(t, lease.Release()) })
+		hasWaited := false
+		lock(t, c, client.LockOptions{MaxWait: 2 * time.Second, OnWait: func(client.Entry) { hasWaited = true }})
+		assert.True(t, hasWaited)
+	})
+}
+
+func TestRegistrationAndWatchNeedNoSlot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := saturated(t, newNode(t), 15*time.Second)
+		ctx := expiringAfter(t, time.Second)
+		go func() { _ = c.Register(ctx, "x", "1", client.RegisterOptions{}) }()
+		for batch, err := range c.Watch(ctx, "x") {
+			require.NoError(t, err)
+			if len(batch.Events) > 0 {
+				break
+			}
+		}
+	})
+}
