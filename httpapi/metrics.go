@@ -99,14 +99,16 @@ func (s *Server) writeState(w io.Writer) {
 	metrics.WriteGaugeUint64(w, "dbdb_split_brain", oneIf(info.SplitBrain != ""))
 	metrics.WriteGaugeUint64(w, "dbdb_term", uint64(info.Term))
 	metrics.WriteGaugeUint64(w, fmt.Sprintf("dbdb_version{release=%q}", cluster.Release()), raft.MaxVersion())
-	metrics.WriteGaugeUint64(w, "dbdb_cluster_version", s.cluster.Status(info).ClusterVersion)
 	metrics.WriteCounterUint64(w, "dbdb_leader_changes_total", info.LeaderChanges)
 	metrics.WriteGaugeUint64(w, "dbdb_committed_index", uint64(info.CommitIndex))
 	metrics.WriteGaugeFloat64(w, "dbdb_commit_stall_seconds", info.CommitStall.Seconds())
 	metrics.WriteGaugeUint64(w, "dbdb_applied_index", uint64(info.LastApplied))
-	metrics.WriteGaugeUint64(w, "dbdb_keys", uint64(s.store.Len()))
-	metrics.WriteGaugeUint64(w, "dbdb_keys_with_ttl", uint64(s.store.Expiring()))
-	metrics.WriteGaugeUint64(w, "dbdb_bytes", uint64(s.store.Bytes()))
+	if !info.Replaying { // A gap in a graph is better than a store that seems to have lost its keys.
+		metrics.WriteGaugeUint64(w, "dbdb_cluster_version", s.cluster.Status(info).ClusterVersion)
+		metrics.WriteGaugeUint64(w, "dbdb_keys", uint64(s.store.Len()))
+		metrics.WriteGaugeUint64(w, "dbdb_keys_with_ttl", uint64(s.store.Expiring()))
+		metrics.WriteGaugeUint64(w, "dbdb_bytes", uint64(s.store.Bytes()))
+	}
 	metrics.WriteGaugeUint64(w, "dbdb_watches", uint64(s.openLongRequests.Load()))
 	metrics.WriteGaugeUint64(w, "dbdb_max_watches", uint64(s.maxLongRequests))
 	for _, p := range info.Peers {

@@ -1168,6 +1168,7 @@ components:
         lastIndex: {$ref: "#/components/schemas/Index"}
         snapshotIndex: {$ref: "#/components/schemas/Index"}
         keys: {type: integer, description: The number of keys.}
+        replaying: {type: boolean, description: "This node has not applied its log since it started, so `keys`, `storage.size` and `clusterVersion` may be far out of date."}
         version: {type: integer, description: The newest cluster version that this node supports.}
         release: {type: string, description: The release or commit of this build.}
         clusterVersion: {type: integer, description: "The cluster version in use, or 0 without a cluster."}

@@ -7,6 +7,8 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -45,7 +47,7 @@ func loadRecipe(t *testing.T) recipe {
 func (r recipe) start(t *testing.T, script string, args ...string) (next func() string) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	cmd := exec.CommandContext(ctx, "python3", append([]string{"-u", "-c", script}, args...)...)
-	cmd.Dir, cmd.Env, cmd.Stderr = r.dir, append(os.Environ(), "no_proxy=*"), t.Output()
+	cmd.Dir, cmd.Stderr = r.dir, t.Output()
 	in, err := cmd.StdinPipe()
 	require.NoError(t, err)
 	out, err := cmd.StdoutPipe()
@@ -261,4 +263,87 @@ for snapshot, _ in itertools.groupby(dbdb.watch(sys.argv[1:], "p/", silence=1)):
 			assert.True(t, strings.HasPrefix(<-since, c.Nodes[2].Status().Cluster[:8]), "the watch did not resume")
 		})
 	}
+}
+
+// watchKeys prints the keys whenever they change, or the status that ends the watch.
+const watchKeys = `
+import dbdb, itertools, sys
+try:
+    for snapshot, _ in itertools.groupby(dbdb.watch(sys.argv[1:], "")):
+        print(*sorted(snapshot))
+except dbdb.HTTPError as error:
+    print(error.code)`
+
+// nodeWithKey starts a cluster of one node, and stores a key.
+func nodeWithKey(t *testing.T, key string) *dbdbtest.Node {
+	n := dbdbtest.New(t, 1).Leader()
+	w := send(apitest.Remote(n.Addr), "PUT", "/v1/kv/"+key, "1")
+	require.Less(t, w.Code, 300, w.Body)
+	return n
+}
+
+// inTurn returns the URL of a server that uses each handler for one request. The last handler repeats.
+func inTurn(t *testing.T, handlers ...http.HandlerFunc) string {
+	var requests atomic.Int64
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		handlers[min(int(requests.Add(1)), len(handlers))-1](w, r)
+	}))
+	t.Cleanup(s.Close)
+	return s.URL
+}
+
+func proxyTo(n *dbdbtest.Node) http.HandlerFunc {
+	return httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: n.Addr}).ServeHTTP
+}
+
+func respondWith(status int, line string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) { http.Error(w, line, status) }
+}
+
+func TestPythonIgnoresProxyVariables(t *testing.T) {
+	const script = `
+import os, sys
+os.environ.update(http_proxy=sys.argv.pop(), no_proxy="")
+import dbdb
+dbdb.write(sys.argv[1:], [{"op": "set", "key": "b", "value": "1"}])`
+	r, n := loadRecipe(t), nodeWithKey(t, "a")
+	proxy := inTurn(t, respondWith(403, "blocked"))
+	assert.Equal(t, "a b", r.start(t, script+watchKeys, n.URL, proxy)())
+}
+
+func TestPythonWatchSurvivesARestore(t *testing.T) {
+	r := loadRecipe(t)
+	old, restored := nodeWithKey(t, "old"), nodeWithKey(t, "restored")
+	next := r.start(t, watchKeys, inTurn(t, proxyTo(old), respondWith(401, "importing"), proxyTo(restored)))
+	require.Equal(t, "old", next())
+	old.Stop()
+	assert.Equal(t, "restored", next())
+}
+
+func TestPythonWatchRaisesIfItsFirstRequestIsRejected(t *testing.T) {
+	assert.Equal(t, "401", loadRecipe(t).start(t, watchKeys, inTurn(t, respondWith(401, "wrong token")))())
+}
+
+func TestPythonWatchSurvivesMalformedLines(t *testing.T) {
+	r, n := loadRecipe(t), nodeWithKey(t, "a")
+	page, number := inTurn(t, respondWith(200, "<h1>Maintenance</h1>")), inTurn(t, respondWith(200, "1"))
+	assert.Equal(t, "a", r.start(t, watchKeys, page, number, n.URL)())
+}
+
+func TestPythonWatchLogsAnOutage(t *testing.T) {
+	const logToStdout = "import sys; sys.stderr = sys.stdout"
+	r, node := loadRecipe(t), inTurn(t, respondWith(503, "no leader"))
+	assert.Contains(t, r.start(t, logToStdout+watchKeys, node)(), "cannot watch "+node+": HTTP Error 503")
+}
+
+func TestPythonWatchSkipsAnotherCluster(t *testing.T) {
+	r := loadRecipe(t)
+	ours, stranger := nodeWithKey(t, "a"), nodeWithKey(t, "foreign")
+	first := httptest.NewServer(proxyTo(ours))
+	t.Cleanup(first.Close)
+	next := r.start(t, watchKeys, first.URL, stranger.URL, ours.URL)
+	require.Equal(t, "a", next())
+	first.CloseClientConnections()
+	send(apitest.Remote(ours.Addr), "PUT", "/v1/kv/b", "1")
+	assert.Equal(t, "a b", next())
 }

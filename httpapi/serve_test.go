@@ -51,6 +51,9 @@ func inMemory(t *testing.T, s *Server) port {
 		defer cancel()
 		assert.NoError(t, s.Shutdown(ctx))
 		assert.ErrorIs(t, <-ended, http.ErrServerClosed)
+		// After an incomplete body, net/http sleeps for 500 ms before it closes the connection. A bubble
+		// must not end while a goroutine sleeps.
+		time.Sleep(time.Second)
 	})
 	return p
 }

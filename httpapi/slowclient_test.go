@@ -290,8 +290,9 @@ func TestWatchesShareTheEncodingOfALargeValue(t *testing.T) {
 
 func TestValuesWithTheSameKeyOrIndexShareNoPiece(t *testing.T) {
 	var cache pieceCache
+	// Each loop has more values than the cache has slots, so a value finds another one in its slot.
 	for k := range 3 * cachedPieces {
-		e := kvstore.Entry{Key: fmt.Sprint(k % 2), Value: fmt.Sprint(k), Index: raft.Index(k / 2)}
+		e := kvstore.Entry{Key: "x", Value: fmt.Sprint(k), Index: raft.Index(k)}
 		assert.Contains(t, string(cache.next(e, nil).data), `"value":"`+e.Value+`"`)
 	}
 	for k := range 3 * cachedPieces {

@@ -46,6 +46,38 @@ func TestNodeThatTheLeaderCannotReachDoesNotJoin(t *testing.T) {
 	})
 }
 
+func TestOnlyVoterMovesToOtherPorts(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1 := m.newNode("node1").start("--bootstrap").ready()
+		node1.halt()
+		moved := node1.clone().start()
+		node2 := m.newNode("node2").start("--join", moved.addr()).ready()
+		checkServing(t, moved, node2)
+	})
+}
+
+func TestOnlyVoterTakesItsNewHostFromPeers(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		n := m.newNode("node1").start("--bootstrap", "--bind", otherHost.String())
+		n.logs("node1 leads")
+		n.halt()
+		listed := resolve(n.addr())
+		n.start("--bind", "0.0.0.0", "--peers", listed).logs(addressUpdated)
+		testkit.Eventually(t, "the new address is known", func() bool { return n.status().Members[0].HTTPAddr == listed })
+	})
+}
+
+func TestRecoveredNodeMovesToAnotherHost(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, _ := m.stoppedPair()
+		code, _, stderr := m.runOnce(nil, "recover", "--node-id", "node1", "--data-dir", node1.dir, "--yes")
+		require.Zero(t, code, stderr)
+		node1.start("--bind", otherHost.String())
+		node2 := m.newNode("node2").start("--join", hostPort(otherHost.String(), node1.httpPort)).ready()
+		checkServing(t, node2)
+	})
+}
+
 func TestLeaderFindsMajorityThatMoved(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2, node3 := m.newTrio()

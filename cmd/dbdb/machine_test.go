@@ -38,6 +38,9 @@ func inVirtualTime(t *testing.T, test func(*testing.T, *machine)) {
 	synctest.Test(t, func(t *testing.T) { test(t, virtualMachine(t)) })
 }
 
+// otherHost is a second address of a virtual machine, to which a node can move.
+var otherHost = simnet.Host(2)
+
 // virtualMachine has a network in memory. Call it inside synctest.Test.
 func virtualMachine(t *testing.T) *machine {
 	simulated := simnet.New(1)
@@ -48,7 +51,12 @@ func virtualMachine(t *testing.T) *machine {
 	})
 
 	m := &machine{t: t}
-	m.listen = func(addr string) (net.Listener, error) { return process.Listen(resolve(addr)) }
+	m.listen = func(addr string) (net.Listener, error) {
+		if strings.HasPrefix(addr, otherHost.String()+":") {
+			return simulated.Start(otherHost).Listen(addr)
+		}
+		return process.Listen(resolve(addr))
+	}
 	m.dial = func(ctx context.Context, addr string) (net.Conn, error) { return process.Dial(ctx, resolve(addr)) }
 	m.client = m.client.WithDial(m.dial)
 	lastPort := 10_000

@@ -6,6 +6,7 @@ import (
 	"dbdb/cmd/dbdb/internal/server"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestQuotaFlag(t *testing.T) {
@@ -18,4 +19,14 @@ func TestQuotaFlag(t *testing.T) {
 		_, err := quota(value)
 		assert.Error(t, err, value)
 	}
+}
+
+func TestQuotaThatDoesNotFitTheVolumeCausesAWarning(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		n := m.newNode("node1").start("--bootstrap", "--quota", "100000TiB").ready()
+		require.Regexp(t, `the quota does not fit the volume: use a larger volume, or --quota \d+MiB`, n.log.String())
+		n.halt()
+		n.start("--quota", "1MiB").ready()
+		require.NotContains(t, n.log.String(), "does not fit")
+	})
 }

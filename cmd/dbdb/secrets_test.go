@@ -49,7 +49,7 @@ func TestReloadWarnsAboutAccidentalFullTokens(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		tokens, app := filepath.Join(t.TempDir(), "tokens"), rpc.NewSecret()
 		require.NoError(t, os.WriteFile(tokens, []byte(app+" read:config/\n"), 0o600))
-		n := m.newNode("node1").start("--bootstrap", "--token-file", tokens).ready()
+		n := m.newNode("node1").start("--bootstrap", "--token-file", tokens, "--quota", "1MiB").ready()
 		require.NoError(t, os.WriteFile(tokens, []byte("[apps]\n"+app+" #read:config/\n"), 0o600))
 		time.Sleep(5 * time.Second)
 		assert.Regexp(t, `omits 1 .*\n.*easy to guess.* line=1\n.*now has full access.* line=2\n`, n.log.String())

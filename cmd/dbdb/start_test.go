@@ -207,17 +207,6 @@ func TestNodeBootstrappedByMistakeIsToldWhatToDelete(t *testing.T) {
 	})
 }
 
-func TestLoneLeaderUpdatesItsOwnAddress(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1 := m.newNode("node1").start("--bootstrap").ready()
-		node1.halt()
-		node1.start("--advertise-host", "127.0.0.1").ready()
-		testkit.Eventually(t, "the new address is known", func() bool {
-			return node1.status().Members[0].RaftAddr == hostPort("127.0.0.1", node1.raftPort)
-		})
-	})
-}
-
 func TestPortInUseExitsWithCode5(t *testing.T) {
 	l, err := net.Listen("tcp", "localhost:0")
 	require.NoError(t, err)
@@ -296,5 +285,25 @@ func TestUnfinishedBootstrapIsForgottenOnJoin(t *testing.T) {
 		node2 := m.newNode("node2")
 		node2.withData(func(dir *wal.Dir) error { return dir.SetCluster("abcd", true) })
 		node2.start("--join", node1.addr()).ready()
+	})
+}
+
+func TestRestartedNodeShowsNoFiguresUntilItHasAppliedItsLog(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2 := m.newPair()
+		checkServing(t, node1, node2)
+		node2.halt()
+		node1.halt()
+		node1.start().logs("starts a pre-vote")
+		_, status, _ := m.runOnce(nil, "status", "--http", node1.addr())
+		require.Contains(t, status, "Storage: unknown until node1 has applied its log.")
+		require.NotContains(t, status, "Cluster version")
+		_, metrics := node1.call("GET", "/metrics", "")
+		require.NotRegexp(t, "dbdb_(keys|bytes|size_bytes)", metrics)
+
+		node2.start().ready()
+		checkServing(t, node1)
+		_, metrics = node1.call("GET", "/metrics", "")
+		require.Contains(t, metrics, "dbdb_keys 1\n")
 	})
 }

@@ -66,9 +66,9 @@ function draw() {
   const since = leader?.lane.findLast((span) => span.state === 'leader' && span.term === report.term)
   $('about').replaceChildren([
     leader && `leader ${leader.name}${since && since.from > report.from ? ` since ${clock(since.from)}` : ''}, term ${number(report.term)}`,
-    `${number(report.keys)} ${report.keys === 1 ? 'key' : 'keys'}`,
-    report.storage?.quota && `${bytes(report.storage.size)} of ${bytes(report.storage.quota)} used`,
-    report.cluster && `cluster ${report.cluster.slice(0, 8)}, version ${report.nodes.find((n) => n.name === report.name)?.status.clusterVersion}`,
+    report.replaying ? 'log not applied yet' : `${number(report.keys)} ${report.keys === 1 ? 'key' : 'keys'}`,
+    !report.replaying && report.storage?.quota && `${bytes(report.storage.size)} of ${bytes(report.storage.quota)} used`,
+    report.cluster && `cluster ${report.cluster.slice(0, 8)}${report.replaying ? '' : `, version ${report.clusterVersion}`}`,
     `reported by ${report.name}`,
   ].filter(Boolean).join(' · '))
   drawNodes()
@@ -157,12 +157,13 @@ function state(node) {
   if (!status.cluster) return [['stopped', 'not participating; see its log', 'bad']]
   const missing = Math.max(0, (report.nodes.find((n) => n.name === report.leader)?.status.lastIndex ?? 0) - status.lastIndex)
   const others = report.nodes.filter((n) => n.name !== node.name)
+  const isReached = (peer) => peer.answers && !status.members?.some((m) => m.name === peer.name && m.reachable === false)
   const isUpgrade = others.some((n) => n.answers && n.status.release !== status.release)
   return [
-    status.state === 'leader' ? ['leader', others[0] ? `${others.filter((n) => n.answers).length} of ${others.length} peers reachable` : 'the only node']
+    status.state === 'leader' ? ['leader', others[0] ? `${others.filter(isReached).length} of ${others.length} peers reachable` : 'the only node']
       : [node.role === 'voter' ? status.state.replace('pre-', '') : 'learner', status.leader ? `leader is ${status.leader}` : 'no leader', !status.leader && 'bad'],
     status.catchingUp ? ['log', `catching up, ${status.catchingUp.percent}%`, 'warning']
-      : node.behind ? ['log', `${number(missing)} entries behind`, 'warning'] : ['log index', number(status.lastIndex)],
+      : node.behind && missing ? ['log', `${number(missing)} entries behind`, 'warning'] : ['log index', number(status.lastIndex)],
     ['disk', node.syncTime ? `fsync p99: ${duration(node.syncTime)}` : 'idle', node.syncTime > 1e5 && 'warning'],
     ...isUpgrade ? [['version', `${status.version || 6}, ${status.release || 'an earlier release'}`]] : [],
   ]

@@ -88,3 +88,20 @@ func TestCutOffNodeCallsTheOthersUnreachable(t *testing.T) {
 		.filter((e) => e.scrollWidth <= e.clientWidth).map((e) => e.textContent)`, &labels)
 	assert.Equal(t, []string{"unreachable"}, labels, "the label, if it fits into its column")
 }
+
+func TestLeadersRowCountsThePeersThatTheLeaderReaches(t *testing.T) {
+	p := openPage(t, func() string {
+		const leads = `"state": "leader", "leader": "node2"`
+		return strings.Replace(fmt.Sprintf(report, ""), leads, leads+`, "members": [{"name": "node1", "reachable": false}]`, 1)
+	})
+	assert.Contains(t, p.Text("#node-node2"), "0 of 1 peers reachable")
+}
+
+func TestNodeThatIsReplayingItsLogShowsNoFigures(t *testing.T) {
+	p := openPage(t, func() string {
+		return strings.Replace(fmt.Sprintf(report, ""), `"keys": 0`, `"keys": 0, "replaying": true`, 1)
+	})
+	assert.Contains(t, p.Text("#about"), "log not applied yet")
+	assert.NotContains(t, p.Text("#about"), "0 keys")
+	p.Picture("replaying.png")
+}

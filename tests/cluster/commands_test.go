@@ -4,6 +4,10 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -116,12 +121,24 @@ func TestWaitForALockOutlivesItsNode(t *testing.T) {
 	t.Parallel()
 	servers := startCluster(t, 3)
 	servers[0].set("job", "web3")
+	// The command asks for the members in the background. The proxy shows when it has got the response.
+	var knowsMembers atomic.Bool
+	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: servers[0].address()})
+	forward.ErrorHandler = func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) } // as a dead node
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		forward.ServeHTTP(w, r)
+		if r.URL.Path == "/v1/members" {
+			knowsMembers.Store(true)
+		}
+	}))
+	defer proxy.Close()
 	var out testkit.Buffer
-	lock := servers[0].script("exec dbdb lock --ttl 1m job echo runs")
+	lock := servers[0].script("exec dbdb lock --http " + proxy.URL + " --ttl 1m job echo runs")
 	lock.Stdout, lock.Stderr = &out, &out
 	require.NoError(t, lock.Start())
-	testkit.Eventually(t, "it waits", func() bool { return strings.Contains(out.String(), "waiting") })
+	testkit.Eventually(t, "it waits", func() bool { return knowsMembers.Load() && strings.Contains(out.String(), "waiting") })
 	servers[0].kill()
+	proxy.Close()
 	require.Empty(t, onTerminal(t, leaderOf(t, servers[1:]), "dbdb del job"))
 	assert.NoError(t, lock.Wait())
 	assert.Contains(t, out.String(), "runs")

@@ -98,6 +98,7 @@ var damages = map[string]func(t *testing.T, node1, node2, node3 *server){
 	"node3 has a new address": func(_ *testing.T, node1, _, node3 *server) {
 		node1.set("late", "kept")
 		node3.stop()
+		node3.raftPort = freePorts(1)[0] // The old address must be dead.
 	},
 	"All nodes have new addresses": func(t *testing.T, node1, node2, node3 *server) {
 		node1.set("late", "kept")

@@ -13,12 +13,21 @@ import (
 
 // Why does another node lead now? The lines are those of the README.
 func TestElectionAfterKill9IsPlayedAgain(t *testing.T) {
+	assert.Contains(t, replayElectionAfter(t, (*server).kill), "\nsuspect ")
+}
+
+func TestElectionAfterAFreezeIsPlayedAgain(t *testing.T) {
+	assert.NotContains(t, replayElectionAfter(t, (*server).pause), "\nsuspect ")
+}
+
+// replayElectionAfter makes the leader fail, and returns the script of the election that follows.
+func replayElectionAfter(t *testing.T, fail func(*server)) string {
 	servers := startCluster(t, 3)
 	old := leaderOf(t, servers)
 	for _, s := range without(servers, old) {
 		testkit.Eventually(t, s.name+" has seen it lead", func() bool { return s.report().event(old.name+" leads term") != "" })
 	}
-	old.kill()
+	fail(old)
 	next := leaderOf(t, without(servers, old))
 	other := without(without(servers, old), next)[0]
 	testkit.Eventually(t, other.name+" knows what the others did", func() bool { return other.report().event(next.name+" leads term") != "" })
@@ -28,5 +37,7 @@ func TestElectionAfterKill9IsPlayedAgain(t *testing.T) {
 	all, err := replay.Read([]string{filepath.Join(other.dir, "night.json")})
 	require.NoError(t, err)
 	assert.Contains(t, all[0].Title, next.name+" leads term")
-	assert.Contains(t, all[0].Script(), "✓ Your servers logged")
+	script := all[0].Script()
+	assert.Contains(t, script, "✓ Your servers logged")
+	return script
 }

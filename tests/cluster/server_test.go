@@ -266,10 +266,15 @@ func (s *server) stop() {
 	require.Zero(s.t, s.cmd.ProcessState.ExitCode(), "exit code of %s after SIGTERM", s.name)
 }
 
-// pause stops the process until resume.
+// pause stops the process until resume. It waits for the stop, because the kernel gives the signal to one
+// thread, and the other threads keep serving until that thread is scheduled.
 func (s *server) pause() {
 	s.markDown()
 	require.NoError(s.t, s.cmd.Process.Signal(syscall.SIGSTOP))
+	var status syscall.WaitStatus
+	_, err := syscall.Wait4(s.cmd.Process.Pid, &status, syscall.WUNTRACED, nil)
+	require.NoError(s.t, err)
+	require.False(s.t, status.Exited() || status.Signaled(), "%s ended by itself", s.name)
 	s.paused = true
 }
 

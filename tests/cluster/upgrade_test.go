@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"dbdb/tests/testkit"
 
@@ -25,6 +26,8 @@ const (
 	release6 = "eae7478"
 	release8 = "c333ef4"
 	release9 = "a367d89"
+	// releaseWithoutHint is the last release whose followers always wait for the election timeout.
+	releaseWithoutHint = "79546aed"
 )
 
 // Each archive in testdata is the data directory of a node, with a snapshot, odd keys and a member that
@@ -151,17 +154,13 @@ func contents(t *testing.T, s *server) string {
 // Each node is replaced once the last one is ready: first by this version, and then by the released one
 // again. The clients of the others notice nothing.
 func TestHistoricRollingUpgradeAndRollback(t *testing.T) {
-	for _, commit := range []string{release6, release8, release9} {
+	for _, commit := range []string{release6, release8, release9, releaseWithoutHint} {
 		t.Run(commit, func(t *testing.T) { upgradeAndRollBack(t, buildRelease(t, commit)) })
 	}
 }
 
 func upgradeAndRollBack(t *testing.T, old string) {
-	servers := newCluster(t, 3)
-	for _, s := range servers {
-		s.binary = old
-	}
-	startAll(servers)
+	servers := startMixed(t, []string{old, old, old})
 	c := &counting{t: t}
 	status, answer := servers[0].call("PUT", "/v1/kv/n", "0")
 	require.Equal(t, 204, status, answer)
@@ -185,11 +184,7 @@ func TestHistoricMixedClusterReadsTheLatestWriteOnEveryNode(t *testing.T) {
 	old := buildRelease(t, release9)
 	for name, binaries := range map[string][]string{"old leader": {old, binary, binary}, "new leader": {binary, old, old}} {
 		t.Run(name, func(t *testing.T) {
-			servers := newCluster(t, 3)
-			for k, s := range servers {
-				s.binary = binaries[k]
-			}
-			startAll(servers) // The first server bootstraps the cluster, and so leads it.
+			servers := startMixed(t, binaries)
 			for round := range 100 {
 				value := fmt.Sprint(round)
 				status, answer := servers[round%3].call("PUT", "/v1/kv/x", value)
@@ -200,6 +195,85 @@ func TestHistoricMixedClusterReadsTheLatestWriteOnEveryNode(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The survivors are two old nodes, two new nodes, or one of each.
+func TestHistoricMixedClusterFailsOver(t *testing.T) {
+	old := buildRelease(t, releaseWithoutHint)
+	for name, binaries := range map[string][]string{
+		"old leader, new majority": {old, binary, binary},
+		"old leader, old majority": {old, old, binary},
+		"new leader, new majority": {binary, binary, old},
+		"new leader, old majority": {binary, old, old},
+	} {
+		for faultName, fault := range map[string]func(*server){"kill": (*server).kill, "freeze": (*server).pause} {
+			t.Run(name+", "+faultName, func(t *testing.T) { failOver(t, startMixed(t, binaries), fault) })
+		}
+	}
+}
+
+// startMixed starts a server of each binary. The first server bootstraps the cluster, and so leads it.
+func startMixed(t *testing.T, binaries []string, flags ...string) []*server {
+	servers := newCluster(t, len(binaries))
+	for k, s := range servers {
+		s.binary = binaries[k]
+		s.args = append(s.args, flags...)
+	}
+	startAll(servers)
+	return servers
+}
+
+// failOver takes the leader away. Each survivor must then accept a write at the first attempt, and the
+// former leader must catch up when it returns.
+func failOver(t *testing.T, servers []*server, fault func(*server)) {
+	leader := leaderOf(t, servers)
+	leader.set(leader.name, "written")
+	fault(leader)
+	for _, s := range without(servers, leader) {
+		conn := &client{server: s, patience: answerBound}
+		status, answer := conn.send("PUT", "/v1/kv/"+s.name, "written")
+		conn.hangUp()
+		require.Equal(t, http.StatusNoContent, status, answer)
+	}
+	leader.resume()
+	awaitVoters(servers)
+	for _, s := range servers {
+		_, answer := leader.call("GET", "/v1/kv/"+s.name, "")
+		assert.Equal(t, "written", answer, s.name)
+	}
+}
+
+// Removing a key closes the leader's connections, as a crash does. An idle leader reconnects only for its
+// next heartbeat, which would leave the followers enough time to depose it.
+func TestHistoricIdleLeaderSurvivesAKeyRotation(t *testing.T) {
+	old := buildRelease(t, releaseWithoutHint)
+	file := filepath.Join(t.TempDir(), "key")
+	writeKeys := func(secrets ...string) {
+		require.NoError(t, os.WriteFile(file+".new", []byte(strings.Join(secrets, "")), 0o600))
+		require.NoError(t, os.Rename(file+".new", file))
+	}
+	// The nodes start after the rotation's first step, which adds the next key.
+	first, next := shell(t, binary, "key"), shell(t, binary, "key")
+	writeKeys(first, next)
+	servers := startMixed(t, []string{old, binary, binary}, "--cluster-key", file)
+	before := servers[0].status()
+	require.Equal(t, "leader", before.State)
+
+	for step, secrets := range [][]string{{next, first}, {next}} {
+		writeKeys(secrets...)
+		for _, s := range servers {
+			testkit.Eventually(t, s.name+" reloads its keys", func() bool {
+				reloads := strings.Count(s.log.String(), "loaded --cluster-key") - 1
+				return reloads > step
+			})
+		}
+	}
+	time.Sleep(500 * time.Millisecond) // Any election timeout expires within this time.
+	for _, s := range servers {
+		s.set("x", "1")
+		assert.Equal(t, before.Term, s.status().Term, s.name)
+		assert.False(t, s.logged("shortens its election timeout"), "%s takes its leader for dead", s.name)
 	}
 }
 

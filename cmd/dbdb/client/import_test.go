@@ -162,6 +162,7 @@ func TestImportReadsWhatOtherProgramsSave(t *testing.T) {
 			"jq .":                    strings.NewReplacer("{", "{\n  ", ",", ",\n  ", "}", "\n}\n").Replace(strings.Join(lines, "")),
 			"jq -s .":                 "[\n  " + strings.Join(lines, ",\n  ") + "\n]\n",
 			"a list without a marker": "[" + strings.Join(lines[:2], ", ") + "]",
+			"an indented list":        "\n [" + strings.Join(lines, ",") + "]",
 			"an empty list, and more": "[]\n" + lines[0] + "[" + lines[1] + "]",
 		} {
 			for _, key := range []string{"city/1", "x"} {
@@ -177,13 +178,27 @@ func TestImportReadsWhatOtherProgramsSave(t *testing.T) {
 			"[" + lines[0] + ",\n":                    "line 2 is not valid JSON: unexpected end of JSON input",
 			lines[0] + "\n{\n\"key\": \"y\"\n,}":      "line 4 is not valid JSON: invalid character '}' looking for beginning of object key string",
 			"[\n\n\n" + lines[0] + ",\n{\n\n,}\n]":    "line 7 is not valid JSON: invalid character ',' looking for beginning of object key string",
-			"[" + lines[0] + "\n" + lines[1] + "\n]":  "line 2 is not valid JSON: expected comma after array element",
 			"[" + lines[0] + ",\n{\n\"key\": 5}\n]":   `line 2 has no "key" with a "value"`,
 			"key,value\nx,1\n":                        "line 1 is not valid JSON: invalid character 'k' looking for beginning of value",
 			"{\"key\":\"x\",\"value\":\"Z\xfcrich\"}": "line 1 is not UTF-8: save the file as UTF-8",
 		} {
 			stderr, _, _ := strings.Cut(n.pipeExits(1, in, "import"), "\nNothing was stored. ")
 			assert.Equal(t, "dbdb: "+want, strings.TrimSuffix(strings.TrimSpace(stderr), ". Other lines may be stored already; import can be repeated"))
+		}
+	})
+}
+
+// Versions of Go word these errors differently, and report different offsets for them.
+func TestImportNamesTheLineOfASyntaxError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		const good = `{"key":"x","value":"1"}`
+		for in, want := range map[string]string{
+			"[" + good + "\n" + good + "\n]":              "line 2 is not valid JSON: .* after array element",
+			"[" + good + ",\n\n]":                         "line 3 is not valid JSON: invalid character",
+			"[" + good + ",\n{\n\"key\":\"\\u1\n\n\n\"}]": "line 3 is not valid JSON: .* escape",
+		} {
+			assert.Regexp(t, "^dbdb: "+want, n.pipeExits(1, in, "import"))
 		}
 	})
 }

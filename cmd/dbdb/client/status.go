@@ -130,10 +130,12 @@ func describeCluster(w io.Writer, c api.ClusterReply) {
 	if c.Leader != "" {
 		fmt.Fprintf(w, "Leader: %s%s, term %d.\n", c.Leader, since(c), c.Term)
 	}
-	if c.ClusterVersion > 0 && len(c.Nodes) > 0 {
+	if c.ClusterVersion > 0 && !c.Replaying && len(c.Nodes) > 0 {
 		fmt.Fprintf(w, "Cluster version: %d. Release: %s.\n", c.ClusterVersion, releases(c.Nodes))
 	}
-	if c.Storage != nil {
+	if c.Replaying {
+		fmt.Fprintf(w, "Storage: unknown until %s has applied its log.\n", c.Name)
+	} else if c.Storage != nil {
 		fmt.Fprintf(w, "Storage: %v.\n", c.Storage)
 	}
 	if canFinalize(c) {
@@ -188,7 +190,7 @@ func describeCluster(w io.Writer, c api.ClusterReply) {
 
 func canFinalize(c api.ClusterReply) bool {
 	isOldOrDown := func(n api.NodeReport) bool { return !n.Answers || n.Status.Version < kvstore.IdempotencyVersion }
-	return c.Leader != "" && c.ClusterVersion < kvstore.IdempotencyVersion && !slices.ContainsFunc(c.Nodes, isOldOrDown)
+	return c.Leader != "" && !c.Replaying && c.ClusterVersion < kvstore.IdempotencyVersion && !slices.ContainsFunc(c.Nodes, isOldOrDown)
 }
 
 // releases tells what the nodes run: "v1.3.0 on node1, node2; v1.2.0 on node3".

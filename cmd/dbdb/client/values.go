@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sort"
 	"unicode/utf8"
 
 	"dbdb/cmd/dbdb/cli"
@@ -22,6 +23,7 @@ type values struct {
 	passed int64        // bytes, up to the end of the last value
 	lines  int          // which ended there
 	text   bytes.Buffer // what the decoder has read after that
+	opened string       // JSON that puts a new decoder into the state in which text begins
 }
 
 func newValues(in io.Reader) (*values, error) {
@@ -40,26 +42,32 @@ func newValues(in io.Reader) (*values, error) {
 func (v *values) next(to any) error {
 	for {
 		more := v.in.More()
-		first := make([]byte, 1)
-		_, _ = v.in.Buffered().Read(first)
-		if begins := first[0] == '[' && !v.inList; !begins && (more || !v.inList) {
+		begins := !v.inList && bytes.HasPrefix(bytes.TrimSpace(v.text.Bytes()), []byte("["))
+		if !begins && (more || !v.inList) {
 			break
 		}
 		_, err := v.in.Token() // the begin or the end of a list
-		if v.pass(); err != nil {
+		if err != nil {
 			return v.explain(err)
 		}
-		v.inList = !v.inList
+		v.opened = ""
+		if begins {
+			v.opened = "["
+		}
+		v.pass()
+		v.inList = begins
 	}
 	err := v.in.Decode(to)
-	line := v.pass()
 	if _, isType := errors.AsType[*json.UnmarshalTypeError](err); isType {
-		return errNoKey(line)
+		return errNoKey(v.pass())
 	}
 	if err != nil {
 		return v.explain(err)
 	}
-	v.line = line
+	if v.inList {
+		v.opened = "[{}"
+	}
+	v.line = v.pass()
 	return nil
 }
 
@@ -76,23 +84,23 @@ func (v *values) pass() (line int) {
 // lineAfter is the line on which a part of the text ends.
 func (v *values) lineAfter(text []byte) int { return 1 + v.lines + bytes.Count(text, []byte("\n")) }
 
-// explain names the line of an error.
+// explain names the line of an error. The texts and offsets of encoding/json's errors differ between versions
+// of Go, so explain searches for the first byte that a decoder rejects.
 func (v *values) explain(err error) error {
-	text := v.text.Bytes()
-	_, isSyntax := errors.AsType[*json.SyntaxError](err)
-	switch {
-	case isSyntax:
-		// The offset in the error leaves out what is between values, so the text is parsed again.
-		begin := 0
-		if again, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, new(any))); ok && again.Error() == err.Error() {
-			begin = int(again.Offset) - 1
-		}
-		if r, _ := utf8.DecodeRune(text[begin:]); r >= utf8.RuneSelf { // err has only its first byte
-			return fmt.Errorf("line %d is not valid JSON: invalid character %q", v.lineAfter(text[:begin]), r)
-		}
-		return fmt.Errorf("line %d is not valid JSON: %w", v.lineAfter(text[:begin]), err)
-	case err == io.ErrUnexpectedEOF, err == io.EOF && v.inList:
-		return fmt.Errorf("line %d is not valid JSON: unexpected end of JSON input", v.lineAfter(text))
+	isTruncated := err == io.ErrUnexpectedEOF || err == io.EOF && v.inList
+	if !isTruncated && !isSyntaxError(err) {
+		return err
 	}
-	return err
+	text := append([]byte(v.opened), v.text.Bytes()...)
+	at := sort.Search(len(text), func(last int) bool {
+		return isSyntaxError(json.NewDecoder(bytes.NewReader(text[:last+1])).Decode(new(json.RawMessage)))
+	})
+	if at == len(text) {
+		err = errors.New("unexpected end of JSON input")
+	} else if r, _ := utf8.DecodeRune(text[at:]); r >= utf8.RuneSelf { // err may have only its first byte
+		err = fmt.Errorf("invalid character %q", r)
+	}
+	return fmt.Errorf("line %d is not valid JSON: %w", v.lineAfter(text[:at]), err)
 }
+
+func isSyntaxError(err error) bool { return errors.As(err, new(*json.SyntaxError)) }

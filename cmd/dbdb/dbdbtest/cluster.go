@@ -45,6 +45,7 @@ type network interface {
 
 // New starts a cluster on loopback ports, and returns once all its nodes are ready voters.
 func New(t testing.TB, size int, options ...Option) *Cluster {
+	t = withHelper(t)
 	t.Helper()
 	c := NewUnstarted(t, size, options...)
 	c.start()
@@ -53,12 +54,26 @@ func New(t testing.TB, size int, options ...Option) *Cluster {
 
 // NewUnstarted prepares nodes that form a cluster once all have been started.
 func NewUnstarted(t testing.TB, size int, options ...Option) *Cluster {
+	t = withHelper(t)
 	t.Helper()
 	if inBubble() { // real sockets would stop its clock
 		t.Fatal("dbdbtest: inside synctest.Test, use NewVirtual or NewVirtualUnstarted")
 	}
 	return newCluster(t, loopback{t}, size, options)
 }
+
+// withHelper adds the Helper method if t lacks it. TestMain has no test, so it passes a struct that embeds a nil
+// testing.TB, whose missing methods panic.
+func withHelper(t testing.TB) (complete testing.TB) {
+	complete = noHelper{t}
+	defer func() { _ = recover() }()
+	t.Helper()
+	return t
+}
+
+type noHelper struct{ testing.TB }
+
+func (noHelper) Helper() {}
 
 // NewVirtual is like New, but in virtual time: the clock jumps ahead whenever all goroutines wait. Call it inside
 // [testing/synctest.Test]. The nodes are on a network in memory, which only the cluster's Client, HTTPClient and

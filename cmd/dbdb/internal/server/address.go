@@ -61,8 +61,14 @@ func (s *server) updateAddress(ctx context.Context, b cluster.Backend) error {
 		return nil
 	}
 	// A restarted node keeps the address that it took from --peers, unless it has moved away from there.
-	if s.listedHost.Load() == nil && s.mayAdvertise(self.HTTPAddr) && s.isRunning(ctx, string(self.ID), self.HTTPAddr) {
-		s.noteListedAddress(self.HTTPAddr)
+	listed := []string{self.HTTPAddr}
+	if len(b.Info().Configuration.Members) == 1 { // The only member has no connection that shows its new address.
+		listed = append(listed, s.cfg.Peers...)
+	}
+	for _, addr := range listed {
+		if s.listedHost.Load() == nil && s.mayAdvertise(addr) && s.isRunning(ctx, string(self.ID), addr) {
+			s.noteListedAddress(addr)
+		}
 	}
 	var last error
 	for _, addr := range s.contacts(b, self.ID) {
@@ -109,12 +115,14 @@ func (s *server) contacts(b cluster.Backend, self raft.NodeID) []string {
 	return append(addrs[:len(addrs):len(addrs)], s.ownAddress())
 }
 
-func (s *server) ownAddress() string {
-	host := s.cfg.Bind
-	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
-		host = "localhost"
+func (s *server) ownAddress() string { return hostPort(s.ownHost(), s.cfg.HTTPPort) }
+
+// ownHost is the host at which this node reaches its own ports.
+func (s *server) ownHost() string {
+	if net.ParseIP(s.cfg.Bind).IsUnspecified() {
+		return "localhost"
 	}
-	return hostPort(host, s.cfg.HTTPPort)
+	return s.cfg.Bind
 }
 
 // raftAddress is the advertised Raft address, or "" if peers cannot reach this node.

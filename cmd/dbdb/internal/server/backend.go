@@ -73,6 +73,7 @@ func (b *backend) Info() cluster.Info {
 		if n := b.newcomer.Load(); n != nil {
 			info.New, info.Founder, info.Joining = true, n.founder, n.joining
 		}
+		info.Replaying = m == nil && !info.New
 		return info
 	}
 	status := m.node.Status()

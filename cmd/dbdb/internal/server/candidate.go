@@ -1,15 +1,14 @@
 package server
 
 import (
-	"errors"
 	"net"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
 
-	"dbdb/cmd/dbdb/internal/transport"
 	"dbdb/kvstore/api"
+	"dbdb/kvstore/cluster/history"
 	"dbdb/raft"
 )
 
@@ -83,9 +82,6 @@ func (c *candidate) evaluate(peers []probe, timedOut bool) (members []string, ob
 			c.Sees += " " + p.Founder.ID
 		}
 		if why := c.obstacle(p, timedOut); why != "" {
-			if errors.Is(p.err, transport.ErrMDNS) {
-				why += ": " + transport.ErrMDNS.Error()
-			}
 			obstacles = append(obstacles, why)
 		}
 	}
@@ -115,7 +111,7 @@ func (c *candidate) obstacle(p probe, timedOut bool) string {
 	case hasCode(p.err, "no_access"):
 		return p.err.Error()
 	case p.err != nil && required:
-		return p.addr + " is unreachable"
+		return p.addr + " is unreachable: " + history.RootCause(p.err).Error()
 	case p.err == nil && p.Members == nil:
 		return p.addr + " is starting, or is not a working dbdb node"
 	case p.Joining && required:

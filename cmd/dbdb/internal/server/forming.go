@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 
 	"dbdb/raft"
-	"dbdb/raft/node"
 	"dbdb/raft/wal"
 	"dbdb/rpc"
 )
@@ -76,13 +75,13 @@ func hasFormed(snapshot raft.Snapshot, entries []raft.Entry) bool {
 // formingLog ends the formation as soon as the log has a second voter. A later removal of members
 // therefore cannot bring the formation back.
 type formingLog struct {
-	node.Log
+	timedLog
 	dir       *wal.Dir
 	formation *formation
 }
 
 func (l formingLog) Save(saves ...raft.Save) error {
-	err := l.Log.Save(saves...)
+	err := l.timedLog.Save(saves...)
 	if err != nil || l.formation.ended.Load() {
 		return err
 	}

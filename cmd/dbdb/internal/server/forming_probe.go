@@ -86,9 +86,9 @@ func (f *formation) describe(founder string, missing []string) string {
 // probeListed finds out whether the node at a listed address has joined, or why it has not. A reason
 // omits the node's name and address where possible, so that equal reasons can be grouped.
 func (s *server) probeListed(ctx context.Context, addr, joinReason string) peerResult {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	st, err := s.probe.status(ctx, addr)
+	httpCtx, cancelHTTP := context.WithTimeout(ctx, probeTimeout)
+	defer cancelHTTP()
+	st, err := s.probe.status(httpCtx, addr)
 	info := s.backend.Info()
 	member, isMember := info.Configuration.Member(raft.NodeID(st.ID))
 	switch {
@@ -99,7 +99,7 @@ func (s *server) probeListed(ctx context.Context, addr, joinReason string) peerR
 	case st.Name == "":
 		return peerResult{reason: "unreachable"}
 	case st.Cluster == "":
-		joinReason = strings.TrimPrefix(s.probe.waitsFor(ctx, addr), st.Name+" is ")
+		joinReason = strings.TrimPrefix(s.probe.waitsFor(httpCtx, addr), st.Name+" is ")
 		return peerResult{reason: "not joined: " + joinReason, joinReason: joinReason}
 	case st.Cluster != info.Cluster:
 		return peerResult{reason: "in another cluster, " + cluster.ShortCluster(st.Cluster)}
@@ -108,7 +108,10 @@ func (s *server) probeListed(ctx context.Context, addr, joinReason string) peerR
 	case member.ID == info.ID:
 		return peerResult{reason: "a second address of " + info.Name}
 	}
-	err = s.backend.Greet(ctx, member.ID, member.RaftAddr)
+	// The greeting opens another connection, which on a slow link needs a whole timeout of its own.
+	greetCtx, cancelGreet := context.WithTimeout(ctx, probeTimeout)
+	defer cancelGreet()
+	err = s.backend.Greet(greetCtx, member.ID, member.RaftAddr)
 	if err != nil {
 		return peerResult{reason: fmt.Sprintf("no response at its Raft address %s: %v", member.RaftAddr, err)}
 	}

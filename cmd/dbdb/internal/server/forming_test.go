@@ -169,6 +169,41 @@ func TestNodesWithEqualNamesAreToldSo(t *testing.T) {
 	})
 }
 
+const slowRoundTrip = 600 * time.Millisecond
+
+// distantConn adds a round trip to each request.
+type distantConn struct{ net.Conn }
+
+func (c distantConn) Write(p []byte) (int, error) {
+	time.Sleep(slowRoundTrip)
+	return c.Conn.Write(p)
+}
+
+// The founder's probe takes one round trip over HTTP, and with a cluster key three more at the Raft port.
+func TestClusterFormsAlthoughConnectionsOpenSlowly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newUnstarted(t, 5, func(cfg *server.Config) {
+			dial := cfg.Dial
+			cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+				if strings.HasSuffix(addr, fmt.Sprint(":", cfg.RaftPort)) {
+					time.Sleep(3 * slowRoundTrip)
+					return dial(ctx, addr)
+				}
+				conn, err := dial(ctx, addr)
+				if err != nil {
+					return nil, err
+				}
+				return distantConn{conn}, nil
+			}
+		})
+		for _, n := range c.Nodes {
+			n.Start()
+		}
+		time.Sleep(time.Minute)
+		assert.Equal(t, 5, voters(c.Nodes[0]))
+	})
+}
+
 func TestWritesBeginWithAMajorityOfTheList(t *testing.T) {
 	for size, majority := range map[int]int{2: 2, 3: 2, 4: 3, 7: 4} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {

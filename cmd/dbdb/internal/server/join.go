@@ -105,6 +105,10 @@ func (s *server) sendJoin(ctx context.Context, addr string, request cluster.Join
 	if err != nil {
 		return api.MembersReply{}, err
 	}
+	if member.Self == request.NodeID() {
+		// This node is asking itself, and its configuration may still have the old Raft address.
+		raftAddr = hostPort(s.ownHost(), s.cfg.RaftPort)
+	}
 	s.backend.setJoining(true)
 	reply, err := s.backend.rpc.Ask(ctx, member, raftAddr, request.Message())
 	if err != nil {

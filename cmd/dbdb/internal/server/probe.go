@@ -88,25 +88,27 @@ type probe struct {
 // probePeers queries all addresses concurrently, and drops identical responses to a repeated address.
 // Each query has its own connection: a reused one would hide that an address leads to several nodes.
 func (s *server) probePeers(ctx context.Context, addrs []string) []probe {
-	ctx, closeConns := context.WithCancel(ctx)
-	defer closeConns()
-	dial := func(dialing context.Context, addr string) (net.Conn, error) {
-		conn, err := s.cfg.Dial(dialing, addr)
-		if err == nil {
-			context.AfterFunc(ctx, func() { conn.Close() })
-		}
-		return conn, err
-	}
 	probes := make([]probe, len(addrs))
 	var all sync.WaitGroup
 	for k, addr := range addrs {
-		all.Go(func() {
-			reply, err := prober{s.cfg.Client.WithDial(dial)}.members(ctx, addr)
-			probes[k] = probe{reply, addr, err}
-		})
+		all.Go(func() { probes[k] = s.probePeer(ctx, addr) })
 	}
 	all.Wait()
 	return slices.CompactFunc(probes, func(a, b probe) bool { return reflect.DeepEqual(a, b) })
+}
+
+// probePeer dials by itself, because the client's error would not say which step has timed out.
+func (s *server) probePeer(ctx context.Context, addr string) probe {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	conn, err := s.cfg.Dial(ctx, addr)
+	if err != nil {
+		return probe{addr: addr, err: err}
+	}
+	defer conn.Close()
+	useConn := func(context.Context, string) (net.Conn, error) { return conn, nil }
+	reply, err := prober{s.cfg.Client.WithDial(useConn)}.members(ctx, addr)
+	return probe{reply, addr, err}
 }
 
 // status returns an empty status if the node is down, and an error if it runs but its state is

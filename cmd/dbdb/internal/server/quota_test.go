@@ -125,3 +125,27 @@ func TestKeyedWriteIsReplayedAtAFullStore(t *testing.T) {
 		assert.Equal(t, "replayed", resp.Header.Get("Dbdb-Idempotency"))
 	})
 }
+
+func TestStoreThatHasShrunkTakesASnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3, func(cfg *server.Config) { cfg.SnapshotBytes = 64 << 10 })
+		db := c.clientOf(c.Nodes...)
+		// node1 writes its large snapshot, node2 loads it at a restart, and node3 receives it.
+		c.Nodes[2].Stop()
+		_, err := db.Set(t.Context(), "large", strings.Repeat("x", 1000<<10))
+		require.NoError(t, err)
+		time.Sleep(time.Second)
+		c.Nodes[2].Start()
+		time.Sleep(5 * time.Second)
+		c.Nodes[1].Stop()
+		c.Nodes[1].Start()
+		time.Sleep(5 * time.Second)
+
+		before := c.Leader().Status().LastIndex
+		c.requireResponse(c.Leader(), "DELETE", "/v1/kv/large", 204, "")
+		time.Sleep(time.Second)
+		for _, n := range c.Nodes {
+			assert.Greater(t, n.Status().SnapshotIndex, before, n.Name)
+		}
+	})
+}

@@ -163,7 +163,7 @@ func (r *recovery) rewrite(fsys wal.FS) (err error) {
 		return err
 	}
 	fmt.Fprintf(r.Out, "The log index jumped to %d, so that fencing tokens keep rising.\n", index)
-	fmt.Fprintf(r.Out, "Done: %s is the only member of the new cluster %s. Start it with its old command line.\n", r.self.Name(), cluster.ShortCluster(id))
+	fmt.Fprintf(r.Out, "Done: %s is the only member of the new cluster %s. Start it with its old command line. If it has moved, give it its new address.\n", r.self.Name(), cluster.ShortCluster(id))
 	return nil
 }
 

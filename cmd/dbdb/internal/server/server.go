@@ -22,6 +22,7 @@
 //   - secrets.go and auth.go: reloading the secrets, and logging their state.
 //   - memory.go, memory_linux.go, memory_other.go, backlog.go and gc.go: the limits that depend on
 //     the available memory, and the tuning of the garbage collector.
+//   - volume.go: the warning about a volume that is too small for the quota.
 //   - errors.go: the errors of Run and Recover.
 package server
 
@@ -205,6 +206,10 @@ func (s *server) runNode(ctx context.Context, promote []raft.NodeID) (err error)
 	return s.serveMember(ctx, dir, m)
 }
 
+// syncTimeout allows a follower two of the slowest supported fsyncs: the one in progress when entries
+// arrive, and the next one. A leader that gave up sooner would send every entry again, one at a time.
+const syncTimeout = 4 * time.Second
+
 // open starts the Raft node.
 func (s *server) open(dir *wal.Dir, restored raft.Restored) (*membership, error) {
 	forming, err := loadFormation(dir, restored)
@@ -214,11 +219,13 @@ func (s *server) open(dir *wal.Dir, restored raft.Restored) (*membership, error)
 	id := dir.Identity()
 	peers := rpc.NewClient(rpc.Identity{Cluster: id.Cluster, Self: id.NodeID()}, rpc.Options{
 		Logger: s.log, Dial: s.cfg.Dial, Advertise: s.raftAddress, Key: s.cfg.ClusterKey, ClusterVersion: s.backend.clusterVersion,
+		SyncTimeout: syncTimeout,
 	})
 	backlog := backlogLimit(availableMemory())
+	log := timedLog{dir.Log(), s.cluster.Synced}
 	cfg := node.Config{
 		Raft:            raft.Config{ID: id.NodeID(), TrailingBytes: s.cfg.SnapshotBytes / 4, MaxUncommittedBytes: backlog, Rand: s.cfg.Rand, Tracer: s.cfg.Tracer},
-		Log:             timedLog{dir.Log(), s.cluster.Synced},
+		Log:             log,
 		Snapshots:       dir.Snapshots(),
 		Restored:        restored,
 		Transport:       peers,
@@ -230,7 +237,7 @@ func (s *server) open(dir *wal.Dir, restored raft.Restored) (*membership, error)
 	}
 	if forming != nil {
 		forming.why.Store(new(forming.describe(s.cfg.NodeID, nil)))
-		cfg.Log = formingLog{cfg.Log, dir, forming}
+		cfg.Log = formingLog{log, dir, forming}
 		cfg.Transport = formingTransport{peers, forming}
 	}
 	n, err := node.Open(cfg)
@@ -246,6 +253,7 @@ func (s *server) serveMember(ctx context.Context, dir *wal.Dir, m *membership) e
 	peers := rpc.NewServer(rpc.Identity{Cluster: m.cluster, Self: dir.Identity().NodeID()}, m.node, s.log)
 	peers.OnRival = func(cluster string, leader raft.NodeID) { s.yieldTo(cluster, leader, m.node.Status().Configuration) }
 	peers.OnAddress = m.peers.Moved
+	peers.OnDisconnect = m.checkLeader
 	peers.OnRequest = s.cluster.ClientRequest
 	peers.Key = s.cfg.ClusterKey
 	peers.ClusterVersion = s.backend.clusterVersion
@@ -275,6 +283,14 @@ func (s *server) serveMember(ctx context.Context, dir *wal.Dir, m *membership) e
 	return cmp.Or(m.node.Close(), err) // a node whose disk has failed must not be reopened
 }
 
+// checkLeader is called when a peer's connection has ended. If the leader's process has ended too,
+// the election need not wait for a timeout.
+func (m *membership) checkLeader(ctx context.Context, peer raft.NodeID) {
+	if peer == m.node.Status().Leader && m.peers.IsDown(ctx, peer) {
+		m.node.PeerDown(peer)
+	}
+}
+
 // stateMachine is the store with snapshots that need less memory. A node writes each snapshot only once.
 type stateMachine struct{ *kvstore.Store }
 
@@ -282,7 +298,7 @@ func (m stateMachine) Snapshot() io.WriterTo { return m.SingleUseSnapshot() }
 
 // timedLog records fsync latency.
 type timedLog struct {
-	node.Log
+	*wal.Log
 	synced func(time.Duration)
 }
 

@@ -13,6 +13,7 @@ import (
 
 // start makes this process the only one that runs a member, and returns that member's log.
 func (s *server) start(ctx context.Context, dir *wal.Dir) (raft.Restored, error) {
+	s.warnOfSmallVolume()
 	s.restarted = dir.Identity().Cluster != "" && !dir.Identity().Founding
 	restored, err := s.ensureMember(ctx, dir)
 	if err != nil {

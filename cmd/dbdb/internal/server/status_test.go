@@ -1,11 +1,15 @@
 package server_test
 
 import (
+	"context"
+	"net"
 	"os"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"dbdb/cmd/dbdb/internal/server"
 
 	"github.com/stretchr/testify/require"
 )
@@ -35,5 +39,34 @@ func TestAdviceAfterLostDisksNeedsNoQuorum(t *testing.T) {
 		c.requireResponse(c.Nodes[0], "GET", "/v1/cluster", 200,
 			"node2 and node3 run without their data, and 2 of 3 are needed. If that data is gone, stop node1 and run dbdb recover on it.")
 		c.requireResponse(c.Nodes[1], "GET", "/v1/cluster", 200, "If too few voters still have their data, stop node1 and run dbdb recover on it.")
+	})
+}
+
+func TestNodeThatTheLeaderCannotReachIsNotReportedHealthy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var cut atomic.Bool
+		c := newCluster(t, 3, cutLinks(func(from, to string) bool { return cut.Load() && from == "node1" && to == "node3" }))
+		require.Equal(t, "node1", c.Leader().Name)
+		time.Sleep(3 * time.Second)
+		cut.Store(true)
+		time.Sleep(5 * time.Second)
+		c.requireResponse(c.Nodes[2], "GET", "/v1/cluster", 200, "This node is cut off from the leader")
+		c.requireResponse(c.Nodes[2], "GET", "/v1/kv/x", 503, "the leader cannot reach this node")
+		c.requireResponse(c.Nodes[1], "GET", "/v1/cluster", 200, "No other node may fail")
+	})
+}
+
+func TestWaitingBootstrapNamesADNSTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var cfg server.Config
+		c := newUnstarted(t, 1, saveConfig("node1", &cfg))
+		cfg.Bootstrap = false
+		cfg.Peers = []string{"node2.invalid:8221"}
+		cfg.Dial = func(ctx context.Context, _ string) (net.Conn, error) {
+			<-ctx.Done()
+			return nil, &net.OpError{Op: "dial", Err: &net.DNSError{UnwrapErr: ctx.Err(), IsTimeout: true}}
+		}
+		start(t, cfg)
+		c.awaitResponse(c.Nodes[0], "GET", "/v1/cluster", 200, "node2.invalid:8221 is unreachable: the DNS lookup timed out")
 	})
 }

@@ -1,0 +1,53 @@
+package server
+
+import (
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"syscall"
+
+	"dbdb/kvstore/api"
+	"dbdb/raft/wal"
+)
+
+// A data directory needs up to diskCopies times the size of the store, and diskReserve on top. The
+// copies are a snapshot, the log, and the next snapshot, and as much again while a follower catches up.
+const (
+	diskCopies  = 6
+	diskReserve = 50_000_000
+)
+
+// warnOfSmallVolume warns if clients can fill the volume. Deleting keys would then not help, because a
+// deletion needs room in the log.
+func (s *server) warnOfSmallVolume() {
+	if _, isReal := s.cfg.FS.(wal.OS); !isReal {
+		return
+	}
+	room, err := roomFor(s.cfg.DataDir)
+	fitting := (room - diskReserve) / diskCopies
+	if err != nil || s.cfg.Quota == NoQuota || s.cfg.Quota <= fitting {
+		return
+	}
+	remedy := "use a larger volume"
+	if fitting >= 1<<20 {
+		remedy += fmt.Sprintf(", or --quota %dMiB", fitting>>20)
+	}
+	s.log.Warn("the quota does not fit the volume: "+remedy, "quota", api.FormatBytes(s.cfg.Quota), "room", api.FormatBytes(room))
+}
+
+// roomFor returns how large a directory can become: its size, and the free space of its volume.
+func roomFor(dir string) (int64, error) {
+	var volume syscall.Statfs_t
+	if err := syscall.Statfs(dir, &volume); err != nil {
+		return 0, err
+	}
+	room := int64(volume.Bavail) * int64(volume.Bsize)
+	// The slash makes Walk follow a symbolic link. Unreadable folders, such as lost+found, are skipped.
+	err := filepath.Walk(dir+"/", func(_ string, file fs.FileInfo, err error) error {
+		if err == nil {
+			room += file.Size()
+		}
+		return nil
+	})
+	return room, err
+}
