@@ -17,9 +17,28 @@ targets=$(
 			sed -n "s|^func \(Fuzz[A-Za-z0-9_]*\)(.*|$package:\1|p" "$file"
 		done
 )
-for target in ${targets:?these packages have no fuzz targets}; do
+count=$(wc -w <<<"${targets:?these packages have no fuzz targets}")
+# The targets that run Raft come first, so that an interrupted run has tested more than decoders.
+targets=$(awk '{ print (/tests\/play:/ ? 1 : /raft\/replica:/ ? 2 : 3), $0 }' <<<"$targets" | sort -s -k1,1 | cut -d' ' -f2)
+
+# total prints count times fuzztime, which is a duration such as 1m30s, or a number of inputs such as 100x.
+total() {
+	sed -E 's/[a-z]+/ & /g' <<<"$fuzztime" | awk -v count="$count" '
+		BEGIN { unit["h"] = 3600; unit["m"] = 60; unit["s"] = 1; unit["ms"] = 0.001 }
+		$2 == "x" { print count * $1, "inputs"; exit }
+		{
+			for (k = 1; k < NF; k += 2) seconds += count * $k * unit[$(k + 1)]
+			printf "%d min %d s", seconds / 60, seconds % 60
+		}'
+}
+echo "Fuzzing $((count)) target(s) for $fuzztime each: $(total) in all, plus the time to compile."
+echo "To fuzz only whole Raft clusters: make fuzz PACKAGES=./tests/play FUZZTIME=5m"
+
+number=0
+for target in $targets; do
 	package=${target%:*} name=${target#*:}
-	echo "=== $name of $package"
+	number=$((number + 1))
+	echo "=== $name of $package ($number of $((count)))"
 	# By default, Go spends a minute minimizing each input that only adds coverage.
 	if ! go test "$package" -run '^$' -fuzz "^$name\$" -fuzztime "$fuzztime" -fuzzminimizetime 100x 2>&1 | tee "$log"; then
 		# Go 1.26 may report its own deadline as a failure, without a failing input (golang/go#75804).

@@ -1,11 +1,13 @@
 package play
 
 import (
+	"dbdb/tests/sim"
 	"dbdb/tests/simdisk"
 )
 
 // This file executes the commands of a script. This comment is the reference of the script language.
-// N and M stand for a server, such as n1, and "N…" for one or more servers.
+// N and M stand for a server, such as n1, and "N…" for one or more servers. A command with a word that
+// this reference does not allow is rejected, and has no effect.
 //
 // The first command is "cluster COUNT [OPTION…]". It starts COUNT voters, named n1, n2 and so on.
 //
@@ -30,6 +32,8 @@ import (
 //	timeout N…           fires the election timer
 //	heartbeat N…         fires a leader's heartbeat timer
 //	tick N 5             advances one server's clock by five ticks of 10 ms
+//	suspect M at N       gives N the hint, true or false, that M's process has ended; with pre-vote,
+//	                     a follower of M shortens its election timeout
 //
 // Messages:
 //
@@ -48,7 +52,7 @@ import (
 //	n1->n2, n1->, ->n2   the sender, the receiver, or both
 //	term=3, index=4      the term, and the index (sim.Select defines the index of each type)
 //	with=granted         a substring of the message's text
-//	one, nth=2           only the first, or only the second, of the matching messages
+//	one, nth=2           only the first, or only the second, of the matching messages (not for hold)
 //
 // Links:
 //
@@ -76,7 +80,8 @@ import (
 //
 // Requests of clients and of the operator, which are sent to server N:
 //
-//	set N KEY=VALUE      writes a key; the options are ttl=30 (seconds) and session=2 slot=0 seq=1
+//	set N KEY=VALUE      writes a key; the options are ttl=30 (seconds) and session=2 slot=0 seq=1;
+//	                     an empty VALUE stands for a new, unique value
 //	get N KEY            reads a key
 //	del N KEY            deletes a key
 //	renew N KEY          restarts a key's TTL
@@ -94,132 +99,202 @@ import (
 //	progress N           prints a leader's matchIndex and nextIndex for each follower
 //	breakpoint           calls the function breakpoint, where a debugger can stop
 
-// command executes a command for timers, messages or links, and passes any other command to
-// serverCommand. It returns the command's output.
-func (p *Player) command(c command) string {
-	s := p.Stage
-	switch c.name {
-	case "timeout":
-		c.each(s.Timeout)
-	case "heartbeat":
-		c.each(s.Heartbeat)
-	case "tick":
-		s.Tick(c.server(0), c.number(1))
-	case "deliver":
-		return selectionOutput(s.Deliver(c.selection()))
-	case "repeat":
-		return selectionOutput(s.Repeat(c.selection()))
-	case "lose":
-		return selectionOutput(s.Lose(c.selection()))
-	case "drop":
-		return selectionOutput(s.Drop(c.selection()))
-	case "expire":
-		return selectionOutput(s.Expire(c.selection()))
-	case "hold":
-		s.Hold(c.selection())
-	case "release":
-		s.Release()
-	case "settle":
-		s.Settle()
-	case "cut":
-		c.links(s.Cut)
-	case "heal":
-		s.Heal()
-	case "reconnect":
-		if len(c.args) > 0 {
-			c.links(s.Reconnect)
-			break
-		}
-		for from := 1; from <= s.Servers(); from++ {
-			for to := 1; to <= s.Servers(); to++ {
-				s.Reconnect(from, to)
-			}
-		}
-	case "breakpoint":
-		breakpoint()
-	default:
-		return p.serverCommand(c)
-	}
-	return ""
+// action is the effect of a valid command. It returns the command's output.
+type action func(s *sim.Stage) string
+
+// syntax defines the arguments of a command.
+type syntax struct {
+	form  string // the arguments as an error shows them, with the optional ones in brackets
+	parse func(w *words) action
 }
 
-// breakpoint does nothing. A debugger that breaks here stops at a script's command breakpoint.
-func breakpoint() {}
+const (
+	clusterForm = "3 [spares=2] [pre-vote] [check-quorum] [random-timeouts] [inflight=1] [batch=1] " +
+		"[compacting=(n1, n2)] [chunk=64] [term=3] [n1=(1,1,2)]"
+	filtersForm = "[AppendEntries] [n1->n2] [term=3] [index=4] [with=granted]"
+	linksForm   = "n1 n2 …, or n1 … | n2 …, or n1->n2"
+)
 
-// serverCommand executes a command for disks, crashes or requests, and passes any other command to
-// query.
-func (p *Player) serverCommand(c command) string {
-	s := p.Stage
-	switch c.name {
-	case "slow":
-		all := len(c.args) == 1
-		s.Slow(c.server(0), all || c.has("log"), all || c.has("files"), c.has("own"))
-	case "write":
-		c.each(s.Write)
-	case "sync":
-		c.each(s.Sync)
-	case "fast":
-		c.each(s.Fast)
-	case "crash":
-		policy := simdisk.LoseUnsynced
-		if c.has("keeping") {
-			policy = simdisk.KeepAll
-		}
-		if c.has("killed") {
-			policy = simdisk.KillProcess
-		}
-		c.each(func(n int) { s.Crash(n, policy) })
-	case "start":
-		c.each(s.Start)
-	case "wipe":
-		c.each(s.Wipe)
-	case "set":
-		s.SetAs(c.server(0), c.request(), c.arg(1).Key, value(c.arg(1)))
-	case "renew":
-		s.Renew(c.server(0), c.arg(1).Key)
-	case "open":
-		s.Open(c.server(0))
-	case "del":
-		s.Del(c.server(0), c.arg(1).Key)
-	case "get":
-		s.Get(c.server(0), c.arg(1).Key)
-	case "add":
-		s.Add(c.server(2), c.server(0))
-	case "remove":
-		s.Remove(c.server(2), c.server(0))
-	case "raise":
-		c.each(s.Raise)
-	case "transfer":
-		s.Transfer(c.server(3), c.server(1))
-	default:
-		return p.query(c)
-	}
-	return ""
+// commands holds all commands except cluster, which creates the Stage on which the others act.
+var commands = map[string]syntax{
+	"timeout":   onServers((*sim.Stage).Timeout),
+	"heartbeat": onServers((*sim.Stage).Heartbeat),
+	"tick":      {"n1 5", parseTick},
+	"suspect":   aboutPeer((*sim.Stage).Suspect),
+
+	"deliver": onMessages((*sim.Stage).Deliver),
+	"repeat":  onMessages((*sim.Stage).Repeat),
+	"lose":    onMessages((*sim.Stage).Lose),
+	"drop":    onMessages((*sim.Stage).Drop),
+	"expire":  onMessages((*sim.Stage).Expire),
+	"settle":  withoutArguments(silent((*sim.Stage).Settle)),
+	"hold":    {filtersForm, parseHold},
+	"release": withoutArguments(silent((*sim.Stage).Release)),
+
+	"cut":       {linksForm, parseCut},
+	"heal":      withoutArguments(silent((*sim.Stage).Heal)),
+	"reconnect": {"[" + linksForm + "]", parseReconnect},
+
+	"slow":  {"n1 [log] [files] [own]", parseSlow},
+	"write": onServers((*sim.Stage).Write),
+	"sync":  onServers((*sim.Stage).Sync),
+	"fast":  onServers((*sim.Stage).Fast),
+	"crash": {"n1 … [keeping or killed]", parseCrash},
+	"start": onServers((*sim.Stage).Start),
+	"wipe":  onServers((*sim.Stage).Wipe),
+
+	"set":      {"n1 KEY=VALUE [ttl=30] [session=2 slot=0 seq=1]", parseSet},
+	"get":      onKey((*sim.Stage).Get),
+	"del":      onKey((*sim.Stage).Del),
+	"renew":    onKey((*sim.Stage).Renew),
+	"open":     {"n1", parseOpen},
+	"add":      aboutPeer((*sim.Stage).Add),
+	"remove":   aboutPeer((*sim.Stage).Remove),
+	"transfer": {"to n2 at n1", parseTransfer},
+	"raise":    onServers((*sim.Stage).Raise),
+
+	"logs":       withoutArguments((*sim.Stage).Logs),
+	"status":     withoutArguments((*sim.Stage).Status),
+	"messages":   withoutArguments((*sim.Stage).Messages),
+	"progress":   {"n1", parseProgress},
+	"breakpoint": withoutArguments(silent(breakpoint)),
 }
 
 // queries are the commands that change nothing.
 var queries = []string{"logs", "status", "messages", "progress", "breakpoint"}
 
-func (p *Player) query(c command) string {
-	s := p.Stage
-	switch c.name {
-	case "logs":
-		return s.Logs()
-	case "status":
-		return s.Status()
-	case "messages":
-		return s.Messages()
-	case "progress":
-		return s.Progress(c.server(0))
+// breakpoint does nothing. A debugger that breaks here stops at a script's command breakpoint.
+func breakpoint(*sim.Stage) {}
+
+// silent returns an action without output.
+func silent(do func(s *sim.Stage)) action {
+	return func(s *sim.Stage) string {
+		do(s)
+		return ""
 	}
-	misuse("no command %q", c.name)
-	return ""
 }
 
-// selectionOutput returns the output of a command that selected the given number of messages.
-func selectionOutput(messages int) string {
-	if messages == 0 {
-		return noSuchMessage
+func forServers(servers []int, do func(s *sim.Stage, n int)) action {
+	return silent(func(s *sim.Stage) {
+		for _, n := range servers {
+			do(s, n)
+		}
+	})
+}
+
+func forLinks(links []link, do func(s *sim.Stage, from, to int)) action {
+	return silent(func(s *sim.Stage) {
+		for _, l := range links {
+			do(s, l.from, l.to)
+		}
+	})
+}
+
+func withoutArguments(do action) syntax {
+	return syntax{"", func(*words) action { return do }}
+}
+
+func onServers(do func(s *sim.Stage, n int)) syntax {
+	return syntax{"n1 …", func(w *words) action { return forServers(w.servers(), do) }}
+}
+
+func onKey(do func(s *sim.Stage, n int, key string)) syntax {
+	return syntax{"n1 KEY", func(w *words) action {
+		n := w.server()
+		key := w.word()
+		return silent(func(s *sim.Stage) { do(s, n, key) })
+	}}
+}
+
+func aboutPeer(do func(s *sim.Stage, at, peer int)) syntax {
+	return syntax{"n2 at n1", func(w *words) action {
+		peer := w.server()
+		w.expect("at")
+		at := w.server()
+		return silent(func(s *sim.Stage) { do(s, at, peer) })
+	}}
+}
+
+func onMessages(do func(s *sim.Stage, which sim.Select) (selected int)) syntax {
+	return syntax{filtersForm + " [one or nth=2]", func(w *words) action {
+		which := w.filters()
+		if w.flag("one") {
+			which.Nth = 1
+		} else {
+			which.Nth = w.filterNumber("nth")
+		}
+		return func(s *sim.Stage) string {
+			selected := do(s, which)
+			return choose(selected == 0, noSuchMessage, "")
+		}
+	}}
+}
+
+func parseTick(w *words) action {
+	n := w.server()
+	ticks := number(w.word())
+	return silent(func(s *sim.Stage) { s.Tick(n, ticks) })
+}
+
+func parseHold(w *words) action {
+	which := w.filters()
+	return silent(func(s *sim.Stage) { s.Hold(which) })
+}
+
+func parseCut(w *words) action { return forLinks(w.links(), (*sim.Stage).Cut) }
+
+func parseReconnect(w *words) action {
+	if len(w.left) > 0 {
+		return forLinks(w.links(), (*sim.Stage).Reconnect)
 	}
-	return ""
+	return silent(func(s *sim.Stage) {
+		for from := 1; from <= s.Servers(); from++ {
+			for to := 1; to <= s.Servers(); to++ {
+				s.Reconnect(from, to)
+			}
+		}
+	})
+}
+
+func parseSlow(w *words) action {
+	n := w.server()
+	all := len(w.left) == 0
+	log, files, own := w.flag("log"), w.flag("files"), w.flag("own")
+	return silent(func(s *sim.Stage) { s.Slow(n, all || log, all || files, own) })
+}
+
+func parseCrash(w *words) action {
+	policy := simdisk.LoseUnsynced
+	switch {
+	case w.flag("keeping"):
+		policy = simdisk.KeepAll
+	case w.flag("killed"):
+		policy = simdisk.KillProcess
+	}
+	return forServers(w.servers(), func(s *sim.Stage, n int) { s.Crash(n, policy) })
+}
+
+func parseSet(w *words) action {
+	n := w.server()
+	pair := w.next()
+	if len(pair.Vals) == 0 {
+		misuse("the key %q has no value", pair.Key)
+	}
+	request := w.request()
+	return silent(func(s *sim.Stage) { s.SetAs(n, request, pair.Key, joined(pair.Vals)) })
+}
+
+func parseOpen(w *words) action {
+	n := w.server()
+	return silent(func(s *sim.Stage) { s.Open(n) })
+}
+
+func parseTransfer(w *words) action {
+	w.expect("to")
+	return aboutPeer((*sim.Stage).Transfer).parse(w)
+}
+
+func parseProgress(w *words) action {
+	n := w.server()
+	return func(s *sim.Stage) string { return s.Progress(n) }
 }

@@ -25,17 +25,30 @@ func (s Script) DrawLanes(promisesOnly bool) (diagram string, f *sim.Failure) {
 }
 
 func (s Script) draw(p *Player, recover bool) (diagram string, f *sim.Failure) {
-	d := &drawing{}
-	p.Watch, p.Step = d.watch, d.begin
 	if len(s) == 0 || commandName(s[0]) != "cluster" {
 		return noCluster + "\n", nil
 	}
-	p.Do(s[0])
+	d := &drawing{title: s[0]}
+	p.Watch = d.watch
+	output := p.Do(s[0])
+	if p.Stage == nil {
+		return output + "\n", nil
+	}
 	text := Legend + "\n\n"
 	if strings.Contains(s[0], "term=") { // there is more in the logs than the first entry
 		text += p.Stage.Logs() + "\n"
 	}
-	p.play(s[1:])
+	for _, line := range s[1:] {
+		if p.failed() {
+			break
+		}
+		d.begin(line)
+		output := p.Do(line)
+		if strings.HasPrefix(output, mistake) {
+			d.flush()
+			d.add(Row{Text: output})
+		}
+	}
 	text += d.String() + "\n" + p.Stage.Logs()
 	inScript := p.failed()
 	if f = p.end(recover); f != nil {
@@ -45,15 +58,15 @@ func (s Script) draw(p *Player, recover bool) (diagram string, f *sim.Failure) {
 	return text, f
 }
 
-// Counterexample draws a script that fails a check, and says how to make it a file of tests/scripts.
+// Counterexample says how to make a failing script a file of tests/scripts, and then draws the script.
+// The failed check comes last, where a terminal shows it.
 func (s Script) Counterexample(found string) string {
 	diagram, f := s.Draw(true)
 	if f == nil {
 		return diagram
 	}
 	file := "01-" + strings.Trim(noLetters.ReplaceAllString(strings.ToLower(f.Check), "-"), "-")
-	return fmt.Sprintf(`%s
-%d steps. As a script of tests/scripts:
+	return fmt.Sprintf(`%d steps. As a script of tests/scripts:
 
 mkdir -p tests/scripts/99-found
 cat > tests/scripts/99-found/%s.txt <<'END'
@@ -65,7 +78,27 @@ go test ./tests/scripts -run TestScripts/99-found/01 -rewrite
 To play it in the browser:
 
 %s
-`, diagram, len(s)-1, file, s.File(found, f), s.Playground())
+
+%s%s`, len(s)-1, file, s.File(found, f), s.Playground(), diagram, s.whereItFails(f))
+}
+
+// whereItFails points to the code behind a failure: the calls that led to a panic, and the last rules
+// that the servers followed in the script.
+func (s Script) whereItFails(f *sim.Failure) string {
+	const maxRules = 4
+	var rules []string
+	p := &Player{Watch: func(e sim.StageEvent) {
+		if e.Kind == sim.Transition {
+			rules = append(rules, fmt.Sprintf("  %v  raft/%s\n", e, e.Source))
+		}
+	}}
+	p.play(s)
+	p.end(false)
+	_, text, _ := strings.Cut(f.Error()+"\n", "\n")
+	if p.failed() && len(rules) > 0 {
+		text += "The last rules before that:\n" + strings.Join(rules[max(0, len(rules)-maxRules):], "")
+	}
+	return text
 }
 
 // Playground is a command that opens the script in a browser, at the step before the last.
@@ -97,13 +130,9 @@ type drawing struct {
 	steps int    // the number of commands after the first
 }
 
-// begin is called before each command.
+// begin is called before each command but the first.
 func (d *drawing) begin(command string) {
 	d.flush()
-	if d.title == "" {
-		d.title = command
-		return
-	}
 	d.steps++
 	d.step = command
 }

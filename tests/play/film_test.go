@@ -67,14 +67,42 @@ func TestImpossibleCommandsAreRefused(t *testing.T) {
 		"cluster 3 spares=1000":          "a cluster has 1 to 20 servers",
 		"cluster -1":                     `"-1" is not a number up to 1048576`,
 		"cluster 3 compacting=(n4)":      `there is no server "n4"`,
-		"cluster 3 fast":                 `"fast" is not a server`,
+		"cluster 3 fast":                 `unexpected "fast"`,
 		"cluster 3 n1=(1,2)":             "the terms in the log of n1 begin with 1 and rise to at most term=0",
 		"cluster 3 term=3 n2=(1,3,2)":    "the terms in the log of n2 begin with 1 and rise to at most term=3",
 		"cluster 3\ntick n1 99999999999": `"99999999999" is not a number up to 1048576`,
 		"cluster 3\ndeliver nth=-1":      `"-1" is not a number up to 1048576`,
 	} {
 		f := new(Camera).Film(script)
-		assert.Equal(t, why, f.Steps[len(f.Steps)-1].Answer, script)
+		problem, _, _ := strings.Cut(f.Steps[len(f.Steps)-1].Answer, "; usage: ")
+		assert.Equal(t, why, problem, script)
+	}
+}
+
+func TestMistypedCommandChangesNothingAndShowsItsUsage(t *testing.T) {
+	const setup = "cluster 3\ntimeout n1\n"
+	var camera Camera
+	defer camera.Close()
+	for _, line := range []string{
+		"crash", "crash S1", "crash 1", "crash n1 n4", "crash n1=2", "crash n1 keeping killed", "timeout n2 | n3",
+		"cut n1", "cut n1 n1", "cut n1 |", "cut n1 n2 n4", "cut n1->n2 n3", "reconnect n1", "heal n1", "settle now",
+		"slow n1 disk", "slow n1 n2", "tick n1 5 s", "suspect n1 on n2", "transfer from n1 at n2", "open n1 n2",
+		"set n1 x 5", "set n1 x=1 y=2", "set n1 x=1 seq=1", "get n1 x=1", "del n1 x y",
+		"hold Append", "hold one", "deliver nth=0", "deliver n1->n2 n1->n3", "deliver Heartbeat RequestVote",
+		"cluster 3 pre-vote=false", "cluster 3 term=2 term=3", "cluster 1 spares=1 term=1 n2=(1)",
+	} {
+		steps := camera.Film(setup + line).Steps
+		assert.Contains(t, steps[2].Answer, "; usage: "+commandName(line), line)
+		assert.Empty(t, steps[2].Events, line)
+		assert.Empty(t, steps[2].Cuts, line)
+		assert.Equal(t, steps[1].Servers, steps[2].Servers, line)
+	}
+}
+
+func TestDiagramShowsAMistypedCommand(t *testing.T) {
+	for _, s := range []Script{{"cluster 3 now"}, {"cluster 3", "settle now"}} {
+		diagram, _ := s.Draw(false)
+		assert.Contains(t, diagram, `error: unexpected "now"`)
 	}
 }
 
@@ -85,13 +113,13 @@ func TestScriptOpensAtTheStepBeforeTheLast(t *testing.T) {
 func TestFilmSaysWhyACommandHadNoEffect(t *testing.T) {
 	for script, why := range map[string]string{
 		"timeout n1":                    "a script begins with the command cluster",
-		"cluster 3\nfly":                `no command "fly"`,
+		"cluster 3\nfly":                `no command "fly"; the commands are add, `,
 		"cluster 3\ndeliver Heartbeat":  "there is no such message",
-		"cluster 3\ntimeout n1 n2\nset": "set needs more words",
+		"cluster 3\ntimeout n1 n2\nset": "a word is missing; usage: set n1 KEY=VALUE",
 	} {
 		f := new(Camera).Film(script)
 		require.Len(t, f.Steps, 1+strings.Count(script, "\n"))
-		assert.Equal(t, why, f.Steps[len(f.Steps)-1].Answer)
+		assert.Contains(t, f.Steps[len(f.Steps)-1].Answer, why)
 	}
 	assert.Empty(t, new(Camera).Film("").Steps)
 }

@@ -14,11 +14,11 @@ import (
 
 // This file parses the arguments of commands. See commands.go for their syntax.
 
-// command is a parsed line of a script.
-type command struct {
-	name    string
-	args    []datadriven.CmdArg
-	servers int // the number of servers in the cluster
+// words holds the arguments of a command. Each method removes the words that it understands, and end
+// rejects whatever is left. So no word can be ignored, not even a repeated option.
+type words struct {
+	left        []datadriven.CmdArg
+	clusterSize int
 }
 
 // usageError describes an invalid command. The parsing functions panic with a usageError, and
@@ -27,20 +27,64 @@ type usageError string
 
 func misuse(format string, args ...any) { panic(usageError(fmt.Sprintf(format, args...))) }
 
-func (c command) arg(k int) datadriven.CmdArg {
-	if k >= len(c.args) {
-		misuse("%s needs more words", c.name)
+const unexpected = "unexpected %q"
+
+func (w *words) end() {
+	if len(w.left) > 0 {
+		misuse(unexpected, w.left[0])
 	}
-	return c.args[k]
 }
 
-func value(a datadriven.CmdArg) string { return strings.Join(a.Vals, ",") }
+// --- Words at a fixed position ---
 
-func (c command) has(word string) bool {
-	return slices.ContainsFunc(c.args, func(a datadriven.CmdArg) bool { return a.Key == word })
+func (w *words) next() datadriven.CmdArg {
+	if len(w.left) == 0 {
+		misuse("a word is missing")
+	}
+	first := w.left[0]
+	w.left = w.left[1:]
+	return first
 }
 
-func (c command) number(k int) int { return number(c.arg(k).Key) }
+// word removes the next word, which must not have the form KEY=VALUE.
+func (w *words) word() string {
+	a := w.next()
+	if len(a.Vals) > 0 {
+		misuse(unexpected, a)
+	}
+	return a.Key
+}
+
+func (w *words) expect(want string) {
+	got := w.word()
+	if got != want {
+		misuse(unexpected, got)
+	}
+}
+
+func (w *words) server() int { return w.serverNumber(w.word()) }
+
+// servers removes one or more servers, up to a bar or the end of the command.
+func (w *words) servers() []int {
+	all := []int{w.server()}
+	for len(w.left) > 0 && w.left[0].Key != "|" {
+		all = append(all, w.server())
+	}
+	return all
+}
+
+// serverNumber returns the number in a name such as n2. The server must be in the cluster.
+func (w *words) serverNumber(name string) int {
+	digits, hasPrefix := strings.CutPrefix(name, "n")
+	n, err := strconv.Atoi(digits)
+	if !hasPrefix || err != nil {
+		misuse("%q is not a server", name)
+	}
+	if n < 1 || n > w.clusterSize {
+		misuse("there is no server %q", name)
+	}
+	return n
+}
 
 func number(word string) int {
 	const limit = 1 << 20 // The limit keeps a command such as tick from running almost forever.
@@ -51,141 +95,158 @@ func number(word string) int {
 	return n
 }
 
-func (c command) server(k int) int { return c.existingServer(c.arg(k).Key) }
+// --- Optional words, in any order ---
 
-// existingServer returns the number in a name such as n2. The server must be in the cluster.
-func (c command) existingServer(word string) int {
-	n := server(word)
-	if n < 1 || n > c.servers {
-		misuse("there is no server %q", word)
+// find removes and returns the first word without a value that matches. It returns "" if none does.
+func (w *words) find(matches func(word string) bool) string {
+	for k, a := range w.left {
+		if len(a.Vals) == 0 && matches(a.Key) {
+			w.left = slices.Delete(w.left, k, k+1)
+			return a.Key
+		}
+	}
+	return ""
+}
+
+// flag removes a word, and reports whether the command had it.
+func (w *words) flag(name string) bool {
+	return w.find(func(word string) bool { return word == name }) != ""
+}
+
+// option removes name=VALUE or name=(VALUE, …), and returns the values, or nil if the option is absent.
+func (w *words) option(name string) []string {
+	for k, a := range w.left {
+		if len(a.Vals) > 0 && a.Key == name {
+			w.left = slices.Delete(w.left, k, k+1)
+			return a.Vals
+		}
+	}
+	return nil
+}
+
+func joined(values []string) string { return strings.Join(values, ",") }
+
+// numberOption removes name=NUMBER, and returns the number, or 0 if the option is absent.
+func (w *words) numberOption(name string) int {
+	values := w.option(name)
+	if values == nil {
+		return 0
+	}
+	return number(joined(values))
+}
+
+// filterNumber is like numberOption, but rejects 0, with which a sim.Select would match every message.
+func (w *words) filterNumber(name string) int {
+	before := len(w.left)
+	n := w.numberOption(name)
+	if n == 0 && len(w.left) < before {
+		misuse("%s must be at least 1", name)
 	}
 	return n
 }
 
-func server(word string) int {
-	digits, found := strings.CutPrefix(word, "n")
-	if !found {
-		misuse("%q is not a server", word)
-	}
-	return number(digits)
+// arrow removes a word such as n1->n2, and returns its two sides, which may be empty.
+func (w *words) arrow() (from, to string, found bool) {
+	word := w.find(func(word string) bool { return strings.Contains(word, "->") })
+	return strings.Cut(word, "->")
 }
 
-// each calls f with the number of each server that the command names.
-func (c command) each(f func(int)) {
-	for _, a := range c.args {
-		if strings.HasPrefix(a.Key, "n") {
-			f(c.existingServer(a.Key))
-		}
-	}
-}
+// --- Groups of words ---
 
-// links calls visit for each direction of each link that the arguments name. They have one of three
-// forms: "n1->n2", "n1 n2 | n3 n4", or "n1 n2 n3", which means "n1 | n2 n3".
-func (c command) links(visit func(from, to int)) {
-	if from, to, oneWay := strings.Cut(c.arg(0).Key, "->"); oneWay {
-		visit(c.existingServer(from), c.existingServer(to))
-		return
+// link is one direction between two servers.
+type link struct{ from, to int }
+
+// links parses one of three forms: "n1->n2", "n1 n2 | n3 n4", or "n1 n2 n3", which means "n1 | n2 n3".
+func (w *words) links() []link {
+	from, to, oneWay := w.arrow()
+	if oneWay {
+		return []link{newLink(w.serverNumber(from), w.serverNumber(to))}
 	}
-	one, other := c.args[:1], c.args[1:]
-	if bar := slices.IndexFunc(c.args, func(a datadriven.CmdArg) bool { return a.Key == "|" }); bar >= 0 {
-		one, other = c.args[:bar], c.args[bar+1:]
+	one := w.servers()
+	var other []int
+	switch {
+	case w.flag("|"):
+		other = w.servers()
+	case len(one) == 1:
+		misuse("a link needs a second server")
+	default:
+		one, other = one[:1], one[1:]
 	}
+	var all []link
 	for _, a := range one {
 		for _, b := range other {
-			visit(c.existingServer(a.Key), c.existingServer(b.Key))
-			visit(c.existingServer(b.Key), c.existingServer(a.Key))
+			all = append(all, newLink(a, b), newLink(b, a))
 		}
 	}
+	return all
 }
 
-// selection parses the filters that select messages.
-func (c command) selection() (which sim.Select) {
-	for _, a := range c.args {
-		from, to, isLink := strings.Cut(a.Key, "->")
-		switch {
-		case a.Key == "with":
-			which.With = value(a)
-		case a.Key == "one":
-			which.Nth = 1
-		case a.Key == "nth":
-			which.Nth = number(value(a))
-		case a.Key == "term":
-			which.Term = raft.Term(number(value(a)))
-		case a.Key == "index":
-			which.Index = raft.Index(number(value(a)))
-		case isLink:
-			if from != "" {
-				which.From = c.existingServer(from)
-			}
-			if to != "" {
-				which.To = c.existingServer(to)
-			}
-		default:
-			which.Label = a.Key
-		}
+func newLink(from, to int) link {
+	if from == to {
+		misuse("n%d has no link to itself", from)
+	}
+	return link{from, to}
+}
+
+// requestTypes lists the labels of requests. The label of a reply has the suffix Reply.
+var requestTypes = []string{"AppendEntries", "Heartbeat", "RequestVote", "PreVote", "InstallSnapshot", "TimeoutNow", "ReadIndex"}
+
+// filters parses the filters that select messages, except for one and nth.
+func (w *words) filters() (which sim.Select) {
+	from, to, _ := w.arrow()
+	if from != "" {
+		which.From = w.serverNumber(from)
+	}
+	if to != "" {
+		which.To = w.serverNumber(to)
+	}
+	which.Term = raft.Term(w.numberOption("term")) // term=0 selects any term
+	which.Index = raft.Index(w.filterNumber("index"))
+	which.With = joined(w.option("with"))
+	which.Label = w.find(func(word string) bool { return word != "one" })
+	if which.Label != "" && !slices.Contains(requestTypes, strings.TrimSuffix(which.Label, "Reply")) {
+		misuse("%q is not a message type (%s, each also with Reply)", which.Label, strings.Join(requestTypes, ", "))
 	}
 	return which
 }
 
-// request parses the options of the command set, which follow the server and KEY=VALUE.
-func (c command) request() (r sim.Request) {
-	for _, a := range c.args[min(2, len(c.args)):] {
-		switch a.Key {
-		case "ttl":
-			r.TTL = number(value(a))
-		case "session":
-			r.Session = raft.Index(number(value(a)))
-		case "slot":
-			r.Slot = number(value(a))
-		case "seq":
-			r.Seq = uint64(number(value(a)))
-		}
+// request parses the options of the command set.
+func (w *words) request() (r sim.Request) {
+	r.TTL = w.numberOption("ttl")
+	r.Session = raft.Index(w.numberOption("session"))
+	if r.Session > 0 {
+		r.Slot = w.numberOption("slot")
+		r.Seq = uint64(w.numberOption("seq"))
 	}
 	return r
 }
 
-// options parses the arguments of the command cluster.
-func (c command) options() sim.StageOptions {
-	o := sim.StageOptions{Voters: c.number(0), Logs: map[int][]raft.Term{}}
-	for _, a := range c.args[1:] {
-		if a.Key == "spares" {
-			o.Spares = number(value(a))
-		}
+// cluster parses the arguments of the command cluster.
+func (w *words) cluster() sim.StageOptions {
+	o := sim.StageOptions{
+		Voters:         number(w.word()),
+		Spares:         w.numberOption("spares"),
+		PreVote:        w.flag("pre-vote"),
+		CheckQuorum:    w.flag("check-quorum"),
+		RandomTimeouts: w.flag("random-timeouts"),
+		MaxInflight:    w.numberOption("inflight"),
+		BatchBytes:     w.numberOption("batch"),
+		ChunkBytes:     w.numberOption("chunk"),
+		Term:           raft.Term(w.numberOption("term")),
+		Logs:           map[int][]raft.Term{},
 	}
 	const limit = 20
-	c.servers = o.Voters + o.Spares
-	if o.Voters == 0 || c.servers > limit {
+	w.clusterSize = o.Voters + o.Spares
+	if o.Voters == 0 || w.clusterSize > limit {
 		misuse("a cluster has 1 to %d servers", limit)
 	}
-	for _, a := range c.args[1:] {
-		switch a.Key {
-		case "spares": // The loop above has parsed this option.
-		case "pre-vote":
-			o.PreVote = true
-		case "check-quorum":
-			o.CheckQuorum = true
-		case "random-timeouts":
-			o.RandomTimeouts = true
-		case "inflight":
-			o.MaxInflight = number(value(a))
-		case "batch":
-			o.BatchBytes = number(value(a))
-		case "chunk":
-			o.ChunkBytes = number(value(a))
-		case "term":
-			o.Term = raft.Term(number(value(a)))
-		case "compacting":
-			for _, v := range a.Vals {
-				o.Compacting = append(o.Compacting, c.existingServer(v))
-			}
-		default:
-			n := c.existingServer(a.Key)
-			for _, v := range a.Vals {
-				o.Logs[n] = append(o.Logs[n], raft.Term(number(v)))
-			}
-		}
+	for _, name := range w.option("compacting") {
+		o.Compacting = append(o.Compacting, w.serverNumber(name))
 	}
-	for n := 1; n <= c.servers; n++ {
+	for n := 1; n <= o.Voters; n++ {
+		for _, term := range w.option(fmt.Sprintf("n%d", n)) {
+			o.Logs[n] = append(o.Logs[n], raft.Term(number(term)))
+		}
 		if !isValidLog(o.Logs[n], o.Term) {
 			misuse("the terms in the log of n%d begin with 1 and rise to at most term=%d", n, o.Term)
 		}

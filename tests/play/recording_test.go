@@ -1,6 +1,7 @@
 package play
 
 import (
+	"cmp"
 	"fmt"
 	"testing"
 
@@ -14,7 +15,7 @@ import (
 // a run that fails: -from=SEED -seeds=1.
 func TestRecordings(t *testing.T) {
 	won, committed := 0, 0
-	seeds := uint64(max(*seedsFlag, 3))
+	seeds := uint64(cmp.Or(*seedsFlag, 3))
 	for seed := *fromFlag; seed < *fromFlag+seeds; seed++ {
 		res := sim.Run(sim.Options{Seed: seed, Record: true})
 		if res.Failure != nil {
@@ -28,20 +29,35 @@ func TestRecordings(t *testing.T) {
 				committed++
 			}
 		}}
-		p.play(Script(res.Recording[:min(len(res.Recording), 2000)]).adapted())
-		assert.Nil(t, p.end(true))
+		script := Script(res.Recording[:min(len(res.Recording), 2000)]).adapted()
+		p.play(script)
+		if failure := p.end(true); failure != nil {
+			reportSeed(t, seed, script, failure)
+		}
 	}
-	assert.Positive(t, won)
-	assert.Positive(t, committed)
+	// The replays of the first three seeds are known to make progress. Those of other seeds need not.
+	if *fromFlag == 1 && seeds >= 3 {
+		assert.Positive(t, won)
+		assert.Positive(t, committed)
+	}
 }
 
+const whyNoScript = `This failure cannot be shrunk, because it does not recur when the run is replayed as a script.
+The recording has the order of messages, timeouts and crashes. It omits the exact time on each
+server's clock, on which a lease depends, and all pauses, disk faults, batched inputs and conditions
+of writes. The timeline above shows the original run instead.`
+
 func reportRecording(t *testing.T, res sim.Result) {
-	reproduce := fmt.Sprintf("\nreproduce: go test ./tests/sim -run TestSim -seed=%d -v\n", res.Seed)
 	script := FromRecording(&res)
 	if script == nil {
-		t.Fatalf("%v\n\nThe recorded commands do not fail a check: chance did more than they say.\n%s", res.Failure, reproduce)
+		t.Fatalf("%s\n%s\n\n%v\n\nTo see all events: go test ./tests/sim -run TestSim -seed=%d -all -v", res.Timeline(), whyNoScript, res.Failure, res.Seed)
 	}
-	report(t, script, res.Failure, fmt.Sprintf("Found with seed %d.", res.Seed), reproduce)
+	reportSeed(t, res.Seed, script, res.Failure)
+}
+
+func reportSeed(t *testing.T, seed uint64, script Script, failure *sim.Failure) {
+	repeat := fmt.Sprintf("\nTo repeat it: go test ./tests/play -run TestRecordings -from=%d -seeds=1", seed)
+	report(t, script, failure, fmt.Sprintf("Found with seed %d.", seed), repeat)
 }
 
 // A replay can diverge from its recording, and then names sessions that nobody opened.
@@ -51,6 +67,12 @@ func TestWriteOfAnUnopenedSessionBreaksNoCheck(t *testing.T) {
 		assert.Nil(t, write.Play(true), "committed during recovery")
 		assert.Nil(t, append(write, "settle").Play(false), "committed in the script")
 	}
+}
+
+// A replay that has diverged can also end while the removal of its last member is pending.
+func TestPendingRemovalOfAllServersBreaksNoCheck(t *testing.T) {
+	assert.Nil(t, Script{"cluster 1", "slow n1 log", "timeout n1", "sync n1", "remove n1 at n1"}.Play(true))
+	assert.Nil(t, Script{"cluster 2", "timeout n1", "settle", "remove n1 at n1", "remove n2 at n1"}.Play(true))
 }
 
 func TestMissingMessageIsReplacedByASimilarOne(t *testing.T) {

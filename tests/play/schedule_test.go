@@ -26,7 +26,7 @@ func TestSchedules(t *testing.T) {
 	}
 	for seed := *fromFlag; seed < *fromFlag+schedules; seed++ {
 		if script, failure := new(Player).Schedule(seed, nil); failure != nil {
-			report(t, script, failure, "Found by chance.", fmt.Sprintf("\nreproduce: go test ./tests/play -run TestSchedules -from=%d -seeds=1", seed))
+			report(t, script, failure, "Found by chance.", fmt.Sprintf("\nTo repeat it: go test ./tests/play -run TestSchedules -from=%d -seeds=1", seed))
 		}
 	}
 }
@@ -70,11 +70,11 @@ func report(t *testing.T, script Script, failure *sim.Failure, found, reproduce 
 	t.Helper()
 	fuzzing := flag.Lookup("test.fuzz").Value.String() != ""
 	if !*shrinkFlag || fuzzing {
-		t.Fatalf("%v\n\nas a script for tests/scripts:\n\n%s%s", failure, script, reproduce)
+		t.Fatalf("As a script for tests/scripts:\n\n%s%v\n%s", script, failure, reproduce)
 	}
-	short, shrunk := script.Shrink()
+	short, shrunk := script.ShrinkWithin(maxPlayed / 5) // the full budget can take minutes
 	if shrunk == nil {
-		t.Fatalf("%v\n\nbut it does not fail again:\n\n%s%s", failure, script, reproduce)
+		t.Fatalf("This script failed once, but does not fail again:\n\n%s%v\n%s", script, failure, reproduce)
 	}
-	t.Fatalf("%v\n\nshrunk from %d commands: %v\n\n%s%s", failure, len(script), shrunk, short.Counterexample(found), reproduce)
+	t.Fatalf("Shrunk from %d commands to %s%s", len(script), short.Counterexample(found), reproduce)
 }

@@ -2,6 +2,8 @@ package play
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"dbdb/tests/sim"
@@ -105,30 +107,44 @@ func HadNoEffect(output string) bool {
 	return strings.HasPrefix(output, mistake) || strings.Contains(output, noSuchMessage)
 }
 
-// Command is like Do, for a line that is already parsed.
+// Command is like Do, for a line that is already split into words. It parses all words before it acts,
+// so an invalid command changes nothing.
 func (p *Player) Command(name string, args []datadriven.CmdArg) (output string) {
+	command, isKnown := commands[name]
+	w := &words{left: slices.Clone(args)}
+	switch {
+	case name == "cluster":
+		command = syntax{clusterForm, p.parseCluster}
+	case p.Stage == nil:
+		return mistake + noCluster
+	case !isKnown:
+		names := slices.Sorted(maps.Keys(commands))
+		return fmt.Sprintf("%sno command %q; the commands are %s", mistake, name, strings.Join(names, ", "))
+	default:
+		w.clusterSize = p.Stage.Servers()
+	}
 	defer func() {
 		switch caught := recover().(type) {
 		case nil:
 		case usageError:
-			output = mistake + string(caught)
+			output = strings.TrimSpace(fmt.Sprintf("%s%s; usage: %s %s", mistake, caught, name, command.form))
 		default:
 			panic(caught)
 		}
 	}()
-	c := command{name: name, args: args}
-	if name == "cluster" {
-		o := c.options()
-		o.Tell, o.Watch = p.Tell, p.Watch
-		o.PromisesOnly = p.PromisesOnly
+	do := command.parse(w)
+	w.end()
+	return do(p.Stage)
+}
+
+func (p *Player) parseCluster(w *words) action {
+	o := w.cluster()
+	o.Tell, o.Watch = p.Tell, p.Watch
+	o.PromisesOnly = p.PromisesOnly
+	return func(*sim.Stage) string {
 		p.Stage = sim.NewStage(o)
 		return p.Stage.Logs()
 	}
-	if p.Stage == nil {
-		misuse(noCluster)
-	}
-	c.servers = p.Stage.Servers()
-	return p.command(c)
 }
 
 func commandName(line string) string {

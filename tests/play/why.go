@@ -13,7 +13,9 @@ import (
 // request, or what a server is waiting for. A first reading can skip it.
 
 // rejections are the rules that whyRejected explains.
-var rejections = []raft.Rule{raft.RuleVoteRefused, raft.RulePreVoteRefused, raft.RuleLeaderKnown, raft.RuleAppendMismatch}
+var rejections = []raft.Rule{
+	raft.RuleVoteRefused, raft.RulePreVoteRefused, raft.RulePreVoteDeferred, raft.RuleLeaderKnown, raft.RuleAppendMismatch,
+}
 
 // whyRejected explains a rejection, given the state of the rejecting server n at that moment. It
 // returns "" if it has no explanation.
@@ -28,6 +30,10 @@ func whyRejected(e raft.Event, n sim.ServerState) string {
 		return fmt.Sprintf("%s ignored %s while it was the leader", n.Name, e.Peer)
 	case e.Rule == raft.RuleLeaderKnown:
 		return fmt.Sprintf("%s ignores %s: it has just heard from its leader", n.Name, e.Peer)
+	case e.Rule == raft.RulePreVoteDeferred && e.State == raft.PreCandidate:
+		return fmt.Sprintf("%s refuses %s's pre-vote: both ask at once with equal logs, and the voter with the lower ID goes first", n.Name, e.Peer)
+	case e.Rule == raft.RulePreVoteDeferred:
+		return fmt.Sprintf("%s refuses %s's pre-vote: the election of term %d may still succeed, or %[2]s is no voter", n.Name, e.Peer, n.Term)
 	case e.Rule == raft.RuleAppendMismatch && e.Index > last:
 		return fmt.Sprintf("%s rejects AppendEntries: the new entries follow entry %d, and its log ends at %d", n.Name, e.Index, last)
 	case e.Rule == raft.RuleAppendMismatch:

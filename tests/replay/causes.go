@@ -15,7 +15,8 @@ import (
 // The commands have four placeholders: %n is the server that makes the decision, %p is its peer in that
 // decision, %l is the old leader, and %t is the term.
 var causes = map[raft.Rule][]string{
-	"": {"start %n", "crash %n killed; start %n"},
+	"":                  {"start %n", "crash %n killed; start %n"},
+	raft.RuleLeaderDown: {"suspect %p at %n"},
 	raft.RulePreVote: {
 		"timeout %n; deliver PreVote %n->",
 		// The server first learns the term from a rejected pre-vote.
@@ -64,6 +65,19 @@ var newLeaderCauses = []string{
 	"heartbeat %p; deliver Heartbeat %p->%n term=%t",
 	// The new leader's line about its win is missing.
 	"deliver RequestVoteReply ->%p term=%t; deliver Heartbeat %p-> term=%t",
+}
+
+// remedyFor returns commands that end a server's reason to defer a pre-vote (raft/slowelection.go).
+// Nodes do not log when they stop waiting for an election.
+func remedyFor(deferred raft.Event) []string {
+	switch deferred.State {
+	case raft.PreCandidate:
+		return quietCommands("deliver PreVoteReply %s->%s with=refused", deferred.Peer, deferred.Node)
+	case raft.Candidate:
+		return quietCommands("expire RequestVote %s->", deferred.Node)
+	default:
+		return quietCommands("tick %s 25", deferred.Node) // A voter waits for about 1.5 election timeouts.
+	}
 }
 
 // causesOf returns the command sequences that may reproduce a line, with their placeholders filled in.

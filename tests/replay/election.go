@@ -126,9 +126,9 @@ func (e *Election) lineRange(lines []Line) (start, end int) {
 }
 
 // endsLeadership reports whether a line is a first sign that the leadership of a term is ending: a
-// pre-vote, a lost quorum or a leadership transfer.
+// hint that the leader is down, a pre-vote, a lost quorum or a leadership transfer.
 func endsLeadership(l Line, term raft.Term) bool {
-	signs := []raft.Rule{raft.RulePreVote, raft.RuleQuorumLost, raft.RuleTransfer}
+	signs := []raft.Rule{raft.RuleLeaderDown, raft.RulePreVote, raft.RuleQuorumLost, raft.RuleTransfer}
 	return l.Term == term && slices.Contains(signs, l.rule())
 }
 

@@ -50,6 +50,9 @@ func (l Line) voters() []string { return strings.Fields(strings.ReplaceAll(l.Vot
 
 func (l Line) isStart() bool { return l.Start || l.Text == l.Node+" starts" }
 
+// isHint reports whether the line shows the node finding that its leader's process has ended.
+func (l Line) isHint() bool { return l.rule() == raft.RuleLeaderDown }
+
 // learnsLeader reports whether the line shows the node learning who leads the term, possibly itself.
 func (l Line) learnsLeader() bool {
 	return slices.Contains([]raft.Rule{raft.RuleWonElection, raft.RuleNewLeader, raft.RuleLostElection}, l.rule())

@@ -46,7 +46,7 @@ func (s *search) introduction() string {
 		text += fmt.Sprintf("%s hung, or was cut off: what the others sent reached it later. ", s.nodes[s.oldLeader-1])
 		s.notes[fmt.Sprintf("heartbeat n%d", s.oldLeader)] = s.nodes[s.oldLeader-1] + " works again, and does not know yet that it leads no more."
 	}
-	if !s.isTransfer() {
+	if !s.isTransfer() && !s.hasHint() {
 		text += fmt.Sprintf("The others have not heard from %s for an election timeout. ", s.nodes[s.oldLeader-1])
 	}
 	return text + "The logs and votes until here are made up: k=1 stands for your keys and values.\n"
@@ -66,11 +66,23 @@ func (s *search) explainWinner() (text string) {
 	if s.isTransfer() {
 		return text // After a leadership transfer, the timers did not choose the winner.
 	}
-	text += "Whose timer runs out first is chance. "
+	tookTurn := s.winner > 0 && slices.ContainsFunc(s.lines[s.winner-1], Line.isHint)
+	if tookTurn {
+		text += "Followers that find their leader down take turns in the order of their IDs. "
+	} else {
+		text += "Whose timer runs out first is chance. "
+	}
 	ends := s.logEnds()
+	isPreVote := func(l Line) bool { return l.rule() == raft.RulePreVote }
 	for k, end := range ends {
-		if k+1 != s.oldLeader && s.winner > 0 && end != (logEnd{}) && compareLogs(end, ends[s.winner-1]) < 0 {
+		if k+1 == s.oldLeader || s.winner == 0 || end == (logEnd{}) {
+			continue
+		}
+		switch {
+		case compareLogs(end, ends[s.winner-1]) < 0:
 			text += fmt.Sprintf("%s lacked entries, so %s would not have voted for it. ", s.nodes[k], s.nodes[s.winner-1])
+		case tookTurn && k+1 < s.winner && slices.ContainsFunc(s.lines[k], isPreVote):
+			text += fmt.Sprintf("%s had an earlier turn but no majority, as when the others have not noticed the crash yet. ", s.nodes[k])
 		}
 	}
 	return text
@@ -80,7 +92,7 @@ func (s *search) explainWinner() (text string) {
 // compared.
 func (s *search) verdict() string {
 	text := fmt.Sprintf("✓ Your servers logged %d decisions. The servers here made the same ones, by the same rules.", s.current.matchedDecisions())
-	if len(s.unmatched)+len(s.current.extra) > 0 {
+	if s.differences() > 0 {
 		text = fmt.Sprintf("%d decisions were the same as in your cluster.", s.current.matchedDecisions())
 	}
 	var unmatched []string

@@ -142,6 +142,28 @@ func TestWhyNoOtherNodeLeads(t *testing.T) {
 	assert.NotContains(t, readAll(t, written(t, handover)).Script(), chance)
 }
 
+func TestHintReplacesTheElectionTimeout(t *testing.T) {
+	script := readAll(t, "testdata/hint.log").Script()
+	assert.Contains(t, script, "\nsuspect n2 at n1\n")
+	assert.NotContains(t, script, "\ntick ")
+	assert.Contains(t, script, "take turns in the order of their IDs")
+}
+
+func TestWinnerWithoutAHintWonByItsTimer(t *testing.T) {
+	text := regexp.MustCompile(`.*node1 finds.*\n`).ReplaceAllString(read(t, "testdata/hint.log"), "")
+	assert.Contains(t, readAll(t, written(t, text)).Script(), "Whose timer runs out first")
+}
+
+func TestRefusedFirstTurnExplainsTheWinner(t *testing.T) {
+	assert.Contains(t, readAll(t, "testdata/late-hint.log").Script(), "node1 had an earlier turn but no majority")
+}
+
+// In an older release, both pre-candidates may campaign even if the lower ID asked first.
+func TestSplitVoteInWhichTheLowerIDAskedFirst(t *testing.T) {
+	swapped := strings.NewReplacer("node3", "node5", "node5", "node3").Replace(read(t, "testdata/split-vote.log"))
+	assert.Contains(t, readAll(t, written(t, swapped)).Script(), "✓ Your servers logged")
+}
+
 // Only the order of each node's own lines counts.
 func TestClocksMayDiffer(t *testing.T) {
 	text := strings.ReplaceAll(read(t, "testdata/frozen.log"), "T03:", "T04:")

@@ -19,13 +19,34 @@ type search struct {
 	notes     map[string]string // maps a command to a comment that the script shows above it
 	current   *trial            // the trial of the script so far
 	unmatched []Line            // the lines that no commands could reproduce
+	// higherIDsFirst orders the pre-votes of a term by falling ID rather than by the nodes' clocks.
+	higherIDsFirst bool
 }
 
 // Script returns the election as a script, with the nodes' lines as comments. The script's last
 // comments say whether the servers made the same decisions as the nodes.
 func (e Election) Script() string {
-	e.lines = slices.Clone(e.lines) // The search removes unmatched lines.
-	s := &search{Election: e, notes: map[string]string{}}
+	best := &search{Election: e}
+	best.run()
+	if best.differences() > 0 {
+		// Of two pre-candidates, the higher ID gets its rival's pre-vote only if it asks first. The
+		// clocks may hide that order, and older releases grant the pre-vote in either order.
+		other := &search{Election: e, higherIDsFirst: true}
+		other.run()
+		if other.differences() < best.differences() {
+			best = other
+		}
+	}
+	return best.narrate()
+}
+
+// differences counts the decisions that only the nodes made, or only the servers.
+func (s *search) differences() int { return len(s.unmatched) + len(s.current.extra) }
+
+// run leaves the finished script in s.current.
+func (s *search) run() {
+	s.lines = slices.Clone(s.lines) // The search removes unmatched lines.
+	s.notes = map[string]string{}
 	s.current = s.runTrial(s.setup())
 	for s.matchNextLine() {
 	}
@@ -35,7 +56,6 @@ func (e Election) Script() string {
 	if len(settled.extra) == len(s.current.extra) {
 		s.current = settled
 	}
-	return s.narrate()
 }
 
 // quietCommands formats a list of commands that are separated by semicolons. It marks each command as
@@ -87,10 +107,27 @@ func (s *search) nextLines() []Line {
 		if l.rule() == raft.RuleHigherTerm {
 			return math.MaxInt64 // The old leader's step-down sorts last, whatever its clock says.
 		}
+		if s.higherIDsFirst && l.isHint() {
+			return math.MinInt64
+		}
+		if s.higherIDsFirst && l.rule() == raft.RulePreVote {
+			return s.firstPreVoteAt(l.Term) - int64(s.number(l.Node))
+		}
 		return l.At
 	}
 	slices.SortFunc(next, func(a, b Line) int { return cmp.Compare(when(a), when(b)) })
 	return next
+}
+
+// firstPreVoteAt returns the time of the earliest pre-vote that a node started in the given term.
+func (s *search) firstPreVoteAt(term raft.Term) int64 {
+	first := int64(math.MaxInt64)
+	for _, l := range slices.Concat(s.lines...) {
+		if l.rule() == raft.RulePreVote && l.Term == term {
+			first = min(first, l.At)
+		}
+	}
+	return first
 }
 
 // giveUpOn moves l, which must be its node's next line, to s.unmatched.
@@ -106,6 +143,9 @@ func (s *search) giveUpOn(l Line) {
 func (s *search) bestTrialFor(l Line) (best *trial) {
 	for _, commands := range s.causesOf(l) {
 		t := s.runTrial(s.current.script, commands...)
+		if remedies := t.remedies[len(s.current.remedies):]; len(remedies) > 0 {
+			t = s.runTrial(s.current.script, slices.Concat(remedies, commands)...)
+		}
 		if t.matchedLines() > s.current.matchedLines() && (best == nil || t.penalty() < best.penalty()) {
 			best = t
 		}

@@ -20,14 +20,20 @@ func (s *search) setup() []string {
 	if s.isTransfer() {
 		return script
 	}
-	// After the minimum election timeout of 15 ticks, the followers no longer ignore candidates.
-	for _, follower := range s.followers() {
-		script = append(script, quietCommands("tick %s 15", follower)...)
+	// After the minimum election timeout of 15 ticks, the followers no longer ignore candidates. A hint
+	// has the same effect.
+	for k, lines := range s.lines {
+		if k+1 != s.oldLeader && !slices.ContainsFunc(lines, Line.isHint) {
+			script = append(script, quietCommands("tick n%d 15", k+1)...)
+		}
 	}
 	for k, lines := range s.lines {
 		note := "%s started again later, so its process had ended."
 		if len(lines) == 0 {
 			note = "%s has told nothing since. It may have been down, or cut off: here, it crashes."
+		}
+		if k+1 == s.oldLeader && s.hasHint() {
+			note = "The process of %s ends, which closes its connections."
 		}
 		presumedDown := s.isSilent(k) && (k+1 == s.oldLeader || s.isMajorityActive())
 		restarted := len(lines) > 0 && lines[0].isStart()
@@ -48,9 +54,13 @@ func (s *search) isTransfer() bool {
 	})
 }
 
-// isSilent reports whether s.nodes[k] has no lines, and no other node's line names it as the peer.
+// hasHint reports whether some node found that the old leader's process had ended.
+func (s *search) hasHint() bool { return slices.ContainsFunc(slices.Concat(s.lines...), Line.isHint) }
+
+// isSilent reports whether s.nodes[k] has no lines, and no other node's line shows that it was running.
 func (s *search) isSilent(k int) bool {
-	return len(s.lines[k]) == 0 && !slices.ContainsFunc(slices.Concat(s.lines...), func(l Line) bool { return l.Peer == s.nodes[k] })
+	showsItRunning := func(l Line) bool { return l.Peer == s.nodes[k] && !l.isHint() }
+	return len(s.lines[k]) == 0 && !slices.ContainsFunc(slices.Concat(s.lines...), showsItRunning)
 }
 
 // isMajorityActive reports whether the nodes that are not silent form a majority. If they do not, some

@@ -22,6 +22,8 @@ type trial struct {
 	extra []string
 	// unverifiable describes the servers' decisions for which their nodes' lines may have been lost.
 	unverifiable []string
+	// remedies holds commands that would have kept servers from deferring pre-votes.
+	remedies []string
 
 	inSetup bool         // set until the first command that is not quiet; nothing is compared until then
 	roles   []raft.State // roles[k] is the role of server k+1 after its latest transition
@@ -84,6 +86,10 @@ func (t *trial) noteTransition(k int, e raft.Event) (isLogged bool) {
 		return before == raft.Leader
 	case raft.RulePreVote:
 		return before != raft.PreCandidate
+	case raft.RulePreVoteDeferred:
+		if e.Term < t.Term { // The election that was won must be left to run.
+			t.remedies = append(t.remedies, remedyFor(e)...)
+		}
 	case raft.RuleQuorumLost:
 		t.roles[k] = raft.Follower
 	}
@@ -96,7 +102,10 @@ func isSame(l Line, e sim.StageEvent, nodes []string) bool {
 		return e.Kind == sim.Started && l.isStart()
 	}
 	peer, _ := strconv.Atoi(strings.TrimPrefix(string(e.Event.Peer), "n"))
-	return l.rule() == e.Event.Rule && l.Term == e.Event.Term && slices.Index(nodes, l.Peer)+1 == peer
+	// A pre-candidate that votes becomes a follower. In older releases, it gives up only when it
+	// hears the winner.
+	gaveUpEarlier := l.rule() == raft.RuleLostElection && e.Event.Rule == raft.RuleNewLeader
+	return (l.rule() == e.Event.Rule || gaveUpEarlier) && l.Term == e.Event.Term && slices.Index(nodes, l.Peer)+1 == peer
 }
 
 // penalty measures how far the trial departs from the lines. An extra decision costs far more than an

@@ -55,6 +55,7 @@ func TestScripts(t *testing.T) {
 			fill := rewrites && (selected || !hasOutput(text))
 			require.NoError(t, rewrite.Set(fmt.Sprint(fill)))
 			p := newPlayer()
+			defer p.concludeFailure(t, path)
 			if fill && text != string(saved) {
 				require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 			}
@@ -64,9 +65,23 @@ func TestScripts(t *testing.T) {
 				datadriven.RunTestFromString(t, text, p.play)
 			}
 			require.NotNil(t, p.Stage, "a script begins with the command cluster")
-			require.Nil(t, p.Stage.Finish(), "after the script, when all faults end")
+			p.finish(t)
 		})
+		if t.Failed() && !rewrites && !*lanesFlag {
+			return // One bug changes dozens of transcripts, and the first of them is the simplest.
+		}
 	}
+}
+
+// concludeFailure ends the output of a failed script with the failed check, if any, and the next command.
+func (p *player) concludeFailure(t *testing.T, path string) {
+	if !t.Failed() || p.Stage == nil {
+		return
+	}
+	if failure := p.Stage.Failure(); failure != nil {
+		t.Log(failure)
+	}
+	t.Logf("To draw it: go test ./tests/scripts -run TestScripts -script=%s -lanes -v", path)
 }
 
 // playSolutions is TestScripts for a student's functions. A correct one may do things differently, so
@@ -83,7 +98,7 @@ func playSolutions(t *testing.T, paths []string) {
 				return d.Expected
 			})
 			require.NotNil(t, p.Stage, "a script begins with the command cluster")
-			require.Nil(t, p.Stage.Finish(), "after the script, when all faults end")
+			p.finish(t)
 			if differs {
 				changed = append(changed, path)
 			}
@@ -138,8 +153,13 @@ func newPlayer() *player {
 // play carries out a command and returns what happened. The word quietly at its end hides that,
 // unless the command had no effect. As a command, quietly does so for each line below it.
 func (p *player) play(t *testing.T, d *datadriven.TestData) string {
-	if d.Cmd != "quietly" {
+	switch {
+	case d.Cmd != "quietly" && d.Input != "":
+		return fmt.Sprintf("error: unexpected %q; put a line ---- and an empty line below each command", d.Input)
+	case d.Cmd != "quietly":
 		return p.playOne(t, d.Pos, d.Cmd, d.CmdArgs)
+	case len(d.CmdArgs) > 0:
+		return "error: write quietly after a command, or on a line of its own"
 	}
 	for line := range strings.Lines(d.Input) {
 		name, args, err := datadriven.ParseLine(line)
@@ -151,8 +171,16 @@ func (p *player) play(t *testing.T, d *datadriven.TestData) string {
 	return "ok"
 }
 
+// finish ends all faults, and checks that the cluster recovers.
+func (p *player) finish(t *testing.T) {
+	failure := p.Stage.Finish()
+	if failure != nil {
+		t.Fatalf("after the script, when all faults end: %v", failure)
+	}
+}
+
 func (p *player) playOne(t *testing.T, pos, name string, args []datadriven.CmdArg) string {
-	words := slices.DeleteFunc(slices.Clone(args), func(a datadriven.CmdArg) bool { return a.Key == "quietly" })
+	words := slices.DeleteFunc(slices.Clone(args), func(a datadriven.CmdArg) bool { return a.Key == "quietly" && len(a.Vals) == 0 })
 	p.events = nil
 	output := p.Command(name, words)
 	if p.Stage != nil && p.Stage.Failure() != nil {
@@ -184,12 +212,14 @@ func TestWrongCommandsAreReported(t *testing.T) {
 		"deliver x->n2":  `error: "x" is not a server`,
 		"timeout n4":     `error: there is no server "n4"`,
 		"lose n0->":      `error: there is no server "n0"`,
-		"set n1":         "error: set needs more words",
+		"set n1":         "error: a word is missing",
 		"lose Heartbeat": "there is no such message\n",
 	} {
-		assert.Equal(t, line+"\n"+problem, quietly(line+"\n"))
-		assert.Equal(t, line+" quietly\n"+problem, quietly(line+" quietly\n"))
+		assert.Contains(t, quietly(line+"\n"), line+"\n"+problem)
+		assert.Contains(t, quietly(line+" quietly\n"), line+" quietly\n"+problem)
 	}
+	assert.Contains(t, p.play(t, &datadriven.TestData{Cmd: "settle", Input: "crash n1"}), `error: unexpected "crash n1"`)
+	assert.Contains(t, p.play(t, &datadriven.TestData{Cmd: "quietly", CmdArgs: []datadriven.CmdArg{{Key: "settle"}}}), "error: ")
 	assert.Nil(t, p.Stage.Finish())
 }
 

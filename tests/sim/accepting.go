@@ -79,7 +79,8 @@ func (c *clients) accept(op *operation, then func(*operation)) {
 				fail(acceptedGetsResult, "without faults, %s ends in %v", write.name, err)
 			}
 		}
-		w.traceEvent("client is told", op.node, uint64(write.result.Outcome), uint64(write.result.Index))
+		w.hashEvent("client is told", op.node, uint64(write.result.Outcome), uint64(write.result.Index))
+		w.printf("  client: %v: the retries end %s", op, choose(err == nil, "with a result", "in an error"))
 		then(op)
 	})
 }

@@ -107,6 +107,9 @@ type failedCheck struct {
 	detail string
 }
 
+// Error makes the panic readable in a test that does not recover it.
+func (f failedCheck) Error() string { return fmt.Sprintf("%s: %s", f.check, f.detail) }
+
 func fail(c check, format string, args ...any) {
 	panic(failedCheck{c, fmt.Sprintf(format, args...)})
 }

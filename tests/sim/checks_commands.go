@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"fmt"
+
 	"dbdb/kvstore"
 	"dbdb/raft"
 )
@@ -29,7 +31,7 @@ func (c *checker) checkCommandResult(n *node, i raft.Index, cmd *command, before
 	op := cmd.op
 	earlier, appliedElsewhere := clients.results[i]
 	if appliedElsewhere && earlier != result {
-		fail(stateMachineSafety, "%v's result for %d is %v; on another server it was %v", n, i, result, earlier)
+		fail(stateMachineSafety, "%v applies %q at %d: %s; on another server: %s", n, op, i, outcomeText(result), outcomeText(earlier))
 	}
 	clients.results[i] = result
 
@@ -42,10 +44,10 @@ func (c *checker) checkCommandResult(n *node, i raft.Index, cmd *command, before
 		want = keyState{}
 	}
 	if got := n.stateOfKey(op.key); got != want {
-		fail(commandEffect, "%v holds %v under %s after %d, with the result %v; it should be %v", n, got, op.key, i, result, want)
+		fail(commandEffect, "%v applies %q at %d (%s); its store then holds %+v, but should hold %+v", n, op, i, outcomeText(result), got, want)
 	}
 	if changesKey && op.conditional && before.index != op.ifIndex {
-		fail(commandEffect, "%v changes %s at %d, which had index %d instead of %d", n, op.key, i, before.index, op.ifIndex)
+		fail(commandEffect, "%v executes %q at %d, although the key had index %d", n, op, i, before.index)
 	}
 
 	if op.keyed != nil {
@@ -77,9 +79,9 @@ func checkOutcomePossible(op *operation, i raft.Index, result kvstore.Result) {
 	case op.kind == opOpen && result.Index != i:
 		fail(commandEffect, "the session of %d has the id %d", i, result.Index)
 	case op.keyed == nil && (result.Replayed || result.Outcome == kvstore.StalePosition):
-		fail(commandEffect, "the command at %d has no idempotency key, but the result %v", i, result)
+		fail(commandEffect, "the command at %d has no idempotency key, but the result %v", i, outcomeText(result))
 	case mustSucceed && result.Outcome != kvstore.Done:
-		fail(commandEffect, "the command at %d has the result %v", i, result)
+		fail(commandEffect, "the command at %d has the result %v", i, outcomeText(result))
 	}
 }
 
@@ -90,7 +92,7 @@ func (c *checker) checkOnceInSession(cmd *command, i raft.Index, before keyState
 	// A script may name a session that was never opened.
 	if c.w.stage != nil && !c.w.clients.openedBefore(op.session, i) {
 		if result.Outcome != kvstore.UnknownSession {
-			fail(onceInSession, "session %d was not opened before %d, but its write has the result %v", op.session, i, result)
+			fail(onceInSession, "session %d was not opened before %d, but its write has the result %v", op.session, i, outcomeText(result))
 		}
 		return
 	}
@@ -110,13 +112,23 @@ func (c *checker) checkOnceInSession(cmd *command, i raft.Index, before keyState
 	conditionFails := op.conditional && before.index != op.ifIndex
 	switch {
 	case !first && *cmd.result != result:
-		fail(onceInSession, "a write has the result %v at %d, after %v", result, i, *cmd.result)
+		fail(onceInSession, "%q is applied again at %d: %s; the first time: %s", op, i, outcomeText(result), outcomeText(*cmd.result))
 	case first && reportsFailedCondition && (!conditionFails || result.Index != before.index):
-		fail(commandEffect, "a condition on index %d fails at %d with %v; the key had index %d", op.ifIndex, i, result, before.index)
+		fail(commandEffect, "a condition on index %d fails at %d with %v; the key had index %d", op.ifIndex, i, outcomeText(result), before.index)
 	case first && cmd.reportedNoEffect && result.Outcome == kvstore.Done:
 		fail(trueResults, "a write takes effect at %d, and its client was told that it never will", i)
 	case !first && result.Index != i:
 		c.w.marks.hit(markAnsweredAgain)
 	}
 	cmd.result = &result
+}
+
+var outcomeNames = map[kvstore.Outcome]string{
+	kvstore.Done: "done", kvstore.ConditionFailed: "condition failed", kvstore.UnknownSession: "unknown session",
+	kvstore.Superseded: "superseded", kvstore.Refused: "refused", kvstore.StalePosition: "stale position",
+}
+
+// outcomeText describes a result of the state machine.
+func outcomeText(r kvstore.Result) string {
+	return fmt.Sprintf("%s with index %d%s", outcomeNames[r.Outcome], r.Index, choose(r.Replayed, ", replayed", ""))
 }

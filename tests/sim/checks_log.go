@@ -206,7 +206,7 @@ func (c *checker) trackCommits(n *node, st *raft.Status) {
 		if e.kind == raft.EntryConfiguration {
 			c.trackCommittedConfiguration(n, i)
 		}
-		c.w.traceEvent("commits first", n, uint64(i), uint64(e.term), e.sum)
+		c.w.hashEvent("commits first", n, uint64(i), uint64(e.term), e.sum)
 		if e.kind == raft.EntryCommand {
 			c.w.clients.recordCommit(e.sum, i)
 		}
@@ -245,5 +245,5 @@ func (c *checker) checkApply(n *node, i raft.Index, cmd []byte) {
 		fail(stateMachineSafety, "%v applies %d after %d", n, i, n.view.applied)
 	}
 	n.view.applied = i
-	c.w.traceEvent("applies", n, uint64(i))
+	c.w.hashEvent("applies", n, uint64(i))
 }

@@ -68,6 +68,7 @@ type operation struct {
 
 	// These fields let the checks follow a read.
 	minIndex   raft.Index // the highest index that any client had seen when the read began
+	minIndexBy *operation // the operation whose result showed minIndex
 	readNumber uint64     // the read's position among all reads sent to its server
 	readIndex  raft.Index // the read index that the leader returned for the read
 }
@@ -96,6 +97,7 @@ type clients struct {
 	open        [][]*operation // for each server, the operations waiting at its current process
 	leaderHints []int          // for each client, the place of the server that it takes for the leader
 	lastKnown   raft.Index     // highest index of a write that was acknowledged or read
+	lastKnownBy *operation     // the operation whose result showed lastKnown
 	keyUses     []int          // how often each key was drawn
 	idle        bool           // whether all clients are pausing
 
@@ -210,7 +212,7 @@ func (c *clients) submit(op *operation, then func(*operation)) {
 	w.recorder.request(op)
 	c.clock++
 	op.calledAt = c.clock
-	op.minIndex = c.lastKnown
+	op.minIndex, op.minIndexBy = c.lastKnown, c.lastKnownBy
 	op.sentAt = w.now
 	c.history = append(c.history, op)
 	c.open[n.place] = append(c.open[n.place], op)
@@ -223,7 +225,8 @@ func (c *clients) submit(op *operation, then func(*operation)) {
 	}
 	w.schedule(timeout, func() { c.finish(op, then) })
 	if op.kind == opGet {
-		w.traceEvent("is asked to read", n, uint64(len(c.history)))
+		w.hashEvent("is asked to read", n, uint64(len(c.history)))
+		w.printf("client asks: %v", op)
 		n.readsReceived++
 		op.readNumber = n.readsReceived
 		n.handleInput(func() {
@@ -236,7 +239,8 @@ func (c *clients) submit(op *operation, then func(*operation)) {
 		return
 	}
 	cmd := c.recordSend(op)
-	w.traceEvent("is asked to write", n, uint64(len(c.history)), op.sum)
+	w.hashEvent("is asked to write", n, uint64(len(c.history)), op.sum)
+	w.printf("client asks: %v", op)
 	n.handleInput(func() {
 		n.replica.Propose(cmd, func(res replica.Result, err error) { c.onWriteResult(op, res, err, then) })
 	})
@@ -246,7 +250,10 @@ func (c *clients) submit(op *operation, then func(*operation)) {
 func (c *clients) finish(op *operation, then func(*operation)) {
 	if !op.finished {
 		op.finished = true
-		c.w.traceEvent("client goes on from", op.node, uint64(op.calledAt), uint64(op.outcome), checksum([]byte(op.value)))
+		c.w.hashEvent("client goes on from", op.node, uint64(op.calledAt), uint64(op.outcome), checksum([]byte(op.value)))
+		if c.w.options.Trace != nil {
+			c.w.printf("  client: %s", op.withResult())
+		}
 		then(op)
 	}
 }
@@ -324,7 +331,7 @@ func (c *clients) onWriteResult(op *operation, res replica.Result, err error, th
 			c.recordTTLPromise(op.result.Index, sentAt, op.ttl)
 		}
 		c.writes++
-		c.lastKnown = max(c.lastKnown, res.Index)
+		c.recordKnown(op, res.Index)
 		c.leaderHints[op.client] = op.node.place
 		op.node.mayCrash(crashAfterAck)
 	case !op.unknown:
@@ -332,6 +339,13 @@ func (c *clients) onWriteResult(op *operation, res replica.Result, err error, th
 		c.leaderHints[op.client] = c.guessLeader(op.node)
 	}
 	c.finish(op, then)
+}
+
+// recordKnown records that the result of op has shown index i to a client.
+func (c *clients) recordKnown(op *operation, i raft.Index) {
+	if i > c.lastKnown {
+		c.lastKnown, c.lastKnownBy = i, op
+	}
 }
 
 // guessLeader returns the place of the server to try after n has rejected a write. That is the
@@ -378,7 +392,8 @@ func (c *clients) onReadResult(op *operation, err error, then func(*operation)) 
 	case err == nil:
 		n := op.node
 		if n.replica.LastApplied() < op.minIndex {
-			fail(noStaleRead, "%v serves a read at %d; %d was acknowledged or read before it began", n, n.replica.LastApplied(), op.minIndex)
+			fail(noStaleRead, "%v serves %q at index %d, but %q had returned index %d before that read began",
+				n, op, n.replica.LastApplied(), op.minIndexBy, op.minIndex)
 		}
 		if n.view.State != raft.Leader {
 			c.w.marks.hit(markFollowerRead)
@@ -400,7 +415,7 @@ func (c *clients) onReadResult(op *operation, err error, then func(*operation)) 
 	}
 	if err == nil {
 		op.outcome = outcomeDone
-		c.lastKnown = max(c.lastKnown, index)
+		c.recordKnown(op, index)
 		c.reads++
 	}
 	c.finish(op, then)

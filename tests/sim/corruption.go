@@ -114,7 +114,8 @@ func (w *world) flipBit(n *node, name string, spared []extent) []string {
 	}
 	w.marks.hit(markFlip)
 	n.disk.Corrupt(name, at, byte(1<<w.rand.IntN(8)))
-	w.traceEvent("BAD DISK: a bit flips", n, uint64(at))
+	w.hashEvent("BAD DISK: a bit flips", n, uint64(at))
+	w.printf("%v BAD DISK: a bit flips at offset %d", n, at)
 	return []string{name}
 }
 
@@ -231,7 +232,8 @@ func (n *node) onCorruptionFound(found *wal.CorruptError, before uint64) {
 		fail(corruptionReported, "%v reports %v, and has changed its files", n, found)
 	}
 	n.w.marks.hit(markCorruptionDetected)
-	n.w.traceEvent("REFUSES TO START", n, uint64(found.Offset))
+	n.w.hashEvent("REFUSES TO START", n, uint64(found.Offset))
+	n.w.printf("%v REFUSES TO START: corruption at offset %d", n, found.Offset)
 	n.disk.Crash(simdisk.KillProcess)
 	n.markUnrecoverable()
 }

@@ -6,7 +6,8 @@
 // and the network is partitioned. Servers crash, stop, pause, join and leave. Disks fail, fill up,
 // lose unsynced data and corrupt synced data. In the recovery phase, the faults end and the cluster
 // must recover within a time limit (liveness). Safety properties are checked after every step of a
-// server, in both phases.
+// server, in both phases. Some runs have slow links and disks throughout, up to the limits in
+// DESIGN.md, and their time limit grows accordingly.
 //
 // To simulate many seeds:
 //
@@ -16,7 +17,7 @@
 //
 //	go test ./tests/sim -run TestSim -seed=8412 -v
 //
-// To shrink a failing seed to a short script:
+// To shrink a failing seed to a short script, if a script can express its failure:
 //
 //	go test ./tests/play -run TestRecordings -from=8412 -seeds=1
 //
@@ -79,6 +80,7 @@
 // The output of a run:
 //
 //	trace.go             the events and their hash
+//	failure.go           a failure, and the events that led to it
 //	marks.go             coverage counters
 //	record.go            the run as a script
 //

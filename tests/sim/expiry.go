@@ -83,7 +83,8 @@ func (c *clients) proposeExpiry(n *node, data []byte, propose func([]byte) error
 		c.recordRejection(op)
 		return err
 	}
-	c.w.traceEvent("deletes an expired key", n, op.sum)
+	c.w.hashEvent("deletes an expired key", n, op.sum)
+	c.w.printf("%v deletes the expired key %s", n, op.key)
 	return nil
 }
 
@@ -104,7 +105,8 @@ func (c *clients) recordExpiry(op *operation, deleted bool) {
 // still the leader.
 func (c *clients) renew(op *operation, then func(*operation)) {
 	n := op.node
-	c.w.traceEvent("is asked to renew", n, uint64(len(c.history)))
+	c.w.hashEvent("is asked to renew", n, uint64(len(c.history)))
+	c.w.printf("client asks: %v", op)
 	n.handleInput(func() {
 		n.replica.ReadAsLeader(func(err error) { c.finishRenewal(op, err, then) })
 	})
@@ -154,7 +156,7 @@ func (w *world) checkExpiry() {
 		leader := w.establishedLeader()
 		if leader.view.Term != term {
 			term = leader.view.Term
-			limit = w.now + (maxTTL*3/2+2)*second
+			limit = w.now + (maxTTL*3/2+2)*second + 2*w.profile.slowRound()
 		}
 		switch {
 		case leader.store.Expiring() == 0:

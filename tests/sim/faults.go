@@ -26,6 +26,7 @@ func (w *world) beginFaults() {
 		w.repeat(p.swizzleEvery, w.swizzle)
 		w.repeat(p.crashEvery, w.crashOne)
 		w.repeat(p.allCrashEvery, w.crashAll)
+		w.repeat(p.falseHintEvery, w.sendFalseHints)
 		w.repeat(p.pauseEvery, w.pause)
 		w.repeat(p.diskFailEvery, w.failDisk)
 		w.repeat(p.corruptEvery, w.corrupt)
@@ -103,6 +104,29 @@ func (w *world) crashAll() {
 		if n.up {
 			n.crash(crashAnytime)
 		}
+	}
+}
+
+// sendHints tells a share of the other servers that a server's process has ended. The server may
+// be running again by the time that a hint arrives.
+func (w *world) sendHints(about *node, share int) {
+	for _, n := range w.nodes {
+		if n != about && n.up && w.rand.perMille(share) {
+			w.scheduleInGeneration(w.network.delay(requestVote), n, func() {
+				if !w.faultFree || !about.up { // A false hint is a fault.
+					n.suspect(about)
+				}
+			})
+		}
+	}
+}
+
+// sendFalseHints reports a running server as down, because safety must not depend on the hint.
+func (w *world) sendFalseHints() {
+	if n := w.anyNodeOrLeader(); n.up {
+		w.marks.hit(markFalseHint)
+		w.traceEvent("FAULT: it is reported as down", n)
+		w.sendHints(n, drawFrom(w.rand, 500, 1000))
 	}
 }
 

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/anishathalye/porcupine"
@@ -65,9 +66,33 @@ func (c *clients) checkHistory() {
 	for _, key := range keys {
 		switch porcupine.CheckOperationsTimeout(registerModel, byKey[key], historyTimeout) {
 		case porcupine.Illegal:
-			fail(linearizability, "no order of the operations on %s explains what its clients were told", key)
+			fail(linearizability, "no order of the operations on %s explains what its clients were told%s", key, contradiction(byKey[key]))
 		case porcupine.Unknown:
 			fail(linearizability, "the history of %s could not be checked in %v", key, historyTimeout)
 		}
 	}
+}
+
+// contradiction describes the first read of a value that its key did not have at any moment during the
+// read. The history lists the key's writes in the order of their commits, and then its reads.
+func contradiction(history []porcupine.Operation) string {
+	var writes []porcupine.Operation
+	for _, o := range history {
+		op := o.Input.(*operation)
+		if op.kind != opGet {
+			writes = append(writes, o)
+			continue
+		}
+		if porcupine.CheckOperations(registerModel, append(writes, o)) {
+			continue
+		}
+		before := "no write had changed the key"
+		for _, write := range writes {
+			if write.Return < o.Call {
+				before = fmt.Sprintf("the latest committed write was %q", write.Input)
+			}
+		}
+		return fmt.Sprintf("; when %q began, %s", op.withResult(), before)
+	}
+	return ""
 }

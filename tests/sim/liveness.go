@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -125,8 +126,8 @@ func (w *world) needsPreVote() bool {
 	})
 }
 
-// maxElectionTimeout is the longest election timeout, in virtual time.
-const maxElectionTimeout = 2 * electionTicks * tickPeriod
+// maxElectionTimeout returns the longest election timeout, in virtual time.
+func (w *world) maxElectionTimeout() int64 { return 2 * w.profile.electionTimeout() }
 
 // recoveryTime returns how long the cluster may take to recover.
 func (w *world) recoveryTime() int64 {
@@ -136,13 +137,17 @@ func (w *world) recoveryTime() int64 {
 			servers++ // A replacement for this server will have to join.
 		}
 	}
-	const forElections = 10 * maxElectionTimeout
+	round := w.profile.slowRound()
+	forElections := 10 * (w.maxElectionTimeout() + round)
 	const forOldCallsToTimeOut = 4 * second
-	// In the worst case, the leader sends the whole log with one entry per request.
-	forReplication := int64(len(w.check.variants)) * 10 * millisecond
+	// In the worst case, the leader sends the whole log with one entry per request. On slow
+	// hardware, it sends full batches.
+	forReplication := int64(len(w.check.variants))*10*millisecond + 10*round
 	// Every server may have to be added or removed.
-	forMembershipChanges := servers * second
-	return forElections + forOldCallsToTimeOut + forReplication + forMembershipChanges
+	forMembershipChanges := servers * (second + 4*round)
+	// A slow uplink is a fault until the packets that were queued on it have left.
+	forQueuedPackets := max(slices.Max(w.network.uplinks)-w.now, 0)
+	return forQueuedPackets + forElections + forOldCallsToTimeOut + forReplication + forMembershipChanges
 }
 
 // waitUntil runs the simulation until reached returns true. If virtual time gets to limit first, it
@@ -229,7 +234,8 @@ func (w *world) clientsAnswered() bool {
 // still wait for a result. Removed servers must know of their removal, and the leader must have
 // stopped sending to them.
 func (w *world) nothingPending() bool {
-	if !w.clientsAnswered() {
+	// A request that was queued during the faults may have changed the members again.
+	if !w.clientsAnswered() || !w.hasWantedMembers() {
 		return false
 	}
 	leader := w.establishedLeader()
@@ -330,7 +336,8 @@ func (w *world) observeQuietPeriod() bool {
 	}
 
 	began := w.now
-	const duration = 5 * electionTicks * tickPeriod
+	// The extra round lets the slow disk of a removed server finish its writes.
+	duration := 5*w.profile.electionTimeout() + w.profile.slowRound()
 	w.runUntil(w.now + duration)
 
 	leader := w.establishedLeader()
@@ -348,7 +355,7 @@ func (w *world) observeQuietPeriod() bool {
 		calls := n.requestsSent - callsBefore[k]
 		// A delayed message from a leader may wake up a removed server. That server may then request
 		// read indexes, and look for another leader when it hears nothing more.
-		wokenUp := n.leaderHeardAt >= began-maxElectionTimeout
+		wokenUp := n.leaderHeardAt >= began-w.maxElectionTimeout()
 		switch {
 		case slices.Contains(members, n):
 			memberCalls += calls
@@ -370,8 +377,9 @@ func (w *world) observeQuietPeriod() bool {
 }
 
 // checkTransfer checks that a leadership transfer in a healthy cluster takes at most one election
-// timeout (thesis §3.10). All servers have recently heard from the leader, so they vote only
-// because the RequestVote is marked as part of a leadership transfer.
+// timeout (thesis §3.10), plus three rounds on slow hardware. All servers have recently heard from
+// the leader, so they vote only because the RequestVote is marked as part of a leadership transfer.
+// A slow cluster with a bare quorum only has to elect some leader.
 func (w *world) checkTransfer() {
 	members := w.mustRecover()
 	leader := w.establishedLeader()
@@ -379,15 +387,30 @@ func (w *world) checkTransfer() {
 	if target == leader {
 		return
 	}
-	w.traceEvent("operator transfers from", leader, uint64(target.place+1))
+	w.hashEvent("operator transfers from", leader, uint64(target.place+1))
+	w.printf("operator asks: transfer to %v at %v", target, leader)
+	round := w.profile.slowRound()
+	// A target does not reply while it saves its term. If that takes a second, a leader that needs
+	// the target for its quorum steps down, and any server may win.
+	needsTarget := len(members) == leader.view.Configuration.Voters()/2+1
+	mayStepDown := w.survivors != nil && needsTarget && w.profile.syncTime+w.profile.roundTrip >= second
 	request := func(done func(error)) { leader.replica.TransferLeadership(target.id, done) }
 	w.sendOperatorRequest(leader, request, func(err error) {
-		if err != nil {
+		// The leader may give up on a slow target, which must take over all the same.
+		mayTimeOut := 2*round >= 10*w.profile.electionTimeout() && errors.Is(err, raft.ErrOutcomeUnknown)
+		if err != nil && !mayTimeOut {
 			fail(liveness, "%v does not transfer its leadership to %v: %v", leader, target, err)
 		}
 	})
-	w.waitUntil(w.now+electionTicks*tickPeriod, "the target of a leadership transfer does not become the leader", func() bool {
+	if mayStepDown {
+		term := leader.view.Term
+		w.waitUntil(w.now+w.recoveryTime(), "after a leadership transfer, "+notConverged, func() bool {
+			return w.converged() && w.establishedLeader().view.Term > term && leader.operatorRequests == 0
+		})
+		return
+	}
+	w.waitUntil(w.now+w.profile.electionTimeout()+3*round, "the target of a leadership transfer does not become the leader", func() bool {
 		return w.establishedLeader() == target && leader.operatorRequests == 0
 	})
-	w.waitUntil(w.now+second, "not every server applies the new leader's first entry", w.converged)
+	w.waitUntil(w.now+second+2*round, "not every server applies the new leader's first entry", w.converged)
 }

@@ -14,12 +14,12 @@ import (
 // seconds, in each of which writes succeed.
 func checkStable(t *testing.T, w *world) {
 	t.Helper()
-	w.runUntil(w.now + 10*maxElectionTimeout)
+	w.runUntil(w.now + 10*w.maxElectionTimeout())
 	leader := w.leader()
 	require.NotNil(t, leader)
 	term, writes := leader.view.Term, w.clients.writes
 	for range 10 {
-		require.Empty(t, failing(func() { w.mustSucceed(w.now+maxElectionTimeout, opSet, leader) }))
+		require.Empty(t, failing(func() { w.mustSucceed(w.now+w.maxElectionTimeout(), opSet, leader) }))
 		w.runUntil(w.now + second)
 		require.Same(t, leader, w.leader())
 		require.Equal(t, term, leader.view.Term)

@@ -28,8 +28,11 @@ type pendingSave struct {
 
 // Save implements replica.Disk.
 func (l *logWriter) Save(save raft.Save, done func(error)) {
-	if l.n.w.isScripted() {
-		l.n.w.stage.reportSave(l.n, save)
+	switch w := l.n.w; {
+	case w.isScripted() && w.stage.watch != nil:
+		w.stage.watch(saveEvent(l.n, save))
+	case w.options.All:
+		w.printf("%v (Save %d)", saveEvent(l.n, save), save.Seq)
 	}
 	l.n.w.check.checkSubmittedSave(l.n, save)
 	l.queue = append(l.queue, pendingSave{save, done})
@@ -73,6 +76,7 @@ func (l *logWriter) write() {
 		segmentsBefore = len(l.n.logFiles())
 	}
 	err := l.n.dir.Log().Write(saves...)
+	l.n.replica.DiskProgressed() // As in package raft/node, a sync is timed from the end of its write.
 	crashed := l.n.crashIfPowerFailed(crashInSwitch)
 	if crashed {
 		w.marks.hit(markCutInSwitch)

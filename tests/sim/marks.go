@@ -43,6 +43,7 @@ var (
 	markSlowUplink          = newMark("large packets on a slow uplink")
 	markParked              = newMark("links parked")
 	markPaused              = newMark("servers paused")
+	markFalseHint           = newMark("running servers reported as down")
 	markDeposedReader       = newMark("deposed leaders asked to read")
 	markStranded            = newMark("leaders cut off with a minority that reads")
 	markOutcomeUnknown      = newMark("writes of unknown outcome")

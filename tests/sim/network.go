@@ -95,7 +95,7 @@ func (nw *network) carry(m messageKind, from, to *node, old bool, arrive func())
 		nw.deliver(m, from, to, old, nw.delay(m)+w.rand.between(0, p.maxRepeatDelay), arrive)
 	}
 	if w.rand.perMille(p.loss) {
-		w.traceMessage("the network loses", m, from, to, nil)
+		w.traceLoss(m, from, to)
 		return
 	}
 	if w.rand.perMille(p.clog) {
@@ -127,9 +127,9 @@ func (nw *network) reserveUplink(from *node, size int) int64 {
 func (nw *network) delay(m messageKind) int64 {
 	w, p := nw.w, &nw.w.profile
 	if w.faultFree {
-		return w.rand.between(millisecond/5, 2*millisecond)
+		return max(p.roundTrip/2, w.rand.between(millisecond/5, 2*millisecond))
 	}
-	d := p.delayMin + w.rand.exponential(p.delayMean)
+	d := max(p.roundTrip/2, p.delayMin) + w.rand.exponential(p.delayMean)
 	if p.slowReplies && m.isReply() && w.rand.IntN(3) > 0 {
 		d += w.rand.between(20, 220) * tickPeriod
 	}
@@ -149,7 +149,7 @@ func (nw *network) deliver(m messageKind, from, to *node, old bool, delay int64,
 		overflowed := !nw.leave(from, to, p)
 		purged := nw.purges != purgesBefore
 		if overflowed || purged || !to.up || nw.cut[from.place][to.place] {
-			w.traceMessage("the network loses", m, from, to, nil)
+			w.traceLoss(m, from, to)
 			return
 		}
 		if w.faultFree && old && w.mayDepose(m, to) {

@@ -175,7 +175,8 @@ func isExpectedError(err error, others ...error) bool {
 
 func (w *world) add(leader, n *node) {
 	w.onAdd(n)
-	w.traceEvent("is asked to add", leader, uint64(n.place+1))
+	w.hashEvent("is asked to add", leader, uint64(n.place+1))
+	w.printf("operator asks: add %v at %v", n, leader)
 	w.recorder.write("add %v at %v", n, leader)
 	w.sendOperatorRequest(leader, func(done func(error)) { leader.replica.AddLearner(n.member(), done) }, func(err error) {
 		if err != nil && !isExpectedError(err) {
@@ -185,7 +186,8 @@ func (w *world) add(leader, n *node) {
 }
 
 func (w *world) remove(leader, n *node) {
-	w.traceEvent("is asked to remove", leader, uint64(n.place+1))
+	w.hashEvent("is asked to remove", leader, uint64(n.place+1))
+	w.printf("operator asks: remove %v at %v", n, leader)
 	w.recorder.write("remove %v at %v", n, leader)
 	w.sendOperatorRequest(leader, func(done func(error)) { leader.replica.RemoveServer(n.id, done) }, func(err error) {
 		w.onRemovalResult(leader, n, err)
@@ -241,16 +243,14 @@ func (w *world) transfer(n *node) {
 	})
 }
 
-// maxTransferTicks is how long the operator may have to wait for the result of a leadership
-// transfer. It allows ten election timeouts, plus the delay of a batch.
-const maxTransferTicks = 10*electionTicks + 5
-
 // checkTransferEnds checks that every leadership transfer succeeds or fails in time (thesis §3.10).
 func (n *node) checkTransferEnds() {
 	if len(n.transferTicks) == 0 || n.inLargeBatch() {
 		return
 	}
-	if waited := n.ticks - n.transferTicks[0]; waited > maxTransferTicks {
+	// The operator may have to wait for ten election timeouts, plus the delay of a batch.
+	limit := 10*n.w.profile.raft.ElectionTicks + 5
+	if waited := n.ticks - n.transferTicks[0]; waited > limit {
 		fail(transferEnds, "%v has not answered after %d ticks", n, waited)
 	}
 }

@@ -18,7 +18,8 @@ const (
 func (w *world) partition() {
 	kind := w.rand.IntN(partitionKinds)
 	w.marks.hit(markPartition)
-	w.traceEvent("FAULT: partition", nil, uint64(kind))
+	w.hashEvent("FAULT: partition", nil, uint64(kind))
+	defer func() { w.printf("FAULT: a partition cuts%s", w.cutsText()) }()
 	w.scheduleFaultEnd(50*millisecond+w.rand.exponential(w.profile.partitionMean), func() {
 		w.traceEvent("the partition ends", nil)
 		w.network.endPartitions()
@@ -45,6 +46,20 @@ func (w *world) partition() {
 			}
 		}
 	}
+}
+
+// cutsText lists the links that are cut, each after a space.
+func (w *world) cutsText() string {
+	text := ""
+	for _, a := range w.nodes {
+		for _, b := range w.nodes {
+			forward, backward := w.network.cut[a.place][b.place], w.network.cut[b.place][a.place]
+			if forward && (!backward || a.place < b.place) {
+				text += " " + string(a.id) + choose(backward, "<->", "->") + string(b.id)
+			}
+		}
+	}
+	return choose(text == "", " no link", text)
 }
 
 // drawSides assigns each server to side 1 or side 2 of a partition. A server on side 0 is a bridge,
@@ -119,7 +134,8 @@ func (w *world) swizzle() {
 		return
 	}
 	w.marks.hit(markSwizzle)
-	w.traceEvent("FAULT: stops links one after the other", nil, uint64(len(links)))
+	w.hashEvent("FAULT: stops links one after the other", nil, uint64(len(links)))
+	w.printf("FAULT: %d links stop one after the other", len(links))
 	step := w.rand.between(10, 1500) * millisecond / int64(len(links))
 	w.rand.Shuffle(len(links), func(i, j int) { links[i], links[j] = links[j], links[i] })
 	begin := w.now
@@ -154,7 +170,8 @@ func (w *world) park() {
 	w.marks.hit(markParked)
 	m := messageKind(1 + w.rand.IntN(int(numMessageKinds)-1))
 	w.network.parked = parked{from: from, to: to, kind: m}
-	w.traceMessage("FAULT: holds back to", m, from, to, nil)
+	w.hashMessage("FAULT: holds back to", m, from, to, nil)
+	w.printf("FAULT: the link %v->%v holds back each %s", from, to, messageNames[m])
 }
 
 // mute drops all packets from n for a while. The server still receives packets.

@@ -32,6 +32,11 @@ type profile struct {
 	batchDelay       int64 // longest delay of such a Flush
 	largeBatches     int   // share of a candidate's inputs that begin a large batch (see faults.go)
 
+	// These fields make the hardware slow. That is no fault, so they also apply in the recovery phase.
+	roundTrip int64 // shortest round trip of every link
+	syncTime  int64 // shortest duration of a sync
+	fastDisks int   // number of servers, from the first on, to which syncTime does not apply
+
 	// These fields configure the network. See network.go and partitions.go.
 	delayMin, delayMean int64 // fixed part and mean random part of a packet's delay
 	loss, duplicate     int   // shares of packets that are lost and duplicated
@@ -57,6 +62,8 @@ type profile struct {
 	crashAtEdge     int   // share of crash points at which the server crashes (see crashPoint)
 	crashInRecovery int   // share of starts that crash during recovery
 	allCrashEvery   int64
+	hints           int // share of the other servers that are told when a process ends
+	falseHintEvery  int64
 	clockSkew       bool  // whether the servers' clocks run at different speeds
 	fastestClock    int64 // shortest time between two ticks
 	pauseEvery      int64
@@ -119,7 +126,8 @@ const (
 	growsDuringFaults               // The operator adds the other servers during the faults.
 )
 
-// electionTicks is the shortest election timeout, in every run. The longest is twice as long.
+// electionTicks is the shortest election timeout, unless the hardware is slow. The longest is twice
+// as long.
 const electionTicks = 15
 
 // noSnapshots is a value of snapshotBytes that no log ever reaches, so it disables snapshots.
@@ -174,8 +182,55 @@ func drawProfile(r randomStream) profile {
 		p.window = int(r.between(1, 8))
 		p.copyDelay = drawFrom[int64](r, 20, 200, 2000) * millisecond
 	}
+	if !p.raft.NoPreVote { // Both the hint and slow elections need the pre-vote.
+		p.drawHints(r)
+		if p.scenario == noScenario && r.oneIn(4) {
+			p.drawSlowHardware(r)
+		}
+	}
 	return p
 }
+
+func (p *profile) drawHints(r randomStream) {
+	p.hints = drawFrom(r, 0, 500, 1000)
+	if r.oneIn(4) {
+		p.falseHintEvery = r.between(100, 3000) * millisecond
+	}
+}
+
+// DESIGN.md promises progress up to these limits, with the production election timeout.
+const (
+	maxRoundTrip            = 600 * millisecond
+	maxSyncTime             = 2 * second
+	productionElectionTicks = 20
+)
+
+// drawSlowHardware draws links and disks from the whole supported range, and often its limits.
+func (p *profile) drawSlowHardware(r randomStream) {
+	p.roundTrip = drawFrom(r, millisecond, r.between(millisecond, maxRoundTrip), maxRoundTrip)
+	p.syncTime = drawFrom(r, r.between(0, maxSyncTime/10), r.between(0, maxSyncTime), maxSyncTime)
+	p.fastDisks = drawFrom(r, 0, r.IntN(p.nodes))
+
+	// With tiny batches or chunks, the number of slow rounds would grow with the log.
+	p.raft.MaxBatchBytes, p.raft.MaxUncommittedBytes = 1<<20, 1<<20
+	p.chunkBytes = raft.MaxChunkBytes
+	p.raft.ElectionTicks = productionElectionTicks
+	p.readTimeoutTicks = 200
+	p.clientTimeout += 6 * p.slowRound() // A follower's read may wait for several rounds.
+
+	// Spread out the faults and the clients, so that elections can finish in between.
+	stretch := 1 + p.slowRound()/second
+	for _, t := range []*int64{&p.faultTime, &p.think, &p.crashEvery, &p.allCrashEvery, &p.partitionEvery, &p.diskFailEvery} {
+		*t *= stretch
+	}
+}
+
+// slowRound returns how much slow hardware may add to one RPC: a round trip, the sync in progress
+// when the request arrives, and the next sync. It is 0 for fast hardware.
+func (p *profile) slowRound() int64 { return p.roundTrip + 2*p.syncTime }
+
+// electionTimeout returns the shortest election timeout, in virtual time.
+func (p *profile) electionTimeout() int64 { return int64(p.raft.ElectionTicks) * tickPeriod }
 
 func (p *profile) drawServer(r randomStream) {
 	p.raft = raft.Config{ElectionTicks: electionTicks, HeartbeatTicks: 5}
@@ -336,13 +391,14 @@ func (p *profile) drawClients(r randomStream) {
 	}
 }
 
-// endFaults changes the profile for the recovery phase: disks become fast, and crash points and
-// rare events are disabled.
+// endFaults changes the profile for the recovery phase: disks become as fast as their hardware
+// allows, and crash points and rare events are disabled.
 func (p *profile) endFaults() {
 	p.batching = 0
 	p.writeDelay = 50
 	p.diskMin, p.diskMean = 100, 200
 	p.slowDisk = 0
+	p.clockSkew = false
 	p.crashAtEdge, p.crashInRecovery = 0, 0
 	p.rare = rareEvents{}
 	p.filesMean = 200

@@ -73,11 +73,13 @@ func (r *recorder) arrival(line *int, from, to *node, args any) {
 	r.message("deliver", describeRequest(from, to, args))
 }
 
-// rule records the timeout that caused a transition of the core, if a timeout caused it.
+// rule records the timeout or the hint that caused a transition of the core, if there is one.
 func (r *recorder) rule(n *node, e raft.Event) {
 	switch e.Rule {
 	case raft.RuleTimeout, raft.RuleElectionFailed:
 		r.write("timeout %v", n)
+	case raft.RuleLeaderDown:
+		r.write("suspect %v at %v", n.w.find(e.Peer), n)
 	case raft.RuleQuorumLost, raft.RuleCommitStalled, raft.RuleTransferOver:
 		r.write("tick %v %d", n, electionTicks)
 	}

@@ -74,7 +74,10 @@ func call[A, R any](from *node, to raft.NodeID, m messageKind, c codec[A, R], ar
 	}
 	packet := c.encodeArgs(nil, args)
 	from.requestsSent++
-	w.traceMessage("sends to", m, from, o.to, packet)
+	w.hashMessage("sends to", m, from, o.to, packet)
+	if w.options.All {
+		w.printf("%v", describeRequest(from, o.to, args).event(Sent))
+	}
 	arrive := func() { o.arrive(packet) }
 	if w.isScripted() {
 		expire := func() { o.finish("gives up on", errDeadline, nil) }
@@ -88,16 +91,33 @@ func call[A, R any](from *node, to raft.NodeID, m messageKind, c codec[A, R], ar
 		w.scheduleInGeneration(uplinkDelay, from, func() { w.network.carry(m, from, o.to, o.fromFaultPhase, arrive) })
 	}
 	from.mayCrash(crashAfterRequest)
-	w.scheduleInGeneration(uplinkDelay+w.profile.callDeadline, from, func() { o.giveUp(args, errDeadline) })
+	w.scheduleInGeneration(uplinkDelay+o.deadline(args), from, func() { o.giveUp(args, errDeadline) })
 	if !o.to.up && w.profile.refuseConnections {
 		w.scheduleInGeneration(w.network.delay(m), from, func() { o.giveUp(args, errRefused) })
 	}
 }
 
+// deadline returns how long the caller waits for the reply. Slow hardware needs the timeouts of the
+// real transport (see rpc.Options), which are longer for replies that wait for a disk.
+func (o *outgoingCall[A, R]) deadline(args A) int64 {
+	if p := &o.from.w.profile; p.slowRound() == 0 {
+		return p.callDeadline
+	}
+	switch describeRequest(o.from, o.to, args).Label {
+	case "RequestVote", "AppendEntries":
+		return 5 * second
+	case "InstallSnapshot":
+		return 10 * second
+	case "ReadIndex":
+		return 2 * second
+	}
+	return second
+}
+
 // arrive passes the request to its receiver. It runs again if the network duplicated the request.
 func (o *outgoingCall[A, R]) arrive(packet []byte) {
 	w, dest := o.from.w, o.to
-	w.traceMessage("receives from", o.kind, dest, o.from, packet)
+	w.hashMessage("receives from", o.kind, dest, o.from, packet)
 	if o.kind == readIndex {
 		w.network.readIndexRequests++
 	}
@@ -107,6 +127,9 @@ func (o *outgoingCall[A, R]) arrive(packet []byte) {
 	}
 	if !versionsAllow(o.from, dest, args) {
 		return
+	}
+	if w.options.All {
+		w.printf("%v", describeRequest(o.from, dest, args).event(Received))
 	}
 	w.recorder.arrival(&o.line, o.from, dest, args)
 	generation := dest.generation
@@ -126,7 +149,10 @@ func (o *outgoingCall[A, R]) arrive(packet []byte) {
 func (o *outgoingCall[A, R]) reply(args A, rep R) {
 	w := o.from.w
 	packet := o.codec.encodeReply(nil, rep)
-	w.traceMessage("replies to", o.kind, o.to, o.from, packet)
+	w.hashMessage("replies to", o.kind, o.to, o.from, packet)
+	if w.options.All {
+		w.printf("%v", describeReply(o.to, o.from, args, rep).event(Sent))
+	}
 	if w.isScripted() {
 		m := describeReply(o.to, o.from, args, rep)
 		m.request = o.request
@@ -140,6 +166,9 @@ func (o *outgoingCall[A, R]) reply(args A, rep R) {
 		w.network.carry(replyKind, o.to, o.from, old, func() {
 			if w.recorder != nil && o.isPending() {
 				w.recorder.message("deliver", describeReply(o.to, o.from, args, rep))
+			}
+			if w.options.All && o.isPending() {
+				w.printf("%v", describeReply(o.to, o.from, args, rep).event(Received))
 			}
 			o.finish("is answered by", nil, packet)
 		})
@@ -158,11 +187,14 @@ func (o *outgoingCall[A, R]) giveUp(args A, err error) {
 	if w.recorder != nil && o.isPending() {
 		w.recorder.message("expire", describeRequest(o.from, o.to, args))
 	}
+	if w.options.All && o.isPending() {
+		w.printf("%v: %v", describeRequest(o.from, o.to, args).event(Lost), err)
+	}
 	o.finish("gives up on", err, nil)
 }
 
 // finish passes err, or the reply in packet, to the caller. It does nothing if the call has already
-// ended. The text how describes the outcome in the trace.
+// ended. The text how describes the outcome in the hash.
 func (o *outgoingCall[A, R]) finish(how string, err error, packet []byte) {
 	if !o.isPending() {
 		return
@@ -174,7 +206,7 @@ func (o *outgoingCall[A, R]) finish(how string, err error, packet []byte) {
 			fail(codecRoundTrip, "a reply from %v does not decode: %v", o.to, err)
 		}
 	}
-	o.from.w.traceMessage(how, o.kind, o.from, o.to, packet)
+	o.from.w.hashMessage(how, o.kind, o.from, o.to, packet)
 	done := o.done
 	o.done = nil
 	o.from.handleInput(func() { done(rep, err) })

@@ -1,9 +1,7 @@
 package sim
 
 import (
-	"fmt"
 	"io"
-	"runtime/debug"
 
 	"dbdb/raft"
 )
@@ -38,18 +36,6 @@ type Result struct {
 	Failure *Failure // nil if no check failed
 	// Recording is the run as a script for package play. It is set if Options.Record is.
 	Recording []string
-}
-
-// Failure describes a failed check, or a panic in the simulated code.
-type Failure struct {
-	Check   string
-	Detail  string
-	Virtual int64    // virtual time of the failure, in µs
-	Tail    []string // the last events before the failure
-}
-
-func (f *Failure) Error() string {
-	return fmt.Sprintf("at %d.%06d s: %s: %s", f.Virtual/second, f.Virtual%second, f.Check, f.Detail)
 }
 
 // world is the whole state of one run.
@@ -92,7 +78,7 @@ func newWorld(o Options, p profile) *world {
 		options: o,
 		profile: p,
 		rand:    newRandomStream(o.Seed, worldStream),
-		trace:   newTrace(o.Trace, o.All),
+		trace:   newTrace(),
 		marks:   newMarks(),
 	}
 	w.network = newNetwork(w)
@@ -150,20 +136,6 @@ func (w *world) stopJobs() {
 			n.stopJobs()
 		}
 	}
-}
-
-// failure turns a recovered panic into a Failure.
-func (w *world) failure(caught any) *Failure {
-	f := &Failure{Check: "panic", Virtual: w.now}
-	if failed, ok := caught.(failedCheck); ok {
-		f.Check, f.Detail = string(failed.check), failed.detail
-	} else {
-		f.Detail = fmt.Sprintf("%v\n%s", caught, debug.Stack())
-	}
-	for _, r := range w.trace.tail() {
-		f.Tail = append(f.Tail, r.String())
-	}
-	return f
 }
 
 // begin starts the servers, the clients and the faults.

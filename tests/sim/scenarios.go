@@ -243,7 +243,7 @@ type promotion struct {
 }
 
 // longestPromotion is the time after which an attempt is abandoned. It allows for a few elections.
-const longestPromotion = 6 * maxElectionTimeout
+const longestPromotion = 12 * electionTicks * tickPeriod
 
 // onAdd is called when the operator adds n. In the neededLearner scenario, it briefly isolates n.
 // That delays n's promotion until all other servers know n as a learner.

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -21,7 +23,7 @@ var (
 	allFlag      = flag.Bool("all", false, "with -seed: print also messages and disk writes")
 	seedsFlag    = flag.Int("seeds", 0, "simulate so many seeds")
 	fromFlag     = flag.Uint64("from", 1, "the first of them")
-	failuresFlag = flag.Int("failures", 3, "stop after so many failures")
+	failuresFlag = flag.Int("failures", 1, "stop after so many failures")
 	marksFlag    = flag.Bool("marks", true, "fail if something rare never happened in 2000 seeds; a student's functions may avoid some cases")
 	hashesFlag   = flag.String("hashes", "", "compare the runs of TestDeterminism with this file; make it if it does not exist")
 )
@@ -50,7 +52,7 @@ func TestSim(t *testing.T) {
 		simulateOne(t, uint64(*seedFlag))
 		return
 	}
-	c := &campaign{t: t, next: *fromFlag, began: time.Now()}
+	c := &campaign{next: *fromFlag, began: time.Now()}
 	c.end = c.next + uint64(seedsOr(100, 15))
 	c.total.marks = newMarks()
 	var workers sync.WaitGroup
@@ -58,6 +60,14 @@ func TestSim(t *testing.T) {
 		workers.Go(c.work)
 	}
 	workers.Wait()
+	if len(c.failed) > 0 {
+		// Sorting makes the report independent of which worker was faster.
+		slices.SortFunc(c.failed, func(a, b Result) int { return cmp.Compare(a.Seed, b.Seed) })
+		for _, res := range c.failed[:min(len(c.failed), *failuresFlag)] {
+			t.Error(report(res))
+		}
+		return
+	}
 	t.Logf("%s\n%v", c.summary(), c.total.marks)
 	if missing := c.total.marks.missing(); *marksFlag && len(missing) > 0 && c.seeds >= 2000 {
 		t.Errorf("in %d seeds these never happened: %s", c.seeds, strings.Join(missing, ", "))
@@ -70,28 +80,29 @@ func simulateOne(t *testing.T, seed uint64) {
 		out = os.Stdout
 	}
 	res := Run(Options{Seed: seed, Trace: out, All: *allFlag})
-	t.Logf("seed %d: %s\n%d events in %d ms, %d writes, %d reads, hash %s\n%v", seed, res.Profile, res.Events, res.Virtual/millisecond, res.Writes, res.Reads, res.Hash, res.marks)
+	t.Logf("seed %d: %s\n%d events in %d ms, %d writes, %d reads, hash %s", seed, res.Profile, res.Events, res.Virtual/millisecond, res.Writes, res.Reads, res.Hash)
 	if res.Failure != nil {
 		t.Fatal(report(res))
 	}
+	t.Log(res.marks)
 }
 
-// report describes a failure, and how to repeat it, shrink it and open it in the playground.
+// report describes a failure. The violation and the next command come last, where a terminal shows them.
 func report(res Result) string {
-	return fmt.Sprintf("%v\n\nseed %d: %s\nthe last events:\n  %s\n\nreproduce: go test ./tests/sim -run TestSim -seed=%d -v\nshrink it, and get a playground link: go test ./tests/play -run TestRecordings -from=%d -seeds=1\n",
-		res.Failure, res.Seed, res.Profile, strings.Join(res.Failure.Tail, "\n  "), res.Seed, res.Seed)
+	return fmt.Sprintf("%s\n%v\n\nTo repeat it, and shrink it if a script can express it: go test ./tests/play -run TestRecordings -from=%d -seeds=1",
+		res.Timeline(), res.Failure, res.Seed)
 }
 
 // campaign simulates many seeds.
 type campaign struct {
-	t     *testing.T
 	began time.Time
 
-	mu            sync.Mutex
-	next, end     uint64
-	seeds, failed int
-	total         Result
-	reported      time.Time
+	mu        sync.Mutex
+	next, end uint64
+	seeds     int
+	failed    []Result
+	total     Result
+	reported  time.Time
 }
 
 func (c *campaign) work() {
@@ -99,7 +110,7 @@ func (c *campaign) work() {
 		c.mu.Lock()
 		seed := c.next
 		c.next++
-		ended := seed >= c.end || c.failed >= *failuresFlag
+		ended := seed >= c.end || len(c.failed) >= *failuresFlag
 		c.mu.Unlock()
 		if ended {
 			return
@@ -119,8 +130,7 @@ func (c *campaign) add(res Result) {
 	t.Reads += res.Reads
 	t.marks.add(res.marks)
 	if res.Failure != nil {
-		c.failed++
-		c.t.Error(report(res))
+		c.failed = append(c.failed, res)
 	}
 	if *seedsFlag > 0 && time.Since(c.reported) > 5*time.Second {
 		c.reported = time.Now()
@@ -131,7 +141,7 @@ func (c *campaign) add(res Result) {
 func (c *campaign) summary() string {
 	t, virtual := &c.total, float64(c.total.Virtual)/float64(second)
 	return fmt.Sprintf("%d seeds, %d of %d marks, %.2f virtual hours, %.0f virtual seconds per second, %d events, %d writes, %d reads, %d failed",
-		c.seeds, len(t.marks)-len(t.marks.missing()), len(t.marks), virtual/3600, virtual/time.Since(c.began).Seconds(), t.Events, t.Writes, t.Reads, c.failed)
+		c.seeds, len(t.marks)-len(t.marks.missing()), len(t.marks), virtual/3600, virtual/time.Since(c.began).Seconds(), t.Events, t.Writes, t.Reads, len(c.failed))
 }
 
 // TestDeterminism checks that a seed always gives the same run. With -hashes, it also compares the

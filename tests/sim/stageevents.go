@@ -88,9 +88,13 @@ func (s *Stage) report(kind StageEventKind, n *node, format string, args ...any)
 }
 
 func (s *Stage) reportMessage(kind StageEventKind, m *Message) {
-	if s.watch == nil {
-		return
+	if s.watch != nil {
+		s.watch(m.event(kind))
 	}
+}
+
+// event returns the event in which the message is Sent, Received or Lost.
+func (m Message) event(kind StageEventKind) StageEvent {
 	e := StageEvent{Kind: kind, At: refOf(m.from), Peer: refOf(m.to), Label: m.Label, Text: m.Text, Message: m.ID}
 	if m.request != nil {
 		e.Request = m.request.ID
@@ -98,26 +102,20 @@ func (s *Stage) reportMessage(kind StageEventKind, m *Message) {
 	if kind == Received {
 		e.At, e.Peer = e.Peer, e.At
 	}
-	s.watch(e)
+	return e
 }
 
-// reportTransition reports a transition of the core, with the source line that made the transition.
-func (s *Stage) reportTransition(n *node, e raft.Event) {
-	if s.watch == nil {
-		return
-	}
-	// Skip three stack frames: this function, node.traced and Raft.trace.
+// transitionEvent describes a transition of the core, with the source line that made the transition.
+func transitionEvent(n *node, e raft.Event) StageEvent {
+	// Skip three stack frames: this function, node.onTransition and Raft.trace.
 	_, file, line, _ := runtime.Caller(3)
 	source := fmt.Sprintf("%s:%d", path.Base(file), line)
-	s.watch(StageEvent{Kind: Transition, At: refOf(n), Text: TransitionText(e), Event: e, Source: source})
+	return StageEvent{Kind: Transition, At: refOf(n), Text: TransitionText(e), Event: e, Source: source}
 }
 
-// reportSave reports what a Save changes. It must run before the checker adds the Save to its model
+// saveEvent describes what a Save changes. It must run before the checker adds the Save to its model
 // of the disk.
-func (s *Stage) reportSave(n *node, save raft.Save) {
-	if s.watch == nil {
-		return
-	}
+func saveEvent(n *node, save raft.Save) StageEvent {
 	var parts []string
 	if d := &n.model.submitted; save.Term != d.term || save.VotedFor != d.votedFor {
 		parts = append(parts, fmt.Sprintf("term %d, vote %s", save.Term, voteText(save.VotedFor)))
@@ -131,7 +129,7 @@ func (s *Stage) reportSave(n *node, save raft.Save) {
 	if len(save.Entries) > 0 {
 		parts = append(parts, "entries "+entriesText(save.Entries))
 	}
-	s.report(Saved, n, "saves %s", strings.Join(parts, "; "))
+	return StageEvent{Kind: Saved, At: refOf(n), Text: "saves " + strings.Join(parts, "; ")}
 }
 
 // rulePhrases holds the transcript's text for each rule of the core. The placeholders are filled in
@@ -164,6 +162,8 @@ var rulePhrases = map[raft.Rule]string{
 	raft.RulePreVote:           "asks whether it could win term %o",
 	raft.RulePreVoteGranted:    "would vote for %p",
 	raft.RulePreVoteRefused:    "would not vote for %p",
+	raft.RulePreVoteDeferred:   "would not vote for %p yet: another election comes first",
+	raft.RuleLeaderDown:        "is told that its leader %p is down",
 	raft.RuleLeaderKnown:       "ignores %p",
 	raft.RuleNewLeader:         "follows %p",
 	raft.RuleNoop:              "appends its first entry %i",
@@ -198,13 +198,10 @@ func TransitionText(e raft.Event) string {
 	if words == "" {
 		panic("sim: no words for " + string(e.Rule))
 	}
-	placeholders := strings.NewReplacer(
-		"%i", indexAtTerm(e.Index, e.Of),
-		"%o", fmt.Sprint(e.Of),
-		"%p", string(e.Peer),
-		"%n", fmt.Sprint(e.Index),
-	)
-	return placeholders.Replace(words)
+	words = strings.ReplaceAll(words, "%i", indexAtTerm(e.Index, e.Of))
+	words = strings.ReplaceAll(words, "%o", fmt.Sprint(e.Of))
+	words = strings.ReplaceAll(words, "%n", fmt.Sprint(e.Index))
+	return strings.ReplaceAll(words, "%p", string(e.Peer))
 }
 
 // Messages returns one line for each message in flight.

@@ -20,17 +20,17 @@ func (s *Stage) Set(n int, key, value string) {
 
 // Renew sends server n a request to renew a key's TTL.
 func (s *Stage) Renew(n int, key string) {
-	s.sendClientRequest(&operation{kind: opRenew, key: key, node: s.node(n)}, "renew "+key)
+	s.sendClientRequest(&operation{kind: opRenew, key: key, node: s.node(n)})
 }
 
 // Del sends server n a request to delete a key.
 func (s *Stage) Del(n int, key string) {
-	s.sendClientRequest(&operation{kind: opDel, key: key, node: s.node(n)}, "del "+key)
+	s.sendClientRequest(&operation{kind: opDel, key: key, node: s.node(n)})
 }
 
 // Open sends server n a request to open a client session.
 func (s *Stage) Open(n int) {
-	s.sendClientRequest(&operation{kind: opOpen, node: s.node(n)}, "open a session")
+	s.sendClientRequest(&operation{kind: opOpen, node: s.node(n)})
 }
 
 // Request holds the optional parts of a write.
@@ -46,42 +46,64 @@ type Request struct {
 
 // SetAs is like Set, with the options in r.
 func (s *Stage) SetAs(n int, r Request, key, value string) {
-	text := fmt.Sprintf("set %s=%s", key, value)
-	if r.TTL > 0 {
-		text += fmt.Sprintf(" for %d s", r.TTL)
-	}
-	if r.Session > 0 {
-		text += fmt.Sprintf(", number %d of session %d", r.Seq, r.Session)
-	}
 	op := &operation{
 		kind: opSet, key: key, value: value, ttl: r.TTL, node: s.node(n),
 		session: r.Session, slot: r.Slot, seq: r.Seq,
 	}
-	s.sendClientRequest(op, text)
+	s.sendClientRequest(op)
 }
 
 // Get sends server n a request to read a key.
 func (s *Stage) Get(n int, key string) {
-	s.sendClientRequest(&operation{kind: opGet, key: key, node: s.node(n)}, "get "+key)
+	s.sendClientRequest(&operation{kind: opGet, key: key, node: s.node(n)})
 }
 
-// sendClientRequest sends an operation to its server, and reports the result when it arrives. The
-// text describes the operation in the transcript.
-func (s *Stage) sendClientRequest(op *operation, text string) {
+// sendClientRequest sends an operation to its server, and reports the result when it arrives.
+func (s *Stage) sendClientRequest(op *operation) {
 	s.doIfUp(op.node.place+1, func(n *node) {
 		s.w.clients.submit(op, func(op *operation) {
-			s.report(Told, n, "client: %s at %s: %s", text, n.id, op.resultText())
+			s.report(Told, n, "client: %s", op.withResult())
 		})
 	})
 }
 
+// String describes the request, as in "set x=1 at n2".
+func (op *operation) String() string {
+	var text string
+	switch op.kind {
+	case opSet:
+		text = "set " + op.key + "=" + op.value
+		if op.ttl > 0 {
+			text += fmt.Sprintf(" for %d s", op.ttl)
+		}
+	case opDel:
+		text = "del " + op.key
+	case opGet:
+		text = "get " + op.key
+	case opRenew:
+		text = "renew " + op.key
+	case opOpen:
+		text = "open a session"
+	}
+	if op.conditional {
+		text += fmt.Sprintf(" if its index is %d", op.ifIndex)
+	}
+	if op.session > 0 {
+		text += fmt.Sprintf(", number %d of session %d", op.seq, op.session)
+	}
+	if op.node != nil {
+		text += " at " + string(op.node.id)
+	}
+	return text
+}
+
+func (op *operation) withResult() string { return op.String() + ": " + op.resultText() }
+
 // resultText describes an operation's result, as far as the client knows it.
 func (op *operation) resultText() string {
 	switch {
-	case op.result.Outcome == kvstore.UnknownSession:
-		return "unknown session"
-	case op.result.Outcome == kvstore.Superseded:
-		return "superseded"
+	case op.result.Outcome != kvstore.Done:
+		return outcomeNames[op.result.Outcome]
 	case op.outcome == outcomeRejected:
 		return "not done"
 	case op.outcome == outcomePending && op.unknown:
@@ -129,6 +151,15 @@ func (s *Stage) setGoal(n *node, member bool) (undo func()) {
 		remaining := slices.DeleteFunc(s.goals[n], func(g *membershipGoal) bool { return g == goal })
 		s.goals[n] = remaining
 		n.wanted = remaining[len(remaining)-1].member
+	}
+}
+
+// keepOneMember makes the operator want one server, if the script has asked to remove all servers. No
+// cluster could reach that goal, because a leader refuses to remove the last voter.
+func (s *Stage) keepOneMember() {
+	if len(s.w.wantedNodes()) == 0 {
+		first := slices.IndexFunc(s.w.nodes, func(n *node) bool { return !n.wiped })
+		s.w.nodes[first].wanted = true
 	}
 }
 

@@ -126,7 +126,8 @@ func (w *world) injectPermanentFault(n *node) {
 	if (campaignsForever && !tolerated) || n.corruptedFiles != nil {
 		fault = staysDown
 	}
-	w.traceEvent("FAULT: until the end", n, uint64(fault))
+	w.hashEvent("FAULT: until the end", n, uint64(fault))
+	w.printf("%v FAULT: %s", n, markNames[markStaysDown+mark(fault)])
 	w.marks.hit(markStaysDown + mark(fault))
 	if fault == staysDown {
 		if n.up {

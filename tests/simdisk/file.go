@@ -3,6 +3,7 @@ package simdisk
 import (
 	"io"
 	"io/fs"
+	"slices"
 )
 
 // SectorBytes is the size of a sector.
@@ -101,6 +102,9 @@ func (f *inode) writeAt(p []byte, off int64) {
 	}
 	f.grow(off + int64(len(p)))
 	at := len(f.history)
+	if at+2*len(p) > cap(f.history) { // append would grow a large buffer in small steps, and copy it each time
+		f.history = slices.Grow(f.history, at+2*len(p))
+	}
 	f.history = append(append(f.history, p...), p...)
 	f.readAt(f.history[at:at+len(p)], off)
 	f.pending = append(f.pending, byteChange{off: off, n: len(p), at: at})

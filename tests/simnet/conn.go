@@ -21,7 +21,8 @@ const (
 // conn is one end of a connection.
 type conn struct {
 	network       *Network
-	process       *Process // nil until a listener has taken the connection
+	process       *Process  // nil until a listener has taken the connection
+	listener      *listener // the one that got the SYN
 	peer          *conn
 	local, remote netip.AddrPort
 

@@ -140,7 +140,10 @@ func (c *conn) shakeHands(kind segmentKind) {
 	case l == nil:
 		c.abort()
 	case kind == syn:
+		c.listener = l
 		c.send(segment{kind: synAck})
+	case l != c.listener: // the handshake has ended with the process that began it
+		c.abort()
 	default:
 		c.established = true
 		l.process.adopt(c)

@@ -141,6 +141,19 @@ func TestRebootedHostResetsOldConnections(t *testing.T) {
 	})
 }
 
+func TestHandshakeDoesNotSurviveAReboot(t *testing.T) {
+	withPair(t, Link{Delay: time.Millisecond}, func(t *testing.T, p *pair) {
+		dialed, err := p.client.Dial(t.Context(), serverAddr) // its last segment is still in flight
+		require.NoError(t, err)
+		p.server.PowerOff()
+		_, err = p.network.Start(Host(2)).Listen(serverAddr)
+		require.NoError(t, err)
+		require.NoError(t, dialed.SetDeadline(time.Now().Add(time.Second)))
+		_, err = readByte(dialed)
+		require.ErrorIs(t, err, syscall.ECONNRESET)
+	})
+}
+
 func TestClosingWithUnreadDataResets(t *testing.T) {
 	withPair(t, Link{}, func(t *testing.T, p *pair) {
 		write(t, p.dialed, "x")

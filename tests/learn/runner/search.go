@@ -17,7 +17,7 @@ var introducedIn = map[string]int{
 	"crash": 6, "start": 6, "slow": 6,
 	"compacting": 7,
 	"get":        8, "open": 8, "ttl": 8,
-	"add": 9, "remove": 9, "spares": 9, "wipe": 9, "raise": 9, "transfer": 9, "pre-vote": 9, "check-quorum": 9,
+	"add": 9, "remove": 9, "spares": 9, "wipe": 9, "raise": 9, "transfer": 9, "pre-vote": 9, "check-quorum": 9, "suspect": 9,
 }
 
 const lastChapter = 9

@@ -31,10 +31,13 @@ func labResetElectionTimer(c *lab.Cases) {
 	}
 	c.Try(labTrySameSeed)
 	for _, ticks := range []int{20, 5, 150, 5000} {
-		c.Try(func(t *lab.Trial) { labTryTimeoutBounds(t, ticks) })
+		c.Try(func(t *lab.Trial) { labTryTimeoutBounds(t, ticks, Follower) })
+		c.Try(func(t *lab.Trial) { labTryTimeoutBounds(t, ticks, Candidate) })
 	}
 	for _, ticks := range []int{20, 150, 5000} {
-		c.Try(func(t *lab.Trial) { labTrySplitVotes(t, ticks) })
+		for _, state := range []State{Candidate, PreCandidate, Follower} {
+			c.Try(func(t *lab.Trial) { labTrySplitVotes(t, ticks, state) })
+		}
 	}
 	c.Try(labTryResetOfDoubledTimeout)
 }
@@ -82,10 +85,14 @@ func labTrySameSeed(t *lab.Trial) {
 		"Use only r.cfg.Rand, and neither package rand nor a clock. The simulator can then repeat a run that has failed.")
 }
 
-func labTryTimeoutBounds(t *lab.Trial, ticks int) {
+func labTryTimeoutBounds(t *lab.Trial, ticks int, state State) {
 	var timeouts []int
 	t.Given("r.cfg.ElectionTicks is %d.", ticks)
-	t.Call(fmt.Sprintf("n1 starts, and resets its timer %d times.", labResets), func() { timeouts = labTimeouts(labSeededServer("n1", 1, ticks)) })
+	t.Call(fmt.Sprintf("n1 is a %v, and resets its timer %d times.", state, labResets), func() {
+		r := labSeededServer("n1", 1, ticks)
+		r.state = state
+		timeouts = labTimeouts(r)
+	})
 	shortest, longest := slices.Min(timeouts), slices.Max(timeouts)
 	t.Allow("shortest timeout", shortest, shortest >= ticks,
 		"A timeout is at least r.cfg.ElectionTicks. A shorter one can expire between two heartbeats, and depose a healthy leader (§5.6).")
@@ -93,15 +100,17 @@ func labTryTimeoutBounds(t *lab.Trial, ticks int) {
 		"A timeout is at most twice r.cfg.ElectionTicks. After a leader fails, the cluster serves nobody until a timer expires.")
 }
 
-// labTrySplitVotes lets two candidates retry. A retry splits again if both time out in the same tick.
-func labTrySplitVotes(t *lab.Trial, ticks int) {
+// labTrySplitVotes lets two servers retry an election. A retry splits again if both time out in the
+// same tick. They reset their timers in the given state, because a solution may depend on the state.
+func labTrySplitVotes(t *lab.Trial, ticks int, state State) {
 	t.Given("r.cfg.ElectionTicks is %d. n3 is down, so n1 and n2 each need the other's vote.", ticks)
 	t.Given("Both time out in the same tick. Each votes for itself and refuses the other: a split vote.")
 	ties, distinct := 0, map[int]bool{}
-	t.Call(fmt.Sprintf("Both reset their timers for the next election. This situation occurs %d times.", labResets), func() {
+	t.Call(fmt.Sprintf("As %vs, both reset their timers for the next election. This situation occurs %d times.", state, labResets), func() {
 		n1, n2 := labSeededServer("n1", 1, ticks), labSeededServer("n2", 2, ticks)
 		for range labResets {
 			for _, r := range []*Raft{n1, n2} {
+				r.state = state
 				r.electionElapsed = r.electionTimeout
 				r.startElection()
 			}

@@ -1,0 +1,96 @@
+package sim
+
+import (
+	"fmt"
+	"regexp"
+	"runtime/debug"
+	"slices"
+	"strings"
+)
+
+// This file describes a failed run to the person who must find the bug. A first reading can skip it.
+
+// Failure describes a failed check, or a panic in the simulated code.
+type Failure struct {
+	Check   string
+	Detail  string // one line, which is followed by the stack after a panic
+	Virtual int64  // virtual time of the failure, in µs
+}
+
+// failure turns a recovered panic into a Failure.
+func (w *world) failure(caught any) *Failure {
+	if failed, ok := caught.(failedCheck); ok {
+		return &Failure{Check: string(failed.check), Detail: failed.detail, Virtual: w.now}
+	}
+	return &Failure{Check: "panic", Detail: fmt.Sprintf("%v\n%s", caught, debug.Stack()), Virtual: w.now}
+}
+
+// stackFrame matches a function of this module in a stack, and its file and line.
+var stackFrame = regexp.MustCompile(`(?m)^dbdb/(.+)\(.*\)\n\t.*/(\S+:\d+)`)
+
+// Error names the check and says how it failed. Of a panic's stack, it shows the innermost calls.
+func (f *Failure) Error() string {
+	const maxFrames = 6
+	detail, stack, _ := strings.Cut(f.Detail, "\ngoroutine ")
+	text := fmt.Sprintf("CHECK FAILED: %s: %s", f.Check, detail)
+	_, stack, _ = strings.Cut(stack, "\npanic(") // The frames above this one recovered the panic.
+	for _, frame := range stackFrame.FindAllStringSubmatch(stack, maxFrames) {
+		text += fmt.Sprintf("\n    in %s (%s)", frame[1], frame[2])
+	}
+	return text
+}
+
+// Timeline repeats a failed run, and returns the events that most likely explain its failure.
+func (r Result) Timeline() string {
+	var events strings.Builder
+	Run(Options{Seed: r.Seed, Trace: &events, All: true})
+	return fmt.Sprintf("Seed %d fails at %d.%06d s. An excerpt of its last faults, elections and steps (→ sends, ⇐ receives, ⇥ is lost):\n\n%s",
+		r.Seed, r.Failure.Virtual/second, r.Failure.Virtual%second, excerpt(events.String(), r.Failure))
+}
+
+var (
+	serverName      = regexp.MustCompile(`\b(n\d+)[@ ,:'\n]`)
+	quotedOperation = regexp.MustCompile(`"([^"]+)"`)
+	faultEvent      = regexp.MustCompile(`FAULT|BAD DISK|CRASHES|STOPS|START|IS WIPED|IS DESTROYED|partition ends`)
+	raftEvent       = regexp.MustCompile(`WINS|steps down|TRUNCATES|INSTALLS`)
+)
+
+// excerpt selects the last few events of several kinds. The very last events alone would not do: they
+// often cover only a millisecond, and concern other servers than the one that the failure names.
+func excerpt(events string, f *Failure) string {
+	lines := slices.Collect(strings.Lines(events))
+	selected := make([]bool, len(lines))
+	selectLast := func(count int, matches func(line string) bool) {
+		for k := len(lines) - 1; k >= 0 && count > 0; k-- {
+			if matches(lines[k]) {
+				selected[k] = true
+				count--
+			}
+		}
+	}
+	suspect := firstServer(f.Detail)
+	selectLast(20, func(line string) bool { return suspect != "" && firstServer(line) == suspect })
+	selectLast(20, func(string) bool { return true })
+	selectLast(6, faultEvent.MatchString)
+	selectLast(4, raftEvent.MatchString)
+	for _, operation := range quotedOperation.FindAllStringSubmatch(f.Detail, -1) {
+		selectLast(2, func(line string) bool { return strings.Contains(line, operation[1]) })
+	}
+	var b strings.Builder
+	for k, line := range lines {
+		if selected[k] {
+			b.WriteString(line)
+		}
+	}
+	return b.String()
+}
+
+// firstServer returns the first server that a text names, or "". The ID of a server on a wiped machine
+// begins with the machine's name, which does not count.
+func firstServer(text string) string {
+	match := serverName.FindStringSubmatch(text)
+	if match == nil {
+		return ""
+	}
+	return match[1]
+}
