@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -30,7 +31,8 @@ type sample struct {
 // errNoWork ends a client that has sent all its requests.
 var errNoWork = errors.New("no work is left")
 
-// afterFault is how long a client waits after a failed request.
+// afterFault is how long a client waits after a failed request, on average. The wait is random,
+// because clients that retry in step would all notice the end of an outage late.
 const afterFault = 20 * time.Millisecond
 
 // startLoad starts a client for each function, which sends one request. The first error ends
@@ -54,7 +56,7 @@ func startLoad(ctx context.Context, work []func() error, faults bool) *load {
 				case !faults || errors.As(err, &wrong):
 					return err
 				default:
-					pause(ctx, afterFault)
+					pause(ctx, rand.N(2*afterFault))
 				}
 			}
 			return nil

@@ -5,6 +5,7 @@
 //	make bench                             all rows, 3 rounds: about 32 minutes
 //	make bench ROWS=set64,get64 ROUNDS=5
 //	make bench ROWS=fleet                  watches, locks, lists, tokens and TLS: 6 minutes
+//	make bench ROWS=kill,freeze            failover after a crash and after a freeze
 //	make bench AGAINST=HEAD~3              this tree and that commit, 10 rounds: 14 minutes
 //	make bench FLAGS=-keyed                writes with and without an idempotency key
 //	make bench FLAGS='-out /tmp'           also writes bench.txt and bench.svg there

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path/filepath"
 	"runtime"
+	"syscall"
 	"time"
 )
 
@@ -128,10 +129,16 @@ func (r row) connect(c *contestant) (err error) {
 		return err
 	}
 	if r.crash != nil {
-		timeout = 500 * time.Millisecond // so that clients leave a dead server soon
+		timeout = 100 * time.Millisecond // A request that went to a dead leader must not hide the new leader.
 	}
 	if c.clients, err = c.connect(r.clients+1, timeout); err != nil {
 		return err
+	}
+	if r.crash != nil {
+		// With clients at every server, the outage does not include their search for a live one.
+		for k, writer := range c.clients {
+			writer.at = k % len(c.nodes)
+		}
 	}
 	if r.atFollower {
 		for _, reader := range c.clients[:r.clients] {
@@ -201,7 +208,7 @@ func (r row) figures(c *contestant) figures {
 	return f
 }
 
-// outage kills servers under the load and measures how long no write succeeds.
+// outage kills or freezes servers under the load and measures how long no write succeeds.
 func (r row) outage(ctx context.Context, c *contestant) (figures, error) {
 	f := figures{}
 	if r.filled {
@@ -226,6 +233,7 @@ func (r row) outage(ctx context.Context, c *contestant) (figures, error) {
 		}
 	}
 	samples, loadErr := l.stop()
+	_ = c.leader.process.Signal(syscall.SIGCONT) // A frozen server would hold up the final reads.
 	f["outage-ms"] = longestGap(samples, killed).Seconds() * 1e3
 	return f, errors.Join(err, loadErr, context.Cause(ctx))
 }

@@ -22,7 +22,7 @@ func TestTableHasMediansAndRatiosOfTheSameRound(t *testing.T) {
 	}}
 	table := r.table()
 	assert.Regexp(t, `(?m)^  set, 64 clients +2,000 +1,000 +2\.00 \(0\.50–3\.00\)$`, table)
-	assert.Regexp(t, `(?m)^  of the leader +20\.0 +200 +0\.10 \(0\.10–0\.10\)$`, table)
+	assert.Regexp(t, `(?m)^  kill -9 of the leader +20\.0 +200 +0\.10 \(0\.10–0\.10\)$`, table)
 	assert.NotContains(t, table, "1 client", "it was not measured")
 
 	d := xml.NewDecoder(strings.NewReader(r.picture()))
@@ -35,7 +35,7 @@ func TestTableHasMediansAndRatiosOfTheSameRound(t *testing.T) {
 func TestRowsAreFoundByName(t *testing.T) {
 	all, err := pickRows("", 1000)
 	require.NoError(t, err)
-	assert.Len(t, all, 30)
+	assert.Len(t, all, 31)
 	_, err = pickRows("set64,set65", 1000)
 	assert.ErrorContains(t, err, `no row "set65"`)
 }

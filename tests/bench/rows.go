@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -19,7 +20,7 @@ type row struct {
 	once        bool // the row is too long for more than one round
 	reads       bool // the clients get, otherwise they set
 	filled      bool // every key has a value before the load
-	// crash, if there is one, kills servers under the load; the row measures the outage.
+	// crash, if there is one, kills or freezes servers under the load; the row measures the outage.
 	crash func(c *cluster) error
 
 	fleet    bool // see fleetRows
@@ -59,7 +60,7 @@ var metrics = []struct{ unit, title string }{
 	{"turns/s", "lock turns per second"},
 	{"entries/turn", "log entries (etcd: revisions) per lock turn"},
 	{"displacement", "mean distance from arrival order, places"},
-	{"outage-ms", "longest outage for writes after kill -9, ms"},
+	{"outage-ms", "longest outage for writes, ms"},
 	{"peak-MiB", "peak memory of a server, MiB"},
 }
 
@@ -109,10 +110,14 @@ func pickRows(names string, manyKeys int) (picked []row, err error) {
 	}
 	all = append(all, readRows()...)
 	all = append(all, row{
-		name: "kill", about: "of the leader", clients: 16, keys: 10_000,
+		name: "kill", about: "kill -9 of the leader", clients: 16, keys: 10_000,
 		crash: func(c *cluster) error { kill(c.leader); return nil },
 	}, row{
-		name: "restart", about: "of all servers, " + number(float64(manyKeys)) + " keys", clients: 16, keys: manyKeys, filled: true,
+		// A frozen leader closes no connection, like one whose machine has lost power.
+		name: "freeze", about: "SIGSTOP of the leader", clients: 16, keys: 10_000,
+		crash: func(c *cluster) error { return c.leader.process.Signal(syscall.SIGSTOP) },
+	}, row{
+		name: "restart", about: "kill -9 of all, " + number(float64(manyKeys)) + " keys", clients: 16, keys: manyKeys, filled: true,
 		crash: func(c *cluster) error { kill(c.nodes...); return c.start() },
 	}, row{
 		name: "large-store", about: "500,000 values of 400 bytes", keys: 500_000, valueBytes: 400,

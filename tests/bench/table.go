@@ -122,6 +122,7 @@ func describe(o options, dir string) string {
 	}
 	return text + fmt.Sprintf(`Rounds: %d, with new servers for each load. The stores take turns of %v until each was measured for %g s (fleet: %g s).
 Unless a row says otherwise, values have %d bytes and clients are on the leader. The fleet, watch and lock rows spread
-official clients over all nodes (fleet: %d), with a connection each. Servers and clients share the machine.
+official clients over all nodes (fleet: %d), with a connection each. The outage rows spread their clients too.
+Servers and clients share the machine.
 `, o.rounds, turn, cmp.Or(o.seconds, defaultSeconds), cmp.Or(o.seconds, fleetSeconds), defaultValueBytes, fleetClients)
 }

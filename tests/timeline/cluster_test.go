@@ -36,6 +36,8 @@ const negligible = time.Microsecond
 type delays struct {
 	link  time.Duration // one way between two nodes; simnet adds a jitter of up to a quarter
 	fsync time.Duration
+	// unevenDisks makes each fsync take a random time, from half of fsync to all of it.
+	unevenDisks bool
 	// skew, if set, replaces the jitter. The link between node1 and node2 then takes exactly the
 	// time above, and each further link takes this much longer than the one before it.
 	skew time.Duration
@@ -54,13 +56,22 @@ func (d delays) between(from, to netip.Addr) simnet.Link {
 	return simnet.Link{Delay: d.link + d.skew*(sumOfNumbers-3), NoJitter: d.skew != 0}
 }
 
+func (d delays) awaitFsync() {
+	if d.unevenDisks {
+		d.fsync -= rand.N(d.fsync / 2)
+	}
+	time.Sleep(d.fsync)
+}
+
 // cluster is a set of nodes that have elected a leader.
 type cluster struct {
 	t         *testing.T
 	http      *http.Client
 	processes []*simnet.Process
-	crashed   atomic.Int64 // the number of the node that has lost power, or 0
-	leader    string       // its HTTP address
+	delays    atomic.Pointer[delays] // a test may change them at any time
+	crashed   sync.Map               // its keys are the numbers of the nodes that have crashed
+	terminate []context.CancelFunc   // like SIGTERM, for each node
+	leader    string                 // its HTTP address
 	followers []string
 }
 
@@ -72,7 +83,6 @@ const startInterval = 1003 * time.Millisecond
 // the edits may change a node's configuration before the node starts.
 func newCluster(t *testing.T, size int, d delays, edits ...func(number int, config *dbdbtest.ServeConfig)) *cluster {
 	network := simnet.New(1)
-	network.Links = d.between
 	var nodes sync.WaitGroup
 	t.Cleanup(func() {
 		nodes.Wait()
@@ -82,6 +92,8 @@ func newCluster(t *testing.T, size int, d delays, edits ...func(number int, conf
 	client := network.Start(clientHost)
 	dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return client.Dial(ctx, addr) }
 	c := &cluster{t: t, http: &http.Client{Transport: &http.Transport{DialContext: dial}}}
+	c.delays.Store(&d)
+	network.Links = func(from, to netip.Addr) simnet.Link { return c.delays.Load().between(from, to) }
 
 	// The nodes join one after the other, so that the log is the same in every run.
 	var addrs []string
@@ -91,14 +103,16 @@ func newCluster(t *testing.T, size int, d delays, edits ...func(number int, conf
 		disk := simdisk.NewDevice(rand.New(rand.NewPCG(1, 1)), 0)
 		config := dbdbtest.ServeConfig{NodeID: nodeName(number), Bind: host.String(), Bootstrap: number == 1, Join: addrs}
 		config.Environment = dbdbtest.Environment{
-			Listen: process.Listen, Dial: process.Dial, FS: slowFS{disk.Mount(), d.fsync}, Logger: slog.New(slog.DiscardHandler),
+			Listen: process.Listen, Dial: process.Dial, FS: slowFS{disk.Mount(), &c.delays}, Logger: slog.New(slog.DiscardHandler),
 		}
 		for _, edit := range edits {
 			edit(number, &config)
 		}
+		ctx, terminate := context.WithCancel(t.Context())
+		c.terminate = append(c.terminate, terminate)
 		nodes.Go(func() {
-			err := dbdbtest.Serve(t.Context(), config)
-			if c.crashed.Load() != int64(number) {
+			err := dbdbtest.Serve(ctx, config)
+			if _, crashed := c.crashed.Load(number); !crashed {
 				assert.NoError(t, err)
 			}
 		})
@@ -112,11 +126,15 @@ func newCluster(t *testing.T, size int, d delays, edits ...func(number int, conf
 
 // powerOff crashes a node without closing its connections, so the other nodes hear only silence.
 func (c *cluster) powerOff(number int) {
-	c.crashed.Store(int64(number))
+	c.crashed.Store(number, true)
 	c.processes[number-1].PowerOff()
 }
 
-func nodeName(number int) string { return fmt.Sprint("node", number) }
+// kill ends a node's process. Its host closes its connections, and refuses new ones.
+func (c *cluster) kill(number int) {
+	c.crashed.Store(number, true)
+	c.processes[number-1].Kill()
+}
 
 func httpAddress(number int) string { return fmt.Sprint(simnet.Host(number), ":8221") }
 
@@ -192,29 +210,34 @@ func (c *cluster) timed(addr string, r request) time.Duration {
 	return time.Since(began)
 }
 
-// slowFS makes each fsync of a file take exactly the given time. That of a simdisk.Device varies
+// slowFS makes each fsync take the chosen time. That of a simdisk.Device always varies
 // too much to count fsyncs by their duration.
 type slowFS struct {
 	wal.FS
-	fsync time.Duration
+	delays *atomic.Pointer[delays]
 }
 
 func (fs slowFS) Create(name string) (wal.File, error) { return fs.slow(fs.FS.Create(name)) }
 func (fs slowFS) Open(name string) (wal.File, error)   { return fs.slow(fs.FS.Open(name)) }
 
+func (fs slowFS) SyncDir(dir string) error {
+	fs.delays.Load().awaitFsync()
+	return fs.FS.SyncDir(dir)
+}
+
 func (fs slowFS) slow(f wal.File, err error) (wal.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return slowFile{f, fs.fsync}, nil
+	return slowFile{f, fs.delays}, nil
 }
 
 type slowFile struct {
 	wal.File
-	fsync time.Duration
+	delays *atomic.Pointer[delays]
 }
 
 func (f slowFile) Sync() error {
-	time.Sleep(f.fsync)
+	f.delays.Load().awaitFsync()
 	return f.File.Sync()
 }

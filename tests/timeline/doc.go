@@ -1,5 +1,6 @@
-// Package timeline follows single requests through three real servers in virtual time. It has only
-// tests. "make timeline" runs one of them, and raft/TOUR.md explains what it prints.
+// Package timeline follows single requests through three real servers in virtual time. "make timeline"
+// runs one of its tests, and raft/TOUR.md explains what it prints. The partition suite draws its
+// failures with the same Observer and Draw.
 //
 // The servers are the shipped ones, on a network and disks in memory. Nothing in a timeline is
 // scripted: its rows are the rules that each Raft core traces, and the lines that each server logs at
@@ -8,9 +9,11 @@
 // # Reading order
 //
 //   - timeline_test.go: a write, a read and a leader's crash.
-//   - recorder_test.go: recording the servers' events, and drawing them.
+//   - events.go, recorder_test.go and draw.go: recording the servers' events, and drawing them.
 //   - cluster_test.go: starting the servers.
 //   - tour_test.go: keeping the timelines in raft/TOUR.md current.
 //   - logs_test.go: finding a write in the servers' debug logs.
 //   - roundtrips_test.go: counting the round trips and fsyncs of each kind of request.
+//   - failover_test.go: the table of "make failover".
+//   - elections_test.go: what causes an election, and what must not.
 package timeline

@@ -109,3 +109,13 @@ func TestFollowersReadBesideWritesWaitsForNoTimer(t *testing.T) {
 		}
 	})
 }
+
+// A leader that gave up on a slow reply would send the entries again, and so need more steps.
+func TestWriteOnSlowLinksAndDisksWaitsForOneOfEach(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newWatchedCluster(t, 3, speed{maxRoundTrip, 500 * ms}.exactly())
+		c.timed(c.leader, write) // A node's first write also opens its session.
+		time.Sleep(5 * time.Second)
+		require.Less(t, c.timed(c.leader, write), maxRoundTrip+510*ms)
+	})
+}

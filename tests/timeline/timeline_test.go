@@ -18,9 +18,7 @@ import (
 // This file has the three scenarios. In each of them, node1 leads and the client talks to node2.
 
 const legend = `Time is in milliseconds. A message takes 1.0 to 1.4 ms, and an fsync 2 ms. 7@2 is entry 7, of term 2.
-│ follower  ┆ candidate  ┃ leader  ○ sends  ├──▶ arrives  ▪ fsync done  • client or forwarding
-F2 P2 C2 L2: a follower, pre-candidate, candidate or leader of term 2 follows the [rule] of the paper
-`
+` + Legend
 
 var scenarios = []struct {
 	name string
@@ -66,7 +64,7 @@ const crashAt = 3500 * time.Microsecond
 
 func leaderCrashesDuringWrite(t *testing.T, s *stage) {
 	time.AfterFunc(crashAt, func() {
-		s.add(event{node: 1, kind: crash, text: "LOSES POWER"})
+		s.add(Event{Node: 1, Kind: Crash, Text: "LOSES POWER"})
 		s.powerOff(1)
 	})
 	// The write requires that its key does not exist, so a second execution would fail with 412.
@@ -112,8 +110,9 @@ const quietAfter = 1220 * time.Millisecond
 
 // observe connects a node to the recorder, and fixes its election timeout so that node3 wins.
 func (s *stage) observe(number int, config *dbdbtest.ServeConfig) {
-	config.Logger = slog.New(logHandler{&s.recorder, number})
-	config.Tracer = s.trace
+	observer := Observer{Node: number, Record: s.add}
+	config.Logger = slog.New(observer)
+	config.Tracer = observer.Trace
 	config.Rand = fixedPercent(90)
 	if number == 3 {
 		config.Rand = fixedPercent(25)
@@ -141,8 +140,8 @@ func (s *stage) finishAfter(d time.Duration) {
 // transitions returns the recorded transitions that follow one rule.
 func (s *stage) transitions(rule raft.Rule) (found []raft.Event) {
 	for _, e := range s.recorded() {
-		if e.rule.Rule == rule {
-			found = append(found, e.rule)
+		if e.Rule.Rule == rule {
+			found = append(found, e.Rule)
 		}
 	}
 	return found

@@ -1,0 +1,181 @@
+package timeline
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/raft"
+)
+
+// This file measures how long a cluster takes to replace its leader, as §9.3 of the paper does. The
+// servers use the shipped timeouts, which are the defaults of raft.Config and node.Config.
+
+var deaths = flag.Int("deaths", 1, "how many leaders die for each figure of TestFailoverTable")
+
+const ms = time.Millisecond
+
+// These are the limits of DESIGN.md's liveness guarantee.
+const (
+	maxRoundTrip = 600 * ms
+	maxFsync     = 2000 * ms
+	maxFailover  = time.Minute
+)
+
+// speeds lists the links and disks of the table.
+var speeds = []speed{
+	{2 * ms, ms},
+	{100 * ms, ms},
+	{300 * ms, ms},
+	{maxRoundTrip, ms},
+	{2 * ms, 200 * ms},
+	{2 * ms, 500 * ms},
+	{2 * ms, 1700 * ms},
+	{2 * ms, maxFsync},
+	{maxRoundTrip, 500 * ms},
+	{maxRoundTrip, 1000 * ms},
+	{maxRoundTrip, maxFsync},
+}
+
+type speed struct{ roundTrip, fsync time.Duration }
+
+// exactly returns delays that always take the speed's times.
+func (s speed) exactly() delays {
+	return delays{link: s.roundTrip / 2, fsync: s.fsync, skew: negligible}
+}
+
+// atMost returns random delays of up to the speed's times.
+func (s speed) atMost() delays {
+	return delays{link: s.roundTrip * 2 / 5, fsync: s.fsync, unevenDisks: true}
+}
+
+// TestFailoverTable prints the table of "make failover", and requires that every cluster recovers.
+func TestFailoverTable(t *testing.T) {
+	const format = "%5v %10v %6v   %-27v%v\n"
+	const columns = "median   worst elections"
+	fmt.Printf("Seconds until a write succeeds, and the mean number of elections. Deaths per figure: %d.\n\n", *deaths)
+	fmt.Printf(format, "", "", "", "its process is killed", "its machine loses power")
+	fmt.Printf(format, "nodes", "round trip", "fsync", columns, columns)
+	for _, size := range []int{3, 5} {
+		for _, s := range speeds {
+			killed := measureFailovers(t, *deaths, size, s.exactly(), killLeader)
+			silent := measureFailovers(t, *deaths, size, s.exactly(), powerOffLeader)
+			fmt.Printf(format, size, s.roundTrip, s.fsync, killed, silent)
+		}
+	}
+}
+
+func killLeader(c *watchedCluster)     { c.kill(1) }
+func powerOffLeader(c *watchedCluster) { c.powerOff(1) }
+
+// failovers is the result of several failovers.
+type failovers struct {
+	pauses    []time.Duration // sorted
+	elections int             // of all failovers together
+}
+
+func (f failovers) median() time.Duration { return f.pauses[len(f.pauses)/2] }
+func (f failovers) worst() time.Duration  { return slices.Max(f.pauses) }
+
+func (f failovers) String() string {
+	meanElections := float64(f.elections) / float64(len(f.pauses))
+	return fmt.Sprintf("%6.3f %7.3f %9.2f", f.median().Seconds(), f.worst().Seconds(), meanElections)
+}
+
+// measureFailovers ends the leaders of count new clusters. Each cluster must recover.
+func measureFailovers(t *testing.T, count, size int, d delays, endLeader func(*watchedCluster)) (all failovers) {
+	for range count {
+		synctest.Test(t, func(t *testing.T) {
+			c := newWatchedCluster(t, size, d)
+			endLeader(c)
+			all.pauses = append(all.pauses, c.timeUntilWrite())
+			all.elections += c.elections()
+		})
+	}
+	slices.Sort(all.pauses)
+	// A failure inside a bubble would end the test, and with it the table.
+	if all.worst() >= maxFailover {
+		t.Errorf("%d nodes with a round trip of %v and fsyncs of %v do not recover within %v", size, 2*d.link, d.fsync, maxFailover)
+	}
+	return all
+}
+
+// watchedCluster is a cluster whose elections are being counted. At first, node1 leads.
+type watchedCluster struct {
+	*cluster
+	mu     sync.Mutex
+	terms  map[raft.Term]bool               // those in which a node has campaigned
+	onRule func(number int, rule raft.Rule) // see observe
+}
+
+func newWatchedCluster(t *testing.T, size int, d delays, edits ...func(int, *dbdbtest.ServeConfig)) *watchedCluster {
+	c := &watchedCluster{terms: map[raft.Term]bool{}}
+	trace := func(number int, config *dbdbtest.ServeConfig) {
+		config.Tracer = func(e raft.Event) { c.trace(number, e) }
+	}
+	// The cluster forms at full speed. Its links then slow down in steps, because one large step
+	// would be a gap between heartbeats.
+	c.cluster = newCluster(t, size, exactDelays, append(edits, trace)...)
+	for _, addr := range c.followers {
+		c.timed(addr, write) // A node's first write also opens its session.
+	}
+	for link := ms; link < d.link; link += 50 * ms {
+		c.delays.Store(&delays{link: link})
+		time.Sleep(100 * ms)
+	}
+	time.Sleep(200 * ms) // The WAL writes its idle marker.
+	c.delays.Store(&d)
+	time.Sleep(time.Second + rand.N(time.Second))
+	return c
+}
+
+func (c *watchedCluster) trace(number int, e raft.Event) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e.Rule == raft.RuleCampaign {
+		c.terms[e.Term] = true
+	}
+	if c.onRule != nil {
+		c.onRule(number, e.Rule)
+	}
+}
+
+// observe calls f for each rule that a node follows from now on, one call at a time.
+func (c *watchedCluster) observe(f func(number int, rule raft.Rule)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.onRule = f
+}
+
+// elections counts the elections after the one that node1 won.
+func (c *watchedCluster) elections() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.terms) - 1
+}
+
+// timeUntilWrite runs a writer at each node but node1 until a write succeeds, or for maxFailover.
+func (c *watchedCluster) timeUntilWrite() time.Duration {
+	began := time.Now()
+	ctx, stop := context.WithTimeout(c.t.Context(), maxFailover)
+	defer stop()
+	for _, addr := range c.followers {
+		go func() {
+			for ctx.Err() == nil {
+				if _, err := c.send(addr, write); err == nil {
+					stop()
+				}
+				time.Sleep(10 * ms)
+			}
+		}()
+	}
+	<-ctx.Done()
+	return time.Since(began)
+}
