@@ -5,9 +5,12 @@ SHELL := bash
 .DEFAULT_GOAL := help
 SEEDS ?= 2000
 FROM ?= 1
-FOR ?= 20s
+# FRESH_SEED is random, unless the caller has set FROM.
+FRESH_SEED = $(if $(filter file,$(origin FROM)),$(shell echo $$((RANDOM * 32768 + RANDOM + 1))),$(FROM))
+FOR ?= 45s
 LEVEL ?= all
 OF ?= write
+DEATHS ?= 11
 FUZZTIME ?= 30s
 PACKAGES ?= ./...
 # TEST_TIMEOUT ends a package's tests if they hang. A busy machine can exceed Go's default of 10 minutes without a hang.
@@ -27,7 +30,7 @@ STAMP = -buildvcs=$(if $(shell git log -1 --format=%h 2>/dev/null),auto,false)
 SCRIPTS := cmd/dbdb/scripts
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
-.PHONY: build test test-all quick race sim partition explore mutants mutant learn timeline playground site bench fuzz lint cover run stop install package docker clean clean-data help
+.PHONY: build test test-all quick race sim partition explore mutants mutant learn timeline failover playground site bench fuzz lint cover run stop install package docker clean clean-data help
 
 build: ## Build ./bin/dbdb
 	$(REJECT_EMPTY_EXERCISES)
@@ -52,13 +55,19 @@ race: ## Run the tests under the race detector
 sim: ## Run the deterministic simulation: SEEDS=2000 seeds, starting at FROM=1
 	go test ./tests/sim -run TestSim -count=1 -timeout 0 -seeds=$(SEEDS) -from=$(FROM) -marks=$(if $(OWN),false,true) -v
 
-partition: ## Check every guarantee on real nodes under faults, for at least FOR=20s; EXACT=1 makes seeds repeat
-	$(if $(OWN),go run ./tests/learn -check)
-	@$(if $(filter-out 0,$(EXACT)),go run ./tests/simruntime bin/partition.test,go test -c -o bin/partition.test ./tests/partition)
+# The core's checks come first, because they name a broken rule of Raft, where the whole system shows only a symptom.
+# A command that selects a backend, as every replay does, skips them.
+partition: ## Check the core, then every guarantee on real nodes under faults, in two minutes; FOR=20m runs longer
+	@rm -f bin/partition.html
+ifeq ($(findstring -backend,$(FLAGS)),)
+	$(if $(OWN),set -o pipefail; go run ./tests/learn -check | sed '/^✓/d',go test ./tests/play -run TestSchedules -from=$(FRESH_SEED) -seeds=1000)
+	go test ./tests/sim -run 'TestSim$$' -from=$(FRESH_SEED) -seeds=800
+	go test -short -failfast $(if $(OWN),,./tests/scripts ./tests/play) ./tests/sim
+else
+	$(REJECT_EMPTY_EXERCISES)
+endif
+	@$(if $(filter 0,$(EXACT)),go test -c -o bin/partition.test ./tests/partition,go run ./tests/simruntime bin/partition.test)
 	@bin/partition.test -test.run TestGuarantees -for=$(FOR) -report "$(CURDIR)/bin/partition.html" $(FLAGS)
-	$(if $(OWN),,go test ./tests/scripts ./tests/play -count=1)
-	go test ./tests/sim -count=1
-	@echo "$(CURDIR)/bin/partition.html"
 
 explore: ## Model-check a small cluster; LEVEL=figure-8 selects one set of bounds
 	go test ./tests/explore -run TestExplore -count=1 -timeout 0 -level=$(LEVEL) -v
@@ -77,6 +86,10 @@ timeline: ## Print the path of a request through three real nodes: OF=write, OF=
 	$(REJECT_EMPTY_EXERCISES)
 	@go test -C tests/timeline -run '^TestTimeline$$/^$(OF)$$'
 
+failover: ## Print failover times by round trip and fsync time, in virtual time, for DEATHS=11 leaders each
+	$(REJECT_EMPTY_EXERCISES)
+	@go test -C tests/timeline -run '^TestFailoverTable$$' -timeout 0 -deaths $(DEATHS)
+
 playground: ## Step through Raft in the browser; REPORT=night.json replays your cluster's elections
 	go run ./tests/playground -open $(REPORT)
 
@@ -87,7 +100,7 @@ site: ## Build the playground as a static site in bin/site
 bench: ## Compare dbdb with etcd and hashicorp/raft, or AGAINST=HEAD~3; ROWS=set64,get64 ROUNDS=5
 	cd tests/bench && go run . -against '$(AGAINST)' -rows '$(ROWS)' -rounds $(or $(ROUNDS),0) $(FLAGS)
 
-fuzz: ## Fuzz each target in PACKAGES=./... for FUZZTIME=30s; stop at the first failure
+fuzz: ## Fuzz each target in PACKAGES=./... for FUZZTIME=30s, Raft first: about 12 minutes
 	@bash tests/fuzz.sh $(FUZZTIME) $(PACKAGES)
 
 lint: ## gofmt, go vet, staticcheck
@@ -117,7 +130,8 @@ docker: ## Build the image IMAGE=dbdb; uses a local build if the Go image cannot
 clean: ## Remove build output, but keep data
 	rm -rf bin coverage.out
 
-clean-data: ## Delete all data stored by `make run`
+clean-data: ## Stop the nodes of `make run`, and delete all their data
+	@bash $(SCRIPTS)/stop.sh >/dev/null
 	rm -rf data
 
 help: ## Show this list

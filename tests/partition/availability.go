@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -11,14 +12,6 @@ import (
 	"time"
 
 	"dbdb/kvstore/api"
-)
-
-const (
-	// progressBound is how long a healthy, connected majority may commit nothing. A stalled leader steps down
-	// after 4 s, and an election takes about 1 s.
-	progressBound = 10 * time.Second
-	// statusBound is how long a node's status may contradict its clients.
-	statusBound = 10 * time.Second
 )
 
 // availability tracks when writes were required to succeed, and when they did.
@@ -152,7 +145,7 @@ func (r *run) measureStandstill(dir string) {
 	}
 }
 
-// checkProgress judges the writes of the register workload.
+// checkProgress judges the writes of the raw users.
 func checkProgress(r *run) {
 	a := &r.availability
 	for counted := 0; r.running(); r.sleep(100 * time.Millisecond) {
@@ -160,8 +153,9 @@ func checkProgress(r *run) {
 		healthy, since, last, writes := a.isHealthy(), a.healthySince, a.lastWrite, a.writes
 		a.mu.Unlock()
 		r.checked(progress, writes-counted)
-		if healthy && r.overdue(max(since, last.Return), progressBound) {
-			r.violate(progress, fmt.Sprintf("no write succeeded for %v, although a majority was healthy and connected", progressBound),
+		bound := cmp.Or(r.slowedWorld.Load(), &r.world).progressBound()
+		if healthy && r.overdue(max(since, last.Return), bound) {
+			r.violate(progress, fmt.Sprintf("no write succeeded for %v, although a majority was healthy and connected", bound),
 				last.as("the last acknowledged write"), r.event("all clients", "still no write acknowledged"))
 		}
 		counted = writes
@@ -170,6 +164,7 @@ func checkProgress(r *run) {
 
 // pollStatus compares each node's summary, as dbdb status prints it, with the writes sent to that node.
 func pollStatus(r *run) {
+	statusBound := r.world.progressBound() // how long a node's status may contradict its clients
 	concurrently(r.size, func(node int) {
 		c := r.newHTTPClient(status, "operator", node, time.Second)
 		var first op // of an unbroken series of equal verdicts

@@ -2,11 +2,11 @@ package partition
 
 import (
 	"bytes"
-	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
-	"strconv"
+	"slices"
 	"time"
 
 	"dbdb/cmd/dbdb/cli"
@@ -14,7 +14,8 @@ import (
 	"dbdb/httpapi/client"
 )
 
-// restoreBackups runs dbdb export at one node after another, and dbdb import --exact into another cluster.
+// restoreBackups runs dbdb export at one node after another, and dbdb import --exact into another cluster. The
+// model judges each backup as a scan.
 func restoreBackups(r *run) {
 	secrets := r.backend.credentials()
 	target, err := client.New(client.Config{
@@ -28,47 +29,36 @@ func restoreBackups(r *run) {
 	})
 	for node := 0; r.running(); node = (node + 1) % r.size {
 		r.think(150 * time.Millisecond)
-		acknowledged := cmp.Or(r.increments.Load(), &increment{})
-		exported := op{Client: "backup at " + nodeName(node), Call: r.now(), Outcome: succeeded}
+		exported := op{Client: "backup at " + nodeName(node), Text: "dbdb export", Call: r.now(), Outcome: succeeded}
 		var backup bytes.Buffer
-		ctx, cancel := context.WithTimeout(r.ctx, time.Second)
+		ctx, cancel := context.WithTimeout(r.ctx, time.Second+r.world.steps(2))
 		err := r.command(ctx, nil, &backup, "export", "--http", r.backend.addr(node), appPrefix)
 		cancel()
 		if err != nil {
 			continue
 		}
 		exported.Return = r.now()
-		state, err := restore(r, &backup, target)
-		if r.ctx.Err() != nil {
-			return
-		}
-		balances, problem := checkAccounts(state)
-		count, _ := strconv.Atoi(state[counterKey])
-		exported = exported.as("export → accounts %v, counter %d, a=%s, b=%s", balances, count, state[watchedKeys[0]], state[watchedKeys[1]])
+		saved := &read{op: exported, guarantee: backups, query: &query{prefix: appPrefix, skipTTLs: true}}
+		r.readBatch(json.NewDecoder(bytes.NewReader(backup.Bytes())), saved)
+		r.api.addView(saved)
+		restored, err := restore(r, &backup, target)
+		isEqual := func(a entry, b client.Entry) bool { return a.key == b.Key && a.value == abbreviate(b.Value) }
 		r.checked(backups, 1)
 		switch {
+		case r.ctx.Err() != nil:
 		case err != nil:
-			r.violate(backups, fmt.Sprint("a backup could not be restored: ", err), exported)
-		case problem != "":
-			r.violate(backups, "in a restored backup, "+problem, exported)
-		case state[watchedKeys[0]] != state[watchedKeys[1]] || state[watchedKeys[0]] == "":
-			r.violate(backups, "a restored backup has part of a transaction", exported)
-		case count < acknowledged.value:
-			r.violate(backups, "a backup lacks a write that was acknowledged before it began", acknowledged.op, exported)
+			r.violate(backups, fmt.Sprint("a backup could not be restored: ", err), saved.describe(""))
+		case !slices.EqualFunc(saved.entries, restored, isEqual):
+			r.violate(backups, "a restored cluster differs from its backup", saved.describe(""), r.event("restore", "dbdb import --exact → %d keys", len(restored)))
 		}
 	}
 }
 
-func restore(r *run, backup io.Reader, target *client.Client) (map[string]string, error) {
+func restore(r *run, backup io.Reader, target *client.Client) ([]client.Entry, error) {
 	if err := r.command(r.ctx, backup, io.Discard, "import", "--http", r.restoreTarget, "--exact"); err != nil {
 		return nil, err
 	}
-	entries, err := target.List(r.ctx, "")
-	state := map[string]string{}
-	for _, e := range entries {
-		state[e.Key] = e.Value
-	}
-	return state, err
+	return target.List(r.ctx, "")
 }
 
 // command runs a command of the CLI.

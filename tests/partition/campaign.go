@@ -1,15 +1,9 @@
 package partition
 
 import (
-	"cmp"
-	"encoding/json"
-	"errors"
-	"flag"
+	"context"
 	"fmt"
 	"io"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -17,19 +11,16 @@ import (
 	"time"
 )
 
-// resultVariable names the file through which a child process returns its result.
-const resultVariable = "PARTITION_TEST_RESULT"
-
 // campaign runs many seeds on all cores. Each seed gets a process of its own, because a panic in a node ends the
 // process, and because a replay must begin in the same state.
 type campaign struct {
 	first    uint64
 	minSeeds int
-	maxSeeds int                      // it continues up to here while a guarantee has not been exercised
-	duration time.Duration            // it continues in any case until this much real time has passed
-	repeat   int                      // how often each seed runs; all its runs must have the same history
-	flags    []string                 // for each child
-	outline  func(seed uint64) result // what is known of a seed before it runs
+	maxSeeds int                                       // it continues up to here while a guarantee has not been exercised
+	duration time.Duration                             // it continues in any case until this much real time has passed
+	repeat   int                                       // how often each seed runs; all its runs must have the same history
+	flags    []string                                  // for each child
+	outline  func(seed uint64, flags ...string) result // what is known of a seed before it runs
 	dir      string
 	progress io.Writer
 
@@ -71,7 +62,32 @@ func (c *campaign) run() result {
 	})
 	c.printProgress()
 	r := *c.shown
+	// With -until or -repeat, only the verdict matters. A run that hangs takes too long to repeat.
+	if len(r.Violations) > 0 && *until == "" && c.repeat == 1 && r.Violations[0].Summary != runHangs {
+		r = c.explain(r)
+	}
 	r.Seeds, r.Checked = c.finished, c.checked
+	return r
+}
+
+// explain shrinks a failure, and then replays it to record its steps.
+func (c *campaign) explain(r result) result {
+	var flags []string
+	if seedRuntime != nil && *only == "" {
+		fmt.Fprintf(c.progress, "Seed %d violates %s. Shrinking it for up to %v.\n", r.Seed, r.Violations[0].Guarantee, shrinkTime)
+		ctx, cancel := context.WithTimeout(context.Background(), shrinkTime)
+		defer cancel()
+		s := shrinker{best: r, run: func(v variant) result { return c.runInChild(ctx, r.Seed, v.flags()...) }}
+		s.shrink(ctx)
+		fmt.Fprintf(c.progress, "Its faults, workloads and settings have shrunk from %d to %d.\n", len(r.parts), len(s.best.parts))
+		r = s.best
+		flags = r.flags()
+	}
+	replay := c.runInChild(context.Background(), r.Seed, append(flags, "-debug")...)
+	if r.failsLike(replay) { // Without the seeded runtime, the replay may pass.
+		r = replay
+	}
+	r.Rerun = c.outline(r.Seed, flags...).Rerun
 	return r
 }
 
@@ -120,9 +136,10 @@ func (c *campaign) printProgress() {
 }
 
 func (c *campaign) runRepeatedly(seed uint64) result {
-	r := c.runInChild(seed)
-	for range c.repeat - 1 {
-		again := c.runInChild(seed)
+	r := c.runInChild(context.Background(), seed)
+	for k := range c.repeat - 1 {
+		// The first repetition also shows that recording the steps, at debug level, does not change the history.
+		again := c.runInChild(context.Background(), seed, fmt.Sprint("-debug=", k == 0))
 		if again.History != r.History {
 			r.add(violation{Guarantee: stability, Summary: fmt.Sprintf("two runs of the seed differ: their histories are %s and %s", r.History, again.History)})
 			r.Rerun = strings.Replace(r.Rerun, "-seeds 1", fmt.Sprint("-seeds 1 -repeat ", c.repeat), 1)
@@ -130,54 +147,4 @@ func (c *campaign) runRepeatedly(seed uint64) result {
 		}
 	}
 	return r
-}
-
-// runInChild runs TestSeed. Its timeout only catches a run in which virtual time has stopped for good.
-func (c *campaign) runInChild(seed uint64) (r result) {
-	resultFile := filepath.Join(c.dir, fmt.Sprint(seed))
-	defer os.Remove(resultFile)
-	args := []string{"-test.run=^TestSeed$", "-test.v", "-test.timeout=10m", fmt.Sprint("-seed=", seed)}
-	if dir := flag.Lookup("test.gocoverdir").Value.String(); dir != "" {
-		args = append(args, "-test.gocoverdir="+dir)
-	}
-	self, err := os.Executable()
-	check(err)
-	child := exec.Command(self, slices.Concat(args, c.flags)...)
-	child.Env = append(child.Environ(), resultVariable+"="+resultFile, "GOMAXPROCS=1", "GOGC=400", "TMPDIR="+c.dir)
-	output, err := child.CombinedOutput()
-	if _, exited := errors.AsType[*exec.ExitError](err); !exited {
-		check(err)
-	}
-	r = c.outline(seed)
-	encoded, _ := os.ReadFile(resultFile) // a child that crashes leaves none
-	if json.Unmarshal(encoded, &r) != nil || err != nil && len(r.Violations) == 0 {
-		r.add(describeCrash(string(output), child.ProcessState))
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.virtual += r.Duration
-	c.cpu += child.ProcessState.UserTime() + child.ProcessState.SystemTime()
-	return r
-}
-
-// describeCrash splits the output of a child into the nodes' last log lines, and the stacks of its panic or the
-// output of its test.
-func describeCrash(output string, exit *os.ProcessState) violation {
-	v := violation{Guarantee: stability, Summary: "the run ended without a verdict: " + exit.String()}
-	if at := crashLine.FindStringIndex(output); at != nil {
-		v.Summary = output[at[0]:at[1]]
-		v.Stacks = strings.TrimSpace(output[at[1]:])
-		output = output[:at[0]]
-	}
-	var other string
-	for line := range strings.Lines(output) {
-		if logTime.MatchString(line) {
-			v.Logs = append(v.Logs, strings.TrimSpace(line))
-		} else {
-			other += line
-		}
-	}
-	v.Logs = v.Logs[max(len(v.Logs)-100, 0):]
-	v.Stacks = cmp.Or(v.Stacks, strings.TrimSpace(other))
-	return v
 }

@@ -10,128 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"dbdb/httpapi/client"
-
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
-
-// at returns an operation on one register. A value's index is its first byte.
-func at(call, ret time.Duration, kind registerKind, value string, o outcome) registerOp {
-	r := registerOp{op: op{Client: "client", Call: call, Return: ret, Outcome: o}, client: int(call), kind: kind, key: "x", value: value}
-	if value != "" {
-		r.index = uint64(value[0])
-	}
-	return r
-}
-
-func set(value string, call, ret time.Duration, o outcome) registerOp {
-	return at(call, ret, write, value, o)
-}
-func del(call, ret time.Duration, o outcome) registerOp { return at(call, ret, write, "", o) }
-func get(value string, call, ret time.Duration) registerOp {
-	return at(call, ret, read, value, succeeded)
-}
-
-func cas(kind registerKind, expected, value string, call, ret time.Duration, o outcome) registerOp {
-	r := at(call, ret, kind, value, o)
-	r.expected = expected
-	return r
-}
-
-func TestRegisterChecker(t *testing.T) {
-	const ok = succeeded
-	for _, tc := range []struct {
-		name  string
-		valid bool
-		ops   []registerOp
-	}{
-		{"one after the other", true, []registerOp{set("a", 1, 2, ok), get("a", 3, 4), del(5, 6, ok), get("", 7, 8)}},
-		{"a read during a write sees either", true, []registerOp{set("a", 1, 9, ok), get("", 2, 3), get("a", 4, 5)}},
-		{"a stale read", false, []registerOp{set("a", 1, 2, ok), set("b", 3, 4, ok), get("a", 5, 6)}},
-		{"a read that goes back", false, []registerOp{set("a", 1, 2, ok), set("b", 3, 9, ok), get("b", 4, 5), get("a", 6, 7)}},
-		{"a lost write", false, []registerOp{set("a", 1, 2, ok), get("", 3, 4)}},
-		{"a delete undone", false, []registerOp{set("a", 1, 2, ok), del(3, 4, ok), get("a", 5, 6)}},
-		{"a value that was never written", false, []registerOp{set("a", 1, 2, ok), get("z", 3, 4)}},
-		{"a failed write that is read", false, []registerOp{set("a", 1, 2, failed), get("a", 3, 4)}},
-		{"a failed write", true, []registerOp{set("a", 1, 2, failed), get("", 3, 4)}},
-		{"an unknown write that is read", true, []registerOp{set("a", 1, 2, unknown), get("a", 8, 9)}},
-		{"an unknown write that takes effect late", true, []registerOp{set("a", 1, 2, unknown), get("", 3, 4), get("a", 8, 9)}},
-		{"an unknown write that is not read", true, []registerOp{set("a", 1, 2, unknown), get("", 3, 4)}},
-		{"an unknown write that comes and goes", false, []registerOp{set("a", 1, 2, unknown), get("a", 3, 4), get("", 5, 6)}},
-		{"an unknown write that is read before its call", false, []registerOp{get("a", 1, 2), set("a", 3, 4, unknown), get("a", 5, 6)}},
-		{"an unknown write that comes twice", false, []registerOp{set("a", 1, 2, unknown), get("a", 3, 4), set("b", 5, 6, ok), get("a", 7, 8)}},
-		{"an unknown delete", true, []registerOp{set("a", 1, 2, ok), del(3, 4, unknown), get("a", 5, 6), get("", 7, 8)}},
-		{"an unknown delete that comes and goes", false, []registerOp{set("a", 1, 2, ok), del(3, 4, unknown), get("", 5, 6), get("a", 7, 8)}},
-		{"one of two swaps wins", true, []registerOp{cas(swap, "", "a", 1, 4, ok), cas(conflict, "", "a", 2, 3, ok)}},
-		{"both swaps win", false, []registerOp{cas(swap, "", "a", 1, 4, ok), cas(swap, "", "b", 2, 3, ok)}},
-		{"a conflict with the expected value", false, []registerOp{set("a", 1, 2, ok), cas(conflict, "a", "a", 3, 4, ok)}},
-		{"a conflict with an overwritten value", false, []registerOp{set("a", 1, 2, ok), set("b", 3, 4, ok), cas(conflict, "", "a", 5, 6, ok)}},
-		{"a conflict with an unknown write", true, []registerOp{set("a", 1, 2, unknown), cas(conflict, "", "a", 3, 4, ok)}},
-		{"an unknown swap that cannot have won", false, []registerOp{set("a", 1, 2, ok), cas(swap, "", "b", 3, 4, unknown), get("b", 5, 6)}},
-	} {
-		assert.Equal(t, tc.valid, checkRegister(tc.ops) == nil, tc.name)
-	}
-}
-
-// staleRead is a long history with one wrong read.
-func staleRead() (history []registerOp) {
-	for k := range time.Duration(40) {
-		value := string(rune('A' + k))
-		history = append(history, set(value, 10*k, 10*k+1, succeeded), get(value, 10*k+2, 10*k+3))
-	}
-	return append(history, get("K", 115, 116))
-}
-
-func TestViolationIsShrunkToTheOperationsThatContradict(t *testing.T) {
-	var texts []string
-	for _, o := range checkRegister(staleRead()).Ops {
-		texts = append(texts, o.Text)
-	}
-	assert.Equal(t, []string{`set x to "K"`, `set x to "L"`, `get x → "K"`}, texts)
-}
-
-func TestShrinkingKeepsTheReadThatProvesAnUnknownWrite(t *testing.T) {
-	v := checkRegister([]registerOp{
-		{op: op{Call: 1, Return: 2, Outcome: unknown}, kind: write, key: "x", value: "A"},
-		{op: op{Call: 3, Return: 4, Outcome: succeeded}, kind: read, key: "x", value: "A", index: 1},
-		{op: op{Call: 5, Return: 6, Outcome: succeeded}, kind: read, key: "x"},
-		{op: op{Call: 7, Return: 8, Outcome: unknown}, kind: write, key: "x", value: "irrelevant"},
-		{op: op{Call: 9, Return: 10, Outcome: succeeded}, kind: read, key: "x", value: "irrelevant", index: 2},
-	})
-	require.NotNil(t, v)
-	assert.Len(t, v.Ops, 3)
-}
-
-func TestCounterChecker(t *testing.T) {
-	for history, want := range map[string]string{ // ? is an unknown outcome, and ! a failure
-		"1 2 3": "", "1 2? 3": "", "1 2? 2 3": "", "1 2 2": "lost", "1 3": "twice", "1 2? 4": "twice", "1? 1 3": "twice", "1 2! 3": "twice",
-	} {
-		var increments []increment
-		for word := range strings.FieldsSeq(history) {
-			result := map[string]outcome{"": succeeded, "?": unknown, "!": failed}[word[1:]]
-			increments = append(increments, increment{op{Outcome: result}, int(word[0] - '0')})
-		}
-		problem, _ := checkCounter(increments)
-		assert.Equal(t, want == "", problem == "", history)
-		assert.Contains(t, problem, want, history)
-	}
-}
-
-func TestWatchChecker(t *testing.T) {
-	for events, want := range map[string]string{
-		"": "", "a6 b6 a7 b7": "", "reset a9 b9": "", "reset a5 b5": "",
-		"a7 b7": "gap", "a5 b5": "back", "reset a4 b4": "back", "a6": "split", "a6 b7": "split", "a6 a6": "split", "reset": "split",
-	} {
-		b := client.Batch{Reset: strings.HasPrefix(events, "reset")}
-		for word := range strings.FieldsSeq(strings.TrimPrefix(events, "reset")) {
-			b.Events = append(b.Events, client.Event{Entry: client.Entry{Key: word[:1], Value: word[1:]}})
-		}
-		_, problem := checkBatch(5, b)
-		assert.Equal(t, want == "", problem == "", events)
-		assert.Contains(t, problem, want, events)
-	}
-}
 
 func TestPartitionsAreWhatTheyAreCalled(t *testing.T) {
 	for k, want := range []string{ // which of five nodes each one does not hear
@@ -173,7 +54,7 @@ func TestGuaranteeThatWasNeverExercisedFails(t *testing.T) {
 
 func TestFailureIsShortAndItsReportSelfContained(t *testing.T) {
 	r, path := exercisedResult(), filepath.Join(t.TempDir(), "report.html")
-	r.Violations = []violation{*checkRegister(staleRead())}
+	r.Violations = staleRead().check()
 	r.Violations[0].Logs = []string{"<a log line>"}
 	var summary strings.Builder
 	printSummary(&summary, []result{r, r})
@@ -183,7 +64,7 @@ func TestFailureIsShortAndItsReportSelfContained(t *testing.T) {
 	require.NoError(t, writeReport(path, []result{r}))
 	page, err := os.ReadFile(path)
 	require.NoError(t, err)
-	for _, want := range []string{"get x → &#34;K&#34;", "<iframe", "&lt;a log line&gt;", "the command"} {
+	for _, want := range []string{"x=&#34;v11&#34; of index 11", "&lt;a log line&gt;", "the command"} {
 		assert.Contains(t, string(page), want)
 	}
 	assert.NotRegexp(t, `\b(src|href)=`, string(page))

@@ -34,7 +34,7 @@ func failBehindBalancer(n *nemesis, order []int) {
 	if err != nil { // with few remembered writes, even a healthy cluster may reject its position
 		return
 	}
-	concurrently(8, func(int) { _, _ = c.Get(n.ctx, counterKey) }) // fills the client's pool
+	concurrently(8, func(int) { _, _ = c.Get(n.ctx, lastingKey) }) // fills the client's pool
 
 	link.sendTo(n.backend.addr(order[1]))
 	switch n.rand.IntN(4) {
@@ -51,7 +51,7 @@ func failBehindBalancer(n *nemesis, order []int) {
 	}
 	broken := n.event("nemesis", "the old connections stop working")
 	if n.rand.IntN(2) == 0 {
-		_, err = c.Get(n.ctx, counterKey)
+		_, err = c.Get(n.ctx, lastingKey)
 	}
 	n.await("a lease is renewed or ends", func() bool {
 		return lease.Context().Err() != nil || lease.Remaining() > leaseTTL-(n.now()-broken.Return)

@@ -31,7 +31,8 @@ func virtualFaults(w world) []fault {
 		add(3, fault{"leadership transfers back and forth, from %s", leaderNode, transferBackAndForth})
 		add(3, fault{"leadership transfer to paused %s", followerNode, transferToPausedNode})
 	}
-	if w.Quota == 0 { // these need their writes to succeed
+	// Some drills need each of their requests to succeed. A quota may reject one, and in a slow world it may time out.
+	if w.Quota == 0 && !w.Slow {
 		add(3, fault{"failure of leader %s, watched from the other nodes", leaderNode, failLeader})
 		add(1, fault{"narrow uplink of leader %s, and a large value", leaderNode, writeOverNarrowUplink})
 		add(2, fault{"deletion of a held lock, through %s", anyMember, deleteHeldLock})
@@ -40,6 +41,8 @@ func virtualFaults(w world) []fault {
 	}
 	if w.Tokens {
 		add(8, fault{"revocation of a token at all nodes, %s first", anyNode, revokeToken})
+	}
+	if w.Tokens && !w.Slow {
 		add(2, fault{"loss of a lock holder's permission, at %s", anyMember, denyRenewals})
 	}
 	if w.ClusterVersion != 0 {
@@ -49,7 +52,7 @@ func virtualFaults(w world) []fault {
 }
 
 // awaitFreshConnections waits until the connections that earlier faults have stalled are replaced.
-func (n *nemesis) awaitFreshConnections() { n.sleep(2500 * time.Millisecond) }
+func (n *nemesis) awaitFreshConnections() { n.sleep(2500*time.Millisecond + n.world.steps(4)) }
 
 func (n *nemesis) transferTo(through, target int) {
 	n.operator.node = through
@@ -62,6 +65,9 @@ func transferBackAndForth(n *nemesis, order []int) {
 		n.touch(order[k%2])
 		n.transferTo(order[k%2], order[(k+1)%2])
 		n.sleep(n.upTo(time.Second))
+		if n.world.Slow {
+			n.hold() // Otherwise each transfer would pause the writes before any of them has finished.
+		}
 	}
 }
 
@@ -74,24 +80,21 @@ func transferToPausedNode(n *nemesis, order []int) {
 	}
 }
 
-// killLeaderOnSlowLinks has round trips of almost the 600 ms that dbdb's timeouts allow. Then about half of all
-// elections end in a split vote, so the drill replaces progressBound with a longer one.
+// killLeaderOnSlowLinks has round trips of almost the 600 ms that dbdb's timeouts allow. Meanwhile the cluster
+// has the progress bound of a world with such links.
 func killLeaderOnSlowLinks(n *nemesis, order []int) {
-	const bound = time.Minute
-	n.setAll(order, nodeState{unreliable: true})
+	slowed := n.world
+	slowed.Slow = true
+	slowed.Delay = max(slowed.Delay, 200*time.Millisecond)
+	n.slowedWorld.Store(&slowed)
+	defer n.slowedWorld.Store(nil)
 	for _, node := range order {
-		n.virtual.slowDown(node, simnet.Link{Delay: 200 * time.Millisecond})
+		n.virtual.slowDown(node, simnet.Link{Delay: slowed.Delay})
 		defer n.virtual.slowDown(node, simnet.Link{})
 	}
 	n.hold()
 	n.set(order[0], nodeState{down: true})
-	killed := n.now()
-	for !n.availability.committedSince(killed) && n.ctx.Err() == nil {
-		if n.overdue(killed, bound) {
-			n.violate(progress, fmt.Sprintf("on slow links, no write succeeded for %v after the leader was killed", bound))
-		}
-		n.sleep(100 * time.Millisecond)
-	}
+	n.hold()
 }
 
 // separateAllNodes heals the links just after a TCP retransmission. The next one is more than progressBound away,

@@ -138,7 +138,7 @@ func (u gatewayUser) writeWhileOffline() {
 func (r *run) checkLeaseEnd(c *client.Client, lease *client.Lease, reason error, fault op) {
 	cause := context.Cause(lease.Context())
 	ended := r.event("holder", "the lease ends with %v remaining: %v", lease.Remaining(), cause)
-	_, err := c.Get(lease.Context(), counterKey)
+	_, err := c.Get(lease.Context(), lastingKey)
 	r.checked(locks, 1)
 	switch {
 	case r.ctx.Err() != nil:

@@ -118,13 +118,28 @@ func stallLeader(n *nemesis, order []int) {
 func isolateUntilCompacted(n *nemesis, order []int) {
 	n.sleep(2 * time.Second) // so that the last it hears is of a healthy cluster, which it must not keep reporting
 	n.partition(isolate, order)
-	begin, c := n.now(), n.newClient(order[1], &clientLink{patient: true})
+	begin := n.now()
+	n.compactLogs(order[1:])
+	untilWrite := time.Duration(n.world.Pace) * 200 * time.Millisecond // of a watched key
+	for !n.overdue(begin, untilWrite+watchBound+time.Second+n.world.steps(10)) && n.ctx.Err() == nil {
+		n.sleep(100 * time.Millisecond)
+	}
+}
+
+// compactLogs writes large values, so that these nodes discard the entries that they have now.
+func (n *nemesis) compactLogs(nodes []int) {
+	if n.world.Slow { // each value needs a new WAL segment, so a series of them would make all other writes time out
+		filler := strings.Repeat("x", n.world.SnapshotBytes)
+		n.newHTTPClient("", "filler", nodes[0], nodeTimeout).send(http.MethodPut, "/v1/kv/filler", filler)
+		return
+	}
+	c := n.newClient(nodes[0], &clientLink{patient: true})
 	defer c.Close()
 	filler := strings.Repeat("x", n.world.fillerBytes())
 	const retained = 5 // fillers; a little more than a node keeps of its log
 	var beyondRetained uint64
 	written := 0
-	for _, node := range order[1:] {
+	for _, node := range nodes {
 		n.await(nodeName(node)+" compacts its log", func() bool {
 			if written >= retained && uint64(n.status(node).SnapshotIndex) >= beyondRetained {
 				return true
@@ -140,9 +155,6 @@ func isolateUntilCompacted(n *nemesis, order []int) {
 			return false
 		})
 	}
-	for !n.overdue(begin, watchBound+time.Second) && n.ctx.Err() == nil {
-		n.sleep(100 * time.Millisecond)
-	}
 }
 
 // replaceMember removes the victim just as the leader is isolated, and wipes it. It then starts in a partition, and
@@ -155,6 +167,12 @@ func replaceMember(n *nemesis, order []int) {
 		n.hold()
 		n.healLinks()
 	}
+	// As the manual warns, a node that is removed before it has caught up since its restart would rejoin.
+	committed := n.status(n.leader()).CommitIndex
+	n.await(name+" catches up", func() bool {
+		st := n.status(victim)
+		return st.Ready && st.AppliedIndex >= committed
+	})
 	remover, leader, removed := n.newHTTPClient("", "operator", order[1], nodeTimeout), n.leader(), make(chan struct{})
 	n.set(victim, nodeState{unreliable: true})
 	go func() {

@@ -136,10 +136,3 @@ func (r *run) callContext() (context.Context, context.CancelFunc) {
 	}
 	return context.WithCancel(r.ctx)
 }
-
-// update times one transaction of a Go client.
-func (r *run) update(name string, c *client.Client, fn func(*client.Tx) error) op {
-	ctx, cancel := r.callContext()
-	defer cancel()
-	return r.record(name, func() error { return c.Update(ctx, fn) })
-}

@@ -27,16 +27,16 @@ const (
 type guarantee struct {
 	Name, Promise string
 	// workload runs until the run is over, and then makes its final checks on the healed cluster. It is nil if
-	// faults check the guarantee themselves: see drills.go and mistakes.go.
+	// useAPI covers the guarantee, or if faults check it themselves: see drills.go and mistakes.go.
 	workload    func(*run)
 	virtualOnly bool
 }
 
 func guarantees() []guarantee {
 	return []guarantee{
-		{linearizability, "Reads, writes and compare-and-swap are linearizable", registers, false},
-		{atomicity, "Transfers are atomic, and every list has the same total", bank, false},
-		{exactlyOnce, "A write takes effect once, however late it is retried", retriedWrites, false},
+		{linearizability, "Reads, scans, writes and compare-and-swap are linearizable", useAPI, false},
+		{atomicity, "A transaction takes effect whole, and only if its conditions hold", nil, false},
+		{exactlyOnce, "A write takes effect once, however late it is retried", sendLateCopies, false},
 		{watches, "Watches are ordered, gap-free and current, and split no transaction", watchers, false},
 		{locks, "Locks exclude each other, and fencing tokens rise", contenders, false},
 		{fairness, "Lock waiters get their turns in order, and an unused turn ends", queueWaiters, false},

@@ -26,7 +26,11 @@ type op struct {
 }
 
 func (o op) String() string {
-	return fmt.Sprintf("%8.3f to %8.3f  %-22s %s (%s)", o.Call.Seconds(), o.Return.Seconds(), o.Client, o.Text, o.Outcome)
+	returned := fmt.Sprintf("%.3f", o.Return.Seconds())
+	if o.Return == never {
+		returned = "never"
+	}
+	return fmt.Sprintf("%8.3f to %8s  %-22s %s (%s)", o.Call.Seconds(), returned, o.Client, o.Text, o.Outcome)
 }
 
 // as returns the operation with a description.
@@ -41,10 +45,15 @@ type violation struct {
 	Summary   string
 	At        time.Duration
 	Ops       []op   // that contradict each other
-	Diagram   string // an HTML page, if the checker draws one
 	Stacks    string // of a panic, or of leaked goroutines
+	Steps     string // a diagram of what the nodes did before the violation
 	Logs      []string
 }
+
+// maxPrintedOps keeps a failure on one screen. The report has all operations.
+const maxPrintedOps = 6
+
+func (v violation) lastOps() []op { return lastOf(v.Ops, maxPrintedOps) }
 
 // sample is what the report's charts need of an operation.
 type sample struct {

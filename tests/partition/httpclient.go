@@ -3,7 +3,9 @@ package partition
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -45,9 +47,40 @@ func (r response) code() string {
 
 // scanLine is a line of a scan or watch.
 type scanLine struct {
-	Key, Value, Since string
-	Index             uint64
-	Reset             bool
+	Key, Value, Since    string
+	Base64               []byte
+	Index                uint64
+	TTL                  int
+	Reset, Deleted, More bool
+}
+
+// readBatch adds the lines up to the next progress marker to a read, and returns the marker's resume token.
+func (r *run) readBatch(in *json.Decoder, b *read) (since string, isComplete bool) {
+	for {
+		var l scanLine
+		err := in.Decode(&l)
+		_, isBadJSON := errors.AsType[*json.SyntaxError](err)
+		_, isBadBase64 := errors.AsType[base64.CorruptInputError](err)
+		if isBadJSON || isBadBase64 {
+			r.violate(b.guarantee, "a response is malformed: "+err.Error(), r.event(b.Client, "%s, at the key %q", b.Text, l.Key))
+		}
+		switch {
+		case err != nil:
+			return "", false
+		case l.Reset:
+			b.entries = nil
+			b.isChanges = false
+		case l.Key != "":
+			b.add(entry{key: l.Key, value: abbreviate(l.Value + string(l.Base64)), index: l.Index, ttl: l.TTL, deleted: l.Deleted})
+		case l.Index == 0 && !b.stale:
+			r.violate(b.guarantee, "a progress marker has no index", r.event(b.Client, "%s", b.Text))
+			return "", false
+		default:
+			b.index = l.Index
+			b.more = l.More
+			return l.Since, true
+		}
+	}
 }
 
 // entries returns the keys of a scan, without its marker.
@@ -73,7 +106,11 @@ func (r response) leadership() string {
 // nodeTimeout is longer than a node that works takes to respond, even without a quorum.
 const nodeTimeout = 6 * time.Second
 
+// newHTTPClient extends the timeout in a slow world, where the checkers would otherwise get no response to judge.
 func (r *run) newHTTPClient(guarantee, name string, node int, timeout time.Duration) *httpClient {
+	if timeout != 0 {
+		timeout += r.world.steps(2)
+	}
 	transport := &http.Transport{
 		DisableCompression: true, TLSClientConfig: r.backend.credentials().tls, TLSHandshakeTimeout: nodeTimeout,
 		DialContext: func(_ context.Context, _, addr string) (net.Conn, error) {
@@ -120,12 +157,15 @@ func (c *httpClient) sendWith(header http.Header, method, path, body string) (r 
 	}
 	r.Return = c.now()
 	switch r.status {
-	case http.StatusOK, http.StatusNoContent, http.StatusNotFound, http.StatusPreconditionFailed:
+	case http.StatusOK, http.StatusNoContent, http.StatusNotModified, http.StatusNotFound, http.StatusNotAcceptable, http.StatusPreconditionFailed:
 		r.Outcome = succeeded
 	case 0, http.StatusGatewayTimeout:
 		if sent.Load() && method != http.MethodGet {
 			r.Outcome = unknown
 		}
+	case http.StatusInternalServerError:
+		r.Outcome = unknown
+		fallthrough
 	default:
 		if c.guarantee != "" && !c.mayBeRejectedWith(r) {
 			c.violate(c.guarantee, fmt.Sprintf("unexpected status %d: %s", r.status, strings.TrimSpace(r.body)), r.op)

@@ -44,7 +44,7 @@ func takeOverAddress(n *nemesis, order []int) {
 	concurrently(3, func(k int) { // the proxy judges these calls
 		switch k {
 		case 0:
-			_, _ = c.Get(ctx, counterKey)
+			_, _ = c.Get(ctx, lastingKey)
 		case 1:
 			_, _ = c.Set(ctx, "misdirected", "")
 		default:

@@ -53,6 +53,8 @@ func (c *contender) contend() {
 	if c.virtual != nil && oneIn(2) { // in real time, a late timer could use up the margin of so short a lease
 		options.TTL = time.Second
 	}
+	options.TTL = c.world.leaseTTL(options.TTL)
+	options.MaxWait += c.world.steps(5)
 	if oneIn(2) {
 		options.Value = "the same for all"
 	}

@@ -34,16 +34,53 @@ func (r *run) checkLogs(read []int) {
 			r.checked(stability, 1)
 			_, message, isError := strings.Cut(line, "level=ERROR ")
 			if isError && !strings.Contains(message, errInjected.Error()) {
-				r.violate(stability, nodeName(node)+" logged an error: "+strings.TrimSpace(message))
+				summary := nodeName(node) + " logged an error: " + strings.TrimSpace(message)
+				r.report(violation{Guarantee: stability, Summary: summary, At: r.loggedBy(line)})
 			}
 		}
 	}
 }
 
+// loggedBy returns the time by which a line was logged. Its own time is rounded down to a millisecond.
+func (r *run) loggedBy(line string) time.Duration {
+	match := logTime.FindStringSubmatch(line)
+	if match == nil {
+		return r.now()
+	}
+	logged, _ := time.Parse(time.RFC3339Nano, match[1])
+	return logged.Sub(r.begin) + time.Millisecond
+}
+
 var (
 	logTime   = regexp.MustCompile(`^time=(\S+) `)
 	crashLine = regexp.MustCompile(`(?m)^(panic|fatal error|SIGABRT): .*`)
+	faultLine = regexp.MustCompile(`FAULT: begin of: ([^"]*)`)
+	// logDetail matches what may differ between repetitions of a log line: the time, ports and numeric attributes.
+	logDetail = regexp.MustCompile(`^ *[\d.]+ |=\d\S*|:\d+`)
 )
+
+// foldRepeats replaces the repetitions of a log line with their count. After each fault, it starts afresh.
+func foldRepeats(lines []string) (folded []string) {
+	positions := map[string]int{}
+	repeats := map[int]int{}
+	for _, line := range lines {
+		isStack := !strings.Contains(line, "level=")
+		if isStack || strings.Contains(line, "FAULT: ") {
+			clear(positions)
+		}
+		key := logDetail.ReplaceAllString(line, "")
+		if position, seen := positions[key]; seen {
+			repeats[position]++
+			continue
+		}
+		positions[key] = len(folded)
+		folded = append(folded, line)
+	}
+	for position, count := range repeats {
+		folded[position] += fmt.Sprintf("  (and %d more like it)", count)
+	}
+	return folded
+}
 
 // logsAround merges the nodes' logs from shortly before a violation's first operation until just after it.
 func (r *run) logsAround(v *violation) (lines []string) {

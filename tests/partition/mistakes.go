@@ -56,7 +56,7 @@ func advertiseWrongHost(n *nemesis, order []int) {
 	n.set(victim, nodeState{down: true})
 	config.AdvertiseHost = wrong
 	n.set(victim, nodeState{unreliable: true})
-	n.sleep(2 * time.Second)
+	n.sleep(2*time.Second + n.world.steps(10))
 	hasWrongAddress := func(m api.MemberStatus) bool { return strings.HasPrefix(m.RaftAddr, wrong+":") }
 	n.expect(!slices.ContainsFunc(n.status(order[1]).Members, hasWrongAddress), "the cluster accepted an address at which its member does not listen")
 	n.set(victim, nodeState{down: true})
@@ -79,12 +79,12 @@ func bootstrapByAccident(n *nemesis, order []int) {
 	impostor.config.HTTPPort++ // the workloads must not reach it
 	impostor.start()
 	defer impostor.kill()
-	n.sleep(3 * time.Second)
+	n.sleep(3*time.Second + n.world.steps(20)) // a first start needs many fsyncs
 	if n.status(leader).Term == term {
 		n.expect(n.guestStatus(impostor).Ready, "a cluster of one stopped serving, although no leader had contacted it")
 	}
 	n.healLinks()
-	n.sleep(4 * time.Second)
+	n.sleep(4*time.Second + n.world.steps(10))
 	st := n.guestStatus(impostor)
 	n.expect(st.Name != "" && st.Cluster == "", "an accidental cluster of one did not yield to the leader of its old cluster")
 }
@@ -97,19 +97,20 @@ func bootstrapBesidePausedNodes(n *nemesis, order []int) {
 	newcomer.config.Peers = n.virtual.nodes[0].config.Peers
 	newcomer.start()
 	defer newcomer.kill()
-	n.sleep(15 * time.Second) // it waits 10 s for peers that are down
+	n.sleep(15*time.Second + n.world.steps(20)) // it waits 10 s for peers that are down
 	n.expect(n.guestStatus(newcomer).Cluster == "", "a node created a second cluster beside an unresponsive one")
 }
 
 // listTwoClusters is invariant 26: an empty node acts only if its peers agree.
 func listTwoClusters(n *nemesis, order []int) {
 	other := n.virtual.startOtherCluster()
+	n.sleep(n.world.steps(20)) // until that cluster exists
 	n.awaitFreshConnections()
 	newcomer := n.virtual.newGuest("newcomer", newcomerHost)
 	newcomer.config.Peers = []string{n.backend.addr(order[0]), other}
 	newcomer.start()
 	defer newcomer.kill()
-	n.sleep(time.Second)
+	n.sleep(time.Second + n.world.steps(20))
 	n.expect(n.guestStatus(newcomer).Cluster == "", "a node joined one side of a split brain")
 }
 
@@ -121,7 +122,7 @@ func joinWhileVoterIsDown(n *nemesis, order []int) {
 	newcomer.config.Join = []string{n.backend.addr(order[1])}
 	newcomer.start()
 	defer newcomer.kill()
-	n.sleep(time.Second)
+	n.sleep(time.Second + n.world.steps(20))
 	members := len(n.status(order[1]).Members)
 	n.expect(members <= n.size, fmt.Sprintf("a cluster with a voter down grew to %d members, so its quorum depends on the new one", members))
 }

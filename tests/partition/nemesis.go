@@ -10,18 +10,16 @@ import (
 	"dbdb/kvstore/api"
 )
 
-// recoveryBound is how long the nodes may take to serve again once all faults are healed.
-const recoveryBound = 20 * time.Second
-
 // nemesis injects faults, and tells the checkers when a healthy, connected majority exists.
 type nemesis struct {
 	*run
-	rand      *rand.Rand
-	operator  *httpClient
-	links     links
-	states    []nodeState
-	longHolds bool  // see hold
-	affected  []int // the nodes that the current fault has touched
+	rand        *rand.Rand
+	operator    *httpClient
+	links       links
+	states      []nodeState
+	faultNumber int   // counts the faults of a seed; the storm during the bootstrap is 0
+	longHolds   bool  // see hold
+	affected    []int // the nodes that the current fault has touched
 }
 
 // nodeState is healthy if it is the zero value.
@@ -58,6 +56,7 @@ func (n *nemesis) startCluster() bool {
 	}
 	if n.world.StormAtStart {
 		n.sleep(n.upTo(100*time.Millisecond + 20*(n.world.Delay+n.world.Fsync))) // about as long as a bootstrap takes
+		n.note(0, "begin of: storm during the bootstrap")
 		n.storm(noNode)
 		n.heal()
 		n.addToReport("storm during the bootstrap", 0)
@@ -79,20 +78,26 @@ func (n *nemesis) upTo(d time.Duration) time.Duration { return time.Duration(n.r
 // injectAll injects and heals one fault after another.
 func (n *nemesis) injectAll(faults []fault) {
 	for _, f := range faults {
-		if n.ctx.Err() == nil {
+		n.faultNumber++
+		part := fmt.Sprint("fault:", n.faultNumber)
+		if n.ctx.Err() == nil && includes(part) {
+			n.rand = partStream(n.result.Seed, part)
 			n.inject(f)
+		} else {
+			n.sleep(3*time.Second + n.world.steps(3)) // A bug that needs no fault still needs time.
 		}
 	}
 	n.awaitRecovery()
 }
 
-// injectRounds injects each fault once per round. It completes the first round, and then continues until the
-// duration has passed.
-func (n *nemesis) injectRounds(faults []fault, duration time.Duration) {
+// injectRounds injects each fault once per round. It ends when the duration has passed, but with everyFault not
+// before the first round is complete.
+func (n *nemesis) injectRounds(faults []fault, duration time.Duration, everyFault bool) {
 	for round := 0; ; round++ {
 		n.longHolds = round > 0 && duration > 2*time.Minute
-		for _, k := range n.rand.Perm(len(faults)) {
-			if round > 0 && n.now() > duration || n.ctx.Err() != nil {
+		for injected, k := range n.rand.Perm(len(faults)) {
+			mayEnd := round > 0 || !everyFault && injected > 0
+			if mayEnd && n.now() > duration || n.ctx.Err() != nil {
 				n.awaitRecovery()
 				return
 			}

@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	duration    = flag.Duration("for", 0, "how long each backend runs, but at least until it has exercised every guarantee")
+	duration    = flag.Duration("for", 0, "how long to run at least; after the virtual backend, processes get a third of this time")
 	backendName = flag.String("backend", "", "virtual (also called in-process) or processes; the default is both, or virtual with -short")
 	seeds       = flag.Int("seeds", 0, "run exactly this many seeds on the virtual backend")
 	repeat      = flag.Int("repeat", 1, "run each seed this often, and compare the histories; needs the overlay of tests/simruntime")
@@ -36,8 +36,8 @@ const (
 	enoughSeeds = 80
 )
 
-// writtenReport is printed last, after the output of the testing package.
-var writtenReport string
+// conclusion is printed last, after the output of the testing package.
+var conclusion strings.Builder
 
 func TestMain(m *testing.M) {
 	flag.Parse()
@@ -46,14 +46,17 @@ func TestMain(m *testing.M) {
 		os.Exit(2)
 	}
 	m.Run()
-	if writtenReport != "" {
-		fmt.Println(writtenReport)
-	}
+	fmt.Print(&conclusion)
 }
 
 func checkFlags() error {
 	if *backendName == "in-process" {
 		*backendName = virtualBackend
+	}
+	for part := range strings.SplitSeq(cmp.Or(*only, "none"), ",") {
+		if !isPart(part) {
+			return fmt.Errorf("-only takes parts as shrinking prints them, such as fault:1,load:watches, not %q", part)
+		}
 	}
 	isUntil := func(g guarantee) bool { return g.Name == *until }
 	switch {
@@ -66,7 +69,9 @@ func checkFlags() error {
 	case *seeds < 0 || *repeat < 1:
 		return fmt.Errorf("-seeds and -repeat must be positive")
 	case *repeat > 1 && seedRuntime == nil:
-		return fmt.Errorf("-repeat needs an exact build: make partition EXACT=1")
+		return fmt.Errorf("-repeat needs an exact build: make partition, without EXACT=0")
+	case *debugLevel && !strings.Contains(flag.Lookup("test.run").Value.String(), "TestSeed"):
+		return fmt.Errorf("-debug shows one seed: bin/partition.test -test.run TestSeed -debug -seed %d %s", max(*seed, 1), strings.Join(selection(), " "))
 	case *until != "" && !slices.ContainsFunc(guarantees(), isUntil):
 		return fmt.Errorf("-until names no guarantee: %q", *until)
 	case len(selectFaults(possibleFaults())) == 0:
@@ -91,8 +96,6 @@ func listFaults(faults []fault) string {
 	return strings.Join(slices.Compact(names), "\n")
 }
 
-func isChild() bool { return os.Getenv(resultVariable) != "" }
-
 // saveResult returns a child's result to its parent.
 func saveResult(t *testing.T, r result) {
 	encoded, err := json.Marshal(r)
@@ -106,7 +109,7 @@ func selectFaults(faults []fault) []fault {
 
 // selection returns the flags that change what a seed means.
 func selection() (flags []string) {
-	for _, name := range []string{"nodes", "faults", "until"} {
+	for _, name := range []string{"nodes", "faults", "until", "only", "timing"} {
 		if f := flag.Lookup(name); f.Value.String() != f.DefValue {
 			flags = append(flags, fmt.Sprintf("-%s=%v", name, f.Value))
 		}
@@ -114,9 +117,9 @@ func selection() (flags []string) {
 	return flags
 }
 
-func rerunCommand(backend string, seed uint64) string {
+func rerunCommand(backend string, seed uint64, more ...string) string {
 	flags := fmt.Sprintf("-backend %s -seed %d", backend, seed)
-	for _, f := range selection() {
+	for _, f := range append(selection(), more...) {
 		if strings.Contains(f, " ") {
 			f = `"` + f + `"`
 		}
@@ -124,11 +127,11 @@ func rerunCommand(backend string, seed uint64) string {
 	}
 	switch {
 	case backend == processesBackend:
-		return fmt.Sprintf("make partition FOR=%v FLAGS='%s'  # the same faults, but timing varies", *duration, flags)
+		return fmt.Sprintf("make partition FOR=%v FLAGS='%s'  # the same faults, but timing varies", processesDuration(), flags)
 	case seedRuntime == nil:
-		return fmt.Sprintf("make partition FLAGS='%s -seeds 1'  # timing varies; failures found with EXACT=1 repeat exactly", flags)
+		return fmt.Sprintf("make partition EXACT=0 FLAGS='%s -seeds 1'  # the same faults, but timing varies", flags)
 	}
-	return fmt.Sprintf("make partition EXACT=1 FLAGS='%s -seeds 1'", flags)
+	return fmt.Sprintf("make partition FLAGS='%s -seeds 1'", flags)
 }
 
 // TestGuarantees is make partition.
@@ -160,12 +163,24 @@ func TestGuarantees(t *testing.T) {
 				n.t.Skip("cannot inject any of the selected faults")
 			}
 			go showProgress(n.run)
-			n.exercise(func() { n.injectRounds(faults, *duration) })
+			n.result.Partial = sharesTime()
+			n.exercise(func() { n.injectRounds(faults, processesDuration(), !sharesTime()) })
 		})...)
 	}
 	if !isChild() {
 		conclude(t, results)
 	}
+}
+
+// sharesTime reports whether both backends run for a given time. Most of that time then goes to the virtual backend,
+// which injects many more faults per second.
+func sharesTime() bool { return *backendName == "" && *duration != 0 }
+
+func processesDuration() time.Duration {
+	if sharesTime() {
+		return (*duration / 3).Truncate(time.Second)
+	}
+	return *duration
 }
 
 func useProcesses() bool {
@@ -183,17 +198,17 @@ func runCampaign(t *testing.T, progress io.Writer) result {
 	}
 	r := c.run()
 	r.Partial = *seeds != 0 && *seeds < enoughSeeds || *faultFilter != ""
-	if c.faults == 0 && !r.failed() {
+	if c.faults == 0 && *only == "" && !r.failed() {
 		t.Error("no seed's world allowed any of the selected faults")
 	}
 	return r
 }
 
 // outline returns the result of a virtual seed that has not run yet.
-func outline(seed uint64) result {
+func outline(seed uint64, flags ...string) result {
 	w := drawWorld(seed)
 	w.Nodes = cmp.Or(*nodes, w.Nodes)
-	return result{Backend: virtualBackend, Seed: seed, World: w, Rerun: rerunCommand(virtualBackend, seed)}
+	return result{Backend: virtualBackend, Seed: seed, World: w, Rerun: rerunCommand(virtualBackend, seed, flags...)}
 }
 
 // TestSeed runs one seed in this process, for a campaign or a debugger. With -v, it prints the nodes' logs.
@@ -204,20 +219,20 @@ func TestSeed(t *testing.T) {
 	require.NotZero(t, *seed, "TestSeed needs -seed")
 	require.True(t, *seeds == 0 && *repeat == 1 && *backendName != processesBackend, "TestSeed runs one virtual seed, once: use TestGuarantees")
 	w := outline(*seed).World
-	r := simulate(t, *seed, w, selectFaults(virtualFaults(w)))
+	r := simulate(t, *seed, w.reduced(includes), selectFaults(virtualFaults(w)))
 	r.Rerun, r.Partial = rerunCommand(virtualBackend, *seed), true
 	if isChild() {
 		saveResult(t, r)
 		return
 	}
-	fmt.Printf("World: %v\nHistory: %s, after %.3f virtual seconds\n", w, r.History, r.Duration.Seconds())
+	fmt.Printf("World: %v\nHistory: %s, after %.3f virtual seconds\n", r.World, r.History, r.Duration.Seconds())
 	conclude(t, []result{r})
 }
 
 // conclude prints the verdicts, and writes the report.
 func conclude(t *testing.T, results []result) {
 	require.NotEmpty(t, results, "no backend ran, so no guarantee was exercised")
-	printSummary(os.Stdout, results)
+	defer printSummary(&conclusion, results) // also if the report cannot be written
 	if slices.ContainsFunc(results, result.failed) {
 		t.Fail()
 	}
@@ -227,7 +242,7 @@ func conclude(t *testing.T, results []result) {
 	}
 	if path != "" {
 		require.NoError(t, writeReport(path, results))
-		writtenReport = path
+		fmt.Fprintf(&conclusion, "\nReport: %s\n\n", path)
 	}
 }
 

@@ -99,7 +99,7 @@ func (b *processes) start(node int) {
 		}
 		conn, err := net.Dial("tcp", b.addr(node))
 		return err == nil && conn.Close() == nil
-	}, recoveryBound, 2*time.Millisecond, "%s does not listen", nodeName(node))
+	}, world{}.recoveryBound(), 2*time.Millisecond, "%s does not listen", nodeName(node))
 }
 
 func (b *processes) kill(node int) { b.end(node, syscall.SIGKILL, "signal: killed") }
@@ -114,7 +114,7 @@ func (b *processes) end(node int, signal syscall.Signal, want string) {
 	p.cmd = nil
 	p.wantExit.Store(want)
 	_ = cmd.Process.Signal(signal)
-	defer time.AfterFunc(recoveryBound, func() { _ = cmd.Process.Signal(syscall.SIGABRT) }).Stop() // logs where it hangs
+	defer time.AfterFunc(world{}.recoveryBound(), func() { _ = cmd.Process.Signal(syscall.SIGABRT) }).Stop() // logs where it hangs
 	<-p.exited
 }
 

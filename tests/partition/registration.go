@@ -67,7 +67,7 @@ func (r *run) startInstance(first int, key string, ttl time.Duration) (in instan
 // keeps its quorum for longer than the TTL, and an instance that reaches all nodes then also reaches that leader.
 func stayListed(r *run) {
 	const key = "instance/live"
-	in, listed := r.startInstance(0, key, 10*time.Second)
+	in, listed := r.startInstance(0, key, r.world.leaseTTL(10*time.Second))
 	defer in.stop()
 	c := r.newHTTPClient(registrations, "observer", 0, time.Second)
 	var first response

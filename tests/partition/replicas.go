@@ -11,8 +11,8 @@ import (
 // inconsistent snapshot, may never have served the key that shows it.
 func compareReplicas(r *run) {
 	c := r.newHTTPClient(replicas, "inspector", 0, nodeTimeout)
-	c.send(http.MethodPut, "/v1/kv/lasting?ttl=86400", "so that every snapshot has a TTL")
-	for r.running() {
+	c.send(http.MethodPut, keyPath(lastingKey)+"?ttl=86400", "so that every snapshot has a TTL")
+	for r.ctx.Err() == nil && !r.api.isComplete.Load() {
 		r.sleep(100 * time.Millisecond)
 	}
 	for node := 1; node < r.size; node++ {

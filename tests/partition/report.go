@@ -7,13 +7,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
 )
-
-// maxPrintedOps keeps a failure on one screen. The report has all operations.
-const maxPrintedOps = 6
 
 // printSummary prints a table of verdicts, and the first violation. After one, it omits the other guarantees.
 func printSummary(out io.Writer, results []result) {
@@ -41,34 +40,54 @@ func printSummary(out io.Writer, results []result) {
 			continue
 		}
 		v := r.Violations[0]
+		fmt.Fprintf(out, "\nWorld: %v\n%s\n", r.World, r.circumstances())
 		fmt.Fprintf(out, "\n%s is violated (%s): %s\n", v.Guarantee, r.name(), v.Summary)
-		for _, o := range v.Ops[max(len(v.Ops)-maxPrintedOps, 0):] {
+		if omitted := len(v.Ops) - maxPrintedOps; omitted > 0 {
+			fmt.Fprintf(out, "   (the report has %d more operations)\n", omitted)
+		}
+		for _, o := range v.lastOps() {
 			fmt.Fprintln(out, o)
 		}
-		stack, _, _ := strings.Cut(v.Stacks, "\n\n") // the report has the other goroutines
-		if stack != "" {
-			fmt.Fprintln(out, stack)
-		} else {
-			fmt.Fprintln(out, "Fault at that time:", r.faultAt(v.At))
-		}
-		fmt.Fprintf(out, "World: %v\nRerun: %s\n", r.World, r.Rerun)
+		fmt.Fprintf(out, "%sRerun: %s\n", shortStack(v.Stacks), r.Rerun)
 		return
 	}
+}
+
+// ownFrame matches a frame of dbdb in a stack, and captures its function and its line.
+var ownFrame = regexp.MustCompile(`(?m)^dbdb/(\S+)\(.*\n\t.*/(\S+\.go:\d+)`)
+
+// shortStack returns dbdb's frames of the first goroutine that has any, or else the first paragraph of the text.
+func shortStack(stacks string) (short string) {
+	if stacks == "" {
+		return ""
+	}
+	goroutines := strings.Split(stacks, "\n\n")
+	k := slices.IndexFunc(goroutines, ownFrame.MatchString)
+	if k < 0 {
+		return goroutines[0] + "\n"
+	}
+	const maxFrames = 12
+	for _, frame := range ownFrame.FindAllStringSubmatch(goroutines[k], maxFrames) {
+		short += fmt.Sprintf("    %-24s %s\n", frame[2], frame[1])
+	}
+	return short
 }
 
 //go:embed report.html
 var reportHTML string
 
 var reportTemplate = template.Must(template.New("report").Funcs(template.FuncMap{
-	"guarantees": guarantees,
-	"verdict":    result.verdict,
-	"failed":     result.failed,
-	"title":      result.title,
-	"name":       result.name,
-	"faultAt":    result.faultAt,
-	"timeline":   drawTimeline,
-	"seconds":    func(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()) },
-	"isNever":    func(d time.Duration) bool { return d == never },
+	"guarantees":    guarantees,
+	"verdict":       result.verdict,
+	"failed":        result.failed,
+	"title":         result.title,
+	"name":          result.name,
+	"chart":         drawChart,
+	"circumstances": result.circumstances,
+	"shortStack":    shortStack,
+	"foldRepeats":   foldRepeats,
+	"seconds":       func(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()) },
+	"isNever":       func(d time.Duration) bool { return d == never },
 }).Parse(reportHTML))
 
 // writeReport writes one HTML file that needs no other.

@@ -1,8 +1,10 @@
 package partition
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -32,6 +34,8 @@ type result struct {
 	Seeds int
 	// Partial is set if the command line selected a few seeds or faults, which need not exercise every guarantee.
 	Partial bool
+
+	variant // the parts that the run has reached, and its timing
 }
 
 // span is an interval in which something was true of some nodes.
@@ -49,10 +53,21 @@ func (r *result) violation(guarantee string) *violation {
 	return &r.Violations[k]
 }
 
-// add keeps the first violation of each guarantee.
+// add keeps the earliest violation of each guarantee.
 func (r *result) add(v violation) {
-	if r.violation(v.Guarantee) == nil {
+	other := r.violation(v.Guarantee)
+	if other == nil {
 		r.Violations = append(r.Violations, v)
+	} else if v.At < other.At {
+		*other = v
+	}
+}
+
+// putCauseFirst begins with a node's error if it preceded the first violation, which is then likely its consequence.
+func (r *result) putCauseFirst() {
+	cause := r.violation(stability)
+	if cause != nil && cause.At < r.Violations[0].At {
+		*cause, r.Violations[0] = r.Violations[0], *cause
 	}
 }
 
@@ -95,6 +110,21 @@ func (r result) title() string {
 }
 
 func (r result) name() string { return fmt.Sprintf("%s, seed %d", r.Backend, r.Seed) }
+
+// circumstances names all faults of a short run, or else the fault at the time of the first violation.
+func (r result) circumstances() string {
+	at := r.Violations[0].At
+	if r.Backend != virtualBackend {
+		return "Fault at that time: " + r.faultAt(at)
+	}
+	var names []string
+	for _, f := range r.Faults {
+		if f.From <= at {
+			names = append(names, f.Name)
+		}
+	}
+	return "Faults until then: " + cmp.Or(strings.Join(names, "; "), "none")
+}
 
 func (r result) faultAt(at time.Duration) string {
 	name := "none yet"

@@ -6,17 +6,8 @@ import (
 	mathrand "math/rand/v2"
 	"net/http"
 	"strings"
-	"sync"
 	"time"
 )
-
-// retriedWrites checks deduplication from both sides: through the Go client, and with raw copies of old requests.
-func retriedWrites(r *run) {
-	var both sync.WaitGroup
-	both.Go(func() { counter(r) })
-	both.Go(func() { sendLateCopies(r) })
-	both.Wait()
-}
 
 // keyedWrite is a request with an idempotency key and a position, and the first result that a copy of it got.
 type keyedWrite struct {
@@ -69,8 +60,11 @@ func newKeyedWrite(number int, position string) *keyedWrite {
 	return w
 }
 
-// idempotencyKey returns a header with a new key. Its name is in lower case, or net/http would resend the request.
-func idempotencyKey() http.Header { return http.Header{"idempotency-key": {rand.Text()}} }
+// idempotencyHeader is in lower case, or net/http would resend the request.
+const idempotencyHeader = "idempotency-key"
+
+// idempotencyKey returns a header with a new key.
+func idempotencyKey() http.Header { return http.Header{idempotencyHeader: {rand.Text()}} }
 
 // send sends one more copy, which must get the first result, or none.
 func (w *keyedWrite) send(c *httpClient) {

@@ -17,6 +17,12 @@ var (
 	until = flag.String("until", "", "continue after violations, until this guarantee fails")
 )
 
+// lastingKey exists throughout a run.
+const lastingKey = "lasting"
+
+// never is the end of something that has not ended.
+const never = 1000 * time.Hour
+
 // run is one cluster under faults.
 type run struct {
 	t       *testing.T
@@ -34,13 +40,11 @@ type run struct {
 	over   atomic.Bool // the faults have ended
 
 	availability availability
-	sequence     sequence
-	// increments is the highest acknowledged value of the counter, for other checkers.
-	increments atomic.Pointer[increment]
+	api          apiHistory // is checked when the run has stopped
 	// takenOver is the address of a node at which Go clients find another cluster, or nil.
 	takenOver atomic.Pointer[string]
-	// registerOps is checked when the run has stopped.
-	registerOps []registerOp
+	// slowedWorld has the speeds that apply while a drill slows all links, or is nil.
+	slowedWorld atomic.Pointer[world]
 
 	mu       sync.Mutex
 	samples  []sample
@@ -62,7 +66,7 @@ func (r *run) exercise(disturb func()) {
 	if r.world.runs(backups) {
 		r.restoreTarget = r.backend.startOtherCluster()
 	}
-	if _, err := r.newClient(0, &clientLink{patient: true}).Txn(r.ctx, initialState()...); err != nil {
+	if _, err := r.newClient(0, &clientLink{patient: true}).Set(r.ctx, lastingKey, ""); err != nil {
 		r.violate(progress, "a healthy cluster did not accept the initial state: "+err.Error())
 		return
 	}
@@ -78,7 +82,7 @@ func (r *run) exercise(disturb func()) {
 	}
 	disturb()
 	r.over.Store(true)
-	timeout := time.AfterFunc(2*recoveryBound, func() { r.violate(progress, "the clients did not finish after all faults were healed") })
+	timeout := time.AfterFunc(2*r.world.recoveryBound(), func() { r.violate(progress, "the clients did not finish after all faults were healed") })
 	defer timeout.Stop()
 	workloads.Wait()
 }
@@ -95,20 +99,21 @@ func (r *run) stop() {
 	r.result.Duration = max(r.now(), time.Second)
 }
 
-// finish completes the result of a run that has stopped. It runs in real time, because the linearizability checker
-// has a timeout, and virtual time stands still while a goroutine computes.
+// finish completes the result of a run that has stopped.
 func (r *run) finish() result {
 	result := r.result
-	result.Checked[linearizability] += len(r.registerOps)
-	if v := checkRegisters(r.registerOps); v != nil {
-		result.add(*v)
-	}
 	result.Buckets = summarize(r.samples, result.Duration)
 	result.Leaders, result.Outages = r.availability.spans(result.Duration)
 	rank := func(v violation) int {
 		return slices.IndexFunc(guarantees(), func(g guarantee) bool { return g.Name == v.Guarantee })
 	}
 	slices.SortFunc(result.Violations, func(a, b violation) int { return rank(a) - rank(b) })
+	// The model's violations come first, because they name the operations at which things began to go wrong.
+	others := result.Violations
+	result.Violations = r.api.check()
+	for _, v := range others {
+		result.add(v)
+	}
 	for k := range result.Violations {
 		v := &result.Violations[k]
 		v.Logs = r.logsAround(v)
@@ -135,8 +140,8 @@ func (r *run) think(mean time.Duration) {
 func (r *run) await(what string, done func() bool) bool {
 	begin := r.now()
 	for r.ctx.Err() == nil && !done() {
-		if r.overdue(begin, recoveryBound) {
-			r.violate(progress, fmt.Sprintf("a healthy cluster did not manage within %v: %s", recoveryBound, what))
+		if r.overdue(begin, r.world.recoveryBound()) {
+			r.violate(progress, fmt.Sprintf("a healthy cluster did not manage within %v: %s", r.world.recoveryBound(), what))
 		}
 		r.sleep(10 * time.Millisecond * time.Duration(r.world.Pace))
 	}

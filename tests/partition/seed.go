@@ -20,15 +20,17 @@ var seedRuntime func(seed uint64)
 
 // simulate runs one seed in virtual time.
 func simulate(t *testing.T, seed uint64, w world, faults []fault) result {
+	// The seeded runtime would give the directory the same name each time, and an interrupted run leaves it behind.
+	dir := t.TempDir()
 	cryptotest.SetGlobalRandom(t, seed)
 	if seedRuntime != nil {
 		defer debug.SetGCPercent(debug.SetGCPercent(-1)) // see collectGarbage
 		runtime.GC()
-		seedRuntime(seed)
+		seedRuntime(seed + *timing<<32)
 	}
 	var r *run
 	leaked := runInBubble(t, func(t *testing.T) {
-		v := newVirtual(seed, w, t.TempDir())
+		v := newVirtual(seed, w, dir)
 		r = newRun(t, v, seed, w)
 		if seedRuntime != nil {
 			go collectGarbage(r)
@@ -45,7 +47,9 @@ func simulate(t *testing.T, seed uint64, w world, faults []fault) result {
 		r.result.add(violation{Guarantee: stability, Summary: "goroutines were left after all nodes and clients had stopped", At: r.result.Duration, Stacks: leaked})
 	}
 	r.result.Backend = virtualBackend
-	return r.finish()
+	finished := r.finish()
+	finished.putCauseFirst()
+	return finished
 }
 
 func drawFaults(seed uint64, faults []fault) (drawn []fault) {

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"fmt"
 	"net/http"
 	"time"
 
@@ -28,13 +29,18 @@ func (n *nemesis) storm(removable int) {
 	if removable != noNode {
 		steps = append(steps, storm.removeMember, storm.removeMember, storm.restartMember)
 	}
-	for range 5 + n.rand.IntN(20) {
+	for k := range 5 + n.rand.IntN(20) {
+		part := fmt.Sprintf("step:%d.%d", n.faultNumber, k+1)
+		n.rand = partStream(n.result.Seed, part)
+		pause := time.Millisecond << n.rand.IntN(12)
 		order := n.rand.Perm(n.size)
 		if n.rand.IntN(2) == 0 {
 			moveToFront(order, n.availability.lastLeader())
 		}
-		oneOf(n.rand, steps...)(s, order)
-		n.sleep(time.Millisecond << n.rand.IntN(12))
+		if n.ctx.Err() == nil && includes(part) {
+			oneOf(n.rand, steps...)(s, order)
+		}
+		n.sleep(pause)
 	}
 }
 

@@ -121,7 +121,7 @@ func (k *expiringKey) read() response {
 		k.stable = response{}
 	case resp.leadership() != k.stable.leadership():
 		k.stable = resp
-	case deletionIsCommitted || k.overdue(k.stable.Return, latestExpiry+progressBound):
+	case deletionIsCommitted || k.overdue(k.stable.Return, latestExpiry+k.world.progressBound()):
 		k.violate(k.guarantee, fmt.Sprintf("a key with a TTL of %v did not expire in time under one leader", ttl), k.extended, resp.as("get %s → found", k.name))
 	}
 	return resp

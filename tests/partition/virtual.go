@@ -15,6 +15,7 @@ import (
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/tests/simdisk"
 	"dbdb/tests/simnet"
+	"dbdb/tests/timeline"
 )
 
 // Node k is on host k+1. These hosts follow those of the largest cluster.
@@ -74,6 +75,9 @@ func newVirtual(seed uint64, w world, dir string) *virtual {
 	for node := range w.Nodes {
 		n := v.newNode(nodeName(node), node+1)
 		n.config.Peers = peers
+		if *debugLevel && isChild() {
+			n.observer = &timeline.Observer{Node: node + 1, Record: stepPrinter()}
+		}
 		v.nodes = append(v.nodes, n)
 	}
 	v.successor = v.newGuest("successor", successorHost)
@@ -159,7 +163,7 @@ func (v *virtual) addr(node int) string         { return hostAddr(node + 1) }
 func (v *virtual) log(node int) string          { return v.nodes[node].log.String() }
 func (v *virtual) credentials() credentials     { return v.secrets }
 func (v *virtual) start(node int)               { v.nodes[node].start() }
-func (v *virtual) stop(node int)                { v.nodes[node].stop() }
+func (v *virtual) stop(node int)                { v.nodes[node].stop(v.world.recoveryBound()) }
 func (v *virtual) wipe(node int)                { v.nodes[node].disk = v.newDisk() }
 func (v *virtual) pause(node int, paused bool)  { v.nodes[node].process.sockets.Pause(paused) }
 func (v *virtual) hangDisk(node int, hung bool) { v.nodes[node].disk.Hang(hung) }

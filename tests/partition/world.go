@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -16,6 +17,7 @@ type world struct {
 	Nodes int
 	// The machines.
 	Delay, Fsync time.Duration // between nodes, one way; and of their disks
+	Slow         bool          // links or disks approach the documented limits: see speed.go
 	SmallWindow  bool          // a client that stops reading blocks the node after 1 KiB
 
 	// The servers. A zero value is the product's default.
@@ -41,11 +43,15 @@ const (
 	scheduleStream
 	nemesisStream
 	machineStream
+	dataStream
 )
 
 func stream(seed, number uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, number)) }
 
 func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+
+// optionalWorkloads names the guarantees whose workloads a world, or shrinking, may leave out.
+var optionalWorkloads = []string{atomicity, exactlyOnce, watches, locks, fairness, ttls, backups, status, honestErrors, identity, registrations}
 
 func drawWorld(seed uint64) world {
 	const µs, ms, KiB = time.Microsecond, time.Millisecond, 1 << 10
@@ -72,16 +78,26 @@ func drawWorld(seed uint64) world {
 	if oneIn(6) {
 		w.ClusterVersion = raft.OldestVersion
 	}
-	for _, optional := range []string{atomicity, exactlyOnce, watches, locks, fairness, ttls, backups, status, honestErrors, identity, registrations} {
-		if oneIn(2) {
+	for _, optional := range optionalWorkloads {
+		odds := 2
+		if optional == atomicity || optional == exactlyOnce || optional == watches { // they cover the most code
+			odds = 4
+		}
+		if oneIn(odds) {
 			w.Idle = append(w.Idle, optional)
 		}
 	}
 	w.Balanced = oneIn(4)
+	if seed%8 == 0 { // only every eighth seed, because a slow world takes longer to simulate
+		w.slowDown(r)
+	}
 	return w
 }
 
 func (w world) runs(guarantee string) bool { return !slices.Contains(w.Idle, guarantee) }
+
+// hasRoom reports whether the nodes can take many keys and large values.
+func (w world) hasRoom() bool { return w.Quota == 0 && !w.Slow }
 
 // fillerBytes is the size of a value that soon makes the nodes compact their logs, if it is written again and again.
 func (w world) fillerBytes() int {
@@ -113,6 +129,7 @@ func (w world) String() string {
 	describe(w.OneEndpoint, "clients that discover nodes")
 	describe(w.Balanced, "a load balancer")
 	describe(w.Impatient, "impatient clients")
-	describe(len(w.Idle) > 0, "no workload for "+strings.Join(w.Idle, ", "))
+	running := slices.DeleteFunc(slices.Clone(optionalWorkloads), func(name string) bool { return !w.runs(name) })
+	describe(len(w.Idle) > 0, "optional workloads: "+cmp.Or(strings.Join(running, ", "), "none"))
 	return strings.Join(parts, "; ")
 }

@@ -13,17 +13,18 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
+	"time"
 )
-
-// supportedGo is the release whose runtime the edits were written for. In another one, all of them might still
-// match, and yet miss a new source of randomness.
-const supportedGo = "go1.26"
 
 func main() {
 	if len(os.Args) != 2 {
@@ -42,16 +43,18 @@ func main() {
 
 func build(binary string) error {
 	dir := filepath.Join(filepath.Dir(binary), "simruntime")
-	err := buildExact(binary, dir)
-	if err == nil {
+	obstacle := buildExact(binary, dir)
+	if obstacle == nil {
 		return nil
 	}
-	fmt.Fprintf(os.Stderr, "Exact replay is not available: %v\nContinuing without it: a seed selects the same faults, but timing varies.\n", err)
 	if err := os.RemoveAll(dir); err != nil { // a debugger must not use it either
 		return err
 	}
-	_, err = run("go", "test", "-c", "-o", binary, "./tests/partition")
-	return err
+	if _, err := run("go", "test", "-c", "-o", binary, "./tests/partition"); err != nil {
+		return err // The code does not compile, so the overlay is not to blame.
+	}
+	fmt.Fprintf(os.Stderr, "Exact replay is not available: %v\nContinuing without it: a seed selects the same faults, but timing varies, and failures are not shrunk.\n", obstacle)
+	return nil
 }
 
 func buildExact(binary, dir string) error {
@@ -64,7 +67,7 @@ func buildExact(binary, dir string) error {
 	if err := checkGo(version, goroot, moduleCache); err != nil {
 		return err
 	}
-	overlay, err := writeOverlay(filepath.Join(goroot, "src"), dir)
+	overlay, err := writeOverlay(releaseOf(version), filepath.Join(goroot, "src"), dir)
 	if err != nil {
 		return err
 	}
@@ -72,7 +75,11 @@ func buildExact(binary, dir string) error {
 	if _, err := run("go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", binary, "./tests/partition"); err != nil {
 		return err
 	}
-	first, second := history(binary), history(binary)
+	histories := make(chan string)
+	for range 2 {
+		go func() { histories <- history(binary) }()
+	}
+	first, second := <-histories, <-histories
 	if first == "" {
 		return errors.New("the seeded build cannot run a seed")
 	}
@@ -82,9 +89,13 @@ func buildExact(binary, dir string) error {
 	return nil
 }
 
+// releaseOf returns "go1.26" for "go1.26.8".
+func releaseOf(version string) string { return regexp.MustCompile(`^go\d+\.\d+`).FindString(version) }
+
 func checkGo(version, goroot, moduleCache string) error {
+	supportedGo := strings.Join(slices.Sorted(maps.Keys(releaseEdits)), " or ")
 	switch {
-	case !strings.HasPrefix(version, supportedGo+"."):
+	case releaseEdits[releaseOf(version)] == nil:
 		return fmt.Errorf("it needs %s, and this is %s", supportedGo, version)
 	case strings.HasPrefix(goroot, moduleCache+string(filepath.Separator)):
 		return fmt.Errorf("go cannot overlay a toolchain that it has downloaded itself: install %s", supportedGo)
@@ -93,9 +104,11 @@ func checkGo(version, goroot, moduleCache string) error {
 }
 
 // history returns the line with the hash of one run. The run may fail, since dbdb may have the bug that is to be
-// replayed. After a panic there is no hash, and the last log line, with its time, stands in for it.
+// replayed. After a panic or a hang there is no hash, and the last log line, with its time, stands in for it.
 func history(binary string) (last string) {
-	cmd := exec.Command(binary, "-test.run=^TestSeed$", "-test.v", "-seed=1", "-report="+os.DevNull)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, binary, "-test.run=^TestSeed$", "-test.v", "-seed=1", "-report="+os.DevNull)
 	output, _ := cmd.Output()
 	for line := range strings.Lines(string(output)) {
 		if strings.HasPrefix(line, "History:") || strings.HasPrefix(line, "time=") {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -23,7 +24,7 @@ var (
 // installed files. runtime.go.txt explains the functions that the edits call.
 type edit struct{ files, old, new string }
 
-var edits = []edit{
+var commonEdits = []edit{
 	// Random choices come from the seed.
 	{"runtime/select.go", "cheaprandn(uint32(norder + 1))", "simSelect(uint32(norder + 1))"},
 	{"runtime/time.go", "t.rand = cheaprand()", "t.rand = simTimerOrder()"},
@@ -32,7 +33,7 @@ var edits = []edit{
 
 	// The order of a map depends only on its keys and their history.
 	{"runtime/rand.go", "func rand() uint64 {", "func rand() uint64 { if simulating() { return simSeed };"},
-	{"internal/runtime/maps/*.go", "typ.Hasher(", "simHash(typ, "},
+	{"internal/runtime/maps/*.go", "typ.Hasher(", "simHashMask(typ) & typ.Hasher("},
 
 	// Real time does not influence the scheduler: it neither preempts a goroutine, nor favors the global queue
 	// after a number of switches, nor hands a mutex to a waiter that has starved.
@@ -46,8 +47,23 @@ var edits = []edit{
 	{"os/sys.go", "return hostname()", `return "simulated", nil`},
 }
 
+// fixedHashKey ends the setup of hashing early, so that hashes depend neither on the process nor on the CPU.
+const fixedHashKey = " hashkey = [4]uintptr{0x243f6a89, 0x13198a2f, 0x299f31d1, 0x6c4e6c89}; return;"
+
+// releaseEdits has the further edits for each supported release of Go. In another release, all edits might still
+// match, and yet miss a new source of randomness.
+var releaseEdits = map[string][]edit{
+	"go1.26": {
+		{"runtime/alg.go", "func alginit() {", "func alginit() {" + fixedHashKey},
+	},
+	"go1.27": {
+		{"internal/runtime/maps/runtime_alg.go", "func AlgInit() {", "func AlgInit() {" + fixedHashKey},
+		{"internal/runtime/maps/runtime_fast??.go", "hash = memHash", "hash = simHashMask(typ) & memHash"},
+	},
+}
+
 // writeOverlay writes the edited and added files into dir, and returns the file for go's -overlay flag.
-func writeOverlay(src, dir string) (overlay string, err error) {
+func writeOverlay(release, src, dir string) (overlay string, err error) {
 	hook, err := filepath.Abs("tests/partition/simruntime.go")
 	if err != nil {
 		return "", err
@@ -57,7 +73,7 @@ func writeOverlay(src, dir string) (overlay string, err error) {
 		filepath.Join(src, "internal/runtime/maps/sim.go"): mapsFile,
 		hook: partitionFile,
 	}
-	for _, e := range edits {
+	for _, e := range slices.Concat(commonEdits, releaseEdits[release]) {
 		if err := e.apply(src, texts); err != nil {
 			return "", err
 		}

@@ -10,10 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestOnlyAnInstalledGoOfTheSupportedReleaseIsUsed(t *testing.T) {
+func TestOnlyAnInstalledGoOfASupportedReleaseIsUsed(t *testing.T) {
 	const moduleCache = "/home/go/pkg/mod"
 	assert.NoError(t, checkGo("go1.26.8", "/usr/local/go", moduleCache))
-	assert.ErrorContains(t, checkGo("go1.27.0", "/usr/local/go", moduleCache), "it needs go1.26, and this is go1.27.0")
+	assert.NoError(t, checkGo("go1.27.0", "/usr/local/go", moduleCache))
+	assert.ErrorContains(t, checkGo("go1.28.0", "/usr/local/go", moduleCache), "it needs go1.26 or go1.27, and this is go1.28.0")
 	assert.ErrorContains(t, checkGo("go1.26.8", moduleCache+"/golang.org/toolchain", moduleCache), "downloaded")
 }
 
@@ -31,6 +32,10 @@ func TestEditChangesACopyAndRejectsMissingText(t *testing.T) {
 }
 
 func TestEditsKeepLineNumbers(t *testing.T) {
+	edits := commonEdits
+	for _, more := range releaseEdits {
+		edits = append(edits, more...)
+	}
 	for _, e := range edits {
 		assert.Equal(t, strings.Count(e.old, "\n"), strings.Count(e.new, "\n"), e.new)
 	}

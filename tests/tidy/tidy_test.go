@@ -166,9 +166,9 @@ var mayImport = map[string][]string{
 	"tests/learn/lab":         {}, // the judge compiles it into the core
 	"tests/learn/runner":      {"raft", "tests/learn/lab", "tests/play", "tests/sim"},
 	"tests/cluster":           {"httpapi/client", "tests/browser", "tests/ports", "tests/replay", "tests/testkit"}, // and it knows the binary
-	"tests/partition":         {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/dbdbtest", "httpapi/client", "kvstore", "kvstore/api", "raft", "rpc", "tests/simdisk", "tests/simnet", "tests/testkit"},
+	"tests/partition":         {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/dbdbtest", "httpapi/client", "kvstore", "kvstore/api", "raft", "rpc", "tests/simdisk", "tests/simnet", "tests/testkit", "tests/timeline"},
 	"tests/simruntime":        {},
-	"tests/timeline":          {"cmd/dbdb/dbdbtest", "kvstore/api", "raft", "raft/wal", "tests/mutants/mutant", "tests/play", "tests/sim", "tests/simdisk", "tests/simnet", "tests/testkit"},
+	"tests/timeline":          {"cmd/dbdb/dbdbtest", "kvstore/api", "raft", "raft/wal", "rpc", "tests/mutants/mutant", "tests/play", "tests/sim", "tests/simdisk", "tests/simnet", "tests/testkit"},
 	"tests/counter":           {"raft", "raft/node", "raft/wal", "rpc"},
 	"tests/openapi":           {"cmd/dbdb/dbdbtest", "httpapi", "kvstore/api", "raft", "tests/apitest", "tests/fakenode"},
 	"tests/openapi/generated": {"cmd/dbdb/dbdbtest"},

@@ -42,7 +42,7 @@ func summarize(samples []sample, duration time.Duration) []bucket {
 	return buckets
 }
 
-// The layout of the timeline, in pixels.
+// The layout of the chart, in pixels.
 const (
 	plotLeft, plotWidth = 70.0, 1020.0
 	laneHeight          = 22.0
@@ -50,34 +50,34 @@ const (
 	gap                 = 26.0
 )
 
-// timeline draws faults, leaders, latency and errors on one time axis.
-type timeline struct {
+// chart draws faults, leaders, latency and errors on one time axis.
+type chart struct {
 	result
 	svg strings.Builder
 }
 
-func (t *timeline) printf(format string, args ...any) { fmt.Fprintf(&t.svg, format, args...) }
+func (t *chart) printf(format string, args ...any) { fmt.Fprintf(&t.svg, format, args...) }
 
-func (t *timeline) x(at time.Duration) float64 {
+func (t *chart) x(at time.Duration) float64 {
 	return plotLeft + plotWidth*float64(min(at, t.Duration))/float64(t.Duration)
 }
 
-func (t *timeline) bar(class string, s span, y, height float64, title string) {
+func (t *chart) bar(class string, s span, y, height float64, title string) {
 	t.printf(`<rect class="%s" x="%.1f" y="%.1f" width="%.1f" height="%.1f"><title>%s</title></rect>`,
 		class, t.x(s.From), y, max(t.x(s.To)-t.x(s.From), 1), height, html.EscapeString(title))
 }
 
-func (t *timeline) label(anchor string, x, y float64, text string) {
+func (t *chart) label(anchor string, x, y float64, text string) {
 	t.printf(`<text text-anchor="%s" x="%.1f" y="%.1f">%s</text>`, anchor, x, y, html.EscapeString(text))
 }
 
-func (t *timeline) gridLine(y float64, text string) {
+func (t *chart) gridLine(y float64, text string) {
 	t.printf(`<path class="grid" d="M%.1f %.1fh%.1f"/>`, plotLeft, y, plotWidth)
 	t.label("end", plotLeft-6, y+4, text)
 }
 
-func drawTimeline(r result) template.HTML {
-	t := &timeline{result: r}
+func drawChart(r result) template.HTML {
+	t := &chart{result: r}
 	latencyTop := 2*gap + float64(r.World.Nodes)*laneHeight
 	requestsTop := latencyTop + chartHeight + gap
 	bottom := requestsTop + chartHeight
@@ -102,7 +102,7 @@ func drawTimeline(r result) template.HTML {
 	return template.HTML(t.svg.String())
 }
 
-func (t *timeline) drawLanes() {
+func (t *chart) drawLanes() {
 	top := func(node int) float64 { return gap + float64(node)*laneHeight }
 	for node := range t.World.Nodes {
 		t.gridLine(top(node)+laneHeight/2, nodeName(node))
@@ -124,7 +124,7 @@ func (t *timeline) drawLanes() {
 }
 
 // drawLatency has a logarithmic scale from 1 ms to 10 s.
-func (t *timeline) drawLatency(top float64) {
+func (t *chart) drawLatency(top float64) {
 	y := func(d time.Duration) float64 {
 		return top + chartHeight*(1-min(max(math.Log10(float64(d)/1e6)/4, 0), 1))
 	}
@@ -141,7 +141,7 @@ func (t *timeline) drawLatency(top float64) {
 	}
 }
 
-func (t *timeline) drawRequests(top float64) {
+func (t *chart) drawRequests(top float64) {
 	most, slice := 1, t.Duration/bucketCount
 	for _, b := range t.Buckets {
 		most = max(most, b.OK+b.Failed+b.Unknown)

@@ -1,0 +1,110 @@
+package partition
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// resultVariable names the file through which a child process returns its result.
+const resultVariable = "PARTITION_TEST_RESULT"
+
+func isChild() bool { return os.Getenv(resultVariable) != "" }
+
+const runHangs = "virtual time has stopped: a goroutine is in an endless loop, or waits for a mutex forever"
+
+// hangTimeout is the real time after which a seed counts as hung. The parent must enforce it, because the seeded
+// runtime never preempts a goroutine.
+func hangTimeout() time.Duration {
+	if seedRuntime == nil {
+		return 10 * time.Minute // make test must pass on any machine
+	}
+	return 3 * time.Minute
+}
+
+// runInChild runs TestSeed with further flags. It aborts the child when ctx ends.
+func (c *campaign) runInChild(ctx context.Context, seed uint64, flags ...string) (r result) {
+	ctx, cancel := context.WithTimeout(ctx, hangTimeout())
+	defer cancel()
+	childDir, err := os.MkdirTemp(c.dir, "")
+	check(err)
+	defer os.RemoveAll(childDir)
+	resultFile := filepath.Join(childDir, "result")
+	args := []string{"-test.run=^TestSeed$", "-test.v", fmt.Sprint("-seed=", seed)}
+	if dir := flag.Lookup("test.gocoverdir").Value.String(); dir != "" {
+		args = append(args, "-test.gocoverdir="+dir)
+	}
+	self, err := os.Executable()
+	check(err)
+	child := exec.Command(self, slices.Concat(args, c.flags, flags)...)
+	child.Env = append(child.Environ(), resultVariable+"="+resultFile, "GOMAXPROCS=1", "GOGC=400", "TMPDIR="+childDir)
+	var printed strings.Builder
+	child.Stdout, child.Stderr = &printed, &printed
+	check(child.Start())
+	stop := context.AfterFunc(ctx, func() { _ = child.Process.Signal(syscall.SIGABRT) }) // prints the stacks
+	defer stop()
+	err = child.Wait()
+	steps, output := cutSteps(printed.String())
+
+	r = c.outline(seed)
+	r.timing = *timing
+	for _, match := range partLine.FindAllStringSubmatch(output, -1) {
+		r.parts = append(r.parts, match[1])
+	}
+	encoded, _ := os.ReadFile(resultFile) // a child that crashes leaves none
+	if json.Unmarshal(encoded, &r) != nil {
+		r.World = r.World.reduced(func(part string) bool { return slices.Contains(r.parts, part) })
+		for _, match := range faultLine.FindAllStringSubmatch(output, -1) {
+			r.Faults = append(r.Faults, span{Name: match[1]})
+		}
+	}
+	if r.Duration == 0 || err != nil && len(r.Violations) == 0 {
+		crash := describeCrash(output, child.ProcessState)
+		crash.At = never // All steps and faults came before it.
+		if ctx.Err() != nil {
+			crash.Summary = runHangs
+		}
+		r.add(crash)
+	}
+	if len(steps) > 0 {
+		for k, v := range r.Violations {
+			r.Violations[k].Steps = drawSteps(r.World.Nodes, steps, v)
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.virtual += r.Duration
+	c.cpu += child.ProcessState.UserTime() + child.ProcessState.SystemTime()
+	return r
+}
+
+// describeCrash splits the output of a child into the nodes' last log lines, and the stacks of its panic or the
+// output of its test.
+func describeCrash(output string, exit *os.ProcessState) violation {
+	v := violation{Guarantee: stability, Summary: "the run ended without a verdict: " + exit.String()}
+	if at := crashLine.FindStringIndex(output); at != nil {
+		v.Summary = output[at[0]:at[1]]
+		v.Stacks = strings.TrimSpace(output[at[1]:])
+		output = output[:at[0]]
+	}
+	var other string
+	for line := range strings.Lines(output) {
+		if logTime.MatchString(line) {
+			v.Logs = append(v.Logs, strings.TrimSpace(line))
+		} else if !partLine.MatchString(line) {
+			other += line
+		}
+	}
+	v.Logs = lastOf(v.Logs, 100)
+	v.Stacks = cmp.Or(v.Stacks, strings.TrimSpace(other))
+	return v
+}

@@ -1,0 +1,173 @@
+package partition
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+	"time"
+)
+
+// This file checks linearizability. The log orders the writes, so one rule remains: an operation takes effect no
+// earlier in the log than any operation that returned before its call.
+
+// lastIndex is above every index of the log.
+const lastIndex = ^uint64(0)
+
+// checkpoint says that the log had reached an index by some time.
+type checkpoint struct {
+	at       time.Duration
+	index    uint64
+	describe func(key string) op // the operation that shows it
+}
+
+// checkpoints rise in both time and index.
+type checkpoints []checkpoint
+
+func (cs *checkpoints) add(next checkpoint) {
+	if len(*cs) == 0 || next.index > (*cs)[len(*cs)-1].index {
+		*cs = append(*cs, next)
+	}
+}
+
+func (cs checkpoints) before(call time.Duration) checkpoint {
+	k := sort.Search(len(cs), func(k int) bool { return cs[k].at >= call })
+	if k == 0 {
+		return checkpoint{}
+	}
+	return cs[k-1]
+}
+
+func (m *model) checkRealTime(writes []*write, reads []*read) {
+	acknowledged := slices.DeleteFunc(slices.Clone(writes), func(w *write) bool { return w.Outcome != succeeded })
+	slices.SortStableFunc(acknowledged, func(a, b *write) int { return cmp.Compare(a.Return, b.Return) })
+	slices.SortStableFunc(reads, func(a, b *read) int { return cmp.Compare(a.Return, b.Return) })
+	var reached checkpoints
+	addWritesUntil := func(at time.Duration) {
+		for len(acknowledged) > 0 && acknowledged[0].Return <= at {
+			w := acknowledged[0]
+			acknowledged = acknowledged[1:]
+			reached.add(checkpoint{w.Return, w.index, w.describe})
+		}
+	}
+	for _, r := range reads {
+		addWritesUntil(r.Return)
+		floor := reached.before(r.Call)
+		switch {
+		case r.index == 0 && r.stale:
+			m.findIndex(r, checkpoint{index: r.applied})
+		case r.index == 0:
+			reached.add(checkpoint{r.Return, m.findIndex(r, floor), r.describe})
+		case r.index < floor.index && !r.stale:
+			m.violate(r.guarantee, "a read is older than an operation that returned before its call", floor.describe(""), r.describe(""))
+		default:
+			reached.add(checkpoint{r.Return, r.index, r.describe})
+			m.noteMissingAtMarker(r)
+		}
+	}
+	addWritesUntil(never)
+	for _, w := range writes {
+		floor := reached.before(w.Call)
+		if w.index != 0 && w.index <= floor.index {
+			m.violate(linearizability, "a write has an index that the log had reached before its call", floor.describe(""), w.describe(""))
+		}
+	}
+}
+
+// findIndex returns the first index, from the floor on, whose state explains a read without a marker. A later index
+// would only demand more of later operations. It returns 0 after a violation.
+func (m *model) findIndex(r *read, floor checkpoint) uint64 {
+	entries := m.complete(r)
+	first := floor.index
+	for _, e := range entries {
+		first = max(first, e.index)
+	}
+	index := first
+	for {
+		k := slices.IndexFunc(entries, func(e entry) bool { return !m.allows(r, e, index) })
+		if k < 0 {
+			break
+		}
+		next, exists := m.nextChance(r, entries[k], index)
+		if !exists {
+			m.reportUnexplained(r, entries, first, floor)
+			return 0
+		}
+		index = next
+	}
+	for _, e := range entries {
+		if e.index == 0 && !r.stale {
+			m.noteMissing(r, m.at(e.key, index))
+		}
+	}
+	return index
+}
+
+// noteMissingAtMarker notes the keys that a scan lacks, or that a watch shows as deleted.
+func (m *model) noteMissingAtMarker(r *read) {
+	entries := r.entries
+	if !r.isChanges {
+		entries = m.complete(r)
+	}
+	for _, e := range entries {
+		switch {
+		case e.deleted:
+			m.noteMissing(r, m.at(e.key, e.index))
+		case e.index == 0:
+			m.noteMissing(r, m.at(e.key, r.index))
+		}
+	}
+}
+
+// noteMissing records the first read that found a version gone. Unless the version can have expired or been
+// replaced, that uses up one of the key's pending removals.
+func (m *model) noteMissing(r *read, v *version) {
+	if v.index == 0 || v.missedBy != nil || r.skips(v.ttl) {
+		return
+	}
+	v.missedBy = r
+	mayPrecedeRead := func(later *version) bool { return later.write.Call <= r.latest() }
+	if v.ttl != 0 || slices.ContainsFunc(m.during(v.key, v.from, lastIndex)[1:], mayPrecedeRead) {
+		return
+	}
+	m.losses[v.key]++
+	if removals := m.pendingRemovals(v.key); removals > 0 && m.losses[v.key] > removals {
+		m.violate(r.guarantee, "a key vanished more often than unknown writes could remove it", v.write.describe(v.key), r.describe(v.key))
+	}
+}
+
+// nextChance returns the next index at which a key may have the state that a read has shown. A version never comes
+// back, so only a missing key has another chance.
+func (m *model) nextChance(r *read, shown entry, index uint64) (next uint64, exists bool) {
+	if shown.index != 0 {
+		return 0, false
+	}
+	versions := m.during(shown.key, index, lastIndex)
+	switch {
+	case m.mayHaveVanished(versions[0], r):
+		next = versions[0].seenUntil + 1
+	case len(versions) > 1:
+		next = versions[1].from
+	default:
+		return 0, false
+	}
+	from, _ := slices.BinarySearch(m.indexes, index+1)
+	to, _ := slices.BinarySearch(m.indexes, next+1)
+	isAfterRead := func(k uint64) bool { return m.log[k].Call > r.Return }
+	return next, !slices.ContainsFunc(m.indexes[from:to], isAfterRead)
+}
+
+// reportUnexplained reports the first entry of a read that is wrong at the earliest possible index.
+func (m *model) reportUnexplained(r *read, entries []entry, index uint64, floor checkpoint) {
+	wrong := entries[slices.IndexFunc(entries, func(e entry) bool { return !m.allows(r, e, index) })]
+	expected := m.at(wrong.key, index)
+	if wrong.index == expected.index && expected.missedBy != nil && expected.missedBy.Return < r.Call {
+		m.violate(r.guarantee, "a key came back after it was gone", expected.missedBy.describe(wrong.key), r.describe(wrong.key))
+		return
+	}
+	var evidence []op
+	isAcknowledged := expected.write == nil || expected.write.Outcome == succeeded && expected.write.Return < r.Call
+	if !isAcknowledged && floor.describe != nil {
+		evidence = append(evidence, floor.describe(wrong.key))
+	}
+	m.reportMismatch(wrong, index, []*read{r}, evidence...)
+}
