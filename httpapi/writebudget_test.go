@@ -71,7 +71,7 @@ func TestLargeWritesWaitForTheBudgetAndSmallOnesPass(t *testing.T) {
 			for range 9 {
 				writes.Go(func() { assert.Less(t, statusOf(s, c.method, c.path, c.body), 300) })
 			}
-			synctest.Wait()
+			time.Sleep(time.Second) // The first write opens the node's session, and the others poll for it.
 			assert.Equal(t, c.admitted, leader.proposed.Load(), c.method)
 			assert.Equal(t, http.StatusOK, statusOf(s, "POST", "/apply", setX))
 			close(leader.proceed)
