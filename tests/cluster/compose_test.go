@@ -185,6 +185,7 @@ func TestDockerCompose(t *testing.T) {
 
 	// node1 loses its data and returns to its cluster.
 	node1, others := c.servers[0], c.servers[1:]
+	node1.markDown() // Docker's proxy accepts connections before it can reach the new container
 	c.run("rm", "-s", "-f", "node1")
 	shell(t, "docker", "volume", "rm", c.project+"_node1")
 	c.run("up", "-d", "--no-build")
@@ -192,6 +193,7 @@ func TestDockerCompose(t *testing.T) {
 		_, answer := node1.call("GET", "/readyz", "")
 		return strings.Contains(answer, "Run: dbdb members remove node1")
 	})
+	node1.markUp()
 	set(others[0], "without node1")
 	c.run("exec", "-T", "node2", "dbdb", "members", "remove", "node1")
 	awaitVoters(c.servers)
