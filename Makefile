@@ -17,9 +17,9 @@ PACKAGES ?= ./...
 TEST_TIMEOUT ?= 60m
 IMAGE ?= dbdb
 # OWN is "yes" while the code has functions that a student wrote with make learn.
-OWN = $(shell go run ./tests/learn -own)
+OWN = $(shell go run ./tests/study/learn -own)
 # A cluster cannot run while a function of make learn is still empty.
-REJECT_EMPTY_EXERCISES = $(if $(wildcard */exercises.go raft/*/exercises.go),@go run ./tests/learn -ready)
+REJECT_EMPTY_EXERCISES = $(if $(wildcard */exercises.go raft/*/exercises.go),@go run ./tests/study/learn -ready)
 PREFIX ?= /usr/local
 BINARY ?= bin/dbdb
 TARGETS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
@@ -42,7 +42,7 @@ test: ## Run the tests that pass on any machine: all packages, both simulations,
 
 # The slowest packages come first, so that the others run beside them.
 test-all: ## Also test browsers, containers, proxies, old releases, load and real timeouts; needs an idle machine
-	go test -timeout $(TEST_TIMEOUT) ./tests/cluster ./tests/playground ./tests/partition ./tests/mutants ./...
+	go test -timeout $(TEST_TIMEOUT) ./tests/e2e ./tests/study/playground ./tests/partition ./tests/mutants ./...
 
 quick: ## Run the unit tests outside cmd/ (not CLI, startup, recovery or web UI), in under 20 seconds
 	go test -short ./raft/... ./rpc ./kvstore/... ./httpapi ./httpapi/client ./httpapi/fastpath ./tests/scripts
@@ -60,17 +60,17 @@ sim: ## Run the deterministic simulation: SEEDS=2000 seeds, starting at FROM=1
 partition: ## Check the core, then every guarantee on real nodes under faults, in two minutes; FOR=20m runs longer
 	@rm -f bin/partition.html
 ifeq ($(findstring -backend,$(FLAGS)),)
-	$(if $(OWN),set -o pipefail; go run ./tests/learn -check | sed '/^✓/d',go test ./tests/play -run TestSchedules -from=$(FRESH_SEED) -seeds=1000)
+	$(if $(OWN),set -o pipefail; go run ./tests/study/learn -check | sed '/^✓/d',go test ./tests/sim/play -run TestSchedules -from=$(FRESH_SEED) -seeds=1000)
 	go test ./tests/sim -run 'TestSim$$' -from=$(FRESH_SEED) -seeds=800
-	go test -short -failfast $(if $(OWN),,./tests/scripts ./tests/play) ./tests/sim
+	go test -short -failfast $(if $(OWN),,./tests/scripts ./tests/sim/play) ./tests/sim
 else
 	$(REJECT_EMPTY_EXERCISES)
 endif
-	@$(if $(filter 0,$(EXACT)),go test -c -o bin/partition.test ./tests/partition,go run ./tests/simruntime bin/partition.test)
+	@$(if $(filter 0,$(EXACT)),go test -c -o bin/partition.test ./tests/partition,go run ./tests/partition/simruntime bin/partition.test)
 	@bin/partition.test -test.run TestGuarantees -for=$(FOR) -report "$(CURDIR)/bin/partition.html" $(FLAGS)
 
 explore: ## Model-check a small cluster; LEVEL=figure-8 selects one set of bounds
-	go test ./tests/explore -run TestExplore -count=1 -timeout 0 -level=$(LEVEL) -v
+	go test ./tests/sim/explore -run TestExplore -count=1 -timeout 0 -level=$(LEVEL) -v
 
 mutants: ## Run mutation tests and show which test kills each mutant; M=figure-8 selects one
 	go run ./tests/mutants $(M)
@@ -79,23 +79,23 @@ mutant: ## List mutants as exercises; M=1 shows the symptom, then the answer
 	go run ./tests/mutants -exercise $(M)
 
 learn: ## Implement Raft yourself; RULE=vote jumps, CHECK=1 checks, GRADE=1 prints JSON, RESTORE=1 undoes
-	@go run ./tests/learn $(if $(CHECK),-check) $(if $(GRADE),-grade) $(if $(RESTORE),-restore) $(RULE)
+	@go run ./tests/study/learn $(if $(CHECK),-check) $(if $(GRADE),-grade) $(if $(RESTORE),-restore) $(RULE)
 
 timeline: ## Print the path of a request through three real nodes: OF=write, OF=read or OF=crash
 	$(if $(filter write read crash,$(OF)),,$(error OF must be write, read or crash))
 	$(REJECT_EMPTY_EXERCISES)
-	@go test -C tests/timeline -run '^TestTimeline$$/^$(OF)$$'
+	@go test -C tests/study/timeline -run '^TestTimeline$$/^$(OF)$$'
 
 failover: ## Print failover times by round trip and fsync time, in virtual time, for DEATHS=11 leaders each
 	$(REJECT_EMPTY_EXERCISES)
-	@go test -C tests/timeline -run '^TestFailoverTable$$' -timeout 0 -deaths $(DEATHS)
+	@go test -C tests/study/timeline -run '^TestFailoverTable$$' -timeout 0 -deaths $(DEATHS)
 
 playground: ## Step through Raft in the browser; REPORT=night.json replays your cluster's elections
-	go run ./tests/playground -open $(REPORT)
+	go run ./tests/study/playground -open $(REPORT)
 
 site: ## Build the playground as a static site in bin/site
 	rm -rf bin/site
-	go run ./tests/playground -site bin/site
+	go run ./tests/study/playground -site bin/site
 
 bench: ## Compare dbdb with etcd and hashicorp/raft, or AGAINST=HEAD~3; ROWS=set64,get64 ROUNDS=5
 	cd tests/bench && go run . -against '$(AGAINST)' -rows '$(ROWS)' -rounds $(or $(ROUNDS),0) $(FLAGS)

@@ -7,8 +7,8 @@ import (
 
 	"dbdb/kvstore"
 	"dbdb/raft/replica"
-	"dbdb/tests/apitest"
-	"dbdb/tests/fakenode"
+	"dbdb/tests/testkit/apitest"
+	"dbdb/tests/testkit/fakenode"
 
 	"github.com/stretchr/testify/require"
 )

@@ -11,7 +11,7 @@ import (
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/httpapi"
 	"dbdb/raft"
-	"dbdb/tests/apitest"
+	"dbdb/tests/testkit/apitest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

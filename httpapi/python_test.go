@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"dbdb/cmd/dbdb/dbdbtest"
-	"dbdb/tests/apitest"
+	"dbdb/tests/testkit/apitest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

@@ -13,8 +13,8 @@ import (
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/httpapi/client"
-	"dbdb/tests/apitest"
-	"dbdb/tests/browser"
+	"dbdb/tests/testkit/apitest"
+	"dbdb/tests/testkit/browser"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

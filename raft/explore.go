@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// This file lets the model checker in tests/explore compare and copy servers. A running server
+// This file lets the model checker in tests/sim/explore compare and copy servers. A running server
 // uses none of it, and a first reading can skip it.
 
 // AppendState appends an encoding of the server's state to buf. Two servers with the same encoding

@@ -19,7 +19,7 @@ targets=$(
 )
 count=$(wc -w <<<"${targets:?these packages have no fuzz targets}")
 # The targets that run Raft come first, so that an interrupted run has tested more than decoders.
-targets=$(awk '{ print (/tests\/play:/ ? 1 : /raft\/replica:/ ? 2 : 3), $0 }' <<<"$targets" | sort -s -k1,1 | cut -d' ' -f2)
+targets=$(awk '{ print (/tests\/sim\/play:/ ? 1 : /raft\/replica:/ ? 2 : 3), $0 }' <<<"$targets" | sort -s -k1,1 | cut -d' ' -f2)
 
 # total prints count times fuzztime, which is a duration such as 1m30s, or a number of inputs such as 100x.
 total() {
@@ -32,7 +32,7 @@ total() {
 		}'
 }
 echo "Fuzzing $((count)) target(s) for $fuzztime each: $(total) in all, plus the time to compile."
-echo "To fuzz only whole Raft clusters: make fuzz PACKAGES=./tests/play FUZZTIME=5m"
+echo "To fuzz only whole Raft clusters: make fuzz PACKAGES=./tests/sim/play FUZZTIME=5m"
 
 number=0
 for target in $targets; do

@@ -11,8 +11,8 @@ import (
 
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/internal/transport"
-	"dbdb/tests/ports"
 	"dbdb/tests/simnet"
+	"dbdb/tests/testkit/ports"
 
 	"github.com/stretchr/testify/require"
 )

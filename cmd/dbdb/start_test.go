@@ -19,8 +19,8 @@ import (
 	"dbdb/raft"
 	"dbdb/raft/wal"
 	"dbdb/rpc"
-	"dbdb/tests/ports"
 	"dbdb/tests/testkit"
+	"dbdb/tests/testkit/ports"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

@@ -15,7 +15,7 @@ import (
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/httpapi/client"
-	"dbdb/tests/apitest"
+	"dbdb/tests/testkit/apitest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

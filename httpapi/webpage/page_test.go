@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dbdb/tests/browser"
+	"dbdb/tests/testkit/browser"
 
 	"github.com/stretchr/testify/assert"
 )

@@ -17,8 +17,8 @@ import (
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 	"dbdb/rpc"
-	"dbdb/tests/apitest"
 	"dbdb/tests/testkit"
+	"dbdb/tests/testkit/apitest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

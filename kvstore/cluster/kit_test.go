@@ -10,9 +10,9 @@ import (
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/httpapi"
 	"dbdb/kvstore/cluster"
-	"dbdb/tests/apitest"
-	"dbdb/tests/fakenode"
 	"dbdb/tests/testkit"
+	"dbdb/tests/testkit/apitest"
+	"dbdb/tests/testkit/fakenode"
 
 	"github.com/stretchr/testify/require"
 )

@@ -9,7 +9,7 @@ import (
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/kvstore"
 	"dbdb/kvstore/cluster"
-	"dbdb/tests/apitest"
+	"dbdb/tests/testkit/apitest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

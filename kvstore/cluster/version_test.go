@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"dbdb/kvstore/cluster"
-	"dbdb/tests/apitest"
+	"dbdb/tests/testkit/apitest"
 
 	"github.com/stretchr/testify/assert"
 )

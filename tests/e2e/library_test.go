@@ -1,4 +1,4 @@
-package cluster
+package e2e
 
 import (
 	"fmt"
@@ -21,7 +21,7 @@ import (
 // The commands of raft/README.md make a program of another module, with the packages of a git repository.
 // Then it counts on three servers, also when one of them is killed.
 func TestHistoricPackagesWorkInOtherModules(t *testing.T) {
-	main, err := os.ReadFile("../counter/main.go")
+	main, err := os.ReadFile("../study/counter/main.go")
 	require.NoError(t, err)
 	app := buildOutside(t, map[string]string{"main.go": string(main)})
 	ports := freePorts(6)

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Checks what "make package" has built. Needs Debian; "service" also needs root, Docker and mmdebstrap.
-# Usage: tests/packages.sh [versions] [archive] [lint] [go_install] [service]
+# Usage: tests/e2e/packages.sh [versions] [archive] [lint] [go_install] [service]
 # shellcheck disable=SC2016 # the container's shell expands these
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 work=$(mktemp -d)
 container=
 trap '[ -z "$container" ] || { docker rm -f "$container"; docker rmi "$container"; } >/dev/null; rm -rf "$work"' EXIT

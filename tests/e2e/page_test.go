@@ -1,12 +1,12 @@
-package cluster
+package e2e
 
 import (
 	"fmt"
 	"slices"
 	"testing"
 
-	"dbdb/tests/browser"
 	"dbdb/tests/testkit"
+	"dbdb/tests/testkit/browser"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

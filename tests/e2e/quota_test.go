@@ -1,11 +1,11 @@
-package cluster
+package e2e
 
 import (
 	"strings"
 	"testing"
 
-	"dbdb/tests/browser"
 	"dbdb/tests/testkit"
+	"dbdb/tests/testkit/browser"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

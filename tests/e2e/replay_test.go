@@ -1,10 +1,10 @@
-package cluster
+package e2e
 
 import (
 	"path/filepath"
 	"testing"
 
-	"dbdb/tests/replay"
+	"dbdb/tests/study/replay"
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"

@@ -1,9 +1,9 @@
-// Package cluster tests the dbdb binary end to end, with real processes, disks and sockets.
+// Package e2e tests the dbdb binary end to end, with real processes, disks and sockets.
 // It injects crashes, pauses and network partitions.
 //
 // The binary's timeouts run on the real clock, so most of these tests can fail on a starved machine. With -short,
 // only the tests that tolerate a slow machine run: see needsFastMachine.
-package cluster
+package e2e
 
 import (
 	"cmp"
@@ -25,8 +25,8 @@ import (
 	"testing"
 	"time"
 
-	"dbdb/tests/ports"
 	"dbdb/tests/testkit"
+	"dbdb/tests/testkit/ports"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

@@ -1,4 +1,4 @@
-package cluster
+package e2e
 
 import (
 	"context"
@@ -52,7 +52,7 @@ func TestSoak(t *testing.T) {
 	needsFastMachine(t)
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("repeat with: go test ./tests/cluster -run TestSoak -v -timeout 0 -soak-seed %d -soak-for %v", *soakSeed, *soakTime)
+			t.Logf("repeat with: go test ./tests/e2e -run TestSoak -v -timeout 0 -soak-seed %d -soak-for %v", *soakSeed, *soakTime)
 		}
 	})
 	s := newSoak(t)

@@ -30,9 +30,9 @@ var engines = []engine{
 	{"partition", checkGuarantee, true},
 	{"unit tests", shortUnitTests, false},
 	{"unit tests", mutant.Mutant.Packages, false},
-	{"schedules", always("./tests/play", "-run=^TestSchedules$", "-seeds=5000", "-shrink=false"), false},
+	{"schedules", always("./tests/sim/play", "-run=^TestSchedules$", "-seeds=5000", "-shrink=false"), false},
 	{"simulator", always("./tests/sim", "-run=^TestSim$", "-seeds=1000", "-failures=1"), false},
-	{"exploration", always("./tests/explore", "-run=^TestExplore$", "-level=all"), false},
+	{"exploration", always("./tests/sim/explore", "-run=^TestExplore$", "-level=all"), false},
 }
 
 // shortUnitTests returns the arguments of go test that run the quick tests of the mutated packages. If one
@@ -58,9 +58,9 @@ func checkGuarantee(m mutant.Mutant) []string {
 	return []string{"./tests/partition", "-run=^TestGuarantees$", "-backend=virtual", "-seed=1", "-seeds=500", "-until=" + m.Guarantee}
 }
 
-// puzzle returns the file that plays the mutant on the page of tests/playground; "" if there is none.
+// puzzle returns the file that plays the mutant on the page of tests/study/playground; "" if there is none.
 func puzzle(m mutant.Mutant) string {
-	found, err := filepath.Glob("tests/playground/puzzles/[0-9][0-9]-" + m.Name + ".txt")
+	found, err := filepath.Glob("tests/study/playground/puzzles/[0-9][0-9]-" + m.Name + ".txt")
 	if err != nil || len(found) == 0 {
 		return ""
 	}
@@ -72,7 +72,7 @@ func playPuzzle(m mutant.Mutant) []string {
 	if puzzle(m) == "" {
 		return nil
 	}
-	return []string{"./tests/playground", "-run=^TestPuzzles$/^" + m.Name + "$"}
+	return []string{"./tests/study/playground", "-run=^TestPuzzles$/^" + m.Name + "$"}
 }
 
 // killedBy names the first engine that fails on the mutant, and returns the output of the test.

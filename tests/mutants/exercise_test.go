@@ -18,7 +18,7 @@ func TestExerciseDrawsTheSymptomThatItAnnounces(t *testing.T) {
 		"vote-forgotten-on-step-down": "Election Safety: n1 leads term 2, which n2 has led", // the core would panic first
 		"vote-ignores-the-log":        "Leader Completeness",                                // only its puzzle loses a write
 	} {
-		mutants, err := mutant.Load("tests/mutants", []string{name})
+		mutants, err := mutant.Load(mutant.Catalog, []string{name})
 		require.NoError(t, err)
 		diagram, _, err := draw(mutants[0])
 		require.NoError(t, err)

@@ -35,11 +35,11 @@ func main() {
 	flag.Parse()
 	names := flag.Args()
 	if n, err := strconv.Atoi(flag.Arg(0)); err == nil { // of the list of exercises
-		if all, err := mutant.Load("tests/mutants", nil); err == nil && n > 0 && n <= len(all) {
+		if all, err := mutant.Load(mutant.Catalog, nil); err == nil && n > 0 && n <= len(all) {
 			names = []string{inOrder(all)[n-1].Name}
 		}
 	}
-	mutants, err := mutant.Load("tests/mutants", names)
+	mutants, err := mutant.Load(mutant.Catalog, names)
 	switch {
 	case err != nil:
 	case *diff:

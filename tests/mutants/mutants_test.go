@@ -23,7 +23,7 @@ func inRoot(t *testing.T) {
 // Running the tests on every mutant takes long. This test quickly finds the edits that no longer match.
 func TestMutantsApplyToShippedCode(t *testing.T) {
 	inRoot(t)
-	mutants, err := mutant.Load("tests/mutants", nil)
+	mutants, err := mutant.Load(mutant.Catalog, nil)
 	require.NoError(t, err)
 	for _, m := range mutants {
 		t.Run(m.Name, func(t *testing.T) {
@@ -82,7 +82,7 @@ func TestExercisesAreDrawn(t *testing.T) {
 		t.Skip("builds the core")
 	}
 	inRoot(t)
-	mutants, err := mutant.Load("tests/mutants", []string{"slow-replies-end-a-leadership", "figure-8"})
+	mutants, err := mutant.Load(mutant.Catalog, []string{"slow-replies-end-a-leadership", "figure-8"})
 	require.NoError(t, err)
 	for k, last := range []string{"n3@2      1   2\n", "committed in term 4\n"} { // no check fails in the first one
 		diagram, failed, err := draw(mutants[k])

@@ -28,7 +28,7 @@ func TestMutantsTypeCheck(t *testing.T) {
 		t.Skip("type-checks a package for each mutant")
 	}
 	inRoot(t)
-	mutants, err := mutant.Load("tests/mutants", nil)
+	mutants, err := mutant.Load(mutant.Catalog, nil)
 	require.NoError(t, err)
 	packages := listShippedPackages(t)
 	positions := token.NewFileSet()

@@ -77,7 +77,7 @@ func TestManualMapsEachGuaranteeToAMutant(t *testing.T) {
 		row := regexp.MustCompile("(?m)^\\| `" + g.Name + "` \\|.*\\| (`.*`) \\|\r?$").FindSubmatch(manual)
 		require.NotNil(t, row, g.Name)
 		for name := range strings.SplitSeq(string(row[1]), ", ") {
-			text, err := os.ReadFile("../mutants/" + strings.Trim(name, "`") + ".mutant")
+			text, err := os.ReadFile("../mutants/catalog/" + strings.Trim(name, "`") + ".mutant")
 			require.NoError(t, err)
 			assert.Contains(t, string(text), "\nGuarantee: "+g.Name+"\n", name)
 		}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dbdb/raft"
-	"dbdb/tests/timeline"
+	"dbdb/tests/study/timeline"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

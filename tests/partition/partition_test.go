@@ -23,7 +23,7 @@ var (
 	duration    = flag.Duration("for", 0, "how long to run at least; after the virtual backend, processes get a third of this time")
 	backendName = flag.String("backend", "", "virtual (also called in-process) or processes; the default is both, or virtual with -short")
 	seeds       = flag.Int("seeds", 0, "run exactly this many seeds on the virtual backend")
-	repeat      = flag.Int("repeat", 1, "run each seed this often, and compare the histories; needs the overlay of tests/simruntime")
+	repeat      = flag.Int("repeat", 1, "run each seed this often, and compare the histories; needs the overlay of tests/partition/simruntime")
 	nodes       = flag.Int("nodes", 0, "the cluster's size (default: 3 or 5 by the seed, and 5 as processes)")
 	faultFilter = flag.String("faults", "", "inject only faults whose name contains this, such as kill")
 	reportPath  = flag.String("report", "", "where to write the report (default: a temporary file, after a failure)")

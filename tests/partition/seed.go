@@ -14,7 +14,7 @@ import (
 // faultsPerSeed keeps a run short, so that a failing one is quick to replay and to read.
 const faultsPerSeed = 4
 
-// seedRuntime is set only in a build with the overlay of tests/simruntime. Without it, a seed fixes the world and
+// seedRuntime is set only in a build with the overlay of tests/partition/simruntime. Without it, a seed fixes the world and
 // the faults, but Go's scheduler, maps and select statements still make each run different.
 var seedRuntime func(seed uint64)
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dbdb/raft"
-	"dbdb/tests/timeline"
+	"dbdb/tests/study/timeline"
 )
 
 // This file draws the steps before a violation in the lanes of make timeline. Recording them is slow, so a campaign

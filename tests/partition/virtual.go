@@ -15,7 +15,7 @@ import (
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/tests/simdisk"
 	"dbdb/tests/simnet"
-	"dbdb/tests/timeline"
+	"dbdb/tests/study/timeline"
 )
 
 // Node k is on host k+1. These hosts follow those of the largest cluster.

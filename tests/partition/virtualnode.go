@@ -15,8 +15,8 @@ import (
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/tests/simdisk"
 	"dbdb/tests/simnet"
+	"dbdb/tests/study/timeline"
 	"dbdb/tests/testkit"
-	"dbdb/tests/timeline"
 )
 
 // errInjected is the error of a failing disk. A node may log it, and exit with it.

@@ -17,11 +17,11 @@
 // Heartbeat is an AppendEntries request without entries. raft/trace.go lists the rules.
 //
 // Nothing happens without a command: timers fire and messages arrive only when the script says so. A
-// script begins with the command cluster, as in "cluster 3 pre-vote". tests/play/commands.go explains
+// script begins with the command cluster, as in "cluster 3 pre-vote". tests/sim/play/commands.go explains
 // the options of cluster, and all other commands. The word quietly after a command hides its output.
 // On a line of its own, quietly hides the output of the commands below it, up to the dashes.
 //
-// The scripts in 00-lessons are the lessons of tests/playground. Their comments contain the narration
+// The scripts in 00-lessons are the lessons of tests/study/playground. Their comments contain the narration
 // and the questions, in the format that play.Narration describes.
 //
 // To write a script, create a file such as 99-mine/01-try.txt. Begin it with a comment that says what

@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"dbdb/tests/mutants/mutant"
-	"dbdb/tests/play"
+	"dbdb/tests/sim/play"
 
 	"github.com/cockroachdb/datadriven"
 	"github.com/stretchr/testify/assert"

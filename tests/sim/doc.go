@@ -19,7 +19,7 @@
 //
 // To shrink a failing seed to a short script, if a script can express its failure:
 //
-//	go test ./tests/play -run TestRecordings -from=8412 -seeds=1
+//	go test ./tests/sim/play -run TestRecordings -from=8412 -seeds=1
 //
 // A Stage is the same simulated cluster, but a script drives it step by step. See package play.
 //

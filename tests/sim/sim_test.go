@@ -89,7 +89,7 @@ func simulateOne(t *testing.T, seed uint64) {
 
 // report describes a failure. The violation and the next command come last, where a terminal shows them.
 func report(res Result) string {
-	return fmt.Sprintf("%s\n%v\n\nTo repeat it, and shrink it if a script can express it: go test ./tests/play -run TestRecordings -from=%d -seeds=1",
+	return fmt.Sprintf("%s\n%v\n\nTo repeat it, and shrink it if a script can express it: go test ./tests/sim/play -run TestRecordings -from=%d -seeds=1",
 		res.Timeline(), res.Failure, res.Seed)
 }
 

@@ -42,7 +42,7 @@ func refOf(n *node) ServerRef {
 	return ServerRef{n.place + 1, string(n.id)}
 }
 
-// StageEventKind is the kind of a StageEvent. The web UI in tests/playground uses the same strings.
+// StageEventKind is the kind of a StageEvent. The web UI in tests/study/playground uses the same strings.
 type StageEventKind string
 
 // The kinds of events.

@@ -164,6 +164,6 @@ func TestInvariantsLinkToCodeAndMutant(t *testing.T) {
 			continue
 		}
 		name, file := match[ending.SubexpIndex("name")], match[ending.SubexpIndex("file")]
-		assert.Equal(t, "tests/mutants/"+name+".mutant", file, "invariant %s", number)
+		assert.Equal(t, mutant.Catalog+"/"+name+".mutant", file, "invariant %s", number)
 	}
 }

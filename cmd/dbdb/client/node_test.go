@@ -13,7 +13,7 @@ import (
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/cmd/dbdb/internal/transport"
-	"dbdb/tests/apitest"
+	"dbdb/tests/testkit/apitest"
 
 	"github.com/stretchr/testify/require"
 )

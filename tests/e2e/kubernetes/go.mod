@@ -1,4 +1,4 @@
-module dbdb/tests/kubernetes
+module dbdb/tests/e2e/kubernetes
 
 go 1.26.0
 

@@ -40,7 +40,7 @@ func decode[T any](t *testing.T, document, apiVersion, kind string) (object T) {
 }
 
 func load(t *testing.T) manifest {
-	text, err := os.ReadFile("../../cmd/dbdb/package/kubernetes.yaml")
+	text, err := os.ReadFile("../../../cmd/dbdb/package/kubernetes.yaml")
 	require.NoError(t, err)
 	documents := strings.Split(string(text), "\n---\n")
 	require.Len(t, documents, 5)

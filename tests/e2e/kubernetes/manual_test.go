@@ -14,7 +14,7 @@ import (
 // inManual returns the first group of each match in the pages that have kubectl commands.
 func inManual(t *testing.T, pattern string) (found []string) {
 	for _, page := range []string{"deployment.md", "backup.md"} {
-		text, err := os.ReadFile("../../cmd/dbdb/docs/" + page)
+		text, err := os.ReadFile("../../../cmd/dbdb/docs/" + page)
 		require.NoError(t, err)
 		for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(string(text), -1) {
 			found = append(found, match[1])

@@ -16,8 +16,8 @@ import (
 	"dbdb/httpapi"
 	"dbdb/kvstore/api"
 	"dbdb/raft"
-	"dbdb/tests/apitest"
-	"dbdb/tests/fakenode"
+	"dbdb/tests/testkit/apitest"
+	"dbdb/tests/testkit/fakenode"
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/stretchr/testify/assert"

@@ -26,7 +26,7 @@ import (
 func source(t *testing.T) string {
 	var code strings.Builder
 	for _, dir := range []string{"httpapi", "kvstore/api", "kvstore/cluster"} {
-		names, _ := filepath.Glob("../../" + dir + "/*.go")
+		names, _ := filepath.Glob("../../../" + dir + "/*.go")
 		require.NotEmpty(t, names, dir)
 		for _, name := range names {
 			if !strings.HasSuffix(name, "_test.go") {

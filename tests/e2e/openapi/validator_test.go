@@ -26,7 +26,7 @@ import (
 )
 
 const (
-	documentPath = "../../httpapi/openapi.yaml"
+	documentPath = "../../../httpapi/openapi.yaml"
 	linesType    = "application/x-ndjson"
 )
 

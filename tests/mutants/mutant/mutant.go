@@ -1,4 +1,4 @@
-// Package mutant reads the mutants in tests/mutants, and applies them to copies of dbdb's files.
+// Package mutant reads the mutants in the Catalog, and applies them to copies of dbdb's files.
 //
 // A mutant is a file NAME.mutant. Its header describes the bug, and one or more edits inject it:
 //
@@ -48,6 +48,9 @@ type Mutant struct {
 	Guarantee string
 	Edits     []Edit
 }
+
+// Catalog is the folder of the mutants, relative to the root of the module.
+const Catalog = "tests/mutants/catalog"
 
 // Load reads the named mutants from a folder. Without names, it reads all of them.
 func Load(dir string, names []string) ([]Mutant, error) {

@@ -5,7 +5,7 @@
 // that draws them from the seed. The overlay consists of edited copies of the installed Go's files, which never
 // change themselves.
 //
-//	go run ./tests/simruntime bin/partition.test
+//	go run ./tests/partition/simruntime bin/partition.test
 //
 // It then runs one seed twice. If the histories differ, or this version of Go is not supported, it says so and
 // builds the suite without the overlay. Nothing else in the project depends on it.
@@ -28,7 +28,7 @@ import (
 
 func main() {
 	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage, in the project's root: go run ./tests/simruntime BINARY")
+		fmt.Fprintln(os.Stderr, "usage, in the project's root: go run ./tests/partition/simruntime BINARY")
 		os.Exit(2)
 	}
 	binary, err := filepath.Abs(os.Args[1])

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"dbdb/raft"
-	"dbdb/tests/play"
+	"dbdb/tests/sim/play"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"dbdb/raft"
-	"dbdb/tests/play"
+	"dbdb/tests/sim/play"
 
 	"github.com/stretchr/testify/require"
 )

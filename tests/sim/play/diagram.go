@@ -107,7 +107,7 @@ func (s Script) Playground() string {
 	for _, line := range s {
 		address += "/" + url.QueryEscape(line)
 	}
-	return "go run ./tests/playground -open '" + address + "'"
+	return "go run ./tests/study/playground -open '" + address + "'"
 }
 
 var noLetters = regexp.MustCompile(`[^a-z0-9]+`)

@@ -5,8 +5,8 @@
 // A script that fails a check can be shrunk to a short script, and drawn as a diagram. The package
 // also generates random scripts, and converts recorded runs of package sim into scripts:
 //
-//	go test ./tests/play -run TestSchedules -seeds=10000              runs random scripts
-//	go test ./tests/play -run TestRecordings -from=8412 -seeds=1      shrinks a failing seed of tests/sim
+//	go test ./tests/sim/play -run TestSchedules -seeds=10000              runs random scripts
+//	go test ./tests/sim/play -run TestRecordings -from=8412 -seeds=1      shrinks a failing seed of tests/sim
 //
 // # Terms
 //
@@ -15,7 +15,7 @@
 //   - Recovery is an optional phase after a script's last command. All faults end, the servers run
 //     by themselves, and the cluster must become available again.
 //   - A film records the events and the resulting state for each command. The web UI in
-//     tests/playground draws films.
+//     tests/study/playground draws films.
 //   - A schedule is a randomly generated script.
 //
 // # Reading order

@@ -107,7 +107,7 @@ func TestDiagramShowsAMistypedCommand(t *testing.T) {
 }
 
 func TestScriptOpensAtTheStepBeforeTheLast(t *testing.T) {
-	assert.Equal(t, "go run ./tests/playground -open '#free/1/cluster+3/timeout+n1/deliver+n1-%3En2'", Script{"cluster 3", "timeout n1", "deliver n1->n2"}.Playground())
+	assert.Equal(t, "go run ./tests/study/playground -open '#free/1/cluster+3/timeout+n1/deliver+n1-%3En2'", Script{"cluster 3", "timeout n1", "deliver n1->n2"}.Playground())
 }
 
 func TestFilmSaysWhyACommandHadNoEffect(t *testing.T) {

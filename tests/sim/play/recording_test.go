@@ -56,7 +56,7 @@ func reportRecording(t *testing.T, res sim.Result) {
 }
 
 func reportSeed(t *testing.T, seed uint64, script Script, failure *sim.Failure) {
-	repeat := fmt.Sprintf("\nTo repeat it: go test ./tests/play -run TestRecordings -from=%d -seeds=1", seed)
+	repeat := fmt.Sprintf("\nTo repeat it: go test ./tests/sim/play -run TestRecordings -from=%d -seeds=1", seed)
 	report(t, script, failure, fmt.Sprintf("Found with seed %d.", seed), repeat)
 }
 

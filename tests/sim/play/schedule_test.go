@@ -26,7 +26,7 @@ func TestSchedules(t *testing.T) {
 	}
 	for seed := *fromFlag; seed < *fromFlag+schedules; seed++ {
 		if script, failure := new(Player).Schedule(seed, nil); failure != nil {
-			report(t, script, failure, "Found by chance.", fmt.Sprintf("\nTo repeat it: go test ./tests/play -run TestSchedules -from=%d -seeds=1", seed))
+			report(t, script, failure, "Found by chance.", fmt.Sprintf("\nTo repeat it: go test ./tests/sim/play -run TestSchedules -from=%d -seeds=1", seed))
 		}
 	}
 }

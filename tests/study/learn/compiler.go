@@ -17,7 +17,7 @@ import (
 	"dbdb/tests/mutants/mutant"
 )
 
-const runnerPackage = "dbdb/tests/learn/runner"
+const runnerPackage = "dbdb/tests/study/learn/runner"
 
 // compileFlags leave out inlining and debug information. With -linkshared, packages refer to each
 // other's symbols by name, not by number, so a new closure in one does not affect the others.

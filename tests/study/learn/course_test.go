@@ -21,7 +21,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	if err := os.Chdir("../.."); err != nil {
+	if err := os.Chdir("../../.."); err != nil {
 		panic(err)
 	}
 	os.Exit(m.Run())
@@ -48,16 +48,16 @@ func named(t *testing.T, name string) *exercise {
 
 func TestReferenceIsTheShippedCode(t *testing.T) {
 	w := shippedWorkbook(t)
-	text := "The bodies of the shipped functions. go test ./tests/learn -run Reference -rewrite updates them.\n"
+	text := "The bodies of the shipped functions. go test ./tests/study/learn -run Reference -rewrite updates them.\n"
 	for _, e := range exercises {
 		m := w.shipped[e.file].find(e)
 		require.NotNil(t, m, e.name)
 		text += "\n== " + e.name + "\n" + m.body()
 		assert.NotContains(t, m.body(), "r.trace(", "%s: a correct solution must tell the same story without tracing", e.name)
-		assert.True(t, *rewriteFlag || sameCode(m.body(), e.reference), "%s has changed in %s. To ship that, run go test ./tests/learn -run Reference -rewrite", e.name, e.file)
+		assert.True(t, *rewriteFlag || sameCode(m.body(), e.reference), "%s has changed in %s. To ship that, run go test ./tests/study/learn -run Reference -rewrite", e.name, e.file)
 	}
 	if *rewriteFlag {
-		require.NoError(t, os.WriteFile("tests/learn/testdata/reference.txt", []byte(text), 0o644))
+		require.NoError(t, os.WriteFile("tests/study/learn/testdata/reference.txt", []byte(text), 0o644))
 	}
 }
 
@@ -72,7 +72,7 @@ func TestExercisesAreComplete(t *testing.T) {
 		assert.Equal(t, shipped.between(shipped.Pos(), shipped.Body.Lbrace), stub.between(stub.Pos(), stub.Body.Lbrace))
 		assert.NotContains(t, []string{e.paper, e.hint, e.why}, "", e.name)
 		if e.puzzle != "" {
-			found, _ := filepath.Glob("tests/playground/puzzles/" + strings.Repeat("0", 2-len(e.puzzle)) + e.puzzle + "-*.txt")
+			found, _ := filepath.Glob("tests/study/playground/puzzles/" + strings.Repeat("0", 2-len(e.puzzle)) + e.puzzle + "-*.txt")
 			assert.Len(t, found, 1, e.name)
 		}
 	}

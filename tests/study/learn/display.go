@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dbdb/tests/learn/lab"
+	"dbdb/tests/study/learn/lab"
 
 	"golang.org/x/term"
 )

@@ -8,7 +8,7 @@ import (
 	"io"
 	"slices"
 
-	"dbdb/tests/learn/lab"
+	"dbdb/tests/study/learn/lab"
 )
 
 type status string
@@ -89,7 +89,7 @@ func printGrades(out io.Writer, grades []*grade) (err error) {
 		default:
 			fmt.Fprintf(out, "✗ %s\n%s", g.Exercise, g.Message)
 			if g.Playground != "" {
-				fmt.Fprintf(out, "  go run ./tests/playground -open '%s'\n", g.Playground)
+				fmt.Fprintf(out, "  go run ./tests/study/playground -open '%s'\n", g.Playground)
 			}
 			shown, err = g.Message, errors.New("some exercises are incorrect")
 		}

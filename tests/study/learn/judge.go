@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"dbdb/tests/learn/lab"
+	"dbdb/tests/study/learn/lab"
 )
 
 // How many random schedules judge one solution after a save, and all of them together.

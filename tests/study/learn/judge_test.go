@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"dbdb/tests/learn/lab"
+	"dbdb/tests/study/learn/lab"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -35,7 +35,7 @@ func loadVariants(t *testing.T) (all []variant, bodies map[*exercise][]string) {
 		bodies[e] = append(bodies[e], body)
 		all = append(all, variant{e, title, pattern, yours + len(bodies[e])})
 	}
-	paths, _ := filepath.Glob("tests/learn/testdata/solutions/*.txt")
+	paths, _ := filepath.Glob("tests/study/learn/testdata/solutions/*.txt")
 	for _, path := range paths {
 		for _, s := range sections(read(t, path))[1:] {
 			title, pattern, _ := strings.Cut(s.title, ": ")

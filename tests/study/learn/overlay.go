@@ -30,7 +30,7 @@ func newOverlay(w *workbook, variants map[*exercise][]string) (overlay, error) {
 	for _, dir := range mutant.CoursePackages {
 		generated[dir] = &dispatchers{}
 		o[dir+"/"+mutant.StudentFile] = "package " + path.Base(dir) + "\n"
-		cases, _ := filepath.Glob("tests/learn/testdata/cases/" + path.Base(dir) + "/*.go")
+		cases, _ := filepath.Glob("tests/study/learn/testdata/cases/" + path.Base(dir) + "/*.go")
 		for _, file := range cases {
 			text, err := os.ReadFile(file)
 			if err != nil {
@@ -60,7 +60,7 @@ const dispatchFile = "/0dispatch.go"
 
 // dispatchHeader imports what solutions are likely to, as a new import changes what a package exports.
 const dispatchHeader = `package %s
-import ("cmp"; "errors"; "fmt"; "maps"; "math"; "os"; "slices"; "sort"; "strings"; "time"; "dbdb/tests/learn/lab")
+import ("cmp"; "errors"; "fmt"; "maps"; "math"; "os"; "slices"; "sort"; "strings"; "time"; "dbdb/tests/study/learn/lab")
 %s
 var _, _, _, _, _ = cmp.Less[int], errors.New, fmt.Sprint, maps.Clone[map[int]int], math.Abs
 var _, _, _, _, _ = os.Exit, slices.Sort[[]int], sort.Ints, strings.Cut, time.Now

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"dbdb/tests/learn/lab"
+	"dbdb/tests/study/learn/lab"
 )
 
 // student is a person who works through the course.
@@ -247,7 +247,7 @@ func (s *student) open(address string) error {
 		}
 		build = append(build, "-overlay="+overlay)
 	}
-	if _, err := s.judge.tool(append(build, "./tests/playground")...); err != nil {
+	if _, err := s.judge.tool(append(build, "./tests/study/playground")...); err != nil {
 		return err
 	}
 	s.page = exec.Command(file, "-http", "localhost:0", "-open", address)

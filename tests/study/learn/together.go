@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"dbdb/tests/learn/lab"
+	"dbdb/tests/study/learn/lab"
 )
 
 // simulatorSeeds is the number of seeds that judge all solutions together. They are those of

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"testing"
 
-	"dbdb/tests/learn/lab"
+	"dbdb/tests/study/learn/lab"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"dbdb/tests/learn/lab"
 	"dbdb/tests/mutants/mutant"
+	"dbdb/tests/study/learn/lab"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dbdb/tests/browser"
+	"dbdb/tests/testkit/browser"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -20,7 +20,7 @@ type visitor struct {
 
 // serveHere returns the address of a playground.
 func serveHere(t *testing.T) string {
-	t.Chdir("../..")
+	t.Chdir("../../..")
 	server := httptest.NewServer(newServer())
 	t.Cleanup(server.Close)
 	return server.URL + "/"
@@ -266,7 +266,7 @@ func TestPlayByKeyboard(t *testing.T) {
 func TestStepThroughAnElectionOfYourCluster(t *testing.T) {
 	address := serveHere(t)
 	t.Cleanup(func() { elections = nil })
-	require.NoError(t, loadElections([]string{"tests/replay/testdata/killed.log"}))
+	require.NoError(t, loadElections([]string{"tests/study/replay/testdata/killed.log"}))
 	v := visit(t, address)
 	assert.Contains(t, v.Text("#elections"), "node3 leads term 3, 0.25 s after the last word from node1")
 	v.CheckAccess()

@@ -94,7 +94,7 @@ func startMutantCore(name string) (*mutantCore, error) {
 func buildCore(file, name string, env ...string) error {
 	args := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", file}
 	if name != "" {
-		all, err := mutant.Load("tests/mutants", nil)
+		all, err := mutant.Load(mutant.Catalog, nil)
 		if err != nil {
 			return err
 		}
@@ -109,7 +109,7 @@ func buildCore(file, name string, env ...string) error {
 		defer os.RemoveAll(overlay)
 		args = append(args, "-overlay", filepath.Join(overlay, "overlay.json"))
 	}
-	args = append(args, "./tests/playground/core")
+	args = append(args, "./tests/study/playground/core")
 	build := exec.Command("go", args...)
 	build.Env = append(os.Environ(), env...)
 	out, err := build.CombinedOutput()

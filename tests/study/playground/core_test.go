@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	"dbdb/tests/play"
+	"dbdb/tests/sim/play"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -13,7 +13,7 @@ import (
 // A puzzle breaks a promise only without its rule. The command mutants plays it then, and expects that
 // this test fails.
 func TestPuzzles(t *testing.T) {
-	t.Chdir("../..")
+	t.Chdir("../../..")
 	puzzles, err := loadPuzzles()
 	require.NoError(t, err)
 	for _, p := range puzzles {
@@ -29,7 +29,7 @@ func TestPlayWithoutARule(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the core")
 	}
-	t.Chdir("../..")
+	t.Chdir("../../..")
 	puzzles, err := loadPuzzles()
 	require.NoError(t, err)
 	s := newServer()

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"dbdb/tests/mutants/mutant"
-	"dbdb/tests/play"
-	"dbdb/tests/replay"
+	"dbdb/tests/sim/play"
+	"dbdb/tests/study/replay"
 )
 
 // This file loads the scenarios, puzzles and rules that the web UI fetches as JSON. A first reading
@@ -105,14 +105,14 @@ type puzzle struct {
 // loadPuzzles returns the puzzles, from easy to hard. Each file in the directory puzzles is named after
 // a mutant, and holds the solution.
 func loadPuzzles() ([]puzzle, error) {
-	solutions, err := loadScripts("tests/playground/puzzles/*.txt")
+	solutions, err := loadScripts("tests/study/playground/puzzles/*.txt")
 	if err != nil {
 		return nil, err
 	}
 	puzzles := []puzzle{}
 	for _, solution := range solutions {
 		_, name, _ := strings.Cut(solution.Name, "-")
-		found, err := mutant.Load("tests/mutants", []string{name})
+		found, err := mutant.Load(mutant.Catalog, []string{name})
 		if err != nil {
 			return nil, err
 		}

@@ -37,7 +37,7 @@ func main() {
 // serve runs the HTTP server until it fails. The first of args may be a URL fragment to open, such as
 // #puzzle/3. The other args are files with a cluster's reports or logs, whose elections become scenarios.
 func serve(address string, args []string, open bool) error {
-	if _, err := os.Stat("tests/playground/page"); err != nil {
+	if _, err := os.Stat("tests/study/playground/page"); err != nil {
 		return fmt.Errorf("%w: run this in the root of the project", err)
 	}
 	fragment := ""

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing/fstest"
 
-	"dbdb/tests/play"
+	"dbdb/tests/sim/play"
 )
 
 // This file is the HTTP server. It serves the web UI's files, and runs the scripts that the web UI
@@ -28,7 +28,7 @@ type server struct {
 
 func newServer() *server {
 	s := &server{ServeMux: http.NewServeMux(), mutants: mutantCores{cores: map[string]*mutantCore{}}}
-	s.Handle("GET /", http.FileServer(http.Dir("tests/playground/page")))
+	s.Handle("GET /", http.FileServer(http.Dir("tests/study/playground/page")))
 	s.Handle("GET /raft/", http.FileServerFS(snapshotSources()))
 	for name, load := range dataFiles {
 		s.HandleFunc("GET /"+name, func(w http.ResponseWriter, _ *http.Request) { respondJSON(w, load) })

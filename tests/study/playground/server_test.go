@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"dbdb/tests/play"
+	"dbdb/tests/sim/play"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -15,7 +15,7 @@ import (
 
 func request(t *testing.T, method, path, body string) *httptest.ResponseRecorder {
 	t.Helper()
-	t.Chdir("../..")
+	t.Chdir("../../..")
 	w := httptest.NewRecorder()
 	newServer().ServeHTTP(w, httptest.NewRequest(method, path, strings.NewReader(body)))
 	return w

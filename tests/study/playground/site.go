@@ -26,7 +26,7 @@ func buildSite(dir string) error {
 // writeSite writes the static site into a new directory. The site lists every puzzle, but only the
 // puzzles in the argument are compiled to WebAssembly and can be played.
 func writeSite(dir string, puzzles []puzzle) error {
-	if err := os.CopyFS(dir, os.DirFS("tests/playground/page")); err != nil {
+	if err := os.CopyFS(dir, os.DirFS("tests/study/playground/page")); err != nil {
 		return err
 	}
 	if err := copySources(dir); err != nil {
@@ -43,7 +43,7 @@ func writeSite(dir string, puzzles []puzzle) error {
 
 // copySources copies the Go files that the code pane shows, and the JavaScript that loads the cores.
 func copySources(dir string) error {
-	destinations := map[string]string{"tests/playground/site.js": "site.js"}
+	destinations := map[string]string{"tests/study/playground/site.js": "site.js"}
 	sources, err := filepath.Glob("raft/*.go")
 	if err != nil {
 		return err

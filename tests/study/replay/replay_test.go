@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"dbdb/tests/play"
+	"dbdb/tests/sim/play"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

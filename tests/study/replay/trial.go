@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"dbdb/raft"
-	"dbdb/tests/play"
 	"dbdb/tests/sim"
+	"dbdb/tests/sim/play"
 )
 
 // This file runs a candidate script, and compares the servers' decisions with the nodes' lines.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dbdb/raft"
-	"dbdb/tests/play"
+	"dbdb/tests/sim/play"
 )
 
 // Legend explains the diagrams of Draw.

@@ -101,7 +101,7 @@ func source() (line, function string) {
 	callers := make([]uintptr, 32)
 	frames := runtime.CallersFrames(callers[:runtime.Callers(1, callers)])
 	own, _ := frames.Next()
-	root := strings.TrimSuffix(own.File, "tests/timeline/events.go")
+	root := strings.TrimSuffix(own.File, "tests/study/timeline/events.go")
 	for {
 		frame, more := frames.Next()
 		isShipped := strings.HasPrefix(frame.Function, "dbdb/") && !strings.HasPrefix(frame.Function, "dbdb/tests/")

@@ -81,7 +81,7 @@ func TestRoundTripsAndFsyncsAreThoseOfTheBenchmarkPage(t *testing.T) {
 		fmt.Fprintf(&rows, "| %s | %d | %d | %d | %d | %s | %d | %d |\n", kind.name,
 			three[k].leader, three[k].follower, five[k].leader, five[k].follower, kind.minRoundTrips, fsyncs[k].leader, kind.minFsyncs)
 	}
-	page, err := os.ReadFile("../bench/README.md")
+	page, err := os.ReadFile("../../bench/README.md")
 	require.NoError(t, err)
 	require.True(t, strings.Contains(string(page), rows.String()), "tests/bench/README.md must have these rows:\n%s", &rows)
 }

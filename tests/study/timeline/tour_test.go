@@ -17,12 +17,12 @@ import (
 // shouldRewrite reports whether the flag -rewrite is set. The transcripts' library declares it.
 func shouldRewrite() bool { return flag.Lookup("rewrite").Value.String() == "true" }
 
-const tourPath = "../../raft/TOUR.md"
+const tourPath = "../../../raft/TOUR.md"
 
 var lineNumbers = regexp.MustCompile(`\.go:\d+`)
 
 func TestTourShowsTodaysTimelines(t *testing.T) {
-	if len(mutant.StudentFiles("../..")) > 0 {
+	if len(mutant.StudentFiles("../../..")) > 0 {
 		t.Skip("the tour shows the shipped code, and a correct solution of the course may behave differently")
 	}
 	for _, scenario := range scenarios {
@@ -45,7 +45,7 @@ func TestTourShowsTodaysTimelines(t *testing.T) {
 				shown = lineNumbers.ReplaceAllString(shown, ".go")
 				recorded = lineNumbers.ReplaceAllString(recorded, ".go")
 			}
-			require.Equal(t, recorded, shown, "run go test ./tests/timeline -rewrite, and check that the tour's text still fits")
+			require.Equal(t, recorded, shown, "run go test ./tests/study/timeline -rewrite, and check that the tour's text still fits")
 		})
 	}
 }

@@ -5,7 +5,7 @@ import (
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/cmd/dbdb/internal/server"
-	"dbdb/tests/browser"
+	"dbdb/tests/testkit/browser"
 
 	"github.com/stretchr/testify/assert"
 )

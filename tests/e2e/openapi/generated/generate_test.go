@@ -18,7 +18,7 @@ import (
 func TestGeneratedClient(t *testing.T) {
 	target := t.TempDir()
 	runGo(t, "run", "github.com/ogen-go/ogen/cmd/ogen",
-		"-config", "ogen.yml", "-loglevel", "error", "-package", "generated", "-target", target, "../../../httpapi/openapi.yaml")
+		"-config", "ogen.yml", "-loglevel", "error", "-package", "generated", "-target", target, "../../../../httpapi/openapi.yaml")
 	runGo(t, "test", "-vet=off", "-tags=generated", "-overlay", overlay(t, target), "-timeout=5m", "-v")
 }
 

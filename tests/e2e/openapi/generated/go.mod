@@ -1,8 +1,8 @@
-module dbdb/tests/openapi/generated
+module dbdb/tests/e2e/openapi/generated
 
 go 1.26.0
 
-replace dbdb => ../../..
+replace dbdb => ../../../..
 
 tool github.com/ogen-go/ogen/cmd/ogen
 

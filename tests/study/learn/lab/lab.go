@@ -1,4 +1,4 @@
-// Package lab connects the judge of tests/learn with the code that it judges. In the judge's build,
+// Package lab connects the judge of tests/study/learn with the code that it judges. In the judge's build,
 // each exercise calls one of several solutions, and its package registers direct cases here. Package
 // raft imports lab in that build, so lab imports nothing of this module.
 package lab

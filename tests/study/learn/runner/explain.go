@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"dbdb/raft"
-	"dbdb/tests/learn/lab"
-	"dbdb/tests/play"
 	"dbdb/tests/sim"
+	"dbdb/tests/sim/play"
+	"dbdb/tests/study/learn/lab"
 )
 
 // step is what happened during a command of a script.

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"dbdb/tests/learn/lab"
+	"dbdb/tests/study/learn/lab"
 )
 
 func main() {

@@ -1,6 +1,6 @@
 package main
 
-import "dbdb/tests/play"
+import "dbdb/tests/sim/play"
 
 // scenarios show the harm of classic mistakes in a few steps, and with the concepts of the first chapters.
 // The transcripts of tests/scripts need later concepts for that, and random scripts need hundreds of steps.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"dbdb/tests/learn/lab"
-	"dbdb/tests/play"
 	"dbdb/tests/sim"
+	"dbdb/tests/sim/play"
+	"dbdb/tests/study/learn/lab"
 )
 
 // introducedIn has the chapter that introduces a word of a script. Other words belong to chapter 1.

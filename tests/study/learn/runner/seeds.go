@@ -3,8 +3,8 @@ package main
 import (
 	"fmt"
 
-	"dbdb/tests/learn/lab"
 	"dbdb/tests/sim"
+	"dbdb/tests/study/learn/lab"
 )
 
 // simulate runs seeds of the simulator exactly as make sim does, and returns the first failure, or nil.

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"dbdb/raft"
-	"dbdb/tests/learn/lab"
-	"dbdb/tests/play"
 	"dbdb/tests/sim"
+	"dbdb/tests/sim/play"
+	"dbdb/tests/study/learn/lab"
 )
 
 // In other runs, the servers' clocks and messages are out of step, and that alone decides an election.

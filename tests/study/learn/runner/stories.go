@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"strings"
 
-	"dbdb/tests/play"
+	"dbdb/tests/sim/play"
 )
 
 // A story is a short random script of coarse steps: a whole election, a write, a partition. The

@@ -16,7 +16,7 @@ import (
 	"io"
 	"os"
 
-	"dbdb/tests/play"
+	"dbdb/tests/sim/play"
 )
 
 func main() {

@@ -5,7 +5,7 @@ import (
 	"os"
 	"syscall/js"
 
-	"dbdb/tests/play"
+	"dbdb/tests/sim/play"
 )
 
 // main registers the JavaScript function window.films[NAME], which takes a script and returns its film

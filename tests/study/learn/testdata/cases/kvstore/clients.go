@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"dbdb/raft"
-	"dbdb/tests/learn/lab"
+	"dbdb/tests/study/learn/lab"
 )
 
 func init() { lab.Register("executeOnce", labExecuteOnce) }

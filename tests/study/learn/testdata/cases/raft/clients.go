@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"dbdb/tests/learn/lab"
+	"dbdb/tests/study/learn/lab"
 )
 
 func init() {

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"dbdb/tests/learn/lab"
+	"dbdb/tests/study/learn/lab"
 )
 
 func init() {

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"dbdb/tests/learn/lab"
+	"dbdb/tests/study/learn/lab"
 )
 
 // labSetup describes n1 at the start of a case.

@@ -3,7 +3,7 @@ package raft
 import (
 	"fmt"
 
-	"dbdb/tests/learn/lab"
+	"dbdb/tests/study/learn/lab"
 )
 
 func init() {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"dbdb/tests/learn/lab"
+	"dbdb/tests/study/learn/lab"
 )
 
 func init() {

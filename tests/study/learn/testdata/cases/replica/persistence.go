@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"dbdb/raft"
-	"dbdb/tests/learn/lab"
+	"dbdb/tests/study/learn/lab"
 )
 
 func init() { lab.Register("save", labSave) }

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"dbdb/raft"
-	"dbdb/tests/learn/lab"
+	"dbdb/tests/study/learn/lab"
 )
 
 func init() { lab.Register("applied", labApplied) }
