@@ -158,6 +158,12 @@ func (c *checker) checkRestored(n *node, restored raft.Restored) {
 		survived++
 	}
 	if !want.equal(&got) {
+		// The summaries below show only where each log ends.
+		for i := raft.Index(1); i <= min(got.last(), want.last()); i++ {
+			if got.at(i).term == want.at(i).term && got.at(i) != want.at(i) {
+				fail(restoresDurableState, "%v's disk gives back entry %d@%d with other contents than were saved", n, i, got.at(i).term)
+			}
+		}
 		fail(restoresDurableState, "%v's disk gives back %v; synced was %v, and %d Saves were not synced", n, &got, &model.durable, len(model.unsynced))
 	}
 
