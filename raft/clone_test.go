@@ -54,7 +54,7 @@ func everything() *Raft {
 		state: PreCandidate, leaderID: "n2", leaderCommit: 4,
 		candidate:       &candidateState{votes: map[NodeID]bool{"n1": true}, refusals: map[NodeID]bool{"n2": true}},
 		configurations:  []configurationAt{{1, members(3)}, {3, c}},
-		electionElapsed: 5, electionTimeout: 20,
+		electionElapsed: 5, electionTimeout: 20, yieldedTerm: 4,
 		incoming:   incomingSnapshot{term: 3, index: 5, offset: 1, size: 2},
 		membership: ownMembership{reportedRemoval: 1, wasAdded: true, wasUpToDateMember: true}, failedElections: 1,
 		disk:        diskState{seq: 5, submittedTerm: 3, submittedVote: "n1", submittedSnapshot: 2, durableTerm: 2, durableSnapshot: 2, durableIndex: 3, truncationSeq: 4},

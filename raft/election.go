@@ -149,10 +149,13 @@ func (r *Raft) HandleRequestVoteReply(from NodeID, a RequestVoteArgs, rep Reques
 // won is called when a majority has voted for this server. Winning a pre-vote starts the real
 // election, and winning the election makes the server the leader.
 func (r *Raft) won() {
-	if r.state == PreCandidate {
-		r.becomeCandidate(false)
-	} else {
+	switch {
+	case r.state != PreCandidate:
 		r.becomeLeader()
+	case r.yieldedTerm == r.currentTerm+1:
+		r.yieldElection() // See slowelection.go.
+	default:
+		r.becomeCandidate(false)
 	}
 }
 
@@ -185,6 +188,7 @@ func (r *Raft) HandleRequestVote(a RequestVoteArgs) RequestVoteReply {
 	if a.Term < r.currentTerm {
 		r.trace(RuleVoteStaleTerm, a.CandidateID, 0, a.Term)
 	} else {
+		r.noticeSplitVote(a) // See slowelection.go.
 		r.trace(RuleVoteRefused, a.CandidateID, a.LastLogIndex, a.LastLogTerm)
 	}
 	return r.rejectCandidate(a)

@@ -37,6 +37,7 @@ func (r *Raft) AppendState(buf []byte, rename func(NodeID) NodeID) []byte {
 	e.id(r.votedFor)
 	e.id(r.leaderID)
 	e.flags(r.membership.wasAdded, r.membership.blocksCandidate, r.lostEntries, r.hearsLeader(nobody), r.isBusyWithElection())
+	e.flags(r.yieldedTerm == r.currentTerm+1)
 	e.log(&r.log)
 	e.snapshot(r.snapshot)
 	e.number(uint64(len(r.configurations)))

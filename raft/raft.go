@@ -43,6 +43,9 @@ type Raft struct {
 	failedElections int
 	// busyTicks is how much longer this server lets the current election run (slowelection.go).
 	busyTicks int
+	// yieldedTerm is the term that this server leaves to a rival after a split vote, or 0
+	// (slowelection.go).
+	yieldedTerm Term
 
 	// snapshot replaces the entries up to its Index (§7). It is persistent, like the log.
 	snapshot Snapshot
@@ -124,6 +127,7 @@ func (r *Raft) becomeFollower(leader NodeID) {
 	}
 	if leader != nobody {
 		r.failedElections = 0
+		r.yieldedTerm = 0
 	}
 	r.busyTicks = 0
 	r.state = Follower

@@ -11,6 +11,7 @@ package raft
 //   - If two rivals have equal logs, one goes first and refuses the other's pre-vote. A voter goes
 //     before a server that is being removed, and otherwise the lower ID goes first. Other voters may
 //     still grant both, so split votes become rare but not impossible.
+//   - After a split vote, the other servers leave the next election to the best candidate.
 //   - A candidate that keeps losing waits for a rival with a newer log.
 //
 // The rules only delay elections, so safety does not depend on them. Config.NoPreVote turns them
@@ -55,6 +56,35 @@ func (r *Raft) awaitWinner() {
 func (r *Raft) awaitOtherVoters(fsyncTicks int) {
 	r.awaitWinner()
 	r.busyTicks += 2 * min(fsyncTicks, hungTimeouts*r.cfg.ElectionTicks)
+}
+
+// noticeSplitVote is called when this server refuses its vote in the current term. If the only reason
+// is that it has already voted, the vote is split. Random timeouts would not prevent the next split:
+// the rivals repeat their pre-votes until a busy voter is free, and then win them together. So every
+// server yields the next term, except the candidate with the newest log and then the lowest ID.
+func (r *Raft) noticeSplitVote(a RequestVoteArgs) {
+	if r.cfg.NoPreVote || r.leaderID != nobody || !r.isUpToDate(a) {
+		return
+	}
+	isBetterCandidate := r.votedFor == r.cfg.ID && r.hasEqualLog(a) && r.cfg.ID < a.CandidateID
+	if !isBetterCandidate {
+		r.yieldedTerm = r.currentTerm + 1
+	}
+}
+
+// yieldTimeouts is how long a server yields, in election timeouts. It covers the rival's next timeout,
+// a slow round trip and the rival's slow fsync.
+const yieldTimeouts = 15
+
+// yieldElection is called when this server has won the pre-vote for a term that it yields. The voters
+// are free again, so the rival's time starts now. The server yields only once, because the rival may
+// be down or unable to win.
+func (r *Raft) yieldElection() {
+	r.becomeFollower(nobody)
+	r.trace(RuleYield, nobody, 0, r.yieldedTerm)
+	r.yieldedTerm = 0
+	r.resetElectionTimer()
+	r.electionTimeout += yieldTimeouts * r.cfg.ElectionTicks
 }
 
 // yieldToNewerLog is called when this server grants a pre-vote. A candidate that keeps losing gives

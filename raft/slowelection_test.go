@@ -142,3 +142,48 @@ func TestCandidateThatKeepsLosingWaitsOnceForANewerLog(t *testing.T) {
 	}
 	require.Equal(t, PreCandidate, s.state)
 }
+
+// afterSplitVote returns n2 of five servers, which has refused a rival in term 2. Its log ends at 2@1.
+func afterSplitVote(t *testing.T, votedFor, rival NodeID, rivalsLastIndex Index) *server {
+	s := start(t, Config{ID: "n2"}, Restored{Term: 2, VotedFor: votedFor, Entries: logOf(members(5), 1, 1)})
+	a := RequestVoteArgs{Term: 2, CandidateID: rival, LastLogIndex: rivalsLastIndex, LastLogTerm: 1}
+	require.False(t, s.HandleRequestVote(a).VoteGranted)
+	return s
+}
+
+func TestOnlyTheBestCandidateCampaignsAfterASplitVote(t *testing.T) {
+	for name, c := range map[string]struct {
+		server *server
+		want   State
+	}{
+		"candidate with the lower ID":  {afterSplitVote(t, "n2", "n3", 2), Candidate},
+		"candidate with the higher ID": {afterSplitVote(t, "n2", "n1", 2), Follower},
+		"candidate with the newer log": {afterSplitVote(t, "n2", "n1", 1), Candidate},
+		"candidate with the older log": {afterSplitVote(t, "n2", "n3", 3), Follower},
+		"voter":                        {afterSplitVote(t, "n4", "n3", 2), Follower},
+	} {
+		c.server.campaign()
+		require.Equal(t, c.want, c.server.state, name)
+	}
+}
+
+func TestRivalThatCannotWinDelaysAServerOnlyOnce(t *testing.T) {
+	s := afterSplitVote(t, "n2", "n1", 2)
+	s.campaign()
+	for range yieldTimeouts * s.cfg.ElectionTicks {
+		s.Tick()
+		require.True(t, s.grantsPreVote("n1"))
+		require.Equal(t, Follower, s.state)
+	}
+	ticks(s, 2*s.cfg.ElectionTicks)
+	s.grant("n3", true)
+	s.grant("n4", true)
+	require.Equal(t, Candidate, s.state)
+}
+
+func TestSplitVoteWithAWinnerDoesNotDelayTheNextElection(t *testing.T) {
+	s := afterSplitVote(t, "n2", "n1", 2)
+	s.HandleAppendEntries(AppendEntriesArgs{Term: 2, LeaderID: "n1"})
+	s.campaign()
+	require.Equal(t, Candidate, s.state)
+}

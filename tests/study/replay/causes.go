@@ -25,11 +25,14 @@ var causes = map[raft.Rule][]string{
 	raft.RuleCampaign: {
 		"deliver TimeoutNow ->%n",
 		"deliver PreVoteReply ->%n with=granted",
-		// The server repeats its pre-vote, which nodes log only the first time.
-		"timeout %n; deliver PreVote %n->; deliver PreVoteReply ->%n with=granted",
+		repeatedPreVote,
 		// The old leader's line about the transfer is missing.
 		"transfer to %n at %l; deliver TimeoutNow ->%n",
+		// The server yields first, where a node of an older release did not.
+		"deliver PreVoteReply ->%n with=granted; " + repeatedPreVote,
+		repeatedPreVote + "; " + repeatedPreVote,
 	},
+	raft.RuleYield:       {"deliver PreVoteReply ->%n with=granted", repeatedPreVote},
 	raft.RuleVoteGranted: voteCauses,
 	raft.RuleVoteRefused: voteCauses,
 	raft.RuleWonElection: {
@@ -51,6 +54,9 @@ var causes = map[raft.Rule][]string{
 		"deliver AppendEntries ->%n term=%t",
 	},
 }
+
+// repeatedPreVote lets a server win a later round of its pre-vote. Nodes log only the first round.
+const repeatedPreVote = "timeout %n; deliver PreVote %n->; deliver PreVoteReply ->%n with=granted"
 
 var voteCauses = []string{
 	"deliver RequestVote %p-> term=%t",

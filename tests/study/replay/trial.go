@@ -90,6 +90,13 @@ func (t *trial) noteTransition(k int, e raft.Event) (isLogged bool) {
 		if e.Term < t.Term { // The election that was won must be left to run.
 			t.remedies = append(t.remedies, remedyFor(e)...)
 		}
+	case raft.RuleTimeout:
+		t.roles[k] = before // The timeout itself changes no role.
+	case raft.RuleYield:
+		if lines := t.lines[k][t.next[k]:]; len(lines) == 0 || lines[0].rule() != raft.RuleYield {
+			t.roles[k] = before // A node of an older release does not yield, so its pre-vote continues.
+			return false
+		}
 	case raft.RuleQuorumLost:
 		t.roles[k] = raft.Follower
 	}

@@ -45,6 +45,14 @@ func TestClustersRecoverOnUnevenLinksAndDisks(t *testing.T) {
 	}
 }
 
+// A bare majority needs every vote, so any two candidates split it.
+func TestBareMajorityRecoversOnUnevenLinksAndDisks(t *testing.T) {
+	t.Log(measureFailovers(t, *deaths, 5, speed{maxRoundTrip, maxFsync}.atMost(), func(c *watchedCluster) {
+		c.kill(5)
+		killLeader(c)
+	}))
+}
+
 func TestFirstCandidateDiesToo(t *testing.T) {
 	// The candidate loses power before it requests votes, or once it has a vote.
 	for _, moment := range []raft.Rule{raft.RuleCampaign, raft.RuleVoteGranted} {
