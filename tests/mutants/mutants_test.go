@@ -100,6 +100,6 @@ func TestSafeguardsCanBeDisabled(t *testing.T) {
 }
 
 func TestUnknownMutantIsAnError(t *testing.T) {
-	_, err := mutant.Load(".", []string{"figure-8", "figure-9"})
+	_, err := mutant.Load("catalog", []string{"figure-8", "figure-9"})
 	assert.ErrorContains(t, err, `no mutant "figure-9"`)
 }
