@@ -5,11 +5,11 @@ import "context"
 const (
 	// maxMergedBytes limits a merged batch. Beyond it, the watch stops reading until its consumer has caught up.
 	maxMergedBytes = 4 << 20
-	// eventBytes is about the memory of an Event, apart from its key and its value.
+	// eventBytes approximates the size of an Event without its key and value.
 	eventBytes = 64
 )
 
-// delivery is one step of a watch's loop: a batch or an error.
+// delivery is what a watch yields: a batch or an error.
 type delivery struct {
 	batch Batch
 	err   error
@@ -49,7 +49,7 @@ func (b backlog) add(ctx context.Context, next delivery) bool {
 	}
 }
 
-// merge returns one delivery that takes the place of two, if there is one.
+// merge combines two consecutive deliveries, if possible.
 func merge(first, second delivery) (merged delivery, ok bool) {
 	switch {
 	case first.err != nil || second.err != nil:

@@ -36,27 +36,26 @@ type call struct {
 	binding
 	hedged      bool // attempts may overlap
 	write       bool // a failed attempt may have taken effect
-	indexed     bool // a success names its log index
+	indexed     bool // a successful response has a log index
 	stream      bool // the caller reads the body
 	unbounded   bool // the body may exceed maxResponseBytes
 	isAnonymous bool // the request has no token
-	// needsNewNode marks a query that old nodes reject as invalid. The call then tries other nodes.
+	// needsNewNode marks a query that older releases reject as invalid, so the call tries other nodes.
 	needsNewNode bool
 
-	// position, if set, is the position that the client chose for a write.
+	// position is set if the client chose the write's position, and so may replace it.
 	position *position
-	// giveUpAt is when the call stops starting attempts. The zero value stands for the client's RetryTimeout.
+	// giveUpAt is when the call stops starting attempts. If it is zero, RetryTimeout applies.
 	giveUpAt time.Time
-	// untilSettled keeps a write going beyond giveUpAt while its outcome is unknown.
+	// untilSettled retries a write beyond giveUpAt while its outcome is unknown.
 	untilSettled bool
 }
 
-// binding ties a call to one cluster, because it relies on a key's index, which means nothing in another cluster.
-// Once the client has followed its endpoints into another cluster, a bound call fails with ErrConditionFailed.
+// binding ties a call to one cluster, because a key's index means nothing in another cluster. Once the client has
+// switched clusters, a bound call fails with ErrConditionFailed.
 type binding struct {
 	isBound bool
-	// cluster is "" if the call may go to any cluster, but must find out to which, so that later calls can be
-	// bound to it.
+	// If cluster is "", any cluster may serve the call, but is identified first so that later calls can bind to it.
 	cluster string
 }
 
@@ -65,7 +64,7 @@ func boundTo(cluster string) binding { return binding{isBound: true, cluster: cl
 // uploadTime is how long the request's body takes at 2 Mbit/s.
 func (c *call) uploadTime() time.Duration { return time.Duration(len(c.Body)) * 4 * time.Microsecond }
 
-// succeeded reports whether a response is a node's success. Another program may have taken over the address.
+// succeeded reports whether r is a success from dbdb, and not from another program at the same address.
 func (c *call) succeeded(r Response) bool {
 	switch {
 	case r.Status/100 != 2:
@@ -100,7 +99,7 @@ func (c *Client) do(ctx context.Context, r Request) (*attempt, error) {
 	case r.Idempotent:
 		return c.run(ctx, call{Request: r, write: true, hedged: true})
 	}
-	// This read finds a live connection before anything is at stake. Any response will do.
+	// This write is unsafe to retry, so a read finds a live connection first. Any response will do.
 	if a, err := c.do(ctx, Request{Path: membersPath}); err != nil && !isRejection(err) {
 		return a, err
 	}

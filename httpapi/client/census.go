@@ -8,72 +8,72 @@ import (
 	"time"
 )
 
-// The configured endpoints define the cluster, and its ID changes with theirs in a recovery or a restore. But one
-// response proves little: a stranger may have taken over one address, or a former member may have come back. So
-// a response of another cluster only starts a census, which asks all configured endpoints at once.
+// The client follows its configured endpoints when a recovery or a restore changes their cluster ID. But one response
+// proves little: another cluster may have taken over an address, or a former member may be back. So the client probes
+// all configured endpoints before it switches clusters.
 
 const (
-	// An address may lead to several nodes, so a census asks it on censusConns new connections. If only other
-	// clusters answer, that may still be chance, so it asks again, censusRounds times in all.
-	censusConns  = 5
-	censusRounds = 5
-	// censusTimeout limits each question. It outlasts a node's wait for a leader.
-	censusTimeout = 3 * time.Second
-	censusPause   = 500 * time.Millisecond
+	// An address may lead to several nodes, so a round probes it on probeConns new connections. A round may miss the
+	// client's cluster by chance, so there are up to probeRounds rounds.
+	probeConns  = 5
+	probeRounds = 5
+	// probeTimeout limits each request. It outlasts a node's wait for a leader.
+	probeTimeout = 3 * time.Second
+	probePause   = 500 * time.Millisecond
 )
 
-// sighting is a node's answer in a census.
+// sighting is what one node reported to a probe.
 type sighting struct {
 	node    string
-	cluster string // "" if there was no answer
+	cluster string // "" if the node did not respond
 	isReady bool
 	members []string // their IDs
 }
 
-// reconsiderCluster starts a census, unless one is running or has just ended.
+// reconsiderCluster probes the endpoints in the background, unless a probe is running or has just ended.
 func (c *Client) reconsiderCluster() {
-	if c.isCounting.Swap(true) {
+	if c.isProbing.Swap(true) {
 		return
 	}
 	go func() {
-		defer c.isCounting.Store(false)
+		defer c.isProbing.Store(false)
 		own := c.identity.current()
-		chosen := chooseCluster(own, c.takeCensus(own), len(c.endpoints.configured))
+		chosen := chooseCluster(own, c.probeEndpoints(own), len(c.endpoints.configured))
 		c.identity.replace(own, chosen)
-		sleep(c.lifetime, censusPause)
+		sleep(c.lifetime, probePause)
 	}()
 }
 
 // chooseCluster returns the cluster that the configured endpoints define. The client never moves to a cluster
 // that cannot serve it.
-func chooseCluster(own string, census []sighting, endpoints int) string {
-	var loyal []sighting
-	for _, s := range census {
+func chooseCluster(own string, results []sighting, endpoints int) string {
+	var ownNodes []sighting
+	for _, s := range results {
 		if s.cluster == own {
-			loyal = append(loyal, s)
+			ownNodes = append(ownNodes, s)
 		}
 	}
-	for _, other := range census {
+	for _, other := range results {
 		if other.cluster == own || !other.isReady {
 			continue
 		}
-		hasMajority := countEndpoints(other.cluster, census) > endpoints/2
-		if len(loyal) == 0 || hasMajority || other.wasRecoveredFrom(loyal) {
+		hasMajority := countEndpoints(other.cluster, results) > endpoints/2
+		if len(ownNodes) == 0 || hasMajority || other.wasRecoveredFrom(ownNodes) {
 			return other.cluster
 		}
 	}
 	return own
 }
 
-// countEndpoints counts the addresses at which this cluster has answered, and no other.
-func countEndpoints(cluster string, census []sighting) int {
+// countEndpoints counts the addresses at which only this cluster responded.
+func countEndpoints(cluster string, results []sighting) int {
 	isExclusive := map[string]bool{}
-	for _, s := range census {
+	for _, s := range results {
 		if s.cluster == cluster {
 			isExclusive[s.node] = true
 		}
 	}
-	for _, s := range census {
+	for _, s := range results {
 		if s.cluster != cluster && s.cluster != "" {
 			delete(isExclusive, s.node)
 		}
@@ -81,8 +81,8 @@ func countEndpoints(cluster string, census []sighting) int {
 	return len(isExclusive)
 }
 
-// wasRecoveredFrom reports whether these nodes are the remains of the cluster from which this one was recovered:
-// they cannot serve, and they list one of its members, which keeps its ID in a recovery.
+// wasRecoveredFrom reports whether the cluster of s was recovered from the former nodes' cluster: no former node is
+// ready, and the clusters share a member ID, which a recovery preserves.
 func (s sighting) wasRecoveredFrom(former []sighting) bool {
 	sharesMember := false
 	for _, f := range former {
@@ -96,38 +96,38 @@ func (s sighting) wasRecoveredFrom(former []sighting) bool {
 	return sharesMember
 }
 
-// takeCensus returns the answers of the configured endpoints, in their order.
-func (c *Client) takeCensus(own string) []sighting {
-	answers := make([][]sighting, len(c.endpoints.configured))
-	var questions sync.WaitGroup
+// probeEndpoints returns the results of all configured endpoints, in order.
+func (c *Client) probeEndpoints(own string) []sighting {
+	results := make([][]sighting, len(c.endpoints.configured))
+	var probes sync.WaitGroup
 	for k, node := range c.endpoints.configured {
-		questions.Go(func() { answers[k] = c.sample(node, own) })
+		probes.Go(func() { results[k] = c.probeAddress(node, own) })
 	}
-	questions.Wait()
-	return slices.Concat(answers...)
+	probes.Wait()
+	return slices.Concat(results...)
 }
 
-// sample returns the answers of the nodes behind one address.
-func (c *Client) sample(node, own string) (answers []sighting) {
+// probeAddress probes the nodes behind one address.
+func (c *Client) probeAddress(node, own string) (results []sighting) {
 	isOwn := func(s sighting) bool { return s.cluster == own }
 	isReady := func(s sighting) bool { return s.isReady }
-	for range censusRounds {
-		round := make([]sighting, censusConns)
-		var questions sync.WaitGroup
+	for range probeRounds {
+		round := make([]sighting, probeConns)
+		var probes sync.WaitGroup
 		for k := range round {
-			questions.Go(func() { round[k] = c.sight(node) })
+			probes.Go(func() { round[k] = c.probeNode(node) })
 		}
-		questions.Wait()
-		answers = append(answers, round...)
+		probes.Wait()
+		results = append(results, round...)
 		if slices.ContainsFunc(round, isOwn) || !slices.ContainsFunc(round, isReady) {
 			break
 		}
 	}
-	return answers
+	return results
 }
 
-// sight asks the node behind one new connection.
-func (c *Client) sight(node string) sighting {
+// probeNode opens a connection, and asks its node for its cluster, members and readiness.
+func (c *Client) probeNode(node string) sighting {
 	s := sighting{node: node}
 	a := c.newAttempt(c.lifetime, &call{}, node)
 	defer a.cancel(nil)
@@ -135,24 +135,24 @@ func (c *Client) sight(node string) sighting {
 		return s
 	}
 	defer func() { a.conn.Close() }()
-	view := parseMembership(c.question(a, membersPath))
+	view := parseMembership(c.probePath(a, membersPath))
 	for _, m := range view.Members {
 		s.members = append(s.members, m.ID)
 	}
-	readiness := c.question(a, "/readyz")
+	readiness := c.probePath(a, "/readyz")
 	if readiness.Status/100 == 4 { // a proxy may pass only the requests for keys
-		readiness = c.question(a, positionPath)
+		readiness = c.probePath(a, positionPath)
 	}
 	s.cluster = cmp.Or(view.Cluster, clusterOf(readiness))
-	// An HTTP proxy may have sent the second question to another node. An old node names no cluster there.
+	// An HTTP proxy may have sent the readiness request to another node. An old node's response names no cluster.
 	isSameCluster := cmp.Or(clusterOf(readiness), s.cluster) == s.cluster
 	s.isReady = s.cluster != "" && isSameCluster && readiness.Status == http.StatusOK
 	return s
 }
 
-// question returns the response to a GET on the connection of an attempt, or the zero value if there is none.
-func (c *Client) question(a *attempt, path string) Response {
-	timeout := time.AfterFunc(censusTimeout, func() { a.cancel(errSilent) })
+// probePath sends a GET on the attempt's connection. It returns the zero Response on failure.
+func (c *Client) probePath(a *attempt, path string) Response {
+	timeout := time.AfterFunc(probeTimeout, func() { a.cancel(errSilent) })
 	defer timeout.Stop()
 	if c.reopen(a) != nil {
 		return Response{}

@@ -14,7 +14,7 @@ func isOutsideValidity(err error) bool {
 	return ok && invalid.Reason == x509.Expired && invalid.Cert != nil
 }
 
-// describeValidity explains such a failure. Package x509 says neither whose certificate it is, nor what to do.
+// describeValidity explains a certificate date error. Package x509 names neither the owner nor the remedy.
 func describeValidity(node string, err error) string {
 	invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
 	cert, name := invalid.Cert, "certificate"

@@ -14,12 +14,12 @@ import (
 const (
 	defaultTTL     = 10 * time.Second
 	releaseTimeout = 5 * time.Second
-	// lingerTime is how long a call that has ended still waits for a write that cleans up after it.
-	lingerTime = 500 * time.Millisecond
+	// cleanupWait is how long a canceled or failed call waits for its cleanup.
+	cleanupWait = 500 * time.Millisecond
 )
 
-// claim is a key with a TTL that this client owns, for a lease or a registration. The key is its own as long as
-// it has the index with which the client created it, in the same cluster.
+// claim is the key of a lease or a registration. The client owns the key as long as its index and
+// cluster are unchanged.
 type claim struct {
 	client *Client
 	key    string
@@ -29,7 +29,7 @@ type claim struct {
 	cluster string
 }
 
-// validateClaim rejects now what a node would reject only after a wait.
+// validateClaim rejects invalid arguments before the caller waits for the key.
 func validateClaim(key, value string, ttl time.Duration) error {
 	switch {
 	case ttl < 0 || ttl > maxTTL || ttl%time.Second != 0:
@@ -43,15 +43,15 @@ func validateClaim(key, value string, ttl time.Duration) error {
 // renewalInterval is short, so that the owner soon notices that it has lost the key.
 func (c *claim) renewalInterval() time.Duration { return min(c.ttl/10, time.Second) }
 
-// create creates the key unless it exists. It outlasts ctx by a moment, so that a key whose creation races with
-// the cancellation can be deleted again. Each call is a new write: a retry of a failed one would fail forever.
+// create creates the key unless it exists. The write outlasts ctx by cleanupWait, so that a canceled caller can still
+// delete the key. Each call has a new idempotency key, because a reused key would replay a failure.
 func (c *claim) create(ctx context.Context, value string, policy call) error {
 	if err := c.client.checkEnded(ctx); err != nil {
 		return err
 	}
 	writing, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer cancel(nil)
-	stop := context.AfterFunc(ctx, func() { time.AfterFunc(lingerTime, func() { cancel(errTimeUp) }) })
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(cleanupWait, func() { cancel(errTimeUp) }) })
 	defer stop()
 	policy.Idempotent, policy.binding = true, boundTo("")
 	a, err := c.client.txn(writing, policy, Set(c.key, value).If(0).WithTTL(c.ttl))
@@ -63,7 +63,7 @@ func (c *claim) create(ctx context.Context, value string, policy call) error {
 	return nil
 }
 
-// renew restarts the key's TTL. It returns ErrLeaseLost itself if the key is no longer the client's.
+// renew restarts the key's TTL. It returns ErrLeaseLost, unwrapped, if the client no longer owns the key.
 func (c *claim) renew(ctx context.Context) error {
 	_, err := c.client.run(exempt(ctx), call{hedged: true, binding: boundTo(c.cluster), Request: Request{
 		Method: http.MethodPost, Path: keyPath(c.key) + "?renew=true",

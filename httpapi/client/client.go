@@ -1,4 +1,5 @@
 // Package client is the Go client for dbdb: reads, transactions, watches and leases, with failover.
+// Create one [Client] with [New], and share it between goroutines.
 //
 // A request skips nodes that are down, frozen, partitioned, removed or busy. Each write carries an
 // idempotency key, so it is applied at most once however often the client retries it. If a write
@@ -51,12 +52,12 @@ type Config struct {
 	Token, TokenFile string
 	// TLS enables HTTPS. So do https:// endpoints, with the system's CAs. New copies the configuration.
 	TLS *tls.Config
-	// Dial opens a TCP connection. By default, the connections to a name take its IP addresses in turn. The
-	// environment's HTTP proxy is never used.
+	// Dial opens a TCP connection. By default, connections rotate through a host's IP addresses. The environment's
+	// HTTP proxy is never used.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 
-	// RetryTimeout is how long a request starts new attempts, 30 s by default. A client that has never
-	// reached a node fails as soon as it has tried each endpoint, since they are probably wrong.
+	// RetryTimeout is how long a request is retried, 30 s by default. A client that has never reached a node fails as
+	// soon as it has tried each endpoint, since the endpoints are probably wrong.
 	RetryTimeout time.Duration
 }
 
@@ -67,7 +68,7 @@ type Client struct {
 	token        tokenSource
 	endpoints    endpoints
 	identity     identity
-	isCounting   atomic.Bool // a census is running
+	isProbing    atomic.Bool // see reconsiderCluster
 	isGetBlocked atomic.Bool // a proxy passes scans, but not getPath
 	position     atomic.Pointer[position]
 	retryTimeout time.Duration
@@ -96,7 +97,7 @@ func New(cfg Config) (*Client, error) {
 	}
 	if cfg.TLS != nil {
 		c.pool.scheme = "https"
-		// An http.Transport adds HTTP/2 to a configuration that it shares, but the pool speaks only HTTP/1.1.
+		// An http.Transport that shares cfg.TLS may have added HTTP/2, but the pool speaks only HTTP/1.1.
 		c.pool.tls.NextProtos = slices.DeleteFunc(slices.Clone(cfg.TLS.NextProtos), func(p string) bool { return p == "h2" })
 	}
 	if len(cfg.Endpoints) == 0 {

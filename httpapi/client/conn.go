@@ -21,8 +21,8 @@ const (
 	idleTimeout = time.Minute
 	// maxIdleConns is the number of idle connections that the client keeps to one address.
 	maxIdleConns = 256
-	// redialInterval is how often all calls together may replace the connections to one address. Otherwise
-	// each retry would cost an overloaded node a handshake.
+	// redialInterval is the minimum time between replacements of the connections to one address. Without it, each retry
+	// would cost an overloaded node a handshake.
 	redialInterval = hedgeDelay
 )
 

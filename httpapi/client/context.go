@@ -15,7 +15,7 @@ func withTimeLimit(ctx context.Context, limit time.Duration) (context.Context, c
 	return context.WithTimeoutCause(ctx, limit, errTimeUp)
 }
 
-// ended returns why a call with this context must end, or nil if it may go on.
+// ended returns an error if ctx has ended or the client is closed.
 func (c *Client) ended(ctx context.Context) error {
 	err := contextError(ctx)
 	switch {

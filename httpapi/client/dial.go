@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// fallbackDelay is the head start of one IP address over the next, as in net.Dialer.
+// fallbackDelay is how long the dialer waits before it also tries the next IP address, as in net.Dialer.
 const fallbackDelay = 300 * time.Millisecond
 
 type dialFunc = func(ctx context.Context, addr string) (net.Conn, error)

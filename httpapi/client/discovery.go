@@ -13,7 +13,7 @@ const (
 	discoveryTimeout = 3 * time.Second
 )
 
-// views holds what each address has reported in one discovery.
+// views holds the membership that each address reported in one round of discovery.
 type views map[string]membership
 
 func (c *Client) trackMembers(ctx context.Context) {
@@ -49,7 +49,8 @@ func (c *Client) discover(ctx context.Context) {
 	}))
 }
 
-// followConfigured returns the client's cluster. A new client takes that of its first endpoint that has one.
+// followConfigured returns the client's cluster. A new client adopts the first cluster that a configured endpoint
+// reports. Any other cluster starts a probe.
 func (c *Client) followConfigured(reported views) string {
 	for _, node := range c.endpoints.configured {
 		cluster := reported[node].Cluster
@@ -61,7 +62,7 @@ func (c *Client) followConfigured(reported views) string {
 	return c.identity.current()
 }
 
-// membersOf returns a cluster's members, as far as these nodes belong to the cluster and have listed them.
+// membersOf returns the member addresses that these nodes list, ignoring nodes of other clusters.
 func (v views) membersOf(cluster string, nodes []string) (members []string) {
 	for _, node := range nodes {
 		for _, m := range v[node].Members {
@@ -73,7 +74,7 @@ func (v views) membersOf(cluster string, nodes []string) (members []string) {
 	return members
 }
 
-// fetchMembers adds the views of the nodes that have none yet.
+// fetchMembers asks the nodes that are not yet in reported, and adds their views.
 func (c *Client) fetchMembers(ctx context.Context, nodes []string, reported views) {
 	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
 	defer cancel()

@@ -21,7 +21,7 @@ func (e *endpoints) all() []string {
 	return slices.Concat(e.configured, e.discovered)
 }
 
-// after returns all nodes in turn, beginning after this one, or with the preferred one if it is "".
+// after returns all addresses, starting after node. If node is "", the preferred address comes first.
 func (e *endpoints) after(node string) []string {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -42,11 +42,11 @@ type Error struct {
 
 	sent      bool   // the request may have reached the node
 	unknown   bool   // it may have taken effect
-	isUntried bool   // the call had ended before it began
-	isTooOld  bool   // the node does not know the request
+	isUntried bool   // the call ended before its first attempt
+	isTooOld  bool   // the node's release does not support the request
 	cluster   string // set if the node belongs to another cluster than expected
-	cause     error  // of the network
-	ended     error  // of the context, or ErrClosed
+	cause     error  // the underlying error, usually from the network
+	ended     error  // the context's error, or ErrClosed
 }
 
 const mayHaveEffect = "the request may or may not have taken effect"
@@ -94,8 +94,8 @@ func isRejection(err error) bool { return errors.Is(err, ErrRejected) }
 // isResult reports whether the error comes from the state machine, which settles all attempts of a call.
 func (e *Error) isResult() bool { return e.Code == "condition_failed" || e.Code == "unknown_key" }
 
-// isInterruption reports whether the error says nothing about the nodes. An attempt that misses the caller's
-// deadline does count: otherwise a caller with short deadlines would never leave a frozen node.
+// isInterruption reports whether the caller caused the error. A missed deadline counts against the node instead:
+// otherwise a caller with short deadlines would never leave a frozen node.
 func (e *Error) isInterruption() bool {
 	if e.cause == errNoSlot {
 		return errors.Is(e.ended, context.Canceled)
@@ -103,7 +103,7 @@ func (e *Error) isInterruption() bool {
 	return e.isUntried || errors.Is(e.cause, context.Canceled)
 }
 
-// blamesNode reports whether later requests should avoid the node, which is not so if only the request was wrong.
+// blamesNode reports whether later requests should avoid the node. An invalid request is not the node's fault.
 func (e *Error) blamesNode() bool {
 	switch {
 	case e == errOutdatedPosition || e.isResult():
@@ -115,9 +115,9 @@ func (e *Error) blamesNode() bool {
 	return !slices.Contains(wrongRequests, e.Status)
 }
 
-// spoilsConnection reports whether the connection must not be used again. A node that is busy or has no leader
+// closesConnection reports whether the connection must not be used again. A node that is busy or has no leader
 // keeps its connections, because each new one would add to its load.
-func (e *Error) spoilsConnection() bool {
+func (e *Error) closesConnection() bool {
 	return e.blamesNode() && e.Status != http.StatusTooManyRequests && e.Status < 500
 }
 
@@ -147,8 +147,7 @@ type problem struct {
 	Index             uint64
 }
 
-// oldServerCodes are the codes of 5xx responses from nodes that do not send clusterHeader: old ones, and those
-// without a cluster.
+// oldServerCodes are the 5xx codes that may arrive without clusterHeader, from an old node or a node without a cluster.
 var oldServerCodes = []string{
 	"internal", "no_leader", "not_member", "removed", "stopping", "not_done", "configuration_busy", "no_transfer",
 	"outcome_unknown", "stale_position", "quota_exceeded",

@@ -10,18 +10,18 @@ import (
 	"time"
 )
 
-// A dead node refuses connections, but a frozen or partitioned one looks like a slow one. So a request that is
-// safe to repeat is hedged: if the response is late, the client also tries the next node, and takes whichever
-// result comes first. Canceling the slow attempt instead would never succeed on a slow link.
+// A dead node refuses connections, but a frozen or partitioned one looks like a slow one. So a request that is safe to
+// repeat is hedged: if the response is late, the client also tries the next node, and takes whichever result comes
+// first. Canceling the slow attempt instead would never succeed on a slow link.
 //
-// One address may lead to several nodes, through a load balancer or DNS. So a call that returns to an address
-// uses a new connection, as far as redialInterval allows.
+// One address may lead to several nodes, through a load balancer or DNS. So a call that returns to an address uses a
+// new connection, at most once per redialInterval.
 const (
 	hedgeDelay = 500 * time.Millisecond
 	// After a failure at every node, the client backs off exponentially between these bounds.
 	minBackoff = 25 * time.Millisecond
 	maxBackoff = 400 * time.Millisecond
-	// oldNodeRounds is how often a call tries each address for a node that is new enough.
+	// oldNodeRounds is how many times a call with needsNewNode tries each address.
 	oldNodeRounds = 5
 )
 
@@ -35,10 +35,10 @@ type failover struct {
 	tried    []string      // the addresses that have had an attempt
 	last     string        // the address of the newest attempt
 	progress atomic.Bool   // a response body is arriving
-	stakes   stakes
+	sent     sentAttempts
 
 	failures, unsent int
-	failure          *Error // the most informative one so far
+	failure          *Error // the most informative error so far
 	givingUp         bool   // only the pending attempts can still succeed
 	needsPosition    bool   // the write starts over, unless its outcome is unknown
 }
@@ -96,14 +96,14 @@ func (f *failover) isOutOfTime() bool {
 	return time.Now().After(f.call.giveUpAt) && !(f.call.untilSettled && isUnsettled)
 }
 
-// start makes an attempt at the next node. It returns when to hedge.
+// start sends an attempt to the next node, and returns the delay before hedging.
 func (f *failover) start(ctx context.Context) time.Duration {
 	if f.call.cluster != "" && f.call.cluster != f.identity.current() {
 		f.record(replacedCluster())
 		f.givingUp = true
 		return 0
 	}
-	if p := f.call.position; p != nil && f.isForeign(p) { // the new cluster would only reject it as stale
+	if p := f.call.position; p != nil && f.isForeign(p) { // the new cluster would reject the position as stale
 		f.givingUp, f.needsPosition = true, true
 		return 0
 	}
@@ -115,9 +115,9 @@ func (f *failover) start(ctx context.Context) time.Duration {
 	}
 	a.progress = &f.progress
 	if p := f.call.position; p != nil {
-		// The first attempt takes a position of any age, because on a very slow link each is old when it arrives.
+		// Only retries check the position's age, because on a very slow link every position is old on arrival.
 		isRetry := len(f.tried) > 0
-		a.admit = func() *Error { return f.stakes.admit(a, isRetry && p.isOld()) }
+		a.admit = func() *Error { return f.sent.admit(a, isRetry && p.isOld()) }
 	}
 	a.redial = slices.Contains(f.tried, a.node)
 	if !a.redial {
@@ -142,7 +142,7 @@ func (f *failover) try(a *attempt) {
 		a.err = otherCluster(a.node, a.servedBy)
 	}
 	if a.body == nil || a.err != nil {
-		f.release(a, a.err != nil && a.err.spoilsConnection())
+		f.release(a, a.err != nil && a.err.closesConnection())
 		a.cancel(nil)
 	}
 	select {
@@ -151,8 +151,8 @@ func (f *failover) try(a *attempt) {
 	}
 }
 
-// nextNode skips nodes with a pending attempt, but only until that is overdue: its response may be lost, and
-// the other nodes may be dead.
+// nextNode skips a node with an attempt in flight until the attempt is overdue: its response may be lost, and the
+// other nodes may be dead.
 func (f *failover) nextNode() string {
 	nodes := f.endpoints.after(f.last)
 	for _, node := range nodes {
@@ -208,7 +208,7 @@ func (f *failover) fail(a *attempt) {
 	}
 	e.unknown = f.call.write && e.ambiguous()
 	if !e.unknown {
-		f.stakes.withdraw(a)
+		f.sent.withdraw(a)
 	}
 	f.record(e)
 	f.givingUp = f.givingUp || f.isFinal(e)
@@ -229,7 +229,7 @@ func (f *failover) record(e *Error) {
 func (f *failover) isFinal(e *Error) bool {
 	nodes := len(f.endpoints.all())
 	switch {
-	case e.Code == "unauthorized" && f.failure.unknown: // a rotated token may still settle it
+	case e.Code == "unauthorized" && f.failure.unknown: // a rotated token may still get the result
 		return false
 	case e.Code == "quota_exceeded" && f.failure.unknown: // once the earlier attempt is applied, a replay passes
 		return false

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// getPath takes the key in its query. In a path, proxies might alter it.
+	// getPath takes the key in the query, because proxies may alter paths.
 	getPath = "/get?key="
 	rawType = "application/octet-stream"
 )
@@ -25,7 +25,7 @@ var acceptRaw = http.Header{"Accept": {rawType}}
 func (c *Client) Get(ctx context.Context, key string) (Entry, error) {
 	e, cluster, err := c.get(ctx, key, binding{})
 	if cluster == "" && (err == nil || errors.Is(err, ErrNotFound)) {
-		// An old node does not name its cluster, and may be a stranger. A bound call asks it first.
+		// An old node does not name its cluster, which may be the wrong one. A bound call verifies the node first.
 		e, _, err = c.get(ctx, key, boundTo(""))
 	}
 	return e, err
@@ -45,7 +45,7 @@ func (c *Client) get(ctx context.Context, key string, b binding) (_ Entry, clust
 	if e, failed := errors.AsType[*Error](err); failed && isRejection(e) && (e.Code == "not_text" || e.Code == "") {
 		entry, cluster, err := c.getByScan(ctx, key, b)
 		if e.Code == "" && cluster != "" {
-			// A proxy passes only scans. Each rejection costs a connection, but the proxy may soon be repaired.
+			// A proxy rejects getPath, and each rejection costs a connection. Use scans for a while.
 			c.isGetBlocked.Store(true)
 			time.AfterFunc(time.Minute, func() { c.isGetBlocked.Store(false) })
 		}
@@ -88,8 +88,8 @@ func parseEntry(key string, r Response) (_ Entry, isComplete bool) {
 	return e, true
 }
 
-// getByScan is for a binary value on an old node, and for a proxy that rejects getPath or removes the ETag. A key
-// sorts first among those with itself as a prefix.
+// getByScan reads a key as the first result of a prefix scan. It is the fallback for a binary value on an old node, and
+// for a proxy that rejects getPath or removes the ETag.
 func (c *Client) getByScan(ctx context.Context, key string, b binding) (_ Entry, cluster string, _ error) {
 	p, err := c.scan(ctx, url.Values{"prefix": {key}, "limit": {"1"}}, b)
 	switch {

@@ -13,7 +13,7 @@ import (
 const (
 	positionHeader       = "Dbdb-Position"
 	idempotencyKeyHeader = "Idempotency-Key"
-	// positionLifetime is short enough that the cluster has evicted no result since.
+	// positionLifetime is how long a position is reused. It is shorter than the cluster remembers results.
 	positionLifetime = 2 * time.Second
 	// positionPath is a scan that any token may send.
 	positionPath = "/v1/kv?limit=1&values=false"
@@ -29,10 +29,10 @@ type position struct {
 // errOutdatedPosition tells writeKeys to start over. It never reaches the caller.
 var errOutdatedPosition = &Error{}
 
-// writeKeys runs a write with an idempotency key and a position, which make it safe to repeat. It finds out
-// first whether the cluster deduplicates: an attempt may otherwise be applied without its key.
+// writeKeys runs a write with an idempotency key and a position, which make it safe to repeat. It first checks that the
+// cluster deduplicates, because an old cluster would ignore the key.
 func (c *Client) writeKeys(ctx context.Context, write call) (*attempt, error) {
-	// One slot covers the position and the write, so that the position does not age in a wait.
+	// One slot covers both requests, so that the position does not age while the write waits for a slot.
 	free, err := c.takeSlot(ctx, c.slots, &write)
 	if err != nil {
 		return &attempt{}, err
@@ -65,7 +65,7 @@ func (c *Client) writeKeys(ctx context.Context, write call) (*attempt, error) {
 	}
 }
 
-// canonical returns a copy of a header in which Get finds every field.
+// canonical copies a header and canonicalizes its field names.
 func canonical(h http.Header) http.Header {
 	copied := http.Header{}
 	for name, values := range h {
@@ -74,8 +74,8 @@ func canonical(h http.Header) http.Header {
 	return copied
 }
 
-// recentPosition returns the position for a write. If it must ask for one, that read also finds a node with a
-// quorum before anything is at stake.
+// recentPosition returns the cached position, or reads a new one. The read also finds a node with a quorum
+// before the write is sent.
 func (c *Client) recentPosition(ctx context.Context, write call) (*position, error) {
 	if p := c.position.Load(); p != nil && !p.isOld() && !c.isForeign(p) {
 		return p, nil
@@ -101,17 +101,17 @@ func (c *Client) isForeign(p *position) bool {
 	return p.value != "" && clusterOfPosition(p.value) != c.identity.current()
 }
 
-// stakes tracks the attempts of a write that may take effect. While there is one, all attempts must have the same
-// position. While there is none, an outdated position can be replaced. That must happen before it is sent: a
-// proxy may send a request twice, so a stale position never proves that a write had no effect.
-type stakes struct {
+// sentAttempts tracks the attempts of a write that may take effect. The position can be replaced only while there are
+// none. The client cannot wait for a node to reject the position as stale: a proxy may have sent the request twice, so
+// the rejection does not prove that the write had no effect.
+type sentAttempts struct {
 	mu        sync.Mutex
 	attempts  []*attempt
 	abandoned bool // the write starts over, so no attempt with this position may be sent anymore
 }
 
-// admit decides whether an attempt that is about to be sent may be.
-func (s *stakes) admit(a *attempt, isOutdated bool) *Error {
+// admit records an attempt just before it is sent, or returns an error if the write must start over.
+func (s *sentAttempts) admit(a *attempt, isOutdated bool) *Error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if isOutdated && len(s.attempts) == 0 {
@@ -125,7 +125,7 @@ func (s *stakes) admit(a *attempt, isOutdated bool) *Error {
 }
 
 // withdraw records that an attempt certainly had no effect.
-func (s *stakes) withdraw(a *attempt) {
+func (s *sentAttempts) withdraw(a *attempt) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.attempts = slices.DeleteFunc(s.attempts, func(other *attempt) bool { return other == a })

@@ -8,17 +8,17 @@ import (
 	"sync"
 )
 
-// An address says nothing about who responds there: through a tunnel, localhost:8222 may be another cluster, in
-// which every lock is free. So each attempt names the cluster that it expects, and a node of another cluster
-// rejects it. That comes too late for a token, and old nodes ignore it, so a connection that matters is verified
-// first. All this prevents accidents; only TLS prevents impersonation.
+// An address says nothing about who responds there: through a tunnel, localhost:8222 may be another cluster, in which
+// every lock is free. So each attempt names the cluster that it expects, and a node of another cluster rejects it. But
+// old nodes skip that check, and the token has been sent by then. So the client first verifies the connection if the
+// address was discovered or the call is bound. All this prevents accidents; only TLS prevents impersonation.
 
 const (
 	// clusterHeader names the expected cluster in a request, and the node's cluster in a response.
 	clusterHeader = "Dbdb-Cluster"
-	// anyCluster only asks a node for its cluster.
+	// anyCluster accepts any cluster, and asks the node to name its own.
 	anyCluster = "*"
-	// clusterIDLength is the part of a cluster's ID that this header and positions contain.
+	// clusterIDLength is the length of the ID prefix in clusterHeader and in positions.
 	clusterIDLength = 8
 )
 
@@ -29,10 +29,10 @@ type identity struct {
 	// hasServed is set once the cluster has served a request. Until then, any configured endpoint may serve one:
 	// after a recovery, a former member still reports the old ID.
 	hasServed bool
-	// tenure ends when the client leaves the cluster.
-	tenure context.Context
-	leave  context.CancelFunc
-	// hasOldNodes is set while the cluster is known to have nodes that identify themselves only to a token.
+	// clusterCtx ends when the client leaves the cluster.
+	clusterCtx context.Context
+	leave      context.CancelFunc
+	// hasOldNodes is set while the cluster has nodes that require a token to identify themselves.
 	hasOldNodes bool
 }
 
@@ -79,7 +79,7 @@ func (i *identity) moveTo(cluster string) {
 		i.leave()
 	}
 	i.cluster = cluster
-	i.tenure, i.leave = context.WithCancel(context.Background())
+	i.clusterCtx, i.leave = context.WithCancel(context.Background())
 }
 
 // afterLeaving calls f once the client has left a cluster, unless stop is called first.
@@ -87,7 +87,7 @@ func (i *identity) afterLeaving(cluster string, f func()) (stop func() bool) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if cluster != "" && cluster == i.cluster {
-		return context.AfterFunc(i.tenure, f)
+		return context.AfterFunc(i.clusterCtx, f)
 	}
 	if cluster != "" {
 		f()
@@ -128,13 +128,13 @@ func (a *attempt) needsVerification(conn *conn) bool {
 	return a.expected != "" && conn.cluster != a.expected
 }
 
-// verify returns an error unless the node on a connection may get the attempt. A trusted address need not
-// identify itself, since it may be a proxy that passes only some paths.
+// verify checks that the connection leads to the expected cluster. A trusted address need not identify itself, since it
+// may be a proxy that passes only some paths.
 func (c *Client) verify(conn *conn, a *attempt) *Error {
 	err := c.identify(conn, a)
 	switch {
 	case err != nil:
-		err.sent = false // only the client's own question was
+		err.sent = false // only the identity request was sent
 		return err
 	case conn.cluster == "" && !a.isTrusted:
 		return &Error{Node: a.node, Connected: true, cause: errUnidentified}
@@ -166,9 +166,9 @@ func (c *Client) identify(conn *conn, a *attempt) *Error {
 	return nil
 }
 
-// ask sends a question on the connection of an attempt, before the attempt itself.
-func (c *Client) ask(conn *conn, a *attempt, question call) (Response, *Error) {
-	q := &attempt{call: &question, node: a.node, caller: a.caller, ctx: a.ctx, cancel: a.cancel}
+// ask sends an auxiliary request on an attempt's connection.
+func (c *Client) ask(conn *conn, a *attempt, request call) (Response, *Error) {
+	q := &attempt{call: &request, node: a.node, caller: a.caller, ctx: a.ctx, cancel: a.cancel}
 	err := c.exchange(conn, q)
 	return q.response, err
 }

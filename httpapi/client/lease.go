@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// The causes with which a lease's context ends, other than those of its parent, Release and Close. A call that
-// the context ends matches them too.
+// A lease's context ends with one of these causes, unless its parent, Release or Close ends it. The error of a call
+// that uses the context matches the cause too.
 var (
 	ErrLeaseLost    = errors.New("lease lost: its key was deleted or overwritten")
 	ErrLeaseExpired = errors.New("lease expired: no node renewed it in time")
@@ -57,8 +57,7 @@ func (l *Lease) Check() Op {
 	return check
 }
 
-// Remaining returns how long the key will certainly not expire, even without another renewal. It is 0 once the
-// lease is lost or released.
+// Remaining returns the minimum time until the key can expire. It is 0 once the lease is lost or released.
 func (l *Lease) Remaining() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -68,7 +67,7 @@ func (l *Lease) Remaining() time.Duration {
 	return max(l.claim.ttl-age(l.confirmed), 0)
 }
 
-// Renewed receives after a renewal has extended Remaining.
+// Renewed returns a channel that signals when a renewal has extended Remaining.
 func (l *Lease) Renewed() <-chan struct{} { return l.renewed }
 
 // RenewalError returns the error of the last renewal that has finished, or nil if that renewal succeeded.
@@ -95,8 +94,8 @@ func (l *Lease) start(ctx context.Context) {
 	go l.keepAlive()
 }
 
-// keepAlive renews the lease until it ends. No error but the loss of the key is final: a rejected token, for
-// example, may be replaced in time.
+// keepAlive renews the lease until it ends. It keeps retrying unless the key is gone, because even a rejected token
+// may be replaced in time.
 func (l *Lease) keepAlive() {
 	defer l.end(nil)
 	interval := l.claim.renewalInterval()
@@ -105,7 +104,7 @@ func (l *Lease) keepAlive() {
 	defer expiry.Stop()
 	pause := interval - (l.claim.ttl - l.Remaining())
 	for sleep(l.ctx, pause) {
-		// Timers stop while the machine is suspended, so Remaining may be over although expiry has not fired.
+		// Timers stop while the machine is suspended, so Remaining may be 0 before expiry fires.
 		ctx, cancel := withTimeLimit(l.ctx, max(l.Remaining()-margin, interval))
 		begin := time.Now()
 		err := l.renew(ctx)

@@ -39,7 +39,7 @@ func parseLine(text []byte) (l line, ok bool) {
 	return decoded, err == nil
 }
 
-// cutNumber returns the positive number after a prefix, and what follows it, or nil if there is none.
+// cutNumber parses a positive number after a prefix. On failure, rest is nil.
 func cutNumber(text []byte, prefix string) (n uint64, rest []byte) {
 	text, found := bytes.CutPrefix(text, []byte(prefix))
 	if end := bytes.IndexAny(text, ",}"); found && end > 0 && text[0] != '0' {
@@ -50,8 +50,7 @@ func cutNumber(text []byte, prefix string) (n uint64, rest []byte) {
 	return 0, nil
 }
 
-// cutPlainField returns the ASCII string after a prefix, and what follows its closing quote. Both are nil if
-// there is no such string.
+// cutPlainField parses an unescaped ASCII string between a prefix and a quote. On failure, rest is nil.
 func cutPlainField(text []byte, prefix string) (field, rest []byte) {
 	text, found := bytes.CutPrefix(text, []byte(prefix))
 	for k := 0; found && k < len(text) && text[k] >= ' ' && text[k] <= '~' && text[k] != '\\'; k++ {

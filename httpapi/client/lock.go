@@ -77,7 +77,7 @@ func (c *Client) Lock(ctx context.Context, key string, o LockOptions) (*Lease, e
 		lease.start(ctx)
 		return lease, nil
 	case lease != nil && lease.Token() != 0:
-		isDeleted := linger(lease.claim.release)
+		isDeleted := tryCleanup(lease.claim.release)
 		if !isDeleted {
 			err = fmt.Errorf("%w (%w: the key may remain until it expires)", err, ErrOutcomeUnknown)
 		}
@@ -94,12 +94,13 @@ func (c *Client) TryLock(ctx context.Context, key string, o LockOptions) (*Lease
 	return c.Lock(ctx, key, o)
 }
 
-// contend makes requests until ctx ends, and waits for other holders until waiting ends. If it has created the
-// key, it returns the lease even with an error.
+// contend tries to take the lock. ctx limits its requests, and waiting limits its wait for other holders. If contend
+// has created the key, it returns the lease even with an error.
 func (c *Client) contend(ctx, waiting context.Context, w *waiter, o LockOptions) (*Lease, error) {
 	host, _ := os.Hostname()
 	unique := fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:10])
-	// One slot lasts until the caller has the lock or must wait. A waiter that needed another would lose its turn.
+	// One slot covers all requests until the caller must wait. Later requests need no slot, because waiting for one
+	// could cost the caller its turn.
 	free, err := c.takeSlot(ctx, c.lockSlots, &call{})
 	if err != nil {
 		return nil, err
@@ -129,7 +130,7 @@ func (c *Client) contend(ctx, waiting context.Context, w *waiter, o LockOptions)
 	}
 }
 
-// lockError adds to an error what Lock's caller must know beyond its last request.
+// lockError converts the last request's error into the error that Lock documents.
 func (c *Client) lockError(ctx context.Context, err error) error {
 	_, isLocked := errors.AsType[*LockedError](err)
 	ended := c.ended(ctx)
@@ -148,15 +149,14 @@ func (c *Client) lockError(ctx context.Context, err error) error {
 	return err
 }
 
-// linger runs a cleanup, and waits for it only briefly, because the call that needs it has ended. It reports
-// whether the cleanup has succeeded by then.
-func linger(cleanup func() error) bool {
+// tryCleanup runs cleanup in the background, and reports whether it succeeded within cleanupWait.
+func tryCleanup(cleanup func() error) bool {
 	done := make(chan error, 1)
 	go func() { done <- cleanup() }()
 	select {
 	case err := <-done:
 		return err == nil
-	case <-time.After(lingerTime):
+	case <-time.After(cleanupWait):
 		return false
 	}
 }
@@ -165,8 +165,8 @@ func linger(cleanup func() error) bool {
 func (l *Lease) acquire(ctx context.Context, value, unique string) (holder Entry, err error) {
 	err = l.claim.create(ctx, value, call{})
 	if errors.Is(err, ErrConditionFailed) {
-		// Without deduplication, an earlier attempt may have won. Only a generated value proves that, since
-		// other clients may choose the same one. Its TTL began at an unknown time.
+		// Without deduplication, an earlier attempt may have created the key, at an unknown time. Only a generated
+		// value proves that, since other clients may choose the same Value.
 		var cluster string
 		holder, cluster, err = l.claim.client.get(ctx, l.claim.key, boundTo(""))
 		if err != nil || holder.Value != unique {

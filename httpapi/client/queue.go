@@ -14,7 +14,7 @@ const (
 	// pollTimeout is a second longer than a node waits for a turn. A waiter that gives up on a frozen node
 	// then reaches the next one before it loses its place.
 	pollTimeout = 4 * time.Second
-	// leaveTimeout is how long the leader keeps an unused turn anyway.
+	// leaveTimeout is the time after which the leader ends an unused turn anyway.
 	leaveTimeout = 2 * time.Second
 )
 
@@ -32,7 +32,7 @@ type waiter struct {
 // waiting ends first. The error matches ErrRejected if the cluster has no queues.
 func (w *waiter) awaitTurn(ctx, waiting context.Context) error {
 	for {
-		// This request fails over, and keeps the waiter's place after an error below.
+		// Unlike the long poll below, this request fails over, so the waiter keeps its place after an error.
 		turn, err := w.poll(ctx, call{hedged: true}, false)
 		w.isQueued = !isRejection(err)
 		if turn || err != nil {
@@ -41,7 +41,7 @@ func (w *waiter) awaitTurn(ctx, waiting context.Context) error {
 		w.freeSlot()
 		for !turn && err == nil && waiting.Err() == nil {
 			w.report(waiting)
-			// The end of the wait cancels the poll, because a deadline would count against the node.
+			// Cancel the poll when waiting ends, because a missed deadline would count against the node.
 			polling, cancel := withTimeLimit(context.WithoutCancel(waiting), pollTimeout)
 			stop := context.AfterFunc(waiting, cancel)
 			turn, err = w.poll(polling, call{giveUpAt: time.Now().Add(hedgeDelay)}, true)
@@ -74,17 +74,17 @@ func (w *waiter) poll(ctx context.Context, policy call, wait bool) (turn bool, e
 	return *reply.Turn, nil
 }
 
-// leave lets the next waiter pass. Canceling a poll is not enough: the waiter may be between two polls, or its turn
-// may be on the way.
+// leave removes the waiter from the queue. Canceling a poll is not enough: the waiter may be between polls, or the
+// response with its turn may be in flight.
 func (w *waiter) leave() {
 	if !w.isQueued {
 		return
 	}
 	w.isQueued = false
-	linger(func() error {
+	tryCleanup(func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
 		defer cancel()
-		// After an error, as on an old node, the place expires.
+		// If this request fails, as on an old node, the waiter's place expires.
 		_, err := w.client.run(exempt(ctx), call{Request: Request{Method: http.MethodDelete, Path: w.path()}, hedged: true})
 		return err
 	})
@@ -116,8 +116,8 @@ func (w *waiter) giveUp(ctx context.Context) error {
 	return &LockedError{holder}
 }
 
-// awaitRelease is how a waiter waits if the cluster has no queues. It returns once the key has been deleted,
-// or soon if no node serves the watch: its caller then polls.
+// awaitRelease watches the key until it is deleted, for clusters without queues. If no node serves the watch, it
+// returns soon, so that its caller polls.
 func (w *waiter) awaitRelease(ctx context.Context, holder Entry) {
 	if w.onWait != nil {
 		w.onWait(holder)

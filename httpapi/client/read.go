@@ -41,7 +41,7 @@ func validateKey(key string) error {
 // List returns all entries whose keys begin with prefix, in key order. It is linearizable, and shows them
 // at one log index.
 func (c *Client) List(ctx context.Context, prefix string) ([]Entry, error) {
-	// A node serves any number of pages at a time, but few full scans.
+	// Try a page first, because a node limits concurrent full scans, but not pages.
 	entries, more, err := c.Page(ctx, PageOptions{Prefix: prefix})
 	if !more {
 		return entries, err

@@ -11,8 +11,8 @@ import (
 type RegisterOptions struct {
 	// TTL is how long the key outlives an instance that dies, in whole seconds. The default is 10 s.
 	TTL time.Duration
-	// OnChange is called with nil once the key is known to be listed, and with an error when it no longer is.
-	// While the key is another owner's, that is a *LockedError. OnChange must not block.
+	// OnChange is called with nil once the key is known to be listed, and with an error when it no longer is. The error
+	// is a *LockedError while the key has another owner. OnChange must not block.
 	OnChange func(err error)
 }
 
@@ -49,7 +49,7 @@ func (c *Client) Register(ctx context.Context, key, value string, o RegisterOpti
 		}
 	}
 	if r.index != 0 {
-		_ = r.release() // otherwise it expires
+		_ = r.release() // after an error, the key expires
 	}
 	return c.ended(ctx)
 }
@@ -80,7 +80,7 @@ func (r *registration) refresh(ctx context.Context) error {
 	return err
 }
 
-// limit keeps a request from backing off for long. After an outage, a new leader waits only one TTL for it.
+// limit bounds a request and its backoff, because a new leader waits only one TTL for a renewal.
 func (r *registration) limit(ctx context.Context) (context.Context, context.CancelFunc) {
 	return withTimeLimit(ctx, max(r.ttl/2, time.Second))
 }
@@ -97,7 +97,7 @@ func (r *registration) createIfAbsent(ctx context.Context) error {
 		if !errors.Is(err, ErrNotFound) {
 			return err
 		}
-		// Only the write's result says which index the key has, and so whether it is this registration's.
+		// Retry until the outcome is known, because only the result has the index that proves ownership.
 		err = r.create(ctx, r.value, call{untilSettled: true})
 		if !errors.Is(err, ErrConditionFailed) {
 			return err
@@ -105,7 +105,7 @@ func (r *registration) createIfAbsent(ctx context.Context) error {
 	}
 }
 
-// registrationState is what OnChange was told last.
+// registrationState is the last state reported to OnChange.
 type registrationState int
 
 const (

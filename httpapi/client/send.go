@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// responseTimeout is how long a node may be silent. One that works responds sooner, even without a leader.
+	// responseTimeout is how long a node may be silent. A healthy node responds sooner, even without a leader.
 	responseTimeout = 15 * time.Second
 	// maxResponseBytes fits the largest value with every byte escaped.
 	maxResponseBytes = 8 << 20
@@ -61,13 +61,13 @@ func (c *Client) sendOnce(ctx context.Context, node string, r Request, isTrusted
 type attempt struct {
 	*call
 	node string
-	// isTrusted is set if the user has named the address. Any other address gets nothing before it is verified.
+	// isTrusted is set if the user named the address. Any other address must be verified first.
 	isTrusted bool
 	// expected is the cluster that must respond, or "" if any may.
 	expected string
-	// redial is set if the call has tried this address before, perhaps with a connection that is still idle.
+	// redial asks for a new connection, because the call has tried this address before.
 	redial bool
-	// admit, if set, is asked just before the request is sent.
+	// admit, if set, can reject the attempt just before it is sent.
 	admit func() *Error
 	// progress, if set, records that a response body is arriving.
 	progress *atomic.Bool
@@ -90,7 +90,7 @@ func (c *Client) newAttempt(ctx context.Context, call *call, node string) *attem
 	return a
 }
 
-// send fills in the attempt's response. It returns an error only if there is none.
+// send fills in the attempt's response. It returns an error only if no response arrived.
 func (c *Client) send(a *attempt) *Error {
 	if err := c.connect(a); err != nil {
 		return err
@@ -108,7 +108,7 @@ func (c *Client) send(a *attempt) *Error {
 	return err
 }
 
-// connect gives the attempt a connection to a node that may get it.
+// connect gives the attempt a connection, and verifies the node if necessary.
 func (c *Client) connect(a *attempt) *Error {
 	// Tracers rely on these two hooks, which http.ClientConn leaves to its pool.
 	trace := httptrace.ContextClientTrace(a.ctx)
@@ -141,7 +141,7 @@ func (c *Client) connect(a *attempt) *Error {
 	return nil
 }
 
-// reopen replaces the attempt's connection if that has closed, as some proxies do after each response.
+// reopen replaces the attempt's connection if it is closed. Some proxies close it after each response.
 func (c *Client) reopen(a *attempt) *Error {
 	if a.conn.Available() > 0 {
 		return nil
@@ -244,7 +244,8 @@ func (c *Client) networkError(a *attempt, err error, isConnected bool) *Error {
 	return &Error{Node: a.node, Connected: isConnected, cause: c.causeOf(a, err)}
 }
 
-// causeOf replaces an error of net/http, which may be the cause of the caller's context.
+// causeOf returns why an attempt failed. It filters err, because net/http may return the context's
+// cause: see contextError.
 func (c *Client) causeOf(a *attempt, err error) error {
 	switch ended := c.ended(a.caller); {
 	case ended != nil:
@@ -257,7 +258,7 @@ func (c *Client) causeOf(a *attempt, err error) error {
 	return err
 }
 
-// body ends its attempt if the node is silent during a Read. The reader may take its time between Reads.
+// body is a response body that cancels its attempt if a Read times out. Time between Reads does not count.
 type body struct {
 	io.ReadCloser
 	client  *Client
@@ -282,7 +283,7 @@ func (b *body) Read(p []byte) (int, error) {
 		return n, err
 	}
 	err = fmt.Errorf("the response from %s was truncated: %w", b.attempt.node, b.client.causeOf(b.attempt, err))
-	if b.attempt.stream { // otherwise the attempt's Error has the kind, which may be an unknown outcome
+	if b.attempt.stream { // other calls are classified by their Error, since the outcome may be unknown
 		err = brokenStreamError{err}
 	}
 	return n, err
@@ -294,7 +295,7 @@ type brokenStreamError struct{ error }
 func (e brokenStreamError) Unwrap() error      { return e.error }
 func (brokenStreamError) Is(target error) bool { return target == ErrUnavailable }
 
-// Close also closes the connection of a stream: a watch ends mostly because of its node.
+// Close also closes the connection, because a watch usually ends when its node fails.
 func (b *body) Close() error {
 	defer b.attempt.cancel(nil)
 	defer b.attempt.conn.Close()

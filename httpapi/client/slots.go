@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// maxCalls limits the calls in flight. Each needs a connection, and hedges when it is slow, so an unlimited burst
-// would feed on itself until renewals come too late.
+// maxCalls limits the calls in flight. Slow calls hedge, which adds connections and load, so an unlimited burst would
+// delay renewals until leases expire.
 const maxCalls = 128
 
 var errNoSlot = errors.New("the request was not sent: the client has too many calls in flight")

@@ -9,7 +9,7 @@ import (
 	"unicode"
 )
 
-// tokenSource holds a fixed token, or the first one in a file, which it rereads at most once a second.
+// tokenSource holds a fixed token, or the first token of a file. It rereads the file at most once a second.
 type tokenSource struct {
 	path string
 
@@ -18,7 +18,7 @@ type tokenSource struct {
 	read  time.Time
 }
 
-// get returns the last valid token with any error, because the file may be in the middle of an update.
+// get returns the last valid token even after an error, because the file may be in the middle of an update.
 func (s *tokenSource) get() (token string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

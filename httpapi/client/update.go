@@ -16,7 +16,7 @@ type Tx struct {
 	ctx    context.Context
 	reads  map[string]Entry // the index is 0 if the key did not exist
 	writes map[string]Op
-	err    error // of a failed read, which prevents the commit even if the function ignores it
+	err    error // a failed read prevents the commit even if the function ignores it
 	// cluster is the cluster of the first read, to which the other reads and the commit are bound.
 	cluster string
 }
@@ -52,7 +52,7 @@ func (tx *Tx) Get(key string) (Entry, error) {
 		return Entry{Key: key, Value: o.value, TTL: o.ttl}, nil
 	}
 	if _, read := tx.reads[key]; !read {
-		if tx.err != nil { // the transaction has failed, so another wait for the cluster would be in vain
+		if tx.err != nil { // the transaction has failed, so do not wait for the cluster again
 			return Entry{}, tx.err
 		}
 		e, cluster, err := tx.client.get(tx.ctx, key, boundTo(tx.cluster))
@@ -72,8 +72,8 @@ func (tx *Tx) Get(key string) (Entry, error) {
 // Set sets a key when the transaction commits. The key is then permanent, even if it had a TTL.
 func (tx *Tx) Set(key, value string) { tx.writes[key] = Set(key, value) }
 
-// SetWithTTL is Set for a key that expires; see [Op.WithTTL]. With the TTL of the entry that Get returned, a key
-// stays permanent, or keeps its TTL, which starts again.
+// SetWithTTL is Set for a key that expires; see [Op.WithTTL]. Passing the TTL from Get restarts the key's TTL, and
+// leaves a permanent key permanent.
 func (tx *Tx) SetWithTTL(key, value string, ttl time.Duration) {
 	tx.writes[key] = Set(key, value).WithTTL(ttl)
 }

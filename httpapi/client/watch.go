@@ -27,7 +27,7 @@ type Batch struct {
 	// Reset means that Events are the whole state, and replace all that came before. The first batch is a
 	// reset, and so is the next one after the watcher has fallen too far behind.
 	Reset bool
-	// Events are in log order. A batch without any confirms that the state is still current.
+	// Events are in log order. An empty batch confirms that the state is still current.
 	Events []Event
 	Index  uint64 // the log index of the new state
 	Since  string // its resume token in the HTTP API

@@ -14,7 +14,7 @@ type Op struct {
 	kind, key, value string
 	index            *uint64 // the precondition
 	ttl              time.Duration
-	binding          binding // of a lease's check
+	binding          binding // set by Lease.Check
 }
 
 // Set returns an operation that sets a key. Without [Op.WithTTL], it removes any TTL that the key had.
@@ -99,7 +99,7 @@ func (c *Client) Txn(ctx context.Context, ops ...Op) (Result, error) {
 	return resultOf(a), nil
 }
 
-// txn is Txn with a policy, to which it adds the request.
+// txn is Txn with a retry policy.
 func (c *Client) txn(ctx context.Context, policy call, ops ...Op) (*attempt, error) {
 	body, err := encode(ops)
 	if err != nil {
