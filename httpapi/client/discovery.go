@@ -40,7 +40,7 @@ func (c *Client) discover(ctx context.Context) {
 		members = known
 	} else {
 		isOld := func(node string) bool { return reported[node].Cluster == cluster && reported[node].isOld }
-		c.identity.setHasOldNodes(slices.ContainsFunc(known, isOld))
+		c.identity.hasOldNodes.Store(slices.ContainsFunc(known, isOld))
 	}
 	c.fetchMembers(ctx, members, reported)
 	c.endpoints.setDiscovered(slices.DeleteFunc(members, func(node string) bool {

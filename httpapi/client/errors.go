@@ -106,7 +106,7 @@ func (e *Error) isInterruption() bool {
 // blamesNode reports whether later requests should avoid the node. An invalid request is not the node's fault.
 func (e *Error) blamesNode() bool {
 	switch {
-	case e == errOutdatedPosition || e.isResult():
+	case e.isResult():
 		return false
 	case e.Code == "" || e.isTooOld:
 		return true

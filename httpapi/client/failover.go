@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -40,7 +41,6 @@ type failover struct {
 	failures, unsent int
 	failure          *Error // the most informative error so far
 	givingUp         bool   // only the pending attempts can still succeed
-	needsPosition    bool   // the write starts over, unless its outcome is unknown
 }
 
 // run makes attempts until one has a final result, or it gives up. It never returns a nil attempt.
@@ -78,11 +78,11 @@ func (c *Client) run(ctx context.Context, call call) (*attempt, error) {
 		case a := <-f.finished:
 			f.pending = slices.DeleteFunc(f.pending, func(other *attempt) bool { return other == a })
 			f.progress.Store(false)
-			if a.err == errOutdatedPosition {
-				return &attempt{}, errOutdatedPosition
-			}
 			if a.err == nil || a.err.isResult() {
 				return a, f.finish(a, begin)
+			}
+			if a.err.cause == errOutdatedPosition { // no pending attempt will be sent either
+				return a, a.err
 			}
 			f.fail(a)
 			next.Reset(f.backoff())
@@ -104,15 +104,13 @@ func (f *failover) start(ctx context.Context) time.Duration {
 		return 0
 	}
 	if p := f.call.position; p != nil && f.isForeign(p) { // the new cluster would reject the position as stale
-		f.givingUp, f.needsPosition = true, true
+		f.record(outdatedPosition())
+		f.givingUp = true
 		return 0
 	}
 	a := f.newAttempt(ctx, f.call, f.nextNode())
 	a.isTrusted = f.endpoints.isConfigured(a.node)
-	a.expected = f.call.cluster
-	if a.expected == "" {
-		a.expected = f.identity.expected(a.isTrusted)
-	}
+	a.expected = cmp.Or(f.call.cluster, f.identity.expected(a.isTrusted))
 	a.progress = &f.progress
 	if p := f.call.position; p != nil {
 		// Only retries check the position's age, because on a very slow link every position is old on arrival.
@@ -137,8 +135,7 @@ func (f *failover) try(a *attempt) {
 		a.err = responseError(a.response)
 		a.err.isTooOld = a.needsNewNode && a.err.Code == "invalid_query"
 	}
-	isForeign := a.expected != "" && a.servedBy != "" && a.servedBy != a.expected
-	if a.err == nil && isForeign && !a.write { // an old node serves requests for any cluster
+	if a.err == nil && a.isWrongCluster(a.servedBy) && !a.write { // an old node serves requests for any cluster
 		a.err = otherCluster(a.node, a.servedBy)
 	}
 	if a.body == nil || a.err != nil {
@@ -254,9 +251,6 @@ func (f *failover) backoff() time.Duration {
 
 // giveUp returns the error of a call whose attempts have all failed.
 func (f *failover) giveUp(ctx context.Context) error {
-	if f.needsPosition && (f.failure == nil || !f.failure.unknown) {
-		return errOutdatedPosition
-	}
 	nodes := f.endpoints.all()
 	if f.failure.Status == 0 && f.unsent == f.failures && f.failures >= len(nodes) {
 		f.failure.Node = strings.Join(nodes, ", ")

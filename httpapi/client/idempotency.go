@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"net/http"
 	"slices"
 	"sync"
@@ -27,7 +28,12 @@ type position struct {
 }
 
 // errOutdatedPosition tells writeKeys to start over. It never reaches the caller.
-var errOutdatedPosition = &Error{}
+var errOutdatedPosition = errors.New("outdated position")
+
+// outdatedPosition is a rejection, so [failover.record] never lets it replace an unknown outcome.
+func outdatedPosition() *Error {
+	return &Error{Status: http.StatusBadRequest, Code: "stale_position", cause: errOutdatedPosition}
+}
 
 // writeKeys runs a write with an idempotency key and a position, which make it safe to repeat. It first checks that the
 // cluster deduplicates, because an old cluster would ignore the key.
@@ -59,7 +65,7 @@ func (c *Client) writeKeys(ctx context.Context, write call) (*attempt, error) {
 			write.giveUpAt = time.Now().Add(c.retryTimeout)
 		}
 		a, err := c.run(ctx, write)
-		if err != error(errOutdatedPosition) {
+		if !errors.Is(err, errOutdatedPosition) {
 			return a, err
 		}
 	}
@@ -118,7 +124,7 @@ func (s *sentAttempts) admit(a *attempt, isOutdated bool) *Error {
 		s.abandoned = true
 	}
 	if s.abandoned {
-		return errOutdatedPosition
+		return outdatedPosition()
 	}
 	s.attempts = append(s.attempts, a)
 	return nil

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 )
 
 // An address says nothing about who responds there: through a tunnel, localhost:8222 may be another cluster, in which
@@ -33,7 +34,7 @@ type identity struct {
 	clusterCtx context.Context
 	leave      context.CancelFunc
 	// hasOldNodes is set while the cluster has nodes that require a token to identify themselves.
-	hasOldNodes bool
+	hasOldNodes atomic.Bool
 }
 
 func (i *identity) current() string {
@@ -95,18 +96,6 @@ func (i *identity) afterLeaving(cluster string, f func()) (stop func() bool) {
 	return func() bool { return false }
 }
 
-func (i *identity) setHasOldNodes(has bool) {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	i.hasOldNodes = has
-}
-
-func (i *identity) mayHaveOldNodes() bool {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	return i.hasOldNodes
-}
-
 // clusterOf returns the cluster that sent a response, or "" if the response does not say.
 func clusterOf(r Response) string {
 	if cluster := r.Header.Get(clusterHeader); cluster != "" {
@@ -125,7 +114,11 @@ func (a *attempt) needsVerification(conn *conn) bool {
 	if conn.cluster == "" {
 		return !a.isTrusted || a.isBound
 	}
-	return a.expected != "" && conn.cluster != a.expected
+	return a.isWrongCluster(conn.cluster)
+}
+
+func (a *attempt) isWrongCluster(cluster string) bool {
+	return cluster != "" && a.expected != "" && cluster != a.expected
 }
 
 // verify checks that the connection leads to the expected cluster. A trusted address need not identify itself, since it
@@ -138,7 +131,7 @@ func (c *Client) verify(conn *conn, a *attempt) *Error {
 		return err
 	case conn.cluster == "" && !a.isTrusted:
 		return &Error{Node: a.node, Connected: true, cause: errUnidentified}
-	case conn.cluster != "" && a.expected != "" && conn.cluster != a.expected:
+	case a.isWrongCluster(conn.cluster):
 		return otherCluster(a.node, conn.cluster)
 	}
 	return nil
@@ -151,7 +144,7 @@ func (c *Client) identify(conn *conn, a *attempt) *Error {
 		return err
 	}
 	token, _ := c.token.get()
-	mayGetToken := token == "" || a.isTrusted || c.identity.mayHaveOldNodes()
+	mayGetToken := token == "" || a.isTrusted || c.identity.hasOldNodes.Load()
 	if conn.cluster != "" || !mayGetToken || conn.Available() == 0 {
 		return nil
 	}
