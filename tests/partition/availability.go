@@ -25,8 +25,8 @@ type availability struct {
 	term         string
 	nodes        []nodeAvailability
 
-	standstill atomic.Int64              // see measureStandstill
-	probeDue   atomic.Pointer[time.Time] // when its current probe should end
+	longestStall atomic.Int64              // see measureStalls
+	probeDue     atomic.Pointer[time.Time] // when its current probe should end
 }
 
 type nodeAvailability struct {
@@ -54,7 +54,7 @@ func (a *availability) wrote(node int, resp response) {
 	a.leaders[len(a.leaders)-1].To = resp.Return
 }
 
-// beginAt starts the clocks of the checkers, which expect no write before the workloads begin.
+// beginAt records when the workloads begin. The checkers expect no earlier write.
 func (a *availability) beginAt(now time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -114,7 +114,7 @@ func (a *availability) spans(end time.Duration) (leaders, outages []span) {
 	return a.leaders, a.outages
 }
 
-// overdue reports whether a bound has passed. A machine that stood still gets more time.
+// overdue reports whether a bound has passed. It extends the bound if the test machine has stalled.
 func (r *run) overdue(since, bound time.Duration) bool {
 	elapsed := r.now() - since
 	// The probe may still be stuck, or not have run yet since the machine woke up.
@@ -122,11 +122,11 @@ func (r *run) overdue(since, bound time.Duration) bool {
 	if due := r.availability.probeDue.Load(); due != nil {
 		ongoing = time.Since(*due)
 	}
-	return elapsed > bound+2*max(ongoing, time.Duration(r.availability.standstill.Load()))
+	return elapsed > bound+2*max(ongoing, time.Duration(r.availability.longestStall.Load()))
 }
 
-// measureStandstill tracks the longest time for which this machine's timers or disk did not respond.
-func (r *run) measureStandstill(dir string) {
+// measureStalls tracks the longest time for which this machine's timers or disk did not respond.
+func (r *run) measureStalls(dir string) {
 	const interval = 100 * time.Millisecond
 	file, err := os.Create(filepath.Join(dir, "standstill"))
 	if err != nil {
@@ -139,13 +139,13 @@ func (r *run) measureStandstill(dir string) {
 		r.availability.probeDue.Store(&due)
 		time.Sleep(interval)
 		if _, err := file.WriteAt(page, 0); err == nil && file.Sync() == nil {
-			longest := &r.availability.standstill
+			longest := &r.availability.longestStall
 			longest.Store(max(longest.Load(), int64(time.Since(due))))
 		}
 	}
 }
 
-// checkProgress judges the writes of the raw users.
+// checkProgress requires the raw users' writes to succeed while a majority is healthy.
 func checkProgress(r *run) {
 	a := &r.availability
 	for counted := 0; r.running(); r.sleep(100 * time.Millisecond) {
@@ -167,7 +167,7 @@ func pollStatus(r *run) {
 	statusBound := r.world.progressBound() // how long a node's status may contradict its clients
 	concurrently(r.size, func(node int) {
 		c := r.newHTTPClient(status, "operator", node, time.Second)
-		var first op // of an unbroken series of equal verdicts
+		var first op // the first poll since the verdict last changed
 		for wasBad := false; r.running(); r.sleep(time.Second) {
 			resp := c.send(http.MethodGet, "/v1/cluster", "")
 			var report struct{ Summary api.Summary }

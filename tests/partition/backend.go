@@ -31,7 +31,7 @@ type backend interface {
 
 func nodeName(node int) string { return fmt.Sprint("node", node+1) }
 
-// links has, as links[from][to], the percentage of packets that are dropped.
+// links[from][to] is the percentage of packets that a link drops.
 type links [][]int
 
 func newLinks(nodes int) links {

@@ -16,8 +16,8 @@ import (
 type campaign struct {
 	first    uint64
 	minSeeds int
-	maxSeeds int                                       // it continues up to here while a guarantee has not been exercised
-	duration time.Duration                             // it continues in any case until this much real time has passed
+	maxSeeds int                                       // the limit while a guarantee is still unexercised
+	duration time.Duration                             // the minimum real time to run
 	repeat   int                                       // how often each seed runs; all its runs must have the same history
 	flags    []string                                  // for each child
 	outline  func(seed uint64, flags ...string) result // what is known of a seed before it runs
@@ -35,7 +35,7 @@ type campaign struct {
 	shown        *result // the first of the most relevant seeds
 }
 
-// How much a seed's result matters to its campaign.
+// These ranks decide which seed's result a campaign reports.
 const (
 	seedPassed = iota
 	seedFailed
@@ -52,7 +52,7 @@ func relevance(r result) int {
 	return seedEndsCampaign
 }
 
-// run returns the result of one seed, with the totals of all.
+// run returns the most relevant seed's result, with the totals of all seeds.
 func (c *campaign) run() result {
 	c.began, c.lastProgress, c.checked = time.Now(), time.Now(), map[string]int{}
 	concurrently(runtime.GOMAXPROCS(0), func(int) {

@@ -12,13 +12,13 @@ import (
 
 // These drills check what the Go client promises while a majority is healthy.
 
-// failBehindBalancer breaks the path of a client's connections, while new connections to its only address reach a
-// node that works. Neither a call nor a lease may fail.
+// failBehindBalancer breaks a client's existing connections, while its load balancer sends new connections to a healthy
+// node. No call or lease may fail.
 func failBehindBalancer(n *nemesis, order []int) {
 	const leaseTTL = 10 * time.Second
 	n.awaitFreshConnections()
 	victim := order[0]
-	// Thousands of watches would fill a real node, so a proxy responds in its place.
+	// A proxy fakes the responses of a full node, because filling a real node takes thousands of watches.
 	var full atomic.Bool
 	stop := n.virtual.startProxy(fullNodeAddr, n.backend.addr(victim), func(resp *http.Response) {
 		if full.Load() {
@@ -86,7 +86,7 @@ func deleteHeldLock(n *nemesis, order []int) {
 	n.checkLeaseEnd(c, lease, client.ErrLeaseLost, deleted.op)
 }
 
-// denyRenewals requires that a holder whose token has lost its permission is told so, and not of an outage.
+// denyRenewals revokes a holder's write permission. The lease must report a rejection, not an outage.
 func denyRenewals(n *nemesis, order []int) {
 	const leaseTTL = 3 * time.Second
 	n.awaitFreshConnections() // also lets the nodes notice that an earlier drill has restored the token
@@ -111,7 +111,7 @@ func denyRenewals(n *nemesis, order []int) {
 	}
 }
 
-// abandonQueue has waiters give up on a lock. Once it is free, the next client must get it, however briefly it waits.
+// abandonQueue has waiters give up on a lock. Once the lock is free, the next client must get it without waiting.
 func abandonQueue(n *nemesis, order []int) {
 	n.awaitFreshConnections()
 	path := "/v1/kv/abandoned"
@@ -134,7 +134,7 @@ func abandonQueue(n *nemesis, order []int) {
 	}
 	lease, err := lock(time.Nanosecond)
 	if err == nil {
-		_ = lease.Release() // otherwise it expires
+		_ = lease.Release() // after an error, the key expires
 	}
 	n.checked(fairness, 1)
 	if _, refused := errors.AsType[*client.LockedError](err); refused {

@@ -1,4 +1,6 @@
 // Package partition tests dbdb's guarantees on real nodes under combined faults, in the style of Jepsen.
+// Run it with make partition. A failure prints the command that replays it. To check a new guarantee, list its
+// workload in guarantees.go. To add a fault, list it in commonFaults or virtualFaults.
 //
 // A run starts a cluster on a backend, and then its workloads, while a nemesis injects faults. The main workload
 // sends random operations of the whole data API, and a model judges their history after the run. The other workloads
@@ -6,6 +8,8 @@
 //
 // The virtual backend is a simulation of the whole system: servers and clients share one testing/synctest
 // bubble, with a network and disks in memory. The processes backend runs the binary on the real kernel.
+// A seed selects a world (the run's configuration) and its faults, including storms (random, overlapping faults)
+// and drills (scripted faults). A campaign runs many seeds.
 //
 // Reading order:
 //

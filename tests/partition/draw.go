@@ -10,21 +10,21 @@ import (
 // This file draws the arguments of random operations.
 
 const (
-	// appPrefix begins every key that the model judges.
+	// appPrefix is the prefix of every key that the model checks.
 	appPrefix = "app/"
-	// coldPrefix begins keys that change less often, so that they live to expire.
+	// Keys under coldPrefix change rarely, so their TTLs have time to expire.
 	coldPrefix = appPrefix + "cold/"
-	// oncePrefix begins keys that are written once, so that no later write hides their loss.
+	// Keys under oncePrefix are written once, so no later write hides their loss.
 	oncePrefix = appPrefix + "once/"
-	// manyKeys take several nodes of the store's tree, and are more than a scan copies.
+	// manyKeys is enough keys to span several nodes of the store's tree, and more than a scan copies.
 	manyKeys = 200
 )
 
 // hotKeys are few, so that clients conflict. Some are prefixes of others, and some need escaping.
 var hotKeys = []string{"app/a", "app/a/", "app/a/b", "app/ab", "app/b", "app/b//../a", `app/b/É "&+%2F?`, "app/d"}
 
-// drawer draws the operations of one client.
-type drawer struct {
+// generator generates the random operations of one client.
+type generator struct {
 	id           int
 	coldKeys     int
 	largestValue int
@@ -38,14 +38,14 @@ func pick[T any](choices ...T) T { return choices[rand.IntN(len(choices))] }
 
 func coldKey(number int) string { return fmt.Sprintf("%s%03d", coldPrefix, number) }
 
-func (d *drawer) key() string {
+func (d *generator) key() string {
 	if oneIn(5) {
 		return coldKey(rand.IntN(d.coldKeys))
 	}
 	return pick(hotKeys...)
 }
 
-func (d *drawer) distinctKeys(count int) (keys []string) {
+func (d *generator) distinctKeys(count int) (keys []string) {
 	for len(keys) < count {
 		if key := d.key(); !slices.Contains(keys, key) {
 			keys = append(keys, key)
@@ -55,12 +55,12 @@ func (d *drawer) distinctKeys(count int) (keys []string) {
 }
 
 // uniqueValue returns a value that no other action writes, so that a read shows which write it saw.
-func (d *drawer) uniqueValue() string {
+func (d *generator) uniqueValue() string {
 	d.values++
 	return fmt.Sprintf("%d-%d", d.id, d.values)
 }
 
-func (d *drawer) value() string {
+func (d *generator) value() string {
 	if oneIn(30) {
 		return ""
 	}
@@ -74,7 +74,7 @@ func (d *drawer) value() string {
 	return value
 }
 
-func (d *drawer) action(key string) action {
+func (d *generator) action(key string) action {
 	a := action{kind: deleteKey, key: key}
 	if !oneIn(5) {
 		a.kind = setKey
@@ -83,8 +83,8 @@ func (d *drawer) action(key string) action {
 	if a.kind == setKey && oneIn(5) {
 		a.ttl = pick(1, 1, 2, 86400)
 	}
-	// If a removal without a condition is pending, the key may vanish at any later time. Half of the hot keys get no
-	// such removal, so that the model notices their loss even if no other client contradicts it.
+	// After an unconditional delete or TTL with an unknown outcome, the model must let the key vanish at any time. Half
+	// of the hot keys get no such write, so that the model notices if they are lost.
 	isSpared := slices.Index(hotKeys, key)%2 == 0
 	if oneIn(4) || isSpared && (a.kind == deleteKey || a.ttl != 0) {
 		a.condition = d.condition(key)
@@ -93,7 +93,7 @@ func (d *drawer) action(key string) action {
 }
 
 // condition usually expects the index that the client last saw.
-func (d *drawer) condition(key string) *uint64 {
+func (d *generator) condition(key string) *uint64 {
 	index := d.indexes[key]
 	if oneIn(6) {
 		index = pick(0, index+1)
@@ -101,7 +101,7 @@ func (d *drawer) condition(key string) *uint64 {
 	return &index
 }
 
-func (d *drawer) write() (actions []action) {
+func (d *generator) write() (actions []action) {
 	switch {
 	case rand.IntN(20+d.values) == 0: // ever more rarely, so that the store stays small
 		return []action{{kind: setKey, key: oncePrefix + d.uniqueValue(), value: d.value(), ttl: pick(0, 86400)}}
@@ -121,7 +121,7 @@ func (d *drawer) write() (actions []action) {
 }
 
 // bulkWrite sets or deletes a run of cold keys, so that the store grows and shrinks.
-func (d *drawer) bulkWrite() (actions []action) {
+func (d *generator) bulkWrite() (actions []action) {
 	a := action{kind: deleteKey}
 	if !oneIn(3) {
 		a = action{kind: setKey, value: d.uniqueValue(), ttl: pick(0, 0, 0, 1)}
@@ -135,7 +135,7 @@ func (d *drawer) bulkWrite() (actions []action) {
 }
 
 // keyRange returns one key, or any prefix of a key.
-func (d *drawer) keyRange() query {
+func (d *generator) keyRange() query {
 	key := []rune(d.key())
 	if oneIn(4) {
 		return query{prefix: string(key), exact: true}
@@ -144,7 +144,7 @@ func (d *drawer) keyRange() query {
 	return query{prefix: string(key[:length])}
 }
 
-func (d *drawer) page() query {
+func (d *generator) page() query {
 	q := d.keyRange()
 	q.limit = pick(0, 0, 1, 2, 3, 150)
 	q.keysOnly = oneIn(4)
@@ -155,7 +155,7 @@ func (d *drawer) page() query {
 }
 
 // see remembers the indexes in a response, for later conditions.
-func (d *drawer) see(entries []entry) {
+func (d *generator) see(entries []entry) {
 	for _, e := range entries {
 		d.indexes[e.key] = e.index
 	}

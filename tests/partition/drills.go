@@ -14,8 +14,8 @@ import (
 	"dbdb/tests/simnet"
 )
 
-// A drill is a fault that random storms would hardly ever produce, or after which dbdb promises more than the
-// workloads check. The workloads keep running during it.
+// A drill is a scripted fault. It creates a situation that random storms rarely reach, or checks a promise that the
+// workloads do not cover. The workloads keep running during a drill.
 
 // virtualFaults returns all faults that the virtual backend can inject in a world. A fault that is listed several
 // times is drawn more often, which makes up for the worlds that cannot have it.
@@ -80,8 +80,8 @@ func transferToPausedNode(n *nemesis, order []int) {
 	}
 }
 
-// killLeaderOnSlowLinks has round trips of almost the 600 ms that dbdb's timeouts allow. Meanwhile the cluster
-// has the progress bound of a world with such links.
+// killLeaderOnSlowLinks kills the leader while round trips approach the 600 ms that dbdb's timeouts allow. The progress
+// bound of a slow world applies meanwhile.
 func killLeaderOnSlowLinks(n *nemesis, order []int) {
 	slowed := n.world
 	slowed.Slow = true
@@ -97,8 +97,8 @@ func killLeaderOnSlowLinks(n *nemesis, order []int) {
 	n.hold()
 }
 
-// separateAllNodes heals the links just after a TCP retransmission. The next one is more than progressBound away,
-// so the nodes recover in time only if they open new connections.
+// separateAllNodes heals the links just after a TCP retransmission. The next retransmission is more than progressBound
+// away, so the nodes recover in time only if they open new connections.
 func separateAllNodes(n *nemesis, order []int) {
 	n.partition(func(l links, s []int, _ *rand.Rand) {
 		for k := range s {
@@ -157,8 +157,8 @@ func failLeader(n *nemesis, order []int) {
 	}
 }
 
-// watchFromOtherNodes keeps clients busy at all nodes but the leader during a fault, and returns a request that
-// failed. A write that was applied twice would fail too, because each is a compare-and-swap.
+// watchFromOtherNodes keeps clients busy at all nodes but the leader during a fault, and returns a request that failed.
+// The writes are compare-and-swaps, so a write that is applied twice fails too.
 func (n *nemesis) watchFromOtherNodes(leader int, inject func()) *op {
 	var stop atomic.Bool
 	var failure atomic.Pointer[op]
@@ -197,7 +197,8 @@ func (n *nemesis) watchFromOtherNodes(leader int, inject func()) *op {
 	return failure.Load()
 }
 
-// writeOverNarrowUplink requires that heartbeats overtake a value that takes longer than an election timeout.
+// writeOverNarrowUplink writes a value that takes longer than an election timeout to replicate. Heartbeats
+// must overtake the value.
 func writeOverNarrowUplink(n *nemesis, _ []int) {
 	n.awaitFreshConnections()
 	leader := n.leader()
@@ -214,7 +215,7 @@ func writeOverNarrowUplink(n *nemesis, _ []int) {
 	}
 }
 
-// withDistantFollower gives use one client at the leader, and one at a follower that learns of changes late.
+// withDistantFollower slows a follower's links, and calls use with clients of the leader and of that follower.
 func (n *nemesis) withDistantFollower(follower int, use func(near, far *httpClient)) {
 	near := n.newHTTPClient(upgrades, "application", n.leader(), nodeTimeout)
 	far := n.newHTTPClient(upgrades, "application", follower, nodeTimeout)

@@ -14,13 +14,14 @@ import (
 	"dbdb/httpapi/client"
 )
 
-// errSibling is the error of another call, with which an errgroup cancels the calls that still run.
+// errSibling imitates an errgroup, which cancels the remaining calls with the error of the call that failed.
 var errSibling = fmt.Errorf("another call failed: %w", client.ErrConditionFailed)
 
 // errorKinds are the errors that say what a request did. They exclude each other.
 var errorKinds = []error{client.ErrOutcomeUnknown, client.ErrUnavailable, client.ErrRejected, client.ErrConditionFailed, client.ErrNotFound}
 
-// checkError judges the error of any call that record has timed. The workloads' checkers compare it with the store.
+// checkError requires an error to match at most one kind, and not to come from another call. The workloads check
+// whether the error is true.
 func (r *run) checkError(o op, err error) {
 	var matched []error
 	for _, kind := range errorKinds {
@@ -98,11 +99,12 @@ func (u gatewayUser) loseResponses(value string) {
 	}
 }
 
-// positionAge is a little more than the age at which the client replaces the position of a write that it has not sent.
+// positionAge is just above the age at which the client replaces the position of an unsent write.
 const positionAge = 2500 * time.Millisecond
 
 // writeWhileOffline begins a write while the gateway is down. The cluster may evict many results meanwhile, so the
-// write needs a new position. Its outcome cannot show that: a cluster that remembers few writes also rejects new positions.
+// write needs a new position. The check inspects the header, not the outcome, because a cluster that remembers few
+// writes may reject even a new position.
 func (u gatewayUser) writeWhileOffline() {
 	stop := u.startGateway(func(*http.Response) {})
 	u.set("online", time.Second) // gives the client a position
@@ -133,8 +135,8 @@ func (u gatewayUser) writeWhileOffline() {
 	}
 }
 
-// checkLeaseEnd judges a lease that has ended for a known reason. Its cause must match that reason, and so must the
-// error of a call that its context ends.
+// checkLeaseEnd requires two errors to match reason: the cause of the lease's context, and the error of a call
+// that uses the context.
 func (r *run) checkLeaseEnd(c *client.Client, lease *client.Lease, reason error, fault op) {
 	cause := context.Cause(lease.Context())
 	ended := r.event("holder", "the lease ends with %v remaining: %v", lease.Remaining(), cause)

@@ -10,7 +10,7 @@ import (
 	"dbdb/kvstore/api"
 )
 
-// victim says which node a fault needs. All but anyNode also wait until the cluster has recovered.
+// victim says which node a fault targets. Except with anyNode, the nemesis first waits for the cluster to recover.
 type victim int
 
 const (
@@ -20,7 +20,8 @@ const (
 	followerNode
 )
 
-// fault acts on nodes in a random order, whose first is the victim. The nemesis heals it afterwards.
+// fault is a failure that the nemesis injects and then heals. inject gets the nodes in random order,
+// with the victim first.
 type fault struct {
 	name   string // a format for the victim's name
 	victim victim
@@ -38,7 +39,7 @@ var partitions = []struct {
 	{"one-way partition: %s sends nothing", func(l links, s []int, _ *rand.Rand) { l.cut(s[:1], s[1:]) }},
 	{"partition: %s is in the minority", func(l links, s []int, _ *rand.Rand) { l.separate(s[:len(s)/2], s[len(s)/2:]) }},
 	{"partial partition: %s bridges two halves", func(l links, s []int, _ *rand.Rand) { l.separate(s[1:1+len(s)/2], s[1+len(s)/2:]) }},
-	{"partial partition: %s is in a ring", func(l links, s []int, _ *rand.Rand) { // of five; of three, each is alone
+	{"partial partition: %s is in a ring", func(l links, s []int, _ *rand.Rand) { // with only three nodes, this isolates each node
 		for k := range s {
 			l.separate(s[k:k+1], s[(k+2)%len(s):][:1])
 		}
@@ -47,7 +48,7 @@ var partitions = []struct {
 	{"random lossy links, around %s", func(l links, s []int, r *rand.Rand) { l.degrade(s, 2+r.IntN(20), r) }},
 }
 
-// degrade gives a loss to one of the victim's links, and to a third of all others.
+// degrade adds packet loss to one of the victim's links, and to about a third of all other links.
 func (l links) degrade(order []int, percent int, r *rand.Rand) {
 	l[order[0]][order[1]] = percent
 	for from := range l {
@@ -116,7 +117,7 @@ func stallLeader(n *nemesis, order []int) {
 // isolateUntilCompacted cuts off a follower for longer than a watch may be stale. Meanwhile the others compact the
 // entries that it lacks.
 func isolateUntilCompacted(n *nemesis, order []int) {
-	n.sleep(2 * time.Second) // so that the last it hears is of a healthy cluster, which it must not keep reporting
+	n.sleep(2 * time.Second) // the follower first sees a healthy cluster, and must later stop reporting it
 	n.partition(isolate, order)
 	begin := n.now()
 	n.compactLogs(order[1:])
@@ -157,8 +158,8 @@ func (n *nemesis) compactLogs(nodes []int) {
 	}
 }
 
-// replaceMember removes the victim just as the leader is isolated, and wipes it. It then starts in a partition, and
-// the leader is isolated again as soon as it has joined.
+// replaceMember removes the victim just as the leader is isolated. The victim is wiped, and restarts in a partition. As
+// soon as it has rejoined, the leader is isolated again.
 func replaceMember(n *nemesis, order []int) {
 	victim, name := order[0], nodeName(order[0])
 	isolateLeaderBriefly := func(leader int, after time.Duration) {

@@ -16,7 +16,7 @@ import (
 type goUser struct {
 	*run
 	client *client.Client
-	draw   *drawer
+	draw   *generator
 }
 
 func (u goUser) String() string { return fmt.Sprint("Go client ", u.draw.id) }
@@ -133,7 +133,7 @@ func (a action) forClient() (o client.Op) {
 var errAbandoned = errors.New("the function abandons its transaction")
 
 // update runs actions through Update, and also reads keys that it does not write. Update returns no index, so the
-// transaction sets a receipt, which only this user writes.
+// transaction also sets a receipt key, from which the user reads the index.
 func (u goUser) update(actions []action) outcome {
 	receipt := fmt.Sprint(appPrefix, "receipt/", u.draw.id)
 	actions = slices.Insert(actions, 0, action{kind: setKey, key: receipt, condition: new(uint64)})
@@ -185,8 +185,8 @@ func (u goUser) update(actions []action) outcome {
 	return o.Outcome
 }
 
-// runInTransaction reads the keys of the actions that have a condition, and writes. It gives the actions new values,
-// and the conditions that Update must enforce.
+// runInTransaction performs the actions in tx, and first reads each key that has a condition. It updates actions with
+// the values written and the conditions that Update must enforce.
 func (u goUser) runInTransaction(tx *client.Tx, actions []action) (seen []entry, _ error) {
 	for k := range actions {
 		if actions[k].kind == setKey {

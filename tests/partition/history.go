@@ -110,9 +110,9 @@ func (r *run) violate(guarantee, summary string, ops ...op) {
 	r.report(v)
 }
 
-// aftermath is how long a run continues after a violation, under the same fault. One bug often breaks several
+// timeAfterViolation is how long a run continues after a violation, under the same fault. One bug often breaks several
 // guarantees, and the most telling one may not be the first.
-const aftermath = 3 * time.Second
+const timeAfterViolation = 3 * time.Second
 
 func (r *run) report(v violation) {
 	r.mu.Lock()
@@ -120,6 +120,6 @@ func (r *run) report(v violation) {
 	r.result.add(v)
 	endsRun := *until == "" || v.Guarantee == *until || v.Guarantee == progress
 	if endsRun && !r.ending.Swap(true) {
-		time.AfterFunc(aftermath, r.abort)
+		time.AfterFunc(timeAfterViolation, r.abort)
 	}
 }

@@ -30,7 +30,7 @@ type httpClient struct {
 	http      *http.Client
 }
 
-// response has the status 0 if none arrived.
+// response is the result of a raw request. Its status is 0 if no response arrived.
 type response struct {
 	op
 	status int
@@ -103,7 +103,7 @@ func (r response) leadership() string {
 	return r.header.Get("Dbdb-Leader") + " in term " + r.header.Get("Dbdb-Term")
 }
 
-// nodeTimeout is longer than a node that works takes to respond, even without a quorum.
+// nodeTimeout exceeds the response time of a healthy node, even without a quorum.
 const nodeTimeout = 6 * time.Second
 
 // newHTTPClient extends the timeout in a slow world, where the checkers would otherwise get no response to judge.

@@ -10,7 +10,7 @@ import (
 	"dbdb/httpapi/client"
 )
 
-// startStranger starts a guest as a cluster of one, and returns a raw client for it. That cluster accepts the same
+// startStranger starts a node as a separate cluster, and returns a raw client for it. That cluster accepts the same
 // tokens, as a staging cluster might.
 func (r *run) startStranger(stranger *virtualNode) *httpClient {
 	stranger.config.Bootstrap = true
@@ -22,7 +22,7 @@ func (r *run) startStranger(stranger *virtualNode) *httpClient {
 }
 
 // takeOverAddress is a drill in which another cluster gets the address of a node that is down. That affects each Go
-// client that has discovered the address. One of them then reaches no other node.
+// client that has discovered the address. The drill's own client is also cut off from all other nodes.
 func takeOverAddress(n *nemesis, order []int) {
 	stranger := n.virtual.newGuest("stranger", strangerHost)
 	n.startStranger(stranger)
@@ -53,7 +53,7 @@ func takeOverAddress(n *nemesis, order []int) {
 	})
 }
 
-// checkStrangersResponse allows a client only to ask who is there.
+// checkStrangersResponse requires that the other cluster executes no write of a client, and receives no token.
 func (r *run) checkStrangersResponse(resp *http.Response) {
 	request := resp.Request
 	served := r.event("another cluster", "%s %s → %d", request.Method, request.URL.RequestURI(), resp.StatusCode)
@@ -66,8 +66,9 @@ func (r *run) checkStrangersResponse(resp *http.Response) {
 	}
 }
 
-// replaceCluster takes a lock, and then has another cluster replace the run's cluster at the holder's only address.
-// There the same key has the same index, but another holder. The lock is taken first thing, while indexes are small.
+// replaceCluster takes a lock, and then has another cluster replace the run's cluster at the holder's only
+// address. There the same key has the same index, but another holder. The lock is taken at the start of the
+// run, while indexes are small.
 func replaceCluster(r *run) {
 	const key, leaseTTL = "replaced", 5 * time.Second
 	link := &clientLink{patient: true}

@@ -84,7 +84,8 @@ func (c *contender) contend() {
 // lockGrace is how long after its MaxWait a Lock may return.
 const lockGrace = 4 * time.Second
 
-// checkWait judges a Lock that has just returned. In real time, a slow machine could delay it for any time.
+// checkWait checks a Lock that has just returned. Its duration counts only in virtual time, because a
+// real machine may stall.
 func (c *contender) checkWait(called, maxWait time.Duration, err error) {
 	returned := c.event(c.name, "lock with a MaxWait of %v → %v", maxWait, err)
 	returned.Call = called
@@ -113,7 +114,8 @@ func (c *contender) work(lease *client.Lease, slow bool) {
 	}
 }
 
-// checkMargin judges a lease that has just expired. In real time, its holder may notice that too late to tell.
+// checkMargin checks the time remaining on a lease that has just expired. It needs virtual time, because a real holder
+// may notice the expiry late.
 func (r *run) checkMargin(lease *client.Lease, ttl time.Duration, acquired op) {
 	remaining := lease.Remaining()
 	expired := r.event(acquired.Client, "the lease expires with %v remaining", remaining)
@@ -148,5 +150,5 @@ func (h *holder) release(lease *client.Lease) {
 	h.mu.Lock()
 	h.released = h.released || h.lease == lease
 	h.mu.Unlock()
-	_ = lease.Release() // otherwise it expires
+	_ = lease.Release() // after an error, the key expires
 }

@@ -41,7 +41,7 @@ func (r *run) checkLogs(read []int) {
 	}
 }
 
-// loggedBy returns the time by which a line was logged. Its own time is rounded down to a millisecond.
+// loggedBy returns the latest time at which a line may have been logged. Timestamps are rounded down to a millisecond.
 func (r *run) loggedBy(line string) time.Duration {
 	match := logTime.FindStringSubmatch(line)
 	if match == nil {
@@ -89,7 +89,7 @@ func (r *run) logsAround(v *violation) (lines []string) {
 		from = min(from, o.Call)
 	}
 	for node := range r.size {
-		at := time.Duration(0) // a line without a time has that of the one before
+		at := time.Duration(0) // a line without a time inherits the previous line's time
 		for line := range strings.Lines(r.backend.log(node)) {
 			if match := logTime.FindStringSubmatch(line); match != nil {
 				logged, _ := time.Parse(time.RFC3339Nano, match[1])

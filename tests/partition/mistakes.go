@@ -41,7 +41,7 @@ func (n *nemesis) guestStatus(guest *virtualNode) api.StatusReply {
 	return c.status()
 }
 
-// checkFounder is invariant 26: the candidate with the lowest ID creates the cluster, and no other.
+// checkFounder checks invariant 26: the candidate with the lowest ID creates the cluster, and no other.
 func (n *nemesis) checkFounder() {
 	for node := 1; node < n.size; node++ {
 		founded := strings.Contains(n.backend.log(node), "started a new cluster")
@@ -49,7 +49,7 @@ func (n *nemesis) checkFounder() {
 	}
 }
 
-// advertiseWrongHost is invariant 20: a voter's address changes only after it has responded there.
+// advertiseWrongHost checks invariant 20: a voter's address changes only after it has responded there.
 func advertiseWrongHost(n *nemesis, order []int) {
 	victim, wrong := order[0], simnet.Host(unusedHost).String()
 	config := &n.virtual.nodes[victim].config
@@ -63,7 +63,7 @@ func advertiseWrongHost(n *nemesis, order []int) {
 	config.AdvertiseHost = ""
 }
 
-// bootstrapByAccident is invariants 7 and 18. A node with the victim's name and Raft address, but without its data,
+// bootstrapByAccident checks invariants 7 and 18. A node with the victim's name and Raft address, but without its data,
 // creates a cluster of its own. It must take no part in the old cluster, and stop serving when it hears from that
 // cluster's leader, but not before.
 func bootstrapByAccident(n *nemesis, order []int) {
@@ -89,7 +89,7 @@ func bootstrapByAccident(n *nemesis, order []int) {
 	n.expect(st.Name != "" && st.Cluster == "", "an accidental cluster of one did not yield to the leader of its old cluster")
 }
 
-// bootstrapBesidePausedNodes is invariant 28: a node that accepts connections is not down.
+// bootstrapBesidePausedNodes checks invariant 28: a node that accepts connections is not down.
 func bootstrapBesidePausedNodes(n *nemesis, order []int) {
 	n.setAll(order, nodeState{paused: true})
 	newcomer := n.virtual.newGuest("newcomer", newcomerHost)
@@ -101,7 +101,7 @@ func bootstrapBesidePausedNodes(n *nemesis, order []int) {
 	n.expect(n.guestStatus(newcomer).Cluster == "", "a node created a second cluster beside an unresponsive one")
 }
 
-// listTwoClusters is invariant 26: an empty node acts only if its peers agree.
+// listTwoClusters checks invariant 26: an empty node acts only if its peers agree.
 func listTwoClusters(n *nemesis, order []int) {
 	other := n.virtual.startOtherCluster()
 	n.sleep(n.world.steps(20)) // until that cluster exists
@@ -114,7 +114,7 @@ func listTwoClusters(n *nemesis, order []int) {
 	n.expect(n.guestStatus(newcomer).Cluster == "", "a node joined one side of a split brain")
 }
 
-// joinWhileVoterIsDown is invariant 27: no quorum depends on a newcomer.
+// joinWhileVoterIsDown checks invariant 27: no quorum depends on a newcomer.
 func joinWhileVoterIsDown(n *nemesis, order []int) {
 	n.set(order[0], nodeState{down: true})
 	n.awaitFreshConnections()
@@ -127,7 +127,7 @@ func joinWhileVoterIsDown(n *nemesis, order []int) {
 	n.expect(members <= n.size, fmt.Sprintf("a cluster with a voter down grew to %d members, so its quorum depends on the new one", members))
 }
 
-// stopWhileRejoining is invariant 15: a removal notice is only a hint. The stop must succeed, and the next start
+// stopWhileRejoining checks invariant 15: a removal notice is only a hint. The stop must succeed, and the next start
 // must make the node a member again.
 func stopWhileRejoining(n *nemesis, order []int) {
 	victim := order[0]

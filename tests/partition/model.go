@@ -18,8 +18,8 @@ type model struct {
 	found result
 	// losses counts, for each key, the versions whose absence only a pending write can explain.
 	losses map[string]int
-	// dispute is the first case in which two clients contradict each other, and the reference allows for either.
-	// It may blame the wrong client, so it counts only if there is no violation.
+	// dispute is the first contradiction between two clients of which either could be right. It may blame the wrong
+	// client, so it is reported only if there is no other violation.
 	dispute []violation
 }
 
@@ -108,7 +108,7 @@ func conditionsOf(writes []*write) (views [][]*read) {
 	return views
 }
 
-// isMalformed reports a view whose order or extent is wrong.
+// isMalformed records a violation and returns true if a view is out of order, or does not fit its query.
 func (m *model) isMalformed(view []*read) bool {
 	previous := view[0]
 	for _, r := range view {
@@ -208,13 +208,13 @@ func stateAfter(change entry) entry {
 	return change
 }
 
-// batchesAt returns the batch of a view that covers an index, after the previous batch if there is one.
+// batchesAt returns the batch that covers an index, preceded by the previous batch if there is one.
 func batchesAt(view []*read, index uint64) []*read {
 	k := sort.Search(len(view), func(k int) bool { return view[k].index >= index })
 	return view[max(k-1, 0) : k+1]
 }
 
-// noteSeen records for how long a version has neither expired nor been removed by a pending write.
+// noteSeen records the highest index at which a client saw a version. The version cannot have vanished earlier.
 func (m *model) noteSeen(c claim) {
 	v := m.at(c.key, c.from)
 	if c.index != 0 && c.index == v.index && c.to > v.seenUntil {
@@ -234,8 +234,8 @@ func (m *model) compare(c claim) {
 	}
 }
 
-// reportMismatch lists the writes behind the shown and the expected state of a key, any further evidence, and the
-// reads, of which the last one is wrong.
+// reportMismatch reports that the last of the reads is wrong. It lists the writes of the shown and the expected state,
+// any further evidence, and the reads.
 func (m *model) reportMismatch(shown entry, index uint64, reads []*read, evidence ...op) {
 	wrong := reads[len(reads)-1]
 	expected := m.at(shown.key, index)

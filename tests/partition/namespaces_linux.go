@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// binaryVariable names the dbdb binary to the process that inNamespaces starts.
+// binaryVariable passes the path of the dbdb binary to the child of inNamespaces.
 const binaryVariable = "PARTITION_TEST_BINARY"
 
 // inNamespaces runs the calling test again in a child with its own network, mounts and processes. Nothing that
@@ -110,7 +110,7 @@ func makeNetwork(size int) error {
 			return err
 		}
 	}
-	return errors.Join(dropPackets(links{{0, 50}}), dropPackets(nil)) // the first shows that the kernel can
+	return errors.Join(dropPackets(links{{0, 50}}), dropPackets(nil)) // checks that the kernel can drop packets
 }
 
 // dropPackets replaces all firewall rules in one transaction.

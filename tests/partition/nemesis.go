@@ -125,7 +125,7 @@ func (n *nemesis) inject(f fault) {
 	n.heal()
 	n.note(order[0], "end of: "+name)
 	n.addToReport(name, begin)
-	if n.rand.IntN(2) == 0 { // or the next fault meets a cluster that is still recovering
+	if n.rand.IntN(2) == 0 { // otherwise the next fault hits a cluster that is still recovering
 		n.hold()
 	}
 }
@@ -145,8 +145,8 @@ func (n *nemesis) addToReport(name string, begin time.Duration) {
 	n.affected = nil
 }
 
-// hold leaves things as they are for a while. A healthy majority must also commit a write, so that the next change
-// cannot hide a stall. In long runs, some holds outlast the bounds for watches and status.
+// hold keeps the current faults for a while. It also waits until a healthy majority, if any, commits a write, so that
+// the next change cannot hide a stall. In long runs, some holds outlast the bounds for watches and status.
 func (n *nemesis) hold() {
 	begin := n.now()
 	n.sleep(500*time.Millisecond + n.upTo(time.Second))
@@ -219,7 +219,7 @@ func moveToFront(order []int, node int) {
 
 func (n *nemesis) healLinks() { n.partition(func(links, []int, *rand.Rand) {}, nil) }
 
-// heal ends all faults, those of the network first or last.
+// heal ends all faults. It repairs the links either before or after the nodes, at random.
 func (n *nemesis) heal() {
 	linksFirst := n.rand.IntN(2) == 0
 	if linksFirst {

@@ -20,7 +20,7 @@ type entry struct {
 	deleted    bool // the entry is a watch's deletion, and index is that of the deletion
 }
 
-// These stand for the fields that a response omits.
+// These placeholders replace the fields that a response omits.
 const (
 	omittedValue = "?"
 	omittedTTL   = -1
@@ -93,7 +93,7 @@ type write struct {
 	index     uint64 // is 0 unless its response or a read has shown it
 }
 
-// describe names the write's first actions, and the one on a key.
+// describe lists the write's first actions, and its action on key.
 func (w *write) describe(key string) op {
 	o := w.as("%s: %s", w.Text, excerpt(w.actions, func(a action) bool { return a.key == key }))
 	if w.index != 0 {
@@ -135,7 +135,7 @@ type read struct {
 	op
 	guarantee string
 	entries   []entry
-	// query is nil unless the response also shows that other keys do not exist.
+	// query is set for a scan or a watch, which also shows that the other keys in its range do not exist.
 	query     *query
 	more      bool   // the page ends at its last entry
 	isChanges bool   // the entries are a watch's changes since its previous batch, and not a state

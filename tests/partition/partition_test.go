@@ -30,9 +30,9 @@ var (
 )
 
 const (
-	// defaultSeeds is the least that a campaign runs, unless -seeds says otherwise.
+	// defaultSeeds is a campaign's minimum number of seeds, unless -seeds is set.
 	defaultSeeds = 24
-	// enoughSeeds leave a guarantee unexercised less than once in a million campaigns.
+	// With enoughSeeds, fewer than one campaign in a million leaves a guarantee unexercised.
 	enoughSeeds = 80
 )
 
@@ -264,7 +264,7 @@ func onProcesses(t *testing.T, test func(*nemesis)) (results []result) {
 			r.stop()
 			saveResult(t, r.finish())
 		}()
-		go r.measureStandstill(t.TempDir())
+		go r.measureStalls(t.TempDir())
 		if n := newNemesis(r); n.startCluster() {
 			test(n)
 		}

@@ -88,7 +88,7 @@ func (b *processes) start(node int) {
 		defer close(exited)
 		_ = cmd.Wait()
 		if got := fmt.Sprint(cmd.ProcessState); got != p.wantExit.Load() {
-			p.log.Logger().Error("the process exited", "how", got, "after", lastWords(p.log.String()))
+			p.log.Logger().Error("the process exited", "how", got, "after", exitReason(p.log.String()))
 		}
 	}()
 	require.Eventually(b.t, func() bool { // from then on, it handles signals
@@ -118,8 +118,8 @@ func (b *processes) end(node int, signal syscall.Signal, want string) {
 	<-p.exited
 }
 
-// lastWords returns the first line of a crash, or else the last line of the log.
-func lastWords(log string) (last string) {
+// exitReason returns the first line of a crash, or else the last line of the log.
+func exitReason(log string) (last string) {
 	for last = range strings.Lines(log) {
 		if crashLine.MatchString(last) {
 			break

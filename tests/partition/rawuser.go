@@ -12,11 +12,11 @@ import (
 	"unicode/utf8"
 )
 
-// rawUser speaks HTTP to one node, and draws among the forms that the API has for a request. Its writes also show
+// rawUser speaks HTTP to one node, and picks at random among the equivalent forms of each request. Its writes also show
 // when the cluster is available.
 type rawUser struct {
 	*httpClient
-	draw *drawer
+	draw *generator
 }
 
 func keyPath(key string) string { return "/v1/kv/" + url.PathEscape(key) }

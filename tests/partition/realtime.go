@@ -20,7 +20,7 @@ type checkpoint struct {
 	describe func(key string) op // the operation that shows it
 }
 
-// checkpoints rise in both time and index.
+// checkpoints is sorted by both time and index.
 type checkpoints []checkpoint
 
 func (cs *checkpoints) add(next checkpoint) {
@@ -73,8 +73,8 @@ func (m *model) checkRealTime(writes []*write, reads []*read) {
 	}
 }
 
-// findIndex returns the first index, from the floor on, whose state explains a read without a marker. A later index
-// would only demand more of later operations. It returns 0 after a violation.
+// findIndex returns the lowest index, at or above floor, whose state explains a read without a marker. The lowest index
+// constrains later operations least. findIndex returns 0 after a violation.
 func (m *model) findIndex(r *read, floor checkpoint) uint64 {
 	entries := m.complete(r)
 	first := floor.index
@@ -87,7 +87,7 @@ func (m *model) findIndex(r *read, floor checkpoint) uint64 {
 		if k < 0 {
 			break
 		}
-		next, exists := m.nextChance(r, entries[k], index)
+		next, exists := m.nextCandidate(r, entries[k], index)
 		if !exists {
 			m.reportUnexplained(r, entries, first, floor)
 			return 0
@@ -135,9 +135,9 @@ func (m *model) noteMissing(r *read, v *version) {
 	}
 }
 
-// nextChance returns the next index at which a key may have the state that a read has shown. A version never comes
-// back, so only a missing key has another chance.
-func (m *model) nextChance(r *read, shown entry, index uint64) (next uint64, exists bool) {
+// nextCandidate returns the next index at which a key may have the state that a read showed. A version never comes
+// back, so only a missing key can match at a later index.
+func (m *model) nextCandidate(r *read, shown entry, index uint64) (next uint64, exists bool) {
 	if shown.index != 0 {
 		return 0, false
 	}

@@ -11,8 +11,8 @@ import (
 // reference is a plain store that keeps every version of every key. It shares no code with kvstore.
 //
 // Two kinds of changes have no known index: expiries, and pending writes. A write is pending if it may have taken
-// effect, but no client has seen a value of it. The reference allows for both, as far as no client has seen otherwise.
-// It judges each key on its own, so it would not notice half of a transaction that stays pending.
+// effect, but no client has seen any of its values. The reference allows both wherever no read contradicts them. It
+// judges each key on its own, so it would not notice half of a transaction that stays pending.
 type reference struct {
 	log      map[uint64]*write
 	indexes  []uint64              // of the log, in order
@@ -55,7 +55,7 @@ func newReference(log map[uint64]*write, writes []*write) *reference {
 	return ref
 }
 
-// apply says what each kind of action does.
+// apply adds a version for each key that a write sets or deletes.
 func (ref *reference) apply(index uint64, w *write) {
 	for _, a := range w.actions {
 		v := &version{from: index, write: w, seenUntil: index}
@@ -96,7 +96,7 @@ func (ref *reference) allows(r *read, shown entry, index uint64) bool {
 	case shown.index == 0:
 		return v.index == 0 || r.skips(v.ttl) || index > v.seenUntil && ref.mayHaveVanished(v, r)
 	case shown.index != v.index:
-		// Without a unique value, the entry cannot tell which pending write it comes from.
+		// Without a unique value, the entry may come from any pending write.
 		isAnonymous := shown.value == omittedValue || shown.value == binaryValue || shown.value == ""
 		isNew := ref.log[shown.index] == nil && v.from < shown.index && shown.index <= index
 		return isAnonymous && isNew && ref.mayHaveBeenSet(shown.key, r.latest())
@@ -139,7 +139,7 @@ func (ref *reference) mayHaveBeenSet(key string, by time.Duration) bool {
 	return slices.ContainsFunc(ref.pending[key], func(a pendingAction) bool { return a.call <= by && a.kind == setKey })
 }
 
-// complete returns the entries of a read, and one for each key that it shows not to exist.
+// complete returns a read's entries, plus an empty entry for each key that the read shows to be absent.
 func (ref *reference) complete(r *read) []entry {
 	if r.query == nil {
 		return r.entries

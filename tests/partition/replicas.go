@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// compareReplicas scans every node after the faults. A node that applied an entry differently, or restored an
-// inconsistent snapshot, may never have served the key that shows it.
+// compareReplicas scans every node after the faults. The other workloads miss a diverged node unless they happen to
+// read the affected key there.
 func compareReplicas(r *run) {
 	c := r.newHTTPClient(replicas, "inspector", 0, nodeTimeout)
 	c.send(http.MethodPut, keyPath(lastingKey)+"?ttl=86400", "so that every snapshot has a TTL")
@@ -20,7 +20,8 @@ func compareReplicas(r *run) {
 	}
 }
 
-// compareWithFirst reports whether it could compare. Until the other workloads end, the state keeps changing.
+// compareWithFirst compares a node's keys with the first node's. It returns false unless both scans
+// succeed at the same index.
 func compareWithFirst(c *httpClient, node int) bool {
 	scan := func(node int) (resp response, lines []string, marker string) {
 		c.node = node
@@ -41,7 +42,7 @@ func compareWithFirst(c *httpClient, node int) bool {
 	return true
 }
 
-// missingFrom returns the first of the lines that the others lack.
+// missingFrom returns the first element of lines that is not in others.
 func missingFrom(others, lines []string) string {
 	for _, l := range lines {
 		if !slices.Contains(others, l) {

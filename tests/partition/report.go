@@ -14,7 +14,8 @@ import (
 	"time"
 )
 
-// printSummary prints a table of verdicts, and the first violation. After one, it omits the other guarantees.
+// printSummary prints a table of verdicts, and the first violation. If there is a violation, the table has only
+// the failed guarantees.
 func printSummary(out io.Writer, results []result) {
 	table := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
 	header, anyViolation := "guarantee", false
@@ -90,7 +91,7 @@ var reportTemplate = template.Must(template.New("report").Funcs(template.FuncMap
 	"isNever":       func(d time.Duration) bool { return d == never },
 }).Parse(reportHTML))
 
-// writeReport writes one HTML file that needs no other.
+// writeReport writes a self-contained HTML file.
 func writeReport(path string, results []result) error {
 	var page strings.Builder
 	if err := reportTemplate.Execute(&page, results); err != nil {

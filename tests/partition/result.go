@@ -63,7 +63,7 @@ func (r *result) add(v violation) {
 	}
 }
 
-// putCauseFirst begins with a node's error if it preceded the first violation, which is then likely its consequence.
+// putCauseFirst moves a node's error to the front if it preceded the first violation, which it probably caused.
 func (r *result) putCauseFirst() {
 	cause := r.violation(stability)
 	if cause != nil && cause.At < r.Violations[0].At {

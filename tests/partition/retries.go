@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// keyedWrite is a request with an idempotency key and a position, and the first result that a copy of it got.
+// keyedWrite is a request with an idempotency key and a position, and its first result.
 type keyedWrite struct {
 	header  http.Header
 	body    string
@@ -45,7 +45,7 @@ func newKeyedWrite(number int, position string) *keyedWrite {
 		w.body = `{"op":"set","key":"keyed/contended","value":"","if":0}`
 	case 1:
 		w.body = `{"op":"del","key":"keyed/contended"}`
-	default: // few writes overwrite it, so a node that alone applies a copy keeps a different index
+	default: // the key is rarely overwritten, so its index exposes a node that applied a duplicate
 		w.body = fmt.Sprintf(`{"op":"set","key":"keyed/%d","value":""}`, number%60)
 	}
 	cluster, index, _ := strings.Cut(position, "-")

@@ -20,7 +20,7 @@ var (
 // lastingKey exists throughout a run.
 const lastingKey = "lasting"
 
-// never is the end of something that has not ended.
+// never is the end time of an operation or a span that has not ended.
 const never = 1000 * time.Hour
 
 // run is one cluster under faults.

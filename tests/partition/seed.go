@@ -20,7 +20,8 @@ var seedRuntime func(seed uint64)
 
 // simulate runs one seed in virtual time.
 func simulate(t *testing.T, seed uint64, w world, faults []fault) result {
-	// The seeded runtime would give the directory the same name each time, and an interrupted run leaves it behind.
+	// Create the directory before seeding the runtime. Otherwise its name would repeat, and could collide with the
+	// directory of an interrupted run.
 	dir := t.TempDir()
 	cryptotest.SetGlobalRandom(t, seed)
 	if seedRuntime != nil {

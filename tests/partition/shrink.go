@@ -30,7 +30,8 @@ const (
 	timingsPerTry = 2
 )
 
-// includes reports whether this run has a part. It tells the parent at once, because a panic leaves no result.
+// includes reports whether this run has a part. A child prints each included part at once, because a
+// panic leaves no result.
 func includes(part string) bool {
 	if *only != "" && !slices.Contains(strings.Split(*only, ","), part) {
 		return false
@@ -130,12 +131,13 @@ func (s *shrinker) omit(ctx context.Context, parts []string) {
 	}
 }
 
-// failsLike keeps shrinking from slipping to another kind of violation.
+// failsLike reports whether both runs have the same kind of violation, so that shrinking stays with one bug.
 func (r result) failsLike(other result) bool {
 	return len(other.Violations) > 0 && r.Violations[0].kind() == other.Violations[0].kind()
 }
 
-// kind is the violated guarantee. Two guarantees cover unrelated failures, so their summaries count too.
+// kind classifies a violation by its guarantee. Stability and progress cover unrelated failures, so their kind is the
+// summary without numbers.
 func (v violation) kind() string {
 	if v.Guarantee != stability && v.Guarantee != progress {
 		return v.Guarantee

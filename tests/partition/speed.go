@@ -30,8 +30,8 @@ func (w *world) slowDown(r *rand.Rand) {
 	w.Quota = 0
 }
 
-// steps is the time that a slow world adds to a wait or a bound. A step is its longest round trip plus its longest
-// fsync, so it takes at most 2.6 s. The other worlds get no extra time.
+// steps returns the extra time that a slow world gets for count steps, and 0 for other worlds. A step is the longest
+// round trip plus the longest fsync, at most 2.6 s.
 func (w world) steps(count time.Duration) time.Duration {
 	if !w.Slow {
 		return 0

@@ -36,7 +36,7 @@ var routineRules = []raft.Rule{
 	raft.RuleReadRound, raft.RuleReadConfirmed, raft.RuleReadAtOnce,
 }
 
-// stepPrinter returns a function that sends a step to the parent, with the time since this call.
+// stepPrinter returns a function that sends a step to the parent, timed from the call of stepPrinter.
 func stepPrinter() func(timeline.Event) {
 	begin := time.Now()
 	return func(step timeline.Event) {

@@ -8,7 +8,7 @@ import (
 	"dbdb/tests/simdisk"
 )
 
-// noNode is the removable member of a storm without removals.
+// noNode tells a storm to remove no member.
 const noNode = -1
 
 // storm overlaps faults and repairs, from a millisecond to seconds apart. Only the virtual backend is that quick.
@@ -57,7 +57,7 @@ func stormWithRemovals(n *nemesis, order []int) {
 	n.awaitRecovery()
 }
 
-// change sets a node's state, but never counts on the member that may have been removed.
+// change sets a node's state. The removable member stays unreliable, because it may have been removed.
 func (s storm) change(node int, to nodeState) {
 	to.unreliable = to.unreliable || node == s.removable
 	s.set(node, to)
@@ -96,7 +96,7 @@ func (s storm) hangDisk(order []int) {
 	}
 }
 
-// failDisk fails one of the node's next disk operations. The node may exit, so it ends up down in any case.
+// failDisk fails one of the node's next disk operations. The node may or may not exit, so failDisk then kills it.
 func (s storm) failDisk(order []int) {
 	node := order[0]
 	if !s.isWorking(node) {

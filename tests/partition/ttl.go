@@ -13,7 +13,7 @@ const (
 	earliestExpiry = ttl * 120 / 100
 	// usualExpiry is when the leader proposes the deletion.
 	usualExpiry = ttl * 125 / 100
-	// latestExpiry is the documented limit, to which the time that the deletion takes to commit is added.
+	// latestExpiry is the documented limit, excluding the time to commit the deletion.
 	latestExpiry = ttl * 150 / 100
 )
 
@@ -55,7 +55,8 @@ func (k *expiringKey) renew(header http.Header) response {
 	return resp
 }
 
-// extend notes the response to a set or renewal, and plans the next one. Half of them race with the expiry.
+// extend records the response to a set or renewal, and plans the next extension. Half of the
+// extensions race with the expiry.
 func (k *expiringKey) extend(resp response) (acknowledged bool) {
 	k.stable = response{}
 	k.uncertain = k.uncertain || resp.Outcome == unknown
@@ -108,7 +109,7 @@ func (k *expiringKey) extendAgain() (resp response) {
 	return resp
 }
 
-// read reports a key that should be gone.
+// read gets the key, and reports a violation if the key should have expired.
 func (k *expiringKey) read() response {
 	if oneIn(3) { // a former holder's renewal must not extend the key's life
 		k.renew(http.Header{"If-Match": {`"1"`}})

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// clientTimeouts are those of each node's raw users. The patient one sees whatever a node responds when it wakes
-// up or is reconnected. The others keep sending requests during a fault.
+// clientTimeouts has one timeout for each raw user of a node. The longest lets a user see the response of a node that
+// resumes or reconnects. The shorter timeouts keep requests coming during a fault.
 var clientTimeouts = []time.Duration{nodeTimeout, time.Second, 300 * time.Millisecond}
 
 // user sends requests of the data API, and records them for the model. See rawuser.go and gouser.go.
@@ -29,7 +29,7 @@ func useAPI(r *run) {
 		goUsers = 4
 	}
 	concurrently(rawUsers+goUsers, func(k int) {
-		d := r.newDrawer(k + 1)
+		d := r.newGenerator(k + 1)
 		var u user
 		if k < rawUsers {
 			u = rawUser{r.newHTTPClient(linearizability, fmt.Sprint("client ", d.id), k%r.size, clientTimeouts[k/r.size]), d}
@@ -44,9 +44,9 @@ func useAPI(r *run) {
 	useHealedCluster(r)
 }
 
-// newDrawer varies the amount of data by the seed. Much data makes a seed slower, and does not fit every world.
-func (r *run) newDrawer(id int) *drawer {
-	d := &drawer{id: id, coldKeys: 20, largestValue: 100, transactions: r.world.runs(atomicity), indexes: map[string]uint64{}}
+// newGenerator varies the amount of data by the seed. Much data makes a seed slower, and does not fit every world.
+func (r *run) newGenerator(id int) *generator {
+	d := &generator{id: id, coldKeys: 20, largestValue: 100, transactions: r.world.runs(atomicity), indexes: map[string]uint64{}}
 	if r.world.hasRoom() {
 		choices := stream(r.result.Seed, dataStream)
 		d.coldKeys = oneOf(choices, d.coldKeys, manyKeys)
@@ -55,7 +55,7 @@ func (r *run) newDrawer(id int) *drawer {
 	return d
 }
 
-func sendRandom(u user, d *drawer) {
+func sendRandom(u user, d *generator) {
 	switch choice := rand.IntN(100); {
 	case choice < 30:
 		u.get(d.key())
@@ -78,7 +78,7 @@ func sendRandom(u user, d *drawer) {
 
 // useHealedCluster requires each node, and the Go client, to commit a transaction and to list all keys.
 func useHealedCluster(r *run) {
-	d := r.newDrawer(0)
+	d := r.newGenerator(0)
 	withClient := goUser{r, r.newClient(0, &clientLink{patient: true}), d}
 	users := []user{withClient}
 	for node := range r.size {
@@ -102,7 +102,7 @@ func useHealedCluster(r *run) {
 
 const mebibyte = 1 << 20
 
-// overflowHistory sends more than the nodes keep for resuming watches. Rejected writes count too.
+// overflowHistory writes more data than the nodes retain for resuming watches. Rejected writes count too.
 func overflowHistory(c *httpClient) {
 	filler := strings.Repeat("x", mebibyte)
 	for range 16 {
@@ -110,8 +110,8 @@ func overflowHistory(c *httpClient) {
 	}
 }
 
-// overflowPage stores the largest value and one more, which do not fit into one page.
-func overflowPage(u user, d *drawer) {
+// overflowPage stores two values that together exceed a page, and scans them.
+func overflowPage(u user, d *generator) {
 	for k, size := range []int{mebibyte, 100} {
 		value := d.uniqueValue()
 		u.write([]action{{kind: setKey, key: coldKey(k), value: value + strings.Repeat("x", size-len(value))}})
@@ -119,7 +119,7 @@ func overflowPage(u user, d *drawer) {
 	u.scan(query{prefix: coldPrefix, limit: manyKeys})
 }
 
-func (r *run) recordRead(d *drawer, seen *read) *read {
+func (r *run) recordRead(d *generator, seen *read) *read {
 	d.see(seen.entries)
 	r.checked(seen.guarantee, 1)
 	r.api.addView(seen)
@@ -127,7 +127,7 @@ func (r *run) recordRead(d *drawer, seen *read) *read {
 }
 
 // recordWrite records a write. If a condition failed, conflict is what the response says about its key.
-func (r *run) recordWrite(d *drawer, w write, conflict *entry) {
+func (r *run) recordWrite(d *generator, w write, conflict *entry) {
 	if conflict != nil {
 		w.Outcome = failed
 		w.Text += ", whose condition failed"

@@ -20,30 +20,30 @@ import (
 // watchBound is how long a watch may stay open without receiving a change: 15 s as documented, plus slack.
 const watchBound = 18 * time.Second
 
-// movesToResume is how often a watcher may change nodes before one must have continued from its resume token.
+// movesToResume is the number of node changes within which a watch must resume at least once without a reset.
 const movesToResume = 15
 
-// habits are how a watcher behaves. The zero value stays with one node and one prefix, over raw HTTP.
-type habits struct {
+// watchOptions say how a watcher behaves. The zero value stays with one node and one prefix, over raw HTTP.
+type watchOptions struct {
 	moves      bool // to the next node, each second
-	dawdles    bool // it stops reading now and then
+	stalls     bool // it stops reading now and then
 	switches   bool // to other keys, every few seconds
 	lags       bool // it scans, and resumes from the scan's token only seconds later
 	usesClient bool
 }
 
 func watchers(r *run) {
-	all := append(make([]habits, r.size),
-		habits{moves: true}, habits{dawdles: true}, habits{switches: true}, habits{switches: true}, habits{switches: true, lags: true},
-		habits{usesClient: true, dawdles: true}, habits{usesClient: true, switches: true})
+	all := append(make([]watchOptions, r.size),
+		watchOptions{moves: true}, watchOptions{stalls: true}, watchOptions{switches: true}, watchOptions{switches: true}, watchOptions{switches: true, lags: true},
+		watchOptions{usesClient: true, stalls: true}, watchOptions{usesClient: true, switches: true})
 	concurrently(len(all), func(k int) {
 		c := r.newHTTPClient(watches, fmt.Sprint("watcher ", k+1), k%r.size, 0)
 		var goClient *client.Client
 		if all[k].usesClient {
 			goClient = r.newClient(k, &clientLink{})
 		}
-		for d := r.newDrawer(0); r.ctx.Err() == nil && !r.api.isComplete.Load(); c.nextNode() {
-			w := watch{httpClient: c, client: goClient, habits: all[k], since: pick("", "0-0", "00000000-5")}
+		for d := r.newGenerator(0); r.ctx.Err() == nil && !r.api.isComplete.Load(); c.nextNode() {
+			w := watch{httpClient: c, client: goClient, watchOptions: all[k], since: pick("", "0-0", "00000000-5")}
 			w.query.prefix = appPrefix + pick("", "a", "b")
 			if w.switches {
 				w.query = d.keyRange()
@@ -57,7 +57,7 @@ func watchers(r *run) {
 // watch follows one range of keys, through any number of streams.
 type watch struct {
 	*httpClient
-	habits
+	watchOptions
 	client     *client.Client
 	query      query
 	since      string // the resume token
@@ -108,8 +108,8 @@ func (w *watch) supervise() {
 	w.api.addView(w.batches...)
 }
 
-// lag returns the first acknowledged set that the watch has not received, and its last batch. It returns nil if the
-// watch is current.
+// lag returns the first acknowledged set that the watch lacks, and the watch's last batch. It returns nil
+// if the watch is current.
 func (w *watch) lag() []op {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -129,7 +129,7 @@ func (w *watch) lag() []op {
 
 // accept records a batch that has just arrived. The first batch after a call must be current.
 func (w *watch) accept(b *read, isFirst bool) {
-	const dawdleTime = 3 * time.Second
+	const stallTime = 3 * time.Second
 	b.Return = w.now()
 	if !isFirst {
 		b.Call = b.Return
@@ -145,8 +145,8 @@ func (w *watch) accept(b *read, isFirst bool) {
 	w.mu.Lock()
 	w.batches = append(w.batches, b)
 	w.mu.Unlock()
-	if w.dawdles && w.now()-w.awakeSince > dawdleTime {
-		w.sleep(dawdleTime)
+	if w.stalls && w.now()-w.awakeSince > stallTime {
+		w.sleep(stallTime)
 		w.awakeSince = w.now()
 	}
 }
@@ -173,7 +173,7 @@ func (w *watch) followClient(ctx context.Context) {
 
 // followRaw reconnects with its resume token whenever a stream ends.
 func (w *watch) followRaw(ctx context.Context) {
-	// Any one resumption may need a reset, so only their total shows whether tokens work on other nodes.
+	// A single reset is legal, so only a series of resets shows that tokens fail on other nodes.
 	issuer, moved, resumed := w.node, 0, false
 	for ; ctx.Err() == nil; w.think(20 * time.Millisecond) {
 		if w.moves {

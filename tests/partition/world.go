@@ -11,12 +11,12 @@ import (
 	"dbdb/raft"
 )
 
-// world is what stays fixed during a run. Each seed draws its own, because some bugs need a slow disk and others a
-// fast one, and a run with every feature at once would reach none of them deeply.
+// world is the configuration of a run. Each seed draws its own world, because some bugs need a slow disk and others a
+// fast one, and a run with every feature at once would test none of them deeply.
 type world struct {
 	Nodes int
 	// The machines.
-	Delay, Fsync time.Duration // between nodes, one way; and of their disks
+	Delay, Fsync time.Duration // the one-way delay between nodes, and the duration of an fsync
 	Slow         bool          // links or disks approach the documented limits: see speed.go
 	SmallWindow  bool          // a client that stops reading blocks the node after 1 KiB
 
@@ -37,7 +37,7 @@ type world struct {
 	Idle           []string // the guarantees whose workloads do not run
 }
 
-// The independent streams of random numbers that a seed has.
+// Each seed has these independent streams of random numbers.
 const (
 	worldStream = iota
 	scheduleStream

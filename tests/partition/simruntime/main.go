@@ -103,8 +103,8 @@ func checkGo(version, goroot, moduleCache string) error {
 	return nil
 }
 
-// history returns the line with the hash of one run. The run may fail, since dbdb may have the bug that is to be
-// replayed. After a panic or a hang there is no hash, and the last log line, with its time, stands in for it.
+// history runs one seed, and returns the line with its hash. The run may fail, since dbdb may have a bug. A panic or a
+// hang leaves no hash, so history then returns the last log line.
 func history(binary string) (last string) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

@@ -97,7 +97,7 @@ func writeOverlay(release, src, dir string) (overlay string, err error) {
 	return overlay, os.WriteFile(overlay, encoded, 0o644)
 }
 
-// apply changes the texts, and first reads those that no earlier edit has changed.
+// apply edits the matching files in texts. It reads a file from src if texts does not have it yet.
 func (e edit) apply(src string, texts map[string]string) error {
 	folder, pattern := filepath.Split(e.files)
 	entries, err := os.ReadDir(filepath.Join(src, folder))
