@@ -19,21 +19,21 @@ import (
 
 const runnerPackage = "dbdb/tests/study/learn/runner"
 
-// compileFlags leave out inlining and debug information. With -linkshared, packages refer to each
-// other's symbols by name, not by number, so a new closure in one does not affect the others.
+// compileFlags leave out inlining and debug information. With -linkshared, packages refer to each other's symbols by
+// name, not by number, so a new closure in one package does not affect the others.
 var compileFlags = []string{"-l", "-dwarf=false", "-linkshared"}
 
-// compiler builds the runner. go build would compile all packages above a changed one, which takes
-// five times as long as compiling that package and linking.
+// compiler builds the runner by compiling only the changed packages, and linking. go build would also recompile their
+// importers, which takes five times as long.
 type compiler struct {
-	ctx context.Context // of the tools
-	dir string          // for its files
+	ctx context.Context // cancels the go commands
+	dir string          // holds the build's temporary files
 
 	base     overlay           // of the last full build
 	archives map[string]string // of that build, by import path
 }
 
-// build returns the runner for an overlay.
+// build builds the runner with an overlay, and returns its path.
 func (c *compiler) build(o overlay) (file string, err error) {
 	if err := c.write(o); err != nil {
 		return "", err
@@ -65,7 +65,7 @@ func (c *compiler) write(o overlay) error {
 	return errors.Join(err, os.WriteFile(filepath.Join(c.dir, "overlay.json"), text, 0o600))
 }
 
-// buildAll compiles all packages, through Go's build cache. The overlay must be written.
+// buildAll compiles all packages, through Go's build cache. The caller must first write the overlay.
 func (c *compiler) buildAll(o overlay) error {
 	out, err := c.tool("list", "-buildvcs=false", "-gcflags=dbdb/...="+strings.Join(compileFlags, " "), "-overlay="+filepath.Join(c.dir, "overlay.json"),
 		"-export", "-deps", "-f", "{{if .Export}}{{.ImportPath}}={{.Export}}{{end}}", runnerPackage)
@@ -80,7 +80,8 @@ func (c *compiler) buildAll(o overlay) error {
 	return nil
 }
 
-// relink compiles the packages whose overlay has changed. The linker refuses one that exports something else.
+// relink compiles the packages whose overlay has changed, and links the runner. Linking fails if a package's
+// export data has changed.
 func (c *compiler) relink(o overlay, file string) error {
 	archives := maps.Clone(c.archives)
 	for _, dir := range mutant.CoursePackages {
@@ -136,15 +137,15 @@ func (c *compiler) importConfig(archives map[string]string) (file string, err er
 	return file, os.WriteFile(file, []byte(b.String()), 0o600)
 }
 
-// noise is what a compiler's message has beyond the position and the mistake.
+// noise matches the parts of a compiler message that would distract a student.
 var noise = regexp.MustCompile(`(?m)^# .*\n|^(?:\.\./)+|^/|` + yoursPrefix)
 
-// tool runs a command of Go. If that fails, the error is its output.
+// tool runs the go command. On failure, the error holds the command's output.
 func (c *compiler) tool(args ...string) (string, error) {
 	var stdout, stderr strings.Builder
 	cmd := exec.CommandContext(c.ctx, "go", args...)
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // then it removes its own files
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // lets go remove its temporary files
 	err := cmd.Run()
 	switch {
 	case c.ctx.Err() != nil:

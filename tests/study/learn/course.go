@@ -28,16 +28,16 @@ type chapter struct {
 // exercise is a function to write.
 type exercise struct {
 	*chapter
-	place  int // in the course, from 0 on
+	place  int // the index in exercises
 	name   string
 	alias  string // for RULE=
 	file   string // of the shipped function
-	paper  string // where the paper has it
+	paper  string // the section of the paper
 	hint   string
-	why    string // the reference is as it is
+	why    string // explains the reference's design
 	puzzle string // the number of the playground's puzzle that lacks this rule
 	stub   string // the specification, and the function with an empty body
-	empty  method // in stub
+	empty  method // the parsed stub
 
 	// isOptional is set if the function is mostly bookkeeping: it teaches this code more than Raft.
 	isOptional bool

@@ -27,8 +27,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// shippedWorkbook reads the shipped files, whatever a student has written beside them. No test changes
-// the files of the project, as other packages are compiled at the same time.
+// shippedWorkbook reads the shipped files, and ignores a student's files. No test changes the files of the project, as
+// other packages are compiled at the same time.
 func shippedWorkbook(t *testing.T) *workbook {
 	require.NoError(t, os.Chdir(".")) // go test's cache missed the change of directory in TestMain
 	w := &workbook{own: map[string]*source{}, shipped: map[string]*source{}}

@@ -12,11 +12,11 @@ import (
 	"golang.org/x/term"
 )
 
-// describe writes a finding for a student who has reached a chapter.
+// describe formats a finding. reached is the last chapter that the student has begun.
 func describe(f *lab.Finding, reached int) string {
 	text, first := "", 1
 	if len(f.Steps) > 0 && strings.HasPrefix(f.Steps[0].Text, "cluster ") {
-		first = 0 // as in the playground, creating the cluster is no step
+		first = 0 // as in the playground, creating the cluster does not count as a step
 	}
 	for k, step := range f.Steps {
 		if hidden := len(f.Steps) - maxSteps; k > 0 && k <= hidden {
@@ -91,7 +91,7 @@ func labelled(label string, lines []string) (text string) {
 	return text
 }
 
-// address opens the script of a finding in the playground, just before the step that matters.
+// address returns the playground's URL fragment for a finding's script, paused just before the wrong step.
 func address(f *lab.Finding) string {
 	text := fmt.Sprintf("#free/%d", max(f.At-1, 0))
 	for _, line := range f.Script {
@@ -100,7 +100,7 @@ func address(f *lab.Finding) string {
 	return text
 }
 
-// failure writes each line of an error as a failure.
+// failure formats an error with ✗ before each line.
 func failure(err error) (text string) {
 	for line := range strings.Lines(err.Error()) {
 		text += indent("✗ ", line)
@@ -108,8 +108,7 @@ func failure(err error) (text string) {
 	return text
 }
 
-// indent breaks a text into lines of at most 100 columns. The first begins with prefix, the others as
-// far to the right.
+// indent wraps text at 100 columns. The first line begins with prefix, and the other lines align with its text.
 func indent(prefix, text string) string {
 	all, line := "", prefix
 	for k, word := range strings.Fields(text) {
@@ -121,7 +120,7 @@ func indent(prefix, text string) string {
 	return all + strings.TrimRight(line, " ") + "\n"
 }
 
-// progress says what takes time, in a line that the next output replaces.
+// progress shows a status line on a terminal. The next call replaces the line.
 func progress(text string) {
 	if term.IsTerminal(int(os.Stderr.Fd())) {
 		fmt.Fprint(os.Stderr, "\r\x1b[K"+text)

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// This file has the end of a chapter. Until then, each function has run only beside the shipped
-// ones, so two of the student's functions may still rely on each other in ways that clash.
+// This file tests the student's functions together at the end of a chapter. Until then, each function has run only with
+// the shipped code, so two functions may make conflicting assumptions.
 
 func (s *student) isAtEndOfChapter() bool {
 	next := s.next()
@@ -27,7 +27,7 @@ func (s *student) finishChapter() error {
 	return s.concludeChapter(grades)
 }
 
-// concludeChapter shows the grades that are failures. Without one, it begins the next chapter.
+// concludeChapter shows the failed grades, or begins the next chapter if all passed.
 func (s *student) concludeChapter(grades []*grade) error {
 	failures := slices.DeleteFunc(grades, func(g *grade) bool { return g.Status == passed })
 	if len(failures) > 0 {
@@ -41,7 +41,7 @@ func (s *student) concludeChapter(grades []*grade) error {
 	fmt.Fprintln(s.out, "✓ Together, your functions keep every cluster safe and live.")
 	s.offerOptionalExercises()
 	if s.next() == nil {
-		fmt.Fprint(s.out, farewell)
+		fmt.Fprint(s.out, closingText)
 		return nil
 	}
 	return s.moveOn('\n', false)
@@ -58,7 +58,7 @@ func (s *student) offerOptionalExercises() {
 	}
 }
 
-const farewell = `
+const closingText = `
 This is the end of the course. Press q, and try your Raft:
   make partition          simulates the whole database under faults, and checks every guarantee
   make run                runs three nodes of a database, until Ctrl-C

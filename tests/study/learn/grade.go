@@ -39,7 +39,7 @@ func (g *grade) fail(found *lab.Finding, err error, reached int) {
 	}
 }
 
-// gradeAll judges each solution by its direct cases, and then those that pass together, in clusters.
+// gradeAll judges each solution by its direct cases. It then runs the passing solutions together in clusters.
 func gradeAll(j *judge, w *workbook, chosen []*exercise) []*grade {
 	var grades []*grade
 	var broken error
@@ -59,7 +59,7 @@ func gradeAll(j *judge, w *workbook, chosen []*exercise) []*grade {
 			progress("Judging " + e.name + " …")
 			found, err := j.judge(w, e, 0)
 			if found != nil && !found.Hangs {
-				// The second run adds a scenario. A mistake that depends on chance may not show again.
+				// The second run adds a scenario, but may miss a nondeterministic mistake.
 				illustrated, _ := j.judge(w, e, quickSchedules)
 				found = cmp.Or(illustrated, found)
 			}
@@ -75,7 +75,7 @@ func gradeAll(j *judge, w *workbook, chosen []*exercise) []*grade {
 	return grades
 }
 
-// printGrades prints a line for each exercise. One that was not begun is no failure.
+// printGrades prints a line for each exercise. An exercise that was not begun does not fail.
 func printGrades(out io.Writer, grades []*grade) (err error) {
 	shown := ""
 	for _, g := range grades {

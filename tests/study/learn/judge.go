@@ -16,7 +16,7 @@ import (
 	"dbdb/tests/study/learn/lab"
 )
 
-// How many random schedules judge one solution after a save, and all of them together.
+// The judge runs quickSchedules random schedules for one solution, and thoroughSchedules for all solutions together.
 const (
 	quickSchedules    = 100
 	thoroughSchedules = 600
@@ -47,8 +47,8 @@ func (j *judge) compile(w *workbook, variants map[*exercise][]string) error {
 		}
 	}
 	if j.base == nil && len(w.own) > 0 {
-		// The first build is without the student's files, so that later runs find it in Go's cache.
-		// If it fails, the next one reports why.
+		// The first build omits the student's files, so that later runs find it in Go's cache. The build
+		// below reports any error.
 		if o, err := newOverlay(&workbook{shipped: w.shipped}, nil); err == nil && j.write(o) == nil {
 			_ = j.buildAll(o)
 		}
@@ -72,7 +72,7 @@ func checkSignature(w *workbook, e *exercise) error {
 	return nil
 }
 
-// judge judges one compiled solution. All other functions are the reference.
+// judge tests one compiled solution, with the reference for all other exercises.
 func (j *judge) judge(w *workbook, e *exercise, schedules int) (*lab.Finding, error) {
 	m := w.solution(e)
 	if line := m.stubReturn(e); line > 0 {
@@ -81,7 +81,7 @@ func (j *judge) judge(w *workbook, e *exercise, schedules int) (*lab.Finding, er
 	return j.run(lab.Job{Solutions: lab.Solutions{e.name: yours}, Cases: true, Schedules: schedules, Chapter: w.reached()})
 }
 
-// maxRun is a last resort. The runner's own watchdog is much quicker, and knows the step.
+// maxRun limits a run in case the runner's watchdog fails. The watchdog fires much sooner, and names the step.
 const maxRun = 5 * time.Minute
 
 var crash = regexp.MustCompile(`(?m)^(?:panic|fatal error): .*`)

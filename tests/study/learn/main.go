@@ -47,7 +47,7 @@ func main() {
 	}
 }
 
-// run removes its files also when a signal ends it.
+// run executes the command. It removes its temporary files even after a signal.
 func run(o options) error {
 	chosen, err := choose(o.rule)
 	if err != nil {

@@ -12,11 +12,11 @@ import (
 	"dbdb/tests/mutants/mutant"
 )
 
-// In the judge's build, each exercise is a method that calls one of several functions: the reference,
-// the student's solution, or a variant of a test. So one program runs a case both ways.
+// In the judge's build, each exercise is a method that calls one of several functions: the reference, the student's
+// solution, or a variant from the judge's tests. One binary can thus compare them.
 //
-// A solution is a plain function behind an indirect call. It is therefore not part of what its package
-// exports to the compiler, and the packages above need not be compiled again: see compiler.build.
+// A solution is a plain function behind an indirect call. Editing it leaves the package's export data unchanged, so
+// importers need no recompilation: see compiler.build.
 
 // yours is the number of the student's solution. The variants of an exercise follow it.
 const yours = 1
@@ -58,7 +58,7 @@ const byteOrderMark = "\ufeff"
 // dispatchFile comes first in its package, so that a student's imports do not change the order of all imports.
 const dispatchFile = "/0dispatch.go"
 
-// dispatchHeader imports what solutions are likely to, as a new import changes what a package exports.
+// dispatchHeader imports the packages that solutions are likely to use, because a new import forces a full build.
 const dispatchHeader = `package %s
 import ("cmp"; "errors"; "fmt"; "maps"; "math"; "os"; "slices"; "sort"; "strings"; "time"; "dbdb/tests/study/learn/lab")
 %s
@@ -101,10 +101,11 @@ func instrument(w *workbook, s *source, d *dispatchers) string {
 
 const yoursPrefix = "labYours_"
 
-// qualifiedName is unique in a package, in which two types may have methods of the same name.
+// qualifiedName includes the receiver, because two types may have methods of the same name.
 func qualifiedName(m method) string { return m.receiver() + "_" + m.Name.Name }
 
-// dispatchers is the generated code of a package. The methods come first, as their positions are exported.
+// dispatchers is the generated code of a package. The methods come first, because their positions are
+// part of the export data.
 type dispatchers struct{ methods, tables string }
 
 func (d *dispatchers) addExercise(e *exercise, isWritten bool, variants []string) {

@@ -7,7 +7,7 @@ import (
 
 // This file decides which exercises a student is led through, and which ones a grade covers.
 
-// wholeCourse is the name for RULE= of all chapters.
+// wholeCourse is the value of RULE= that selects all chapters.
 const wholeCourse = "course"
 
 // mainPath has the exercises that make learn leads a student through.
@@ -32,8 +32,7 @@ func namesOf(all []*exercise) (names []string) {
 	return names
 }
 
-// choose returns the exercises that a name stands for. It is the name of an exercise, of a chapter,
-// or of the whole course, which is the default.
+// choose returns the exercises that name selects: one exercise, a chapter, or by default the whole course.
 func choose(name string) ([]*exercise, error) {
 	if name == "" || name == wholeCourse {
 		return exercises, nil
@@ -77,8 +76,8 @@ func (w *workbook) isFirstEdition() bool {
 	return !slices.ContainsFunc(where(exercises, isAdded), w.isWritten)
 }
 
-// graded returns those of the chosen exercises that the grade for a name covers. A function that
-// the student has written always counts, because the student's database runs on it.
+// graded returns the chosen exercises that count toward the grade for RULE=name. A written function always counts,
+// because the student's database runs on it.
 func graded(w *workbook, name string, chosen []*exercise) []*exercise {
 	if len(chosen) == 1 {
 		return chosen

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// source is a Go file. If it has syntax errors, its tree is partial: people save half a thought.
+// source is a parsed Go file. Its tree is partial if the student saved it with syntax errors.
 type source struct {
 	path, text string
 	tree       *ast.File

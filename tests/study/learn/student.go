@@ -14,7 +14,7 @@ import (
 	"dbdb/tests/study/learn/lab"
 )
 
-// student is a person who works through the course.
+// student is the state of an interactive run of the course.
 type student struct {
 	out     io.Writer
 	judge   *judge
@@ -23,11 +23,11 @@ type student struct {
 
 	found   *lab.Finding
 	isRight bool
-	sure    byte // the key that asked: are you sure?
+	sure    byte // the key that must be pressed again to confirm
 	page    *exec.Cmd
 }
 
-// start begins with the first unwritten exercise of those chosen; with none, where the student left.
+// start begins the first chosen exercise that is unwritten. If none is chosen, it resumes where the student left off.
 func (s *student) start(chosen []*exercise) error {
 	fmt.Fprint(s.out, indent("", fmt.Sprintf("You implement Raft in %d exercises. In the output, 3@2 is the log entry with index 3 and term 2.", len(mainPath))))
 	e := exercises[0]
@@ -49,7 +49,7 @@ func (s *student) start(chosen []*exercise) error {
 	return s.begin(e)
 }
 
-// begin makes an exercise the current one. Untouched stubs of others give way to the shipped functions.
+// begin makes e the current exercise, and replaces other untouched stubs with the shipped functions.
 func (s *student) begin(e *exercise) error {
 	for _, other := range exercises {
 		if other != e && s.book.isUntouched(other) {
@@ -98,7 +98,7 @@ func (s *student) next() *exercise {
 	return nil
 }
 
-// answer judges what is in the files.
+// answer judges the saved files, and prints the verdict.
 func (s *student) answer() {
 	fmt.Fprintln(s.out)
 	progress(s.waitNotice())
@@ -113,7 +113,7 @@ func (s *student) answer() {
 		fmt.Fprintf(s.out, "✗ %s is empty. Its comment is the specification.\n%s", e.name, keys)
 	case s.found == nil:
 		s.isRight = true
-		s.praise()
+		s.showSuccess()
 	case s.found.Script == nil:
 		fmt.Fprint(s.out, "✗ ", e.name, "\n", describe(s.found, s.book.reached()), keys)
 	default:
@@ -142,7 +142,7 @@ func (s *student) verdict() (err error) {
 	return err
 }
 
-func (s *student) praise() {
+func (s *student) showSuccess() {
 	e := s.current
 	fmt.Fprintf(s.out, "✓ %s is correct: it passes all cases, and its clusters stay safe and live under faults.\n\n", e.name)
 	if !sameCode(s.book.solution(e).body(), e.reference) {
@@ -160,7 +160,7 @@ func (s *student) praise() {
 	fmt.Fprintf(s.out, "\nPress Enter for the next exercise, %s, or q to quit.\n", s.next().name)
 }
 
-// press does what a key says.
+// press handles a key press.
 func (s *student) press(key byte) error {
 	hasScript, wasAsked := s.found != nil && s.found.Script != nil, s.sure == key
 	s.sure = 0
@@ -185,7 +185,7 @@ func (s *student) press(key byte) error {
 	return nil
 }
 
-// moveOn goes to the next exercise, or with b to a fresh stub of this one.
+// moveOn goes to the next exercise. The key b restarts the current exercise instead.
 func (s *student) moveOn(key byte, isSure bool) error {
 	if err := s.book.reopen(nil); err != nil {
 		return err

@@ -8,19 +8,19 @@ import (
 	"dbdb/tests/study/learn/lab"
 )
 
-// simulatorSeeds is the number of seeds that judge all solutions together. They are those of
-// make sim SEEDS=200, so that a grade never accepts what that command rejects.
+// simulatorSeeds is the number of seeds that judge all solutions together. The seeds are the same as in make sim
+// SEEDS=200, so that a grade never accepts what that command rejects.
 const simulatorSeeds = 200
 
-// gradeTogether runs the passing solutions together, in scripted clusters and in the simulator. If they
-// fail, it fails the fewest solutions that are to blame, removes them from passing, and repeats with the rest.
+// gradeTogether runs the passing solutions together, in scripted clusters and in the simulator. After a failure, it
+// blames a minimal set of solutions, removes the set from passing, and repeats.
 func gradeTogether(j *judge, w *workbook, grades []*grade, passing lab.Solutions) {
 	t := together{j, w, grades, passing}
 	t.grade(lab.Job{Schedules: thoroughSchedules})
 	t.grade(lab.Job{FirstSeed: 1, Seeds: simulatorSeeds})
 }
 
-// together judges sets of solutions. All functions outside a set are the reference.
+// together judges sets of solutions. All functions outside a set use the reference.
 type together struct {
 	judge   *judge
 	book    *workbook
@@ -28,14 +28,14 @@ type together struct {
 	passing lab.Solutions
 }
 
-// breakdown is a set of solutions that fails a job, with a finding or with a crash of the runner.
-type breakdown struct {
+// failingSet is a set of solutions that fails a job, with a finding or with a crash of the runner.
+type failingSet struct {
 	names []string // of the exercises, in the order of the course
 	found *lab.Finding
 	err   error
 }
 
-// grade repeats a job until the solutions that are left pass it.
+// grade repeats a job until the remaining solutions pass.
 func (t together) grade(job lab.Job) {
 	isPassing := func(e *exercise) bool { return t.passing[e.name] != lab.Reference }
 	for len(t.passing) > 0 {
@@ -50,7 +50,7 @@ func (t together) grade(job lab.Job) {
 }
 
 // run returns nil if the solutions of these exercises pass a job.
-func (t together) run(job lab.Job, names []string) *breakdown {
+func (t together) run(job lab.Job, names []string) *failingSet {
 	job.Solutions, job.Chapter = lab.Solutions{}, t.book.reached()
 	for _, name := range names {
 		job.Solutions[name] = t.passing[name]
@@ -59,14 +59,15 @@ func (t together) run(job lab.Job, names []string) *breakdown {
 	if found == nil && err == nil {
 		return nil
 	}
-	return &breakdown{names, found, err}
+	return &failingSet{names, found, err}
 }
 
-// blame returns a minimal part of the solutions that fails too. If it has several, each passes alone.
-func (t together) blame(job lab.Job, b *breakdown) *breakdown {
+// blame returns a minimal subset of the solutions that still fails. If the subset has several
+// solutions, each passes alone.
+func (t together) blame(job lab.Job, b *failingSet) *failingSet {
 	replay, ok := b.replay()
 	if ok && t.run(replay, b.names) != nil && t.run(replay, nil) == nil {
-		b = t.minimize(replay, b) // which is much quicker than with the whole job
+		b = t.minimize(replay, b) // replaying one run is much faster than the whole job
 		if len(b.names) > 2 {
 			b = t.minimize(job, b)
 		}
@@ -88,7 +89,7 @@ func (t together) blame(job lab.Job, b *breakdown) *breakdown {
 }
 
 // replay returns a job with only the run that has failed. A crash or a hang leaves no such run.
-func (b *breakdown) replay() (job lab.Job, ok bool) {
+func (b *failingSet) replay() (job lab.Job, ok bool) {
 	switch {
 	case b.found == nil || b.found.Hangs:
 		return job, false
@@ -98,9 +99,9 @@ func (b *breakdown) replay() (job lab.Job, ok bool) {
 	return lab.Job{Script: b.found.Script}, true
 }
 
-// minimize leaves out solutions as long as the job still fails: first all of them, then each half, each
-// quarter, and at last single ones.
-func (t together) minimize(job lab.Job, b *breakdown) *breakdown {
+// minimize leaves out solutions as long as the job still fails: first all of them, then each half, each quarter, and
+// finally each solution.
+func (t together) minimize(job lab.Job, b *failingSet) *failingSet {
 	for size := len(b.names); size > 0; size /= 2 {
 		for from := 0; from < len(b.names); {
 			to := min(from+size, len(b.names))
@@ -114,8 +115,9 @@ func (t together) minimize(job lab.Job, b *breakdown) *breakdown {
 	return b
 }
 
-// fail fails the blamed solutions. If none is blamed, the mistake is elsewhere, and no solution can be judged.
-func (t together) fail(job lab.Job, all, blamed *breakdown) {
+// fail marks the blamed solutions as failed. If none is blamed, the mistake is elsewhere, and no
+// solution can be judged.
+func (t together) fail(job lab.Job, all, blamed *failingSet) {
 	names, note := blamed.names, ""
 	switch last := len(names) - 1; {
 	case len(names) == 0:
@@ -144,7 +146,7 @@ func (t together) fail(job lab.Job, all, blamed *breakdown) {
 }
 
 // replayCaveat warns if the command that replays a seed would run more solutions than the judge did.
-func (t together) replayCaveat(b *breakdown) string {
+func (t together) replayCaveat(b *failingSet) string {
 	if b.found == nil || b.found.Seed == 0 || slices.Equal(b.names, namesOf(where(exercises, t.book.isWritten))) {
 		return ""
 	}

@@ -12,8 +12,8 @@ import (
 	"dbdb/tests/mutants/mutant"
 )
 
-// Beside a student's file, these hold the attempts that were given up, and the file itself while
-// the shipped code is restored. The course never deletes what a student wrote.
+// The course never deletes a student's work. Abandoned attempts go to the file with oldSuffix. The student's file gets
+// pausedSuffix while the shipped code is restored.
 const (
 	oldSuffix    = ".old"
 	pausedSuffix = ".paused"
@@ -25,8 +25,8 @@ type workbook struct {
 	shipped map[string]*source // the files of the exercises, with all functions enabled
 }
 
-// openWorkbook reads the files. It makes sure that exactly those shipped functions are disabled that
-// the student's files define, which an editor or git may have changed.
+// openWorkbook reads the files. It disables each shipped function that the student has defined and enables the rest,
+// because an editor or git may have changed the files.
 func openWorkbook() (*workbook, error) {
 	w := &workbook{own: map[string]*source{}, shipped: map[string]*source{}}
 	for _, file := range mutant.StudentFiles(".") {
@@ -116,7 +116,7 @@ func (w *workbook) isEmpty(e *exercise) bool {
 
 func (w *workbook) isWritten(e *exercise) bool { return w.isBegun(e) && !w.isEmpty(e) }
 
-// isUntouched reports whether a function is the stub, without as much as a comment by the student.
+// isUntouched reports whether a function is identical to its stub, including comments.
 func (w *workbook) isUntouched(e *exercise) bool {
 	m := w.started(e)
 	return m != nil && m.whole() == e.stub

@@ -42,8 +42,8 @@ func (c *Cases) Try(run func(*Trial)) {
 	}
 }
 
-func (c *Cases) trial(run func(*Trial), solution int, listens bool) (t *Trial) {
-	t = &Trial{slot: c.slot, solution: solution, listens: listens}
+func (c *Cases) trial(run func(*Trial), solution int, capturesOutput bool) (t *Trial) {
+	t = &Trial{slot: c.slot, solution: solution, capturesOutput: capturesOutput}
 	defer func() {
 		if caught := recover(); caught != nil {
 			t.panicked = fmt.Sprintf("%v\n%s", caught, debug.Stack())
@@ -54,18 +54,18 @@ func (c *Cases) trial(run func(*Trial), solution int, listens bool) (t *Trial) {
 	return t
 }
 
-// Trial is one run of a case. Outside Call, all functions are the reference.
+// Trial is one run of a case. The solution runs only inside Call, and the reference runs elsewhere.
 type Trial struct {
-	slot     *int
-	solution int
-	listens  bool // to what the solution prints
+	slot           *int
+	solution       int
+	capturesOutput bool // record what the solution prints
 
 	steps    []Step
 	facts    []fact
 	panicked string // the value and the stack
 }
 
-// fact is an observation after a number of steps.
+// fact is a value that a trial observed after a step.
 type fact struct {
 	step          int
 	name, value   string
@@ -84,12 +84,12 @@ func (t *Trial) Given(format string, args ...any) {
 func (t *Trial) Call(text string, call func()) {
 	t.Given("%s", text)
 	*t.slot = t.solution
-	if t.listens {
+	if t.capturesOutput {
 		Printed()
 	}
 	defer func() {
 		*t.slot = Reference
-		if t.listens {
+		if t.capturesOutput {
 			t.steps[len(t.steps)-1].Printed = Printed()
 		}
 	}()
@@ -106,10 +106,10 @@ func (t *Trial) Allow(name string, value any, holds bool, because string) {
 	t.facts = append(t.facts, fact{len(t.steps), name, fmt.Sprint(value), because, true, holds})
 }
 
-// maxDifferences is enough to show a mistake. Further differences follow from it.
+// maxDifferences limits the differences in a finding. Further differences usually have the same cause.
 const maxDifferences = 3
 
-// differs reports the first step after which a fact is wrong. The first such fact gives the reason.
+// differs returns a finding for the first step with a wrong fact, or for a panic. It returns nil if the trial passes.
 func (t *Trial) differs(reference *Trial) (found *Finding) {
 	for _, f := range t.facts {
 		k := slices.IndexFunc(reference.facts, func(r fact) bool { return r.step == f.step && r.name == f.name })
@@ -138,7 +138,7 @@ func (t *Trial) differs(reference *Trial) (found *Finding) {
 	return found
 }
 
-// Sequences calls f with each sequence of 1 to longest of the choices, the short ones first.
+// Sequences calls f with every sequence of choices whose length is from 1 to longest, shortest first.
 func Sequences[T any](choices []T, longest int, f func([]T)) {
 	var extend func(begin []T, left int)
 	extend = func(begin []T, left int) {

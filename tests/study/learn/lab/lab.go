@@ -11,7 +11,7 @@ import (
 // Reference is the number of the shipped solution of each exercise.
 const Reference = 0
 
-// Solutions has the number of a solution for each exercise that does not use the reference.
+// Solutions maps an exercise to the number of its solution. A missing exercise uses the reference.
 type Solutions map[string]int
 
 var slots = map[string]*int{}
@@ -33,8 +33,8 @@ func Use(s Solutions) {
 type Job struct {
 	Solutions Solutions
 	Cases     bool // run their direct cases
-	Schedules int  // random ones, after the transcripts; 0 runs neither
-	Chapter   int  // the last one that the student has reached
+	Schedules int  // how many random schedules follow the transcripts; 0 skips both
+	Chapter   int  // the last chapter that the student has reached
 
 	Script []string // if set, play only this script
 
@@ -51,8 +51,8 @@ type Finding struct {
 	Because string
 	Hangs   bool
 
-	// Property is what a cluster violates, if anything: in Script, in the simulator's run of Seed, or,
-	// if Departs is set, in a run that the playground cannot show well.
+	// Property is the property that a cluster violated, if any. The violation occurs in Script or in the simulator's
+	// run of Seed. If Departs is set, it occurs in a run that is not shown.
 	Property string
 	Harm     string   // what the violation means, in plain words; may be empty
 	Detail   string   // what the check saw
@@ -64,7 +64,7 @@ type Finding struct {
 	Script  []string
 	At      int
 	Departs bool
-	Chapter int // the last one whose concepts the runs use
+	Chapter int // the last chapter whose concepts the runs use
 }
 
 // ReplayCommand returns the command that repeats a seed of the simulator with the student's code.
@@ -75,7 +75,7 @@ func ReplayCommand(seed uint64) string {
 // Step is a line of a counterexample, with what the student's code printed during it.
 type Step struct{ Text, Printed string }
 
-// current is the case or the script that runs. A watchdog reads it if that never ends.
+// current holds the steps of the running case or script, which the watchdog reports after a hang.
 var current struct {
 	sync.Mutex
 	steps []string

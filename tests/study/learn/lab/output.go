@@ -28,7 +28,7 @@ func Where(stack string) string {
 	return ""
 }
 
-// panics explains the assertions of the core, by a part of their text.
+// panics maps substrings of panic messages to explanations.
 var panics = []struct{ text, because string }{
 	{"append of", "A new entry must have the index after the last one, and no lower term. Do not append an entry that the log already has, and delete a conflicting entry first."},
 	{"is committed", "A committed entry must never be deleted. Truncate only at an entry that conflicts: same index, different term."},

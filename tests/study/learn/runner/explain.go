@@ -60,7 +60,7 @@ func milestones(steps []step) (all []string) {
 	return all[max(0, len(all)-most):]
 }
 
-// firstDifference returns the first step with other events, and those events; -1 if there is none.
+// firstDifference returns the first step at which two runs differ, or -1, and the differing events.
 func firstDifference(yours, rafts []step) (at int, extra, missing []string) {
 	without := func(events, other []string) []string {
 		events = slices.DeleteFunc(slices.Clone(events), func(e string) bool { return slices.Contains(other, e) })
@@ -101,12 +101,12 @@ const liveness = "Recovery in time"
 func addViolation(f *lab.Finding, failure *sim.Failure) {
 	f.Property, f.Harm = failure.Check, properties[failure.Check].harm
 	f.Detail, _, _ = strings.Cut(failure.Detail, "\n")
-	if failure.Check == liveness { // the state of all servers follows, long after the last step that is shown
+	if failure.Check == liveness { // omit the servers' states, which date from long after the last step shown
 		f.Detail, _, _ = strings.Cut(f.Detail, ": ")
 	}
 }
 
-// addReason says why the check that has failed matters.
+// addReason explains in a finding why the failed check matters.
 func addReason(f *lab.Finding, failure *sim.Failure) {
 	f.Because = cmp.Or(properties[failure.Check].rule, "This must hold after every step: "+failure.Check+".")
 	if failure.Check == "panic" {
@@ -119,7 +119,8 @@ func addReason(f *lab.Finding, failure *sim.Failure) {
 	}
 }
 
-// explain describes a failure that no direct case has shown. The reference serves only as the explanation.
+// explain describes a failure that the direct cases missed. The comparison with the reference does
+// not affect the verdict.
 func explain(script play.Script, failure *sim.Failure, solutions lab.Solutions) (f lab.Finding) {
 	rafts, yours := record(script, nil), record(script, solutions)
 	for k, s := range yours {

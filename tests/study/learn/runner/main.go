@@ -48,7 +48,8 @@ func main() {
 	v.end()
 }
 
-// verdict is the best finding so far. It is written at once, as the student's code may end the process.
+// verdict holds the best finding so far. Each finding is written at once, because the student's
+// code may end the process.
 type verdict struct {
 	mu    sync.Mutex
 	file  string
@@ -82,7 +83,7 @@ func (v *verdict) end() {
 }
 
 const (
-	// maxStep is far more than a step takes. It is CPU time, so that load does not change a verdict.
+	// maxStep is the time after which a step counts as hung. It is CPU time, so that load does not change a verdict.
 	maxStep = 2 * time.Second
 	// maxSeed replaces maxStep in the simulator, where a whole seed counts as one step.
 	maxSeed     = 10 * time.Second

@@ -48,9 +48,8 @@ type search struct {
 	*verdict
 }
 
-// run tries the concepts that the student has reached before the others. After a direct case has
-// failed, the search shows what that mistake leads to: a violation if it finds one, and otherwise the
-// first step that differs from the reference.
+// run first tries scripts from the chapters that the student has reached. If a direct case has failed, run shows the
+// consequence: a violation, or else the first step that differs from the reference.
 func (s search) run() {
 	reached, later := s.transcripts()
 	direct := s.found
@@ -83,10 +82,10 @@ func (s search) replayScript() {
 	}
 }
 
-// maxIllustration is the length from which a script hides a mistake more than it shows it.
+// maxIllustration is the length of the longest script that still shows a mistake clearly.
 const maxIllustration = 30
 
-// storiesPerSchedule makes both take about as long.
+// storiesPerSchedule gives stories and schedules about the same total time.
 const storiesPerSchedule = 6
 
 // transcripts returns the scenarios and the scripts of tests/scripts, the short ones first. The scripts of
@@ -113,7 +112,8 @@ func (s search) transcripts() (reached, later []play.Script) {
 	return reached, later
 }
 
-// try plays scripts, and then random ones with the concepts up to a chapter, until one fails.
+// try plays the given scripts and then random scripts, and returns the first failure. The random scripts use no
+// concept beyond chapter.
 func (s search) try(scripts []play.Script, schedules, firstSeed, chapter int) (play.Script, *sim.Failure) {
 	for _, script := range scripts {
 		if failure := replay(script, true); failure != nil {
@@ -155,7 +155,7 @@ func replay(script play.Script, recovers bool) *sim.Failure {
 
 const faultsEnd = "(all faults end, and the cluster runs by itself)"
 
-// shrinkBudget is about half a second. It counts commands, so a counterexample is the same everywhere.
+// shrinkBudget allows about half a second. It counts commands, so that every machine finds the same counterexample.
 const shrinkBudget = 25_000
 
 func shrink(script play.Script, failure *sim.Failure) (play.Script, *sim.Failure) {

@@ -10,15 +10,14 @@ import (
 	"dbdb/tests/study/learn/lab"
 )
 
-// In other runs, the servers' clocks and messages are out of step, and that alone decides an election.
-// Here three servers start together, tick together and exchange messages at once. Only their election
-// timeouts can tell them apart.
+// In other runs, differences in clocks and message delays can break a tie between candidates. Here three servers tick
+// in lockstep and messages arrive at once, so only random election timeouts can break the tie.
 
 const (
 	symmetricServers = 3
 
-	// maxSplitVotes is the number of split votes in a row that counts as endless. Even if a timer had
-	// only two values, three servers would draw the same one so often with a chance of 4^-20.
+	// maxSplitVotes is the number of split votes in a row that counts as endless. Even if a timer had only two values,
+	// that many ties would have a probability of 4^-20.
 	maxSplitVotes = 20
 	// shownSplitVotes is the number of split votes in the counterexample.
 	shownSplitVotes = 3

@@ -17,7 +17,7 @@ type labRequest struct {
 	seq         uint64
 	conditional bool // on x being absent
 	keyed       bool // with an idempotency key, the same in all requests
-	early       bool // keyed, and with a position that only later entries are beyond
+	early       bool // keyed, with a position that is valid only in later entries
 }
 
 func labExecuteOnce(c *lab.Cases) {

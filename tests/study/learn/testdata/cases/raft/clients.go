@@ -18,7 +18,7 @@ func labReads(ids []uint64) string {
 	return labList(ids, word, func(last, next uint64) bool { return next == last+1 })
 }
 
-// labManyReads returns IDs that no other read of a case has.
+// labManyReads returns labMany read IDs that no other read of a case uses.
 func labManyReads() (ids []uint64) {
 	for k := range uint64(labMany) {
 		ids = append(ids, 10+k)

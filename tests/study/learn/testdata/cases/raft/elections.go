@@ -81,8 +81,8 @@ func labStartElection(c *lab.Cases) {
 	}
 }
 
-// labRivals calls f with each request that a candidate of a term can send to the voter s.
-func labRivals(s labSetup, term Term, f func(RequestVoteArgs)) {
+// labVoteRequests calls f with each request that a candidate of a term can send to the voter s.
+func labVoteRequests(s labSetup, term Term, f func(RequestVoteArgs)) {
 	var sent []RequestVoteArgs
 	for _, log := range labLogs(4) {
 		a := RequestVoteArgs{Term: term, CandidateID: "n2", LastLogIndex: Index(len(log)), LastLogTerm: labLast(log)}
@@ -93,8 +93,8 @@ func labRivals(s labSetup, term Term, f func(RequestVoteArgs)) {
 	}
 }
 
-// labLargeRivals calls f with a voter and a candidate for each pair of large log ends.
-func labLargeRivals(f func(start func() *Raft, a RequestVoteArgs)) {
+// labLargeVoteRequests calls f with voters and candidates whose last indexes and terms come from labLarge.
+func labLargeVoteRequests(f func(start func() *Raft, a RequestVoteArgs)) {
 	lab.Sequences(labLarge, 4, func(n []uint64) {
 		if len(n) < 4 {
 			return
@@ -148,19 +148,19 @@ func labVote(c *lab.Cases) {
 	labServers(3, func(s labSetup) {
 		s.term = 4
 		for _, s.vote = range []NodeID{nobody, "n3", "n2", "n1"} {
-			labRivals(s, 4, func(a RequestVoteArgs) {
+			labVoteRequests(s, 4, func(a RequestVoteArgs) {
 				// If n2 has the vote already, then its log was good enough.
 				if s.vote != "n2" || s.follower().isUpToDate(a) {
 					try(s.follower, a)
 				}
 			})
-			labRivals(s, 3, func(a RequestVoteArgs) { try(s.follower, a) })
+			labVoteRequests(s, 3, func(a RequestVoteArgs) { try(s.follower, a) })
 		}
 	})
 	for _, start := range labRoles[2:4] {
-		labRivals(labSetup{log: []Term{1}}, 3, func(a RequestVoteArgs) { try(start, a) })
+		labVoteRequests(labSetup{log: []Term{1}}, 3, func(a RequestVoteArgs) { try(start, a) })
 	}
-	labLargeRivals(try)
+	labLargeVoteRequests(try)
 }
 
 func labIsUpToDate(c *lab.Cases) {
@@ -176,12 +176,12 @@ func labIsUpToDate(c *lab.Cases) {
 	}
 	small := func(s labSetup) {
 		for _, s.term = range []Term{4, 3} {
-			labRivals(s, 4, func(a RequestVoteArgs) { try(s.follower, a) })
+			labVoteRequests(s, 4, func(a RequestVoteArgs) { try(s.follower, a) })
 		}
 	}
 	labServers(4, small)
 	small(labSetup{})
-	labLargeRivals(try)
+	labLargeVoteRequests(try)
 }
 
 func labCountVote(c *lab.Cases) {

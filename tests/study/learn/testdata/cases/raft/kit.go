@@ -1,7 +1,7 @@
 package raft
 
-// The judge compiles the files of this folder into package raft. Their names begin with "lab", so
-// that they do not collide with a student's.
+// The judge compiles the files of this folder into package raft. Their identifiers begin with "lab", to avoid
+// collisions with a student's helpers.
 
 import (
 	"cmp"
@@ -51,7 +51,7 @@ func (s labSetup) members() (c Configuration) {
 	return c
 }
 
-// entries returns a log with these terms. Equal index and term make equal entries.
+// entries returns a log with these terms. Entries with the same index and term are identical.
 func (s labSetup) entries(terms []Term) (entries []Entry) {
 	c := s.members()
 	for k, term := range terms {
@@ -85,7 +85,7 @@ func labSnapshot(entries []Entry) (s Snapshot) {
 	return s
 }
 
-// labElapsed is on the election timer when a case begins.
+// labElapsed is the value of electionElapsed when a case begins.
 const labElapsed = 7
 
 // follower starts the server. It has applied nothing after its snapshot.
@@ -101,7 +101,7 @@ func (s labSetup) follower() *Raft {
 	return r
 }
 
-// candidate has not counted its own vote yet.
+// candidate returns a candidate that has not counted its own vote yet.
 func (s labSetup) candidate() *Raft {
 	r := s.follower()
 	r.becomeCandidate(false)
@@ -110,7 +110,7 @@ func (s labSetup) candidate() *Raft {
 	return r
 }
 
-// leader leads the next term. Its log ends with its no-op and some commands, and is durable.
+// leader returns the leader of the next term. Its log ends with its no-op and some commands, and is durable.
 func (s labSetup) leader(commands int) *Raft {
 	r := s.candidate()
 	r.becomeLeader()
@@ -138,8 +138,8 @@ func labEndingAt(index Index, term, currentTerm Term) *Raft {
 	return r
 }
 
-// labCommit gives a leader this commitIndex. An entry of its own term is committed only by replies,
-// so the followers have acknowledged it. The leader knew of any other commit before its election.
+// labCommit sets a leader's commitIndex. If the entry is of the leader's term, the followers acknowledge it first. An
+// older entry counts as committed before the election.
 func labCommit(r *Raft, index Index) {
 	if r.log.term(index) == r.currentTerm {
 		for _, p := range r.leader.peers {
@@ -149,7 +149,7 @@ func labCommit(r *Raft, index Index) {
 	r.setCommitIndex(index)
 }
 
-// labPropose makes a leader commit its log, as it must before a change, and append a configuration.
+// labPropose makes a leader append a configuration. The leader first commits its log, as a change requires.
 func labPropose(r *Raft, c Configuration) {
 	labCommit(r, r.log.lastIndex())
 	r.appendConfiguration(c)
@@ -168,7 +168,7 @@ func labRequestText(a AppendEntriesArgs) string {
 	return fmt.Sprintf("PrevLogIndex %d, PrevLogTerm %d, Entries %s, LeaderCommit %d", a.PrevLogIndex, a.PrevLogTerm, labEntries(a.Entries), a.LeaderCommit)
 }
 
-// labList writes a list. Of a long run in which each item follows the last, it writes only the ends.
+// labList formats a list, and abbreviates a long run of consecutive items to its ends.
 func labList[T Entry | uint64](items []T, word func(T) string, follows func(last, next T) bool) string {
 	const longestRun = 8
 	var words []string
@@ -239,7 +239,7 @@ func labIf(condition bool, yes, no string) string {
 	return no
 }
 
-// labGiven describes the server. It introduces what a student may not have reached yet.
+// labGiven describes the server, and explains any concepts from later chapters.
 func labGiven(t *lab.Trial, r *Raft) {
 	t.Given("n1 is a %v with currentTerm %d, votedFor %s, commitIndex %d and the log %s.", r.state, r.currentTerm, labName(r.votedFor), r.commitIndex, labLog(r))
 	if r.log.base > 0 {
@@ -271,8 +271,8 @@ func labLeaving(r *Raft) NodeID {
 // labReasons says why a part of the state must be as in the reference.
 type labReasons map[string]string
 
-// labSee observes the state of the server, except the parts with the reason "-". It shows the fields
-// of later chapters only to an exercise that has a reason for them.
+// labSee observes the server's state, except the parts whose reason is "-". It names a field of a later chapter only if
+// why has a reason for the field.
 func labSee(t *lab.Trial, r *Raft, why labReasons) {
 	see := func(name string, value any, otherwise string) {
 		if why[name] != "-" {
@@ -299,12 +299,12 @@ func labSee(t *lab.Trial, r *Raft, why labReasons) {
 	}
 	fitsRole := (r.leader != nil) == (r.state == Leader) && (r.candidate != nil) == (r.state == Candidate || r.state == PreCandidate)
 	see("r.candidate and r.leader", labIf(fitsRole, "fit the role", "do not fit the role"), "Do not assign r.state. The functions that change the role also replace the state that belongs to it.")
-	see("bookkeeping", labIf(labKeepsBooks(r), "is up to date", "is out of date"), labUseHelpers)
+	see("bookkeeping", labIf(labIsConsistent(r), "is up to date", "is out of date"), labUseHelpers)
 }
 
-// labKeepsBooks reports whether the fields that depend on the log and on commitIndex have followed
-// them. It tolerates a wrong log or commitIndex, so that a verdict names only that mistake.
-func labKeepsBooks(r *Raft) bool {
+// labIsConsistent reports whether the fields derived from the log and commitIndex are up to date. It tolerates a wrong
+// log or commitIndex, so that a verdict names only that mistake.
+func labIsConsistent(r *Raft) bool {
 	if len(r.configurations) == 0 {
 		return false
 	}

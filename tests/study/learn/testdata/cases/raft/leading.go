@@ -20,7 +20,7 @@ func init() {
 
 const (
 	labResets = 1000
-	// labMaxTies is above the quarter that the specification allows, so that bad luck fails nobody.
+	// labMaxTies exceeds the 25% that the specification allows, so that a correct solution does not fail by chance.
 	labMaxTies = labResets * 3 / 10
 )
 

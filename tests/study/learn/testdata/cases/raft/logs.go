@@ -1,10 +1,10 @@
 package raft
 
-// This file generates logs, and decides which of them one cluster can hold at the same time. A case
-// must not use any others, or it could reject a solution that is correct in every cluster.
+// This file generates logs, and decides which of them one cluster can hold at the same time. A case must not use other
+// combinations, or it could reject a solution that is correct in every cluster.
 //
-// As in a real cluster, the only entry of term 1 is the first, which lists the members. Each later
-// term begins with its leader's no-op.
+// As in a real cluster, the only entry of term 1 is the first, which lists the members. Each later term begins
+// with its leader's no-op.
 
 import "slices"
 
@@ -28,14 +28,14 @@ func labLogsUpTo(longest int, lastTerm Term) [][]Term {
 	return logs
 }
 
-// labMany is more entries, reads or replies than a solution is likely to handle if it has a hidden
-// limit. That many small entries still fit into one request.
+// labMany is a number of entries, reads or replies that exposes a hidden limit in a solution. That many small entries
+// still fit into one request.
 const labMany = 5000
 
 // labLongLog returns a log whose first entry is followed by labMany entries of one term.
 func labLongLog(term Term) []Term { return append([]Term{1}, slices.Repeat([]Term{term}, labMany)...) }
 
-// labServers calls f with small logs: uncommitted, committed, and at last partly compacted.
+// labServers calls f with small logs: uncommitted, committed, and finally partly compacted.
 func labServers(longest int, f func(labSetup)) {
 	for _, log := range labLogs(longest) {
 		f(labSetup{log: log})
@@ -67,7 +67,7 @@ func labCanCoexist(a, b labSetup) bool {
 			return false
 		}
 	}
-	// Leader Completeness: a log cannot reach a later term without an entry that is committed.
+	// Leader Completeness: a log that reaches a later term must have the committed entries of earlier terms.
 	skipsCommitted := func(s, other labSetup) bool {
 		committed := other.committed()
 		return committed > common && labLast(s.log) > other.log[committed-1]
@@ -90,7 +90,7 @@ func (s labSetup) committed() Index {
 	return committed
 }
 
-// labIsNoop reports whether the entry at an index is the first of its leader.
+// labIsNoop reports whether the entry at an index is the first of its term.
 func labIsNoop(log []Term, i Index) bool { return i > 1 && log[i-1] != log[i-2] }
 
 // labPair is the log of a follower and that of a leader. They agree up to common.

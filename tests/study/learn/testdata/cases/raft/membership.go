@@ -12,8 +12,8 @@ func init() {
 	lab.Register("mayChangeConfiguration", labMayChangeConfiguration)
 }
 
-// labChanges calls f with logs of commands and configurations, the short ones first, and then with
-// the changes that add no member.
+// labChanges calls f with logs of commands and configurations, shortest first. The last logs have
+// changes that add no member.
 func labChanges(f func(labSetup)) {
 	lab.Sequences([]bool{true, false}, 4, func(isChange []bool) {
 		s := labSetup{log: []Term{1, 2}}

@@ -12,7 +12,7 @@ func init() {
 	lab.Register("Saved", labSaved)
 }
 
-// labChange changes the persistent state of a server, and says how. It returns "" if it cannot.
+// labChange changes a server's persistent state, and returns a description, or "" if the change does not apply.
 type labChange func(r *Raft) string
 
 func labNewTerm(r *Raft) string {

@@ -138,7 +138,7 @@ func labProgressOf(c *lab.Cases) {
 	try("n4", 4, "n4 is no longer in r.leader.peers.", nothing, "The leader keeps nothing about a server that has left the cluster.")
 	try("n2", 4, "lostEntries is set for n2.", func(r *Raft) { r.leader.peers["n2"].lostEntries = true }, "A peer with lostEntries has forgotten what it acknowledged, so its replies no longer count.")
 
-	// The remaining cases look ahead. They fail only a solution that ignores too many replies.
+	// The remaining cases use concepts of later chapters. They fail only a solution that ignores too many replies.
 	const anyPeer = "The reply of every peer in r.leader.peers counts, whatever its role and state, unless lostEntries is set. Otherwise replication to it stops."
 	change := func(c Configuration) func(*Raft) { return func(r *Raft) { labPropose(r, c) } }
 	three := labSetup{}.members()

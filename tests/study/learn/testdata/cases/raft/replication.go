@@ -82,7 +82,7 @@ func labStore(c *lab.Cases) {
 			requests(labSetup{base: 2}, p, min(3, p.commit))
 		}
 	}
-	// A long request meets a short log, a long conflicting log, and a log that lacks only its end.
+	// Send a long request to a short log, a long conflicting log, and a log that lacks only the last entry.
 	long := labLongLog(3)
 	for _, log := range [][]Term{{1}, labLongLog(2), long[:labMany]} {
 		s := labSetup{log: log, term: 3}
@@ -137,8 +137,7 @@ func labStoreReasons(r *Raft, a AppendEntriesArgs) labReasons {
 	return why
 }
 
-// labMatched delivers the replies one after the other, so that each call meets a state that the
-// solution itself has left.
+// labMatched delivers replies in sequence, so that each call starts from the state that the solution left.
 func labMatched(c *lab.Cases) {
 	try := func(commands int, match, sent Index, replies []Index) {
 		c.Try(func(t *lab.Trial) {
@@ -159,7 +158,7 @@ func labMatched(c *lab.Cases) {
 			}
 		})
 	}
-	// A request that ends at the first matchIndex is a heartbeat.
+	// A request that ends at the initial matchIndex is a heartbeat.
 	lab.Sequences([]Index{3, 4, 5, 2}, 3, func(replies []Index) {
 		for sent := max(3, slices.Max(replies)); sent <= 6; sent++ {
 			try(4, 2, sent, replies)
@@ -206,7 +205,7 @@ func (s labCopies) start(t *lab.Trial) *Raft {
 	return r
 }
 
-// labLeaders calls f with leaders whose followers have stored more or less of the log.
+// labLeaders calls f with leaders whose followers have stored various prefixes of the log.
 func labLeaders(f func(start func(*lab.Trial) *Raft)) {
 	each := func(s labSetup, unsaved Index, lost bool) {
 		last := Index(len(s.log)) + 2

@@ -52,14 +52,14 @@ func labSave(c *lab.Cases) {
 	c.Try(func(t *lab.Trial) { labTryLoad(t, labMany, 2) })
 }
 
-// labMany is more than a solution is likely to handle if it has a hidden limit.
+// labMany is large enough to expose a hidden limit in a solution.
 const labMany = 5000
 
 func (w *labWorld) replica() *Replica {
 	return New(Config{Raft: raft.Config{ID: "n1", Rand: w}, Disk: w, Transport: w, Failed: func(error) { w.failed = true }}, raft.Restored{})
 }
 
-// labTryLoad ends some batches while the disk is busy. Each has size entries, replies and calls.
+// labTryLoad ends several batches while the disk is busy. size is the number of entries, replies and calls in each.
 func labTryLoad(t *lab.Trial, batches, size int) {
 	const because = "Each Save goes to the disk whole, and all messages wait for it, however many Saves, entries and messages there are."
 	w := &labWorld{}
