@@ -78,7 +78,8 @@ func (q *logQueue) copyTo(w io.Writer, direct *slog.Logger) {
 		case line := <-q.lines:
 			_, _ = w.Write(line)
 		}
-		if n := q.dropped.Swap(0); n > 0 {
+		n := q.dropped.Swap(0)
+		if n > 0 {
 			direct.Warn("log lines were dropped: the log consumer was too slow", "lines", n)
 		}
 		q.waiting.Add(-1)

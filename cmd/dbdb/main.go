@@ -24,7 +24,8 @@ func main() {
 		<-signals
 		cancel()
 		// A second signal does not wait for requests in flight.
-		if s, ok := (<-signals).(syscall.Signal); ok {
+		s, ok := (<-signals).(syscall.Signal)
+		if ok {
 			os.Exit(128 + int(s))
 		}
 	}()

@@ -65,7 +65,8 @@ func (o *options) specs() []cli.Flag {
 		if slices.Contains([]string{"cluster-key", "token-file", "tls-cert", "tls-key", "tls-ca"}, spec.Name) {
 			specs[k].Set = func(value string) error {
 				flag := fmt.Sprintf(" --%s %s", spec.Name, value)
-				if o.NodeFlags += flag; spec.Name == "token-file" || spec.Name == "tls-ca" {
+				o.NodeFlags += flag
+				if spec.Name == "token-file" || spec.Name == "tls-ca" {
 					o.ClientFlags += flag
 				}
 				return spec.Set(value)

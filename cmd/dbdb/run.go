@@ -36,7 +36,8 @@ type network struct {
 // run executes a command line and returns the exit code.
 func run(ctx context.Context, sockets network, args, env []string, s cli.Streams) int {
 	err := dispatch(ctx, sockets, args, cli.NewEnvironment(env), s)
-	if code := cli.Report(err, s.Err); code != exitFailure {
+	code := cli.Report(err, s.Err)
+	if code != exitFailure {
 		return code
 	}
 	return exitCode(err)

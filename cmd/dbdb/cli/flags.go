@@ -70,7 +70,8 @@ func Parse(specs []Flag, args []string, takes Words) (words, given []string, err
 			if takes == NoWords {
 				return nil, nil, leftover(arg, specs, given)
 			}
-			if words = append(words, arg); takes == LastWords {
+			words = append(words, arg)
+			if takes == LastWords {
 				return append(words, args...), given, nil
 			}
 			continue
@@ -219,7 +220,8 @@ func Text(to *string) func(string) error {
 // Boolean reads true or false, and a switch.
 func Boolean(to *bool) func(string) error {
 	return func(v string) (err error) {
-		if *to, err = strconv.ParseBool(v); err != nil {
+		*to, err = strconv.ParseBool(v)
+		if err != nil {
 			return errors.New("it must be true or false")
 		}
 		return nil
@@ -229,7 +231,8 @@ func Boolean(to *bool) func(string) error {
 // OneOf reads one of a few words.
 func OneOf(to *string, allowed ...string) func(string) error {
 	return func(v string) error {
-		if *to = v; !slices.Contains(allowed, v) {
+		*to = v
+		if !slices.Contains(allowed, v) {
 			return fmt.Errorf("use %s", strings.Join(allowed, " or "))
 		}
 		return nil

@@ -99,7 +99,8 @@ func CommandAt(args []string) int {
 		if !slices.ContainsFunc(specs, func(f cli.Flag) bool { return f.Name == name }) {
 			return len(args)
 		}
-		if at++; !hasValue {
+		at++
+		if !hasValue {
 			at++
 		}
 	}
@@ -129,13 +130,15 @@ func (c Command) start(ctx context.Context, args []string, env cli.Environment, 
 		_, err := io.WriteString(state.Out, c.usage(specs))
 		return err
 	}
-	if err = cmp.Or(err, cli.ParseEnv(specs, given, env), c.fits(words)); err != nil {
+	err = cmp.Or(err, cli.ParseEnv(specs, given, env), c.fits(words))
+	if err != nil {
 		return cli.Misuse("usage: "+c.synopsis(), "%v", err)
 	}
 	if c.Local != nil {
 		return c.Local(state.Out)
 	}
-	if state.words = words; len(state.nodes) == 0 {
+	state.words = words
+	if len(state.nodes) == 0 {
 		state.nodes = []string{defaultNode(env)}
 	}
 	if len(c.flags) > 0 {

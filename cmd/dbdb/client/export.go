@@ -35,7 +35,8 @@ func exportKeys(ctx context.Context, c *client) error {
 		return c.exportTo(ctx, c.Out)
 	}
 	return replaceFile(c.to, func(f *os.File) error {
-		if err := c.exportTo(ctx, f); err != nil || c.force {
+		err := c.exportTo(ctx, f)
+		if err != nil || c.force {
 			return err
 		}
 		if err := checkReplacement(c.to, f); err != nil {
@@ -110,7 +111,8 @@ func (c *client) exportTo(ctx context.Context, w io.Writer) error {
 	if err == nil && !complete {
 		err = errors.New("the response was truncated")
 	}
-	if err = cmp.Or(err, out.Flush()); err != nil {
+	err = cmp.Or(err, out.Flush())
+	if err != nil {
 		return fmt.Errorf("the export is incomplete: %w", err)
 	}
 	if prefix != "" && count.keys == 0 {
@@ -164,7 +166,8 @@ func checkReplacement(path string, export *os.File) error {
 	case oldCluster == "": // it may be a compressed or truncated backup
 		keys := 0
 		size, _ := old.Seek(0, io.SeekEnd)
-		if err := eachKey(export, func(string) { keys++ }); err != nil || keys > 0 || size == 0 {
+		err := eachKey(export, func(string) { keys++ })
+		if err != nil || keys > 0 || size == 0 {
 			return err
 		}
 		return errors.New("this export has no keys")
@@ -202,7 +205,8 @@ func eachKey(f *os.File, visit func(key string)) error {
 	in, err := newValues(io.NewSectionReader(f, 0, math.MaxInt64))
 	for err == nil {
 		var r record
-		if err = in.next(&r); r.Key != "" && r.TTL == 0 {
+		err = in.next(&r)
+		if r.Key != "" && r.TTL == 0 {
 			visit(r.Key)
 		}
 	}
@@ -219,7 +223,8 @@ func replaceFile(path string, write func(*os.File) error) error {
 	}
 	mode := fs.FileMode(0o600)
 	if old, err := os.Stat(path); err == nil {
-		if mode = old.Mode(); !mode.IsRegular() {
+		mode = old.Mode()
+		if !mode.IsRegular() {
 			return fmt.Errorf("%s is not a regular file", path)
 		}
 	}
@@ -229,8 +234,8 @@ func replaceFile(path string, write func(*os.File) error) error {
 		return err
 	}
 	defer os.Remove(f.Name()) // after the Rename, there is none
-	err = cmp.Or(write(f), f.Chmod(mode), f.Sync())
-	if err = cmp.Or(err, f.Close()); err != nil {
+	err = cmp.Or(write(f), f.Chmod(mode), f.Sync(), f.Close())
+	if err != nil {
 		return err
 	}
 	if err := os.Rename(f.Name(), path); err != nil {

@@ -57,7 +57,8 @@ func (c *client) specs(names []string) (specs []cli.Flag) {
 		"if":     {Name: "if", Value: "<index>", Help: "compare-and-swap: require this modification index (see list or\nget -o json); 0 requires that the key does not exist", NoEnv: true, Set: cli.Parsed(&c.index, keyIndex)},
 	}
 	for _, name := range names {
-		if specs = append(specs, all[name]); name == "http" {
+		specs = append(specs, all[name])
+		if name == "http" {
 			specs = append(specs, (*Access)(&c.access).Flags()...)
 		}
 	}

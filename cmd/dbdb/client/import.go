@@ -72,7 +72,8 @@ func importAll(ctx context.Context, c *client) error {
 		fmt.Fprintf(c.Err, "dbdb: the backup's index (%d) is ahead of the cluster's (%d), so indexes and fencing tokens may repeat. "+
 			"To avoid that, restore into a new cluster whose nodes are first started with --advance-index\n", *last.Index, index)
 	}
-	switch complete := last.isMarker() && !last.More; {
+	complete := last.isMarker() && !last.More
+	switch {
 	case i.isExport && !complete:
 		return errors.New("the backup is incomplete: it lacks the last line that dbdb export prints. The keys it contains were stored")
 	case !c.exact:
@@ -112,17 +113,22 @@ func (i *importer) store(ctx context.Context) (last backupLine, err error) {
 	}
 	for err == nil && i.failed.Err() == nil {
 		var l backupLine
-		if err = in.next(&l); err == nil && l.dropNulls() {
-			if last, err = l, l.checkForeign(in.inList); err == nil && !l.isMarker() {
-				err = i.line(ctx, in.line, l)
-			}
+		err = in.next(&l)
+		if err != nil || !l.dropNulls() {
+			continue
+		}
+		last = l
+		err = l.checkForeign(in.inList)
+		if err == nil && !l.isMarker() {
+			err = i.line(ctx, in.line, l)
 		}
 	}
 	if err == io.EOF {
 		err = nil
 	}
 	i.send(in.line)
-	switch err = cmp.Or(i.requests.Wait(), err, ctx.Err()); {
+	err = cmp.Or(i.requests.Wait(), err, ctx.Err())
+	switch {
 	case err != nil && i.first == 0:
 		return last, fmt.Errorf("%w\n"+`Nothing was stored. The expected format is one JSON object per key: {"key":"app/port","value":"5432"}`, err)
 	case err != nil:

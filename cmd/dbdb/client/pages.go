@@ -24,7 +24,8 @@ func (c *client) eachPage(ctx context.Context, o dbdb.PageOptions, use func([]db
 		if err != nil {
 			return err
 		}
-		if err := use(page); err != nil || !more {
+		err = use(page)
+		if err != nil || !more {
 			return err
 		}
 		query.Set("after", page[len(page)-1].Key)

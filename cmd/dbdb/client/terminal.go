@@ -69,7 +69,8 @@ func (t *table) add(cells ...string) {
 	if t.width > 0 {
 		t.wide[0] = min(t.wide[0], t.width/2) // a long key must not hide the values of the others
 	}
-	if t.rows = append(t.rows, row); len(t.rows) == maxRows {
+	t.rows = append(t.rows, row)
+	if len(t.rows) == maxRows {
 		_ = t.flush() // bufio.Writer returns the error again
 	}
 }

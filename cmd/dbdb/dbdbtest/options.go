@@ -25,7 +25,8 @@ func RequestTimeout(d time.Duration) Option {
 func TokenFile(t testing.TB, path string) Option {
 	return func(cfg *server.Config) {
 		var err error
-		if cfg.Client.Tokens, err = tokens.Open(path); err != nil {
+		cfg.Client.Tokens, err = tokens.Open(path)
+		if err != nil {
 			t.Fatalf("dbdbtest: %s: %v", path, err)
 		}
 	}

@@ -11,10 +11,12 @@ import (
 
 // listen opens both ports, and returns the HTTP listener.
 func (s *server) listen() (http net.Listener, err error) {
-	if http, err = s.listenOn(s.cfg.HTTPPort, "HTTP"); err != nil {
+	http, err = s.listenOn(s.cfg.HTTPPort, "HTTP")
+	if err != nil {
 		return nil, err
 	}
-	if s.raftListener, err = s.listenOn(s.cfg.RaftPort, "Raft"); err != nil {
+	s.raftListener, err = s.listenOn(s.cfg.RaftPort, "Raft")
+	if err != nil {
 		http.Close()
 		return nil, err
 	}

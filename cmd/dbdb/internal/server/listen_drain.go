@@ -31,7 +31,8 @@ type drainingListener struct {
 // earlier would reconnect and refill the queue. It must not be called concurrently.
 func (l *drainingListener) Accept() (net.Conn, error) {
 	if !l.closing.Load() {
-		if conn, err := l.TCPListener.Accept(); err == nil || !l.closing.Load() {
+		conn, err := l.TCPListener.Accept()
+		if err == nil || !l.closing.Load() {
 			return conn, err
 		}
 	}
@@ -51,7 +52,8 @@ func (l *drainingListener) Close() (err error) {
 		for quiet := 0; quiet < quietPolls && len(l.held) < l.maxHeld && time.Since(begin) < maxDrain; {
 			_ = l.SetDeadline(time.Now().Add(acceptPoll))
 			quiet++
-			if conn, err := l.TCPListener.Accept(); err == nil {
+			conn, err := l.TCPListener.Accept()
+			if err == nil {
 				l.held, quiet = append(l.held, conn), 0
 			}
 		}

@@ -55,8 +55,8 @@ func defaultQuota(memory int64) int64 {
 // LimitHeap makes the garbage collector work harder before the process runs out of memory, unless
 // GOMEMLIMIT is set. The margin is for memory that Go does not count, such as socket buffers and the binary.
 func LimitHeap() {
-	if memory := availableMemory(); os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(memory / 100 * 85)
+	if os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(availableMemory() / 100 * 85)
 	}
 }
 

@@ -31,7 +31,8 @@ func hasCode(err error, codes ...string) bool {
 // dead one could create a second cluster.
 func accessError(addr string, resp transport.Response, err error) error {
 	p, _ := resp.Problem()
-	switch _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); {
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	switch {
 	case untrusted || errors.Is(err, http.ErrSchemeMismatch):
 		return noAccess(addr, history.RootCause(err).Error())
 	case transport.IsUnresponsive(err):

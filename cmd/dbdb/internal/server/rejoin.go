@@ -46,7 +46,8 @@ func (s *server) watchRemoval(ctx context.Context, b cluster.Backend) error {
 			return errorf(ErrData, "cannot bootstrap: this node was removed from cluster %s; start it with --join <member> to return to it", cluster.ShortCluster(info.Cluster))
 		default:
 			s.log.Info("requesting to rejoin", "removedAt", uint64(info.RemovedAt))
-			if _, err := s.join(ctx, addrs); err != nil && ctx.Err() == nil {
+			_, err := s.join(ctx, addrs)
+			if err != nil && ctx.Err() == nil {
 				return identityError(err)
 			}
 			handled = info.RemovedAt

@@ -28,7 +28,8 @@ func (s *server) monitorPeers(ctx context.Context, ours string) {
 		if len(foreign) > 0 {
 			report = fmt.Sprintf("%s is in cluster %s, but its peer %s", s.cfg.NodeID, cluster.ShortCluster(ours), strings.Join(foreign, " and "))
 		}
-		if previous := s.backend.splitBrain.Swap(&report); report != "" && report != *previous {
+		previous := s.backend.splitBrain.Swap(&report)
+		if report != "" && report != *previous {
 			s.log.Error("split brain: " + report)
 		}
 		cluster.Pause(ctx, splitBrainPoll)

@@ -26,7 +26,8 @@ func (s *server) start(ctx context.Context, dir *wal.Dir) (raft.Restored, error)
 // same flags therefore work for the first start and for restarts.
 func (s *server) ensureMember(ctx context.Context, dir *wal.Dir) (raft.Restored, error) {
 	restored := dir.Log().Restored()
-	switch id := dir.Identity(); {
+	id := dir.Identity()
+	switch {
 	case id.Founding && len(configurationOf(restored).Members) == 0:
 		// The last process was killed before its cluster had a configuration. Another node may have
 		// started one since.
@@ -77,7 +78,8 @@ func (s *server) checkJoin(ctx context.Context, dir *wal.Dir, restored raft.Rest
 	ours := dir.Identity().Cluster
 	for _, addr := range s.cfg.Join {
 		reply, _ := s.probe.members(ctx, addr)
-		switch theirs := reply.Cluster; {
+		theirs := reply.Cluster
+		switch {
 		case theirs == "":
 			continue
 		case theirs == ours:
@@ -107,7 +109,8 @@ func configurationOf(restored raft.Restored) raft.Configuration {
 func (s *server) logRestart(id string, self raft.NodeID, restored raft.Restored) {
 	c := configurationOf(restored)
 	relation, ignored := self.Name()+" is already a member of", ""
-	switch _, listed := c.Member(self); {
+	_, listed := c.Member(self)
+	switch {
 	case !listed:
 		relation = "the log does not list this node as a member of" // it was removed, or its log is behind
 	case s.cfg.Bootstrap:

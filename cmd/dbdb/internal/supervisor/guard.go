@@ -109,7 +109,8 @@ func (g *guard) supervise(lease Lease, requests <-chan request) bool {
 		if now >= lease.KillAt {
 			return false
 		}
-		if g.reap(); g.pid == 0 && g.drain() {
+		g.reap()
+		if g.pid == 0 && g.drain() {
 			return true
 		}
 		if g.pid == 0 {
@@ -184,7 +185,8 @@ func (g *guard) kill() {
 func (g *guard) reap() {
 	for {
 		var status syscall.WaitStatus
-		switch pid, _ := syscall.Wait4(-1, &status, syscall.WNOHANG, nil); {
+		pid, _ := syscall.Wait4(-1, &status, syscall.WNOHANG, nil)
+		switch {
 		case pid <= 0:
 			return
 		case pid == g.pid:

@@ -145,7 +145,8 @@ func validate(lines []line) (disabled map[string]bool, err error) {
 		if other, seen := previous[l.token]; seen && l.err == nil && other.err == nil && other.permissions.Scope() != l.permissions.Scope() {
 			l.err = fmt.Errorf("line %d has the same token with other permissions", other.number)
 		}
-		if previous[l.token] = l; l.err != nil {
+		previous[l.token] = l
+		if l.err != nil {
 			disabled[l.token] = true
 			problems = append(problems, fmt.Sprintf("line %d: %v", l.number, l.err))
 		}

@@ -54,7 +54,8 @@ func (c Client) WithDial(dial func(ctx context.Context, addr string) (net.Conn, 
 func (c Client) Config() client.Config {
 	cfg := client.Config{TLS: c.tls}
 	if c.Tokens != nil {
-		if cfg.TokenFile = c.Tokens.RegularPath(); cfg.TokenFile == "" {
+		cfg.TokenFile = c.Tokens.RegularPath()
+		if cfg.TokenFile == "" {
 			cfg.Token = c.Tokens.First()
 		}
 	}
