@@ -8,7 +8,7 @@ import (
 
 // This file keeps the names that earlier releases exported. A first reading can skip it.
 
-// These types have moved to package api, which new code should use.
+// Deprecated: use the types of the same names in package api.
 type (
 	CatchingUp    = api.CatchingUp
 	Check         = api.Check
@@ -28,7 +28,7 @@ type (
 	TransferReply = api.TransferReply
 )
 
-// These values have moved to package api, which new code should use.
+// Deprecated: use the values of the same names in package api.
 var (
 	Busy       = api.Busy
 	NewProblem = api.NewProblem

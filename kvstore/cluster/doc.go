@@ -2,6 +2,11 @@
 // package gets the request to the leader if it needs the leader. The package also handles the
 // requests that change the cluster: joins, removals, leadership transfers and upgrades.
 //
+// A program calls [New] with a store and a [Backend], which provides the Raft node and the network. It
+// runs [Server.Observe], and passes the requests of other nodes to [Server.ClientRequest]. It then
+// serves its clients with [Server.Write] and [Server.ClientRead]. Package [dbdb/kvstore/api] has the
+// types of the responses.
+//
 // A follower forwards a write instead of redirecting its client, because curl does not follow
 // redirects by default, and because container hostnames do not resolve outside their network.
 //
@@ -17,12 +22,8 @@
 // The outcome of a request is unknown if the request may have taken effect, or may still do so. The
 // error is then raft.ErrOutcomeUnknown.
 //
-// A new cluster is forming until a majority of its --peers are voters. It accepts no writes yet.
-//
 // The cluster version says which formats the leader may write to the log. It rises only when every
 // member runs a release that supports the new version.
-//
-// The storage quota limits the size of the store. The leader rejects writes that would exceed it.
 //
 // A lock is a key that a client creates with a conditional write. A waiter is a client in the
 // leader's queue for a lock. The waiter that has the turn is invited to attempt that write.
@@ -34,7 +35,7 @@
 //   - write.go: writes, from Server.Write to Server.propose.
 //   - leader.go: finding the leader, and waiting while there is none.
 //   - peer.go: sending and serving peer requests.
-//   - quota.go: the storage quota, which is the last check before Raft gets the write.
+//   - quota.go: the limit on the store's size, which is the last check before Raft gets the write.
 //
 // These files serve the other client requests:
 //

@@ -14,6 +14,7 @@ import (
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/httpapi"
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 	"dbdb/rpc"
@@ -49,7 +50,7 @@ type remote struct {
 
 func (r remote) ClientRequest(message []byte, done func([]byte)) {
 	st := r.Status()
-	self := st.Members[slices.IndexFunc(st.Members, func(m cluster.MemberStatus) bool { return m.ID == st.ID })]
+	self := st.Members[slices.IndexFunc(st.Members, func(m api.MemberStatus) bool { return m.ID == st.ID })]
 	reply, _ := rpc.Options{Dial: r.cluster.Dial}.Ask(context.Background(), rpc.Identity{Cluster: st.Cluster, Self: raft.NodeID(st.ID)}, self.RaftAddr, message)
 	done(reply)
 }
@@ -94,10 +95,10 @@ func TestEveryMemberAddsOrMovesALearner(t *testing.T) {
 		c := start(t, 2)
 		for _, n := range c.Nodes {
 			addr, body := c.listeningAt()
-			var reply cluster.MembersReply
+			var reply api.MembersReply
 			_, answer := join(t, remote{c, n}, body)
 			require.NoError(t, json.Unmarshal(answer, &reply))
-			assert.Contains(t, reply.Members, cluster.Member{Name: "node3", ID: "node3.cccccc", Role: "learner", RaftAddr: addr, HTTPAddr: addr})
+			assert.Contains(t, reply.Members, api.Member{Name: "node3", ID: "node3.cccccc", Role: "learner", RaftAddr: addr, HTTPAddr: addr})
 			assert.Equal(t, n.Status().Cluster, reply.Cluster)
 		}
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dbdb/httpapi"
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/kvstore/cluster/history"
 	"dbdb/raft"
@@ -20,7 +21,7 @@ import (
 func observers(t *testing.T) (leader, follower *fake, servers [2]*httpapi.Server) {
 	leader, follower = newFake(node1, node1), newFake(node2, node1)
 	memory := history.New("node1")
-	memory.Note(history.Event{At: time.Now().UnixMicro(), Text: "node1 leads term 5"})
+	memory.Note(api.Event{At: time.Now().UnixMicro(), Text: "node1 leads term 5"})
 	servers = [2]*httpapi.Server{newServer(t, leader, func(o *httpapi.Options) { o.History = memory }), newServer(t, follower)}
 	leader.Others = map[raft.NodeID]asked{node2.ID: by(servers[1])}
 	follower.Others = map[raft.NodeID]asked{node1.ID: by(servers[0])}
@@ -30,7 +31,7 @@ func observers(t *testing.T) (leader, follower *fake, servers [2]*httpapi.Server
 	return leader, follower, servers
 }
 
-func clusterSeenBy(t *testing.T, s *httpapi.Server) (c cluster.ClusterReply) {
+func clusterSeenBy(t *testing.T, s *httpapi.Server) (c api.ClusterReply) {
 	w := send(s, "GET", "/v1/cluster", "")
 	require.Equal(t, 200, w.Code)
 	require.NoError(t, json.Unmarshal(w.Body.Bytes(), &c))
@@ -41,7 +42,7 @@ func TestReportHasTheNewestEvents(t *testing.T) {
 	memory := history.New("node1")
 	s, _ := leaderServer(t, func(o *httpapi.Options) { o.History = memory })
 	for at := range int64(cluster.MaxEvents + 1) {
-		memory.Note(history.Event{At: at, Text: fmt.Sprint("node1 leads term ", at)})
+		memory.Note(api.Event{At: at, Text: fmt.Sprint("node1 leads term ", at)})
 	}
 	events := clusterSeenBy(t, s).Events
 	assert.Len(t, events, cluster.MaxEvents)
@@ -53,10 +54,10 @@ func TestSameEventOfSeveralNodesIsReportedOnce(t *testing.T) {
 	s, _ := leaderServer(t, func(o *httpapi.Options) {
 		o.History = history.New("node1")
 		for k, name := range []string{"node1", "node2"} {
-			o.History.Learn(name, history.Part{Events: []history.Event{{At: int64(k), Text: "node1 is unreachable"}}}, 0)
+			o.History.Learn(name, history.Part{Events: []api.Event{{At: int64(k), Text: "node1 is unreachable"}}}, 0)
 		}
 		for _, at := range []int64{1e6, 2e6, 2.5e6} { // the second is the first, by a corrected clock
-			o.History.Learn("node2", history.Part{Events: []history.Event{{At: at, Text: "node2 starts"}}}, 0)
+			o.History.Learn("node2", history.Part{Events: []api.Event{{At: at, Text: "node2 starts"}}}, 0)
 		}
 	})
 	var texts []string

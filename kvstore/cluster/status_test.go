@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dbdb/kvstore"
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 
@@ -117,10 +118,10 @@ func TestLeaderKnowsWhichMembersAreCatchingUp(t *testing.T) {
 		i.CommitIndex, i.LastApplied, i.LastIndex, i.SnapshotIndex = 10000, 10000, 10000, 9000
 	})
 	f.State.Peers = []raft.PeerStatus{{ID: node2.ID, MatchIndex: 6300, NextIndex: 6301}}
-	var st cluster.StatusReply
+	var st api.StatusReply
 	require.NoError(t, json.Unmarshal(send(s, "GET", "/v1/status", "").Body.Bytes(), &st))
 	assert.Nil(t, st.Members[0].CatchingUp)
-	assert.Equal(t, &cluster.CatchingUp{Percent: 63, Detail: "63 %: 6300 of 10000 entries"}, st.Members[1].CatchingUp)
+	assert.Equal(t, &api.CatchingUp{Percent: 63, Detail: "63 %: 6300 of 10000 entries"}, st.Members[1].CatchingUp)
 	assert.Equal(t, raft.Index(9000), st.SnapshotIndex)
 	assert.Nil(t, st.CatchingUp)
 }

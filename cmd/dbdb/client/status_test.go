@@ -12,7 +12,6 @@ import (
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/kvstore/api"
-	"dbdb/kvstore/cluster/history"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -45,7 +44,7 @@ func TestStatusShowsWhatHappened(t *testing.T) {
 			node("node2", "leader", api.Span{From: from + 100, To: from + 299, State: "follower", Term: 6}, api.Span{From: from + 300, To: from + 599, State: "leader", Term: 7}),
 		},
 		Requests: []api.Requests{{At: from + 598, Reads: 1}, {At: from + 599, Writes: 4812, WriteTime: 6000}},
-		Events:   []api.NodeEvent{{Node: "node2", Event: history.Event{At: at.UnixMicro(), Text: "node2 leads term 7, 0.29 s after last contact with node1"}}},
+		Events:   []api.NodeEvent{{Node: "node2", Event: api.Event{At: at.UnixMicro(), Text: "node2 leads term 7, 0.29 s after last contact with node1"}}},
 	}
 	reply.Nodes[1].Role = "voter"
 	reply.Nodes[0].Seen = at.Unix() - 1
