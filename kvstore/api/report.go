@@ -62,6 +62,21 @@ type NodeReport struct {
 	Lane []Span `json:"lane"`
 }
 
+// HasQuorum reports whether a majority of the voters among nodes respond and have their data.
+func HasQuorum(nodes []NodeReport) bool {
+	voters, reached := 0, 0
+	for _, n := range nodes {
+		if n.Role != "voter" || n.Leaving {
+			continue
+		}
+		voters++
+		if n.Answers && !n.LostData {
+			reached++
+		}
+	}
+	return reached > voters/2
+}
+
 // Span is an interval that a node spent in one state. From and To are its first and its last second,
 // in Unix time.
 type Span struct {

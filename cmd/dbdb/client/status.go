@@ -112,17 +112,7 @@ func bestReport(ctx context.Context, c *client) (report, error) {
 
 // hasQuorum reports whether the reporting node is a member that reaches a leader and a majority of the voters.
 func hasQuorum(c api.ClusterReply) bool {
-	voters, reached := 0, 0
-	for _, n := range c.Nodes {
-		if n.Role != "voter" || n.Leaving {
-			continue
-		}
-		voters++
-		if n.Answers && !n.LostData {
-			reached++
-		}
-	}
-	return c.Leader != "" && c.RemovedAt == 0 && reached > voters/2
+	return c.Leader != "" && c.RemovedAt == 0 && api.HasQuorum(c.Nodes)
 }
 
 func describeCluster(w io.Writer, c api.ClusterReply) {

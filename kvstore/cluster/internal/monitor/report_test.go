@@ -40,6 +40,7 @@ func TestSummary(t *testing.T) {
 	} {
 		for k := range tc.voters {
 			tc.voters[k].Name = string(append([]byte("node"), byte('1'+k)))
+			tc.voters[k].Role = "voter"
 		}
 		assert.Equal(t, api.Summary{Text: tc.text, Level: tc.level}, summarize("node1", tc.leader, tc.voters))
 	}
