@@ -12,15 +12,12 @@ import (
 // requests rely on each other must not: it would print a list that is half of each cluster, or delete keys in a
 // cluster that never got the imported ones. So such a command binds itself to the first cluster that responds.
 
-// clusterIDLength is the part of a cluster's ID that a marker contains.
-const clusterIDLength = 8
-
 // bind binds the command to a cluster, and fails if it is bound to another one. It takes the cluster's ID, or the
-// resume token of a marker, which nodes of all releases send.
+// resume token of a marker, which in all releases begins with a prefix of that ID.
 func (c *client) bind(id string) error {
 	id, _, _ = strings.Cut(id, "-")
-	id = id[:min(len(id), clusterIDLength)]
-	if c.cluster != "" && id != c.cluster {
+	isSame := id != "" && strings.HasPrefix(c.cluster, id)
+	if c.cluster != "" && !isSame {
 		return fmt.Errorf("the command began in cluster %s, but cluster %s responds now", c.cluster, id)
 	}
 	c.cluster = id
