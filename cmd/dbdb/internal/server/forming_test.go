@@ -253,6 +253,37 @@ func TestUnlistedNodeDoesNotCompleteTheMajority(t *testing.T) {
 	})
 }
 
+// A node with --join tells the founder its ID only when it asks to join.
+func TestListedNodesWithJoinCompleteTheMajority(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newForming(t, 5, func(cfg *server.Config) {
+			if cfg.NodeID != "node1" {
+				cfg.Join = cfg.Peers[:1]
+				cfg.Peers = nil
+			}
+		})
+		c.admit(2)
+		c.awaitMembers(2)
+		c.requireNoWrites(c.founder)
+		c.admit(3)
+		c.awaitResponse(c.founder, "PUT", "/v1/kv/x", 204, "")
+	})
+}
+
+// The nodes return with other IDs than the founder saw when it created the cluster.
+func TestListedNodesMayBeWipedBeforeTheyJoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newForming(t, 3)
+		for _, n := range c.Nodes[1:] {
+			n.Stop()
+			require.NoError(t, os.RemoveAll(n.Dir))
+			n.Start()
+		}
+		c.admit(3)
+		c.awaitResponse(c.founder, "PUT", "/v1/kv/x", 204, "")
+	})
+}
+
 func TestFormationSurvivesARestartWithoutPeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var cfg server.Config
