@@ -146,8 +146,8 @@ func (r *Raft) HandleRequestVoteReply(from NodeID, a RequestVoteArgs, rep Reques
 	}
 }
 
-// won is called when a majority has voted for this server. Winning a pre-vote starts the real
-// election, and winning the election makes the server the leader.
+// won is called when a majority has voted for this server. Winning a pre-vote normally starts the
+// real election, and winning the election makes the server the leader.
 func (r *Raft) won() {
 	switch {
 	case r.state != PreCandidate:

@@ -60,8 +60,8 @@ func (r *Raft) awaitOtherVoters(fsyncTicks int) {
 
 // noticeSplitVote is called when this server refuses its vote in the current term. If the only reason
 // is that it has already voted, the vote is split. Random timeouts would not prevent the next split:
-// the rivals repeat their pre-votes until a busy voter is free, and then win them together. So every
-// server yields the next term, except the candidate with the newest log and then the lowest ID.
+// the rivals repeat their pre-votes until a busy voter is free, and then win them together. So this
+// server yields the next term, unless it was a candidate too, with an equal log and a lower ID.
 func (r *Raft) noticeSplitVote(a RequestVoteArgs) {
 	if r.cfg.NoPreVote || r.leaderID != nobody || !r.isUpToDate(a) {
 		return
@@ -72,13 +72,13 @@ func (r *Raft) noticeSplitVote(a RequestVoteArgs) {
 	}
 }
 
-// yieldTimeouts is how long a server yields, in election timeouts. It covers the rival's next timeout,
-// a slow round trip and the rival's slow fsync.
+// yieldTimeouts is how long a server yields, in election timeouts. It covers the pause between two
+// of the rival's pre-votes, a slow round trip and the rival's slow fsync.
 const yieldTimeouts = 15
 
 // yieldElection is called when this server has won the pre-vote for a term that it yields. The voters
-// are free again, so the rival's time starts now. The server yields only once, because the rival may
-// be down or unable to win.
+// are free again, so the rival's time starts now. The server then forgets the split, because the
+// rival may be down or unable to win.
 func (r *Raft) yieldElection() {
 	r.becomeFollower(nobody)
 	r.trace(RuleYield, nobody, 0, r.yieldedTerm)
