@@ -91,19 +91,24 @@ func (c *Client) scan(ctx context.Context, query url.Values, b binding) (page, e
 	if err != nil {
 		return page{}, err
 	}
-	var entries []Entry
-	for text := range bytes.Lines(a.response.Body) {
+	entries, more, _, err := ParsePage(a.response)
+	return page{entries, more, a.servedBy}, err
+}
+
+// ParsePage decodes a response of [Client.Do] to GET /v1/kv. since is the page's resume token.
+func ParsePage(r Response) (entries []Entry, more bool, since string, err error) {
+	for text := range bytes.Lines(r.Body) {
 		l, ok := parseLine(text)
 		if !ok {
 			break
 		}
 		if l.Since != "" {
-			return page{entries, l.More, a.servedBy}, nil
+			return entries, l.More, l.Since, nil
 		}
 		if entries == nil {
-			entries = make([]Entry, 0, bytes.Count(a.response.Body, []byte("\n")))
+			entries = make([]Entry, 0, bytes.Count(r.Body, []byte("\n")))
 		}
 		entries = append(entries, l.entry())
 	}
-	return page{}, responseError(a.response)
+	return nil, false, "", responseError(r)
 }

@@ -79,7 +79,7 @@ func (c *client) exportTo(ctx context.Context, w io.Writer) error {
 		complete = bytes.HasPrefix(line, []byte(`{"index":`))
 		switch {
 		case complete:
-			var marker pageLine
+			var marker struct{ Since string }
 			_ = json.Unmarshal(line, &marker) // a damaged marker names no cluster
 			if err := c.bind(marker.Since); err != nil {
 				return err

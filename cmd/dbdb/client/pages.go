@@ -1,13 +1,10 @@
 package client
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"net/http"
 	"net/url"
 	"strconv"
-	"time"
 
 	dbdb "dbdb/httpapi/client"
 )
@@ -32,32 +29,15 @@ func (c *client) eachPage(ctx context.Context, o dbdb.PageOptions, use func([]db
 	}
 }
 
-// pageLine is an entry, or the marker that ends a page.
-type pageLine struct {
-	Key, Value string
-	Base64     []byte
-	Index      uint64
-	TTL        int
-	Since      string // only in the marker
-	More       bool
-}
-
 // readPage returns the entries of one page, and binds the command to the cluster that served it.
 func (c *client) readPage(ctx context.Context, path string) (page []dbdb.Entry, more bool, err error) {
 	resp, err := c.do(ctx, http.MethodGet, path, nil)
 	if err != nil {
 		return nil, false, err
 	}
-	for text := range bytes.Lines(resp.Body) {
-		var l pageLine
-		if json.Unmarshal(text, &l) != nil {
-			break
-		}
-		if l.Since != "" {
-			return page, l.More, c.bind(l.Since)
-		}
-		ttl := time.Duration(l.TTL) * time.Second
-		page = append(page, dbdb.Entry{Key: l.Key, Value: l.Value + string(l.Base64), Index: l.Index, TTL: ttl})
+	page, more, since, err := dbdb.ParsePage(resp)
+	if err != nil {
+		return nil, false, notDbdb(resp)
 	}
-	return nil, false, notDbdb(resp)
+	return page, more, c.bind(since)
 }
