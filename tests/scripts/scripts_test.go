@@ -64,7 +64,7 @@ func TestScripts(t *testing.T) {
 			} else {
 				datadriven.RunTestFromString(t, text, p.play)
 			}
-			require.NotNil(t, p.Stage, "a script begins with the command cluster")
+			require.NotNil(t, p.Stage, "no cluster was started: the output of the first command in %s says why", path)
 			p.finish(t)
 		})
 		if t.Failed() && !rewrites && !*lanesFlag {
@@ -97,7 +97,7 @@ func playSolutions(t *testing.T, paths []string) {
 				differs = strings.TrimSpace(p.play(t, d)) != strings.TrimSpace(d.Expected) || differs
 				return d.Expected
 			})
-			require.NotNil(t, p.Stage, "a script begins with the command cluster")
+			require.NotNil(t, p.Stage, "no cluster was started: the output of the first command in %s says why", path)
 			p.finish(t)
 			if differs {
 				changed = append(changed, path)
