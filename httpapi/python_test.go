@@ -7,8 +7,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +17,7 @@ import (
 	"time"
 
 	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/tests/testkit"
 	"dbdb/tests/testkit/apitest"
 
 	"github.com/stretchr/testify/assert"
@@ -104,7 +103,7 @@ type writeProxy struct {
 }
 
 func (p *writeProxy) before(n *dbdbtest.Node) string {
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return inTurn(p.t, func(w http.ResponseWriter, r *http.Request) {
 		fault := forwardWrite
 		if r.Method == http.MethodPost {
 			fault = p.faults[min(int(p.attempts.Add(1)), len(p.faults))-1]
@@ -117,8 +116,8 @@ func (p *writeProxy) before(n *dbdbtest.Node) string {
 			refuse(w, fault)
 			return
 		}
-		body, _ := io.ReadAll(r.Body)
-		response := send(apitest.Remote(n.Addr), r.Method, r.RequestURI, string(body), func(out *http.Request) { out.Header = r.Header })
+		response := httptest.NewRecorder()
+		proxyTo(n)(response, r)
 		if fault == dropResponse {
 			panic(http.ErrAbortHandler)
 		}
@@ -133,9 +132,7 @@ func (p *writeProxy) before(n *dbdbtest.Node) string {
 		}
 		w.WriteHeader(response.Code)
 		_, _ = response.Body.WriteTo(w)
-	}))
-	p.t.Cleanup(s.Close)
-	return s.URL
+	})
 }
 
 func TestPythonWrite(t *testing.T) {
@@ -194,19 +191,18 @@ for key in "abc":
 print(sorted(next(dbdb.watch(nodes, ""))))`
 	r, n := loadRecipe(t), dbdbtest.New(t, 1).Nodes[0]
 	var requests atomic.Int64
-	broken := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+	broken := inTurn(t, func(http.ResponseWriter, *http.Request) {
 		requests.Add(1)
 		panic(http.ErrAbortHandler)
-	}))
-	t.Cleanup(broken.Close)
-	assert.Equal(t, "['a', 'b', 'c']", r.start(t, script, broken.URL, n.URL)())
+	})
+	assert.Equal(t, "['a', 'b', 'c']", r.start(t, script, broken, n.URL)())
 	assert.EqualValues(t, 1, requests.Load())
 }
 
 // cuttingProxy passes on two and a half lines of a watch, and then stays silent. With forceReset, they are
 // the beginning of a reset, and it ends the response instead.
 func cuttingProxy(t *testing.T, n *dbdbtest.Node, forceReset bool, since chan<- string) string {
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return inTurn(t, func(w http.ResponseWriter, r *http.Request) {
 		query := r.URL.Query()
 		select {
 		case since <- query.Get("since"):
@@ -232,9 +228,7 @@ func cuttingProxy(t *testing.T, n *dbdbtest.Node, forceReset bool, since chan<- 
 			_ = http.NewResponseController(w).Flush()
 			<-r.Context().Done()
 		}
-	}))
-	t.Cleanup(s.Close)
-	return s.URL
+	})
 }
 
 func TestPythonWatch(t *testing.T) {
@@ -293,7 +287,7 @@ func inTurn(t *testing.T, handlers ...http.HandlerFunc) string {
 }
 
 func proxyTo(n *dbdbtest.Node) http.HandlerFunc {
-	return httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: n.Addr}).ServeHTTP
+	return testkit.Proxy{URL: n.URL}.ServeHTTP
 }
 
 func respondWith(status int, line string) http.HandlerFunc {

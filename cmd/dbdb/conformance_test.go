@@ -7,8 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -73,8 +71,7 @@ func (w wire) on(m *machine) wire {
 		w.nodeFlags = []string{"--tls-cert", cert, "--tls-key", key}
 	}
 	if w.token {
-		file := filepath.Join(w.t.TempDir(), "tokens")
-		require.NoError(w.t, os.WriteFile(file, []byte("secret"), 0o600))
+		file := testkit.TempFile(w.t, "tokens", "secret")
 		w.clientFlags = append(w.clientFlags, "--token-file", file)
 	}
 	w.nodeFlags = append(w.nodeFlags, w.clientFlags...)

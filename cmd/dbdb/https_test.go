@@ -1,13 +1,6 @@
 package main
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"encoding/pem"
-	"math/big"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -24,29 +17,17 @@ func writeCertificate(t *testing.T, dir string) (certFile, keyFile string) {
 }
 
 func writeCertificateUntil(t *testing.T, dir string, expiry time.Time) (certFile, keyFile string) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	require.NoError(t, err)
-	c := &x509.Certificate{
-		SerialNumber: big.NewInt(1), NotBefore: time.Now(), NotAfter: expiry, DNSNames: []string{"localhost"},
-		IsCA: true, BasicConstraintsValid: true,
-	}
-	cert, err := x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)
-	require.NoError(t, err)
-	private, err := x509.MarshalPKCS8PrivateKey(key)
-	require.NoError(t, err)
 	certFile, keyFile = filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key")
-	require.NoError(t, os.WriteFile(certFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), 0o600))
-	require.NoError(t, os.WriteFile(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), 0o600))
+	_, err := testkit.WriteCertificate(certFile, keyFile, expiry)
+	require.NoError(t, err)
 	return certFile, keyFile
 }
 
 func TestNodesAskForTokensOverHTTPS(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		dir := t.TempDir()
-		cert, key := writeCertificate(t, dir)
-		tokens, second := filepath.Join(dir, "tokens"), filepath.Join(dir, "second")
-		require.NoError(t, os.WriteFile(tokens, []byte("first\nsecond\n"), 0o600))
-		require.NoError(t, os.WriteFile(second, []byte("second"), 0o600))
+		cert, key := writeCertificate(t, t.TempDir())
+		tokens := testkit.TempFile(t, "tokens", "first\nsecond\n")
+		second := testkit.TempFile(t, "second", "second")
 		flags := []string{"--tls-cert", cert, "--tls-key", key, "--tls-ca", cert, "--token-file", tokens}
 		node1 := m.newNode("node1").start(append(flags, "--bootstrap")...)
 		node2 := m.newNode("node2").start(append(flags, "--join", node1.addr())...)

@@ -48,7 +48,7 @@ type pod struct {
 func newStatefulSet(t *testing.T, m *machine) *statefulSet {
 	s := &statefulSet{machine: m, secrets: t.TempDir()}
 	for _, name := range []string{"cluster.key", "tokens"} {
-		require.NoError(t, os.WriteFile(filepath.Join(s.secrets, name), []byte(rpc.NewSecret()), 0o600))
+		testkit.WriteFile(t, filepath.Join(s.secrets, name), rpc.NewSecret())
 	}
 	for k := range 5 {
 		p := &pod{testNode: m.newNode(fmt.Sprint("dbdb-", k))}

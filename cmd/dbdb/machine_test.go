@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/internal/transport"
 	"dbdb/tests/simnet"
+	"dbdb/tests/testkit"
 	"dbdb/tests/testkit/ports"
 
 	"github.com/stretchr/testify/require"
@@ -43,13 +43,8 @@ var otherHost = simnet.Host(2)
 
 // virtualMachine has a network in memory. Call it inside synctest.Test.
 func virtualMachine(t *testing.T) *machine {
-	simulated := simnet.New(1)
+	simulated := testkit.NewNetwork(t)
 	process := simulated.Start(simnet.Host(1))
-	t.Cleanup(func() {
-		simulated.Close()
-		time.Sleep(time.Minute) // the clock stops when the test ends, so let all timeouts pass first
-	})
-
 	m := &machine{t: t}
 	m.listen = func(addr string) (net.Listener, error) {
 		if strings.HasPrefix(addr, otherHost.String()+":") {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"crypto/tls"
-	"errors"
 	"io"
 	"net"
 	"os"
@@ -14,6 +13,7 @@ import (
 
 	"dbdb/httpapi/client"
 	"dbdb/rpc"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -28,13 +28,13 @@ func TestNodesLogTheSameFingerprintForEachRotationStep(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		key, tokens := filepath.Join(t.TempDir(), "key"), filepath.Join(t.TempDir(), "tokens")
 		old, next := rpc.NewSecret()+"\n", rpc.NewSecret()+"\n"
-		require.NoError(t, os.WriteFile(key, []byte(old), 0o600))
-		require.NoError(t, os.WriteFile(tokens, []byte("admin\n"), 0o600))
+		testkit.WriteFile(t, key, old)
+		testkit.WriteFile(t, tokens, "admin\n")
 		flags := []string{"--cluster-key", key, "--token-file", tokens}
 		node1 := m.newNode("node1").start(append(flags, "--bootstrap")...).ready()
 		node2 := m.newNode("node2").start(append(flags, "--join", node1.addr())...).ready()
 		for _, step := range [][2]string{{key, old + next}, {key, next + old}, {key, next}, {tokens, "admin\nhunter2\n"}, {tokens, "hunter2\n"}} {
-			require.NoError(t, os.WriteFile(step[0], []byte(step[1]), 0o600))
+			testkit.WriteFile(t, step[0], step[1])
 			time.Sleep(3 * time.Second)
 		}
 		for _, flag := range []string{"--cluster-key", "--token-file"} {
@@ -48,9 +48,9 @@ func TestNodesLogTheSameFingerprintForEachRotationStep(t *testing.T) {
 func TestReloadWarnsAboutAccidentalFullTokens(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		tokens, app := filepath.Join(t.TempDir(), "tokens"), rpc.NewSecret()
-		require.NoError(t, os.WriteFile(tokens, []byte(app+" read:config/\n"), 0o600))
+		testkit.WriteFile(t, tokens, app+" read:config/\n")
 		n := m.newNode("node1").start("--bootstrap", "--token-file", tokens, "--quota", "1MiB").ready()
-		require.NoError(t, os.WriteFile(tokens, []byte("[apps]\n"+app+" #read:config/\n"), 0o600))
+		testkit.WriteFile(t, tokens, "[apps]\n"+app+" #read:config/\n")
 		time.Sleep(5 * time.Second)
 		assert.Regexp(t, `omits 1 .*\n.*easy to guess.* line=1\n.*now has full access.* line=2\n`, n.log.String())
 		assert.Equal(t, 2, strings.Count(n.log.String(), "level=WARN"))
@@ -94,24 +94,13 @@ func TestEveryNodeWarnsBeforeAndAfterACertificateExpires(t *testing.T) {
 	})
 }
 
-// strictConn tells a bare EOF from close_notify, which crypto/tls does not do between records.
-type strictConn struct{ net.Conn }
-
-func (c strictConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	if err == io.EOF {
-		err = errors.New("EOF without close_notify")
-	}
-	return n, err
-}
-
 func TestHTTPSConnectionsEndWithCloseNotify(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		cert, key := writeCertificate(t, t.TempDir())
 		n := m.newNode("node1").start("--bootstrap", "--tls-cert", cert, "--tls-key", key)
 		time.Sleep(3 * time.Second)
 		open := func(request string) net.Conn {
-			conn := tls.Client(strictConn{m.connect(n.addr())}, &tls.Config{InsecureSkipVerify: true})
+			conn := testkit.RequireCloseNotify(m.connect(n.addr()))
 			_, err := io.WriteString(conn, strings.ReplaceAll(request, "\n", "\r\n"))
 			require.NoError(t, err)
 			return conn

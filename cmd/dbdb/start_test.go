@@ -73,7 +73,7 @@ func TestNextCommandOfTheLogWorks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := virtualMachine(t)
 		for _, name := range []string{"tokens", "cluster.key"} {
-			require.NoError(t, os.WriteFile(name, []byte(rpc.NewSecret()), 0o600))
+			testkit.WriteFile(t, name, rpc.NewSecret())
 		}
 		node1, node2 := m.newNode("node1"), m.newNode("node2")
 		next := func(flags ...string) []string {
@@ -227,7 +227,7 @@ func TestUnusableDataDirectoryEndsNode(t *testing.T) {
 		m.newNode("node3").in(copied).start().fails(3, `data directory %s holds the data of "node2", not "node3"`, copied)
 		checkServing(t, node2, node1)
 
-		require.NoError(t, os.WriteFile(filepath.Join(copied, "identity.json"), []byte("{}"), 0o600))
+		testkit.WriteFile(t, filepath.Join(copied, "identity.json"), "{}")
 		damaged := m.newNode("node2").in(copied).start()
 		assert.Equal(t, 4, damaged.ended())
 		assert.Contains(t, damaged.log.String(), "\ndbdb: "+copied+"/identity.json is corrupt at offset 0: ")

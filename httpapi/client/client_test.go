@@ -8,9 +8,7 @@ import (
 	"log"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -19,6 +17,7 @@ import (
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/httpapi/client"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -82,8 +81,7 @@ func TestListOfSeveralPagesIsReadAtOneIndex(t *testing.T) {
 
 func TestInvalidConfigurations(t *testing.T) {
 	file := func(text string) string {
-		path := filepath.Join(t.TempDir(), "token")
-		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+		path := testkit.TempFile(t, "token", text)
 		return path
 	}
 	for want, cfg := range map[string]client.Config{
@@ -131,11 +129,10 @@ func TestTokenFileIsReadAgain(t *testing.T) {
 			sent.Store(new(r.Header.Get("Authorization")))
 			node.ServeHTTP(w, r)
 		})
-		path := filepath.Join(t.TempDir(), "token")
-		require.NoError(t, os.WriteFile(path, []byte("\ufeff# shop\r\nold # first\r\nother\r\n"), 0o600))
+		path := testkit.TempFile(t, "token", "\ufeff# shop\r\nold # first\r\nother\r\n")
 		c := open(client.Config{FixedEndpoints: true, TokenFile: path}, recording)
 		for _, step := range [][2]string{{"", "old"}, {"new", "new"}} { // an editor first empties the file
-			require.NoError(t, os.WriteFile(path, []byte(step[0]), 0o600))
+			testkit.WriteFile(t, path, step[0])
 			time.Sleep(time.Second)
 			set(t, c, "x", "1")
 			assert.Equal(t, "Bearer "+step[1], *sent.Load())

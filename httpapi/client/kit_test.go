@@ -5,7 +5,6 @@ import (
 	"flag"
 	"io"
 	"log"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -15,6 +14,7 @@ import (
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/httpapi/client"
+	"dbdb/tests/testkit"
 	"dbdb/tests/testkit/apitest"
 
 	"github.com/stretchr/testify/assert"
@@ -129,40 +129,9 @@ func proxy(t *testing.T, to endpoint, handle fault) endpoint {
 	return endpoint{addr, to.cluster}
 }
 
-// forward passes requests on to an endpoint. It replaces httputil.ReverseProxy, which holds a mutex while it
-// writes a stream: a fault that waits in Write would stop virtual time.
-func forward(to endpoint) http.HandlerFunc {
-	transport := to.cluster.HTTPClient().Transport
-	return func(w http.ResponseWriter, r *http.Request) {
-		out := r.Clone(r.Context())
-		out.URL.Scheme, out.URL.Host = "http", to.addr
-		if r.ContentLength == 0 {
-			out.Body = http.NoBody // otherwise its length would count as unknown
-		}
-		resp, err := transport.RoundTrip(out)
-		if err != nil {
-			w.WriteHeader(http.StatusBadGateway)
-			return
-		}
-		defer resp.Body.Close()
-		maps.Copy(w.Header(), resp.Header)
-		w.WriteHeader(resp.StatusCode)
-		_, err = io.Copy(flushing{w}, resp.Body)
-		if err != nil {
-			panic(http.ErrAbortHandler)
-		}
-	}
-}
-
-// flushing sends each write at once, as a watch requires.
-type flushing struct{ http.ResponseWriter }
-
-func (f flushing) Write(p []byte) (int, error) {
-	n, err := f.ResponseWriter.Write(p)
-	if err != nil {
-		return n, err
-	}
-	return n, http.NewResponseController(f.ResponseWriter).Flush()
+// forward passes requests on to an endpoint.
+func forward(to endpoint) http.Handler {
+	return testkit.Proxy{URL: "http://" + to.addr, Transport: to.cluster.HTTPClient().Transport}
 }
 
 // onWrites applies one fault to each write in turn, and the last one to all that follow. Reads pass, so the

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/tests/testkit"
 )
 
 // switchboard is a client's dialer that can lead an address elsewhere, as a load balancer or a tunnel does.
@@ -29,13 +30,6 @@ type switchedConn struct {
 	isSilent atomic.Bool
 }
 
-func (c *switchedConn) Write(p []byte) (int, error) {
-	if c.isSilent.Load() {
-		return len(p), nil
-	}
-	return c.Conn.Write(p)
-}
-
 func (s *switchboard) dial(ctx context.Context, addr string) (net.Conn, error) {
 	s.mu.Lock()
 	target, isRouted := s.targets[addr]
@@ -47,7 +41,8 @@ func (s *switchboard) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	line := &switchedConn{Conn: conn, addr: addr}
+	line := &switchedConn{addr: addr}
+	line.Conn = testkit.DropWrites(conn, line.isSilent.Load)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lines = append(s.lines, line)

@@ -2,12 +2,7 @@ package main
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"net"
 	"os"
@@ -15,6 +10,7 @@ import (
 	"time"
 
 	"dbdb/rpc"
+	"dbdb/tests/testkit"
 )
 
 // security is how a cluster is protected. Each level includes the one before.
@@ -52,28 +48,9 @@ func (s security) createCredentials(dir string) (c credentials, err error) {
 	if err != nil || s < withTLS {
 		return c, err
 	}
-	cert, key, err := selfSignedCertificate()
-	if err != nil {
-		return c, err
-	}
-	c.tls = &tls.Config{RootCAs: x509.NewCertPool()}
-	c.tls.RootCAs.AppendCertsFromPEM(cert)
-	return c, errors.Join(write(certFile, cert), write(keyFile, key), write(clusterKeyFile, []byte(rpc.NewSecret())))
-}
-
-func selfSignedCertificate() (certPEM, keyPEM []byte, err error) {
-	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, nil, err
-	}
-	template := &x509.Certificate{
-		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback},
-		NotAfter: time.Now().AddDate(1, 0, 0),
-	}
-	cert, certErr := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
-	key, keyErr := x509.MarshalPKCS8PrivateKey(private)
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}),
-		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), errors.Join(certErr, keyErr)
+	expiry := time.Now().AddDate(1, 0, 0)
+	c.tls, err = testkit.WriteCertificate(filepath.Join(dir, certFile), filepath.Join(dir, keyFile), expiry, net.IPv4(127, 0, 0, 1), net.IPv6loopback)
+	return c, errors.Join(err, write(clusterKeyFile, []byte(rpc.NewSecret())))
 }
 
 func (s security) dbdbFlags() (flags []string) {

@@ -6,8 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -123,8 +121,7 @@ func TestWaitForALockOutlivesItsNode(t *testing.T) {
 	servers[0].set("job", "web3")
 	// The command asks for the members in the background. The proxy shows when it has got the response.
 	var knowsMembers atomic.Bool
-	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: servers[0].address()})
-	forward.ErrorHandler = func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) } // as a dead node
+	forward := testkit.Proxy{URL: "http://" + servers[0].address(), HangUp: true}
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		forward.ServeHTTP(w, r)
 		if r.URL.Path == "/v1/members" {
@@ -191,7 +188,7 @@ func TestCommandsOfTheREADME(t *testing.T) {
 func TestExamplesInTheHelp(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1)[0]
-	require.NoError(t, os.WriteFile(filepath.Join(s.dir, "photo.jpg"), []byte("\xff\xd8\x00"), 0o600))
+	testkit.WriteFile(t, filepath.Join(s.dir, "photo.jpg"), "\xff\xd8\x00")
 	count := 0
 	for _, script := range []string{"backup.sh", "reindex.sh", "server"} {
 		require.NoError(t, os.WriteFile(filepath.Join(s.dir, script), []byte("#!/bin/sh\n"), 0o700))

@@ -56,7 +56,7 @@ func newComposition(t *testing.T) *composition {
 		c.servers = append(c.servers, newServer(t, k+1, "", port, 0))
 	}
 	c.dir = t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(c.dir, "docker-compose.yml"), []byte(file), 0o600))
+	testkit.WriteFile(t, filepath.Join(c.dir, "docker-compose.yml"), file)
 	c.command = append(c.command, "-p", c.project)
 
 	shell(t, "make", "-C", "../..", "docker", "IMAGE="+image)

@@ -109,7 +109,7 @@ func buildOutside(t *testing.T, files map[string]string) (app string) {
 	app = filepath.Join(dir, "counter")
 	require.NoError(t, os.Mkdir(app, 0o700))
 	for name, text := range files {
-		require.NoError(t, os.WriteFile(filepath.Join(app, name), []byte(text), 0o600))
+		testkit.WriteFile(t, filepath.Join(app, name), text)
 	}
 
 	readme, err := os.ReadFile("../../raft/README.md")

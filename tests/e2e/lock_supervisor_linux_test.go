@@ -35,7 +35,7 @@ func newLockJob(t *testing.T, ttl, script string) *lockJob {
 		"job":  "echo $PPID > guard; echo $$ > script; " + script + "\nexit",
 		"work": "echo $$ > worker; while [ -e work ]; do sleep 0.1; done",
 	} {
-		require.NoError(t, os.WriteFile(filepath.Join(s.dir, name), []byte(text), 0o600))
+		testkit.WriteFile(t, filepath.Join(s.dir, name), text)
 	}
 	holder := s.script("exec dbdb lock --ttl " + ttl + " job sh job")
 	holder.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // independent of the developer's terminal

@@ -6,7 +6,6 @@ import (
 	"iter"
 	"net"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -37,8 +36,7 @@ func TestHistoricNodesWorkWithTheNewClient(t *testing.T) {
 
 // startWithToken starts a cluster of a binary that requires oldToken, and waits until all nodes are voters.
 func startWithToken(t *testing.T, binary string, size int) []*server {
-	tokens := filepath.Join(t.TempDir(), "tokens")
-	require.NoError(t, os.WriteFile(tokens, []byte(oldToken+"\n"), 0o600))
+	tokens := testkit.TempFile(t, "tokens", oldToken+"\n")
 	servers := newCluster(t, size)
 	for _, s := range servers {
 		s.binary = binary

@@ -36,7 +36,7 @@ func proxy(t *testing.T, name, around string, servers []*server) string {
 		conf = strings.ReplaceAll(conf, fmt.Sprintf("host%d:8221", k+1), s.address())
 	}
 	file := filepath.Join(dir, "conf")
-	require.NoError(t, os.WriteFile(file, []byte(strings.ReplaceAll(fmt.Sprintf(around, conf), "DIR", dir)), 0o600))
+	testkit.WriteFile(t, file, strings.ReplaceAll(fmt.Sprintf(around, conf), "DIR", dir))
 	args := map[string][]string{"nginx": {"-c", file, "-e", filepath.Join(dir, "errors")}, "haproxy": {"-f", file}}[name]
 	cmd := exec.Command(name, args...)
 	cmd.Stderr = t.Output()

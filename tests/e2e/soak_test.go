@@ -90,10 +90,9 @@ func newSoak(t *testing.T) *soak {
 		s.routes[node.address()] = s.directAddress(node)
 	}
 	s.running, s.stop = context.WithCancel(t.Context())
-	s.http = &http.Client{Transport: &http.Transport{
-		MaxIdleConnsPerHost: 8,
-		DialContext:         func(ctx context.Context, _, addr string) (net.Conn, error) { return s.dial(ctx, addr) },
-	}}
+	transport := testkit.Transport(s.dial)
+	transport.MaxIdleConnsPerHost = 8
+	s.http = &http.Client{Transport: transport}
 	var err error
 	s.db, err = dbdb.New(dbdb.Config{Endpoints: addresses(s.servers), FixedEndpoints: true, Dial: s.dial})
 	require.NoError(t, err)

@@ -250,7 +250,7 @@ func TestHistoricIdleLeaderSurvivesAKeyRotation(t *testing.T) {
 	old := buildRelease(t, releaseWithoutHint)
 	file := filepath.Join(t.TempDir(), "key")
 	writeKeys := func(secrets ...string) {
-		require.NoError(t, os.WriteFile(file+".new", []byte(strings.Join(secrets, "")), 0o600))
+		testkit.WriteFile(t, file+".new", strings.Join(secrets, ""))
 		require.NoError(t, os.Rename(file+".new", file))
 	}
 	// The nodes start after the rotation's first step, which adds the next key.

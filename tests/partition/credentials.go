@@ -1,17 +1,16 @@
 package partition
 
 import (
-	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"encoding/pem"
+	"net"
 	"os"
 	"path/filepath"
 	"time"
 
 	"dbdb/rpc"
 	"dbdb/tests/simnet"
+	"dbdb/tests/testkit"
 )
 
 // credentials are the tokens and certificates of a world. The zero value has none.
@@ -55,22 +54,13 @@ func (c credentials) permitApp(permission string) {
 
 // writeCertificate creates a self-signed certificate for all hosts, and returns a configuration that trusts it.
 func (c credentials) writeCertificate() *tls.Config {
-	public, private, err := ed25519.GenerateKey(nil)
-	check(err)
-	template := &x509.Certificate{NotBefore: time.Now(), NotAfter: time.Now().AddDate(1, 0, 0)}
+	var hosts []net.IP
 	for host := range clientHost {
-		template.IPAddresses = append(template.IPAddresses, simnet.Host(host+1).AsSlice())
+		hosts = append(hosts, simnet.Host(host+1).AsSlice())
 	}
-	certificate, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	config, err := testkit.WriteCertificate(c.certFile, c.keyFile, time.Now().AddDate(1, 0, 0), hosts...)
 	check(err)
-	key, err := x509.MarshalPKCS8PrivateKey(private)
-	check(err)
-	certPEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate})
-	replaceFile(c.certFile, certPEM)
-	replaceFile(c.keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(certPEM)
-	return &tls.Config{RootCAs: roots}
+	return config
 }
 
 func (c credentials) url(addr string) string {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dbdb/httpapi/client"
+	"dbdb/tests/testkit"
 )
 
 // clientLink connects one Go client to the nodes, with faults of its own.
@@ -37,16 +38,12 @@ func (l *clientLink) silence() { l.silent.Store(l.dials.Load()) }
 
 type clientConn struct {
 	net.Conn
-	link   *clientLink
-	number int64
+	link *clientLink
 }
 
 func (c clientConn) Write(p []byte) (int, error) {
 	if c.link.cut.Load() {
 		return 0, net.ErrClosed
-	}
-	if c.number <= c.link.silent.Load() {
-		return len(p), nil
 	}
 	return c.Conn.Write(p)
 }
@@ -113,7 +110,8 @@ func (r *run) connect(cfg client.Config, l *clientLink) *client.Client {
 		if err != nil {
 			return nil, err
 		}
-		return clientConn{conn, l, number}, nil
+		conn = testkit.DropWrites(conn, func() bool { return number <= l.silent.Load() })
+		return clientConn{conn, l}, nil
 	}
 	c, err := client.New(cfg)
 	check(err)

@@ -1,16 +1,14 @@
 package partition
 
 import (
-	"context"
 	"crypto/tls"
 	"io"
 	"log"
-	"net"
 	"net/http"
-	"net/http/httputil"
 	"net/netip"
-	"net/url"
 	"strings"
+
+	"dbdb/tests/testkit"
 )
 
 // startProxy runs an HTTP proxy at an address, in front of a node. The function intercept sees each of the node's
@@ -24,22 +22,10 @@ func (v *virtual) startProxy(addr, node string, intercept func(*http.Response)) 
 		check(err)
 		listener = tls.NewListener(listener, &tls.Config{Certificates: []tls.Certificate{certificate}})
 	}
-	target, err := url.Parse(v.secrets.url(node))
-	check(err)
-	quiet := log.New(io.Discard, "", 0)
-	proxy := &httputil.ReverseProxy{
-		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) },
-		Transport: &http.Transport{
-			TLSClientConfig: v.secrets.tls,
-			DialContext:     func(ctx context.Context, _, addr string) (net.Conn, error) { return process.Dial(ctx, addr) },
-		},
-		ModifyResponse: func(resp *http.Response) error {
-			intercept(resp)
-			return nil
-		},
-		ErrorLog: quiet,
-	}
-	server := &http.Server{Handler: proxy, ErrorLog: quiet}
+	transport := testkit.Transport(process.Dial)
+	transport.TLSClientConfig = v.secrets.tls
+	proxy := testkit.Proxy{URL: v.secrets.url(node), Transport: transport, Intercept: intercept}
+	server := &http.Server{Handler: proxy, ErrorLog: log.New(io.Discard, "", 0)}
 	go server.Serve(listener) // it returns when the process is killed
 	return process.Kill
 }

@@ -85,9 +85,9 @@ func newVirtual(seed uint64, w world, dir string) *virtual {
 }
 
 func (v *virtual) newNode(name string, host int) *virtualNode {
-	n := &virtualNode{network: v.network, host: simnet.Host(host), disk: v.newDisk()}
+	n := &virtualNode{network: v.network, disk: v.newDisk()}
 	n.config = dbdbtest.ServeConfig{
-		NodeID: name, Bind: n.host.String(), HTTPPort: httpPort,
+		NodeID: name, Bind: simnet.Host(host).String(), HTTPPort: httpPort,
 		Quota: v.world.Quota, SnapshotBytes: v.world.SnapshotBytes,
 		IdempotencyWindow: v.world.IdempotencyWindow, ClusterVersion: v.world.ClusterVersion,
 		TokenFile: v.secrets.tokenFile, ClusterKey: v.secrets.clusterKeyFile, TLSCert: v.secrets.certFile, TLSKey: v.secrets.keyFile,
@@ -165,7 +165,7 @@ func (v *virtual) credentials() credentials     { return v.secrets }
 func (v *virtual) start(node int)               { v.nodes[node].start() }
 func (v *virtual) stop(node int)                { v.nodes[node].stop(v.world.recoveryBound()) }
 func (v *virtual) wipe(node int)                { v.nodes[node].disk = v.newDisk() }
-func (v *virtual) pause(node int, paused bool)  { v.nodes[node].process.sockets.Pause(paused) }
+func (v *virtual) pause(node int, paused bool)  { v.nodes[node].process.Pause(paused) }
 func (v *virtual) hangDisk(node int, hung bool) { v.nodes[node].disk.Hang(hung) }
 
 // kill ends either the process or its whole machine. A power loss leaves none, some or all of the unsynced data.

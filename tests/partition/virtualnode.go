@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net/netip"
 	"os"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,6 +15,7 @@ import (
 	"dbdb/tests/simnet"
 	"dbdb/tests/study/timeline"
 	"dbdb/tests/testkit"
+	"dbdb/tests/testkit/simnode"
 )
 
 // errInjected is the error of a failing disk. A node may log it, and exit with it.
@@ -25,7 +24,6 @@ var errInjected = errors.New("injected I/O error")
 // virtualNode is a machine with a disk, on which one process after another runs the shipped server.
 type virtualNode struct {
 	network  *simnet.Network
-	host     netip.Addr
 	config   dbdbtest.ServeConfig
 	disk     *simdisk.Device
 	log      testkit.Buffer
@@ -33,19 +31,15 @@ type virtualNode struct {
 	observer *timeline.Observer // nil unless the run records steps
 }
 
-// virtualProcess is one run of the server. Go cannot kill goroutines, so a crash cuts them off from their sockets,
-// disk and log at one instant, and then lets them shut down unseen.
+// virtualProcess is one run of the server, with its log.
 type virtualProcess struct {
-	sockets   *simnet.Process
-	log       io.Writer
-	terminate context.CancelFunc
-	exited    chan struct{}
-	dead      atomic.Bool
+	*simnode.Process
+	log io.Writer
 }
 
 // Write passes on the log lines of a process that lives.
 func (p *virtualProcess) Write(line []byte) (int, error) {
-	if p.dead.Load() {
+	if p.HasCrashed() {
 		return len(line), nil
 	}
 	return p.log.Write(line)
@@ -60,39 +54,32 @@ func (p *virtualProcess) logger() *slog.Logger {
 }
 
 // observe records the steps of a process for as long as it lives.
-func (p *virtualProcess) observe(observer timeline.Observer, config *dbdbtest.ServeConfig) {
+func (p *virtualProcess) observe(observer timeline.Observer) {
 	record := observer.Record
 	observer.Record = func(step timeline.Event) {
-		if !p.dead.Load() {
+		if !p.HasCrashed() {
 			record(step)
 		}
 	}
-	config.Tracer = observer.Trace
-	config.Logger = slog.New(slog.NewMultiHandler(config.Logger.Handler(), observer))
+	p.Config.Tracer = observer.Trace
+	p.Config.Logger = slog.New(slog.NewMultiHandler(p.Config.Logger.Handler(), observer))
 }
 
-func (n *virtualNode) addr() string { return fmt.Sprint(n.host, ":", n.config.HTTPPort) }
+func (n *virtualNode) addr() string { return fmt.Sprint(n.config.Bind, ":", n.config.HTTPPort) }
 
 func (n *virtualNode) start() {
-	ctx, terminate := context.WithCancel(context.Background())
-	p := &virtualProcess{sockets: n.network.Start(n.host), log: &n.log, terminate: terminate, exited: make(chan struct{})}
+	p := &virtualProcess{simnode.New(n.network, n.disk, n.config), &n.log}
 	if testing.Verbose() || *debugLevel {
 		p.log = io.MultiWriter(&n.log, os.Stdout)
 	}
 	n.process = p
-	config := n.config
-	config.Environment = dbdbtest.Environment{Listen: p.sockets.Listen, Dial: p.sockets.Dial, FS: n.disk.Mount(), Logger: p.logger()}
+	p.Config.Logger = p.logger()
 	if n.observer != nil {
-		p.observe(*n.observer, &config)
+		p.observe(*n.observer)
 	}
-	go func() {
-		defer close(p.exited)
-		err := dbdbtest.Serve(ctx, config)
-		if err != nil || ctx.Err() == nil {
-			p.logger().Error("the process exited", "node", config.NodeID, "err", err)
-		}
-		p.sockets.Kill()
-	}()
+	p.Start(context.Background(), func(err error) {
+		p.logger().Error("the process exited", "node", p.Config.NodeID, "err", err)
+	})
 }
 
 func (n *virtualNode) note(fault string) {
@@ -110,27 +97,23 @@ func (n *virtualNode) kill() { n.crash(simdisk.KillProcess) }
 
 func (n *virtualNode) crash(policy simdisk.CrashPolicy) {
 	p := n.process
-	if p == nil || p.dead.Swap(true) {
+	if p == nil || p.HasCrashed() {
 		return
 	}
+	p.Crash(policy)
 	n.recordStep(timeline.Crash, "the process ends")
-	n.disk.Crash(policy)
-	if policy == simdisk.KillProcess {
-		p.sockets.Kill()
-	} else {
+	if policy != simdisk.KillProcess {
 		n.note("its machine has lost power")
-		p.sockets.PowerOff()
 	}
-	p.terminate()
 }
 
 // stop is SIGTERM.
 func (n *virtualNode) stop(bound time.Duration) {
 	n.note("the node gets SIGTERM")
 	p := n.process
-	p.terminate()
+	p.Terminate()
 	select {
-	case <-p.exited:
+	case <-p.Exited:
 	case <-time.After(bound):
 		p.logger().Error(fmt.Sprint("the process did not stop within ", bound), "node", n.config.NodeID)
 	}

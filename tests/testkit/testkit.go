@@ -1,8 +1,9 @@
-// Package testkit has the helpers that the tests of many packages need.
 package testkit
 
 import (
 	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -25,6 +26,22 @@ func Eventually(t testing.TB, what string, done func() bool) {
 		}
 		time.Sleep(pollInterval)
 	}
+}
+
+// WriteFile creates or replaces a file that only its owner can read.
+func WriteFile(t testing.TB, path, text string) {
+	t.Helper()
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TempFile writes a file into a new temporary directory, and returns the file's path.
+func TempFile(t testing.TB, name, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	WriteFile(t, path, text)
+	return path
 }
 
 // Buffer collects output that a test reads while other goroutines still write it. The zero value is empty.

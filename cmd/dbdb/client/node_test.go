@@ -5,14 +5,13 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httputil"
-	"net/url"
 	"strings"
 	"testing"
 
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/cmd/dbdb/internal/transport"
+	"dbdb/tests/testkit"
 	"dbdb/tests/testkit/apitest"
 
 	"github.com/stretchr/testify/require"
@@ -76,10 +75,8 @@ func oldCluster(t *testing.T, writes http.HandlerFunc) endpoint {
 }
 
 // proxy returns a handler that passes requests on to the endpoint.
-func (e endpoint) proxy() *httputil.ReverseProxy {
-	p := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: e.addr})
-	p.Transport = e.cluster.HTTPClient().Transport
-	return p
+func (e endpoint) proxy() testkit.Proxy {
+	return testkit.Proxy{URL: "http://" + e.addr, Transport: e.cluster.HTTPClient().Transport}
 }
 
 // ask returns the body of the response to a GET request with these credentials.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"dbdb/httpapi/client"
+	"dbdb/tests/testkit"
 )
 
 // Endpoints returns the HTTP address of each node.
@@ -76,9 +77,7 @@ func (d *Dialer) CutOff() { d.party.cutOff.Store(true) }
 
 // HTTPClient returns a client for plain HTTP requests to a node's URL.
 func (c *Cluster) HTTPClient() *http.Client {
-	transport := &http.Transport{
-		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return c.Dial(ctx, addr) },
-	}
+	transport := testkit.Transport(c.Dial)
 	c.t.Cleanup(transport.CloseIdleConnections)
 	return &http.Client{Transport: transport}
 }

@@ -3,7 +3,6 @@ package dbdbtest
 import (
 	"context"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -25,9 +24,7 @@ import (
 
 // set does not use the Go client, which gives up on a node that is silent for 15 s, as one is at a breakpoint.
 func (n *Node) set(value string) int {
-	db := http.Client{Transport: &http.Transport{
-		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return n.network.dial(ctx, addr) },
-	}}
+	db := http.Client{Transport: testkit.Transport(n.network.dial)}
 	defer db.CloseIdleConnections()
 	resp, err := db.Post(n.URL+"/apply", "application/json", strings.NewReader(`{"op":"set","key":"x","value":"`+value+`"}`))
 	require.NoError(n.t, err)
@@ -134,8 +131,7 @@ func TestApplicationsOwnClientCanBeCutOff(t *testing.T) {
 
 func TestClientUsesTheTokenOfTheCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		path := filepath.Join(t.TempDir(), "tokens")
-		require.NoError(t, os.WriteFile(path, []byte("0123456789abcdef0123456789abcdef\n"), 0o600))
+		path := testkit.TempFile(t, "tokens", "0123456789abcdef0123456789abcdef\n")
 		c := NewVirtual(t, 1, TokenFile(t, path))
 		_, err := c.Client().Set(t.Context(), "x", "23")
 		require.NoError(t, err)

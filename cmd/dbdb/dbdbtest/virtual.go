@@ -6,11 +6,12 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/raft/wal"
 	"dbdb/tests/simnet"
+	"dbdb/tests/testkit"
+	"dbdb/tests/testkit/fsync"
 )
 
 // virtualNetwork is in memory. Each node has a host of its own, and the test has another.
@@ -36,14 +37,10 @@ func newVirtualNetwork(t testing.TB) *virtualNetwork {
 	if !inBubble() {
 		t.Fatal("dbdbtest: virtual time needs a bubble: wrap the test's body in synctest.Test(t, func(t *testing.T) { … })")
 	}
-	v := &virtualNetwork{network: simnet.New(1)}
+	v := &virtualNetwork{network: testkit.NewNetwork(t)}
 	v.test = v.network.Start(testHost)
 	virtualNetworks.Store(t, v)
-	t.Cleanup(func() {
-		virtualNetworks.Delete(t)
-		v.network.Close()
-		time.Sleep(time.Minute) // the clock stops when the test ends, so let all timeouts pass first
-	})
+	t.Cleanup(func() { virtualNetworks.Delete(t) })
 	return v
 }
 
@@ -63,7 +60,7 @@ func (v *virtualNetwork) place(cfg *server.Config) {
 	cfg.Bind = host.String()
 	cfg.HTTPPort, cfg.RaftPort = httpPort, raftPort
 	cfg.Listen, cfg.Dial = process.Listen, process.Dial
-	cfg.FS = unsyncedFS{wal.OS{}}
+	cfg.FS = fsync.Intercept(wal.OS{}, skipFsync)
 }
 
 func (v *virtualNetwork) listen() (net.Listener, error) {
@@ -77,21 +74,5 @@ func (v *virtualNetwork) dial(ctx context.Context, addr string) (net.Conn, error
 	return v.test.Dial(ctx, addr)
 }
 
-// unsyncedFS skips fsync, which would take real time. Stop is no power loss, so it loses no data.
-type unsyncedFS struct{ wal.FS }
-
-func (unsyncedFS) SyncDir(string) error { return nil }
-
-func (fs unsyncedFS) Create(name string) (wal.File, error) { return unsynced(fs.FS.Create(name)) }
-func (fs unsyncedFS) Open(name string) (wal.File, error)   { return unsynced(fs.FS.Open(name)) }
-
-type unsyncedFile struct{ wal.File }
-
-func (unsyncedFile) Sync() error { return nil }
-
-func unsynced(f wal.File, err error) (wal.File, error) {
-	if err != nil {
-		return nil, err
-	}
-	return unsyncedFile{f}, nil
-}
+// skipFsync saves real time. Stop is no power loss, so it loses no data.
+func skipFsync(func() error) error { return nil }

@@ -7,23 +7,21 @@ import (
 	"io"
 	"log/slog"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"net/netip"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/kvstore/api"
-	"dbdb/raft/wal"
 	"dbdb/tests/simdisk"
 	"dbdb/tests/simnet"
 	"dbdb/tests/testkit"
+	"dbdb/tests/testkit/fsync"
+	"dbdb/tests/testkit/simnode"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -56,20 +54,12 @@ func (d delays) between(from, to netip.Addr) simnet.Link {
 	return simnet.Link{Delay: d.link + d.skew*(sumOfNumbers-3), NoJitter: d.skew != 0}
 }
 
-func (d delays) awaitFsync() {
-	if d.unevenDisks {
-		d.fsync -= rand.N(d.fsync / 2)
-	}
-	time.Sleep(d.fsync)
-}
-
 // cluster is a set of nodes that have elected a leader.
 type cluster struct {
 	t         *testing.T
 	http      *http.Client
-	processes []*simnet.Process
+	processes []*simnode.Process
 	delays    atomic.Pointer[delays] // a test may change them at any time
-	crashed   sync.Map               // its keys are the numbers of the nodes that have crashed
 	terminate []context.CancelFunc   // like SIGTERM, for each node
 	leader    string                 // its HTTP address
 	followers []string
@@ -82,41 +72,28 @@ const startInterval = 1003 * time.Millisecond
 // newCluster starts a cluster, which stops when the test ends. Call it inside synctest.Test. Each of
 // the edits may change a node's configuration before the node starts.
 func newCluster(t *testing.T, size int, d delays, edits ...func(number int, config *dbdbtest.ServeConfig)) *cluster {
-	network := simnet.New(1)
-	var nodes sync.WaitGroup
-	t.Cleanup(func() {
-		nodes.Wait()
-		network.Close()
-		time.Sleep(time.Minute) // the clock stops when the test ends, so let all timeouts pass first
-	})
+	network := testkit.NewNetwork(t)
 	client := network.Start(clientHost)
-	dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return client.Dial(ctx, addr) }
-	c := &cluster{t: t, http: &http.Client{Transport: &http.Transport{DialContext: dial}}}
+	c := &cluster{t: t, http: &http.Client{Transport: testkit.Transport(client.Dial)}}
 	c.delays.Store(&d)
 	network.Links = func(from, to netip.Addr) simnet.Link { return c.delays.Load().between(from, to) }
 
 	// The nodes join one after the other, so that the log is the same in every run.
 	var addrs []string
 	for number := 1; number <= size; number++ {
-		host := simnet.Host(number)
-		process := network.Start(host)
 		disk := simdisk.NewDevice(rand.New(rand.NewPCG(1, 1)), 0)
-		config := dbdbtest.ServeConfig{NodeID: nodeName(number), Bind: host.String(), Bootstrap: number == 1, Join: addrs}
-		config.Environment = dbdbtest.Environment{
-			Listen: process.Listen, Dial: process.Dial, FS: slowFS{disk.Mount(), &c.delays}, Logger: slog.New(slog.DiscardHandler),
-		}
-		for _, edit := range edits {
-			edit(number, &config)
-		}
-		ctx, terminate := context.WithCancel(t.Context())
-		c.terminate = append(c.terminate, terminate)
-		nodes.Go(func() {
-			err := dbdbtest.Serve(ctx, config)
-			if _, crashed := c.crashed.Load(number); !crashed {
-				assert.NoError(t, err)
-			}
+		p := simnode.New(network, disk, dbdbtest.ServeConfig{
+			NodeID: nodeName(number), Bind: simnet.Host(number).String(), Bootstrap: number == 1, Join: addrs,
 		})
-		c.processes = append(c.processes, process)
+		p.Config.FS = fsync.Intercept(p.Config.FS, c.slowFsync)
+		p.Config.Logger = slog.New(slog.DiscardHandler)
+		for _, edit := range edits {
+			edit(number, &p.Config)
+		}
+		p.Start(t.Context(), func(err error) { t.Error(err) })
+		t.Cleanup(func() { <-p.Exited })
+		c.processes = append(c.processes, p)
+		c.terminate = append(c.terminate, p.Terminate)
 		addrs = append(addrs, httpAddress(number))
 		time.Sleep(startInterval)
 	}
@@ -125,16 +102,10 @@ func newCluster(t *testing.T, size int, d delays, edits ...func(number int, conf
 }
 
 // powerOff crashes a node without closing its connections, so the other nodes hear only silence.
-func (c *cluster) powerOff(number int) {
-	c.crashed.Store(number, true)
-	c.processes[number-1].PowerOff()
-}
+func (c *cluster) powerOff(number int) { c.processes[number-1].Crash(simdisk.LoseUnsynced) }
 
 // kill ends a node's process. Its host closes its connections, and refuses new ones.
-func (c *cluster) kill(number int) {
-	c.crashed.Store(number, true)
-	c.processes[number-1].Kill()
-}
+func (c *cluster) kill(number int) { c.processes[number-1].Crash(simdisk.KillProcess) }
 
 func httpAddress(number int) string { return fmt.Sprint(simnet.Host(number), ":8221") }
 
@@ -210,34 +181,13 @@ func (c *cluster) timed(addr string, r request) time.Duration {
 	return time.Since(began)
 }
 
-// slowFS makes each fsync take the chosen time. That of a simdisk.Device always varies
-// too much to count fsyncs by their duration.
-type slowFS struct {
-	wal.FS
-	delays *atomic.Pointer[delays]
-}
-
-func (fs slowFS) Create(name string) (wal.File, error) { return fs.slow(fs.FS.Create(name)) }
-func (fs slowFS) Open(name string) (wal.File, error)   { return fs.slow(fs.FS.Open(name)) }
-
-func (fs slowFS) SyncDir(dir string) error {
-	fs.delays.Load().awaitFsync()
-	return fs.FS.SyncDir(dir)
-}
-
-func (fs slowFS) slow(f wal.File, err error) (wal.File, error) {
-	if err != nil {
-		return nil, err
+// slowFsync makes an fsync take the chosen time. A simdisk.Device's own delay varies too much to count
+// fsyncs by their duration.
+func (c *cluster) slowFsync(sync func() error) error {
+	d := *c.delays.Load()
+	if d.unevenDisks {
+		d.fsync -= rand.N(d.fsync / 2)
 	}
-	return slowFile{f, fs.delays}, nil
-}
-
-type slowFile struct {
-	wal.File
-	delays *atomic.Pointer[delays]
-}
-
-func (f slowFile) Sync() error {
-	f.delays.Load().awaitFsync()
-	return f.File.Sync()
+	time.Sleep(d.fsync)
+	return sync()
 }

@@ -71,8 +71,7 @@ func TestIndexFindsEveryStepOfItsWrite(t *testing.T) {
 }
 
 func TestDebugLogHoldsNoKeyValueOrToken(t *testing.T) {
-	tokenFile := filepath.Join(t.TempDir(), "tokens")
-	require.NoError(t, os.WriteFile(tokenFile, []byte(token+"\n"), 0o600))
+	tokenFile := testkit.TempFile(t, "tokens", token+"\n")
 	requireToken := func(_ int, config *dbdbtest.ServeConfig) { config.TokenFile = tokenFile }
 
 	synctest.Test(t, func(t *testing.T) {

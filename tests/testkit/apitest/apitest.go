@@ -8,11 +8,11 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"strings"
 	"testing"
 
 	"dbdb/kvstore/api"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -24,17 +24,12 @@ func Remote(addr string) http.Handler { return RemoteVia(http.DefaultClient, add
 
 // RemoteVia is Remote with the client's transport, which may lead to a node in virtual time.
 func RemoteVia(client *http.Client, addr string) http.Handler {
-	return &httputil.ReverseProxy{
-		Transport: client.Transport,
-		Rewrite: func(r *httputil.ProxyRequest) {
-			r.Out.URL.Scheme, r.Out.URL.Host, r.Out.Host = "http", addr, addr
-			r.Out.URL.RawQuery = r.In.URL.RawQuery // even if it is malformed
-		},
-		ModifyResponse: func(resp *http.Response) error {
-			resp.Header.Del("Date")
-			return nil
-		},
-	}
+	proxy := testkit.Proxy{URL: "http://" + addr, Transport: client.Transport}
+	proxy.Intercept = func(resp *http.Response) { resp.Header.Del("Date") }
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.Host = addr
+		proxy.ServeHTTP(w, r)
+	})
 }
 
 // Serve serves a handler until the test ends, and returns its address. Unlike httptest.NewServer, it accepts a

@@ -95,19 +95,7 @@ func cutLinks(isCut func(from, to string) bool) dbdbtest.Option {
 				return nil, err
 			}
 			host, _, _ := net.SplitHostPort(addr)
-			return cuttableConn{conn, func() bool { return isCut(cfg.NodeID, names[host]) }}, nil
+			return testkit.DropWrites(conn, func() bool { return isCut(cfg.NodeID, names[host]) }), nil
 		}
 	}
-}
-
-type cuttableConn struct {
-	net.Conn
-	isCut func() bool
-}
-
-func (c cuttableConn) Write(p []byte) (int, error) {
-	if c.isCut() {
-		return len(p), nil
-	}
-	return c.Conn.Write(p)
 }

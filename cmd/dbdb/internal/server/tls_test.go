@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"errors"
 	"io"
 	"net"
 	"sync/atomic"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"dbdb/kvstore/api"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -49,19 +49,6 @@ func TestExpiryIsThatOfTheChain(t *testing.T) {
 	assert.Equal(t, validity(leaf), firstToExpire(leaf, []*x509.Certificate{leaf, intermediate, root, renewed}))
 }
 
-// strictConn tells a bare EOF from close_notify, which crypto/tls does not do between records.
-type strictConn struct{ net.Conn }
-
-var errNoCloseNotify = errors.New("EOF without close_notify")
-
-func (c strictConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	if err == io.EOF {
-		err = errNoCloseNotify
-	}
-	return n, err
-}
-
 func listenTLS(t *testing.T, l net.Listener) net.Listener {
 	c := &Certificate{}
 	c.current.Store(&loadedCertificate{pair: tls.Certificate{Certificate: [][]byte{issue(t, "node", 2040, nil).Raw}, PrivateKey: testKey}})
@@ -75,7 +62,7 @@ func handshake(t *testing.T, l net.Listener, raw net.Conn) (client, server net.C
 	require.NoError(t, err)
 	done := make(chan error)
 	go func() { done <- server.(tlsConn).Handshake() }()
-	secured := tls.Client(strictConn{raw}, &tls.Config{InsecureSkipVerify: true})
+	secured := testkit.RequireCloseNotify(raw)
 	require.NoError(t, secured.Handshake())
 	require.NoError(t, <-done)
 	return secured, server

@@ -1,0 +1,19 @@
+// Package testkit has the helpers that the tests of several packages share:
+//
+//   - testkit.go waits for a condition, collects output and writes files.
+//   - network.go creates a network in virtual time, and connections that drop writes.
+//   - proxy.go is an HTTP proxy that can change responses.
+//   - tls.go generates certificates.
+//   - course.go skips tests that a student's solution need not pass.
+//
+// The tests of package raft import testkit, so testkit imports no shipped code. The other helpers are subpackages:
+//
+//   - apitest sends HTTP requests to a node, and checks its error responses.
+//   - browser drives Chromium.
+//   - fakenode is a node without Raft.
+//   - fsync delays, blocks or skips the fsyncs of a file system.
+//   - ports reserves real TCP ports.
+//   - simnode runs a node that can crash, on a network and a disk that the caller controls.
+//
+// A test that just needs a running cluster uses [dbdb/cmd/dbdb/dbdbtest].
+package testkit
