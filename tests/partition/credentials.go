@@ -42,8 +42,8 @@ func newCredentials(dir string, w world) (c credentials) {
 // everything is the permission that the application's token usually has.
 const everything = "write:*"
 
-// permitApp sets the permission of the application's token, or revokes the token if that is "". Each node notices
-// within a second.
+// permitApp sets the permission of the application's token. An empty permission revokes the token. Each node
+// reloads the file within a second.
 func (c credentials) permitApp(permission string) {
 	text := c.operatorToken + "\n"
 	if permission != "" {
@@ -81,13 +81,13 @@ func (c credentials) flags() (flags []string) {
 	return flags
 }
 
-// replaceFile is atomic, because nodes read the file meanwhile.
+// replaceFile writes atomically, because running nodes may read the file at any time.
 func replaceFile(path string, data []byte) {
 	check(os.WriteFile(path+".new", data, 0o600))
 	check(os.Rename(path+".new", path))
 }
 
-// check is for errors of the suite itself, which say nothing about dbdb.
+// check panics on an error of the suite itself. Such an error is no failure of dbdb.
 func check(err error) {
 	if err != nil {
 		panic(err)

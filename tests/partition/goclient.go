@@ -12,28 +12,28 @@ import (
 	"dbdb/tests/testkit"
 )
 
-// clientLink connects one Go client to the nodes, with faults of its own.
+// clientLink connects one Go client to the nodes, and injects faults that affect only this client.
 type clientLink struct {
-	patient bool // the client is the suite's own, and never gives up early
+	patient bool // the client serves the suite itself, so it never gives up early
 	lossy   bool // some responses are held back, and then lost
 	cut     atomic.Bool
-	delay   atomic.Int64 // of each response
+	delay   atomic.Int64 // how long each response is delayed, as a time.Duration
 
 	route  atomic.Pointer[route]
 	dials  atomic.Int64
-	silent atomic.Int64 // the connections up to this number lose all that they send
+	silent atomic.Int64 // the connections up to this number drop their writes
 }
 
 // route returns where a new connection to an address really goes.
 type route func(addr string) string
 
-// reroute affects only new connections, as a TCP load balancer does. The old ones stay where they are.
+// reroute affects only new connections, as a TCP load balancer does. Open connections keep their destination.
 func (l *clientLink) reroute(to route) { l.route.Store(&to) }
 
 // sendTo routes all new connections to one address.
 func (l *clientLink) sendTo(addr string) { l.reroute(func(string) string { return addr }) }
 
-// silence breaks the connections that exist, without telling either end. A firewall that forgets them does that.
+// silence makes all open connections drop their writes, like a firewall that has lost its state.
 func (l *clientLink) silence() { l.silent.Store(l.dials.Load()) }
 
 type clientConn struct {
@@ -59,7 +59,7 @@ func (c clientConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// newClient returns a Go client that begins at a node, and is configured as the world says.
+// newClient returns a Go client with the world's settings, which tries the given node first.
 func (r *run) newClient(first int, l *clientLink) *client.Client {
 	cfg := client.Config{FixedEndpoints: r.world.FixedEndpoints}
 	for k := range r.size {
@@ -97,7 +97,7 @@ func (r *run) connect(cfg client.Config, l *clientLink) *client.Client {
 	secrets := r.backend.credentials()
 	cfg.Token, cfg.TLS = secrets.appToken, secrets.tls
 	if l.patient {
-		cfg.Token = secrets.operatorToken // no fault revokes it
+		cfg.Token = secrets.operatorToken // No fault revokes this token.
 	}
 	cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 		number := l.dials.Add(1)
@@ -119,8 +119,8 @@ func (r *run) connect(cfg client.Config, l *clientLink) *client.Client {
 	return c
 }
 
-// isTakenOver reports whether an address leads a client to another cluster: see takeOverAddress. A client's
-// configured addresses never do, because it would be right to follow them.
+// isTakenOver reports whether an address leads a client to another cluster: see takeOverAddress. Configured
+// addresses are exempt, because a client rightly trusts whichever cluster responds there.
 func (r *run) isTakenOver(addr string, configured []string) bool {
 	taken := r.takenOver.Load()
 	return taken != nil && *taken == addr && !slices.Contains(configured, addr)

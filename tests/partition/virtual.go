@@ -18,7 +18,7 @@ import (
 	"dbdb/tests/study/timeline"
 )
 
-// Node k is on host k+1. These hosts follow those of the largest cluster.
+// Node k is on host k+1. The hosts below are numbered after the nodes of the largest cluster.
 const (
 	otherClusterHost = 10 + iota
 	newcomerHost
@@ -53,7 +53,7 @@ type virtual struct {
 	guests    []*virtualNode // nodes outside the cluster
 	successor *virtualNode   // see replaceCluster; it is created early, because only the nemesis may use rand later
 	other     *virtualNode   // see startOtherCluster
-	history   hash.Hash      // of all that the network delivers
+	history   hash.Hash      // hashes every delivered segment, to compare replays
 
 	mu        sync.Mutex
 	links     links
@@ -106,7 +106,7 @@ func (v *virtual) newGuest(name string, host int) *virtualNode {
 	return n
 }
 
-// link is the network's current state between two hosts.
+// link returns the current state of the link between two hosts.
 func (v *virtual) link(fromHost, toHost netip.Addr) simnet.Link {
 	from, to := int(fromHost.As4()[3])-1, int(toHost.As4()[3])-1
 	link := simnet.Link{Delay: 100 * time.Microsecond}
@@ -130,7 +130,7 @@ func (v *virtual) setLinks(l links) {
 	v.links = l
 }
 
-// slowDown gives a delay to all links between a node and its peers, and a bandwidth to those that it sends on.
+// slowDown delays all traffic between a node and its peers, and limits the node's outgoing bandwidth.
 func (v *virtual) slowDown(node int, link simnet.Link) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -178,7 +178,7 @@ func (v *virtual) kill(node int) {
 }
 
 // close ends all nodes and connections, and waits for longer than any of their timeouts. A goroutine that is
-// left after that has leaked.
+// still running then has leaked.
 func (v *virtual) close() {
 	for _, n := range v.nodes {
 		n.kill()

@@ -21,13 +21,13 @@ import (
 // errInjected is the error of a failing disk. A node may log it, and exit with it.
 var errInjected = errors.New("injected I/O error")
 
-// virtualNode is a machine with a disk, on which one process after another runs the shipped server.
+// virtualNode is a simulated machine. Its disk and its log survive restarts of the server.
 type virtualNode struct {
 	network  *simnet.Network
 	config   dbdbtest.ServeConfig
 	disk     *simdisk.Device
 	log      testkit.Buffer
-	process  *virtualProcess    // the newest one
+	process  *virtualProcess    // the most recently started process
 	observer *timeline.Observer // nil unless the run records steps
 }
 
@@ -37,7 +37,7 @@ type virtualProcess struct {
 	log io.Writer
 }
 
-// Write passes on the log lines of a process that lives.
+// Write forwards log lines until the process crashes.
 func (p *virtualProcess) Write(line []byte) (int, error) {
 	if p.HasCrashed() {
 		return len(line), nil
@@ -53,7 +53,7 @@ func (p *virtualProcess) logger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(p, &slog.HandlerOptions{Level: level}))
 }
 
-// observe records the steps of a process for as long as it lives.
+// observe records the steps of a process until it crashes.
 func (p *virtualProcess) observe(observer timeline.Observer) {
 	record := observer.Record
 	observer.Record = func(step timeline.Event) {
@@ -107,7 +107,7 @@ func (n *virtualNode) crash(policy simdisk.CrashPolicy) {
 	}
 }
 
-// stop is SIGTERM.
+// stop shuts the node down gracefully, like SIGTERM. It logs an error if the shutdown takes longer than bound.
 func (n *virtualNode) stop(bound time.Duration) {
 	n.note("the node gets SIGTERM")
 	p := n.process

@@ -2,16 +2,16 @@ package simdisk
 
 import "slices"
 
-// CrashPolicy is what a crash leaves of unsynced changes.
+// CrashPolicy decides which unsynced changes survive a crash.
 type CrashPolicy uint8
 
 const (
-	// LoseUnsynced leaves nothing but what was synced.
+	// LoseUnsynced discards all unsynced changes.
 	LoseUnsynced CrashPolicy = iota
-	// KeepPrefix leaves the first changes of each file and directory, up to a random byte.
+	// KeepPrefix keeps the first changes of each file and directory, up to a random byte.
 	KeepPrefix
-	// KeepSectors leaves a random subset of sectors, changes of size and changes of names, as
-	// disks reorder what they cache.
+	// KeepSectors keeps a random subset of the sectors, size changes and directory changes, because a disk may
+	// reorder cached writes.
 	KeepSectors
 	// KeepAll makes everything durable.
 	KeepAll
@@ -21,7 +21,7 @@ const (
 )
 
 // Crash ends the process: its open files fail, and its locks are released. All injected faults
-// end, but a full disk stays full. The policy says what the disk then holds.
+// end, but a full disk stays full. The policy decides which unsynced changes survive.
 func (d *Disk) Crash(policy CrashPolicy) {
 	d.crashes++
 	d.locks = nil
@@ -42,7 +42,7 @@ func (d *Disk) Crash(policy CrashPolicy) {
 	}
 }
 
-// files returns the files that a crash may leave in the directory.
+// files returns the files with unsynced changes that may be in the directory after a crash.
 func (dir *directory) files() []*inode {
 	var files []*inode
 	add := func(f *inode) {
@@ -78,7 +78,6 @@ func (f *inode) crash(rand Rand, policy CrashPolicy) {
 		f.size -= c.growth
 		f.poke(f.history[c.at:c.at+c.n], c.off)
 	}
-	// A change of size counts as one byte.
 	keep := 0
 	if policy == KeepPrefix {
 		total := 0
@@ -104,6 +103,7 @@ func (f *inode) crash(rand Rand, policy CrashPolicy) {
 	f.clearBeyond()
 }
 
+// weight returns the length of a change for KeepPrefix. A size change counts as one byte.
 func (c byteChange) weight() int {
 	if c.growth > 0 {
 		return 1
@@ -111,7 +111,7 @@ func (c byteChange) weight() int {
 	return c.n
 }
 
-// redo redoes a part of a write, or a change of size.
+// redo applies a size change again, or a byte range of a write.
 func (f *inode) redo(c byteChange, from, to int) {
 	f.size = max(f.size, c.size)
 	written := f.history[c.at+c.n : c.at+2*c.n]

@@ -9,8 +9,8 @@ import (
 	"dbdb/raft/wal"
 )
 
-// Device is a Disk for real nodes in a testing/synctest bubble. It is safe for goroutines, and its slow
-// operations take time, during which a crash loses their data.
+// Device is a Disk for real nodes in a testing/synctest bubble. It is safe for concurrent use. Create, Sync and
+// SyncDir are slow: they take virtual time, so a crash can interrupt them.
 type Device struct {
 	fsync time.Duration
 
@@ -29,14 +29,14 @@ func NewDevice(rand *rand.Rand, fsync time.Duration) *Device {
 }
 
 // Mount returns the file system of one process. After the next Crash, all its operations fail with ErrDead, so
-// the goroutines that are left of the process cannot disturb its successor.
+// the process's remaining goroutines cannot disturb the next process.
 func (d *Device) Mount() wal.FS {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return mount{d, d.disk.crashes}
 }
 
-// Crash ends the process that uses the device. The policy says what is left of its unsynced data.
+// Crash ends the process that uses the device. The policy decides which unsynced changes survive.
 func (d *Device) Crash(policy CrashPolicy) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -61,10 +61,10 @@ func (d *Device) FailLater(op Op, after int, err error) {
 
 type mount struct {
 	device  *Device
-	crashes int // of the disk, when the process started
+	crashes int // the disk's crash count when the process started
 }
 
-// isAlive needs the device's lock.
+// isAlive reports whether the process has not crashed yet. The caller must hold the device's lock.
 func (m mount) isAlive() bool { return m.crashes == m.device.disk.crashes }
 
 // get runs an operation that takes no time and has a result.
@@ -83,7 +83,7 @@ func (m mount) do(op func() error) error {
 	return err
 }
 
-// wait precedes a slow operation.
+// wait delays a slow operation, and blocks it while the device hangs.
 func (m mount) wait() {
 	d := m.device
 	d.mu.Lock()

@@ -1,5 +1,5 @@
 // Package simdisk is an in-memory disk with fault injection. It loses unsynced data in a
-// simulated power loss.
+// simulated power loss. A single-threaded simulation uses [Disk], and real nodes in virtual time use [Device].
 package simdisk
 
 import (
@@ -14,7 +14,7 @@ import (
 	"dbdb/raft/wal"
 )
 
-// Rand is a source of randomness, as *math/rand/v2.Rand.
+// Rand is a source of randomness, such as *math/rand/v2.Rand.
 type Rand interface {
 	// IntN returns a number from 0 to n-1.
 	IntN(n int) int
@@ -26,28 +26,28 @@ var ErrDead = errors.New("the process that opened this file has crashed")
 // ErrPowerCut is the error of each operation while the disk is off.
 var ErrPowerCut = errors.New("power cut")
 
-// Disk is a wal.FS in memory with two images: the volatile one, which processes see, and the
-// durable one, to which Sync and SyncDir copy what was written. Crash discards the difference, in
-// whole or in part. The same calls with the same Rand give the same disk.
+// Disk is a wal.FS in memory with two images. Processes see the volatile image, and Sync and SyncDir copy
+// changes to the durable image. Crash discards some or all of the difference. A Disk is deterministic, given the
+// same calls and the same Rand.
 //
-// It models what POSIX guarantees. A name that was created, renamed or removed is durable after
-// SyncDir of its directory, and bytes and size after Sync of the file; neither implies the other.
-// Directories are durable at once, as wal.FS makes them. A sector is written whole or not at all.
+// It models what POSIX guarantees. SyncDir makes created, renamed and removed names durable. Sync makes a file's
+// data and size durable. Neither call implies the other. A new directory is durable at once, as wal.FS requires.
+// A sector is written atomically.
 type Disk struct {
 	rand    Rand
 	dirs    []*directory // sorted by path
 	locks   []*diskLock
-	crashes int // so far: files that were opened before fail
+	crashes int // each crash invalidates all open files
 
 	// Before, if set, runs before each operation.
 	Before func()
 	// Off makes each operation fail with ErrPowerCut, until Crash.
 	Off bool
-	// Full says what the disk has no space for.
+	// Full selects the writes that fail with ENOSPC.
 	Full Fullness
 
-	ops       int // changing operations so far
-	cutAt     int // the operation at which the power goes
+	ops       int // the number of mutating operations so far
+	cutAt     int // the operation at which the power fails
 	faults    [opKinds]fault
 	shortSize int // how much of the next write succeeds, if shortErr is set
 	shortErr  error
@@ -55,7 +55,7 @@ type Disk struct {
 
 var _ wal.FS = (*Disk)(nil)
 
-// New returns an empty disk. Crash draws from rand what survives.
+// New returns an empty disk. Crash uses rand to choose the changes that survive.
 func New(rand Rand) *Disk { return &Disk{rand: rand} }
 
 // directory holds names: now is what processes see, durable is what a crash leaves, and pending
@@ -135,7 +135,7 @@ func (d *Disk) MkdirAll(name string) error {
 	if err := d.mkdirAll(name); err != nil {
 		return err
 	}
-	return d.dim()
+	return d.checkPower()
 }
 
 func (d *Disk) mkdirAll(name string) error {
@@ -165,7 +165,7 @@ func (d *Disk) ReadDir(name string) ([]string, error) {
 	return names, nil
 }
 
-// Create makes an empty file. It must not exist.
+// Create creates an empty file. It fails if the file exists.
 func (d *Disk) Create(name string) (wal.File, error) {
 	if err := d.begin(OpCreate); err != nil {
 		return nil, err
@@ -182,7 +182,7 @@ func (d *Disk) Create(name string) (wal.File, error) {
 	}
 	file = &inode{}
 	dir.change(nameOp{add: base, file: file})
-	return &openFile{disk: d, file: file, name: name, opened: d.crashes}, d.dim()
+	return &openFile{disk: d, file: file, name: name, opened: d.crashes}, d.checkPower()
 }
 
 // Open opens an existing file.
@@ -200,7 +200,7 @@ func (d *Disk) Open(name string) (wal.File, error) {
 	return &openFile{disk: d, file: file, name: name, opened: d.crashes}, nil
 }
 
-// Rename renames a file within its directory, and replaces newname if that exists.
+// Rename renames a file within its directory, and replaces newname if it exists.
 func (d *Disk) Rename(oldname, newname string) error {
 	if err := d.begin(OpRename); err != nil {
 		return err
@@ -215,7 +215,7 @@ func (d *Disk) Rename(oldname, newname string) error {
 		return &fs.PathError{Op: "rename", Path: newname, Err: errors.ErrUnsupported}
 	}
 	dir.change(nameOp{remove: base, add: path.Base(newname), file: file})
-	return d.dim()
+	return d.checkPower()
 }
 
 // Remove removes a file's name.
@@ -231,7 +231,7 @@ func (d *Disk) Remove(name string) error {
 		return err
 	}
 	dir.change(nameOp{remove: base})
-	return d.dim()
+	return d.checkPower()
 }
 
 // SyncDir makes the names of a directory durable.
@@ -239,8 +239,8 @@ func (d *Disk) SyncDir(name string) error {
 	if err := d.begin(OpSyncDir); err != nil {
 		return err
 	}
-	if err := d.dim(); err != nil {
-		return err // before the names were written
+	if err := d.checkPower(); err != nil {
+		return err // The power failed before the names became durable.
 	}
 	dir := d.directory(path.Clean(name))
 	if dir == nil {
@@ -258,7 +258,7 @@ type diskLock struct {
 	name string
 }
 
-// lockPID is the process id that a *wal.LockedError of a Disk names.
+// lockPID is the process ID that a Disk reports in a *wal.LockedError.
 const lockPID = 1
 
 // Lock takes the lock until Close or Crash.
@@ -279,7 +279,7 @@ func (d *Disk) Lock(name string) (io.Closer, error) {
 	}
 	l := &diskLock{d, name}
 	d.locks = append(d.locks, l)
-	return l, d.dim()
+	return l, d.checkPower()
 }
 
 func (l *diskLock) Close() error {

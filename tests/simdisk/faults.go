@@ -27,7 +27,7 @@ const (
 	OpAllocate
 	// OpSync is Sync.
 	OpSync
-	// OpRead is whatever changes nothing: Open, ReadDir, ReadAt, Size.
+	// OpRead is any read-only operation: Open, ReadDir, ReadAt, Size.
 	OpRead
 	opKinds
 )
@@ -36,7 +36,7 @@ func (op Op) String() string {
 	return [...]string{"mkdir", "create", "rename", "remove", "syncdir", "lock", "write", "allocate", "sync", "read"}[op]
 }
 
-// begin counts an operation and returns an injected error.
+// begin counts an operation and returns its injected error, if any.
 func (d *Disk) begin(op Op) error {
 	if d.Before != nil {
 		d.Before()
@@ -60,7 +60,7 @@ func (d *Disk) begin(op Op) error {
 
 // fault is an injected error.
 type fault struct {
-	after int // operations of the kind to let pass first
+	after int // how many operations of this kind succeed first
 	err   error
 }
 
@@ -70,9 +70,9 @@ func (d *Disk) IsArmed(op Op) bool { return d.faults[op].err != nil }
 // Disarm removes all injected faults.
 func (d *Disk) Disarm() { d.faults, d.shortErr, d.cutAt = [opKinds]fault{}, nil, 0 }
 
-// dim ends an operation that changed the volatile image. If the power failed meanwhile, Crash
-// decides about the change, and the caller gets an error.
-func (d *Disk) dim() error {
+// checkPower ends an operation that changed the volatile image. If the power failed during the operation, the
+// caller gets an error, and Crash decides whether the change survives.
+func (d *Disk) checkPower() error {
 	if d.Off {
 		return ErrPowerCut
 	}
@@ -84,11 +84,11 @@ func (d *Disk) dim() error {
 // Sync succeeds.
 func (d *Disk) FailNext(op Op, err error) { d.FailLater(op, 0, err) }
 
-// FailLater is FailNext after some operations of the kind.
+// FailLater is like FailNext, but first lets the given number of operations of that kind succeed.
 func (d *Disk) FailLater(op Op, after int, err error) { d.faults[op] = fault{after, err} }
 
 // ShortWrite makes the next WriteAt write only n bytes and fail with err, or with
-// io.ErrShortWrite if that is nil.
+// io.ErrShortWrite if err is nil.
 func (d *Disk) ShortWrite(n int, err error) {
 	if err == nil {
 		err = io.ErrShortWrite
@@ -96,26 +96,26 @@ func (d *Disk) ShortWrite(n int, err error) {
 	d.shortSize, d.shortErr = n, err
 }
 
-// CutPower cuts the power during the n-th changing operation from now: it and all later ones fail
-// with ErrPowerCut until Crash. With 0 the power stays on.
+// CutPower cuts the power during the n-th mutating operation from now. From then on, all operations fail with
+// ErrPowerCut until Crash. If n is 0, the power stays on.
 func (d *Disk) CutPower(n int) { d.cutAt = d.ops + n }
 
-// Ops returns the number of changing operations so far, for tests that crash at each.
+// Ops returns the number of mutating operations so far, so that a test can crash at each in turn.
 func (d *Disk) Ops() int { return d.ops }
 
-// Fullness is what a disk has no space for.
+// Fullness selects the writes that fail for lack of space.
 type Fullness uint8
 
 const (
-	// HasRoom is a disk that takes everything.
+	// HasRoom accepts every write.
 	HasRoom Fullness = iota
-	// NoGrowth refuses new files and longer ones.
+	// NoGrowth rejects new files, and writes that extend a file.
 	NoGrowth
-	// NoWrites refuses every write, as file systems do that copy on write.
+	// NoWrites rejects every write, like a full copy-on-write file system.
 	NoWrites
 )
 
-// room returns the error of a write to a full disk.
+// room returns ENOSPC if the disk is too full for a write.
 func (d *Disk) room(grows bool) error {
 	if d.Full == NoWrites || d.Full == NoGrowth && grows {
 		return syscall.ENOSPC

@@ -13,8 +13,8 @@ const pageBytes = 4096
 
 type page [pageBytes]byte
 
-// inode is the contents of a file: the volatile image, in pages of which a missing one is all
-// zero, and the unsynced changes, with which a crash can undo them.
+// inode holds a file's volatile image, and the unsynced changes that a crash can undo. A missing page reads as
+// zeros.
 type inode struct {
 	size    int64
 	pages   []*page
@@ -22,8 +22,8 @@ type inode struct {
 	// history holds the old and then the new bytes of each pending write, in one buffer that is
 	// reused after each Sync: a simulation writes millions of records.
 	history []byte
-	// failed: a Sync has failed since the last crash, so pending also holds changes that no later
-	// Sync makes durable.
+	// failed is set if a Sync has failed since the last crash. In that case, pending also holds changes that no
+	// later Sync makes durable.
 	failed bool
 }
 
@@ -33,7 +33,7 @@ type byteChange struct {
 	size   int64 // the size it grew to
 	off    int64
 	n      int // bytes written
-	at     int // where history has them
+	at     int // their offset in inode.history
 	fate   fate
 }
 
@@ -41,7 +41,7 @@ type fate uint8
 
 const (
 	fateUnsynced fate = iota // the next Sync makes it durable
-	fateDurable              // kept only because something before it was lost
+	fateDurable              // synced, but still listed because an earlier change was lost
 	fateLost                 // a failed Sync covered it: it never becomes durable
 )
 
@@ -114,7 +114,7 @@ func (f *inode) writeAt(p []byte, off int64) {
 // sync makes the unsynced changes durable: they can no longer be undone.
 func (f *inode) sync() {
 	if f.failed {
-		// The crash must undo this write to undo an earlier one that a failed Sync lost.
+		// Keep the changes listed: a crash must undo them to reach the earlier write that the failed Sync lost.
 		for k := range f.pending {
 			if f.pending[k].fate == fateUnsynced {
 				f.pending[k].fate = fateDurable
@@ -125,8 +125,8 @@ func (f *inode) sync() {
 	f.pending, f.history = f.pending[:0], f.history[:0]
 }
 
-// failSync is what Linux does after a failed fsync: pages count as clean, so readers see them,
-// the next fsync succeeds, and they are never written.
+// failSync models a failed fsync on Linux, which marks the dirty pages as clean. Readers still see the data and
+// the next fsync succeeds, but the pages never reach the disk.
 func (f *inode) failSync() {
 	f.failed = true
 	for k := range f.pending {
@@ -140,7 +140,7 @@ type openFile struct {
 	disk   *Disk
 	file   *inode
 	name   string
-	opened int // after so many crashes
+	opened int // the disk's crash count when the file was opened
 	closed bool
 }
 
@@ -193,7 +193,7 @@ func (h *openFile) WriteAt(p []byte, off int64) (int, error) {
 		return n, err
 	}
 	h.file.writeAt(p, off)
-	if err := h.disk.dim(); err != nil {
+	if err := h.disk.checkPower(); err != nil {
 		return 0, err
 	}
 	return len(p), nil
@@ -217,7 +217,7 @@ func (h *openFile) Allocate(size int64) error {
 		return &fs.PathError{Op: "allocate", Path: h.name, Err: fs.ErrInvalid}
 	}
 	h.file.grow(size)
-	return h.disk.dim()
+	return h.disk.checkPower()
 }
 
 func (h *openFile) Sync() error {
@@ -227,7 +227,7 @@ func (h *openFile) Sync() error {
 	err := h.disk.begin(OpSync)
 	switch {
 	case h.disk.Off:
-		return ErrPowerCut // before anything was written
+		return ErrPowerCut // The power failed before any data became durable.
 	case err != nil:
 		h.file.failSync()
 		return err

@@ -25,7 +25,7 @@ func (d *Disk) Corrupt(name string, offset int64, mask byte) {
 	}
 }
 
-// Overwrite puts other bytes into a file, in both images. The size stays.
+// Overwrite replaces bytes of a file in both images, without changing the file's size.
 func (d *Disk) Overwrite(name string, offset int64, data []byte) {
 	was := make([]byte, len(data))
 	d.mustFind(name).readAt(was, offset)
@@ -61,8 +61,7 @@ func (d *Disk) ReadFile(name string) ([]byte, error) {
 	return data, nil
 }
 
-// WriteFile puts a durable file on the disk, and its directory if that is missing. It does not
-// count as an operation.
+// WriteFile creates a durable file, and any missing directories. It does not count as an operation.
 func (d *Disk) WriteFile(name string, data []byte) {
 	name = path.Clean(name)
 	if err := d.mkdirAll(path.Dir(name)); err != nil {
