@@ -4,8 +4,6 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"path/filepath"
 	"testing"
@@ -13,6 +11,7 @@ import (
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/httpapi/client"
+	"dbdb/tests/testkit"
 	"dbdb/tests/testkit/apitest"
 	"dbdb/tests/testkit/browser"
 
@@ -119,7 +118,7 @@ func TestWebUIWithAScopedToken(t *testing.T) {
 	for _, key := range []string{"config/x", "a/x", "b/x"} {
 		require.Equal(t, 204, send(apitest.Remote(c.Nodes[0].Addr), "PUT", "/v1/kv/"+key, "1", header("Authorization", "Bearer root")).Code)
 	}
-	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: c.Nodes[0].Addr})
+	proxy := testkit.Proxy{URL: c.Nodes[0].URL}
 	login := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r.SetBasicAuth("", "app") // a headless browser has no password dialog
 		proxy.ServeHTTP(w, r)

@@ -117,7 +117,7 @@ func (s storm) stop(order []int) {
 }
 
 func (s storm) resetConnections(order []int) {
-	s.virtual.nodes[order[0]].process.sockets.Reset(50)
+	s.virtual.nodes[order[0]].process.Reset(50)
 	s.note(order[0], "half of the connections are reset")
 }
 

@@ -134,7 +134,7 @@ var mayImport = map[string][]string{
 	"httpapi":                 {"httpapi/fastpath", "httpapi/webpage", "kvstore", "kvstore/api", "kvstore/cluster", "kvstore/cluster/history", "raft"},
 	"cmd/dbdb/cli":            {},
 	"cmd/dbdb/client":         {"cmd/dbdb/cli", "cmd/dbdb/internal/supervisor", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "httpapi/client", "kvstore", "kvstore/api", "kvstore/cluster", "raft"},
-	"cmd/dbdb/dbdbtest":       {"cmd/dbdb/internal/server", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "httpapi/client", "kvstore/api", "kvstore/cluster", "raft", "raft/wal", "rpc", "tests/simnet", "tests/testkit"},
+	"cmd/dbdb/dbdbtest":       {"cmd/dbdb/internal/server", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "httpapi/client", "kvstore/api", "kvstore/cluster", "raft", "raft/wal", "rpc", "tests/simnet", "tests/testkit", "tests/testkit/fsync"},
 	"cmd/dbdb":                {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/internal/server", "cmd/dbdb/internal/transport", "kvstore/cluster", "raft", "raft/wal", "rpc"},
 
 	"cmd/dbdb/internal/server":     {"cmd/dbdb/cli", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "httpapi", "kvstore", "kvstore/api", "kvstore/cluster", "kvstore/cluster/history", "raft", "raft/node", "raft/wal", "rpc"},
@@ -148,9 +148,11 @@ var mayImport = map[string][]string{
 
 	"tests/simdisk":               {"raft/wal"},
 	"tests/testkit/ports":         {},
-	"tests/testkit":               {},
+	"tests/testkit":               {"tests/simnet"},
+	"tests/testkit/fsync":         {"raft/wal"},
+	"tests/testkit/simnode":       {"cmd/dbdb/dbdbtest", "tests/simdisk", "tests/simnet"},
 	"tests/simnet":                {},
-	"tests/testkit/apitest":       {"kvstore/api"},
+	"tests/testkit/apitest":       {"kvstore/api", "tests/testkit"},
 	"tests/testkit/fakenode":      {"kvstore", "kvstore/api", "kvstore/cluster", "raft", "raft/node", "raft/replica"},
 	"tests/sim":                   {"kvstore", "kvstore/session", "raft", "raft/replica", "raft/wal", "rpc", "tests/simdisk"},
 	"tests/sim/play":              {"raft", "tests/sim", "tests/simdisk"},
@@ -166,14 +168,14 @@ var mayImport = map[string][]string{
 	"tests/study/learn/lab":       {}, // the judge compiles it into the core
 	"tests/study/learn/runner":    {"raft", "tests/study/learn/lab", "tests/sim/play", "tests/sim"},
 	"tests/e2e":                   {"httpapi/client", "tests/testkit/browser", "tests/testkit/ports", "tests/study/replay", "tests/testkit"}, // and it knows the binary
-	"tests/partition":             {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/dbdbtest", "httpapi/client", "kvstore", "kvstore/api", "raft", "rpc", "tests/simdisk", "tests/simnet", "tests/testkit", "tests/study/timeline"},
+	"tests/partition":             {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/dbdbtest", "httpapi/client", "kvstore", "kvstore/api", "raft", "rpc", "tests/simdisk", "tests/simnet", "tests/testkit", "tests/study/timeline", "tests/testkit/simnode"},
 	"tests/partition/simruntime":  {},
-	"tests/study/timeline":        {"cmd/dbdb/dbdbtest", "kvstore/api", "raft", "raft/wal", "rpc", "tests/mutants/mutant", "tests/sim/play", "tests/sim", "tests/simdisk", "tests/simnet", "tests/testkit"},
+	"tests/study/timeline":        {"cmd/dbdb/dbdbtest", "kvstore/api", "raft", "raft/wal", "rpc", "tests/mutants/mutant", "tests/sim/play", "tests/sim", "tests/simdisk", "tests/simnet", "tests/testkit", "tests/testkit/fsync", "tests/testkit/simnode"},
 	"tests/study/counter":         {"raft", "raft/node", "raft/wal", "rpc"},
 	"tests/e2e/openapi":           {"cmd/dbdb/dbdbtest", "httpapi", "kvstore/api", "raft", "tests/testkit/apitest", "tests/testkit/fakenode"},
 	"tests/e2e/openapi/generated": {"cmd/dbdb/dbdbtest"},
 	"tests/tidy":                  {"tests/mutants/mutant"},
-	"tests/bench":                 {"httpapi/client", "rpc"},
+	"tests/bench":                 {"httpapi/client", "rpc", "tests/testkit"},
 	"tests/e2e/kubernetes":        {},
 	"tests/bench/hashicorp":       {"httpapi", "kvstore", "kvstore/cluster", "raft", "raft/replica", "rpc"},
 }

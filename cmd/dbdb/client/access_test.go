@@ -3,10 +3,11 @@ package client
 import (
 	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 	"testing"
 	"testing/synctest"
+
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -15,7 +16,7 @@ import (
 func TestTokensAreReadAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tokens := filepath.Join(t.TempDir(), "tokens")
-		write := func(text string) { require.NoError(t, os.WriteFile(tokens, []byte(text), 0o600)) }
+		write := func(text string) { testkit.WriteFile(t, tokens, text) }
 		write("a")
 		var to Access
 		require.NoError(t, to.ReadTokens(tokens))

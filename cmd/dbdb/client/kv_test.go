@@ -9,11 +9,12 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
+
+	"dbdb/tests/testkit"
 
 	"github.com/creack/pty"
 	"github.com/stretchr/testify/assert"
@@ -125,8 +126,7 @@ func TestNothingIsStoredFromDevNull(t *testing.T) {
 func TestNothingIsStoredFromAFileInUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
-		name := filepath.Join(t.TempDir(), "file")
-		require.NoError(t, os.WriteFile(name, []byte("a 1\nb\nc 3\n"), 0o600))
+		name := testkit.TempFile(t, "file", "a 1\nb\nc 3\n")
 		file, err := os.Open(name)
 		require.NoError(t, err)
 		defer file.Close()

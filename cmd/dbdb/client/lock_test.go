@@ -133,7 +133,7 @@ func TestExpiryNamesARejectedRenewal(t *testing.T) {
 			c := &client{db: n.cluster.ClientWith(dbdb.Config{Token: "app"}), words: []string{"a/job"}, ttl: 10 * time.Second, Streams: cli.Streams{Err: &errs}}
 			lease, err := c.acquire(t.Context())
 			require.NoError(t, err)
-			require.NoError(t, os.WriteFile(path, []byte(tokens), 0o600))
+			testkit.WriteFile(t, path, tokens)
 			time.Sleep(c.ttl / 2)
 			c.reportExpiry(lease)
 			assert.Regexp(t, expiry+want, errs.String())
@@ -184,11 +184,10 @@ func TestLockWorksBehindAProxyThatRefusesEscapedSlashes(t *testing.T) {
 	node := realNode(t)
 	t.Chdir(t.TempDir())
 	proxy := node.proxy()
-	proxy.ModifyResponse = func(r *http.Response) error {
+	proxy.Intercept = func(r *http.Response) {
 		if r.Request.URL.Query().Has("renew") && r.StatusCode == http.StatusNoContent {
-			return os.WriteFile("renewed", nil, 0o600)
+			assert.NoError(t, os.WriteFile("renewed", nil, 0o600))
 		}
-		return nil
 	}
 	n := node.serve(func(w http.ResponseWriter, r *http.Request) {
 		if strings.Contains(r.URL.EscapedPath(), "%2F") {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"net"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -15,15 +13,13 @@ import (
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
 
 const appScope = "read:config/ write:a/"
 
 // scopedNode starts a node whose token file begins with a scoped token. It returns the flag that sends it.
 func scopedNode(t *testing.T, scope string) (n endpoint, flag, path string) {
-	path = filepath.Join(t.TempDir(), "tokens")
-	require.NoError(t, os.WriteFile(path, []byte("app "+scope+"\nroot\n"), 0o600))
+	path = testkit.TempFile(t, "tokens", "app "+scope+"\nroot\n")
 	return firstNode(t, dbdbtest.NewVirtual(t, 1, dbdbtest.TokenFile(t, path))), "--token-file=" + path, path
 }
 
@@ -98,7 +94,7 @@ func TestWatchExitsWhenItsTokenIsNarrowed(t *testing.T) {
 		testkit.Eventually(t, "the state is printed", func() bool { return stdout.String() != "" })
 		state := stdout.String()
 
-		require.NoError(t, os.WriteFile(path, []byte("app write:a/y\nroot\n"), 0o600))
+		testkit.WriteFile(t, path, "app write:a/y\nroot\n")
 		time.Sleep(time.Second) // the node reloads the file
 		n.exits(1, "get", token, "a/x")
 		n.ok("set", token, "a/y", "2")

@@ -3,8 +3,6 @@ package server
 import (
 	"context"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,6 +11,7 @@ import (
 	"dbdb/cmd/dbdb/internal/tokens"
 	"dbdb/cmd/dbdb/internal/transport"
 	"dbdb/rpc"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -38,8 +37,7 @@ func TestUnauthenticatedPortsAreWarnedAbout(t *testing.T) {
 }
 
 func TestTokenThatResemblesAPermissionIsWarnedAbout(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "tokens")
-	require.NoError(t, os.WriteFile(path, []byte("ci-read:3f2a\nread:3f2a\nother\n"), 0o600))
+	path := testkit.TempFile(t, "tokens", "ci-read:3f2a\nread:3f2a\nother\n")
 	file, err := tokens.Open(path)
 	require.NoError(t, err)
 	var log strings.Builder
@@ -49,11 +47,10 @@ func TestTokenThatResemblesAPermissionIsWarnedAbout(t *testing.T) {
 }
 
 func TestDisabledTokensAreLoggedOnce(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "tokens")
-	require.NoError(t, os.WriteFile(path, []byte("secret"), 0o600))
+	path := testkit.TempFile(t, "tokens", "secret")
 	file, err := tokens.Open(path)
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(path, []byte("secret read:"), 0o600))
+	testkit.WriteFile(t, path, "secret read:")
 	var log strings.Builder
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)

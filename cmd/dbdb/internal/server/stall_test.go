@@ -10,15 +10,14 @@ import (
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/client"
 	"dbdb/cmd/dbdb/internal/server"
-	"dbdb/raft/wal"
 	"dbdb/tests/testkit"
+	"dbdb/tests/testkit/fsync"
 
 	"github.com/stretchr/testify/assert"
 )
 
 // hangingDisk is a disk whose fsync can block until the test ends.
 type hangingDisk struct {
-	wal.FS
 	t    *testing.T
 	hung atomic.Bool
 }
@@ -26,31 +25,15 @@ type hangingDisk struct {
 // underNode1 is a dbdbtest.Option.
 func (d *hangingDisk) underNode1(cfg *server.Config) {
 	if cfg.NodeID == "node1" {
-		d.FS = cfg.FS
-		cfg.FS = d
+		cfg.FS = fsync.Intercept(cfg.FS, d.sync)
 	}
 }
 
-func (d *hangingDisk) Create(name string) (wal.File, error) {
-	f, err := d.FS.Create(name)
-	return hangingFile{f, d}, err
-}
-
-func (d *hangingDisk) Open(name string) (wal.File, error) {
-	f, err := d.FS.Open(name)
-	return hangingFile{f, d}, err
-}
-
-type hangingFile struct {
-	wal.File
-	disk *hangingDisk
-}
-
-func (f hangingFile) Sync() error {
-	if f.disk.hung.Load() {
-		<-f.disk.t.Context().Done()
+func (d *hangingDisk) sync(sync func() error) error {
+	if d.hung.Load() {
+		<-d.t.Context().Done()
 	}
-	return f.File.Sync()
+	return sync()
 }
 
 func TestHungDiskIsReportedAsStalledCommits(t *testing.T) {

@@ -1,11 +1,10 @@
 package tokens
 
 import (
-	"os"
-	"path/filepath"
 	"testing"
 
 	"dbdb/rpc"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -19,7 +18,7 @@ func warningsOfLast(t *testing.T, texts ...string) (warnings []Warning) {
 	require.NoError(t, err)
 	var audit Audit
 	for _, text := range texts {
-		require.NoError(t, os.WriteFile(f.path, []byte(text+"\n"), 0o600))
+		testkit.WriteFile(t, f.path, text+"\n")
 		_ = f.Read()
 		_, warnings = audit.Review(f)
 	}
@@ -60,8 +59,7 @@ func TestGuessableTokenIsWarnedAbout(t *testing.T) {
 }
 
 func newKey(t *testing.T) *rpc.Key {
-	path := filepath.Join(t.TempDir(), "key")
-	require.NoError(t, os.WriteFile(path, []byte(rpc.NewSecret()), 0o600))
+	path := testkit.TempFile(t, "key", rpc.NewSecret())
 	key, err := rpc.OpenKey(path)
 	require.NoError(t, err)
 	return key

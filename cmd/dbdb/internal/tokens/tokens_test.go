@@ -1,20 +1,18 @@
 package tokens
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"dbdb/kvstore/api"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 func openText(t *testing.T, text string) (*File, error) {
-	path := filepath.Join(t.TempDir(), "tokens")
-	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+	path := testkit.TempFile(t, "tokens", text)
 	return Open(path)
 }
 
@@ -45,9 +43,9 @@ func TestTokenMayContainAPermissionsName(t *testing.T) {
 	for _, token := range []string{"ci-read:3f2a", "svc.write:3f2a", "svc:read:3f2a", "reader:3f2a", "read:3f2a", "write:3f/2a==", "ci,read:3f2a"} {
 		f, err := openText(t, token+"\n")
 		require.NoError(t, err, token)
-		require.NoError(t, os.WriteFile(f.path, []byte(token+" typo\n"), 0o600))
+		testkit.WriteFile(t, f.path, token+" typo\n")
 		require.Error(t, f.Read())
-		require.NoError(t, os.WriteFile(f.path, []byte(token+"\napp read:a/\n"), 0o600))
+		testkit.WriteFile(t, f.path, token+"\napp read:a/\n")
 		require.NoError(t, f.Read(), token)
 		assert.Equal(t, &api.Permissions{Full: true}, f.Permissions(token))
 	}
@@ -63,7 +61,7 @@ func TestOpenRejectsAKeyPrefixAsAToken(t *testing.T) {
 func TestReloadAddsNoTokenThatResemblesAPermission(t *testing.T) {
 	f, err := openText(t, "root\n")
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(f.path, []byte("root\nwrapped\nwrite:team-a\n"), 0o600))
+	testkit.WriteFile(t, f.path, "root\nwrapped\nwrite:team-a\n")
 	for range 2 {
 		require.ErrorAs(t, f.Read(), new(*LineError))
 		assert.True(t, f.Accepts("root"))
@@ -112,7 +110,7 @@ func TestInvalidLineFailsOpenAndDisablesItsTokenOnReload(t *testing.T) {
 
 		f, err := openText(t, "secret\nother")
 		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(f.path, []byte(text), 0o600))
+		testkit.WriteFile(t, f.path, text)
 		require.ErrorAs(t, f.Read(), new(*LineError))
 		assert.Equal(t, "read:new/", f.Permissions("other").Scope(), text)
 		assert.Len(t, f.current.Load().permissions, 1, text)
@@ -125,7 +123,7 @@ func TestHalfWrittenFileDoesNotWidenAScopedToken(t *testing.T) {
 	for end := range len(scoped) {
 		f, err := openText(t, head+scoped+"\n")
 		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(f.path, []byte(head+scoped[:end]), 0o600))
+		testkit.WriteFile(t, f.path, head+scoped[:end])
 		for range 2 { // a full disk leaves the file like this
 			_ = f.Read()
 			for _, p := range f.current.Load().permissions {
@@ -147,7 +145,7 @@ func TestReloadAcceptsShortenedLinesThatAreComplete(t *testing.T) {
 	} {
 		f, err := openText(t, before)
 		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(f.path, []byte(after), 0o600))
+		testkit.WriteFile(t, f.path, after)
 		require.NoError(t, f.Read(), after)
 		assert.Equal(t, scope, f.Permissions("secret").Scope())
 	}
