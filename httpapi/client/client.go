@@ -11,7 +11,7 @@
 //
 //  1. call.go, send.go, failover.go and slots.go: a request, one attempt, the retry policy, and the limit of calls.
 //  2. errors.go, context.go and idempotency.go: what a failed call says about its outcome.
-//  3. conn.go, dial.go, endpoints.go and discovery.go: which node gets an attempt. identity.go and census.go:
+//  3. conn.go, dial.go, endpoints.go and discovery.go: which node gets an attempt. identity.go and probe.go:
 //     which cluster.
 //  4. get.go, read.go, write.go and update.go; watch.go and backlog.go.
 //  5. claim.go, and what builds on it: lease.go, lock.go, queue.go and register.go.

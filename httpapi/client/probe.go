@@ -22,8 +22,8 @@ const (
 	probePause   = 500 * time.Millisecond
 )
 
-// sighting is what one node reported to a probe.
-type sighting struct {
+// probeResult is what one node reported to a probe.
+type probeResult struct {
 	node    string
 	cluster string // "" if the node did not respond
 	isReady bool
@@ -46,8 +46,8 @@ func (c *Client) reconsiderCluster() {
 
 // chooseCluster returns the cluster that the configured endpoints define. The client never moves to a cluster
 // that cannot serve it.
-func chooseCluster(own string, results []sighting, endpoints int) string {
-	var ownNodes []sighting
+func chooseCluster(own string, results []probeResult, endpoints int) string {
+	var ownNodes []probeResult
 	for _, s := range results {
 		if s.cluster == own {
 			ownNodes = append(ownNodes, s)
@@ -66,7 +66,7 @@ func chooseCluster(own string, results []sighting, endpoints int) string {
 }
 
 // countEndpoints counts the addresses at which only this cluster responded.
-func countEndpoints(cluster string, results []sighting) int {
+func countEndpoints(cluster string, results []probeResult) int {
 	isExclusive := map[string]bool{}
 	for _, s := range results {
 		if s.cluster == cluster {
@@ -83,7 +83,7 @@ func countEndpoints(cluster string, results []sighting) int {
 
 // wasRecoveredFrom reports whether the cluster of s was recovered from the former nodes' cluster: no former node is
 // ready, and the clusters share a member ID, which a recovery preserves.
-func (s sighting) wasRecoveredFrom(former []sighting) bool {
+func (s probeResult) wasRecoveredFrom(former []probeResult) bool {
 	sharesMember := false
 	for _, f := range former {
 		if f.isReady {
@@ -97,8 +97,8 @@ func (s sighting) wasRecoveredFrom(former []sighting) bool {
 }
 
 // probeEndpoints returns the results of all configured endpoints, in order.
-func (c *Client) probeEndpoints(own string) []sighting {
-	results := make([][]sighting, len(c.endpoints.configured))
+func (c *Client) probeEndpoints(own string) []probeResult {
+	results := make([][]probeResult, len(c.endpoints.configured))
 	var probes sync.WaitGroup
 	for k, node := range c.endpoints.configured {
 		probes.Go(func() { results[k] = c.probeAddress(node, own) })
@@ -108,11 +108,11 @@ func (c *Client) probeEndpoints(own string) []sighting {
 }
 
 // probeAddress probes the nodes behind one address.
-func (c *Client) probeAddress(node, own string) (results []sighting) {
-	isOwn := func(s sighting) bool { return s.cluster == own }
-	isReady := func(s sighting) bool { return s.isReady }
+func (c *Client) probeAddress(node, own string) (results []probeResult) {
+	isOwn := func(s probeResult) bool { return s.cluster == own }
+	isReady := func(s probeResult) bool { return s.isReady }
 	for range probeRounds {
-		round := make([]sighting, probeConns)
+		round := make([]probeResult, probeConns)
 		var probes sync.WaitGroup
 		for k := range round {
 			probes.Go(func() { round[k] = c.probeNode(node) })
@@ -127,8 +127,8 @@ func (c *Client) probeAddress(node, own string) (results []sighting) {
 }
 
 // probeNode opens a connection, and asks its node for its cluster, members and readiness.
-func (c *Client) probeNode(node string) sighting {
-	s := sighting{node: node}
+func (c *Client) probeNode(node string) probeResult {
+	s := probeResult{node: node}
 	a := c.newAttempt(c.lifetime, &call{}, node)
 	defer a.cancel(nil)
 	if c.dial(a) != nil {
