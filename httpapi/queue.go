@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"strings"
 
-	"dbdb/kvstore"
 	"dbdb/kvstore/api"
 )
 
@@ -90,11 +89,4 @@ func parseQueueRequest(r *http.Request, knownParams ...string) (map[string]strin
 		return nil, api.InvalidQuery.Because("send no body, and a unique waiter of 1 to %d bytes without spaces, such as a UUID", maxWaiterBytes)
 	}
 	return params, nil
-}
-
-// validateKey returns an error if key is not valid in a write, for example because it is empty or too
-// long.
-func validateKey(key string) error {
-	o := kvstore.Operation{Op: kvstore.Del, Key: []byte(key)}
-	return o.Validate()
 }

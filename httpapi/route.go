@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	_ "embed"
 	"maps"
 	"net/http"
 	"slices"
@@ -188,4 +189,12 @@ func listEndpoints(routes map[string]byMethod) string {
 	}
 	slices.Sort(names)
 	return strings.Join(names, ", ")
+}
+
+//go:embed openapi.yaml
+var openAPI []byte
+
+func serveOpenAPI(w http.ResponseWriter, _ *http.Request) error {
+	reply(w, http.StatusOK, []string{"application/yaml"}, openAPI)
+	return nil
 }

@@ -1,17 +1,21 @@
 package httpapi
 
 import (
+	"errors"
+	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"dbdb/kvstore"
 	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 )
 
-// This file parses a URL's query strictly. A first reading can skip it.
+// This file reads a request's query and its body. A first reading can skip it.
 
 // choices lists the allowed values of the parameters that have a fixed set of them. The first value is
 // the default.
@@ -75,4 +79,43 @@ func decodePair(pair string) (name, value string, err error) {
 		return "", "", api.InvalidUTF8.Because("the query is not valid UTF-8")
 	}
 	return name, value, nil
+}
+
+// readBody reads the whole body of a request. Its buffer grows only as bytes arrive, so a client cannot
+// make the node allocate memory merely by claiming a large Content-Length.
+func readBody(w http.ResponseWriter, r *http.Request) (body []byte, err error) {
+	if enc := r.Header.Get("Content-Encoding"); enc != "" && enc != "identity" {
+		return nil, api.EncodedBody.Because("Content-Encoding is not supported: send the body unencoded")
+	}
+	if r.Header.Get("Content-Range") != "" {
+		// A resumed upload (curl -C) sends only the end of a file, which would replace the whole value.
+		return nil, api.PartialBody.Because("send the whole body, without Content-Range")
+	}
+	if r.ContentLength > maxBodyBytes {
+		err = &http.MaxBytesError{}
+	} else {
+		body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
+	}
+	if err == nil {
+		return body, nil
+	}
+	w.Header().Set("Connection", "close") // the rest of the body will not be read
+	var tooLarge *http.MaxBytesError
+	var rejection *api.Problem // limitedConn.Read returns one if the node lacks memory for the body
+	switch {
+	case errors.As(err, &rejection):
+		return nil, rejection
+	case errors.As(err, &tooLarge):
+		return nil, api.BodyTooLarge.Because("the body is larger than %d bytes", maxBodyBytes)
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return nil, api.RequestTimeout.Because("timed out reading the body")
+	}
+	return nil, api.InvalidJSON.Because("the body is truncated")
+}
+
+// validateKey returns an error if key is not valid in a write, for example because it is empty or too
+// long.
+func validateKey(key string) error {
+	o := kvstore.Operation{Op: kvstore.Del, Key: []byte(key)}
+	return o.Validate()
 }
