@@ -17,6 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dbdb/kvstore"
 	"dbdb/kvstore/api"
 
 	"github.com/stretchr/testify/assert"
@@ -208,7 +209,7 @@ func TestNarrowingEndsAScanInProgress(t *testing.T) {
 		var current atomic.Pointer[api.Permissions]
 		current.Store(testTokens["reader"])
 		s, f := leaderServer(t, func(o *Options) { o.Permissions = func(string) *api.Permissions { return current.Load() } })
-		put(t, f, "a/1", strings.Repeat("v", maxPageBytes))
+		put(t, f, "a/1", strings.Repeat("v", kvstore.MaxValueBytes)) // fills a page
 		put(t, f, "a/2", "secret")
 		conn := inMemory(t, s).dial(t)
 		fmt.Fprint(conn, "GET /v1/kv?prefix=a/ HTTP/1.1\r\nHost: x\r\n\r\n")

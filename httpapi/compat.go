@@ -10,7 +10,7 @@ import (
 
 // This file keeps names from earlier releases working. A first reading can skip it.
 
-// These types have moved. New code imports them from packages api and cluster.
+// Deprecated: use the types of the same names in packages api and cluster.
 type (
 	Backend       = cluster.Backend
 	CatchingUp    = api.CatchingUp

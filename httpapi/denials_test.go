@@ -11,6 +11,7 @@ import (
 
 	"dbdb/kvstore"
 	"dbdb/kvstore/api"
+	"dbdb/kvstore/cluster"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -25,7 +26,7 @@ func guardedServer(t *testing.T) (*Server, *strings.Builder) {
 		o.Permissions = func(token string) *api.Permissions { return tokens[token] }
 		o.IdempotencyWindow = 4
 	})
-	f.Change(func(i *Info) { i.Version = kvstore.IdempotencyVersion })
+	f.Change(func(i *cluster.Info) { i.Version = kvstore.IdempotencyVersion })
 	return s, log
 }
 

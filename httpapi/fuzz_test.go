@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"dbdb/kvstore"
-	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/api"
 	"dbdb/raft"
 
 	"github.com/stretchr/testify/require"
@@ -26,7 +26,7 @@ func fuzzServer(t *testing.T) (*Server, *fake) {
 	put(t, f, "x", "23")
 	f.OnTransfer = func() { f.State.Term, f.State.Leader = f.State.Term+1, node2.ID }
 	s := newServer(t, f, func(o *Options) { o.Logger = slog.New(slog.DiscardHandler) })
-	s.openLongRequests.Store(int64(s.maxLongRequests)) // a watch would not end
+	s.longRequests.Max = 0 // a watch would not end
 	return s, f
 }
 
@@ -112,7 +112,7 @@ func requireValid(t *testing.T, resp *http.Response, body []byte) {
 	}
 	switch resp.Header.Get("Content-Type") {
 	case "application/problem+json":
-		var p cluster.Problem
+		var p api.Problem
 		require.NoError(t, json.Unmarshal(body, &p))
 		require.Equal(t, resp.StatusCode, p.Status)
 	case "application/json":
@@ -191,7 +191,7 @@ func FuzzQuery(f *testing.F) {
 	f.Fuzz(func(t *testing.T, raw string) {
 		got, err := parseQuery(raw, "key", "consistency")
 		if err != nil {
-			require.Equal(t, 400, err.(*cluster.Problem).Status)
+			require.Equal(t, 400, err.(*api.Problem).Status)
 			return
 		}
 		want, err := url.ParseQuery(raw)

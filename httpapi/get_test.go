@@ -9,7 +9,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dbdb/httpapi"
 	"dbdb/kvstore"
 	"dbdb/kvstore/api"
 	"dbdb/tests/testkit"
@@ -75,7 +74,7 @@ func TestGetLargeMultibyteValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := start(t)
 		for _, prefix := range []string{"", "1", "12", "123"} {
-			value := prefix + strings.Repeat("\U0001F600", 12*httpapi.PieceBytes)
+			value := prefix + strings.Repeat("\U0001F600", 192<<10) // dozens of pieces
 			n.put("x", value)
 			for _, header := range []string{"", "X-For: net/http\r\n"} {
 				conn := n.dial()

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"testing"
 
+	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 
 	"github.com/stretchr/testify/assert"
@@ -20,7 +21,7 @@ func rebound(host string) func(*http.Request) {
 
 func TestNamesOfTheClusterAndOfThisMachineAreAllowed(t *testing.T) {
 	s, f := leaderServer(t, func(o *Options) { o.Hosts = []string{"DB1.example.com", "0.0.0.0"} })
-	f.Change(func(i *Info) {
+	f.Change(func(i *cluster.Info) {
 		i.Configuration.Members = []raft.Member{node1, {ID: node2.ID, Role: raft.Voter, RaftAddr: "db2.example.com:2222", HTTPAddr: "web2.example.com:8222"}}
 	})
 	hosts := []string{"localhost:8221", "node1.localhost:8221", "127.0.0.1:8221", "[::1]:8221", "[::1]", "10.0.0.7:8221", "node1:8221", "node2", "",

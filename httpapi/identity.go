@@ -21,11 +21,13 @@ const (
 // clusterPrefix shortens a cluster's ID to the form used in clusterHeader, positions and resume tokens.
 func clusterPrefix(id string) string { return id[:min(8, len(id))] }
 
+func (s *Server) ownCluster() string { return clusterPrefix(s.backend.Info().Cluster) }
+
 // checkCluster rejects a request that is meant for another cluster. It runs before authentication, so that
 // a client can check an address before it sends its token there.
 func (s *Server) checkCluster(w http.ResponseWriter, r *http.Request) error {
 	for _, expected := range r.Header[clusterHeader] {
-		own := clusterPrefix(s.backend.Info().Cluster)
+		own := s.ownCluster()
 		if own != "" {
 			w.Header()[clusterHeader] = []string{own}
 		}

@@ -6,11 +6,10 @@ import (
 	"testing"
 
 	"dbdb/kvstore"
+	"dbdb/kvstore/cluster"
 	"dbdb/raft/replica"
 	"dbdb/tests/testkit/apitest"
 	"dbdb/tests/testkit/fakenode"
-
-	"github.com/stretchr/testify/require"
 )
 
 // The fake serves injected failures, exact interleavings, benchmarks, fuzzing, and options that dbdbtest lacks
@@ -24,6 +23,7 @@ var (
 
 	newFake, failing = fakenode.New, fakenode.Failing
 	send, header     = apitest.Send, apitest.Header
+	put              = fakenode.Put
 	requireProblem   = apitest.RequireProblem
 )
 
@@ -47,26 +47,16 @@ func alwaysResult(r replica.Result) func(*Options) {
 
 // constant is a node with the same result for each command.
 type constant struct {
-	Backend
-	RaftNode
+	cluster.Backend
+	cluster.RaftNode
 	result replica.Result
 }
 
-func (c *constant) Node() RaftNode { return c }
+func (c *constant) Node() cluster.RaftNode { return c }
 
 func (c *constant) Apply(context.Context, []byte) (replica.Result, error) { return c.result, nil }
 
 // encode returns operations as the data of a log entry.
 func encode(operations ...kvstore.Operation) ([]byte, error) {
 	return kvstore.Encode(kvstore.Command{Operations: operations})
-}
-
-// put sets a key in the next log entry.
-func put(t testing.TB, f *fake, key, value string) {
-	cmd, err := encode(kvstore.Operation{Op: kvstore.Set, Key: []byte(key), Value: []byte(value)})
-	require.NoError(t, err)
-	f.Change(func(i *Info) {
-		i.LastApplied++
-		f.Store.Apply(i.LastApplied, cmd)
-	})
 }

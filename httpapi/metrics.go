@@ -109,8 +109,8 @@ func (s *Server) writeState(w io.Writer) {
 		metrics.WriteGaugeUint64(w, "dbdb_keys_with_ttl", uint64(s.store.Expiring()))
 		metrics.WriteGaugeUint64(w, "dbdb_bytes", uint64(s.store.Bytes()))
 	}
-	metrics.WriteGaugeUint64(w, "dbdb_watches", uint64(s.openLongRequests.Load()))
-	metrics.WriteGaugeUint64(w, "dbdb_max_watches", uint64(s.maxLongRequests))
+	metrics.WriteGaugeUint64(w, "dbdb_watches", uint64(s.longRequests.Open()))
+	metrics.WriteGaugeUint64(w, "dbdb_max_watches", uint64(s.longRequests.Max))
 	for _, p := range info.Peers {
 		lag := info.LastIndex - min(p.MatchIndex, info.LastIndex)
 		metrics.WriteGaugeUint64(w, label("dbdb_peer_lag_entries", p.ID.Name()), uint64(lag))

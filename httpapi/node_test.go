@@ -5,11 +5,13 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strings"
 	"testing"
 	"time"
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/httpapi"
+	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 	"dbdb/tests/testkit/apitest"
 
@@ -88,4 +90,4 @@ func (n node) marker(index string) string {
 	return fmt.Sprintf(`{"index":%s,"since":"%.8s-%[1]s"}`+"\n", index, n.Status().Cluster)
 }
 
-func quote(s string) string { return string(httpapi.AppendJSONString(nil, s)) }
+func quote(s string) string { return strings.TrimSpace(string(cluster.JSON(s))) }

@@ -37,7 +37,7 @@ func (s *Server) pollQueue(w http.ResponseWriter, r *http.Request) error {
 			return api.Busy.Because("this node has reached its limit of %d waiting lock clients", maxQueueWaits)
 		}
 		defer s.queueWaits.Release(1)
-		release, err := s.admitLongRequest(r)
+		release, err := s.longRequests.Admit(r)
 		if err != nil {
 			return err
 		}

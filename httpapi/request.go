@@ -101,7 +101,7 @@ func readBody(w http.ResponseWriter, r *http.Request) (body []byte, err error) {
 	}
 	w.Header().Set("Connection", "close") // the rest of the body will not be read
 	var tooLarge *http.MaxBytesError
-	var rejection *api.Problem // limitedConn.Read returns one if the node lacks memory for the body
+	var rejection *api.Problem // package connlimit returns one if the node lacks memory for the body
 	switch {
 	case errors.As(err, &rejection):
 		return nil, rejection

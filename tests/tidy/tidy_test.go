@@ -131,7 +131,7 @@ var mayImport = map[string][]string{
 	"httpapi/fastpath":        {},
 	"httpapi/webpage":         {},
 	"httpapi/client":          {}, // users must not link the server
-	"httpapi":                 {"httpapi/fastpath", "httpapi/webpage", "kvstore", "kvstore/api", "kvstore/cluster", "kvstore/cluster/history", "raft"},
+	"httpapi":                 {"httpapi/fastpath", "httpapi/internal/connlimit", "httpapi/internal/stream", "httpapi/internal/strictjson", "httpapi/webpage", "kvstore", "kvstore/api", "kvstore/cluster", "kvstore/cluster/history", "raft"},
 	"cmd/dbdb/cli":            {},
 	"cmd/dbdb/client":         {"cmd/dbdb/cli", "cmd/dbdb/internal/supervisor", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "httpapi/client", "kvstore", "kvstore/api", "kvstore/cluster", "raft"},
 	"cmd/dbdb/dbdbtest":       {"cmd/dbdb/internal/server", "cmd/dbdb/internal/tokens", "cmd/dbdb/internal/transport", "httpapi/client", "kvstore/api", "kvstore/cluster", "raft", "raft/wal", "rpc", "tests/simnet", "tests/testkit"},
@@ -144,6 +144,9 @@ var mayImport = map[string][]string{
 
 	"kvstore/api":                      {"raft"},
 	"kvstore/cluster/internal/monitor": {"kvstore", "kvstore/api", "kvstore/cluster/history", "raft", "raft/node"},
+	"httpapi/internal/connlimit":       {"kvstore/api"},
+	"httpapi/internal/stream":          {"kvstore", "kvstore/api", "kvstore/cluster", "raft"},
+	"httpapi/internal/strictjson":      {"kvstore", "kvstore/api", "kvstore/cluster", "raft"},
 	"httpapi/history":                  {"kvstore/cluster/history"},
 
 	"tests/simdisk":               {"raft/wal"},

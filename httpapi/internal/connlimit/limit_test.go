@@ -1,98 +1,54 @@
-package httpapi
+package connlimit
 
 import (
-	"bufio"
-	"context"
 	"fmt"
 	"io"
+	"math"
 	"net"
-	"net/http"
+	"net/netip"
 	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"dbdb/tests/simnet"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-const healthz = "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n"
+// window is how many bytes a connection to a port holds before a writer blocks.
+const window = 32 << 10
 
-// atMost is for tests with few connections.
-func atMost(connections int) func(*Options) {
-	return func(o *Options) { o.MaxConnections = connections }
+// port is a listener in virtual time. Its network has no delay, so tests can measure timeouts exactly.
+type port struct {
+	net.Listener
+	process *simnet.Process
 }
 
-// serves reports whether a connection still gets an answer.
-func serves(conn net.Conn) bool {
-	fmt.Fprint(conn, healthz)
-	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
-	return err == nil && resp.StatusCode == 200
+func newPort(t *testing.T) port {
+	network := simnet.New(1)
+	network.Links = func(_, _ netip.Addr) simnet.Link { return simnet.Link{Bandwidth: math.MaxInt, Window: window} }
+	t.Cleanup(network.Close)
+	process := network.Start(simnet.Host(1))
+	l, err := process.Listen(netip.AddrPortFrom(simnet.Host(1), 8221).String())
+	require.NoError(t, err)
+	return port{l, process}
 }
 
-func TestNewConnectionReplacesTheOneThatWaitsLongest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, _ := leaderServer(t, atMost(4))
-		begin, p := time.Now(), inMemory(t, s)
-		silent, first, headers, body := p.dial(t), p.dial(t), p.dial(t), p.dial(t)
-		fmt.Fprint(headers, healthz+"GET /healthz HTTP/1.1\r\nX-Slow: ")
-		answer(t, headers)
-		synctest.Wait() // until the server waits for the rest
-		fmt.Fprint(body, healthz+"POST /apply HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n{")
-		answer(t, body)
-		synctest.Wait()
-		require.True(t, serves(first), "a request moves it to the end")
-
-		for _, longest := range []net.Conn{silent, headers, body, first} {
-			synctest.Wait()
-			require.True(t, serves(p.dial(t)))
-			_, err := io.Copy(io.Discard, longest)
-			assert.NoError(t, err)
-			assert.Zero(t, time.Since(begin), "it was still open")
-		}
-	})
-}
-
-func TestRequestsInProgressKeepTheirConnections(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t, atMost(2))
-		started, finish := make(chan bool), make(chan bool)
-		f.Before = func(ctx context.Context) error {
-			started <- true
-			select {
-			case <-finish:
-			case <-ctx.Done():
-			}
-			return ctx.Err()
-		}
-		p := inMemory(t, s)
-		post := fmt.Sprintf("POST /apply HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", len(setX), setX)
-		var writers []net.Conn
-		for _, request := range []string{post, strings.Replace(post, "Host", "X-For: net/http\r\nHost", 1)} {
-			conn := p.dial(t)
-			fmt.Fprint(conn, request)
-			writers = append(writers, conn)
-			<-started
-		}
-		late := p.dial(t)
-		fmt.Fprint(late, "GET / HTTP/1.1\r\nHost: x\r\n\r\n")
-		require.NoError(t, late.SetReadDeadline(time.Now().Add(time.Second)))
-		_, err := late.Read(make([]byte, 1))
-		assert.ErrorIs(t, err, os.ErrDeadlineExceeded)
-		require.NoError(t, late.SetReadDeadline(time.Time{}))
-		finish <- true
-		assert.Equal(t, 404, answer(t, late).StatusCode)
-		finish <- true
-		for _, conn := range writers {
-			assert.Equal(t, 200, answer(t, conn).StatusCode)
-		}
-	})
+// dial connects a client, and returns once the server has reacted to the connection.
+func (p port) dial(t *testing.T) net.Conn {
+	conn, err := p.process.Dial(t.Context(), p.Addr().String())
+	require.NoError(t, err)
+	t.Cleanup(func() { conn.Close() })
+	synctest.Wait()
+	return conn
 }
 
 // arrive connects a client that sends so many bytes. It returns the server's end, and an error if the server
 // did not take all bytes.
-func (p port) arrive(t *testing.T, l *limiter, bytes int) (net.Conn, error) {
+func (p port) arrive(t *testing.T, l *Listener, bytes int) (net.Conn, error) {
 	client := p.dial(t)
 	conn, err := l.Accept()
 	require.NoError(t, err)
@@ -107,7 +63,7 @@ func (p port) arrive(t *testing.T, l *limiter, bytes int) (net.Conn, error) {
 func TestClientThatHangsUpDuringItsRequestLeavesItsPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPort(t)
-		l := newLimiter(p, 1)
+		l := NewListener(p, 1)
 		for range 3 {
 			conn, err := p.arrive(t, l, 2)
 			require.NoError(t, err)
@@ -123,7 +79,7 @@ var longAnswer = make([]byte, 2*window)
 // waits for its place. It returns the client's end.
 func answering(t *testing.T) net.Conn {
 	p := newPort(t)
-	l := newLimiter(p, 1)
+	l := NewListener(p, 1)
 	client := p.dial(t)
 	conn, err := l.Accept()
 	require.NoError(t, err)
@@ -164,7 +120,7 @@ func TestRequestsOfAConnectionDoNotAddUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPort(t)
 		client := p.dial(t)
-		conn, err := newLimiter(p, 100).Accept()
+		conn, err := NewListener(p, 100).Accept()
 		require.NoError(t, err)
 		defer conn.Close()
 		go func() { _, _ = io.Copy(client, client) }() // each answer brings the next request
@@ -181,7 +137,7 @@ func TestRequestsOfAConnectionDoNotAddUp(t *testing.T) {
 func TestMemoryOfAnAnsweredRequestIsFreeOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPort(t)
-		l := newLimiter(p, 100)
+		l := NewListener(p, 100)
 		conn, err := p.arrive(t, l, 2*largeRequestBytes)
 		require.NoError(t, err)
 		go func() { _, _ = conn.Write(longAnswer) }()
@@ -196,7 +152,7 @@ func TestMemoryOfAnAnsweredRequestIsFreeOnce(t *testing.T) {
 func TestLargeRequestsShareMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPort(t)
-		l := newLimiter(p, 100)
+		l := NewListener(p, 100)
 		most, err := p.arrive(t, l, largeRequestBudget-largeRequestBytes)
 		require.NoError(t, err)
 		_, err = p.arrive(t, l, 2*largeRequestBytes)
@@ -230,7 +186,7 @@ func TestShortHeaderFieldsCountWithTheirMemory(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p := newPort(t)
-			l := newLimiter(p, 100)
+			l := NewListener(p, 100)
 			go func() { _, _ = io.WriteString(p.dial(t), request) }()
 			conn, err := l.Accept()
 			require.NoError(t, err)

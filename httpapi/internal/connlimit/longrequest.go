@@ -1,57 +1,43 @@
-package httpapi
+package connlimit
 
 import (
 	"net/http"
+	"sync/atomic"
 
 	"dbdb/kvstore/api"
 )
 
-// This file admits long requests: watches, and the polls of a lock queue that have wait=true. A first
-// reading can skip it.
-
-// isLongRequest reports whether r is a long request. Such a request must end when its client
-// disconnects, so that a watch stops counting toward Options.MaxWatches and a waiter leaves its queue.
-func isLongRequest(r *http.Request) bool {
-	switch r.URL.Path {
-	case listPath:
-		return r.URL.Query().Get("watch") == "true"
-	case queuePath:
-		return r.URL.Query().Get("wait") == "true"
-	}
-	return false
+// LongRequests limits the requests that stay open while they wait: watches, and the polls of a lock
+// queue that have wait=true.
+type LongRequests struct {
+	Max  int64
+	open atomic.Int64
 }
 
-// admitLongRequest takes one of the Options.MaxWatches slots for long requests, or rejects the request
-// if no slot is free. The caller must call release when the request ends.
+// Open returns the number of long requests in flight.
+func (l *LongRequests) Open() int64 { return l.open.Load() }
+
+// Admit takes one of the Max slots, or rejects the request if no slot is free. The caller must call
+// release when the request ends.
 //
-// While the request holds its slot, the limiter (limit.go) does not track its connection. So long
-// requests do not crowd out other connections, and are not evicted as idle.
-func (s *Server) admitLongRequest(r *http.Request) (release func(), err error) {
-	admitted := s.takeLongRequestSlot()
-	if !admitted {
-		return nil, api.Busy.Because("this node has reached its limit of %d watches and lock waiters", s.maxLongRequests)
+// While the request holds its slot, the Listener does not track its connection. So long requests do not
+// crowd out other connections, and are not evicted as idle.
+func (l *LongRequests) Admit(r *http.Request) (release func(), err error) {
+	for admitted := false; !admitted; {
+		open := l.Open()
+		if open >= l.Max {
+			return nil, api.Busy.Because("this node has reached its limit of %d watches and lock waiters", l.Max)
+		}
+		admitted = l.open.CompareAndSwap(open, open+1)
 	}
 	c, hasConn := r.Context().Value(connKey{}).(*limitedConn)
 	if hasConn {
 		c.leaveLimiter()
 	}
-	release = func() {
+	return func() {
 		if hasConn {
 			c.rejoinLimiter()
 		}
-		s.openLongRequests.Add(-1)
-	}
-	return release, nil
-}
-
-func (s *Server) takeLongRequestSlot() bool {
-	for {
-		open := s.openLongRequests.Load()
-		if open >= int64(s.maxLongRequests) {
-			return false
-		}
-		if s.openLongRequests.CompareAndSwap(open, open+1) {
-			return true
-		}
-	}
+		l.open.Add(-1)
+	}, nil
 }

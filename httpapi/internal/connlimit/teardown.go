@@ -1,4 +1,4 @@
-package httpapi
+package connlimit
 
 import (
 	"context"
@@ -9,37 +9,38 @@ import (
 )
 
 // This file makes sure that a client receives its response even if it half-closes the connection, or is
-// still sending a request that the node has rejected. A first reading can skip it.
+// still sending a request that the node has rejected.
 
 // connKey is the context key for a request's *limitedConn. Requests on the fast path do not have it.
 type connKey struct{}
 
-// withConn stores a connection's *limitedConn in its context. Package fastpath wraps every connection
+// WithConn stores a connection's *limitedConn in its context. Package fastpath wraps every connection
 // that it hands to net/http, and NetConn unwraps it.
-func withConn(ctx context.Context, c net.Conn) context.Context {
+func WithConn(ctx context.Context, c net.Conn) context.Context {
 	wrapper := c.(interface{ NetConn() net.Conn })
 	return context.WithValue(ctx, connKey{}, wrapper.NetConn())
 }
 
-// serveAccepted is the handler for the connections that Serve accepts. It calls ServeHTTP. If the
-// client is then still sending its body, serveAccepted closes the connection in stages (RFC 9112 §9.6),
-// so that the client does not lose the response.
-func (s *Server) serveAccepted(w http.ResponseWriter, r *http.Request) {
-	conn, viaNetHTTP := r.Context().Value(connKey{}).(*limitedConn)
-	// net/http cancels a request when it reads EOF, but a client that half-closes its connection still
-	// expects the response. So only long requests, which must notice a disconnect, stay cancelable.
-	if viaNetHTTP && !isLongRequest(r) {
-		r = r.WithContext(context.WithoutCancel(r.Context()))
-	}
-	s.ServeHTTP(w, r)
-	if viaNetHTTP && r.ContentLength != 0 {
-		// The handler may have responded without reading the body. Flushing sends that response. It also
-		// makes net/http discard a short unread body, or disable keep-alive if the body is long.
-		_ = http.NewResponseController(w).Flush()
-		_, err := r.Body.Read(nil)
-		hasUnreadBody := err != io.EOF && err != http.ErrBodyReadAfterClose
-		if hasUnreadBody {
-			conn.linger()
+// Handler returns a handler that calls next. If the client is then still sending its body, the handler
+// closes the connection in stages (RFC 9112 §9.6), so that the client does not lose the response.
+func Handler(next http.Handler, isLongRequest func(*http.Request) bool) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		conn, viaNetHTTP := r.Context().Value(connKey{}).(*limitedConn)
+		// net/http cancels a request when it reads EOF, but a client that half-closes its connection still
+		// expects the response. So only long requests, which must notice a disconnect, stay cancelable.
+		if viaNetHTTP && !isLongRequest(r) {
+			r = r.WithContext(context.WithoutCancel(r.Context()))
+		}
+		next.ServeHTTP(w, r)
+		if viaNetHTTP && r.ContentLength != 0 {
+			// The handler may have responded without reading the body. Flushing sends that response. It also
+			// makes net/http discard a short unread body, or disable keep-alive if the body is long.
+			_ = http.NewResponseController(w).Flush()
+			_, err := r.Body.Read(nil)
+			hasUnreadBody := err != io.EOF && err != http.ErrBodyReadAfterClose
+			if hasUnreadBody {
+				conn.linger()
+			}
 		}
 	}
 }
@@ -55,8 +56,8 @@ func (c *limitedConn) linger() {
 	if conn, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		_ = conn.CloseWrite()
 	}
-	buf := make([]byte, pieceBytes)
-	for begin := time.Now(); time.Since(begin) < transferTimeout; {
+	buf := make([]byte, 16<<10)
+	for begin := time.Now(); time.Since(begin) < TransferTimeout; {
 		_ = c.SetReadDeadline(time.Now().Add(stalledAfter))
 		// Discarded bytes take no memory, so this read bypasses the accounting of limitedConn.Read.
 		_, err := c.Conn.Read(buf)

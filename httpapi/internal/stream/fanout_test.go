@@ -1,11 +1,9 @@
-package httpapi
+package stream
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,14 +20,14 @@ func TestEachWatchGetsExactlyItsChanges(t *testing.T) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				random := rand.New(rand.NewPCG(seed, 0))
-				s, f := leaderServer(t)
+				s, f := newSender(t)
 				put(t, f, "other", "")
-				ranges, want := map[*watching]keyRange{}, map[*watching]string{}
+				ranges, want := map[*watching]KeyRange{}, map[*watching]string{}
 				for range 300 {
 					key := keys[random.IntN(len(keys))]
 					if random.IntN(20) == 0 {
-						r, param := keyRange{prefix: key}, "&prefix="
-						if r.exact = random.IntN(2) == 0; r.exact {
+						r, param := KeyRange{Prefix: key}, "&prefix="
+						if r.Exact = random.IntN(2) == 0; r.Exact {
 							param = "&key="
 						}
 						delay := time.Duration(random.Int64N(2) * random.Int64N(int64(20*time.Millisecond)))
@@ -39,7 +37,7 @@ func TestEachWatchGetsExactlyItsChanges(t *testing.T) {
 					}
 					put(t, f, key, "")
 					for w, r := range ranges {
-						if key == r.prefix || !r.exact && strings.HasPrefix(key, r.prefix) {
+						if key == r.Prefix || !r.Exact && strings.HasPrefix(key, r.Prefix) {
 							want[w] += fmt.Sprintf(`{"key":%q,"value":"","index":%d}`+"\n", key, f.Info().LastApplied)
 						}
 					}
@@ -62,7 +60,7 @@ func TestEachWatchGetsExactlyItsChanges(t *testing.T) {
 
 func TestWatchSendsABurstOfSeveralBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
+		s, f := newSender(t)
 		w := watch(t, s, "")
 		defer w.leave()
 		synctest.Wait() // the fanout now pauses
@@ -75,7 +73,7 @@ func TestWatchSendsABurstOfSeveralBlocks(t *testing.T) {
 
 func TestQuietWatchSurvivesMoreWritesThanTheHistoryHolds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
+		s, f := newSender(t)
 		w := watch(t, s, "&key=x")
 		defer w.leave()
 		w.next()
@@ -88,22 +86,9 @@ func TestQuietWatchSurvivesMoreWritesThanTheHistoryHolds(t *testing.T) {
 	})
 }
 
-func TestWatchesShareOneReadBarrier(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
-		var barriers atomic.Int64
-		f.Before = func(context.Context) error { barriers.Add(1); return nil }
-		for range 10 {
-			defer watch(t, s, "").leave()
-		}
-		time.Sleep(3*markerPeriod + time.Second)
-		assert.EqualValues(t, 10+3, barriers.Load())
-	})
-}
-
 func TestBlockedWatchesDoNotHoldUpALargeState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
+		s, f := newSender(t)
 		for k := range 10 * maxSmallState {
 			put(t, f, fmt.Sprint(k), "")
 		}

@@ -1,4 +1,4 @@
-package httpapi
+package stream
 
 import (
 	"fmt"
@@ -14,6 +14,7 @@ import (
 
 	"dbdb/kvstore"
 	"dbdb/raft"
+	"dbdb/tests/testkit/fakenode"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -54,26 +55,26 @@ func (w *reader) Write(p []byte) (int, error) {
 }
 
 // get serves a request to w, and returns how long that took.
-func (w *reader) get(s *Server, target string) time.Duration {
+func (w *reader) get(s *Sender, target string) time.Duration {
 	begin := time.Now()
 	s.ServeHTTP(w, httptest.NewRequest("GET", target, nil))
 	return time.Since(begin)
 }
 
 // outrunHistory overwrites a key until the store's history has dropped all earlier changes.
-func outrunHistory(t *testing.T, f *fake, key string) {
+func outrunHistory(t *testing.T, f *fakenode.Node, key string) {
 	for range 17 {
 		put(t, f, key, largestValue)
 	}
 }
 
 // useUpBudget reserves the whole budget, as a few slow clients would.
-func useUpBudget(t *testing.T, s *Server) { require.True(t, s.reserved.TryAcquire(maxReservedBytes)) }
+func useUpBudget(t *testing.T, s *Sender) { require.True(t, s.reserved.TryAcquire(maxReservedBytes)) }
 
 func TestScanAllowsTenSecondsPerMiB(t *testing.T) {
 	for perMiB, fails := range map[time.Duration]bool{9 * time.Second: false, 11 * time.Second: true} {
 		synctest.Test(t, func(t *testing.T) {
-			s, f := leaderServer(t)
+			s, f := newSender(t)
 			for k := range 4 {
 				put(t, f, fmt.Sprint(k), largestValue)
 			}
@@ -86,7 +87,7 @@ func TestScanAllowsTenSecondsPerMiB(t *testing.T) {
 
 func TestTimeInTheNodeDoesNotCountAgainstAClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
+		s, f := newSender(t)
 		w := watch(t, s, "")
 		defer w.leave()
 		w.next()
@@ -102,7 +103,7 @@ func TestTimeInTheNodeDoesNotCountAgainstAClient(t *testing.T) {
 func TestBlockedWatchEndsEarlyOnlyIfItPinsDroppedChanges(t *testing.T) {
 	for writes, want := range map[int]time.Duration{1: streamTimeout, 20: pinPatience} {
 		synctest.Test(t, func(t *testing.T) {
-			s, f := leaderServer(t)
+			s, f := newSender(t)
 			put(t, f, "x", "")
 			put(t, f, "x", largestValue)
 			time.AfterFunc(time.Millisecond, func() {
@@ -118,7 +119,7 @@ func TestBlockedWatchEndsEarlyOnlyIfItPinsDroppedChanges(t *testing.T) {
 // No single write blocks for long, but the client would pin its value for seconds.
 func TestTricklingWatchEndsIfItPinsDroppedValues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
+		s, f := newSender(t)
 		put(t, f, "x", "")
 		put(t, f, "x", largestValue)
 		time.AfterFunc(time.Second, func() { outrunHistory(t, f, "x") })
@@ -132,7 +133,7 @@ var largeResponses = []string{"/v1/kv/x", "/get?key=x", "/v1/kv?limit=1"}
 func TestSlowResponseWithinTheBudgetOutlivesTheHistory(t *testing.T) {
 	for _, target := range largeResponses {
 		synctest.Test(t, func(t *testing.T) {
-			s, f := leaderServer(t)
+			s, f := newSender(t)
 			put(t, f, "x", largestValue)
 			time.AfterFunc(time.Second, func() { outrunHistory(t, f, "x") })
 			w := newReader(5 * time.Second)
@@ -146,7 +147,7 @@ func TestSlowResponseWithinTheBudgetOutlivesTheHistory(t *testing.T) {
 func TestSlowGetBeyondTheBudgetEndsWithTheHistory(t *testing.T) {
 	for _, target := range []string{"/v1/kv/x", "/get?key=x"} {
 		synctest.Test(t, func(t *testing.T) {
-			s, f := leaderServer(t)
+			s, f := newSender(t)
 			put(t, f, "x", largestValue)
 			useUpBudget(t, s)
 			time.AfterFunc(time.Second, func() { outrunHistory(t, f, "x") })
@@ -158,7 +159,7 @@ func TestSlowGetBeyondTheBudgetEndsWithTheHistory(t *testing.T) {
 // Writes to other keys cost these watches no memory, and they need none of the dropped changes.
 func TestSlowStatesSurviveHeavyWritesToAnotherKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
+		s, f := newSender(t)
 		put(t, f, "app/1", largestValue)
 		put(t, f, "app/2", largestValue)
 		var watches []*watching
@@ -182,7 +183,7 @@ func TestSlowStatesSurviveHeavyWritesToAnotherKey(t *testing.T) {
 
 func TestSlowGetOfAnUnchangedValueNeedsNoBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
+		s, f := newSender(t)
 		put(t, f, "x", largestValue)
 		useUpBudget(t, s)
 		time.AfterFunc(time.Second, func() { outrunHistory(t, f, "other") })
@@ -193,7 +194,7 @@ func TestSlowGetOfAnUnchangedValueNeedsNoBudget(t *testing.T) {
 }
 
 func TestPageIsTheSameBeyondTheBudget(t *testing.T) {
-	s, f := leaderServer(t)
+	s, f := newSender(t)
 	for k := range 1000 {
 		put(t, f, fmt.Sprint(k), "value")
 	}
@@ -204,7 +205,7 @@ func TestPageIsTheSameBeyondTheBudget(t *testing.T) {
 
 // heapOfBlockedClients returns how much the heap grows while clients that do not read request target.
 // before runs before each request.
-func heapOfBlockedClients(s *Server, clients int, target string, before func()) int64 {
+func heapOfBlockedClients(s *Sender, clients int, target string, before func()) int64 {
 	begin := liveHeap()
 	var all sync.WaitGroup
 	defer all.Wait()
@@ -218,8 +219,8 @@ func heapOfBlockedClients(s *Server, clients int, target string, before func()) 
 
 func TestBlockedScansDoNotEachCollectAPage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
-		for k := range maxPageKeys {
+		s, f := newSender(t)
+		for k := range MaxPageKeys {
 			put(t, f, fmt.Sprint(k), "")
 		}
 		const clients = 200
@@ -230,7 +231,7 @@ func TestBlockedScansDoNotEachCollectAPage(t *testing.T) {
 func TestBlockedClientsPinABoundedNumberOfValues(t *testing.T) {
 	for _, target := range append(largeResponses, "/v1/kv?watch=true") {
 		synctest.Test(t, func(t *testing.T) {
-			s, f := leaderServer(t)
+			s, f := newSender(t)
 			overwrite := func() {
 				time.Sleep(20 * time.Millisecond)
 				put(t, f, "x", largestValue)
@@ -245,7 +246,7 @@ func TestBlockedClientsPinABoundedNumberOfValues(t *testing.T) {
 
 // A small write after a scan copies a whole node of the tree, and the scan keeps the old node.
 func TestBlockedClientsPinABoundedNumberOfTreeNodes(t *testing.T) {
-	setEvery := func(t *testing.T, f *fake, step int) {
+	setEvery := func(t *testing.T, f *fakenode.Node, step int) {
 		var operations []kvstore.Operation
 		for k := 0; k < 30_000; k += step {
 			operations = append(operations, kvstore.Operation{Op: kvstore.Set, Key: fmt.Appendf(nil, "%05d", k)})
@@ -257,7 +258,7 @@ func TestBlockedClientsPinABoundedNumberOfTreeNodes(t *testing.T) {
 	}
 	for _, target := range []string{"/v1/kv?limit=10000", "/v1/kv?watch=true"} {
 		synctest.Test(t, func(t *testing.T) {
-			s, f := leaderServer(t)
+			s, f := newSender(t)
 			setEvery(t, f, 1)
 			useUpBudget(t, s)
 			touchEveryNode := func() {
@@ -277,10 +278,10 @@ func allocatedBytes() uint64 {
 }
 
 func TestWatchesShareTheEncodingOfALargeValue(t *testing.T) {
-	s, _ := leaderServer(t)
+	s, _ := newSender(t)
 	e := kvstore.Entry{Key: "x", Value: strings.Repeat(`"`, kvstore.MaxValueBytes), Index: 1}
 	sendValue := func() {
-		s.newLines(&discard{http.Header{}}, httptest.NewRequest("GET", listPath, nil)).entry(e, true)
+		s.newLines(&discard{http.Header{}}, httptest.NewRequest("GET", "/v1/kv", nil), "").entry(e, true)
 	}
 	sendValue()
 	before := allocatedBytes()
@@ -304,9 +305,9 @@ func TestValuesWithTheSameKeyOrIndexShareNoPiece(t *testing.T) {
 // Blocked watches time out together. If each then encoded the rest of its value, the node would stall.
 func TestEncodingStopsWhenAWriteFails(t *testing.T) {
 	for _, char := range []string{"\x01", "\xff"} { // as JSON text and as base64
-		s, _ := leaderServer(t)
+		s, _ := newSender(t)
 		w := &watching{ResponseRecorder: httptest.NewRecorder(), failed: os.ErrDeadlineExceeded}
-		out := s.newLines(w, httptest.NewRequest("GET", listPath, nil))
+		out := s.newLines(w, httptest.NewRequest("GET", "/v1/kv", nil), "")
 		out.entry(kvstore.Entry{Key: "x", Value: strings.Repeat(char, kvstore.MaxValueBytes)}, true)
 		encoded := 0
 		for k := range s.pieces.slots {
@@ -316,4 +317,12 @@ func TestEncodingStopsWhenAWriteFails(t *testing.T) {
 		}
 		assert.Equal(t, 1, encoded)
 	}
+}
+
+func liveHeap() int64 {
+	runtime.GC()
+	runtime.GC() // for what sync.Pool keeps
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
 }

@@ -1,6 +1,8 @@
-package httpapi
+package stream
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -9,39 +11,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
 	"dbdb/kvstore"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
-
-// These tests use the fake because they replace the ResponseWriter, or measure the heap or the scheduler.
-
-func TestLargeResponsesAreNotRetained(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
-		put(t, f, "x", strings.Repeat("v", kvstore.MaxValueBytes))
-		p := inMemory(t, s)
-		before := liveHeap()
-		for range 16 {
-			conn := p.dial(t)
-			fmt.Fprint(conn, "GET /get?key=x HTTP/1.1\r\nHost: x\r\n\r\n")
-			_, err := io.CopyN(io.Discard, conn, kvstore.MaxValueBytes)
-			require.NoError(t, err)
-		}
-		assert.Less(t, liveHeap()-before, int64(4*kvstore.MaxValueBytes))
-	})
-}
-
-func liveHeap() int64 {
-	runtime.GC()
-	runtime.GC() // for what sync.Pool keeps
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc)
-}
 
 // slow is a client that takes each piece of an answer after another request.
 type slow struct {
@@ -55,7 +30,7 @@ func (w slow) Write(p []byte) (int, error) {
 }
 
 func TestReadersShareNoBuffer(t *testing.T) {
-	s, f := leaderServer(t)
+	s, f := newSender(t)
 	a, b := strings.Repeat("a", 3*pieceBytes), strings.Repeat("b", 3*pieceBytes)
 	put(t, f, "a", a)
 	put(t, f, "b", b)
@@ -68,8 +43,8 @@ func TestReadersShareNoBuffer(t *testing.T) {
 
 // Otherwise it occupies one of two places, and a processor, until the last key.
 func TestScanStopsOnDisconnect(t *testing.T) {
-	s, _ := leaderServer(t)
-	out := s.newLines(&watching{ResponseRecorder: httptest.NewRecorder(), failed: io.ErrClosedPipe}, httptest.NewRequest("GET", listPath, nil))
+	s, _ := newSender(t)
+	out := s.newLines(&watching{ResponseRecorder: httptest.NewRecorder(), failed: io.ErrClosedPipe}, httptest.NewRequest("GET", "/v1/kv", nil), "")
 	read := 0
 	out.entries(func(yield func(kvstore.Entry) bool) {
 		for read < 10 && yield(kvstore.Entry{Key: "x", Value: strings.Repeat("v", pieceBytes)}) {
@@ -81,7 +56,7 @@ func TestScanStopsOnDisconnect(t *testing.T) {
 
 // Hundreds of readers would otherwise keep Raft waiting, each for as long as the scheduler allows.
 func TestScanYieldsAfterEachFragment(t *testing.T) {
-	s, f := leaderServer(t)
+	s, f := newSender(t)
 	for k := range 4 {
 		put(t, f, fmt.Sprint(k), strings.Repeat("v", kvstore.MaxValueBytes))
 	}
@@ -97,4 +72,20 @@ func TestScanYieldsAfterEachFragment(t *testing.T) {
 	s.ServeHTTP(&discard{http.Header{}}, httptest.NewRequest("GET", "/v1/kv", nil))
 	ended.Store(true)
 	assert.Greater(t, int(runs.Load()), 4*kvstore.MaxValueBytes/pieceBytes/2)
+}
+
+func FuzzStringIsEncodedLikeEncodingJSON(f *testing.F) {
+	for _, s := range []string{
+		"", "23", "a\"b\\c", "\x00\x01\x1f\x7f", "\b\f\n\r\t", "<>&'", "☃", "\U0001F600", "\u2028\u2029", "\u2027\u202a",
+		"\xff", "a\xffb\xfe", "\xed\xa0\x80", "\xe2\x80", "\ufffd", "\ufffe",
+	} {
+		f.Add(s)
+	}
+	f.Fuzz(func(t *testing.T, s string) {
+		var want bytes.Buffer
+		enc := json.NewEncoder(&want)
+		enc.SetEscapeHTML(false)
+		require.NoError(t, enc.Encode(s))
+		require.Equal(t, want.String(), `"`+string(appendJSONText(nil, s))+"\"\n")
+	})
 }

@@ -1,7 +1,6 @@
-package httpapi
+package stream
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"fmt"
@@ -16,7 +15,7 @@ import (
 	"time"
 
 	"dbdb/kvstore"
-	"dbdb/raft"
+	"dbdb/tests/testkit/fakenode"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -63,10 +62,10 @@ func (w *watching) next() string {
 	return w.Body.String()
 }
 
-func watch(t *testing.T, s *Server, query string) *watching { return slowWatch(t, s, query, 0) }
+func watch(t *testing.T, s *Sender, query string) *watching { return slowWatch(t, s, query, 0) }
 
 // slowWatch starts a watch whose client takes this long for each write.
-func slowWatch(t *testing.T, s *Server, query string, delay time.Duration) *watching {
+func slowWatch(t *testing.T, s *Sender, query string, delay time.Duration) *watching {
 	ctx, cancel := context.WithCancel(t.Context())
 	w := &watching{ResponseRecorder: httptest.NewRecorder(), leave: cancel, delay: delay}
 	go func() {
@@ -80,7 +79,7 @@ func slowWatch(t *testing.T, s *Server, query string, delay time.Duration) *watc
 
 func TestWatchSendsManyChangesBeforeAMarker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
+		s, f := newSender(t)
 		put(t, f, "x", "")
 		for range 5000 {
 			put(t, f, "x", "1")
@@ -96,12 +95,12 @@ func TestWatchSendsManyChangesBeforeAMarker(t *testing.T) {
 
 func TestWatchStartsAgainIfTheNodeLacksChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
+		s, f := newSender(t)
 		put(t, f, "x", "1")
 		w := watch(t, s, "")
 		w.next()
 
-		other := newFake(node2, node2) // the node installs a snapshot of its leader
+		other := fakenode.New(fakenode.Node2, fakenode.Node2) // the node installs a snapshot of its leader
 		other.State.LastApplied = 29
 		put(t, other, "y", "2")
 		var snapshot bytes.Buffer
@@ -117,10 +116,10 @@ func TestWatchStartsAgainIfTheNodeLacksChanges(t *testing.T) {
 
 func TestWatchEnds(t *testing.T) {
 	var revoked atomic.Bool
-	for name, end := range map[string]func(*Server, *watching){
-		"stopping":      func(s *Server, _ *watching) { s.Drain() },
-		"token revoked": func(*Server, *watching) { revoked.Store(true) },
-		"too slow": func(_ *Server, w *watching) {
+	for name, end := range map[string]func(*Sender, *watching){
+		"stopping":      func(s *Sender, _ *watching) { s.fanout.cluster.Drain() },
+		"token revoked": func(*Sender, *watching) { revoked.Store(true) },
+		"too slow": func(_ *Sender, w *watching) {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			w.failed = context.DeadlineExceeded
@@ -128,8 +127,13 @@ func TestWatchEnds(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			revoked.Store(false)
-			s, _ := leaderServer(t)
-			s.accepts = func(string) bool { return !revoked.Load() }
+			s, _ := newSender(t)
+			s.authorize = func(*http.Request) error {
+				if revoked.Load() {
+					return os.ErrPermission
+				}
+				return nil
+			}
 			w := watch(t, s, "")
 			time.Sleep(time.Hour)
 			w.next()
@@ -159,7 +163,7 @@ func (w *during) Write(p []byte) (int, error) {
 // Otherwise each watch could keep another old copy of the store in memory.
 func TestWatchEndsWhenItsStateIsTooOld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
+		s, f := newSender(t)
 		value := strings.Repeat("v", kvstore.MaxValueBytes)
 		for k := range 4 {
 			put(t, f, fmt.Sprint(k), value)
@@ -175,28 +179,9 @@ func TestWatchEndsWhenItsStateIsTooOld(t *testing.T) {
 	})
 }
 
-func TestWatchesHaveALimit(t *testing.T) {
-	s, _ := leaderServer(t)
-	require.True(t, s.openLongRequests.CompareAndSwap(0, int64(s.maxLongRequests)))
-	detail := requireProblem(t, send(s, "GET", "/v1/kv?watch=true", "").Result(), 429, "busy")
-	assert.Equal(t, "this node has reached its limit of 256 watches and lock waiters", detail)
-	assert.Equal(t, 200, send(s, "HEAD", "/v1/kv?watch=true", "").Code)
-}
-
-// Otherwise a time without a leader uses up all places, until the node is restarted.
-func TestRefusedWatchesLeaveTheirPlaces(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
-		f.Before = failing(raft.ErrNoLeader)
-		for range s.maxLongRequests + 1 {
-			requireProblem(t, send(s, "GET", "/v1/kv?watch=true", "").Result(), 503, "no_leader")
-		}
-	})
-}
-
 func TestFewWatchesSendALargeStateAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
+		s, f := newSender(t)
 		put(t, f, "x", largestValue)
 		put(t, f, "y", "")
 		var watches []*watching
@@ -218,34 +203,10 @@ func TestFewWatchesSendALargeStateAtATime(t *testing.T) {
 
 func TestResumeTokenFromTheFutureGetsAReset(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
+		s, f := newSender(t)
 		put(t, f, "x", "1")
 		w := watch(t, s, "&since=3f2a0000-999")
 		defer w.leave()
 		assert.Regexp(t, `^\{"reset":true\}\n\{"key":"x"`, w.next())
-	})
-}
-
-// A timeout of net/http would end the watch, and a buffer would hide its changes.
-func TestWatchOutlivesTheTimeForARequest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, f := leaderServer(t)
-		conn := inMemory(t, s).dial(t)
-		defer conn.Close()
-		fmt.Fprint(conn, "GET /v1/kv?watch=true HTTP/1.1\r\nHost: x\r\n\r\n")
-		in := bufio.NewReader(answer(t, conn).Body)
-		next := func() string {
-			line, err := in.ReadString('\n')
-			require.NoError(t, err)
-			return line
-		}
-		for begin := time.Now(); time.Since(begin) < 2*s.http.WriteTimeout; {
-			assert.Contains(t, next(), "since", "a sign of life")
-		}
-		time.Sleep(maxBatchPause)
-		changed := time.Now()
-		put(t, f, "x", "1")
-		assert.Contains(t, next(), `"key":"x"`)
-		assert.Zero(t, time.Since(changed), "an idle node does not batch")
 	})
 }

@@ -1,31 +1,16 @@
-package httpapi
+package strictjson
 
 import (
-	"bytes"
 	"encoding/json"
+	"strings"
 	"testing"
 	"unicode/utf8"
 
-	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/api"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
-
-func FuzzStringIsEncodedLikeEncodingJSON(f *testing.F) {
-	for _, s := range []string{
-		"", "23", "a\"b\\c", "\x00\x01\x1f\x7f", "\b\f\n\r\t", "<>&'", "☃", "\U0001F600", "\u2028\u2029", "\u2027\u202a",
-		"\xff", "a\xffb\xfe", "\xed\xa0\x80", "\xe2\x80", "\ufffd", "\ufffe",
-	} {
-		f.Add(s)
-	}
-	f.Fuzz(func(t *testing.T, s string) {
-		var want bytes.Buffer
-		enc := json.NewEncoder(&want)
-		enc.SetEscapeHTML(false)
-		require.NoError(t, enc.Encode(s))
-		require.Equal(t, want.String(), string(appendJSONString(nil, s))+"\n")
-	})
-}
 
 func FuzzFieldsAreDecodedLikeEncodingJSON(f *testing.F) {
 	for _, s := range []string{
@@ -37,23 +22,23 @@ func FuzzFieldsAreDecodedLikeEncodingJSON(f *testing.F) {
 	}
 	names := []string{"op", "key", "value"}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		got, err := decodeFields(body, names...)
+		got, err := Fields(body, names...)
 		var want map[string]any
 		if err != nil {
-			require.Equal(t, 400, err.(*cluster.Problem).Status)
+			require.Equal(t, 400, err.(*api.Problem).Status)
 			return
 		}
 		require.NoError(t, json.Unmarshal(body, &want), "accepted invalid JSON")
 		known := 0
 		for i, name := range names {
 			value, ok := want[name]
-			require.Equal(t, value != nil, got[i].present)
+			require.Equal(t, value != nil, got[i].Present)
 			require.Equal(t, ok && value == nil, got[i].null)
 			if ok {
 				known++
 			}
 			if value != nil {
-				require.Equal(t, value, string(got[i].value))
+				require.Equal(t, value, string(got[i].Value))
 			}
 		}
 		require.Len(t, want, known, "accepted an unknown field")
@@ -69,11 +54,17 @@ func FuzzEveryObjectOfStringsIsValid(f *testing.F) {
 		}
 		body, err := json.Marshal(map[string]string{"op": op, "key": key, "value": value})
 		require.NoError(t, err)
-		got, err := decodeFields(body, "op", "key", "value")
+		got, err := Fields(body, "op", "key", "value")
 		require.NoError(t, err)
 		for i, s := range []string{op, key, value} {
-			require.True(t, got[i].present)
-			require.Equal(t, s, string(got[i].value))
+			require.True(t, got[i].Present)
+			require.Equal(t, s, string(got[i].Value))
 		}
 	})
+}
+
+func TestCountOperationsIgnoresBracesInStrings(t *testing.T) {
+	assert.Equal(t, 1, CountOperations([]byte(`{"op":"del","key":"x"}`)))
+	assert.Equal(t, 2, CountOperations([]byte(` [{"op":"set","key":"{\\","value":"{\"{"},{"op":"del","key":"{"}]`)))
+	assert.Equal(t, MaxOperations, CountOperations([]byte("["+strings.Repeat("{", 2*MaxOperations))))
 }

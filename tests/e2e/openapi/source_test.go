@@ -25,7 +25,7 @@ import (
 // source returns the code that defines the API.
 func source(t *testing.T) string {
 	var code strings.Builder
-	for _, dir := range []string{"httpapi", "kvstore/api", "kvstore/cluster"} {
+	for _, dir := range []string{"httpapi", "httpapi/internal/connlimit", "httpapi/internal/stream", "httpapi/internal/strictjson", "kvstore/api", "kvstore/cluster"} {
 		names, _ := filepath.Glob("../../../" + dir + "/*.go")
 		require.NotEmpty(t, names, dir)
 		for _, name := range names {

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"testing"
 
 	"dbdb/kvstore"
 	"dbdb/kvstore/cluster"
@@ -203,4 +204,17 @@ func New(self, leader raft.Member) *Node {
 		f.Reached = map[raft.NodeID]bool{Node2.ID: true} // a leader reaches a majority
 	}
 	return f
+}
+
+// Put sets a key in the node's next log entry.
+func Put(t testing.TB, f *Node, key, value string) {
+	set := kvstore.Operation{Op: kvstore.Set, Key: []byte(key), Value: []byte(value)}
+	cmd, err := kvstore.Encode(kvstore.Command{Operations: []kvstore.Operation{set}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.Change(func(i *cluster.Info) {
+		i.LastApplied++
+		f.Store.Apply(i.LastApplied, cmd)
+	})
 }
