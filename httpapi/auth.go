@@ -109,18 +109,17 @@ func permit(p *api.Permissions, r *http.Request, operations []kvstore.Operation)
 		return err
 	}
 	for _, o := range operations {
-		if err := permitOperation(p, o); err != nil {
+		var err error
+		if o.Op == kvstore.Check {
+			err = mayRead(p, string(o.Key))
+		} else {
+			err = mayWrite(p, string(o.Key))
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func permitOperation(p *api.Permissions, o kvstore.Operation) error {
-	if o.Op == kvstore.Check {
-		return mayRead(p, string(o.Key))
-	}
-	return mayWrite(p, string(o.Key))
 }
 
 func anyToken(*api.Permissions, *http.Request) error { return nil }
@@ -169,18 +168,14 @@ func mayRead(p *api.Permissions, key string) error {
 	if p.CanRead(key) {
 		return nil
 	}
-	return lacks(p, "read", key)
+	return denied(p, api.Permission("read", cluster.Shorten(key)))
 }
 
 func mayWrite(p *api.Permissions, key string) error {
 	if p.CanWrite(key) {
 		return nil
 	}
-	return lacks(p, "write", key)
-}
-
-func lacks(p *api.Permissions, action, key string) error {
-	return denied(p, api.Permission(action, cluster.Shorten(key)))
+	return denied(p, api.Permission("write", cluster.Shorten(key)))
 }
 
 func denied(p *api.Permissions, needed string) error {

@@ -33,10 +33,6 @@ type denialLog struct {
 
 type denial struct{ host, code string }
 
-func newDenialLog(log *slog.Logger) *denialLog {
-	return &denialLog{log: log, logged: map[denial]bool{}}
-}
-
 // record logs err if it is a denial, and ignores any other error.
 //
 // record logs neither the token nor the query, where a client may have put a token. Any token can read
@@ -71,7 +67,7 @@ func (d *denialLog) admit(key denial) (suppressed int, admitted bool) {
 	defer d.mu.Unlock()
 	if time.Since(d.windowStart) >= denialWindow {
 		d.windowStart = time.Now()
-		clear(d.logged)
+		d.logged = map[denial]bool{}
 	}
 	if d.logged[key] || len(d.logged) >= maxDenialLines {
 		d.suppressed++

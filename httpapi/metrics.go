@@ -93,35 +93,36 @@ func addHelpTexts(text string) []byte {
 }
 
 func (s *Server) writeState(w io.Writer) {
+	gauge := func(name string, value uint64) { metrics.WriteGaugeUint64(w, name, value) }
 	info := s.backend.Info()
-	metrics.WriteGaugeUint64(w, "dbdb_has_leader", oneIf(info.Leader != ""))
-	metrics.WriteGaugeUint64(w, "dbdb_is_leader", oneIf(info.Leads()))
-	metrics.WriteGaugeUint64(w, "dbdb_split_brain", oneIf(info.SplitBrain != ""))
-	metrics.WriteGaugeUint64(w, "dbdb_term", uint64(info.Term))
-	metrics.WriteGaugeUint64(w, fmt.Sprintf("dbdb_version{release=%q}", cluster.Release()), raft.MaxVersion())
+	gauge("dbdb_has_leader", oneIf(info.Leader != ""))
+	gauge("dbdb_is_leader", oneIf(info.Leads()))
+	gauge("dbdb_split_brain", oneIf(info.SplitBrain != ""))
+	gauge("dbdb_term", uint64(info.Term))
+	gauge(fmt.Sprintf("dbdb_version{release=%q}", cluster.Release()), raft.MaxVersion())
 	metrics.WriteCounterUint64(w, "dbdb_leader_changes_total", info.LeaderChanges)
-	metrics.WriteGaugeUint64(w, "dbdb_committed_index", uint64(info.CommitIndex))
+	gauge("dbdb_committed_index", uint64(info.CommitIndex))
 	metrics.WriteGaugeFloat64(w, "dbdb_commit_stall_seconds", info.CommitStall.Seconds())
-	metrics.WriteGaugeUint64(w, "dbdb_applied_index", uint64(info.LastApplied))
+	gauge("dbdb_applied_index", uint64(info.LastApplied))
 	if !info.Replaying { // A gap in a graph is better than a store that seems to have lost its keys.
-		metrics.WriteGaugeUint64(w, "dbdb_cluster_version", s.cluster.Status(info).ClusterVersion)
-		metrics.WriteGaugeUint64(w, "dbdb_keys", uint64(s.store.Len()))
-		metrics.WriteGaugeUint64(w, "dbdb_keys_with_ttl", uint64(s.store.Expiring()))
-		metrics.WriteGaugeUint64(w, "dbdb_bytes", uint64(s.store.Bytes()))
+		gauge("dbdb_cluster_version", s.cluster.Status(info).ClusterVersion)
+		gauge("dbdb_keys", uint64(s.store.Len()))
+		gauge("dbdb_keys_with_ttl", uint64(s.store.Expiring()))
+		gauge("dbdb_bytes", uint64(s.store.Bytes()))
 	}
-	metrics.WriteGaugeUint64(w, "dbdb_watches", uint64(s.longRequests.Open()))
-	metrics.WriteGaugeUint64(w, "dbdb_max_watches", uint64(s.longRequests.Max))
+	gauge("dbdb_watches", uint64(s.longRequests.Open()))
+	gauge("dbdb_max_watches", uint64(s.longRequests.Max))
 	for _, p := range info.Peers {
 		lag := info.LastIndex - min(p.MatchIndex, info.LastIndex)
-		metrics.WriteGaugeUint64(w, label("dbdb_peer_lag_entries", p.ID.Name()), uint64(lag))
+		gauge(label("dbdb_peer_lag_entries", p.ID.Name()), uint64(lag))
 	}
 	for _, p := range info.Peers {
 		if p.Snapshot.Size > 0 {
-			metrics.WriteGaugeUint64(w, label("dbdb_snapshot_percent", p.ID.Name()), uint64(p.Snapshot.Percent()))
+			gauge(label("dbdb_snapshot_percent", p.ID.Name()), uint64(p.Snapshot.Percent()))
 		}
 	}
 	if info.Receiving.Size > 0 {
-		metrics.WriteGaugeUint64(w, label("dbdb_snapshot_percent", info.Name), uint64(info.Receiving.Percent()))
+		gauge(label("dbdb_snapshot_percent", info.Name), uint64(info.Receiving.Percent()))
 	}
 }
 
