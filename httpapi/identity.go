@@ -21,6 +21,10 @@ const (
 // clusterPrefix shortens a cluster's ID to the form used in clusterHeader, positions and resume tokens.
 func clusterPrefix(id string) string { return id[:min(8, len(id))] }
 
+// ownCluster returns the prefix of this node's cluster. If it were inlined, a cluster.Info would take
+// almost 1 KiB of the stack of every watch.
+//
+//go:noinline
 func (s *Server) ownCluster() string { return clusterPrefix(s.backend.Info().Cluster) }
 
 // checkCluster rejects a request that is meant for another cluster. It runs before authentication, so that
