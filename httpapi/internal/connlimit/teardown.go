@@ -21,26 +21,30 @@ func WithConn(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, wrapper.NetConn())
 }
 
-// Handler returns a handler that calls next. If the client is then still sending its body, the handler
-// closes the connection in stages (RFC 9112 §9.6), so that the client does not lose the response.
-func Handler(next http.Handler, isLongRequest func(*http.Request) bool) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		conn, viaNetHTTP := r.Context().Value(connKey{}).(*limitedConn)
-		// net/http cancels a request when it reads EOF, but a client that half-closes its connection still
-		// expects the response. So only long requests, which must notice a disconnect, stay cancelable.
-		if viaNetHTTP && !isLongRequest(r) {
-			r = r.WithContext(context.WithoutCancel(r.Context()))
-		}
-		next.ServeHTTP(w, r)
-		if viaNetHTTP && r.ContentLength != 0 {
-			// The handler may have responded without reading the body. Flushing sends that response. It also
-			// makes net/http discard a short unread body, or disable keep-alive if the body is long.
-			_ = http.NewResponseController(w).Flush()
-			_, err := r.Body.Read(nil)
-			hasUnreadBody := err != io.EOF && err != http.ErrBodyReadAfterClose
-			if hasUnreadBody {
-				conn.linger()
-			}
+// Handler wraps the handler of a server whose connections come from a Listener.
+type Handler struct {
+	Next          http.Handler
+	IsLongRequest func(*http.Request) bool
+}
+
+// ServeHTTP calls h.Next. If the client is then still sending its body, ServeHTTP closes the connection
+// in stages (RFC 9112 §9.6), so that the client does not lose the response.
+func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	conn, viaNetHTTP := r.Context().Value(connKey{}).(*limitedConn)
+	// net/http cancels a request when it reads EOF, but a client that half-closes its connection still
+	// expects the response. So only long requests, which must notice a disconnect, stay cancelable.
+	if viaNetHTTP && !h.IsLongRequest(r) {
+		r = r.WithContext(context.WithoutCancel(r.Context()))
+	}
+	h.Next.ServeHTTP(w, r)
+	if viaNetHTTP && r.ContentLength != 0 {
+		// The handler may have responded without reading the body. Flushing sends that response. It also
+		// makes net/http discard a short unread body, or disable keep-alive if the body is long.
+		_ = http.NewResponseController(w).Flush()
+		_, err := r.Body.Read(nil)
+		hasUnreadBody := err != io.EOF && err != http.ErrBodyReadAfterClose
+		if hasUnreadBody {
+			conn.linger()
 		}
 	}
 }
