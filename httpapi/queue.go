@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"strings"
 
-	"dbdb/kvstore"
 	"dbdb/kvstore/api"
 )
 
@@ -38,7 +37,7 @@ func (s *Server) pollQueue(w http.ResponseWriter, r *http.Request) error {
 			return api.Busy.Because("this node has reached its limit of %d waiting lock clients", maxQueueWaits)
 		}
 		defer s.queueWaits.Release(1)
-		release, err := s.admitLongRequest(r)
+		release, err := s.longRequests.Admit(r)
 		if err != nil {
 			return err
 		}
@@ -90,11 +89,4 @@ func parseQueueRequest(r *http.Request, knownParams ...string) (map[string]strin
 		return nil, api.InvalidQuery.Because("send no body, and a unique waiter of 1 to %d bytes without spaces, such as a UUID", maxWaiterBytes)
 	}
 	return params, nil
-}
-
-// validateKey returns an error if key is not valid in a write, for example because it is empty or too
-// long.
-func validateKey(key string) error {
-	o := kvstore.Operation{Op: kvstore.Del, Key: []byte(key)}
-	return o.Validate()
 }
