@@ -45,7 +45,7 @@ test-all: ## Also test browsers, containers, proxies, old releases, load and rea
 	go test -timeout $(TEST_TIMEOUT) ./tests/e2e ./tests/study/playground ./tests/partition ./tests/mutants ./...
 
 quick: ## Run the unit tests outside cmd/ (not CLI, startup, recovery or web UI), in under 20 seconds
-	go test -short ./raft/... ./rpc ./kvstore/... ./httpapi ./httpapi/client ./httpapi/fastpath ./tests/scripts
+	go test -short ./raft/... ./rpc ./kvstore/... ./httpapi ./httpapi/client ./httpapi/fastpath ./httpapi/internal/... ./tests/scripts
 
 # On several cores, the timers of a synctest bubble can crash the race detector (golang/go#78156). It needs no
 # parallelism to find races.

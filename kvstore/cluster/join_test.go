@@ -158,7 +158,7 @@ func TestVoterMayReturnWithNewAddressIfItAnswersThere(t *testing.T) {
 }
 
 // farBackend needs three round trips of 600 ms to greet a member.
-type farBackend struct{ httpapi.Backend }
+type farBackend struct{ cluster.Backend }
 
 func (b farBackend) Greet(ctx context.Context, id raft.NodeID, addr string) error {
 	if !cluster.Pause(ctx, 3*600*time.Millisecond) {
@@ -305,7 +305,7 @@ func TestOnlyOneOfTwoSimultaneousConflictingJoinsSucceeds(t *testing.T) {
 }
 
 // slowToConnect delays the leader's last check of a joining node.
-type slowToConnect struct{ httpapi.Backend }
+type slowToConnect struct{ cluster.Backend }
 
 func (slowToConnect) Connect(context.Context, string) error {
 	time.Sleep(100 * time.Millisecond)

@@ -10,7 +10,7 @@
 //	                                       how a cluster with that mutant behaves, then the answer
 //	go run ./tests/mutants -diff figure-8  the mutant as a diff, for patch -p1
 //
-// A mutant is a file NAME.mutant beside this one: the rule that it breaks, how, what a user sees, and
+// A mutant is a file NAME.mutant in catalog: the rule that it breaks, how, what a user sees, and
 // the code to find and replace. Package mutant describes the format. `go test -overlay` compiles edited
 // copies of the files, so nothing in the tree changes.
 package main

@@ -38,7 +38,7 @@ func TestMutantsApplyToShippedCode(t *testing.T) {
 			require.NoError(t, err)
 			require.NotEmpty(t, m.Files())
 			for _, f := range m.Files() {
-				assert.Regexp(t, `^(raft|raft/\w+|rpc|kvstore|kvstore/[\w/]+|httpapi|httpapi/client|cmd/dbdb|cmd/dbdb/(internal/)?\w+)/\w+\.go$`, f)
+				assert.Regexp(t, `^(raft|raft/\w+|rpc|kvstore|kvstore/[\w/]+|httpapi|httpapi/client|httpapi/internal/\w+|cmd/dbdb|cmd/dbdb/(internal/)?\w+)/\w+\.go$`, f)
 				assert.NotRegexp(t, `_test\.go$`, f)
 				shipped, mutated, err := m.Apply(f)
 				require.NoError(t, err)
