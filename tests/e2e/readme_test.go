@@ -26,13 +26,13 @@ func walkthrough(t *testing.T) (servers, curls []command) {
 	t.Helper()
 	text, err := os.ReadFile("../../README.md")
 	require.NoError(t, err)
-	_, rest, found := strings.Cut(string(text), "\n## Example: Manually starting a 2-node cluster\n")
+	_, rest, found := strings.Cut(string(text), "\n## Start two nodes by hand\n")
 	require.True(t, found)
 	rest, _, _ = strings.Cut(rest, "\n## ")
 	for _, c := range regexp.MustCompile("(?m)^\\$ (.*)\n((?:[^$`\n].*\n)*)").FindAllStringSubmatch(rest, -1) {
 		if strings.HasPrefix(c[1], "curl ") {
 			curls = append(curls, command{c[1], c[2]})
-		} else {
+		} else if strings.HasPrefix(c[1], "./bin/dbdb ") {
 			servers = append(servers, command{c[1], c[2]})
 		}
 	}
