@@ -71,12 +71,21 @@ func (c *httpConn) set(key, value string) error {
 	return nil
 }
 
+// decodeFromBytes is the size from which get decodes a response with encoding/json, as users do.
+// Decoding is most of the cost of a large read, so skipping it would favor JSON over gRPC.
+const decodeFromBytes = 1024
+
 func (c *httpConn) get(key string) (value string, found bool, err error) {
 	c.out = append(append(c.out[:0], "GET /get?key="...), key...)
 	c.out = append(c.out, " HTTP/1.1\r\nHost: localhost\r\n\r\n"...)
 	status, found, err := c.do()
 	if err != nil {
 		return "", false, err
+	}
+	if status == http.StatusOK && len(c.body) >= decodeFromBytes {
+		var response struct{ Data string }
+		err := json.Unmarshal(c.body, &response)
+		return response.Data, found, err
 	}
 	rest, begins := bytes.CutPrefix(c.body, []byte(`{"data":"`))
 	data, ends := bytes.CutSuffix(rest, []byte("\"}\n"))

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,6 +35,13 @@ func TestGetTellsAnEmptyValueFromAMissingKey(t *testing.T) {
 		assert.Equal(t, want, got)
 		assert.Empty(t, value)
 	}
+}
+
+func TestGetDecodesALargeValue(t *testing.T) {
+	padding := strings.Repeat("x", decodeFromBytes)
+	value, _, err := dialFake(t, 200, "true", `{"data":"\t`+padding+"\"}\n").get("x")
+	require.NoError(t, err)
+	assert.Equal(t, "\t"+padding, value)
 }
 
 // Another write may follow one that was certainly not done.

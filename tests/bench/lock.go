@@ -21,6 +21,7 @@ const (
 )
 
 // lockQueue has waiters queue for a held lock. After its release, each takes it once.
+// Log entries count from before the first waiter arrives, so they include queueing.
 type lockQueue struct{ waiters int }
 
 func (q lockQueue) run(ctx context.Context, c *contestant, _ time.Duration) error {

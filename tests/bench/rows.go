@@ -16,7 +16,7 @@ type row struct {
 	keys        int
 	valueBytes  int  // 0 for the default
 	atFollower  bool // the clients are at one follower, instead of the leader
-	writers     int  // write at the leader as fast as they can, beside clients that read
+	writers     int  // write at the leader as fast as they can, beside clients that read; CPU times include them
 	once        bool // the row is too long for more than one round
 	reads       bool // the clients get, otherwise they set
 	filled      bool // every key has a value before the load

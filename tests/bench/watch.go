@@ -50,6 +50,8 @@ func await(ctx context.Context, done <-chan struct{}, problem string) error {
 }
 
 // notifications measures the time from sending a write until each watcher's code sees it.
+// One client at the leader writes. Only accepted watches count, and the memory of a watch is its
+// share of the growth of the nodes' resident memory, which includes its connection.
 type notifications struct {
 	watchers int
 	rate     int  // writes per second
