@@ -53,22 +53,42 @@ func main() {
 	if err != nil || number < 1 || number > len(members) {
 		log.Fatalf("%s is not the number of a server", os.Args[1])
 	}
-	log.Fatal(run(members, members[number-1]))
+	self := members[number-1]
+	port, err := net.Listen("tcp", self.RaftAddr)
+	if err != nil {
+		log.Fatal(err)
+	}
+	serve := func(n *node.Node, c *counter) error { return serveHTTP(self.HTTPAddr, n, c) }
+	log.Fatal(run(machine{disk: wal.OS{}, port: port}, self, members, serve))
 }
 
-func run(members []raft.Member, self raft.Member) error {
-	dir, err := wal.Open(wal.OS{}, string(self.ID), wal.Options{Node: string(self.ID)})
+// machine is a server's disk and network. The test replaces both with simulations.
+type machine struct {
+	disk wal.FS
+	port net.Listener // for Raft
+	rpc  rpc.Options
+}
+
+// run runs one server until serve returns, or its disk or port fails. A server that joins an existing
+// cluster has no founders: it waits until the leader's AddLearner names it.
+func run(m machine, self raft.Member, founders []raft.Member, serve func(*node.Node, *counter) error) error {
+	dir, err := wal.Open(m.disk, string(self.ID), wal.Options{Node: string(self.ID)})
 	if err != nil {
 		return err
 	}
 	defer dir.Close()
-	if dir.Identity().Cluster == "" { // the first start: all servers save the same members
-		if err := errors.Join(dir.Log().Save(raft.Bootstrap(members...)), dir.SetCluster("counter", false)); err != nil {
+	if dir.Identity().Cluster == "" { // the first start
+		if len(founders) > 0 { // all founders save the same members
+			if err := dir.Log().Save(raft.Bootstrap(founders...)); err != nil {
+				return err
+			}
+		}
+		if err := dir.SetCluster("counter", false); err != nil {
 			return err
 		}
 	}
 	id := rpc.Identity{Cluster: "counter", Self: self.ID}
-	peers := rpc.NewClient(id, rpc.Options{})
+	peers := rpc.NewClient(id, m.rpc)
 	defer peers.Close()
 	var c counter
 	n, err := node.Open(node.Config{
@@ -79,13 +99,11 @@ func run(members []raft.Member, self raft.Member) error {
 		return err
 	}
 	defer n.Close()
-	port, err := net.Listen("tcp", self.RaftAddr)
-	if err != nil {
-		return err
-	}
+	server := rpc.NewServer(id, n, slog.Default())
+	defer server.Close()
 	ended := make(chan error, 2)
-	go func() { ended <- rpc.NewServer(id, n, slog.Default()).Serve(port) }()
-	go func() { ended <- serveHTTP(self.HTTPAddr, n, &c) }()
+	go func() { ended <- server.Serve(m.port) }()
+	go func() { ended <- serve(n, &c) }()
 	select {
 	case err := <-ended:
 		return err
