@@ -13,7 +13,8 @@ import (
 // cluster that never got the imported ones. So such a command binds itself to the first cluster that responds.
 
 // bind binds the command to a cluster, and fails if it is bound to another one. It takes the cluster's ID, or the
-// resume token of a marker, which in all releases begins with a prefix of that ID.
+// resume token of a marker, which in all releases begins with a prefix of that ID. Only the first call may pass
+// the whole ID.
 func (c *client) bind(id string) error {
 	id, _, _ = strings.Cut(id, "-")
 	isSame := id != "" && strings.HasPrefix(c.cluster, id)
