@@ -32,8 +32,7 @@ func TestFailedPreconditionNamesItsKeyAndAppliesNothing(t *testing.T) {
 		e, _ := errors.AsType[*client.Error](err)
 		assert.Equal(t, "b", e.Key)
 		assert.Equal(t, index, e.Index)
-		_, err = c.Get(t.Context(), "a")
-		assert.ErrorIs(t, err, client.ErrNotFound)
+		requireAbsent(t, c, "a")
 	})
 }
 
@@ -81,8 +80,7 @@ func TestListOfSeveralPagesIsReadAtOneIndex(t *testing.T) {
 
 func TestInvalidConfigurations(t *testing.T) {
 	file := func(text string) string {
-		path := testkit.TempFile(t, "token", text)
-		return path
+		return testkit.TempFile(t, "token", text)
 	}
 	for want, cfg := range map[string]client.Config{
 		`"": use host:port`:    {Endpoints: []string{""}},

@@ -23,9 +23,8 @@ const balancer = "balancer:80"
 
 // behindBalancer returns a client whose only address leads to a node, with many idle connections.
 func behindBalancer(t *testing.T, node endpoint) (*client.Client, *switchboard) {
-	board := newSwitchboard(node.cluster)
+	c, board := dialSwitched(endpoint{balancer, node.cluster})
 	board.route(balancer, node)
-	c := open(client.Config{FixedEndpoints: true, Dial: board.dial}, endpoint{balancer, node.cluster})
 	var readers sync.WaitGroup
 	for range 100 {
 		readers.Go(func() {
@@ -39,15 +38,13 @@ func behindBalancer(t *testing.T, node endpoint) (*client.Client, *switchboard) 
 
 func TestRetryLeavesAFailingNodeBehindABalancer(t *testing.T) {
 	for name, failure := range map[string]fault{"full": respond(429, "busy"), "removed": respond(503, "removed"), "frozen": freeze} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				node := newNode(t)
-				c, board := behindBalancer(t, proxy(t, node, onWrites(failure)))
-				board.route(balancer, node)
-				begin := time.Now()
-				set(t, c, "x", "1")
-				assert.Less(t, time.Since(begin), 1100*time.Millisecond, "the first retry must succeed")
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			node := newNode(t)
+			c, board := behindBalancer(t, proxy(t, node, onWrites(failure)))
+			board.route(balancer, node)
+			begin := time.Now()
+			set(t, c, "x", "1")
+			assert.Less(t, time.Since(begin), 1100*time.Millisecond, "the first retry must succeed")
 		})
 	}
 }
@@ -74,13 +71,10 @@ func TestMembershipChangeIsNotSentOnASilentConnection(t *testing.T) {
 
 func TestCallsShareOneConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		node := newNode(t)
-		board := newSwitchboard(node.cluster)
-		c := open(client.Config{FixedEndpoints: true, Dial: board.dial}, node)
+		c, board := dialSwitched(newNode(t))
 		set(t, c, "x", "1")
-		_, err := c.Get(t.Context(), "missing")
-		require.ErrorIs(t, err, client.ErrNotFound)
-		_, err = c.Txn(t.Context(), client.Set("x", "2").If(0))
+		requireAbsent(t, c, "missing")
+		_, err := c.Txn(t.Context(), client.Set("x", "2").If(0))
 		require.ErrorIs(t, err, client.ErrConditionFailed)
 		require.NoError(t, lock(t, c, client.LockOptions{}).Release())
 		assert.Len(t, board.opened(), 1)
@@ -95,8 +89,7 @@ func TestDeadlineShorterThanADialDoesNotFailForever(t *testing.T) {
 			return node.cluster.Dial(ctx, addr)
 		}}, node)
 		list := func() error {
-			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-			defer cancel()
+			ctx := expiringAfter(t, 100*time.Millisecond)
 			_, err := c.List(ctx, "")
 			return err
 		}

@@ -46,21 +46,15 @@ func TestDialSkipsAnAddressThatRefusesIt(t *testing.T) {
 
 func TestSilentAddressLeavesTimeForTheNext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRoundRobin()
-		r.lookup = func(context.Context, string, string) ([]netip.Addr, error) {
-			return []netip.Addr{netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2")}, nil
-		}
+		r := resolvingTo(0, 0, "127.0.0.1", "127.0.0.2")
 		r.dialIP = func(ctx context.Context, _, addr string) (net.Conn, error) {
 			if addr == "127.0.0.1:8221" {
 				<-ctx.Done()
 				return nil, ctx.Err()
 			}
-			return &net.TCPConn{}, ctx.Err()
+			return &socketTo{}, ctx.Err()
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), dialTimeout)
-		defer cancel()
-		_, err := r.dial(ctx, "nodes:8221")
-		assert.NoError(t, err)
+		reach(t, r)
 	})
 }
 

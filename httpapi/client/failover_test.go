@@ -42,7 +42,7 @@ func TestWriteAbandonedAtAFrozenNodeDoesNotOverwriteANewerOne(t *testing.T) {
 		set(t, c, "x", "new")
 		close(thaw)
 		assert.Equal(t, "replayed", <-late)
-		assert.Equal(t, "new", get(t, c, "x").Value)
+		assertValue(t, c, "x", "new")
 	})
 }
 
@@ -87,7 +87,7 @@ func TestLaterFailureDoesNotSettleAnAmbiguousWrite(t *testing.T) {
 			_, err := dial(proxy(t, node, onWrites(loseResponse, respond(status, code)))).Set(t.Context(), "x", code)
 			assert.ErrorIs(t, err, client.ErrOutcomeUnknown, code)
 			assert.NotErrorIs(t, err, client.ErrUnavailable, code)
-			assert.Equal(t, code, get(t, dial(node), "x").Value)
+			assertValue(t, dial(node), "x", code)
 		}
 	})
 }
@@ -217,8 +217,7 @@ func TestContextEndsAWriteWithAnUnknownOutcome(t *testing.T) {
 
 func TestContextEndsAWriteThatWasNeverSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		defer cancel()
+		ctx := expiringAfter(t, 50*time.Millisecond)
 		_, err := dial(proxy(t, newNode(t), freeze)).Set(ctx, "x", "1")
 		assert.ErrorIs(t, err, context.DeadlineExceeded)
 		assert.NotErrorIs(t, err, client.ErrOutcomeUnknown)
@@ -330,25 +329,22 @@ func TestWriteThatWasNotAtStakeGetsANewPosition(t *testing.T) {
 		"unsent":  func(t *testing.T, _ endpoint) endpoint { return deadNode(t) },
 		"refused": func(t *testing.T, node endpoint) endpoint { return proxy(t, node, respond(503, "no_leader")) },
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				node := newNode(t)
-				board := newSwitchboard(node.cluster)
-				c := open(client.Config{FixedEndpoints: true, Dial: board.dial}, node)
-				old, err := c.Do(t.Context(), client.Request{Method: "PUT", Path: "/v1/kv/x"})
-				require.NoError(t, err)
-				set(t, dial(node), "other", "")
-				evicting := proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-					if r.Header.Get("Dbdb-Position") == old.Header.Get("Dbdb-Position") {
-						respond(504, "stale_position")(w, r, node)
-						return
-					}
-					node.ServeHTTP(w, r)
-				})
-				board.takeOver(node.addr, outage(t, node))
-				time.AfterFunc(5*time.Second, func() { board.takeOver(node.addr, evicting) })
-				set(t, c, "x", "2")
+		runInBubble(t, name, func(t *testing.T) {
+			node := newNode(t)
+			c, board := dialSwitched(node)
+			old, err := c.Do(t.Context(), client.Request{Method: "PUT", Path: "/v1/kv/x"})
+			require.NoError(t, err)
+			set(t, dial(node), "other", "")
+			evicting := proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+				if r.Header.Get("Dbdb-Position") == old.Header.Get("Dbdb-Position") {
+					respond(504, "stale_position")(w, r, node)
+					return
+				}
+				node.ServeHTTP(w, r)
 			})
+			board.takeOver(node.addr, outage(t, node))
+			time.AfterFunc(5*time.Second, func() { board.takeOver(node.addr, evicting) })
+			set(t, c, "x", "2")
 		})
 	}
 }

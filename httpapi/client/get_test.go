@@ -33,21 +33,16 @@ func TestEntriesSurviveARoundTrip(t *testing.T) {
 		"a proxy that weakens ETags": editingHeader(func(h http.Header) { h.Set("ETag", "W/"+h.Get("ETag")) }),
 		"a proxy that removes ETags": editingHeader(func(h http.Header) { h.Del("ETag") }),
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := dial(proxy(t, newNode(t), between))
-				for key, value := range map[string]string{"a/../b": "", "%2F ?&#+;": "\xff\x00", "☃\n": `<"\`, "//": `{"data":"x"}`} {
-					r, err := c.Txn(t.Context(), client.Set(key, value).WithTTL(time.Hour))
-					require.NoError(t, err)
-					assert.Equal(t, client.Entry{Key: key, Value: value, Index: r.Index, TTL: time.Hour}, get(t, c, key))
-					_, err = c.Get(t.Context(), key[:len(key)-1])
-					assert.ErrorIs(t, err, client.ErrNotFound, "only a prefix of a key")
-					_, err = c.Delete(t.Context(), key)
-					require.NoError(t, err)
-					_, err = c.Get(t.Context(), key)
-					assert.ErrorIs(t, err, client.ErrNotFound)
-				}
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			c := dial(proxy(t, newNode(t), between))
+			for key, value := range map[string]string{"a/../b": "", "%2F ?&#+;": "\xff\x00", "☃\n": `<"\`, "//": `{"data":"x"}`} {
+				r := txn(t, c, client.Set(key, value).WithTTL(time.Hour))
+				assert.Equal(t, client.Entry{Key: key, Value: value, Index: r.Index, TTL: time.Hour}, get(t, c, key))
+				requireAbsent(t, c, key[:len(key)-1]) // only a prefix of a key
+				_, err := c.Delete(t.Context(), key)
+				require.NoError(t, err)
+				requireAbsent(t, c, key)
+			}
 		})
 	}
 }
@@ -62,9 +57,8 @@ func TestGetDownloadsOnlyTheBytesOfItsValue(t *testing.T) {
 			assert.Equal(t, "/get", r.URL.Path, "a proxy may rewrite a key in the path")
 			node.ServeHTTP(editBody{w, func(p []byte) { downloaded.Add(int64(len(p))) }}, r)
 		}))
-		_, err := c.Get(t.Context(), "a/../lo")
-		require.ErrorIs(t, err, client.ErrNotFound)
-		assert.Equal(t, value, get(t, c, "a/../long").Value)
+		requireAbsent(t, c, "a/../lo")
+		assertValue(t, c, "a/../long", value)
 		assert.EqualValues(t, len(value), downloaded.Load())
 	})
 }
@@ -102,7 +96,7 @@ func TestClientWorksBehindAProxyThatPassesOnlyV1AndApply(t *testing.T) {
 				return nil
 			}))
 			blocked.Store(0)
-			assert.Equal(t, "1", get(t, c, "x").Value)
+			assertValue(t, c, "x", "1")
 			assert.NoError(t, lock(t, c, client.LockOptions{}).Release())
 			assert.Zero(t, blocked.Load(), "the client must remember the proxy's status %d", status)
 		})
@@ -121,8 +115,7 @@ func TestGetReturnsToARepairedProxy(t *testing.T) {
 			node.ServeHTTP(w, r)
 		}))
 		for range 2 {
-			_, err := c.Get(t.Context(), "x")
-			assert.ErrorIs(t, err, client.ErrNotFound)
+			requireAbsent(t, c, "x")
 			time.Sleep(2 * time.Minute)
 		}
 		assert.EqualValues(t, 2, gets.Load())

@@ -27,18 +27,15 @@ func withoutIdentity(w http.ResponseWriter, r *http.Request, node http.Handler) 
 // onNewAndOldNodes runs a test in virtual time, with a function that starts single-node clusters.
 func onNewAndOldNodes(t *testing.T, test func(t *testing.T, start func() endpoint)) {
 	for name, release := range map[string]fault{"new nodes": pass, "old nodes": withoutIdentity} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				test(t, func() endpoint { return proxy(t, newNode(t), release) })
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			test(t, func() endpoint { return proxy(t, newNode(t), release) })
 		})
 	}
 }
 
 // replaceable returns a client of a node, and a function that replaces its cluster with another.
 func replaceable(node endpoint) (c *client.Client, replace func(endpoint)) {
-	board := newSwitchboard(node.cluster)
-	c = open(client.Config{FixedEndpoints: true, Dial: board.dial}, node)
+	c, board := dialSwitched(node)
 	return c, func(other endpoint) { board.takeOver(node.addr, other) }
 }
 
@@ -79,19 +76,16 @@ func TestGetIgnoresAStrangerAtAConfiguredAddress(t *testing.T) {
 	}
 	for name, release := range map[string]fault{"a new node": pass, "an old node": oldRelease} {
 		for _, strangersKey := range []string{"x", "y"} {
-			t.Run(name+" with "+strangersKey, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					ours, stranger := newNode(t), newNode(t)
-					set(t, dial(stranger), strangersKey, "theirs")
-					first, second := proxy(t, ours, pass), proxy(t, ours, pass)
-					board := newSwitchboard(ours.cluster)
-					c := open(client.Config{FixedEndpoints: true, Dial: board.dial}, first, second, ours)
-					set(t, c, "x", "ours")
+			runInBubble(t, name+" with "+strangersKey, func(t *testing.T) {
+				ours, stranger := newNode(t), newNode(t)
+				set(t, dial(stranger), strangersKey, "theirs")
+				first, second := proxy(t, ours, pass), proxy(t, ours, pass)
+				c, board := dialSwitched(first, second, ours)
+				set(t, c, "x", "ours")
 
-					board.takeOver(first.addr, deadNode(t))
-					board.takeOver(second.addr, proxy(t, stranger, release))
-					assert.Equal(t, "ours", get(t, c, "x").Value)
-				})
+				board.takeOver(first.addr, deadNode(t))
+				board.takeOver(second.addr, proxy(t, stranger, release))
+				assertValue(t, c, "x", "ours")
 			})
 		}
 	}
@@ -100,21 +94,19 @@ func TestGetIgnoresAStrangerAtAConfiguredAddress(t *testing.T) {
 func TestTokenIsNotSentToAStranger(t *testing.T) {
 	strangers := map[string]fault{"another cluster": pass, "an old cluster": withoutIdentity, "another program": respond(404, "")}
 	for name, stranger := range strangers {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				ours := newNode(t)
-				var received testkit.Buffer
-				board := newSwitchboard(ours.cluster)
-				board.route(ours.addr, proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-					fmt.Fprintln(&received, r.URL.Path, r.Header.Get("Authorization"))
-					stranger(w, r, node)
-				}))
-				tunnel := proxy(t, ours, pass)
-				c := open(client.Config{Dial: board.dial, Token: "secret"}, tunnel)
-				time.Sleep(time.Second)
-				assert.Equal(t, "/healthz \n", received.String())
-				assert.Equal(t, []string{tunnel.addr}, c.Endpoints())
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			ours := newNode(t)
+			var received testkit.Buffer
+			board := newSwitchboard(ours.cluster)
+			board.route(ours.addr, proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+				fmt.Fprintln(&received, r.URL.Path, r.Header.Get("Authorization"))
+				stranger(w, r, node)
+			}))
+			tunnel := proxy(t, ours, pass)
+			c := open(client.Config{Dial: board.dial, Token: "secret"}, tunnel)
+			time.Sleep(time.Second)
+			assert.Equal(t, "/healthz \n", received.String())
+			assert.Equal(t, []string{tunnel.addr}, c.Endpoints())
 		})
 	}
 }
@@ -141,7 +133,7 @@ func TestClientFollowsItsEndpointIntoANewCluster(t *testing.T) {
 		replace(restored)
 		require.NoError(t, lock(t, c, client.LockOptions{}).Release())
 		set(t, c, "x", "new")
-		assert.Equal(t, "new", get(t, dial(restored), "x").Value)
+		assertValue(t, dial(restored), "x", "new")
 	})
 }
 
@@ -152,7 +144,18 @@ func TestWriteWithTheOldClustersPositionProceedsInTheNewOne(t *testing.T) {
 		set(t, c, "x", "old")
 		replace(restored)
 		set(t, c, "x", "new")
-		assert.Equal(t, "new", get(t, dial(restored), "x").Value)
+		assertValue(t, dial(restored), "x", "new")
+	})
+}
+
+func TestAmbiguousWriteIsNotRepeatedInANewCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, replace := replaceable(proxy(t, newNode(t), onWrites(loseResponse)))
+		restored := newNode(t)
+		time.AfterFunc(time.Second, func() { replace(restored) })
+		_, err := c.Set(t.Context(), "x", "1")
+		assert.ErrorIs(t, err, client.ErrOutcomeUnknown)
+		requireAbsent(t, c, "x")
 	})
 }
 
@@ -166,15 +169,13 @@ func TestClientFollowsThroughAnAwkwardProxy(t *testing.T) {
 			node.ServeHTTP(w, r)
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				old, restored := newNode(t), newNode(t)
-				c, replace := replaceable(old)
-				set(t, c, "x", "old")
-				replace(proxy(t, restored, awkward))
-				set(t, c, "x", "new")
-				assert.Equal(t, "new", get(t, dial(restored), "x").Value)
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			old, restored := newNode(t), newNode(t)
+			c, replace := replaceable(old)
+			set(t, c, "x", "old")
+			replace(proxy(t, restored, awkward))
+			set(t, c, "x", "new")
+			assertValue(t, dial(restored), "x", "new")
 		})
 	}
 }
@@ -191,23 +192,19 @@ func TestClientDoesNotFollowAStrangerThatABalancerChoosesManyTimesInARow(t *test
 		}))
 		set(t, c, "x", "own")
 		misled.Store(30)
-		assert.Equal(t, "own", get(t, c, "x").Value)
+		assertValue(t, c, "x", "own")
 	})
 }
 
 func TestWriteThatTheOldClusterRefusesLateProceedsInTheNewOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old, restored := newNode(t), newNode(t)
-		slow := proxy(t, old, onWrites(pass, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-			time.Sleep(5 * time.Second)
-			respond(503, "no_leader")(w, r, node)
-		}))
-		board := newSwitchboard(old.cluster)
-		c := open(client.Config{FixedEndpoints: true, Dial: board.dial}, slow)
+		slow := proxy(t, old, onWrites(pass, noLeaderAfter(5*time.Second)))
+		c, board := dialSwitched(slow)
 		set(t, c, "x", "old")
 		board.route(slow.addr, restored)
 		set(t, c, "x", "new")
-		assert.Equal(t, "new", get(t, dial(restored), "x").Value)
+		assertValue(t, dial(restored), "x", "new")
 	})
 }
 
@@ -223,7 +220,7 @@ func TestClientDoesNotFollowOneEndpointDuringAnOutage(t *testing.T) {
 		_, err := c.Get(t.Context(), "x")
 		assert.ErrorIs(t, err, client.ErrUnavailable)
 		cluster.Nodes[1].Start()
-		assert.Equal(t, "1", get(t, c, "x").Value)
+		assertValue(t, c, "x", "1")
 	})
 }
 
@@ -231,8 +228,7 @@ func TestClientDoesNotFollowOneEndpointDuringAnOutage(t *testing.T) {
 func TestClientFollowsTheOneEndpointThatWasRecovered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		former, recovered := dbdbtest.NewVirtual(t, 2), newNode(t)
-		board := newSwitchboard(former)
-		c := open(client.Config{Dial: board.dial, FixedEndpoints: true}, endpointsOf(former)...)
+		c, board := dialSwitched(endpointsOf(former)...)
 		set(t, c, "x", "1")
 		survivor := former.Nodes[1].Status().ID
 		former.Nodes[1].Stop()
@@ -245,7 +241,7 @@ func TestClientFollowsTheOneEndpointThatWasRecovered(t *testing.T) {
 		}))
 		time.Sleep(time.Minute)
 		set(t, c, "x", "2")
-		assert.Equal(t, "2", get(t, dial(recovered), "x").Value)
+		assertValue(t, dial(recovered), "x", "2")
 	})
 }
 
@@ -253,8 +249,7 @@ func TestWatchLeavesItsClusterWithTheClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old, restored := newNode(t), newNode(t)
 		set(t, dial(restored), "restored", "")
-		board := newSwitchboard(old.cluster)
-		c := open(client.Config{Dial: board.dial, FixedEndpoints: true}, old)
+		c, board := dialSwitched(old)
 		next := watch(t, c)
 		next()
 		board.route(old.addr, restored) // the watch's connection stays with the old cluster
@@ -317,6 +312,6 @@ func TestUpdateDoesNotCommitTheReadsOfAReplacedCluster(t *testing.T) {
 			tx.Set("x", e.Value+"!")
 			return err
 		}))
-		assert.Equal(t, "restored!", get(t, dial(restored), "x").Value)
+		assertValue(t, dial(restored), "x", "restored!")
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dbdb/cmd/dbdb/dbdbtest"
@@ -115,6 +116,28 @@ func get(t *testing.T, c *client.Client, key string) client.Entry {
 	return e
 }
 
+func txn(t *testing.T, c *client.Client, ops ...client.Op) client.Result {
+	r, err := c.Txn(t.Context(), ops...)
+	require.NoError(t, err)
+	return r
+}
+
+func assertValue(t *testing.T, c *client.Client, key, want string) {
+	t.Helper()
+	assert.Equal(t, want, get(t, c, key).Value)
+}
+
+func requireAbsent(t *testing.T, c *client.Client, key string) {
+	t.Helper()
+	_, err := c.Get(t.Context(), key)
+	require.ErrorIs(t, err, client.ErrNotFound)
+}
+
+// runInBubble runs a subtest in virtual time.
+func runInBubble(t *testing.T, name string, test func(*testing.T)) {
+	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
+}
+
 // A fault handles a request at a proxy, and may pass it on to the real node.
 type fault func(w http.ResponseWriter, r *http.Request, node http.Handler)
 
@@ -157,9 +180,7 @@ func loseResponse(_ http.ResponseWriter, r *http.Request, node http.Handler) {
 func freeze(_ http.ResponseWriter, r *http.Request, _ http.Handler) { <-r.Context().Done() }
 
 func delayResponse(d time.Duration) fault {
-	return func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		node.ServeHTTP(editHeader{w, func(http.Header) { time.Sleep(d) }}, r)
-	}
+	return editingHeader(func(http.Header) { time.Sleep(d) })
 }
 
 func respond(status int, code string) fault {
@@ -167,6 +188,13 @@ func respond(status int, code string) fault {
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(status)
 		_, _ = io.WriteString(w, `{"code":"`+code+`","detail":"injected"}`)
+	}
+}
+
+func noLeaderAfter(d time.Duration) fault {
+	return func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		time.Sleep(d)
+		respond(503, "no_leader")(w, r, node)
 	}
 }
 

@@ -31,11 +31,10 @@ func TestOverwrittenLeaseIsLostAndReleasesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
 		lease := lock(t, c, client.LockOptions{Value: "same"})
-		_, err := c.Txn(t.Context(), client.Set("a/../job", "same").WithTTL(time.Hour))
-		require.NoError(t, err)
+		txn(t, c, client.Set("a/../job", "same").WithTTL(time.Hour))
 		<-lease.Context().Done()
 		assert.Equal(t, client.ErrLeaseLost, context.Cause(lease.Context()))
-		_, err = c.Txn(t.Context(), lease.Check())
+		_, err := c.Txn(t.Context(), lease.Check())
 		assert.ErrorIs(t, err, client.ErrConditionFailed)
 		assert.NoError(t, lease.Release())
 		assert.Equal(t, time.Hour, get(t, c, "a/../job").TTL)
@@ -61,14 +60,12 @@ func TestLeaseSurvivesFaults(t *testing.T) {
 		"rotated token":  {respond(401, "unauthorized"), pass},
 		"proxy's 404":    {respond(404, ""), pass},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				node := newNode(t)
-				lease := lock(t, dial(proxy(t, node, onRenewals(faults...))), client.LockOptions{TTL: ttl})
-				time.Sleep(10 * ttl)
-				assert.NoError(t, context.Cause(lease.Context()))
-				assert.Equal(t, lease.Token(), get(t, dial(node), "a/../job").Index)
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			node := newNode(t)
+			lease := lock(t, dial(proxy(t, node, onRenewals(faults...))), client.LockOptions{TTL: ttl})
+			time.Sleep(10 * ttl)
+			assert.NoError(t, context.Cause(lease.Context()))
+			assert.Equal(t, lease.Token(), get(t, dial(node), "a/../job").Index)
 		})
 	}
 }
@@ -146,8 +143,7 @@ func TestReleaseEndsTheLeaseBeforeItDeletesTheKey(t *testing.T) {
 		released := make(chan error, 1)
 		go func() { released <- lease.Release() }()
 		time.Sleep(latency)
-		_, err = c.Get(t.Context(), "job")
-		require.ErrorIs(t, err, client.ErrNotFound)
+		requireAbsent(t, c, "job")
 		require.Empty(t, released)
 		assert.Error(t, lease.Context().Err())
 		assert.NoError(t, <-released)

@@ -123,12 +123,10 @@ func TestInvalidLockOptionsFailWithoutWaiting(t *testing.T) {
 func TestGrantThatRacesWithCancellationIsReleased(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(proxy(t, newNode(t), onWrites(delayResponse(100*time.Millisecond), pass)))
-		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		defer cancel()
+		ctx := expiringAfter(t, 50*time.Millisecond)
 		_, err := c.Lock(ctx, "job", client.LockOptions{})
 		assert.ErrorIs(t, err, context.DeadlineExceeded)
-		_, err = c.Get(t.Context(), "job")
-		assert.ErrorIs(t, err, client.ErrNotFound)
+		requireAbsent(t, c, "job")
 	})
 }
 

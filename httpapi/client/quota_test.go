@@ -23,10 +23,7 @@ func TestQuotaRejectionIsFinal(t *testing.T) {
 }
 
 func TestSlowerFailureDoesNotHideAQuotaRejection(t *testing.T) {
-	slow := func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		time.Sleep(2 * time.Second)
-		respond(503, "no_leader")(w, r, node)
-	}
+	slow := noLeaderAfter(2 * time.Second)
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(proxy(t, newNode(t), onWrites(slow, overQuota)))
 		_, err := c.Set(t.Context(), "x", "1")

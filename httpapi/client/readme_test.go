@@ -12,20 +12,11 @@ import (
 )
 
 func TestREADMEShowsTheExamplesInAtMost50Lines(t *testing.T) {
-	read := func(pattern string) (all string) {
-		paths, _ := filepath.Glob(pattern)
-		for _, path := range paths {
-			text, err := os.ReadFile(path)
-			require.NoError(t, err)
-			all += string(text)
-		}
-		return all
-	}
-	programs := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("README.md"), -1)
+	programs := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readFiles(t, "README.md"), -1)
 	require.Len(t, programs, 5)
 	lines := 0
 	for _, program := range programs {
-		assert.Contains(t, read("example*_test.go"), program[1])
+		assert.Contains(t, readFiles(t, "example*_test.go"), program[1])
 		lines += strings.Count(program[1], "\n")
 	}
 	assert.LessOrEqual(t, lines, 50)
@@ -33,11 +24,18 @@ func TestREADMEShowsTheExamplesInAtMost50Lines(t *testing.T) {
 }
 
 func TestRecipesShowTheElectionExample(t *testing.T) {
-	recipes, err := os.ReadFile("../../cmd/dbdb/docs/recipes.md")
-	require.NoError(t, err)
-	examples, err := os.ReadFile("example_election_test.go")
-	require.NoError(t, err)
-	program := regexp.MustCompile("(?s)```go\n(.*?)```").FindSubmatch(recipes)
+	recipes := readFiles(t, "../../cmd/dbdb/docs/recipes.md")
+	program := regexp.MustCompile("(?s)```go\n(.*?)```").FindStringSubmatch(recipes)
 	require.NotNil(t, program)
-	assert.Contains(t, string(examples), string(program[1]))
+	assert.Contains(t, readFiles(t, "example_election_test.go"), program[1])
+}
+
+func readFiles(t *testing.T, pattern string) (all string) {
+	paths, _ := filepath.Glob(pattern)
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		require.NoError(t, err)
+		all += string(text)
+	}
+	return all
 }

@@ -63,7 +63,7 @@ func TestRegistrationCreatesAnAbsentKeyAgain(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, client.ErrLeaseLost, <-i.changes)
 		assert.NoError(t, <-i.changes)
-		assert.Equal(t, "mine", get(t, c, "worker").Value)
+		assertValue(t, c, "worker", "mine")
 	})
 }
 
@@ -71,8 +71,7 @@ func TestRegistrationNeverTouchesAnotherOwnersKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
 		i := listedInstance(t, c)
-		theirs, err := c.Txn(t.Context(), client.Set("worker", "mine").WithTTL(time.Minute))
-		require.NoError(t, err)
+		theirs := txn(t, c, client.Set("worker", "mine").WithTTL(time.Minute))
 		time.Sleep(30 * time.Second)
 		i.stop()
 		assert.Equal(t, context.Canceled, <-i.returned)
@@ -102,8 +101,7 @@ func TestRegistrationDeletesItsKeyWhenItEnds(t *testing.T) {
 		i := listedInstance(t, c)
 		i.stop()
 		assert.Equal(t, context.Canceled, <-i.returned)
-		_, err := c.Get(t.Context(), "worker")
-		assert.ErrorIs(t, err, client.ErrNotFound)
+		requireAbsent(t, c, "worker")
 	})
 }
 

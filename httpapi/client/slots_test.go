@@ -37,9 +37,7 @@ func saturated(t *testing.T, node endpoint, d time.Duration) *client.Client {
 
 func TestBurstSharesFewConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		node := newNode(t)
-		board := newSwitchboard(node.cluster)
-		c := open(client.Config{FixedEndpoints: true, Dial: board.dial}, node)
+		c, board := dialSwitched(newNode(t))
 		ctx := lock(t, c, client.LockOptions{}).Context() // it must not pass on the lock's exemption
 		var calls sync.WaitGroup
 		for k := range 2 * maxCalls {
@@ -98,8 +96,8 @@ func TestWaitingWriteBeginsWhileItHasTime(t *testing.T) {
 
 func TestLockWithoutASlotReportsAnOutageUnlessItIsCanceled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		silent := proxy(t, newNode(t), func(_ http.ResponseWriter, r *http.Request, _ http.Handler) { <-r.Context().Done() })
-		c := open(client.Config{FixedEndpoints: true}, silent)
+		silent := proxy(t, newNode(t), freeze)
+		c := dial(silent)
 		for k := range maxCalls {
 			go func() { _, _ = c.Lock(t.Context(), fmt.Sprint(k), client.LockOptions{}) }()
 		}
@@ -123,9 +121,7 @@ func TestWaitForASlotCountsTowardRetryTimeout(t *testing.T) {
 
 func TestBurstOfLocksSharesFewConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		node := newNode(t)
-		board := newSwitchboard(node.cluster)
-		c := open(client.Config{FixedEndpoints: true, Dial: board.dial}, node)
+		c, board := dialSwitched(newNode(t))
 		var calls sync.WaitGroup
 		for k := range 3 * maxCalls {
 			calls.Go(func() {
@@ -140,7 +136,7 @@ func TestBurstOfLocksSharesFewConnections(t *testing.T) {
 
 func TestLockWaitersHoldNoSlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := open(client.Config{FixedEndpoints: true}, newNode(t))
+		c := dial(newNode(t))
 		for range maxCalls + 1 {
 			go func() { _, _ = c.Lock(t.Context(), "contended", client.LockOptions{}) }()
 		}

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/httpapi/client"
 	"dbdb/tests/testkit"
 )
 
@@ -77,4 +78,10 @@ func (s *switchboard) opened() []*switchedConn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.lines
+}
+
+// dialSwitched is like dial, but connects the client through a new switchboard.
+func dialSwitched(endpoints ...endpoint) (*client.Client, *switchboard) {
+	board := newSwitchboard(endpoints[0].cluster)
+	return open(client.Config{FixedEndpoints: true, Dial: board.dial}, endpoints...), board
 }

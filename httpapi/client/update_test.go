@@ -35,7 +35,7 @@ func TestConcurrentUpdatesCountExactlyDespiteLostResponses(t *testing.T) {
 			})
 		}
 		require.NoError(t, updates.Wait())
-		assert.Equal(t, "20", get(t, c, "n").Value)
+		assertValue(t, c, "n", "20")
 	})
 }
 
@@ -43,14 +43,12 @@ func TestUpdateDecidesNothingOnATornRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
 		for _, result := range []error{nil, errors.New("refused")} {
-			_, err := c.Txn(t.Context(), client.Set("a", "1"), client.Set("b", "1"))
-			require.NoError(t, err)
+			txn(t, c, client.Set("a", "1"), client.Set("b", "1"))
 			var seen []string
-			err = c.Update(t.Context(), func(tx *client.Tx) error {
+			err := c.Update(t.Context(), func(tx *client.Tx) error {
 				a, _ := tx.Get("a")
 				if len(seen) == 0 {
-					_, err := c.Txn(t.Context(), client.Set("a", "2"), client.Set("b", "2"))
-					require.NoError(t, err)
+					txn(t, c, client.Set("a", "2"), client.Set("b", "2"))
 				}
 				b, _ := tx.Get("b")
 				seen = append(seen, a.Value+b.Value)
@@ -75,7 +73,7 @@ func TestUpdateRunsAgainIfAKeyThatItOnlyReadChanges(t *testing.T) {
 				tx.Set("copy", source.Value)
 				return nil
 			}))
-			assert.Equal(t, change, get(t, c, "copy").Value)
+			assertValue(t, c, "copy", change)
 		}
 	})
 }
@@ -93,7 +91,7 @@ func TestUpdateSeesItsOwnWritesAndDropsThemOnError(t *testing.T) {
 			assert.ErrorIs(t, err, client.ErrNotFound)
 			return refused
 		}))
-		assert.Equal(t, "1", get(t, c, "a").Value)
+		assertValue(t, c, "a", "1")
 	})
 }
 
@@ -114,8 +112,7 @@ func TestUpdateFailsIfItsFunctionIgnoresAFailedRead(t *testing.T) {
 func TestUpdateCanKeepATTL(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
-		_, err := c.Txn(t.Context(), client.Set("kept", "1").WithTTL(time.Hour), client.Set("removed", "1").WithTTL(time.Hour))
-		require.NoError(t, err)
+		txn(t, c, client.Set("kept", "1").WithTTL(time.Hour), client.Set("removed", "1").WithTTL(time.Hour))
 		require.NoError(t, c.Update(t.Context(), func(tx *client.Tx) error {
 			e, err := tx.Get("kept")
 			tx.SetWithTTL("kept", "2", e.TTL)
