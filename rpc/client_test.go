@@ -54,8 +54,7 @@ func TestHandlerMayKeepItsArguments(t *testing.T) {
 		},
 	}
 	inBubble(t, keep, func(t *testing.T, c *Client, _ *network) {
-		large := heartbeat()
-		large.Entries = []raft.Entry{{Index: 1, Term: 1, Kind: raft.EntryCommand, Data: make([]byte, 3<<20)}}
+		large := entryOf(3 << 20)
 		large.Entries[0].Data[2<<20] = 7
 		for _, a := range []raft.AppendEntriesArgs{sampleAppend(), large, heartbeat()} {
 			require.NoError(t, (<-start(c.AppendEntries, a)).err)
@@ -71,18 +70,16 @@ func TestHandlerMayKeepItsArguments(t *testing.T) {
 // With a goroutine for each request, as package net/rpc starts it, 17,107 of 20,000 calls
 // reached the handler out of order at window 2.
 func TestCallsReachTheHandlerInTheirOrder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, c *Client, n *network) {
 		const calls, window = 20_000, 8
 		var seen, disorder uint64 // one request comes at a time
-		n := newNetwork(t)
 		s := serve(t, n, answering{appendEntries: func(a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply)) {
 			if a.ReadRound != seen {
 				disorder++
 			}
 			seen = a.ReadRound + 1
-			done(raft.AppendEntriesReply{Term: a.Term, Success: true})
+			answering{}.AppendEntries(a, done)
 		}})
-		c := newClient(t, "node2:2222", Options{Dial: n.Dial})
 		places := make(chan struct{}, window)
 		for i := range uint64(calls) {
 			places <- struct{}{}
@@ -112,8 +109,8 @@ func TestEntriesDoNotOvertakeALargeMessage(t *testing.T) {
 	inBubble(t, note, func(t *testing.T, c *Client, _ *network) {
 		var ended []<-chan outcome[raft.AppendEntriesReply]
 		for round, bytes := range []int{1 << 20, 1, 1 << 19, 1} {
-			a := heartbeat()
-			a.ReadRound, a.Entries = uint64(round), []raft.Entry{{Index: 1, Term: 1, Kind: raft.EntryCommand, Data: make([]byte, bytes)}}
+			a := entryOf(bytes)
+			a.ReadRound = uint64(round)
 			ended = append(ended, start(c.AppendEntries, a))
 		}
 		for _, end := range ended {
@@ -222,7 +219,7 @@ func TestSilentConnectionIsReplacedAfterASecond(t *testing.T) {
 
 func TestLateReplyIsDroppedAndKeepsTheConnection(t *testing.T) {
 	slow := answering{appendEntries: func(a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply)) {
-		time.AfterFunc(time.Duration(a.ReadRound), func() { done(raft.AppendEntriesReply{Term: a.Term, Success: true}) })
+		time.AfterFunc(time.Duration(a.ReadRound), func() { answering{}.AppendEntries(a, done) })
 	}}
 	inBubble(t, slow, func(t *testing.T, c *Client, n *network) {
 		a := heartbeat()
@@ -302,9 +299,7 @@ func TestServerThatDoesNotAnswerTheHelloIsGivenUp(t *testing.T) {
 }
 
 func TestRefusalIsTheErrorOfTheCall(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t)
-		serve(t, n, answering{})
+	withServer(t, func(t *testing.T, n *network) {
 		c := NewClient(Identity{"91bc00ffee", n1}, Options{Dial: n.Dial, Logger: discard})
 		defer c.Close()
 		c.Configure(members("node2:2222"))
@@ -349,9 +344,7 @@ func TestConfigurationClosesConnectionsOfMembersThatAreGoneOrMoved(t *testing.T)
 }
 
 func TestMovedMemberIsDialledAtItsNewAddress(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t)
-		serve(t, n, answering{})
+	withServer(t, func(t *testing.T, n *network) {
 		var dialled []string
 		c := newClient(t, "one:2222", Options{Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 			dialled = append(dialled, addr)
@@ -424,8 +417,7 @@ func TestServerThatLeavesManyCallsUnansweredLosesItsConnection(t *testing.T) {
 
 func TestMessageThatIsTooLongFailsAlone(t *testing.T) {
 	inBubble(t, answering{}, func(t *testing.T, c *Client, n *network) {
-		a := heartbeat()
-		a.Entries = []raft.Entry{{Index: 1, Term: 1, Kind: raft.EntryCommand, Data: make([]byte, MaxFrameBytes)}}
+		a := entryOf(MaxFrameBytes)
 		assert.ErrorContains(t, (<-start(c.AppendEntries, a)).err, fmt.Sprint(MaxFrameBytes))
 		assert.NoError(t, callOnce(c))
 		assert.Equal(t, 1, n.dialled())
@@ -459,10 +451,8 @@ func TestMalformedReplyEndsTheConnectionAndTheCall(t *testing.T) {
 }
 
 func TestEveryCallEndsOnceWhileConnectionsBreak(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t)
+	inBubble(t, nil, func(t *testing.T, c *Client, n *network) {
 		s := serve(t, n, answering{})
-		c := newClient(t, "node2:2222", Options{Dial: n.Dial})
 		const calls = 5000
 		ended := make([]atomic.Int32, calls)
 		var succeeded atomic.Int32
@@ -564,11 +554,9 @@ func TestChunkEndsSoonAfterItsReceiverHasRebooted(t *testing.T) {
 }
 
 func TestClientLogsThatServerWentAndCameBack(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	withServer(t, func(t *testing.T, n *network) {
 		var log testkit.Buffer
 		begin := time.Now()
-		n := newNetwork(t)
-		serve(t, n, answering{})
 		c := newClient(t, "node2:2222", Options{
 			Logger: log.Logger(),
 			Dial: func(ctx context.Context, addr string) (net.Conn, error) {

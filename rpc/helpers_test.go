@@ -181,6 +181,11 @@ func inBubble(t *testing.T, h Handler, test func(t *testing.T, c *Client, n *net
 	})
 }
 
+// withServer runs a test that opens its own connections to a server that answers every call.
+func withServer(t *testing.T, test func(*testing.T, *network)) {
+	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) { test(t, n) })
+}
+
 // outcome is how a call ended.
 type outcome[R any] struct {
 	reply R
@@ -229,7 +234,7 @@ func (n *network) connect(t testing.TB) *rawConn {
 func (n *network) greet(t testing.TB, from raft.NodeID, k connKind) *rawConn {
 	t.Helper()
 	c := n.connect(t)
-	require.NoError(t, clientHandshake(c.Conn, c.in, hello{testCluster, from, n2, k, false, ""}, newestVersion))
+	require.NoError(t, c.handshake(hello{testCluster, from, n2, k, false, ""}, newestVersion))
 	return c
 }
 
@@ -280,4 +285,15 @@ func (c *rawConn) requireClosed() {
 	_, _ = io.Copy(io.Discard, c.in) // a reset is a close, too
 	_, err := c.in.ReadByte()
 	require.Error(c.t, err)
+}
+
+func (c *rawConn) handshake(h hello, version byte) error {
+	return clientHandshake(c.Conn, c.in, h, version)
+}
+
+// entryOf returns a request with one entry of this size.
+func entryOf(bytes int) raft.AppendEntriesArgs {
+	a := heartbeat()
+	a.Entries = []raft.Entry{{Index: 1, Term: 1, Kind: raft.EntryCommand, Data: make([]byte, bytes)}}
+	return a
 }

@@ -89,7 +89,7 @@ func TestHelloContainsAddressOfItsSender(t *testing.T) {
 }
 
 func TestGreetFindsOnlyTheExpectedServer(t *testing.T) {
-	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
+	withServer(t, func(t *testing.T, n *network) {
 		assert.NoError(t, Options{Dial: n.Dial}.Greet(t.Context(), identity(n2), "node2:2222"))
 		assert.Error(t, Options{Dial: n.Dial}.Greet(t.Context(), identity(n3), "node2:2222"))
 	})

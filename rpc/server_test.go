@@ -36,10 +36,10 @@ func TestHelloIsRefusedWithAReason(t *testing.T) {
 		"own id":            {identity(n2), n2, "duplicate ID: the caller claims to be node2.bbbbbb, which is this server"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
+			withServer(t, func(t *testing.T, n *network) {
 				s := n.connect(t)
 				var refused *RefusedError
-				require.ErrorAs(t, clientHandshake(s.Conn, s.in, hello{cluster: c.me.Cluster, from: c.me.Self, to: c.to}, newestVersion), &refused)
+				require.ErrorAs(t, s.handshake(hello{cluster: c.me.Cluster, from: c.me.Self, to: c.to}, newestVersion), &refused)
 				assert.Equal(t, c.reason, refused.Reason)
 				s.requireClosed()
 				assert.Equal(t, refused, Meet(c.me, identity(n2), c.to), "without a connection, too")
@@ -77,7 +77,7 @@ func TestOnlyALeaderThatLooksForThisNameIsARival(t *testing.T) {
 func TestHelloOfAnotherVersionIsToldWhichVersionsDiffer(t *testing.T) {
 	future := envelope([]byte("a payload of the future"), newestVersion+1)
 	for version, buf := range map[string][]byte{"10": future, "1": helloOfVersion1(t)} {
-		inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
+		withServer(t, func(t *testing.T, n *network) {
 			s := n.connect(t)
 			s.write(buf)
 			_, payload, err := readEnvelope(s.in)
@@ -116,7 +116,7 @@ func TestConnectionWithoutAHelloIsClosedAtOnce(t *testing.T) {
 		"empty hello": string(envelope(nil, newestVersion)),
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
+			withServer(t, func(t *testing.T, n *network) {
 				s, begin := n.connect(t), time.Now()
 				go s.Write([]byte(bytes)) // the server may hang up before it has read all
 				s.requireClosed()
@@ -147,7 +147,7 @@ func (c *rawConn) drip(data []byte) time.Duration {
 
 func TestOneByteASecondIsTooSlow(t *testing.T) {
 	chunk := frameOf(t, kindInstallSnapshotArgs, 1, EncodeInstallSnapshotArgs(nil, largestChunk()))
-	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
+	withServer(t, func(t *testing.T, n *network) {
 		assert.Equal(t, handshakeTimeout, n.connect(t).drip(hello{testCluster, n1, n2, forRaft, false, ""}.encode(newestVersion)))
 		s := n.greet(t, n1, forSnapshots)
 		time.Sleep(time.Hour) // an idle connection may stay
@@ -159,9 +159,9 @@ func TestOneByteASecondIsTooSlow(t *testing.T) {
 }
 
 func TestSenderMustNotStopBetweenFragments(t *testing.T) {
-	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
+	withServer(t, func(t *testing.T, n *network) {
 		s := n.greet(t, n1, forRaft)
-		message := frameOf(t, kindAppendEntriesArgs, 1, EncodeAppendEntriesArgs(nil, heartbeat()))
+		message := heartbeatFrame(t, 1)
 		s.write(frameOf(t, kindFragment, 0, message[:headerBytes]))
 		s.requireFrame(kindAck)
 		s.write(frameOf(t, kindFragment, 0, message[headerBytes:]))
@@ -182,7 +182,7 @@ func TestFragmentsOfNoMessageEndTheConnection(t *testing.T) {
 		"longer than any message": {0xff, 0, 0, 0, 0, 0, 0, 0, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
+			withServer(t, func(t *testing.T, n *network) {
 				s := n.greet(t, n1, forRaft)
 				s.write(frameOf(t, kindFragment, 0, piece))
 				s.requireClosed()
@@ -192,9 +192,9 @@ func TestFragmentsOfNoMessageEndTheConnection(t *testing.T) {
 }
 
 func TestFrameMayTakeItsTimeWhileItMakesProgress(t *testing.T) {
-	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
+	withServer(t, func(t *testing.T, n *network) {
 		s, begin := n.connect(t), time.Now() // of a version that sends no fragments
-		require.NoError(t, clientHandshake(s.Conn, s.in, hello{testCluster, n1, n2, forSnapshots, false, ""}, raft.OldestVersion))
+		require.NoError(t, s.handshake(hello{testCluster, n1, n2, forSnapshots, false, ""}, raft.OldestVersion))
 		for rest := frameOf(t, kindInstallSnapshotArgs, 1, EncodeInstallSnapshotArgs(nil, largestChunk())); len(rest) > 0; {
 			time.Sleep(readStepTimeout - time.Second)
 			piece := min(readStepBytes, len(rest))
@@ -211,7 +211,7 @@ func TestFrameMayTakeItsTimeWhileItMakesProgress(t *testing.T) {
 
 func TestFrameOfImpossibleLengthEndsTheConnectionAtOnce(t *testing.T) {
 	for _, length := range []uint32{0, 1, MaxFrameBytes + 1, 1 << 31, 1<<32 - 1} {
-		inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
+		withServer(t, func(t *testing.T, n *network) {
 			s, begin := n.greet(t, n1, forRaft), time.Now()
 			go s.Write(append(binary.BigEndian.AppendUint32(nil, length), 0, 0, 0, 0, byte(kindAppendEntriesArgs)))
 			s.requireClosed()
@@ -223,7 +223,7 @@ func TestFrameOfImpossibleLengthEndsTheConnectionAtOnce(t *testing.T) {
 // 64 connections that each claim the largest frame and send a few bytes of it would
 // take 1 GiB if the server believed them.
 func TestClaimedLengthAllocatesLittle(t *testing.T) {
-	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
+	withServer(t, func(t *testing.T, n *network) {
 		before := allocated()
 		for i := range 64 {
 			s := n.greet(t, raft.NodeID("node"+string(rune('A'+i))), forRaft)
@@ -235,7 +235,7 @@ func TestClaimedLengthAllocatesLittle(t *testing.T) {
 }
 
 func TestUnknownKindOfRequestIsAnsweredWithAnError(t *testing.T) {
-	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
+	withServer(t, func(t *testing.T, n *network) {
 		s := n.greet(t, n1, forRaft)
 		s.write(frameOf(t, 99, 5, []byte("from the future")))
 		f := s.requireFrame(kindError)
@@ -276,7 +276,7 @@ func requireRefused(t *testing.T, frame []byte) {
 
 func TestNewestFourConnectionsOfAPeerStay(t *testing.T) {
 	for _, quiet := range []connKind{forRaft, forSnapshots} {
-		inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
+		withServer(t, func(t *testing.T, n *network) {
 			stay := []*rawConn{n.greet(t, n1, quiet)} // the two kinds are counted apart
 			var all []*rawConn
 			for range 100 {
@@ -295,7 +295,7 @@ func TestNewestFourConnectionsOfAPeerStay(t *testing.T) {
 }
 
 func TestSilentConnectionsDoNotLockAMemberOut(t *testing.T) {
-	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
+	withServer(t, func(t *testing.T, n *network) {
 		first := n.connect(t)
 		for range 2 * defaultMaxConns {
 			n.connect(t)
@@ -326,7 +326,7 @@ func TestOldestConnectionIsClosedBeforeTheNextIsAccepted(t *testing.T) {
 
 // Members connect again whenever a link breaks.
 func TestClosedConnectionsLeaveRoomForOthers(t *testing.T) {
-	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
+	withServer(t, func(t *testing.T, n *network) {
 		for range defaultMaxConns + 1 {
 			conn := n.greet(t, n1, forRaft)
 			synctest.Wait()
@@ -336,7 +336,7 @@ func TestClosedConnectionsLeaveRoomForOthers(t *testing.T) {
 }
 
 func TestConnectionsBeyondTheLimitAreClosedWhenAllOthersSaidHello(t *testing.T) {
-	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) {
+	withServer(t, func(t *testing.T, n *network) {
 		for i := range defaultMaxConns {
 			n.greet(t, raft.NodeID("x"+string(rune('a'+i%26))+string(rune('a'+i/26))), forRaft)
 		}
@@ -434,7 +434,7 @@ func TestRepliesThatComeTogetherAreAllSent(t *testing.T) {
 	const requests = 200
 	var waiting []func()
 	wait := answering{appendEntries: func(a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply)) {
-		waiting = append(waiting, func() { done(raft.AppendEntriesReply{Term: a.Term, Success: true}) })
+		waiting = append(waiting, func() { answering{}.AppendEntries(a, done) })
 	}}
 	inBubble(t, wait, func(t *testing.T, _ *Client, n *network) {
 		s := n.greet(t, n1, forRaft)

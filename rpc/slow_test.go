@@ -64,7 +64,7 @@ func TestLeadershipIsTransferredOverSlowLinks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, clients := slowCluster(t, 600*time.Millisecond, 0)
 		time.Sleep(10 * time.Second)
-		leader := slices.IndexFunc(nodes, func(n *node.Node) bool { return n.Status().State == raft.Leader })
+		leader := leaderIndex(nodes)
 		next := nodes[(leader+1)%3]
 		members := next.Status().Configuration
 		for k, c := range clients {
@@ -92,12 +92,9 @@ func TestLargeValueCostsNoLeaderItsPlace(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				nodes, _ := slowCluster(t, 20*time.Millisecond, megabits*1_000_000/8)
 				time.Sleep(5 * time.Second)
-				leader := nodes[slices.IndexFunc(nodes, func(n *node.Node) bool { return n.Status().State == raft.Leader })]
+				leader := nodes[leaderIndex(nodes)]
 				term, begin := leader.Status().Term, time.Now()
-				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-				defer cancel()
-				_, err := leader.Apply(ctx, make([]byte, 1_000_000))
-				require.NoError(t, err)
+				require.NoError(t, applyWithin(t, leader, 1_000_000, 20*time.Second))
 				t.Logf("stored by a majority after %v", time.Since(begin))
 				assert.Less(t, time.Since(begin).Seconds(), 2.2*8/float64(megabits)+0.2, "the value is sent to each follower once")
 				time.Sleep(time.Second)
@@ -112,13 +109,10 @@ func TestSnapshotDelaysNoWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, clients := slowCluster(t, 20*time.Millisecond, 1_000_000/8)
 		time.Sleep(5 * time.Second)
-		at := slices.IndexFunc(nodes, func(n *node.Node) bool { return n.Status().State == raft.Leader })
+		at := leaderIndex(nodes)
 		leader, behind, all := nodes[at], nodes[(at+1)%3], nodes[at].Status().Configuration
 		write := func() {
-			ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-			defer cancel()
-			_, err := leader.Apply(ctx, make([]byte, 1000))
-			require.NoError(t, err)
+			require.NoError(t, applyWithin(t, leader, 1000, 200*time.Millisecond))
 		}
 		clients[at].Configure(raft.Configuration{Members: slices.DeleteFunc(slices.Clone(all.Members), func(m raft.Member) bool { return m.ID == behind.Status().ID })})
 		write()
@@ -152,9 +146,7 @@ func (u *uplink) send(bytes int) time.Time {
 		time.Sleep(time.Until(u.free) - 500*time.Millisecond)
 		u.mu.Lock()
 	}
-	if u.free.Before(time.Now()) {
-		u.free = time.Now()
-	}
+	u.free = later(u.free, time.Now())
 	u.free = u.free.Add(time.Duration(bytes) * time.Second / time.Duration(u.bytesPerSecond))
 	return u.free
 }
@@ -248,4 +240,8 @@ func (c *counter) Restore(r io.Reader) (func(), error) {
 	var n int64
 	_, err := fmt.Fscan(r, &n)
 	return func() { c.Store(n) }, err
+}
+
+func leaderIndex(nodes []*node.Node) int {
+	return slices.IndexFunc(nodes, func(n *node.Node) bool { return n.Status().State == raft.Leader })
 }

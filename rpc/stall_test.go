@@ -59,7 +59,7 @@ func runFaultyCluster(t *testing.T, size, bytesPerSecond int, test func(*faultyC
 		c := &faultyCluster{t: t}
 		c.nodes, c.clients, c.disks = startCluster(t, size, 20*time.Millisecond, bytesPerSecond)
 		time.Sleep(2 * time.Second)
-		k := slices.IndexFunc(c.nodes, func(n *node.Node) bool { return n.Status().State == raft.Leader })
+		k := leaderIndex(c.nodes)
 		require.NoError(t, c.nodes[k].TransferLeadership(t.Context(), n1))
 		time.Sleep(time.Second)
 		require.NoError(t, c.write(0, 1, time.Second))
@@ -97,9 +97,13 @@ func (c *faultyCluster) compactWithout(k int) {
 }
 
 func (c *faultyCluster) write(k, size int, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeout(c.t.Context(), timeout)
+	return applyWithin(c.t, c.nodes[k], size, timeout)
+}
+
+func applyWithin(t *testing.T, n *node.Node, size int, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
-	_, err := c.nodes[k].Apply(ctx, make([]byte, size))
+	_, err := n.Apply(ctx, make([]byte, size))
 	return err
 }
 

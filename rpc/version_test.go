@@ -58,13 +58,13 @@ func TestCallerThatTheClusterHasLeftBehindIsRefused(t *testing.T) {
 		defer s.Close()
 		hello := hello{testCluster, n1, n2, forRaft, false, ""}
 		old := n.connect(t)
-		require.NoError(t, clientHandshake(old.Conn, old.in, hello, raft.OldestVersion))
+		require.NoError(t, old.handshake(hello, raft.OldestVersion))
 
 		version = raft.MaxVersion()
 		old.write(heartbeatFrame(t, 1))
 		old.requireClosed()
 		again := n.connect(t)
-		err := clientHandshake(again.Conn, again.in, hello, raft.OldestVersion)
+		err := again.handshake(hello, raft.OldestVersion)
 		assert.ErrorContains(t, err, "node1 runs version 6, and this cluster needs version 9")
 	})
 }

@@ -113,9 +113,7 @@ func messages(t require.TestingT) []message {
 // A difference means that servers of two versions do not understand each other: then
 // newestVersion must change, too.
 func TestBytesOnTheWireAreThoseOfTheGoldenFiles(t *testing.T) {
-	frame, err := endFrame(EncodeAppendEntriesReply(beginFrame(nil, kindAppendEntriesReply, 1000),
-		raft.AppendEntriesReply{Term: 2, Success: true}), 0)
-	require.NoError(t, err)
+	frame := frameOf(t, kindAppendEntriesReply, 1000, EncodeAppendEntriesReply(nil, raft.AppendEntriesReply{Term: 2, Success: true}))
 	wire := map[string][]byte{
 		"frame":           frame,
 		"hello":           hello{testCluster, n1, n2, forRaft, false, "node1:2221"}.encode(raft.OldestVersion),

@@ -1,8 +1,6 @@
 package e2e
 
 import (
-	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -47,9 +45,7 @@ func (n backupNode) wipe() {
 
 // loadFixture copies a file of testdata to FILE in the node's directory.
 func (n backupNode) loadFixture(name string) {
-	data, err := os.ReadFile(filepath.Join("testdata", name))
-	require.NoError(n.t, err)
-	require.NoError(n.t, os.WriteFile(filepath.Join(n.dir, "FILE"), data, 0o600))
+	testkit.WriteFile(n.t, filepath.Join(n.dir, "FILE"), readFile(n.t, "testdata/"+name))
 }
 
 // assertFixture checks for the data that every backup and export in testdata has.
@@ -128,9 +124,7 @@ func TestImportPrintsAWorkingConversionForOtherStores(t *testing.T) {
 			conversion := regexp.MustCompile("jq .*").FindString(n.exits(1, "dbdb import < FILE"))
 			require.NotEmpty(t, conversion)
 			require.Empty(t, n.keys())
-			if _, err := exec.LookPath("jq"); err != nil {
-				t.Skip("the conversion needs jq")
-			}
+			needsProgram(t, "jq")
 			n.exits(0, conversion)
 			n.assertFixture()
 		})

@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 )
 
 // answerBound is how long a client must wait for an answer at most. A server ends a
@@ -126,3 +128,13 @@ func repeatAfterTimeout(t testing.TB, request func() (body string)) {
 		t.Logf("the server timed out: %s", body)
 	}
 }
+
+// expect sends a request as call does, and requires the response to have this status.
+func (s *server) expect(want int, method, path, body string) (answer string) {
+	s.t.Helper()
+	status, answer := s.call(method, path, body)
+	require.Equal(s.t, want, status, answer)
+	return answer
+}
+
+func (s *server) newClient() *client { return &client{server: s, patience: answerBound} }

@@ -88,9 +88,7 @@ func TestLockReportsAMissingCommandDespiteTostop(t *testing.T) {
 // The lock is free soon after, and the command of the next holder must not work beside this one. Many at once
 // keep the machine busy: then a holder is killed while it still starts its command.
 func TestCommandAndItsChildrenEndWhenDbdbLockIsKilled(t *testing.T) {
-	if _, err := exec.LookPath("timeout"); err != nil {
-		t.Skip("needs timeout, which macOS lacks")
-	}
+	needsProgram(t, "timeout") // macOS lacks it
 	s := startCluster(t, 1)[0]
 	var holders sync.WaitGroup
 	for i := range 50 {
@@ -171,16 +169,10 @@ func TestCommandWithALockGetsSignals(t *testing.T) {
 // The examples are those of a new cluster of one server.
 func TestCommandsOfTheREADME(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../cmd/dbdb/README.md")
-	require.NoError(t, err)
-	_, rest, found := strings.Cut(string(text), "\n## Client commands\n")
-	require.True(t, found)
-	rest, _, _ = strings.Cut(rest, "\n## ")
-	examples := regexp.MustCompile("(?m)^\\$ (.*)\n((?:[^$`\n].*\n)*)").FindAllStringSubmatch(rest, -1)
-	require.NotEmpty(t, examples)
+	examples := shellExamples(t, "../../cmd/dbdb/README.md", "Client commands")
 	s := startCluster(t, 1)[0]
 	for _, e := range examples {
-		assert.Equal(t, e[2], onTerminal(t, s, e[1]), e[1])
+		assert.Equal(t, e.want, onTerminal(t, s, e.line), e.line)
 	}
 }
 
@@ -191,7 +183,7 @@ func TestExamplesInTheHelp(t *testing.T) {
 	testkit.WriteFile(t, filepath.Join(s.dir, "photo.jpg"), "\xff\xd8\x00")
 	count := 0
 	for _, script := range []string{"backup.sh", "reindex.sh", "server"} {
-		require.NoError(t, os.WriteFile(filepath.Join(s.dir, script), []byte("#!/bin/sh\n"), 0o700))
+		s.writeScript(script, "#!/bin/sh\n")
 	}
 	for _, name := range []string{"set", "get", "lock", "del", "list", "export", "import"} {
 		help, err := exec.Command(binary, "help", name).Output()
@@ -203,33 +195,30 @@ func TestExamplesInTheHelp(t *testing.T) {
 		}
 	}
 	assert.Greater(t, count, 8)
-	copied, err := os.ReadFile(filepath.Join(s.dir, "copy.jpg"))
-	require.NoError(t, err)
-	assert.Equal(t, "\xff\xd8\x00", string(copied))
+	copied := readFile(t, filepath.Join(s.dir, "copy.jpg"))
+	assert.Equal(t, "\xff\xd8\x00", copied)
 }
 
 // Three machines run each line at nearly the same time.
 func TestLeaseRecipes(t *testing.T) {
-	text, err := os.ReadFile("../../cmd/dbdb/docs/recipes.md")
-	require.NoError(t, err)
+	text := readFile(t, "../../cmd/dbdb/docs/recipes.md")
 	s := startCluster(t, 1)[0]
 	for script, want := range map[string]string{
 		"backup.sh":  "begin\nnightly\nend\n",
 		"reindex.sh": strings.Repeat("begin\nreindex\nend\n", 3),
 		"server":     strings.Repeat("begin\nleader\nend\n", 3),
 	} {
-		line := regexp.MustCompile(`(?m)^dbdb .* \./` + script + ` .*$`).FindString(string(text))
+		line := regexp.MustCompile(`(?m)^dbdb .* \./` + script + ` .*$`).FindString(text)
 		require.NotEmpty(t, line, script)
 		work := "#!/bin/sh\necho begin >> $0.log; dbdb list --keys >> $0.log; sleep 0.3; echo end >> $0.log\n"
-		require.NoError(t, os.WriteFile(filepath.Join(s.dir, script), []byte(work), 0o700))
+		s.writeScript(script, work)
 		var machines sync.WaitGroup
 		for range 3 {
 			machines.Go(func() { onTerminal(t, s, line) })
 		}
 		machines.Wait()
-		done, err := os.ReadFile(filepath.Join(s.dir, script+".log"))
-		require.NoError(t, err)
-		assert.Equal(t, want, string(done), line)
+		done := readFile(t, filepath.Join(s.dir, script+".log"))
+		assert.Equal(t, want, done, line)
 		onTerminal(t, s, "dbdb del nightly")
 	}
 }
@@ -237,12 +226,9 @@ func TestLeaseRecipes(t *testing.T) {
 func TestCompareAndSwapRecipeLosesNoIncrement(t *testing.T) {
 	needsFastMachine(t)
 	t.Parallel()
-	if _, err := exec.LookPath("jq"); err != nil {
-		t.Skip(err)
-	}
-	text, err := os.ReadFile("../../cmd/dbdb/docs/recipes.md")
-	require.NoError(t, err)
-	loop := regexp.MustCompile(`(?ms)^while$.*?done$`).FindString(string(text))
+	needsProgram(t, "jq")
+	text := readFile(t, "../../cmd/dbdb/docs/recipes.md")
+	loop := regexp.MustCompile(`(?ms)^while$.*?done$`).FindString(text)
 	s := newCluster(t, 1)[0]
 	s.flags("--bootstrap", "--advance-index") // jq must not round large indexes
 	s.start()
@@ -280,4 +266,8 @@ func TestBashCompletesCommandsFlagsAndKeys(t *testing.T) {
 	} {
 		assert.Equal(t, tc.want+"\n", onTerminal(t, s, fmt.Sprintf(try, tc.line, tc.word)), tc.line)
 	}
+}
+
+func (s *server) writeScript(name, text string) {
+	require.NoError(s.t, os.WriteFile(filepath.Join(s.dir, name), []byte(text), 0o700))
 }

@@ -40,9 +40,7 @@ func composeCommand(t *testing.T) []string {
 
 func newComposition(t *testing.T) *composition {
 	c := &composition{t: t, command: composeCommand(t)}
-	text, err := os.ReadFile("../../docker-compose.yml")
-	require.NoError(t, err)
-	file := string(text)
+	file := readFile(t, "../../docker-compose.yml")
 	replace := func(old, new string) {
 		require.Contains(t, file, old)
 		file = strings.Replace(file, old, new, 1)
@@ -87,8 +85,7 @@ func (c *composition) script(text string) *exec.Cmd {
 // runScript runs commands of the manual that must succeed.
 func (c *composition) runScript(text string) {
 	c.t.Helper()
-	out, err := c.script(text).CombinedOutput()
-	require.NoError(c.t, err, "%s: %s", text, out)
+	mustRun(c.t, c.script(text))
 }
 
 // task returns the command of the manual's table whose task ends with these words.
@@ -120,8 +117,14 @@ func (c *composition) restore() {
 // shell runs a command that must succeed.
 func shell(t testing.TB, command ...string) string {
 	t.Helper()
-	out, err := exec.Command(command[0], command[1:]...).CombinedOutput()
-	require.NoError(t, err, "%s: %s", command, out)
+	return mustRun(t, exec.Command(command[0], command[1:]...))
+}
+
+// mustRun requires a command to succeed, and returns its stdout and stderr.
+func mustRun(t testing.TB, cmd *exec.Cmd) string {
+	t.Helper()
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s: %s", cmd, out)
 	return string(out)
 }
 
@@ -156,19 +159,14 @@ func TestDockerCompose(t *testing.T) {
 	for k, s := range c.servers {
 		runCurls(t, curls, map[string]int{"8221": s.httpPort, "8222": c.servers[(k+1)%3].httpPort})
 	}
-	set := func(s *server, value string) {
-		status, answer := s.call("POST", "/apply", `{"op":"set","key":"kept","value":"`+value+`"}`)
-		require.Equal(t, 200, status, answer)
-	}
 	kept := func(value string) {
 		for _, s := range c.servers {
-			_, answer := s.call("GET", "/get?key=kept", "")
-			require.Equal(t, "{\"data\":\""+value+"\"}\n", answer)
+			require.Equal(t, value, s.get("kept"))
 		}
 	}
 
 	// What was stored outlives the containers.
-	set(c.servers[1], "before")
+	c.servers[1].set("kept", "before")
 	c.stop(c.servers...)
 	c.run("down")
 	c.up()
@@ -179,7 +177,7 @@ func TestDockerCompose(t *testing.T) {
 	c.stop(leader)
 	others := without(c.servers, leader)
 	leaderOf(t, others)
-	set(others[0], "meanwhile")
+	others[0].set("kept", "meanwhile")
 	c.up()
 	kept("meanwhile")
 
@@ -194,7 +192,7 @@ func TestDockerCompose(t *testing.T) {
 		return strings.Contains(answer, "Run: dbdb members remove node1")
 	})
 	node1.markUp()
-	set(others[0], "without node1")
+	others[0].set("kept", "without node1")
 	c.run("exec", "-T", "node2", "dbdb", "members", "remove", "node1")
 	awaitVoters(c.servers)
 	kept("without node1")

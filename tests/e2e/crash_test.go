@@ -5,9 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"net"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"runtime"
 	"sync"
 	"syscall"
@@ -146,8 +143,7 @@ func (j *journey) follower() *server {
 // dropMember removes a member through one that may be itself.
 func (j *journey) dropMember(name string, through *server) {
 	j.t.Helper()
-	out, err := exec.Command(binary, "members", "remove", name, "--http", through.address()).CombinedOutput()
-	require.NoError(j.t, err, "%s", out)
+	shell(j.t, binary, "members", "remove", name, "--http", through.address())
 }
 
 // remove removes a member through itself, and stops its process.
@@ -161,9 +157,8 @@ func (j *journey) remove(gone *server) {
 // loseDisk deletes a member's directory. Under its old name it is refused until the member
 // that it was is removed.
 func (j *journey) loseDisk(s *server) {
-	s.kill()
+	s.loseData()
 	j.members = without(j.members, s)
-	require.NoError(j.t, os.RemoveAll(filepath.Join(s.dir, "data", s.name)))
 	s.flags("--join", j.members[0].address())
 	s.fails(3, fmt.Sprintf("dbdb: %s is already a member with different data (was its directory deleted?). Run: dbdb members remove %[1]s --http %[2]s", s.name, j.members[0].address()))
 	j.dropMember(s.name, j.members[0])

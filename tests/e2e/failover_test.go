@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
 
 var clients = flag.Int("clients", 16, "failover tests: clients, of the nodes that do not lead")
@@ -27,8 +26,7 @@ func TestClientsOfOtherNodesNoticeNoDeadLeader(t *testing.T) {
 // loseLeaders makes the faults in turn, each to the server that leads then. heal ends them.
 func loseLeaders(t *testing.T, servers []*server, heal func(*server), faults ...func(*server)) {
 	c := &counting{t: t}
-	status, answer := servers[0].call("PUT", "/v1/kv/n", "0")
-	require.Equal(t, 204, status, answer)
+	servers[0].expect(204, "PUT", "/v1/kv/n", "0")
 	for k := range *kills {
 		leader := leaderOf(t, servers)
 		stopClients := c.start(without(servers, leader))
@@ -41,7 +39,7 @@ func loseLeaders(t *testing.T, servers []*server, heal func(*server), faults ...
 		heal(leader)
 		awaitVoters(servers)
 	}
-	n, _ := c.read(&client{server: servers[0], patience: answerBound})
+	n, _ := c.read(servers[0].newClient())
 	assert.Equal(t, c.increments, n)
 	t.Logf("%d leaders lost: %d requests, %d errors, the longest took %v; %d increments, the number is %d; %d conflicts, %d other writes",
 		*kills, c.requests, c.errors, c.longest.Round(time.Millisecond), c.increments, n, c.conflicts, c.sets)
@@ -98,7 +96,7 @@ func (c *counting) send(conn *client, method, path, body string, counts map[int]
 
 // set writes one key again and again.
 func (c *counting) set(ctx context.Context, s *server) {
-	conn := &client{server: s, patience: answerBound}
+	conn := s.newClient()
 	defer conn.hangUp()
 	for ctx.Err() == nil {
 		c.send(conn, "POST", "/apply", `{"op":"set","key":"x","value":"1"}`, map[int]*int{200: &c.sets})
@@ -107,7 +105,7 @@ func (c *counting) set(ctx context.Context, s *server) {
 
 // count adds 1 to a number, if no other client did so meanwhile.
 func (c *counting) count(ctx context.Context, s *server) {
-	conn := &client{server: s, patience: answerBound}
+	conn := s.newClient()
 	defer conn.hangUp()
 	for ctx.Err() == nil {
 		n, index := c.read(conn)

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -21,9 +20,8 @@ import (
 // The commands of raft/README.md make a program of another module, with the packages of a git repository.
 // Then it counts on three servers, also when one of them is killed.
 func TestHistoricPackagesWorkInOtherModules(t *testing.T) {
-	main, err := os.ReadFile("../study/counter/main.go")
-	require.NoError(t, err)
-	app := buildOutside(t, map[string]string{"main.go": string(main)})
+	main := readFile(t, "../study/counter/main.go")
+	app := buildOutside(t, map[string]string{"main.go": main})
 	ports := freePorts(6)
 	args := []string{"", fmt.Sprintf("%d/%d", ports[0], ports[3]), fmt.Sprintf("%d/%d", ports[1], ports[4]), fmt.Sprintf("%d/%d", ports[2], ports[5])}
 	var servers [3]*exec.Cmd
@@ -38,15 +36,8 @@ func TestHistoricPackagesWorkInOtherModules(t *testing.T) {
 		_ = servers[k].Wait()
 	}
 	ask := func(method string, k int, path string) (status int, answer string) {
-		r, err := http.NewRequestWithContext(t.Context(), method, fmt.Sprintf("http://localhost:%d%s", ports[3+k], path), nil)
-		require.NoError(t, err)
-		resp, err := http.DefaultClient.Do(r)
-		if err != nil {
-			return 0, ""
-		}
-		defer resp.Body.Close()
-		body, _ := io.ReadAll(resp.Body)
-		return resp.StatusCode, strings.TrimSpace(string(body))
+		status, answer, _ = fetch(method, fmt.Sprintf("http://localhost:%d%s", ports[3+k], path), "") // a server that is down has status 0
+		return status, strings.TrimSpace(answer)
 	}
 	for k := range servers {
 		start(k)
@@ -82,11 +73,10 @@ func TestHistoricClientWorksInOtherModules(t *testing.T) {
 	require.NoError(t, err)
 	files, calls, want := map[string]string{}, "", ""
 	for k, path := range examples {
-		text, err := os.ReadFile(path)
-		require.NoError(t, err)
-		files[fmt.Sprintf("example%d.go", k)] = strings.Replace(string(text), "package client_test", "package main", 1)
-		calls += regexp.MustCompile(`Example\w*\(\)`).FindString(string(text)) + "; "
-		_, output, _ := strings.Cut(string(text), "// Output:")
+		text := readFile(t, path)
+		files[fmt.Sprintf("example%d.go", k)] = strings.Replace(text, "package client_test", "package main", 1)
+		calls += regexp.MustCompile(`Example\w*\(\)`).FindString(text) + "; "
+		_, output, _ := strings.Cut(text, "// Output:")
 		want += strings.TrimSpace(strings.NewReplacer("\t// ", "", "\n}", "").Replace(output)) + "\n"
 	}
 	files["main.go"] = "package main\nfunc main() { " + calls + "}"
@@ -96,9 +86,8 @@ func TestHistoricClientWorksInOtherModules(t *testing.T) {
 	out, err := program.Output()
 	require.NoError(t, err)
 	assert.Equal(t, want, string(out))
-	modules, err := os.ReadFile(filepath.Join(app, "go.mod"))
-	require.NoError(t, err)
-	assert.NotContains(t, string(modules), "indirect", "the client pulls in other modules")
+	modules := readFile(t, filepath.Join(app, "go.mod"))
+	assert.NotContains(t, modules, "indirect", "the client pulls in other modules")
 }
 
 // buildOutside builds the files as app/counter, with the commands of raft/README.md and a git URL for HEAD.
@@ -112,14 +101,9 @@ func buildOutside(t *testing.T, files map[string]string) (app string) {
 		testkit.WriteFile(t, filepath.Join(app, name), text)
 	}
 
-	readme, err := os.ReadFile("../../raft/README.md")
-	require.NoError(t, err)
-	_, commands, found := strings.Cut(string(readme), "```bash\ngo mod init ")
-	require.True(t, found)
-	commands, _, _ = strings.Cut("go mod init "+commands, "```")
-	head, err := exec.Command("git", "rev-parse", "--abbrev-ref", "HEAD").Output()
-	require.NoError(t, err)
-	if branch := strings.TrimSpace(string(head)); branch != "main" {
+	commands := "go mod init " + excerpt(t, "../../raft/README.md", "```bash\ngo mod init ", "```")
+	branch := shell(t, "git", "rev-parse", "--abbrev-ref", "HEAD")
+	if strings.TrimSpace(branch) != "main" {
 		shell(t, "git", "-C", filepath.Join(dir, "x/dbdb.git"), "branch", "-f", "main", "HEAD")
 	}
 	build := exec.Command("bash", "-ec", commands)
@@ -127,7 +111,6 @@ func buildOutside(t *testing.T, files map[string]string) (app string) {
 	build.Env = append(os.Environ(), "GOPRIVATE=git.example.com", "GIT_CONFIG_COUNT=1",
 		"GOFLAGS=-modcacherw -trimpath", "CGO_ENABLED=0", // share the build cache with buildBinary
 		"GIT_CONFIG_KEY_0=url."+dir+"/.insteadOf", "GIT_CONFIG_VALUE_0=https://git.example.com/")
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	mustRun(t, build)
 	return app
 }

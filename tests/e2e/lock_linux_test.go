@@ -6,8 +6,8 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -60,15 +60,14 @@ func work(path string) {
 
 // prolong lets a command outlast its lock. One that ends by itself would not show that dbdb lock ends it.
 func prolong(t *testing.T, path string, m moment) {
-	require.NoError(t, os.WriteFile(fmt.Sprint(path, m.number), nil, 0o600))
+	testkit.WriteFile(t, fmt.Sprint(path, m.number), "")
 }
 
 func moments(t *testing.T, path string) (all []moment) {
-	text, err := os.ReadFile(path)
-	require.NoError(t, err)
-	for line := range bytes.Lines(text) {
+	text := readFile(t, path)
+	for line := range strings.Lines(text) {
 		var m moment
-		_, err := fmt.Sscan(string(line), &m.number, &m.at, &m.group, &m.holder)
+		_, err := fmt.Sscan(line, &m.number, &m.at, &m.group, &m.holder)
 		require.NoError(t, err)
 		all = append(all, m)
 	}
@@ -127,8 +126,7 @@ func (c *contender) connect(t *testing.T, nodes []*server) {
 func TestLockHasOneHolder(t *testing.T) {
 	t.Parallel()
 	servers := startCluster(t, 3)
-	path := filepath.Join(t.TempDir(), "work")
-	require.NoError(t, os.WriteFile(path, nil, 0o600))
+	path := testkit.TempFile(t, "work", "")
 	self, err := os.Executable()
 	require.NoError(t, err)
 	var running sync.WaitGroup

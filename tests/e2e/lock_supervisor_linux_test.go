@@ -77,6 +77,8 @@ func (j *lockJob) workerEnded() bool {
 	return err != nil || strings.Contains(string(stat), ") Z ")
 }
 
+func (j *lockJob) awaitWorkerEnd() { testkit.Eventually(j.t, "the worker ends", j.workerEnded) }
+
 func (j *lockJob) exitCode() int {
 	defer time.AfterFunc(time.Minute, func() { _ = j.holder.Process.Kill() }).Stop()
 	_ = j.holder.Wait()
@@ -108,7 +110,7 @@ func TestLockLossEndsTheCommandWhileStderrBlocks(t *testing.T) {
 	defer stderr.Close()
 	j.holder.Stderr = stderr
 	j.start().deleteLock()
-	testkit.Eventually(t, "the worker ends", j.workerEnded)
+	j.awaitWorkerEnd()
 }
 
 func TestLockLossEndsTheCommandOfAStoppedGuard(t *testing.T) {
@@ -116,7 +118,7 @@ func TestLockLossEndsTheCommandOfAStoppedGuard(t *testing.T) {
 	j := newLockJob(t, "1h", "sh work").start()
 	j.signal("guard", syscall.SIGSTOP)
 	j.deleteLock()
-	testkit.Eventually(t, "the worker ends", j.workerEnded)
+	j.awaitWorkerEnd()
 }
 
 // su -c and sudo start their command in a new session.
@@ -161,7 +163,7 @@ func TestLockGuardCrashEndsDescendants(t *testing.T) {
 func TestLockHolderDeathEndsOtherSessions(t *testing.T) {
 	j := newLockJob(t, "1h", "setsid sh work").start()
 	j.signal("holder", syscall.SIGKILL)
-	testkit.Eventually(t, "the worker ends", j.workerEnded)
+	j.awaitWorkerEnd()
 }
 
 func TestLockHolderAndGuardDeathEndsChildren(t *testing.T) {
@@ -172,7 +174,7 @@ func TestLockHolderAndGuardDeathEndsChildren(t *testing.T) {
 	j.signal("holder", syscall.SIGSTOP) // neither may react to the other's death
 	j.signal("guard", syscall.SIGKILL)
 	j.signal("holder", syscall.SIGKILL)
-	testkit.Eventually(t, "the worker ends", j.workerEnded)
+	j.awaitWorkerEnd()
 }
 
 func TestLockLeavesDaemonsAfterANormalExit(t *testing.T) {
@@ -190,5 +192,5 @@ func TestLockForwardsCtrlCToOtherProcessGroups(t *testing.T) {
 	j.pid("worker")
 	_, err = terminal.WriteString("\x03")
 	require.NoError(t, err)
-	testkit.Eventually(t, "the worker ends", j.workerEnded)
+	j.awaitWorkerEnd()
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"iter"
 	"net"
-	"os"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -150,8 +149,7 @@ func loseALeaseWithItsCluster(t *testing.T, s *server) {
 	require.NoError(t, err)
 
 	isCutOff.Store(true)
-	s.kill()
-	require.NoError(t, os.RemoveAll(s.data()))
+	s.loseData()
 	s.start()
 	s.ready()
 	db := clientWithToken(t, s, nil)

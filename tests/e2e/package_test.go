@@ -26,9 +26,8 @@ func deployed(t *testing.T, hosts [3]string, command func(read func(name string)
 		words = append(words, host, fmt.Sprintf("127.0.0.%d", k+1))
 	}
 	read := func(name string) string {
-		text, err := os.ReadFile("../../cmd/dbdb/package/" + name)
-		require.NoError(t, err)
-		return strings.NewReplacer(words...).Replace(string(text))
+		text := readFile(t, "../../cmd/dbdb/package/"+name)
+		return strings.NewReplacer(words...).Replace(text)
 	}
 	var servers []*server
 	for k := range hosts {

@@ -9,15 +9,12 @@ import (
 	"dbdb/tests/testkit/browser"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
 
 // An operator has the leader's page open when the leader dies, looks at another node, and starts the dead
 // one again.
 func TestPageTellsWhoLedAndWhoLeads(t *testing.T) {
-	needsFastMachine(t)
-	servers := newCluster(t, 3)
-	startAll(servers)
+	servers := startCluster(t, 3)
 	old := leaderOf(t, servers)
 	before := browser.Open(t, old.page())
 	before.Await(`document.querySelector('#summary').textContent === 'The cluster serves. One node may fail.'`)
@@ -28,7 +25,7 @@ func TestPageTellsWhoLedAndWhoLeads(t *testing.T) {
 	old.kill()
 	before.Await(`document.querySelector('#summary').textContent.includes('is unreachable')`)
 	next := leaderOf(t, without(servers, old))
-	other := without(without(servers, old), next)[0]
+	other := without(servers, old, next)[0]
 	before.Await(fmt.Sprintf(`document.querySelector('#about a[href="//%s/"]')`, other.address()))
 
 	after := browser.Open(t, other.page())
@@ -47,11 +44,8 @@ func TestPageTellsWhoLedAndWhoLeads(t *testing.T) {
 }
 
 func TestPageScalesTheTimelineToAShortHistory(t *testing.T) {
-	needsFastMachine(t)
 	t.Parallel()
-	s := newCluster(t, 1)[0]
-	s.start()
-	s.ready()
+	s := startCluster(t, 1)[0]
 	p := browser.Open(t, s.page())
 	p.Await(`document.querySelector('.lane .leader')?.getBBox().width > document.querySelector('#axis').clientWidth / 3`)
 }
@@ -61,10 +55,7 @@ func (s *server) page() string { return "http://" + s.address() + "/" }
 
 // Keys and values come from anyone who can write. What they contain is text for the page.
 func TestPageShowsMarkupAsText(t *testing.T) {
-	needsFastMachine(t)
-	s := newCluster(t, 1)[0]
-	s.start()
-	s.ready()
+	s := startCluster(t, 1)[0]
 	key, value := `<script>document.title = "key"</script>`, `</textarea><img src="/" onerror="document.title = 'value'">`
 	s.set(key, value)
 
@@ -88,12 +79,8 @@ func TestPageShowsMarkupAsText(t *testing.T) {
 
 // Otherwise a change by hand would make it permanent.
 func TestPageKeepsTheTTLOfAKey(t *testing.T) {
-	needsFastMachine(t)
-	s := newCluster(t, 1)[0]
-	s.start()
-	s.ready()
-	status, answer := s.call("PUT", "/v1/kv/worker%2F7?ttl=30", "10.0.0.7")
-	require.Equal(t, 204, status, answer)
+	s := startCluster(t, 1)[0]
+	s.expect(204, "PUT", "/v1/kv/worker%2F7?ttl=30", "10.0.0.7")
 	p := browser.Open(t, s.page())
 	p.Await(`document.querySelector('#node-node1')`) // its row moves the list down, which would make a click miss
 	p.Await(`document.querySelector('#list button')`)
@@ -107,10 +94,8 @@ func TestPageKeepsTheTTLOfAKey(t *testing.T) {
 }
 
 func TestPageMarksKeysAsStaleWithoutAQuorum(t *testing.T) {
-	needsFastMachine(t)
 	t.Parallel()
-	servers := newCluster(t, 2)
-	startAll(servers)
+	servers := startCluster(t, 2)
 	servers[0].set("x", "1")
 	servers[1].kill()
 	p := browser.Open(t, servers[0].page())

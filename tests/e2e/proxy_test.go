@@ -4,10 +4,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -22,16 +20,11 @@ import (
 
 // proxy starts nginx or haproxy as the document says, before three servers, and returns its URL.
 func proxy(t *testing.T, name, around string, servers []*server) string {
-	if _, err := exec.LookPath(name); err != nil {
-		t.Skip(err)
-	}
-	text, err := os.ReadFile("../../cmd/dbdb/docs/deployment.md")
-	require.NoError(t, err)
-	block := regexp.MustCompile("(?s)```" + name + "\n(.*?)```").FindStringSubmatch(string(text))
-	require.NotNil(t, block)
-	require.LessOrEqual(t, strings.Count(block[1], "\n"), 10)
+	needsProgram(t, name)
+	block := excerpt(t, "../../cmd/dbdb/docs/deployment.md", "```"+name+"\n", "```")
+	require.LessOrEqual(t, strings.Count(block, "\n"), 10)
 	dir, port := t.TempDir(), freePorts(1)[0]
-	conf := strings.NewReplacer("listen 80", fmt.Sprintf("listen 127.0.0.1:%d", port), "bind :80", fmt.Sprintf("bind 127.0.0.1:%d", port)).Replace(block[1])
+	conf := strings.NewReplacer("listen 80", fmt.Sprintf("listen 127.0.0.1:%d", port), "bind :80", fmt.Sprintf("bind 127.0.0.1:%d", port)).Replace(block)
 	for k, s := range servers {
 		conf = strings.ReplaceAll(conf, fmt.Sprintf("host%d:8221", k+1), s.address())
 	}
@@ -47,11 +40,8 @@ func proxy(t *testing.T, name, around string, servers []*server) string {
 	})
 	url := fmt.Sprintf("http://127.0.0.1:%d", port)
 	testkit.Eventually(t, name+" serves", func() bool {
-		resp, err := http.Get(url + "/readyz")
-		if err == nil {
-			_ = resp.Body.Close()
-		}
-		return err == nil && resp.StatusCode == http.StatusOK
+		status, _, _ := fetch("GET", url+"/readyz", "")
+		return status == http.StatusOK
 	})
 	return url
 }
@@ -102,20 +92,11 @@ func TestRestartsBehindProxies(t *testing.T) {
 // writeAndRead counts in a key, and returns the first answer that is wrong.
 func writeAndRead(url, method, key string, done <-chan struct{}) error {
 	ask := func(method, path, body string) (string, error) {
-		r, err := http.NewRequest(method, url+path, strings.NewReader(body))
-		if err != nil {
-			return "", err
+		status, answer, err := fetch(method, url+path, body)
+		if err == nil && status/100 != 2 {
+			err = fmt.Errorf("%s %s: %d %s", method, path, status, answer)
 		}
-		resp, err := http.DefaultClient.Do(r)
-		if err != nil {
-			return "", err
-		}
-		defer resp.Body.Close()
-		answer, err := io.ReadAll(resp.Body)
-		if err == nil && resp.StatusCode/100 != 2 {
-			err = fmt.Errorf("%s %s: %d %s", method, path, resp.StatusCode, answer)
-		}
-		return string(answer), err
+		return answer, err
 	}
 	for n := 0; ; n++ {
 		select {
@@ -134,4 +115,19 @@ func writeAndRead(url, method, key string, done <-chan struct{}) error {
 			return fmt.Errorf("%s is %q and not %d: %w", key, got, n, err)
 		}
 	}
+}
+
+// fetch sends one request to a server that is not a dbdb node.
+func fetch(method, url, body string) (status int, answer string, err error) {
+	r, err := http.NewRequest(method, url, strings.NewReader(body))
+	if err != nil {
+		return 0, "", err
+	}
+	resp, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return 0, "", err
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	return resp.StatusCode, string(text), err
 }

@@ -38,22 +38,18 @@ func TestHistoricVoterHasNoQuota(t *testing.T) {
 			current.start()
 			awaitVoters(servers)
 			testkit.Eventually(t, "node1 knows node2's quota", func() bool { return current.storage().Quota == 10_000 })
-			putUnder := func(leader, through *server, key string) (status int, body string) {
+			putUnder := func(leader, through *server, key string, status int) (body string) {
 				testkit.Eventually(t, leader.name+" leads", func() bool {
 					current.call("POST", "/v1/leader/transfer?to="+leader.name, "")
 					return leaderOf(t, servers) == leader
 				})
-				return through.call("PUT", "/v1/kv/"+key, strings.Repeat("x", 6000))
+				return through.expect(status, "PUT", "/v1/kv/"+key, strings.Repeat("x", 6000))
 			}
-			status, body := putUnder(current, old, "a")
-			require.Equal(t, 204, status, body)
-			status, body = putUnder(current, old, "b")
-			require.Equal(t, 507, status, body)
+			putUnder(current, old, "a", 204)
+			body := putUnder(current, old, "b", 507)
 			require.Contains(t, body, "quota_exceeded")
-			status, body = putUnder(old, small, "b")
-			require.Equal(t, 204, status, body)
-			status, body = putUnder(small, current, "c")
-			require.Equal(t, 507, status, body)
+			putUnder(old, small, "b", 204)
+			putUnder(small, current, "c", 507)
 		})
 	}
 }
@@ -68,8 +64,7 @@ func TestPageWarnsOfAFullStore(t *testing.T) {
 	p := browser.Open(t, s.page())
 	p.Await(`document.querySelector('#about').textContent.includes('0 B of 10 KiB used')`)
 	p.Picture("empty.png")
-	status, body := s.call("PUT", "/v1/kv/a", strings.Repeat("x", 9100))
-	require.Equal(t, 204, status, body)
+	s.expect(204, "PUT", "/v1/kv/a", strings.Repeat("x", 9100))
 	p.Await(`document.querySelector('#summary.warning').textContent.endsWith('The store is at 90% of its quota.')`)
 	p.Await(`document.querySelector('#about').textContent.includes('9 KiB of 10 KiB used')`)
 	p.Await(`document.querySelector('#story .grave')?.textContent.includes('running out of room')`)

@@ -3,7 +3,6 @@ package e2e
 import (
 	"flag"
 	"os"
-	"os/exec"
 	"regexp"
 	"strconv"
 	"strings"
@@ -24,16 +23,12 @@ type command struct{ line, want string }
 // walkthrough reads the README's example of a cluster of two.
 func walkthrough(t *testing.T) (servers, curls []command) {
 	t.Helper()
-	text, err := os.ReadFile("../../README.md")
-	require.NoError(t, err)
-	_, rest, found := strings.Cut(string(text), "\n## Start two nodes by hand\n")
-	require.True(t, found)
-	rest, _, _ = strings.Cut(rest, "\n## ")
-	for _, c := range regexp.MustCompile("(?m)^\\$ (.*)\n((?:[^$`\n].*\n)*)").FindAllStringSubmatch(rest, -1) {
-		if strings.HasPrefix(c[1], "curl ") {
-			curls = append(curls, command{c[1], c[2]})
-		} else if strings.HasPrefix(c[1], "./bin/dbdb ") {
-			servers = append(servers, command{c[1], c[2]})
+	examples := shellExamples(t, "../../README.md", "Start two nodes by hand")
+	for _, c := range examples {
+		if strings.HasPrefix(c.line, "curl ") {
+			curls = append(curls, c)
+		} else if strings.HasPrefix(c.line, "./bin/dbdb ") {
+			servers = append(servers, c)
 		}
 	}
 	require.Len(t, servers, 2)
@@ -49,9 +44,7 @@ func runCurls(t *testing.T, curls []command, ports map[string]int) {
 		line := strings.Replace(withPorts(c.line, ports), "curl ", "curl -sS ", 1)
 		var output string
 		repeatAfterTimeout(t, func() string {
-			out, err := exec.Command("bash", "-c", line).CombinedOutput()
-			require.NoError(t, err, "%s: %s", line, out)
-			output = string(out)
+			output = shell(t, "bash", "-c", line)
 			return output
 		})
 		assert.Equal(t, c.want, output, line)
@@ -92,4 +85,28 @@ func TestReadmeWalkthrough(t *testing.T) {
 			s.stop()
 		}
 	}
+}
+
+// shellExamples returns the commands that follow a prompt in one section of a page.
+func shellExamples(t *testing.T, path, heading string) (all []command) {
+	section := excerpt(t, path, "\n## "+heading+"\n", "\n## ")
+	for _, m := range regexp.MustCompile("(?m)^\\$ (.*)\n((?:[^$`\n].*\n)*)").FindAllStringSubmatch(section, -1) {
+		all = append(all, command{m[1], m[2]})
+	}
+	require.NotEmpty(t, all)
+	return all
+}
+
+// excerpt returns the text of a file after begin, up to end or the end of the file.
+func excerpt(t *testing.T, path, begin, end string) string {
+	_, rest, found := strings.Cut(readFile(t, path), begin)
+	require.True(t, found, "%s lacks %q", path, begin)
+	text, _, _ := strings.Cut(rest, end)
+	return text
+}
+
+func readFile(t testing.TB, path string) string {
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	return string(text)
 }

@@ -1,9 +1,7 @@
 package e2e
 
 import (
-	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
@@ -30,18 +28,14 @@ type registration struct {
 
 // register runs the script with another TTL. Its first node is down.
 func register(t *testing.T, s *server, ttl string) *registration {
-	for _, program := range []string{"jq", "curl"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skip(err)
-		}
-	}
-	text, err := os.ReadFile("../../cmd/dbdb/docs/recipes.md")
-	require.NoError(t, err)
-	script := regexp.MustCompile(`(?ms)^#!/bin/bash$.*?^exec ./server$`).FindString(string(text))
+	needsProgram(t, "jq")
+	needsProgram(t, "curl")
+	text := readFile(t, "../../cmd/dbdb/docs/recipes.md")
+	script := regexp.MustCompile(`(?ms)^#!/bin/bash$.*?^exec ./server$`).FindString(text)
 	require.NotEmpty(t, script)
 	nodes := newCluster(t, 1)[0].address() + "," + s.address()
 	script = strings.NewReplacer("host1:8221,host2:8221,host3:8221", nodes, "--ttl 10s", "--ttl "+ttl).Replace(script)
-	require.NoError(t, os.WriteFile(filepath.Join(s.dir, "server"), []byte("#!/bin/sh\nexec sleep 600\n"), 0o700))
+	s.writeScript("server", "#!/bin/sh\nexec sleep 600\n")
 
 	r := &registration{t: t, server: s.script(traced + script)}
 	r.server.Stdout, r.server.Stderr = &r.out, &r.out

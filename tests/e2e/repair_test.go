@@ -47,9 +47,8 @@ var damages = map[string]func(t *testing.T, node1, node2, node3 *server){
 		node1.loseData()
 	},
 	"The data of node1 was lost, and it": func(t *testing.T, node1, node2, node3 *server) {
-		for _, s := range []*server{node2, node3} {
-			s.kill()
-		}
+		node2.kill()
+		node3.kill()
 		node1.loseData()
 		node1.start()
 		node1.ready()
@@ -119,11 +118,7 @@ var damages = map[string]func(t *testing.T, node1, node2, node3 *server){
 // Each row of the table repairs what it says, and loses no more.
 func TestRepair(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../cmd/dbdb/docs/backup.md")
-	require.NoError(t, err)
-	_, rest, found := strings.Cut(string(text), "\n| Failure | Procedure | Data loss |\n|---|---|---|\n")
-	require.True(t, found)
-	table, _, _ := strings.Cut(rest, "\n\n")
+	table := excerpt(t, "../../cmd/dbdb/docs/backup.md", "\n| Failure | Procedure | Data loss |\n|---|---|---|\n", "\n\n")
 	rows := strings.Split(table, "\n")
 	require.Len(t, rows, len(damages))
 	for _, row := range rows {
@@ -195,21 +190,18 @@ func runCommand(t *testing.T, servers []*server, line string) {
 			cmd.Env = append(cmd.Env, "DBDB_HTTP="+s.address())
 		}
 	}
-	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, "%s: %s", line, out)
-	assert.NotContains(t, string(out), "fencing tokens may repeat")
+	out := mustRun(t, cmd)
+	assert.NotContains(t, out, "fencing tokens may repeat")
 }
 
 func (s *server) set(key, value string) {
 	s.t.Helper()
-	status, answer := s.call("POST", "/apply", fmt.Sprintf(`{"op":"set","key":%q,"value":%q}`, key, value))
-	require.Equal(s.t, 200, status, answer)
+	s.expect(200, "POST", "/apply", fmt.Sprintf(`{"op":"set","key":%q,"value":%q}`, key, value))
 }
 
 func (s *server) get(key string) string {
 	s.t.Helper()
-	status, answer := s.call("GET", "/get?key="+key, "")
-	require.Equal(s.t, 200, status, answer)
+	answer := s.expect(200, "GET", "/get?key="+key, "")
 	return strings.TrimSuffix(strings.TrimPrefix(answer, `{"data":"`), "\"}\n")
 }
 

@@ -29,7 +29,7 @@ func replayElectionAfter(t *testing.T, fail func(*server)) string {
 	}
 	fail(old)
 	next := leaderOf(t, without(servers, old))
-	other := without(without(servers, old), next)[0]
+	other := without(servers, old, next)[0]
 	testkit.Eventually(t, other.name+" knows what the others did", func() bool { return other.report().event(next.name+" leads term") != "" })
 	onTerminal(t, other, "dbdb status -o json > night.json")
 

@@ -30,9 +30,8 @@ type reportedNode struct {
 
 func (s *server) report() (r report) {
 	begin := time.Now()
-	code, body := s.call("GET", "/v1/cluster", "")
+	body := s.expect(200, "GET", "/v1/cluster", "")
 	assert.Less(s.t, time.Since(begin), time.Second)
-	require.Equal(s.t, 200, code, body)
 	require.NoError(s.t, json.Unmarshal([]byte(body), &r))
 	return r
 }
@@ -67,7 +66,7 @@ func TestEveryNodeReportsWhoLedAndWhoLeads(t *testing.T) {
 	testkit.Eventually(t, "its leadership is remembered", func() bool { return slices.Contains(servers[2].report().states(old), "leader") })
 	old.kill()
 	next := leaderOf(t, without(servers, old))
-	other := without(without(servers, old), next)[0]
+	other := without(servers, old, next)[0]
 	testkit.Eventually(t, "the report names the node that is down", func() bool {
 		r := other.report()
 		return r.Leader == next.name && r.Summary.Text == fmt.Sprintf("The cluster serves. No other node may fail until %s is back.", old.name) &&

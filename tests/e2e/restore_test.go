@@ -3,7 +3,6 @@ package e2e
 import (
 	"errors"
 	"maps"
-	"os"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -22,12 +21,7 @@ import (
 
 // manualSection returns the text between a heading of a page in cmd/dbdb/docs and the next heading.
 func manualSection(t *testing.T, page, heading string) string {
-	text, err := os.ReadFile("../../cmd/dbdb/docs/" + page)
-	require.NoError(t, err)
-	_, rest, found := strings.Cut(string(text), "# "+heading+"\n")
-	require.True(t, found, heading)
-	section, _, _ := strings.Cut(rest, "\n#")
-	return section
+	return excerpt(t, "../../cmd/dbdb/docs/"+page, "# "+heading+"\n", "\n#")
 }
 
 // restore replaces the cluster with the backup all.jsonl, using the commands and flags of the manual's steps.
@@ -89,11 +83,7 @@ func startApplication(t *testing.T, servers []*server) *application {
 	servers[0].set("config/a", "1")
 	servers[0].set("config/b", "2")
 	servers[0].set("counter", strconv.Itoa(firstCount))
-	var endpoints []string
-	for _, s := range servers {
-		endpoints = append(endpoints, s.address())
-	}
-	c, err := dbdb.New(dbdb.Config{Endpoints: endpoints})
+	c, err := dbdb.New(dbdb.Config{Endpoints: addresses(servers)})
 	require.NoError(t, err)
 	a := &application{t: t, client: c}
 	var running sync.WaitGroup

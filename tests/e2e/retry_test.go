@@ -159,9 +159,8 @@ func useEveryCommand(t *testing.T, binary string, servers []*server) {
 		dbdb del job; wait $!
 		dbdb health > /dev/null; dbdb members > /dev/null`, binary, t.TempDir())
 	script.Env = append(script.Environ(), "DBDB_HTTP="+strings.Join(addresses(servers), ","))
-	out, err := script.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	assert.Regexp(t, `^dbdb: "user/1" exists.*\nexit 5\nAda\nuser/1\n$`, string(out))
+	out := mustRun(t, script)
+	assert.Regexp(t, `^dbdb: "user/1" exists.*\nexit 5\nAda\nuser/1\n$`, out)
 }
 
 func TestHistoricCLIWorksWithNewNodes(t *testing.T) {
@@ -180,20 +179,13 @@ func TestHistoricCLIRenewsItsLockOnNewNodes(t *testing.T) {
 
 func TestHistoricNodesWorkWithTheNewCLI(t *testing.T) {
 	old := buildRelease(t, release9)
-	servers := newCluster(t, 3)
-	for _, s := range servers {
-		s.binary = old
-	}
-	startAll(servers)
+	servers := startMixed(t, []string{old, old, old})
 	useEveryCommand(t, binary, servers)
 }
 
 func TestHistoricUpgradeCanBeRolledBackUntilItIsFinalized(t *testing.T) {
-	old, servers := buildRelease(t, release8), newCluster(t, 3)
-	for _, s := range servers {
-		s.binary = old
-	}
-	startAll(servers)
+	old := buildRelease(t, release8)
+	servers := startMixed(t, []string{old, old, old})
 	useEveryCommand(t, binary, servers)
 	in := startIncrementers(t, servers)
 	replace := func(next string, servers ...*server) {

@@ -355,6 +355,12 @@ func leaderOf(t testing.TB, servers []*server) (leader *server) {
 }
 
 // without returns the servers but for one.
-func without(servers []*server, gone *server) []*server {
-	return slices.DeleteFunc(slices.Clone(servers), func(s *server) bool { return s == gone })
+func without(servers []*server, gone ...*server) []*server {
+	return slices.DeleteFunc(slices.Clone(servers), func(s *server) bool { return slices.Contains(gone, s) })
+}
+
+func needsProgram(t *testing.T, name string) {
+	if _, err := exec.LookPath(name); err != nil {
+		t.Skip(err)
+	}
 }

@@ -27,7 +27,7 @@ func fill(t *testing.T, leader *server) {
 	begun := time.Now()
 	for range 64 {
 		running.Go(func() {
-			c := &client{server: leader, patience: answerBound}
+			c := leader.newClient()
 			defer c.hangUp()
 			for n := int(next.Add(1)) - 1; n < *keys && !t.Failed(); n = int(next.Add(1)) - 1 {
 				status, answer := c.send("POST", "/apply", fmt.Sprintf(`{"op":"set","key":"key%d","value":"%-*d"}`, n, *valueBytes, n))
@@ -45,7 +45,7 @@ func fill(t *testing.T, leader *server) {
 // checkKeys reads some keys from a server's own state.
 func checkKeys(t *testing.T, s *server) {
 	t.Helper()
-	c := &client{server: s, patience: answerBound}
+	c := s.newClient()
 	defer c.hangUp()
 	for range 1000 {
 		n := rand.IntN(*keys)
@@ -83,8 +83,7 @@ func TestServerThatWasAwayCatchesUpBySnapshot(t *testing.T) {
 		s.kill()
 		s.start()
 		s.ready()
-		status, answer := s.call("GET", "/get?key=key0", "") // after it, the state is whole
-		require.Equal(t, 200, status, answer)
+		s.get("key0") // after it, the state is whole
 		checkKeys(t, s)
 	}
 }

@@ -121,15 +121,12 @@ func startFromArchive(t *testing.T, name string) *server {
 
 // archivedContents returns what contents returned when the archive was made.
 func archivedContents(t *testing.T, name string) string {
-	list, err := os.ReadFile("testdata/" + name + ".json")
-	require.NoError(t, err)
-	return string(list)
+	return readFile(t, "testdata/"+name+".json")
 }
 
 // contents lists the keys with the beginning of the SHA-256 of their values, their indexes and TTLs.
 func contents(t *testing.T, s *server) string {
-	status, answer := s.call("GET", "/v1/kv", "")
-	require.Equal(t, 200, status)
+	answer := s.expect(200, "GET", "/v1/kv", "")
 	var all [][]any
 	for line := range strings.Lines(answer) {
 		var r struct {
@@ -162,8 +159,7 @@ func TestHistoricRollingUpgradeAndRollback(t *testing.T) {
 func upgradeAndRollBack(t *testing.T, old string) {
 	servers := startMixed(t, []string{old, old, old})
 	c := &counting{t: t}
-	status, answer := servers[0].call("PUT", "/v1/kv/n", "0")
-	require.Equal(t, 204, status, answer)
+	servers[0].expect(204, "PUT", "/v1/kv/n", "0")
 	for _, next := range []string{binary, old} {
 		for _, s := range servers {
 			stopClients := c.start(without(servers, s))
@@ -174,7 +170,7 @@ func upgradeAndRollBack(t *testing.T, old string) {
 			stopClients()
 		}
 	}
-	n, _ := c.read(&client{server: servers[0], patience: answerBound})
+	n, _ := c.read(servers[0].newClient())
 	assert.Equal(t, c.increments, n)
 	t.Logf("%d requests, %d errors, the longest took %v", c.requests, c.errors, c.longest)
 }
@@ -187,10 +183,9 @@ func TestHistoricMixedClusterReadsTheLatestWriteOnEveryNode(t *testing.T) {
 			servers := startMixed(t, binaries)
 			for round := range 100 {
 				value := fmt.Sprint(round)
-				status, answer := servers[round%3].call("PUT", "/v1/kv/x", value)
-				require.Equal(t, http.StatusNoContent, status, answer)
+				servers[round%3].expect(http.StatusNoContent, "PUT", "/v1/kv/x", value)
 				for _, s := range servers {
-					_, answer = s.call("GET", "/v1/kv/x", "")
+					_, answer := s.call("GET", "/v1/kv/x", "")
 					require.Equal(t, value, answer, s.name)
 				}
 			}
@@ -231,7 +226,7 @@ func failOver(t *testing.T, servers []*server, fault func(*server)) {
 	leader.set(leader.name, "written")
 	fault(leader)
 	for _, s := range without(servers, leader) {
-		conn := &client{server: s, patience: answerBound}
+		conn := s.newClient()
 		status, answer := conn.send("PUT", "/v1/kv/"+s.name, "written")
 		conn.hangUp()
 		require.Equal(t, http.StatusNoContent, status, answer)
@@ -321,8 +316,7 @@ func TestHistoricVersionIsLeftBehindWhenAKeyExpires(t *testing.T) {
 	assert.Contains(t, answer, "this needs version 8 on all nodes, and node3 has version 6; nothing was done")
 
 	// An old leader would not understand it, and could not say so.
-	code, answer = leader.call("POST", "/v1/leader/transfer?to=node3", "")
-	require.Equal(t, 200, code, answer)
+	leader.expect(200, "POST", "/v1/leader/transfer?to=node3", "")
 	code, answer = set()
 	assert.Equal(t, 409, code)
 	assert.Contains(t, answer, "node3 has version 6; nothing was done")
@@ -341,8 +335,7 @@ func TestHistoricVersionIsLeftBehindWhenAKeyExpires(t *testing.T) {
 	require.NoError(t, os.CopyFS(filepath.Join(last.dir, "after"), stored))
 	last.binary = old
 	last.fails(3, "dbdb: data/node3/identity.json has format 3, which this version of dbdb does not know")
-	out, err := exec.Command("diff", "-r", "--exclude=LOCK", last.data(), filepath.Join(last.dir, "after")).CombinedOutput()
-	assert.NoError(t, err, "%s", out)
+	shell(t, "diff", "-r", "--exclude=LOCK", last.data(), filepath.Join(last.dir, "after"))
 
 	// One that was away all the time.
 	require.NoError(t, os.RemoveAll(last.data()))

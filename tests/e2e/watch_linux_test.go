@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"net"
-	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -139,9 +138,8 @@ func openWatch(t *testing.T, s *server) bool {
 }
 
 func (s *server) peakMemory() (bytes int) {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.cmd.Process.Pid))
-	require.NoError(s.t, err)
-	kB, _ := strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(status)[1]))
+	status := readFile(s.t, fmt.Sprintf("/proc/%d/status", s.cmd.Process.Pid))
+	kB, _ := strconv.Atoi(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindStringSubmatch(status)[1])
 	return kB << 10
 }
 

@@ -8,8 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dbdb/kvstore"
-
 	"github.com/stretchr/testify/assert"
 )
 
@@ -78,7 +76,7 @@ func TestQuietWatchSurvivesMoreWritesThanTheHistoryHolds(t *testing.T) {
 		defer w.leave()
 		w.next()
 		for range 20 {
-			put(t, f, "other", strings.Repeat("v", kvstore.MaxValueBytes))
+			put(t, f, "other", largestValue)
 			assert.Empty(t, w.next())
 		}
 		put(t, f, "x", "1")
@@ -89,9 +87,7 @@ func TestQuietWatchSurvivesMoreWritesThanTheHistoryHolds(t *testing.T) {
 func TestBlockedWatchesDoNotHoldUpALargeState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, f := newSender(t)
-		for k := range 10 * maxSmallState {
-			put(t, f, fmt.Sprint(k), "")
-		}
+		putKeys(t, f, 10*maxSmallState, "")
 		for range 100 {
 			go newReader(neverReads).get(s, "/v1/kv?watch=true")
 		}

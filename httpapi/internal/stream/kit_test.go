@@ -52,3 +52,10 @@ type discard struct{ header http.Header }
 func (d *discard) Header() http.Header         { return d.header }
 func (d *discard) Write(p []byte) (int, error) { return len(p), nil }
 func (d *discard) WriteHeader(int)             {}
+
+// putKeys stores a value under the keys "0", "1" and so on.
+func putKeys(t *testing.T, f *fakenode.Node, count int, value string) {
+	for k := range count {
+		put(t, f, strconv.Itoa(k), value)
+	}
+}

@@ -75,9 +75,7 @@ func TestScanAllowsTenSecondsPerMiB(t *testing.T) {
 	for perMiB, fails := range map[time.Duration]bool{9 * time.Second: false, 11 * time.Second: true} {
 		synctest.Test(t, func(t *testing.T) {
 			s, f := newSender(t)
-			for k := range 4 {
-				put(t, f, fmt.Sprint(k), largestValue)
-			}
+			putKeys(t, f, 4, largestValue)
 			w := newReader(perMiB)
 			w.get(s, "/v1/kv")
 			assert.Equal(t, fails, w.failed, "%v per MiB", perMiB)
@@ -195,9 +193,7 @@ func TestSlowGetOfAnUnchangedValueNeedsNoBudget(t *testing.T) {
 
 func TestPageIsTheSameBeyondTheBudget(t *testing.T) {
 	s, f := newSender(t)
-	for k := range 1000 {
-		put(t, f, fmt.Sprint(k), "value")
-	}
+	putKeys(t, f, 1000, "value")
 	want := send(s, "GET", "/v1/kv?limit=900", "").Body.String()
 	useUpBudget(t, s)
 	assert.Equal(t, want, send(s, "GET", "/v1/kv?limit=900", "").Body.String())
@@ -220,9 +216,7 @@ func heapOfBlockedClients(s *Sender, clients int, target string, before func()) 
 func TestBlockedScansDoNotEachCollectAPage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, f := newSender(t)
-		for k := range MaxPageKeys {
-			put(t, f, fmt.Sprint(k), "")
-		}
+		putKeys(t, f, MaxPageKeys, "")
 		const clients = 200
 		assert.Less(t, heapOfBlockedClients(s, clients, "/v1/kv", func() {}), int64(maxReservedBytes+clients*20<<10))
 	})

@@ -3,7 +3,6 @@ package stream
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -57,9 +56,7 @@ func TestScanStopsOnDisconnect(t *testing.T) {
 // Hundreds of readers would otherwise keep Raft waiting, each for as long as the scheduler allows.
 func TestScanYieldsAfterEachFragment(t *testing.T) {
 	s, f := newSender(t)
-	for k := range 4 {
-		put(t, f, fmt.Sprint(k), strings.Repeat("v", kvstore.MaxValueBytes))
-	}
+	putKeys(t, f, 4, largestValue)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	var runs atomic.Int32
 	var ended atomic.Bool

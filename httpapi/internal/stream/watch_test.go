@@ -3,7 +3,6 @@ package stream
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -164,13 +163,10 @@ func (w *during) Write(p []byte) (int, error) {
 func TestWatchEndsWhenItsStateIsTooOld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, f := newSender(t)
-		value := strings.Repeat("v", kvstore.MaxValueBytes)
-		for k := range 4 {
-			put(t, f, fmt.Sprint(k), value)
-		}
+		putKeys(t, f, 4, largestValue)
 		w := &during{discard: discard{http.Header{}}, do: func() {
 			for range 22 { // MiB, more than the store and its allowance
-				put(t, f, "x", value)
+				put(t, f, "x", largestValue)
 				f.Store.Hold() // Another watch begins.
 			}
 		}}

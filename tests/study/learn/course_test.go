@@ -33,9 +33,8 @@ func shippedWorkbook(t *testing.T) *workbook {
 	require.NoError(t, os.Chdir(".")) // go test's cache missed the change of directory in TestMain
 	w := &workbook{own: map[string]*source{}, shipped: map[string]*source{}}
 	for _, e := range exercises {
-		text, err := os.ReadFile(e.file)
-		require.NoError(t, err)
-		w.shipped[e.file] = parse(e.file, mutant.Shipped(string(text)))
+		text := read(t, e.file)
+		w.shipped[e.file] = parse(e.file, mutant.Shipped(text))
 	}
 	return w
 }

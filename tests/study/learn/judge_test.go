@@ -138,9 +138,7 @@ func testClusters(t *testing.T, j *judge, find func(title string) variant) {
 	t.Run("properties alone find a mistake, in a few steps of the chapters reached", func(t *testing.T) {
 		job := find("isUpToDate wrong compares-with-commit-index").job(quickSchedules)
 		job.Cases = false
-		found, err := j.run(job)
-		require.NoError(t, err)
-		require.NotNil(t, found)
+		found := mustFind(t, j, job)
 		t.Log("\n" + describe(found, 1))
 		assert.Equal(t, "Leader Completeness", found.Property)
 		assert.Equal(t, 1, found.Chapter)
@@ -149,26 +147,20 @@ func testClusters(t *testing.T, j *judge, find func(title string) variant) {
 		assert.True(t, strings.HasPrefix(address(found), fmt.Sprintf("#free/%d/cluster+", len(found.Script)-2)), address(found))
 	})
 	t.Run("a mistake that breaks no property still has a scenario", func(t *testing.T) {
-		found, err := j.run(find("vote wrong no-repeated-grant").job(2))
-		require.NoError(t, err)
-		require.NotNil(t, found)
+		found := mustFind(t, j, find("vote wrong no-repeated-grant").job(2))
 		assert.Empty(t, found.Property)
 		assert.NotEmpty(t, found.Script)
 	})
 	t.Run("the mistake of Figure 8 loses a committed entry, with the concepts of its own chapter", func(t *testing.T) {
 		v := find("advanceCommitIndex wrong old-entries-are-committed-by-counting")
-		found, err := j.run(v.job(2))
-		require.NoError(t, err)
-		require.NotNil(t, found)
+		found := mustFind(t, j, v.job(2))
 		verdict := describe(found, v.chapter.number)
 		t.Log("\n" + verdict)
 		assert.Regexp(t, `a committed entry is lost.*n3 leads term \d without entry 2@2.*n1 COMMITS up to 2@2 n3 WINS`, oneLine(verdict))
 		assert.NotContains(t, verdict, "looks ahead")
 	})
 	t.Run("a cluster that is stuck names its problem", func(t *testing.T) {
-		found, err := j.run(find("countVote wrong empty").job(2))
-		require.NoError(t, err)
-		require.NotNil(t, found)
+		found := mustFind(t, j, find("countVote wrong empty").job(2))
 		assert.Regexp(t, `gets stuck.*no leader is elected.*first departs from Raft`, oneLine(describe(found, 1)))
 	})
 	for title, harm := range map[string]string{
@@ -180,9 +172,7 @@ func testClusters(t *testing.T, j *judge, find func(title string) variant) {
 			v := find(title)
 			job := v.job(2)
 			job.Cases = false
-			found, err := j.run(job)
-			require.NoError(t, err)
-			require.NotNil(t, found)
+			found := mustFind(t, j, job)
 			verdict := describe(found, v.chapter.number)
 			t.Log("\n" + verdict)
 			assert.Contains(t, oneLine(verdict), harm)
@@ -276,8 +266,7 @@ func testRareMistake(t *testing.T, j *judge) {
 }
 
 func TestASignalLeavesNoFiles(t *testing.T) {
-	s, _ := newStudent(t, "\n")
-	require.NoError(t, s.start(nil))
+	s := newBeginner(t)
 	s.write(t, "mine()")
 	dir, tools := t.TempDir(), t.TempDir()
 	require.NoError(t, os.WriteFile(tools+"/go", []byte("#!/bin/sh\nexec sleep 60\n"), 0o700))
@@ -297,4 +286,12 @@ func TestASignalLeavesNoFiles(t *testing.T) {
 	}()
 	assert.ErrorContains(t, run(options{check: true}), "terminated")
 	assert.Empty(t, files())
+}
+
+// mustFind runs a job that must reveal a mistake.
+func mustFind(t *testing.T, j *judge, job lab.Job) *lab.Finding {
+	found, err := j.run(job)
+	require.NoError(t, err)
+	require.NotNil(t, found)
+	return found
 }

@@ -23,7 +23,7 @@ func newStudent(t *testing.T, lineEnd string) (s *student, shipped map[string]st
 	for file, s := range files {
 		shipped[file] = strings.ReplaceAll(strings.ReplaceAll(s.text, "\r\n", "\n"), "\n", lineEnd)
 		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o700))
-		require.NoError(t, os.WriteFile(file, []byte(shipped[file]), 0o600))
+		writeFile(t, file, shipped[file])
 	}
 	w, err := openWorkbook()
 	require.NoError(t, err)
@@ -31,6 +31,17 @@ func newStudent(t *testing.T, lineEnd string) (s *student, shipped map[string]st
 	require.NoError(t, err)
 	t.Cleanup(j.close)
 	return &student{out: io.Discard, judge: j, book: w}, shipped
+}
+
+// newBeginner returns a student at the first exercise.
+func newBeginner(t *testing.T) *student {
+	s, _ := newStudent(t, "\n")
+	require.NoError(t, s.start(nil))
+	return s
+}
+
+func writeFile(t *testing.T, file, text string) {
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 }
 
 func read(t *testing.T, file string) string {
@@ -42,15 +53,14 @@ func read(t *testing.T, file string) string {
 // write saves code in the last stub, above its return.
 func (s *student) write(t *testing.T, code string) {
 	file := s.current.studentFile()
-	require.NoError(t, os.WriteFile(file, []byte(strings.Replace(read(t, file), "// Your code here.", code, 1)), 0o600))
+	writeFile(t, file, strings.Replace(read(t, file), "// Your code here.", code, 1))
 	require.True(t, s.book.wasSaved())
 	require.NoError(t, s.book.reopen(nil))
 	require.False(t, s.book.wasSaved())
 }
 
 func TestTheStudentsFileHasNoAnswers(t *testing.T) {
-	s, _ := newStudent(t, "\n")
-	require.NoError(t, s.start(nil))
+	s := newBeginner(t)
 	assert.Equal(t, "observeTerm", s.current.name)
 	assert.Len(t, s.book.own[ownFile].methods(), 1)
 	assert.True(t, s.book.isEmpty(s.current))
@@ -80,17 +90,15 @@ func TestRestoringNeedsNoGitAndKeepsTheWork(t *testing.T) {
 }
 
 func TestRestoringOverwritesNothing(t *testing.T) {
-	s, _ := newStudent(t, "\n")
-	require.NoError(t, s.start(nil))
-	require.NoError(t, os.WriteFile(ownFile+pausedSuffix, []byte("earlier work"), 0o600))
+	newBeginner(t)
+	writeFile(t, ownFile+pausedSuffix, "earlier work")
 	assert.ErrorContains(t, pause(), "both")
 	assert.ErrorContains(t, resume(), "both")
 	assert.Equal(t, "earlier work", read(t, ownFile+pausedSuffix))
 }
 
 func TestPausedWorkIsNotGradedAsUnwritten(t *testing.T) {
-	s, _ := newStudent(t, "\n")
-	require.NoError(t, s.start(nil))
+	s := newBeginner(t)
 	s.write(t, "mine()")
 	require.NoError(t, pause())
 	for _, o := range []options{{check: true}, {grade: true}} {
@@ -99,8 +107,7 @@ func TestPausedWorkIsNotGradedAsUnwritten(t *testing.T) {
 }
 
 func TestACompileErrorIsFollowedByTheKeys(t *testing.T) {
-	s, _ := newStudent(t, "\n")
-	require.NoError(t, s.start(nil))
+	s := newBeginner(t)
 	s.write(t, "if t < {")
 	var out strings.Builder
 	s.out = &out
@@ -165,7 +172,7 @@ func TestAFileWithASyntaxErrorIsLeftAlone(t *testing.T) {
 func TestCheckoutOfAShippedFileIsRepaired(t *testing.T) {
 	s, shipped := newStudent(t, "\n")
 	require.NoError(t, s.begin(named(t, "vote")))
-	require.NoError(t, os.WriteFile("raft/rules.go", []byte(shipped["raft/rules.go"]), 0o600))
+	writeFile(t, "raft/rules.go", shipped["raft/rules.go"])
 	require.NoError(t, s.book.reopen(nil))
 	assert.NotContains(t, read(t, "raft/rules.go"), ") vote(")
 }
@@ -173,7 +180,7 @@ func TestCheckoutOfAShippedFileIsRepaired(t *testing.T) {
 func TestAnEditInPlaceIsASolution(t *testing.T) {
 	s, shipped := newStudent(t, "\n")
 	edited := strings.Replace(shipped["raft/rules.go"], "r.currentTerm++", "r.currentTerm += 1", 1)
-	require.NoError(t, os.WriteFile("raft/rules.go", []byte(edited), 0o600))
+	writeFile(t, "raft/rules.go", edited)
 	require.NoError(t, s.book.reopen(nil))
 	require.NoError(t, s.start(nil))
 	assert.Equal(t, "startElection", s.current.name)
