@@ -101,10 +101,11 @@ func TestDeadlineShorterThanADialDoesNotFailForever(t *testing.T) {
 
 func TestLeaseWorksThroughAProxyThatClosesEachConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := dial(proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		c := dialThrough(t, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			w.Header().Set("Connection", "close")
 			node.ServeHTTP(w, r)
-		}))
+		})
+
 		lease := lock(t, c, client.LockOptions{})
 		time.Sleep(time.Minute)
 		assert.NoError(t, context.Cause(lease.Context()))

@@ -21,7 +21,7 @@ import (
 
 func TestWriteWhoseResponseIsLostGetsItsResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := dial(proxy(t, newNode(t), onWrites(loseResponse, pass)))
+		c := dialThrough(t, onWrites(loseResponse, pass))
 		r, err := c.Txn(t.Context(), client.Set("x", "1").If(0))
 		require.NoError(t, err, "the retry met its own first attempt")
 		assert.Equal(t, get(t, c, "x").Index, r.Index)
@@ -101,7 +101,7 @@ func TestRejectedHedgeWaitsForThePendingAttempt(t *testing.T) {
 
 func TestAmbiguousWriteOutlastsATokenRotation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		set(t, dial(proxy(t, newNode(t), onWrites(loseResponse, respond(401, "unauthorized"), pass))), "x", "1")
+		set(t, dialThrough(t, onWrites(loseResponse, respond(401, "unauthorized"), pass)), "x", "1")
 	})
 }
 
@@ -147,7 +147,7 @@ func TestAmbiguousWriteIsNotRetriedWithoutDeduplication(t *testing.T) {
 
 func TestSlowWriteIsNotHedgedWithoutDeduplication(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := dial(proxy(t, newNode(t), withoutDeduplication(onWrites(delayResponse(1500*time.Millisecond), pass))))
+		c := dialThrough(t, withoutDeduplication(onWrites(delayResponse(1500*time.Millisecond), pass)))
 		_, err := c.Txn(t.Context(), client.Set("x", "1").If(0))
 		assert.NoError(t, err)
 	})
@@ -155,7 +155,7 @@ func TestSlowWriteIsNotHedgedWithoutDeduplication(t *testing.T) {
 
 func TestDefiniteFailureIsRetriedWithoutDeduplication(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		set(t, dial(proxy(t, newNode(t), withoutDeduplication(onWrites(respond(503, "no_leader"), pass)))), "x", "1")
+		set(t, dialThrough(t, withoutDeduplication(onWrites(respond(503, "no_leader"), pass))), "x", "1")
 	})
 }
 
@@ -206,10 +206,11 @@ func TestClientStaysWithTheNodeThatResponded(t *testing.T) {
 func TestContextEndsAWriteWithAnUnknownOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
-		_, err := dial(proxy(t, newNode(t), onWrites(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		_, err := dialThrough(t, onWrites(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			cancel()
 			freeze(w, r, node)
-		}))).Set(ctx, "x", "1")
+		})).
+			Set(ctx, "x", "1")
 		assert.ErrorIs(t, err, client.ErrOutcomeUnknown)
 		assert.ErrorIs(t, err, context.Canceled)
 	})
@@ -218,7 +219,7 @@ func TestContextEndsAWriteWithAnUnknownOutcome(t *testing.T) {
 func TestContextEndsAWriteThatWasNeverSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := expiringAfter(t, 50*time.Millisecond)
-		_, err := dial(proxy(t, newNode(t), freeze)).Set(ctx, "x", "1")
+		_, err := dialThrough(t, freeze).Set(ctx, "x", "1")
 		assert.ErrorIs(t, err, context.DeadlineExceeded)
 		assert.NotErrorIs(t, err, client.ErrOutcomeUnknown)
 	})
@@ -313,10 +314,11 @@ func TestWriteAfterAStalePositionFetchesANewOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var methods testkit.Buffer
 		writes := onWrites(respond(504, "stale_position"), pass)
-		c := dial(proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		c := dialThrough(t, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			fmt.Fprintln(&methods, r.Method)
 			writes(w, r, node)
-		}))
+		})
+
 		_, err := c.Set(t.Context(), "x", "1")
 		require.ErrorIs(t, err, client.ErrOutcomeUnknown)
 		set(t, c, "x", "2")

@@ -34,7 +34,7 @@ func TestEntriesSurviveARoundTrip(t *testing.T) {
 		"a proxy that removes ETags": editingHeader(func(h http.Header) { h.Del("ETag") }),
 	} {
 		runInBubble(t, name, func(t *testing.T) {
-			c := dial(proxy(t, newNode(t), between))
+			c := dialThrough(t, between)
 			for key, value := range map[string]string{"a/../b": "", "%2F ?&#+;": "\xff\x00", "☃\n": `<"\`, "//": `{"data":"x"}`} {
 				r := txn(t, c, client.Set(key, value).WithTTL(time.Hour))
 				assert.Equal(t, client.Entry{Key: key, Value: value, Index: r.Index, TTL: time.Hour}, get(t, c, key))
@@ -65,10 +65,11 @@ func TestGetDownloadsOnlyTheBytesOfItsValue(t *testing.T) {
 
 func TestUpdateTakesItsPositionFromItsRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := dial(proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		c := dialThrough(t, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			assert.NotEqual(t, "/v1/kv", r.URL.Path)
 			node.ServeHTTP(w, r)
-		}))
+		})
+
 		require.NoError(t, c.Update(t.Context(), func(tx *client.Tx) error {
 			_, _ = tx.Get("x")
 			tx.Set("x", "1")
@@ -81,14 +82,15 @@ func TestClientWorksBehindAProxyThatPassesOnlyV1AndApply(t *testing.T) {
 	for _, status := range []int{http.StatusNotFound, http.StatusForbidden, http.StatusFound, http.StatusOK} {
 		synctest.Test(t, func(t *testing.T) {
 			var blocked atomic.Int64
-			c := dial(proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			c := dialThrough(t, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 				if r.URL.Path == "/apply" || strings.HasPrefix(r.URL.Path, "/v1/") {
 					node.ServeHTTP(w, r)
 					return
 				}
 				blocked.Add(1)
 				w.WriteHeader(status)
-			}))
+			})
+
 			require.NoError(t, c.Update(t.Context(), func(tx *client.Tx) error {
 				_, err := tx.Get("x")
 				assert.ErrorIs(t, err, client.ErrNotFound)
@@ -107,13 +109,14 @@ func TestClientWorksBehindAProxyThatPassesOnlyV1AndApply(t *testing.T) {
 func TestGetReturnsToARepairedProxy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var gets atomic.Int64
-		c := dial(proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		c := dialThrough(t, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			if r.URL.Path == "/get" && gets.Add(1) == 1 {
 				w.WriteHeader(http.StatusNotFound)
 				return
 			}
 			node.ServeHTTP(w, r)
-		}))
+		})
+
 		for range 2 {
 			requireAbsent(t, c, "x")
 			time.Sleep(2 * time.Minute)

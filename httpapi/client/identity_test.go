@@ -184,12 +184,13 @@ func TestClientDoesNotFollowAStrangerThatABalancerChoosesManyTimesInARow(t *test
 	synctest.Test(t, func(t *testing.T) {
 		foreign := forward(newNode(t))
 		var misled atomic.Int64 // the number of requests that will go to the stranger
-		c := dial(proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		c := dialThrough(t, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			if misled.Add(-1) >= 0 {
 				node = foreign
 			}
 			node.ServeHTTP(w, r)
-		}))
+		})
+
 		set(t, c, "x", "own")
 		misled.Store(30)
 		assertValue(t, c, "x", "own")

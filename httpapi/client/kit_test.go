@@ -152,6 +152,11 @@ func proxy(t *testing.T, to endpoint, handle fault) endpoint {
 	return endpoint{addr, to.cluster}
 }
 
+// dialThrough returns a client that reaches a new node through a proxy.
+func dialThrough(t *testing.T, handle fault) *client.Client {
+	return dial(proxy(t, newNode(t), handle))
+}
+
 // forward passes requests on to an endpoint.
 func forward(to endpoint) http.Handler {
 	return testkit.Proxy{URL: "http://" + to.addr, Transport: to.cluster.HTTPClient().Transport}

@@ -94,7 +94,7 @@ func TestAnotherProgramCannotRenewALease(t *testing.T) {
 func TestRenewalCountsFromItsRequest(t *testing.T) {
 	const ttl, delay = 10 * time.Second, 300 * time.Millisecond
 	synctest.Test(t, func(t *testing.T) {
-		c := dial(proxy(t, newNode(t), onRenewals(delayResponse(delay))))
+		c := dialThrough(t, onRenewals(delayResponse(delay)))
 		lease := lock(t, c, client.LockOptions{TTL: ttl})
 		<-lease.Renewed()
 		assertAbout(t, ttl-delay, lease.Remaining())
@@ -104,7 +104,7 @@ func TestRenewalCountsFromItsRequest(t *testing.T) {
 func TestRejectedRenewalDoesNotExtendTheLease(t *testing.T) {
 	const ttl = 10 * time.Second
 	synctest.Test(t, func(t *testing.T) {
-		c := dial(proxy(t, newNode(t), onRenewals(respond(401, "unauthorized"))))
+		c := dialThrough(t, onRenewals(respond(401, "unauthorized")))
 		lease := lock(t, c, client.LockOptions{TTL: ttl})
 		time.Sleep(ttl / 2)
 		assertAbout(t, ttl/2, lease.Remaining())
@@ -115,7 +115,7 @@ func TestRejectedRenewalDoesNotExtendTheLease(t *testing.T) {
 func TestLeaseEndsWithATenthOfItsTTLLeft(t *testing.T) {
 	const ttl = 10 * time.Second
 	synctest.Test(t, func(t *testing.T) {
-		c := dial(proxy(t, newNode(t), onRenewals(freeze)))
+		c := dialThrough(t, onRenewals(freeze))
 		lease := lock(t, c, client.LockOptions{TTL: ttl})
 		<-lease.Context().Done()
 		assert.Equal(t, ttl/10, lease.Remaining())
@@ -137,7 +137,7 @@ func TestDeletedLeaseIsLostAtTheNextRenewal(t *testing.T) {
 // The next holder may start as soon as the key is deleted, which is before Release returns.
 func TestReleaseEndsTheLeaseBeforeItDeletesTheKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := dial(proxy(t, newNode(t), onWrites(pass, delayResponse(100*time.Millisecond))))
+		c := dialThrough(t, onWrites(pass, delayResponse(100*time.Millisecond)))
 		lease, err := c.Lock(t.Context(), "job", client.LockOptions{})
 		require.NoError(t, err)
 		released := make(chan error, 1)
@@ -153,7 +153,7 @@ func TestReleaseEndsTheLeaseBeforeItDeletesTheKey(t *testing.T) {
 func TestSlowGrantIsRenewedBeforeLockReturns(t *testing.T) {
 	const ttl = 10 * time.Second
 	synctest.Test(t, func(t *testing.T) {
-		c := dial(proxy(t, newNode(t), onWrites(delayResponse(ttl/3))))
+		c := dialThrough(t, onWrites(delayResponse(ttl/3)))
 		lease := lock(t, c, client.LockOptions{TTL: ttl})
 		assertAbout(t, ttl, lease.Remaining())
 	})
@@ -161,7 +161,7 @@ func TestSlowGrantIsRenewedBeforeLockReturns(t *testing.T) {
 
 func TestLeaseThatARejectionEndsNamesIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		lease := lock(t, dial(proxy(t, newNode(t), onRenewals(respond(403, "permission_denied")))), client.LockOptions{})
+		lease := lock(t, dialThrough(t, onRenewals(respond(403, "permission_denied"))), client.LockOptions{})
 		<-lease.Context().Done()
 		cause := context.Cause(lease.Context())
 		assert.ErrorIs(t, cause, client.ErrLeaseExpired)

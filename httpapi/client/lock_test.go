@@ -68,10 +68,11 @@ func TestMaxWaitDoesNotLimitTheLease(t *testing.T) {
 func TestReplayedGrantDoesNotRestartTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const ttl, delay = time.Hour, 300 * time.Millisecond
-		c := dial(proxy(t, newNode(t), onWrites(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		c := dialThrough(t, onWrites(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			defer time.Sleep(delay)
 			loseResponse(w, r, node)
-		}, pass)))
+		}, pass))
+
 		lease, err := c.TryLock(t.Context(), "job", client.LockOptions{TTL: ttl, Value: "chosen"})
 		require.NoError(t, err)
 		assert.Less(t, lease.Remaining(), ttl-delay)

@@ -122,7 +122,7 @@ func TestInvalidLockOptionsFailWithoutWaiting(t *testing.T) {
 
 func TestGrantThatRacesWithCancellationIsReleased(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := dial(proxy(t, newNode(t), onWrites(delayResponse(100*time.Millisecond), pass)))
+		c := dialThrough(t, onWrites(delayResponse(100*time.Millisecond), pass))
 		ctx := expiringAfter(t, 50*time.Millisecond)
 		_, err := c.Lock(ctx, "job", client.LockOptions{})
 		assert.ErrorIs(t, err, context.DeadlineExceeded)
@@ -175,7 +175,7 @@ func withoutQueues(next fault) fault {
 
 func TestWaiterWatchesIfTheClusterHasNoQueues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := dial(proxy(t, newNode(t), withoutQueues(pass)))
+		c := dialThrough(t, withoutQueues(pass))
 		first, begin := lock(t, c, client.LockOptions{}), time.Now()
 		defer releaseAfter(t, first, time.Minute/7)()
 		lock(t, c, client.LockOptions{})

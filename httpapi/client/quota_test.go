@@ -16,7 +16,7 @@ var overQuota = respond(507, "quota_exceeded")
 func TestQuotaRejectionIsFinal(t *testing.T) {
 	retried := func(http.ResponseWriter, *http.Request, http.Handler) { t.Error("the write was retried") }
 	synctest.Test(t, func(t *testing.T) {
-		c := dial(proxy(t, newNode(t), onWrites(overQuota, retried)))
+		c := dialThrough(t, onWrites(overQuota, retried))
 		_, err := c.Set(t.Context(), "x", "1")
 		assert.ErrorIs(t, err, client.ErrRejected)
 	})
@@ -25,7 +25,7 @@ func TestQuotaRejectionIsFinal(t *testing.T) {
 func TestSlowerFailureDoesNotHideAQuotaRejection(t *testing.T) {
 	slow := noLeaderAfter(2 * time.Second)
 	synctest.Test(t, func(t *testing.T) {
-		c := dial(proxy(t, newNode(t), onWrites(slow, overQuota)))
+		c := dialThrough(t, onWrites(slow, overQuota))
 		_, err := c.Set(t.Context(), "x", "1")
 		assert.ErrorIs(t, err, client.ErrRejected)
 	})
@@ -38,7 +38,7 @@ func TestQuotaRejectionDoesNotSettleAnEarlierAttempt(t *testing.T) {
 		"507 of a proxy": {respond(507, "")},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := dial(proxy(t, newNode(t), onWrites(faults...)))
+			c := dialThrough(t, onWrites(faults...))
 			_, err := c.Set(t.Context(), "x", "1")
 			assert.ErrorIs(t, err, client.ErrOutcomeUnknown, name)
 			assert.NotErrorIs(t, err, client.ErrRejected, name)
@@ -49,7 +49,7 @@ func TestQuotaRejectionDoesNotSettleAnEarlierAttempt(t *testing.T) {
 // The first attempt's own reservation may be why the second does not fit.
 func TestAmbiguousWriteOutlastsAQuotaRejection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := dial(proxy(t, newNode(t), onWrites(loseResponse, overQuota, pass)))
+		c := dialThrough(t, onWrites(loseResponse, overQuota, pass))
 		set(t, c, "x", "1")
 	})
 }

@@ -121,14 +121,14 @@ func TestRegistrationLearnsThatAnUnconfirmedKeyIsItsOwn(t *testing.T) {
 
 func TestRejectedRegistrationReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		i := startInstance(t, dial(proxy(t, newNode(t), respond(403, "permission_denied"))))
+		i := startInstance(t, dialThrough(t, respond(403, "permission_denied")))
 		assert.ErrorIs(t, <-i.returned, client.ErrRejected)
 	})
 }
 
 func TestListedRegistrationOutlastsARejection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		i := listedInstance(t, dial(proxy(t, newNode(t), onRenewals(pass, respond(401, "unauthorized")))))
+		i := listedInstance(t, dialThrough(t, onRenewals(pass, respond(401, "unauthorized"))))
 		assert.ErrorIs(t, <-i.changes, client.ErrRejected)
 		assert.NoError(t, <-i.changes)
 	})

@@ -20,9 +20,10 @@ import (
 func TestConcurrentUpdatesCountExactlyDespiteLostResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var requests atomic.Int64
-		c := dial(proxy(t, newNode(t), onWrites(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		c := dialThrough(t, onWrites(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			[]fault{loseResponse, pass, pass}[requests.Add(1)%3](w, r, node)
-		})))
+		}))
+
 		var updates errgroup.Group
 		for range 20 {
 			updates.Go(func() error {
@@ -97,10 +98,11 @@ func TestUpdateSeesItsOwnWritesAndDropsThemOnError(t *testing.T) {
 
 func TestUpdateFailsIfItsFunctionIgnoresAFailedRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := dial(proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		c := dialThrough(t, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			assert.Equal(t, "GET", r.Method)
 			respond(401, "unauthorized")(w, r, node)
-		}))
+		})
+
 		assert.ErrorIs(t, c.Update(t.Context(), func(tx *client.Tx) error {
 			e, _ := tx.Get("n")
 			tx.Set("n", e.Value+"1")
