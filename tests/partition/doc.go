@@ -1,6 +1,6 @@
 // Package partition tests dbdb's guarantees on real nodes under combined faults, in the style of Jepsen.
 // Run it with make partition. A failure prints the command that replays it. To check a new guarantee, list its
-// workload in guarantees.go. To add a fault, list it in commonFaults or virtualFaults.
+// workload in guarantees.go. To add a fault, list it in commonFaults (faults.go) or virtualFaults (drills.go).
 //
 // A run starts a cluster on a backend, and then its workloads, while a nemesis injects faults. The main workload
 // sends random operations of the whole data API, and a model judges their history after the run. The other workloads
