@@ -41,10 +41,6 @@ func stepPrinter() func(timeline.Event) {
 	begin := time.Now()
 	return func(step timeline.Event) {
 		step.At = time.Since(begin)
-		step.Source = strings.TrimSpace(step.Source + " " + step.Function)
-		if step.Kind == "forwarded" { // With many writes in flight, the diagram could only guess the sender.
-			step.Kind = "request"
-		}
 		encoded, err := json.Marshal(step)
 		check(err)
 		fmt.Printf("%s%s\n", stepPrefix, encoded)
@@ -69,6 +65,13 @@ func cutSteps(output string) (steps []timeline.Event, rest string) {
 // drawSteps draws the steps that lead to a violation, with the contradicting operations among them.
 func drawSteps(nodes int, steps []timeline.Event, v violation) string {
 	steps = slices.Clone(steps)
+	timeline.Locate(steps)
+	for k, step := range steps {
+		steps[k].Source = strings.TrimSpace(step.Source + " " + step.Function)
+		if step.Kind == "forwarded" { // With many writes in flight, the diagram could only guess the sender.
+			steps[k].Kind = "request"
+		}
+	}
 	for _, o := range v.lastOps() {
 		if o.Call < o.Return {
 			steps = append(steps, timeline.Event{At: o.Call, Kind: "call", Text: "▶ " + o.Client + " begins its call"})

@@ -25,7 +25,7 @@ type StageEvent struct {
 
 	Message int    // the message's ID
 	Request int    // the ID of the request, if the message is a reply
-	Source  string // the line of the core that made a Transition, such as election.go:82
+	Source  string // the line of the core that traced a Transition, such as election.go:82
 }
 
 // ServerRef identifies a server by its name and its number, which starts at 1. The zero value means
@@ -105,7 +105,7 @@ func (m Message) event(kind StageEventKind) StageEvent {
 	return e
 }
 
-// transitionEvent describes a transition of the core, with the source line that made the transition.
+// transitionEvent describes a transition of the core, with the source line that traced the transition.
 func transitionEvent(n *node, e raft.Event) StageEvent {
 	// Skip three stack frames: this function, node.onTransition and Raft.trace.
 	_, file, line, _ := runtime.Caller(3)

@@ -32,6 +32,7 @@
 //   - film.go: films.
 //   - moves.go: the commands that the web UI offers as buttons.
 //   - why.go: explanations of why a server rejects a request or is waiting.
+//   - places.go: the line of code behind each rule and each log line.
 //   - schedule.go: random scripts.
 //   - recording.go: scripts from recorded runs.
 //   - shrink.go: the search for a shorter script that fails the same check.

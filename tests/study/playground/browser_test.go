@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/mutants/mutant"
 	"dbdb/tests/testkit/browser"
 
 	"github.com/stretchr/testify/assert"
@@ -21,7 +22,7 @@ type visitor struct {
 // serveHere returns the address of a playground.
 func serveHere(t *testing.T) string {
 	t.Chdir("../../..")
-	server := httptest.NewServer(newServer())
+	server := httptest.NewServer(newServer(snapshotSources()))
 	t.Cleanup(server.Close)
 	return server.URL + "/"
 }
@@ -97,6 +98,11 @@ func TestAllLessonsInARow(t *testing.T) {
 		var hidden int
 		v.Read("document.querySelector('#story').scrollHeight - document.querySelector('#story').clientHeight", &hidden)
 		assert.Zero(t, hidden, "%s %s: the story needs a scroll bar", title, v.Text("#count"))
+		if len(mutant.StudentFiles(".")) == 0 { // The course hides the shipped rules.
+			var highlighted string
+			v.Read("document.querySelector('#code .hit')?.textContent ?? ''", &highlighted)
+			assert.NotContains(t, highlighted, ".trace(", title)
+		}
 		if v.sees(".question") {
 			v.answer()
 		} else {

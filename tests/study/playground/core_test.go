@@ -32,7 +32,7 @@ func TestPlayWithoutARule(t *testing.T) {
 	t.Chdir("../../..")
 	puzzles, err := loadPuzzles()
 	require.NoError(t, err)
-	s := newServer()
+	s := newServer(snapshotSources())
 	for range 2 { // the second film comes from the same core
 		film, err := s.film(puzzles[0].Script, puzzles[0].Name)
 		require.NoError(t, err)

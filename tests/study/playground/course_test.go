@@ -2,10 +2,9 @@ package main
 
 import (
 	"fmt"
-	"io"
-	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/fstest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -19,12 +18,12 @@ func TestTheCodePaneSpoilsNoExercise(t *testing.T) {
 		"not begun": {"package raft\n", "raft/election.go"},
 		"empty":     {header + "\t// Your code here.\n\treturn false\n}\n", "raft/election.go"},
 		"written":   {header + "\tr.votedFor = mine\n}\n", "r.votedFor = mine"},
+		"unusual":   {header + "\treturn r.myWay(a)\n}\n", "r.myWay(a)"},
 	} {
-		s := newServer()
-		for file, text := range map[string]string{"rules.go": rules, "exercises.go": c.exercises} {
-			s.HandleFunc("GET /raft/"+file, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, text) })
-		}
-		server := httptest.NewServer(s)
+		sources := snapshotSources()
+		sources["raft/rules.go"] = &fstest.MapFile{Data: []byte(rules)}
+		sources["raft/exercises.go"] = &fstest.MapFile{Data: []byte(c.exercises)}
+		server := httptest.NewServer(newServer(sources))
 		t.Cleanup(server.Close)
 		v.Visit(server.URL + "/#free/2/cluster+3/timeout+n1/deliver+RequestVote+n1-%3En2")
 		v.Await("Boolean(document.querySelector('#code pre'))")

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -16,10 +17,13 @@ import (
 // can skip it.
 
 // dataFiles maps the name of each JSON file to the function that loads its content.
-var dataFiles = map[string]func() (any, error){
-	"scripts.json": func() (any, error) { return loadScenarios() },
-	"mutants.json": func() (any, error) { return loadPuzzles() },
-	"rules.json":   func() (any, error) { return loadRules() },
+// sources holds the Go files that the code pane shows.
+func dataFiles(sources fs.FS) map[string]func() (any, error) {
+	return map[string]func() (any, error){
+		"scripts.json": func() (any, error) { return loadScenarios() },
+		"mutants.json": func() (any, error) { return loadPuzzles() },
+		"rules.json":   func() (any, error) { return loadRules(sources) },
+	}
 }
 
 // script is a scenario, as scripts.json lists it.
@@ -129,21 +133,23 @@ func loadPuzzles() ([]puzzle, error) {
 	return puzzles, nil
 }
 
-// rule describes a raft.Rule, for the heading of the code pane.
+// rule describes a raft.Rule, for the code pane.
 type rule struct {
-	Text  string `json:"text"`
-	Paper string `json:"paper"` // the section of the paper or the thesis
+	Text  string     `json:"text"`
+	Paper string     `json:"paper"` // the section of the paper or the thesis
+	Place play.Place `json:"place,omitzero"`
 }
 
 // ruleLine matches the declaration of a raft.Rule in raft/trace.go. It captures the rule's value, the
 // text of its comment, and the section in parentheses at the end of the comment.
 var ruleLine = regexp.MustCompile(`Rule\w+ +Rule += "(.+)" +// (.+?)(?: \((.+)\))?\n`)
 
-func loadRules() (map[string]rule, error) {
-	text, err := os.ReadFile("raft/trace.go")
+func loadRules(sources fs.FS) (map[string]rule, error) {
+	text, err := fs.ReadFile(sources, "raft/trace.go")
+	places := play.Places(sources)
 	rules := map[string]rule{}
 	for _, m := range ruleLine.FindAllStringSubmatch(string(text), -1) {
-		rules[m[1]] = rule{Text: m[2], Paper: m[3]}
+		rules[m[1]] = rule{Text: m[2], Paper: m[3], Place: places[m[1]]}
 	}
 	return rules, err
 }

@@ -61,7 +61,7 @@ func serve(address string, args []string, open bool) error {
 	if open {
 		openBrowser(url)
 	}
-	return http.Serve(l, newServer())
+	return http.Serve(l, newServer(snapshotSources()))
 }
 
 // openBrowser opens url in the default browser. It ignores errors, because serve has printed the URL.

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -26,11 +27,12 @@ type server struct {
 	mutants mutantCores
 }
 
-func newServer() *server {
+// newServer returns a server whose code pane shows the Go files in sources.
+func newServer(sources fs.FS) *server {
 	s := &server{ServeMux: http.NewServeMux(), mutants: mutantCores{cores: map[string]*mutantCore{}}}
 	s.Handle("GET /", http.FileServer(http.Dir("tests/study/playground/page")))
-	s.Handle("GET /raft/", http.FileServerFS(snapshotSources()))
-	for name, load := range dataFiles {
+	s.Handle("GET /raft/", http.FileServerFS(sources))
+	for name, load := range dataFiles(sources) {
 		s.HandleFunc("GET /"+name, func(w http.ResponseWriter, _ *http.Request) { respondJSON(w, load) })
 	}
 	s.HandleFunc("POST /play", func(w http.ResponseWriter, r *http.Request) {

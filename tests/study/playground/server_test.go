@@ -17,7 +17,7 @@ func request(t *testing.T, method, path, body string) *httptest.ResponseRecorder
 	t.Helper()
 	t.Chdir("../../..")
 	w := httptest.NewRecorder()
-	newServer().ServeHTTP(w, httptest.NewRequest(method, path, strings.NewReader(body)))
+	newServer(snapshotSources()).ServeHTTP(w, httptest.NewRequest(method, path, strings.NewReader(body)))
 	return w
 }
 

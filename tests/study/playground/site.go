@@ -69,7 +69,7 @@ func copySources(dir string) error {
 }
 
 func writeDataFiles(dir string) error {
-	for name, load := range dataFiles {
+	for name, load := range dataFiles(snapshotSources()) {
 		value, err := load()
 		if err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
 	"path"
 	"runtime"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"dbdb/raft"
 	"dbdb/tests/sim"
+	"dbdb/tests/sim/play"
 )
 
 // Event is one thing that a node has done.
@@ -21,7 +23,7 @@ type Event struct {
 	Kind     string        // the attribute "event" of a log line, or one of the constants below
 	Text     string
 	Peer     int        // the other node, or 0
-	Source   string     // the line that has caused the event, such as "raft/leader.go:104"
+	Source   string     // the line that has reported the event, such as "raft/leader.go:104"; see Locate
 	Function string     // the function that has this line
 	Rule     raft.Event `json:",omitzero"` // set if the kind is Transition
 	Hidden   bool       // the event changes its lane, but gets no row
@@ -81,6 +83,28 @@ func (o Observer) Handle(_ context.Context, line slog.Record) error {
 	return nil
 }
 
+// Locate changes each event's Source and Function from the call that reported the event to the code that
+// did the work. It reads files, which could disturb the schedule of a run, so an Observer does not call it.
+func Locate(events []Event) {
+	places := play.Places(os.DirFS(projectRoot()))
+	for k, e := range events {
+		key := e.Kind + " in " + e.Function
+		if e.Kind == Transition {
+			key = string(e.Rule.Rule)
+		}
+		if place, found := places[key]; found {
+			events[k].Source = place.String()
+			events[k].Function = place.Method
+		}
+	}
+}
+
+// projectRoot returns the directory in which this program was compiled, with a final slash.
+func projectRoot() string {
+	_, file, _, _ := runtime.Caller(0)
+	return strings.TrimSuffix(file, "tests/study/timeline/events.go")
+}
+
 func nodeName(number int) string { return fmt.Sprint("node", number) }
 
 // nodeNumber returns 2 for "node2", and 0 for "".
@@ -95,19 +119,17 @@ func shortName(function string) string {
 	return named[strings.LastIndex(named, ".")+1:]
 }
 
-// source returns the line and the function that have caused the event being recorded. That
+// source returns the line and the function that have reported the event being recorded. That
 // is the innermost caller in the shipped code, apart from the files that only trace and log.
 func source() (line, function string) {
 	callers := make([]uintptr, 32)
 	frames := runtime.CallersFrames(callers[:runtime.Callers(1, callers)])
-	own, _ := frames.Next()
-	root := strings.TrimSuffix(own.File, "tests/study/timeline/events.go")
 	for {
 		frame, more := frames.Next()
 		isShipped := strings.HasPrefix(frame.Function, "dbdb/") && !strings.HasPrefix(frame.Function, "dbdb/tests/")
 		onlyReports := slices.Contains([]string{"trace.go", "logging.go", "debuglog.go"}, path.Base(frame.File))
 		if isShipped && !onlyReports {
-			return fmt.Sprintf("%s:%d", strings.TrimPrefix(frame.File, root), frame.Line), shortName(frame.Function)
+			return fmt.Sprintf("%s:%d", strings.TrimPrefix(frame.File, projectRoot()), frame.Line), shortName(frame.Function)
 		}
 		if !more {
 			return "", ""

@@ -69,6 +69,7 @@ func (r *recorder) recorded() []Event {
 
 // draw returns the diagram of the events of three nodes, of which node1 leads at first.
 func draw(events []Event) string {
+	Locate(events)
 	milliseconds := func(at time.Duration) string { return fmt.Sprintf("%5.1f", at.Seconds()*1000) }
 	return Draw([]raft.State{raft.Leader, raft.Follower, raft.Follower}, events, milliseconds)
 }

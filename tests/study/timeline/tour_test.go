@@ -4,6 +4,7 @@ import (
 	"flag"
 	"os"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -47,6 +48,25 @@ func TestTourShowsTodaysTimelines(t *testing.T) {
 			}
 			require.Equal(t, recorded, shown, "run go test ./tests/study/timeline -rewrite, and check that the tour's text still fits")
 		})
+	}
+}
+
+func TestTimelinesPointAtNoTraceOrLogCall(t *testing.T) {
+	if len(mutant.StudentFiles(projectRoot())) > 0 {
+		t.Skip("the course hides the shipped rules")
+	}
+	var timelines strings.Builder
+	for _, scenario := range scenarios {
+		record(t, scenario.run, &timelines)
+	}
+	places := regexp.MustCompile(`(\S+\.go):(\d+)`).FindAllStringSubmatch(timelines.String(), -1)
+	require.NotEmpty(t, places)
+	for _, place := range places {
+		text, err := os.ReadFile(projectRoot() + place[1])
+		require.NoError(t, err)
+		line, _ := strconv.Atoi(place[2])
+		code := strings.Split(string(text), "\n")[line-1]
+		require.NotRegexp(t, `\.(trace|log[A-Z]\w*)\(`, code, "name the code behind %s in tests/sim/play/places.go", place[0])
 	}
 }
 

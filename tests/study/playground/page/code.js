@@ -41,74 +41,48 @@ export function drawEvents(chosen) {
   return event?.src ? event : mostImportant
 }
 
-// An event's src is the line of Go code that reported the event. The functions in raft/rules.go
-// implement Figure 2, but their callers report the events, so src would show the caller instead of the
-// rule. This table maps the name of each such rule to [function, pattern of the line to highlight]. An
-// optional third element names a different rule, whose text becomes the pane's heading.
-const rulesOfFigure2 = {
-  'All Servers 2': ['observeTerm', /becomeFollower/],
-  'RequestVote 1': ['vote', /return false/],
-  'RequestVote 2': ['vote', /r\.votedFor = /],
-  'RequestVote 2 refused': ['vote', /isUpToDate/],
-  'AppendEntries 2': ['store', /return false/],
-  'AppendEntries 4': ['store', /r\.append\(/],
-  'AppendEntries 5': ['store', /setCommitIndex/],
-  'Leaders 4': ['advanceCommitIndex', /setCommitIndex/],
-  // After a successful reply, the leader checks whether it can commit. So the pane shows the commit
-  // rule.
-  'Leaders 3 success': ['advanceCommitIndex', /if /, 'Leaders 4'],
+// reportedAt returns the place of the call that traced an event. The pane shows that call only if the
+// event's rule has no place of its own (see tests/sim/play/places.go).
+function reportedAt(event) {
+  const [file, line] = event.src.split(':')
+  return { file: `raft/${file}`, line }
 }
 
-const linesOf = async (file) => ((await load(`raft/${file}`, (r) => r.text())) ?? '').split('\n')
-
-// locateRule finds the line that implements a rule listed in rulesOfFigure2, or returns null. During
-// "make learn", a student rewrites the functions of rules.go in exercises.go. locateRule then searches
-// only exercises.go, because rules.go would give away the solutions.
-async function locateRule(rule) {
-  const [method, pattern, shownRule] = rulesOfFigure2[rule] ?? []
-  if (!method) return null
-  const isLearning = (await linesOf('rules.go')).some((line) => line.includes(' is in exercises.go'))
-  const file = isLearning ? 'exercises.go' : 'rules.go'
-  const lines = await linesOf(file)
-  const start = lines.findIndex((line) => line.includes(`) ${method}(`))
-  if (start < 0 || lines[start + 1]?.includes('// Your code here.')) return null
-  const end = lines.findIndex((line, k) => k > start && line.startsWith('}'))
-  const hit = lines.findIndex((line, k) => k > start && k < end && pattern.test(line.split('//')[0]))
-  return { file, lines, hit: Math.max(hit, start), shownRule }
+// enclosingLine returns the index of the line that opens the block around a line, such as an if.
+function enclosingLine(lines, inner) {
+  const indent = (line) => line.search(/\S/)
+  return lines.findLastIndex((line, k) => k < inner && line && indent(line) < indent(lines[inner]))
 }
 
-// locate returns the code to show for an event: the file's name, its lines, and the index of the line
-// to highlight (hit). If locateRule finds nothing, locate uses the line that reported the event.
-async function locate(event) {
-  const rule = await locateRule(event.rule)
-  if (rule) return rule
-  const [file, number] = event.src.split(':')
-  return { file, lines: await linesOf(file), hit: number - 1 }
-}
+const excerptLines = 8
 
 // drawCode shows an excerpt of the function that contains an event's line, without comment lines. The
 // event's line gets a strong highlight. The enclosing statement, such as an if, gets a faint highlight.
 export async function drawCode(event) {
   if (!event?.src) return fill('code') // style.css shows the legend while #code is empty.
-  const [{ file, lines, hit, shownRule }, rules] = await Promise.all([locate(event), load('rules.json', (r) => r.json())])
+  const rules = await load('rules.json', (r) => r.json())
+  // After a successful reply, the leader checks whether it can commit. So the pane shows the condition
+  // of the commit rule.
+  const showsCondition = event.rule === 'Leaders 3 success' && Boolean(rules?.['Leaders 4'].place)
+  const name = showsCondition ? 'Leaders 4' : event.rule
+  const rule = rules?.[name]
+  const { file, line } = rule?.place ?? reportedAt(event)
+  const lines = ((await load(file, (r) => r.text())) ?? '').split('\n')
   // The user may have moved to another step while the files were loading.
   const isStillShown = play.film.steps[narratedStep()].events.some((e) => e.src === event.src)
   if (!isStillShown) return
 
-  const indent = (line) => line.search(/\S/)
-  const start = lines.findLastIndex((line, k) => k <= hit && line.startsWith('func '))
-  const enclosing = lines.findLastIndex((line, k) => k < hit && line && indent(line) < indent(lines[hit]))
-  const end = lines.findIndex((line, k) => k >= hit && line === '}')
-  const until = shownRule ? end : Math.min(end, hit + 1)
-  const code = [...lines.keys()].filter((k) => k >= start && k <= until && !/^\s*\/\//.test(lines[k]))
-  // A function may be long, so its first lines are omitted to keep the excerpt to eight lines. The
-  // event's line and the lines after it are always shown.
-  const shown = code.filter((k, position) => k >= hit || position >= code.length - 8)
+  const start = lines.findLastIndex((text, k) => k < line && text.startsWith('func '))
+  const hit = showsCondition ? Math.max(start, enclosingLine(lines, line - 1)) : line - 1
+  const enclosing = enclosingLine(lines, hit)
+  const end = lines.indexOf('}', hit)
+  const code = [...lines.keys()].filter((k) => k >= start && k <= end && !/^\s*\/\//.test(lines[k]))
+  // The excerpt starts as early in the function as it can, but includes the line after the event's line.
+  const shown = code.slice(0, Math.max(excerptLines, code.indexOf(hit) + 2)).slice(-excerptLines)
   const classes = (k) => (k === hit && 'hit') || (k === enclosing && k > start && 'cause')
-  const name = shownRule ?? event.rule
-  const rule = rules?.[name]
+  const citation = rule?.paper ? `${name}, ${rule.paper}` : name
   fill('code',
-    el('p', {}, el('b', {}, shownRule && 'commits only if ', rule?.text), el('small', {}, `${name}, ${rule?.paper} · raft/${file}:${hit + 1}`)),
+    el('p', {}, el('b', {}, showsCondition && 'commits only if ', rule?.text), el('small', {}, `${citation} · ${file}:${hit + 1}`)),
     el('pre', {}, shown.map((k) => codeLine(lines[k], k, classes(k)))))
   reveal($('code').querySelector('pre'), $('code').querySelector('.hit'))
 }
