@@ -22,6 +22,13 @@ const tourPath = "../../../raft/TOUR.md"
 
 var lineNumbers = regexp.MustCompile(`\.go:\d+`)
 
+// repeatedRows matches the rows in which the crash repeats the write's timeline. The tour omits them, and
+// keeps only the captured rows around them.
+var repeatedRows = []*regexp.Regexp{
+	regexp.MustCompile(`(receives a write.*\n)(?:.*\n)+(.*LOSES POWER)`),
+	regexp.MustCompile(`(appends the command \d+@3.*\n)(?:.*\n)+(.*gets the result)`),
+}
+
 func TestTourShowsTodaysTimelines(t *testing.T) {
 	if len(mutant.StudentFiles("../../..")) > 0 {
 		t.Skip("the tour shows the shipped code, and a correct solution of the course may behave differently")
@@ -38,6 +45,9 @@ func TestTourShowsTodaysTimelines(t *testing.T) {
 			var timeline strings.Builder
 			record(t, scenario.run, &timeline)
 			recorded := timeline.String()
+			for _, rows := range repeatedRows {
+				recorded = rows.ReplaceAllString(recorded, "$1      (rows omitted: as in the write above)\n$2")
+			}
 			if shouldRewrite() {
 				require.NoError(t, os.WriteFile(tourPath, []byte(before+command+recorded+"```"+after), 0o644))
 				return
