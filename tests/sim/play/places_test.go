@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"dbdb/raft"
-	"dbdb/tests/mutants/mutant"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -17,7 +16,9 @@ import (
 
 func enterShippedProject(t *testing.T) {
 	t.Chdir("../../..")
-	if len(mutant.StudentFiles(".")) > 0 {
+	inCore, _ := filepath.Glob("raft/exercises.go")
+	belowCore, _ := filepath.Glob("raft/*/exercises.go")
+	if inCore != nil || belowCore != nil {
 		t.Skip("the course hides the shipped rules")
 	}
 }
