@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"io"
 	"log/slog"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -144,7 +145,11 @@ func requireCommand(t *testing.T, f *fake, body []byte) {
 		index, _ := m["if"].(float64)
 		ttl, _ := m["ttl"].(float64)
 		o := kvstore.Operation{Key: text("key"), Value: text("value"), Conditional: conditional, If: raft.Index(index), TTL: int(ttl)}
-		o.Op = map[string]kvstore.Op{"set": kvstore.Set, "del": kvstore.Del, "check": kvstore.Check}[string(text("op"))]
+		for op := range kvstore.Op(math.MaxUint8) {
+			if op.String() == m["op"] {
+				o.Op = op
+			}
+		}
 		if encoded, ok := m["base64"].(string); ok {
 			var err error
 			o.Value, err = base64.StdEncoding.DecodeString(encoded)

@@ -76,6 +76,12 @@ func (h *history) add(cmd []byte, changes []Change) {
 	b.commands++
 	h.commands++
 	h.bytes += int64(len(changes)) * changeBytes
+	// If an operation computes a value, the value is no part of the command, and needs its own memory.
+	var valueBytes int64
+	for k := range changes {
+		valueBytes += int64(len(changes[k].Value))
+	}
+	h.bytes += max(valueBytes-int64(len(cmd)), 0)
 	h.trim()
 	h.wakeReaders()
 }
@@ -96,9 +102,9 @@ func (h *history) blockWithRoom(bytesBefore int64) *block {
 	return &h.blocks[len(h.blocks)-1]
 }
 
-// trim drops the oldest blocks until the history is within its limits.
+// trim drops the oldest blocks until the history is within its limits. The newest block stays.
 func (h *history) trim() {
-	for h.commands > maxHistoryCommands || h.bytes-h.blocks[0].startBytes > maxHistoryBytes {
+	for h.commands > maxHistoryCommands || len(h.blocks) > 1 && h.bytes-h.blocks[0].startBytes > maxHistoryBytes {
 		oldest := &h.blocks[0]
 		h.after = oldest.lastIndex()
 		h.commands -= oldest.commands

@@ -159,3 +159,12 @@ func TestHistoryCountsTheMemoryOfItsChanges(t *testing.T) {
 	assert.Positive(t, kept)
 	assert.LessOrEqual(t, kept*int(unsafe.Sizeof(Change{})), maxHistoryBytes)
 }
+
+func TestHistoryCountsValuesThatAreNotInTheCommand(t *testing.T) {
+	var h history
+	computed := string(make([]byte, maxHistoryBytes))
+	for i := range raft.Index(3) {
+		h.add(nil, []Change{{Entry: Entry{Value: computed, Index: i + 1}}})
+		assert.Equal(t, i, h.after)
+	}
+}

@@ -25,7 +25,7 @@ const (
 	MaxTTL = 24 * 60 * 60
 )
 
-// Op is the kind of an operation.
+// Op is the kind of an operation. raft/CHANGING.md shows how to add one.
 type Op byte
 
 // These numbers are stored in the logs of running clusters, so they must never change.

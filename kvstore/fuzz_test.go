@@ -19,9 +19,15 @@ func FuzzApply(f *testing.F) {
 	for _, data := range malformedCommands {
 		f.Add([]byte(data))
 	}
-	f.Add(command(f, Set, "x", "24"))
-	f.Add(command(f, Set, "new", ""))
-	f.Add(command(f, Del, "x", ""))
+	for op := range Op(ttlFlag) {
+		for _, key := range []string{"x", "new"} {
+			for _, value := range []string{"", "24"} {
+				if cmd, err := Encode(one(Operation{Op: op, Key: []byte(key), Value: []byte(value)})); err == nil {
+					f.Add(cmd)
+				}
+			}
+		}
+	}
 	f.Add(OpenSession())
 	retry, err := Encode(keyed("k", setTo("1")).since(3))
 	require.NoError(f, err)
@@ -63,9 +69,9 @@ func FuzzApply(f *testing.F) {
 		clear(data) // small values must not share the memory of a whole message
 		require.Equal(t, wantResult, result)
 		require.Equal(t, index, s.applied)
-		require.Equal(t, want, entriesOf(s))
+		require.Equal(t, want, entriesOf(s), "Store.execute differs from its model, carryOut in kvstore/fuzz_test.go")
 		for _, o := range c.Operations {
-			if e, _ := s.Entry(string(o.Key)); wantResult.Outcome == Done && o.Op != Check {
+			if e, _ := s.Entry(string(o.Key)); wantResult.Outcome == Done && (o.Op == Set || o.Op == Del) {
 				require.Equal(t, o.TTL, e.TTL)
 			}
 		}

@@ -29,6 +29,10 @@ type Effects struct {
 	Apply []Entry
 	// Reads has the linearizable reads for which the leader has confirmed that it still leads.
 	// Serve each read once the state machine has applied the entry at the read's Index.
+	//
+	// Reads are confirmed in the order of the calls of Raft.ReadIndex, each at most once, and only
+	// while the leadership that accepted them lasts. No read may overtake an earlier one: when a
+	// leadership ends, package replica takes the unconfirmed reads to be the latest ones.
 	Reads []ReadState
 }
 

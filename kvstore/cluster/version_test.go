@@ -3,14 +3,18 @@ package cluster_test
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"testing"
 	"testing/synctest"
 
 	"dbdb/kvstore/cluster"
+	"dbdb/raft"
 	"dbdb/tests/testkit/apitest"
 
 	"github.com/stretchr/testify/assert"
 )
+
+var newestVersion = fmt.Sprint(raft.MaxVersion())
 
 // expiring is a command that servers of earlier versions do not know.
 const expiring = `{"op":"set","key":"x","value":"1","ttl":30}`
@@ -23,7 +27,7 @@ func TestNewCommandsWaitForAllNodes(t *testing.T) {
 		newer := leader.Others[node2.ID]
 		older := func(ctx context.Context, message []byte) ([]byte, error) { // it does not tell its version
 			reply, err := newer(ctx, message)
-			return bytes.Replace(reply, []byte(`"version":9`), []byte(`"version":0`), 1), err
+			return bytes.Replace(reply, []byte(`"version":`+newestVersion), []byte(`"version":0`), 1), err
 		}
 		leader.Change(func(*cluster.Info) { leader.Others[node2.ID] = older })
 		assert.Equal(t, 200, send(servers[1], "POST", "/apply", setX).Code)
@@ -59,7 +63,7 @@ func TestIdempotencyKeyIsIgnoredUntilTheUpgradeIsFinalized(t *testing.T) {
 		assert.Empty(t, send(servers[0], "GET", "/v1/kv", "").Header().Get("Dbdb-Position"))
 		assert.Equal(t, uint64(8), leader.State.Version)
 
-		assert.JSONEq(t, `{"clusterVersion":9}`, send(servers[1], "POST", "/v1/upgrade/finalize", "").Body.String())
+		assert.JSONEq(t, `{"clusterVersion":`+newestVersion+`}`, send(servers[1], "POST", "/v1/upgrade/finalize", "").Body.String())
 		assert.Equal(t, "stored", send(servers[0], "POST", "/apply", setX, keyed).Header().Get("Dbdb-Idempotency"))
 	})
 }

@@ -2,10 +2,13 @@ package partition
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"dbdb/kvstore"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -167,4 +170,25 @@ func TestViolationHasOnlyTheOperationsThatContradict(t *testing.T) {
 		`get → [x="v11" of index 11]`,
 		`at index 12 there is x="v12" of index 12, but the client has x="v11" of index 11`,
 	}, texts)
+}
+
+// unmodeled gives the reason for each operation that the suite does not send. The model recognizes a write by its
+// unique value, so it cannot follow an operation that computes a value from the previous one.
+var unmodeled = map[kvstore.Op]string{}
+
+func TestEveryOperationIsModeled(t *testing.T) {
+	drawn := map[string]bool{}
+	d := generator{coldKeys: 20, largestValue: 100, transactions: true}
+	for range 10_000 {
+		for _, a := range d.write() {
+			drawn[a.kind] = true
+		}
+	}
+	for kind := range kvstore.Op(math.MaxUint8) {
+		hasName := kind.String() != fmt.Sprintf("op %d", kind)
+		if hasName && !drawn[kind.String()] && unmodeled[kind] == "" {
+			t.Errorf("the partition suite never sends %v: add it to generator.action, rawUser.write, action.forClient "+
+				"and reference.apply, or give a reason in unmodeled (tests/partition/model_test.go)", kind)
+		}
+	}
 }
