@@ -9,6 +9,8 @@
 //	go run ./tests/mutants -exercise 1
 //	                                       how a cluster with that mutant behaves, then the answer
 //	go run ./tests/mutants -diff figure-8  the mutant as a diff, for patch -p1
+//	go run ./tests/mutants -diff projects/incr
+//	                                       the same for a project of raft/CHANGING.md
 //
 // A mutant is a file NAME.mutant in catalog: the rule that it breaks, how, what a user sees, and
 // the code to find and replace. Package mutant describes the format. `go test -overlay` compiles edited
@@ -20,6 +22,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path"
 	"runtime"
 	"slices"
 	"strconv"
@@ -39,7 +42,11 @@ func main() {
 			names = []string{inOrder(all)[n-1].Name}
 		}
 	}
-	mutants, err := mutant.Load(mutant.Catalog, names)
+	dir := mutant.Catalog
+	if path.Dir(flag.Arg(0)) == "projects" {
+		dir = path.Dir(mutant.Catalog)
+	}
+	mutants, err := mutant.Load(dir, names)
 	switch {
 	case err != nil:
 	case *diff:

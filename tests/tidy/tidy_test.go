@@ -176,6 +176,7 @@ var mayImport = map[string][]string{
 	"tests/study/timeline":        {"cmd/dbdb/dbdbtest", "kvstore/api", "raft", "raft/wal", "rpc", "tests/mutants/mutant", "tests/sim/play", "tests/sim", "tests/simdisk", "tests/simnet", "tests/testkit", "tests/testkit/fsync", "tests/testkit/simnode"},
 	"tests/study/counter":         {"raft", "raft/node", "raft/wal", "rpc", "tests/simdisk", "tests/simnet"},
 	"tests/e2e/openapi":           {"cmd/dbdb/dbdbtest", "httpapi", "kvstore/api", "raft", "tests/testkit/apitest", "tests/testkit/fakenode"},
+	"tests/e2e/operations":        {"httpapi", "kvstore", "kvstore/api", "raft", "tests/testkit/apitest", "tests/testkit/fakenode"},
 	"tests/e2e/openapi/generated": {"cmd/dbdb/dbdbtest"},
 	"tests/tidy":                  {"tests/mutants/mutant"},
 	"tests/bench":                 {"httpapi/client", "rpc", "tests/testkit"},

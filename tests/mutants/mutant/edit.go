@@ -28,8 +28,14 @@ var errEditFormat = errors.New("an edit has the lines File, Func (optional), Fin
 // span is the part text[start:end] of a text.
 type span struct{ start, end int }
 
-// apply returns the edited source, formatted by gofmt.
+// apply returns the edited source. Go code is formatted by gofmt.
 func (e Edit) apply(source string) (string, error) {
+	if !strings.HasSuffix(e.File, ".go") {
+		if count := strings.Count(source, e.Find); count != 1 {
+			return "", fmt.Errorf("`%s` matches %d times in %s", oneLine(e.Find), count, e.File)
+		}
+		return strings.Replace(source, e.Find, e.Replace, 1), nil
+	}
 	match, err := e.locate(source)
 	if err != nil {
 		return "", err

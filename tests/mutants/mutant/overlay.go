@@ -62,7 +62,7 @@ func keepLineNumbers(file, shipped, mutated string) string {
 	var text strings.Builder
 	afterChange := false
 	for _, line := range compare(shipped, mutated) {
-		if line.mark == kept && afterChange {
+		if line.mark == kept && afterChange && strings.HasSuffix(file, ".go") {
 			fmt.Fprintf(&text, "//line %s:%d\n", filepath.Base(file), line.oldNumber)
 		}
 		if line.mark != removed {

@@ -1,0 +1,70 @@
+package main
+
+import (
+	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"testing"
+
+	"dbdb/tests/mutants/mutant"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// These tests prove the outcomes that raft/CHANGING.md states.
+
+// project returns the edits of a project.
+func project(t *testing.T, name string) []mutant.Edit {
+	if testing.Short() {
+		t.Skip("builds dbdb with a project's edits")
+	}
+	projects, err := mutant.Load("tests/mutants/projects", []string{name})
+	require.NoError(t, err)
+	edited, _ := exec.Command("git", slices.Concat([]string{"diff", "--name-only", "HEAD", "--"}, projects[0].Files())...).Output()
+	if len(edited) > 0 {
+		t.Skipf("the project may conflict with uncommitted changes in:\n%s", edited)
+	}
+	return projects[0].Edits
+}
+
+func requireOutcome(t *testing.T, edits []mutant.Edit, wantFailure bool, args ...string) string {
+	overlay, err := mutant.Mutant{Name: "projects/*", Edits: edits}.Overlay()
+	require.NoError(t, err)
+	output, failed, err := goTest(overlay, args...)
+	require.NoError(t, err)
+	require.Equal(t, wantFailure, failed, output)
+	return output
+}
+
+func TestProjectIncr(t *testing.T) {
+	inRoot(t)
+	args := []string{"./kvstore", "./tests/e2e/operations", "./tests/partition", "-run=EveryOperation|FuzzApply", "-failfast=false"}
+	output := requireOutcome(t, project(t, "incr"), true, args...)
+	for _, missing := range []string{"incr/growth", "incr/version", "incr/OpenAPI", "carryOut", "never sends incr"} {
+		assert.Contains(t, output, missing)
+	}
+	assert.NotRegexp(t, "incr/(effect|JSON|permission)", output)
+	requireOutcome(t, slices.Concat(project(t, "incr"), project(t, "incr-finish")), false, args...)
+}
+
+func TestProjectElectionTimeout(t *testing.T) {
+	inRoot(t)
+	firstRowOnly := mutant.Edit{File: "tests/study/timeline/failover_test.go", Func: "TestFailoverTable", Find: "range speeds", Replace: "range speeds[:1]"}
+	edits := append(project(t, "election-timeout"), firstRowOnly)
+	output := requireOutcome(t, edits, false, "./tests/study/timeline", "-run=^TestFailoverTable$", "-v", "-deaths=75")
+	medians := regexp.MustCompile(`3 +2ms +1ms +(\S+) +\S+ +\S+ +(\S+)`).FindStringSubmatch(output)
+	require.NotNil(t, medians, output)
+	killed, _ := strconv.ParseFloat(medians[1], 64)
+	silent, _ := strconv.ParseFloat(medians[2], 64)
+	assert.InDelta(t, 0.02, killed, 0.01)
+	assert.InDelta(t, 0.17, silent, 0.03)
+	t.Log(medians[0])
+}
+
+func TestProjectLeaseReads(t *testing.T) {
+	inRoot(t)
+	output := requireOutcome(t, project(t, "lease-reads"), true, "./tests/sim", "-run=^TestSim$", "-seeds=2000")
+	assert.Contains(t, output, "CHECK FAILED: A read")
+}
