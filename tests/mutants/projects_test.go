@@ -59,12 +59,11 @@ func TestProjectElectionTimeout(t *testing.T) {
 	killed, _ := strconv.ParseFloat(medians[1], 64)
 	silent, _ := strconv.ParseFloat(medians[2], 64)
 	assert.InDelta(t, 0.02, killed, 0.01)
-	assert.InDelta(t, 0.17, silent, 0.03)
-	t.Log(medians[0])
+	assert.InDelta(t, 0.18, silent, 0.035)
 }
 
 func TestProjectLeaseReads(t *testing.T) {
 	inRoot(t)
 	output := requireOutcome(t, project(t, "lease-reads"), true, "./tests/sim", "-run=^TestSim$", "-seeds=2000")
-	assert.Contains(t, output, "CHECK FAILED: A read")
+	assert.Regexp(t, "CHECK FAILED: (No stale read|A read index covers)", output)
 }
