@@ -30,7 +30,7 @@ type span struct{ start, end int }
 
 // apply returns the edited source. Go code is formatted by gofmt.
 func (e Edit) apply(source string) (string, error) {
-	if !strings.HasSuffix(e.File, ".go") {
+	if strings.HasSuffix(e.File, ".yaml") {
 		if count := strings.Count(source, e.Find); count != 1 {
 			return "", fmt.Errorf("`%s` matches %d times in %s", oneLine(e.Find), count, e.File)
 		}

@@ -16,8 +16,8 @@
 // are optional. An empty Replace deletes the code. Edits are applied in order.
 //
 // Find is compared with the file token by token, so comments and white space never matter. It must match
-// exactly once in the function that Func names, or in the whole file if there is no Func. In a file
-// that is not Go, Find is compared as plain text.
+// exactly once in the function that Func names, or in the whole file if there is no Func. In a YAML
+// file, Find is compared as plain text.
 package mutant
 
 import (
