@@ -322,7 +322,7 @@ func TestServerOfAnotherVersionIsRefusedWithAReason(t *testing.T) {
 		}()
 		var refused *RefusedError
 		require.ErrorAs(t, callOnce(c), &refused)
-		assert.Equal(t, "unknown format version 1: node1 speaks version 9; run the same dbdb on all servers", refused.Reason)
+		assert.Equal(t, "unknown format version 1: node1 speaks version "+fmt.Sprint(newestVersion)+"; run the same dbdb on all servers", refused.Reason)
 	})
 }
 

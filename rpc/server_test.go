@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/hex"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -76,7 +77,7 @@ func TestOnlyALeaderThatLooksForThisNameIsARival(t *testing.T) {
 
 func TestHelloOfAnotherVersionIsToldWhichVersionsDiffer(t *testing.T) {
 	future := envelope([]byte("a payload of the future"), newestVersion+1)
-	for version, buf := range map[string][]byte{"10": future, "1": helloOfVersion1(t)} {
+	for version, buf := range map[string][]byte{fmt.Sprint(newestVersion + 1): future, "1": helloOfVersion1(t)} {
 		withServer(t, func(t *testing.T, n *network) {
 			s := n.connect(t)
 			s.write(buf)
@@ -84,7 +85,7 @@ func TestHelloOfAnotherVersionIsToldWhichVersionsDiffer(t *testing.T) {
 			require.NoError(t, err)
 			w, err := decode[welcome](payload)
 			require.NoError(t, err)
-			assert.Equal(t, "unknown format version "+version+": node2 speaks version 9; run the same dbdb on all servers", w.reason)
+			assert.Equal(t, "unknown format version "+version+": node2 speaks version "+fmt.Sprint(newestVersion)+"; run the same dbdb on all servers", w.reason)
 			s.requireClosed()
 		})
 	}

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"fmt"
 	"testing"
 	"testing/synctest"
 
@@ -44,7 +45,7 @@ func TestServerThatTheClusterHasLeftBehindIsNotCalled(t *testing.T) {
 		go oldServer(t, n)
 		var refused *RefusedError
 		require.ErrorAs(t, callOnce(c), &refused)
-		assert.Equal(t, "node2 runs version 6, and this cluster needs version 9: upgrade it to the release that the other nodes run", refused.Reason)
+		assert.Equal(t, "node2 runs version 6, and this cluster needs version "+fmt.Sprint(newestVersion)+": upgrade it to the release that the other nodes run", refused.Reason)
 	})
 }
 
@@ -65,6 +66,6 @@ func TestCallerThatTheClusterHasLeftBehindIsRefused(t *testing.T) {
 		old.requireClosed()
 		again := n.connect(t)
 		err := again.handshake(hello, raft.OldestVersion)
-		assert.ErrorContains(t, err, "node1 runs version 6, and this cluster needs version 9")
+		assert.ErrorContains(t, err, "node1 runs version 6, and this cluster needs version "+fmt.Sprint(newestVersion))
 	})
 }

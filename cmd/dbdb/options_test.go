@@ -9,6 +9,7 @@ import (
 
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/internal/server"
+	"dbdb/raft"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -118,7 +119,7 @@ func TestHelpAndVersionGoToStdout(t *testing.T) {
 	code, stdout, stderr := runOnce(t, nil, "--version")
 	assert.Equal(t, 0, code)
 	assert.Empty(t, stderr)
-	assert.Regexp(t, `^dbdb .*go1\.\d+.*\nIt works in clusters of version 6 to 9\.\n$`, stdout)
+	assert.Regexp(t, `^dbdb .*go1\.\d+.*\nIt works in clusters of version 6 to `+fmt.Sprint(raft.MaxVersion())+`\.\n$`, stdout)
 }
 
 func TestFlagHasFourForms(t *testing.T) {
