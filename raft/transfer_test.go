@@ -231,7 +231,7 @@ func TestSuccessorHasLongestLog(t *testing.T) {
 
 // A leader whose disk hangs sends heartbeats, but no snapshots.
 func TestLeaderWithHungDiskHandsOver(t *testing.T) {
-	const hung = 200 // ticks
+	hung := 10 * Config{}.withDefaults().ElectionTicks
 	for _, c := range []struct {
 		name        string
 		silent      int

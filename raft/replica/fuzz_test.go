@@ -112,7 +112,7 @@ func (w *fuzzServer) start() {
 		}))
 	}
 	w.Replica = replica.New(replica.Config{
-		Raft: raft.Config{ID: "n1", Rand: rand.New(rand.NewPCG(1, 2)), TrailingBytes: 300},
+		Raft: raft.Config{ID: "n1", Rand: rand.New(rand.NewPCG(1, 2)), ElectionTicks: electionTicks, TrailingBytes: 300},
 		Disk: w, Snapshots: fuzzSnapshots{w}, Transport: &w.calls, SnapshotBytes: 600,
 		StateMachine: struct{ replica.StateMachine }{w.store}, // not a Checker: a newer command would end the script
 		Failed:       func(err error) { require.NoError(w.t, err, "the log refused a Save") },
@@ -364,7 +364,7 @@ func (s *script) appendEntries(a raft.AppendEntriesArgs) {
 
 // elect makes n1 the leader in term 2.
 func (s *script) elect() {
-	s.add(stepTicks, []byte{40})
+	s.add(stepTicks, []byte{2 * electionTicks})
 	s.add(stepRequestVoteReply, rpc.EncodeRequestVoteReply(nil, raft.RequestVoteReply{Term: 1, VoteGranted: true}))
 	s.WriteByte(stepFail) // the other pre-vote
 	s.sync()

@@ -16,6 +16,9 @@ import (
 
 // A replica whose disk, transport and snapshot store answer when the test says so.
 
+// electionTicks is the election timeout of these tests, whatever the default is.
+const electionTicks = 20
+
 type rig struct {
 	*replica.Replica
 	t         *testing.T
@@ -33,6 +36,7 @@ func newRigWith(t *testing.T, voters int, cfg replica.Config) *rig {
 	r := &rig{t: t}
 	members := []raft.Member{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}[:voters]
 	cfg.Raft.ID, cfg.Raft.Rand = "n1", rand.New(rand.NewPCG(1, 2))
+	cfg.Raft.ElectionTicks = electionTicks
 	cfg.Disk, cfg.Snapshots, cfg.Transport, cfg.StateMachine = &r.disk, &r.store, &r.transport, &r.machine
 	cfg.Failed = func(err error) { r.failed = err }
 	var disk raft.Restored

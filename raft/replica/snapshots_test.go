@@ -226,7 +226,7 @@ func TestDiskThatFailedOnceDoesNotHang(t *testing.T) {
 	r.store.reads[0].done(nil, 0, errors.New("bad sector"))
 	r.tick(5)
 	r.store.reads[1].done([]byte("0123"), 6, nil)
-	for range 200 {
+	for range 10 * electionTicks {
 		r.Tick()
 		r.Flush()
 		r.answer()
@@ -237,14 +237,14 @@ func TestDiskThatFailedOnceDoesNotHang(t *testing.T) {
 // Another server can send the snapshot.
 func TestLeaderThatCannotReadItsSnapshotHandsOver(t *testing.T) {
 	r := startSending(t)
-	for range 199 {
+	for range 10*electionTicks - 1 {
 		r.Tick()
 		r.Flush()
 		r.answer()
 	}
-	require.False(t, r.Raft().Transferring())
+	require.False(t, r.Raft().Transferring(), "the leader must wait ten election timeouts for its disk")
 	r.Tick()
-	require.True(t, r.Raft().Transferring())
+	require.True(t, r.Raft().Transferring(), "a disk that is silent for ten election timeouts counts as hung")
 }
 
 func TestFormerLeadersHungReadDelaysNoElection(t *testing.T) {

@@ -30,7 +30,7 @@ func startLateTransfer(t *testing.T, got *answers) *rig {
 	r.TransferLeadership("n3", got.next())
 	r.Flush()
 	r.transport.timeouts[0].done(raft.TimeoutNowReply{}, errors.New("unreachable"))
-	r.tick(79)
+	r.tick(4*electionTicks - 1)
 	return r
 }
 
@@ -46,7 +46,7 @@ func TestTransferToSilentServerEnds(t *testing.T) {
 	r.propose("y", func(error) {})
 	r.TransferLeadership("n3", got.next())
 	r.Flush()
-	r.tick(80)
+	r.tick(4 * electionTicks)
 	require.Equal(t, answers{raft.ErrOutcomeUnknown, raft.ErrNoTransfer}, got, "n3 lacks y, so it was not asked")
 }
 
@@ -76,7 +76,7 @@ func TestTransferEndsBeforeAHungDiskBeginsTheNext(t *testing.T) {
 	tick(1)
 	var got answers
 	r.TransferLeadership("n3", got.next())
-	tick(199)
+	tick(10*electionTicks - 1)
 	require.Equal(t, answers{errPending}, got)
 	tick(1)
 	require.Equal(t, answers{raft.ErrOutcomeUnknown}, got)
