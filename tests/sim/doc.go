@@ -7,7 +7,8 @@
 // lose unsynced data and corrupt synced data. In the recovery phase, the faults end and the cluster
 // must recover within a time limit (liveness). Safety properties are checked after every step of a
 // server, in both phases. Some runs have slow links and disks throughout, up to the limits in
-// DESIGN.md, and their time limit grows accordingly.
+// DESIGN.md, and their time limit grows accordingly. Only those runs use the default election
+// timeout of raft.Config. The others use electionTicks in profile.go.
 //
 // To simulate many seeds:
 //

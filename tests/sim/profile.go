@@ -127,7 +127,7 @@ const (
 )
 
 // electionTicks is the shortest election timeout, unless the hardware is slow. The longest is twice
-// as long.
+// as long. It does not follow the default of raft.Config, because scripts count their ticks.
 const electionTicks = 15
 
 // noSnapshots is a value of snapshotBytes that no log ever reaches, so it disables snapshots.
@@ -198,15 +198,26 @@ func (p *profile) drawHints(r randomStream) {
 	}
 }
 
-// DESIGN.md promises progress up to these limits, with the production election timeout.
-const (
-	maxRoundTrip            = 600 * millisecond
-	maxSyncTime             = 2 * second
-	productionElectionTicks = 20
-)
+// defaultElectionTicks returns the default of raft.Config.ElectionTicks. It equals the shortest
+// heartbeat interval that Validate rejects.
+func defaultElectionTicks() int {
+	cfg := raft.Config{ID: "n1", Rand: randomStream{}, HeartbeatTicks: 1}
+	for cfg.Validate() == nil {
+		cfg.HeartbeatTicks++
+	}
+	return cfg.HeartbeatTicks
+}
+
+// hardwareLimits returns the limits up to which DESIGN.md promises progress. A shorter default
+// election timeout lowers them. A longer one does not raise them, because RPCs have fixed timeouts.
+func hardwareLimits() (maxRoundTrip, maxSyncTime int64) {
+	timeout := int64(defaultElectionTicks()) * tickPeriod
+	return min(3*timeout, 600*millisecond), min(10*timeout, 2*second)
+}
 
 // drawSlowHardware draws links and disks from the whole supported range, and often its limits.
 func (p *profile) drawSlowHardware(r randomStream) {
+	maxRoundTrip, maxSyncTime := hardwareLimits()
 	p.roundTrip = drawFrom(r, millisecond, r.between(millisecond, maxRoundTrip), maxRoundTrip)
 	p.syncTime = drawFrom(r, r.between(0, maxSyncTime/10), r.between(0, maxSyncTime), maxSyncTime)
 	p.fastDisks = drawFrom(r, 0, r.IntN(p.nodes))
@@ -214,7 +225,7 @@ func (p *profile) drawSlowHardware(r randomStream) {
 	// With tiny batches or chunks, the number of slow rounds would grow with the log.
 	p.raft.MaxBatchBytes, p.raft.MaxUncommittedBytes = 1<<20, 1<<20
 	p.chunkBytes = raft.MaxChunkBytes
-	p.raft.ElectionTicks = productionElectionTicks
+	p.raft.ElectionTicks = defaultElectionTicks()
 	p.readTimeoutTicks = 200
 	p.clientTimeout += 6 * p.slowRound() // A follower's read may wait for several rounds.
 
