@@ -42,6 +42,9 @@ func printSummary(out io.Writer, results []result) {
 		}
 		v := r.Violations[0]
 		fmt.Fprintf(out, "\nWorld: %v\n%s\n", r.World, r.circumstances())
+		if r.World.Slow || v.Guarantee == progress {
+			fmt.Fprintln(out, "The time limits assume DESIGN.md's election timeout (ElectionTicks in raft/config.go).")
+		}
 		fmt.Fprintf(out, "\n%s is violated (%s): %s\n", v.Guarantee, r.name(), v.Summary)
 		if omitted := len(v.Ops) - maxPrintedOps; omitted > 0 {
 			fmt.Fprintf(out, "   (the report has %d more operations)\n", omitted)

@@ -45,7 +45,8 @@ func (w world) leaseTTL(usual time.Duration) time.Duration {
 }
 
 // progressBound is how long a healthy, connected majority may commit nothing. A stalled leader steps down after
-// 5 s. An election and the next write take about 1 s and six steps, and an election may have to be repeated.
+// 25 election timeouts, or 5 s. An election and the next write take about 1 s and six steps, and an election may have
+// to be repeated.
 func (w world) progressBound() time.Duration { return 10*time.Second + w.steps(19) }
 
 // recoveryBound is how long the nodes may take to serve again once all faults are healed.

@@ -22,6 +22,16 @@ import (
 
 var fast = speed{2 * ms, ms}
 
+func TestElectionTimeoutIsTheDocumentedOne(t *testing.T) {
+	design, err := os.ReadFile("../../../DESIGN.md")
+	require.NoError(t, err)
+	shortest := electionTimeout().Milliseconds()
+	row := fmt.Sprintf("| Election timeout | %d to %d ms", shortest, 2*shortest)
+	if !strings.Contains(string(design), row) {
+		t.Errorf("To match ElectionTicks in raft/config.go, DESIGN.md's table of timeouts must say %q. Update its other multiples of E too.", row)
+	}
+}
+
 func TestKilledLeaderIsReplacedWithoutATimeout(t *testing.T) {
 	for _, size := range []int{3, 5} {
 		f := measureFailovers(t, 3, size, fast.exactly(), killLeader)
@@ -30,6 +40,7 @@ func TestKilledLeaderIsReplacedWithoutATimeout(t *testing.T) {
 }
 
 func TestThreeNodesNeedOneElectionOnSlowLinksAndDisks(t *testing.T) {
+	defer explainLimits(t)
 	for _, s := range []speed{{maxRoundTrip, ms}, {2 * ms, maxFsync}, {maxRoundTrip, maxFsync}} {
 		f := measureFailovers(t, 3, 3, s.exactly(), powerOffLeader)
 		assert.Equal(t, 3, f.elections, "three failovers at %v and %v", s.roundTrip, s.fsync)
@@ -38,6 +49,7 @@ func TestThreeNodesNeedOneElectionOnSlowLinksAndDisks(t *testing.T) {
 
 // Uneven delays are harder than the exact ones of the table, because they split more votes.
 func TestClustersRecoverOnUnevenLinksAndDisks(t *testing.T) {
+	defer explainLimits(t)
 	d := speed{maxRoundTrip, maxFsync}.atMost()
 	for _, size := range []int{3, 5} {
 		t.Log(size, "nodes, killed:", measureFailovers(t, *deaths, size, d, killLeader))
@@ -47,6 +59,7 @@ func TestClustersRecoverOnUnevenLinksAndDisks(t *testing.T) {
 
 // A bare majority needs every vote, so any two candidates split it.
 func TestBareMajorityRecoversOnUnevenLinksAndDisks(t *testing.T) {
+	defer explainLimits(t)
 	t.Log(measureFailovers(t, *deaths, 5, speed{maxRoundTrip, maxFsync}.atMost(), func(c *watchedCluster) {
 		c.kill(5)
 		killLeader(c)
@@ -62,7 +75,7 @@ func TestFirstCandidateDiesToo(t *testing.T) {
 				endLeader(c)
 			})
 			t.Logf("at [%s]: %v", moment, f)
-			assert.Less(t, f.median(), 1200*ms)
+			assert.Less(t, f.median(), 6*electionTimeout(), "two elections must take less than six election timeouts")
 		}
 	}
 }
@@ -100,13 +113,14 @@ func TestWaitingWriteGoesToTheNewLeaderAtOnce(t *testing.T) {
 }
 
 func TestGracefulStopCausesOneElection(t *testing.T) {
+	defer explainLimits(t)
 	for _, size := range []int{3, 5} {
 		for _, s := range []speed{fast, {100 * ms, 30 * ms}, {maxRoundTrip, 500 * ms}, {2 * ms, maxFsync}} {
 			synctest.Test(t, func(t *testing.T) {
 				c := newWatchedCluster(t, size, s.exactly())
 				c.terminate[0]()
 				time.Sleep(15 * time.Second)
-				assert.Equal(t, 1, c.elections(), "%d nodes at %v and %v", size, s.roundTrip, s.fsync)
+				assert.Equal(t, 1, c.elections(), "elections of %d nodes with a round trip of %v and fsyncs of %v", size, s.roundTrip, s.fsync)
 			})
 		}
 	}
@@ -120,7 +134,7 @@ func requireNoElection(t *testing.T, edit func(int, *dbdbtest.ServeConfig), dist
 		disturb(c)
 		time.Sleep(time.Second)
 		c.timed(c.followers[0], write)
-		require.Zero(t, c.elections())
+		require.Zero(t, c.elections(), "elections, although the leader works")
 		c.observe(nil)
 	})
 }
@@ -156,6 +170,7 @@ func TestKeyRotationCausesNoElection(t *testing.T) {
 
 // Idle markers, new segments and snapshots each add syncs to a Save.
 func TestHousekeepingOnTheSlowestDiskCausesNoElection(t *testing.T) {
+	defer explainLimits(t)
 	smallLog := func(_ int, config *dbdbtest.ServeConfig) { config.SnapshotBytes = 16 << 10 }
 	requireNoElection(t, smallLog, func(c *watchedCluster) {
 		c.delays.Store(new(speed{2 * ms, maxFsync}.exactly()))

@@ -29,6 +29,29 @@ const (
 	maxFailover  = time.Minute
 )
 
+const tick = 10 * ms
+
+// electionTimeout returns the shortest election timeout of the servers. It equals the shortest
+// heartbeat interval that Validate rejects.
+func electionTimeout() time.Duration {
+	cfg := raft.Config{ID: "n1", Rand: fixedPercent(0), HeartbeatTicks: 1}
+	for cfg.Validate() == nil {
+		cfg.HeartbeatTicks++
+	}
+	return time.Duration(cfg.HeartbeatTicks) * tick
+}
+
+// explainLimits tells the reader of a failed test if the election timeout is too short for the
+// limits. Every test that runs at the limits defers it.
+func explainLimits(t *testing.T) {
+	hungAfter := 10 * electionTimeout()
+	if t.Failed() && hungAfter < maxFsync {
+		t.Logf("The election timeout of %v (ElectionTicks in raft/config.go) is too short for DESIGN.md's liveness guarantee.\n"+
+			"A disk now counts as hung after %v, but the guarantee allows fsyncs of %v, and round trips of %v.",
+			electionTimeout(), hungAfter, maxFsync, maxRoundTrip)
+	}
+}
+
 // speeds lists the links and disks of the table.
 var speeds = []speed{
 	{2 * ms, ms},
@@ -58,6 +81,7 @@ func (s speed) atMost() delays {
 
 // TestFailoverTable prints the table of "make failover", and requires that every cluster recovers.
 func TestFailoverTable(t *testing.T) {
+	defer explainLimits(t)
 	const format = "%5v %10v %6v   %-27v%v\n"
 	const columns = "median   worst elections"
 	fmt.Printf("Seconds until a write succeeds, and the mean number of elections. Deaths per figure: %d.\n\n", *deaths)

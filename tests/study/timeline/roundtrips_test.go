@@ -112,6 +112,7 @@ func TestFollowersReadBesideWritesWaitsForNoTimer(t *testing.T) {
 
 // A leader that gave up on a slow reply would send the entries again, and so need more steps.
 func TestWriteOnSlowLinksAndDisksWaitsForOneOfEach(t *testing.T) {
+	defer explainLimits(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newWatchedCluster(t, 3, speed{maxRoundTrip, 500 * ms}.exactly())
 		c.timed(c.leader, write) // A node's first write also opens its session.
