@@ -183,7 +183,8 @@ func startCluster(t *testing.T, size int, roundTrip time.Duration, bytesPerSecon
 		require.NoError(t, disk.Save(raft.Bootstrap(c.Members...)))
 		client := NewClient(identity(m.ID), Options{Logger: discard, Dial: func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, m.RaftAddr, addr) }})
 		n, err := node.Open(node.Config{
-			Raft: raft.Config{ID: m.ID, Rand: rand.New(rand.NewPCG(uint64(k), 1)), TrailingBytes: -1},
+			// The tests choose the speeds of their links and disks for this election timeout.
+			Raft: raft.Config{ID: m.ID, Rand: rand.New(rand.NewPCG(uint64(k), 1)), ElectionTicks: 20, TrailingBytes: -1},
 			Log:  disk, Snapshots: disk, Restored: disk.Restored(), Transport: client, StateMachine: new(counter),
 		})
 		require.NoError(t, err)
