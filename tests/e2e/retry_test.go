@@ -13,6 +13,7 @@ import (
 	"time"
 
 	dbdb "dbdb/httpapi/client"
+	"dbdb/raft"
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
@@ -215,8 +216,9 @@ func TestHistoricUpgradeCanBeRolledBackUntilItIsFinalized(t *testing.T) {
 		_, out := cli(t, binary, servers, "status")
 		return strings.Contains(out, "dbdb finalize enables")
 	})
-	finalize(0, "The cluster version is ")
-	finalize(0, "The cluster version is ")
+	newest := fmt.Sprint(raft.MaxVersion())
+	finalize(0, "The cluster version is "+newest+".")
+	finalize(0, "The cluster version is "+newest+".")
 	testkit.Eventually(t, "the running clients use idempotency keys", func() bool {
 		resp, err := in.clients[0].Do(t.Context(), dbdb.Request{Method: "PUT", Path: "/v1/kv/x"})
 		require.NoError(t, err)
@@ -226,7 +228,7 @@ func TestHistoricUpgradeCanBeRolledBackUntilItIsFinalized(t *testing.T) {
 	last.stop()
 	last.binary = old
 	last.start()
-	testkit.Eventually(t, "the old release is rejected", func() bool { return last.logged("node3 runs version 8, and this cluster needs version ") })
+	testkit.Eventually(t, "the old release is rejected", func() bool { return last.logged("node3 runs version 8, and this cluster needs version " + newest) })
 	in.awaitProgress()
 	in.finish()
 }
