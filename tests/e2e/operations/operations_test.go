@@ -75,6 +75,7 @@ func encode(t *testing.T, operations ...kvstore.Operation) []byte {
 // trial records what an operation did to a store.
 type trial struct {
 	kvstore.Operation
+	outcome                  kvstore.Outcome
 	before, after            kvstore.Entry
 	watched                  []kvstore.Change
 	growth, predicted, bound int64
@@ -104,7 +105,9 @@ func try(t *testing.T, forms []kvstore.Operation) (trials []trial) {
 			r.bound = kvstore.MaxGrowth(cmd)
 			size := s.Size()
 
-			s.Apply(2, cmd)
+			result, err := kvstore.DecodeResult(2, s.Apply(2, cmd))
+			require.NoError(t, err)
+			r.outcome = result.Outcome
 			r.growth = s.Size() - size
 			r.after, _ = s.Entry(key)
 			r.watched, _, _, _ = s.Changes(1)
@@ -121,20 +124,24 @@ func checkEffect(t *testing.T, trials []trial) {
 		t.Fatalf("%v changes nothing: add it to %s, or to readOnly in this test", op, where)
 	}
 	for _, r := range trials {
+		if r.outcome != kvstore.Done && r.outcome != kvstore.ConditionFailed {
+			t.Fatalf("%v has the outcome %d, so no node could restore a snapshot that remembers its result (kvstore/restore.go): "+
+				"return Done or ConditionFailed in %s", r.Op, r.outcome, where)
+		}
 		want := kvstore.Change{Entry: r.after, Deleted: r.after.Index == 0}
 		want.Index = 2
 		if r.wrote() && !slices.Contains(r.watched, want) {
 			t.Fatalf("%v, but watches do not see that: record the Change in %s", r, where)
 		}
 		if len(r.after.Value) > kvstore.MaxValueBytes {
-			t.Fatalf("%v, which exceeds MaxValueBytes, so no node could restore a snapshot: prevent that in %s", r, where)
+			t.Fatalf("%v, which exceeds MaxValueBytes, so no node could restore a snapshot: return ConditionFailed in %s", r, where)
 		}
 	}
 }
 
 func checkGrowth(t *testing.T, trials []trial) {
 	for _, r := range trials {
-		if r.growth > min(r.bound, r.predicted) {
+		if r.wrote() && r.growth > min(r.bound, r.predicted) {
 			t.Fatalf("%v and added %d bytes, which bypass the quota: MaxGrowth says %d, and Store.Growth says %d (kvstore/size.go)",
 				r, r.growth, r.bound, r.predicted)
 		}
