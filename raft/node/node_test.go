@@ -267,8 +267,8 @@ func TestRemovingTheLeaderLosesNoWrites(t *testing.T) {
 
 func TestStatusOfLeaderAndFollower(t *testing.T) {
 	start(t, 3, nil, func(t *testing.T, c *cluster) {
+		time.Sleep(3 * time.Second)
 		l, f := c.leader(), c.follower()
-		time.Sleep(time.Second)
 		require.Len(t, l.Status().Peers, 2)
 		require.Zero(t, l.Status().LeaderContact)
 		c.network.Disconnect(l)
@@ -301,8 +301,8 @@ func TestLeaderContactCountsFromStepDown(t *testing.T) {
 
 func TestCommitStallLastsUntilTheCommit(t *testing.T) {
 	start(t, 3, nil, func(t *testing.T, c *cluster) {
-		l := c.leader()
 		time.Sleep(time.Minute) // idle time is not a stall
+		l := c.leader()
 		for _, n := range c.nodes {
 			diskOf(n).with(func() { diskOf(n).saveTime = 800 * time.Millisecond })
 		}
@@ -349,8 +349,8 @@ func TestElectionIsLoggedInSentences(t *testing.T) {
 	var logs testkit.Buffer
 	logged := func(c *Config) { c.Logger = logs.Logger() }
 	start(t, 3, logged, func(t *testing.T, c *cluster) {
+		time.Sleep(3 * time.Second)
 		old := c.leader()
-		time.Sleep(time.Second)
 		c.network.Disconnect(old)
 		time.Sleep(3 * time.Second)
 		next := c.leader()
