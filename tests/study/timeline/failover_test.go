@@ -81,6 +81,9 @@ func (s speed) atMost() delays {
 
 // TestFailoverTable prints the table of "make failover", and requires that every cluster recovers.
 func TestFailoverTable(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the tests of elections_test.go cover the table's extremes: make test-all runs all rows")
+	}
 	defer explainLimits(t)
 	const format = "%5v %10v %6v   %-27v%v\n"
 	const columns = "median   worst elections"
