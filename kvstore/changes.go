@@ -76,7 +76,7 @@ func (h *history) add(cmd []byte, changes []Change) {
 	b.commands++
 	h.commands++
 	h.bytes += int64(len(changes)) * changeBytes
-	// If an operation computes a value, the value is no part of the command, and needs its own memory.
+	// If an operation computes a value, the value is not in the command, and needs its own memory.
 	var valueBytes int64
 	for k := range changes {
 		valueBytes += int64(len(changes[k].Value))

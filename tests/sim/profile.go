@@ -198,9 +198,9 @@ func (p *profile) drawHints(r randomStream) {
 	}
 }
 
-// defaultElectionTicks returns the default of raft.Config.ElectionTicks. It equals the shortest
+// DefaultElectionTicks returns the default of raft.Config.ElectionTicks. It equals the shortest
 // heartbeat interval that Validate rejects.
-func defaultElectionTicks() int {
+func DefaultElectionTicks() int {
 	cfg := raft.Config{ID: "n1", Rand: randomStream{}, HeartbeatTicks: 1}
 	for cfg.Validate() == nil {
 		cfg.HeartbeatTicks++
@@ -211,7 +211,7 @@ func defaultElectionTicks() int {
 // hardwareLimits returns the limits up to which DESIGN.md promises progress. A shorter default
 // election timeout lowers them. A longer one does not raise them, because RPCs have fixed timeouts.
 func hardwareLimits() (maxRoundTrip, maxSyncTime int64) {
-	timeout := int64(defaultElectionTicks()) * tickPeriod
+	timeout := int64(DefaultElectionTicks()) * tickPeriod
 	return min(3*timeout, 600*millisecond), min(10*timeout, 2*second)
 }
 
@@ -225,7 +225,7 @@ func (p *profile) drawSlowHardware(r randomStream) {
 	// With tiny batches or chunks, the number of slow rounds would grow with the log.
 	p.raft.MaxBatchBytes, p.raft.MaxUncommittedBytes = 1<<20, 1<<20
 	p.chunkBytes = raft.MaxChunkBytes
-	p.raft.ElectionTicks = defaultElectionTicks()
+	p.raft.ElectionTicks = DefaultElectionTicks()
 	p.readTimeoutTicks = 200
 	p.clientTimeout += 6 * p.slowRound() // A follower's read may wait for several rounds.
 

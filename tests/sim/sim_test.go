@@ -71,7 +71,7 @@ func TestSim(t *testing.T) {
 	t.Logf("%s\n%v", c.summary(), c.total.marks)
 	maxRoundTrip, maxSyncTime := hardwareLimits()
 	t.Logf("Seeds with slow hardware used the default ElectionTicks, %d, with round trips of up to %d ms and fsyncs of up to %d ms.",
-		defaultElectionTicks(), maxRoundTrip/millisecond, maxSyncTime/millisecond)
+		DefaultElectionTicks(), maxRoundTrip/millisecond, maxSyncTime/millisecond)
 	t.Logf("Most seeds use %d, whatever the default: see electionTicks in tests/sim/profile.go.", electionTicks)
 	if missing := c.total.marks.missing(); *marksFlag && len(missing) > 0 && c.seeds >= 2000 {
 		t.Errorf("in %d seeds these never happened: %s", c.seeds, strings.Join(missing, ", "))

@@ -3,43 +3,26 @@ package connlimit
 import (
 	"fmt"
 	"io"
-	"math"
 	"net"
-	"net/netip"
 	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"dbdb/tests/simnet"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-// window is how many bytes a connection to a port holds before a writer blocks.
-const window = 32 << 10
+type port struct{ testkit.Listener }
 
-// port is a listener in virtual time. Its network has no delay, so tests can measure timeouts exactly.
-type port struct {
-	net.Listener
-	process *simnet.Process
-}
-
-func newPort(t *testing.T) port {
-	network := simnet.New(1)
-	network.Links = func(_, _ netip.Addr) simnet.Link { return simnet.Link{Bandwidth: math.MaxInt, Window: window} }
-	t.Cleanup(network.Close)
-	process := network.Start(simnet.Host(1))
-	l, err := process.Listen(netip.AddrPortFrom(simnet.Host(1), 8221).String())
-	require.NoError(t, err)
-	return port{l, process}
-}
+func newPort(t *testing.T) port { return port{testkit.Listen(t)} }
 
 // dial connects a client, and returns once the server has reacted to the connection.
 func (p port) dial(t *testing.T) net.Conn {
-	conn, err := p.process.Dial(t.Context(), p.Addr().String())
+	conn, err := p.Process.Dial(t.Context(), p.Addr().String())
 	require.NoError(t, err)
 	t.Cleanup(func() { conn.Close() })
 	synctest.Wait()
@@ -73,7 +56,7 @@ func TestClientThatHangsUpDuringItsRequestLeavesItsPlace(t *testing.T) {
 }
 
 // longAnswer does not fit into a connection, so writing it blocks until the client reads.
-var longAnswer = make([]byte, 2*window)
+var longAnswer = make([]byte, 2*testkit.Window)
 
 // answering lets the server answer the only client that may be connected, while another one
 // waits for its place. It returns the client's end.
@@ -111,7 +94,7 @@ func TestClientThatDoesNotReadItsAnswerLosesItsPlace(t *testing.T) {
 		time.Sleep(2 * stalledAfter)
 		got, err := io.ReadAll(client)
 		require.NoError(t, err)
-		assert.Equal(t, window, len(got), "only what was already on its way arrives")
+		assert.Equal(t, testkit.Window, len(got), "only what was already on its way arrives")
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/raft"
+	"dbdb/tests/sim"
 )
 
 // This file measures how long a cluster takes to replace its leader, as §9.3 of the paper does. The
@@ -31,15 +32,8 @@ const (
 
 const tick = 10 * ms
 
-// electionTimeout returns the shortest election timeout of the servers. It equals the shortest
-// heartbeat interval that Validate rejects.
-func electionTimeout() time.Duration {
-	cfg := raft.Config{ID: "n1", Rand: fixedPercent(0), HeartbeatTicks: 1}
-	for cfg.Validate() == nil {
-		cfg.HeartbeatTicks++
-	}
-	return time.Duration(cfg.HeartbeatTicks) * tick
-}
+// electionTimeout returns the shortest election timeout of the servers.
+func electionTimeout() time.Duration { return time.Duration(sim.DefaultElectionTicks()) * tick }
 
 // explainLimits tells the reader of a failed test if the election timeout is too short for the
 // limits. Every test that runs at the limits defers it.
