@@ -45,7 +45,7 @@ func TestEveryOperation(t *testing.T) {
 				t.Run("version", func(t *testing.T) { checkVersion(t, forms[0]) })
 				t.Run("JSON", func(t *testing.T) { checkJSON(t, forms[0]) })
 				t.Run("permission", func(t *testing.T) { checkPermission(t, trials) })
-				t.Run("OpenAPI", func(t *testing.T) { checkOpenAPI(t, forms[0]) })
+				t.Run("OpenAPI", func(t *testing.T) { checkOpenAPI(t, op) })
 			})
 		}
 	}
@@ -214,13 +214,31 @@ func checkPermission(t *testing.T, trials []trial) {
 	}
 }
 
-func checkOpenAPI(t *testing.T, o kvstore.Operation) {
-	server, _ := serve(api.Permissions{Full: true})
+// checkOpenAPI requires the schema and the server to agree on every combination of fields.
+func checkOpenAPI(t *testing.T, op kvstore.Op) {
+	server, node := serve(api.Permissions{Full: true})
 	doc, err := openapi3.NewLoader().LoadFromData(apitest.Send(server, "GET", "/openapi.yaml", "").Body.Bytes())
 	require.NoError(t, err)
-	var body map[string]any
-	require.NoError(t, json.Unmarshal([]byte(asJSON(o)), &body))
-	if doc.Components.Schemas["Operation"].Value.VisitJSON(body) != nil {
-		t.Fatalf("httpapi/openapi.yaml rejects %s: add a schema, and list it under oneOf and mapping in Operation", asJSON(o))
+	combinations := []string{""}
+	for _, field := range []string{`"value":"1"`, `"base64":"MQ=="`, `"ttl":60`, `"if":0`} {
+		for _, fields := range combinations {
+			combinations = append(combinations, fields+","+field)
+		}
+	}
+	for _, fields := range combinations {
+		body := fmt.Sprintf(`{"op":%q,"key":%q%s}`, op, key, fields)
+		var decoded map[string]any
+		require.NoError(t, json.Unmarshal([]byte(body), &decoded))
+		allowed := doc.Components.Schemas["Operation"].Value.VisitJSON(decoded) == nil
+		before := len(node.Commands)
+		response := apitest.Send(server, "POST", "/apply", body)
+		accepted := len(node.Commands) > before
+		switch {
+		case accepted && !allowed:
+			t.Fatalf("httpapi/openapi.yaml rejects %s, which POST /apply accepts: "+
+				"%v needs a schema with these fields, listed under oneOf and mapping in Operation", body, op)
+		case allowed && !accepted:
+			t.Fatalf("httpapi/openapi.yaml allows %s, which POST /apply rejects: %s", body, response.Body)
+		}
 	}
 }
