@@ -4,6 +4,7 @@ import (
 	"io"
 	"log/slog"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"dbdb/kvstore"
@@ -37,6 +38,21 @@ func survivorDisk(t *testing.T, seed uint64) *simdisk.Disk {
 	}}))
 	require.NoError(t, dir.Close())
 	return disk
+}
+
+func TestRecoveryWarnsOfACommandThatItSkips(t *testing.T) {
+	disk := survivorDisk(t, 1)
+	dir, err := wal.Open(disk, "/data", wal.Options{Node: "node1", SegmentBytes: 4096})
+	require.NoError(t, err)
+	malformed := raft.Entry{Index: 3, Term: 4, Kind: raft.EntryCommand, Data: []byte{1, 255}}
+	require.NoError(t, dir.Log().Save(raft.Save{Term: 9, VotedFor: "node2.b", Entries: []raft.Entry{malformed}}))
+	require.NoError(t, dir.Close())
+
+	var out strings.Builder
+	r := recovery{RecoverConfig: RecoverConfig{DataDir: "/data", Out: &out}}
+	require.NoError(t, r.read(disk, ""))
+	assert.Contains(t, out.String(), "index 3")
+	assert.NotContains(t, out.String(), "index 2")
 }
 
 func TestRecoverySurvivesACrashAtEveryDiskOperation(t *testing.T) {
