@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/tests/sim"
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
@@ -264,7 +265,8 @@ func TestHistoricIdleLeaderSurvivesAKeyRotation(t *testing.T) {
 			})
 		}
 	}
-	time.Sleep(500 * time.Millisecond) // Any election timeout expires within this time.
+	electionTimeout := time.Duration(sim.DefaultElectionTicks()) * 10 * time.Millisecond
+	time.Sleep(3 * electionTimeout) // Any election timer expires within this time.
 	for _, s := range servers {
 		s.set("x", "1")
 		assert.Equal(t, before.Term, s.status().Term, s.name)

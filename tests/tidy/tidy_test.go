@@ -170,7 +170,7 @@ var mayImport = map[string][]string{
 	"tests/study/learn":           {"tests/study/learn/lab", "tests/mutants/mutant"},
 	"tests/study/learn/lab":       {}, // the judge compiles it into the core
 	"tests/study/learn/runner":    {"raft", "tests/study/learn/lab", "tests/sim/play", "tests/sim"},
-	"tests/e2e":                   {"httpapi/client", "raft", "tests/testkit/browser", "tests/testkit/ports", "tests/study/replay", "tests/testkit"}, // and it knows the binary
+	"tests/e2e":                   {"httpapi/client", "raft", "tests/sim", "tests/testkit/browser", "tests/testkit/ports", "tests/study/replay", "tests/testkit"}, // and it knows the binary
 	"tests/partition":             {"cmd/dbdb/cli", "cmd/dbdb/client", "cmd/dbdb/dbdbtest", "httpapi/client", "kvstore", "kvstore/api", "raft", "rpc", "tests/simdisk", "tests/simnet", "tests/testkit", "tests/study/timeline", "tests/testkit/simnode"},
 	"tests/partition/simruntime":  {},
 	"tests/study/timeline":        {"cmd/dbdb/dbdbtest", "kvstore/api", "raft", "raft/wal", "rpc", "tests/mutants/mutant", "tests/sim/play", "tests/sim", "tests/simdisk", "tests/simnet", "tests/testkit", "tests/testkit/fsync", "tests/testkit/simnode"},
@@ -198,7 +198,7 @@ func TestImportsGoOneWay(t *testing.T) {
 		}
 		for _, path := range imports {
 			if own, ok := strings.CutPrefix(path, "dbdb/"); ok && own != dir {
-				assert.Contains(t, mayImport[dir], own, "%s imports %s", dir, path)
+				assert.Contains(t, mayImport[dir], own, "%s imports %s: if it should, add that to mayImport", dir, path)
 			}
 		}
 	}
