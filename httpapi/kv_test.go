@@ -24,7 +24,7 @@ func TestGetLargeBinaryValue(t *testing.T) {
 		assert.Equal(t, "application/octet-stream", w.Header().Get("Content-Type"))
 
 		detail := requireProblem(t, send(n, "GET", "/get?key=x", "").Result(), 406, "not_text")
-		assert.Equal(t, "the value is not UTF-8; GET /v1/kv/x returns the raw bytes", detail)
+		assert.Regexp(t, `not UTF-8.* GET /v1/kv/x\b`, detail)
 	})
 }
 

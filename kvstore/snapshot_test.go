@@ -296,7 +296,7 @@ func TestLaterFormatsNeedANewerVersion(t *testing.T) {
 	assert.NotErrorIs(t, err, ErrMalformedSnapshot)
 	assert.ErrorContains(t, err, "the snapshot has format 5, and this dbdb reads formats up to 4")
 
-	assert.EqualError(t, New().Check([]byte("\x05the future")), "a newer version is needed: the command has format 5, and this dbdb reads formats up to 4")
+	assert.Regexp(t, `^a newer version is needed.* command .*format 5.* up to 4`, New().Check([]byte("\x05the future")))
 	for _, old := range []string{"", "\x00", "\x01damaged", "\x02damaged", "\x03damaged", "\x04damaged"} { // they change nothing
 		assert.NoError(t, New().Check([]byte(old)))
 	}

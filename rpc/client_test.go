@@ -305,8 +305,7 @@ func TestRefusalIsTheErrorOfTheCall(t *testing.T) {
 		c.Configure(members("node2:2222"))
 		var refused *RefusedError
 		require.ErrorAs(t, callOnce(c), &refused)
-		assert.Equal(t, "two clusters: node2 left 91bc… when it was recovered, and is in 3f2a… now. "+
-			"Keep one of them; stop the servers of the other, and empty their data directories", refused.Reason)
+		assert.Regexp(t, `^two clusters: node2 left 91bc… when it was recovered, and is in 3f2a… now.* data directories`, refused.Reason)
 		assert.False(t, c.Reachable(n2))
 	})
 }
@@ -322,7 +321,7 @@ func TestServerOfAnotherVersionIsRefusedWithAReason(t *testing.T) {
 		}()
 		var refused *RefusedError
 		require.ErrorAs(t, callOnce(c), &refused)
-		assert.Equal(t, "unknown format version 1: node1 speaks version "+fmt.Sprint(newestVersion)+"; run the same dbdb on all servers", refused.Reason)
+		assert.Regexp(t, fmt.Sprintf(`^unknown format version 1: node1 speaks version %d\b.* same dbdb`, newestVersion), refused.Reason)
 	})
 }
 

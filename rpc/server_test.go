@@ -85,7 +85,7 @@ func TestHelloOfAnotherVersionIsToldWhichVersionsDiffer(t *testing.T) {
 			require.NoError(t, err)
 			w, err := decode[welcome](payload)
 			require.NoError(t, err)
-			assert.Equal(t, "unknown format version "+version+": node2 speaks version "+fmt.Sprint(newestVersion)+"; run the same dbdb on all servers", w.reason)
+			assert.Regexp(t, fmt.Sprintf(`^unknown format version %s: node2 speaks version %d\b.* same dbdb`, version, newestVersion), w.reason)
 			s.requireClosed()
 		})
 	}

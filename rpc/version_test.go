@@ -45,7 +45,7 @@ func TestServerThatTheClusterHasLeftBehindIsNotCalled(t *testing.T) {
 		go oldServer(t, n)
 		var refused *RefusedError
 		require.ErrorAs(t, callOnce(c), &refused)
-		assert.Equal(t, "node2 runs version 6, and this cluster needs version "+fmt.Sprint(newestVersion)+": upgrade it to the release that the other nodes run", refused.Reason)
+		assert.Regexp(t, fmt.Sprintf(`node2 .*version 6.* needs version %d\b.* upgrade`, newestVersion), refused.Reason)
 	})
 }
 

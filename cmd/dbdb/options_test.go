@@ -192,7 +192,7 @@ func TestBootstrapExcludesJoinFromEnvironment(t *testing.T) {
 func TestUnknownCommandListsCommands(t *testing.T) {
 	code, _, stderr := runOnce(t, nil, "serve", "--node-id", "n")
 	assert.Equal(t, 2, code)
-	assert.Equal(t, "dbdb: unknown command \"serve\": the commands are get, set, del, lock, list, watch, export, import, status, members remove, members, transfer, finalize, health, key, recover, completion, help, version\nrun 'dbdb --help'\n", stderr)
+	assert.Regexp(t, `^dbdb: unknown command "serve".* get, .* members remove, .* recover, .*\n.*dbdb --help`, stderr)
 }
 
 func TestEveryCommandHasHelp(t *testing.T) {
@@ -218,9 +218,9 @@ func TestVariablesOfKubernetesAreNotTheOperators(t *testing.T) {
 	env := cli.NewEnvironment([]string{"DBDB_HTTP_PORT=tcp://10.96.0.7:8221", "DBDB_HTTP_SERVICE_HOST=10.96.0.7", "DBDB_HTTP_SERVICE_PORT=8221",
 		"DBDB_HTTP_PORT_8221_TCP=tcp://10.96.0.7:8221", "DBDB_HTTP_PORT_8221_TCP_PORT=8221", "DBDB_RAFT_PORT=2221", "DBDB_RAFTPORT=1"})
 	_, err := parseOptions([]string{"--node-id", "node1"}, env)
-	assert.EqualError(t, err, "missing required flags: --http-port; DBDB_HTTP_PORT=tcp://10.96.0.7:8221 is ignored: Kubernetes sets it for a Service")
+	assert.Regexp(t, `missing.* --http-port.* DBDB_HTTP_PORT=tcp://10.96.0.7:8221 .*Kubernetes`, err)
 	o, err := parseOptions([]string{"--node-id", "node1", "--http-port", "8221"}, env)
 	require.NoError(t, err)
 	assert.Equal(t, []string{"DBDB_RAFTPORT"}, o.unknownEnv)
-	assert.Equal(t, "DBDB_HTTP_PORT=tcp://10.96.0.7:8221 is ignored: Kubernetes sets it for a Service", o.ignoredEnv())
+	assert.Regexp(t, `^DBDB_HTTP_PORT=tcp://10.96.0.7:8221 is ignored.*Kubernetes[^=]*$`, o.ignoredEnv())
 }

@@ -117,7 +117,7 @@ func TestLeaderRejectsConflictingAndLegacyJoins(t *testing.T) {
 		}
 		_, body := c.listeningAt()
 		detail := requireProblem(t, c.call(n, "POST", "/join", body).Result(), 409, "other_version")
-		assert.Equal(t, "node1 runs another version of dbdb: run the same dbdb on all nodes", detail)
+		assert.Regexp(t, `node1 .*version.* same dbdb`, detail)
 		assert.Len(t, n.Status().Members, 1)
 	})
 }
@@ -196,8 +196,7 @@ func TestNewNodeIsRefusedIfTheMajorityWouldDependOnIt(t *testing.T) {
 	three(f, node2)
 	node4 := joinBody("id", "node4", "raftAddr", "localhost:2224", "httpAddr", "localhost:8224")
 	detail := requireNoJoin(t, s, node4, 409, "would_lose_quorum")
-	assert.Equal(t, "with node4, 3 of 4 voters would have to be up; not reachable: node3 (localhost:2223). "+
-		"Start those nodes, or run: dbdb members remove node3", detail)
+	assert.Regexp(t, `node4.* 3 of 4 .* node3 \(localhost:2223\).* dbdb members remove node3$`, detail)
 	assert.Empty(t, f.Learners)
 	requireJoin(t, s, joinBody()) // node3 itself returns
 

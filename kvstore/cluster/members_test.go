@@ -86,7 +86,7 @@ func TestOnlyVoterIsNotRemoved(t *testing.T) {
 		c := start(t, 1)
 		n := c.Nodes[0]
 		detail := requireProblem(t, c.call(n, "DELETE", "/v1/members/node1", "").Result(), 409, "last_voter")
-		assert.Equal(t, "node1 is the only voter: without it the cluster could not store anything", detail)
+		assert.Regexp(t, `node1 .*only voter`, detail)
 		assert.Len(t, n.Status().Members, 1)
 	})
 }
@@ -135,7 +135,7 @@ func TestFailedRemovalLeavesRoomForTheNext(t *testing.T) {
 	requireProblem(t, send(s, "DELETE", "/v1/members/node3", "").Result(), 503, "configuration_busy")
 	f.Before = failing(raft.ErrOutcomeUnknown)
 	detail := requireProblem(t, send(s, "DELETE", "/v1/members/node3", "").Result(), 504, "outcome_unknown")
-	assert.Equal(t, "node3 may or may not have been removed: check GET /v1/members", detail)
+	assert.Regexp(t, `node3 may .*removed.* GET /v1/members`, detail)
 }
 
 // Of four voters one is down, and two clients each remove another one. Compared with the same

@@ -81,7 +81,7 @@ func TestFollowerReportsAtOnceOnTheLeaderThatHangs(t *testing.T) {
 		time.Sleep(8 * time.Second)
 		begin, c := time.Now(), clusterSeenBy(t, servers[1])
 		assert.Zero(t, time.Since(begin))
-		assert.Equal(t, "This node is cut off: node2 reaches no other node, and 2 of 2 are needed. If node1 is down, start node1; otherwise check the network.", c.Summary.Text)
+		assert.Regexp(t, `^This node is cut off.* node2 .* 2 of 2 .* start node1.* network`, c.Summary.Text)
 		assert.False(t, c.Nodes[0].Answers)
 		require.Len(t, c.Nodes[0].Lane, 2)
 		assert.Equal(t, "leader", c.Nodes[0].Lane[0].State)

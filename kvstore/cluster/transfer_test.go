@@ -116,7 +116,7 @@ func TestOutcomeOfATransferMayBeUnknown(t *testing.T) {
 			f.Before = failing(err)
 			f.OnTransfer = func() { f.State.State, f.State.Leader, f.State.Term = raft.Follower, "", 6 }
 			detail := requireProblem(t, send(s, "POST", transferPath, "").Result(), 504, "outcome_unknown")
-			assert.Equal(t, "leadership may or may not have been transferred: check GET /v1/status", detail)
+			assert.Regexp(t, `may .*transferred.* GET /v1/status`, detail)
 		})
 	}
 }

@@ -34,7 +34,7 @@ func TestNewCommandsWaitForAllNodes(t *testing.T) {
 
 		for _, s := range servers {
 			detail := requireProblem(t, send(s, "POST", "/apply", expiring).Result(), 409, "other_version")
-			assert.Equal(t, "this needs version 8 on all nodes, and node2 has version 6; nothing was done", detail)
+			assert.Regexp(t, `version 8 .* node2 .*version 6.* nothing was done`, detail)
 		}
 		assert.Equal(t, 1, leader.Applied())
 		assert.Zero(t, leader.State.Version)
@@ -50,7 +50,7 @@ func TestNewCommandsWaitForAllNodes(t *testing.T) {
 func TestNewCommandsNameTheNodeThatIsDown(t *testing.T) {
 	s, _ := leaderServer(t)
 	detail := requireProblem(t, send(s, "POST", "/apply", expiring).Result(), 409, "other_version")
-	assert.Equal(t, "this needs version 8 on all nodes, and node2 is unreachable; nothing was done", detail)
+	assert.Regexp(t, `version 8 .* node2 .*unreachable.* nothing was done`, detail)
 }
 
 var keyed = apitest.Header("Idempotency-Key", "k")

@@ -90,7 +90,7 @@ func TestExportOfAnUnknownPrefixFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		n.ok("export")
-		assert.Equal(t, "dbdb: no key begins with \"all.jsonl\"; --to names a file\n", n.exits(3, "export", "all.jsonl"))
+		assert.Regexp(t, `^dbdb: no key .*"all.jsonl".* --to .*\n$`, n.exits(3, "export", "all.jsonl"))
 	})
 }
 

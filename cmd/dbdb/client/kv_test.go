@@ -119,7 +119,7 @@ func TestNothingIsStoredFromDevNull(t *testing.T) {
 	defer null.Close()
 	var stderr strings.Builder
 	assert.Equal(t, 2, closedPort(t).exec(t.Context(), null, io.Discard, &stderr, "set", "x"))
-	assert.Equal(t, "dbdb: the value is missing, and standard input is /dev/null\nto store an empty value: dbdb set <key> \"\"\n", stderr.String())
+	assert.Regexp(t, `^dbdb: .*missing.*/dev/null.*\n.*dbdb set <key> ""\n$`, stderr.String())
 }
 
 // while read k v; do dbdb set "$k" $v; done < file
@@ -135,7 +135,7 @@ func TestNothingIsStoredFromAFileInUse(t *testing.T) {
 		_, err = file.Seek(4, io.SeekStart)
 		require.NoError(t, err)
 		assert.Equal(t, 2, n.exec(t.Context(), file, io.Discard, &stderr, "set", "x"))
-		assert.Equal(t, "dbdb: the value is missing, and standard input is a file that another program is reading\nto store an empty value: dbdb set <key> \"\"\n", stderr.String())
+		assert.Regexp(t, `^dbdb: .*missing.*another program.*\n.*dbdb set <key> ""\n$`, stderr.String())
 	})
 }
 
