@@ -86,7 +86,6 @@ func TestSnapshotOfFormat1Restores(t *testing.T) {
 }
 
 func TestSnapshotHasBytesOfGoldenFile(t *testing.T) {
-	// Running clusters have such files: other bytes need another snapshotFormat.
 	const golden = "testdata/snapshot-2.hex"
 	got := hex.Dump(written(t, sample(t).Snapshot()))
 	if *update {
@@ -94,7 +93,8 @@ func TestSnapshotHasBytesOfGoldenFile(t *testing.T) {
 	}
 	want, err := os.ReadFile(golden)
 	require.NoError(t, err)
-	assert.Equal(t, string(want), got)
+	assert.Equal(t, string(want), got,
+		"running clusters have such files: add a snapshot format and a file for it, then run go test ./kvstore -run Golden -update")
 }
 
 func TestSnapshotHasTheTTLs(t *testing.T) {

@@ -110,8 +110,6 @@ func messages(t require.TestingT) []message {
 	}
 }
 
-// A difference means that servers of two versions do not understand each other: then
-// newestVersion must change, too.
 func TestBytesOnTheWireAreThoseOfTheGoldenFiles(t *testing.T) {
 	frame := frameOf(t, kindAppendEntriesReply, 1000, EncodeAppendEntriesReply(nil, raft.AppendEntriesReply{Term: 2, Success: true}))
 	wire := map[string][]byte{
@@ -131,7 +129,8 @@ func TestBytesOnTheWireAreThoseOfTheGoldenFiles(t *testing.T) {
 		}
 		want, err := os.ReadFile(path)
 		require.NoError(t, err)
-		assert.Equal(t, string(want), hex.Dump(got), name)
+		assert.Equal(t, string(want), hex.Dump(got),
+			"%s: older servers would not understand this: raise raft.MaxVersion, then run go test ./rpc -run Golden -update", path)
 	}
 }
 

@@ -79,7 +79,6 @@ func render(file string, b []byte) []byte {
 	return b
 }
 
-// A changed byte breaks every existing data directory, unless the format gets a new number.
 func TestFormatIsThatOfTheGoldenFiles(t *testing.T) {
 	disk := golden()
 	for file, name := range goldenFiles {
@@ -89,7 +88,8 @@ func TestFormatIsThatOfTheGoldenFiles(t *testing.T) {
 		}
 		want, err := os.ReadFile(file)
 		require.NoError(t, err)
-		require.Equal(t, string(want), string(got))
+		require.Equal(t, string(want), string(got),
+			"%s: existing data directories would break: give the format a new number, then run go test ./raft/wal -run Golden -update", file)
 	}
 }
 

@@ -80,6 +80,8 @@ func (p *player) concludeFailure(t *testing.T, path string) {
 	}
 	if failure := p.Stage.Failure(); failure != nil {
 		t.Log(failure)
+	} else {
+		t.Log("If the new output is intended, rewrite all transcripts: go test ./tests/scripts -run TestScripts -rewrite")
 	}
 	t.Logf("To draw it: go test ./tests/scripts -run TestScripts -script=%s -lanes -v", path)
 }

@@ -9,7 +9,7 @@ import (
 func TestDiagram(t *testing.T) {
 	diagram, failure := Script{"cluster 3", "timeout n1", "lose RequestVote n1->n2", "deliver RequestVote", "crash n2", "deliver RequestVoteReply", "heartbeat n1", "deliver Heartbeat n1->n2", "start n2"}.Draw(true)
 	assert.Nil(t, failure)
-	assert.Equal(t, Legend+"\n\n"+golden, diagram)
+	assert.Equal(t, Legend+"\n\n"+golden, diagram, "if the new diagram is intended, edit the constant golden below")
 }
 
 const golden = `cluster 3

@@ -154,6 +154,6 @@ func TestManualsSearchPrintsWhatItShows(t *testing.T) {
 	require.NoError(t, err, "%s", printed)
 	// The manual leaves out lines, and marks the gaps with "…".
 	for line := range strings.Lines(strings.ReplaceAll(block[2], "…\n", "")) {
-		require.Contains(t, string(printed), line)
+		require.Contains(t, string(printed), line, "update the output of grep in cmd/dbdb/docs/monitoring.md")
 	}
 }
