@@ -209,8 +209,7 @@ func TestContextEndsAWriteWithAnUnknownOutcome(t *testing.T) {
 		_, err := dialThrough(t, onWrites(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			cancel()
 			freeze(w, r, node)
-		})).
-			Set(ctx, "x", "1")
+		})).Set(ctx, "x", "1")
 		assert.ErrorIs(t, err, client.ErrOutcomeUnknown)
 		assert.ErrorIs(t, err, context.Canceled)
 	})
