@@ -110,8 +110,8 @@ func (f *flowControl) shrinkBatch(maxBytes int) {
 }
 
 // waitsForMoreEntries reports whether the leader should delay a request, so that later entries can
-// join it. Merging requests saves the follower disk writes. The delay ends when the request is
-// full, when no other request is in flight, or at the next tick.
+// join it. Merging requests saves the follower disk writes and CPU. The delay ends when the request
+// is full, when no other request is in flight, or at the next tick.
 func (r *Raft) waitsForMoreEntries(p *progress, a AppendEntriesArgs) bool {
 	isFull := a.lastIndex() < r.log.lastIndex()
 	return !isFull && p.flow.inflight > 0 && !p.flow.batchIsDue

@@ -2,6 +2,10 @@ package raft
 
 // This file shortens the election timeout when the leader's process is known to have ended. The
 // paper does not cover this, and a first reading can skip it.
+//
+// When the leader's connection closes, a follower dials the leader once (rpc.Client.IsDown). If
+// that connection is refused or reset, the followers start their pre-votes one after another. If
+// none of them succeeds, the usual timeout applies.
 
 // turnTicks is the time between the pre-votes of two followers that have lost their leader. On a
 // fast network, it is enough for an election.

@@ -128,6 +128,23 @@ func (r *Raft) LeaderForReads() NodeID {
 // began, and to the leader of its current term. So the follower had not voted in a later term than
 // this leader's, and neither has this leader. Without a vote from that majority, no later leader
 // existed when the reads began. This stays true however long the request was delayed.
+//
+// The argument relies on these details:
+//
+//   - As for a round, the leader must have committed an entry of its term, and only the voters of
+//     its latest configuration count, whether or not that configuration is committed. A learner
+//     does not count, nor does a leader that is removing itself.
+//   - Two of four voters are not enough. They could block an election among these four, but not an
+//     election in the previous configuration, if that configuration had five voters.
+//   - A server forgets its leader when its term rises, and when it restarts. A leadership transfer
+//     is an election like any other, and needs a vote from the leader or the follower.
+//   - A follower that lost entries may also have lost a vote. The leader does not count that
+//     follower, even if it asks (see progressOf).
+//   - The request has no term, and is the same in all releases. Their followers all ask only the
+//     leader of their term, so this shortcut needs no cluster version.
+//
+// The follower may not know yet that the index is committed. The leader tells it as soon as it has
+// acknowledged that entry: see announceCommitToReaders.
 func (r *Raft) ReadIndexAtOnce(follower NodeID) (index Index, ok bool) {
 	p := r.progressOf(follower, r.currentTerm)
 	if p == nil || !r.committedInTerm() {

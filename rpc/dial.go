@@ -143,7 +143,8 @@ func (s *sender) pingOtherConns() {
 	switch {
 	case s.kind == forClientRequests:
 		// Open the Raft connection now. A follower may not need it until the next election, and
-		// dialing then would delay the election by several round trips.
+		// dialing then would delay the election by several round trips. The old leader, which is
+		// already connected, would have a head start and win again.
 		s.client.ping(s.peer, forRaft, s.client.opts.CallTimeout, func() {})
 	case s.kind == forRaft && s.client.isConnected(s.peer, forSnapshots):
 		// Ping the snapshot connection, which is dead too if the peer's machine has rebooted. The
