@@ -41,8 +41,8 @@ func newDiskState(disk Restored, lastIndex Index) diskState {
 }
 
 // takeSave puts a Save into the effects if the persistent state has changed since the last Save.
-// It finds the changes by comparing the state with what it last saved, so no rule can forget to
-// request a Save.
+// It compares the term, the vote and the snapshot with their last saved values, and the log tracks
+// its own changes. So no rule can forget to request a Save.
 func (r *Raft) takeSave() {
 	d := &r.disk
 	termChanged := d.submittedTerm != r.currentTerm
