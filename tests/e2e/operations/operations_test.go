@@ -41,6 +41,7 @@ func TestEveryOperation(t *testing.T) {
 			t.Run(op.String(), func(t *testing.T) {
 				trials := try(t, forms)
 				t.Run("effect", func(t *testing.T) { checkEffect(t, trials) })
+				t.Run("atomicity", func(t *testing.T) { checkAtomicity(t, trials) })
 				t.Run("growth", func(t *testing.T) { checkGrowth(t, trials) })
 				t.Run("version", func(t *testing.T) { checkVersion(t, forms[0]) })
 				t.Run("JSON", func(t *testing.T) { checkJSON(t, forms[0]) })
@@ -75,6 +76,7 @@ func encode(t *testing.T, operations ...kvstore.Operation) []byte {
 // trial records what an operation did to a store.
 type trial struct {
 	kvstore.Operation
+	setup                    []byte // the command that prepared the key
 	outcome                  kvstore.Outcome
 	before, after            kvstore.Entry
 	watched                  []kvstore.Change
@@ -94,7 +96,7 @@ func try(t *testing.T, forms []kvstore.Operation) (trials []trial) {
 		for _, o := range forms {
 			s := kvstore.New()
 			s.Apply(1, first)
-			r := trial{Operation: o}
+			r := trial{Operation: o, setup: first}
 			r.before, _ = s.Entry(key)
 			if r.Conditional {
 				r.If = r.before.Index
@@ -139,9 +141,25 @@ func checkEffect(t *testing.T, trials []trial) {
 	}
 }
 
+// checkAtomicity repeats each rejected operation in a transaction, after a write to another key.
+func checkAtomicity(t *testing.T, trials []trial) {
+	for _, r := range trials {
+		if r.outcome == kvstore.Done || len(r.Value) == kvstore.MaxValueBytes {
+			continue // The largest value leaves no room for a second operation.
+		}
+		s := kvstore.New()
+		s.Apply(1, r.setup)
+		s.Apply(2, encode(t, kvstore.Operation{Op: kvstore.Set, Key: []byte("a")}, r.Operation))
+		if _, stored := s.Entry("a"); stored || r.wrote() {
+			t.Fatalf("%v rejects a transaction that has already changed a key: "+
+				"reject it where Store.execute (kvstore/store.go) checks the conditions", r.Op)
+		}
+	}
+}
+
 func checkGrowth(t *testing.T, trials []trial) {
 	for _, r := range trials {
-		if r.wrote() && r.growth > min(r.bound, r.predicted) {
+		if r.outcome == kvstore.Done && r.growth > min(r.bound, r.predicted) {
 			t.Fatalf("%v and added %d bytes, which bypass the quota: MaxGrowth says %d, and Store.Growth says %d (kvstore/size.go)",
 				r, r.growth, r.bound, r.predicted)
 		}
