@@ -1,6 +1,7 @@
 package timeline
 
 import (
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -32,10 +33,14 @@ var scenarios = []struct {
 // TestTimeline prints the timeline of each scenario. The clock stands still at a breakpoint, so a
 // debugger may pause it for any length of time.
 func TestTimeline(t *testing.T) {
+	var out io.Writer = os.Stdout
+	if flag.Lookup("test.run").Value.String() == "" {
+		out = io.Discard // The timelines would bury the failure of another test.
+	}
 	for _, scenario := range scenarios {
 		t.Run(scenario.name, func(t *testing.T) {
-			fmt.Print(legend, "\n")
-			record(t, scenario.run, os.Stdout)
+			fmt.Fprint(out, legend, "\n")
+			record(t, scenario.run, out)
 		})
 	}
 }
