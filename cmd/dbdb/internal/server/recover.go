@@ -123,7 +123,7 @@ func (r *recovery) replay(dir *wal.Dir) error {
 		}
 		result, _ := kvstore.DecodeResult(e.Index, r.store.Apply(e.Index, e.Data))
 		if result.Outcome == kvstore.Refused {
-			fmt.Fprintf(r.Out, "Warning: this binary cannot decode the command at index %d, and skips it. To keep that write, recover with the old leader's binary.\n", e.Index)
+			fmt.Fprintf(r.Out, "Warning: this binary cannot decode the command at index %d, and skips it. To keep that write, recover with the cluster's newest binary.\n", e.Index)
 		}
 	}
 	return nil
