@@ -651,7 +651,7 @@ paths:
       operationId: checkReadiness
       tags: [node]
       summary: Check that the node can serve clients
-      description: The node is a member, hears a leader, has caught up and is not stopping, and commits are not stalled.
+      description: The node is a member of a formed cluster, hears a leader, has caught up and is not stopping, and commits are not stalled.
       security: []
       parameters:
         - $ref: "#/components/parameters/Verbose"
@@ -847,8 +847,8 @@ components:
       schema: {type: string, enum: [stored, replayed, ignored]}
     Position:
       description: >
-        A position for later keyed writes. Sent with linearizable scans, polls of lock queues and the results of
-        keyed writes, from cluster version 9. Without one, do not retry a write whose outcome is unknown.
+        A position for later keyed writes. Sent with linearizable scans and raw `/get`, polls of lock queues and the
+        results of keyed writes, from cluster version 9. Without one, do not retry a write whose outcome is unknown.
       schema: {$ref: "#/components/schemas/Position"}
     Found:
       description: Whether the key exists.
