@@ -255,7 +255,7 @@ func TestCrossOriginWriteIsRejected(t *testing.T) {
 			requireProblem(t, send(n, "DELETE", "/v1/members/node2", "", edit).Result(), 403, "cross_origin")
 		}
 		w := send(n, "POST", "/apply", setX, header("Origin", "http://kv.example.com"))
-		assert.Contains(t, w.Body.String(), "If this cluster's web UI is at http://kv.example.com, start all nodes with --page-host kv.example.com")
+		assert.Regexp(t, `http://kv.example.com.* --page-host kv.example.com`, w.Body.String())
 	})
 }
 

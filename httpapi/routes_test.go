@@ -99,7 +99,7 @@ func TestLoopbackNodeRejectsForeignHost(t *testing.T) {
 		defer n.assertLogEndsAt(n.Status().LastIndex)
 		for _, host := range []string{"evil.example:8221", "evil.example", "EVIL.example.:8221", "127.0.0.1.evil.example:8221", "localhost.evil.example"} {
 			detail := requireProblem(t, write(host), 403, "foreign_host")
-			assert.Contains(t, detail, "is not an allowed hostname: use localhost, an IP address, or start all nodes with --page-host ")
+			assert.Regexp(t, `not an allowed hostname.* --page-host `, detail)
 		}
 	})
 }

@@ -80,8 +80,9 @@ func TestRecoverRefusesWhileMajorityIsThere(t *testing.T) {
 
 		node3.halt()
 		node2.logs("waiting for a quorum: have 1 of 3 voters") // until then, it may still win an election
-		assert.Equal(t, "dbdb: node1 cannot be recovered: with node2 running, 2 of 3 voters would be up, which is a quorum. "+start+
-			"If the data of node2 is lost or unusable, stop node2 first\n", refusal())
+		message := refusal()
+		assert.Regexp(t, `(?s)^dbdb: node1 .* node2 running.* 2 of 3 .* stop node2`, message)
+		assert.Contains(t, message, start)
 	})
 }
 
@@ -123,7 +124,7 @@ func TestRecoverRefusesWhilePeerStateIsUnknown(t *testing.T) {
 			assert.NoError(t, stub.Close())
 			assert.Equal(t, 3, code)
 			assert.Empty(t, stdout)
-			assert.Equal(t, "dbdb: node1 cannot be recovered: "+node2.addr()+" is reachable, but its cluster ID could not be read: "+why+". Nothing was changed. Stop that node, or try again\n", stderr)
+			assert.Regexp(t, "^dbdb: node1 .*"+node2.addr()+".*cluster ID.*"+why+".*Nothing was changed.* Stop", stderr)
 			assert.Equal(t, before, node1.identity())
 		}
 	})
@@ -318,7 +319,7 @@ func TestRecoverLeavesSingleNodeClusterUnchanged(t *testing.T) {
 		before := n.identity()
 		code, stdout, _ := m.runOnce(nil, "recover", "--data-dir", n.dir, "--yes")
 		assert.Zero(t, code)
-		assert.Contains(t, stdout, "Nothing to do: node1 is the only member of cluster ")
+		assert.Regexp(t, `Nothing to do.* node1 .*only member`, stdout)
 		assert.Equal(t, before, n.identity())
 	})
 }

@@ -134,7 +134,8 @@ func TestTokenWithALineBreakIsRejectedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, err := open(client.Config{Token: "secret\n"}, newNode(t)).Get(t.Context(), "x")
 		assert.ErrorIs(t, err, client.ErrRejected)
-		assert.EqualError(t, err, "the header Authorization has a line break or another control character")
+		assert.Regexp(t, `Authorization .*control character`, err)
+		assert.NotRegexp(t, "secret", err)
 	})
 }
 

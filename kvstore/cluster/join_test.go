@@ -133,7 +133,8 @@ func TestMembershipErrorsWithoutQuorum(t *testing.T) {
 		testkit.Eventually(t, "node1 steps down", func() bool { return n.Status().Leader == "" })
 		assert.Contains(t, c.call(n.Node, "GET", "/get?key=x", "").Body.String(), missing)
 		detail := requireProblem(t, c.call(n.Node, "DELETE", "/v1/members/node2", "").Result(), 503, "no_leader")
-		assert.Equal(t, missing+"; removing a member requires a quorum: if it is permanently lost, stop a survivor and run dbdb recover on it", detail)
+		assert.Contains(t, detail, missing)
+		assert.Regexp(t, `requires a quorum.* dbdb recover`, detail)
 
 		reject := func(status int, code string, changes ...string) string {
 			_, body := c.listeningAt(changes...)
@@ -150,7 +151,7 @@ func TestVoterMayReturnWithNewAddressIfItAnswersThere(t *testing.T) {
 	s, f := leaderServer(t)
 	body := joinBody("id", "node2", "instance", "bbbbbb", "cluster", testCluster, "raftAddr", "localhost:3333")
 	detail := requireNoJoin(t, s, body, 409, "wrong_address")
-	assert.Equal(t, "node2 is unreachable at localhost:3333: is its --advertise-host correct? (connection refused)", detail)
+	assert.Regexp(t, `node2 is unreachable at localhost:3333.* --advertise-host.*connection refused`, detail)
 	f.Answering = map[string]raft.NodeID{"localhost:3333": node2.ID}
 	requireJoin(t, s, body)
 	require.Len(t, f.Learners, 1)

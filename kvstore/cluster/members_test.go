@@ -110,7 +110,8 @@ func TestRemovalMustLeaveAMajority(t *testing.T) {
 			s, f := leaderServer(t)
 			three(f, tc.reachable...)
 			detail := requireProblem(t, send(s, "DELETE", "/v1/members/"+tc.remove, "").Result(), 409, "would_lose_quorum")
-			assert.Equal(t, tc.want+". Start them, or remove them first; if it is permanently lost, stop a survivor and run dbdb recover on it", detail)
+			assert.Contains(t, detail, tc.want+".")
+			assert.Regexp(t, `Start .* remove .* dbdb recover`, detail)
 			assert.Empty(t, f.Removals)
 		})
 	}

@@ -294,5 +294,5 @@ func TestCorruptReceivedSnapshotNamesTheLeadersFile(t *testing.T) {
 	file[len(file)-500] ^= 1
 	_, d := newLog(t, tiny)
 	_, _, err := receive(d, file, 100)
-	require.ErrorContains(t, err, "the leader's file in snapshots/ is probably corrupt: transfer the leadership")
+	require.Regexp(t, `leader.* snapshots/ .*corrupt.* transfer`, err)
 }

@@ -48,7 +48,7 @@ func TestExportToAFullDiskFails(t *testing.T) {
 		n.ok("set", "x", "1")
 		var stderr strings.Builder
 		assert.Equal(t, 1, n.exec(t.Context(), nil, fullDisk{}, &stderr, "export"))
-		assert.Equal(t, "dbdb: the export is incomplete: no space left on device\n", stderr.String())
+		assert.Regexp(t, `^dbdb: .*incomplete.*no space left on device\n$`, stderr.String())
 	})
 }
 

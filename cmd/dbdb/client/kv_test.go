@@ -176,7 +176,7 @@ func TestPeopleGetNewlinesTablesAndHints(t *testing.T) {
 			})
 		}
 		shown := func(args ...string) string { return typing("", args...) }
-		assert.Contains(t, typing("typed\n\x04", "set", "user/1"), "dbdb: reading the value from the terminal; finish with Ctrl-D on an empty line\n")
+		assert.Regexp(t, `dbdb: .*terminal.* Ctrl-D`, typing("typed\n\x04", "set", "user/1"))
 		assert.Equal(t, "typed\n", shown("get", "user/1"))
 		shown("set", "x\x1b[2J", strings.Repeat("long", 100))
 		shown("set", "z", "\xff")

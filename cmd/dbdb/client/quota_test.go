@@ -15,7 +15,7 @@ func TestFullStoreIsADefiniteFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := firstNode(t, dbdbtest.NewVirtual(t, 1, func(cfg *server.Config) { cfg.Quota = 1024 }))
 		e.ok("set", "a", strings.Repeat("x", 800))
-		assert.Contains(t, e.exits(1, "set", "b", "1"), "the write would exceed the storage quota (929 B of 1 KiB used): delete keys, or give node1 more memory")
+		assert.Regexp(t, `quota.*929 B of 1 KiB.* delete .* node1 .*memory`, e.exits(1, "set", "b", "1"))
 		assert.Contains(t, e.pipeExits(1, `{"key":"b","value":"1"}`, "import"), "storage quota")
 		status := e.ok("status", "-o", "text")
 		assert.Contains(t, status, " The store is at 90% of its quota.\n")

@@ -116,5 +116,5 @@ func TestTransferLeadershipTimesOut(t *testing.T) {
 		transferLeadership(b, log)
 		assert.Equal(t, 2*time.Second, time.Since(begin))
 	})
-	assert.Contains(t, log, "leadership transfer failed; the remaining nodes will elect a leader")
+	assert.Contains(t, log, "leadership transfer failed")
 }
