@@ -164,7 +164,7 @@ func TestEncodingHasEveryField(t *testing.T) {
 				require.True(t, bytes.Equal(before, r.AppendState(nil, same)), "%s is in leftOut, but in the encoding, too", place)
 			default:
 				seen++
-				require.False(t, bytes.Equal(before, r.AppendState(nil, same)), "%s is neither in the encoding nor in leftOut", place)
+				require.False(t, bytes.Equal(before, r.AppendState(nil, same)), "add %s to AppendState (raft/explore.go), or to leftOut in this test", place)
 			}
 		})
 	}

@@ -40,7 +40,7 @@ func TestPackageDocumentsListTheirFiles(t *testing.T) {
 		}
 		omitted := slices.DeleteFunc(slices.Clone(files), func(file string) bool { return slices.Contains(named, file) })
 		if len(files)-len(omitted) >= shortestFileList || slices.Contains(mustListFiles, dir) {
-			assert.Empty(t, omitted, "the document of %s omits these files", dir)
+			assert.Empty(t, omitted, "the package comment of %s (usually in doc.go) omits these files", dir)
 		}
 	}
 }

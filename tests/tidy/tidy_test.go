@@ -213,7 +213,7 @@ func TestFunctionsAreShort(t *testing.T) {
 			for _, d := range f.Decls {
 				if fn, ok := d.(*ast.FuncDecl); ok {
 					lines := fset.Position(fn.End()).Line - fset.Position(fn.Pos()).Line + 1
-					assert.LessOrEqual(t, lines, maxLines, "%s: %s", fset.Position(fn.Pos()), fn.Name.Name)
+					assert.LessOrEqual(t, lines, maxLines, "%s: %s has too many lines: split it", fset.Position(fn.Pos()), fn.Name.Name)
 				}
 			}
 		}
