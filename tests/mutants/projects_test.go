@@ -45,7 +45,7 @@ func TestProjectIncr(t *testing.T) {
 	for _, missing := range []string{"incr/growth", "incr/version", "incr/OpenAPI", "carryOut", "never sends incr"} {
 		assert.Contains(t, output, missing)
 	}
-	assert.NotRegexp(t, "incr/(effect|atomicity|JSON|permission)", output)
+	assert.NotRegexp(t, "incr/(effect|atomicity|error|JSON|permission)", output)
 	requireOutcome(t, slices.Concat(project(t, "incr"), project(t, "incr-finish")), false, args...)
 }
 

@@ -42,6 +42,7 @@ func TestEveryOperation(t *testing.T) {
 				trials := try(t, forms)
 				t.Run("effect", func(t *testing.T) { checkEffect(t, trials) })
 				t.Run("atomicity", func(t *testing.T) { checkAtomicity(t, trials) })
+				t.Run("error", func(t *testing.T) { checkError(t, trials) })
 				t.Run("growth", func(t *testing.T) { checkGrowth(t, trials) })
 				t.Run("version", func(t *testing.T) { checkVersion(t, forms[0]) })
 				t.Run("JSON", func(t *testing.T) { checkJSON(t, forms[0]) })
@@ -81,6 +82,7 @@ type trial struct {
 	before, after            kvstore.Entry
 	watched                  []kvstore.Change
 	growth, predicted, bound int64
+	countsAsLock             bool // with "if":0
 }
 
 func (r trial) wrote() bool { return r.before != r.after }
@@ -105,6 +107,8 @@ func try(t *testing.T, forms []kvstore.Operation) (trials []trial) {
 			g := s.Growth(cmd)
 			r.predicted = g.Added - g.Freed
 			r.bound = kvstore.MaxGrowth(cmd)
+			o.Conditional = true
+			r.countsAsLock = s.Growth(encode(t, o)).Lock
 			size := s.Size()
 
 			result, err := kvstore.DecodeResult(2, s.Apply(2, cmd))
@@ -157,8 +161,27 @@ func checkAtomicity(t *testing.T, trials []trial) {
 	}
 }
 
+// checkError sends each rejected operation over HTTP. Its "if" holds, so the error must not blame it.
+func checkError(t *testing.T, trials []trial) {
+	for _, r := range trials {
+		if r.outcome == kvstore.Done {
+			continue
+		}
+		server, node := serve(api.Permissions{Full: true})
+		node.Store.Apply(1, r.setup)
+		response := apitest.Send(server, "POST", "/apply", asJSON(r.Operation)).Body.String()
+		if strings.Contains(response, "with index") || strings.Contains(response, "has index") {
+			t.Fatalf("the error of %v blames the key's index: give the real reason in failedCondition (httpapi/condition.go)\n%s", r.Op, response)
+		}
+	}
+}
+
 func checkGrowth(t *testing.T, trials []trial) {
 	for _, r := range trials {
+		if r.countsAsLock && r.TTL == 0 {
+			t.Fatalf("%v without a TTL counts as a lock, and may exceed the quota: "+
+				"Store.Growth (kvstore/size.go) must not set Lock because of the key's old TTL", r.Op)
+		}
 		if r.outcome == kvstore.Done && r.growth > min(r.bound, r.predicted) {
 			t.Fatalf("%v and added %d bytes, which bypass the quota: MaxGrowth says %d, and Store.Growth says %d (kvstore/size.go)",
 				r, r.growth, r.bound, r.predicted)
@@ -207,7 +230,7 @@ func asJSON(o kvstore.Operation) string {
 }
 
 func checkJSON(t *testing.T, o kvstore.Operation) {
-	const where = "decoder.operation (httpapi/internal/strictjson/operations.go)"
+	const where = "parseOp (httpapi/internal/strictjson/operations.go)"
 	server, node := serve(api.Permissions{Full: true})
 	response := apitest.Send(server, "POST", "/apply", asJSON(o))
 	if len(node.Commands) != 1 || !bytes.Equal(node.Commands[0], encode(t, o)) {
