@@ -49,6 +49,18 @@ func TestProjectIncr(t *testing.T) {
 	requireOutcome(t, slices.Concat(project(t, "incr"), project(t, "incr-finish")), false, args...)
 }
 
+// No shipped operation rejects a command whose conditions hold, so only this edit reaches those checks.
+func TestProjectIncrThatRejectsTooLate(t *testing.T) {
+	inRoot(t)
+	reject := mutant.Edit{
+		File: "kvstore/store.go", Func: "Store.execute", Find: "*o = s.resolve(*o)",
+		Replace: "if o.Op == Incr { return Result{Outcome: ConditionFailed} }",
+	}
+	output := requireOutcome(t, append(project(t, "incr"), reject), true, "./tests/e2e/operations", "-failfast=false")
+	assert.Contains(t, output, "incr/atomicity")
+	assert.Contains(t, output, "incr/error")
+}
+
 func TestProjectElectionTimeout(t *testing.T) {
 	inRoot(t)
 	firstRowOnly := mutant.Edit{File: "tests/study/timeline/failover_test.go", Func: "TestFailoverTable", Find: "range speeds", Replace: "range speeds[:1]"}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -153,25 +154,37 @@ func checkAtomicity(t *testing.T, trials []trial) {
 		}
 		s := kvstore.New()
 		s.Apply(1, r.setup)
-		s.Apply(2, encode(t, kvstore.Operation{Op: kvstore.Set, Key: []byte("a")}, r.Operation))
+		cmd := encode(t, kvstore.Operation{Op: kvstore.Set, Key: []byte("a")}, r.Operation)
+		result, err := kvstore.DecodeResult(2, s.Apply(2, cmd))
+		require.NoError(t, err)
 		if _, stored := s.Entry("a"); stored || r.wrote() {
 			t.Fatalf("%v rejects a transaction that has already changed a key: "+
 				"reject it where Store.execute (kvstore/store.go) checks the conditions", r.Op)
 		}
+		want := kvstore.Result{Outcome: kvstore.ConditionFailed, Index: r.before.Index, Operation: 1}
+		require.Equal(t, want, result, "Store.execute (kvstore/store.go) must report the rejected operation and its key's index")
 	}
 }
 
-// checkError sends each rejected operation over HTTP. Its "if" holds, so the error must not blame it.
+// checkError sends each rejected operation over HTTP. Only a wrong "if" may get a 412, because a
+// compare-and-swap loop retries after that status.
 func checkError(t *testing.T, trials []trial) {
+	const where = "failedCondition (httpapi/condition.go)"
 	for _, r := range trials {
 		if r.outcome == kvstore.Done {
 			continue
 		}
 		server, node := serve(api.Permissions{Full: true})
 		node.Store.Apply(1, r.setup)
-		response := apitest.Send(server, "POST", "/apply", asJSON(r.Operation)).Body.String()
-		if strings.Contains(response, "with index") || strings.Contains(response, "has index") {
-			t.Fatalf("the error of %v blames the key's index: give the real reason in failedCondition (httpapi/condition.go)\n%s", r.Op, response)
+		status := apitest.Send(server, "POST", "/apply", asJSON(r.Operation)).Code
+		if status/100 != 4 || status == http.StatusPreconditionFailed {
+			t.Fatalf(`a rejected %v gets %d, although no "if" failed: return another 4xx error in %s`, r.Op, status, where)
+		}
+		r.Conditional = true
+		r.If = r.before.Index + 1
+		status = apitest.Send(server, "POST", "/apply", asJSON(r.Operation)).Code
+		if status != http.StatusPreconditionFailed {
+			t.Fatalf(`%v with a wrong "if" gets %d: keep the 412 for that case in %s`, r.Op, status, where)
 		}
 	}
 }
