@@ -130,7 +130,7 @@ func TestBytesOnTheWireAreThoseOfTheGoldenFiles(t *testing.T) {
 		want, err := os.ReadFile(path)
 		require.NoError(t, err)
 		assert.Equal(t, string(want), hex.Dump(got),
-			"%s: older servers would not understand this: raise raft.MaxVersion, then run go test ./rpc -run Golden -update", path)
+			"%s: older servers would not understand this: keep their encoding, raise raft.MaxVersion, then run go test ./rpc -run Golden -update", path)
 	}
 }
 

@@ -345,8 +345,8 @@ func (w *world) observeQuietPeriod() bool {
 		if w.network.deposingPacketAt >= began-2*tickPeriod {
 			return false
 		}
-		fail(liveness, "without faults, the leader changes: %s. If your change moves leadership on purpose, "+
-			"make checkRecovery (tests/sim/liveness.go) wait for that move before checkQuiet", w.describeServers())
+		fail(liveness, "without faults, the leader changes. If your change moves leadership on purpose, "+
+			"make checkRecovery (tests/sim/liveness.go) wait for that move before checkQuiet. Now %s", w.describeServers())
 	}
 	memberCalls := 0
 	for k, n := range w.nodes {
