@@ -36,10 +36,12 @@ type call struct {
 	// sent is set when the call leaves the sender's queue. From then on, the peer may receive the
 	// request.
 	sent bool
-	// bulk marks a request that may be large enough to be fragmented: an AppendEntries with
-	// entries, an InstallSnapshot, or a long client request. Bulk requests never overtake each
-	// other, but other requests may overtake them.
+	// bulk marks a request that is subject to flow control: an AppendEntries with entries, an
+	// InstallSnapshot, or a long client request. Bulk requests never overtake each other, but other
+	// requests may overtake them.
 	bulk bool
+	// endOffset is the offset (see flowControl) at which a bulk request ends, or 0 until it is sent.
+	endOffset int64
 
 	encode func(buf []byte) []byte  // appends the request to buf
 	decode func(reply []byte) error // decodes the reply and stores it in the call
