@@ -38,23 +38,50 @@ func TestEarlierHeartbeatConfirmsNoRead(t *testing.T) {
 	require.Empty(t, s.reads)
 }
 
-// The index of the current round is older than the second read.
-func TestReadJoinsNextRound(t *testing.T) {
+// startRounds starts count rounds of one read each, and returns their heartbeats to n2.
+func startRounds(s *server, count int) []AppendEntriesArgs {
+	s.takeSent()
+	for id := range uint64(count) {
+		require.NoError(s.t, s.ReadIndex(id))
+		s.flush()
+	}
+	return appendsTo("n2", s.takeSent())
+}
+
+// The index of the first round is older than the second read.
+func TestReadDuringARoundGetsItsOwnIndex(t *testing.T) {
 	s := leaderOf(t, 3)
 	s.ReadIndex(1)
 	s.flush()
 	s.Propose([]byte("x"))
 	s.settle()
+	s.leader.peers["n3"].matchIndex = 3
+	s.leader.peers["n3"].nextIndex = 4
+	s.advanceCommitIndex()
 	s.ReadIndex(2)
 	s.flush()
-	first := appendsTo("n2", s.takeSent())
-	for _, a := range first {
-		s.HandleAppendEntriesReply("n2", a, AppendEntriesReply{Term: 2, Success: true})
-	}
-	s.flush()
-	require.Equal(t, []ReadState{{ID: 1, Index: 2}}, s.reads)
 	acknowledge(s, "n2")
-	require.Equal(t, ReadState{ID: 2, Index: 3}, s.reads[1])
+	require.Equal(t, []ReadState{{ID: 1, Index: 2}, {ID: 2, Index: 3}}, s.reads)
+}
+
+func TestReplyConfirmsEarlierRoundsButNoLaterOne(t *testing.T) {
+	s := leaderOf(t, 3)
+	heartbeats := startRounds(s, 4)
+	require.Len(t, heartbeats, 4)
+	s.HandleAppendEntriesReply("n2", heartbeats[1], AppendEntriesReply{Term: 2, Success: true})
+	s.flush()
+	require.Equal(t, []ReadState{{ID: 0, Index: 2}, {ID: 1, Index: 2}}, s.reads)
+}
+
+func TestReadsBeyondTheLimitShareARound(t *testing.T) {
+	s := leaderOf(t, 3)
+	heartbeats := startRounds(s, maxReadRounds+5)
+	require.Len(t, heartbeats, maxReadRounds)
+	s.HandleAppendEntriesReply("n2", heartbeats[0], AppendEntriesReply{Term: 2, Success: true})
+	s.flush()
+	require.Len(t, appendsTo("n2", s.sent), 1)
+	acknowledge(s, "n2")
+	require.Len(t, s.reads, maxReadRounds+5)
 }
 
 func TestReadWaitsForEntryOfCurrentTerm(t *testing.T) {

@@ -225,7 +225,7 @@ func readAt(w *world, n *node, rep raft.ReadIndexReply) {
 	n.replica.AppendEntries(raft.AppendEntriesArgs{Term: 2, LeaderID: "n2", PrevLogIndex: 1, PrevLogTerm: 1, LeaderCommit: 1}, func(raft.AppendEntriesReply) {})
 	n.replica.Flush()
 	wait(w, n, &operation{kind: opGet, readNumber: 1})
-	w.check.trackReadIndexReply(n, func(raft.ReadIndexReply, error) {})(rep, nil)
+	w.check.trackReadIndexReply(n, "n2", func(raft.ReadIndexReply, error) {})(rep, nil)
 	w.check.checkWaiters(n)
 }
 

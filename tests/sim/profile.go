@@ -245,7 +245,7 @@ func (p *profile) electionTimeout() int64 { return int64(p.raft.ElectionTicks) *
 
 func (p *profile) drawServer(r randomStream) {
 	p.raft = raft.Config{ElectionTicks: electionTicks, HeartbeatTicks: 5}
-	p.raft.MaxInflight = drawFrom(r, 1, 2, 4, 16)
+	p.raft.MaxInflight = drawFrom(r, 1, 2, 4, 64)
 	p.raft.MaxBatchBytes = drawFrom(r, 1, 64, 512, 1<<20)
 	p.raft.MaxUncommittedBytes = drawFrom(r, 256, 1<<20, 1<<20)
 	p.raft.NoPreVote = r.oneIn(5)

@@ -17,7 +17,7 @@ import (
 //	                     leader ignore candidates (thesis §6.2 and §4.2.3)
 //	random-timeouts      randomizes the election timeouts that tick counts down, with a fixed seed;
 //	                     by default, every timeout has the maximum length
-//	inflight=1           limits the pipelined AppendEntries requests per follower (default 4)
+//	inflight=1           limits the pipelined AppendEntries requests per follower (default 64)
 //	batch=1              limits the bytes of entries per request, which still carries at least one
 //	                     entry (default 1 MiB)
 //	compacting=(n1, n2)  makes these servers take a snapshot whenever they have applied an entry,
