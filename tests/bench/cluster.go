@@ -43,8 +43,8 @@ type node struct {
 // patience is how long servers may take to start, or to recover after a kill.
 const patience = time.Minute
 
-// create starts servers without data, and returns when all are voters and ready.
-func (c *cluster) create(ctx context.Context, tmp string) (err error) {
+// create starts servers without data.
+func (c *cluster) create(tmp string) (err error) {
 	if c.dir, err = os.MkdirTemp(tmp, "data-"); err != nil {
 		return err
 	}
@@ -63,12 +63,14 @@ func (c *cluster) create(ctx context.Context, tmp string) (err error) {
 		}
 		c.nodes = append(c.nodes, n)
 	}
-	if err := c.start(); err != nil {
-		return err
-	}
+	return c.start()
+}
+
+// awaitReady returns when all new servers are voters and ready.
+func (c *cluster) awaitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	for err = c.findLeader(); err != nil; err = c.findLeader() {
+	for err := c.findLeader(); err != nil; err = c.findLeader() {
 		if !c.running() || !pause(ctx, 5*time.Millisecond) {
 			text, _ := os.ReadFile(c.output.Name())
 			return fmt.Errorf("the servers do not start: %w\n%s", err, text[max(0, len(text)-2000):])
@@ -80,13 +82,20 @@ func (c *cluster) create(ctx context.Context, tmp string) (err error) {
 	return nil
 }
 
-// freeAddresses finds ports below those that the system gives to outgoing connections: one of
-// these could take a port before its server starts, or while it is dead.
+// Servers listen at ports below those that the system gives to outgoing connections. An outgoing
+// connection could otherwise take a port before its server starts, or while its server is dead.
+const firstPort, portCount = 16384, 16384
+
+// portsTried makes freeAddresses use the ports in turn, because a port that looks free may belong to
+// a server that is still starting.
+var portsTried = rand.IntN(portCount)
+
 func freeAddresses(n int) (free []string) {
 	for len(free) < n {
-		addr := fmt.Sprintf("localhost:%d", 16384+rand.IntN(16384))
+		portsTried++
+		addr := fmt.Sprintf("localhost:%d", firstPort+portsTried%portCount)
 		if l, err := net.Listen("tcp", addr); err == nil {
-			defer func() { _ = l.Close() }() // after the loop, so that all differ
+			_ = l.Close()
 			free = append(free, addr)
 		}
 	}

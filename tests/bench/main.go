@@ -51,7 +51,7 @@ func main() {
 	flag.IntVar(&o.rounds, "rounds", 0, "how often (default 3, with -against 10)")
 	flag.StringVar(&o.against, "against", "", "a commit of dbdb to measure instead of other stores")
 	flag.BoolVar(&o.keyed, "keyed", false, "compare dbdb's writes with and without an idempotency key, instead of other stores")
-	flag.Float64Var(&o.seconds, "seconds", 0, "how long to measure each load (default 2.5, for fleet rows 1.5)")
+	flag.Float64Var(&o.seconds, "seconds", 0, "how long to measure each load (default 2, for fleet rows 1.5)")
 	flag.IntVar(&o.keys, "keys", 200_000, "how many keys the servers have in the row restart")
 	flag.StringVar(&o.out, "out", "", "a directory for bench.txt and bench.svg")
 	flag.StringVar(&o.profile, "profile", "", "a directory for CPU profiles of the servers, taken with perf, and their binaries")

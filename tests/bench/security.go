@@ -13,13 +13,12 @@ import (
 	"dbdb/tests/testkit"
 )
 
-// security is how a cluster is protected. Each level includes the one before.
+// security is how a cluster is protected.
 type security int
 
 const (
 	unprotected security = iota
-	withToken            // clients authenticate
-	withTLS              // TLS for clients, and mutual TLS between nodes
+	protected            // a token and TLS for clients, and mutual TLS between nodes
 )
 
 // These files are in the servers' working directory.
@@ -40,40 +39,34 @@ func (c credentials) url(addr string) string {
 
 // createCredentials writes the servers' secrets to dir.
 func (s security) createCredentials(dir string) (c credentials, err error) {
+	if s == unprotected {
+		return c, nil
+	}
 	write := func(name string, data []byte) error { return os.WriteFile(filepath.Join(dir, name), data, 0o600) }
-	if s >= withToken {
-		c.token = rpc.NewSecret()
-		err = write(tokenFile, []byte(c.token))
-	}
-	if err != nil || s < withTLS {
-		return c, err
-	}
+	c.token = rpc.NewSecret()
 	expiry := time.Now().AddDate(1, 0, 0)
 	c.tls, err = testkit.WriteCertificate(filepath.Join(dir, certFile), filepath.Join(dir, keyFile), expiry, net.IPv4(127, 0, 0, 1), net.IPv6loopback)
-	return c, errors.Join(err, write(clusterKeyFile, []byte(rpc.NewSecret())))
+	return c, errors.Join(err, write(tokenFile, []byte(c.token)), write(clusterKeyFile, []byte(rpc.NewSecret())))
 }
 
-func (s security) dbdbFlags() (flags []string) {
-	if s >= withToken {
-		flags = append(flags, "--token-file", tokenFile)
+func (s security) dbdbFlags() []string {
+	if s == unprotected {
+		return nil
 	}
-	if s >= withTLS {
-		flags = append(flags, "--tls-cert", certFile, "--tls-key", keyFile, "--tls-ca", certFile, "--cluster-key", clusterKeyFile)
-	}
-	return flags
+	return []string{"--token-file", tokenFile, "--tls-cert", certFile, "--tls-key", keyFile, "--tls-ca", certFile, "--cluster-key", clusterKeyFile}
 }
 
-func (s security) etcdFlags() (flags []string) {
-	if s >= withToken {
-		flags = append(flags, "--bcrypt-cost", "4") // only shortens the setup
+func (s security) etcdFlags() []string {
+	if s == unprotected {
+		return nil
 	}
-	if s >= withTLS {
-		flags = append(flags, "--cert-file", certFile, "--key-file", keyFile,
-			"--peer-cert-file", certFile, "--peer-key-file", keyFile, "--peer-trusted-ca-file", certFile, "--peer-client-cert-auth",
-			// If HTTP shares the TLS port, etcd serves gRPC through net/http, which is slower.
-			"--listen-client-http-urls", "https://127.0.0.1:0")
+	return []string{
+		"--bcrypt-cost", "4", // only shortens the setup
+		"--cert-file", certFile, "--key-file", keyFile,
+		"--peer-cert-file", certFile, "--peer-key-file", keyFile, "--peer-trusted-ca-file", certFile, "--peer-client-cert-auth",
+		// If HTTP shares the TLS port, etcd serves gRPC through net/http, which is slower.
+		"--listen-client-http-urls", "https://127.0.0.1:0",
 	}
-	return flags
 }
 
 // etcdUser has every permission, like a dbdb token.
