@@ -23,6 +23,7 @@ type cluster struct {
 	peer
 	security security
 	credentials
+	link        link
 	profilePath string       // where perf writes, or ""
 	refusals    atomic.Int64 // 429 responses to the official client
 
@@ -62,6 +63,9 @@ func (c *cluster) create(tmp string) (err error) {
 			return err
 		}
 		c.nodes = append(c.nodes, n)
+	}
+	if err := c.startLink(); err != nil {
+		return err
 	}
 	return c.start()
 }
@@ -174,6 +178,7 @@ func kill(nodes ...*node) {
 // stop kills all servers and removes their data.
 func (c *cluster) stop() error {
 	kill(c.nodes...)
+	c.stopLink()
 	return errors.Join(c.output.Close(), os.RemoveAll(c.dir))
 }
 

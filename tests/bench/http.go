@@ -172,9 +172,9 @@ func httpStatus(n *node, creds credentials) (s status, err error) {
 	}
 	defer func() { _ = resp.Body.Close() }()
 	var answer struct {
-		State   string
-		Ready   bool
-		Members []struct{ Role string }
+		Name, Leader string
+		Ready        bool
+		Members      []struct{ Role string }
 	}
 	err = json.NewDecoder(resp.Body).Decode(&answer)
 	for _, m := range answer.Members {
@@ -182,6 +182,6 @@ func httpStatus(n *node, creds credentials) (s status, err error) {
 			s.voters++
 		}
 	}
-	s.leads, s.ready = answer.State == "leader", answer.Ready
+	s.leads, s.ready = answer.Leader == answer.Name, answer.Ready
 	return s, err
 }

@@ -85,7 +85,7 @@ func TestReadersNoticeWhenTheServerForgetsAWrite(t *testing.T) {
 	clients := clientsOf(s, 3)
 	require.NoError(t, finish(t.Context(), ks.each(clients, ks.write), false))
 	s.forgets = 1
-	writer := startLoad(t.Context(), []func() error{ks.slowSets(clients[0])}, false)
+	writer := startLoad(t.Context(), []func() error{ks.slowSets(clients[0])}, loadOptions{})
 	assert.Equal(t, "stale", kind(finish(t.Context(), ks.gets(clients[1:]), false)))
 	_, err := writer.stop()
 	assert.NoError(t, err)

@@ -35,15 +35,24 @@ var errNoWork = errors.New("no work is left")
 // because clients that retry in step would all notice the end of an outage late.
 const afterFault = 20 * time.Millisecond
 
-// startLoad starts a client for each function, which sends one request. The first error ends
-// the load. With faults, when servers are killed, only a wrong answer does.
-func startLoad(ctx context.Context, work []func() error, faults bool) *load {
+type loadOptions struct {
+	// faults is set when servers are killed. Only a wrong answer then ends the load.
+	faults bool
+	// meanPause is how long a client waits before each request, on average. A sample excludes the pause.
+	meanPause time.Duration
+}
+
+// startLoad starts a client for each function, which sends one request. The first error ends the load.
+func startLoad(ctx context.Context, work []func() error, o loadOptions) *load {
 	ctx, cancel := context.WithCancel(ctx)
 	clients, ctx := errgroup.WithContext(ctx)
 	l := &load{begin: time.Now(), cancel: cancel, clients: clients, samples: make([][]sample, len(work))}
 	for k, send := range work {
 		clients.Go(func() error {
 			for ctx.Err() == nil {
+				if o.meanPause > 0 && !pause(ctx, rand.N(2*o.meanPause)) {
+					break
+				}
 				begin := time.Now()
 				err := send()
 				end := time.Now()
@@ -53,7 +62,7 @@ func startLoad(ctx context.Context, work []func() error, faults bool) *load {
 					l.done.Add(1)
 				case errors.Is(err, errNoWork):
 					return nil
-				case !faults || errors.As(err, &wrong):
+				case !o.faults || errors.As(err, &wrong):
 					return err
 				default:
 					pause(ctx, rand.N(2*afterFault))
@@ -76,7 +85,7 @@ func (l *load) stop() ([]sample, error) {
 func finish(ctx context.Context, work []func() error, faults bool) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, 10*time.Minute, errors.New("not finished after 10 minutes"))
 	defer cancel()
-	err := startLoad(ctx, work, faults).clients.Wait()
+	err := startLoad(ctx, work, loadOptions{faults: faults}).clients.Wait()
 	return errors.Join(err, context.Cause(ctx))
 }
 

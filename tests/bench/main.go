@@ -1,18 +1,19 @@
-// Command bench compares dbdb with etcd and with a store on hashicorp/raft, or with another
-// commit of dbdb. The stores take turns with three servers on this machine, and every value
-// that a client reads is checked. It needs Linux.
+// Command bench compares dbdb with etcd and with stores on hashicorp/raft and Dragonboat, or with
+// another commit of dbdb. The stores take turns with three servers on this machine, and every
+// value that a client reads is checked. It needs Linux.
 //
-//	make bench                             all rows, 3 rounds: about 32 minutes
+//	make bench                             all rows, 3 rounds: about 25 minutes
 //	make bench ROWS=set64,get64 ROUNDS=5
-//	make bench ROWS=fleet                  watches, locks, lists, tokens and TLS: 6 minutes
+//	make bench ROWS=network                2, 10 and 70 ms between the nodes: 6 minutes
+//	make bench ROWS=fleet                  watches, locks, lists, tokens and TLS: 5 minutes
 //	make bench ROWS=kill,freeze            failover after a crash and after a freeze
-//	make bench AGAINST=HEAD~3              this tree and that commit, 10 rounds: 14 minutes
+//	make bench AGAINST=HEAD~3              this tree and that commit, 10 rounds: 10 minutes
 //	make bench FLAGS=-keyed                writes with and without an idempotency key
 //	make bench FLAGS='-out /tmp'           also writes bench.txt and bench.svg there
 //	make bench FLAGS='-profile /tmp/p'     also profiles the servers with perf
 //
-// To read the code, begin with rows.go and fleet.go (what is measured), measure.go (how),
-// peers.go (the stores) and keys.go (how responses are verified). The other files are:
+// To read the code, begin with rows.go, network.go and fleet.go (what is measured), measure.go
+// (how), peers.go (the stores) and keys.go (how responses are verified). The other files are:
 //
 //   - cluster.go and security.go: starting a store's three servers, with or without tokens and TLS.
 //   - load.go and client.go: clients in a closed loop. http.go and etcd.go send their requests.
@@ -43,6 +44,7 @@ type options struct {
 	rounds, keys       int
 	seconds            float64
 	keyed              bool
+	linkBinary         string // set by run
 }
 
 func main() {
@@ -102,6 +104,10 @@ func run(ctx context.Context, o options) (err error) {
 		if err := r.peers[k].build(ctx, binaries); err != nil {
 			return err
 		}
+	}
+	o.linkBinary = filepath.Join(tmp, "link")
+	if err := goBuild(ctx, ".", "./link", o.linkBinary); err != nil {
+		return err
 	}
 	text := describe(o, tmp)
 	fmt.Print(text)

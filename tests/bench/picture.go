@@ -11,7 +11,7 @@ import (
 // picture draws a bar for each median, in three columns. Each load has its own scale.
 func (r *results) picture() string {
 	const width, bar, top = 360, 14, 60
-	colours := []string{"#1f6feb", "#bf5b04", "#6e40c9"}
+	colours := []string{"#1f6feb", "#bf5b04", "#6e40c9", "#1a7f37"}
 	var body strings.Builder
 	text := func(x, y int, style, s string) {
 		fmt.Fprintf(&body, "<text x=\"%d\" y=\"%d\" %s>%s</text>\n", x, y, style, html.EscapeString(s))

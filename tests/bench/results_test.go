@@ -7,6 +7,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -35,9 +36,49 @@ func TestTableHasMediansAndRatiosOfTheSameRound(t *testing.T) {
 func TestRowsAreFoundByName(t *testing.T) {
 	all, err := pickRows("", 1000)
 	require.NoError(t, err)
-	assert.Len(t, all, 26)
+	assert.Len(t, all, 35)
 	_, err = pickRows("set64,set65", 1000)
 	assert.ErrorContains(t, err, `no row "set65"`)
+}
+
+func TestLibrariesRunOnlyTheRowsThatTheyCanServe(t *testing.T) {
+	for name, want := range map[string]string{
+		"set64":       "dbdb etcd hashicorp dragonboat",
+		"get-70ms":    "dbdb etcd hashicorp dragonboat",
+		"mixed-2ms":   "dbdb etcd dragonboat",
+		"follower16":  "dbdb etcd dragonboat",
+		"large-json":  "dbdb etcd hashicorp",
+		"restart":     "dbdb etcd hashicorp",
+		"large-store": "dbdb etcd",
+		"fleet-set":   "dbdb etcd",
+	} {
+		rows, err := pickRows(name, 1000)
+		require.NoError(t, err)
+		var stores []string
+		for _, p := range others {
+			if !rows[0].skips(p) {
+				stores = append(stores, p.name)
+			}
+		}
+		assert.Equal(t, want, strings.Join(stores, " "), name)
+	}
+}
+
+func TestLatencyExcludesThePausesOfAClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		send := func() error {
+			time.Sleep(10 * time.Millisecond)
+			return nil
+		}
+		l := startLoad(t.Context(), []func() error{send}, loadOptions{meanPause: 90 * time.Millisecond})
+		time.Sleep(100 * time.Second)
+		samples, err := l.stop()
+		require.NoError(t, err)
+		assert.InEpsilon(t, 1000, len(samples), 0.2)
+
+		f := row{roundTrip: time.Millisecond}.figures(&contestant{samples: samples})
+		assert.InDelta(t, 10, f["mean-ms"], 1e-6)
+	})
 }
 
 func TestPercentileIsRoundedUp(t *testing.T) {

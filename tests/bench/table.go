@@ -112,7 +112,8 @@ func describe(o options, dir string) string {
 	text := fmt.Sprintf("dbdb %s, %s\n%s, %d cores, Linux %s, %s\n", bytes.TrimSpace(commit), time.Now().UTC().Format(time.DateOnly),
 		model, runtime.NumCPU(), bytes.TrimSpace(kernel), runtime.Version())
 	if o.against == "" && !o.keyed {
-		versions, _ := exec.Command("go", "list", "-m", "go.etcd.io/etcd/server/v3", "github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb/v2").Output()
+		versions, _ := exec.Command("go", "list", "-m", "go.etcd.io/etcd/server/v3",
+			"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb/v2", "github.com/lni/dragonboat/v4").Output()
 		text += string(versions)
 	}
 	const tmpfs = 0x01021994
@@ -123,6 +124,6 @@ func describe(o options, dir string) string {
 	return text + fmt.Sprintf(`Rounds: %d, with new servers for each load. The stores take turns of %v until each was measured for %g s (fleet: %g s).
 Unless a row says otherwise, values have %d bytes and clients are on the leader. The fleet, watch and lock rows spread
 official clients over all nodes (fleet: %d), with a connection each. The outage rows spread their clients too.
-Servers and clients share the machine.
-`, o.rounds, turn, cmp.Or(o.seconds, defaultSeconds), cmp.Or(o.seconds, fleetSeconds), defaultValueBytes, fleetClients)
+Servers and clients share the machine. A time before a load is the round trip between the nodes, and a turn lasts at least %d of them.
+`, o.rounds, shortestTurn, cmp.Or(o.seconds, defaultSeconds), cmp.Or(o.seconds, fleetSeconds), defaultValueBytes, fleetClients, roundTripsPerTurn)
 }
