@@ -1,13 +1,18 @@
 package timeline
 
 import (
+	"context"
 	"fmt"
+	"net"
+	"net/http"
 	"os"
 	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"dbdb/httpapi/client"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -27,17 +32,41 @@ var (
 // kinds lists the rows of the table. Without clocks, a linearizable request must hear from a
 // majority, and a write must be on the disks of a majority. A lock queue needs only the leader.
 var kinds = []struct {
-	name string
-	request
+	name          string
+	timed         func(c *cluster, addr string) time.Duration
 	minRoundTrips string
 	minFsyncs     int
 }{
-	{"Read", read, "1", 0},
-	{"Stale read", request{method: "GET", path: "/v1/kv/x?consistency=stale"}, "0", 0},
-	{"Write", write, "1", 1},
-	{"Write with an idempotency key", request{method: write.method, path: write.path, body: write.body, idempotencyKey: "k"}, "1", 1},
-	{"TTL renewal", request{method: "POST", path: "/v1/kv/x?renew=true"}, "1", 0},
-	{"Poll of a lock queue", request{method: "POST", path: "/v1/queue?key=lock&waiter=w"}, "0 at the leader, else 1", 0},
+	{"Read", read.timed, "1", 0},
+	{"Stale read", request{method: "GET", path: "/v1/kv/x?consistency=stale"}.timed, "0", 0},
+	{"Write", write.timed, "1", 1},
+	{"Write with an idempotency key", request{method: write.method, path: write.path, body: write.body, idempotencyKey: "k"}.timed, "1", 1},
+	{"Write by the CLI, or by a Go client whose position is older than 2 s", timedClientWrite, "1", 1},
+	{"TTL renewal", request{method: "POST", path: "/v1/kv/x?renew=true"}.timed, "1", 0},
+	{"Poll of a lock queue", request{method: "POST", path: "/v1/queue?key=lock&waiter=w"}.timed, "0 at the leader, else 1", 0},
+}
+
+func (r request) timed(c *cluster, addr string) time.Duration {
+	if r.idempotencyKey != "" {
+		r.idempotencyKey += addr // the same key would only be replayed
+	}
+	return c.timed(addr, r)
+}
+
+// timedClientWrite times a write of a new Go client, such as the CLI creates. The client has no recent
+// position for its idempotency key, so it reads a position first.
+func timedClientWrite(c *cluster, addr string) time.Duration {
+	dial := c.http.Transport.(*http.Transport).DialContext
+	db, err := client.New(client.Config{
+		Endpoints: []string{addr},
+		Dial:      func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) },
+	})
+	require.NoError(c.t, err)
+	defer db.Close()
+	began := time.Now()
+	_, err = db.Set(c.t.Context(), "y", "1")
+	require.NoError(c.t, err)
+	return time.Since(began)
 }
 
 // counts says how many slow steps a kind of request waits for, one after the other.
@@ -50,17 +79,14 @@ func measure(t *testing.T, size int, d delays, step time.Duration) (all []counts
 		for _, addr := range append(c.followers, c.leader) {
 			c.timed(addr, write) // a node's first write also opens its session
 		}
-		count := func(addr string, r request) int {
-			if r.idempotencyKey != "" {
-				r.idempotencyKey += addr // the same key would only be replayed
-			}
-			time.Sleep(300 * time.Millisecond) // lets the disks finish, including the WAL's idle marker
-			return int(c.timed(addr, r) / step)
-		}
 		for _, kind := range kinds {
-			measured := counts{leader: count(c.leader, kind.request), follower: count(c.followers[0], kind.request)}
+			count := func(addr string) int {
+				time.Sleep(300 * time.Millisecond) // lets the disks finish, including the WAL's idle marker
+				return int(kind.timed(c, addr) / step)
+			}
+			measured := counts{leader: count(c.leader), follower: count(c.followers[0])}
 			for _, addr := range c.followers[1:] {
-				require.Equal(t, measured.follower, count(addr, kind.request), "%s at %s", kind.name, addr)
+				require.Equal(t, measured.follower, count(addr), "%s at %s", kind.name, addr)
 			}
 			all = append(all, measured)
 		}
