@@ -130,7 +130,8 @@ func (r *results) measure(ctx context.Context, o options, tmp string) error {
 	for round := range o.rounds {
 		for _, row := range r.rows {
 			done++
-			if row.once && round > 0 {
+			wholeRun := o.rows == ""
+			if row.once && wholeRun && round > 0 {
 				continue
 			}
 			peers := slices.DeleteFunc(slices.Clone(r.peers), row.skips)
