@@ -36,7 +36,7 @@
 //
 // These files hold defenses that the paper does not have:
 //
-//   - hungdisk.go: a leader whose disk stops responding.
+//   - diskwait.go: disks that are slow or stop responding.
 //   - forged.go: messages with an impossibly high term.
 //   - version.go: commands that only a newer version can apply.
 package replica

@@ -33,8 +33,7 @@
 //   - Late replies: the caller has given up or restarted, or a leader replicates to that peer from
 //     another index by now. The core ignores all but their term.
 //   - The hint that a leader is down, which only makes a timer fire early.
-//   - Failed requests for votes. A server stays busy with an election (raft/slowelection.go) until
-//     a message or its election timer ends the wait.
+//   - Failed requests for votes, and the measured fsyncs that stretch a timeout (raft/slowelection.go).
 //   - Snapshots, read rounds, leadership transfers and CheckQuorum.
 //
 // The model drives the core itself, in place of package replica. TestPathsCanBePlayed compares

@@ -33,7 +33,7 @@ func whyRejected(e raft.Event, n sim.ServerState) string {
 	case e.Rule == raft.RulePreVoteDeferred && e.State == raft.PreCandidate:
 		return fmt.Sprintf("%s refuses %s's pre-vote: both ask at once with equal logs, and the voter with the lower ID goes first", n.Name, e.Peer)
 	case e.Rule == raft.RulePreVoteDeferred:
-		return fmt.Sprintf("%s refuses %s's pre-vote: the election of term %d may still succeed, or %[2]s is no voter", n.Name, e.Peer, n.Term)
+		return fmt.Sprintf("%s refuses %s's pre-vote: slow disks may still be saving the votes of term %d, or %[2]s is no voter", n.Name, e.Peer, n.Term)
 	case e.Rule == raft.RuleAppendMismatch && e.Index > last:
 		return fmt.Sprintf("%s rejects AppendEntries: the new entries follow entry %d, and its log ends at %d", n.Name, e.Index, last)
 	case e.Rule == raft.RuleAppendMismatch:

@@ -36,6 +36,10 @@ type delays struct {
 	fsync time.Duration
 	// unevenDisks makes each fsync take a random time, from half of fsync to all of it.
 	unevenDisks bool
+	// linkSeed, if set, gives each pair of nodes a random delay of its own, from half of link to all of it.
+	linkSeed uint64
+	// hungNode, if set, is the number of a node whose fsyncs take a minute.
+	hungNode int
 	// skew, if set, replaces the jitter. The link between node1 and node2 then takes exactly the
 	// time above, and each further link takes this much longer than the one before it.
 	skew time.Duration
@@ -49,6 +53,10 @@ var clientHost = simnet.Host(254)
 func (d delays) between(from, to netip.Addr) simnet.Link {
 	if from == clientHost || to == clientHost {
 		return simnet.Link{Delay: negligible, NoJitter: true}
+	}
+	if d.linkSeed != 0 {
+		pair := uint64(1)<<from.As4()[3] | uint64(1)<<to.As4()[3]
+		d.link -= time.Duration(rand.New(rand.NewPCG(d.linkSeed, pair)).Int64N(int64(d.link / 2)))
 	}
 	sumOfNumbers := time.Duration(from.As4()[3] + to.As4()[3])
 	return simnet.Link{Delay: d.link + d.skew*(sumOfNumbers-3), NoJitter: d.skew != 0}
@@ -85,7 +93,7 @@ func newCluster(t *testing.T, size int, d delays, edits ...func(number int, conf
 		p := simnode.New(network, disk, dbdbtest.ServeConfig{
 			NodeID: nodeName(number), Bind: simnet.Host(number).String(), Bootstrap: number == 1, Join: addrs,
 		})
-		p.Config.FS = fsync.Intercept(p.Config.FS, c.slowFsync)
+		p.Config.FS = fsync.Intercept(p.Config.FS, func(sync func() error) error { return c.slowFsync(number, sync) })
 		p.Config.Logger = slog.New(slog.DiscardHandler)
 		for _, edit := range edits {
 			edit(number, &p.Config)
@@ -183,8 +191,11 @@ func (c *cluster) timed(addr string, r request) time.Duration {
 
 // slowFsync makes an fsync take the chosen time. A simdisk.Device's own delay varies too much to count
 // fsyncs by their duration.
-func (c *cluster) slowFsync(sync func() error) error {
+func (c *cluster) slowFsync(number int, sync func() error) error {
 	d := *c.delays.Load()
+	if number == d.hungNode {
+		d.fsync = time.Minute
+	}
 	if d.unevenDisks {
 		d.fsync -= rand.N(d.fsync / 2)
 	}

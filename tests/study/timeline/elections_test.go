@@ -42,42 +42,69 @@ func TestKilledLeaderIsReplacedWithoutATimeout(t *testing.T) {
 func TestThreeNodesNeedOneElectionOnSlowLinksAndDisks(t *testing.T) {
 	defer explainLimits(t)
 	for _, s := range []speed{{maxRoundTrip, ms}, {2 * ms, maxFsync}, {maxRoundTrip, maxFsync}} {
-		f := measureFailovers(t, 3, 3, s.exactly(), powerOffLeader)
+		f := measureFailovers(t, 3, 3, s.exactly(), afterAWrite(powerOffLeader))
 		assert.Equal(t, 3, f.elections, "three failovers at %v and %v", s.roundTrip, s.fsync)
 	}
 }
 
-// Uneven delays are harder than the exact ones of the table, because they split more votes.
+// This is harder than the table. Uneven delays split more votes, and the disks turn slow only after the
+// last write. A bare majority needs every vote, so any two candidates split it.
 func TestClustersRecoverOnUnevenLinksAndDisks(t *testing.T) {
 	defer explainLimits(t)
-	d := speed{maxRoundTrip, maxFsync}.atMost()
+	d := speed{maxRoundTrip, maxFsync}.unevenly()
 	for _, size := range []int{3, 5} {
 		t.Log(size, "nodes, killed:", measureFailovers(t, *deaths, size, d, killLeader))
 		t.Log(size, "nodes, silent:", measureFailovers(t, *deaths, size, d, powerOffLeader))
 	}
-}
-
-// A bare majority needs every vote, so any two candidates split it.
-func TestBareMajorityRecoversOnUnevenLinksAndDisks(t *testing.T) {
-	defer explainLimits(t)
-	t.Log(measureFailovers(t, *deaths, 5, speed{maxRoundTrip, maxFsync}.atMost(), func(c *watchedCluster) {
+	t.Log("5 nodes, two killed:", measureFailovers(t, *deaths, 5, d, func(c *watchedCluster) {
 		c.kill(5)
 		killLeader(c)
 	}))
 }
 
-func TestFirstCandidateDiesToo(t *testing.T) {
-	// The candidate loses power before it requests votes, or once it has a vote.
-	for _, moment := range []raft.Rule{raft.RuleCampaign, raft.RuleVoteGranted} {
-		for _, endLeader := range []func(*watchedCluster){killLeader, powerOffLeader} {
-			f := measureFailovers(t, max(*deaths, 5), 5, fast.exactly(), func(c *watchedCluster) {
-				c.powerOffFirstCandidateAt(moment)
-				endLeader(c)
+// A median hides the split votes, so this test bounds the slow failovers too. With -deaths 300 -v, it
+// prints the figures of the benchmark page.
+func TestFailoverHasAShortTail(t *testing.T) {
+	nearby := speed{2 * ms, 5 * ms}
+	for _, s := range []struct {
+		name string
+		speed
+		fault func(*watchedCluster)
+		stall time.Duration // is added to the bounds
+	}{
+		{"round trips take 15 to 30 ms", speed{30 * ms, 5 * ms}, func(*watchedCluster) {}, 0},
+		{"a follower's disk hangs", nearby, (*watchedCluster).hangLastDisk, 0},
+		{"the first candidate dies too", nearby, func(c *watchedCluster) { c.powerOffFirstCandidateAt(raft.RuleVoteGranted) }, 0},
+		{"it dies before it requests votes", nearby, func(c *watchedCluster) { c.powerOffFirstCandidateAt(raft.RuleCampaign) }, 0},
+		{"all disks stall once", nearby, (*watchedCluster).stallDisks, 1700 * ms},
+	} {
+		t.Run(s.name, func(t *testing.T) {
+			f := measureFailovers(t, max(*deaths, 8), 5, s.unevenly(), func(c *watchedCluster) {
+				s.fault(c)
+				powerOffLeader(c)
 			})
-			t.Logf("at [%s]: %v", moment, f)
-			assert.Less(t, f.median(), 6*electionTimeout(), "two elections must take less than six election timeouts")
-		}
+			t.Logf("median %.2f s, p99 %.2f s, worst %.2f s", f.median().Seconds(), f.p99().Seconds(), f.worst().Seconds())
+			// Chance may make any run slow, so the percentile spares two runs more than one in a hundred.
+			slowRun := f.pauses[len(f.pauses)*99/100-2]
+			assert.Less(t, slowRun, s.stall+9*electionTimeout()/2)
+			assert.Less(t, f.worst(), s.stall+10*electionTimeout())
+		})
 	}
+}
+
+func (c *watchedCluster) hangLastDisk() {
+	d := *c.delays.Load()
+	d.hungNode = len(c.processes)
+	c.delays.Store(&d)
+}
+
+// stallDisks makes the fsyncs that begin within the next second take up to 2 s.
+func (c *watchedCluster) stallDisks() {
+	usual := c.delays.Load()
+	stalled := *usual
+	stalled.fsync = 2 * time.Second
+	c.delays.Store(&stalled)
+	time.AfterFunc(time.Second, func() { c.delays.Store(usual) })
 }
 
 func (c *watchedCluster) powerOffFirstCandidateAt(moment raft.Rule) {
@@ -118,7 +145,7 @@ func TestGracefulStopCausesOneElection(t *testing.T) {
 		for _, s := range []speed{fast, {100 * ms, 30 * ms}, {maxRoundTrip, 500 * ms}, {2 * ms, maxFsync}} {
 			synctest.Test(t, func(t *testing.T) {
 				c := newWatchedCluster(t, size, s.exactly())
-				c.terminate[0]()
+				afterAWrite(func(c *watchedCluster) { c.terminate[0]() })(c)
 				time.Sleep(15 * time.Second)
 				assert.Equal(t, 1, c.elections(), "elections of %d nodes with a round trip of %v and fsyncs of %v", size, s.roundTrip, s.fsync)
 			})
