@@ -39,12 +39,11 @@ func outdatedPosition() *Error {
 // cluster deduplicates, because an old cluster would ignore the key.
 func (c *Client) writeKeys(ctx context.Context, write call) (*attempt, error) {
 	// One slot covers both requests, so that the position does not age while the write waits for a slot.
-	free, err := c.takeSlot(ctx, c.slots, &write)
+	ctx, free, err := c.takeSlot(ctx, c.lanes.writes, &write)
 	if err != nil {
 		return &attempt{}, err
 	}
 	defer free()
-	ctx = exempt(ctx)
 	write.write, write.indexed = true, true
 	given := canonical(write.Header)
 	key := cmp.Or(given.Get(idempotencyKeyHeader), rand.Text())
