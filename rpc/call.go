@@ -40,8 +40,6 @@ type call struct {
 	// InstallSnapshot, or a long client request. Bulk requests never overtake each other, but other
 	// requests may overtake them.
 	bulk bool
-	// endOffset is the offset (see flowControl) at which a bulk request ends, or 0 until it is sent.
-	endOffset int64
 
 	encode func(buf []byte) []byte  // appends the request to buf
 	decode func(reply []byte) error // decodes the reply and stores it in the call

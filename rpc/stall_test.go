@@ -146,15 +146,19 @@ func TestStallEndsIfFollowerDiskHangsAndLinksAreCut(t *testing.T) {
 }
 
 // The hung follower keeps acking new entries, which must not postpone the timeout of the earlier ones.
-func TestStallEndsAlthoughLargeValuesKeepArriving(t *testing.T) {
-	runFaultyCluster(t, 5, 0, func(c *faultyCluster) {
-		c.delayDisks(hung, 1)
-		c.cutFromLeader(3, 4)
-		for range 20 {
-			_ = c.write(0, 20_000, 500*time.Millisecond)
-		}
-		require.NotEqual(c.t, raft.Leader, c.nodes[0].Status().State)
-	})
+func TestStallEndsAlthoughWritesKeepArriving(t *testing.T) {
+	for _, usualSize := range []int{10, 20_000} {
+		runFaultyCluster(t, 5, 0, func(c *faultyCluster) {
+			c.delayDisks(hung, 1)
+			c.cutFromLeader(3, 4)
+			for range 9 {
+				_ = c.write(0, usualSize, 500*time.Millisecond)
+			}
+			_ = c.write(0, 20_000, time.Second)
+			time.Sleep(500 * time.Millisecond)
+			require.NotEqual(c.t, raft.Leader, c.nodes[0].Status().State, "after writes of %d bytes", usualSize)
+		})
+	}
 }
 
 func TestStallEndsIfLeaderCannotReadItsSnapshot(t *testing.T) {
