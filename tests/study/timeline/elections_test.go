@@ -65,6 +65,10 @@ func TestClustersRecoverOnUnevenLinksAndDisks(t *testing.T) {
 // A median hides the split votes, so this test bounds the slow failovers too. With -deaths 300 -v, it
 // prints the figures of the benchmark page.
 func TestFailoverHasAShortTail(t *testing.T) {
+	minDeaths := 40
+	if testing.Short() {
+		minDeaths = 8
+	}
 	nearby := speed{2 * ms, 5 * ms}
 	for _, s := range []struct {
 		name string
@@ -79,7 +83,7 @@ func TestFailoverHasAShortTail(t *testing.T) {
 		{"all disks stall once", nearby, (*watchedCluster).stallDisks, 1700 * ms},
 	} {
 		t.Run(s.name, func(t *testing.T) {
-			f := measureFailovers(t, max(*deaths, 8), 5, s.unevenly(), func(c *watchedCluster) {
+			f := measureFailovers(t, max(*deaths, minDeaths), 5, s.unevenly(), func(c *watchedCluster) {
 				s.fault(c)
 				powerOffLeader(c)
 			})
