@@ -2,7 +2,7 @@
 // another commit of dbdb. The stores take turns with three servers on this machine, and every
 // value that a client reads is checked. It needs Linux.
 //
-//	make bench                             all rows, 3 rounds: about 25 minutes
+//	make bench                             all rows, 3 rounds: about 28 minutes
 //	make bench ROWS=set64,get64 ROUNDS=5
 //	make bench ROWS=network                2, 10 and 70 ms between the nodes: 6 minutes
 //	make bench ROWS=fleet                  watches, locks, lists, tokens and TLS: 5 minutes
