@@ -25,7 +25,8 @@
 // and the questions, in the format that play.Narration describes.
 //
 // To write a script, create a file such as 99-mine/01-try.txt. Begin it with a comment that says what
-// the script shows, and put a line ---- below each command. Then let the test add the output, and read it:
+// the script shows, and put a line ---- and an empty line below each command. Then let the test add the
+// output, and read it:
 //
 //	go test ./tests/scripts -rewrite                               fills in only new files
 //	go test ./tests/scripts -rewrite -run TestScripts/99-mine      rewrites these files; -run . rewrites all

@@ -46,6 +46,7 @@ func TestScripts(t *testing.T) {
 			text := tidied(string(saved))
 			require.NotContains(t, text, "\x00", "the file is UTF-16, as PowerShell writes it: save it as UTF-8")
 			require.Empty(t, wrongSeparators(text), "datadriven ignores what follows: a command ends with ---- alone")
+			require.Empty(t, swallowedCommand(text), "this command would count as output: put an empty line above it")
 			if *lanesFlag {
 				diagram, failure := play.ParseScript(text).DrawLanes(*promisesFlag)
 				fmt.Println(diagram)
@@ -130,6 +131,22 @@ func wrongSeparators(text string) []string {
 
 func TestWrongSeparatorsAreFound(t *testing.T) {
 	assert.Equal(t, []string{"-----", "---"}, wrongSeparators("cluster 3\n-----\n\nsettle\n---\n\nlogs\n----\n"))
+}
+
+// swallowedCommand returns the first command that no empty line separates from the previous command's output.
+// datadriven takes it for output, which -rewrite would erase.
+func swallowedCommand(text string) string {
+	match := regexp.MustCompile(`(?m)^----\n(?:.+\n)*?(.+)\n----$`).FindStringSubmatch(text)
+	if match == nil {
+		return ""
+	}
+	return match[1]
+}
+
+func TestCommandWithoutAnEmptyLineIsFound(t *testing.T) {
+	assert.Equal(t, "timeout n1", swallowedCommand("cluster 3\n----\ntimeout n1\n----\nsettle\n----\n"))
+	assert.Equal(t, "settle", swallowedCommand("cluster 3\n----\nok\n# Why?\nsettle\n----"))
+	assert.Empty(t, swallowedCommand("cluster 3\n----\nok\n\nsettle\n----\n"))
 }
 
 // hasOutput reports whether a file has output below a command.
