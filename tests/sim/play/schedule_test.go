@@ -24,11 +24,29 @@ func TestSchedules(t *testing.T) {
 	case testing.Short():
 		schedules = 30
 	}
-	for seed := *fromFlag; seed < *fromFlag+schedules; seed++ {
-		if script, failure := new(Player).Schedule(seed, nil); failure != nil {
-			report(t, script, failure, "Found by chance.", fmt.Sprintf("\nTo repeat it: go test ./tests/sim/play -run TestSchedules -from=%d -seeds=1", seed))
+	end := *fromFlag + schedules
+	for seed := *fromFlag; seed < end; seed++ {
+		_, failure := new(Player).Schedule(seed, nil)
+		if failure != nil {
+			reportShortest(t, seed, min(seed+200, end))
 		}
 	}
+}
+
+// reportShortest reports the shortest failing schedule among the seeds from first, which fails, until end. A long
+// script may use up the budget for shrinking while it is still too long to read.
+func reportShortest(t *testing.T, first, end uint64) {
+	best := first
+	script, failure := new(Player).Schedule(first, nil)
+	for seed := first + 1; seed < end && *shrinkFlag; seed++ {
+		other, otherFailure := new(Player).Schedule(seed, nil)
+		if otherFailure != nil && len(other) < len(script) {
+			best = seed
+			script, failure = other, otherFailure
+		}
+	}
+	repeat := fmt.Sprintf("\nTo repeat it: go test ./tests/sim/play -run TestSchedules -from=%d -seeds=1", best)
+	report(t, script, failure, "Found by chance.", repeat)
 }
 
 // FuzzSchedule lets the fuzzer choose instead of chance.
