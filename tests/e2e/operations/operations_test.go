@@ -140,8 +140,14 @@ func checkEffect(t *testing.T, trials []trial) {
 		if r.wrote() && !slices.Contains(r.watched, want) {
 			t.Fatalf("%v, but watches do not see that: record the Change in %s", r, where)
 		}
-		if len(r.after.Value) > kvstore.MaxValueBytes {
-			t.Fatalf("%v, which exceeds MaxValueBytes, so no node could restore a snapshot: return ConditionFailed in %s", r, where)
+		for _, change := range r.watched { // An operation may also write keys other than its Key.
+			if change.Key == "" || len(change.Key) > kvstore.MaxKeyBytes {
+				t.Fatalf("%v writes a key of %d bytes, so no node could restore a snapshot: "+
+					"reject it in Operation.Validate (kvstore/command.go)", r.Op, len(change.Key))
+			}
+			if len(change.Value) > kvstore.MaxValueBytes {
+				t.Fatalf("%v, which exceeds MaxValueBytes, so no node could restore a snapshot: return ConditionFailed in %s", r, where)
+			}
 		}
 	}
 }
@@ -260,11 +266,22 @@ func checkPermission(t *testing.T, trials []trial) {
 	if slices.ContainsFunc(trials, trial.wrote) {
 		granted.Read = []string{key}
 	}
+	checkDenied(t, granted, trials[0].Operation)
+
+	isOtherKey := func(c kvstore.Change) bool { return !strings.HasPrefix(c.Key, key) }
+	for _, r := range trials {
+		if slices.ContainsFunc(r.watched, isOtherKey) {
+			checkDenied(t, api.Permissions{Read: []string{""}, Write: []string{key}}, r.Operation)
+		}
+	}
+}
+
+func checkDenied(t *testing.T, granted api.Permissions, o kvstore.Operation) {
 	server, node := serve(granted)
-	body := asJSON(trials[0].Operation)
+	body := asJSON(o)
 	apitest.Send(server, "POST", "/apply", body)
 	if len(node.Commands) > 0 {
-		t.Fatalf("a token with only %s may send %s: deny that in permit (httpapi/auth.go)", granted.Scope(), body)
+		t.Fatalf("a token with only %s may send %.100s: deny that in permit (httpapi/auth.go)", granted.Scope(), body)
 	}
 }
 
