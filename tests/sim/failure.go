@@ -52,7 +52,7 @@ var (
 	serverName      = regexp.MustCompile(`\b(n\d+)[@ ,:'\n]`)
 	quotedOperation = regexp.MustCompile(`"([^"]+)"`)
 	faultEvent      = regexp.MustCompile(`FAULT|BAD DISK|CRASHES|STOPS|START|IS WIPED|IS DESTROYED|partition ends`)
-	raftEvent       = regexp.MustCompile(`WINS|steps down|TRUNCATES|INSTALLS`)
+	raftEvent       = regexp.MustCompile(`WINS|steps down|TRUNCATES|INSTALLS|a voter|removes`)
 )
 
 // excerpt selects the last few events of several kinds. The very last events alone would not do: they

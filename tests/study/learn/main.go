@@ -13,6 +13,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -95,10 +96,17 @@ func run(o options) error {
 		return context.Cause(ctx)
 	case o.grade:
 		return printJSON(os.Stdout, grades)
-	default:
-		return printGrades(os.Stdout, grades)
 	}
+	err = printGrades(os.Stdout, grades)
+	if err != nil && len(mutant.StudentFiles(".")) == 0 {
+		return errChangedCore
+	}
+	return err
 }
+
+// errChangedCore is the verdict for someone who has edited the shipped functions, and never began the course.
+var errChangedCore = errors.New("the changed functions above fail the checks for standard Raft. " +
+	"If you are building a variant, raft/CHANGING.md says which checks to skip or adapt")
 
 func checkReady(w *workbook) error {
 	if k := slices.IndexFunc(exercises, w.isEmpty); k >= 0 {
