@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"dbdb/httpapi/client"
 )
 
 // clientTimeouts has one timeout for each raw user of a node. The longest lets a user see the response of a node that
@@ -24,17 +26,19 @@ type user interface {
 func useAPI(r *run) {
 	defer r.api.isComplete.Store(true)
 	rawUsers := r.size * len(clientTimeouts)
-	goUsers := 0
+	var goClients []*client.Client
 	if r.world.runs(exactlyOnce) {
-		goUsers = 4
+		// Three users share a client, as the goroutines of an application do.
+		shared := r.newClient(0, &clientLink{lossy: true})
+		goClients = []*client.Client{shared, shared, shared, r.newClient(1, &clientLink{lossy: true})}
 	}
-	concurrently(rawUsers+goUsers, func(k int) {
+	concurrently(rawUsers+len(goClients), func(k int) {
 		d := r.newGenerator(k + 1)
 		var u user
 		if k < rawUsers {
 			u = rawUser{r.newHTTPClient(linearizability, fmt.Sprint("client ", d.id), k%r.size, clientTimeouts[k/r.size]), d}
 		} else {
-			u = goUser{r, r.newClient(k, &clientLink{lossy: true}), d}
+			u = goUser{r, goClients[k-rawUsers], d}
 		}
 		for r.running() {
 			sendRandom(u, d)
@@ -86,7 +90,7 @@ func useHealedCluster(r *run) {
 	}
 	// So much data would block a slow link during the faults. It is also slow to simulate, so few seeds have it.
 	if r.world.hasRoom() && r.result.Seed%32 == 31 {
-		overflowHistory(r.newHTTPClient(watches, "filler", 0, nodeTimeout))
+		resumeAcrossOverflow(r.newHTTPClient(watches, "late watcher", 0, nodeTimeout), users[1], d)
 	}
 	if r.world.hasRoom() && r.result.Seed%8 == 1 {
 		overflowPage(users[1], d)
@@ -101,6 +105,20 @@ func useHealedCluster(r *run) {
 }
 
 const mebibyte = 1 << 20
+
+// resumeAcrossOverflow resumes a watch that has missed a change, after the history has dropped that change.
+func resumeAcrossOverflow(c *httpClient, u user, d *generator) {
+	change := func(key string) { u.write([]action{{kind: setKey, key: key, value: d.uniqueValue()}}) }
+	// A watch that moves ends its stream after a second.
+	w := watch{httpClient: c, watchOptions: watchOptions{moves: true}, query: query{prefix: appPrefix}, since: "0-0"}
+	w.stream(c.ctx, w.query.path())
+	change(hotKeys[0])
+	overflowHistory(c)
+	change(hotKeys[1]) // Only a change trims the history.
+	w.stream(c.ctx, w.query.path()+"&watch=true&since="+w.since)
+	w.goroutines.Wait()
+	c.api.addView(w.batches...)
+}
 
 // overflowHistory writes more data than the nodes retain for resuming watches. Rejected writes count too.
 func overflowHistory(c *httpClient) {

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -52,6 +53,37 @@ func watchers(r *run) {
 			w.supervise()
 		}
 	})
+	// So far, each node has always had a watch. Now its only watch ends just as the next one begins.
+	c := r.newHTTPClient(watches, "lone watcher", rand.IntN(r.size), 0)
+	for round := 0; round < 10 && !r.world.Slow; round++ {
+		watchOneChange(c, fmt.Sprint("lone/", round))
+	}
+}
+
+// watchOneChange requires a new watch in a healed cluster to deliver a change.
+func watchOneChange(c *httpClient, key string) {
+	ctx, end := context.WithTimeout(c.ctx, watchBound)
+	defer end()
+	path := query{prefix: key}.path() + "&watch=true"
+	opened := c.event(c.String(), "GET %s", path)
+	resp, err := c.open(ctx, http.MethodGet, path, "", nil)
+	if err != nil {
+		return
+	}
+	defer resp.Body.Close()
+	put := c.send(http.MethodPut, keyPath(key), "")
+	if resp.StatusCode != http.StatusOK || put.Outcome != succeeded {
+		return
+	}
+	for lines := bufio.NewScanner(resp.Body); lines.Scan(); {
+		if strings.Contains(lines.Text(), key) {
+			c.checked(watches, 1)
+			return
+		}
+	}
+	if c.ctx.Err() == nil {
+		c.violate(watches, "a watch in a healthy cluster ended without an acknowledged change", opened, put.op)
+	}
 }
 
 // watch follows one range of keys, through any number of streams.
