@@ -55,7 +55,7 @@ func checkGuarantee(m mutant.Mutant) []string {
 	if m.Guarantee == "" {
 		return nil
 	}
-	return []string{"./tests/partition", "-run=^TestGuarantees$", "-backend=virtual", "-seed=1", "-seeds=500", "-until=" + m.Guarantee}
+	return []string{"./tests/partition", "-test.run=^TestGuarantees$", "-backend=virtual", "-seed=1", "-seeds=500", "-until=" + m.Guarantee}
 }
 
 // puzzle returns the file that plays the mutant on the page of tests/study/playground; "" if there is none.
@@ -87,7 +87,11 @@ func killedBy(m mutant.Mutant, engines []engine) (name, output string, err error
 		if len(args) == 0 || name != "" && !e.exact {
 			continue
 		}
-		out, failed, err := goTest(overlay, args...)
+		test := goTest
+		if e.name == "partition" && m.NeedsInterrupts {
+			test = seededTest
+		}
+		out, failed, err := test(overlay, args...)
 		switch {
 		case err != nil:
 			return "", "", err
@@ -114,4 +118,19 @@ func goTest(overlay string, args ...string) (output string, failed bool, err err
 		return "", false, fmt.Errorf("go test: %w\n%s", err, output)
 	}
 	return output, true, nil
+}
+
+// seededTest is like goTest for the partition suite, whose package is args[0]. It builds the suite with the seeded
+// runtime, which can interrupt goroutines.
+func seededTest(overlay string, args ...string) (output string, failed bool, err error) {
+	binary := filepath.Join(overlay, "partition.test")
+	out, err := exec.Command("go", "run", args[0]+"/simruntime", binary, overlay+"/overlay.json").CombinedOutput()
+	if err != nil {
+		return "", false, fmt.Errorf("this mutant needs the seeded runtime: %w\n%s", err, out)
+	}
+	out, err = exec.Command(binary, args[1:]...).CombinedOutput()
+	if _, hasExited := errors.AsType[*exec.ExitError](err); hasExited {
+		return string(out), true, nil
+	}
+	return string(out), false, err
 }

@@ -17,7 +17,7 @@
 //  2. httpclient.go and goclient.go: the clients. users.go, draw.go, rawuser.go, gouser.go and watch.go send random
 //     operations, operations.go records them, and model.go, reference.go and realtime.go judge them.
 //  3. nemesis.go and faults.go: the faults of both backends.
-//  4. world.go, speed.go, seed.go, virtual.go and virtualnode.go: one run in virtual time.
+//  4. world.go, speed.go, seed.go, interrupts.go, virtual.go and virtualnode.go: one run in virtual time.
 //  5. storm.go, drills.go and mistakes.go: the faults that only the virtual backend has.
 //  6. proxy.go, clientdrills.go, errors.go, identity.go and registration.go: the Go client among proxies and
 //     other clusters, and through outages.

@@ -16,7 +16,7 @@ const faultsPerSeed = 4
 
 // seedRuntime is set only in a build with the overlay of tests/partition/simruntime. Without it, a seed fixes the world and
 // the faults, but Go's scheduler, maps and select statements still make each run different.
-var seedRuntime func(seed uint64)
+var seedRuntime func(seed uint64, atMutex func(pc uintptr))
 
 // simulate runs one seed in virtual time.
 func simulate(t *testing.T, seed uint64, w world, faults []fault) result {
@@ -27,7 +27,11 @@ func simulate(t *testing.T, seed uint64, w world, faults []fault) result {
 	if seedRuntime != nil {
 		defer debug.SetGCPercent(debug.SetGCPercent(-1)) // see collectGarbage
 		runtime.GC()
-		seedRuntime(seed + *timing<<32)
+		var atMutex func(pc uintptr)
+		if w.Interrupts {
+			atMutex = newInterrupter(seed).atMutex
+		}
+		seedRuntime(seed+*timing<<32, atMutex)
 	}
 	var r *run
 	leaked := runInBubble(t, func(t *testing.T) {

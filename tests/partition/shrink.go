@@ -45,7 +45,7 @@ func includes(part string) bool {
 // isPart reports whether any seed can have a part of this name.
 func isPart(name string) bool {
 	found := regexp.MustCompile(fmt.Sprintf(`^(none|fault:[0-%d]|step:[\d.]+)$`, faultsPerSeed)).MatchString(name)
-	fullWorld := world{Nodes: 5, TLS: true, Balanced: true, Impatient: true, SmallWindow: true, Quota: 1}
+	fullWorld := world{Nodes: 5, TLS: true, Balanced: true, Impatient: true, SmallWindow: true, Interrupts: true, Quota: 1}
 	fullWorld.reduced(func(part string) bool {
 		found = found || part == name
 		return true
@@ -70,6 +70,7 @@ func (w world) reduced(keep func(part string) bool) world {
 	w.Balanced = w.Balanced && keep("world:balancer")
 	w.Impatient = w.Impatient && keep("world:impatient")
 	w.SmallWindow = w.SmallWindow && keep("world:buffers")
+	w.Interrupts = w.Interrupts && keep("world:interrupts")
 	if w.Quota != 0 && !keep("world:quota") {
 		w.Quota = 0
 	}

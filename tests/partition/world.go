@@ -19,6 +19,7 @@ type world struct {
 	Delay, Fsync time.Duration // the one-way delay between nodes, and the duration of an fsync
 	Slow         bool          // links or disks approach the documented limits: see speed.go
 	SmallWindow  bool          // a client that stops reading blocks the node after 1 KiB
+	Interrupts   bool          // goroutines are interrupted at mutexes: see interrupts.go
 
 	// The servers. A zero value is the product's default.
 	Tokens, TLS       bool
@@ -91,6 +92,7 @@ func drawWorld(seed uint64) world {
 	if seed%8 == 0 { // only every eighth seed, because a slow world takes longer to simulate
 		w.slowDown(r)
 	}
+	w.Interrupts = !oneIn(4) && seedRuntime != nil
 	return w
 }
 
@@ -119,6 +121,7 @@ func (w world) String() string {
 	}
 	describe(w.Delay != 0, fmt.Sprintf("links of %v, fsync of %v", w.Delay, w.Fsync))
 	describe(w.SmallWindow, "small socket buffers")
+	describe(w.Interrupts, "interrupts at mutexes")
 	describe(w.Tokens, "tokens")
 	describe(w.TLS, "TLS")
 	describe(w.Quota != 0, fmt.Sprintf("a quota of %d KiB", w.Quota>>10))

@@ -2,13 +2,13 @@
 //
 // In a testing/synctest bubble, time is deterministic, but Go's runtime still makes random choices: which goroutine
 // runs next, which case a select takes, and in which order a map is visited. This command writes a build overlay
-// that draws them from the seed. The overlay consists of edited copies of the installed Go's files, which never
-// change themselves.
+// that draws them from the seed, and that lets the suite interrupt goroutines at mutexes. The overlay consists of
+// edited copies of Go's files, which never change themselves.
 //
 //	go run ./tests/partition/simruntime bin/partition.test
 //
 // It then runs one seed twice. If the histories differ, or this version of Go is not supported, it says so and
-// builds the suite without the overlay. Nothing else in the project depends on it.
+// builds the suite without the overlay. A mutant passes its own overlay as a second argument, and gets an error instead.
 package main
 
 import (
@@ -27,12 +27,16 @@ import (
 )
 
 func main() {
-	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage, in the project's root: go run ./tests/partition/simruntime BINARY")
+	if len(os.Args) < 2 || len(os.Args) > 3 {
+		fmt.Fprintln(os.Stderr, "usage, in the project's root: go run ./tests/partition/simruntime BINARY [OVERLAY]")
 		os.Exit(2)
 	}
 	binary, err := filepath.Abs(os.Args[1])
-	if err == nil {
+	switch {
+	case err != nil:
+	case len(os.Args) == 3:
+		err = buildExact(binary, os.Args[2])
+	default:
 		err = build(binary)
 	}
 	if err != nil {
@@ -41,38 +45,49 @@ func main() {
 	}
 }
 
+func overlayDir(binary string) string { return filepath.Join(filepath.Dir(binary), "simruntime") }
+
 func build(binary string) error {
-	dir := filepath.Join(filepath.Dir(binary), "simruntime")
-	obstacle := buildExact(binary, dir)
+	obstacle := buildExact(binary, "")
 	if obstacle == nil {
 		return nil
 	}
-	if err := os.RemoveAll(dir); err != nil { // a debugger must not use it either
+	if err := os.RemoveAll(overlayDir(binary)); err != nil { // a debugger must not use it either
 		return err
 	}
-	if _, err := run("go", "test", "-c", "-o", binary, "./tests/partition"); err != nil {
+	if _, err := runGo(nil, "test", "-c", "-o", binary, "./tests/partition"); err != nil {
 		return err // The code does not compile, so the overlay is not to blame.
 	}
-	fmt.Fprintf(os.Stderr, "Exact replay is not available: %v\nContinuing without it: a seed selects the same faults, but timing varies, and failures are not shrunk.\n", obstacle)
+	fmt.Fprintln(os.Stderr, "Exact replay is not available:", obstacle)
+	fmt.Fprintln(os.Stderr, "Continuing without it: a seed selects the same faults, but timing varies. No goroutine is interrupted, and no failure is shrunk.")
 	return nil
 }
 
-func buildExact(binary, dir string) error {
-	env, err := run("go", "env", "GOVERSION", "GOROOT", "GOMODCACHE")
+func buildExact(binary, baseOverlay string) error {
+	settings, err := runGo(nil, "env", "GOVERSION", "GOROOT", "GOMODCACHE")
 	if err != nil {
 		return err
 	}
-	values := strings.Split(env, "\n")
+	values := strings.Split(settings, "\n")
 	version, goroot, moduleCache := values[0], values[1], values[2]
-	if err := checkGo(version, goroot, moduleCache); err != nil {
+	if err := checkGo(version); err != nil {
 		return err
 	}
-	overlay, err := writeOverlay(releaseOf(version), filepath.Join(goroot, "src"), dir)
+	dir := overlayDir(binary)
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	goroot, err = outsideModuleCache(goroot, moduleCache, dir)
+	if err != nil {
+		return err
+	}
+	overlay, err := writeOverlay(releaseOf(version), filepath.Join(goroot, "src"), dir, baseOverlay)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintln(os.Stderr, "Building with a seeded Go runtime. The first time, this takes a minute or two.")
-	if _, err := run("go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", binary, "./tests/partition"); err != nil {
+	env := []string{"GOROOT=" + goroot}
+	if _, err := runGo(env, "test", "-c", "-vet=off", "-overlay", overlay, "-o", binary, "./tests/partition"); err != nil {
 		return err
 	}
 	histories := make(chan string)
@@ -92,15 +107,25 @@ func buildExact(binary, dir string) error {
 // releaseOf returns "go1.26" for "go1.26.8".
 func releaseOf(version string) string { return regexp.MustCompile(`^go\d+\.\d+`).FindString(version) }
 
-func checkGo(version, goroot, moduleCache string) error {
-	supportedGo := strings.Join(slices.Sorted(maps.Keys(releaseEdits)), " or ")
-	switch {
-	case releaseEdits[releaseOf(version)] == nil:
+func checkGo(version string) error {
+	if releaseEdits[releaseOf(version)] == nil {
+		supportedGo := strings.Join(slices.Sorted(maps.Keys(releaseEdits)), " or ")
 		return fmt.Errorf("it needs %s, and this is %s", supportedGo, version)
-	case strings.HasPrefix(goroot, moduleCache+string(filepath.Separator)):
-		return fmt.Errorf("go cannot overlay a toolchain that it has downloaded itself: install %s", supportedGo)
 	}
 	return nil
+}
+
+// outsideModuleCache returns a path to goroot that an overlay may name. The go command keeps a downloaded toolchain
+// in the module cache, and rejects an overlay for any path there, so such a toolchain gets a symbolic link in dir.
+func outsideModuleCache(goroot, moduleCache, dir string) (string, error) {
+	if !strings.HasPrefix(goroot, filepath.Clean(moduleCache)+string(filepath.Separator)) {
+		return goroot, nil
+	}
+	link := filepath.Join(dir, "_goroot") // The underscore hides the link from the pattern "./...".
+	if err := os.RemoveAll(link); err != nil {
+		return "", err
+	}
+	return link, os.Symlink(goroot, link)
 }
 
 // history runs one seed, and returns the line with its hash. The run may fail, since dbdb may have a bug. A panic or a
@@ -118,14 +143,15 @@ func history(binary string) (last string) {
 	return last
 }
 
-// run returns a command's output.
-func run(name string, args ...string) (string, error) {
+// runGo runs the go command with further environment variables, and returns its output.
+func runGo(env []string, args ...string) (string, error) {
 	var stderr bytes.Buffer
-	cmd := exec.Command(name, args...)
+	cmd := exec.Command("go", args...)
+	cmd.Env = append(cmd.Environ(), env...)
 	cmd.Stderr = &stderr
 	output, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("%s %s: %w\n%s", name, args[0], err, &stderr)
+		return "", fmt.Errorf("go %s: %w\n%s", args[0], err, &stderr)
 	}
 	return string(output), nil
 }

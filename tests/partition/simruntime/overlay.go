@@ -42,6 +42,19 @@ var commonEdits = []edit{
 	{"runtime/proc.go", "func runqput(pp *p, gp *g, next bool) {", "func runqput(pp *p, gp *g, next bool) { next = next && simRunsNext(gp);"},
 	{"runtime/sema.go", "func internal_sync_nanotime() int64 {", "func internal_sync_nanotime() int64 { if simulating() { return getg().bubble.now };"},
 
+	// The suite may interrupt a goroutine before each Lock and after each Unlock.
+	{"sync/mutex.go", "import (", `import ( "internal/runtime/sys"; "runtime";`},
+	{"sync/rwmutex.go", "import (", `import ( "internal/runtime/sys"; "runtime";`},
+	{"sync/*mutex.go", "Mutex) Lock() {", "Mutex) Lock() { runtime.SimAtMutex(sys.GetCallerPC());"},
+	{"sync/*mutex.go", "Mutex) RLock() {", "Mutex) RLock() { runtime.SimAtMutex(sys.GetCallerPC());"},
+	{"sync/*mutex.go", "Mutex) Unlock() {", "Mutex) Unlock() { defer runtime.SimAtMutex(sys.GetCallerPC());"},
+	{"sync/*mutex.go", "Mutex) RUnlock() {", "Mutex) RUnlock() { defer runtime.SimAtMutex(sys.GetCallerPC());"},
+
+	// An interrupted goroutine may hold another mutex, so virtual time must pass while others wait for that mutex.
+	// A deadlock then no longer stops the clock, so a timer detects it.
+	{"runtime/runtime2.go", "return isIdleInSynctest[w]", "return isIdleInSynctest[w] || simSeed != 0 && w.isMutexWait()"},
+	{"runtime/sema.go", "reason waitReason) {", "reason waitReason) { if t := simDeadlockTimer(reason); t != nil { defer t.stop() };"},
+
 	// The default value of a lock has the host's name and the process ID.
 	{"os/exec.go", "return syscall.Getpid()", "return 1"},
 	{"os/sys.go", "return hostname()", `return "simulated", nil`},
@@ -62,8 +75,26 @@ var releaseEdits = map[string][]edit{
 	},
 }
 
-// writeOverlay writes the edited and added files into dir, and returns the file for go's -overlay flag.
-func writeOverlay(release, src, dir string) (overlay string, err error) {
+// overlayFile is the format of the file that go's -overlay flag names.
+type overlayFile struct{ Replace map[string]string }
+
+// readOverlay returns an empty overlay if path is empty.
+func readOverlay(path string) (overlayFile, error) {
+	overlay := overlayFile{Replace: map[string]string{}}
+	if path == "" {
+		return overlay, nil
+	}
+	encoded, err := os.ReadFile(path)
+	if err != nil {
+		return overlay, err
+	}
+	err = json.Unmarshal(encoded, &overlay)
+	return overlay, err
+}
+
+// writeOverlay writes the edited and added files into dir, and returns the file for go's -overlay flag. The
+// result includes the overlay at the path base, if there is one.
+func writeOverlay(release, src, dir, base string) (overlay string, err error) {
 	hook, err := filepath.Abs("tests/partition/simruntime.go")
 	if err != nil {
 		return "", err
@@ -78,10 +109,11 @@ func writeOverlay(release, src, dir string) (overlay string, err error) {
 			return "", err
 		}
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	merged, err := readOverlay(base)
+	if err != nil {
 		return "", err
 	}
-	replace := map[string]string{}
+	replace := merged.Replace
 	for file, text := range texts {
 		// With the suffix .go, the copies would be a package of this module.
 		replace[file] = filepath.Join(dir, filepath.Base(filepath.Dir(file))+"-"+filepath.Base(file)+".txt")
@@ -89,7 +121,7 @@ func writeOverlay(release, src, dir string) (overlay string, err error) {
 			return "", err
 		}
 	}
-	encoded, err := json.Marshal(struct{ Replace map[string]string }{replace})
+	encoded, err := json.Marshal(merged)
 	if err != nil {
 		return "", err
 	}

@@ -10,12 +10,23 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestOnlyAnInstalledGoOfASupportedReleaseIsUsed(t *testing.T) {
-	const moduleCache = "/home/go/pkg/mod"
-	assert.NoError(t, checkGo("go1.26.8", "/usr/local/go", moduleCache))
-	assert.NoError(t, checkGo("go1.27.0", "/usr/local/go", moduleCache))
-	assert.ErrorContains(t, checkGo("go1.28.0", "/usr/local/go", moduleCache), "it needs go1.26 or go1.27, and this is go1.28.0")
-	assert.ErrorContains(t, checkGo("go1.26.8", moduleCache+"/golang.org/toolchain", moduleCache), "downloaded")
+func TestOnlyASupportedReleaseIsUsed(t *testing.T) {
+	assert.NoError(t, checkGo("go1.26.8"))
+	assert.NoError(t, checkGo("go1.27.0"))
+	assert.ErrorContains(t, checkGo("go1.28.0"), "it needs go1.26 or go1.27, and this is go1.28.0")
+}
+
+func TestLinkFollowsTheDownloadedToolchain(t *testing.T) {
+	const moduleCache = "/go/pkg/mod"
+	dir := t.TempDir()
+	for _, downloaded := range []string{moduleCache + "/go1.26.0", moduleCache + "/go1.27.0"} {
+		link, err := outsideModuleCache(downloaded, moduleCache, dir)
+		require.NoError(t, err)
+		assert.Equal(t, dir, filepath.Dir(link))
+		target, err := os.Readlink(link)
+		require.NoError(t, err)
+		assert.Equal(t, downloaded, target)
+	}
 }
 
 func TestEditChangesACopyAndRejectsMissingText(t *testing.T) {

@@ -1,0 +1,93 @@
+package partition
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+)
+
+// This file interrupts goroutines at the mutexes of shipped code, as a busy machine would. In virtual time, a
+// goroutine otherwise runs until it blocks, so two locked calls in a row would always be atomic.
+
+const (
+	// An interrupt must last until another request or a commit arrives. But several interrupts in a row must stay
+	// well below the election timeout, because the checkers count an interrupted node as healthy.
+	longestInterrupt = 16 * time.Millisecond
+	// restFactor limits the share of the time for which a site is interrupted. A fixed probability would either
+	// choke the busy sites, or hardly ever reach the sites that run once per election.
+	restFactor = 10
+)
+
+var shippedFolders = []string{"raft", "kvstore", "rpc", "httpapi", "cmd"}
+
+// site is a line of shipped code that locks or unlocks a mutex.
+type site struct {
+	rand      *rand.Rand
+	restUntil time.Time // until then, goroutines pass the site, and so overtake the interrupted goroutine
+}
+
+// interrupter needs no mutex itself, because the seeded runtime runs one goroutine at a time.
+type interrupter struct {
+	seed uint64
+	root string // the prefix of the project's source files
+	// A nil site is never interrupted. byPC only caches byLine: inlining gives a line several addresses, and a
+	// debugger's build must make the same choices without inlining.
+	byLine map[string]*site
+	byPC   map[uintptr]*site
+}
+
+func newInterrupter(seed uint64) *interrupter {
+	_, file, _, _ := runtime.Caller(0)
+	root := strings.TrimSuffix(file, "tests/partition/interrupts.go")
+	return &interrupter{seed: seed, root: root, byLine: map[string]*site{}, byPC: map[uintptr]*site{}}
+}
+
+// atMutex runs before each Lock and after each Unlock. pc is the address of that call.
+func (i *interrupter) atMutex(pc uintptr) {
+	s, known := i.byPC[pc]
+	if !known {
+		frame, _ := runtime.CallersFrames([]uintptr{pc}).Next()
+		s = i.siteAt(frame.File, frame.Line)
+		i.byPC[pc] = s
+	}
+	if s != nil {
+		s.interrupt()
+	}
+}
+
+// siteAt returns nil unless this seed interrupts the line. It spares libraries and the harness, because logging
+// takes their locks, and must not change the history.
+func (i *interrupter) siteAt(file string, line int) *site {
+	path, isOurs := strings.CutPrefix(file, i.root)
+	folder, _, _ := strings.Cut(path, "/")
+	if !isOurs || !slices.Contains(shippedFolders, folder) {
+		return nil
+	}
+	name := fmt.Sprint(path, ":", line)
+	if i.byLine[name] == nil {
+		// A race needs a fast goroutine as well as a slow one, so a seed interrupts only half of the sites.
+		choices := partStream(i.seed, name)
+		if choices.IntN(2) == 0 {
+			i.byLine[name] = &site{rand: choices}
+		}
+	}
+	return i.byLine[name]
+}
+
+// interrupt may put the calling goroutine to sleep.
+func (s *site) interrupt() {
+	now := time.Now()
+	if now.Before(s.restUntil) {
+		return
+	}
+	if s.rand.IntN(2) == 0 { // Otherwise the first goroutine of a burst would always be the slow one.
+		return
+	}
+	limit := longestInterrupt >> s.rand.IntN(4)
+	length := time.Duration(s.rand.Int64N(int64(limit)))
+	s.restUntil = now.Add(restFactor * length)
+	time.Sleep(length)
+}

@@ -1,0 +1,62 @@
+package partition
+
+import (
+	"os"
+	"os/exec"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dbdb/kvstore"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func needSeededRuntime(t *testing.T) {
+	if seedRuntime == nil {
+		t.Skip("needs the seeded runtime: after make partition, run bin/partition.test -test.run SeededRuntime")
+	}
+}
+
+// timeInterrupted calls a function under several seeds, and returns how much virtual time has passed inside it.
+func timeInterrupted(t *testing.T, call func()) (total time.Duration) {
+	for seed := range uint64(100) {
+		seedRuntime(seed, newInterrupter(seed).atMutex)
+		synctest.Test(t, func(*testing.T) {
+			begin := time.Now()
+			call()
+			total += time.Since(begin)
+		})
+	}
+	return total
+}
+
+func TestSeededRuntimeInterruptsOnlyShippedCode(t *testing.T) {
+	needSeededRuntime(t)
+	assert.Positive(t, timeInterrupted(t, func() { kvstore.New().Applied() }))
+	assert.Zero(t, timeInterrupted(t, func() { new(apiHistory).writesSoFar() }))
+}
+
+func TestSeededRuntimeEndsADeadlockWithItsStacks(t *testing.T) {
+	needSeededRuntime(t)
+	if isChild() {
+		seedRuntime(1, nil)
+		synctest.Test(t, lockTwice)
+		return
+	}
+	child := exec.Command(os.Args[0], "-test.run="+t.Name())
+	child.Env = append(child.Environ(), resultVariable+"="+os.DevNull)
+	output, err := child.CombinedOutput()
+	require.Error(t, err)
+	crash := describeCrash(string(output), child.ProcessState)
+	assert.Contains(t, crash.Summary, "has waited 5 s for a mutex")
+	assert.Contains(t, shortStack(crash.Stacks), "lockTwice")
+}
+
+func lockTwice(*testing.T) {
+	var mu sync.Mutex
+	mu.Lock()
+	mu.Lock()
+}
