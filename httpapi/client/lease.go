@@ -37,6 +37,7 @@ type Lease struct {
 	confirmed  time.Time
 	renewalErr error
 	isGone     bool // the key was lost or released
+	isExpired  bool // the context has ended for lack of a renewal, so a late renewal no longer counts
 }
 
 // Context returns a context that ends before the lock can expire, and so before another client can hold it.
@@ -100,11 +101,10 @@ func (l *Lease) keepAlive() {
 	defer l.end(nil)
 	interval := l.claim.renewalInterval()
 	margin := l.claim.ttl / 10
-	expiry := time.AfterFunc(l.Remaining()-margin, l.expire)
-	defer expiry.Stop()
+	go l.awaitExpiry(margin)
 	pause := interval - (l.claim.ttl - l.Remaining())
 	for sleep(l.ctx, pause) {
-		// Timers stop while the machine is suspended, so Remaining may be 0 before expiry fires.
+		// Timers stop while the machine is suspended, so Remaining may be 0 before the timer fires.
 		ctx, cancel := withTimeLimit(l.ctx, max(l.Remaining()-margin, interval))
 		begin := time.Now()
 		err := l.renew(ctx)
@@ -112,26 +112,42 @@ func (l *Lease) keepAlive() {
 		pause = interval - time.Since(begin)
 		switch {
 		case err == nil:
-			expiry.Reset(l.Remaining() - margin)
 			select {
 			case l.renewed <- struct{}{}:
 			default:
 			}
 		case err == ErrLeaseLost:
 			l.end(ErrLeaseLost)
-		case l.Remaining() <= margin:
-			l.expire()
+		default:
+			l.expireIfDue(margin)
 		}
 	}
 }
 
-func (l *Lease) expire() {
-	e, failed := errors.AsType[*Error](l.RenewalError())
-	if failed && isRejection(e) && e.Status/100 == 4 {
-		l.end(&rejectedLeaseError{e})
-		return
+// awaitExpiry ends the lease in time, even while keepAlive waits for a renewal.
+func (l *Lease) awaitExpiry(margin time.Duration) {
+	for l.ctx.Err() == nil {
+		sleep(l.ctx, l.expireIfDue(margin))
 	}
-	l.end(ErrLeaseExpired)
+}
+
+// expireIfDue ends the lease if only the margin is left of its TTL. Otherwise it returns the time until then.
+// It holds mu throughout, so a renewal at the last moment either saves the lease or does not count.
+func (l *Lease) expireIfDue(margin time.Duration) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	left := l.claim.ttl - margin - age(l.confirmed)
+	if left > 0 {
+		return left
+	}
+	l.isExpired = true
+	cause := ErrLeaseExpired
+	e, failed := errors.AsType[*Error](l.renewalErr)
+	if failed && isRejection(e) && e.Status/100 == 4 {
+		cause = &rejectedLeaseError{e}
+	}
+	l.end(cause)
+	return 0
 }
 
 func (l *Lease) renew(ctx context.Context) error {
@@ -139,6 +155,9 @@ func (l *Lease) renew(ctx context.Context) error {
 	err := l.claim.renew(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if err == nil && l.isExpired {
+		return ErrLeaseExpired
+	}
 	if err == nil {
 		l.confirmed = sent
 	}

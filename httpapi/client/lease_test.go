@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"net"
 	"net/http"
 	"sync/atomic"
 	"testing"
@@ -183,4 +184,40 @@ func TestLeaseWithoutItsKeyHasNoTimeRemaining(t *testing.T) {
 		<-lost.Context().Done()
 		assert.Zero(t, lost.Remaining())
 	})
+}
+
+// The response to the first renewal arrives at the very instant at which the lease is due to end.
+func TestRenewalAtTheLastMomentSavesTheLeaseOrDoesNotCount(t *testing.T) {
+	const ttl, margin = 10 * time.Second, time.Second
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		for range 50 { // Go's scheduler chooses the order.
+			var due atomic.Pointer[time.Time]
+			c := open(client.Config{FixedEndpoints: true, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+				conn, err := node.cluster.Dial(ctx, addr)
+				return heldConn{conn, &due}, err
+			}}, node)
+			lease := lock(t, c, client.LockOptions{TTL: ttl})
+			due.Store(new(time.Now().Add(lease.Remaining() - margin)))
+			time.Sleep(time.Until(*due.Load()))
+			synctest.Wait()
+			require.Equal(t, lease.Context().Err() == nil, lease.Remaining() > margin)
+			require.NoError(t, lease.Release())
+			c.Close()
+		}
+	})
+}
+
+// heldConn returns no data before a given time.
+type heldConn struct {
+	net.Conn
+	until *atomic.Pointer[time.Time]
+}
+
+func (c heldConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if until := c.until.Load(); until != nil {
+		time.Sleep(time.Until(*until))
+	}
+	return n, err
 }
