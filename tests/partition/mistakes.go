@@ -71,7 +71,7 @@ func bootstrapByAccident(n *nemesis, order []int) {
 	n.set(victim, nodeState{down: true})
 	n.awaitFreshConnections()
 	leader := n.leader()
-	term := n.status(leader).Term
+	before := n.status(leader)
 	n.partition(func(l links, _ []int, _ *rand.Rand) { l.separate([]int{victim}, []int{leader}) }, order)
 
 	impostor := n.virtual.newGuest(nodeName(victim), victim+1)
@@ -80,7 +80,8 @@ func bootstrapByAccident(n *nemesis, order []int) {
 	impostor.start()
 	defer impostor.kill()
 	n.sleep(3*time.Second + n.world.steps(20)) // a first start needs many fsyncs
-	if n.status(leader).Term == term {
+	// If an election was under way, its winner may reach the impostor.
+	if before.State == "leader" && n.status(leader).Term == before.Term {
 		n.expect(n.guestStatus(impostor).Ready, "a cluster of one stopped serving, although no leader had contacted it")
 	}
 	n.healLinks()
