@@ -88,7 +88,7 @@
 // Scripted runs:
 //
 //	stage.go             the Stage, and its timers, disks and crashes
-//	stagemessages.go     delivering and losing messages
+//	stageclock.go, stagemessages.go     delivering and losing messages
 //	stagerequests.go     requests of clients and the operator
 //	stageevents.go       events and transcripts
 //	stagestate.go        the servers' state, for the playground

@@ -18,6 +18,7 @@ type Message struct {
 	ID     int    // the message's number in the order of sending, starting at 1
 
 	from, to *node
+	sentAt   int // the Stage's clock when the message was sent
 	// arrive hands the message to its receiver.
 	arrive func()
 	// request is the request to which this message replies. It is nil if this message is a request.
@@ -27,6 +28,8 @@ type Message struct {
 	expire func()
 	// isLost is set on a request when the request or its reply has been lost.
 	isLost bool
+	// isAnswered is set on a request when its reply has arrived.
+	isAnswered bool
 }
 
 func newMessage(from, to *node, label string, term raft.Term, index raft.Index, text string) Message {
@@ -105,7 +108,7 @@ func (s Select) String() string {
 func (s *Stage) InFlight() []*Message { return s.inFlight }
 
 // Unanswered returns the requests that Expire can select, the oldest first. A request stays in the
-// list until Expire, Drop or Reconnect ends it, even if its reply has arrived.
+// list until Expire, Drop, Reconnect or Run ends it, even if its reply has arrived.
 func (s *Stage) Unanswered() []*Message { return s.requests }
 
 // send puts a message in flight, or loses it at once if its link is cut. The Stage calls arrive when
@@ -114,6 +117,7 @@ func (s *Stage) send(m Message, arrive func()) *Message {
 	m.arrive = arrive
 	s.sent++
 	m.ID = s.sent
+	m.sentAt = s.clock
 	if s.IsCut(m.From, m.To) {
 		s.lose(&m)
 		return &m
@@ -152,6 +156,9 @@ func (s *Stage) arrive(m *Message) {
 	if !m.to.up || s.IsCut(m.From, m.To) {
 		s.lose(m)
 		return
+	}
+	if m.request != nil {
+		m.request.isAnswered = true
 	}
 	s.reportMessage(Received, m)
 	s.do(m.arrive)

@@ -2,7 +2,9 @@ package sim
 
 import (
 	"slices"
+	"strings"
 
+	"dbdb/kvstore"
 	"dbdb/raft"
 )
 
@@ -22,14 +24,27 @@ type ServerState struct {
 	Log    []EntryState `json:"log"`              // all entries, starting at index 1
 	Commit raft.Index   `json:"commit"`
 	Disk   DurableState `json:"disk"`
-	Peers  []PeerState  `json:"-"`              // a leader's followers
-	Slow   bool         `json:"slow,omitempty"` // whether its disk is slow
+	Peers  []PeerState  `json:"peers,omitempty"` // a leader's followers
+	Slow   bool         `json:"slow,omitempty"`  // whether its disk is slow
+
+	Snapshot raft.Index    `json:"snapshot,omitempty"` // the last index that its snapshot covers
+	Applied  []string      `json:"applied,omitempty"`  // the contents of its state machine, such as x=1
+	Voters   []raft.NodeID `json:"voters,omitempty"`   // the voters in its configuration
+	Standing string        `json:"standing,omitempty"` // "learner", "removed" or "no member", unless it is a voter
+	Timer    TimerState    `json:"timer,omitzero"`     // zero unless its election timer runs
+}
+
+// TimerState describes an election timer, in ticks.
+type TimerState struct {
+	Left    int `json:"left"`
+	Timeout int `json:"timeout"`
 }
 
 // EntryState describes a log entry.
 type EntryState struct {
-	Term raft.Term `json:"t"`
-	Text string    `json:"c,omitempty"` // a command such as x=1, or "members" for a configuration
+	Term  raft.Term `json:"t"`
+	Text  string    `json:"c,omitempty"`     // a command such as x=1, or "members" for a configuration
+	Retry bool      `json:"retry,omitempty"` // whether an earlier entry has the same request of the same session
 }
 
 // DurableState is the part of a server's state that would survive a power cut.
@@ -42,8 +57,10 @@ type DurableState struct {
 
 // PeerState is what a leader knows about a follower.
 type PeerState struct {
-	Match raft.Index
-	Voter bool
+	Name  raft.NodeID `json:"name"`
+	Next  raft.Index  `json:"next"`
+	Match raft.Index  `json:"match"`
+	Voter bool        `json:"-"`
 }
 
 // State returns the full state of a server.
@@ -62,13 +79,15 @@ func (s *Stage) State(number int) ServerState {
 		state.Disk.Log = append(state.Disk.Log, e.term)
 	}
 	log := durable.log
+	state.Snapshot = durable.snapshot
 	if n.up {
+		state.Applied = contentsOf(n.store)
 		log = s.describeCore(&state, n.replica.Raft())
 		state.Disk.Lags = durable.term != state.Term || durable.votedFor != state.Vote || !slices.Equal(durable.log, log)
 	}
 	state.Log = make([]EntryState, len(log))
 	for k, e := range log {
-		state.Log[k] = EntryState{e.term, s.entryText(e)}
+		state.Log[k] = EntryState{e.term, s.entryText(e), s.isRetry(e, log[:k])}
 	}
 	return state
 }
@@ -83,8 +102,19 @@ func (s *Stage) describeCore(state *ServerState, core *raft.Raft) []entryID {
 	state.Votes = len(st.Votes)
 	state.Quorum = st.Configuration.Quorum()
 	state.Voter = st.Configuration.IsVoter(st.ID)
+	state.Standing = standingOf(st)
+	state.Snapshot = st.SnapshotIndex
+	for _, m := range st.Configuration.Members {
+		if m.Role == raft.Voter {
+			state.Voters = append(state.Voters, m.ID)
+		}
+	}
+	if st.State != raft.Leader {
+		elapsed, timeout := core.ElectionTimer()
+		state.Timer = TimerState{Left: timeout - elapsed, Timeout: timeout}
+	}
 	for _, p := range st.Peers {
-		state.Peers = append(state.Peers, PeerState{p.MatchIndex, st.Configuration.IsVoter(p.ID)})
+		state.Peers = append(state.Peers, PeerState{p.ID, s.nextIndex(st.Term, p), p.MatchIndex, st.Configuration.IsVoter(p.ID)})
 	}
 	committed := s.w.check.committed
 	log := entryIDsOf(committed[:min(int(st.SnapshotIndex), len(committed))])
@@ -92,6 +122,48 @@ func (s *Stage) describeCore(state *ServerState, core *raft.Raft) []entryID {
 		log = append(log, entryIDOf(e))
 	}
 	return log
+}
+
+// nextIndex returns a follower's nextIndex as Figure 2 defines it, where only a reply advances it. The
+// core pipelines entries, so its own nextIndex is already past the entries in flight.
+func (s *Stage) nextIndex(term raft.Term, p raft.PeerStatus) raft.Index {
+	next := p.NextIndex
+	for _, request := range (Select{Label: "AppendEntries", Term: term}).filter(s.requests) {
+		if request.to.id == p.ID && !request.isAnswered {
+			next = min(next, request.Index)
+		}
+	}
+	return max(next, p.MatchIndex+1)
+}
+
+func standingOf(st raft.Status) string {
+	isSelf := func(m raft.Member) bool { return m.ID == st.ID }
+	switch {
+	case st.RemovedAt > 0:
+		return "removed"
+	case st.Configuration.IsVoter(st.ID):
+		return ""
+	case slices.ContainsFunc(st.Configuration.Members, isSelf):
+		return "learner"
+	}
+	return choose(st.WasMember, "removed", "no member")
+}
+
+// contentsOf omits the values that initialEntry has made up.
+func contentsOf(store *kvstore.Store) (pairs []string) {
+	entries, _ := store.List("", "")
+	for e := range entries {
+		if !strings.Contains(e.Value, "@") {
+			pairs = append(pairs, e.Key+"="+e.Value)
+		}
+	}
+	return pairs
+}
+
+func (s *Stage) isRetry(e entryID, earlier []entryID) bool {
+	cmd := s.w.clients.commands[e.sum]
+	isSame := func(other entryID) bool { return other.sum == e.sum }
+	return cmd != nil && cmd.op.session > 0 && slices.ContainsFunc(earlier, isSame)
 }
 
 // entryText returns the EntryState.Text of an entry.

@@ -15,8 +15,9 @@ import (
 //	pre-vote             enables pre-votes (thesis §9.6)
 //	check-quorum         makes a leader without a quorum step down, and makes a server that has a
 //	                     leader ignore candidates (thesis §6.2 and §4.2.3)
-//	random-timeouts      randomizes the election timeouts that tick counts down, with a fixed seed;
+//	random-timeouts      randomizes the election timeouts that tick and run count down, with a fixed seed;
 //	                     by default, every timeout has the maximum length
+//	seed=7               selects other random timeouts
 //	inflight=1           limits the pipelined AppendEntries requests per follower (default 64)
 //	batch=1              limits the bytes of entries per request, which still carries at least one
 //	                     entry (default 1 MiB)
@@ -32,6 +33,8 @@ import (
 //	timeout N…           fires the election timer
 //	heartbeat N…         fires a leader's heartbeat timer
 //	tick N 5             advances one server's clock by five ticks of 10 ms
+//	run 5                lets five ticks pass for all servers; a message arrives after two ticks,
+//	                     and a request without a reply times out after ten
 //	suspect M at N       gives N the hint, true or false, that M's process has ended; with pre-vote,
 //	                     a follower of M shortens its election timeout
 //
@@ -109,7 +112,7 @@ type syntax struct {
 }
 
 const (
-	clusterForm = "3 [spares=2] [pre-vote] [check-quorum] [random-timeouts] [inflight=1] [batch=1] " +
+	clusterForm = "3 [spares=2] [pre-vote] [check-quorum] [random-timeouts] [seed=7] [inflight=1] [batch=1] " +
 		"[compacting=(n1, n2)] [chunk=64] [term=3] [n1=(1,1,2)]"
 	filtersForm = "[AppendEntries] [n1->n2] [term=3] [index=4] [with=granted]"
 	linksForm   = "n1 n2 …, or n1 … | n2 …, or n1->n2"
@@ -120,6 +123,7 @@ var commands = map[string]syntax{
 	"timeout":   onServers((*sim.Stage).Timeout),
 	"heartbeat": onServers((*sim.Stage).Heartbeat),
 	"tick":      {"n1 5", parseTick},
+	"run":       {"5", parseRun},
 	"suspect":   aboutPeer((*sim.Stage).Suspect),
 
 	"deliver": onMessages((*sim.Stage).Deliver),
@@ -234,6 +238,11 @@ func parseTick(w *words) action {
 	n := w.server()
 	ticks := number(w.word())
 	return silent(func(s *sim.Stage) { s.Tick(n, ticks) })
+}
+
+func parseRun(w *words) action {
+	ticks := number(w.word())
+	return silent(func(s *sim.Stage) { s.Run(ticks) })
 }
 
 func parseHold(w *words) action {

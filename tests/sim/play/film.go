@@ -2,6 +2,7 @@ package play
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"dbdb/tests/sim"
@@ -29,6 +30,8 @@ type Step struct {
 	Narration                   // from the comments above the command
 	Quiet     bool              `json:"quiet,omitempty"`  // whether the web UI skips the step, because it is only setup
 	Answer    string            `json:"answer,omitempty"` // why the command had no effect, or ""
+	Clock     int               `json:"clock"`            // the ticks of all run commands so far
+	Idle      bool              `json:"idle,omitempty"`   // whether time passed without a decision by any server
 	Events    []Event           `json:"events"`
 	Servers   []sim.ServerState `json:"servers"`
 	Way       []Message         `json:"way"`  // the messages in flight
@@ -61,11 +64,14 @@ type Message struct {
 	Text  string `json:"text"`
 	Term  int    `json:"term,omitempty"`
 	Which string `json:"which"` // the filters that select only this message in a command
+	// Travel is the share of its way that the message has covered, now and after the next tick.
+	Travel [2]float64 `json:"travel"`
 }
 
 // Camera runs scripts and records their films. It keeps the cluster of the previous script, so if a
 // script extends the previous script, only the new commands run. A breakpoint in the Raft code is
-// then hit only by the new commands.
+// then hit only by the new commands. A script also extends the previous script if it prolongs an idle last
+// step, as from "run 7" to "run 8". So idle ticks need no steps of their own.
 type Camera struct {
 	PromisesOnly bool // see Player.PromisesOnly
 
@@ -78,8 +84,17 @@ type Camera struct {
 
 // Film runs a script until it ends or a check fails. The text may be a file of tests/scripts, or just
 // one command per line.
-func (c *Camera) Film(text string) *Film {
-	scenes, end := parseScenes(text)
+func (c *Camera) Film(text string) *Film { return c.Serve(Request{Script: text}) }
+
+// Request asks for a script's film without the steps before the index First, which the web UI already has.
+type Request struct {
+	Script string
+	First  int
+}
+
+// Serve is like Film, but returns only the requested steps.
+func (c *Camera) Serve(r Request) *Film {
+	scenes, end := parseScenes(r.Script)
 	if !c.isExtendedBy(scenes) {
 		c.Close()
 		*c = Camera{PromisesOnly: c.PromisesOnly}
@@ -91,7 +106,9 @@ func (c *Camera) Film(text string) *Film {
 			if k > 0 && c.isOver() {
 				break
 			}
-			c.steps = append(c.steps, c.play(scene.command))
+			c.steps = append(c.steps, c.play(scene.command, 0))
+		} else if c.steps[k].Command != scene.command {
+			c.steps[k] = c.play(scene.command, ticksOf(c.steps[k].Command))
 		}
 		step := c.steps[k]
 		step.Narration = narrate(scene.comments)
@@ -105,6 +122,7 @@ func (c *Camera) Film(text string) *Film {
 		failure := c.player.Stage.Failure()
 		f.Broken = &Verdict{Promise: failure.Check, Detail: firstLine(failure.Detail)}
 	}
+	f.Steps = f.Steps[min(max(r.First, 0), len(f.Steps)):]
 	return f
 }
 
@@ -114,7 +132,8 @@ func (c *Camera) isExtendedBy(scenes []scene) bool {
 		return false
 	}
 	for k, step := range c.steps {
-		if step.Command != scenes[k].command {
+		isProlonged := k == len(c.steps)-1 && step.Idle && ticksOf(scenes[k].command) > ticksOf(step.Command)
+		if step.Command != scenes[k].command && !isProlonged {
 			return false
 		}
 	}
@@ -129,14 +148,21 @@ func (c *Camera) isOver() bool { return c.player.Stage == nil || c.player.failed
 func (c *Camera) Close() { c.player.end(false) }
 
 // play executes a command and returns its Step. The Step's own lists are never nil, so that JSON
-// encodes them as arrays.
-func (c *Camera) play(command string) Step {
+// encodes them as arrays. If the command is run, ticksDone of its ticks have already passed.
+func (c *Camera) play(command string, ticksDone int) Step {
 	c.events, c.why = []Event{}, []string{}
-	output := c.player.Do(command)
+	output := ""
+	isRun := ticksOf(command) > 0 && c.player.Stage != nil
+	if isRun {
+		c.run(ticksOf(command) - ticksDone)
+	} else {
+		output = c.player.Do(command)
+	}
 	if commandName(command) == "set" {
 		c.writes++
 	}
 	step := Step{Command: command, Events: c.events, Servers: []sim.ServerState{}, Way: []Message{}, Cuts: [][2]int{}, Moves: []Move{}}
+	step.Idle = isRun && len(c.events) == 0
 	if HadNoEffect(output) {
 		step.Answer = strings.TrimSpace(strings.TrimPrefix(output, mistake))
 	}
@@ -151,12 +177,37 @@ func (c *Camera) play(command string) Step {
 	return step
 }
 
+// ticksOf returns 7 for the command "run 7", and 0 for any command that is no valid run.
+func ticksOf(command string) int {
+	digits, isRun := strings.CutPrefix(command, "run ")
+	ticks, err := strconv.Atoi(digits)
+	if !isRun || err != nil || ticks < 0 || ticks > maxNumber {
+		return 0
+	}
+	return ticks
+}
+
+// run lets ticks pass. It forgets the events of each tick in which only messages moved.
+func (c *Camera) run(ticks int) {
+	isDecision := func(e Event) bool { return e.ID == 0 }
+	for range ticks {
+		before := len(c.events)
+		c.player.Stage.Run(1)
+		if !slices.ContainsFunc(c.events[before:], isDecision) {
+			c.events = c.events[:before]
+		}
+	}
+}
+
 // describe fills in the messages in flight, the state of each server, and the cuts.
 func (step *Step) describe(s *sim.Stage) {
+	step.Clock = s.Clock()
 	for _, m := range s.InFlight() {
+		age := float64(s.Age(m))
 		which := m.Among(s.InFlight()).String()
 		step.Way = append(step.Way, Message{
 			ID: m.ID, From: m.From, To: m.To, Label: m.Label, Text: m.Text, Term: int(m.Term), Which: which,
+			Travel: [2]float64{age / sim.TravelTicks, (age + 1) / sim.TravelTicks},
 		})
 	}
 	for from := 1; from <= s.Servers(); from++ {

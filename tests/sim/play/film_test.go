@@ -1,6 +1,7 @@
 package play
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -155,5 +156,39 @@ func TestFilmSaysWhyNot(t *testing.T) {
 	} {
 		f := new(Camera).Film(strings.ReplaceAll(script, "; ", "\n"))
 		assert.Contains(t, f.Steps[len(f.Steps)-1].Why, why, script)
+	}
+}
+
+const running = "cluster 5 random-timeouts\nrun 100\n"
+
+func TestIdleStepIsProlongedWithoutAReplay(t *testing.T) {
+	var c Camera
+	c.Film(running + "run 1")
+	stage := c.player.Stage
+	prolonged := c.Serve(Request{Script: running + "run 50", First: 2})
+	assert.Same(t, stage, c.player.Stage)
+	assert.Equal(t, new(Camera).Film(running + "run 50").Steps[2:], prolonged.Steps)
+	assert.True(t, prolonged.Steps[0].Idle)
+	assert.Empty(t, prolonged.Steps[0].Events, "heartbeats do not pile up")
+}
+
+func TestShortestTimerStartsTheElection(t *testing.T) {
+	const start = "cluster 5 random-timeouts\n"
+	servers := new(Camera).Film(start).Steps[0].Servers
+	shortest := servers[0].Timer.Left
+	for _, s := range servers {
+		shortest = min(shortest, s.Timer.Left)
+	}
+	steps := new(Camera).Film(fmt.Sprintf("%srun %d\nrun 1", start, shortest-1)).Steps
+	assert.True(t, steps[1].Idle)
+	for k, s := range steps[2].Servers {
+		assert.Equal(t, servers[k].Timer.Left == shortest, s.Role == "candidate", s.Name)
+	}
+}
+
+func TestRunningClusterResendsLostEntries(t *testing.T) {
+	f := new(Camera).Film("cluster 3 random-timeouts\ntimeout n1\nrun 20\nset n1 x=1\nlose\nrun 30")
+	for _, s := range f.Steps[5].Servers {
+		assert.Equal(t, []string{"x=1"}, s.Applied, s.Name)
 	}
 }

@@ -86,11 +86,13 @@ func (w *words) serverNumber(name string) int {
 	return n
 }
 
+// maxNumber keeps a command such as tick from running almost forever.
+const maxNumber = 1 << 20
+
 func number(word string) int {
-	const limit = 1 << 20 // The limit keeps a command such as tick from running almost forever.
 	n, err := strconv.Atoi(word)
-	if err != nil || n < 0 || n > limit {
-		misuse("%q is not a number up to %d", word, limit)
+	if err != nil || n < 0 || n > maxNumber {
+		misuse("%q is not a number up to %d", word, maxNumber)
 	}
 	return n
 }
@@ -229,6 +231,7 @@ func (w *words) cluster() sim.StageOptions {
 		PreVote:        w.flag("pre-vote"),
 		CheckQuorum:    w.flag("check-quorum"),
 		RandomTimeouts: w.flag("random-timeouts"),
+		Seed:           uint64(w.numberOption("seed")),
 		MaxInflight:    w.numberOption("inflight"),
 		BatchBytes:     w.numberOption("batch"),
 		ChunkBytes:     w.numberOption("chunk"),
