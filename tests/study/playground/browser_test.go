@@ -82,7 +82,14 @@ func (v visitor) answer() {
 }
 
 func TestAllLessonsInARow(t *testing.T) {
+	for _, height := range []int{800, 650} {
+		t.Run(fmt.Sprint("1280x", height), func(t *testing.T) { takeAllLessons(t, height) })
+	}
+}
+
+func takeAllLessons(t *testing.T, windowHeight int) {
 	v := visit(t, serveHere(t))
+	v.Resize(1280, windowHeight)
 	v.Click("#begin")
 	v.Await("!document.querySelector('#stage').hidden")
 	v.await()
@@ -131,6 +138,48 @@ func TestGoBackAndTryAnotherWay(t *testing.T) {
 	v.Await("document.querySelector('#count').textContent === '1 / 4'")
 	v.click("#on")
 	assert.Contains(t, v.Text("[data-server=n2]"), "follower")
+}
+
+func TestBackResumesTheLesson(t *testing.T) {
+	v := visit(t, serveHere(t)+"#lessons/03-one-write")
+	lesson := v.Text("#story")
+	v.click("[data-cmd='crash n2']")
+	v.click("[data-cmd='crash n3']")
+	v.click("#back")
+	assert.Equal(t, "Free play", v.Text("#title"))
+	v.click("#back")
+	assert.Equal(t, lesson, v.Text("#story"))
+}
+
+func TestFirstLessonIntroducesThePanes(t *testing.T) {
+	v := visit(t, serveHere(t)+"#lessons/01-a-majority-elects-a-leader")
+	panes := func() (visible []string) {
+		v.Read("[...document.querySelectorAll('#why, #network, #past, #common')].filter((e) => e.checkVisibility()).map((e) => e.id)", &visible)
+		return visible
+	}
+	assert.Empty(t, panes())
+	v.click("#on")
+	assert.Equal(t, []string{"why", "past"}, panes())
+	v.press("ArrowRight", "ArrowRight", "ArrowRight")
+	assert.Equal(t, []string{"why", "network", "past", "common"}, panes())
+}
+
+func TestLessonsDrawWhatTheySay(t *testing.T) {
+	address := serveHere(t)
+	for _, c := range []struct{ lesson, server, shows string }{
+		{"06-entries-of-another-leader/8", "n2", "nextIndex 2, matchIndex 0"},
+		{"09-a-snapshot/7", "n1", `leader\s+1–3\s+snapshot\s+applied\s+x=1`},
+		{"10-a-retry-and-a-stale-read/99", "n2", `applied\s+x=2`},
+		{"11-one-change-at-a-time/99", "n4", "removed"},
+	} {
+		t.Run(c.lesson, func(t *testing.T) {
+			v := visit(t, address+"#lessons/"+c.lesson)
+			for _, width := range []int{1280, 390} {
+				v.Resize(width, 800)
+				assert.Regexp(t, c.shows, v.Text("#servers [data-server="+c.server+"]"))
+			}
+		})
+	}
 }
 
 func TestLinkContainsThePlay(t *testing.T) {
@@ -228,10 +277,12 @@ func findABrokenRule(t *testing.T, address string) {
 func TestAccess(t *testing.T) {
 	address := serveHere(t)
 	for name, play := range map[string]string{
-		"first page": "",
-		"question":   "#lessons/04-a-cluster-cut-in-two/8",
-		"end":        "#lessons/08-figure-8/99",
-		"free play":  "#free/2/cluster+5/timeout+n1/deliver+RequestVote/crash+n3",
+		"first page":   "",
+		"question":     "#lessons/04-a-cluster-cut-in-two/8",
+		"end":          "#lessons/08-figure-8/99",
+		"first lesson": "#lessons/01-a-majority-elects-a-leader",
+		"running view": "#run/2/cluster+5+random-timeouts/run+60/crash+n3",
+		"free play":    "#free/2/cluster+5/timeout+n1/deliver+RequestVote/crash+n3",
 	} {
 		t.Run(name, func(t *testing.T) { visit(t, address+play).CheckAccess() })
 	}

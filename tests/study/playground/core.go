@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"dbdb/tests/mutants/mutant"
+	"dbdb/tests/sim/play"
 )
 
 // This file runs the scripts of puzzles. A puzzle's bug is a change to the source of the Raft code,
@@ -32,7 +33,7 @@ type mutantCore struct {
 
 // film runs a script on the named mutant's core, and returns the film as JSON. The first call for a
 // mutant builds and starts the core.
-func (m *mutantCores) film(name, script string) (json.RawMessage, error) {
+func (m *mutantCores) film(name string, request play.Request) (json.RawMessage, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	core := m.cores[name]
@@ -44,7 +45,7 @@ func (m *mutantCores) film(name, script string) (json.RawMessage, error) {
 		}
 		m.cores[name] = core
 	}
-	film, err := core.film(script)
+	film, err := core.film(request)
 	if err != nil {
 		// The process has probably crashed. The next call starts a new one.
 		delete(m.cores, name)
@@ -54,8 +55,8 @@ func (m *mutantCores) film(name, script string) (json.RawMessage, error) {
 	return film, nil
 }
 
-func (c *mutantCore) film(script string) (json.RawMessage, error) {
-	if err := c.scripts.Encode(script); err != nil {
+func (c *mutantCore) film(request play.Request) (json.RawMessage, error) {
+	if err := c.scripts.Encode(request); err != nil {
 		return nil, err
 	}
 	var film json.RawMessage
@@ -69,7 +70,8 @@ func startMutantCore(name string) (*mutantCore, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(dir) // A started process keeps running after its binary is removed.
-	file := filepath.Join(dir, "core")
+
+	file := filepath.Join(dir, "core.exe") // Windows needs the suffix.
 	if err := buildCore(file, name); err != nil {
 		return nil, err
 	}

@@ -34,7 +34,7 @@ func TestPlayWithoutARule(t *testing.T) {
 	require.NoError(t, err)
 	s := newServer(snapshotSources())
 	for range 2 { // the second film comes from the same core
-		film, err := s.film(puzzles[0].Script, puzzles[0].Name)
+		film, err := s.film(play.Request{Script: puzzles[0].Script}, puzzles[0].Name)
 		require.NoError(t, err)
 		assert.Contains(t, string(film.(json.RawMessage)), `"promise":"Election Safety"`)
 	}
@@ -42,11 +42,11 @@ func TestPlayWithoutARule(t *testing.T) {
 	require.NoError(t, err)
 	for _, script := range scripts { // the same commands do harm without the rule that they show
 		if script.Name == "08-figure-8" {
-			film, err := s.film(script.Script, puzzles[script.Puzzle-1].Name)
+			film, err := s.film(play.Request{Script: script.Script}, puzzles[script.Puzzle-1].Name)
 			require.NoError(t, err)
 			assert.Contains(t, string(film.(json.RawMessage)), `"promise":"Leader Completeness"`)
 		}
 	}
-	_, err = s.film("cluster 3", "no-such-mutant")
+	_, err = s.film(play.Request{Script: "cluster 3"}, "no-such-mutant")
 	assert.EqualError(t, err, `there is no mutant "no-such-mutant"`)
 }

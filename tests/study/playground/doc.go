@@ -24,6 +24,8 @@
 //   - A scenario is a prepared script: a lesson or a transcript from tests/scripts, or a replayed
 //     election (see package replay).
 //   - In free play, the user chooses the commands, without a scenario or a puzzle.
+//   - The running view is free play in which time passes: the browser keeps adding ticks to the script,
+//     with the command run. A step is idle if no server decided anything, and the next tick prolongs it.
 //   - A puzzle runs Raft with a deliberate bug, which is a mutant from tests/mutants. The user must
 //     find commands that violate a safety property. The directory puzzles holds the solutions.
 //   - A core is a build of the program in the directory core, which turns scripts into films. Each
@@ -41,7 +43,7 @@
 //     the Camera runs only the new commands. Otherwise it starts over with a new cluster.
 //  4. A play.Player executes each command on a sim.Stage, whose servers run the production code.
 //     For "timeout n1", the Stage calls ElectionTimeout on n1's raft.Raft.
-//  5. The Camera records the step, and the server responds with the whole film as JSON.
+//  5. The Camera records the step, and the server responds with the new step as JSON.
 //  6. draw in page/main.js redraws every pane from the film's last step.
 //
 // The Back button runs no script, because the browser already has the whole film. For a puzzle,
@@ -64,7 +66,8 @@
 //   - page/lanes.js: the Timeline pane.
 //   - page/story.js: the narration pane.
 //   - page/code.js: the pane that shows events and their Go code.
-//   - page/network.js: the network pane.
+//   - page/network.js: the network pane, which is also the running view's picture.
+//   - page/clock.js and page/running.js: the running view's ticks, and its commentary.
 //   - page/start.js: the start page.
 //   - page/guide.js: what the Next button does.
 //   - page/words.js: commands and events in English.

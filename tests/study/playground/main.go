@@ -67,8 +67,11 @@ func serve(address string, args []string, open bool) error {
 // openBrowser opens url in the default browser. It ignores errors, because serve has printed the URL.
 func openBrowser(url string) {
 	command := "xdg-open"
-	if runtime.GOOS == "darwin" {
+	switch runtime.GOOS {
+	case "darwin":
 		command = "open"
+	case "windows":
+		command = "explorer"
 	}
 	_ = exec.Command(command, url).Start()
 }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync"
 	"testing/fstest"
 
@@ -41,7 +42,10 @@ func newServer(sources fs.FS) *server {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		respondJSON(w, func() (any, error) { return s.film(string(text), r.FormValue("mutant")) })
+		first, _ := strconv.Atoi(r.FormValue("first")) // Without a number, the response has all steps.
+		respondJSON(w, func() (any, error) {
+			return s.film(play.Request{Script: string(text), First: first}, r.FormValue("mutant"))
+		})
 	})
 	return s
 }
@@ -53,7 +57,7 @@ func snapshotSources() fstest.MapFS {
 	paths, _ := filepath.Glob("raft/*.go")
 	for _, path := range paths {
 		if text, err := os.ReadFile(path); err == nil {
-			files[path] = &fstest.MapFile{Data: text}
+			files[filepath.ToSlash(path)] = &fstest.MapFile{Data: text}
 		}
 	}
 	return files
@@ -61,13 +65,13 @@ func snapshotSources() fstest.MapFS {
 
 // film runs a script and returns its film. If a mutant is named, the script runs on that mutant's core.
 // Otherwise it runs in this process, where a debugger can stop it.
-func (s *server) film(script, mutant string) (any, error) {
+func (s *server) film(request play.Request, mutant string) (any, error) {
 	if mutant != "" {
-		return s.mutants.film(mutant, script)
+		return s.mutants.film(mutant, request)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.camera.Film(script), nil
+	return s.camera.Serve(request), nil
 }
 
 func respondJSON(w http.ResponseWriter, load func() (any, error)) {

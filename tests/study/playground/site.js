@@ -1,4 +1,4 @@
-// This file replaces the Go server on the static site. It defines window.play(script, mutant), which runs
+// This file replaces the Go server on the static site. It defines window.play(script, mutant, first), which runs
 // a script in WebAssembly and returns a promise of the film as JSON. A first reading can skip it.
 'use strict'
 
@@ -19,11 +19,11 @@ async function load(name) {
   return window.films[name]
 }
 
-window.play = async (script, mutant) => {
+window.play = async (script, mutant, first = 0) => {
   const name = mutant || 'shipped'
   cores[name] ??= load(name)
   try {
-    return (await cores[name])(script)
+    return (await cores[name])(script, first)
   } catch (problem) {
     delete cores[name] // The next call loads the core again.
     throw problem

@@ -30,6 +30,7 @@ func TestSite(t *testing.T) {
 
 	t.Run("plays the same films", func(t *testing.T) { playAll(t, server, site) })
 	t.Run("has broken rules", func(t *testing.T) { findABrokenRule(t, site) })
+	t.Run("runs by itself", func(t *testing.T) { watchAFailover(t, site) })
 	t.Run("is fast", func(t *testing.T) {
 		for name, address := range map[string]string{"server": server, "site": site} {
 			first, click := measure(t, address)

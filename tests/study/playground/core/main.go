@@ -3,8 +3,8 @@
 // Command core runs the playground's scripts and returns their films. The playground compiles it once
 // for each puzzle, with that puzzle's bug in the Raft code. The command has two entry points:
 //
-//   - main.go: a child process of the playground. It reads each script from its standard input as a
-//     JSON string, and writes the play.Film to its standard output as JSON.
+//   - main.go: a child process of the playground. It reads each play.Request from its standard input
+//     as JSON, and writes the play.Film to its standard output as JSON.
 //   - main_js.go: a WebAssembly program for the static site. That site has no Go server, so it also
 //     needs a build without a bug, for the scenarios and for free play.
 package main
@@ -23,13 +23,13 @@ func main() {
 	camera := &play.Camera{PromisesOnly: true}
 	scripts, films := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	for {
-		var script string
-		err := scripts.Decode(&script)
+		var request play.Request
+		err := scripts.Decode(&request)
 		if errors.Is(err, io.EOF) {
 			return
 		}
 		if err == nil {
-			err = films.Encode(camera.Film(script))
+			err = films.Encode(camera.Serve(request))
 		}
 		if err != nil {
 			fmt.Fprintln(os.Stderr, "core:", err)

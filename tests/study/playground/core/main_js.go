@@ -8,12 +8,14 @@ import (
 	"dbdb/tests/sim/play"
 )
 
-// main registers the JavaScript function window.films[NAME], which takes a script and returns its film
-// as JSON. NAME is the program's argument: the name of a mutant, or "shipped" for the core without a bug.
+// main registers the JavaScript function window.films[NAME], which takes the fields of a play.Request, and
+// returns the film as JSON. NAME is the program's argument: the name of a mutant, or "shipped" for
+// the core without a bug.
 func main() {
 	camera := &play.Camera{PromisesOnly: os.Args[1] != "shipped"}
 	js.Global().Get("films").Set(os.Args[1], js.FuncOf(func(_ js.Value, args []js.Value) any {
-		film, err := json.Marshal(camera.Film(args[0].String()))
+		request := play.Request{Script: args[0].String(), First: args[1].Int()}
+		film, err := json.Marshal(camera.Serve(request))
 		if err != nil {
 			panic(err) // A Film contains no value that JSON cannot encode.
 		}

@@ -36,7 +36,7 @@ export function drawEvents(chosen) {
   const event = events[chosen] ?? events.find(isHighlighted) ?? mostImportant
   fill('events', events.map((e, k) => el('li', {},
     el('button', { 'data-event': k, 'aria-current': e === event && 'true', disabled: !e.src },
-      el('b', {}, e.who), el('span', {}, rich(e.text))))))
+      el('b', {}, e.who), ' ', rich(e.text)))))
   reveal($('events'), $('events').querySelector('[aria-current]'))
   return event?.src ? event : mostImportant
 }

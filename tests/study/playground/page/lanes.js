@@ -103,7 +103,7 @@ class Picture {
     this.columns.push(el('rect', { class: isCurrent ? 'column present' : 'column', 'data-go': number, ...place },
       el('title', {}, `${number}. ${inWords(cmd)}`)))
     for (const message of messages) this.message(message, x, end, isCurrent, order)
-    for (const event of marks) this.mark(event, end, cmd)
+    for (const event of marks) this.mark(event, end, this.film.steps[number])
     if (lost.length) this.losses(lost, end)
     // A dotted line between two lanes marks a cut network link. It is drawn only if the lanes are
     // adjacent.
@@ -165,7 +165,7 @@ class Picture {
   }
 
   // mark draws an event whose kind is in markKinds, and updates the role and the term of its lane.
-  mark({ k, at, rule, state, term, text }, x, command) {
+  mark({ k, at, rule, state, term, text }, x, { cmd: command, servers }) {
     const lane = this.lanes[at - 1]
     if (!lane) return
     if (k === 'rule' && (state !== lane.role || term !== lane.term)) {
@@ -176,7 +176,7 @@ class Picture {
     }
     if (rule === 'Leaders 2' && command.startsWith('set')) this.label(at, x, `${command.split(' ')[2]} ?`, { class: 'client' })
     if (rule === 'AppendEntries 3') this.label(at, x, 'deletes', { class: 'bad' })
-    if (k === 'told') this.response(at, x, text)
+    if (k === 'told') this.response(at, x, text, servers[at - 1])
     if (k === 'crashed') {
       this.extendLane(at, x)
       this.symbol(at, x, '✕', { class: 'crash' })
@@ -187,10 +187,12 @@ class Picture {
 
   // response labels a lane with the response that a client or the operator received. It parses the
   // event's text, such as "client: set x=1 at n1: done at 3".
-  response(at, x, text) {
+  response(at, x, text, { log, commit }) {
     const [, name, args, result] = text.match(/^\w+: (\w+) (.*) at \S+: (.*)$/) ?? []
     const what = ['set', 'get'].includes(name) ? args : `${name} ${args}`
-    if (/^done/.test(result)) this.label(at, x, `✓ ${what}`, { class: 'client good' })
+    const isRetry = log.slice(0, commit).some((entry) => entry.retry && args?.startsWith(`${entry.c}, number`))
+    if (/^done/.test(result) && isRetry) this.label(at, x, 'retry skipped', { class: 'client' })
+    else if (/^done/.test(result)) this.label(at, x, `✓ ${what}`, { class: 'client good' })
     else if (name === 'get') this.label(at, x, `${args} is ${result}`, { class: 'client good' })
     else this.label(at, x, `${what}: ${result}`.replace('outcome ', ''), { class: 'client bad' })
   }
@@ -223,7 +225,7 @@ export function drawLanes({ film, at, seen }, height, expected) {
   const picture = new Picture(film, seen, height, unit)
   const width = columnWidth(picture.totalRounds, box.clientWidth, unit)
   const { now, end } = picture.draw(width, at, unit * 0.6)
-  const total = Math.max(box.clientWidth, end + width * 1.2)
+  const total = Math.max(box.clientWidth, end + width * 1.2, ...picture.lanes.flatMap((lane) => [lane.above, lane.below]))
   // After a safety check has failed, a red circle marks the first server named in the failure's
   // description.
   const breach = at === film.steps.length - 1 && film.broken?.detail.match(/n(\d+)/)
@@ -238,8 +240,9 @@ export function drawLanes({ film, at, seen }, height, expected) {
   $('lanes').setAttribute('width', total)
   $('lanes').setAttribute('height', servers.length * height)
   fill('names', servers.map((server) => el('span', {}, server.name)))
-  const isHidden = now + width * 1.3 > box.scrollLeft + box.clientWidth || now < box.scrollLeft + width
-  if (isHidden) box.scrollLeft = now - box.clientWidth + width * 3
+  const room = 5 * unit // The labels of the current step reach beyond its column.
+  const isHidden = now + room > box.scrollLeft + box.clientWidth || now < box.scrollLeft + width
+  if (isHidden) box.scrollLeft = now - box.clientWidth + room + width
 }
 
 // thumbnail returns a small timeline of a whole film, without labels, for a card on the start page.

@@ -1,12 +1,14 @@
 // This file is the entry point. It turns clicks, keys and URL changes into actions, and redraws all
 // panes after each action. Read it first, and then play.js.
+import { canRun, startClock, visiblePhase } from './clock.js'
 import { drawCode, drawDiff, drawEvents } from './code.js'
 import { $, rem } from './dom.js'
 import { upcoming } from './guide.js'
 import { drawLanes } from './lanes.js'
 import { drawMoves } from './moves.js'
-import { drawNetwork, listenForCuts } from './network.js'
+import { drawMotion, drawNetwork, listenForCuts } from './network.js'
 import { address, back, begin, execute, forward, goTo, isViolated, lastStep, openAddress, play, rewind, scriptFile } from './play.js'
+import { drawControls, showsCode, timeOf } from './running.js'
 import { drawServers } from './servers.js'
 import { drawStart, markFinished } from './start.js'
 import { drawStory } from './story.js'
@@ -23,15 +25,17 @@ let addressTimer
 let queue = Promise.resolve()
 
 // enqueue runs an action after all earlier actions, and then redraws. An action may wait for the Go
-// server, so without the queue a quick second click would start from an outdated state.
+// server, so without the queue a quick second click would start from an outdated state. After an
+// idle tick, the panes stay as they are, and drawFrame moves the picture.
 //
 // document.body has the attribute data-ready while the queue is empty. The browser tests wait for that
 // attribute.
 function enqueue(action) {
   delete document.body.dataset.ready
-  const drawn = queue.then(action).catch(showError).then(draw).catch(console.error)
+  const redraw = (outcome) => (outcome === 'idle' ? drawFrame() : draw())
+  const drawn = queue.then(action).catch(showError).then(redraw).catch(console.error)
   queue = drawn
-  drawn.then(() => {
+  return drawn.then(() => {
     if (queue === drawn) document.body.dataset.ready = ''
   })
 }
@@ -39,6 +43,7 @@ function enqueue(action) {
 function showError(error) {
   console.error(error)
   play.error = error.message
+  play.isRunning = false
   if (!play.film) $('telling').textContent = error.message
 }
 
@@ -46,7 +51,7 @@ function showError(error) {
 async function route() {
   const [scripts, puzzles] = await lists
   clearTimeout(addressTimer)
-  Object.assign(play, { scripts, puzzles })
+  Object.assign(play, { scripts, puzzles, isRunning: false })
   const atStart = location.hash.length < 2
   try {
     if (atStart) drawStart(scripts, puzzles)
@@ -58,12 +63,13 @@ async function route() {
 }
 
 // bandHeight returns the height in pixels of a band: one server's row across the Timeline, Servers and
-// Actions panes. The bands share 54% of the window's height, so that the Next button below them stays
-// in place when the number of servers changes. There are two exceptions: a band never shrinks below a
-// minimum height, and in a narrow window its height is fixed.
+// Actions panes. The bands share up to 54% of the window's height, and leave room for a question or
+// for code. A band never shrinks below a minimum height, and in a narrow window its height is fixed.
 function bandHeight(serverCount) {
   if (innerWidth <= 760) return 2.7 * rem()
-  return Math.round(Math.max(4.7 * rem(), 0.54 * innerHeight / serverCount))
+  const share = play.isLive ? 0.45 : 0.54
+  const total = Math.min(share * innerHeight, innerHeight - 23 * rem())
+  return Math.round(Math.max(4.3 * rem(), total / serverCount))
 }
 
 // bandStyle returns the value of the attribute data-bands. style.css uses the attribute to draw log
@@ -74,22 +80,41 @@ function bandStyle(height) {
   return ''
 }
 
+// view returns the value of the attribute data-view, by which style.css arranges the panes. The first
+// lesson introduces the panes: it opens with the servers, adds the timeline and the code, and ends with all.
+function view() {
+  if (play.isLive) return 'running'
+  if (!play.source) return 'free'
+  if (play.source !== play.scripts[0] || play.seen === lastStep()) return 'scenario'
+  return play.seen === 0 ? 'scenario beginner opening' : 'scenario beginner'
+}
+
+// drawFrame draws what moves between the steps.
+function drawFrame() {
+  drawMotion(play, visiblePhase())
+  if (play.isLive) $('count').textContent = timeOf(play.film.steps[play.at])
+}
+
 // draw rebuilds every pane from the object play, which holds the state of the web UI.
 function draw() {
   if (!play.film || $('stage').hidden) return
   const focused = document.activeElement
   const serverCount = play.film.steps[play.at].servers.length
   document.documentElement.dataset.servers = serverCount // style.css uses a larger font for three servers.
+  $('stage').dataset.view = view()
+  $('why').hidden = play.isLive && !showsCode()
   const height = bandHeight(serverCount)
   document.body.style.setProperty('--band', `${height}px`)
   document.body.dataset.bands = bandStyle(height)
 
   next = upcoming(play)
-  drawLanes(play, height, next.messages)
+  if (!play.isLive) drawLanes(play, height, next.messages)
   drawServers(play)
   drawMoves(play, next)
   drawNetwork(play)
   drawStory(next)
+  drawControls()
+  drawFrame()
   const event = drawEvents()
   if (isViolated() && play.puzzle) drawDiff(play.puzzle.diff)
   else drawCode(event)
@@ -105,7 +130,7 @@ function draw() {
 function restoreFocus({ dataset }) {
   const buttons = [...document.querySelectorAll('button, [role=button]')]
   const withSame = (key) => dataset[key] && buttons.find((b) => b.dataset[key] === dataset[key] && !b.disabled)
-  const button = withSame('cmd') ?? withSame('of') ?? $('on')
+  const button = withSame('cmd') ?? withSame('of') ?? $(play.isLive ? 'toggle' : 'on')
   button.focus({ preventScroll: true })
 }
 
@@ -155,6 +180,26 @@ function chooseAnswer(k) {
   else play.wrongAnswers.add(Number(k))
 }
 
+// copyLink also puts the link into the address bar, because a site without HTTPS has no clipboard.
+async function copyLink() {
+  history.replaceState(null, '', address())
+  try {
+    await navigator.clipboard.writeText(location.href)
+    $('copy').textContent = '✓ copied'
+  } catch {
+    $('copy').textContent = 'copy it from the address bar'
+  }
+  setTimeout(() => { $('copy').textContent = 'copy link' }, 3000)
+}
+
+// pauseFor enqueues an action that needs the servers to stand still.
+function pauseFor(action) {
+  enqueue(() => {
+    play.isRunning = false
+    return action()
+  })
+}
+
 function showScript() {
   $('text').value = scriptFile()
   $('test').showModal()
@@ -167,11 +212,14 @@ const navigation = { first: rewind, back, on: pressNext }
 // example, a click on <button data-cmd="timeout n1"> calls actions.cmd('timeout n1', button).
 const actions = {
   cmd: (command, button) => enqueue(() => pressCommand(command, button)),
-  go: (where) => enqueue(navigation[where] ?? (() => goTo(Number(where)))),
+  toggle: () => enqueue(() => { play.isRunning = !play.isRunning && canRun() }),
+  go: (where) => pauseFor(navigation[where] ?? (() => goTo(Number(where)))),
   answer: (k) => enqueue(() => chooseAnswer(k)),
   event: (k) => drawCode(drawEvents(k)),
-  play: () => enqueue(() => begin($('text').value, { puzzle: play.puzzle })),
-  script: showScript,
+  play: () => enqueue(() => begin($('text').value, { puzzle: play.puzzle, isLive: play.isLive })),
+  script: () => pauseFor(showScript),
+  copy: () => pauseFor(copyLink),
+  switch: () => pauseFor(() => { play.isLive = !play.isLive }),
 }
 
 // dispatch calls the handler of the button that contains target, if there is such a button.
@@ -214,7 +262,10 @@ addEventListener('keydown', (event) => {
     // The lines in the network pane act as buttons, but they are SVG elements, so the browser does not
     // activate them on Enter or Space.
     dispatch(target)
-  } else if (navigationKeys[key] && !isSpaceOnControl) {
+  } else if (key === ' ' && play.isLive && !isSpaceOnControl) {
+    event.preventDefault()
+    actions.toggle()
+  } else if (navigationKeys[key] && !isSpaceOnControl && target !== $('speed')) {
     event.preventDefault()
     actions.go(navigationKeys[key])
   } else if (/^[1-9]$/.test(key)) {
@@ -236,5 +287,7 @@ for (const type of ['pointerover', 'focusin']) {
 
 addEventListener('hashchange', () => enqueue(route))
 addEventListener('resize', draw)
+$('speed').addEventListener('input', drawControls)
+startClock(enqueue, drawFrame)
 listenForCuts((command) => enqueue(() => execute(command)))
 enqueue(route)

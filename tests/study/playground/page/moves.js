@@ -40,7 +40,9 @@ function hasChip(message, incoming) {
 function detail({ label, text, term }) {
   if (label.startsWith('Heartbeat')) return ''
   if (label === 'RequestVote' || label === 'PreVote') return `term ${term}`
-  return text.replace(/term \d+,? ?|prev \d+@\d+,? ?|,? ?commit \d+|entries /g, '').replace('success', 'ack')
+  if (label === 'InstallSnapshot') return `up to entry ${text.match(/through (\d+)/)[1]}`
+  const brief = text.replace(/term \d+,? ?|prev \d+@\d+,? ?|,? ?commit \d+|entries /g, '')
+  return brief.replace(/(\d+)\.\.(\d+)@\d+/g, 'entries $1–$2').replace('success up to', 'has entry').replace(/: conflict.*/, '')
 }
 
 // chip returns a pair of buttons: one delivers the message, and the other drops it. Each sender has a
@@ -60,8 +62,9 @@ function chip(message, expected) {
 function row(messages, serverCount, expected) {
   if (!messages.length) return el('div', { class: 'row' })
   const details = new Set(messages.map(detail))
+  const summary = details.size === 1 && [...details][0]
   const detailed = el('span', { class: 'detail' },
-    details.size === 1 && rich([...details][0]), el('span', { class: 'from' }, ' from'))
+    summary && ['(', rich(summary), ')'], el('span', { class: 'from' }, ' from'))
   const { label } = messages[0]
   return el('div', { class: label.startsWith('Heartbeat') ? 'row quiet' : 'row' },
     el('span', { class: 'kind' }, kindName(label), detailed),

@@ -15,10 +15,13 @@ export const play = {
   // is not the scenario's next step.
   source: null,
   // abandoned is the scenario that the user left by executing such a command, or null. abandoned.link
-  // is the address that returns to the scenario, at the step where the user left it.
+  // is the address that returns to the scenario, at the step where the user left it: abandoned.at.
   abandoned: null,
   // puzzle is the puzzle that is being played. Its field showsSolution is set for a #solution address.
   puzzle: null,
+  // isLive is set in the running view, and isRunning while that view is not paused.
+  isLive: false,
+  isRunning: false,
   // wrongAnswers holds the indexes of the wrong answers that the user has given to the current question.
   wrongAnswers: new Set(),
   // error says why the user's last action had no effect.
@@ -32,22 +35,23 @@ export const lastStep = () => play.film.steps.length - 1
 export const isViolated = () => Boolean(play.film.broken) && play.at === lastStep()
 
 // runScript returns the film of a script. If a mutant is named, the script runs with that mutant's bug.
-export async function runScript(script, mutant = '') {
+// The film omits the steps before the index first.
+export async function runScript(script, mutant = '', first = 0) {
   // On the static site, site.js defines window.play, which runs the same Go code as WebAssembly.
-  if (window.play) return JSON.parse(await window.play(script, mutant))
-  const query = mutant && `?mutant=${encodeURIComponent(mutant)}`
-  const response = await fetch(`play${query}`, { method: 'POST', body: script })
+  if (window.play) return JSON.parse(await window.play(script, mutant, first))
+  const query = new URLSearchParams({ mutant, first })
+  const response = await fetch(`play?${query}`, { method: 'POST', body: script })
   if (!response.ok) throw new Error(await response.text())
   return response.json()
 }
 
 // begin runs a script and opens its film, in place of the film that was open. The option "at" selects
 // the step to show, by default the last step.
-export async function begin(script, { at, source = null, puzzle = null }) {
+export async function begin(script, { at, source = null, puzzle = null, isLive = false }) {
   const film = await runScript(script, puzzle?.name)
   const [start] = film.steps
   if (!start?.servers.length) throw new Error(start?.answer ?? 'a script begins with a command such as cluster 3')
-  Object.assign(play, { film, source, puzzle, abandoned: null, seen: 0 })
+  Object.assign(play, { film, source, puzzle, isLive, isRunning: false, abandoned: null, seen: 0 })
   goTo(at ?? lastStep())
   if (at === 0) rewind()
 }
@@ -78,8 +82,20 @@ export function narratedStep() {
 }
 
 export const rewind = () => goTo(skipQuiet(0))
-export const forward = () => goTo(skipQuiet(play.at + 1))
-export const back = () => goTo(skipQuiet(narratedStep() - 1))
+
+// skipIdle returns the nearest step from k on, in the given direction, that is not idle.
+function skipIdle(k, direction) {
+  while (play.film.steps[k]?.idle && !play.film.steps[k].note) k += direction
+  return k
+}
+
+export const forward = () => goTo(skipQuiet(skipIdle(play.at + 1, 1)))
+
+// back shows the previous step. At the step where the user left a scenario, it resumes the scenario.
+export async function back() {
+  goTo(skipQuiet(skipIdle(narratedStep() - 1, -1)))
+  if (play.at === play.abandoned?.at) await openAddress(play.abandoned.link)
+}
 
 const commandsOf = (steps) => steps.map((step) => step.cmd + (step.quiet ? ' quietly' : ''))
 
@@ -88,9 +104,22 @@ const commandsOf = (steps) => steps.map((step) => step.cmd + (step.quiet ? ' qui
 // play.error.
 export async function execute(command) {
   if (play.film.steps[play.at + 1]?.cmd === command) return forward()
-  const script = [...commandsOf(play.film.steps.slice(0, play.at + 1)), command]
-  const film = await runScript(script.join('\n'), play.puzzle?.name)
-  const step = film.steps[script.length - 1]
+  await replaceFrom(play.at + 1, command)
+}
+
+// runTick lets one tick pass after the current step. It prolongs that step if the step is idle.
+export async function runTick() {
+  const { idle, cmd } = play.film.steps[play.at]
+  if (idle) await replaceFrom(play.at, `run ${Number(cmd.split(' ')[1]) + 1}`)
+  else await replaceFrom(play.at + 1, 'run 1')
+}
+
+// replaceFrom replaces the steps from the index first on with one command.
+async function replaceFrom(first, command) {
+  const kept = play.film.steps.slice(0, first)
+  const script = [...commandsOf(kept), command]
+  const film = await runScript(script.join('\n'), play.puzzle?.name, first)
+  const [step] = film.steps
   if (!step || step.answer) {
     play.error = step?.answer ?? ''
     return
@@ -99,12 +128,13 @@ export async function execute(command) {
   const oldAddress = address()
   const discardsSteps = play.at < lastStep()
   if (play.source) {
-    play.abandoned = { ...play.source, link: oldAddress }
+    play.abandoned = { ...play.source, link: oldAddress, at: play.at }
     play.source = null
   }
-  play.film = film
+  play.film = { ...film, steps: [...kept, step] }
   play.seen = 0
   goTo(lastStep())
+  if (play.at <= play.abandoned?.at) play.abandoned.at = null // Back no longer passes that step.
   if (discardsSteps) {
     // A new history entry lets the browser's back button restore the discarded steps.
     history.replaceState(null, '', oldAddress)
@@ -125,12 +155,13 @@ const decode = (part) => decodeURIComponent(part.replace(/\+/g, ' '))
 //
 //   #CHAPTER/NAME/STEP                a scenario
 //   #free/STEP/COMMAND/…              free play
+//   #run/STEP/COMMAND/…               the running view, paused; #run alone starts a new cluster
 //   #puzzle/NUMBER/STEP/COMMAND/…     an attempt at a puzzle
 //   #solution/NUMBER/STEP/COMMAND/…   a puzzle's solution
 export function address() {
   const { source, puzzle, at, film } = play
   if (source) return `#${source.chapter}/${source.name}/${at}`
-  const kind = puzzle ? [puzzle.showsSolution ? 'solution' : 'puzzle', puzzle.number] : ['free']
+  const kind = puzzle ? [puzzle.showsSolution ? 'solution' : 'puzzle', puzzle.number] : [play.isLive ? 'run' : 'free']
   return `#${[...kind, at, ...commandsOf(film.steps).map(encode)].join('/')}`
 }
 
@@ -139,9 +170,15 @@ const parseStep = (part) => (part ? Number(part) || 0 : undefined)
 // openAddress begins the play that a URL fragment describes. See address for the formats.
 export async function openAddress(fragment) {
   const [kind, ...rest] = fragment.slice(1).split('/').map(decode)
-  if (kind === 'free') {
+  if (kind === 'run' && !rest.length) {
+    // With this seed, the first election comes early, and has only one candidate.
+    await begin('cluster 5 random-timeouts seed=10', { isLive: true })
+    play.isRunning = true
+    return
+  }
+  if (kind === 'free' || kind === 'run') {
     const [step, ...commands] = rest
-    return begin(commands.join('\n'), { at: parseStep(step) })
+    return begin(commands.join('\n'), { at: parseStep(step), isLive: kind === 'run' })
   }
 
   const [name, step, ...commands] = rest

@@ -30,45 +30,82 @@ function status(server, k) {
 // cell draws the log entry at position k, and highlights it if it has changed. The argument "before" is
 // the server's state before the step, or undefined.
 function cell(server, before, k) {
-  const { t: term, c: text = '' } = server.log[k]
+  const { t: term, c: text = '', retry } = server.log[k]
   const now = status(server, k)
   const isNew = before && (status(before, k) !== now || before.log[k].t !== term)
-  const short = { members: 'config', '': 'no-op' }[text] ?? text.replace(/.*@.*/, '')
-  const title = `entry ${k + 1} of term ${term}: ${short}; ${now.includes('volatile') ? 'only in memory' : 'on disk'}`
+  const short = { members: 'config', open: 'session', '': 'no-op' }[text] ?? text.replace(/.*@.*/, '')
+  const title = `entry ${k + 1} of term ${term}: ${retry ? 'a retry of ' : ''}${short}; ${now.includes('volatile') ? 'only in memory' : 'on disk'}`
   return el('li', { class: `cell ${now} ${isNew ? 'new' : ''}`, style: `--term:${termColor(term)}`, title },
-    el('i', {}, k + 1), el('b', {}, term), el('small', {}, short))
+    el('i', {}, k + 1), el('b', {}, term), el('small', {}, retry && k < server.commit ? el('s', {}, short) : short))
 }
 
-function remarks({ role, term, vote, votes = 0, quorum, slow, disk }, hasLeader) {
+// prefixCell stands for the entries at the start of a log that are in a snapshot, or that are collapsed.
+function prefixCell({ snapshot = 0 }, folded) {
+  if (snapshot > 0 && snapshot >= folded) {
+    // It is as wide as the cells that it replaces, so that the logs stay aligned.
+    const cells = snapshot - Math.max(folded - 1, 0)
+    return el('li', { class: 'cell snapshot', style: `--cells:${cells}` }, el('i', {}, `1–${snapshot}`), el('span', {}, 'snapshot'))
+  }
+  const title = `entries 1 to ${folded}: committed, and the same everywhere`
+  return folded > 0 && el('li', { class: 'cell committed fold', title }, el('i', {}, `1–${folded}`), '…')
+}
+
+// topicsOf says which details matter in a film. The pane omits the others.
+function topicsOf({ steps }, isLive) {
+  const hasEvent = (pattern) => steps.some((step) => step.events.some((e) => pattern.test(e.text)))
+  const hasCommand = (pattern) => steps.some((step) => pattern.test(step.cmd))
+  return {
+    applied: hasCommand(/^set /),
+    voters: hasCommand(/^(add|remove) /),
+    indexes: !isLive && hasEvent(/^goes back|sends its snapshot/),
+  }
+}
+
+function remarks({ name, role, term, vote, votes = 0, quorum, voters, slow, disk }, servers, topics) {
+  const inTerm = servers.filter((s) => s.term === term)
+  const leader = inTerm.find((s) => s.role === 'leader')
+  const isElecting = !leader && inTerm.some((s) => s.role === 'candidate')
+  const progress = topics.indexes && leader?.peers?.find((peer) => peer.name === name)
   return [
     role.endsWith('candidate') && `votes: ${votes}, quorum: ${quorum}`,
-    role === 'follower' && vote && !hasLeader && `voted for ${vote}`,
+    role === 'follower' && vote && isElecting && `voted for ${vote}`,
     (disk.term !== term || disk.vote !== vote) && 'not yet on disk',
     slow && 'slow disk',
+    topics.voters && voters && `voters: ${voters.join(' ')}`,
+    progress && `nextIndex ${progress.next}, matchIndex ${progress.match}`,
   ].filter(Boolean).join(' · ')
 }
 
-function band(server, k, { before, leaders, folded }) {
-  const { name, role, term, log } = server
+function stateMachine({ applied = ['nothing'] }) {
+  const text = applied.join(' ')
+  return el('p', { class: 'applied', title: `its state machine: ${text}` }, el('small', {}, 'applied'), text)
+}
+
+function band(server, k, { before, servers, folded, topics }) {
+  const { name, role, term, log, standing, snapshot = 0 } = server
   const was = before?.servers[k]
   const isNew = was && (was.term !== term || was.role !== role)
-  const fold = el('li', { class: 'cell committed fold', title: `entries 1 to ${folded}: committed, and the same everywhere` },
-    el('i', {}, 1), `–${folded}`)
-  return el('article', { class: `band ${role}`, 'data-server': name, style: `order:${k + 10}` },
+  const isUp = role !== 'down' && role !== 'wiped'
+  const first = Math.max(folded, snapshot)
+  const roleText = standing && role === 'follower' ? `⊘ ${standing}` : `${symbols[role] ?? ''} ${role}`
+  const remark = remarks(server, servers, topics)
+  return el('article', { class: `band ${role}`, 'data-server': name, 'data-standing': standing, style: `order:${k + 10}` },
     el('h3', {}, name,
       el('span', { class: isNew ? 'term new' : 'term', style: `--term:${termColor(term)}` }, `term ${term}`),
-      el('span', { class: 'role' }, `${symbols[role] ?? ''} ${role}`),
-      el('span', { class: 'remark' }, remarks(server, leaders.some((s) => s.term === term)))),
-    el('ol', { class: 'log' }, folded > 0 && fold, log.slice(folded).map((_, i) => cell(server, was, i + folded))))
+      el('span', { class: 'role' }, roleText),
+      el('span', { class: 'remark', title: remark }, remark)),
+    el('div', { class: 'storage' },
+      el('ol', { class: 'log' }, prefixCell(server, folded), log.slice(first).map((_, i) => cell(server, was, i + first))),
+      topics.applied && isUp && stateMachine(server)))
 }
 
 // drawServers draws the pane. It highlights the terms and entries that have changed in the narrated
 // step (see narratedStep in play.js), or in the quiet steps since then.
-export function drawServers({ film, at }) {
+export function drawServers({ film, at, isLive }) {
   const { servers } = film.steps[at]
   const folded = foldedCount(servers)
-  const leaders = servers.filter((s) => s.role === 'leader')
   const before = film.steps[narratedStep() - 1]
-  fill('servers', servers.map((server, k) => band(server, k, { before, leaders, folded })))
+  const topics = topicsOf(film, isLive)
+  fill('servers', servers.map((server, k) => band(server, k, { before, servers, folded, topics })))
   $('servers').classList.toggle('narrow', Math.max(...servers.map((s) => s.log.length)) - folded > maxCells)
 }

@@ -2,6 +2,7 @@
 // puzzle's task, or the reason for a suggested command. A first reading can skip this file.
 import { $, el, fill } from './dom.js'
 import { isViolated, lastStep, narratedStep, play } from './play.js'
+import { runningNarration } from './running.js'
 import { inWords, rich, sentence } from './words.js'
 
 const paragraph = (classes, ...text) => el('p', { class: classes }, ...text)
@@ -52,9 +53,13 @@ function narration({ reason }) {
   const { film, at, abandoned, source, puzzle, error } = play
   const step = film.steps[narratedStep()]
   const next = film.steps[at + 1]
-  return [
+  const alerts = [
     (error || step.answer) && el('p', { class: 'refusal', role: 'alert' }, sentence(error || step.answer)),
     isViolated() && verdict(film.broken),
+  ]
+  if (play.isLive) return [alerts, runningNarration()]
+  return [
+    alerts,
     step.question && answeredQuestion(step.question),
     puzzle?.showsSolution && at === 0 && paragraph('', el('b', {}, 'Without this rule: '), rich(puzzle.rule)),
     paragraphs(step.note),
@@ -65,13 +70,19 @@ function narration({ reason }) {
     !isViolated() && !next && puzzle && puzzleTask(puzzle),
     !isViolated() && !step.note && !step.question && step.why[0] && paragraph('reason', sentence(step.why[0])),
     !next && source && paragraph('reason', el('b', { class: 'good' }, '✓ Finished. '),
-      'Press Next, or try any action.'),
+      'Press Next, or try any button: Back undoes it.'),
     abandoned && paragraph('reason', 'You have left the script. ', el('a', { href: abandoned.link }, `Return to “${abandoned.title}”`)),
   ]
 }
 
+function title({ source, puzzle, isLive }) {
+  if (source) return source.title
+  if (puzzle) return `Puzzle ${puzzle.number}`
+  return isLive ? 'Raft in slow motion' : 'Free play'
+}
+
 export function drawStory(next) {
-  const { film, at, source, puzzle } = play
+  const { film, at, source } = play
   // The step counter ignores quiet steps.
   const count = (to) => film.steps.slice(1, to + 1).filter((step) => !step.quiet).length
   fill('telling', narration(next))
@@ -80,8 +91,8 @@ export function drawStory(next) {
   $('count').textContent = `${count(at)} / ${count(lastStep())}`
   $('caption').textContent = next.title ?? (next.command ? inWords(next.command) : '')
   $('on').disabled = !next.link && !next.command
-  $('back').disabled = $('first').disabled = narratedStep() === 0
-  $('title').textContent = source?.title ?? (puzzle ? `Puzzle ${puzzle.number}` : 'Free play')
+  $('back').disabled = $('first').disabled = narratedStep() === 0 && !play.isRunning
+  $('title').textContent = title(play)
   $('promises').textContent = isViolated() ? `✕ violated: ${film.broken.promise}` : '✓ safety properties hold'
   $('promises').classList.toggle('bad', isViolated())
   $('promises').hidden = source && !isViolated()

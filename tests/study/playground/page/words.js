@@ -6,6 +6,13 @@ const kinds = { RequestVoteReply: 'vote', PreVoteReply: 'pre-vote', AppendEntrie
 // kindName returns a name for a message type that is short enough for a button.
 export const kindName = (label) => kinds[label] ?? label.replace('Reply', ' reply')
 
+const packetNames = {
+  RequestVote: 'vote?', RequestVoteReply: 'yes', AppendEntries: 'entry', AppendEntriesReply: 'stored', Heartbeat: '♥', HeartbeatReply: '',
+}
+
+// packetName returns the word that travels with a message in the running view.
+export const packetName = ({ label, text }) => (text.includes('refused') ? 'no' : packetNames[label] ?? kindName(label))
+
 // describeSelection describes the messages that a command selects. For example, it turns
 // "RequestVoteReply n2->n1 term=2" into "vote n2 → n1".
 function describeSelection(which) {
@@ -18,12 +25,20 @@ function describeSelection(which) {
   return words || 'all messages'
 }
 
+// listed turns a list of names into "n1, n2 and n3".
+const listed = (names) => new Intl.ListFormat('en-GB').format(names)
+
+function describeCut(who) {
+  const sides = who.includes('|') ? who.split('|') : who.split(/ (.*)/, 2)
+  return `partition ${sides.map((side) => listed(side.trim().split(' '))).join(' from ')}`
+}
+
 // atServer turns "n1 x=1" into "x=1 at n1".
-const atServer = (what) => what.replace(/^(\S+) (.*)/, '$2 at $1')
+const atServer = (what) => what.replace(/^(\S+) (\S+).*/, '$2 at $1')
 
 // sentences maps a command's name to a function that describes the command, given its arguments.
 const sentences = {
-  timeout: (who) => `election timeout at ${who}`,
+  timeout: (who) => `election timeout at ${listed(who.split(' '))}`,
   heartbeat: (who) => `${who} sends heartbeats`,
   deliver: (which) => `deliver ${describeSelection(which)}`,
   repeat: (which) => `deliver and duplicate ${describeSelection(which)}`,
@@ -31,9 +46,10 @@ const sentences = {
   drop: (which) => `drop ${describeSelection(which)}, and the sender notices`,
   expire: () => 'lost requests time out',
   tick: (who) => who.replace(/(\S+) (\d+)/, (_, name, ticks) => `${ticks / 100} s pass for ${name}`),
+  run: (ticks) => `${ticks / 100} s pass`,
   transfer: (who) => who.replace(/to (\S+) at (\S+)/, '$2 transfers leadership to $1'),
   settle: () => 'deliver messages until none are in flight',
-  cut: (who) => `partition ${who.includes('|') ? who.replace('|', 'from') : who.replace(' ', ' from ')}`,
+  cut: describeCut,
   reconnect: (who) => who ? `reconnect ${who.replace(' ', ' with ')}` : 'heal the partition',
   crash: (who) => `${who.replace(' killed', '')} crashes`,
   start: (who) => `${who} restarts`,
@@ -67,22 +83,28 @@ export function rich(text) {
 // sentence is like rich, but also capitalizes the text and ends it with a period. A leading server name
 // such as n1 stays lowercase.
 export function sentence(text) {
-  const capitalized = text.replace(/^[a-z](?=[a-z])/, (letter) => letter.toUpperCase())
+  const capitalized = text.replace(/^[a-z](?=[a-z ])/, (letter) => letter.toUpperCase())
   return rich(capitalized.replace(/\.?$/, '.'))
 }
 
+// subject returns a singular subject, because the text of an event is about one server. A note has its own.
+function subject({ k, names }) {
+  if (k === 'noted') return ''
+  return names.length > 1 ? `each of ${listed(names)}` : names[0]
+}
+
 // mergedEvents returns the events of a step that are worth listing. Events with the same kind and text
-// are merged into one event, whose field "who" lists the servers at which they happened.
+// are merged into one event, whose field "who" is the subject of its text, such as "each of n2 and n3".
 export function mergedEvents(step) {
   const all = []
   for (const event of step.events) {
     if (!['rule', 'crashed', 'started', 'noted'].includes(event.k)) continue
     const same = all.find((e) => e.text === event.text && e.k === event.k)
     const name = event.at ? `n${event.at}` : ''
-    if (!same) all.push({ ...event, who: name })
-    else if (!same.who.split(' ').includes(name)) same.who += ` ${name}`
+    if (!same) all.push({ ...event, names: [name] })
+    else if (!same.names.includes(name)) same.names.push(name)
   }
-  return all
+  return all.map((event) => ({ ...event, who: subject(event) }))
 }
 
 const ruleImportance = {
