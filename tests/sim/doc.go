@@ -88,7 +88,8 @@
 // Scripted runs:
 //
 //	stage.go             the Stage, and its timers, disks and crashes
-//	stageclock.go, stagemessages.go     delivering and losing messages
+//	stagemessages.go     delivering and losing messages
+//	stageclock.go        letting time pass for all servers
 //	stagerequests.go     requests of clients and the operator
 //	stageevents.go       events and transcripts
 //	stagestate.go        the servers' state, for the playground
