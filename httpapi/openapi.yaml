@@ -1170,7 +1170,7 @@ components:
         keys: {type: integer, description: The number of keys.}
         replaying: {type: boolean, description: "This node has not applied its log since it started, so `keys`, `storage.size` and `clusterVersion` may be far out of date."}
         version: {type: integer, description: The newest cluster version that this node supports.}
-        release: {type: string, description: The release or commit of this build.}
+        release: {type: string, description: "The release of this build, then a plus sign and its commit if known. Before 1.0.0, only the commit."}
         clusterVersion: {type: integer, description: "The cluster version in use, or 0 without a cluster."}
         ready: {type: boolean, description: Whether `GET /readyz` would succeed.}
         members:

@@ -24,7 +24,7 @@ type StatusReply struct {
 	Keys          int        `json:"keys"`
 	// Version is the newest protocol version that this node supports.
 	Version uint64 `json:"version"`
-	// Release identifies this node's build, by its release or else by its commit.
+	// Release identifies this node's build, as in 1.0.0+2564bd55988b. Before 1.0.0, it is only the commit.
 	Release string `json:"release"`
 	// ClusterVersion is the protocol version that the cluster uses.
 	ClusterVersion uint64         `json:"clusterVersion"`

@@ -1,11 +1,8 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"io"
-	"runtime/debug"
-	"strings"
 	"sync"
 	"time"
 
@@ -99,16 +96,3 @@ func (s *Server) CountFailedWrite(err error) { s.recordWrite(time.Now(), replica
 // SetCertificate records the validity period of this node's HTTPS certificate. The status shows the
 // period, and Report warns before it ends.
 func (s *Server) SetCertificate(c api.Certificate) { s.monitor.SetCertificate(c) }
-
-// Release returns the release of this binary, or its commit if it was built between two releases.
-func Release() string {
-	build, _ := debug.ReadBuildInfo()
-	// If dbdb was built through a replace directive in go.mod, the version is in build.Main.Replace.
-	module := cmp.Or(build.Main.Replace, &build.Main)
-	// A pseudo-version ends with the commit, as in v1.2.1-0.20261231235959-2564bd55988b.
-	parts := strings.Split(module.Version, "-")
-	if len(parts) > 2 {
-		return parts[len(parts)-1]
-	}
-	return module.Version
-}

@@ -24,7 +24,7 @@ func TestStatusOfALeader(t *testing.T) {
 	assert.Equal(t, 200, w.Code)
 	assert.JSONEq(t, `{
 		"name":"node1", "id":"node1.aaaaaa", "cluster":"`+testCluster+`", "state":"leader", "term":5, "leader":"node1",
-		"commitIndex":16, "appliedIndex":16, "lastIndex":16, "snapshotIndex":0, "keys":0, "storage":{"size":0}, "ready":true, "version":`+newestVersion+`, "release":"(devel)", "clusterVersion":6,
+		"commitIndex":16, "appliedIndex":16, "lastIndex":16, "snapshotIndex":0, "keys":0, "storage":{"size":0}, "ready":true, "version":`+newestVersion+`, "release":"`+cluster.Release()+`", "clusterVersion":6,
 		"members":[
 			{"name":"node1","id":"node1.aaaaaa","role":"voter","raftAddr":"localhost:2221","httpAddr":"localhost:8221","reachable":true},
 			{"name":"node2","id":"node2.bbbbbb","role":"voter","raftAddr":"localhost:2222","httpAddr":"localhost:8222","reachable":true,"matchIndex":15,"nextIndex":16}
@@ -39,7 +39,7 @@ func TestStatusWithoutACluster(t *testing.T) {
 		w := c.call(n, "GET", "/v1/status", "")
 		assert.Equal(t, 200, w.Code)
 		assert.JSONEq(t, `{"name":"node2","id":"","cluster":"","state":"none","term":0,"leader":"",
-		"commitIndex":0,"appliedIndex":0,"lastIndex":0,"snapshotIndex":0,"keys":0,"storage":{"size":0},"ready":false,"version":`+newestVersion+`,"release":"(devel)","clusterVersion":0,"members":[]}`, w.Body.String())
+		"commitIndex":0,"appliedIndex":0,"lastIndex":0,"snapshotIndex":0,"keys":0,"storage":{"size":0},"ready":false,"version":`+newestVersion+`,"release":"`+cluster.Release()+`","clusterVersion":0,"members":[]}`, w.Body.String())
 	})
 }
 

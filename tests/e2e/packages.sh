@@ -17,14 +17,15 @@ versions() {
 	local previous=0.20261225022637.c333ef4 release version
 	expect 1 "$(dpkg-deb -f "$deb" Version | cut -d : -f 1)"
 	for release in 0.20261225022637.c333ef4 0.20270101000000.0a1b2c3 0.1.0 1.0.0-rc1 1.0.0-rc1-2-gfffffff 1.0.0-rc2 \
-		1.0.0 1.0.0-9-gfffffff 1.0.0-10-g0000000 1.0.1; do
+		1.0.0 1.0.0-9-gfffffff 1.0.0-10-g0000000 1.0.0+20270101000000.fffffff 1.0.0+20270102000000.0000000 1.0.1; do
 		version=1:$(bash cmd/dbdb/scripts/debversion.sh "$release")
 		dpkg --compare-versions "$previous" lt "$version" || expect "above $previous" "$version"
 		previous=$version
 	done
 }
 
-# archive checks that neither the archive nor "make install" changes directories that exist.
+# archive checks that neither the archive nor "make install" changes directories that exist, and that the
+# binary has the package's release.
 archive() {
 	local usr="$work/my usr"
 	mkdir -p "$usr"/{bin,share,docs}
@@ -32,6 +33,7 @@ archive() {
 	ln -s ../docs "$usr/share/doc"
 	tar -C "$usr" -xzf bin/package/*-linux-"$arch".tar.gz
 	expect "2775 symbolic link" "$(stat -c %a "$usr/bin") $(LC_ALL=C stat -c %F "$usr/share/doc")"
+	expect "$(dpkg-deb -f "$deb" Version | sed 's/^1://; s/+.*//; s/~/-/')" "$("$usr/bin/dbdb" version | awk -F '[ +]' 'NR == 1 {print $2}')"
 	make -s install PREFIX="$usr"
 	expect 2775 "$(stat -c %a "$usr/bin")"
 }
@@ -50,7 +52,7 @@ go_install() {
 	grep -A 2 '^cd .*mktemp' cmd/dbdb/docs/deployment.md |
 		TMPDIR=$work REPO=$repo GOBIN=$work GOPROXY=file://$work/proxy,file://$downloads GOSUMDB=off \
 			GOMODCACHE=$work/modules GOFLAGS='-modcacherw -trimpath' CGO_ENABLED=0 bash -e
-	expect 0123456789ab "$("$work/dbdb" version | awk 'NR == 1 {print $2}')"
+	expect 0123456789ab "$("$work/dbdb" version | awk -F '[ +]' 'NR == 1 {print $3}')"
 }
 
 host() { docker exec -e DBDB_TOKEN_FILE=/etc/dbdb/tokens "$container" sh -ec "$1"; }

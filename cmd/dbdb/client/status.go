@@ -183,7 +183,7 @@ func canFinalize(c api.ClusterReply) bool {
 	return c.Leader != "" && !c.Replaying && c.ClusterVersion < kvstore.IdempotencyVersion && !slices.ContainsFunc(c.Nodes, isOldOrDown)
 }
 
-// releases tells what the nodes run: "v1.3.0 on node1, node2; v1.2.0 on node3".
+// releases tells what the nodes run: "1.1.0 on node1, node2; 1.0.0 on node3".
 func releases(nodes []api.NodeReport) string {
 	names := map[string][]string{}
 	for _, n := range nodes {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds archives and Debian packages in bin/package. Usage: package.sh VERSION BUILDVCS_FLAG OS/ARCH...
 set -euo pipefail
-version=${1:?there is no git history to name the release: set VERSION}
+version=$1
 stamp=$2
 shift 2
 umask 022
@@ -25,7 +25,7 @@ debianize() {
 	gzip -9n >"$doc/changelog.gz" <<-END
 		dbdb (1:$DEB_VERSION) unstable; urgency=medium
 
-		  * Release $version. The git history lists the changes.
+		  * Release $version. cmd/dbdb/docs/releases.md lists the changes.
 
 		 -- $MAINTAINER  $(LC_ALL=C date -u '+%a, %d %b %Y %T +0000')
 	END
