@@ -11,22 +11,24 @@ fi
 echo $$ >data/run.pid
 [ "$data" = data ] || echo "This database runs on your Raft. Its data is in $data."
 
-# shorten keeps a log line's time, node and message. A line above or below INFO also keeps its level, and
-# the fields that may explain it.
+# shorten keeps a log line's time, node and message. A line that is not INFO, or that reports a failure,
+# also keeps its level and the fields that explain it.
 shorten() {
 	trap '' INT TERM HUP # The nodes still log while they stop.
 	exec sed -E '
-		s/^time=[^T]*T([0-9:.]*)[^ ]* level=INFO msg="(.*)" node=([^ ]*).*/\1 \3  \2/
+		/ (err|reason)=/!s/^time=[^T]*T([0-9:.]*)[^ ]* level=INFO msg="(.*)" node=([^ ]*).*/\1 \3  \2/
 		s/^time=[^T]*T([0-9:.]*)[^ ]* level=([A-Z]*) msg="(.*)" node=([^ ]*)/\1 \4  \2 \3/
 		s/ (suppressed|connection)=[^ ]*//g'
 }
 
-# welcome waits until the cluster serves requests, and then says what to do next. It gives up if this
+# welcome waits until all nodes serve requests, and then says what to do next. It gives up if this
 # script ends first.
 welcome() {
-	until "$binary" status --http localhost:8221 >/dev/null 2>&1; do
-		kill -0 $$ 2>/dev/null || return
-		sleep 0.2
+	for port in 8221 8222 8223; do
+		until "$binary" status --http "localhost:$port" >/dev/null 2>&1; do
+			kill -0 $$ 2>/dev/null || return
+			sleep 0.2
+		done
 	done
 	sleep 2 # The nodes' first contacts would scroll the text away.
 	kill -0 $$ 2>/dev/null || return
@@ -46,7 +48,7 @@ if [ -t 2 ]; then
 fi
 
 set -m # separate process groups: Ctrl-C must reach each node only once, through the trap
-trap 'trap "" INT TERM; kill $(jobs -p) 2>/dev/null || true; for pid in $(jobs -p); do wait "$pid" || true; done; exit 0' INT TERM HUP
+trap 'trap "" INT TERM; kill $(jobs -p) 2>/dev/null || true; for pid in $(jobs -p); do wait "$pid" 2>/dev/null || true; done; exit 0' INT TERM HUP
 trap 'rm -f data/run.pid' EXIT
 "$binary" --data-dir "$data/node1" --node-id node1 --raft-port 2221 --http-port 8221 --bootstrap &
 pids=($!)
