@@ -152,7 +152,8 @@ func walk(t *testing.T, visit func(path string)) {
 			return err
 		case !d.IsDir():
 			visit(path)
-		case path != "." && (strings.HasPrefix(d.Name(), ".") || d.Name() == "testdata" || path == "data" || path == "bin"):
+		case path == "." || path == ".github":
+		case strings.HasPrefix(d.Name(), ".") || d.Name() == "testdata" || path == "data" || path == "bin":
 			return fs.SkipDir
 		}
 		return nil
