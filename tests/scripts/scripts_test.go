@@ -269,6 +269,9 @@ func TestFilesCanBeRead(t *testing.T) {
 		diagram, failure := script.Draw(true)
 		require.Nil(t, failure, path)
 		assert.Contains(t, diagram, fmt.Sprintf("\n%3d ", len(script)-1), "%s: the last step", path)
+		if strings.HasPrefix(path, "99-") {
+			continue // A user's own script may have logs of any length.
+		}
 		for line := range strings.Lines(diagram) {
 			assert.LessOrEqual(t, utf8.RuneCountInString(strings.TrimSuffix(line, "\n")), 100, "%s: %s", path, line)
 		}

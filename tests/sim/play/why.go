@@ -63,7 +63,7 @@ func whyWaiting(servers []sim.ServerState, events []Event) (all []string) {
 			if n.Disk.Lags {
 				say("requests votes once its own vote is durable")
 			} else {
-				say("has %d of the %d votes that it needs", n.Votes, n.Quorum)
+				say("has received %d of the %d votes that it needs", n.Votes, n.Quorum)
 			}
 		case "follower":
 			if n.Disk.Lags {

@@ -200,6 +200,11 @@ func TestLinkContainsThePlay(t *testing.T) {
 	assert.Contains(t, other.Text("[data-server=n1]"), "down")
 }
 
+func TestLinkOutlivesTheTitleOfItsScenario(t *testing.T) {
+	v := visit(t, serveHere(t)+"#lessons/03-an-earlier-title")
+	assert.Equal(t, "One write", v.Text("#title"))
+}
+
 func TestPartition(t *testing.T) {
 	address := serveHere(t) + "#free/0/cluster+5"
 	const cuts = "[...document.querySelectorAll('.link.cut')].map((link) => link.ariaLabel)"

@@ -31,7 +31,10 @@ func watchAFailover(t *testing.T, address string) {
 	second := v.awaitLeader()
 	assert.NotEqual(t, first, second)
 
-	v.click("#toggle")
+	v.press(" ") // pauses, although the last click was on another button
+	assert.Equal(t, "▶ Play", v.Text("#toggle"))
+	assert.Contains(t, v.Text("#commentary"), second+" wins")
+	v.click("#back")
 	for backs := 0; !strings.Contains(v.Text("#events"), "votes for "+second); backs++ {
 		require.Less(t, backs, 10, "idle ticks are no steps")
 		v.click("#back")
@@ -51,6 +54,12 @@ func watchAFailover(t *testing.T, address string) {
 	for _, part := range []string{"#count", "#now", "#events", "#code", "#toggle"} {
 		assert.Equal(t, v.Text(part), other.Text(part))
 	}
+}
+
+func TestNextRunsToTheNextDecision(t *testing.T) {
+	v := visit(t, serveHere(t)+"#run/0/cluster+5+random-timeouts")
+	v.click("#on")
+	assert.Contains(t, v.Text("#events"), "campaigns for term 2")
 }
 
 func TestRunPausesAtItsLimitAndOffersAFreshStart(t *testing.T) {

@@ -4,6 +4,7 @@ import { $ } from './dom.js'
 import { isViolated, lastStep, play, runTick } from './play.js'
 
 export const tickMillis = 10
+export const longestTimeoutTicks = 30
 // Taking another course replays the whole script. These limits keep that quick, and keep links short.
 const maxTicks = 12000
 const maxSteps = 600
@@ -29,6 +30,14 @@ async function tick() {
   phase = 0
   play.isRunning &&= canRun()
   if (play.isRunning && play.film.steps[lastStep()].idle) return 'idle'
+}
+
+// runToNextDecision gives up after an election timeout, because a healthy cluster stays idle for ever.
+export async function runToNextDecision() {
+  for (let k = 0; k < longestTimeoutTicks && canRun(); k++) {
+    await runTick()
+    if (!play.film.steps[play.at].idle) return
+  }
 }
 
 // startClock calls drawFrame for each frame while the servers run, and passes each tick to enqueue. At

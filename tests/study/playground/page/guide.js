@@ -15,7 +15,7 @@ export function upcoming(play) {
     const arriving = next.events.filter((e) => e.k === 'received').map((e) => e.id)
     return { command: next.cmd, messages: new Set(arriving) }
   }
-  if (play.isLive) return { messages: new Set() }
+  if (play.inRunningView) return { messages: new Set() }
   if (source || film.broken) return { ...nextScenario(play), messages: new Set() }
   const { command, reason } = suggest(film)
   const label = command?.match(/^deliver (\w+)/)?.[1]

@@ -38,6 +38,7 @@ function rounds(step, number) {
       if (round.messages.length && event.rule !== 'All Servers 1') round.messages.at(-1).hadEffect = true
     }
   }
+  if (step.cmd.startsWith('deliver') && all.length) return all // The user has asked for just these messages.
   const important = all.filter((r) => !r.messages.length || r.lost.length || r.messages.some((m) => m.hadEffect))
   if (important.length) return important
   return all.length ? [all[0]] : [emptyRound(number)]
@@ -134,12 +135,12 @@ class Picture {
       el('circle', { cx: right, cy: end, r: isCurrent ? 4.2 : 3 })))
   }
 
-  // losses draws one server's lost messages as a short line with a cross. The line points up if all the
+  // losses draws one server's lost messages as a short line with a label. The line points up if all the
   // receivers' lanes are above the sender's lane.
   losses(lost, x) {
     const lane = this.lanes[lost[0].at - 1]
     const y = this.y(lost[0].at)
-    const text = `✕${lost.length > 1 ? lost.length : ''}`
+    const text = 'lost'
     const isUp = lost.every(({ at, to }) => to < at)
     const side = isUp ? 'above' : 'below'
     const left = Math.max(x + this.unit * 0.3, lane[side])
@@ -155,7 +156,7 @@ class Picture {
     const width = text.length * this.unit * 0.48
     const side = lane.above <= x - width / 2 || lane.above <= lane.below ? 'above' : 'below'
     const left = Math.max(lane[side], x - width / 2, 2)
-    lane[side] = left + width + this.unit * 0.3
+    lane[side] = left + width + this.unit * 0.7
     const y = this.y(server) + (side === 'above' ? -0.72 : 1.3) * this.unit
     this.labels.push(el('text', { ...attributes, x: left, y }, text))
   }
@@ -175,6 +176,7 @@ class Picture {
       Object.assign(lane, { role: state, term })
     }
     if (rule === 'Leaders 2' && command.startsWith('set')) this.label(at, x, `${command.split(' ')[2]} ?`, { class: 'client' })
+    if (command.startsWith('get') && text.includes('whether it still leads')) this.label(at, x, 'read ?', { class: 'client' })
     if (rule === 'AppendEntries 3') this.label(at, x, 'deletes', { class: 'bad' })
     if (k === 'told') this.response(at, x, text, servers[at - 1])
     if (k === 'crashed') {
@@ -191,7 +193,7 @@ class Picture {
     const [, name, args, result] = text.match(/^\w+: (\w+) (.*) at \S+: (.*)$/) ?? []
     const what = ['set', 'get'].includes(name) ? args : `${name} ${args}`
     const isRetry = log.slice(0, commit).some((entry) => entry.retry && args?.startsWith(`${entry.c}, number`))
-    if (/^done/.test(result) && isRetry) this.label(at, x, 'retry skipped', { class: 'client' })
+    if (/^done/.test(result) && isRetry) this.label(at, x, `(${args.split(',')[0]} skipped)`, { class: 'client' })
     else if (/^done/.test(result)) this.label(at, x, `✓ ${what}`, { class: 'client good' })
     else if (name === 'get') this.label(at, x, `${args} is ${result}`, { class: 'client good' })
     else this.label(at, x, `${what}: ${result}`.replace('outcome ', ''), { class: 'client bad' })
@@ -206,15 +208,15 @@ function columnWidth(count, available, unit) {
   return widths.find((w) => (count + 1.4) * w <= available) ?? widths.at(-1)
 }
 
-// ghost returns the dashed arrow of a message in flight. The arrow is visible only if Next would deliver
-// the message, or while the message's button is hovered or focused.
-function ghost(picture, { id, from, to, term }, x, width, isNext) {
+// ghost returns the dashed arrow of a message in flight. style.css shows it according to its emphasis,
+// and while the message's button is hovered or focused.
+function ghost(picture, { id, from, to, term }, x, width, emphasis) {
   const end = { x: x + width, y: picture.y(to) - Math.sign(to - from) * 5 }
-  return el('g', { class: isNext ? 'ghost expected' : 'ghost', 'data-message': id, style: `--term:${termColor(term || 1)}` },
+  return el('g', { class: `ghost ${emphasis}`, 'data-message': id, style: `--term:${termColor(term || 1)}` },
     el('line', { x1: x + 3, y1: picture.y(from), x2: end.x, y2: end.y }), el('circle', { cx: end.x, cy: end.y, r: 3.4 }))
 }
 
-const emptyText = 'Nothing has happened yet. Press Next.'
+const emptyText = 'Press Next.'
 
 // drawLanes draws all steps that the user has seen, and dims the steps after the current one. The set
 // expected holds the IDs of the messages that the Next button would deliver.
@@ -230,13 +232,19 @@ export function drawLanes({ film, at, seen }, height, expected) {
   // description.
   const breach = at === film.steps.length - 1 && film.broken?.detail.match(/n(\d+)/)
   const border = (k) => el('line', { class: 'border', x1: 0, x2: total, y1: k * height + 0.5, y2: k * height + 0.5 })
+  const emphasis = ({ id, label }) => {
+    if (at !== seen) return ''
+    if (expected.has(id)) return 'expected'
+    return label.startsWith('Heartbeat') ? '' : 'waiting'
+  }
   fill('lanes', picture.columns, servers.map((_, k) => border(k)),
-    picture.lines, picture.arrows, picture.marks, picture.labels,
-    now < end && el('rect', { class: 'later', x: now, width: end - now + 4, height: '100%' }),
+    picture.lines, picture.arrows, picture.marks,
     el('line', { class: 'present', x1: now, x2: now, y1: 0, y2: '100%' }),
+    picture.labels,
+    now < end && el('rect', { class: 'later', x: now, width: end - now + 4, height: '100%' }),
     breach && el('circle', { class: 'breach', cx: now, cy: picture.y(breach[1]), r: unit }),
     !picture.rounds.length && el('text', { class: 'empty', x: now + 2 * unit, y: height * 0.5, dy: '.35em' }, emptyText),
-    inFlight.map((m) => ghost(picture, m, now, width, at === seen && expected.has(m.id))))
+    inFlight.map((m) => ghost(picture, m, now, width, emphasis(m))))
   $('lanes').setAttribute('width', total)
   $('lanes').setAttribute('height', servers.length * height)
   fill('names', servers.map((server) => el('span', {}, server.name)))

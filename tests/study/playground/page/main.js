@@ -1,13 +1,13 @@
 // This file is the entry point. It turns clicks, keys and URL changes into actions, and redraws all
 // panes after each action. Read it first, and then play.js.
-import { canRun, startClock, visiblePhase } from './clock.js'
+import { canRun, runToNextDecision, startClock, visiblePhase } from './clock.js'
 import { drawCode, drawDiff, drawEvents } from './code.js'
 import { $, rem } from './dom.js'
 import { upcoming } from './guide.js'
 import { drawLanes } from './lanes.js'
 import { drawMoves } from './moves.js'
 import { drawMotion, drawNetwork, listenForCuts } from './network.js'
-import { address, back, begin, execute, forward, goTo, isViolated, lastStep, openAddress, play, rewind, scriptFile } from './play.js'
+import { address, back, begin, execute, forward, goTo, isViolated, lastStep, openAddress, play, rewind, scriptFile, setRunning } from './play.js'
 import { drawControls, showsCode, timeOf } from './running.js'
 import { drawServers } from './servers.js'
 import { drawStart, markFinished } from './start.js'
@@ -67,7 +67,7 @@ async function route() {
 // for code. A band never shrinks below a minimum height, and in a narrow window its height is fixed.
 function bandHeight(serverCount) {
   if (innerWidth <= 760) return 2.7 * rem()
-  const share = play.isLive ? 0.45 : 0.54
+  const share = play.inRunningView ? 0.45 : 0.54
   const total = Math.min(share * innerHeight, innerHeight - 23 * rem())
   return Math.round(Math.max(4.3 * rem(), total / serverCount))
 }
@@ -83,7 +83,7 @@ function bandStyle(height) {
 // view returns the value of the attribute data-view, by which style.css arranges the panes. The first
 // lesson introduces the panes: it opens with the servers, adds the timeline and the code, and ends with all.
 function view() {
-  if (play.isLive) return 'running'
+  if (play.inRunningView) return 'running'
   if (!play.source) return 'free'
   if (play.source !== play.scripts[0] || play.seen === lastStep()) return 'scenario'
   return play.seen === 0 ? 'scenario beginner opening' : 'scenario beginner'
@@ -92,7 +92,7 @@ function view() {
 // drawFrame draws what moves between the steps.
 function drawFrame() {
   drawMotion(play, visiblePhase())
-  if (play.isLive) $('count').textContent = timeOf(play.film.steps[play.at])
+  if (play.inRunningView) $('count').textContent = timeOf(play.film.steps[play.at])
 }
 
 // draw rebuilds every pane from the object play, which holds the state of the web UI.
@@ -102,13 +102,13 @@ function draw() {
   const serverCount = play.film.steps[play.at].servers.length
   document.documentElement.dataset.servers = serverCount // style.css uses a larger font for three servers.
   $('stage').dataset.view = view()
-  $('why').hidden = play.isLive && !showsCode()
+  $('why').hidden = play.inRunningView && !showsCode()
   const height = bandHeight(serverCount)
   document.body.style.setProperty('--band', `${height}px`)
   document.body.dataset.bands = bandStyle(height)
 
   next = upcoming(play)
-  if (!play.isLive) drawLanes(play, height, next.messages)
+  if (!play.inRunningView) drawLanes(play, height, next.messages)
   drawServers(play)
   drawMoves(play, next)
   drawNetwork(play)
@@ -130,7 +130,7 @@ function draw() {
 function restoreFocus({ dataset }) {
   const buttons = [...document.querySelectorAll('button, [role=button]')]
   const withSame = (key) => dataset[key] && buttons.find((b) => b.dataset[key] === dataset[key] && !b.disabled)
-  const button = withSame('cmd') ?? withSame('of') ?? $(play.isLive ? 'toggle' : 'on')
+  const button = withSame('cmd') ?? withSame('of') ?? $(play.inRunningView ? 'toggle' : 'on')
   button.focus({ preventScroll: true })
 }
 
@@ -153,11 +153,13 @@ function recordProgress() {
   if (puzzle && !puzzle.showsSolution && isViolated()) markFinished(`#puzzle/${puzzle.number}`)
 }
 
-// pressNext shows the next step. After the last step, it opens the next scenario or executes the
-// suggested command.
+// pressNext shows the next step. After the last step, it lets time pass, opens the next scenario or
+// executes the suggested command.
 async function pressNext() {
   if (play.at < lastStep()) {
     forward()
+  } else if (play.inRunningView) {
+    await runToNextDecision()
   } else if (next.link) {
     history.pushState(null, '', next.link)
     await route()
@@ -208,18 +210,26 @@ function showScript() {
 // navigation maps the values of data-go to functions. Any other value is the number of a step.
 const navigation = { first: rewind, back, on: pressNext }
 
+function navigate(where) {
+  const wasShowingCode = showsCode()
+  play.isStepping = true
+  // After a run, the first Back shows the code of the current step, so that no decision is skipped.
+  if (where === 'back' && play.inRunningView && !wasShowingCode && showsCode()) return
+  return navigation[where] ? navigation[where]() : goTo(Number(where))
+}
+
 // actions maps a button's data attribute to its handler, which receives the attribute's value. For
 // example, a click on <button data-cmd="timeout n1"> calls actions.cmd('timeout n1', button).
 const actions = {
   cmd: (command, button) => enqueue(() => pressCommand(command, button)),
-  toggle: () => enqueue(() => { play.isRunning = !play.isRunning && canRun() }),
-  go: (where) => pauseFor(navigation[where] ?? (() => goTo(Number(where)))),
+  toggle: () => enqueue(() => setRunning(!play.isRunning && canRun())),
+  go: (where) => pauseFor(() => navigate(where)),
   answer: (k) => enqueue(() => chooseAnswer(k)),
   event: (k) => drawCode(drawEvents(k)),
-  play: () => enqueue(() => begin($('text').value, { puzzle: play.puzzle, isLive: play.isLive })),
+  play: () => enqueue(() => begin($('text').value, { puzzle: play.puzzle, inRunningView: play.inRunningView })),
   script: () => pauseFor(showScript),
   copy: () => pauseFor(copyLink),
-  switch: () => pauseFor(() => { play.isLive = !play.isLive }),
+  switch: () => pauseFor(() => { play.inRunningView = !play.inRunningView }),
 }
 
 // dispatch calls the handler of the button that contains target, if there is such a button.
@@ -243,6 +253,8 @@ addEventListener('pointercancel', () => { pressed = null })
 addEventListener('pointerup', (event) => {
   const isClick = pressed && Math.hypot(event.x - pressed.x, event.y - pressed.y) < 15
   if (isClick) dispatch(pressed.target)
+  // After a click, the space bar must pause the servers, and not press the clicked button again.
+  if (isClick && play.inRunningView && pressed.target.closest('[data-cmd], [data-go]')) $('toggle').focus({ preventScroll: true })
   pressed = null
 })
 addEventListener('click', (event) => {
@@ -262,7 +274,7 @@ addEventListener('keydown', (event) => {
     // The lines in the network pane act as buttons, but they are SVG elements, so the browser does not
     // activate them on Enter or Space.
     dispatch(target)
-  } else if (key === ' ' && play.isLive && !isSpaceOnControl) {
+  } else if (key === ' ' && play.inRunningView && !isSpaceOnControl) {
     event.preventDefault()
     actions.toggle()
   } else if (navigationKeys[key] && !isSpaceOnControl && target !== $('speed')) {

@@ -58,11 +58,13 @@ function chip(message, expected) {
 }
 
 // row returns the row for the messages of one type. The row has room for only one summary, such as
-// "term 2", so it shows a summary only if all the messages have the same one.
+// "term 2", so it shows a summary only if all the messages have the same one. Otherwise it names
+// the servers that have refused.
 function row(messages, serverCount, expected) {
   if (!messages.length) return el('div', { class: 'row' })
   const details = new Set(messages.map(detail))
-  const summary = details.size === 1 && [...details][0]
+  const refusers = messages.filter((m) => m.text.includes('refused')).map((m) => `n${m.from}`).join(', ')
+  const summary = details.size === 1 ? [...details][0] : refusers && `${refusers} refused`
   const detailed = el('span', { class: 'detail' },
     summary && ['(', rich(summary), ')'], el('span', { class: 'from' }, ' from'))
   const { label } = messages[0]

@@ -1,21 +1,20 @@
 // This file draws the network pane, with the servers in a circle. A click on the network link between
 // two servers cuts or restores that link. Dragging a line across the pane partitions the cluster. In the
 // running view, the pane also shows the timers, and its messages travel. A first reading can skip this file.
-import { tickMillis } from './clock.js'
+import { longestTimeoutTicks, tickMillis } from './clock.js'
 import { $, el, fill, termColor } from './dom.js'
 import { packetName } from './words.js'
 
 const center = 100
 const radius = 74
 const timerRadius = 21.5
-const longestTimeoutTicks = 30
 // positions holds the center of each server, in the coordinates of the SVG.
 let positions = []
 
 // between returns the point that lies the given fraction of the way from a to b.
 const between = (a, b, fraction) => ({ x: a.x + (b.x - a.x) * fraction, y: a.y + (b.y - a.y) * fraction })
 
-export function drawNetwork({ film, at, isLive }) {
+export function drawNetwork({ film, at, inRunningView }) {
   const { servers, cuts } = film.steps[at]
   positions = servers.map((_, k) => {
     const angle = (k / servers.length) * 2 * Math.PI - Math.PI / 2
@@ -23,14 +22,14 @@ export function drawNetwork({ film, at, isLive }) {
   })
   const isCut = (a, b) => cuts.some(([from, to]) => (from === a && to === b) || (from === b && to === a))
   const links = servers.flatMap((_, b) => servers.slice(0, b).map((_, a) => drawLink(a + 1, b + 1, isCut(a + 1, b + 1))))
-  fill('links', links, servers.map(isLive ? drawLiveNode : drawNode), el('g', { id: 'motion' }), el('path', { id: 'knife' }))
+  fill('links', links, servers.map(inRunningView ? drawLargeNode : drawNode), el('g', { id: 'motion' }), el('path', { id: 'knife' }))
 }
 
 // drawMotion draws the messages and the timers. The argument phase is the fraction of a tick that has
 // passed since the current step.
-export function drawMotion({ film, at, isLive }, phase) {
+export function drawMotion({ film, at, inRunningView }, phase) {
   const { servers, way: inFlight } = film.steps[at]
-  if (!isLive) return fill('motion', inFlight.map(drawWaitingMessage))
+  if (!inRunningView) return fill('motion', inFlight.map(drawWaitingMessage))
   // A heartbeat would cover a message that travels beside it.
   const isCovered = (m) => isHeartbeat(m) && inFlight.some((other) => !isHeartbeat(other) && other.from === m.from && other.to === m.to)
   fill('motion',
@@ -38,11 +37,13 @@ export function drawMotion({ film, at, isLive }, phase) {
     inFlight.filter((m) => !isCovered(m)).map((m) => drawTravelingMessage(m, phase)))
 }
 
+const isReply = (message) => message.label.endsWith('Reply')
 const isHeartbeat = (message) => message.label.startsWith('Heartbeat')
 
 function drawWaitingMessage(m) {
   const { x, y } = between(positions[m.from - 1], positions[m.to - 1], isHeartbeat(m) ? 0.42 : 0.68)
-  return el('circle', { class: 'dot', 'data-message': m.id, cx: x, cy: y, r: 3.6, fill: termColor(m.term || 1) })
+  const style = `--term:${termColor(m.term || 1)}`
+  return el('circle', { class: isReply(m) ? 'dot reply' : 'dot', 'data-message': m.id, cx: x, cy: y, r: 3, style })
 }
 
 function drawTravelingMessage(m, phase) {
@@ -52,7 +53,7 @@ function drawTravelingMessage(m, phase) {
   // The message travels from the edge of one timer to the edge of the other.
   const margin = (timerRadius + 7) / Math.hypot(to.x - from.x, to.y - from.y)
   const { x, y } = between(from, to, margin + covered * (1 - 2 * margin))
-  return el('g', { class: m.label.endsWith('Reply') ? 'packet reply' : 'packet', style: `--term:${termColor(m.term || 1)}` },
+  return el('g', { class: isReply(m) ? 'packet reply' : 'packet', style: `--term:${termColor(m.term || 1)}` },
     el('circle', { cx: x, cy: y, r: isHeartbeat(m) ? 1.8 : 2.8 }), el('text', { x, y: y + 7 }, packetName(m)))
 }
 
@@ -66,7 +67,7 @@ function drawTimer({ left, timeout }, { x, y }, phase) {
     el('text', { x, y: y + 13 }, `${left * tickMillis} ms`))
 }
 
-function drawLiveNode({ name, role, term }, k) {
+function drawLargeNode({ name, role, term }, k) {
   const { x, y } = positions[k]
   const command = `${role === 'down' ? 'start' : 'crash'} ${name}`
   return el('g', { class: `node large ${role}`, style: `--term:${termColor(term)}`, 'data-cmd': command },
@@ -85,9 +86,9 @@ function drawLink(a, b, cut) {
     cut && el('text', { ...between(from, to, 0.5), 'text-anchor': 'middle', dy: '.36em' }, '✕'))
 }
 
-function drawNode({ name, role, term }, k) {
+function drawNode({ name, role, term, standing = '' }, k) {
   const { x, y } = positions[k]
-  return el('g', { class: `node ${role}`, style: `--term:${termColor(term)}` },
+  return el('g', { class: `node ${role} ${standing}`, style: `--term:${termColor(term)}` },
     el('circle', { cx: x, cy: y, r: 18 }), el('text', { x, y, 'text-anchor': 'middle', dy: '.35em' }, name))
 }
 

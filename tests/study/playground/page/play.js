@@ -19,9 +19,11 @@ export const play = {
   abandoned: null,
   // puzzle is the puzzle that is being played. Its field showsSolution is set for a #solution address.
   puzzle: null,
-  // isLive is set in the running view, and isRunning while that view is not paused.
-  isLive: false,
+  // inRunningView is set in the running view, and isRunning while that view is not paused.
+  inRunningView: false,
   isRunning: false,
+  // isStepping is set until the servers run, and again when the user goes back or forward.
+  isStepping: true,
   // wrongAnswers holds the indexes of the wrong answers that the user has given to the current question.
   wrongAnswers: new Set(),
   // error says why the user's last action had no effect.
@@ -47,13 +49,18 @@ export async function runScript(script, mutant = '', first = 0) {
 
 // begin runs a script and opens its film, in place of the film that was open. The option "at" selects
 // the step to show, by default the last step.
-export async function begin(script, { at, source = null, puzzle = null, isLive = false }) {
+export async function begin(script, { at, source = null, puzzle = null, inRunningView = false }) {
   const film = await runScript(script, puzzle?.name)
   const [start] = film.steps
   if (!start?.servers.length) throw new Error(start?.answer ?? 'a script begins with a command such as cluster 3')
-  Object.assign(play, { film, source, puzzle, isLive, isRunning: false, abandoned: null, seen: 0 })
+  Object.assign(play, { film, source, puzzle, inRunningView, isRunning: false, isStepping: true, abandoned: null, seen: 0 })
   goTo(at ?? lastStep())
   if (at === 0) rewind()
+}
+
+export function setRunning(isRunning) {
+  play.isRunning = isRunning
+  play.isStepping = false
 }
 
 export function goTo(step) {
@@ -161,7 +168,7 @@ const decode = (part) => decodeURIComponent(part.replace(/\+/g, ' '))
 export function address() {
   const { source, puzzle, at, film } = play
   if (source) return `#${source.chapter}/${source.name}/${at}`
-  const kind = puzzle ? [puzzle.showsSolution ? 'solution' : 'puzzle', puzzle.number] : [play.isLive ? 'run' : 'free']
+  const kind = puzzle ? [puzzle.showsSolution ? 'solution' : 'puzzle', puzzle.number] : [play.inRunningView ? 'run' : 'free']
   return `#${[...kind, at, ...commandsOf(film.steps).map(encode)].join('/')}`
 }
 
@@ -172,13 +179,12 @@ export async function openAddress(fragment) {
   const [kind, ...rest] = fragment.slice(1).split('/').map(decode)
   if (kind === 'run' && !rest.length) {
     // With this seed, the first election comes early, and has only one candidate.
-    await begin('cluster 5 random-timeouts seed=10', { isLive: true })
-    play.isRunning = true
-    return
+    await begin('cluster 5 random-timeouts seed=10', { inRunningView: true })
+    return setRunning(true)
   }
   if (kind === 'free' || kind === 'run') {
     const [step, ...commands] = rest
-    return begin(commands.join('\n'), { at: parseStep(step), isLive: kind === 'run' })
+    return begin(commands.join('\n'), { at: parseStep(step), inRunningView: kind === 'run' })
   }
 
   const [name, step, ...commands] = rest
@@ -191,7 +197,9 @@ export async function openAddress(fragment) {
     return begin(commands.join('\n') || initial, { at, puzzle: { ...puzzle, showsSolution } })
   }
 
-  const source = play.scripts.find((s) => s.chapter === kind && s.name === name)
+  // A scenario keeps its number when it gets a new title, so saved links still open.
+  const chapter = play.scripts.filter((s) => s.chapter === kind)
+  const source = chapter.find((s) => s.name === name) ?? chapter.find((s) => parseInt(s.name) === parseInt(name))
   if (!source) throw new Error('this page has no such script')
   return begin(source.script, { at, source })
 }

@@ -6,15 +6,17 @@ import { narratedStep } from './play.js'
 const symbols = { leader: '◆', follower: '○', candidate: '◇', 'pre-candidate': '◇', down: '✕', wiped: '✕' }
 // maxCells is the number of log entries that fit into a server's row at their full width.
 const maxCells = 7
+const maxNarrowCells = 12
 
 // foldedCount returns how many entries at the start of the logs are collapsed into one cell, to make
 // long logs fit. An entry is collapsed only if every server has it, and every running server has
-// committed it. Servers whose disks were wiped are ignored.
+// committed it. Servers whose disks were wiped are ignored. Logs that would still be unreadable show only
+// their last entries.
 function foldedCount(servers) {
   const all = servers.filter((s) => s.role !== 'wiped')
   const longest = Math.max(...all.map((s) => s.log.length))
   const isCommon = (k) => all.every((s) => s.log[k]?.t === all[0].log[k]?.t && (s.role === 'down' || k < s.commit))
-  let count = 0
+  let count = Math.max(0, longest - maxNarrowCells)
   while (count < longest - maxCells + 1 && isCommon(count)) count++
   return count > 1 ? count : 0
 }
@@ -40,24 +42,25 @@ function cell(server, before, k) {
 }
 
 // prefixCell stands for the entries at the start of a log that are in a snapshot, or that are collapsed.
-function prefixCell({ snapshot = 0 }, folded) {
+function prefixCell({ snapshot = 0, log, commit }, folded) {
   if (snapshot > 0 && snapshot >= folded) {
     // It is as wide as the cells that it replaces, so that the logs stay aligned.
     const cells = snapshot - Math.max(folded - 1, 0)
     return el('li', { class: 'cell snapshot', style: `--cells:${cells}` }, el('i', {}, `1–${snapshot}`), el('span', {}, 'snapshot'))
   }
-  const title = `entries 1 to ${folded}: committed, and the same everywhere`
-  return folded > 0 && el('li', { class: 'cell committed fold', title }, el('i', {}, `1–${folded}`), '…')
+  const last = Math.min(folded, log.length)
+  const classes = commit >= last ? 'cell fold committed' : 'cell fold'
+  return last > 0 && el('li', { class: classes, title: `entries 1 to ${last}` }, el('i', {}, `–${last}`), '…')
 }
 
 // topicsOf says which details matter in a film. The pane omits the others.
-function topicsOf({ steps }, isLive) {
+function topicsOf({ steps }, inRunningView) {
   const hasEvent = (pattern) => steps.some((step) => step.events.some((e) => pattern.test(e.text)))
   const hasCommand = (pattern) => steps.some((step) => pattern.test(step.cmd))
   return {
     applied: hasCommand(/^set /),
     voters: hasCommand(/^(add|remove) /),
-    indexes: !isLive && hasEvent(/^goes back|sends its snapshot/),
+    indexes: !inRunningView && hasEvent(/^goes back|sends its snapshot/),
   }
 }
 
@@ -76,7 +79,8 @@ function remarks({ name, role, term, vote, votes = 0, quorum, voters, slow, disk
   ].filter(Boolean).join(' · ')
 }
 
-function stateMachine({ applied = ['nothing'] }) {
+function stateMachine({ applied = ['nothing'] }, isUp) {
+  if (!isUp) return el('p', { class: 'applied' }) // It keeps the logs aligned.
   const text = applied.join(' ')
   return el('p', { class: 'applied', title: `its state machine: ${text}` }, el('small', {}, 'applied'), text)
 }
@@ -96,16 +100,18 @@ function band(server, k, { before, servers, folded, topics }) {
       el('span', { class: 'remark', title: remark }, remark)),
     el('div', { class: 'storage' },
       el('ol', { class: 'log' }, prefixCell(server, folded), log.slice(first).map((_, i) => cell(server, was, i + first))),
-      topics.applied && isUp && stateMachine(server)))
+      topics.applied && stateMachine(server, isUp)))
 }
 
 // drawServers draws the pane. It highlights the terms and entries that have changed in the narrated
 // step (see narratedStep in play.js), or in the quiet steps since then.
-export function drawServers({ film, at, isLive }) {
+export function drawServers({ film, at, inRunningView }) {
   const { servers } = film.steps[at]
   const folded = foldedCount(servers)
   const before = film.steps[narratedStep() - 1]
-  const topics = topicsOf(film, isLive)
+  const topics = topicsOf(film, inRunningView)
   fill('servers', servers.map((server, k) => band(server, k, { before, servers, folded, topics })))
-  $('servers').classList.toggle('narrow', Math.max(...servers.map((s) => s.log.length)) - folded > maxCells)
+  const cells = Math.max(...servers.map((s) => s.log.length)) - Math.max(folded - 1, 0)
+  $('servers').style.setProperty('--longest', cells)
+  $('servers').classList.toggle('narrow', cells > maxCells)
 }

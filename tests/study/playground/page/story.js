@@ -57,7 +57,7 @@ function narration({ reason }) {
     (error || step.answer) && el('p', { class: 'refusal', role: 'alert' }, sentence(error || step.answer)),
     isViolated() && verdict(film.broken),
   ]
-  if (play.isLive) return [alerts, runningNarration()]
+  if (play.inRunningView) return [alerts, runningNarration()]
   return [
     alerts,
     step.question && answeredQuestion(step.question),
@@ -75,10 +75,10 @@ function narration({ reason }) {
   ]
 }
 
-function title({ source, puzzle, isLive }) {
+function title({ source, puzzle, inRunningView }) {
   if (source) return source.title
   if (puzzle) return `Puzzle ${puzzle.number}`
-  return isLive ? 'Raft in slow motion' : 'Free play'
+  return inRunningView ? 'Raft in slow motion' : 'Free play'
 }
 
 export function drawStory(next) {

@@ -66,11 +66,22 @@ export function inWords(command) {
   return sentences[name]?.(rest.join(' ')) ?? command
 }
 
+// rewordings spells out the phrases of transcripts that are too terse for a beginner.
+const rewordings = [
+  [/^does not vote for/, 'refuses to vote for'],
+  [/durable are (term \d+) and the log up to/, 'its disk keeps $1 and the log up to entry'],
+  [/appends its first entry/, 'begins its term with a no-op,'],
+  [/goes back: next for (\S+) is/, 'lowers its nextIndex for $1 to'],
+  [/, for reads at \d+/, ''],
+  [/applies up to/, 'applies up to entry'],
+]
+
 // rich formats the text of a transcript as a list of strings and DOM elements. A log entry such as 3@2
 // (index 3, term 2) becomes a badge in the color of its term. Words that a transcript emphasizes in
 // capitals, such as WINS, become lowercase.
 export function rich(text) {
-  const words = text.replace(/\b[A-Z]{4,}\b/g, (word) => word.toLowerCase()).replace(/"(.*?)"/g, '“$1”')
+  const plain = rewordings.reduce((result, [terse, clear]) => result.replace(terse, clear), text)
+  const words = plain.replace(/\b[A-Z]{4,}\b/g, (word) => word.toLowerCase()).replace(/"(.*?)"/g, '“$1”')
   return words.split(/((?:entry )?\d+@\d+)/).map((part) => {
     const [, index, term] = part.match(/^\D*(\d+)@(\d+)$/) ?? []
     if (!index) return part
