@@ -48,7 +48,7 @@ type client struct {
 	lockValue string
 	isPrefix  bool // the argument is one, and all keys that begin with it are meant
 	keysOnly  bool
-	to        string // the file of an export, or "" for standard output
+	to        string // the file of an export, or "" or "-" for standard output
 	exact     bool   // import deletes what the backup does not have
 	force     bool   // override a safety check of export or import
 	stale     bool   // export without a quorum

@@ -31,7 +31,7 @@ func exportKeys(ctx context.Context, c *client) error {
 			return err
 		}
 	}
-	if c.to == "" {
+	if c.to == "" || c.to == "-" {
 		return c.exportTo(ctx, c.Out)
 	}
 	return replaceFile(c.to, func(f *os.File) error {

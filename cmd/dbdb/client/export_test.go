@@ -85,6 +85,19 @@ func TestExportReplacesAFileOnlyWithACompleteBackup(t *testing.T) {
 	})
 }
 
+func TestExportToADashWritesToStandardOutput(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Chdir(t.TempDir())
+		n := newNode(t)
+		n.ok("set", "x", "1")
+		assert.Equal(t, n.ok("export"), n.ok("export", "--to", "-"))
+		assert.NoFileExists(t, "-")
+
+		assert.Empty(t, n.ok("export", "--to", "./-"))
+		assert.FileExists(t, "-")
+	})
+}
+
 // "dbdb export all.jsonl" writes no file.
 func TestExportOfAnUnknownPrefixFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

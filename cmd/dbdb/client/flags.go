@@ -43,7 +43,7 @@ func (c *client) specs(names []string) (specs []cli.Flag) {
 		"lines":  {Name: "o", Value: "<format>", Help: "text (a table) or json (one line per key); the default is text on a\nterminal, otherwise json", NoEnv: true, Set: cli.OneOf(&c.output, "text", "json")},
 		"keys":   {Name: "keys", Help: "print only the keys, one per line", NoEnv: true, Set: cli.Boolean(&c.keysOnly)},
 		"prefix": {Name: "prefix", Help: "delete all keys that begin with <key>", NoEnv: true, Set: cli.Boolean(&c.isPrefix)},
-		"to":     {Name: "to", Value: "<file>", Help: "write the backup to this file, replacing it atomically", NoEnv: true, Set: cli.Text(&c.to)},
+		"to":     {Name: "to", Value: "<file>", Help: "write the backup to this file, replacing it atomically; - is stdout", NoEnv: true, Set: cli.Text(&c.to)},
 		"ttl":    {Name: "ttl", Value: "<time>", Help: "expire the key after at least this time, from 1s to 24h, unless it is set\nagain (default: never)", NoEnv: true, Set: cli.Parsed(&c.ttl, seconds)},
 		"expiry": {Name: "ttl", Value: "<time>", Help: "lease duration (default 10s, minimum 5s): a dead holder's lock expires\nafter 1 to 1.5 times this; the command is terminated if renewals fail\nfor half of it", NoEnv: true, Set: cli.Parsed(&c.ttl, lockSeconds)},
 		"value":  {Name: "value", Value: "<text>", Help: "value of the key while the lock is held (default: hostname, process ID\nand a random suffix)", NoEnv: true, Set: cli.Text(&c.lockValue)},
