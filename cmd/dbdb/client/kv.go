@@ -46,6 +46,9 @@ func get(ctx context.Context, c *client) error {
 // it is done.
 func set(ctx context.Context, c *client) error {
 	if len(c.words) > 1 {
+		if c.words[1] == "-" && isPipeOrFile(c.In) {
+			fmt.Fprintln(c.Err, `dbdb: the value is a literal "-"; to store standard input, omit the value`)
+		}
 		return c.write(ctx, dbdb.Set(c.words[0], c.words[1]))
 	}
 	if why := notAValue(c.In); why != "" { // a script, whose variable for the value is not set

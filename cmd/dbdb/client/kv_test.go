@@ -122,6 +122,39 @@ func TestNothingIsStoredFromDevNull(t *testing.T) {
 	assert.Regexp(t, `^dbdb: .*missing.*/dev/null.*\n.*dbdb set <key> ""\n$`, stderr.String())
 }
 
+// Many other programs read standard input in place of a dash.
+func TestSetOfADashWarnsThatItIgnoresItsInput(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pipe, writer, err := os.Pipe()
+		require.NoError(t, err)
+		defer pipe.Close()
+		require.NoError(t, writer.Close())
+		file, err := os.Open(testkit.TempFile(t, "file", "input"))
+		require.NoError(t, err)
+		defer file.Close()
+		null, err := os.Open(os.DevNull)
+		require.NoError(t, err)
+		defer null.Close()
+
+		const warning = `dbdb: the value is a literal "-"; to store standard input, omit the value` + "\n"
+		n := newNode(t)
+		for key, tc := range map[string]struct {
+			in            *os.File
+			value, stderr string
+		}{
+			"pipe":    {pipe, "-", warning},
+			"file":    {file, "-", warning},
+			"device":  {null, "-", ""},
+			"no dash": {pipe, "1", ""},
+		} {
+			var stderr strings.Builder
+			assert.Zero(t, n.exec(t.Context(), tc.in, io.Discard, &stderr, "set", key, tc.value), key)
+			assert.Equal(t, tc.stderr, stderr.String(), key)
+			assert.Equal(t, tc.value, n.ok("get", key), key)
+		}
+	})
+}
+
 // while read k v; do dbdb set "$k" $v; done < file
 func TestNothingIsStoredFromAFileInUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -21,8 +21,18 @@ func isTerminal(stream any) bool {
 	return isFile && term.IsTerminal(int(f.Fd()))
 }
 
+// isPipeOrFile reports whether the input is redirected from something other than a device, such as /dev/null.
+func isPipeOrFile(in io.Reader) bool {
+	f, isFile := in.(*os.File)
+	if !isFile {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode()&os.ModeDevice == 0
+}
+
 // notAValue returns why what a stream has cannot be meant as a value, or "".
-func notAValue(stream any) string {
+func notAValue(stream io.Reader) string {
 	f, isFile := stream.(*os.File)
 	if !isFile {
 		return ""
