@@ -169,7 +169,8 @@ func TestWrongClientCommandLineExitsWith2AndShowsUsage(t *testing.T) {
 		"get x -o json -o json": "-o is given twice",
 		"get x -o -- y":         "-o needs a value: -o <format>",
 
-		"set x 1 --ttl 36028797018963998": `invalid value "36028797018963998" for --ttl: use whole seconds from 1s to 24h, such as 30s, 5m or 1h`,
+		"get x --http https://localhost:1": `invalid value "https://localhost:1" for --http: write host:port without https://, and use --tls-ca for HTTPS`,
+		"set x 1 --ttl 36028797018963998":  `invalid value "36028797018963998" for --ttl: use whole seconds from 1s to 24h, such as 30s, 5m or 1h`,
 	} {
 		code, stdout, stderr := closedPort(t).run(strings.Split(args, " ")...)
 		assert.Equal(t, 2, code, args)

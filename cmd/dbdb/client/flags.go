@@ -69,6 +69,9 @@ func (c *client) specs(names []string) (specs []cli.Flag) {
 func Addresses(v string) (list []string, err error) {
 	for part := range strings.SplitSeq(v, ",") {
 		addr := strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(part), "http://"), "/")
+		if strings.HasPrefix(addr, "https://") {
+			return nil, errors.New("write host:port without https://, and use --tls-ca for HTTPS")
+		}
 		addr = strings.Replace(addr, ".:", ":", 1) // Go does not find localhost. in /etc/hosts
 		colon := max(strings.LastIndexByte(addr, ':'), 0)
 		if ip, err := netip.ParseAddr(addr[:colon]); err == nil && ip.Is6() {
