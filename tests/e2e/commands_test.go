@@ -263,6 +263,7 @@ func TestBashCompletesCommandsFlagsAndKeys(t *testing.T) {
 		{"list -o ", "", "text json"},
 		{"get --http " + newCluster(t, 1)[0].address() + " us", "us", ""},
 		{"--boo", "--boo", "--bootstrap"},
+		{"--data-dir ", "", ""},
 	} {
 		assert.Equal(t, tc.want+"\n", onTerminal(t, s, fmt.Sprintf(try, tc.line, tc.word)), tc.line)
 	}

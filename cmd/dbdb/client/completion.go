@@ -15,7 +15,8 @@ import (
 	"dbdb/kvstore/api"
 )
 
-// completionScripts ask dbdb what may come next: dbdb completion bash -- get us
+// completionScripts ask dbdb what may come next, as in "dbdb completion bash -- get us". If dbdb suggests
+// nothing, the shell completes file names.
 var completionScripts = map[string]string{
 	// Bash splits words at colons too, and replaces only what comes after the last one.
 	"bash": `_dbdb() {
@@ -30,12 +31,16 @@ complete -o default -F _dbdb dbdb
 `,
 	"zsh": `#compdef dbdb
 _dbdb() {
-	local -a lines=("${(@f)$(dbdb completion zsh -- "${(@)words[2,CURRENT]}" 2>/dev/null)}")
-	_describe dbdb lines
+	local -a lines=(${(f)"$(dbdb completion zsh -- "${(@)words[2,CURRENT]}" 2>/dev/null)"})
+	_describe dbdb lines || { compset -P 1 '-*='; _files }
 }
 if [[ $funcstack[1] = _dbdb ]]; then _dbdb; else compdef _dbdb dbdb; fi
 `,
-	"fish": `complete -c dbdb -f -a '(dbdb completion fish -- (commandline -opc)[2..] (commandline -ct) 2>/dev/null)'
+	"fish": `function __dbdb_suggests
+	set -g __dbdb_lines (dbdb completion fish -- (commandline -opc)[2..] (commandline -ct) 2>/dev/null)
+	set -q __dbdb_lines[1]
+end
+complete -c dbdb -n __dbdb_suggests -f -a '$__dbdb_lines'
 `,
 }
 
@@ -73,6 +78,9 @@ type suggestion struct{ word, help string }
 func (c *client) suggest(ctx context.Context, typed []string, last string) (list []suggestion) {
 	if strings.HasPrefix(c.words[1], "-") { // a node
 		for _, spec := range c.program.Node {
+			if awaitsValue(spec, typed) {
+				return nil
+			}
 			help, _, _ := strings.Cut(spec.Help, "\n")
 			list = append(list, suggestion{spec.String(), help})
 		}
@@ -97,7 +105,7 @@ func (c *client) suggest(ctx context.Context, typed []string, last string) (list
 func (c *client) suggestArguments(ctx context.Context, of Command, typed []string, last string) (list []suggestion) {
 	specs, kinds := append(c.specs(of.flags), of.Own...), strings.Fields(of.words)
 	for _, spec := range specs {
-		if spec.Value != "" && len(typed) > 0 && typed[len(typed)-1] == spec.String() {
+		if awaitsValue(spec, typed) {
 			return c.suggestWords(ctx, spec.Value, last)
 		}
 	}
@@ -116,6 +124,11 @@ func (c *client) suggestArguments(ctx context.Context, of Command, typed []strin
 		return c.suggestWords(ctx, kinds[len(words)], last)
 	}
 	return nil
+}
+
+// awaitsValue reports whether the next word is the value of this flag.
+func awaitsValue(spec cli.Flag, typed []string) bool {
+	return spec.Value != "" && len(typed) > 0 && typed[len(typed)-1] == spec.String()
 }
 
 // suggestWords returns what may take the place of <key> and the like in a synopsis.
