@@ -1,14 +1,18 @@
 package client
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"dbdb/kvstore/cluster"
 )
 
 // A backup is the response of GET /v1/kv without the keys that have a TTL: one JSON line per key, then a
@@ -39,6 +43,50 @@ func (n *looseNumber) UnmarshalJSON(text []byte) error {
 func keyHash(key, prefix string) uint32 {
 	hash := sha256.Sum256([]byte(strings.TrimPrefix(key, prefix)))
 	return binary.BigEndian.Uint32(hash[:])
+}
+
+// backupWriter turns the lines of a prefix scan into a backup.
+type backupWriter struct {
+	out    io.Writer
+	count  *counter
+	prefix string
+	stale  bool
+
+	checksum   uint32
+	skippedTTL bool
+}
+
+// writeEntry copies the line of a key, unless the key has a TTL. Decoding the whole line would be several times
+// slower than searching it, and the patterns cannot occur inside a JSON string.
+func (b *backupWriter) writeEntry(line []byte) error {
+	if bytes.Contains(line, []byte(`,"ttl":`)) { // an older dbdb import would make the key permanent
+		b.skippedTTL = true
+		return nil
+	}
+	quoted := bytes.TrimPrefix(line, []byte(`{"key":`))
+	quoted, _, _ = bytes.Cut(quoted, []byte(`,"value":`))
+	quoted, _, _ = bytes.Cut(quoted, []byte(`,"base64":`))
+	var key string
+	if json.Unmarshal(quoted, &key) != nil {
+		return errors.New("the response is not from a dbdb node")
+	}
+	b.checksum += keyHash(key, b.prefix)
+	b.count.add(1)
+	_, err := b.out.Write(line)
+	return err
+}
+
+// writeMarker joins the marker and the manifest into one JSON object.
+func (b *backupWriter) writeMarker(line []byte) error {
+	fields := cluster.JSON(manifest{
+		Prefix:         &b.prefix,
+		KeyCount:       new(looseNumber(b.count.keys)),
+		KeyChecksum:    looseNumber(b.checksum),
+		Stale:          b.stale,
+		OriginalPrefix: []byte(b.prefix),
+	})
+	_, err := fmt.Fprintf(b.out, "%s,%s", bytes.TrimSuffix(line, []byte("}\n")), fields[1:])
+	return err
 }
 
 // verify checks that it is safe to delete everything under the prefix except keys.

@@ -21,7 +21,6 @@ import (
 	"dbdb/cmd/dbdb/cli"
 	dbdb "dbdb/httpapi/client"
 	"dbdb/kvstore/api"
-	"dbdb/kvstore/cluster"
 )
 
 // exportKeys writes a backup to standard output, or to the file of --to.
@@ -67,63 +66,58 @@ func (c *client) exportTo(ctx context.Context, w io.Writer) error {
 	if isTerminal(w) { // the counter would garble the keys
 		count.out = nil
 	}
-	prefix, complete := c.prefix(), false
-	query := url.Values{"prefix": {prefix}}
+	backup := &backupWriter{out: out, count: count, prefix: c.prefix(), stale: c.stale}
+	err := c.scan(ctx, backup)
+	err = cmp.Or(err, out.Flush())
+	switch {
+	case err != nil:
+		return c.explainExport(err)
+	case backup.prefix == "" || count.keys > 0:
+		count.end()
+		return nil
+	case backup.skippedTTL:
+		return cli.Exit(exitNotFound, "every key that begins with %q has a TTL, and such keys are not exported", backup.prefix)
+	}
+	// The user may have meant the prefix as the name of a file.
+	return cli.Exit(exitNotFound, "no key begins with %q; --to names a file", backup.prefix)
+}
+
+// scan passes the lines of one prefix scan to the backup. It fails unless the last line is a marker.
+func (c *client) scan(ctx context.Context, backup *backupWriter) error {
+	query := url.Values{"prefix": {backup.prefix}}
 	if c.stale {
 		query.Set("consistency", "stale")
 	}
-	var checksum uint32
-	skippedTTL := false
-	// Decoding whole lines would be several times slower. The patterns cannot occur inside a JSON string.
+	complete := false
 	err := c.eachLine(ctx, "/v1/kv?"+query.Encode(), func(line []byte) error {
 		complete = bytes.HasPrefix(line, []byte(`{"index":`))
-		switch {
-		case complete:
-			var marker struct{ Since string }
-			_ = json.Unmarshal(line, &marker) // a damaged marker names no cluster
-			if err := c.bind(marker.Since); err != nil {
-				return err
-			}
-			m := manifest{Prefix: &prefix, KeyCount: new(looseNumber(count.keys)), KeyChecksum: looseNumber(checksum), Stale: c.stale, OriginalPrefix: []byte(prefix)}
-			line = fmt.Appendf(bytes.TrimSuffix(line, []byte("}\n")), ",%s", cluster.JSON(m)[1:])
-		case bytes.Contains(line, []byte(`,"ttl":`)): // an older dbdb import would make the key permanent
-			skippedTTL = true
-			return nil
-		default:
-			quoted, _, _ := bytes.Cut(bytes.TrimPrefix(line, []byte(`{"key":`)), []byte(`,"value":`))
-			quoted, _, _ = bytes.Cut(quoted, []byte(`,"base64":`))
-			var key string
-			if json.Unmarshal(quoted, &key) != nil {
-				return errors.New("the response is not from a dbdb node")
-			}
-			checksum += keyHash(key, prefix)
-			count.add(1)
+		if !complete {
+			return backup.writeEntry(line)
 		}
-		_, err := out.Write(line)
-		return err
+		var marker struct{ Since string }
+		_ = json.Unmarshal(line, &marker) // a damaged marker names no cluster
+		if err := c.bind(marker.Since); err != nil {
+			return err
+		}
+		return backup.writeMarker(line)
 	})
-	if e, ok := errors.AsType[*dbdb.Error](err); ok && e.Code != "" && e.Status == http.StatusServiceUnavailable && !c.stale {
-		return fmt.Errorf("nothing was exported: %w\nWithout a quorum, --stale exports this node's copy, which may lack recent writes", err)
+	if err == nil && !complete {
+		return errors.New("the response was truncated")
 	}
-	if isDenied(err) {
+	return err
+}
+
+// explainExport says whether a failed export may have written keys.
+func (c *client) explainExport(err error) error {
+	e, ok := errors.AsType[*dbdb.Error](err)
+	isUnavailable := ok && e.Code != "" && e.Status == http.StatusServiceUnavailable
+	switch {
+	case isUnavailable && !c.stale:
+		return fmt.Errorf("nothing was exported: %w\nWithout a quorum, --stale exports this node's copy, which may lack recent writes", err)
+	case isDenied(err):
 		return fmt.Errorf("nothing was exported: %w", err)
 	}
-	if err == nil && !complete {
-		err = errors.New("the response was truncated")
-	}
-	err = cmp.Or(err, out.Flush())
-	if err != nil {
-		return fmt.Errorf("the export is incomplete: %w", err)
-	}
-	if prefix != "" && count.keys == 0 {
-		if skippedTTL {
-			return cli.Exit(exitNotFound, "every key that begins with %q has a TTL, and such keys are not exported", prefix)
-		}
-		// The user may have meant the prefix as the name of a file.
-		return cli.Exit(exitNotFound, "no key begins with %q; --to names a file", prefix)
-	}
-	count.end()
-	return nil
+	return fmt.Errorf("the export is incomplete: %w", err)
 }
 
 // eachLine streams a response, which may be larger than memory.
