@@ -153,13 +153,17 @@ func (l *backupLine) dropNulls() (hasContent bool) {
 
 func (l *backupLine) isMarker() bool { return l.Since != "" && l.Key == nil }
 
+func (l *backupLine) endsBackup() bool { return l.isMarker() && !l.More }
+
 // checkForeign rejects the exports of other stores, which would be stored still base64-encoded.
 func (l *backupLine) checkForeign(inArray bool) error {
 	const advice = "this looks like the output of %s, which is base64-encoded. Convert it: jq '%s' FILE | dbdb import"
 	var decoded []byte
-	likeConsul := l.Flags != nil && l.Index == nil && l.Base64 == nil && json.Unmarshal(l.Flags, new(uint64)) == nil && json.Unmarshal(l.Value, &decoded) == nil
+	likeConsul := l.Flags != nil && l.Index == nil && l.Base64 == nil &&
+		json.Unmarshal(l.Flags, new(uint64)) == nil && json.Unmarshal(l.Value, &decoded) == nil
+	decodesToText := len(decoded) > 0 && utf8.Valid(decoded) // plain words such as "true" are base64 too
 	switch {
-	case likeConsul && (inArray || len(decoded) > 0 && utf8.Valid(decoded)): // plain words such as "true" are base64 too
+	case likeConsul && (inArray || decodesToText):
 		return fmt.Errorf(advice, "consul kv export", `.[] | {key, base64: .value}`)
 	case l.KVs != nil && l.Key == nil: // a lease becomes a TTL, so that import skips the key and reports it
 		return fmt.Errorf(advice, "etcdctl get -w json", `.kvs[] | {key: (.key | @base64d), base64: (.value // ""), ttl: .lease}`)

@@ -16,7 +16,7 @@ import (
 // keyIndex reads the index of a key.
 func keyIndex(v string) (*uint64, error) {
 	index, err := strconv.ParseUint(v, 10, 64)
-	if err != nil || v[0] == '0' && v != "0" {
+	if err != nil || (v[0] == '0' && v != "0") {
 		return nil, errors.New("it must be the index of the key, such as 17, or 0")
 	}
 	return &index, nil

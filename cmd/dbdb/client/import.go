@@ -65,29 +65,39 @@ func importAll(ctx context.Context, c *client) error {
 	if err != nil {
 		return err
 	}
+	i.warn(last, index)
+	if i.isExport && !last.endsBackup() {
+		return errors.New("the backup is incomplete: it lacks the last line that dbdb export prints. The keys it contains were stored")
+	}
+	if c.exact {
+		return i.deleteOthers(ctx, last)
+	}
+	return nil
+}
+
+// warn reports skipped keys, and a backup that is ahead of the cluster's index.
+func (i *importer) warn(last backupLine, index uint64) {
 	if i.skipped > 0 {
-		fmt.Fprintf(c.Err, "dbdb: keys with a TTL are not imported: skipped %d, starting at line %d\n", i.skipped, i.firstSkipped)
+		fmt.Fprintf(i.Err, "dbdb: keys with a TTL are not imported: skipped %d, starting at line %d\n", i.skipped, i.firstSkipped)
 	}
 	if last.Index != nil && uint64(*last.Index) > index {
-		fmt.Fprintf(c.Err, "dbdb: the backup's index (%d) is ahead of the cluster's (%d), so indexes and fencing tokens may repeat. "+
+		fmt.Fprintf(i.Err, "dbdb: the backup's index (%d) is ahead of the cluster's (%d), so indexes and fencing tokens may repeat. "+
 			"To avoid that, restore into a new cluster whose nodes are first started with --advance-index\n", *last.Index, index)
 	}
-	complete := last.isMarker() && !last.More
-	switch {
-	case i.isExport && !complete:
-		return errors.New("the backup is incomplete: it lacks the last line that dbdb export prints. The keys it contains were stored")
-	case !c.exact:
-		return nil
-	case !complete:
+}
+
+// deleteOthers deletes the keys that the backup lacks, if its last line shows that the backup is intact.
+func (i *importer) deleteOthers(ctx context.Context, last backupLine) error {
+	if !last.endsBackup() {
 		return errors.New("nothing was deleted: --exact needs the last line that dbdb export prints")
 	}
-	if err := last.verify(i.all, c.force); err != nil {
+	if err := last.verify(i.all, i.force); err != nil {
 		return fmt.Errorf("the keys were stored, but nothing was deleted: %w", err)
 	}
 	if last.KeyCount == nil {
-		fmt.Fprintln(c.Err, "dbdb: this older backup has no key count, so missing or renamed lines cannot be detected")
+		fmt.Fprintln(i.Err, "dbdb: this older backup has no key count, so missing or renamed lines cannot be detected")
 	}
-	return c.deleteExcept(ctx, *last.Prefix, i.all)
+	return i.deleteExcept(ctx, *last.Prefix, i.all)
 }
 
 // clusterIndex returns the applied index. A linearizable read first lets a follower catch up; its marker would
@@ -120,7 +130,7 @@ func (i *importer) store(ctx context.Context) (last backupLine, err error) {
 		last = l
 		err = l.checkForeign(in.inList)
 		if err == nil && !l.isMarker() {
-			err = i.line(ctx, in.line, l)
+			err = i.addLine(ctx, in.line, l)
 		}
 	}
 	if err == io.EOF {
@@ -146,11 +156,11 @@ func (i *importer) begin(ctx context.Context) {
 	i.requests.SetLimit(importRequests)
 }
 
-// line adds a line to the next request.
-func (i *importer) line(ctx context.Context, n int, l backupLine) error {
+// addLine adds a line to the next request.
+func (i *importer) addLine(ctx context.Context, n int, l backupLine) error {
 	var key string
 	i.isExport = i.isExport || l.Index != nil
-	if json.Unmarshal(l.Key, &key) != nil || l.Value == nil && l.Base64 == nil {
+	if json.Unmarshal(l.Key, &key) != nil || (l.Value == nil && l.Base64 == nil) {
 		return errNoKey(n)
 	}
 	if !utf8.Valid(l.Key) || !utf8.Valid(l.Value) {

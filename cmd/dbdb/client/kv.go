@@ -90,7 +90,7 @@ func (c *client) deleteExcept(ctx context.Context, prefix string, kept map[strin
 	err := c.eachPage(ctx, dbdb.PageOptions{Prefix: prefix, Limit: deleteKeys, KeysOnly: true}, func(page []dbdb.Entry) error {
 		var ops []deletion
 		for _, e := range page {
-			if kept == nil || !kept[e.Key] && e.TTL == 0 {
+			if kept == nil || (!kept[e.Key] && e.TTL == 0) {
 				ops = append(ops, deletion{Op: "del", Key: e.Key})
 			}
 		}
@@ -116,7 +116,7 @@ func (c *client) deleteExcept(ctx context.Context, prefix string, kept map[strin
 // A lock queue needs the same permission, and a poll without a waiter has no effect.
 func (c *client) checkWritable(ctx context.Context, prefix string) error {
 	_, err := c.db.Do(ctx, dbdb.Request{Method: http.MethodPost, Path: "/v1/queue?key=" + url.QueryEscape(prefix), Idempotent: true})
-	if err == nil || errors.Is(err, dbdb.ErrRejected) && !isDenied(err) { // as invalid, or by a node without queues
+	if err == nil || (errors.Is(err, dbdb.ErrRejected) && !isDenied(err)) { // as invalid, or by a node without queues
 		return nil
 	}
 	return fmt.Errorf("nothing was deleted: checking the token's permissions: %w", err)

@@ -51,7 +51,8 @@ type printer struct {
 }
 
 func (c *client) printer() printer {
-	if !c.keysOnly && (c.output == "text" || c.output == "" && isTerminal(c.Out)) {
+	wantsText := c.output == "text" || (c.output == "" && isTerminal(c.Out))
+	if wantsText && !c.keysOnly {
 		return printer{table: newTable(c.Out)}
 	}
 	return printer{lines: bufio.NewWriter(c.Out)}

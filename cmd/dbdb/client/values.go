@@ -54,12 +54,12 @@ func (v *values) next(to any) error {
 		if begins {
 			v.opened = "["
 		}
-		v.pass()
+		v.advance()
 		v.inList = begins
 	}
 	err := v.in.Decode(to)
 	if _, isType := errors.AsType[*json.UnmarshalTypeError](err); isType {
-		return errNoKey(v.pass())
+		return errNoKey(v.advance())
 	}
 	if err != nil {
 		return v.explain(err)
@@ -67,12 +67,12 @@ func (v *values) next(to any) error {
 	if v.inList {
 		v.opened = "[{}"
 	}
-	v.line = v.pass()
+	v.line = v.advance()
 	return nil
 }
 
-// pass goes on to where the decoder is, and returns the line on which what it has read begins.
-func (v *values) pass() (line int) {
+// advance moves to the decoder's offset, and returns the line on which the decoded value starts.
+func (v *values) advance() (line int) {
 	text := v.text.Next(int(v.in.InputOffset() - v.passed))
 	value := bytes.TrimLeft(text, ", \t\r\n")
 	line = v.lineAfter(text[:len(text)-len(value)])
@@ -87,7 +87,7 @@ func (v *values) lineAfter(text []byte) int { return 1 + v.lines + bytes.Count(t
 // explain names the line of an error. The texts and offsets of encoding/json's errors differ between versions
 // of Go, so explain searches for the first byte that a decoder rejects.
 func (v *values) explain(err error) error {
-	isTruncated := err == io.ErrUnexpectedEOF || err == io.EOF && v.inList
+	isTruncated := err == io.ErrUnexpectedEOF || (err == io.EOF && v.inList)
 	if !isTruncated && !isSyntaxError(err) {
 		return err
 	}
