@@ -65,27 +65,78 @@ type Command struct {
 // commands are in the order of the usage text. "members remove" comes before "members", as
 // the first match counts.
 func (p Program) commands() []Command {
-	node, both := []string{"http"}, []string{"http", "o"}
-	lines, write := []string{"http", "lines"}, []string{"if", "ttl", "http", "o"}
+	httpOnly := []string{"http"}
+	httpAndFormat := []string{"http", "o"}
 	return slices.Concat([]Command{
-		{Name: "get", words: "<key>", Help: "print the value of a key", flags: both, run: get, more: getHelp},
-		{Name: "set", words: "<key> [<value>]", Help: "set a key (reads stdin if the value is omitted)", flags: write, run: set, more: setHelp},
-		{Name: "del", words: "<key>", Help: "delete a key", flags: []string{"if", "prefix", "http", "o"}, run: del, more: delHelp},
-		{Name: "lock", words: "<key> <command>", takes: cli.LastWords, anyWords: true, Help: "run a command under a distributed lock", flags: []string{"try", "wait", "expiry", "value", "http"}, run: lock, more: lockHelp},
-		{Name: "list", words: "[<prefix>]", Help: "list all keys, or those with a prefix", flags: []string{"keys", "http", "lines"}, run: list, more: listHelp},
-		{Name: "watch", words: "[<prefix>]", Help: "list keys, then stream their changes", flags: append([]string{"key"}, lines...), run: watch, more: watchHelp},
-		{Name: "export", words: "[<prefix>]", Help: "print a backup of all keys, or of those with a prefix", flags: []string{"to", "force", "stale", "http"}, run: exportKeys, more: exportHelp},
-		{Name: "import", words: "[<file>]", Help: "restore a backup (reads stdin if the file is omitted)", flags: []string{"exact", "edited", "http"}, run: importAll, more: importHelp},
-		{Name: "status", Help: "show cluster health, fault tolerance and recent events", flags: []string{"http", "o", "watch"}, run: status, more: statusHelp},
-		{Name: "members remove", words: "<name>", Help: "remove a member from the cluster", flags: both, run: removeMember},
-		{Name: "members", Help: "list the members of the cluster", flags: both, run: members, more: membersHelp},
-		{Name: "transfer", words: "[<name>]", Help: "transfer leadership to another member", flags: both, run: transfer},
-		{Name: "finalize", Help: "enable an upgrade's new features, which ends the ability to roll back", flags: both, run: finalize},
-		{Name: "health", Help: "check a node's liveness and print its readiness checks", flags: node, run: health},
+		{
+			Name: "get", words: "<key>", Help: "print the value of a key",
+			flags: httpAndFormat, run: get, more: getHelp,
+		},
+		{
+			Name: "set", words: "<key> [<value>]", Help: "set a key (reads stdin if the value is omitted)",
+			flags: []string{"if", "ttl", "http", "o"}, run: set, more: setHelp,
+		},
+		{
+			Name: "del", words: "<key>", Help: "delete a key",
+			flags: []string{"if", "prefix", "http", "o"}, run: del, more: delHelp,
+		},
+		{
+			Name: "lock", words: "<key> <command>", takes: cli.LastWords, anyWords: true, Help: "run a command under a distributed lock",
+			flags: []string{"try", "wait", "expiry", "value", "http"}, run: lock, more: lockHelp,
+		},
+		{
+			Name: "list", words: "[<prefix>]", Help: "list all keys, or those with a prefix",
+			flags: []string{"keys", "http", "lines"}, run: list, more: listHelp,
+		},
+		{
+			Name: "watch", words: "[<prefix>]", Help: "list keys, then stream their changes",
+			flags: []string{"key", "http", "lines"}, run: watch, more: watchHelp,
+		},
+		{
+			Name: "export", words: "[<prefix>]", Help: "print a backup of all keys, or of those with a prefix",
+			flags: []string{"to", "force", "stale", "http"}, run: exportKeys, more: exportHelp,
+		},
+		{
+			Name: "import", words: "[<file>]", Help: "restore a backup (reads stdin if the file is omitted)",
+			flags: []string{"exact", "edited", "http"}, run: importAll, more: importHelp,
+		},
+		{
+			Name: "status", Help: "show cluster health, fault tolerance and recent events",
+			flags: []string{"http", "o", "watch"}, run: status, more: statusHelp,
+		},
+		{
+			Name: "members remove", words: "<name>", Help: "remove a member from the cluster",
+			flags: httpAndFormat, run: removeMember,
+		},
+		{
+			Name: "members", Help: "list the members of the cluster",
+			flags: httpAndFormat, run: members, more: membersHelp,
+		},
+		{
+			Name: "transfer", words: "[<name>]", Help: "transfer leadership to another member",
+			flags: httpAndFormat, run: transfer,
+		},
+		{
+			Name: "finalize", Help: "enable an upgrade's new features, which ends the ability to roll back",
+			flags: httpAndFormat, run: finalize,
+		},
+		{
+			Name: "health", Help: "check a node's liveness and print its readiness checks",
+			flags: httpOnly, run: health,
+		},
 	}, p.Local, []Command{
-		{Name: "completion", words: "<shell>", anyWords: true, Help: "print the completion script for bash, zsh or fish", flags: node, run: completion, more: completionHelp},
-		{Name: "help", words: "[<command>]", anyWords: true, Help: "show help for a command", run: help},
-		{Name: "version", Help: "print the version", run: printVersion},
+		{
+			Name: "completion", words: "<shell>", anyWords: true, Help: "print the completion script for bash, zsh or fish",
+			flags: httpOnly, run: completion, more: completionHelp,
+		},
+		{
+			Name: "help", words: "[<command>]", anyWords: true, Help: "show help for a command",
+			run: help,
+		},
+		{
+			Name: "version", Help: "print the version",
+			run: printVersion,
+		},
 	})
 }
 

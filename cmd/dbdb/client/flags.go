@@ -34,30 +34,92 @@ func seconds(v string) (time.Duration, error) {
 	return d, nil
 }
 
-// specs are the flags that a command takes.
+// specs returns the flags that a command lists in Command.flags. Each flag stores its value in a field of c.
+// A flag that means different things to different commands has one entry for each meaning.
 func (c *client) specs(names []string) (specs []cli.Flag) {
 	all := map[string]cli.Flag{
-		"http":   {Name: "http", Value: "<address>", Help: "node address (default localhost:8221, env DBDB_HTTP); with a\ncomma-separated list, requests fail over to the next node", Set: cli.Parsed(&c.nodes, Addresses)},
-		"watch":  {Name: "watch", Help: "refresh every second until Ctrl-C", NoEnv: true, Set: cli.Boolean(&c.refresh)},
-		"o":      {Name: "o", Value: "<format>", Help: "text or json (default text)", NoEnv: true, Set: cli.OneOf(&c.output, "text", "json")},
-		"lines":  {Name: "o", Value: "<format>", Help: "text (a table) or json (one line per key); the default is text on a\nterminal, otherwise json", NoEnv: true, Set: cli.OneOf(&c.output, "text", "json")},
-		"keys":   {Name: "keys", Help: "print only the keys, one per line", NoEnv: true, Set: cli.Boolean(&c.keysOnly)},
-		"prefix": {Name: "prefix", Help: "delete all keys that begin with <key>", NoEnv: true, Set: cli.Boolean(&c.isPrefix)},
-		"to":     {Name: "to", Value: "<file>", Help: "write the backup to this file, replacing it atomically; - is stdout", NoEnv: true, Set: cli.Text(&c.to)},
-		"ttl":    {Name: "ttl", Value: "<time>", Help: "expire the key after at least this time, from 1s to 24h, unless it is set\nagain (default: never)", NoEnv: true, Set: cli.Parsed(&c.ttl, seconds)},
-		"expiry": {Name: "ttl", Value: "<time>", Help: "lease duration (default 10s, minimum 5s): a dead holder's lock expires\nafter 1 to 1.5 times this; the command is terminated if renewals fail\nfor half of it", NoEnv: true, Set: cli.Parsed(&c.ttl, lockSeconds)},
-		"value":  {Name: "value", Value: "<text>", Help: "value of the key while the lock is held (default: hostname, process ID\nand a random suffix)", NoEnv: true, Set: cli.Text(&c.lockValue)},
-		"try":    {Name: "try", Help: "exit with 201 instead of waiting if the lock is held", NoEnv: true, Set: cli.Boolean(&c.try)},
-		"wait":   {Name: "wait", Value: "<time>", Help: "wait at most this long for the lock, such as 30s, then exit with 201", NoEnv: true, Set: cli.Parsed(&c.wait, seconds)},
-		"exact":  {Name: "exact", Help: "also delete keys that are not in the backup", NoEnv: true, Set: cli.Boolean(&c.exact)},
-		"key":    {Name: "exact", Help: "watch exactly this key, not a prefix", NoEnv: true, Set: cli.Boolean(&c.exact)},
-		"edited": {Name: "force", Help: "with --exact: delete even if the backup's keys were edited, or it is stale", NoEnv: true, Set: cli.Boolean(&c.force)},
-		"force":  {Name: "force", Help: "with --to: replace even a newer backup, or one of another cluster or prefix;\nwith --stale: export even a node that has not applied its log", NoEnv: true, Set: cli.Boolean(&c.force)},
-		"stale":  {Name: "stale", Help: "export this node's copy, which needs no quorum but may lack recent writes", NoEnv: true, Set: cli.Boolean(&c.stale)},
-		"if":     {Name: "if", Value: "<index>", Help: "compare-and-swap: require this modification index (see list or\nget -o json); 0 requires that the key does not exist", NoEnv: true, Set: cli.Parsed(&c.index, keyIndex)},
+		"http": {
+			Name: "http", Value: "<address>", Set: cli.Parsed(&c.nodes, Addresses),
+			Help: "node address (default localhost:8221, env DBDB_HTTP); with a\n" +
+				"comma-separated list, requests fail over to the next node",
+		},
+		"watch": {
+			Name: "watch", Set: cli.Boolean(&c.refresh),
+			Help: "refresh every second until Ctrl-C",
+		},
+		"o": {
+			Name: "o", Value: "<format>", Set: cli.OneOf(&c.output, "text", "json"),
+			Help: "text or json (default text)",
+		},
+		"lines": {
+			Name: "o", Value: "<format>", Set: cli.OneOf(&c.output, "text", "json"),
+			Help: "text (a table) or json (one line per key); the default is text on a\nterminal, otherwise json",
+		},
+		"keys": {
+			Name: "keys", Set: cli.Boolean(&c.keysOnly),
+			Help: "print only the keys, one per line",
+		},
+		"prefix": {
+			Name: "prefix", Set: cli.Boolean(&c.isPrefix),
+			Help: "delete all keys that begin with <key>",
+		},
+		"to": {
+			Name: "to", Value: "<file>", Set: cli.Text(&c.to),
+			Help: "write the backup to this file, replacing it atomically; - is stdout",
+		},
+		"ttl": {
+			Name: "ttl", Value: "<time>", Set: cli.Parsed(&c.ttl, seconds),
+			Help: "expire the key after at least this time, from 1s to 24h, unless it is set\nagain (default: never)",
+		},
+		"expiry": {
+			Name: "ttl", Value: "<time>", Set: cli.Parsed(&c.ttl, lockSeconds),
+			Help: "lease duration (default 10s, minimum 5s): a dead holder's lock expires\n" +
+				"after 1 to 1.5 times this; the command is terminated if renewals fail\n" +
+				"for half of it",
+		},
+		"value": {
+			Name: "value", Value: "<text>", Set: cli.Text(&c.lockValue),
+			Help: "value of the key while the lock is held (default: hostname, process ID\nand a random suffix)",
+		},
+		"try": {
+			Name: "try", Set: cli.Boolean(&c.try),
+			Help: "exit with 201 instead of waiting if the lock is held",
+		},
+		"wait": {
+			Name: "wait", Value: "<time>", Set: cli.Parsed(&c.wait, seconds),
+			Help: "wait at most this long for the lock, such as 30s, then exit with 201",
+		},
+		"exact": {
+			Name: "exact", Set: cli.Boolean(&c.exact),
+			Help: "also delete keys that are not in the backup",
+		},
+		"key": {
+			Name: "exact", Set: cli.Boolean(&c.exact),
+			Help: "watch exactly this key, not a prefix",
+		},
+		"edited": {
+			Name: "force", Set: cli.Boolean(&c.force),
+			Help: "with --exact: delete even if the backup's keys were edited, or it is stale",
+		},
+		"force": {
+			Name: "force", Set: cli.Boolean(&c.force),
+			Help: "with --to: replace even a newer backup, or one of another cluster or prefix;\n" +
+				"with --stale: export even a node that has not applied its log",
+		},
+		"stale": {
+			Name: "stale", Set: cli.Boolean(&c.stale),
+			Help: "export this node's copy, which needs no quorum but may lack recent writes",
+		},
+		"if": {
+			Name: "if", Value: "<index>", Set: cli.Parsed(&c.index, keyIndex),
+			Help: "compare-and-swap: require this modification index (see list or\n" +
+				"get -o json); 0 requires that the key does not exist",
+		},
 	}
 	for _, name := range names {
-		specs = append(specs, all[name])
+		spec := all[name]
+		spec.NoEnv = name != "http" // the environment says how to connect, but never changes what a command does
+		specs = append(specs, spec)
 		if name == "http" {
 			specs = append(specs, (*Access)(&c.access).Flags()...)
 		}
