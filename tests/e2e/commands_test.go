@@ -227,8 +227,7 @@ func TestCompareAndSwapRecipeLosesNoIncrement(t *testing.T) {
 	needsFastMachine(t)
 	t.Parallel()
 	needsProgram(t, "jq")
-	text := readFile(t, "../../cmd/dbdb/docs/recipes.md")
-	loop := regexp.MustCompile(`(?ms)^while$.*?done$`).FindString(text)
+	loop := shellBlock.FindStringSubmatch(manualSection(t, "recipes.md", "Compare-and-swap"))[1]
 	s := newCluster(t, 1)[0]
 	s.flags("--bootstrap", "--advance-index") // jq must not round large indexes
 	s.start()
@@ -239,6 +238,10 @@ func TestCompareAndSwapRecipeLosesNoIncrement(t *testing.T) {
 	}
 	clients.Wait()
 	assert.Equal(t, "4", s.get("counter"))
+
+	s.set("counter", "four")
+	assert.Error(t, s.script(loop).Run())
+	assert.Equal(t, "four", s.get("counter"))
 }
 
 func TestBashCompletesCommandsFlagsAndKeys(t *testing.T) {

@@ -94,3 +94,13 @@ func TestRegistrationRecipeEndsWithItsServer(t *testing.T) {
 	assert.Error(t, r.server.Wait()) // This returns once the loop has closed its output too.
 	testkit.Eventually(t, "the key expires", func() bool { return !isListed() })
 }
+
+func TestRegistrationRecipeReportsADeadNodeAndWaitsForIt(t *testing.T) {
+	needsFastMachine(t)
+	t.Parallel()
+	s := newCluster(t, 1)[0]
+	r := register(t, s, "1h")
+	r.await("no response from")
+	s.start()
+	r.await("renewed")
+}

@@ -1,0 +1,72 @@
+package e2e
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+
+	"dbdb/tests/testkit"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+var (
+	shellBlock   = regexp.MustCompile("(?s)```bash\n(.*?)```")
+	inlineRecipe = regexp.MustCompile("`((?:dbdb|curl|docker-compose|kubectl) [^`\n]* [|>] [^`\n]*)`")
+	sendsRequest = regexp.MustCompile(`curl .*localhost:|dbdb (get|set|del|lock|list|watch|export|import|status|members|transfer|finalize|health)\b`)
+	// These recipes run until they are stopped. The registration script has its own tests.
+	runsForever = regexp.MustCompile(`exec \./server|status --watch|make playground`)
+
+	prompt      = regexp.MustCompile(`(?m)^\$ |^\{".*`) // or the output under a prompt
+	pathToDbdb  = regexp.MustCompile(`(\./bin/|docker-compose exec .*? /|kubectl exec .*? -- )dbdb`)
+	nodeAddress = regexp.MustCompile(`\w+:822\d`)
+)
+
+// stubs replace the tools that would change the machine. They succeed, so only a request can fail a recipe.
+const stubs = `for tool in docker docker-compose kubectl kill sudo; do eval "$tool() { :; }"; done; `
+
+// shellRecipes returns the manual's scripts that send a request to a node, and then end.
+func shellRecipes(t *testing.T) (recipes []string) {
+	for _, pattern := range []string{"README.md", "cmd/dbdb/*.md", "cmd/dbdb/docs/*.md", "httpapi/*.md"} {
+		pages, err := filepath.Glob("../../" + pattern)
+		require.NoError(t, err)
+		for _, page := range pages {
+			text := readFile(t, page)
+			for _, match := range slices.Concat(shellBlock.FindAllStringSubmatch(text, -1), inlineRecipe.FindAllStringSubmatch(text, -1)) {
+				if sendsRequest.MatchString(match[1]) && !runsForever.MatchString(match[1]) {
+					recipes = append(recipes, prompt.ReplaceAllString(match[1], ""))
+				}
+			}
+		}
+	}
+	return recipes
+}
+
+// The recipes run without set -e and pipefail, as in a reader's shell.
+func TestShellRecipesFailAgainstADeadNode(t *testing.T) {
+	t.Parallel()
+	needsProgram(t, "curl")
+	needsProgram(t, "jq")
+	recipes := shellRecipes(t)
+	require.Greater(t, len(recipes), 15)
+	for _, recipe := range recipes {
+		dead := newCluster(t, 1)[0]
+		const backup = `{"key":"x","value":"1"}`
+		backupPath := filepath.Join(dead.dir, "all.jsonl")
+		testkit.WriteFile(t, backupPath, backup)
+		for _, job := range []string{"backup.sh", "reindex.sh", "server"} {
+			dead.writeScript(job, "#!/bin/sh\necho the job ran\n")
+		}
+		recipe = pathToDbdb.ReplaceAllString(recipe, "dbdb")
+		recipe = nodeAddress.ReplaceAllString(recipe, dead.address())
+
+		cmd := dead.script(stubs + recipe)
+		out, _ := cmd.CombinedOutput()
+		// A refused connection is exit code 1 for dbdb, 7 for curl, and 203 for dbdb lock.
+		assert.Contains(t, []int{1, 7, 203}, cmd.ProcessState.ExitCode(), "%s\n%s", recipe, out)
+		assert.NotRegexp(t, "the job ran|usage:|command not found", string(out), recipe)
+		assert.Equal(t, backup, readFile(t, backupPath), recipe)
+	}
+}
