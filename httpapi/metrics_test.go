@@ -42,7 +42,8 @@ func TestMetrics(t *testing.T) {
 }
 
 // At first all nodes run. Then node3 is down, then node2 too, and then all of them.
-func TestAlertOfTheREADMEFires(t *testing.T) {
+// In the second case, node1 restarts briefly, node3 dies, and later node2 hears no leader.
+func TestSampleAlertsFire(t *testing.T) {
 	promtool, err := exec.LookPath("promtool")
 	if err != nil {
 		t.Skip(err)
@@ -65,6 +66,17 @@ tests:
       - {alertname: DbdbDoesNotServe, eval_time: 2m}
       - {alertname: DbdbDoesNotServe, eval_time: 4m, exp_alerts: [{}]}
       - {alertname: DbdbDoesNotServe, eval_time: 6m, exp_alerts: [{}]}
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="dbdb", instance="node1"}', values: '1 0 1 1 1 1 1 1 1 1'}
+      - {series: 'up{job="dbdb", instance="node3"}', values: '1 1 1 0 0 0 1 1 1 1'}
+      - {series: 'up{job="other", instance="web"}', values: '0 0 0 0 0 0 0 0 0 0'}
+      - {series: 'dbdb_has_leader{job="dbdb", instance="node2"}', values: '1 1 1 1 1 1 1 0 0 0'}
+    alert_rule_test:
+      - {alertname: DbdbNodeDown, eval_time: 1m}
+      - {alertname: DbdbNodeDown, eval_time: 5m, exp_alerts: [{exp_labels: {job: dbdb, instance: node3}}]}
+      - {alertname: DbdbNodeDown, eval_time: 6m}
+      - {alertname: DbdbNodeDown, eval_time: 9m, exp_alerts: [{exp_labels: {job: dbdb, instance: node2}}]}
 `), 0o600))
 	out, err := exec.Command(promtool, "test", "rules", "test.yml").CombinedOutput()
 	assert.NoError(t, err, "%s", out)
