@@ -11,26 +11,56 @@ import (
 )
 
 // A test for each sentence of Figure 2, in its order. Each quotes its sentence.
+// The tests use the three builders below, and the server of kit_test.go. An omitted field is zero.
+
+// setup describes the server under test, n1. It starts as a follower in the term of its last entry.
+type setup struct {
+	voters   int    // the size of the cluster n1, n2, …
+	logTerms []Term // the term of each entry, from index 1, which holds the configuration
+}
+
+func (s setup) start(t *testing.T) *server { return newServer(t, s.voters, s.logTerms...) }
+
+// appendEntries describes a request of the leader n2.
+type appendEntries struct {
+	term       Term
+	prevIndex  Index
+	prevTerm   Term
+	entryTerms []Term // the term of each entry after prevIndex; a heartbeat has none
+}
+
+func (a appendEntries) args() AppendEntriesArgs {
+	return from(a.term, a.prevIndex, a.prevTerm, a.entryTerms...)
+}
+
+// requestVote describes a request of the candidate n2, whose log ends at lastIndex and lastTerm.
+type requestVote struct {
+	term      Term
+	lastIndex Index
+	lastTerm  Term
+}
+
+func (r requestVote) args() RequestVoteArgs { return vote(r.term, r.lastIndex, r.lastTerm) }
 
 // --- State ---
 
 // "currentTerm: latest term server has seen (initialized to 0 on first boot,
 // increases monotonically)"
 func TestCurrentTermStartsAtZeroAndOnlyRises(t *testing.T) {
-	s := newServer(t, 0)
+	s := setup{voters: 0}.start(t)
 	require.Equal(t, Term(0), s.currentTerm)
-	s.HandleAppendEntries(from(7, 0, 0))
+	s.HandleAppendEntries(appendEntries{term: 7}.args())
 	require.Equal(t, Term(7), s.currentTerm)
-	s.HandleAppendEntries(from(3, 0, 0))
-	s.HandleRequestVote(vote(5, 0, 0))
+	s.HandleAppendEntries(appendEntries{term: 3}.args())
+	s.HandleRequestVote(requestVote{term: 5}.args())
 	require.Equal(t, Term(7), s.currentTerm)
 }
 
 // "votedFor: candidateId that received vote in current term (or null if none)"
 func TestVotedForIsResetWithTerm(t *testing.T) {
-	s := newServer(t, 3, 1)
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
 	require.Equal(t, nobody, s.votedFor)
-	s.HandleRequestVote(vote(2, 1, 1))
+	s.HandleRequestVote(requestVote{term: 2, lastIndex: 1, lastTerm: 1}.args())
 	require.Equal(t, NodeID("n2"), s.votedFor)
 	s.observeTerm(3)
 	require.Equal(t, nobody, s.votedFor)
@@ -39,8 +69,8 @@ func TestVotedForIsResetWithTerm(t *testing.T) {
 // "log[]: log entries; each entry contains command for state machine, and term when
 // entry was received by leader (first index is 1)"
 func TestFirstIndexIsOne(t *testing.T) {
-	s := newServer(t, 0)
-	s.HandleAppendEntries(from(4, 0, 0, 4))
+	s := setup{voters: 0}.start(t)
+	s.HandleAppendEntries(appendEntries{term: 4, entryTerms: []Term{4}}.args())
 	require.Equal(t, Index(1), s.log.lastIndex())
 	require.Equal(t, Entry{Index: 1, Term: 4, Kind: EntryCommand, Data: []byte("n2")}, s.log.entry(1))
 }
@@ -49,14 +79,15 @@ func TestFirstIndexIsOne(t *testing.T) {
 // RPCs)". Effects has the Save after the request; package replica holds the reply until the
 // Save is durable.
 func TestStateIsSavedBeforeReply(t *testing.T) {
-	s := newServer(t, 3, 1)
-	s.HandleRequestVote(vote(2, 1, 1))
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
+	s.HandleRequestVote(requestVote{term: 2, lastIndex: 1, lastTerm: 1}.args())
 	require.Equal(t, Save{Seq: 1, Term: 2, VotedFor: "n2"}, s.flush().Save)
 
-	s.HandleAppendEntries(from(2, 1, 1, 2, 2))
+	request := appendEntries{term: 2, prevIndex: 1, prevTerm: 1, entryTerms: []Term{2, 2}}.args()
+	s.HandleAppendEntries(request)
 	save := s.flush().Save
 	require.Equal(t, uint64(2), save.Seq)
-	require.Equal(t, from(2, 1, 1, 2, 2).Entries, save.Entries)
+	require.Equal(t, request.Entries, save.Entries)
 	require.Zero(t, s.flush().Save, "nothing changed")
 }
 
@@ -64,11 +95,11 @@ func TestStateIsSavedBeforeReply(t *testing.T) {
 // increases monotonically)"; "lastApplied: … (initialized to 0, increases
 // monotonically)"
 func TestCommitIndexAndLastAppliedOnlyRise(t *testing.T) {
-	s := newServer(t, 3, 1, 1, 1)
+	s := setup{voters: 3, logTerms: []Term{1, 1, 1}}.start(t)
 	require.Zero(t, s.commitIndex)
 	require.Zero(t, s.lastApplied)
 	for _, commit := range []Index{2, 1, 0, 3} {
-		a := from(1, 3, 1)
+		a := appendEntries{term: 1, prevIndex: 3, prevTerm: 1}.args()
 		a.LeaderCommit = commit
 		before := s.commitIndex
 		s.HandleAppendEntries(a)
@@ -82,7 +113,7 @@ func TestCommitIndexAndLastAppliedOnlyRise(t *testing.T) {
 // (initialized to leader last log index + 1)"; "matchIndex[]: … (initialized to 0)"
 func TestNextIndexAndMatchIndexAfterElection(t *testing.T) {
 	testkit.SkipIfExercise(t, "startLeading")
-	s := newServer(t, 3, 1, 1, 1)
+	s := setup{voters: 3, logTerms: []Term{1, 1, 1}}.start(t)
 	s.campaign()
 	s.takeSent()
 	s.grant("n2", false)
@@ -94,7 +125,7 @@ func TestNextIndexAndMatchIndexAfterElection(t *testing.T) {
 
 // "(Reinitialized after election)"
 func TestLeaderStateIsReinitializedAfterElection(t *testing.T) {
-	s := newServer(t, 3, 1)
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
 	s.elect()
 	s.answer("n2")
 	require.Equal(t, Index(2), s.leader.peers["n2"].matchIndex)
@@ -108,18 +139,19 @@ func TestLeaderStateIsReinitializedAfterElection(t *testing.T) {
 
 // Results: "term: currentTerm, for leader to update itself"
 func TestAppendEntriesReturnsCurrentTerm(t *testing.T) {
-	s := newServer(t, 3, 1, 4)
-	require.Equal(t, Term(4), s.HandleAppendEntries(from(2, 0, 0)).Term)
-	require.Equal(t, Term(6), s.HandleAppendEntries(from(6, 0, 0)).Term)
-	require.Equal(t, Term(6), s.HandleAppendEntries(from(6, 9, 6)).Term)
+	s := setup{voters: 3, logTerms: []Term{1, 4}}.start(t)
+	require.Equal(t, Term(4), s.HandleAppendEntries(appendEntries{term: 2}.args()).Term)
+	require.Equal(t, Term(6), s.HandleAppendEntries(appendEntries{term: 6}.args()).Term)
+	require.Equal(t, Term(6), s.HandleAppendEntries(appendEntries{term: 6, prevIndex: 9, prevTerm: 6}.args()).Term)
 }
 
 // "1. Reply false if term < currentTerm (§5.1)"
 func TestAppendEntriesOfOldTermIsRefused(t *testing.T) {
-	s := newServer(t, 3, 1, 4)
+	s := setup{voters: 3, logTerms: []Term{1, 4}}.start(t)
 	ticks(s, 3)
 	before := *s.Raft
-	require.False(t, s.HandleAppendEntries(from(3, 1, 1, 3)).Success)
+	request := appendEntries{term: 3, prevIndex: 1, prevTerm: 1, entryTerms: []Term{3}}.args()
+	require.False(t, s.HandleAppendEntries(request).Success)
 	require.Equal(t, before, *s.Raft, "nothing changes")
 }
 
@@ -138,8 +170,8 @@ func TestAppendEntriesNeedsMatchingPreviousEntry(t *testing.T) {
 		{"before the log", 0, 0, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := newServer(t, 3, 1, 2, 2)
-			a := from(5, c.prev, c.prevTerm)
+			s := setup{voters: 3, logTerms: []Term{1, 2, 2}}.start(t)
+			a := appendEntries{term: 5, prevIndex: c.prev, prevTerm: c.prevTerm}.args()
 			a.LeaderCommit = 3
 			require.Equal(t, c.success, s.HandleAppendEntries(a).Success)
 			if !c.success {
@@ -152,8 +184,9 @@ func TestAppendEntriesNeedsMatchingPreviousEntry(t *testing.T) {
 // "3. If an existing entry conflicts with a new one (same index but different
 // terms), delete the existing entry and all that follow it (§5.3)"
 func TestConflictingEntryAndAllAfterItAreDeleted(t *testing.T) {
-	s := newServer(t, 3, 1, 2, 2, 2, 2)
-	require.True(t, s.HandleAppendEntries(from(3, 2, 2, 3)).Success)
+	s := setup{voters: 3, logTerms: []Term{1, 2, 2, 2, 2}}.start(t)
+	request := appendEntries{term: 3, prevIndex: 2, prevTerm: 2, entryTerms: []Term{3}}.args()
+	require.True(t, s.HandleAppendEntries(request).Success)
 	require.Equal(t, []Term{1, 2, 3}, s.terms())
 	require.Equal(t, Index(3), s.flush().Save.TruncateFrom)
 }
@@ -174,26 +207,28 @@ func TestRefusalNamesConflict(t *testing.T) {
 		{"no entry there: the index after the log", 9, 4, 6, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := newServer(t, 3, 1, 2, 2, 3, 3)
+			s := setup{voters: 3, logTerms: []Term{1, 2, 2, 3, 3}}.start(t)
 			want := AppendEntriesReply{Term: 5, ConflictIndex: c.wantIndex, ConflictTerm: c.wantTerm}
-			require.Equal(t, want, s.HandleAppendEntries(from(5, c.prev, c.prevTerm)))
+			request := appendEntries{term: 5, prevIndex: c.prev, prevTerm: c.prevTerm}.args()
+			require.Equal(t, want, s.HandleAppendEntries(request))
 		})
 	}
 }
 
 // Without a conflict nothing is deleted: a late request is a prefix of the log.
 func TestLateAppendEntriesDeletesNothing(t *testing.T) {
-	s := newServer(t, 3, 1)
-	s.HandleAppendEntries(from(2, 1, 1, 2, 2, 2))
-	require.True(t, s.HandleAppendEntries(from(2, 1, 1, 2)).Success)
-	require.True(t, s.HandleAppendEntries(from(2, 2, 2)).Success)
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
+	s.HandleAppendEntries(appendEntries{term: 2, prevIndex: 1, prevTerm: 1, entryTerms: []Term{2, 2, 2}}.args())
+	request := appendEntries{term: 2, prevIndex: 1, prevTerm: 1, entryTerms: []Term{2}}.args()
+	require.True(t, s.HandleAppendEntries(request).Success)
+	require.True(t, s.HandleAppendEntries(appendEntries{term: 2, prevIndex: 2, prevTerm: 2}.args()).Success)
 	require.Equal(t, []Term{1, 2, 2, 2}, s.terms())
 }
 
 // "4. Append any new entries not already in the log"
 func TestOnlyNewEntriesAreAppended(t *testing.T) {
-	s := newServer(t, 3, 1, 2)
-	s.HandleAppendEntries(from(2, 1, 1, 2, 2, 2))
+	s := setup{voters: 3, logTerms: []Term{1, 2}}.start(t)
+	s.HandleAppendEntries(appendEntries{term: 2, prevIndex: 1, prevTerm: 1, entryTerms: []Term{2, 2, 2}}.args())
 	require.Equal(t, []Term{1, 2, 2, 2}, s.terms())
 	require.Equal(t, []byte("b"), s.log.entry(2).Data, "the existing entry stays")
 	require.Len(t, s.flush().Save.Entries, 2)
@@ -213,8 +248,8 @@ func TestFollowerCommitsUpToLastNewEntry(t *testing.T) {
 		{"a heartbeat ends at its previous entry", 9, nil, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := newServer(t, 3, 1, 1, 2, 2) // 3 and 4 are a stale tail
-			a := from(3, 2, 1, c.entries...)
+			s := setup{voters: 3, logTerms: []Term{1, 1, 2, 2}}.start(t) // 3 and 4 are a stale tail
+			a := appendEntries{term: 3, prevIndex: 2, prevTerm: 1, entryTerms: c.entries}.args()
 			a.LeaderCommit = c.leaderCommit
 			require.True(t, s.HandleAppendEntries(a).Success)
 			require.Equal(t, c.want, s.commitIndex)
@@ -227,24 +262,25 @@ func TestFollowerCommitsUpToLastNewEntry(t *testing.T) {
 
 // Results: "term: currentTerm, for candidate to update itself"
 func TestRequestVoteReturnsCurrentTerm(t *testing.T) {
-	s := newServer(t, 3, 1, 4)
-	require.Equal(t, Term(4), s.HandleRequestVote(vote(2, 0, 0)).Term)
-	require.Equal(t, Term(6), s.HandleRequestVote(vote(6, 0, 0)).Term)
+	s := setup{voters: 3, logTerms: []Term{1, 4}}.start(t)
+	require.Equal(t, Term(4), s.HandleRequestVote(requestVote{term: 2}.args()).Term)
+	require.Equal(t, Term(6), s.HandleRequestVote(requestVote{term: 6}.args()).Term)
 }
 
 // "1. Reply false if term < currentTerm (§5.1)"
 func TestRequestVoteOfOldTermIsRefused(t *testing.T) {
-	s := newServer(t, 3, 1, 4)
-	require.False(t, s.HandleRequestVote(vote(3, 9, 3)).VoteGranted)
+	s := setup{voters: 3, logTerms: []Term{1, 4}}.start(t)
+	require.False(t, s.HandleRequestVote(requestVote{term: 3, lastIndex: 9, lastTerm: 3}.args()).VoteGranted)
 	require.Equal(t, nobody, s.votedFor)
 }
 
 // "2. If votedFor is null or candidateId, …grant vote (§5.2, §5.4)"
 func TestOneVotePerTerm(t *testing.T) {
-	s := newServer(t, 3, 1)
-	require.True(t, s.HandleRequestVote(vote(2, 1, 1)).VoteGranted)
-	require.True(t, s.HandleRequestVote(vote(2, 1, 1)).VoteGranted, "its reply may have been lost")
-	other := vote(2, 1, 1)
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
+	request := requestVote{term: 2, lastIndex: 1, lastTerm: 1}.args()
+	require.True(t, s.HandleRequestVote(request).VoteGranted)
+	require.True(t, s.HandleRequestVote(request).VoteGranted, "its reply may have been lost")
+	other := request
 	other.CandidateID = "n3"
 	require.False(t, s.HandleRequestVote(other).VoteGranted)
 }
@@ -264,8 +300,9 @@ func TestVoteOnlyForUpToDateLog(t *testing.T) {
 		{"shorter with a newer last term", 2, 3, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := newServer(t, 3, 1, 1, 2)
-			require.Equal(t, c.granted, s.HandleRequestVote(vote(4, c.last, c.lastTerm)).VoteGranted)
+			s := setup{voters: 3, logTerms: []Term{1, 1, 2}}.start(t)
+			request := requestVote{term: 4, lastIndex: c.last, lastTerm: c.lastTerm}.args()
+			require.Equal(t, c.granted, s.HandleRequestVote(request).VoteGranted)
 			require.Equal(t, Term(4), s.currentTerm, "the term is adopted either way")
 		})
 	}
@@ -276,9 +313,9 @@ func TestVoteOnlyForUpToDateLog(t *testing.T) {
 // "If commitIndex > lastApplied: increment lastApplied, apply log[lastApplied] to
 // state machine (§5.3)"
 func TestCommittedEntriesAreAppliedInOrder(t *testing.T) {
-	s := newServer(t, 3, 1, 1, 1, 1)
+	s := setup{voters: 3, logTerms: []Term{1, 1, 1, 1}}.start(t)
 	for _, commit := range []Index{2, 2, 4} {
-		a := from(1, 4, 1)
+		a := appendEntries{term: 1, prevIndex: 4, prevTerm: 1}.args()
 		a.LeaderCommit = commit
 		s.HandleAppendEntries(a)
 		s.flush()
@@ -290,13 +327,13 @@ func TestCommittedEntriesAreAppliedInOrder(t *testing.T) {
 // convert to follower (§5.1)"
 func TestNewerTermMakesFollower(t *testing.T) {
 	for name, newer := range map[string]func(*server){
-		"AppendEntries": func(s *server) { s.HandleAppendEntries(from(9, 0, 0)) },
-		"RequestVote":   func(s *server) { s.HandleRequestVote(vote(9, 0, 0)) },
+		"AppendEntries": func(s *server) { s.HandleAppendEntries(appendEntries{term: 9}.args()) },
+		"RequestVote":   func(s *server) { s.HandleRequestVote(requestVote{term: 9}.args()) },
 		"reply to AppendEntries": func(s *server) {
 			s.HandleAppendEntriesReply("n2", AppendEntriesArgs{Term: s.currentTerm}, AppendEntriesReply{Term: 9})
 		},
 		"reply to RequestVote": func(s *server) {
-			s.HandleRequestVoteReply("n2", vote(s.currentTerm, 0, 0), RequestVoteReply{Term: 9})
+			s.HandleRequestVoteReply("n2", requestVote{term: s.currentTerm}.args(), RequestVoteReply{Term: 9})
 		},
 		"InstallSnapshot": func(s *server) { s.HandleInstallSnapshot(chunkOf(9, snapshotAt(9, 8), 0)) },
 		"reply to InstallSnapshot": func(s *server) {
@@ -312,7 +349,7 @@ func TestNewerTermMakesFollower(t *testing.T) {
 			"leader":    (*server).elect,
 		} {
 			t.Run(name+" to a "+role, func(t *testing.T) {
-				s := newServer(t, 3, 1)
+				s := setup{voters: 3, logTerms: []Term{1}}.start(t)
 				become(s)
 				s.cfg.NoCheckQuorum = true // thesis §4.2.3 has a leader ignore candidates
 				newer(s)
@@ -327,7 +364,7 @@ func TestNewerTermMakesFollower(t *testing.T) {
 
 // "When servers start up, they begin as followers."
 func TestServersStartAsFollowers(t *testing.T) {
-	s := newServer(t, 3, 1)
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
 	require.Equal(t, Follower, s.state)
 	s.elect()
 	require.Equal(t, Follower, s.restart().state, "a leader, too")
@@ -343,19 +380,29 @@ func TestWhatResetsElectionTimer(t *testing.T) {
 		input func(*server)
 		reset bool
 	}{
-		{"AppendEntries of the current leader", func(s *server) { s.HandleAppendEntries(from(2, 2, 2)) }, true},
-		{"…even one that does not fit", func(s *server) { s.HandleAppendEntries(from(2, 9, 2)) }, true},
-		{"AppendEntries of a deposed leader", func(s *server) { s.HandleAppendEntries(from(1, 0, 0)) }, false},
-		{"a granted vote", func(s *server) { s.HandleRequestVote(vote(3, 2, 2)) }, true},
-		{"a refused vote", func(s *server) { s.HandleRequestVote(vote(3, 1, 1)) }, false},
+		{"AppendEntries of the current leader", func(s *server) {
+			s.HandleAppendEntries(appendEntries{term: 2, prevIndex: 2, prevTerm: 2}.args())
+		}, true},
+		{"…even one that does not fit", func(s *server) {
+			s.HandleAppendEntries(appendEntries{term: 2, prevIndex: 9, prevTerm: 2}.args())
+		}, true},
+		{"AppendEntries of a deposed leader", func(s *server) {
+			s.HandleAppendEntries(appendEntries{term: 1}.args())
+		}, false},
+		{"a granted vote", func(s *server) {
+			s.HandleRequestVote(requestVote{term: 3, lastIndex: 2, lastTerm: 2}.args())
+		}, true},
+		{"a refused vote", func(s *server) {
+			s.HandleRequestVote(requestVote{term: 3, lastIndex: 1, lastTerm: 1}.args())
+		}, false},
 		{"a granted pre-vote", func(s *server) {
-			a := vote(3, 2, 2)
+			a := requestVote{term: 3, lastIndex: 2, lastTerm: 2}.args()
 			a.PreVote = true
 			require.True(s.t, s.HandleRequestVote(a).VoteGranted)
 		}, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := newServer(t, 3, 1, 2)
+			s := setup{voters: 3, logTerms: []Term{1, 2}}.start(t)
 			ticks(s, 5)
 			c.input(s)
 			if c.reset {
@@ -368,7 +415,7 @@ func TestWhatResetsElectionTimer(t *testing.T) {
 }
 
 func TestFollowerBecomesCandidateAfterTimeout(t *testing.T) {
-	s := newServer(t, 3, 1)
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
 	s.cfg.NoPreVote = true
 	ticks(s, s.electionTimeout-1)
 	require.Equal(t, Follower, s.state)
@@ -381,7 +428,7 @@ func TestFollowerBecomesCandidateAfterTimeout(t *testing.T) {
 // "On conversion to candidate, start election: increment currentTerm; vote for self;
 // reset election timer; send RequestVote RPCs to all other servers"
 func TestCandidateStartsElection(t *testing.T) {
-	s := newServer(t, 3, 1, 2)
+	s := setup{voters: 3, logTerms: []Term{1, 2}}.start(t)
 	s.cfg.NoPreVote = true
 	s.electionElapsed = 7
 	s.ElectionTimeout()
@@ -397,7 +444,7 @@ func TestCandidateStartsElection(t *testing.T) {
 
 // "If votes received from majority of servers: become leader"
 func TestMajorityOfVotesMakesLeader(t *testing.T) {
-	s := newServer(t, 5, 1)
+	s := setup{voters: 5, logTerms: []Term{1}}.start(t)
 	s.campaign()
 	s.grant("n2", false)
 	s.grant("n2", false)
@@ -424,11 +471,12 @@ func TestElectionOutcomes(t *testing.T) {
 		{5, []bool{false, true, false, true}, Leader},
 	} {
 		t.Run(fmt.Sprint(c.voters, c.replies), func(t *testing.T) {
-			s := newServer(t, c.voters, 1)
+			s := setup{voters: c.voters, logTerms: []Term{1}}.start(t)
 			s.campaign()
 			for k, granted := range c.replies {
 				voter := s.Configuration().Members[k+1].ID
-				s.HandleRequestVoteReply(voter, vote(2, 1, 1), RequestVoteReply{Term: 2, VoteGranted: granted})
+				request := requestVote{term: 2, lastIndex: 1, lastTerm: 1}.args()
+				s.HandleRequestVoteReply(voter, request, RequestVoteReply{Term: 2, VoteGranted: granted})
 			}
 			require.Equal(t, c.want, s.state)
 		})
@@ -437,9 +485,9 @@ func TestElectionOutcomes(t *testing.T) {
 
 // "If AppendEntries RPC received from new leader: convert to follower"
 func TestCandidateFollowsLeaderOfItsTerm(t *testing.T) {
-	s := newServer(t, 3, 1)
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
 	s.campaign()
-	s.HandleAppendEntries(from(2, 1, 1))
+	s.HandleAppendEntries(appendEntries{term: 2, prevIndex: 1, prevTerm: 1}.args())
 	require.Equal(t, Follower, s.state)
 	require.Equal(t, NodeID("n2"), s.leaderID)
 	require.Equal(t, NodeID("n1"), s.votedFor, "or it could vote twice in the term")
@@ -447,7 +495,7 @@ func TestCandidateFollowsLeaderOfItsTerm(t *testing.T) {
 
 // "If election timeout elapses: start new election"
 func TestCandidateStartsNewElectionAfterTimeout(t *testing.T) {
-	s := newServer(t, 3, 1)
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
 	s.cfg.NoPreVote = true
 	s.ElectionTimeout()
 	s.settle()
@@ -461,7 +509,7 @@ func TestCandidateStartsNewElectionAfterTimeout(t *testing.T) {
 func TestTimeoutsOfCandidatesRarelyCollide(t *testing.T) {
 	testkit.SkipIfExercise(t, "resetElectionTimer")
 	const rounds = 1000
-	s := newServer(t, 5, 1)
+	s := setup{voters: 5, logTerms: []Term{1}}.start(t)
 	s.cfg.NoPreVote = true
 	collisions := 0
 	for range rounds {
@@ -483,7 +531,7 @@ func TestTimeoutsOfCandidatesRarelyCollide(t *testing.T) {
 
 // "Upon election: send initial empty AppendEntries RPCs (heartbeat) to each server"
 func TestNewLeaderSendsHeartbeats(t *testing.T) {
-	s := newServer(t, 3, 1)
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
 	s.campaign()
 	s.takeSent()
 	s.grant("n2", false)
@@ -495,7 +543,7 @@ func TestNewLeaderSendsHeartbeats(t *testing.T) {
 
 // "repeat during idle periods to prevent election timeouts (§5.2)"
 func TestHeartbeatsRepeatDuringIdlePeriods(t *testing.T) {
-	s := newServer(t, 3, 1)
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
 	s.elect()
 	s.answer("n2")
 	s.answer("n3")
@@ -512,7 +560,7 @@ func TestHeartbeatsRepeatDuringIdlePeriods(t *testing.T) {
 // "If command received from client: append entry to local log, respond after entry
 // applied to state machine (§5.3)". Package replica responds.
 func TestCommandIsAppliedOnceCommitted(t *testing.T) {
-	s := newServer(t, 3, 1)
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
 	s.elect()
 	s.answer("n2")
 	s.takeSent()
@@ -532,7 +580,7 @@ func TestCommandIsAppliedOnceCommitted(t *testing.T) {
 // entries starting at nextIndex"
 func TestEntriesAreSentStartingAtNextIndex(t *testing.T) {
 	testkit.SkipIfExercise(t, "buildAppendEntries")
-	s := newServer(t, 3, 1)
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
 	s.elect()
 	s.answer("n2")
 	s.takeSent()
@@ -547,7 +595,7 @@ func TestEntriesAreSentStartingAtNextIndex(t *testing.T) {
 
 // "If successful: update nextIndex and matchIndex for follower (§5.3)"
 func TestSuccessRaisesNextIndexAndMatchIndex(t *testing.T) {
-	s := newServer(t, 3, 1)
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
 	s.elect()
 	s.answer("n2")
 	s.takeSent()
@@ -580,7 +628,8 @@ func TestLogsOfFigure7BecomeTheLeaders(t *testing.T) {
 		"f": {1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
-			leader, follower := newServer(t, 3, 1, 1, 1, 4, 4, 5, 5, 6, 6, 6), newServer(t, 3, terms...)
+			leader := setup{voters: 3, logTerms: []Term{1, 1, 1, 4, 4, 5, 5, 6, 6, 6}}.start(t)
+			follower := setup{voters: 3, logTerms: terms}.start(t)
 			leader.observeTerm(7)
 			leader.elect() // "for term 8"
 			leader.replicateTo(follower)
@@ -593,7 +642,7 @@ func TestLogsOfFigure7BecomeTheLeaders(t *testing.T) {
 // "If there exists an N such that N > commitIndex, a majority of matchIndex[i] >= N,
 // and log[N].term == currentTerm: set commitIndex = N (§5.3, §5.4)"
 func TestCommitNeedsMajorityAndCurrentTerm(t *testing.T) {
-	s := newServer(t, 5, 1, 2) // 2@2 is of an older term
+	s := setup{voters: 5, logTerms: []Term{1, 2}}.start(t) // 2@2 is of an older term
 	s.elect()
 	s.takeSent()
 	ok := AppendEntriesReply{Term: s.currentTerm, Success: true}
@@ -628,7 +677,7 @@ func TestCommitmentByClusterSize(t *testing.T) {
 		{3, []NodeID{"n2", "n3"}, true},
 	} {
 		t.Run(fmt.Sprint(c.voters, c.followers), func(t *testing.T) {
-			s := newServer(t, c.voters, 1)
+			s := setup{voters: c.voters, logTerms: []Term{1}}.start(t)
 			s.elect()
 			for _, follower := range c.followers {
 				s.answer(follower)
