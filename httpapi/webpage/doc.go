@@ -6,7 +6,24 @@
 //
 //   - webpage.go: finding a file, and its security headers.
 //   - index.html and style.css: the layout.
-//   - cluster.js: the cluster's status and history.
-//   - keys.js: the key editor.
-//   - dom.js: helpers that both scripts use.
+//   - cluster.js: polling the cluster's report, and moving the cursor.
+//   - figures.js: turning the report into figures and words.
+//   - panels.js: putting the figures on the page.
+//   - timeline.js and charts.js: the time range, and the SVG drawings along it.
+//   - keys.js and editor.js: the list of keys, and the dialog that edits a key.
+//   - api.js, format.js and dom.js: helpers for requests, numbers and elements.
+//
+// # Adding a figure
+//
+// Extend one function of figures.js:
+//
+//   - clusterFigures, for the line under the heading.
+//   - nodeFigures, for a line in each node's status.
+//   - requestFigures, for a chart. Also add its panel to the section "requests" of index.html.
+//
+// Their report is the response of GET /v1/cluster, which kvstore/api/report.go declares. If you add a
+// field, fill it in kvstore/cluster/internal/monitor/report.go, and describe it in httpapi/openapi.yaml.
+//
+// The files are embedded, so restart "make run" to see a change. The tests in page_test.go open the
+// web UI in Chromium with a fixed report, and need no cluster.
 package webpage

@@ -1,12 +1,13 @@
-// What all parts of the page need. Text never becomes markup.
+// Helpers for building the page. They never parse text as markup.
 
-const drawn = new Set(['svg', 'line', 'path', 'text', 'title'])
+const svgNamespace = 'http://www.w3.org/2000/svg'
+const svgTags = new Set(['svg', 'line', 'path', 'text', 'title'])
 
 export const $ = (id) => document.getElementById(id)
 
 // el makes an element. Attributes and children that are undefined or false are left out.
-export function el(name, attributes = {}, ...children) {
-  const element = drawn.has(name) ? document.createElementNS('http://www.w3.org/2000/svg', name) : document.createElement(name)
+export function el(tag, attributes = {}, ...children) {
+  const element = svgTags.has(tag) ? document.createElementNS(svgNamespace, tag) : document.createElement(tag)
   for (const [key, value] of Object.entries(attributes)) {
     if (value !== undefined && value !== false) element.setAttribute(key, value)
   }
@@ -14,8 +15,7 @@ export function el(name, attributes = {}, ...children) {
   return element
 }
 
-export const number = (n) => n.toLocaleString('en')
-
-// ask makes a request to this node. If the address of the page has a token, as in x:token@localhost,
-// fetch refuses a path alone.
-export const ask = (path, options) => fetch(location.origin + path, options)
+// setText leaves unchanged text alone, so that it stays selected and a screen reader does not repeat it.
+export function setText(element, text) {
+  if (element.textContent !== text) element.textContent = text
+}

@@ -1,0 +1,56 @@
+// The requests that the web UI sends, all to the node that served it.
+
+const keysPerPage = 12
+
+// send uses an absolute URL, because fetch rejects a relative URL if the page's address has a token,
+// as in x:token@localhost.
+const send = (path, options) => fetch(location.origin + path, options)
+
+// errorFrom converts a failed response. If the token lacks a permission, the error has the token's scope.
+async function errorFrom(response) {
+  const { code, detail, scope } = await response.json().catch(() => ({}))
+  const error = new Error(detail ?? `The node responded with status ${response.status}.`)
+  return Object.assign(error, { code, scope })
+}
+
+export async function fetchReport() {
+  const response = await send('/v1/cluster', { signal: AbortSignal.timeout(3000) })
+  if (!response.ok) throw await errorFrom(response)
+  return response.json()
+}
+
+// fetchKeys returns a page of keys, and whether more follow. A response holds about 1 MiB, so fetchKeys
+// omits the values if they would shorten the page.
+export async function fetchKeys({ prefix, after, stale = false, values = true }) {
+  const query = new URLSearchParams({ prefix, after, limit: keysPerPage, values })
+  if (stale) query.set('consistency', 'stale')
+  const response = await send(`/v1/kv?${query}`, { signal: AbortSignal.timeout(5000) })
+  if (!response.ok) throw await errorFrom(response)
+
+  const body = await response.text()
+  const lines = body.trim().split('\n').map((line) => JSON.parse(line))
+  const keys = lines.slice(0, -1)
+  const { more } = lines.at(-1)
+  const isShortened = more && keys.length < keysPerPage
+  if (isShortened && values) return fetchKeys({ prefix, after, stale, values: false })
+  return { keys, more }
+}
+
+// fetchKey returns a key's index and TTL, and either its value or the problem with reading it as text.
+export async function fetchKey(key) {
+  const response = await send(`/get?${new URLSearchParams({ key })}`)
+  const digits = response.headers.get('ETag')?.match(/\d+/) // A proxy that compresses adds W/.
+  const ttl = Number(response.headers.get('Dbdb-Ttl')) || undefined
+  const { data, detail } = await response.json()
+  return { index: Number(digits ?? 0), ttl, value: data, problem: detail }
+}
+
+// apply sends a write. Like fetch, it throws a TypeError if no response arrives.
+export async function apply(operation) {
+  const response = await send('/apply', {
+    method: 'POST',
+    headers: { 'Content-Type': 'application/json' },
+    body: JSON.stringify(operation),
+  })
+  if (!response.ok) throw await errorFrom(response)
+}
