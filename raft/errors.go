@@ -13,6 +13,8 @@ var (
 	ErrNoLeader = errors.New("raft: no leader")
 	// ErrBusy means that too many requests are pending.
 	ErrBusy = errors.New("raft: too many pending requests")
+	// ErrTooLarge means that the transport could not carry a command to the other members.
+	ErrTooLarge = errors.New("raft: the command is too large for the transport")
 	// ErrStopped means that this server is stopping.
 	ErrStopped = errors.New("raft: stopped")
 	// ErrOutcomeUnknown means that the request may or may not take effect. For example, a leader

@@ -167,6 +167,15 @@ func (c *Client) AppendEntries(to raft.NodeID, a raft.AppendEntriesArgs, done fu
 	c.start(to, forRaft, call, timeout)
 }
 
+// MaxCommandBytes returns the size of the largest command that every leader can send, whatever its ID
+// and term are. A node rejects larger commands, so a transport that wraps a Client should have this
+// method too.
+func (c *Client) MaxCommandBytes() int {
+	// The rest of the frame is the leader's ID, and numbers that take this much at their largest.
+	const numberBytes = 93
+	return MaxFrameBytes - raft.MaxNodeIDBytes - numberBytes
+}
+
 // InstallSnapshot sends a snapshot chunk to a server.
 func (c *Client) InstallSnapshot(to raft.NodeID, a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply, error)) {
 	call := newCall(kindInstallSnapshotArgs, a, EncodeInstallSnapshotArgs, DecodeInstallSnapshotReply, done)

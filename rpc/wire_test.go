@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"flag"
+	"math"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -159,4 +160,16 @@ func allocated() uint64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return m.TotalAlloc
+}
+
+func TestLargestCommandExactlyFillsAFrameInTheWorstCase(t *testing.T) {
+	command := make([]byte, new(Client).MaxCommandBytes())
+	a := raft.AppendEntriesArgs{
+		Term: raft.MaxTerm, LeaderID: raft.NodeID(strings.Repeat("n", raft.MaxNodeIDBytes)),
+		PrevLogIndex: raft.MaxIndex - 1, PrevLogTerm: raft.MaxTerm, LeaderCommit: raft.MaxIndex,
+		ReadRound: math.MaxUint64, Session: math.MaxUint64,
+		Entries: []raft.Entry{{Index: raft.MaxIndex, Term: raft.MaxTerm, Kind: raft.EntryCommand, Data: command}},
+	}
+	frame := frameOf(t, kindAppendEntriesArgs, math.MaxUint64, encode(nil, a))
+	assert.Equal(t, MaxFrameBytes, len(frame)-prefixBytes)
 }

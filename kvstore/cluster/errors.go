@@ -36,6 +36,8 @@ func (s *Server) Explain(err error) *api.Problem {
 		return api.NoLeader.Because("%s", s.noLeaderDetail())
 	case errors.Is(err, raft.ErrBusy):
 		return api.Busy.Because("too many requests are waiting on this node; nothing was done")
+	case errors.Is(err, raft.ErrTooLarge):
+		return api.BodyTooLarge.Because("the write is too large; nothing was done")
 	case errors.Is(err, raft.ErrBadMember):
 		return api.TooManyMembers.Because("a cluster has at most %d members; nothing was done", raft.MaxMembers)
 	case errors.Is(err, raft.ErrConfigurationBusy):

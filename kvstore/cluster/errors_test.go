@@ -24,6 +24,7 @@ func TestEveryErrorHasItsAnswer(t *testing.T) {
 		raft.ErrNotLeader:         "503 no_leader: node1 can reach 1 of 2 voters; not reachable: node2 (localhost:2222)",
 		raft.ErrNoLeader:          "503 no_leader: node1 can reach 1 of 2 voters; not reachable: node2 (localhost:2222)",
 		raft.ErrBusy:              "429 busy: too many requests are waiting on this node; nothing was done",
+		raft.ErrTooLarge:          "413 body_too_large: the write is too large; nothing was done",
 		raft.ErrStopped:           "503 stopping: this node is stopping; nothing was done",
 		raft.ErrOutcomeUnknown:    "504 outcome_unknown: the write may or may not have taken effect; retry only if it is idempotent, or with the same Idempotency-Key. node1 can reach 1 of 2 voters; not reachable: node2 (localhost:2222)",
 		raft.ErrConfigurationBusy: "503 configuration_busy: another membership change is in progress; nothing was done",

@@ -121,8 +121,8 @@ func (s *Server) servePeer(ctx context.Context, p procedure, args []byte) (body 
 func (s *Server) dispatch(ctx context.Context, p procedure, args []byte) ([]byte, error) {
 	switch p {
 	case applyCommand:
-		// The leader validates a forwarded command itself, because an entry that is too large for an
-		// AppendEntries request would stop all replication.
+		// The leader validates a forwarded command itself, because every node must apply a committed
+		// entry.
 		if err := kvstore.Validate(args); err != nil {
 			return nil, err
 		}

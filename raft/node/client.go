@@ -18,6 +18,9 @@ import (
 // Apply replicates a command and returns the state machine's result. A server that is not the
 // leader returns raft.ErrNotLeader. The log keeps cmd, so the caller must not change it afterwards.
 //
+// If the Transport has a method MaxCommandBytes() int, a larger command gets raft.ErrTooLarge, unless
+// the cluster has only one member. The limit of rpc.Client is just under 16 MiB.
+//
 // If ctx ends before the node has started the request, Apply returns ctx.Err() and the command has
 // no effect. If ctx ends later, Apply returns raft.ErrOutcomeUnknown.
 func (n *Node) Apply(ctx context.Context, cmd []byte) (replica.Result, error) {

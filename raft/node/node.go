@@ -54,6 +54,14 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
+// maxCommandBytes returns the Transport's limit on the size of a command, or 0 if it has none.
+func (c Config) maxCommandBytes() int {
+	if limited, ok := c.Transport.(interface{ MaxCommandBytes() int }); ok {
+		return limited.MaxCommandBytes()
+	}
+	return 0
+}
+
 // Node is one running server. Its methods may be called from any goroutine.
 type Node struct {
 	cfg       Config
@@ -122,6 +130,7 @@ func Open(cfg Config) (*Node, error) {
 		MaxReads:         cfg.MaxRequests,
 		SnapshotBytes:    cfg.SnapshotBytes,
 		MaxUnsavedBytes:  cfg.MaxUnsavedBytes,
+		MaxCommandBytes:  cfg.maxCommandBytes(),
 		Failed:           n.fail,
 		Forged:           n.logForged,
 	}, cfg.Restored)

@@ -36,6 +36,14 @@ func TestClientsShareFsyncs(t *testing.T) {
 	})
 }
 
+func TestTransportWithoutALimitCarriesLargeCommands(t *testing.T) {
+	noSnapshots := func(cfg *Config) { cfg.SnapshotBytes = 1 << 30 }
+	start(t, 2, noSnapshots, func(t *testing.T, c *cluster) {
+		_, err := c.leader().Apply(t.Context(), make([]byte, 17<<20))
+		require.NoError(t, err)
+	})
+}
+
 func TestIsolatedLeaderReportsAnUnknownOutcome(t *testing.T) {
 	start(t, 3, nil, func(t *testing.T, c *cluster) {
 		l := c.leader()

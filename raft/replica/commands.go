@@ -19,6 +19,10 @@ func (p *Replica) Propose(cmd []byte, done func(Result, error)) {
 		done(Result{}, raft.ErrStopped)
 		return
 	}
+	if p.isTooLarge(cmd) {
+		done(Result{}, raft.ErrTooLarge)
+		return
+	}
 	if p.unsaved > p.cfg.MaxUnsavedBytes {
 		done(Result{}, raft.ErrBusy)
 		return
@@ -30,6 +34,13 @@ func (p *Replica) Propose(cmd []byte, done func(Result, error)) {
 		return
 	}
 	p.waiters.add(index, term, done)
+}
+
+// isTooLarge reports whether cmd would have to be sent to another member, and cannot be. Its entry
+// would block all later entries.
+func (p *Replica) isTooLarge(cmd []byte) bool {
+	limit := p.cfg.MaxCommandBytes
+	return limit > 0 && len(cmd) > limit && len(p.raft.Configuration().Members) > 1
 }
 
 // applyCommitted applies newly committed entries in log order, and then serves the reads that

@@ -30,6 +30,9 @@ type Config struct {
 	// followers' disks are enough to commit entries, so committed entries would fill the memory of a
 	// leader whose disk hangs. Default 64 MiB.
 	MaxUnsavedBytes int
+	// MaxCommandBytes is the size of the largest command that Transport can carry. A larger command
+	// gets raft.ErrTooLarge, unless the cluster has only one member. By default, there is no limit.
+	MaxCommandBytes int
 	// Failed is called when the replica cannot continue, and the process must then exit. The error
 	// is either a disk error, after which data may be lost, or a raft.ErrNewerVersion.
 	Failed func(error)
