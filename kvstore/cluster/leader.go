@@ -51,6 +51,10 @@ func leaderOf(info Info) (leader raft.Member, isLocal bool, err error) {
 	if monitor.Removed(info) {
 		return raft.Member{}, false, errRemoved
 	}
+	// The founder of a forming cluster stops its node only to reopen it, so its requests keep waiting.
+	if info.Stopped && info.Forming == "" {
+		return raft.Member{}, false, raft.ErrStopped
+	}
 	leader, known := info.Configuration.Member(info.Leader)
 	if !known || leader.ID == info.ID {
 		return raft.Member{}, false, raft.ErrNotLeader
@@ -103,7 +107,7 @@ func awaitLeaderChange(ctx context.Context, info Info) bool {
 // afterLeaderChange calls f on a new goroutine once info may name the wrong leader, unless stop is
 // called first.
 func afterLeaderChange(info Info, f func()) (stop func() bool) {
-	if info.SameLeader == nil {
+	if info.SameLeader == nil || info.Stopped {
 		// No node.Node announces changes, as in a process that has not joined a cluster yet.
 		return time.AfterFunc(retryPause, f).Stop
 	}

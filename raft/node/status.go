@@ -26,13 +26,16 @@ type Status struct {
 	// Replaying is set until the state machine has applied the log with which this server started, or
 	// a first entry if it had none. Until then, the state machine may lack any amount of its data.
 	Replaying bool
+	// Stopped is set in a node's final status, which describes a follower without a leader.
+	Stopped bool
 	// SameLeader ends once a newer Status has another Leader or Term, or reports this server's
-	// removal. A request can wait for it instead of polling for a leader. It does not end when the
-	// node stops, so also wait for Node.Done or for a deadline.
+	// removal. A request can wait for it instead of polling for a leader. A stopped node has no
+	// newer Status, so also wait for Node.Done or for a deadline.
 	SameLeader context.Context `json:"-"`
 }
 
-// Status returns the node's state after the latest batch of events. It never waits.
+// Status returns the node's state after the latest batch of events. It never waits. The caller must
+// not modify the slices in the result, which are shared.
 func (n *Node) Status() Status { return *n.status.Load() }
 
 // publishStatus makes the current state visible to Status, and logs the changes that matter to an
@@ -48,6 +51,17 @@ func (n *Node) publishStatus() {
 	n.logConfiguration(previous, current)
 	n.logLostEntries(previous, current)
 	n.logSnapshotProgress(current)
+}
+
+// publishFinalStatus keeps a stopped node from claiming to lead, or to know who does.
+func (n *Node) publishFinalStatus() {
+	final := n.Status()
+	final.Stopped = true
+	final.State = raft.Follower
+	final.Leader = ""
+	final.Votes = nil
+	final.Peers = nil
+	n.storeStatus(n.status.Load(), &final)
 }
 
 // storeStatus replaces the published status. If the leader has changed, it then wakes the waiting
