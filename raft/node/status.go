@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"encoding/gob"
 	"time"
 
 	"dbdb/raft"
@@ -73,7 +74,8 @@ func (n *Node) storeStatus(previous, current *Status) {
 		return
 	}
 	endPrevious := n.endSameLeader
-	current.SameLeader, n.endSameLeader = context.WithCancel(context.Background())
+	sameLeader, end := context.WithCancel(context.Background())
+	current.SameLeader, n.endSameLeader = &gobContext{sameLeader}, end
 	n.status.Store(current)
 	if endPrevious != nil {
 		endPrevious()
@@ -115,3 +117,16 @@ func isStalled(previous, current *raft.Status) bool {
 
 // awaitsCommit reports whether the server knows of entries beyond its commit index.
 func awaitsCommit(s *raft.Status) bool { return max(s.LastIndex, s.LeaderCommit) > s.CommitIndex }
+
+// gobContext lets gob, and thus net/rpc, encode a Status: gob has no tag that would skip SameLeader.
+// A decoded context never ends.
+type gobContext struct{ context.Context }
+
+func init() { gob.RegisterName("dbdb/raft/node.gobContext", &gobContext{}) }
+
+func (*gobContext) GobEncode() ([]byte, error) { return nil, nil }
+
+func (c *gobContext) GobDecode([]byte) error {
+	c.Context = context.Background()
+	return nil
+}

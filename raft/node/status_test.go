@@ -1,6 +1,8 @@
 package node
 
 import (
+	"bytes"
+	"encoding/gob"
 	"errors"
 	"testing"
 
@@ -33,4 +35,21 @@ func TestStoppedNodeDoesNotClaimToLead(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestGobEncodesStatus(t *testing.T) {
+	start(t, 3, nil, func(t *testing.T, c *cluster) {
+		sent := c.leader().Status()
+		var encoded bytes.Buffer
+		require.NoError(t, gob.NewEncoder(&encoded).Encode(sent))
+
+		var received Status
+		require.NoError(t, gob.NewDecoder(bytes.NewReader(encoded.Bytes())).Decode(&received))
+		assert.Equal(t, sent.Status, received.Status)
+		assert.NoError(t, received.SameLeader.Err())
+
+		var olderRelease struct{ raft.Status }
+		require.NoError(t, gob.NewDecoder(&encoded).Decode(&olderRelease))
+		assert.Equal(t, sent.Status, olderRelease.Status)
+	})
 }
