@@ -61,6 +61,17 @@ type Transport interface {
 
 // StateMachine is the state that the servers replicate. It must be deterministic: the same commands
 // in the same order must produce the same state on every server.
+//
+// Apply, Snapshot and Restore's install function run on the goroutine that sends heartbeats. If a
+// batch of commands or a Snapshot outlasts the election timeout (200 ms by default), the leader may
+// be replaced. So encode a large state in WriteTo, and if Apply is slow, raise
+// node.Config.TickInterval on all servers. These methods must not wait for the node, as Node.Apply
+// and Node.Read do: that is a deadlock.
+//
+// A restart restores the last snapshot, if there is one, and applies the later commands again. A
+// state machine with its own disk must therefore either start empty, or store each command's index
+// atomically with its changes and in its snapshots, and skip the commands up to that index. It needs
+// no fsync per command, because the log is durable.
 type StateMachine interface {
 	// Apply applies the command at index i, and returns the result for the client. The state
 	// machine may keep cmd, which never changes. Apply returns no error, because a server that
