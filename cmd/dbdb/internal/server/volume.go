@@ -41,7 +41,7 @@ func roomFor(dir string) (int64, error) {
 	if err := syscall.Statfs(dir, &volume); err != nil {
 		return 0, err
 	}
-	room := int64(volume.Bavail) * int64(volume.Bsize)
+	room := freeBytes(volume)
 	// The slash makes Walk follow a symbolic link. Unreadable folders, such as lost+found, are skipped.
 	err := filepath.Walk(dir+"/", func(_ string, file fs.FileInfo, err error) error {
 		if err == nil {

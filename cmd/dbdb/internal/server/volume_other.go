@@ -1,0 +1,7 @@
+//go:build !linux
+
+package server
+
+import "syscall"
+
+func freeBytes(volume syscall.Statfs_t) int64 { return int64(volume.Bavail) * int64(volume.Bsize) }
