@@ -51,8 +51,9 @@ func (s *server) join(ctx context.Context, addrs []string) (id string, err error
 
 // isFinal reports whether a retry is pointless. Missing voters may return, and DNS may lag.
 func isFinal(err error) bool {
-	problem, rejected := errors.AsType[*api.Problem](err)
-	return rejected && problem.Code != api.WouldLoseQuorum.Code && problem.Code != api.WrongAddress.Code || errors.Is(err, ErrConfig)
+	_, rejected := errors.AsType[*api.Problem](err)
+	transient := hasCode(err, api.WouldLoseQuorum.Code, api.WrongAddress.Code)
+	return (rejected && !transient) || errors.Is(err, ErrConfig)
 }
 
 // tryJoin tries each address once, and returns the last error if all fail.
@@ -117,14 +118,27 @@ func (s *server) sendJoin(ctx context.Context, addr string, request cluster.Join
 	var members api.MembersReply
 	status, body := cluster.ReadReply(reply)
 	err = decodeResponse(addr, transport.Response{Status: status, Body: body}, &members)
-	if why, ok := errors.AsType[*api.Problem](err); ok && strings.Contains(why.Detail, "dbdb members remove") {
-		command := cmp.Or(why.Command, why.Detail) // older leaders send no Command, but end Detail with it
-		why.Detail = strings.Replace(why.Detail, command, command+" --http "+addr+s.cfg.ClientFlags, 1)
+	if rejection, ok := errors.AsType[*api.Problem](err); ok {
+		completeRemovalCommand(rejection, " --http "+addr+s.cfg.ClientFlags)
 	}
 	if err == nil {
 		s.backend.inviter.Store(&api.Invitation{Cluster: member.Cluster, ID: string(member.Self), RaftAddr: raftAddr})
 	}
 	return members, err
+}
+
+// completeRemovalCommand adds flags to the command in p.Detail, if p suggests removing a member.
+func completeRemovalCommand(p *api.Problem, flags string) {
+	if !hasCode(p, api.NameTaken.Code, api.WouldLoseQuorum.Code) {
+		return
+	}
+	switch {
+	case p.Command != "":
+		p.Detail = strings.Replace(p.Detail, p.Command, p.Command+flags, 1)
+	case strings.Contains(p.Detail, "dbdb members remove"):
+		// Releases before 0.4.0 send no Command, but end Detail with it.
+		p.Detail += flags
+	}
 }
 
 var (
@@ -158,7 +172,7 @@ func (s *server) findMember(ctx context.Context, addr string) (member rpc.Identi
 	// The member's loopback may not be ours. If it is, its IP address stays, because the invitation may name
 	// another node than the one at addr.
 	asked, _, _ := net.SplitHostPort(addr)
-	if host == "localhost" || cluster.IsLoopback(host) && !cluster.IsLoopback(asked) {
+	if host == "localhost" || (cluster.IsLoopback(host) && !cluster.IsLoopback(asked)) {
 		host = asked
 	}
 	return rpc.Identity{Cluster: i.Cluster, Self: raft.NodeID(i.ID)}, net.JoinHostPort(host, port), nil
