@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"os/exec"
 	"path"
 	"runtime"
 	"slices"
@@ -99,8 +100,21 @@ func Locate(events []Event) {
 	}
 }
 
-// projectRoot returns the directory in which this program was compiled, with a final slash.
-func projectRoot() string {
+// projectRoot returns the directory of the project's sources, with a final slash.
+func projectRoot() string { return directoryOf(sourcePrefix()) }
+
+// directoryOf returns the directory for which a prefix of source files stands. With -trimpath, the prefix is
+// only the module's name, so the go command must find the module.
+func directoryOf(prefix string) string {
+	if path.IsAbs(prefix) {
+		return prefix
+	}
+	goMod, _ := exec.Command("go", "env", "GOMOD").Output() // After an error, the result is the working directory.
+	return path.Dir(string(goMod)) + "/"
+}
+
+// sourcePrefix returns what precedes the names of the project's files in a stack trace.
+func sourcePrefix() string {
 	_, file, _, _ := runtime.Caller(0)
 	return strings.TrimSuffix(file, "tests/study/timeline/events.go")
 }
@@ -129,7 +143,7 @@ func source() (line, function string) {
 		isShipped := strings.HasPrefix(frame.Function, "dbdb/") && !strings.HasPrefix(frame.Function, "dbdb/tests/")
 		onlyReports := slices.Contains([]string{"trace.go", "logging.go", "debuglog.go"}, path.Base(frame.File))
 		if isShipped && !onlyReports {
-			return fmt.Sprintf("%s:%d", strings.TrimPrefix(frame.File, projectRoot()), frame.Line), shortName(frame.Function)
+			return fmt.Sprintf("%s:%d", strings.TrimPrefix(frame.File, sourcePrefix()), frame.Line), shortName(frame.Function)
 		}
 		if !more {
 			return "", ""

@@ -62,7 +62,8 @@ func TestTourShowsTodaysTimelines(t *testing.T) {
 }
 
 func TestTimelinesPointAtNoTraceOrLogCall(t *testing.T) {
-	if len(mutant.StudentFiles(projectRoot())) > 0 {
+	root := projectRoot()
+	if len(mutant.StudentFiles(root)) > 0 {
 		t.Skip("the course hides the shipped rules")
 	}
 	var timelines strings.Builder
@@ -72,7 +73,7 @@ func TestTimelinesPointAtNoTraceOrLogCall(t *testing.T) {
 	places := regexp.MustCompile(`(\S+\.go):(\d+)`).FindAllStringSubmatch(timelines.String(), -1)
 	require.NotEmpty(t, places)
 	for _, place := range places {
-		text, err := os.ReadFile(projectRoot() + place[1])
+		text, err := os.ReadFile(root + place[1])
 		require.NoError(t, err)
 		line, _ := strconv.Atoi(place[2])
 		code := strings.Split(string(text), "\n")[line-1]
@@ -90,4 +91,8 @@ func TestToursBreakpointsAreOnFunctionsThatItLinksTo(t *testing.T) {
 		name := strings.NewReplacer("(*", "", ")", "").Replace(breakpoint[1])
 		require.True(t, strings.Contains(string(tour), name+"`]("), "the tour does not link to %s", name)
 	}
+}
+
+func TestSourcesAreFoundInABuildWithTrimpath(t *testing.T) {
+	require.FileExists(t, directoryOf("dbdb/")+"raft/rules.go")
 }
