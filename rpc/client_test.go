@@ -592,3 +592,16 @@ func TestPreVoteThatTimesOutLosesNoVote(t *testing.T) {
 		require.NoError(t, (<-vote).err)
 	})
 }
+
+// A TCP proxy accepts a connection, and closes it when it cannot reach its node.
+func TestClosedHandshakeSuggestsADeadPeerBehindAProxy(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, c *Client, n *network) {
+		result := start(c.AppendEntries, heartbeat())
+		conn, err := n.Accept()
+		require.NoError(t, err)
+		_, _, err = readEnvelope(newRawConn(t, conn).in)
+		require.NoError(t, err)
+		require.NoError(t, conn.Close())
+		assert.ErrorContains(t, (<-result).err, "down behind a proxy")
+	})
+}

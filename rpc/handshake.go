@@ -73,9 +73,10 @@ type RefusedError struct {
 
 func (e *RefusedError) Error() string { return "connection refused: " + e.Reason }
 
-// errNoWelcome reports that the peer closed the connection during the handshake. The likely cause
-// is that only one side has a cluster key.
-var errNoWelcome = errors.New("the other node closed the connection during the handshake: do both have the same --cluster-key?")
+// errNoWelcome reports that the peer closed the connection during the handshake. A TCP proxy
+// whose node is down looks the same as a node that disagrees about using a cluster key.
+var errNoWelcome = errors.New("the connection was closed during the handshake: " +
+	"is the node down behind a proxy, or does only one side have a --cluster-key?")
 
 // A hello is the first message on a connection. It describes the dialing server.
 type hello struct {

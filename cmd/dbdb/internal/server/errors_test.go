@@ -85,3 +85,22 @@ func TestErrListenLeavesNothingBehind(t *testing.T) {
 		assert.NoDirExists(t, cfg.DataDir)
 	}
 }
+
+// A Raft port is silent until its node has a cluster, and then closes the connection of an HTTP client.
+func TestPeersWithARaftPortAsksForTheHTTPPort(t *testing.T) {
+	for _, hasCluster := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			var node1, node2 server.Config
+			c := newUnstarted(t, 2, saveConfig("node1", &node1), saveConfig("node2", &node2))
+			raftAddrs := []string{fmt.Sprint(node1.Bind, ":", node1.RaftPort)}
+			node1.Bootstrap, node1.Join, node1.Peers = true, nil, nil
+			node2.Bootstrap, node2.Join, node2.Peers = false, nil, raftAddrs
+			if !hasCluster {
+				node1.Bootstrap, node1.Peers = false, raftAddrs
+			}
+			start(t, node1)
+			start(t, node2)
+			c.awaitResponse(c.Nodes[1], "GET", "/join", 503, "is that the HTTP port")
+		})
+	}
+}

@@ -36,7 +36,7 @@ func accessError(addr string, resp transport.Response, err error) error {
 	case untrusted || errors.Is(err, http.ErrSchemeMismatch):
 		return noAccess(addr, history.RootCause(err).Error())
 	case transport.IsUnresponsive(err):
-		return noAccess(addr, "it accepts connections, but the request timed out")
+		return noAccess(addr, "it accepts connections, but the request timed out (is that the HTTP port of a running node?)")
 	case string(resp.Body) == transport.HTTPSRequired:
 		return noAccess(addr, "it uses HTTPS, which needs --tls-ca")
 	case p.Code == api.Unauthorized.Code:
