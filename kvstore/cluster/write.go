@@ -24,7 +24,7 @@ import (
 // Write replicates a command. It returns the command's result, and the leader to which it last sent
 // the command. Write retries after a leader change, for at most Options.WriteDeadline, but the
 // command takes effect at most once. The caller must not use cmd afterwards, because Write modifies
-// it and the log keeps a reference to it.
+// it and the backend may keep a reference to it.
 func (s *Server) Write(ctx context.Context, cmd []byte) (result replica.Result, leader raft.NodeID, err error) {
 	begin := time.Now()
 	defer func() { s.recordWrite(begin, result, err) }()

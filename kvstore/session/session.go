@@ -40,7 +40,7 @@ func NewClient() *Client { return &Client{opening: semaphore.NewWeighted(1)} }
 // once. The error raft.ErrOutcomeUnknown means that the command may have taken effect, or may still
 // take effect. After any other error, the command never takes effect.
 //
-// cmd must come from kvstore.Encode, without a session. Write modifies cmd and the log keeps it, so
+// cmd must come from kvstore.Encode, without a session. Write modifies cmd and send may keep it, so
 // the caller must not reuse it.
 func (c *Client) Write(ctx context.Context, cmd []byte, send Send) (replica.Result, error) {
 	// This loop repeats only if the state machine has evicted the session.
@@ -74,7 +74,7 @@ func (c *Client) Write(ctx context.Context, cmd []byte, send Send) (replica.Resu
 		}
 		// No earlier attempt reached a log, so it is safe to start over in a new session.
 		c.current.CompareAndSwap(s, nil)
-		cmd = bytes.Clone(cmd) // The log still holds the old bytes, so SetNumber must not change them.
+		cmd = bytes.Clone(cmd) // A log may still hold the old bytes, so SetNumber must not change them.
 	}
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"context"
 	"sync/atomic"
 
@@ -16,7 +17,7 @@ import (
 // Package raft explains the errors.
 
 // Apply replicates a command and returns the state machine's result. A server that is not the
-// leader returns raft.ErrNotLeader. The log keeps cmd, so the caller must not change it afterwards.
+// leader returns raft.ErrNotLeader. The log keeps a copy of cmd, so the caller may reuse its buffer.
 //
 // If the Transport has a method MaxCommandBytes() int, a larger command gets raft.ErrTooLarge, unless
 // the cluster has only one member. The limit of rpc.Client is just under 16 MiB.
@@ -24,7 +25,7 @@ import (
 // If ctx ends before the node has started the request, Apply returns ctx.Err() and the command has
 // no effect. If ctx ends later, Apply returns raft.ErrOutcomeUnknown.
 func (n *Node) Apply(ctx context.Context, cmd []byte) (replica.Result, error) {
-	return n.submit(ctx, applyOp{cmd}, raft.ErrOutcomeUnknown)
+	return n.submit(ctx, applyOp{bytes.Clone(cmd)}, raft.ErrOutcomeUnknown)
 }
 
 type applyOp struct{ cmd []byte }

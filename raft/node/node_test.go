@@ -21,6 +21,41 @@ import (
 
 // --- Clients ---
 
+func TestBufferMayBeReusedAfterApply(t *testing.T) {
+	start(t, 3, nil, func(t *testing.T, c *cluster) {
+		l, late := c.leader(), c.follower()
+		c.network.Disconnect(late)
+		var buffer []byte
+		for k := range 3 {
+			buffer = fmt.Append(buffer[:0], k)
+			_, err := l.Apply(t.Context(), buffer)
+			require.NoError(t, err)
+		}
+		c.network.Connect(late)
+		require.NoError(t, late.Read(t.Context()))
+		require.Equal(t, []string{"0", "1", "2"}, commands(late))
+	})
+}
+
+// reusingTimekeeper proposes a command at each tick, and then overwrites its buffer.
+type reusingTimekeeper struct{ machine }
+
+func (*reusingTimekeeper) Tick(_ raft.Term, propose func([]byte) error) {
+	buffer := []byte("tick")
+	_ = propose(buffer)
+	clear(buffer)
+}
+
+func TestTimekeeperMayReuseItsBuffer(t *testing.T) {
+	var m reusingTimekeeper
+	start(t, 1, func(cfg *Config) { cfg.StateMachine = &m }, func(t *testing.T, c *cluster) {
+		l := c.leader()
+		time.Sleep(time.Second)
+		require.NoError(t, l.Close())
+		require.Equal(t, []string{"tick"}, slices.Compact(m.commands))
+	})
+}
+
 func TestClientsShareFsyncs(t *testing.T) {
 	testkit.SkipIfExercise(t, "buildAppendEntries")
 	start(t, 3, nil, func(t *testing.T, c *cluster) {

@@ -109,6 +109,7 @@ type Sizer interface {
 type Timekeeper interface {
 	// Tick is called once per tick. The first argument is the current term if this server is the
 	// leader, and 0 otherwise. If propose returns nil, the command has entered the log in that
-	// term. If propose returns an error, the command will never enter the log.
+	// term. If propose returns an error, the command will never enter the log. Either way, Tick may
+	// reuse cmd.
 	Tick(leads raft.Term, propose func(cmd []byte) error)
 }

@@ -1,5 +1,7 @@
 package replica
 
+import "bytes"
+
 // This file passes each tick to the parts of a replica that measure time. A first reading can skip
 // it.
 
@@ -21,6 +23,6 @@ func (p *Replica) Tick() {
 // if Propose rejects the command at once.
 func (p *Replica) proposeForTimekeeper(cmd []byte) error {
 	var rejection error
-	p.Propose(cmd, func(_ Result, err error) { rejection = err })
+	p.Propose(bytes.Clone(cmd), func(_ Result, err error) { rejection = err })
 	return rejection
 }
