@@ -36,7 +36,7 @@ func TestTableHasMediansAndRatiosOfTheSameRound(t *testing.T) {
 func TestRowsAreFoundByName(t *testing.T) {
 	all, err := pickRows("", 1000)
 	require.NoError(t, err)
-	assert.Len(t, all, 35)
+	assert.Len(t, all, 36)
 	_, err = pickRows("set64,set65", 1000)
 	assert.ErrorContains(t, err, `no row "set65"`)
 }
