@@ -43,7 +43,7 @@ func TestBadValueIsReportedWithTheFlag(t *testing.T) {
 		{"--stop-delay", "it must be a duration, such as 10s", []string{"10", "-1s"}},
 		{"--advertise-host", `"http://x" is not a valid hostname`, []string{"http://x"}},
 		{"--join", `"localhost" is not host:port, such as localhost:8221`, []string{"localhost"}},
-		{"--join", `"https://localhost:8221" is not host:port, such as localhost:8221`, []string{"https://localhost:8221"}},
+		{"--join", `write host:port without https://, and use --tls-ca for HTTPS`, []string{"https://localhost:8221"}},
 		{"--join", `"" is not host:port, such as localhost:8221`, []string{"localhost:8221,"}},
 		{"--join", `"" is not a valid hostname, such as localhost:8221`, []string{":8221"}},
 		{"--join", `"localhost:0" has no port between 1 and 65535, such as localhost:8221`, []string{"localhost:0"}},
