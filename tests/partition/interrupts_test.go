@@ -33,13 +33,13 @@ func timeInterrupted(t *testing.T, call func()) (total time.Duration) {
 	return total
 }
 
-func TestSeededRuntimeInterruptsOnlyShippedCode(t *testing.T) {
+func TestTheSeededRuntimeInterruptsOnlyShippedCode(t *testing.T) {
 	needSeededRuntime(t)
 	assert.Positive(t, timeInterrupted(t, func() { kvstore.New().Applied() }))
 	assert.Zero(t, timeInterrupted(t, func() { new(apiHistory).writesSoFar() }))
 }
 
-func TestSeededRuntimeEndsADeadlockWithItsStacks(t *testing.T) {
+func TestTheSeededRuntimeEndsADeadlockWithItsStacks(t *testing.T) {
 	needSeededRuntime(t)
 	if isChild() {
 		seedRuntime(1, nil)
@@ -53,10 +53,12 @@ func TestSeededRuntimeEndsADeadlockWithItsStacks(t *testing.T) {
 	crash := describeCrash(string(output), child.ProcessState)
 	assert.Contains(t, crash.Summary, "has waited 5 s for a mutex")
 	assert.Contains(t, shortStack(crash.Stacks), "lockTwice")
+	assert.Contains(t, shortStack(crash.Stacks), "Also waiting for a mutex: interrupts_test.go:")
 }
 
 func lockTwice(*testing.T) {
 	var mu sync.Mutex
 	mu.Lock()
+	go func() { mu.Lock() }()
 	mu.Lock()
 }

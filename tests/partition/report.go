@@ -74,7 +74,28 @@ func shortStack(stacks string) (short string) {
 	for _, frame := range ownFrame.FindAllStringSubmatch(goroutines[k], maxFrames) {
 		short += fmt.Sprintf("    %-24s %s\n", frame[2], frame[1])
 	}
-	return short
+	return short + mutexWaiters(goroutines[k+1:])
+}
+
+// mutexWaiters lists the distinct places at which goroutines wait for a mutex. In a deadlock, they include the
+// other half of the cycle.
+func mutexWaiters(goroutines []string) (list string) {
+	for _, stack := range goroutines {
+		header, _, _ := strings.Cut(stack, "\n")
+		frames := ownFrame.FindAllStringSubmatch(stack, 2)
+		if !strings.Contains(header, "Mutex.") || len(frames) == 0 {
+			continue
+		}
+		var places []string
+		for _, frame := range frames {
+			places = append(places, frame[2])
+		}
+		line := "Also waiting for a mutex: " + strings.Join(places, ", called at ") + "\n"
+		if !strings.Contains(list, line) {
+			list += line
+		}
+	}
+	return list
 }
 
 //go:embed report.html

@@ -8,7 +8,8 @@
 //	go run ./tests/partition/simruntime bin/partition.test
 //
 // It then runs one seed twice. If the histories differ, or this version of Go is not supported, it says so and
-// builds the suite without the overlay. A mutant passes its own overlay as a second argument, and gets an error instead.
+// builds the suite without the overlay. A second argument names a further overlay, such as a mutant's. With it, the
+// command fails rather than build without the seeded runtime.
 package main
 
 import (
