@@ -135,12 +135,12 @@ class Picture {
       el('circle', { cx: right, cy: end, r: isCurrent ? 4.2 : 3 })))
   }
 
-  // losses draws one server's lost messages as a short line with a label. The line points up if all the
+  // losses draws one server's lost messages as a short line with a cross. The line points up if all the
   // receivers' lanes are above the sender's lane.
   losses(lost, x) {
     const lane = this.lanes[lost[0].at - 1]
     const y = this.y(lost[0].at)
-    const text = 'lost'
+    const text = '✕'
     const isUp = lost.every(({ at, to }) => to < at)
     const side = isUp ? 'above' : 'below'
     const left = Math.max(x + this.unit * 0.3, lane[side])

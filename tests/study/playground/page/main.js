@@ -69,7 +69,8 @@ function bandHeight(serverCount) {
   if (innerWidth <= 760) return 2.7 * rem()
   const share = play.inRunningView ? 0.45 : 0.54
   const total = Math.min(share * innerHeight, innerHeight - 23 * rem())
-  return Math.round(Math.max(4.3 * rem(), total / serverCount))
+  const minimum = play.inRunningView ? 4.3 : 4.8 // The other views need room for two rows of messages.
+  return Math.round(Math.max(minimum * rem(), total / serverCount))
 }
 
 // bandStyle returns the value of the attribute data-bands. style.css uses the attribute to draw log
