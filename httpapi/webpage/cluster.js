@@ -8,18 +8,18 @@ let report // the latest response of /v1/cluster
 const timeline = new Timeline()
 
 async function poll() {
-  try {
-    report = await fetchReport()
-    timeline.fit(report)
-    showHeader(report)
-    showNodes(report, timeline)
-    showRequests(report, timeline)
-    showEvents(report)
-  } catch (error) {
-    console.info(error) // A bug in the drawing code also ends up here.
-    showUnreachable(report)
-  }
+  const latest = await fetchReport().catch(() => undefined)
   setTimeout(poll, document.hidden ? 5000 : 1000)
+  if (!latest) {
+    showUnreachable(report)
+    return
+  }
+  report = latest
+  timeline.fit(report)
+  showHeader(report)
+  showNodes(report, timeline)
+  showRequests(report, timeline)
+  showEvents(report)
 }
 
 // moveCursor marks a second in all lanes and charts. A second outside the timeline hides the cursor.

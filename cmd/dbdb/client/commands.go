@@ -5,7 +5,7 @@
 //
 //   - commands.go: the list of commands.
 //   - flags.go: their flags.
-//   - client.go: the connection, and the exit codes.
+//   - client.go: the fields that hold the flags' values, the connection, and the exit codes.
 //   - access.go: tokens and HTTPS.
 //   - kv.go and list.go: the commands that read and write keys.
 //
@@ -65,9 +65,16 @@ type Command struct {
 // commands are in the order of the usage text. "members remove" comes before "members", as
 // the first match counts.
 func (p Program) commands() []Command {
-	httpOnly := []string{"http"}
-	httpAndFormat := []string{"http", "o"}
-	return slices.Concat([]Command{
+	return slices.Concat(keyCommands(), clusterCommands(), p.Local, helpCommands())
+}
+
+var (
+	httpOnly      = []string{"http"}
+	httpAndFormat = []string{"http", "o"}
+)
+
+func keyCommands() []Command {
+	return []Command{
 		{
 			Name: "get", words: "<key>", Help: "print the value of a key",
 			flags: httpAndFormat, run: get, more: getHelp,
@@ -100,6 +107,11 @@ func (p Program) commands() []Command {
 			Name: "import", words: "[<file>]", Help: "restore a backup (reads stdin if the file is omitted)",
 			flags: []string{"exact", "edited", "http"}, run: importAll, more: importHelp,
 		},
+	}
+}
+
+func clusterCommands() []Command {
+	return []Command{
 		{
 			Name: "status", Help: "show cluster health, fault tolerance and recent events",
 			flags: []string{"http", "o", "watch"}, run: status, more: statusHelp,
@@ -124,7 +136,11 @@ func (p Program) commands() []Command {
 			Name: "health", Help: "check a node's liveness and print its readiness checks",
 			flags: httpOnly, run: health,
 		},
-	}, p.Local, []Command{
+	}
+}
+
+func helpCommands() []Command {
+	return []Command{
 		{
 			Name: "completion", words: "<shell>", anyWords: true, Help: "print the completion script for bash, zsh or fish",
 			flags: httpOnly, run: completion, more: completionHelp,
@@ -137,7 +153,7 @@ func (p Program) commands() []Command {
 			Name: "version", Help: "print the version",
 			run: printVersion,
 		},
-	})
+	}
 }
 
 // CommandAt returns where the command is in a command line. Flags may come before it, as in other programs:

@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -37,7 +38,25 @@ func seconds(v string) (time.Duration, error) {
 // specs returns the flags that a command lists in Command.flags. Each flag stores its value in a field of c.
 // A flag that means different things to different commands has one entry for each meaning.
 func (c *client) specs(names []string) (specs []cli.Flag) {
-	all := map[string]cli.Flag{
+	all := c.generalFlags()
+	maps.Copy(all, c.lockFlags())
+	maps.Copy(all, c.backupFlags())
+	for _, name := range names {
+		spec, known := all[name]
+		if !known {
+			panic("flags.go does not define the flag " + name)
+		}
+		spec.NoEnv = name != "http" // the environment says how to connect, but never changes what a command does
+		specs = append(specs, spec)
+		if name == "http" {
+			specs = append(specs, (*Access)(&c.access).Flags()...)
+		}
+	}
+	return specs
+}
+
+func (c *client) generalFlags() map[string]cli.Flag {
+	return map[string]cli.Flag{
 		"http": {
 			Name: "http", Value: "<address>", Set: cli.Parsed(&c.nodes, Addresses),
 			Help: "node address (default localhost:8221, env DBDB_HTTP); with a\n" +
@@ -63,14 +82,24 @@ func (c *client) specs(names []string) (specs []cli.Flag) {
 			Name: "prefix", Set: cli.Boolean(&c.isPrefix),
 			Help: "delete all keys that begin with <key>",
 		},
-		"to": {
-			Name: "to", Value: "<file>", Set: cli.Text(&c.to),
-			Help: "write the backup to this file, replacing it atomically; - is stdout",
-		},
 		"ttl": {
 			Name: "ttl", Value: "<time>", Set: cli.Parsed(&c.ttl, seconds),
 			Help: "expire the key after at least this time, from 1s to 24h, unless it is set\nagain (default: never)",
 		},
+		"key": {
+			Name: "exact", Set: cli.Boolean(&c.exact),
+			Help: "watch exactly this key, not a prefix",
+		},
+		"if": {
+			Name: "if", Value: "<index>", Set: cli.Parsed(&c.index, keyIndex),
+			Help: "compare-and-swap: require this modification index (see list or\n" +
+				"get -o json); 0 requires that the key does not exist",
+		},
+	}
+}
+
+func (c *client) lockFlags() map[string]cli.Flag {
+	return map[string]cli.Flag{
 		"expiry": {
 			Name: "ttl", Value: "<time>", Set: cli.Parsed(&c.ttl, lockSeconds),
 			Help: "lease duration (default 10s, minimum 5s): a dead holder's lock expires\n" +
@@ -89,17 +118,14 @@ func (c *client) specs(names []string) (specs []cli.Flag) {
 			Name: "wait", Value: "<time>", Set: cli.Parsed(&c.wait, seconds),
 			Help: "wait at most this long for the lock, such as 30s, then exit with 201",
 		},
-		"exact": {
-			Name: "exact", Set: cli.Boolean(&c.exact),
-			Help: "also delete keys that are not in the backup",
-		},
-		"key": {
-			Name: "exact", Set: cli.Boolean(&c.exact),
-			Help: "watch exactly this key, not a prefix",
-		},
-		"edited": {
-			Name: "force", Set: cli.Boolean(&c.force),
-			Help: "with --exact: delete even if the backup's keys were edited, or it is stale",
+	}
+}
+
+func (c *client) backupFlags() map[string]cli.Flag {
+	return map[string]cli.Flag{
+		"to": {
+			Name: "to", Value: "<file>", Set: cli.Text(&c.to),
+			Help: "write the backup to this file, replacing it atomically; - is stdout",
 		},
 		"force": {
 			Name: "force", Set: cli.Boolean(&c.force),
@@ -110,21 +136,15 @@ func (c *client) specs(names []string) (specs []cli.Flag) {
 			Name: "stale", Set: cli.Boolean(&c.stale),
 			Help: "export this node's copy, which needs no quorum but may lack recent writes",
 		},
-		"if": {
-			Name: "if", Value: "<index>", Set: cli.Parsed(&c.index, keyIndex),
-			Help: "compare-and-swap: require this modification index (see list or\n" +
-				"get -o json); 0 requires that the key does not exist",
+		"exact": {
+			Name: "exact", Set: cli.Boolean(&c.exact),
+			Help: "also delete keys that are not in the backup",
+		},
+		"edited": {
+			Name: "force", Set: cli.Boolean(&c.force),
+			Help: "with --exact: delete even if the backup's keys were edited, or it is stale",
 		},
 	}
-	for _, name := range names {
-		spec := all[name]
-		spec.NoEnv = name != "http" // the environment says how to connect, but never changes what a command does
-		specs = append(specs, spec)
-		if name == "http" {
-			specs = append(specs, (*Access)(&c.access).Flags()...)
-		}
-	}
-	return specs
 }
 
 // Addresses reads host:port or http://host:port/, or several with commas.
