@@ -20,7 +20,8 @@ import (
 // leader returns raft.ErrNotLeader. The log keeps a copy of cmd, so the caller may reuse its buffer.
 //
 // If the Transport has a method MaxCommandBytes() int, a larger command gets raft.ErrTooLarge, unless
-// the cluster has only one member. The limit of rpc.Client is just under 16 MiB.
+// the cluster has only one member. The limit of rpc.Client is just under 16 MiB. If a sole member has
+// accepted a larger command, a new member catches up only once a snapshot has replaced that entry.
 //
 // If ctx ends before the node has started the request, Apply returns ctx.Err() and the command has
 // no effect. If ctx ends later, Apply returns raft.ErrOutcomeUnknown.
