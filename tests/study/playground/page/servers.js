@@ -50,7 +50,7 @@ function prefixCell({ snapshot = 0, log, commit }, folded) {
   }
   const last = Math.min(folded, log.length)
   const classes = commit >= last ? 'cell fold committed' : 'cell fold'
-  return last > 0 && el('li', { class: classes, title: `entries 1 to ${last}` }, el('i', {}, `–${last}`), '…')
+  return last > 0 && el('li', { class: classes, title: `entries 1 to ${last}` }, el('i', {}, `≤${last}`), '…')
 }
 
 // topicsOf says which details matter in a film. The pane omits the others.
