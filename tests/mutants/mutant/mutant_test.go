@@ -184,5 +184,6 @@ func TestOverlayKeepsLineNumbersAndHidesSolutions(t *testing.T) {
 
 	mutated, err := os.ReadFile(copyPath)
 	require.NoError(t, err)
-	assert.Contains(t, string(mutated), "const limit = 1\n//line vote.go:4\n\nfunc (r *Raft) vote(term int) bool {\n//line vote.go:9\n\tr.votes++\n")
+	line := "//line " + filepath.Join(root, "raft/vote.go")
+	assert.Contains(t, string(mutated), "const limit = 1\n"+line+":4\n\nfunc (r *Raft) vote(term int) bool {\n"+line+":9\n\tr.votes++\n")
 }

@@ -40,7 +40,7 @@ func (m Mutant) writeOverlay(dir string) error {
 		if err != nil {
 			return err
 		}
-		err = os.WriteFile(copyPath, []byte(keepLineNumbers(file, shipped, mutated)), 0o644)
+		err = os.WriteFile(copyPath, []byte(keepLineNumbers(filepath.Join(root, file), shipped, mutated)), 0o644)
 		if err != nil {
 			return err
 		}
@@ -57,13 +57,14 @@ func (m Mutant) writeOverlay(dir string) error {
 }
 
 // keepLineNumbers adds a //line directive after each change in the mutated text. The unchanged lines then
-// have the same numbers as in the shipped file, which the playground shows.
+// have the same numbers as in the shipped file, which the playground shows. The path must be absolute,
+// because the partition suite recognizes shipped code by its path.
 func keepLineNumbers(file, shipped, mutated string) string {
 	var text strings.Builder
 	afterChange := false
 	for _, line := range compare(shipped, mutated) {
 		if line.mark == kept && afterChange && strings.HasSuffix(file, ".go") {
-			fmt.Fprintf(&text, "//line %s:%d\n", filepath.Base(file), line.oldNumber)
+			fmt.Fprintf(&text, "//line %s:%d\n", file, line.oldNumber)
 		}
 		if line.mark != removed {
 			text.WriteString(line.text)
