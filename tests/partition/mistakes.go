@@ -80,7 +80,7 @@ func bootstrapByAccident(n *nemesis, order []int) {
 	impostor.start()
 	defer impostor.kill()
 	n.sleep(3*time.Second + n.world.steps(20)) // a first start needs many fsyncs
-	// If an election was under way, its winner may reach the impostor.
+	// If an election was in progress, its winner may reach the impostor.
 	if before.State == "leader" && n.status(leader).Term == before.Term {
 		n.expect(n.guestStatus(impostor).Ready, "a cluster of one stopped serving, although no leader had contacted it")
 	}

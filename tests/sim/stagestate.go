@@ -137,13 +137,13 @@ func (s *Stage) nextIndex(term raft.Term, p raft.PeerStatus) raft.Index {
 }
 
 func standingOf(st raft.Status) string {
-	isSelf := func(m raft.Member) bool { return m.ID == st.ID }
+	_, isMember := st.Configuration.Member(st.ID)
 	switch {
 	case st.RemovedAt > 0:
 		return "removed"
 	case st.Configuration.IsVoter(st.ID):
 		return ""
-	case slices.ContainsFunc(st.Configuration.Members, isSelf):
+	case isMember:
 		return "learner"
 	}
 	return choose(st.WasMember, "removed", "no member")
