@@ -82,8 +82,9 @@ func deleteHeldLock(n *nemesis, order []int) {
 	if deleted.Outcome != succeeded {
 		return
 	}
-	<-lease.Context().Done()
-	n.checkLeaseEnd(c, lease, client.ErrLeaseLost, deleted.op)
+	if n.awaitLeaseEnd(lease, deleted.op) {
+		n.checkLeaseEnd(c, lease, client.ErrLeaseLost, deleted.op)
+	}
 }
 
 // denyRenewals revokes a holder's write permission. The lease must report a rejection, not an outage.
@@ -100,8 +101,7 @@ func denyRenewals(n *nemesis, order []int) {
 	n.virtual.secrets.permitApp("read:*")
 	defer n.virtual.secrets.permitApp(everything)
 	denied := n.event("operator", "the holder's token may only read")
-	<-lease.Context().Done()
-	if n.ctx.Err() != nil {
+	if !n.awaitLeaseEnd(lease, denied) {
 		return
 	}
 	n.checkMargin(lease, leaseTTL, acquired)

@@ -109,9 +109,25 @@ func (c *contender) work(lease *client.Lease, slow bool) {
 	}
 	if oneIn(12) || slow && oneIn(2) {
 		c.link.cut.Store(true)
-		<-lease.Context().Done()
+		c.awaitLeaseEnd(lease, c.event(c.name, "the holder is cut off from all nodes"))
 		c.link.cut.Store(false)
 	}
+}
+
+// awaitLeaseEnd waits for the end of a lease that a fault keeps from being renewed. It returns false if the lease
+// lives on, which is a violation, or if the run is over.
+func (r *run) awaitLeaseEnd(lease *client.Lease, fault op) bool {
+	bound := lease.Remaining() + r.world.progressBound()
+	for !r.overdue(fault.Return, bound) {
+		select {
+		case <-lease.Context().Done():
+			return r.ctx.Err() == nil
+		case <-time.After(time.Second):
+		}
+	}
+	alive := r.event("holder", "the lease has %v remaining", lease.Remaining())
+	r.violate(locks, "a lease did not end, although it could not be renewed", fault, alive)
+	return false
 }
 
 // checkMargin checks the time remaining on a lease that has just expired. It needs virtual time, because a real holder
