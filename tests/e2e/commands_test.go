@@ -239,9 +239,12 @@ func TestCompareAndSwapRecipeLosesNoIncrement(t *testing.T) {
 	clients.Wait()
 	assert.Equal(t, "4", s.get("counter"))
 
-	s.set("counter", "four")
-	assert.Error(t, s.script(loop).Run())
-	assert.Equal(t, "four", s.get("counter"))
+	// The shell would read these values as a variable, as octal, and as a number that overflows.
+	for _, value := range []string{"four", "010", "9223372036854775807"} {
+		s.set("counter", value)
+		assert.Error(t, s.script(loop).Run(), value)
+		assert.Equal(t, value, s.get("counter"))
+	}
 }
 
 func TestBashCompletesCommandsFlagsAndKeys(t *testing.T) {
