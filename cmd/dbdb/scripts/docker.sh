@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Builds the Docker image, even without a registry. Usage: docker.sh IMAGE
+# Builds the Docker image, even without a registry. Usage: docker.sh IMAGE [GO-BUILD-FLAG...]
 set -euo pipefail
 image=$1
+shift
 
 if docker image inspect golang:1.26 >/dev/null 2>&1 || docker pull -q golang:1.26 2>/dev/null; then
 	exec docker build -t "$image" .
@@ -11,7 +12,7 @@ context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT
 mkdir "$context/data"
 arch=$(docker version -f '{{.Server.Arch}}')
-CGO_ENABLED=0 GOOS=linux GOARCH=$arch go build -trimpath -o "$context/dbdb" ./cmd/dbdb
+CGO_ENABLED=0 GOOS=linux GOARCH=$arch go build "$@" -trimpath -o "$context/dbdb" ./cmd/dbdb
 sed -n '/^FROM scratch/,$p' Dockerfile |
 	sed -e 's|--from=build ||' -e 's|/src/bin/dbdb|dbdb|' -e 's| /data /data| data /data|' >"$context/Dockerfile"
 docker build -t "$image" "$context"
