@@ -89,6 +89,8 @@ type Client struct {
 
 	// wg counts the goroutines and callbacks that Close waits for.
 	wg sync.WaitGroup
+	// flow lets the windows of all connections act together (see flow.go).
+	flow sharedFlow
 
 	// mu guards the fields below it. To hold both this mu and a sender's mu, lock this one first.
 	mu      sync.Mutex

@@ -51,13 +51,13 @@ type faultyCluster struct {
 	nodes   []*node.Node
 	clients []*Client
 	disks   []*slowDisk
+	uplinks []*uplink
 	term    raft.Term // of the initial leader
 }
 
 func runFaultyCluster(t *testing.T, size, bytesPerSecond int, test func(*faultyCluster)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &faultyCluster{t: t}
-		c.nodes, c.clients, c.disks = startCluster(t, size, 20*time.Millisecond, bytesPerSecond)
+		c := startCluster(t, size, 20*time.Millisecond, bytesPerSecond)
 		time.Sleep(2 * time.Second)
 		k := leaderIndex(c.nodes)
 		require.NoError(t, c.nodes[k].TransferLeadership(t.Context(), n1))
