@@ -111,6 +111,7 @@ func (c *cluster) start() error {
 	for _, n := range c.nodes {
 		cmd := exec.Command(c.binary, c.args(c, n)...)
 		cmd.Dir, cmd.Stdout, cmd.Stderr = c.dir, c.output, c.output
+		cmd.Env = slices.Concat(c.env, os.Environ())
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // if this process is killed
 		if err := cmd.Start(); err != nil {
 			return err

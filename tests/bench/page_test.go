@@ -12,7 +12,21 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var rewrite = flag.Bool("rewrite", false, "rewrite the table of README.md from bench.txt")
+var rewrite = flag.Bool("rewrite", false, "rewrite the generated files, and the table of README.md")
+
+// requireGenerated checks the text of a file, or writes it with -rewrite.
+func requireGenerated(t *testing.T, path, want string) {
+	if *rewrite {
+		require.NoError(t, os.WriteFile(path, []byte(want), 0o644))
+	}
+	require.Equal(t, want, readFile(t, path), "%s is out of date; run: go test -C tests/bench -rewrite", path)
+}
+
+func readFile(t *testing.T, path string) string {
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	return string(text)
+}
 
 func TestPageSummarizesTheRawOutput(t *testing.T) {
 	raw, err := os.ReadFile("bench.txt")

@@ -102,6 +102,9 @@ func number(v float64) string {
 	return digits
 }
 
+// sameGC is a line of a run's description.
+const sameGC = "The hashicorp and dragonboat stores have dbdb's GC settings.\n"
+
 // describe names what the figures depend on.
 func describe(o options, dir string) string {
 	commit, _ := exec.Command("git", "describe", "--always", "--dirty").Output()
@@ -114,7 +117,7 @@ func describe(o options, dir string) string {
 	if o.against == "" && !o.keyed {
 		versions, _ := exec.Command("go", "list", "-m", "go.etcd.io/etcd/server/v3",
 			"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb/v2", "github.com/lni/dragonboat/v4").Output()
-		text += string(versions)
+		text += string(versions) + sameGC
 	}
 	const tmpfs = 0x01021994
 	var fs syscall.Statfs_t

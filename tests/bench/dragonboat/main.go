@@ -1,10 +1,11 @@
-// Command dragonboat is a store on Dragonboat and its Tan log, behind dbdb's HTTP server and map. What
-// differs from dbdb is Raft and the log.
+// Command dragonboat is a store on Dragonboat and its Tan log, behind dbdb's HTTP server and map, and with
+// dbdb's GC settings. What differs from dbdb is Raft, its transport and the log.
 //
 //	dragonboat -number 1 -dir data -raft localhost:2221 -http localhost:8221 -members localhost:2221,localhost:2222,...
 package main
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -50,6 +51,7 @@ func main() {
 
 func serve(o options) error {
 	b := &backend{number: o.number, machine: &stateMachine{store: kvstore.New()}}
+	go tuneGC(context.Background(), b.machine.store)
 	addresses := map[uint64]dragonboat.Target{}
 	for k, addr := range strings.Split(o.members, ",") {
 		number := uint64(k + 1)
