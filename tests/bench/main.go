@@ -2,9 +2,10 @@
 // another commit of dbdb. The stores take turns with three servers on this machine, and every
 // value that a client reads is checked. It needs Linux.
 //
-//	make bench                             all rows, 3 rounds: about 28 minutes
+//	make bench                             all rows, 3 rounds: about 31 minutes
 //	make bench ROWS=set64,get64 ROUNDS=5
-//	make bench ROWS=network                2, 10 and 70 ms between the nodes: 6 minutes
+//	make bench ROWS=network                2, 10 and 70 ms between the nodes, and swing: 8 minutes
+//	make bench ROWS=swing                  10 to 110 ms, anew every second: 2 minutes
 //	make bench ROWS=fleet                  watches, locks, lists, tokens and TLS: 5 minutes
 //	make bench ROWS=kill,freeze            failover after a crash and after a freeze
 //	make bench AGAINST=HEAD~3              this tree and that commit, 10 rounds: 10 minutes
@@ -53,7 +54,7 @@ func main() {
 	flag.IntVar(&o.rounds, "rounds", 0, "how often (default 3, with -against 10)")
 	flag.StringVar(&o.against, "against", "", "a commit of dbdb to measure instead of other stores")
 	flag.BoolVar(&o.keyed, "keyed", false, "compare dbdb's writes with and without an idempotency key, instead of other stores")
-	flag.Float64Var(&o.seconds, "seconds", 0, "how long to measure each load (default 2, for fleet rows 1.5)")
+	flag.Float64Var(&o.seconds, "seconds", 0, "how long to measure each load (default 2, for fleet rows 1.5, for swing 8)")
 	flag.IntVar(&o.keys, "keys", 200_000, "how many keys the servers have in the row restart")
 	flag.StringVar(&o.out, "out", "", "a directory for bench.txt and bench.svg")
 	flag.StringVar(&o.profile, "profile", "", "a directory for CPU profiles of the servers, taken with perf, and their binaries")

@@ -23,6 +23,8 @@ const (
 	roundTripsPerTurn = 10
 	// requestsPerWrite is the mix of the rows that mostly read.
 	requestsPerWrite = 10
+	// swingSeconds is the length of the link's sequence of round trips.
+	swingSeconds = 8.0
 )
 
 // networkRows have a delay between the nodes, like that of two zones, two nearby regions, and two
@@ -45,7 +47,22 @@ func networkRows() (rows []row) {
 			rows = append(rows, r)
 		}
 	}
-	return rows
+	return append(rows, swingRow())
+}
+
+// swingRow has a round trip that changes every second, and is judged by its 99th percentile.
+//
+// A stall delays only one request of each client. A few clients without pauses would therefore hide it among
+// their many quick requests. These clients mostly pause, so about 220 writes a second keep arriving during a
+// stall, and a tenth of a second of them is more than 1% of the row.
+func swingRow() row {
+	const valueKB = 1
+	return row{
+		name: "swing", about: fmt.Sprintf("10 to 110 ms: set %d kB", valueKB),
+		roundTrip: 10 * time.Millisecond, swing: 100 * time.Millisecond,
+		clients: 100, meanPause: 400 * time.Millisecond,
+		keys: networkKeys, valueBytes: valueKB * 1000, filled: true,
+	}
 }
 
 // mostlyGets gives each client a fixed share of writes. A random share would add noise to the mean,
@@ -70,6 +87,7 @@ func mostlyGets(_ context.Context, c *contestant) (work []func() error, _ error)
 type link struct {
 	binary    string
 	roundTrip time.Duration // 0 if the servers reach each other directly
+	swing     time.Duration
 	cmd       *exec.Cmd
 }
 
@@ -87,7 +105,7 @@ func (c *cluster) startLink() error {
 	if c.link.roundTrip == 0 {
 		return nil
 	}
-	args := []string{"-round-trip", c.link.roundTrip.String(), "-from", linkHost}
+	args := []string{"-round-trip", c.link.roundTrip.String(), "-swing", c.link.swing.String(), "-from", linkHost}
 	for _, n := range c.nodes {
 		args = append(args, port(n.raft), port(n.client))
 	}
@@ -106,6 +124,14 @@ func (c *cluster) startLink() error {
 		return fmt.Errorf("the link does not start: %w", err)
 	}
 	return nil
+}
+
+// restartSwing makes the link begin its sequence of round trips again, so that every store meets the same one.
+func (c *cluster) restartSwing() error {
+	if c.link.swing == 0 {
+		return nil
+	}
+	return c.link.cmd.Process.Signal(syscall.SIGUSR1)
 }
 
 func (c *cluster) stopLink() {

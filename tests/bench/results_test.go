@@ -4,6 +4,7 @@ import (
 	"encoding/xml"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -36,7 +37,7 @@ func TestTableHasMediansAndRatiosOfTheSameRound(t *testing.T) {
 func TestRowsAreFoundByName(t *testing.T) {
 	all, err := pickRows("", 1000)
 	require.NoError(t, err)
-	assert.Len(t, all, 36)
+	assert.Len(t, all, 37)
 	_, err = pickRows("set64,set65", 1000)
 	assert.ErrorContains(t, err, `no row "set65"`)
 }
@@ -45,6 +46,7 @@ func TestLibrariesRunOnlyTheRowsThatTheyCanServe(t *testing.T) {
 	for name, want := range map[string]string{
 		"set64":       "dbdb etcd hashicorp dragonboat",
 		"get-70ms":    "dbdb etcd hashicorp dragonboat",
+		"swing":       "dbdb etcd hashicorp dragonboat",
 		"mixed-2ms":   "dbdb etcd dragonboat",
 		"follower16":  "dbdb etcd dragonboat",
 		"large-json":  "dbdb etcd hashicorp",
@@ -78,6 +80,27 @@ func TestLatencyExcludesThePausesOfAClient(t *testing.T) {
 
 		f := row{roundTrip: time.Millisecond}.figures(&contestant{samples: samples})
 		assert.InDelta(t, 10, f["mean-ms"], 1e-6)
+	})
+}
+
+func TestShortStallShowsAtP99OfTheSwingRow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := swingRow()
+		_, window := r.durations(options{})
+		stallBegins := time.Now().Add(window / 2)
+		stallEnds := stallBegins.Add(400 * time.Millisecond)
+		send := func() error {
+			if time.Now().After(stallBegins) {
+				time.Sleep(time.Until(stallEnds))
+			}
+			time.Sleep(r.roundTrip)
+			return nil
+		}
+		l := startLoad(t.Context(), slices.Repeat([]func() error{send}, r.clients), loadOptions{meanPause: r.meanPause})
+		time.Sleep(window)
+		samples, err := l.stop()
+		require.NoError(t, err)
+		assert.Greater(t, percentile(samples, 0.99), r.roundTrip+r.swing)
 	})
 }
 

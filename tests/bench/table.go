@@ -124,9 +124,10 @@ func describe(o options, dir string) string {
 	if syscall.Statfs(dir, &fs) == nil && fs.Type == tmpfs {
 		text += "The data is in memory, where a sync costs nothing: set TMPDIR to a directory on a disk.\n"
 	}
-	return text + fmt.Sprintf(`Rounds: %d, with new servers for each load. The stores take turns of %v until each was measured for %g s (fleet: %g s).
+	text += fmt.Sprintf(`Rounds: %d, with new servers for each load. The stores take turns of %v until each was measured for %g s (fleet: %g s).
 Unless a row says otherwise, values have %d bytes and clients are on the leader. The fleet, watch and lock rows spread
 official clients over all nodes (fleet: %d), with a connection each. The outage rows spread their clients too.
 Servers and clients share the machine. A time before a load is the round trip between the nodes, and a turn lasts at least %d of them.
 `, o.rounds, shortestTurn, cmp.Or(o.seconds, defaultSeconds), cmp.Or(o.seconds, fleetSeconds), defaultValueBytes, fleetClients, roundTripsPerTurn)
+	return text + fmt.Sprintf("A range of times is a round trip that changes every second. Each store then has one turn of %g s.\n", cmp.Or(o.seconds, swingSeconds))
 }

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -22,7 +23,7 @@ func listen(t *testing.T) net.Listener {
 // connect returns both ends of a connection through a link.
 func connect(t *testing.T) (caller, callee net.Conn) {
 	link, server := listen(t), listen(t)
-	go func() { _ = serve(link, server.Addr().String(), delay) }()
+	go func() { _ = serve(link, server.Addr().String(), newWeather(2*delay, 0).delay) }()
 	caller, err := net.Dial("tcp", link.Addr().String())
 	require.NoError(t, err)
 	callee, err = server.Accept()
@@ -50,7 +51,7 @@ func TestPacketsAreInFlightTogetherAndArriveInOrderBeforeTheClose(t *testing.T) 
 	const packets = 100
 	from, sender := io.Pipe() // A pipe never merges two writes into one read.
 	receiver, to := io.Pipe()
-	go carry(from, to, delay)
+	go carry(from, to, newWeather(2*delay, 0).delay)
 
 	begin := time.Now()
 	var sent []byte
@@ -64,4 +65,17 @@ func TestPacketsAreInFlightTogetherAndArriveInOrderBeforeTheClose(t *testing.T) 
 	require.NoError(t, err)
 	assert.Equal(t, sent, received)
 	assert.Less(t, time.Since(begin), packets*delay/2)
+}
+
+func TestRoundTripChangesEverySecondInTheSameSequenceAfterARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWeather(10*time.Millisecond, 100*time.Millisecond)
+		for range 2 {
+			for _, ms := range []time.Duration{10, 110, 40, 80, 20, 60, 100, 30, 10, 110} {
+				assert.Equal(t, ms*time.Millisecond, 2*w.delay())
+				time.Sleep(time.Second)
+			}
+			w.restart()
+		}
+	})
 }

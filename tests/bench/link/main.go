@@ -4,6 +4,8 @@
 //
 //	link -round-trip 10ms -from 127.0.0.3 -to 127.0.0.1 2221 2222 2223
 //
+// With -swing, the round trip changes every second, in a fixed sequence that SIGUSR1 restarts.
+//
 // The command prints a line once it listens at all ports.
 package main
 
@@ -14,33 +16,46 @@ import (
 	"io"
 	"log"
 	"net"
+	"os"
+	"os/signal"
 	"runtime"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 )
 
 func main() {
 	roundTrip := flag.Duration("round-trip", 10*time.Millisecond, "the delay of both directions together")
+	swing := flag.Duration("swing", 0, "the most that is added to the round trip, anew every second")
 	from := flag.String("from", "127.0.0.3", "the host at which the link listens")
 	to := flag.String("to", "127.0.0.1", "the host at which the servers listen")
 	flag.Parse()
 
 	runtime.GOMAXPROCS(1) // Further threads would spin on the cores that the servers need.
+	weather := newWeather(*roundTrip, *swing)
+	restarts := make(chan os.Signal, 1)
+	signal.Notify(restarts, syscall.SIGUSR1)
+	go func() {
+		for range restarts {
+			weather.restart()
+		}
+	}()
+
 	failed := make(chan error)
 	for _, port := range flag.Args() {
 		listener, err := net.Listen("tcp", net.JoinHostPort(*from, port))
 		if err != nil {
 			log.Fatal(err)
 		}
-		go func() { failed <- serve(listener, net.JoinHostPort(*to, port), *roundTrip/2) }()
+		go func() { failed <- serve(listener, net.JoinHostPort(*to, port), weather.delay) }()
 	}
 	fmt.Println("listening")
 	log.Fatal(<-failed)
 }
 
 // serve relays each connection to the server, with the delay in each direction.
-func serve(listener net.Listener, server string, delay time.Duration) error {
+func serve(listener net.Listener, server string, delay func() time.Duration) error {
 	for {
 		conn, err := listener.Accept()
 		if err != nil {
@@ -51,7 +66,7 @@ func serve(listener net.Listener, server string, delay time.Duration) error {
 }
 
 // relay returns when both directions of a connection have ended.
-func relay(caller net.Conn, server string, delay time.Duration) {
+func relay(caller net.Conn, server string, delay func() time.Duration) {
 	defer func() { _ = caller.Close() }()
 	callee, err := net.Dial("tcp", server)
 	if err != nil {
@@ -74,8 +89,9 @@ type packet struct {
 const maxPackets = 1 << 14
 
 // carry copies one direction of a connection. It keeps reading while earlier packets are in flight, so
-// a sender that pipelines its messages pays the delay only once.
-func carry(from io.Reader, to io.WriteCloser, delay time.Duration) {
+// a sender that pipelines its messages pays the delay only once. When the delay falls, a packet still
+// waits for the packets before it, as in TCP.
+func carry(from io.Reader, to io.WriteCloser, delay func() time.Duration) {
 	inFlight := make(chan packet, maxPackets)
 	go receive(from, inFlight, delay)
 
@@ -94,13 +110,13 @@ func carry(from io.Reader, to io.WriteCloser, delay time.Duration) {
 }
 
 // receive stamps each packet with its time of delivery. It closes inFlight when the sender hangs up.
-func receive(from io.Reader, inFlight chan<- packet, delay time.Duration) {
+func receive(from io.Reader, inFlight chan<- packet, delay func() time.Duration) {
 	defer close(inFlight)
 	buffer := make([]byte, 64<<10)
 	for {
 		n, err := from.Read(buffer)
 		if n > 0 {
-			inFlight <- packet{data: slices.Clone(buffer[:n]), due: time.Now().Add(delay)}
+			inFlight <- packet{data: slices.Clone(buffer[:n]), due: time.Now().Add(delay())}
 		}
 		if err != nil {
 			return
