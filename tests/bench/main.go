@@ -39,6 +39,8 @@ import (
 	"time"
 )
 
+const defaultRestartKeys = 200_000
+
 type options struct {
 	rows, against, out string
 	profile            string
@@ -55,7 +57,7 @@ func main() {
 	flag.StringVar(&o.against, "against", "", "a commit of dbdb to measure instead of other stores")
 	flag.BoolVar(&o.keyed, "keyed", false, "compare dbdb's writes with and without an idempotency key, instead of other stores")
 	flag.Float64Var(&o.seconds, "seconds", 0, "how long to measure each load (default 2, for fleet rows 1.5, for swing 8)")
-	flag.IntVar(&o.keys, "keys", 200_000, "how many keys the servers have in the row restart")
+	flag.IntVar(&o.keys, "keys", defaultRestartKeys, "how many keys the servers have in the row restart")
 	flag.StringVar(&o.out, "out", "", "a directory for bench.txt and bench.svg")
 	flag.StringVar(&o.profile, "profile", "", "a directory for CPU profiles of the servers, taken with perf, and their binaries")
 	flag.Parse()

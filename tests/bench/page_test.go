@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -29,18 +30,45 @@ func readFile(t *testing.T, path string) string {
 }
 
 func TestPageSummarizesTheRawOutput(t *testing.T) {
-	raw, err := os.ReadFile("bench.txt")
-	require.NoError(t, err)
-	page, err := os.ReadFile("README.md")
-	require.NoError(t, err)
+	raw := withoutSuperseded(readFile(t, "bench.txt"))
+	requireGenerated(t, "bench.txt", raw)
+	requireGenerated(t, "bench.svg", draw(t, parseRaw(t, raw)))
+
+	page := readFile(t, "README.md")
 	table := regexp.MustCompile(`(?m)^\| Load \|.*\n(\|.*\n)*`)
-	require.Regexp(t, table, string(page))
-	want := table.ReplaceAllLiteralString(string(page), summarize(t, string(raw)))
-	if *rewrite {
-		require.NoError(t, os.WriteFile("README.md", []byte(want), 0o644))
-		return
+	require.Regexp(t, table, page)
+	requireGenerated(t, "README.md", table.ReplaceAllLiteralString(page, summarize(t, raw)))
+}
+
+func TestPageWarnsOfOtherGCSettingsOnlyWhileARunHasThem(t *testing.T) {
+	const warning = "were measured with Go's default GC settings"
+	raw := readFile(t, "bench.txt")
+	needed := strings.Count(raw, sameGC) < len(rawRun.FindAllString(raw, -1))
+	present := strings.Contains(readFile(t, "README.md"), warning)
+	require.Equal(t, needed, present, "whether README.md says that figures %s", warning)
+}
+
+func TestLaterRunReplacesOnlyItsOwnLoads(t *testing.T) {
+	output := func(names string, peers []peer, f figures) string {
+		rows, err := pickRows(names, 0)
+		require.NoError(t, err)
+		r := results{peers: peers, rows: rows, values: map[cell][]float64{}}
+		for _, row := range rows {
+			r.add(row, peers[0], f)
+		}
+		return describe(options{keyed: true}, t.TempDir()) + r.table()
 	}
-	require.Equal(t, want, string(page), "run: go test -C tests/bench -run Page -rewrite")
+	raw := output("set1,scan", others, figures{"ops/s": 100, "p99-ms": 1})
+	raw += output("scan", others[:2], figures{"ops/s": 200})
+	raw += output("swing", others, figures{"mean-ms": 60, "p99-ms": 111})
+	raw = withoutSuperseded(raw)
+	require.Equal(t, 1, strings.Count(raw, "list 20 keys"))
+	require.Equal(t, `| Load | Measure | dbdb | etcd | hashicorp | dragonboat | dbdb loses to |
+|---|---|--:|--:|--:|--:|---|
+| set, 1 client | ops/s | 100 | – | – | – |  |
+| fleet: list 20 keys, no limit | ops/s | 200 | – | – | – |  |
+| `+swingRow().about+` | p99-ms | 111 | – | – | – |  |
+`, summarize(t, raw))
 }
 
 func TestSummaryNamesEveryLossOfEveryStore(t *testing.T) {
@@ -61,45 +89,32 @@ func TestSummaryNamesEveryLossOfEveryStore(t *testing.T) {
 	require.Contains(t, r.picture(), "dragonboat")
 }
 
-// These expressions match the line of bench.txt that names the stores, and the parts of a line of figures.
-var (
-	rawHeading = regexp.MustCompile(`(?m)^ +dbdb .*$`)
-	rawRatio   = regexp.MustCompile(` dbdb/\S+`)
-	rawLoad    = regexp.MustCompile(`^  (.{30})(.*)`)
-	rawFigure  = regexp.MustCompile(` +(\S+)(?: +(\S+) \(\S+\))?`) // a median, and its ratio if there is one
-)
-
 // summary is a row of the page's table.
 type summary struct {
-	load, unit string
-	medians    []string            // by store
-	losses     map[string][]string // the units in which dbdb loses to each store
+	main   figureLine
+	losses map[string][]string // the units in which dbdb loses to each store
 }
 
-// summarize gives each load one row, with its first metric and all the metrics in which dbdb loses.
+// summarize gives each load one row, with its main metric and all the metrics in which dbdb loses.
 func summarize(t *testing.T, raw string) string {
-	stores := strings.Fields(rawRatio.ReplaceAllString(rawHeading.FindString(raw), ""))
+	var stores []string
+	for _, p := range others {
+		stores = append(stores, p.name)
+	}
 	var rows []*summary
 	byLoad := map[string]*summary{}
-	for _, m := range metrics {
-		_, section, _ := strings.Cut(raw, "\n"+m.title+"\n")
-		section, _, _ = strings.Cut(section, "\n\n")
-		for line := range strings.Lines(section) {
-			load, medians, ratios := parseLine(t, line)
-			require.Len(t, medians, len(stores), line)
-			if byLoad[load] == nil {
-				byLoad[load] = &summary{load: load, losses: map[string][]string{}}
-			}
-			row := byLoad[load]
-			if row.unit == "" && m.unit != "watches" {
-				row.unit = m.unit
-				row.medians = medians
-				rows = append(rows, row)
-			}
-			for k, store := range stores {
-				if k > 0 && loses(m.unit, medians[0], medians[k], ratios[k]) {
-					row.losses[store] = append(row.losses[store], m.unit)
-				}
+	for _, line := range parseRaw(t, raw) {
+		if byLoad[line.load] == nil {
+			byLoad[line.load] = &summary{losses: map[string][]string{}}
+		}
+		row := byLoad[line.load]
+		if row.main.unit == "" && canBeMain(line) {
+			row.main = line
+			rows = append(rows, row)
+		}
+		for _, store := range stores[1:] {
+			if loses(line.unit, line.medians[stores[0]], line.medians[store], line.ratios[store]) {
+				row.losses[store] = append(row.losses[store], line.unit)
 			}
 		}
 	}
@@ -111,25 +126,23 @@ func summarize(t *testing.T, raw string) string {
 	return table
 }
 
-// parseLine returns a median and a ratio for each store. A ratio may be empty.
-func parseLine(t *testing.T, line string) (load string, medians, ratios []string) {
-	parts := rawLoad.FindStringSubmatch(line)
-	require.NotNil(t, parts, "not a line of figures: %s", line)
-	for _, figure := range rawFigure.FindAllStringSubmatch(parts[2], -1) {
-		medians = append(medians, figure[1])
-		ratios = append(ratios, figure[2])
+// canBeMain reports whether the table may show the line. It shows the first such line of each load.
+func canBeMain(line figureLine) bool {
+	if line.load == swingRow().about {
+		return line.unit == "p99-ms"
 	}
-	return strings.TrimSpace(parts[1]), medians, ratios
+	return line.unit != "watches"
 }
 
 func (s *summary) markdown(stores []string) string {
-	var losses []string
+	var medians, losses []string
 	for _, store := range stores {
+		medians = append(medians, cmp.Or(s.main.medians[store], skipped))
 		if units := s.losses[store]; len(units) > 0 {
 			losses = append(losses, store+": "+strings.Join(units, ", "))
 		}
 	}
-	return fmt.Sprintf("| %s | %s | %s | %s |\n", s.load, s.unit, strings.Join(s.medians, " | "), strings.Join(losses, "; "))
+	return fmt.Sprintf("| %s | %s | %s | %s |\n", s.main.load, s.main.unit, strings.Join(medians, " | "), strings.Join(losses, "; "))
 }
 
 func loses(unit, ours, theirs, printedRatio string) bool {

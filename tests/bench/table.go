@@ -85,11 +85,14 @@ func median(values []float64) float64 {
 	return (s[(len(s)-1)/2] + s[len(s)/2]) / 2
 }
 
+// skipped stands for the figure of a store that does not run a row.
+const skipped = "–"
+
 // number has three digits or more, and commas between thousands.
 func number(v float64) string {
 	switch {
 	case math.IsNaN(v):
-		return "–"
+		return skipped
 	case v < 10:
 		return fmt.Sprintf("%.2f", v)
 	case v < 100:

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// This file reads bench.txt, which is the output of a run of all rows. Later runs of single rows may follow
+// that run, each with its own description.
+
+// These expressions match the first line of a run, the line that names its stores, and the parts of a line of figures.
+var (
+	rawRun     = regexp.MustCompile(`(?m)^dbdb \S*, \d{4}-\d\d-\d\d$`)
+	rawHeading = regexp.MustCompile(`(?m)^ +dbdb .*$`)
+	rawRatio   = regexp.MustCompile(` dbdb/\S+`)
+	rawLoad    = regexp.MustCompile(`^  (\S.{29})(.*)`)
+	rawFigure  = regexp.MustCompile(` +(\S+)(?: +(\S+) \(\S+\))?`) // a median, and its ratio if there is one
+)
+
+// figureLine is what one load measured in one unit.
+type figureLine struct {
+	load, unit      string
+	medians, ratios map[string]string // by store; a ratio may be empty
+}
+
+// parseRaw returns the lines of figures of all runs, in the order of the metrics.
+func parseRaw(t *testing.T, raw string) (lines []figureLine) {
+	for _, m := range metrics {
+		var stores []string
+		inSection := false
+		for text := range strings.SplitSeq(raw, "\n") {
+			switch {
+			case rawHeading.MatchString(text):
+				stores = strings.Fields(rawRatio.ReplaceAllString(text, ""))
+			case text == m.title:
+				inSection = true
+			case text == "" || rawRun.MatchString(text):
+				inSection = false
+			case inSection:
+				lines = append(lines, parseLine(t, text, m.unit, stores))
+			}
+		}
+	}
+	return lines
+}
+
+func parseLine(t *testing.T, text, unit string, stores []string) figureLine {
+	parts := rawLoad.FindStringSubmatch(text)
+	require.NotNil(t, parts, "not a line of figures: %s", text)
+	columns := rawFigure.FindAllStringSubmatch(parts[2], -1)
+	require.Len(t, columns, len(stores), text)
+	line := figureLine{load: strings.TrimSpace(parts[1]), unit: unit, medians: map[string]string{}, ratios: map[string]string{}}
+	for k, store := range stores {
+		line.medians[store] = columns[k][1]
+		line.ratios[store] = columns[k][2]
+	}
+	return line
+}
+
+// withoutSuperseded keeps the figures of each load only in the last run that measured the load.
+func withoutSuperseded(raw string) string {
+	var kept []string
+	lastRun := map[string]int{} // by load; the runs are counted from the end
+	run := 0
+	for _, text := range slices.Backward(slices.Collect(strings.Lines(raw))) {
+		if rawRun.MatchString(text) {
+			run++
+		}
+		if parts := rawLoad.FindStringSubmatch(text); parts != nil {
+			load := parts[1]
+			if last, found := lastRun[load]; found && last != run {
+				continue
+			}
+			lastRun[load] = run
+		}
+		kept = append(kept, text)
+	}
+	slices.Reverse(kept)
+	return strings.Join(kept, "")
+}
+
+// draw returns the picture of the medians.
+func draw(t *testing.T, lines []figureLine) string {
+	rows, err := pickRows("", defaultRestartKeys)
+	require.NoError(t, err)
+	r := results{peers: others, rows: rows, values: map[cell][]float64{}}
+	for _, line := range lines {
+		k := slices.IndexFunc(rows, func(r row) bool { return r.about == line.load })
+		require.NotEqual(t, -1, k, "no row has the load %q", line.load)
+		for store, text := range line.medians {
+			if text == skipped {
+				continue
+			}
+			value, err := strconv.ParseFloat(strings.ReplaceAll(text, ",", ""), 64)
+			require.NoError(t, err)
+			r.values[cell{line.unit, rows[k].name, store}] = []float64{value}
+		}
+	}
+	return r.picture()
+}
