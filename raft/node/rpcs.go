@@ -6,7 +6,8 @@ import "dbdb/raft"
 // AppendEntries, because all five RPCs work the same way.
 //
 // Each method posts an event and returns at once. The loop calls done when the reply may leave. It
-// never calls done if the node stops first, or if the replica drops the request as forged.
+// never calls done if the node stops first, or if the replica drops the request because it is forged
+// or because the disk hangs.
 
 // AppendEntries handles a leader's entries or heartbeat.
 func (n *Node) AppendEntries(a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply)) {

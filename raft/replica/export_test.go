@@ -9,6 +9,8 @@ func (p *Replica) SkipTicks(n int64) { p.now += n }
 const (
 	MaxAwaitingLeader = maxAwaitingLeader
 	MaxAwaitingQuorum = maxAwaitingQuorum
+	MaxHoldTicks      = maxHoldTicks
+	MaxWaitingChunks  = maxWaitingChunks
 )
 
 // ReadBatches returns how many batches of reads the replica holds.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"dbdb/raft"
 )
@@ -21,6 +22,11 @@ type chunks struct {
 	// replies to any retries. Calling a function passes its reply to replyWhenDurable.
 	storing [][]func()
 }
+
+// maxWaitingChunks limits the InstallSnapshot requests that wait in chunks.storing. A leader sends one
+// chunk at a time. But it repeats a chunk after a timeout, and starts over with each newer snapshot, so
+// the requests would pile up while the disk hangs.
+const maxWaitingChunks = 8
 
 // readChunk starts reading the data for an InstallSnapshot request. The core creates the request
 // without data, because it has no access to the snapshot's file.
@@ -66,9 +72,10 @@ func (p *Replica) handleInstallSnapshotReply(from raft.NodeID, a raft.InstallSna
 
 // InstallSnapshot handles a chunk of the leader's snapshot. It calls done with the reply once the
 // chunk is stored and all earlier Saves are durable. It drops a request with a forged term, as
-// RequestVote does.
+// RequestVote does. It also drops a request while too many earlier ones wait for the disk.
 func (p *Replica) InstallSnapshot(a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply)) {
-	if p.isForged(a.Term) {
+	waiting := slices.Concat(p.chunks.storing...)
+	if p.isForged(a.Term) || len(waiting) >= maxWaitingChunks {
 		return
 	}
 	reply, store := p.raft.HandleInstallSnapshot(a)

@@ -13,6 +13,7 @@ func (p *Replica) Tick() {
 	// clients of a transfer that has just timed out would then wait for the new one.
 	p.noticeTransfer()
 	p.reportDiskWait()
+	p.dropHeldReplies()
 	p.expireReads()
 	if timekeeper, ok := p.cfg.StateMachine.(Timekeeper); ok {
 		timekeeper.Tick(p.leaderTerm(), p.proposeForTimekeeper)
