@@ -90,6 +90,7 @@ func TestInvalidConfigurations(t *testing.T) {
 		`"ftp://a:1": use`:     {Endpoints: []string{"ftp://a:1"}},
 		"cannot mix":           {Endpoints: []string{"http://a:1"}, TLS: &tls.Config{}},
 		"not both":             {Token: "a", TokenFile: file("b")},
+		"invalid MaxCalls -1":  {MaxCalls: -1},
 		"no such file":         {TokenFile: "missing"},
 		"has no token":         {TokenFile: file("# comment\n")},
 		"several words":        {TokenFile: file("my token\n")},

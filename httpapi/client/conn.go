@@ -19,7 +19,8 @@ const (
 	dialTimeout = 3 * time.Second
 	// idleTimeout is how long a connection stays open without a request.
 	idleTimeout = time.Minute
-	// maxIdleConns is the number of idle connections that the client keeps to one address.
+	// maxIdleConns is the number of idle connections that the client keeps to one address. A higher Config.MaxCalls
+	// replaces it, or each wave of calls would need new handshakes.
 	maxIdleConns = 256
 	// redialInterval is the minimum time between replacements of the connections to one address. Without it, each retry
 	// would cost an overloaded node a handshake.
@@ -58,6 +59,7 @@ type pool struct {
 	scheme   string
 	tls      *tls.Config
 	dial     dialFunc
+	maxIdle  int // for each address
 	lifetime context.Context
 	reached  atomic.Bool // a connection has been established
 
@@ -86,7 +88,7 @@ func (p *pool) take(node string) *conn {
 // put keeps a connection for later attempts, or closes it.
 func (p *pool) put(c *conn) {
 	p.mu.Lock()
-	keep := c.Available() > 0 && len(p.idle[c.node]) < maxIdleConns && p.lifetime.Err() == nil
+	keep := c.Available() > 0 && len(p.idle[c.node]) < p.maxIdle && p.lifetime.Err() == nil
 	if keep {
 		c.expiry = time.AfterFunc(idleTimeout, func() { c.Close() })
 		p.idle[c.node] = append(p.idle[c.node], c)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -43,6 +44,8 @@ type delays struct {
 	// skew, if set, replaces the jitter. The link between node1 and node2 then takes exactly the
 	// time above, and each further link takes this much longer than the one before it.
 	skew time.Duration
+	// clientNode, if set, is the number of the only node that is near the client. The other nodes are a link away.
+	clientNode int
 }
 
 // exactDelays makes every run the same, and no two messages arrive at the same moment.
@@ -51,6 +54,12 @@ var exactDelays = delays{link: time.Millisecond, skew: 200 * time.Microsecond, f
 var clientHost = simnet.Host(254)
 
 func (d delays) between(from, to netip.Addr) simnet.Link {
+	if d.clientNode != 0 && (from == clientHost || to == clientHost) {
+		near := simnet.Host(d.clientNode)
+		if from != near && to != near {
+			return simnet.Link{Delay: d.link, NoJitter: true}
+		}
+	}
 	if from == clientHost || to == clientHost {
 		return simnet.Link{Delay: negligible, NoJitter: true}
 	}
@@ -66,6 +75,7 @@ func (d delays) between(from, to netip.Addr) simnet.Link {
 type cluster struct {
 	t         *testing.T
 	http      *http.Client
+	dial      func(ctx context.Context, addr string) (net.Conn, error) // from the client's host
 	processes []*simnode.Process
 	delays    atomic.Pointer[delays] // a test may change them at any time
 	terminate []context.CancelFunc   // like SIGTERM, for each node
@@ -82,7 +92,7 @@ const startInterval = 1003 * time.Millisecond
 func newCluster(t *testing.T, size int, d delays, edits ...func(number int, config *dbdbtest.ServeConfig)) *cluster {
 	network := testkit.NewNetwork(t)
 	client := network.Start(clientHost)
-	c := &cluster{t: t, http: &http.Client{Transport: testkit.Transport(client.Dial)}}
+	c := &cluster{t: t, http: &http.Client{Transport: testkit.Transport(client.Dial)}, dial: client.Dial}
 	c.delays.Store(&d)
 	network.Links = func(from, to netip.Addr) simnet.Link { return c.delays.Load().between(from, to) }
 

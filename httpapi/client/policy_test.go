@@ -1,0 +1,142 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// This file tests the rules of lanes.go without a cluster, so that a test can afford many seconds of heavy load.
+
+// route stands for the network and the nodes. Calls pass its link one after the other, and then take a round trip.
+type route struct {
+	client *Client
+
+	mu           sync.Mutex
+	roundTrip    time.Duration
+	linkTime     time.Duration // for each call
+	freeAt       time.Time     // when the link has carried all calls so far
+	inFlight     int
+	fewest, most int // the extremes of inFlight when a call began
+	finished     int
+}
+
+// newBusyRoute returns a route whose client always has more reads than slots. Its first call has taken roundTrip.
+func newBusyRoute(t *testing.T, roundTrip, linkTime time.Duration) *route {
+	c, err := New(Config{FixedEndpoints: true})
+	require.NoError(t, err)
+	r := &route{client: c, roundTrip: roundTrip, linkTime: linkTime}
+	r.call(t.Context())
+	var callers sync.WaitGroup
+	t.Cleanup(callers.Wait)
+	for range 2 * (laneSlots + spareSlots) {
+		callers.Go(func() {
+			for t.Context().Err() == nil {
+				r.call(t.Context())
+			}
+		})
+	}
+	return r
+}
+
+func (r *route) call(ctx context.Context) {
+	ctx, free, err := r.client.takeSlot(ctx, r.client.lanes.reads, &call{})
+	if err != nil {
+		return
+	}
+	defer free()
+	time.Sleep(r.enter())
+	slotOf(ctx).hasResult.Store(true)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.inFlight--
+	r.finished++
+}
+
+// enter returns how long a new call takes.
+func (r *route) enter() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.inFlight++
+	r.fewest = min(r.fewest, r.inFlight)
+	r.most = max(r.most, r.inFlight)
+	wait := max(time.Until(r.freeAt), 0) + r.linkTime
+	r.freeAt = time.Now().Add(wait)
+	return wait + r.roundTrip
+}
+
+// run sets the round trip, and collects new statistics for a time.
+func (r *route) run(roundTrip, d time.Duration) (fewest, most, finished int) {
+	r.mu.Lock()
+	r.roundTrip = roundTrip
+	r.fewest, r.most = r.inFlight, r.inFlight
+	r.finished = 0
+	r.mu.Unlock()
+	time.Sleep(d)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.fewest, r.most, r.finished
+}
+
+const (
+	ms = time.Millisecond
+	// fastLink keeps the calls apart, so that they finish in the same order in every run.
+	fastLink = time.Microsecond
+)
+
+func TestBusyLaneWidensAgainAfterAMove(t *testing.T) {
+	for _, move := range []struct{ from, to time.Duration }{{10 * ms, 100 * ms}, {70 * ms, 140 * ms}, {200 * ms, 480 * ms}} {
+		t.Run(fmt.Sprint(move.from, " to ", move.to), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newBusyRoute(t, move.from, fastLink)
+				r.run(move.from, 3*move.from)
+				r.run(move.to, forgetAfter+7*move.to)
+				_, most, _ := r.run(move.to, move.to)
+				assert.Equal(t, laneSlots+spareSlots, most)
+			})
+		})
+	}
+}
+
+func TestVeryDistantLaneKeepsItsSpareSlots(t *testing.T) {
+	for _, roundTrip := range []time.Duration{250 * ms, 490 * ms} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newBusyRoute(t, roundTrip, fastLink)
+			r.run(roundTrip, 3*roundTrip)
+			_, _, finished := r.run(roundTrip, 10*roundTrip)
+			assert.GreaterOrEqual(t, finished, 9*(laneSlots+spareSlots), roundTrip)
+		})
+	}
+}
+
+func TestMeasuringAgainNeitherLengthensTheQueueNorIdlesTheLink(t *testing.T) {
+	const linkTime, duration = 3 * ms, 20 * time.Second
+	for _, roundTrip := range []time.Duration{ms, 30 * ms, 180 * ms} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newBusyRoute(t, roundTrip, linkTime)
+			r.run(roundTrip, forgetAfter)
+			fewest, most, finished := r.run(roundTrip, duration)
+			assert.Equal(t, quietCalls, fewest, roundTrip)
+			assert.Equal(t, laneSlots, most, roundTrip)
+			assert.InEpsilon(t, int(duration/linkTime), finished, 0.01, roundTrip)
+		})
+	}
+}
+
+func TestLaneThatCannotEarnSpareSlotsWithholdsNone(t *testing.T) {
+	for _, roundTrip := range []time.Duration{20 * ms, time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newBusyRoute(t, ms, fastLink)
+			r.run(roundTrip, ms)
+			fewest, most, _ := r.run(roundTrip, 2*forgetAfter)
+			assert.Greater(t, fewest, quietCalls, roundTrip)
+			assert.Equal(t, laneSlots, most, roundTrip)
+		})
+	}
+}

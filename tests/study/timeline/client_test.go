@@ -1,0 +1,88 @@
+package timeline
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dbdb/httpapi/client"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// This file shows that a busy Go client keeps up with its load when the duration of its calls changes.
+
+// newRegions starts three nodes that are 70 ms apart, and returns a Go client beside node1, the leader.
+func newRegions(t *testing.T) (*cluster, *client.Client) {
+	if testing.Short() {
+		t.Skip("it takes thousands of calls to fill a client's slots for seconds")
+	}
+	c := newCluster(t, 3, delays{link: 35 * ms, skew: ms / 5, fsync: ms, clientNode: 1})
+	require.Equal(t, httpAddress(1), c.leader)
+	db, err := client.New(client.Config{Endpoints: append([]string{c.leader}, c.followers...), FixedEndpoints: true, Dial: c.dial})
+	require.NoError(t, err)
+	t.Cleanup(db.Close)
+	_, err = db.Set(t.Context(), "k", "v")
+	require.NoError(t, err)
+	return c, db
+}
+
+// steadyCalls start at a fixed rate, without waiting for each other's results.
+type steadyCalls struct {
+	perSecond, seconds int
+	timeout            time.Duration
+}
+
+// failures makes the calls, and returns how many of them failed.
+func (s steadyCalls) failures(t *testing.T, call func(context.Context) error) int {
+	var failed atomic.Int64
+	var calls sync.WaitGroup
+	for range s.perSecond * s.seconds {
+		calls.Go(func() {
+			ctx, cancel := context.WithTimeout(t.Context(), s.timeout)
+			defer cancel()
+			if call(ctx) != nil {
+				failed.Add(1)
+			}
+		})
+		time.Sleep(time.Second / time.Duration(s.perSecond))
+	}
+	calls.Wait()
+	return int(failed.Load())
+}
+
+// Once the leader is in another region, a write takes two round trips, and 128 slots are too few for this load.
+func TestBusyClientKeepsUpAfterTheLeaderHasMoved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, db := newRegions(t)
+		time.AfterFunc(time.Second, func() {
+			_, err := c.send(c.leader, request{method: "POST", path: "/v1/leader/transfer?to=node2"})
+			assert.NoError(t, err)
+		})
+		writes := steadyCalls{perSecond: 1400, seconds: 10, timeout: 2 * time.Second}
+		assert.Zero(t, writes.failures(t, func(ctx context.Context) error {
+			_, err := db.Set(ctx, "k", "v")
+			return err
+		}))
+	})
+}
+
+// The nearby node rejects a request at once, while a read takes a round trip to the other nodes.
+func TestBusyClientKeepsUpAfterARejectedRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, db := newRegions(t)
+		time.AfterFunc(time.Second, func() {
+			_, _, err := db.Page(t.Context(), client.PageOptions{Limit: 20_000})
+			assert.ErrorIs(t, err, client.ErrRejected)
+		})
+		reads := steadyCalls{perSecond: 2500, seconds: 6, timeout: time.Second}
+		assert.Zero(t, reads.failures(t, func(ctx context.Context) error {
+			_, err := db.Get(ctx, "k")
+			return err
+		}))
+	})
+}
