@@ -132,5 +132,6 @@ Unless a row says otherwise, values have %d bytes and clients are on the leader.
 official clients over all nodes (fleet: %d), with a connection each. The outage rows spread their clients too.
 Servers and clients share the machine. A time before a load is the round trip between the nodes, and a turn lasts at least %d of them.
 `, o.rounds, shortestTurn, cmp.Or(o.seconds, defaultSeconds), cmp.Or(o.seconds, fleetSeconds), defaultValueBytes, fleetClients, roundTripsPerTurn)
-	return text + fmt.Sprintf("A range of times is a round trip that changes every second. Each store then has one turn of %g s.\n", cmp.Or(o.seconds, swingSeconds))
+	swingTurn := cmp.Or(o.seconds, swingSeconds)
+	return text + fmt.Sprintf("A range of times is a round trip that changes every second. Each store then has one turn of %g s.\n", swingTurn)
 }
