@@ -162,8 +162,10 @@ func (f osFile) Size() (int64, error) {
 	return info.Size(), nil
 }
 
-// zeros is the buffer that Allocate writes from.
-var zeros [1 << 20]byte
+// zeros is the buffer that Allocate writes from. Linux may cache each write as one unit, and then
+// counts that whole unit as written whenever a frame changes a part of it. So the buffer is small. An
+// even smaller buffer would slow Allocate down, and the log waits for Allocate.
+var zeros [64 << 10]byte
 
 // Allocate first reserves the space, so that it detects a full disk before it writes anything. It
 // then fills the space with zeros, which makes later syncs faster. On ext4, a 4 KiB write and
