@@ -27,22 +27,37 @@ type route struct {
 	finished     int
 }
 
-// newBusyRoute returns a route whose client always has more reads than slots. Its first call has taken roundTrip.
+// manyCallers can fill all slots, and still leave calls waiting.
+const manyCallers = 2 * (laneSlots + spareSlots)
+
+// newBusyRoute returns a route whose client always has more reads than slots.
 func newBusyRoute(t *testing.T, roundTrip, linkTime time.Duration) *route {
-	c, err := New(Config{FixedEndpoints: true})
+	r := newRoute(t, Config{}, roundTrip, linkTime)
+	r.startCallers(t, manyCallers)
+	return r
+}
+
+// newRoute returns a route whose client has made one call, and so knows its distance.
+func newRoute(t *testing.T, cfg Config, roundTrip, linkTime time.Duration) *route {
+	cfg.FixedEndpoints = true
+	c, err := New(cfg)
 	require.NoError(t, err)
 	r := &route{client: c, roundTrip: roundTrip, linkTime: linkTime}
 	r.call(t.Context())
+	return r
+}
+
+// startCallers starts goroutines that make one call after the other until the test ends.
+func (r *route) startCallers(t *testing.T, count int) {
 	var callers sync.WaitGroup
 	t.Cleanup(callers.Wait)
-	for range 2 * (laneSlots + spareSlots) {
+	for range count {
 		callers.Go(func() {
 			for t.Context().Err() == nil {
 				r.call(t.Context())
 			}
 		})
 	}
-	return r
 }
 
 func (r *route) call(ctx context.Context) {
@@ -139,4 +154,33 @@ func TestLaneThatCannotEarnSpareSlotsWithholdsNone(t *testing.T) {
 			assert.Equal(t, laneSlots, most, roundTrip)
 		})
 	}
+}
+
+func TestLaneWithFreeSlotsOrAFixedLimitWithholdsNone(t *testing.T) {
+	for callers, cfg := range map[int]Config{100: {}, manyCallers: {MaxCalls: laneSlots}} {
+		synctest.Test(t, func(t *testing.T) {
+			const roundTrip, linkTime = 100 * ms, ms / 2
+			r := newRoute(t, cfg, 10*ms, linkTime)
+			r.startCallers(t, callers)
+			r.run(roundTrip, time.Second)
+			fewest, most, _ := r.run(roundTrip, 2*forgetAfter)
+			assert.Equal(t, min(callers, laneSlots), fewest)
+			assert.Equal(t, fewest, most)
+		})
+	}
+}
+
+func TestBarelyPromptCallsDoNotPreserveAnOldDistance(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const before, barelyPrompt, after = 100 * ms, 149 * ms, 160 * ms
+		r := newBusyRoute(t, before, fastLink)
+		r.run(before, 3*before)
+		for range 4 {
+			r.run(after, 5*after)
+			r.run(barelyPrompt, after)
+		}
+		r.run(after, after)
+		_, _, finished := r.run(after, 5*after)
+		assert.GreaterOrEqual(t, finished, 4*(laneSlots+spareSlots))
+	})
 }
