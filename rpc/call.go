@@ -63,7 +63,10 @@ func newCall[A, R any](kind frameKind, args A, encode func([]byte, A) []byte, de
 			reply, err = decode(data)
 			return err
 		},
-		end: func(err error) { done(reply, err) },
+		end: func(err error) {
+			done(reply, err)
+			done = nil // The callback usually refers to the arguments too.
+		},
 	}
 }
 
