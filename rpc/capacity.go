@@ -2,7 +2,7 @@ package rpc
 
 import "time"
 
-// This file estimates how fast a link is, for rule 1 of flow.go. A first reading can skip it.
+// This file estimates how fast a link is, for rule 2 of flow.go. A first reading can skip it.
 //
 // Two transmissions that leave together form a pair. The second waits while the link carries the
 // first, so their acks arrive as far apart as the link needs for the second. That interval does not
@@ -13,7 +13,7 @@ const (
 	maxPairInterval = time.Millisecond
 	// recentPairs is about how many pairs make up the estimate. A single pair says little, because
 	// jitter spreads some acks and bunches others.
-	recentPairs = 16
+	recentPairs = 12
 )
 
 // capacity estimates the speed of a link: it has recently needed the time took for this many bytes.
