@@ -2,8 +2,6 @@ package timeline
 
 import (
 	"context"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,30 +29,6 @@ func newRegions(t *testing.T) (*cluster, *client.Client) {
 	return c, db
 }
 
-// steadyCalls start at a fixed rate, without waiting for each other's results.
-type steadyCalls struct {
-	perSecond, seconds int
-	timeout            time.Duration
-}
-
-// failures makes the calls, and returns how many of them failed.
-func (s steadyCalls) failures(t *testing.T, call func(context.Context) error) int {
-	var failed atomic.Int64
-	var calls sync.WaitGroup
-	for range s.perSecond * s.seconds {
-		calls.Go(func() {
-			ctx, cancel := context.WithTimeout(t.Context(), s.timeout)
-			defer cancel()
-			if call(ctx) != nil {
-				failed.Add(1)
-			}
-		})
-		time.Sleep(time.Second / time.Duration(s.perSecond))
-	}
-	calls.Wait()
-	return int(failed.Load())
-}
-
 // Once the leader is in another region, a write takes two round trips, and 128 slots are too few for this load.
 func TestBusyClientKeepsUpAfterTheLeaderHasMoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -64,10 +38,11 @@ func TestBusyClientKeepsUpAfterTheLeaderHasMoved(t *testing.T) {
 			assert.NoError(t, err)
 		})
 		writes := steadyCalls{perSecond: 1400, seconds: 10, timeout: 2 * time.Second}
-		assert.Zero(t, writes.failures(t, func(ctx context.Context) error {
+		failed, _ := writes.run(t, func(ctx context.Context) error {
 			_, err := db.Set(ctx, "k", "v")
 			return err
-		}))
+		})
+		assert.Zero(t, failed)
 	})
 }
 
@@ -80,9 +55,10 @@ func TestBusyClientKeepsUpAfterARejectedRequest(t *testing.T) {
 			assert.ErrorIs(t, err, client.ErrRejected)
 		})
 		reads := steadyCalls{perSecond: 2500, seconds: 6, timeout: time.Second}
-		assert.Zero(t, reads.failures(t, func(ctx context.Context) error {
+		failed, _ := reads.run(t, func(ctx context.Context) error {
 			_, err := db.Get(ctx, "k")
 			return err
-		}))
+		})
+		assert.Zero(t, failed)
 	})
 }

@@ -46,6 +46,8 @@ type delays struct {
 	skew time.Duration
 	// clientNode, if set, is the number of the only node that is near the client. The other nodes are a link away.
 	clientNode int
+	// weather, if set, replaces the links between the nodes. It returns their current state.
+	weather func() simnet.Link
 }
 
 // exactDelays makes every run the same, and no two messages arrive at the same moment.
@@ -62,6 +64,9 @@ func (d delays) between(from, to netip.Addr) simnet.Link {
 	}
 	if from == clientHost || to == clientHost {
 		return simnet.Link{Delay: negligible, NoJitter: true}
+	}
+	if d.weather != nil {
+		return d.weather()
 	}
 	if d.linkSeed != 0 {
 		pair := uint64(1)<<from.As4()[3] | uint64(1)<<to.As4()[3]

@@ -15,5 +15,6 @@
 //   - logs_test.go: finding a write in the servers' debug logs.
 //   - roundtrips_test.go: counting the round trips and fsyncs of each kind of request.
 //   - failover_test.go: the table of "make failover".
+//   - load_test.go, weather_test.go and client_test.go: latency under load, and while the round trips change.
 //   - elections_test.go: what causes an election, and what must not.
 package timeline
