@@ -156,6 +156,18 @@ func TestLaneThatCannotEarnSpareSlotsWithholdsNone(t *testing.T) {
 	}
 }
 
+// The brief slowdown ends before the lane is quiet, so its distance stays outdated.
+func TestWithheldSlotsReturnWhenCallsCanEarnNoSpareOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newBusyRoute(t, ms, 150*time.Microsecond)
+		r.run(ms, 2*forgetAfter)
+		r.run(20*ms, 9*ms)
+		r.run(ms, 200*ms)
+		_, most, _ := r.run(ms, 100*ms)
+		assert.Equal(t, laneSlots, most)
+	})
+}
+
 func TestLaneWithFreeSlotsOrAFixedLimitWithholdsNone(t *testing.T) {
 	for callers, cfg := range map[int]Config{100: {}, manyCallers: {MaxCalls: laneSlots}} {
 		synctest.Test(t, func(t *testing.T) {
