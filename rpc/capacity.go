@@ -6,7 +6,8 @@ import "time"
 //
 // Two transmissions that leave together form a pair. The second waits while the link carries the
 // first, so their acks arrive as far apart as the link needs for the second. That interval does not
-// depend on the round trip. Pairs need no extra traffic, because a full window sends them whenever it grows.
+// depend on the round trip. Pairs need no extra traffic: when a full window grows, one ack makes room
+// for two fragments.
 
 const (
 	// maxPairInterval is the longest time between two transmissions that count as leaving together.
@@ -16,7 +17,7 @@ const (
 	recentPairs = 12
 )
 
-// capacity estimates the speed of a link: it has recently needed the time took for this many bytes.
+// capacity estimates the speed of a link as bytes divided by took. Both are sums over the recent pairs.
 type capacity struct {
 	bytes float64
 	took  time.Duration

@@ -133,7 +133,7 @@ func (c *serverConn) ReadRequestHeader(r *netrpc.Request) (err error) {
 
 // admitRequest counts a new request in missingReplies. It returns an error if the connection's
 // protocol version is now below the cluster version, or if too many requests are waiting for a
-// reply.
+// reply. A request whose reply the node has dropped, as after its disk has hung, counts until the connection closes.
 func (c *serverConn) admitRequest() error {
 	if c.version < clusterVersion(c.server.ClusterVersion) {
 		return errVersionRaised

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 
 	"dbdb/raft"
 )
@@ -27,6 +26,14 @@ type chunks struct {
 // chunk at a time. But it repeats a chunk after a timeout, and starts over with each newer snapshot, so
 // the requests would pile up while the disk hangs.
 const maxWaitingChunks = 8
+
+// waiting counts the InstallSnapshot requests that wait for the disk.
+func (c *chunks) waiting() (count int) {
+	for _, replies := range c.storing {
+		count += len(replies)
+	}
+	return count
+}
 
 // readChunk starts reading the data for an InstallSnapshot request. The core creates the request
 // without data, because it has no access to the snapshot's file.
@@ -74,8 +81,7 @@ func (p *Replica) handleInstallSnapshotReply(from raft.NodeID, a raft.InstallSna
 // chunk is stored and all earlier Saves are durable. It drops a request with a forged term, as
 // RequestVote does. It also drops a request while too many earlier ones wait for the disk.
 func (p *Replica) InstallSnapshot(a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply)) {
-	waiting := slices.Concat(p.chunks.storing...)
-	if p.isForged(a.Term) || len(waiting) >= maxWaitingChunks {
+	if p.isForged(a.Term) || p.chunks.waiting() >= maxWaitingChunks {
 		return
 	}
 	reply, store := p.raft.HandleInstallSnapshot(a)
