@@ -40,7 +40,7 @@ func requireOutcome(t *testing.T, edits []mutant.Edit, wantFailure bool, args ..
 
 func TestProjectIncr(t *testing.T) {
 	inRoot(t)
-	args := []string{"./kvstore", "./tests/e2e/operations", "./tests/partition", "-run=EveryOperation|FuzzApply", "-failfast=false"}
+	args := []string{"./kvstore", "./tests/e2e/operations", "./tests/partition/workload", "-run=EveryOperation|FuzzApply", "-failfast=false"}
 	output := requireOutcome(t, project(t, "incr"), true, args...)
 	for _, missing := range []string{"incr/growth", "incr/version", "incr/OpenAPI", "carryOut", "never sends incr"} {
 		assert.Contains(t, output, missing)

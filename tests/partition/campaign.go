@@ -9,18 +9,17 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"dbdb/tests/partition/history"
+	"dbdb/tests/testkit"
 )
 
 // campaign runs many seeds on all cores. Each seed gets a process of its own, because a panic in a node ends the
 // process, and because a replay must begin in the same state.
 type campaign struct {
-	first    uint64
+	options
 	minSeeds int
-	maxSeeds int                                       // the limit while a guarantee is still unexercised
-	duration time.Duration                             // the minimum real time to run
-	repeat   int                                       // how often each seed runs; all its runs must have the same history
-	flags    []string                                  // for each child
-	outline  func(seed uint64, flags ...string) result // what is known of a seed before it runs
+	maxSeeds int // the limit while a guarantee is still unexercised
 	dir      string
 	progress io.Writer
 
@@ -31,8 +30,8 @@ type campaign struct {
 	finished     int
 	virtual, cpu time.Duration
 	checked      map[string]int
-	faults       int     // injected so far
-	shown        *result // the first of the most relevant seeds
+	injected     int    // faults
+	shown        *trial // the first of the most relevant seeds
 }
 
 // These ranks decide which seed's result a campaign reports.
@@ -42,20 +41,21 @@ const (
 	seedEndsCampaign
 )
 
-func relevance(r result) int {
+func (c *campaign) relevance(r trial) int {
 	switch {
 	case len(r.Violations) == 0:
 		return seedPassed
-	case *until != "" && r.violation(*until) == nil:
+	case c.until != "" && r.Violation(c.until) == nil:
 		return seedFailed
 	}
 	return seedEndsCampaign
 }
 
 // run returns the most relevant seed's result, with the totals of all seeds.
-func (c *campaign) run() result {
-	c.began, c.lastProgress, c.checked = time.Now(), time.Now(), map[string]int{}
-	concurrently(runtime.GOMAXPROCS(0), func(int) {
+func (c *campaign) run() history.Result {
+	c.began, c.lastProgress = time.Now(), time.Now()
+	c.checked = map[string]int{}
+	testkit.Concurrently(runtime.GOMAXPROCS(0), func(int) {
 		for seed, more := c.next(); more; seed, more = c.next() {
 			c.add(c.runRepeatedly(seed))
 		}
@@ -63,21 +63,21 @@ func (c *campaign) run() result {
 	c.printProgress()
 	r := *c.shown
 	// With -until or -repeat, only the verdict matters. A run that hangs takes too long to repeat.
-	if len(r.Violations) > 0 && *until == "" && c.repeat == 1 && r.Violations[0].Summary != runHangs {
+	if len(r.Violations) > 0 && c.until == "" && c.repeat == 1 && r.Violations[0].Summary != runHangs {
 		r = c.explain(r)
 	}
 	r.Seeds, r.Checked = c.finished, c.checked
-	return r
+	return r.Result
 }
 
 // explain shrinks a failure, and then replays it to record its steps.
-func (c *campaign) explain(r result) result {
+func (c *campaign) explain(r trial) trial {
 	var flags []string
-	if seedRuntime != nil && *only == "" {
+	if seedRuntime != nil && c.only == "" {
 		fmt.Fprintf(c.progress, "Seed %d violates %s. Shrinking it for up to %v.\n", r.Seed, r.Violations[0].Guarantee, shrinkTime)
 		ctx, cancel := context.WithTimeout(context.Background(), shrinkTime)
 		defer cancel()
-		s := shrinker{best: r, run: func(v variant) result { return c.runInChild(ctx, r.Seed, v.flags()...) }}
+		s := shrinker{best: r, run: func(v variant) trial { return c.runInChild(ctx, r.Seed, v.flags()...) }}
 		s.shrink(ctx)
 		fmt.Fprintf(c.progress, "Its faults, workloads and settings have shrunk from %d to %d.\n", len(r.parts), len(s.best.parts))
 		r = s.best
@@ -87,7 +87,7 @@ func (c *campaign) explain(r result) result {
 	if r.failsLike(replay) { // Without the seeded runtime, the replay may pass.
 		r = replay
 	}
-	r.Rerun = c.outline(r.Seed, flags...).Rerun
+	r.Rerun = c.rerunCommand(history.VirtualBackend, r.Seed, flags...)
 	return r
 }
 
@@ -97,31 +97,31 @@ func (c *campaign) next() (seed uint64, more bool) {
 	if c.isOver() {
 		return 0, false
 	}
-	seed = c.first + uint64(c.started)
+	seed = c.seed + uint64(c.started)
 	c.started++
 	return seed, true
 }
 
 func (c *campaign) isOver() bool {
-	if c.shown != nil && relevance(*c.shown) == seedEndsCampaign {
+	if c.shown != nil && c.relevance(*c.shown) == seedEndsCampaign {
 		return true
 	}
 	if c.started < c.minSeeds || time.Since(c.began) < c.duration {
 		return false
 	}
-	isUnexercised := func(g guarantee) bool { return c.checked[g.Name] == 0 }
-	return c.started >= c.maxSeeds || !slices.ContainsFunc(guarantees(), isUnexercised)
+	isUnexercised := func(g history.Guarantee) bool { return c.checked[g.Name] == 0 }
+	return c.started >= c.maxSeeds || !slices.ContainsFunc(history.Guarantees(), isUnexercised)
 }
 
-func (c *campaign) add(r result) {
+func (c *campaign) add(r trial) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.finished++
 	for guarantee, count := range r.Checked {
 		c.checked[guarantee] += count
 	}
-	c.faults += len(r.Faults)
-	if c.shown == nil || relevance(r) > relevance(*c.shown) {
+	c.injected += len(r.Faults)
+	if c.shown == nil || c.relevance(r) > c.relevance(*c.shown) {
 		c.shown = &r
 	}
 	if time.Since(c.lastProgress) > max(5*time.Second, time.Since(c.began)/10) {
@@ -135,13 +135,14 @@ func (c *campaign) printProgress() {
 		c.finished, time.Since(c.began).Seconds(), c.virtual.Hours(), c.virtual.Hours()/c.cpu.Minutes())
 }
 
-func (c *campaign) runRepeatedly(seed uint64) result {
+func (c *campaign) runRepeatedly(seed uint64) trial {
 	r := c.runInChild(context.Background(), seed)
 	for k := range c.repeat - 1 {
 		// The first repetition also shows that recording the steps, at debug level, does not change the history.
 		again := c.runInChild(context.Background(), seed, fmt.Sprint("-debug=", k == 0))
 		if again.History != r.History {
-			r.add(violation{Guarantee: stability, Summary: fmt.Sprintf("two runs of the seed differ: their histories are %s and %s", r.History, again.History)})
+			summary := fmt.Sprintf("two runs of the seed differ: their histories are %s and %s", r.History, again.History)
+			r.Add(history.Violation{Guarantee: history.Stability, Summary: summary})
 			r.Rerun = strings.Replace(r.Rerun, "-seeds 1", fmt.Sprint("-seeds 1 -repeat ", c.repeat), 1)
 			break
 		}

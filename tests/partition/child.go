@@ -4,21 +4,29 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
+
+	"dbdb/tests/partition/cluster"
+	"dbdb/tests/partition/history"
+	"dbdb/tests/partition/report"
+	"dbdb/tests/testkit"
 )
 
 // resultVariable names the file through which a child process returns its result.
 const resultVariable = "PARTITION_TEST_RESULT"
 
 func isChild() bool { return os.Getenv(resultVariable) != "" }
+
+// faultLine matches the line with which a fault begins in a node's log.
+var faultLine = regexp.MustCompile(`FAULT: begin of: ([^"]*)`)
 
 const runHangs = "virtual time has stopped: a goroutine is in an endless loop, or waits for a mutex forever"
 
@@ -32,52 +40,53 @@ func hangTimeout() time.Duration {
 }
 
 // runInChild runs TestSeed with further flags. It aborts the child when ctx ends.
-func (c *campaign) runInChild(ctx context.Context, seed uint64, flags ...string) (r result) {
+func (c *campaign) runInChild(ctx context.Context, seed uint64, flags ...string) (r trial) {
 	ctx, cancel := context.WithTimeout(ctx, hangTimeout())
 	defer cancel()
 	childDir, err := os.MkdirTemp(c.dir, "")
-	check(err)
+	testkit.Must(err)
 	defer os.RemoveAll(childDir)
 	resultFile := filepath.Join(childDir, "result")
 	args := []string{"-test.run=^TestSeed$", "-test.v", fmt.Sprint("-seed=", seed)}
-	if dir := flag.Lookup("test.gocoverdir").Value.String(); dir != "" {
-		args = append(args, "-test.gocoverdir="+dir)
+	if c.coverDir != "" {
+		args = append(args, "-test.gocoverdir="+c.coverDir)
 	}
 	self, err := os.Executable()
-	check(err)
-	child := exec.Command(self, slices.Concat(args, c.flags, flags)...)
+	testkit.Must(err)
+	child := exec.Command(self, slices.Concat(args, c.selection(), flags)...)
 	child.Env = append(child.Environ(), resultVariable+"="+resultFile, "GOMAXPROCS=1", "GOGC=400", "TMPDIR="+childDir)
 	var printed strings.Builder
 	child.Stdout, child.Stderr = &printed, &printed
-	check(child.Start())
+	testkit.Must(child.Start())
 	stop := context.AfterFunc(ctx, func() { _ = child.Process.Signal(syscall.SIGABRT) }) // prints the stacks
 	defer stop()
 	err = child.Wait()
 	steps, output := cutSteps(printed.String())
 
-	r = c.outline(seed)
-	r.timing = *timing
+	r.Result = history.Result{Backend: history.VirtualBackend, Seed: seed, Rerun: c.rerunCommand(history.VirtualBackend, seed)}
+	r.timing = c.timing
 	for _, match := range partLine.FindAllStringSubmatch(output, -1) {
 		r.parts = append(r.parts, match[1])
 	}
 	encoded, _ := os.ReadFile(resultFile) // a child that crashes leaves none
-	if json.Unmarshal(encoded, &r) != nil {
-		r.World = r.World.reduced(func(part string) bool { return slices.Contains(r.parts, part) })
+	if json.Unmarshal(encoded, &r.Result) != nil {
+		wasReached := func(part string) bool { return slices.Contains(r.parts, part) }
+		r.World = reduceWorld(c.world(seed), wasReached).Setup()
 		for _, match := range faultLine.FindAllStringSubmatch(output, -1) {
-			r.Faults = append(r.Faults, span{Name: match[1]})
+			r.Faults = append(r.Faults, history.Span{Name: match[1]})
 		}
 	}
 	if r.Duration == 0 || err != nil && len(r.Violations) == 0 {
 		crash := describeCrash(output, child.ProcessState)
-		crash.At = never // All steps and faults came before it.
+		crash.At = history.Never // All steps and faults came before it.
 		if ctx.Err() != nil {
 			crash.Summary = runHangs
 		}
-		r.add(crash)
+		r.Add(crash)
 	}
 	if len(steps) > 0 {
 		for k, v := range r.Violations {
-			r.Violations[k].Steps = drawSteps(r.World.Nodes, steps, v)
+			r.Violations[k].Steps = report.DrawSteps(r.World.Nodes, steps, v)
 		}
 	}
 	c.mu.Lock()
@@ -89,22 +98,22 @@ func (c *campaign) runInChild(ctx context.Context, seed uint64, flags ...string)
 
 // describeCrash splits the output of a child into the nodes' last log lines, and the stacks of its panic or the
 // output of its test.
-func describeCrash(output string, exit *os.ProcessState) violation {
-	v := violation{Guarantee: stability, Summary: "the run ended without a verdict: " + exit.String()}
-	if at := crashLine.FindStringIndex(output); at != nil {
+func describeCrash(output string, exit *os.ProcessState) history.Violation {
+	v := history.Violation{Guarantee: history.Stability, Summary: "the run ended without a verdict: " + exit.String()}
+	if at := cluster.CrashLine.FindStringIndex(output); at != nil {
 		v.Summary = output[at[0]:at[1]]
 		v.Stacks = strings.TrimSpace(output[at[1]:])
 		output = output[:at[0]]
 	}
 	var other string
 	for line := range strings.Lines(output) {
-		if logTime.MatchString(line) {
+		if cluster.LogTime.MatchString(line) {
 			v.Logs = append(v.Logs, strings.TrimSpace(line))
 		} else if !partLine.MatchString(line) {
 			other += line
 		}
 	}
-	v.Logs = lastOf(v.Logs, 100)
+	v.Logs = history.LastOf(v.Logs, 100)
 	v.Stacks = cmp.Or(v.Stacks, strings.TrimSpace(other))
 	return v
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"dbdb/tests/partition/cluster"
 )
 
 // This file interrupts goroutines at the mutexes of shipped code, as a busy machine would. In virtual time, a
@@ -41,7 +43,10 @@ type interrupter struct {
 
 func newInterrupter(seed uint64) *interrupter {
 	_, file, _, _ := runtime.Caller(0)
-	root := strings.TrimSuffix(file, "tests/partition/interrupts.go")
+	root, found := strings.CutSuffix(file, "tests/partition/interrupts.go")
+	if !found { // With a wrong root, no line would count as shipped code, and nothing would be interrupted.
+		panic("newInterrupter cannot find the project's root, because its file has moved to " + file)
+	}
 	return &interrupter{seed: seed, root: root, byLine: map[string]*site{}, byPC: map[uintptr]*site{}}
 }
 
@@ -69,7 +74,7 @@ func (i *interrupter) siteAt(file string, line int) *site {
 	name := fmt.Sprint(path, ":", line)
 	if i.byLine[name] == nil {
 		// A race needs a fast goroutine as well as a slow one, so a seed interrupts only half of the sites.
-		choices := partStream(i.seed, name)
+		choices := cluster.PartStream(i.seed, name)
 		if choices.IntN(2) == 0 {
 			i.byLine[name] = &site{rand: choices}
 		}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"dbdb/kvstore"
+	"dbdb/tests/partition/model"
+	"dbdb/tests/partition/report"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -36,7 +38,7 @@ func timeInterrupted(t *testing.T, call func()) (total time.Duration) {
 func TestTheSeededRuntimeInterruptsOnlyShippedCode(t *testing.T) {
 	needSeededRuntime(t)
 	assert.Positive(t, timeInterrupted(t, func() { kvstore.New().Applied() }))
-	assert.Zero(t, timeInterrupted(t, func() { new(apiHistory).writesSoFar() }))
+	assert.Zero(t, timeInterrupted(t, func() { new(model.History).WritesSoFar() }))
 }
 
 func TestTheSeededRuntimeEndsADeadlockWithItsStacks(t *testing.T) {
@@ -52,8 +54,8 @@ func TestTheSeededRuntimeEndsADeadlockWithItsStacks(t *testing.T) {
 	require.Error(t, err)
 	crash := describeCrash(string(output), child.ProcessState)
 	assert.Contains(t, crash.Summary, "has waited 5 s for a mutex")
-	assert.Contains(t, shortStack(crash.Stacks), "lockTwice")
-	assert.Contains(t, shortStack(crash.Stacks), "Also waiting for a mutex: interrupts_test.go:")
+	assert.Contains(t, report.ShortStack(crash.Stacks), "lockTwice")
+	assert.Contains(t, report.ShortStack(crash.Stacks), "Also waiting for a mutex: interrupts_test.go:")
 }
 
 func lockTwice(*testing.T) {

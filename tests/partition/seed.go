@@ -2,6 +2,7 @@ package partition
 
 import (
 	"fmt"
+	"log/slog"
 	"runtime"
 	"runtime/debug"
 	"strings"
@@ -9,60 +10,72 @@ import (
 	"testing/cryptotest"
 	"testing/synctest"
 	"time"
-)
 
-// faultsPerSeed keeps a run short, so that a failing one is quick to replay and to read.
-const faultsPerSeed = 4
+	"dbdb/tests/partition/cluster"
+	"dbdb/tests/partition/history"
+	"dbdb/tests/partition/nemesis"
+	"dbdb/tests/partition/run"
+	"dbdb/tests/partition/workload"
+)
 
 // seedRuntime is set only in a build with the overlay of tests/partition/simruntime. Without it, a seed fixes the world and
 // the faults, but Go's scheduler, maps and select statements still make each run different.
 var seedRuntime func(seed uint64, atMutex func(pc uintptr))
 
 // simulate runs one seed in virtual time.
-func simulate(t *testing.T, seed uint64, w world, faults []fault) result {
+func simulate(t *testing.T, o options) history.Result {
+	whole := o.world(o.seed)
+	w := reduceWorld(whole, o.includes)
+	faults := o.selectFaults(nemesis.VirtualFaults(whole))
 	// Create the directory before seeding the runtime. Otherwise its name would repeat, and could collide with the
 	// directory of an interrupted run.
 	dir := t.TempDir()
-	cryptotest.SetGlobalRandom(t, seed)
+	cryptotest.SetGlobalRandom(t, o.seed)
 	if seedRuntime != nil {
 		defer debug.SetGCPercent(debug.SetGCPercent(-1)) // see collectGarbage
 		runtime.GC()
 		var atMutex func(pc uintptr)
 		if w.Interrupts {
-			atMutex = newInterrupter(seed).atMutex
+			atMutex = newInterrupter(o.seed).atMutex
 		}
-		seedRuntime(seed+*timing<<32, atMutex)
+		seedRuntime(o.seed+o.timing<<32, atMutex)
 	}
-	var r *run
+	var r *run.Run
+	var hash string
 	leaked := runInBubble(t, func(t *testing.T) {
-		v := newVirtual(seed, w, dir)
-		r = newRun(t, v, seed, w)
+		v := cluster.NewVirtual(o.seed, w, dir, outputOf(o))
+		r = run.New(t, v, run.Config{Seed: o.seed, World: w, Until: o.until})
 		if seedRuntime != nil {
 			go collectGarbage(r)
 		}
-		n := newNemesis(r)
-		if n.startCluster() {
-			r.exercise(func() { n.injectAll(drawFaults(seed, faults)) })
+		n := nemesis.New(r, o.includes)
+		if n.StartCluster() {
+			r.Exercise(workload.All, func() { n.InjectAll(faults) })
 		}
-		r.stop()
-		v.close()
-		r.result.History = fmt.Sprintf("%.8x", v.history.Sum(nil))
+		r.Stop()
+		v.Close()
+		hash = v.Hash()
 	})
 	if leaked != "" {
-		r.result.add(violation{Guarantee: stability, Summary: "goroutines were left after all nodes and clients had stopped", At: r.result.Duration, Stacks: leaked})
+		r.AddLeak(leaked)
 	}
-	r.result.Backend = virtualBackend
-	finished := r.finish()
-	finished.putCauseFirst()
+	finished := r.Finish()
+	finished.Backend = history.VirtualBackend
+	finished.History = hash
+	finished.PutCauseFirst()
 	return finished
 }
 
-func drawFaults(seed uint64, faults []fault) (drawn []fault) {
-	r := stream(seed, scheduleStream)
-	for len(faults) > 0 && len(drawn) < faultsPerSeed { // -faults may select none that fits the world
-		drawn = append(drawn, oneOf(r, faults...))
+// outputOf returns what the nodes print. With -debug, a child prints their steps instead of their debug logs.
+func outputOf(o options) cluster.Output {
+	out := cluster.Output{Echo: o.verbose || o.debug}
+	switch {
+	case o.debug && isChild():
+		out.RecordStep = stepPrinter()
+	case o.debug:
+		out.Level = slog.LevelDebug
 	}
-	return drawn
+	return out
 }
 
 // runInBubble runs f in virtual time, and returns the stacks of the goroutines that outlive it.
@@ -89,9 +102,9 @@ func runInBubble(t *testing.T, f func(*testing.T)) (leaked string) {
 
 // collectGarbage replaces the automatic collector, which reorders the goroutines that are running. It collects
 // only while all of them are blocked.
-func collectGarbage(r *run) {
-	for r.ctx.Err() == nil {
-		r.sleep(3 * time.Second)
+func collectGarbage(r *run.Run) {
+	for r.Ctx.Err() == nil {
+		r.Sleep(3 * time.Second)
 		synctest.Wait()
 		runtime.GC()
 	}

@@ -1,99 +1,29 @@
 package partition
 
 import (
-	"cmp"
 	"context"
-	"flag"
 	"fmt"
-	"hash/crc32"
-	"math/rand/v2"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"dbdb/tests/partition/history"
+	"dbdb/tests/testkit"
 )
 
-// A seed consists of named parts: faults, the steps of storms, workloads and features of the world. Shrinking
-// leaves out as many parts as it can. Each omission changes the timing of all the rest, so a smaller run is tried
-// with several timings before it counts as passing.
-
-var (
-	only   = flag.String("only", "", "run only these parts of a seed, as shrinking prints them")
-	timing = flag.Uint64("timing", 0, "schedule a seed's goroutines and clients differently, as shrinking prints it")
-
-	partLine = regexp.MustCompile(`(?m)^part (\S+)$`)
-	number   = regexp.MustCompile(`\d+`)
-)
+// Shrinking leaves out as many parts of a failing seed as it can (see parts.go). Each omission changes the timing of
+// all the rest, so a smaller run is tried with several timings before it counts as passing.
 
 const (
 	shrinkTime    = 45 * time.Second
 	timingsPerTry = 2
 )
 
-// includes reports whether this run has a part. A child prints each included part at once, because a
-// panic leaves no result.
-func includes(part string) bool {
-	if *only != "" && !slices.Contains(strings.Split(*only, ","), part) {
-		return false
-	}
-	if isChild() {
-		fmt.Println("part", part)
-	}
-	return true
-}
-
-// isPart reports whether any seed can have a part of this name.
-func isPart(name string) bool {
-	found := regexp.MustCompile(fmt.Sprintf(`^(none|fault:[0-%d]|step:[\d.]+)$`, faultsPerSeed)).MatchString(name)
-	fullWorld := world{Nodes: 5, TLS: true, Balanced: true, Impatient: true, SmallWindow: true, Interrupts: true, Quota: 1}
-	fullWorld.reduced(func(part string) bool {
-		found = found || part == name
-		return true
-	})
-	return found
-}
-
-// partStream gives a part its own random numbers, so that it keeps its choices when another part is left out.
-func partStream(seed uint64, part string) *rand.Rand {
-	return stream(seed, uint64(crc32.ChecksumIEEE([]byte(part))))
-}
-
-// reduced returns the world with only the parts that keep accepts.
-func (w world) reduced(keep func(part string) bool) world {
-	for _, name := range optionalWorkloads {
-		if w.runs(name) && !keep("load:"+name) {
-			w.Idle = append(w.Idle, name)
-		}
-	}
-	w.StormAtStart = w.StormAtStart && keep("fault:0")
-	w.TLS = w.TLS && keep("world:tls")
-	w.Balanced = w.Balanced && keep("world:balancer")
-	w.Impatient = w.Impatient && keep("world:impatient")
-	w.SmallWindow = w.SmallWindow && keep("world:buffers")
-	w.Interrupts = w.Interrupts && keep("world:interrupts")
-	if w.Quota != 0 && !keep("world:quota") {
-		w.Quota = 0
-	}
-	if w.Nodes > 3 && !keep("world:nodes") {
-		w.Nodes = 3
-	}
-	return w
-}
-
-// variant is a seed with only some of its parts.
-type variant struct {
-	parts  []string
-	timing uint64
-}
-
-func (v variant) flags() []string {
-	return []string{"-only=" + cmp.Or(strings.Join(v.parts, ","), "none"), fmt.Sprint("-timing=", v.timing)}
-}
-
 // shrinker searches for a smaller run that fails in the same way.
 type shrinker struct {
-	best result
-	run  func(variant) result
+	best trial
+	run  func(variant) trial
 }
 
 // shrink ends when no part can be left out, or when ctx ends.
@@ -116,8 +46,8 @@ func (s *shrinker) omit(ctx context.Context, parts []string) {
 	if len(rest) == len(s.best.parts) || ctx.Err() != nil {
 		return
 	}
-	tries := make([]result, timingsPerTry)
-	concurrently(len(tries), func(k int) {
+	tries := make([]trial, timingsPerTry)
+	testkit.Concurrently(len(tries), func(k int) {
 		smaller := variant{rest, s.best.timing + uint64(k)}
 		tries[k] = s.run(smaller)
 		tries[k].timing = smaller.timing
@@ -133,14 +63,16 @@ func (s *shrinker) omit(ctx context.Context, parts []string) {
 }
 
 // failsLike reports whether both runs have the same kind of violation, so that shrinking stays with one bug.
-func (r result) failsLike(other result) bool {
-	return len(other.Violations) > 0 && r.Violations[0].kind() == other.Violations[0].kind()
+func (r trial) failsLike(other trial) bool {
+	return len(other.Violations) > 0 && kindOf(r.Violations[0]) == kindOf(other.Violations[0])
 }
 
-// kind classifies a violation by its guarantee. Stability and progress cover unrelated failures, so their kind is the
+var number = regexp.MustCompile(`\d+`)
+
+// kindOf classifies a violation by its guarantee. Stability and progress cover unrelated failures, so their kind is the
 // summary without numbers.
-func (v violation) kind() string {
-	if v.Guarantee != stability && v.Guarantee != progress {
+func kindOf(v history.Violation) string {
+	if v.Guarantee != history.Stability && v.Guarantee != history.Progress {
 		return v.Guarantee
 	}
 	return fmt.Sprintf("%.60s", number.ReplaceAllString(v.Summary, ""))

@@ -65,3 +65,19 @@ func (b *Buffer) String() string {
 
 // Logger returns a logger that writes text lines to the buffer.
 func (b *Buffer) Logger() *slog.Logger { return slog.New(slog.NewTextHandler(b, nil)) }
+
+// Concurrently calls f with each number from 0 to count-1, each in a goroutine of its own, and waits for them.
+func Concurrently(count int, f func(k int)) {
+	var all sync.WaitGroup
+	for k := range count {
+		all.Go(func() { f(k) })
+	}
+	all.Wait()
+}
+
+// Must panics on an error of the test's own setup, where no testing.T is at hand. Such an error is no failure of dbdb.
+func Must(err error) {
+	if err != nil {
+		panic(err)
+	}
+}

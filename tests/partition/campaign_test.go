@@ -1,0 +1,51 @@
+package partition
+
+import (
+	"io"
+	"testing"
+	"time"
+
+	"dbdb/tests/partition/history"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestCampaignThatWaitsForOneGuaranteeStillReportsAnother(t *testing.T) {
+	c := campaign{options: options{until: history.Watches}, minSeeds: 100, checked: map[string]int{}, lastProgress: time.Now(), progress: io.Discard}
+	c.add(trial{Result: history.Result{Seed: 1}})
+	c.add(trial{Result: history.Result{Seed: 2, Violations: []history.Violation{{Guarantee: history.Locks}}}})
+	c.add(trial{Result: history.Result{Seed: 3}})
+	_, more := c.next()
+	assert.True(t, more)
+	assert.EqualValues(t, 2, c.shown.Seed)
+
+	c.add(trial{Result: history.Result{Seed: 4, Violations: []history.Violation{{Guarantee: history.Watches}}}})
+	_, more = c.next()
+	assert.False(t, more)
+	assert.EqualValues(t, 4, c.shown.Seed)
+}
+
+func TestCampaignContinuesUntilEveryGuaranteeIsExercised(t *testing.T) {
+	c := campaign{minSeeds: 1, maxSeeds: 3, started: 2, checked: map[string]int{}}
+	for _, g := range history.Guarantees() {
+		c.checked[g.Name] = 1
+	}
+	assert.True(t, c.isOver())
+	delete(c.checked, history.Failover)
+	assert.False(t, c.isOver())
+	c.started++
+	assert.True(t, c.isOver())
+}
+
+func TestCrashOfASeedKeepsItsStackAndLog(t *testing.T) {
+	v := describeCrash("=== RUN\ntime=1 msg=last\npanic: boom\n\ngoroutine 7:\nmain.f()\n", nil)
+	want := history.Violation{Guarantee: history.Stability, Summary: "panic: boom", Stacks: "goroutine 7:\nmain.f()", Logs: []string{"time=1 msg=last"}}
+	assert.Equal(t, want, v)
+}
+
+func leak(forever chan struct{}) { <-forever }
+
+func TestLeakedGoroutineIsReported(t *testing.T) {
+	assert.Empty(t, runInBubble(t, func(*testing.T) {}))
+	assert.Contains(t, runInBubble(t, func(*testing.T) { go leak(make(chan struct{})) }), "partition.leak")
+}

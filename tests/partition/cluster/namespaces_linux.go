@@ -1,0 +1,135 @@
+package cluster
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"dbdb/tests/partition/history"
+
+	"github.com/stretchr/testify/require"
+)
+
+// binaryVariable passes the path of the dbdb binary to the child of RerunInNamespaces.
+const binaryVariable = "PARTITION_TEST_BINARY"
+
+// RerunInNamespaces runs the calling test again in a child with its own network, mounts and processes. Nothing that
+// the child creates is visible outside, and all of it ends with this process. The child gets one more environment
+// variable and one more flag. The test fails or is skipped with the child.
+func RerunInNamespaces(t *testing.T, variable, flag string) {
+	binary := filepath.Join(t.TempDir(), "dbdb")
+	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", binary, "dbdb/cmd/dbdb")
+	build.Env = append(build.Environ(), "CGO_ENABLED=0") // as make build does, to share its cache
+	out, err := build.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+
+	child := exec.Command("/proc/self/exe", slices.Concat(os.Args[1:], []string{
+		"-test.run=^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$", "-test.v", "-test.count=1", "-test.timeout=0",
+		"-test.testlogfile=", "-test.coverprofile=", // the parent writes these
+		flag,
+	})...)
+	child.Env = append(child.Environ(), binaryVariable+"="+binary, variable, "PATH="+os.Getenv("PATH")+":/usr/sbin:/sbin")
+	var output bytes.Buffer
+	child.Stdout, child.Stderr, child.SysProcAttr = &output, os.Stderr, ownNamespaces()
+	runtime.LockOSThread() // Pdeathsig is sent when this thread ends, not the process
+	defer runtime.UnlockOSThread()
+	err = child.Start()
+	refusals := []syscall.Errno{syscall.EPERM, syscall.EACCES, syscall.ENOSYS, syscall.EINVAL, syscall.ENOSPC}
+	if errno, ok := errors.AsType[syscall.Errno](err); ok && slices.Contains(refusals, errno) {
+		skip(t, "cannot create namespaces: "+errno.Error())
+	}
+	require.NoError(t, err)
+	if err := child.Wait(); err != nil {
+		t.Fail() // but its result still belongs in the report
+	} else if bytes.Contains(output.Bytes(), []byte("--- SKIP")) {
+		skip(t, string(regexp.MustCompile("cannot .*").Find(output.Bytes())))
+	}
+	t.Log(&output)
+}
+
+func skip(t *testing.T, reason string) {
+	fmt.Fprintf(os.Stderr, "%s is skipped: %s\n", t.Name(), reason)
+	t.SkipNow()
+}
+
+func ownNamespaces() *syscall.SysProcAttr {
+	attr := &syscall.SysProcAttr{
+		Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID,
+		Pdeathsig:  syscall.SIGKILL,
+	}
+	if uid, gid := os.Geteuid(), os.Getegid(); uid != 0 { // it becomes root in a user namespace
+		attr.Cloneflags |= syscall.CLONE_NEWUSER
+		attr.UidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: uid, Size: 1}}
+		attr.GidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: gid, Size: 1}}
+	}
+	return attr
+}
+
+func nodeIP(node int) string { return fmt.Sprintf("10.77.%d.2", node+1) }
+
+// makeNetwork gives each node a network namespace. The caller's own namespace routes between them, so one
+// firewall controls all links.
+func makeNetwork(size int) error {
+	// "ip netns" names namespaces by mounts in /run/netns.
+	if err := syscall.Mount("", "/", "", syscall.MS_REC|syscall.MS_PRIVATE, ""); err != nil {
+		return fmt.Errorf("making mounts private: %w", err)
+	}
+	if err := syscall.Mount("none", "/run", "tmpfs", 0, ""); err != nil {
+		return fmt.Errorf("mounting /run: %w", err)
+	}
+	if err := os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0); err != nil {
+		return err
+	}
+	commands := []string{"ip link set lo up"}
+	for node := range size {
+		ns, router := history.NodeName(node), fmt.Sprintf("10.77.%d.1", node+1)
+		commands = append(commands,
+			"ip netns add "+ns,
+			fmt.Sprintf("ip link add to-%s type veth peer name eth0 netns %[1]s", ns),
+			fmt.Sprintf("ip address add %s/24 dev to-%s", router, ns),
+			fmt.Sprintf("ip link set to-%s up", ns),
+			fmt.Sprintf("ip -n %s address add %s/24 dev eth0", ns, nodeIP(node)),
+			fmt.Sprintf("ip -n %s link set lo up", ns),
+			fmt.Sprintf("ip -n %s link set eth0 up", ns),
+			fmt.Sprintf("ip -n %s route add default via %s", ns, router))
+	}
+	for _, c := range commands {
+		if err := execute(c, ""); err != nil {
+			return err
+		}
+	}
+	return errors.Join(dropPackets(Links{{0, 50}}), dropPackets(nil)) // checks that the kernel can drop packets
+}
+
+// dropPackets replaces all firewall rules in one transaction.
+func dropPackets(l Links) error {
+	rules := "add table ip dbdb\ndelete table ip dbdb\nadd table ip dbdb\n" +
+		"add chain ip dbdb links { type filter hook forward priority 0; }\n"
+	for from := range l {
+		for to, percent := range l[from] {
+			if percent > 0 {
+				rules += fmt.Sprintf("add rule ip dbdb links ip saddr %s ip daddr %s numgen random mod 100 <= %d drop\n", nodeIP(from), nodeIP(to), percent-1)
+			}
+		}
+	}
+	return execute("nft -f -", rules)
+}
+
+func execute(line, stdin string) error {
+	words := strings.Fields(line)
+	cmd := exec.Command(words[0], words[1:]...)
+	cmd.Stdin = strings.NewReader(stdin)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", line, err, strings.TrimSpace(string(out)))
+	}
+	return nil
+}

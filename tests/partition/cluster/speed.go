@@ -1,0 +1,53 @@
+package cluster
+
+import (
+	"math/rand/v2"
+	"time"
+)
+
+// These settings reach the limits of DESIGN.md's liveness guarantee.
+const (
+	slowestDelay = 240 * time.Millisecond  // simnet adds up to a quarter, so a round trip takes up to 600 ms
+	slowestFsync = 2 * time.Second * 2 / 3 // simdisk adds up to a half, so an fsync takes up to 2 s
+)
+
+// slowDown gives a world slow links, slow disks or both.
+func (w *World) slowDown(r *rand.Rand) {
+	w.Slow = true
+	delay := OneOf(r, slowestDelay/3, slowestDelay, slowestDelay)
+	fsync := OneOf(r, slowestFsync/10, slowestFsync/3, slowestFsync, slowestFsync)
+	switch r.IntN(4) {
+	case 0:
+		w.Delay = delay
+	case 1:
+		w.Fsync = fsync
+	default:
+		w.Delay, w.Fsync = delay, fsync
+	}
+	// A new WAL segment costs several fsyncs. With smaller segments, or with the large values that fill a quota,
+	// almost every write would need one.
+	w.SnapshotBytes = 128 << 10
+	w.Quota = 0
+}
+
+// Steps returns the extra time that a slow world gets for count steps, and 0 for other worlds. A step is the longest
+// round trip plus the longest fsync, at most 2.6 s.
+func (w World) Steps(count time.Duration) time.Duration {
+	if !w.Slow {
+		return 0
+	}
+	return count * (2*w.Delay*5/4 + w.Fsync*3/2)
+}
+
+// LeaseTTL extends a TTL, so that a lease outlasts the requests that acquire it. A TTL is whole seconds.
+func (w World) LeaseTTL(usual time.Duration) time.Duration {
+	return usual + w.Steps(5).Round(time.Second)
+}
+
+// ProgressBound is how long a healthy, connected majority may commit nothing. A stalled leader steps down after
+// 25 election timeouts, or 5 s. An election and the next write take about 1 s and six steps, and an election may have
+// to be repeated.
+func (w World) ProgressBound() time.Duration { return 10*time.Second + w.Steps(19) }
+
+// RecoveryBound is how long the nodes may take to serve again once all faults are healed.
+func (w World) RecoveryBound() time.Duration { return 2 * w.ProgressBound() }

@@ -1,0 +1,135 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"dbdb/raft"
+	"dbdb/tests/partition/history"
+)
+
+// World is the configuration of a run. Each seed draws its own world, because some bugs need a slow disk and others a
+// fast one, and a run with every feature at once would test none of them deeply.
+type World struct {
+	Nodes int
+	// The machines.
+	Delay, Fsync time.Duration // the one-way delay between nodes, and the duration of an fsync
+	Slow         bool          // links or disks approach the documented limits: see speed.go
+	SmallWindow  bool          // a client that stops reading blocks the node after 1 KiB
+	Interrupts   bool          // goroutines are interrupted at mutexes: see tests/partition/interrupts.go
+
+	// The servers. A zero value is the product's default.
+	Tokens, TLS       bool
+	Quota             int64
+	SnapshotBytes     int
+	IdempotencyWindow uint32
+	ClusterVersion    uint64
+	StormAtStart      bool // faults begin while the cluster is being created
+
+	// The clients.
+	Pace           int      // multiplies their think times
+	OneEndpoint    bool     // Go clients must discover the other nodes
+	FixedEndpoints bool     // they know all nodes, and discover none
+	Balanced       bool     // their one configured address is that of a TCP load balancer
+	Impatient      bool     // they cancel calls, and stop retrying early
+	Idle           []string // the guarantees whose workloads do not run
+}
+
+// OptionalWorkloads names the guarantees whose workloads a world, or shrinking, may leave out.
+var OptionalWorkloads = []string{
+	history.Atomicity, history.ExactlyOnce, history.Watches, history.Locks, history.Fairness, history.TTLs,
+	history.Backups, history.Status, history.Errors, history.Identity, history.Registrations,
+}
+
+// DrawWorld returns the world of a seed.
+func DrawWorld(seed uint64) World {
+	const µs, ms, KiB = time.Microsecond, time.Millisecond, 1 << 10
+	r := Stream(seed, worldStream)
+	oneIn := func(n int) bool { return r.IntN(n) == 0 }
+	w := World{
+		Nodes:             OneOf(r, 3, 3, 5),
+		Delay:             OneOf(r, 50*µs, 250*µs, 2*ms, 20*ms),
+		Fsync:             OneOf(r, 100*µs, 1*ms, 5*ms, 30*ms),
+		SmallWindow:       oneIn(3),
+		Tokens:            oneIn(3),
+		TLS:               oneIn(6),
+		SnapshotBytes:     OneOf(r, 4*KiB, 16*KiB, 64*KiB),
+		IdempotencyWindow: OneOf[uint32](r, 0, 5, 50),
+		StormAtStart:      oneIn(3),
+		Pace:              OneOf(r, 6, 12),
+		Impatient:         oneIn(2),
+	}
+	w.OneEndpoint = oneIn(3)
+	w.FixedEndpoints = !w.OneEndpoint && oneIn(2)
+	if oneIn(4) {
+		w.Quota = 128 * KiB
+	}
+	if oneIn(6) {
+		w.ClusterVersion = raft.OldestVersion
+	}
+	for _, optional := range OptionalWorkloads {
+		odds := 2
+		if optional == history.Atomicity || optional == history.ExactlyOnce || optional == history.Watches { // they cover the most code
+			odds = 4
+		}
+		if oneIn(odds) {
+			w.Idle = append(w.Idle, optional)
+		}
+	}
+	w.Balanced = oneIn(4)
+	if seed%8 == 0 { // only every eighth seed, because a slow world takes longer to simulate
+		w.slowDown(r)
+	}
+	w.Interrupts = !oneIn(4)
+	return w
+}
+
+// Runs reports whether the world has the workload of a guarantee.
+func (w World) Runs(guarantee string) bool { return !slices.Contains(w.Idle, guarantee) }
+
+// HasRoom reports whether the nodes can take many keys and large values.
+func (w World) HasRoom() bool { return w.Quota == 0 && !w.Slow }
+
+// FillerBytes is the size of a value that soon makes the nodes compact their logs, if it is written again and again.
+func (w World) FillerBytes() int {
+	switch {
+	case w.Quota != 0:
+		return int(w.Quota / 16)
+	case w.SnapshotBytes != 0:
+		return 64 << 10
+	}
+	return 1 << 20
+}
+
+// Setup describes the world for the report.
+func (w World) Setup() history.Setup {
+	return history.Setup{Nodes: w.Nodes, Slow: w.Slow, Description: w.String()}
+}
+
+func (w World) String() string {
+	parts := []string{fmt.Sprint(w.Nodes, " nodes")}
+	describe := func(applies bool, text string) {
+		if applies {
+			parts = append(parts, text)
+		}
+	}
+	describe(w.Delay != 0, fmt.Sprintf("links of %v, fsync of %v", w.Delay, w.Fsync))
+	describe(w.SmallWindow, "small socket buffers")
+	describe(w.Interrupts, "interrupts at mutexes")
+	describe(w.Tokens, "tokens")
+	describe(w.TLS, "TLS")
+	describe(w.Quota != 0, fmt.Sprintf("a quota of %d KiB", w.Quota>>10))
+	describe(w.SnapshotBytes != 0, fmt.Sprintf("a snapshot every %d KiB", w.SnapshotBytes>>10))
+	describe(w.IdempotencyWindow != 0, fmt.Sprintf("%d remembered writes", w.IdempotencyWindow))
+	describe(w.ClusterVersion != 0, fmt.Sprint("cluster version ", w.ClusterVersion))
+	describe(w.StormAtStart, "bootstrap under faults")
+	describe(w.OneEndpoint, "clients that discover nodes")
+	describe(w.Balanced, "a load balancer")
+	describe(w.Impatient, "impatient clients")
+	running := slices.DeleteFunc(slices.Clone(OptionalWorkloads), func(name string) bool { return !w.Runs(name) })
+	describe(len(w.Idle) > 0, "optional workloads: "+cmp.Or(strings.Join(running, ", "), "none"))
+	return strings.Join(parts, "; ")
+}

@@ -1,0 +1,88 @@
+package partition
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"dbdb/raft"
+	"dbdb/tests/partition/cluster"
+	"dbdb/tests/partition/history"
+	"dbdb/tests/partition/nemesis"
+)
+
+// flags is written only by TestMain and by the choice of the first seed. The tests pass it on as a value.
+var flags options
+
+func parseFlags() error {
+	flag.DurationVar(&flags.duration, "for", 0, "how long to run at least; after the virtual backend, processes get a third of this time")
+	flag.StringVar(&flags.backend, "backend", "", "virtual (also called in-process) or processes; the default is both, or virtual with -short")
+	flag.Uint64Var(&flags.seed, "seed", 0, "the first seed; the default is a random one, or 1 without -for and -seeds")
+	flag.IntVar(&flags.seeds, "seeds", 0, "run exactly this many seeds on the virtual backend")
+	flag.IntVar(&flags.repeat, "repeat", 1, "run each seed this often, and compare the histories; needs the overlay of tests/partition/simruntime")
+	flag.IntVar(&flags.nodes, "nodes", 0, "the cluster's size (default: 3 or 5 by the seed, and 5 as processes)")
+	flag.StringVar(&flags.faults, "faults", "", "inject only faults whose name contains this, such as kill")
+	flag.StringVar(&flags.until, "until", "", "continue after violations, until this guarantee fails")
+	flag.StringVar(&flags.only, "only", "", "run only these parts of a seed, as shrinking prints them")
+	flag.Uint64Var(&flags.timing, "timing", 0, "schedule a seed's goroutines and clients differently, as shrinking prints it")
+	flag.BoolVar(&flags.debug, "debug", false, "with TestSeed: print the nodes' logs at debug level")
+	flag.StringVar(&flags.report, "report", "", "where to write the report (default: a temporary file, after a failure)")
+	flag.Parse()
+	flags.verbose = testing.Verbose()
+	flags.coverDir = flag.Lookup("test.gocoverdir").Value.String()
+	if flags.backend == "in-process" {
+		flags.backend = history.VirtualBackend
+	}
+	return checkFlags()
+}
+
+// runsTestSeed reports whether -run names TestSeed.
+func runsTestSeed() bool { return strings.Contains(flag.Lookup("test.run").Value.String(), "TestSeed") }
+
+func checkFlags() error {
+	for part := range strings.SplitSeq(cmp.Or(flags.only, "none"), ",") {
+		if !isPart(part) {
+			return fmt.Errorf("-only takes parts as shrinking prints them, such as fault:1,load:watches, not %q", part)
+		}
+	}
+	isUntil := func(g history.Guarantee) bool { return g.Name == flags.until }
+	switch {
+	case flag.NArg() > 0: // the flags after it would be ignored, also those for the child process
+		return fmt.Errorf("unexpected argument %q: quote a value that has spaces", flag.Arg(0))
+	case flags.backend != "" && flags.backend != history.VirtualBackend && flags.backend != history.ProcessesBackend:
+		return fmt.Errorf("-backend must be virtual or processes, not %q", flags.backend)
+	case flags.nodes != 0 && (flags.nodes < 3 || flags.nodes > 9):
+		return fmt.Errorf("-nodes must be from 3 to 9, not %d", flags.nodes)
+	case flags.seeds < 0 || flags.repeat < 1:
+		return fmt.Errorf("-seeds and -repeat must be positive")
+	case flags.repeat > 1 && seedRuntime == nil:
+		return fmt.Errorf("-repeat needs an exact build: make partition, without EXACT=0")
+	case flags.debug && !runsTestSeed():
+		selection := strings.Join(flags.selection(), " ")
+		return fmt.Errorf("-debug shows one seed: bin/partition.test -test.run TestSeed -debug -seed %d %s", max(flags.seed, 1), selection)
+	case flags.until != "" && !slices.ContainsFunc(history.Guarantees(), isUntil):
+		return fmt.Errorf("-until names no guarantee: %q", flags.until)
+	case len(flags.selectFaults(possibleFaults())) == 0:
+		return fmt.Errorf("-faults %q is part of none of these names:\n%s", flags.faults, listFaults(possibleFaults()))
+	}
+	return nil
+}
+
+// possibleFaults returns the faults that the selected backend and cluster size allow.
+func possibleFaults() []nemesis.Fault {
+	if flags.backend == history.ProcessesBackend {
+		return nemesis.CommonFaults()
+	}
+	return nemesis.VirtualFaults(cluster.World{Nodes: cmp.Or(flags.nodes, 3), Tokens: true, ClusterVersion: raft.OldestVersion})
+}
+
+func listFaults(faults []nemesis.Fault) string {
+	var names []string
+	for _, f := range faults {
+		names = append(names, "  "+fmt.Sprintf(f.Name, "NODE"))
+	}
+	return strings.Join(slices.Compact(names), "\n")
+}

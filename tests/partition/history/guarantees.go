@@ -1,0 +1,55 @@
+package history
+
+// The names of the guarantees.
+const (
+	Linearizability = "linearizability"
+	Atomicity       = "atomicity"
+	ExactlyOnce     = "exactly-once"
+	Watches         = "watches"
+	Locks           = "locks"
+	Fairness        = "fairness"
+	TTLs            = "ttls"
+	Backups         = "backups"
+	Replicas        = "replicas"
+	Progress        = "progress"
+	Status          = "status"
+	Stability       = "stability"
+	Quota           = "quota"
+	Failover        = "failover"
+	Membership      = "membership"
+	Upgrades        = "upgrades"
+	Errors          = "errors"
+	Identity        = "identity"
+	Registrations   = "registrations"
+)
+
+// Guarantee is a documented promise. Package workload has the code that exercises and checks it.
+type Guarantee struct {
+	Name, Promise string
+	VirtualOnly   bool
+}
+
+// Guarantees returns all guarantees, in the order of the report.
+func Guarantees() []Guarantee {
+	return []Guarantee{
+		{Linearizability, "Reads, scans, writes and compare-and-swap are linearizable", false},
+		{Atomicity, "A transaction takes effect whole, and only if its conditions hold", false},
+		{ExactlyOnce, "A write takes effect once, however late it is retried", false},
+		{Watches, "Watches are ordered, gap-free and current, and split no transaction", false},
+		{Locks, "Locks exclude each other, and fencing tokens rise", false},
+		{Fairness, "Lock waiters get their turns in order, and an unused turn ends", false},
+		{TTLs, "Keys never expire early, and do expire", false},
+		{Backups, "A backup restores to a consistent, current state", false},
+		{Replicas, "All nodes end with the same keys, indexes and TTLs", false},
+		{Progress, "A healthy, connected majority commits writes", false},
+		{Status, "Status agrees with what clients experience", false},
+		{Stability, "No node panics, exits, logs an error or leaks a goroutine", false},
+		{Quota, "Concurrent writers never exceed the storage quota", true},
+		{Failover, "A leader's failure fails no request elsewhere, and a slow link is no failure", true},
+		{Membership, "Nodes form one cluster, and an operator's mistakes do not damage it", true},
+		{Upgrades, "New features work on every node as soon as the cluster has them", true},
+		{Errors, "An error of the Go client describes its own request", true},
+		{Identity, "The Go client never mistakes another cluster for its own", true},
+		{Registrations, "Live instances stay listed, dead ones expire, and no other key is touched", true},
+	}
+}

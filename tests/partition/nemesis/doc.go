@@ -1,0 +1,15 @@
+// Package nemesis injects faults into a run, and heals them. Both backends can have the faults of [CommonFaults]. The
+// virtual backend also has storms, which are random and overlapping faults, and drills, which are scripted faults. A
+// drill may check a guarantee that needs a particular situation.
+//
+// To add a fault:
+//
+//  1. Write a function that gets the [Nemesis] and the nodes in random order, with the victim first. Change a node with
+//     n.set and the links with n.partition, so that the checkers know whether a healthy majority exists. n.hold lets
+//     time pass. The nemesis holds the last state too, and then heals all nodes and links. restartInPartition in
+//     faults.go is a short example.
+//  2. List it in [CommonFaults] or [VirtualFaults], with a name in which %s stands for the victim.
+//  3. Run it alone, with a part of its name: make partition FLAGS='-backend virtual -seeds 10 -faults NAME'
+//
+// Draw random choices from n.rand, so that a seed repeats them.
+package nemesis

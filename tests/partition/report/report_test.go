@@ -1,0 +1,70 @@
+package report
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dbdb/raft"
+	"dbdb/tests/partition/history"
+	"dbdb/tests/study/timeline"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestFailureIsShortAndItsReportSelfContained(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "report.html")
+	r := history.Result{Backend: "test", World: history.Setup{Nodes: 3}, Duration: time.Second, Rerun: "the command"}
+	ops := slices.Repeat([]history.Op{{Text: `get → [x="v11" of index 11]`}}, 4)
+	r.Violations = []history.Violation{{Guarantee: history.Linearizability, Ops: ops, Logs: []string{"<a log line>"}}}
+	var summary strings.Builder
+	PrintSummary(&summary, []history.Result{r, r})
+	assert.Contains(t, summary.String(), "linearizability is violated")
+	assert.Less(t, strings.Count(summary.String(), "\n"), 15)
+
+	require.NoError(t, Write(path, []history.Result{r}))
+	page, err := os.ReadFile(path)
+	require.NoError(t, err)
+	for _, want := range []string{"x=&#34;v11&#34; of index 11", "&lt;a log line&gt;", "the command"} {
+		assert.Contains(t, string(page), want)
+	}
+	assert.NotRegexp(t, `\b(src|href)=`, string(page))
+}
+
+func TestStepsEndAtTheViolationAndKeepEarlierMilestones(t *testing.T) {
+	election := timeline.Event{Node: 1, Kind: timeline.Transition, Text: "wins", Rule: raft.Event{Rule: raft.RuleWonElection}}
+	steps := []timeline.Event{election}
+	for k := range 200 {
+		steps = append(steps, timeline.Event{At: time.Duration(k), Node: 2, Kind: "sync", Text: fmt.Sprintf("syncs %d.", k)})
+	}
+	diagram := DrawSteps(3, steps, history.Violation{At: 100, Ops: []history.Op{{Text: "get x", Call: 99, Return: 100}}})
+	assert.Regexp(t, `(?s)wins.*syncs 100\..*get x`, diagram)
+	assert.NotContains(t, diagram, "syncs 5.")
+	assert.NotContains(t, diagram, "syncs 101.")
+}
+
+func TestRepeatedLogLinesAreFoldedUntilTheNextFault(t *testing.T) {
+	lines := []string{
+		"1.000 level=INFO msg=snapshot node=node1 index=5",
+		"1.100 level=INFO msg=snapshot node=node2 index=5",
+		"1.200 level=INFO msg=snapshot node=node1 index=9",
+		`1.300 level=INFO msg="FAULT: the node is down"`,
+		"1.400 level=INFO msg=snapshot node=node1 index=12",
+	}
+	assert.Equal(t, []string{lines[0] + "  (and 1 more like it)", lines[1], lines[3], lines[4]}, foldRepeats(lines))
+}
+
+func TestViolationEndsTheSummaryAndBeginsTheReport(t *testing.T) {
+	stack := "goroutine 7:\ndbdb/raft.(*Raft).matched(0x1, {0x2})\n\t/src/raft/rules.go:125 +0x1d"
+	results := []history.Result{{Rerun: "the command", Violations: []history.Violation{{Guarantee: history.Stability, Summary: "panic: boom", Stacks: stack}}}}
+	var summary, page strings.Builder
+	PrintSummary(&summary, results)
+	assert.Regexp(t, `panic: boom\n +rules.go:125 +raft.\(\*Raft\).matched\nRerun: the command\n$`, summary.String())
+	require.NoError(t, reportTemplate.Execute(&page, results))
+	assert.Regexp(t, `</h1>(\s|<[^>]*>)*stability is violated`, page.String())
+}

@@ -1,0 +1,54 @@
+package report
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+
+	"dbdb/tests/partition/history"
+)
+
+// PrintSummary prints a table of verdicts, and the first violation. If there is a violation, the table has only
+// the failed guarantees.
+func PrintSummary(out io.Writer, results []history.Result) {
+	table := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
+	header, anyViolation := "guarantee", false
+	for _, r := range results {
+		header += "\t" + r.Title()
+		anyViolation = anyViolation || len(r.Violations) > 0
+	}
+	fmt.Fprintln(table, header)
+	for _, g := range history.Guarantees() {
+		row := g.Name
+		for _, r := range results {
+			row += "\t" + r.Verdict(g)
+			if r.Checked[g.Name] > 0 {
+				row += fmt.Sprintf(", %d checked", r.Checked[g.Name])
+			}
+		}
+		if !anyViolation || strings.Contains(row, history.Fail) {
+			fmt.Fprintln(table, row)
+		}
+	}
+	_ = table.Flush()
+	for _, r := range results {
+		if len(r.Violations) == 0 {
+			continue
+		}
+		v := r.Violations[0]
+		fmt.Fprintf(out, "\nWorld: %v\n%s\n", r.World, r.Circumstances())
+		if r.World.Slow || v.Guarantee == history.Progress {
+			fmt.Fprintln(out, "The time limits assume DESIGN.md's election timeout (ElectionTicks in raft/config.go).")
+		}
+		fmt.Fprintf(out, "\n%s is violated (%s): %s\n", v.Guarantee, r.Name(), v.Summary)
+		if omitted := len(v.Ops) - history.MaxPrintedOps; omitted > 0 {
+			fmt.Fprintf(out, "   (the report has %d more operations)\n", omitted)
+		}
+		for _, o := range v.LastOps() {
+			fmt.Fprintln(out, o)
+		}
+		fmt.Fprintf(out, "%sRerun: %s\n", ShortStack(v.Stacks), r.Rerun)
+		return
+	}
+}

@@ -1,0 +1,119 @@
+package run
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"dbdb/tests/partition/history"
+)
+
+// availability tracks when writes were required to succeed, and when they did.
+type availability struct {
+	mu           sync.Mutex
+	healthySince time.Duration
+	outages      []history.Span // the last one has no end while there is no healthy majority
+	lastWrite    history.Op     // acknowledged
+	writes       int
+	leaders      []history.Span
+	term         string
+	nodes        []nodeAvailability
+}
+
+type nodeAvailability struct {
+	lastSuccess, lastFailure history.Op    // of writes sent to this node
+	runningSince             time.Duration // never while it is paused
+}
+
+// Wrote records the response to a write, which shows whether the cluster is available.
+func (c *HTTPClient) Wrote(resp Response) {
+	a, node := &c.availability, c.Node
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if resp.Outcome != history.Succeeded {
+		a.nodes[node].lastFailure = resp.Op
+		return
+	}
+	a.nodes[node].lastSuccess, a.lastWrite = resp.Op, resp.Op
+	a.writes++
+	var leader int
+	if _, err := fmt.Sscanf(resp.Header.Get("Dbdb-Leader"), "node%d", &leader); err != nil {
+		return
+	}
+	if term := resp.Header.Get("Dbdb-Term"); term != a.term {
+		a.term = term
+		a.leaders = append(a.leaders, history.Span{Name: "term " + term, Nodes: []int{leader - 1}, From: resp.Return})
+	}
+	a.leaders[len(a.leaders)-1].To = resp.Return
+}
+
+// beginAt records when the workloads begin. The checkers expect no earlier write.
+func (a *availability) beginAt(now time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.healthySince = now
+}
+
+func (a *availability) isHealthy() bool {
+	return len(a.outages) == 0 || a.outages[len(a.outages)-1].To != history.Never
+}
+
+func (a *availability) setHealthy(healthy bool, now time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch {
+	case healthy == a.isHealthy():
+	case healthy:
+		a.healthySince = now
+		a.outages[len(a.outages)-1].To = now
+	default:
+		a.outages = append(a.outages, history.Span{From: now, To: history.Never})
+	}
+}
+
+// SetPaused records whether a node is paused.
+func (r *Run) SetPaused(node int, paused bool) {
+	a := &r.availability
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.nodes[node].runningSince = r.Now()
+	if paused {
+		a.nodes[node].runningSince = history.Never
+	}
+}
+
+// SetHealthy records whether a healthy, connected majority exists.
+func (r *Run) SetHealthy(healthy bool) { r.availability.setHealthy(healthy, r.Now()) }
+
+// RunningSince returns when a node was last resumed, or Never while it is paused.
+func (r *Env) RunningSince(node int) time.Duration { return r.availability.of(node).runningSince }
+
+func (a *availability) of(node int) nodeAvailability {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.nodes[node]
+}
+
+// LastLeader returns the node that led when a write last succeeded.
+func (r *Run) LastLeader() int {
+	a := &r.availability
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if len(a.leaders) == 0 {
+		return 0
+	}
+	return a.leaders[len(a.leaders)-1].Nodes[0]
+}
+
+// CommittedSince reports whether a write that began after this time has been acknowledged.
+func (r *Env) CommittedSince(at time.Duration) bool {
+	a := &r.availability
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.lastWrite.Call > at
+}
+
+func (a *availability) spans(end time.Duration) (leaders, outages []history.Span) {
+	a.setHealthy(true, end)
+	return a.leaders, a.outages
+}

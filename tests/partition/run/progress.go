@@ -1,0 +1,70 @@
+package run
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"time"
+
+	"dbdb/kvstore/api"
+	"dbdb/tests/partition/cluster"
+	"dbdb/tests/partition/history"
+	"dbdb/tests/testkit"
+)
+
+// This file checks the guarantees progress and status against the record in availability.go.
+
+// CheckProgress requires the raw users' writes to succeed while a majority is healthy.
+func CheckProgress(r *Env) {
+	a := &r.availability
+	for counted := 0; r.Running(); r.Sleep(100 * time.Millisecond) {
+		a.mu.Lock()
+		healthy, since, last, writes := a.isHealthy(), a.healthySince, a.lastWrite, a.writes
+		a.mu.Unlock()
+		r.Checked(history.Progress, writes-counted)
+		bound := cmp.Or(r.slowedWorld.Load(), &r.World).ProgressBound()
+		if healthy && r.Overdue(max(since, last.Return), bound) {
+			r.Violate(history.Progress, fmt.Sprintf("no write succeeded for %v, although a majority was healthy and connected", bound),
+				last.As("the last acknowledged write"), r.Event("all clients", "still no write acknowledged"))
+		}
+		counted = writes
+	}
+}
+
+// AllowSlowWorld applies the progress bound of a slower world, until undo is called.
+func (r *Run) AllowSlowWorld(w cluster.World) (undo func()) {
+	r.slowedWorld.Store(&w)
+	return func() { r.slowedWorld.Store(nil) }
+}
+
+// PollStatus compares each node's summary, as dbdb status prints it, with the writes sent to that node.
+func PollStatus(r *Env) {
+	statusBound := r.World.ProgressBound() // how long a node's status may contradict its clients
+	testkit.Concurrently(r.Size, func(node int) {
+		c := r.NewHTTPClient(history.Status, "operator", node, time.Second)
+		var first history.Op // the first poll since the verdict last changed
+		for wasBad := false; r.Running(); r.Sleep(time.Second) {
+			resp := c.Send(http.MethodGet, "/v1/cluster", "")
+			var report struct{ Summary api.Summary }
+			if resp.Outcome != history.Succeeded || json.Unmarshal([]byte(resp.Body), &report) != nil {
+				first = history.Op{}
+				continue
+			}
+			polled, bad := resp.As("status → %s", report.Summary.Text), report.Summary.Level == "bad"
+			if first == (history.Op{}) || bad != wasBad {
+				first, wasBad = polled, bad
+			}
+			writes := r.availability.of(node)
+			r.Checked(history.Status, 1)
+			switch {
+			case !bad && r.Overdue(max(first.Return, writes.lastSuccess.Return), statusBound):
+				summary := fmt.Sprintf("for %v, a node reported a working cluster while all its writes failed", statusBound)
+				r.Violate(history.Status, summary, writes.lastFailure, polled)
+			case bad && r.Overdue(max(first.Return, writes.lastFailure.Return), statusBound):
+				summary := fmt.Sprintf("for %v, a node reported an unavailable cluster while all its writes succeeded", statusBound)
+				r.Violate(history.Status, summary, writes.lastSuccess, polled)
+			}
+		}
+	})
+}

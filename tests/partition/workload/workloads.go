@@ -1,0 +1,38 @@
+// Package workload has the clients that exercise each guarantee, beside the code that checks it. Most workloads are one
+// file, like the worked example in queue.go. The largest begins in users.go: it sends random operations of the whole
+// data API, and leaves their judgment to package model.
+//
+// To add a guarantee:
+//
+//  1. Give it a name and a promise in tests/partition/history/guarantees.go.
+//  2. Write a function that gets a [run.Env], and add it to [All]. Use keys of your own, because the model expects to
+//     see every write under "app/".
+//  3. Write a mutant that breaks the guarantee, and add both to the table in tests/README.md.
+//  4. Run it: make partition FLAGS='-backend virtual -seeds 10'
+package workload
+
+import (
+	"dbdb/tests/partition/history"
+	"dbdb/tests/partition/run"
+)
+
+// All has the workload of each guarantee. A workload runs until the faults end, and then makes its final checks on
+// the healed cluster. The other guarantees need none: useAPI covers atomicity, and the drills of package nemesis
+// check failover, membership and upgrades.
+var All = map[string]func(*run.Env){
+	history.Linearizability: useAPI,
+	history.ExactlyOnce:     sendLateCopies,
+	history.Watches:         watchers,
+	history.Locks:           contenders,
+	history.Fairness:        queueWaiters,
+	history.TTLs:            expiringKeys,
+	history.Backups:         restoreBackups,
+	history.Replicas:        compareReplicas,
+	history.Progress:        run.CheckProgress,
+	history.Status:          run.PollStatus,
+	history.Stability:       run.WatchLogs,
+	history.Quota:           fillStore,
+	history.Errors:          useGateway,
+	history.Identity:        replaceCluster,
+	history.Registrations:   registerInstances,
+}
