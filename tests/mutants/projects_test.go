@@ -63,9 +63,9 @@ func TestProjectIncrThatRejectsTooLate(t *testing.T) {
 
 func TestProjectElectionTimeout(t *testing.T) {
 	inRoot(t)
-	firstRowOnly := mutant.Edit{File: "tests/study/timeline/failover_test.go", Func: "TestFailoverTable", Find: "range speeds", Replace: "range speeds[:1]"}
+	firstRowOnly := mutant.Edit{File: "tests/timing/failover_test.go", Func: "TestFailoverTable", Find: "range speeds", Replace: "range speeds[:1]"}
 	edits := append(project(t, "election-timeout"), firstRowOnly)
-	output := requireOutcome(t, edits, false, "./tests/study/timeline", "-run=^TestFailoverTable$", "-v", "-deaths=75")
+	output := requireOutcome(t, edits, false, "./tests/timing", "-run=^TestFailoverTable$", "-v", "-deaths=75")
 	medians := regexp.MustCompile(`3 +2ms +1ms +(\S+) +\S+ +\S+ +(\S+)`).FindStringSubmatch(output)
 	require.NotNil(t, medians, output)
 	killed, _ := strconv.ParseFloat(medians[1], 64)

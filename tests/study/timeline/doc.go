@@ -5,16 +5,12 @@
 // The servers are the shipped ones, on a network and disks in memory. Nothing in a timeline is
 // scripted: its rows are the rules that each Raft core traces, and the lines that each server logs at
 // debug level. Only the delays and the election timeouts are chosen, so that every run is the same.
+// [dbdb/tests/testkit/simcluster] starts the servers.
 //
 // # Reading order
 //
 //   - timeline_test.go: a write, a read and a leader's crash.
 //   - events.go, recorder_test.go and draw.go: recording the servers' events, and drawing them.
-//   - cluster_test.go: starting the servers.
 //   - tour_test.go: keeping the timelines in raft/TOUR.md current.
 //   - logs_test.go: finding a write in the servers' debug logs.
-//   - roundtrips_test.go: counting the round trips and fsyncs of each kind of request.
-//   - failover_test.go: the table of "make failover".
-//   - load_test.go, weather_test.go and client_test.go: latency under load, and while the round trips change.
-//   - elections_test.go: what causes an election, and what must not.
 package timeline

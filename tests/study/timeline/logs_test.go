@@ -16,6 +16,7 @@ import (
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/tests/testkit"
+	"dbdb/tests/testkit/simcluster"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -26,7 +27,7 @@ import (
 // logs has the text that each of three nodes has logged.
 type logs [3]testkit.Buffer
 
-// at returns an edit for newCluster, which makes the nodes log at this level.
+// at returns an edit for simcluster.New, which makes the nodes log at this level.
 func (l *logs) at(level slog.Level) func(int, *dbdbtest.ServeConfig) {
 	return func(number int, config *dbdbtest.ServeConfig) {
 		config.Logger = slog.New(slog.NewTextHandler(&l[number-1], &slog.HandlerOptions{Level: level}))
@@ -47,14 +48,14 @@ func (l *logs) story(index string) (steps []string) {
 func TestIndexFindsEveryStepOfItsWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l logs
-		c := newCluster(t, 3, exactDelays, l.at(slog.LevelDebug))
+		c := simcluster.New(t, 3, simcluster.ExactDelays, l.at(slog.LevelDebug))
 		indexes := make([]string, 40)
 		var writers sync.WaitGroup
 		for k := range indexes {
 			writers.Go(func() {
-				resp, err := c.send(httpAddress(2), write)
+				resp, err := c.Send(simcluster.Address(2), simcluster.Write)
 				assert.NoError(t, err)
-				indexes[k] = resp.header.Get("Dbdb-Index")
+				indexes[k] = resp.Header.Get("Dbdb-Index")
 			})
 		}
 		writers.Wait()
@@ -71,21 +72,21 @@ func TestIndexFindsEveryStepOfItsWrite(t *testing.T) {
 }
 
 func TestDebugLogHoldsNoKeyValueOrToken(t *testing.T) {
-	tokenFile := testkit.TempFile(t, "tokens", token+"\n")
+	tokenFile := testkit.TempFile(t, "tokens", simcluster.Token+"\n")
 	requireToken := func(_ int, config *dbdbtest.ServeConfig) { config.TokenFile = tokenFile }
 
 	synctest.Test(t, func(t *testing.T) {
 		var l logs
-		c := newCluster(t, 3, exactDelays, l.at(slog.LevelDebug), requireToken)
-		for _, r := range []request{
-			{method: "PUT", path: "/v1/kv/secret-key", body: "secret-value", idempotencyKey: "secret-idempotency-key"},
-			{method: "GET", path: "/get?key=secret-key"},
-			{method: "GET", path: "/v1/kv/secret-missing-key"},
-			{method: "POST", path: "/apply", body: `{"op":"set","key":"secret-key","value":"secret-value","if":1}`},
-			{method: "POST", path: "/apply", body: `{"op":"secret-operation"}`},
-			{method: "GET", path: "/secret-path"},
+		c := simcluster.New(t, 3, simcluster.ExactDelays, l.at(slog.LevelDebug), requireToken)
+		for _, r := range []simcluster.Request{
+			{Method: "PUT", Path: "/v1/kv/secret-key", Body: "secret-value", IdempotencyKey: "secret-idempotency-key"},
+			{Method: "GET", Path: "/get?key=secret-key"},
+			{Method: "GET", Path: "/v1/kv/secret-missing-key"},
+			{Method: "POST", Path: "/apply", Body: `{"op":"set","key":"secret-key","value":"secret-value","if":1}`},
+			{Method: "POST", Path: "/apply", Body: `{"op":"secret-operation"}`},
+			{Method: "GET", Path: "/secret-path"},
 		} {
-			_, _ = c.send(httpAddress(2), r) // the log below shows that each has had the intended outcome
+			_, _ = c.Send(simcluster.Address(2), r) // the log below shows that each has had the intended outcome
 		}
 		for _, outcome := range []string{"Dbdb-Index", "Dbdb-Applied", "404 unknown_key", "412", "400", "404 not_found"} {
 			require.Contains(t, l.String(), "node2 responds with "+outcome)
@@ -97,12 +98,12 @@ func TestDebugLogHoldsNoKeyValueOrToken(t *testing.T) {
 func TestFailedConditionIsLoggedWithItsEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l logs
-		c := newCluster(t, 3, exactDelays, l.at(slog.LevelDebug))
-		first, err := c.send(httpAddress(2), write)
+		c := simcluster.New(t, 3, simcluster.ExactDelays, l.at(slog.LevelDebug))
+		first, err := c.Send(simcluster.Address(2), simcluster.Write)
 		require.NoError(t, err)
-		index, _ := strconv.Atoi(first.header.Get("Dbdb-Index"))
+		index, _ := strconv.Atoi(first.Header.Get("Dbdb-Index"))
 
-		_, err = c.send(httpAddress(2), request{method: "POST", path: "/apply", body: `{"op":"del","key":"x","if":1}`})
+		_, err = c.Send(simcluster.Address(2), simcluster.Request{Method: "POST", Path: "/apply", Body: `{"op":"del","key":"x","if":1}`})
 		require.ErrorContains(t, err, "412")
 		require.Contains(t, l.story(strconv.Itoa(index+1)), "node2 condition")
 	})
@@ -111,9 +112,9 @@ func TestFailedConditionIsLoggedWithItsEntry(t *testing.T) {
 func TestReadOfAMissingKeyLogsOneResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l logs
-		c := newCluster(t, 3, exactDelays, l.at(slog.LevelDebug))
+		c := simcluster.New(t, 3, simcluster.ExactDelays, l.at(slog.LevelDebug))
 		before := len(l[1].String())
-		_, err := c.send(httpAddress(2), request{method: "GET", path: "/v1/kv/missing"})
+		_, err := c.Send(simcluster.Address(2), simcluster.Request{Method: "GET", Path: "/v1/kv/missing"})
 		require.ErrorContains(t, err, "404")
 		require.Equal(t, 1, strings.Count(l[1].String()[before:], "event=response"))
 	})
@@ -122,11 +123,11 @@ func TestReadOfAMissingKeyLogsOneResponse(t *testing.T) {
 func TestRequestsLogNothingAtTheDefaultLevel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l logs
-		c := newCluster(t, 3, exactDelays, l.at(slog.LevelInfo))
+		c := simcluster.New(t, 3, simcluster.ExactDelays, l.at(slog.LevelInfo))
 		time.Sleep(2 * time.Second) // by then, each node has logged that it reaches the others
 		before := l.String()
-		c.timed(httpAddress(2), write)
-		c.timed(httpAddress(2), read)
+		c.Timed(simcluster.Address(2), simcluster.Write)
+		c.Timed(simcluster.Address(2), simcluster.Read)
 		require.Equal(t, before, l.String())
 	})
 }
@@ -141,8 +142,8 @@ func TestManualsSearchPrintsWhatItShows(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		var l logs
-		c := newCluster(t, 3, exactDelays, l.at(slog.LevelDebug))
-		c.timed(httpAddress(2), write)
+		c := simcluster.New(t, 3, simcluster.ExactDelays, l.at(slog.LevelDebug))
+		c.Timed(simcluster.Address(2), simcluster.Write)
 		time.Sleep(time.Second)
 		for k := range l {
 			require.NoError(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("node%d.log", k+1)), []byte(l[k].String()), 0o644))

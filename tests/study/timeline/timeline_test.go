@@ -12,6 +12,7 @@ import (
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/raft"
+	"dbdb/tests/testkit/simcluster"
 
 	"github.com/stretchr/testify/require"
 )
@@ -46,20 +47,20 @@ func TestTimeline(t *testing.T) {
 }
 
 func writeAtFollower(t *testing.T, s *stage) {
-	resp := s.send(request{method: "PUT", path: "/v1/kv/x", body: "23"})
+	resp := s.send(simcluster.Request{Method: "PUT", Path: "/v1/kv/x", Body: "23"})
 	s.finishAfter(10 * time.Millisecond)
 
 	proposals := s.transitions(raft.RulePropose)
 	require.Len(t, proposals, 1, "there is no retry")
-	require.Equal(t, fmt.Sprint(proposals[0].Index), resp.header.Get("Dbdb-Index"))
+	require.Equal(t, fmt.Sprint(proposals[0].Index), resp.Header.Get("Dbdb-Index"))
 	require.Empty(t, s.transitions(raft.RulePreVote), "there is no election")
 }
 
 func readAtFollower(t *testing.T, s *stage) {
-	resp := s.send(request{method: "GET", path: "/v1/kv/x"})
+	resp := s.send(simcluster.Request{Method: "GET", Path: "/v1/kv/x"})
 	s.finishAfter(10 * time.Millisecond)
 
-	require.Equal(t, firstValue, resp.body)
+	require.Equal(t, firstValue, resp.Body)
 	require.Empty(t, s.transitions(raft.RulePropose), "a read needs no entry")
 }
 
@@ -70,23 +71,24 @@ const crashAt = 3500 * time.Microsecond
 func leaderCrashesDuringWrite(t *testing.T, s *stage) {
 	time.AfterFunc(crashAt, func() {
 		s.add(Event{Node: 1, Kind: Crash, Text: "LOSES POWER"})
-		s.powerOff(1)
+		s.PowerOff(1)
 	})
 	// The write requires that its key does not exist, so a second execution would fail with 412.
-	resp := s.send(request{method: "POST", path: "/apply", body: `{"op":"set","key":"y","value":"23","if":0}`})
+	resp := s.send(simcluster.Request{Method: "POST", Path: "/apply", Body: `{"op":"set","key":"y","value":"23","if":0}`})
 	s.finishAfter(400 * time.Millisecond) // long enough for an election, even if the write needs none
 
 	require.Len(t, s.transitions(raft.RuleWonElection), 1)
-	stored := s.send(request{method: "GET", path: "/v1/kv/y"})
-	require.Equal(t, "23", stored.body)
+	stored := s.send(simcluster.Request{Method: "GET", Path: "/v1/kv/y"})
+	require.Equal(t, "23", stored.Body)
 	// A key's ETag is the index of the entry that set it.
-	require.Equal(t, `"`+resp.header.Get("Dbdb-Index")+`"`, stored.header.Get("ETag"))
+	require.Equal(t, `"`+resp.Header.Get("Dbdb-Index")+`"`, stored.Header.Get("ETag"))
 }
 
 // stage is a cluster whose events are being recorded.
 type stage struct {
-	*cluster
+	*simcluster.Cluster
 	recorder
+	t *testing.T
 }
 
 // firstValue is the value of the key x when a scenario begins.
@@ -95,12 +97,11 @@ const firstValue = "1"
 // record runs a scenario on a new cluster, and prints its timeline, even if the scenario fails.
 func record(t *testing.T, scenario func(*testing.T, *stage), out io.Writer) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &stage{}
-		s.cluster = newCluster(t, 3, exactDelays, s.observe)
+		s := &stage{t: t}
+		s.Cluster = simcluster.New(t, 3, simcluster.ExactDelays, s.observe)
 
 		// A node's first write also opens its session and a connection, which would only distract.
-		_, err := s.cluster.send(httpAddress(2), request{method: "POST", path: "/apply", body: `{"op":"set","key":"x","value":"` + firstValue + `"}`})
-		require.NoError(t, err)
+		s.send(simcluster.Request{Method: "POST", Path: "/apply", Body: `{"op":"set","key":"x","value":"` + firstValue + `"}`})
 		time.Sleep(quietAfter)
 
 		defer func() { fmt.Fprint(out, draw(s.recorded())) }()
@@ -130,8 +131,8 @@ type fixedPercent int64
 func (p fixedPercent) IntN(n int) int { return int(int64(n) * int64(p) / 100) }
 
 // send sends a request to node2, which must succeed.
-func (s *stage) send(r request) response {
-	resp, err := s.cluster.send(httpAddress(2), r)
+func (s *stage) send(r simcluster.Request) simcluster.Response {
+	resp, err := s.Send(simcluster.Address(2), r)
 	require.NoError(s.t, err)
 	return resp
 }

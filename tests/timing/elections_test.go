@@ -1,4 +1,4 @@
-package timeline
+package timing
 
 import (
 	"fmt"
@@ -13,6 +13,7 @@ import (
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/raft"
 	"dbdb/rpc"
+	"dbdb/tests/testkit/simcluster"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -23,7 +24,7 @@ import (
 var fast = speed{2 * ms, ms}
 
 func TestElectionTimeoutIsTheDocumentedOne(t *testing.T) {
-	design, err := os.ReadFile("../../../DESIGN.md")
+	design, err := os.ReadFile("../../DESIGN.md")
 	require.NoError(t, err)
 	shortest := electionTimeout().Milliseconds()
 	row := fmt.Sprintf("| Election timeout | %d to %d ms", shortest, 2*shortest)
@@ -57,7 +58,7 @@ func TestClustersRecoverOnUnevenLinksAndDisks(t *testing.T) {
 		t.Log(size, "nodes, silent:", measureFailovers(t, *deaths, size, d, powerOffLeader))
 	}
 	t.Log("5 nodes, two killed:", measureFailovers(t, *deaths, 5, d, func(c *watchedCluster) {
-		c.kill(5)
+		c.Kill(5)
 		killLeader(c)
 	}))
 }
@@ -97,18 +98,18 @@ func TestFailoverHasAShortTail(t *testing.T) {
 }
 
 func (c *watchedCluster) hangLastDisk() {
-	d := *c.delays.Load()
-	d.hungNode = len(c.processes)
-	c.delays.Store(&d)
+	d := *c.Delays.Load()
+	d.HungNode = len(c.Processes)
+	c.Delays.Store(&d)
 }
 
 // stallDisks makes the fsyncs that begin within the next second take up to 2 s.
 func (c *watchedCluster) stallDisks() {
-	usual := c.delays.Load()
+	usual := c.Delays.Load()
 	stalled := *usual
-	stalled.fsync = 2 * time.Second
-	c.delays.Store(&stalled)
-	time.AfterFunc(time.Second, func() { c.delays.Store(usual) })
+	stalled.Fsync = 2 * time.Second
+	c.Delays.Store(&stalled)
+	time.AfterFunc(time.Second, func() { c.Delays.Store(usual) })
 }
 
 func (c *watchedCluster) powerOffFirstCandidateAt(moment raft.Rule) {
@@ -118,7 +119,7 @@ func (c *watchedCluster) powerOffFirstCandidateAt(moment raft.Rule) {
 			first = number
 		}
 		if rule == moment {
-			c.powerOff(first)
+			c.PowerOff(first)
 		}
 	})
 }
@@ -138,7 +139,7 @@ func TestWaitingWriteGoesToTheNewLeaderAtOnce(t *testing.T) {
 				}
 			})
 			endLeader(c)
-			c.timed(httpAddress(3), write)
+			c.Timed(simcluster.Address(3), simcluster.Write)
 		})
 	}
 }
@@ -149,7 +150,7 @@ func TestGracefulStopCausesOneElection(t *testing.T) {
 		for _, s := range []speed{fast, {100 * ms, 30 * ms}, {maxRoundTrip, 500 * ms}, {2 * ms, maxFsync}} {
 			synctest.Test(t, func(t *testing.T) {
 				c := newWatchedCluster(t, size, s.exactly())
-				afterAWrite(func(c *watchedCluster) { c.terminate[0]() })(c)
+				afterAWrite(func(c *watchedCluster) { c.Processes[0].Terminate() })(c)
 				time.Sleep(15 * time.Second)
 				assert.Equal(t, 1, c.elections(), "elections of %d nodes with a round trip of %v and fsyncs of %v", size, s.roundTrip, s.fsync)
 			})
@@ -164,7 +165,7 @@ func requireNoElection(t *testing.T, edit func(int, *dbdbtest.ServeConfig), dist
 		c.observe(func(_ int, rule raft.Rule) { assert.NotEqual(t, raft.RuleLeaderDown, rule) })
 		disturb(c)
 		time.Sleep(time.Second)
-		c.timed(c.followers[0], write)
+		c.Timed(c.Followers[0], simcluster.Write)
 		require.Zero(t, c.elections(), "elections, although the leader works")
 		c.observe(nil)
 	})
@@ -173,7 +174,7 @@ func requireNoElection(t *testing.T, edit func(int, *dbdbtest.ServeConfig), dist
 func TestResetConnectionsCauseNoElection(t *testing.T) {
 	requireNoElection(t, func(int, *dbdbtest.ServeConfig) {}, func(c *watchedCluster) {
 		for k := range 12 {
-			c.processes[k%3].Reset(100)
+			c.Processes[k%3].Reset(100)
 			time.Sleep(317 * ms)
 		}
 	})
@@ -182,7 +183,7 @@ func TestResetConnectionsCauseNoElection(t *testing.T) {
 func TestVersionRaiseCausesNoElection(t *testing.T) {
 	old := func(_ int, config *dbdbtest.ServeConfig) { config.ClusterVersion = raft.OldestVersion }
 	requireNoElection(t, old, func(c *watchedCluster) {
-		c.timed(c.leader, request{method: "POST", path: "/v1/upgrade/finalize"})
+		c.Timed(c.Leader, simcluster.Request{Method: "POST", Path: "/v1/upgrade/finalize"})
 	})
 }
 
@@ -204,13 +205,13 @@ func TestHousekeepingOnTheSlowestDiskCausesNoElection(t *testing.T) {
 	defer explainLimits(t)
 	smallLog := func(_ int, config *dbdbtest.ServeConfig) { config.SnapshotBytes = 16 << 10 }
 	requireNoElection(t, smallLog, func(c *watchedCluster) {
-		c.delays.Store(new(speed{2 * ms, maxFsync}.exactly()))
+		c.Delays.Store(new(speed{2 * ms, maxFsync}.exactly()))
 		for range 30 {
 			// A write that waits for housekeeping may get a 504.
-			_, _ = c.send(c.leader, request{method: "PUT", path: "/v1/kv/x", body: strings.Repeat("x", 1500)})
+			_, _ = c.Send(c.Leader, simcluster.Request{Method: "PUT", Path: "/v1/kv/x", Body: strings.Repeat("x", 1500)})
 			time.Sleep(150 * ms)
 		}
-		c.delays.Store(&exactDelays)
+		c.Delays.Store(&simcluster.ExactDelays)
 	})
 }
 
@@ -218,7 +219,7 @@ func TestIdleNodeRemovesAllObsoleteSegments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var snapshots atomic.Int64
 		var node dbdbtest.ServeConfig
-		c := newCluster(t, 1, exactDelays, func(_ int, config *dbdbtest.ServeConfig) {
+		c := simcluster.New(t, 1, simcluster.ExactDelays, func(_ int, config *dbdbtest.ServeConfig) {
 			config.SnapshotBytes = 64 << 10
 			config.Tracer = func(e raft.Event) {
 				if e.Rule == raft.RuleSnapshotTaken {
@@ -234,7 +235,7 @@ func TestIdleNodeRemovesAllObsoleteSegments(t *testing.T) {
 		}
 		// Each value fills a segment, and each snapshot covers more of them than the one before.
 		for k := 0; snapshots.Load() < 12; k++ {
-			c.timed(c.leader, request{method: "PUT", path: fmt.Sprint("/v1/kv/", k), body: strings.Repeat("x", 15<<10)})
+			c.Timed(c.Leader, simcluster.Request{Method: "PUT", Path: fmt.Sprint("/v1/kv/", k), Body: strings.Repeat("x", 15<<10)})
 			time.Sleep(50 * ms)
 		}
 		require.Greater(t, segments(), 4)

@@ -1,4 +1,4 @@
-package timeline
+package timing
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/raft"
 	"dbdb/tests/sim"
+	"dbdb/tests/testkit/simcluster"
 )
 
 // This file measures how long a cluster takes to replace its leader, as §9.3 of the paper does. The
@@ -22,6 +23,9 @@ import (
 var deaths = flag.Int("deaths", 1, "how many leaders die for each figure of TestFailoverTable")
 
 const ms = time.Millisecond
+
+// negligible is a delay that is too short to affect a measurement.
+const negligible = time.Microsecond
 
 // These are the limits of DESIGN.md's liveness guarantee.
 const (
@@ -64,19 +68,19 @@ var speeds = []speed{
 type speed struct{ roundTrip, fsync time.Duration }
 
 // exactly returns delays that always take the speed's times.
-func (s speed) exactly() delays {
-	return delays{link: s.roundTrip / 2, fsync: s.fsync, skew: negligible}
+func (s speed) exactly() simcluster.Delays {
+	return simcluster.Delays{Link: s.roundTrip / 2, Fsync: s.fsync, Skew: negligible}
 }
 
 // atMost returns random delays of up to the speed's times.
-func (s speed) atMost() delays {
-	return delays{link: s.roundTrip * 2 / 5, fsync: s.fsync, unevenDisks: true}
+func (s speed) atMost() simcluster.Delays {
+	return simcluster.Delays{Link: s.roundTrip * 2 / 5, Fsync: s.fsync, UnevenDisks: true}
 }
 
 // unevenly is like atMost, but some pairs of nodes are also up to twice as close as others.
-func (s speed) unevenly() delays {
+func (s speed) unevenly() simcluster.Delays {
 	d := s.atMost()
-	d.linkSeed = 1
+	d.LinkSeed = 1
 	return d
 }
 
@@ -100,15 +104,15 @@ func TestFailoverTable(t *testing.T) {
 	}
 }
 
-func killLeader(c *watchedCluster)     { c.kill(1) }
-func powerOffLeader(c *watchedCluster) { c.powerOff(1) }
+func killLeader(c *watchedCluster)     { c.Kill(1) }
+func powerOffLeader(c *watchedCluster) { c.PowerOff(1) }
 
 // afterAWrite lets the nodes measure their disks before the leader ends. Without it, the disks have
 // turned slow only after the last write, and the nodes learn that during the elections.
 func afterAWrite(endLeader func(*watchedCluster)) func(*watchedCluster) {
 	return func(c *watchedCluster) {
 		c.timeUntilWrite()
-		time.Sleep(3*c.delays.Load().fsync + time.Second + rand.N(time.Second))
+		time.Sleep(3*c.Delays.Load().Fsync + time.Second + rand.N(time.Second))
 		endLeader(c)
 	}
 }
@@ -129,10 +133,10 @@ func (f failovers) String() string {
 }
 
 // measureFailovers ends the leaders of count new clusters. Each cluster must recover.
-func measureFailovers(t *testing.T, count, size int, d delays, endLeader func(*watchedCluster)) (all failovers) {
+func measureFailovers(t *testing.T, count, size int, d simcluster.Delays, endLeader func(*watchedCluster)) (all failovers) {
 	for range count {
-		if d.linkSeed != 0 {
-			d.linkSeed = rand.Uint64() | 1 // Each cluster gets other links.
+		if d.LinkSeed != 0 {
+			d.LinkSeed = rand.Uint64() | 1 // Each cluster gets other links.
 		}
 		synctest.Test(t, func(t *testing.T) {
 			c := newWatchedCluster(t, size, d)
@@ -144,36 +148,37 @@ func measureFailovers(t *testing.T, count, size int, d delays, endLeader func(*w
 	slices.Sort(all.pauses)
 	// A failure inside a bubble would end the test, and with it the table.
 	if all.worst() >= maxFailover {
-		t.Errorf("%d nodes with a round trip of %v and fsyncs of %v do not recover within %v", size, 2*d.link, d.fsync, maxFailover)
+		t.Errorf("%d nodes with a round trip of %v and fsyncs of %v do not recover within %v", size, 2*d.Link, d.Fsync, maxFailover)
 	}
 	return all
 }
 
 // watchedCluster is a cluster whose elections are being counted. At first, node1 leads.
 type watchedCluster struct {
-	*cluster
+	*simcluster.Cluster
+	t      *testing.T
 	mu     sync.Mutex
 	terms  map[raft.Term]bool               // those in which a node has campaigned
 	onRule func(number int, rule raft.Rule) // see observe
 }
 
-func newWatchedCluster(t *testing.T, size int, d delays, edits ...func(int, *dbdbtest.ServeConfig)) *watchedCluster {
-	c := &watchedCluster{terms: map[raft.Term]bool{}}
+func newWatchedCluster(t *testing.T, size int, d simcluster.Delays, edits ...func(int, *dbdbtest.ServeConfig)) *watchedCluster {
+	c := &watchedCluster{t: t, terms: map[raft.Term]bool{}}
 	trace := func(number int, config *dbdbtest.ServeConfig) {
 		config.Tracer = func(e raft.Event) { c.trace(number, e) }
 	}
 	// The cluster forms at full speed. Its links then slow down in steps, because one large step
 	// would be a gap between heartbeats.
-	c.cluster = newCluster(t, size, exactDelays, append(edits, trace)...)
-	for _, addr := range c.followers {
-		c.timed(addr, write) // A node's first write also opens its session.
+	c.Cluster = simcluster.New(t, size, simcluster.ExactDelays, append(edits, trace)...)
+	for _, addr := range c.Followers {
+		c.Timed(addr, simcluster.Write) // A node's first write also opens its session.
 	}
-	for link := ms; link < d.link; link += 50 * ms {
-		c.delays.Store(&delays{link: link})
+	for link := ms; link < d.Link; link += 50 * ms {
+		c.Delays.Store(&simcluster.Delays{Link: link})
 		time.Sleep(100 * ms)
 	}
 	time.Sleep(200 * ms) // The WAL writes its idle marker.
-	c.delays.Store(&d)
+	c.Delays.Store(&d)
 	time.Sleep(time.Second + rand.N(time.Second))
 	return c
 }
@@ -208,10 +213,10 @@ func (c *watchedCluster) timeUntilWrite() time.Duration {
 	began := time.Now()
 	ctx, stop := context.WithTimeout(c.t.Context(), maxFailover)
 	defer stop()
-	for _, addr := range c.followers {
+	for _, addr := range c.Followers {
 		go func() {
 			for ctx.Err() == nil {
-				if _, err := c.send(addr, write); err == nil {
+				if _, err := c.Send(addr, simcluster.Write); err == nil {
 					stop()
 				}
 				time.Sleep(10 * ms)

@@ -1,4 +1,4 @@
-package timeline
+package timing
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dbdb/httpapi/client"
+	"dbdb/tests/testkit/simcluster"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -15,13 +16,13 @@ import (
 // This file shows that a busy Go client keeps up with its load when the duration of its calls changes.
 
 // newRegions starts three nodes that are 70 ms apart, and returns a Go client beside node1, the leader.
-func newRegions(t *testing.T) (*cluster, *client.Client) {
+func newRegions(t *testing.T) (*simcluster.Cluster, *client.Client) {
 	if testing.Short() {
 		t.Skip("it takes thousands of calls to fill a client's slots for seconds")
 	}
-	c := newCluster(t, 3, delays{link: 35 * ms, skew: ms / 5, fsync: ms, clientNode: 1})
-	require.Equal(t, httpAddress(1), c.leader)
-	db, err := client.New(client.Config{Endpoints: append([]string{c.leader}, c.followers...), FixedEndpoints: true, Dial: c.dial})
+	c := simcluster.New(t, 3, simcluster.Delays{Link: 35 * ms, Skew: ms / 5, Fsync: ms, ClientNode: 1})
+	require.Equal(t, simcluster.Address(1), c.Leader)
+	db, err := client.New(client.Config{Endpoints: append([]string{c.Leader}, c.Followers...), FixedEndpoints: true, Dial: c.Dial})
 	require.NoError(t, err)
 	t.Cleanup(db.Close)
 	_, err = db.Set(t.Context(), "k", "v")
@@ -34,7 +35,7 @@ func TestBusyClientKeepsUpAfterTheLeaderHasMoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, db := newRegions(t)
 		time.AfterFunc(time.Second, func() {
-			_, err := c.send(c.leader, request{method: "POST", path: "/v1/leader/transfer?to=node2"})
+			_, err := c.Send(c.Leader, simcluster.Request{Method: "POST", Path: "/v1/leader/transfer?to=node2"})
 			assert.NoError(t, err)
 		})
 		writes := steadyCalls{perSecond: 1400, seconds: 10, timeout: 2 * time.Second}

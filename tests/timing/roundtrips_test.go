@@ -1,10 +1,7 @@
-package timeline
+package timing
 
 import (
-	"context"
 	"fmt"
-	"net"
-	"net/http"
 	"os"
 	"strings"
 	"sync"
@@ -13,6 +10,7 @@ import (
 	"time"
 
 	"dbdb/httpapi/client"
+	"dbdb/tests/testkit/simcluster"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -24,48 +22,45 @@ import (
 // slow is the delay that is being counted: that of a link between nodes, or that of an fsync.
 const slow = 20 * time.Millisecond
 
-var (
-	read  = request{method: "GET", path: "/get?key=x"}
-	write = request{method: "POST", path: "/apply", body: `{"op":"set","key":"x","value":"1","ttl":3600}`}
-)
-
 // kinds lists the rows of the table. Without clocks, a linearizable request must hear from a
 // majority, and a write must be on the disks of a majority. A lock queue needs only the leader.
 var kinds = []struct {
 	name          string
-	timed         func(c *cluster, addr string) time.Duration
+	measure       timer
 	minRoundTrips string
 	minFsyncs     int
 }{
-	{"Read", read.timed, "1", 0},
-	{"Stale read", request{method: "GET", path: "/v1/kv/x?consistency=stale"}.timed, "0", 0},
-	{"Write", write.timed, "1", 1},
-	{"Write with an idempotency key", request{method: write.method, path: write.path, body: write.body, idempotencyKey: "k"}.timed, "1", 1},
-	{"Write by the CLI, or by a Go client whose position is older than 2 s", timedClientWrite, "1", 1},
-	{"TTL renewal", request{method: "POST", path: "/v1/kv/x?renew=true"}.timed, "1", 0},
-	{"Poll of a lock queue", request{method: "POST", path: "/v1/queue?key=lock&waiter=w"}.timed, "0 at the leader, else 1", 0},
+	{"Read", timeRequest(simcluster.Read), "1", 0},
+	{"Stale read", timeRequest(simcluster.Request{Method: "GET", Path: "/v1/kv/x?consistency=stale"}), "0", 0},
+	{"Write", timeRequest(simcluster.Write), "1", 1},
+	{"Write with an idempotency key", timeKeyedWrite, "1", 1},
+	{"Write by the CLI, or by a Go client whose position is older than 2 s", timeClientWrite, "1", 1},
+	{"TTL renewal", timeRequest(simcluster.Request{Method: "POST", Path: "/v1/kv/x?renew=true"}), "1", 0},
+	{"Poll of a lock queue", timeRequest(simcluster.Request{Method: "POST", Path: "/v1/queue?key=lock&waiter=w"}), "0 at the leader, else 1", 0},
 }
 
-func (r request) timed(c *cluster, addr string) time.Duration {
-	if r.idempotencyKey != "" {
-		r.idempotencyKey += addr // the same key would only be replayed
-	}
-	return c.timed(addr, r)
+// timer returns how long one kind of request takes at a node.
+type timer func(t *testing.T, c *simcluster.Cluster, addr string) time.Duration
+
+func timeRequest(r simcluster.Request) timer {
+	return func(_ *testing.T, c *simcluster.Cluster, addr string) time.Duration { return c.Timed(addr, r) }
 }
 
-// timedClientWrite times a write of a new Go client, such as the CLI creates. The client has no recent
+func timeKeyedWrite(_ *testing.T, c *simcluster.Cluster, addr string) time.Duration {
+	r := simcluster.Write
+	r.IdempotencyKey = "k" + addr // the same key would only be replayed
+	return c.Timed(addr, r)
+}
+
+// timeClientWrite times a write of a new Go client, such as the CLI creates. The client has no recent
 // position for its idempotency key, so it reads a position first.
-func timedClientWrite(c *cluster, addr string) time.Duration {
-	dial := c.http.Transport.(*http.Transport).DialContext
-	db, err := client.New(client.Config{
-		Endpoints: []string{addr},
-		Dial:      func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) },
-	})
-	require.NoError(c.t, err)
+func timeClientWrite(t *testing.T, c *simcluster.Cluster, addr string) time.Duration {
+	db, err := client.New(client.Config{Endpoints: []string{addr}, Dial: c.Dial})
+	require.NoError(t, err)
 	defer db.Close()
 	began := time.Now()
-	_, err = db.Set(c.t.Context(), "y", "1")
-	require.NoError(c.t, err)
+	_, err = db.Set(t.Context(), "y", "1")
+	require.NoError(t, err)
 	return time.Since(began)
 }
 
@@ -73,19 +68,19 @@ func timedClientWrite(c *cluster, addr string) time.Duration {
 type counts struct{ leader, follower int }
 
 // measure returns the counts of each kind, in a cluster whose only slow step takes this long.
-func measure(t *testing.T, size int, d delays, step time.Duration) (all []counts) {
+func measure(t *testing.T, size int, d simcluster.Delays, step time.Duration) (all []counts) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, size, d)
-		for _, addr := range append(c.followers, c.leader) {
-			c.timed(addr, write) // a node's first write also opens its session
+		c := simcluster.New(t, size, d)
+		for _, addr := range append(c.Followers, c.Leader) {
+			c.Timed(addr, simcluster.Write) // a node's first write also opens its session
 		}
 		for _, kind := range kinds {
 			count := func(addr string) int {
 				time.Sleep(300 * time.Millisecond) // lets the disks finish, including the WAL's idle marker
-				return int(kind.timed(c, addr) / step)
+				return int(kind.measure(t, c, addr) / step)
 			}
-			measured := counts{leader: count(c.leader), follower: count(c.followers[0])}
-			for _, addr := range c.followers[1:] {
+			measured := counts{leader: count(c.Leader), follower: count(c.Followers[0])}
+			for _, addr := range c.Followers[1:] {
 				require.Equal(t, measured.follower, count(addr), "%s at %s", kind.name, addr)
 			}
 			all = append(all, measured)
@@ -95,10 +90,10 @@ func measure(t *testing.T, size int, d delays, step time.Duration) (all []counts
 }
 
 func TestRoundTripsAndFsyncsAreThoseOfTheBenchmarkPage(t *testing.T) {
-	three := measure(t, 3, delays{link: slow}, 2*slow)
-	five := measure(t, 5, delays{link: slow}, 2*slow)
-	fsyncs := measure(t, 3, delays{link: negligible, fsync: slow}, slow)
-	require.Equal(t, fsyncs, measure(t, 5, delays{link: negligible, fsync: slow}, slow), "fsyncs with five nodes")
+	three := measure(t, 3, simcluster.Delays{Link: slow}, 2*slow)
+	five := measure(t, 5, simcluster.Delays{Link: slow}, 2*slow)
+	fsyncs := measure(t, 3, simcluster.Delays{Link: negligible, Fsync: slow}, slow)
+	require.Equal(t, fsyncs, measure(t, 5, simcluster.Delays{Link: negligible, Fsync: slow}, slow), "fsyncs with five nodes")
 	require.Equal(t, counts{leader: 1, follower: 1}, three[0], "round trips of a read with three nodes")
 
 	var rows strings.Builder
@@ -107,7 +102,7 @@ func TestRoundTripsAndFsyncsAreThoseOfTheBenchmarkPage(t *testing.T) {
 		fmt.Fprintf(&rows, "| %s | %d | %d | %d | %d | %s | %d | %d |\n", kind.name,
 			three[k].leader, three[k].follower, five[k].leader, five[k].follower, kind.minRoundTrips, fsyncs[k].leader, kind.minFsyncs)
 	}
-	page, err := os.ReadFile("../../bench/README.md")
+	page, err := os.ReadFile("../bench/README.md")
 	require.NoError(t, err)
 	require.True(t, strings.Contains(string(page), rows.String()), "tests/bench/README.md must have these rows:\n%s", &rows)
 }
@@ -117,21 +112,21 @@ func TestRoundTripsAndFsyncsAreThoseOfTheBenchmarkPage(t *testing.T) {
 func TestFollowersReadBesideWritesWaitsForNoTimer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const link = 100 * time.Microsecond
-		c := newCluster(t, 3, delays{link: link, fsync: link})
-		for _, addr := range c.followers {
-			c.timed(addr, write) // opens the follower's connection to the leader
+		c := simcluster.New(t, 3, simcluster.Delays{Link: link, Fsync: link})
+		for _, addr := range c.Followers {
+			c.Timed(addr, simcluster.Write) // opens the follower's connection to the leader
 		}
 		for burst := range 20 {
 			var writers sync.WaitGroup
 			for range 32 {
 				writers.Go(func() {
-					_, err := c.send(c.leader, write)
+					_, err := c.Send(c.Leader, simcluster.Write)
 					assert.NoError(t, err)
 				})
 			}
 			writers.Wait()
 			// The follower may first have to acknowledge the last entries, so allow two round trips.
-			require.Less(t, c.timed(c.followers[burst%2], read), 5*link, "after burst %d", burst)
+			require.Less(t, c.Timed(c.Followers[burst%2], simcluster.Read), 5*link, "after burst %d", burst)
 		}
 	})
 }
@@ -141,8 +136,8 @@ func TestWriteOnSlowLinksAndDisksWaitsForOneOfEach(t *testing.T) {
 	defer explainLimits(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newWatchedCluster(t, 3, speed{maxRoundTrip, 500 * ms}.exactly())
-		c.timed(c.leader, write) // A node's first write also opens its session.
+		c.Timed(c.Leader, simcluster.Write) // A node's first write also opens its session.
 		time.Sleep(5 * time.Second)
-		require.Less(t, c.timed(c.leader, write), maxRoundTrip+510*ms)
+		require.Less(t, c.Timed(c.Leader, simcluster.Write), maxRoundTrip+510*ms)
 	})
 }

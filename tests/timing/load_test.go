@@ -1,4 +1,4 @@
-package timeline
+package timing
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"dbdb/tests/testkit/simcluster"
 
 	"github.com/stretchr/testify/assert"
 )
@@ -22,13 +24,13 @@ type load struct {
 }
 
 // medianLatency sends 400 requests to a node, with random pauses of the given mean.
-func (c *cluster) medianLatency(addr string, r request, meanPause time.Duration) time.Duration {
+func medianLatency(c *simcluster.Cluster, addr string, r simcluster.Request, meanPause time.Duration) time.Duration {
 	random := rand.New(rand.NewPCG(1, 1))
 	took := make([]time.Duration, 400)
 	var requests sync.WaitGroup
 	for k := range took {
 		time.Sleep(time.Duration(random.ExpFloat64() * float64(meanPause)))
-		requests.Go(func() { took[k] = c.timed(addr, r) })
+		requests.Go(func() { took[k] = c.Timed(addr, r) })
 	}
 	requests.Wait()
 	slices.Sort(took)
@@ -44,46 +46,46 @@ func TestLatencyUnderLoad(t *testing.T) {
 		for _, s := range speeds {
 			t.Run(fmt.Sprintf("%d nodes, round trip %v, fsync %v", size, s.roundTrip, s.fsync), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					c := newCluster(t, size, delays{link: s.roundTrip / 2, skew: s.roundTrip / 200, fsync: s.fsync})
-					c.checkLatencies(s, load{perRoundTrip: 4, allowance: 15})
-					c.checkLatencies(s, load{perRoundTrip: 100, allowance: 25})
+					c := simcluster.New(t, size, simcluster.Delays{Link: s.roundTrip / 2, Skew: s.roundTrip / 200, Fsync: s.fsync})
+					checkLatencies(t, c, s, load{perRoundTrip: 4, allowance: 15})
+					checkLatencies(t, c, s, load{perRoundTrip: 100, allowance: 25})
 				})
 			})
 		}
 	}
 }
 
-func (c *cluster) checkLatencies(s speed, l load) {
-	follower := c.followers[0]
-	c.timed(c.leader, write) // A node's first write also opens its session.
-	c.timed(follower, write)
+func checkLatencies(t *testing.T, c *simcluster.Cluster, s speed, l load) {
+	follower := c.Followers[0]
+	c.Timed(c.Leader, simcluster.Write) // A node's first write also opens its session.
+	c.Timed(follower, simcluster.Write)
 	disk := s.fsync * 3 / 2 // A write waits for the rest of the fsync in progress, and for its own.
 	followerRead := s.roundTrip
-	if len(c.followers) > 2 {
+	if len(c.Followers) > 2 {
 		followerRead *= 2 // The leader and one follower are no majority.
 	}
 	meanPause := (s.roundTrip + s.fsync) / time.Duration(l.perRoundTrip)
 	for _, row := range []struct {
-		name, addr string
-		request
+		name, addr   string
+		sent         simcluster.Request
 		besideWrites bool
 		limit        time.Duration
 	}{
-		{"write at the leader", c.leader, write, false, s.roundTrip + disk},
-		{"write at a follower", follower, write, false, 2*s.roundTrip + disk},
-		{"read at the leader", c.leader, read, false, s.roundTrip},
-		{"read at a follower", follower, read, false, followerRead},
-		{"read at a follower beside writes", follower, read, true, followerRead},
+		{"write at the leader", c.Leader, simcluster.Write, false, s.roundTrip + disk},
+		{"write at a follower", follower, simcluster.Write, false, 2*s.roundTrip + disk},
+		{"read at the leader", c.Leader, simcluster.Read, false, s.roundTrip},
+		{"read at a follower", follower, simcluster.Read, false, followerRead},
+		{"read at a follower beside writes", follower, simcluster.Read, true, followerRead},
 	} {
 		time.Sleep(time.Second)
 		var writer sync.WaitGroup
 		if row.besideWrites {
-			writer.Go(func() { c.medianLatency(c.leader, write, meanPause*9/10) })
+			writer.Go(func() { medianLatency(c, c.Leader, simcluster.Write, meanPause*9/10) })
 		}
-		median := c.medianLatency(row.addr, row.request, meanPause)
+		median := medianLatency(c, row.addr, row.sent, meanPause)
 		writer.Wait()
 		percent := int(100 * median / row.limit)
-		c.t.Logf("%d per round trip, %s: %v, %d%% of the limit", l.perRoundTrip, row.name, median, percent)
-		assert.LessOrEqual(c.t, median, row.limit*time.Duration(100+l.allowance)/100, "%s, %d per round trip", row.name, l.perRoundTrip)
+		t.Logf("%d per round trip, %s: %v, %d%% of the limit", l.perRoundTrip, row.name, median, percent)
+		assert.LessOrEqual(t, median, row.limit*time.Duration(100+l.allowance)/100, "%s, %d per round trip", row.name, l.perRoundTrip)
 	}
 }

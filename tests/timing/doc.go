@@ -1,0 +1,11 @@
+// Package timing tests how long requests and failovers take. It runs the shipped servers in virtual time, with the
+// delays of [dbdb/tests/testkit/simcluster], so no result depends on the machine's speed.
+//
+// # Reading order
+//
+//   - roundtrips_test.go: counting the round trips and fsyncs of each kind of request.
+//   - failover_test.go: the table of "make failover".
+//   - elections_test.go: what causes an election, and what must not.
+//   - load_test.go: latency under load.
+//   - weather_test.go and client_test.go: latency while the round trips change, under the load of steady_test.go.
+package timing
