@@ -8,11 +8,16 @@ import (
 	"net"
 	"net/http"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
+	dbdb "dbdb/httpapi/client"
+
 	"github.com/stretchr/testify/require"
 )
+
+// This file connects to servers: with a raw HTTP client that hides no failure, or with the Go client.
 
 // answerBound is how long a client must wait for an answer at most. A server ends a
 // request that goes nowhere after 5 s.
@@ -138,3 +143,26 @@ func (s *server) expect(want int, method, path, body string) (answer string) {
 }
 
 func (s *server) newClient() *client { return &client{server: s, patience: answerBound} }
+
+// connectTo returns a client that tries only these servers, in this order.
+func connectTo(t *testing.T, servers ...*server) *dbdb.Client {
+	db, err := dbdb.New(dbdb.Config{Endpoints: addresses(servers), FixedEndpoints: true})
+	require.NoError(t, err)
+	t.Cleanup(db.Close)
+	return db
+}
+
+// fetch sends one request to a server that is not a dbdb node.
+func fetch(method, url, body string) (status int, answer string, err error) {
+	r, err := http.NewRequest(method, url, strings.NewReader(body))
+	if err != nil {
+		return 0, "", err
+	}
+	resp, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return 0, "", err
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	return resp.StatusCode, string(text), err
+}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -23,27 +22,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
-
-// script runs in a shell where dbdb is the binary and asks a server.
-func (s *server) script(text string) *exec.Cmd {
-	cmd := exec.Command("bash", "-c", text)
-	cmd.Dir = s.dir
-	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"), fmt.Sprintf("DBDB_HTTP=localhost:%d", s.httpPort))
-	return cmd
-}
-
-// onTerminal runs a line on a terminal, and returns what that shows at the end.
-func onTerminal(t *testing.T, s *server, line string) string {
-	t.Helper()
-	cmd := s.script(line)
-	screen, err := pty.Start(cmd)
-	require.NoError(t, err)
-	defer screen.Close()
-	shown, _ := io.ReadAll(screen) // ends with an error when the last process ends
-	_ = cmd.Wait()                 // some examples fail
-	text := strings.ReplaceAll(string(shown), "\r\n", "\n")
-	return regexp.MustCompile(`(?m)^.*\r`).ReplaceAllString(text, "")
-}
 
 // Only the command under the lock gets Ctrl-C from the terminal.
 func TestCtrlCEndsALoopOfCommandsWithALock(t *testing.T) {
@@ -273,8 +251,4 @@ func TestBashCompletesCommandsFlagsAndKeys(t *testing.T) {
 	} {
 		assert.Equal(t, tc.want+"\n", onTerminal(t, s, fmt.Sprintf(try, tc.line, tc.word)), tc.line)
 	}
-}
-
-func (s *server) writeScript(name, text string) {
-	require.NoError(s.t, os.WriteFile(filepath.Join(s.dir, name), []byte(text), 0o700))
 }

@@ -2,12 +2,9 @@ package e2e
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -84,42 +81,6 @@ func (c *composition) overloadDuringCatchUp(db *dbdb.Client, load runaway) map[s
 	return stop()
 }
 
-type storage struct {
-	Size, Quota int64
-	Warning     bool
-}
-
-func (s *server) storage() storage {
-	var reply struct{ Storage storage }
-	if code, body := s.call("GET", "/v1/status", ""); code == 200 {
-		require.NoError(s.t, json.Unmarshal([]byte(body), &reply))
-	}
-	return reply.Storage
-}
-
-func (c *composition) container(s *server) string {
-	return regexp.MustCompile(`[0-9a-f]{64}`).FindString(c.run("ps", "-a", "-q", s.name))
-}
-
-// upWithMemory is up with a memory limit for each container, such as 256m. A killed container stays down.
-func (c *composition) upWithMemory(limit string) {
-	c.run("up", "--no-start", "--no-build")
-	for _, s := range c.servers {
-		shell(c.t, "docker", "update", "--restart", "no", "--memory", limit, "--memory-swap", limit, c.container(s))
-	}
-	c.up()
-}
-
-// checkMemory checks that a container is alive, and logs the peak of its resident memory.
-func (c *composition) checkMemory(s *server) {
-	state := strings.Fields(shell(c.t, "docker", "inspect", "-f", "{{.State.Running}} {{.State.OOMKilled}} {{.State.Pid}}", c.container(s)))
-	if !assert.Equal(c.t, []string{"true", "false"}, state[:2], "%s: running, killed for lack of memory", s.name) {
-		return
-	}
-	status, _ := os.ReadFile("/proc/" + state[2] + "/status") // missing if Docker runs in a virtual machine
-	c.t.Logf("%s: %+v, %s", s.name, s.storage(), regexp.MustCompile(`VmHWM:.*`).Find(status))
-}
-
 // runaway is a load whose writers add keys until the quota rejects them, and then also overwrite their keys.
 type runaway struct {
 	writers, valueBytes int
@@ -127,7 +88,7 @@ type runaway struct {
 }
 
 // unknownVersion marks a new key that may or may not exist. Its value is unknownValue.
-const unknownVersion, unknownValue = 0, "?"
+const unknownVersion = 0
 
 // start returns a function that stops the writers, and returns the acknowledged values.
 func (r runaway) start(t *testing.T, db *dbdb.Client) (stop func() map[string]string) {
@@ -201,28 +162,4 @@ func (r runaway) value(version int) string {
 		return unknownValue
 	}
 	return strings.Repeat(fmt.Sprintf("%08d", version), r.valueBytes/8)
-}
-
-// connectTo returns a client that tries only these servers, in this order.
-func connectTo(t *testing.T, servers ...*server) *dbdb.Client {
-	db, err := dbdb.New(dbdb.Config{Endpoints: addresses(servers), FixedEndpoints: true})
-	require.NoError(t, err)
-	t.Cleanup(db.Close)
-	return db
-}
-
-// requireContents checks that a node has every acknowledged write, and no rejected one.
-func requireContents(t *testing.T, s *server, want map[string]string) {
-	entries, err := connectTo(t, s).List(t.Context(), "")
-	require.NoError(t, err)
-	found := map[string]string{}
-	for _, e := range entries {
-		_, wanted := want[e.Key]
-		require.True(t, wanted, "%s has the rejected or deleted key %s", s.name, e.Key)
-		found[e.Key] = e.Value
-	}
-	for key, value := range want {
-		got, exists := found[key]
-		require.True(t, value == unknownValue || exists && got == value, "%s has %s = %.8q (%t), not %.8q", s.name, key, got, exists, value)
-	}
 }

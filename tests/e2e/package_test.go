@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -46,14 +45,6 @@ func deployed(t *testing.T, hosts [3]string, command func(read func(name string)
 			s.stop()
 		}
 	}
-}
-
-func find(t *testing.T, pattern, text string) (found []string) {
-	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
-		found = append(found, strings.Fields(m[1])...)
-	}
-	require.NotEmpty(t, found)
-	return found
 }
 
 // A container that mounts the repository may run as another user, for whom git does not read it. With the umask

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"os/exec"
 	"path/filepath"
@@ -115,19 +114,4 @@ func writeAndRead(url, method, key string, done <-chan struct{}) error {
 			return fmt.Errorf("%s is %q and not %d: %w", key, got, n, err)
 		}
 	}
-}
-
-// fetch sends one request to a server that is not a dbdb node.
-func fetch(method, url, body string) (status int, answer string, err error) {
-	r, err := http.NewRequest(method, url, strings.NewReader(body))
-	if err != nil {
-		return 0, "", err
-	}
-	resp, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return 0, "", err
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	return resp.StatusCode, string(text), err
 }

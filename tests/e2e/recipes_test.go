@@ -13,7 +13,6 @@ import (
 )
 
 var (
-	shellBlock   = regexp.MustCompile("(?s)```bash\n(.*?)```")
 	inlineRecipe = regexp.MustCompile("`((?:dbdb|curl|docker-compose|kubectl) [^`\n]* [|>] [^`\n]*)`")
 	sendsRequest = regexp.MustCompile(`curl .*localhost:|dbdb (get|set|del|lock|list|watch|export|import|status|members|transfer|finalize|health)\b`)
 	// These recipes run until they are stopped. The registration script has its own tests.

@@ -1,9 +1,7 @@
 package e2e
 
 import (
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -178,40 +176,4 @@ func repair(t *testing.T, servers []*server, text string) {
 			runCommand(t, servers, command)
 		}
 	}
-}
-
-// runCommand runs a line in the directory of the servers, and asks one that it does not name.
-func runCommand(t *testing.T, servers []*server, line string) {
-	t.Helper()
-	cmd := exec.Command("bash", "-c", line)
-	cmd.Dir, cmd.Env = servers[0].dir, append(os.Environ(), "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"))
-	for _, s := range servers {
-		if s.isUp() && !strings.Contains(line, s.name) {
-			cmd.Env = append(cmd.Env, "DBDB_HTTP="+s.address())
-		}
-	}
-	out := mustRun(t, cmd)
-	assert.NotContains(t, out, "fencing tokens may repeat")
-}
-
-func (s *server) set(key, value string) {
-	s.t.Helper()
-	s.expect(200, "POST", "/apply", fmt.Sprintf(`{"op":"set","key":%q,"value":%q}`, key, value))
-}
-
-func (s *server) get(key string) string {
-	s.t.Helper()
-	answer := s.expect(200, "GET", "/get?key="+key, "")
-	return strings.TrimSuffix(strings.TrimPrefix(answer, `{"data":"`), "\"}\n")
-}
-
-// data is the path of the server's data, or of a file in it.
-func (s *server) data(file ...string) string {
-	return filepath.Join(append([]string{s.dir, "data", s.name}, file...)...)
-}
-
-// loseData kills the server and deletes its data.
-func (s *server) loseData() {
-	s.kill()
-	require.NoError(s.t, os.RemoveAll(s.data()))
 }

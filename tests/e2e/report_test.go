@@ -1,62 +1,15 @@
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
-
-// report is what /v1/cluster answers.
-type report struct {
-	Summary struct{ Text string }
-	Leader  string
-	Nodes   []reportedNode
-	Events  []struct{ Text string }
-}
-
-type reportedNode struct {
-	Name    string
-	Answers bool
-	Lane    []struct{ State string }
-}
-
-func (s *server) report() (r report) {
-	begin := time.Now()
-	body := s.expect(200, "GET", "/v1/cluster", "")
-	assert.Less(s.t, time.Since(begin), time.Second)
-	require.NoError(s.t, json.Unmarshal([]byte(body), &r))
-	return r
-}
-
-// states are what a node did in the last ten minutes, one after the other.
-func (r report) states(of *server) (states []string) {
-	for _, n := range r.Nodes {
-		for _, span := range n.Lane {
-			if n.Name == of.name && (len(states) == 0 || states[len(states)-1] != span.State) {
-				states = append(states, span.State)
-			}
-		}
-	}
-	return states
-}
-
-// event returns the newest one that begins with a text.
-func (r report) event(begin string) string {
-	for _, e := range r.Events {
-		if strings.HasPrefix(e.Text, begin) {
-			return e.Text
-		}
-	}
-	return ""
-}
 
 // An operator comes when the leader has been dead for a while, and asks any other node. Later the
 // old leader is back, and has forgotten everything itself.

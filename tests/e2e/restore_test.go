@@ -1,28 +1,11 @@
 package e2e
 
 import (
-	"errors"
-	"maps"
 	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
-	"time"
-
-	dbdb "dbdb/httpapi/client"
-	"dbdb/tests/testkit"
-
-	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
-
-// manualSection returns the text between a heading of a page in cmd/dbdb/docs and the next heading.
-func manualSection(t *testing.T, page, heading string) string {
-	return excerpt(t, "../../cmd/dbdb/docs/"+page, "# "+heading+"\n", "\n#")
-}
 
 // restore replaces the cluster with the backup all.jsonl, using the commands and flags of the manual's steps.
 // It calls whileEmpty when the new cluster has formed, before the import.
@@ -49,106 +32,6 @@ func restore(t *testing.T, servers []*server, whileEmpty func()) {
 		s.stop()
 	}
 	startAll(servers)
-}
-
-// awaitListedVoters repeats "dbdb members" until it lists n voters. It has a deadline, because the command is too
-// slow for the number of polls that testkit.Eventually allows.
-func awaitListedVoters(t *testing.T, n int, members func() *exec.Cmd) {
-	deadline := time.Now().Add(time.Minute)
-	for {
-		out, _ := members().CombinedOutput()
-		if strings.Count(string(out), "voter") == n {
-			return
-		}
-		require.True(t, time.Now().Before(deadline), "not %d voters: %s", n, out)
-		time.Sleep(50 * time.Millisecond)
-	}
-}
-
-// application keeps running during a restore. It caches config/ through a watch, and increments a counter.
-// It fails the test if either of them sees a store without the keys of the backup.
-type application struct {
-	t      *testing.T
-	client *dbdb.Client
-
-	// The cache and the counter count their progress, and the responses that kept them out.
-	resets, increments              atomic.Int64
-	deniedWatches, deniedIncrements atomic.Int64
-}
-
-const firstCount = 1000
-
-// startApplication stores the application's keys, and runs it until the test ends.
-func startApplication(t *testing.T, servers []*server) *application {
-	servers[0].set("config/a", "1")
-	servers[0].set("config/b", "2")
-	servers[0].set("counter", strconv.Itoa(firstCount))
-	c, err := dbdb.New(dbdb.Config{Endpoints: addresses(servers)})
-	require.NoError(t, err)
-	a := &application{t: t, client: c}
-	var running sync.WaitGroup
-	running.Go(a.cache)
-	running.Go(a.count)
-	t.Cleanup(func() {
-		running.Wait()
-		c.Close()
-	})
-	testkit.Eventually(t, "the application runs", func() bool { return a.resets.Load() > 0 && a.increments.Load() > 0 })
-	return a
-}
-
-func (a *application) cache() {
-	config := map[string]string{}
-	for batch, err := range a.client.Watch(a.t.Context(), "config/") {
-		if errors.Is(err, dbdb.ErrRejected) {
-			a.deniedWatches.Add(1)
-		}
-		if err != nil {
-			continue
-		}
-		batch.ApplyTo(config)
-		assert.Equal(a.t, []string{"config/a", "config/b"}, slices.Sorted(maps.Keys(config)), "the cache lost keys")
-		if batch.Reset {
-			a.resets.Add(1)
-		}
-	}
-}
-
-func (a *application) count() {
-	for a.t.Context().Err() == nil {
-		err := a.client.Update(a.t.Context(), a.increment)
-		if err == nil {
-			a.increments.Add(1)
-		}
-		if errors.Is(err, dbdb.ErrRejected) {
-			a.deniedIncrements.Add(1)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
-}
-
-func (a *application) increment(tx *dbdb.Tx) error {
-	e, err := tx.Get("counter")
-	if err != nil && !errors.Is(err, dbdb.ErrNotFound) {
-		return err
-	}
-	count, _ := strconv.Atoi(e.Value) // a missing counter is 0
-	assert.GreaterOrEqual(a.t, count, firstCount, "the counter restarted")
-	tx.Set("counter", strconv.Itoa(count+1))
-	return nil
-}
-
-// awaitDenial waits until the cache and the counter have both reached the new cluster.
-func (a *application) awaitDenial() {
-	testkit.Eventually(a.t, "the application is kept out", func() bool {
-		return a.t.Failed() || a.deniedWatches.Load() > 0 && a.deniedIncrements.Load() > 0
-	})
-}
-
-// awaitRecovery waits until the cache has loaded the new cluster's keys, and the counter advances again.
-func (a *application) awaitRecovery() {
-	before := a.increments.Load()
-	testkit.Eventually(a.t, "the application recovers", func() bool { return a.resets.Load() > 1 && a.increments.Load() > before })
 }
 
 func TestRestoreNeverShowsRunningClientsAnEmptyStore(t *testing.T) {

@@ -54,13 +54,6 @@ func startIncrementers(t *testing.T, servers []*server) *incrementers {
 	return in
 }
 
-func addresses(servers []*server) (all []string) {
-	for _, s := range servers {
-		all = append(all, s.address())
-	}
-	return all
-}
-
 func (in *incrementers) increment(c *dbdb.Client) {
 	begin := time.Now()
 	err := c.Update(context.Background(), func(tx *dbdb.Tx) error {
@@ -129,14 +122,6 @@ func TestCounterIsExactWhileTheClientsNodesFail(t *testing.T) {
 	}
 	in.finish()
 	assert.Zero(t, in.unknown)
-}
-
-// cli runs a command of a binary against the servers, and returns its exit code and output.
-func cli(t *testing.T, binary string, servers []*server, args ...string) (code int, output string) {
-	cmd := exec.Command(binary, append([]string{"--http", strings.Join(addresses(servers), ",")}, args...)...)
-	out, err := cmd.CombinedOutput()
-	require.NotNil(t, cmd.ProcessState, "%v", err)
-	return cmd.ProcessState.ExitCode(), string(out)
 }
 
 // useEveryCommand exercises a CLI as applications do.

@@ -1,21 +1,12 @@
-// Package e2e tests the dbdb binary end to end, with real processes, disks and sockets.
-// It injects crashes, pauses and network partitions.
-//
-// The binary's timeouts run on the real clock, so most of these tests can fail on a starved machine. With -short,
-// only the tests that tolerate a slow machine run: see needsFastMachine.
 package e2e
 
 import (
 	"cmp"
-	"encoding/json"
-	"flag"
 	"fmt"
-	"io/fs"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,79 +19,10 @@ import (
 	"dbdb/tests/testkit"
 	"dbdb/tests/testkit/ports"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-var (
-	binary   string
-	buildDir string // holds the binaries that this process builds
-)
-
-// binaryVariable names a binary to test instead of building one, such as an installed package's.
-const binaryVariable = "CLUSTER_TEST_BINARY"
-
-// Tests that mostly wait run in parallel. Those that saturate the CPU, have a tight time bound or
-// need a stable leader run alone.
-func TestMain(m *testing.M) {
-	// The default of one test per core would leave a small machine idle. -parallel overrides this.
-	err := flag.Set("test.parallel", strconv.Itoa(max(4, runtime.GOMAXPROCS(0))))
-	if err != nil {
-		panic(err)
-	}
-	flag.Parse()
-	if buildDir, err = os.MkdirTemp("", "dbdb"); err != nil {
-		panic(err)
-	}
-	defer os.RemoveAll(buildDir)
-	if binary = os.Getenv(binaryVariable); binary == "" {
-		binary = filepath.Join(buildDir, "dbdb")
-		if err := buildBinary("../..", binary); err != nil {
-			panic(err)
-		}
-	}
-	m.Run()
-}
-
-// buildBinary uses the flags of make build, so that all source trees share the build cache. Those flags compile
-// the standard library a second time, so with -short it reuses the packages that go test has compiled.
-func buildBinary(tree, output string) error {
-	build := exec.Command("go", "build", "-buildvcs=false", "-o", output, "./cmd/dbdb")
-	if !testing.Short() {
-		build = exec.Command("go", "build", "-trimpath", "-o", output, "./cmd/dbdb")
-		build.Env = append(build.Environ(), "CGO_ENABLED=0")
-	}
-	build.Dir, build.Stderr = tree, os.Stderr
-	return build.Run()
-}
-
-// needsFastMachine skips a test with -short. A test needs a fast machine if an election, an expired lease or a
-// request that times out would fail it. Most commands of the CLI give up after 5 s.
-func needsFastMachine(t testing.TB) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("depends on the machine's speed: make test-all runs it")
-	}
-}
-
-// stretched returns a time limit for a server. With -short, the limit is so long that it only detects a hang.
-func stretched(limit time.Duration) time.Duration {
-	if testing.Short() {
-		return 5 * time.Minute
-	}
-	return limit
-}
-
-// readSources tells the go command that the results depend on the binary's code. It caches
-// them by the files that the tests read, and does not know what the compiler read.
-var readSources = sync.OnceFunc(func() {
-	for _, dir := range []string{"cmd", "httpapi", "kvstore", "raft", "rpc"} {
-		err := filepath.WalkDir(filepath.Join("../..", dir), func(_ string, _ fs.DirEntry, err error) error { return err })
-		if err != nil {
-			panic(err)
-		}
-	}
-})
+// This file starts, stops, kills and pauses one server.
 
 // server is one dbdb process and the command line that starts it.
 type server struct {
@@ -164,40 +86,6 @@ func newServer(t testing.TB, k int, dir string, httpPort, raftPort int) *server 
 // flags are those beside the server's name and ports.
 func (s *server) flags(flags ...string) {
 	s.args = append([]string{"--node-id", s.name, "--raft-port", strconv.Itoa(s.raftPort), "--http-port", strconv.Itoa(s.httpPort)}, flags...)
-}
-
-// newCluster prepares servers with data in a directory of the test. The first starts a
-// cluster, the others join it.
-func newCluster(t testing.TB, n int) (servers []*server) {
-	dir, ports := t.TempDir(), freePorts(2*n)
-	for k := range n {
-		s := newServer(t, k+1, dir, ports[2*k], ports[2*k+1])
-		s.flags("--bootstrap")
-		if k > 0 {
-			s.flags("--join", servers[0].address())
-		}
-		servers = append(servers, s)
-	}
-	return servers
-}
-
-// startCluster returns n running voters. It skips the test with -short, because nearly all of its callers need a
-// fast machine. A test that does not need one calls newCluster and startAll.
-func startCluster(t testing.TB, n int) []*server {
-	t.Helper()
-	needsFastMachine(t)
-	servers := newCluster(t, n)
-	startAll(servers)
-	return servers
-}
-
-// startAll starts servers and waits until all are voters: before that, the loss of one may
-// leave no majority.
-func startAll(servers []*server) {
-	for _, s := range servers {
-		s.start()
-	}
-	awaitVoters(servers)
 }
 
 func (s *server) address() string {
@@ -290,77 +178,13 @@ func (s *server) resume() {
 	s.paused = false
 }
 
-// status is what /v1/status answers.
-type status struct {
-	State  string
-	Leader string
-	Term   uint64
-
-	AppliedIndex, LastIndex, SnapshotIndex, RemovedAt uint64
-
-	CatchingUp struct{ Detail string }
-	Members    []member
+// data is the path of the server's data, or of a file in it.
+func (s *server) data(file ...string) string {
+	return filepath.Join(append([]string{s.dir, "data", s.name}, file...)...)
 }
 
-type member struct {
-	Name, Role string
-	MatchIndex uint64 // only the leader knows it
-}
-
-// status asks the server; one that is down has none.
-func (s *server) status() (st status) {
-	if code, body := s.call("GET", "/v1/status", ""); code == 200 {
-		assert.NoError(s.t, json.Unmarshal([]byte(body), &st), body)
-	}
-	return st
-}
-
-// ready waits until the server is ready.
-func (s *server) ready() {
-	s.t.Helper()
-	testkit.Eventually(s.t, s.name+" is ready", func() bool {
-		code, _ := s.call("GET", "/readyz", "")
-		return code == 200
-	})
-}
-
-// awaitVoters waits until these servers are ready, and voters, and there are no other ones.
-func awaitVoters(servers []*server) {
-	for _, s := range servers {
-		s.ready()
-		testkit.Eventually(s.t, fmt.Sprintf("%s sees %d voters", s.name, len(servers)), func() bool {
-			members := s.status().Members
-			return len(members) == len(servers) && !slices.ContainsFunc(members, func(m member) bool { return m.Role != "voter" })
-		})
-	}
-}
-
-// leaderOf waits until one of the servers leads. Of two that believe it, the one with the
-// later term does.
-func leaderOf(t testing.TB, servers []*server) (leader *server) {
-	t.Helper()
-	testkit.Eventually(t, "a server leads", func() bool {
-		term := uint64(0)
-		for _, s := range servers {
-			if !s.isUp() {
-				continue
-			}
-			if st := s.status(); st.State == "leader" && st.Term > term {
-				leader, term = s, st.Term
-			}
-		}
-		return leader != nil
-	})
-	return leader
-}
-
-// without returns the servers but for one.
-func without(servers []*server, gone ...*server) []*server {
-	return slices.DeleteFunc(slices.Clone(servers), func(s *server) bool { return slices.Contains(gone, s) })
-}
-
-func needsProgram(t *testing.T, name string) {
-	if _, err := exec.LookPath(name); err != nil {
-		t.Skip(err)
-	}
+// loseData kills the server and deletes its data.
+func (s *server) loseData() {
+	s.kill()
+	require.NoError(s.t, os.RemoveAll(s.data()))
 }

@@ -1,0 +1,117 @@
+package e2e
+
+import (
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dbdb/tests/testkit"
+
+	"github.com/stretchr/testify/require"
+)
+
+// This file starts several servers as a cluster, and finds their roles.
+
+// newCluster prepares servers with data in a directory of the test. The first starts a
+// cluster, the others join it.
+func newCluster(t testing.TB, n int) (servers []*server) {
+	dir, ports := t.TempDir(), freePorts(2*n)
+	for k := range n {
+		s := newServer(t, k+1, dir, ports[2*k], ports[2*k+1])
+		s.flags("--bootstrap")
+		if k > 0 {
+			s.flags("--join", servers[0].address())
+		}
+		servers = append(servers, s)
+	}
+	return servers
+}
+
+// startCluster returns n running voters. It skips the test with -short, because nearly all of its callers need a
+// fast machine. A test that does not need one calls newCluster and startAll.
+func startCluster(t testing.TB, n int) []*server {
+	t.Helper()
+	needsFastMachine(t)
+	servers := newCluster(t, n)
+	startAll(servers)
+	return servers
+}
+
+// startMixed starts a server of each binary. The first server bootstraps the cluster, and so leads it.
+func startMixed(t *testing.T, binaries []string, flags ...string) []*server {
+	servers := newCluster(t, len(binaries))
+	for k, s := range servers {
+		s.binary = binaries[k]
+		s.args = append(s.args, flags...)
+	}
+	startAll(servers)
+	return servers
+}
+
+// startAll starts servers and waits until all are voters: before that, the loss of one may
+// leave no majority.
+func startAll(servers []*server) {
+	for _, s := range servers {
+		s.start()
+	}
+	awaitVoters(servers)
+}
+
+// awaitVoters waits until these servers are ready, and voters, and there are no other ones.
+func awaitVoters(servers []*server) {
+	for _, s := range servers {
+		s.ready()
+		testkit.Eventually(s.t, fmt.Sprintf("%s sees %d voters", s.name, len(servers)), func() bool {
+			members := s.status().Members
+			return len(members) == len(servers) && !slices.ContainsFunc(members, func(m member) bool { return m.Role != "voter" })
+		})
+	}
+}
+
+// awaitListedVoters repeats "dbdb members" until it lists n voters. It has a deadline, because the command is too
+// slow for the number of polls that testkit.Eventually allows.
+func awaitListedVoters(t *testing.T, n int, members func() *exec.Cmd) {
+	deadline := time.Now().Add(time.Minute)
+	for {
+		out, _ := members().CombinedOutput()
+		if strings.Count(string(out), "voter") == n {
+			return
+		}
+		require.True(t, time.Now().Before(deadline), "not %d voters: %s", n, out)
+		time.Sleep(50 * time.Millisecond)
+	}
+}
+
+// leaderOf waits until one of the servers leads. Of two that believe it, the one with the
+// later term does.
+func leaderOf(t testing.TB, servers []*server) (leader *server) {
+	t.Helper()
+	testkit.Eventually(t, "a server leads", func() bool {
+		term := uint64(0)
+		for _, s := range servers {
+			if !s.isUp() {
+				continue
+			}
+			if st := s.status(); st.State == "leader" && st.Term > term {
+				leader, term = s, st.Term
+			}
+		}
+		return leader != nil
+	})
+	return leader
+}
+
+// without returns the servers but for one.
+func without(servers []*server, gone ...*server) []*server {
+	return slices.DeleteFunc(slices.Clone(servers), func(s *server) bool { return slices.Contains(gone, s) })
+}
+
+func addresses(servers []*server) (all []string) {
+	for _, s := range servers {
+		all = append(all, s.address())
+	}
+	return all
+}

@@ -1,0 +1,17 @@
+// Package e2e tests the dbdb binary end to end, with real processes, disks and sockets.
+// It injects crashes, pauses and network partitions.
+//
+// Begin with TestPausedLeaderReturnsNoOldValue in crash_test.go. Like most tests here, it starts a cluster,
+// disturbs a server, and checks what the clients see. These files have the helpers that the tests share:
+//
+//   - main_test.go builds the binaries, and skips tests.
+//   - server_test.go starts, stops, kills and pauses one process.
+//   - cluster_test.go starts a cluster of processes, and containers_test.go a cluster of containers.
+//   - client_test.go connects to a server, and api_test.go has the common requests.
+//   - shell_test.go runs scripts and the CLI.
+//   - application_test.go is a client that must survive a restore.
+//   - documents_test.go extracts commands from the README and the manual.
+//
+// The binary's timeouts run on the real clock, so most of these tests can fail on a starved machine. With -short,
+// only the tests that tolerate a slow machine run: see needsFastMachine.
+package e2e

@@ -1,0 +1,118 @@
+package e2e
+
+import (
+	"flag"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// This file builds the binaries under test, and skips the tests that the machine cannot run.
+
+var (
+	binary   string
+	buildDir string // holds the binaries that this process builds
+)
+
+// binaryVariable names a binary to test instead of building one, such as an installed package's.
+const binaryVariable = "CLUSTER_TEST_BINARY"
+
+// Tests that mostly wait run in parallel. Those that saturate the CPU, have a tight time bound or
+// need a stable leader run alone.
+func TestMain(m *testing.M) {
+	// The default of one test per core would leave a small machine idle. -parallel overrides this.
+	err := flag.Set("test.parallel", strconv.Itoa(max(4, runtime.GOMAXPROCS(0))))
+	if err != nil {
+		panic(err)
+	}
+	flag.Parse()
+	if buildDir, err = os.MkdirTemp("", "dbdb"); err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(buildDir)
+	if binary = os.Getenv(binaryVariable); binary == "" {
+		binary = filepath.Join(buildDir, "dbdb")
+		if err := buildBinary("../..", binary); err != nil {
+			panic(err)
+		}
+	}
+	m.Run()
+}
+
+// buildBinary uses the flags of make build, so that all source trees share the build cache. Those flags compile
+// the standard library a second time, so with -short it reuses the packages that go test has compiled.
+func buildBinary(tree, output string) error {
+	build := exec.Command("go", "build", "-buildvcs=false", "-o", output, "./cmd/dbdb")
+	if !testing.Short() {
+		build = exec.Command("go", "build", "-trimpath", "-o", output, "./cmd/dbdb")
+		build.Env = append(build.Environ(), "CGO_ENABLED=0")
+	}
+	build.Dir, build.Stderr = tree, os.Stderr
+	return build.Run()
+}
+
+// buildRelease builds the binary of an earlier commit, once. Its callers must not be parallel tests.
+func buildRelease(t *testing.T, commit string) string {
+	requireCommit(t, commit)
+	built := filepath.Join(buildDir, "dbdb-"+commit)
+	if _, err := os.Stat(built); err != nil {
+		tree := t.TempDir()
+		shell(t, "git", "-C", "../..", "archive", "-o", built+".tar", commit)
+		shell(t, "tar", "-xf", built+".tar", "-C", tree)
+		require.NoError(t, buildBinary(tree, built))
+	}
+	return built
+}
+
+// readSources tells the go command that the results depend on the binary's code. It caches
+// them by the files that the tests read, and does not know what the compiler read.
+var readSources = sync.OnceFunc(func() {
+	for _, dir := range []string{"cmd", "httpapi", "kvstore", "raft", "rpc"} {
+		err := filepath.WalkDir(filepath.Join("../..", dir), func(_ string, _ fs.DirEntry, err error) error { return err })
+		if err != nil {
+			panic(err)
+		}
+	}
+})
+
+// needsFastMachine skips a test with -short. A test needs a fast machine if an election, an expired lease or a
+// request that times out would fail it. Most commands of the CLI give up after 5 s.
+func needsFastMachine(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("depends on the machine's speed: make test-all runs it")
+	}
+}
+
+// stretched returns a time limit for a server. With -short, the limit is so long that it only detects a hang.
+func stretched(limit time.Duration) time.Duration {
+	if testing.Short() {
+		return 5 * time.Minute
+	}
+	return limit
+}
+
+func needsProgram(t *testing.T, name string) {
+	if _, err := exec.LookPath(name); err != nil {
+		t.Skip(err)
+	}
+}
+
+// requireCommit skips the test with -short, in a ZIP download and in a shallow clone. The names of such tests
+// begin with TestHistoric, so that CI can run them separately.
+func requireCommit(t *testing.T, commit string) {
+	if testing.Short() {
+		t.Skip("builds a commit from the git history: make test-all runs it")
+	}
+	if out, err := exec.Command("git", "--git-dir=../../.git", "cat-file", "-e", commit).CombinedOutput(); err != nil {
+		t.Skipf("the git history is missing: %s", out)
+	}
+}
