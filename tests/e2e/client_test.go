@@ -146,7 +146,12 @@ func (s *server) newClient() *client { return &client{server: s, patience: answe
 
 // connectTo returns a client that tries only these servers, in this order.
 func connectTo(t *testing.T, servers ...*server) *dbdb.Client {
-	db, err := dbdb.New(dbdb.Config{Endpoints: addresses(servers), FixedEndpoints: true})
+	return newGoClient(t, dbdb.Config{Endpoints: addresses(servers), FixedEndpoints: true})
+}
+
+// newGoClient returns a client that is closed when the test ends.
+func newGoClient(t *testing.T, config dbdb.Config) *dbdb.Client {
+	db, err := dbdb.New(config)
 	require.NoError(t, err)
 	t.Cleanup(db.Close)
 	return db

@@ -101,7 +101,8 @@ func TestMembersChangeUnderLoad(t *testing.T) {
 	t.Parallel()
 	servers := newCluster(t, 5)
 	startAll(servers[:1])
-	in := startIncrementers(t, servers)
+	c := newCounter(t, servers[0])
+	c.startGoClients(servers)
 	j := &journey{t, servers[:1]}
 	for _, step := range []struct {
 		name string
@@ -110,7 +111,7 @@ func TestMembersChangeUnderLoad(t *testing.T) {
 		{"1 → 2", func() { j.join(servers[1]) }},
 		{"2 → 3", func() { j.join(servers[2]) }},
 		{"3 → 5, both at once", func() { j.join(servers[3], servers[4]) }},
-		{"an address joins at which no server is", func() { j.joinNothing(in) }},
+		{"an address joins at which no server is", func() { j.joinNothing(c) }},
 		{"a follower of 5 loses its disk", func() { j.loseDisk(j.follower()) }},
 		{"5 → 4, the leader", func() { j.remove(leaderOf(t, j.members)) }},
 		{"4 → 3", func() { j.remove(j.follower()) }},
@@ -122,10 +123,10 @@ func TestMembersChangeUnderLoad(t *testing.T) {
 		step.do()
 		awaitVoters(j.members)
 		t.Logf("%-40s took %v", step.name, time.Since(begun).Round(time.Millisecond))
-		in.awaitProgress()
+		c.awaitProgress()
 	}
-	in.finish()
-	assert.Zero(t, in.unknown)
+	c.finish(j.members[0])
+	assert.Zero(t, c.calls[unknown])
 }
 
 func (j *journey) join(servers ...*server) {
@@ -167,7 +168,7 @@ func (j *journey) loseDisk(s *server) {
 
 // joinNothing adds a learner that never answers at its address, and must not disturb the others. Something
 // listens there while it joins.
-func (j *journey) joinNothing(in *incrementers) {
+func (j *journey) joinNothing(c *counter) {
 	if runtime.GOOS != "linux" {
 		j.t.Log("skipping the unreachable learner: only Linux has more than one address on loopback")
 		return
@@ -181,8 +182,8 @@ func (j *journey) joinNothing(in *incrementers) {
 	nothing.start()
 	testkit.Eventually(j.t, "it is a learner", func() bool { return nothing.logged("joined") })
 	nothing.kill()
-	in.awaitProgress()
+	c.awaitProgress()
 	require.NoError(j.t, listener.Close())
-	in.awaitProgress()
+	c.awaitProgress()
 	j.dropMember(nothing.name, j.members[0])
 }

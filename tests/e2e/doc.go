@@ -9,7 +9,7 @@
 //   - cluster_test.go starts a cluster of processes, and containers_test.go a cluster of containers.
 //   - client_test.go connects to a server, and api_test.go has the common requests.
 //   - shell_test.go runs scripts and the CLI.
-//   - application_test.go is a client that must survive a restore.
+//   - counter_test.go is the workload during faults, and application_test.go the workload during a restore.
 //   - documents_test.go extracts commands from the README and the manual.
 //
 // The binary's timeouts run on the real clock, so most of these tests can fail on a starved machine. With -short,
