@@ -14,7 +14,6 @@ import (
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
 
 // This file has the client that must survive a restore, on processes and in containers.
@@ -37,16 +36,11 @@ func startApplication(t *testing.T, servers []*server) *application {
 	servers[0].set("config/a", "1")
 	servers[0].set("config/b", "2")
 	servers[0].set("counter", strconv.Itoa(firstCount))
-	c, err := dbdb.New(dbdb.Config{Endpoints: addresses(servers)})
-	require.NoError(t, err)
-	a := &application{t: t, client: c}
+	a := &application{t: t, client: newGoClient(t, dbdb.Config{Endpoints: addresses(servers)})}
 	var running sync.WaitGroup
 	running.Go(a.cache)
 	running.Go(a.count)
-	t.Cleanup(func() {
-		running.Wait()
-		c.Close()
-	})
+	t.Cleanup(running.Wait)
 	testkit.Eventually(t, "the application runs", func() bool { return a.resets.Load() > 0 && a.increments.Load() > 0 })
 	return a
 }

@@ -60,24 +60,28 @@ func startAll(servers []*server) {
 	awaitVoters(servers)
 }
 
-// awaitVoters waits until these servers are ready, and voters, and there are no other ones.
+// allAreVoters reports whether a printed list of members has n voters, and no learner.
+func allAreVoters(members string, n int) bool {
+	return strings.Count(members, "voter") == n && !strings.Contains(members, "learner")
+}
+
+// awaitVoters waits until each of these servers is ready, and sees them all as the only members and as voters.
 func awaitVoters(servers []*server) {
 	for _, s := range servers {
 		s.ready()
 		testkit.Eventually(s.t, fmt.Sprintf("%s sees %d voters", s.name, len(servers)), func() bool {
-			members := s.status().Members
-			return len(members) == len(servers) && !slices.ContainsFunc(members, func(m member) bool { return m.Role != "voter" })
+			return allAreVoters(fmt.Sprint(s.status().Members), len(servers))
 		})
 	}
 }
 
-// awaitListedVoters repeats "dbdb members" until it lists n voters. It has a deadline, because the command is too
-// slow for the number of polls that testkit.Eventually allows.
+// awaitListedVoters repeats "dbdb members" until it lists n voters. Unlike awaitVoters, the command can send a token.
+// The wait has a deadline, because the command is too slow for the number of polls that testkit.Eventually allows.
 func awaitListedVoters(t *testing.T, n int, members func() *exec.Cmd) {
 	deadline := time.Now().Add(time.Minute)
 	for {
 		out, _ := members().CombinedOutput()
-		if strings.Count(string(out), "voter") == n {
+		if allAreVoters(string(out), n) {
 			return
 		}
 		require.True(t, time.Now().Before(deadline), "not %d voters: %s", n, out)

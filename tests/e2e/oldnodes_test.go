@@ -5,7 +5,7 @@ import (
 	"errors"
 	"iter"
 	"net"
-	"strings"
+	"os/exec"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -44,9 +44,8 @@ func startWithToken(t *testing.T, binary string, size int) []*server {
 		s.ready()
 	}
 	for _, s := range servers {
-		testkit.Eventually(t, s.name+" sees all voters", func() bool {
-			_, members := cli(t, binary, []*server{s}, "members", "--token-file", tokens)
-			return strings.Count(members, "voter") == size
+		awaitListedVoters(t, size, func() *exec.Cmd {
+			return exec.Command(binary, "--http", s.address(), "members", "--token-file", tokens)
 		})
 	}
 	return servers
@@ -60,10 +59,7 @@ func clientWithToken(t *testing.T, s *server, mayDial func(addr string) bool) *d
 		}
 		return new(net.Dialer).DialContext(ctx, "tcp", addr)
 	}
-	db, err := dbdb.New(dbdb.Config{Endpoints: []string{s.address()}, Token: oldToken, Dial: dial})
-	require.NoError(t, err)
-	t.Cleanup(db.Close)
-	return db
+	return newGoClient(t, dbdb.Config{Endpoints: []string{s.address()}, Token: oldToken, Dial: dial})
 }
 
 func readAndWrite(t *testing.T, db *dbdb.Client) {

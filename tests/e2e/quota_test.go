@@ -33,9 +33,7 @@ func TestHistoricVoterHasNoQuota(t *testing.T) {
 			small.start()
 			old.start()
 			awaitVoters(servers)
-			current.stop()
-			current.binary = binary
-			current.start()
+			current.restartWith(binary)
 			awaitVoters(servers)
 			testkit.Eventually(t, "node1 knows node2's quota", func() bool { return current.storage().Quota == 10_000 })
 			putUnder := func(leader, through *server, key string, status int) (body string) {

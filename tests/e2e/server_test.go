@@ -154,6 +154,14 @@ func (s *server) stop() {
 	require.Zero(s.t, s.cmd.ProcessState.ExitCode(), "exit code of %s after SIGTERM", s.name)
 }
 
+// restartWith stops the server, and starts another binary on the same data.
+func (s *server) restartWith(binary string) {
+	s.t.Helper()
+	s.stop()
+	s.binary = binary
+	s.start()
+}
+
 // pause stops the process until resume. It waits for the stop, because the kernel gives the signal to one
 // thread, and the other threads keep serving until that thread is scheduled.
 func (s *server) pause() {

@@ -67,9 +67,7 @@ func TestHistoricUpgradeCanBeRolledBackUntilItIsFinalized(t *testing.T) {
 	c.startGoClients(servers)
 	replace := func(next string, servers ...*server) {
 		for _, s := range servers {
-			s.stop()
-			s.binary = next
-			s.start()
+			s.restartWith(next)
 			s.ready()
 			c.awaitProgress()
 		}
@@ -101,9 +99,7 @@ func TestHistoricUpgradeCanBeRolledBackUntilItIsFinalized(t *testing.T) {
 		return resp.Header.Get("Dbdb-Idempotency") == "stored"
 	})
 	last := servers[2]
-	last.stop()
-	last.binary = old
-	last.start()
+	last.restartWith(old)
 	testkit.Eventually(t, "the old release is rejected", func() bool { return last.logged("node3 runs version 8, and this cluster needs version " + newest) })
 	c.awaitProgress()
 	c.finish(servers[0])
