@@ -161,7 +161,8 @@ func (j *journey) loseDisk(s *server) {
 	s.loseData()
 	j.members = without(j.members, s)
 	s.flags("--join", j.members[0].address())
-	s.fails(3, fmt.Sprintf("dbdb: %s is already a member with different data (was its directory deleted?). Run: dbdb members remove %[1]s --http %[2]s", s.name, j.members[0].address()))
+	remedy := "dbdb members remove " + s.name + " --http " + j.members[0].address()
+	s.fails(3, "dbdb: "+s.name+" is already a member with different data (was its directory deleted?). Run: "+remedy)
 	j.dropMember(s.name, j.members[0])
 	j.join(s)
 }

@@ -31,7 +31,8 @@ func TestPageTellsWhoLedAndWhoLeads(t *testing.T) {
 	after := browser.Open(t, other.page())
 	after.Await(fmt.Sprintf(`document.querySelector('#about')?.textContent.startsWith('leader %s since')`, next.name))
 	after.Await(fmt.Sprintf(`document.querySelector('#node-%s .state').textContent.startsWith('downunreachable since')`, old.name))
-	after.Await(fmt.Sprintf(`/%s leads term \d+, \d+\.\d\d s after last contact with %s/.test(document.querySelector('#story').textContent)`, next.name, old.name))
+	takeover := next.name + ` leads term \d+, \d+\.\d\d s after last contact with ` + old.name
+	after.Await(fmt.Sprintf(`/%s/.test(document.querySelector('#story').textContent)`, takeover))
 	after.Await(fmt.Sprintf(`/leader in term .*; %[1]s: down/.test(document.querySelector('#node-%[1]s .lane').ariaLabel)`, old.name))
 	after.Await(`/make playground REPORT=/.test(document.querySelector('#story .matters details').textContent)`)
 	after.CheckAccess()

@@ -25,7 +25,8 @@ import (
 // source returns the code that defines the API.
 func source(t *testing.T) string {
 	var code strings.Builder
-	for _, dir := range []string{"httpapi", "httpapi/internal/connlimit", "httpapi/internal/stream", "httpapi/internal/strictjson", "kvstore/api", "kvstore/cluster"} {
+	dirs := []string{"httpapi", "httpapi/internal/connlimit", "httpapi/internal/stream", "httpapi/internal/strictjson", "kvstore/api", "kvstore/cluster"}
+	for _, dir := range dirs {
 		names, _ := filepath.Glob("../../../" + dir + "/*.go")
 		require.NotEmpty(t, names, dir)
 		for _, name := range names {

@@ -239,7 +239,8 @@ func TestValidatorRejectsWhatIsUndocumented(t *testing.T) {
 			{"GET /v1/kv", 307, "", "Location", "text", "undocumented body"},
 			{"GET /v1/cluster", 200, "application/json", "", `{"new":1}`, `"new" is unsupported`},
 		} {
-			e := exchange{&http.Response{StatusCode: tc.status, Header: http.Header{"Content-Type": {tc.contentType}}}, v.prepare("", call{request: tc.request})}
+			resp := &http.Response{StatusCode: tc.status, Header: http.Header{"Content-Type": {tc.contentType}}}
+			e := exchange{resp, v.prepare("", call{request: tc.request})}
 			if tc.header != "" {
 				e.Header.Set(tc.header, "1")
 			}
