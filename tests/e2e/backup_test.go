@@ -17,11 +17,11 @@ type backupNode struct{ *server }
 
 // newBackupNode starts a single-node cluster that has these keys.
 func newBackupNode(t *testing.T, keys ...string) backupNode {
-	servers := startCluster(t, 1)
+	s := startSingleNode(t)
 	for _, key := range keys {
-		servers[0].set(key, "1")
+		s.set(key, "1")
 	}
-	return backupNode{servers[0]}
+	return backupNode{s}
 }
 
 // exits runs a script, requires its exit code, and returns its output.

@@ -16,7 +16,7 @@ func TestCleanDataStopsTheNodesFirst(t *testing.T) {
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	for _, command := range []string{"./bin/dbdb", "dbdb"} {
-		s := newCluster(t, 1)[0]
+		s := newSingleNode(t)
 		require.NoError(t, os.Symlink(filepath.Join(root, "cmd"), filepath.Join(s.dir, "cmd")))
 		s.via = []string{"bash", "-c", `exec -a "$0" "$@"`, command}
 		s.flags("--bootstrap", "--data-dir", "data/node1", "--stop-delay", "1s")

@@ -40,6 +40,15 @@ func startCluster(t testing.TB, n int) []*server {
 	return servers
 }
 
+// newSingleNode is newCluster for one server.
+func newSingleNode(t testing.TB) *server { return newCluster(t, 1)[0] }
+
+// startSingleNode is startCluster for one server, and so also skips the test with -short.
+func startSingleNode(t testing.TB) *server {
+	t.Helper()
+	return startCluster(t, 1)[0]
+}
+
 // startMixed starts a server of each binary. The first server bootstraps the cluster, and so leads it.
 func startMixed(t *testing.T, binaries []string, flags ...string) []*server {
 	servers := newCluster(t, len(binaries))

@@ -26,7 +26,7 @@ import (
 // Only the command under the lock gets Ctrl-C from the terminal.
 func TestCtrlCEndsALoopOfCommandsWithALock(t *testing.T) {
 	t.Parallel()
-	s := startCluster(t, 1)[0]
+	s := startSingleNode(t)
 	loop := s.script("for round in 1 2; do dbdb lock job sh -c 'echo begins; exec sleep 60'; done")
 	screen, err := pty.Start(loop)
 	require.NoError(t, err)
@@ -44,7 +44,7 @@ func TestCtrlCEndsALoopOfCommandsWithALock(t *testing.T) {
 // As with less at the end of a pipe, or when ssh asks for a password.
 func TestAllOfAPipelineWithALockReadTheTerminal(t *testing.T) {
 	t.Parallel()
-	s := startCluster(t, 1)[0]
+	s := startSingleNode(t)
 	pipeline := s.script(`echo input | dbdb lock job sh -c 'read a </dev/tty; cat; echo $a; until [ -e end ]; do sleep 0.1; done' |
 		{ read input; read a; read b </dev/tty; touch end; echo $input $a $b; }`)
 	screen, err := pty.Start(pipeline)
@@ -59,7 +59,7 @@ func TestAllOfAPipelineWithALockReadTheTerminal(t *testing.T) {
 // The guard reports the error from a background process group, which tostop suspends when it writes.
 func TestLockReportsAMissingCommandDespiteTostop(t *testing.T) {
 	t.Parallel()
-	shown := onTerminal(t, startCluster(t, 1)[0], "stty tostop; dbdb lock job ./missing; echo $?")
+	shown := onTerminal(t, startSingleNode(t), "stty tostop; dbdb lock job ./missing; echo $?")
 	assert.Equal(t, "dbdb: cannot run the command: ./missing: no such file or directory\n127\n", shown)
 }
 
@@ -67,7 +67,7 @@ func TestLockReportsAMissingCommandDespiteTostop(t *testing.T) {
 // keep the machine busy: then a holder is killed while it still starts its command.
 func TestCommandAndItsChildrenEndWhenDbdbLockIsKilled(t *testing.T) {
 	needsProgram(t, "timeout") // macOS lacks it
-	s := startCluster(t, 1)[0]
+	s := startSingleNode(t)
 	var holders sync.WaitGroup
 	for i := range 50 {
 		lock := s.script(fmt.Sprintf(`exec dbdb lock job%d sh -c 'timeout 60 sh -c "echo begins; sleep 60; echo goes on"; exit'`, i))
@@ -121,7 +121,7 @@ func TestWaitForALockOutlivesItsNode(t *testing.T) {
 // command has tidied up, although the shell around it ends at once.
 func TestCommandWithALockGetsSignals(t *testing.T) {
 	t.Parallel()
-	s := startCluster(t, 1)[0]
+	s := startSingleNode(t)
 	lock := s.script(`exec dbdb lock job sh -c 'trap "echo reloads" HUP; sh -c "$0" & wait; wait; echo goes on' '
 		trap "echo tidies up; until [ -e end ]; do sleep 0.1; done; exit" TERM; echo begins; while :; do sleep 0.1; done'`)
 	out, err := lock.StdoutPipe()
@@ -148,7 +148,7 @@ func TestCommandWithALockGetsSignals(t *testing.T) {
 func TestCommandsOfTheREADME(t *testing.T) {
 	t.Parallel()
 	examples := shellExamples(t, "../../cmd/dbdb/README.md", "Client commands")
-	s := startCluster(t, 1)[0]
+	s := startSingleNode(t)
 	for _, e := range examples {
 		assert.Equal(t, e.want, onTerminal(t, s, e.line), e.line)
 	}
@@ -157,7 +157,7 @@ func TestCommandsOfTheREADME(t *testing.T) {
 // Each example in the help of a command works after those before it.
 func TestExamplesInTheHelp(t *testing.T) {
 	t.Parallel()
-	s := startCluster(t, 1)[0]
+	s := startSingleNode(t)
 	testkit.WriteFile(t, filepath.Join(s.dir, "photo.jpg"), "\xff\xd8\x00")
 	count := 0
 	for _, script := range []string{"backup.sh", "reindex.sh", "server"} {
@@ -180,7 +180,7 @@ func TestExamplesInTheHelp(t *testing.T) {
 // Three machines run each line at nearly the same time.
 func TestLeaseRecipes(t *testing.T) {
 	text := readFile(t, "../../cmd/dbdb/docs/recipes.md")
-	s := startCluster(t, 1)[0]
+	s := startSingleNode(t)
 	for script, want := range map[string]string{
 		"backup.sh":  "begin\nnightly\nend\n",
 		"reindex.sh": strings.Repeat("begin\nreindex\nend\n", 3),
@@ -206,7 +206,7 @@ func TestCompareAndSwapRecipeLosesNoIncrement(t *testing.T) {
 	t.Parallel()
 	needsProgram(t, "jq")
 	loop := shellBlock.FindStringSubmatch(manualSection(t, "recipes.md", "Compare-and-swap"))[1]
-	s := newCluster(t, 1)[0]
+	s := newSingleNode(t)
 	s.flags("--bootstrap", "--advance-index") // jq must not round large indexes
 	s.start()
 	s.ready()
@@ -227,7 +227,7 @@ func TestCompareAndSwapRecipeLosesNoIncrement(t *testing.T) {
 
 func TestBashCompletesCommandsFlagsAndKeys(t *testing.T) {
 	t.Parallel()
-	s := startCluster(t, 1)[0]
+	s := startSingleNode(t)
 	for _, key := range []string{"user/1", "user/2", "a:b:1", "with space"} {
 		s.set(key, "")
 	}
@@ -245,7 +245,7 @@ func TestBashCompletesCommandsFlagsAndKeys(t *testing.T) {
 		{"set x ", "", ""},
 		{"set --i", "--i", "--if"},
 		{"list -o ", "", "text json"},
-		{"get --http " + newCluster(t, 1)[0].address() + " us", "us", ""},
+		{"get --http " + newSingleNode(t).address() + " us", "us", ""},
 		{"--boo", "--boo", "--bootstrap"},
 		{"--data-dir ", "", ""},
 	} {

@@ -30,7 +30,7 @@ func TestZshAndFishCompleteFilesIfDbdbSuggestsNothing(t *testing.T) {
 	for name, completer := range completers {
 		t.Run(name, func(t *testing.T) {
 			needsProgram(t, name)
-			s := newCluster(t, 1)[0]
+			s := newSingleNode(t)
 			home := t.TempDir()
 			testkit.WriteFile(t, filepath.Join(s.dir, "exported.jsonl"), "")
 			for line, want := range map[string]string{

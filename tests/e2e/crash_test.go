@@ -68,7 +68,7 @@ func TestPausedLeaderReturnsNoOldValue(t *testing.T) {
 
 func TestSecondSignalEndsProcessAtOnce(t *testing.T) {
 	for signal, want := range map[syscall.Signal]int{syscall.SIGINT: 130, syscall.SIGTERM: 143} {
-		s := startCluster(t, 1)[0]
+		s := startSingleNode(t)
 		c, err := net.Dial("tcp", s.address())
 		require.NoError(t, err)
 		defer func() { _ = c.Close() }()

@@ -82,7 +82,7 @@ func TestHistoricClientWorksInOtherModules(t *testing.T) {
 	files["main.go"] = "package main\nfunc main() { " + calls + "}"
 	app := buildOutside(t, files)
 	program := exec.Command(filepath.Join(app, "counter"))
-	program.Env = append(program.Environ(), "DBDB_HTTP="+startCluster(t, 1)[0].address())
+	program.Env = append(program.Environ(), "DBDB_HTTP="+startSingleNode(t).address())
 	out, err := program.Output()
 	require.NoError(t, err)
 	assert.Equal(t, want, string(out))

@@ -72,6 +72,13 @@ func buildRelease(t *testing.T, commit string) string {
 	return built
 }
 
+// forEachRelease runs a subtest with the binary of each commit.
+func forEachRelease(t *testing.T, test func(t *testing.T, old string), commits ...string) {
+	for _, commit := range commits {
+		t.Run(commit, func(t *testing.T) { test(t, buildRelease(t, commit)) })
+	}
+}
+
 // readSources tells the go command that the results depend on the binary's code. It caches
 // them by the files that the tests read, and does not know what the compiler read.
 var readSources = sync.OnceFunc(func() {

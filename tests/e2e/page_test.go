@@ -46,7 +46,7 @@ func TestPageTellsWhoLedAndWhoLeads(t *testing.T) {
 
 func TestPageScalesTheTimelineToAShortHistory(t *testing.T) {
 	t.Parallel()
-	s := startCluster(t, 1)[0]
+	s := startSingleNode(t)
 	p := browser.Open(t, s.page())
 	p.Await(`document.querySelector('.lane .leader')?.getBBox().width > document.querySelector('#axis').clientWidth / 3`)
 }
@@ -56,7 +56,7 @@ func (s *server) page() string { return "http://" + s.address() + "/" }
 
 // Keys and values come from anyone who can write. What they contain is text for the page.
 func TestPageShowsMarkupAsText(t *testing.T) {
-	s := startCluster(t, 1)[0]
+	s := startSingleNode(t)
 	key, value := `<script>document.title = "key"</script>`, `</textarea><img src="/" onerror="document.title = 'value'">`
 	s.set(key, value)
 
@@ -80,7 +80,7 @@ func TestPageShowsMarkupAsText(t *testing.T) {
 
 // Otherwise a change by hand would make it permanent.
 func TestPageKeepsTheTTLOfAKey(t *testing.T) {
-	s := startCluster(t, 1)[0]
+	s := startSingleNode(t)
 	s.expect(204, "PUT", "/v1/kv/worker%2F7?ttl=30", "10.0.0.7")
 	p := browser.Open(t, s.page())
 	p.Await(`document.querySelector('#node-node1')`) // its row moves the list down, which would make a click miss

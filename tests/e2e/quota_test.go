@@ -13,7 +13,7 @@ import (
 
 func TestDefaultQuotaFollowsGOMEMLIMIT(t *testing.T) {
 	t.Parallel()
-	s := newCluster(t, 1)[0]
+	s := newSingleNode(t)
 	s.via = []string{"env", "GOMEMLIMIT=256MiB"}
 	s.start()
 	s.ready()
@@ -55,7 +55,7 @@ func TestHistoricVoterHasNoQuota(t *testing.T) {
 func TestPageWarnsOfAFullStore(t *testing.T) {
 	needsFastMachine(t)
 	t.Parallel()
-	s := newCluster(t, 1)[0]
+	s := newSingleNode(t)
 	s.args = append(s.args, "--quota", "10KiB")
 	s.start()
 	s.ready()

@@ -51,7 +51,7 @@ func TestShellRecipesFailAgainstADeadNode(t *testing.T) {
 	recipes := shellRecipes(t)
 	require.Greater(t, len(recipes), 15)
 	for _, recipe := range recipes {
-		dead := newCluster(t, 1)[0]
+		dead := newSingleNode(t)
 		const backup = `{"key":"x","value":"1"}`
 		backupPath := filepath.Join(dead.dir, "all.jsonl")
 		testkit.WriteFile(t, backupPath, backup)

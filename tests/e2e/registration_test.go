@@ -33,7 +33,7 @@ func register(t *testing.T, s *server, ttl string) *registration {
 	text := readFile(t, "../../cmd/dbdb/docs/recipes.md")
 	script := regexp.MustCompile(`(?ms)^#!/bin/bash$.*?^exec ./server$`).FindString(text)
 	require.NotEmpty(t, script)
-	nodes := newCluster(t, 1)[0].address() + "," + s.address()
+	nodes := newSingleNode(t).address() + "," + s.address()
 	script = strings.NewReplacer("host1:8221,host2:8221,host3:8221", nodes, "--ttl 10s", "--ttl "+ttl).Replace(script)
 	s.writeScript("server", "#!/bin/sh\nexec sleep 600\n")
 
@@ -56,7 +56,7 @@ func (r *registration) await(text string) {
 
 func TestRegistrationRecipeRenewsItsKeyAfterAnOutage(t *testing.T) {
 	t.Parallel()
-	s := startCluster(t, 1)[0]
+	s := startSingleNode(t)
 	r := register(t, s, "1h")
 	r.await("renewed")
 	before := contents(t, s)
@@ -70,7 +70,7 @@ func TestRegistrationRecipeRenewsItsKeyAfterAnOutage(t *testing.T) {
 
 func TestRegistrationRecipeWaitsUntilAnotherOwnersKeyIsGone(t *testing.T) {
 	t.Parallel()
-	s := startCluster(t, 1)[0]
+	s := startSingleNode(t)
 	require.Empty(t, onTerminal(t, s, "dbdb set --ttl 1h worker/7 10.0.0.8"))
 	before := contents(t, s)
 	r := register(t, s, "1h")
@@ -86,7 +86,7 @@ func TestRegistrationRecipeWaitsUntilAnotherOwnersKeyIsGone(t *testing.T) {
 
 func TestRegistrationRecipeEndsWithItsServer(t *testing.T) {
 	t.Parallel()
-	s := startCluster(t, 1)[0]
+	s := startSingleNode(t)
 	r := register(t, s, "1s")
 	isListed := func() bool { return strings.Contains(contents(t, s), "worker/7") }
 	testkit.Eventually(t, "the key is created", isListed)
@@ -98,7 +98,7 @@ func TestRegistrationRecipeEndsWithItsServer(t *testing.T) {
 func TestRegistrationRecipeReportsADeadNodeAndWaitsForIt(t *testing.T) {
 	needsFastMachine(t)
 	t.Parallel()
-	s := newCluster(t, 1)[0]
+	s := newSingleNode(t)
 	r := register(t, s, "1h")
 	r.await("no response from")
 	s.start()

@@ -40,9 +40,7 @@ func useEveryCommand(t *testing.T, binary string, servers []*server) {
 }
 
 func TestHistoricCLIWorksWithNewNodes(t *testing.T) {
-	for _, commit := range []string{release8, release9} {
-		t.Run(commit, func(t *testing.T) { useEveryCommand(t, buildRelease(t, commit), startCluster(t, 3)) })
-	}
+	forEachRelease(t, func(t *testing.T, old string) { useEveryCommand(t, old, startCluster(t, 3)) }, release8, release9)
 }
 
 // Without a renewal, the command would be terminated after half the TTL.

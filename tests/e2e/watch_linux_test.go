@@ -146,7 +146,7 @@ func (s *server) peakMemory() (bytes int) {
 // Buffering the events for them would take 50 GB.
 func TestWatchersThatNeverReadCostBoundedMemory(t *testing.T) {
 	needFiles(t, 4096)
-	s := startCluster(t, 1)[0]
+	s := startSingleNode(t)
 	s.set("counter", "0")
 	for range 1000 {
 		conn, err := net.Dial("tcp", s.address())
@@ -173,7 +173,7 @@ func TestWatchersThatNeverReadCostBoundedMemory(t *testing.T) {
 func TestWatchesAtTheirLimitLeaveRoomForOtherRequests(t *testing.T) {
 	needsFastMachine(t)
 	t.Parallel()
-	s := newCluster(t, 1)[0]
+	s := newSingleNode(t)
 	s.via = []string{"sh", "-c", `ulimit -n 1024 && exec "$@"`, "sh"}
 	s.start()
 	s.ready()
