@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -78,4 +79,16 @@ func TestProjectLeaseReads(t *testing.T) {
 	inRoot(t)
 	output := requireOutcome(t, project(t, "lease-reads"), true, "./tests/sim", "-run=^TestSim$", "-seeds=2000")
 	assert.Regexp(t, "CHECK FAILED: (No stale read|A read index covers)", output)
+}
+
+func TestWorkedExampleOfThePartitionSuiteFailsAsShown(t *testing.T) {
+	inRoot(t)
+	manual, err := os.ReadFile("tests/README.md")
+	require.NoError(t, err)
+	shown := regexp.MustCompile(`(?s)-diff (\S+) \| patch.*?\n\w+ is violated \(.*?\): ([\w ]+)`).FindStringSubmatch(string(manual))
+	require.NotNil(t, shown)
+	name, summary := shown[1], shown[2]
+	mutants, err := mutant.Load(mutant.Catalog, []string{name})
+	require.NoError(t, err)
+	assert.Contains(t, requireOutcome(t, mutants[0].Edits, true, checkGuarantee(mutants[0])...), summary)
 }
