@@ -69,17 +69,14 @@ func startAll(servers []*server) {
 	awaitVoters(servers)
 }
 
-// allAreVoters reports whether a printed list of members has n voters, and no learner.
-func allAreVoters(members string, n int) bool {
-	return strings.Count(members, "voter") == n && !strings.Contains(members, "learner")
-}
-
 // awaitVoters waits until each of these servers is ready, and sees them all as the only members and as voters.
 func awaitVoters(servers []*server) {
 	for _, s := range servers {
 		s.ready()
 		testkit.Eventually(s.t, fmt.Sprintf("%s sees %d voters", s.name, len(servers)), func() bool {
-			return allAreVoters(fmt.Sprint(s.status().Members), len(servers))
+			members := s.status().Members
+			isNoVoter := func(m member) bool { return m.Role != "voter" }
+			return len(members) == len(servers) && !slices.ContainsFunc(members, isNoVoter)
 		})
 	}
 }
@@ -90,7 +87,7 @@ func awaitListedVoters(t *testing.T, n int, members func() *exec.Cmd) {
 	deadline := time.Now().Add(time.Minute)
 	for {
 		out, _ := members().CombinedOutput()
-		if allAreVoters(string(out), n) {
+		if strings.Count(string(out), "voter") == n {
 			return
 		}
 		require.True(t, time.Now().Before(deadline), "not %d voters: %s", n, out)

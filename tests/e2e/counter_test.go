@@ -53,10 +53,13 @@ const (
 	failed       outcome = "errors"
 )
 
-// newCounter stores a counter of 0 through a server.
-func newCounter(t *testing.T, s *server) *counter {
+// newCounter returns a counter whose key does not exist yet, so Go clients begin by racing to create it.
+func newCounter(t *testing.T) *counter { return &counter{t: t, calls: map[outcome]int{}} }
+
+// newStoredCounter stores a counter of 0 through a server, as raw clients need it.
+func newStoredCounter(t *testing.T, s *server) *counter {
 	s.expect(204, "PUT", "/v1/kv/n", "0")
-	return &counter{t: t, calls: map[outcome]int{}}
+	return newCounter(t)
 }
 
 // startGoClients starts four Go clients, which prefer different servers.

@@ -101,7 +101,7 @@ func TestMembersChangeUnderLoad(t *testing.T) {
 	t.Parallel()
 	servers := newCluster(t, 5)
 	startAll(servers[:1])
-	c := newCounter(t, servers[0])
+	c := newCounter(t)
 	c.startGoClients(servers)
 	j := &journey{t, servers[:1]}
 	for _, step := range []struct {

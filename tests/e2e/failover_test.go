@@ -17,7 +17,7 @@ import (
 // writes takes effect once, even if two leaders had it in their logs.
 func TestClientsOfOtherNodesNoticeNoDeadLeader(t *testing.T) {
 	servers := startCluster(t, 3)
-	c := newCounter(t, servers[0])
+	c := newStoredCounter(t, servers[0])
 	for k := range *kills {
 		leader := leaderOf(t, servers)
 		c.startRawClients(without(servers, leader))
@@ -35,7 +35,7 @@ func TestClientsOfOtherNodesNoticeNoDeadLeader(t *testing.T) {
 
 func TestCounterIsExactWhileTheClientsNodesFail(t *testing.T) {
 	servers := startCluster(t, 3)
-	c := newCounter(t, servers[0])
+	c := newCounter(t)
 	c.startGoClients(servers)
 	for k := range *kills {
 		c.awaitProgress()

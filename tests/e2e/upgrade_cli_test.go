@@ -61,7 +61,7 @@ func TestHistoricUpgradeCanBeRolledBackUntilItIsFinalized(t *testing.T) {
 	old := buildRelease(t, release8)
 	servers := startMixed(t, []string{old, old, old})
 	useEveryCommand(t, binary, servers)
-	c := newCounter(t, servers[0])
+	c := newCounter(t)
 	c.startGoClients(servers)
 	replace := func(next string, servers ...*server) {
 		for _, s := range servers {
