@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// These tests prove the outcomes that raft/CHANGING.md states.
+// These tests prove the outcomes that raft/CHANGING.md and the worked example of tests/README.md state.
 
 // project returns the edits of a project.
 func project(t *testing.T, name string) []mutant.Edit {
@@ -82,10 +82,13 @@ func TestProjectLeaseReads(t *testing.T) {
 }
 
 func TestWorkedExampleOfThePartitionSuiteFailsAsShown(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the partition suite with a mutant")
+	}
 	inRoot(t)
 	manual, err := os.ReadFile("tests/README.md")
 	require.NoError(t, err)
-	shown := regexp.MustCompile(`(?s)-diff (\S+) \| patch.*?\n\w+ is violated \(.*?\): ([\w ]+)`).FindStringSubmatch(string(manual))
+	shown := regexp.MustCompile(`(?s)-diff (\S+) >.*?\n\w+ is violated \(.*?\): ([\w ]+)`).FindStringSubmatch(string(manual))
 	require.NotNil(t, shown)
 	name, summary := shown[1], shown[2]
 	mutants, err := mutant.Load(mutant.Catalog, []string{name})

@@ -140,8 +140,8 @@ func (c *campaign) runRepeatedly(seed uint64) trial {
 	for k := range c.repeat - 1 {
 		// The first repetition also shows that recording the steps, at debug level, does not change the history.
 		again := c.runInChild(context.Background(), seed, fmt.Sprint("-debug=", k == 0))
-		if again.History != r.History {
-			summary := fmt.Sprintf("two runs of the seed differ: their histories are %s and %s", r.History, again.History)
+		if again.Hash != r.Hash {
+			summary := fmt.Sprintf("two runs of the seed differ: their histories are %s and %s", r.Hash, again.Hash)
 			r.Add(history.Violation{Guarantee: history.Stability, Summary: summary})
 			r.Rerun = strings.Replace(r.Rerun, "-seeds 1", fmt.Sprint("-seeds 1 -repeat ", c.repeat), 1)
 			break

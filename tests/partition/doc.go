@@ -15,7 +15,7 @@
 //	      run      │          one run: its clock, its clients and its record
 //	     │   │     │
 //	cluster model report      the nodes; the judge of reads and writes; the verdicts for a reader
-//	     │   │     │
+//	     └───┼─────┘
 //	      history             operations, violations and verdicts
 //
 // Begin with workload/queue.go, which checks one guarantee from beginning to end. Then read the function simulate in

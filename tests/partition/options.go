@@ -26,16 +26,16 @@ type options struct {
 
 // selection returns the flags that change what a seed means.
 func (o options) selection() (flags []string) {
-	add := func(name, value string) {
-		if value != "" && value != "0" {
+	add := func(name, value, unset string) {
+		if value != unset {
 			flags = append(flags, "-"+name+"="+value)
 		}
 	}
-	add("nodes", fmt.Sprint(o.nodes))
-	add("faults", o.faults)
-	add("until", o.until)
-	add("only", o.only)
-	add("timing", fmt.Sprint(o.timing))
+	add("nodes", fmt.Sprint(o.nodes), "0")
+	add("faults", o.faults, "")
+	add("until", o.until, "")
+	add("only", o.only, "")
+	add("timing", fmt.Sprint(o.timing), "0")
 	return flags
 }
 

@@ -112,7 +112,7 @@ func TestSeed(t *testing.T) {
 		saveResult(t, r)
 		return
 	}
-	fmt.Printf("World: %v\nHistory: %s, after %.3f virtual seconds\n", r.World, r.History, r.Duration.Seconds())
+	fmt.Printf("World: %v\nHistory: %s, after %.3f virtual seconds\n", r.World, r.Hash, r.Duration.Seconds())
 	conclude(t, []history.Result{r})
 }
 

@@ -61,7 +61,7 @@ func simulate(t *testing.T, o options) history.Result {
 	}
 	finished := r.Finish()
 	finished.Backend = history.VirtualBackend
-	finished.History = hash
+	finished.Hash = hash
 	finished.PutCauseFirst()
 	return finished
 }

@@ -24,8 +24,8 @@ const binaryVariable = "PARTITION_TEST_BINARY"
 
 // RerunInNamespaces runs the calling test again in a child with its own network, mounts and processes. Nothing that
 // the child creates is visible outside, and all of it ends with this process. The child gets one more environment
-// variable and one more flag. The test fails or is skipped with the child.
-func RerunInNamespaces(t *testing.T, variable, flag string) {
+// variable, as NAME=value, and one more flag. The test fails or is skipped with the child.
+func RerunInNamespaces(t *testing.T, env, flag string) {
 	binary := filepath.Join(t.TempDir(), "dbdb")
 	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", binary, "dbdb/cmd/dbdb")
 	build.Env = append(build.Environ(), "CGO_ENABLED=0") // as make build does, to share its cache
@@ -37,7 +37,7 @@ func RerunInNamespaces(t *testing.T, variable, flag string) {
 		"-test.testlogfile=", "-test.coverprofile=", // the parent writes these
 		flag,
 	})...)
-	child.Env = append(child.Environ(), binaryVariable+"="+binary, variable, "PATH="+os.Getenv("PATH")+":/usr/sbin:/sbin")
+	child.Env = append(child.Environ(), binaryVariable+"="+binary, env, "PATH="+os.Getenv("PATH")+":/usr/sbin:/sbin")
 	var output bytes.Buffer
 	child.Stdout, child.Stderr, child.SysProcAttr = &output, os.Stderr, ownNamespaces()
 	runtime.LockOSThread() // Pdeathsig is sent when this thread ends, not the process

@@ -5,7 +5,7 @@ package cluster
 import "testing"
 
 // RerunInNamespaces skips the test.
-func RerunInNamespaces(t *testing.T, variable, flag string) {
+func RerunInNamespaces(t *testing.T, env, flag string) {
 	t.Skip("only Linux has network namespaces")
 }
 

@@ -26,7 +26,7 @@ const (
 // Guarantee is a documented promise. Package workload has the code that exercises and checks it.
 type Guarantee struct {
 	Name, Promise string
-	VirtualOnly   bool
+	VirtualOnly   bool // only the virtual backend can check it
 }
 
 // Guarantees returns all guarantees, in the order of the report.

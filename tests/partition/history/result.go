@@ -28,8 +28,8 @@ type Result struct {
 	Leaders    []Span
 	Buckets    []Bucket
 
-	// History is a hash of all that the network delivered, and when. Only the virtual backend has one.
-	History string
+	// Hash is a hash of all that the network delivered, and when. Only the virtual backend has one.
+	Hash string
 	// Seeds is the size of the campaign that this run stands for. Checked is then the campaign's total.
 	Seeds int
 	// Partial is set if the command line selected a few seeds or faults, which need not exercise every guarantee.

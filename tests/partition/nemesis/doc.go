@@ -4,11 +4,12 @@
 //
 // To add a fault:
 //
-//  1. Write a function that gets the [Nemesis] and the nodes in random order, with the victim first. Change a node with
-//     n.set and the links with n.partition, so that the checkers know whether a healthy majority exists. n.hold lets
-//     time pass. The nemesis holds the last state too, and then heals all nodes and links. restartInPartition in
-//     faults.go is a short example.
-//  2. List it in [CommonFaults] or [VirtualFaults], with a name in which %s stands for the victim.
+//  1. Write a function that gets the [Nemesis] and the nodes in random order, with the victim first. Make a node down, paused
+//     or hung with n.set, and cut links with n.partition. The checkers then know whether a healthy majority exists.
+//     n.hold lets time pass. The nemesis holds the last state too, and then heals all nodes and links.
+//     restartInPartition in faults.go is a short example.
+//  2. List it in [CommonFaults] or [VirtualFaults], as in {"stutter of %s", leaderNode, stutter}. The %s stands for the
+//     victim, and the second field says which node that is.
 //  3. Run it alone, with a part of its name: make partition FLAGS='-backend virtual -seeds 10 -faults NAME'
 //
 // Draw random choices from n.rand, so that a seed repeats them.

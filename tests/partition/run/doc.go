@@ -1,6 +1,7 @@
 // Package run connects a cluster, the workloads and the nemesis for the time of one [Run].
 //
-// A workload gets only the run's [Env], and most workloads need just these parts of it:
+// Only the nemesis and the campaign get the whole Run, which can change the nodes and their links. A workload gets the
+// run's [Env], and most workloads need just these parts of it:
 //
 //   - Time: Running, Sleep, Think, Now, and Overdue for a time limit.
 //   - Clients: NewHTTPClient sends each request once, and NewClient returns the retrying Go client.

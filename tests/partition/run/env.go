@@ -21,7 +21,8 @@ type Env struct {
 	World cluster.World
 	Size  int             // the number of nodes
 	Ctx   context.Context // ends soon after a violation
-	API   model.History   // the model checks it when the run has stopped
+	// Recorded has the reads and writes that the model checks when the run has stopped.
+	Recorded model.History
 	// RestoreTarget is the address of the cluster into which backups are restored.
 	RestoreTarget string
 

@@ -40,12 +40,16 @@ func (r *Env) StartGateway(node int, intercept func(*http.Response)) (stop func(
 
 // StartSuccessor starts a cluster that can replace the run's own. It needs the virtual backend.
 func (r *Env) StartSuccessor() (c *HTTPClient, stop func()) {
-	return r.StartStranger(r.virtual.Successor), r.virtual.Successor.Kill
+	return r.startStranger(r.virtual.Successor), r.virtual.Successor.Kill
 }
 
 // StartStranger starts a node as a separate cluster, and returns a raw client for it. That cluster accepts the same
 // tokens, as a staging cluster might.
-func (r *Env) StartStranger(stranger *cluster.VirtualNode) *HTTPClient {
+func (r *Run) StartStranger(stranger *cluster.VirtualNode) *HTTPClient {
+	return r.startStranger(stranger)
+}
+
+func (r *Env) startStranger(stranger *cluster.VirtualNode) *HTTPClient {
 	stranger.Config.Bootstrap = true
 	stranger.Start()
 	c := r.NewHTTPClient("", "stranger's client", 0, NodeTimeout)

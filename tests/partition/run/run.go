@@ -89,7 +89,7 @@ func (r *Run) Finish() history.Result {
 	slices.SortFunc(result.Violations, func(a, b history.Violation) int { return rank(a) - rank(b) })
 	// The model's violations come first, because they name the operations at which things began to go wrong.
 	others := result.Violations
-	result.Violations = r.API.Check()
+	result.Violations = r.Recorded.Check()
 	for _, v := range others {
 		result.Add(v)
 	}

@@ -37,7 +37,7 @@ func restoreBackups(r *run.Env) {
 		exported.Return = r.Now()
 		saved := &model.Read{Op: exported, Guarantee: history.Backups, Query: &model.Query{Prefix: appPrefix, SkipTTLs: true}}
 		readBatch(r, json.NewDecoder(bytes.NewReader(backup.Bytes())), saved)
-		r.API.AddView(saved)
+		r.Recorded.AddView(saved)
 		restored, err := restore(r, &backup, target)
 		isEqual := func(a model.Entry, b client.Entry) bool {
 			return a.Key == b.Key && a.Value == model.Abbreviate(b.Value)

@@ -170,12 +170,12 @@ func (u goUser) update(actions []model.Action) history.Outcome {
 	for _, attempt := range attempts[:len(attempts)-1] {
 		repeated := o.As("Update, in an attempt that it repeated")
 		repeated.Outcome = history.Failed
-		u.API.AddWrite(model.Write{Op: repeated, Guarantee: history.ExactlyOnce, Actions: attempt})
+		u.Recorded.AddWrite(model.Write{Op: repeated, Guarantee: history.ExactlyOnce, Actions: attempt})
 	}
 	if err != nil {
 		last.Text += fmt.Sprintf(", which returned %q", err)
 	}
-	u.API.AddWrite(*last)
+	u.Recorded.AddWrite(*last)
 	if err == nil || err == errAbandoned {
 		recordRead(u.Env, u.draw, &model.Read{Op: o.As("the reads of %s", last.Text), Guarantee: history.Atomicity, Entries: seen})
 	}

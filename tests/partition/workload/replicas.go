@@ -15,7 +15,7 @@ import (
 func compareReplicas(r *run.Env) {
 	c := r.NewHTTPClient(history.Replicas, "inspector", 0, run.NodeTimeout)
 	c.Send(http.MethodPut, keyPath(run.LastingKey)+"?ttl=86400", "so that every snapshot has a TTL")
-	for r.Ctx.Err() == nil && !r.API.IsComplete.Load() {
+	for r.Ctx.Err() == nil && !r.Recorded.IsComplete.Load() {
 		r.Sleep(100 * time.Millisecond)
 	}
 	for node := 1; node < r.Size; node++ {

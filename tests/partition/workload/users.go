@@ -29,7 +29,7 @@ type user interface {
 
 // useAPI has users at every node send random operations on the same few keys.
 func useAPI(r *run.Env) {
-	defer r.API.IsComplete.Store(true)
+	defer r.Recorded.IsComplete.Store(true)
 	rawUsers := r.Size * len(clientTimeouts)
 	var goClients []*client.Client
 	if r.World.Runs(history.ExactlyOnce) {
@@ -122,7 +122,7 @@ func resumeAcrossOverflow(c *run.HTTPClient, u user, d *generator) {
 	change(hotKeys[1]) // Only a change trims the history.
 	w.stream(c.Ctx, scanPath(w.query)+"&watch=true&since="+w.since)
 	w.goroutines.Wait()
-	c.API.AddView(w.batches...)
+	c.Recorded.AddView(w.batches...)
 }
 
 // overflowHistory writes more data than the nodes retain for resuming watches. Rejected writes count too.
@@ -146,7 +146,7 @@ func overflowPage(u user, d *generator) {
 func recordRead(r *run.Env, d *generator, seen *model.Read) *model.Read {
 	d.see(seen.Entries)
 	r.Checked(seen.Guarantee, 1)
-	r.API.AddView(seen)
+	r.Recorded.AddView(seen)
 	return seen
 }
 
@@ -170,5 +170,5 @@ func recordWrite(r *run.Env, d *generator, w model.Write, conflict *model.Entry)
 	if w.Outcome == history.Succeeded {
 		r.Checked(w.Guarantee, 1)
 	}
-	r.API.AddWrite(w)
+	r.Recorded.AddWrite(w)
 }

@@ -48,7 +48,7 @@ func watchers(r *run.Env) {
 		if all[k].usesClient {
 			goClient = r.NewClient(k, &run.Link{})
 		}
-		for d := newGenerator(r, 0); r.Ctx.Err() == nil && !r.API.IsComplete.Load(); c.NextNode() {
+		for d := newGenerator(r, 0); r.Ctx.Err() == nil && !r.Recorded.IsComplete.Load(); c.NextNode() {
 			w := watch{HTTPClient: c, client: goClient, watchOptions: all[k], since: pick("", "0-0", "00000000-5")}
 			w.query.Prefix = appPrefix + pick("", "a", "b")
 			if w.switches {
@@ -114,7 +114,7 @@ func (w *watch) supervise() {
 		end = w.Now() + rand.N(10*time.Second)
 	}
 	awaitEnd := func(end time.Duration) {
-		for w.Now() < end && !w.API.IsComplete.Load() && ctx.Err() == nil {
+		for w.Now() < end && !w.Recorded.IsComplete.Load() && ctx.Err() == nil {
 			w.Sleep(200 * time.Millisecond)
 		}
 	}
@@ -130,7 +130,7 @@ func (w *watch) supervise() {
 		w.followRaw(ctx)
 	})
 	awaitEnd(end)
-	for healed := w.Now(); w.API.IsComplete.Load() && ctx.Err() == nil; w.Sleep(50 * time.Millisecond) {
+	for healed := w.Now(); w.Recorded.IsComplete.Load() && ctx.Err() == nil; w.Sleep(50 * time.Millisecond) {
 		lag := w.lag()
 		if lag == nil {
 			break
@@ -142,7 +142,7 @@ func (w *watch) supervise() {
 	stop()
 	w.goroutines.Wait()
 	w.Checked(history.Watches, len(w.batches))
-	w.API.AddView(w.batches...)
+	w.Recorded.AddView(w.batches...)
 }
 
 // lag returns the first acknowledged set that the watch lacks, and the watch's last batch. It returns nil
@@ -155,7 +155,7 @@ func (w *watch) lag() []history.Op {
 		last = w.batches[len(w.batches)-1]
 	}
 	isWatched := func(a model.Action) bool { return a.Kind == model.SetKey && w.query.Contains(a.Key) }
-	for _, written := range w.API.WritesSoFar()[w.passed:] {
+	for _, written := range w.Recorded.WritesSoFar()[w.passed:] {
 		if written.Index > last.Index && slices.ContainsFunc(written.Actions, isWatched) {
 			return []history.Op{written.Describe(""), last.Describe("")}
 		}

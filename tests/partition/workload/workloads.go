@@ -4,11 +4,14 @@
 //
 // To add a guarantee:
 //
-//  1. Give it a name and a promise in tests/partition/history/guarantees.go.
-//  2. Write a function that gets a [run.Env], and add it to [All]. Use keys of your own, because the model expects to
-//     see every write under "app/".
-//  3. Write a mutant that breaks the guarantee, and add both to the table in tests/README.md.
-//  4. Run it: make partition FLAGS='-backend virtual -seeds 10'
+//  1. In tests/partition/history/guarantees.go, add a constant for its name, and a row with its promise.
+//  2. Write a function that gets a [run.Env], and add it to [All]. The comment of package run lists what an Env offers.
+//     Use keys of your own, because the model expects to see every write under "app/". The workload runs in every
+//     seed, unless you list it in cluster.OptionalWorkloads, which also lets shrinking leave it out.
+//  3. Run it: make partition FLAGS='-backend virtual -seeds 10'
+//  4. Write a mutant that breaks the guarantee, as tests/mutants/catalog/NAME.mutant. Its line "Guarantee:" names the
+//     guarantee, as in newest-waiter-gets-the-lock.mutant. See your checker fail: make mutants M=NAME
+//  5. Add the guarantee and its mutant to the table in tests/README.md.
 package workload
 
 import (
