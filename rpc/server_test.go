@@ -301,6 +301,7 @@ func TestSilentConnectionsDoNotLockAMemberOut(t *testing.T) {
 		for range 2 * defaultMaxConns {
 			n.connect(t)
 		}
+		synctest.Wait() // Otherwise the server may accept the member's connection before these, as its oldest.
 		begin := time.Now()
 		n.greet(t, n1, forRaft)
 		first.requireClosed()
