@@ -2,8 +2,10 @@ package rpc
 
 import (
 	"context"
+	"dbdb/raft/node"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -92,7 +94,20 @@ func TestQueueShrinksAfterTheUplinkHasSlowedDown(t *testing.T) {
 	}
 }
 
-// Behind a token bucket, an idle slow link looks fast. So a sudden large value may cost an election, but no more.
+// awaitSameLogs waits until a leader has committed its whole log, and all nodes have that log. It returns the leader.
+func (c *faultyCluster) awaitSameLogs() (leader int) {
+	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+		leader = leaderIndex(c.nodes)
+		isBehind := func(n *node.Node) bool { return n.Status().CommitIndex != c.nodes[leader].Status().LastIndex }
+		if leader >= 0 && !slices.ContainsFunc(c.nodes, isBehind) {
+			return leader
+		}
+	}
+	c.t.Fatal("the nodes did not catch up with a leader")
+	return 0
+}
+
+// Behind a token bucket, an idle slow link looks fast. So a sudden large value may cost elections, but no more.
 func TestWritesContinueAfterABurstBehindATokenBucket(t *testing.T) {
 	for _, nodes := range []int{3, 5} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
@@ -105,9 +120,7 @@ func TestWritesContinueAfterABurstBehindATokenBucket(t *testing.T) {
 					time.Sleep(time.Second)
 				}
 				_ = c.write(0, 1_000_000, time.Minute) // After an election, its outcome is unknown.
-				time.Sleep(25 * time.Second)           // The value needs 4 s for each follower.
-				leader := leaderIndex(c.nodes)
-				require.NotEqual(c.t, -1, leader)
+				leader := c.awaitSameLogs()
 				for range 20 {
 					require.NoError(c.t, c.write(leader, 12_000, time.Second))
 				}
