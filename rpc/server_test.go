@@ -297,11 +297,13 @@ func TestNewestFourConnectionsOfAPeerStay(t *testing.T) {
 
 func TestSilentConnectionsDoNotLockAMemberOut(t *testing.T) {
 	withServer(t, func(t *testing.T, n *network) {
+		// The server accepts the connections of one instant in any order, so each group waits for the one before it.
 		first := n.connect(t)
+		synctest.Wait()
 		for range 2 * defaultMaxConns {
 			n.connect(t)
 		}
-		synctest.Wait() // Otherwise the server may accept the member's connection before these, as its oldest.
+		synctest.Wait()
 		begin := time.Now()
 		n.greet(t, n1, forRaft)
 		first.requireClosed()
