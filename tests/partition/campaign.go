@@ -63,7 +63,8 @@ func (c *campaign) run() history.Result {
 	c.printProgress()
 	r := *c.shown
 	// With -until or -repeat, only the verdict matters. A run that hangs takes too long to repeat.
-	if len(r.Violations) > 0 && c.until == "" && c.repeat == 1 && r.Violations[0].Summary != runHangs {
+	hangs := slices.ContainsFunc(r.Violations, func(v history.Violation) bool { return v.Summary == runHangs })
+	if len(r.Violations) > 0 && c.until == "" && c.repeat == 1 && !hangs {
 		r = c.explain(r)
 	}
 	r.Seeds, r.Checked = c.finished, c.checked
@@ -79,7 +80,7 @@ func (c *campaign) explain(r trial) trial {
 		defer cancel()
 		s := shrinker{best: r, run: func(v variant) trial { return c.runInChild(ctx, r.Seed, v.flags()...) }}
 		s.shrink(ctx)
-		fmt.Fprintf(c.progress, "Its faults, workloads and settings have shrunk from %d to %d.\n", len(r.parts), len(s.best.parts))
+		fmt.Fprintf(c.progress, "Its faults, workloads, settings and interrupted lines have shrunk from %d to %d.\n", r.size(), s.best.size())
 		r = s.best
 		flags = r.flags()
 	}
@@ -88,6 +89,9 @@ func (c *campaign) explain(r trial) trial {
 		r = replay
 	}
 	r.Rerun = c.rerunCommand(history.VirtualBackend, r.Seed, flags...)
+	if len(r.sites) <= maxRaceSites {
+		r.Race = r.sites
+	}
 	return r
 }
 

@@ -61,28 +61,16 @@ func (c *campaign) runInChild(ctx context.Context, seed uint64, flags ...string)
 	stop := context.AfterFunc(ctx, func() { _ = child.Process.Signal(syscall.SIGABRT) }) // prints the stacks
 	defer stop()
 	err = child.Wait()
-	steps, output := cutSteps(printed.String())
 
-	r.Result = history.Result{Backend: history.VirtualBackend, Seed: seed, Rerun: c.rerunCommand(history.VirtualBackend, seed)}
-	r.timing = c.timing
-	for _, match := range partLine.FindAllStringSubmatch(output, -1) {
-		r.parts = append(r.parts, match[1])
-	}
-	encoded, _ := os.ReadFile(resultFile) // a child that crashes leaves none
-	if json.Unmarshal(encoded, &r.Result) != nil {
-		wasReached := func(part string) bool { return slices.Contains(r.parts, part) }
-		r.World = reduceWorld(c.world(seed), wasReached).Setup()
-		for _, match := range faultLine.FindAllStringSubmatch(output, -1) {
-			r.Faults = append(r.Faults, history.Span{Name: match[1]})
-		}
-	}
+	steps, output := stepMessage.cut(printed.String())
+	r, output = c.readResult(seed, output, resultFile)
 	if r.Duration == 0 || err != nil && len(r.Violations) == 0 {
 		crash := describeCrash(output, child.ProcessState)
-		crash.At = history.Never // All steps and faults came before it.
+		crash.At = history.Never // All steps, faults and other violations came before it.
 		if ctx.Err() != nil {
 			crash.Summary = runHangs
 		}
-		r.Add(crash)
+		r.Violations = append(r.Violations, crash)
 	}
 	if len(steps) > 0 {
 		for k, v := range r.Violations {
@@ -94,6 +82,28 @@ func (c *campaign) runInChild(ctx context.Context, seed uint64, flags ...string)
 	c.virtual += r.Duration
 	c.cpu += child.ProcessState.UserTime() + child.ProcessState.SystemTime()
 	return r
+}
+
+// readResult returns a child's result, and its output without the messages. A child that crashes leaves no result
+// file, so its messages and its log must stand in.
+func (c *campaign) readResult(seed uint64, output, resultFile string) (r trial, rest string) {
+	r.Result = history.Result{Backend: history.VirtualBackend, Seed: seed, Rerun: c.rerunCommand(history.VirtualBackend, seed)}
+	r.parts, output = partMessage.cut(output)
+	r.sites, output = siteMessage.cut(output)
+	violations, output := violationMessage.cut(output)
+	r.lines = c.onlyLines()
+	r.timing = c.timing
+	encoded, _ := os.ReadFile(resultFile)
+	if json.Unmarshal(encoded, &r.Result) == nil {
+		return r, output
+	}
+	r.Violations = violations
+	wasReached := func(part string) bool { return slices.Contains(r.parts, part) }
+	r.World = reduceWorld(c.world(seed), wasReached).Setup()
+	for _, match := range faultLine.FindAllStringSubmatch(output, -1) {
+		r.Faults = append(r.Faults, history.Span{Name: match[1]})
+	}
+	return r, output
 }
 
 // describeCrash splits the output of a child into the nodes' last log lines, and the stacks of its panic or the
@@ -109,7 +119,7 @@ func describeCrash(output string, exit *os.ProcessState) history.Violation {
 	for line := range strings.Lines(output) {
 		if cluster.LogTime.MatchString(line) {
 			v.Logs = append(v.Logs, strings.TrimSpace(line))
-		} else if !partLine.MatchString(line) {
+		} else {
 			other += line
 		}
 	}

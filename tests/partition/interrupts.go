@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"dbdb/tests/partition/cluster"
+	"dbdb/tests/partition/history"
 )
 
-// This file interrupts goroutines at the mutexes of shipped code, as a busy machine would. In virtual time, a
-// goroutine otherwise runs until it blocks, so two locked calls in a row would always be atomic.
+// This file interrupts goroutines where shipped code synchronizes, as a busy machine would. In virtual time, a
+// goroutine otherwise runs until it blocks, so two locked calls in a row would always be atomic. So would a store and
+// the send that announces it.
 
 const (
 	// An interrupt must last until another request or a commit arrives. But several interrupts in a row must stay
@@ -25,7 +27,7 @@ const (
 
 var shippedFolders = []string{"raft", "kvstore", "rpc", "httpapi", "cmd"}
 
-// site is a line of shipped code that locks or unlocks a mutex.
+// site is a line of shipped code that uses a mutex, an atomic variable or a channel.
 type site struct {
 	rand      *rand.Rand
 	restUntil time.Time // until then, goroutines pass the site, and so overtake the interrupted goroutine
@@ -34,28 +36,29 @@ type site struct {
 // interrupter needs no mutex itself, because the seeded runtime runs one goroutine at a time.
 type interrupter struct {
 	seed uint64
-	root string // the prefix of the project's source files
+	only []string // if not empty, the lines to interrupt, in place of those that the seed picks
+	root string   // the prefix of the project's source files
 	// A nil site is never interrupted. byPC only caches byLine: inlining gives a line several addresses, and a
 	// debugger's build must make the same choices without inlining.
 	byLine map[string]*site
 	byPC   map[uintptr]*site
 }
 
-func newInterrupter(seed uint64) *interrupter {
+func newInterrupter(seed uint64, only []string) *interrupter {
 	_, file, _, _ := runtime.Caller(0)
 	root, found := strings.CutSuffix(file, "tests/partition/interrupts.go")
 	if !found { // With a wrong root, no line would count as shipped code, and nothing would be interrupted.
 		panic("newInterrupter cannot find the project's root, because its file has moved to " + file)
 	}
-	return &interrupter{seed: seed, root: root, byLine: map[string]*site{}, byPC: map[uintptr]*site{}}
+	return &interrupter{seed: seed, only: only, root: root, byLine: map[string]*site{}, byPC: map[uintptr]*site{}}
 }
 
-// atMutex runs before each Lock and after each Unlock. pc is the address of that call.
-func (i *interrupter) atMutex(pc uintptr) {
+// atSite runs at each use of a mutex, an atomic variable or a channel. pc is the address of that use.
+func (i *interrupter) atSite(pc uintptr) {
 	s, known := i.byPC[pc]
 	if !known {
 		frame, _ := runtime.CallersFrames([]uintptr{pc}).Next()
-		s = i.siteAt(frame.File, frame.Line)
+		s = i.siteAt(frame)
 		i.byPC[pc] = s
 	}
 	if s != nil {
@@ -63,23 +66,29 @@ func (i *interrupter) atMutex(pc uintptr) {
 	}
 }
 
-// siteAt returns nil unless this seed interrupts the line. It spares libraries and the harness, because logging
+// siteAt returns nil unless this run interrupts the frame's line. It spares libraries and the harness, because logging
 // takes their locks, and must not change the history.
-func (i *interrupter) siteAt(file string, line int) *site {
-	path, isOurs := strings.CutPrefix(file, i.root)
+func (i *interrupter) siteAt(frame runtime.Frame) *site {
+	path, isOurs := strings.CutPrefix(frame.File, i.root)
 	folder, _, _ := strings.Cut(path, "/")
 	if !isOurs || !slices.Contains(shippedFolders, folder) {
 		return nil
 	}
-	name := fmt.Sprint(path, ":", line)
-	if i.byLine[name] == nil {
-		// A race needs a fast goroutine as well as a slow one, so a seed interrupts only half of the sites.
-		choices := cluster.PartStream(i.seed, name)
-		if choices.IntN(2) == 0 {
-			i.byLine[name] = &site{rand: choices}
-		}
+	line := fmt.Sprint(path, ":", frame.Line)
+	if i.byLine[line] != nil {
+		return i.byLine[line]
 	}
-	return i.byLine[name]
+	// A race needs a fast goroutine as well as a slow one, so a seed interrupts only half of the sites.
+	choices := cluster.PartStream(i.seed, line)
+	isPicked := choices.IntN(2) == 0
+	if len(i.only) > 0 {
+		isPicked = slices.Contains(i.only, line)
+	}
+	if isPicked {
+		i.byLine[line] = &site{rand: choices}
+		siteMessage.send(history.Site{Line: line, Function: strings.TrimPrefix(frame.Function, "dbdb/")})
+	}
+	return i.byLine[line]
 }
 
 // interrupt may put the calling goroutine to sleep.

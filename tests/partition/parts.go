@@ -12,27 +12,36 @@ import (
 	"dbdb/tests/partition/nemesis"
 )
 
-// A seed consists of named parts: faults, the steps of storms, workloads and features of the world. The flag -only
-// selects some of them.
+// A seed consists of named parts: faults, the steps of storms, workloads, features of the world, and the lines that it
+// interrupts. The flag -only selects some of them. If it selects world:interrupts but no line, the seed picks the lines.
 
-// partLine matches the line that a child prints for each part that it reaches.
-var partLine = regexp.MustCompile(`(?m)^part (\S+)$`)
+const (
+	interruptsPart = "world:interrupts"
+	linePrefix     = "line:"
+)
 
-// includes reports whether this run has a part. A child prints each included part at once, because a
-// panic leaves no result.
+// includes reports whether this run has a part.
 func (o options) includes(part string) bool {
 	if o.only != "" && !slices.Contains(strings.Split(o.only, ","), part) {
 		return false
 	}
-	if isChild() {
-		fmt.Println("part", part)
-	}
+	partMessage.send(part)
 	return true
+}
+
+// onlyLines returns the lines that -only selects for interrupts.
+func (o options) onlyLines() (lines []string) {
+	for part := range strings.SplitSeq(o.only, ",") {
+		if line, isLine := strings.CutPrefix(part, linePrefix); isLine {
+			lines = append(lines, line)
+		}
+	}
+	return lines
 }
 
 // isPart reports whether any seed can have a part of this name.
 func isPart(name string) bool {
-	found := regexp.MustCompile(fmt.Sprintf(`^(none|fault:[0-%d]|step:[\d.]+)$`, nemesis.FaultsPerSeed)).MatchString(name)
+	found := regexp.MustCompile(fmt.Sprintf(`^(none|fault:[0-%d]|step:[\d.]+|line:\S+\.go:\d+)$`, nemesis.FaultsPerSeed)).MatchString(name)
 	fullWorld := cluster.World{Nodes: 5, TLS: true, Balanced: true, Impatient: true, SmallWindow: true, Interrupts: true, Quota: 1}
 	reduceWorld(fullWorld, func(part string) bool {
 		found = found || part == name
@@ -53,7 +62,7 @@ func reduceWorld(w cluster.World, keep func(part string) bool) cluster.World {
 	w.Balanced = w.Balanced && keep("world:balancer")
 	w.Impatient = w.Impatient && keep("world:impatient")
 	w.SmallWindow = w.SmallWindow && keep("world:buffers")
-	w.Interrupts = w.Interrupts && keep("world:interrupts")
+	w.Interrupts = w.Interrupts && keep(interruptsPart)
 	if w.Quota != 0 && !keep("world:quota") {
 		w.Quota = 0
 	}
@@ -66,15 +75,21 @@ func reduceWorld(w cluster.World, keep func(part string) bool) cluster.World {
 // variant is a seed with only some of its parts.
 type variant struct {
 	parts  []string
+	lines  []string // to interrupt; without any, the seed picks them
 	timing uint64
 }
 
 func (v variant) flags() []string {
-	return []string{"-only=" + cmp.Or(strings.Join(v.parts, ","), "none"), fmt.Sprint("-timing=", v.timing)}
+	parts := slices.Clone(v.parts)
+	for _, line := range v.lines {
+		parts = append(parts, linePrefix+line)
+	}
+	return []string{"-only=" + cmp.Or(strings.Join(parts, ","), "none"), fmt.Sprint("-timing=", v.timing)}
 }
 
-// trial is the result of a child process, with the parts that it has reached and its timing.
+// trial is the result of a child process. Its variant has only the parts that the run has reached.
 type trial struct {
 	history.Result
 	variant
+	sites []history.Site // that it has interrupted
 }

@@ -16,11 +16,12 @@ import (
 	"dbdb/tests/partition/nemesis"
 	"dbdb/tests/partition/run"
 	"dbdb/tests/partition/workload"
+	"dbdb/tests/study/timeline"
 )
 
 // seedRuntime is set only in a build with the overlay of tests/partition/simruntime. Without it, a seed fixes the world and
 // the faults, but Go's scheduler, maps and select statements still make each run different.
-var seedRuntime func(seed uint64, atMutex func(pc uintptr))
+var seedRuntime func(seed uint64, atSite func(pc uintptr))
 
 // simulate runs one seed in virtual time.
 func simulate(t *testing.T, o options) history.Result {
@@ -34,17 +35,17 @@ func simulate(t *testing.T, o options) history.Result {
 	if seedRuntime != nil {
 		defer debug.SetGCPercent(debug.SetGCPercent(-1)) // see collectGarbage
 		runtime.GC()
-		var atMutex func(pc uintptr)
+		var atSite func(pc uintptr)
 		if w.Interrupts {
-			atMutex = newInterrupter(o.seed).atMutex
+			atSite = newInterrupter(o.seed, o.onlyLines()).atSite
 		}
-		seedRuntime(o.seed+o.timing<<32, atMutex)
+		seedRuntime(o.seed+o.timing<<32, atSite)
 	}
 	var r *run.Run
 	var hash string
 	leaked := runInBubble(t, func(t *testing.T) {
 		v := cluster.NewVirtual(o.seed, w, dir, outputOf(o))
-		r = run.New(t, v, run.Config{Seed: o.seed, World: w, Until: o.until})
+		r = run.New(t, v, run.Config{Seed: o.seed, World: w, Until: o.until, OnViolation: violationMessage.send})
 		if seedRuntime != nil {
 			go collectGarbage(r)
 		}
@@ -71,7 +72,11 @@ func outputOf(o options) cluster.Output {
 	out := cluster.Output{Echo: o.verbose || o.debug}
 	switch {
 	case o.debug && isChild():
-		out.RecordStep = stepPrinter()
+		begin := time.Now()
+		out.RecordStep = func(step timeline.Event) {
+			step.At = time.Since(begin)
+			stepMessage.send(step)
+		}
 	case o.debug:
 		out.Level = slog.LevelDebug
 	}
@@ -88,9 +93,7 @@ func runInBubble(t *testing.T, f func(*testing.T)) (leaked string) {
 		if !strings.Contains(fmt.Sprint(p), "blocked goroutines remain") {
 			panic(p)
 		}
-		all := make([]byte, 1<<20)
-		all = all[:runtime.Stack(all, true)]
-		for stack := range strings.SplitSeq(string(all), "\n\n") {
+		for _, stack := range run.Stacks() {
 			if strings.Contains(stack, "synctest bubble") {
 				leaked += stack + "\n\n"
 			}

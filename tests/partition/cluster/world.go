@@ -19,7 +19,7 @@ type World struct {
 	Delay, Fsync time.Duration // the one-way delay between nodes, and the duration of an fsync
 	Slow         bool          // links or disks approach the documented limits: see speed.go
 	SmallWindow  bool          // a client that stops reading blocks the node after 1 KiB
-	Interrupts   bool          // goroutines are interrupted at mutexes: see tests/partition/interrupts.go
+	Interrupts   bool          // goroutines are interrupted where they synchronize: see tests/partition/interrupts.go
 
 	// The servers. A zero value is the product's default.
 	Tokens, TLS       bool
@@ -118,7 +118,7 @@ func (w World) String() string {
 	}
 	describe(w.Delay != 0, fmt.Sprintf("links of %v, fsync of %v", w.Delay, w.Fsync))
 	describe(w.SmallWindow, "small socket buffers")
-	describe(w.Interrupts, "interrupts at mutexes")
+	describe(w.Interrupts, "interrupts")
 	describe(w.Tokens, "tokens")
 	describe(w.TLS, "TLS")
 	describe(w.Quota != 0, fmt.Sprintf("a quota of %d KiB", w.Quota>>10))

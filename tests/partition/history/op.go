@@ -15,6 +15,7 @@ const (
 	Succeeded Outcome = "ok"
 	Failed    Outcome = "failed" // it had no effect
 	Unknown   Outcome = "unknown"
+	Hanging   Outcome = "hangs"
 )
 
 // Op is one operation of a client. Its times are since the start of the run, on one clock.

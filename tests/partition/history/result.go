@@ -28,6 +28,8 @@ type Result struct {
 	Leaders    []Span
 	Buckets    []Bucket
 
+	// Race has the few lines at which shrinking had to keep interrupting goroutines, if the failure is a race.
+	Race []Site
 	// Hash is a hash of all that the network delivered, and when. Only the virtual backend has one.
 	Hash string
 	// Seeds is the size of the campaign that this run stands for. Checked is then the campaign's total.
@@ -44,6 +46,14 @@ type Setup struct {
 }
 
 func (s Setup) String() string { return s.Description }
+
+// Site is a line of shipped code at which a run interrupts goroutines.
+type Site struct {
+	Line     string // such as kvstore/queue.go:101
+	Function string
+}
+
+func (s Site) String() string { return s.Line + ", in " + s.Function }
 
 // Span is an interval in which something was true of some nodes.
 type Span struct {

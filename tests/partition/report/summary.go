@@ -33,22 +33,36 @@ func PrintSummary(out io.Writer, results []history.Result) {
 	}
 	_ = table.Flush()
 	for _, r := range results {
-		if len(r.Violations) == 0 {
-			continue
+		if len(r.Violations) > 0 {
+			printFailure(out, r)
+			return
 		}
-		v := r.Violations[0]
-		fmt.Fprintf(out, "\nWorld: %v\n%s\n", r.World, r.Circumstances())
-		if r.World.Slow || v.Guarantee == history.Progress {
-			fmt.Fprintln(out, "The time limits assume DESIGN.md's election timeout (ElectionTicks in raft/config.go).")
-		}
-		fmt.Fprintf(out, "\n%s is violated (%s): %s\n", v.Guarantee, r.Name(), v.Summary)
-		if omitted := len(v.Ops) - history.MaxPrintedOps; omitted > 0 {
-			fmt.Fprintf(out, "   (the report has %d more operations)\n", omitted)
-		}
-		for _, o := range v.LastOps() {
-			fmt.Fprintln(out, o)
-		}
-		fmt.Fprintf(out, "%sRerun: %s\n", ShortStack(v.Stacks), r.Rerun)
-		return
 	}
+}
+
+// printFailure prints the first violation of a run, and the crash that followed it, if there was one.
+func printFailure(out io.Writer, r history.Result) {
+	v := r.Violations[0]
+	fmt.Fprintf(out, "\nWorld: %v\n%s\n", r.World, r.Circumstances())
+	if r.World.Slow || v.Guarantee == history.Progress {
+		fmt.Fprintln(out, "The time limits assume DESIGN.md's election timeout (ElectionTicks in raft/config.go).")
+	}
+	fmt.Fprintln(out)
+	for _, site := range r.Race {
+		fmt.Fprintf(out, "Suspect a race: the failure needs an interrupt at %v\n", site)
+	}
+	fmt.Fprintf(out, "%s is violated (%s): %s\n", v.Guarantee, r.Name(), v.Summary)
+	if omitted := len(v.Ops) - history.MaxPrintedOps; omitted > 0 {
+		fmt.Fprintf(out, "   (the report has %d more operations)\n", omitted)
+	}
+	for _, o := range v.LastOps() {
+		fmt.Fprintln(out, o)
+	}
+	fmt.Fprint(out, ShortStack(v.Stacks))
+	for _, later := range r.Violations[1:] {
+		if later.At == history.Never {
+			fmt.Fprintf(out, "The run then ended with: %s\n%s", later.Summary, ShortStack(later.Stacks))
+		}
+	}
+	fmt.Fprintf(out, "Rerun: %s\n", r.Rerun)
 }

@@ -30,13 +30,14 @@ type Env struct {
 	backend cluster.Backend
 	virtual *cluster.Virtual // the backend, or nil if the run is in real time
 	begin   time.Time
-	until   string // see Config
+	config  Config
 	abort   context.CancelFunc
 	ending  atomic.Bool // because of a violation
 	over    atomic.Bool // the faults have ended
 
 	availability availability
 	stalls       stalls
+	unfinished   unfinished
 	// takenOver is the address of a node at which Go clients find another cluster, or nil.
 	takenOver atomic.Pointer[string]
 	// slowedWorld has the speeds that apply while a drill slows all links, or is nil.

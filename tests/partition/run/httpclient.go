@@ -93,7 +93,25 @@ func (c *HTTPClient) Open(ctx context.Context, method, path, body string, header
 	if secrets.OperatorToken != "" {
 		req.Header.Set("Authorization", "Bearer "+secrets.OperatorToken)
 	}
-	return c.http.Do(req)
+	finish := c.unfinished.requests.add(history.Op{Client: c.String(), Text: method + " " + path, Call: c.Now()})
+	resp, err := c.http.Do(req)
+	if err != nil {
+		finish()
+		return nil, err
+	}
+	resp.Body = trackedBody{resp.Body, finish}
+	return resp, nil
+}
+
+// trackedBody keeps a request unfinished until its response is closed.
+type trackedBody struct {
+	io.ReadCloser
+	finish func()
+}
+
+func (b trackedBody) Close() error {
+	b.finish()
+	return b.ReadCloser.Close()
 }
 
 // Send makes one request, and records it as an operation.

@@ -62,8 +62,11 @@ const timeAfterViolation = 3 * time.Second
 func (r *Env) report(v history.Violation) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.config.OnViolation != nil && r.result.Violation(v.Guarantee) == nil {
+		r.config.OnViolation(v)
+	}
 	r.result.Add(v)
-	endsRun := r.until == "" || v.Guarantee == r.until || v.Guarantee == history.Progress
+	endsRun := r.config.Until == "" || v.Guarantee == r.config.Until || v.Guarantee == history.Progress
 	if endsRun && !r.ending.Swap(true) {
 		time.AfterFunc(timeAfterViolation, r.abort)
 	}

@@ -25,12 +25,14 @@ type Config struct {
 	Seed  uint64
 	World cluster.World
 	Until string // if set, the run continues after violations, until this guarantee fails
+	// OnViolation, if set, learns at once of the first violation of each guarantee that a workload or drill finds.
+	OnViolation func(history.Violation)
 }
 
 // New starts the clock of a run. The nemesis starts the nodes.
 func New(t *testing.T, b cluster.Backend, c Config) *Run {
 	v, _ := b.(*cluster.Virtual)
-	e := &Env{Seed: c.Seed, World: c.World, Size: c.World.Nodes, t: t, backend: b, virtual: v, begin: time.Now(), until: c.Until}
+	e := &Env{Seed: c.Seed, World: c.World, Size: c.World.Nodes, t: t, backend: b, virtual: v, begin: time.Now(), config: c}
 	e.result = history.Result{Seed: c.Seed, World: c.World.Setup(), Checked: map[string]int{}}
 	e.Ctx, e.abort = context.WithCancel(t.Context())
 	e.availability.nodes = make([]nodeAvailability, e.Size)
@@ -54,14 +56,16 @@ func (r *Run) Exercise(workloads map[string]func(*Env), disturb func()) {
 		isPossible := r.Virtual != nil || !g.VirtualOnly
 		workload := workloads[g.Name]
 		if workload != nil && isPossible && r.World.Runs(g.Name) {
-			started.Go(func() { workload(r.Env) })
+			started.Go(func() {
+				finish := r.unfinished.workloads.add(g.Name)
+				defer finish()
+				workload(r.Env)
+			})
 		}
 	}
 	disturb()
 	r.over.Store(true)
-	timeout := time.AfterFunc(2*r.World.RecoveryBound(), func() {
-		r.Violate(history.Progress, "the clients did not finish after all faults were healed")
-	})
+	timeout := time.AfterFunc(2*r.World.RecoveryBound(), r.reportUnfinished)
 	defer timeout.Stop()
 	started.Wait()
 }

@@ -2,8 +2,8 @@
 //
 // In a testing/synctest bubble, time is deterministic, but Go's runtime still makes random choices: which goroutine
 // runs next, which case a select takes, and in which order a map is visited. This command writes a build overlay
-// that draws them from the seed, and that lets the suite interrupt goroutines at mutexes. The overlay consists of
-// edited copies of Go's files, which never change themselves.
+// that draws them from the seed, and that lets the suite interrupt goroutines where they synchronize. The overlay
+// consists of edited copies of Go's files, which never change themselves.
 //
 //	go run ./tests/partition/simruntime bin/partition.test
 //

@@ -45,10 +45,28 @@ var commonEdits = []edit{
 	// The suite may interrupt a goroutine before each Lock and after each Unlock.
 	{"sync/mutex.go", "import (", `import ( "internal/runtime/sys"; "runtime";`},
 	{"sync/rwmutex.go", "import (", `import ( "internal/runtime/sys"; "runtime";`},
-	{"sync/*mutex.go", "Mutex) Lock() {", "Mutex) Lock() { runtime.SimAtMutex(sys.GetCallerPC());"},
-	{"sync/*mutex.go", "Mutex) RLock() {", "Mutex) RLock() { runtime.SimAtMutex(sys.GetCallerPC());"},
-	{"sync/*mutex.go", "Mutex) Unlock() {", "Mutex) Unlock() { defer runtime.SimAtMutex(sys.GetCallerPC());"},
-	{"sync/*mutex.go", "Mutex) RUnlock() {", "Mutex) RUnlock() { defer runtime.SimAtMutex(sys.GetCallerPC());"},
+	{"sync/*mutex.go", "Mutex) Lock() {", "Mutex) Lock() {" + interruptBefore},
+	{"sync/*mutex.go", "Mutex) RLock() {", "Mutex) RLock() {" + interruptBefore},
+	{"sync/*mutex.go", "Mutex) Unlock() {", "Mutex) Unlock() {" + interruptAfter},
+	{"sync/*mutex.go", "Mutex) RUnlock() {", "Mutex) RUnlock() {" + interruptAfter},
+
+	// It may also do so before and after each operation on an atomic variable.
+	{"sync/atomic/type.go", `import "unsafe"`, `import ("internal/runtime/sys"; "runtime"; "unsafe")`},
+	{"sync/atomic/type.go", "{ return Load", "{" + interruptAround + " return Load"},
+	{"sync/atomic/type.go", "{ return (*T)(", "{" + interruptAround + " return (*T)("},
+	{"sync/atomic/type.go", "{ Store", "{" + interruptAround + " Store"},
+	{"sync/atomic/type.go", "{ return Swap", "{" + interruptAround + " return Swap"},
+	{"sync/atomic/type.go", "{ return Add", "{" + interruptAround + " return Add"},
+	{"sync/atomic/type.go", "(swapped bool) {", "(swapped bool) {" + interruptAround},
+
+	// The same goes for each send, receive, close and select.
+	interruptAt("runtime/chan.go", "func chansend1(c *hchan, elem unsafe.Pointer) {"),
+	interruptAt("runtime/chan.go", "func chanrecv1(c *hchan, elem unsafe.Pointer) {"),
+	interruptAt("runtime/chan.go", "func chanrecv2(c *hchan, elem unsafe.Pointer) (received bool) {"),
+	interruptAt("runtime/chan.go", "func closechan(c *hchan) {"),
+	interruptAt("runtime/chan.go", "func selectnbsend(c *hchan, elem unsafe.Pointer) (selected bool) {"),
+	interruptAt("runtime/chan.go", "func selectnbrecv(elem unsafe.Pointer, c *hchan) (selected, received bool) {"),
+	interruptAt("runtime/select.go", "nsends, nrecvs int, block bool) (int, bool) {"),
 
 	// An interrupted goroutine may hold another mutex, so virtual time must pass while others wait for that mutex.
 	// A deadlock then no longer stops the clock, so a timer detects it.
@@ -58,6 +76,18 @@ var commonEdits = []edit{
 	// The default value of a lock has the host's name and the process ID.
 	{"os/exec.go", "return syscall.Getpid()", "return 1"},
 	{"os/sys.go", "return hostname()", `return "simulated", nil`},
+}
+
+// These statements begin a function, and offer its caller to the suite for an interrupt.
+const (
+	interruptBefore = " runtime.SimInterrupt(sys.GetCallerPC());"
+	interruptAfter  = " defer" + interruptBefore
+	interruptAround = interruptBefore + interruptAfter
+)
+
+// interruptAt allows interrupts before and after a function of package runtime, whose header ends with the given text.
+func interruptAt(file, header string) edit {
+	return edit{file, header, header + strings.ReplaceAll(interruptAround, "runtime.", "")}
 }
 
 // fixedHashKey ends the setup of hashing early, so that hashes depend neither on the process nor on the CPU.
