@@ -79,7 +79,8 @@ func TestChunksDoNotPileUpWhileTheDiskHangs(t *testing.T) {
 				r.chunkStored(nil)
 			}
 			for k, reply := range replies {
-				assert.Equal(t, k < replica.MaxWaitingChunks, reply.Offset == 4, "whether request %d got a reply", k)
+				isNewest := k == len(replies)-1 // The leader would wait for its timeout if it got no reply to this one.
+				assert.Equal(t, k < replica.MaxWaitingChunks || isNewest, reply.Offset == 4, "whether request %d got a reply", k)
 			}
 
 			retry := r.receiveChunk(1, m, 0, "0123", 8)

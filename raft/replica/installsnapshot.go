@@ -20,6 +20,9 @@ type chunks struct {
 	// element lists the replies that wait for the chunk: the reply to the chunk itself, and the
 	// replies to any retries. Calling a function passes its reply to replyWhenDurable.
 	storing [][]func()
+	// postponed handles the newest request for which storing had no room, or is nil. The leader
+	// waits only for its newest request, and would repeat a dropped one only after a long timeout.
+	postponed func()
 }
 
 // maxWaitingChunks limits the InstallSnapshot requests that wait in chunks.storing. A leader sends one
@@ -79,9 +82,13 @@ func (p *Replica) handleInstallSnapshotReply(from raft.NodeID, a raft.InstallSna
 
 // InstallSnapshot handles a chunk of the leader's snapshot. It calls done with the reply once the
 // chunk is stored and all earlier Saves are durable. It drops a request with a forged term, as
-// RequestVote does. It also drops a request while too many earlier ones wait for the disk.
+// RequestVote does. While too many requests wait for the disk, it drops all further ones but the newest.
 func (p *Replica) InstallSnapshot(a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply)) {
-	if p.isForged(a.Term) || p.chunks.waiting() >= maxWaitingChunks {
+	if p.isForged(a.Term) {
+		return
+	}
+	if p.chunks.waiting() >= maxWaitingChunks {
+		p.chunks.postponed = func() { p.InstallSnapshot(a, done) }
 		return
 	}
 	reply, store := p.raft.HandleInstallSnapshot(a)
@@ -120,6 +127,12 @@ func (p *Replica) chunkStored(reply *raft.InstallSnapshotReply, err error) {
 		queueReply()
 	}
 	p.chunks.storing = p.chunks.storing[1:]
+
+	postponed := p.chunks.postponed
+	p.chunks.postponed = nil
+	if postponed != nil && !p.closed {
+		postponed()
+	}
 }
 
 // restoreSnapshot runs after the last chunk of the snapshot with the given index and term. The
