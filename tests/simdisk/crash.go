@@ -76,7 +76,7 @@ func (f *inode) crash(rand Rand, policy CrashPolicy) {
 	for k := len(f.pending) - 1; k >= 0; k-- {
 		c := f.pending[k]
 		f.size -= c.growth
-		f.poke(f.history[c.at:c.at+c.n], c.off)
+		f.poke(c.replaced(), c.off)
 	}
 	keep := 0
 	if policy == KeepPrefix {
@@ -89,17 +89,18 @@ func (f *inode) crash(rand Rand, policy CrashPolicy) {
 	for _, c := range f.pending {
 		switch {
 		case c.fate == fateDurable || policy == KeepAll:
-			f.redo(c, 0, c.n)
+			f.redo(c, 0, len(c.written))
 		case policy == KeepPrefix:
 			if keep > 0 {
-				f.redo(c, 0, min(keep, c.n))
+				f.redo(c, 0, min(keep, len(c.written)))
 			}
 			keep -= c.weight()
 		case policy == KeepSectors:
 			f.redoSectors(rand, c)
 		}
 	}
-	f.pending, f.history, f.failed = f.pending[:0], f.history[:0], false
+	f.forgetPending()
+	f.failed = false
 	f.clearBeyond()
 }
 
@@ -108,14 +109,13 @@ func (c byteChange) weight() int {
 	if c.growth > 0 {
 		return 1
 	}
-	return c.n
+	return len(c.written)
 }
 
 // redo applies a size change again, or a byte range of a write.
 func (f *inode) redo(c byteChange, from, to int) {
 	f.size = max(f.size, c.size)
-	written := f.history[c.at+c.n : c.at+2*c.n]
-	f.poke(written[from:to], c.off+int64(from))
+	f.poke(c.written[from:to], c.off+int64(from))
 }
 
 func (f *inode) redoSectors(rand Rand, c byteChange) {
@@ -125,8 +125,8 @@ func (f *inode) redoSectors(rand Rand, c byteChange) {
 		}
 		return
 	}
-	for from := 0; from < c.n; {
-		to := min(c.n, from+SectorBytes-int((c.off+int64(from))%SectorBytes))
+	for from := 0; from < len(c.written); {
+		to := min(len(c.written), from+SectorBytes-int((c.off+int64(from))%SectorBytes))
 		if rand.IntN(2) == 1 {
 			f.redo(c, from, to)
 		}

@@ -19,9 +19,6 @@ type inode struct {
 	size    int64
 	pages   []*page
 	pending []byteChange
-	// history holds the old and then the new bytes of each pending write, in one buffer that is
-	// reused after each Sync: a simulation writes millions of records.
-	history []byte
 	// failed is set if a Sync has failed since the last crash. In that case, pending also holds changes that no
 	// later Sync makes durable.
 	failed bool
@@ -29,12 +26,12 @@ type inode struct {
 
 // byteChange is an unsynced write or, if growth is not 0, a change of size.
 type byteChange struct {
-	growth int64 // bytes by which the size grew
-	size   int64 // the size it grew to
-	off    int64
-	n      int // bytes written
-	at     int // their offset in inode.history
-	fate   fate
+	growth  int64 // bytes by which the size grew
+	size    int64 // the size it grew to
+	off     int64
+	written []byte
+	old     []byte // what the write replaced, without the part beyond the file's pages, which was zeros
+	fate    fate
 }
 
 type fate uint8
@@ -44,6 +41,13 @@ const (
 	fateDurable              // synced, but still listed because an earlier change was lost
 	fateLost                 // a failed Sync covered it: it never becomes durable
 )
+
+// replaced returns all the bytes that a write replaced.
+func (c byteChange) replaced() []byte {
+	all := make([]byte, len(c.written))
+	copy(all, c.old)
+	return all
+}
 
 func (f *inode) readAt(p []byte, off int64) {
 	for len(p) > 0 {
@@ -101,13 +105,10 @@ func (f *inode) writeAt(p []byte, off int64) {
 		return
 	}
 	f.grow(off + int64(len(p)))
-	at := len(f.history)
-	if at+2*len(p) > cap(f.history) { // append would grow a large buffer in small steps, and copy it each time
-		f.history = slices.Grow(f.history, at+2*len(p))
-	}
-	f.history = append(append(f.history, p...), p...)
-	f.readAt(f.history[at:at+len(p)], off)
-	f.pending = append(f.pending, byteChange{off: off, n: len(p), at: at})
+	inPages := int64(len(f.pages))*pageBytes - off
+	old := make([]byte, min(max(inPages, 0), int64(len(p))))
+	f.readAt(old, off)
+	f.pending = append(f.pending, byteChange{off: off, written: slices.Clone(p), old: old})
 	f.poke(p, off)
 }
 
@@ -122,7 +123,13 @@ func (f *inode) sync() {
 		}
 		return
 	}
-	f.pending, f.history = f.pending[:0], f.history[:0]
+	f.forgetPending()
+}
+
+// forgetPending keeps the list's memory for reuse, but frees the bytes of its writes.
+func (f *inode) forgetPending() {
+	clear(f.pending)
+	f.pending = f.pending[:0]
 }
 
 // failSync models a failed fsync on Linux, which marks the dirty pages as clean. Readers still see the data and

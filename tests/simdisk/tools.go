@@ -17,10 +17,13 @@ func (d *Disk) Corrupt(name string, offset int64, mask byte) {
 	f.readAt(b[:], offset)
 	b[0] ^= mask
 	f.poke(b[:], offset)
-	for _, c := range f.pending {
-		if k := offset - c.off; k >= 0 && k < int64(c.n) {
-			f.history[c.at+int(k)] ^= mask
-			f.history[c.at+c.n+int(k)] ^= mask
+	for number, c := range f.pending {
+		if k := offset - c.off; k >= 0 && k < int64(len(c.written)) {
+			c.old = c.replaced()
+			c.old[k] ^= mask
+			c.written = slices.Clone(c.written) // A clone of the disk shares these bytes.
+			c.written[k] ^= mask
+			f.pending[number] = c
 		}
 	}
 }
@@ -116,7 +119,7 @@ func (d *Disk) Clone(rand Rand) *Disk {
 }
 
 func (f *inode) clone() *inode {
-	c := &inode{size: f.size, failed: f.failed, pending: slices.Clone(f.pending), history: slices.Clone(f.history)}
+	c := &inode{size: f.size, failed: f.failed, pending: slices.Clone(f.pending)}
 	for _, p := range f.pages {
 		if p != nil {
 			copied := *p

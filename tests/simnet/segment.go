@@ -123,11 +123,19 @@ func (c *conn) receive(s segment) {
 	case c.closed:
 		c.abort()
 	case s.kind == payload:
-		c.received = append(c.received, s.data...)
-		c.reading.changed.Broadcast()
+		c.deliver(s.data)
 	default:
 		c.shakeHands(s.kind)
 	}
+}
+
+func (c *conn) deliver(data []byte) {
+	if len(c.received) == 0 { // This is the usual case, and needs no copy.
+		c.received = data
+	} else {
+		c.received = append(c.received, data...)
+	}
+	c.reading.changed.Broadcast()
 }
 
 func (c *conn) shakeHands(kind segmentKind) {
