@@ -33,7 +33,8 @@ var commonEdits = []edit{
 
 	// The order of a map depends only on its keys and their history.
 	{"runtime/rand.go", "func rand() uint64 {", "func rand() uint64 { if simulating() { return simSeed };"},
-	{"internal/runtime/maps/*.go", "typ.Hasher(", "simHashMask(typ) & typ.Hasher("},
+	{"internal/runtime/maps/*.go", "typ.Hasher(", "simHasher(typ)("},
+	{"runtime/mheap.go", "case _KindSpecialBubble:", "case _KindSpecialBubble, simKindSpecialHash:"},
 
 	// Real time does not influence the scheduler: it neither preempts a goroutine, nor favors the global queue
 	// after a number of switches, nor hands a mutex to a waiter that has starved.
@@ -73,6 +74,10 @@ var commonEdits = []edit{
 	{"runtime/runtime2.go", "return isIdleInSynctest[w]", "return isIdleInSynctest[w] || simSeed != 0 && w.isMutexWait()"},
 	{"runtime/sema.go", "reason waitReason) {", "reason waitReason) { if t := simDeadlockTimer(reason); t != nil { defer t.stop() };"},
 
+	// Each seed is a short process, which would spend a fifth of its time on the page faults of a fresh heap.
+	{"runtime/mem_linux.go", "func sysMapOS(v unsafe.Pointer, n uintptr, vmaName string) {",
+		"func sysMapOS(v unsafe.Pointer, n uintptr, vmaName string) { defer sysHugePageOS(v, n);"},
+
 	// The default value of a lock has the host's name and the process ID.
 	{"os/exec.go", "return syscall.Getpid()", "return 1"},
 	{"os/sys.go", "return hostname()", `return "simulated", nil`},
@@ -93,6 +98,9 @@ func interruptAt(file, header string) edit {
 // fixedHashKey ends the setup of hashing early, so that hashes depend neither on the process nor on the CPU.
 const fixedHashKey = " hashkey = [4]uintptr{0x243f6a89, 0x13198a2f, 0x299f31d1, 0x6c4e6c89}; return;"
 
+// hashPointerKey is for the map functions that do not call the map's hash function.
+const hashPointerKey = "if simHasPointerKey(typ) { hash = simHashPointer(abi.NoEscape(unsafe.Pointer(&key)), 0) }"
+
 // releaseEdits has the further edits for each supported release of Go. In another release, all edits might still
 // match, and yet miss a new source of randomness.
 var releaseEdits = map[string][]edit{
@@ -101,7 +109,7 @@ var releaseEdits = map[string][]edit{
 	},
 	"go1.27": {
 		{"internal/runtime/maps/runtime_alg.go", "func AlgInit() {", "func AlgInit() {" + fixedHashKey},
-		{"internal/runtime/maps/runtime_fast??.go", "hash = memHash", "hash = simHashMask(typ) & memHash"},
+		{"internal/runtime/maps/runtime_fast??.go", "if memHashAESImplemented &&", hashPointerKey + " else if memHashAESImplemented &&"},
 	},
 }
 
