@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"runtime"
 	"slices"
 	"strings"
@@ -30,6 +31,7 @@ type campaign struct {
 	finished     int
 	virtual, cpu time.Duration
 	checked      map[string]int
+	reached      map[history.Limit]bool
 	injected     int    // faults
 	shown        *trial // the first of the most relevant seeds
 }
@@ -55,6 +57,7 @@ func (c *campaign) relevance(r trial) int {
 func (c *campaign) run() history.Result {
 	c.began, c.lastProgress = time.Now(), time.Now()
 	c.checked = map[string]int{}
+	c.reached = map[history.Limit]bool{}
 	testkit.Concurrently(runtime.GOMAXPROCS(0), func(int) {
 		for seed, more := c.next(); more; seed, more = c.next() {
 			c.add(c.runRepeatedly(seed))
@@ -67,7 +70,7 @@ func (c *campaign) run() history.Result {
 	if len(r.Violations) > 0 && c.until == "" && c.repeat == 1 && !hangs {
 		r = c.explain(r)
 	}
-	r.Seeds, r.Checked = c.finished, c.checked
+	r.Seeds, r.Checked, r.Reached = c.finished, c.checked, c.reached
 	return r.Result
 }
 
@@ -124,6 +127,7 @@ func (c *campaign) add(r trial) {
 	for guarantee, count := range r.Checked {
 		c.checked[guarantee] += count
 	}
+	maps.Copy(c.reached, r.Reached)
 	c.injected += len(r.Faults)
 	if c.shown == nil || c.relevance(r) > c.relevance(*c.shown) {
 		c.shown = &r

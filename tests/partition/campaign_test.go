@@ -2,6 +2,7 @@ package partition
 
 import (
 	"io"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -48,4 +49,11 @@ func leak(forever chan struct{}) { <-forever }
 func TestLeakedGoroutineIsReported(t *testing.T) {
 	assert.Empty(t, runInBubble(t, func(*testing.T) {}))
 	assert.Contains(t, runInBubble(t, func(*testing.T) { go leak(make(chan struct{})) }), "partition.leak")
+}
+
+func TestViolationOfAChildSurvivesItsCrash(t *testing.T) {
+	output := `violation {"Guarantee":"locks","Summary":"two holders"}` + "\npanic: boom\n"
+	r, rest := new(campaign).readResult(1, output, filepath.Join(t.TempDir(), "missing"))
+	assert.Equal(t, []history.Violation{{Guarantee: history.Locks, Summary: "two holders"}}, r.Violations)
+	assert.Equal(t, "panic: boom\n", rest)
 }

@@ -8,10 +8,11 @@
 //
 //	       partition          the flags, the campaign and shrinking
 //	       │       │
-//	   nemesis     │          the faults
-//	       │       │
-//	   workload    │          the clients of each guarantee, with its checker
-//	       │       │
+//	    nemesis    │          the faults
+//	    │     │    │
+//	latency   │    │          a steady load, and the bound for its requests
+//	    │ workload │          the clients of each other guarantee, with its checker
+//	    │     │    │
 //	      run      │          one run: its clock, its clients and its record
 //	     │   │     │
 //	cluster model report      the nodes; the judge of reads and writes; the verdicts for a reader

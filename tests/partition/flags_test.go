@@ -76,7 +76,11 @@ func possibleFaults() []nemesis.Fault {
 	if flags.backend == history.ProcessesBackend {
 		return nemesis.CommonFaults()
 	}
-	return nemesis.VirtualFaults(cluster.World{Nodes: cmp.Or(flags.nodes, 3), Tokens: true, ClusterVersion: raft.OldestVersion})
+	faults := nemesis.VirtualFaults(cluster.World{Nodes: cmp.Or(flags.nodes, 3), Tokens: true, ClusterVersion: raft.OldestVersion})
+	for _, w := range []cluster.World{{Timed: true}, {Crowded: true}, {Crowded: true, SmallMachines: true}} {
+		faults = append(faults, nemesis.FeaturedDrills(w)...)
+	}
+	return faults
 }
 
 func listFaults(faults []nemesis.Fault) string {

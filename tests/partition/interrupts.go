@@ -21,8 +21,9 @@ const (
 	// well below the election timeout, because the checkers count an interrupted node as healthy.
 	longestInterrupt = 16 * time.Millisecond
 	// restFactor limits the share of the time for which a site is interrupted. A fixed probability would either
-	// choke the busy sites, or hardly ever reach the sites that run once per election.
-	restFactor = 10
+	// choke the busy sites, or hardly ever reach the sites that run once per election. The Raft loop passes
+	// many sites, and must not miss so many ticks that its timers are late.
+	restFactor = 25
 )
 
 var shippedFolders = []string{"raft", "kvstore", "rpc", "httpapi", "cmd"}
@@ -38,10 +39,17 @@ type interrupter struct {
 	seed uint64
 	only []string // if not empty, the lines to interrupt, in place of those that the seed picks
 	root string   // the prefix of the project's source files
-	// A nil site is never interrupted. byPC only caches byLine: inlining gives a line several addresses, and a
-	// debugger's build must make the same choices without inlining.
+	// A nil site is never interrupted. cache only speeds up byLine: inlining gives a line several addresses, and a
+	// debugger's build must make the same choices without inlining. A map by address would take a tenth of a run's time.
 	byLine map[string]*site
-	byPC   map[uintptr]*site
+	cache  [cacheSize]cachedSite
+}
+
+const cacheSize = 1 << 16
+
+type cachedSite struct {
+	pc   uintptr
+	site *site
 }
 
 func newInterrupter(seed uint64, only []string) *interrupter {
@@ -50,19 +58,18 @@ func newInterrupter(seed uint64, only []string) *interrupter {
 	if !found { // With a wrong root, no line would count as shipped code, and nothing would be interrupted.
 		panic("newInterrupter cannot find the project's root, because its file has moved to " + file)
 	}
-	return &interrupter{seed: seed, only: only, root: root, byLine: map[string]*site{}, byPC: map[uintptr]*site{}}
+	return &interrupter{seed: seed, only: only, root: root, byLine: map[string]*site{}}
 }
 
 // atSite runs at each use of a mutex, an atomic variable or a channel. pc is the address of that use.
 func (i *interrupter) atSite(pc uintptr) {
-	s, known := i.byPC[pc]
-	if !known {
+	cached := &i.cache[pc%cacheSize]
+	if cached.pc != pc {
 		frame, _ := runtime.CallersFrames([]uintptr{pc}).Next()
-		s = i.siteAt(frame)
-		i.byPC[pc] = s
+		*cached = cachedSite{pc, i.siteAt(frame)}
 	}
-	if s != nil {
-		s.interrupt()
+	if cached.site != nil {
+		cached.site.interrupt()
 	}
 }
 
@@ -86,7 +93,8 @@ func (i *interrupter) siteAt(frame runtime.Frame) *site {
 	}
 	if isPicked {
 		i.byLine[line] = &site{rand: choices}
-		siteMessage.send(history.Site{Line: line, Function: strings.TrimPrefix(frame.Function, "dbdb/")})
+		function, _, _ := strings.Cut(strings.TrimPrefix(frame.Function, "dbdb/"), ".deferwrap")
+		siteMessage.send(history.Site{Line: line, Function: function})
 	}
 	return i.byLine[line]
 }

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"context"
 	"os"
 	"os/exec"
 	"sync"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"dbdb/kvstore"
+	"dbdb/kvstore/cluster"
 	"dbdb/tests/partition/model"
 	"dbdb/tests/partition/report"
 
@@ -39,6 +41,31 @@ func TestTheSeededRuntimeInterruptsOnlyShippedCode(t *testing.T) {
 	needSeededRuntime(t)
 	assert.Positive(t, timeInterrupted(t, func() { kvstore.New().Applied() }))
 	assert.Zero(t, timeInterrupted(t, func() { new(model.History).WritesSoFar() }))
+}
+
+func TestTheSeededRuntimeInterruptsWithoutAMutex(t *testing.T) {
+	needSeededRuntime(t)
+	// The only synchronization in Pause is a select statement.
+	assert.Positive(t, timeInterrupted(t, func() { cluster.Pause(context.Background(), 0) }))
+}
+
+// Bursts put thousands of contexts and connections into maps.
+func TestTheSeededRuntimeOrdersLargeMapsOfPointers(t *testing.T) {
+	needSeededRuntime(t)
+	order := func() (numbers []int) {
+		seedRuntime(1, nil)
+		synctest.Test(t, func(*testing.T) {
+			set := map[*int]bool{}
+			for k := range 5000 {
+				set[&k] = true
+			}
+			for number := range set {
+				numbers = append(numbers, *number)
+			}
+		})
+		return numbers
+	}
+	assert.Equal(t, order(), order())
 }
 
 func TestTheSeededRuntimeEndsADeadlockWithItsStacks(t *testing.T) {

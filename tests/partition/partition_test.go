@@ -90,7 +90,7 @@ func runCampaign(t *testing.T, progress io.Writer) history.Result {
 		c.duration = 0
 	}
 	r := c.run()
-	r.Partial = flags.seeds != 0 && flags.seeds < enoughSeeds || flags.faults != ""
+	r.Partial = flags.seeds != 0 && flags.seeds < enoughSeeds || flags.faults != "" || flags.only != ""
 	if c.injected == 0 && flags.only == "" && !r.Failed() {
 		t.Error("no seed's world allowed any of the selected faults")
 	}

@@ -27,7 +27,7 @@ var seedRuntime func(seed uint64, atSite func(pc uintptr))
 func simulate(t *testing.T, o options) history.Result {
 	whole := o.world(o.seed)
 	w := reduceWorld(whole, o.includes)
-	faults := o.selectFaults(nemesis.VirtualFaults(whole))
+	faults := nemesis.DrawFaults(o.seed, o.selectFaults(nemesis.FeaturedDrills(whole)), o.selectFaults(nemesis.VirtualFaults(whole)))
 	// Create the directory before seeding the runtime. Otherwise its name would repeat, and could collide with the
 	// directory of an interrupted run.
 	dir := t.TempDir()

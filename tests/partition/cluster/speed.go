@@ -11,6 +11,15 @@ const (
 	slowestFsync = 2 * time.Second * 2 / 3 // simdisk adds up to a half, so an fsync takes up to 2 s
 )
 
+// ClientDelay is the one-way delay between the clients and the nodes.
+const ClientDelay = 100 * time.Microsecond
+
+// LongestRoundTrip returns the round trip of a link with this one-way delay, and with the most jitter.
+func LongestRoundTrip(delay time.Duration) time.Duration { return 2 * delay * 5 / 4 }
+
+// LongestFsync returns the duration of an fsync with the most jitter.
+func (w World) LongestFsync() time.Duration { return w.Fsync * 3 / 2 }
+
 // slowDown gives a world slow links, slow disks or both.
 func (w *World) slowDown(r *rand.Rand) {
 	w.Slow = true
@@ -36,7 +45,7 @@ func (w World) Steps(count time.Duration) time.Duration {
 	if !w.Slow {
 		return 0
 	}
-	return count * (2*w.Delay*5/4 + w.Fsync*3/2)
+	return count * (LongestRoundTrip(w.Delay) + w.LongestFsync())
 }
 
 // LeaseTTL extends a TTL, so that a lease outlasts the requests that acquire it. A TTL is whole seconds.

@@ -67,6 +67,7 @@ type Virtual struct {
 
 // NewVirtual creates the machines of a world, and their credentials in dir. It starts no node.
 func NewVirtual(seed uint64, w World, dir string, out Output) *Virtual {
+	limitMachine(w)
 	v := &Virtual{
 		world: w, output: out, secrets: newCredentials(dir, w), rand: Stream(seed, machineStream), network: simnet.New(seed),
 		history: sha256.New(), links: NewLinks(w.Nodes), slowNodes: map[int]simnet.Link{},
@@ -115,7 +116,7 @@ func (v *Virtual) NewGuest(name string, host int) *VirtualNode {
 // link returns the current state of the link between two hosts.
 func (v *Virtual) link(fromHost, toHost netip.Addr) simnet.Link {
 	from, to := int(fromHost.As4()[3])-1, int(toHost.As4()[3])-1
-	link := simnet.Link{Delay: 100 * time.Microsecond}
+	link := simnet.Link{Delay: ClientDelay}
 	if v.world.SmallWindow && toHost == simnet.Host(clientHost) {
 		link.Window = 1 << 10
 	}

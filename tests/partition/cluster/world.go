@@ -15,11 +15,16 @@ import (
 // fast one, and a run with every feature at once would test none of them deeply.
 type World struct {
 	Nodes int
+	// Some worlds have a purpose, which fixes some of their settings.
+	Timed   bool // nothing but the links and disks delays a request, so its latency can be judged exactly
+	Crowded bool // a burst fills one of the limits
+
 	// The machines.
-	Delay, Fsync time.Duration // the one-way delay between nodes, and the duration of an fsync
-	Slow         bool          // links or disks approach the documented limits: see speed.go
-	SmallWindow  bool          // a client that stops reading blocks the node after 1 KiB
-	Interrupts   bool          // goroutines are interrupted where they synchronize: see tests/partition/interrupts.go
+	Delay, Fsync  time.Duration // the one-way delay between nodes, and the duration of an fsync
+	Slow          bool          // links or disks approach the documented limits: see speed.go
+	SmallMachines bool          // they have little memory and few files: see machine.go
+	SmallWindow   bool          // a client that stops reading blocks the node after 1 KiB
+	Interrupts    bool          // goroutines are interrupted where they synchronize: see tests/partition/interrupts.go
 
 	// The servers. A zero value is the product's default.
 	Tokens, TLS       bool
@@ -80,11 +85,33 @@ func DrawWorld(seed uint64) World {
 		}
 	}
 	w.Balanced = oneIn(4)
-	if seed%8 == 0 { // only every eighth seed, because a slow world takes longer to simulate
+	w.Interrupts = true
+	// The seeds take turns, so that even a short campaign has worlds for each purpose.
+	switch seed % WorldsPerRound {
+	case 0:
 		w.slowDown(r)
+	case 2, 6:
+		w.Timed = true
+		w.Interrupts = false
+		w.SnapshotBytes = 0 // A new WAL segment costs several fsyncs, so it must be as rare as in production.
+		w.makeRoom()
+	case 3, 7:
+		w.Crowded = true
+		w.SmallMachines = seed%WorldsPerRound == 3
+		w.TLS = w.TLS && w.SmallMachines // Thousands of handshakes are slow to simulate.
+		w.makeRoom()
 	}
-	w.Interrupts = !oneIn(4)
 	return w
+}
+
+// WorldsPerRound is the number of consecutive seeds that have worlds for all purposes.
+const WorldsPerRound = 8
+
+// makeRoom removes the settings that may reject a request of a healthy cluster.
+func (w *World) makeRoom() {
+	w.Quota = 0
+	w.IdempotencyWindow = 0
+	w.ClusterVersion = 0
 }
 
 // Runs reports whether the world has the workload of a guarantee.
@@ -117,6 +144,7 @@ func (w World) String() string {
 		}
 	}
 	describe(w.Delay != 0, fmt.Sprintf("links of %v, fsync of %v", w.Delay, w.Fsync))
+	describe(w.SmallMachines, "small machines")
 	describe(w.SmallWindow, "small socket buffers")
 	describe(w.Interrupts, "interrupts")
 	describe(w.Tokens, "tokens")

@@ -21,6 +21,8 @@ const (
 	Errors          = "errors"
 	Identity        = "identity"
 	Registrations   = "registrations"
+	Latency         = "latency"
+	Overload        = "overload"
 )
 
 // Guarantee is a documented promise. Package workload has the code that exercises and checks it.
@@ -51,5 +53,7 @@ func Guarantees() []Guarantee {
 		{Errors, "An error of the Go client describes its own request", true},
 		{Identity, "The Go client never mistakes another cluster for its own", true},
 		{Registrations, "Live instances stay listed, dead ones expire, and no other key is touched", true},
+		{Latency, "Requests take little longer than their round trips and fsyncs", true},
+		{Overload, "At its limits a node answers truthfully, and afterwards it has all its capacity again", true},
 	}
 }

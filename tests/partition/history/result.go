@@ -22,6 +22,7 @@ type Result struct {
 	Rerun      string
 	Duration   time.Duration
 	Checked    map[string]int // operations, by guarantee
+	Reached    map[Limit]bool
 	Violations []Violation
 	Faults     []Span
 	Outages    []Span // without a healthy, connected majority
@@ -32,7 +33,7 @@ type Result struct {
 	Race []Site
 	// Hash is a hash of all that the network delivered, and when. Only the virtual backend has one.
 	Hash string
-	// Seeds is the size of the campaign that this run stands for. Checked is then the campaign's total.
+	// Seeds is the size of the campaign that this run stands for. Checked and Reached are then the campaign's totals.
 	Seeds int
 	// Partial is set if the command line selected a few seeds or faults, which need not exercise every guarantee.
 	Partial bool
@@ -113,9 +114,9 @@ func (r Result) Verdict(g Guarantee) string {
 	return notExercised
 }
 
-// Failed reports whether a guarantee was violated, or should have been exercised and was not.
+// Failed reports whether a guarantee was violated, or whether a guarantee or limit should have been exercised and was not.
 func (r Result) Failed() bool {
-	return slices.ContainsFunc(Guarantees(), func(g Guarantee) bool {
+	return len(r.MissedLimits()) > 0 || slices.ContainsFunc(Guarantees(), func(g Guarantee) bool {
 		return r.Verdict(g) != pass && r.Verdict(g) != notChecked
 	})
 }

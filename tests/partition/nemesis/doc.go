@@ -9,7 +9,7 @@
 //     n.hold lets time pass. The nemesis holds the last state too, and then heals all nodes and links.
 //     restartInPartition in faults.go is a short example.
 //  2. List it in [CommonFaults] or [VirtualFaults], as in {"stutter of %s", leaderNode, stutter}. The %s stands for the
-//     victim, and the second field says which node that is.
+//     victim, and the second field says which node that is. A drill that is slow to simulate belongs in [FeaturedDrills].
 //  3. Run it alone, with a part of its name: make partition FLAGS='-backend virtual -seeds 10 -faults NAME'
 //
 // Draw random choices from n.rand, so that a seed repeats them.

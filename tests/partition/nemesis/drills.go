@@ -42,6 +42,14 @@ func VirtualFaults(w cluster.World) []Fault {
 		add(2, Fault{"failure of %s behind a load balancer", followerNode, failBehindBalancer})
 		add(1, Fault{"waiters that give up, at %s", anyMember, abandonQueue})
 	}
+	if w.HasRoom() {
+		add(3, Fault{"burst of reads at distant %s", anyMember, readInBurst})
+		add(1, Fault{"burst of expiring keys, through %s", anyMember, expireInBurst})
+	}
+	// With small WAL segments, most writes need several fsyncs. A slow disk would then fall behind a steady load.
+	if w.HasRoom() && w.ClusterVersion == 0 && (w.Timed || w.Fsync <= 5*time.Millisecond) {
+		add(4, steadyLoad)
+	}
 	if w.Tokens {
 		add(8, Fault{"revocation of a token at all nodes, %s first", anyNode, revokeToken})
 	}
@@ -52,6 +60,17 @@ func VirtualFaults(w cluster.World) []Fault {
 		add(8, Fault{"finalization of an upgrade, with distant %s", followerNode, finalizeUpgrade})
 	}
 	return faults
+}
+
+// FeaturedDrills returns the drills for which a world was made, if any. Each seed injects one of them, in turn.
+func FeaturedDrills(w cluster.World) []Fault {
+	switch {
+	case w.Timed:
+		return []Fault{steadyLoad, changingRoundTrip, distantLeader}
+	case w.Crowded:
+		return bursts(w)
+	}
+	return nil
 }
 
 // awaitFreshConnections waits until the connections that earlier faults have stalled are replaced.

@@ -81,9 +81,9 @@ func (n *Nemesis) StartCluster() bool {
 
 func (n *Nemesis) upTo(d time.Duration) time.Duration { return time.Duration(n.rand.Int64N(int64(d))) }
 
-// InjectAll draws the faults of a seed from the given ones, and injects and heals one after another.
+// InjectAll injects and heals the faults of a seed, one after another.
 func (n *Nemesis) InjectAll(faults []Fault) {
-	for _, f := range drawFaults(n.Seed, faults) {
+	for _, f := range faults {
 		n.faultNumber++
 		part := fmt.Sprint("fault:", n.faultNumber)
 		if n.Ctx.Err() == nil && n.includes(part) {
@@ -99,11 +99,17 @@ func (n *Nemesis) InjectAll(faults []Fault) {
 // FaultsPerSeed keeps a run short, so that a failing one is quick to replay and to read.
 const FaultsPerSeed = 4
 
-func drawFaults(seed uint64, faults []Fault) (drawn []Fault) {
+// DrawFaults returns the faults of a seed: one of the featured drills, and others at random.
+func DrawFaults(seed uint64, featured, others []Fault) (drawn []Fault) {
 	r := cluster.Stream(seed, cluster.ScheduleStream)
-	for len(faults) > 0 && len(drawn) < FaultsPerSeed { // -faults may select none that fits the world
-		drawn = append(drawn, cluster.OneOf(r, faults...))
+	if len(featured) > 0 {
+		turn := seed / cluster.WorldsPerRound
+		drawn = append(drawn, featured[turn%uint64(len(featured))])
 	}
+	for len(others) > 0 && len(drawn) < FaultsPerSeed { // -faults may select none that fits the world
+		drawn = append(drawn, cluster.OneOf(r, others...))
+	}
+	r.Shuffle(len(drawn), func(a, b int) { drawn[a], drawn[b] = drawn[b], drawn[a] })
 	return drawn
 }
 

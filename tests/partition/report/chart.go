@@ -15,7 +15,7 @@ import (
 const (
 	plotLeft, plotWidth = 70.0, 1020.0
 	laneHeight          = 22.0
-	chartHeight         = 120.0
+	chartHeight         = 140.0
 	gap                 = 26.0
 )
 
@@ -92,12 +92,13 @@ func (t *chart) drawLanes() {
 	}
 }
 
-// drawLatency has a logarithmic scale from 1 ms to 10 s.
+// drawLatency has a logarithmic scale from 100 µs to 10 s.
 func (t *chart) drawLatency(top float64) {
+	const shortest, decades = 100 * time.Microsecond, 5
 	y := func(d time.Duration) float64 {
-		return top + chartHeight*(1-min(max(math.Log10(float64(d)/1e6)/4, 0), 1))
+		return top + chartHeight*(1-min(max(math.Log10(float64(d)/float64(shortest))/decades, 0), 1))
 	}
-	for d := time.Millisecond; d <= 10*time.Second; d *= 10 {
+	for d := shortest; d <= 10*time.Second; d *= 10 {
 		t.gridLine(y(d), d.String())
 	}
 	t.label("start", plotLeft, top-6, "Latency")
@@ -108,6 +109,16 @@ func (t *chart) drawLatency(top float64) {
 				t.printf(`<circle class="%s" cx="%.1f" cy="%.1f" r="1.8"/>`, []string{"retried", "p99", "median"}[class], x, y(d))
 			}
 		}
+		if b.Bound == 0 {
+			continue
+		}
+		const width = plotWidth / history.BucketCount
+		t.printf(`<rect class="bound" x="%.1f" y="%.1f" width="%.1f" height="2"/>`, x-width/2, y(b.Bound)-1, width)
+		class := "timed"
+		if b.Timed > b.Bound {
+			class = "late"
+		}
+		t.printf(`<circle class="%s" cx="%.1f" cy="%.1f" r="2.2"><title>%v, with a bound of %v</title></circle>`, class, x, y(b.Timed), b.Timed, b.Bound)
 	}
 }
 

@@ -68,3 +68,28 @@ func TestViolationEndsTheSummaryAndBeginsTheReport(t *testing.T) {
 	require.NoError(t, reportTemplate.Execute(&page, results))
 	assert.Regexp(t, `</h1>(\s|<[^>]*>)*stability is violated`, page.String())
 }
+
+func TestRaceComesFirstAndAPanicDoesNotHideTheViolation(t *testing.T) {
+	results := []history.Result{{
+		Race: []history.Site{{Line: "kvstore/queue.go:101", Function: "kvstore.AwaitTurn"}},
+		Violations: []history.Violation{
+			{Guarantee: history.Locks, Summary: "two holders"},
+			{Guarantee: history.Stability, Summary: "panic: boom", At: history.Never},
+		},
+	}}
+	var summary, page strings.Builder
+	PrintSummary(&summary, results)
+	assert.Regexp(t, `kvstore/queue.go:101, in kvstore.AwaitTurn\nlocks is violated.*two holders\n.*panic: boom\n`, summary.String())
+	require.NoError(t, reportTemplate.Execute(&page, results))
+	assert.Regexp(t, `</h1>(\s|<[^>]*>)*Suspect a race.*kvstore/queue.go:101.*kvstore.AwaitTurn`, page.String())
+}
+
+func TestChartShowsTheTimedRequestThatIsSlowestForItsBound(t *testing.T) {
+	const ms = time.Millisecond
+	samples := []history.Sample{
+		{Op: history.Op{Call: 0, Return: 100 * ms}, Bound: 200 * ms},
+		{Op: history.Op{Call: 70 * ms, Return: 100 * ms}, Bound: 20 * ms},
+	}
+	svg := drawChart(history.Result{Duration: time.Second, Buckets: history.Summarize(samples, time.Second)})
+	assert.Regexp(t, `class="bound".*class="late".*30ms, with a bound of 20ms`, svg)
+}

@@ -33,10 +33,21 @@ func PrintSummary(out io.Writer, results []history.Result) {
 	}
 	_ = table.Flush()
 	for _, r := range results {
+		printMissedLimits(out, r)
 		if len(r.Violations) > 0 {
 			printFailure(out, r)
 			return
 		}
+	}
+}
+
+func printMissedLimits(out io.Writer, r history.Result) {
+	if len(r.MissedLimits()) == 0 {
+		return
+	}
+	fmt.Fprintf(out, "\nFAIL: none of %d seeds reached these limits, so the bursts in nemesis/bursts.go no longer test them:\n", r.Seeds)
+	for _, limit := range r.MissedLimits() {
+		fmt.Fprintln(out, "   ", limit)
 	}
 }
 

@@ -94,6 +94,15 @@ func (a *availability) of(node int) nodeAvailability {
 	return a.nodes[node]
 }
 
+// BeginBurst records that a drill overloads the cluster, until end is called.
+func (r *Run) BeginBurst() (end func()) {
+	r.burstEnd.Store(int64(history.Never))
+	return func() { r.burstEnd.Store(int64(r.Now())) }
+}
+
+// HadBurstSince reports whether a drill has overloaded the cluster at any time since then.
+func (r *Env) HadBurstSince(at time.Duration) bool { return time.Duration(r.burstEnd.Load()) > at }
+
 // LastLeader returns the node that led when a write last succeeded.
 func (r *Run) LastLeader() int {
 	a := &r.availability

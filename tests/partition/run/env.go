@@ -38,6 +38,7 @@ type Env struct {
 	availability availability
 	stalls       stalls
 	unfinished   unfinished
+	burstEnd     atomic.Int64 // when the latest burst ended, as a time.Duration; Never during a burst
 	// takenOver is the address of a node at which Go clients find another cluster, or nil.
 	takenOver atomic.Pointer[string]
 	// slowedWorld has the speeds that apply while a drill slows all links, or is nil.

@@ -154,7 +154,7 @@ func (c *HTTPClient) SendWith(header http.Header, method, path, body string) (r 
 }
 
 // Chart adds a response to the report's charts of latency and errors.
-func (c *HTTPClient) Chart(r Response) { c.addSample(r.Op, false) }
+func (c *HTTPClient) Chart(r Response) { c.addSample(history.Sample{Op: r.Op}) }
 
 // mayBeRejectedWith reports whether a valid request can get this error in the run's world.
 func (c *HTTPClient) mayBeRejectedWith(r Response) bool {

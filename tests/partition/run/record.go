@@ -26,17 +26,22 @@ func (r *Env) Record(clientName string, call func() error) history.Op {
 		o.Outcome = history.Failed
 	}
 	r.checkError(o, err)
-	r.addSample(o, true)
+	r.addSample(history.Sample{Op: o, Retried: true})
 	return o
 }
 
-func (r *Env) addSample(o history.Op, retried bool) {
+// ChartTimed adds a request with its bound to the report's chart of latency.
+func (r *Env) ChartTimed(o history.Op, bound time.Duration) {
+	r.addSample(history.Sample{Op: o, Bound: bound})
+}
+
+func (r *Env) addSample(s history.Sample) {
 	if r.over.Load() { // the burst of final reads would flatten the chart
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.samples = append(r.samples, history.Sample{End: o.Return, Latency: o.Return - o.Call, Outcome: o.Outcome, Retried: retried})
+	r.samples = append(r.samples, s)
 }
 
 // Checked counts operations that a guarantee's checker has judged.
@@ -44,6 +49,13 @@ func (r *Env) Checked(guarantee string, ops int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.result.Checked[guarantee] += ops
+}
+
+// Reach records that a request has reached one of the limits of dbdb.
+func (r *Env) Reach(limit history.Limit) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.result.Reached[limit] = true
 }
 
 // Violate reports a violation. The time of the violation is that of the last operation.

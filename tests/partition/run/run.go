@@ -33,7 +33,7 @@ type Config struct {
 func New(t *testing.T, b cluster.Backend, c Config) *Run {
 	v, _ := b.(*cluster.Virtual)
 	e := &Env{Seed: c.Seed, World: c.World, Size: c.World.Nodes, t: t, backend: b, virtual: v, begin: time.Now(), config: c}
-	e.result = history.Result{Seed: c.Seed, World: c.World.Setup(), Checked: map[string]int{}}
+	e.result = history.Result{Seed: c.Seed, World: c.World.Setup(), Checked: map[string]int{}, Reached: map[history.Limit]bool{}}
 	e.Ctx, e.abort = context.WithCancel(t.Context())
 	e.availability.nodes = make([]nodeAvailability, e.Size)
 	return &Run{Env: e, Backend: b, Virtual: v}

@@ -120,7 +120,9 @@ func (k *expiringKey) read() run.Response {
 		k.renew(http.Header{"If-Match": {`"1"`}})
 	}
 	// In virtual time, the leader's timers are never late, so its deletion precedes any later write in the log.
-	deletionIsCommitted := k.IsVirtual() && !k.uncertain && k.CommittedSince(k.stable.Return+latestExpiry)
+	// But the leader limits the deletions in flight, and its full queues may reject one, so a burst allows a delay.
+	isPunctual := k.IsVirtual() && !k.HadBurstSince(k.stable.Return)
+	deletionIsCommitted := isPunctual && !k.uncertain && k.CommittedSince(k.stable.Return+latestExpiry)
 	resp := k.Send(http.MethodGet, "/v1/kv/"+k.name, "")
 	switch {
 	case resp.Status != http.StatusOK || resp.Leadership() == "":

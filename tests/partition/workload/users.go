@@ -94,7 +94,7 @@ func useHealedCluster(r *run.Env) {
 		users = append(users, rawUser{r.NewHTTPClient(history.Linearizability, "final client", node, run.NodeTimeout), d})
 	}
 	// So much data would block a slow link during the faults. It is also slow to simulate, so few seeds have it.
-	if r.World.HasRoom() && r.Seed%32 == 31 {
+	if r.World.HasRoom() && r.Seed%32 == 29 {
 		resumeAcrossOverflow(r.NewHTTPClient(history.Watches, "late watcher", 0, run.NodeTimeout), users[1], d)
 	}
 	if r.World.HasRoom() && r.Seed%8 == 1 {

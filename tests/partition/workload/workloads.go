@@ -21,7 +21,7 @@ import (
 
 // All has the workload of each guarantee. A workload runs until the faults end, and then makes its final checks on
 // the healed cluster. The other guarantees need none: useAPI covers atomicity, and the drills of package nemesis
-// check failover, membership and upgrades.
+// check failover, membership, upgrades, latency and overload.
 var All = map[string]func(*run.Env){
 	history.Linearizability: useAPI,
 	history.ExactlyOnce:     sendLateCopies,

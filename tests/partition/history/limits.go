@@ -1,0 +1,41 @@
+package history
+
+// Limit is a limit of dbdb that a burst exceeds. A client can see when it is reached.
+type Limit string
+
+// The limits. Each has the name of the code that enforces it.
+const (
+	ClientSlots   Limit = "the Go client's calls in flight (awaitSlot)"
+	NodeRequests  Limit = "a node's requests (MaxRequests)"
+	NodeReads     Limit = "a node's reads (MaxReads)"
+	PendingCalls  Limit = "a follower's calls to its leader (maxPendingCalls)"
+	Backlog       Limit = "uncommitted entries (MaxUncommittedBytes)"
+	UnsavedBytes  Limit = "unsaved entries (MaxUnsavedBytes)"
+	WriteBudget   Limit = "large writes (writeBudget)"
+	LargeRequests Limit = "large requests (largeRequestBudget)"
+	LongRequests  Limit = "watches (MaxWatches)"
+	QueueWaits    Limit = "long polls (maxQueueWaits)"
+	QueueBytes    Limit = "lock queues (maxQueueBytes)"
+	Sessions      Limit = "sessions (MaxSessions)"
+)
+
+var limits = []Limit{
+	ClientSlots, NodeRequests, NodeReads, PendingCalls, Backlog, UnsavedBytes, WriteBudget, LargeRequests,
+	LongRequests, QueueWaits, QueueBytes, Sessions,
+}
+
+// seedsForAllLimits is so many seeds that each burst occurs at least twenty times.
+const seedsForAllLimits = 800
+
+// MissedLimits returns the limits that a long campaign has not reached. Their bursts no longer test anything.
+func (r Result) MissedLimits() (missed []Limit) {
+	if r.Seeds < seedsForAllLimits || r.Partial || len(r.Violations) > 0 {
+		return nil
+	}
+	for _, limit := range limits {
+		if !r.Reached[limit] {
+			missed = append(missed, limit)
+		}
+	}
+	return missed
+}
