@@ -77,24 +77,26 @@ func (c *campaign) run() history.Result {
 // explain shrinks a failure, and then replays it to record its steps.
 func (c *campaign) explain(r trial) trial {
 	var flags []string
+	var race *history.Race
 	if seedRuntime != nil && c.only == "" {
-		fmt.Fprintf(c.progress, "Seed %d violates %s. Shrinking it for up to %v.\n", r.Seed, r.Violations[0].Guarantee, shrinkTime)
+		fmt.Fprintf(c.progress, "Seed %d violates %s. Shrinking it for up to %.0f s.\n", r.Seed, r.Violations[0].Guarantee, shrinkTime.Seconds())
 		ctx, cancel := context.WithTimeout(context.Background(), shrinkTime)
 		defer cancel()
 		s := shrinker{best: r, run: func(v variant) trial { return c.runInChild(ctx, r.Seed, v.flags()...) }}
 		s.shrink(ctx)
-		fmt.Fprintf(c.progress, "Its faults, workloads, settings and interrupted lines have shrunk from %d to %d.\n", r.size(), s.best.size())
+		fmt.Fprintf(c.progress, "Its faults, workloads and settings have shrunk from %d to %d.\n", len(r.parts), len(s.best.parts))
 		r = s.best
+		race = s.race()
 		flags = r.flags()
+	} else if len(c.onlyLines()) == 1 && r.lastInterrupt.Number > 0 {
+		race = &history.Race{Site: r.lastInterrupt.Site, IsEnough: true}
 	}
 	replay := c.runInChild(context.Background(), r.Seed, append(flags, "-debug")...)
 	if r.failsLike(replay) { // Without the seeded runtime, the replay may pass.
 		r = replay
 	}
 	r.Rerun = c.rerunCommand(history.VirtualBackend, r.Seed, flags...)
-	if len(r.sites) <= maxRaceSites {
-		r.Race = r.sites
-	}
+	r.Race = race
 	return r
 }
 

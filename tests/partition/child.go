@@ -89,9 +89,11 @@ func (c *campaign) runInChild(ctx context.Context, seed uint64, flags ...string)
 func (c *campaign) readResult(seed uint64, output, resultFile string) (r trial, rest string) {
 	r.Result = history.Result{Backend: history.VirtualBackend, Seed: seed, Rerun: c.rerunCommand(history.VirtualBackend, seed)}
 	r.parts, output = partMessage.cut(output)
-	r.sites, output = siteMessage.cut(output)
+	interrupts, output := interruptMessage.cut(output)
+	if len(interrupts) > 0 {
+		r.lastInterrupt = interrupts[len(interrupts)-1]
+	}
 	violations, output := violationMessage.cut(output)
-	r.lines = c.onlyLines()
 	r.timing = c.timing
 	encoded, _ := os.ReadFile(resultFile)
 	if json.Unmarshal(encoded, &r.Result) == nil {

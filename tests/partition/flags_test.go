@@ -28,6 +28,7 @@ func parseFlags() error {
 	flag.StringVar(&flags.until, "until", "", "continue after violations, until this guarantee fails")
 	flag.StringVar(&flags.only, "only", "", "run only these parts of a seed, as shrinking prints them")
 	flag.Uint64Var(&flags.timing, "timing", 0, "schedule a seed's goroutines and clients differently, as shrinking prints it")
+	flag.IntVar(&flags.interrupts, "interrupts", 0, "interrupt a seed's goroutines only this many times, as shrinking does")
 	flag.BoolVar(&flags.debug, "debug", false, "with TestSeed: print the nodes' logs at debug level")
 	flag.StringVar(&flags.report, "report", "", "where to write the report (default: a temporary file, after a failure)")
 	flag.Parse()
@@ -56,8 +57,8 @@ func checkFlags() error {
 		return fmt.Errorf("-backend must be virtual or processes, not %q", flags.backend)
 	case flags.nodes != 0 && (flags.nodes < 3 || flags.nodes > 9):
 		return fmt.Errorf("-nodes must be from 3 to 9, not %d", flags.nodes)
-	case flags.seeds < 0 || flags.repeat < 1:
-		return fmt.Errorf("-seeds and -repeat must be positive")
+	case flags.seeds < 0 || flags.repeat < 1 || flags.interrupts < 0:
+		return fmt.Errorf("-seeds, -repeat and -interrupts must be positive")
 	case flags.repeat > 1 && seedRuntime == nil:
 		return fmt.Errorf("-repeat needs an exact build: make partition, without EXACT=0")
 	case flags.debug && !runsTestSeed():

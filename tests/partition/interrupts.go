@@ -2,6 +2,7 @@ package partition
 
 import (
 	"fmt"
+	"math/bits"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -30,15 +31,24 @@ var shippedFolders = []string{"raft", "kvstore", "rpc", "httpapi", "cmd"}
 
 // site is a line of shipped code that uses a mutex, an atomic variable or a channel.
 type site struct {
+	history.Site
 	rand      *rand.Rand
 	restUntil time.Time // until then, goroutines pass the site, and so overtake the interrupted goroutine
 }
 
+// interrupt is what a child tells its parent of the interrupt with this number. The first has the number 1.
+type interrupt struct {
+	history.Site
+	Number int
+}
+
 // interrupter needs no mutex itself, because the seeded runtime runs one goroutine at a time.
 type interrupter struct {
-	seed uint64
-	only []string // if not empty, the lines to interrupt, in place of those that the seed picks
-	root string   // the prefix of the project's source files
+	seed  uint64
+	only  []string // if not empty, the lines to interrupt, in place of those that the seed picks
+	limit int      // the run has no further interrupts after this many; 0 means no limit
+	count int      // of the interrupts so far
+	root  string   // the prefix of the project's source files
 	// A nil site is never interrupted. cache only speeds up byLine: inlining gives a line several addresses, and a
 	// debugger's build must make the same choices without inlining. A map by address would take a tenth of a run's time.
 	byLine map[string]*site
@@ -52,24 +62,27 @@ type cachedSite struct {
 	site *site
 }
 
-func newInterrupter(seed uint64, only []string) *interrupter {
+func newInterrupter(o options) *interrupter {
 	_, file, _, _ := runtime.Caller(0)
 	root, found := strings.CutSuffix(file, "tests/partition/interrupts.go")
 	if !found { // With a wrong root, no line would count as shipped code, and nothing would be interrupted.
 		panic("newInterrupter cannot find the project's root, because its file has moved to " + file)
 	}
-	return &interrupter{seed: seed, only: only, root: root, byLine: map[string]*site{}}
+	return &interrupter{seed: o.seed, only: o.onlyLines(), limit: o.interrupts, root: root, byLine: map[string]*site{}}
 }
 
 // atSite runs at each use of a mutex, an atomic variable or a channel. pc is the address of that use.
 func (i *interrupter) atSite(pc uintptr) {
+	if i.limit != 0 && i.count == i.limit {
+		return
+	}
 	cached := &i.cache[pc%cacheSize]
 	if cached.pc != pc {
 		frame, _ := runtime.CallersFrames([]uintptr{pc}).Next()
 		*cached = cachedSite{pc, i.siteAt(frame)}
 	}
 	if cached.site != nil {
-		cached.site.interrupt()
+		i.interrupt(cached.site)
 	}
 }
 
@@ -92,15 +105,14 @@ func (i *interrupter) siteAt(frame runtime.Frame) *site {
 		isPicked = slices.Contains(i.only, line)
 	}
 	if isPicked {
-		i.byLine[line] = &site{rand: choices}
 		function, _, _ := strings.Cut(strings.TrimPrefix(frame.Function, "dbdb/"), ".deferwrap")
-		siteMessage.send(history.Site{Line: line, Function: function})
+		i.byLine[line] = &site{Site: history.Site{Line: line, Function: function}, rand: choices}
 	}
 	return i.byLine[line]
 }
 
 // interrupt may put the calling goroutine to sleep.
-func (s *site) interrupt() {
+func (i *interrupter) interrupt(s *site) {
 	now := time.Now()
 	if now.Before(s.restUntil) {
 		return
@@ -111,5 +123,11 @@ func (s *site) interrupt() {
 	limit := longestInterrupt >> s.rand.IntN(4)
 	length := time.Duration(s.rand.Int64N(int64(limit)))
 	s.restUntil = now.Add(restFactor * length)
+	i.count++
+	// The parent needs the last interrupt before a limit, and otherwise only the order of magnitude.
+	isPowerOfTwo := bits.OnesCount(uint(i.count)) == 1
+	if isPowerOfTwo || i.count == i.limit {
+		interruptMessage.send(interrupt{s.Site, i.count})
+	}
 	time.Sleep(length)
 }

@@ -27,7 +27,7 @@ func needSeededRuntime(t *testing.T) {
 // timeInterrupted calls a function under several seeds, and returns how much virtual time has passed inside it.
 func timeInterrupted(t *testing.T, call func()) (total time.Duration) {
 	for seed := range uint64(100) {
-		seedRuntime(seed, newInterrupter(seed, nil).atSite)
+		seedRuntime(seed, newInterrupter(options{seed: seed}).atSite)
 		synctest.Test(t, func(*testing.T) {
 			begin := time.Now()
 			call()

@@ -18,7 +18,7 @@ type messageKind[T any] string
 
 const (
 	partMessage      messageKind[string]            = "part"      // a part of the seed that the run has reached
-	siteMessage      messageKind[history.Site]      = "site"      // a line that the run interrupts
+	interruptMessage messageKind[interrupt]         = "interrupt" // a few of the run's interrupts
 	violationMessage messageKind[history.Violation] = "violation" // the first violation of a guarantee
 	stepMessage      messageKind[timeline.Event]    = "step"      // a step of a node; only -debug records them, which is slow
 )

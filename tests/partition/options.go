@@ -20,6 +20,7 @@ type options struct {
 	backend, faults      string
 	until, only          string
 	timing               uint64
+	interrupts           int
 	debug, verbose       bool
 	report, coverDir     string
 }
@@ -36,6 +37,7 @@ func (o options) selection() (flags []string) {
 	add("until", o.until, "")
 	add("only", o.only, "")
 	add("timing", fmt.Sprint(o.timing), "0")
+	add("interrupts", fmt.Sprint(o.interrupts), "0")
 	return flags
 }
 

@@ -74,22 +74,27 @@ func reduceWorld(w cluster.World, keep func(part string) bool) cluster.World {
 
 // variant is a seed with only some of its parts.
 type variant struct {
-	parts  []string
-	lines  []string // to interrupt; without any, the seed picks them
-	timing uint64
+	parts      []string
+	line       string // the only one to interrupt; if it is "", the seed picks the lines
+	timing     uint64
+	interrupts int // the value of -interrupts
 }
 
 func (v variant) flags() []string {
 	parts := slices.Clone(v.parts)
-	for _, line := range v.lines {
-		parts = append(parts, linePrefix+line)
+	if v.line != "" && slices.Contains(parts, interruptsPart) {
+		parts = append(parts, linePrefix+v.line)
 	}
-	return []string{"-only=" + cmp.Or(strings.Join(parts, ","), "none"), fmt.Sprint("-timing=", v.timing)}
+	flags := []string{"-only=" + cmp.Or(strings.Join(parts, ","), "none"), fmt.Sprint("-timing=", v.timing)}
+	if v.interrupts != 0 {
+		flags = append(flags, fmt.Sprint("-interrupts=", v.interrupts))
+	}
+	return flags
 }
 
 // trial is the result of a child process. Its variant has only the parts that the run has reached.
 type trial struct {
 	history.Result
 	variant
-	sites []history.Site // that it has interrupted
+	lastInterrupt interrupt // of those that the child has told of
 }

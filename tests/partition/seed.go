@@ -37,7 +37,7 @@ func simulate(t *testing.T, o options) history.Result {
 		runtime.GC()
 		var atSite func(pc uintptr)
 		if w.Interrupts {
-			atSite = newInterrupter(o.seed, o.onlyLines()).atSite
+			atSite = newInterrupter(o).atSite
 		}
 		seedRuntime(o.seed+o.timing<<32, atSite)
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"dbdb/tests/partition/cluster"
 	"dbdb/tests/partition/history"
 	"dbdb/tests/testkit"
 )
@@ -17,34 +16,27 @@ import (
 // all the rest, so a smaller run is tried with several timings before it counts as passing.
 
 const (
-	shrinkTime    = 45 * time.Second
+	shrinkTime    = time.Minute
 	timingsPerTry = 2
-	// splitsPerHalving is generous, because a race recurs in only some timings, even with the right line.
-	splitsPerHalving = 6
-	// If at most maxRaceSites interrupted lines remain, the report names them as the place of a race.
-	maxRaceSites = 3
 )
 
 // shrinker searches for a smaller run that fails in the same way.
 type shrinker struct {
-	best trial
-	run  func(variant) trial
+	best    trial
+	run     func(variant) trial
+	suspect *history.Site // see race.go
 }
 
-func (r trial) size() int { return len(r.parts) + len(r.sites) }
-
-// shrink ends when no part can be left out, or when ctx ends. It begins with the faults and workloads, because each of
-// them makes all further tries slower.
+// shrink ends when no part can be left out, or when ctx ends.
 func (s *shrinker) shrink(ctx context.Context) {
+	s.omit(ctx, []string{interruptsPart})
+	s.findRace(ctx)
 	for {
-		before := s.best.size()
-		s.omit(ctx, []string{interruptsPart})
-		s.omit(ctx, s.partsOfKind("fault:"))
-		s.halveLines(ctx)
-		for _, kind := range []string{"load:", "world:", "step:"} {
+		before := len(s.best.parts)
+		for _, kind := range []string{"fault:", "load:", "world:", "step:"} {
 			s.omit(ctx, s.partsOfKind(kind))
 		}
-		if s.best.size() == before {
+		if len(s.best.parts) == before {
 			return
 		}
 	}
@@ -61,15 +53,7 @@ func (s *shrinker) omit(ctx context.Context, parts []string) {
 	if len(rest) == len(s.best.parts) || ctx.Err() != nil {
 		return
 	}
-	lines := s.best.lines
-	if !slices.Contains(rest, interruptsPart) {
-		lines = nil
-	}
-	var smaller []variant
-	for k := range uint64(timingsPerTry) {
-		smaller = append(smaller, variant{rest, lines, s.best.timing + k})
-	}
-	if s.try(smaller...) {
+	if s.try(variant{parts: rest, line: s.best.line, timing: s.best.timing}) {
 		return
 	}
 	if len(parts) > 1 { // Later parts go first, because omitting them leaves the beginning as it was.
@@ -78,38 +62,29 @@ func (s *shrinker) omit(ctx context.Context, parts []string) {
 	}
 }
 
-// halveLines keeps half of the interrupted lines, again and again. A seed interrupts hundreds of lines, of which a race
-// needs one or two. So each failed attempt is followed by another split, in another timing.
-func (s *shrinker) halveLines(ctx context.Context) {
-	random := cluster.Stream(s.best.Seed, 0)
-	for attempts := uint64(0); attempts < splitsPerHalving && len(s.best.sites) > 1 && ctx.Err() == nil; {
-		var lines []string
-		for _, k := range random.Perm(len(s.best.sites)) {
-			lines = append(lines, s.best.sites[k].Line)
-		}
-		half := len(lines) / 2
-		timing := s.best.timing + attempts
-		attempts++
-		if s.try(variant{s.best.parts, lines[:half], timing}, variant{s.best.parts, lines[half:], timing}) {
-			attempts = 0
-		}
+// try runs a variant in its own timing and the following ones, and keeps the first run that fails like the best so far.
+func (s *shrinker) try(v variant) (hasShrunk bool) {
+	variants := slices.Repeat([]variant{v}, timingsPerTry)
+	for k := range variants {
+		variants[k].timing += uint64(k)
 	}
+	trials := s.runAll(variants)
+	k := slices.IndexFunc(trials, s.best.failsLike)
+	if k >= 0 {
+		s.best = trials[k]
+	}
+	return k >= 0
 }
 
-// try runs the variants at the same time, and keeps the first one that fails like the best so far.
-func (s *shrinker) try(variants ...variant) (hasShrunk bool) {
+// runAll runs the variants at the same time.
+func (s *shrinker) runAll(variants []variant) []trial {
 	trials := make([]trial, len(variants))
 	testkit.Concurrently(len(variants), func(k int) {
 		trials[k] = s.run(variants[k])
-		trials[k].lines = variants[k].lines
+		trials[k].line = variants[k].line
 		trials[k].timing = variants[k].timing
 	})
-	k := slices.IndexFunc(trials, s.best.failsLike)
-	if k < 0 {
-		return false
-	}
-	s.best = trials[k]
-	return true
+	return trials
 }
 
 // failsLike reports whether both runs have the same kind of violation, so that shrinking stays with one bug.

@@ -29,8 +29,8 @@ type Result struct {
 	Leaders    []Span
 	Buckets    []Bucket
 
-	// Race has the few lines at which shrinking had to keep interrupting goroutines, if the failure is a race.
-	Race []Site
+	// Race is set if shrinking has traced the failure to an interrupt.
+	Race *Race
 	// Hash is a hash of all that the network delivered, and when. Only the virtual backend has one.
 	Hash string
 	// Seeds is the size of the campaign that this run stands for. Checked and Reached are then the campaign's totals.
@@ -54,7 +54,18 @@ type Site struct {
 	Function string
 }
 
-func (s Site) String() string { return s.Line + ", in " + s.Function }
+// Race is the site of an interrupt that a failure needs.
+type Race struct {
+	Site
+	IsEnough bool // the failure recurs if no other line is interrupted
+}
+
+func (r Race) String() string {
+	if r.IsEnough {
+		return fmt.Sprintf("A race at %s, in %s: interrupts at this line alone cause the failure.", r.Line, r.Function)
+	}
+	return fmt.Sprintf("Perhaps a race at %s, in %s: the failure needs an interrupt there, but maybe only for its timing.", r.Line, r.Function)
+}
 
 // Span is an interval in which something was true of some nodes.
 type Span struct {

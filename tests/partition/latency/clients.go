@@ -134,11 +134,12 @@ func (l *Load) awaitChange(watcher *client.Client, key string, write func()) his
 	return o
 }
 
-// GoClient is a Go client that uses one node, from a distance.
+// GoClient is a Go client of a load.
 type GoClient struct {
 	load     *Load
 	client   *client.Client
-	node     int
+	node     int           // that it tries first
+	mayMove  bool          // to any other node
 	distance time.Duration // it adds this to each round trip
 }
 
@@ -146,7 +147,13 @@ type GoClient struct {
 func (l *Load) NewGoClient(node int, distance time.Duration) GoClient {
 	link := &run.Link{Patient: true}
 	link.Delay.Store(int64(distance))
-	return GoClient{l, l.NewClientAt(cluster.HostAddr(node+1), link), node, distance}
+	return GoClient{load: l, client: l.NewClientAt(cluster.HostAddr(node+1), link), node: node, distance: distance}
+}
+
+// NewMovingGoClient returns a client that knows all nodes. If its first node has failed, it must find another one, and
+// stay there.
+func (l *Load) NewMovingGoClient(first int) GoClient {
+	return GoClient{load: l, client: l.NewClient(first, &run.Link{Patient: true}), node: first, mayMove: true}
 }
 
 // call times a call.
@@ -177,6 +184,9 @@ func (c GoClient) StartWrites(perSecond int) {
 			_, err := c.client.Set(ctx, "timed/set", "")
 			return err
 		})
+		if c.mayMove {
+			return o, "writes of a Go client that knows all nodes", m.write(anyFollower, 0)
+		}
 		return o, "writes of the Go client", c.afar(m.write(c.node, 0))
 	})
 }

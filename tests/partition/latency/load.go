@@ -90,6 +90,9 @@ func (l *Load) anyNode() int { return l.nodes[rand.IntN(len(l.nodes))] }
 
 // The methods below repeat the table of round trips and fsyncs in tests/bench/README.md.
 
+// anyFollower stands for a node that is not the leader.
+const anyFollower = -1
+
 // role says where a request goes. A slow follower must not hide among the leader's requests, nor the other way round.
 func (m measurement) role(node int) string {
 	if node == m.leader {

@@ -236,9 +236,10 @@ func evictSession(n *Nemesis, order []int) {
 }
 
 // readInBurst keeps more reads in flight at a distant node than it has requests to the leader, or rounds of heartbeats.
-// Meanwhile the leader counts a key up, and no read may show less than was acknowledged before its call.
+// The further reads must wait. Meanwhile a key is written, and no read may be older than a write that returned before its call.
 func readInBurst(n *Nemesis, order []int) {
 	const path, reads = "/v1/kv/counter", 400
+	n.awaitFreshConnections()
 	writer := n.NewHTTPClient(history.Linearizability, "counter", n.leader(), run.NodeTimeout)
 	reader := n.NewHTTPClient(history.Linearizability, "burst", order[0], run.NodeTimeout)
 	n.touch(order[0])
@@ -258,7 +259,11 @@ func readInBurst(n *Nemesis, order []int) {
 		}
 		get := reader.Send(http.MethodGet, path, "")
 		n.Checked(history.Linearizability, 1)
-		if get.Outcome == history.Succeeded && get.Number("ETag") < before.Number("ETag") {
+		switch {
+		case n.Ctx.Err() != nil:
+		case get.Outcome != history.Succeeded:
+			n.Violate(history.Overload, "a healthy node failed one of a few hundred reads", get.As("%s → %d %s", get.Text, get.Status, get.Code()))
+		case get.Number("ETag") < before.Number("ETag"):
 			n.Violate(history.Linearizability, "a read is older than a write that returned before its call",
 				before.As("%s → index %d", before.Text, before.Number("ETag")), get.As("%s → index %d", get.Text, get.Number("ETag")))
 		}

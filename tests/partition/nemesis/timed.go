@@ -41,7 +41,8 @@ func (n *Nemesis) ofAnyMagnitude(low, high float64) int {
 // measureSteadyLoad times every kind of request. One follower may fail, which must slow nothing down at the other nodes.
 func measureSteadyLoad(n *Nemesis, order []int) {
 	leader, victim, healthy := n.leader(), order[0], order[1:]
-	switch n.rand.IntN(8) {
+	isDistant := false
+	switch n.rand.IntN(7) {
 	case 0:
 		n.set(victim, nodeState{down: true})
 	case 1:
@@ -49,6 +50,9 @@ func measureSteadyLoad(n *Nemesis, order []int) {
 	case 2:
 		n.isolateNode(victim)
 	case 3:
+		n.set(victim, nodeState{paused: true})
+	case 4:
+		isDistant = true
 		n.touch(victim)
 		n.Virtual.SlowDown(victim, simnet.Link{Delay: 100 * time.Millisecond})
 		defer n.Virtual.SlowDown(victim, simnet.Link{})
@@ -64,6 +68,9 @@ func measureSteadyLoad(n *Nemesis, order []int) {
 		c := load.NewGoClient(healthy[0], cluster.OneOf(n.rand, 0, n.upTo(100*time.Millisecond)))
 		c.StartWrites(20)
 		c.StartLocks()
+	}
+	if n.World.Timed && !isDistant { // A client has no reason to leave a node that is merely far away.
+		load.NewMovingGoClient(victim).StartWrites(10)
 	}
 	n.Sleep(warmUp)
 	load.Measure(n.speeds(0), leader, 4*time.Second)

@@ -71,7 +71,7 @@ func TestViolationEndsTheSummaryAndBeginsTheReport(t *testing.T) {
 
 func TestRaceComesFirstAndAPanicDoesNotHideTheViolation(t *testing.T) {
 	results := []history.Result{{
-		Race: []history.Site{{Line: "kvstore/queue.go:101", Function: "kvstore.AwaitTurn"}},
+		Race: &history.Race{Site: history.Site{Line: "kvstore/queue.go:101", Function: "kvstore.AwaitTurn"}, IsEnough: true},
 		Violations: []history.Violation{
 			{Guarantee: history.Locks, Summary: "two holders"},
 			{Guarantee: history.Stability, Summary: "panic: boom", At: history.Never},
@@ -79,9 +79,9 @@ func TestRaceComesFirstAndAPanicDoesNotHideTheViolation(t *testing.T) {
 	}}
 	var summary, page strings.Builder
 	PrintSummary(&summary, results)
-	assert.Regexp(t, `kvstore/queue.go:101, in kvstore.AwaitTurn\nlocks is violated.*two holders\n.*panic: boom\n`, summary.String())
+	assert.Regexp(t, `kvstore/queue.go:101, in kvstore.AwaitTurn.*\nlocks is violated.*two holders\n.*panic: boom\n`, summary.String())
 	require.NoError(t, reportTemplate.Execute(&page, results))
-	assert.Regexp(t, `</h1>(\s|<[^>]*>)*Suspect a race.*kvstore/queue.go:101.*kvstore.AwaitTurn`, page.String())
+	assert.Regexp(t, `</h1>(\s|<[^>]*>)*A race at kvstore/queue.go:101.*kvstore.AwaitTurn`, page.String())
 }
 
 func TestChartShowsTheTimedRequestThatIsSlowestForItsBound(t *testing.T) {

@@ -59,8 +59,8 @@ func printFailure(out io.Writer, r history.Result) {
 		fmt.Fprintln(out, "The time limits assume DESIGN.md's election timeout (ElectionTicks in raft/config.go).")
 	}
 	fmt.Fprintln(out)
-	for _, site := range r.Race {
-		fmt.Fprintf(out, "Suspect a race: the failure needs an interrupt at %v\n", site)
+	if r.Race != nil {
+		fmt.Fprintln(out, r.Race)
 	}
 	fmt.Fprintf(out, "%s is violated (%s): %s\n", v.Guarantee, r.Name(), v.Summary)
 	if omitted := len(v.Ops) - history.MaxPrintedOps; omitted > 0 {

@@ -88,7 +88,7 @@ func (u gatewayUser) writeWhileOffline() {
 	stop := u.openGateway(func(*http.Response) {})
 	u.set("online", time.Second) // gives the client a position
 	stop()
-	u.Sleep(10 * time.Millisecond) // until the client has seen its connections close
+	u.Sleep(200 * time.Millisecond) // until the client has seen its connections close, even if it is interrupted
 	written := make(chan history.Op)
 	go func() { written <- u.set("offline", positionAge+2*time.Second) }()
 	other := u.inspector.Send(http.MethodDelete, "/v1/kv/"+gatewayKey, "")

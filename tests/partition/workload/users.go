@@ -94,7 +94,7 @@ func useHealedCluster(r *run.Env) {
 		users = append(users, rawUser{r.NewHTTPClient(history.Linearizability, "final client", node, run.NodeTimeout), d})
 	}
 	// So much data would block a slow link during the faults. It is also slow to simulate, so few seeds have it.
-	if r.World.HasRoom() && r.Seed%32 == 29 {
+	if r.World.HasRoom() && r.Seed%32 == 30 {
 		resumeAcrossOverflow(r.NewHTTPClient(history.Watches, "late watcher", 0, run.NodeTimeout), users[1], d)
 	}
 	if r.World.HasRoom() && r.Seed%8 == 1 {
@@ -111,26 +111,31 @@ func useHealedCluster(r *run.Env) {
 
 const mebibyte = 1 << 20
 
-// resumeAcrossOverflow resumes a watch that has missed a change, after the history has dropped that change.
+// resumeAcrossOverflow resumes watches that have missed changes, after the history has dropped some of those changes. Each
+// watch ended at another index, so some resume just before the oldest change that is left, and some just after it.
 func resumeAcrossOverflow(c *run.HTTPClient, u user, d *generator) {
-	change := func(key string) { u.write([]model.Action{{Kind: model.SetKey, Key: key, Value: d.uniqueValue()}}) }
-	// A watch that moves ends its stream after a second.
-	w := watch{HTTPClient: c, watchOptions: watchOptions{moves: true}, query: model.Query{Prefix: appPrefix}, since: "0-0"}
-	w.stream(c.Ctx, scanPath(w.query))
-	change(hotKeys[0])
-	overflowHistory(c)
-	change(hotKeys[1]) // Only a change trims the history.
-	w.stream(c.Ctx, scanPath(w.query)+"&watch=true&since="+w.since)
-	w.goroutines.Wait()
-	c.Recorded.AddView(w.batches...)
-}
-
-// overflowHistory writes more data than the nodes retain for resuming watches. Rejected writes count too.
-func overflowHistory(c *run.HTTPClient) {
+	const watches, historyMiB = 5, 16
 	filler := strings.Repeat("x", mebibyte)
-	for range 16 {
+	change := func() { u.write([]model.Action{{Kind: model.SetKey, Key: hotKeys[0], Value: d.uniqueValue()}}) }
+	var ended []*watch
+	for k := range historyMiB + 2 {
+		if k < watches {
+			// A watch that moves ends its stream after a second.
+			w := &watch{HTTPClient: c, watchOptions: watchOptions{moves: true}, query: model.Query{Prefix: appPrefix}, since: "0-0"}
+			w.stream(c.Ctx, scanPath(w.query))
+			ended = append(ended, w)
+			change()
+		}
+		// A rejected write fills the history too.
 		c.SendWith(http.Header{"If-Match": {etag(1)}}, http.MethodPut, keyPath("filler"), filler)
 	}
+	change() // Only a change trims the history.
+	testkit.Concurrently(len(ended), func(k int) {
+		w := ended[k]
+		w.stream(c.Ctx, scanPath(w.query)+"&watch=true&since="+w.since)
+		w.goroutines.Wait()
+		c.Recorded.AddView(w.batches...)
+	})
 }
 
 // overflowPage stores two values that together exceed a page, and scans them.
