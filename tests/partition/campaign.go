@@ -32,7 +32,8 @@ type campaign struct {
 	virtual, cpu time.Duration
 	checked      map[string]int
 	reached      map[history.Limit]bool
-	injected     int    // faults
+	injected     bool   // any of the selected faults
+	interrupted  bool   // any goroutine
 	shown        *trial // the first of the most relevant seeds
 }
 
@@ -88,8 +89,6 @@ func (c *campaign) explain(r trial) trial {
 		r = s.best
 		race = s.race()
 		flags = r.flags()
-	} else if len(c.onlyLines()) == 1 && r.lastInterrupt.Number > 0 {
-		race = &history.Race{Site: r.lastInterrupt.Site, IsEnough: true}
 	}
 	replay := c.runInChild(context.Background(), r.Seed, append(flags, "-debug")...)
 	if r.failsLike(replay) { // Without the seeded runtime, the replay may pass.
@@ -130,7 +129,8 @@ func (c *campaign) add(r trial) {
 		c.checked[guarantee] += count
 	}
 	maps.Copy(c.reached, r.Reached)
-	c.injected += len(r.Faults)
+	c.injected = c.injected || r.hasDrawnFault()
+	c.interrupted = c.interrupted || r.lastInterrupt.Number > 0
 	if c.shown == nil || c.relevance(r) > c.relevance(*c.shown) {
 		c.shown = &r
 	}

@@ -47,6 +47,7 @@ type interrupter struct {
 	seed  uint64
 	only  []string // if not empty, the lines to interrupt, in place of those that the seed picks
 	limit int      // the run has no further interrupts after this many; 0 means no limit
+	debug bool     // the nodes log at debug level
 	count int      // of the interrupts so far
 	root  string   // the prefix of the project's source files
 	// A nil site is never interrupted. cache only speeds up byLine: inlining gives a line several addresses, and a
@@ -68,7 +69,7 @@ func newInterrupter(o options) *interrupter {
 	if !found { // With a wrong root, no line would count as shipped code, and nothing would be interrupted.
 		panic("newInterrupter cannot find the project's root, because its file has moved to " + file)
 	}
-	return &interrupter{seed: o.seed, only: o.onlyLines(), limit: o.interrupts, root: root, byLine: map[string]*site{}}
+	return &interrupter{seed: o.seed, only: o.onlyLines(), limit: o.interrupts, debug: o.debug, root: root, byLine: map[string]*site{}}
 }
 
 // atSite runs at each use of a mutex, an atomic variable or a channel. pc is the address of that use.
@@ -117,6 +118,9 @@ func (i *interrupter) interrupt(s *site) {
 	if now.Before(s.restUntil) {
 		return
 	}
+	if i.debug && isLogging() {
+		return
+	}
 	if s.rand.IntN(2) == 0 { // Otherwise the first goroutine of a burst would always be the slow one.
 		return
 	}
@@ -130,4 +134,19 @@ func (i *interrupter) interrupt(s *site) {
 		interruptMessage.send(interrupt{s.Site, i.count})
 	}
 	time.Sleep(length)
+}
+
+// isLogging reports whether the goroutine is composing a line of the debug log, which must not change the history.
+func isLogging() bool {
+	var callers [16]uintptr
+	count := runtime.Callers(0, callers[:])
+	for frames := runtime.CallersFrames(callers[:count]); ; {
+		frame, hasMore := frames.Next()
+		if strings.HasSuffix(frame.File, "/debuglog.go") && strings.Contains(frame.Function, ").log") {
+			return true
+		}
+		if !hasMore {
+			return false
+		}
+	}
 }

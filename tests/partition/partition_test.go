@@ -91,8 +91,12 @@ func runCampaign(t *testing.T, progress io.Writer) history.Result {
 	}
 	r := c.run()
 	r.Partial = flags.seeds != 0 && flags.seeds < enoughSeeds || flags.faults != "" || flags.only != ""
-	if c.injected == 0 && flags.only == "" && !r.Failed() {
+	switch {
+	case r.Failed():
+	case !c.injected && flags.only == "":
 		t.Error("no seed's world allowed any of the selected faults")
+	case !c.interrupted && len(flags.onlyLines()) > 0:
+		t.Error("no goroutine was interrupted at the line that -only names: has an edit moved it?")
 	}
 	return r
 }

@@ -98,3 +98,8 @@ type trial struct {
 	variant
 	lastInterrupt interrupt // of those that the child has told of
 }
+
+// hasDrawnFault reports whether the run has had a fault other than the storm during its bootstrap.
+func (r trial) hasDrawnFault() bool {
+	return slices.ContainsFunc(r.parts, func(part string) bool { return strings.HasPrefix(part, "fault:") && part != "fault:0" })
+}

@@ -53,6 +53,7 @@ func Serve(ctx context.Context, c ServeConfig) error {
 		Bootstrap: c.Bootstrap, Join: c.Join, Peers: c.Peers, Quota: cmp.Or(c.Quota, 256<<20),
 		SnapshotBytes: c.SnapshotBytes, IdempotencyWindow: c.IdempotencyWindow, ClusterVersion: c.ClusterVersion,
 		Rand: c.Rand, Tracer: c.Tracer,
+		OpenFiles: 1 << 20, // Simulated sockets need no file descriptors, so the machine's limit must not matter.
 	}
 	if err := c.readCredentials(&cfg); err != nil {
 		return err

@@ -48,7 +48,7 @@ type Mutant struct {
 	Script string
 	// Guarantee names the checker of tests/partition that must kill the mutant, if there is one.
 	Guarantee string
-	// NeedsInterrupts is set if the checker fails only when a goroutine is interrupted at a mutex.
+	// NeedsInterrupts is set if the checker fails only when a goroutine is interrupted.
 	NeedsInterrupts bool
 	Edits           []Edit
 }

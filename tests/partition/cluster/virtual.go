@@ -67,7 +67,7 @@ type Virtual struct {
 
 // NewVirtual creates the machines of a world, and their credentials in dir. It starts no node.
 func NewVirtual(seed uint64, w World, dir string, out Output) *Virtual {
-	limitMachine(w)
+	limitMemory(w)
 	v := &Virtual{
 		world: w, output: out, secrets: newCredentials(dir, w), rand: Stream(seed, machineStream), network: simnet.New(seed),
 		history: sha256.New(), links: NewLinks(w.Nodes), slowNodes: map[int]simnet.Link{},

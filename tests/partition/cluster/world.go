@@ -22,7 +22,7 @@ type World struct {
 	// The machines.
 	Delay, Fsync  time.Duration // the one-way delay between nodes, and the duration of an fsync
 	Slow          bool          // links or disks approach the documented limits: see speed.go
-	SmallMachines bool          // they have little memory and few files: see machine.go
+	SmallMachines bool          // they have little memory, and so lower limits: see memory.go
 	SmallWindow   bool          // a client that stops reading blocks the node after 1 KiB
 	Interrupts    bool          // goroutines are interrupted where they synchronize: see tests/partition/interrupts.go
 
@@ -98,7 +98,7 @@ func DrawWorld(seed uint64) World {
 	case 3, 7:
 		w.Crowded = true
 		w.SmallMachines = seed%WorldsPerRound == 3
-		w.TLS = w.TLS && w.SmallMachines // Thousands of handshakes are slow to simulate.
+		w.TLS = false // Thousands of handshakes are slow to simulate.
 		w.makeRoom()
 	}
 	return w

@@ -1,6 +1,7 @@
 package history
 
-// Limit is a limit of dbdb that a burst exceeds. A client can see when it is reached.
+// Limit is a limit of dbdb that a burst exceeds. Most of them show in an error. The limits that only make a request
+// wait, such as a session's slots, are not listed, because no client can see them.
 type Limit string
 
 // The limits. Each has the name of the code that enforces it.
@@ -16,7 +17,7 @@ const (
 	LongRequests  Limit = "watches (MaxWatches)"
 	QueueWaits    Limit = "long polls (maxQueueWaits)"
 	QueueBytes    Limit = "lock queues (maxQueueBytes)"
-	Sessions      Limit = "sessions (MaxSessions)"
+	Sessions      Limit = "sessions (MaxSessions)" // counted from the restarts
 )
 
 var limits = []Limit{

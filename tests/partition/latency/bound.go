@@ -15,7 +15,7 @@ const (
 	// A request's bound is boundFactor times its ideal time, plus boundSlack.
 	boundFactor = 2
 	boundSlack  = 2 * time.Millisecond
-	// Of lateOdds requests of one kind, one may exceed its bound.
+	// One in lateOdds requests of a kind may exceed its bound, and one more, because some kinds have few requests.
 	lateOdds = 10
 	// No request may exceed its bound by longestStall. This is the only rule that interrupts leave room for.
 	longestStall = time.Second

@@ -85,9 +85,12 @@ func (l *Load) StartLongPolls() {
 			responses[k] = waiter.Send(http.MethodPost, "/v1/queue?wait=true&waiter=only&key="+l.prefix+key, "")
 		})
 		last := responses[1]
-		for _, resp := range responses {
+		for k, resp := range responses {
+			if k > 0 && !strings.Contains(resp.Body, `"turn":true`) {
+				resp.Outcome = history.Failed
+			}
 			if resp.Outcome != history.Succeeded {
-				return resp.Op, "long polls and releases", work{}
+				return resp.As("%s → %d %s", resp.Text, resp.Status, strings.TrimSpace(resp.Body)), "long polls and releases", work{}
 			}
 			if resp.Return > last.Return {
 				last = resp

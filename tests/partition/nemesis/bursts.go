@@ -31,7 +31,7 @@ const (
 	queueBytes       = 8 << 20
 	// The limits of a small machine.
 	smallWatches     = 256
-	smallConnections = cluster.SmallMachineFiles / 3
+	smallConnections = 1024
 	smallBacklog     = 16 << 20
 )
 
@@ -92,7 +92,8 @@ func writeLargeValues(b *burst) {
 	b.Sleep(hangTime)
 }
 
-// callGoClient makes more calls than the Go client has slots. In the first burst, half of them give up waiting.
+// callGoClient makes more calls than the Go client has slots. They may wait, so both bursts have the same size. In the first,
+// half of the calls give up waiting.
 func callGoClient(b *burst) {
 	b.slowLinks()
 	c := b.NewClient(b.leaderOrFollower(), &run.Link{Patient: true})

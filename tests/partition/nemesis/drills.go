@@ -40,7 +40,10 @@ func VirtualFaults(w cluster.World) []Fault {
 		add(1, Fault{"narrow uplink of leader %s, and a large value", leaderNode, writeOverNarrowUplink})
 		add(2, Fault{"deletion of a held lock, through %s", anyMember, deleteHeldLock})
 		add(2, Fault{"failure of %s behind a load balancer", followerNode, failBehindBalancer})
-		add(1, Fault{"waiters that give up, at %s", anyMember, abandonQueue})
+	}
+	// With interrupts, a waiter's request to leave can overtake its poll. The waiter then gets a turn, which ends unused.
+	if w.HasRoom() && !w.Interrupts {
+		add(2, Fault{"waiters that give up, at %s", anyMember, abandonQueue})
 	}
 	if w.HasRoom() {
 		add(3, Fault{"burst of reads at distant %s", anyMember, readInBurst})

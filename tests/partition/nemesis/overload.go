@@ -1,7 +1,6 @@
 package nemesis
 
 import (
-	"fmt"
 	"net/http"
 	"strings"
 	"sync"
@@ -150,8 +149,7 @@ func (b *burst) check(resp run.Response, limit history.Limit) {
 }
 
 func (b *burst) violateFit(failed history.Op) {
-	summary := fmt.Sprintf("after an overload, a request failed in a burst of only %d%% of the limit", fittingPercent)
 	if b.Ctx.Err() == nil {
-		b.Violate(history.Overload, summary, failed)
+		b.Violate(history.Overload, "after an overload had ended, a request failed although the cluster had room for it", failed)
 	}
 }

@@ -55,7 +55,7 @@ func (r *Env) reportUnfinished() {
 	v := history.Violation{Guarantee: history.Progress, At: r.Now()}
 	workloads := r.unfinished.workloads.all()
 	slices.Sort(workloads)
-	v.Summary = "the clients did not finish after all faults were healed: " + strings.Join(workloads, ", ")
+	v.Summary = "the clients did not finish after all faults were healed. These workloads hang: " + strings.Join(workloads, ", ")
 	var handlers, callers []string
 	for _, stack := range Stacks() {
 		if strings.Contains(stack, "dbdb/httpapi.(*Server).ServeHTTP") {

@@ -31,6 +31,11 @@ var commonEdits = []edit{
 	{"math/rand/v2/rand.go", "runtime_rand runtime.rand", "runtime_rand runtime.simMathRand"},
 	{"math/rand/rand.go", "runtime_rand runtime.rand", "runtime_rand runtime.simMathRand"},
 
+	// A select starts its timers in the order of their channels' addresses. Their order of creation replaces that.
+	{"runtime/time.go", "type timer struct {", "type timer struct { simNumber uintptr;"},
+	{"runtime/time.go", "c.timer = &t.timer", "c.timer = &t.timer; t.simNumber = simChannelTimers.Add(1)"},
+	{"runtime/select.go", "sortkey() uintptr {", "sortkey() uintptr { if c.timer != nil { return c.timer.simNumber };"},
+
 	// The order of a map depends only on its keys and their history.
 	{"runtime/rand.go", "func rand() uint64 {", "func rand() uint64 { if simulating() { return simSeed };"},
 	{"internal/runtime/maps/*.go", "typ.Hasher(", "simHasher(typ)("},
@@ -41,6 +46,7 @@ var commonEdits = []edit{
 	{"runtime/proc.go", "func retake(now int64) uint32 {", "func retake(now int64) uint32 { if simSeed != 0 { return 0 };"},
 	{"runtime/proc.go", "pp.schedtick%61 == 0 &&", "simSeed == 0 && pp.schedtick%61 == 0 &&"},
 	{"runtime/proc.go", "func runqput(pp *p, gp *g, next bool) {", "func runqput(pp *p, gp *g, next bool) { next = next && simRunsNext(gp);"},
+	{"runtime/proc.go", "if t-h < uint32(len(pp.runq)) {", "if simSeed != 0 { simEnqueue(gp); return }; if t-h < uint32(len(pp.runq)) {"},
 	{"runtime/sema.go", "func internal_sync_nanotime() int64 {", "func internal_sync_nanotime() int64 { if simulating() { return getg().bubble.now };"},
 
 	// The suite may interrupt a goroutine before each Lock and after each Unlock.

@@ -36,6 +36,7 @@ type Config struct {
 	SnapshotBytes     int           // log growth between snapshots; WAL segments and the retained log are a quarter of it
 	IdempotencyWindow uint32        // how many results of keyed writes the cluster remembers
 	ClusterVersion    uint64        // the version at which a new cluster starts
+	OpenFiles         int           // in place of the process's limit
 	Rand              raft.Rand     // for election timeouts
 	Tracer            func(raft.Event)
 	Listen            func(addr string) (net.Listener, error)

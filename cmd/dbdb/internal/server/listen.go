@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"net"
 	"os"
 	"strconv"
@@ -37,12 +38,12 @@ func (s *server) listenOn(port int, what string) (net.Listener, error) {
 
 // connectionLimits divides the file descriptors between ordinary HTTP connections and watches, so that enough
 // remain for a graceful shutdown, peers and the WAL.
-func connectionLimits() (clients, watches int, err error) {
+func (s *server) connectionLimits() (clients, watches int, err error) {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
 		return 0, 0, os.NewSyscallError("getrlimit", err)
 	}
-	files := int(min(limit.Cur, 1<<20))
+	files := cmp.Or(s.cfg.OpenFiles, int(min(limit.Cur, 1<<20)))
 	clients = min(files/3, connectionLimit(availableMemory()))
 	draining, peers, other := clients/2, min(clients/2, 256), 64
 	return clients, min(max(files-clients-draining-peers-other, clients/4), 10_000), nil
