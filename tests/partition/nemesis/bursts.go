@@ -279,7 +279,11 @@ func expireInBurst(n *Nemesis, order []int) {
 	c := n.NewClient(order[0], &run.Link{Patient: true})
 	defer c.Close()
 	var sets []client.Op
-	for k := range cluster.OneOf(n.rand, 700, 700, 5500) {
+	keys := 700
+	if n.World.Timed { // With small WAL segments and a slow disk, so many deletions would take longer than any bound.
+		keys = 5500
+	}
+	for k := range keys {
 		sets = append(sets, client.Set(fmt.Sprint(prefix, k), "").WithTTL(time.Second))
 	}
 	_, _ = c.Txn(n.Ctx, sets...) // Whatever its outcome, no key may stay.

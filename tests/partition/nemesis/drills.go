@@ -46,7 +46,7 @@ func VirtualFaults(w cluster.World) []Fault {
 		add(2, Fault{"waiters that give up, at %s", anyMember, abandonQueue})
 	}
 	if w.HasRoom() {
-		add(3, Fault{"burst of reads at distant %s", anyMember, readInBurst})
+		add(4, Fault{"burst of reads at distant %s", anyMember, readInBurst})
 		add(1, Fault{"burst of expiring keys, through %s", anyMember, expireInBurst})
 	}
 	// With small WAL segments, most writes need several fsyncs. A slow disk would then fall behind a steady load.
