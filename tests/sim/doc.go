@@ -93,4 +93,6 @@
 //	stagerequests.go     requests of clients and the operator
 //	stageevents.go       events and transcripts
 //	stagestate.go        the servers' state, for the playground
+//	stageclients.go      the clients' state, for the playground
+//	stagefields.go       the fields of messages, for the playground
 package sim

@@ -18,6 +18,7 @@ type Message struct {
 	ID     int    // the message's number in the order of sending, starting at 1
 
 	from, to *node
+	body     any // the arguments or the reply, as package raft defines them
 	sentAt   int // the Stage's clock when the message was sent
 	// arrive hands the message to its receiver.
 	arrive func()
@@ -282,6 +283,12 @@ func (s *Stage) Reconnect(from, to int) {
 
 // describeRequest returns the Message for a request. Its Text shows the request's main fields.
 func describeRequest(from, to *node, args any) Message {
+	m := summarizeRequest(from, to, args)
+	m.body = args
+	return m
+}
+
+func summarizeRequest(from, to *node, args any) Message {
 	label := labelOf(args)
 	switch a := args.(type) {
 	case raft.RequestVoteArgs:
@@ -330,6 +337,7 @@ func labelOf(args any) string {
 // say which entries or which snapshot it acknowledges.
 func describeReply(from, to *node, args, reply any) Message {
 	m := newMessage(from, to, labelOf(args)+"Reply", 0, 0, "")
+	m.body = reply
 	switch r := reply.(type) {
 	case raft.RequestVoteReply:
 		m.Term = r.Term

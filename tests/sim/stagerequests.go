@@ -60,6 +60,7 @@ func (s *Stage) Get(n int, key string) {
 
 // sendClientRequest sends an operation to its server, and reports the result when it arrives.
 func (s *Stage) sendClientRequest(op *operation) {
+	s.clients = append(s.clients, stageClient{op: op, generation: op.node.generation, wasDown: !op.node.up})
 	s.doIfUp(op.node.place+1, func(n *node) {
 		s.w.clients.submit(op, func(op *operation) {
 			s.report(Told, n, "client: %s", op.withResult())
@@ -226,6 +227,7 @@ func (s *Stage) Wipe(number int) {
 		if n.up {
 			n.crash(crashAnytime)
 		}
+		s.setGoal(n, false) // If the server is still a member, Finish must remove it.
 		s.w.replaceMachine(n)
 	})
 }

@@ -14,6 +14,7 @@ import (
 // ServerState is the state of a server at one moment. For a running server it is read from the core,
 // because the checker's view is out of date once a check has failed.
 type ServerState struct {
+	Number int          `json:"-"`
 	Name   string       `json:"name"`
 	Role   string       `json:"role"` // the name of a raft.State, "down" or "wiped"
 	Term   raft.Term    `json:"term"`
@@ -36,8 +37,9 @@ type ServerState struct {
 
 // TimerState describes an election timer, in ticks.
 type TimerState struct {
-	Left    int `json:"left"`
-	Timeout int `json:"timeout"`
+	Left    int  `json:"left"`
+	Timeout int  `json:"timeout"`
+	IsLong  bool `json:"-"` // whether Timeout exceeds every usual election timeout
 }
 
 // EntryState describes a log entry.
@@ -68,12 +70,13 @@ func (s *Stage) State(number int) ServerState {
 	n := s.node(number)
 	durable := &n.model.durable
 	state := ServerState{
-		Name: string(n.id),
-		Role: choose(n.wiped, "wiped", "down"),
-		Term: durable.term,
-		Vote: durable.votedFor,
-		Slow: n.logStalled || n.snapshotsStalled,
-		Disk: DurableState{Term: durable.term, Vote: durable.votedFor, Log: []raft.Term{}},
+		Number: number,
+		Name:   string(n.id),
+		Role:   choose(n.wiped, "wiped", "down"),
+		Term:   durable.term,
+		Vote:   durable.votedFor,
+		Slow:   n.logStalled || n.snapshotsStalled,
+		Disk:   DurableState{Term: durable.term, Vote: durable.votedFor, Log: []raft.Term{}},
 	}
 	for _, e := range durable.log {
 		state.Disk.Log = append(state.Disk.Log, e.term)
@@ -111,7 +114,7 @@ func (s *Stage) describeCore(state *ServerState, core *raft.Raft) []entryID {
 	}
 	if st.State != raft.Leader {
 		elapsed, timeout := core.ElectionTimer()
-		state.Timer = TimerState{Left: timeout - elapsed, Timeout: timeout}
+		state.Timer = TimerState{Left: timeout - elapsed, Timeout: timeout, IsLong: timeout >= 2*electionTicks}
 	}
 	for _, p := range st.Peers {
 		state.Peers = append(state.Peers, PeerState{p.ID, s.nextIndex(st.Term, p), p.MatchIndex, st.Configuration.IsVoter(p.ID)})

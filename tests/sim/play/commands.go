@@ -10,6 +10,7 @@ import (
 // this reference does not allow is rejected, and has no effect.
 //
 // The first command is "cluster COUNT [OPTION…]". It starts COUNT voters, named n1, n2 and so on.
+// A later cluster command discards the servers, and starts over.
 //
 //	spares=2             also starts two servers that are not members yet (at most 20 servers in all)
 //	pre-vote             enables pre-votes (thesis §9.6)

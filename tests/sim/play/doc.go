@@ -32,6 +32,7 @@
 //   - film.go: films.
 //   - moves.go: the commands that the web UI offers as buttons.
 //   - why.go: explanations of why a server rejects a request or is waiting.
+//   - headline.go: the summary of a running cluster.
 //   - places.go: the line of code behind each rule and each log line.
 //   - schedule.go: random scripts.
 //   - recording.go: scripts from recorded runs.

@@ -34,9 +34,11 @@ type Step struct {
 	Idle      bool              `json:"idle,omitempty"`   // whether time passed without a decision by any server
 	Events    []Event           `json:"events"`
 	Servers   []sim.ServerState `json:"servers"`
-	Way       []Message         `json:"way"`  // the messages in flight
-	Cuts      [][2]int          `json:"cuts"` // the blocked links, each as sender and receiver
-	Why       []string          `json:"why"`  // why servers rejected a request or are waiting (see why.go)
+	Clients   []sim.ClientState `json:"clients"`
+	Headline  []string          `json:"headline"` // whether the cluster can commit, and why (see headline.go)
+	Way       []Message         `json:"way"`      // the messages in flight
+	Cuts      [][2]int          `json:"cuts"`     // the blocked links, each as sender and receiver
+	Why       []string          `json:"why"`      // why servers rejected a request or are waiting (see why.go)
 	Moves     []Move            `json:"moves"`
 }
 
@@ -57,13 +59,14 @@ type Event struct {
 
 // Message is a message in flight.
 type Message struct {
-	ID    int    `json:"id"`
-	From  int    `json:"from"`
-	To    int    `json:"to"`
-	Label string `json:"label"`
-	Text  string `json:"text"`
-	Term  int    `json:"term,omitempty"`
-	Which string `json:"which"` // the filters that select only this message in a command
+	ID     int         `json:"id"`
+	From   int         `json:"from"`
+	To     int         `json:"to"`
+	Label  string      `json:"label"`
+	Text   string      `json:"text"`
+	Term   int         `json:"term,omitempty"`
+	Which  string      `json:"which"` // the filters that select only this message in a command
+	Fields []sim.Field `json:"fields"`
 	// Travel is the share of its way that the message has covered, now and after the next tick.
 	Travel [2]float64 `json:"travel"`
 }
@@ -79,7 +82,7 @@ type Camera struct {
 	steps  []Step   // the steps that the player has executed, without their narration
 	events []Event  // the events of the command that is running
 	why    []string // the explanations for the command that is running
-	writes int      // the number of set commands so far
+	writes int      // the number of set commands in this cluster
 }
 
 // Film runs a script until it ends or a check fails. The text may be a file of tests/scripts, or just
@@ -113,6 +116,7 @@ func (c *Camera) Serve(r Request) *Film {
 		step := c.steps[k]
 		step.Narration = narrate(scene.comments)
 		step.Quiet = scene.quiet
+		step.Servers = withoutUnusedReplacements(step.Servers, r.Script)
 		f.Steps = append(f.Steps, step)
 	}
 	if len(f.Steps) == len(scenes) {
@@ -124,6 +128,18 @@ func (c *Camera) Serve(r Request) *Film {
 	}
 	f.Steps = f.Steps[min(max(r.First, 0), len(f.Steps)):]
 	return f
+}
+
+// withoutUnusedReplacements omits the servers that the command wipe has started, unless the script names
+// them. Such a server takes no part, and would distract from the disk that was lost.
+func withoutUnusedReplacements(servers []sim.ServerState, script string) []sim.ServerState {
+	count := len(servers)
+	for _, n := range servers {
+		if n.Role == "wiped" && !strings.Contains(script, servers[count-1].Name) {
+			count-- // Each wipe has appended one server.
+		}
+	}
+	return servers[:count]
 }
 
 // isExtendedBy reports whether scenes begins with all the commands that have already run.
@@ -158,8 +174,11 @@ func (c *Camera) play(command string, ticksDone int) Step {
 	} else {
 		output = c.player.Do(command)
 	}
-	if commandName(command) == "set" {
+	switch commandName(command) {
+	case "set":
 		c.writes++
+	case "cluster":
+		c.writes = 0
 	}
 	step := Step{Command: command, Events: c.events, Servers: []sim.ServerState{}, Way: []Message{}, Cuts: [][2]int{}, Moves: []Move{}}
 	step.Idle = isRun && len(c.events) == 0
@@ -199,7 +218,7 @@ func (c *Camera) run(ticks int) {
 	}
 }
 
-// describe fills in the messages in flight, the state of each server, and the cuts.
+// describe fills in the messages in flight, the state of each server and client, the cuts and the headline.
 func (step *Step) describe(s *sim.Stage) {
 	step.Clock = s.Clock()
 	for _, m := range s.InFlight() {
@@ -207,6 +226,7 @@ func (step *Step) describe(s *sim.Stage) {
 		which := m.Among(s.InFlight()).String()
 		step.Way = append(step.Way, Message{
 			ID: m.ID, From: m.From, To: m.To, Label: m.Label, Text: m.Text, Term: int(m.Term), Which: which,
+			Fields: s.Fields(m),
 			Travel: [2]float64{age / sim.TravelTicks, (age + 1) / sim.TravelTicks},
 		})
 	}
@@ -218,6 +238,8 @@ func (step *Step) describe(s *sim.Stage) {
 			}
 		}
 	}
+	step.Clients = s.Clients()
+	step.Headline = headline(step.Servers, step.Cuts)
 }
 
 // watch records an event. It explains a rejection at once, because the server's state may change

@@ -29,25 +29,36 @@ func moves(s *sim.Stage, value int, isCut bool) []Move {
 		all = append(all, m.moves...)
 	}
 	if len(s.InFlight()) > 0 {
-		all = append(all, Move{Label: "all", Command: "deliver"}, Move{Label: "until idle", Command: "settle"})
+		all = append(all, Move{Label: "deliver all", Command: "deliver"}, Move{Label: "until idle", Command: "settle"})
 	}
 	if isCut {
 		return append(all, Move{Label: "reconnect", Command: "reconnect"})
 	}
-	for n := 2; n <= s.Servers()-2; n++ {
-		one, other := serverList(1, n), serverList(n+1, s.Servers())
-		all = append(all, Move{Label: "partition" + one + " from" + other, Command: "cut" + one + " |" + other, Rare: true})
+	if s.Servers() > 1 {
+		all = append(all, Move{Label: "partition", Command: partition(s)})
 	}
 	return all
 }
 
-// serverList returns the names of a range of servers, each preceded by a space, as in " n1 n2".
-func serverList(from, to int) string {
-	var b strings.Builder
-	for n := from; n <= to; n++ {
-		fmt.Fprintf(&b, " n%d", n)
+// partition returns a command that puts a leader into the largest minority, so that the majority elects another.
+func partition(s *sim.Stage) string {
+	first := 1
+	for n := 1; n <= s.Servers(); n++ {
+		if s.Server(n).Leads {
+			first = n
+		}
 	}
-	return b.String()
+	size := max(1, (s.Servers()-1)/2)
+	var minority, majority string
+	for n := 1; n <= s.Servers(); n++ {
+		placesAfterFirst := (n - first + s.Servers()) % s.Servers()
+		if placesAfterFirst < size {
+			minority += fmt.Sprintf(" n%d", n)
+		} else {
+			majority += fmt.Sprintf(" n%d", n)
+		}
+	}
+	return "cut" + minority + " |" + majority
 }
 
 // serverMoves collects the moves of one server.
@@ -77,11 +88,12 @@ func (m *serverMoves) addAll(value int) {
 		m.add(frequent, "start", "start %n")
 		return
 	case m.n.Leads:
-		m.add(frequent, fmt.Sprintf("write x=%d", value), fmt.Sprintf("set %%n x=%d", value))
 		m.add(frequent, "heartbeat", "heartbeat %n")
 	default:
 		m.add(frequent, "time out", "timeout %n")
 	}
+	// A server that is not the leader rejects the write.
+	m.add(!m.n.Leads, fmt.Sprintf("write x=%d", value), fmt.Sprintf("set %%n x=%d", value))
 	if m.n.Slow {
 		m.add(frequent, "sync", "sync %n")
 		m.add(frequent, "fast disk", "fast %n")
@@ -116,8 +128,8 @@ func (m *serverMoves) addMembershipMoves() {
 	}
 }
 
-// reachable returns the names of the other servers to which this server can send, in the format of
-// serverList.
+// reachable returns the names of the other servers to which this server can send, each preceded by
+// a space, as in " n1 n2".
 func (m *serverMoves) reachable() (names string) {
 	for n := 1; n <= m.s.Servers(); n++ {
 		if n != m.n.Number && !m.s.Server(n).Wiped && !m.s.IsCut(m.n.Number, n) {

@@ -142,6 +142,7 @@ func (p *Player) parseCluster(w *words) action {
 	o.Tell, o.Watch = p.Tell, p.Watch
 	o.PromisesOnly = p.PromisesOnly
 	return func(*sim.Stage) string {
+		p.end(false) // A script may start over with another cluster.
 		p.Stage = sim.NewStage(o)
 		return p.Stage.Logs()
 	}

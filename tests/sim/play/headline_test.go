@@ -1,0 +1,57 @@
+package play
+
+import (
+	"strings"
+	"testing"
+
+	"dbdb/tests/sim"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// lastStep runs a script whose commands are separated by semicolons.
+func lastStep(script string) Step {
+	var camera Camera
+	defer camera.Close()
+	steps := camera.Film(strings.ReplaceAll(script, "; ", "\n")).Steps
+	return steps[len(steps)-1]
+}
+
+func TestHeadlineNamesTheReason(t *testing.T) {
+	const led = "cluster 5 random-timeouts seed=10; run 30; " // n3 is the leader.
+	for commands, want := range map[string]string{
+		"cut n3 n1 n2 n4 n5; timeout n5; settle; cut n5 n1 n2 n4": "n5 still leads, but reaches only 1 of 5 servers",
+		"run 1":                                          "n3 leads, and its heartbeats refill the timers.",
+		"crash n3":                                       "There is no leader.",
+		"crash n1 n2 n4":                                 "No majority is up: it takes 3 of 5 servers.",
+		"crash n1 n2 n3 n4 n5":                           "No member is up.",
+		"crash n3; cut n1 n2 | n4 n5":                    "No server reaches a majority, 3 of 5.",
+		"crash n3; cut n1 n2 | n4 n5; run 300":           "a candidate doubles its timeout after a failed election",
+		"cut n1 n2 n3 n4 n5":                             "its heartbeats do not reach n1.",
+		"cut n1 n2 n3 n4 n5; timeout n1; heal":           "n1 is in term 3, so n3, the leader of term 2, must step down",
+		"cut n3 n4 | n1 n2 n5":                           "n3 still leads, but reaches only 2 of 5 servers",
+		"cut n3 n4 | n1 n2 n5; timeout n5; settle":       "n3, of term 2, reaches only 2 of 5 servers, so its clients wait.",
+		"cut n3 n4 | n1 n2 n5; timeout n5; settle; heal": "n3 steps down as soon as it hears of term 3",
+	} {
+		assert.Contains(t, strings.Join(lastStep(led+commands).Headline, " "), want, commands)
+	}
+	assert.Len(t, lastStep("cluster 3 random-timeouts; timeout n1").Headline, 1, "a first election has the usual timeout")
+}
+
+func TestAClientKnowsOnlyWhatItsServerSays(t *testing.T) {
+	const led = "cluster 3; timeout n1; settle; "
+	for commands, want := range map[string]sim.ClientState{
+		"set n1 x=1":                           {Server: 1, Request: "write x=1", Outcome: sim.Waiting},
+		"set n1 x=1; settle; crash n1":         {Server: 1, Request: "write x=1", Outcome: sim.Acknowledged},
+		"set n1 x=1; crash n1; start n1":       {Server: 1, Request: "write x=1", Outcome: sim.Unknown, Detail: "n1 crashed"},
+		"crash n2; set n2 x=1; start n2":       {Server: 2, Request: "write x=1", Outcome: sim.Rejected, Detail: "n2 was down"},
+		"set n1 x=1; settle; get n1 x; settle": {Server: 1, Request: "read x", Outcome: sim.Acknowledged, Detail: "x=1"},
+	} {
+		clients := lastStep(led + commands).Clients
+		assert.Equal(t, want, clients[len(clients)-1], commands)
+	}
+}
+
+func TestPartitionLeavesTheLeaderInAMinority(t *testing.T) {
+	assert.Contains(t, lastStep("cluster 5; timeout n5; settle").Moves, Move{Label: "partition", Command: "cut n1 n5 | n2 n3 n4"})
+}

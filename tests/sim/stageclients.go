@@ -1,0 +1,85 @@
+package sim
+
+import "slices"
+
+// This file exports what each client of a Stage knows about its request, which the playground's web UI
+// draws. A first reading can skip it.
+
+// ClientOutcome is what a client knows about its request. The web UI uses the same strings.
+type ClientOutcome string
+
+// A request waits, and then ends in one of the other outcomes.
+const (
+	Waiting      ClientOutcome = "waiting"
+	Acknowledged ClientOutcome = "acknowledged" // The write is committed, or the read has its value.
+	Rejected     ClientOutcome = "rejected"     // The request certainly had no effect.
+	Unknown      ClientOutcome = "unknown"      // The request may have taken effect, or may still do so.
+)
+
+// ClientState describes a client, which has sent one request.
+type ClientState struct {
+	Server  int           `json:"server"`  // the number of the server that received the request
+	Request string        `json:"request"` // such as "write x=1" or "read x"
+	Outcome ClientOutcome `json:"outcome"`
+	Detail  string        `json:"detail,omitempty"` // the value that a read found, or the reason for the outcome
+}
+
+// stageClient is a request that a script has sent.
+type stageClient struct {
+	op *operation
+	// generation identifies the server's process, whose end breaks the client's connection.
+	generation uint64
+	// wasDown is set if the server was down, so that the client could not connect.
+	wasDown bool
+}
+
+// Clients returns the state of each client, in the order of their requests.
+func (s *Stage) Clients() []ClientState {
+	all := []ClientState{}
+	for k, c := range s.clients {
+		state := ClientState{Server: c.op.node.place + 1, Request: c.request(s.clients[:k])}
+		state.Outcome, state.Detail = c.outcome()
+		all = append(all, state)
+	}
+	return all
+}
+
+func (c stageClient) request(earlier []stageClient) string {
+	op := c.op
+	switch op.kind {
+	case opGet:
+		return "read " + op.key
+	case opDel:
+		return "delete " + op.key
+	case opRenew:
+		return "renew " + op.key
+	case opOpen:
+		return "new session"
+	}
+	isSame := func(other stageClient) bool {
+		return other.op.session == op.session && other.op.slot == op.slot && other.op.seq == op.seq
+	}
+	isRetry := op.session > 0 && slices.ContainsFunc(earlier, isSame)
+	return choose(isRetry, "retry ", "write ") + op.key + "=" + op.value
+}
+
+func (c stageClient) outcome() (outcome ClientOutcome, detail string) {
+	op, server := c.op, string(c.op.node.id)
+	switch {
+	case c.wasDown:
+		return Rejected, server + " was down"
+	case op.outcome == outcomeRejected && op.kind == opGet:
+		return Rejected, "no leader confirmed it"
+	case op.outcome == outcomeRejected:
+		return Rejected, server + " was not the leader"
+	case op.outcome == outcomeDone && op.kind == opGet:
+		return Acknowledged, choose(op.value == "", "no value", op.key+"="+op.value)
+	case op.outcome == outcomeDone:
+		return Acknowledged, ""
+	case op.unknown:
+		return Unknown, server + " stepped down"
+	case op.node.generation != c.generation:
+		return Unknown, server + " crashed"
+	}
+	return Waiting, ""
+}
