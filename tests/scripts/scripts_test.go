@@ -262,6 +262,9 @@ func TestFilesCanBeRead(t *testing.T) {
 		}
 		if number++; filepath.Dir(path) != folder {
 			folder, number = filepath.Dir(path), 1
+			if folder == "00-lessons" {
+				number = 0 // Lesson 0 comes before Raft: it shows the problem.
+			}
 		}
 		assert.True(t, strings.HasPrefix(filepath.Base(path), fmt.Sprintf("%02d-", number)), "%s: the next number in %s is %02d", path, folder, number)
 

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"dbdb/tests/mutants/mutant"
 	"dbdb/tests/testkit/browser"
 
 	"github.com/stretchr/testify/assert"
@@ -76,9 +75,29 @@ func (v visitor) answer() {
 			return
 		}
 		require.Equal(v.t, count, v.Text("#count"), "a wrong answer is no step")
-		assert.NotEmpty(v.t, v.Text(answer+" em"), "why it is wrong")
+		assert.NotEmpty(v.t, v.Text(".question em"), "why it is wrong")
+		v.checkStoryFits()
 	}
 	v.t.Fatal("no answer is right")
+}
+
+func (v visitor) checkStoryFits() {
+	v.t.Helper()
+	var hidden int
+	v.Read("document.querySelector('#story').scrollHeight - document.querySelector('#story').clientHeight", &hidden)
+	assert.Zero(v.t, hidden, "%s %s: the story needs a scroll bar", v.Text("#title"), v.Text("#count"))
+}
+
+// deliver delivers a message from its inspector. The message is named as in "RequestVote from n1 to n2".
+func (v visitor) deliver(message string) {
+	v.t.Helper()
+	v.inspect(message)
+	v.click("#inspector [data-cmd^=deliver]")
+}
+
+func (v visitor) inspect(message string) {
+	v.t.Helper()
+	v.click(".packet[aria-label='" + message + "'] path")
 }
 
 func TestAllLessonsInARow(t *testing.T) {
@@ -93,6 +112,7 @@ func takeAllLessons(t *testing.T, windowHeight int) {
 	v.Click("#begin")
 	v.Await("!document.querySelector('#stage').hidden")
 	v.await()
+	v.click("[data-pane=why]")
 	lessons := map[string]browser.Place{} // where "Next" is
 	pointer := v.Find("#on")
 	for !strings.HasPrefix(v.Text("#title"), "Puzzle") {
@@ -102,24 +122,20 @@ func takeAllLessons(t *testing.T, windowHeight int) {
 		}
 		lessons[title] = next
 		require.True(t, next.Has(pointer.Centre()), "%s: the button has left the pointer: %v, %v", title, pointer, next)
-		var hidden int
-		v.Read("document.querySelector('#story').scrollHeight - document.querySelector('#story').clientHeight", &hidden)
-		assert.Zero(t, hidden, "%s %s: the story needs a scroll bar", title, v.Text("#count"))
-		if len(mutant.StudentFiles(".")) == 0 { // The course hides the shipped rules.
-			var highlighted string
-			v.Read("document.querySelector('#code .hit')?.textContent ?? ''", &highlighted)
-			assert.NotContains(t, highlighted, ".trace(", title)
-		}
+		v.checkStoryFits()
+		var highlighted string
+		v.Read("document.querySelector('#code .hit')?.textContent ?? ''", &highlighted)
+		assert.NotContains(t, highlighted, ".trace(", title)
 		if v.sees(".question") {
 			v.answer()
 		} else {
 			v.click("#on")
 		}
 	}
-	assert.Len(t, lessons, 11)
+	assert.Len(t, lessons, 13)
 
 	v.Click("#home")
-	v.Await("document.querySelectorAll('#lessons .good').length === 11")
+	v.Await("document.querySelectorAll('#lessons .good').length === 13")
 }
 
 func TestGoBackAndTryAnotherWay(t *testing.T) {
@@ -151,17 +167,23 @@ func TestBackResumesTheLesson(t *testing.T) {
 	assert.Equal(t, lesson, v.Text("#story"))
 }
 
-func TestFirstLessonIntroducesThePanes(t *testing.T) {
-	v := visit(t, serveHere(t)+"#lessons/01-a-majority-elects-a-leader")
+func TestTimelineAndCodeStayOpenOnceChosen(t *testing.T) {
+	address := serveHere(t)
+	v := visit(t, address+"#lessons/01-a-majority-elects-a-leader/1")
 	panes := func() (visible []string) {
-		v.Read("[...document.querySelectorAll('#why, #network, #past, #common')].filter((e) => e.checkVisibility()).map((e) => e.id)", &visible)
+		v.Read("[...document.querySelectorAll('#ring, #past, #why, #now')].filter((e) => e.checkVisibility()).map((e) => e.id)", &visible)
 		return visible
 	}
-	assert.Empty(t, panes())
-	v.click("#on")
-	assert.Equal(t, []string{"why", "past"}, panes())
-	v.press("ArrowRight", "ArrowRight", "ArrowRight")
-	assert.Equal(t, []string{"why", "network", "past", "common"}, panes())
+	assert.Equal(t, []string{"ring", "now"}, panes())
+	v.click("[data-pane=past]")
+	v.click("[data-pane=why]")
+	v.Await("document.querySelector('#code').innerText.includes('startElection')")
+
+	v.Visit(address + "?another-visit#run/0/cluster+5+random-timeouts")
+	v.Await("document.querySelector('#title')?.textContent === 'Raft in slow motion'")
+	assert.Equal(t, []string{"ring", "past", "why", "now"}, panes())
+	v.click("[data-pane=past]")
+	assert.Equal(t, []string{"ring", "why", "now"}, panes())
 }
 
 func TestLessonsDrawWhatTheySay(t *testing.T) {
@@ -193,7 +215,7 @@ func TestLinkContainsThePlay(t *testing.T) {
 	v.Read("location.href", &link)
 
 	other := visit(t, link)
-	for _, part := range []string{"#count", "#now", "#next", "#story", "#code"} {
+	for _, part := range []string{"#count", "#now", "#common", "#story"} {
 		assert.Equal(t, v.Text(part), other.Text(part))
 	}
 	other.click("#on")
@@ -211,8 +233,8 @@ func TestPartition(t *testing.T) {
 	var links []string
 	t.Run("by a line across the network", func(t *testing.T) {
 		v := visit(t, address)
-		n := v.Find("#links")
-		y := n.Y + n.Height*0.65 // above n3 and n4
+		n := v.Find("#ring")
+		y := n.Y + n.Height*0.6 // above n3 and n4
 		v.Drag(n.X+5, y, n.X+n.Width-5, y)
 		v.await()
 		v.Read(cuts, &links)
@@ -221,9 +243,7 @@ func TestPartition(t *testing.T) {
 	})
 	t.Run("by keyboard", func(t *testing.T) {
 		v := visit(t, address)
-		for v.focus() != "cut the link n1 – n2" {
-			v.press("Tab")
-		}
+		v.tabTo("cut the link n1 – n2")
 		v.press("Enter")
 		v.Read(cuts, &links)
 		assert.Equal(t, []string{"restore the link n1 – n2"}, links)
@@ -232,6 +252,15 @@ func TestPartition(t *testing.T) {
 		v.Read(cuts, &links)
 		assert.Empty(t, links)
 	})
+}
+
+// tabTo presses the Tab key until the named element has the keyboard.
+func (v visitor) tabTo(name string) {
+	v.t.Helper()
+	for presses := 0; v.focus() != name; presses++ {
+		require.Less(v.t, presses, 50, "the Tab key does not reach %s", name)
+		v.Press("Tab")
+	}
 }
 
 // focus returns the name of the element that has the keyboard.
@@ -265,13 +294,18 @@ func findABrokenRule(t *testing.T, address string) {
 	v := visit(t, address+"#puzzle/1") // half of the votes are enough
 	v.click("[data-cmd='timeout n1']")
 	v.click("[data-cmd='timeout n3']")
-	v.click("[data-server=n2] [aria-label='deliver RequestVote from n1']")
-	v.click("[data-server=n4] [aria-label='deliver RequestVote from n3']")
-	v.click("[data-server=n1] [aria-label='deliver RequestVoteReply from n2']")
+	assert.False(t, v.sees("#telling a"), "the hint comes before the solution")
+	v.click("[data-hint]")
+	assert.Contains(t, v.Text("#telling"), "Hint: This cluster has four servers.")
+	assert.Equal(t, "Show the solution", v.Text("#telling a"))
+	v.deliver("RequestVote from n1 to n2")
+	v.deliver("RequestVote from n3 to n4")
+	v.deliver("RequestVoteReply from n2 to n1")
 	assert.Contains(t, v.Text("#promises"), "safety properties hold")
-	v.click("[data-server=n3] [aria-label='deliver RequestVoteReply from n4']")
+	v.deliver("RequestVoteReply from n4 to n3")
 	assert.Contains(t, v.Text("#promises"), "violated: Election Safety")
 	assert.Contains(t, v.Text("#telling"), "The missing rule")
+	v.click("#telling [data-pane=why]")
 	assert.Contains(t, v.Text("#code"), "What was changed in the code")
 	v.CheckAccess()
 
@@ -285,8 +319,8 @@ func TestAccess(t *testing.T) {
 		"first page":   "",
 		"question":     "#lessons/04-a-cluster-cut-in-two/8",
 		"end":          "#lessons/08-figure-8/99",
-		"first lesson": "#lessons/01-a-majority-elects-a-leader",
-		"running view": "#run/2/cluster+5+random-timeouts/run+60/crash+n3",
+		"first lesson": "#lessons/00-why-three-servers/99",
+		"Play":         "#run/2/cluster+5+random-timeouts/run+60/crash+n3",
 		"free play":    "#free/2/cluster+5/timeout+n1/deliver+RequestVote/crash+n3",
 	} {
 		t.Run(name, func(t *testing.T) { visit(t, address+play).CheckAccess() })
@@ -300,18 +334,24 @@ func TestPlayByKeyboard(t *testing.T) {
 	for _, step := range []struct{ keys, focus string }{
 		{"1", "time out"},
 		{"Enter", "time out"}, // n1 asks for votes
-		{"2 Tab Tab Tab Tab", "deliver RequestVote from n1"},
-		{"Enter", "time out"},
-		{"ArrowRight ArrowLeft ArrowLeft ArrowLeft ArrowLeft", "time out"},
+		{"ArrowRight ArrowLeft ArrowLeft ArrowLeft ArrowRight", "time out"},
 	} {
 		v.press(strings.Fields(step.keys)...)
 		assert.Contains(t, v.focus(), step.focus, "after %s", step.keys)
 	}
 
+	v = visit(t, address+"#free/1/cluster+3/timeout+n1")
+	v.tabTo("RequestVote from n1 to n2")
+	v.press("Enter")
+	assert.Equal(t, "deliver", v.focus())
+	v.press("Escape")
+	assert.Equal(t, "RequestVote from n1 to n2", v.focus())
+	v.press("Enter")
+	v.press("Enter")
+	assert.Contains(t, v.Text("[data-server=n2]"), "voted for n1")
+
 	v = visit(t, address+"#lessons/01-a-majority-elects-a-leader/2")
-	for v.focus() != "← Back" {
-		v.press("Tab")
-	}
+	v.tabTo("← Back")
 	v.press("Enter", "Enter") // the beginning: this button can do no more
 	assert.Equal(t, "Next →", v.focus())
 

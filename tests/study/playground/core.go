@@ -14,32 +14,38 @@ import (
 	"dbdb/tests/sim/play"
 )
 
-// This file runs the scripts of puzzles. A puzzle's bug is a change to the source of the Raft code,
-// so each puzzle needs a binary of its own, which runs as a child process. A first reading can skip
-// this file.
+// This file runs scripts on other Raft code than the playground was compiled with: on a puzzle's bug, or on
+// the shipped code while a student's functions replace parts of it. Each needs a binary of its own, which
+// runs as a child process. A first reading can skip this file.
 
-// mutantCores holds the running child processes, by the name of their mutant.
-type mutantCores struct {
+// A core is named after its mutant, or has one of these names.
+const (
+	shippedCore = "shipped" // The shipped code has no bug, and none of a student's functions.
+	ownCore     = "own"     // The playground's own code includes a student's functions.
+)
+
+// childCores holds the running child processes, by the name of their core.
+type childCores struct {
 	mu    sync.Mutex
-	cores map[string]*mutantCore
+	cores map[string]*childCore
 }
 
-// mutantCore is a running instance of the program in the directory core.
-type mutantCore struct {
+// childCore is a running instance of the program in the directory core.
+type childCore struct {
 	process *exec.Cmd
 	scripts *json.Encoder // writes to the standard input of the process
 	films   *json.Decoder // reads from the standard output of the process
 }
 
-// film runs a script on the named mutant's core, and returns the film as JSON. The first call for a
-// mutant builds and starts the core.
-func (m *mutantCores) film(name string, request play.Request) (json.RawMessage, error) {
+// film runs a script on the named core, and returns the film as JSON. The first call for a core builds
+// and starts it.
+func (m *childCores) film(name string, request play.Request) (json.RawMessage, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	core := m.cores[name]
 	if core == nil {
 		var err error
-		core, err = startMutantCore(name)
+		core, err = startChildCore(name)
 		if err != nil {
 			return nil, err
 		}
@@ -55,7 +61,7 @@ func (m *mutantCores) film(name string, request play.Request) (json.RawMessage, 
 	return film, nil
 }
 
-func (c *mutantCore) film(request play.Request) (json.RawMessage, error) {
+func (c *childCore) film(request play.Request) (json.RawMessage, error) {
 	if err := c.scripts.Encode(request); err != nil {
 		return nil, err
 	}
@@ -64,7 +70,7 @@ func (c *mutantCore) film(request play.Request) (json.RawMessage, error) {
 	return film, err
 }
 
-func startMutantCore(name string) (*mutantCore, error) {
+func startChildCore(name string) (*childCore, error) {
 	dir, err := os.MkdirTemp("", "playground")
 	if err != nil {
 		return nil, err
@@ -75,7 +81,7 @@ func startMutantCore(name string) (*mutantCore, error) {
 	if err := buildCore(file, name); err != nil {
 		return nil, err
 	}
-	core := exec.Command(file)
+	core := exec.Command(file, name)
 	core.Stderr = os.Stderr
 	in, err := core.StdinPipe()
 	if err != nil {
@@ -88,35 +94,42 @@ func startMutantCore(name string) (*mutantCore, error) {
 	if err := core.Start(); err != nil {
 		return nil, err
 	}
-	return &mutantCore{process: core, scripts: json.NewEncoder(in), films: json.NewDecoder(out)}, nil
+	return &childCore{process: core, scripts: json.NewEncoder(in), films: json.NewDecoder(out)}, nil
 }
 
-// buildCore compiles the program in the directory core into file. If name is not empty, the build
-// includes that mutant's bug. env holds additional environment variables for go build.
+// buildCore compiles the named core into file. env holds additional environment variables for go build.
 func buildCore(file, name string, env ...string) error {
-	args := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", file}
-	if name != "" {
-		all, err := mutant.Load(mutant.Catalog, nil)
-		if err != nil {
-			return err
-		}
-		k := slices.IndexFunc(all, func(m mutant.Mutant) bool { return m.Name == name })
-		if k < 0 {
-			return fmt.Errorf("there is no mutant %q", name)
-		}
-		overlay, err := all[k].Overlay()
-		if err != nil {
-			return err
-		}
-		defer os.RemoveAll(overlay)
-		args = append(args, "-overlay", filepath.Join(overlay, "overlay.json"))
+	bug, err := bugOf(name)
+	if err != nil {
+		return err
 	}
-	args = append(args, "./tests/study/playground/core")
-	build := exec.Command("go", args...)
+	overlay, err := bug.Overlay() // The overlay also hides a student's functions.
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(overlay)
+	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", file,
+		"-overlay", filepath.Join(overlay, "overlay.json"), "./tests/study/playground/core")
 	build.Env = append(os.Environ(), env...)
 	out, err := build.CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("go build: %w\n%s", err, out)
 	}
 	return nil
+}
+
+// bugOf returns the named core's mutant. The mutant of the shipped core changes nothing.
+func bugOf(name string) (mutant.Mutant, error) {
+	if name == shippedCore {
+		return mutant.Mutant{}, nil
+	}
+	all, err := mutant.Load(mutant.Catalog, nil)
+	if err != nil {
+		return mutant.Mutant{}, err
+	}
+	k := slices.IndexFunc(all, func(m mutant.Mutant) bool { return m.Name == name })
+	if k < 0 {
+		return mutant.Mutant{}, fmt.Errorf("there is no mutant %q", name)
+	}
+	return all[k], nil
 }

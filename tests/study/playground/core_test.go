@@ -21,6 +21,7 @@ func TestPuzzles(t *testing.T) {
 			film := (&play.Camera{PromisesOnly: true}).Film(p.Script)
 			assert.Nil(t, film.Broken)
 			assert.LessOrEqual(t, len(film.Steps), 20)
+			assert.NotContains(t, p.Hint, "#", "the file's first line must begin with # Hint:")
 		})
 	}
 }

@@ -3,12 +3,54 @@ package main
 import (
 	"fmt"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"testing"
 	"testing/fstest"
+
+	"dbdb/tests/mutants/mutant"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
+
+// beginCourse enters a copy of the project in which a student has left the first exercise empty.
+func beginCourse(t *testing.T) {
+	dir := t.TempDir()
+	for _, folder := range []string{"raft", "rpc", "kvstore", "httpapi", "tests"} {
+		require.NoError(t, os.CopyFS(filepath.Join(dir, folder), os.DirFS(folder)))
+	}
+	for _, file := range []string{"go.mod", "go.sum"} {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		require.NoError(t, write(text, dir, file))
+	}
+	t.Chdir(dir)
+	rules, err := os.ReadFile("raft/rules.go")
+	require.NoError(t, err)
+	require.NoError(t, write([]byte(mutant.Disable(string(rules), "observeTerm")), "raft/rules.go"))
+	require.NoError(t, write([]byte("package raft\n\nfunc (r *Raft) observeTerm(Term) {}\n"), "raft", mutant.StudentFile))
+}
+
+func TestLessonsRunOnTheShippedCodeDuringTheCourse(t *testing.T) {
+	if len(mutant.StudentFiles("../../..")) > 0 {
+		t.Skip("begins a course of its own")
+	}
+	v := visit(t, serveHere(t)+"#free/0/cluster+3") // This skips the test before the project is copied.
+	beginCourse(t)
+	s := newServer(snapshotSources())
+	server := httptest.NewServer(s)
+	t.Cleanup(server.Close)
+
+	v.Visit(server.URL + "/#lessons/01/3")
+	v.await()
+	assert.Contains(t, v.Text("[data-server=n1]"), "leader")
+	assert.NotContains(t, v.Text("#telling"), "Safety violation")
+	assert.Contains(t, s.children.cores, shippedCore, "a student's playground is compiled with the empty exercise, so it must not play the lesson itself")
+
+	assert.Equal(t, "#own/free/0/cluster+3", onFailingCode("#free/0/cluster+3"))
+	assert.Equal(t, "#puzzle/1", onFailingCode("#puzzle/1"))
+}
 
 func TestTheCodePaneSpoilsNoExercise(t *testing.T) {
 	const header = "func (r *Raft) vote(a RequestVoteArgs) bool {\n"
@@ -25,8 +67,11 @@ func TestTheCodePaneSpoilsNoExercise(t *testing.T) {
 		sources["raft/exercises.go"] = &fstest.MapFile{Data: []byte(c.exercises)}
 		server := httptest.NewServer(newServer(sources))
 		t.Cleanup(server.Close)
-		v.Visit(server.URL + "/#free/2/cluster+3/timeout+n1/deliver+RequestVote+n1-%3En2")
+		v.Visit(server.URL + "/#own/free/2/cluster+3/timeout+n1/deliver+RequestVote+n1-%3En2")
+		v.await()
+		v.click("[data-pane=why]")
 		v.Await("Boolean(document.querySelector('#code pre'))")
+		assert.Equal(t, "on your own functions", v.Text("#own"))
 		assert.Contains(t, v.Text("#code"), c.shown, name)
 		assert.NotContains(t, v.Text("#code"), "theAnswer", name)
 	}
@@ -37,6 +82,7 @@ func TestTheHighlightedLineIsVisible(t *testing.T) {
 	const cluster = "cluster+3+term%3D3+n1%3D(1,3)+n2%3D(1,2)+n3%3D(1)"
 	v := visit(t, serveHere(t)+"#free/3/"+cluster+"/timeout+n1/timeout+n3/settle")
 	v.Resize(1440, 900)
+	v.click("[data-pane=why]")
 	var events int
 	v.Read("document.querySelectorAll('#events button:enabled').length", &events)
 	require.Greater(t, events, 4)

@@ -85,7 +85,8 @@ func loadScripts(pattern string) ([]script, error) {
 		name := strings.TrimSuffix(filepath.Base(path), ".txt")
 		_, words, _ := strings.Cut(name, "-")
 		_, chapter, _ := strings.Cut(filepath.Base(filepath.Dir(path)), "-")
-		title := strings.ToUpper(words[:1]) + strings.ReplaceAll(words[1:], "-", " ")
+		words = strings.NewReplacer("pre-vote", "pre-vote", "-", " ").Replace(words) // One term keeps its hyphen.
+		title := strings.ToUpper(words[:1]) + words[1:]
 		scripts = append(scripts, script{Chapter: chapter, Name: name, Title: title, Script: play.Narrated(string(text))})
 	}
 	return scripts, nil
@@ -95,6 +96,7 @@ func loadScripts(pattern string) ([]script, error) {
 type puzzle struct {
 	Name    string `json:"name"`
 	Symptom string `json:"symptom"`
+	Hint    string `json:"hint"`
 	Rule    string `json:"rule"`
 	How     string `json:"how"`
 	Seen    string `json:"seen"`
@@ -107,7 +109,7 @@ type puzzle struct {
 }
 
 // loadPuzzles returns the puzzles, from easy to hard. Each file in the directory puzzles is named after
-// a mutant, and holds the solution.
+// a mutant, and holds a hint in its first line, and then the solution.
 func loadPuzzles() ([]puzzle, error) {
 	solutions, err := loadScripts("tests/study/playground/puzzles/*.txt")
 	if err != nil {
@@ -125,9 +127,10 @@ func loadPuzzles() ([]puzzle, error) {
 		if err != nil {
 			return nil, err
 		}
+		hint, commands, _ := strings.Cut(solution.Script, "\n")
 		puzzles = append(puzzles, puzzle{
 			Name: name, Symptom: m.Symptom(), Rule: m.Rule, How: m.How, Seen: m.Seen,
-			Diff: diff, Script: solution.Script, transcript: m.Script,
+			Hint: strings.TrimPrefix(hint, "# Hint: "), Diff: diff, Script: commands, transcript: m.Script,
 		})
 	}
 	return puzzles, nil

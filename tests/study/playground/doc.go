@@ -3,6 +3,7 @@
 //
 //	go run ./tests/study/playground                    prints the URL of the web UI
 //	go run ./tests/study/playground -open '#puzzle/3'  opens the web UI in a browser, here at a puzzle
+//	go run ./tests/study/playground -open '#own/run'   opens Play on the functions that you wrote with make learn
 //	go run ./tests/study/playground night.json         replays your cluster's elections: dbdb status -o json > night.json
 //	go run ./tests/study/playground -site DIRECTORY    builds a static site
 //
@@ -24,14 +25,16 @@
 //   - A scenario is a prepared script: a lesson or a transcript from tests/scripts, or a replayed
 //     election (see package replay).
 //   - In free play, the user chooses the commands, without a scenario or a puzzle.
-//   - The running view is free play in which time passes: the browser keeps adding ticks to the script,
+//   - Play, with a capital, is free play in which time passes: the browser keeps adding ticks to the script,
 //     with the command run. A step is idle if no server decided anything, and the next tick prolongs it.
+//     If later steps are recorded, the ticks replay them.
 //   - A puzzle runs Raft with a deliberate bug, which is a mutant from tests/mutants. The user must
 //     find commands that violate a safety property. The directory puzzles holds the solutions.
 //   - A core is a build of the program in the directory core, which turns scripts into films. Each
-//     puzzle has its own core, compiled with the puzzle's bug.
-//   - A band is one server's row across the Timeline, Servers and Actions panes. A lane is the
-//     server's horizontal line in the Timeline pane.
+//     puzzle has its own core, compiled with the puzzle's bug. During make learn, the shipped code needs
+//     a core too, because the playground itself is then compiled with the student's functions.
+//   - The picture is the ring of servers, with their timers, messages and clients.
+//   - A band is one server's row in the Servers pane. A lane is the server's line in the Timeline pane.
 //
 // # From a click to Raft and back
 //
@@ -59,21 +62,22 @@
 //   - page/play.js: the state of the web UI, the requests for films, and the format of addresses.
 //   - server.go: the HTTP routes.
 //   - page/servers.js: the Servers pane.
-//   - page/moves.js: the Actions pane.
+//   - page/moves.js: the buttons for moves.
 //
 // A first reading can skip the other files:
 //
 //   - page/lanes.js: the Timeline pane.
 //   - page/story.js: the narration pane.
 //   - page/code.js: the pane that shows events and their Go code.
-//   - page/network.js: the network pane, which is also the running view's picture.
-//   - page/clock.js and page/running.js: the running view's ticks, and its commentary.
+//   - page/network.js: the picture. page/geometry.js places its parts.
+//   - page/messages.js and page/clients.js: the picture's messages and clients.
+//   - page/clock.js and page/running.js: the ticks of Play, and its commentary.
 //   - page/start.js: the start page.
 //   - page/guide.js: what the Next button does.
 //   - page/words.js: commands and events in English.
-//   - page/dom.js and page/style.css: helpers that build elements, and the styles.
+//   - page/dom.js, page/storage.js and page/style.css: helpers for elements and localStorage, and the styles.
 //   - main.go: the command line.
 //   - data.go: the scenarios, puzzles and rules that the web UI loads.
-//   - core.go: building and running a puzzle's core. The directory core holds that program.
+//   - core.go: building and running a core. The directory core holds that program.
 //   - site.go and site.js: the static site.
 package main

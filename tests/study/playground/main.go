@@ -11,6 +11,8 @@ import (
 	"runtime"
 	"strings"
 	"syscall"
+
+	"dbdb/tests/mutants/mutant"
 )
 
 // This file parses the command line and starts the HTTP server. A first reading can skip it.
@@ -42,7 +44,7 @@ func serve(address string, args []string, open bool) error {
 	}
 	fragment := ""
 	if len(args) > 0 && strings.HasPrefix(args[0], "#") {
-		fragment = args[0]
+		fragment = onFailingCode(args[0])
 		args = args[1:]
 	}
 	if err := loadElections(args); err != nil {
@@ -62,6 +64,15 @@ func serve(address string, args []string, open bool) error {
 		openBrowser(url)
 	}
 	return http.Serve(l, newServer(snapshotSources()))
+}
+
+// onFailingCode makes free play run on a student's functions, if there are any. Tests and the course print
+// such an address for a script that has failed, and it fails only on the code that they ran.
+func onFailingCode(fragment string) string {
+	if strings.HasPrefix(fragment, "#free/") && len(mutant.StudentFiles(".")) > 0 {
+		return "#own/" + fragment[1:]
+	}
+	return fragment
 }
 
 // openBrowser opens url in the default browser. It ignores errors, because serve has printed the URL.

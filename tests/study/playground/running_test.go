@@ -26,7 +26,7 @@ func watchAFailover(t *testing.T, address string) {
 	v.Press("ArrowRight", "ArrowRight")
 	assert.Equal(t, "5× slower", v.Text("#slowdown"))
 	first := v.awaitLeader()
-	v.Click("#moves [data-cmd='crash " + first + "']")
+	v.Click("#servers [data-cmd='crash " + first + "']")
 	v.Await("document.querySelector('#servers .down') !== null")
 	second := v.awaitLeader()
 	assert.NotEqual(t, first, second)
@@ -34,7 +34,7 @@ func watchAFailover(t *testing.T, address string) {
 	v.press(" ") // pauses, although the last click was on another button
 	assert.Equal(t, "▶ Play", v.Text("#toggle"))
 	assert.Contains(t, v.Text("#commentary"), second+" wins")
-	v.click("#back")
+	v.click("[data-pane=why]")
 	for backs := 0; !strings.Contains(v.Text("#events"), "votes for "+second); backs++ {
 		require.Less(t, backs, 10, "idle ticks are no steps")
 		v.click("#back")
@@ -46,10 +46,11 @@ func watchAFailover(t *testing.T, address string) {
 	v.click("#copy")
 	var link, picture, samePicture string
 	v.Read("location.href", &link)
-	v.Read("document.querySelector('#links').innerHTML", &picture)
+	v.Read("document.querySelector('#ring').innerHTML", &picture)
 	other := visit(t, link)
+	other.click("[data-pane=why]")
 	other.Await(showsTheRule)
-	other.Read("document.querySelector('#links').innerHTML", &samePicture)
+	other.Read("document.querySelector('#ring').innerHTML", &samePicture)
 	assert.Equal(t, picture, samePicture)
 	for _, part := range []string{"#count", "#now", "#events", "#code", "#toggle"} {
 		assert.Equal(t, v.Text(part), other.Text(part))
@@ -59,7 +60,41 @@ func watchAFailover(t *testing.T, address string) {
 func TestNextRunsToTheNextDecision(t *testing.T) {
 	v := visit(t, serveHere(t)+"#run/0/cluster+5+random-timeouts")
 	v.click("#on")
-	assert.Contains(t, v.Text("#events"), "campaigns for term 2")
+	assert.Contains(t, v.Text("#commentary"), "votes for itself in term 2")
+}
+
+// recording has an acknowledged write, and a write whose leader crashes.
+const recording = "cluster+3+random-timeouts/timeout+n1/run+9/set+n1+x=1/run+5/set+n1+x=2/run+3/crash+n1/run+2"
+
+func TestReplayReachesTheRecordedState(t *testing.T) {
+	v := visit(t, serveHere(t)+"#run/8/"+recording)
+	state := func() (all string) {
+		v.Read("document.querySelector('#ring').textContent", &all)
+		return all + v.Text("#servers") + v.Text("#count") + v.Text(".headline")
+	}
+	recorded := state()
+	require.Contains(t, recorded, "unknown")
+
+	v.click("#first")
+	v.runFastest()
+	v.Await("document.querySelector('#toggle').textContent.includes('Play')")
+	assert.Equal(t, recorded, state())
+}
+
+func TestAnActionEndsTheReplay(t *testing.T) {
+	v := visit(t, serveHere(t)+"#run/2/"+recording)
+	assert.Contains(t, v.Text("#telling"), "Play replays the recorded steps.")
+	v.click("#servers [data-cmd='crash n3']")
+	v.runFastest()
+	v.Await("parseFloat(document.querySelector('#count').textContent) > 0.15")
+	assert.False(t, v.sees(".client"), "the recorded writes are gone")
+}
+
+func (v visitor) runFastest() {
+	v.t.Helper()
+	v.Click("#speed")
+	v.Press("ArrowRight", "ArrowRight")
+	v.click("#toggle")
 }
 
 func TestRunPausesAtItsLimitAndOffersAFreshStart(t *testing.T) {
@@ -82,7 +117,7 @@ func TestReducedMotionMovesNothingBetweenTicks(t *testing.T) {
 		while (times.size < 3) {
 			await new Promise(requestAnimationFrame)
 			times.add(document.querySelector('#count').textContent)
-			pictures.add(document.querySelector('#motion').innerHTML)
+			pictures.add(document.querySelector('#ring').innerHTML)
 		}
 		return pictures.size
 	})()`, &pictures)

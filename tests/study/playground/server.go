@@ -1,10 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
-	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -12,6 +12,7 @@ import (
 	"sync"
 	"testing/fstest"
 
+	"dbdb/tests/mutants/mutant"
 	"dbdb/tests/sim/play"
 )
 
@@ -23,19 +24,28 @@ const maxScriptBytes = 1 << 20
 
 type server struct {
 	*http.ServeMux
-	mu      sync.Mutex // guards camera
-	camera  play.Camera
-	mutants mutantCores
+	mu       sync.Mutex // guards camera
+	camera   play.Camera
+	children childCores
+	// hasStudentCode is set if this process was compiled during make learn, so that it lacks the shipped code.
+	hasStudentCode bool
 }
 
 // newServer returns a server whose code pane shows the Go files in sources.
-func newServer(sources fs.FS) *server {
-	s := &server{ServeMux: http.NewServeMux(), mutants: mutantCores{cores: map[string]*mutantCore{}}}
+func newServer(sources fstest.MapFS) *server {
+	s := &server{
+		ServeMux:       http.NewServeMux(),
+		children:       childCores{cores: map[string]*childCore{}},
+		hasStudentCode: len(mutant.StudentFiles(".")) > 0,
+	}
+	shipped := shippedSources(sources)
 	s.Handle("GET /", http.FileServer(http.Dir("tests/study/playground/page")))
-	s.Handle("GET /raft/", http.FileServerFS(sources))
-	for name, load := range dataFiles(sources) {
+	s.Handle("GET /raft/", http.FileServerFS(shipped))
+	for name, load := range dataFiles(shipped) {
 		s.HandleFunc("GET /"+name, func(w http.ResponseWriter, _ *http.Request) { respondJSON(w, load) })
 	}
+	s.Handle("GET /own/raft/", http.StripPrefix("/own", http.FileServerFS(sources)))
+	s.HandleFunc("GET /own/rules.json", func(w http.ResponseWriter, _ *http.Request) { respondJSON(w, dataFiles(sources)["rules.json"]) })
 	s.HandleFunc("POST /play", func(w http.ResponseWriter, r *http.Request) {
 		text, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxScriptBytes))
 		if err != nil {
@@ -44,7 +54,7 @@ func newServer(sources fs.FS) *server {
 		}
 		first, _ := strconv.Atoi(r.FormValue("first")) // Without a number, the response has all steps.
 		respondJSON(w, func() (any, error) {
-			return s.film(play.Request{Script: string(text), First: first}, r.FormValue("mutant"))
+			return s.film(play.Request{Script: string(text), First: first}, cmp.Or(r.FormValue("core"), shippedCore))
 		})
 	})
 	return s
@@ -63,11 +73,22 @@ func snapshotSources() fstest.MapFS {
 	return files
 }
 
-// film runs a script and returns its film. If a mutant is named, the script runs on that mutant's core.
-// Otherwise it runs in this process, where a debugger can stop it.
-func (s *server) film(request play.Request, mutant string) (any, error) {
-	if mutant != "" {
-		return s.mutants.film(mutant, request)
+// shippedSources returns the sources as they are without a student's functions.
+func shippedSources(sources fstest.MapFS) fstest.MapFS {
+	shipped := fstest.MapFS{}
+	for path, file := range sources {
+		shipped[path] = &fstest.MapFile{Data: []byte(mutant.Shipped(string(file.Data)))}
+	}
+	delete(shipped, "raft/"+mutant.StudentFile)
+	return shipped
+}
+
+// film runs a script on the named core, and returns its film. If this process has that core's code, the
+// script runs here, where a debugger can stop it.
+func (s *server) film(request play.Request, core string) (any, error) {
+	runsHere := core == ownCore || (core == shippedCore && !s.hasStudentCode)
+	if !runsHere {
+		return s.children.film(core, request)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"compress/gzip"
 	"encoding/json"
 	"fmt"
@@ -43,14 +42,12 @@ func writeSite(dir string, puzzles []puzzle) error {
 
 // copySources copies the Go files that the code pane shows, and the JavaScript that loads the cores.
 func copySources(dir string) error {
+	for path, file := range shippedSources(snapshotSources()) {
+		if err := write(file.Data, dir, path); err != nil {
+			return err
+		}
+	}
 	destinations := map[string]string{"tests/study/playground/site.js": "site.js"}
-	sources, err := filepath.Glob("raft/*.go")
-	if err != nil {
-		return err
-	}
-	for _, path := range sources {
-		destinations[path] = path
-	}
 	wasmExec, err := wasmExecFile()
 	if err != nil {
 		return err
@@ -69,7 +66,7 @@ func copySources(dir string) error {
 }
 
 func writeDataFiles(dir string) error {
-	for name, load := range dataFiles(snapshotSources()) {
+	for name, load := range dataFiles(shippedSources(snapshotSources())) {
 		value, err := load()
 		if err != nil {
 			return err
@@ -116,12 +113,12 @@ func addScriptTags(page string) error {
 // writeCores compiles the core to WebAssembly, once without a bug and once for each puzzle. It
 // compresses the binaries, because many web servers would send them uncompressed.
 func writeCores(dir string, puzzles []puzzle) error {
-	mutants := []string{""} // The empty name selects the core without a bug.
+	cores := []string{shippedCore}
 	for _, p := range puzzles {
-		mutants = append(mutants, p.Name)
+		cores = append(cores, p.Name)
 	}
-	for _, name := range mutants {
-		file := filepath.Join(dir, "core", cmp.Or(name, "shipped")+".wasm")
+	for _, name := range cores {
+		file := filepath.Join(dir, "core", name+".wasm")
 		if err := buildCore(file, name, "GOOS=js", "GOARCH=wasm"); err != nil {
 			return err
 		}

@@ -1,4 +1,4 @@
-// This file replaces the Go server on the static site. It defines window.play(script, mutant, first), which runs
+// This file replaces the Go server on the static site. It defines window.play(script, core, first), which runs
 // a script in WebAssembly and returns a promise of the film as JSON. A first reading can skip it.
 'use strict'
 
@@ -19,8 +19,7 @@ async function load(name) {
   return window.films[name]
 }
 
-window.play = async (script, mutant, first = 0) => {
-  const name = mutant || 'shipped'
+window.play = async (script, name = 'shipped', first = 0) => {
   cores[name] ??= load(name)
   try {
     return (await cores[name])(script, first)

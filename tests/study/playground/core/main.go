@@ -1,7 +1,8 @@
 //go:build !js
 
 // Command core runs the playground's scripts and returns their films. The playground compiles it once
-// for each puzzle, with that puzzle's bug in the Raft code. The command has two entry points:
+// for each puzzle, with that puzzle's bug in the Raft code. Its argument is the name of that bug,
+// or "shipped". The command has two entry points:
 //
 //   - main.go: a child process of the playground. It reads each play.Request from its standard input
 //     as JSON, and writes the play.Film to its standard output as JSON.
@@ -15,12 +16,13 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"dbdb/tests/sim/play"
 )
 
 func main() {
-	camera := &play.Camera{PromisesOnly: true}
+	camera := &play.Camera{PromisesOnly: !slices.Contains(os.Args, "shipped")}
 	scripts, films := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	for {
 		var request play.Request

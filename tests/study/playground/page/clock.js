@@ -1,7 +1,7 @@
-// This file makes time pass in the running view. It only decides when the next tick is due: the tick
+// This file makes time pass in Play. It only decides when the next tick is due: the tick
 // itself is the command "run 1", which the Go code executes like any other command.
 import { $ } from './dom.js'
-import { isViolated, lastStep, play, runTick } from './play.js'
+import { isViolated, lastStep, pause, play, runTick } from './play.js'
 
 export const tickMillis = 10
 export const longestTimeoutTicks = 30
@@ -12,7 +12,10 @@ export const limitText = `A run ends after ${maxTicks * tickMillis / 1000} s on 
 
 const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)')
 
-// phase is the fraction of the current tick that has passed.
+// clientMillis is how long a client's request takes to reach its server, as style.css animates it.
+const clientMillis = 700
+
+// phase is the fraction of the current tick that has passed. It is negative while the clock waits.
 let phase = 0
 
 // slowdown returns how many times slower than real time the servers run.
@@ -22,14 +25,23 @@ export const isAtLimit = () => play.film.steps[play.at].clock >= maxTicks || pla
 export const canRun = () => !isAtLimit() && !isViolated()
 
 // visiblePhase returns how far the picture is ahead of the current step, as a fraction of a tick.
-export const visiblePhase = () => (play.isRunning && !reducedMotion.matches ? Math.min(phase, 1) : 0)
+export const visiblePhase = () => (play.mode === 'running' && !reducedMotion.matches ? Math.max(0, Math.min(phase, 1)) : 0)
 
-// tick executes the tick that is due. It returns 'idle' if only timers and messages have moved.
+// awaitClient stops the clock while the request of a new client travels, so that the servers react after it.
+export function awaitClient() {
+  const { film: { steps }, at } = play
+  if (steps[at].clients.length > steps[at - 1]?.clients.length) phase = -clientMillis / (tickMillis * slowdown())
+}
+
+// tick executes the tick that is due. It returns 'idle' if only timers and messages have moved. A replay
+// pauses at the end of the recording.
 async function tick() {
-  if (play.isRunning) await runTick()
+  const isReplay = play.at < lastStep()
+  if (play.mode === 'running') await runTick()
   phase = 0
-  play.isRunning &&= canRun()
-  if (play.isRunning && play.film.steps[lastStep()].idle) return 'idle'
+  const endsReplay = isReplay && play.at === lastStep()
+  if (endsReplay || !canRun()) pause()
+  if (play.mode === 'running' && play.film.steps[play.at].idle) return 'idle'
 }
 
 // runToNextDecision gives up after an election timeout, because a healthy cluster stays idle for ever.
@@ -46,7 +58,7 @@ export function startClock(enqueue, drawFrame) {
   let previous = 0
   let isPending = false
   requestAnimationFrame(function frame(now) {
-    if (play.isRunning && !isPending) {
+    if (play.mode === 'running' && !isPending) {
       phase += (now - previous) / (tickMillis * slowdown())
       drawFrame()
       isPending = phase >= 1

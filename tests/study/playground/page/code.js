@@ -6,7 +6,8 @@ import { importance, mergedEvents, rich } from './words.js'
 
 // files caches a promise for each fetched file. The promise resolves to null if the response is an error.
 const files = new Map()
-function load(path, read) {
+function load(file, read) {
+  const path = play.isOwn ? `own/${file}` : file
   if (!files.has(path)) files.set(path, fetch(path).then((r) => (r.ok ? read(r) : null)))
   return files.get(path)
 }
@@ -59,7 +60,7 @@ const excerptLines = 8
 // drawCode shows an excerpt of the function that contains an event's line, without comment lines. The
 // event's line gets a strong highlight. The enclosing statement, such as an if, gets a faint highlight.
 export async function drawCode(event) {
-  if (!event?.src) return fill('code') // style.css shows the legend while #code is empty.
+  if (!event?.src) return fill('code', el('p', {}, 'In this step, no server follows a rule of Raft.'))
   const rules = await load('rules.json', (r) => r.json())
   // After a successful reply, the leader checks whether it can commit. So the pane shows the condition
   // of the commit rule.

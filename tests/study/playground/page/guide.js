@@ -11,11 +11,11 @@
 export function upcoming(play) {
   const { film, at, source, puzzle } = play
   const next = film.steps[at + 1]
+  if (play.mode !== 'manual') return { command: next?.cmd, messages: new Set() }
   if (next) {
     const arriving = next.events.filter((e) => e.k === 'received').map((e) => e.id)
     return { command: next.cmd, messages: new Set(arriving) }
   }
-  if (play.inRunningView) return { messages: new Set() }
   if (source || film.broken) return { ...nextScenario(play), messages: new Set() }
   const { command, reason } = suggest(film)
   const label = command?.match(/^deliver (\w+)/)?.[1]

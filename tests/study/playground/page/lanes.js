@@ -1,7 +1,7 @@
 // This file draws the Timeline pane as SVG. Each server has a horizontal lane, time runs from left to
 // right, and a message is an arrow between two lanes. A first reading can skip it.
 import { $, el, fill, rem, termColor } from './dom.js'
-import { narratedStep } from './play.js'
+import { narratedStep, startsCluster } from './play.js'
 import { inWords } from './words.js'
 
 // markKinds lists the kinds of events that Picture.mark draws. Such an event may change the style of a
@@ -56,20 +56,23 @@ const termOf = (text) => Number(text.match(/term (\d+)/)?.[1] ?? 1)
 // Picture builds the SVG elements of a timeline. SVG paints elements in document order, so Picture keeps
 // a list for each layer. From bottom to top, the layers are columns, lines, arrows, marks and labels.
 class Picture {
-  // seen is the index of the last step to draw. height is the height of one server's row, and unit is
-  // the font size, both in pixels.
-  constructor(film, seen, height, unit) {
+  // at is the index of the current step, and seen is that of the last step to draw. height is the height
+  // of one server's row, and unit is the font size, both in pixels.
+  constructor({ film, at, seen }, height, unit) {
     Object.assign(this, { film, height, unit, columns: [], lines: [], arrows: [], marks: [], labels: [] })
-    // The timeline omits the setup: the first command, "cluster", and the quiet steps directly after it.
-    const first = Math.max(1, film.steps.findIndex((step, k) => k && !step.quiet))
-    const all = film.steps.slice(first).flatMap((step, k) => rounds(step, k + first))
+    // The timeline shows one cluster. It omits the setup: the command "cluster", and the quiet steps directly after it.
+    const start = film.steps.findLastIndex((step, k) => k <= at && startsCluster(step))
+    const indexAfter = (matches) => [...film.steps, null].findIndex((step, k) => k > start && (!step || matches(step)))
+    const first = indexAfter((step) => !step.quiet)
+    const end = indexAfter(startsCluster)
+    const all = film.steps.slice(first, end).flatMap((step, k) => rounds(step, k + first))
     // totalRounds includes the unseen steps, so that the columns keep their width as the user advances.
     this.totalRounds = all.length
     this.rounds = all.filter((round) => round.number <= seen)
     // Each lane tracks three x coordinates. The lane's line has been drawn up to lane.from. lane.above
     // is the right edge of the last label above the line, and lane.below is the same for the labels
     // below.
-    this.lanes = film.steps[seen].servers.map((_, k) => {
+    this.lanes = film.steps[Math.min(seen, end - 1)].servers.map((_, k) => {
       const { role, term } = film.steps[first - 1].servers[k] ?? { role: 'down', term: 1 }
       return { role, term, from: 0, above: 0, below: 0 }
     })
@@ -208,11 +211,10 @@ function columnWidth(count, available, unit) {
   return widths.find((w) => (count + 1.4) * w <= available) ?? widths.at(-1)
 }
 
-// ghost returns the dashed arrow of a message in flight. style.css shows it according to its emphasis,
-// and while the message's button is hovered or focused.
-function ghost(picture, { id, from, to, term }, x, width, emphasis) {
+// ghost returns the dashed arrow of a message in flight. style.css shows it according to its emphasis.
+function ghost(picture, { from, to, term }, x, width, emphasis) {
   const end = { x: x + width, y: picture.y(to) - Math.sign(to - from) * 5 }
-  return el('g', { class: `ghost ${emphasis}`, 'data-message': id, style: `--term:${termColor(term || 1)}` },
+  return el('g', { class: `ghost ${emphasis}`, style: `--term:${termColor(term || 1)}` },
     el('line', { x1: x + 3, y1: picture.y(from), x2: end.x, y2: end.y }), el('circle', { cx: end.x, cy: end.y, r: 3.4 }))
 }
 
@@ -220,11 +222,12 @@ const emptyText = 'Press Next.'
 
 // drawLanes draws all steps that the user has seen, and dims the steps after the current one. The set
 // expected holds the IDs of the messages that the Next button would deliver.
-export function drawLanes({ film, at, seen }, height, expected) {
+export function drawLanes({ film, at, seen }, expected) {
   const { servers, way: inFlight } = film.steps[at]
   const unit = rem()
+  const height = Math.round(Math.max(2.7, 11 / servers.length) * unit)
   const box = $('scroll')
-  const picture = new Picture(film, seen, height, unit)
+  const picture = new Picture({ film, at, seen }, height, unit)
   const width = columnWidth(picture.totalRounds, box.clientWidth, unit)
   const { now, end } = picture.draw(width, at, unit * 0.6)
   const total = Math.max(box.clientWidth, end + width * 1.2, ...picture.lanes.flatMap((lane) => [lane.above, lane.below]))
@@ -247,7 +250,7 @@ export function drawLanes({ film, at, seen }, height, expected) {
     inFlight.map((m) => ghost(picture, m, now, width, emphasis(m))))
   $('lanes').setAttribute('width', total)
   $('lanes').setAttribute('height', servers.length * height)
-  fill('names', servers.map((server) => el('span', {}, server.name)))
+  fill('names', servers.map((server) => el('span', { style: `height:${height}px` }, server.name)))
   const room = 5 * unit // The labels of the current step reach beyond its column.
   const isHidden = now + room > box.scrollLeft + box.clientWidth || now < box.scrollLeft + width
   if (isHidden) box.scrollLeft = now - box.clientWidth + room + width
@@ -255,7 +258,8 @@ export function drawLanes({ film, at, seen }, height, expected) {
 
 // thumbnail returns a small timeline of a whole film, without labels, for a card on the start page.
 export function thumbnail(film) {
-  const picture = new Picture(film, film.steps.length - 1, 16, 0)
+  const last = film.steps.length - 1
+  const picture = new Picture({ film, at: last, seen: last }, 16, 0)
   picture.draw(210 / Math.max(6, picture.totalRounds), -1, 2)
   const crashes = picture.marks.filter((mark) => mark.matches('.crash'))
   return el('svg', { class: 'thumbnail', viewBox: `0 0 214 ${picture.lanes.length * 16}`, 'aria-hidden': true },

@@ -1,16 +1,17 @@
 // This file is the entry point. It turns clicks, keys and URL changes into actions, and redraws all
 // panes after each action. Read it first, and then play.js.
-import { canRun, runToNextDecision, startClock, visiblePhase } from './clock.js'
+import { awaitClient, canRun, runToNextDecision, startClock, visiblePhase } from './clock.js'
 import { drawCode, drawDiff, drawEvents } from './code.js'
-import { $, rem } from './dom.js'
+import { $ } from './dom.js'
 import { upcoming } from './guide.js'
 import { drawLanes } from './lanes.js'
-import { drawMoves } from './moves.js'
+import { drawClusterMoves } from './moves.js'
 import { drawMotion, drawNetwork, listenForCuts } from './network.js'
-import { address, back, begin, execute, forward, goTo, isViolated, lastStep, openAddress, play, rewind, scriptFile, setRunning } from './play.js'
-import { drawControls, showsCode, timeOf } from './running.js'
+import { address, back, begin, execute, forward, goTo, isViolated, lastStep, openAddress, pause, play, rewind, scriptFile } from './play.js'
+import { drawControls, timeOf } from './running.js'
 import { drawServers } from './servers.js'
 import { drawStart, markFinished } from './start.js'
+import { loadSet, saveSet } from './storage.js'
 import { drawStory } from './story.js'
 
 const fetchList = (path) => fetch(path).then((r) => (r.ok ? r.json() : []))
@@ -19,6 +20,8 @@ const lists = Promise.all([fetchList('scripts.json'), fetchList('mutants.json').
 
 // next describes what the Next button does (see upcoming in guide.js).
 let next
+// openPanes holds the IDs of the optional panes that the user has opened: the timeline and the code.
+const openPanes = loadSet('panes')
 // addressTimer is the timer of the pending update of the URL.
 let addressTimer
 // queue is a promise that resolves when the last enqueued action has run and has been drawn.
@@ -43,7 +46,7 @@ function enqueue(action) {
 function showError(error) {
   console.error(error)
   play.error = error.message
-  play.isRunning = false
+  pause()
   if (!play.film) $('telling').textContent = error.message
 }
 
@@ -51,7 +54,8 @@ function showError(error) {
 async function route() {
   const [scripts, puzzles] = await lists
   clearTimeout(addressTimer)
-  Object.assign(play, { scripts, puzzles, isRunning: false })
+  pause()
+  Object.assign(play, { scripts, puzzles })
   const atStart = location.hash.length < 2
   try {
     if (atStart) drawStart(scripts, puzzles)
@@ -62,63 +66,41 @@ async function route() {
   }
 }
 
-// bandHeight returns the height in pixels of a band: one server's row across the Timeline, Servers and
-// Actions panes. The bands share up to 54% of the window's height, and leave room for a question or
-// for code. A band never shrinks below a minimum height, and in a narrow window its height is fixed.
-function bandHeight(serverCount) {
-  if (innerWidth <= 760) return 2.7 * rem()
-  const share = play.inRunningView ? 0.45 : 0.54
-  const total = Math.min(share * innerHeight, innerHeight - 23 * rem())
-  const minimum = play.inRunningView ? 4.3 : 4.8 // The other views need room for two rows of messages.
-  return Math.round(Math.max(minimum * rem(), total / serverCount))
-}
-
-// bandStyle returns the value of the attribute data-bands. style.css uses the attribute to draw log
-// entries smaller in a low band, and larger in a high band.
-function bandStyle(height) {
-  if (height < 6 * rem()) return 'low'
-  if (height > 8 * rem()) return 'high'
-  return ''
-}
-
-// view returns the value of the attribute data-view, by which style.css arranges the panes. The first
-// lesson introduces the panes: it opens with the servers, adds the timeline and the code, and ends with all.
-function view() {
-  if (play.inRunningView) return 'running'
-  if (!play.source) return 'free'
-  if (play.source !== play.scripts[0] || play.seen === lastStep()) return 'scenario'
-  return play.seen === 0 ? 'scenario beginner opening' : 'scenario beginner'
-}
-
 // drawFrame draws what moves between the steps.
 function drawFrame() {
-  drawMotion(play, visiblePhase())
-  if (play.inRunningView) $('count').textContent = timeOf(play.film.steps[play.at])
+  drawMotion(visiblePhase(), next)
+  if (play.mode !== 'manual') $('count').textContent = timeOf(play.film.steps[play.at])
+}
+
+function drawOptionalPanes() {
+  for (const button of document.querySelectorAll('header [data-pane]')) {
+    const isOpen = openPanes.has(button.dataset.pane)
+    button.ariaPressed = isOpen
+    $(button.dataset.pane).hidden = !isOpen
+  }
+  if (openPanes.has('past')) drawLanes(play, next.messages)
+  if (!openPanes.has('why')) return
+  const event = drawEvents()
+  if (isViolated() && play.puzzle) drawDiff(play.puzzle.diff)
+  else drawCode(event)
 }
 
 // draw rebuilds every pane from the object play, which holds the state of the web UI.
 function draw() {
   if (!play.film || $('stage').hidden) return
   const focused = document.activeElement
-  const serverCount = play.film.steps[play.at].servers.length
-  document.documentElement.dataset.servers = serverCount // style.css uses a larger font for three servers.
-  $('stage').dataset.view = view()
-  $('why').hidden = play.inRunningView && !showsCode()
-  const height = bandHeight(serverCount)
-  document.body.style.setProperty('--band', `${height}px`)
-  document.body.dataset.bands = bandStyle(height)
+  $('stage').dataset.mode = play.mode
+  $('stage').style.setProperty('--servers', play.film.steps[play.at].servers.length)
 
   next = upcoming(play)
-  if (!play.inRunningView) drawLanes(play, height, next.messages)
-  drawServers(play)
-  drawMoves(play, next)
-  drawNetwork(play)
+  drawOptionalPanes()
+  drawServers(next.command)
+  drawClusterMoves(next.command)
+  drawNetwork()
   drawStory(next)
   drawControls()
+  awaitClient()
   drawFrame()
-  const event = drawEvents()
-  if (isViolated() && play.puzzle) drawDiff(play.puzzle.diff)
-  else drawCode(event)
 
   if (!focused.isConnected || focused.disabled) restoreFocus(focused)
   updateAddress()
@@ -126,12 +108,13 @@ function draw() {
 }
 
 // restoreFocus moves the keyboard focus away from a button that draw has removed or disabled. It
-// prefers a button with the same command. Its second choice is a button for the same server or network
-// link, and its last choice is the Next button.
+// prefers the inspector, if that is open, and then a button with the same command. Its next choice is a
+// button for the same server, link or message, and its last choice is the Next button.
 function restoreFocus({ dataset }) {
   const buttons = [...document.querySelectorAll('button, [role=button]')]
-  const withSame = (key) => dataset[key] && buttons.find((b) => b.dataset[key] === dataset[key] && !b.disabled)
-  const button = withSame('cmd') ?? withSame('of') ?? $(play.inRunningView ? 'toggle' : 'on')
+  const withSame = (key) => dataset[key] && buttons.find((b) => b.dataset[key] === dataset[key] && !b.disabled && b.checkVisibility())
+  const inspector = document.querySelector('#inspector button:enabled')
+  const button = inspector ?? withSame('cmd') ?? withSame('of') ?? $(play.mode === 'manual' ? 'on' : 'toggle')
   button.focus({ preventScroll: true })
 }
 
@@ -159,7 +142,7 @@ function recordProgress() {
 async function pressNext() {
   if (play.at < lastStep()) {
     forward()
-  } else if (play.inRunningView) {
+  } else if (play.mode !== 'manual') {
     await runToNextDecision()
   } else if (next.link) {
     history.pushState(null, '', next.link)
@@ -169,11 +152,11 @@ async function pressNext() {
   }
 }
 
-// pressCommand executes a button's command. In a scenario, a button is highlighted if it does all or
-// part of the next step, such as delivering one of several messages. A highlighted button acts like
-// Next, because executing only a part of the step would abandon the scenario.
-async function pressCommand(command, button) {
-  if (play.source && button.matches('.expected')) forward()
+// pressCommand executes a button's command. In a scenario, delivering one of the next step's messages acts
+// like Next, because executing only a part of the step would abandon the scenario.
+async function pressCommand(command) {
+  const isExpected = command.startsWith('deliver ') && next.messages.has(play.inspected)
+  if (play.source && isExpected) forward()
   else await execute(command)
 }
 
@@ -198,9 +181,19 @@ async function copyLink() {
 // pauseFor enqueues an action that needs the servers to stand still.
 function pauseFor(action) {
   enqueue(() => {
-    play.isRunning = false
+    pause()
     return action()
   })
+}
+
+function togglePane(id) {
+  if (!openPanes.delete(id)) openPanes.add(id)
+  saveSet('panes', openPanes)
+}
+
+function toggleClock() {
+  play.inspected = null
+  play.mode = play.mode !== 'running' && canRun() ? 'running' : 'paused'
 }
 
 function showScript() {
@@ -211,34 +204,30 @@ function showScript() {
 // navigation maps the values of data-go to functions. Any other value is the number of a step.
 const navigation = { first: rewind, back, on: pressNext }
 
-function navigate(where) {
-  const wasShowingCode = showsCode()
-  play.isStepping = true
-  // After a run, the first Back shows the code of the current step, so that no decision is skipped.
-  if (where === 'back' && play.inRunningView && !wasShowingCode && showsCode()) return
-  return navigation[where] ? navigation[where]() : goTo(Number(where))
-}
+const navigate = (where) => (navigation[where] ? navigation[where]() : goTo(Number(where)))
 
 // actions maps a button's data attribute to its handler, which receives the attribute's value. For
-// example, a click on <button data-cmd="timeout n1"> calls actions.cmd('timeout n1', button).
+// example, a click on <button data-cmd="timeout n1"> calls actions.cmd('timeout n1').
 const actions = {
-  cmd: (command, button) => enqueue(() => pressCommand(command, button)),
-  toggle: () => enqueue(() => setRunning(!play.isRunning && canRun())),
+  cmd: (command) => enqueue(() => pressCommand(command)),
+  toggle: () => enqueue(toggleClock),
   go: (where) => pauseFor(() => navigate(where)),
   answer: (k) => enqueue(() => chooseAnswer(k)),
   event: (k) => drawCode(drawEvents(k)),
-  play: () => enqueue(() => begin($('text').value, { puzzle: play.puzzle, inRunningView: play.inRunningView })),
+  play: () => enqueue(() => begin($('text').value, { puzzle: play.puzzle, isOwn: play.isOwn, mode: play.mode })),
   script: () => pauseFor(showScript),
   copy: () => pauseFor(copyLink),
-  switch: () => pauseFor(() => { play.inRunningView = !play.inRunningView }),
+  inspect: (id) => pauseFor(() => { play.inspected = Number(id) || null }),
+  hint: () => enqueue(() => { play.showsHint = true }),
+  pane: (id) => enqueue(() => togglePane(id)).then(() => $(id).scrollIntoView({ block: 'nearest' })),
 }
 
 // dispatch calls the handler of the button that contains target, if there is such a button.
 function dispatch(target) {
-  const element = target.closest('button, [data-cmd], [data-go]')
+  const element = target.closest('button, [data-cmd], [data-go], [data-inspect]')
   if (!element || element.disabled) return
   const name = Object.keys(actions).find((key) => key in element.dataset)
-  if (name) actions[name](element.dataset[name], element)
+  if (name) actions[name](element.dataset[name])
 }
 
 // A redraw may replace a button between the press and the release of the mouse, and the button then
@@ -247,15 +236,17 @@ function dispatch(target) {
 let pressed
 addEventListener('pointerdown', (event) => {
   pressed = event.button === 0 ? event : null
+  // The clock stops at the press, because the message might arrive before the release.
+  if (play.mode === 'running' && event.target.closest('.packet')) enqueue(pause)
   // A press outside an open menu closes the menu.
-  for (const menu of document.querySelectorAll('#moves details[open]')) menu.open = menu.contains(event.target)
+  for (const menu of document.querySelectorAll('#servers details[open]')) menu.open = menu.contains(event.target)
 })
 addEventListener('pointercancel', () => { pressed = null })
 addEventListener('pointerup', (event) => {
   const isClick = pressed && Math.hypot(event.x - pressed.x, event.y - pressed.y) < 15
   if (isClick) dispatch(pressed.target)
   // After a click, the space bar must pause the servers, and not press the clicked button again.
-  if (isClick && play.inRunningView && pressed.target.closest('[data-cmd], [data-go]')) $('toggle').focus({ preventScroll: true })
+  if (isClick && play.mode !== 'manual' && pressed.target.closest('[data-cmd], [data-go]')) $('toggle').focus({ preventScroll: true })
   pressed = null
 })
 addEventListener('click', (event) => {
@@ -272,10 +263,13 @@ addEventListener('keydown', (event) => {
   const { key, target } = event
   const isSpaceOnControl = key === ' ' && target.matches('button, summary, a')
   if (target.matches('[role=button]') && (key === 'Enter' || key === ' ')) {
-    // The lines in the network pane act as buttons, but they are SVG elements, so the browser does not
-    // activate them on Enter or Space.
+    // The links and messages in the picture act as buttons, but they are SVG elements, so the browser
+    // does not activate them on Enter or Space.
+    event.preventDefault()
     dispatch(target)
-  } else if (key === ' ' && play.inRunningView && !isSpaceOnControl) {
+  } else if (key === 'Escape' && play.inspected) {
+    actions.inspect('')
+  } else if (key === ' ' && play.mode !== 'manual' && !isSpaceOnControl) {
     event.preventDefault()
     actions.toggle()
   } else if (navigationKeys[key] && !isSpaceOnControl && target !== $('speed')) {
@@ -283,20 +277,12 @@ addEventListener('keydown', (event) => {
     actions.go(navigationKeys[key])
   } else if (/^[1-9]$/.test(key)) {
     // A digit focuses the first button of the server with that number.
-    document.querySelector(`#moves .band:nth-child(${key}) button`)?.focus()
+    document.querySelector(`#servers .band:nth-child(${key}) button`)?.focus()
   } else {
     // The letters a to f choose an answer to the current question.
     document.querySelector(`[data-answer="${'abcdef'.indexOf(key)}"]`)?.click()
   }
 })
-
-// While a message's button is hovered or focused, the timeline shows the message as a dashed arrow.
-for (const type of ['pointerover', 'focusin']) {
-  addEventListener(type, ({ target }) => {
-    const id = target.closest?.('[data-message]')?.dataset.message
-    for (const ghost of document.querySelectorAll('.ghost')) ghost.classList.toggle('shown', ghost.dataset.message === id)
-  })
-}
 
 addEventListener('hashchange', () => enqueue(route))
 addEventListener('resize', draw)

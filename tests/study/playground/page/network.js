@@ -1,78 +1,75 @@
-// This file draws the network pane, with the servers in a circle. A click on the network link between
-// two servers cuts or restores that link. Dragging a line across the pane partitions the cluster. In the
-// running view, the pane also shows the timers, and its messages travel. A first reading can skip this file.
+// This file draws the picture: the servers in a ring, with their timers, messages and clients. A click on
+// the link between two servers cuts or restores that link. Dragging a line across the picture partitions
+// the cluster. A first reading can skip this file.
+import { drawClients } from './clients.js'
 import { longestTimeoutTicks, tickMillis } from './clock.js'
 import { $, el, fill, termColor } from './dom.js'
-import { packetName } from './words.js'
+import { between, ringPositions } from './geometry.js'
+import { drawLosses, drawMessages } from './messages.js'
+import { narratedStep, play, stepBefore } from './play.js'
+import { roleName } from './words.js'
 
-const center = 100
-const radius = 74
-const timerRadius = 21.5
 // positions holds the center of each server, in the coordinates of the SVG.
 let positions = []
 
-// between returns the point that lies the given fraction of the way from a to b.
-const between = (a, b, fraction) => ({ x: a.x + (b.x - a.x) * fraction, y: a.y + (b.y - a.y) * fraction })
-
-export function drawNetwork({ film, at, inRunningView }) {
-  const { servers, cuts } = film.steps[at]
-  positions = servers.map((_, k) => {
-    const angle = (k / servers.length) * 2 * Math.PI - Math.PI / 2
-    return { x: center + radius * Math.cos(angle), y: center + radius * Math.sin(angle) }
-  })
+export function drawNetwork() {
+  const step = play.film.steps[play.at]
+  const { servers, cuts } = step
+  positions = ringPositions(servers)
   const isCut = (a, b) => cuts.some(([from, to]) => (from === a && to === b) || (from === b && to === a))
   const links = servers.flatMap((_, b) => servers.slice(0, b).map((_, a) => drawLink(a + 1, b + 1, isCut(a + 1, b + 1))))
-  fill('links', links, servers.map(inRunningView ? drawLargeNode : drawNode), el('g', { id: 'motion' }), el('path', { id: 'knife' }))
+  fill('ring', links, drawClients(step, stepBefore(), positions), servers.map(drawNode), el('g', { id: 'timers' }), servers.map(drawValue),
+    play.mode === 'manual' && drawLosses(play.film.steps[narratedStep()], positions),
+    el('g', { id: 'motion' }), el('path', { id: 'knife' }))
 }
 
-// drawMotion draws the messages and the timers. The argument phase is the fraction of a tick that has
-// passed since the current step.
-export function drawMotion({ film, at, inRunningView }, phase) {
-  const { servers, way: inFlight } = film.steps[at]
-  if (!inRunningView) return fill('motion', inFlight.map(drawWaitingMessage))
-  // A heartbeat would cover a message that travels beside it.
-  const isCovered = (m) => isHeartbeat(m) && inFlight.some((other) => !isHeartbeat(other) && other.from === m.from && other.to === m.to)
-  fill('motion',
-    servers.map((server, k) => server.timer && drawTimer(server.timer, positions[k], phase)),
-    inFlight.filter((m) => !isCovered(m)).map((m) => drawTravelingMessage(m, phase)))
+// drawMotion draws the timers and the messages. The argument phase is the fraction of a tick that has
+// passed since the current step, and next says what the Next button does.
+export function drawMotion(phase, next) {
+  const { servers, way: inFlight } = play.film.steps[play.at]
+  const drawTimer = play.mode === 'manual' ? scriptedTimers(next) : runningTimers(phase)
+  fill('timers', servers.map((server, k) => server.timer && drawTimer(server, positions[k])))
+  fill('motion', drawMessages(inFlight, positions, phase, next.messages))
 }
 
-const isReply = (message) => message.label.endsWith('Reply')
-const isHeartbeat = (message) => message.label.startsWith('Heartbeat')
-
-function drawWaitingMessage(m) {
-  const { x, y } = between(positions[m.from - 1], positions[m.to - 1], isHeartbeat(m) ? 0.42 : 0.68)
-  const style = `--term:${termColor(m.term || 1)}`
-  return el('circle', { class: isReply(m) ? 'dot reply' : 'dot', 'data-message': m.id, cx: x, cy: y, r: 3, style })
-}
-
-function drawTravelingMessage(m, phase) {
-  const [from, to] = [positions[m.from - 1], positions[m.to - 1]]
-  const [now, next] = m.travel
-  const covered = Math.min(now + (next - now) * phase, 1)
-  // The message travels from the edge of one timer to the edge of the other.
-  const margin = (timerRadius + 7) / Math.hypot(to.x - from.x, to.y - from.y)
-  const { x, y } = between(from, to, margin + covered * (1 - 2 * margin))
-  return el('g', { class: isReply(m) ? 'packet reply' : 'packet', style: `--term:${termColor(m.term || 1)}` },
-    el('circle', { cx: x, cy: y, r: isHeartbeat(m) ? 1.8 : 2.8 }), el('text', { x, y: y + 7 }, packetName(m)))
-}
-
-// drawTimer draws all timers to one scale, so that the shortest arc is the first to run out. Only a
+// runningTimers draws all timers to one scale, so that the shortest arc is the first to run out. Only a
 // candidate that has failed repeatedly can have a longer timeout than that scale.
-function drawTimer({ left, timeout }, { x, y }, phase) {
+const runningTimers = (phase) => ({ timer: { left, timeout } }, position) => {
   const share = Math.max(left - phase, 0) / Math.max(timeout, longestTimeoutTicks)
-  const ring = { cx: x, cy: y, r: timerRadius, pathLength: 1, transform: `rotate(-90 ${x} ${y})` }
-  return el('g', { class: left <= 8 ? 'timer low' : 'timer' },
-    el('circle', { ...ring, class: 'track' }), el('circle', { ...ring, 'stroke-dasharray': `${share} 1` }),
-    el('text', { x, y: y + 13 }, `${left * tickMillis} ms`))
+  return drawArc(position, share, `${left * tickMillis} ms`)
 }
 
-function drawLargeNode({ name, role, term }, k) {
+// scriptedTimers draws the timers only where they decide something: if the next command fires one, or if
+// the narration is about them. No time passes, so a timer is full unless the next command fires it.
+function scriptedTimers({ command = '' }) {
+  const firing = command.startsWith('timeout') ? command.split(' ') : []
+  const isTopic = firing.length > 0 || /timer/.test(play.film.steps[narratedStep()].note ?? '')
+  return ({ name }, position) => isTopic && drawArc(position, firing.includes(name) ? 0.08 : 1, '')
+}
+
+function drawArc({ x, y }, share, text) {
+  const ring = { r: 22.3, pathLength: 1, transform: 'rotate(-90)' }
+  return el('g', { class: share < 0.27 ? 'timer low' : 'timer', transform: `translate(${x} ${y})` },
+    el('circle', { ...ring, class: 'track' }), el('circle', { ...ring, 'stroke-dasharray': `${share} 1` }), el('text', { y: 14.3 }, text))
+}
+
+function drawNode(server, k) {
+  const { name, role, term, standing = '' } = server
   const { x, y } = positions[k]
-  const command = `${role === 'down' ? 'start' : 'crash'} ${name}`
-  return el('g', { class: `node large ${role}`, style: `--term:${termColor(term)}`, 'data-cmd': command },
-    el('title', {}, command), el('circle', { cx: x, cy: y, r: 18 }),
-    el('text', { class: 'name', x, y: y - 5 }, name), el('text', { x, y: y + 1.5 }, role), el('text', { x, y: y + 7.3 }, `term ${term}`))
+  const command = play.film.steps[play.at].moves.find((move) => move.at === k + 1 && /^(crash|start)/.test(move.cmd))?.cmd
+  return el('g', { class: `node ${role} ${standing}`, style: `--term:${termColor(term)}`, transform: `translate(${x} ${y})`, 'data-cmd': command },
+    el('title', {}, command), el('circle', { r: 19.5 }),
+    el('text', { class: 'name', y: -6 }, name), el('text', { y: 1.2 }, roleName(server)),
+    role === 'wiped' ? el('text', { class: 'name bad', y: 12 }, '✕') : el('text', { y: 7.8 }, `term ${term}`))
+}
+
+// drawValue shows the contents of a server's state machine, as a tag on the server's edge.
+function drawValue({ applied }, k) {
+  if (!applied) return null
+  const text = applied.join(' ').slice(0, 12)
+  const width = 4 * text.length + 6
+  return el('g', { class: 'value', transform: `translate(${positions[k].x} ${positions[k].y + 22})` },
+    el('rect', { x: -width / 2, y: -4.5, width, height: 9, rx: 2.5 }), el('text', { y: 2.2 }, text))
 }
 
 function drawLink(a, b, cut) {
@@ -83,13 +80,7 @@ function drawLink(a, b, cut) {
   const names = { 'aria-label': words, 'data-cmd': command, 'data-of': `n${a} n${b}` }
   return el('g', { class: cut ? 'link cut' : 'link', role: 'button', tabindex: 0, ...names },
     el('title', {}, words), el('line', { ...line, class: 'reach' }), el('line', line),
-    cut && el('text', { ...between(from, to, 0.5), 'text-anchor': 'middle', dy: '.36em' }, '✕'))
-}
-
-function drawNode({ name, role, term, standing = '' }, k) {
-  const { x, y } = positions[k]
-  return el('g', { class: `node ${role} ${standing}`, style: `--term:${termColor(term)}` },
-    el('circle', { cx: x, cy: y, r: 18 }), el('text', { x, y, 'text-anchor': 'middle', dy: '.35em' }, name))
+    cut && el('text', { ...between(from, to, 0.5), dy: '.36em' }, '✕'))
 }
 
 // partitionCommand returns the command that partitions the cluster along the line through a and b. It
@@ -100,14 +91,14 @@ function partitionCommand(a, b) {
   return names(true) && names(false) && `cut ${names(true)} | ${names(false)}`
 }
 
-// listenForCuts calls execute with a partition command whenever the user drags across the pane
-// along a line that splits the servers into two groups.
+// listenForCuts calls execute with a partition command whenever the user drags across the picture
+// along a line that splits the servers into two groups. A finger does not cut, because its swipe scrolls.
 export function listenForCuts(execute) {
-  const box = $('links')
+  const box = $('ring')
   let start
   const point = (event) => new DOMPoint(event.clientX, event.clientY).matrixTransform(box.getScreenCTM().inverse())
   const isLong = (end) => start && Math.hypot(end.x - start.x, end.y - start.y) > 30
-  box.addEventListener('pointerdown', (event) => { start = point(event) })
+  box.addEventListener('pointerdown', (event) => { start = event.pointerType !== 'touch' && point(event) })
   box.addEventListener('pointermove', (event) => {
     const end = point(event)
     if (!isLong(end)) return

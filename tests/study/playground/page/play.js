@@ -19,11 +19,15 @@ export const play = {
   abandoned: null,
   // puzzle is the puzzle that is being played. Its field showsSolution is set for a #solution address.
   puzzle: null,
-  // inRunningView is set in the running view, and isRunning while that view is not paused.
-  inRunningView: false,
-  isRunning: false,
-  // isStepping is set until the servers run, and again when the user goes back or forward.
-  isStepping: true,
+  // isOwn is set if the script runs on a student's own functions, rather than on the shipped code.
+  isOwn: false,
+  // mode says how time passes. In the mode 'manual' there is no clock, and only commands fire timers and
+  // deliver messages. In Play, a clock does that, and the mode is 'running' or 'paused'.
+  mode: 'manual',
+  // inspected is the ID of the message whose fields are shown, or null.
+  inspected: null,
+  // showsHint is set once the user has asked for the puzzle's hint.
+  showsHint: false,
   // wrongAnswers holds the indexes of the wrong answers that the user has given to the current question.
   wrongAnswers: new Set(),
   // error says why the user's last action had no effect.
@@ -36,12 +40,14 @@ export const lastStep = () => play.film.steps.length - 1
 // so only the last step can have failed.
 export const isViolated = () => Boolean(play.film.broken) && play.at === lastStep()
 
-// runScript returns the film of a script. If a mutant is named, the script runs with that mutant's bug.
-// The film omits the steps before the index first.
-export async function runScript(script, mutant = '', first = 0) {
+// coreOf names the build of the Raft code on which a play runs.
+const coreOf = ({ puzzle, isOwn }) => puzzle?.name ?? (isOwn ? 'own' : 'shipped')
+
+// runScript returns the film of a script, without the steps before the index first.
+export async function runScript(script, core = 'shipped', first = 0) {
   // On the static site, site.js defines window.play, which runs the same Go code as WebAssembly.
-  if (window.play) return JSON.parse(await window.play(script, mutant, first))
-  const query = new URLSearchParams({ mutant, first })
+  if (window.play) return JSON.parse(await window.play(script, core, first))
+  const query = new URLSearchParams({ core, first })
   const response = await fetch(`play?${query}`, { method: 'POST', body: script })
   if (!response.ok) throw new Error(await response.text())
   return response.json()
@@ -49,24 +55,24 @@ export async function runScript(script, mutant = '', first = 0) {
 
 // begin runs a script and opens its film, in place of the film that was open. The option "at" selects
 // the step to show, by default the last step.
-export async function begin(script, { at, source = null, puzzle = null, inRunningView = false }) {
-  const film = await runScript(script, puzzle?.name)
+export async function begin(script, { at, source = null, puzzle = null, isOwn = false, mode = 'manual' }) {
+  const film = await runScript(script, coreOf({ puzzle, isOwn }))
   const [start] = film.steps
   if (!start?.servers.length) throw new Error(start?.answer ?? 'a script begins with a command such as cluster 3')
-  Object.assign(play, { film, source, puzzle, inRunningView, isRunning: false, isStepping: true, abandoned: null, seen: 0 })
+  Object.assign(play, { film, source, puzzle, isOwn, mode, showsHint: false, abandoned: null, seen: 0 })
   goTo(at ?? lastStep())
   if (at === 0) rewind()
 }
 
-export function setRunning(isRunning) {
-  play.isRunning = isRunning
-  play.isStepping = false
+export function pause() {
+  if (play.mode === 'running') play.mode = 'paused'
 }
 
 export function goTo(step) {
   play.at = Math.max(0, Math.min(lastStep(), step))
   play.seen = Math.max(play.seen, play.at)
   play.wrongAnswers.clear()
+  play.inspected = null
   play.error = ''
 }
 
@@ -87,6 +93,15 @@ export function narratedStep() {
   while (k > 0 && isQuiet(k)) k--
   return k
 }
+
+// stepBefore returns the step before the narrated step, from which the panes highlight changes. A step that
+// starts a cluster has none.
+export function stepBefore() {
+  const k = narratedStep()
+  return startsCluster(play.film.steps[k]) ? undefined : play.film.steps[k - 1]
+}
+
+export const startsCluster = (step) => step.cmd.startsWith('cluster')
 
 export const rewind = () => goTo(skipQuiet(0))
 
@@ -111,21 +126,46 @@ const commandsOf = (steps) => steps.map((step) => step.cmd + (step.quiet ? ' qui
 // play.error.
 export async function execute(command) {
   if (play.film.steps[play.at + 1]?.cmd === command) return forward()
-  await replaceFrom(play.at + 1, command)
+  await replaceLaterSteps(command)
 }
 
-// runTick lets one tick pass after the current step. It prolongs that step if the step is idle.
+// ticksOf returns 7 for a step with the command "run 7", and 0 for any other command.
+const ticksOf = (step) => Number(step.cmd.match(/^run (\d+)$/)?.[1] ?? 0)
+
+// runTick lets one tick pass after the current step, and prolongs that step if it is idle. If later steps
+// are recorded, runTick replays them: it takes the tick out of the next step, or executes that step.
 export async function runTick() {
-  const { idle, cmd } = play.film.steps[play.at]
-  if (idle) await replaceFrom(play.at, `run ${Number(cmd.split(' ')[1]) + 1}`)
-  else await replaceFrom(play.at + 1, 'run 1')
+  const { steps } = play.film
+  const [next, ...later] = steps.slice(play.at + 1)
+  if (next && !ticksOf(next)) return goTo(play.at + 1)
+
+  const current = steps[play.at]
+  const first = current.idle ? play.at : play.at + 1
+  const ticks = current.idle ? ticksOf(current) + 1 : 1
+  const film = await runFrom(first, `run ${ticks}`)
+  const [step] = film.steps
+  if (next && !film.broken) {
+    const events = next.events.slice(step.events.length)
+    const remainder = { ...next, cmd: `run ${ticksOf(next) - 1}`, events, idle: !events.length }
+    const rest = ticksOf(remainder) ? [remainder, ...later] : later
+    play.film.steps = [...steps.slice(0, first), step, ...rest]
+  } else {
+    play.film = { ...film, steps: [...steps.slice(0, first), step] }
+  }
+  play.seen = 0
+  goTo(first)
 }
 
-// replaceFrom replaces the steps from the index first on with one command.
-async function replaceFrom(first, command) {
-  const kept = play.film.steps.slice(0, first)
-  const script = [...commandsOf(kept), command]
-  const film = await runScript(script.join('\n'), play.puzzle?.name, first)
+// runFrom returns a film with one step: that of a command which follows the steps before the index first.
+function runFrom(first, command) {
+  const script = [...commandsOf(play.film.steps.slice(0, first)), command]
+  return runScript(script.join('\n'), coreOf(play), first)
+}
+
+// replaceLaterSteps replaces the steps after the current one with one command.
+async function replaceLaterSteps(command) {
+  const kept = play.film.steps.slice(0, play.at + 1)
+  const film = await runFrom(kept.length, command)
   const [step] = film.steps
   if (!step || step.answer) {
     play.error = step?.answer ?? ''
@@ -162,13 +202,15 @@ const decode = (part) => decodeURIComponent(part.replace(/\+/g, ' '))
 //
 //   #CHAPTER/NAME/STEP                a scenario
 //   #free/STEP/COMMAND/…              free play
-//   #run/STEP/COMMAND/…               the running view, paused; #run alone starts a new cluster
+//   #run/STEP/COMMAND/…               Play, paused; #run alone starts a new cluster
 //   #puzzle/NUMBER/STEP/COMMAND/…     an attempt at a puzzle
 //   #solution/NUMBER/STEP/COMMAND/…   a puzzle's solution
+//   #own/free/… and #own/run/…        the same as #free and #run, on a student's own functions
 export function address() {
-  const { source, puzzle, at, film } = play
+  const { source, puzzle, isOwn, mode, at, film } = play
   if (source) return `#${source.chapter}/${source.name}/${at}`
-  const kind = puzzle ? [puzzle.showsSolution ? 'solution' : 'puzzle', puzzle.number] : [play.inRunningView ? 'run' : 'free']
+  const kind = puzzle ? [puzzle.showsSolution ? 'solution' : 'puzzle', puzzle.number] : [mode === 'manual' ? 'free' : 'run']
+  if (isOwn) kind.unshift('own')
   return `#${[...kind, at, ...commandsOf(film.steps).map(encode)].join('/')}`
 }
 
@@ -176,15 +218,15 @@ const parseStep = (part) => (part ? Number(part) || 0 : undefined)
 
 // openAddress begins the play that a URL fragment describes. See address for the formats.
 export async function openAddress(fragment) {
-  const [kind, ...rest] = fragment.slice(1).split('/').map(decode)
+  const isOwn = fragment.startsWith('#own/')
+  const [kind, ...rest] = fragment.replace(/^#(own\/)?/, '').split('/').map(decode)
   if (kind === 'run' && !rest.length) {
     // With this seed, the first election comes early, and has only one candidate.
-    await begin('cluster 5 random-timeouts seed=10', { inRunningView: true })
-    return setRunning(true)
+    return begin('cluster 5 random-timeouts seed=10', { isOwn, mode: 'running' })
   }
   if (kind === 'free' || kind === 'run') {
     const [step, ...commands] = rest
-    return begin(commands.join('\n'), { at: parseStep(step), inRunningView: kind === 'run' })
+    return begin(commands.join('\n'), { at: parseStep(step), isOwn, mode: kind === 'run' ? 'paused' : 'manual' })
   }
 
   const [name, step, ...commands] = rest

@@ -1,7 +1,9 @@
-// This file draws the Servers pane: each server's term, role and log at the current step. It is the
+// This file draws the Servers pane: each server's term, role, log and moves at the current step. It is the
 // simplest pane, and shows how the other panes are built.
 import { $, el, fill, termColor } from './dom.js'
-import { narratedStep } from './play.js'
+import { serverMoves } from './moves.js'
+import { play, stepBefore } from './play.js'
+import { roleName } from './words.js'
 
 const symbols = { leader: '◆', follower: '○', candidate: '◇', 'pre-candidate': '◇', down: '✕', wiped: '✕' }
 // maxCells is the number of log entries that fit into a server's row at their full width.
@@ -54,13 +56,13 @@ function prefixCell({ snapshot = 0, log, commit }, folded) {
 }
 
 // topicsOf says which details matter in a film. The pane omits the others.
-function topicsOf({ steps }, inRunningView) {
+function topicsOf({ film: { steps }, mode }) {
   const hasEvent = (pattern) => steps.some((step) => step.events.some((e) => pattern.test(e.text)))
   const hasCommand = (pattern) => steps.some((step) => pattern.test(step.cmd))
   return {
     applied: hasCommand(/^set /),
     voters: hasCommand(/^(add|remove) /),
-    indexes: !inRunningView && hasEvent(/^goes back|sends its snapshot/),
+    indexes: mode === 'manual' && hasEvent(/^goes back|sends its snapshot/),
   }
 }
 
@@ -85,32 +87,34 @@ function stateMachine({ applied = ['nothing'] }, isUp) {
   return el('p', { class: 'applied', title: `its state machine: ${text}` }, el('small', {}, 'applied'), text)
 }
 
-function band(server, k, { before, servers, folded, topics }) {
+function band(server, k, { before, servers, folded, topics, nextCommand }) {
   const { name, role, term, log, standing, snapshot = 0 } = server
   const was = before?.servers[k]
   const isNew = was && (was.term !== term || was.role !== role)
   const isUp = role !== 'down' && role !== 'wiped'
   const first = Math.max(folded, snapshot)
-  const roleText = standing && role === 'follower' ? `⊘ ${standing}` : `${symbols[role] ?? ''} ${role}`
+  const symbol = roleName(server) === standing ? '⊘' : symbols[role]
+  const entries = [prefixCell(server, folded), log.slice(first).map((_, i) => cell(server, was, i + first))]
   const remark = remarks(server, servers, topics)
-  return el('article', { class: `band ${role}`, 'data-server': name, 'data-standing': standing, style: `order:${k + 10}` },
+  return el('article', { class: `band ${role}`, 'data-server': name, 'data-standing': standing },
     el('h3', {}, name,
       el('span', { class: isNew ? 'term new' : 'term', style: `--term:${termColor(term)}` }, `term ${term}`),
-      el('span', { class: 'role' }, roleText),
+      el('span', { class: 'role' }, `${symbol} ${roleName(server)}`),
       el('span', { class: 'remark', title: remark }, remark)),
     el('div', { class: 'storage' },
-      el('ol', { class: 'log' }, prefixCell(server, folded), log.slice(first).map((_, i) => cell(server, was, i + first))),
-      topics.applied && stateMachine(server, isUp)))
+      role === 'wiped' ? el('p', { class: 'log bad' }, 'Its log is gone.') : el('ol', { class: 'log' }, entries),
+      topics.applied && stateMachine(server, isUp)),
+    serverMoves(k + 1, nextCommand))
 }
 
 // drawServers draws the pane. It highlights the terms and entries that have changed in the narrated
 // step (see narratedStep in play.js), or in the quiet steps since then.
-export function drawServers({ film, at, inRunningView }) {
-  const { servers } = film.steps[at]
+export function drawServers(nextCommand) {
+  const { servers } = play.film.steps[play.at]
   const folded = foldedCount(servers)
-  const before = film.steps[narratedStep() - 1]
-  const topics = topicsOf(film, inRunningView)
-  fill('servers', servers.map((server, k) => band(server, k, { before, servers, folded, topics })))
+  const before = stepBefore()
+  const topics = topicsOf(play)
+  fill('servers', servers.map((server, k) => band(server, k, { before, servers, folded, topics, nextCommand })))
   const cells = Math.max(...servers.map((s) => s.log.length)) - Math.max(folded - 1, 0)
   $('servers').style.setProperty('--longest', cells)
   $('servers').classList.toggle('narrow', cells > maxCells)

@@ -1,19 +1,22 @@
 // This file draws the narration pane and the header. The pane shows a scenario's text and questions, a
 // puzzle's task, or the reason for a suggested command. A first reading can skip this file.
 import { $, el, fill } from './dom.js'
-import { isViolated, lastStep, narratedStep, play } from './play.js'
-import { runningNarration } from './running.js'
+import { inspector } from './messages.js'
+import { isViolated, lastStep, narratedStep, play, stepBefore } from './play.js'
+import { decisions, runningNarration } from './running.js'
 import { inWords, rich, sentence } from './words.js'
 
 const paragraph = (classes, ...text) => el('p', { class: classes }, ...text)
 const paragraphs = (text) => (text ?? '').split('\n').filter(Boolean).map((line) => paragraph('', rich(line)))
 
+// question explains only the latest wrong answer, so that all answers stay in view.
 function question({ text, answers }) {
-  return el('div', { class: 'question' }, paragraph('', rich(text)), answers.map((answer, k) => {
+  const latest = answers[[...play.wrongAnswers].at(-1)]
+  const button = (answer, k) => {
     const wrong = play.wrongAnswers.has(k)
-    return el('button', { 'data-answer': k, class: wrong && 'wrong', disabled: wrong },
-      el('kbd', {}, 'abcdef'[k]), wrong && '✕ ', rich(answer.text), wrong && el('em', {}, rich(answer.reply)))
-  }))
+    return el('button', { 'data-answer': k, class: wrong && 'wrong', disabled: wrong }, el('kbd', {}, 'abcdef'[k]), wrong && '✕ ', rich(answer.text))
+  }
+  return el('div', { class: 'question' }, paragraph('', rich(text)), answers.map(button), latest && el('em', {}, '✕ ', rich(latest.reply)))
 }
 
 // answeredQuestion shows a question together with its right answer. A question asks the user to predict
@@ -27,11 +30,13 @@ function answeredQuestion({ text, answers }) {
 // commandsOf returns the commands of a script, except for the first command, "cluster".
 const commandsOf = (script) => script.split('\n').filter((line) => line && !line.startsWith('#')).slice(1)
 
-function puzzleTask({ number, symptom }) {
+function puzzleTask({ number, symptom, hint }) {
+  const solutionLink = el('a', { href: `#solution/${number}` }, 'Show the solution')
   return [
     paragraph('', el('b', {}, 'One rule of Raft is missing in these servers. '), 'A user reports:'),
     paragraph('', `“${symptom}”`),
-    paragraph('', 'Find a sequence of steps that causes this. ', el('a', { href: `#solution/${number}` }, 'Show the solution')),
+    paragraph('', 'Find a sequence of steps that causes this. ', !play.showsHint && el('button', { 'data-hint': true }, 'Show a hint')),
+    play.showsHint && paragraph('hint', el('b', {}, 'Hint: '), hint, ' ', solutionLink),
   ]
 }
 
@@ -42,9 +47,15 @@ function verdict({ promise, detail }) {
 
 function solution({ number, rule, how, script, showsSolution }) {
   return el('div', { class: 'resolved' },
-    paragraph('', el('b', {}, 'The missing rule: '), rich(rule)), paragraph('', 'The bug: ', rich(how)),
+    paragraph('', el('b', {}, 'The missing rule: '), rich(rule)), paragraph('', 'The bug: ', rich(how), ' ', $('why').hidden && el('button', { 'data-pane': 'why' }, 'Show the code')),
     !showsSolution && paragraph('', `You needed ${lastStep()} steps; the shortest known solution has ${commandsOf(script).length}. `,
       el('a', { href: `#solution/${number}` }, 'Watch it')))
+}
+
+// summary says what happened in a step that has no narration of its own.
+function summary(step) {
+  const lines = new Set([...decisions(step, stepBefore()).slice(0, 4), ...step.why.slice(0, 1)])
+  return paragraph('reason', [...lines].map((line) => [sentence(line), ' ']))
 }
 
 // narration returns the pane's paragraphs, from top to bottom. The list has a falsy value in place of
@@ -57,28 +68,31 @@ function narration({ reason }) {
     (error || step.answer) && el('p', { class: 'refusal', role: 'alert' }, sentence(error || step.answer)),
     isViolated() && verdict(film.broken),
   ]
-  if (play.inRunningView) return [alerts, runningNarration()]
+  const inspected = film.steps[at].way.find((m) => m.id === play.inspected)
+  if (inspected) return [alerts, inspector(inspected)]
+  if (play.mode !== 'manual') return [alerts, runningNarration()]
+  const isNarrated = isViolated() || step.note || step.question
   return [
     alerts,
     step.question && answeredQuestion(step.question),
     puzzle?.showsSolution && at === 0 && paragraph('', el('b', {}, 'Without this rule: '), rich(puzzle.rule)),
     paragraphs(step.note),
+    !isNarrated && stepBefore() && summary(step),
     !next && paragraphs(film.end),
     isViolated() && puzzle && solution(puzzle),
     next?.question && question(next.question),
     reason && paragraph('', reason),
     !isViolated() && !next && puzzle && puzzleTask(puzzle),
-    !isViolated() && !step.note && !step.question && step.why[0] && paragraph('reason', sentence(step.why[0])),
     !next && source && paragraph('reason', el('b', { class: 'good' }, '✓ Finished. '),
       'Press Next, or try any button: Back undoes it.'),
     abandoned && paragraph('reason', 'You have left the script. ', el('a', { href: abandoned.link }, `Return to “${abandoned.title}”`)),
   ]
 }
 
-function title({ source, puzzle, inRunningView }) {
+function title({ source, puzzle, mode }) {
   if (source) return source.title
   if (puzzle) return `Puzzle ${puzzle.number}`
-  return inRunningView ? 'Raft in slow motion' : 'Free play'
+  return mode === 'manual' ? 'Free play' : 'Raft in slow motion'
 }
 
 export function drawStory(next) {
@@ -86,13 +100,14 @@ export function drawStory(next) {
   // The step counter ignores quiet steps.
   const count = (to) => film.steps.slice(1, to + 1).filter((step) => !step.quiet).length
   fill('telling', narration(next))
-  // After a wrong answer, the pane keeps its scroll position, so that the question stays in view.
-  if (!play.wrongAnswers.size) $('story').scrollTop = 0
+  $('story').scrollTop = 0
+  if (play.wrongAnswers.size) document.querySelector('.question')?.scrollIntoView({ block: 'nearest' })
   $('count').textContent = `${count(at)} / ${count(lastStep())}`
   $('caption').textContent = next.title ?? (next.command ? inWords(next.command) : '')
   $('on').disabled = !next.link && !next.command
-  $('back').disabled = $('first').disabled = narratedStep() === 0 && !play.isRunning
+  $('back').disabled = $('first').disabled = narratedStep() === 0 && play.mode !== 'running'
   $('title').textContent = title(play)
+  $('own').hidden = !play.isOwn
   $('promises').textContent = isViolated() ? `✕ violated: ${film.broken.promise}` : '✓ safety properties hold'
   $('promises').classList.toggle('bad', isViolated())
   $('promises').hidden = source && !isViolated()

@@ -4,14 +4,25 @@ import { el, termColor } from './dom.js'
 const kinds = { RequestVoteReply: 'vote', PreVoteReply: 'pre-vote', AppendEntriesReply: 'reply' }
 
 // kindName returns a name for a message type that is short enough for a button.
-export const kindName = (label) => kinds[label] ?? label.replace('Reply', ' reply')
+const kindName = (label) => kinds[label] ?? label.replace('Reply', ' reply')
 
 const packetNames = {
   RequestVote: 'vote?', RequestVoteReply: 'yes', AppendEntries: 'entry', AppendEntriesReply: 'stored', Heartbeat: '♥', HeartbeatReply: '',
+  PreVote: 'pre-vote?', PreVoteReply: 'yes', InstallSnapshot: 'snapshot', InstallSnapshotReply: 'reply',
 }
 
-// packetName returns the word that travels with a message in the running view.
-export const packetName = ({ label, text }) => (text.includes('refused') ? 'no' : packetNames[label] ?? kindName(label))
+// packetName returns the word that travels with a message in the picture. That of an AppendEntries
+// request with a single entry is the entry itself.
+export function packetName({ label, text, fields }) {
+  const entry = fields.find(({ name }) => name === 'entries[]')?.value.match(/^\[([^, ]+)\]$/)?.[1]
+  return text.includes('refused') ? 'no' : entry ?? packetNames[label] ?? kindName(label)
+}
+
+// roleName describes a server in a word or two. A follower that is no voter is named by its standing.
+export function roleName({ role, standing }) {
+  if (role === 'wiped') return 'dead disk'
+  return (role === 'follower' && standing) || role
+}
 
 // describeSelection describes the messages that a command selects. For example, it turns
 // "RequestVoteReply n2->n1 term=2" into "vote n2 → n1".
@@ -52,6 +63,8 @@ const sentences = {
   cut: describeCut,
   reconnect: (who) => who ? `reconnect ${who.replace(' ', ' with ')}` : 'heal the partition',
   crash: (who) => `${who.replace(' killed', '')} crashes`,
+  wipe: (who) => `the disk of ${who} dies`,
+  cluster: () => 'start over with new servers',
   start: (who) => `${who} restarts`,
   slow: (who) => `${who}’s disk becomes slow`,
   fast: (who) => `${who}’s disk is fast again`,

@@ -1,0 +1,64 @@
+// This file draws the messages in the picture, and the inspector that shows the fields of one message. A
+// first reading can skip it.
+import { el, termColor } from './dom.js'
+import { angleOf, between, distance, serverRadius } from './geometry.js'
+import { isViolated, play } from './play.js'
+import { packetName } from './words.js'
+
+const isHeartbeat = (message) => message.label.startsWith('Heartbeat')
+const sharesLink = (a, b) => a.from === b.from && a.to === b.to
+const nameOf = ({ label, from, to }) => `${label} from n${from} to n${to}`
+
+// packet draws a message that has covered a share of its link, as a drop that points at its receiver.
+// Messages keep to the right, so that those in opposite directions do not meet.
+function packet(message, word, share, positions, attributes) {
+  const [from, to] = [positions[message.from - 1], positions[message.to - 1]]
+  const margin = Math.min((serverRadius + 5) / distance(from, to), 0.32)
+  const { x, y } = between(from, to, margin + share * (1 - 2 * margin))
+  const angle = angleOf(from, to)
+  const right = { x: -Math.sin(angle), y: Math.cos(angle) }
+  const classes = ['packet', message.label.endsWith('Reply') && 'reply', isHeartbeat(message) && 'heartbeat', attributes.class]
+  const place = `translate(${x + 3 * right.x} ${y + 3 * right.y})`
+  return el('g', { ...attributes, class: classes.filter(Boolean).join(' '), transform: place, style: `--term:${termColor(message.term || 1)}` },
+    el('circle', { r: 7 }),
+    el('path', { d: 'M5 0L0 3A3 3 0 1 1 0-3Z', style: `rotate:${angle}rad` }),
+    el('text', { x: (6 + 1.6 * word.length) * right.x, y: 7.5 * right.y + 2 }, word))
+}
+
+// shareOf returns how much of its link a message has covered. Without a clock, the messages on a link
+// stand in line, with the oldest in front.
+function shareOf(message, inFlight, phase) {
+  const [now, next] = message.travel
+  if (play.mode !== 'manual') return Math.min(now + (next - now) * phase, 1)
+  const line = inFlight.filter((other) => sharesLink(other, message))
+  return (line.length - line.indexOf(message)) / (line.length + 0.4)
+}
+
+// drawMessages draws the messages in flight. The argument phase is the fraction of a tick that has passed,
+// and expected holds the IDs of the messages that Next would deliver.
+export function drawMessages(inFlight, positions, phase, expected) {
+  // With a clock, a heartbeat would cover a message that travels beside it.
+  const isCovered = (m) => play.mode !== 'manual' && isHeartbeat(m) && inFlight.some((other) => !isHeartbeat(other) && sharesLink(other, m))
+  return inFlight.filter((m) => !isCovered(m)).map((m) => packet(m, packetName(m), shareOf(m, inFlight, phase), positions, {
+    class: (m.id === play.inspected && 'inspected') || (expected.has(m.id) && 'expected'),
+    role: 'button', tabindex: play.mode !== 'running' && 0, 'aria-label': nameOf(m), 'data-inspect': m.id, 'data-of': m.which,
+  }))
+}
+
+// drawLosses draws, for each link, the first message that was lost in a step.
+export function drawLosses({ events }, positions) {
+  const lost = events.filter((e) => e.k === 'lost' && positions[e.to - 1]).map((e) => ({ ...e, from: e.at }))
+  const first = lost.filter((m) => m === lost.find((other) => sharesLink(other, m)))
+  return first.map((m) => packet(m, 'lost', 0.1, positions, { class: 'lost' }))
+}
+
+export function inspector(message) {
+  const button = (label, attributes) => el('button', { ...attributes, 'data-of': message.which }, label)
+  const move = (name, label) => button(label, { 'data-cmd': `${name} ${message.which}`, disabled: isViolated() })
+  const row = ({ name, value, meaning }) => el('tr', {}, el('th', {}, name), el('td', {}, value), el('td', {}, meaning))
+  return el('div', { id: 'inspector' },
+    el('p', {}, el('b', {}, nameOf(message)),
+      move('deliver', 'deliver'), move('drop', 'drop'), move('repeat', 'deliver, and keep a copy'),
+      button('close', { 'data-inspect': '', title: 'close (Escape)' })),
+    el('table', {}, message.fields.map(row)))
+}

@@ -1,0 +1,100 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// clients returns the text on the clients' cards, by their outcome.
+func (v visitor) clients() (cards map[string]string) {
+	v.t.Helper()
+	v.Read(`Object.fromEntries([...document.querySelectorAll('#ring .client')].map((client) =>
+		[client.classList[1], [...client.querySelectorAll('text')].map((text) => text.textContent).join(', ')]))`, &cards)
+	return cards
+}
+
+func TestAWriteEndsInOneOfThreeOutcomes(t *testing.T) {
+	v := visit(t, serveHere(t)+"#free/5/cluster+5/timeout+n1/settle/cut+n1+n2+%7C+n3+n4+n5/timeout+n3/settle")
+	v.click("#common [data-cmd='set n1 x=1']")
+	v.click("#common [data-cmd='set n3 x=2']")
+	v.click("[data-cmd=settle]")
+	assert.Equal(t, map[string]string{
+		"waiting":      "client: write x=1, waiting …",
+		"acknowledged": "client: write x=2, ✓ acknowledged",
+	}, v.clients())
+
+	v.click("[data-server=n5] summary")
+	v.click("[data-cmd='set n5 x=3']")
+	v.click("[data-cmd=reconnect]")
+	v.click("[data-cmd='heartbeat n3']")
+	v.click("[data-cmd=settle]")
+	assert.Equal(t, map[string]string{
+		"unknown":      "client: write x=1, ? unknown, n1 stepped down",
+		"acknowledged": "client: write x=2, ✓ acknowledged",
+		"rejected":     "client: write x=3, ✕ rejected, n5 was not the leader",
+	}, v.clients())
+}
+
+func TestDropAnInspectedMessage(t *testing.T) {
+	v := visit(t, serveHere(t)+"#run/3/cluster+5+random-timeouts+seed=10/run+25/set+n3+x=1/run+1")
+	v.inspect("AppendEntries from n3 to n1")
+	assert.Regexp(t, `(?s)term\s+2\s+leader’s term.*prevLogIndex\s+2.*entries\[\]\s+\[x=1\].*leaderCommit\s+2`, v.Text("#inspector table"))
+	assert.False(t, v.sees(".link.cut"), "the click has not reached the link")
+
+	v.click("#inspector [data-cmd^=drop]")
+	assert.False(t, v.sees("#inspector"))
+	v.click("#on")
+	assert.Contains(t, v.Text("[data-server=n2] .log"), "x=1")
+	assert.NotContains(t, v.Text("[data-server=n1] .log"), "x=1")
+}
+
+func TestLessonsDrawTimersWhereTheyDecide(t *testing.T) {
+	v := visit(t, serveHere(t)+"#lessons/01-a-majority-elects-a-leader")
+	var areLow []bool
+	v.Read("[...document.querySelectorAll('.timer')].map((timer) => timer.matches('.low'))", &areLow)
+	assert.Equal(t, []bool{true, false, false}, areLow, "n1 is about to time out")
+	v.click("#on")
+	assert.False(t, v.sees(".timer"))
+}
+
+func TestOnAPhone(t *testing.T) {
+	v := visit(t, serveHere(t)+"#run/1/cluster+5+random-timeouts+seed=10/run+25")
+	v.Resize(390, 660)
+	ring := v.Find("#ring")
+	v.Find("#common [data-cmd='set n3 x=1']")
+	assert.Equal(t, ring, v.Find("#ring"), "the write button is on the screen with the ring")
+
+	var touchAction string
+	v.Read(`(() => {
+		const ring = document.querySelector('#ring')
+		for (const [type, clientY] of [['pointerdown', 100], ['pointermove', 250], ['pointerup', 380]]) {
+			ring.dispatchEvent(new PointerEvent(type, { pointerType: 'touch', bubbles: true, clientX: 230, clientY }))
+		}
+		return getComputedStyle(ring).touchAction
+	})()`, &touchAction)
+	v.await()
+	assert.Equal(t, "auto", touchAction, "a swipe scrolls")
+	assert.False(t, v.sees(".link.cut"), "a swipe does not partition")
+}
+
+// Each line of the file has a link, and the state that release 1.0.0 showed for it.
+func TestLinksOfTheFirstReleaseReachTheSameState(t *testing.T) {
+	text, err := os.ReadFile("testdata/links-1.0.0.txt")
+	require.NoError(t, err)
+	v := visit(t, serveHere(t)+"#free/0/cluster+3")
+	for line := range strings.Lines(string(text)) {
+		link, want, _ := strings.Cut(strings.TrimSpace(line), " ")
+		var got string
+		v.Read(`import('./play.js').then(async ({ openAddress, play }) => {
+			await openAddress("`+link+`")
+			const { servers, way, cuts, clock } = play.film.steps[play.at]
+			const states = servers.map((s) => s.role + '@' + s.term + ' log ' + s.log.map((e) => e.t) + ' commit ' + s.commit)
+			return [...states, way.length + ' messages', cuts.length + ' cuts', clock + ' ticks'].join('; ')
+		})`, &got)
+		assert.Equal(t, want, got, link)
+	}
+}
