@@ -14,7 +14,7 @@ func (s *student) isAtEndOfChapter() bool {
 	return next == nil || next.chapter != s.current.chapter
 }
 
-// finishChapter runs all the student's functions together, and begins the next chapter if they pass.
+// finishChapter runs all the student's functions together.
 func (s *student) finishChapter() error {
 	if err := s.book.reopen(nil); err != nil {
 		return err
@@ -27,7 +27,8 @@ func (s *student) finishChapter() error {
 	return s.concludeChapter(grades)
 }
 
-// concludeChapter shows the failed grades, or begins the next chapter if all passed.
+// concludeChapter shows the failed grades, or offers Play if all passed. The next chapter must wait for a key,
+// because it begins with an empty function, on which no cluster can run.
 func (s *student) concludeChapter(grades []*grade) error {
 	failures := slices.DeleteFunc(grades, func(g *grade) bool { return g.Status == passed })
 	if len(failures) > 0 {
@@ -40,11 +41,14 @@ func (s *student) concludeChapter(grades []*grade) error {
 	}
 	fmt.Fprintln(s.out, "✓ Together, your functions keep every cluster safe and live.")
 	s.offerOptionalExercises()
+	s.hasPassedChapter = true
+	fmt.Fprintln(s.out, "Press p to watch five servers run on your functions, and to crash and partition them.")
 	if s.next() == nil {
 		fmt.Fprint(s.out, closingText)
-		return nil
+	} else {
+		fmt.Fprintln(s.out, "Press Enter for the next chapter.")
 	}
-	return s.moveOn('\n', false)
+	return nil
 }
 
 func (s *student) offerOptionalExercises() {

@@ -43,7 +43,19 @@ func TestAFinishedChapterOffersItsOptionalExercises(t *testing.T) {
 	s, out := having(t, []*exercise{named(t, "save")})
 	require.NoError(t, s.concludeChapter([]*grade{{Status: passed}}))
 	assert.Contains(t, out.String(), "make learn RULE=takeSave")
+	require.NoError(t, s.press('\n'))
 	assert.Equal(t, "installSnapshot", s.current.name)
+}
+
+func TestAFinishedChapterOffersPlayWhileNoFunctionIsEmpty(t *testing.T) {
+	s, out := having(t, chapters[0].exercises)
+	require.NoError(t, s.concludeChapter([]*grade{{Status: passed}}))
+	assert.Contains(t, out.String(), "Press p to watch five servers run on your functions")
+	assert.NoError(t, checkReady(s.book))
+
+	require.NoError(t, s.press('\n'))
+	assert.Equal(t, "appendAsLeader", s.current.name)
+	assert.False(t, s.hasPassedChapter, "p no longer opens Play")
 }
 
 func TestTheCourseEndsWithoutTheOptionalExercises(t *testing.T) {

@@ -21,10 +21,11 @@ type student struct {
 	book    *workbook
 	current *exercise
 
-	found   *lab.Finding
-	isRight bool
-	sure    byte // the key that must be pressed again to confirm
-	page    *exec.Cmd
+	found            *lab.Finding
+	isRight          bool
+	hasPassedChapter bool // whether all functions have passed together since the last save
+	sure             byte // the key that must be pressed again to confirm
+	page             *exec.Cmd
 }
 
 // start begins the first chosen exercise that is unwritten. If none is chosen, it resumes where the student left off.
@@ -83,7 +84,7 @@ func (s *student) begin(e *exercise) error {
 func (s *student) showChapter() {
 	c := s.current.chapter
 	fmt.Fprintf(s.out, "\n── Chapter %d of %d: %s ──\n\n%s\n", c.number, len(chapters), c.title, c.page)
-	fmt.Fprintln(s.out, "Press l for this chapter's lesson in the playground. Beware: its code pane shows the answers.")
+	fmt.Fprintln(s.out, "Press l for this chapter's lesson in the playground. Leave its code pane closed: it shows the answers.")
 }
 
 func (s *student) isUnwritten(e *exercise) bool { return !s.book.isWritten(e) }
@@ -103,9 +104,10 @@ func (s *student) answer() {
 	fmt.Fprintln(s.out)
 	progress(s.waitNotice())
 	s.found, s.isRight = nil, false
+	s.hasPassedChapter = false
 	err := s.verdict()
 	progress("")
-	const keys = "? hint · l lesson (shows answers) · c chapter · b start over · s skip · q quit\n"
+	const keys = "? hint · l lesson · c chapter · b start over · s skip · q quit\n"
 	switch e := s.current; {
 	case err != nil:
 		fmt.Fprint(s.out, failure(err), keys)
@@ -171,13 +173,15 @@ func (s *student) press(key byte) error {
 		s.showChapter()
 	case key == 'l':
 		return s.open("#lessons/" + s.current.lesson)
+	case key == 'p' && s.hasPassedChapter:
+		return s.open(ownPlay)
 	case key == 'p' && hasScript:
 		return s.open(address(s.found))
 	case key == 'p' && s.isRight && s.current.puzzle != "":
 		return s.open("#puzzle/" + s.current.puzzle)
 	case key == 'd' && hasScript:
 		return s.debug()
-	case key == '\n' && s.isRight && s.isAtEndOfChapter():
+	case key == '\n' && s.isRight && s.isAtEndOfChapter() && !s.hasPassedChapter:
 		return s.finishChapter()
 	case key == '\n' && s.isRight, key == 'b', key == 's':
 		return s.moveOn(key, wasAsked)
@@ -233,14 +237,18 @@ func (s *student) debug() error {
 	return nil
 }
 
-// open opens the playground, built with the student's solutions.
+// ownPlay is the address of the playground's Play on the student's functions.
+const ownPlay = "#own/run"
+
+// open opens the playground. Only Play and counterexamples run on the student's functions.
 func (s *student) open(address string) error {
 	progress("Compiling the playground …")
 	defer progress("")
 	file := filepath.Join(s.judge.dir, "playground")
 	s.closePage()
 	build := []string{"build", "-buildvcs=false", "-o", file}
-	if !strings.HasPrefix(address, "#free/") { // a lesson needs a Raft that works
+	isOwn := address == ownPlay || strings.HasPrefix(address, "#free/")
+	if !isOwn { // A lesson must open even if the student's file does not compile.
 		overlay, err := s.shippedOverlay()
 		if err != nil {
 			return err
