@@ -135,7 +135,8 @@ func (c *Camera) Serve(r Request) *Film {
 func withoutUnusedReplacements(servers []sim.ServerState, script string) []sim.ServerState {
 	count := len(servers)
 	for _, n := range servers {
-		if n.Role == "wiped" && !strings.Contains(script, servers[count-1].Name) {
+		isLastNamed := strings.Contains(script, "n"+strconv.Itoa(count))
+		if n.Role == "wiped" && !isLastNamed {
 			count-- // Each wipe has appended one server.
 		}
 	}

@@ -192,3 +192,8 @@ func TestRunningClusterResendsLostEntries(t *testing.T) {
 		assert.Equal(t, []string{"x=1"}, s.Applied, s.Name)
 	}
 }
+
+func TestReplacementOfAWipedServerAppearsOnceTheScriptNamesIt(t *testing.T) {
+	assert.Len(t, lastStep("cluster 3; wipe n1").Servers, 3)
+	assert.Len(t, lastStep("cluster 3; wipe n1; add n4 at n2").Servers, 4)
+}

@@ -1,5 +1,5 @@
-// This file makes time pass in Play. It only decides when the next tick is due: the tick
-// itself is the command "run 1", which the Go code executes like any other command.
+// This file makes time pass in Play. It only decides when the next tick is due: the tick itself is the
+// command "run 1", which the Go code executes like any other command.
 import { $ } from './dom.js'
 import { isViolated, lastStep, pause, play, runTick } from './play.js'
 

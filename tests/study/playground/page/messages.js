@@ -58,7 +58,7 @@ export function inspector(message) {
   const row = ({ name, value, meaning }) => el('tr', {}, el('th', {}, name), el('td', {}, value), el('td', {}, meaning))
   return el('div', { id: 'inspector' },
     el('p', {}, el('b', {}, nameOf(message)),
-      move('deliver', 'deliver'), move('drop', 'drop'), move('repeat', 'deliver, and keep a copy'),
+      move('deliver', 'deliver'), move('drop', 'drop'), move('repeat', 'deliver a copy'),
       button('close', { 'data-inspect': '', title: 'close (Escape)' })),
     el('table', {}, message.fields.map(row)))
 }

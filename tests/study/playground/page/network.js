@@ -54,10 +54,11 @@ function drawArc({ x, y }, share, text) {
 }
 
 function drawNode(server, k) {
-  const { name, role, term, standing = '' } = server
+  const { name, role, term, standing } = server
   const { x, y } = positions[k]
   const command = play.film.steps[play.at].moves.find((move) => move.at === k + 1 && /^(crash|start)/.test(move.cmd))?.cmd
-  return el('g', { class: `node ${role} ${standing}`, style: `--term:${termColor(term)}`, transform: `translate(${x} ${y})`, 'data-cmd': command },
+  const isOutside = role === 'follower' && ['removed', 'no member'].includes(standing)
+  return el('g', { class: `node ${isOutside ? 'outside' : role}`, style: `--term:${termColor(term)}`, transform: `translate(${x} ${y})`, 'data-cmd': command },
     el('title', {}, command), el('circle', { r: 19.5 }),
     el('text', { class: 'name', y: -6 }, name), el('text', { y: 1.2 }, roleName(server)),
     role === 'wiped' ? el('text', { class: 'name bad', y: 12 }, '✕') : el('text', { y: 7.8 }, `term ${term}`))

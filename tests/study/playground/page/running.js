@@ -16,14 +16,18 @@ function describeEvent({ rule, who, text, term, at }, step, before) {
   if (rule === 'RequestVote 2') return `${who} ${text}, which asked first and whose log is not behind`
   if (rule === 'Leaders 4') return `${who} ${text}: a majority has it`
   if (rule === 'AppendEntries 3') {
-    const deleted = before.servers[at - 1].log.slice(text.match(/\d+/)[0] - 1).map(({ c }) => c).filter((c) => /=[^@]*$/.test(c))
-    return `${who} deletes ${deleted.join(', ') || 'entries'} from its log: never committed, and in conflict with the leader’s log`
+    const firstIndex = text.match(/\d+/)[0]
+    const deleted = before.servers[at - 1].log.slice(firstIndex - 1)
+    const writes = deleted.map((entry) => entry.c).filter((command) => /=[^@]*$/.test(command)) // A made-up value has an @.
+    return `${who} deletes ${writes.join(', ') || 'entries'} from its log, because the leader’s log differs there`
   }
   return `${who} ${text}`
 }
 
 const outcomeWords = {
-  acknowledged: 'is acknowledged', rejected: 'is rejected, and has no effect', unknown: 'ends as unknown: its client cannot tell whether it took effect',
+  acknowledged: 'is acknowledged',
+  rejected: 'is rejected, and has no effect',
+  unknown: 'ends as unknown: its client cannot tell whether it took effect',
 }
 
 // decisions returns the sentences that sum up a step.
@@ -32,8 +36,9 @@ export function decisions(step, before) {
   const isDecision = (e) => importance(e) > 4 && e.rule !== 'RequestVote 2 refused'
   const hasEnded = ({ outcome }, k) => outcome !== 'waiting' && outcome !== before.clients[k]?.outcome
   const refusals = step.why.filter((why) => why.includes('does not vote'))
+  const isToldByItsEvents = /^(run|timeout) /.test(step.cmd)
   return [
-    ...(/^(run|timeout) /.test(step.cmd) ? [] : [inWords(step.cmd)]),
+    ...(isToldByItsEvents ? [] : [inWords(step.cmd)]),
     ...step.servers.filter(isDeposed).map(({ name, term }) => `${name} learns of term ${term}, and steps down`),
     ...mergedEvents(step).filter(isDecision).map((e) => describeEvent(e, step, before)),
     ...refusals.slice(0, 1),

@@ -47,7 +47,8 @@ function verdict({ promise, detail }) {
 
 function solution({ number, rule, how, script, showsSolution }) {
   return el('div', { class: 'resolved' },
-    paragraph('', el('b', {}, 'The missing rule: '), rich(rule)), paragraph('', 'The bug: ', rich(how), ' ', $('why').hidden && el('button', { 'data-pane': 'why' }, 'Show the code')),
+    paragraph('', el('b', {}, 'The missing rule: '), rich(rule)),
+    paragraph('', 'The bug: ', rich(how), ' ', $('why').hidden && el('button', { 'data-pane': 'why' }, 'Show the code')),
     !showsSolution && paragraph('', `You needed ${lastStep()} steps; the shortest known solution has ${commandsOf(script).length}. `,
       el('a', { href: `#solution/${number}` }, 'Watch it')))
 }
