@@ -116,7 +116,7 @@ func (c *Camera) Serve(r Request) *Film {
 		step := c.steps[k]
 		step.Narration = narrate(scene.comments)
 		step.Quiet = scene.quiet
-		step.Servers = withoutUnusedReplacements(step.Servers, r.Script)
+		step.Servers = withoutUnusedReplacements(step.Servers, scenes[:k+1])
 		f.Steps = append(f.Steps, step)
 	}
 	if len(f.Steps) == len(scenes) {
@@ -130,13 +130,16 @@ func (c *Camera) Serve(r Request) *Film {
 	return f
 }
 
-// withoutUnusedReplacements omits the servers that the command wipe has started, unless the script names
-// them. Such a server takes no part, and would distract from the disk that was lost.
-func withoutUnusedReplacements(servers []sim.ServerState, script string) []sim.ServerState {
+// withoutUnusedReplacements omits the servers that the command wipe has started, until one of the scenes
+// names them. Such a server takes no part, and would distract from the disk that was lost.
+func withoutUnusedReplacements(servers []sim.ServerState, scenes []scene) []sim.ServerState {
 	count := len(servers)
+	namesLast := func(s scene) bool {
+		text := s.command + " " + strings.Join(s.comments, " ")
+		return strings.Contains(text, "n"+strconv.Itoa(count))
+	}
 	for _, n := range servers {
-		isLastNamed := strings.Contains(script, "n"+strconv.Itoa(count))
-		if n.Role == "wiped" && !isLastNamed {
+		if n.Role == "wiped" && !slices.ContainsFunc(scenes, namesLast) {
 			count-- // Each wipe has appended one server.
 		}
 	}

@@ -194,6 +194,7 @@ func TestRunningClusterResendsLostEntries(t *testing.T) {
 }
 
 func TestReplacementOfAWipedServerAppearsOnceTheScriptNamesIt(t *testing.T) {
-	assert.Len(t, lastStep("cluster 3; wipe n1").Servers, 3)
-	assert.Len(t, lastStep("cluster 3; wipe n1; add n4 at n2").Servers, 4)
+	steps := new(Camera).Film("cluster 3\nwipe n1\nadd n4 at n2").Steps
+	assert.Len(t, steps[1].Servers, 3)
+	assert.Len(t, steps[2].Servers, 4)
 }

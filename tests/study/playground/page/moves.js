@@ -33,7 +33,7 @@ export function drawClusterMoves(nextCommand) {
   const button = (label, cmd) => el('button', {
     class: cmd && cmd === nextCommand && 'expected', 'data-cmd': cmd, title: cmd && inWords(cmd), disabled: !cmd,
   }, label)
-  const common = (name) => moves.find((move) => !move.at && nameOf(move) === name)?.cmd
+  const common = (name) => servers.length > 1 && moves.find((move) => !move.at && nameOf(move) === name)?.cmd
   const writes = moves.filter((move) => nameOf(move) === 'set' && servers[move.at - 1])
   const toLeaders = writes.filter((move) => !move.rare)
   const offered = toLeaders.length ? toLeaders : writes.slice(0, 1)
