@@ -66,7 +66,7 @@ func TestNextRunsToTheNextDecision(t *testing.T) {
 // recording has an acknowledged write, and a write whose leader crashes.
 const recording = "cluster+3+random-timeouts/timeout+n1/run+9/set+n1+x=1/run+5/set+n1+x=2/run+3/crash+n1/run+2"
 
-func TestReplayReachesTheRecordedState(t *testing.T) {
+func TestReplayReachesTheRecordedStateUnlessTheViewerActs(t *testing.T) {
 	v := visit(t, serveHere(t)+"#run/8/"+recording)
 	state := func() (all string) {
 		v.Read("document.querySelector('#ring').textContent", &all)
@@ -76,25 +76,18 @@ func TestReplayReachesTheRecordedState(t *testing.T) {
 	require.Contains(t, recorded, "unknown")
 
 	v.click("#first")
-	v.runFastest()
-	v.Await("document.querySelector('#toggle').textContent.includes('Play')")
-	assert.Equal(t, recorded, state())
-}
-
-func TestAnActionEndsTheReplay(t *testing.T) {
-	v := visit(t, serveHere(t)+"#run/2/"+recording)
-	assert.Contains(t, v.Text("#telling"), "Play replays the recorded steps.")
-	v.click("#servers [data-cmd='crash n3']")
-	v.runFastest()
-	v.Await("parseFloat(document.querySelector('#count').textContent) > 0.15")
-	assert.False(t, v.sees(".client"), "the recorded writes are gone")
-}
-
-func (v visitor) runFastest() {
-	v.t.Helper()
 	v.Click("#speed")
 	v.Press("ArrowRight", "ArrowRight")
 	v.click("#toggle")
+	v.Await("document.querySelector('#toggle').textContent.includes('Play')")
+	assert.Equal(t, recorded, state())
+
+	v.click("#first")
+	assert.Contains(t, v.Text("#telling"), "Play replays the recorded steps.")
+	v.click("#servers [data-cmd='crash n3']")
+	v.click("#toggle")
+	v.Await("parseFloat(document.querySelector('#count').textContent) > 0.15")
+	assert.False(t, v.sees(".client"), "the recorded writes are gone")
 }
 
 func TestRunPausesAtItsLimitAndOffersAFreshStart(t *testing.T) {
