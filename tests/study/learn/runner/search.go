@@ -98,7 +98,10 @@ func (s search) transcripts() (reached, later []play.Script) {
 		if err != nil {
 			panic(err)
 		}
-		all = append(all, play.ParseScript(string(text)))
+		// A lesson that starts over with a second cluster would make a confusing counterexample.
+		if strings.Count(string(text), "\ncluster ") <= 1 {
+			all = append(all, play.ParseScript(string(text)))
+		}
 	}
 	slices.SortStableFunc(all, func(a, b play.Script) int { return len(a) - len(b) })
 	for _, script := range all {
