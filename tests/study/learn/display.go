@@ -93,7 +93,7 @@ func labelled(label string, lines []string) (text string) {
 
 // address returns the playground's URL fragment for a finding's script, paused just before the wrong step.
 func address(f *lab.Finding) string {
-	text := fmt.Sprintf("#free/%d", max(f.At-1, 0))
+	text := fmt.Sprintf("#own/free/%d", max(f.At-1, 0))
 	for _, line := range f.Script {
 		text += "/" + url.QueryEscape(line)
 	}

@@ -144,7 +144,7 @@ func testClusters(t *testing.T, j *judge, find func(title string) variant) {
 		assert.Equal(t, 1, found.Chapter)
 		assert.LessOrEqual(t, len(found.Script), 15)
 		assert.NotEmpty(t, found.Yours)
-		assert.True(t, strings.HasPrefix(address(found), fmt.Sprintf("#free/%d/cluster+", len(found.Script)-2)), address(found))
+		assert.True(t, strings.HasPrefix(address(found), fmt.Sprintf("#own/free/%d/cluster+", len(found.Script)-2)), address(found))
 	})
 	t.Run("a mistake that breaks no property still has a scenario", func(t *testing.T) {
 		found := mustFind(t, j, find("vote wrong no-repeated-grant").job(2))
@@ -241,7 +241,8 @@ func testGrades(t *testing.T, j *judge) {
 	grades := gradeAll(j, w, chapters[0].exercises)
 	var text, document strings.Builder
 	assert.Error(t, printGrades(&text, grades))
-	assert.Regexp(t, `^✓ observeTerm \(unchanged\) ✗ startElection .* always votes for itself.*playground -open '#free/.* ✗ vote .* is empty`, oneLine(text.String()))
+	assert.Regexp(t, `^✓ observeTerm \(unchanged\) ✗ startElection .* always votes for itself.*playground -open '#own/free/.* ✗ vote .* is empty`,
+		oneLine(text.String()))
 	assert.NoError(t, printGrades(&text, grades[:1]), "CHECK=1 accepts what was not begun")
 	assert.ErrorContains(t, printJSON(&document, grades[:1]), "0 of 1", "GRADE=1 does not")
 

@@ -40,9 +40,16 @@ func main() {
 	flag.BoolVar(&o.restore, "restore", false, "restore the shipped code, and keep the solutions")
 	flag.BoolVar(&o.own, "own", false, "print yes if the code has a student's solution")
 	flag.BoolVar(&o.ready, "ready", false, "fail if a function is still empty")
+	playground := flag.Bool("playground", false, "run the playground on the shipped code, with the arguments after --")
 	flag.Parse()
 	o.rule = flag.Arg(0)
-	if err := run(o); err != nil {
+	var err error
+	if *playground {
+		err = runPlayground(flag.Args())
+	} else {
+		err = run(o)
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "learn:", err)
 		os.Exit(1)
 	}

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -235,51 +234,4 @@ func (s *student) debug() error {
 	fmt.Fprintf(s.out, "  dlv test ./tests/scripts -- -test.run TestScripts -lanes -script ../../%s\n  (dlv) break %s.(*%s).%s\n  (dlv) continue\n",
 		file, path.Base(path.Dir(e.file)), e.empty.receiver(), e.name)
 	return nil
-}
-
-// ownPlay is the address of the playground's Play on the student's functions.
-const ownPlay = "#own/run"
-
-// open opens the playground. Only Play and counterexamples run on the student's functions.
-func (s *student) open(address string) error {
-	progress("Compiling the playground …")
-	defer progress("")
-	file := filepath.Join(s.judge.dir, "playground")
-	s.closePage()
-	build := []string{"build", "-buildvcs=false", "-o", file}
-	isOwn := address == ownPlay || strings.HasPrefix(address, "#free/")
-	if !isOwn { // A lesson must open even if the student's file does not compile.
-		overlay, err := s.shippedOverlay()
-		if err != nil {
-			return err
-		}
-		build = append(build, "-overlay="+overlay)
-	}
-	if _, err := s.judge.tool(append(build, "./tests/study/playground")...); err != nil {
-		return err
-	}
-	s.page = exec.Command(file, "-http", "localhost:0", "-open", address)
-	s.page.Stdout, s.page.Stderr = s.out, os.Stderr
-	return s.page.Start()
-}
-
-// shippedOverlay writes an overlay without the student's files.
-func (s *student) shippedOverlay() (file string, err error) {
-	o := overlay{}
-	for file, shipped := range s.book.shipped {
-		o[file] = shipped.text
-	}
-	for file := range s.book.own {
-		o[file] = "package " + path.Base(path.Dir(file)) + "\n"
-	}
-	return filepath.Join(s.judge.dir, "overlay.json"), s.judge.write(o)
-}
-
-// closePage ends the server of the playground.
-func (s *student) closePage() {
-	if s.page != nil && s.page.Process != nil {
-		_ = s.page.Process.Kill()
-		_ = s.page.Wait()
-	}
-	s.page = nil
 }

@@ -118,7 +118,7 @@ func TestACompileErrorIsFollowedByTheKeys(t *testing.T) {
 func TestStepsAreCountedAsInThePlayground(t *testing.T) {
 	f := &lab.Finding{Script: []string{"cluster 3", "timeout n1", "settle"}, At: 2}
 	assert.Contains(t, describe(f, 1), "in step 2 of")
-	assert.True(t, strings.HasPrefix(address(f), "#free/1/"), "it opens before that step")
+	assert.True(t, strings.HasPrefix(address(f), "#own/free/1/"), "it opens before that step")
 	f.Property = "Election Safety"
 	assert.Contains(t, describe(f, 1), "playground's 2-step scenario")
 }

@@ -21,7 +21,7 @@ type visitor struct {
 // serveHere returns the address of a playground.
 func serveHere(t *testing.T) string {
 	t.Chdir("../../..")
-	server := httptest.NewServer(newServer(snapshotSources()))
+	server := httptest.NewServer(newServer(snapshotSources(), shippedCore))
 	t.Cleanup(server.Close)
 	return server.URL + "/"
 }

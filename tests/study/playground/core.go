@@ -14,15 +14,18 @@ import (
 	"dbdb/tests/sim/play"
 )
 
-// This file runs scripts on other Raft code than the playground was compiled with: on a puzzle's bug, or on
-// the shipped code while a student's functions replace parts of it. Each needs a binary of its own, which
-// runs as a child process. A first reading can skip this file.
+// This file runs scripts on other Raft code than the playground was compiled with, such as a puzzle's bug or a
+// student's functions. Each needs a binary of its own, which runs as a child process. A first reading can skip this file.
 
 // A core is named after its mutant, or has one of these names.
 const (
 	shippedCore = "shipped" // The shipped code has no bug, and none of a student's functions.
-	ownCore     = "own"     // The playground's own code includes a student's functions.
+	ownCore     = "own"     // The code on disk includes a student's functions.
 )
+
+var errNoCourse = errors.New("this link runs on your own functions, but no course is in progress: run make learn, or remove own/ from the address")
+
+func isCourseInProgress() bool { return len(mutant.StudentFiles(".")) > 0 }
 
 // childCores holds the running child processes, by the name of their core.
 type childCores struct {
@@ -99,17 +102,18 @@ func startChildCore(name string) (*childCore, error) {
 
 // buildCore compiles the named core into file. env holds additional environment variables for go build.
 func buildCore(file, name string, env ...string) error {
-	bug, err := bugOf(name)
-	if err != nil {
-		return err
+	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", file)
+	if name != ownCore {
+		overlay, err := overlayOf(name)
+		if err != nil {
+			return err
+		}
+		defer os.RemoveAll(overlay)
+		build.Args = append(build.Args, "-overlay", filepath.Join(overlay, "overlay.json"))
+	} else if !isCourseInProgress() {
+		return errNoCourse
 	}
-	overlay, err := bug.Overlay() // The overlay also hides a student's functions.
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(overlay)
-	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", file,
-		"-overlay", filepath.Join(overlay, "overlay.json"), "./tests/study/playground/core")
+	build.Args = append(build.Args, "./tests/study/playground/core")
 	build.Env = append(os.Environ(), env...)
 	out, err := build.CombinedOutput()
 	if err != nil {
@@ -118,18 +122,18 @@ func buildCore(file, name string, env ...string) error {
 	return nil
 }
 
-// bugOf returns the named core's mutant. The mutant of the shipped core changes nothing.
-func bugOf(name string) (mutant.Mutant, error) {
+// overlayOf writes an overlay that hides a student's functions, and adds the named core's bug, if it has one.
+func overlayOf(name string) (dir string, err error) {
 	if name == shippedCore {
-		return mutant.Mutant{}, nil
+		return mutant.Mutant{}.Overlay()
 	}
 	all, err := mutant.Load(mutant.Catalog, nil)
 	if err != nil {
-		return mutant.Mutant{}, err
+		return "", err
 	}
 	k := slices.IndexFunc(all, func(m mutant.Mutant) bool { return m.Name == name })
 	if k < 0 {
-		return mutant.Mutant{}, fmt.Errorf("there is no mutant %q", name)
+		return "", fmt.Errorf("there is no mutant %q", name)
 	}
-	return all[k], nil
+	return all[k].Overlay()
 }

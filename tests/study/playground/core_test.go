@@ -33,7 +33,7 @@ func TestPlayWithoutARule(t *testing.T) {
 	t.Chdir("../../..")
 	puzzles, err := loadPuzzles()
 	require.NoError(t, err)
-	s := newServer(snapshotSources())
+	s := newServer(snapshotSources(), shippedCore)
 	for range 2 { // the second film comes from the same core
 		film, err := s.film(play.Request{Script: puzzles[0].Script}, puzzles[0].Name)
 		require.NoError(t, err)

@@ -1,10 +1,16 @@
 package main
 
 import (
+	"bufio"
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
+	"syscall"
 	"testing"
 	"testing/fstest"
 
@@ -20,7 +26,7 @@ func beginCourse(t *testing.T) {
 	for _, folder := range []string{"raft", "rpc", "kvstore", "httpapi", "tests"} {
 		require.NoError(t, os.CopyFS(filepath.Join(dir, folder), os.DirFS(folder)))
 	}
-	for _, file := range []string{"go.mod", "go.sum"} {
+	for _, file := range []string{"go.mod", "go.sum", "Makefile"} {
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)
 		require.NoError(t, write(text, dir, file))
@@ -38,7 +44,7 @@ func TestLessonsRunOnTheShippedCodeDuringTheCourse(t *testing.T) {
 	}
 	v := visit(t, serveHere(t)+"#free/0/cluster+3") // This skips the test before the project is copied.
 	beginCourse(t)
-	s := newServer(snapshotSources())
+	s := newServer(snapshotSources(), ownCore)
 	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)
 
@@ -50,6 +56,52 @@ func TestLessonsRunOnTheShippedCodeDuringTheCourse(t *testing.T) {
 
 	assert.Equal(t, "#own/free/0/cluster+3", onFailingCode("#free/0/cluster+3"))
 	assert.Equal(t, "#puzzle/1", onFailingCode("#puzzle/1"))
+	assert.ErrorContains(t, serve("localhost:0", []string{killedLog}, false, ownCore), "run make playground REPORT=")
+}
+
+const killedLog = "tests/study/replay/testdata/killed.log"
+
+func TestMakePlaygroundIgnoresAnExerciseThatDoesNotCompile(t *testing.T) {
+	if testing.Short() || len(mutant.StudentFiles("../../..")) > 0 {
+		t.Skip("begins a course of its own, and builds the playground")
+	}
+	t.Chdir("../../..")
+	t.Cleanup(func() { elections = nil })
+	require.NoError(t, loadElections([]string{killedLog}))
+	beginCourse(t)
+	require.NoError(t, write([]byte("package raft\n\nfunc ("), "raft", mutant.StudentFile))
+
+	// A static site would take long to build, so the test only checks that make starts it in the same way.
+	site, err := exec.Command("make", "-n", "site").Output()
+	require.NoError(t, err)
+	assert.Contains(t, string(site), "learn -playground -- -site")
+
+	playground := exec.Command("make", "-s", "playground", "REPORT=-open=false -http localhost:0 "+killedLog)
+	playground.Env = append(os.Environ(), "GOFLAGS=-trimpath -buildvcs=false") // The copy then shares the build cache with the cores.
+	playground.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	playground.Stderr = t.Output()
+	out, err := playground.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, playground.Start())
+	defer playground.Wait()
+	defer syscall.Kill(-playground.Process.Pid, syscall.SIGINT)
+	line, err := bufio.NewReader(out).ReadString('\n')
+	require.NoError(t, err)
+
+	response, err := http.Get(strings.TrimSpace(line[strings.Index(line, "http://"):]) + "scripts.json")
+	require.NoError(t, err)
+	defer response.Body.Close()
+	var scripts []script
+	require.NoError(t, json.NewDecoder(response.Body).Decode(&scripts))
+	assert.Equal(t, elections, scripts[len(scripts)-len(elections):], "the replay is that of the shipped code")
+}
+
+func TestOwnFunctionsNeedACourse(t *testing.T) {
+	if len(mutant.StudentFiles("../../..")) > 0 {
+		t.Skip("a course is in progress")
+	}
+	response := request(t, http.MethodPost, "/play?core=own", "cluster 3")
+	assert.Contains(t, response.Body.String(), "no course is in progress: run make learn")
 }
 
 func TestTheCodePaneSpoilsNoExercise(t *testing.T) {
@@ -65,7 +117,7 @@ func TestTheCodePaneSpoilsNoExercise(t *testing.T) {
 		sources := snapshotSources()
 		sources["raft/rules.go"] = &fstest.MapFile{Data: []byte(rules)}
 		sources["raft/exercises.go"] = &fstest.MapFile{Data: []byte(c.exercises)}
-		server := httptest.NewServer(newServer(sources))
+		server := httptest.NewServer(newServer(sources, ownCore))
 		t.Cleanup(server.Close)
 		v.Visit(server.URL + "/#own/free/2/cluster+3/timeout+n1/deliver+RequestVote+n1-%3En2")
 		v.await()
@@ -90,10 +142,7 @@ func TestTheHighlightedLineIsVisible(t *testing.T) {
 		v.Read(fmt.Sprintf(`document.querySelector('#code').replaceChildren(), document.querySelectorAll('#events button:enabled')[%d].click(), true`, k), new(bool))
 		v.Await("Boolean(document.querySelector('#code .hit'))")
 		for _, selector := range []string{"#code .hit", "#events [aria-current]"} {
-			var isVisible bool
-			v.Read(`((e, { x, top, bottom } = e.getBoundingClientRect()) =>
-				[top + 2, bottom - 2].every((y) => e.contains(document.elementFromPoint(x + 20, y))))(document.querySelector('`+selector+`'))`, &isVisible)
-			assert.True(t, isVisible, "%s of event %d is cut off", selector, k)
+			assert.True(t, v.isOnScreen(selector), "%s of event %d is cut off", selector, k)
 		}
 	}
 }

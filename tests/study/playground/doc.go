@@ -31,10 +31,10 @@
 //   - A puzzle runs Raft with a deliberate bug, which is a mutant from tests/mutants. The user must
 //     find commands that violate a safety property. The directory puzzles holds the solutions.
 //   - A core is a build of the program in the directory core, which turns scripts into films. Each
-//     puzzle has its own core, compiled with the puzzle's bug. During make learn, the shipped code needs
-//     a core too, because the playground itself is then compiled with the student's functions.
+//     puzzle has its own core, compiled with the puzzle's bug. During make learn, the student's functions
+//     are another core. make playground compiles the playground itself without them.
 //   - The picture is the ring of servers, with their timers, messages and clients.
-//   - A band is one server's row in the Servers pane. A lane is the server's line in the Timeline pane.
+//   - A band is one server's row in the Logs pane. A lane is the server's line in the Timeline pane.
 //
 // # From a click to Raft and back
 //
@@ -61,7 +61,7 @@
 //   - page/main.js: input handling and redrawing.
 //   - page/play.js: the state of the web UI, the requests for films, and the format of addresses.
 //   - server.go: the HTTP routes.
-//   - page/servers.js: the Servers pane.
+//   - page/servers.js: the Logs pane.
 //   - page/moves.js: the buttons for moves.
 //
 // A first reading can skip the other files:

@@ -11,8 +11,6 @@ import (
 	"runtime"
 	"strings"
 	"syscall"
-
-	"dbdb/tests/mutants/mutant"
 )
 
 // This file parses the command line and starts the HTTP server. A first reading can skip it.
@@ -23,12 +21,17 @@ func main() {
 	address := flag.String("http", defaultAddress, "serve the page at this address")
 	open := flag.Bool("open", false, "open the page in a browser")
 	site := flag.String("site", "", "write the page to this new directory instead")
+	isShipped := flag.Bool("shipped", false, "the build has hidden the functions of make learn; make playground sets this")
 	flag.Parse()
+	compiled := shippedCore
+	if isCourseInProgress() && !*isShipped {
+		compiled = ownCore
+	}
 	var err error
 	if *site != "" {
 		err = buildSite(*site)
 	} else {
-		err = serve(*address, flag.Args(), *open)
+		err = serve(*address, flag.Args(), *open, compiled)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "playground:", err)
@@ -38,7 +41,8 @@ func main() {
 
 // serve runs the HTTP server until it fails. The first of args may be a URL fragment to open, such as
 // #puzzle/3. The other args are files with a cluster's reports or logs, whose elections become scenarios.
-func serve(address string, args []string, open bool) error {
+// compiled names the core whose code this process has.
+func serve(address string, args []string, open bool, compiled string) error {
 	if _, err := os.Stat("tests/study/playground/page"); err != nil {
 		return fmt.Errorf("%w: run this in the root of the project", err)
 	}
@@ -46,6 +50,9 @@ func serve(address string, args []string, open bool) error {
 	if len(args) > 0 && strings.HasPrefix(args[0], "#") {
 		fragment = onFailingCode(args[0])
 		args = args[1:]
+	}
+	if len(args) > 0 && compiled == ownCore {
+		return fmt.Errorf("a replay needs the shipped code, but this build has your functions: run make playground REPORT=%q", strings.Join(args, " "))
 	}
 	if err := loadElections(args); err != nil {
 		return err
@@ -63,13 +70,13 @@ func serve(address string, args []string, open bool) error {
 	if open {
 		openBrowser(url)
 	}
-	return http.Serve(l, newServer(snapshotSources()))
+	return http.Serve(l, newServer(snapshotSources(), compiled))
 }
 
-// onFailingCode makes free play run on a student's functions, if there are any. Tests and the course print
+// onFailingCode makes free play run on a student's functions, if there are any. Tests print
 // such an address for a script that has failed, and it fails only on the code that they ran.
 func onFailingCode(fragment string) string {
-	if strings.HasPrefix(fragment, "#free/") && len(mutant.StudentFiles(".")) > 0 {
+	if strings.HasPrefix(fragment, "#free/") && isCourseInProgress() {
 		return "#own/" + fragment[1:]
 	}
 	return fragment

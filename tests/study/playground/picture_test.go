@@ -79,6 +79,19 @@ func TestOnAPhone(t *testing.T) {
 	v.await()
 	assert.Equal(t, "auto", touchAction, "a swipe scrolls")
 	assert.False(t, v.sees(".link.cut"), "a swipe does not partition")
+
+	v.Read("location.hash = '#lessons/08-figure-8', scrollTo(0, 0), true", new(bool))
+	v.Await("document.querySelector('#title').textContent === 'Figure 8'")
+	assert.True(t, v.isOnScreen("#telling"))
+	assert.True(t, v.isOnScreen("[data-server=n5] .log"), "the logs are on the screen with the story")
+}
+
+// isOnScreen reports whether an element can be seen without scrolling.
+func (v visitor) isOnScreen(selector string) (isVisible bool) {
+	v.t.Helper()
+	v.Read(`((e, { x, width, top, bottom } = e.getBoundingClientRect()) =>
+		[top + 2, bottom - 2].every((y) => e.contains(document.elementFromPoint(x + width / 2, y))))(document.querySelector('`+selector+`'))`, &isVisible)
+	return isVisible
 }
 
 // Each line of the file has a link, and the state that release 1.0.0 showed for it.

@@ -27,17 +27,12 @@ type server struct {
 	mu       sync.Mutex // guards camera
 	camera   play.Camera
 	children childCores
-	// hasStudentCode is set if this process was compiled during make learn, so that it lacks the shipped code.
-	hasStudentCode bool
+	compiled string // the name of the core whose code this process has
 }
 
 // newServer returns a server whose code pane shows the Go files in sources.
-func newServer(sources fstest.MapFS) *server {
-	s := &server{
-		ServeMux:       http.NewServeMux(),
-		children:       childCores{cores: map[string]*childCore{}},
-		hasStudentCode: len(mutant.StudentFiles(".")) > 0,
-	}
+func newServer(sources fstest.MapFS, compiled string) *server {
+	s := &server{ServeMux: http.NewServeMux(), children: childCores{cores: map[string]*childCore{}}, compiled: compiled}
 	shipped := shippedSources(sources)
 	s.Handle("GET /", http.FileServer(http.Dir("tests/study/playground/page")))
 	s.Handle("GET /raft/", http.FileServerFS(shipped))
@@ -86,8 +81,7 @@ func shippedSources(sources fstest.MapFS) fstest.MapFS {
 // film runs a script on the named core, and returns its film. If this process has that core's code, the
 // script runs here, where a debugger can stop it.
 func (s *server) film(request play.Request, core string) (any, error) {
-	runsHere := core == ownCore || (core == shippedCore && !s.hasStudentCode)
-	if !runsHere {
+	if core != s.compiled {
 		return s.children.film(core, request)
 	}
 	s.mu.Lock()

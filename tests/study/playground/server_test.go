@@ -17,7 +17,7 @@ func request(t *testing.T, method, path, body string) *httptest.ResponseRecorder
 	t.Helper()
 	t.Chdir("../../..")
 	w := httptest.NewRecorder()
-	newServer(snapshotSources()).ServeHTTP(w, httptest.NewRequest(method, path, strings.NewReader(body)))
+	newServer(snapshotSources(), shippedCore).ServeHTTP(w, httptest.NewRequest(method, path, strings.NewReader(body)))
 	return w
 }
 

@@ -8,6 +8,7 @@ window.films = {}
 const cores = {}
 
 async function load(name) {
+  if (name === 'own') throw new Error('This site does not have your own functions. Run make playground in your copy of dbdb, and open the link there.')
   const file = await fetch(`core/${name}.wasm.gzip`)
   if (!file.ok) throw new Error(`${file.url}: ${file.statusText}`)
   const unpacked = file.body.pipeThrough(new DecompressionStream('gzip'))

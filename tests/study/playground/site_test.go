@@ -31,6 +31,11 @@ func TestSite(t *testing.T) {
 	t.Run("plays the same films", func(t *testing.T) { playAll(t, server, site) })
 	t.Run("has broken rules", func(t *testing.T) { findABrokenRule(t, site) })
 	t.Run("runs by itself", func(t *testing.T) { watchAFailover(t, site) })
+	t.Run("has none of a student's functions", func(t *testing.T) {
+		var message string
+		visit(t, site+"#free/0/cluster+3").Read("play('cluster 3', 'own').catch((error) => error.message)", &message)
+		assert.Contains(t, message, "Run make playground")
+	})
 	t.Run("is fast", func(t *testing.T) {
 		for name, address := range map[string]string{"server": server, "site": site} {
 			first, click := measure(t, address)

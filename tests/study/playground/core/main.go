@@ -2,7 +2,7 @@
 
 // Command core runs the playground's scripts and returns their films. The playground compiles it once
 // for each puzzle, with that puzzle's bug in the Raft code. Its argument is the name of that bug,
-// or "shipped". The command has two entry points:
+// "shipped" or "own". The command has two entry points:
 //
 //   - main.go: a child process of the playground. It reads each play.Request from its standard input
 //     as JSON, and writes the play.Film to its standard output as JSON.
@@ -22,7 +22,8 @@ import (
 )
 
 func main() {
-	camera := &play.Camera{PromisesOnly: !slices.Contains(os.Args, "shipped")}
+	isPuzzle := !slices.Contains(os.Args, "shipped") && !slices.Contains(os.Args, "own")
+	camera := &play.Camera{PromisesOnly: isPuzzle}
 	scripts, films := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	for {
 		var request play.Request
