@@ -1,6 +1,9 @@
 package sim
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // This file exports what each client of a Stage knows about its request, which the playground's web UI
 // draws. A first reading can skip it.
@@ -22,6 +25,8 @@ type ClientState struct {
 	Request string        `json:"request"` // such as "write x=1" or "read x"
 	Outcome ClientOutcome `json:"outcome"`
 	Detail  string        `json:"detail,omitempty"` // the value that a read found, or the reason for the outcome
+	// IsRetried is set once the client has sent the request again, and so no longer waits for this answer.
+	IsRetried bool `json:"retried,omitempty"`
 }
 
 // stageClient is a request that a script has sent.
@@ -37,14 +42,21 @@ type stageClient struct {
 func (s *Stage) Clients() []ClientState {
 	all := []ClientState{}
 	for k, c := range s.clients {
-		state := ClientState{Server: c.op.node.place + 1, Request: c.request(s.clients[:k])}
+		isRetry := slices.ContainsFunc(s.clients[:k], c.hasSameRequest)
+		state := ClientState{Server: c.op.node.place + 1, Request: c.request(isRetry)}
 		state.Outcome, state.Detail = c.outcome()
+		state.IsRetried = slices.ContainsFunc(s.clients[k+1:], c.hasSameRequest)
 		all = append(all, state)
 	}
 	return all
 }
 
-func (c stageClient) request(earlier []stageClient) string {
+func (c stageClient) hasSameRequest(other stageClient) bool {
+	a, b := c.op, other.op
+	return a.session > 0 && a.session == b.session && a.slot == b.slot && a.seq == b.seq
+}
+
+func (c stageClient) request(isRetry bool) string {
 	op := c.op
 	switch op.kind {
 	case opGet:
@@ -56,11 +68,8 @@ func (c stageClient) request(earlier []stageClient) string {
 	case opOpen:
 		return "new session"
 	}
-	isSame := func(other stageClient) bool {
-		return other.op.session == op.session && other.op.slot == op.slot && other.op.seq == op.seq
-	}
-	isRetry := op.session > 0 && slices.ContainsFunc(earlier, isSame)
-	return choose(isRetry, "retry ", "write ") + op.key + "=" + op.value
+	number := choose(op.session > 0, fmt.Sprintf(" #%d", op.seq), "")
+	return choose(isRetry, "retry ", "write ") + op.key + "=" + op.value + number
 }
 
 func (c stageClient) outcome() (outcome ClientOutcome, detail string) {

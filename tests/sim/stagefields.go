@@ -46,10 +46,18 @@ func (s *Stage) Fields(m *Message) []Field {
 			field("leaderCommit", b.LeaderCommit, "leader’s commitIndex"),
 		}
 	case raft.AppendEntriesReply:
-		return []Field{
+		fields := []Field{
 			field("term", b.Term, "currentTerm, for leader to update itself"),
 			field("success", b.Success, "true if follower contained entry matching prevLogIndex and prevLogTerm"),
 		}
+		if b.Success {
+			fields = append(fields, field("matchIndex", m.Index, "last entry that this reply confirms; leader knows it from its request (not in the paper)"))
+		} else if b.ConflictIndex > 0 {
+			fields = append(fields,
+				field("conflictIndex", b.ConflictIndex, "follower’s first index of conflictTerm, or the index after its log (not in the paper’s Figure 2)"),
+				field("conflictTerm", b.ConflictTerm, "term of follower’s entry at prevLogIndex, or 0 if it has none (not in the paper’s Figure 2)"))
+		}
+		return fields
 	}
 	return extensionFields(m)
 }

@@ -158,8 +158,8 @@ func (s *Stage) setGoal(n *node, member bool) (undo func()) {
 // keepOneMember makes the operator want one server, if the script has asked to remove all servers. No
 // cluster could reach that goal, because a leader refuses to remove the last voter.
 func (s *Stage) keepOneMember() {
-	if len(s.w.wantedNodes()) == 0 {
-		first := slices.IndexFunc(s.w.nodes, func(n *node) bool { return !n.wiped })
+	first := slices.IndexFunc(s.w.nodes, func(n *node) bool { return !n.wiped })
+	if len(s.w.wantedNodes()) == 0 && first >= 0 {
 		s.w.nodes[first].wanted = true
 	}
 }
@@ -227,7 +227,18 @@ func (s *Stage) Wipe(number int) {
 		if n.up {
 			n.crash(crashAnytime)
 		}
-		s.setGoal(n, false) // If the server is still a member, Finish must remove it.
 		s.w.replaceMachine(n)
+	})
+}
+
+// Destroy ends a server and its disk for good. Unlike Wipe, it starts no replacement.
+func (s *Stage) Destroy(number int) {
+	n := s.node(number)
+	s.do(func() {
+		if n.up {
+			n.crash(crashAnytime)
+		}
+		n.wiped = true
+		s.setGoal(n, false) // Finish must remove the server from the cluster.
 	})
 }

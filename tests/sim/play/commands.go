@@ -81,6 +81,7 @@ import (
 //	crash N… killed      kills only the process, so unsynced writes stay readable until the next crash
 //	start N…             restarts a crashed server
 //	wipe N…              destroys the disk, and starts a server with a new name on the same machine
+//	destroy N…           destroys the disk, and starts no other server
 //
 // Requests of clients and of the operator, which are sent to server N:
 //
@@ -147,6 +148,8 @@ var commands = map[string]syntax{
 	"crash": {"n1 … [keeping or killed]", parseCrash},
 	"start": onServers((*sim.Stage).Start),
 	"wipe":  onServers((*sim.Stage).Wipe),
+
+	"destroy": onServers((*sim.Stage).Destroy),
 
 	"set":      {"n1 KEY=VALUE [ttl=30] [session=2 slot=0 seq=1]", parseSet},
 	"get":      onKey((*sim.Stage).Get),

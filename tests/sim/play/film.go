@@ -67,6 +67,8 @@ type Message struct {
 	Term   int         `json:"term,omitempty"`
 	Which  string      `json:"which"` // the filters that select only this message in a command
 	Fields []sim.Field `json:"fields"`
+	// IsStale is set if the receiver is already in a later term than the message.
+	IsStale bool `json:"stale,omitempty"`
 	// Travel is the share of its way that the message has covered, now and after the next tick.
 	Travel [2]float64 `json:"travel"`
 }
@@ -116,7 +118,6 @@ func (c *Camera) Serve(r Request) *Film {
 		step := c.steps[k]
 		step.Narration = narrate(scene.comments)
 		step.Quiet = scene.quiet
-		step.Servers = withoutUnusedReplacements(step.Servers, scenes[:k+1])
 		f.Steps = append(f.Steps, step)
 	}
 	if len(f.Steps) == len(scenes) {
@@ -128,22 +129,6 @@ func (c *Camera) Serve(r Request) *Film {
 	}
 	f.Steps = f.Steps[min(max(r.First, 0), len(f.Steps)):]
 	return f
-}
-
-// withoutUnusedReplacements omits the servers that the command wipe has started, until one of the scenes
-// names them. Such a server takes no part, and would distract from the disk that was lost.
-func withoutUnusedReplacements(servers []sim.ServerState, scenes []scene) []sim.ServerState {
-	count := len(servers)
-	namesLast := func(s scene) bool {
-		text := s.command + " " + strings.Join(s.comments, " ")
-		return strings.Contains(text, "n"+strconv.Itoa(count))
-	}
-	for _, n := range servers {
-		if n.Role == "wiped" && !slices.ContainsFunc(scenes, namesLast) {
-			count-- // Each wipe has appended one server.
-		}
-	}
-	return servers[:count]
 }
 
 // isExtendedBy reports whether scenes begins with all the commands that have already run.
@@ -230,8 +215,9 @@ func (step *Step) describe(s *sim.Stage) {
 		which := m.Among(s.InFlight()).String()
 		step.Way = append(step.Way, Message{
 			ID: m.ID, From: m.From, To: m.To, Label: m.Label, Text: m.Text, Term: int(m.Term), Which: which,
-			Fields: s.Fields(m),
-			Travel: [2]float64{age / sim.TravelTicks, (age + 1) / sim.TravelTicks},
+			Fields:  s.Fields(m),
+			IsStale: m.Term > 0 && m.Term < s.State(m.To).Term,
+			Travel:  [2]float64{age / sim.TravelTicks, (age + 1) / sim.TravelTicks},
 		})
 	}
 	for from := 1; from <= s.Servers(); from++ {

@@ -193,8 +193,28 @@ func TestRunningClusterResendsLostEntries(t *testing.T) {
 	}
 }
 
-func TestReplacementOfAWipedServerAppearsOnceTheScriptNamesIt(t *testing.T) {
-	steps := new(Camera).Film("cluster 3\nwipe n1\nadd n4 at n2").Steps
-	assert.Len(t, steps[1].Servers, 3)
-	assert.Len(t, steps[2].Servers, 4)
+func TestOnlyWipeStartsAReplacement(t *testing.T) {
+	assert.Len(t, lastStep("cluster 3; timeout n1; settle; wipe n3").Servers, 4)
+	servers := lastStep("cluster 3; timeout n1; settle; destroy n3; start n3; cut n1 | n2 n3; reconnect").Servers
+	assert.Len(t, servers, 3)
+	assert.Equal(t, "wiped", servers[2].Role)
+}
+
+func TestRepliesToAppendEntriesCanBeToldApart(t *testing.T) {
+	const elected = "cluster 3 term=3 n1=(1,3) n2=(1,2,2) n3=(1,3); timeout n1; deliver; deliver; lose Heartbeat; deliver"
+	var replies []string
+	for _, m := range lastStep(elected).Way {
+		text := ""
+		for _, f := range m.Fields[1:] {
+			text += f.Name + "=" + f.Value + " "
+		}
+		replies = append(replies, text)
+	}
+	assert.Equal(t, []string{"success=false conflictIndex=2 conflictTerm=2 ", "success=true matchIndex=3 "}, replies)
+}
+
+func TestAMessageOfAnOlderTermIsMarked(t *testing.T) {
+	step := lastStep("cluster 3; timeout n1; settle; set n1 x=1; timeout n3; lose RequestVote")
+	assert.False(t, step.Way[0].IsStale)
+	assert.True(t, step.Way[1].IsStale)
 }

@@ -43,20 +43,31 @@ func headline(servers []sim.ServerState, cuts [][2]int) []string {
 }
 
 func (c cluster) summary() string {
-	const consequence = "No write can commit, and each failed election only raises the term."
 	switch {
 	case len(c.up) == 0:
 		return "No member is up. Start a server."
 	case len(c.up) < c.quorum():
-		return fmt.Sprintf("No majority is up: it takes %d of %d servers. %s", c.quorum(), c.size, consequence)
+		return fmt.Sprintf("No majority is up: it takes %d of %d servers. %s", c.quorum(), c.size, c.standstill())
 	case !slices.ContainsFunc(c.up, c.reachesMajority):
-		return fmt.Sprintf("No server reaches a majority, %d of %d. %s", c.quorum(), c.size, consequence)
+		return fmt.Sprintf("No server reaches a majority, %d of %d. %s", c.quorum(), c.size, c.standstill())
 	case len(c.leaders) == 0:
 		return "There is no leader. A server whose timer runs out requests votes, and needs a majority."
 	case len(c.leaders) > 1:
 		return c.rivalry(c.leaders[0], c.leaders[1])
 	}
 	return c.leadership(c.leaders[0])
+}
+
+// standstill describes what the servers do while none of them reaches a majority.
+func (c cluster) standstill() string {
+	text := "No write can commit."
+	if len(c.leaders) > 0 {
+		text = c.leaders[0].Name + " still leads, but can commit nothing, so its clients wait."
+	}
+	if slices.ContainsFunc(c.up, func(n sim.ServerState) bool { return n.Role == "candidate" }) {
+		text += " Each failed election only raises the term."
+	}
+	return text
 }
 
 // rivalry describes two servers that both act as the leader.
@@ -68,15 +79,15 @@ func (c cluster) rivalry(current, stale sim.ServerState) string {
 	if !c.reachesMajority(current) {
 		return c.leadership(current)
 	}
-	return fmt.Sprintf("Two leaders: %s, of term %d, reaches a majority and can commit. "+
-		"%s, of term %d, reaches only %d of %d servers, so its clients wait.",
+	return fmt.Sprintf("Two leaders, but of different terms, which is safe: only %s, of term %d, reaches a majority and can commit. "+
+		"%s, of term %d, reaches only %d of %d servers, itself included, so its clients wait.",
 		current.Name, current.Term, stale.Name, stale.Term, c.reach(stale), c.size)
 }
 
 // leadership describes a cluster with one leader.
 func (c cluster) leadership(leader sim.ServerState) string {
 	if !c.reachesMajority(leader) {
-		return fmt.Sprintf("%s still leads, but reaches only %d of %d servers, so it can commit nothing. "+
+		return fmt.Sprintf("%s still leads, but reaches only %d of %d servers, itself included, so it can commit nothing. "+
 			"The majority hears no heartbeats, and will elect a leader.",
 			leader.Name, c.reach(leader), c.size)
 	}

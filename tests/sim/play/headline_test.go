@@ -30,11 +30,14 @@ func TestHeadlineNamesTheReason(t *testing.T) {
 		"cut n1 n2 n3 n4 n5":                             "its heartbeats do not reach n1.",
 		"cut n1 n2 n3 n4 n5; timeout n1; heal":           "n1 is in term 3, so n3, the leader of term 2, must step down",
 		"cut n3 n4 | n1 n2 n5":                           "n3 still leads, but reaches only 2 of 5 servers",
-		"cut n3 n4 | n1 n2 n5; timeout n5; settle":       "n3, of term 2, reaches only 2 of 5 servers, so its clients wait.",
+		"cut n3 n4 | n1 n2 n5; timeout n5; settle":       "n3, of term 2, reaches only 2 of 5 servers, itself included, so its clients wait.",
 		"cut n3 n4 | n1 n2 n5; timeout n5; settle; heal": "n3 steps down as soon as it hears of term 3",
 	} {
 		assert.Contains(t, strings.Join(lastStep(led+commands).Headline, " "), want, commands)
 	}
+	assert.Equal(t, []string{"No majority is up: it takes 3 of 5 servers. n3 still leads, but can commit nothing, so its clients wait."},
+		lastStep(led+"crash n1 n2 n4; set n3 x=1; run 300").Headline)
+	assert.Contains(t, lastStep(led + "crash n1 n2 n3; run 300").Headline[0], "Each failed election only raises the term.")
 	assert.Len(t, lastStep("cluster 3 random-timeouts; timeout n1").Headline, 1, "a first election has the usual timeout")
 }
 
@@ -52,6 +55,12 @@ func TestAClientKnowsOnlyWhatItsServerSays(t *testing.T) {
 	}
 }
 
+func TestARetryComesFromTheSameClient(t *testing.T) {
+	clients := lastStep("cluster 3; timeout n1; settle; open n1; settle; set n2 x=1 session=3 seq=1; set n1 x=1 session=3 seq=1; settle").Clients
+	assert.True(t, clients[1].IsRetried)
+	assert.Equal(t, sim.ClientState{Server: 1, Request: "retry x=1 #1", Outcome: sim.Acknowledged}, clients[2])
+}
+
 func TestPartitionLeavesTheLeaderInAMinority(t *testing.T) {
-	assert.Contains(t, lastStep("cluster 5; timeout n5; settle").Moves, Move{Label: "partition", Command: "cut n1 n5 | n2 n3 n4"})
+	assert.Contains(t, lastStep("cluster 5; timeout n5; settle").Moves, Move{Command: "cut n1 n5 | n2 n3 n4"})
 }

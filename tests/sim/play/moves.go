@@ -13,8 +13,8 @@ import (
 // Move is a command that the user can choose next. The commands for single messages are not Moves:
 // the web UI derives them from Step.Way.
 type Move struct {
-	At      int    `json:"at,omitempty"` // the number of the server, or 0 for the whole cluster
-	Label   string `json:"label"`
+	At      int    `json:"at,omitempty"`    // the number of the server, or 0 for the whole cluster
+	Label   string `json:"label,omitempty"` // empty for a move of the whole cluster, whose button the web UI names
 	Command string `json:"cmd"`
 	Rare    bool   `json:"rare,omitempty"` // whether the move is too rarely needed for a button of its own
 }
@@ -29,13 +29,13 @@ func moves(s *sim.Stage, value int, isCut bool) []Move {
 		all = append(all, m.moves...)
 	}
 	if len(s.InFlight()) > 0 {
-		all = append(all, Move{Label: "deliver all", Command: "deliver"}, Move{Label: "until idle", Command: "settle"})
+		all = append(all, Move{Command: "deliver"}, Move{Command: "settle"})
 	}
 	if isCut {
-		return append(all, Move{Label: "reconnect", Command: "reconnect"})
+		return append(all, Move{Command: "reconnect"})
 	}
 	if s.Servers() > 1 {
-		all = append(all, Move{Label: "partition", Command: partition(s)})
+		all = append(all, Move{Command: partition(s)})
 	}
 	return all
 }

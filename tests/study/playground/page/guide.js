@@ -1,6 +1,7 @@
 // This file decides what the Next button does. Next shows the next step if there is one, and opens the
 // next scenario when a scenario ends. If the user is not following a scenario, Next executes a command
 // that this file suggests. A first reading needs only the function upcoming.
+import { isUp } from './play.js'
 
 // upcoming describes what the Next button does. All fields of the result except messages are optional.
 //
@@ -66,10 +67,11 @@ function isRelevant({ label, from, to, term }, servers) {
 //   hasWrite    whether the script contains a write
 function analyze({ steps }) {
   const { servers, way: inFlight, cuts } = steps.at(-1)
-  const all = servers.map((s, k) => ({ ...s, number: k + 1 })).filter((s) => s.role !== 'wiped')
-  const running = all.filter((s) => s.role !== 'down')
+  const all = servers.map((s, k) => ({ ...s, number: k + 1 }))
+  const running = all.filter(isUp)
   const reachable = (a) => running.filter((b) => !cuts.some(([from, to]) => from === a.number && to === b.number))
-  const withQuorum = running.filter((s) => reachable(s).length > all.length / 2)
+  const reachableVoters = (a) => reachable(a).filter((b) => a.voters?.includes(b.name))
+  const withQuorum = running.filter((s) => reachableVoters(s).length >= s.quorum)
   const [leader] = withQuorum.filter((s) => s.role === 'leader').sort((a, b) => b.term - a.term)
   const messages = inFlight.filter((m) => isRelevant(m, servers))
   const hasWrite = steps.some((s) => s.cmd.startsWith('set'))
@@ -106,7 +108,7 @@ function suggestElection({ withQuorum, leader }) {
 function suggestWrite({ messages, leader, reachable, hasWrite }) {
   if (!leader) return
   if (!hasWrite) return { command: `set ${leader.name} x=1`, reason: `${leader.name} is the leader. Send it a write.` }
-  const someFollowerLags = reachable(leader).some((s) => s.commit < leader.commit)
+  const someFollowerLags = reachable(leader).some((s) => !s.standing && s.commit < leader.commit)
   if (!someFollowerLags) return
   const isAnnounced = messages.some((m) => m.label === 'Heartbeat' && m.text.endsWith(`commit ${leader.commit}`))
   return {

@@ -36,6 +36,8 @@ export const play = {
 
 export const lastStep = () => play.film.steps.length - 1
 
+export const isUp = (server) => server.role !== 'down' && server.role !== 'wiped'
+
 // isViolated reports whether the current step failed a safety check. A film ends at its first failure,
 // so only the last step can have failed.
 export const isViolated = () => Boolean(play.film.broken) && play.at === lastStep()

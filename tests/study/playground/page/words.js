@@ -7,15 +7,18 @@ const kinds = { RequestVoteReply: 'vote', PreVoteReply: 'pre-vote', AppendEntrie
 const kindName = (label) => kinds[label] ?? label.replace('Reply', ' reply')
 
 const packetNames = {
-  RequestVote: 'vote?', RequestVoteReply: 'yes', AppendEntries: 'entry', AppendEntriesReply: 'stored', Heartbeat: '♥', HeartbeatReply: '',
+  RequestVote: 'vote?', RequestVoteReply: 'yes', AppendEntries: 'entry', Heartbeat: '♥', HeartbeatReply: '',
   PreVote: 'pre-vote?', PreVoteReply: 'yes', InstallSnapshot: 'snapshot', InstallSnapshotReply: 'reply',
 }
 
-// packetName returns the word that travels with a message in the picture. That of an AppendEntries
-// request with a single entry is the entry itself.
+// packetName returns the words that travel with a message in the picture. Those of an AppendEntries
+// request with a single entry are the entry itself.
 export function packetName({ label, text, fields }) {
-  const entry = fields.find(({ name }) => name === 'entries[]')?.value.match(/^\[([^, ]+)\]$/)?.[1]
-  return text.includes('refused') ? 'no' : entry ?? packetNames[label] ?? kindName(label)
+  const valueOf = (field) => fields.find(({ name }) => name === field)?.value
+  if (text.includes('refused')) return 'no'
+  if (label === 'AppendEntriesReply') return `has entry ${valueOf('matchIndex')}`
+  const entry = valueOf('entries[]')?.match(/^\[([^, ]+)\]$/)?.[1]
+  return entry ?? packetNames[label] ?? kindName(label)
 }
 
 // roleName describes a server in a word or two. A follower that is no voter is named by its standing.
@@ -63,7 +66,8 @@ const sentences = {
   cut: describeCut,
   reconnect: (who) => who ? `reconnect ${who.replace(' ', ' with ')}` : 'heal the partition',
   crash: (who) => `${who.replace(' killed', '')} crashes`,
-  wipe: (who) => `the disk of ${who} dies`,
+  wipe: (who) => `${who} is replaced by a server with an empty disk`,
+  destroy: (who) => `the disk of ${who} dies`,
   cluster: () => 'start over with new servers',
   start: (who) => `${who} restarts`,
   slow: (who) => `${who}’s disk becomes slow`,
