@@ -2,6 +2,7 @@
 // card says what the client knows about the outcome. A first reading can skip it.
 import { el } from './dom.js'
 import { angleOf, between, distance, serverRadius } from './geometry.js'
+import { isUp } from './play.js'
 
 const card = { width: 74, height: 33 }
 const corners = [{ x: 232, y: 18 }, { x: 38, y: 18 }, { x: 232, y: 206 }, { x: 38, y: 206 }]
@@ -12,7 +13,8 @@ const labels = { waiting: 'waiting …', acknowledged: '✓ acknowledged', rejec
 // near its server. It prefers a free corner, and goes far to avoid hiding a client that still waits.
 function seat(clients, positions) {
   const seated = corners.map(() => undefined)
-  clients.forEach(({ server }, k) => {
+  clients.forEach(({ server, retried }, k) => {
+    if (retried) return
     const detour = (other) => (other ? (other.outcome === 'waiting' ? 300 : 60) : 0)
     const costs = corners.map((corner, c) => distance(corner, positions[server - 1]) + detour(clients[seated[c]]))
     seated[costs.indexOf(Math.min(...costs))] = k
@@ -33,25 +35,27 @@ function drawCard({ request, outcome, detail }, { x, y }) {
 }
 
 // drawClient draws a card, and an arrow in the direction of the last thing said. The argument "before" is
-// the client before the step, or undefined. style.css moves a dot along the arrow for each change.
-function drawClient(client, before, corner, server) {
+// the client before the step, or undefined. style.css moves a dot along the arrow for each change. A server
+// that is down has no connection, so its clients have no arrow.
+function drawClient(client, before, corner, server, hasArrow) {
   const exit = Math.min(card.width / 2 / Math.abs(server.x - corner.x), card.height / 2 / Math.abs(server.y - corner.y))
   const near = between(corner, server, exit)
   const far = between(server, corner, serverRadius / distance(server, corner))
-  const isAnswered = ['acknowledged', 'rejected'].includes(client.outcome)
+  const isAnswered = client.outcome !== 'waiting' && !client.detail?.endsWith('crashed')
   const [from, to] = isAnswered ? [far, near] : [near, far]
   const classes = ['client', client.outcome, !before && 'sends', isAnswered && before?.outcome !== client.outcome && 'receives']
   const style = `--near:${near.x}px ${near.y}px;--far:${far.x}px ${far.y}px`
   return el('g', { class: classes.filter(Boolean).join(' '), style },
-    el('line', { x1: from.x, y1: from.y, x2: to.x, y2: to.y }),
-    el('path', { d: 'M1 0l-6 3v-6z', style: `translate:${to.x}px ${to.y}px;rotate:${angleOf(from, to)}rad` }),
+    hasArrow && el('line', { x1: from.x, y1: from.y, x2: to.x, y2: to.y }),
+    hasArrow && el('path', { d: 'M1 0l-6 3v-6z', style: `translate:${to.x}px ${to.y}px;rotate:${angleOf(from, to)}rad` }),
     drawCard(client, corner),
     el('circle', { class: 'request', r: 3.5 }), el('circle', { class: 'response', r: 3.5 }))
 }
 
-export function drawClients({ clients }, before, positions) {
+export function drawClients({ clients, servers }, before, positions) {
   return seat(clients, positions).map((k, c) => {
     if (k === undefined) return null
-    return drawClient(clients[k], before?.clients[k], corners[c], positions[clients[k].server - 1])
+    const at = clients[k].server - 1
+    return drawClient(clients[k], before?.clients[k], corners[c], positions[at], isUp(servers[at]))
   })
 }

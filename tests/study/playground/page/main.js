@@ -2,7 +2,7 @@
 // panes after each action. Read it first, and then play.js.
 import { awaitClient, canRun, runToNextDecision, startClock, visiblePhase } from './clock.js'
 import { drawCode, drawDiff, drawEvents } from './code.js'
-import { $ } from './dom.js'
+import { $, el, fill } from './dom.js'
 import { upcoming } from './guide.js'
 import { drawLanes } from './lanes.js'
 import { drawClusterMoves } from './moves.js'
@@ -13,6 +13,7 @@ import { drawServers } from './servers.js'
 import { drawStart, markFinished } from './start.js'
 import { loadSet, saveSet } from './storage.js'
 import { drawStory } from './story.js'
+import { sentence } from './words.js'
 
 const fetchList = (path) => fetch(path).then((r) => (r.ok ? r.json() : []))
 const numbered = (puzzles) => puzzles.map((p, k) => ({ ...p, number: k + 1 }))
@@ -47,7 +48,7 @@ function showError(error) {
   console.error(error)
   play.error = error.message
   pause()
-  if (!play.film) $('telling').textContent = error.message
+  if (!play.film) fill('telling', el('p', { role: 'alert' }, sentence(error.message.trim())))
 }
 
 // route shows what the URL selects: the start page or a play.

@@ -17,7 +17,7 @@ function packet(message, word, share, positions, attributes) {
   const { x, y } = between(from, to, margin + share * (1 - 2 * margin))
   const angle = angleOf(from, to)
   const right = { x: -Math.sin(angle), y: Math.cos(angle) }
-  const classes = ['packet', message.label.endsWith('Reply') && 'reply', isHeartbeat(message) && 'heartbeat', attributes.class]
+  const classes = ['packet', message.label.endsWith('Reply') && 'reply', isHeartbeat(message) && 'heartbeat', message.stale && 'stale', attributes.class]
   const place = `translate(${x + 3 * right.x} ${y + 3 * right.y})`
   return el('g', { ...attributes, class: classes.filter(Boolean).join(' '), transform: place, style: `--term:${termColor(message.term || 1)}` },
     el('circle', { r: 7 }),
@@ -31,7 +31,7 @@ function shareOf(message, inFlight, phase) {
   const [now, next] = message.travel
   if (play.mode !== 'manual') return Math.min(now + (next - now) * phase, 1)
   const line = inFlight.filter((other) => sharesLink(other, message))
-  return (line.length - line.indexOf(message)) / (line.length + 0.4)
+  return (line.length - line.indexOf(message)) / (line.length + 0.1)
 }
 
 // drawMessages draws the messages in flight. The argument phase is the fraction of a tick that has passed,
@@ -49,7 +49,7 @@ export function drawMessages(inFlight, positions, phase, expected) {
 export function drawLosses({ events }, positions) {
   const lost = events.filter((e) => e.k === 'lost' && positions[e.to - 1]).map((e) => ({ ...e, from: e.at }))
   const first = lost.filter((m) => m === lost.find((other) => sharesLink(other, m)))
-  return first.map((m) => packet(m, 'lost', 0.1, positions, { class: 'lost' }))
+  return first.map((m) => packet(m, isHeartbeat(m) ? '♥ lost' : 'lost', 0.1, positions, { class: 'lost' }))
 }
 
 export function inspector(message) {

@@ -40,11 +40,11 @@ const runningTimers = (phase) => ({ timer: { left, timeout } }, position) => {
 }
 
 // scriptedTimers draws the timers only where they decide something: if the next command fires one, or if
-// the narration is about them. No time passes, so a timer is full unless the next command fires it.
+// the narration is about them. No time passes, so the arcs only show which timers run out first.
 function scriptedTimers({ command = '' }) {
   const firing = command.startsWith('timeout') ? command.split(' ') : []
   const isTopic = firing.length > 0 || /timer/.test(play.film.steps[narratedStep()].note ?? '')
-  return ({ name }, position) => isTopic && drawArc(position, firing.includes(name) ? 0.08 : 1, '')
+  return ({ name }, position) => isTopic && drawArc(position, firing.includes(name) ? 0.08 : 0.7, '')
 }
 
 function drawArc({ x, y }, share, text) {
@@ -60,16 +60,16 @@ function drawNode(server, k) {
   const isOutside = role === 'follower' && ['removed', 'no member'].includes(standing)
   return el('g', { class: `node ${isOutside ? 'outside' : role}`, style: `--term:${termColor(term)}`, transform: `translate(${x} ${y})`, 'data-cmd': command },
     el('title', {}, command), el('circle', { r: 19.5 }),
-    el('text', { class: 'name', y: -6 }, name), el('text', { y: 1.2 }, roleName(server)),
+    el('text', { class: 'name', y: -6 }, name), el('text', { class: 'standing', y: 1.2 }, roleName(server)),
     role === 'wiped' ? el('text', { class: 'name bad', y: 12 }, '✕') : el('text', { y: 7.8 }, `term ${term}`))
 }
 
-// drawValue shows the contents of a server's state machine, as a tag on the server's edge.
+// drawValue shows the contents of a server's state machine, as a tag below the server's timer.
 function drawValue({ applied }, k) {
   if (!applied) return null
   const text = applied.join(' ').slice(0, 12)
   const width = 4 * text.length + 6
-  return el('g', { class: 'value', transform: `translate(${positions[k].x} ${positions[k].y + 22})` },
+  return el('g', { class: 'value', transform: `translate(${positions[k].x} ${positions[k].y + 28.5})` },
     el('rect', { x: -width / 2, y: -4.5, width, height: 9, rx: 2.5 }), el('text', { y: 2.2 }, text))
 }
 

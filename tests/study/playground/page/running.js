@@ -8,6 +8,9 @@ const maxLines = 6
 
 export const timeOf = (step) => `${(step.clock * tickMillis / 1000).toFixed(2)} s`
 
+// isWrite excludes the values that the simulator has made up, which have an @.
+const isWrite = (command) => /=[^@]*$/.test(command)
+
 // describeEvent adds the cause to the events that decide an election, a commit or a truncation.
 function describeEvent({ rule, who, text, term, at }, step, before) {
   const majority = `a majority, at least ${step.servers[at - 1].quorum} of ${step.servers.length},`
@@ -15,19 +18,25 @@ function describeEvent({ rule, who, text, term, at }, step, before) {
   if (rule === 'Candidates 2') return `${who} ${text}: ${majority} has voted for it`
   if (rule === 'RequestVote 2') return `${who} ${text}, which asked first and whose log is not behind`
   if (rule === 'Leaders 4') return `${who} ${text}: a majority has it`
+  if (rule === 'Leaders 2') {
+    const entry = step.servers[at - 1].log[text.match(/\d+/)[0] - 1]
+    if (entry?.t === term && isWrite(entry.c)) return `${who} ${text.replace('the command', `${entry.c} as`)}`
+  }
   if (rule === 'AppendEntries 3') {
     const firstIndex = text.match(/\d+/)[0]
     const deleted = before.servers[at - 1].log.slice(firstIndex - 1)
-    const writes = deleted.map((entry) => entry.c).filter((command) => /=[^@]*$/.test(command)) // A made-up value has an @.
+    const writes = deleted.map((entry) => entry.c).filter(isWrite)
     return `${who} deletes ${writes.join(', ') || 'entries'} from its log, because the leader’s log differs there`
   }
   return `${who} ${text}`
 }
 
-const outcomeWords = {
-  acknowledged: 'is acknowledged',
-  rejected: 'is rejected, and has no effect',
-  unknown: 'ends as unknown: its client cannot tell whether it took effect',
+function describeOutcome({ request, server, outcome, detail }) {
+  const subject = `the request “${request}” at n${server}`
+  if (outcome === 'acknowledged') return `${subject} is acknowledged`
+  if (outcome === 'rejected') return `${subject} is rejected, and has no effect`
+  const news = detail.endsWith('crashed') ? `${subject} gets no reply` : `n${server} replies “unknown” to “${request}”`
+  return `${news}: a copy elsewhere could still be committed. Lesson 10 shows how to retry safely`
 }
 
 // decisions returns the sentences that sum up a step.
@@ -39,14 +48,14 @@ export function decisions(step, before) {
   const isToldByItsEvents = /^(run|timeout) /.test(step.cmd)
   return [
     ...(isToldByItsEvents ? [] : [inWords(step.cmd)]),
-    ...step.servers.filter(isDeposed).map(({ name, term }) => `${name} learns of term ${term}, and steps down`),
+    ...step.servers.filter(isDeposed).map(({ name, term }) => `${name} learns of term ${term}, and steps down: the higher term wins`),
     ...mergedEvents(step).filter(isDecision).map((e) => describeEvent(e, step, before)),
     ...refusals.slice(0, 1),
-    ...step.clients.filter(hasEnded).map(({ request, server, outcome }) => `the request “${request}” at n${server} ${outcomeWords[outcome]}`),
+    ...step.clients.filter(hasEnded).map(describeOutcome),
   ]
 }
 
-// commentary lists the latest decisions, the newest first.
+// commentary lists the latest decisions, the newest first. style.css shows them in reverse, so that the newest stays in view at the bottom.
 function commentary({ film: { steps }, at }) {
   const lines = []
   for (let k = at; k > 0 && lines.length < maxLines; k--) {
@@ -58,13 +67,14 @@ function commentary({ film: { steps }, at }) {
 
 // runningNarration returns the paragraphs of the narration pane. The headline comes from tests/sim/play/headline.go.
 export function runningNarration() {
-  const [headline, aside] = play.film.steps[play.at].headline
+  const { headline: [headline, aside], way: inFlight } = play.film.steps[play.at]
   const again = el('a', { href: play.isOwn ? '#own/run' : '#run' }, 'start afresh')
   if (isAtLimit()) return el('p', { role: 'alert' }, limitText, ' Step back, or ', again, '.')
   const replay = play.mode === 'running' ? 'This is a replay of the recorded steps.' : 'Play replays the recorded steps.'
   return [
     el('p', { class: 'headline' }, headline),
     aside && el('p', { class: 'reason' }, aside),
+    inFlight.some((m) => m.stale) && el('p', { class: 'reason' }, 'Pale messages are from an older term, and will change nothing.'),
     play.at < lastStep() && el('p', { class: 'reason' }, `${replay} Any action of yours replaces them.`),
     commentary(play),
   ]

@@ -1,8 +1,8 @@
-// This file draws the Servers pane: each server's term, role, log and moves at the current step. It is the
+// This file draws the Logs pane: each server's term, role, log and moves at the current step. It is the
 // simplest pane, and shows how the other panes are built.
 import { $, el, fill, termColor } from './dom.js'
 import { serverMoves } from './moves.js'
-import { play, stepBefore } from './play.js'
+import { isUp, play, stepBefore } from './play.js'
 import { roleName } from './words.js'
 
 const symbols = { leader: '◆', follower: '○', candidate: '◇', 'pre-candidate': '◇', down: '✕', wiped: '✕' }
@@ -40,7 +40,7 @@ function cell(server, before, k) {
   const short = { members: 'config', open: 'session', '': 'no-op' }[text] ?? text.replace(/.*@.*/, '')
   const title = `entry ${k + 1} of term ${term}: ${retry ? 'a retry of ' : ''}${short}; ${now.includes('volatile') ? 'only in memory' : 'on disk'}`
   return el('li', { class: `cell ${now} ${isNew ? 'new' : ''}`, style: `--term:${termColor(term)}`, title },
-    el('i', {}, k + 1), el('b', {}, term), el('small', {}, retry && k < server.commit ? el('s', {}, short) : short))
+    el('i', {}, k + 1), el('small', {}, el('span', {}, 'term '), term), el('b', {}, retry && k < server.commit ? el('s', {}, short) : short))
 }
 
 // prefixCell stands for the entries at the start of a log that are in a snapshot, or that are collapsed.
@@ -81,9 +81,9 @@ function remarks({ name, role, term, vote, votes = 0, quorum, voters, slow, disk
   ].filter(Boolean).join(' · ')
 }
 
-function stateMachine({ applied = ['nothing'] }, isUp) {
-  if (!isUp) return el('p', { class: 'applied' }) // It keeps the logs aligned.
-  const text = applied.join(' ')
+function stateMachine(server) {
+  if (!isUp(server)) return el('p', { class: 'applied' }) // It keeps the logs aligned.
+  const text = server.applied?.join(' ') ?? 'nothing'
   return el('p', { class: 'applied', title: `its state machine: ${text}` }, el('small', {}, 'applied'), text)
 }
 
@@ -91,7 +91,6 @@ function band(server, k, { before, servers, folded, topics, nextCommand }) {
   const { name, role, term, log, standing, snapshot = 0 } = server
   const was = before?.servers[k]
   const isNew = was && (was.term !== term || was.role !== role)
-  const isUp = role !== 'down' && role !== 'wiped'
   const first = Math.max(folded, snapshot)
   const symbol = roleName(server) === standing ? '⊘' : symbols[role]
   const entries = [prefixCell(server, folded), log.slice(first).map((_, i) => cell(server, was, i + first))]
@@ -103,7 +102,7 @@ function band(server, k, { before, servers, folded, topics, nextCommand }) {
       el('span', { class: 'remark', title: remark }, remark)),
     el('div', { class: 'storage' },
       role === 'wiped' ? el('p', { class: 'log bad' }, 'Its log is gone.') : el('ol', { class: 'log' }, entries),
-      topics.applied && stateMachine(server, isUp)),
+      topics.applied && stateMachine(server)),
     serverMoves(k + 1, nextCommand))
 }
 
@@ -117,5 +116,4 @@ export function drawServers(nextCommand) {
   fill('servers', servers.map((server, k) => band(server, k, { before, servers, folded, topics, nextCommand })))
   const cells = Math.max(...servers.map((s) => s.log.length)) - Math.max(folded - 1, 0)
   $('servers').style.setProperty('--longest', cells)
-  $('servers').classList.toggle('narrow', cells > maxCells)
 }

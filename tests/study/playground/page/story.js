@@ -102,7 +102,7 @@ export function drawStory(next) {
   const count = (to) => film.steps.slice(1, to + 1).filter((step) => !step.quiet).length
   fill('telling', narration(next))
   $('story').scrollTop = 0
-  if (play.wrongAnswers.size) document.querySelector('.question')?.scrollIntoView({ block: 'nearest' })
+  document.querySelector('.question')?.scrollIntoView({ block: 'nearest' })
   $('count').textContent = `${count(at)} / ${count(lastStep())}`
   $('caption').textContent = next.title ?? (next.command ? inWords(next.command) : '')
   $('on').disabled = !next.link && !next.command
