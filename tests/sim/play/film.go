@@ -84,7 +84,7 @@ type Camera struct {
 	steps  []Step   // the steps that the player has executed, without their narration
 	events []Event  // the events of the command that is running
 	why    []string // the explanations for the command that is running
-	writes int      // the number of set commands in this cluster
+	writes []string // the distinct writes in this cluster, such as x=1
 }
 
 // Film runs a script until it ends or a check fails. The text may be a file of tests/scripts, or just
@@ -165,9 +165,9 @@ func (c *Camera) play(command string, ticksDone int) Step {
 	}
 	switch commandName(command) {
 	case "set":
-		c.writes++
+		c.noteWrite(command)
 	case "cluster":
-		c.writes = 0
+		c.writes = nil
 	}
 	step := Step{Command: command, Events: c.events, Servers: []sim.ServerState{}, Way: []Message{}, Cuts: [][2]int{}, Moves: []Move{}}
 	step.Idle = isRun && len(c.events) == 0
@@ -180,9 +180,18 @@ func (c *Camera) play(command string, ticksDone int) Step {
 	}
 	step.Why = c.why
 	if !c.isOver() {
-		step.Moves = moves(c.player.Stage, c.writes+1, len(step.Cuts) > 0)
+		step.Moves = moves(c.player.Stage, len(c.writes)+1, len(step.Cuts) > 0)
 	}
 	return step
+}
+
+// noteWrite ignores a retry, so that the next write that the page offers skips no value.
+func (c *Camera) noteWrite(command string) {
+	words := strings.Fields(command)
+	k := slices.IndexFunc(words, func(word string) bool { return strings.Contains(word, "=") })
+	if k >= 0 && !slices.Contains(c.writes, words[k]) {
+		c.writes = append(c.writes, words[k])
+	}
 }
 
 // ticksOf returns 7 for the command "run 7", and 0 for any command that is no valid run.

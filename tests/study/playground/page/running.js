@@ -36,7 +36,7 @@ function describeOutcome({ request, server, outcome, detail }) {
   if (outcome === 'acknowledged') return `${subject} is acknowledged`
   if (outcome === 'rejected') return `${subject} is rejected, and has no effect`
   const news = detail.endsWith('crashed') ? `${subject} gets no reply` : `n${server} replies “unknown” to “${request}”`
-  return `${news}: a copy elsewhere could still be committed. Lesson 10 shows how to retry safely`
+  return `${news}: the client cannot tell whether another server has a copy that may still commit. Lesson 10 shows how to retry safely`
 }
 
 // decisions returns the sentences that sum up a step.
