@@ -3,6 +3,7 @@ package nemesis
 import (
 	"math/rand/v2"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -147,10 +148,12 @@ func replaceMember(n *Nemesis, order []int) {
 		return st.Ready && st.AppliedIndex >= committed
 	})
 	remover, leader, removed := n.NewHTTPClient("", "operator", order[1], run.NodeTimeout), n.leader(), make(chan struct{})
+	// The partition may delay this request until the victim has rejoined. By name, it would then remove the new member.
+	id := url.PathEscape(n.status(victim).ID)
 	n.set(victim, nodeState{unreliable: true})
 	go func() {
 		defer close(removed)
-		remover.Send(http.MethodDelete, "/v1/members/"+name, "")
+		remover.Send(http.MethodDelete, "/v1/members/"+id, "")
 	}()
 	isolateLeaderBriefly(leader, n.upTo(3*time.Millisecond+2*n.World.Delay))
 	<-removed
