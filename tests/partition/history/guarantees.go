@@ -54,6 +54,6 @@ func Guarantees() []Guarantee {
 		{Identity, "The Go client never mistakes another cluster for its own", true},
 		{Registrations, "Live instances stay listed, dead ones expire, and no other key is touched", true},
 		{Latency, "Requests take little longer than their round trips and fsyncs", true},
-		{Overload, "At its limits a node answers truthfully, and afterwards it has all its capacity again", true},
+		{Overload, "A full node answers truthfully, and later has all its capacity again", true},
 	}
 }
