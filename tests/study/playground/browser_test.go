@@ -3,7 +3,9 @@ package main
 import (
 	"fmt"
 	"net/http/httptest"
+	"os"
 	"strings"
+	"sync"
 	"testing"
 
 	"dbdb/tests/testkit/browser"
@@ -18,9 +20,16 @@ type visitor struct {
 	t testing.TB
 }
 
+// warmBuildCache compiles a core once. With an empty cache and a busy machine, compiling a puzzle's core
+// would take longer than a test waits for its page.
+var warmBuildCache = sync.OnceValue(func() error { return buildCore(os.DevNull, shippedCore) })
+
 // serveHere returns the address of a playground.
 func serveHere(t *testing.T) string {
 	t.Chdir("../../..")
+	if !testing.Short() {
+		require.NoError(t, warmBuildCache())
+	}
 	server := httptest.NewServer(newServer(snapshotSources(), shippedCore))
 	t.Cleanup(server.Close)
 	return server.URL + "/"
