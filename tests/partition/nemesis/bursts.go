@@ -63,7 +63,7 @@ func writeSmallValues(limit int) func(*burst) {
 	}
 }
 
-// writeLargeValues sends large values to several nodes, while either the leader's disk or all disks hang.
+// writeLargeValues sends large values to several nodes, while either the leader's disk or all its followers' disks hang.
 func writeLargeValues(b *burst) {
 	const valueBytes = 700_000
 	filler := strings.Repeat("x", valueBytes)
