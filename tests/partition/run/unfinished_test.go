@@ -34,7 +34,8 @@ func TestClientsThatHangAreNamed(t *testing.T) {
 		require.NotNil(t, violation)
 		assert.Regexp(t, `did not finish.*: locks, watches$`, violation.Summary)
 		require.Len(t, violation.Ops, 2)
-		assert.Regexp(t, `Watch.*called at unfinished_test.go:\d+`, violation.Ops[0].Text)
+		// The iterator is a closure of watch. Whether its name also has Watch depends on the release of Go.
+		assert.Regexp(t, `[Ww]atch.*called at unfinished_test.go:\d+`, violation.Ops[0].Text)
 		assert.Equal(t, "GET "+endlessWatch, violation.Ops[1].Text)
 	})
 }
