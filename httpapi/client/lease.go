@@ -45,6 +45,9 @@ type Lease struct {
 // After 90% of the TTL without a renewal, the context ends with the cause [ErrLeaseExpired]. If the nodes rejected
 // the last renewal, the cause also wraps that rejection. If the key is deleted or overwritten, or the client moves
 // to another cluster, the context ends at the next renewal with the cause [ErrLeaseLost].
+//
+// If the machine was suspended for longer than the lease, the context ends within a fifth of the TTL after it
+// wakes, and within 2 s, unless a renewal succeeds first.
 func (l *Lease) Context() context.Context { return l.ctx }
 
 // Token returns the fencing token, which is larger for each later holder. It is the key's index.
@@ -65,7 +68,7 @@ func (l *Lease) Remaining() time.Duration {
 	if l.isGone {
 		return 0
 	}
-	return max(l.claim.ttl-age(l.confirmed), 0)
+	return max(l.claim.ttl-l.claim.client.age(l.confirmed), 0)
 }
 
 // Renewed returns a channel that signals when a renewal has extended Remaining.
@@ -100,45 +103,45 @@ func (l *Lease) start(ctx context.Context) {
 func (l *Lease) keepAlive() {
 	defer l.end(nil)
 	interval := l.claim.renewalInterval()
-	margin := l.claim.ttl / 10
-	go l.awaitExpiry(margin)
+	go l.awaitExpiry()
 	pause := interval - (l.claim.ttl - l.Remaining())
 	for sleep(l.ctx, pause) {
-		// Timers stop while the machine is suspended, so Remaining may be 0 before the timer fires.
-		ctx, cancel := withTimeLimit(l.ctx, max(l.Remaining()-margin, interval))
 		begin := time.Now()
-		err := l.renew(ctx)
-		cancel()
+		err := l.renew(l.ctx)
 		pause = interval - time.Since(begin)
-		switch {
-		case err == nil:
+		switch err {
+		case nil:
 			select {
 			case l.renewed <- struct{}{}:
 			default:
 			}
-		case err == ErrLeaseLost:
+		case ErrLeaseLost:
 			l.end(ErrLeaseLost)
-		default:
-			l.expireIfDue(margin)
 		}
 	}
 }
 
-// awaitExpiry ends the lease in time, even while keepAlive waits for a renewal.
-func (l *Lease) awaitExpiry(margin time.Duration) {
+// awaitExpiry ends the lease in time, even while keepAlive waits for a renewal. It checks at least once per renewal
+// interval, because timers stop while the machine is suspended.
+func (l *Lease) awaitExpiry() {
 	for l.ctx.Err() == nil {
-		sleep(l.ctx, l.expireIfDue(margin))
+		left := l.expireIfDue()
+		sleep(l.ctx, min(left, l.claim.renewalInterval()))
 	}
 }
 
-// expireIfDue ends the lease if only the margin is left of its TTL. Otherwise it returns the time until then.
+// expireIfDue ends the lease if only a tenth of its TTL is left. Otherwise it returns the time until then.
 // It holds mu throughout, so a renewal at the last moment either saves the lease or does not count.
-func (l *Lease) expireIfDue(margin time.Duration) time.Duration {
+func (l *Lease) expireIfDue() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	left := l.claim.ttl - margin - age(l.confirmed)
-	if left > 0 {
-		return left
+	margin := l.claim.ttl / 10
+	left := l.claim.ttl - margin - l.claim.client.age(l.confirmed)
+	// A forward step of the wall clock looks like a suspension, and only the next renewal can tell them apart.
+	// That renewal is sent one interval after the last, and gets another interval to succeed.
+	grace := 2*l.claim.renewalInterval() - time.Since(l.confirmed)
+	if left > 0 || grace > 0 {
+		return max(left, grace)
 	}
 	l.isExpired = true
 	cause := ErrLeaseExpired
