@@ -30,5 +30,6 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26" # go.mod names the oldest patch release, which lacks later fixes.
+          check-latest: true
       - run: make test

@@ -1,7 +1,12 @@
 # In the repository's settings, the source of Pages must be "GitHub Actions".
 name: Publish the playground
 
-on: workflow_dispatch
+# Pages accepts only a workflow that runs on main, so the tag to publish is an input.
+on:
+  workflow_dispatch:
+    inputs:
+      tag:
+        description: The tag to publish, such as v1.1.0. Leave it empty to publish main.
 
 permissions:
   contents: read
@@ -19,12 +24,15 @@ jobs:
       url: ${{ steps.deploy.outputs.page_url }}
     steps:
       - uses: actions/checkout@v5
+        with:
+          ref: ${{ inputs.tag }}
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26" # go.mod names the oldest patch release, which lacks later fixes.
+          check-latest: true
       - run: make site
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: bin/site
       - id: deploy
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5

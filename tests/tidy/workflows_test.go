@@ -1,0 +1,22 @@
+package tidy
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// With go-version-file, a workflow would install exactly the patch release in go.mod, without later fixes.
+func TestWorkflowsInstallTheNewestPatchOfOurGo(t *testing.T) {
+	enterRoot(t)
+	ours := matches(`(?m)^go (\d+\.\d+)`, read(t, "go.mod"))
+	workflows, err := filepath.Glob(".github/workflows/*.yml")
+	require.NoError(t, err)
+	require.NotEmpty(t, workflows)
+	for _, path := range workflows {
+		installed := matches(`(?:go-version(?:-file)?: "?|image: golang:)([\w.]+)`, read(t, path))
+		assert.Equal(t, ours, installed, path)
+	}
+}
