@@ -153,7 +153,8 @@ func TestInvariantsLinkToCodeAndMutant(t *testing.T) {
 	section, _, _ = strings.Cut(section, "\n## ")
 	const function = "\\[`\\w+(\\.\\w+)?`\\]\\([\\w/]+\\.go\\)"
 	ending := regexp.MustCompile(` Code: ` + function + `(, ` + function + `)*\. Mutant: \[(?P<name>[\w-]+)\]\((?P<file>\S+)\)\.$`)
-	invariants := regexp.MustCompile(`(?m)^(\d+)\. .*$`).FindAllStringSubmatch(section, -1)
+	// An invariant is a numbered line, and the indented lines that follow it.
+	invariants := regexp.MustCompile(`(?m)^(\d+)\. .*(?:\n+ +.*)*`).FindAllStringSubmatch(section, -1)
 	require.NotEmpty(t, invariants)
 	for k, invariant := range invariants {
 		text, number := invariant[0], invariant[1]
