@@ -88,7 +88,17 @@ func TestFirstChunkStartsNewFile(t *testing.T) {
 	require.EqualValues(t, chunkBytes, rep.Offset)
 }
 
-// "3. Write data into snapshot file at given offset"
+// "…if first chunk (offset is 0)". A new file would replace the one that is being received.
+func TestLaterChunkStartsNoFile(t *testing.T) {
+	s := newServer(t, 3, 1)
+	partial, newer := snapshotAt(5, 2), snapshotAt(9, 2)
+	s.HandleInstallSnapshot(chunkOf(2, partial, 0))
+	s.HandleInstallSnapshot(chunkOf(2, newer, chunkBytes))
+	_, store := s.HandleInstallSnapshot(chunkOf(2, partial, chunkBytes))
+	require.True(t, store, "the partial file continues")
+}
+
+// "3. Write data into snapshot file at given offset". Package replica writes the data.
 func TestChunkIsStoredOnlyAtEndOfFile(t *testing.T) {
 	s := newServer(t, 3, 1)
 	m := snapshotAt(9, 2)
@@ -111,7 +121,7 @@ func TestChunkIsStoredOnlyAtEndOfFile(t *testing.T) {
 	}
 }
 
-// "4. Reply and wait for more data chunks if done is false"
+// "4. Reply and wait for more data chunks if done is false". Package replica reads the field Done.
 func TestIncompleteSnapshotChangesNothing(t *testing.T) {
 	s := newServer(t, 3, 1, 1)
 	s.settle()
@@ -127,12 +137,12 @@ func TestReceivedSnapshotReplacesPreviousOne(t *testing.T) {
 	s := newServer(t, 3, 1, 1)
 	for _, m := range []Snapshot{snapshotAt(5, 1), snapshotAt(9, 1)} {
 		require.True(t, s.receive(1, m))
+		require.Equal(t, m, s.Snapshot())
 		require.Equal(t, m, s.flush().Save.Snapshot)
 		s.settle()
 		require.Equal(t, m.Index, s.disk.durableIndex, "the log is durable up to there")
 	}
 	require.Equal(t, snapshotAt(9, 1), s.durable.Snapshot)
-	require.Equal(t, snapshotAt(9, 1), s.Snapshot())
 }
 
 // "…discard any existing or partial snapshot with a smaller index"

@@ -62,12 +62,22 @@ func TestVotedForIsResetWithTerm(t *testing.T) {
 	require.Equal(t, nobody, s.votedFor)
 	s.HandleRequestVote(requestVote{term: 2, lastIndex: 1, lastTerm: 1}.args())
 	require.Equal(t, NodeID("n2"), s.votedFor)
+	s.HandleAppendEntries(appendEntries{term: 2}.args())
+	require.Equal(t, NodeID("n2"), s.votedFor, "a leader of the same term does not reset the vote")
 	s.observeTerm(3)
 	require.Equal(t, nobody, s.votedFor)
 }
 
 // "log[]: log entries; each entry contains command for state machine, and term when
-// entry was received by leader (first index is 1)"
+// entry was received by leader"
+func TestEntryHasCommandAndTermOfItsLeader(t *testing.T) {
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
+	s.elect()
+	s.Propose([]byte("x"))
+	require.Equal(t, Entry{Index: 3, Term: 2, Kind: EntryCommand, Data: []byte("x")}, s.log.entry(3))
+}
+
+// "(first index is 1)"
 func TestFirstIndexIsOne(t *testing.T) {
 	s := setup{voters: 0}.start(t)
 	s.HandleAppendEntries(appendEntries{term: 4, entryTerms: []Term{4}}.args())
@@ -91,6 +101,22 @@ func TestStateIsSavedBeforeReply(t *testing.T) {
 	require.Zero(t, s.flush().Save, "nothing changed")
 }
 
+// "Persistent state on all servers": a change to any one part is saved, even if the others stay the same.
+func TestPersistentStateSurvivesRestart(t *testing.T) {
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
+	s.observeTerm(2)
+	s.settle()
+	require.Equal(t, Term(2), s.restart().currentTerm)
+
+	s.HandleRequestVote(requestVote{term: 2, lastIndex: 1, lastTerm: 1}.args())
+	s.settle()
+	require.Equal(t, NodeID("n2"), s.restart().votedFor)
+
+	s.HandleAppendEntries(appendEntries{term: 2, prevIndex: 1, prevTerm: 1, entryTerms: []Term{2}}.args())
+	s.settle()
+	require.Equal(t, []Term{1, 2}, s.restart().terms())
+}
+
 // "commitIndex: index of highest log entry known to be committed (initialized to 0,
 // increases monotonically)"; "lastApplied: … (initialized to 0, increases
 // monotonically)"
@@ -103,8 +129,8 @@ func TestCommitIndexAndLastAppliedOnlyRise(t *testing.T) {
 		a.LeaderCommit = commit
 		before := s.commitIndex
 		s.HandleAppendEntries(a)
-		s.flush()
 		require.Equal(t, max(before, commit), s.commitIndex)
+		s.flush()
 		require.Equal(t, s.commitIndex, s.lastApplied)
 	}
 }
@@ -131,11 +157,36 @@ func TestLeaderStateIsReinitializedAfterElection(t *testing.T) {
 	require.Equal(t, Index(2), s.leader.peers["n2"].matchIndex)
 	s.observeTerm(9)
 	require.Nil(t, s.leader)
-	s.elect()
+	s.HandleAppendEntries(appendEntries{term: 9, prevIndex: 2, prevTerm: 2, entryTerms: []Term{9, 9}}.args())
+	s.campaign()
+	s.grant("n2", false)
 	require.Zero(t, s.leader.peers["n2"].matchIndex)
+	testkit.SkipIfExercise(t, "startLeading")
+	require.Equal(t, Index(5), s.leader.peers["n2"].nextIndex, "the log has grown to 4 since the first leadership")
 }
 
 // --- AppendEntries RPC ---
+
+// Arguments: "term: leader's term"; "leaderId: so follower can redirect clients"; "prevLogIndex:
+// index of log entry immediately preceding new ones"; "prevLogTerm: term of prevLogIndex entry";
+// "entries[]: log entries to store"; "leaderCommit: leader's commitIndex"
+func TestAppendEntriesArguments(t *testing.T) {
+	testkit.SkipIfExercise(t, "buildAppendEntries")
+	testkit.SkipIfExercise(t, "startLeading")
+	s := setup{voters: 3, logTerms: []Term{1, 2, 2}}.start(t)
+	s.setCommitIndex(2)
+	s.elect()
+	want := AppendEntriesArgs{
+		Term:         3,
+		LeaderID:     "n1",
+		PrevLogIndex: 3,
+		PrevLogTerm:  2,
+		Entries:      s.log.between(4, 4),
+		LeaderCommit: 2,
+		Session:      s.leader.peers["n2"].epoch,
+	}
+	require.Equal(t, []AppendEntriesArgs{want}, withEntries("n2", s.sent))
+}
 
 // Results: "term: currentTerm, for leader to update itself"
 func TestAppendEntriesReturnsCurrentTerm(t *testing.T) {
@@ -239,21 +290,24 @@ func TestOnlyNewEntriesAreAppended(t *testing.T) {
 func TestFollowerCommitsUpToLastNewEntry(t *testing.T) {
 	for _, c := range []struct {
 		name         string
+		commitIndex  Index
 		leaderCommit Index
 		entries      []Term
 		want         Index
 	}{
-		{"the leader's commit index is lower", 2, []Term{3}, 2},
-		{"the last new entry is lower", 9, []Term{3}, 3},
-		{"a heartbeat ends at its previous entry", 9, nil, 2},
+		{"the leader's commit index is lower", 0, 2, []Term{3}, 2},
+		{"the last new entry is lower", 0, 9, []Term{3}, 3},
+		{"a heartbeat ends at its previous entry", 0, 9, nil, 2},
+		{"the follower has committed more than the leader", 2, 1, nil, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := setup{voters: 3, logTerms: []Term{1, 1, 2, 2}}.start(t) // 3 and 4 are a stale tail
+			s.setCommitIndex(c.commitIndex)
 			a := appendEntries{term: 3, prevIndex: 2, prevTerm: 1, entryTerms: c.entries}.args()
 			a.LeaderCommit = c.leaderCommit
 			require.True(t, s.HandleAppendEntries(a).Success)
 			require.Equal(t, c.want, s.commitIndex)
-			require.Equal(t, c.leaderCommit, s.Status().LeaderCommit)
+			require.Equal(t, max(c.leaderCommit, c.commitIndex), s.Status().LeaderCommit)
 		})
 	}
 }
@@ -265,13 +319,21 @@ func TestRequestVoteReturnsCurrentTerm(t *testing.T) {
 	s := setup{voters: 3, logTerms: []Term{1, 4}}.start(t)
 	require.Equal(t, Term(4), s.HandleRequestVote(requestVote{term: 2}.args()).Term)
 	require.Equal(t, Term(6), s.HandleRequestVote(requestVote{term: 6}.args()).Term)
+	granted := s.HandleRequestVote(requestVote{term: 7, lastIndex: 2, lastTerm: 4}.args())
+	require.Equal(t, RequestVoteReply{Term: 7, VoteGranted: true}, granted)
 }
 
 // "1. Reply false if term < currentTerm (§5.1)"
+//
+// The server has not voted, and the candidate's log is up-to-date, so rule 2 would grant the vote.
 func TestRequestVoteOfOldTermIsRefused(t *testing.T) {
-	s := setup{voters: 3, logTerms: []Term{1, 4}}.start(t)
-	require.False(t, s.HandleRequestVote(requestVote{term: 3, lastIndex: 9, lastTerm: 3}.args()).VoteGranted)
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
+	s.observeTerm(4)
+	request := requestVote{term: 3, lastIndex: 1, lastTerm: 1}
+	require.False(t, s.HandleRequestVote(request.args()).VoteGranted)
 	require.Equal(t, nobody, s.votedFor)
+	request.term = 4
+	require.True(t, s.HandleRequestVote(request.args()).VoteGranted, "only the term was wrong")
 }
 
 // "2. If votedFor is null or candidateId, …grant vote (§5.2, §5.4)"
@@ -319,8 +381,8 @@ func TestCommittedEntriesAreAppliedInOrder(t *testing.T) {
 		a.LeaderCommit = commit
 		s.HandleAppendEntries(a)
 		s.flush()
+		require.Equal(t, s.log.between(1, commit), s.applied)
 	}
-	require.Equal(t, s.log.entries, s.applied)
 }
 
 // "If RPC request or response contains term T > currentTerm: set currentTerm = T,
@@ -442,6 +504,18 @@ func TestCandidateStartsElection(t *testing.T) {
 	require.Equal(t, Save{Seq: 1, Term: 3, VotedFor: "n1"}, e.Save)
 }
 
+// "…reset election timer". An expired timer restarts in any case, so here the election begins later,
+// when a pre-vote is won.
+func TestNewCandidateResetsElectionTimer(t *testing.T) {
+	testkit.SkipIfExercise(t, "startElection")
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
+	s.ElectionTimeout()
+	ticks(s, 5)
+	s.grant("n2", true)
+	require.Equal(t, Candidate, s.state)
+	require.Zero(t, s.electionElapsed)
+}
+
 // "If votes received from majority of servers: become leader"
 func TestMajorityOfVotesMakesLeader(t *testing.T) {
 	s := setup{voters: 5, logTerms: []Term{1}}.start(t)
@@ -553,7 +627,9 @@ func TestHeartbeatsRepeatDuringIdlePeriods(t *testing.T) {
 	for range 3 {
 		ticks(s, s.cfg.HeartbeatTicks)
 		s.flush()
-		require.Len(t, appendsTo("n2", s.takeSent()), 1)
+		sent := s.takeSent()
+		require.Len(t, appendsTo("n2", sent), 1)
+		require.Len(t, appendsTo("n3", sent), 1)
 	}
 }
 
@@ -616,6 +692,18 @@ func TestSuccessRaisesNextIndexAndMatchIndex(t *testing.T) {
 	require.Zero(t, p.flow.inflight)
 }
 
+// "If successful: update nextIndex…". A leader that pipelines has raised nextIndex before the reply
+// arrives, so only a direct call shows this half of the rule.
+func TestNextIndexFollowsMatchedEntries(t *testing.T) {
+	testkit.SkipIfExercise(t, "matched")
+	s := setup{voters: 3, logTerms: []Term{1, 1, 1}}.start(t)
+	s.elect()
+	p := s.leader.peers["n2"]
+	p.nextIndex = 2
+	s.matched(p, 3)
+	require.Equal(t, Index(4), p.nextIndex)
+}
+
 // "If AppendEntries fails because of log inconsistency: decrement nextIndex and
 // retry (§5.3)"
 func TestLogsOfFigure7BecomeTheLeaders(t *testing.T) {
@@ -661,6 +749,20 @@ func TestCommitNeedsMajorityAndCurrentTerm(t *testing.T) {
 	require.Zero(t, s.commitIndex, "two of five")
 	replied("n3", own)
 	require.Equal(t, Index(3), s.commitIndex, "and 2@2 is committed with it")
+}
+
+// "…such that N > commitIndex". The index that a majority has can fall when the voters change.
+func TestLeaderNeverLowersCommitIndex(t *testing.T) {
+	s := leaderOf(t, 3)
+	s.Propose([]byte("x"))
+	s.settle()
+	s.answer("n2")
+	require.Equal(t, Index(3), s.commitIndex)
+	_, _, err := s.RemoveServer("n2")
+	require.NoError(t, err)
+	require.Equal(t, Index(2), s.majorityHas(), "a majority now needs n3, which lacks x")
+	s.advanceCommitIndex()
+	require.Equal(t, Index(3), s.commitIndex)
 }
 
 // "A log entry is committed once the leader that created the entry has replicated it on a

@@ -12,6 +12,7 @@ import (
 
 // --- Durable before it leaves ---
 
+// Figure 2: persistent state is "updated on stable storage before responding to RPCs".
 func TestReplyWaitsForItsSave(t *testing.T) {
 	r := newRig(t, 3)
 	reply := r.appendEntries(entries(1, 1, 1, "x"))
@@ -119,6 +120,7 @@ func TestServerEndsBeforeACommandOfANewerVersion(t *testing.T) {
 
 // --- Commands ---
 
+// Figure 2: "respond after entry applied to state machine (§5.3)"
 func TestCommandIsAnsweredWhenApplied(t *testing.T) {
 	r := newLeader(t)
 	var got replica.Result

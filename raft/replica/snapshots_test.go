@@ -316,6 +316,28 @@ func (r *rig) verified(m raft.Snapshot, state string) {
 	r.Flush()
 }
 
+// Figure 13: "3. Write data into snapshot file at given offset"
+func TestChunkIsWrittenAtItsOffset(t *testing.T) {
+	r := newRig(t, 3)
+	r.receiveChunk(1, snapshotAt(9, 1), 0, "0123", 8)
+	r.chunkStored(nil)
+	r.receiveChunk(1, snapshotAt(9, 1), 4, "4567", 8)
+	require.Len(t, r.store.receives, 1)
+	require.EqualValues(t, 4, r.store.receives[0].offset)
+	require.Equal(t, "4567", r.store.receives[0].chunk)
+}
+
+// Figure 13: "4. Reply and wait for more data chunks if done is false"
+func TestFollowerWaitsForTheLastChunk(t *testing.T) {
+	r := newRig(t, 3)
+	reply := r.receiveChunk(1, snapshotAt(9, 1), 0, "0123", 8)
+	r.chunkStored(nil)
+	require.Equal(t, raft.InstallSnapshotReply{Term: 1, Offset: 4}, *reply)
+	require.Empty(t, r.store.received, "the file is incomplete")
+	r.receiveChunk(1, snapshotAt(9, 1), 4, "4567", 8)
+	require.Len(t, r.store.received, 1)
+}
+
 func TestReplyToAChunkWaitsUntilItIsStored(t *testing.T) {
 	r := newRig(t, 3)
 	reply := r.receiveChunk(1, snapshotAt(9, 1), 0, "0123", 8)
@@ -358,6 +380,7 @@ func TestLeaderBeginsAgainAfterAChunkWasNotStored(t *testing.T) {
 	require.Zero(t, r.store.receives[0].offset)
 }
 
+// Figure 13: "8. Reset state machine using snapshot contents"
 func TestReceivedSnapshotReplacesTheState(t *testing.T) {
 	r := newRig(t, 3)
 	a := entries(1, 1, 1, "old")
