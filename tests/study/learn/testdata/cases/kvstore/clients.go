@@ -21,14 +21,39 @@ type labRequest struct {
 }
 
 func labExecuteOnce(c *lab.Cases) {
-	try := func(requests []labRequest) { c.Try(func(t *lab.Trial) { labTryRequests(t, requests) }) }
+	try := func(requests []labRequest) {
+		c.Try(func(t *lab.Trial) { labTryRequests(t, requests) })
+	}
 	first := labRequest{session: 1, seq: 1}
-	lab.Sequences([]labRequest{first, {session: 1, seq: 2}, {session: 1, seq: 5}}, 4, try)
-	lab.Sequences([]labRequest{first, {session: 1, seq: 2}, {session: 2, seq: 1}, {session: 1, slot: 1, seq: 1}, {session: 9, seq: 1}}, 3, try)
-	lab.Sequences([]labRequest{first, {session: 1, seq: 2, conditional: true}, {}}, 4, try)
-	// Every result of executeKeyed must be remembered, also one that is replayed or StalePosition.
-	lab.Sequences([]labRequest{{session: 1, seq: 1, keyed: true}, {session: 2, seq: 1, keyed: true}, {session: 1, seq: 2, early: true}}, 3, try)
-	lab.Sequences([]labRequest{first, {session: 1, seq: 1<<32 + 1}, {session: 1, seq: 1<<63 + 2}}, 3, try)
+	second := labRequest{session: 1, seq: 2}
+	afterGap := labRequest{session: 1, seq: 5}
+	lab.Sequences([]labRequest{first, second, afterGap}, 4, try)
+
+	otherSession := labRequest{session: 2, seq: 1}
+	otherSlot := labRequest{session: 1, slot: 1, seq: 1}
+	unknownSession := labRequest{session: 9, seq: 1}
+	lab.Sequences([]labRequest{first, second, otherSession, otherSlot, unknownSession}, 3, try)
+
+	setIfAbsent := labRequest{session: 1, seq: 2, conditional: true}
+	deletion := labRequest{}
+	lab.Sequences([]labRequest{first, setIfAbsent, deletion}, 4, try)
+
+	// Every result of executeKeyed must be remembered, even a replayed result or StalePosition.
+	keyed := labRequest{session: 1, seq: 1, keyed: true}
+	sameKey := labRequest{session: 2, seq: 1, keyed: true}
+	early := labRequest{session: 1, seq: 2, early: true}
+	lab.Sequences([]labRequest{keyed, sameKey, early}, 3, try)
+
+	// These numbers expose a conversion that loses bits or changes the sign.
+	beyond32Bits := labRequest{session: 1, seq: 1<<32 + 1}
+	beyond63Bits := labRequest{session: 1, seq: 1<<63 + 2}
+	lab.Sequences([]labRequest{first, beyond32Bits, beyond63Bits}, 3, try)
+}
+
+// labClient is one slot of a session.
+type labClient struct {
+	session raft.Index
+	slot    int
 }
 
 func labTryRequests(t *lab.Trial, requests []labRequest) {
@@ -36,50 +61,68 @@ func labTryRequests(t *lab.Trial, requests []labRequest) {
 	s.Apply(1, OpenSession())
 	s.Apply(2, OpenSession())
 	t.Given("The store is empty, and has the sessions 1 and 2.")
-	latest := map[labRequest]uint64{} // by session and slot
+	latest := map[labClient]uint64{} // the highest seq so far
 	for k, request := range requests {
-		i, slot := raft.Index(3+k), labRequest{session: request.session, slot: request.slot}
+		index := raft.Index(3 + k)
 		cmd, text := request.encode()
+		step := fmt.Sprintf("Entry %d: %s.", index, text)
 		if request.session == 0 {
-			t.Given("Entry %d: %s.", i, text)
-			s.Apply(i, cmd)
+			t.Given("%s", step)
+			s.Apply(index, cmd)
 			continue
 		}
-		var because string
-		switch {
-		case request.session > 2:
-			because = "The session is unknown, so nobody knows whether this request was executed before. Do not execute it: return UnknownSession."
-		case request.seq == latest[slot]:
-			because = "This is a retry. Return the stored result unchanged, even if it was a failure, and do not execute it again (§8). So each execution must store its number and its result."
-		case request.seq < latest[slot]:
-			because = "This request is superseded: its slot has moved on to a higher number. Executing it now could overwrite a newer write. Return Superseded, and change nothing."
-		default:
-			because = "This number is higher than any before in its slot, so the request is new, even after a gap. Execute it once, with s.executeKeyed."
-			latest[slot] = request.seq
-		}
+		client := labClient{session: request.session, slot: request.slot}
+		because := request.reason(latest[client])
+		latest[client] = max(latest[client], request.seq)
+
 		var encoded []byte
-		t.Call(fmt.Sprintf("Entry %d: %s.", i, text), func() { encoded = s.Apply(i, cmd) })
-		result, _ := DecodeResult(i, encoded)
-		value, at, _ := s.Get("x")
+		t.Call(step, func() { encoded = s.Apply(index, cmd) })
+
+		result, _ := DecodeResult(index, encoded)
+		value, setAt, _ := s.Get("x")
 		t.See("returns", labResult(result), because)
-		t.See("x is", fmt.Sprintf("%q, set at %d", value, at), because)
+		t.See("x is", fmt.Sprintf("%q, set at %d", value, setAt), because)
 	}
-	t.See("sessions", labSessions(s.sessions), "Each slot remembers the number and the result of its latest request, whatever the outcome, and s.sessions.use keeps the sessions in the order of their last use. All replicas must agree on both.")
+	t.See("sessions", labSessions(s.sessions),
+		"Each slot remembers the number and the result of its latest request, whatever the outcome, "+
+			"and s.sessions.use keeps the sessions in the order of their last use. All replicas must agree on both.")
 }
 
+// reason explains the response to the request, given the highest seq that its client has sent before.
+func (r labRequest) reason(latest uint64) string {
+	switch {
+	case r.session > 2:
+		return "The session is unknown, so nobody knows whether this request was executed before. " +
+			"Do not execute it: return UnknownSession."
+	case r.seq == latest:
+		return "This is a retry. Return the stored result unchanged, even if it was a failure, " +
+			"and do not execute it again (§8). So each execution must store its number and its result."
+	case r.seq < latest:
+		return "This request is superseded: its slot has moved on to a higher number. " +
+			"Executing it now could overwrite a newer write. Return Superseded, and change nothing."
+	}
+	return "This number is higher than any before in its slot, so the request is new, even after a gap. " +
+		"Execute it once, with s.executeKeyed."
+}
+
+// encode returns the request's command, and a description for the student.
 func (r labRequest) encode() (cmd []byte, text string) {
 	value := fmt.Sprintf("%d.%d.%d", r.session, r.slot, r.seq)
-	c := Command{Session: r.session, Slot: r.slot, Seq: r.seq, Operations: []Operation{{Op: Set, Key: []byte("x"), Value: []byte(value), Conditional: r.conditional}}}
+	set := Operation{Op: Set, Key: []byte("x"), Value: []byte(value), Conditional: r.conditional}
+	c := Command{Session: r.session, Slot: r.slot, Seq: r.seq, Operations: []Operation{set}}
 	text = fmt.Sprintf("Session %d, Slot %d, Seq %d sets x=%s", r.session, r.slot, r.seq, value)
 	switch {
 	case r.session == 0:
-		c.Operations, text = []Operation{{Op: Del, Key: []byte("x")}}, "another client deletes x"
+		c.Operations = []Operation{{Op: Del, Key: []byte("x")}}
+		text = "another client deletes x"
 	case r.conditional:
 		text += " if x is absent"
 	case r.early:
-		c.Idempotency, text = Idempotency{Window: 8, Position: 3, HasPosition: true}, text+", with idempotency key K, valid after entry 3"
+		c.Idempotency = Idempotency{Window: 8, Position: 3, HasPosition: true}
+		text += ", with idempotency key K, valid after entry 3"
 	case r.keyed:
-		c.Idempotency, text = Idempotency{Window: 8}, text+", with idempotency key K"
+		c.Idempotency = Idempotency{Window: 8}
+		text += ", with idempotency key K"
 	}
 	cmd, err := Encode(c)
 	if err != nil {
@@ -103,7 +146,14 @@ func labSessions(all sessions) string {
 }
 
 func labResult(r Result) string {
-	names := map[Outcome]string{Done: "Done", ConditionFailed: "ConditionFailed", UnknownSession: "UnknownSession", Superseded: "Superseded", Refused: "Refused", StalePosition: "StalePosition"}
+	names := map[Outcome]string{
+		Done:            "Done",
+		ConditionFailed: "ConditionFailed",
+		UnknownSession:  "UnknownSession",
+		Superseded:      "Superseded",
+		Refused:         "Refused",
+		StalePosition:   "StalePosition",
+	}
 	text := fmt.Sprintf("{Outcome %s, Index %d", names[r.Outcome], r.Index)
 	if r.Replayed {
 		text += ", Replayed"

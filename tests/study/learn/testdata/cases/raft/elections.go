@@ -2,7 +2,6 @@ package raft
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"dbdb/tests/study/learn/lab"
@@ -16,70 +15,115 @@ func init() {
 	lab.Register("countVote", labCountVote)
 }
 
-// labRoles make a server of term 3 in each role.
-var labRoles = []func() *Raft{
-	func() *Raft { return labSetup{log: []Term{1}, term: 3, vote: "n2"}.follower() },
-	func() *Raft { return labSetup{log: []Term{1}, term: 3}.follower() },
-	func() *Raft { return labSetup{log: []Term{1}, term: 2}.candidate() },
-	func() *Raft { return labSetup{log: []Term{1, 2}, commit: 2}.leader(0) },
-	func() *Raft {
-		r := labSetup{log: []Term{1, 3}, vote: "n2", commit: 2}.follower()
-		r.becomeFollower("n2")
-		return r
-	},
-	func() *Raft {
-		r := labSetup{log: []Term{1}, term: 3}.follower()
-		r.becomePreCandidate()
-		return r
-	},
+// These functions each start a server of term 3.
+
+func labFollowerThatVoted() *Raft   { return labSetup{log: []Term{1}, term: 3, vote: "n2"}.follower() }
+func labFollowerWithoutVote() *Raft { return labSetup{log: []Term{1}, term: 3}.follower() }
+func labCandidate() *Raft           { return labSetup{log: []Term{1}, term: 2}.candidate() }
+func labLeader() *Raft              { return labSetup{log: []Term{1, 2}, commit: 2}.leader(0) }
+
+func labFollowerWithLeader() *Raft {
+	r := labSetup{log: []Term{1, 3}, vote: "n2", commit: 2}.follower()
+	r.becomeFollower("n2")
+	return r
 }
 
+func labPreCandidate() *Raft {
+	r := labFollowerWithoutVote()
+	r.becomePreCandidate()
+	return r
+}
+
+// --- observeTerm ---
+
 func labObserveTerm(c *lab.Cases) {
-	newer := labReasons{
-		"currentTerm":    "All Servers 2: set currentTerm to the term of the message, however far ahead it is.",
-		"votedFor":       "votedFor is the vote of the current term. A new term begins without one, or this server could not vote in it.",
-		"role":           "All Servers 2: a newer term ends every candidacy and every leadership, so the server converts to a follower.",
-		"known leader":   "The leader of the old term is not the leader of the new one. A follower must forget it too: r.becomeFollower does that.",
-		"election timer": "A newer term alone does not reset the election timer: only a granted vote or the current leader does. Otherwise a candidate that cannot win would keep delaying one that can.",
+	servers := []func() *Raft{
+		labFollowerThatVoted,
+		labFollowerWithoutVote,
+		labCandidate,
+		labLeader,
+		labFollowerWithLeader,
+		labPreCandidate,
 	}
-	const stays = "Only a term greater than currentTerm changes anything. Otherwise a server could vote twice in a term, or a leader would step down on its own replies."
-	other := labReasons{"currentTerm": "currentTerm never decreases, and only a greater term changes it.", "votedFor": stays, "role": stays, "known leader": stays}
-	for _, start := range labRoles {
+	for _, start := range servers {
 		for _, term := range []Term{4, 3, 2, 7, 0, 1<<32 + 1} {
 			c.Try(func(t *lab.Trial) {
-				r, why := start(), other
-				if term > r.currentTerm {
-					why = maps.Clone(newer)
-				}
-				if term > r.currentTerm && r.state == Leader {
-					why["election timer"] = "-" // it did not run, so any value will do
-				}
+				r := start()
+				why := labObserveTermReasons(r, term)
 				labGiven(t, r)
-				t.Call(fmt.Sprintf("A message of term %d arrives: observeTerm(%[1]d).", term), func() { r.observeTerm(term) })
+
+				step := fmt.Sprintf("A message of term %d arrives: observeTerm(%[1]d).", term)
+				t.Call(step, func() { r.observeTerm(term) })
+
 				labSee(t, r, why)
 			})
 		}
 	}
 }
 
+func labObserveTermReasons(r *Raft, term Term) labReasons {
+	if term <= r.currentTerm {
+		const stays = "Only a term greater than currentTerm changes anything. " +
+			"Otherwise a server could vote twice in a term, or a leader would step down on its own replies."
+		return labReasons{
+			"currentTerm":  "currentTerm never decreases, and only a greater term changes it.",
+			"votedFor":     stays,
+			"role":         stays,
+			"known leader": stays,
+		}
+	}
+	why := labReasons{
+		"currentTerm": "All Servers 2: set currentTerm to the term of the message, however far ahead it is.",
+		"votedFor": "votedFor is the vote of the current term. " +
+			"A new term begins without one, or this server could not vote in it.",
+		"role": "All Servers 2: a newer term ends every candidacy and every leadership, " +
+			"so the server converts to a follower.",
+		"known leader": "The leader of the old term is not the leader of the new one. " +
+			"A follower must forget it too: r.becomeFollower does that.",
+		"election timer": "A newer term alone does not reset the election timer: " +
+			"only a granted vote or the current leader does. " +
+			"Otherwise a candidate that cannot win would keep delaying one that can.",
+	}
+	if r.state == Leader {
+		why["election timer"] = labIgnore // The timer did not run, so any value will do.
+	}
+	return why
+}
+
+// --- startElection ---
+
 func labStartElection(c *lab.Cases) {
 	why := labReasons{
-		"currentTerm":    "Candidates 1: each election has a term of its own, one greater than the last.",
-		"votedFor":       "Candidates 1: a candidate always votes for itself. Its term is new, so an earlier vote does not matter, and it must have none left for a rival.",
-		"election timer": "Candidates 1: reset the election timer, so that this election gets a full timeout before the next begins.",
-		"votes":          "Do not count the own vote here. The caller does once it is on disk: if a crash erased it, this server could vote again in the term.",
-		"role":           "The caller has made this server a candidate. It counts the own vote once that is on disk, and only countVote makes a leader.",
+		"currentTerm": "Candidates 1: each election has a term of its own, one greater than the last.",
+		"votedFor": "Candidates 1: a candidate always votes for itself. " +
+			"Its term is new, so an earlier vote does not matter, and it must have none left for a rival.",
+		"election timer": "Candidates 1: reset the election timer, " +
+			"so that this election gets a full timeout before the next begins.",
+		"votes": "Do not count the own vote here. " +
+			"The caller does once it is on disk: if a crash erased it, this server could vote again in the term.",
+		"role": "The caller has made this server a candidate. " +
+			"It counts the own vote once that is on disk, and only countVote makes a leader.",
 	}
-	for _, s := range []labSetup{{log: []Term{1}}, {log: []Term{1}, term: 3, vote: "n2"}, {log: []Term{1, 2}, term: 5, vote: "n1", commit: 2}, {log: []Term{1}, voters: 1}} {
+	for _, s := range []labSetup{
+		{log: []Term{1}},
+		{log: []Term{1}, term: 3, vote: "n2"},
+		{log: []Term{1, 2}, term: 5, vote: "n1", commit: 2},
+		{log: []Term{1}, voters: 1},
+	} {
 		c.Try(func(t *lab.Trial) {
 			r := s.follower()
 			labGiven(t, r)
+
 			t.Call("It becomes a candidate: startElection().", func() { r.becomeCandidate(false) })
+
 			labSee(t, r, why)
-			t.See("RequestVote RPCs", len(r.effects.Send)+len(r.effects.SendAfter), "The caller sends the requests, once the vote is on disk.")
+			t.See("RequestVote RPCs", len(r.effects.Send)+len(r.effects.SendAfter),
+				"The caller sends the requests, once the vote is on disk.")
 		})
 	}
 }
+
+// --- vote and isUpToDate ---
 
 // labVoteRequests calls f with each request that a candidate of a term can send to the voter s.
 func labVoteRequests(s labSetup, term Term, f func(RequestVoteArgs)) {
@@ -99,128 +143,199 @@ func labLargeVoteRequests(f func(start func() *Raft, a RequestVoteArgs)) {
 		if len(n) < 4 {
 			return
 		}
-		index, lastTerm := Index(n[0]), Term(n[1])
-		a := RequestVoteArgs{Term: Term(max(n[1], n[3]) + 1), CandidateID: "n2", LastLogIndex: Index(n[2]), LastLogTerm: Term(n[3])}
+		voterIndex, voterTerm := Index(n[0]), Term(n[1])
+		candidateIndex, candidateTerm := Index(n[2]), Term(n[3])
 		// The voter's whole log is committed, so an entry of a later term can only follow it.
-		if a.LastLogTerm <= lastTerm || a.LastLogIndex > index {
-			f(func() *Raft { return labEndingAt(index, lastTerm, a.Term) }, a)
+		if candidateTerm > voterTerm && candidateIndex <= voterIndex {
+			return
 		}
+		a := RequestVoteArgs{
+			Term:         max(voterTerm, candidateTerm) + 1,
+			CandidateID:  "n2",
+			LastLogIndex: candidateIndex,
+			LastLogTerm:  candidateTerm,
+		}
+		voter := func() *Raft { return labEndingAt(voterIndex, voterTerm, a.Term) }
+		f(voter, a)
 	})
 }
 
+// labCompareLogs explains whether the candidate's log is at least as up-to-date as the voter's.
 func labCompareLogs(r *Raft, a RequestVoteArgs) string {
 	switch {
 	case a.LastLogTerm > r.log.lastTerm():
-		return "The candidate's last entry has a later term, so its log is more up-to-date, whatever the lengths (§5.4.1)."
+		return "The candidate's last entry has a later term, so its log is more up-to-date, " +
+			"whatever the lengths (§5.4.1)."
 	case a.LastLogTerm < r.log.lastTerm():
-		return "The candidate's last entry has an earlier term, so its log is less up-to-date, whatever the lengths. It may lack a committed entry (§5.4.1)."
+		return "The candidate's last entry has an earlier term, so its log is less up-to-date, whatever the lengths. " +
+			"It may lack a committed entry (§5.4.1)."
 	case a.LastLogIndex < r.log.lastIndex():
-		return "The last terms are equal and the candidate's log is shorter than r.log.lastIndex(). The entries that it lacks may be committed, even if this server does not know it: a leader without them breaks Leader Completeness (§5.4.1)."
+		return "The last terms are equal and the candidate's log is shorter than r.log.lastIndex(). " +
+			"The entries that it lacks may be committed, even if this server does not know it: " +
+			"a leader without them breaks Leader Completeness (§5.4.1)."
 	}
-	return `The last terms are equal and the candidate's log is not shorter. "At least as up-to-date" includes equal logs, or servers with the same log could elect no leader (§5.4.1).`
+	return "The last terms are equal and the candidate's log is not shorter. " +
+		`"At least as up-to-date" includes equal logs, or servers with the same log could elect no leader (§5.4.1).`
 }
 
 func labVote(c *lab.Cases) {
 	try := func(start func() *Raft, a RequestVoteArgs) {
-		c.Try(func(t *lab.Trial) {
-			r := start()
-			because, expected := labCompareLogs(r, a), r.vote(a)
-			switch r = start(); {
-			case a.Term < r.currentTerm:
-				because = "RequestVote 1: reply false if term < currentTerm. That election is over."
-			case r.votedFor != nobody && r.votedFor != a.CandidateID:
-				because = "RequestVote 2: a server has one vote per term. With a second one, two candidates could both win."
-			case r.votedFor == a.CandidateID && expected:
-				because = `RequestVote 2 says "null or candidateId": the first reply may have been lost, so the same candidate gets the vote again.`
-			}
-			labGiven(t, r)
-			var granted bool
-			t.Call(fmt.Sprintf("n2 asks for its vote: Term %d, LastLogIndex %d, LastLogTerm %d.", a.Term, a.LastLogIndex, a.LastLogTerm), func() { granted = r.vote(a) })
-			t.See("returns", granted, because)
-			labSee(t, r, labReasons{
-				"votedFor": labIf(expected, "Record a granted vote in votedFor, or the server will vote again in this term.",
-					"A refusal leaves votedFor as it is. A vote cannot be taken back within its term, and a refused candidate must not use it up."),
-				"election timer": labIf(expected, "Followers 2: granting a vote resets the election timer, which gives the candidate time to win.",
-					"Only a granted vote resets the election timer. Otherwise a candidate that cannot win would keep delaying one that can."),
-			})
-		})
+		c.Try(func(t *lab.Trial) { labTryVote(t, start, a) })
 	}
+	const currentTerm = 4
 	labServers(3, func(s labSetup) {
-		s.term = 4
-		for _, s.vote = range []NodeID{nobody, "n3", "n2", "n1"} {
-			labVoteRequests(s, 4, func(a RequestVoteArgs) {
+		s.term = currentTerm
+		for _, vote := range []NodeID{nobody, "n3", "n2", "n1"} {
+			s.vote = vote
+			labVoteRequests(s, currentTerm, func(a RequestVoteArgs) {
 				// If n2 has the vote already, then its log was good enough.
-				if s.vote != "n2" || s.follower().isUpToDate(a) {
+				if vote != "n2" || s.follower().isUpToDate(a) {
 					try(s.follower, a)
 				}
 			})
-			labVoteRequests(s, 3, func(a RequestVoteArgs) { try(s.follower, a) })
+			labVoteRequests(s, currentTerm-1, func(a RequestVoteArgs) { try(s.follower, a) })
 		}
 	})
-	for _, start := range labRoles[2:4] {
+	for _, start := range []func() *Raft{labCandidate, labLeader} {
 		labVoteRequests(labSetup{log: []Term{1}}, 3, func(a RequestVoteArgs) { try(start, a) })
 	}
 	labLargeVoteRequests(try)
+}
+
+func labTryVote(t *lab.Trial, start func() *Raft, a RequestVoteArgs) {
+	shouldGrant := start().vote(a) // Outside t.Call, the reference runs.
+	r := start()
+	because, why := labVoteReasons(r, a, shouldGrant)
+	labGiven(t, r)
+
+	var granted bool
+	step := fmt.Sprintf("n2 asks for its vote: Term %d, LastLogIndex %d, LastLogTerm %d.",
+		a.Term, a.LastLogIndex, a.LastLogTerm)
+	t.Call(step, func() { granted = r.vote(a) })
+
+	t.See("returns", granted, because)
+	labSee(t, r, why)
+}
+
+// labVoteReasons explains the decision, and the server's state after the request.
+func labVoteReasons(r *Raft, a RequestVoteArgs, shouldGrant bool) (decision string, why labReasons) {
+	switch {
+	case a.Term < r.currentTerm:
+		decision = "RequestVote 1: reply false if term < currentTerm. That election is over."
+	case r.votedFor != nobody && r.votedFor != a.CandidateID:
+		decision = "RequestVote 2: a server has one vote per term. With a second one, two candidates could both win."
+	case r.votedFor == a.CandidateID && shouldGrant:
+		decision = `RequestVote 2 says "null or candidateId": ` +
+			"the first reply may have been lost, so the same candidate gets the vote again."
+	default:
+		decision = labCompareLogs(r, a)
+	}
+	if shouldGrant {
+		return decision, labReasons{
+			"votedFor": "Record a granted vote in votedFor, or the server will vote again in this term.",
+			"election timer": "Followers 2: granting a vote resets the election timer, " +
+				"which gives the candidate time to win.",
+		}
+	}
+	return decision, labReasons{
+		"votedFor": "A refusal leaves votedFor as it is. " +
+			"A vote cannot be taken back within its term, and a refused candidate must not use it up.",
+		"election timer": "Only a granted vote resets the election timer. " +
+			"Otherwise a candidate that cannot win would keep delaying one that can.",
+	}
 }
 
 func labIsUpToDate(c *lab.Cases) {
 	try := func(start func() *Raft, a RequestVoteArgs) {
 		c.Try(func(t *lab.Trial) {
 			r := start()
+			because := labCompareLogs(r, a)
 			labGiven(t, r)
-			var is bool
-			t.Call(fmt.Sprintf("A candidate of term %d has LastLogIndex %d, LastLogTerm %d.", a.Term, a.LastLogIndex, a.LastLogTerm), func() { is = r.isUpToDate(a) })
-			t.See("returns", is, labCompareLogs(start(), a))
+
+			var isUpToDate bool
+			step := fmt.Sprintf("A candidate of term %d has LastLogIndex %d, LastLogTerm %d.",
+				a.Term, a.LastLogIndex, a.LastLogTerm)
+			t.Call(step, func() { isUpToDate = r.isUpToDate(a) })
+
+			t.See("returns", isUpToDate, because)
 			labSee(t, r, nil)
 		})
 	}
-	small := func(s labSetup) {
-		for _, s.term = range []Term{4, 3} {
-			labVoteRequests(s, 4, func(a RequestVoteArgs) { try(s.follower, a) })
+	const candidateTerm = 4
+	tryVoter := func(s labSetup) {
+		for _, term := range []Term{candidateTerm, candidateTerm - 1} {
+			s.term = term
+			labVoteRequests(s, candidateTerm, func(a RequestVoteArgs) { try(s.follower, a) })
 		}
 	}
-	labServers(4, small)
-	small(labSetup{})
+	labServers(4, tryVoter)
+	tryVoter(labSetup{}) // Its log is empty.
 	labLargeVoteRequests(try)
 }
 
+// --- countVote ---
+
 func labCountVote(c *lab.Cases) {
-	try := func(s labSetup, start func() *Raft, others []NodeID) {
-		c.Try(func(t *lab.Trial) {
-			r := start()
-			labGiven(t, r)
-			state, all := r.state, r.Configuration()
-			for _, from := range append([]NodeID{"n1"}, others...) {
-				if r.state != state || from != "n1" && !all.IsVoter(from) {
-					return
-				}
-				because := fmt.Sprintf("Candidates 2: it wins with the votes of a majority: %d of the %d voters, no fewer and no more.", all.Quorum(), all.Voters())
-				switch {
-				case r.candidate.votes[from]:
-					because = "The network may duplicate a reply. Each voter counts once, or a minority could elect a leader."
-				case s.learners > 0 || s.outside:
-					because += " Members that are no voters count neither among the votes nor in the total."
-				}
-				t.Call(fmt.Sprintf("The vote of %s arrives: countVote(%[1]q).", from), func() { r.countVote(from) })
-				t.See("role", r.state, because)
-				labSee(t, r, labReasons{"role": "-", "votes": "Record each vote in r.candidate.votes, so that the next call knows of it.", "log": "Call r.won() once, and leave the rest to it."})
-			}
+	for _, s := range []labSetup{
+		{voters: 3},
+		{voters: 5},
+		{voters: 4},
+		{voters: 2},
+		{voters: 1},
+		{voters: 3, learners: 2},
+		{voters: 2, learners: 1},
+		{voters: 3, outside: true},
+	} {
+		s.log = []Term{1}
+		lab.Sequences([]NodeID{"n2", "n3", "n4"}, 3, func(others []NodeID) {
+			c.Try(func(t *lab.Trial) { labTryCountVotes(t, s.candidate(), others) })
 		})
 	}
-	for _, s := range []labSetup{{voters: 3}, {voters: 5}, {voters: 4}, {voters: 2}, {voters: 1}, {voters: 3, learners: 2}, {voters: 2, learners: 1}, {voters: 3, outside: true}} {
-		s.log = []Term{1}
-		lab.Sequences([]NodeID{"n2", "n3", "n4"}, 3, func(others []NodeID) { try(s, s.candidate, others) })
-	}
+
 	largest := labSetup{log: []Term{1}, voters: MaxMembers}
 	var others []NodeID
 	for _, m := range largest.members().Members[1:] {
 		others = append(others, m.ID)
 	}
-	try(largest, largest.candidate, others)
-	s := labSetup{log: []Term{1}}
-	try(s, func() *Raft {
-		r := s.follower()
-		r.state, r.candidate = PreCandidate, &candidateState{votes: map[NodeID]bool{}}
-		return r
-	}, []NodeID{"n2"})
+	c.Try(func(t *lab.Trial) { labTryCountVotes(t, largest.candidate(), others) })
+
+	c.Try(func(t *lab.Trial) {
+		r := labSetup{log: []Term{1}}.follower()
+		r.state = PreCandidate
+		r.candidate = &candidateState{votes: map[NodeID]bool{}}
+		labTryCountVotes(t, r, []NodeID{"n2"})
+	})
+}
+
+// labTryCountVotes delivers the candidate's own vote and then the votes of others, until the election is over.
+func labTryCountVotes(t *lab.Trial, r *Raft, others []NodeID) {
+	role := r.state
+	all := r.Configuration()
+	labGiven(t, r)
+	for _, from := range append([]NodeID{"n1"}, others...) {
+		isOver := r.state != role
+		canArrive := from == "n1" || all.IsVoter(from)
+		if isOver || !canArrive {
+			return
+		}
+		because := fmt.Sprintf(
+			"Candidates 2: it wins with the votes of a majority: %d of the %d voters, no fewer and no more.",
+			all.Quorum(), all.Voters())
+		switch {
+		case r.candidate.votes[from]:
+			because = "The network may duplicate a reply. Each voter counts once, or a minority could elect a leader."
+		case all.Voters() < len(all.Members):
+			because += " Members that are no voters count neither among the votes nor in the total."
+		}
+
+		step := fmt.Sprintf("The vote of %s arrives: countVote(%[1]q).", from)
+		t.Call(step, func() { r.countVote(from) })
+
+		t.See("role", r.state, because)
+		labSee(t, r, labReasons{
+			"role":  labIgnore,
+			"votes": "Record each vote in r.candidate.votes, so that the next call knows of it.",
+			"log":   "Call r.won() once, and leave the rest to it.",
+		})
+	}
 }

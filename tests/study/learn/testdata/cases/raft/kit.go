@@ -14,19 +14,19 @@ import (
 
 // labSetup describes n1 at the start of a case.
 type labSetup struct {
-	log      []Term // of the entries from index 1 on
-	term     Term   // default: that of the last entry
-	vote     NodeID
-	commit   Index
-	base     Index   // of its log
-	trailing Index   // entries after base that the snapshot covers too
-	voters   int     // default 3
-	learners int     // they follow the voters
+	log      []Term  // the term of each entry, from index 1 on
+	term     Term    // currentTerm; the default is the term of the last entry
+	vote     NodeID  // votedFor
+	commit   Index   // commitIndex
+	base     Index   // a snapshot has replaced the entries up to this index
+	trailing Index   // the number of entries after base that the snapshot covers too
+	voters   int     // the default is 3
+	learners int     // their IDs follow those of the voters
 	outside  bool    // n1 is a learner, and the voters begin with n2
-	changes  []Index // entries that hold a configuration, unless they are the first of a term
+	changes  []Index // the entries that hold a configuration, unless they are the first of a term
 	leaving  bool    // a leader's last entry removes the last member, instead of holding a command
 
-	change func(*Configuration) // what each of changes does; default: it adds a learner
+	change func(*Configuration) // what each of changes does; by default, it adds a learner
 }
 
 type labRand struct{}
@@ -38,7 +38,8 @@ func labID(n int) NodeID { return NodeID(fmt.Sprint("n", n)) }
 func (s labSetup) members() (c Configuration) {
 	first := 1
 	if s.outside {
-		c.Members, first = []Member{{ID: "n1", Role: Learner}}, 2
+		c.Members = []Member{{ID: "n1", Role: Learner}}
+		first = 2
 	}
 	voters := cmp.Or(s.voters, 3)
 	for k := range voters + s.learners {
@@ -91,9 +92,14 @@ const labElapsed = 7
 // follower starts the server. It has applied nothing after its snapshot.
 func (s labSetup) follower() *Raft {
 	entries := s.entries(s.log)
-	disk := Restored{Term: max(s.term, labLast(s.log)), VotedFor: s.vote, Snapshot: labSnapshot(entries[:s.base]), Entries: entries[s.base:]}
-	if s.trailing > 0 { // the first entry on disk becomes the base
-		disk.Snapshot, disk.Entries = labSnapshot(entries[:s.base+s.trailing]), entries[s.base-1:]
+	disk := Restored{
+		Term:     max(s.term, labLast(s.log)),
+		VotedFor: s.vote,
+		Snapshot: labSnapshot(entries[:s.base+s.trailing]),
+		Entries:  entries[s.base:],
+	}
+	if s.trailing > 0 { // The first entry on disk becomes the base.
+		disk.Entries = entries[s.base-1:]
 	}
 	r := New(Config{ID: "n1", Rand: labRand{}, NoPreVote: true, TrailingBytes: -1}, disk)
 	r.setCommitIndex(max(s.commit, r.snapshot.Index))
@@ -106,7 +112,9 @@ func (s labSetup) candidate() *Raft {
 	r := s.follower()
 	r.becomeCandidate(false)
 	r.takeSave()
-	r.effects, r.disk.durableTerm, r.electionElapsed = Effects{}, r.currentTerm, labElapsed
+	r.effects = Effects{}
+	r.disk.durableTerm = r.currentTerm
+	r.electionElapsed = labElapsed
 	return r
 }
 
@@ -115,14 +123,17 @@ func (s labSetup) leader(commands int) *Raft {
 	r := s.candidate()
 	r.becomeLeader()
 	for k := range commands {
-		if c := r.Configuration(); s.leaving && k == commands-1 {
-			labPropose(r, c.without(c.Members[len(c.Members)-1].ID))
+		if s.leaving && k == commands-1 {
+			c := r.Configuration()
+			lastMember := c.Members[len(c.Members)-1]
+			labPropose(r, c.without(lastMember.ID))
 		} else {
 			r.appendAsLeader(EntryCommand, []byte("x=1"))
 		}
 	}
 	r.takeSave()
-	r.effects, r.disk.durableIndex = Effects{}, r.log.lastIndex()
+	r.effects = Effects{}
+	r.disk.durableIndex = r.log.lastIndex()
 	return r
 }
 
@@ -155,17 +166,31 @@ func labPropose(r *Raft, c Configuration) {
 	r.appendConfiguration(c)
 }
 
-// labRequest is an AppendEntries of n2 with the entries after prev, up to last.
-func labRequest(term Term, log []Entry, prev, last, commit Index) AppendEntriesArgs {
-	a := AppendEntriesArgs{Term: term, LeaderID: "n2", PrevLogIndex: prev, Entries: slices.Clone(log[prev:last]), LeaderCommit: commit}
-	if prev > 0 {
-		a.PrevLogTerm = log[prev-1].Term
+// labRequest describes an AppendEntries of n2, which carries the entries after prev, up to last.
+type labRequest struct {
+	term       Term
+	log        []Entry // the sender's whole log
+	prev, last Index
+	commit     Index
+}
+
+func (q labRequest) args() AppendEntriesArgs {
+	a := AppendEntriesArgs{
+		Term:         q.term,
+		LeaderID:     "n2",
+		PrevLogIndex: q.prev,
+		Entries:      slices.Clone(q.log[q.prev:q.last]),
+		LeaderCommit: q.commit,
+	}
+	if q.prev > 0 {
+		a.PrevLogTerm = q.log[q.prev-1].Term
 	}
 	return a
 }
 
 func labRequestText(a AppendEntriesArgs) string {
-	return fmt.Sprintf("PrevLogIndex %d, PrevLogTerm %d, Entries %s, LeaderCommit %d", a.PrevLogIndex, a.PrevLogTerm, labEntries(a.Entries), a.LeaderCommit)
+	return fmt.Sprintf("PrevLogIndex %d, PrevLogTerm %d, Entries %s, LeaderCommit %d",
+		a.PrevLogIndex, a.PrevLogTerm, labEntries(a.Entries), a.LeaderCommit)
 }
 
 // labList formats a list, and abbreviates a long run of consecutive items to its ends.
@@ -241,12 +266,15 @@ func labIf(condition bool, yes, no string) string {
 
 // labGiven describes the server, and explains any concepts from later chapters.
 func labGiven(t *lab.Trial, r *Raft) {
-	t.Given("n1 is a %v with currentTerm %d, votedFor %s, commitIndex %d and the log %s.", r.state, r.currentTerm, labName(r.votedFor), r.commitIndex, labLog(r))
+	t.Given("n1 is a %v with currentTerm %d, votedFor %s, commitIndex %d and the log %s.",
+		r.state, r.currentTerm, labName(r.votedFor), r.commitIndex, labLog(r))
 	if r.log.base > 0 {
-		t.Given("A snapshot (§7) has replaced the entries up to %d: r.log.base is %[1]d, and len(r.log.entries) is %d.", r.log.base, len(r.log.entries))
+		t.Given("A snapshot (§7) has replaced the entries up to %d: r.log.base is %[1]d, and len(r.log.entries) is %d.",
+			r.log.base, len(r.log.entries))
 	}
 	if r.snapshot.Index > r.log.base {
-		t.Given("Its newest snapshot goes further, through index %d: the log keeps some entries that it covers.", r.snapshot.Index)
+		t.Given("Its newest snapshot goes further, through index %d: the log keeps some entries that it covers.",
+			r.snapshot.Index)
 	}
 	if c := r.Configuration(); len(c.Members) != 3 || c.Voters() != 3 {
 		t.Given("The members are %s.", cmp.Or(labMembers(c), "unknown"))
@@ -258,48 +286,73 @@ func labGiven(t *lab.Trial, r *Raft) {
 
 // labLeaving returns the peer whose removal is pending, if any. The leader still replicates to it.
 func labLeaving(r *Raft) NodeID {
-	if r.leader != nil {
-		for _, m := range r.leader.receivers {
-			if _, is := r.Configuration().Member(m.ID); !is {
-				return m.ID
-			}
+	if r.leader == nil {
+		return nobody
+	}
+	for _, m := range r.leader.receivers {
+		if _, isMember := r.Configuration().Member(m.ID); !isMember {
+			return m.ID
 		}
 	}
 	return nobody
 }
 
-// labReasons says why a part of the state must be as in the reference.
+// labReasons says, for each part of the state that labSee names, why it must be as in the reference.
 type labReasons map[string]string
 
-// labSee observes the server's state, except the parts whose reason is "-". It names a field of a later chapter only if
-// why has a reason for the field.
+// labIgnore is the reason for a part of the state that labSee must not compare.
+const labIgnore = "-"
+
+// labDefaultReasons apply where a case gives no reason of its own.
+var labDefaultReasons = labReasons{
+	"election timer": "Reset the election timer only where Figure 2 says so. " +
+		"Each needless reset can delay an election.",
+	"lastApplied": "The caller applies committed entries. " +
+		"If lastApplied moves without that, the state machine misses them.",
+	"r.candidate and r.leader": "Do not assign r.state. " +
+		"The functions that change the role also replace the state that belongs to it.",
+	"bookkeeping": "Change the log only with r.append and r.truncate, " +
+		"and commitIndex only with r.setCommitIndex. They also update what depends on it.",
+}
+
+// labSee observes the server's state. It names a field of a later chapter only if why has a reason for the field.
 func labSee(t *lab.Trial, r *Raft, why labReasons) {
-	see := func(name string, value any, otherwise string) {
-		if why[name] != "-" {
-			t.See(name, value, cmp.Or(why[name], otherwise, "This function must not change that: other rules depend on it."))
+	const mustNotChange = "This function must not change that: other rules depend on it."
+	see := func(name string, value any) {
+		if why[name] != labIgnore {
+			t.See(name, value, cmp.Or(why[name], labDefaultReasons[name], mustNotChange))
 		}
 	}
-	see("currentTerm", r.currentTerm, "")
-	see("votedFor", labName(r.votedFor), "")
-	see("role", r.state, "")
-	see("known leader", labName(r.leaderID), "")
-	see("votes", labVotes(r), "")
-	see("election timer", labIf(r.electionElapsed == 0, "reset", "keeps running"), "Reset the election timer only where Figure 2 says so. Each needless reset can delay an election.")
-	see("log", labLog(r), "")
-	see("commitIndex", r.commitIndex, "")
-	see("lastApplied", r.lastApplied, "The caller applies committed entries. If lastApplied moves without that, the state machine misses them.")
+	see("currentTerm", r.currentTerm)
+	see("votedFor", labName(r.votedFor))
+	see("role", r.state)
+	see("known leader", labName(r.leaderID))
+	see("votes", labVotes(r))
+	see("election timer", labIf(r.electionElapsed == 0, "reset", "keeps running"))
+	see("log", labLog(r))
+	see("commitIndex", r.commitIndex)
+	see("lastApplied", r.lastApplied)
 	if why["durableIndex"] != "" {
-		see("durableIndex", r.disk.durableIndex, "")
+		see("durableIndex", r.disk.durableIndex)
 	}
 	if why["configurations"] != "" {
-		see("configurations", labConfigurations(r), "")
+		see("configurations", labConfigurations(r))
 	}
 	if why["deleted entries"] != "" {
-		see("deleted entries", labIf(r.log.truncateFrom == 0, "none", fmt.Sprintf("from index %d on", r.log.truncateFrom)), "")
+		from := r.log.truncateFrom
+		see("deleted entries", labIf(from == 0, "none", fmt.Sprintf("from index %d on", from)))
 	}
-	fitsRole := (r.leader != nil) == (r.state == Leader) && (r.candidate != nil) == (r.state == Candidate || r.state == PreCandidate)
-	see("r.candidate and r.leader", labIf(fitsRole, "fit the role", "do not fit the role"), "Do not assign r.state. The functions that change the role also replace the state that belongs to it.")
-	see("bookkeeping", labIf(labIsConsistent(r), "is up to date", "is out of date"), labUseHelpers)
+	see("r.candidate and r.leader", labIf(labFitsRole(r), "fit the role", "do not fit the role"))
+	see("bookkeeping", labIf(labIsConsistent(r), "is up to date", "is out of date"))
+}
+
+// labFitsRole reports whether the server has the state of its own role, and of no other role.
+func labFitsRole(r *Raft) bool {
+	isLeader := r.state == Leader
+	isCandidate := r.state == Candidate || r.state == PreCandidate
+	hasLeaderState := r.leader != nil
+	hasCandidateState := r.candidate != nil
+	return hasLeaderState == isLeader && hasCandidateState == isCandidate
 }
 
 // labIsConsistent reports whether the fields derived from the log and commitIndex are up to date. It tolerates a wrong
@@ -330,5 +383,3 @@ func labIsConsistent(r *Raft) bool {
 	}
 	return slices.Equal(inLog, listed) && r.disk.durableIndex < r.log.unsavedFrom
 }
-
-const labUseHelpers = "Change the log only with r.append and r.truncate, and commitIndex only with r.setCommitIndex. They also update what depends on it."

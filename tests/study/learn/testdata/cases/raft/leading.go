@@ -26,9 +26,9 @@ const (
 
 func labResetElectionTimer(c *lab.Cases) {
 	s := labSetup{log: []Term{1, 2}}
-	for _, start := range []func() *Raft{s.follower, s.candidate, func() *Raft { return s.leader(0) }} {
-		c.Try(func(t *lab.Trial) { labTryReset(t, start()) })
-	}
+	c.Try(func(t *lab.Trial) { labTryReset(t, s.follower()) })
+	c.Try(func(t *lab.Trial) { labTryReset(t, s.candidate()) })
+	c.Try(func(t *lab.Trial) { labTryReset(t, s.leader(0)) })
 	c.Try(labTrySameSeed)
 	for _, ticks := range []int{20, 5, 150, 5000} {
 		c.Try(func(t *lab.Trial) { labTryTimeoutBounds(t, ticks, Follower) })
@@ -44,7 +44,13 @@ func labResetElectionTimer(c *lab.Cases) {
 
 // labSeededServer starts a server of a new cluster. Unlike other servers here, it gets random numbers.
 func labSeededServer(id NodeID, seed uint64, electionTicks int) *Raft {
-	cfg := Config{ID: id, Rand: rand.New(rand.NewPCG(seed, 1)), ElectionTicks: electionTicks, HeartbeatTicks: 1, NoPreVote: true}
+	cfg := Config{
+		ID:             id,
+		Rand:           rand.New(rand.NewPCG(seed, 1)),
+		ElectionTicks:  electionTicks,
+		HeartbeatTicks: 1,
+		NoPreVote:      true,
+	}
 	return New(cfg, Restored{Term: 1, Entries: labSetup{}.entries([]Term{1})})
 }
 
@@ -62,42 +68,57 @@ func labTryReset(t *lab.Trial, r *Raft) {
 	labGiven(t, r)
 	t.Given("Its election timer has run for %d ticks.", r.electionElapsed)
 	t.Call("resetElectionTimer()", r.resetElectionTimer)
-	t.See("electionElapsed", r.electionElapsed, "A reset starts the count again at 0. Otherwise the timer expires although the leader's heartbeats arrive.")
+	t.See("electionElapsed", r.electionElapsed,
+		"A reset starts the count again at 0. Otherwise the timer expires although the leader's heartbeats arrive.")
 	labSee(t, r, nil)
 }
 
 func labTryResetOfDoubledTimeout(t *lab.Trial) {
-	r := labSeededServer("n1", 1, 20)
-	r.electionElapsed, r.electionTimeout = labElapsed, 60
-	t.Given("r.cfg.ElectionTicks is 20. After a failed election, a caller has doubled n1's timeout to 60.")
+	const ticks = 20
+	r := labSeededServer("n1", 1, ticks)
+	r.electionElapsed = labElapsed
+	r.electionTimeout = 60
+	t.Given("r.cfg.ElectionTicks is %d. After a failed election, a caller has doubled n1's timeout to %d.",
+		ticks, r.electionTimeout)
+
 	t.Call("n1 now hears from a leader: resetElectionTimer().", r.resetElectionTimer)
-	t.Allow("timeout", r.electionTimeout, r.electionTimeout >= 20 && r.electionTimeout <= 40,
+
+	isInRange := r.electionTimeout >= ticks && r.electionTimeout <= 2*ticks
+	t.Allow("timeout", r.electionTimeout, isInRange,
 		"After each reset, the timeout is between r.cfg.ElectionTicks and twice that, whatever it was before.")
 }
 
 func labTrySameSeed(t *lab.Trial) {
 	var first, second []int
-	t.Call("A server resets its timer many times. The run is then repeated, with the same numbers from r.cfg.Rand.", func() {
+	const step = "A server resets its timer many times. " +
+		"The run is then repeated, with the same numbers from r.cfg.Rand."
+	t.Call(step, func() {
 		first = labTimeouts(labSeededServer("n1", 1, 20))
 		second = labTimeouts(labSeededServer("n1", 1, 20))
 	})
 	t.See("timeouts", labIf(slices.Equal(first, second), "are the same in both runs", "differ between the runs"),
-		"Use only r.cfg.Rand, and neither package rand nor a clock. The simulator can then repeat a run that has failed.")
+		"Use only r.cfg.Rand, and neither package rand nor a clock. "+
+			"The simulator can then repeat a run that has failed.")
 }
 
 func labTryTimeoutBounds(t *lab.Trial, ticks int, state State) {
-	var timeouts []int
 	t.Given("r.cfg.ElectionTicks is %d.", ticks)
-	t.Call(fmt.Sprintf("n1 is a %v, and resets its timer %d times.", state, labResets), func() {
+
+	var timeouts []int
+	step := fmt.Sprintf("n1 is a %v, and resets its timer %d times.", state, labResets)
+	t.Call(step, func() {
 		r := labSeededServer("n1", 1, ticks)
 		r.state = state
 		timeouts = labTimeouts(r)
 	})
+
 	shortest, longest := slices.Min(timeouts), slices.Max(timeouts)
 	t.Allow("shortest timeout", shortest, shortest >= ticks,
-		"A timeout is at least r.cfg.ElectionTicks. A shorter one can expire between two heartbeats, and depose a healthy leader (§5.6).")
+		"A timeout is at least r.cfg.ElectionTicks. "+
+			"A shorter one can expire between two heartbeats, and depose a healthy leader (§5.6).")
 	t.Allow("longest timeout", longest, longest <= 2*ticks,
-		"A timeout is at most twice r.cfg.ElectionTicks. After a leader fails, the cluster serves nobody until a timer expires.")
+		"A timeout is at most twice r.cfg.ElectionTicks. "+
+			"After a leader fails, the cluster serves nobody until a timer expires.")
 }
 
 // labTrySplitVotes lets two servers retry an election. A retry splits again if both time out in the
@@ -105,9 +126,14 @@ func labTryTimeoutBounds(t *lab.Trial, ticks int, state State) {
 func labTrySplitVotes(t *lab.Trial, ticks int, state State) {
 	t.Given("r.cfg.ElectionTicks is %d. n3 is down, so n1 and n2 each need the other's vote.", ticks)
 	t.Given("Both time out in the same tick. Each votes for itself and refuses the other: a split vote.")
-	ties, distinct := 0, map[int]bool{}
-	t.Call(fmt.Sprintf("As %vs, both reset their timers for the next election. This situation occurs %d times.", state, labResets), func() {
-		n1, n2 := labSeededServer("n1", 1, ticks), labSeededServer("n2", 2, ticks)
+
+	ties := 0
+	distinct := map[int]bool{} // n1's timeouts
+	step := fmt.Sprintf("As %vs, both reset their timers for the next election. This situation occurs %d times.",
+		state, labResets)
+	t.Call(step, func() {
+		n1 := labSeededServer("n1", 1, ticks)
+		n2 := labSeededServer("n2", 2, ticks)
 		for range labResets {
 			for _, r := range []*Raft{n1, n2} {
 				r.state = state
@@ -120,14 +146,19 @@ func labTrySplitVotes(t *lab.Trial, ticks int, state State) {
 			}
 		}
 	})
-	because := "The timeouts are too often equal, so the vote splits again and again. Spread them over more of the allowed range (§5.2)."
+
+	because := "The timeouts are too often equal, so the vote splits again and again. " +
+		"Spread them over more of the allowed range (§5.2)."
 	if ties == labResets {
-		because = "Both servers always get the same timeout, so they become candidates together in every term. These split votes are endless, and no leader is ever elected. Choose each timeout at random (§5.2)."
+		because = "Both servers always get the same timeout, so they become candidates together in every term. " +
+			"These split votes are endless, and no leader is ever elected. Choose each timeout at random (§5.2)."
 	}
 	t.Allow("the vote splits again", fmt.Sprintf("%d times of %d", ties, labResets), ties <= labMaxTies, because)
 	if ties <= labMaxTies {
-		t.Allow("n1's timeout", labIf(len(distinct) > 1, "varies", "never changes"), len(distinct) > 1,
-			"Two servers may happen to get the same timeout. If they keep it, their split votes are endless. Choose a new random timeout for each election (§5.2).")
+		varies := len(distinct) > 1
+		t.Allow("n1's timeout", labIf(varies, "varies", "never changes"), varies,
+			"Two servers may happen to get the same timeout. If they keep it, their split votes are endless. "+
+				"Choose a new random timeout for each election (§5.2).")
 	}
 }
 
@@ -169,31 +200,42 @@ func labTryStartLeading(t *lab.Trial, r *Raft) {
 		peers = append(peers, m.ID)
 	}
 	slices.Sort(peers)
-	t.See("peers", peers, labIf(slices.Contains(peers, r.cfg.ID),
-		"The members include the leader, which is not its own peer: it would send requests to itself.",
-		"Add each other member once, with r.addPeer. A member that does not vote needs the log too."))
-	t.See("log", labLog(r), "A leader may commit only an entry of its own term by counting (§5.4.2). So it appends one no-op at once (§8). Otherwise it could not commit its log, or learn what is committed, until a client writes.")
+	because := "Add each other member once, with r.addPeer. A member that does not vote needs the log too."
+	if slices.Contains(peers, r.cfg.ID) {
+		because = "The members include the leader, which is not its own peer: it would send requests to itself."
+	}
+	t.See("peers", peers, because)
+	t.See("log", labLog(r),
+		"A leader may commit only an entry of its own term by counting (§5.4.2). "+
+			"So it appends one no-op at once (§8). "+
+			"Otherwise it could not commit its log, or learn what is committed, until a client writes.")
 	if r.log.lastIndex() > last {
 		isNoop := r.log.entry(last+1).Kind == EntryNoop
-		t.See("new entry", labIf(isNoop, "is a no-op", "is not a no-op"), "The entry must have the kind EntryNoop, so that it is not given to the state machine.")
+		t.See("new entry", labIf(isNoop, "is a no-op", "is not a no-op"),
+			"The entry must have the kind EntryNoop, so that it is not given to the state machine.")
 	}
 	for _, id := range peers {
 		labSeeNewPeer(t, r, id, last)
 	}
-	t.See("heartbeats to", labHeartbeatReceivers(r), "Leaders 1: upon election, send a heartbeat to each server, so that none starts another election. r.HeartbeatTimeout() reaches only the peers that have been added.")
+	t.See("heartbeats to", labHeartbeatReceivers(r),
+		"Leaders 1: upon election, send a heartbeat to each server, so that none starts another election. "+
+			"r.HeartbeatTimeout() reaches only the peers that have been added.")
 	if r.log.lastIndex() != last+1 {
 		return // Further differences would only follow from the wrong log.
 	}
 	labSee(t, r, labReasons{
-		"election timer": "-", // It does not run on a leader.
-		"commitIndex":    "Winning an election commits nothing. The leader's last entries may be on no other server, and a later leader may overwrite them.",
+		"election timer": labIgnore, // It does not run on a leader.
+		"commitIndex": "Winning an election commits nothing. " +
+			"The leader's last entries may be on no other server, and a later leader may overwrite them.",
 	})
 }
 
 // labSeeNewPeer observes a peer's progress. last is where the log ended when the leader won.
 func labSeeNewPeer(t *lab.Trial, r *Raft, id NodeID, last Index) {
 	p := r.leader.peers[id]
-	t.See("matchIndex of "+string(id), p.matchIndex, "matchIndex starts at 0 (Figure 2): the leader does not know yet what the peer has stored. With a guess, it could commit an entry that no majority has.")
+	t.See("matchIndex of "+string(id), p.matchIndex,
+		"matchIndex starts at 0 (Figure 2): the leader does not know yet what the peer has stored. "+
+			"With a guess, it could commit an entry that no majority has.")
 
 	next := p.nextIndex
 	for _, call := range r.effects.Send { // A solution may already have sent the first entries.
@@ -201,18 +243,26 @@ func labSeeNewPeer(t *lab.Trial, r *Raft, id NodeID, last Index) {
 			next = min(next, call.AppendEntries.PrevLogIndex+1)
 		}
 	}
-	because := "nextIndex starts just after the log with which the leader was elected (Figure 2). Most followers have that log, so a lower start would send them entries, or even a snapshot, that they do not need."
+	because := "nextIndex starts just after the log with which the leader was elected (Figure 2). " +
+		"Most followers have that log, so a lower start would send them entries, or even a snapshot, " +
+		"that they do not need."
 	if next > last+1 {
-		because = "nextIndex is beyond the no-op, so the no-op is not sent, and nothing is committed until a client writes. nextIndex starts just after the log with which the leader was elected."
+		because = "nextIndex is beyond the no-op, so the no-op is not sent, " +
+			"and nothing is committed until a client writes. " +
+			"nextIndex starts just after the log with which the leader was elected."
 	}
 	t.See("nextIndex of "+string(id), next, because)
 
 	isShared := false
 	for other, q := range r.leader.peers {
-		isShared = isShared || other != id && q == p
+		if other != id && q == p {
+			isShared = true
+		}
 	}
-	t.See("progress of "+string(id), labIf(isShared, "is shared with another peer", "is its own"), "Each peer needs its own *progress. With a shared one, the reply of one follower would count for all of them.")
-	t.See("origin of the progress of "+string(id), labIf(p.epoch == 0, "is a literal", "is r.newProgress"), "Make each progress with r.newProgress, which also sets up flow control.")
+	t.See("progress of "+string(id), labIf(isShared, "is shared with another peer", "is its own"),
+		"Each peer needs its own *progress. With a shared one, the reply of one follower would count for all of them.")
+	t.See("origin of the progress of "+string(id), labIf(p.epoch == 0, "is a literal", "is r.newProgress"),
+		"Make each progress with r.newProgress, which also sets up flow control.")
 }
 
 func labHeartbeatReceivers(r *Raft) (ids []NodeID) {
@@ -228,36 +278,54 @@ func labHeartbeatReceivers(r *Raft) (ids []NodeID) {
 // --- buildAppendEntries ---
 
 func labBuildAppendEntries(c *lab.Cases) {
-	each := func(s labSetup, commands int, commit Index, limits ...int) {
-		last := Index(len(s.log) + 1 + commands)
-		for _, maxBytes := range limits {
-			for next := last; next > max(s.base, 1); next-- {
+	const size = entryOverhead + len("x=1") // of each command that labSetup.leader appends
+	log := []Term{1, 2, 2}
+	for _, s := range []struct {
+		before   labSetup // n1 before its election
+		commands int      // after its no-op
+		commit   Index    // how far it has committed as the leader
+		limits   []int    // the values of maxBytes
+	}{
+		{before: labSetup{log: []Term{1}}, commands: 1, limits: []int{maxBatchBytes}},
+		{before: labSetup{log: log, commit: 2}, commands: 2, limits: []int{maxBatchBytes}},
+		{before: labSetup{log: []Term{1, 2, 4}, term: 5}, commands: 2, commit: 5, limits: []int{maxBatchBytes}},
+		{
+			before:   labSetup{log: log, commit: 2},
+			commands: 3,
+			limits:   []int{3*size - 1, 2 * size, 2*size - 1, size, size - 1, 0},
+		},
+		{before: labSetup{log: log, base: 2}, commands: 2, limits: []int{maxBatchBytes, 2 * size, 0}},
+		{before: labSetup{log: log, base: 3}, commands: 2, commit: 5, limits: []int{maxBatchBytes, 2 * size, 0}},
+	} {
+		last := Index(len(s.before.log) + 1 + s.commands)
+		for _, maxBytes := range s.limits {
+			for next := last; next > max(s.before.base, 1); next-- {
 				c.Try(func(t *lab.Trial) {
-					r := s.leader(commands)
-					labCommit(r, max(commit, r.commitIndex))
+					r := s.before.leader(s.commands)
+					labCommit(r, max(s.commit, r.commitIndex))
 					labGiven(t, r)
 					labTryBuild(t, r, next, maxBytes)
 				})
 			}
 		}
 	}
-	log := []Term{1, 2, 2}
-	each(labSetup{log: []Term{1}}, 1, 0, maxBatchBytes)
-	each(labSetup{log: log, commit: 2}, 2, 0, maxBatchBytes)
-	each(labSetup{log: []Term{1, 2, 4}, term: 5}, 2, 5, maxBatchBytes)
-	each(labSetup{log: log, commit: 2}, 3, 0, 200, 134, 133, 67, 66, 0) // "x=1" takes 67 bytes.
-	each(labSetup{log: log, base: 2}, 2, 0, maxBatchBytes, 134, 0)
-	each(labSetup{log: log, base: 3}, 2, 5, maxBatchBytes, 134, 0)
 	c.Try(func(t *lab.Trial) { // A new member's log is empty.
 		r := labSetup{log: log, learners: 1}.leader(0)
 		labGiven(t, r)
 		labTryBuild(t, r, 1, maxBatchBytes)
 	})
 
-	for _, sizes := range [][]int{{10, 2000, 10, 10}, {2 * maxBatchBytes, 10}, slices.Repeat([]int{500}, 2000)} {
+	for _, sizes := range [][]int{
+		{10, 2000, 10, 10},
+		{2 * maxBatchBytes, 10},
+		slices.Repeat([]int{500}, 2000),
+	} {
 		for _, maxBytes := range []int{1000, maxBatchBytes} {
 			for _, next := range []Index{3, 4} {
-				c.Try(func(t *lab.Trial) { labTryBuild(t, labLeaderWithCommands(t, sizes), next, maxBytes) })
+				c.Try(func(t *lab.Trial) {
+					r := labLeaderWithCommands(t, sizes)
+					labTryBuild(t, r, next, maxBytes)
+				})
 			}
 		}
 	}
@@ -289,24 +357,45 @@ func labTryBuild(t *lab.Trial, r *Raft, next Index, maxBytes int) {
 	if sizeOf(unsent) > maxBytes {
 		t.Given("From index %d on, the sizes of the entries are %s.", next, labSizes(unsent))
 	}
-	var a AppendEntriesArgs
-	t.Call(fmt.Sprintf("A follower has nextIndex %d: buildAppendEntries(%[1]d, %d).", next, maxBytes), func() { a = r.buildAppendEntries(next, maxBytes) })
 
-	t.See("Term", a.Term, "Term is the leader's currentTerm, whatever the terms of the entries. Followers use it to tell the current leader from a deposed one.")
+	var a AppendEntriesArgs
+	step := fmt.Sprintf("A follower has nextIndex %d: buildAppendEntries(%[1]d, %d).", next, maxBytes)
+	t.Call(step, func() { a = r.buildAppendEntries(next, maxBytes) })
+
+	t.See("Term", a.Term,
+		"Term is the leader's currentTerm, whatever the terms of the entries. "+
+			"Followers use it to tell the current leader from a deposed one.")
 	t.See("LeaderID", labName(a.LeaderID), "LeaderID is r.cfg.ID. Followers need it to redirect clients.")
-	t.See("PrevLogIndex", a.PrevLogIndex, "PrevLogIndex is the index just before nextIndex, wherever the leader's log ends. The follower checks that its log matches up to there.")
-	t.See("PrevLogTerm", a.PrevLogTerm, "PrevLogTerm is the term of the entry at PrevLogIndex, which may be older than the leader and than the entries that follow. With another term, the consistency check rejects a matching log, or accepts a different one.")
-	because := "The entries begin at nextIndex, and follow the log without a gap. Each keeps the term in which it was created, as index and term identify it in every log (§5.3)."
+	t.See("PrevLogIndex", a.PrevLogIndex,
+		"PrevLogIndex is the index just before nextIndex, wherever the leader's log ends. "+
+			"The follower checks that its log matches up to there.")
+	t.See("PrevLogTerm", a.PrevLogTerm,
+		"PrevLogTerm is the term of the entry at PrevLogIndex, "+
+			"which may be older than the leader and than the entries that follow. "+
+			"With another term, the consistency check rejects a matching log, or accepts a different one.")
+
+	because := "The entries begin at nextIndex, and follow the log without a gap. " +
+		"Each keeps the term in which it was created, as index and term identify it in every log (§5.3)."
 	if len(a.Entries) == 0 {
-		because = "A request carries at least one entry, even if that entry exceeds maxBytes. Otherwise the follower would never get past it."
+		because = "A request carries at least one entry, even if that entry exceeds maxBytes. " +
+			"Otherwise the follower would never get past it."
 	}
-	t.Allow("Entries", labEntries(a.Entries), len(a.Entries) > 0 && labIsPrefix(a.Entries, unsent), because)
-	t.Allow("size of the entries", sizeOf(a.Entries), len(a.Entries) <= 1 || sizeOf(a.Entries) <= maxBytes,
-		"Several entries must fit into maxBytes together, as measured by e.size(). A request that is too large for the link times out on every retry.")
-	t.See("LeaderCommit", a.LeaderCommit, "LeaderCommit is the leader's commitIndex. With more, followers would apply entries that can still be overwritten. With less, they would not learn how far the cluster has committed.")
-	t.Allow("leader's log", labEntries(r.log.entries), len(log) == len(r.log.entries) && labIsPrefix(log, r.log.entries),
-		"A leader never changes its entries (Leader Append-Only). r.log.between returns a part of the log itself, not a copy.")
-	labSee(t, r, labReasons{"log": "-"})
+	followsLog := len(a.Entries) > 0 && labIsPrefix(a.Entries, unsent)
+	t.Allow("Entries", labEntries(a.Entries), followsLog, because)
+	fits := len(a.Entries) <= 1 || sizeOf(a.Entries) <= maxBytes
+	t.Allow("size of the entries", sizeOf(a.Entries), fits,
+		"Several entries must fit into maxBytes together, as measured by e.size(). "+
+			"A request that is too large for the link times out on every retry.")
+	t.See("LeaderCommit", a.LeaderCommit,
+		"LeaderCommit is the leader's commitIndex. "+
+			"With more, followers would apply entries that can still be overwritten. "+
+			"With less, they would not learn how far the cluster has committed.")
+
+	isUnchanged := len(log) == len(r.log.entries) && labIsPrefix(log, r.log.entries)
+	t.Allow("leader's log", labEntries(r.log.entries), isUnchanged,
+		"A leader never changes its entries (Leader Append-Only). "+
+			"r.log.between returns a part of the log itself, not a copy.")
+	labSee(t, r, labReasons{"log": labIgnore})
 }
 
 // labIsPrefix reports whether all begins with these entries, including their kinds and their data.

@@ -8,6 +8,7 @@ package raft
 
 import "slices"
 
+// labLast returns the term of a log's last entry, or 0 for an empty log.
 func labLast(log []Term) Term {
 	if len(log) == 0 {
 		return 0
@@ -33,7 +34,9 @@ func labLogsUpTo(longest int, lastTerm Term) [][]Term {
 const labMany = 5000
 
 // labLongLog returns a log whose first entry is followed by labMany entries of one term.
-func labLongLog(term Term) []Term { return append([]Term{1}, slices.Repeat([]Term{term}, labMany)...) }
+func labLongLog(term Term) []Term {
+	return append([]Term{1}, slices.Repeat([]Term{term}, labMany)...)
+}
 
 // labServers calls f with small logs: uncommitted, committed, and finally partly compacted.
 func labServers(longest int, f func(labSetup)) {
@@ -97,7 +100,7 @@ func labIsNoop(log []Term, i Index) bool { return i > 1 && log[i-1] != log[i-2] 
 type labPair struct {
 	follower, leader []Term
 	common           Index
-	term             Term  // the lowest that the leader can have
+	term             Term  // the lowest term that the leader can have
 	commit           Index // the highest index of its log that the leader can have committed
 }
 

@@ -14,6 +14,8 @@ func init() {
 	lab.Register("majorityHas", labMajorityHas)
 }
 
+// --- conflict ---
+
 func labConflict(c *lab.Cases) {
 	labServers(5, func(s labSetup) {
 		s.term = 4
@@ -26,74 +28,113 @@ func labConflict(c *lab.Cases) {
 
 func labTryConflict(t *lab.Trial, s labSetup, prev Index) {
 	r := s.follower()
-	expected, isShort := r.conflict(prev), prev > r.log.lastIndex()
+	expected := r.conflict(prev) // Outside t.Call, the reference runs.
+	isShort := prev > r.log.lastIndex()
+	whyTerm := "ConflictTerm is the term of this log's own entry at prev."
+	whyIndex := "ConflictIndex is the first index at which this log stores the conflicting term, " +
+		"so that the leader can skip that whole term."
+	if isShort {
+		whyTerm = "The log has no entry at prev, so there is no conflicting term: 0."
+		whyIndex = "The log is too short. " +
+			"ConflictIndex is the index after its last entry: the first that the leader must send."
+	}
 	labGiven(t, r)
+
 	var rep AppendEntriesReply
-	t.Call(fmt.Sprintf("It rejects a request with PrevLogIndex %d: conflict(%[1]d).", prev), func() { rep = r.conflict(prev) })
+	step := fmt.Sprintf("It rejects a request with PrevLogIndex %d: conflict(%[1]d).", prev)
+	t.Call(step, func() { rep = r.conflict(prev) })
+
 	t.See("Success", rep.Success, "This reply is a rejection.")
 	t.See("Term", rep.Term, "Every reply carries currentTerm, so that the leader can update itself.")
-	t.See("ConflictTerm", rep.ConflictTerm, labIf(isShort, "The log has no entry at prev, so there is no conflicting term: 0.", "ConflictTerm is the term of this log's own entry at prev."))
-	atBase := !isShort && s.base > 0 && rep.ConflictIndex == s.base && r.log.baseTerm == expected.ConflictTerm
-	t.Allow("ConflictIndex", rep.ConflictIndex, rep.ConflictIndex == expected.ConflictIndex || atBase, labIf(isShort,
-		"The log is too short. ConflictIndex is the index after its last entry: the first that the leader must send.",
-		"ConflictIndex is the first index at which this log stores the conflicting term, so that the leader can skip that whole term."))
+	t.See("ConflictTerm", rep.ConflictTerm, whyTerm)
+	// If the conflicting term reaches back into the snapshot, a solution may name the base too.
+	mayNameBase := !isShort && s.base > 0 && r.log.baseTerm == expected.ConflictTerm
+	isRight := rep.ConflictIndex == expected.ConflictIndex || (mayNameBase && rep.ConflictIndex == s.base)
+	t.Allow("ConflictIndex", rep.ConflictIndex, isRight, whyIndex)
 	labSee(t, r, nil)
 }
 
-func labBacktrack(c *lab.Cases) {
-	rejections := func(longest int, f func(pair labPair, prev Index)) {
-		for _, pair := range labPairs(longest) {
-			for prev := pair.common + 1; int(prev) <= len(pair.leader); prev++ {
-				f(pair, prev)
-			}
+// --- backtrack ---
+
+// labRejection describes a request that n2 has rejected, and the leader at the time when the rejection arrives.
+type labRejection struct {
+	logs  labPair
+	prev  Index // the request's PrevLogIndex
+	match Index // n2's matchIndex
+	base  Index // of the leader's log
+}
+
+// labRejections calls f with each pair of logs up to a length, and each PrevLogIndex that its follower rejects.
+func labRejections(longest int, f func(logs labPair, prev Index)) {
+	for _, logs := range labPairs(longest) {
+		for prev := logs.common + 1; int(prev) <= len(logs.leader); prev++ {
+			f(logs, prev)
 		}
 	}
-	try := func(pair labPair, base, prev, match Index) {
-		c.Try(func(t *lab.Trial) { labTryBacktrack(t, pair, base, prev, match) })
+}
+
+func labBacktrack(c *lab.Cases) {
+	try := func(rejection labRejection) {
+		c.Try(func(t *lab.Trial) { labTryBacktrack(t, rejection) })
 	}
-	rejections(4, func(pair labPair, prev Index) {
-		try(pair, 0, prev, 0)
-		try(pair, 0, prev, pair.common)
+	labRejections(4, func(logs labPair, prev Index) {
+		try(labRejection{logs: logs, prev: prev})
+		try(labRejection{logs: logs, prev: prev, match: logs.common})
 	})
-	rejections(3, func(pair labPair, prev Index) {
-		try(pair, 0, prev, prev-1)
-		try(pair, 0, prev, prev)
-		try(pair, 0, prev, prev+1)
+	// n2 may have acknowledged more since it rejected the request.
+	labRejections(3, func(logs labPair, prev Index) {
+		try(labRejection{logs: logs, prev: prev, match: prev - 1})
+		try(labRejection{logs: logs, prev: prev, match: prev})
+		try(labRejection{logs: logs, prev: prev, match: prev + 1})
 	})
-	rejections(3, func(pair labPair, prev Index) {
-		try(pair, prev-1, prev, 0)
-		try(pair, prev, prev, 0)
-		try(pair, Index(len(pair.leader)), prev, 0)
+	// The leader has taken a snapshot.
+	labRejections(3, func(logs labPair, prev Index) {
+		try(labRejection{logs: logs, prev: prev, base: prev - 1})
+		try(labRejection{logs: logs, prev: prev, base: prev})
+		try(labRejection{logs: logs, prev: prev, base: Index(len(logs.leader))})
 	})
 }
 
-func labTryBacktrack(t *lab.Trial, pair labPair, base, prev, match Index) {
-	s := labSetup{log: pair.leader, term: labLast(pair.follower), base: base}
+func labTryBacktrack(t *lab.Trial, rejection labRejection) {
+	logs, prev, match := rejection.logs, rejection.prev, rejection.match
+	s := labSetup{log: logs.leader, term: labLast(logs.follower), base: rejection.base}
 	r := s.leader(1)
 	last := r.log.lastIndex()
-	if base > 0 { // The leader has committed its log with n3, and then taken the snapshot.
+	if s.base > 0 { // The leader has committed its log with n3, and then taken the snapshot.
 		r.matched(r.leader.peers["n3"], last)
 	}
 	p := r.leader.peers["n2"]
-	p.matchIndex, p.nextIndex = match, prev+2
+	p.matchIndex = match
+	p.nextIndex = prev + 2
 	if match > 0 { // Once the logs match, the leader sends all that it has.
 		p.nextIndex = last + 1
 	}
 	r.advanceCommitIndex()
-	a := labRequest(r.currentTerm, s.entries(append(slices.Clone(pair.leader), r.currentTerm)), prev, prev+1, 0)
+
+	withNoop := append(slices.Clone(logs.leader), r.currentTerm)
+	a := labRequest{term: r.currentTerm, log: s.entries(withNoop), prev: prev, last: prev + 1}.args()
 	a.LeaderID = "n1"
-	follower := labSetup{log: pair.follower, term: r.currentTerm}.follower()
+	follower := labSetup{log: logs.follower, term: r.currentTerm}.follower()
 	rep := follower.conflict(prev)
 	labGiven(t, r)
-	t.Given("n2 had the log %s when it rejected a request with PrevLogIndex %d. For n2, matchIndex is now %d and nextIndex %d.", labLog(follower), prev, match, p.nextIndex)
+	t.Given("n2 had the log %s when it rejected a request with PrevLogIndex %d. "+
+		"For n2, matchIndex is now %d and nextIndex %d.",
+		labLog(follower), prev, match, p.nextIndex)
+
 	var next Index
-	t.Call(fmt.Sprintf("The rejection arrives: ConflictTerm %d, ConflictIndex %d.", rep.ConflictTerm, rep.ConflictIndex), func() { next = r.backtrack(p, a, rep) })
+	step := fmt.Sprintf("The rejection arrives: ConflictTerm %d, ConflictIndex %d.",
+		rep.ConflictTerm, rep.ConflictIndex)
+	t.Call(step, func() { next = r.backtrack(p, a, rep) })
+
 	highest := prev
-	because := "The next request must begin before the rejected one, at a.PrevLogIndex at most, or it is rejected again forever. p.nextIndex is no guide: it moved on when the request was sent."
+	because := "The next request must begin before the rejected one, at a.PrevLogIndex at most, " +
+		"or it is rejected again forever. p.nextIndex is no guide: it moved on when the request was sent."
 	switch {
 	case match >= prev:
 		highest = last
-		because = "Figure 2 taken literally fails here: this rejection is stale, as n2 has acknowledged more since. Continue after matchIndex, but within the log: the requests in flight are abandoned, so only a retry can raise matchIndex."
+		because = "Figure 2 taken literally fails here: this rejection is stale, as n2 has acknowledged more since. " +
+			"Continue after matchIndex, but within the log: " +
+			"the requests in flight are abandoned, so only a retry can raise matchIndex."
 	case next <= match:
 		because = "nextIndex must stay above matchIndex: n2 has acknowledged those entries, and index 0 does not exist."
 	}
@@ -102,80 +143,130 @@ func labTryBacktrack(t *lab.Trial, pair labPair, base, prev, match Index) {
 	labSee(t, r, nil)
 }
 
+// --- progressOf ---
+
+// labReply describes a reply to n1, which has won term 4.
+type labReply struct {
+	from    NodeID
+	called  Term        // the term of the request
+	before  func(*Raft) // what happens before the reply arrives; may be nil
+	note    string      // tells the student what labGiven does not show; may be empty
+	because string
+}
+
 func labProgressOf(c *lab.Cases) {
-	try := func(peer NodeID, called Term, event string, happen func(*Raft), because string) {
-		c.Try(func(t *lab.Trial) {
-			r := labSetup{log: []Term{1, 2, 3}}.leader(0)
-			happen(r)
-			labGiven(t, r)
-			if event != "" {
-				t.Given("%s", event)
-			}
-			var p *progress
-			t.Call(fmt.Sprintf("%s replies to a request that n1 sent in term %d: progressOf(%[1]q, %[2]d).", peer, called), func() { p = r.progressOf(peer, called) })
-			is := labIf(p == nil, "nil", "a progress that the leader does not keep")
-			if p != nil && r.leader != nil && p == r.leader.peers[peer] {
-				is = "the progress of " + string(peer)
-			}
-			t.See("returns", is, because)
-			labSee(t, r, nil)
-		})
+	try := func(reply labReply) {
+		c.Try(func(t *lab.Trial) { labTryProgressOf(t, reply) })
 	}
-	nothing := func(*Raft) {}
-	const current = "The request is of this leadership, so the reply counts. Return the pointer in r.leader.peers: the caller updates it."
-	const stale = "The request is of an earlier term. Other leaders may have overwritten those entries since, so the reply says nothing about the present log."
+
+	const current = "The request is of this leadership, so the reply counts. " +
+		"Return the pointer in r.leader.peers: the caller updates it."
+	try(labReply{from: "n2", called: 4, because: current})
+	try(labReply{
+		from: "n3", called: 4,
+		before:  func(r *Raft) { labCommit(r, 4) },
+		note:    "n3 has acknowledged index 4 before.",
+		because: current,
+	})
+
+	const stale = "The request is of an earlier term. " +
+		"Other leaders may have overwritten those entries since, so the reply says nothing about the present log."
+	try(labReply{from: "n2", called: 2, note: "It also led term 2.", because: stale})
+	try(labReply{from: "n2", called: 3, note: "It also led term 3.", because: stale})
+
 	const deposed = "Only a leader keeps nextIndex and matchIndex. A leader may step down even within its term."
-	try("n2", 4, "", nothing, current)
-	try("n3", 4, "n3 has acknowledged index 4 before.", func(r *Raft) { labCommit(r, 4) }, current)
-	try("n2", 2, "It also led term 2.", nothing, stale)
-	try("n2", 3, "It also led term 3.", nothing, stale)
-	try("n2", 4, "It led term 4.", func(r *Raft) { r.observeTerm(5) }, deposed)
-	try("n2", 4, "It led term 4.", func(r *Raft) { r.becomeFollower(nobody) }, deposed)
-	try("n2", 4, "It led term 4.", func(r *Raft) {
+	learnOfTerm5 := func(r *Raft) { r.observeTerm(5) }
+	stepDown := func(r *Raft) { r.becomeFollower(nobody) }
+	campaignAgain := func(r *Raft) {
 		r.becomeFollower(nobody)
 		r.becomeCandidate(false)
-	}, deposed)
-	try("n4", 4, "n4 is no longer in r.leader.peers.", nothing, "The leader keeps nothing about a server that has left the cluster.")
-	try("n2", 4, "lostEntries is set for n2.", func(r *Raft) { r.leader.peers["n2"].lostEntries = true }, "A peer with lostEntries has forgotten what it acknowledged, so its replies no longer count.")
+	}
+	for _, event := range []func(*Raft){learnOfTerm5, stepDown, campaignAgain} {
+		try(labReply{from: "n2", called: 4, before: event, note: "It led term 4.", because: deposed})
+	}
+
+	try(labReply{
+		from: "n4", called: 4,
+		note:    "n4 is no longer in r.leader.peers.",
+		because: "The leader keeps nothing about a server that has left the cluster.",
+	})
+	try(labReply{
+		from: "n2", called: 4,
+		before:  func(r *Raft) { r.leader.peers["n2"].lostEntries = true },
+		note:    "lostEntries is set for n2.",
+		because: "A peer with lostEntries has forgotten what it acknowledged, so its replies no longer count.",
+	})
 
 	// The remaining cases use concepts of later chapters. They fail only a solution that ignores too many replies.
-	const anyPeer = "The reply of every peer in r.leader.peers counts, whatever its role and state, unless lostEntries is set. Otherwise replication to it stops."
-	change := func(c Configuration) func(*Raft) { return func(r *Raft) { labPropose(r, c) } }
+	const anyPeer = "The reply of every peer in r.leader.peers counts, whatever its role and state, " +
+		"unless lostEntries is set. Otherwise replication to it stops."
 	three := labSetup{}.members()
-	try("n4", 4, "", change(three.with(Member{ID: "n4"})), anyPeer)
-	try("n3", 4, "", change(three.without("n3")), anyPeer)
-	try("n2", 4, "", change(three.without("n1")), "A leader that removes itself leads until that entry is committed, which takes these replies.")
-	try("n2", 4, "n2 is receiving a snapshot.", func(r *Raft) {
+	addLearner := func(r *Raft) { labPropose(r, three.with(Member{ID: "n4"})) }
+	removeFollower := func(r *Raft) { labPropose(r, three.without("n3")) }
+	removeLeader := func(r *Raft) { labPropose(r, three.without("n1")) }
+	sendSnapshot := func(r *Raft) {
 		r.matched(r.leader.peers["n3"], 4)
 		r.advanceCommitIndex()
 		r.takeApply()
 		s, _, _ := r.NextSnapshot()
 		r.Compact(s)
 		r.startSnapshot(r.leader.peers["n2"])
-	}, anyPeer)
-	try("n2", 4, "Sending to n2 is paused.", func(r *Raft) { r.leader.peers["n2"].flow.paused = true }, anyPeer)
-	try("n2", 4, "r.leader.transfer is set.", func(r *Raft) { r.leader.transfer = &transfer{to: "n2"} }, "During a leadership transfer the server still leads, and needs the replies to bring the target up to date.")
+	}
+	pause := func(r *Raft) { r.leader.peers["n2"].flow.paused = true }
+	try(labReply{from: "n4", called: 4, before: addLearner, because: anyPeer})
+	try(labReply{from: "n3", called: 4, before: removeFollower, because: anyPeer})
+	try(labReply{
+		from: "n2", called: 4,
+		before:  removeLeader,
+		because: "A leader that removes itself leads until that entry is committed, which takes these replies.",
+	})
+	try(labReply{from: "n2", called: 4, before: sendSnapshot, note: "n2 is receiving a snapshot.", because: anyPeer})
+	try(labReply{from: "n2", called: 4, before: pause, note: "Sending to n2 is paused.", because: anyPeer})
+	try(labReply{
+		from: "n2", called: 4,
+		before: func(r *Raft) { r.leader.transfer = &transfer{to: "n2"} },
+		note:   "r.leader.transfer is set.",
+		because: "During a leadership transfer the server still leads, " +
+			"and needs the replies to bring the target up to date.",
+	})
 }
 
+func labTryProgressOf(t *lab.Trial, reply labReply) {
+	r := labSetup{log: []Term{1, 2, 3}}.leader(0)
+	if reply.before != nil {
+		reply.before(r)
+	}
+	labGiven(t, r)
+	if reply.note != "" {
+		t.Given("%s", reply.note)
+	}
+
+	var p *progress
+	step := fmt.Sprintf("%s replies to a request that n1 sent in term %d: progressOf(%[1]q, %[2]d).",
+		reply.from, reply.called)
+	t.Call(step, func() { p = r.progressOf(reply.from, reply.called) })
+
+	var result string
+	switch {
+	case p == nil:
+		result = "nil"
+	case r.leader != nil && p == r.leader.peers[reply.from]:
+		result = "the progress of " + string(reply.from)
+	default:
+		result = "a progress that the leader does not keep"
+	}
+	t.See("returns", result, reply.because)
+	labSee(t, r, nil)
+}
+
+// --- majorityHas ---
+
 func labMajorityHas(c *lab.Cases) {
-	labLeaders(func(start func(*lab.Trial) *Raft) {
+	labLeaders(func(s labCopies) {
 		c.Try(func(t *lab.Trial) {
-			r := start(t)
-			all := r.Configuration()
-			because := fmt.Sprintf("The result is the highest index that at least %d of the %d voters have stored, whatever its term. Count matchIndex, never nextIndex.", all.Quorum(), all.Voters())
-			switch p := r.leader.peers["n2"]; {
-			case r.disk.durableIndex < r.log.lastIndex():
-				because += " The leader's own copy counts only as far as it is on disk."
-			case labLeaving(r) != nobody:
-				because += " A removed server no longer counts, even before its removal is committed."
-			case all.Voters() < len(all.Members):
-				because += " Members that are no voters do not count, not even the leader."
-			case p != nil && p.lostEntries:
-				because += " A voter with lostEntries counts as having stored nothing."
-			default:
-				because += " The leader is one of them."
-			}
-			for range 2 { // scratch space must not keep the values of the last call
+			r := s.start(t)
+			because := labMajorityReason(r)
+			for range 2 { // The second call exposes scratch space that keeps the values of the first.
 				var n Index
 				t.Call("majorityHas()", func() { n = r.majorityHas() })
 				t.See("returns", n, because)
@@ -183,4 +274,24 @@ func labMajorityHas(c *lab.Cases) {
 			labSee(t, r, nil)
 		})
 	})
+}
+
+func labMajorityReason(r *Raft) string {
+	all := r.Configuration()
+	rule := fmt.Sprintf(
+		"The result is the highest index that at least %d of the %d voters have stored, whatever its term. "+
+			"Count matchIndex, never nextIndex.",
+		all.Quorum(), all.Voters())
+	n2 := r.leader.peers["n2"]
+	switch {
+	case r.disk.durableIndex < r.log.lastIndex():
+		return rule + " The leader's own copy counts only as far as it is on disk."
+	case labLeaving(r) != nobody:
+		return rule + " A removed server no longer counts, even before its removal is committed."
+	case all.Voters() < len(all.Members):
+		return rule + " Members that are no voters do not count, not even the leader."
+	case n2 != nil && n2.lostEntries:
+		return rule + " A voter with lostEntries counts as having stored nothing."
+	}
+	return rule + " The leader is one of them."
 }

@@ -17,9 +17,11 @@ func init() {
 // labSenderLog is the log of n2, which has won term 4 with the vote of n3. Its no-op is at index 4.
 var labSenderLog = []Term{1, 2, 2, 4, 4, 4}
 
-// labFromSender is a request of n2 with the entries after prev, up to last.
-func labFromSender(prev, last, commit Index) AppendEntriesArgs {
-	return labRequest(4, labSetup{}.entries(labSenderLog), prev, last, commit)
+// labFromSender completes a request with the term and the log of n2.
+func labFromSender(request labRequest) AppendEntriesArgs {
+	request.term = 4
+	request.log = labSetup{}.entries(labSenderLog)
+	return request.args()
 }
 
 // labFollowing returns a function that starts a follower, which knows the leader of its term.
@@ -31,6 +33,11 @@ func labFollowing(leader NodeID, s labSetup) func() *Raft {
 	}
 }
 
+// labLeading returns a function that starts a leader, which has appended some commands.
+func labLeading(commands int, s labSetup) func() *Raft {
+	return func() *Raft { return s.leader(commands) }
+}
+
 func labReceiveAppendEntries(c *lab.Cases) {
 	try := func(start func() *Raft, requests ...AppendEntriesArgs) {
 		for _, a := range requests {
@@ -38,16 +45,23 @@ func labReceiveAppendEntries(c *lab.Cases) {
 		}
 	}
 	// A new leader sends its no-op and a heartbeat. It sends anything else only after a reply.
-	noop, firstHeartbeat := labFromSender(3, 4, 2), labFromSender(0, 0, 2)
-	commands, heartbeat := labFromSender(4, 6, 4), labFromSender(4, 4, 4)
-	matching, short, conflicting := []Term{1, 2, 2}, []Term{1, 2}, []Term{1, 2, 3, 3}
+	noop := labFromSender(labRequest{prev: 3, last: 4, commit: 2})
+	firstHeartbeat := labFromSender(labRequest{prev: 0, last: 0, commit: 2})
+	commands := labFromSender(labRequest{prev: 4, last: 6, commit: 4})
+	heartbeat := labFromSender(labRequest{prev: 4, last: 4, commit: 4})
+	repair := labFromSender(labRequest{prev: 2, last: 3, commit: 4})
 
+	matching := []Term{1, 2, 2}
+	short := []Term{1, 2}
+	conflicting := []Term{1, 2, 3, 3}
+
+	// n1 already follows this leader.
 	try(labFollowing("n2", labSetup{log: labSenderLog[:4], commit: 2}), commands, heartbeat, noop, firstHeartbeat)
 	for _, log := range [][]Term{matching, short, conflicting} {
 		try(labFollowing("n2", labSetup{log: log, term: 4}), noop, firstHeartbeat)
 	}
-	try(labFollowing("n2", labSetup{log: short, term: 4}), labFromSender(2, 3, 4))
-	try(labFollowing("n2", labSetup{log: conflicting, term: 4}), labFromSender(2, 3, 4))
+	try(labFollowing("n2", labSetup{log: short, term: 4}), repair)
+	try(labFollowing("n2", labSetup{log: conflicting, term: 4}), repair)
 
 	// n1 hears from this leader for the first time.
 	for _, log := range [][]Term{matching, short} {
@@ -56,16 +70,24 @@ func labReceiveAppendEntries(c *lab.Cases) {
 		try(labSetup{log: log, term: 3}.candidate, noop, firstHeartbeat)
 		try(labSetup{log: log}.candidate, noop, firstHeartbeat)
 	}
-	try(func() *Raft { return labSetup{log: short}.leader(1) }, noop, firstHeartbeat)
+	try(labLeading(1, labSetup{log: short}), noop, firstHeartbeat)
 
 	// The request is delayed until term 5.
 	try(labFollowing("n3", labSetup{log: labSenderLog[:4], term: 5, vote: "n3"}), commands, heartbeat, noop)
 	try(labSetup{log: short, term: 5, vote: "n3"}.follower, noop, firstHeartbeat)
 	try(labSetup{log: matching, term: 4}.candidate, noop, firstHeartbeat)
-	try(func() *Raft { return labSetup{log: labSenderLog[:4]}.leader(0) }, commands, heartbeat)
+	try(labLeading(0, labSetup{log: labSenderLog[:4]}), commands, heartbeat)
 
 	// The request is delayed until n1 has replaced entries with a snapshot.
-	delayed := []AppendEntriesArgs{labFromSender(5, 6, 5), commands, labFromSender(3, 6, 4), labFromSender(3, 5, 4), noop, heartbeat, firstHeartbeat}
+	delayed := []AppendEntriesArgs{
+		labFromSender(labRequest{prev: 5, last: 6, commit: 5}),
+		commands,
+		labFromSender(labRequest{prev: 3, last: 6, commit: 4}),
+		labFromSender(labRequest{prev: 3, last: 5, commit: 4}),
+		noop,
+		heartbeat,
+		firstHeartbeat,
+	}
 	compacted := labSetup{log: labSenderLog[:5], base: 5}
 	try(labFollowing("n2", compacted), delayed...)
 	try(compacted.follower, delayed...)
@@ -74,20 +96,28 @@ func labReceiveAppendEntries(c *lab.Cases) {
 
 	// n1 has restarted from an old copy of its disk. The next heartbeat reveals that.
 	try(labSetup{log: matching}.follower, heartbeat)
-	for _, s := range []labSetup{{log: matching, term: 4}, {log: matching, term: 3}, {log: matching, term: 5}, {log: matching, base: 3, term: 4}} {
-		try(func() *Raft {
+	for _, s := range []labSetup{
+		{log: matching, term: 4},
+		{log: matching, term: 3},
+		{log: matching, term: 5},
+		{log: matching, base: 3, term: 4},
+	} {
+		withLostEntries := func() *Raft {
 			r := s.follower()
 			r.lostEntries = true
 			return r
-		}, noop, firstHeartbeat)
+		}
+		try(withLostEntries, noop, firstHeartbeat)
 	}
 
+	// The terms are large, or the request is long.
 	for _, term := range labLarge[1:] {
 		try(labSetup{log: short}.follower, AppendEntriesArgs{Term: Term(term), LeaderID: "n2"})
 		try(labSetup{log: short, term: Term(term)}.follower, firstHeartbeat)
 	}
 	long := labSetup{}.entries(slices.Concat(labSenderLog, slices.Repeat([]Term{4}, labMany)))
-	try(labFollowing("n2", labSetup{log: labSenderLog[:4]}), labRequest(4, long, 4, Index(len(long)), 4500))
+	backlog := labRequest{term: 4, log: long, prev: 4, last: Index(len(long)), commit: 4500}
+	try(labFollowing("n2", labSetup{log: labSenderLog[:4]}), backlog.args())
 }
 
 func labTryReceive(t *lab.Trial, r *Raft, a AppendEntriesArgs) {
@@ -98,55 +128,80 @@ func labTryReceive(t *lab.Trial, r *Raft, a AppendEntriesArgs) {
 	if r.lostEntries {
 		t.Given("Its disk has lost acknowledged entries: r.lostEntries is set.")
 	}
+
 	var rep AppendEntriesReply
-	t.Call(fmt.Sprintf("AppendEntries of n2 arrives: Term %d, %s.", a.Term, labRequestText(a)), func() { rep = r.receiveAppendEntries(a) })
+	step := fmt.Sprintf("AppendEntries of n2 arrives: Term %d, %s.", a.Term, labRequestText(a))
+	t.Call(step, func() { rep = r.receiveAppendEntries(a) })
 
 	t.See("Success", rep.Success, success)
 	t.See("log", labEntries(r.log.entries), why["log"])
-	why["log"] = "-"
+	why["log"] = labIgnore // The log has just been observed.
 	labSee(t, r, why)
-	t.See("reply's Term", rep.Term, labIf(isStale,
-		"Each reply carries currentTerm. That is how a deposed leader learns that it must step down.",
-		"Each reply carries currentTerm, as it is after the request's term has been observed."))
+	whyTerm := "Each reply carries currentTerm, as it is after the request's term has been observed."
+	if isStale {
+		whyTerm = "Each reply carries currentTerm. That is how a deposed leader learns that it must step down."
+	}
+	t.See("reply's Term", rep.Term, whyTerm)
 	t.See("r.follow", labIf(r.ticksSinceLeader == 0, "was called", "was not called"),
-		"Call r.follow for each request of the current leader, and for no other. It also records the contact with the leader.")
+		"Call r.follow for each request of the current leader, and for no other. "+
+			"It also records the contact with the leader.")
 	if !isStale && !r.lostEntries && !rep.Success {
 		t.See("hints", fmt.Sprintf("ConflictIndex %d, ConflictTerm %d", rep.ConflictIndex, rep.ConflictTerm),
-			"After a failed consistency check, return r.conflict(a.PrevLogIndex). The leader uses its hints to choose the next request.")
+			"After a failed consistency check, return r.conflict(a.PrevLogIndex). "+
+				"The leader uses its hints to choose the next request.")
 	}
 }
 
 // labReceiveReasons explains the reply's Success, and the server's state after the request.
 func labReceiveReasons(r *Raft, a AppendEntriesArgs) (success string, why labReasons) {
 	if a.Term < r.currentTerm {
-		const deposed = "AppendEntries 1: the sender's term is over, so reject the request and change nothing. A deposed leader could otherwise overwrite committed entries."
-		const follows = "The sender's term is over, so it is not the leader. Check the term before you follow it. Otherwise a deposed leader can end a valid leadership, or keep an election from starting."
+		const deposed = "AppendEntries 1: the sender's term is over, so reject the request and change nothing. " +
+			"A deposed leader could otherwise overwrite committed entries."
+		const follows = "The sender's term is over, so it is not the leader. Check the term before you follow it. " +
+			"Otherwise a deposed leader can end a valid leadership, or keep an election from starting."
 		return deposed, labReasons{
-			"log": deposed, "commitIndex": deposed, "currentTerm": deposed, "votedFor": deposed,
-			"role": follows, "known leader": follows,
-			"election timer": "Only the current leader resets the election timer (Followers 2). A deposed leader could otherwise keep this server from starting an election.",
+			"log":          deposed,
+			"commitIndex":  deposed,
+			"currentTerm":  deposed,
+			"votedFor":     deposed,
+			"role":         follows,
+			"known leader": follows,
+			"election timer": "Only the current leader resets the election timer (Followers 2). " +
+				"A deposed leader could otherwise keep this server from starting an election.",
 		}
 	}
-	const stores = "Rules 2 to 5 apply to each request of the current leader. A heartbeat is no exception: it is checked, and it tells the follower what is committed."
+	const stores = "Rules 2 to 5 apply to each request of the current leader. " +
+		"A heartbeat is no exception: it is checked, and it tells the follower what is committed."
 	why = labReasons{
-		"log": stores, "commitIndex": stores,
-		"currentTerm":    "All Servers 2: adopt a newer term, whether or not the request succeeds.",
-		"votedFor":       "A server keeps its vote within a term, or it could vote twice. Only a newer term clears the vote.",
-		"role":           "Candidates 3: the sender has won this term, so a candidate of the same term gives up too, whether or not the logs match.",
-		"known leader":   "The sender is the leader of currentTerm, whether or not the request succeeds. Clients are redirected to it.",
-		"election timer": "Each request of the current leader resets the election timer, whatever the reply (Followers 2). Otherwise this server would start an election against a healthy leader, for example while its log is being repaired.",
+		"log":         stores,
+		"commitIndex": stores,
+		"currentTerm": "All Servers 2: adopt a newer term, whether or not the request succeeds.",
+		"votedFor": "A server keeps its vote within a term, or it could vote twice. " +
+			"Only a newer term clears the vote.",
+		"role": "Candidates 3: the sender has won this term, so a candidate of the same term gives up too, " +
+			"whether or not the logs match.",
+		"known leader": "The sender is the leader of currentTerm, whether or not the request succeeds. " +
+			"Clients are redirected to it.",
+		"election timer": "Each request of the current leader resets the election timer, " +
+			"whatever the reply (Followers 2). " +
+			"Otherwise this server would start an election against a healthy leader, " +
+			"for example while its log is being repaired.",
 	}
 	switch {
 	case r.lostEntries:
-		success = "A server with r.lostEntries stores nothing and never replies with success: it has broken a promise, so no majority may rely on it."
+		success = "A server with r.lostEntries stores nothing and never replies with success: " +
+			"it has broken a promise, so no majority may rely on it."
 		why["log"], why["commitIndex"] = success, success
 	case a.PrevLogIndex < r.log.base:
-		success = "The request begins inside the snapshot, whose entries are committed and so match the leader's. Store only the rest, if there is any, and reply with success."
+		success = "The request begins inside the snapshot, whose entries are committed and so match the leader's. " +
+			"Store only the rest, if there is any, and reply with success."
 		why["log"], why["commitIndex"] = success, success
 	case r.log.matches(a.PrevLogIndex, a.PrevLogTerm):
-		success = "The request's term is not below currentTerm, and the log has the entry at PrevLogIndex with PrevLogTerm. So the request succeeds."
+		success = "The request's term is not below currentTerm, " +
+			"and the log has the entry at PrevLogIndex with PrevLogTerm. So the request succeeds."
 	default:
-		success = "AppendEntries 2: the log has no entry at PrevLogIndex with PrevLogTerm, so the request fails, even if it is a heartbeat. The leader would take a success to mean that the logs match."
+		success = "AppendEntries 2: the log has no entry at PrevLogIndex with PrevLogTerm, so the request fails, " +
+			"even if it is a heartbeat. The leader would take a success to mean that the logs match."
 	}
 	return success, why
 }
@@ -171,21 +226,28 @@ func labAdvanceLastApplied(c *lab.Cases) {
 	try(labSetup{log: log[:4]}.follower, 2, 3, 4)
 	try(labSetup{log: log}.follower, 2, 5)
 	try(labSetup{log: log, commit: 4}.candidate)
-	try(func() *Raft { return labSetup{log: log[:3]}.leader(2) }, 4, 6)
+	try(labLeading(2, labSetup{log: log[:3]}), 4, 6)
 	try(labSetup{log: log, base: 2}.follower, 3, 5)
 	try(labSetup{log: log, base: 5}.follower)
 	try(labSetup{log: log, base: 2, trailing: 1}.follower, 5)
 	for _, n := range labLarge {
-		try(func() *Raft {
-			r := labEndingAt(Index(n), 2, 2)
-			r.append(Entry{Index: Index(n + 1), Term: 2, Kind: EntryCommand})
+		last := Index(n + 1)
+		start := func() *Raft {
+			r := labEndingAt(last-1, 2, 2)
+			r.append(Entry{Index: last, Term: 2, Kind: EntryCommand})
 			return r
-		}, Index(n+1))
+		}
+		try(start, last)
 	}
-	for _, sizes := range [][]int{slices.Repeat([]int{1}, 3000), slices.Repeat([]int{10_000}, 40), {2 * maxApplyBytes, 1}} {
+	for _, sizes := range [][]int{
+		slices.Repeat([]int{1}, 3000),
+		slices.Repeat([]int{10_000}, 40),
+		{2 * maxApplyBytes, 1},
+	} {
 		c.Try(func(t *lab.Trial) {
 			r := labLeaderWithCommands(t, sizes)
-			t.Given("Together, the entries have %d bytes, and maxApplyBytes is %d.", sizeOf(r.log.entries), maxApplyBytes)
+			t.Given("Together, the entries have %d bytes, and maxApplyBytes is %d.",
+				sizeOf(r.log.entries), maxApplyBytes)
 			for range 3 {
 				labTryApply(t, r, r.log.lastIndex())
 			}
@@ -194,21 +256,29 @@ func labAdvanceLastApplied(c *lab.Cases) {
 }
 
 func labTryApply(t *lab.Trial, r *Raft, commit Index) {
-	text := fmt.Sprintf("commitIndex %s %d, and lastApplied is %d: advanceLastApplied().", labIf(commit > r.commitIndex, "rises to", "is"), commit, r.lastApplied)
+	verb := labIf(commit > r.commitIndex, "rises to", "is")
 	r.setCommitIndex(commit)
 	before := r.lastApplied
 	due := slices.Clone(r.log.between(before+1, commit))
-	var entries []Entry
-	t.Call(text, func() { entries = r.advanceLastApplied() })
 
-	because := "Return each entry after lastApplied, up to and including commitIndex, in log order. Every server applies all of them, whatever its role and whatever their terms and kinds. Otherwise the state machines would differ."
+	var entries []Entry
+	step := fmt.Sprintf("commitIndex %s %d, and lastApplied is %d: advanceLastApplied().", verb, commit, before)
+	t.Call(step, func() { entries = r.advanceLastApplied() })
+
+	because := "Return each entry after lastApplied, up to and including commitIndex, in log order. " +
+		"Every server applies all of them, whatever its role and whatever their terms and kinds. " +
+		"Otherwise the state machines would differ."
 	switch {
 	case slices.ContainsFunc(entries, func(e Entry) bool { return e.Index > commit }):
-		because = "An entry beyond commitIndex may still be overwritten by another leader, and a state machine cannot take a command back (State Machine Safety)."
+		because = "An entry beyond commitIndex may still be overwritten by another leader, " +
+			"and a state machine cannot take a command back (State Machine Safety)."
 	case slices.ContainsFunc(entries, func(e Entry) bool { return e.Index <= before }):
-		because = "The entries up to and including lastApplied are already applied. A command that is applied again, such as an increment, takes effect twice."
+		because = "The entries up to and including lastApplied are already applied. " +
+			"A command that is applied again, such as an increment, takes effect twice."
 	case len(entries) > 0 && labIsPrefix(entries, due):
-		because = "commitIndex can rise by many entries at once, and Figure 2's rule applies until lastApplied has caught up. Return all the entries that are due, or at least firstBatch(entries, maxApplyBytes)."
+		because = "commitIndex can rise by many entries at once, " +
+			"and Figure 2's rule applies until lastApplied has caught up. " +
+			"Return all the entries that are due, or at least firstBatch(entries, maxApplyBytes)."
 	}
 	isComplete := len(entries) >= len(firstBatch(due, maxApplyBytes))
 	isRight := isComplete && labIsPrefix(entries, due)
@@ -217,6 +287,10 @@ func labTryApply(t *lab.Trial, r *Raft, commit Index) {
 		return
 	}
 	t.Allow("lastApplied", r.lastApplied, r.lastApplied == before+Index(len(entries)),
-		"You returned "+labEntries(entries)+", and lastApplied must advance over exactly those entries. If it stays behind, they are applied twice. If it runs ahead, entries are never applied.")
-	labSee(t, r, labReasons{"lastApplied": "-", "log": "Applied entries stay in the log, because followers may still need them."})
+		"You returned "+labEntries(entries)+", and lastApplied must advance over exactly those entries. "+
+			"If it stays behind, they are applied twice. If it runs ahead, entries are never applied.")
+	labSee(t, r, labReasons{
+		"lastApplied": labIgnore,
+		"log":         "Applied entries stay in the log, because followers may still need them.",
+	})
 }

@@ -17,7 +17,7 @@ type labWorld struct {
 	submitted []uint64      // the Seq of each Save
 	pending   []func(error) // their callbacks
 	entries   int           // in all Saves
-	left      []string      // replies and calls
+	left      []string      // the replies and calls that have left the server
 	failed    bool
 }
 
@@ -25,7 +25,8 @@ func (w *labWorld) IntN(int) int                 { return 0 }
 func (w *labWorld) Configure(raft.Configuration) {}
 
 func (w *labWorld) Save(s raft.Save, done func(error)) {
-	w.submitted, w.pending = append(w.submitted, s.Seq), append(w.pending, done)
+	w.submitted = append(w.submitted, s.Seq)
+	w.pending = append(w.pending, done)
 	w.entries += len(s.Entries)
 }
 
@@ -45,7 +46,9 @@ const (
 )
 
 func labSave(c *lab.Cases) {
-	try := func(events []labEvent) { c.Try(func(t *lab.Trial) { labTrySave(t, events) }) }
+	try := func(events []labEvent) {
+		c.Try(func(t *lab.Trial) { labTrySave(t, events) })
+	}
 	lab.Sequences([]labEvent{labBatchWithSave, labBatchWithoutSave, labDurable}, 5, try)
 	lab.Sequences([]labEvent{labBatchWithSave, labBatchWithoutSave, labSilentSave, labTermSave, labDiskError}, 3, try)
 	c.Try(func(t *lab.Trial) { labTryLoad(t, 2, labMany) })
@@ -56,12 +59,19 @@ func labSave(c *lab.Cases) {
 const labMany = 5000
 
 func (w *labWorld) replica() *Replica {
-	return New(Config{Raft: raft.Config{ID: "n1", Rand: w}, Disk: w, Transport: w, Failed: func(error) { w.failed = true }}, raft.Restored{})
+	cfg := Config{
+		Raft:      raft.Config{ID: "n1", Rand: w},
+		Disk:      w,
+		Transport: w,
+		Failed:    func(error) { w.failed = true },
+	}
+	return New(cfg, raft.Restored{})
 }
 
 // labTryLoad ends several batches while the disk is busy. size is the number of entries, replies and calls in each.
 func labTryLoad(t *lab.Trial, batches, size int) {
-	const because = "Each Save goes to the disk whole, and all messages wait for it, however many Saves, entries and messages there are."
+	const because = "Each Save goes to the disk whole, and all messages wait for it, however many Saves, " +
+		"entries and messages there are."
 	w := &labWorld{}
 	p := w.replica()
 	endBatch := func(s raft.Save) {
@@ -75,7 +85,12 @@ func labTryLoad(t *lab.Trial, batches, size int) {
 		t.See("submitted", fmt.Sprintf("%d Saves with %d entries", len(w.submitted), w.entries), because)
 		t.See("sent so far", fmt.Sprintf("%d messages", len(w.left)), because)
 	}
-	t.Call(fmt.Sprintf("%d batches end with a Save, and then one without. Each has %d replies and %[2]d calls, and each Save has %[2]d entries.", batches, size), func() {
+
+	step := fmt.Sprintf(
+		"%d batches end with a Save, and then one without. "+
+			"Each has %d replies and %[2]d calls, and each Save has %[2]d entries.",
+		batches, size)
+	t.Call(step, func() {
 		for k := range batches {
 			s := raft.Save{Seq: uint64(k + 1), Term: 1}
 			for n := range size {
@@ -86,6 +101,7 @@ func labTryLoad(t *lab.Trial, batches, size int) {
 		endBatch(raft.Save{})
 	})
 	see()
+
 	t.Call("The disk reports that all Saves are durable.", func() {
 		for _, done := range w.pending {
 			done(nil)
@@ -94,50 +110,75 @@ func labTryLoad(t *lab.Trial, batches, size int) {
 	see()
 }
 
+// labTrySave plays the events, and then lets up to three more Saves become durable. It stops at an impossible event.
 func labTrySave(t *lab.Trial, events []labEvent) {
 	w := &labWorld{}
 	p := w.replica()
 	seq := uint64(0)
-	for k, event := range append(slices.Clone(events), labDurable, labDurable, labDurable) {
-		because := "Each reply and call leaves exactly once, as soon as the Save of its batch and all earlier Saves are durable."
-		switch {
-		case w.failed || (event == labDurable || event == labDiskError) && len(w.pending) == 0:
+	events = append(slices.Clone(events), labDurable, labDurable, labDurable)
+	for k, event := range events {
+		endsSave := event == labDurable || event == labDiskError
+		if w.failed || (endsSave && len(w.pending) == 0) {
 			return
-		case event == labDurable:
-			t.Call(fmt.Sprintf("The disk reports that Save %d is durable.", len(w.submitted)-len(w.pending)+1), func() { w.pending[0](nil) })
+		}
+		var because string
+		switch event {
+		case labDurable:
+			because = "Each reply and call leaves exactly once, " +
+				"as soon as the Save of its batch and all earlier Saves are durable."
+			oldest := len(w.submitted) - len(w.pending) + 1
+			step := fmt.Sprintf("The disk reports that Save %d is durable.", oldest)
+			t.Call(step, func() { w.pending[0](nil) })
 			w.pending = w.pending[1:]
-		case event == labDiskError:
+
+		case labDiskError:
 			because = "After a disk error nothing is durable, so nothing may leave. Pass the error to p.saved."
 			t.Call("The disk reports an error.", func() { w.pending[0](errors.New("disk error")) })
-		case event == labBatchWithoutSave:
+
+		case labBatchWithoutSave:
 			because = "No Save is in flight, so there is nothing to wait for: the reply and the call leave now, once."
 			if len(w.pending) > 0 {
-				because = "This batch changed nothing, but its reply may promise what an earlier Save is still writing, as for a repeated request. It waits for the newest Save in flight."
+				because = "This batch changed nothing, but its reply may promise what an earlier Save is still " +
+					"writing, as for a repeated request. It waits for the newest Save in flight."
 			}
 			calls := w.messages(p, k+1)
-			t.Call(fmt.Sprintf("A batch ends with reply %d, call %[1]d and no Save.", k+1), func() { p.save(raft.Save{}, calls) })
-		default:
-			because = `"Updated on stable storage before responding to RPCs" (Figure 2): neither the replies nor the calls of a batch may leave before its Save is durable.`
+			step := fmt.Sprintf("A batch ends with reply %d, call %[1]d and no Save.", k+1)
+			t.Call(step, func() { p.save(raft.Save{}, calls) })
+
+		case labBatchWithSave, labSilentSave, labTermSave:
+			because = `"Updated on stable storage before responding to RPCs" (Figure 2): ` +
+				"neither the replies nor the calls of a batch may leave before its Save is durable."
 			seq++
-			s, text := raft.Save{Seq: seq, Term: 1}, "no messages"
+			s := raft.Save{Seq: seq, Term: 1}
 			if event != labTermSave {
 				s.Entries = []raft.Entry{{Index: raft.Index(seq), Term: 1}}
 			}
 			var calls []raft.Call
+			messages := "no messages"
 			if event != labSilentSave {
-				calls, text = w.messages(p, k+1), fmt.Sprintf("reply %d, call %[1]d", k+1)
+				calls = w.messages(p, k+1)
+				messages = fmt.Sprintf("reply %d, call %[1]d", k+1)
 			}
-			t.Call(fmt.Sprintf("A batch ends with %s and Save %d (entries: %d).", text, seq, len(s.Entries)), func() { p.save(s, calls) })
+			step := fmt.Sprintf("A batch ends with %s and Save %d (entries: %d).", messages, seq, len(s.Entries))
+			t.Call(step, func() { p.save(s, calls) })
 		}
-		t.See("submitted Saves", w.submitted, "Each Save with a Seq goes to the disk once, whether or not it has entries. Seq 0 means that there is nothing to save.")
-		t.See("sent so far", fmt.Sprintf("%q", slices.Sorted(slices.Values(w.left))), because)
+
+		t.See("submitted Saves", w.submitted,
+			"Each Save with a Seq goes to the disk once, whether or not it has entries. "+
+				"Seq 0 means that there is nothing to save.")
+		sent := slices.Sorted(slices.Values(w.left))
+		t.See("sent so far", fmt.Sprintf("%q", sent), because)
 		t.See("failed", w.failed, because)
-		t.See("p.unsaved", p.unsaved, "Add s.EntryBytes() to p.unsaved, which p.saved subtracts again. It keeps a hung disk from filling the memory.")
+		t.See("p.unsaved", p.unsaved,
+			"Add s.EntryBytes() to p.unsaved, which p.saved subtracts again. "+
+				"It keeps a hung disk from filling the memory.")
 	}
 }
 
-// messages adds a reply to the batch, and returns a call.
+// messages adds a reply to the batch, and returns a call. Each records its number in w.left when it leaves.
 func (w *labWorld) messages(p *Replica, number int) []raft.Call {
-	p.replies = append(p.replies, func() { w.left = append(w.left, fmt.Sprint("reply ", number)) })
-	return []raft.Call{{To: raft.NodeID(fmt.Sprint("call ", number)), RequestVote: &raft.RequestVoteArgs{}}}
+	reply := func() { w.left = append(w.left, fmt.Sprint("reply ", number)) }
+	p.replies = append(p.replies, reply)
+	call := raft.Call{To: raft.NodeID(fmt.Sprint("call ", number)), RequestVote: &raft.RequestVoteArgs{}}
+	return []raft.Call{call}
 }

@@ -49,10 +49,10 @@ func labApplied(c *lab.Cases) {
 	try([]raft.Index{4, 5, 6}, snapshot(5), command(6, 3))
 
 	var many []raft.Index
-	for k := range raft.Index(5000) {
+	for k := range raft.Index(labMany) {
 		many = append(many, 4+k)
 	}
-	try(many, command(4, 3), snapshot(5000))
+	try(many, command(4, 3), snapshot(labMany))
 	try([]raft.Index{1<<32 + 4}, command(1<<32+3, 3), noop(1<<32+4, 1<<32+3))
 }
 
@@ -102,7 +102,8 @@ func labTryApplied(t *lab.Trial, waitFor []raft.Index, entries []raft.Entry) {
 			}
 		}
 		t.Allow("len(w.queue)", len(w.queue), len(w.queue) == waiting,
-			"Remove exactly the waiters that you answer. One that stays is answered again, and one that is dropped waits forever.")
+			"Remove exactly the waiters that you answer. "+
+				"One that stays is answered again, and one that is dropped waits forever.")
 	}
 }
 
@@ -110,43 +111,57 @@ func labTryApplied(t *lab.Trial, waitFor []raft.Index, entries []raft.Entry) {
 const labEndClients = 10
 
 func labSeeClient(t *lab.Trial, name string, client *labClient, e raft.Entry) {
-	because := "This entry is the client's own, so the client gets its index, its term and the value, once. So does every other client that waits for this entry."
+	because := "This entry is the client's own, so the client gets its index, its term and the value, once. " +
+		"So does every other client that waits for this entry."
 	switch {
 	case client.index > e.Index && e.Term > labWaiterTerm:
 		// The client's entry can no longer be committed, so a solution may already say so.
 		failed := &labClient{}
 		failed.done(Result{}, raft.ErrOutcomeUnknown)
-		t.Allow(name, client, len(client.answers) == 0 || slices.Equal(client.answers, failed.answers), "The client's index has not been reached, so there is no result for it.")
+		waitsOrFailed := len(client.answers) == 0 || slices.Equal(client.answers, failed.answers)
+		t.Allow(name, client, waitsOrFailed, "The client's index has not been reached, so there is no result for it.")
 		return
 	case client.index > e.Index:
 		because = "The client's index has not been reached. Its entry may still be committed, so it keeps waiting."
 	case e.Term == 0:
-		because = "The snapshot covers the client's index, so no later call will name that index. It does not show whose entry was there: the client gets raft.ErrOutcomeUnknown, once."
+		because = "The snapshot covers the client's index, so no later call will name that index. " +
+			"It does not show whose entry was there: the client gets raft.ErrOutcomeUnknown, once."
 	case client.index < e.Index:
 		because = "This client has had its answer. Each client is answered once."
 	case e.Term != labWaiterTerm:
-		because = fmt.Sprintf("Another leader has overwritten index %d: the client's entry had term %d, and this one has term %d. Only index and term together identify an entry (§5.3). A result would acknowledge a write that was lost, and silence would leave the client waiting. It gets raft.ErrOutcomeUnknown.", e.Index, labWaiterTerm, e.Term)
+		because = fmt.Sprintf(
+			"Another leader has overwritten index %d: the client's entry had term %d, and this one has term %d. "+
+				"Only index and term together identify an entry (§5.3). "+
+				"A result would acknowledge a write that was lost, and silence would leave the client waiting. "+
+				"It gets raft.ErrOutcomeUnknown.",
+			e.Index, labWaiterTerm, e.Term)
 	}
 	t.See(name, client, because)
 }
 
 func labDescribeWaiters(waitFor []raft.Index) string {
-	switch n := len(waitFor); {
-	case n == 0:
+	n := len(waitFor)
+	if n == 0 {
 		return "n1 is a follower, and no client waits."
-	case n == 1:
-		return fmt.Sprintf("As the leader of term %d, n1 has appended the request of client 1 at index %d.", labWaiterTerm, waitFor[0])
-	case n > labEndClients:
-		return fmt.Sprintf("As the leader of term %d, n1 has appended the requests of %d clients, at the indexes %d to %d.", labWaiterTerm, n, waitFor[0], waitFor[n-1])
-	default:
-		return fmt.Sprintf("As the leader of term %d, n1 has appended the requests of %d clients, which wait for the indexes %v.", labWaiterTerm, n, waitFor)
 	}
+	var requests string
+	switch {
+	case n == 1:
+		requests = fmt.Sprintf("the request of client 1 at index %d", waitFor[0])
+	case n > labEndClients:
+		requests = fmt.Sprintf("the requests of %d clients, at the indexes %d to %d", n, waitFor[0], waitFor[n-1])
+	default:
+		requests = fmt.Sprintf("the requests of %d clients, which wait for the indexes %v", n, waitFor)
+	}
+	return fmt.Sprintf("As the leader of term %d, n1 has appended %s.", labWaiterTerm, requests)
 }
 
 func labDescribeApplied(e raft.Entry, value []byte) string {
 	switch {
 	case e.Term == 0:
-		return fmt.Sprintf("n1 installs another leader's snapshot through index %d: applied(raft.Entry{Index: %[1]d}, nil).", e.Index)
+		return fmt.Sprintf(
+			"n1 installs another leader's snapshot through index %d: applied(raft.Entry{Index: %[1]d}, nil).",
+			e.Index)
 	case e.Kind == raft.EntryNoop:
 		return fmt.Sprintf("n1 applies the no-op %v: applied(e, nil).", e)
 	case e.Kind == raft.EntryConfiguration:
