@@ -30,5 +30,5 @@ func TestCommitOfEachKindOfBuild(t *testing.T) {
 func TestChangelogHasThisRelease(t *testing.T) {
 	page, err := os.ReadFile("../../cmd/dbdb/docs/releases.md")
 	require.NoError(t, err)
-	assert.Contains(t, string(page), "\n| **"+releaseNumber+"**")
+	assert.Contains(t, string(page), "\n## "+releaseNumber+"\n")
 }

@@ -18,9 +18,9 @@ func TestTroubleshootingQuotesExistingMessages(t *testing.T) {
 		}
 	})
 	exampleValue := regexp.MustCompile(`\S*[\d…]\S*`)
-	firstCells := regexp.MustCompile("(?m)^\\| `[^|]+").FindAllString(read(t, "cmd/dbdb/docs/troubleshooting.md"), -1)
-	require.NotEmpty(t, firstCells)
-	for _, message := range codeInText.FindAllString(strings.Join(firstCells, "\n"), -1) {
+	quotations := regexp.MustCompile("(?m)^> .+").FindAllString(read(t, "cmd/dbdb/docs/troubleshooting.md"), -1)
+	require.NotEmpty(t, quotations)
+	for _, message := range codeInText.FindAllString(strings.Join(quotations, "\n"), -1) {
 		for _, fragment := range exampleValue.Split(strings.Trim(message, "`"), -1) {
 			assert.True(t, strings.Contains(source.String(), fragment), "%s: %q is not in the code", message, fragment)
 		}
