@@ -4,9 +4,9 @@
 // randomness of its own.
 //
 // Read it with the paper beside it ("In Search of an Understandable Consensus Algorithm",
-// extended version). Six files have the algorithm of Figure 2, and are best read in this order:
+// extended version). Six files have most of Figure 2, and are best read in this order:
 //
-//   - rules.go: the rules that make Raft safe.
+//   - rules.go: the central rules, for voting, appending entries and committing them.
 //   - raft.go: the state of a server.
 //   - effects.go: how a server reaches its network, its disk and its state machine.
 //   - election.go: the election timer and the RequestVote RPC.

@@ -7,7 +7,7 @@ package raft
 // depends on are durable: see Effects.
 
 // HandleAppendEntries is the receiver of the AppendEntries RPC. It calls receiveAppendEntries,
-// which has the rules of Figure 2. The rest of this function is tracing and bookkeeping.
+// which follows Figure 2. The rest of this function is tracing and bookkeeping.
 func (r *Raft) HandleAppendEntries(a AppendEntriesArgs) AppendEntriesReply {
 	oldLastIndex, oldLastTerm := r.LastEntry()
 	oldCommitIndex := r.commitIndex

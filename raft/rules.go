@@ -1,6 +1,6 @@
 package raft
 
-// This file has the rules of Figure 2 that make Raft safe. Read it first.
+// This file has the central rules of Figure 2, for voting, appending and committing. Read it first.
 //
 // The receiver r is one server, and raft.go declares its state under the names of Figure 2. The
 // functions here rely on their callers for three things. Callers pass a message's term to
