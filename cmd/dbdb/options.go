@@ -140,6 +140,22 @@ func (o *options) validate() error {
 	return nil
 }
 
+// warn logs the settings that are valid, but probably not what the operator meant.
+func (o *options) warn(log *slog.Logger) {
+	for _, name := range o.unknownEnv {
+		log.Warn("unknown environment variable", "name", name)
+	}
+	if len(o.serviceEnv) > 0 {
+		log.Warn(o.ignoredEnv())
+	}
+	// Bash leaves the tilde in --data-dir=~/dbdb, and an environment file may leave variables and quotes too.
+	if strings.IndexAny(o.DataDir, `~$"'`) == 0 {
+		path, _ := filepath.Abs(o.DataDir)
+		log.Warn("--data-dir "+o.DataDir+" was not expanded by a shell, so the data is under the working directory: "+
+			"stop the node, move the data to where you want it, and give the full path", "path", path)
+	}
+}
+
 func (o *options) ignoredEnv() string {
 	return strings.Join(o.serviceEnv, ", ") + " is ignored: Kubernetes sets it for a Service"
 }

@@ -65,12 +65,7 @@ func dispatch(ctx context.Context, sockets network, args []string, env cli.Envir
 	signal.Ignore(syscall.SIGPIPE) // a node outlives the reader of its log
 	log, closeLog := newLogger(s.Err, o)
 	defer closeLog()
-	for _, name := range o.unknownEnv {
-		log.Warn("unknown environment variable", "node", o.NodeID, "name", name)
-	}
-	if len(o.serviceEnv) > 0 {
-		log.Warn(o.ignoredEnv(), "node", o.NodeID)
-	}
+	o.warn(log.With("node", o.NodeID))
 	o.Logger = log
 	o.Listen, o.Dial = sockets.listen, sockets.dial
 	server.LimitHeap()

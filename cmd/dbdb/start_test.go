@@ -278,6 +278,17 @@ func TestUnknownVariableIsReported(t *testing.T) {
 	assert.Equal(t, 0, <-code)
 }
 
+func TestUnexpandedDataDirIsUsedWithAWarning(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for dir, warns := range map[string]bool{"~/dbdb": true, "$HOME/dbdb": true, `"/data"`: true, "./~/meant": false} {
+		synctest.Test(t, func(t *testing.T) {
+			n := virtualMachine(t).newNode("node1").in(dir).start("--bootstrap").ready()
+			assert.DirExists(t, dir)
+			assert.Equal(t, warns, strings.Contains(n.log.String(), "was not expanded by a shell"), dir)
+		})
+	}
+}
+
 // The node was killed while it started a cluster, and is then told to join another.
 func TestUnfinishedBootstrapIsForgottenOnJoin(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
