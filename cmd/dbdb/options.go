@@ -21,7 +21,6 @@ import (
 type options struct {
 	server.Config
 	tlsCert, tlsKey string
-	tlsCA           string
 	logFormat       string
 	logLevel        slog.Level
 	help, version   bool
@@ -53,7 +52,7 @@ func (o *options) specs() []cli.Flag {
 		{Name: "token-file", Value: "<file>", Help: "require clients to send a token from this file: one per line,\noptionally followed by read:<prefix> and write:<prefix>; the node\nitself sends the first token that has neither", Set: access.ReadTokens},
 		{Name: "tls-cert", Value: "<file>", Help: "serve HTTPS with this certificate", Set: cli.Text(&o.tlsCert)},
 		{Name: "tls-key", Value: "<file>", Help: "private key for --tls-cert", Set: cli.Text(&o.tlsKey)},
-		{Name: "tls-ca", Value: "<file>", Help: "use HTTPS for requests to other nodes, and trust this CA certificate", Set: o.trust},
+		{Name: "tls-ca", Value: "<file>", Help: "use HTTPS for requests to other nodes, and trust this CA certificate", Set: access.Trust},
 		{Name: "join-timeout", Value: "<duration>", Help: "how long to retry a join (default 60s)", Set: cli.Parsed(&o.JoinTimeout, duration(1, "it must be a positive duration, such as 60s"))},
 		{Name: "stop-delay", Value: "<duration>", Help: "how long to keep serving after SIGTERM while /readyz returns 503,\nso that load balancers drain the node (default 0s)", Set: cli.Parsed(&o.StopDelay, duration(0, "it must be a duration, such as 10s"))},
 		{Name: "log-format", Value: "<format>", Help: "text or json (default text)", Set: cli.OneOf(&o.logFormat, "text", "json")},
@@ -66,6 +65,10 @@ func (o *options) specs() []cli.Flag {
 			specs[k].Set = func(value string) error {
 				flag := fmt.Sprintf(" --%s %s", spec.Name, value)
 				o.NodeFlags += flag
+				if o.SecretPaths == nil {
+					o.SecretPaths = map[string]string{}
+				}
+				o.SecretPaths["--"+spec.Name] = value
 				if spec.Name == "token-file" || spec.Name == "tls-ca" {
 					o.ClientFlags += flag
 				}
@@ -74,12 +77,6 @@ func (o *options) specs() []cli.Flag {
 		}
 	}
 	return specs
-}
-
-// trust reads a --tls-ca, and keeps its path for the warnings about expiry.
-func (o *options) trust(path string) error {
-	o.tlsCA = path
-	return (*client.Access)(&o.Client).Trust(path)
 }
 
 // parseOptions reads the command line, then the environment, then the defaults.
@@ -133,7 +130,7 @@ func (o *options) validate() error {
 		return misuse("--tls-cert and --tls-key must be used together")
 	}
 	var err error
-	o.Certificate, err = server.OpenCertificate(o.tlsCert, o.tlsKey, o.tlsCA)
+	o.Certificate, err = server.OpenCertificate(o.tlsCert, o.tlsKey, o.SecretPaths["--tls-ca"])
 	if err != nil {
 		return misuse("--tls-cert and --tls-key: %v", err)
 	}

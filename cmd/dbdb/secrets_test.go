@@ -128,3 +128,17 @@ func TestHTTPSConnectionsEndWithCloseNotify(t *testing.T) {
 		}
 	})
 }
+
+func TestEverySecretFileIsCheckedForAStaleMount(t *testing.T) {
+	cert, key := writeCertificate(t, t.TempDir())
+	paths := map[string]string{
+		"--cluster-key": writeKey(t), "--token-file": writeKey(t), "--tls-cert": cert, "--tls-key": key, "--tls-ca": cert,
+	}
+	args := []string{"--node-id", "node1", "--raft-port", "2221", "--http-port", "8221"}
+	for flag, path := range paths {
+		args = append(args, flag, path)
+	}
+	o, err := parseOptions(args, nil)
+	require.NoError(t, err)
+	assert.Equal(t, paths, o.SecretPaths)
+}

@@ -24,10 +24,11 @@ type Config struct {
 	ClusterKey              *rpc.Key
 	Quota                   int64 // in bytes, or NoQuota; 0 derives it from the available memory
 
-	Certificate            *Certificate     // nil for plain HTTP
-	Client                 transport.Client // for requests to other nodes; clients must send one of its tokens
-	NodeFlags, ClientFlags string           // appended to the commands that messages suggest
-	TuneGC                 bool             // adapt the garbage collector of the whole process
+	Certificate            *Certificate      // nil for plain HTTP
+	Client                 transport.Client  // for requests to other nodes; clients must send one of its tokens
+	NodeFlags, ClientFlags string            // appended to the commands that messages suggest
+	SecretPaths            map[string]string // the files of the key, the tokens and TLS, by flag
+	TuneGC                 bool              // adapt the garbage collector of the whole process
 	Logger                 *slog.Logger
 
 	// Tests replace these.
@@ -37,6 +38,7 @@ type Config struct {
 	IdempotencyWindow uint32        // how many results of keyed writes the cluster remembers
 	ClusterVersion    uint64        // the version at which a new cluster starts
 	OpenFiles         int           // in place of the process's limit
+	MountTable        string        // in place of /proc/self/mountinfo
 	Rand              raft.Rand     // for election timeouts
 	Tracer            func(raft.Event)
 	Listen            func(addr string) (net.Listener, error)
@@ -50,6 +52,7 @@ func (c Config) withDefaults() Config {
 	c.PeersTimeout = cmp.Or(c.PeersTimeout, 10*time.Second)
 	c.Quota = cmp.Or(c.Quota, defaultQuota(availableMemory()))
 	c.ClusterVersion = cmp.Or(c.ClusterVersion, raft.MaxVersion()) // raising it later would need every member to be up
+	c.MountTable = cmp.Or(c.MountTable, "/proc/self/mountinfo")
 	c.FS = cmp.Or[wal.FS](c.FS, wal.OS{})
 	if c.Listen == nil {
 		c.Listen = listenTCP

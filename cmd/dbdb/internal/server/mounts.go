@@ -1,0 +1,54 @@
+package server
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"dbdb/kvstore/cluster"
+)
+
+// This file notices a rotation that cannot reach the node. A container that mounts a single file keeps that
+// file when the host replaces it, so a revoked token would stay valid. A first reading can skip it.
+
+// watchMount warns once if a flag's file is mounted alone, and the host has replaced, renamed or deleted it.
+//
+// A link count of 0 would be the wrong sign. A here-document has no links either, while a replaced file
+// that the host keeps as a backup still has a link.
+func (s *server) watchMount(ctx context.Context, flag, path string) {
+	original := mountSource(s.cfg.MountTable, path)
+	if original == "" {
+		return
+	}
+	for cluster.Pause(ctx, time.Second) {
+		source := mountSource(s.cfg.MountTable, path)
+		isRenamed := source != "" && source != original
+		if isRenamed || strings.HasSuffix(source, "//deleted") {
+			s.log.Warn(flag+" was replaced or removed on the host, but this container still sees the old file: "+
+				"restart the container, and mount the file's directory instead of the file", "path", path)
+			return
+		}
+	}
+}
+
+// mountSource returns the present name of the file that is mounted at path. It returns "" if path is no mount
+// point, or if the table is unreadable, as it is on every system but Linux. See proc_pid_mountinfo(5).
+func mountSource(table, path string) (source string) {
+	path, _ = filepath.Abs(path)
+	path, _ = filepath.EvalSymlinks(path)
+	text, _ := os.ReadFile(table)
+	for line := range strings.Lines(string(text)) {
+		fields := strings.Split(line, " ")
+		if len(fields) < 5 {
+			continue
+		}
+		mountPoint, err := strconv.Unquote(`"` + fields[4] + `"`) // The kernel writes a space as \040.
+		if err == nil && mountPoint == path {
+			source = fields[3] // A later mount hides an earlier mount.
+		}
+	}
+	return source
+}
