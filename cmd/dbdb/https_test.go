@@ -1,6 +1,8 @@
 package main
 
 import (
+	"encoding/pem"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -94,6 +96,31 @@ func TestInaccessiblePeerBlocksBootstrap(t *testing.T) {
 		https.logs(withToken + because + "http: server gave HTTP response to HTTPS client")
 		for _, n := range []*testNode{plain, https} {
 			n.logs(frozen + because + "it accepts connections, but the request timed out")
+		}
+	})
+}
+
+// asDER returns the path of a copy of a PEM file in DER format.
+func asDER(t *testing.T, path string) string {
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	block, _ := pem.Decode(text)
+	return testkit.TempFile(t, "der", string(block.Bytes))
+}
+
+func TestErrorForABinaryTLSFileNamesItsConversion(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		cert, key := writeCertificate(t, t.TempDir())
+		derCert, derKey := asDER(t, cert), asDER(t, key)
+		archive := testkit.TempFile(t, "tls.pfx", "\x30\x05\x02\x01\x03\x30\x00") // version 3, without content
+		for _, tc := range []struct{ cert, key, want string }{
+			{derCert, key, "is a DER certificate, not PEM: convert it with: openssl x509 -inform der -in " + derCert},
+			{cert, derKey, "is a DER private key, not PEM: convert it with: openssl pkey -inform der -in " + derKey},
+			{archive, archive, "is a PKCS #12 archive, not PEM: convert it with: openssl pkcs12 -nodes -in " + archive},
+		} {
+			n := m.newNode("node1").start("--tls-cert", tc.cert, "--tls-key", tc.key)
+			assert.Equal(t, exitUsage, n.ended())
+			assert.Contains(t, n.log.String(), tc.want)
 		}
 	})
 }

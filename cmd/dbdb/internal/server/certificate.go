@@ -50,8 +50,8 @@ func OpenCertificate(certFile, keyFile, caFile string) (*Certificate, error) {
 // Read loads the files. After an error, the last valid certificate stays in use. An expired certificate is no
 // error: the node must still start, because the cluster needs its vote.
 func (c *Certificate) Read() error {
-	cert, err1 := cli.ReadText(c.CertFile)
-	key, err2 := cli.ReadText(c.KeyFile)
+	cert, err1 := readPEM(c.CertFile)
+	key, err2 := readPEM(c.KeyFile)
 	if err := cmp.Or(err1, err2); err != nil {
 		return err
 	}
