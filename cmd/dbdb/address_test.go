@@ -150,3 +150,15 @@ func TestStaleAddressUpdateIsCorrected(t *testing.T) {
 		require.Equal(t, 1, strings.Count(n.log.String(), addressUpdated))
 	})
 }
+
+// Both machines advertise one hostname, which leads the second machine to itself.
+func TestClonedMachineIsToldThatItSharesAHostname(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		hostname := simnet.Host(1).String()
+		original := m.newNode("ubuntu").start("--bootstrap", "--bind", otherHost.String(), "--advertise-host", hostname)
+		clone := m.newNode("ubuntu")
+		clone.raftPort = original.raftPort
+		clone.start("--join", hostPort(otherHost.String(), original.httpPort), "--bind", "0.0.0.0", "--advertise-host", hostname)
+		clone.logs("both advertise " + hostPort(hostname, clone.raftPort) + ": give each machine its own hostname")
+	})
+}

@@ -113,7 +113,7 @@ func (s *server) sendJoin(ctx context.Context, addr string, request cluster.Join
 	s.backend.setJoining(true)
 	reply, err := s.backend.rpc.Ask(ctx, member, raftAddr, request.Message())
 	if err != nil {
-		return api.MembersReply{}, err
+		return api.MembersReply{}, explainRaftError(err, member.Self, raftAddr, request)
 	}
 	var members api.MembersReply
 	status, body := cluster.ReadReply(reply)
@@ -125,6 +125,17 @@ func (s *server) sendJoin(ctx context.Context, addr string, request cluster.Join
 		s.backend.inviter.Store(&api.Invitation{Cluster: member.Cluster, ID: string(member.Self), RaftAddr: raftAddr})
 	}
 	return members, err
+}
+
+// explainRaftError describes a failed request to a member's Raft port. The operator has named only an HTTP
+// address, so the error says where the request went. A cloned machine resolves the member's hostname to
+// itself, and then waits in vain at its own port.
+func explainRaftError(err error, member raft.NodeID, raftAddr string, request cluster.JoinRequest) error {
+	if raftAddr == request.RaftAddr && member != request.NodeID() {
+		return fmt.Errorf("this node and the member %s both advertise %s: "+
+			"give each machine its own hostname, or its own --advertise-host and --node-id (%w)", member.Name(), raftAddr, err)
+	}
+	return fmt.Errorf("%s advertises %s: %w", member.Name(), raftAddr, err)
 }
 
 // completeRemovalCommand adds flags to the command in p.Detail, if p suggests removing a member.
