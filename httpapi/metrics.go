@@ -21,6 +21,7 @@ var metricsType = []string{"text/plain; version=0.0.4; charset=utf-8"}
 var helpTexts = map[string]string{
 	"dbdb_has_leader":             "1 if this node knows a leader.",
 	"dbdb_is_leader":              "1 if this node is the leader.",
+	"dbdb_ready":                  "1 if this node passes the checks of /readyz.",
 	"dbdb_split_brain":            "1 if one of this node's --peers belongs to another cluster.",
 	"dbdb_term":                   "Current Raft term.",
 	"dbdb_version":                "Highest cluster version that this node supports.",
@@ -38,6 +39,7 @@ var helpTexts = map[string]string{
 	"dbdb_watches":                "Open watches and waiting lock requests.",
 	"dbdb_max_watches":            "Limit of dbdb_watches.",
 	"dbdb_peer_lag_entries":       "Replication lag of a peer, in log entries. Reported by the leader only.",
+	"dbdb_peer_reachable":         "1 if the leader reaches a peer, and the peer has its data. Reported by the leader only.",
 	"dbdb_snapshot_percent":       "Progress of a snapshot transfer, by receiving node.",
 	"dbdb_write_seconds":          "Latency of client writes on this node.",
 	"dbdb_read_seconds":           "Latency of client reads on this node.",
@@ -95,8 +97,10 @@ func addHelpTexts(text string) []byte {
 func (s *Server) writeState(w io.Writer) {
 	gauge := func(name string, value uint64) { metrics.WriteGaugeUint64(w, name, value) }
 	info := s.backend.Info()
+	status := s.cluster.Status(info)
 	gauge("dbdb_has_leader", oneIf(info.Leader != ""))
 	gauge("dbdb_is_leader", oneIf(info.Leads()))
+	gauge("dbdb_ready", oneIf(status.Ready))
 	gauge("dbdb_split_brain", oneIf(info.SplitBrain != ""))
 	gauge("dbdb_term", uint64(info.Term))
 	gauge(fmt.Sprintf("dbdb_version{release=%q}", cluster.Release()), raft.MaxVersion())
@@ -105,7 +109,7 @@ func (s *Server) writeState(w io.Writer) {
 	metrics.WriteGaugeFloat64(w, "dbdb_commit_stall_seconds", info.CommitStall.Seconds())
 	gauge("dbdb_applied_index", uint64(info.LastApplied))
 	if !info.Replaying { // A gap in a graph is better than a store that seems to have lost its keys.
-		gauge("dbdb_cluster_version", s.cluster.Status(info).ClusterVersion)
+		gauge("dbdb_cluster_version", status.ClusterVersion)
 		gauge("dbdb_keys", uint64(s.store.Len()))
 		gauge("dbdb_keys_with_ttl", uint64(s.store.Expiring()))
 		gauge("dbdb_bytes", uint64(s.store.Bytes()))
@@ -115,6 +119,9 @@ func (s *Server) writeState(w io.Writer) {
 	for _, p := range info.Peers {
 		lag := info.LastIndex - min(p.MatchIndex, info.LastIndex)
 		gauge(label("dbdb_peer_lag_entries", p.ID.Name()), uint64(lag))
+	}
+	for _, p := range info.Peers {
+		gauge(label("dbdb_peer_reachable", p.ID.Name()), oneIf(s.backend.Reachable(p.ID)))
 	}
 	for _, p := range info.Peers {
 		if p.Snapshot.Size > 0 {

@@ -20,7 +20,7 @@ func TestMetrics(t *testing.T) {
 	assert.Equal(t, 200, send(s, "POST", "/apply", setX).Code)
 	out := send(s, "GET", "/metrics", "").Body.String()
 	for _, line := range []string{
-		"dbdb_is_leader 1", "dbdb_term 5", `dbdb_peer_lag_entries{to="node2"} 6`, `dbdb_snapshot_percent{to="node2"} 25`,
+		"dbdb_is_leader 1", "dbdb_ready 1", "dbdb_term 5", `dbdb_peer_lag_entries{to="node2"} 6`, `dbdb_snapshot_percent{to="node2"} 25`,
 		"dbdb_write_seconds_count 1", "dbdb_keys 1", "dbdb_bytes 3",
 		"# HELP dbdb_keys Number of keys.", "# TYPE dbdb_keys gauge", "# TYPE dbdb_write_seconds histogram",
 	} {
@@ -41,9 +41,17 @@ func TestMetrics(t *testing.T) {
 	assert.Empty(t, string(problems))
 }
 
-// At first all nodes run. Then node3 is down, then node2 too, and then all of them.
-// In the second case, node1 restarts briefly, node3 dies, and later node2 hears no leader.
-func TestSampleAlertsFire(t *testing.T) {
+func TestLeaderReportsWhetherItReachesEachPeer(t *testing.T) {
+	s, f := leaderServer(t)
+	f.State.Peers = []raft.PeerStatus{{ID: node2.ID}}
+	f.Reached = map[raft.NodeID]bool{node2.ID: true}
+	assert.Contains(t, send(s, "GET", "/metrics", "").Body.String(), `dbdb_peer_reachable{to="node2"} 1`)
+	f.Reached = nil
+	assert.Contains(t, send(s, "GET", "/metrics", "").Body.String(), `dbdb_peer_reachable{to="node2"} 0`)
+}
+
+// testAlerts runs the alert rules of the manual through a list of promtool's test cases.
+func testAlerts(t *testing.T, cases string) {
 	promtool, err := exec.LookPath("promtool")
 	if err != nil {
 		t.Skip(err)
@@ -54,8 +62,15 @@ func TestSampleAlertsFire(t *testing.T) {
 	require.NotNil(t, rules)
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("rules.yml", rules[1], 0o600))
-	require.NoError(t, os.WriteFile("test.yml", []byte(`rule_files: [rules.yml]
-tests:
+	require.NoError(t, os.WriteFile("test.yml", []byte("rule_files: [rules.yml]\ntests:"+cases), 0o600))
+	out, err := exec.Command(promtool, "test", "rules", "test.yml").CombinedOutput()
+	assert.NoError(t, err, "%s", out)
+}
+
+// At first all nodes run. Then node3 is down, then node2 too, and then all of them.
+// In the second case, node1 restarts briefly, node3 dies, and later node2 hears no leader.
+func TestSampleAlertsFire(t *testing.T) {
+	testAlerts(t, `
   - interval: 1m
     input_series:
       - {series: 'dbdb_has_leader{instance="node1"}', values: '1 1 1 0 0 stale'}
@@ -77,7 +92,48 @@ tests:
       - {alertname: DbdbNodeDown, eval_time: 5m, exp_alerts: [{exp_labels: {job: dbdb, instance: node3}}]}
       - {alertname: DbdbNodeDown, eval_time: 6m}
       - {alertname: DbdbNodeDown, eval_time: 9m, exp_alerts: [{exp_labels: {job: dbdb, instance: node2}}]}
-`), 0o600))
-	out, err := exec.Command(promtool, "test", "rules", "test.yml").CombinedOutput()
-	assert.NoError(t, err, "%s", out)
+`)
+}
+
+// Prometheus no longer scrapes node3. In minute 6, no node leads. Then node2 leads, and for a minute node1
+// believes that it leads too. In minute 10, node3 returns.
+func TestAlertForADroppedMemberOutlastsAnElection(t *testing.T) {
+	testAlerts(t, `
+  - interval: 1m
+    input_series:
+      - {series: 'dbdb_peer_reachable{job="dbdb", instance="node1", to="node3"}', values: '1 0 0 0 0 0 stale 0 stale'}
+      - {series: 'dbdb_peer_reachable{job="dbdb", instance="node2", to="node3"}', values: '_ _ _ _ _ _ _ 0 0 0 1'}
+    alert_rule_test:
+      - {alertname: DbdbNodeDown, eval_time: 2m}
+      - {alertname: DbdbNodeDown, eval_time: 5m, exp_alerts: &down [{exp_labels: {job: dbdb, to: node3}}]}
+      - {alertname: DbdbNodeDown, eval_time: 6m, exp_alerts: *down}
+      - {alertname: DbdbNodeDown, eval_time: 7m, exp_alerts: *down}
+      - {alertname: DbdbNodeDown, eval_time: 9m, exp_alerts: *down}
+      - {alertname: DbdbNodeDown, eval_time: 10m}
+`)
+}
+
+// A leader does not report on itself, so the last report on node2 stays 0.
+func TestRestartedMemberThatBecomesTheLeaderRaisesNoAlert(t *testing.T) {
+	testAlerts(t, `
+  - interval: 1m
+    input_series:
+      - {series: 'dbdb_peer_reachable{job="dbdb", instance="node1", to="node2"}', values: '1 0 stale'}
+    alert_rule_test:
+      - {alertname: DbdbNodeDown, eval_time: 3m}
+      - {alertname: DbdbNodeDown, eval_time: 4m}
+      - {alertname: DbdbNodeDown, eval_time: 5m}
+`)
+}
+
+func TestClusterThatHasNotFormedRaisesAnAlert(t *testing.T) {
+	testAlerts(t, `
+  - interval: 1m
+    input_series:
+      - {series: 'dbdb_has_leader{instance="node1"}', values: '1 1 1'}
+      - {series: 'dbdb_ready{instance="node1"}', values: '0 0 1'}
+    alert_rule_test:
+      - {alertname: DbdbDoesNotServe, eval_time: 1m, exp_alerts: [{}]}
+      - {alertname: DbdbDoesNotServe, eval_time: 2m}
+`)
 }

@@ -123,6 +123,14 @@ func TestMissingNodesAreGroupedByReason(t *testing.T) {
 	})
 }
 
+func TestMetricsShowThatALeadingFounderIsNotReady(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newForming(t, 3)
+		c.awaitResponse(c.founder, "GET", "/metrics", 200, "\ndbdb_has_leader 1\n")
+		c.requireResponse(c.founder, "GET", "/metrics", 200, "\ndbdb_ready 0\n")
+	})
+}
+
 func TestLearnerLogsAnUnchangedReasonOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log testkit.Buffer
