@@ -130,19 +130,23 @@ func (p *writeProxy) before(n *dbdbtest.Node) string {
 		if !p.old {
 			w.Header().Set("Dbdb-Position", response.Header().Get("Dbdb-Position"))
 		}
+		w.Header()["Content-Type"] = response.Header()["Content-Type"]
+		w.Header()["Dbdb-Index"] = response.Header()["Dbdb-Index"]
 		w.WriteHeader(response.Code)
 		_, _ = response.Body.WriteTo(w)
 	})
 }
 
-func TestPythonWrite(t *testing.T) {
-	const script = `
+// createKey prints the outcome of a write.
+const createKey = `
 import dbdb, sys
 key, timeout, *nodes = sys.argv[1:]
 try:
     print(dbdb.write(nodes, [{"op": "set", "key": key, "value": "1", "if": 0}], float(timeout)))
 except (dbdb.NotApplied, dbdb.OutcomeUnknown) as error:
     print(type(error).__name__)`
+
+func TestPythonWrite(t *testing.T) {
 	r, c := loadRecipe(t), dbdbtest.New(t, 3)
 	dead := dbdbtest.NewUnstarted(t, 1).Nodes[0].URL
 	for _, tc := range []struct {
@@ -173,12 +177,12 @@ except (dbdb.NotApplied, dbdb.OutcomeUnknown) as error:
 			if !tc.old && tc.want != "NotApplied" { // an attempt there would be ambiguous
 				nodes = append([]string{dead}, nodes...)
 			}
-			assert.Equal(t, tc.want, r.start(t, script, append([]string{tc.key, tc.timeout}, nodes...)...)())
+			assert.Equal(t, tc.want, r.start(t, createKey, append([]string{tc.key, tc.timeout}, nodes...)...)())
 			assert.Equal(t, tc.retried, p.attempts.Load() > 1)
 			assert.Equal(t, tc.stored, send(apitest.Remote(c.Nodes[2].Addr), "GET", "/v1/kv/"+tc.key, "").Code == 200)
 		})
 	}
-	assert.Equal(t, "NotApplied", r.start(t, script, "h", "0", dead)(), "no attempt was made")
+	assert.Equal(t, "NotApplied", r.start(t, createKey, "h", "0", dead)(), "no attempt was made")
 }
 
 // The first node hangs up. The recipe treats that like a frozen node's timeout, which would take 7 s.
@@ -216,6 +220,7 @@ func cuttingProxy(t *testing.T, n *dbdbtest.Node, forceReset bool, since chan<- 
 			return
 		}
 		defer resp.Body.Close()
+		w.Header()["Content-Type"] = resp.Header["Content-Type"]
 		in := bufio.NewReader(resp.Body)
 		for k := range 3 {
 			line, _ := in.ReadString('\n')
@@ -320,12 +325,18 @@ func TestPythonWatchRaisesIfItsFirstRequestIsRejected(t *testing.T) {
 
 func TestPythonWatchSurvivesMalformedLines(t *testing.T) {
 	r, n := loadRecipe(t), nodeWithKey(t, "a")
-	page, number := inTurn(t, respondWith(200, "<h1>Maintenance</h1>")), inTurn(t, respondWith(200, "1"))
-	assert.Equal(t, "a", r.start(t, watchKeys, page, number, n.URL)())
+	sending := func(line string) string {
+		return inTurn(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/x-ndjson")
+			fmt.Fprintln(w, line)
+		})
+	}
+	assert.Equal(t, "a", r.start(t, watchKeys, sending("<h1>Maintenance</h1>"), sending("1"), n.URL)())
 }
 
+const logToStdout = "import sys; sys.stderr = sys.stdout"
+
 func TestPythonWatchLogsAnOutage(t *testing.T) {
-	const logToStdout = "import sys; sys.stderr = sys.stdout"
 	r, node := loadRecipe(t), inTurn(t, respondWith(503, "no leader"))
 	assert.Contains(t, r.start(t, logToStdout+watchKeys, node)(), "cannot watch "+node+": HTTP Error 503")
 }
@@ -340,4 +351,35 @@ func TestPythonWatchSkipsAnotherCluster(t *testing.T) {
 	first.CloseClientConnections()
 	send(apitest.Remote(ours.Addr), "PUT", "/v1/kv/b", "1")
 	assert.Equal(t, "a b", next())
+}
+
+// redirectToSignIn responds like a proxy whose session has expired. The sign-in form is on another server,
+// which must not get the token.
+func redirectToSignIn(t *testing.T) http.HandlerFunc {
+	form := inTurn(t, func(w http.ResponseWriter, r *http.Request) {
+		assert.Empty(t, r.Header.Get("Authorization"))
+		fmt.Fprint(w, "<h1>Sign in</h1>")
+	})
+	return http.RedirectHandler(form, http.StatusFound).ServeHTTP
+}
+
+func TestPythonWriteTakesNoSignInPageForSuccess(t *testing.T) {
+	r, n, signIn := loadRecipe(t), nodeWithKey(t, "a"), redirectToSignIn(t)
+	assert.Equal(t, "NotApplied", r.start(t, createKey, "b", "0", inTurn(t, signIn))())
+	assert.Equal(t, "OutcomeUnknown", r.start(t, createKey, "b", "0", inTurn(t, proxyTo(n), signIn))())
+}
+
+func TestPythonWatchLogsASignInPage(t *testing.T) {
+	r, proxy := loadRecipe(t), inTurn(t, redirectToSignIn(t))
+	assert.Contains(t, r.start(t, logToStdout+watchKeys, proxy)(), "did not respond like a dbdb node")
+}
+
+func TestPythonSendsItsTokenOnlyToTheNode(t *testing.T) {
+	const setToken = `import dbdb; dbdb.AUTH["Authorization"] = "Bearer secret"`
+	r, signIn := loadRecipe(t), redirectToSignIn(t)
+	proxy := inTurn(t, func(w http.ResponseWriter, r *http.Request) {
+		assert.Equal(t, "Bearer secret", r.Header.Get("Authorization"))
+		signIn(w, r)
+	})
+	r.start(t, setToken+createKey, "a", "0", proxy)()
 }
