@@ -2,6 +2,9 @@
 
 const keysPerPage = 12
 
+// A proxy whose session has expired may send its sign-in page with status 200.
+const proxyResponded = 'A proxy responded in place of the node. Reload the page to sign in.'
+
 // send uses an absolute URL, because fetch rejects a relative URL if the page's address has a token,
 // as in x:token@localhost.
 const send = (path, options) => fetch(location.origin + path, options)
@@ -26,6 +29,7 @@ export async function fetchKeys({ prefix, after, stale = false, values = true })
   if (stale) query.set('consistency', 'stale')
   const response = await send(`/v1/kv?${query}`, { signal: AbortSignal.timeout(5000) })
   if (!response.ok) throw await errorFrom(response)
+  if (!response.headers.get('Content-Type')?.startsWith('application/x-ndjson')) throw new Error(proxyResponded)
 
   const body = await response.text()
   const lines = body.trim().split('\n').map((line) => JSON.parse(line))
@@ -53,4 +57,5 @@ export async function apply(operation) {
     body: JSON.stringify(operation),
   })
   if (!response.ok) throw await errorFrom(response)
+  if (!response.headers.has('Dbdb-Index')) throw new Error(`Outcome unknown. ${proxyResponded}`)
 }

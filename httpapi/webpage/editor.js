@@ -1,8 +1,11 @@
 // The dialog that creates, changes or deletes one key. It fires the event 'applied' after a write.
 import { apply, fetchKey } from './api.js'
 import { $ } from './dom.js'
+import { keyLabel } from './format.js'
 
-let opened // the key's index and TTL when the dialog opened; a new key has index 0
+// opened holds the key, its index and its TTL when the dialog opened. A new key has only the index 0.
+// An existing key is never read back from the input element, which drops line breaks.
+let opened
 
 export function editNewKey(prefix) {
   opened = { index: 0 }
@@ -11,8 +14,8 @@ export function editNewKey(prefix) {
 
 export async function editKey(key) {
   const { index, ttl, value, problem } = await fetchKey(key)
-  opened = { index, ttl }
-  showEditor({ key, isNew: false, value, ttl, problem })
+  opened = { key, index, ttl }
+  showEditor({ key: keyLabel(key), isNew: false, value, ttl, problem })
   $('value').focus()
 }
 
@@ -36,7 +39,7 @@ function showEditor({ key, isNew, value = '', ttl, problem }) {
 async function write(operation) {
   $('edit-error').textContent = ''
   try {
-    await apply({ ...operation, key: $('key').value, if: opened.index })
+    await apply({ ...operation, key: opened.key ?? $('key').value, if: opened.index })
     $('editor').close()
     $('editor').dispatchEvent(new Event('applied'))
   } catch (error) {

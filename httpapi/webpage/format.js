@@ -1,4 +1,4 @@
-// Formats numbers, times, sizes and values.
+// Formats numbers, times, sizes, keys and values.
 
 export const number = (n) => n.toLocaleString('en')
 
@@ -23,6 +23,9 @@ export function bytes(n) {
   }
   return `${oneDecimal(n)} ${units[0]}`
 }
+
+// keyLabel quotes a key that has control characters. Otherwise "job\n" would look like "job".
+export const keyLabel = (key) => /[\x00-\x1f]/.test(key) ? JSON.stringify(key) : key
 
 // valuePreview abbreviates the value in a line of a prefix scan. A scan may omit the values.
 export function valuePreview({ value, base64 }) {

@@ -2,7 +2,7 @@
 import { fetchKeys } from './api.js'
 import { $, el, setText } from './dom.js'
 import { editKey, editNewKey } from './editor.js'
-import { valuePreview } from './format.js'
+import { keyLabel, valuePreview } from './format.js'
 
 let after = ''   // the key before this page
 let lastKey = '' // the last key of this page
@@ -111,7 +111,7 @@ function fillRow(row, entry) {
   const [keyCell, valueCell] = button.children
   button.dataset.key = entry.key
   keyCell.dataset.ttl = entry.ttl ? `TTL ${entry.ttl} s` : ''
-  setText(keyCell, entry.key)
+  setText(keyCell, keyLabel(entry.key))
   setText(valueCell, valuePreview(entry))
 }
 

@@ -30,6 +30,7 @@ func openPage(t *testing.T, currentReport func() string) *browser.Page {
 		case "/v1/cluster":
 			fmt.Fprint(w, currentReport())
 		case "/v1/kv":
+			w.Header().Set("Content-Type", "application/x-ndjson")
 			fmt.Fprintln(w, `{"more": false}`)
 		default:
 			body, contentType, _ := File(r)
