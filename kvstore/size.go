@@ -7,7 +7,7 @@ package kvstore
 // are fixed, so all replicas report the same size.
 const (
 	// KeyOverhead covers the key's share of a half-full B-tree node, and the bytes that are wasted when
-	// the Go allocator rounds up the sizes of the key and the value.
+	// the Go allocator rounds up a small key and value. A large value can waste more.
 	KeyOverhead = 128
 	// TTLOverhead covers an item in the tree of TTLs, and the leader's TTL timer.
 	TTLOverhead = 192
