@@ -1,6 +1,9 @@
 package e2e
 
 import (
+	"net/http"
+	"net/http/httptest"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -68,4 +71,22 @@ func TestShellRecipesFailAgainstADeadNode(t *testing.T) {
 		assert.NotRegexp(t, "the job ran|usage:|command not found", string(out), recipe)
 		assert.Equal(t, backup, readFile(t, backupPath), recipe)
 	}
+}
+
+// By itself, curl -f takes a redirect for success.
+func TestBackupWithCurlFailsAtASignInRedirect(t *testing.T) {
+	t.Parallel()
+	needsProgram(t, "curl")
+	proxy := httptest.NewServer(http.RedirectHandler("/sign-in", http.StatusFound))
+	defer proxy.Close()
+	recipe := regexp.MustCompile("`(curl [^`]*all.jsonl)`").FindStringSubmatch(readFile(t, "../../cmd/dbdb/docs/backup.md"))
+	require.NotNil(t, recipe)
+	cmd := exec.Command("bash", "-c", nodeAddress.ReplaceAllString(recipe[1], proxy.Listener.Addr().String()))
+	cmd.Dir = t.TempDir()
+
+	out, err := cmd.CombinedOutput()
+
+	assert.Error(t, err)
+	assert.Contains(t, string(out), "redirects")
+	assert.NoFileExists(t, filepath.Join(cmd.Dir, "all.jsonl"))
 }
