@@ -14,7 +14,7 @@
 //   - lock.go: running a command while holding a lock.
 //   - status.go, health.go and members.go: inspecting and changing the cluster.
 //   - backup.go, export.go and import.go: the format of a backup, and its two commands.
-//   - values.go: reading the JSON values of an import.
+//   - values.go and batch.go: reading an import's JSON values, and storing its keys in batches.
 //   - identity.go and pages.go: keeping a command with several requests in one cluster.
 //   - terminal.go and counter.go: tables, and the progress counter.
 //   - help.go and completion.go: help, and shell completion.
@@ -105,7 +105,7 @@ func keyCommands() []Command {
 		},
 		{
 			Name: "import", words: "[<file>]", Help: "restore a backup (reads stdin if the file is omitted)",
-			flags: []string{"exact", "edited", "http"}, run: importAll, more: importHelp,
+			flags: []string{"exact", "edited", "http"}, run: importKeys, more: importHelp,
 		},
 	}
 }

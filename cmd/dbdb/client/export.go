@@ -196,7 +196,7 @@ func backupOrigin(f *os.File) (clusterID string, index uint64, prefix string) {
 
 // eachKey visits the keys that an import of the file would store.
 func eachKey(f *os.File, visit func(key string)) error {
-	in, err := newValues(io.NewSectionReader(f, 0, math.MaxInt64))
+	in, err := newValueReader(io.NewSectionReader(f, 0, math.MaxInt64))
 	for err == nil {
 		var r record
 		err = in.next(&r)

@@ -88,7 +88,7 @@ func TestImportKeepsTheLastValueOfAKey(t *testing.T) {
 		n := newNode(t)
 		var lines strings.Builder
 		for k := range 30 {
-			fmt.Fprintf(&lines, `{"key":"\u006b%d","value":"%d%s"}`+"\n", k%3, k, strings.Repeat("x", importBytes/2))
+			fmt.Fprintf(&lines, `{"key":"\u006b%d","value":"%d%s"}`+"\n", k%3, k, strings.Repeat("x", batchBytes/2))
 		}
 		n.pipeOK(lines.String(), "import")
 		for k := 27; k < 30; k++ {

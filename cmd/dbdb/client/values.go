@@ -13,94 +13,123 @@ import (
 	"dbdb/cmd/dbdb/cli"
 )
 
-// values reads JSON values: one a line, as export prints them, or as jq and editors write them again, on
-// several lines or in a list.
-type values struct {
-	in     *json.Decoder
-	inList bool
-	line   int // on which the last value began
+// valueReader reads a sequence of JSON values, and knows their line numbers. Export prints one value per line,
+// but jq and editors may spread a value over several lines, or wrap all values in an array.
+type valueReader struct {
+	decoder *json.Decoder
+	line    int // the line on which the last value starts
 
-	passed int64        // bytes, up to the end of the last value
-	lines  int          // which ended there
-	text   bytes.Buffer // what the decoder has read after that
-	opened string       // JSON that puts a new decoder into the state in which text begins
+	// The decoder reads ahead, and counts only bytes. To count lines, the reader follows it through a copy of
+	// the input.
+	offset   int64        // where the last value or bracket ends
+	newlines int          // how many newlines precede offset
+	nesting  nesting      // whether offset is inside an array
+	pending  bytes.Buffer // what the decoder has read beyond offset
 }
 
-func newValues(in io.Reader) (*values, error) {
+// nesting is a position in the input's structure, written as the shortest JSON that leads a decoder there.
+type nesting string
+
+const (
+	topLevel     nesting = ""
+	arrayStart   nesting = "["
+	afterElement nesting = "[{}"
+)
+
+// newValueReader rejects UTF-16 and rich text, and skips a byte order mark.
+func newValueReader(in io.Reader) (*valueReader, error) {
 	text := bufio.NewReader(in)
-	start, _ := text.Peek(4) // the decoder returns an error again
+	start, _ := text.Peek(4) // If the input is broken, the decoder's read fails too.
 	if err := cli.CheckText(start); err != nil {
 		return nil, err
 	}
-	_, _ = text.Discard(len(start) - len(bytes.TrimPrefix(start, []byte(cli.Mark))))
-	v := &values{}
-	v.in = json.NewDecoder(io.TeeReader(text, &v.text))
-	return v, nil
+	if bytes.HasPrefix(start, []byte(cli.Mark)) {
+		_, _ = text.Discard(len(cli.Mark))
+	}
+	r := &valueReader{}
+	r.decoder = json.NewDecoder(io.TeeReader(text, &r.pending))
+	return r, nil
 }
 
-// next reads a value. At the end it returns io.EOF.
-func (v *values) next(to any) error {
-	for {
-		more := v.in.More()
-		begins := !v.inList && bytes.HasPrefix(bytes.TrimSpace(v.text.Bytes()), []byte("["))
-		if !begins && (more || !v.inList) {
-			break
-		}
-		_, err := v.in.Token() // the begin or the end of a list
-		if err != nil {
-			return v.explain(err)
-		}
-		v.opened = ""
-		if begins {
-			v.opened = "["
-		}
-		v.advance()
-		v.inList = begins
+func (r *valueReader) inArray() bool { return r.nesting != topLevel }
+
+// next decodes the next value. At the end of the input, it returns io.EOF.
+func (r *valueReader) next(value any) error {
+	if err := r.skipBrackets(); err != nil {
+		return r.explain(err)
 	}
-	err := v.in.Decode(to)
-	if _, isType := errors.AsType[*json.UnmarshalTypeError](err); isType {
-		return errNoKey(v.advance())
+	err := r.decoder.Decode(value)
+	if _, isWrongType := errors.AsType[*json.UnmarshalTypeError](err); isWrongType {
+		return errNoKey(r.advance())
 	}
 	if err != nil {
-		return v.explain(err)
+		return r.explain(err)
 	}
-	if v.inList {
-		v.opened = "[{}"
+	r.line = r.advance()
+	if r.inArray() {
+		r.nesting = afterElement
 	}
-	v.line = v.advance()
 	return nil
 }
 
-// advance moves to the decoder's offset, and returns the line on which the decoded value starts.
-func (v *values) advance() (line int) {
-	text := v.text.Next(int(v.in.InputOffset() - v.passed))
-	value := bytes.TrimLeft(text, ", \t\r\n")
-	line = v.lineAfter(text[:len(text)-len(value)])
-	v.passed += int64(len(text))
-	v.lines += bytes.Count(text, []byte("\n"))
-	return line
+// skipBrackets enters and leaves top-level arrays until a value comes next, or the input ends.
+func (r *valueReader) skipBrackets() error {
+	for {
+		hasElement := r.decoder.More() // This also reads the next character into r.pending.
+		var after nesting
+		switch {
+		case r.inArray() && !hasElement:
+			after = topLevel
+		case !r.inArray() && bytes.HasPrefix(bytes.TrimSpace(r.pending.Bytes()), []byte("[")):
+			after = arrayStart
+		default:
+			return nil
+		}
+		if _, err := r.decoder.Token(); err != nil {
+			return err
+		}
+		r.advance()
+		r.nesting = after
+	}
 }
 
-// lineAfter is the line on which a part of the text ends.
-func (v *values) lineAfter(text []byte) int { return 1 + v.lines + bytes.Count(text, []byte("\n")) }
+// advance moves to the decoder's offset, and returns the line on which the decoded value starts.
+func (r *valueReader) advance() (line int) {
+	decoded := r.pending.Next(int(r.decoder.InputOffset() - r.offset))
+	r.offset += int64(len(decoded))
+	r.newlines += countNewlines(decoded)
+	value := bytes.TrimLeft(decoded, ", \t\r\n")
+	return 1 + r.newlines - countNewlines(value)
+}
 
-// explain names the line of an error. The texts and offsets of encoding/json's errors differ between versions
-// of Go, so explain searches for the first byte that a decoder rejects.
-func (v *values) explain(err error) error {
-	isTruncated := err == io.ErrUnexpectedEOF || (err == io.EOF && v.inList)
+// explain adds the line number to an error in the JSON. It returns other errors unchanged.
+func (r *valueReader) explain(err error) error {
+	isTruncated := err == io.ErrUnexpectedEOF || (err == io.EOF && r.inArray())
 	if !isTruncated && !isSyntaxError(err) {
 		return err
 	}
-	text := append([]byte(v.opened), v.text.Bytes()...)
-	at := sort.Search(len(text), func(last int) bool {
-		return isSyntaxError(json.NewDecoder(bytes.NewReader(text[:last+1])).Decode(new(json.RawMessage)))
-	})
-	if at == len(text) {
+	text := append([]byte(r.nesting), r.pending.Bytes()...)
+	at := firstInvalidByte(text)
+	switch {
+	case at == len(text):
 		err = errors.New("unexpected end of JSON input")
-	} else if r, _ := utf8.DecodeRune(text[at:]); r >= utf8.RuneSelf { // err may have only its first byte
-		err = fmt.Errorf("invalid character %q", r)
+	case text[at] >= utf8.RuneSelf: // The decoder may have quoted only the character's first byte.
+		character, _ := utf8.DecodeRune(text[at:])
+		err = fmt.Errorf("invalid character %q", character)
 	}
-	return fmt.Errorf("line %d is not valid JSON: %w", v.lineAfter(text[:at]), err)
+	line := 1 + r.newlines + countNewlines(text[:at])
+	return fmt.Errorf("line %d is not valid JSON: %w", line, err)
+}
+
+// firstInvalidByte returns the offset of the first byte that a decoder rejects, or len(text). It has to search,
+// because the offsets in the errors of encoding/json differ between versions of Go.
+func firstInvalidByte(text []byte) int {
+	return sort.Search(len(text), func(last int) bool {
+		decoder := json.NewDecoder(bytes.NewReader(text[:last+1]))
+		return isSyntaxError(decoder.Decode(new(json.RawMessage)))
+	})
 }
 
 func isSyntaxError(err error) bool { return errors.As(err, new(*json.SyntaxError)) }
+
+func countNewlines(text []byte) int { return bytes.Count(text, []byte("\n")) }

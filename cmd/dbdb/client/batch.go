@@ -1,0 +1,94 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+
+	dbdb "dbdb/httpapi/client"
+
+	"golang.org/x/sync/errgroup"
+)
+
+const (
+	// batchBytes limits the size of a batch. Larger batches are hardly faster, and the log cannot split them.
+	batchBytes = 100 << 10
+	// batchesInFlight limits the concurrent requests.
+	batchesInFlight = 4
+	// roundKeys limits the keys of a round, and so the memory that remembers them.
+	roundKeys = 100_000
+)
+
+// batcher stores the keys of an import in batches, each of which is one transaction.
+//
+// Batches in flight can overtake each other, but if a key repeats, its last line must win. So the batcher works in
+// rounds: a round sets each key at most once, and begins when all requests of the previous round have succeeded.
+type batcher struct {
+	client *client
+	count  *counter
+
+	// These describe the current round.
+	keys     map[string]bool
+	requests *errgroup.Group
+	round    context.Context // ends when a request fails
+
+	// These describe the batch that is being filled.
+	operations [][]byte
+	size       int // in bytes
+	firstLine  int // 0 until the import's first key is added
+}
+
+func (b *batcher) beginRound(ctx context.Context) {
+	b.keys = map[string]bool{}
+	b.requests, b.round = errgroup.WithContext(ctx)
+	b.requests.SetLimit(batchesInFlight)
+}
+
+// endRound sends the current batch, and waits for all responses.
+func (b *batcher) endRound(lastLine int) error {
+	b.send(lastLine)
+	return b.requests.Wait()
+}
+
+// add adds the entry on a line of the input to a batch.
+func (b *batcher) add(ctx context.Context, line int, key string, entry rawEntry) error {
+	if b.keys[key] || len(b.keys) == roundKeys {
+		if err := b.endRound(line - 1); err != nil {
+			return err
+		}
+		b.beginRound(ctx)
+	}
+	b.keys[key] = true
+
+	object, _ := json.Marshal(entry) // Its fields come from valid JSON.
+	operation := append([]byte(`{"op":"set",`), object[1:]...)
+	if b.size+len(operation) > batchBytes {
+		b.send(line - 1)
+	}
+	if len(b.operations) == 0 {
+		b.firstLine = line
+	}
+	b.operations = append(b.operations, operation)
+	b.size += len(operation) + len(",")
+	return nil
+}
+
+// send sends the current batch in the background, as soon as there is room for another request.
+func (b *batcher) send(lastLine int) {
+	if len(b.operations) == 0 {
+		return
+	}
+	operations, firstLine := b.operations, b.firstLine
+	b.operations, b.size = nil, 0
+	b.requests.Go(func() error {
+		body := fmt.Appendf(nil, "[%s]", bytes.Join(operations, []byte(",")))
+		request := dbdb.Request{Method: http.MethodPost, Path: "/apply", Body: body, Idempotent: true}
+		if _, err := b.client.db.Do(b.round, b.client.bound(request)); err != nil {
+			return fmt.Errorf("lines %d to %d: %w", firstLine, lastLine, b.client.explain(err))
+		}
+		b.count.add(len(operations))
+		return nil
+	})
+}
