@@ -81,7 +81,7 @@ func keyCommands() []Command {
 		},
 		{
 			Name: "set", words: "<key> [<value>]", Help: "set a key (reads stdin if the value is omitted)",
-			flags: []string{"if", "ttl", "http", "o"}, run: set, more: setHelp,
+			flags: []string{"if", "ttl (set)", "http", "o"}, run: set, more: setHelp,
 		},
 		{
 			Name: "del", words: "<key>", Help: "delete a key",
@@ -89,23 +89,23 @@ func keyCommands() []Command {
 		},
 		{
 			Name: "lock", words: "<key> <command>", takes: cli.LastWords, anyWords: true, Help: "run a command under a distributed lock",
-			flags: []string{"try", "wait", "expiry", "value", "http"}, run: lock, more: lockHelp,
+			flags: []string{"try", "wait", "ttl (lock)", "value", "http"}, run: lock, more: lockHelp,
 		},
 		{
 			Name: "list", words: "[<prefix>]", Help: "list all keys, or those with a prefix",
-			flags: []string{"keys", "http", "lines"}, run: list, more: listHelp,
+			flags: []string{"keys", "http", "o (lines)"}, run: list, more: listHelp,
 		},
 		{
 			Name: "watch", words: "[<prefix>]", Help: "list keys, then stream their changes",
-			flags: []string{"key", "http", "lines"}, run: watch, more: watchHelp,
+			flags: []string{"exact (watch)", "http", "o (lines)"}, run: watch, more: watchHelp,
 		},
 		{
 			Name: "export", words: "[<prefix>]", Help: "print a backup of all keys, or of those with a prefix",
-			flags: []string{"to", "force", "stale", "http"}, run: exportKeys, more: exportHelp,
+			flags: []string{"to", "force (export)", "stale", "http"}, run: exportKeys, more: exportHelp,
 		},
 		{
 			Name: "import", words: "[<file>]", Help: "restore a backup (reads stdin if the file is omitted)",
-			flags: []string{"exact", "edited", "http"}, run: importKeys, more: importHelp,
+			flags: []string{"exact (import)", "force (import)", "http"}, run: importKeys, more: importHelp,
 		},
 	}
 }

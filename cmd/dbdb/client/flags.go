@@ -36,7 +36,8 @@ func seconds(v string) (time.Duration, error) {
 }
 
 // specs returns the flags that a command lists in Command.flags. Each flag stores its value in a field of c.
-// A flag that means different things to different commands has one entry for each meaning.
+// A flag that means different things to different commands has one entry for each meaning, such as
+// "ttl (set)" and "ttl (lock)".
 func (c *client) specs(names []string) (specs []cli.Flag) {
 	all := c.generalFlags()
 	maps.Copy(all, c.lockFlags())
@@ -70,7 +71,7 @@ func (c *client) generalFlags() map[string]cli.Flag {
 			Name: "o", Value: "<format>", Set: cli.OneOf(&c.output, "text", "json"),
 			Help: "text or json (default text)",
 		},
-		"lines": {
+		"o (lines)": {
 			Name: "o", Value: "<format>", Set: cli.OneOf(&c.output, "text", "json"),
 			Help: "text (a table) or json (one line per key); the default is text on a\nterminal, otherwise json",
 		},
@@ -82,11 +83,11 @@ func (c *client) generalFlags() map[string]cli.Flag {
 			Name: "prefix", Set: cli.Boolean(&c.isPrefix),
 			Help: "delete all keys that begin with <key>",
 		},
-		"ttl": {
+		"ttl (set)": {
 			Name: "ttl", Value: "<time>", Set: cli.Parsed(&c.ttl, seconds),
 			Help: "expire the key after at least this time, from 1s to 24h, unless it is set\nagain (default: never)",
 		},
-		"key": {
+		"exact (watch)": {
 			Name: "exact", Set: cli.Boolean(&c.exact),
 			Help: "watch exactly this key, not a prefix",
 		},
@@ -100,7 +101,7 @@ func (c *client) generalFlags() map[string]cli.Flag {
 
 func (c *client) lockFlags() map[string]cli.Flag {
 	return map[string]cli.Flag{
-		"expiry": {
+		"ttl (lock)": {
 			Name: "ttl", Value: "<time>", Set: cli.Parsed(&c.ttl, lockSeconds),
 			Help: "lease duration (default 10s, minimum 5s): a dead holder's lock expires\n" +
 				"after 1 to 1.5 times this; the command is terminated if renewals fail\n" +
@@ -127,7 +128,7 @@ func (c *client) backupFlags() map[string]cli.Flag {
 			Name: "to", Value: "<file>", Set: cli.Text(&c.to),
 			Help: "write the backup to this file, replacing it atomically; - is stdout",
 		},
-		"force": {
+		"force (export)": {
 			Name: "force", Set: cli.Boolean(&c.force),
 			Help: "with --to: replace even a newer backup, or one of another cluster or prefix;\n" +
 				"with --stale: export even a node that has not applied its log",
@@ -136,11 +137,11 @@ func (c *client) backupFlags() map[string]cli.Flag {
 			Name: "stale", Set: cli.Boolean(&c.stale),
 			Help: "export this node's copy, which needs no quorum but may lack recent writes",
 		},
-		"exact": {
+		"exact (import)": {
 			Name: "exact", Set: cli.Boolean(&c.exact),
 			Help: "also delete keys that are not in the backup",
 		},
-		"edited": {
+		"force (import)": {
 			Name: "force", Set: cli.Boolean(&c.force),
 			Help: "with --exact: delete even if the backup's keys were edited, or it is stale",
 		},
