@@ -1,15 +1,20 @@
 package client
 
 import (
+	"bytes"
+	"compress/gzip"
 	"errors"
 	"io"
 	"net/http"
 	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
 
 	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -82,6 +87,88 @@ func TestExportReplacesAFileOnlyWithACompleteBackup(t *testing.T) {
 		require.NoError(t, err)
 		assert.Len(t, files, 2, "a temporary file stays")
 		assert.Equal(t, "dbdb: /dev/null is not a regular file\n", stoppedNode(t).exits(1, "export", "--to", os.DevNull))
+	})
+}
+
+func readFile(t *testing.T, path string) string {
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	return string(text)
+}
+
+// assertExportKeeps checks that export --to fails for this reason, and leaves the file and its directory unchanged.
+func (e endpoint) assertExportKeeps(path, reason string, prefix ...string) {
+	e.t.Helper()
+	backup := readFile(e.t, path)
+	assert.Contains(e.t, e.exits(1, append([]string{"export", "--to", path}, prefix...)...), reason)
+	assert.Equal(e.t, backup, readFile(e.t, path))
+	files, err := os.ReadDir(filepath.Dir(path))
+	require.NoError(e.t, err)
+	assert.Len(e.t, files, 1, "a temporary file stays")
+}
+
+func TestExportKeepsANewerBackup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodeWith(t, "a")
+		newer := regexp.MustCompile(`-\d+"`).ReplaceAllString(n.ok("export"), `-1800000000000001"`)
+		n.assertExportKeeps(testkit.TempFile(t, "all", newer), "it is newer (index 1800000000000001)")
+	})
+}
+
+func TestExportKeepsTheBackupOfALostCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := testkit.TempFile(t, "all", nodeWith(t, "a").ok("export"))
+		nodeWith(t).assertExportKeeps(path, "lacks 1 of its keys")
+		nodeWith(t, "x", "y").assertExportKeeps(path, "lacks 1 of its keys")
+	})
+}
+
+func TestExportOfAPrefixKeepsAFullBackup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodeWith(t, "a", "b")
+		n.assertExportKeeps(testkit.TempFile(t, "all", n.ok("export")), "lacks 1 of its keys", "a")
+	})
+}
+
+func TestEmptyExportKeepsACompressedBackup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var compressed bytes.Buffer
+		w := gzip.NewWriter(&compressed)
+		require.Zero(t, nodeWith(t, "a").exec(t.Context(), nil, w, io.Discard, "export"))
+		require.NoError(t, w.Close())
+		nodeWith(t).assertExportKeeps(testkit.TempFile(t, "all.gz", compressed.String()), "no keys")
+	})
+}
+
+func TestForcedExportReplacesTheBackupOfAnotherCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := testkit.TempFile(t, "all", nodeWith(t, "a").ok("export"))
+		nodeWith(t, "x").ok("export", "--to", path, "--force")
+		assert.Contains(t, readFile(t, path), `"x"`)
+	})
+}
+
+func TestExportKeepsWorkingAfterARestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := testkit.TempFile(t, "all", nodeWith(t, "a", "b").ok("export"))
+		restored := newNode(t)
+		restored.exits(0, "import", path)
+		restored.ok("export", "--to", path)
+		restored.ok("del", "a")
+		restored.ok("export", "--to", path)
+		assert.NotContains(t, readFile(t, path), `"a"`)
+	})
+}
+
+func TestStaleExportNeedsAnAppliedLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dbdbtest.NewVirtual(t, 2)
+		n := firstNode(t, c)
+		n.ok("set", "a", "1")
+		c.Nodes[1].Stop()
+		c.Nodes[0].Stop()
+		c.Nodes[0].Start()
+		assert.Contains(t, n.exits(1, "export", "--stale"), "cannot apply its log")
 	})
 }
 

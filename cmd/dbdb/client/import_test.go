@@ -32,11 +32,7 @@ func TestImportAddsAndOverwrites(t *testing.T) {
 
 func TestExactImportDeletesWhatCameLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t)
-		keys := func() string { return strings.ReplaceAll(n.ok("list", "--keys"), "\n", " ") }
-		for _, key := range []string{"a", "user/1", "user/2"} {
-			n.ok("set", key, "1")
-		}
+		n := nodeWith(t, "a", "user/1", "user/2")
 		whole, users := n.ok("export"), n.ok("export", "user/")
 		for _, key := range []string{"b", "user/3", "z"} {
 			n.ok("set", key, "1")
@@ -51,13 +47,13 @@ func TestExactImportDeletesWhatCameLater(t *testing.T) {
 			{`{"index":3,"since":"3f2a-3","prefix":""}`, "--force"}, // only the marker of an old backup
 		} {
 			assert.Regexp(t, tc.want, n.pipeExits(1, tc.in, "import", "--exact"))
-			assert.Equal(t, "a b user/1 user/2 user/3 user/lock z ", keys())
+			assert.Equal(t, "a b user/1 user/2 user/3 user/lock z", n.keys())
 		}
 
 		n.pipeOK(users, "import", "--exact")
-		assert.Equal(t, "a b user/1 user/2 user/lock z ", keys())
+		assert.Equal(t, "a b user/1 user/2 user/lock z", n.keys())
 		n.pipeOK(whole, "import", "--exact")
-		assert.Equal(t, "a user/1 user/2 user/lock ", keys())
+		assert.Equal(t, "a user/1 user/2 user/lock", n.keys())
 	})
 }
 

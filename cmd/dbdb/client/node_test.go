@@ -35,6 +35,15 @@ func firstNode(t *testing.T, c *dbdbtest.Cluster) endpoint {
 // newNode starts a single-node cluster in virtual time. Its term and indexes are predictable.
 func newNode(t *testing.T) endpoint { return firstNode(t, dbdbtest.NewVirtual(t, 1)) }
 
+// nodeWith is newNode with these keys, each of which has the value 1.
+func nodeWith(t *testing.T, keys ...string) endpoint {
+	n := newNode(t)
+	for _, key := range keys {
+		n.ok("set", key, "1")
+	}
+	return n
+}
+
 // realNode starts a single-node cluster in real time, for commands that start a child process.
 func realNode(t *testing.T) endpoint {
 	t.Helper()
@@ -132,6 +141,9 @@ func (e endpoint) pipeExits(want int, input string, args ...string) (stderr stri
 	require.Equal(e.t, want, code, "%q: %s", args, stderr)
 	return stderr
 }
+
+// keys returns all keys, separated by spaces.
+func (e endpoint) keys() string { return strings.Join(strings.Fields(e.ok("list", "--keys")), " ") }
 
 func answering(status int, body string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
