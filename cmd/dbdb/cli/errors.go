@@ -29,7 +29,7 @@ func Exit(code int, format string, args ...any) error {
 	return &Error{fmt.Errorf(format, args...), code, ""}
 }
 
-// Ended returns an error with the exit code of another program, which has said what there is to say.
+// Ended returns an error with an exit code and no message, as for another program that has printed its own.
 func Ended(code int) error {
 	if code == 0 {
 		return nil

@@ -11,6 +11,8 @@ import (
 	"dbdb/cmd/dbdb/cli"
 	dbdb "dbdb/httpapi/client"
 	"dbdb/kvstore/cluster"
+
+	"golang.org/x/sync/errgroup"
 )
 
 const pageKeys = 1000
@@ -106,9 +108,17 @@ func list(ctx context.Context, c *client) error {
 	})
 }
 
-// watch prints the keys, and then each change. Once it has begun, it outlasts any outage, but not
-// the loss of its permission.
+// watch prints changes until it is interrupted, or until nobody reads them.
 func watch(ctx context.Context, c *client) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return c.printChanges(ctx) })
+	group.Go(func() error { return awaitBrokenPipe(ctx, c.Out) })
+	return group.Wait()
+}
+
+// printChanges prints the keys, and then each change. Once it has begun, it outlasts any outage, but not
+// the loss of its permission.
+func (c *client) printChanges(ctx context.Context) error {
 	p, begun, warned := c.printer(), false, false
 	follow := c.db.Watch
 	if c.exact && c.prefix() == "" {

@@ -3,9 +3,12 @@ package client
 import (
 	"context"
 	"fmt"
+	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"dbdb/cmd/dbdb/cli"
 	dbdb "dbdb/httpapi/client"
@@ -70,6 +73,55 @@ func TestExactWatchIgnoresLongerKeys(t *testing.T) {
 		assert.NotContains(t, out.String(), "longer")
 		assert.Contains(t, n.exits(2, "watch", "--exact"), "needs a key")
 	})
+}
+
+// watchFor watches a quiet key with this output, and interrupts the watch after the limit.
+func watchFor(t *testing.T, limit time.Duration, out *os.File) (code <-chan int) {
+	n := nodeWith(t, "x")
+	ctx, cancel := context.WithTimeout(t.Context(), limit)
+	t.Cleanup(cancel)
+	return n.start(ctx, out, t.Output(), "watch", "x")
+}
+
+// As in dbdb watch x | head -n 1.
+func TestWatchOfAQuietKeyEndsWithItsReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reader, out, err := os.Pipe()
+		require.NoError(t, err)
+		defer out.Close()
+		code := watchFor(t, 3*time.Second, out)
+		time.Sleep(2 * time.Second)
+		require.Empty(t, code, "the watch ended before its reader")
+		require.NoError(t, reader.Close())
+		assert.Equal(t, 141, <-code)
+	})
+}
+
+func TestWatchIntoOtherOutputsRunsUntilItIsInterrupted(t *testing.T) {
+	check := func(out *os.File) {
+		synctest.Test(t, func(t *testing.T) {
+			code := watchFor(t, 3*time.Second, out)
+			time.Sleep(2 * time.Second)
+			assert.Empty(t, code, out.Name())
+			assert.Zero(t, <-code, out.Name())
+		})
+	}
+	for _, path := range []string{os.DevNull, testkit.TempFile(t, "out", "")} {
+		file, err := os.OpenFile(path, os.O_WRONLY, 0)
+		require.NoError(t, err)
+		defer file.Close()
+		check(file)
+	}
+	onTerminal(t, "", check)
+
+	// The peer of this socket has finished sending, but still reads.
+	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+	require.NoError(t, err)
+	defer syscall.Close(pair[1])
+	require.NoError(t, syscall.Shutdown(pair[1], syscall.SHUT_WR))
+	socket := os.NewFile(uintptr(pair[0]), "socket")
+	defer socket.Close()
+	check(socket)
 }
 
 func TestWatchPrintsALaterReset(t *testing.T) {

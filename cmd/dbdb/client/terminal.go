@@ -3,16 +3,21 @@ package client
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"os"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
+	"dbdb/cmd/dbdb/cli"
 	dbdb "dbdb/httpapi/client"
+	"dbdb/kvstore/cluster"
 
+	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 )
 
@@ -29,6 +34,28 @@ func isPipeOrFile(in io.Reader) bool {
 	}
 	info, err := f.Stat()
 	return err == nil && info.Mode()&os.ModeDevice == 0
+}
+
+// awaitBrokenPipe fails with the exit code of SIGPIPE when a pipe loses its reader. Only a write raises that signal,
+// and a watch of quiet keys writes nothing. It returns nil when ctx ends, or at once if the output is not a pipe.
+func awaitBrokenPipe(ctx context.Context, out io.Writer) error {
+	f, isFile := out.(*os.File)
+	if !isFile {
+		return nil
+	}
+	if info, err := f.Stat(); err != nil || info.Mode().Type() != os.ModeNamedPipe {
+		return nil
+	}
+	// Linux reports POLLERR. macOS reports POLLHUP, but only if some event is requested, so this requests an
+	// event that pipes never have.
+	pipe := []unix.PollFd{{Fd: int32(f.Fd()), Events: unix.POLLPRI}}
+	for cluster.Pause(ctx, 100*time.Millisecond) {
+		_, err := unix.Poll(pipe, 0)
+		if err == nil && pipe[0].Revents&(unix.POLLERR|unix.POLLHUP) != 0 {
+			return cli.Ended(128 + int(unix.SIGPIPE))
+		}
+	}
+	return nil
 }
 
 // notAValue returns why what a stream has cannot be meant as a value, or "".
