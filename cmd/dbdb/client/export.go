@@ -17,6 +17,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"syscall"
 
 	"dbdb/cmd/dbdb/cli"
 	dbdb "dbdb/httpapi/client"
@@ -215,12 +216,9 @@ func replaceFile(path string, write func(*os.File) error) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
-	mode := fs.FileMode(0o600)
-	if old, err := os.Stat(path); err == nil {
-		mode = old.Mode()
-		if !mode.IsRegular() {
-			return fmt.Errorf("%s is not a regular file", path)
-		}
+	old, _ := os.Stat(path) // It is nil if there is no file to replace.
+	if old != nil && !old.Mode().IsRegular() {
+		return fmt.Errorf("%s is not a regular file", path)
 	}
 	dir := filepath.Dir(path)
 	f, err := os.CreateTemp(dir, filepath.Base(path)+".*")
@@ -228,7 +226,7 @@ func replaceFile(path string, write func(*os.File) error) error {
 		return err
 	}
 	defer os.Remove(f.Name()) // after the Rename, there is none
-	err = cmp.Or(write(f), f.Chmod(mode), f.Sync(), f.Close())
+	err = cmp.Or(write(f), copyPermissions(f, old), f.Sync(), f.Close())
 	if err != nil {
 		return err
 	}
@@ -240,4 +238,18 @@ func replaceFile(path string, write func(*os.File) error) error {
 		d.Close()
 	}
 	return nil
+}
+
+// copyPermissions gives a file the group, mode and owner of the file that it replaces, if there is one.
+// Only root may choose any owner and group, so a failure to keep those must not cost the backup.
+func copyPermissions(f *os.File, old fs.FileInfo) error {
+	if old == nil {
+		return nil
+	}
+	const unchanged = -1
+	ids := old.Sys().(*syscall.Stat_t)
+	_ = f.Chown(unchanged, int(ids.Gid)) // Members of the group may do this too.
+	err := f.Chmod(old.Mode())
+	_ = f.Chown(int(ids.Uid), unchanged) // This comes last, because Chmod may be denied on the file of another user.
+	return err
 }

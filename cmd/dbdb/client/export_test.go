@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 
@@ -87,6 +88,22 @@ func TestExportReplacesAFileOnlyWithACompleteBackup(t *testing.T) {
 		require.NoError(t, err)
 		assert.Len(t, files, 2, "a temporary file stays")
 		assert.Equal(t, "dbdb: /dev/null is not a regular file\n", stoppedNode(t).exits(1, "export", "--to", os.DevNull))
+	})
+}
+
+// After one export with sudo, the owner's scheduled exports must still be able to read the backup.
+func TestExportAsRootKeepsTheOwnerAndGroup(t *testing.T) {
+	const owner, group = 1234, 5678
+	path := testkit.TempFile(t, "all", "")
+	if err := os.Chown(path, owner, group); err != nil {
+		t.Skipf("needs root: %v", err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		nodeWith(t, "a").ok("export", "--to", path)
+		var file syscall.Stat_t
+		require.NoError(t, syscall.Stat(path, &file))
+		assert.EqualValues(t, owner, file.Uid)
+		assert.EqualValues(t, group, file.Gid)
 	})
 }
 
