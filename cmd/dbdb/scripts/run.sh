@@ -2,6 +2,9 @@
 # Runs three local nodes until it is interrupted. Usage: run.sh BINARY DATA_DIR
 set -euo pipefail
 binary=$1 data=$2
+# This script must live to stop the nodes, even if its log has no reader. The log's filter inherits the trap, and so
+# survives Ctrl-\.
+trap '' PIPE QUIT
 
 mkdir -p "$data"
 if [[ $(ps -o args= -p "$(cat data/run.pid 2>/dev/null)" 2>/dev/null) == *bin/dbdb* ]]; then

@@ -1,0 +1,95 @@
+package e2e
+
+import (
+	"io"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"dbdb/tests/testkit"
+
+	"github.com/creack/pty"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// fakeNode stands in for dbdb, so that the script of make run needs no ports. Like a node, it keeps its process ID
+// in the file LOCK while it runs, logs when it stops, and outlives the reader of its log. It also ends when the test
+// removes its directory.
+const fakeNode = `#!/bin/sh
+[ "$1" = --data-dir ] || exit 1
+trap '' PIPE
+trap 'echo "$4 stops" >&2; rm "$2/LOCK"' TERM
+mkdir "$2"
+echo $$ >"$2/pid"
+mv "$2/pid" "$2/LOCK"
+while [ -e "$2/LOCK" ]; do sleep 0.05; done
+`
+
+// runScript returns a command that runs the script of make run with fake nodes, as "$@" of a shell's line.
+func runScript(t *testing.T, line string) *exec.Cmd {
+	script, err := filepath.Abs("../../cmd/dbdb/scripts/run.sh")
+	require.NoError(t, err)
+	cmd := exec.Command("bash", "-c", line, "bash", "bash", script, "./node", "data")
+	cmd.Dir = t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(cmd.Dir, "node"), []byte(fakeNode), 0o700))
+	return cmd
+}
+
+func awaitFakeNodes(t *testing.T, cmd *exec.Cmd, want int) {
+	testkit.Eventually(t, strconv.Itoa(want)+" nodes run", func() bool {
+		locks, _ := filepath.Glob(filepath.Join(cmd.Dir, "data/*/LOCK"))
+		return len(locks) == want
+	})
+}
+
+func TestLogOfMakeRunSurvivesCtrlBackslash(t *testing.T) {
+	if signal.Ignored(os.Interrupt) {
+		t.Skip("a background job ignores Ctrl-C")
+	}
+	cmd := runScript(t, `ulimit -c 0; trap : INT; "$@"; read`) // This shell keeps the terminal open.
+	terminal, err := pty.Start(cmd)
+	require.NoError(t, err)
+	var screen testkit.Buffer
+	go func() { _, _ = io.Copy(&screen, terminal) }()
+	defer func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait() // It reports the signal.
+		terminal.Close()
+	}()
+	awaitFakeNodes(t, cmd, 3)
+
+	const ctrlBackslash, ctrlC = "\x1c", "\x03"
+	_, err = terminal.WriteString(ctrlBackslash + ctrlC)
+	require.NoError(t, err)
+	awaitFakeNodes(t, cmd, 0)
+	testkit.Eventually(t, "the log shows three stops", func() bool { return strings.Count(screen.String(), "stops") == 3 })
+}
+
+// In make run 2>&1 | tee log, Ctrl-\ ends tee. The script must survive its report of a killed node.
+func TestMakeRunStopsItsNodesWithoutAReaderOfItsLog(t *testing.T) {
+	reader, log, err := os.Pipe()
+	require.NoError(t, err)
+	defer log.Close()
+	require.NoError(t, reader.Close())
+	cmd := runScript(t, `exec "$@"`)
+	cmd.Stderr = log
+	require.NoError(t, cmd.Start())
+	awaitFakeNodes(t, cmd, 3)
+
+	lock := filepath.Join(cmd.Dir, "data/node1/LOCK")
+	pid, err := strconv.Atoi(strings.TrimSpace(readFile(t, lock)))
+	require.NoError(t, err)
+	require.NoError(t, syscall.Kill(pid, syscall.SIGKILL))
+	require.NoError(t, os.Remove(lock))
+	testkit.Eventually(t, "the script has reaped node1", func() bool { return syscall.Kill(pid, 0) != nil })
+
+	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
+	assert.NoError(t, cmd.Wait())
+	awaitFakeNodes(t, cmd, 0)
+}
