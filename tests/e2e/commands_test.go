@@ -232,7 +232,7 @@ func TestBashCompletesCommandsFlagsAndKeys(t *testing.T) {
 		s.set(key, "")
 	}
 	// Bash gives the word before the cursor, which begins after the last colon.
-	const try = `source <(dbdb completion bash); COMP_LINE="dbdb %s" COMP_POINT=99; _dbdb dbdb "%s"; echo "${COMPREPLY[*]}"`
+	const try = `eval "$(dbdb completion bash)"; COMP_LINE="dbdb %s" COMP_POINT=99; _dbdb dbdb "%s"; echo "${COMPREPLY[*]}"`
 	for _, tc := range []struct{ line, word, want string }{
 		{"ge", "ge", "get"},
 		{"mem", "mem", "members"},

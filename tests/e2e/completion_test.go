@@ -2,13 +2,28 @@ package e2e
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
+
+// macOS has bash 3.2. Its source reads nothing from a pipe, and it joins a slice of an array into one word unless IFS
+// has a space. This test makes any bash fail in those two cases.
+func TestLineInTheHelpSetsUpCompletionInTheBashOfMacOS(t *testing.T) {
+	t.Parallel()
+	line := regexp.MustCompile(`For bash.*: +(.*)`).FindStringSubmatch(shell(t, binary, "completion", "--help"))
+	require.NotNil(t, line)
+	const oldBash = `source() { [ -f "$1" ] && . "$1"; }
+		dbdb() { [[ $IFS == *" "* ]] && command dbdb "$@"; }
+	`
+	const complete = `; COMP_LINE="dbdb import --ex" COMP_POINT=99; _dbdb dbdb --ex; echo "${COMPREPLY[*]}"`
+	assert.Equal(t, "--exact\n", mustRun(t, newSingleNode(t).script(oldBash+line[1]+complete)))
+}
 
 // completers are scripts that print what their shell makes of the last word of $LINE.
 var completers = map[string]string{

@@ -19,9 +19,10 @@ import (
 // nothing, the shell completes file names.
 var completionScripts = map[string]string{
 	// Bash splits words at colons too, and replaces only what comes after the last one.
+	// IFS keeps its default, because with other values bash 3.2, which macOS has, joins a slice into one word.
 	"bash": `_dbdb() {
-	local IFS=$'\n' line="${COMP_LINE:0:COMP_POINT}" words word
-	IFS=$' \t' read -ra words <<< "$line."
+	local IFS=$' \t\n' line="${COMP_LINE:0:COMP_POINT}" words word
+	read -ra words <<< "$line."
 	word=${words[${#words[@]}-1]%.}
 	words[${#words[@]}-1]=$word
 	COMPREPLY=($(dbdb completion bash -- "${words[@]:1}" 2>/dev/null | cut -f 1))

@@ -109,8 +109,10 @@ Also exits with 1 if the cluster is unhealthy.
 	membersHelp = `To remove a member: dbdb members remove node3. Keep it running until it is no longer listed: a
 "leaving" member still counts toward the quorum.
 `
-	completionHelp = `For bash, in ~/.bashrc:                    source <(dbdb completion bash)
+	completionHelp = `For bash, in ~/.bashrc:                    eval "$(dbdb completion bash)"
 For zsh, in ~/.zshrc, after compinit:      source <(dbdb completion zsh)
 For fish, in ~/.config/fish/config.fish:   dbdb completion fish | source
+
+On macOS, bash reads ~/.bash_profile instead of ~/.bashrc.
 `
 )
