@@ -44,6 +44,18 @@ welcome() {
 	EOF
 }
 
+# stop signals each node once, and exits when all are gone. It polls, because bash can miss the exit of a node that
+# dies just as the signal arrives, and wait would then hang.
+stop() {
+	trap '' INT TERM
+	set +m # Otherwise each sleep would take over the terminal.
+	kill $(jobs -p) || true
+	for pid in $(jobs -p); do
+		while kill -0 "$pid"; do sleep 0.05; done
+	done
+	exit 0
+} 2>/dev/null
+
 if [ -t 2 ]; then
 	exec 2> >(shorten >&2)
 	welcome &
@@ -51,7 +63,7 @@ if [ -t 2 ]; then
 fi
 
 set -m # separate process groups: Ctrl-C must reach each node only once, through the trap
-trap 'trap "" INT TERM; kill $(jobs -p) 2>/dev/null || true; for pid in $(jobs -p); do wait "$pid" 2>/dev/null || true; done; exit 0' INT TERM HUP
+trap stop INT TERM HUP
 trap 'rm -f data/run.pid' EXIT
 "$binary" --data-dir "$data/node1" --node-id node1 --raft-port 2221 --http-port 8221 --bootstrap &
 pids=($!)
