@@ -124,3 +124,11 @@ func TestErrorForABinaryTLSFileNamesItsConversion(t *testing.T) {
 		}
 	})
 }
+
+func TestErrorForADERAuthorityNamesItsConversion(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		cert, _ := writeCertificate(t, t.TempDir())
+		_, _, stderr := m.runOnce(nil, "status", "--tls-ca", asDER(t, cert))
+		assert.Contains(t, stderr, "is a DER certificate, not PEM: convert it with: openssl x509 -inform der")
+	})
+}

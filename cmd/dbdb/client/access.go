@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"dbdb/cmd/dbdb/cli"
+	"dbdb/cmd/dbdb/internal/pemfile"
 	"dbdb/cmd/dbdb/internal/tokens"
 	"dbdb/cmd/dbdb/internal/transport"
 )
@@ -23,7 +24,7 @@ func (a *Access) Flags() []cli.Flag {
 
 // Trust reads the certificates that nodes must be signed by.
 func (a *Access) Trust(path string) error {
-	text, err := cli.ReadText(path)
+	text, err := pemfile.Read(path)
 	if err != nil {
 		return err
 	}

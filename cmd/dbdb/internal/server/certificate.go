@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"dbdb/cmd/dbdb/cli"
+	"dbdb/cmd/dbdb/internal/pemfile"
 	"dbdb/kvstore/api"
 )
 
@@ -50,8 +51,8 @@ func OpenCertificate(certFile, keyFile, caFile string) (*Certificate, error) {
 // Read loads the files. After an error, the last valid certificate stays in use. An expired certificate is no
 // error: the node must still start, because the cluster needs its vote.
 func (c *Certificate) Read() error {
-	cert, err1 := readPEM(c.CertFile)
-	key, err2 := readPEM(c.KeyFile)
+	cert, err1 := pemfile.Read(c.CertFile)
+	key, err2 := pemfile.Read(c.KeyFile)
 	if err := cmp.Or(err1, err2); err != nil {
 		return err
 	}

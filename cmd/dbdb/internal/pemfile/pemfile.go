@@ -1,4 +1,5 @@
-package server
+// Package pemfile reads the files of the TLS flags, for nodes and for client commands.
+package pemfile
 
 import (
 	"crypto/x509"
@@ -8,9 +9,9 @@ import (
 	"dbdb/cmd/dbdb/cli"
 )
 
-// readPEM reads the file of a certificate, a private key or a CA. If the file has a binary format, the error
+// Read reads the file of a certificate, a private key or a CA. If the file has a binary format, the error
 // names the command that converts it.
-func readPEM(path string) ([]byte, error) {
+func Read(path string) ([]byte, error) {
 	text, err := cli.ReadText(path)
 	if format, command := binaryFormat(text); format != "" {
 		return nil, fmt.Errorf("%[1]s is %[2]s, not PEM: convert it with: openssl %[3]s -in %[1]s -out %[1]s.pem", path, format, command)
