@@ -123,7 +123,7 @@ func (g *guard) supervise(lease Lease, requests <-chan request) bool {
 				return false
 			case r.Signal != 0:
 				g.forward(r)
-			default:
+			case r.Lease.KillAt > lease.KillAt:
 				lease = r.Lease
 			}
 		case <-exits:

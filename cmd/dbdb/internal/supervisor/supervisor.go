@@ -103,7 +103,8 @@ func (c *Command) Wait(report func(Event)) int {
 	return exitCode(c.guard.ProcessState.Sys().(syscall.WaitStatus))
 }
 
-// SetLease replaces the command's deadlines.
+// SetLease extends the command's deadlines. It ignores earlier deadlines, because a renewal never shortens a
+// lease, although it seems to if the wall clock steps forward while the renewal is in flight.
 func (c *Command) SetLease(lease Lease) { c.send(request{Lease: lease}) }
 
 // Terminate sends SIGTERM to the command and its descendants.

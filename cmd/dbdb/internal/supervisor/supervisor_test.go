@@ -1,0 +1,25 @@
+package supervisor
+
+import (
+	"testing"
+	"time"
+
+	"dbdb/cmd/dbdb/cli"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// A renewal that spans a forward step of the wall clock reports no remaining time.
+func TestLaterLeaseDoesNotShortenTheDeadlines(t *testing.T) {
+	cmd, err := New([]string{"sleep", "0.2"}, cli.Streams{})
+	require.NoError(t, err)
+	cmd.CatchSignals()
+	defer cmd.Close()
+	require.NoError(t, cmd.Start(Lease{TerminateAt: Now() + time.Hour, KillAt: Now() + 2*time.Hour}, "DBDB_LOCK_INDEX=1"))
+
+	cmd.SetLease(Lease{TerminateAt: Now(), KillAt: Now()})
+	code := cmd.Wait(func(e Event) { assert.False(t, e.Expiring) })
+
+	assert.Zero(t, code)
+}
