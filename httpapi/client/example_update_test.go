@@ -17,12 +17,16 @@ func transfer(ctx context.Context, c *client.Client, from, to string, amount int
 }
 
 func add(tx *client.Tx, account string, amount int) error {
-	e, err := tx.Get(account)
-	if balance, bad := strconv.Atoi(e.Value); err == nil && bad == nil && balance+amount >= 0 {
-		tx.Set(account, strconv.Itoa(balance+amount))
-		return nil
+	entry, err := tx.Get(account)
+	if err != nil {
+		return err
 	}
-	return errors.Join(fmt.Errorf("cannot add %d to %s", amount, account), err)
+	balance, err := strconv.Atoi(entry.Value)
+	if err != nil || balance+amount < 0 {
+		return fmt.Errorf("cannot add %d to %s", amount, account)
+	}
+	tx.Set(account, strconv.Itoa(balance+amount))
+	return nil
 }
 
 // A transfer changes both accounts, once, or neither.
