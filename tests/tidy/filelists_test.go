@@ -14,7 +14,10 @@ import (
 )
 
 // mustListFiles has the packages whose documents must list their files.
-var mustListFiles = []string{"raft/node", "raft/replica", "kvstore", "kvstore/cluster", "httpapi", "httpapi/fastpath", "tests/study/playground"}
+var mustListFiles = []string{
+	"raft/node", "raft/replica", "kvstore", "kvstore/cluster", "httpapi", "httpapi/fastpath",
+	"tests/study/learn", "tests/study/playground",
+}
 
 // A package document that names this many files of its package is a list, and must be complete.
 const shortestFileList = 3

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"flag"
+	"fmt"
 	"go/format"
 	"os"
 	"path/filepath"
@@ -9,51 +9,26 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"dbdb/tests/mutants/mutant"
+	"dbdb/tests/study/learn/source"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-var (
-	rewriteFlag = flag.Bool("rewrite", false, "copy the shipped functions to testdata/reference.txt")
-	allFlag     = flag.Bool("all", false, "run clusters with every variant, not with a sample")
-)
-
-func TestMain(m *testing.M) {
-	if err := os.Chdir("../../.."); err != nil {
-		panic(err)
-	}
-	os.Exit(m.Run())
-}
-
-// shippedWorkbook reads the shipped files, and ignores a student's files. No test changes the files of the project, as
-// other packages are compiled at the same time.
-func shippedWorkbook(t *testing.T) *workbook {
-	require.NoError(t, os.Chdir(".")) // go test's cache missed the change of directory in TestMain
-	w := &workbook{own: map[string]*source{}, shipped: map[string]*source{}}
-	for _, e := range exercises {
-		text := read(t, e.file)
-		w.shipped[e.file] = parse(e.file, mutant.Shipped(text))
-	}
-	return w
-}
-
-func named(t *testing.T, name string) *exercise {
-	chosen, err := choose(name)
-	require.NoError(t, err)
-	return chosen[0]
-}
-
 func TestReferenceIsTheShippedCode(t *testing.T) {
 	w := shippedWorkbook(t)
-	text := "The bodies of the shipped functions. go test ./tests/study/learn -run Reference -rewrite updates them.\n"
-	for _, e := range exercises {
-		m := w.shipped[e.file].find(e)
-		require.NotNil(t, m, e.name)
-		text += "\n== " + e.name + "\n" + m.body()
-		assert.NotContains(t, m.body(), "r.trace(", "%s: a correct solution must tell the same story without tracing", e.name)
-		assert.True(t, *rewriteFlag || sameCode(m.body(), e.reference), "%s has changed in %s. To ship that, run go test ./tests/study/learn -run Reference -rewrite", e.name, e.file)
+	const rewriteCommand = "go test ./tests/study/learn -run Reference -rewrite"
+	text := "The bodies of the shipped functions. " + rewriteCommand + " updates them.\n"
+	for _, e := range raftCourse.Exercises {
+		m := w.Shipped[e.File].Find(e.Stub)
+		require.NotNil(t, m, e.Name)
+		text += "\n== " + e.Name + "\n" + m.Body()
+		assert.NotContains(t, m.Body(), "r.trace(",
+			"%s: a correct solution must tell the same story without tracing", e.Name)
+		if !*rewriteFlag {
+			assert.True(t, source.SameCode(m.Body(), e.Reference),
+				"%s has changed in %s. To ship that, run %s", e.Name, e.File, rewriteCommand)
+		}
 	}
 	if *rewriteFlag {
 		require.NoError(t, os.WriteFile("tests/study/learn/testdata/reference.txt", []byte(text), 0o644))
@@ -62,35 +37,36 @@ func TestReferenceIsTheShippedCode(t *testing.T) {
 
 func TestExercisesAreComplete(t *testing.T) {
 	w := shippedWorkbook(t)
-	for _, e := range exercises {
-		file := "package p\n\n" + e.stub
+	for _, e := range raftCourse.Exercises {
+		file := e.Stub.File.Text
+		assert.Equal(t, "package p\n\n"+e.Stub.Text(), file, "the student gets only the function and its comment")
 		formatted, err := format.Source([]byte(file))
-		require.NoError(t, err, e.name)
+		require.NoError(t, err, e.Name)
 		assert.Equal(t, string(formatted), file, "an editor that formats on save must not change a stub")
-		shipped, stub := w.shipped[e.file].find(e), e.empty
-		assert.Equal(t, shipped.between(shipped.Pos(), shipped.Body.Lbrace), stub.between(stub.Pos(), stub.Body.Lbrace))
-		assert.NotContains(t, []string{e.paper, e.hint, e.why}, "", e.name)
-		if e.puzzle != "" {
-			found, _ := filepath.Glob("tests/study/playground/puzzles/" + strings.Repeat("0", 2-len(e.puzzle)) + e.puzzle + "-*.txt")
-			assert.Len(t, found, 1, e.name)
+		shipped := w.Shipped[e.File].Find(e.Stub)
+		assert.Equal(t, shipped.Header(), e.Stub.Header())
+		assert.NotContains(t, []string{e.Paper, e.Hint, e.Why}, "", e.Name)
+		if e.Puzzle != "" {
+			found, _ := filepath.Glob(fmt.Sprintf("tests/study/playground/puzzles/%02s-*.txt", e.Puzzle))
+			assert.Len(t, found, 1, e.Name)
 		}
 	}
 }
 
 func TestChaptersFitOnAPage(t *testing.T) {
-	for _, c := range chapters {
-		assert.FileExists(t, "tests/scripts/00-lessons/"+c.lesson+".txt")
-		assert.Contains(t, c.page, "§", c.name)
-		assert.LessOrEqual(t, strings.Count(c.page, "\n"), 18, c.name)
-		for line := range strings.Lines(c.page) {
+	for _, c := range raftCourse.Chapters {
+		assert.FileExists(t, "tests/scripts/00-lessons/"+c.Lesson+".txt")
+		assert.Contains(t, c.Page, "§", c.Name)
+		assert.LessOrEqual(t, strings.Count(c.Page, "\n"), 18, c.Name)
+		for line := range strings.Lines(c.Page) {
 			assert.LessOrEqual(t, utf8.RuneCountInString(line), 102, line)
 		}
 	}
 }
 
 func TestUnknownNameListsTheExercises(t *testing.T) {
-	_, err := choose("elect")
+	_, err := raftCourse.Select("elect")
 	assert.ErrorContains(t, err, "installSnapshot")
-	assert.Equal(t, "installSnapshot", named(t, "FinishSnapshot").name)
-	assert.Equal(t, "aboveBase", named(t, "snapshots").name)
+	assert.Equal(t, "installSnapshot", named(t, "FinishSnapshot").Name)
+	assert.Equal(t, "aboveBase", named(t, "snapshots").Name)
 }

@@ -2,63 +2,71 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"slices"
+
+	"dbdb/tests/study/learn/course"
+	"dbdb/tests/study/learn/grade"
 )
 
 // This file tests the student's functions together at the end of a chapter. Until then, each function has run only with
 // the shipped code, so two functions may make conflicting assumptions.
 
-func (s *student) isAtEndOfChapter() bool {
+func (s *session) isAtEndOfChapter() bool {
 	next := s.next()
-	return next == nil || next.chapter != s.current.chapter
+	return next == nil || next.Chapter != s.current.Chapter
 }
 
 // finishChapter runs all the student's functions together.
-func (s *student) finishChapter() error {
-	if err := s.book.reopen(nil); err != nil {
+func (s *session) finishChapter() error {
+	if err := s.book.Reload(); err != nil {
 		return err
 	}
-	fmt.Fprintln(s.out, "\nYour functions now run together, in clusters with faults. This takes some seconds.")
-	grades := gradeAll(s.judge, s.book, where(exercises, s.book.isWritten))
-	if s.judge.ctx.Err() != nil {
-		return context.Cause(s.judge.ctx)
+	s.print("\nYour functions now run together, in clusters with faults. This takes some seconds.\n")
+	grader := grade.Grader{Judge: s.judge, Book: s.book}
+	grades := grader.All(s.book.Written())
+	if s.ctx.Err() != nil {
+		return context.Cause(s.ctx)
 	}
-	return s.concludeChapter(grades)
-}
-
-// concludeChapter shows the failed grades, or offers Play if all passed. The next chapter must wait for a key,
-// because it begins with an empty function, on which no cluster can run.
-func (s *student) concludeChapter(grades []*grade) error {
-	failures := slices.DeleteFunc(grades, func(g *grade) bool { return g.Status == passed })
+	failures := slices.DeleteFunc(grades, func(g *grade.Grade) bool { return g.Status == grade.Passed })
 	if len(failures) > 0 {
-		_ = printGrades(s.out, failures) // Its error only says that there are failures.
-		fmt.Fprintf(s.out, "Correct the code, save, and press Enter again. For hints, quit and run make learn RULE=%s.\n", failures[0].Exercise)
-		if s.next() != nil {
-			fmt.Fprintln(s.out, "Or press s to go on regardless.")
-		}
-		return nil
-	}
-	fmt.Fprintln(s.out, "✓ Together, your functions keep every cluster safe and live.")
-	s.offerOptionalExercises()
-	s.hasPassedChapter = true
-	fmt.Fprintln(s.out, "Press p to watch five servers run on your functions, and to crash and partition them.")
-	if s.next() == nil {
-		fmt.Fprint(s.out, closingText)
+		s.failChapter(failures)
 	} else {
-		fmt.Fprintln(s.out, "Press Enter for the next chapter.")
+		s.passChapter()
 	}
 	return nil
 }
 
-func (s *student) offerOptionalExercises() {
-	left := where(s.current.chapter.exercises, s.isUnwritten)
-	left = where(left, func(e *exercise) bool { return e.isOptional })
-	for _, e := range left {
-		fmt.Fprintf(s.out, "Optional, and mostly bookkeeping: make learn RULE=%s\n", e.name)
+func (s *session) failChapter(failures []*grade.Grade) {
+	_ = grade.PrintText(s.out, failures) // Its error only says that there are failures.
+	s.printf("Correct the code, save, and press Enter again. For hints, quit and run make learn RULE=%s.\n",
+		failures[0].Exercise)
+	if s.next() != nil {
+		s.print("Or press s to go on regardless.\n")
 	}
-	if len(left) > 0 && s.book.isFirstEdition() {
-		fmt.Fprintln(s.out, "GRADE=1 requires the optional exercises until you have written a function of chapter 3 or 5.")
+}
+
+// passChapter offers Play. The next chapter must wait for a key, because it begins with an empty function, on which no
+// cluster can run.
+func (s *session) passChapter() {
+	s.hasPassedChapter = true
+	s.print("✓ Together, your functions keep every cluster safe and live.\n")
+	s.offerOptionalExercises()
+	s.print("Press p to watch five servers run on your functions, and to crash and partition them.\n")
+	if s.next() == nil {
+		s.print(closingText)
+	} else {
+		s.print("Press Enter for the next chapter.\n")
+	}
+}
+
+func (s *session) offerOptionalExercises() {
+	isOnOffer := func(e *course.Exercise) bool { return e.IsOptional && s.isUnwritten(e) }
+	offered := course.Filter(s.current.Chapter.Exercises, isOnOffer)
+	for _, e := range offered {
+		s.printf("Optional, and mostly bookkeeping: make learn RULE=%s\n", e.Name)
+	}
+	if len(offered) > 0 && grade.IsFirstEdition(s.book) {
+		s.print("GRADE=1 requires the optional exercises until you have written a function of chapter 3 or 5.\n")
 	}
 }
 

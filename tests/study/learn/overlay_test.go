@@ -2,7 +2,12 @@ package main
 
 import (
 	"go/ast"
+	"go/parser"
+	"go/token"
 	"testing"
+
+	"dbdb/tests/study/learn/overlay"
+	"dbdb/tests/study/learn/source"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -12,28 +17,28 @@ import (
 func TestHelpersOfTwoTypesMayShareAName(t *testing.T) {
 	const file = "raft/replica/exercises.go"
 	w := shippedWorkbook(t)
-	w.own[file] = parse(file, `package replica
+	w.Own[file] = source.Parse(file, `package replica
 func (w *waiters) applied(e raft.Entry, value []byte) { w.finish() }
 func (w *waiters) finish() {}
 func (p *Replica) finish() {}
 func (p *Replica) applied() {}
 `)
-	o, err := newOverlay(w, nil)
+	o, err := overlay.New(w, nil)
 	require.NoError(t, err)
 	declared := map[string]bool{}
-	for _, path := range []string{file, "raft/replica" + dispatchFile} {
-		s := parse(path, o[path])
-		require.NoError(t, s.err)
-		for _, name := range packageLevelNames(s) {
+	for _, path := range []string{file, "raft/replica/" + overlay.DispatchFile} {
+		tree, err := parser.ParseFile(token.NewFileSet(), path, o[path], 0)
+		require.NoError(t, err)
+		for _, name := range packageLevelNames(tree) {
 			assert.False(t, declared[name], "%s is declared twice", name)
 			declared[name] = name != "_" && name != "init"
 		}
 	}
-	assert.True(t, declared[yoursPrefix+"applied"])
+	assert.True(t, declared[overlay.YoursPrefix+"applied"])
 }
 
-func packageLevelNames(s *source) (names []string) {
-	ast.Inspect(s.tree, func(n ast.Node) bool {
+func packageLevelNames(tree *ast.File) (names []string) {
+	ast.Inspect(tree, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.FuncDecl:
 			if n.Recv == nil {

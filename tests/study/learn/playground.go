@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"dbdb/tests/mutants/mutant"
+	"dbdb/tests/study/learn/display"
 )
 
 // This file starts the playground during the course.
@@ -21,9 +22,9 @@ const ownPlay = "#own/run"
 // buildPlayground compiles the playground into dir, and returns the command that runs it. Unless isOwn is set,
 // the build hides the student's functions, which may be empty or may not compile.
 func buildPlayground(ctx context.Context, dir string, isOwn bool) (*exec.Cmd, error) {
-	page := exec.Command(filepath.Join(dir, "playground.exe")) // Windows needs the suffix.
-	page.Stdout, page.Stderr = os.Stdout, os.Stderr
-	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", page.Path)
+	server := exec.Command(filepath.Join(dir, "playground.exe")) // Windows needs the suffix.
+	server.Stdout, server.Stderr = os.Stdout, os.Stderr
+	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", server.Path)
 	if !isOwn {
 		overlay, err := mutant.Mutant{}.Overlay()
 		if err != nil {
@@ -31,13 +32,13 @@ func buildPlayground(ctx context.Context, dir string, isOwn bool) (*exec.Cmd, er
 		}
 		defer os.RemoveAll(overlay)
 		build.Args = append(build.Args, "-overlay", filepath.Join(overlay, "overlay.json"))
-		page.Args = append(page.Args, "-shipped")
+		server.Args = append(server.Args, "-shipped")
 	}
 	build.Args = append(build.Args, "./tests/study/playground")
 	if out, err := build.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("go build: %w\n%s", err, out)
 	}
-	return page, nil
+	return server, nil
 }
 
 // runPlayground runs the playground on the shipped code, until it ends or a signal arrives.
@@ -49,38 +50,39 @@ func runPlayground(args []string) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	page, err := buildPlayground(ctx, dir, false)
+	server, err := buildPlayground(ctx, dir, false)
 	if err != nil {
 		return err
 	}
-	page.Args = append(page.Args, args...)
-	if err := page.Start(); err != nil {
+	server.Args = append(server.Args, args...)
+	if err := server.Start(); err != nil {
 		return err
 	}
-	context.AfterFunc(ctx, func() { _ = page.Process.Kill() })
-	return page.Wait()
+	context.AfterFunc(ctx, func() { _ = server.Process.Kill() })
+	return server.Wait()
 }
 
-// open opens the playground at an address.
-func (s *student) open(address string) error {
-	progress("Compiling the playground …")
-	defer progress("")
-	s.closePage()
-	page, err := buildPlayground(s.judge.ctx, s.judge.dir, strings.HasPrefix(address, "#own/"))
+// openPlayground opens the playground at an address, and ends the server that it started before.
+func (s *session) openPlayground(address string) error {
+	display.Progress("Compiling the playground …")
+	defer display.Progress("")
+	s.closePlayground()
+	isOwn := strings.HasPrefix(address, "#own/")
+	server, err := buildPlayground(s.ctx, s.tempDir, isOwn)
 	if err != nil {
 		return err
 	}
-	page.Args = append(page.Args, "-http", "localhost:0", "-open", address)
-	page.Stdout = s.out
-	s.page = page
-	return page.Start()
+	server.Args = append(server.Args, "-http", "localhost:0", "-open", address)
+	server.Stdout = s.out
+	s.playground = server
+	return server.Start()
 }
 
-// closePage ends the server of the playground.
-func (s *student) closePage() {
-	if s.page != nil && s.page.Process != nil {
-		_ = s.page.Process.Kill()
-		_ = s.page.Wait()
+// closePlayground ends the server of the playground.
+func (s *session) closePlayground() {
+	if s.playground != nil && s.playground.Process != nil {
+		_ = s.playground.Process.Kill()
+		_ = s.playground.Wait()
 	}
-	s.page = nil
+	s.playground = nil
 }

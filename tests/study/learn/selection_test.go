@@ -6,33 +6,39 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/study/learn/course"
+	"dbdb/tests/study/learn/grade"
+	"dbdb/tests/study/learn/source"
+	"dbdb/tests/study/learn/workbook"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-// firstEdition has the exercises of a367d89, in their order.
+// firstEdition has the exercises of the first edition of the course, in their order.
 var firstEdition = strings.Fields(`
 	observeTerm startElection vote isUpToDate countVote appendAsLeader store matched advanceCommitIndex
 	conflict backtrack progressOf majorityHas takeSave Saved save aboveBase installSnapshot installed
 	executeOnce startReadRound finishReadRound useConfigurations dropConfigurations mayChangeConfiguration`)
 
 // workbookWith returns a workbook in which some exercises have a body.
-func workbookWith(t *testing.T, body string, exercises ...string) *workbook {
-	w, texts := shippedWorkbook(t), map[string]string{}
-	for _, name := range exercises {
+func workbookWith(t *testing.T, body string, names ...string) *workbook.Workbook {
+	w := shippedWorkbook(t)
+	texts := map[string]string{}
+	for _, name := range names {
 		e := named(t, name)
-		texts[e.studentFile()] += strings.Replace(e.stub, "// Your code here.", body, 1)
+		texts[e.StudentFile()] += strings.Replace(e.Stub.Text(), "// Your code here.", body, 1)
 	}
 	for file, text := range texts {
-		w.own[file] = parse(file, fmt.Sprintf("package %s\n%s", path.Base(path.Dir(file)), text))
+		w.Own[file] = source.Parse(file, fmt.Sprintf("package %s\n%s", path.Base(path.Dir(file)), text))
 	}
 	return w
 }
 
-func gradedIn(t *testing.T, w *workbook, rule string) []string {
-	chosen, err := choose(rule)
+func gradedIn(t *testing.T, w *workbook.Workbook, rule string) []string {
+	selected, err := raftCourse.Select(rule)
 	require.NoError(t, err)
-	return namesOf(graded(w, rule, chosen))
+	return course.Names(grade.Counted(w, rule, selected))
 }
 
 // gradedAfter returns what RULE=rule grades for a student who has written some exercises.
@@ -58,24 +64,24 @@ func TestAnAddedChapterIsGradedOnceItIsNamedOrStarted(t *testing.T) {
 }
 
 func TestAnOptionalExerciseIsGradedOnceItIsNamedOrWritten(t *testing.T) {
-	assert.Equal(t, namesOf(mainPath), gradedAfter(t, "", namesOf(mainPath)...))
+	assert.Equal(t, course.Names(raftCourse.MainPath()), gradedAfter(t, "", course.Names(raftCourse.MainPath())...))
 	assert.Equal(t, []string{"Saved", "save"}, gradedAfter(t, "persistence", "startLeading", "Saved"))
 	assert.Equal(t, []string{"Saved"}, gradedAfter(t, "Saved", "startLeading"))
 }
 
 func TestTheWholeCourseIsItsMainPathAndWhateverElseIsWritten(t *testing.T) {
-	assert.Equal(t, namesOf(mainPath), gradedAfter(t, wholeCourse))
-	assert.ElementsMatch(t, append(namesOf(mainPath), "Saved"), gradedAfter(t, wholeCourse, "Saved"))
+	assert.Equal(t, course.Names(raftCourse.MainPath()), gradedAfter(t, course.Whole))
+	assert.ElementsMatch(t, append(course.Names(raftCourse.MainPath()), "Saved"), gradedAfter(t, course.Whole, "Saved"))
 }
 
 func TestTheMainPathPassesOverOptionalExercises(t *testing.T) {
-	s, _ := newStudent(t, "\n")
-	persistence, err := choose("persistence")
+	s, _ := newTestSession(t, "\n")
+	persistence, err := raftCourse.Select("persistence")
 	require.NoError(t, err)
 	require.NoError(t, s.start(persistence))
-	assert.Equal(t, "save", s.current.name)
-	assert.Equal(t, "installSnapshot", s.next().name)
+	assert.Equal(t, "save", s.current.Name)
+	assert.Equal(t, "installSnapshot", s.next().Name)
 
-	require.NoError(t, s.start([]*exercise{named(t, "takeSave")}))
-	assert.Equal(t, "takeSave", s.current.name)
+	require.NoError(t, s.start([]*course.Exercise{named(t, "takeSave")}))
+	assert.Equal(t, "takeSave", s.current.Name)
 }

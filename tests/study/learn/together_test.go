@@ -5,7 +5,10 @@ import (
 	"maps"
 	"testing"
 
+	"dbdb/tests/study/learn/grade"
+	"dbdb/tests/study/learn/judge"
 	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/overlay"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -52,7 +55,8 @@ var hasCompared bool
 
 func (r *Raft) isUpToDate(a RequestVoteArgs) bool {
 	hasCompared = true
-	return a.LastLogTerm > r.log.lastTerm() || a.LastLogTerm == r.log.lastTerm() && a.LastLogIndex >= r.log.lastIndex()
+	return a.LastLogTerm > r.log.lastTerm() ||
+		a.LastLogTerm == r.log.lastTerm() && a.LastLogIndex >= r.log.lastIndex()
 }
 
 func (r *Raft) appendAsLeader(kind EntryKind, data []byte) {
@@ -68,7 +72,8 @@ const savesAtMost64Entries = `
 	d := &r.disk
 	first := r.log.unsavedFrom
 	last := min(r.log.lastIndex(), first+63)
-	unchanged := d.submittedTerm == r.currentTerm && d.submittedVote == r.votedFor && d.submittedSnapshot == r.snapshot.Index
+	unchanged := d.submittedTerm == r.currentTerm && d.submittedVote == r.votedFor &&
+		d.submittedSnapshot == r.snapshot.Index
 	if unchanged && first > last && r.log.truncateFrom == 0 {
 		return
 	}
@@ -107,74 +112,98 @@ const doesNotWaitForASnapshot = `
 	}
 `
 
-// passingSolutions returns solutions that have passed alone, with their grades by name.
-func passingSolutions(j *judge, w *workbook, passing lab.Solutions) (together, map[string]*grade) {
-	all, byName := together{judge: j, book: w, passing: passing}, map[string]*grade{}
-	for name := range passing {
-		byName[name] = &grade{Exercise: name, Status: passed}
-		all.grades = append(all.grades, byName[name])
+// firstVariant is the number of the only variant that an exercise has in these tests.
+const firstVariant = lab.Yours + 1
+
+// passedAlone returns the grades of solutions that have passed alone, as a list and by name.
+func passedAlone(solutions lab.Solutions) (grades []*grade.Grade, byName map[string]*grade.Grade) {
+	byName = map[string]*grade.Grade{}
+	for name := range solutions {
+		byName[name] = &grade.Grade{Exercise: name, Status: grade.Passed}
+		grades = append(grades, byName[name])
 	}
-	return all, byName
+	return grades, byName
 }
 
-func testTogether(t *testing.T, j *judge) {
+func testTogether(t *testing.T, j *judge.Judge) {
+	countVote := named(t, "countVote")
+	exitsOnce := fmt.Sprintf("if os.Mkdir(%q, 0o700) == nil { os.Exit(3) }\n", t.TempDir()+"/failed")
 	w := withSolutions(t, clashing)
-	require.NoError(t, j.compile(w, map[*exercise][]string{
+	require.NoError(t, j.Compile(w, overlay.Variants{
 		named(t, "takeSave"): {savesAtMost64Entries},
 		named(t, "save"):     {doesNotWaitForASnapshot},
 		named(t, "vote"):     {"select {}"},
-		named(t, "countVote"): {
-			fmt.Sprintf("if os.Mkdir(%q, 0o700) == nil { os.Exit(3) }\n%s", t.TempDir()+"/failed", named(t, "countVote").reference),
-		},
+		countVote:            {exitsOnce + countVote.Reference},
 	}))
-	const variant = yours + 1
+	grader := grade.Grader{Judge: j, Book: w}
 	t.Run("a failure that does not repeat is no clash", func(t *testing.T) {
-		all, grades := passingSolutions(j, w, lab.Solutions{"startElection": yours, "countVote": variant})
-		all.grade(lab.Job{FirstSeed: 1, Seeds: 1})
-		assert.Regexp(t, `^note This failure does not repeat.* exit status 3`, oneLine(grades["countVote"].Message))
+		passing := lab.Solutions{"startElection": lab.Yours, "countVote": firstVariant}
+		grades, byName := passedAlone(passing)
+		grader.TogetherIn(lab.Job{FirstSeed: 1, Seeds: 1}, grades, passing)
+		assert.Regexp(t, `^note This failure does not repeat.* exit status 3`, oneLine(byName["countVote"].Message))
 	})
-	for name, c := range map[string]struct {
+	testBlame(t, grader)
+	testUnsafeSolutions(t, grader)
+}
+
+func testBlame(t *testing.T, grader grade.Grader) {
+	cases := map[string]struct {
 		job     lab.Job
 		wrong   lab.Solutions
 		pattern string
 	}{
 		"a clash": {
-			lab.Job{Schedules: 2}, lab.Solutions{"startReadRound": yours, "finishReadRound": yours},
-			`^clash startReadRound and finishReadRound each pass alone, but fail together.* cluster In the playground's \d+-step scenario`,
+			job:   lab.Job{Schedules: 2},
+			wrong: lab.Solutions{"startReadRound": lab.Yours, "finishReadRound": lab.Yours},
+			pattern: `^clash startReadRound and finishReadRound each pass alone, but fail together.* ` +
+				`cluster In the playground's \d+-step scenario`,
 		},
 		"a crash": {
-			lab.Job{FirstSeed: 1, Seeds: 1}, lab.Solutions{"isUpToDate": yours, "appendAsLeader": yours},
-			`^clash isUpToDate and appendAsLeader each pass alone.* exit status 3 \(in the simulator: go test .* -seed=1 -v\)`,
+			job:   lab.Job{FirstSeed: 1, Seeds: 1},
+			wrong: lab.Solutions{"isUpToDate": lab.Yours, "appendAsLeader": lab.Yours},
+			pattern: `^clash isUpToDate and appendAsLeader each pass alone.* ` +
+				`exit status 3 \(in the simulator: go test .* -seed=1 -v\)`,
 		},
-		"a hang": {lab.Job{Schedules: 2}, lab.Solutions{"vote": variant}, `does not return`},
-	} {
+		"a hang": {
+			job:     lab.Job{Schedules: 2},
+			wrong:   lab.Solutions{"vote": firstVariant},
+			pattern: `does not return`,
+		},
+	}
+	for name, c := range cases {
 		t.Run(name+" fails only the functions that are to blame", func(t *testing.T) {
 			t.Parallel()
-			passing := lab.Solutions{"startElection": yours}
+			passing := lab.Solutions{"startElection": lab.Yours}
 			maps.Copy(passing, c.wrong)
-			all, grades := passingSolutions(j, w, passing)
-			all.grade(c.job)
-			assert.Equal(t, lab.Solutions{"startElection": yours}, passing)
-			assert.Equal(t, passed, grades["startElection"].Status)
+			grades, byName := passedAlone(passing)
+			grader.TogetherIn(c.job, grades, passing)
+			assert.Equal(t, lab.Solutions{"startElection": lab.Yours}, passing)
+			assert.Equal(t, grade.Passed, byName["startElection"].Status)
 			for name := range c.wrong {
-				t.Log("\n" + grades[name].Message)
-				assert.Equal(t, failed, grades[name].Status)
-				assert.Regexp(t, c.pattern, oneLine(grades[name].Message))
+				t.Log("\n" + byName[name].Message)
+				assert.Equal(t, grade.Failed, byName[name].Status)
+				assert.Regexp(t, c.pattern, oneLine(byName[name].Message))
 			}
 		})
 	}
+}
+
+func testUnsafeSolutions(t *testing.T, grader grade.Grader) {
+	const want = `^cluster In seed \d+ of the simulator, .*violates ".+ ` +
+		`replay go test ./tests/sim -run TestSim -seed=\d+ -v`
 	unsafe := []string{"save"}
 	if *allFlag {
-		unsafe = append(unsafe, "takeSave") // it takes many more seeds
+		unsafe = append(unsafe, "takeSave") // It takes many more seeds.
 	}
 	for _, name := range unsafe {
 		t.Run("the simulator finds an unsafe "+name, func(t *testing.T) {
 			t.Parallel()
-			all, grades := passingSolutions(j, w, lab.Solutions{name: variant})
-			gradeTogether(j, w, all.grades, all.passing) // its scripted clusters come first, and miss the mistake
-			t.Log("\n" + grades[name].Message)
-			assert.Equal(t, failed, grades[name].Status)
-			assert.Regexp(t, `^cluster In seed \d+ of the simulator, .*violates ".+ replay go test ./tests/sim -run TestSim -seed=\d+ -v`, oneLine(grades[name].Message))
+			passing := lab.Solutions{name: firstVariant}
+			grades, byName := passedAlone(passing)
+			grader.Together(grades, passing) // Its scripted clusters come first, and miss the mistake.
+			t.Log("\n" + byName[name].Message)
+			assert.Equal(t, grade.Failed, byName[name].Status)
+			assert.Regexp(t, want, oneLine(byName[name].Message))
 		})
 	}
 }

@@ -1,52 +1,16 @@
 package lab
 
-import (
-	"os"
-	"regexp"
-	"strings"
-)
+import "os"
+
+const maxPrintedBytes = 2000
 
 // Printed returns the beginning of what was printed since its last call. The judge gives the runner
 // one file as both stdout and stderr, so this includes println and package log.
 func Printed() string {
-	text := make([]byte, 2000)
-	n, _ := os.Stdout.ReadAt(text, 0) // io.EOF if there is less
+	text := make([]byte, maxPrintedBytes)
+	n, _ := os.Stdout.ReadAt(text, 0) // The error is io.EOF if there is less.
 	if n > 0 {
-		_ = os.Stdout.Truncate(0) // at worst, the output is shown twice
+		_ = os.Stdout.Truncate(0) // At worst, the output is shown twice.
 	}
 	return string(text[:n])
-}
-
-// ownFrame matches the frames of a stack that are in a student's code.
-var ownFrame = regexp.MustCompile(`(?m)^\t.*?((?:raft|raft/replica|kvstore)/exercises\.go(?::[1-9]\d*)?)`)
-
-// Where returns " at FILE:LINE" for the student's innermost frame in a stack, or "".
-func Where(stack string) string {
-	if m := ownFrame.FindStringSubmatch(stack); m != nil {
-		return " at " + m[1]
-	}
-	return ""
-}
-
-// panics maps substrings of panic messages to explanations.
-var panics = []struct{ text, because string }{
-	{"append of", "A new entry must have the index after the last one, and no lower term. Do not append an entry that the log already has, and delete a conflicting entry first."},
-	{"is committed", "A committed entry must never be deleted. Truncate only at an entry that conflicts: same index, different term."},
-	{"is not in the log", "r.log.term and r.log.entry panic for an index that the log does not have. Check the index first: the range in parentheses excludes its lower bound."},
-	{"cannot win an election", "Only a candidate can become the leader. r.won() also handles a trial election (pre-vote)."},
-	{"commitIndex went back", "commitIndex must never decrease: entries up to it may already be applied."},
-	{"out of range", "A log index is not a position in a slice: logs begin at index 1, and a message's entries begin after PrevLogIndex. Index is unsigned, so subtracting too much wraps around."},
-	{"nil pointer", "A pointer is nil here. r.leader is set only on a leader, r.candidate only on a candidate, and a lookup may find nothing: a leader has no entry for itself in r.leader.peers."},
-}
-
-// ExplainPanic describes a panic, given its value and its stack.
-func ExplainPanic(panicked string) (what, because string) {
-	value, stack, _ := strings.Cut(panicked, "\n")
-	what = "panics" + Where(stack) + ": " + value
-	for _, p := range panics {
-		if strings.Contains(value, p.text) {
-			return what, p.because
-		}
-	}
-	return what, "A server that panics is down, and the same input would stop it again after a restart."
 }

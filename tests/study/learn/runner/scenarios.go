@@ -10,7 +10,8 @@ var scenarios = []play.Script{
 		"cluster 3 term=3 n1=(1,2) n2=(1) n3=(1,3)",
 		// n1 wins term 4, and replicates only its old entry 2@2 to n2.
 		"timeout n1", "deliver RequestVote", "deliver RequestVoteReply",
-		"deliver AppendEntries n1->n2", "deliver AppendEntriesReply", "deliver AppendEntries n1->n2", "deliver AppendEntriesReply",
+		"deliver AppendEntries n1->n2", "deliver AppendEntriesReply",
+		"deliver AppendEntries n1->n2", "deliver AppendEntriesReply",
 		// n3 wins term 5 with the vote of n2, although it lacks that entry.
 		"timeout n3", "deliver RequestVote n3->n2", "deliver RequestVoteReply",
 	},

@@ -15,9 +15,10 @@ func simulate(job lab.Job) *lab.Finding {
 		seed := job.FirstSeed + uint64(k)
 		lab.Begin()
 		lab.Note(fmt.Sprintf("The simulator runs seed %d: %s", seed, lab.ReplayCommand(seed)))
-		lab.Printed()                        // discards what the solutions printed during the previous seed
-		fmt.Println(lab.ReplayCommand(seed)) // for the judge, in case a solution ends the process
-		if failure := sim.Run(sim.Options{Seed: seed}).Failure; failure != nil {
+		lab.Printed()                        // This discards what the solutions printed during the previous seed.
+		fmt.Println(lab.ReplayCommand(seed)) // The judge needs this line if a solution ends the process.
+		failure := sim.Run(sim.Options{Seed: seed}).Failure
+		if failure != nil {
 			f := &lab.Finding{Seed: seed}
 			addViolation(f, failure)
 			addReason(f, failure)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"slices"
 
 	"dbdb/raft"
 	"dbdb/tests/sim"
@@ -36,19 +35,27 @@ func splitVotes(direct *lab.Finding) *lab.Finding {
 	}
 	script := play.Script{symmetricCluster}
 	for _, ticks := range waits[:shownSplitVotes] {
-		script = slices.Concat(script, tickAll(ticks), play.Script{"settle"})
+		script = append(script, tickAll(ticks)...)
+		script = append(script, "settle")
 	}
-	f := lab.Finding{Because: "Election timeouts must be random, and drawn anew for each election. Then one server usually times out first, and wins before the others do (§5.2)."}
-	for _, line := range script {
-		f.Steps = append(f.Steps, lab.Step{Text: line})
-	}
+	var f lab.Finding
 	if direct != nil {
 		f = *direct
+	} else {
+		for _, line := range script {
+			f.Steps = append(f.Steps, lab.Step{Text: line})
+		}
+		f.Because = "Election timeouts must be random, and drawn anew for each election. " +
+			"Then one server usually times out first, and wins before the others do (§5.2)."
 	}
-	f.Script, f.At, f.Chapter = script, len(script)-1, 1
-	f.Harm, f.Property = "split votes repeat without end", "A leader is elected"
-	f.Detail = fmt.Sprintf("all %d servers time out in the same tick, and each votes for itself. The scenario shows the first %d of %d such elections in a row",
-		symmetricServers, shownSplitVotes, maxSplitVotes)
+	f.Script = script
+	f.At = len(script) - 1
+	f.Chapter = 1
+	f.Property = "A leader is elected"
+	f.Harm = "split votes repeat without end"
+	f.Detail = fmt.Sprintf("all %d servers time out in the same tick, and each votes for itself. ", symmetricServers)
+	f.Detail += fmt.Sprintf("The scenario shows the first %d of %d such elections in a row",
+		shownSplitVotes, maxSplitVotes)
 	return &f
 }
 
@@ -67,10 +74,11 @@ func simultaneousTimeouts() (waits []int) {
 	for len(waits) < maxSplitVotes {
 		clear(candidates)
 		ticks := 0
-		for ; len(candidates) == 0 && ticks < maxWait; ticks++ {
+		for len(candidates) == 0 && ticks < maxWait {
 			for _, line := range tickAll(1) {
 				p.Do(line)
 			}
+			ticks++
 		}
 		if len(candidates) < symmetricServers {
 			break

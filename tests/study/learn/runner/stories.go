@@ -12,8 +12,8 @@ import (
 // schedules of package play move one message at a time and reach more states, but what fails in a
 // story shrinks to a few steps.
 
-// storySteps are the choices. N and M are servers, L is the likely leader, and V is a new value. A choice's chance is
-// proportional to how often it is listed.
+// storySteps are the choices. N and M are servers, L is the likely leader, OTHERS are the remaining servers, and V is
+// a new value. A choice's chance is proportional to how often it is listed.
 var storySteps = []string{
 	"timeout N; settle", "timeout N; settle", "timeout N; settle", "timeout N; deliver; deliver", "timeout N",
 	"set L x=V; settle", "set L x=V; settle", "set L x=V", "set L x=V; deliver ->N",
@@ -24,35 +24,64 @@ var storySteps = []string{
 	"remove N at L", "remove N at L; settle", "remove N at L; deliver ->M",
 }
 
+// storySizes are the choices for the number of servers.
+var storySizes = []int{3, 3, 3, 3, 4, 5}
+
+// storyLength is the number of commands after which a story takes no further step.
+const storyLength = 24
+
 // story returns the story of a seed, with the concepts up to a chapter.
 func story(seed uint64, chapter int) play.Script {
-	r := rand.New(rand.NewPCG(seed, 2))
-	servers := []int{3, 3, 3, 3, 4, 5}[r.IntN(6)]
-	script := play.Script{fmt.Sprint("cluster ", servers), "timeout n1", "settle"}
-	if chapter >= introducedIn["compacting"] && r.IntN(2) == 0 {
-		script[0] += " compacting=(n1, n2)"
+	random := rand.New(rand.NewPCG(seed, 2))
+	servers := storySizes[random.IntN(len(storySizes))]
+	cluster := fmt.Sprint("cluster ", servers)
+	if chapter >= introducedIn["compacting"] && random.IntN(2) == 0 {
+		cluster += " compacting=(n1, n2)"
 	}
-	leader, removed := 1, 0 // the last candidate is likely to lead
-	for value := 1; len(script) < 24; value++ {
-		n := 1 + r.IntN(servers)
-		m, others := 1+(n+r.IntN(servers-1))%servers, ""
-		step := storySteps[r.IntN(len(storySteps))]
-		if strings.HasPrefix(step, "remove") {
-			removed++
-		}
-		if chapterOf(play.Script{step}) > chapter || strings.HasPrefix(step, "remove") && removed >= servers {
+	script := play.Script{cluster, "timeout n1", "settle"}
+	leader := 1
+	removals := 0
+	for value := 1; len(script) < storyLength; value++ {
+		n := 1 + random.IntN(servers)
+		m := 1 + (n+random.IntN(servers-1))%servers // This is any server but n.
+		choice := storySteps[random.IntN(len(storySteps))]
+		if chapterOf(play.Script{choice}) > chapter {
 			continue
 		}
-		if strings.HasPrefix(step, "timeout") {
-			leader = n
-		}
-		for k := 1; k <= servers; k++ {
-			if k != n && strings.Contains(step, "N") || k != leader && strings.Contains(step, "L") {
-				others += fmt.Sprintf(" n%d", k)
+		if strings.HasPrefix(choice, "remove") {
+			removals++
+			if removals >= servers { // One server must remain.
+				continue
 			}
 		}
-		step = strings.NewReplacer(" OTHERS", others, "N", fmt.Sprint("n", n), "M", fmt.Sprint("n", m), "L", fmt.Sprint("n", leader), "V", fmt.Sprint(value)).Replace(step)
-		script = append(script, strings.Split(step, "; ")...)
+		if strings.HasPrefix(choice, "timeout") {
+			leader = n // The last candidate is likely to lead.
+		}
+		subject := n
+		if strings.Contains(choice, "L") {
+			subject = leader
+		}
+		placeholders := strings.NewReplacer(
+			"N", serverName(n),
+			"M", serverName(m),
+			"L", serverName(leader),
+			"OTHERS", serversExcept(subject, servers),
+			"V", fmt.Sprint(value),
+		)
+		commands := strings.Split(placeholders.Replace(choice), "; ")
+		script = append(script, commands...)
 	}
 	return script
+}
+
+func serverName(number int) string { return fmt.Sprint("n", number) }
+
+func serversExcept(excluded, servers int) string {
+	var names []string
+	for k := 1; k <= servers; k++ {
+		if k != excluded {
+			names = append(names, serverName(k))
+		}
+	}
+	return strings.Join(names, " ")
 }

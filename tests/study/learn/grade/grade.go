@@ -1,0 +1,106 @@
+// Package grade judges many exercises at once: at the end of a chapter, and for CHECK=1 and GRADE=1.
+//
+//   - grade.go: each solution alone.
+//   - together.go: the solutions that passed alone, together in clusters.
+//   - blame.go: which solutions are at fault when they fail together.
+//   - selection.go: which exercises count for GRADE=1.
+//   - report.go: the grades as text and as JSON.
+package grade
+
+import (
+	"slices"
+
+	"dbdb/tests/study/learn/course"
+	"dbdb/tests/study/learn/display"
+	"dbdb/tests/study/learn/judge"
+	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/workbook"
+)
+
+// Status is the outcome for one exercise.
+type Status string
+
+const (
+	Passed    Status = "passed"
+	Failed    Status = "failed"
+	Unwritten Status = "unwritten"
+)
+
+// Grade is the verdict on one exercise.
+type Grade struct {
+	Exercise   string `json:"exercise"`
+	Chapter    string `json:"chapter"`
+	Status     Status `json:"status"`
+	Message    string `json:"message,omitempty"`
+	Playground string `json:"playground,omitempty"` // the address of the counterexample
+}
+
+// Grader grades the solutions of a workbook.
+type Grader struct {
+	Judge *judge.Judge
+	Book  *workbook.Workbook
+}
+
+// All compiles the workbook, and grades exercises: first each alone, and then the passing ones together.
+func (g Grader) All(exercises []*course.Exercise) []*Grade {
+	defer display.Progress("")
+	syntaxErr := g.Book.SyntaxError()
+	var compileErr error
+	if syntaxErr == nil && slices.ContainsFunc(exercises, g.Book.IsWritten) {
+		compileErr = g.Judge.Compile(g.Book, nil)
+	}
+	var grades []*Grade
+	passing := lab.Solutions{}
+	for _, e := range exercises {
+		grade := &Grade{Exercise: e.Name, Chapter: e.Chapter.Name, Status: Unwritten}
+		switch {
+		case syntaxErr != nil: // The error may hide any function, so no exercise counts as unwritten.
+			g.fail(grade, nil, syntaxErr)
+		case !g.Book.IsBegun(e):
+			// The exercise stays unwritten.
+		case g.Book.IsEmpty(e):
+			grade.Message = display.Labelled("error", "its function in "+g.Book.Solution(e).File.Path+" is empty")
+		case compileErr != nil:
+			g.fail(grade, nil, compileErr)
+		default:
+			g.alone(e, grade)
+		}
+		if grade.Status == Passed {
+			passing[e.Name] = lab.Yours
+		}
+		grades = append(grades, grade)
+	}
+	g.Together(grades, passing)
+	return grades
+}
+
+// alone fills in the grade of a compiled solution by its direct cases.
+func (g Grader) alone(e *course.Exercise, grade *Grade) {
+	display.Progress("Judging " + e.Name + " …")
+	finding, err := g.Judge.Check(g.Book, e, 0)
+	if finding == nil && err == nil {
+		grade.Status = Passed
+		return
+	}
+	if finding != nil && !finding.Hangs {
+		// A second run adds a scenario. It may miss a nondeterministic mistake, and then the first finding stands.
+		withScenario, _ := g.Judge.Check(g.Book, e, judge.QuickSchedules)
+		if withScenario != nil {
+			finding = withScenario
+		}
+	}
+	g.fail(grade, finding, err)
+}
+
+// fail records why an exercise has failed: an error, or else a finding.
+func (g Grader) fail(grade *Grade, finding *lab.Finding, err error) {
+	grade.Status = Failed
+	if err != nil {
+		grade.Message = display.Labelled("error", err.Error())
+		return
+	}
+	grade.Message = display.Finding(finding, g.Book.Course, g.Book.ChapterReached())
+	if finding.Script != nil {
+		grade.Playground = display.PlaygroundAddress(finding)
+	}
+}

@@ -1,0 +1,88 @@
+// Package judge decides whether solutions are correct. It compiles them into the runner, and starts the runner as a
+// separate process, because a student's code may hang or crash.
+package judge
+
+import (
+	"context"
+	"fmt"
+
+	"dbdb/tests/study/learn/compiler"
+	"dbdb/tests/study/learn/course"
+	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/overlay"
+	"dbdb/tests/study/learn/workbook"
+)
+
+// QuickSchedules is the number of random schedules that test one solution after a save.
+const QuickSchedules = 100
+
+// Judge runs jobs on the solutions that it has compiled last.
+type Judge struct {
+	ctx      context.Context
+	dir      string
+	compiler *compiler.Compiler
+}
+
+// New returns a judge that keeps its temporary files in dir, and works until ctx ends.
+func New(ctx context.Context, dir string) *Judge {
+	return &Judge{ctx: ctx, dir: dir, compiler: compiler.New(ctx, dir)}
+}
+
+// FullBuilds returns how often the judge has compiled all packages. Only such a build is slow.
+func (j *Judge) FullBuilds() int { return j.compiler.FullBuilds() }
+
+// Compile builds the runner with the solutions of a workbook, and with variants.
+func (j *Judge) Compile(w *workbook.Workbook, variants overlay.Variants) error {
+	if err := w.SyntaxError(); err != nil {
+		return err
+	}
+	if err := checkSignatures(w); err != nil {
+		return err
+	}
+	if j.FullBuilds() == 0 && len(w.Own) > 0 {
+		_ = j.prepareWithoutOwnFiles(w) // The build below reports any error.
+	}
+	o, err := overlay.New(w, variants)
+	if err != nil {
+		return err
+	}
+	return j.compiler.Build(o)
+}
+
+// prepareWithoutOwnFiles does the full build on the shipped files alone. They rarely change, so the next make learn
+// finds that build in Go's cache.
+func (j *Judge) prepareWithoutOwnFiles(w *workbook.Workbook) error {
+	shippedOnly := &workbook.Workbook{Course: w.Course, Shipped: w.Shipped}
+	o, err := overlay.New(shippedOnly, nil)
+	if err != nil {
+		return err
+	}
+	return j.compiler.Prepare(o)
+}
+
+// checkSignatures spares the student a compiler error in generated code.
+func checkSignatures(w *workbook.Workbook) error {
+	for _, e := range w.Course.Exercises {
+		m := w.Solution(e)
+		if m != nil && !m.SameSignature(e.Stub) {
+			return fmt.Errorf("%s:%d: its callers need this signature: %s", m.File.Path, m.Line(), e.Stub.Header())
+		}
+	}
+	return nil
+}
+
+// Check tests one compiled solution, with the reference for all other exercises. It returns nil if the solution passes.
+// With no schedules, it runs only the direct cases.
+func (j *Judge) Check(w *workbook.Workbook, e *course.Exercise, schedules int) (*lab.Finding, error) {
+	m := w.Solution(e)
+	stubReturn := e.Stub.Body()
+	if line := m.LineFollowedByCode(stubReturn); line > 0 {
+		return nil, fmt.Errorf("%s:%d: the code below this return never runs. Delete the line", m.File.Path, line)
+	}
+	return j.Run(lab.Job{
+		Solutions: lab.Solutions{e.Name: lab.Yours},
+		Cases:     true,
+		Schedules: schedules,
+		Chapter:   w.ChapterReached(),
+	})
+}

@@ -1,0 +1,84 @@
+package judge
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+
+	"dbdb/tests/study/learn/lab"
+)
+
+// maxRun limits a run in case the runner's watchdog fails. The watchdog fires much sooner, and names the step.
+const maxRun = 5 * time.Minute
+
+// Run starts the runner for a job. It returns nil if the solutions pass, and an error if they crash the runner.
+// Several jobs may run at once.
+func (j *Judge) Run(job lab.Job) (*lab.Finding, error) {
+	encodedJob, err := json.Marshal(job)
+	if err != nil {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp(j.dir, "run")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	verdictFile := filepath.Join(dir, "verdict.json")
+	// The runner reads its own output back and truncates the file, so each write must go to the file's current end.
+	output, err := os.OpenFile(filepath.Join(dir, "output"), os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	defer output.Close()
+
+	ctx, cancel := context.WithTimeout(j.ctx, maxRun)
+	defer cancel()
+	runner := exec.CommandContext(ctx, j.compiler.Runner(), string(encodedJob), verdictFile)
+	runner.Stdout, runner.Stderr = output, output
+	exitErr := runner.Run()
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+
+	verdict, err := os.ReadFile(verdictFile)
+	if err != nil {
+		printed, _ := os.ReadFile(output.Name()) // Without the output, the exit status must explain the crash.
+		return nil, explainCrash(string(printed), exitErr)
+	}
+	var finding *lab.Finding
+	err = json.Unmarshal(verdict, &finding)
+	return finding, err
+}
+
+var (
+	crashLine = regexp.MustCompile(`(?m)^(?:panic|fatal error): .*`)
+
+	// replayLine matches the lab.ReplayCommand that the runner prints before each seed.
+	replayLine = regexp.MustCompile(`^go test .*`)
+)
+
+// explainCrash says why the runner ended without a verdict.
+func explainCrash(output string, exitErr error) error {
+	var why string
+	switch line := crashLine.FindString(output); {
+	case line != "":
+		why = line
+	case exitErr != nil:
+		why = exitErr.Error()
+	default:
+		why = "exit status 0"
+	}
+	if strings.Contains(why, "stack overflow") {
+		why += ". Does a function call itself without end?"
+	}
+	if command := replayLine.FindString(output); command != "" {
+		why += fmt.Sprintf(" (in the simulator: %s)", command)
+	}
+	return fmt.Errorf("your code ended the process%s: %s", lab.Where(output), why)
+}

@@ -1,0 +1,71 @@
+package main
+
+import (
+	"testing"
+
+	"dbdb/tests/mutants/mutant"
+	"dbdb/tests/study/learn/course"
+	"dbdb/tests/study/learn/workbook"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestRestoringNeedsNoGitAndKeepsTheWork(t *testing.T) {
+	for _, lineEnd := range []string{"\n", "\r\n"} {
+		t.Run("", func(t *testing.T) {
+			s, shipped := newTestSession(t, lineEnd)
+			for _, e := range raftCourse.Exercises {
+				require.NoError(t, s.begin(e))
+				writeCode(t, s, "mine()")
+			}
+			mine := read(t, ownFile)
+			require.NoError(t, restore())
+			assert.Empty(t, mutant.StudentFiles("."))
+			for file, text := range shipped {
+				assert.Equal(t, text, read(t, file))
+			}
+			require.NoError(t, s.book.Resume())
+			assert.Equal(t, mine, read(t, ownFile))
+			assert.Nil(t, s.next())
+		})
+	}
+}
+
+func TestRestoringOverwritesNothing(t *testing.T) {
+	s := newBeginner(t)
+	writeFile(t, ownFile+workbook.PausedSuffix, "earlier work")
+	assert.ErrorContains(t, restore(), "both")
+	assert.ErrorContains(t, s.book.Resume(), "both")
+	assert.Equal(t, "earlier work", read(t, ownFile+workbook.PausedSuffix))
+}
+
+func TestPausedWorkIsNotGradedAsUnwritten(t *testing.T) {
+	s := newBeginner(t)
+	writeCode(t, s, "mine()")
+	require.NoError(t, restore())
+	for _, o := range []options{{check: true}, {grade: true}} {
+		assert.ErrorContains(t, run(o), ownFile+workbook.PausedSuffix+" is set aside")
+	}
+}
+
+// The fixture is what make learn RESTORE=1 left behind in release 1.0.0, after two exercises and with the third begun.
+func TestACoursePausedInRelease100Resumes(t *testing.T) {
+	paused := read(t, "tests/study/learn/testdata/paused-1.0.0.txt")
+	s, shipped := newTestSession(t, "\n")
+	writeFile(t, "raft/exercises.go.paused", paused)
+
+	require.NoError(t, s.book.Resume())
+	require.NoError(t, s.start(nil))
+	assert.Equal(t, "vote", s.current.Name)
+	assert.Equal(t, []string{"observeTerm", "startElection"}, course.Names(s.book.Written()))
+	assert.Equal(t, paused, read(t, ownFile))
+	for _, e := range s.book.Written() {
+		assert.True(t, s.book.Solution(e).SameSignature(e.Stub), e.Name)
+		assert.NotContains(t, read(t, e.File), ") "+e.Name+"(", "the shipped function is disabled")
+	}
+
+	require.NoError(t, restore())
+	assert.Equal(t, paused, read(t, "raft/exercises.go.paused"))
+	assert.Equal(t, shipped["raft/rules.go"], read(t, "raft/rules.go"))
+}

@@ -1,0 +1,83 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"dbdb/tests/study/learn/course"
+	"dbdb/tests/study/learn/display"
+	"dbdb/tests/study/learn/judge"
+	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/source"
+)
+
+// showVerdict judges the saved files, and prints the verdict on the current exercise.
+func (s *session) showVerdict() {
+	s.print("\n")
+	if s.judge.FullBuilds() == 0 {
+		display.Progress("Compiling and testing. The first time, this can take a minute …")
+	} else {
+		display.Progress("Compiling and testing …")
+	}
+	finding, err := s.judgeCurrent()
+	display.Progress("")
+
+	s.finding = finding
+	s.isCorrect = false
+	s.hasPassedChapter = false
+	switch {
+	case err != nil:
+		s.print(display.Error(err))
+		s.showKeys()
+	case s.book.IsEmpty(s.current):
+		s.printf("✗ %s is empty. Its comment is the specification.\n", s.current.Name)
+		s.showKeys()
+	case finding != nil:
+		s.printf("✗ %s\n", s.current.Name)
+		s.print(display.Finding(finding, raftCourse, s.book.ChapterReached()))
+		s.showKeys()
+	default:
+		s.isCorrect = true
+		s.showSuccess()
+	}
+}
+
+// judgeCurrent returns a counterexample to the current exercise, or nil if its function is correct or empty.
+func (s *session) judgeCurrent() (*lab.Finding, error) {
+	e := s.current
+	if err := s.book.Reload(); err != nil {
+		return nil, err
+	}
+	if s.book.SyntaxError() == nil && !s.book.IsBegun(e) {
+		return nil, fmt.Errorf("%s has no function %s. Did your editor save an old copy? Press b to add it again",
+			e.StudentFile(), e.Name)
+	}
+	// An empty function is compiled too, so that the first real attempt does not wait for a full build.
+	if err := s.judge.Compile(s.book, nil); err != nil {
+		return nil, err
+	}
+	if s.book.IsEmpty(e) {
+		return nil, nil
+	}
+	return s.judge.Check(s.book, e, judge.QuickSchedules)
+}
+
+func (s *session) showSuccess() {
+	e := s.current
+	s.printf("✓ %s is correct: it passes all cases, and its clusters stay safe and live under faults.\n\n", e.Name)
+	if !source.SameCode(s.book.Solution(e).Body(), e.Reference) {
+		s.printf("The reference, for comparison:\n%s\n", strings.ReplaceAll(e.Reference, "\t", "    "))
+	}
+	s.print(display.Wrap("", e.Why))
+	mainPath := raftCourse.MainPath()
+	written := course.Filter(mainPath, s.book.IsWritten)
+	s.printf("\nYou have written %d of %d functions.", len(written), len(mainPath))
+	if e.Puzzle != "" {
+		s.printf(" Puzzle %s is Raft without this rule: press p to open it.", e.Puzzle)
+	}
+	if s.isAtEndOfChapter() {
+		s.print("\nPress Enter to finish this chapter with a harder test of all your functions, or q to quit.\n")
+	} else {
+		s.printf("\nPress Enter for the next exercise, %s, or q to quit.\n", s.next().Name)
+	}
+}
