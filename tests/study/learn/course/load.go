@@ -83,9 +83,11 @@ func Sections(text string) (preamble string, sections []Section) {
 
 func withOneFinalNewline(text string) string { return strings.TrimRight(text, "\n") + "\n" }
 
-// cutHeader reads the lines "key: value" before the first empty line.
+// cutHeader reads the lines "key: value" before the first empty line. A line that begins with a tab continues
+// the previous value.
 func cutHeader(text string) (header map[string]string, rest string) {
 	lines, rest, _ := strings.Cut(text, "\n\n")
+	lines = strings.ReplaceAll(lines, "\n\t", " ")
 	header = map[string]string{}
 	for line := range strings.SplitSeq(lines, "\n") {
 		key, value, _ := strings.Cut(line, ": ")
