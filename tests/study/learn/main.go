@@ -78,7 +78,7 @@ func run(o options) error {
 		return fmt.Errorf("%s is set aside, and would not be judged. make learn puts it back", paused[0])
 	}
 
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	ctx, stop := untilSignal()
 	defer stop()
 	tempDir, err := os.MkdirTemp("", "learn")
 	if err != nil {
@@ -93,6 +93,12 @@ func run(o options) error {
 		selected = nil // The session resumes where the student left off.
 	}
 	return newSession(ctx, tempDir, book, os.Stdout).run(selected)
+}
+
+// untilSignal returns a context that ends with any signal that asks the program to stop. The program can then restore
+// the terminal, and remove its temporary files.
+func untilSignal() (context.Context, context.CancelFunc) {
+	return signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGHUP)
 }
 
 func restore() error {

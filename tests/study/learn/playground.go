@@ -5,10 +5,8 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"dbdb/tests/mutants/mutant"
 	"dbdb/tests/study/learn/display"
@@ -43,7 +41,7 @@ func buildPlayground(ctx context.Context, dir string, isOwn bool) (*exec.Cmd, er
 
 // runPlayground runs the playground on the shipped code, until it ends or a signal arrives.
 func runPlayground(args []string) error {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := untilSignal()
 	defer stop()
 	dir, err := os.MkdirTemp("", "playground")
 	if err != nil {
