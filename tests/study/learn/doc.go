@@ -10,6 +10,13 @@
 //
 // raft/README.md describes the course and its judge for a student.
 //
+// # Terms
+//
+//   - A solution is a body for an exercise's function. The reference is the shipped solution.
+//   - A direct case calls one function alone, and compares the solution's result with the reference's.
+//   - A script is a list of commands for a simulated cluster, such as "timeout n1". A schedule is a random script.
+//   - A job says which solutions to test, and how. A finding is the counterexample that a job yields.
+//
 // # Reading order
 //
 // The packages follow a solution from the student's editor to its verdict. Each imports only packages above it.
@@ -18,9 +25,9 @@
 //   - course loads the chapters and their exercises.
 //   - workbook reads and edits the student's files.
 //   - overlay generates Go code in which each exercise calls either the student's solution or the reference.
-//   - compiler builds the runner with that code.
+//   - compiler builds that code into a test program, the runner.
 //   - lab defines a job and a finding, and runs the direct cases.
-//   - runner is the program that tests the solutions, with direct cases and in clusters.
+//   - runner tests the solutions, with direct cases and in clusters.
 //   - judge compiles the runner, starts it with a job, and returns its finding.
 //   - display turns a finding into text.
 //   - grade judges many exercises, alone and together.

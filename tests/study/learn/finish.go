@@ -45,8 +45,8 @@ func (s *session) failChapter(failures []*grade.Grade) {
 	}
 }
 
-// passChapter offers Play. The next chapter must wait for a key, because it begins with an empty function, on which no
-// cluster can run.
+// passChapter offers to run the student's functions in the playground. The next chapter must wait for a key, because it
+// begins with an empty function, on which no cluster can run.
 func (s *session) passChapter() {
 	s.hasPassedChapter = true
 	s.print("✓ Together, your functions keep every cluster safe and live.\n")

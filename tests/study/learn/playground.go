@@ -14,7 +14,7 @@ import (
 
 // This file starts the playground during the course.
 
-// ownPlay is the address of the playground's Play on the student's functions.
+// ownPlay is the playground's address for a cluster that runs by itself on the student's functions.
 const ownPlay = "#own/run"
 
 // buildPlayground compiles the playground into dir, and returns the command that runs it. Unless isOwn is set,

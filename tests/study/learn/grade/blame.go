@@ -44,7 +44,7 @@ func (t tester) blame(job lab.Job, f *failure) *failure {
 	if canReplay {
 		f = t.minimize(replay, f) // Replaying one run is much faster than the whole job.
 	}
-	if !canReplay || len(f.names) > 2 {
+	if !canReplay || len(f.names) > 2 { // One run may need more solutions to fail than another run of the job does.
 		f = t.minimize(job, f)
 	}
 	if len(f.names) < 2 {

@@ -15,7 +15,7 @@ func PrintText(out io.Writer, grades []*Grade) error {
 		switch {
 		case g.Status == Passed:
 			fmt.Fprintln(out, "✓", g.Exercise)
-		case g.Message == "":
+		case g.Message == "": // The exercise is not begun, so the shipped function is in use.
 			fmt.Fprintln(out, "✓", g.Exercise, "(unchanged)")
 		case g.Message == lastMessage:
 			fmt.Fprintln(out, "✗", g.Exercise, "(as above)")

@@ -19,7 +19,7 @@ func IsFirstEdition(w *workbook.Workbook) bool { return !slices.ContainsFunc(w.W
 // Counted returns the exercises that count toward the grade, out of those that RULE=rule has selected. A written
 // function always counts, because the student's database runs on it.
 func Counted(w *workbook.Workbook, rule string, selected []*course.Exercise) []*course.Exercise {
-	if len(selected) == 1 {
+	if len(selected) == 1 { // An exercise that is selected by name counts, even if it is optional.
 		return selected
 	}
 	requiresOptional := IsFirstEdition(w) && rule != course.Whole

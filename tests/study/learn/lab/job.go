@@ -20,7 +20,7 @@ type Job struct {
 type Finding struct {
 	Steps   []Step
 	Yours   []string // what the solution did
-	Rafts   []string // what the reference did instead
+	Rafts   []string // what the reference did instead, shown with the label "Raft's"
 	Because string   // the rule that the solution breaks
 	Hangs   bool     // the solution never returned from the last step
 

@@ -2,7 +2,7 @@ package lab
 
 import "fmt"
 
-// Trial is one run of a case. The solution runs only inside Call, and the reference runs elsewhere.
+// Trial is one run of a case. The solution runs only inside Call. The rest of the case uses the reference.
 type Trial struct {
 	slot           *int
 	solution       int

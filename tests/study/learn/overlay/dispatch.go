@@ -11,7 +11,7 @@ import (
 )
 
 // DispatchFile has the dispatchers of a package. Its name sorts first, so that a student's imports do not change the
-// order of all imports.
+// order of the package's imports, which would force a full build.
 const DispatchFile = "0dispatch.go"
 
 // dispatchHeader imports the packages that solutions are likely to use, because a new import forces a full build.

@@ -12,8 +12,9 @@
 //	var labAll_Raft_vote = []func(*Raft, RequestVoteArgs) bool{func(…) bool { the reference }, labYours_vote}
 //	var labSlot_vote = lab.Slot("vote")
 //
-// A solution is thus a plain function behind an indirect call. Editing it leaves the package's export data unchanged,
-// so package compiler need not recompile the importers.
+// A solution is thus a plain function behind an indirect call. Editing it does not change the package's export data,
+// which is the summary that Go compiles the package's importers against. Package compiler therefore need not recompile
+// the importers.
 //
 //   - overlay.go: which files the build adds and replaces.
 //   - rewrite.go: the changes to existing files, as in the first two lines above.
