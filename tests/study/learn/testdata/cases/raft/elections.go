@@ -99,10 +99,10 @@ func labStartElection(c *lab.Cases) {
 			"Its term is new, so an earlier vote does not matter, and it must have none left for a rival.",
 		"election timer": "Candidates 1: reset the election timer, " +
 			"so that this election gets a full timeout before the next begins.",
-		"votes": "Do not count the own vote here. " +
+		"votes": "Do not count the server's own vote here. " +
 			"The caller does once it is on disk: if a crash erased it, this server could vote again in the term.",
 		"role": "The caller has made this server a candidate. " +
-			"It counts the own vote once that is on disk, and only countVote makes a leader.",
+			"It counts the server's own vote once that vote is on disk, and only countVote makes a leader.",
 	}
 	for _, s := range []labSetup{
 		{log: []Term{1}},
@@ -325,7 +325,7 @@ func labTryCountVotes(t *lab.Trial, r *Raft, others []NodeID) {
 		case r.candidate.votes[from]:
 			because = "The network may duplicate a reply. Each voter counts once, or a minority could elect a leader."
 		case all.Voters() < len(all.Members):
-			because += " Members that are no voters count neither among the votes nor in the total."
+			because += " Members that are not voters count neither among the votes nor in the total."
 		}
 
 		step := fmt.Sprintf("The vote of %s arrives: countVote(%[1]q).", from)

@@ -289,7 +289,7 @@ func labMajorityReason(r *Raft) string {
 	case labLeaving(r) != nobody:
 		return rule + " A removed server no longer counts, even before its removal is committed."
 	case all.Voters() < len(all.Members):
-		return rule + " Members that are no voters do not count, not even the leader."
+		return rule + " Members that are not voters do not count, not even the leader."
 	case n2 != nil && n2.lostEntries:
 		return rule + " A voter with lostEntries counts as having stored nothing."
 	}
