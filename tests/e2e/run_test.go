@@ -48,6 +48,13 @@ func awaitFakeNodes(t *testing.T, cmd *exec.Cmd, want int) {
 	})
 }
 
+func signalNode1(t *testing.T, cmd *exec.Cmd, sig syscall.Signal) (pid int) {
+	pid, err := strconv.Atoi(strings.TrimSpace(readFile(t, filepath.Join(cmd.Dir, "data/node1/LOCK"))))
+	require.NoError(t, err)
+	require.NoError(t, syscall.Kill(pid, sig))
+	return pid
+}
+
 func TestLogOfMakeRunSurvivesCtrlBackslash(t *testing.T) {
 	if signal.Ignored(os.Interrupt) {
 		t.Skip("a background job ignores Ctrl-C")
@@ -82,14 +89,23 @@ func TestMakeRunStopsItsNodesWithoutAReaderOfItsLog(t *testing.T) {
 	require.NoError(t, cmd.Start())
 	awaitFakeNodes(t, cmd, 3)
 
-	lock := filepath.Join(cmd.Dir, "data/node1/LOCK")
-	pid, err := strconv.Atoi(strings.TrimSpace(readFile(t, lock)))
-	require.NoError(t, err)
-	require.NoError(t, syscall.Kill(pid, syscall.SIGKILL))
-	require.NoError(t, os.Remove(lock))
+	pid := signalNode1(t, cmd, syscall.SIGKILL)
+	require.NoError(t, os.Remove(filepath.Join(cmd.Dir, "data/node1/LOCK")))
 	testkit.Eventually(t, "the script has reaped node1", func() bool { return syscall.Kill(pid, 0) != nil })
 
 	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
 	assert.NoError(t, cmd.Wait())
 	awaitFakeNodes(t, cmd, 0)
+}
+
+func TestMakeRunStopsAFrozenNode(t *testing.T) {
+	cmd := runScript(t, `exec "$@"`)
+	require.NoError(t, cmd.Start())
+	awaitFakeNodes(t, cmd, 3)
+	signalNode1(t, cmd, syscall.SIGSTOP)
+
+	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
+
+	awaitFakeNodes(t, cmd, 0)
+	assert.NoError(t, cmd.Wait())
 }

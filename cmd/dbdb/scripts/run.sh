@@ -50,6 +50,7 @@ stop() {
 	trap '' INT TERM
 	set +m # Otherwise each sleep would take over the terminal.
 	kill $(jobs -p) || true
+	kill -CONT $(jobs -p) || true # A frozen node must run to handle the signal.
 	for pid in $(jobs -p); do
 		while kill -0 "$pid"; do sleep 0.05; done
 	done
