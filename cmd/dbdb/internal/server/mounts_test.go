@@ -19,7 +19,7 @@ import (
 // Mounting needs root, so the test writes the table as Linux would. The node reaches its file through a
 // symbolic link.
 func TestNodeWarnsOnceIfTheHostReplacesAMountedFile(t *testing.T) {
-	const file, directory = `my\040tokens`, "."
+	const file, directory = "my tokens", "."
 	for _, tc := range []struct {
 		name, mountPoint string
 		before, after    string // the mount's source
@@ -39,7 +39,8 @@ func TestNodeWarnsOnceIfTheHostReplacesAMountedFile(t *testing.T) {
 				link, table := filepath.Join(dir, "link"), filepath.Join(dir, "mountinfo")
 				require.NoError(t, os.Symlink("my tokens", link))
 				mount := func(source string) {
-					line := fmt.Sprintf("61 25 8:1 %s %s rw - ext4 /dev/sda1 rw\n", source, filepath.Join(dir, tc.mountPoint))
+					mountPoint := strings.ReplaceAll(filepath.Join(dir, tc.mountPoint), " ", `\040`)
+					line := fmt.Sprintf("61 25 8:1 %s %s rw - ext4 /dev/sda1 rw\n", source, mountPoint)
 					testkit.WriteFile(t, table, "25 1 0:40 / / rw - overlay overlay rw\n"+line)
 				}
 

@@ -11,7 +11,7 @@ import (
 )
 
 // A renewal that spans a forward step of the wall clock reports no remaining time.
-func TestLaterLeaseDoesNotShortenTheDeadlines(t *testing.T) {
+func TestRenewalDoesNotShortenTheDeadlines(t *testing.T) {
 	cmd, err := New([]string{"sleep", "0.2"}, cli.Streams{})
 	require.NoError(t, err)
 	cmd.CatchSignals()
