@@ -2,9 +2,9 @@ package client
 
 import "time"
 
-// StepWallClockAt makes the client's leases see a forward step of the wall clock at the given time. Timers are not
+// StepWallClockAt makes a client's leases see a forward step of the wall clock at the given time. Timers are not
 // affected, so this is also what a program sees of a suspension. Call it before the client has a lease.
-func (c *Client) StepWallClockAt(at time.Time, step time.Duration) {
+func StepWallClockAt(c *Client, at time.Time, step time.Duration) {
 	c.age = func(t time.Time) time.Duration {
 		spansTheStep := t.Before(at) && !time.Now().Before(at)
 		if spansTheStep {

@@ -18,7 +18,7 @@ import (
 func TestHealthyLeasesSurviveAForwardStepOfTheClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, onRenewals(delayResponse(300*time.Millisecond)))
-		c.StepWallClockAt(time.Now().Add(15*time.Second), time.Hour)
+		client.StepWallClockAt(c, time.Now().Add(15*time.Second), time.Hour)
 		var leases []*client.Lease
 		for key := 'A'; key <= 'z'; key++ {
 			lease, err := c.Lock(t.Context(), string(key), client.LockOptions{})
@@ -46,7 +46,7 @@ func TestLeaseEndsSoonAfterASuspension(t *testing.T) {
 			c := dialThrough(t, onRenewals(freeze))
 			set(t, c, "leader", "is elected")
 			wakesAt := time.Now().Add(suspendedAfter)
-			c.StepWallClockAt(wakesAt, time.Hour)
+			client.StepWallClockAt(c, wakesAt, time.Hour)
 			lease := lock(t, c, client.LockOptions{})
 			time.Sleep(time.Until(wakesAt))
 			assert.Zero(t, lease.Remaining())
@@ -63,7 +63,7 @@ func TestShortSuspensionCountsTowardTheTTL(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, onRenewals(freeze))
 		set(t, c, "leader", "is elected")
-		c.StepWallClockAt(time.Now().Add(1500*time.Millisecond), 4*time.Second)
+		client.StepWallClockAt(c, time.Now().Add(1500*time.Millisecond), 4*time.Second)
 		lease := lock(t, c, client.LockOptions{})
 
 		<-lease.Context().Done()
