@@ -46,11 +46,14 @@ welcome() {
 
 # stop signals each node once, and exits when all are gone. It polls, because bash can miss the exit of a node that
 # dies just as the signal arrives, and wait would then hang.
+# shellcheck disable=SC2317 # Only a trap calls it.
 stop() {
 	trap '' INT TERM
 	set +m # Otherwise each sleep would take over the terminal.
-	kill $(jobs -p) || true
-	kill -CONT $(jobs -p) || true # A frozen node must run to handle the signal.
+	for pid in $(jobs -p); do
+		kill "$pid" || true
+		kill -CONT "$pid" || true # A frozen node must run to handle the signal.
+	done
 	for pid in $(jobs -p); do
 		while kill -0 "$pid"; do sleep 0.05; done
 	done
