@@ -151,8 +151,10 @@ func TestEmptyExportKeepsACompressedBackup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var compressed bytes.Buffer
 		w := gzip.NewWriter(&compressed)
-		require.Zero(t, nodeWith(t, "a").exec(t.Context(), nil, w, io.Discard, "export"))
+		longKey := strings.Repeat("a", 1000) // gzip may leave a short backup uncompressed.
+		require.Zero(t, nodeWith(t, longKey).exec(t.Context(), nil, w, io.Discard, "export"))
 		require.NoError(t, w.Close())
+		require.NotContains(t, compressed.String(), `"since"`)
 		nodeWith(t).assertExportKeeps(testkit.TempFile(t, "all.gz", compressed.String()), "no keys")
 	})
 }
