@@ -13,6 +13,7 @@ import (
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
+	"time"
 
 	"dbdb/tests/testkit"
 
@@ -228,14 +229,15 @@ z                     6      (binary, 1…
 }
 
 func TestInputEndsWhenTheCommandIsInterrupted(t *testing.T) {
-	typed, _, err := os.Pipe() // nothing ever comes
-	require.NoError(t, err)
-	defer typed.Close()
-	ctx, interrupt := context.WithCancel(t.Context())
-	interrupt()
-	var stderr strings.Builder
-	assert.Equal(t, 1, closedPort(t).exec(ctx, typed, io.Discard, &stderr, "set", "x"))
-	assert.Equal(t, "dbdb: cannot read the value: interrupted\n", stderr.String())
+	synctest.Test(t, func(t *testing.T) {
+		typed, keyboard := io.Pipe() // Nothing is ever typed.
+		defer keyboard.Close()
+		ctx, interrupt := context.WithCancel(t.Context())
+		time.AfterFunc(time.Minute, interrupt)
+		var stderr strings.Builder
+		assert.Equal(t, 1, stoppedNode(t).exec(ctx, typed, io.Discard, &stderr, "set", "x"))
+		assert.Equal(t, "dbdb: cannot read the value: interrupted\n", stderr.String())
+	})
 }
 
 func TestKeyWithATTLIsShownAndNotBackedUp(t *testing.T) {
