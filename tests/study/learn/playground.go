@@ -62,8 +62,8 @@ func runPlayground(args []string) error {
 
 // openPlayground opens the playground at an address, and ends the server that it started before.
 func (s *session) openPlayground(address string) error {
-	display.Progress("Compiling the playground …")
-	defer display.Progress("")
+	display.Status("Compiling the playground …")
+	defer display.Status("")
 	s.closePlayground()
 	isOwn := strings.HasPrefix(address, "#own/")
 	server, err := buildPlayground(s.ctx, s.tempDir, isOwn)

@@ -15,12 +15,12 @@ import (
 func (s *session) showVerdict() {
 	s.print("\n")
 	if s.judge.FullBuilds() == 0 {
-		display.Progress("Compiling and testing. The first time, this can take a minute …")
+		display.Status("Compiling and testing. The first time, this can take a minute …")
 	} else {
-		display.Progress("Compiling and testing …")
+		display.Status("Compiling and testing …")
 	}
 	finding, err := s.judgeCurrent()
-	display.Progress("")
+	display.Status("")
 
 	s.finding = finding
 	s.isCorrect = false

@@ -48,8 +48,8 @@ func Error(err error) string {
 	return text
 }
 
-// Progress shows a status line on a terminal. The next call replaces the line.
-func Progress(text string) {
+// Status shows a status line on a terminal. The next call replaces the line.
+func Status(text string) {
 	const eraseLine = "\r\x1b[K"
 	if term.IsTerminal(int(os.Stderr.Fd())) {
 		fmt.Fprint(os.Stderr, eraseLine+text)

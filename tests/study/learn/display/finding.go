@@ -18,7 +18,7 @@ const (
 func Finding(f *lab.Finding, c *course.Course, chapterReached int) string {
 	text := steps(f.Steps)
 	text += Labelled("yours", f.Yours...)
-	text += Labelled("Raft's", f.Rafts...)
+	text += Labelled("Raft's", f.Reference...)
 	text += Labelled("because", f.Because)
 	switch {
 	case f.Seed != 0:

@@ -43,7 +43,7 @@ type Grader struct {
 
 // All compiles the workbook, and grades exercises: first each alone, and then the passing ones together.
 func (g Grader) All(exercises []*course.Exercise) []*Grade {
-	defer display.Progress("")
+	defer display.Status("")
 	syntaxErr := g.Book.SyntaxError()
 	var compileErr error
 	if syntaxErr == nil && slices.ContainsFunc(exercises, g.Book.IsWritten) {
@@ -76,7 +76,7 @@ func (g Grader) All(exercises []*course.Exercise) []*Grade {
 
 // alone fills in the grade of a compiled solution by its direct cases.
 func (g Grader) alone(e *course.Exercise, grade *Grade) {
-	display.Progress("Judging " + e.Name + " …")
+	display.Status("Judging " + e.Name + " …")
 	finding, err := g.Judge.Check(g.Book, e, 0)
 	if finding == nil && err == nil {
 		grade.Status = Passed

@@ -30,12 +30,12 @@ func (g Grader) TogetherIn(job lab.Job, grades []*Grade, passing lab.Solutions) 
 	t := tester{judge: g.Judge, solutions: passing, chapter: g.Book.ChapterReached()}
 	isPassing := func(e *course.Exercise) bool { return passing[e.Name] != lab.Reference }
 	for len(passing) > 0 {
-		display.Progress("Running your solutions together, under faults …")
+		display.Status("Running your solutions together, under faults …")
 		all := t.run(job, course.Names(course.Filter(g.Book.Course.Exercises, isPassing)))
 		if all == nil {
 			return
 		}
-		display.Progress("They fail. Looking for the functions that are to blame …")
+		display.Status("They fail. Looking for the functions that are to blame …")
 		blamed := t.blame(job, all)
 		note := explainBlame(t, job, blamed)
 		shown := failureToShow(all, blamed)

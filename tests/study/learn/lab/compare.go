@@ -28,7 +28,7 @@ func compareFacts(yours, reference *Trial) *Finding {
 		isInFirstWrongStep := got.step == len(finding.Steps)
 		if isInFirstWrongStep && len(finding.Yours) < maxDifferences {
 			finding.Yours = append(finding.Yours, got.String())
-			finding.Rafts = append(finding.Rafts, want.String())
+			finding.Reference = append(finding.Reference, want.String())
 		}
 	}
 	return finding
@@ -37,11 +37,11 @@ func compareFacts(yours, reference *Trial) *Finding {
 // describePanic contrasts a panic with what the reference returns in that step, and with the log that it leaves.
 func describePanic(yours, reference *Trial) *Finding {
 	what, because := ExplainPanic(yours.panicked)
-	finding := &Finding{Steps: yours.steps, Yours: []string{what}, Rafts: []string{"does not panic"}, Because: because}
+	finding := &Finding{Steps: yours.steps, Yours: []string{what}, Reference: []string{"does not panic"}, Because: because}
 	for _, f := range reference.facts {
 		isOutcome := f.name == "returns" || f.name == "log"
 		if isOutcome && f.step == len(yours.steps) {
-			finding.Rafts = append(finding.Rafts, f.String())
+			finding.Reference = append(finding.Reference, f.String())
 		}
 	}
 	return finding

@@ -5,24 +5,24 @@ import "fmt"
 // Job is what one run of the runner judges.
 type Job struct {
 	Solutions Solutions
-	Cases     bool // run their direct cases
-	Schedules int  // how many random schedules follow the transcripts; 0 skips both
 	Chapter   int  // the last chapter that the student has reached
+	Cases     bool // whether the solutions' direct cases run first
 
-	Script []string // if set, play only this script
+	// At most one of the next three fields is set. It says what runs in a cluster.
+	Script    []string // only this script
+	Schedules int      // the transcripts, and then this many random schedules
+	Seeds     int      // this many seeds of the simulator
 
-	// Seeds is the number of seeds of the simulator to run, from FirstSeed on. Seeds begin at 1.
-	Seeds     int
-	FirstSeed uint64
+	FirstSeed uint64 // the first of those seeds, at least 1
 }
 
 // Finding is a counterexample: a direct case, a run of a cluster, or both.
 type Finding struct {
-	Steps   []Step
-	Yours   []string // what the solution did
-	Rafts   []string // what the reference did instead, shown with the label "Raft's"
-	Because string   // the rule that the solution breaks
-	Hangs   bool     // the solution never returned from the last step
+	Steps     []Step
+	Yours     []string // what the solution did
+	Reference []string // what the reference did instead, shown with the label "Raft's"
+	Because   string   // the rule that the solution breaks
+	Hangs     bool     // the solution never returned from the last step
 
 	// Property is the property that a cluster violated, if any. The violation occurs in Script or in the simulator's
 	// run of Seed. If Departs is set, it occurs in a run that is not shown.

@@ -7,7 +7,7 @@
 //   - cases.go: running the direct cases of an exercise.
 //   - trial.go: what a case does and observes.
 //   - compare.go: comparing a solution's trial with the reference's.
-//   - progress.go: the steps so far, for the runner's watchdog.
+//   - steps.go: the steps so far, for the runner's watchdog.
 //   - output.go and panics.go: what a student's code prints, and why it panics.
 package lab
 

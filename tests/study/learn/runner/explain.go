@@ -19,7 +19,7 @@ const (
 // explain describes a failure that the direct cases missed. The comparison with the reference does
 // not affect the verdict.
 func explain(script play.Script, failure *sim.Failure, solutions lab.Solutions) lab.Finding {
-	rafts := record(script, nil)
+	reference := record(script, nil)
 	yours := record(script, solutions) // This comes last, because the replay below needs the solutions.
 	var f lab.Finding
 	for k, s := range yours {
@@ -28,9 +28,9 @@ func explain(script play.Script, failure *sim.Failure, solutions lab.Solutions) 
 	if replay(script) == nil {
 		f.Steps = append(f.Steps, lab.Step{Text: faultsEnd})
 	}
-	if d := firstDifference(yours, rafts); d != nil {
-		yourSide, raftsSide := d.contrast()
-		f.Yours, f.Rafts = []string{yourSide}, []string{raftsSide}
+	if d := firstDifference(yours, reference); d != nil {
+		yourSide, referenceSide := d.contrast()
+		f.Yours, f.Reference = []string{yourSide}, []string{referenceSide}
 	}
 	addReason(&f, failure)
 	return f
@@ -52,10 +52,10 @@ type difference struct {
 }
 
 // firstDifference returns the first step in which two runs differ, or nil.
-func firstDifference(yours, rafts []step) *difference {
-	for k := range min(len(yours), len(rafts)) {
-		extra := eventsOnlyIn(yours[k], rafts[k])
-		missing := eventsOnlyIn(rafts[k], yours[k])
+func firstDifference(yours, reference []step) *difference {
+	for k := range min(len(yours), len(reference)) {
+		extra := eventsOnlyIn(yours[k], reference[k])
+		missing := eventsOnlyIn(reference[k], yours[k])
 		if len(extra) > 0 || len(missing) > 0 {
 			return &difference{step: k, extra: extra, missing: missing}
 		}
@@ -75,7 +75,7 @@ func eventsOnlyIn(s, other step) []string {
 }
 
 // contrast describes the step as it runs with the solutions, and with the reference.
-func (d *difference) contrast() (yours, rafts string) {
+func (d *difference) contrast() (yours, reference string) {
 	prefix := fmt.Sprintf("step %d ", d.step)
 	extra := strings.Join(d.extra, "; ")
 	missing := strings.Join(d.missing, "; ")

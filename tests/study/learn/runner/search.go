@@ -133,8 +133,8 @@ func (s search) reportFailure(script play.Script, failure *sim.Failure, direct *
 func (s search) illustrate(scripts []play.Script) {
 	for _, script := range scripts {
 		yours := record(script, s.job.Solutions)
-		rafts := record(script, nil)
-		d := firstDifference(yours, rafts)
+		reference := record(script, nil)
+		d := firstDifference(yours, reference)
 		if d == nil || d.step == 0 { // Step 0 only creates the cluster.
 			continue
 		}

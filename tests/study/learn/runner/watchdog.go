@@ -32,7 +32,7 @@ func watch(v *verdict, maxCPUTime time.Duration) {
 		idle           time.Duration
 	)
 	for range time.Tick(watchPeriod) {
-		steps, count := lab.Progress()
+		steps, count := lab.StepsSoFar()
 		cpu := cpuTime()
 		switch {
 		case count != lastCount: // A new step has begun.
@@ -68,9 +68,9 @@ func describeHang(steps []string) *lab.Finding {
 	stacks := make([]byte, 1<<16)
 	n := runtime.Stack(stacks, true)
 	f := &lab.Finding{
-		Hangs: true,
-		Yours: []string{"does not return" + lab.Where(string(stacks[:n]))},
-		Rafts: []string{"returns at once"},
+		Hangs:     true,
+		Yours:     []string{"does not return" + lab.Where(string(stacks[:n]))},
+		Reference: []string{"returns at once"},
 		Because: "This is an endless loop, or a wait. Raft's functions never wait: nothing else changes the state " +
 			"while one runs. Index is unsigned, so i >= 0 is always true.",
 	}

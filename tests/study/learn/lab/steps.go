@@ -25,8 +25,8 @@ func Note(step string) {
 	current.count++
 }
 
-// Progress returns the steps since Begin, and a number that rises with each step.
-func Progress() (steps []string, count int) {
+// StepsSoFar returns the steps since Begin, and a number that rises with each step.
+func StepsSoFar() (steps []string, count int) {
 	current.Lock()
 	defer current.Unlock()
 	return current.steps, current.count
