@@ -3,6 +3,8 @@ package main
 import (
 	"os"
 	"os/exec"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"dbdb/tests/study/learn/course"
@@ -24,22 +26,27 @@ func (s *session) run(selected []*course.Exercise) error {
 	}
 	s.showVerdict()
 	if term.IsTerminal(int(os.Stdin.Fd())) {
-		s.interact()
+		s.interact(os.Stdin)
 	}
 	return nil
 }
 
-func (s *session) interact() {
+func (s *session) interact(terminal *os.File) {
 	defer s.closePlayground()
-	stty("-icanon", "-echo") // A key now works without Enter.
-	defer stty("icanon", "echo")
+	resumed := make(chan os.Signal, 1)
+	signal.Notify(resumed, syscall.SIGCONT)
+	defer signal.Stop(resumed)
+	useSingleKeys(terminal)
+	defer useLines(terminal)
 	keys := make(chan byte)
-	go readKeys(keys)
+	go readKeys(terminal, keys)
 	poll := time.Tick(pollPeriod)
 	for {
 		select {
 		case <-s.ctx.Done():
 			return
+		case <-resumed: // After Ctrl-Z, the shell has reset the terminal.
+			useSingleKeys(terminal)
 		case key := <-keys:
 			if key == keyQuit {
 				s.print("make learn resumes here. make learn RESTORE=1 restores the shipped code, and keeps yours.\n")
@@ -57,10 +64,10 @@ func (s *session) interact() {
 }
 
 // readKeys sends each key that is pressed. The end of the input counts as quitting.
-func readKeys(keys chan<- byte) {
+func readKeys(terminal *os.File, keys chan<- byte) {
 	key := make([]byte, 1)
 	for {
-		if _, err := os.Stdin.Read(key); err != nil {
+		if _, err := terminal.Read(key); err != nil {
 			keys <- keyQuit
 			return
 		}
@@ -68,8 +75,13 @@ func readKeys(keys chan<- byte) {
 	}
 }
 
-func stty(args ...string) {
+// useSingleKeys lets a key work without Enter.
+func useSingleKeys(terminal *os.File) { stty(terminal, "-icanon", "-echo") }
+
+func useLines(terminal *os.File) { stty(terminal, "icanon", "echo") }
+
+func stty(terminal *os.File, args ...string) {
 	cmd := exec.Command("stty", args...)
-	cmd.Stdin = os.Stdin
+	cmd.Stdin = terminal
 	_ = cmd.Run() // Without stty, each key needs Enter.
 }
