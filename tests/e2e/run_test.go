@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"dbdb/tests/testkit"
 
@@ -19,12 +20,13 @@ import (
 )
 
 // fakeNode stands in for dbdb, so that the script of make run needs no ports. Like a node, it keeps its process ID
-// in the file LOCK while it runs, logs when it stops, and outlives the reader of its log. It also ends when the test
-// removes its directory.
+// in the file LOCK while it runs, logs when it starts and stops, and outlives the reader of its log. It also ends
+// when the test removes its directory.
 const fakeNode = `#!/bin/sh
 [ "$1" = --data-dir ] || exit 1
 trap '' PIPE
 trap 'echo "$4 stops" >&2; rm "$2/LOCK"' TERM
+echo "$4 starts" >&2
 mkdir "$2"
 echo $$ >"$2/pid"
 mv "$2/pid" "$2/LOCK"
@@ -48,8 +50,8 @@ func awaitFakeNodes(t *testing.T, cmd *exec.Cmd, want int) {
 	})
 }
 
-func signalNode1(t *testing.T, cmd *exec.Cmd, sig syscall.Signal) (pid int) {
-	pid, err := strconv.Atoi(strings.TrimSpace(readFile(t, filepath.Join(cmd.Dir, "data/node1/LOCK"))))
+func signalFakeNode(t *testing.T, cmd *exec.Cmd, name string, sig syscall.Signal) (pid int) {
+	pid, err := strconv.Atoi(strings.TrimSpace(readFile(t, filepath.Join(cmd.Dir, "data", name, "LOCK"))))
 	require.NoError(t, err)
 	require.NoError(t, syscall.Kill(pid, sig))
 	return pid
@@ -70,6 +72,7 @@ func TestLogOfMakeRunSurvivesCtrlBackslash(t *testing.T) {
 		terminal.Close()
 	}()
 	awaitFakeNodes(t, cmd, 3)
+	testkit.Eventually(t, "the log's filter runs", func() bool { return strings.Contains(screen.String(), "starts") })
 
 	const ctrlBackslash, ctrlC = "\x1c", "\x03"
 	_, err = terminal.WriteString(ctrlBackslash + ctrlC)
@@ -89,7 +92,7 @@ func TestMakeRunStopsItsNodesWithoutAReaderOfItsLog(t *testing.T) {
 	require.NoError(t, cmd.Start())
 	awaitFakeNodes(t, cmd, 3)
 
-	pid := signalNode1(t, cmd, syscall.SIGKILL)
+	pid := signalFakeNode(t, cmd, "node1", syscall.SIGKILL)
 	require.NoError(t, os.Remove(filepath.Join(cmd.Dir, "data/node1/LOCK")))
 	testkit.Eventually(t, "the script has reaped node1", func() bool { return syscall.Kill(pid, 0) != nil })
 
@@ -98,11 +101,21 @@ func TestMakeRunStopsItsNodesWithoutAReaderOfItsLog(t *testing.T) {
 	awaitFakeNodes(t, cmd, 0)
 }
 
-func TestMakeRunStopsAFrozenNode(t *testing.T) {
+func TestMakeRunStopsFrozenNodes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs a full ps, which small systems lack")
+	}
 	cmd := runScript(t, `exec "$@"`)
 	require.NoError(t, cmd.Start())
 	awaitFakeNodes(t, cmd, 3)
-	signalNode1(t, cmd, syscall.SIGSTOP)
+	testkit.Eventually(t, "the script waits for its nodes", func() bool {
+		state, _ := exec.Command("ps", "-o", "stat=", "-p", strconv.Itoa(cmd.Process.Pid)).Output()
+		return strings.Contains(string(state), "S") // It sleeps.
+	})
+	for _, name := range []string{"node1", "node2", "node3"} {
+		signalFakeNode(t, cmd, name, syscall.SIGSTOP)
+	}
+	time.Sleep(200 * time.Millisecond) // A script that took the nodes for dead would exit now.
 
 	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
 

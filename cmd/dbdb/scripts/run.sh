@@ -75,6 +75,7 @@ pids=($!)
 pids+=($!)
 "$binary" --data-dir "$data/node3" --node-id node3 --raft-port 2223 --http-port 8223 --join localhost:8221 &
 pids+=($!)
+set +m # Otherwise wait would also return when a node is frozen.
 status=1 # unless at least one node stops cleanly
 for pid in "${pids[@]}"; do
 	if wait "$pid"; then status=0; fi
