@@ -27,6 +27,9 @@ func CheckText(text []byte) error {
 	if bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff")) {
 		return errors.New("the file is UTF-16 (PowerShell's default): save it as UTF-8")
 	}
+	if bytes.HasPrefix(text, []byte("\x1f\x8b")) {
+		return errors.New("the file is compressed: decompress it with gunzip")
+	}
 	if bytes.IndexByte(text, 0) >= 0 {
 		return errors.New("the file has NUL bytes, so it is binary or UTF-16: it must be UTF-8 text")
 	}
