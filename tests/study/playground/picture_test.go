@@ -39,6 +39,18 @@ func TestAWriteEndsInOneOfThreeOutcomes(t *testing.T) {
 	}, v.clients())
 }
 
+func TestARetryReplacesARejectedWrite(t *testing.T) {
+	v := visit(t, serveHere(t)+"#free/6/cluster+3/timeout+n1/settle/set+n3+x=1/set+n1+x=2/set+n1+x=1/settle")
+	assert.Equal(t, map[string]string{"acknowledged": "client: write x=1, ✓ acknowledged"}, v.clients())
+
+	v.click("#back")
+	v.click("#back")
+	assert.Equal(t, map[string]string{
+		"rejected": "client: write x=1, ✕ rejected, n3 was not the leader",
+		"waiting":  "client: write x=2, waiting …",
+	}, v.clients(), "a different write is no retry")
+}
+
 func TestDropAnInspectedMessage(t *testing.T) {
 	v := visit(t, serveHere(t)+"#run/3/cluster+5+random-timeouts+seed=10/run+25/set+n3+x=1/run+1")
 	v.inspect("AppendEntries from n3 to n1")

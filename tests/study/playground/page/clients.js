@@ -9,12 +9,21 @@ const corners = [{ x: 232, y: 18 }, { x: 38, y: 18 }, { x: 232, y: 206 }, { x: 3
 
 const labels = { waiting: 'waiting …', acknowledged: '✓ acknowledged', rejected: '✕ rejected', unknown: '? unknown' }
 
+// isRetried reports whether client k has sent its request again. Without a session, only a rejected write
+// is safe to repeat, so a later write of the same value counts as its retry.
+function isRetried(clients, k) {
+  const { request, outcome, retried } = clients[k]
+  if (retried) return true
+  const isRejectedWrite = outcome === 'rejected' && request.startsWith('write')
+  return isRejectedWrite && clients.slice(k + 1).some((later) => later.request === request)
+}
+
 // seat returns, for each corner, the index of the client that is drawn there. A client takes a corner
 // near its server. It prefers a free corner, and goes far to avoid hiding a client that still waits.
 function seat(clients, positions) {
   const seated = corners.map(() => undefined)
-  clients.forEach(({ server, retried }, k) => {
-    if (retried) return
+  clients.forEach(({ server }, k) => {
+    if (isRetried(clients, k)) return
     const detour = (other) => (other ? (other.outcome === 'waiting' ? 300 : 60) : 0)
     const costs = corners.map((corner, c) => distance(corner, positions[server - 1]) + detour(clients[seated[c]]))
     seated[costs.indexOf(Math.min(...costs))] = k
