@@ -2,7 +2,7 @@
 // first reading can skip it.
 import { el, termColor } from './dom.js'
 import { angleOf, between, distance, serverRadius } from './geometry.js'
-import { isViolated, play } from './play.js'
+import { isUp, isViolated, play } from './play.js'
 import { packetName } from './words.js'
 
 const isHeartbeat = (message) => message.label.startsWith('Heartbeat')
@@ -45,11 +45,13 @@ export function drawMessages(inFlight, positions, phase, expected) {
   }))
 }
 
-// drawLosses draws, for each link, the first message that was lost in a step.
-export function drawLosses({ events }, positions) {
-  const lost = events.filter((e) => e.k === 'lost' && positions[e.to - 1]).map((e) => ({ ...e, from: e.at }))
+// drawLosses draws, for each link, the first message that was lost in a step. A message for a server
+// that is down is drawn near that server, where the replies to its sender do not cover it.
+export function drawLosses({ events, servers }, positions) {
+  const lost = events.filter((e) => e.k === 'lost' && servers[e.to - 1] && positions[e.to - 1]).map((e) => ({ ...e, from: e.at }))
   const first = lost.filter((m) => m === lost.find((other) => sharesLink(other, m)))
-  return first.map((m) => packet(m, isHeartbeat(m) ? '♥ lost' : 'lost', 0.1, positions, { class: 'lost' }))
+  const share = (m) => (isUp(servers[m.to - 1]) ? 0.1 : 0.7)
+  return first.map((m) => packet(m, isHeartbeat(m) ? '♥ lost' : 'lost', share(m), positions, { class: 'lost' }))
 }
 
 export function inspector(message) {
