@@ -37,7 +37,12 @@ func compareFacts(yours, reference *Trial) *Finding {
 // describePanic contrasts a panic with what the reference returns in that step, and with the log that it leaves.
 func describePanic(yours, reference *Trial) *Finding {
 	what, because := ExplainPanic(yours.panicked)
-	finding := &Finding{Steps: yours.steps, Yours: []string{what}, Reference: []string{"does not panic"}, Because: because}
+	finding := &Finding{
+		Steps:     yours.steps,
+		Yours:     []string{what},
+		Reference: []string{"does not panic"},
+		Because:   because,
+	}
 	for _, f := range reference.facts {
 		isOutcome := f.name == "returns" || f.name == "log"
 		if isOutcome && f.step == len(yours.steps) {
