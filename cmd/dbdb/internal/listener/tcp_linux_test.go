@@ -1,4 +1,4 @@
-package server
+package listener
 
 import (
 	"net"
@@ -10,7 +10,7 @@ import (
 )
 
 func TestListenTCPSetsUserTimeout(t *testing.T) {
-	l, err := listenTCP("localhost:0")
+	l, err := TCP("localhost:0")
 	require.NoError(t, err)
 	defer l.Close()
 	enqueue(t, l, 1)

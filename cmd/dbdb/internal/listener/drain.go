@@ -1,4 +1,4 @@
-package server
+package listener
 
 import (
 	"net"
@@ -25,6 +25,11 @@ type drainingListener struct {
 	closing atomic.Bool
 	drained sync.Once
 	held    []net.Conn
+}
+
+// Draining returns a listener that accepts up to maxHeld queued connections when it closes.
+func Draining(l *net.TCPListener, maxHeld int) net.Listener {
+	return &drainingListener{TCPListener: l, maxHeld: maxHeld}
 }
 
 // Accept returns the drained connections only after the port has closed: a client that got its response

@@ -1,4 +1,4 @@
-package server_test
+package secrets_test
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/tests/testkit"
 
@@ -46,7 +47,7 @@ func TestNodeWarnsOnceIfTheHostReplacesAMountedFile(t *testing.T) {
 
 				mount(tc.before)
 				var log testkit.Buffer
-				newCluster(t, 1, func(cfg *server.Config) {
+				dbdbtest.NewVirtual(t, 1, func(cfg *server.Config) {
 					cfg.SecretPaths = map[string]string{"--token-file": link}
 					cfg.MountTable = table
 					cfg.Logger = log.Logger()

@@ -1,4 +1,4 @@
-package server
+package listener
 
 import (
 	"cmp"
@@ -18,7 +18,8 @@ const userTimeout = 30 * time.Second
 // each of thousands of watches. It does not limit the data in flight.
 const maxUnsentBytes = 32 << 10
 
-func listenTCP(addr string) (net.Listener, error) {
+// TCP listens with socket options that bound what a dead or slow client can hold.
+func TCP(addr string) (net.Listener, error) {
 	c := net.ListenConfig{Control: func(_, _ string, conn syscall.RawConn) (err error) {
 		failed := conn.Control(func(fd uintptr) {
 			err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(userTimeout.Milliseconds()))
