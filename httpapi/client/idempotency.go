@@ -52,11 +52,14 @@ func (c *Client) writeKeys(ctx context.Context, write call) (*attempt, error) {
 		if err != nil {
 			return &attempt{}, err
 		}
-		write.Header, write.position, write.hedged = given.Clone(), nil, p.value != ""
-		if p.value != "" {
+		deduplicates := p.value != ""
+		write.hedged = deduplicates
+		write.Header = given.Clone()
+		write.position = nil
+		if deduplicates {
 			write.Header.Set(idempotencyKeyHeader, key)
 		}
-		if p.value != "" && given.Get(positionHeader) == "" {
+		if deduplicates && given.Get(positionHeader) == "" {
 			write.Header.Set(positionHeader, p.value)
 			write.position = p
 		}
