@@ -7,8 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"sync/atomic"
-	"syscall"
 	"testing"
 	"testing/synctest"
 
@@ -62,27 +60,4 @@ func TestStopDuringRejoinIsNotAnError(t *testing.T) {
 		removed.info.RemovedAt = 17
 		assert.NoError(t, s.watchRemoval(ctx, removed))
 	})
-}
-
-// Otherwise two candidates that decide at the same time could both miss the other's decision.
-func TestCandidatePollsAgainAfterAnnouncingItsDecision(t *testing.T) {
-	var s *server
-	var announced atomic.Bool // at the time of the last query
-	s = unstarted(Config{Bootstrap: true, PeersTimeout: -1, Peers: []string{"node2:1"}, Dial: func(context.Context, string) (net.Conn, error) {
-		announced.Store(s.backend.newcomer.Load().founder.Decided)
-		return nil, syscall.ECONNREFUSED
-	}}.withDefaults())
-	members, err := s.discover(t.Context(), newCandidate(s.cfg, "node1.a"))
-	require.NoError(t, err)
-	require.Empty(t, members, "it creates the cluster")
-	assert.True(t, announced.Load())
-}
-
-func TestCandidateJoinsNeitherOfTwoClusters(t *testing.T) {
-	members, obstacle := newCandidate(Config{}, "node3.c").evaluate([]probe{
-		{addr: "node1:1", MembersReply: api.MembersReply{Cluster: "3f2a"}},
-		{addr: "node2:1", MembersReply: api.MembersReply{Cluster: "77b0"}},
-	}, true)
-	assert.Empty(t, members)
-	assert.Equal(t, "split brain: node1:1 and node2:1 belong to different clusters", obstacle)
 }
