@@ -30,3 +30,12 @@ func TestUnauthenticatedPortsAreWarnedAbout(t *testing.T) {
 		assert.Equal(t, c.http, strings.Contains(log.String(), "reaches the HTTP port"), log.String())
 	}
 }
+
+func TestSuggestedPortsAreNotTheNodesOwn(t *testing.T) {
+	for raftPort, want := range map[int]string{2221: "2222 --http-port 8222", 8222: "8224 --http-port 8223", 8220: "8222 --http-port 8223"} {
+		var log strings.Builder
+		cfg := Config{NodeID: "n1", Bind: "localhost", HTTPPort: 8221, RaftPort: raftPort, Bootstrap: true, DataDir: t.TempDir()}
+		(&server{cfg: cfg, log: slog.New(slog.NewTextHandler(&log, nil))}).logStart()
+		assert.Contains(t, log.String(), "--raft-port "+want)
+	}
+}

@@ -1,0 +1,71 @@
+package server
+
+import (
+	"net"
+	"slices"
+	"strconv"
+
+	"dbdb/kvstore/cluster"
+)
+
+// This file chooses the host under which other nodes reach this node. That is --advertise-host, or else
+// --bind. A node that binds to all addresses takes its host from --peers, or else from a connection to
+// the cluster.
+
+// raftAddress is the advertised Raft address, or "" if peers cannot reach this node.
+func (s *server) raftAddress(local string) string {
+	self, err := s.joinRequest(local)
+	if err != nil {
+		return ""
+	}
+	return self.RaftAddr
+}
+
+// mayAdvertise reports whether addr is in --peers, and this node has no better host than that of addr.
+// Another port in the list means that something forwards it, and may not forward the Raft port.
+func (s *server) mayAdvertise(addr string) bool {
+	_, port, _ := net.SplitHostPort(addr)
+	hasNoHost := s.cfg.AdvertiseHost == "" && net.ParseIP(s.cfg.Bind).IsUnspecified()
+	return hasNoHost && port == strconv.Itoa(s.cfg.HTTPPort) && slices.Contains(s.cfg.Peers, addr)
+}
+
+// noteListedAddress records that this node has reached itself at addr. Of several such addresses, the
+// node keeps the first address that is not a loopback address.
+func (s *server) noteListedAddress(addr string) {
+	host, _, _ := net.SplitHostPort(addr)
+	known := s.listedHost.Load()
+	isBetter := known == nil || (cluster.IsLoopback(*known) && !cluster.IsLoopback(host))
+	if isBetter && s.mayAdvertise(addr) && !net.ParseIP(host).IsUnspecified() {
+		s.listedHost.Store(&host)
+	}
+}
+
+// advertisedHost prefers the host under which --peers lists this node, unless that is loopback and
+// the cluster is elsewhere. For local, see advertised.
+func (s *server) advertisedHost(local string) (string, error) {
+	listed := s.listedHost.Load()
+	isRemote := local != "" && !cluster.IsLoopback(local)
+	if listed == nil || (cluster.IsLoopback(*listed) && isRemote) {
+		return advertised(s.cfg, local)
+	}
+	return *listed, nil
+}
+
+// advertised is the host under which other nodes reach this one. local is this machine's
+// address on a connection to the cluster, or "" if there is none.
+func advertised(cfg Config, local string) (string, error) {
+	ip := net.ParseIP(cfg.Bind)
+	switch {
+	case cfg.AdvertiseHost != "":
+		return cfg.AdvertiseHost, nil
+	case ip != nil && ip.IsUnspecified():
+		if local == "" || cluster.IsLoopback(local) {
+			return "localhost", nil
+		}
+		return local, nil
+	case cluster.IsLoopback(cfg.Bind) && local != "" && !cluster.IsLoopback(local):
+		// It would become a member that the others cannot reach.
+		return "", errorf(ErrConfig, "%s listens on %s only, where the cluster cannot reach it: start it with --bind 0.0.0.0, or set --advertise-host to a host that forwards to it", cfg.NodeID, cfg.Bind)
+	}
+	return cfg.Bind, nil
+}

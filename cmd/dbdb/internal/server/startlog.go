@@ -1,0 +1,71 @@
+package server
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"strconv"
+	"strings"
+
+	"dbdb/kvstore/cluster"
+	"dbdb/raft"
+)
+
+// logStart logs the node's addresses and suggests the next command.
+func (s *server) logStart() {
+	warnUnauthenticated(s.cfg, s.log)
+	next := os.Args[0] + " status --http " + s.ownAddress() + s.cfg.ClientFlags
+	data, _ := os.ReadDir(s.cfg.DataDir)
+	if s.cfg.Bootstrap && len(s.cfg.Peers) == 0 && len(data) == 0 { // it never ran
+		host, _ := advertised(s.cfg, "")
+		step := 1
+		if s.cfg.RaftPort+1 == s.cfg.HTTPPort || s.cfg.HTTPPort+1 == s.cfg.RaftPort {
+			step = 2 // past this node's other port
+		}
+		next = fmt.Sprintf("%s --node-id %s --raft-port %d --http-port %d --join %s%s", os.Args[0], nextName(s.cfg.NodeID),
+			s.cfg.RaftPort+step, s.cfg.HTTPPort+step, hostPort(host, s.cfg.HTTPPort), s.cfg.NodeFlags)
+		if !cluster.IsLoopback(s.cfg.Bind) {
+			next += " --bind 0.0.0.0"
+		}
+	}
+	s.log.Info(s.cfg.NodeID+" starts", "start", true, "http", hostPort(s.cfg.Bind, s.cfg.HTTPPort), "raft", hostPort(s.cfg.Bind, s.cfg.RaftPort),
+		"data", s.cfg.DataDir, "next", next)
+}
+
+// nextName suggests a name for the next node: node2 after node1.
+func nextName(name string) string {
+	base := strings.TrimRight(name, "0123456789")
+	number, _ := strconv.Atoi(name[len(base):])
+	return fmt.Sprintf("%s%d", base, max(number+1, 2))
+}
+
+// warnUnauthenticated warns about each port that other hosts can use without credentials.
+func warnUnauthenticated(cfg Config, log *slog.Logger) {
+	if cluster.IsLoopback(cfg.Bind) {
+		return
+	}
+	if cfg.ClusterKey == nil {
+		log.Warn("anyone who reaches the Raft port can destroy the cluster, and tokens do not protect that port: " +
+			`run "dbdb key > cluster.key", copy the file to all nodes, and start them with --cluster-key cluster.key`)
+	}
+	if cfg.Client.Tokens == nil {
+		log.Warn("anyone who reaches the HTTP port can read and delete all keys, and remove members: " +
+			`run "dbdb key > tokens", copy the file to all nodes, and start them with --token-file tokens`)
+	}
+}
+
+// logRestart logs the stored membership, and the flags that it overrides.
+func (s *server) logRestart(id string, self raft.NodeID, restored raft.Restored) {
+	c := configurationOf(restored)
+	relation, ignored := self.Name()+" is already a member of", ""
+	_, listed := c.Member(self)
+	switch {
+	case !listed:
+		relation = "the log does not list this node as a member of" // it was removed, or its log is behind
+	case s.cfg.Bootstrap:
+		ignored = "; --bootstrap ignored"
+	case len(s.cfg.Join) > 0:
+		ignored = "; --join ignored"
+	}
+	s.log.Info(fmt.Sprintf("%s cluster %s (term %d, voters: %d)%s", relation, cluster.ShortCluster(id), restored.Term, c.Voters(), ignored))
+}
