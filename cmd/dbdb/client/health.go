@@ -11,9 +11,17 @@ import (
 
 const healthTimeout = 3 * time.Second
 
+func healthCommand(c *client) Command {
+	return Command{
+		Name: "health",
+		Help: "check a node's liveness and print its readiness checks",
+		run:  c.health,
+	}
+}
+
 // health is the health check of a container, which has no curl. A node that waits for a
 // quorum is healthy: a restart would not help it.
-func health(ctx context.Context, c *client) error {
+func (c *client) health(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
 	alive, err := c.db.Do(ctx, dbdb.Request{Path: "/healthz"})

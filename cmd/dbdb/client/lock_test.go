@@ -130,12 +130,13 @@ func TestExpiryNamesARejectedRenewal(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			n, _, path := scopedNode(t, appScope)
 			var errs strings.Builder
-			c := &client{db: n.cluster.ClientWith(dbdb.Config{Token: "app"}), words: []string{"a/job"}, ttl: 10 * time.Second, Streams: cli.Streams{Err: &errs}}
-			lease, err := c.acquire(t.Context())
+			c := &client{db: n.cluster.ClientWith(dbdb.Config{Token: "app"}), words: []string{"a/job"}, Streams: cli.Streams{Err: &errs}}
+			l := &locker{client: c, ttl: 10 * time.Second}
+			lease, err := l.acquire(t.Context())
 			require.NoError(t, err)
 			testkit.WriteFile(t, path, tokens)
-			time.Sleep(c.ttl / 2)
-			c.reportExpiry(lease)
+			time.Sleep(l.ttl / 2)
+			l.reportExpiry(lease)
 			assert.Regexp(t, expiry+want, errs.String())
 		})
 	}

@@ -1,0 +1,101 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"sync"
+
+	"dbdb/cmd/dbdb/cli"
+	dbdb "dbdb/httpapi/client"
+	"dbdb/kvstore/cluster"
+)
+
+// deleter is one run of dbdb del.
+type deleter struct {
+	*client
+	condition condition
+	isPrefix  bool
+}
+
+func delCommand(c *client) Command {
+	d := &deleter{client: c}
+	return Command{
+		Name:  "del",
+		words: "<key>",
+		Help:  "delete a key",
+		flags: []cli.Flag{d.condition.flag(), {
+			Name: "prefix", Set: cli.Boolean(&d.isPrefix),
+			Help: "delete all keys that begin with <key>",
+		}},
+		outputFlags: c.formatFlags(textOrJSON),
+		more:        delHelp,
+		run:         d.run,
+	}
+}
+
+const delHelp = `  dbdb del x
+  dbdb del --prefix user/
+`
+
+// run deletes a key, or all keys that begin with it. A missing key is not an error.
+func (d *deleter) run(ctx context.Context) error {
+	switch {
+	case !d.isPrefix:
+		return d.write(ctx, dbdb.Delete(d.words[0]), d.condition)
+	case d.condition.index != nil:
+		return cli.Misuse("usage: dbdb del --prefix <key>", "--if and --prefix cannot be used together")
+	}
+	return d.deleteExcept(ctx, d.prefix(), nil)
+}
+
+// deleteKeys is how many keys one transaction deletes, which may have 1 MiB.
+const deleteKeys = 500
+
+// deletion is an operation of POST /apply.
+type deletion struct {
+	Op  string `json:"op"`
+	Key string `json:"key"`
+}
+
+// deleteExcept deletes the keys with a prefix that are not in kept. Unless kept is nil, it also spares keys with a
+// TTL, which no backup has.
+func (c *client) deleteExcept(ctx context.Context, prefix string, kept map[string]bool) error {
+	count := c.counter("deleted")
+	mayDelete := sync.OnceValue(func() error { return c.checkWritable(ctx, prefix) })
+	err := c.eachPage(ctx, dbdb.PageOptions{Prefix: prefix, Limit: deleteKeys, KeysOnly: true}, func(page []dbdb.Entry) error {
+		var ops []deletion
+		for _, e := range page {
+			if kept == nil || (!kept[e.Key] && e.TTL == 0) {
+				ops = append(ops, deletion{Op: "del", Key: e.Key})
+			}
+		}
+		if len(ops) == 0 {
+			return nil
+		}
+		if err := mayDelete(); err != nil {
+			return err
+		}
+		if _, err := c.do(ctx, http.MethodPost, "/apply", cluster.JSON(ops)); err != nil {
+			return err
+		}
+		count.add(len(ops))
+		return nil
+	})
+	if err == nil {
+		count.end()
+	}
+	return err
+}
+
+// checkWritable fails if the token may not write the whole prefix, so that a deletion is not denied halfway.
+// A lock queue needs the same permission, and a poll without a waiter has no effect.
+func (c *client) checkWritable(ctx context.Context, prefix string) error {
+	_, err := c.db.Do(ctx, dbdb.Request{Method: http.MethodPost, Path: "/v1/queue?key=" + url.QueryEscape(prefix), Idempotent: true})
+	if err == nil || (errors.Is(err, dbdb.ErrRejected) && !isDenied(err)) { // as invalid, or by a node without queues
+		return nil
+	}
+	return fmt.Errorf("nothing was deleted: checking the token's permissions: %w", err)
+}

@@ -1,0 +1,102 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"dbdb/cmd/dbdb/cli"
+)
+
+// CommandAt returns where the command is in a command line. Flags may come before it, as in other programs:
+// dbdb --http node1:8221 get x. The command line of a node has no command, and the result is its length.
+func CommandAt(args []string) int {
+	var c client
+	specs := append(c.connectionFlags(), c.formatFlags(textOrJSON)...)
+	at := 0
+	for at < len(args) && strings.HasPrefix(args[at], "-") {
+		name, _, hasValue := strings.Cut(strings.TrimLeft(args[at], "-"), "=")
+		if !slices.ContainsFunc(specs, func(f cli.Flag) bool { return f.Name == name }) {
+			return len(args)
+		}
+		at++
+		if !hasValue {
+			at++
+		}
+	}
+	return min(at, len(args))
+}
+
+// Run finds the command and runs it.
+func (p Program) Run(ctx context.Context, args []string, env cli.Environment, s cli.Streams) error {
+	c := &client{program: p, Streams: s}
+	at := CommandAt(args)
+	flags, args := args[:at], args[at:]
+	var names []string
+	for _, cmd := range c.commands() {
+		name := strings.Fields(cmd.Name)
+		if hasPrefix(args, name) {
+			return c.start(ctx, cmd, slices.Concat(flags, args[len(name):]), env)
+		}
+		names = append(names, cmd.Name)
+	}
+	return cli.Misuse(cli.HelpHint, "unknown command %q: the commands are %s", args[0], strings.Join(names, ", "))
+}
+
+func hasPrefix(words, prefix []string) bool {
+	return len(words) >= len(prefix) && slices.Equal(words[:len(prefix)], prefix)
+}
+
+// start parses the rest of the command line, connects, and runs the command.
+func (c *client) start(ctx context.Context, cmd Command, args []string, env cli.Environment) error {
+	misuse := func(err error) error { return cli.Misuse(c.usageLine(cmd), "%v", err) }
+	var wantsHelp bool
+	specs := slices.Concat(c.flagsOf(cmd), cmd.Own, []cli.Flag{cli.Help(&wantsHelp)}, cmd.Late)
+	words, given, err := cli.Parse(specs, args, cmd.takes)
+	if err != nil {
+		return misuse(err)
+	}
+	if wantsHelp { // Help needs neither the arguments nor a valid environment.
+		return c.printHelp(cmd, specs)
+	}
+	if err := cli.ParseEnv(specs, given, env); err != nil {
+		return misuse(err)
+	}
+	if err := cmd.checkWords(words); err != nil {
+		return misuse(err)
+	}
+	c.words = words
+
+	if cmd.Local != nil {
+		return cmd.Local(c.Out)
+	}
+	if cmd.connects() {
+		if len(c.nodes) == 0 {
+			c.nodes = []string{defaultNode(env)}
+		}
+		if err := c.connect(cmd.configure); err != nil {
+			return err
+		}
+		defer c.db.Close()
+	}
+	return cmd.run(ctx)
+}
+
+// checkWords rejects surplus arguments, and required arguments that are missing or empty.
+func (cmd Command) checkWords(words []string) error {
+	kinds := strings.Fields(cmd.words)
+	if len(words) > len(kinds) && !cmd.anyWords {
+		return fmt.Errorf("unexpected argument %q", words[len(kinds)])
+	}
+	for k, kind := range kinds {
+		switch {
+		case strings.HasPrefix(kind, "["):
+		case k >= len(words):
+			return fmt.Errorf("%s is missing", kind)
+		case words[k] == "": // often a variable that is not set
+			return fmt.Errorf("%s is empty", kind)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,39 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+
+	"dbdb/kvstore/api"
+)
+
+func transferCommand(c *client) Command {
+	return Command{
+		Name:        "transfer",
+		words:       "[<name>]",
+		Help:        "transfer leadership to another member",
+		outputFlags: c.formatFlags(textOrJSON),
+		run:         c.transfer,
+	}
+}
+
+// transfer makes the named member the leader, or the one with the longest log.
+func (c *client) transfer(ctx context.Context) error {
+	fields := map[string]string{}
+	if len(c.words) > 0 {
+		fields["to"] = c.words[0]
+	}
+	body, _ := json.Marshal(fields) // texts never fail
+	resp, err := c.do(ctx, http.MethodPost, "/v1/leader/transfer", body)
+	if err != nil {
+		return err
+	}
+	var reply api.TransferReply
+	if err := json.Unmarshal(resp.Body, &reply); err != nil || reply.Leader == "" {
+		return unknownOutcome(resp)
+	}
+	return c.print(resp.Body, func(w io.Writer) { fmt.Fprintln(w, reply.Leader+" leads") })
+}

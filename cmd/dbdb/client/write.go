@@ -1,0 +1,52 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"unicode/utf8"
+
+	"dbdb/cmd/dbdb/cli"
+	dbdb "dbdb/httpapi/client"
+)
+
+// This file has the conditional write that set and del share.
+
+// condition is the value of --if.
+type condition struct {
+	index *uint64 // the index that the key must have, or nil without --if
+}
+
+func (c *condition) flag() cli.Flag {
+	return cli.Flag{
+		Name: "if", Value: "<index>", Set: cli.Parsed(&c.index, keyIndex),
+		Help: "compare-and-swap: require this modification index (see list or\n" +
+			"get -o json); 0 requires that the key does not exist",
+	}
+}
+
+// keyIndex reads the index of a key.
+func keyIndex(v string) (*uint64, error) {
+	index, err := strconv.ParseUint(v, 10, 64)
+	if err != nil || (v[0] == '0' && v != "0") {
+		return nil, errors.New("it must be the index of the key, such as 17, or 0")
+	}
+	return &index, nil
+}
+
+// write applies an operation to the command's key, if the condition holds.
+func (c *client) write(ctx context.Context, o dbdb.Op, cond condition) error {
+	if !utf8.ValidString(c.words[0]) {
+		return cli.Misuse(cli.HelpHint, "the key is not valid UTF-8")
+	}
+	if cond.index != nil {
+		o = o.If(*cond.index)
+	}
+	r, err := c.db.Txn(ctx, o)
+	if err != nil {
+		return c.explain(err)
+	}
+	return c.print(fmt.Appendf(nil, "{\"index\":%d,\"term\":%d}\n", r.Index, r.Term), func(io.Writer) {})
+}
