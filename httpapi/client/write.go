@@ -81,7 +81,7 @@ type Result struct {
 }
 
 // Txn applies operations on distinct keys atomically and at most once. If a precondition fails, it applies
-// none, and the error matches ErrConditionFailed.
+// none, and the error matches ErrConditionFailed. Txn rejects an empty list of operations with ErrRejected.
 func (c *Client) Txn(ctx context.Context, ops ...Op) (Result, error) {
 	var policy call
 	for _, o := range ops {
