@@ -57,6 +57,24 @@ func TestLockedErrorNamesTheHolder(t *testing.T) {
 	})
 }
 
+func TestLockSaysThatAKeyHasNoTTL(t *testing.T) {
+	const want = `the key "balance" has no TTL`
+	for name, cluster := range map[string]fault{"with queues": pass, "without queues": withoutQueues(pass)} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := dialThrough(t, cluster)
+				data := client.Entry{Key: "balance", Value: "100", Index: set(t, c, "balance", "100")}
+				_, tried := c.TryLock(t.Context(), "balance", client.LockOptions{})
+				_, waited := c.Lock(t.Context(), "balance", client.LockOptions{MaxWait: time.Second})
+				for _, err := range []error{tried, waited} {
+					assert.Equal(t, &client.LockedError{Holder: data}, err)
+					assert.ErrorContains(t, err, want)
+				}
+			})
+		})
+	}
+}
+
 func TestMaxWaitDoesNotLimitTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lease := lock(t, dial(newNode(t)), client.LockOptions{MaxWait: time.Millisecond})

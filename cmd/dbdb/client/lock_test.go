@@ -32,12 +32,15 @@ func TestLockHasExitCodesOfItsOwn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, down := newNode(t), stoppedNode(t).addr
 		n.ok("set", "--ttl", "1h", "nightly", "web3")
+		n.ok("set", "balance", "100")
 		for _, tc := range []struct {
 			line, want string
 			code       int
 		}{
 			{"lock --try nightly true", `web3 holds the lock "nightly"`, 201},
 			{"lock --try --value web3 nightly true", "web3 holds", 201}, // the same value does not share it
+			{"lock --try balance true", `the key "balance" has no TTL`, 201},
+			{"lock --wait 1s balance true", `the key "balance" has no TTL`, 201},
 			{"lock --http " + down + " x true", "no response from " + down, 203},
 			{"lock x no-such-program", "executable file not found", 127},
 			{"lock x", "<command> is missing", 2},
