@@ -1,6 +1,7 @@
 package client
 
 import (
+	"os"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -119,23 +120,74 @@ func TestImportReadsBackupsOfEarlierReleases(t *testing.T) {
 	})
 }
 
-func TestImportPrintsAWorkingConversionForOtherStores(t *testing.T) {
-	for _, store := range []string{"consul", "etcd"} {
-		t.Run(store, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				n, path := newNode(t), "testdata/export-"+store+".json"
-				advice := regexp.MustCompile(`jq '(.*)' FILE \| dbdb import`).FindStringSubmatch(n.exits(1, "import", path))
-				require.NotNil(t, advice)
-				require.Empty(t, n.keys())
+func jq(t *testing.T, input string, args ...string) string {
+	if _, err := exec.LookPath("jq"); err != nil {
+		t.Skip(err)
+	}
+	cmd := exec.Command("jq", args...)
+	cmd.Stdin = strings.NewReader(input)
+	output, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	return string(output)
+}
 
-				if _, err := exec.LookPath("jq"); err != nil {
-					t.Skip(err)
-				}
-				converted, err := exec.Command("jq", advice[1], path).Output()
-				require.NoError(t, err)
-				n.pipeExits(0, string(converted), "import")
-				n.assertFixture()
+// advisedProgram requires import to reject the input, and returns the jq program that it prints.
+func (e endpoint) advisedProgram(input string) string {
+	advice := regexp.MustCompile(`jq '(.*)' FILE \| dbdb import`).FindStringSubmatch(e.pipeExits(1, input, "import"))
+	require.NotNil(e.t, advice)
+	return advice[1]
+}
+
+func TestImportPrintsAWorkingConversionForOtherStores(t *testing.T) {
+	// Each layout has the arguments with which jq rewrites the export.
+	layouts := map[string][]string{
+		"unchanged":           nil,
+		"indented":            {"."},
+		"one object per line": {"-c", "[.] | flatten[]"},
+		"reversed array":      {"-c", "[.] | flatten | reverse"}, // Consul's empty value comes first.
+		"two exports":         {"-c", "., ."},
+	}
+	for _, store := range []string{"consul", "consul-api", "etcd"} {
+		export, err := os.ReadFile("testdata/export-" + store + ".json")
+		require.NoError(t, err)
+		for layout, args := range layouts {
+			t.Run(store+"/"+layout, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					n, input := newNode(t), string(export)
+					if args != nil {
+						input = jq(t, input, args...)
+					}
+					program := n.advisedProgram(input)
+					require.Empty(t, n.keys())
+					n.pipeExits(0, jq(t, input, program), "import")
+					n.assertFixture()
+				})
+			})
+		}
+	}
+}
+
+func TestConversionKeepsUnusualEntries(t *testing.T) {
+	for name, tc := range map[string]struct{ input, key, value string }{
+		"folder":                  {`[{"Key":"app/","Flags":0,"Value":null}]`, "app/", ""},
+		"folder outside an array": {`{"Key":"app/","Flags":0,"Value":null}`, "app/", ""},
+		"key with a session":      {`[{"Key":"a","Flags":3304740253564472344,"Value":"MQ==","Session":"7c1e"}]`, "a", "1"},
+		"line added to Consul's":  {`[{"key":"a","flags":0,"value":""}] {"key":"b","value":"true"}`, "b", "true"},
+		"line added to etcd's":    {`{"kvs":[{"key":"YQ=="}]} {"key":"b","value":"true"}`, "b", "true"},
+		"empty range of etcd":     {`{"kvs":[{"key":"YQ==","value":"MQ=="}]} {"header":{}}`, "a", "1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := newNode(t)
+				n.pipeOK(jq(t, tc.input, n.advisedProgram(tc.input)), "import")
+				assert.Equal(t, tc.value, n.ok("get", tc.key))
 			})
 		})
 	}
+}
+
+func TestImportOfAConversionThatLostEveryKeyFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		assert.Contains(t, newNode(t).pipeExits(1, `{"key":null,"base64":null}`, "import"), `every "key" is null`)
+	})
 }
