@@ -171,6 +171,8 @@ func TestConversionKeepsUnusualEntries(t *testing.T) {
 	for name, tc := range map[string]struct{ input, key, value string }{
 		"folder":                  {`[{"Key":"app/","Flags":0,"Value":null}]`, "app/", ""},
 		"folder outside an array": {`{"Key":"app/","Flags":0,"Value":null}`, "app/", ""},
+		"flags with a point":      {`[{"key":"a","flags":0.0,"value":"MQ=="}]`, "a", "1"},
+		"flags as text":           {`[{"key":"a","flags":"0","value":"MQ=="}]`, "a", "1"},
 		"key with a session":      {`[{"Key":"a","Flags":3304740253564472344,"Value":"MQ==","Session":"7c1e"}]`, "a", "1"},
 		"line added to Consul's":  {`[{"key":"a","flags":0,"value":""}] {"key":"b","value":"true"}`, "b", "true"},
 		"line added to etcd's":    {`{"kvs":[{"key":"YQ=="}]} {"key":"b","value":"true"}`, "b", "true"},
