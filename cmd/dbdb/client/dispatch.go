@@ -32,16 +32,24 @@ func CommandAt(args []string) int {
 func (p Program) Run(ctx context.Context, args []string, env cli.Environment, s cli.Streams) error {
 	c := &client{program: p, Streams: s}
 	at := CommandAt(args)
-	flags, args := args[:at], args[at:]
+	cmd, rest, err := c.find(args[at:])
+	if err != nil {
+		return err
+	}
+	return c.start(ctx, cmd, slices.Concat(args[:at], rest), env)
+}
+
+// find returns the command with whose name args begins, and the arguments after that name.
+func (c *client) find(args []string) (Command, []string, error) {
 	var names []string
 	for _, cmd := range c.commands() {
 		name := strings.Fields(cmd.Name)
 		if hasPrefix(args, name) {
-			return c.start(ctx, cmd, slices.Concat(flags, args[len(name):]), env)
+			return cmd, args[len(name):], nil
 		}
 		names = append(names, cmd.Name)
 	}
-	return cli.Misuse(cli.HelpHint, "unknown command %q: the commands are %s", args[0], strings.Join(names, ", "))
+	return Command{}, nil, cli.Misuse(cli.HelpHint, "unknown command %q: the commands are %s", args[0], strings.Join(names, ", "))
 }
 
 func hasPrefix(words, prefix []string) bool {
