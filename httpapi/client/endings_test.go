@@ -135,6 +135,9 @@ func (c *endingCell) checkReason(t *testing.T) {
 		switch {
 		case c.isInterrupted() && slices.Contains(c.ending.reasons, reason):
 			assert.ErrorIs(t, c.err, reason)
+			if errors.Is(c.err, client.ErrOutcomeUnknown) {
+				assert.ErrorContains(t, c.err, reason.Error(), "the message blames the node")
+			}
 		case reason != context.DeadlineExceeded || !mayTimeOut:
 			assert.NotErrorIs(t, c.err, reason)
 		}
