@@ -2,28 +2,48 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"os"
 	"strings"
+	"time"
 
 	"dbdb/httpapi/client"
 )
 
 func connect() (*client.Client, error) {
-	return client.New(client.Config{Endpoints: strings.Split(os.Getenv("DBDB_HTTP"), ","), TokenFile: os.Getenv("DBDB_TOKEN_FILE")})
+	endpoints := strings.Split(os.Getenv("DBDB_HTTP"), ",")
+	return client.New(client.Config{Endpoints: endpoints, TokenFile: os.Getenv("DBDB_TOKEN_FILE")})
 }
 
-func Example() {
-	c, err := connect()
+func check(err error) {
 	if err != nil {
 		log.Fatal(err)
 	}
+}
+
+func Example() {
+	ctx := context.Background()
+	c, err := connect()
+	check(err)
 	defer c.Close()
-	if _, err := c.Set(context.Background(), "greeting", "hello"); err != nil {
-		log.Fatal(err)
+
+	_, err = c.Set(ctx, "greeting", "hello")
+	check(err)
+	entry, err := c.Get(ctx, "greeting")
+	check(err)
+	fmt.Println(entry.Value)
+
+	// A compare-and-swap writes only if nobody has changed the key since the Get.
+	_, err = c.Txn(ctx, client.Set("greeting", "goodbye").If(entry.Index))
+	if errors.Is(err, client.ErrConditionFailed) {
+		log.Fatal("another client changed the greeting first")
 	}
-	e, err := c.Get(context.Background(), "greeting")
-	fmt.Println(e.Value, err)
-	// Output: hello <nil>
+	check(err)
+
+	// A key with a time to live (TTL) is deleted when that time has passed.
+	_, err = c.Txn(ctx, client.Set("session", "open").WithTTL(time.Minute))
+	check(err)
+	// Output: hello
 }

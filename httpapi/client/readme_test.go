@@ -11,21 +11,29 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestREADMEShowsTheExamplesInAtMost50Lines(t *testing.T) {
-	programs := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readFiles(t, "README.md"), -1)
+var goBlock = regexp.MustCompile("(?s)```go\n(.*?)```")
+
+func TestREADMEBeginsWithTheExampleAsAProgram(t *testing.T) {
+	asProgram := strings.NewReplacer("package client_test", "package main", "Example()", "main()", "\t// Output: hello\n", "")
+	first := goBlock.FindStringSubmatch(readFiles(t, "README.md"))
+	assert.Equal(t, asProgram.Replace(readFiles(t, "example_test.go")), first[1])
+}
+
+func TestREADMEShowsTheOtherExamplesInAtMost47Lines(t *testing.T) {
+	programs := goBlock.FindAllStringSubmatch(readFiles(t, "README.md"), -1)
 	require.Len(t, programs, 5)
 	lines := 0
-	for _, program := range programs {
+	for _, program := range programs[1:] {
 		assert.Contains(t, readFiles(t, "example*_test.go"), program[1])
 		lines += strings.Count(program[1], "\n")
 	}
-	assert.LessOrEqual(t, lines, 50)
+	assert.LessOrEqual(t, lines, 47)
 	t.Log(lines, "lines")
 }
 
 func TestRecipesShowTheElectionExample(t *testing.T) {
 	recipes := readFiles(t, "../../cmd/dbdb/docs/recipes.md")
-	program := regexp.MustCompile("(?s)```go\n(.*?)```").FindStringSubmatch(recipes)
+	program := goBlock.FindStringSubmatch(recipes)
 	require.NotNil(t, program)
 	assert.Contains(t, readFiles(t, "example_election_test.go"), program[1])
 }

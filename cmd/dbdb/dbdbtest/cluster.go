@@ -44,6 +44,10 @@ type network interface {
 }
 
 // New starts a cluster on loopback ports, and returns once all its nodes are ready voters.
+//
+// To share one cluster between tests, start it in TestMain, and pass a struct that embeds a nil testing.TB. The struct
+// must define Cleanup, TempDir and Output, and for failures also Errorf, Fatal and Fatalf. To stop the nodes, call the
+// functions that Cleanup has received.
 func New(t testing.TB, size int, options ...Option) *Cluster {
 	t = withHelper(t)
 	t.Helper()
