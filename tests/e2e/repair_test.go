@@ -155,6 +155,7 @@ func repair(t *testing.T, servers []*server, text string) {
 		restore(t, servers, func() {})
 		return
 	}
+	text = strings.ReplaceAll(text, "NEW_HOST", "127.0.0.1")
 	ports := map[string]int{}
 	for k, s := range servers {
 		ports[strconv.Itoa(8221+k)] = s.httpPort

@@ -14,6 +14,9 @@ const watchdogScript = `trap '' HUP INT QUIT TERM USR1 USR2; while read -r line;
 [ "$(date +%s)" -le "$1" ] && shift && kill -s KILL -- "$@"`
 
 // watchdog kills the command's processes when the guard dies. It is a shell, so killing every dbdb by name misses it.
+//
+// Without a watchdog, only dieWithParent is left. Linux then kills the command, unless it has changed its user,
+// but not its descendants. macOS kills nothing.
 type watchdog struct {
 	pid   int // 0 if it is not running, as on a system without a shell
 	input *os.File
