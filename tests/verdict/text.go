@@ -69,6 +69,8 @@ func table(tallies []Tally) string {
 }
 
 // coverage says how much the absence of a wrong result is worth.
+// A run without progress is cut short. Its results until then are still checked, unless a deadlock or a hang has ended
+// its process.
 func coverage(tallies []Tally) string {
 	var complete, stalled int
 	var stops string
