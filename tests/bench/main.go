@@ -13,6 +13,13 @@
 //	make bench FLAGS='-out /tmp'           also writes bench.txt and bench.svg there
 //	make bench FLAGS='-profile /tmp/p'     also profiles the servers with perf
 //
+// To remeasure only some rows of README.md, append the output of their run to bench.txt. make generate
+// then deletes the earlier figures of those rows:
+//
+//	make bench ROWS=swing,scan FLAGS='-out /tmp'
+//	cat /tmp/bench.txt >>tests/bench/bench.txt
+//	make generate
+//
 // To read the code, begin with rows.go, network.go and fleet.go (what is measured), measure.go
 // (how), peers.go (the stores) and keys.go (how responses are verified). The other files are:
 //
