@@ -17,6 +17,16 @@
 //   - A script is a list of commands for a simulated cluster, such as "timeout n1". A schedule is a random script.
 //   - A job says which solutions to test, and how. A finding is the counterexample that a job yields.
 //
+// # The judge's stages
+//
+//  1. Direct cases call a solution in states that a cluster can reach. They try every small input, such as all pairs
+//     of short logs, from simple to complex. A few very large inputs follow.
+//  2. Simulated clusters play the transcripts, first those of the chapters that the student has reached. They also
+//     play schedules. A failing run is shrunk to a few steps.
+//  3. All solutions together are tested with more schedules, and with the random faults of make sim SEEDS=200. This
+//     stage runs after each chapter, and for CHECK=1 and GRADE=1. If it fails, the judge replaces as many solutions
+//     with references as it can without losing the failure. Only the remaining solutions count as wrong.
+//
 // # Reading order
 //
 // The packages follow a solution from the student's editor to its verdict. Each imports only packages above it.
