@@ -20,8 +20,9 @@ const (
 	positionPath = "/v1/kv?limit=1&values=false"
 )
 
-// position is a log index that was committed when the client received it. The value is empty if the
-// cluster does not deduplicate writes.
+// position is a log index that was committed when the client received it. A write carries a position because the
+// cluster remembers only recent results. If the cluster has evicted a result since that index, it could miss a
+// duplicate, so it rejects the write as stale. The value is empty if the cluster does not deduplicate writes.
 type position struct {
 	value     string
 	requested time.Time
