@@ -18,11 +18,8 @@ import (
 // NoQuota is the quota of a node that sets no limit.
 const NoQuota = -1
 
-// DefaultQuota returns the quota of a node without --quota, in bytes.
-func DefaultQuota() int64 { return defaultQuota(availableMemory()) }
-
-// defaultQuota is the largest store that is safe in this much memory.
-func defaultQuota(memory int64) int64 {
+// DefaultQuota is the largest store that is safe in this much memory.
+func DefaultQuota(memory int64) int64 {
 	const (
 		// fixed covers the runtime, requests in flight, the minimum log, and the results of keyed writes.
 		fixed = 64 << 20
@@ -38,12 +35,9 @@ func defaultQuota(memory int64) int64 {
 	return max(memory-fixed-min(memory/8, maxConnections), memory/4) / copies
 }
 
-// Backlog returns how many bytes of entries may wait for a quorum, or for the leader's own disk.
-func Backlog() int { return backlogLimit(availableMemory()) }
-
-// backlogLimit is the largest backlog that is safe in this much memory. While the WAL writes the
-// entries, they are in memory twice.
-func backlogLimit(memory int64) int {
+// Backlog is how many bytes of entries may wait for a quorum, or for the leader's own disk, in this much
+// memory. While the WAL writes these entries, they are in memory twice.
+func Backlog(memory int64) int {
 	return int(min(max(memory/8, 16<<20), 64<<20))
 }
 
@@ -55,10 +49,10 @@ func Connections(openFiles int) (clients, watches int, err error) {
 		return 0, 0, os.NewSyscallError("getrlimit", err)
 	}
 	files := cmp.Or(openFiles, int(min(limit.Cur, 1<<20)))
-	clients = min(files/3, connectionLimit(availableMemory()))
+	clients = min(files/3, connectionLimit(Memory()))
 	draining, peers, other := clients/2, min(clients/2, 256), 64
 	watches = max(files-clients-draining-peers-other, clients/4)
-	return clients, min(watches, watchLimit(availableMemory()), 10_000), nil
+	return clients, min(watches, watchLimit(Memory()), 10_000), nil
 }
 
 // connectionLimit returns how many ordinary connections are safe in this much memory: 4 per MiB. An idle
@@ -77,6 +71,6 @@ func watchLimit(memory int64) int {
 // GOMEMLIMIT is set. The margin is for memory that Go does not count, such as socket buffers and the binary.
 func LimitHeap() {
 	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(availableMemory() / 100 * 85)
+		debug.SetMemoryLimit(Memory() / 100 * 85)
 	}
 }

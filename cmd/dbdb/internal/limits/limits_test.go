@@ -9,14 +9,14 @@ import (
 
 func TestDefaultQuota(t *testing.T) {
 	for memory, want := range map[int64]int64{64: 2, 128: 8, 256: 26, 1024: 138, 4096: 618} {
-		assert.Equal(t, want, defaultQuota(memory<<20)>>20, "%d MiB", memory)
+		assert.Equal(t, want, DefaultQuota(memory<<20)>>20, "%d MiB", memory)
 	}
-	assert.EqualValues(t, NoQuota, defaultQuota(math.MaxInt64))
+	assert.EqualValues(t, NoQuota, DefaultQuota(math.MaxInt64))
 }
 
 func TestBacklogFollowsTheMemory(t *testing.T) {
 	for memory, want := range map[int64]int{64 << 20: 16 << 20, 256 << 20: 32 << 20, 1 << 30: 64 << 20, math.MaxInt64: 64 << 20} {
-		assert.Equal(t, want, backlogLimit(memory), "in %d bytes", memory)
+		assert.Equal(t, want, Backlog(memory), "in %d bytes", memory)
 	}
 }
 
