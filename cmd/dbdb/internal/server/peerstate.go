@@ -1,8 +1,6 @@
 package server
 
-import (
-	"dbdb/kvstore/api"
-)
+import "dbdb/kvstore/api"
 
 // probe is the result of asking one peer for its members.
 type probe struct {
