@@ -31,21 +31,24 @@ func CommandAt(args []string) int {
 // Run finds the command and runs it.
 func (p Program) Run(ctx context.Context, args []string, env cli.Environment, s cli.Streams) error {
 	c := &client{program: p, Streams: s}
-	at := CommandAt(args)
-	cmd, rest, err := c.find(args[at:])
+	cmd, rest, err := c.find(args)
 	if err != nil {
 		return err
 	}
-	return c.start(ctx, cmd, slices.Concat(args[:at], rest), env)
+	return c.start(ctx, cmd, rest, env)
 }
 
-// find returns the command with whose name args begins, and the arguments after that name.
+// find returns the command that a command line names, and the command line without that name.
 func (c *client) find(args []string) (Command, []string, error) {
+	var flags []string
+	if at := CommandAt(args); at < len(args) {
+		flags, args = args[:at], args[at:]
+	}
 	var names []string
 	for _, cmd := range c.commands() {
 		name := strings.Fields(cmd.Name)
 		if hasPrefix(args, name) {
-			return cmd, args[len(name):], nil
+			return cmd, slices.Concat(flags, args[len(name):]), nil
 		}
 		names = append(names, cmd.Name)
 	}
