@@ -16,8 +16,8 @@ import (
 // deleter is one run of dbdb del.
 type deleter struct {
 	*client
-	condition condition
-	isPrefix  bool
+	ifIndex  *uint64
+	isPrefix bool
 }
 
 func delCommand(c *client) Command {
@@ -26,7 +26,7 @@ func delCommand(c *client) Command {
 		Name:  "del",
 		words: "<key>",
 		Help:  "delete a key",
-		flags: []cli.Flag{d.condition.flag(), {
+		flags: []cli.Flag{ifFlag(&d.ifIndex), {
 			Name: "prefix", Set: cli.Boolean(&d.isPrefix),
 			Help: "delete all keys that begin with <key>",
 		}},
@@ -44,8 +44,8 @@ const delHelp = `  dbdb del x
 func (d *deleter) run(ctx context.Context) error {
 	switch {
 	case !d.isPrefix:
-		return d.write(ctx, dbdb.Delete(d.words[0]), d.condition)
-	case d.condition.index != nil:
+		return d.write(ctx, dbdb.Delete(d.words[0]), d.ifIndex)
+	case d.ifIndex != nil:
 		return cli.Misuse("usage: dbdb del --prefix <key>", "--if and --prefix cannot be used together")
 	}
 	return d.deleteExcept(ctx, d.prefix(), nil)

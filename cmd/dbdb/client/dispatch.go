@@ -62,6 +62,7 @@ func hasPrefix(words, prefix []string) bool {
 // start parses the rest of the command line, connects, and runs the command.
 func (c *client) start(ctx context.Context, cmd Command, args []string, env cli.Environment) error {
 	misuse := func(err error) error { return cli.Misuse(c.usageLine(cmd), "%v", err) }
+	c.nodes = []string{defaultNode(env)} // --http replaces this default.
 	var wantsHelp bool
 	specs := slices.Concat(c.flagsOf(cmd), cmd.Own, []cli.Flag{cli.Help(&wantsHelp)}, cmd.Late)
 	words, given, err := cli.Parse(specs, args, cmd.takes)
@@ -83,9 +84,6 @@ func (c *client) start(ctx context.Context, cmd Command, args []string, env cli.
 		return cmd.Local(c.Out)
 	}
 	if cmd.connects() {
-		if len(c.nodes) == 0 {
-			c.nodes = []string{defaultNode(env)}
-		}
 		if err := c.connect(cmd.configure); err != nil {
 			return err
 		}

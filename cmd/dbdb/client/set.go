@@ -14,8 +14,8 @@ import (
 // setter is one run of dbdb set.
 type setter struct {
 	*client
-	condition condition
-	ttl       time.Duration // 0 makes the key permanent
+	ifIndex *uint64
+	ttl     time.Duration // 0 makes the key permanent
 }
 
 func setCommand(c *client) Command {
@@ -24,7 +24,7 @@ func setCommand(c *client) Command {
 		Name:  "set",
 		words: "<key> [<value>]",
 		Help:  "set a key (reads stdin if the value is omitted)",
-		flags: []cli.Flag{s.condition.flag(), {
+		flags: []cli.Flag{ifFlag(&s.ifIndex), {
 			Name: "ttl", Value: "<time>", Set: cli.Parsed(&s.ttl, seconds),
 			Help: "expire the key after at least this time, from 1s to 24h, unless it is set\nagain (default: never)",
 		}},
@@ -52,7 +52,7 @@ func (s *setter) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.write(ctx, dbdb.Set(s.words[0], value).WithTTL(s.ttl), s.condition)
+	return s.write(ctx, dbdb.Set(s.words[0], value).WithTTL(s.ttl), s.ifIndex)
 }
 
 // readValue returns the second argument, or else standard input.

@@ -14,14 +14,10 @@ import (
 
 // This file has the conditional write that set and del share.
 
-// condition is the value of --if.
-type condition struct {
-	index *uint64 // the index that the key must have, or nil without --if
-}
-
-func (c *condition) flag() cli.Flag {
+// ifFlag returns --if. Without the flag the index stays nil, because 0 is a condition too.
+func ifFlag(index **uint64) cli.Flag {
 	return cli.Flag{
-		Name: "if", Value: "<index>", Set: cli.Parsed(&c.index, keyIndex),
+		Name: "if", Value: "<index>", Set: cli.Parsed(index, keyIndex),
 		Help: "compare-and-swap: require this modification index (see list or\n" +
 			"get -o json); 0 requires that the key does not exist",
 	}
@@ -36,13 +32,13 @@ func keyIndex(v string) (*uint64, error) {
 	return &index, nil
 }
 
-// write applies an operation to the command's key, if the condition holds.
-func (c *client) write(ctx context.Context, o dbdb.Op, cond condition) error {
+// write applies an operation to the command's key. Unless ifIndex is nil, the key must have that index.
+func (c *client) write(ctx context.Context, o dbdb.Op, ifIndex *uint64) error {
 	if !utf8.ValidString(c.words[0]) {
 		return cli.Misuse(cli.HelpHint, "the key is not valid UTF-8")
 	}
-	if cond.index != nil {
-		o = o.If(*cond.index)
+	if ifIndex != nil {
+		o = o.If(*ifIndex)
 	}
 	r, err := c.db.Txn(ctx, o)
 	if err != nil {
