@@ -95,7 +95,7 @@ func (c *client) start(ctx context.Context, cmd Command, args []string, env cli.
 // checkWords rejects surplus arguments, and required arguments that are missing or empty.
 func (cmd Command) checkWords(words []string) error {
 	kinds := strings.Fields(cmd.words)
-	if len(words) > len(kinds) && !cmd.anyWords {
+	if len(words) > len(kinds) && !cmd.variadic {
 		return fmt.Errorf("unexpected argument %q", words[len(kinds)])
 	}
 	for k, kind := range kinds {

@@ -9,8 +9,11 @@ import (
 	dbdb "dbdb/httpapi/client"
 )
 
-// eachPage visits the keys with a prefix, all in one cluster. The Go client's Page does not say which cluster
-// served it.
+// pageKeys is the usual limit of a page.
+const pageKeys = 1000
+
+// eachPage visits the keys with a prefix. It needs o.Limit, and ignores all other options but Prefix and KeysOnly.
+// All pages must come from one cluster, so it cannot use the Go client's Page, which does not name the cluster.
 func (c *client) eachPage(ctx context.Context, o dbdb.PageOptions, use func([]dbdb.Entry) error) error {
 	query := url.Values{"prefix": {o.Prefix}, "limit": {strconv.Itoa(o.Limit)}}
 	if o.KeysOnly {
