@@ -39,6 +39,13 @@ func TestInterruptedLockReturnsTheErrorOfItsContext(t *testing.T) {
 	})
 }
 
+func TestCallThatEndsBeforeItsFirstAttemptBlamesNoNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, err := dial(newNode(t)).Set(expiringAfter(t, 0), "x", "1")
+		assert.EqualError(t, err, "the request was not sent: context deadline exceeded")
+	})
+}
+
 func TestOnlyAMissedDeadlineCountsAgainstANode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
