@@ -58,6 +58,7 @@ func TestShellRecipesFailAgainstADeadNode(t *testing.T) {
 		const backup = `{"key":"x","value":"1"}`
 		backupPath := filepath.Join(dead.dir, "all.jsonl")
 		testkit.WriteFile(t, backupPath, backup)
+		testkit.WriteFile(t, filepath.Join(dead.dir, "config.yaml"), "mode: fast\n")
 		for _, job := range []string{"backup.sh", "reindex.sh", "server"} {
 			dead.writeScript(job, "#!/bin/sh\necho the job ran\n")
 		}
