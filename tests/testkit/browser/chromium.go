@@ -34,10 +34,23 @@ type message struct {
 // shared is the browser of all tests of a package. Each test has its own profile.
 var shared = sync.OnceValues(start)
 
+// program returns the path of the browser. It prefers the headless shell, which renders pages with the same engine.
+// The full browser builds a window with its toolbars for each test, and so needs nearly three times the CPU time.
+func program() (string, error) {
+	if path, err := exec.LookPath("chromium-headless-shell"); err == nil {
+		return path, nil
+	}
+	return exec.LookPath("chromium")
+}
+
 // run removes the browser's files when its last process has ended, which closes the output.
-const run = `chromium "$@" 2>&1 | cat >/dev/null; rm -rf "$FILES"`
+const run = `"$@" 2>&1 | cat >/dev/null; rm -rf "$FILES"`
 
 func start() (*chromium, error) {
+	path, err := program()
+	if err != nil {
+		return nil, err
+	}
 	files, err := os.MkdirTemp("", "browser")
 	if err != nil {
 		return nil, err
@@ -51,8 +64,8 @@ func start() (*chromium, error) {
 		return nil, err
 	}
 	// Only pages of this project are opened, and a sandbox needs rights that containers lack.
-	command := exec.Command("sh", "-c", run, "sh", "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
-		"--remote-debugging-pipe", "--user-data-dir="+files, "about:blank")
+	command := exec.Command("sh", "-c", run, "sh", path, "--headless=new", "--no-sandbox", "--disable-gpu",
+		"--disable-dev-shm-usage", "--remote-debugging-pipe", "--user-data-dir="+files, "about:blank")
 	command.Env = append(os.Environ(), "FILES="+files)
 	command.ExtraFiles = []*os.File{in, out}
 	if err := errors.Join(command.Start(), in.Close(), out.Close()); err != nil {

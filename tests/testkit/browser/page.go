@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -35,8 +34,8 @@ func Open(t testing.TB, address string) *Page {
 	if testing.Short() {
 		t.Skip("starts a browser: make test-all runs it")
 	}
-	if _, err := exec.LookPath("chromium"); err != nil {
-		t.Skip("needs chromium: apt-get install chromium")
+	if _, err := program(); err != nil {
+		t.Skip("needs chromium: apt-get install chromium-headless-shell")
 	}
 	c, err := shared()
 	require.NoError(t, err)
