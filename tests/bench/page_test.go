@@ -48,7 +48,7 @@ func TestPageWarnsOfOtherGCSettingsOnlyWhileARunHasThem(t *testing.T) {
 	require.Equal(t, needed, present, "whether README.md says that figures %s", warning)
 }
 
-func TestLaterRunReplacesOnlyItsOwnLoads(t *testing.T) {
+func TestLaterRunReplacesOnlyItsOwnLoadsInPlace(t *testing.T) {
 	output := func(names string, peers []peer, f figures) string {
 		rows, err := pickRows(names, 0)
 		require.NoError(t, err)
@@ -58,14 +58,16 @@ func TestLaterRunReplacesOnlyItsOwnLoads(t *testing.T) {
 		}
 		return describe(options{keyed: true}, t.TempDir()) + r.table()
 	}
-	raw := output("set1,scan", others, figures{"ops/s": 100, "p99-ms": 1})
+	raw := output("set1,set64,scan", others, figures{"ops/s": 100, "p99-ms": 1})
 	raw += output("scan", others[:2], figures{"ops/s": 200})
+	raw += output("set1", others, figures{"ops/s": 300})
 	raw += output("swing", others, figures{"mean-ms": 60, "p99-ms": 111})
 	raw = withoutSuperseded(raw)
 	require.Equal(t, 1, strings.Count(raw, "list 20 keys"))
 	require.Equal(t, `| Load | Measure | dbdb | etcd | hashicorp | dragonboat | dbdb loses to |
 |---|---|--:|--:|--:|--:|---|
-| set, 1 client | ops/s | 100 | – | – | – |  |
+| set, 1 client | ops/s | 300 | – | – | – |  |
+| set, 64 clients | ops/s | 100 | – | – | – |  |
 | fleet: list 20 keys, no limit | ops/s | 200 | – | – | – |  |
 | `+swingRow().about+` | p99-ms | 111 | – | – | – |  |
 `, summarize(t, raw))

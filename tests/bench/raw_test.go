@@ -25,12 +25,15 @@ var (
 // figureLine is what one load measured in one unit.
 type figureLine struct {
 	load, unit      string
+	row             int               // the load's index in allRows
 	medians, ratios map[string]string // by store; a ratio may be empty
 }
 
-// parseRaw returns the lines of figures of all runs, in the order of the metrics.
+// parseRaw returns the lines of figures of all runs, in the order of the metrics, and then of the rows.
+// A load thus keeps its place when a later run measures it again.
 func parseRaw(t *testing.T, raw string) (lines []figureLine) {
 	for _, m := range metrics {
+		var section []figureLine
 		var stores []string
 		inSection := false
 		for text := range strings.SplitSeq(raw, "\n") {
@@ -42,9 +45,11 @@ func parseRaw(t *testing.T, raw string) (lines []figureLine) {
 			case text == "" || rawRun.MatchString(text):
 				inSection = false
 			case inSection:
-				lines = append(lines, parseLine(t, text, m.unit, stores))
+				section = append(section, parseLine(t, text, m.unit, stores))
 			}
 		}
+		slices.SortFunc(section, func(a, b figureLine) int { return a.row - b.row })
+		lines = append(lines, section...)
 	}
 	return lines
 }
@@ -55,11 +60,19 @@ func parseLine(t *testing.T, text, unit string, stores []string) figureLine {
 	columns := rawFigure.FindAllStringSubmatch(parts[2], -1)
 	require.Len(t, columns, len(stores), text)
 	line := figureLine{load: strings.TrimSpace(parts[1]), unit: unit, medians: map[string]string{}, ratios: map[string]string{}}
+	line.row = slices.IndexFunc(allRows(t), func(r row) bool { return r.about == line.load })
+	require.NotEqual(t, -1, line.row, "no row has the load %q", line.load)
 	for k, store := range stores {
 		line.medians[store] = columns[k][1]
 		line.ratios[store] = columns[k][2]
 	}
 	return line
+}
+
+func allRows(t *testing.T) []row {
+	rows, err := pickRows("", defaultRestartKeys)
+	require.NoError(t, err)
+	return rows
 }
 
 // withoutSuperseded keeps the figures of each load only in the last run that measured the load.
@@ -86,19 +99,16 @@ func withoutSuperseded(raw string) string {
 
 // draw returns the picture of the medians.
 func draw(t *testing.T, lines []figureLine) string {
-	rows, err := pickRows("", defaultRestartKeys)
-	require.NoError(t, err)
+	rows := allRows(t)
 	r := results{peers: others, rows: rows, values: map[cell][]float64{}}
 	for _, line := range lines {
-		k := slices.IndexFunc(rows, func(r row) bool { return r.about == line.load })
-		require.NotEqual(t, -1, k, "no row has the load %q", line.load)
 		for store, text := range line.medians {
 			if text == skipped {
 				continue
 			}
 			value, err := strconv.ParseFloat(strings.ReplaceAll(text, ",", ""), 64)
 			require.NoError(t, err)
-			r.values[cell{line.unit, rows[k].name, store}] = []float64{value}
+			r.values[cell{line.unit, rows[line.row].name, store}] = []float64{value}
 		}
 	}
 	return r.picture()
