@@ -46,6 +46,14 @@ func TestCallThatEndsBeforeItsFirstAttemptBlamesNoNode(t *testing.T) {
 	})
 }
 
+func TestCanceledCallWithoutEffectBlamesNoNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		_, err := dial(node).Set(canceledAfter(t, time.Nanosecond), "x", "1")
+		assert.EqualError(t, err, "stopped waiting for "+node.addr+" (context canceled)")
+	})
+}
+
 func TestOnlyAMissedDeadlineCountsAgainstANode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)

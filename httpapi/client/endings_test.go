@@ -142,6 +142,7 @@ func (c *endingCell) checkReason(t *testing.T) {
 			assert.NotErrorIs(t, c.err, reason)
 		}
 	}
+	assert.NotRegexp(t, "no response from .*: (context canceled|client closed|.*lease)", c.err, "the message blames the node")
 	if own, ok := errors.AsType[*client.Error](c.err); ok {
 		assert.NotContains(t, []string{"condition_failed", "permission_denied"}, own.Code,
 			"errors.As finds the error of another request: %v", c.err)
