@@ -26,6 +26,7 @@ type conn struct {
 	peer          *conn
 	local, remote netip.AddrPort
 
+	dialed      bool // by this end
 	established bool
 	closed      bool  // by its process
 	err         error // why the connection broke
@@ -57,6 +58,7 @@ func newConnection(n *Network, local, remote netip.AddrPort) *conn {
 	}
 	client, server := newEnd(local, remote), newEnd(remote, local)
 	client.peer, server.peer = server, client
+	client.dialed = true
 	return client
 }
 

@@ -24,7 +24,18 @@ type Link struct {
 	Loss      int // the percentage of segments that are lost; 100 cuts the link
 	Bandwidth int // in bits per second; the default is 1 Gbit/s
 	Window    int // how many bytes a writer may be ahead of the reader; the default is 256 KiB
+	// Firewall applies to the connections that are dialed in this direction, even if they are established already.
+	// Unlike Loss, it does not affect the connections that the other host dials.
+	Firewall Firewall
 }
+
+// Firewall says what becomes of the segments that a dialing host sends. The zero value lets them pass.
+type Firewall int
+
+const (
+	Drop   Firewall = 1 + iota // The segments are lost, so the dialing end waits in vain.
+	Reject                     // The dialing end is refused or reset. The other end is not told.
+)
 
 // Network connects the processes of several hosts. Create it inside the bubble.
 type Network struct {

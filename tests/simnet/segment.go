@@ -69,9 +69,15 @@ func (c *conn) transmit(wait time.Duration) {
 
 // arrive delivers the first segment, or retransmits it if the link loses it.
 func (c *conn) arrive() {
-	loss := c.link().Loss
-	if c.network.poweredOff[c.remote.Addr()] || loss > 0 && c.network.rand.IntN(100) < loss {
+	link := c.link()
+	isDropped := c.dialed && link.Firewall == Drop
+	if isDropped || c.network.poweredOff[c.remote.Addr()] || link.Loss > 0 && c.network.rand.IntN(100) < link.Loss {
 		c.retransmit()
+		return
+	}
+	if c.dialed && link.Firewall == Reject {
+		c.fail(syscall.ECONNRESET)
+		c.vanish()
 		return
 	}
 	s := c.dequeue()

@@ -193,3 +193,26 @@ func TestNewDeadlineEndsAPendingRead(t *testing.T) {
 		require.Equal(t, 2*time.Second, waited)
 	})
 }
+
+func TestFirewallBlocksOnlyTheConnectionsThatAreDialedThroughIt(t *testing.T) {
+	for firewall, want := range map[Firewall]error{Drop: context.DeadlineExceeded, Reject: syscall.ECONNREFUSED} {
+		withPair(t, Link{}, func(t *testing.T, p *pair) {
+			p.network.Links = func(_, to netip.Addr) Link {
+				if to == Host(1) {
+					return Link{Firewall: firewall}
+				}
+				return Link{}
+			}
+			_, err := p.client.Listen("127.77.0.1:80")
+			require.NoError(t, err)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			_, err = p.server.Dial(ctx, "127.77.0.1:80")
+			require.ErrorIs(t, err, want)
+
+			write(t, p.accepted, "a reply")
+			_, err = readByte(p.dialed)
+			require.NoError(t, err)
+		})
+	}
+}
