@@ -39,6 +39,8 @@ type StatusReply struct {
 	Replaying bool `json:"replaying,omitempty"`
 	// CommitsStalled is set if entries have waited to be committed for longer than a write may take.
 	CommitsStalled bool `json:"commitsStalled,omitempty"`
+	// CannotConnectTo names the members to which this node cannot open a connection.
+	CannotConnectTo []string `json:"cannotConnectTo,omitempty"`
 	// SplitBrain is a warning that is set if nodes in this node's --peers belong to another cluster.
 	SplitBrain string `json:"splitBrain,omitempty"`
 	// Forming names the nodes that a new cluster is still waiting for. The cluster rejects writes
@@ -49,6 +51,9 @@ type StatusReply struct {
 	// Certificate is nil if the node does not serve HTTPS, or runs an older release.
 	Certificate *Certificate `json:"certificate,omitempty"`
 }
+
+// IsBlocked reports whether the node hears its leader, but cannot connect to it to forward requests.
+func (s StatusReply) IsBlocked() bool { return slices.Contains(s.CannotConnectTo, s.Leader) }
 
 // MemberStatus describes a member as this node sees it. Only a leader knows the replication progress
 // of the other members.

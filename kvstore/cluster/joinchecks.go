@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"time"
 
 	"dbdb/kvstore/api"
+	"dbdb/kvstore/cluster/internal/monitor"
 	"dbdb/raft"
 )
 
@@ -132,14 +132,10 @@ func (s *Server) checkQuorumAfterJoin(info Info, j JoinRequest) error {
 	return suggestRemoval(missing[0].Name(), problem)
 }
 
-// probeTimeout is how long a node may take to respond to a probe. With a --cluster-key, a new
-// connection needs three round trips, and each may take up to 600 ms.
-const probeTimeout = 2 * time.Second
-
 // probe returns nil if the member with this ID responds at addr. If id is empty, it is enough that
 // any process accepts a connection there.
 func (s *Server) probe(ctx context.Context, id raft.NodeID, addr string) error {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, monitor.ProbeTimeout)
 	defer cancel()
 	if id != "" {
 		return s.backend.Greet(ctx, id, addr)

@@ -37,10 +37,11 @@ func (s *Server) Checks(info Info) []api.Check { return s.monitor.Checks(info) }
 func (s *Server) Report() api.ClusterReply { return s.monitor.Report() }
 
 // Observe records this node's status and metrics, and fetches those of its peers. It does so once a
-// second, until ctx ends.
+// second, until ctx ends. It also transfers this node's leadership if a majority cannot connect to it.
 func (s *Server) Observe(ctx context.Context) {
 	var polls sync.WaitGroup
 	defer polls.Wait()
+	polls.Go(func() { s.yieldIfUnreachable(ctx) })
 	var delay time.Duration
 	for Pause(ctx, delay) {
 		s.monitor.Sample(ctx, &polls)

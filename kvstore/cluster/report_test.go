@@ -117,3 +117,29 @@ func TestNodeThatLostItsEntriesIsMissing(t *testing.T) {
 		assert.Contains(t, clusterSeenBy(t, servers[0]).Summary.Text, "The cluster does not serve: node2 runs without its data")
 	})
 }
+
+// A paused leader accepts no connection either. Its follower may still know it, but gets no heartbeats.
+func TestFollowerIsBlockedOnlyWhileHeartbeatsArrive(t *testing.T) {
+	for name, tc := range map[string]struct {
+		heartbeatsFor time.Duration
+		isBlocked     bool
+	}{
+		"a firewall":                       {time.Hour, true},
+		"a paused leader":                  {0, false},
+		"a pause that begins in the probe": {time.Second, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				follower := newFake(node2, node1) // It cannot connect to any node.
+				s := newServer(t, follower)
+				go s.Observe(t.Context())
+				pause := time.AfterFunc(tc.heartbeatsFor, func() {
+					follower.Change(func(i *cluster.Info) { i.LeaderContact = time.Second })
+				})
+				defer pause.Stop()
+				time.Sleep(15 * time.Second)
+				assert.Equal(t, tc.isBlocked, clusterSeenBy(t, s).IsBlocked())
+			})
+		})
+	}
+}

@@ -6,6 +6,7 @@
 //   - roundtrips_test.go: counting the round trips and fsyncs of each kind of request.
 //   - failover_test.go: the table of "make failover".
 //   - elections_test.go: what causes an election, and what must not.
+//   - firewall_test.go: when a leader gives way because its followers cannot connect to it.
 //   - load_test.go: latency under load.
 //   - weather_test.go and client_test.go: latency while the round trips change, under the load of steady_test.go.
 package timing

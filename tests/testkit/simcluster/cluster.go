@@ -47,8 +47,12 @@ type Delays struct {
 	// ClientNode, if set, is the number of the only node that is near the client. The other nodes are a link away.
 	ClientNode int
 	// Weather, if set, replaces the links between the nodes. It returns their current state.
-	Weather func() simnet.Link
+	Weather   func() simnet.Link
+	Firewalls map[Connection]simnet.Firewall
 }
+
+// Connection has the numbers of the node that dials and of the node that listens.
+type Connection struct{ From, To int }
 
 // ExactDelays makes every run the same, and no two messages arrive at the same moment.
 var ExactDelays = Delays{Link: time.Millisecond, Skew: 200 * time.Microsecond, Fsync: 2 * time.Millisecond}
@@ -73,7 +77,8 @@ func (d Delays) between(from, to netip.Addr) simnet.Link {
 		d.Link -= time.Duration(rand.New(rand.NewPCG(d.LinkSeed, pair)).Int64N(int64(d.Link / 2)))
 	}
 	sumOfNumbers := time.Duration(from.As4()[3] + to.As4()[3])
-	return simnet.Link{Delay: d.Link + d.Skew*(sumOfNumbers-3), NoJitter: d.Skew != 0}
+	firewall := d.Firewalls[Connection{int(from.As4()[3]), int(to.As4()[3])}]
+	return simnet.Link{Delay: d.Link + d.Skew*(sumOfNumbers-3), NoJitter: d.Skew != 0, Firewall: firewall}
 }
 
 // Cluster is a set of nodes that have elected a leader.

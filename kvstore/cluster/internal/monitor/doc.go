@@ -12,6 +12,7 @@
 //   - monitor.go: sampling this node and polling its peers.
 //   - status.go: the status of this node.
 //   - readiness.go: the checks that decide whether this node is ready.
+//   - blocked.go: a leader that its followers cannot connect to.
 //   - report.go: the report on the whole cluster.
 //   - timeline.go: the report's history of states, requests and events.
 //   - summary.go: the report's verdict on the cluster's health.

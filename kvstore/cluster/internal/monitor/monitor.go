@@ -3,6 +3,7 @@ package monitor
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +21,7 @@ type Monitor struct {
 	Backend interface {
 		Info() Info
 		Reachable(id raft.NodeID) bool
+		Greet(ctx context.Context, id raft.NodeID, addr string) error
 	}
 	Store   *kvstore.Store
 	History *history.Memory
@@ -32,7 +34,8 @@ type Monitor struct {
 	StallLimit time.Duration
 	// Quota is this node's storage quota in bytes, or 0 for no limit.
 	Quota int64
-	// Call sends a query to a peer's ServeHistory, and returns the peer's HistoryReply in JSON.
+	// Call sends a query to a peer's ServeHistory, and returns the peer's HistoryReply in JSON. It
+	// returns raft.ErrNotLeader if the query did not arrive.
 	Call func(ctx context.Context, to raft.NodeID, q HistoryQuery) ([]byte, error)
 
 	observations  sync.Map // maps a node's name to its latest observation
@@ -41,6 +44,7 @@ type Monitor struct {
 	storageWarned bool     // set while the warning of LogStorage is in effect
 
 	certificate atomic.Pointer[api.Certificate] // nil without HTTPS
+	blockedTerm atomic.Uint64                   // the term whose leader has failed a probe, or 0
 }
 
 // PollTimeout limits a poll. It is shorter than the interval between two polls of a peer, so that
@@ -51,6 +55,10 @@ const PollTimeout = 900 * time.Millisecond
 type observation struct {
 	// responding is set if the latest poll succeeded.
 	responding bool
+	// undelivered is set if the latest poll found no connection. A slow response does not set it.
+	undelivered bool
+	// canTakeOver comes from the latest poll that succeeded.
+	canTakeOver bool
 	// status comes from the latest poll that succeeded.
 	status api.StatusReply
 	// previousCommit is the commit index in the status before this one, normally a second earlier.
@@ -67,12 +75,14 @@ type HistoryQuery struct {
 	Last int    `json:"last"`
 }
 
-// HistoryReply is the response to a HistoryQuery. Now and Status describe the responding node, even
-// if the query named another node.
+// HistoryReply is the response to a HistoryQuery. All fields but Part describe the responding node,
+// even if the query named another node.
 type HistoryReply struct {
 	Now    int64           `json:"now"` // Unix time in milliseconds
 	Status api.StatusReply `json:"status"`
 	Part   history.Part    `json:"part"`
+	// CanTakeOver asks the leader for its leadership: see blocked.go.
+	CanTakeOver bool `json:"canTakeOver,omitempty"`
 }
 
 // Sample records a sample of this node, and starts a goroutine in polls to poll each peer. It must be
@@ -128,6 +138,7 @@ func (mon *Monitor) observe(ctx context.Context, peer raft.Member) {
 	reply, err := mon.FetchHistory(ctx, peer, peer.Name(), seconds)
 	if err != nil {
 		previous.responding = false
+		previous.undelivered = errors.Is(err, raft.ErrNotLeader)
 		mon.observations.Store(peer.Name(), previous)
 		return
 	}
@@ -147,6 +158,7 @@ func (mon *Monitor) observe(ctx context.Context, peer raft.Member) {
 	}
 	mon.observations.Store(peer.Name(), observation{
 		responding:     true,
+		canTakeOver:    reply.CanTakeOver,
 		status:         reply.Status,
 		previousCommit: previous.status.CommitIndex,
 		clockShift:     shift,
@@ -189,9 +201,11 @@ func (mon *Monitor) ServeHistory(args []byte) (HistoryReply, error) {
 	}
 	now := time.Now()
 	since := now.Add(-time.Duration(query.Last) * time.Second)
+	info := mon.Backend.Info()
 	return HistoryReply{
-		Now:    now.UnixMilli(),
-		Status: mon.Status(mon.Backend.Info()),
-		Part:   mon.History.Part(query.Node, since),
+		Now:         now.UnixMilli(),
+		Status:      mon.Status(info),
+		Part:        mon.History.Part(query.Node, since),
+		CanTakeOver: mon.canTakeOver(info),
 	}, nil
 }

@@ -1,0 +1,99 @@
+package monitor
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"dbdb/raft"
+)
+
+// This file finds a leader that its followers cannot connect to, and chooses a successor. A first
+// reading can skip it.
+//
+// Raft does not notice a firewall in front of the leader, because heartbeats and their replies use the
+// connections that the leader dials. But a follower dials the leader to forward a request. A follower
+// is blocked if it hears its leader and cannot connect to it. Polls carry the news in two steps:
+//
+//  1. A blocked voter learns that it could serve a majority which the leader does not serve (canTakeOver).
+//  2. The leader learns of that voter, and transfers its leadership (Successor).
+
+// ProbeTimeout is how long a node may take to accept a new connection. With a --cluster-key, that
+// needs three round trips, and each may take up to 600 ms.
+const ProbeTimeout = 2 * time.Second
+
+// CheckIfBlocked probes the leader if the latest poll found no connection to it. The poll alone proves
+// nothing: it also fails during a backoff, or while a slow link is being dialed.
+func (mon *Monitor) CheckIfBlocked(ctx context.Context, info Info) {
+	if mon.isBlocked(info) {
+		return
+	}
+	mon.blockedTerm.Store(0)
+	leader, isKnown := info.Configuration.Member(info.Leader)
+	if !isKnown || !hearsLeader(info) || !mon.observed(leader.Name()).undelivered {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+	defer cancel()
+	if mon.Backend.Greet(ctx, leader.ID, leader.RaftAddr) == nil {
+		return
+	}
+	// A leader that is paused or dead fails the probe too, but its heartbeats end. A refusal can come
+	// before that shows, so the whole timeout must pass.
+	<-ctx.Done()
+	now := mon.Backend.Info()
+	if now.SameLeader == info.SameLeader && hearsLeader(now) {
+		mon.blockedTerm.Store(uint64(info.Term))
+	}
+}
+
+// isBlocked is true from a failed probe until a poll reaches the leader, or the term ends.
+func (mon *Monitor) isBlocked(info Info) bool {
+	return mon.blockedTerm.Load() == uint64(info.Term) && mon.observed(info.Leader.Name()).undelivered
+}
+
+// cannotConnectTo returns the names of the members to which the latest poll found no connection. It
+// includes the leader only if this node is blocked.
+func (mon *Monitor) cannotConnectTo(info Info) []string {
+	var names []string
+	for _, m := range info.Configuration.Members {
+		isUnconfirmed := m.ID == info.Leader && !mon.isBlocked(info)
+		if mon.observed(m.Name()).undelivered && !isUnconfirmed {
+			names = append(names, m.Name())
+		}
+	}
+	return names
+}
+
+// canTakeOver reports whether this node is a blocked voter that has the support of a majority. A
+// supporter has no leader that it can use, and connections between it and this node work in both
+// directions. Without the second condition, the leadership could circle among nodes that nobody can use.
+func (mon *Monitor) canTakeOver(info Info) bool {
+	if !mon.isBlocked(info) || !info.Configuration.IsVoter(info.ID) {
+		return false
+	}
+	supporters := 1 // this node
+	for _, m := range info.Configuration.Members {
+		o := mon.observed(m.Name())
+		isOtherVoter := m.ID != info.ID && m.Role == raft.Voter && o.status.Cluster != ""
+		lacksLeader := o.status.Leader == "" || o.status.IsBlocked()
+		isConnected := o.responding && !slices.Contains(o.status.CannotConnectTo, info.Name)
+		if isOtherVoter && lacksLeader && isConnected {
+			supporters++
+		}
+	}
+	return supporters >= info.Configuration.Quorum()
+}
+
+// Successor returns a follower that can take over from this leader, or "" if there is none. The
+// follower must be up to date, because the leader accepts no writes while its target catches up.
+func (mon *Monitor) Successor(info Info) raft.NodeID {
+	committed := mon.observed(info.Name).previousCommit
+	for _, peer := range info.Peers {
+		o := mon.observed(peer.ID.Name())
+		if o.responding && o.canTakeOver && o.status.Term == info.Term && peer.MatchIndex >= committed {
+			return peer.ID
+		}
+	}
+	return ""
+}
