@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"dbdb/tests/partition/history"
+	"dbdb/tests/simnet"
 
 	"github.com/stretchr/testify/require"
 )
@@ -107,17 +108,26 @@ func makeNetwork(size int) error {
 			return err
 		}
 	}
-	return errors.Join(dropPackets(Links{{0, 50}}), dropPackets(nil)) // checks that the kernel can drop packets
+	// A trial shows whether the kernel can drop and reject packets.
+	return errors.Join(setRules(Links{{{}, {Loss: 50, Firewall: simnet.Reject}}}), setRules(nil))
 }
 
-// dropPackets replaces all firewall rules in one transaction.
-func dropPackets(l Links) error {
+// setRules replaces all firewall rules in one transaction.
+func setRules(l Links) error {
 	rules := "add table ip dbdb\ndelete table ip dbdb\nadd table ip dbdb\n" +
 		"add chain ip dbdb links { type filter hook forward priority 0; }\n"
 	for from := range l {
-		for to, percent := range l[from] {
-			if percent > 0 {
-				rules += fmt.Sprintf("add rule ip dbdb links ip saddr %s ip daddr %s numgen random mod 100 <= %d drop\n", nodeIP(from), nodeIP(to), percent-1)
+		for to, link := range l[from] {
+			rule := fmt.Sprintf("add rule ip dbdb links ip saddr %s ip daddr %s ", nodeIP(from), nodeIP(to))
+			if link.Loss > 0 {
+				rules += rule + fmt.Sprintf("numgen random mod 100 <= %d drop\n", link.Loss-1)
+			}
+			// Only the dialing end sends to a node's own ports.
+			switch link.Firewall {
+			case simnet.Drop:
+				rules += rule + "tcp dport { 2221, 8221 } drop\n"
+			case simnet.Reject:
+				rules += rule + "tcp dport { 2221, 8221 } reject with tcp reset\n"
 			}
 		}
 	}

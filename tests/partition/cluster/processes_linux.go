@@ -54,7 +54,7 @@ func NewProcesses(t *testing.T, size int) Backend {
 func (b *processes) Addr(node int) string         { return nodeIP(node) + ":8221" }
 func (b *processes) Log(node int) string          { return b.nodes[node].log.String() }
 func (b *processes) HangDisk(node int, hung bool) { b.nodes[node].hung.Store(hung) }
-func (b *processes) SetLinks(l Links)             { require.NoError(b.t, dropPackets(l)) }
+func (b *processes) SetLinks(l Links)             { require.NoError(b.t, setRules(l)) }
 func (b *processes) dataDir(node int) string      { return filepath.Join(b.dir, history.NodeName(node)) }
 func (b *processes) Wipe(node int)                { require.NoError(b.t, os.RemoveAll(b.dataDir(node))) }
 

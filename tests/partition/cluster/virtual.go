@@ -125,7 +125,8 @@ func (v *Virtual) link(fromHost, toHost netip.Addr) simnet.Link {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	link.Loss = v.links[from][to]
+	link.Loss = v.links[from][to].Loss
+	link.Firewall = v.links[from][to].Firewall
 	link.Delay = max(v.world.Delay, v.slowNodes[from].Delay, v.slowNodes[to].Delay)
 	link.Bandwidth = v.slowNodes[from].Bandwidth
 	return link

@@ -30,6 +30,7 @@ func VirtualFaults(w cluster.World) []Fault {
 	add(2, Fault{"storm, with removals of %s", anyMember, stormWithRemovals})
 	add(1, Fault{"slow links, and kill of leader %s", leaderNode, killLeaderOnSlowLinks})
 	add(1, Fault{"long partition of all nodes, %s first", anyNode, separateAllNodes})
+	add(2, Fault{"long random firewalls, around leader %s", leaderNode, blockForLong})
 	add(1, Fault{"takeover of the address of %s by another cluster", anyMember, takeOverAddress})
 	if w.Runs(history.TTLs) {
 		add(3, Fault{"leadership transfers back and forth, from %s", leaderNode, transferBackAndForth})
@@ -134,6 +135,12 @@ func separateAllNodes(n *Nemesis, order []int) {
 	}, order)
 	n.Sleep(13 * time.Second)
 	n.healLinks()
+}
+
+// blockForLong outlasts the time for which a node's status may be wrong, even if the leader stays.
+func blockForLong(n *Nemesis, order []int) {
+	n.partition(blockAtRandom, order)
+	n.Sleep(n.World.ProgressBound() + 2*time.Second)
 }
 
 func revokeToken(n *Nemesis, _ []int) {

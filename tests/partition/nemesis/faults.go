@@ -47,6 +47,7 @@ func CommonFaults() []Fault {
 		}},
 		{"replacement of member %s, with partitions", anyMember, replaceMember},
 		{"hung disk and cut links of leader %s", leaderNode, stallLeader},
+		{"firewall: no node can connect to leader %s", leaderNode, func(n *Nemesis, order []int) { n.partition(blockVictim, order) }},
 		{"long isolation of %s, then snapshot catch-up", followerNode, isolateUntilCompacted},
 	}
 	for _, p := range partitions {

@@ -2,7 +2,6 @@ package nemesis
 
 import (
 	"fmt"
-	"math/bits"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -220,6 +219,13 @@ func (n *Nemesis) partition(draw func(cluster.Links, []int, *rand.Rand), order [
 	if n.links.String() != before {
 		n.note(0, n.links.String())
 	}
+	for from := range n.links {
+		for to, link := range n.links[from] {
+			if link.Firewall != 0 {
+				n.NoteFirewall(to)
+			}
+		}
+	}
 	n.Backend.SetLinks(n.links)
 	n.update()
 	if len(order) > 0 {
@@ -260,24 +266,38 @@ func (n *Nemesis) touch(node int) {
 	}
 }
 
-func (n *Nemesis) update() { n.SetHealthy(n.hasHealthyMajority()) }
+func (n *Nemesis) update() { n.SetHealthy(n.healthyNodes()) }
 
-// hasHealthyMajority is the condition of DESIGN.md's liveness guarantee.
-func (n *Nemesis) hasHealthyMajority() bool {
-	for set := range uint(1) << n.Size {
-		healthy := bits.OnesCount(set) > n.Size/2
-		for a := range n.Size {
-			for b := range n.Size {
-				if set>>a&(set>>b)&1 == 1 && (n.states[a] != nodeState{} || n.links[a][b] > 0) {
-					healthy = false
-				}
+func (n *Nemesis) hasHealthyMajority() bool { return len(n.healthyNodes()) > 0 }
+
+// healthyNodes returns the nodes that belong to any healthy majority, as DESIGN.md's liveness guarantee defines it.
+func (n *Nemesis) healthyNodes() []int {
+	var healthy []int
+	for set := range 1 << n.Size { // Each bit stands for a node.
+		var nodes []int
+		for node := range n.Size {
+			if set&(1<<node) != 0 {
+				nodes = append(nodes, node)
 			}
 		}
-		if healthy {
-			return true
+		if len(nodes) > n.Size/2 && n.areHealthy(nodes) {
+			healthy = append(healthy, nodes...)
 		}
 	}
-	return false
+	slices.Sort(healthy)
+	return slices.Compact(healthy)
+}
+
+// areHealthy reports whether neither these nodes nor the links between them have a fault.
+func (n *Nemesis) areHealthy(nodes []int) bool {
+	for _, from := range nodes {
+		for _, to := range nodes {
+			if n.states[from] != (nodeState{}) || n.links[from][to] != (cluster.Link{}) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // status returns the zero value for a node that does not respond.

@@ -22,8 +22,8 @@ func TestPartitionsAreWhatTheyAreCalled(t *testing.T) {
 		l, deafTo := cluster.NewLinks(5), make([]string, 5)
 		partitions[k].draw(l, []int{0, 1, 2, 3, 4}, nil)
 		for from := range l {
-			for to, percent := range l[from] {
-				if percent > 0 {
+			for to, link := range l[from] {
+				if link.Loss > 0 {
 					deafTo[to] += fmt.Sprint(from)
 				}
 			}

@@ -2,6 +2,7 @@ package run
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,7 +14,7 @@ type availability struct {
 	mu           sync.Mutex
 	healthySince time.Duration
 	outages      []history.Span // the last one has no end while there is no healthy majority
-	lastWrite    history.Op     // acknowledged
+	lastWrite    history.Op     // acknowledged by a node of a healthy majority
 	writes       int
 	leaders      []history.Span
 	term         string
@@ -23,6 +24,8 @@ type availability struct {
 type nodeAvailability struct {
 	lastSuccess, lastFailure history.Op    // of writes sent to this node
 	runningSince             time.Duration // never while it is paused
+	isOutsider               bool          // a healthy majority exists, but this node belongs to none
+	hadFirewall              bool          // see NoteFirewall
 }
 
 // Wrote records the response to a write, which shows whether the cluster is available.
@@ -34,7 +37,11 @@ func (c *HTTPClient) Wrote(resp Response) {
 		a.nodes[node].lastFailure = resp.Op
 		return
 	}
-	a.nodes[node].lastSuccess, a.lastWrite = resp.Op, resp.Op
+	a.nodes[node].lastSuccess = resp.Op
+	// The suite's clients reach even a leader behind a firewall, but its writes do not help the majority's clients.
+	if !a.nodes[node].isOutsider {
+		a.lastWrite = resp.Op
+	}
 	a.writes++
 	var leader int
 	if _, err := fmt.Sscanf(resp.Header.Get("Dbdb-Leader"), "node%d", &leader); err != nil {
@@ -82,8 +89,16 @@ func (r *Run) SetPaused(node int, paused bool) {
 	}
 }
 
-// SetHealthy records whether a healthy, connected majority exists.
-func (r *Run) SetHealthy(healthy bool) { r.availability.setHealthy(healthy, r.Now()) }
+// SetHealthy records which nodes belong to a healthy, connected majority. There may be none.
+func (r *Run) SetHealthy(nodes []int) {
+	a := &r.availability
+	a.setHealthy(len(nodes) > 0, r.Now())
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for node := range a.nodes {
+		a.nodes[node].isOutsider = len(nodes) > 0 && !slices.Contains(nodes, node)
+	}
+}
 
 // RunningSince returns when a node was last resumed, or Never while it is paused.
 func (r *Env) RunningSince(node int) time.Duration { return r.availability.of(node).runningSince }

@@ -35,6 +35,7 @@ func (r *Env) checkLogs(read []int) {
 			}
 			read[node] += len(line)
 			r.Checked(history.Stability, 1)
+			r.checkHandover(node, line)
 			_, message, isError := strings.Cut(line, "level=ERROR ")
 			if isError && !strings.Contains(message, cluster.ErrInjected.Error()) {
 				summary := history.NodeName(node) + " logged an error: " + strings.TrimSpace(message)

@@ -2,6 +2,7 @@ package run
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"dbdb/kvstore/api"
@@ -53,6 +54,9 @@ func describeNode(st api.StatusReply) string {
 	}
 	if !st.Ready {
 		text += "; NOT READY"
+	}
+	if len(st.CannotConnectTo) > 0 {
+		text += "; cannot connect to " + strings.Join(st.CannotConnectTo, ", ")
 	}
 	if st.CatchingUp != nil {
 		text += "; " + st.CatchingUp.Detail

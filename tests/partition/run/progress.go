@@ -16,7 +16,7 @@ import (
 
 // This file checks the guarantees progress and status against the record in availability.go.
 
-// CheckProgress requires the raw users' writes to succeed while a majority is healthy.
+// CheckProgress requires the raw users' writes to succeed at some node of a healthy majority.
 func CheckProgress(r *Env) {
 	a := &r.availability
 	for counted := 0; r.Running(); r.Sleep(100 * time.Millisecond) {
@@ -26,8 +26,8 @@ func CheckProgress(r *Env) {
 		r.Checked(history.Progress, writes-counted)
 		bound := cmp.Or(r.slowedWorld.Load(), &r.World).ProgressBound()
 		if healthy && r.Overdue(max(since, last.Return), bound) {
-			r.Violate(verdict.NoProgress, history.Progress, fmt.Sprintf("no write succeeded for %v, although a majority was healthy and connected", bound),
-				last.As("the last acknowledged write"), r.Event("all clients", "still no write acknowledged"))
+			r.Violate(verdict.NoProgress, history.Progress, fmt.Sprintf("for %v, no write succeeded at any node of a majority that was healthy and connected", bound),
+				last.As("the majority's last acknowledged write"), r.Event("its clients", "still no write acknowledged"))
 		}
 		counted = writes
 	}
@@ -39,28 +39,39 @@ func (r *Run) AllowSlowWorld(w cluster.World) (undo func()) {
 	return func() { r.slowedWorld.Store(nil) }
 }
 
-// PollStatus compares each node's summary, as dbdb status prints it, with the writes sent to that node.
+// PollStatus compares each node's summary, as dbdb status prints it, and its readiness with the writes sent to that node.
 func PollStatus(r *Env) {
 	statusBound := r.World.ProgressBound() // how long a node's status may contradict its clients
 	testkit.Concurrently(r.Size, func(node int) {
 		c := r.NewHTTPClient(history.Status, "operator", node, time.Second)
 		var first history.Op // the first poll since the verdict last changed
+		unready := r.Now()   // when the node was last seen to be not ready
 		for wasBad := false; r.Running(); r.Sleep(time.Second) {
 			resp := c.Send(http.MethodGet, "/v1/cluster", "")
-			var report struct{ Summary api.Summary }
+			var report struct {
+				Summary api.Summary
+				Ready   bool
+			}
 			if resp.Outcome != history.Succeeded || json.Unmarshal([]byte(resp.Body), &report) != nil {
 				first = history.Op{}
+				unready = r.Now()
 				continue
 			}
 			polled, bad := resp.As("status → %s", report.Summary.Text), report.Summary.Level == "bad"
 			if first == (history.Op{}) || bad != wasBad {
 				first, wasBad = polled, bad
 			}
+			if !report.Ready {
+				unready = resp.Return
+			}
 			writes := r.availability.of(node)
 			r.Checked(history.Status, 1)
 			switch {
 			case !bad && r.Overdue(max(first.Return, writes.lastSuccess.Return), statusBound):
 				summary := fmt.Sprintf("for %v, a node reported a working cluster while all its writes failed", statusBound)
+				r.Violate(verdict.NoProgress, history.Status, summary, writes.lastFailure, polled)
+			case r.Overdue(max(unready, writes.lastSuccess.Return), statusBound):
+				summary := fmt.Sprintf("for %v, a node was ready while all its writes failed", statusBound)
 				r.Violate(verdict.NoProgress, history.Status, summary, writes.lastFailure, polled)
 			case bad && r.Overdue(max(first.Return, writes.lastFailure.Return), statusBound):
 				summary := fmt.Sprintf("for %v, a node reported an unavailable cluster while all its writes succeeded", statusBound)
