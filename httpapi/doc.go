@@ -16,7 +16,7 @@
 //     health.go and metrics.go.
 //   - Options of a request: condition.go (ETags), idempotency.go (safe retries) and redirect.go.
 //   - Admission: auth.go (tokens), host.go (requests from other websites), identity.go (requests for
-//     another cluster) and writebudget.go (large writes in flight).
+//     another cluster), writebudget.go (large writes in flight) and reports.go (reports in flight).
 //   - Shared by the handlers: request.go (queries and bodies), reply.go (responses and errors), and the
 //     logging in debuglog.go and denials.go.
 //   - Setup: server.go (options, starting and stopping) and compat.go (names from earlier releases).

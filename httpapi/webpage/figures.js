@@ -99,7 +99,7 @@ function versionFigure({ status }) {
 }
 
 function hasQuorum(report) {
-  if (!report.leader || report.removedAt) return false
+  if (!report.leader || report.removedAt || report.cannotConnectTo?.includes(report.leader)) return false
   const voters = report.nodes.filter((node) => node.role === 'voter' && !node.leaving)
   const reached = voters.filter((node) => node.answers && !node.lostData)
   return reached.length > voters.length / 2

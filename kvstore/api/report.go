@@ -42,7 +42,7 @@ type Summary struct {
 // NodeReport describes one member as this node sees it.
 type NodeReport struct {
 	Member
-	// Answers is set if the member responds to this node's polls.
+	// Answers is set if the member responded while the report was made.
 	Answers bool `json:"answers"`
 	// Refused is the reason if the member is running, but the connection to it was rejected.
 	Refused string `json:"refused,omitempty"`

@@ -37,9 +37,12 @@ type StatusReply struct {
 	// Replaying is set until this node has applied the log with which it started. Until then, Keys,
 	// Storage.Size and ClusterVersion may be far out of date.
 	Replaying bool `json:"replaying,omitempty"`
+	// Stopping is set once this node has begun to shut down.
+	Stopping bool `json:"stopping,omitempty"`
 	// CommitsStalled is set if entries have waited to be committed for longer than a write may take.
 	CommitsStalled bool `json:"commitsStalled,omitempty"`
-	// CannotConnectTo names the members to which this node cannot open a connection.
+	// CannotConnectTo names the members to which this node cannot open a connection. If it
+	// names the leader, this node hears the leader but cannot forward requests.
 	CannotConnectTo []string `json:"cannotConnectTo,omitempty"`
 	// SplitBrain is a warning that is set if nodes in this node's --peers belong to another cluster.
 	SplitBrain string `json:"splitBrain,omitempty"`
@@ -51,9 +54,6 @@ type StatusReply struct {
 	// Certificate is nil if the node does not serve HTTPS, or runs an older release.
 	Certificate *Certificate `json:"certificate,omitempty"`
 }
-
-// IsBlocked reports whether the node hears its leader, but cannot connect to it to forward requests.
-func (s StatusReply) IsBlocked() bool { return slices.Contains(s.CannotConnectTo, s.Leader) }
 
 // MemberStatus describes a member as this node sees it. Only a leader knows the replication progress
 // of the other members.

@@ -207,6 +207,16 @@ func TestNewNodeIsRefusedIfTheMajorityWouldDependOnIt(t *testing.T) {
 	requireJoin(t, s, node4) // a second node always counts
 }
 
+// The connection to such a voter stays open for a second.
+func TestNewNodeMayNotJoinRightAfterAVoterHasHung(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, f := leaderServer(t)
+		three(f, node2, node3)
+		f.Others = map[raft.NodeID]asked{node3.ID: silent}
+		requireNoJoin(t, s, joinBody("id", "node4", "raftAddr", "localhost:2224", "httpAddr", "localhost:8224"), 409, "would_lose_quorum")
+	})
+}
+
 func TestNewNodeMayJoinWhileEnoughVotersAreUpWithoutIt(t *testing.T) {
 	s, f := leaderServer(t)
 	node4 := raft.Member{ID: "node4.dddddd", Role: raft.Voter}

@@ -47,7 +47,7 @@ func (s *Server) checkJoin(ctx context.Context, j JoinRequest) error {
 	if err := s.checkReachable(ctx, "", j); err != nil {
 		return err
 	}
-	return s.checkQuorumAfterJoin(info, j)
+	return s.checkQuorumAfterJoin(ctx, info, j)
 }
 
 // checkName rejects a node that has a member's name, but not that member's data. Such a node does
@@ -120,9 +120,9 @@ func (s *Server) checkReachable(ctx context.Context, id raft.NodeID, j JoinReque
 // checkQuorumAfterJoin rejects a join if some voters are unreachable, and the reachable voters would
 // not be a quorum of the larger cluster. Every commit would then depend on the new member. If that
 // member failed, the cluster could not even commit its removal.
-func (s *Server) checkQuorumAfterJoin(info Info, j JoinRequest) error {
+func (s *Server) checkQuorumAfterJoin(ctx context.Context, info Info, j JoinRequest) error {
 	voters := info.Configuration.Voters()
-	missing := unreachableVoters(info, s.backend.Reachable)
+	missing := unreachableVoters(info, s.dependable(ctx, info))
 	newQuorum := (voters+1)/2 + 1
 	if len(missing) == 0 || voters-len(missing) >= newQuorum {
 		return nil

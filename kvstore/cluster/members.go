@@ -97,7 +97,7 @@ func (s *Server) removeServer(ctx context.Context, name string) ([]byte, error) 
 		if err != nil {
 			return nil, err
 		}
-		if err := s.checkRemoval(info, m); err != nil {
+		if err := s.checkRemoval(ctx, info, m); err != nil {
 			return nil, err
 		}
 	}
@@ -117,14 +117,14 @@ func (s *Server) removeServer(ctx context.Context, name string) ([]byte, error) 
 
 // checkRemoval rejects a removal if this leader cannot reach a majority of the remaining voters.
 // After such a removal, the leader could commit neither the new configuration nor any later write.
-func (s *Server) checkRemoval(info Info, m raft.Member) error {
+func (s *Server) checkRemoval(ctx context.Context, info Info, m raft.Member) error {
 	if m.Role != raft.Voter {
 		return nil
 	}
 	after := info
 	members := slices.Clone(info.Configuration.Members)
 	after.Configuration.Members = slices.DeleteFunc(members, func(other raft.Member) bool { return other.ID == m.ID })
-	reached, voters, missing := Quorum(after, s.backend.Reachable)
+	reached, voters, missing := Quorum(after, s.dependable(ctx, after))
 	quorum := after.Configuration.Quorum()
 	switch {
 	case voters == 0:

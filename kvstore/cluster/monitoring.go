@@ -33,7 +33,8 @@ func (s *Server) Status(info Info) api.StatusReply { return s.monitor.Status(inf
 // Checks returns the results of this node's readiness checks.
 func (s *Server) Checks(info Info) []api.Check { return s.monitor.Checks(info) }
 
-// Report describes the whole cluster from the data that Observe has collected.
+// Report describes the whole cluster, from the data that Observe has collected and the current status of
+// the peers. It takes a round trip, or less than a second if a peer has just begun to hang.
 func (s *Server) Report() api.ClusterReply { return s.monitor.Report() }
 
 // Observe records this node's status and metrics, and fetches those of its peers. It does so once a

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -16,6 +18,18 @@ func Quorum(info Info, reachable func(raft.NodeID) bool) (reached, voters int, m
 	voters = info.Configuration.Voters()
 	unreachable := unreachableVoters(info, reachable)
 	return voters - len(unreachable), voters, namesWithAddresses(unreachable)
+}
+
+// dependable returns a stricter Backend.Reachable, for the checks that permit a membership change. An
+// open connection proves too little: the voter may be stopping, or may have hung within the last second.
+func (s *Server) dependable(ctx context.Context, info Info) func(raft.NodeID) bool {
+	isReachableVoter := func(m raft.Member) bool { return m.Role == raft.Voter && s.backend.Reachable(m.ID) }
+	fetched := s.monitor.FetchAll(ctx, info, isReachableVoter)
+	return func(id raft.NodeID) bool {
+		current, wasAsked := fetched[id]
+		// A request that was never sent is no bad sign: on a slow link, its connection may still be opening.
+		return wasAsked && !errors.Is(current.Err, raft.ErrOutcomeUnknown) && !current.Status.Stopping
+	}
 }
 
 func unreachableVoters(info Info, reachable func(raft.NodeID) bool) []raft.Member {

@@ -3,6 +3,7 @@ package cluster_test
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -138,8 +139,18 @@ func TestFollowerIsBlockedOnlyWhileHeartbeatsArrive(t *testing.T) {
 				})
 				defer pause.Stop()
 				time.Sleep(15 * time.Second)
-				assert.Equal(t, tc.isBlocked, clusterSeenBy(t, s).IsBlocked())
+				assert.Equal(t, tc.isBlocked, slices.Contains(clusterSeenBy(t, s).CannotConnectTo, "node1"))
 			})
 		})
 	}
+}
+
+// With --stop-delay, a node keeps responding for a while after its SIGTERM.
+func TestNoNodeMayFailWhileAnotherIsStopping(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, _, servers := observers(t)
+		time.Sleep(5 * time.Second)
+		servers[1].AnnounceStop()
+		assert.Equal(t, api.Summary{Level: "warning", Text: "The cluster serves, but node2 is stopping."}, clusterSeenBy(t, servers[0]).Summary)
+	})
 }

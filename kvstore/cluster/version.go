@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"dbdb/kvstore/api"
-	"dbdb/kvstore/cluster/internal/monitor"
 	"dbdb/raft"
 )
 
@@ -89,26 +88,14 @@ func (s *Server) checkMemberVersions(ctx context.Context, version uint64) error 
 		if m.ID == info.ID {
 			continue
 		}
-		supported, err := s.fetchVersion(ctx, m)
+		status, err := s.monitor.FetchStatus(ctx, m)
 		if err != nil {
 			return api.OtherVersion.Because("this needs version %d on all nodes, and %s is unreachable; nothing was done", version, m.Name())
 		}
+		supported := max(status.Version, raft.OldestVersion) // an old release reports no version
 		if supported < version {
 			return api.OtherVersion.Because("this needs version %d on all nodes, and %s has version %d; nothing was done", version, m.Name(), supported)
 		}
 	}
 	return nil
-}
-
-// fetchVersion asks a peer for the newest version that it supports. No procedure exists for that
-// alone. So fetchVersion sends a query for the peer's monitoring history, whose response includes
-// the peer's status and version.
-func (s *Server) fetchVersion(ctx context.Context, peer raft.Member) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, monitor.PollTimeout)
-	defer cancel()
-	reply, err := s.monitor.FetchHistory(ctx, peer, peer.Name(), 1)
-	if err != nil {
-		return 0, err
-	}
-	return max(reply.Status.Version, raft.OldestVersion), nil // an old release reports no version
 }

@@ -4,7 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"net"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -118,6 +121,33 @@ func TestStatusPrefersANodeWithAQuorum(t *testing.T) {
 
 		stdout = isolated.ok("status", "--http", c.Nodes[1].Addr+","+c.Nodes[2].Addr)
 		assert.Regexp(t, "^The cluster serves. No other node may fail until node2 is back.", stdout)
+	})
+}
+
+func TestStatusPrefersANodeThatCanConnectToItsLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var isBlocked atomic.Bool
+		firewall := dbdbtest.WithEnvironment(func(name string, env *dbdbtest.Environment) {
+			dial := env.Dial
+			env.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+				if isBlocked.Load() && name == "node2" && strings.HasPrefix(addr, "127.77.0.1:") {
+					return nil, syscall.ECONNREFUSED
+				}
+				return dial(ctx, addr)
+			}
+		})
+		c := dbdbtest.NewVirtual(t, 3, firewall)
+		isBlocked.Store(true)
+		c.Nodes[1].Stop() // This ends the connections that it has.
+		c.Nodes[1].Start()
+		time.Sleep(10 * time.Second)
+		blocked := endpoint{t: t, addr: c.Nodes[1].Addr, cluster: c}
+		code, stdout, _ := blocked.run("status")
+		assert.Equal(t, 1, code)
+		assert.Regexp(t, `node1 +\S+ +unreachable `, stdout)
+
+		stdout = blocked.ok("status", "--http", c.Nodes[1].Addr+","+c.Nodes[2].Addr)
+		assert.Regexp(t, "^The cluster serves, but node2 cannot connect to node1.", stdout)
 	})
 }
 

@@ -204,8 +204,10 @@ func (n *Nemesis) set(node int, to nodeState) {
 	}
 	if to.down && !from.down {
 		n.Backend.Kill(node)
+		n.SetDown(node, true)
 		n.SetPaused(node, false) // after a power loss, its watches stay open until a keep-alive
 	} else if from.down && !to.down {
+		n.SetDown(node, false)
 		n.Backend.Start(node)
 	}
 	n.states[node] = to

@@ -24,6 +24,7 @@ type availability struct {
 type nodeAvailability struct {
 	lastSuccess, lastFailure history.Op    // of writes sent to this node
 	runningSince             time.Duration // never while it is paused
+	downSince                time.Duration // 0 unless its process has ended
 	isOutsider               bool          // a healthy majority exists, but this node belongs to none
 	hadFirewall              bool          // see NoteFirewall
 }
@@ -86,6 +87,17 @@ func (r *Run) SetPaused(node int, paused bool) {
 	a.nodes[node].runningSince = r.Now()
 	if paused {
 		a.nodes[node].runningSince = history.Never
+	}
+}
+
+// SetDown records that a node's process has ended, or is about to start.
+func (r *Run) SetDown(node int, down bool) {
+	a := &r.availability
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.nodes[node].downSince = 0
+	if down {
+		a.nodes[node].downSince = r.Now()
 	}
 }
 

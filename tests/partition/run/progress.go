@@ -51,6 +51,10 @@ func PollStatus(r *Env) {
 			var report struct {
 				Summary api.Summary
 				Ready   bool
+				Nodes   []struct {
+					Name    string
+					Answers bool
+				}
 			}
 			if resp.Outcome != history.Succeeded || json.Unmarshal([]byte(resp.Body), &report) != nil {
 				first = history.Op{}
@@ -63,6 +67,11 @@ func PollStatus(r *Env) {
 			}
 			if !report.Ready {
 				unready = resp.Return
+			}
+			for _, peer := range report.Nodes {
+				if peer.Answers && r.wasDownSince(peer.Name, resp.Call) {
+					r.Violate(verdict.WrongResult, history.Status, "a report counted "+peer.Name+" as up, although its process had ended before the request", polled)
+				}
 			}
 			writes := r.availability.of(node)
 			r.Checked(history.Status, 1)
@@ -79,4 +88,15 @@ func PollStatus(r *Env) {
 			}
 		}
 	})
+}
+
+// wasDownSince reports whether the named node has been down from before that time until now.
+func (r *Env) wasDownSince(name string, at time.Duration) bool {
+	for node := range r.Size {
+		if history.NodeName(node) == name {
+			since := r.availability.of(node).downSince
+			return since != 0 && since < at
+		}
+	}
+	return false
 }

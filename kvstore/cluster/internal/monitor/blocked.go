@@ -76,7 +76,7 @@ func (mon *Monitor) canTakeOver(info Info) bool {
 	for _, m := range info.Configuration.Members {
 		o := mon.observed(m.Name())
 		isOtherVoter := m.ID != info.ID && m.Role == raft.Voter && o.status.Cluster != ""
-		lacksLeader := o.status.Leader == "" || o.status.IsBlocked()
+		lacksLeader := o.status.Leader == "" || slices.Contains(o.status.CannotConnectTo, o.status.Leader)
 		isConnected := o.responding && !slices.Contains(o.status.CannotConnectTo, info.Name)
 		if isOtherVoter && lacksLeader && isConnected {
 			supporters++

@@ -2,7 +2,7 @@
 //
 // Once a second, each node takes a sample of its own state and requests, and polls every peer for
 // the peer's status and recent history. An observation is what the latest poll of a member showed.
-// A report describes the whole cluster from these observations, so it never waits for a peer.
+// A report describes the whole cluster from these observations, and from the peers' current status.
 //
 // # Reading order
 //
@@ -13,6 +13,7 @@
 //   - status.go: the status of this node.
 //   - readiness.go: the checks that decide whether this node is ready.
 //   - blocked.go: a leader that its followers cannot connect to.
+//   - refresh.go: asking peers for their current status.
 //   - report.go: the report on the whole cluster.
 //   - timeline.go: the report's history of states, requests and events.
 //   - summary.go: the report's verdict on the cluster's health.

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -19,9 +20,13 @@ const (
 	historySeconds = history.Length - reportDelay
 )
 
-// Report describes the whole cluster. It sends no requests, so a node that is down or hung cannot
-// delay it.
+// Report describes the whole cluster. A peer counts as up only if it responds during this call.
+//
+// Report asks only the peers whose latest poll succeeded. So a peer that hangs delays it by at most
+// PollTimeout, and only until a poll of that peer has failed.
 func (mon *Monitor) Report() api.ClusterReply {
+	wasResponding := func(m raft.Member) bool { return mon.observed(m.Name()).responding }
+	fetched := mon.FetchAll(context.Background(), mon.Backend.Info(), wasResponding)
 	info := mon.Backend.Info()
 	status := mon.Status(info)
 	to := time.Now().Unix() - reportDelay
@@ -31,7 +36,7 @@ func (mon *Monitor) Report() api.ClusterReply {
 		Keys:        mon.Store.Len(),
 		From:        to - historySeconds + 1,
 		To:          to,
-		Nodes:       mon.nodeReports(info, status),
+		Nodes:       mon.nodeReports(info, status, fetched),
 		StatusReply: status,
 	}
 	report.Leader, report.Term = newestLeader(info, report.Nodes)
@@ -51,16 +56,18 @@ type refusalReporter interface {
 	Refusal(id raft.NodeID) string
 }
 
-// nodeReports returns one report for each member, from this node's own status and from the latest
-// observations of its peers.
-func (mon *Monitor) nodeReports(info Info, own api.StatusReply) []api.NodeReport {
+// nodeReports returns one report for each member, from the statuses of this node and its peers. A peer
+// that has not responded keeps the status of its latest observation.
+func (mon *Monitor) nodeReports(info Info, own api.StatusReply, fetched map[raft.NodeID]*Fetched) []api.NodeReport {
+	fetched[info.ID] = &Fetched{Status: own}
 	nodes := []api.NodeReport{}
 	var leader observation
 	for _, m := range Members(info) {
 		o := mon.observed(m.Name)
-		if m.Name == info.Name {
-			o.responding = true
-			o.status = own
+		current, wasAsked := fetched[raft.NodeID(m.ID)]
+		o.responding = wasAsked && current.Err == nil
+		if o.responding {
+			o.status = current.Status
 		}
 		n := api.NodeReport{Member: m, Answers: o.responding, Status: o.status, Lane: []api.Span{}}
 		if claimsToLead(&n) && n.Status.Term >= leader.status.Term {
@@ -76,7 +83,7 @@ func (mon *Monitor) nodeReports(info Info, own api.StatusReply) []api.NodeReport
 	return nodes
 }
 
-// claimsToLead reports whether a node responded to the latest poll, and said that it is the leader.
+// claimsToLead reports whether a node has responded, and said that it is the leader.
 func claimsToLead(n *api.NodeReport) bool { return n.Answers && n.Status.State == raft.Leader.String() }
 
 // markBehind marks the nodes that are receiving a snapshot, that the leader does not reach, or that

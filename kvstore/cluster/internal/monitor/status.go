@@ -26,6 +26,7 @@ func (mon *Monitor) Status(info Info) api.StatusReply {
 		RemovedAt:       info.RemovedAt,
 		CatchingUp:      snapshotProgress(info.Receiving),
 		Keys:            mon.Store.Len(),
+		Stopping:        mon.Stopping(),
 		Replaying:       info.Replaying,
 		Ready:           api.Ready(mon.Checks(info)),
 		Members:         []api.MemberStatus{},

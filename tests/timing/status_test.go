@@ -1,0 +1,84 @@
+package timing
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dbdb/tests/testkit"
+	"dbdb/tests/testkit/simcluster"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// This file tests what status and the membership checks say right after a node has failed, and how long they take.
+
+// maxStatusWait is how long DESIGN.md lets a report wait for a node that hangs.
+const maxStatusWait = 900 * ms
+
+// afterEachFailure runs a test right after node3 has failed, in each way that a script can cause.
+func afterEachFailure(t *testing.T, test func(*testing.T, *simcluster.Cluster)) {
+	for name, fail := range map[string]func(*simcluster.Cluster){
+		"stop": func(c *simcluster.Cluster) {
+			c.Processes[2].Terminate()
+			<-c.Processes[2].Exited
+		},
+		"kill":       func(c *simcluster.Cluster) { c.Kill(3) },
+		"power loss": func(c *simcluster.Cluster) { c.PowerOff(3) },
+		"pause":      func(c *simcluster.Cluster) { c.Processes[2].Pause(true) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newTolerantCluster(t, fastLinks)
+				defer c.Kill(3)
+				fail(c)
+				test(t, c)
+			})
+		})
+	}
+}
+
+// newTolerantCluster returns three nodes that all say that one node may fail.
+func newTolerantCluster(t *testing.T, links simcluster.Delays) *simcluster.Cluster {
+	c := simcluster.New(t, 3, links)
+	time.Sleep(3 * time.Second)
+	for node := 1; node <= 3; node++ {
+		require.Equal(t, "The cluster serves. One node may fail.", reportOf(t, c, node).Summary.Text)
+	}
+	return c
+}
+
+func TestNoOtherNodeMayFailRightAfterAFailure(t *testing.T) {
+	afterEachFailure(t, func(t *testing.T, c *simcluster.Cluster) {
+		testkit.Concurrently(2, func(k int) {
+			assert.Equal(t, "The cluster serves. No other node may fail until node3 is back.", reportOf(t, c, k+1).Summary.Text)
+		})
+	})
+}
+
+func TestNoOtherNodeMayBeRemovedRightAfterAFailure(t *testing.T) {
+	afterEachFailure(t, func(t *testing.T, c *simcluster.Cluster) {
+		_, err := c.Send(c.Leader, simcluster.Request{Method: "DELETE", Path: "/v1/members/node2"})
+		assert.ErrorContains(t, err, "would_lose_quorum")
+	})
+}
+
+func TestStatusWaitsForAFailedNodeOnlyAtFirst(t *testing.T) {
+	afterEachFailure(t, func(t *testing.T, c *simcluster.Cluster) {
+		status := simcluster.Request{Method: "GET", Path: "/v1/cluster"}
+		assert.LessOrEqual(t, c.Timed(c.Leader, status), maxStatusWait+ms)
+		time.Sleep(2 * time.Second)
+		assert.LessOrEqual(t, c.Timed(c.Leader, status), fast.roundTrip+ms)
+	})
+}
+
+// A request waits for the report that is being built, and then for its own.
+func TestManyStatusRequestsShareTheirRoundTrips(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTolerantCluster(t, slowLinks)
+		testkit.Concurrently(100, func(int) {
+			assert.LessOrEqual(t, c.Timed(c.Leader, simcluster.Request{Method: "GET", Path: "/v1/cluster"}), 2*maxRoundTrip+ms)
+		})
+	})
+}
