@@ -12,6 +12,15 @@ import (
 // --bind. A node that binds to all addresses takes its host from --peers, or else from a connection to
 // the cluster.
 
+// ignoreUnspecifiedHost treats an --advertise-host of 0.0.0.0 or :: as unset. Such an address means all
+// interfaces to a listener, but the own machine to a dialer.
+func (s *server) ignoreUnspecifiedHost() {
+	if net.ParseIP(s.cfg.AdvertiseHost).IsUnspecified() {
+		s.log.Warn("--advertise-host " + s.cfg.AdvertiseHost + " is ignored, because each peer would connect to itself: give a host at which peers reach this node")
+		s.cfg.AdvertiseHost = ""
+	}
+}
+
 // raftAddress is the advertised Raft address, or "" if peers cannot reach this node.
 func (s *server) raftAddress(local string) string {
 	self, err := s.joinRequest(local)

@@ -214,7 +214,10 @@ func (r *recovery) startCommand() string {
 	_, httpPort, _ := net.SplitHostPort(r.self.HTTPAddr)
 	line := fmt.Sprintf("dbdb --node-id %s --raft-port %s --http-port %s --data-dir %s", r.self.Name(), raftPort, httpPort, r.DataDir)
 	if !cluster.IsLoopback(host) {
-		line += " --bind 0.0.0.0 --advertise-host " + host
+		line += " --bind 0.0.0.0"
+		if !net.ParseIP(host).IsUnspecified() {
+			line += " --advertise-host " + host
+		}
 	}
 	return line
 }

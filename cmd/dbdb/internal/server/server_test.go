@@ -119,3 +119,13 @@ func TestShutdownTransfersLeadershipWhileServing(t *testing.T) {
 		assert.ErrorIs(t, err, syscall.ECONNREFUSED)
 	})
 }
+
+// A harness calls Run without a command line, so Run itself must ignore the host.
+func TestRunIgnoresAnUnspecifiedAdvertiseHost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3, func(cfg *server.Config) { cfg.AdvertiseHost = "0.0.0.0" })
+		for _, n := range c.Nodes {
+			c.awaitResponse(c.Nodes[0], "GET", "/v1/members", 200, n.Addr)
+		}
+	})
+}
