@@ -7,6 +7,7 @@ import (
 	"dbdb/rpc"
 	"dbdb/tests/testkit"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -52,4 +53,59 @@ func TestOnlyMemberReplacesARecordedUnspecifiedHost(t *testing.T) {
 			})
 		})
 	}
+}
+
+// What has become of the node through which a member once joined must not matter. Each address here is
+// on loopback, so a connection to it shows a host that is useless to the cluster.
+func TestOutdatedJoinHidesNoNewAddress(t *testing.T) {
+	for name, outdated := range map[string]func(l *lan, node1, node2 *testNode) string{
+		"nothing":          func(l *lan, _, _ *testNode) string { return l.freeAddr() },
+		"a frozen process": func(l *lan, _, _ *testNode) string { return l.frozenAddr() },
+		"the node itself":  func(_ *lan, _, node2 *testNode) string { return node2.addr() },
+		"another cluster": func(l *lan, _, _ *testNode) string {
+			return l.newNode("other").start("--bootstrap").ready().addr()
+		},
+		"a node that wants another token": func(l *lan, _, _ *testNode) string {
+			return l.newNode("other").start("--bootstrap", "--token-file", writeKey(l.t)).ready().addr()
+		},
+		"a removed node": func(l *lan, node1, _ *testNode) string {
+			node3 := l.start(l.newNode("node3"), "10.0.0.3", "--join", hostPort("10.0.0.1", node1.httpPort)).ready()
+			node1.remove("node3")
+			node3.logs("node3 was removed")
+			return node3.addr()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, m *machine) {
+				l, node1, node2 := newLANPair(t, m)
+				join := outdated(l, node1, node2)
+				node2.halt()
+				l.start(node2, "10.0.0.22", "--join", join)
+				node1.awaitHost(node2, "10.0.0.22")
+				assert.NotContains(t, node2.log.String(), "raft=localhost:")
+			})
+		})
+	}
+}
+
+// The route to another member may start at another address, which the operator has not chosen.
+func TestCurrentJoinChoosesTheRouteToTheCluster(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		l, node1, node2 := newLANPair(t, m)
+		node2.halt()
+		l.start(node2, "10.0.0.2", "--join", node1.addr())
+		node1.awaitHost(node2, "localhost")
+	})
+}
+
+// While the other members are down, no connection shows the new address.
+func TestNodeThatStartsFirstReportsItsNewAddress(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		l, node1, node2 := newLANPair(t, m)
+		node2.halt()
+		node1.halt()
+		l.start(node2, "10.0.0.22").logs("waiting for a quorum")
+		l.start(node1, "10.0.0.1", "--advertise-host", "10.0.0.1").ready()
+		node1.awaitHost(node2, "10.0.0.22")
+	})
 }
