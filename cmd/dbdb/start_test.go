@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/kvstore/cluster"
@@ -201,9 +202,34 @@ func TestNodeBootstrappedByMistakeIsToldWhatToDelete(t *testing.T) {
 		ours, theirs := node2.status().Cluster, node1.status().Cluster
 		node2.halt()
 		node2.start("--join", node1.addr())
-		node2.fails(3, "node2 already belongs to cluster %s; delete %s to join %s", cluster.ShortCluster(ours), node2.dir, cluster.ShortCluster(theirs))
+		node2.fails(3, "node2 already belongs to cluster %s; delete %s to join %s, or start it without --join to keep its data", cluster.ShortCluster(ours), node2.dir, cluster.ShortCluster(theirs))
 		require.NoError(t, os.RemoveAll(node2.dir))
 		node2.start("--join", node1.addr()).ready()
+	})
+}
+
+// Nothing tells this node from one that was bootstrapped by mistake, but its data may be the only copy.
+func TestLastMemberIsToldHowToKeepItsData(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2 := m.newPair()
+		node2.remove("node1")
+		node1.halt()
+		node2.halt()
+		require.NoError(t, os.RemoveAll(node1.dir))
+		node1.start("--bootstrap").ready()
+		assert.Equal(t, exitData, node2.start("--join", node1.addr()).ended())
+		assert.Contains(t, node2.log.String(), "or start it without --join to keep its data")
+		node2.start().ready()
+	})
+}
+
+func TestOutdatedJoinDoesNotDelayARestart(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		_, _, node3 := m.newTrio()
+		node3.halt()
+		begin := time.Now()
+		node3.start("--join", m.frozenAddr()).ready()
+		assert.Less(t, time.Since(begin), 2*time.Second, "the timeout of a probe")
 	})
 }
 
