@@ -25,10 +25,10 @@ func TestOnlyBrowsersGetThePage(t *testing.T) {
 		assert.Contains(t, resp.Header.Get("Content-Security-Policy"), "default-src 'none'; script-src 'self';")
 		body, err := io.ReadAll(resp.Body)
 		require.NoError(t, err)
-		files := regexp.MustCompile(`(?:src|href)="(/.*?)"`).FindAllSubmatch(body, -1)
+		files := regexp.MustCompile(`(?:src|href)="(page/.*?)"`).FindAllSubmatch(body, -1)
 		assert.Len(t, files, 3)
 		for _, file := range files {
-			resp := get(string(file[1]), "*/*")
+			resp := get("/"+string(file[1]), "*/*")
 			assert.Equal(t, 200, resp.StatusCode, "%s", file[1])
 			assert.Regexp(t, "/(css|javascript)", resp.Header.Get("Content-Type"))
 		}

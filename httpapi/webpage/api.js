@@ -5,9 +5,12 @@ const keysPerPage = 12
 // A proxy whose session has expired may send its sign-in page with status 200.
 const proxyResponded = 'A proxy responded in place of the node. Reload the page to sign in.'
 
+// basePath is /, or the path under which a proxy serves the node, such as /dbdb/.
+export const basePath = new URL('..', import.meta.url).pathname
+
 // send uses an absolute URL, because fetch rejects a relative URL if the page's address has a token,
 // as in x:token@localhost.
-const send = (path, options) => fetch(location.origin + path, options)
+const send = (path, options) => fetch(location.origin + basePath + path, options)
 
 // errorFrom converts a failed response. If the token lacks a permission, the error has the token's scope.
 async function errorFrom(response) {
@@ -17,7 +20,7 @@ async function errorFrom(response) {
 }
 
 export async function fetchReport() {
-  const response = await send('/v1/cluster', { signal: AbortSignal.timeout(3000) })
+  const response = await send('v1/cluster', { signal: AbortSignal.timeout(3000) })
   if (!response.ok) throw await errorFrom(response)
   return response.json()
 }
@@ -27,7 +30,7 @@ export async function fetchReport() {
 export async function fetchKeys({ prefix, after, stale = false, values = true }) {
   const query = new URLSearchParams({ prefix, after, limit: keysPerPage, values })
   if (stale) query.set('consistency', 'stale')
-  const response = await send(`/v1/kv?${query}`, { signal: AbortSignal.timeout(5000) })
+  const response = await send(`v1/kv?${query}`, { signal: AbortSignal.timeout(5000) })
   if (!response.ok) throw await errorFrom(response)
   if (!response.headers.get('Content-Type')?.startsWith('application/x-ndjson')) throw new Error(proxyResponded)
 
@@ -42,7 +45,7 @@ export async function fetchKeys({ prefix, after, stale = false, values = true })
 
 // fetchKey returns a key's index and TTL, and either its value or the problem with reading it as text.
 export async function fetchKey(key) {
-  const response = await send(`/get?${new URLSearchParams({ key })}`)
+  const response = await send(`get?${new URLSearchParams({ key })}`)
   const digits = response.headers.get('ETag')?.match(/\d+/) // A proxy that compresses adds W/.
   const ttl = Number(response.headers.get('Dbdb-Ttl')) || undefined
   const { data, detail } = await response.json()
@@ -51,7 +54,7 @@ export async function fetchKey(key) {
 
 // apply sends a write. Like fetch, it throws a TypeError if no response arrives.
 export async function apply(operation) {
-  const response = await send('/apply', {
+  const response = await send('apply', {
     method: 'POST',
     headers: { 'Content-Type': 'application/json' },
     body: JSON.stringify(operation),

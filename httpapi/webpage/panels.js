@@ -1,4 +1,5 @@
 // Puts the cluster's figures, charts and events into the elements of index.html, from top to bottom.
+import { basePath } from './api.js'
 import { drawAxisLabels, drawChart, drawLane } from './charts.js'
 import { $, el, setText } from './dom.js'
 import { clusterFigures, findNode, nodeFigures, otherNodes, requestFigures } from './figures.js'
@@ -95,7 +96,8 @@ export function showRequests(report, timeline) {
 const isElectionWin = (event) => event.rule?.split(',')[0] === 'Candidates 2' // raft.RuleWonElection
 
 // showEvents replaces the list only if the events changed, so that selected text stays selected.
-export function showEvents({ events }) {
+export function showEvents(report) {
+  const { events } = report
   const list = $('story')
   const newest = `${events.length} ${events[0]?.at}`
   if (list.dataset.newest === newest) return
@@ -109,7 +111,7 @@ export function showEvents({ events }) {
     const text = el('span', {}, event.text, ' ')
     if (event.rule) text.append(el('code', {}, `[${event.rule}]`))
     const canReplay = isElectionWin(event) && event !== oldestWin
-    if (canReplay) text.append(replayHelp(openSeconds.includes(second)))
+    if (canReplay) text.append(replayHelp(report, openSeconds.includes(second)))
     const time = el('time', {}, clock(second))
     return el('li', { 'data-at': second, class: eventClass(event) }, time, text)
   })
@@ -122,9 +124,12 @@ function eventClass(event) {
 }
 
 // replayHelp explains how to replay an election. That needs the previous election in the report.
-function replayHelp(isOpen) {
+function replayHelp(report, isOpen) {
+  // A proxy's URL may have a path or lack a port, and --http accepts neither.
+  const isHostAndPort = basePath === '/' && location.port !== ''
+  const address = isHostAndPort ? location.host : findNode(report, report.name)?.httpAddr
   const commands = [
-    `./bin/dbdb status --http ${location.host} -o json > night.json`,
+    `./bin/dbdb status --http ${address} -o json > night.json`,
     'make playground REPORT=night.json',
   ]
   return el('details', { open: isOpen },

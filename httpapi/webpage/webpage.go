@@ -1,6 +1,7 @@
 package webpage
 
 import (
+	"bytes"
 	"embed"
 	"mime"
 	"net/http"
@@ -15,7 +16,8 @@ import (
 //go:embed index.html [^.]*.css [^.]*.js
 var files embed.FS
 
-// dir is the URL path under which index.html loads its scripts and its style sheet.
+// dir is the URL path of the scripts and the style sheet. index.html names them by relative URLs, so that
+// a proxy can serve the web UI under any path.
 const dir = "/page/"
 
 // policy is a Content-Security-Policy that allows only the web UI's own files, inline images, and
@@ -37,6 +39,9 @@ func File(r *http.Request) (body []byte, contentType string, found bool) {
 		return nil, "", false
 	}
 	body, err := files.ReadFile(name)
+	if r.URL.Path == dir+"index.html" { // At this URL, the other files are in the same directory.
+		body = bytes.ReplaceAll(body, []byte(`="page/`), []byte(`="`))
+	}
 	return body, mime.TypeByExtension(path.Ext(name)), err == nil
 }
 

@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"dbdb/tests/testkit"
@@ -106,5 +107,91 @@ func TestPageMarksKeysAsStaleWithoutAQuorum(t *testing.T) {
 	p.Await(`document.querySelector('#list-error').textContent === ''`)
 	for _, problem := range p.Problems() {
 		assert.Contains(t, problem, "status of 503")
+	}
+}
+
+// startUnderPath starts three nodes behind nginx, and returns the URL of their path, without the final slash.
+func startUnderPath(t *testing.T) (url string, servers []*server) {
+	needsFastMachine(t)
+	servers = newCluster(t, 3)
+	port := freePorts(1)[0]
+	for _, s := range servers {
+		s.args = append(s.args, "--page-host", fmt.Sprint("127.0.0.1:", port))
+	}
+	startAll(servers)
+	return nginxUnderPath(t, port, servers), servers
+}
+
+func TestPageUnderAPathLoadsAtEachOfItsURLs(t *testing.T) {
+	t.Parallel()
+	url, servers := startUnderPath(t)
+	servers[0].set("x", "1")
+	for name, page := range map[string]string{
+		"with the slash":    url + "/",
+		"without the slash": url,
+		"with a query":      url + "/?from=a/b#c/d",
+		"with a token":      strings.Replace(url, "//", "//x:token@", 1) + "/",
+		"as a file":         url + "/page/index.html",
+		"without the proxy": servers[0].page() + "page/index.html",
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := browser.Open(t, page) // It fails the test if a file does not load.
+			p.Await(`document.querySelector('#summary').textContent.startsWith('The cluster serves.')`)
+			p.Await(`document.querySelector('#list button span')?.textContent === 'x'`)
+		})
+	}
+}
+
+func TestPageUnderAPathEditsAKey(t *testing.T) {
+	t.Parallel()
+	url, servers := startUnderPath(t)
+	servers[0].set("a//b", "old")
+	p := browser.Open(t, url+"/")
+	p.Await(`document.querySelector('#node-node1')`) // its row moves the list down, which would make a click miss
+	p.Await(`document.querySelector('#list button')`)
+	p.Picture("serving.png")
+	p.Click("#list button")
+	p.Await(`document.querySelector('#editor').open`)
+	p.Type(" and new")
+	p.Picture("editor.png")
+	p.Click("#save")
+	p.Await(`document.querySelector('#list button span + span').textContent === 'old and new'`)
+}
+
+// The command line takes no path, so the proxy's address would be useless to it.
+func TestPageUnderAPathGivesCommandsANodesAddress(t *testing.T) {
+	t.Parallel()
+	url, servers := startUnderPath(t)
+	p := browser.Open(t, url+"/")
+	old := leaderOf(t, servers)
+	for _, s := range without(servers, old) { // A replay needs the previous election too.
+		testkit.Eventually(t, s.name+" has seen it lead", func() bool { return slices.Contains(s.report().states(old), "leader") })
+	}
+	old.stop()
+	p.Await(`document.querySelector('#story pre')`)
+	var address string
+	p.Read(`document.querySelector('#story pre').textContent.match(/--http (\S+)/)[1]`, &address)
+	assert.Contains(t, addresses(servers), address)
+	p.Click("#story summary")
+	p.Picture("election.png")
+}
+
+// The proxy's path names no particular node, so a link must bypass the proxy.
+func TestPageUnderAPathLinksToTheNodesWhenNoneResponds(t *testing.T) {
+	t.Parallel()
+	url, servers := startUnderPath(t)
+	p := browser.Open(t, url+"/")
+	p.Await(`document.querySelector('#node-node3')`)
+	for _, s := range servers {
+		s.kill()
+	}
+	p.Await(`document.querySelector('#summary').textContent.includes('is unreachable. Try')`)
+	var linked string
+	p.Read(`document.querySelector('#about a').host`, &linked)
+	assert.Contains(t, addresses(servers), linked)
+	p.Picture("unreachable.png")
+	p.Visit("about:blank") // Otherwise the page would keep polling, and report more problems.
+	for _, problem := range p.Problems() {
+		assert.Contains(t, problem, url+"/v1/", "only requests to the nodes have failed")
 	}
 }

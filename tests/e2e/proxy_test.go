@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,10 +20,30 @@ import (
 
 // proxy starts nginx or haproxy as the document says, before three servers, and returns its URL.
 func proxy(t *testing.T, name, around string, servers []*server) string {
-	needsProgram(t, name)
-	block := excerpt(t, "../../cmd/dbdb/docs/deployment.md", "```"+name+"\n", "```")
+	return startProxy(t, name, around, proxyBlock(t, name), freePorts(1)[0], "", servers)
+}
+
+const deploymentPage = "../../cmd/dbdb/docs/deployment.md"
+
+// proxyBlock returns the document's configuration of nginx or haproxy.
+func proxyBlock(t *testing.T, name string) string {
+	block := excerpt(t, deploymentPage, "```"+name+"\n", "```")
 	require.LessOrEqual(t, strings.Count(block, "\n"), 10)
-	dir, port := t.TempDir(), freePorts(1)[0]
+	return block
+}
+
+// nginxUnderPath starts nginx with the document's location for /dbdb/, and returns the URL of that path
+// without its final slash. Nothing outside that path leads to a node.
+func nginxUnderPath(t *testing.T, port int, servers []*server) string {
+	location := excerpt(t, deploymentPage, "For nginx, use `", "`")
+	block := regexp.MustCompile(`location / .*`).ReplaceAllLiteralString(proxyBlock(t, "nginx"), location)
+	return startProxy(t, "nginx", aroundNginx, block, port, "/dbdb", servers)
+}
+
+// startProxy runs a configuration block that serves the nodes under path, and returns that URL.
+func startProxy(t *testing.T, name, around, block string, port int, path string, servers []*server) string {
+	needsProgram(t, name)
+	dir := t.TempDir()
 	conf := strings.NewReplacer("listen 80", fmt.Sprintf("listen 127.0.0.1:%d", port), "bind :80", fmt.Sprintf("bind 127.0.0.1:%d", port)).Replace(block)
 	for k, s := range servers {
 		conf = strings.ReplaceAll(conf, fmt.Sprintf("host%d:8221", k+1), s.address())
@@ -37,7 +58,7 @@ func proxy(t *testing.T, name, around string, servers []*server) string {
 		_ = cmd.Process.Signal(syscall.SIGTERM) // background jobs ignore SIGINT
 		_ = cmd.Wait()
 	})
-	url := fmt.Sprintf("http://127.0.0.1:%d", port)
+	url := fmt.Sprintf("http://127.0.0.1:%d%s", port, path)
 	testkit.Eventually(t, name+" serves", func() bool {
 		status, _, _ := fetch("GET", url+"/readyz", "")
 		return status == http.StatusOK
