@@ -53,6 +53,7 @@
 //   - members.go: listing and removing members.
 //   - quorum.go: counting the voters that a node can reach.
 //   - transfer.go: leadership transfer.
+//   - handover.go: the transfer from a leader that a majority cannot connect to.
 //   - version.go: raising the cluster version.
 //   - address.go: validating hosts and addresses.
 //   - monitoring.go: status, readiness and metrics, which package internal/monitor computes.

@@ -107,6 +107,7 @@ type Server struct {
 	removals     *semaphore.Weighted // admits one call of removeServer at a time
 	joins        *semaphore.Weighted // admits one call of addServer at a time
 	reservations reservations
+	handingOver  atomic.Bool // see handOver
 
 	// These fields track a graceful shutdown.
 	stopsSoon atomic.Bool     // makes the readiness check fail

@@ -4,14 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"time"
 
 	"dbdb/kvstore/api"
 	"dbdb/raft"
 )
 
-// This file transfers leadership (thesis §3.10), when an operator asks for that or a majority cannot
-// connect to the leader. A first reading can skip it.
+// This file serves an operator's request to transfer leadership (thesis §3.10). A first reading can
+// skip it.
 
 // Transfer makes the named member the leader. If to is empty, the current leader picks a voter.
 // The result is an api.TransferReply. On the leader, the request continues in transferLeadership.
@@ -55,18 +54,4 @@ func (s *Server) transferLeadership(ctx context.Context, to string) ([]byte, err
 		return nil, api.OtherLeader.Because("the leader is now %s, not %s", leader.Name(), target.Name())
 	}
 	return JSON(api.TransferReply{Leader: leader.Name()}), nil
-}
-
-// yieldIfUnreachable runs on every node until ctx ends. A follower checks that it can connect to the
-// leader. The leader transfers its leadership if a majority cannot, as monitor/blocked.go explains.
-func (s *Server) yieldIfUnreachable(ctx context.Context) {
-	const interval = 250 * time.Millisecond
-	for Pause(ctx, interval) {
-		info := s.backend.Info()
-		s.monitor.CheckIfBlocked(ctx, info)
-		if successor := s.monitor.Successor(info); successor != "" {
-			s.log.Warn("a majority cannot connect to " + info.Name + ", so " + successor.Name() + " takes over: check this node's firewall and address")
-			_ = s.backend.Node().TransferLeadership(ctx, successor) // The node logs a failure, and the loop retries.
-		}
-	}
 }

@@ -94,6 +94,9 @@ func (s *Server) propose(ctx context.Context, cmd []byte) (replica.Result, error
 		// makes WithLeader wait, as it does during an election.
 		return replica.Result{}, raft.ErrNotLeader
 	}
+	if s.IsHandingOver() {
+		return replica.Result{}, raft.ErrNotLeader
+	}
 	// The leader raises the cluster version only when a command needs it, because nodes can no longer
 	// be downgraded to an older release afterwards.
 	if needed := kvstore.Needs(cmd); needed > info.Version {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -102,6 +103,28 @@ func TestLeaderThatNobodyCanConnectToGivesWay(t *testing.T) {
 			}
 		}
 	}
+}
+
+// The leader's own clients may still reach it. Neither their writes nor the keys that expire may outdate the
+// successor's log.
+func TestBusyLeaderWithSlowDisksGivesWayInOneElection(t *testing.T) {
+	defer explainLimits(t)
+	withEachFirewall(t, func(t *testing.T, firewall simnet.Firewall) {
+		c := simcluster.New(t, 3, fastLinks)
+		term := reportOf(t, c, 1).Term
+		c.Delays.Store(&simcluster.Delays{Link: 80 * ms, Fsync: maxFsync * 9 / 10})
+		block(c, firewall, toLeader(2, 3))
+		var writers sync.WaitGroup
+		for k := range 100 {
+			write := simcluster.Request{Method: "PUT", Path: fmt.Sprintf("/v1/kv/%d?ttl=1", k)}
+			writers.Go(func() { _, _ = c.Send(c.Leader, write) }) // The later writes find no leader.
+			time.Sleep(200 * ms)
+		}
+		writers.Wait()
+		after := reportOf(t, c, 2)
+		assert.Contains(t, []string{"node2", "node3"}, after.Leader)
+		assert.Equal(t, term+1, after.Term)
+	})
 }
 
 // The leader cannot ask node3, but node2 can.

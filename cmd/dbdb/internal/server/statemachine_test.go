@@ -12,7 +12,7 @@ import (
 
 func TestSkippedCommandIsLogged(t *testing.T) {
 	var log strings.Builder
-	m := stateMachine{kvstore.New(), slog.New(slog.NewTextHandler(&log, nil))}
+	m := stateMachine{Store: kvstore.New(), log: slog.New(slog.NewTextHandler(&log, nil))}
 	m.Apply(1, kvstore.OpenSession())
 	assert.Empty(t, log.String())
 

@@ -126,6 +126,9 @@ func (mon *Monitor) observed(name string) observation {
 	return o
 }
 
+// IsResponding reports whether the latest poll of a peer succeeded.
+func (mon *Monitor) IsResponding(peer raft.NodeID) bool { return mon.observed(peer.Name()).responding }
+
 // observe polls a peer once, and records the observation.
 func (mon *Monitor) observe(ctx context.Context, peer raft.Member) {
 	ctx, cancel := context.WithTimeout(ctx, PollTimeout)

@@ -25,7 +25,7 @@ const (
 // Report asks only the peers whose latest poll succeeded. So a peer that hangs delays it by at most
 // PollTimeout, and only until a poll of that peer has failed.
 func (mon *Monitor) Report() api.ClusterReply {
-	wasResponding := func(m raft.Member) bool { return mon.observed(m.Name()).responding }
+	wasResponding := func(m raft.Member) bool { return mon.IsResponding(m.ID) }
 	fetched := mon.FetchAll(context.Background(), mon.Backend.Info(), wasResponding)
 	info := mon.Backend.Info()
 	status := mon.Status(info)
