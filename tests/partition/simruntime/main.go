@@ -5,6 +5,9 @@
 // that draws them from the seed, and that lets the suite interrupt goroutines where they synchronize. The overlay
 // consists of edited copies of Go's files, which never change themselves.
 //
+// A choice must repeat between runs, but still vary between nodes. A constant would hide a state machine that is not
+// deterministic. tests/partition/determinism_test.go checks both properties.
+//
 //	go run ./tests/partition/simruntime bin/partition.test
 //
 // It then runs one seed twice. If the histories differ, or this version of Go is not supported, it says so and

@@ -36,14 +36,16 @@ var commonEdits = []edit{
 	{"runtime/time.go", "c.timer = &t.timer", "c.timer = &t.timer; t.simNumber = simChannelTimers.Add(1)"},
 	{"runtime/select.go", "sortkey() uintptr {", "sortkey() uintptr { if c.timer != nil { return c.timer.simNumber };"},
 
-	// The order of a map depends only on its keys and their history.
-	{"runtime/rand.go", "func rand() uint64 {", "func rand() uint64 { if simulating() { return simSeed };"},
+	// The order of a map or a sync.Map comes from the seed too, and differs between nodes.
+	{"runtime/rand.go", "func rand() uint64 {", "func rand() uint64 { if simulating() { return simRand() };"},
+	{"runtime/runtime2.go", "bubble  *synctestBubble", "bubble  *synctestBubble; simID uint64"},
+	{"runtime/proc.go", "newg.bubble = callergp.bubble", "newg.bubble = callergp.bubble; newg.simID = simMoment()"},
 	{"internal/runtime/maps/*.go", "typ.Hasher(", "simHasher(typ)("},
 	{"runtime/mheap.go", "case _KindSpecialBubble:", "case _KindSpecialBubble, simKindSpecialHash:"},
 
 	// Package variables are initialized before a run has its seed, so their hashes must not be random either.
 	{"runtime/rand.go", "func maps_rand() uint64 {", "func maps_rand() uint64 { if !simulating() { return 1 };"},
-	{"hash/maphash/maphash.go", "func MakeSeed() Seed {", "func MakeSeed() Seed { return Seed{s: 1};"},
+	{"hash/maphash/maphash*.go", "runtime_rand runtime.rand", "runtime_rand runtime.simHashSeed"},
 
 	// Real time does not influence the scheduler: it neither preempts a goroutine, nor favors the global queue
 	// after a number of switches, nor hands a mutex to a waiter that has starved.
