@@ -152,12 +152,18 @@ const (
 	endedEarly   = "ended early" // because another guarantee failed
 )
 
+// gravestKind returns the gravest kind in which the run, or any seed of its campaign, has violated a guarantee.
+func (r Result) gravestKind(guarantee string) (kind verdict.Kind, isViolated bool) {
+	kind, isViolated = r.Violated[guarantee]
+	if v := r.Violation(guarantee); v != nil && !isViolated {
+		return v.Kind, true
+	}
+	return kind, isViolated
+}
+
 // Verdict says whether the run upheld a guarantee.
 func (r Result) Verdict(g Guarantee) string {
-	kind, isViolated := r.Violated[g.Name]
-	if v := r.Violation(g.Name); v != nil && !isViolated {
-		kind, isViolated = v.Kind, true
-	}
+	kind, isViolated := r.gravestKind(g.Name)
 	switch {
 	case isViolated:
 		return fmt.Sprintf("%s (%v)", Fail, kind)
@@ -176,6 +182,24 @@ func (r Result) Failed() bool {
 	return len(r.MissedLimits()) > 0 || slices.ContainsFunc(Guarantees(), func(g Guarantee) bool {
 		return r.Verdict(g) != pass && r.Verdict(g) != notChecked
 	})
+}
+
+// Hint names a likely cause that the evidence cannot show, or returns "". It considers the whole campaign, because
+// shrinking keeps only the first violation of a run, which may be a mere consequence.
+func (r Result) Hint() string {
+	isWrong := func(guarantee string) bool {
+		kind, isViolated := r.gravestKind(guarantee)
+		return isViolated && kind == verdict.WrongResult
+	}
+	const question = "Does it range over a map, read a clock or draw a random number?"
+	switch {
+	case isWrong(Replicas):
+		return "Hint: the replicas disagree. Unless a log or a snapshot is wrong, the state machine is not deterministic.\n" + question
+	case isWrong(ExactlyOnce):
+		return "Hint: a retry may have been applied twice. Unless you have changed how retries work, the nodes may disagree\n" +
+			"because the state machine, or the code that builds its commands, is not deterministic.\n" + question
+	}
+	return ""
 }
 
 // Title heads the result's column of verdicts.

@@ -52,3 +52,13 @@ func TestSlowRunFailsButJudgesTheOtherGuarantees(t *testing.T) {
 	assert.Equal(t, "FAIL (slower)", r.Verdict(Guarantee{Name: Latency}))
 	assert.Equal(t, pass, r.Verdict(Guarantee{Name: Locks}))
 }
+
+func TestOnlyNodesThatMayDisagreeGetAHint(t *testing.T) {
+	hintAfter := func(guarantee string, kind verdict.Kind) string {
+		return Result{Violations: []Violation{{Guarantee: guarantee, Kind: kind}}}.Hint()
+	}
+	assert.Regexp(t, "(?s)replicas disagree.*not deterministic.*range over a map", hintAfter(Replicas, verdict.WrongResult))
+	assert.Regexp(t, "(?s)applied twice.*not deterministic.*range over a map", hintAfter(ExactlyOnce, verdict.WrongResult))
+	assert.Empty(t, hintAfter(Replicas, verdict.NoProgress))
+	assert.Empty(t, hintAfter(Locks, verdict.WrongResult))
+}

@@ -134,3 +134,21 @@ func TestSummaryHasTheEvidenceOfTheGravestStage(t *testing.T) {
 	assert.Contains(t, summaryOf(slow, wrong), "locks is violated")
 	assert.NotContains(t, summaryOf(slow, wrong), "the core's evidence")
 }
+
+// bothForms returns the terminal's summary and the HTML page.
+func bothForms(t *testing.T, results ...history.Result) []string {
+	var summary, page strings.Builder
+	Report{Results: results}.PrintSummary(&summary)
+	require.NoError(t, reportTemplate.Execute(&page, Report{Results: results}))
+	return []string{summary.String(), page.String()}
+}
+
+func TestHintOutlivesTheViolationThatShrinkingHasLeftOut(t *testing.T) {
+	shrunk := history.Result{
+		Violations: []history.Violation{{Guarantee: history.Watches, Kind: verdict.WrongResult}},
+		Violated:   map[string]verdict.Kind{history.ExactlyOnce: verdict.WrongResult},
+	}
+	for _, text := range bothForms(t, shrunk) {
+		assert.Regexp(t, "(?s)watches is violated.*range over a map.*Rerun", text)
+	}
+}

@@ -82,5 +82,8 @@ func printFailure(out io.Writer, r history.Result) {
 			fmt.Fprintf(out, "The run then ended with: %s\n%s", later.Summary, ShortStack(later.Stacks))
 		}
 	}
+	if hint := r.Hint(); hint != "" {
+		fmt.Fprintln(out, hint)
+	}
 	fmt.Fprintf(out, "Rerun: %s\n", r.Rerun)
 }
