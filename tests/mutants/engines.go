@@ -89,7 +89,7 @@ func killedBy(m mutant.Mutant, engines []engine) (name, output string, err error
 			continue
 		}
 		test := goTest
-		if e.name == "partition" && m.NeedsInterrupts {
+		if e.name == "partition" && m.NeedsSeededRuntime {
 			test = seededTest
 		}
 		out, failed, err := test(overlay, args...)
@@ -123,7 +123,7 @@ func goTest(overlay string, args ...string) (output string, failed bool, err err
 }
 
 // seededTest is like goTest for the partition suite, whose package is args[0]. It builds the suite with the seeded
-// runtime, which can interrupt goroutines.
+// runtime, as make partition does.
 func seededTest(overlay string, args ...string) (output string, failed bool, err error) {
 	binary := filepath.Join(overlay, "partition.test")
 	out, err := exec.Command("go", "run", args[0]+"/simruntime", binary, overlay+"/overlay.json").CombinedOutput()

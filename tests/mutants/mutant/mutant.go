@@ -13,8 +13,10 @@
 //	Replace: n > r.commitIndex
 //
 // An empty line precedes each edit, and a value continues on indented lines. Script, Guarantee and Func
-// are optional. A race between goroutines has the line "Needs: interrupts" below its Guarantee. An empty
-// Replace deletes the code. Edits are applied in order.
+// are optional. An empty Replace deletes the code. Edits are applied in order.
+//
+// A line below Guarantee makes the partition suite run with its seeded runtime. That line is "Needs: interrupts" for
+// a race between goroutines, and "Needs: seeded maps" for a bug that the runtime's order of maps must not hide.
 //
 // Find is compared with the file token by token, so comments and white space never matter. It must match
 // exactly once in the function that Func names, or in the whole file if there is no Func. In a YAML
@@ -48,9 +50,9 @@ type Mutant struct {
 	Script string
 	// Guarantee names the checker of tests/partition that must kill the mutant, if there is one.
 	Guarantee string
-	// NeedsInterrupts is set if the checker fails only when a goroutine is interrupted.
-	NeedsInterrupts bool
-	Edits           []Edit
+	// NeedsSeededRuntime is set if the file has a line "Needs:".
+	NeedsSeededRuntime bool
+	Edits              []Edit
 }
 
 // Catalog is the folder of the mutants, relative to the root of the module.
@@ -88,7 +90,7 @@ const value = `(.*(?:\n[ \t].*)*)`
 var (
 	emptyLines   = regexp.MustCompile(`\n\s*\n`)
 	headerFormat = regexp.MustCompile(`^Rule: ` + value + `\nHow: ` + value + `\nSeen: ` + value +
-		`(?:\nScript: (\S+))?(?:\nGuarantee: (\S+)(\nNeeds: interrupts)?)?$`)
+		`(?:\nScript: (\S+))?(?:\nGuarantee: (\S+)(\nNeeds: (?:interrupts|seeded maps))?)?$`)
 	editFormat = regexp.MustCompile(`^File: (\S+)\n(?:Func: (\S+)\n)?Find:` + value + `\nReplace:` + value + `$`)
 )
 
@@ -100,14 +102,14 @@ func Parse(name, text string) (Mutant, error) {
 		return Mutant{}, fmt.Errorf("%s%s must begin with Rule, How and Seen, an empty line and an edit", name, extension)
 	}
 	m := Mutant{
-		Name:            name,
-		Header:          paragraphs[0],
-		Rule:            oneLine(header[1]),
-		How:             oneLine(header[2]),
-		Seen:            oneLine(header[3]),
-		Script:          header[4],
-		Guarantee:       header[5],
-		NeedsInterrupts: header[6] != "",
+		Name:               name,
+		Header:             paragraphs[0],
+		Rule:               oneLine(header[1]),
+		How:                oneLine(header[2]),
+		Seen:               oneLine(header[3]),
+		Script:             header[4],
+		Guarantee:          header[5],
+		NeedsSeededRuntime: header[6] != "",
 	}
 	for k, paragraph := range paragraphs[1:] {
 		fields := editFormat.FindStringSubmatch(paragraph)
