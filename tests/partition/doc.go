@@ -1,4 +1,4 @@
-// Package partition tests dbdb's guarantees on real nodes under combined faults, in the style of Jepsen. Run it with
+// Package partition tests dbdb's guarantees on whole nodes under combined faults, in the style of Jepsen. Run it with
 // make partition. tests/README.md explains how to read a failure, and follows one guarantee as a worked example.
 //
 // A run starts a cluster. Workloads then use the cluster and check its guarantees, while a nemesis injects faults. A

@@ -68,11 +68,13 @@ func table(tallies []Tally) string {
 	return text.String()
 }
 
-// coverage says how much the absence of a wrong result is worth.
+// coverage says how much the absence of a wrong result is worth. It gives no total of the complete runs, because a
+// transcript and a seed of whole nodes prove very different amounts.
 // A run without progress is cut short. Its results until then are still checked, unless a deadlock or a hang has ended
 // its process.
 func coverage(tallies []Tally) string {
-	var complete, stalled int
+	var stalled int
+	var hasCompleteRun bool
 	var stops string
 	for _, t := range tallies {
 		switch {
@@ -84,19 +86,20 @@ func coverage(tallies []Tally) string {
 			stops += fmt.Sprintf("The %s were stopped, because most of them made no progress.\n", t.Unit)
 		}
 		stalled += len(t.Of(NoProgress))
-		complete += t.Runs - len(t.Of(NoProgress))
+		hasCompleteRun = hasCompleteRun || t.Runs > len(t.Of(NoProgress))
 	}
-	if complete == 0 {
+	if !hasCompleteRun {
 		return "No run reached its end, so little is known about safety.\n" + stops
 	}
-	text := fmt.Sprintf("There was no wrong result in %s.", count(complete, "complete run"))
+	text := "There was no wrong result in the complete runs of this table."
 	if stalled > 0 {
-		text += fmt.Sprintf(" That leaves out %s without progress, which can prove little.", count(stalled, "run"))
+		text += fmt.Sprintf(" That leaves out %s without progress, which can prove little.", Count(stalled, "run"))
 	}
 	return text + "\n" + stops
 }
 
-func count(number int, noun string) string {
+// Count returns a number with its noun, such as "1 run" or "2 runs".
+func Count(number int, noun string) string {
 	if number == 1 {
 		return "1 " + noun
 	}

@@ -40,9 +40,13 @@ func TestStageEndsIfMostRunsMakeNoProgress(t *testing.T) {
 }
 
 func TestRunsWithoutProgressAreCountedApart(t *testing.T) {
-	assert.Regexp(t, "no wrong result in 8 complete runs.* 2 runs without progress", Text(tallyOf(7, Slower, NoProgress, NoProgress)))
+	assert.Regexp(t, "(?s)seeds +7 +0 +2 +1 +0.*no wrong result in the complete runs.* 2 runs without progress", Text(tallyOf(7, Slower, NoProgress, NoProgress)))
 	assert.NotContains(t, Text(tallyOf(0, NoProgress)), "no wrong result")
 	assert.NotContains(t, Text(tallyOf(7), tallyOf(7, WrongResult)), "no wrong result")
+}
+
+func TestRunsOfDifferentStagesAreNotAddedUp(t *testing.T) {
+	assert.NotContains(t, Text(tallyOf(1000), tallyOf(34)), "1034")
 }
 
 func TestMilderFindingsKeepTheirCommands(t *testing.T) {

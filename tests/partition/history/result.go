@@ -41,9 +41,16 @@ type Result struct {
 	Campaign verdict.Tally
 	// Violated has the gravest kind in which any seed of the campaign has violated a guarantee.
 	Violated map[string]verdict.Kind
+	// FaultKinds counts the kinds of fault that a run on processes has injected, among all that its backend offers.
+	FaultKinds Share
 	// Partial is set if the command line selected a few seeds or faults, which need not exercise every guarantee.
 	Partial bool
 }
+
+// Share says how much of something a run has covered.
+type Share struct{ Covered, Total int }
+
+func (s Share) String() string { return fmt.Sprintf("%d of %d", s.Covered, s.Total) }
 
 // Setup is what the report needs of a run's world.
 type Setup struct {
@@ -130,7 +137,7 @@ func (r Result) Tally() verdict.Tally {
 	if tally.Runs == 0 {
 		tally.Add(r.Finding())
 	}
-	tally.Unit = "virtual seeds"
+	tally.Unit = "seeds of whole nodes"
 	if r.Backend == ProcessesBackend {
 		tally.Unit = "runs on processes"
 	}
@@ -202,8 +209,22 @@ func (r Result) Hint() string {
 	return ""
 }
 
-// Title heads the result's column of verdicts.
+// Exercised counts the guarantees whose checkers have judged an operation.
+func (r Result) Exercised() Share {
+	share := Share{Total: len(Guarantees())}
+	for _, g := range Guarantees() {
+		if r.Checked[g.Name] > 0 {
+			share.Covered++
+		}
+	}
+	return share
+}
+
+// Title heads the result's column of verdicts, and says what a pass in that column is worth.
 func (r Result) Title() string {
+	if r.Backend == ProcessesBackend {
+		return fmt.Sprintf("%s, %v fault kinds", r.Backend, r.FaultKinds)
+	}
 	if r.Campaign.Runs > 1 {
 		return fmt.Sprintf("%s, %d seeds", r.Backend, r.Campaign.Runs)
 	}

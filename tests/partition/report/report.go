@@ -35,7 +35,7 @@ func (r Report) Headline() string { return verdict.Headline(r.tallies()...) }
 
 // Verdict says what all stages have checked and found.
 func (r Report) Verdict() string {
-	text := verdict.Text(r.tallies()...)
+	text := verdict.Text(r.tallies()...) + r.Scope()
 	gravest := verdict.Gravest(r.tallies()...)
 	switch {
 	case gravest != nil:
@@ -44,6 +44,22 @@ func (r Report) Verdict() string {
 		text += "The run fails all the same, because it has not exercised all that it should: see above.\n"
 	}
 	return text
+}
+
+// Scope says how much each backend has run, in a line each. A short run passes with few seeds and faults.
+func (r Report) Scope() string {
+	virtual := "In virtual time, no seed of whole nodes ran.\n"
+	processes := "On real processes, nothing ran.\n"
+	for _, result := range r.Results {
+		if result.Backend == history.ProcessesBackend {
+			processes = fmt.Sprintf("On real processes, 1 run injected %v fault kinds and exercised %v guarantees.\n",
+				result.FaultKinds, result.Exercised())
+		} else {
+			virtual = fmt.Sprintf("In virtual time, %s of whole nodes exercised %v guarantees.\n",
+				verdict.Count(result.Tally().Runs, "seed"), result.Exercised())
+		}
+	}
+	return virtual + processes
 }
 
 // assumedElectionTicks is the election timeout from which DESIGN.md derives the time limits.

@@ -152,3 +152,31 @@ func TestHintOutlivesTheViolationThatShrinkingHasLeftOut(t *testing.T) {
 		assert.Regexp(t, "(?s)watches is violated.*range over a map.*Rerun", text)
 	}
 }
+
+func TestScopeCountsSeedsOfWholeNodes(t *testing.T) {
+	campaign := history.Result{Campaign: verdict.Tally{Runs: 7}, Checked: map[string]int{history.Locks: 50, history.Quota: 1}}
+	want := fmt.Sprintf("7 seeds of whole nodes exercised 2 of %d guarantees", len(history.Guarantees()))
+	for _, text := range bothForms(t, campaign) {
+		assert.Contains(t, text, want)
+	}
+}
+
+func TestShortRunOnProcessesSaysHowLittleItCovered(t *testing.T) {
+	short := history.Result{
+		Backend:    history.ProcessesBackend,
+		Partial:    true,
+		FaultKinds: history.Share{Covered: 1, Total: 9},
+		Checked:    map[string]int{history.Locks: 50, history.TTLs: 0},
+	}
+	want := fmt.Sprintf("injected 1 of 9 fault kinds and exercised 1 of %d guarantees", len(history.Guarantees()))
+	for _, text := range bothForms(t, short) {
+		assert.Contains(t, text, want)
+		assert.Contains(t, text, "processes, 1 of 9 fault kinds", "the title of its column")
+	}
+}
+
+func TestScopeNamesABackendThatDidNotRun(t *testing.T) {
+	scopeOf := func(backend string) string { return Report{Results: []history.Result{{Backend: backend}}}.Scope() }
+	assert.Contains(t, scopeOf(history.VirtualBackend), "On real processes, nothing ran.")
+	assert.Contains(t, scopeOf(history.ProcessesBackend), "no seed of whole nodes ran.")
+}
