@@ -39,6 +39,14 @@ func TestCampaignThatGoesOnAnnouncesItsFirstFailure(t *testing.T) {
 	assert.Equal(t, 1, strings.Count(progress.String(), "the command"))
 }
 
+func TestSeedCountsOnceIfShrinkingFindsAWrongResult(t *testing.T) {
+	c := longCampaign(options{})
+	c.add(trial{Result: history.Result{Seed: 7, Violations: []history.Violation{{Kind: verdict.Slower}}}})
+	wrong := trial{Result: history.Result{Seed: 7, Violations: []history.Violation{{Kind: verdict.WrongResult}}}}
+	c.recount(wrong)
+	assert.Equal(t, verdict.Tally{Runs: 1, Findings: []verdict.Finding{*wrong.Finding()}}, c.tally)
+}
+
 func TestDeadlockIsNoWrongResult(t *testing.T) {
 	assert.Equal(t, verdict.NoProgress, describeCrash("fatal error: deadlock: a goroutine has waited 5 s for a mutex\n", nil).Kind)
 }
