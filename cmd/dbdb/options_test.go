@@ -33,6 +33,8 @@ func TestBadValueIsReportedWithTheFlag(t *testing.T) {
 		{"--bootstrap", "it must be true or false", []string{"maybe"}},
 		{"--data-dir", "it is empty", []string{""}},
 		{"--join-timeout", "it must be a positive duration, such as 60s", []string{"60", "-1s"}},
+		{"--snapshot-after", "it must be a size from 4KiB to 16MiB, such as 64KiB", []string{"4095B", "4kB", "16777217B", "4096", "-4KiB", "off", ""}},
+		{"--election-timeout", "it must be a duration from 200ms to 1h, such as 5s", []string{"199ms", "1h1ms", "0", "-1s", "500", ""}},
 		{"--log-format", "use text or json", []string{"xml"}},
 		{"--log-level", "use debug, info, warn or error", []string{"loud"}},
 		{"--bind", `"a:1" is not a valid hostname`, []string{"a:1"}},
@@ -169,6 +171,33 @@ func TestFlagsComeFromEnvironmentButCommandLineWins(t *testing.T) {
 		},
 		logFormat: "json", logLevel: 4, unknownEnv: []string{"DBDB_TYPO"},
 	}, o)
+}
+
+func TestSnapshotSizeAndElectionTimeoutAcceptTheirBounds(t *testing.T) {
+	for _, tc := range []struct {
+		size, timeout string
+		wantBytes     int
+		wantTimeout   time.Duration
+	}{
+		{"4KiB", "200ms", 4 << 10, 200 * time.Millisecond},
+		{"16MiB", "1h", 16 << 20, time.Hour},
+		{"", "", 0, 0}, // An empty variable keeps the default.
+	} {
+		env := cli.Environment{"DBDB_SNAPSHOT_AFTER": tc.size, "DBDB_ELECTION_TIMEOUT": tc.timeout}
+		o, err := parseOptions(strings.Fields("--node-id n --raft-port 1 --http-port 2"), env)
+		require.NoError(t, err)
+		assert.Equal(t, tc.wantBytes, o.SnapshotBytes)
+		assert.Equal(t, tc.wantTimeout, o.ElectionTimeout)
+	}
+}
+
+func TestValueOutOfRangeWritesNothing(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, variable := range []string{"DBDB_SNAPSHOT_AFTER=1KiB", "DBDB_ELECTION_TIMEOUT=2h"} {
+		code, _, _ := runOnce(t, []string{variable}, strings.Fields("--node-id n --raft-port 1 --http-port 2 --bootstrap")...)
+		assert.Equal(t, 2, code)
+	}
+	requireEmptyDirectory(t)
 }
 
 func TestBadVariableIsNamed(t *testing.T) {
