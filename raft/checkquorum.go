@@ -24,7 +24,7 @@ func (r *Raft) hearsLeader(candidate NodeID) bool {
 // timeout would be too short for a round trip on a slow link.
 const quorumTimeouts = 5
 
-// hasLostQuorum reports whether the leader must step down because no majority replies to it.
+// hasLostQuorum reports whether no majority replies to the leader, which must then step down.
 func (r *Raft) hasLostQuorum() bool {
 	hasReplied := func(voter NodeID) bool {
 		return voter == r.cfg.ID || r.repliedWithin(quorumTimeouts, r.leader.peers[voter])

@@ -23,6 +23,7 @@
 //   - prevote.go, checkquorum.go, stall.go: when a leader stays or steps down (thesis §9.6, §6.2).
 //   - slowelection.go: elections that outlast the election timeout.
 //   - leaderdown.go: an early election when the leader's process has ended.
+//   - patience.go: a late election when the leader may only be paused.
 //   - transfer.go: leadership transfer (thesis §3.10).
 //   - lostentries.go: detecting a start from an old copy of the data.
 //   - version.go, compat.go: rolling upgrades, and released names.

@@ -15,7 +15,7 @@ type StatusReply struct {
 	Cluster      string     `json:"cluster"` // the cluster's ID, or "" if this node has no cluster
 	State        string     `json:"state"`   // the name of a raft.State, or "none" without a cluster
 	Term         raft.Term  `json:"term"`
-	Leader       string     `json:"leader"` // the leader's name, or "" if this node knows no leader
+	Leader       string     `json:"leader"` // the leader's name, or "" if this node hears no leader, or leads without a quorum
 	CommitIndex  raft.Index `json:"commitIndex"`
 	AppliedIndex raft.Index `json:"appliedIndex"`
 	LastIndex    raft.Index `json:"lastIndex"`

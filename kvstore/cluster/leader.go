@@ -43,6 +43,10 @@ func leaderOf(info Info) (leader raft.Member, isLocal bool, err error) {
 	if info.Cluster == "" {
 		return raft.Member{}, false, errNotMember
 	}
+	if info.Leads() && !monitor.HasLeader(info) {
+		// This leader is waiting for a quorum. Its log would only collect writes with an unknown outcome.
+		return raft.Member{}, false, raft.ErrNotLeader
+	}
 	if info.Leads() {
 		// The leader is not looked up in the configuration, because a leader that is removing itself is no
 		// longer listed there.

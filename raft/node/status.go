@@ -15,7 +15,7 @@ import (
 type Status struct {
 	raft.Status
 	// LeaderContact is the time since this server last heard from a leader, stepped down or
-	// started. It is 0 on the leader.
+	// started. It is 0 on a leader that has a quorum.
 	LeaderContact time.Duration
 	// LeaderChanges counts how often this server has learned of a new leader since it started,
 	// including the elections that it won.

@@ -3,6 +3,7 @@ package monitor
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"dbdb/raft"
@@ -30,19 +31,27 @@ func (mon *Monitor) CheckIfBlocked(ctx context.Context, info Info) {
 	}
 	mon.blockedTerm.Store(0)
 	leader, isKnown := info.Configuration.Member(info.Leader)
-	if !isKnown || !hearsLeader(info) || !mon.observed(leader.Name()).undelivered {
+	if !isKnown || !HasLeader(info) || !mon.observed(leader.Name()).undelivered {
 		return
 	}
+	var probe sync.WaitGroup
+	defer probe.Wait()
 	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
 	defer cancel()
-	if mon.Backend.Greet(ctx, leader.ID, leader.RaftAddr) == nil {
-		return
-	}
+	probe.Go(func() {
+		if mon.Backend.Greet(ctx, leader.ID, leader.RaftAddr) == nil {
+			cancel()
+		}
+	})
 	// A leader that is paused or dead fails the probe too, but its heartbeats end. A refusal can come
-	// before that shows, so the whole timeout must pass.
-	<-ctx.Done()
-	now := mon.Backend.Info()
-	if now.SameLeader == info.SameLeader && hearsLeader(now) {
+	// before that shows, so the heartbeats must last for the whole timeout.
+	for ctx.Err() == nil {
+		time.Sleep(leaderSilence / 4)
+		if !HasLeader(mon.Backend.Info()) {
+			return
+		}
+	}
+	if ctx.Err() == context.DeadlineExceeded {
 		mon.blockedTerm.Store(uint64(info.Term))
 	}
 }

@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"fmt"
+	"time"
 
 	"dbdb/kvstore/api"
 	"dbdb/raft"
@@ -36,6 +37,15 @@ type Info struct {
 
 // Leads reports whether the node believes that it is the leader.
 func (i Info) Leads() bool { return i.State == raft.Leader }
+
+// leaderSilence is how long a follower counts on a leader that it does not hear. It must span several
+// heartbeats, but need not follow the election timeout: a follower whose timer expires sooner forgets
+// its leader anyway.
+const leaderSilence = 400 * time.Millisecond
+
+// HasLeader reports whether the node has recently heard from its leader, or leads with a quorum. With a
+// long --election-timeout, Raft keeps a leader for much longer than that.
+func HasLeader(i Info) bool { return i.Leader != "" && i.LeaderContact <= leaderSilence }
 
 // Removed reports whether the node was removed from its cluster. A leader that removes itself does
 // not count as removed until it steps down, because it must still commit the removal.

@@ -126,7 +126,7 @@ const cutOffAfter = 2 * time.Second
 // newestLeader returns the leader with the highest term, among the leader that this node has recently
 // heard from and the nodes that claim to lead. The name is "" if there is no such leader.
 func newestLeader(info Info, nodes []api.NodeReport) (name string, term raft.Term) {
-	if hearsLeader(info) {
+	if HasLeader(info) {
 		name, term = info.Leader.Name(), info.Term
 	}
 	if info.LeaderContact > cutOffAfter && !Removed(info) {

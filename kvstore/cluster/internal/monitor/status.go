@@ -18,7 +18,6 @@ func (mon *Monitor) Status(info Info) api.StatusReply {
 		Cluster:         info.Cluster,
 		State:           "none",
 		Term:            info.Term,
-		Leader:          info.Leader.Name(),
 		CommitIndex:     info.CommitIndex,
 		AppliedIndex:    info.LastApplied,
 		LastIndex:       info.LastIndex,
@@ -38,6 +37,9 @@ func (mon *Monitor) Status(info Info) api.StatusReply {
 		Forming:         info.Forming,
 		Storage:         new(mon.storage(info)),
 		Certificate:     mon.certificate.Load(),
+	}
+	if HasLeader(info) {
+		status.Leader = info.Leader.Name()
 	}
 	if info.Cluster != "" {
 		status.State = info.State.String()

@@ -1,0 +1,33 @@
+package raft
+
+// This file lets a leadership outlast a long silence, such as a pause in a debugger. The paper does
+// not cover this, and a first reading can skip it.
+//
+// Config.PatienceTicks lengthens two waits: a follower's for its leader, and a leader's for a quorum.
+// Raising ElectionTicks would also delay every election without a leader, and every reaction to a
+// hung disk or a failed leadership transfer.
+
+// isPatient reports whether this follower still waits for its leader. Its election timer stands
+// still meanwhile, so it also ignores candidates (hearsLeader). Nobody waits for a leader that is
+// removing itself, because that leader is about to step down.
+func (r *Raft) isPatient() bool {
+	return r.ticksSinceLeader < r.cfg.PatienceTicks && r.Configuration().IsVoter(r.leaderID)
+}
+
+// endPatience stops waiting for a leader that asks for a pre-vote, because it has stepped down or
+// restarted. It may be unable to win, as with a hung disk or a short log.
+func (r *Raft) endPatience(a RequestVoteArgs) {
+	if r.isPatient() && a.CandidateID == r.leaderID && a.Term > r.currentTerm {
+		r.leaderID = nobody
+	}
+}
+
+// tickQuorumWait measures for how long this leader has stayed without a quorum. That time counts as
+// time without a leader, because the server cannot serve.
+func (r *Raft) tickQuorumWait() {
+	if r.hasLostQuorum() {
+		r.ticksSinceLeader = addTick(r.ticksSinceLeader)
+	} else {
+		r.ticksSinceLeader = 0
+	}
+}
