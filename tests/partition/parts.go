@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"dbdb/tests/partition/cluster"
 	"dbdb/tests/partition/history"
@@ -49,6 +50,7 @@ func (o options) onlySites() (parts []string) {
 func isPart(name string) bool {
 	found := regexp.MustCompile(fmt.Sprintf(`^(none|fault:[0-%d]|step:[\d.]+|site:\d+|line:\S+\.go:\d+)$`, nemesis.FaultsPerSeed)).MatchString(name)
 	fullWorld := cluster.World{Nodes: 5, TLS: true, Balanced: true, Impatient: true, SmallWindow: true, Interrupts: true, Quota: 1}
+	fullWorld.ElectionTimeouts = []time.Duration{time.Second}
 	reduceWorld(fullWorld, func(part string) bool {
 		found = found || part == name
 		return true
@@ -71,6 +73,9 @@ func reduceWorld(w cluster.World, keep func(part string) bool) cluster.World {
 	w.Interrupts = w.Interrupts && keep(interruptsPart)
 	if w.Quota != 0 && !keep("world:quota") {
 		w.Quota = 0
+	}
+	if w.ElectionTimeouts != nil && !keep("world:timeouts") {
+		w.ElectionTimeouts = nil
 	}
 	if w.Nodes > 3 && !keep("world:nodes") {
 		w.Nodes = 3

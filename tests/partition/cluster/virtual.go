@@ -82,6 +82,7 @@ func NewVirtual(seed uint64, w World, dir string, out Output) *Virtual {
 	for node := range w.Nodes {
 		n := v.newNode(history.NodeName(node), node+1)
 		n.Config.Peers = peers
+		n.Config.ElectionTimeout = w.ElectionTimeout(node)
 		if out.RecordStep != nil {
 			n.observer = &timeline.Observer{Node: node + 1, Record: out.RecordStep}
 		}

@@ -32,7 +32,8 @@ type World struct {
 	SnapshotBytes     int
 	IdempotencyWindow uint32
 	ClusterVersion    uint64
-	StormAtStart      bool // faults begin while the cluster is being created
+	ElectionTimeouts  []time.Duration // the nodes take them in turn
+	StormAtStart      bool            // faults begin while the cluster is being created
 
 	// The clients.
 	Pace           int      // multiplies their think times
@@ -101,6 +102,9 @@ func DrawWorld(seed uint64) World {
 		w.TLS = false // Thousands of handshakes are slow to simulate.
 		w.makeRoom()
 	}
+	if oneIn(8) {
+		w.drawElectionTimeouts(r)
+	}
 	return w
 }
 
@@ -153,6 +157,7 @@ func (w World) String() string {
 	describe(w.SnapshotBytes != 0, fmt.Sprintf("a snapshot every %d KiB", w.SnapshotBytes>>10))
 	describe(w.IdempotencyWindow != 0, fmt.Sprintf("%d remembered writes", w.IdempotencyWindow))
 	describe(w.ClusterVersion != 0, fmt.Sprint("cluster version ", w.ClusterVersion))
+	describe(w.ElectionTimeouts != nil, fmt.Sprint("election timeouts of ", w.ElectionTimeouts))
 	describe(w.StormAtStart, "bootstrap under faults")
 	describe(w.OneEndpoint, "clients that discover nodes")
 	describe(w.Balanced, "a load balancer")
