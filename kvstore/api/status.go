@@ -41,8 +41,7 @@ type StatusReply struct {
 	Stopping bool `json:"stopping,omitempty"`
 	// CommitsStalled is set if entries have waited to be committed for longer than a write may take.
 	CommitsStalled bool `json:"commitsStalled,omitempty"`
-	// CannotConnectTo names the members to which this node cannot open a connection. If it
-	// names the leader, this node hears the leader but cannot forward requests.
+	// CannotConnectTo names the members to which this node cannot open a connection.
 	CannotConnectTo []string `json:"cannotConnectTo,omitempty"`
 	// SplitBrain is a warning that is set if nodes in this node's --peers belong to another cluster.
 	SplitBrain string `json:"splitBrain,omitempty"`

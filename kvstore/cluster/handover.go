@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"dbdb/raft"
@@ -31,9 +32,9 @@ func (s *Server) yieldIfUnreachable(ctx context.Context) {
 	}
 }
 
-// handOver transfers the leadership, and accepts no writes meanwhile. On slow disks, Raft abandons a
-// transfer before the successor has asked for votes. A new entry would then make the successor lose,
-// and this node, with the longest log, would probably win again.
+// handOver repeats a leadership transfer until it succeeds, and accepts no writes meanwhile. On slow
+// disks, Raft abandons a transfer before the successor has asked for votes. A new entry would then make
+// the successor lose, and this node, with the longest log, would probably win again.
 func (s *Server) handOver(ctx context.Context, successor raft.NodeID) {
 	s.handingOver.Store(true)
 	defer s.handingOver.Store(false)
@@ -41,7 +42,7 @@ func (s *Server) handOver(ctx context.Context, successor raft.NodeID) {
 	defer cancel()
 	for s.backend.Info().Leads() && s.monitor.IsResponding(successor) {
 		err := s.backend.Node().TransferLeadership(ctx, successor)
-		if err == nil || !Pause(ctx, retryPause) {
+		if err == nil || errors.Is(err, raft.ErrUnknownMember) || !Pause(ctx, retryPause) {
 			return
 		}
 	}

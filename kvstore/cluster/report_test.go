@@ -3,7 +3,7 @@ package cluster_test
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -139,7 +139,7 @@ func TestFollowerIsBlockedOnlyWhileHeartbeatsArrive(t *testing.T) {
 				})
 				defer pause.Stop()
 				time.Sleep(15 * time.Second)
-				assert.Equal(t, tc.isBlocked, slices.Contains(clusterSeenBy(t, s).CannotConnectTo, "node1"))
+				assert.Equal(t, tc.isBlocked, strings.Contains(send(s, "GET", "/readyz", "").Body.String(), "[-]forwarding failed"))
 			})
 		})
 	}

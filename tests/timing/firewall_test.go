@@ -163,6 +163,22 @@ func TestLeaderStaysIfNoOtherNodeCouldServeAMajority(t *testing.T) {
 	}
 }
 
+// node3 returns without a leader, but the leader reaches it as soon as its backoff has ended.
+func TestLeaderStaysIfANodeReturnsWhileAnotherCannotConnect(t *testing.T) {
+	withEachFirewall(t, func(t *testing.T, firewall simnet.Firewall) {
+		c := simcluster.New(t, 3, fastLinks)
+		requireSameLeader(t, c, func() {
+			for range 5 {
+				block(c, firewall, toLeader(2))
+				time.Sleep(maxHandover + 200*ms)
+				block(c, firewall, append(toLeader(2), connection{From: 1, To: 3}))
+				time.Sleep(1500 * ms)
+			}
+			block(c, firewall, toLeader(2))
+		})
+	})
+}
+
 // The followers then dial again, which takes longer than a poll may.
 func TestLeaderStaysIfItsSlowConnectionsBreak(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -213,6 +229,6 @@ func TestNoNodeMayFailWhileTheFollowersCannotConnectToEachOther(t *testing.T) {
 		c := simcluster.New(t, 3, fastLinks)
 		block(c, firewall, []connection{{From: 2, To: 3}, {From: 3, To: 2}})
 		time.Sleep(maxHandover)
-		assert.Equal(t, "The cluster serves, but node3 cannot connect to node2.", reportOf(t, c, 1).Summary.Text)
+		assert.Equal(t, "The cluster serves, but node3 cannot connect to node2, and node2 cannot connect to node3.", reportOf(t, c, 1).Summary.Text)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"os"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -53,6 +54,34 @@ func TestNodeThatTheLeaderCannotReachIsNotReportedHealthy(t *testing.T) {
 		c.requireResponse(c.Nodes[2], "GET", "/v1/cluster", 200, "This node is cut off from the leader")
 		c.requireResponse(c.Nodes[2], "GET", "/v1/kv/x", 503, "the leader cannot reach this node")
 		c.requireResponse(c.Nodes[1], "GET", "/v1/cluster", 200, "No other node may fail")
+	})
+}
+
+// A firewall that spares open connections does no harm until a rolling upgrade restarts a node.
+func TestNoNodeMayFailAfterARestartedNodeCannotConnectToTheLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var hasFirewall atomic.Bool
+		c := newCluster(t, 3, func(cfg *server.Config) {
+			dial := cfg.Dial
+			cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+				if hasFirewall.Load() && strings.HasPrefix(addr, "127.77.0.1:") {
+					<-ctx.Done()
+					return nil, ctx.Err()
+				}
+				return dial(ctx, addr)
+			}
+		})
+		c.awaitResponse(c.Nodes[0], "GET", "/v1/cluster", 200, "One node may fail")
+		time.Sleep(2 * time.Second)
+		hasFirewall.Store(true)
+		c.Nodes[1].Stop()
+		c.Nodes[1].Start()
+		for range 100 {
+			_, report := c.call(c.Nodes[0], "GET", "/v1/cluster")
+			require.NotContains(t, report, "One node may fail")
+			time.Sleep(50 * time.Millisecond)
+		}
+		c.requireResponse(c.Nodes[0], "GET", "/v1/cluster", 200, "The cluster serves, but node2 cannot connect to node1.")
 	})
 }
 

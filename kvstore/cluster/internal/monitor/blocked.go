@@ -61,22 +61,18 @@ func (mon *Monitor) isBlocked(info Info) bool {
 	return mon.blockedTerm.Load() == uint64(info.Term) && mon.observed(info.Leader.Name()).undelivered
 }
 
-// cannotConnectTo returns the names of the members to which the latest poll found no connection. It
-// includes the leader only if this node is blocked.
-func (mon *Monitor) cannotConnectTo(info Info) []string {
-	var names []string
-	for _, m := range info.Configuration.Members {
-		isUnconfirmed := m.ID == info.Leader && !mon.isBlocked(info)
-		if mon.observed(m.Name()).undelivered && !isUnconfirmed {
-			names = append(names, m.Name())
-		}
-	}
-	return names
+// strandedAfter is how long a node must hear no leader before it supports a successor. A leader may
+// need a dial that times out, the longest backoff and a slow handshake to reach a node that has just returned.
+const strandedAfter = 5 * time.Second
+
+// needsLeader reports whether this node has no leader that it can use, and should not expect one.
+func (mon *Monitor) needsLeader(info Info) bool {
+	return mon.isBlocked(info) || info.LeaderContact > strandedAfter
 }
 
-// canTakeOver reports whether this node is a blocked voter that has the support of a majority. A
-// supporter has no leader that it can use, and connections between it and this node work in both
-// directions. Without the second condition, the leadership could circle among nodes that nobody can use.
+// canTakeOver reports whether this node is a blocked voter, and forms a majority with voters that need
+// a leader too. Their connections to this node must work in both directions. Otherwise the leadership
+// could circle among nodes that nobody can use.
 func (mon *Monitor) canTakeOver(info Info) bool {
 	if !mon.isBlocked(info) || !info.Configuration.IsVoter(info.ID) {
 		return false
@@ -84,10 +80,9 @@ func (mon *Monitor) canTakeOver(info Info) bool {
 	supporters := 1 // this node
 	for _, m := range info.Configuration.Members {
 		o := mon.observed(m.Name())
-		isOtherVoter := m.ID != info.ID && m.Role == raft.Voter && o.status.Cluster != ""
-		lacksLeader := o.status.Leader == "" || slices.Contains(o.status.CannotConnectTo, o.status.Leader)
+		isOtherVoter := m.ID != info.ID && m.Role == raft.Voter
 		isConnected := o.responding && !slices.Contains(o.status.CannotConnectTo, info.Name)
-		if isOtherVoter && lacksLeader && isConnected {
+		if isOtherVoter && isConnected && o.needsLeader {
 			supporters++
 		}
 	}

@@ -55,12 +55,12 @@ const PollTimeout = 900 * time.Millisecond
 type observation struct {
 	// responding is set if the latest poll succeeded.
 	responding bool
-	// undelivered is set if the latest poll found no connection. A slow response does not set it.
+	// undelivered is set if the latest poll found no connection, and during the first poll. A slow
+	// response does not set it.
 	undelivered bool
-	// canTakeOver comes from the latest poll that succeeded.
-	canTakeOver bool
-	// status comes from the latest poll that succeeded.
-	status api.StatusReply
+	// These fields come from the latest poll that succeeded.
+	status                   api.StatusReply
+	needsLeader, canTakeOver bool
 	// previousCommit is the commit index in the status before this one, normally a second earlier.
 	previousCommit raft.Index
 	// clockShift converts the member's clock to this node's clock. It is a whole number of seconds.
@@ -81,7 +81,8 @@ type HistoryReply struct {
 	Now    int64           `json:"now"` // Unix time in milliseconds
 	Status api.StatusReply `json:"status"`
 	Part   history.Part    `json:"part"`
-	// CanTakeOver asks the leader for its leadership: see blocked.go.
+	// NeedsLeader and CanTakeOver replace a leader that a majority cannot connect to: see blocked.go.
+	NeedsLeader bool `json:"needsLeader,omitempty"`
 	CanTakeOver bool `json:"canTakeOver,omitempty"`
 }
 
@@ -97,6 +98,9 @@ func (mon *Monitor) Sample(ctx context.Context, polls *sync.WaitGroup) {
 	for _, m := range info.Configuration.Members {
 		if m.ID != info.ID {
 			names = append(names, m.Name())
+			// A firewall that spares open connections shows only after a restart, so a node must not
+			// assume that it can connect.
+			mon.observations.LoadOrStore(m.Name(), observation{undelivered: true})
 			polls.Go(func() { mon.observe(ctx, m) })
 		}
 	}
@@ -161,6 +165,7 @@ func (mon *Monitor) observe(ctx context.Context, peer raft.Member) {
 	}
 	mon.observations.Store(peer.Name(), observation{
 		responding:     true,
+		needsLeader:    reply.NeedsLeader,
 		canTakeOver:    reply.CanTakeOver,
 		status:         reply.Status,
 		previousCommit: previous.status.CommitIndex,
@@ -209,6 +214,7 @@ func (mon *Monitor) ServeHistory(args []byte) (HistoryReply, error) {
 		Now:         now.UnixMilli(),
 		Status:      mon.Status(info),
 		Part:        mon.History.Part(query.Node, since),
+		NeedsLeader: mon.needsLeader(info),
 		CanTakeOver: mon.canTakeOver(info),
 	}, nil
 }

@@ -45,6 +45,9 @@ func (mon *Monitor) Report() api.ClusterReply {
 	mon.addTimeline(&report)
 
 	report.Summary = summaryOf(info, report.Leader, report.Nodes)
+	if mon.isBlocked(info) {
+		report.Summary = blockedSummary(info)
+	}
 	report.Summary = withStorage(report.Summary, *status.Storage)
 	report.Summary = withCertificates(report.Summary, report.Nodes)
 	return report

@@ -51,6 +51,17 @@ func (mon *Monitor) Status(info Info) api.StatusReply {
 	return status
 }
 
+// cannotConnectTo returns the names of the members to which the latest poll found no connection.
+func (mon *Monitor) cannotConnectTo(info Info) []string {
+	var names []string
+	for _, m := range info.Configuration.Members {
+		if mon.observed(m.Name()).undelivered {
+			names = append(names, m.Name())
+		}
+	}
+	return names
+}
+
 // Members lists the members, followed by the servers whose removal is not committed yet.
 func Members(info Info) []api.Member {
 	list := []api.Member{}
