@@ -55,7 +55,7 @@
 //  1. Opening a data directory: dir.go, identity.go and forming.go.
 //  2. The WAL's format: segment.go, header.go, frame.go and record.go.
 //  3. The rules that every Save must obey: state.go.
-//  4. Recovery: recover.go and scan.go.
+//  4. Recovery: recover.go and scan.go. In inspect.go, the same code reads a directory that is in use.
 //  5. Snapshots: install.go, snapshots.go and snapshotdir.go. Their format is in snapshotfile.go
 //     and snapshotreader.go.
 //  6. Support: errors.go, progress.go, fs.go, files.go, os.go, os_linux.go and os_other.go.

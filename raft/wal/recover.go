@@ -16,6 +16,8 @@ import (
 // recovery holds the working state of recoverLog.
 type recovery struct {
 	*Log // the Log that is being rebuilt
+	// anyInstance lets Inspect read the segments of a directory whose identity is lost.
+	anyInstance bool
 
 	entries  []raft.Entry // the entries replayed so far, which have consecutive indexes
 	records  recordReader
@@ -65,9 +67,7 @@ func recoverLog(fsys FS, dir, instance string, snapshots snapshotFiles, opt Opti
 	r.offset = s.end
 	r.needsEvidence = s.lastKind == kindSaves || s.lastKind == kindNewCluster
 	r.restored = &raft.Restored{Term: r.state.term, VotedFor: r.state.vote, Snapshot: r.snapshot, Entries: r.entries}
-	if s.tornEnd > 0 {
-		r.repair = &Repair{File: s.name, Offset: s.end, Bytes: s.tornEnd - s.end}
-	}
+	r.repair = r.tornWrite()
 	if opt.ReadOnly {
 		r.err = errClosed
 		return r.Log, nil
@@ -82,6 +82,15 @@ func recoverLog(fsys FS, dir, instance string, snapshots snapshotFiles, opt Opti
 		return nil, errors.Join(err, r.active.file.Close())
 	}
 	return r.Log, nil
+}
+
+// tornWrite returns the torn write at the end of the current segment, or nil.
+func (r *recovery) tornWrite() *Repair {
+	s := r.current
+	if s == nil || s.tornEnd == 0 {
+		return nil
+	}
+	return &Repair{File: s.name, Offset: s.end, Bytes: s.tornEnd - s.end}
 }
 
 // scanSegments replays all segments, oldest first. Their numbers must be consecutive, but need not
