@@ -141,7 +141,8 @@ func printable(s string, width int) string {
 	if width > 0 && len(s) > utf8.UTFMax*width {
 		s = strings.ToValidUTF8(s[:utf8.UTFMax*width], "")
 	}
-	if s == "" || strings.TrimSpace(s) != s || strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) {
+	hasControls := strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
+	if s == "" || strings.TrimSpace(s) != s || hasControls || !utf8.ValidString(s) {
 		return strconv.Quote(s)
 	}
 	return s

@@ -1,0 +1,171 @@
+package client
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"dbdb/cmd/dbdb/cli"
+	"dbdb/raft"
+	"dbdb/raft/wal"
+)
+
+// This file reads the data directories for dbdb log. See logtable.go for its text, and logjson.go for its JSON.
+
+// logViewer is one run of dbdb log.
+type logViewer struct {
+	*client
+	from, to raft.Index
+	logs     []storedLog
+}
+
+// storedLog is the persistent state in one data directory.
+type storedLog struct {
+	dir string
+	wal.Inspection
+}
+
+func logCommand(c *client) Command {
+	v := &logViewer{client: c, to: raft.MaxIndex}
+	return Command{
+		Name:     "log",
+		words:    "<directory>...",
+		variadic: true,
+		Help:     "print the Raft log in a data directory, or compare several",
+		flags: []cli.Flag{
+			{Name: "from", Value: "<index>", Help: "first entry to print", Set: cli.Parsed(&v.from, logIndex)},
+			{Name: "to", Value: "<index>", Help: "last entry to print", Set: cli.Parsed(&v.to, logIndex)},
+		},
+		outputFlags: c.formatFlags(textOrJSON),
+		details:     logHelp,
+		offline:     true,
+		run:         v.run,
+	}
+}
+
+const logHelp = `It only reads, so the node may be running. The disk does not say which entries are
+committed: a later leader may overwrite the last ones.
+
+  dbdb log data/node1
+  dbdb log data/node1 --from 2 --to 4 -o json
+  dbdb log data/node*
+
+Exit codes: 0 success (also with a torn write), 1 failure, 2 usage error,
+3 a directory cannot be used, 4 the data is corrupt.
+`
+
+// The exit codes of dbdb log are those of a node that starts on the same directory.
+const (
+	exitUnusable = 3
+	exitCorrupt  = 4
+)
+
+func logIndex(v string) (raft.Index, error) {
+	index, err := strconv.ParseUint(v, 10, 64)
+	if err != nil {
+		return 0, errors.New("use a log index, such as 12")
+	}
+	return raft.Index(index), nil
+}
+
+func (v *logViewer) run(ctx context.Context) error {
+	if v.from > v.to {
+		return cli.Misuse(cli.HelpHint, "--from %d is after --to %d", v.from, v.to)
+	}
+	for _, dir := range v.words {
+		if dir == "" { // An unset variable must not stand for the working directory.
+			return cli.Misuse(cli.HelpHint, "the name of a directory is empty")
+		}
+		found, err := wal.Inspect(dir)
+		if err != nil {
+			return explainUnusable(dir, err)
+		}
+		v.logs = append(v.logs, storedLog{dir, found})
+	}
+
+	out := bufio.NewWriter(v.Out)
+	begin := v.beginTable
+	if v.output == "json" {
+		begin = v.beginJSON
+	}
+	printIndex := begin(out)
+	for index := v.nextIndex(v.from); index != 0 && index <= v.to; index = v.nextIndex(index + 1) {
+		if ctx.Err() != nil {
+			return errors.New("interrupted")
+		}
+		printIndex(index)
+	}
+	if err := out.Flush(); err != nil {
+		return err
+	}
+	return v.reportProblems()
+}
+
+func explainUnusable(dir string, err error) error {
+	if !errors.Is(err, fs.ErrNotExist) {
+		return cli.Exit(exitUnusable, "%w", err)
+	}
+	if inside, _ := filepath.Glob(filepath.Join(dir, "*", "identity.json")); len(inside) > 0 {
+		return cli.Exit(exitUnusable, "%s is not a data directory: try 'dbdb log %s'", dir, filepath.Dir(inside[0]))
+	}
+	return cli.Exit(exitUnusable, "%s is not a data directory: %w", dir, err)
+}
+
+// nextIndex returns the lowest index of an entry in any log, starting at from, or 0 if there is none.
+// Counting up would not do, because dbdb recover leaves a gap of trillions between two logs.
+func (v *logViewer) nextIndex(from raft.Index) (next raft.Index) {
+	for _, log := range v.logs {
+		first, last := log.bounds()
+		index := max(first, from)
+		if index <= last && (next == 0 || index < next) {
+			next = index
+		}
+	}
+	return next
+}
+
+// bounds returns the indexes of the first and the last entry. In a log without entries, first is above last.
+func (log *storedLog) bounds() (first, last raft.Index) {
+	if len(log.Entries) == 0 {
+		return 1, 0
+	}
+	return log.Entries[0].Index, log.Entries[len(log.Entries)-1].Index
+}
+
+// entry returns the entry at an index, or nil.
+func (log *storedLog) entry(index raft.Index) *raft.Entry {
+	first, last := log.bounds()
+	if index < first || index > last {
+		return nil
+	}
+	return &log.Entries[index-first]
+}
+
+// reportProblems comes after the entries, so that a long log does not push the problems off the screen.
+func (v *logViewer) reportProblems() (err error) {
+	var clusters []string
+	for _, log := range v.logs {
+		if id := log.Identity.Cluster; id != "" && !slices.Contains(clusters, id) {
+			clusters = append(clusters, id)
+		}
+		if log.Installing {
+			fmt.Fprintf(v.Err, "dbdb: %s has not finished installing its snapshot; the node finishes when it starts\n", log.dir)
+		}
+		if log.Corrupt != nil {
+			fmt.Fprintf(v.Err, "dbdb: %v\n", log.Corrupt)
+			err = cli.Exit(exitCorrupt, "the output lacks whatever was written after the corruption")
+		} else if torn := log.Torn; torn != nil {
+			fmt.Fprintf(v.Err, "dbdb: %s has a torn write of %d bytes at offset %d; the node erases it when it starts\n",
+				torn.File, torn.Bytes, torn.Offset)
+		}
+	}
+	if len(clusters) > 1 {
+		fmt.Fprintln(v.Err, "dbdb: these directories belong to different clusters, so their indexes and terms are unrelated")
+	}
+	return err
+}

@@ -1,0 +1,127 @@
+package client
+
+import (
+	"encoding/hex"
+	"io"
+	"unicode/utf8"
+
+	"dbdb/kvstore"
+	"dbdb/kvstore/api"
+	"dbdb/kvstore/cluster"
+	"dbdb/raft"
+)
+
+// This file prints the JSON of dbdb log: a line for each directory, and then a line for each entry of each log.
+
+type stateJSON struct {
+	Directory   string      `json:"directory"`
+	Node        string      `json:"node"`
+	Cluster     string      `json:"cluster"`
+	CurrentTerm raft.Term   `json:"currentTerm"`
+	VotedFor    raft.NodeID `json:"votedFor"`
+	Snapshot    entryJSON   `json:"snapshot,omitzero"`
+}
+
+// entryJSON is an entry, or a snapshot's last index, term and configuration.
+type entryJSON struct {
+	Directory string     `json:"directory,omitempty"`
+	Index     raft.Index `json:"index"`
+	Term      raft.Term  `json:"term"`
+	Kind      string     `json:"kind,omitempty"`
+
+	Members []api.Member `json:"members,omitempty"`
+	Version uint64       `json:"version,omitempty"`
+
+	Operations []operationJSON `json:"operations,omitempty"`
+	Session    raft.Index      `json:"session,omitempty"`
+	Slot       int             `json:"slot,omitempty"`
+	Seq        uint64          `json:"seq,omitempty"`
+	RequestID  string          `json:"requestId,omitempty"`
+
+	Base64 []byte `json:"base64,omitempty"` // the data of an unreadable command
+}
+
+// operationJSON follows record: bytes that are not UTF-8 are in base64, because JSON would alter them.
+type operationJSON struct {
+	Op        string      `json:"op"`
+	Key       *string     `json:"key,omitempty"`
+	KeyBase64 []byte      `json:"keyBase64,omitempty"`
+	Value     *string     `json:"value,omitempty"`
+	Base64    []byte      `json:"base64,omitempty"`
+	TTL       int         `json:"ttl,omitempty"`
+	If        *raft.Index `json:"if,omitempty"`
+}
+
+// beginJSON prints each directory's state. It returns the function that prints the entries at one index.
+func (v *logViewer) beginJSON(out io.Writer) func(raft.Index) {
+	for _, log := range v.logs {
+		snapshot := entryJSON{Index: log.Snapshot.Index, Term: log.Snapshot.Term}
+		snapshot.setConfiguration(log.Snapshot.Configuration)
+		_, _ = out.Write(cluster.JSON(stateJSON{log.dir, log.Identity.Node, log.Identity.Cluster, log.Term, log.VotedFor, snapshot}))
+	}
+	return func(index raft.Index) {
+		for _, log := range v.logs {
+			if e := log.entry(index); e != nil {
+				_, _ = out.Write(cluster.JSON(newEntryJSON(log.dir, e)))
+			}
+		}
+	}
+}
+
+func newEntryJSON(dir string, e *raft.Entry) entryJSON {
+	j := entryJSON{Directory: dir, Index: e.Index, Term: e.Term, Kind: "no-op"}
+	switch e.Kind {
+	case raft.EntryConfiguration:
+		c, _ := raft.DecodeConfiguration(e.Data) // The WAL has validated the configuration.
+		j.Kind = "config"
+		j.setConfiguration(c)
+	case raft.EntryCommand:
+		j.setCommand(e.Data)
+	}
+	return j
+}
+
+func (j *entryJSON) setConfiguration(c raft.Configuration) {
+	j.Version = c.Version
+	for _, m := range c.Members {
+		j.Members = append(j.Members, api.Member{
+			Name: m.Name(), ID: string(m.ID), Role: m.Role.String(), RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr,
+		})
+	}
+}
+
+func (j *entryJSON) setCommand(data []byte) {
+	c, err := kvstore.Decode(data)
+	switch {
+	case err != nil:
+		j.Kind = "unreadable"
+		j.Base64 = data
+		return
+	case len(c.Operations) == 0:
+		j.Kind = "session"
+		return
+	}
+	j.Kind = "command"
+	j.Session, j.Slot, j.Seq = c.Session, c.Slot, c.Seq
+	if c.Idempotency.Window > 0 {
+		j.RequestID = hex.EncodeToString(c.Idempotency.ID[:])
+	}
+	for _, o := range c.Operations {
+		op := operationJSON{Op: o.Op.String(), TTL: o.TTL}
+		op.Key, op.KeyBase64 = textOrBinary(o.Key)
+		if o.Op == kvstore.Set {
+			op.Value, op.Base64 = textOrBinary(o.Value)
+		}
+		if o.Conditional {
+			op.If = &o.If
+		}
+		j.Operations = append(j.Operations, op)
+	}
+}
+
+func textOrBinary(b []byte) (text *string, binary []byte) {
+	if !utf8.Valid(b) {
+		return nil, b
+	}
+	return new(string(b)), nil
+}

@@ -1,0 +1,176 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"unicode/utf8"
+
+	"dbdb/kvstore"
+	"dbdb/raft"
+)
+
+// This file prints the text of dbdb log. As in Figure 7, logs are compared by the terms of their entries.
+
+// These limits keep an entry on one line. The JSON has everything.
+const (
+	shownRunes      = 40 // of a key or a value
+	shownOperations = 3  // of a transaction
+)
+
+// beginTable prints each directory's state and the table's heading. It returns the function that
+// prints the rows of one index.
+func (v *logViewer) beginTable(out io.Writer) func(raft.Index) {
+	heading := []string{"INDEX"}
+	widths := []int{len("INDEX")}
+	states := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	for _, log := range v.logs {
+		log.printState(states)
+		title := "TERM"
+		if len(v.logs) > 1 {
+			title = printable(cmp.Or(log.Identity.Node, log.dir), 0)
+		}
+		heading = append(heading, title)
+		// The widths are set in advance, so that the rows need not wait in memory.
+		_, last := log.bounds()
+		widths[0] = max(widths[0], len(fmt.Sprint(last)))
+		widths = append(widths, max(utf8.RuneCountInString(title), len(fmt.Sprint(log.Term)), len("snap")))
+	}
+	_ = states.Flush() // The caller's bufio.Writer returns the error again.
+
+	printRow := func(cells []string, entry string) {
+		for k, cell := range cells {
+			fmt.Fprintf(out, "%-*s  ", widths[k], cell)
+		}
+		fmt.Fprintln(out, entry)
+	}
+	if len(v.logs) > 1 {
+		fmt.Fprintln(out, "Under each node is the entry's term (-: not in its log, snap: behind its snapshot).")
+	}
+	printRow(heading, "ENTRY")
+	return func(index raft.Index) {
+		entries := v.distinctEntries(index)
+		for _, e := range entries {
+			text := describeEntry(e)
+			if len(entries) > 1 {
+				text += "  <- conflict"
+			}
+			printRow(v.termCells(e), text)
+		}
+	}
+}
+
+func (log *storedLog) printState(w io.Writer) {
+	snapshot, entries := "none", "none"
+	if s := log.Snapshot; s.Index != 0 {
+		snapshot = fmt.Sprintf("index %d, term %d, %s", s.Index, s.Term, describeConfiguration(s.Configuration))
+	}
+	if first, last := log.bounds(); first <= last {
+		entries = fmt.Sprintf("entries %d to %d", first, last)
+	}
+	fmt.Fprintf(w, "%s: %s of cluster %s\n  currentTerm\t%d\n  votedFor\t%s\n  snapshot\t%s\n  log\t%s\n\n",
+		printable(log.dir, 0), orNone(log.Identity.Node), orNone(log.Identity.Cluster),
+		log.Term, orNone(log.VotedFor.Name()), snapshot, entries)
+}
+
+func orNone(name string) string { return printable(cmp.Or(name, "none"), 0) }
+
+// distinctEntries returns the entries that the logs have at an index. Two or more are a conflict (§5.3).
+func (v *logViewer) distinctEntries(index raft.Index) (entries []*raft.Entry) {
+	for _, log := range v.logs {
+		if e := log.entry(index); e != nil && !slices.ContainsFunc(entries, log.holds) {
+			entries = append(entries, e)
+		}
+	}
+	return entries
+}
+
+// holds compares the data too, because Log Matching (§5.3) says nothing about logs of different clusters.
+func (log *storedLog) holds(e *raft.Entry) bool {
+	own := log.entry(e.Index)
+	return own != nil && own.Term == e.Term && bytes.Equal(own.Data, e.Data)
+}
+
+// termCells returns an entry's index, and its term under each log that holds the entry.
+func (v *logViewer) termCells(e *raft.Entry) []string {
+	cells := []string{fmt.Sprint(e.Index)}
+	for _, log := range v.logs {
+		cell := "-"
+		if log.holds(e) {
+			cell = fmt.Sprint(e.Term)
+		} else if e.Index <= log.Snapshot.Index {
+			cell = "snap"
+		}
+		cells = append(cells, cell)
+	}
+	return cells
+}
+
+// describeEntry returns an entry's meaning, in the playground's words.
+func describeEntry(e *raft.Entry) string {
+	switch e.Kind {
+	case raft.EntryNoop:
+		return "no-op"
+	case raft.EntryConfiguration:
+		c, _ := raft.DecodeConfiguration(e.Data) // The WAL has validated the configuration.
+		return describeConfiguration(c)
+	}
+	c, err := kvstore.Decode(e.Data)
+	if err != nil {
+		return fmt.Sprintf("unreadable command (%v)", err)
+	}
+	if len(c.Operations) == 0 {
+		return "open session"
+	}
+	var parts []string
+	for _, o := range c.Operations[:min(len(c.Operations), shownOperations)] {
+		parts = append(parts, describeOperation(o))
+	}
+	if hidden := len(c.Operations) - len(parts); hidden > 0 {
+		parts = append(parts, fmt.Sprintf("and %d more", hidden))
+	}
+	return strings.Join(parts, "; ")
+}
+
+func describeOperation(o kvstore.Operation) string {
+	text := o.Op.String() + " " + abbreviate(o.Key)
+	if o.Op == kvstore.Set {
+		text += "=" + abbreviate(o.Value)
+	}
+	if o.TTL > 0 {
+		text += fmt.Sprintf(" (ttl %ds)", o.TTL)
+	}
+	if o.If > 0 {
+		text += fmt.Sprintf(" (if index %d)", o.If)
+	} else if o.Conditional {
+		text += " (if absent)"
+	}
+	return text
+}
+
+func abbreviate(b []byte) string {
+	if !utf8.Valid(b) {
+		return fmt.Sprintf("(binary, %d B)", len(b))
+	}
+	return shorten(printable(string(b), shownRunes), shownRunes)
+}
+
+func describeConfiguration(c raft.Configuration) string {
+	var names []string
+	for _, m := range c.Members {
+		name := printable(m.Name(), 0)
+		if m.Role == raft.Learner {
+			name += " (learner)"
+		}
+		names = append(names, name)
+	}
+	text := "config " + cmp.Or(strings.Join(names, ", "), "unreadable")
+	if c.Version > 0 {
+		text += fmt.Sprintf("; version %d", c.Version)
+	}
+	return text
+}
