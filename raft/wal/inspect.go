@@ -38,7 +38,8 @@ type Inspection struct {
 const (
 	// rereadPause gives a running node the time to finish the write that a read has interrupted.
 	rereadPause = 50 * time.Millisecond
-	maxReads    = 100
+	// maxReads ends the attempts after about ten seconds.
+	maxReads = 200
 )
 
 // Inspect reads the persistent state in a data directory. It takes no lock and writes nothing, so a
@@ -106,15 +107,15 @@ func inspectOnce(fsys FS, dir string) (Inspection, error) {
 
 	log := &Log{fsys: fsys, dir: path.Join(dir, walDir), instance: identity.Instance, snapshots: d.snapshotFiles()}
 	r := &recovery{Log: log, anyInstance: identityLost}
+	// The snapshot is read first, because a busy node may replace it several times during the replay.
+	snapshot, snapshotErr := r.snapshots.verifyNewest()
 	err := r.scanSegments()
-	if err == nil {
+	if err == nil && r.state.snapshot != positionOf(snapshot) {
 		err = r.findSnapshot()
 	}
-	current := r.state.snapshot
-	if err != nil {
-		current = r.newestSnapshot()
+	if r.snapshot.Index > snapshot.Index {
+		snapshot = r.snapshot
 	}
-	snapshot, snapshotErr := r.snapshots.verify(current)
 	err = cmp.Or(identityErr, err, snapshotErr)
 	corrupt, isCorrupt := errors.AsType[*CorruptError](err)
 	if err != nil && !isCorrupt {
@@ -131,21 +132,15 @@ func inspectOnce(fsys FS, dir string) (Inspection, error) {
 	}, nil
 }
 
-// newestSnapshot finds the current snapshot when corruption may have hidden that snapshot's record.
-func (r *recovery) newestSnapshot() position {
-	published, _ := r.snapshots.listPublished() // The caller has an error to report already.
-	return slices.MaxFunc(append(published, r.state.snapshot), func(a, b position) int {
-		return cmp.Compare(a.index, b.index)
-	})
-}
-
-// verify reads all of a published snapshot, as a node does at startup. If the file is lost or corrupt,
-// the result still has the snapshot's index and term.
-func (s snapshotFiles) verify(p position) (raft.Snapshot, error) {
-	if p.index == 0 {
-		return raft.Snapshot{}, nil
+// verifyNewest reads all of the newest published snapshot, as a node does at startup. If the file is
+// corrupt, the result still has the index and the term from the file's name.
+func (s snapshotFiles) verifyNewest() (raft.Snapshot, error) {
+	published, err := s.listPublished()
+	if len(published) == 0 {
+		return raft.Snapshot{}, err
 	}
-	snapshot, err := s.read(p, publishedSuffix, func(io.Reader) error { return nil })
-	snapshot.Index, snapshot.Term = p.index, p.term
+	newest := published[len(published)-1]
+	snapshot, err := s.read(newest, publishedSuffix, func(io.Reader) error { return nil })
+	snapshot.Index, snapshot.Term = newest.index, newest.term
 	return snapshot, err
 }

@@ -94,7 +94,7 @@ func (r *recovery) tornWrite() *Repair {
 }
 
 // scanSegments replays all segments, oldest first. Their numbers must be consecutive, but need not
-// start at 1: findSnapshot checks later that a snapshot covers the removed segments.
+// start at 1: a snapshot may cover the removed segments.
 func (r *recovery) scanSegments() error {
 	sequences, err := listFiles(r.fsys, r.dir, parseSegmentName)
 	if err != nil {
@@ -118,26 +118,31 @@ func (r *recovery) scanSegments() error {
 			r.entries = slices.Grow(r.entries, min(expected, maxPreallocatedEntries))
 		}
 	}
-	return nil
+	return r.checkRemovedSegments()
 }
 
 func (r *recovery) missingSegment(sequence uint64) error {
 	return &CorruptError{path.Join(r.dir, segmentName(sequence)), 0, "this segment is missing"}
 }
 
-// findSnapshot determines the current snapshot, once all frames have been replayed. It relies on the
-// order of the steps in Log.install.
-func (r *recovery) findSnapshot() error {
-	// Segments are removed only after the record of a snapshot that covers them is durable. If there
-	// is no such record, either the segments or the record were lost.
+// checkRemovedSegments checks that a snapshot covers the segments before the oldest one. Segments are
+// removed only after the record of such a snapshot is durable. If there is no such record, either the
+// segments or the record were lost.
+func (r *recovery) checkRemovedSegments() error {
 	recorded := r.state.snapshot
 	oldest := r.segments[0]
 	removalCovered := recorded.index != 0 && recorded.index >= oldest.before.last.index
 	if oldest.sequence > 1 && !removalCovered {
 		return r.missingSegment(oldest.sequence - 1)
 	}
+	return nil
+}
 
+// findSnapshot determines the current snapshot, once all frames have been replayed. It relies on the
+// order of the steps in Log.install.
+func (r *recovery) findSnapshot() error {
 	// A snapshot is published before it is recorded, so the recorded snapshot's file must exist.
+	recorded := r.state.snapshot
 	published, err := r.snapshots.listPublished()
 	if err != nil {
 		return err
