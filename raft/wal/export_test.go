@@ -75,6 +75,9 @@ func NoSync(l *Log) func(...raft.Save) error {
 	}
 }
 
+// InspectFS is Inspect on any file system.
+var InspectFS = inspect
+
 // Terms counts the terms that a log remembers.
 func Terms(l *Log) int { return len(l.state.termStarts) }
 

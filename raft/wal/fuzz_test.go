@@ -18,21 +18,29 @@ import (
 // judge opens a directory whose files the fuzzer made. It is refused, with an error that says
 // what is wrong, and stays as it is. Or it is sound: the log is the same when it is opened again
 // after a crash; what may be written to it is there after the next crash, and what it refuses to
-// write is not; and a snapshot in force gives its state, or is damaged.
+// write is not; and a snapshot in force gives its state, or is damaged. Inspect changes nothing,
+// and agrees with Open.
 func judge(t *testing.T, disk *simdisk.Disk) {
 	before := everything(t, disk)
+	found, inspectErr := inspect(t, disk)
+	require.Equal(t, before, everything(t, disk))
 	d, err := wal.Open(disk, dataDir, options(tiny))
 	if err != nil {
 		requireReason(t, err)
+		require.True(t, found.Corrupt != nil || inspectErr != nil, "Inspect misses: %v", err)
 		require.Equal(t, before, everything(t, disk))
 		return
 	}
 	restored := d.Log().Restored()
+	require.NoError(t, inspectErr)
+	requireSame(t, restored, found.Restored)
+	require.Equal(t, d.Repaired(), found.Torn)
 	if m := restored.Snapshot; m.Index != 0 {
-		if err := d.Snapshots().Load(m, into(new([]byte))); err != nil {
+		if err = d.Snapshots().Load(m, into(new([]byte))); err != nil {
 			requireReason(t, err)
 		}
 	}
+	require.Equal(t, err != nil, found.Corrupt != nil, "Load: %v; Inspect: %v", err, found.Corrupt)
 	again := func() {
 		var r raft.Restored
 		d, r = restart(t, disk, tiny)
