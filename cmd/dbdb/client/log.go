@@ -77,10 +77,10 @@ func (v *logViewer) run(ctx context.Context) error {
 	if v.from > v.to {
 		return cli.Misuse(cli.HelpHint, "--from %d is after --to %d", v.from, v.to)
 	}
+	if slices.Contains(v.words, "") { // An unset variable must not stand for the working directory.
+		return cli.Misuse(cli.HelpHint, "the name of a directory is empty")
+	}
 	for _, dir := range v.words {
-		if dir == "" { // An unset variable must not stand for the working directory.
-			return cli.Misuse(cli.HelpHint, "the name of a directory is empty")
-		}
 		found, err := wal.Inspect(dir)
 		if err != nil {
 			return explainUnusable(dir, err)

@@ -1,0 +1,64 @@
+package e2e
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestLogExampleOfTheManual(t *testing.T) {
+	t.Parallel()
+	example := excerpt(t, "../../cmd/dbdb/README.md", "## Read a node's log\n", "\n```\n") + "\n"
+	commands := regexp.MustCompile(`(?m)^\$ (.*)\n`)
+	_, example, _ = strings.Cut(example, "```console\n")
+	s := startSingleNode(t)
+	var shown string
+	for _, line := range commands.FindAllStringSubmatch(example, -1) {
+		shown += line[0] + onTerminal(t, s, line[1])
+	}
+	clusterID := regexp.MustCompile(`[0-9a-f]{32}`)
+	assert.Equal(t, clusterID.ReplaceAllString(example, "ID"), clusterID.ReplaceAllString(shown, "ID"))
+}
+
+func TestLogExamplesInTheHelp(t *testing.T) {
+	t.Parallel()
+	s := startSingleNode(t)
+	examples := regexp.MustCompile(`(?m)^  dbdb .*$`).FindAllString(shell(t, binary, "help", "log"), -1)
+	require.NotEmpty(t, examples)
+	for _, line := range examples {
+		assert.Contains(t, mustRun(t, s.script(line)), "no-op", line)
+	}
+}
+
+func TestLogReadsEveryFormatAndChangesNothing(t *testing.T) {
+	t.Parallel()
+	archives, err := filepath.Glob("testdata/format*.tar.gz")
+	require.NoError(t, err)
+	require.NotEmpty(t, archives)
+	for _, archive := range archives {
+		data := t.TempDir()
+		shell(t, "tar", "xzf", archive, "-C", data)
+		// A tar file holds the contents and the modification times.
+		digest := func() string { return shell(t, "bash", "-c", `tar cf - -C "$0" node1 | cksum`, data) }
+		before := digest()
+		text := shell(t, binary, "log", filepath.Join(data, "node1"))
+		assert.Regexp(t, `snapshot +index \d+, term 2, config node1`, text, archive)
+		assert.Contains(t, text, "set big=", archive)
+		assert.NotContains(t, text, "unreadable", archive)
+		assert.Equal(t, before, digest(), archive)
+	}
+}
+
+func TestLogEndsQuietlyInAClosedPipe(t *testing.T) {
+	t.Parallel()
+	s := startSingleNode(t)
+	// The value is larger than a pipe's buffer, so dbdb is still writing when head exits.
+	const script = `head -c 500000 /dev/zero | tr '\0' v | dbdb set big
+		dbdb log data/node1 -o json | head -n 1 >/dev/null
+		echo "${PIPESTATUS[0]}"`
+	assert.Equal(t, "141", strings.TrimSpace(mustRun(t, s.script(script))))
+}
