@@ -257,9 +257,10 @@ func (l *Log) sync() error {
 }
 
 // fits reports whether the active segment has room for a frame, and also for the continuation
-// marker that will end the segment.
+// marker that will end the segment. A segment from a run with a larger SegmentBytes ends early,
+// because compaction cannot remove the active segment.
 func (l *Log) fits(frameBytes int) bool {
-	return l.offset+int64(frameBytes)+markerBytes <= l.active.size
+	return l.offset+int64(frameBytes)+markerBytes <= min(l.active.size, l.segmentBytes)
 }
 
 // sealAndWrite fills in a frame's header and writes the frame to the active segment. The previous
