@@ -1,0 +1,81 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dbdb/tests/testkit"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// This file tests --snapshot-after on data directories that were made with the default.
+
+// overfillLog writes twice 4 KiB to the node's log, in small values of one key.
+func (n *testNode) overfillLog() {
+	const valueBytes = 512
+	for range 2 * (4 << 10) / valueBytes {
+		status, answer := n.call("PUT", "/v1/kv/filler", strings.Repeat("x", valueBytes))
+		require.Equal(n.t, 204, status, answer)
+	}
+}
+
+func (n *testNode) snapshotsWritten() int { return strings.Count(n.log.String(), "snapshot written") }
+
+// restartedWithSmallLog returns a node that has created a cluster with the default, and now runs with 4KiB.
+func (m *machine) restartedWithSmallLog() *testNode {
+	n := m.newNode("node1").start("--bootstrap").ready()
+	n.halt()
+	return n.start("--snapshot-after", "4KiB").ready()
+}
+
+func TestFollowerInstallsASnapshotAfterCompaction(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1 := m.restartedWithSmallLog()
+		node2 := m.newNode("node2").start("--join", node1.addr()).ready()
+		node3 := m.newNode("node3").start("--join", node1.addr()).ready()
+		testkit.Eventually(t, "three voters", func() bool { return node1.voters() == 3 })
+
+		node3.halt()
+		node1.overfillLog()
+		node1.logs("snapshot written")
+		node3.start()
+
+		node1.logs("node3 needs a snapshot")
+		node3.logs("snapshot received")
+		checkServing(t, node1, node2, node3)
+		assert.Zero(t, node2.snapshotsWritten(), "node2 keeps its own threshold")
+	})
+}
+
+// Otherwise a restart would bring the compacted entries back, and no follower would need the snapshot.
+func TestCompactionRemovesTheSegmentOfTheDefaultSize(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		n := m.restartedWithSmallLog()
+		segments, err := os.ReadDir(filepath.Join(n.dir, "wal"))
+		require.NoError(t, err)
+
+		n.overfillLog()
+		n.logs("snapshot written")
+		n.halt()
+
+		assert.NoFileExists(t, filepath.Join(n.dir, "wal", segments[0].Name()))
+	})
+}
+
+func TestLargeSnapshotRaisesTheThreshold(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		n := m.restartedWithSmallLog()
+		status, answer := n.call("PUT", "/v1/kv/large", strings.Repeat("x", 100<<10))
+		require.Equal(t, 204, status, answer)
+		n.logs("snapshot written")
+
+		n.overfillLog()
+		n.halt()
+
+		assert.Equal(t, 1, n.snapshotsWritten())
+	})
+}
