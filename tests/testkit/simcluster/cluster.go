@@ -89,8 +89,9 @@ type Cluster struct {
 	Delays    atomic.Pointer[Delays]                                   // a test may change them at any time
 	Dial      func(ctx context.Context, addr string) (net.Conn, error) // from the client's host
 
-	t    *testing.T
-	http *http.Client
+	t       *testing.T
+	http    *http.Client
+	prepare []func() *simnode.Process // each returns a new process on one node's host and disk
 }
 
 // startInterval is the time from one node's start to the next one's. It is no multiple of a tick, so
@@ -110,22 +111,37 @@ func New(t *testing.T, size int, d Delays, edits ...func(number int, config *dbd
 	var addrs []string
 	for number := 1; number <= size; number++ {
 		disk := simdisk.NewDevice(rand.New(rand.NewPCG(1, 1)), 0)
-		p := simnode.New(network, disk, dbdbtest.ServeConfig{
+		config := dbdbtest.ServeConfig{
 			NodeID: fmt.Sprint("node", number), Bind: simnet.Host(number).String(), Bootstrap: number == 1, Join: addrs,
-		})
-		p.Config.FS = fsync.Intercept(p.Config.FS, func(sync func() error) error { return c.slowFsync(number, sync) })
-		p.Config.Logger = slog.New(slog.DiscardHandler)
-		for _, edit := range edits {
-			edit(number, &p.Config)
 		}
-		p.Start(t.Context(), func(err error) { t.Error(err) })
-		t.Cleanup(func() { <-p.Exited })
-		c.Processes = append(c.Processes, p)
+		c.prepare = append(c.prepare, func() *simnode.Process {
+			p := simnode.New(network, disk, config)
+			p.Config.FS = fsync.Intercept(p.Config.FS, func(sync func() error) error { return c.slowFsync(number, sync) })
+			p.Config.Logger = slog.New(slog.DiscardHandler)
+			for _, edit := range edits {
+				edit(number, &p.Config)
+			}
+			return p
+		})
+		c.Processes = append(c.Processes, c.start(number))
 		addrs = append(addrs, Address(number))
 		time.Sleep(startInterval)
 	}
 	testkit.Eventually(t, "all nodes are ready voters", func() bool { return c.findRoles(addrs) })
 	return c
+}
+
+func (c *Cluster) start(number int) *simnode.Process {
+	p := c.prepare[number-1]()
+	p.Start(c.t.Context(), func(err error) { c.t.Error(err) })
+	c.t.Cleanup(func() { <-p.Exited })
+	return p
+}
+
+// Restart starts a node on its old disk, after PowerOff or Kill.
+func (c *Cluster) Restart(number int) {
+	<-c.Processes[number-1].Exited
+	c.Processes[number-1] = c.start(number)
 }
 
 // PowerOff crashes a node without closing its connections, so the other nodes hear only silence.
