@@ -9,7 +9,7 @@
 //
 // # Reading order
 //
-//   - timeline_test.go: a write, a read and a leader's crash.
+//   - timeline_test.go: a write, a read, a leader's crash and a snapshot.
 //   - events.go, recorder_test.go and draw.go: recording the servers' events, and drawing them.
 //   - tour_test.go: keeping the timelines in raft/TOUR.md current.
 //   - logs_test.go: finding a write in the servers' debug logs.

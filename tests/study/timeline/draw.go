@@ -46,7 +46,7 @@ func updateLane(lane *play.Lane, e Event) {
 	case Transition:
 		lane.Up = true
 		lane.State = e.Rule.State
-	case Notice:
+	case Notice, Restart:
 		lane.Up = true
 	case Crash:
 		lane.Up = false

@@ -35,6 +35,7 @@ const (
 	Transition = "transition" // the core has followed one of its rules
 	Notice     = "notice"     // the node has logged a line for its operator
 	Crash      = "crash"
+	Restart    = "restart"
 )
 
 // Observer turns what one node traces and logs into events. It is a slog.Handler.

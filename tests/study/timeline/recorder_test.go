@@ -44,6 +44,9 @@ func (r *recorder) add(e Event) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if e.Kind == Restart {
+		r.crashed = 0
+	}
 	// The goroutines of a crashed node run on for a moment, but can no longer affect the others.
 	if r.began.IsZero() || e.Node == r.crashed {
 		return
@@ -51,6 +54,9 @@ func (r *recorder) add(e Event) {
 	if e.Kind == Crash {
 		r.crashed = e.Node
 	}
+	// A restarted node reloads its configurations, and rejects its peers' status polls. Both would only distract.
+	isPoll := e.Kind == "response" && e.Node != 2
+	e.Hidden = isPoll || e.Rule.Rule == raft.RuleConfigAppend
 	e.At = time.Since(r.began).Round(resolution)
 	r.events = append(r.events, e)
 }

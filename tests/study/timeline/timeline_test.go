@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,18 +18,22 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// This file has the three scenarios. In each of them, node1 leads and the client talks to node2.
+// This file has the scenarios. In each of them, node1 leads and the client talks to node2.
 
 const legend = `Time is in milliseconds. A message takes 1.0 to 1.4 ms, and an fsync 2 ms. 7@2 is entry 7, of term 2.
 ` + Legend
 
-var scenarios = []struct {
-	name string
-	run  func(*testing.T, *stage)
-}{
-	{"write", writeAtFollower},
-	{"read", readAtFollower},
-	{"crash", leaderCrashesDuringWrite},
+type scenario struct {
+	name          string
+	run           func(*testing.T, *stage)
+	snapshotAfter int // node1's --snapshot-after, or 0 for the default
+}
+
+var scenarios = []scenario{
+	{name: "write", run: writeAtFollower},
+	{name: "read", run: readAtFollower},
+	{name: "crash", run: leaderCrashesDuringWrite},
+	{name: "snapshot", run: followerReturnsAfterCompaction, snapshotAfter: smallLog},
 }
 
 // TestTimeline prints the timeline of each scenario. The clock stands still at a breakpoint, so a
@@ -41,7 +46,7 @@ func TestTimeline(t *testing.T) {
 	for _, scenario := range scenarios {
 		t.Run(scenario.name, func(t *testing.T) {
 			fmt.Fprint(out, legend, "\n")
-			record(t, scenario.run, out)
+			record(t, scenario, out)
 		})
 	}
 }
@@ -84,6 +89,29 @@ func leaderCrashesDuringWrite(t *testing.T, s *stage) {
 	require.Equal(t, `"`+resp.Header.Get("Dbdb-Index")+`"`, stored.Header.Get("ETag"))
 }
 
+// smallLog is the lowest value of --snapshot-after.
+const smallLog = 4 << 10
+
+func followerReturnsAfterCompaction(t *testing.T, s *stage) {
+	s.add(Event{Node: 3, Kind: Crash, Text: "LOSES POWER"})
+	s.PowerOff(3)
+	time.Sleep(2 * time.Millisecond)
+
+	// This one value makes a snapshot due, and is too large to stay in the log afterwards.
+	value := strings.Repeat("x", smallLog)
+	s.send(simcluster.Request{Method: "PUT", Path: "/v1/kv/x", Body: value})
+	time.Sleep(100 * time.Millisecond)
+
+	s.add(Event{Node: 3, Kind: Restart, Text: "RESTARTS"})
+	s.Restart(3)
+	s.finishAfter(500 * time.Millisecond)
+
+	require.Len(t, s.transitions(raft.RuleSnapshotInstalled), 1)
+	stored, err := s.Send(simcluster.Address(3), simcluster.Request{Method: "GET", Path: "/v1/kv/x"})
+	require.NoError(t, err)
+	require.Equal(t, value, stored.Body)
+}
+
 // stage is a cluster whose events are being recorded.
 type stage struct {
 	*simcluster.Cluster
@@ -95,10 +123,10 @@ type stage struct {
 const firstValue = "1"
 
 // record runs a scenario on a new cluster, and prints its timeline, even if the scenario fails.
-func record(t *testing.T, scenario func(*testing.T, *stage), out io.Writer) {
+func record(t *testing.T, scenario scenario, out io.Writer) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &stage{t: t}
-		s.Cluster = simcluster.New(t, 3, simcluster.ExactDelays, s.observe)
+		s.Cluster = simcluster.New(t, 3, simcluster.ExactDelays, s.observe, scenario.configure)
 
 		// A node's first write also opens its session and a connection, which would only distract.
 		s.send(simcluster.Request{Method: "POST", Path: "/apply", Body: `{"op":"set","key":"x","value":"` + firstValue + `"}`})
@@ -106,13 +134,20 @@ func record(t *testing.T, scenario func(*testing.T, *stage), out io.Writer) {
 
 		defer func() { fmt.Fprint(out, draw(s.recorded())) }()
 		s.start()
-		scenario(t, s)
+		scenario.run(t, s)
 	})
 }
 
 // quietAfter is how long after the first write the recording begins. By then the disks are idle, all
 // nodes are connected to each other, and the next heartbeat is too far away to cross the request.
 const quietAfter = 1220 * time.Millisecond
+
+// configure lowers the threshold only on the leader, because the followers' own snapshots would distract.
+func (s scenario) configure(number int, config *dbdbtest.ServeConfig) {
+	if number == 1 {
+		config.SnapshotBytes = s.snapshotAfter
+	}
+}
 
 // observe connects a node to the recorder, and fixes its election timeout so that node3 wins.
 func (s *stage) observe(number int, config *dbdbtest.ServeConfig) {

@@ -22,11 +22,12 @@ const tourPath = "../../../raft/TOUR.md"
 
 var lineNumbers = regexp.MustCompile(`\.go:\d+`)
 
-// repeatedRows matches the rows in which the crash repeats the write's timeline. The tour omits them, and
+// repeatedRows matches the rows in which a scenario repeats the write's timeline. The tour omits them, and
 // keeps only the captured rows around them.
 var repeatedRows = []*regexp.Regexp{
 	regexp.MustCompile(`(receives a write.*\n)(?:.*\n)+(.*LOSES POWER)`),
 	regexp.MustCompile(`(appends the command \d+@3.*\n)(?:.*\n)+(.*gets the result)`),
+	regexp.MustCompile(`(receives a write.*\n)(?:.*\n)+(.*replaces its log)`),
 }
 
 func TestTourShowsTodaysTimelines(t *testing.T) {
@@ -43,7 +44,7 @@ func TestTourShowsTodaysTimelines(t *testing.T) {
 			shown, after, _ := strings.Cut(rest, "```")
 
 			var timeline strings.Builder
-			record(t, scenario.run, &timeline)
+			record(t, scenario, &timeline)
 			recorded := timeline.String()
 			for _, rows := range repeatedRows {
 				recorded = rows.ReplaceAllString(recorded, "$1      (rows omitted: as in the write above)\n$2")
@@ -68,7 +69,7 @@ func TestTimelinesPointAtNoTraceOrLogCall(t *testing.T) {
 	}
 	var timelines strings.Builder
 	for _, scenario := range scenarios {
-		record(t, scenario.run, &timelines)
+		record(t, scenario, &timelines)
 	}
 	places := regexp.MustCompile(`(\S+\.go):(\d+)`).FindAllStringSubmatch(timelines.String(), -1)
 	require.NotEmpty(t, places)
