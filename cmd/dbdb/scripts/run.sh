@@ -22,11 +22,12 @@ exec 9>data/run.pid # The file stays open, for owner_of.
 echo $$ >&9
 [ "$data" = data ] || echo "This database runs on your Raft. Its data is in $data."
 
-# shorten keeps a log line's time, node and message. A line that is not INFO, or that reports a failure,
-# also keeps its level and the fields that explain it.
+# shorten keeps a log line's time, node and message, and a snapshot's index. A line that is not INFO, or that
+# reports a failure, also keeps its level and the fields that explain it.
 shorten() {
 	trap '' INT TERM HUP # The nodes still log while they stop.
 	exec sed -E '
+		s/ msg="(snapshot [a-z]*)"( node=[^ ]*) index=([0-9]*)/ msg="\1, up to entry \3"\2/
 		/ (err|reason)=/!s/^time=[^T]*T([0-9:.]*)[^ ]* level=INFO msg="(.*)" node=([^ ]*).*/\1 \3  \2/
 		s/^time=[^T]*T([0-9:.]*)[^ ]* level=([A-Z]*) msg="(.*)" node=([^ ]*)/\1 \4  \2 \3/
 		s/ (suppressed|connection)=[^ ]*//g'
