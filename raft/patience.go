@@ -8,10 +8,14 @@ package raft
 // hung disk or a failed leadership transfer.
 
 // isPatient reports whether this follower still waits for its leader. Its election timer stands
-// still meanwhile, so it also ignores candidates (hearsLeader). Nobody waits for a leader that is
-// removing itself, because that leader is about to step down.
+// still meanwhile, so it also ignores candidates (hearsLeader). A removal of either server ends the
+// wait, because it explains the silence.
 func (r *Raft) isPatient() bool {
-	return r.ticksSinceLeader < r.cfg.PatienceTicks && r.Configuration().IsVoter(r.leaderID)
+	if r.ticksSinceLeader >= r.cfg.PatienceTicks {
+		return false
+	}
+	c := r.Configuration()
+	return c.IsVoter(r.leaderID) && c.isMember(r.cfg.ID)
 }
 
 // endPatience stops waiting for a leader that asks for a pre-vote, because it has stepped down or

@@ -63,6 +63,25 @@ func TestKilledLeaderIsReplacedAtOnceWhateverTheTimeout(t *testing.T) {
 	})
 }
 
+// The followers notice neither the closed connections nor the refused port at first.
+func TestLeaderThatEndsUnseenIsReplacedOnceItsPortRefuses(t *testing.T) {
+	withPatientTrio(t, func(t *testing.T, c *watchedCluster) {
+		block(c.Cluster, simnet.Drop, toLeader(2, 3))
+		killLeader(c)
+		time.Sleep(time.Minute)
+		block(c.Cluster, simnet.Drop, nil)
+		assert.Less(t, c.timeUntilWrite(), 4*time.Second, "a dial that times out, and a pause before the next")
+	})
+}
+
+func TestRemovedNodeLearnsOfItsRemovalWhateverTheTimeout(t *testing.T) {
+	withPatientTrio(t, func(t *testing.T, c *watchedCluster) {
+		c.Timed(c.Leader, simcluster.Request{Method: "DELETE", Path: "/v1/members/node3"})
+		time.Sleep(time.Second)
+		assert.ErrorContains(t, c.readiness(3), "node3 was removed")
+	})
+}
+
 func TestLeaderWithAHungDiskGivesWayWhateverTheTimeout(t *testing.T) {
 	withPatientTrio(t, func(t *testing.T, c *watchedCluster) {
 		c.Delays.Store(&simcluster.Delays{Link: ms, Fsync: ms, HungNode: 1})
