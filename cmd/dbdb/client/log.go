@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -31,7 +32,7 @@ type storedLog struct {
 }
 
 func logCommand(c *client) Command {
-	v := &logViewer{client: c, to: raft.MaxIndex}
+	v := &logViewer{client: c, to: math.MaxUint64}
 	return Command{
 		Name:     "log",
 		words:    "<directory>...",
@@ -154,11 +155,11 @@ func (v *logViewer) reportProblems() (err error) {
 			clusters = append(clusters, id)
 		}
 		if log.Installing {
-			fmt.Fprintf(v.Err, "dbdb: %s has not finished installing its snapshot; the node finishes when it starts\n", log.dir)
+			fmt.Fprintf(v.Err, "dbdb: %s has a snapshot that its WAL does not record yet; the node completes that step\n", log.dir)
 		}
 		if log.Corrupt != nil {
 			fmt.Fprintf(v.Err, "dbdb: %v\n", log.Corrupt)
-			err = cli.Exit(exitCorrupt, "the output lacks whatever was written after the corruption")
+			err = cli.Exit(exitCorrupt, "the data is corrupt, so the output may be incomplete")
 		} else if torn := log.Torn; torn != nil {
 			fmt.Fprintf(v.Err, "dbdb: %s has a torn write of %d bytes at offset %d; the node erases it when it starts\n",
 				torn.File, torn.Bytes, torn.Offset)

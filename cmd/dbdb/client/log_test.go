@@ -86,7 +86,7 @@ func TestLogDescribesEveryKindOfEntry(t *testing.T) {
 	}{
 		{raft.Entry{}, "no-op", `"kind":"no-op"`},
 		{
-			raft.Entry{Kind: raft.EntryConfiguration, Data: twoMembers.Encode()}, "config n1, n2 (learner); version 9",
+			raft.Entry{Kind: raft.EntryConfiguration, Data: twoMembers.Encode()}, "config n1, n2 (learner); cluster version 9",
 			`{"name":"n2","id":"n2.b","role":"learner","raftAddr":"b:1","httpAddr":"b:2"}],"version":9}`,
 		},
 		{raft.Entry{Kind: raft.EntryCommand, Data: kvstore.OpenSession()}, "open session", `"kind":"session"`},
@@ -132,7 +132,7 @@ n2: n2 of cluster c
 n3: n3 of cluster c
   currentTerm  2
   votedFor     none
-  snapshot     index 2, term 1, config n1, n2 (learner); version 9
+  snapshot     index 2, term 1, config n1, n2 (learner); cluster version 9
   log          entries 3 to 3
 
 Under each node is the entry's term (-: not in its log, snap: behind its snapshot).
@@ -216,6 +216,23 @@ func TestLogPrintsWhatPrecedesCorruption(t *testing.T) {
 	assert.Equal(t, exitCorrupt, code)
 	assert.Equal(t, "1      1     no-op\n", rows(stdout))
 	assert.Regexp(t, firstSegment+` is corrupt at offset \d+: frame 2 `, stderr)
+}
+
+func TestLogInventsNoStateThatCorruptionHides(t *testing.T) {
+	n := offline(t)
+	writeLog(t, "n1", "c", noops(1, 1))
+	require.NoError(t, os.RemoveAll("n1/wal"))
+	_, stdout, _ := n.run("log", "n1")
+	assert.Regexp(t, `currentTerm +unknown\n +votedFor +unknown\n`, stdout)
+	_, stdout, _ = n.run("log", "n1", "-o", "json")
+	assert.Contains(t, stdout, `"corrupt":true`)
+}
+
+func TestLogTellsANodeFromItsCopy(t *testing.T) {
+	n := offline(t)
+	writeLog(t, "n1", "c", noops(1, 1))
+	require.NoError(t, os.CopyFS("copy", os.DirFS("n1")))
+	assert.Regexp(t, `INDEX +n1 +copy +ENTRY`, n.ok("log", "n1", "copy"))
 }
 
 func TestLogSucceedsDespiteATornWrite(t *testing.T) {

@@ -20,6 +20,8 @@ type stateJSON struct {
 	CurrentTerm raft.Term   `json:"currentTerm"`
 	VotedFor    raft.NodeID `json:"votedFor"`
 	Snapshot    entryJSON   `json:"snapshot,omitzero"`
+	// Corrupt warns that the other fields, and the entries, may be incomplete.
+	Corrupt bool `json:"corrupt,omitempty"`
 }
 
 // entryJSON is an entry, or a snapshot's last index, term and configuration.
@@ -57,7 +59,11 @@ func (v *logViewer) beginJSON(out io.Writer) func(raft.Index) {
 	for _, log := range v.logs {
 		snapshot := entryJSON{Index: log.Snapshot.Index, Term: log.Snapshot.Term}
 		snapshot.setConfiguration(log.Snapshot.Configuration)
-		_, _ = out.Write(cluster.JSON(stateJSON{log.dir, log.Identity.Node, log.Identity.Cluster, log.Term, log.VotedFor, snapshot}))
+		state := stateJSON{
+			Directory: log.dir, Node: log.Identity.Node, Cluster: log.Identity.Cluster,
+			CurrentTerm: log.Term, VotedFor: log.VotedFor, Snapshot: snapshot, Corrupt: log.Corrupt != nil,
+		}
+		_, _ = out.Write(cluster.JSON(state))
 	}
 	return func(index raft.Index) {
 		for _, log := range v.logs {

@@ -32,7 +32,7 @@ func (v *logViewer) beginTable(out io.Writer) func(raft.Index) {
 		log.printState(states)
 		title := "TERM"
 		if len(v.logs) > 1 {
-			title = printable(cmp.Or(log.Identity.Node, log.dir), 0)
+			title = printable(v.titleOf(log), 0)
 		}
 		heading = append(heading, title)
 		// The widths are set in advance, so that the rows need not wait in memory.
@@ -64,20 +64,35 @@ func (v *logViewer) beginTable(out io.Writer) func(raft.Index) {
 	}
 }
 
+// titleOf returns the node's name, or the directory if the name is lost or belongs to a copy too.
+func (v *logViewer) titleOf(log storedLog) string {
+	isNamesake := func(other storedLog) bool { return other.dir != log.dir && other.Identity.Node == log.Identity.Node }
+	if log.Identity.Node == "" || slices.ContainsFunc(v.logs, isNamesake) {
+		return log.dir
+	}
+	return log.Identity.Node
+}
+
 func (log *storedLog) printState(w io.Writer) {
-	snapshot, entries := "none", "none"
+	absent := "none"
+	if log.Corrupt != nil {
+		absent = "unknown" // The corruption may hide it.
+	}
+	orAbsent := func(text string) string { return printable(cmp.Or(text, absent), 0) }
+	term, snapshot, entries := absent, absent, absent
+	if log.Term != 0 || log.Corrupt == nil {
+		term = fmt.Sprint(log.Term)
+	}
 	if s := log.Snapshot; s.Index != 0 {
 		snapshot = fmt.Sprintf("index %d, term %d, %s", s.Index, s.Term, describeConfiguration(s.Configuration))
 	}
 	if first, last := log.bounds(); first <= last {
 		entries = fmt.Sprintf("entries %d to %d", first, last)
 	}
-	fmt.Fprintf(w, "%s: %s of cluster %s\n  currentTerm\t%d\n  votedFor\t%s\n  snapshot\t%s\n  log\t%s\n\n",
-		printable(log.dir, 0), orNone(log.Identity.Node), orNone(log.Identity.Cluster),
-		log.Term, orNone(log.VotedFor.Name()), snapshot, entries)
+	fmt.Fprintf(w, "%s: %s of cluster %s\n  currentTerm\t%s\n  votedFor\t%s\n  snapshot\t%s\n  log\t%s\n\n",
+		printable(log.dir, 0), orAbsent(log.Identity.Node), orAbsent(log.Identity.Cluster),
+		term, orAbsent(log.VotedFor.Name()), snapshot, entries)
 }
-
-func orNone(name string) string { return printable(cmp.Or(name, "none"), 0) }
 
 // distinctEntries returns the entries that the logs have at an index. Two or more are a conflict (§5.3).
 func (v *logViewer) distinctEntries(index raft.Index) (entries []*raft.Entry) {
@@ -170,7 +185,7 @@ func describeConfiguration(c raft.Configuration) string {
 	}
 	text := "config " + cmp.Or(strings.Join(names, ", "), "unreadable")
 	if c.Version > 0 {
-		text += fmt.Sprintf("; version %d", c.Version)
+		text += fmt.Sprintf("; cluster version %d", c.Version)
 	}
 	return text
 }
