@@ -100,6 +100,11 @@ func DrawWorld(seed uint64) World {
 		w.Crowded = true
 		w.SmallMachines = seed%WorldsPerRound == 3
 		w.TLS = false // Thousands of handshakes are slow to simulate.
+		if w.SmallMachines && w.Fsync > 5*ms {
+			// With small WAL segments, each large value needs several fsyncs. This disk would then take
+			// about as long as ProgressBound for the backlog of a burst, and all other writes would time out.
+			w.SnapshotBytes = 0
+		}
 		w.makeRoom()
 	}
 	if oneIn(8) {
