@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"dbdb/kvstore/api"
@@ -24,6 +25,8 @@ type Nemesis struct {
 	faultNumber int   // counts the faults of a seed; the storm during the bootstrap is 0
 	longHolds   bool  // see hold
 	affected    []int // the nodes that the current fault has touched
+
+	stormRequests sync.WaitGroup // the operator's requests, which may outlast their storm
 }
 
 // nodeState is healthy if it is the zero value.
@@ -130,8 +133,11 @@ func (n *Nemesis) InjectRounds(faults []Fault, duration time.Duration, everyFaul
 
 func (n *Nemesis) inject(f Fault) {
 	order, atLeader := n.rand.Perm(n.Size), n.rand.IntN(2) == 0
-	if f.victim != anyNode && !n.awaitRecovery() {
-		return
+	if f.victim != anyNode {
+		n.stormRequests.Wait() // A late leadership transfer could make the chosen follower the leader.
+		if !n.awaitRecovery() {
+			return
+		}
 	}
 	// A fault's victim is the first node in this order.
 	if leader := n.leader(); f.victim == leaderNode || f.victim == anyNode && atLeader {

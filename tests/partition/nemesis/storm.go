@@ -74,7 +74,8 @@ func (s storm) isWorking(node int) bool {
 // request sends an operator's request, and does not wait for the response.
 func (s storm) request(node int, method, path string) {
 	s.note(node, "the operator sends "+method+" "+path)
-	go s.NewHTTPClient("", "operator", node, 2*time.Second).Send(method, path, "")
+	operator := s.NewHTTPClient("", "operator", node, 2*time.Second)
+	s.stormRequests.Go(func() { operator.Send(method, path, "") })
 }
 
 func (s storm) cutLinks(order []int) { s.partition(cluster.OneOf(s.rand, partitions...).draw, order) }
