@@ -3,6 +3,7 @@ package wal_test
 import (
 	"io/fs"
 	"path"
+	"sync"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -159,11 +160,13 @@ func TestInspectTakesNoWriteInProgressForTorn(t *testing.T) {
 	flip()
 	var found wal.Inspection
 	synctest.Test(t, func(t *testing.T) {
-		go func() { found, _ = wal.InspectFS(disk, dataDir) }()
-		synctest.Wait() // The first read is over.
-		flip()
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		begin := time.Now()
+		finishWrite := sync.OnceFunc(flip)
+		found, _ = wal.InspectFS(busyFS{disk, func() {
+			if time.Since(begin) > 0 { // Virtual time passes only in the pause after the first read.
+				finishWrite()
+			}
+		}}, dataDir)
 	})
 	require.Nil(t, found.Torn)
 	require.Equal(t, []raft.Index{1, 2, 3}, indexes(found))
