@@ -93,8 +93,9 @@ func TestLogDescribesEveryKindOfEntry(t *testing.T) {
 		{raft.Entry{Kind: raft.EntryCommand, Data: []byte{0}}, "unreadable command (malformed command: format 0)", `"kind":"unreadable","base64":"AA=="`},
 		{write(set("x", "")), `set x=""`, `"kind":"command","operations":[{"op":"set","key":"x","value":""}]`},
 		{write(set("x", long)), "set x=" + strings.Repeat("é", shownRunes-1) + "…", long},
+		{write(set(long, "1")), "set " + strings.Repeat("é", shownRunes-1) + "…=1", long},
 		{write(set("a\n", "\x1b[2J")), `set "a\n"="\x1b[2J"`, `"key":"a\n","value":"\u001b[2J"`},
-		{write(set("\xff", "\x9b\x00")), "set (binary, 1 B)=(binary, 2 B)", `"keyBase64":"/w==","base64":"mwA="`},
+		{write(set("\xff", "\x9b\x00")), `set "\xff"=(binary, 2 B)`, `"keyBase64":"/w==","base64":"mwA="`},
 		{write(kvstore.Operation{Op: kvstore.Del, Key: []byte("x"), Conditional: true, If: 7}), "del x (if index 7)", `{"op":"del","key":"x","if":7}`},
 		{write(kvstore.Operation{Op: kvstore.Check, Key: []byte("x"), Conditional: true}), "check x (if absent)", `{"op":"check","key":"x","if":0}`},
 		{write(kvstore.Operation{Op: kvstore.Set, Key: []byte("x"), TTL: 30}), `set x="" (ttl 30s)`, `"ttl":30`},
@@ -107,9 +108,51 @@ func TestLogDescribesEveryKindOfEntry(t *testing.T) {
 			"set x=1", `"session":3,"slot":4,"seq":5,"requestId":"ab00`,
 		},
 	} {
-		assert.Equal(t, tc.text, describeEntry(&tc.entry))
-		assert.Contains(t, string(cluster.JSON(newEntryJSON("n1", &tc.entry))), tc.json)
+		decoded := decodeEntry(&tc.entry)
+		assert.Equal(t, tc.text, decoded.describe(true))
+		assert.Contains(t, string(cluster.JSON(decoded)), tc.json)
 	}
+}
+
+// writeTransaction creates the data directory n1, with one transaction in its log.
+func writeTransaction(t *testing.T, operations ...kvstore.Operation) {
+	data, err := kvstore.Encode(kvstore.Command{Operations: operations})
+	require.NoError(t, err)
+	writeLog(t, "n1", "c", raft.Save{Term: 1, Entries: []raft.Entry{{Index: 1, Term: 1, Kind: raft.EntryCommand, Data: data}}})
+}
+
+// pipedRow returns the text that dbdb log writes to a pipe for one transaction.
+func pipedRow(t *testing.T, operations ...kvstore.Operation) string {
+	n := offline(t)
+	writeTransaction(t, operations...)
+	return rows(n.ok("log", "n1"))
+}
+
+func TestLogPrintsWholeKeysToAPipe(t *testing.T) {
+	key := strings.Repeat("k", kvstore.MaxKeyBytes)
+	assert.Contains(t, pipedRow(t, kvstore.Operation{Op: kvstore.Del, Key: []byte(key)}), "del "+key+"\n")
+}
+
+func TestLogPrintsWholeTransactionsToAPipe(t *testing.T) {
+	var deletions []kvstore.Operation
+	for _, key := range "abcde" {
+		deletions = append(deletions, kvstore.Operation{Op: kvstore.Del, Key: []byte{byte(key)}})
+	}
+	assert.Contains(t, pipedRow(t, deletions...), "del a; del b; del c; del d; del e\n")
+}
+
+func TestLogShortensKeysOnATerminal(t *testing.T) {
+	n := offline(t)
+	writeTransaction(t, kvstore.Operation{Op: kvstore.Del, Key: bytes.Repeat([]byte("k"), 2*shownRunes)})
+	shown := onTerminal(t, "", func(terminal *os.File) {
+		assert.Zero(t, n.exec(t.Context(), terminal, terminal, terminal, "log", "n1"))
+	})
+	assert.Contains(t, shown, "k…\n")
+}
+
+func TestLogShortensValuesInAPipeToo(t *testing.T) {
+	set := kvstore.Operation{Op: kvstore.Set, Key: []byte("x"), Value: bytes.Repeat([]byte("v"), 2*shownRunes)}
+	assert.Contains(t, pipedRow(t, set), "v…\n")
 }
 
 func TestLogComparesDirectories(t *testing.T) {

@@ -11,7 +11,8 @@ import (
 	"dbdb/raft"
 )
 
-// This file prints the JSON of dbdb log: a line for each directory, and then a line for each entry of each log.
+// This file decodes the entries for dbdb log, and prints its JSON: a line for each directory, and then a
+// line for each entry of each log. The text (see logtable.go) describes the same decoded entries.
 
 type stateJSON struct {
 	Directory   string      `json:"directory"`
@@ -41,12 +42,13 @@ type entryJSON struct {
 	RequestID  string          `json:"requestId,omitempty"`
 
 	Base64 []byte `json:"base64,omitempty"` // the data of an unreadable command
+	err    error  // why the command is unreadable
 }
 
 // operationJSON follows record: bytes that are not UTF-8 are in base64, because JSON would alter them.
 type operationJSON struct {
 	Op        string      `json:"op"`
-	Key       *string     `json:"key,omitempty"`
+	Key       string      `json:"key,omitempty"`
 	KeyBase64 []byte      `json:"keyBase64,omitempty"`
 	Value     *string     `json:"value,omitempty"`
 	Base64    []byte      `json:"base64,omitempty"`
@@ -57,25 +59,31 @@ type operationJSON struct {
 // beginJSON prints each directory's state. It returns the function that prints the entries at one index.
 func (v *logViewer) beginJSON(out io.Writer) func(raft.Index) {
 	for _, log := range v.logs {
-		snapshot := entryJSON{Index: log.Snapshot.Index, Term: log.Snapshot.Term}
-		snapshot.setConfiguration(log.Snapshot.Configuration)
 		state := stateJSON{
 			Directory: log.dir, Node: log.Identity.Node, Cluster: log.Identity.Cluster,
-			CurrentTerm: log.Term, VotedFor: log.VotedFor, Snapshot: snapshot, Corrupt: log.Corrupt != nil,
+			CurrentTerm: log.Term, VotedFor: log.VotedFor, Snapshot: decodeSnapshot(log.Snapshot), Corrupt: log.Corrupt != nil,
 		}
 		_, _ = out.Write(cluster.JSON(state))
 	}
 	return func(index raft.Index) {
 		for _, log := range v.logs {
 			if e := log.entry(index); e != nil {
-				_, _ = out.Write(cluster.JSON(newEntryJSON(log.dir, e)))
+				j := decodeEntry(e)
+				j.Directory = log.dir
+				_, _ = out.Write(cluster.JSON(j))
 			}
 		}
 	}
 }
 
-func newEntryJSON(dir string, e *raft.Entry) entryJSON {
-	j := entryJSON{Directory: dir, Index: e.Index, Term: e.Term, Kind: "no-op"}
+func decodeSnapshot(s raft.Snapshot) entryJSON {
+	j := entryJSON{Index: s.Index, Term: s.Term}
+	j.setConfiguration(s.Configuration)
+	return j
+}
+
+func decodeEntry(e *raft.Entry) entryJSON {
+	j := entryJSON{Index: e.Index, Term: e.Term, Kind: "no-op"}
 	switch e.Kind {
 	case raft.EntryConfiguration:
 		c, _ := raft.DecodeConfiguration(e.Data) // The WAL has validated the configuration.
@@ -102,6 +110,7 @@ func (j *entryJSON) setCommand(data []byte) {
 	case err != nil:
 		j.Kind = "unreadable"
 		j.Base64 = data
+		j.err = err
 		return
 	case len(c.Operations) == 0:
 		j.Kind = "session"
@@ -114,20 +123,19 @@ func (j *entryJSON) setCommand(data []byte) {
 	}
 	for _, o := range c.Operations {
 		op := operationJSON{Op: o.Op.String(), TTL: o.TTL}
-		op.Key, op.KeyBase64 = textOrBinary(o.Key)
-		if o.Op == kvstore.Set {
-			op.Value, op.Base64 = textOrBinary(o.Value)
+		if utf8.Valid(o.Key) {
+			op.Key = string(o.Key)
+		} else {
+			op.KeyBase64 = o.Key
+		}
+		if !utf8.Valid(o.Value) {
+			op.Base64 = o.Value
+		} else if o.Op == kvstore.Set {
+			op.Value = new(string(o.Value))
 		}
 		if o.Conditional {
 			op.If = &o.If
 		}
 		j.Operations = append(j.Operations, op)
 	}
-}
-
-func textOrBinary(b []byte) (text *string, binary []byte) {
-	if !utf8.Valid(b) {
-		return nil, b
-	}
-	return new(string(b)), nil
 }

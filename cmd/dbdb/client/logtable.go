@@ -10,13 +10,13 @@ import (
 	"text/tabwriter"
 	"unicode/utf8"
 
-	"dbdb/kvstore"
 	"dbdb/raft"
 )
 
 // This file prints the text of dbdb log. As in Figure 7, logs are compared by the terms of their entries.
 
-// These limits keep an entry on one line. The JSON has everything.
+// These limits keep an entry on one line of a terminal. In a pipe, only values are shortened, so that
+// grep finds every key. The JSON has everything.
 const (
 	shownRunes      = 40 // of a key or a value
 	shownOperations = 3  // of a transaction
@@ -52,10 +52,11 @@ func (v *logViewer) beginTable(out io.Writer) func(raft.Index) {
 		fmt.Fprintln(out, "Under each node is the entry's term (-: not in its log, snap: behind its snapshot).")
 	}
 	printRow(heading, "ENTRY")
+	onTerminal := isTerminal(v.Out)
 	return func(index raft.Index) {
 		entries := v.distinctEntries(index)
 		for _, e := range entries {
-			text := describeEntry(e)
+			text := decodeEntry(e).describe(onTerminal)
 			if len(entries) > 1 {
 				text += "  <- conflict"
 			}
@@ -83,8 +84,8 @@ func (log *storedLog) printState(w io.Writer) {
 	if log.Term != 0 || log.Corrupt == nil {
 		term = fmt.Sprint(log.Term)
 	}
-	if s := log.Snapshot; s.Index != 0 {
-		snapshot = fmt.Sprintf("index %d, term %d, %s", s.Index, s.Term, describeConfiguration(s.Configuration))
+	if s := decodeSnapshot(log.Snapshot); s.Index != 0 {
+		snapshot = fmt.Sprintf("index %d, term %d, %s", s.Index, s.Term, s.describeConfiguration())
 	}
 	if first, last := log.bounds(); first <= last {
 		entries = fmt.Sprintf("entries %d to %d", first, last)
@@ -125,67 +126,64 @@ func (v *logViewer) termCells(e *raft.Entry) []string {
 	return cells
 }
 
-// describeEntry returns an entry's meaning, in the playground's words.
-func describeEntry(e *raft.Entry) string {
-	switch e.Kind {
-	case raft.EntryNoop:
-		return "no-op"
-	case raft.EntryConfiguration:
-		c, _ := raft.DecodeConfiguration(e.Data) // The WAL has validated the configuration.
-		return describeConfiguration(c)
-	}
-	c, err := kvstore.Decode(e.Data)
-	if err != nil {
-		return fmt.Sprintf("unreadable command (%v)", err)
-	}
-	if len(c.Operations) == 0 {
+// describe returns an entry's meaning, in the playground's words.
+func (j entryJSON) describe(onTerminal bool) string {
+	switch j.Kind {
+	case "no-op":
+		return j.Kind
+	case "config":
+		return j.describeConfiguration()
+	case "unreadable":
+		return fmt.Sprintf("unreadable command (%v)", j.err)
+	case "session":
 		return "open session"
 	}
 	var parts []string
-	for _, o := range c.Operations[:min(len(c.Operations), shownOperations)] {
-		parts = append(parts, describeOperation(o))
-	}
-	if hidden := len(c.Operations) - len(parts); hidden > 0 {
-		parts = append(parts, fmt.Sprintf("and %d more", hidden))
+	for k, o := range j.Operations {
+		if onTerminal && k == shownOperations {
+			parts = append(parts, fmt.Sprintf("and %d more", len(j.Operations)-k))
+			break
+		}
+		parts = append(parts, o.describe(onTerminal))
 	}
 	return strings.Join(parts, "; ")
 }
 
-func describeOperation(o kvstore.Operation) string {
-	text := o.Op.String() + " " + abbreviate(o.Key)
-	if o.Op == kvstore.Set {
-		text += "=" + abbreviate(o.Value)
+func (o operationJSON) describe(onTerminal bool) string {
+	key := printable(cmp.Or(o.Key, string(o.KeyBase64)), 0)
+	if onTerminal {
+		key = shorten(key, shownRunes)
+	}
+	text := o.Op + " " + key
+	if o.Value != nil {
+		text += "=" + shorten(printable(*o.Value, shownRunes), shownRunes)
+	} else if o.Base64 != nil {
+		text += fmt.Sprintf("=(binary, %d B)", len(o.Base64))
 	}
 	if o.TTL > 0 {
 		text += fmt.Sprintf(" (ttl %ds)", o.TTL)
 	}
-	if o.If > 0 {
-		text += fmt.Sprintf(" (if index %d)", o.If)
-	} else if o.Conditional {
-		text += " (if absent)"
+	if o.If == nil {
+		return text
 	}
-	return text
+	if *o.If == 0 {
+		return text + " (if absent)"
+	}
+	return fmt.Sprintf("%s (if index %d)", text, *o.If)
 }
 
-func abbreviate(b []byte) string {
-	if !utf8.Valid(b) {
-		return fmt.Sprintf("(binary, %d B)", len(b))
-	}
-	return shorten(printable(string(b), shownRunes), shownRunes)
-}
-
-func describeConfiguration(c raft.Configuration) string {
+func (j entryJSON) describeConfiguration() string {
 	var names []string
-	for _, m := range c.Members {
-		name := printable(m.Name(), 0)
-		if m.Role == raft.Learner {
+	for _, m := range j.Members {
+		name := printable(m.Name, 0)
+		if m.Role == "learner" {
 			name += " (learner)"
 		}
 		names = append(names, name)
 	}
 	text := "config " + cmp.Or(strings.Join(names, ", "), "unreadable")
-	if c.Version > 0 {
-		text += fmt.Sprintf("; cluster version %d", c.Version)
+	if j.Version > 0 {
+		text += fmt.Sprintf("; cluster version %d", j.Version)
 	}
 	return text
 }
