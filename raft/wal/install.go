@@ -35,6 +35,9 @@ func (l *Log) install(saves []raft.Save) error {
 	if err := l.snapshots.publish(first.Snapshot); err != nil {
 		return err
 	}
+	if err := l.measureSnapshot(first.Snapshot); err != nil {
+		return err
+	}
 
 	// Step 3: write the record that names the snapshot.
 	if err := l.appendFrame(frame); err != nil {
@@ -55,6 +58,12 @@ func (l *Log) install(saves []raft.Save) error {
 	}
 	l.markObsolete(keepFrom)
 	return nil
+}
+
+// measureSnapshot sets snapshotBytes to the size of a published snapshot.
+func (l *Log) measureSnapshot(s raft.Snapshot) (err error) {
+	_, l.snapshotBytes, err = readFile(l.fsys, l.snapshots.publishedPath(positionOf(s)), 0, 0, nil)
+	return err
 }
 
 // markObsolete marks the oldest segments whose entries are all below keepFrom, but never the active

@@ -22,6 +22,8 @@ type Log struct {
 	random       io.Reader
 	segmentBytes int64
 	snapshots    snapshotFiles
+	// snapshotBytes is the size of the current snapshot's file. See segmentLimit.
+	snapshotBytes int64
 	// requireVersionedFormat raises the format number of the data directory. It must be called
 	// before saving a configuration that has a Version, which older releases would report as
 	// corruption. See Dir.requireVersionedFormat.
@@ -256,11 +258,18 @@ func (l *Log) sync() error {
 	return nil
 }
 
+// segmentLimit returns the size of new segments. The log may grow as large as the snapshot before it
+// is compacted, so small segments grow with the snapshot. Otherwise there would be thousands of them.
+func (l *Log) segmentLimit() int64 {
+	grown := min(l.snapshotBytes/4, defaultSegmentBytes)
+	return max(l.segmentBytes, grown)
+}
+
 // fits reports whether the active segment has room for a frame, and also for the continuation
-// marker that will end the segment. A segment from a run with a larger SegmentBytes ends early,
-// because compaction cannot remove the active segment.
+// marker that will end the segment. A segment from a time with a larger limit ends early, because
+// compaction cannot remove the active segment.
 func (l *Log) fits(frameBytes int) bool {
-	return l.offset+int64(frameBytes)+markerBytes <= min(l.active.size, l.segmentBytes)
+	return l.offset+int64(frameBytes)+markerBytes <= min(l.active.size, l.segmentLimit())
 }
 
 // sealAndWrite fills in a frame's header and writes the frame to the active segment. The previous
@@ -307,7 +316,7 @@ func (l *Log) writeMarker(kind byte) error {
 func (l *Log) roll(frameBytes int) error {
 	next, err := createSegment(l.fsys, l.dir, l.random, segmentHeader{
 		sequence:   l.active.sequence + 1,
-		size:       max(l.segmentBytes, headerBytes+int64(frameBytes)+markerBytes),
+		size:       max(l.segmentLimit(), headerBytes+int64(frameBytes)+markerBytes),
 		afterFrame: l.lastFrame,
 		before:     l.written,
 		instance:   l.instance,

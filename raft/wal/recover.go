@@ -158,6 +158,9 @@ func (r *recovery) findSnapshot() error {
 	if err != nil {
 		return err
 	}
+	if err := r.measureSnapshot(r.snapshot); err != nil {
+		return err
+	}
 	if newest == recorded {
 		return nil
 	}
