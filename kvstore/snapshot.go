@@ -81,6 +81,18 @@ func (s *Store) Snapshot() io.WriterTo { return s.freeze() }
 // overwritten can be freed early.
 func (s *Store) SingleUseSnapshot() io.WriterTo { return &singleUse{s.freeze()} }
 
+// SnapshotBytes returns roughly how large a snapshot would be. Unlike Bytes, it counts the sessions
+// and the results of keyed writes, which can be far larger than the keys and values.
+func (s *Store) SnapshotBytes() int {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	size := s.bytes + len(s.results.records)*recordBytes
+	for _, session := range s.sessions {
+		size += len(session.slots) * slotBytes
+	}
+	return size
+}
+
 func (s *Store) freeze() *frozen {
 	s.mu.Lock() // RLock is not enough, because Copy also modifies the original tree.
 	defer s.mu.Unlock()

@@ -141,6 +141,21 @@ func TestRestoredStoreIsTheWrittenOne(t *testing.T) {
 	})
 }
 
+func TestSnapshotBytesCountsSessionsAndResults(t *testing.T) {
+	s := New()
+	s.Apply(1, OpenSession())
+	for slot := range MaxSlots {
+		command, err := Encode(Command{
+			Session: 1, Slot: slot, Seq: 1, Operations: []Operation{{Op: Set, Key: []byte("x")}},
+			Idempotency: Idempotency{ID: RequestID{byte(slot), byte(slot >> 8)}, Window: MaxSlots},
+		})
+		require.NoError(t, err)
+		s.Apply(raft.Index(2+slot), command)
+	}
+	require.Len(t, s.results.records, MaxSlots)
+	require.InEpsilon(t, len(written(t, s.Snapshot())), s.SnapshotBytes(), 0.01)
+}
+
 func TestLargestCommandFitsIntoSnapshot(t *testing.T) {
 	s := New()
 	for i := range raft.Index(3) {

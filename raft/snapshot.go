@@ -46,6 +46,9 @@ func (r *Raft) NextSnapshot() (s Snapshot, logBytes int, ok bool) {
 // TrailingBytes returns Config.TrailingBytes, or its default.
 func (r *Raft) TrailingBytes() int { return r.cfg.TrailingBytes }
 
+// SetTrailingBytes replaces Config.TrailingBytes for later calls of Compact.
+func (r *Raft) SetTrailingBytes(bytes int) { r.cfg.TrailingBytes = bytes }
+
 // Compact is called when the state machine has finished writing the snapshot s. It discards the log
 // entries that s covers, except for the last Config.TrailingBytes of them. The next Effects.Save
 // writes this change to disk.

@@ -24,6 +24,8 @@ type Config struct {
 	// snapshot was larger than SnapshotBytes, its size is the limit instead. Each server subtracts
 	// a random amount, up to a third of the limit. Unless a follower is behind, a limit of
 	// several times SnapshotBytes is divided by up to four, to save memory. Default 16 MiB.
+	//
+	// A positive Raft.TrailingBytes grows too: to a quarter of the last snapshot, up to 4 MiB.
 	SnapshotBytes int
 	// MaxUnsavedBytes bounds the size of the entries that wait for a leader's disk. Above the bound,
 	// Propose returns raft.ErrBusy. The core's bound on uncommitted entries does not help here. The

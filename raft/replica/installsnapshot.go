@@ -169,6 +169,7 @@ func (p *Replica) finishSnapshot(m raft.Snapshot, install func()) {
 	}
 	install()
 	p.snapshots.baseBytes = p.stateBytes()
+	p.setLastSize(p.stateBytes())
 	p.lastApplied = m.Index
 	p.waiters.coveredBySnapshot(m.Index)
 	p.reads.serve(m.Index)

@@ -14,7 +14,7 @@ import (
 type snapshots struct {
 	requested bool  // whether TakeSnapshot has been called since the last snapshot began
 	writing   bool  // whether a snapshot is being written
-	lastSize  int64 // the size of the last snapshot that this replica wrote
+	lastSize  int64 // the size of the last snapshot; an estimate unless this replica wrote it
 	logLimit  int64 // the log growth in bytes that makes a snapshot due; 0 until drawLogLimit runs
 	retryAt   int64 // the earliest tick for another attempt after an error
 	// earlyIndex is the index that the followers must have before an early snapshot, or 0 if none is
@@ -38,6 +38,9 @@ const sendingFactor = 2
 // jitterDivisor sets how much of the log limit is random: up to 1/jitterDivisor is subtracted. All
 // servers have the same log, so without jitter they would write their snapshots at the same moment.
 const jitterDivisor = 3
+
+// maxGrownTrailingBytes is the default of raft.Config.TrailingBytes. See setLastSize.
+const maxGrownTrailingBytes = 4 << 20
 
 // snapshotRetryTicks is the pause after a failed write. It is long because the disk is probably
 // full.
@@ -114,11 +117,25 @@ func (p *Replica) stateBytes() int64 {
 	return 0
 }
 
-// measureDisk sets baseBytes at the start. A crash may have kept the disk from removing the entries
+// measureDisk sets the sizes at the start. A crash may have kept the disk from removing the entries
 // that the snapshot covers.
 func (p *Replica) measureDisk(disk raft.Restored) {
 	covered := raft.Save{Entries: p.raft.LogEntries(0, disk.Snapshot.Index)}
 	p.snapshots.baseBytes = p.stateBytes() + int64(covered.EntryBytes())
+	p.setLastSize(p.stateBytes())
+}
+
+// setLastSize records the size of the newest snapshot, and adapts the limits to that size.
+func (p *Replica) setLastSize(size int64) {
+	p.snapshots.lastSize = size
+	p.snapshots.logLimit = 0
+	p.snapshots.earlyIndex = 0
+	// A follower that lags by a few entries must not need a large snapshot, so the log that
+	// stays after a snapshot grows with the snapshot too.
+	if configured := p.cfg.Raft.TrailingBytes; configured > 0 {
+		grown := min(size/4, maxGrownTrailingBytes)
+		p.raft.SetTrailingBytes(max(configured, int(grown)))
+	}
 }
 
 // drawLogLimit chooses how much the log may grow before the next snapshot. Apart from jitter, the
@@ -143,10 +160,8 @@ func (p *Replica) snapshotWritten(m raft.Snapshot, state *measuredState, err err
 		s.retryAt = p.now + snapshotRetryTicks
 		return
 	}
-	s.lastSize = state.size
 	s.baseBytes = state.estimate
-	s.logLimit = 0
-	s.earlyIndex = 0
+	p.setLastSize(state.size)
 	p.raft.Compact(m)
 }
 

@@ -93,6 +93,21 @@ func TestLargeSnapshotIsFollowedByALogOfAQuarterOfItsSize(t *testing.T) {
 	require.Len(t, r.store.writes, 2)
 }
 
+func TestTrailingBytesGrowWithTheSnapshot(t *testing.T) {
+	for _, tc := range []struct{ configured, snapshot, want int }{
+		{100, 12_000, 3000}, {5000, 12_000, 5000}, {100, 17 << 20, 4 << 20}, {0, 12_000, 4 << 20}, {-1, 12_000, -1},
+	} {
+		r := newRigWith(t, 1, replica.Config{SnapshotBytes: 640, Raft: raft.Config{TrailingBytes: tc.configured}})
+		r.elect()
+		r.write(strings.Repeat("x", tc.snapshot))
+		w := r.store.writes[0]
+		_, err := w.state.WriteTo(&bytes.Buffer{})
+		require.NoError(t, err)
+		w.done(nil)
+		require.Equal(t, tc.want, r.Raft().TrailingBytes(), "%+v", tc)
+	}
+}
+
 func TestEarlySnapshotWaitsUntilAFollowerHasCaughtUp(t *testing.T) {
 	r := afterLargeSnapshot(t, 3)
 	r.write(slices.Repeat(ten, 12)...)
