@@ -27,6 +27,7 @@ type conn struct {
 	local, remote netip.AddrPort
 
 	dialed      bool // by this end
+	spared      bool // by firewalls
 	established bool
 	closed      bool  // by its process
 	err         error // why the connection broke

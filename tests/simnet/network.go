@@ -24,8 +24,8 @@ type Link struct {
 	Loss      int // the percentage of segments that are lost; 100 cuts the link
 	Bandwidth int // in bits per second; the default is 1 Gbit/s
 	Window    int // how many bytes a writer may be ahead of the reader; the default is 256 KiB
-	// Firewall applies to the connections that are dialed in this direction, even if they are established already.
-	// Unlike Loss, it does not affect the connections that the other host dials.
+	// Firewall applies to the connections that are dialed in this direction, even if they are established already,
+	// except those of Process.Spare. Unlike Loss, it does not affect the connections that the other host dials.
 	Firewall Firewall
 }
 

@@ -124,6 +124,19 @@ func (p *Process) Reset(percent int) {
 	}
 }
 
+// Spare chooses which of the process's connections pass every Firewall from now on, as a stateful firewall may let
+// a connection pass that is already open. It calls isSpared for each open connection that the process has dialed,
+// oldest first. isSpared must not use the network.
+func (p *Process) Spare(isSpared func(remote netip.AddrPort) bool) {
+	p.network.mu.Lock()
+	defer p.network.mu.Unlock()
+	for _, c := range p.conns {
+		if c.dialed && c.established {
+			c.spared = isSpared(c.remote)
+		}
+	}
+}
+
 type listener struct {
 	process *Process
 	addr    netip.AddrPort

@@ -70,12 +70,13 @@ func (c *conn) transmit(wait time.Duration) {
 // arrive delivers the first segment, or retransmits it if the link loses it.
 func (c *conn) arrive() {
 	link := c.link()
-	isDropped := c.dialed && link.Firewall == Drop
+	meetsFirewall := c.dialed && !c.spared
+	isDropped := meetsFirewall && link.Firewall == Drop
 	if isDropped || c.network.poweredOff[c.remote.Addr()] || link.Loss > 0 && c.network.rand.IntN(100) < link.Loss {
 		c.retransmit()
 		return
 	}
-	if c.dialed && link.Firewall == Reject {
+	if meetsFirewall && link.Firewall == Reject {
 		c.fail(syscall.ECONNRESET)
 		c.vanish()
 		return

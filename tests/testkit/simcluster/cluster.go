@@ -3,6 +3,7 @@
 package simcluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -41,6 +42,8 @@ type Delays struct {
 	LinkSeed uint64
 	// HungNode, if set, is the number of a node whose fsyncs take a minute.
 	HungNode int
+	// NodeFsync replaces Fsync for the nodes with these numbers.
+	NodeFsync map[int]time.Duration
 	// Skew, if set, replaces the jitter. The link between node1 and node2 then takes exactly the
 	// time above, and each further link takes this much longer than the one before it.
 	Skew time.Duration
@@ -241,6 +244,7 @@ func (c *Cluster) Timed(addr string, r Request) time.Duration {
 // fsyncs by their duration.
 func (c *Cluster) slowFsync(number int, sync func() error) error {
 	d := *c.Delays.Load()
+	d.Fsync = cmp.Or(d.NodeFsync[number], d.Fsync)
 	if number == d.HungNode {
 		d.Fsync = time.Minute
 	}
