@@ -105,3 +105,11 @@ func (r *Raft) MayReplyAtOnce(a AppendEntriesArgs, rep AppendEntriesReply) bool 
 	isDurable := rep.Term == r.disk.durableTerm && a.PrevLogIndex <= r.disk.durableIndex
 	return a.isHeartbeat() && rep.Success && isDurable
 }
+
+// MayRefuseAtOnce reports whether a voter may send rep without waiting for its pending disk writes. It
+// may if rep refuses a removed server, and the voter's term is durable. The removal is committed, so
+// it holds even if the voter crashes. A slow and busy disk would otherwise delay every such reply
+// beyond its timeout, and the server would never learn of its removal.
+func (r *Raft) MayRefuseAtOnce(rep RequestVoteReply) bool {
+	return rep.RemovedAt != 0 && !rep.VoteGranted && rep.Term == r.disk.durableTerm
+}

@@ -19,6 +19,11 @@ func (p *Replica) RequestVote(a raft.RequestVoteArgs, done func(raft.RequestVote
 		return
 	}
 	reply := p.raft.HandleRequestVote(a)
+	if p.raft.MayRefuseAtOnce(reply) {
+		// The reply only tells the candidate that it was removed.
+		done(reply)
+		return
+	}
 	p.replyWhenDurable(func() { done(reply) })
 }
 

@@ -161,6 +161,7 @@ func (d *driver) deliver(m *message) {
 		return
 	case c.RequestVote != nil:
 		reply.vote = d.core.HandleRequestVote(*c.RequestVote)
+		atOnce = d.core.MayRefuseAtOnce(reply.vote)
 	case c.AppendEntries != nil:
 		reply.entries = d.core.HandleAppendEntries(*c.AppendEntries)
 		atOnce = d.core.MayReplyAtOnce(*c.AppendEntries, reply.entries)
