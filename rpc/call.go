@@ -22,6 +22,7 @@ var (
 	errMissingReplies   = errors.New("connection closed: too many calls without a reply")
 	errSilent           = errors.New("connection closed: calls timed out and nothing was received")
 	errClosedByPeer     = errors.New("the connection was closed by the other server")
+	errDialTimeout      = errors.New("the dial timed out")
 	errHandshakeTimeout = errors.New("the handshake timed out")
 )
 

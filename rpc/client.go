@@ -53,6 +53,9 @@ type Options struct {
 	// ClusterVersion returns the cluster version (see raft.Raft.RaiseVersion). The client sends no
 	// requests to a member that supports only older versions. The default is raft.OldestVersion.
 	ClusterVersion func() uint64
+	// OnRefused is called when a member's host has refused a connection, as it does when the member's
+	// process has ended. It is not called for a member that has moved. It must not block.
+	OnRefused func(member raft.NodeID)
 	// Logger reports when a member becomes reachable or unreachable. The default is slog.Default().
 	Logger *slog.Logger
 }

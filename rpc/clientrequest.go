@@ -31,6 +31,7 @@ func (c *Client) ClientRequest(ctx context.Context, to raft.NodeID, request []by
 	})
 	call.bulk = len(request) > largeFrameBytes/2 // Halving leaves ample room for the frame's header.
 	s := c.start(to, forClientRequests, call, clientRequestTimeout)
+	c.checkRaftConn(to)
 	ticker := time.NewTicker(pingInterval)
 	defer ticker.Stop()
 	for {
@@ -54,6 +55,29 @@ func (c *Client) ClientRequest(ctx context.Context, to raft.NodeID, request []by
 			}
 		}
 	}
+}
+
+// checkRaftConn pings an idle Raft connection, which opens it again or finds out that it is broken. A
+// stateful firewall may cut that connection and spare the busy one for client requests. Without the
+// ping, nobody would notice until a read or an election failed.
+func (c *Client) checkRaftConn(to raft.NodeID) {
+	// A peer that is down is not dialed twice. That would only lengthen the Raft connection's backoff.
+	if c.isConnected(to, forClientRequests) && c.isIdle(to, forRaft) {
+		c.ping(to, forRaft, c.opts.CallTimeout, func() {})
+	}
+}
+
+// isIdle reports whether a connection has no pending call, and has received nothing for pingInterval.
+func (c *Client) isIdle(peer raft.NodeID, kind connKind) bool {
+	c.mu.Lock()
+	s := c.senders[senderKey{peer, kind}]
+	c.mu.Unlock()
+	if s == nil {
+		return true
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.pending) == 0 && time.Since(s.lastReceived) >= pingInterval
 }
 
 // ping sends an empty client request, to which the peer's Server replies at once. The done callback

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	netrpc "net/rpc"
 	"slices"
+	"syscall"
 	"time"
 
 	"dbdb/raft"
@@ -24,14 +25,23 @@ func (s *sender) connect() error {
 		s.client.advertisedAddrs.Delete(s.peer)
 		return nil
 	}
-	advertised, found := s.client.advertisedAddrs.Load(s.peer)
-	if !found || advertised == s.addr {
-		return err
+	advertised, hasMoved := s.client.fallbackAddr(s.peer, s.addr)
+	if hasMoved && s.connectTo(advertised) == nil {
+		return nil
 	}
-	if retryErr := s.connectTo(advertised.(string)); retryErr != nil {
-		return err // Report the failure at the configured address.
+	if !hasMoved && errors.Is(err, syscall.ECONNREFUSED) && s.client.opts.OnRefused != nil {
+		s.client.opts.OnRefused(s.peer)
 	}
-	return nil
+	return err // Report the failure at the configured address.
+}
+
+// fallbackAddr returns the address that a member advertises, if that is not its configured address.
+func (c *Client) fallbackAddr(id raft.NodeID, configured string) (addr string, hasMoved bool) {
+	advertised, found := c.advertisedAddrs.Load(id)
+	if !found || advertised == configured {
+		return "", false
+	}
+	return advertised.(string), true
 }
 
 // Moved records the address that a member advertises as its own. The client falls back to that
@@ -114,6 +124,12 @@ func (o Options) dial(ctx context.Context, addr string, h hello) (*clientConn, e
 // adds this server's advertised address to the hello.
 func (o Options) dialVersion(ctx context.Context, addr string, h hello, version byte) (*clientConn, error) {
 	conn, err := o.Dial(ctx, addr)
+	deadline, hasDeadline := ctx.Deadline()
+	if errors.Is(err, syscall.ECONNREFUSED) && hasDeadline && !time.Now().Before(deadline) {
+		// A name may have several addresses, and Go returns the error of the first. Another address has
+		// timed out, so the peer may be running there: localhost refuses at ::1 while 127.0.0.1 hangs.
+		return nil, errDialTimeout
+	}
 	if err != nil {
 		return nil, err
 	}

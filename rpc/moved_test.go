@@ -113,3 +113,30 @@ func TestGreetWithoutOptionsUsesTCP(t *testing.T) {
 	serve(t, l, answering{})
 	assert.NoError(t, Greet(t.Context(), nil, identity(n2), l.Addr().String()))
 }
+
+func TestRefusalAtAnOutdatedAddressIsNotReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var refused []raft.NodeID
+		c := newClient(t, "old:2222", Options{
+			Dial:      func(context.Context, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED },
+			OnRefused: func(member raft.NodeID) { refused = append(refused, member) },
+		})
+		require.Error(t, callOnce(c))
+		require.Equal(t, []raft.NodeID{n2}, refused)
+		c.Moved(n2, "new:2222")
+		time.Sleep(time.Second) // The backoff ends.
+		require.Error(t, callOnce(c))
+		assert.Len(t, refused, 1)
+	})
+}
+
+// Go reports the refusal at a name's first address, even if the dial has then timed out at another.
+func TestRefusalAfterATimeoutDoesNotMeanDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClient(t, "localhost:2222", Options{Dial: func(ctx context.Context, _ string) (net.Conn, error) {
+			<-ctx.Done()
+			return nil, syscall.ECONNREFUSED
+		}})
+		assert.False(t, c.IsDown(t.Context(), n2))
+	})
+}

@@ -44,8 +44,7 @@ func (c *Client) IsDown(ctx context.Context, id raft.NodeID) bool {
 	c.mu.Lock()
 	m, isMember := c.members.Member(id)
 	c.mu.Unlock()
-	advertised, hasFallback := c.advertisedAddrs.Load(id)
-	hasMoved := hasFallback && advertised != m.RaftAddr // Its old address would refuse in any case.
+	_, hasMoved := c.fallbackAddr(id, m.RaftAddr) // Its old address would refuse in any case.
 	if !isMember || hasMoved {
 		return false
 	}

@@ -31,6 +31,9 @@ type Server struct {
 	// loses its data. So this server may be that member, and may have started a second cluster by
 	// accident after losing its data.
 	OnRival func(cluster string, leader raft.NodeID)
+	// OnAnyRival is like OnRival, but the peer need not lead. A cluster of two has no leader once one
+	// member has lost its data.
+	OnAnyRival func(cluster string, peer raft.NodeID)
 	// OnRequest executes a request that a peer sent with Client.ClientRequest. Its done callback
 	// follows the same rules as a Handler's.
 	OnRequest func(request []byte, done func(reply []byte))
