@@ -34,7 +34,7 @@ func TestBadValueIsReportedWithTheFlag(t *testing.T) {
 		{"--data-dir", "it is empty", []string{""}},
 		{"--join-timeout", "it must be a positive duration, such as 60s", []string{"60", "-1s"}},
 		{"--snapshot-after", "it must be a size from 4KiB to 16MiB, such as 64KiB", []string{"4095B", "4kB", "16777217B", "4096", "-4KiB", "off", ""}},
-		{"--election-timeout", "it must be a duration from 200ms to 1h, such as 5s", []string{"199ms", "1h1ms", "0", "-1s", "500", ""}},
+		{"--election-timeout", "it must be a duration from 200ms to 1h, such as 2s", []string{"199ms", "1h1ms", "0", "-1s", "500", ""}},
 		{"--log-format", "use text or json", []string{"xml"}},
 		{"--log-level", "use debug, info, warn or error", []string{"loud"}},
 		{"--bind", `"a:1" is not a valid hostname`, []string{"a:1"}},

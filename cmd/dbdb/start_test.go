@@ -202,7 +202,7 @@ func TestNodeBootstrappedByMistakeIsToldWhatToDelete(t *testing.T) {
 		ours, theirs := node2.status().Cluster, node1.status().Cluster
 		node2.halt()
 		node2.start("--join", node1.addr())
-		node2.fails(3, "node2 already belongs to cluster %s; delete %s to join %s, or start it without --join to keep its data", cluster.ShortCluster(ours), node2.dir, cluster.ShortCluster(theirs))
+		node2.fails(3, "node2 already belongs to cluster %s; start it without --join to keep its data, or delete %s to join %s", cluster.ShortCluster(ours), node2.dir, cluster.ShortCluster(theirs))
 		require.NoError(t, os.RemoveAll(node2.dir))
 		node2.start("--join", node1.addr()).ready()
 	})
@@ -218,7 +218,7 @@ func TestLastMemberIsToldHowToKeepItsData(t *testing.T) {
 		require.NoError(t, os.RemoveAll(node1.dir))
 		node1.start("--bootstrap").ready()
 		assert.Equal(t, exitData, node2.start("--join", node1.addr()).ended())
-		assert.Contains(t, node2.log.String(), "or start it without --join to keep its data")
+		assert.Contains(t, node2.log.String(), "; start it without --join to keep its data")
 		node2.start().ready()
 	})
 }

@@ -43,7 +43,8 @@ type StatusReply struct {
 	CommitsStalled bool `json:"commitsStalled,omitempty"`
 	// CannotConnectTo names the members to which this node cannot open a connection.
 	CannotConnectTo []string `json:"cannotConnectTo,omitempty"`
-	// SplitBrain is a warning that is set if nodes in this node's --peers belong to another cluster.
+	// SplitBrain is a warning that is set if nodes in this node's --peers, or its former peers, belong to
+	// another cluster.
 	SplitBrain string `json:"splitBrain,omitempty"`
 	// Forming names the nodes that a new cluster is still waiting for. The cluster rejects writes
 	// until a majority of --peers are voters.

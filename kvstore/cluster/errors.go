@@ -83,8 +83,11 @@ func (s *Server) noLeaderDetail() string {
 		return info.Forming
 	}
 	reached, voters, missing := Quorum(info, s.backend.Reachable)
+	wait := s.ExplainWait(info)
 	reason := "no leader is elected yet, or the leader cannot reach this node"
 	switch {
+	case wait != "" && reached >= info.Configuration.Quorum():
+		reason = wait
 	case missing != "":
 		reason = "not reachable: " + missing
 	case info.Leader != "":

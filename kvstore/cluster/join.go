@@ -149,7 +149,8 @@ func parseJoin(body []byte) (JoinRequest, error) {
 // cluster. The argument ours is the ID of the cluster that the node tries to join, and theirs is the
 // cluster ID in its data directory.
 func OtherCluster(name, dir, theirs, ours string) string {
-	return fmt.Sprintf("%s already belongs to cluster %s; delete %s to join %s", name, ShortCluster(theirs), dir, ShortCluster(ours))
+	// Keeping the data comes first, because a recovered node may have the only good copy.
+	return fmt.Sprintf("%s already belongs to cluster %s; start it without --join to keep its data, or delete %s to join %s", name, ShortCluster(theirs), dir, ShortCluster(ours))
 }
 
 // ShortCluster abbreviates a cluster ID for use in messages.

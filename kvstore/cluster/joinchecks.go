@@ -117,19 +117,25 @@ func (s *Server) checkReachable(ctx context.Context, id raft.NodeID, j JoinReque
 	return nil
 }
 
-// checkQuorumAfterJoin rejects a join if some voters are unreachable, and the reachable voters would
+// checkQuorumAfterJoin rejects a join if some voters are absent, and the other voters would
 // not be a quorum of the larger cluster. Every commit would then depend on the new member. If that
 // member failed, the cluster could not even commit its removal.
 func (s *Server) checkQuorumAfterJoin(ctx context.Context, info Info, j JoinRequest) error {
 	voters := info.Configuration.Voters()
-	missing := unreachableVoters(info, s.dependable(ctx, info))
+	absent := s.absentVoters(ctx, info.Configuration)
+	up := voters - len(absent)
 	newQuorum := (voters+1)/2 + 1
-	if len(missing) == 0 || voters-len(missing) >= newQuorum {
+	if len(absent) == 0 || up >= newQuorum {
 		return nil
 	}
-	problem := api.WouldLoseQuorum.Because("with %s, %d of %d voters would have to be up; not reachable: %s. Start those nodes, or run:",
-		j.ID, newQuorum, voters+1, namesWithAddresses(missing))
-	return suggestRemoval(missing[0].Name(), problem)
+	problem := api.WouldLoseQuorum.Because("with %s, %d of %d voters would have to be up; stopping or not reachable: %s. Start those nodes",
+		j.ID, newQuorum, voters+1, namesWithAddresses(absent))
+	if up < info.Configuration.Quorum() { // No quorum is left for a removal.
+		problem.Detail += "; " + recoveryAdvice
+		return problem
+	}
+	problem.Detail += ", or run:"
+	return suggestRemoval(absent[0].Name(), problem)
 }
 
 // probe returns nil if the member with this ID responds at addr. If id is empty, it is enough that

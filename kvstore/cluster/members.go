@@ -36,7 +36,7 @@ func membersReply(info Info) api.MembersReply {
 }
 
 // recoveryAdvice tells an operator how to continue without a quorum.
-const recoveryAdvice = "if it is permanently lost, stop a survivor and run dbdb recover on it"
+const recoveryAdvice = "if the quorum is permanently lost, stop a survivor and run dbdb recover on it"
 
 // Remove removes the member with this name or ID, and waits until the removal is committed. The
 // result is an api.MembersReply with the remaining members. On the leader, the request continues in
@@ -115,25 +115,28 @@ func (s *Server) removeServer(ctx context.Context, name string) ([]byte, error) 
 	return JSON(membersReply(info)), nil
 }
 
-// checkRemoval rejects a removal if this leader cannot reach a majority of the remaining voters.
+// checkRemoval rejects a removal unless a majority of the remaining voters is up, and not stopping.
 // After such a removal, the leader could commit neither the new configuration nor any later write.
 func (s *Server) checkRemoval(ctx context.Context, info Info, m raft.Member) error {
 	if m.Role != raft.Voter {
 		return nil
 	}
-	after := info
 	members := slices.Clone(info.Configuration.Members)
-	after.Configuration.Members = slices.DeleteFunc(members, func(other raft.Member) bool { return other.ID == m.ID })
-	reached, voters, missing := Quorum(after, s.dependable(ctx, after))
-	quorum := after.Configuration.Quorum()
-	switch {
-	case voters == 0:
+	after := raft.Configuration{Members: slices.DeleteFunc(members, func(other raft.Member) bool { return other.ID == m.ID })}
+	if after.Voters() == 0 {
 		return api.LastVoter.Because("%s is the only voter: without it the cluster could not store anything", m.Name())
-	case reached < quorum:
-		return api.WouldLoseQuorum.Because("without %s, %d of %d voters would be up, and a quorum is %d; not reachable: %s. Start them, or remove them first; %s",
-			m.Name(), reached, voters, quorum, missing, recoveryAdvice)
 	}
-	return nil
+	absent := s.absentVoters(ctx, after)
+	up := after.Voters() - len(absent)
+	if up >= after.Quorum() {
+		return nil
+	}
+	advice := "Start them, or remove them first"
+	if up+1 < info.Configuration.Quorum() { // Even with m, no quorum is left for another removal.
+		advice = "Start them; " + recoveryAdvice
+	}
+	return api.WouldLoseQuorum.Because("without %s, %d of %d voters would be up, and a quorum is %d; stopping or not reachable: %s. %s",
+		m.Name(), up, after.Voters(), after.Quorum(), namesWithAddresses(absent), advice)
 }
 
 // findMember returns the member with this ID or name.

@@ -100,18 +100,18 @@ func TestRemovalMustLeaveAMajority(t *testing.T) {
 		want      string
 	}{
 		"a reachable voter beside an unreachable one": {[]raft.Member{node2}, "node2",
-			"without node2, 1 of 2 voters would be up, and a quorum is 2; not reachable: node3 (localhost:2223)"},
+			"without node2, 1 of 2 voters would be up, and a quorum is 2; stopping or not reachable: node3 (localhost:2223). Start them, or remove them first"},
 		"the leader beside an unreachable one": {[]raft.Member{node2}, "node1",
-			"without node1, 1 of 2 voters would be up, and a quorum is 2; not reachable: node3 (localhost:2223)"},
+			"without node1, 1 of 2 voters would be up, and a quorum is 2; stopping or not reachable: node3 (localhost:2223). Start them, or remove them first"},
 		"itself without the others": {nil, "node1",
-			"without node1, 0 of 2 voters would be up, and a quorum is 2; not reachable: node2 (localhost:2222), node3 (localhost:2223)"},
+			"without node1, 0 of 2 voters would be up, and a quorum is 2; stopping or not reachable: node2 (localhost:2222), node3 (localhost:2223). " +
+				"Start them; if the quorum is permanently lost, stop a survivor and run dbdb recover on it"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, f := leaderServer(t)
 			three(f, tc.reachable...)
 			detail := requireProblem(t, send(s, "DELETE", "/v1/members/"+tc.remove, "").Result(), 409, "would_lose_quorum")
-			assert.Contains(t, detail, tc.want+".")
-			assert.Regexp(t, `Start .* remove .* dbdb recover`, detail)
+			assert.Equal(t, tc.want, detail)
 			assert.Empty(t, f.Removals)
 		})
 	}

@@ -33,6 +33,10 @@ func (s *Server) Status(info Info) api.StatusReply { return s.monitor.Status(inf
 // Checks returns the results of this node's readiness checks.
 func (s *Server) Checks(info Info) []api.Check { return s.monitor.Checks(info) }
 
+// ExplainWait says which node's --election-timeout keeps this node without a working leader. It returns
+// "" if there is no such node.
+func (s *Server) ExplainWait(info Info) string { return s.monitor.ExplainWait(info) }
+
 // Report describes the whole cluster, from the data that Observe has collected and the current status of
 // the peers. It takes a round trip, or less than a second if a peer has just begun to hang.
 func (s *Server) Report() api.ClusterReply { return s.monitor.Report() }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"dbdb/kvstore"
+	"dbdb/kvstore/cluster/internal/monitor"
 	"dbdb/raft"
 )
 
@@ -45,7 +46,8 @@ func (p procedure) isRetryable() bool { return p == applyCommand || p == renewKe
 var errUnknownProcedure = errors.New("another node called an unknown procedure")
 
 // callPeer runs a procedure on a peer, and waits for the body of the response. It returns
-// raft.ErrOutcomeUnknown if the request may have arrived, but no response did.
+// raft.ErrOutcomeUnknown if the request may have arrived, but no response did. It returns
+// monitor.ErrNotDelivered if the request found no connection.
 func (s *Server) callPeer(ctx context.Context, peer raft.NodeID, p procedure, args []byte) ([]byte, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -69,9 +71,7 @@ func (s *Server) callPeer(ctx context.Context, peer raft.NodeID, p procedure, ar
 		return nil, err
 	}
 	if err != nil {
-		// Any other error means that the request did not arrive and never will. Returning
-		// raft.ErrNotLeader makes WithLeader retry it.
-		return nil, raft.ErrNotLeader
+		return nil, monitor.ErrNotDelivered
 	}
 	status, body := ReadReply(reply)
 	if status != http.StatusOK {

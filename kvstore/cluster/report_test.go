@@ -26,6 +26,7 @@ func observers(t *testing.T) (leader, follower *fake, servers [2]*httpapi.Server
 	servers = [2]*httpapi.Server{newServer(t, leader, func(o *httpapi.Options) { o.History = memory }), newServer(t, follower)}
 	leader.Others = map[raft.NodeID]asked{node2.ID: by(servers[1])}
 	follower.Others = map[raft.NodeID]asked{node1.ID: by(servers[0])}
+	follower.Reached = map[raft.NodeID]bool{node1.ID: true}
 	for _, s := range servers {
 		go s.Observe(t.Context())
 	}

@@ -3,6 +3,7 @@ package timing
 import (
 	"encoding/json"
 	"fmt"
+	"net/netip"
 	"slices"
 	"sync"
 	"testing"
@@ -263,5 +264,62 @@ func TestNoNodeMayFailWhileTheFollowersCannotConnectToEachOther(t *testing.T) {
 		block(c, firewall, []connection{{From: 2, To: 3}, {From: 3, To: 2}})
 		time.Sleep(maxHandover)
 		assert.Equal(t, "The cluster serves, but node3 cannot connect to node2, and node2 cannot connect to node3.", reportOf(t, c, 1).Summary.Text)
+	})
+}
+
+// withEachSparedConnection runs a test behind a stateful firewall. A node has two connections to each peer. The
+// firewall spares either the older or the newer one, and cuts the other.
+func withEachSparedConnection(t *testing.T, blocked []connection, test func(*testing.T, *simcluster.Cluster)) {
+	for spared, name := range []string{"older spared", "newer spared"} {
+		t.Run(name, func(t *testing.T) {
+			withEachFirewall(t, func(t *testing.T, firewall simnet.Firewall) {
+				c := newTolerantCluster(t, fastLinks)
+				for _, p := range c.Processes {
+					seen := map[netip.AddrPort]int{}
+					p.Spare(func(peer netip.AddrPort) bool {
+						seen[peer]++
+						return seen[peer] == spared+1
+					})
+				}
+				block(c, firewall, blocked)
+				test(t, c)
+			})
+		})
+	}
+}
+
+func TestLeaderGivesWayWhicheverConnectionIsCut(t *testing.T) {
+	withEachSparedConnection(t, toLeader(2, 3), func(t *testing.T, c *simcluster.Cluster) {
+		requireHandover(t, c, 2, 3)
+	})
+}
+
+func TestFollowerIsNotReadyWhicheverConnectionIsCut(t *testing.T) {
+	const maxUnnoticed = 7 * time.Second // DESIGN.md
+	withEachSparedConnection(t, toLeader(2), func(t *testing.T, c *simcluster.Cluster) {
+		time.Sleep(maxUnnoticed)
+		assert.ErrorContains(t, c.Readiness(2), "this node cannot connect to the leader, node1")
+		assert.Equal(t, "The cluster serves, but node2 cannot connect to node1.", reportOf(t, c, 3).Summary.Text)
+
+		block(c, 0, nil)
+		time.Sleep(maxHandover)
+		assert.NoError(t, c.Readiness(2))
+		c.Timed(simcluster.Address(2), simcluster.Read)
+	})
+}
+
+// No request uses the Raft connections between the followers until the leader fails.
+func TestNoNodeMayFailWhicheverConnectionBetweenTheFollowersIsCut(t *testing.T) {
+	withEachSparedConnection(t, []connection{{From: 2, To: 3}, {From: 3, To: 2}}, func(t *testing.T, c *simcluster.Cluster) {
+		time.Sleep(maxHandover)
+		assert.Equal(t, "The cluster serves, but node3 cannot connect to node2, and node2 cannot connect to node3.", reportOf(t, c, 1).Summary.Text)
+	})
+}
+
+// Each follower would need the other's vote.
+func TestLeaderStaysWhicheverConnectionBetweenTheFollowersIsCut(t *testing.T) {
+	blocked := append(toLeader(2, 3), connection{From: 2, To: 3})
+	withEachSparedConnection(t, blocked, func(t *testing.T, c *simcluster.Cluster) {
+		requireSameLeader(t, c, func() {})
 	})
 }

@@ -22,7 +22,7 @@ type backend struct {
 	newcomer    atomic.Pointer[newcomer]       // nil unless the data directory is known to be empty
 	member      atomic.Pointer[membership]     // nil until the node belongs to a cluster
 	halted      atomic.Bool                    // see halt
-	splitBrain  atomic.Pointer[string]         // see monitorPeers
+	splitBrain  atomic.Pointer[splitBrain]     // see reportSplitBrain
 	relayed     atomic.Pointer[string]         // see relayFormation
 	founderLost atomic.Bool                    // see relayFormation
 	inviter     atomic.Pointer[api.Invitation] // the member through which this process has joined
@@ -44,7 +44,6 @@ type membership struct {
 
 func newBackend(cfg Config) *backend {
 	b := &backend{name: cfg.NodeID, rpc: rpc.Options{Key: cfg.ClusterKey, Dial: cfg.Dial}}
-	b.splitBrain.Store(new(""))
 	b.relayed.Store(new(""))
 	b.waitFor(b.name + " is starting")
 	return b
@@ -79,9 +78,9 @@ func (b *backend) Info() cluster.Info {
 	status := m.node.Status()
 	if status.LostEntries {
 		return cluster.Info{Name: b.name, Waits: fmt.Sprintf("%[1]s lost entries that it had acknowledged: its data directory is an old copy, or its disk lost writes. "+
-			`Stop this node, run "dbdb members remove %[1]s" on another one, delete the directory, and start it with --join`, b.name)}
+			`Stop this node, run "dbdb members remove %[1]s" on another one, delete the directory, and start it with --join. %[2]s`, b.name, withoutQuorumAdvice)}
 	}
-	info := cluster.Info{Name: b.name, Cluster: m.cluster, SplitBrain: *b.splitBrain.Load(), Status: status}
+	info := cluster.Info{Name: b.name, Cluster: m.cluster, SplitBrain: b.splitBrain.Load().currentReport(), Status: status}
 	switch {
 	case m.formation != nil && !m.formation.ended.Load():
 		info.Forming = *m.formation.why.Load()
@@ -100,6 +99,16 @@ func (b *backend) clusterVersion() uint64 {
 		return m.node.Status().Version
 	}
 	return 0
+}
+
+// awaitsQuorum reports whether a long --election-timeout keeps this node leading without a quorum.
+func (b *backend) awaitsQuorum() bool {
+	m := b.member.Load()
+	if m == nil {
+		return false
+	}
+	status := m.node.Status()
+	return status.State == raft.Leader && status.LeaderContact > 0
 }
 
 func (b *backend) Node() cluster.RaftNode { return b.member.Load().node }

@@ -8,7 +8,6 @@ import (
 
 	"dbdb/raft"
 	"dbdb/raft/wal"
-	"dbdb/rpc"
 )
 
 // A cluster that was created from --peers is *forming* until a majority of that list are voters. Its
@@ -96,7 +95,7 @@ var errWithheld = errors.New("the log is withheld while the cluster is forming")
 
 // formingTransport withholds the log. To Raft, the learners seem to be down.
 type formingTransport struct {
-	*rpc.Client
+	yieldingTransport
 	formation *formation
 }
 

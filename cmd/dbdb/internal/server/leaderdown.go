@@ -2,11 +2,8 @@ package server
 
 import (
 	"context"
-	"errors"
-	"syscall"
 	"time"
 
-	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 )
 
@@ -20,21 +17,12 @@ func (m *membership) checkLeader(ctx context.Context, peer raft.NodeID) {
 	}
 }
 
-// checkSilentLeader dials a silent leader once a second, because its process may have ended while the
-// network was down. Only a long --election-timeout keeps such a leader. A reset proves nothing here: the
-// dials may fill the accept queue of a leader that is paused.
-func (s *server) checkSilentLeader(ctx context.Context, m *membership) {
-	for cluster.Pause(ctx, time.Second) {
-		status := m.node.Status()
-		leader, isKnown := status.Configuration.Member(status.Leader)
-		if !isKnown || status.State == raft.Leader || status.LeaderContact < time.Second {
-			continue
-		}
-		probe, cancel := context.WithTimeout(ctx, probeTimeout)
-		err := s.backend.Connect(probe, leader.RaftAddr)
-		cancel()
-		if errors.Is(err, syscall.ECONNREFUSED) {
-			m.node.PeerDown(leader.ID)
-		}
+// checkSilentLeader is called when a peer's port has refused a dial, such as that of a poll. The leader's
+// process may have ended while the network was down, and a long --election-timeout would keep that
+// leader. Only a silent leader counts, because a firewall may refuse dials too.
+func (b *backend) checkSilentLeader(peer raft.NodeID) {
+	m := b.member.Load()
+	if m != nil && m.node.Status().LeaderContact >= time.Second {
+		m.node.PeerDown(peer) // Raft ignores the news of any other peer than its leader.
 	}
 }

@@ -15,17 +15,19 @@ const (
 	quorumRepeat = 5 * time.Second // between warnings
 )
 
-// monitorQuorum periodically logs which voters are missing while there is no leader, so that a
-// restarted node does not seem to hang.
-func monitorQuorum(ctx context.Context, b cluster.Backend, log *slog.Logger) {
+// monitorQuorum periodically logs why there is no working leader, so that a restarted node does not
+// seem to hang. explainWait is cluster.Server.ExplainWait.
+func monitorQuorum(ctx context.Context, b cluster.Backend, explainWait func(cluster.Info) string, log *slog.Logger) {
 	warnAt, logged := time.Now().Add(quorumDelay), ""
 	for cluster.Pause(ctx, quorumPoll) {
 		info, now := b.Info(), time.Now()
+		wait := explainWait(info)
+		hasWorkingLeader := info.Leader != "" && wait == ""
 		switch {
-		case info.Leader != "" || info.RemovedAt != 0:
+		case hasWorkingLeader || info.RemovedAt != 0:
 			warnAt = now.Add(quorumDelay)
 		case !now.Before(warnAt):
-			why := waitingFor(info, b)
+			why := waitingFor(info, b, wait)
 			if why != logged || why != info.Forming { // the text of a forming cluster is too long to repeat
 				log.Warn(why)
 			}
@@ -34,7 +36,7 @@ func monitorQuorum(ctx context.Context, b cluster.Backend, log *slog.Logger) {
 	}
 }
 
-func waitingFor(info cluster.Info, b cluster.Backend) string {
+func waitingFor(info cluster.Info, b cluster.Backend, wait string) string {
 	if info.Waits != "" {
 		return info.Waits
 	}
@@ -45,8 +47,13 @@ func waitingFor(info cluster.Info, b cluster.Backend) string {
 		return "waiting for the leader to send the log: this node's log is empty (can the leader reach its Raft port? If it was removed meanwhile, start it with --join)"
 	}
 	have, voters, missing := cluster.Quorum(info, b.Reachable)
-	if missing == "" {
-		return fmt.Sprintf("waiting for a leader: have %d of %d voters", have, voters)
+	switch {
+	case have < info.Configuration.Quorum():
+		return fmt.Sprintf("waiting for a quorum: have %d of %d voters, not reachable: %s", have, voters, missing)
+	case wait != "":
+		return "waiting for a leader: " + wait
+	case missing != "":
+		return fmt.Sprintf("waiting for a leader: have %d of %d voters, not reachable: %s", have, voters, missing)
 	}
-	return fmt.Sprintf("waiting for a quorum: have %d of %d voters, not reachable: %s", have, voters, missing)
+	return fmt.Sprintf("waiting for a leader: have %d of %d voters", have, voters)
 }

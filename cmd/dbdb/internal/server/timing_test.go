@@ -51,6 +51,8 @@ func threeVoters() cluster.Info {
 	return i
 }
 
+func noWait(cluster.Info) string { return "" }
+
 // logOf runs a loop for a span of virtual time, and returns its log.
 func logOf(t *testing.T, span time.Duration, loop func(context.Context, *slog.Logger)) string {
 	var log strings.Builder
@@ -66,7 +68,7 @@ func TestMonitorQuorumWarnsAfterTwoSecondsThenEveryFive(t *testing.T) {
 	for _, withLeader := range []time.Duration{0, time.Minute + time.Millisecond} {
 		for ms, want := range map[time.Duration]int{1900: 0, 2400: 1, 6400: 1, 7400: 2, 12400: 3} {
 			log := logOf(t, withLeader+ms*time.Millisecond, func(ctx context.Context, log *slog.Logger) {
-				monitorQuorum(ctx, &stubBackend{info: threeVoters(), leaderUntil: time.Now().Add(withLeader)}, log)
+				monitorQuorum(ctx, &stubBackend{info: threeVoters(), leaderUntil: time.Now().Add(withLeader)}, noWait, log)
 			})
 			assert.Equal(t, want, strings.Count(log, "have 2 of 3 voters, not reachable: node2 (localhost:2222)"), "after %d ms", ms)
 		}
@@ -76,14 +78,14 @@ func TestMonitorQuorumWarnsAfterTwoSecondsThenEveryFive(t *testing.T) {
 func TestMonitorQuorumIsSilentAfterRemoval(t *testing.T) {
 	b := &stubBackend{info: threeVoters()}
 	b.info.RemovedAt = 812
-	assert.Empty(t, logOf(t, time.Minute, func(ctx context.Context, log *slog.Logger) { monitorQuorum(ctx, b, log) }))
+	assert.Empty(t, logOf(t, time.Minute, func(ctx context.Context, log *slog.Logger) { monitorQuorum(ctx, b, noWait, log) }))
 }
 
 func TestWaitingForWithNoMissingVoter(t *testing.T) {
 	info := threeVoters()
 	info.Configuration.Members = append(info.Configuration.Members[:1:1], info.Configuration.Members[2:]...)
-	assert.Equal(t, "waiting for a leader: have 2 of 2 voters", waitingFor(info, &stubBackend{}))
-	assert.Contains(t, waitingFor(cluster.Info{}, &stubBackend{}), "log is empty")
+	assert.Equal(t, "waiting for a leader: have 2 of 2 voters", waitingFor(info, &stubBackend{}, ""))
+	assert.Contains(t, waitingFor(cluster.Info{}, &stubBackend{}, ""), "log is empty")
 }
 
 // The node may have been removed before it learned of any member.

@@ -13,8 +13,9 @@ import (
 // reading can skip it.
 //
 // Raft does not notice a firewall in front of the leader, because heartbeats and their replies use the
-// connections that the leader dials. But a follower dials the leader to forward a request. A follower
-// is blocked if it hears its leader and cannot connect to it. Polls carry the news in two steps:
+// connections that the leader dials. But a follower dials one connection to forward writes, and
+// another for reads. A follower is blocked if it hears its leader and cannot open one of them. Polls
+// carry the news in two steps:
 //
 //  1. A blocked voter learns that it could serve a majority which the leader does not serve (canTakeOver).
 //  2. The leader learns of that voter, and transfers its leadership (Successor).
@@ -26,15 +27,15 @@ const ProbeTimeout = 2 * time.Second
 // probePause separates two probes, and two checks that the leader's heartbeats still arrive.
 const probePause = leaderSilence / 4
 
-// CheckIfBlocked probes the leader if the latest poll found no connection to it. The poll alone proves
-// nothing: it also fails during a backoff, or while a slow link is being dialed.
+// CheckIfBlocked probes the leader if the latest poll found a connection missing. The poll alone proves
+// nothing: a connection is also missing during a backoff, or while a slow link is being dialed.
 func (mon *Monitor) CheckIfBlocked(ctx context.Context, info Info) {
 	if mon.isBlocked(info) {
 		return
 	}
 	mon.blockedTerm.Store(0)
 	leader, isKnown := info.Configuration.Member(info.Leader)
-	if !isKnown || !HasLeader(info) || !mon.observed(leader.Name()).undelivered {
+	if !isKnown || !HasLeader(info) || !mon.observed(leader.Name()).disconnected {
 		return
 	}
 	// A leader that is paused or dead fails the probes too, but its heartbeats end.
@@ -76,32 +77,37 @@ func (mon *Monitor) probesKeepFailing(ctx context.Context, leader raft.Member) b
 	}
 }
 
-// isBlocked is true from the failed probes until a poll reaches the leader, or the term ends.
+// isBlocked is true from the failed probes until a poll finds both connections, or the term ends.
 func (mon *Monitor) isBlocked(info Info) bool {
-	return mon.blockedTerm.Load() == uint64(info.Term) && mon.observed(info.Leader.Name()).undelivered
+	return mon.blockedTerm.Load() == uint64(info.Term) && mon.observed(info.Leader.Name()).disconnected
 }
 
 // strandedAfter is how long a node must hear no leader before it supports a successor. A leader may
 // need a dial that times out, the longest backoff and a slow handshake to reach a node that has just returned.
 const strandedAfter = 5 * time.Second
 
-// needsLeader reports whether this node has no leader that it can use, and should not expect one.
+// slowestFsync is how long a disk may take before it counts as hung.
+const slowestFsync = 2 * time.Second
+
+// needsLeader reports whether this node has no leader that it can use, should not expect one, and can
+// save its vote for another.
 func (mon *Monitor) needsLeader(info Info) bool {
-	return mon.isBlocked(info) || info.LeaderContact > strandedAfter
+	lacksLeader := mon.isBlocked(info) || info.LeaderContact > strandedAfter
+	return lacksLeader && info.DiskWait <= slowestFsync
 }
 
 // canTakeOver reports whether this node is a blocked voter, and forms a majority with voters that need
 // a leader too. Their connections to this node must work in both directions. Otherwise the leadership
 // could circle among nodes that nobody can use.
 func (mon *Monitor) canTakeOver(info Info) bool {
-	if !mon.isBlocked(info) || !info.Configuration.IsVoter(info.ID) {
+	if !mon.isBlocked(info) || !mon.needsLeader(info) || !info.Configuration.IsVoter(info.ID) {
 		return false
 	}
 	supporters := 1 // this node
 	for _, m := range info.Configuration.Members {
 		o := mon.observed(m.Name())
 		isOtherVoter := m.ID != info.ID && m.Role == raft.Voter
-		isConnected := o.responding && !slices.Contains(o.status.CannotConnectTo, info.Name)
+		isConnected := o.responding && !o.disconnected && !slices.Contains(o.status.CannotConnectTo, info.Name)
 		if isOtherVoter && isConnected && o.needsLeader {
 			supporters++
 		}

@@ -25,7 +25,7 @@ type Info struct {
 	Founder *api.Founder
 	// Joining is set if the process is New, but a cluster may be about to add it.
 	Joining bool
-	// SplitBrain describes the nodes in --peers that belong to another cluster, if there are any.
+	// SplitBrain describes the peers that belong to another cluster, if there are any.
 	SplitBrain string
 	// Forming explains why a new cluster accepts no writes yet. It is "" once the cluster has formed.
 	Forming string

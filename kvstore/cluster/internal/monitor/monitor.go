@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,7 +36,7 @@ type Monitor struct {
 	// Quota is this node's storage quota in bytes, or 0 for no limit.
 	Quota int64
 	// Call sends a query to a peer's ServeHistory, and returns the peer's HistoryReply in JSON. It
-	// returns raft.ErrNotLeader if the query did not arrive.
+	// returns ErrNotDelivered if the query did not arrive.
 	Call func(ctx context.Context, to raft.NodeID, q HistoryQuery) ([]byte, error)
 
 	observations  sync.Map // maps a node's name to its latest observation
@@ -47,6 +48,10 @@ type Monitor struct {
 	blockedTerm atomic.Uint64                   // the term whose leader kept failing its probes, or 0
 }
 
+// ErrNotDelivered means that a request did not reach a peer, and never will. It wraps raft.ErrNotLeader,
+// because a request for the leader is safe to retry after either error.
+var ErrNotDelivered = fmt.Errorf("the request was not delivered (%w)", raft.ErrNotLeader)
+
 // PollTimeout limits a poll. It is shorter than the interval between two polls of a peer, so that
 // they do not overlap.
 const PollTimeout = 900 * time.Millisecond
@@ -55,12 +60,13 @@ const PollTimeout = 900 * time.Millisecond
 type observation struct {
 	// responding is set if the latest poll succeeded.
 	responding bool
-	// undelivered is set if the latest poll found no connection, and during the first poll. A slow
-	// response does not set it.
-	undelivered bool
+	// disconnected is set if the latest poll found that a connection to the member is missing, and during
+	// the first poll. A slow response does not set it.
+	disconnected bool
 	// These fields come from the latest poll that succeeded.
 	status                   api.StatusReply
 	needsLeader, canTakeOver bool
+	wait                     string
 	// previousCommit is the commit index in the status before this one, normally a second earlier.
 	previousCommit raft.Index
 	// clockShift converts the member's clock to this node's clock. It is a whole number of seconds.
@@ -84,6 +90,8 @@ type HistoryReply struct {
 	// NeedsLeader and CanTakeOver replace a leader that a majority cannot connect to: see blocked.go.
 	NeedsLeader bool `json:"needsLeader,omitempty"`
 	CanTakeOver bool `json:"canTakeOver,omitempty"`
+	// Wait explains why a long --election-timeout keeps the node from voting, if it does: see wait.go.
+	Wait string `json:"wait,omitempty"`
 }
 
 // Sample records a sample of this node, and starts a goroutine in polls to poll each peer. It must be
@@ -100,7 +108,7 @@ func (mon *Monitor) Sample(ctx context.Context, polls *sync.WaitGroup) {
 			names = append(names, m.Name())
 			// A firewall that spares open connections shows only after a restart, so a node must not
 			// assume that it can connect.
-			mon.observations.LoadOrStore(m.Name(), observation{undelivered: true})
+			mon.observations.LoadOrStore(m.Name(), observation{disconnected: true})
 			polls.Go(func() { mon.observe(ctx, m) })
 		}
 	}
@@ -145,7 +153,7 @@ func (mon *Monitor) observe(ctx context.Context, peer raft.Member) {
 	reply, err := mon.FetchHistory(ctx, peer, peer.Name(), seconds)
 	if err != nil {
 		previous.responding = false
-		previous.undelivered = errors.Is(err, raft.ErrNotLeader)
+		previous.disconnected = errors.Is(err, ErrNotDelivered)
 		mon.observations.Store(peer.Name(), previous)
 		return
 	}
@@ -163,8 +171,13 @@ func (mon *Monitor) observe(ctx context.Context, peer raft.Member) {
 	if !backfilled {
 		backfilled = mon.backfill(ctx, peer, shift)
 	}
+	// Reads and votes use the Raft connection. A leader also calls a member unreachable that has lost its
+	// data, but that member reports no cluster.
+	lacksRaftConn := !mon.Backend.Reachable(peer.ID) && reply.Status.Cluster != ""
 	mon.observations.Store(peer.Name(), observation{
 		responding:     true,
+		disconnected:   lacksRaftConn,
+		wait:           reply.Wait,
 		needsLeader:    reply.NeedsLeader,
 		canTakeOver:    reply.CanTakeOver,
 		status:         reply.Status,
@@ -216,5 +229,6 @@ func (mon *Monitor) ServeHistory(args []byte) (HistoryReply, error) {
 		Part:        mon.History.Part(query.Node, since),
 		NeedsLeader: mon.needsLeader(info),
 		CanTakeOver: mon.canTakeOver(info),
+		Wait:        mon.ownWait(info),
 	}, nil
 }

@@ -21,21 +21,21 @@ func (mon *Monitor) FetchStatus(ctx context.Context, peer raft.Member) (api.Stat
 	return reply.Status, err
 }
 
-// Fetched is the result of FetchStatus.
-type Fetched struct {
-	Status api.StatusReply
-	Err    error
+// fetched is the result of FetchStatus.
+type fetched struct {
+	status api.StatusReply
+	err    error
 }
 
-// FetchAll requests the status of all peers that shouldAsk accepts, in parallel.
-func (mon *Monitor) FetchAll(ctx context.Context, info Info, shouldAsk func(raft.Member) bool) map[raft.NodeID]*Fetched {
-	results := map[raft.NodeID]*Fetched{}
+// fetchResponding requests the status of all peers whose latest poll succeeded, in parallel.
+func (mon *Monitor) fetchResponding(info Info) map[raft.NodeID]*fetched {
+	results := map[raft.NodeID]*fetched{}
 	var requests sync.WaitGroup
 	for _, m := range info.Configuration.Members {
-		if m.ID != info.ID && shouldAsk(m) {
-			result := &Fetched{}
+		if m.ID != info.ID && mon.IsResponding(m.ID) {
+			result := &fetched{}
 			results[m.ID] = result
-			requests.Go(func() { result.Status, result.Err = mon.FetchStatus(ctx, m) })
+			requests.Go(func() { result.status, result.err = mon.FetchStatus(context.Background(), m) })
 		}
 	}
 	requests.Wait()

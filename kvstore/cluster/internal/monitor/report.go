@@ -1,8 +1,8 @@
 package monitor
 
 import (
-	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"dbdb/kvstore/api"
@@ -25,8 +25,7 @@ const (
 // Report asks only the peers whose latest poll succeeded. So a peer that hangs delays it by at most
 // PollTimeout, and only until a poll of that peer has failed.
 func (mon *Monitor) Report() api.ClusterReply {
-	wasResponding := func(m raft.Member) bool { return mon.IsResponding(m.ID) }
-	fetched := mon.FetchAll(context.Background(), mon.Backend.Info(), wasResponding)
+	statuses := mon.fetchResponding(mon.Backend.Info())
 	info := mon.Backend.Info()
 	status := mon.Status(info)
 	to := time.Now().Unix() - reportDelay
@@ -36,7 +35,7 @@ func (mon *Monitor) Report() api.ClusterReply {
 		Keys:        mon.Store.Len(),
 		From:        to - historySeconds + 1,
 		To:          to,
-		Nodes:       mon.nodeReports(info, status, fetched),
+		Nodes:       mon.nodeReports(info, status, statuses),
 		StatusReply: status,
 	}
 	report.Leader, report.Term = newestLeader(info, report.Nodes)
@@ -44,7 +43,7 @@ func (mon *Monitor) Report() api.ClusterReply {
 	refreshLeaderLog(report.Nodes, report.Leader, report.Term)
 	mon.addTimeline(&report)
 
-	report.Summary = summaryOf(info, report.Leader, report.Nodes)
+	report.Summary = summaryOf(info, report.Leader, report.Nodes, mon.ExplainWait(info))
 	if mon.isBlocked(info) {
 		report.Summary = blockedSummary(info)
 	}
@@ -61,16 +60,16 @@ type refusalReporter interface {
 
 // nodeReports returns one report for each member, from the statuses of this node and its peers. A peer
 // that has not responded keeps the status of its latest observation.
-func (mon *Monitor) nodeReports(info Info, own api.StatusReply, fetched map[raft.NodeID]*Fetched) []api.NodeReport {
-	fetched[info.ID] = &Fetched{Status: own}
+func (mon *Monitor) nodeReports(info Info, own api.StatusReply, statuses map[raft.NodeID]*fetched) []api.NodeReport {
+	statuses[info.ID] = &fetched{status: own}
 	nodes := []api.NodeReport{}
 	var leader observation
 	for _, m := range Members(info) {
 		o := mon.observed(m.Name)
-		current, wasAsked := fetched[raft.NodeID(m.ID)]
-		o.responding = wasAsked && current.Err == nil
+		current, wasAsked := statuses[raft.NodeID(m.ID)]
+		o.responding = wasAsked && current.err == nil
 		if o.responding {
-			o.status = current.Status
+			o.status = current.status
 		}
 		n := api.NodeReport{Member: m, Answers: o.responding, Status: o.status, Lane: []api.Span{}}
 		if claimsToLead(&n) && n.Status.Term >= leader.status.Term {
@@ -119,8 +118,17 @@ func (mon *Monitor) hasLostData(n api.NodeReport) bool {
 		// A member that has lost acknowledged entries still responds, but reports no cluster.
 		return n.Status.Cluster == ""
 	}
+	if isNamesakeInOtherCluster(n) {
+		return true
+	}
 	noted, ok := mon.lostData.Load(raft.NodeID(n.ID))
 	return ok && time.Since(noted.(time.Time)) < lostDataWindow
+}
+
+// isNamesakeInOtherCluster reports whether the node at a member's address has the member's name, but
+// has rejected the handshake with the words of rpc.Identity.reasonToReject for another cluster.
+func isNamesakeInOtherCluster(n api.NodeReport) bool {
+	return strings.HasPrefix(n.Refused, "cluster ID mismatch") && strings.Contains(n.Refused, ", and "+n.Name+" to ")
 }
 
 // cutOffAfter is how long a leader may take to reach this node. It covers the backoff between dials.

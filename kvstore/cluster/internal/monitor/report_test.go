@@ -51,7 +51,7 @@ func TestSummaryCountsNoLearners(t *testing.T) {
 		return api.NodeReport{Member: api.Member{Name: name, Role: role}, Answers: true, Status: api.StatusReply{Cluster: "3f2a"}}
 	}
 	nodes := []api.NodeReport{node("node1", "voter"), node("node2", "voter"), node("node3", "learner")}
-	assert.Equal(t, "The cluster serves. No node may fail: 2 of 2 must be up.", summaryOf(Info{Name: "node1", Cluster: "3f2a"}, "node1", nodes).Text)
+	assert.Equal(t, "The cluster serves. No node may fail: 2 of 2 must be up.", summaryOf(Info{Name: "node1", Cluster: "3f2a"}, "node1", nodes, "").Text)
 }
 
 func TestLaneShowsWhatANodeDid(t *testing.T) {

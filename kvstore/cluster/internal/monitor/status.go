@@ -51,11 +51,11 @@ func (mon *Monitor) Status(info Info) api.StatusReply {
 	return status
 }
 
-// cannotConnectTo returns the names of the members to which the latest poll found no connection.
+// cannotConnectTo returns the names of the members to which the latest poll found a connection missing.
 func (mon *Monitor) cannotConnectTo(info Info) []string {
 	var names []string
 	for _, m := range info.Configuration.Members {
-		if mon.observed(m.Name()).undelivered {
+		if mon.observed(m.Name()).disconnected {
 			names = append(names, m.Name())
 		}
 	}

@@ -1,0 +1,96 @@
+package main
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"dbdb/tests/testkit"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// This file tests what the nodes advise in a cluster of two, where one failure leaves no quorum.
+
+// wipedFounder returns a pair whose node1 has lost its data, and has started a second cluster.
+func (m *machine) wipedFounder(t *testing.T) (node1, node2 *testNode) {
+	node1, node2 = m.newPair()
+	checkServing(t, node1, node2)
+	node1.halt()
+	require.NoError(t, os.RemoveAll(node1.dir))
+	node2.logs("waiting for a quorum") // until then, it may still lead
+	node1.start("--bootstrap").ready()
+	node1.logs("split brain: node1 is in cluster ")
+	return node1, node2
+}
+
+func (m *machine) statusAt(n *testNode) string {
+	_, stdout, _ := m.runOnce(nil, "status", "--http", n.addr())
+	return stdout
+}
+
+func TestWipedFounderOfAPairReportsASplitBrainWhileItLasts(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2 := m.wipedFounder(t)
+		for range 30 {
+			time.Sleep(time.Second)
+			require.Regexp(t, "^Split brain: node1 is in cluster .*, but its peer node2 .* has a node1 with other data", m.statusAt(node1))
+		}
+		checkServing(t, node1) // node2 does not lead, so it may be a forgotten node.
+		node2.halt()
+		testkit.Eventually(t, "the report ends", func() bool { return node1.status().SplitBrain == "" })
+	})
+}
+
+func TestSurvivorOfAPairAdvisesRecovery(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		_, node2 := m.wipedFounder(t)
+		time.Sleep(time.Second) // node2 gets the rejection.
+		assert.Contains(t, m.statusAt(node2), "node1 runs without its data, and 2 of 2 are needed. If that data is gone, stop node2 and run dbdb recover on it.")
+	})
+}
+
+// node2 has the only good copy, and its old command line names the accidental cluster.
+func TestRecoveredSurvivorIsFirstToldHowToKeepItsData(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2 := m.wipedFounder(t)
+		node2.halt()
+		code, _, stderr := m.runOnce(nil, "recover", "--data-dir", node2.dir, "--yes")
+		require.Zero(t, code, stderr)
+		assert.Equal(t, 3, node2.start("--join", node1.addr()).ended())
+		assert.Regexp(t, "node2 already belongs to cluster .{4}…; start it without --join to keep its data", node2.log.String())
+	})
+}
+
+// patientPairWithoutNode2 returns a node1 that still leads, although node2 has stopped.
+func (m *machine) patientPairWithoutNode2() (node1 *testNode) {
+	node1, node2 := m.newPair("--election-timeout", "1m")
+	node2.halt()
+	return node1
+}
+
+func TestJoinOfAPairWithoutAQuorumAdvisesNoRemoval(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1 := m.patientPairWithoutNode2()
+		node3 := m.newNode("node3").start("--join", node1.addr())
+		node3.logs("stopping or not reachable: node2")
+		assert.NotContains(t, node3.log.String(), "members remove")
+	})
+}
+
+func TestRejectedRemovalInAPairAdvisesNoOtherRemoval(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1 := m.patientPairWithoutNode2()
+		_, body := node1.call("DELETE", "/v1/members/node1", "")
+		assert.Contains(t, body, "Start them; if the quorum is permanently lost, stop a survivor and run dbdb recover on it")
+	})
+}
+
+func TestFailedTransferInAPairPromisesNoElection(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1 := m.patientPairWithoutNode2()
+		node1.halt()
+		node1.logs("the remaining nodes will elect a leader if they are a quorum")
+	})
+}

@@ -1,0 +1,42 @@
+package monitor
+
+import "dbdb/raft"
+
+// This file explains why a cluster has no working leader, although a quorum is up. A node with a long
+// --election-timeout ignores candidates while it waits for its leader, and that wait looks like an
+// endless election to the other nodes. A first reading can skip the file.
+
+// ExplainWait says which node's --election-timeout keeps this node without a working leader. It
+// returns "" if there is no such node.
+func (mon *Monitor) ExplainWait(info Info) string {
+	if info.Leader != "" {
+		return mon.ownWait(info)
+	}
+	for _, m := range info.Configuration.Members {
+		o := mon.observed(m.Name())
+		if m.Role == raft.Voter && o.responding && o.wait != "" {
+			return o.wait
+		}
+	}
+	return ""
+}
+
+// ownWait returns "" unless this node keeps a leader that does not work.
+func (mon *Monitor) ownWait(info Info) string {
+	switch {
+	case mon.leaderAwaitsQuorum(info):
+		return "the leader, " + info.Leader.Name() + ", has no quorum, and waits for its --election-timeout"
+	case info.Leader != "" && !HasLeader(info):
+		return info.Name + " hears nothing from its leader, " + info.Leader.Name() + ", and waits for its --election-timeout"
+	}
+	return ""
+}
+
+// leaderAwaitsQuorum reports whether this node or its leader leads without a quorum.
+func (mon *Monitor) leaderAwaitsQuorum(info Info) bool {
+	if info.Leads() {
+		return !HasLeader(info)
+	}
+	leader := mon.observed(info.Leader.Name())
+	return leader.responding && leader.status.State == raft.Leader.String() && leader.status.Leader == ""
+}
