@@ -39,7 +39,7 @@ func TestSurvivorContinuesAloneWithItsData(t *testing.T) {
 		code, stdout, stderr := m.runOnce(nil, "recover", "--data-dir", node1.dir, "--node-id", "node1", "--yes")
 		require.Zero(t, code, stderr)
 		assert.Empty(t, stderr)
-		assert.Regexp(t, `\nDone: node1 is the only member of the new cluster [0-9a-f]{4}…\. Start it with its old command line\. If it has moved, give it its new address\.\n$`, stdout)
+		assert.Regexp(t, `\nDone: node1 is the only member of the new cluster [0-9a-f]{4}…\. Stop the other nodes\. .* with --join in place of --bootstrap\.\nThen start node1 with its old command line\. If it has moved, give it its new address\.\n$`, stdout)
 
 		node1.start("--bootstrap").ready()
 		_, body := node1.call("GET", "/get?key=x", "")

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"dbdb/kvstore/cluster/internal/monitor"
 	"dbdb/raft"
 )
 
@@ -23,26 +24,21 @@ const (
 
 // yieldIfUnreachable runs on every node until ctx ends. A follower checks that it can connect to the
 // leader, and the leader looks for a successor.
-//
-// Each election restarts all TTLs, so handovers that keep failing must become rare. The first failure
-// costs no pause, because it reveals a disk that had hung unnoticed. The pauses then double.
 func (s *Server) yieldIfUnreachable(ctx context.Context) {
-	var nextPause time.Duration
-	var pausedUntil time.Time
 	for Pause(ctx, handoverInterval) {
 		info := s.backend.Info()
 		s.monitor.CheckIfBlocked(ctx, info)
-		if info.Leader != "" && !info.Leads() {
-			nextPause, pausedUntil = 0, time.Time{}
+		if successor := s.monitor.Successor(info); successor != "" {
+			s.log.Warn("a majority cannot connect to " + info.Name + ", so " + successor.Name() + " takes over: check this node's firewall and address")
+			s.handOver(ctx, successor)
 		}
-		successor := s.monitor.Successor(info)
-		if successor == "" || time.Now().Before(pausedUntil) {
-			continue
-		}
-		s.log.Warn("a majority cannot connect to " + info.Name + ", so " + successor.Name() + " takes over: check this node's firewall and address")
-		s.handOver(ctx, successor)
-		pausedUntil = time.Now().Add(nextPause)
-		nextPause = max(2*nextPause, handoverTimeout)
+	}
+}
+
+// checkDisk runs on every node until ctx ends. It needs its own goroutine, because a disk may hang.
+func (s *Server) checkDisk(ctx context.Context) {
+	for Pause(ctx, monitor.DiskCheckPause) {
+		s.monitor.CheckDisk(s.backend.Info())
 	}
 }
 
@@ -53,14 +49,14 @@ func (s *Server) handOver(ctx context.Context, successor raft.NodeID) {
 	s.handingOver.Store(true)
 	defer s.handingOver.Store(false)
 	s.repeatTransfer(ctx, successor)
-	// If this node still leads, the wait ends at once.
 	ctx, cancel := context.WithTimeout(ctx, successorTimeout)
 	defer cancel()
-	s.awaitLeader(ctx, func(Info) bool { return true })
+	anyLeader := func(Info) bool { return true } // This node counts too, if the transfer has failed.
+	s.awaitLeader(ctx, anyLeader)
 }
 
-// repeatTransfer repeats a leadership transfer until it succeeds. On slow disks, Raft abandons a transfer
-// before the successor has asked for votes.
+// repeatTransfer repeats a leadership transfer until Info shows that this node has stepped down. On slow
+// disks, Raft abandons a transfer before the successor has asked for votes.
 func (s *Server) repeatTransfer(ctx context.Context, successor raft.NodeID) {
 	ctx, cancel := context.WithTimeout(ctx, handoverTimeout)
 	defer cancel()

@@ -131,9 +131,10 @@ func (s *Server) checkRemoval(ctx context.Context, info Info, m raft.Member) err
 	if up >= after.Quorum() {
 		return nil
 	}
-	advice := "Start them, or remove them first"
-	if up+1 < info.Configuration.Quorum() { // Even with m, no quorum is left for another removal.
-		advice = "Start them; " + recoveryAdvice
+	advice := "Start them; " + recoveryAdvice
+	hasQuorumWithM := up+1 >= info.Configuration.Quorum() && s.isDependable(ctx, m)
+	if hasQuorumWithM {
+		advice = "Start them, or remove them first"
 	}
 	return api.WouldLoseQuorum.Because("without %s, %d of %d voters would be up, and a quorum is %d; stopping or not reachable: %s. %s",
 		m.Name(), up, after.Voters(), after.Quorum(), namesWithAddresses(absent), advice)

@@ -47,6 +47,7 @@ func (s *Server) Observe(ctx context.Context) {
 	var polls sync.WaitGroup
 	defer polls.Wait()
 	polls.Go(func() { s.yieldIfUnreachable(ctx) })
+	polls.Go(func() { s.checkDisk(ctx) })
 	var delay time.Duration
 	for Pause(ctx, delay) {
 		s.monitor.Sample(ctx, &polls)

@@ -24,7 +24,8 @@ import (
 // its process belongs to a cluster, so that an operator can ask what the process is waiting for.
 //
 // A Backend may also have a method Refusal(raft.NodeID) string, which returns the reason why the
-// handshake with a running peer fails. Server.Report includes that reason.
+// handshake with a running peer fails. Server.Report includes that reason. And it may have a method
+// TestDisk() error, which waits for an fsync. A node then supports a handover only if its disk works.
 type Backend interface {
 	// Info returns the local state. It must not block, because every request calls it.
 	Info() Info

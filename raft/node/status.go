@@ -24,8 +24,6 @@ type Status struct {
 	// commit index nor an incoming snapshot has advanced. Entries that the leader has committed and
 	// this server lacks count as waiting.
 	CommitStall time.Duration
-	// DiskWait is how long a Save has waited while the disk completed no work.
-	DiskWait time.Duration
 	// Replaying is set until the state machine has applied the log with which this server started, or
 	// a first entry if it had none. Until then, the state machine may lack any amount of its data.
 	Replaying bool
@@ -107,7 +105,6 @@ func (n *Node) nextStatus(previous *Status) *Status {
 		Replaying:     wasReplaying && !hasReplayed,
 		LeaderChanges: n.leaders.changes,
 		CommitStall:   now.Sub(n.stalledSince),
-		DiskWait:      time.Duration(n.replica.DiskWaitTicks()) * n.cfg.TickInterval,
 	}
 }
 

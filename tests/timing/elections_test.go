@@ -12,6 +12,7 @@ import (
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/raft"
+	"dbdb/raft/wal"
 	"dbdb/rpc"
 	"dbdb/tests/testkit/simcluster"
 
@@ -226,6 +227,7 @@ func TestIdleNodeRemovesAllObsoleteSegments(t *testing.T) {
 					snapshots.Add(1)
 				}
 			}
+			config.FS = slowSnapshots{config.FS}
 			node = *config
 		})
 		segments := func() int {
@@ -233,13 +235,23 @@ func TestIdleNodeRemovesAllObsoleteSegments(t *testing.T) {
 			require.NoError(t, err)
 			return len(names)
 		}
-		// Each value fills a segment, and each snapshot covers more of them than the one before.
-		for k := 0; snapshots.Load() < 12; k++ {
-			c.Timed(c.Leader, simcluster.Request{Method: "PUT", Path: fmt.Sprint("/v1/kv/", k), Body: strings.Repeat("x", 15<<10)})
+		// Each value fills a segment, and many of them are written during each snapshot.
+		for snapshots.Load() < 2 {
+			c.Timed(c.Leader, simcluster.Request{Method: "PUT", Path: "/v1/kv/x", Body: strings.Repeat("x", 15<<10)})
 			time.Sleep(50 * ms)
 		}
 		require.Greater(t, segments(), 4)
 		time.Sleep(5 * time.Second)
 		require.LessOrEqual(t, segments(), 3)
 	})
+}
+
+// slowSnapshots is a disk on which each snapshot takes half a second.
+type slowSnapshots struct{ wal.FS }
+
+func (fs slowSnapshots) Create(name string) (wal.File, error) {
+	if strings.Contains(name, "/snap") {
+		time.Sleep(500 * ms)
+	}
+	return fs.FS.Create(name)
 }

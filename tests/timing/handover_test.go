@@ -6,7 +6,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dbdb/raft"
 	"dbdb/tests/simnet"
 	"dbdb/tests/testkit/simcluster"
 
@@ -18,17 +17,14 @@ import (
 // restarts all TTLs, so a handover must not fail again and again.
 
 // withFirewalledLeader runs a test in which nobody can connect to node1, and one follower's fsyncs take this long.
-// If isBusy is set, that disk has work before the firewall appears.
-func withFirewalledLeader(t *testing.T, fsync time.Duration, isBusy bool, test func(*testing.T, *watchedCluster)) {
+// The cluster is idle, so no write has revealed that.
+func withFirewalledLeader(t *testing.T, fsync time.Duration, test func(*testing.T, *watchedCluster)) {
 	for _, slow := range []int{2, 3} {
 		t.Run(fmt.Sprintf("node%d has fsyncs of %v", slow, fsync), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newWatchedCluster(t, 3, fastLinks)
 				c.Delays.Store(&simcluster.Delays{Link: ms, Fsync: ms, NodeFsync: map[int]time.Duration{slow: fsync}})
 				defer c.Delays.Store(&fastLinks)
-				if isBusy {
-					c.Timed(c.Leader, simcluster.Write)
-				}
 				block(c.Cluster, simnet.Drop, toLeader(2, 3))
 				test(t, c)
 			})
@@ -36,32 +32,48 @@ func withFirewalledLeader(t *testing.T, fsync time.Duration, isBusy bool, test f
 	}
 }
 
-// hungFsync outlasts each test.
-const hungFsync = 2 * time.Minute
-
+// node1 can still commit with the other follower, and no successor could.
 func TestVoterWithAHungDiskSupportsNoSuccessor(t *testing.T) {
-	withFirewalledLeader(t, hungFsync, true, func(t *testing.T, c *watchedCluster) {
-		c.Timed(c.Leader, simcluster.Request{Method: "PUT", Path: "/v1/kv/lock?ttl=15"})
-		time.Sleep(time.Minute)
-		assert.Zero(t, c.elections())
-		_, err := c.Send(c.Leader, simcluster.Request{Method: "GET", Path: "/v1/kv/lock"})
-		assert.ErrorContains(t, err, "404")
+	for _, fsync := range []time.Duration{maxFsync + 200*ms, 6 * time.Second, time.Minute} {
+		withFirewalledLeader(t, fsync, func(t *testing.T, c *watchedCluster) {
+			time.Sleep(2 * maxHandover)
+			c.Timed(c.Leader, simcluster.Request{Method: "PUT", Path: "/v1/kv/lock?ttl=15"})
+			time.Sleep(time.Minute)
+			assert.Zero(t, c.elections())
+			_, err := c.Send(c.Leader, simcluster.Request{Method: "GET", Path: "/v1/kv/lock"})
+			assert.ErrorContains(t, err, "404")
+		})
+	}
+}
+
+func TestLeaderGivesWayOnceTheHungDiskHasRecovered(t *testing.T) {
+	const fsync = 6 * time.Second
+	withFirewalledLeader(t, fsync, func(t *testing.T, c *watchedCluster) {
+		time.Sleep(2 * maxHandover)
+		delays := *c.Delays.Load()
+		delays.NodeFsync = nil
+		c.Delays.Store(&delays)
+		time.Sleep(fsync) // The last slow fsync ends.
+		requireHandover(t, c.Cluster, 2, 3)
 	})
 }
 
-// An idle disk hangs unnoticed until the first handover needs it.
-func TestDiskThatHangsUnnoticedSpoilsOneHandover(t *testing.T) {
-	withFirewalledLeader(t, hungFsync, false, func(t *testing.T, c *watchedCluster) {
-		time.Sleep(time.Minute)
-		assert.LessOrEqual(t, c.elections(), 2, "the successor's election, and node1's")
-		c.Timed(c.Leader, simcluster.Write)
+// A crash in the middle of that test leaves its file behind.
+func TestLeaderGivesWayAfterAnInterruptedDiskTest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := simcluster.New(t, 3, fastLinks)
+		leftover, err := c.Processes[1].Config.FS.Create("/simulated/node2/disktest.tmp")
+		require.NoError(t, err)
+		require.NoError(t, leftover.Close())
+		block(c, simnet.Drop, toLeader(2, 3))
+		requireHandover(t, c, 2, 3)
 	})
 }
 
 // node1 has the fastest disk, and could win again long before the slow follower has saved its vote.
 func TestFormerLeaderDoesNotOvertakeItsSuccessor(t *testing.T) {
 	for _, fsync := range []time.Duration{500 * ms, maxFsync * 9 / 10} {
-		withFirewalledLeader(t, fsync, false, func(t *testing.T, c *watchedCluster) {
+		withFirewalledLeader(t, fsync, func(t *testing.T, c *watchedCluster) {
 			time.Sleep(2 * maxHandover)
 			require.Contains(t, []string{"node2", "node3"}, reportOf(t, c.Cluster, 2).Leader)
 			elections := c.elections()
@@ -71,17 +83,14 @@ func TestFormerLeaderDoesNotOvertakeItsSuccessor(t *testing.T) {
 	}
 }
 
-// This disk is idle and looks healthy between the handovers, but each vote comes too late.
-func TestHandoversThatKeepFailingBecomeRare(t *testing.T) {
-	withFirewalledLeader(t, 6*time.Second, false, func(t *testing.T, c *watchedCluster) {
-		failures := 0
-		c.observe(func(number int, rule raft.Rule) {
-			if number == 1 && rule == raft.RuleWonElection {
-				failures++
-			}
-		})
-		time.Sleep(3 * time.Minute)
-		c.observe(nil)
-		assert.LessOrEqual(t, failures, 5, "pauses of 0, 8, 16, 32 and 64 s, between attempts of about 12 s")
+// The service cannot reach the leader either, so its renewals fail until the handover.
+func TestKeyWithTheDefaultTTLOutlastsAHandover(t *testing.T) {
+	withEachFirewall(t, func(t *testing.T, firewall simnet.Firewall) {
+		c := simcluster.New(t, 3, fastLinks)
+		c.Timed(c.Leader, simcluster.Request{Method: "PUT", Path: "/v1/kv/worker?ttl=10"})
+		time.Sleep(time.Second) // The next renewal is due.
+		block(c, firewall, toLeader(2, 3))
+		requireHandover(t, c, 2, 3)
+		c.Timed(simcluster.Address(2), simcluster.Request{Method: "POST", Path: "/v1/kv/worker?renew=true"})
 	})
 }

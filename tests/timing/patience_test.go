@@ -223,6 +223,17 @@ func TestOtherNodesNameTheLeaderThatWaits(t *testing.T) {
 	})
 }
 
+// node1 still serves, so the end of node3's wait would change nothing.
+func TestFollowerThatIsCutOffDoesNotBlameItsTimeout(t *testing.T) {
+	withPatientTrio(t, func(t *testing.T, c *watchedCluster) {
+		block(c.Cluster, simnet.Drop, append(toLeader(3), connection{From: 1, To: 3}))
+		time.Sleep(5 * time.Second)
+		assert.Contains(t, reportOf(t, c.Cluster, 3).Summary.Text, "This node is cut off from the leader")
+		_, err := c.Send(simcluster.Address(3), simcluster.Write)
+		assert.ErrorContains(t, err, "not reachable: node1")
+	})
+}
+
 // The end of the wait would bring no election.
 func TestPairWithASilentLeaderLacksAQuorum(t *testing.T) {
 	withTimeouts(t, []time.Duration{longTimeout, longTimeout}, func(t *testing.T, c *watchedCluster) {

@@ -2,7 +2,9 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 
@@ -11,6 +13,7 @@ import (
 	"dbdb/kvstore/cluster/history"
 	"dbdb/raft"
 	"dbdb/raft/node"
+	"dbdb/raft/wal"
 	"dbdb/rpc"
 )
 
@@ -18,6 +21,8 @@ import (
 type backend struct {
 	rpc         rpc.Options // for connections outside the Raft transport
 	name        string
+	fs          wal.FS
+	dataDir     string
 	waits       atomic.Pointer[string]         // see waitFor
 	newcomer    atomic.Pointer[newcomer]       // nil unless the data directory is known to be empty
 	member      atomic.Pointer[membership]     // nil until the node belongs to a cluster
@@ -43,7 +48,7 @@ type membership struct {
 }
 
 func newBackend(cfg Config) *backend {
-	b := &backend{name: cfg.NodeID, rpc: rpc.Options{Key: cfg.ClusterKey, Dial: cfg.Dial}}
+	b := &backend{name: cfg.NodeID, fs: cfg.FS, dataDir: cfg.DataDir, rpc: rpc.Options{Key: cfg.ClusterKey, Dial: cfg.Dial}}
 	b.relayed.Store(new(""))
 	b.waitFor(b.name + " is starting")
 	return b
@@ -135,6 +140,20 @@ func (b *backend) Connect(ctx context.Context, addr string) error {
 		conn.Close()
 	}
 	return history.RootCause(err)
+}
+
+// TestDisk writes and syncs a temporary file.
+func (b *backend) TestDisk() error {
+	name := filepath.Join(b.dataDir, "disktest.tmp")
+	_ = b.fs.Remove(name) // A crash may have left the file behind.
+	file, err := b.fs.Create(name)
+	if err != nil {
+		return err
+	}
+	_, writeErr := file.WriteAt([]byte{0}, 0)
+	syncErr := file.Sync()
+	closeErr := file.Close()
+	return errors.Join(writeErr, syncErr, closeErr, b.fs.Remove(name))
 }
 
 func (b *backend) Greet(ctx context.Context, id raft.NodeID, addr string) error {

@@ -166,7 +166,8 @@ func (r *recovery) rewrite(fsys wal.FS) (err error) {
 		return err
 	}
 	fmt.Fprintf(r.Out, "The log index jumped to %d, so that fencing tokens keep rising.\n", index)
-	fmt.Fprintf(r.Out, "Done: %s is the only member of the new cluster %s. Start it with its old command line. If it has moved, give it its new address.\n", r.self.Name(), cluster.ShortCluster(id))
+	fmt.Fprintf(r.Out, "Done: %s is the only member of the new cluster %s. Stop the other nodes. They must return without their data, and with --join in place of --bootstrap.\n"+
+		"Then start %[1]s with its old command line. If it has moved, give it its new address.\n", r.self.Name(), cluster.ShortCluster(id))
 	return nil
 }
 

@@ -86,14 +86,14 @@ func (mon *Monitor) isBlocked(info Info) bool {
 // need a dial that times out, the longest backoff and a slow handshake to reach a node that has just returned.
 const strandedAfter = 5 * time.Second
 
-// slowestFsync is how long a disk may take before it counts as hung.
-const slowestFsync = 2 * time.Second
+// lacksLeader reports whether this node has no leader that it can use, and should not expect one.
+func (mon *Monitor) lacksLeader(info Info) bool {
+	return mon.isBlocked(info) || info.LeaderContact > strandedAfter
+}
 
-// needsLeader reports whether this node has no leader that it can use, should not expect one, and can
-// save its vote for another.
+// needsLeader reports whether this node lacks a leader, and can help another node to win and to commit.
 func (mon *Monitor) needsLeader(info Info) bool {
-	lacksLeader := mon.isBlocked(info) || info.LeaderContact > strandedAfter
-	return lacksLeader && info.DiskWait <= slowestFsync
+	return mon.lacksLeader(info) && mon.diskWorks() && !mon.Stopping()
 }
 
 // canTakeOver reports whether this node is a blocked voter, and forms a majority with voters that need

@@ -14,6 +14,7 @@
 //   - status.go: the status of this node.
 //   - readiness.go: the checks that decide whether this node is ready.
 //   - blocked.go: a leader that its followers cannot connect to.
+//   - disk.go: whether this node's disk can support that leader's successor.
 //   - wait.go: a node whose long election timeout delays an election.
 //   - refresh.go: asking peers for their current status.
 //   - report.go: the report on the whole cluster.

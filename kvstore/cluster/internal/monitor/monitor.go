@@ -44,8 +44,9 @@ type Monitor struct {
 	lostData      sync.Map // maps a raft.NodeID to the time of its last NoteLostData
 	storageWarned bool     // set while the warning of LogStorage is in effect
 
-	certificate atomic.Pointer[api.Certificate] // nil without HTTPS
-	blockedTerm atomic.Uint64                   // the term whose leader kept failing its probes, or 0
+	certificate  atomic.Pointer[api.Certificate] // nil without HTTPS
+	diskWorkedAt atomic.Pointer[time.Time]       // when a test of the disk last succeeded, or nil
+	blockedTerm  atomic.Uint64                   // the term whose leader kept failing its probes, or 0
 }
 
 // ErrNotDelivered means that a request did not reach a peer, and never will. It wraps raft.ErrNotLeader,
@@ -229,6 +230,6 @@ func (mon *Monitor) ServeHistory(args []byte) (HistoryReply, error) {
 		Part:        mon.History.Part(query.Node, since),
 		NeedsLeader: mon.needsLeader(info),
 		CanTakeOver: mon.canTakeOver(info),
-		Wait:        mon.ownWait(info),
+		Wait:        mon.knownWait(info),
 	}, nil
 }

@@ -9,20 +9,25 @@ import "dbdb/raft"
 // ExplainWait says which node's --election-timeout keeps this node without a working leader. It
 // returns "" if there is no such node.
 func (mon *Monitor) ExplainWait(info Info) string {
-	if info.Leader != "" {
-		return mon.ownWait(info)
-	}
+	wait := mon.knownWait(info)
 	for _, m := range info.Configuration.Members {
 		o := mon.observed(m.Name())
-		if m.Role == raft.Voter && o.responding && o.wait != "" {
-			return o.wait
+		if m.Role != raft.Voter || !o.responding {
+			continue
+		}
+		if o.status.Ready && info.LeaderContact > cutOffAfter {
+			return "" // There is a working leader, and this node is cut off from it.
+		}
+		if wait == "" && info.Leader == "" {
+			wait = o.wait
 		}
 	}
-	return ""
+	return wait
 }
 
-// ownWait returns "" unless this node keeps a leader that does not work.
-func (mon *Monitor) ownWait(info Info) string {
+// knownWait describes this node's wait for its leader, or its leader's wait for a quorum. It returns ""
+// if this node has a working leader, or none at all.
+func (mon *Monitor) knownWait(info Info) string {
 	switch {
 	case mon.leaderAwaitsQuorum(info):
 		return "the leader, " + info.Leader.Name() + ", has no quorum, and waits for its --election-timeout"

@@ -1,0 +1,58 @@
+package monitor
+
+import (
+	"slices"
+	"time"
+)
+
+// This file tests this node's disk before the node supports a successor (blocked.go). An idle disk may hang
+// unnoticed. A successor that depended on it would lose, or would win and then commit nothing. A first reading
+// can skip the file.
+
+const (
+	// slowestFsync is how long a disk may take before it counts as hung.
+	slowestFsync = 2 * time.Second
+	// DiskCheckPause is the pause between two calls of CheckDisk.
+	DiskCheckPause = 250 * time.Millisecond
+	// diskCheckLasts keeps the result of a test valid until the next test must have ended.
+	diskCheckLasts = slowestFsync + 2*DiskCheckPause
+)
+
+// diskTester is an optional extension of Monitor.Backend. Without it, the disk is assumed to work.
+type diskTester interface {
+	// TestDisk writes to the disk that has the WAL, and waits for one fsync.
+	TestDisk() error
+}
+
+// CheckDisk tests the disk if a handover may need it. It blocks while the disk hangs.
+func (mon *Monitor) CheckDisk(info Info) {
+	tester, canTest := mon.Backend.(diskTester)
+	if !canTest || !mon.lacksLeader(info) || !mon.isAnyMemberBlocked(info) {
+		return // The fsyncs of an ordinary election must not compete with a test.
+	}
+	began := time.Now()
+	err := tester.TestDisk()
+	if err == nil && time.Since(began) <= slowestFsync {
+		mon.diskWorkedAt.Store(new(time.Now()))
+	}
+}
+
+// isAnyMemberBlocked reports whether this node, or a peer that responds, hears a leader to which it cannot connect.
+func (mon *Monitor) isAnyMemberBlocked(info Info) bool {
+	for _, m := range info.Configuration.Members {
+		o := mon.observed(m.Name())
+		if o.responding && slices.Contains(o.status.CannotConnectTo, o.status.Leader) {
+			return true
+		}
+	}
+	return mon.isBlocked(info)
+}
+
+// diskWorks reports whether the disk has just passed a test.
+func (mon *Monitor) diskWorks() bool {
+	if _, canTest := mon.Backend.(diskTester); !canTest {
+		return true
+	}
+	workedAt := mon.diskWorkedAt.Load()
+	return workedAt != nil && time.Since(*workedAt) <= diskCheckLasts
+}
