@@ -128,6 +128,9 @@ func (w *world) needsPreVote() bool {
 // maxElectionTimeout returns the longest election timeout, in virtual time.
 func (w *world) maxElectionTimeout() int64 { return 2 * w.profile.electionTimeout() }
 
+// patience returns how much longer a follower waits for its leader, and a leader for a quorum, in virtual time.
+func (w *world) patience() int64 { return int64(w.profile.raft.PatienceTicks) * tickPeriod }
+
 // recoveryTime returns how long the cluster may take to recover.
 func (w *world) recoveryTime() int64 {
 	servers := int64(len(w.nodes))
@@ -137,7 +140,8 @@ func (w *world) recoveryTime() int64 {
 		}
 	}
 	round := w.profile.slowRound()
-	forElections := 10 * (w.maxElectionTimeout() + round)
+	// A leader may first wait for a quorum, and then its followers may wait for that leader.
+	forElections := 10*(w.maxElectionTimeout()+round) + 2*w.patience()
 	const forOldCallsToTimeOut = 4 * second
 	// In the worst case, the leader sends the whole log with one entry per request. On slow
 	// hardware, it sends full batches.

@@ -188,6 +188,9 @@ func drawProfile(r randomStream) profile {
 			p.drawSlowHardware(r)
 		}
 	}
+	if p.scenario == noScenario && r.oneIn(6) { // A scenario expects the usual timeouts.
+		p.raft.PatienceTicks = drawFrom(r, 1, electionTicks, 200)
+	}
 	return p
 }
 

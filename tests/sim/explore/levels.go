@@ -18,7 +18,7 @@ type Level struct {
 }
 
 // Levels are the bounds that `make explore` covers. The first group takes seconds, and is part of every
-// test run; the second takes a minute.
+// test run; the second takes a few minutes.
 var Levels = []Level{
 	{Name: "even", Voters: 4, Terms: 2, InFlight: 2},
 	{Name: "elections", Voters: 3, Terms: 3, InFlight: 2},
@@ -37,6 +37,9 @@ var Levels = []Level{
 	{Name: "lost-writes", Voters: 3, Terms: 2, Commands: 1, Crashes: 1, InFlight: 2},
 	{Name: "lost-votes", Voters: 3, Terms: 3, Crashes: 1, InFlight: 1},
 	{Name: "even-leaders", Voters: 4, Terms: 3, InFlight: 2},
+	// Real nodes always use pre-votes. The last level needs about 4 GB of memory.
+	{Name: "pre-vote-reads", Voters: 3, Terms: 3, Commands: 1, InFlight: 1, PreVote: true, Reads: true},
+	{Name: "pre-vote-crash", Voters: 3, Terms: 3, Crashes: 1, InFlight: 1, PreVote: true},
 }
 
 func (l Level) servers() int { return l.Voters + l.Spares }
