@@ -25,7 +25,8 @@ import (
 //
 // A Backend may also have a method Refusal(raft.NodeID) string, which returns the reason why the
 // handshake with a running peer fails. Server.Report includes that reason. And it may have a method
-// TestDisk() error, which waits for an fsync. A node then supports a handover only if its disk works.
+// TestDisk() (time.Duration, error), which times an fsync. A node then supports a handover only if its
+// disk works.
 type Backend interface {
 	// Info returns the local state. It must not block, because every request calls it.
 	Info() Info

@@ -323,3 +323,16 @@ func TestLeaderStaysWhicheverConnectionBetweenTheFollowersIsCut(t *testing.T) {
 		requireSameLeader(t, c, func() {})
 	})
 }
+
+// The leader either commits over its Raft connections, or is replaced.
+func TestLeaderReportsThatItServesWhicheverOfItsConnectionsIsCut(t *testing.T) {
+	withEachSparedConnection(t, []connection{{From: 1, To: 2}, {From: 1, To: 3}}, func(t *testing.T, c *simcluster.Cluster) {
+		time.Sleep(maxHandover)
+		if report := reportOf(t, c, 1); report.State == "leader" {
+			c.Timed(c.Leader, simcluster.Write)
+			assert.Equal(t, "The cluster serves, but node1 cannot reach node2 and node3.", report.Summary.Text)
+		} else {
+			requireHandover(t, c, 2, 3)
+		}
+	})
+}

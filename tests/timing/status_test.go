@@ -58,6 +58,14 @@ func TestNoOtherNodeMayFailRightAfterAFailure(t *testing.T) {
 	})
 }
 
+// The leader's Raft connections stay open for another second.
+func TestLeaderReportsNoQuorumRightAfterBothFollowersHaveFailed(t *testing.T) {
+	afterEachFailure(t, func(t *testing.T, c *simcluster.Cluster) {
+		c.PowerOff(2)
+		assert.Equal(t, "bad", reportOf(t, c, 1).Summary.Level)
+	})
+}
+
 func TestNoOtherNodeMayBeRemovedRightAfterAFailure(t *testing.T) {
 	afterEachFailure(t, func(t *testing.T, c *simcluster.Cluster) {
 		_, err := c.Send(c.Leader, simcluster.Request{Method: "DELETE", Path: "/v1/members/node2"})

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
@@ -142,18 +143,21 @@ func (b *backend) Connect(ctx context.Context, addr string) error {
 	return history.RootCause(err)
 }
 
-// TestDisk writes and syncs a temporary file.
-func (b *backend) TestDisk() error {
+// TestDisk writes a temporary file, and returns how long its fsync has taken.
+func (b *backend) TestDisk() (time.Duration, error) {
 	name := filepath.Join(b.dataDir, "disktest.tmp")
 	_ = b.fs.Remove(name) // A crash may have left the file behind.
 	file, err := b.fs.Create(name)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	_, writeErr := file.WriteAt([]byte{0}, 0)
+	began := time.Now()
 	syncErr := file.Sync()
+	took := time.Since(began)
 	closeErr := file.Close()
-	return errors.Join(writeErr, syncErr, closeErr, b.fs.Remove(name))
+	removeErr := b.fs.Remove(name)
+	return took, errors.Join(writeErr, syncErr, closeErr, removeErr)
 }
 
 func (b *backend) Greet(ctx context.Context, id raft.NodeID, addr string) error {

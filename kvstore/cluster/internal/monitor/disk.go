@@ -14,14 +14,15 @@ const (
 	slowestFsync = 2 * time.Second
 	// DiskCheckPause is the pause between two calls of CheckDisk.
 	DiskCheckPause = 250 * time.Millisecond
-	// diskCheckLasts keeps the result of a test valid until the next test must have ended.
-	diskCheckLasts = slowestFsync + 2*DiskCheckPause
+	// diskCheckLasts keeps the result of a test valid until the next test must have ended. Creating the
+	// test's file may take as long as its fsync.
+	diskCheckLasts = 2*slowestFsync + 2*DiskCheckPause
 )
 
 // diskTester is an optional extension of Monitor.Backend. Without it, the disk is assumed to work.
 type diskTester interface {
-	// TestDisk writes to the disk that has the WAL, and waits for one fsync.
-	TestDisk() error
+	// TestDisk writes to the disk that has the WAL, and returns how long one fsync has taken.
+	TestDisk() (time.Duration, error)
 }
 
 // CheckDisk tests the disk if a handover may need it. It blocks while the disk hangs.
@@ -30,9 +31,8 @@ func (mon *Monitor) CheckDisk(info Info) {
 	if !canTest || !mon.lacksLeader(info) || !mon.isAnyMemberBlocked(info) {
 		return // The fsyncs of an ordinary election must not compete with a test.
 	}
-	began := time.Now()
-	err := tester.TestDisk()
-	if err == nil && time.Since(began) <= slowestFsync {
+	fsync, err := tester.TestDisk()
+	if err == nil && fsync <= slowestFsync {
 		mon.diskWorkedAt.Store(new(time.Now()))
 	}
 }
