@@ -196,3 +196,24 @@ func TestBarelyPromptCallsDoNotPreserveAnOldDistance(t *testing.T) {
 		assert.GreaterOrEqual(t, finished, 4*(laneSlots+spareSlots))
 	})
 }
+
+// Each slow call would otherwise return a withheld slot, and no call would begin in a quiet lane.
+func TestCallsThatCouldHedgeDoNotEndAMeasurement(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLanes(0).writes
+		l.distance = 200 * ms
+		finish := func(took time.Duration) {
+			s := &slot{lane: l, source: l.slots, began: time.Now().Add(-took)}
+			s.hasResult.Store(true)
+			s.free()
+		}
+		for range laneSlots {
+			l.slots <- struct{}{}
+		}
+		for range laneSlots - quietCalls {
+			finish(400 * ms)
+		}
+		finish(hedgeDelay)
+		assert.Equal(t, laneSlots-quietCalls, l.withheld)
+	})
+}
