@@ -37,8 +37,13 @@ func (s *Server) yieldIfUnreachable(ctx context.Context) {
 
 // checkDisk runs on every node until ctx ends. It needs its own goroutine, because a disk may hang.
 func (s *Server) checkDisk(ctx context.Context) {
+	hasWarned := false
 	for Pause(ctx, monitor.DiskCheckPause) {
-		s.monitor.CheckDisk(s.backend.Info())
+		err := s.monitor.CheckDisk(s.backend.Info())
+		if err != nil && !hasWarned {
+			s.log.Warn("the disk has failed a test, so this node cannot help to replace an unreachable leader", "err", err)
+		}
+		hasWarned = err != nil
 	}
 }
 

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"fmt"
 	"slices"
 	"time"
 )
@@ -14,9 +15,11 @@ const (
 	slowestFsync = 2 * time.Second
 	// DiskCheckPause is the pause between two calls of CheckDisk.
 	DiskCheckPause = 250 * time.Millisecond
-	// diskCheckLasts keeps the result of a test valid until the next test must have ended. Creating the
-	// test's file may take as long as its fsync.
-	diskCheckLasts = 2*slowestFsync + 2*DiskCheckPause
+	// retestAfter is how long a disk that has passed a test is left alone.
+	retestAfter = time.Second
+	// resultLasts keeps a result valid until the next test must have ended. Creating the test's file
+	// may take as long as its fsync.
+	resultLasts = retestAfter + DiskCheckPause + 2*slowestFsync
 )
 
 // diskTester is an optional extension of Monitor.Backend. Without it, the disk is assumed to work.
@@ -25,16 +28,25 @@ type diskTester interface {
 	TestDisk() (time.Duration, error)
 }
 
-// CheckDisk tests the disk if a handover may need it. It blocks while the disk hangs.
-func (mon *Monitor) CheckDisk(info Info) {
+// CheckDisk tests the disk if a handover may need it, and returns an error if that test fails. It blocks
+// while the disk hangs.
+func (mon *Monitor) CheckDisk(info Info) error {
 	tester, canTest := mon.Backend.(diskTester)
-	if !canTest || !mon.lacksLeader(info) || !mon.isAnyMemberBlocked(info) {
-		return // The fsyncs of an ordinary election must not compete with a test.
+	// The fsyncs of an ordinary election must not compete with a test.
+	isNeeded := mon.lacksLeader(info) && mon.isAnyMemberBlocked(info)
+	if !canTest || !isNeeded || mon.diskPassedWithin(retestAfter) {
+		return nil
 	}
 	fsync, err := tester.TestDisk()
-	if err == nil && fsync <= slowestFsync {
-		mon.diskWorkedAt.Store(new(time.Now()))
+	if err == nil && fsync > slowestFsync {
+		err = fmt.Errorf("an fsync took %v", fsync.Round(time.Millisecond))
 	}
+	if err != nil {
+		mon.diskPassedAt.Store(nil)
+		return err
+	}
+	mon.diskPassedAt.Store(new(time.Now()))
+	return nil
 }
 
 // isAnyMemberBlocked reports whether this node, or a peer that responds, hears a leader to which it cannot connect.
@@ -50,9 +62,11 @@ func (mon *Monitor) isAnyMemberBlocked(info Info) bool {
 
 // diskWorks reports whether the disk has just passed a test.
 func (mon *Monitor) diskWorks() bool {
-	if _, canTest := mon.Backend.(diskTester); !canTest {
-		return true
-	}
-	workedAt := mon.diskWorkedAt.Load()
-	return workedAt != nil && time.Since(*workedAt) <= diskCheckLasts
+	_, canTest := mon.Backend.(diskTester)
+	return !canTest || mon.diskPassedWithin(resultLasts)
+}
+
+func (mon *Monitor) diskPassedWithin(d time.Duration) bool {
+	passedAt := mon.diskPassedAt.Load()
+	return passedAt != nil && time.Since(*passedAt) <= d
 }

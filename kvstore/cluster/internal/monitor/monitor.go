@@ -45,7 +45,7 @@ type Monitor struct {
 	storageWarned bool     // set while the warning of LogStorage is in effect
 
 	certificate  atomic.Pointer[api.Certificate] // nil without HTTPS
-	diskWorkedAt atomic.Pointer[time.Time]       // when a test of the disk last succeeded, or nil
+	diskPassedAt atomic.Pointer[time.Time]       // nil unless the disk has passed its latest test
 	blockedTerm  atomic.Uint64                   // the term whose leader kept failing its probes, or 0
 }
 
