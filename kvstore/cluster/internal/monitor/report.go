@@ -101,7 +101,8 @@ func markBehind(nodes []api.NodeReport, leader observation) {
 	hasLeader := leader.status.Name != ""
 	for k := range nodes {
 		n := &nodes[k]
-		n.Behind = n.Status.CatchingUp != nil || (hasLeader && !upToDate[n.ID])
+		receivesSnapshot := n.Answers && n.Status.CatchingUp != nil // The status of a silent node may be very old.
+		n.Behind = receivesSnapshot || (hasLeader && !upToDate[n.ID])
 	}
 }
 

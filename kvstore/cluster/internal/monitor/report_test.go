@@ -97,3 +97,12 @@ func TestRequestsBesideTheTimeOfAReportDoNotCount(t *testing.T) {
 	assert.Equal(t, api.Requests{At: 1000, Writes: 1}, all[0])
 	assert.Equal(t, api.Requests{At: 999 + historySeconds, Writes: 1}, all[historySeconds-1])
 }
+
+// node2 was receiving a snapshot when this node last reached it.
+func TestSilentNodeIsNotBehindIfItsLeaderSaysThatItHasCaughtUp(t *testing.T) {
+	node2 := api.Member{Name: "node2", ID: "node2.b"}
+	nodes := []api.NodeReport{{Member: node2, Status: api.StatusReply{CatchingUp: &api.CatchingUp{Percent: 50}}}}
+	atLeader := api.MemberStatus{Member: node2, Reachable: new(true)}
+	markBehind(nodes, observation{status: api.StatusReply{Name: "node1", Members: []api.MemberStatus{atLeader}}})
+	assert.False(t, nodes[0].Behind)
+}
