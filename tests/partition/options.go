@@ -47,6 +47,7 @@ func (o options) world(seed uint64) cluster.World {
 	w := cluster.DrawWorld(seed)
 	w.Nodes = cmp.Or(o.nodes, w.Nodes)
 	w.Interrupts = w.Interrupts && seedRuntime != nil
+	w.SmallStructures = w.SmallStructures && cluster.ShrinkStructures != nil
 	return w
 }
 

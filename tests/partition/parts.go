@@ -50,6 +50,7 @@ func (o options) onlySites() (parts []string) {
 func isPart(name string) bool {
 	found := regexp.MustCompile(fmt.Sprintf(`^(none|fault:[0-%d]|step:[\d.]+|site:\d+|line:\S+\.go:\d+)$`, nemesis.FaultsPerSeed)).MatchString(name)
 	fullWorld := cluster.World{Nodes: 5, TLS: true, Balanced: true, Impatient: true, SmallWindow: true, Interrupts: true, Quota: 1}
+	fullWorld.SmallStructures = true
 	fullWorld.ElectionTimeouts = []time.Duration{time.Second}
 	reduceWorld(fullWorld, func(part string) bool {
 		found = found || part == name
@@ -70,6 +71,7 @@ func reduceWorld(w cluster.World, keep func(part string) bool) cluster.World {
 	w.Balanced = w.Balanced && keep("world:balancer")
 	w.Impatient = w.Impatient && keep("world:impatient")
 	w.SmallWindow = w.SmallWindow && keep("world:buffers")
+	w.SmallStructures = w.SmallStructures && keep("world:sizes")
 	w.Interrupts = w.Interrupts && keep(interruptsPart)
 	if w.Quota != 0 && !keep("world:quota") {
 		w.Quota = 0

@@ -16,7 +16,8 @@
 // are optional. An empty Replace deletes the code. Edits are applied in order.
 //
 // A line below Guarantee makes the partition suite run with its seeded runtime. That line is "Needs: interrupts" for
-// a race between goroutines, and "Needs: seeded maps" for a bug that the runtime's order of maps must not hide.
+// a race between goroutines, "Needs: seeded maps" for a bug that the runtime's order of maps must not hide, and
+// "Needs: small structures" for a bug that needs a deep tree or a snapshot of several chunks.
 //
 // Find is compared with the file token by token, so comments and white space never matter. It must match
 // exactly once in the function that Func names, or in the whole file if there is no Func. In a YAML
@@ -122,7 +123,7 @@ const value = `(.*(?:\n[ \t].*)*)`
 var (
 	emptyLines   = regexp.MustCompile(`\n\s*\n`)
 	headerFormat = regexp.MustCompile(`^Rule: ` + value + `\nHow: ` + value + `\nSeen: ` + value +
-		`(?:\nScript: (\S+))?(?:\nGuarantee: (\S+)(\nNeeds: (?:interrupts|seeded maps))?)?$`)
+		`(?:\nScript: (\S+))?(?:\nGuarantee: (\S+)(\nNeeds: (?:interrupts|seeded maps|small structures))?)?$`)
 	editFormat = regexp.MustCompile(`^File: (\S+)\n(?:Func: (\S+)\n)?Find:` + value + `\nReplace:` + value + `$`)
 )
 

@@ -50,7 +50,9 @@ func (l Links) String() string {
 func (l Links) Cut(from, to []int) {
 	for _, f := range from {
 		for _, t := range to {
-			l[f][t].Loss = 100
+			if f != t {
+				l[f][t].Loss = 100
+			}
 		}
 	}
 }

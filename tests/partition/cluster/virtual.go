@@ -72,6 +72,7 @@ func NewVirtual(seed uint64, w World, dir string, out Output) *Virtual {
 		world: w, output: out, secrets: newCredentials(dir, w), rand: Stream(seed, machineStream), network: simnet.New(seed),
 		history: sha256.New(), links: NewLinks(w.Nodes), slowNodes: map[int]simnet.Link{},
 	}
+	v.adaptSizes()
 	v.network.Links = v.link
 	v.network.Trace = v.hashSegment
 	v.clients = v.network.Start(simnet.Host(clientHost))
@@ -145,6 +146,7 @@ func (v *Virtual) SlowDown(node int, link simnet.Link) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.slowNodes[node] = link
+	v.adaptSizes()
 }
 
 func (v *Virtual) hashSegment(_, to netip.AddrPort, data []byte) {

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net/netip"
 	"os"
 	"time"
 
 	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/raft"
 	"dbdb/tests/partition/history"
 	"dbdb/tests/simdisk"
 	"dbdb/tests/simnet"
@@ -37,6 +39,8 @@ type VirtualNode struct {
 	Log      testkit.Buffer
 	process  *virtualProcess    // the most recently started process
 	observer *timeline.Observer // nil unless the run records steps
+	// OnRule, if set, learns of each rule that the node's Raft follows. It must not block.
+	OnRule func(raft.Rule)
 }
 
 // virtualProcess is one run of the server, with its log.
@@ -69,6 +73,19 @@ func (p *virtualProcess) observe(observer timeline.Observer) {
 	p.Config.Logger = slog.New(slog.NewMultiHandler(p.Config.Logger.Handler(), observer))
 }
 
+// reportRules passes the rules that the process follows to onRule, until the process crashes.
+func (p *virtualProcess) reportRules(onRule func(raft.Rule)) {
+	trace := p.Config.Tracer
+	p.Config.Tracer = func(e raft.Event) {
+		if trace != nil {
+			trace(e)
+		}
+		if onRule != nil && !p.HasCrashed() {
+			onRule(e.Rule)
+		}
+	}
+}
+
 // Addr returns the address of the node's HTTP port.
 func (n *VirtualNode) Addr() string { return fmt.Sprint(n.Config.Bind, ":", n.Config.HTTPPort) }
 
@@ -83,6 +100,7 @@ func (n *VirtualNode) Start() {
 	if n.observer != nil {
 		p.observe(*n.observer)
 	}
+	p.reportRules(n.OnRule)
 	p.Start(context.Background(), func(err error) {
 		p.logger(n.output.Level).Error("the process exited", "node", p.Config.NodeID, "err", err)
 	})
@@ -90,6 +108,11 @@ func (n *VirtualNode) Start() {
 
 // ResetConnections resets a share of the connections of the running process.
 func (n *VirtualNode) ResetConnections(percent int) { n.process.Reset(percent) }
+
+// SpareConnections chooses which of the node's open connections pass the firewalls.
+func (n *VirtualNode) SpareConnections(isSpared func() bool) {
+	n.process.Spare(func(netip.AddrPort) bool { return isSpared() })
+}
 
 // Note adds a line about a fault to the node's log and steps.
 func (n *VirtualNode) Note(fault string) {

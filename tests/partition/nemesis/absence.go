@@ -114,14 +114,16 @@ func (n *Nemesis) checkReturn(follower, stayed int) {
 	}
 }
 
+// reconnectTime allows for a dial that times out, and for the longest backoff.
+const reconnectTime = 2*time.Second + 1250*time.Millisecond
+
 // returnBound is how long a follower may need to serve again, once it can reach a leader.
 func returnBound(w cluster.World) time.Duration {
 	const (
-		reconnect = 2*time.Second + 1250*time.Millisecond // a dial that times out, and the longest backoff
-		polls     = time.Second                           // for heartbeats, interrupts and the reader's pauses
-		steps     = 40                                    // The leader's window must open, and the follower must install a snapshot.
+		polls = time.Second // for heartbeats, interrupts and the reader's pauses
+		steps = 40          // The leader's window must open, and the follower must install a snapshot.
 	)
-	return reconnect + polls + steps*(cluster.LongestRoundTrip(w.Delay)+w.LongestFsync())
+	return reconnectTime + polls + steps*(cluster.LongestRoundTrip(w.Delay)+w.LongestFsync())
 }
 
 // voterIDs returns the sorted IDs of the voters that a node knows.

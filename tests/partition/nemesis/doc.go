@@ -2,6 +2,9 @@
 // virtual backend also has storms, which are random and overlapping faults, and drills, which are scripted faults. A
 // drill may check a guarantee that needs a particular situation.
 //
+// In virtual time, the nemesis combines each fault with a load, with a further fault at a chosen moment, and with
+// stateful firewalls. A new fault gets all three without further code.
+//
 // To add a fault:
 //
 //  1. Write a function that gets the [Nemesis] and the nodes in random order, with the victim first. Make a node down, paused

@@ -1,13 +1,16 @@
 package nemesis
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dbdb/kvstore/api"
+	"dbdb/raft"
 	"dbdb/tests/partition/cluster"
 	"dbdb/tests/partition/history"
 	"dbdb/tests/partition/run"
@@ -25,6 +28,11 @@ type Nemesis struct {
 	faultNumber int   // counts the faults of a seed; the storm during the bootstrap is 0
 	longHolds   bool  // see hold
 	affected    []int // the nodes that the current fault has touched
+
+	load           load
+	stopSaturating context.CancelFunc
+	moments        chan moment  // nil on real processes
+	lastElection   atomic.Int64 // when a node last became a candidate, as a time.Duration
 
 	stormRequests sync.WaitGroup // the operator's requests, which may outlast their storm
 }
@@ -59,6 +67,9 @@ func New(r *run.Run, includes func(part string) bool) *Nemesis {
 
 // StartCluster starts the nodes, and reports whether all have become voters.
 func (n *Nemesis) StartCluster() bool {
+	if n.IsVirtual() {
+		n.observeRules()
+	}
 	for node := range n.Size {
 		n.Backend.Start(node)
 	}
@@ -92,9 +103,11 @@ func (n *Nemesis) InjectAll(faults []Fault) {
 			n.rand = cluster.PartStream(n.Seed, part)
 			n.inject(f)
 		} else {
+			n.setLoad(usualLoad)
 			n.Sleep(3*time.Second + n.World.Steps(3)) // A bug that needs no fault still needs time.
 		}
 	}
+	n.setLoad(usualLoad)
 	n.awaitRecovery()
 }
 
@@ -145,17 +158,54 @@ func (n *Nemesis) inject(f Fault) {
 	} else if f.victim == followerNode && order[0] == leader {
 		moveToFront(order, order[1])
 	}
+	n.affected = nil // The last recovery may have had a fault of its own.
 	begin := n.Now()
 	name := fmt.Sprintf(f.Name, history.NodeName(order[0]))
 	n.note(order[0], "begin of: "+name)
+	if n.IsVirtual() {
+		n.setLoad(n.drawLoad())
+	}
 	f.inject(n, order)
-	n.hold()
+	endsNearATimeout := n.IsVirtual() && n.rand.IntN(5) == 0
+	if endsNearATimeout {
+		n.Sleep(n.nearATimeout(order[0]))
+	} else {
+		n.holdWith(n.strikeWithin)
+		n.perhapsCompact()
+	}
 	n.heal()
 	n.note(order[0], "end of: "+name)
 	n.addToReport(name, begin)
-	if n.rand.IntN(2) == 0 { // otherwise the next fault hits a cluster that is still recovering
-		n.hold()
+
+	// A fault that ends near a timeout has not waited for a write, so the next fault could hide a stall.
+	switch {
+	case !endsNearATimeout && n.rand.IntN(2) == 0: // The next fault hits a cluster that is still recovering.
+	case n.IsVirtual() && n.rand.IntN(4) != 0:
+		n.recoverInSilence()
+	default:
+		n.holdWith(n.strikeWithin)
 	}
+}
+
+// recoverInSilence requires every node to catch up without the help of further writes, and then to accept writes again.
+func (n *Nemesis) recoverInSilence() {
+	n.setLoad(noLoad)
+	n.strikeWithin(reconnectTime + n.World.Steps(2))
+	n.Await("all nodes catch up while no client writes", func() bool {
+		var committed raft.Index
+		applied := raft.MaxIndex
+		for node := range n.Size {
+			st := n.status(node)
+			if !st.Ready {
+				return false
+			}
+			committed = max(committed, st.CommitIndex)
+			applied = min(applied, st.AppliedIndex)
+		}
+		return applied >= committed
+	})
+	n.setLoad(usualLoad)
+	n.awaitWriteAfter(n.Now())
 }
 
 // note adds a line to a virtual node's log, where it explains the lines that follow.
@@ -173,17 +223,26 @@ func (n *Nemesis) addToReport(name string, begin time.Duration) {
 
 // hold keeps the current faults for a while. It also waits until a healthy majority, if any, commits a write, so that
 // the next change cannot hide a stall. In long runs, some holds outlast the bounds for watches and status.
-func (n *Nemesis) hold() {
+func (n *Nemesis) hold() { n.holdWith(n.Sleep) }
+
+// holdWith is like hold, and calls wait to let the time pass.
+func (n *Nemesis) holdWith(wait func(time.Duration)) {
 	begin := n.Now()
-	n.Sleep(500*time.Millisecond + n.upTo(time.Second))
+	wait(500*time.Millisecond + n.upTo(time.Second))
 	if n.longHolds && n.rand.IntN(25) == 0 {
 		n.Sleep(workload.WatchBound + time.Second)
 	}
-	for n.hasHealthyMajority() && !n.CommittedSince(begin+200*time.Millisecond) && n.Ctx.Err() == nil {
-		n.Sleep(10 * time.Millisecond)
-	}
+	n.awaitWriteAfter(begin + 200*time.Millisecond)
 	if n.IsEnding() {
 		<-n.Ctx.Done()
+	}
+}
+
+// awaitWriteAfter waits until a healthy majority, if any, has committed a write that began after this time. Without
+// a load, it returns at once.
+func (n *Nemesis) awaitWriteAfter(at time.Duration) {
+	for n.hasHealthyMajority() && n.load != noLoad && !n.CommittedSince(at) && n.Ctx.Err() == nil {
+		n.Sleep(10 * time.Millisecond)
 	}
 }
 
@@ -220,25 +279,24 @@ func (n *Nemesis) set(node int, to nodeState) {
 	n.update()
 }
 
+// partition replaces all faults of the links.
 func (n *Nemesis) partition(draw func(cluster.Links, []int, *rand.Rand), order []int) {
-	before := n.links.String()
-	n.links = cluster.NewLinks(n.Size)
-	draw(n.links, order, n.rand)
-	if n.links.String() != before {
-		n.note(0, n.links.String())
-	}
-	for from := range n.links {
-		for to, link := range n.links[from] {
-			if link.Firewall != 0 {
-				n.NoteFirewall(to)
-			}
-		}
-	}
-	n.Backend.SetLinks(n.links)
-	n.update()
+	links := cluster.NewLinks(n.Size)
+	draw(links, order, n.rand)
+	n.prepareFirewalls(links)
+	n.setLinks(links)
 	if len(order) > 0 {
 		n.touch(order[0])
 	}
+}
+
+func (n *Nemesis) setLinks(links cluster.Links) {
+	if links.String() != n.links.String() {
+		n.note(0, links.String())
+	}
+	n.links = links
+	n.Backend.SetLinks(links)
+	n.update()
 }
 
 func (n *Nemesis) isolateNode(node int) {

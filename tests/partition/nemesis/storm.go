@@ -40,6 +40,9 @@ func (n *Nemesis) storm(removable int) {
 		if n.rand.IntN(2) == 0 {
 			moveToFront(order, n.LastLeader())
 		}
+		if n.rand.IntN(16) == 0 {
+			pause = n.nearATimeout(order[0])
+		}
 		if n.Ctx.Err() == nil && n.includes(part) {
 			cluster.OneOf(n.rand, steps...)(s, order)
 		}

@@ -2,6 +2,7 @@ package run
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -22,7 +23,9 @@ type availability struct {
 }
 
 type nodeAvailability struct {
-	lastSuccess, lastFailure history.Op    // of writes sent to this node
+	lastSuccess, lastFailure history.Op   // of writes sent to this node
+	rejectedReads            []history.Op // the linearizable reads that got a 503 since one last succeeded
+	lastRejectedRead         time.Duration
 	runningSince             time.Duration // never while it is paused
 	downSince                time.Duration // 0 unless its process has ended
 	isOutsider               bool          // a healthy majority exists, but this node belongs to none
@@ -55,6 +58,28 @@ func (c *HTTPClient) Wrote(resp Response) {
 	a.leaders[len(a.leaders)-1].To = resp.Return
 }
 
+// HasRead records the response to a linearizable read. A follower needs another connection for reads than for writes.
+func (c *HTTPClient) HasRead(resp Response) {
+	a := &c.availability
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	node := &a.nodes[c.Node]
+	if resp.Outcome == history.Succeeded {
+		node.rejectedReads = nil
+	} else if resp.Status == http.StatusServiceUnavailable {
+		node.lastRejectedRead = resp.Return
+		node.rejectedReads = append(node.rejectedReads, resp.As("%s → 503 %s", resp.Text, resp.Code()))
+	}
+}
+
+// rejectsReadsSince returns when a node began to reject all reads. It returns Never if too few reads show that.
+func (n nodeAvailability) rejectsReadsSince() time.Duration {
+	if len(n.rejectedReads) < 3 {
+		return history.Never
+	}
+	return n.rejectedReads[0].Return
+}
+
 // beginAt records when the workloads begin. The checkers expect no earlier write.
 func (a *availability) beginAt(now time.Duration) {
 	a.mu.Lock()
@@ -64,6 +89,24 @@ func (a *availability) beginAt(now time.Duration) {
 
 func (a *availability) isHealthy() bool {
 	return len(a.outages) == 0 || a.outages[len(a.outages)-1].To != history.Never
+}
+
+// lastRecovery returns when the latest outage ended.
+func (a *availability) lastRecovery() time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.healthySince
+}
+
+// HealthySince returns since when a healthy, connected majority exists, or Never if there is none.
+func (r *Env) HealthySince() time.Duration {
+	a := &r.availability
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.isHealthy() {
+		return history.Never
+	}
+	return a.healthySince
 }
 
 func (a *availability) setHealthy(healthy bool, now time.Duration) {

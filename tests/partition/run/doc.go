@@ -3,7 +3,7 @@
 // Only the nemesis and the campaign get the whole Run, which can change the nodes and their links. A workload gets the
 // run's [Env], and most workloads need just these parts of it:
 //
-//   - Time: Running, Sleep, Think, Now, and Overdue for a time limit.
+//   - Time: Running, Sleep, Think, Now, and Overdue for a time limit. Think also waits while the nemesis wants no load.
 //   - Clients: NewHTTPClient sends each request once, and NewClient returns the retrying Go client.
 //   - Verdicts: Checked counts a check, and Violate reports a failed check with the operations that prove it.
 //

@@ -37,6 +37,7 @@ type Env struct {
 	over    atomic.Bool // the faults have ended
 
 	availability availability
+	silence      silence
 	stalls       stalls
 	unfinished   unfinished
 	burstEnd     atomic.Int64 // when the latest burst ended, as a time.Duration; Never during a burst
@@ -72,9 +73,10 @@ func (r *Env) Sleep(d time.Duration) {
 	}
 }
 
-// Think pauses for a random time, so that clients do not march in step.
+// Think pauses for a random time, so that clients do not march in step. It also waits for the end of a silence.
 func (r *Env) Think(mean time.Duration) {
 	r.Sleep(time.Duration(rand.ExpFloat64() * float64(mean) * float64(r.World.Pace)))
+	r.AwaitSilenceEnd()
 }
 
 // Await reports a violation if a healthy cluster does not do something in time.

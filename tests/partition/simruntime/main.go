@@ -3,7 +3,8 @@
 // In a testing/synctest bubble, time is deterministic, but Go's runtime still makes random choices: which goroutine
 // runs next, which case a select takes, and in which order a map is visited. This command writes a build overlay
 // that draws them from the seed, and that lets the suite interrupt goroutines where they synchronize. The overlay
-// consists of edited copies of Go's files, which never change themselves.
+// consists of edited copies of Go's files, which never change themselves. It also lets a seed shrink some of dbdb's
+// sizes: see sizes.go.
 //
 // A choice must repeat between runs, but still vary between nodes. A constant would hide a state machine that is not
 // deterministic. tests/partition/determinism_test.go checks both properties.
@@ -85,14 +86,21 @@ func buildExact(binary, baseOverlay string) error {
 	if err != nil {
 		return err
 	}
-	overlay, err := writeOverlay(releaseOf(version), filepath.Join(goroot, "src"), dir, baseOverlay)
-	if err != nil {
+	compile := func(withSizes bool) error {
+		overlay, err := writeOverlay(releaseOf(version), filepath.Join(goroot, "src"), dir, baseOverlay, withSizes)
+		if err != nil {
+			return err
+		}
+		_, err = runGo([]string{"GOROOT=" + goroot}, "test", "-c", "-vet=off", "-overlay", overlay, "-o", binary, "./tests/partition")
 		return err
 	}
 	fmt.Fprintln(os.Stderr, "Building with a seeded Go runtime. The first time, this takes a minute or two.")
-	env := []string{"GOROOT=" + goroot}
-	if _, err := runGo(env, "test", "-c", "-vet=off", "-overlay", overlay, "-o", binary, "./tests/partition"); err != nil {
-		return err
+	// An edit of dbdb may conflict with the edits of sizes.go. That must not cost the exact replay.
+	if obstacle := compile(true); obstacle != nil {
+		if err := compile(false); err != nil {
+			return err
+		}
+		fmt.Fprintln(os.Stderr, "No seed will shrink dbdb's sizes until you update tests/partition/simruntime/sizes.go:", obstacle)
 	}
 	histories := make(chan string)
 	for range 2 {

@@ -20,7 +20,7 @@ var (
 	partitionFile string
 )
 
-// edit replaces text in the standard library. No edit adds a line, so stack traces and debuggers still match the
+// edit replaces text in the standard library, or in dbdb. No edit adds a line, so stack traces and debuggers still match the
 // installed files. runtime.go.txt explains the functions that the edits call.
 type edit struct{ files, old, new string }
 
@@ -144,24 +144,36 @@ func readOverlay(path string) (overlayFile, error) {
 
 // writeOverlay writes the edited and added files into dir, and returns the file for go's -overlay flag. The
 // result includes the overlay at the path base, if there is one.
-func writeOverlay(release, src, dir, base string) (overlay string, err error) {
-	hook, err := filepath.Abs("tests/partition/simruntime.go")
+func writeOverlay(release, src, dir, base string, withSizes bool) (overlay string, err error) {
+	root, err := os.Getwd()
 	if err != nil {
 		return "", err
-	}
-	texts := map[string]string{
-		filepath.Join(src, "runtime/sim.go"):               runtimeFile,
-		filepath.Join(src, "internal/runtime/maps/sim.go"): mapsFile,
-		hook: partitionFile,
-	}
-	for _, e := range slices.Concat(commonEdits, releaseEdits[release]) {
-		if err := e.apply(src, texts); err != nil {
-			return "", err
-		}
 	}
 	merged, err := readOverlay(base)
 	if err != nil {
 		return "", err
+	}
+	texts := map[string]string{
+		filepath.Join(src, "runtime/sim.go"):                 runtimeFile,
+		filepath.Join(src, "internal/runtime/maps/sim.go"):   mapsFile,
+		filepath.Join(root, "tests/partition/simruntime.go"): partitionFile,
+	}
+	for file, replacement := range merged.Replace { // The edits below apply on top of the base.
+		text, err := os.ReadFile(replacement)
+		if err != nil {
+			return "", err
+		}
+		texts[file] = string(text)
+	}
+	for _, e := range slices.Concat(commonEdits, releaseEdits[release]) {
+		if err := e.apply(src, texts); err != nil {
+			return "", fmt.Errorf("this version of Go: %w", err)
+		}
+	}
+	if withSizes {
+		if err := addSizes(root, texts); err != nil {
+			return "", err
+		}
 	}
 	replace := merged.Replace
 	for file, text := range texts {
@@ -206,7 +218,7 @@ func (e edit) apply(src string, texts map[string]string) error {
 		}
 	}
 	if !found {
-		return fmt.Errorf("this version of Go has no %q in %s", e.old, e.files)
+		return fmt.Errorf("there is no %q in %s", e.old, e.files)
 	}
 	return nil
 }

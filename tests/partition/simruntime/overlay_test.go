@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -43,11 +44,18 @@ func TestEditChangesACopyAndRejectsMissingText(t *testing.T) {
 }
 
 func TestEditsKeepLineNumbers(t *testing.T) {
-	edits := commonEdits
+	edits := slices.Concat(commonEdits, sizeEdits)
 	for _, more := range releaseEdits {
 		edits = append(edits, more...)
 	}
 	for _, e := range edits {
 		assert.Equal(t, strings.Count(e.old, "\n"), strings.Count(e.new, "\n"), e.new)
+	}
+}
+
+// Otherwise make partition would shrink no size.
+func TestSizeEditsApplyToShippedCode(t *testing.T) {
+	for _, e := range sizeEdits {
+		assert.NoError(t, e.apply("../../..", map[string]string{}), "Update sizes.go.")
 	}
 }

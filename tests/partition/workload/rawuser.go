@@ -22,7 +22,7 @@ import (
 // ServedEmptyStore describes a stale read that should have got a 503.
 const ServedEmptyStore = "a restarted node served a stale read from its empty store, instead of responding with 503"
 
-// rawUser speaks HTTP to one node, and picks at random among the equivalent forms of each request. Its writes also show
+// rawUser speaks HTTP to one node, and picks at random among the equivalent forms of each request. Its requests also show
 // when the cluster is available.
 type rawUser struct {
 	*run.HTTPClient
@@ -54,6 +54,9 @@ func (u rawUser) get(key string) {
 	}
 	resp := u.SendWith(header, http.MethodGet, path, "")
 	u.Chart(resp)
+	if !stale {
+		u.HasRead(resp)
+	}
 	if resp.Outcome != history.Succeeded {
 		return
 	}
@@ -120,6 +123,9 @@ func (u rawUser) scan(q model.Query) *model.Read {
 	}
 	resp := u.Send(http.MethodGet, path, "")
 	u.Chart(resp)
+	if !stale {
+		u.HasRead(resp)
+	}
 	if resp.Outcome != history.Succeeded {
 		return nil
 	}

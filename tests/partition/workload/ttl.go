@@ -32,6 +32,7 @@ func expiringKeys(r *run.Env) {
 				key.awaitExpiry()
 			}
 			c.NextNode()
+			r.AwaitSilenceEnd()
 		}
 	})
 }
@@ -125,12 +126,14 @@ func (k *expiringKey) read() run.Response {
 	isPunctual := k.IsVirtual() && !k.HadBurstSince(k.stable.Return)
 	deletionIsCommitted := isPunctual && !k.uncertain && k.CommittedSince(k.stable.Return+latestExpiry)
 	resp := k.Send(http.MethodGet, "/v1/kv/"+k.name, "")
+	// With hung disks, a leader may serve reads although it cannot commit the deletion.
+	canCommitSince := max(k.stable.Return, k.HealthySince())
 	switch {
 	case resp.Status != http.StatusOK || resp.Leadership() == "":
 		k.stable = run.Response{}
 	case resp.Leadership() != k.stable.Leadership():
 		k.stable = resp
-	case deletionIsCommitted || k.Overdue(k.stable.Return, latestExpiry+k.World.ProgressBound()):
+	case deletionIsCommitted || k.Overdue(canCommitSince, latestExpiry+k.World.ProgressBound()):
 		summary := fmt.Sprintf("a key with a TTL of %v did not expire in time under one leader", ttl)
 		k.Violate(verdict.NoProgress, k.Guarantee, summary, k.extended, resp.As("get %s → found", k.name))
 	}
