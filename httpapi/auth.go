@@ -9,7 +9,7 @@ import (
 	"dbdb/kvstore/cluster"
 )
 
-// This file decides what a request's token allows. A first reading can skip it.
+// This file decides what a request's token allows.
 //
 // A full token allows everything, and a scoped token allows reading or writing certain key prefixes. A
 // decision depends only on the request and the token, never on the store, so a denial reveals nothing

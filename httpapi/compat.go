@@ -8,7 +8,7 @@ import (
 	"dbdb/kvstore/cluster"
 )
 
-// This file keeps names from earlier releases working. A first reading can skip it.
+// This file keeps names from earlier releases working.
 
 // Deprecated: use the types of the same names in packages api and cluster.
 type (

@@ -12,7 +12,7 @@ import (
 
 // This file logs writes, reads of one key, and error responses at debug level. A log line must not
 // contain a key, a value or a token. So the lines omit URL paths and error details, which can contain
-// keys. A first reading can skip the file.
+// keys.
 
 func (s *Server) logsDebug() bool { return s.log.Enabled(context.Background(), slog.LevelDebug) }
 

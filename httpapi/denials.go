@@ -12,7 +12,7 @@ import (
 	"dbdb/kvstore/cluster"
 )
 
-// This file logs the requests that were denied with 401 or 403. A first reading can skip it.
+// This file logs the requests that were denied with 401 or 403.
 
 // Anyone who can reach the port can cause denials, so at most maxDenialLines are logged per denialWindow.
 const (

@@ -7,7 +7,7 @@ import (
 	"dbdb/kvstore/api"
 )
 
-// This file serves health checks. A first reading can skip it.
+// This file serves health checks.
 
 // healthz serves GET /healthz, which reports whether this process is responsive. The result must not
 // depend on other nodes. Otherwise an orchestrator would kill healthy nodes that merely lack a quorum.

@@ -13,8 +13,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file keeps a website from using a visitor's browser to send requests to a node. A first reading
-// can skip it.
+// This file keeps a website from using a visitor's browser to send requests to a node.
 
 // newOriginProtection returns the cross-origin check. It trusts the public hostnames of the web UI,
 // because a reverse proxy may rewrite the Host header, which then no longer matches the Origin header.

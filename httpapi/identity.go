@@ -8,7 +8,6 @@ import (
 )
 
 // This file keeps a client from using the wrong cluster, for example after an address has been reused.
-// A first reading can skip it.
 
 const (
 	// In a request, clusterHeader names the cluster that the client expects. In the response, it names

@@ -7,7 +7,7 @@ import (
 	"dbdb/kvstore/api"
 )
 
-// This file serves lock queues. A first reading can skip it, unless you are following a lock.
+// This file serves lock queues.
 //
 // A lock is an ordinary key, which a client acquires with a conditional write. The lock's queue only
 // decides which waiter tries next: that waiter has the turn. The queue is in the leader's memory and

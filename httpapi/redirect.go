@@ -13,7 +13,7 @@ import (
 )
 
 // This file redirects a client to the leader, if the client asks for a redirect. By default a follower
-// serves the request itself, so a first reading can skip the file.
+// serves the request itself.
 
 // redirectable wraps a handler so that it accepts the redirect parameter. With redirect=1, a follower
 // responds with 307 and the leader's URL instead of calling the handler. The parameter is removed from

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// This file bounds the work and the memory that GET /v1/cluster can cause. A first reading can skip it.
+// This file bounds the work and the memory that GET /v1/cluster can cause.
 
 // A report is the body of a response to GET /v1/cluster. It takes about 100 kB, and stays in memory
 // until its client has read it. So while maxPromptReports responses are in flight, only one report

@@ -15,7 +15,7 @@ import (
 	"dbdb/kvstore/cluster"
 )
 
-// This file reads a request's query and its body. A first reading can skip it.
+// This file reads a request's query and its body.
 
 // choices lists the allowed values of the parameters that have a fixed set of them. The first value is
 // the default.

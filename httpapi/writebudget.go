@@ -8,7 +8,7 @@ import (
 	"dbdb/kvstore/cluster"
 )
 
-// This file limits the memory of the writes in flight. A first reading can skip it.
+// This file limits the memory of the writes in flight.
 //
 // A write takes several times the memory of its body: as decoded operations, as a command, and in the
 // messages and WAL frames of all nodes. So only a few large writes proceed at a time, and the others

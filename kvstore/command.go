@@ -8,8 +8,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file defines commands, and the rules that make a command valid. A first reading needs only
-// the types Operation and Command.
+// This file defines commands, and the rules that make a command valid.
 
 // These limits ensure that every command fits into one message and into one record of the WAL.
 const (

@@ -45,7 +45,7 @@
 //   - expiry.go: how the leader deletes keys whose TTL has elapsed.
 //   - queue.go: the queues in which clients wait for a lock.
 //
-// A first reading can skip the other files:
+// The other files are:
 //
 //   - encoding.go: the bytes of a command.
 //   - snapshot.go and restore.go: writing and reading a snapshot.

@@ -9,7 +9,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file converts commands to and from the bytes of a log entry. A first reading can skip it.
+// This file converts commands to and from the bytes of a log entry.
 //
 // An encoded command has this layout:
 //

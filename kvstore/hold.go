@@ -2,7 +2,7 @@ package kvstore
 
 import "dbdb/raft"
 
-// This file limits the memory that slow readers keep alive. A first reading can skip it.
+// This file limits the memory that slow readers keep alive.
 //
 // A reader that holds the result of List keeps old values and tree nodes alive after later commands
 // have replaced them. One reader keeps at most one old copy of the store. But readers that started

@@ -8,7 +8,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file lists the keys that have a given prefix. A first reading can skip it.
+// This file lists the keys that have a given prefix.
 
 // Entry is a key together with everything that the store has for it.
 type Entry struct {

@@ -10,7 +10,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file reads and validates the snapshots that snapshot.go writes. A first reading can skip it.
+// This file reads and validates the snapshots that snapshot.go writes.
 
 // Restore reads a whole snapshot from r, but does not change the store. To replace the store's
 // state, the caller calls the returned function install, at most once. install takes constant time,

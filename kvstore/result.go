@@ -7,8 +7,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file defines the result of a command, and its encoding. A first reading needs only the
-// outcomes.
+// This file defines the result of a command, and its encoding.
 
 // Outcome says whether a command took effect, and if not, why not.
 type Outcome byte

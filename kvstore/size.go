@@ -1,7 +1,7 @@
 package kvstore
 
 // This file estimates the store's memory, and how a command would change it. Package cluster uses
-// the estimates to enforce the storage quota. A first reading can skip this file.
+// the estimates to enforce the storage quota.
 
 // These constants estimate the memory that a key needs on top of its own bytes and its value. They
 // are fixed, so all replicas report the same size.

@@ -8,7 +8,7 @@ import (
 	"io"
 )
 
-// This file writes snapshots (§7), and restore.go reads them. A first reading can skip both.
+// This file writes snapshots (§7), and restore.go reads them.
 //
 // A snapshot holds the whole replicated state, in this layout:
 //

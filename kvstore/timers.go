@@ -1,6 +1,6 @@
 package kvstore
 
-// This file orders the TTL timers by deadline, for expiry.go. A first reading can skip it.
+// This file orders the TTL timers by deadline, for expiry.go.
 
 // ttlTimer is the leader's TTL timer for one key.
 type ttlTimer struct {

@@ -6,8 +6,7 @@ import (
 	"unsafe"
 )
 
-// This file implements the B-tree that holds the keys. It has nothing to do with Raft, and a first
-// reading can skip it.
+// This file implements the B-tree that holds the keys. It has nothing to do with Raft.
 
 // tree is an ordered map: a copy-on-write B-tree that can be copied in constant time. Its zero
 // value is an empty tree.

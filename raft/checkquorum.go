@@ -1,6 +1,6 @@
 package raft
 
-// This file has two rules that keep leadership stable. A first reading can skip it.
+// This file has two rules that keep leadership stable.
 //
 //   - A server that hears from a leader ignores candidates, so that one server cannot depose a
 //     healthy leader (thesis §4.2.3).

@@ -1,6 +1,6 @@
 package raft
 
-// This file keeps released names working. A first reading can skip it.
+// This file keeps released names working.
 
 // NewestVersion was the newest version when this constant was released.
 //

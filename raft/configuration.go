@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// This file has the list of a cluster's members, and its encoding as a log entry. A first reading
-// needs only Quorum and majority.
+// This file has the list of a cluster's members, and its encoding as a log entry.
 
 // Role says whether a member votes.
 type Role uint8

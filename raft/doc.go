@@ -3,7 +3,8 @@
 // package replica executes those effects. This package has no goroutines, clock, files, sockets or
 // randomness of its own.
 //
-// Read it with the paper beside it ("In Search of an Understandable Consensus Algorithm",
+// If Raft is new to you, begin with cmd/mini, which lacks the additions that production needs. Read
+// this package with the paper beside it ("In Search of an Understandable Consensus Algorithm",
 // extended version). Six files have most of Figure 2, and are best read in this order:
 //
 //   - rules.go: the central rules, for voting, appending entries and committing them.
@@ -12,8 +13,8 @@
 //   - election.go: the election timer and the RequestVote RPC.
 //   - leader.go, follower.go: the two sides of the AppendEntries RPC.
 //
-// Their types are in types.go, messages.go, log.go and configuration.go. Every file opens by saying
-// whether a first reading can skip it. The other files add one thing each:
+// Their types are in types.go, messages.go, log.go and configuration.go. The other files add one thing
+// each:
 //
 //   - inputs.go: the entry points, where the following additions meet Figure 2.
 //   - progress.go, flow.go: pipelining and flow control (thesis §10.2.2).

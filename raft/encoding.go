@@ -2,8 +2,7 @@ package raft
 
 import "encoding/binary"
 
-// This file has the binary encoding of entries, which the WAL and the network share. A first
-// reading can skip it.
+// This file has the binary encoding of entries, which the WAL and the network share.
 
 // AppendEntry appends the encoding of e to buf: its index, its term, its kind, the length of its
 // data, and the data. The kind is one byte, and the other numbers are uvarints.

@@ -2,7 +2,7 @@ package raft
 
 import "errors"
 
-// This file has the errors that callers can get. A first reading can skip it.
+// This file has the errors that callers can get.
 
 // A client's request can fail with these errors. Except for ErrOutcomeUnknown, each means that the
 // request had no effect and never will.

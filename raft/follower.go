@@ -1,7 +1,6 @@
 package raft
 
-// This file is the follower's side of log replication (§5.3), and leader.go is the other side. A
-// first reading needs both.
+// This file is the follower's side of log replication (§5.3), and leader.go is the other side.
 //
 // No function here waits for the disk. Package replica holds each reply until the changes that it
 // depends on are durable: see Effects.

@@ -1,8 +1,7 @@
 package raft
 
 // This file has the entry points at which dbdb's additions meet Figure 2. Each entry point handles
-// the additions and the tracing, and calls a function that follows the figure. A first reading can
-// skip this file, and go straight to those functions:
+// the additions and the tracing, and calls a function that follows the figure. Those functions are:
 //
 //	Tick                     tickElection in election.go, tickHeartbeat in leader.go
 //	ElectionTimeout          becomeCandidate in election.go

@@ -1,6 +1,6 @@
 package raft
 
-// This file adds a server to the cluster (thesis §4.2.1). A first reading can skip it.
+// This file adds a server to the cluster (thesis §4.2.1).
 //
 // A new server has an empty log, so counting it in majorities at once could stall commits. It joins
 // as a learner, which receives the log but does not vote. The leader promotes it to a voter once it

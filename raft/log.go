@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// This file has the log as a data structure in memory. A first reading needs only the method
-// log.matches, which is the consistency check of §5.3.
+// This file has the log as a data structure in memory. The method log.matches is the consistency check of
+// §5.3.
 //
 // The base is the index just before the first entry in memory. A Save is one write of changes to
 // the disk (persistent.go).

@@ -1,7 +1,7 @@
 package raft
 
 // This file detects a server that has lost acknowledged entries. The paper assumes that this never
-// happens, and a first reading can skip it.
+// happens.
 //
 // A server that starts from an old copy of its data directory has forgotten entries, and perhaps
 // votes. A majority that relies on such a server could lose committed entries.

@@ -1,7 +1,7 @@
 package raft
 
 // This file lets a leadership outlast a long silence, such as a pause in a debugger. The paper does
-// not cover this, and a first reading can skip it.
+// not cover this.
 //
 // Config.PatienceTicks lengthens two waits: a follower's for its leader, and a leader's for a quorum.
 // Raising ElectionTicks would also delay every election without a leader, and every reaction to a

@@ -5,8 +5,7 @@ import (
 	"slices"
 )
 
-// This file defines what a server writes to its disk, and what it reads back. A first reading can
-// skip it.
+// This file defines what a server writes to its disk, and what it reads back.
 
 // Save is one atomic change to the persistent state. The disk must apply the fields in the order in
 // which they are declared. The method Restored.After defines the result exactly.

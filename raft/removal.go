@@ -1,7 +1,7 @@
 package raft
 
 // This file is the leader's side of removing a server (thesis §4.1, §4.2.2), and removed.go is the
-// removed server's side. A first reading can skip both.
+// removed server's side.
 //
 // The leader appends a configuration without the server. Until that entry is committed, the leader
 // keeps replicating to the server, so that the server's own log usually shows the removal. A leader

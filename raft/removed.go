@@ -2,8 +2,7 @@ package raft
 
 import "slices"
 
-// This file lets a server find out that it was removed, so that it stops starting elections. A
-// first reading can skip it.
+// This file lets a server find out that it was removed, so that it stops starting elections.
 //
 // A removed server often cannot tell from its own log. If it was running, it has the configuration
 // that removes it, but the leader stops sending before announcing the commit. If it was down, its

@@ -1,7 +1,7 @@
 package raft
 
-// This file tracks which part of the persistent state is durable. A first reading can skip it, and
-// assume that every change is durable before the reply that depends on it is sent.
+// This file tracks which part of the persistent state is durable. A change must be durable before the
+// reply that depends on it is sent.
 //
 // The server never waits for its disk. After a batch of inputs, takeSave collects the changes to
 // the persistent state in a Save, which is one disk write. Package replica submits the Save to the

@@ -2,7 +2,6 @@ package raft
 
 // This file has log compaction (§7): each server replaces the start of its log with a snapshot of
 // its own state machine. snapshot_leader.go and snapshot_follower.go have the InstallSnapshot RPC.
-// A first reading can skip all three, and assume that r.log.base is 0.
 
 // Snapshot describes a snapshot of the state machine (§7, Figure 13). The state itself is in a
 // file that this package never sees.

@@ -1,6 +1,6 @@
 package raft
 
-// This file is the follower's side of snapshots (§7, Figure 13). A first reading can skip it.
+// This file is the follower's side of snapshots (§7, Figure 13).
 //
 // HandleInstallSnapshot accepts the chunks in order, and package replica writes them to a file.
 // When the file is complete and verified, the replica calls FinishSnapshot to install the snapshot.

@@ -1,7 +1,6 @@
 package raft
 
-// This file is the leader's side of the InstallSnapshot RPC (§7, Figure 13). A first reading can
-// skip it.
+// This file is the leader's side of the InstallSnapshot RPC (§7, Figure 13).
 //
 // A follower needs a snapshot when "the leader has already discarded the next log entry that it
 // needs to send" (§7). The leader sends one chunk at a time, and each reply names the offset that

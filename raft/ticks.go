@@ -1,6 +1,6 @@
 package raft
 
-// This file keeps timers from overflowing. A first reading can skip it.
+// This file keeps timers from overflowing.
 
 // maxTicks is the largest int on a 32-bit machine. With ticks of 10 ms, it is 248 days.
 const maxTicks = 1<<31 - 1

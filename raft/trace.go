@@ -3,8 +3,7 @@ package raft
 import "fmt"
 
 // This file names the rules that a server follows, for transcripts, the playground and log lines.
-// Tracing never changes what a server does, so a first reading can skip this file and all calls of
-// r.trace.
+// Tracing never changes what a server does.
 
 // Rule names a rule of the algorithm. A rule of Figure 2 or Figure 13 is named by its box and its
 // position there. Any other rule is named in a few words.

@@ -1,6 +1,6 @@
 package raft
 
-// This file has leadership transfer (thesis §3.10). A first reading can skip it.
+// This file has leadership transfer (thesis §3.10).
 //
 // The leader stops accepting commands, brings the target's log up to date, and sends it TimeoutNow.
 // The target then starts an election at once, which it almost always wins.

@@ -5,8 +5,7 @@ import (
 	"strings"
 )
 
-// This file has the paper's basic types: terms, indexes, entries and roles. A first reading can
-// look them up as needed.
+// This file has the paper's basic types: terms, indexes, entries and roles.
 
 // NodeID identifies a server together with its data directory. It consists of the name that the
 // operator chose and a random suffix, as in "node2.7f3a9c". A server whose disk was wiped gets a

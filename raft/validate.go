@@ -2,9 +2,8 @@ package raft
 
 import "fmt"
 
-// This file validates messages. A first reading can skip it. The transport calls Validate on
-// everything that it receives, so a server handles only messages that a correct server could have
-// sent.
+// This file validates messages. The transport calls Validate on everything that it receives, so a server
+// handles only messages that a correct server could have sent.
 
 // These constants limit the values in a message or a file. MaxTerm and MaxIndex exist only to keep
 // arithmetic from overflowing: no real cluster comes near them.

@@ -1,7 +1,6 @@
 package raft
 
-// This file has the cluster version, which makes rolling upgrades safe. It is not part of Raft, and
-// a first reading can skip it.
+// This file has the cluster version, which makes rolling upgrades safe. It is not part of Raft.
 //
 // A cluster is upgraded one server at a time. Until every member runs the new release, the servers
 // write and send only what the old release understands. Then the leader raises the cluster version,

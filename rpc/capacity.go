@@ -2,7 +2,7 @@ package rpc
 
 import "time"
 
-// This file estimates how fast a link is, for rules 2 and 4 of flow.go. A first reading can skip it.
+// This file estimates how fast a link is, for rules 2 and 4 of flow.go.
 //
 // Two transmissions that leave together form a pair. The second waits while the link carries the
 // first, so their acks arrive as far apart as the link needs for the second. That interval does not

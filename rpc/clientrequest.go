@@ -7,8 +7,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file forwards client requests to the leader. They are not Raft RPCs, so a first reading can
-// skip this file until it follows a write through a follower.
+// This file forwards client requests to the leader. They are not Raft RPCs.
 
 const (
 	// clientRequestTimeout limits a ClientRequest whose context has no earlier deadline.

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// This file limits the number of connections that a Server keeps open. A first reading can skip it.
+// This file limits the number of connections that a Server keeps open.
 
 const (
 	defaultMaxConns = 256

@@ -6,8 +6,7 @@ import (
 	"crypto/sha256"
 )
 
-// This file lets operators compare secrets across nodes without seeing them. A first reading can
-// skip it.
+// This file lets operators compare secrets across nodes without seeing them.
 
 // Fingerprint returns a hash of the loaded secrets, in their order, and their number. It hashes only
 // their public keys, so it is safe to log.

@@ -15,7 +15,7 @@ import (
 )
 
 // This file implements the handshake. The handshake checks that the dialing server has reached the
-// server that it expected, and that both belong to the same cluster. A first reading can skip it.
+// server that it expected, and that both belong to the same cluster.
 //
 // The dialing side sends a hello, and the accepting side replies with a welcome, which either
 // accepts or rejects the connection. Both messages use the same envelope. Every future version must

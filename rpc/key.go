@@ -19,8 +19,7 @@ import (
 	"time"
 )
 
-// This file adds mutual TLS to connections, using secrets that all nodes share. A first reading can
-// skip it.
+// This file adds mutual TLS to connections, using secrets that all nodes share.
 
 // A Key authenticates and encrypts the connections between the nodes of a cluster. It is read from
 // a file that the nodes share, with one secret per line. A nil *Key means that TLS is not used.

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// This file keeps repeated connection failures from flooding the log. A first reading can skip it.
+// This file keeps repeated connection failures from flooding the log.
 
 const (
 	// logInterval is the minimum time between two log lines with the same key (see logLimiter).

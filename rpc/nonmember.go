@@ -11,7 +11,7 @@ import (
 )
 
 // This file contacts a server by its address, without using the identity of a member. A node does
-// so to join a cluster, or to check who is at an address. A first reading can skip it.
+// so to join a cluster, or to check who is at an address.
 
 // nonMemberIdentity returns a temporary identity in the given server's cluster. The NodeID is
 // random, for two reasons. It must differ from the server's own ID, or the server rejects it. It

@@ -8,7 +8,7 @@ import (
 )
 
 // This file holds the rules for choosing a protocol version. They allow a cluster to be upgraded
-// one node at a time. A first reading can skip it.
+// one node at a time.
 //
 // A protocol version covers everything on a connection: the handshake, the messages, and the
 // commands inside log entries.

@@ -7,8 +7,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file encodes and decodes messages. A first reading needs only the layout method, which lists
-// the fields of every message.
+// This file encodes and decodes messages. The layout method lists the fields of every message.
 //
 // A message is encoded as its fields, one after another. A number is a uvarint, a bool is the byte
 // 0 or 1, and a string is its length followed by its bytes. There are no field names and no

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// This file hands a connection over to net/http. A first reading can skip it.
+// This file hands a connection over to net/http.
 
 // handOver gives the connection to net/http, together with the bytes that the fast path has read
 // but not served. It returns when net/http first writes to the connection, or closes it. Until then

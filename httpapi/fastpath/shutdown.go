@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// This file stops a Server. A first reading can skip it.
+// This file stops a Server.
 
 // firstRequestGrace is how long Shutdown waits for new connections to send their first request. It
 // allows for a TLS handshake with a distant client.

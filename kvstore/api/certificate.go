@@ -2,7 +2,7 @@ package api
 
 import "time"
 
-// This file decides when to warn about an HTTPS certificate. A first reading can skip it.
+// This file decides when to warn about an HTTPS certificate.
 
 // maxExpiryNotice is the longest time before a certificate's expiry at which warnings start.
 const maxExpiryNotice = 30 * 24 * time.Hour

@@ -10,7 +10,7 @@
 //   - status.go: one node's status, and its health checks.
 //   - members.go: the responses about membership, bootstrap, leadership transfer and upgrades.
 //
-// A first reading can skip the other files:
+// The other files are:
 //
 //   - report.go: one node's report on the whole cluster.
 //   - storage.go: the store's size and quota.

@@ -1,7 +1,6 @@
 package api
 
-// This file defines the responses about membership, bootstrap, leadership transfer and upgrades. A
-// first reading needs only Member.
+// This file defines the responses about membership, bootstrap, leadership transfer and upgrades.
 
 // MembersReply is the response to GET /v1/members and to a committed membership change.
 type MembersReply struct {

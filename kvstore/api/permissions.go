@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// This file decides which keys a token may read and write. A first reading can skip it.
+// This file decides which keys a token may read and write.
 
 // Permissions describes what a token allows. The zero value allows no access to keys.
 type Permissions struct {

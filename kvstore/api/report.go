@@ -6,8 +6,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file defines the report on the whole cluster that the web UI and "dbdb status" show. A first
-// reading can skip it.
+// This file defines the report on the whole cluster that the web UI and "dbdb status" show.
 //
 // Each node takes one sample of its state per second, and polls the other members for their samples.
 

@@ -6,7 +6,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file defines what a node reports about itself. A first reading needs only StatusReply.
+// This file defines what a node reports about itself.
 
 // StatusReply is the response to GET /v1/status. It describes one node's local state.
 type StatusReply struct {

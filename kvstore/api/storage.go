@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// This file describes and formats the store's size and quota. A first reading can skip it.
+// This file describes and formats the store's size and quota.
 
 // Storage compares the size of a node's store with the cluster's quota, in bytes.
 type Storage struct {

@@ -11,7 +11,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file validates the hosts and addresses that nodes advertise. A first reading can skip it.
+// This file validates the hosts and addresses that nodes advertise.
 
 // pattern is a regular expression that is compiled on each use. Patterns are rarely used, and
 // compiling them at initialization would slow the start of every client command.

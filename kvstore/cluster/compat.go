@@ -6,7 +6,7 @@ import (
 	"dbdb/kvstore/api"
 )
 
-// This file keeps the names that earlier releases exported. A first reading can skip it.
+// This file keeps the names that earlier releases exported.
 
 // Deprecated: use the types of the same names in package api.
 type (

@@ -11,7 +11,7 @@ import (
 )
 
 // This file logs the forwarding of writes at debug level. The log lines never include a command's
-// keys or values. A first reading can skip this file.
+// keys or values.
 
 func (s *Server) logsDebug() bool { return s.log.Enabled(context.Background(), slog.LevelDebug) }
 

@@ -43,7 +43,7 @@
 //   - renew.go: renewals of a key's TTL.
 //   - queue.go: the queues in which clients wait for a lock.
 //
-// A first reading can skip the other files:
+// The other files are:
 //
 //   - server.go: the Server, its options, and its interface to the rest of the process.
 //   - encoding.go: the bytes of peer requests and their responses.

@@ -11,7 +11,7 @@ import (
 	"dbdb/raft/replica"
 )
 
-// This file encodes peer requests and their responses. A first reading can skip it.
+// This file encodes peer requests and their responses.
 //
 // A request is one byte for the procedure, followed by the arguments. A response is an HTTP status
 // in two bytes, followed by a body. Unless the status is 200, the body is an api.Problem in JSON.

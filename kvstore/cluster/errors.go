@@ -11,7 +11,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file turns errors into the responses that clients get. A first reading can skip it.
+// This file turns errors into the responses that clients get.
 
 // A request that fails with one of these errors has had no effect.
 var (

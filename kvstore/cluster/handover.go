@@ -10,7 +10,7 @@ import (
 )
 
 // This file makes a leader give way if a majority cannot connect to it. internal/monitor/blocked.go
-// explains how the nodes find that out. A first reading can skip both files.
+// explains how the nodes find that out.
 
 const (
 	// handoverInterval is short beside a poll's second, so that it adds little to an outage.

@@ -12,7 +12,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file adds a node to the cluster, or changes a member's addresses. A first reading can skip it.
+// This file adds a node to the cluster, or changes a member's addresses.
 //
 //  1. The joining node asks any member over HTTP for a Raft address (see Invite).
 //  2. It sends a JoinRequest to that address, where Server.join passes the request to the leader.

@@ -10,7 +10,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file rejects the joins that would endanger the cluster. A first reading can skip it.
+// This file rejects the joins that would endanger the cluster.
 
 // checkJoin runs on the leader. It returns nil if the node may join, or may change its addresses.
 func (s *Server) checkJoin(ctx context.Context, j JoinRequest) error {

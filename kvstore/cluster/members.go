@@ -12,7 +12,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file lists and removes members (thesis §4.2). A first reading can skip it.
+// This file lists and removes members (thesis §4.2).
 
 // Members returns the members that this node knows. A new node that belongs to no cluster yet
 // returns an empty list. A node that has stored data, but does not know its cluster yet, returns an

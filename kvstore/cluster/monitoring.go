@@ -13,8 +13,7 @@ import (
 	"dbdb/raft/replica"
 )
 
-// This file connects the Server to package monitor, which computes status, readiness and metrics. A
-// first reading can skip it.
+// This file connects the Server to package monitor, which computes status, readiness and metrics.
 
 // Ping returns nil if the Raft node's loop responds within a second. It also returns nil while the
 // process belongs to no cluster.

@@ -12,8 +12,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file counts the voters that a node can reach, for membership checks and error messages. A
-// first reading can skip it.
+// This file counts the voters that a node can reach, for membership checks and error messages.
 
 // Quorum returns how many voters a node can reach, including itself, and how many voters there are.
 // missing lists the unreachable voters with their Raft addresses, as in "node2 (localhost:2222)".

@@ -12,7 +12,7 @@ import (
 	"dbdb/raft/replica"
 )
 
-// This file enforces the storage quota. A first reading needs only applyWithinQuota.
+// This file enforces the storage quota.
 //
 // The leader checks the quota before it proposes a write. The state machine cannot make this check,
 // because each node configures its own quota, but all nodes must apply a committed entry in the same

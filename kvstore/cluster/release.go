@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// This file names the release. A first reading can skip it.
+// This file names the release.
 
 // releaseNumber is in the source, because an archive of the source has no git tags. The Makefile
 // reads this line.

@@ -17,8 +17,7 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// This file defines the Server, and what the Server needs from the rest of the process. A first
-// reading can skip it.
+// This file defines the Server, and what the Server needs from the rest of the process.
 
 // Backend gives a Server access to the local Raft node and to the network. A Server exists before
 // its process belongs to a cluster, so that an operator can ask what the process is waiting for.

@@ -9,8 +9,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file serves an operator's request to transfer leadership (thesis §3.10). A first reading can
-// skip it.
+// This file serves an operator's request to transfer leadership (thesis §3.10).
 
 // Transfer makes the named member the leader. If to is empty, the current leader picks a voter.
 // The result is an api.TransferReply. On the leader, the request continues in transferLeadership.

@@ -8,8 +8,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file raises the cluster version, which says what formats the leader may write. A first
-// reading can skip it.
+// This file raises the cluster version, which says what formats the leader may write.
 //
 // Nodes are upgraded one at a time, so they may run different releases. The cluster version rises
 // only when every member supports the new version. It rises when an operator calls Finalize, or when

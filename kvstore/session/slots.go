@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// This file gives each write a slot and a sequence number. A first reading can skip it.
+// This file gives each write a slot and a sequence number.
 
 // session is the node's side of an open session. The state machine may evict the session at any
 // time, and the node learns that only from the result of a write.

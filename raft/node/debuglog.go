@@ -12,8 +12,7 @@ import (
 
 // This file logs each step of replication at debug level. A line about an entry has the attribute
 // "index", so a search of all servers' logs for one index finds that entry's whole path. No line
-// holds any part of a command. Nothing here affects the algorithm, and a first reading can skip the
-// file.
+// holds any part of a command. Nothing here affects the algorithm.
 
 // debugLog writes the lines of one server. Its methods may be called from any goroutine.
 type debugLog struct {

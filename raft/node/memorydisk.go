@@ -11,7 +11,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file holds an in-memory disk for tests and examples. A first reading can skip it.
+// This file holds an in-memory disk for tests and examples.
 
 // MemoryDisk implements Log and Snapshots in memory. Package wal implements them with files, which
 // survive the process.

@@ -9,7 +9,7 @@ import (
 	"dbdb/raft/replica"
 )
 
-// This file holds an in-memory network for tests and examples. A first reading can skip it.
+// This file holds an in-memory network for tests and examples.
 
 // Network connects nodes within one process. Package rpc connects nodes over TCP.
 type Network struct {

@@ -15,8 +15,7 @@ import (
 	"dbdb/raft/replica"
 )
 
-// This file assembles a node, starts it and stops it. A first reading can skip it and begin with
-// loop.go.
+// This file assembles a node, starts it and stops it.
 
 // Config holds the parts and the settings of a node. A duration or size of zero means the default.
 type Config struct {

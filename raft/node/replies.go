@@ -5,8 +5,8 @@ import (
 	"dbdb/raft/replica"
 )
 
-// This file carries the replies to this server's requests back to the loop. A first reading needs
-// only AppendEntries, because all five RPCs work the same way.
+// This file carries the replies to this server's requests back to the loop. All five RPCs work like
+// AppendEntries.
 
 // loopTransport is the Transport that the replica uses. The real transport delivers a reply on any
 // goroutine, but the replica's done callback must run on the loop. So loopTransport posts the reply

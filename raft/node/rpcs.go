@@ -2,8 +2,7 @@ package node
 
 import "dbdb/raft"
 
-// This file carries the requests of other servers to the loop. A first reading needs only
-// AppendEntries, because all five RPCs work the same way.
+// This file carries the requests of other servers to the loop. All five RPCs work like AppendEntries.
 //
 // Each method posts an event and returns at once. The loop calls done when the reply may leave. It
 // never calls done if the node stops first, or if the replica drops the request because it is forged

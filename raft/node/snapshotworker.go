@@ -12,7 +12,7 @@ import (
 )
 
 // This file holds the goroutines that write, receive and read snapshots, so that the loop never
-// waits for that work. A first reading can skip it.
+// waits for that work.
 
 // Snapshots stores snapshots of the state machine. Package wal's Snapshots and MemoryDisk implement
 // it. Three goroutines use it concurrently: one calls Write, one calls ReadAt, and one calls

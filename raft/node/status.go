@@ -9,7 +9,7 @@ import (
 )
 
 // This file publishes a copy of the server's state after each batch, so that other goroutines can
-// read the state without involving the loop. A first reading can skip it.
+// read the state without involving the loop.
 
 // Status describes a node at one moment.
 type Status struct {

@@ -6,7 +6,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file holds a replica's settings. A first reading can skip it.
+// This file holds a replica's settings.
 
 // Config holds the parts and the limits of a Replica. A limit of zero means the default.
 type Config struct {

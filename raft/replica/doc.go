@@ -13,7 +13,7 @@
 //
 // # Reading order
 //
-// A first reading needs four files, which complete Figure 2:
+// Begin with four files, which complete Figure 2:
 //
 //   - replica.go: Flush, and why a reply waits for the disk.
 //   - rpcs.go: RequestVote and AppendEntries, on the receiving and the sending side.

@@ -3,7 +3,7 @@ package replica
 import "dbdb/raft"
 
 // This file recognizes messages with an impossibly high term. The paper assumes that no message is
-// forged, and a first reading can skip the file.
+// forged.
 
 // maxTermJump is how far the term of a message may be above this server's term. Continuous
 // elections would take 27 years to advance that far. Without the bound, one forged message with the

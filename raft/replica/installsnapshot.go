@@ -10,7 +10,7 @@ import (
 
 // This file carries the InstallSnapshot RPC (§7, Figure 13), first on the leader and then on the
 // follower. The core decides which snapshot chunk to send or to store, and the replica moves the
-// bytes. A first reading can skip the file.
+// bytes.
 
 // chunks tracks the snapshot chunks that the disk is working on, oldest first.
 type chunks struct {

@@ -7,8 +7,7 @@ import (
 )
 
 // This file declares what a replica needs from its owner. Production provides files, TCP and an
-// in-memory store, and the simulator simulates the disk and the network. A first reading can skip
-// the file.
+// in-memory store, and the simulator simulates the disk and the network.
 //
 // No method may block. A method reports its result later, through a callback named done. The
 // callback must run on the replica's goroutine, and only after the method has returned.

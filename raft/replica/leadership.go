@@ -3,7 +3,7 @@ package replica
 import "dbdb/raft"
 
 // This file settles the requests that are pending when a leader steps down, so that no client waits
-// for a result that may never come. A first reading can skip it.
+// for a result that may never come.
 
 // leaderTerm returns the current term if this server is the leader, and 0 otherwise.
 func (p *Replica) leaderTerm() raft.Term {

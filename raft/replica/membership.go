@@ -2,7 +2,7 @@ package replica
 
 import "dbdb/raft"
 
-// This file queues configuration changes. A first reading can skip it.
+// This file queues configuration changes.
 //
 // Only one change may be uncommitted at a time (thesis §4.1). The replica makes further changes
 // wait instead of rejecting them, so two servers that join at the same moment both succeed.

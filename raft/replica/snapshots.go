@@ -7,8 +7,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file decides when a server takes a snapshot of its own state machine (§7). A first reading
-// can skip it.
+// This file decides when a server takes a snapshot of its own state machine (§7).
 
 // snapshots holds the state that decides when the next snapshot is due.
 type snapshots struct {

@@ -2,8 +2,7 @@ package replica
 
 import "bytes"
 
-// This file passes each tick to the parts of a replica that measure time. A first reading can skip
-// it.
+// This file passes each tick to the parts of a replica that measure time.
 
 // Tick advances time by one tick.
 func (p *Replica) Tick() {

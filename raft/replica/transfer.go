@@ -3,7 +3,7 @@ package replica
 import "dbdb/raft"
 
 // This file tells clients how a leadership transfer ended, and carries the TimeoutNow RPC (thesis
-// §3.10). A first reading can skip it.
+// §3.10).
 
 // transfer holds the clients that wait for the leadership transfer in progress.
 type transfer struct {

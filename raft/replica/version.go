@@ -7,7 +7,7 @@ import (
 )
 
 // This file keeps a server from applying a command that it does not understand, which can happen
-// when servers run different versions. A first reading can skip it.
+// when servers run different versions.
 
 // checkVersion returns an error if e holds a command that only a newer version can apply. The
 // replica must then stop, because it would serve stale reads if it skipped the command.

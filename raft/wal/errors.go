@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// This file defines the errors that Open can return. A first reading can skip it.
+// This file defines the errors that Open can return.
 
 // LockedError means that another process is using the data directory.
 type LockedError struct {

@@ -8,8 +8,7 @@ import (
 	"slices"
 )
 
-// This file has helpers for listing, reading and atomically writing the files of an FS. A first
-// reading can skip it.
+// This file has helpers for listing, reading and atomically writing the files of an FS.
 
 // listFiles calls parse for each file name in dir, in sorted order, and returns the values for the
 // names that parse accepts. A missing directory counts as empty.

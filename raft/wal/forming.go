@@ -9,7 +9,7 @@ import (
 )
 
 // This file reads and writes forming.json, which exists only on the founder of a new cluster, while
-// it waits for the other initial nodes. A first reading can skip it.
+// it waits for the other initial nodes.
 //
 // The list is not part of identity.json, because an older dbdb rejects an identity with an unknown
 // field, but ignores an unknown file.

@@ -2,8 +2,7 @@ package wal
 
 import "io"
 
-// This file defines the interface through which the package reaches the disk. A first reading can
-// skip it.
+// This file defines the interface through which the package reaches the disk.
 
 // FS is the set of file system operations that this package needs. It is small enough to simulate
 // byte by byte. OS is the real implementation, and tests/simdisk has an implementation that loses

@@ -6,8 +6,7 @@ import (
 	"hash/crc32"
 )
 
-// This file defines the header that starts both a segment and a snapshot file. A first reading can
-// skip it.
+// This file defines the header that starts both a segment and a snapshot file.
 //
 //	offset  size  field
 //	     0     8  magic string, which identifies the type of file

@@ -11,7 +11,7 @@ import (
 )
 
 // This file reads and writes identity.json, which says which node and cluster a data directory
-// belongs to. A first reading can skip it.
+// belongs to.
 
 const (
 	identityName    = "identity.json"

@@ -17,7 +17,7 @@ import (
 )
 
 // This file reads a data directory that a node may be using. It runs the first phase of recovery
-// (see recover.go), which changes nothing. A first reading can skip it.
+// (see recover.go), which changes nothing.
 
 // Inspection is what Inspect has found in a data directory.
 type Inspection struct {

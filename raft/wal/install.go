@@ -7,7 +7,6 @@ import (
 )
 
 // This file installs a snapshot and removes the segments that the snapshot makes unnecessary (§7).
-// A first reading can skip it.
 
 // install writes Saves as one frame, and makes the first Save's snapshot the current snapshot. Each
 // of its four steps is durable before the next step begins, so a crash at any point is recoverable.

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// This file implements FS on Unix. A first reading can skip it.
+// This file implements FS on Unix.
 
 // OS is the operating system's file system. Its files are readable only by their owner, because they
 // hold the users' data.

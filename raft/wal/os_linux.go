@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// This file has the Linux system calls that os.go needs. A first reading can skip it.
+// This file has the Linux system calls that os.go needs.
 
 // reserve reserves disk space for size bytes. It is not an error if the file system does not support
 // fallocate, because the zeros that Allocate writes next claim the space too.

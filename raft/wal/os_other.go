@@ -2,7 +2,7 @@
 
 package wal
 
-// This file stands in for os_linux.go on other Unix systems. A first reading can skip it.
+// This file stands in for os_linux.go on other Unix systems.
 
 // reserve does nothing. The zeros that Allocate writes next claim the space.
 func (f osFile) reserve(int64) error { return nil }

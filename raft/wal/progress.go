@@ -2,7 +2,7 @@ package wal
 
 import "sync/atomic"
 
-// This file lets a node tell a slow disk from a hung one. A first reading can skip it.
+// This file lets a node tell a slow disk from a hung one.
 
 // Progress returns a number that rises with each write and sync of the Log. A Save that starts a
 // segment or installs a snapshot needs several syncs, so its duration alone would make a slow disk

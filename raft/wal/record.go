@@ -6,7 +6,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file defines the format of a record. A first reading can skip it.
+// This file defines the format of a record.
 //
 // After its kind, a frame's payload holds the number of records and then the records. A record has
 // these fields, in which all numbers are uvarints:

@@ -10,8 +10,7 @@ import (
 
 // This file rebuilds a Log from disk at startup, in two phases. The first phase reads the segments
 // (see scan.go) and finds the current snapshot, without changing any file. Only if it finds no
-// corruption does the second phase repair what a crash left unfinished. A first reading can skip
-// this file.
+// corruption does the second phase repair what a crash left unfinished.
 
 // recovery holds the working state of recoverLog.
 type recovery struct {

@@ -11,7 +11,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file defines a segment's name and header, and creates segments. A first reading can skip it.
+// This file defines a segment's name and header, and creates segments.
 
 const (
 	segmentMagic  = "dbdb.wal"

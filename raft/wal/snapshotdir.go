@@ -10,8 +10,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file names, lists, publishes and removes the files in the snapshot directory. A first
-// reading can skip it.
+// This file names, lists, publishes and removes the files in the snapshot directory.
 
 const snapshotDir = "snapshots"
 

@@ -9,8 +9,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file defines the format of a snapshot file, and writes such files. A first reading can skip
-// it.
+// This file defines the format of a snapshot file, and writes such files.
 //
 // A snapshot file holds the snapshot's metadata (a raft.Snapshot) and the state machine's data:
 //

@@ -9,8 +9,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file reads and verifies snapshot files, whose format is described in snapshotfile.go. A first
-// reading can skip it.
+// This file reads and verifies snapshot files, whose format is described in snapshotfile.go.
 
 // snapshotReader is an io.Reader for the state machine's data in a snapshot file. It returns only
 // bytes whose checksum it has verified, and returns io.EOF only after it has verified the whole

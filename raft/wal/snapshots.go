@@ -9,8 +9,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file has the methods with which a node writes, sends, receives and loads snapshots (§7). A
-// first reading can skip it.
+// This file has the methods with which a node writes, sends, receives and loads snapshots (§7).
 
 // Snapshots gives access to the snapshot files of a data directory.
 //

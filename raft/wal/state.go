@@ -8,7 +8,7 @@ import (
 )
 
 // This file checks that each Save is consistent with the Saves before it. Log.Write and recovery use
-// the same checks, so recovery accepts whatever was written. A first reading can skip this file.
+// the same checks, so recovery accepts whatever was written.
 
 // position identifies a log entry by its index and term. A snapshot's position is the position of
 // the last entry that it covers.

@@ -14,7 +14,7 @@ import (
 
 // This file simulates accepted writes. A dbdb node accepts a write from its client, and retries the
 // write in the node's own session until the result is known. The simulator runs the production
-// retry loop of package kvstore/session for this. A first reading can skip this file.
+// retry loop of package kvstore/session for this.
 
 // acceptedWrite is a write that a node retries for its client. Each attempt is a separate operation.
 type acceptedWrite struct {

@@ -10,7 +10,7 @@ import (
 
 // This file lists every property that the simulator checks, and defines the checker, which
 // examines a server after each of its steps. Read this file first. The checks_*.go files hold the
-// remaining checks by topic, and a first reading can skip them.
+// remaining checks by topic.
 
 // check is the name of a property that must hold. A failure prints this name.
 type check string

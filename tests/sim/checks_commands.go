@@ -8,7 +8,7 @@ import (
 )
 
 // This file checks that the key-value store executes each command correctly. Comparing servers is
-// not enough, because all of them may have the same wrong state. A first reading can skip this file.
+// not enough, because all of them may have the same wrong state.
 
 // keyState is what a state machine stores for one key.
 type keyState struct {

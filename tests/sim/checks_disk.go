@@ -9,8 +9,7 @@ import (
 )
 
 // This file checks durability. The checker keeps a model of each disk. It compares the model with
-// every message that depends on durable state, and with what the WAL restores after a crash. A
-// first reading can skip this file.
+// every message that depends on durable state, and with what the WAL restores after a crash.
 
 // diskModel is what the checker knows about a server's disk.
 type diskModel struct {

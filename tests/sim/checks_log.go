@@ -7,7 +7,7 @@ import (
 )
 
 // This file keeps the checker's copy of each server's log up to date. It checks every entry that a
-// server appends, truncates, commits or applies. A first reading can skip this file.
+// server appends, truncates, commits or applies.
 
 // entryVariant is an entry that some log has held, together with the term of the preceding entry.
 type entryVariant struct {

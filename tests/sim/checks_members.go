@@ -7,7 +7,6 @@ import (
 )
 
 // This file checks membership changes (thesis chapter 4) and leadership transfers (thesis §3.10).
-// A first reading can skip it.
 
 // configurationsUpTo returns the committed configurations up to index i, the oldest first.
 func (c *checker) configurationsUpTo(i raft.Index) []configurationAt {

@@ -8,7 +8,7 @@ import (
 )
 
 // This file checks that all state machines have the same state at the same index, and that
-// snapshots are taken, sent and installed correctly (§7). A first reading can skip it.
+// snapshots are taken, sent and installed correctly (§7).
 
 // checkStateAfterApply checks a server's state machine after it has applied entry i. The first server to
 // apply the entry defines the state that all other servers must reach.

@@ -10,7 +10,7 @@ import (
 )
 
 // This file encodes the clients' writes as commands, and tracks how often each command is sent,
-// rejected and committed. A first reading can skip it.
+// rejected and committed.
 
 // command tracks one encoded command. Several operations may send the same bytes, because a client
 // retries a write whose outcome is unknown, and because all plain deletes of a key are identical.

@@ -13,7 +13,7 @@ import (
 	"dbdb/tests/simdisk"
 )
 
-// This file corrupts the files of servers that are down. A first reading can skip it.
+// This file corrupts the files of servers that are down.
 //
 // Bits flip, synced writes are lost, writes land in the wrong place, and two copies of a WAL get
 // mixed. When the server starts again, it must either recover exactly the right state, or fail to

@@ -8,7 +8,7 @@ import (
 )
 
 // This file models a server's persistent state, so that the checker can tell what a disk must
-// hold. A first reading can skip it.
+// hold.
 
 // entryID identifies a log entry by its term, its kind and the checksum of its data. It shares no
 // memory with a server.

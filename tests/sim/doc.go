@@ -26,7 +26,7 @@
 //
 // # Files
 //
-// The files are listed in reading order. A first reading needs only the first group.
+// The files are listed in reading order. Begin with the first group.
 //
 // The outline of a run:
 //

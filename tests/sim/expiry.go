@@ -10,7 +10,7 @@ import (
 
 // This file simulates keys with a TTL, and checks two properties. A key must stay for its whole
 // TTL, counted from when the last acknowledged set or renewal was sent. A key that nobody renews
-// must eventually be deleted. A first reading can skip this file.
+// must eventually be deleted.
 
 // maxTTL is the longest TTL that a random run uses, in seconds.
 const maxTTL = 2

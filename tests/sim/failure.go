@@ -12,7 +12,7 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// This file describes a failed run to the person who must find the bug. A first reading can skip it.
+// This file describes a failed run to the person who must find the bug.
 
 // Failure describes a failed check, or a panic in the simulated code.
 type Failure struct {

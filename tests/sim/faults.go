@@ -8,7 +8,7 @@ import (
 )
 
 // This file schedules all faults, and injects those that hit a process or a disk. Read beginFaults
-// for an overview. A first reading can skip the rest.
+// for an overview.
 
 // beginFaults schedules every fault that the profile enables.
 func (w *world) beginFaults() {

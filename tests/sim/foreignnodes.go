@@ -7,7 +7,7 @@ import (
 
 // This file simulates calls that reach the wrong server. That happens when a replacement server
 // takes over the address of a wiped server, or when another cluster has the same address on record.
-// The production handshake must reject such calls. A first reading can skip this file.
+// The production handshake must reject such calls.
 
 const (
 	thisCluster    = "this cluster"

@@ -7,8 +7,7 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// This file checks at the end of a run that the clients' history is linearizable. A first reading
-// can skip it.
+// This file checks at the end of a run that the clients' history is linearizable.
 
 // historyTimeout limits the check of one key's history. Exceeding it fails the run. The limit is in
 // real time, so it is far longer than a check takes even on an overloaded machine.

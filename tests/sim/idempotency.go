@@ -8,8 +8,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file simulates and checks keyed writes, which are writes with an idempotency key. A first
-// reading can skip it.
+// This file simulates and checks keyed writes, which are writes with an idempotency key.
 //
 // The store remembers the results of the most recent keyed writes, and replays a result when it
 // sees a retry. Older results are evicted, and the floor is the index of the newest evicted result.

@@ -10,7 +10,7 @@ import (
 )
 
 // This file is the second phase of a run: it ends the faults and checks liveness. Read
-// checkRecovery for the outline. A first reading can skip the rest.
+// checkRecovery for the outline.
 
 // checkRecovery ends the faults, and checks that the cluster recovers within a bounded time. Many
 // bugs violate no safety property and merely stall a cluster (databendlabs/openraft#1796, #2080).

@@ -7,7 +7,7 @@ import (
 )
 
 // This file writes a server's Saves to the real WAL on its simulated disk, with delays and crashes
-// between the steps. A first reading can skip it.
+// between the steps.
 
 // logWriter implements replica.Disk with group commit, as package raft/node does: Saves queue up
 // while a write is in progress, and the next write takes all of them. The write and the sync are

@@ -9,7 +9,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file counts how often interesting situations occur. A first reading can skip it.
+// This file counts how often interesting situations occur.
 
 // mark is a coverage point: a situation that must occur at least once in a large set of runs. If a
 // mark is never hit, the simulator has stopped testing something, and TestSim fails.

@@ -9,7 +9,7 @@ import (
 
 // This file simulates the operator, who adds, removes and replaces servers and transfers the
 // leadership at random times. By the end of a run, the members must be the servers that the
-// operator wants. A first reading can skip this file.
+// operator wants.
 
 // wantedNodes returns the servers that the operator wants as members.
 func (w *world) wantedNodes() []*node {

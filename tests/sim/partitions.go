@@ -2,8 +2,7 @@ package sim
 
 import "slices"
 
-// This file injects the faults that cut, clog or overflow network links. A first reading can skip
-// it.
+// This file injects the faults that cut, clog or overflow network links.
 
 // These are the kinds of partition. Kinds 3 and 4 have no name: they split the servers at random.
 const (

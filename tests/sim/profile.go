@@ -8,7 +8,7 @@ import (
 )
 
 // This file draws the parameters of a run from its seed. Skim the profile type to see which faults
-// exist. A first reading can skip the rest.
+// exist.
 
 // profile holds the parameters of one run. Each kind of fault is enabled in only some runs, and
 // with varying strength, because runs without a fault find different bugs than runs with all

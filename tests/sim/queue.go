@@ -1,6 +1,6 @@
 package sim
 
-// This file holds the queue of scheduled events, a plain binary heap. A first reading can skip it.
+// This file holds the queue of scheduled events, a plain binary heap.
 
 // event is a function that runs at a given virtual time.
 type event struct {

@@ -2,7 +2,7 @@ package sim
 
 import "math/rand/v2"
 
-// This file holds the simulator's random numbers. A first reading can skip it.
+// This file holds the simulator's random numbers.
 
 // A run derives several random streams from its seed. Each start of a server gets its own stream,
 // so that a script can leave out one server without changing the election timeouts of the others.

@@ -2,7 +2,7 @@ package sim
 
 import "dbdb/raft"
 
-// This file provokes events that are legal but rare in production. A first reading can skip it.
+// This file provokes events that are legal but rare in production.
 
 // rareEvents says how often servers do things that are always allowed but hardly ever happen
 // ("buggify" in FoundationDB). Each event is enabled in a quarter of the runs. Shares are per

@@ -9,7 +9,7 @@ import (
 )
 
 // This file records a random run as a script, so that package play can replay and shrink a
-// failure. A first reading can skip it.
+// failure.
 
 // recorder records a run as commands of package play. It covers message deliveries, timers, disk
 // writes, crashes, clients and the operator. A nil recorder does nothing.

@@ -7,8 +7,7 @@ import (
 	"dbdb/rpc"
 )
 
-// This file follows one RPC from its request to its reply or its deadline. A first reading can
-// skip it.
+// This file follows one RPC from its request to its reply or its deadline.
 
 // codec encodes and decodes the request and the reply of one RPC. It uses package rpc, as the real
 // transport does.

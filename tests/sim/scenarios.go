@@ -2,8 +2,7 @@ package sim
 
 import "dbdb/raft"
 
-// This file steers some runs toward situations that random faults rarely produce. A first reading
-// can skip it.
+// This file steers some runs toward situations that random faults rarely produce.
 
 // scenario is a deliberate combination of faults. A run has at most one scenario.
 type scenario uint8

@@ -7,7 +7,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file lets the simulated clients use sessions (§8). A first reading can skip it.
+// This file lets the simulated clients use sessions (§8).
 
 // session is a client's view of a session that it has opened. The client numbers its writes
 // separately in each of two slots.

@@ -10,7 +10,7 @@ import (
 )
 
 // This file runs the real code that writes, reads and receives snapshot files. It interleaves that
-// code with the server's other events, and injects faults into it. A first reading can skip it.
+// code with the server's other events, and injects faults into it.
 
 // snapshotWorker implements replica.Snapshots, as package raft/node does. Its three job queues run
 // concurrently with each other and with the WAL.

@@ -6,7 +6,7 @@ import (
 )
 
 // This file exports what each client of a Stage knows about its request, which the playground's web UI
-// draws. A first reading can skip it.
+// draws.
 
 // ClientOutcome is what a client knows about its request. The web UI uses the same strings.
 type ClientOutcome string

@@ -2,7 +2,7 @@ package sim
 
 import "slices"
 
-// This file lets time pass on a Stage, for the playground's Play. A first reading can skip it.
+// This file lets time pass on a Stage, for the playground's Play.
 
 const (
 	// TravelTicks is how long a message is in flight while a Stage runs.

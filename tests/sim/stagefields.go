@@ -8,7 +8,7 @@ import (
 )
 
 // This file lists the fields of a message in the words of the paper's Figures 2 and 13, for the
-// playground's web UI. A first reading can skip it.
+// playground's web UI.
 
 // Field is one argument or result of an RPC.
 type Field struct {

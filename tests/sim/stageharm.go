@@ -9,7 +9,7 @@ import (
 )
 
 // This file lets a script continue after a violation, and then judges the servers only by what they tell their
-// clients. The playground's films of changed rules need it. A first reading can skip it.
+// clients. The playground's films of changed rules need it.
 
 // Harm says how a client was given a wrong result. The web UI uses the same strings.
 type Harm string

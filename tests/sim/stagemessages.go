@@ -9,7 +9,7 @@ import (
 )
 
 // This file is the network of a Stage. It holds the messages in flight, lets a script select,
-// deliver and lose them, and describes them for the transcript. A first reading can skip it.
+// deliver and lose them, and describes them for the transcript.
 
 // Message is a request or a reply on a Stage.
 type Message struct {

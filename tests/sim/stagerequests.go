@@ -11,7 +11,7 @@ import (
 )
 
 // This file lets a script send the requests of clients and of the operator to the servers of a
-// Stage. A first reading can skip it.
+// Stage.
 
 // Set sends server n a request to set a key.
 func (s *Stage) Set(n int, key, value string) {

@@ -8,8 +8,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file exports the state of a Stage's servers as data, which the playground's web UI draws. A
-// first reading can skip it.
+// This file exports the state of a Stage's servers as data, which the playground's web UI draws.
 
 // ServerState is the state of a server at one moment. For a running server it is read from the core,
 // because the checker's view is out of date once a check has failed.

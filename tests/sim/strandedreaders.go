@@ -2,8 +2,7 @@ package sim
 
 import "slices"
 
-// This file is the strandedReaders scenario, which looks for stale reads on followers. A first
-// reading can skip it.
+// This file is the strandedReaders scenario, which looks for stale reads on followers.
 //
 // The leader is cut off together with a few other servers, too few for a quorum. They continue to
 // follow it, while the remaining servers elect a new leader and commit writes. Clients read from

@@ -7,8 +7,7 @@ import (
 )
 
 // In some runs only a quorum of the voters recovers when the faults end. These servers are the
-// survivors. This file chooses them, and gives every other server a permanent fault. A first
-// reading can skip it.
+// survivors. This file chooses them, and gives every other server a permanent fault.
 //
 // A server that half works can stall a whole cluster. In Cloudflare's outage of 2020, for example,
 // a server's messages got through while messages to that server were lost.

@@ -11,7 +11,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file hashes the events of a run and prints them. A first reading can skip it.
+// This file hashes the events of a run and prints them.
 
 // traceRecord is one event as it is hashed. It has a fixed size, because allocating for every event
 // would cost more than the rest of the run.

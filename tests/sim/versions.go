@@ -8,8 +8,7 @@ import (
 )
 
 // This file simulates a rolling upgrade that is begun, rolled back and begun again. In some runs, a
-// server starts at random with either the old or the new version of the program. A first reading
-// can skip this file.
+// server starts at random with either the old or the new version of the program.
 //
 // Once all members run the new version, the leader appends a configuration that raises the cluster
 // version. An old server must reject that entry. If the old server applied later entries, it would

@@ -7,7 +7,7 @@
 //
 // # Reading order
 //
-// The package only serves operators, so a first reading of dbdb can skip it.
+// The package only serves operators.
 //
 //   - history.go: the samples and events of all nodes.
 //   - log.go: the log handler that turns log records into events.

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// This file estimates the 99th percentile of latencies without a lock. A first reading can skip it.
+// This file estimates the 99th percentile of latencies without a lock.
 
 // buckets is the number of buckets in the histogram. They cover durations up to 67 seconds, and the
 // last bucket also counts all longer durations.

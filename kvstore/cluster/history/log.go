@@ -9,7 +9,7 @@ import (
 	"dbdb/kvstore/api"
 )
 
-// This file turns log records into events. A first reading can skip it.
+// This file turns log records into events.
 
 // Log returns a handler that passes log records to next, and also records them as events in m.
 func (m *Memory) Log(next slog.Handler) slog.Handler { return slog.NewMultiHandler(handler{m}, next) }

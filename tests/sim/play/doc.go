@@ -26,7 +26,7 @@
 //   - script.go: scripts, and the Player that runs them.
 //   - parse.go: the arguments of commands.
 //
-// A first reading can skip the other files:
+// The other files are:
 //
 //   - narration.go: script files, and the narration in their comments.
 //   - film.go: films.

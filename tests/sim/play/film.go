@@ -9,7 +9,6 @@ import (
 )
 
 // This file records a script's run as a Film, which the web UI in tests/study/playground receives as JSON.
-// A first reading can skip it.
 
 // Film is the record of a script's run, with one Step for each command that was executed.
 type Film struct {

@@ -9,8 +9,8 @@ import (
 	"dbdb/tests/sim"
 )
 
-// This file sums up the state of a running cluster: whether it can commit, and if not, why. A first
-// reading can skip it. A headline promises no winner, because that depends on the timers.
+// This file sums up the state of a running cluster: whether it can commit, and if not, why. A headline
+// promises no winner, because that depends on the timers.
 
 // cluster is the state that a headline describes.
 type cluster struct {

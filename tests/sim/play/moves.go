@@ -7,8 +7,7 @@ import (
 	"dbdb/tests/sim"
 )
 
-// This file lists the commands that the web UI offers as buttons after a step. A first reading can
-// skip it.
+// This file lists the commands that the web UI offers as buttons after a step.
 
 // Move is a command that the user can choose next. The commands for single messages are not Moves:
 // the web UI derives them from Step.Way.

@@ -7,7 +7,7 @@ import (
 )
 
 // This file splits a script file into its commands, and parses the comments above each command as
-// narration for the web UI. A first reading can skip it.
+// narration for the web UI.
 
 // Narration is the content of the comments above a command. A comment may begin with a marker:
 //

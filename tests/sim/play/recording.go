@@ -7,8 +7,7 @@ import (
 	"dbdb/tests/sim"
 )
 
-// This file converts a recorded random run of package sim into a script, which can then be shrunk. A
-// first reading can skip it.
+// This file converts a recorded random run of package sim into a script, which can then be shrunk.
 
 // FromRecording returns a script that fails the same check as a recorded run, or nil if it finds none.
 //

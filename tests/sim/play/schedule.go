@@ -9,7 +9,7 @@ import (
 	"dbdb/tests/sim"
 )
 
-// This file generates random scripts, called schedules. A first reading can skip it.
+// This file generates random scripts, called schedules.
 
 // Schedule generates and runs the random script of a seed, and then checks that the cluster recovers.
 // without lists commands, and options of the command cluster, that the script should avoid.

@@ -9,8 +9,7 @@ import (
 	"dbdb/tests/sim"
 )
 
-// This file shrinks a failing script to a short script that fails in the same way. A first reading can
-// skip it.
+// This file shrinks a failing script to a short script that fails in the same way.
 
 // Shrink returns the shortest script that it can find that fails the same check as s, and that script's
 // failure. Requiring the same check keeps the search from drifting to a different bug. If s does not

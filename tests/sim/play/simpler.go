@@ -8,7 +8,7 @@ import (
 )
 
 // This file has the text edits that the shrinker tries: simplifying a command, and removing a server
-// from a script. A first reading can skip it.
+// from a script.
 
 // simpler returns simpler versions of a command, in the order in which the shrinker should try them.
 func simpler(line string) []string {

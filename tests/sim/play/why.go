@@ -10,7 +10,7 @@ import (
 )
 
 // This file explains to the playground's user why something did not happen: why a server rejected a
-// request, or what a server is waiting for. A first reading can skip it.
+// request, or what a server is waiting for.
 
 // rejections are the rules that whyRejected explains.
 var rejections = []raft.Rule{

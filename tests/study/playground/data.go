@@ -13,8 +13,7 @@ import (
 	"dbdb/tests/study/replay"
 )
 
-// This file loads the scenarios, puzzles, changes and rules that the web UI fetches as JSON. A first reading
-// can skip it.
+// This file loads the scenarios, puzzles, changes and rules that the web UI fetches as JSON.
 
 // dataFiles maps the name of each JSON file to the function that loads its content.
 // sources holds the Go files that the code pane shows.

@@ -70,7 +70,7 @@
 //   - page/servers.js: the Logs pane.
 //   - page/moves.js: the buttons for moves.
 //
-// A first reading can skip the other files:
+// The other files are:
 //
 //   - page/lanes.js: the Timeline pane.
 //   - page/story.js: the narration pane.

@@ -13,7 +13,7 @@ import (
 	"syscall"
 )
 
-// This file parses the command line and starts the HTTP server. A first reading can skip it.
+// This file parses the command line and starts the HTTP server.
 
 const defaultAddress = "localhost:8280"
 

@@ -11,8 +11,7 @@ import (
 	"strings"
 )
 
-// This file builds the static site, which runs scripts as WebAssembly and needs no Go server. A first
-// reading can skip it.
+// This file builds the static site, which runs scripts as WebAssembly and needs no Go server.
 
 func buildSite(dir string) error {
 	puzzles, err := loadPuzzles()

@@ -1,5 +1,5 @@
 // This file replaces the Go server on the static site. It defines window.play(script, core, first, isLogs), which runs
-// a script in WebAssembly and returns a promise of the film as JSON. A first reading can skip it.
+// a script in WebAssembly and returns a promise of the film as JSON.
 'use strict'
 
 // Each WebAssembly program registers its function in window.films (see core/main_js.go).

@@ -14,7 +14,7 @@ import (
 	"dbdb/tests/sim/play"
 )
 
-// This file loads the changes for the list of questions, and records their films. A first reading can skip it.
+// This file loads the changes for the list of questions, and records their films.
 //
 // A change is a file NN-NAME.txt in the directory whatif. NAME is the mutant that makes the change in the code. The
 // file has a header, in which a value continues on indented lines:

@@ -22,7 +22,7 @@
 //   - causes.go: the commands that can cause each type of decision.
 //   - trial.go: running a candidate script and comparing it with the lines.
 //
-// A first reading can skip the other files:
+// The other files are:
 //
 //   - setup.go: the commands that create the state before the election.
 //   - narration.go: the comments that explain the script to the user.

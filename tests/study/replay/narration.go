@@ -8,8 +8,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file adds comments to the finished script, which the playground shows as narration. A first
-// reading can skip it.
+// This file adds comments to the finished script, which the playground shows as narration.
 
 // narrate returns the text of the script. Above each command, it quotes the lines that the command
 // reproduces.

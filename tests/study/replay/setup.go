@@ -7,8 +7,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file writes a script's setup, which creates the state before the election. A first reading can
-// skip it.
+// This file writes a script's setup, which creates the state before the election.
 
 // setup returns commands that elect the old leader and make the servers' logs differ as the nodes' logs
 // did. Unless the election is a leadership transfer, the commands then let an election timeout pass, and

@@ -9,8 +9,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file finds a leader that its followers cannot connect to, and chooses a successor. A first
-// reading can skip it.
+// This file finds a leader that its followers cannot connect to, and chooses a successor.
 //
 // Raft does not notice a firewall in front of the leader, because heartbeats and their replies use the
 // connections that the leader dials. But a follower dials one connection to forward writes, and

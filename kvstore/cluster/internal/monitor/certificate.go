@@ -7,8 +7,7 @@ import (
 	"dbdb/kvstore/api"
 )
 
-// This file warns about HTTPS certificates that are invalid or expire soon. A first reading can skip
-// it.
+// This file warns about HTTPS certificates that are invalid or expire soon.
 
 // SetCertificate records the validity period of this node's certificate. Peers learn the period from
 // this node's status.

@@ -7,8 +7,7 @@ import (
 )
 
 // This file tests this node's disk before the node supports a successor (blocked.go). An idle disk may hang
-// unnoticed. A successor that depended on it would lose, or would win and then commit nothing. A first reading
-// can skip the file.
+// unnoticed. A successor that depended on it would lose, or would win and then commit nothing.
 
 const (
 	// slowestFsync is how long a disk may take before it counts as hung.

@@ -7,7 +7,7 @@
 //
 // # Reading order
 //
-// A first reading of dbdb can skip the package. A write needs only Info and Monitor.ClusterQuota.
+// A write needs only Info and Monitor.ClusterQuota.
 //
 //   - info.go: the local state of a process.
 //   - monitor.go: sampling this node and polling its peers.

@@ -11,7 +11,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 )
 
-// This file counts requests and records their latencies. A first reading can skip it.
+// This file counts requests and records their latencies.
 
 // Metrics records each request twice: in the next sample of the history, and in the totals that
 // /metrics serves.

@@ -10,7 +10,7 @@ import (
 
 // This file asks peers for their status at the moment when somebody is about to act on it. An
 // observation is up to a second old, and a script needs less time to stop one node and go on to the
-// next. A first reading can skip the file.
+// next.
 
 // FetchStatus requests a peer's status, and waits for at most PollTimeout. No procedure exists for
 // that alone, so it sends a query for the last second of the peer's history.

@@ -10,7 +10,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file combines the observations of all members into one report. A first reading can skip it.
+// This file combines the observations of all members into one report.
 
 const (
 	// reportDelay is how many seconds a report's timeline ends before the present. By then, polls

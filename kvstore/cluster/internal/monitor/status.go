@@ -8,7 +8,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file builds the status that a node gives to operators and peers. A first reading can skip it.
+// This file builds the status that a node gives to operators and peers.
 
 // Status returns this node's status.
 func (mon *Monitor) Status(info Info) api.StatusReply {

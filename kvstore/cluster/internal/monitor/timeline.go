@@ -11,7 +11,7 @@ import (
 )
 
 // This file turns the history into a report's timeline, which has the states of each node, the
-// cluster's requests per second, and the events. A first reading can skip it.
+// cluster's requests per second, and the events.
 
 const (
 	// MaxEvents is how many Raft events a report has at most. Other events have a separate limit of

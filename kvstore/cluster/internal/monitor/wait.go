@@ -4,7 +4,7 @@ import "dbdb/raft"
 
 // This file explains why a cluster has no working leader, although a quorum is up. A node with a long
 // --election-timeout ignores candidates while it waits for its leader, and that wait looks like an
-// endless election to the other nodes. A first reading can skip the file.
+// endless election to the other nodes.
 
 // ExplainWait says which node's --election-timeout keeps this node without a working leader. It
 // returns "" if there is no such node.

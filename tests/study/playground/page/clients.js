@@ -1,5 +1,5 @@
 // This file draws the clients in the corners of the picture. Each client has sent one request, and its
-// card says what the client knows about the outcome. A first reading can skip it.
+// card says what the client knows about the outcome.
 import { el } from './dom.js'
 import { angleOf, between, distance, serverRadius } from './geometry.js'
 import { isRecording, isUp } from './play.js'

@@ -1,5 +1,4 @@
 // This file draws the pane that lists a step's events and shows the Go code behind the selected event.
-// A first reading can skip it.
 import { $, el, fill } from './dom.js'
 import { narratedStep, play, request } from './play.js'
 import { importance, mergedEvents, rich } from './words.js'

@@ -1,4 +1,4 @@
-// This file places things in the picture, whose SVG is 270 units wide and 224 high. A first reading can skip it.
+// This file places things in the picture, whose SVG is 270 units wide and 224 high.
 
 const center = { x: 135, y: 106 }
 const ringRadius = 74

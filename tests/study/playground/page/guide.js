@@ -1,6 +1,6 @@
 // This file decides what the Next button does. Next shows the next step if there is one, and opens the
 // next scenario when a scenario ends. If the user is not following a scenario, Next executes a command
-// that this file suggests. A first reading needs only the function upcoming.
+// that this file suggests.
 import { isUp } from './play.js'
 
 // upcoming describes what the Next button does. All fields of the result except messages are optional.

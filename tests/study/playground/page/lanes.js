@@ -1,5 +1,5 @@
 // This file draws the Timeline pane as SVG. Each server has a horizontal lane, time runs from left to
-// right, and a message is an arrow between two lanes. A first reading can skip it.
+// right, and a message is an arrow between two lanes.
 import { $, el, fill, rem, termColor } from './dom.js'
 import { narratedStep, startsCluster } from './play.js'
 import { inWords } from './words.js'

@@ -1,5 +1,4 @@
-// This file draws the page "Your own logs". Package typedlogs reads the text and gives all answers. A first
-// reading can skip this file.
+// This file draws the page "Your own logs". Package typedlogs reads the text and gives all answers.
 import { $, el, fill, useLabels } from './dom.js'
 import { askAboutLogs, logsAddress } from './play.js'
 import { capitalize, listed } from './words.js'

@@ -1,5 +1,4 @@
-// This file draws the messages in the picture, and the inspector that shows the fields of one message. A
-// first reading can skip it.
+// This file draws the messages in the picture, and the inspector that shows the fields of one message.
 import { el, termColor } from './dom.js'
 import { angleOf, between, distance, serverRadius } from './geometry.js'
 import { isCrowded, isRecording, isShown, isUp, isViolated, play } from './play.js'

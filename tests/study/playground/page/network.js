@@ -1,6 +1,6 @@
 // This file draws the picture: the servers in a ring, with their timers, messages and clients. A click on
 // the link between two servers cuts or restores that link. Dragging a line across the picture partitions
-// the cluster. A first reading can skip this file.
+// the cluster.
 import { drawClients } from './clients.js'
 import { longestTimeoutTicks, tickMillis } from './clock.js'
 import { $, el, fill, termColor } from './dom.js'

@@ -1,5 +1,5 @@
 // This file plays the film on the start page. The film is recorded, with a step for each tick, so it moves before any
-// core has loaded (see loadOpening in data.go). A first reading can skip this file.
+// core has loaded (see loadOpening in data.go).
 import { $, fill } from './dom.js'
 import { drawMotion, drawNetwork } from './network.js'
 import { lastStep, play, request } from './play.js'

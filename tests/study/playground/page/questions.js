@@ -1,5 +1,5 @@
 // This file draws the list of questions, which also has the changes, the lessons and the other scenarios. The file
-// questions.txt holds the questions and all search words. A first reading can skip this file.
+// questions.txt holds the questions and all search words.
 import { $, el, fill } from './dom.js'
 import { loadChanges, play, request } from './play.js'
 import { newSearch } from './search.js'

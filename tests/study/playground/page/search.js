@@ -1,4 +1,4 @@
-// This file ranks the items of the list of questions for a query. A first reading can skip it.
+// This file ranks the items of the list of questions for a query.
 
 const stopWords = new Set(`a about also an and any are as at be because been being but by can cannot could did didn do does doesn
   don even ever for from happen happens has have how i if in into is isn it its just may me might must my need needs no not of

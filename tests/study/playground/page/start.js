@@ -1,5 +1,5 @@
 // This file draws the start page, which lists the lessons and puzzles. It also stores which of them
-// the user has finished. A first reading can skip it.
+// the user has finished.
 import { $, el, fill } from './dom.js'
 import { thumbnail } from './lanes.js'
 import { runScript } from './play.js'

@@ -1,5 +1,5 @@
 // This file keeps sets of strings from one visit to the next. If the browser blocks localStorage, every set
-// starts empty. A first reading can skip this file.
+// starts empty.
 
 export function loadSet(name) {
   try {

@@ -1,5 +1,5 @@
 // This file draws the narration pane and the header. The pane shows a scenario's text and questions, a
-// puzzle's task, or the reason for a suggested command. A first reading can skip this file.
+// puzzle's task, or the reason for a suggested command.
 import { $, el, fill } from './dom.js'
 import { inspector } from './messages.js'
 import { movesSwitch } from './moves.js'

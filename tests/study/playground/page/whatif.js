@@ -1,5 +1,5 @@
 // This file draws a change in the list of questions, where the user predicts what the changed rule does. whatif.go
-// loads the changes, and records their films. A first reading can skip this file.
+// loads the changes, and records their films.
 import { diffBlock } from './code.js'
 import { $, el } from './dom.js'
 

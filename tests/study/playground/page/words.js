@@ -1,4 +1,4 @@
-// This file turns commands and events into the English that the user reads. A first reading can skip it.
+// This file turns commands and events into the English that the user reads.
 import { el, termColor } from './dom.js'
 
 const kinds = { RequestVoteReply: 'vote', PreVoteReply: 'pre-vote', AppendEntriesReply: 'reply' }
