@@ -23,7 +23,7 @@
 //     result of an earlier attempt may have been evicted.
 //   - A lock is a key that a client creates with a conditional write. A waiter is a client in the
 //     leader's queue for a lock. The waiter that has the turn is invited to attempt that write.
-//   - A watch streams changes to a client. It reads them from the history, which is the store's
+//   - A watch streams changes to a client. It reads them from the change buffer, which is the store's
 //     list of recent changes.
 //   - The cluster version says which formats of commands the leader may write to the log.
 //   - A slow reader is a scan or a watch that is still sending old data to its client. The reader
@@ -41,7 +41,7 @@
 //
 // These files add watches, TTLs and locks:
 //
-//   - changes.go: the history of recent changes, which watches read.
+//   - changes.go: the change buffer, which watches read.
 //   - expiry.go: how the leader deletes keys whose TTL has elapsed.
 //   - queue.go: the queues in which clients wait for a lock.
 //

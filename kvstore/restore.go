@@ -29,7 +29,7 @@ func (s *Store) Restore(r io.Reader) (install func(), err error) {
 		s.countReplacedState()
 		s.state = d.state
 		s.updateSize()
-		s.history.restart(s.applied)
+		s.changes.restart(s.applied)
 	}, nil
 }
 
@@ -164,7 +164,7 @@ func (d *snapshotReader) readResults() error {
 	return nil
 }
 
-// readEntries reads entries up to the end marker. Each key shares one allocation with its value,
+// readEntries reads entries up to the trailer. Each key shares one allocation with its value,
 // which halves the number of allocations. tree.Set replaces the key together with the value, so an
 // old key does not keep an overwritten value in memory.
 func (d *snapshotReader) readEntries() error {
@@ -178,7 +178,7 @@ func (d *snapshotReader) readEntries() error {
 		flaggedLen := binary.BigEndian.Uint32(header[2:])
 		valueLen := flaggedLen &^ hasTTL
 		expires := flaggedLen&hasTTL != 0
-		number := binary.BigEndian.Uint64(header[6:]) // the modIndex, or the end marker's entry count
+		number := binary.BigEndian.Uint64(header[6:]) // the modIndex, or the trailer's entry count
 		keys := d.entries.Len()
 		switch {
 		case keyLen == 0 && valueLen == 0 && !expires && number == uint64(keys):

@@ -35,7 +35,7 @@ import (
 //	  ttl           4 bytes, only with hasTTL
 //	  key
 //	  value
-//	the end marker:
+//	the trailer:
 //	  zeros        6 bytes, in place of the two lengths
 //	  entry count  8 bytes
 //
@@ -160,7 +160,7 @@ func (f *frozen) drainTo(w io.Writer) (int64, error) {
 		_, err := out.WriteString(e.value)
 		return err == nil
 	})
-	writeEntryHeader(out, 0, 0, uint64(count)) // the end marker
+	writeEntryHeader(out, 0, 0, uint64(count)) // the trailer
 	err := out.Flush()
 	return counted.n, err
 }
@@ -191,8 +191,8 @@ func writeResults(out *bufio.Writer, table resultTable) {
 	}
 }
 
-// writeEntryHeader writes the header of an entry, or the end marker, which has the same layout.
-// number is the entry's modIndex, or the end marker's entry count.
+// writeEntryHeader writes the header of an entry, or the trailer, which has the same layout.
+// number is the entry's modIndex, or the trailer's entry count.
 func writeEntryHeader(out *bufio.Writer, keyLen int, valueLen uint32, number uint64) {
 	header := binary.BigEndian.AppendUint16(out.AvailableBuffer(), uint16(keyLen))
 	header = binary.BigEndian.AppendUint32(header, valueLen)

@@ -22,7 +22,7 @@ type Store struct {
 	state
 
 	// These fields are local to this server. They are not replicated, and not part of snapshots.
-	history history
+	changes changeBuffer
 	holds   holds
 	timers  ttlTimers
 	queues  queues
@@ -72,7 +72,7 @@ func (s *Store) Apply(i raft.Index, cmd []byte) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.applied = i
-	s.history.countCommand(cmd)
+	s.changes.countCommand(cmd)
 
 	var result Result
 	switch {
@@ -122,7 +122,7 @@ func (s *Store) execute(i raft.Index, cmd []byte, operations []Operation) Result
 		}
 	}
 	if len(changes) > 0 {
-		s.history.add(cmd, changes) // This wakes the watches.
+		s.changes.add(cmd, changes) // This wakes the watches.
 		s.updateSize()
 	}
 	return Result{Outcome: Done, Index: i}

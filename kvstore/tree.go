@@ -226,7 +226,7 @@ func (n *treeNode[V]) ownChild(k int) *treeNode[V] {
 	return n.children[k]
 }
 
-// withRoom copies items to a new array with room for n more items, plus a few spare slots. Unlike
+// withRoom copies items to a new array with room for n more items, plus a little spare capacity. Unlike
 // append, it does not double the capacity: a transaction may add one key to each of many nodes, and
 // doubling all their arrays would be slow. The capacity is at most maxItems+1, because the memory
 // estimate KeyOverhead assumes that limit.

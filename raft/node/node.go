@@ -79,7 +79,7 @@ type Node struct {
 	stalledSince     time.Time          // the start of Status.CommitStall
 	logProgress      uint64             // the Log's Progress at the latest tick
 	endSameLeader    context.CancelFunc // ends the published Status.SameLeader
-	leaders          leaderHistory
+	leaders          pastLeaders
 	ruleLog          *ruleLog  // nil unless the debug level is enabled
 	progressLoggedAt time.Time // when logSnapshotProgress last wrote a line
 	forgedLoggedAt   time.Time // when logForged last wrote a line

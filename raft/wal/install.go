@@ -14,7 +14,7 @@ func (l *Log) install(saves []raft.Save) error {
 	first := saves[0]
 
 	// Step 1: save currentTerm, so that a crash cannot leave a snapshot with a later term. Then
-	// write an idle marker, so that recovery cannot mistake corruption of the entries that the
+	// write an idle frame, so that recovery cannot mistake corruption of the entries that the
 	// snapshot covers for a torn write.
 	if first.Term != l.state.term || first.VotedFor != l.state.vote {
 		if err := l.writeSaves([]raft.Save{{Term: first.Term, VotedFor: first.VotedFor}}); err != nil {

@@ -266,10 +266,10 @@ func (l *Log) segmentLimit() int64 {
 }
 
 // fits reports whether the active segment has room for a frame, and also for the continuation
-// marker that will end the segment. A segment from a time with a larger limit ends early, because
+// frame that will end the segment. A segment from a time with a larger limit ends early, because
 // compaction cannot remove the active segment.
 func (l *Log) fits(frameBytes int) bool {
-	return l.offset+int64(frameBytes)+markerBytes <= min(l.active.size, l.segmentLimit())
+	return l.offset+int64(frameBytes)+controlFrameBytes <= min(l.active.size, l.segmentLimit())
 }
 
 // sealAndWrite fills in a frame's header and writes the frame to the active segment. The previous
@@ -294,15 +294,15 @@ func (l *Log) markIdle() error {
 	if !l.needsEvidence {
 		return nil
 	}
-	if !l.fits(markerBytes) {
+	if !l.fits(controlFrameBytes) {
 		return l.roll(0) // A roll leaves evidence too.
 	}
-	return l.writeMarker(kindIdle)
+	return l.writeControlFrame(kindIdle)
 }
 
-// writeMarker writes a marker and syncs it.
-func (l *Log) writeMarker(kind byte) error {
-	if err := l.sealAndWrite(newMarker(kind)); err != nil {
+// writeControlFrame writes a control frame and syncs it.
+func (l *Log) writeControlFrame(kind byte) error {
+	if err := l.sealAndWrite(newControlFrame(kind)); err != nil {
 		return err
 	}
 	return l.sync()
@@ -310,13 +310,13 @@ func (l *Log) writeMarker(kind byte) error {
 
 // roll switches to a new segment that has room for a frame of the given size.
 //
-// It creates the new segment before it writes the old segment's continuation marker. So if recovery
-// finds the marker but no next segment, that segment was lost. A crash between the two steps only
-// leaves an empty segment, and recovery then writes the missing marker.
+// It creates the new segment before it writes the old segment's continuation frame. So if recovery
+// finds that frame but no next segment, that segment was lost. A crash between the two steps only
+// leaves an empty segment, and recovery then writes the missing continuation frame.
 func (l *Log) roll(frameBytes int) error {
 	next, err := createSegment(l.fsys, l.dir, l.random, segmentHeader{
 		sequence:   l.active.sequence + 1,
-		size:       max(l.segmentLimit(), headerBytes+int64(frameBytes)+markerBytes),
+		size:       max(l.segmentLimit(), headerBytes+int64(frameBytes)+controlFrameBytes),
 		afterFrame: l.lastFrame,
 		before:     l.written,
 		instance:   l.instance,
@@ -324,7 +324,7 @@ func (l *Log) roll(frameBytes int) error {
 	if err != nil {
 		return err
 	}
-	if err := l.writeMarker(kindContinued); err != nil {
+	if err := l.writeControlFrame(kindContinued); err != nil {
 		return err
 	}
 	next.file, err = l.fsys.Open(next.name)

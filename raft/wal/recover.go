@@ -221,9 +221,9 @@ func (r *recovery) repairFiles() error {
 	return r.snapshots.removeObsolete(positionOf(r.snapshot), raft.MaxIndex)
 }
 
-// finishRoll writes the previous segment's continuation marker if the newest segment is still empty.
-// It does so even if the marker seems to be there, because only a frame in the newest segment would
-// prove that the marker is durable.
+// finishRoll writes the previous segment's continuation frame if the newest segment is still empty.
+// It does so even if that frame seems to be there, because only a frame in the newest segment would
+// prove that the continuation frame is durable.
 func (r *recovery) finishRoll() error {
 	previous := r.previous
 	if previous == nil || r.current.lastKind != 0 {
@@ -233,13 +233,13 @@ func (r *recovery) finishRoll() error {
 	if previous.lastKind == kindContinued {
 		offset = previous.lastStart
 	}
-	marker := newMarker(kindContinued)
-	r.lastFrame = sealFrame(marker, previous.seed, r.current.afterFrame)
+	continuation := newControlFrame(kindContinued)
+	r.lastFrame = sealFrame(continuation, previous.seed, r.current.afterFrame)
 	f, err := r.fsys.Open(previous.name)
 	if err != nil {
 		return err
 	}
-	err = previous.rewriteTail(f, marker, offset)
+	err = previous.rewriteTail(f, continuation, offset)
 	return errors.Join(err, f.Close())
 }
 

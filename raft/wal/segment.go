@@ -55,7 +55,7 @@ type segmentHeader struct {
 	// salt, a client could store a value that recovery would mistake for a frame.
 	salt [8]byte
 	// afterFrame is the frame that was newest when this segment was created. Only the previous
-	// segment's continuation marker comes between that frame and this segment. The frame was already
+	// segment's continuation frame comes between that frame and this segment. The frame was already
 	// durable, so if the previous segment ends earlier, it has lost its tail.
 	afterFrame frameID
 	// before summarizes all earlier segments, so that they can be removed once a snapshot covers

@@ -115,15 +115,15 @@ func TestTheSeededRuntimeFixesHashesFromBeforeARun(t *testing.T) {
 // This is the manual's check of a refactoring. The debug log stands in for print statements.
 func TestTheSeededRuntimeGivesTheSameHistoryWithMoreOutput(t *testing.T) {
 	needSeededRuntime(t)
-	historyOf := func(flags string) string {
+	hashOf := func(flags string) string {
 		// The output must be short. Once a test has seeded this process, nothing reads a pipe while it waits for a child.
 		output, err := exec.Command("sh", "-c", `"$0" -test.run 'TestSeed$' $1 | grep ^History`, os.Args[0], flags).Output()
 		require.NoError(t, err)
 		return string(output)
 	}
-	plain := historyOf("-seed=1")
-	assert.Equal(t, plain, historyOf("-seed=1 -debug"))
-	assert.NotEqual(t, plain, historyOf("-seed=4"))
+	plain := hashOf("-seed=1")
+	assert.Equal(t, plain, hashOf("-seed=1 -debug"))
+	assert.NotEqual(t, plain, hashOf("-seed=4"))
 }
 
 func TestTheSeededRuntimeEndsADeadlockWithItsStacks(t *testing.T) {

@@ -199,7 +199,7 @@ func TestKeyRotationCausesNoElection(t *testing.T) {
 	})
 }
 
-// Idle markers, new segments and snapshots each add syncs to a Save.
+// Idle frames, new segments and snapshots each add syncs to a Save.
 func TestHousekeepingOnTheSlowestDiskCausesNoElection(t *testing.T) {
 	defer explainLimits(t)
 	smallLog := func(_ int, config *dbdbtest.ServeConfig) { config.SnapshotBytes = 16 << 10 }

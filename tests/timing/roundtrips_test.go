@@ -73,7 +73,7 @@ func measure(t *testing.T, size int, d simcluster.Delays, step time.Duration) (a
 		}
 		for _, kind := range kinds {
 			count := func(addr string) int {
-				time.Sleep(300 * time.Millisecond) // lets the disks finish, including the WAL's idle marker
+				time.Sleep(300 * time.Millisecond) // lets the disks finish, including the WAL's idle frame
 				return int(kind.measure(t, c, addr) / step)
 			}
 			measured := counts{leader: count(c.Leader), follower: count(c.Followers[0])}

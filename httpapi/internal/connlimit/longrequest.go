@@ -17,10 +17,10 @@ type LongRequests struct {
 // Open returns the number of long requests in flight.
 func (l *LongRequests) Open() int64 { return l.open.Load() }
 
-// Admit takes one of the Max slots, or rejects the request if no slot is free. The caller must call
+// Admit takes one of the Max permits, or rejects the request if no permit is free. The caller must call
 // release when the request ends.
 //
-// While the request holds its slot, the Listener does not track its connection. So long requests do not
+// While the request holds its permit, the Listener does not track its connection. So long requests do not
 // crowd out other connections, and are not evicted as idle.
 func (l *LongRequests) Admit(r *http.Request) (release func(), err error) {
 	for admitted := false; !admitted; {

@@ -6,7 +6,7 @@
 //
 // These files follow a watch:
 //
-//   - watch.go: the loop of one watch, which reads the store's history of recent changes.
+//   - watch.go: the loop of one watch, which reads the store's change buffer.
 //   - fanout.go: the goroutines that wake watches.
 //   - lines.go: the lines that a watch or a scan sends.
 //   - stream.go: writing to a client that may read slowly.

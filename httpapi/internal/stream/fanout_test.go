@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// Watchers start at random moments and block at random, so they alternate between the fanout and the history.
+// Watchers start at random moments and block at random, so they alternate between the fanout and the change buffer.
 func TestEachWatchGetsExactlyItsChanges(t *testing.T) {
 	keys := []string{"a", "ab", "abc", "b", "ba"}
 	for seed := range uint64(20) {
@@ -69,7 +69,7 @@ func TestWatchSendsABurstOfSeveralBlocks(t *testing.T) {
 	})
 }
 
-func TestQuietWatchSurvivesMoreWritesThanTheHistoryHolds(t *testing.T) {
+func TestQuietWatchSurvivesMoreWritesThanTheChangeBufferHolds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, f := newSender(t)
 		w := watch(t, s, "&key=x")
@@ -93,7 +93,7 @@ func TestBlockedWatchesDoNotHoldUpALargeState(t *testing.T) {
 		}
 		synctest.Wait()
 		w := watch(t, s, "")
-		time.Sleep(100 * stateSlotStall / maxStateSenders)
+		time.Sleep(100 * statePermitStall / maxStateSenders)
 		assert.Contains(t, w.next(), `"since"`)
 		w.leave()
 		time.Sleep(streamTimeout)

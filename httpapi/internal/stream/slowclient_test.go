@@ -61,8 +61,8 @@ func (w *reader) get(s *Sender, target string) time.Duration {
 	return time.Since(begin)
 }
 
-// outrunHistory overwrites a key until the store's history has dropped all earlier changes.
-func outrunHistory(t *testing.T, f *fakenode.Node, key string) {
+// outrunChangeBuffer overwrites a key until the store's change buffer has dropped all earlier changes.
+func outrunChangeBuffer(t *testing.T, f *fakenode.Node, key string) {
 	for range 17 {
 		put(t, f, key, largestValue)
 	}
@@ -120,7 +120,7 @@ func TestTricklingWatchEndsIfItPinsDroppedValues(t *testing.T) {
 		s, f := newSender(t)
 		put(t, f, "x", "")
 		put(t, f, "x", largestValue)
-		time.AfterFunc(time.Second, func() { outrunHistory(t, f, "x") })
+		time.AfterFunc(time.Second, func() { outrunChangeBuffer(t, f, "x") })
 		assert.Less(t, newReader(5*time.Second).get(s, "/v1/kv?watch=true&since=3f2a0000-17"), time.Second+pinPatience)
 	})
 }
@@ -128,12 +128,12 @@ func TestTricklingWatchEndsIfItPinsDroppedValues(t *testing.T) {
 // largeResponses each send the key x.
 var largeResponses = []string{"/v1/kv/x", "/get?key=x", "/v1/kv?limit=1"}
 
-func TestSlowResponseWithinTheBudgetOutlivesTheHistory(t *testing.T) {
+func TestSlowResponseWithinTheBudgetOutlivesTheChangeBuffer(t *testing.T) {
 	for _, target := range largeResponses {
 		synctest.Test(t, func(t *testing.T) {
 			s, f := newSender(t)
 			put(t, f, "x", largestValue)
-			time.AfterFunc(time.Second, func() { outrunHistory(t, f, "x") })
+			time.AfterFunc(time.Second, func() { outrunChangeBuffer(t, f, "x") })
 			w := newReader(5 * time.Second)
 			w.get(s, target)
 			assert.GreaterOrEqual(t, w.written, len(largestValue), target)
@@ -142,13 +142,13 @@ func TestSlowResponseWithinTheBudgetOutlivesTheHistory(t *testing.T) {
 	}
 }
 
-func TestSlowGetBeyondTheBudgetEndsWithTheHistory(t *testing.T) {
+func TestSlowGetBeyondTheBudgetEndsWithTheChangeBuffer(t *testing.T) {
 	for _, target := range []string{"/v1/kv/x", "/get?key=x"} {
 		synctest.Test(t, func(t *testing.T) {
 			s, f := newSender(t)
 			put(t, f, "x", largestValue)
 			useUpBudget(t, s)
-			time.AfterFunc(time.Second, func() { outrunHistory(t, f, "x") })
+			time.AfterFunc(time.Second, func() { outrunChangeBuffer(t, f, "x") })
 			assert.LessOrEqual(t, newReader(5*time.Second).get(s, target), time.Second+pinPatience, target)
 		})
 	}
@@ -184,7 +184,7 @@ func TestSlowGetOfAnUnchangedValueNeedsNoBudget(t *testing.T) {
 		s, f := newSender(t)
 		put(t, f, "x", largestValue)
 		useUpBudget(t, s)
-		time.AfterFunc(time.Second, func() { outrunHistory(t, f, "other") })
+		time.AfterFunc(time.Second, func() { outrunChangeBuffer(t, f, "other") })
 		w := newReader(5 * time.Second)
 		w.get(s, "/v1/kv/x")
 		assert.Equal(t, len(largestValue), w.written)
@@ -285,7 +285,7 @@ func TestWatchesShareTheEncodingOfALargeValue(t *testing.T) {
 
 func TestValuesWithTheSameKeyOrIndexShareNoPiece(t *testing.T) {
 	var cache pieceCache
-	// Each loop has more values than the cache has slots, so a value finds another one in its slot.
+	// Each loop has more values than the cache has buckets, so a value finds another one in its bucket.
 	for k := range 3 * cachedPieces {
 		e := kvstore.Entry{Key: "x", Value: fmt.Sprint(k), Index: raft.Index(k)}
 		assert.Contains(t, string(cache.next(e, nil).data), `"value":"`+e.Value+`"`)
@@ -304,8 +304,8 @@ func TestEncodingStopsWhenAWriteFails(t *testing.T) {
 		out := s.newLines(w, httptest.NewRequest("GET", "/v1/kv", nil), "")
 		out.entry(kvstore.Entry{Key: "x", Value: strings.Repeat(char, kvstore.MaxValueBytes)}, true)
 		encoded := 0
-		for k := range s.pieces.slots {
-			if s.pieces.slots[k].Load() != nil {
+		for k := range s.pieces.buckets {
+			if s.pieces.buckets[k].Load() != nil {
 				encoded++
 			}
 		}

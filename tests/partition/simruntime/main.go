@@ -11,7 +11,7 @@
 //
 //	go run ./tests/partition/simruntime bin/partition.test
 //
-// It then runs one seed twice. If the histories differ, or this version of Go is not supported, it says so and
+// It then runs one seed twice. If the hashes differ, or this version of Go is not supported, it says so and
 // builds the suite without the overlay. A second argument names a further overlay, such as a mutant's. With it, the
 // command fails rather than build without the seeded runtime.
 package main
@@ -102,11 +102,11 @@ func buildExact(binary, baseOverlay string) error {
 		}
 		fmt.Fprintln(os.Stderr, "No seed will shrink dbdb's sizes until you update tests/partition/simruntime/sizes.go:", obstacle)
 	}
-	histories := make(chan string)
+	hashes := make(chan string)
 	for range 2 {
-		go func() { histories <- history(binary) }()
+		go func() { hashes <- hashOfRun(binary) }()
 	}
-	first, second := <-histories, <-histories
+	first, second := <-hashes, <-hashes
 	if first == "" {
 		return errors.New("the seeded build cannot run a seed")
 	}
@@ -140,9 +140,9 @@ func outsideModuleCache(goroot, moduleCache, dir string) (string, error) {
 	return link, os.Symlink(goroot, link)
 }
 
-// history runs one seed, and returns the line with its hash. The run may fail, since dbdb may have a bug. A panic or a
-// hang leaves no hash, so history then returns the last log line.
-func history(binary string) (last string) {
+// hashOfRun runs one seed, and returns the line with its hash. The run may fail, since dbdb may have a bug. A panic or a
+// hang leaves no hash, so hashOfRun then returns the last log line.
+func hashOfRun(binary string) (last string) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binary, "-test.run=^TestSeed$", "-test.v", "-seed=1", "-report="+os.DevNull)

@@ -24,7 +24,7 @@ func addSizes(root string, texts map[string]string) error {
 var sizeEdits = []edit{
 	{"kvstore/tree.go", "minItems = ", "usualMinItems = "},
 	{"kvstore/tree.go", "maxItems = 2*minItems", "usualMaxItems = 2*usualMinItems"},
-	{"kvstore/changes.go", "maxHistoryCommands = ", "usualHistoryCommands = "},
+	{"kvstore/changes.go", "maxBufferedCommands = ", "usualBufferedCommands = "},
 	{"kvstore/expiry.go", "maxInheritedPerTick = ", "usualInheritedPerTick = "},
 	{"raft/raft.go", "maxApplyBytes = ", "usualApplyBytes = "},
 	{"raft/config.go", "cmp.Or(c.MaxBatchBytes, ", "cmp.Or(c.MaxBatchBytes, smallBatchLimit, "},
@@ -54,11 +54,11 @@ func init() {
 	"kvstore/simsizes.go": `package kvstore
 
 var minItems, maxItems = usualMinItems, usualMaxItems
-var maxHistoryCommands, maxInheritedPerTick = usualHistoryCommands, usualInheritedPerTick
+var maxBufferedCommands, maxInheritedPerTick = usualBufferedCommands, usualInheritedPerTick
 
 func ShrinkStructures() {
 	minItems, maxItems = 2, 5
-	maxHistoryCommands, maxInheritedPerTick = 500, 20
+	maxBufferedCommands, maxInheritedPerTick = 500, 20
 }
 `,
 	"raft/simsizes.go": `package raft

@@ -112,14 +112,14 @@ func useHealedCluster(r *run.Env) {
 
 const mebibyte = 1 << 20
 
-// resumeAcrossOverflow resumes watches that have missed changes, after the history has dropped some of those changes. Each
+// resumeAcrossOverflow resumes watches that have missed changes, after the change buffer has dropped some of those changes. Each
 // watch ended at another index, so some resume just before the oldest change that is left, and some just after it.
 func resumeAcrossOverflow(c *run.HTTPClient, u user, d *generator) {
-	const watches, historyMiB = 5, 16
+	const watches, changeBufferMiB = 5, 16
 	filler := strings.Repeat("x", mebibyte)
 	change := func() { u.write([]model.Action{{Kind: model.SetKey, Key: hotKeys[0], Value: d.uniqueValue()}}) }
 	var ended []*watch
-	for k := range historyMiB + 2 {
+	for k := range changeBufferMiB + 2 {
 		if k < watches {
 			// A watch that moves ends its stream after a second.
 			w := &watch{HTTPClient: c, watchOptions: watchOptions{moves: true}, query: model.Query{Prefix: appPrefix}, since: "0-0"}
@@ -127,7 +127,7 @@ func resumeAcrossOverflow(c *run.HTTPClient, u user, d *generator) {
 			ended = append(ended, w)
 			change()
 		}
-		// A rejected write fills the history too.
+		// A rejected write fills the change buffer too.
 		c.SendWith(http.Header{"If-Match": {etag(1)}}, http.MethodPut, keyPath("filler"), filler)
 	}
 	change() // Only a change trims the history.

@@ -9,7 +9,7 @@ import (
 // This file splits a script file into its commands, and parses the comments above each command as
 // narration for the web UI.
 
-// Narration is the content of the comments above a command. A comment may begin with a marker:
+// Narration is the content of the comments above a command. A comment may begin with a prefix:
 //
 //   - "?" asks a question.
 //   - "-" adds a wrong answer, and "+" adds a right answer.
@@ -114,12 +114,12 @@ func Narrated(text string) string {
 
 func narrate(comments []string) (n Narration) {
 	for _, line := range comments {
-		marker, text, _ := strings.Cut(line, " ")
+		prefix, text, _ := strings.Cut(line, " ")
 		q := n.Question
 		switch {
-		case marker == "?":
+		case prefix == "?":
 			n.Question = &Question{Text: text, Answers: []Answer{}}
-		case marker == "!":
+		case prefix == "!":
 			n.Key = text
 		case line == "@ timers":
 			n.ShowsTimers = true
@@ -127,11 +127,11 @@ func narrate(comments []string) (n Narration) {
 			n.Hides = strings.Fields(text)[1:]
 		case strings.HasPrefix(line, "@ show "):
 			n.Shows = strings.Fields(text)[1:]
-		case marker == ">":
+		case prefix == ">":
 			n.Instead = strings.TrimSpace(n.Instead + " " + text)
-		case q != nil && (marker == "-" || marker == "+"):
-			q.Answers = append(q.Answers, Answer{Text: text, Right: marker == "+"})
-		case q != nil && marker == "=":
+		case q != nil && (prefix == "-" || prefix == "+"):
+			q.Answers = append(q.Answers, Answer{Text: text, Right: prefix == "+"})
+		case q != nil && prefix == "=":
 			for k := range q.Answers {
 				if a := &q.Answers[k]; a.Reply == "" {
 					a.Reply = text

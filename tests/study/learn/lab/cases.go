@@ -14,7 +14,7 @@ func Register(exercise string, cases func(*Cases)) { registered[exercise] = case
 
 // Cases runs each case twice, with the reference and with a solution, and compares what it observes.
 type Cases struct {
-	slot     *int
+	selector *int
 	solution int
 	finding  *Finding
 }
@@ -22,7 +22,7 @@ type Cases struct {
 // Check returns the first case of an exercise that a solution fails, or nil.
 func Check(exercise string, solution int) *Finding {
 	Use(nil)
-	c := &Cases{slot: slots[exercise], solution: solution}
+	c := &Cases{selector: selectors[exercise], solution: solution}
 	registered[exercise](c)
 	return c.finding
 }
@@ -32,19 +32,19 @@ func (c *Cases) Try(directCase func(*Trial)) {
 	if c.finding != nil {
 		return
 	}
-	reference := &Trial{slot: c.slot, solution: Reference}
+	reference := &Trial{selector: c.selector, solution: Reference}
 	reference.run(directCase)
 	if reference.panicked != "" {
 		panic("the reference fails a case: " + fmt.Sprintln(reference.steps, reference.panicked))
 	}
-	yours := &Trial{slot: c.slot, solution: c.solution}
+	yours := &Trial{selector: c.selector, solution: c.solution}
 	yours.run(directCase)
 	c.finding = compare(yours, reference)
 	if c.finding == nil {
 		return
 	}
 	// Capturing the output is slow, so only the case that has failed runs again to do so.
-	again := &Trial{slot: c.slot, solution: c.solution, capturesOutput: true}
+	again := &Trial{selector: c.selector, solution: c.solution, capturesOutput: true}
 	again.run(directCase)
 	copy(c.finding.Steps, again.steps)
 }

@@ -20,17 +20,17 @@ const (
 // Solutions maps an exercise to the number of its solution. A missing exercise uses the reference.
 type Solutions map[string]int
 
-var slots = map[string]*int{}
+var selectors = map[string]*int{}
 
-// Slot returns the variable that holds the number of an exercise's solution.
-func Slot(exercise string) *int {
-	slots[exercise] = new(int)
-	return slots[exercise]
+// Selector returns the variable that holds the number of an exercise's solution.
+func Selector(exercise string) *int {
+	selectors[exercise] = new(int)
+	return selectors[exercise]
 }
 
 // Use switches to these solutions, and to the reference for all other exercises.
 func Use(s Solutions) {
-	for exercise, slot := range slots {
-		*slot = s[exercise]
+	for exercise, selector := range selectors {
+		*selector = s[exercise]
 	}
 }

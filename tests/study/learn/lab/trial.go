@@ -4,7 +4,7 @@ import "fmt"
 
 // Trial is one run of a case. The solution runs only inside Call. The rest of the case uses the reference.
 type Trial struct {
-	slot           *int
+	selector       *int
 	solution       int
 	capturesOutput bool // record what the solution prints
 
@@ -34,12 +34,12 @@ func (t *Trial) Given(format string, args ...any) {
 // Call describes a step, and runs it with the solution.
 func (t *Trial) Call(text string, call func()) {
 	t.Given("%s", text)
-	*t.slot = t.solution
+	*t.selector = t.solution
 	if t.capturesOutput {
 		Printed() // This discards earlier output.
 	}
 	defer func() {
-		*t.slot = Reference
+		*t.selector = Reference
 		if t.capturesOutput {
 			t.steps[len(t.steps)-1].Printed = Printed()
 		}

@@ -34,7 +34,7 @@ func (d *dispatchers) text(dir string) string {
 	return header + d.methods + d.tables
 }
 
-// addExercise generates a method that calls the function which the exercise's lab.Slot selects.
+// addExercise generates a method that calls the function which the exercise's lab.Selector selects.
 func (d *dispatchers) addExercise(e *course.Exercise, isBegun bool, variants []string) {
 	yours := "nil"
 	if isBegun {
@@ -44,10 +44,10 @@ func (d *dispatchers) addExercise(e *course.Exercise, isBegun bool, variants []s
 	for _, body := range variants {
 		functions = append(functions, functionLiteral(e.Stub, body))
 	}
-	slot := "labSlot_" + e.Name
-	d.addMethod(e.Stub, "*"+slot)
+	selector := "labSelector_" + e.Name
+	d.addMethod(e.Stub, "*"+selector)
 	d.addTable(e.Stub, functions)
-	d.tables += fmt.Sprintf("var %s = lab.Slot(%q)\n", slot, e.Name)
+	d.tables += fmt.Sprintf("var %s = lab.Selector(%q)\n", selector, e.Name)
 }
 
 // addHelper generates a method that always calls the same function. The indirect call keeps the body of a student's

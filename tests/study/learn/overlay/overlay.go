@@ -8,9 +8,9 @@
 //	func (r *Raft) _(a RequestVoteArgs) bool { … }          // the shipped method, disabled
 //	func labYours_vote(r *Raft, a RequestVoteArgs) bool { … } // the student's method, as a function
 //
-//	func (a0 *Raft) vote(a1 RequestVoteArgs) bool { return labAll_Raft_vote[*labSlot_vote](a0, a1) }
+//	func (a0 *Raft) vote(a1 RequestVoteArgs) bool { return labAll_Raft_vote[*labSelector_vote](a0, a1) }
 //	var labAll_Raft_vote = []func(*Raft, RequestVoteArgs) bool{func(…) bool { the reference }, labYours_vote}
-//	var labSlot_vote = lab.Slot("vote")
+//	var labSelector_vote = lab.Selector("vote")
 //
 // A solution is thus a plain function behind an indirect call. Editing it does not change the package's export data,
 // which is the summary that Go compiles the package's importers against. Package compiler therefore need not recompile
