@@ -27,7 +27,7 @@ func TestMutantsApplyToShippedCode(t *testing.T) {
 	require.NoError(t, err)
 	for _, m := range mutants {
 		t.Run(m.Name, func(t *testing.T) {
-			assert.Regexp(t, `Figure \d|§\d|[Ii]nvariant "`, m.Rule, "a rule has a source")
+			assert.Regexp(t, `Figure \d|§\d|[Ii]nvariant "|Go client, "`, m.Rule, "a rule has a source")
 			assert.LessOrEqual(t, len(m.Symptom()), 110, "the list of exercises has a line for each")
 			if m.Script != "" {
 				found, err := filepath.Glob("tests/scripts/*/[0-9]*-" + m.Script + ".txt")

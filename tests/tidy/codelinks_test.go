@@ -194,3 +194,18 @@ func TestCitedInvariantsExist(t *testing.T) {
 	})
 	require.Greater(t, citations, len(known))
 }
+
+func TestCitedSectionsOfTheClientsPageExist(t *testing.T) {
+	enterRoot(t)
+	headings := matches(`(?m)^## (.+)`, read(t, "httpapi/client/README.md"))
+	mutants, err := mutant.All()
+	require.NoError(t, err)
+
+	var cited []string
+	for _, m := range mutants {
+		cited = append(cited, matches(`Go client, "([^"]+)"`, m.Rule)...)
+	}
+
+	require.NotEmpty(t, cited)
+	assert.Subset(t, headings, cited)
+}

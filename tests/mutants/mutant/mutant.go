@@ -42,6 +42,7 @@ type Mutant struct {
 	// Header is the first paragraph of the file, as it is written there.
 	Header string
 	// Rule cites the broken rule from the paper, or the thesis, or names an invariant of DESIGN.md or kvstore/DESIGN.md.
+	// A mutant of the Go client may instead name a section of httpapi/client/README.md.
 	Rule string
 	// How says how the edits break the rule.
 	How string

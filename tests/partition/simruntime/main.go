@@ -7,7 +7,8 @@
 // sizes: see sizes.go.
 //
 // A choice must repeat between runs, but still vary between nodes. A constant would hide a state machine that is not
-// deterministic. tests/partition/determinism_test.go checks both properties.
+// deterministic. tests/partition/determinism_test.go checks both properties. One choice varies less than in Go: a
+// goroutine's loops over one map have the same order until some goroutine starts or wakes up.
 //
 //	go run ./tests/partition/simruntime bin/partition.test
 //
