@@ -13,6 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests how the cluster learns the new address of a member, and how it rejects a wrong address.
+
+// A node logs these messages before and after the cluster records its new address.
 const (
 	addressOutdated = "the cluster has an outdated address for this node"
 	addressUpdated  = "the cluster has updated this node's address"
@@ -33,7 +36,7 @@ func TestWrongAdvertisedHostStopsNoCluster(t *testing.T) {
 	})
 }
 
-// It would be a member, and wait for the log for ever.
+// If the join succeeded, the node would be a member that never receives the log.
 func TestNodeThatTheLeaderCannotReachDoesNotJoin(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1 := m.newNode("node1").start("--bootstrap").ready()
@@ -115,7 +118,9 @@ func TestAddressUpdateWaitsUntilAddressIsFree(t *testing.T) {
 		node2.halt()
 		node3.halt()
 		node2.httpPort, node3.httpPort = m.freePort(), node2.httpPort
-		node2.start("--advertise-host", wrongHost).ready() // rejected, so it keeps its old address
+		// The leader rejects the wrong host, so node2's old address, which node3 now uses, stays in the
+		// configuration.
+		node2.start("--advertise-host", wrongHost).ready()
 		node3.start("--log-level=debug").logs("has the address of node2")
 		node2.halt()
 		node3.logs(addressUpdated)
@@ -127,7 +132,8 @@ func TestAddressUpdateWaitsForOldProcessUntilJoinTimeout(t *testing.T) {
 		_, _, node3 := m.newTrio()
 		node3.halt()
 		clone := node3.clone()
-		node3.start("--token-file", writeKey(t)).ready() // the token hides it from the clone's startup check
+		// The clone lacks this token, so its check at startup cannot see that node3 is running.
+		node3.start("--token-file", writeKey(t)).ready()
 		rejection := fmt.Sprintf("node3 is still running at localhost:%d: is its data directory used twice?", node3.raftPort)
 		clone.start("--join-timeout=300ms").fails(3, "%s Stop that process before starting the node at localhost:%d", rejection, clone.raftPort)
 		clone.start("--log-level=debug").logs(rejection)
@@ -151,7 +157,7 @@ func TestStaleAddressUpdateIsCorrected(t *testing.T) {
 	})
 }
 
-// Both machines advertise one hostname, which leads the second machine to itself.
+// Both machines advertise the same hostname. On the clone, that name resolves to the clone itself.
 func TestClonedMachineIsToldThatItSharesAHostname(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		hostname := simnet.Host(1).String()

@@ -11,7 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// awaitHost waits until the configuration of n has this host in both addresses of a member.
+// This file tests which host a node advertises to the other members.
+
+// awaitHost waits until n's configuration lists the member at host, for both Raft and HTTP.
 func (n *testNode) awaitHost(member *testNode, host string) {
 	n.t.Helper()
 	testkit.Eventually(n.t, member.name+" is recorded at "+host, func() bool {
@@ -36,7 +38,8 @@ func TestUnspecifiedAdvertiseHostIsIgnored(t *testing.T) {
 	}
 }
 
-// Older releases recorded such a host. The only member has no connection that shows a better host.
+// Older releases could record 0.0.0.0 as a member's host. The only member of a cluster must correct that host
+// although it has no connection to a peer from which to learn its own address.
 func TestOnlyMemberReplacesARecordedUnspecifiedHost(t *testing.T) {
 	for _, bind := range []string{"localhost", "0.0.0.0"} {
 		t.Run(bind, func(t *testing.T) {
@@ -55,8 +58,9 @@ func TestOnlyMemberReplacesARecordedUnspecifiedHost(t *testing.T) {
 	}
 }
 
-// What has become of the node through which a member once joined must not matter. Each address here is
-// on loopback, so a connection to it shows a host that is useless to the cluster.
+// A node learns its own host from the local address of a connection to its cluster. Here node2 moves, and its --join
+// no longer names another member. Each outdated address is on loopback, so node2 would advertise localhost if it
+// trusted that connection.
 func TestOutdatedJoinHidesNoNewAddress(t *testing.T) {
 	for name, outdated := range map[string]func(l *lan, node1, node2 *testNode) string{
 		"nothing":          func(l *lan, _, _ *testNode) string { return l.freeAddr() },
@@ -88,7 +92,8 @@ func TestOutdatedJoinHidesNoNewAddress(t *testing.T) {
 	}
 }
 
-// The route to another member may start at another address, which the operator has not chosen.
+// If --join names a current member, the node advertises the local address of that connection, because the operator
+// chose the route. Here --join is on loopback, so node2 advertises localhost instead of 10.0.0.2.
 func TestCurrentJoinChoosesTheRouteToTheCluster(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		l, node1, node2 := newLANPair(t, m)
@@ -98,7 +103,8 @@ func TestCurrentJoinChoosesTheRouteToTheCluster(t *testing.T) {
 	})
 }
 
-// While the other members are down, no connection shows the new address.
+// A node learns its new address from a connection to another member, so it must keep trying while the others are
+// down.
 func TestNodeThatStartsFirstReportsItsNewAddress(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		l, node1, node2 := newLANPair(t, m)

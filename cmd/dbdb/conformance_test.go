@@ -22,12 +22,14 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// wire sends raw HTTP to real nodes.
+// This file tests that a node follows the rules of HTTP, whether its fast path or net/http serves a request.
+
+// wire is one way to send raw HTTP to a node: with or without TLS, a token and extra headers.
 type wire struct {
 	*machine
 	https, token bool
-	headers      string   // of every request; any header here bypasses the fast path
-	clientFlags  []string // for nodes too
+	headers      string   // sent with every request; any header here bypasses the fast path
+	clientFlags  []string // passed to both commands and nodes
 	nodeFlags    []string
 }
 
@@ -55,14 +57,15 @@ func onEveryWire(t *testing.T, test func(*testing.T, wire)) {
 	}
 }
 
-// onEveryRealWire is for tests of what the kernel does with a connection, or of races with it.
+// onEveryRealWire runs a test on all wires, with real sockets. Use it if the kernel's handling of a connection
+// matters.
 func onEveryRealWire(t *testing.T, test func(*testing.T, wire)) {
 	for name, w := range wires {
 		t.Run(name, func(t *testing.T) { test(t, w.on(realMachine(t))) })
 	}
 }
 
-// on writes the wire's certificate and token, and adds the flags for them.
+// on returns the wire for a machine. It creates the certificate and token files, and adds the flags that name them.
 func (w wire) on(m *machine) wire {
 	w.machine = m
 	if w.https {
@@ -78,7 +81,7 @@ func (w wire) on(m *machine) wire {
 	return w
 }
 
-// start returns a ready node.
+// start starts a node, and waits until it is ready.
 func (w wire) start(name string, args ...string) *testNode {
 	n := w.newNode(name).start(append(args, w.nodeFlags...)...)
 	w.t.Cleanup(n.halt)
@@ -104,6 +107,7 @@ func (w wire) open(n *testNode) (halfCloser, error) {
 	return conn.(halfCloser), nil
 }
 
+// with returns a copy of the wire that sends one more header.
 func (w wire) with(header string) wire {
 	w.headers += header + "\r\n"
 	return w
@@ -206,11 +210,12 @@ func TestHTTPHalfCloseStillWaitsForALeader(t *testing.T) {
 	})
 }
 
+// Closing a socket that has unread data resets the connection, and the client may then lose the response.
 func TestHTTPEarlyResponseIsNotLostToAReset(t *testing.T) {
 	if testing.Short() {
 		t.Skip("sends a gigabyte against real timeouts")
 	}
-	body := strings.Repeat("v", 20<<20) // exceeds the socket buffers and the memory limit for requests
+	body := strings.Repeat("v", 20<<20) // This exceeds the socket buffers and the memory limit for requests.
 	onEveryRealWire(t, func(t *testing.T, w wire) {
 		n := w.start("node1", "--bootstrap")
 		for header, want := range map[string]int{
@@ -311,7 +316,7 @@ func TestHTTPMetricsCountEveryRead(t *testing.T) {
 	onEveryWire(t, func(t *testing.T, w wire) {
 		n := w.start("node1", "--bootstrap")
 		w.call(n, "PUT /v1/kv/x", "1")
-		w.call(n, "POST /v1/kv/x?renew=true", "") // counts as a write
+		w.call(n, "POST /v1/kv/x?renew=true", "") // A renewal counts as a write.
 		reads := func() int {
 			match := regexp.MustCompile(`dbdb_read_seconds_count (\d+)`).FindStringSubmatch(w.call(n, "GET /metrics", "").text)
 			require.NotNil(t, match)
@@ -344,7 +349,7 @@ func TestHTTPShutdownAnswersEveryConnection(t *testing.T) {
 					for {
 						conn, err := w.open(n)
 						if err != nil {
-							return nil // nothing was sent, so another node can get the request
+							return nil // Nothing was sent, so a proxy could retry at another node.
 						}
 						_, err = exchange(conn, w.request("GET /healthz", ""), false)
 						conn.Close()

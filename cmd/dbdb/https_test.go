@@ -13,7 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// writeCertificate makes tls.crt, which signs itself, and tls.key.
+// This file tests nodes and commands that use HTTPS and tokens.
+
+// writeCertificate writes a self-signed tls.crt, which is valid for an hour, and its tls.key.
 func writeCertificate(t *testing.T, dir string) (certFile, keyFile string) {
 	return writeCertificateUntil(t, dir, time.Now().Add(time.Hour))
 }
@@ -56,6 +58,7 @@ func TestNodesAskForTokensOverHTTPS(t *testing.T) {
 		code, _, _ = command("health", "--tls-ca", cert)
 		assert.Equal(t, 0, code, "without a token")
 
+		// A command skips a node that never answers the TLS handshake.
 		frozen := m.frozenAddr()
 		code, stdout, stderr = command("get", "x", "--tls-ca", cert, "--token-file", tokens, "--http", frozen+","+node2.addr())
 		assert.Equal(t, 0, code, stderr)
@@ -77,7 +80,7 @@ func TestCertificateRotationNeedsNoRestart(t *testing.T) {
 	})
 }
 
-// Such a peer may belong to a cluster.
+// A peer whose cluster ID cannot be read may belong to a cluster, so bootstrapping could create a second cluster.
 func TestInaccessiblePeerBlocksBootstrap(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		cert, key := writeCertificate(t, t.TempDir())
@@ -112,7 +115,8 @@ func TestErrorForABinaryTLSFileNamesItsConversion(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		cert, key := writeCertificate(t, t.TempDir())
 		derCert, derKey := asDER(t, cert), asDER(t, key)
-		archive := testkit.TempFile(t, "tls.pfx", "\x30\x05\x02\x01\x03\x30\x00") // version 3, without content
+		// This is an empty PKCS #12 archive of version 3.
+		archive := testkit.TempFile(t, "tls.pfx", "\x30\x05\x02\x01\x03\x30\x00")
 		for _, tc := range []struct{ cert, key, want string }{
 			{derCert, key, "is a DER certificate, not PEM: convert it with: openssl x509 -inform der -in " + derCert},
 			{cert, derKey, "is a DER private key, not PEM: convert it with: openssl pkey -inform der -in " + derKey},

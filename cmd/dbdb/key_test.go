@@ -9,7 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// writeKey puts a new secret into a file, as the shell does.
+// This file tests --cluster-key, the shared secret with which nodes authenticate each other.
+
+// writeKey runs "dbdb key > cluster.key", and returns the file's path.
 func writeKey(t *testing.T) (path string) {
 	code, secret, _ := runOnce(t, nil, "key")
 	require.Equal(t, 0, code)

@@ -28,6 +28,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests package/kubernetes.yaml on an imitation of a StatefulSet.
+
 // statefulSet runs the arguments and environment of kubernetes.yaml. It imitates what they rely on:
 // the Secret, volumes that outlive their pods, and DNS records that appear after the pods.
 type statefulSet struct {
@@ -64,11 +66,13 @@ func newStatefulSet(t *testing.T, m *machine) *statefulSet {
 	return s
 }
 
+// loopback translates an address with one of the manifest's ports into the address on which the pod listens.
 func (p *pod) loopback(addr string) string {
 	_, port, _ := net.SplitHostPort(addr)
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(map[string]int{"2221": p.raftPort, "8221": p.httpPort}[port]))
 }
 
+// config returns the configuration that the manifest gives a pod.
 func (s *statefulSet) config(p *pod) server.Config {
 	manifest, err := os.ReadFile("package/kubernetes.yaml")
 	require.NoError(s.t, err)
@@ -77,7 +81,7 @@ func (s *statefulSet) config(p *pod) server.Config {
 	for _, m := range regexp.MustCompile(`(?m)^ +- (--\S+)`).FindAllStringSubmatch(string(manifest), -1) {
 		args = append(args, expand(m[1]))
 	}
-	// The first two come from the image, and the others from the Service dbdb-http.
+	// The image sets the first two variables. Kubernetes sets the others for the Service dbdb-http.
 	env := []string{"DBDB_BIND=0.0.0.0", "DBDB_DATA_DIR=" + p.dir, "DBDB_HTTP_PORT=tcp://10.96.0.7:8221", "DBDB_HTTP_SERVICE_HOST=10.96.0.7"}
 	for _, m := range regexp.MustCompile(`{name: (\w+), value: (\S+)}`).FindAllStringSubmatch(string(manifest), -1) {
 		env = append(env, m[1]+"="+expand(m[2]))
@@ -161,7 +165,8 @@ func TestManifestScalesUpAndDownWithLateDNS(t *testing.T) {
 		s.start(pods[3:]...)
 		s.awaitReplicas(5)
 
-		// One pod learns of its removal, as in the manual. The other is gone by then, so its log still lists it.
+		// dbdb-4 is removed while it runs, as the manual advises. dbdb-3 stops before its removal, so its own log
+		// still lists it as a member.
 		s.exec(pods[0], "members", "remove", "dbdb-4")
 		pods[4].delete()
 		s.awaitReplicas(4)
@@ -170,7 +175,7 @@ func TestManifestScalesUpAndDownWithLateDNS(t *testing.T) {
 		s.awaitReplicas(3)
 		identities := []wal.Identity{pods[3].identity(), pods[4].identity()}
 
-		pods[2].delete() // as the disruption budget allows
+		pods[2].delete() // The disruption budget allows one pod to be down.
 		s.exec(pods[0], "set", "second", "2")
 
 		s.start(pods[2:]...)

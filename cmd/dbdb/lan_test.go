@@ -10,11 +10,11 @@ import (
 	"dbdb/tests/testkit"
 )
 
-// lan gives the nodes of a virtual machine IP addresses in 10.0.0.0/8. All simulated hosts are loopback
-// addresses, which a node never takes from a connection.
+// lan gives the nodes of a virtual machine IP addresses in 10.0.0.0/8. Tests of address discovery need them, because
+// the simulated hosts are loopback addresses, which a node never adopts as its own IP address.
 type lan struct {
 	*machine
-	ips sync.Map // by HTTP or Raft port
+	ips sync.Map // maps each HTTP or Raft port to the IP address of its node
 }
 
 // start runs a node at an IP address. The node listens on all interfaces, so it has to find that address out.
@@ -27,6 +27,7 @@ func (l *lan) start(n *testNode, ip string, args ...string) *testNode {
 	return n.start(append(args, "--bind", "0.0.0.0")...)
 }
 
+// dialFrom connects the node at ip to addr. A connection to an IP address that a node has left is refused.
 func (l *lan) dialFrom(ctx context.Context, ip, addr string) (net.Conn, error) {
 	if !strings.HasPrefix(addr, "10.") {
 		return l.dial(ctx, addr)
@@ -45,6 +46,7 @@ func (l *lan) dialFrom(ctx context.Context, ip, addr string) (net.Conn, error) {
 	return lanConn{conn, net.ParseIP(ip)}, nil
 }
 
+// lanConn is a connection whose local address is in the lan.
 type lanConn struct {
 	net.Conn
 	local net.IP

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// logQueue lies between a node and the reader of its log. A paused terminal or a full pipe
-// must not stop the node, so lines that do not fit are dropped.
+// logQueue buffers the lines between a node and the reader of its log. A paused terminal or a full pipe must not
+// stop the node, so lines that do not fit are dropped.
 type logQueue struct {
 	lines   chan []byte
 	closed  chan struct{}

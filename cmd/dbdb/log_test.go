@@ -16,7 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A terminal after Ctrl-S, or a pipe that is not read, takes no more lines.
+// This file tests the logger of a node, which drops lines rather than wait for a slow reader.
+
+// Nobody reads the pipe, so writes to it block, as they do on a terminal after Ctrl-S.
 func TestPausedReaderOfTheLogDoesNotStopTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, w := io.Pipe()
@@ -49,7 +51,8 @@ func TestDroppedLogLinesAreReported(t *testing.T) {
 	})
 }
 
-// The queue is full again whenever the slow reader has taken a line.
+// The test logs faster than the lines are written, so the queue overflows many times. The counts in the warnings
+// must add up to the number of missing lines.
 func TestEveryDroppedLogLineIsCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var w slowWriter
@@ -72,7 +75,7 @@ func TestEveryDroppedLogLineIsCounted(t *testing.T) {
 	})
 }
 
-// slowWriter takes longer for a line than its test takes for ten.
+// slowWriter takes a little over 10 µs to write a line.
 type slowWriter struct{ testkit.Buffer }
 
 func (w *slowWriter) Write(line []byte) (int, error) {
@@ -80,7 +83,7 @@ func (w *slowWriter) Write(line []byte) (int, error) {
 	return w.Buffer.Write(line)
 }
 
-// A thousand concurrent writes log about this many lines on one node.
+// At debug level, a thousand concurrent writes log about 10,000 lines on one node.
 func TestDebugLevelKeepsABurstOfLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var w slowWriter

@@ -26,7 +26,7 @@ type machine struct {
 	client   transport.Client // for the test's own requests
 }
 
-// realMachine is for tests of real sockets.
+// realMachine returns a machine with real sockets.
 func realMachine(t *testing.T) *machine {
 	listen := func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
 	return &machine{t: t, network: network{listen, transport.Dial}, freePort: ports.Free, isReal: true}
@@ -41,7 +41,7 @@ func inVirtualTime(t *testing.T, test func(*testing.T, *machine)) {
 // otherHost is a second address of a virtual machine, to which a node can move.
 var otherHost = simnet.Host(2)
 
-// virtualMachine has a network in memory. Call it inside synctest.Test.
+// virtualMachine returns a machine whose network is in memory. Call it inside synctest.Test.
 func virtualMachine(t *testing.T) *machine {
 	simulated := testkit.NewNetwork(t)
 	process := simulated.Start(simnet.Host(1))
@@ -72,7 +72,8 @@ func resolve(addr string) string {
 	return addr
 }
 
-// run carries out a command line. The real machine leaves the sockets to the program, as main does.
+// run executes a command line and returns its exit code. On the real machine, the program uses its default network,
+// as it does in main.
 func (m *machine) run(ctx context.Context, args, env []string, s cli.Streams) int {
 	if m.isReal {
 		return run(ctx, network{}, args, env, s)

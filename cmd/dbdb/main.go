@@ -23,7 +23,8 @@ func main() {
 	go func() {
 		<-signals
 		cancel()
-		// A second signal does not wait for requests in flight.
+		// On a second signal, exit without waiting for requests in flight. Shells report a signal as 128 plus its
+		// number.
 		s, ok := (<-signals).(syscall.Signal)
 		if ok {
 			os.Exit(128 + int(s))

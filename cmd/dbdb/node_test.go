@@ -29,14 +29,14 @@ type testNode struct {
 	t                  *testing.T
 	machine            *machine
 	name               string
-	dir                string // its data; "" for the one that it takes without --data-dir
+	dir                string // the value of --data-dir; "" omits the flag
 	raftPort, httpPort int
 	log                *testkit.Buffer
 	stop               context.CancelFunc
 	code               chan int
 }
 
-// newNode has ports but does not run.
+// newNode assigns ports and a data directory to a node, but does not start it.
 func (m *machine) newNode(name string) *testNode {
 	dir := filepath.Join(m.t.TempDir(), name)
 	return &testNode{t: m.t, machine: m, name: name, dir: dir, raftPort: m.freePort(), httpPort: m.freePort()}
@@ -87,7 +87,7 @@ func (n *testNode) start(args ...string) *testNode {
 	var running sync.WaitGroup
 	running.Go(func() { code <- n.machine.run(ctx, args, nil, cli.Streams{Out: io.Discard, Err: log}) })
 	n.t.Cleanup(func() {
-		running.Wait() // before its directory is removed
+		running.Wait() // The node must exit before its directory is removed.
 		if n.t.Failed() {
 			n.t.Logf("log of %s:\n%s", n.name, log)
 		}
@@ -95,14 +95,14 @@ func (n *testNode) start(args ...string) *testNode {
 	return n
 }
 
-// ended waits for the exit code.
+// ended waits until the node exits, and returns its exit code.
 func (n *testNode) ended() int {
 	n.t.Helper()
 	testkit.Eventually(n.t, n.name+" ends", func() bool { return len(n.code) > 0 })
 	return <-n.code
 }
 
-// fails waits until the node ends with an exit code and a last line.
+// fails waits until the node exits, and checks its exit code and the last line of its log.
 func (n *testNode) fails(code int, format string, args ...any) {
 	n.t.Helper()
 	assert.Equal(n.t, code, n.ended())
@@ -117,6 +117,7 @@ func (n *testNode) halt() {
 	require.Equal(n.t, 0, n.ended())
 }
 
+// ready waits until /readyz succeeds.
 func (n *testNode) ready() *testNode {
 	n.t.Helper()
 	testkit.Eventually(n.t, n.name+" is ready", func() bool {
@@ -126,12 +127,13 @@ func (n *testNode) ready() *testNode {
 	return n
 }
 
+// logs waits until the node's log contains the text.
 func (n *testNode) logs(line string) {
 	n.t.Helper()
 	testkit.Eventually(n.t, fmt.Sprintf("%s logs %q", n.name, line), func() bool { return strings.Contains(n.log.String(), line) })
 }
 
-// call makes a request; status 0 means that there was no answer.
+// call sends a request to the node. The status is 0 if there was no response.
 func (n *testNode) call(method, path, body string) (status int, answer string) {
 	resp, err := n.machine.client.Send(n.t.Context(), n.addr(), client.Request{Method: method, Path: path, Body: []byte(body)})
 	if err != nil {
@@ -140,7 +142,7 @@ func (n *testNode) call(method, path, body string) (status int, answer string) {
 	return resp.Status, string(resp.Body)
 }
 
-// remove removes another member. It waits until the node sees a majority.
+// remove runs dbdb members remove at n. It retries until the member is gone, because n may not have a quorum yet.
 func (n *testNode) remove(name string) {
 	n.t.Helper()
 	testkit.Eventually(n.t, name+" is removed", func() bool {
@@ -164,7 +166,8 @@ func (n *testNode) voters() (voters int) {
 	return voters
 }
 
-// checkServing checks that all nodes return what the first one stores.
+// checkServing sets the key x to the first node's name, through that node, and checks that every node returns the
+// value.
 func checkServing(t *testing.T, nodes ...*testNode) {
 	t.Helper()
 	status, answer := nodes[0].call("POST", "/apply", `{"op":"set","key":"x","value":"`+nodes[0].name+`"}`)

@@ -15,6 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests how a node parses its flags and environment variables.
+
 // runOnce runs a command line that ends by itself, on the real machine.
 func runOnce(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
 	return realMachine(t).runOnce(env, args...)
@@ -226,6 +228,7 @@ func TestUnknownCommandListsCommands(t *testing.T) {
 
 func TestEveryCommandHasHelp(t *testing.T) {
 	_, all, _ := runOnce(t, nil, "--help")
+	// The error for an unknown command lists the names of all commands.
 	_, _, names := runOnce(t, nil, "no such command")
 	_, names, _ = strings.Cut(names, "the commands are ")
 	names, _, _ = strings.Cut(names, "\n")
@@ -242,7 +245,8 @@ func TestEveryCommandHasHelp(t *testing.T) {
 	}
 }
 
-// A Service named dbdb-http gives these to every container of its namespace.
+// For a Service named dbdb-http, Kubernetes sets DBDB_HTTP_PORT and similar variables in every container of the
+// namespace. The node must take them neither for flags nor for typos. Only DBDB_RAFTPORT is a typo here.
 func TestVariablesOfKubernetesAreNotTheOperators(t *testing.T) {
 	env := cli.NewEnvironment([]string{"DBDB_HTTP_PORT=tcp://10.96.0.7:8221", "DBDB_HTTP_SERVICE_HOST=10.96.0.7", "DBDB_HTTP_SERVICE_PORT=8221",
 		"DBDB_HTTP_PORT_8221_TCP=tcp://10.96.0.7:8221", "DBDB_HTTP_PORT_8221_TCP_PORT=8221", "DBDB_RAFT_PORT=2221", "DBDB_RAFTPORT=1"})

@@ -19,7 +19,7 @@ func (m *machine) wipedFounder(t *testing.T) (node1, node2 *testNode) {
 	checkServing(t, node1, node2)
 	node1.halt()
 	require.NoError(t, os.RemoveAll(node1.dir))
-	node2.logs("waiting for a quorum") // until then, it may still lead
+	node2.logs("waiting for a quorum") // Until then, node2 may still lead.
 	node1.start("--bootstrap").ready()
 	node1.logs("split brain: node1 is in cluster ")
 	return node1, node2
@@ -37,7 +37,8 @@ func TestWipedFounderOfAPairReportsASplitBrainWhileItLasts(t *testing.T) {
 			time.Sleep(time.Second)
 			require.Regexp(t, "^Split brain: node1 is in cluster .*, but its peer node2 .* has a node1 with other data", m.statusAt(node1))
 		}
-		checkServing(t, node1) // node2 does not lead, so it may be a forgotten node.
+		// node1 keeps serving: node2 does not lead, so node2 might be a leftover of an abandoned cluster.
+		checkServing(t, node1)
 		node2.halt()
 		testkit.Eventually(t, "the report ends", func() bool { return node1.status().SplitBrain == "" })
 	})
@@ -46,7 +47,7 @@ func TestWipedFounderOfAPairReportsASplitBrainWhileItLasts(t *testing.T) {
 func TestSurvivorOfAPairAdvisesRecovery(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		_, node2 := m.wipedFounder(t)
-		time.Sleep(time.Second) // node2 gets the rejection.
+		time.Sleep(time.Second) // Wait until node1 has rejected a connection from node2.
 		assert.Contains(t, m.statusAt(node2), "node1 runs without its data, and 2 of 2 are needed. If that data is gone, stop node2 and run dbdb recover on it.")
 	})
 }

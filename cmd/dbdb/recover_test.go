@@ -24,7 +24,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// stoppedPair is a cluster of two voters that stores x and is stopped.
+// This file tests dbdb recover, which turns a survivor of a lost quorum into a new cluster of one node.
+
+// stoppedPair starts a cluster of two voters, sets x to "node1", and stops both nodes.
 func (m *machine) stoppedPair(bootstrapFlags ...string) (node1, node2 *testNode) {
 	node1, node2 = m.newPair(bootstrapFlags...)
 	checkServing(m.t, node1, node2)
@@ -46,7 +48,7 @@ func TestSurvivorContinuesAloneWithItsData(t *testing.T) {
 		assert.Equal(t, "{\"data\":\"node1\"}\n", body)
 		require.Len(t, node1.status().Members, 1)
 
-		// The other node is in another cluster now.
+		// node2 still belongs to the old cluster, so it can join only after its data is deleted.
 		node2.start("--join", node1.addr())
 		node2.logs("the --join address belongs to another cluster")
 		for _, n := range []*testNode{node1, node2} {
@@ -79,7 +81,7 @@ func TestRecoverRefusesWhileMajorityIsThere(t *testing.T) {
 		testkit.Eventually(t, "the refusal names the leader", func() bool { return slices.Contains([]string{works("node2"), works("node3")}, refusal()) })
 
 		node3.halt()
-		node2.logs("waiting for a quorum: have 1 of 3 voters") // until then, it may still win an election
+		node2.logs("waiting for a quorum: have 1 of 3 voters") // Until then, node2 may still win an election.
 		message := refusal()
 		assert.Regexp(t, `(?s)^dbdb: node1 .* node2 running.* 2 of 3 .* stop node2`, message)
 		assert.Contains(t, message, start)
@@ -166,6 +168,7 @@ $`, stdout)
 	})
 }
 
+// identity reads the identity in the data directory of a stopped node.
 func (n *testNode) identity() wal.Identity {
 	dir, err := wal.Open(wal.OS{}, n.dir, wal.Options{Node: n.name})
 	require.NoError(n.t, err)
@@ -173,7 +176,8 @@ func (n *testNode) identity() wal.Identity {
 	return dir.Identity()
 }
 
-// A forged message had the largest term, so the old cluster can hold no election.
+// A forged message can raise a node's term to the maximum, after which no election is possible. Recovery must
+// therefore discard the current term.
 func TestRecoveryStartsFromTermOfLastEntry(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, _ := m.stoppedPair()
@@ -188,7 +192,7 @@ func TestRecoveryStartsFromTermOfLastEntry(t *testing.T) {
 
 func TestDamagedSnapshotPreventsRecoveryAndStart(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, _ := m.stoppedPair("--advance-index") // which writes a snapshot
+		node1, _ := m.stoppedPair("--advance-index") // This flag makes node1 write a snapshot.
 		files, _ := filepath.Glob(filepath.Join(node1.dir, "snapshots", "*.snapshot"))
 		require.Len(t, files, 1)
 		file := files[0]
@@ -204,6 +208,7 @@ func TestDamagedSnapshotPreventsRecoveryAndStart(t *testing.T) {
 		}
 		assert.Equal(t, 4, node1.start().ended())
 
+		// With the snapshot repaired, the recovery succeeds.
 		require.NoError(t, os.WriteFile(file, whole, 0o600))
 		assert.Equal(t, before, node1.identity())
 		code, _, stderr := m.runOnce(nil, "recover", "--data-dir", node1.dir, "--yes")
@@ -267,7 +272,8 @@ func (n *testNode) fencingToken() raft.Index {
 	return key.Index
 }
 
-// The same stale directory is recovered twice: a fixed jump would repeat tokens.
+// The test recovers two copies of the same stale directory. If recovery raised the index by a fixed amount, the
+// second cluster would repeat the fencing tokens of the first.
 func TestFencingTokensRiseAcrossRecoveries(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2, node3 := m.newTrio()

@@ -11,6 +11,8 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
+// This file tests when a removed member may return to its cluster.
+
 func TestRemovedMemberReturnsOnlyWithJoinOrPeers(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, _ := m.newPair()
@@ -24,6 +26,7 @@ func TestRemovedMemberReturnsOnlyWithJoinOrPeers(t *testing.T) {
 		node3.halt()
 		before := node3.identity()
 
+		// Without flags, node3 runs but does not serve.
 		node3.start().logs("level=WARN msg=\"node3 was removed at index ")
 		status, body := node3.call("GET", "/readyz", "")
 		assert.Equal(t, 503, status)
@@ -31,14 +34,16 @@ func TestRemovedMemberReturnsOnlyWithJoinOrPeers(t *testing.T) {
 		node3.halt()
 		assert.NotContains(t, node3.log.String(), "leadership transfer", "it is not the leader")
 
+		// node3 may not start a new cluster with its old data.
 		for _, flags := range [][]string{{"--bootstrap"}, {"--bootstrap", "--peers", node3.addr()}} {
 			node3.start(append(flags, "--stop-delay", "1h")...).fails(3, "cannot bootstrap: this node was removed from cluster %s; start it with --join <member> to return to it",
 				cluster.ShortCluster(before.Cluster))
 		}
 
+		// With the address of a member, node3 returns under its old identity.
 		for _, flags := range [][]string{{"--join", node1.addr()}, {"--bootstrap", "--peers", node3.addr() + "," + node1.addr()}} {
 			node3.start(flags...).ready()
-			remove() // now while it runs, so that it does not ask again
+			remove() // A node that is removed while it runs does not ask to join again.
 			node3.halt()
 			assert.Equal(t, before, node3.identity())
 		}
@@ -60,12 +65,14 @@ func TestRemovedMemberKeepsItsDataIfItsPeersCannotAddIt(t *testing.T) {
 		empty := m.newNode("empty").start()
 		empty.logs("belongs to no cluster yet")
 		assert.Equal(t, exitFailure, node3.start("--bootstrap", "--peers", empty.addr(), "--join-timeout=300ms").ended())
-		assert.Contains(t, node3.log.String(), "could not join within 300ms: ") // the reason depends on which request times out
+		// The rest of the message depends on which request times out.
+		assert.Contains(t, node3.log.String(), "could not join within 300ms: ")
 		assert.Equal(t, before, node3.identity())
 	})
 }
 
-// Its own log still lists it, with an address that is wrong now.
+// node3 is removed while it is down, so its own log still lists it. When it restarts on other ports, its address
+// update must not make it a member again.
 func TestRemovedMemberThatMovedDoesNotReturnByItself(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, _, node3 := m.newTrio()

@@ -19,7 +19,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// loaded returns what the node has logged about the versions of a file.
+// This file tests how a running node uses and reloads its cluster key, tokens and certificate.
+
+// loaded returns the messages that the node logged each time it loaded the flag's file.
 func (n *testNode) loaded(flag string) []string {
 	return regexp.MustCompile(`loaded `+flag+`: \d+ entr\w+, fingerprint \w+`).FindAllString(n.log.String(), -1)
 }
@@ -50,6 +52,7 @@ func TestReloadWarnsAboutAccidentalFullTokens(t *testing.T) {
 		tokens, app := filepath.Join(t.TempDir(), "tokens"), rpc.NewSecret()
 		testkit.WriteFile(t, tokens, app+" read:config/\n")
 		n := m.newNode("node1").start("--bootstrap", "--token-file", tokens, "--quota", "1MiB").ready()
+		// Two mistakes each create a full token: a section heading, and a scope that is commented out.
 		testkit.WriteFile(t, tokens, "[apps]\n"+app+" #read:config/\n")
 		time.Sleep(5 * time.Second)
 		assert.Regexp(t, `omits 1 .*\n.*easy to guess.* line=1\n.*now has full access.* line=2\n`, n.log.String())
@@ -94,6 +97,8 @@ func TestEveryNodeWarnsBeforeAndAfterACertificateExpires(t *testing.T) {
 	})
 }
 
+// A TLS client needs the close_notify alert to tell a complete response from a truncated one. Reads in this test
+// fail if a connection ends without the alert.
 func TestHTTPSConnectionsEndWithCloseNotify(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		cert, key := writeCertificate(t, t.TempDir())
@@ -129,6 +134,7 @@ func TestHTTPSConnectionsEndWithCloseNotify(t *testing.T) {
 	})
 }
 
+// The node looks for stale mounts among SecretPaths, so every flag that names a secret file must be recorded there.
 func TestEverySecretFileIsCheckedForAStaleMount(t *testing.T) {
 	cert, key := writeCertificate(t, t.TempDir())
 	paths := map[string]string{

@@ -12,9 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// This file tests --snapshot-after on data directories that were made with the default.
+// This file tests a node that restarts with a --snapshot-after below the default.
 
-// overfillLog writes twice 4 KiB to the node's log, in small values of one key.
+// overfillLog writes 8 KiB to the node's log, which is twice the threshold. It overwrites one key, so the store
+// stays small.
 func (n *testNode) overfillLog() {
 	const valueBytes = 512
 	for range 2 * (4 << 10) / valueBytes {
@@ -25,7 +26,7 @@ func (n *testNode) overfillLog() {
 
 func (n *testNode) snapshotsWritten() int { return strings.Count(n.log.String(), "snapshot written") }
 
-// restartedWithSmallLog returns a node that has created a cluster with the default, and now runs with 4KiB.
+// restartedWithSmallLog bootstraps a node with the default threshold, and restarts it with --snapshot-after 4KiB.
 func (m *machine) restartedWithSmallLog() *testNode {
 	n := m.newNode("node1").start("--bootstrap").ready()
 	n.halt()
@@ -51,7 +52,8 @@ func TestFollowerInstallsASnapshotAfterCompaction(t *testing.T) {
 	})
 }
 
-// Otherwise a restart would bring the compacted entries back, and no follower would need the snapshot.
+// The first WAL segment was sized for the default threshold. If compaction kept that segment, a restart would bring
+// the compacted entries back, and no follower would need the snapshot.
 func TestCompactionRemovesTheSegmentOfTheDefaultSize(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		n := m.restartedWithSmallLog()

@@ -27,6 +27,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests how a node starts, joins and restarts, and what it reports when it cannot.
+
 func TestSameCommandLinesRestartCluster(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2 := m.newPair()
@@ -69,6 +71,7 @@ func TestMemberNeedsNoFlagsToRestart(t *testing.T) {
 	})
 }
 
+// When a node starts, it logs the command that the operator should run next.
 func TestNextCommandOfTheLogWorks(t *testing.T) {
 	t.Chdir(t.TempDir())
 	synctest.Test(t, func(t *testing.T) {
@@ -84,9 +87,10 @@ func TestNextCommandOfTheLogWorks(t *testing.T) {
 			require.NotNil(t, next)
 			return strings.Fields(next[1])
 		}
-		// With --peers, the others have their command lines already.
+		// With --peers, the other nodes need no instructions, so node1 suggests dbdb status.
 		_, stdout, _ := m.runOnce(nil, next("--peers", node2.addr())...)
 		assert.Contains(t, stdout, "REQUESTS")
+		// Without --peers, node1 suggests the command line of a second node.
 		node1.halt()
 		require.NoError(t, os.RemoveAll(node1.dir))
 		var log testkit.Buffer
@@ -118,6 +122,7 @@ func TestNodeWaitsForClusterThatStartsLater(t *testing.T) {
 	})
 }
 
+// While node3 is down, a fourth voter would raise the quorum to three, so the cluster could not serve without node4.
 func TestNewNodeWaitsWhileClusterWouldDependOnIt(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2, node3 := m.newTrio()
@@ -169,7 +174,7 @@ func TestNodeWithoutBootstrapOrJoinWaits(t *testing.T) {
 	})
 }
 
-// Its identity was durable before it asked, so the cluster sees one server.
+// A node stores its identity before it asks to join, so the cluster sees all its attempts as coming from one server.
 func TestNodeKeepsIdentityAfterFailedJoin(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		down := m.freeAddr()
@@ -187,7 +192,7 @@ func TestNodeThatLostItsDirectoryIsRefused(t *testing.T) {
 		node1, node2 := m.newPair()
 		node2.halt()
 		require.NoError(t, os.RemoveAll(node2.dir))
-		// With one of two voters there is no leader to refuse it, and none is needed.
+		// node1 has lost its quorum. It must reject the join even though it no longer leads.
 		testkit.Eventually(t, "node1 steps down", func() bool { return node1.status().Leader == "" })
 		node2.start("--join", node1.addr())
 		node2.fails(3, "node2 is already a member with different data (was its directory deleted?). Removing the old member requires a quorum, and node1 reaches 1 of 2 voters. "+
@@ -208,7 +213,8 @@ func TestNodeBootstrappedByMistakeIsToldWhatToDelete(t *testing.T) {
 	})
 }
 
-// Nothing tells this node from one that was bootstrapped by mistake, but its data may be the only copy.
+// The last member of a cluster looks like a node that was bootstrapped by mistake, but its data may be the only
+// copy.
 func TestLastMemberIsToldHowToKeepItsData(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2 := m.newPair()
@@ -266,18 +272,20 @@ func TestUnusableDataDirectoryEndsNode(t *testing.T) {
 	})
 }
 
-// It would answer reads without what the later versions wrote.
+// If the node skipped the data that it cannot decode, its reads would miss the writes of the newer version.
 func TestNodeExitsOnDataOfNewerVersion(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1 := m.newNode("node1").start("--bootstrap", "--advance-index").ready()
 		st := node1.status()
 		next, term, self := st.LastIndex+1, st.Term, raft.NodeID(st.ID)
 		node1.halt()
+		// Append a command whose first byte announces the unknown format 5.
 		node1.withData(func(dir *wal.Dir) error {
 			return dir.Log().Save(raft.Save{Term: term, VotedFor: self, Entries: []raft.Entry{{Index: next, Term: term, Kind: raft.EntryCommand, Data: []byte("\x05")}}})
 		})
 		node1.start().fails(3, "cannot apply index %d: a newer version is needed: the command has format 5, and this dbdb reads formats up to 4", next)
 
+		// Replace the log with a snapshot in format 5.
 		node1.withData(func(dir *wal.Dir) error {
 			disk := dir.Log().Restored()
 			disk.Snapshot.Index, disk.Snapshot.Term = next, term
@@ -315,7 +323,7 @@ func TestUnexpandedDataDirIsUsedWithAWarning(t *testing.T) {
 	}
 }
 
-// The node was killed while it started a cluster, and is then told to join another.
+// node2's directory has a cluster ID but no log, as if the node had been killed during its bootstrap.
 func TestUnfinishedBootstrapIsForgottenOnJoin(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1 := m.newNode("node1").start("--bootstrap").ready()

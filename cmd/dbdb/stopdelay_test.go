@@ -8,8 +8,9 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// This file tests the membership checks while the leader serves out its --stop-delay.
+// This file tests membership changes while the leader waits for its --stop-delay to end.
 
+// withStoppingLeader runs a test on three voters whose leader, node1, has been told to stop but still serves.
 func withStoppingLeader(t *testing.T, test func(t *testing.T, m *machine, node1 *testNode)) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, _ := m.newPair("--stop-delay", "1m")

@@ -6,20 +6,20 @@ import (
 	"io"
 )
 
-// HelpHint is the hint for who needs more than a usage line.
+// HelpHint points to the full help. It follows an error that a usage line would not explain.
 const HelpHint = "run 'dbdb --help'"
 
-// Error is why a command line failed, with its exit code.
+// Error is the failure of a command line, with its exit code.
 type Error struct {
 	err  error
 	Code int
-	hint string // for the right command line, or ""
+	hint string // an optional line to print after the error, such as the usage
 }
 
 func (e *Error) Error() string { return fmt.Sprint(e.err) }
 func (e *Error) Unwrap() error { return e.err }
 
-// Misuse returns the error of a wrong command line, with a hint for the right one.
+// Misuse returns a usage error, which has exit code 2. Report prints the hint after the message.
 func Misuse(hint, format string, args ...any) error {
 	return &Error{fmt.Errorf(format, args...), 2, hint}
 }
@@ -29,7 +29,8 @@ func Exit(code int, format string, args ...any) error {
 	return &Error{fmt.Errorf(format, args...), code, ""}
 }
 
-// Ended returns an error with an exit code and no message, as for another program that has printed its own.
+// Ended returns an error with an exit code and no message, or nil if the code is 0. Use it when the failure is
+// already reported, for example by a child process.
 func Ended(code int) error {
 	if code == 0 {
 		return nil

@@ -6,10 +6,10 @@ import (
 	"os"
 )
 
-// Mark is what Notepad and others write before a text in UTF-8.
+// Mark is the byte order mark (BOM), which Notepad and other editors write at the start of a UTF-8 file.
 const Mark = "\ufeff"
 
-// ReadText reads a file that a person saved, without the Mark.
+// ReadText reads a file, checks it with CheckText, and removes a leading byte order mark.
 func ReadText(path string) ([]byte, error) {
 	text, err := os.ReadFile(path)
 	if err == nil {
@@ -18,8 +18,8 @@ func ReadText(path string) ([]byte, error) {
 	return bytes.TrimPrefix(text, []byte(Mark)), err
 }
 
-// CheckText refuses binary files, rich text and UTF-16. In UTF-16, letters beyond ASCII may be wrong
-// already, as PowerShell reads the output of programs in an old encoding.
+// CheckText rejects rich text, UTF-16, gzip and other binary data. Converting UTF-16 would be unsafe: PowerShell
+// decodes a program's output with a legacy code page, so non-ASCII characters may already be corrupt.
 func CheckText(text []byte) error {
 	if bytes.HasPrefix(text, []byte(`{\rt`)) {
 		return errors.New("the file is rich text (RTF): save it as plain text")

@@ -14,7 +14,7 @@ import (
 // Access holds the credentials of --token-file and --tls-ca.
 type Access transport.Client
 
-// Flags are the flags that a client needs, and a node that joins others.
+// Flags returns --token-file and --tls-ca, which store their credentials in a.
 func (a *Access) Flags() []cli.Flag {
 	return []cli.Flag{
 		{Name: "token-file", Value: "<file>", Rare: true, Help: "authenticate with the first token in this file (env DBDB_TOKEN_FILE)", Set: a.ReadTokens},
@@ -22,7 +22,7 @@ func (a *Access) Flags() []cli.Flag {
 	}
 }
 
-// Trust reads the certificates that nodes must be signed by.
+// Trust enables HTTPS, and trusts the CA certificates in a PEM file.
 func (a *Access) Trust(path string) error {
 	text, err := pemfile.Read(path)
 	if err != nil {
@@ -36,7 +36,7 @@ func (a *Access) Trust(path string) error {
 	return nil
 }
 
-// ReadTokens reads the tokens that nodes accept.
+// ReadTokens loads the token file with which requests are authenticated.
 func (a *Access) ReadTokens(path string) (err error) {
 	a.Tokens, err = tokens.Open(path)
 	return err

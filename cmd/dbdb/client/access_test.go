@@ -20,7 +20,7 @@ func TestTokensAreReadAgain(t *testing.T) {
 		write("a")
 		var to Access
 		require.NoError(t, to.ReadTokens(tokens))
-		// A real node does not reveal which token it received.
+		// The fake echoes the token that it receives, which a real node never reveals.
 		node := fake(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.Header.Get("Authorization")) })
 		for _, step := range []struct {
 			text string

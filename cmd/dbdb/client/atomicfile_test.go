@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests the permissions of a replaced file where chmod or chown is denied, as on a network share.
+
 type fileWithoutChmod struct{ *os.File }
 
 func (fileWithoutChmod) Chmod(fs.FileMode) error { return fs.ErrPermission }
@@ -42,6 +44,7 @@ func TestDeniedChmodFailsOnlyIfTheNewFileIsMoreReadable(t *testing.T) {
 func TestAnotherGroupGainsNoAccess(t *testing.T) {
 	for oldMode, want := range map[fs.FileMode]fs.FileMode{0o640: 0o600, 0o664: 0o644, 0o604: 0o600} {
 		_, old := createWithMode(t, oldMode)
+		// The old file belongs to another group, and the new file cannot be given to that group.
 		old.Sys().(*syscall.Stat_t).Gid++
 		f, _ := createWithMode(t, 0o600)
 

@@ -29,12 +29,12 @@ type batcher struct {
 	client *client
 	count  *counter
 
-	// These describe the current round.
+	// These fields describe the current round.
 	keys     map[string]bool
 	requests *errgroup.Group
 	round    context.Context // ends when a request fails
 
-	// These describe the batch that is being filled.
+	// These fields describe the batch that is being filled.
 	operations [][]byte
 	size       int // in bytes
 	firstLine  int // 0 until the import's first key is added
@@ -52,7 +52,7 @@ func (b *batcher) endRound(lastLine int) error {
 	return b.requests.Wait()
 }
 
-// add adds the entry on a line of the input to a batch.
+// add appends an entry to the current batch. The entry's line number is for error messages.
 func (b *batcher) add(ctx context.Context, line int, key string, entry rawEntry) error {
 	if b.keys[key] || len(b.keys) == roundKeys {
 		if err := b.endRound(line - 1); err != nil {
@@ -62,7 +62,7 @@ func (b *batcher) add(ctx context.Context, line int, key string, entry rawEntry)
 	}
 	b.keys[key] = true
 
-	object, _ := json.Marshal(entry) // Its fields come from valid JSON.
+	object, _ := json.Marshal(entry) // Marshal cannot fail, because the fields come from valid JSON.
 	operation := append([]byte(`{"op":"set",`), object[1:]...)
 	if b.size+len(operation) > batchBytes {
 		b.send(line - 1)

@@ -7,7 +7,7 @@ import (
 	"dbdb/cmd/dbdb/internal/transport"
 )
 
-// This file keeps released names working. New code does not use them.
+// This file keeps the exported names of earlier releases working. New code should not use them.
 
 // These types have moved to internal packages.
 type (

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// counter shows on a terminal how many keys are done.
+// counter counts the keys that a command has processed, and shows the progress on a terminal.
 type counter struct {
 	out   io.Writer // nil without a terminal
 	done  string
@@ -16,6 +16,7 @@ type counter struct {
 	shown time.Time
 }
 
+// counter returns a counter whose final message ends with done, such as "imported".
 func (c *client) counter(done string) *counter {
 	count := &counter{done: done}
 	if isTerminal(c.Err) {

@@ -51,7 +51,7 @@ func (d *deleter) run(ctx context.Context) error {
 	return d.deleteExcept(ctx, d.prefix(), nil)
 }
 
-// deleteKeys is how many keys one transaction deletes, which may have 1 MiB.
+// deleteKeys limits the keys that one transaction deletes, because a transaction may have at most 1 MiB.
 const deleteKeys = 500
 
 // deletion is an operation of POST /apply.
@@ -91,10 +91,11 @@ func (c *client) deleteExcept(ctx context.Context, prefix string, kept map[strin
 }
 
 // checkWritable fails if the token may not write the whole prefix, so that a deletion is not denied halfway.
-// A lock queue needs the same permission, and a poll without a waiter has no effect.
+// It polls the prefix's lock queue, which needs the same permission and has no effect without a waiter.
 func (c *client) checkWritable(ctx context.Context, prefix string) error {
 	_, err := c.db.Do(ctx, dbdb.Request{Method: http.MethodPost, Path: "/v1/queue?key=" + url.QueryEscape(prefix), Idempotent: true})
-	if err == nil || (errors.Is(err, dbdb.ErrRejected) && !isDenied(err)) { // as invalid, or by a node without queues
+	// Only a denial matters. A node may also reject the poll as invalid, or because it has no lock queues.
+	if err == nil || (errors.Is(err, dbdb.ErrRejected) && !isDenied(err)) {
 		return nil
 	}
 	return fmt.Errorf("nothing was deleted: checking the token's permissions: %w", err)

@@ -9,8 +9,8 @@ import (
 	"dbdb/cmd/dbdb/cli"
 )
 
-// CommandAt returns where the command is in a command line. Flags may come before it, as in other programs:
-// dbdb --http node1:8221 get x. The command line of a node has no command, and the result is its length.
+// CommandAt returns the index of the command's name in args. Shared flags may precede the name, as in "dbdb --http
+// node1:8221 get x". If there is no command, as when a node starts, CommandAt returns len(args).
 func CommandAt(args []string) int {
 	var c client
 	specs := append(c.connectionFlags(), c.formatFlags(textOrJSON)...)
@@ -103,7 +103,7 @@ func (cmd Command) checkWords(words []string) error {
 		case strings.HasPrefix(kind, "["):
 		case k >= len(words):
 			return fmt.Errorf("%s is missing", kind)
-		case words[k] == "": // often a variable that is not set
+		case words[k] == "": // An empty argument often comes from an unset shell variable.
 			return fmt.Errorf("%s is empty", kind)
 		}
 	}

@@ -21,7 +21,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A real node cannot be made to fail at a chosen line.
+// This file tests dbdb export, and above all that it does not replace a good backup with a worse one.
+
+// The server is a fake, because a real node cannot be made to fail at a chosen line.
 func TestExportThatBreaksOffFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		line := `{"key":"x","value":"1","index":3}` + "\n"
@@ -58,7 +60,7 @@ func TestExportToAFullDiskFails(t *testing.T) {
 	})
 }
 
-// A nightly backup must not cost the last good one.
+// A nightly export that fails must not destroy the last good backup.
 func TestExportReplacesAFileOnlyWithACompleteBackup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Chdir(t.TempDir())
@@ -73,7 +75,7 @@ func TestExportReplacesAFileOnlyWithACompleteBackup(t *testing.T) {
 			want string
 		}{
 			{stoppedNode(t), 1, "^old$"},
-			{fake(t, answering(200, line)), 1, "^old$"}, // fails before the marker
+			{fake(t, answering(200, line)), 1, "^old$"}, // The response has no marker.
 			{n, 0, "^" + line + `{"index":4,"since":"\w+-4","prefix":"","keyCount":1,"keyChecksum":762385986}\n$`},
 		} {
 			step.from.exits(step.code, "export", "--to", "all.jsonl")
@@ -127,6 +129,7 @@ func (e endpoint) assertExportKeeps(path, reason string, prefix ...string) {
 func TestExportKeepsANewerBackup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := nodeWith(t, "a")
+		// Raise the index in the marker's "since" field far above the cluster's index.
 		newer := regexp.MustCompile(`-\d+"`).ReplaceAllString(n.ok("export"), `-1800000000000001"`)
 		n.assertExportKeeps(testkit.TempFile(t, "all", newer), "it is newer (index 1800000000000001)")
 	})
@@ -204,7 +207,7 @@ func TestExportToADashWritesToStandardOutput(t *testing.T) {
 	})
 }
 
-// "dbdb export all.jsonl" writes no file.
+// A user who types "dbdb export all.jsonl" means a file, but the argument is a prefix. The error must point to --to.
 func TestExportOfAnUnknownPrefixFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)

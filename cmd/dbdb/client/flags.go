@@ -55,7 +55,7 @@ func (c *client) formatFlags(help string) []cli.Flag {
 	return []cli.Flag{{Name: "o", Value: "<format>", Set: cli.OneOf(&c.output, "text", "json"), Help: help}}
 }
 
-// seconds reads a time such as 30s, 5m or 30.
+// seconds parses a duration of whole seconds, such as 30s or 5m. A bare number means seconds.
 func seconds(v string) (time.Duration, error) {
 	if _, err := strconv.Atoi(v); err == nil {
 		v += "s"
@@ -67,14 +67,14 @@ func seconds(v string) (time.Duration, error) {
 	return d, nil
 }
 
-// Addresses reads host:port or http://host:port/, or several with commas.
+// Addresses parses a comma-separated list of addresses, each written as host:port or http://host:port/.
 func Addresses(v string) (list []string, err error) {
 	for part := range strings.SplitSeq(v, ",") {
 		addr := strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(part), "http://"), "/")
 		if strings.HasPrefix(addr, "https://") {
 			return nil, errors.New("write host:port without https://, and use --tls-ca for HTTPS")
 		}
-		addr = strings.Replace(addr, ".:", ":", 1) // Go does not find localhost. in /etc/hosts
+		addr = strings.Replace(addr, ".:", ":", 1) // Go does not find a name with a trailing dot in /etc/hosts.
 		colon := max(strings.LastIndexByte(addr, ':'), 0)
 		if ip, err := netip.ParseAddr(addr[:colon]); err == nil && ip.Is6() {
 			return nil, fmt.Errorf("an IPv6 address needs brackets before its port: write [%s]%s", ip, addr[colon:])

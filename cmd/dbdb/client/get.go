@@ -38,7 +38,7 @@ func (c *client) get(ctx context.Context) error {
 	}
 	var printErr error
 	switch {
-	case c.output == "json": // a missing key has index 0, which --if takes
+	case c.output == "json": // A missing key is printed too, with index 0, which a script can pass to --if.
 		e.Key = c.words[0]
 		r := newRecord(dbdb.Event{Entry: e})
 		r.Data = r.Value

@@ -19,8 +19,8 @@ func healthCommand(c *client) Command {
 	}
 }
 
-// health is the health check of a container, which has no curl. A node that waits for a
-// quorum is healthy: a restart would not help it.
+// health checks that a node is alive, and prints its readiness checks. It serves as the health check of the
+// container, which has no curl. A node that waits for a quorum is healthy, because a restart would not help it.
 func (c *client) health(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()

@@ -8,9 +8,10 @@ import (
 	dbdb "dbdb/httpapi/client"
 )
 
-// The Go client follows --http into another cluster, as it must after a recovery or a restore. A command whose
-// requests rely on each other must not: it would print a list that is half of each cluster, or delete keys in a
-// cluster that never got the imported ones. So such a command binds itself to the first cluster that responds.
+// The Go client keeps working when another cluster takes over its addresses, as happens after a recovery or a
+// restore. That is unsafe for a command whose requests depend on each other: list would mix the keys of two
+// clusters, and import --exact would store keys in one cluster and delete keys in the other. Such a command
+// therefore binds itself to the first cluster that responds.
 
 // bind binds the command to a cluster, and fails if it is bound to another one. It takes the cluster's ID, or the
 // resume token of a marker, which in all releases begins with a prefix of that ID. Only the first call may pass

@@ -11,8 +11,10 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// replacedAt returns one address of two clusters. The second takes it over at the first request whose URL
-// contains trigger. With isOld, the nodes do not see the header that names a cluster, like earlier releases.
+// This file tests that a command fails if another cluster takes over its node's address between two requests.
+
+// replacedAt returns a proxy that forwards to first until a request's URL contains trigger, and from then on to
+// second. With isOld, the proxy drops the Dbdb-Cluster header, to imitate earlier releases that ignore it.
 func replacedAt(trigger string, first, second endpoint, isOld bool) endpoint {
 	before, after := first.proxy(), second.proxy()
 	var isReplaced atomic.Bool
@@ -21,7 +23,8 @@ func replacedAt(trigger string, first, second endpoint, isOld bool) endpoint {
 			r.Header.Del("Dbdb-Cluster")
 		}
 		if strings.Contains(r.URL.String(), trigger) && !isReplaced.Swap(true) {
-			first.cluster.Nodes[0].Stop() // otherwise a command may finish at the address that it has discovered
+			// Stop the first cluster, or a command that has discovered its address could bypass the proxy.
+			first.cluster.Nodes[0].Stop()
 		}
 		if isReplaced.Load() {
 			after.ServeHTTP(w, r)

@@ -15,6 +15,8 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
+// This file tests which input dbdb import accepts, and how it reports bad input.
+
 func TestImportAddsAndOverwrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
@@ -39,7 +41,8 @@ func TestExactImportDeletesWhatCameLater(t *testing.T) {
 		}
 		n.ok("set", "--ttl", "1h", "user/lock", "web1")
 
-		old := strings.Replace(users, `,"prefix":"user/"`, "", 1) // from an earlier version, or from curl
+		// A backup from an earlier release, or from curl, does not record its prefix.
+		old := strings.Replace(users, `,"prefix":"user/"`, "", 1)
 		for _, tc := range []struct{ in, want string }{
 			{whole[:strings.Index(whole, `{"index"`)], "the backup is incomplete"},
 			{`{"key":"a","value":"1"}`, "^dbdb: nothing was deleted: --exact needs the last line that dbdb export prints\n$"},
@@ -71,14 +74,16 @@ func TestExactImportOfAWidenedPrefixDeletesNothing(t *testing.T) {
 func TestImportTakesLinesWithOtherFields(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
-		n.pipeOK(`{"key":"a","value":"1","ttl":null} {"key":null,"value":null,"ttl":null}`, "import") // jq '{key,value,ttl}'
+		// This is what jq '{key,value,ttl}' makes of a key and a marker.
+		n.pipeOK(`{"key":"a","value":"1","ttl":null} {"key":null,"value":null,"ttl":null}`, "import")
+		// A line with "flags" is taken for Consul's only if its value is text in base64.
 		n.pipeOK(`{"key":"b","value":"true","flags":0}`, "import")
 		assert.Equal(t, "1true", n.ok("get", "a")+n.ok("get", "b"))
 		assert.Contains(t, n.pipeExits(1, `{"key":"c","value":"NTQzMg==","flags":0}`, "import"), "consul kv export")
 	})
 }
 
-// Requests overtake each other. Of a key that comes again, the last value must stay.
+// Batches in flight can overtake each other. If a key appears on several lines, its last value must still win.
 func TestImportKeepsTheLastValueOfAKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
@@ -108,7 +113,7 @@ func TestImportFailsIfItsInputBreaksOff(t *testing.T) {
 	})
 }
 
-// A script must see that something is missing.
+// The exit code must tell a script that the backup was truncated.
 func TestImportOfPartOfABackupFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
@@ -147,7 +152,8 @@ func TestImportNamesTheWrongLine(t *testing.T) {
 	})
 }
 
-// jq writes each value on several lines, or all in a list. Notepad adds a mark and ends lines its way.
+// jq spreads a value over several lines, or wraps all values in an array. Notepad adds a byte order mark, and ends
+// lines with CRLF.
 func TestImportReadsWhatOtherProgramsSave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
@@ -210,7 +216,8 @@ func TestImportShowsTheExpectedFormat(t *testing.T) {
 	})
 }
 
-// A real node cannot be made to fail in each of these ways in turn. Import retries even without deduplication.
+// The fake fails in four ways, as nodes may during a failover, and accepts the fifth attempt. Import retries even if
+// the cluster does not deduplicate writes.
 func TestImportGoesOnWithAnotherLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var asked atomic.Int32

@@ -22,13 +22,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// oddKeys are those that a path, a shell or JSON could change.
+// This file tests how the commands pass keys and values through arguments, pipes and terminals.
+
+// oddKeys are keys that a URL path, a command line or JSON could alter.
 var oddKeys = []string{
 	"a//b", "a/../b", "/", "..", ".", "a/", "ü", "%2F", "%", "a?b=c&d#e", "a\nb", " ", "+", `"\`, "\x00", "--", "-o",
 	"\u2028<&>", strings.Repeat("k", 1024), strings.Repeat("☃", 341),
 }
 
-// oddValues returns values by their keys.
+// oddValues returns the contents of a store: values that are hard to encode, and a value for each of oddKeys.
 func oddValues(t *testing.T) map[string]string {
 	large := make([]byte, 1<<20)
 	_, err := rand.Read(large)
@@ -83,7 +85,7 @@ func TestWriteMayHaveACondition(t *testing.T) {
 			code   int
 			stderr string
 		}{
-			{"set --if 0 x 1", 0, ""}, // at index 4
+			{"set --if 0 x 1", 0, ""}, // This write gets index 4.
 			{"set --if 0 x 2", 5, `dbdb: "x" exists, with index 4; nothing was done`},
 			{"set --if 17 x 2", 5, `dbdb: "x" has index 4, not 17; nothing was done`},
 			{"del --if 17 x", 5, `dbdb: "x" has index 4, not 17; nothing was done`},
@@ -113,7 +115,8 @@ func TestPartOfAValueIsNotStored(t *testing.T) {
 	})
 }
 
-// A script may run without a terminal, and with a variable that is not set: dbdb set x $value
+// If $value is unset, "dbdb set x $value" reads standard input, which is often /dev/null in a script. The command
+// must not overwrite x with an empty value.
 func TestNothingIsStoredFromDevNull(t *testing.T) {
 	null, err := os.Open(os.DevNull)
 	require.NoError(t, err)
@@ -156,7 +159,8 @@ func TestSetOfADashWarnsThatItIgnoresItsInput(t *testing.T) {
 	})
 }
 
-// while read k v; do dbdb set "$k" $v; done < file
+// In the shell loop `while read k v; do dbdb set "$k" $v; done < file`, an empty $v makes dbdb read standard input.
+// The command must not store the rest of the loop's file as the value.
 func TestNothingIsStoredFromAFileInUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
@@ -253,14 +257,14 @@ func TestKeyWithATTLIsShownAndNotBackedUp(t *testing.T) {
 		assert.NotContains(t, backup, "worker/7")
 		assert.Contains(t, backup, `"x"`)
 
-		// The answer of GET /v1/kv has them.
+		// A response of GET /v1/kv does include keys with a TTL, so import must skip them too.
 		other := newNode(t)
 		other.pipeExits(0, `{"key":"lock","value":"web3","index":9,"ttl":10}`+"\n"+backup, "import")
 		assert.Equal(t, "x\n", other.ok("list", "--keys"))
 	})
 }
 
-// Apache answers 404 to a path with %2F, and others clean or decode paths.
+// Apache responds with 404 to a path that contains %2F, and other proxies normalize or decode paths.
 func TestCommandsPutNoKeyIntoAPath(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)

@@ -18,6 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests dbdb list and dbdb watch.
+
 func TestListAndDelGoPageByPage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
@@ -29,7 +31,7 @@ func TestListAndDelGoPageByPage(t *testing.T) {
 		assert.Equal(t, 2*pageKeys, strings.Count(n.ok("list"), "\n"))
 		assert.Equal(t, "01990\n01991\n01992\n01993\n01994\n01995\n01996\n01997\n01998\n01999\n", n.ok("list", "--keys", "0199"))
 
-		n.ok("del", "--prefix", "01") // more than one request takes
+		n.ok("del", "--prefix", "01") // Half of the keys have this prefix, which is too many for one request.
 		assert.Equal(t, pageKeys, strings.Count(n.ok("list"), "\n"))
 	})
 }
@@ -75,7 +77,7 @@ func TestExactWatchIgnoresLongerKeys(t *testing.T) {
 	})
 }
 
-// watchFor watches a quiet key with this output, and interrupts the watch after the limit.
+// watchFor starts a watch of a key that never changes, and interrupts it after limit. The watch prints to out.
 func watchFor(t *testing.T, limit time.Duration, out *os.File) (code <-chan int) {
 	n := nodeWith(t, "x")
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
@@ -83,7 +85,7 @@ func watchFor(t *testing.T, limit time.Duration, out *os.File) (code <-chan int)
 	return n.start(ctx, out, t.Output(), "watch", "x")
 }
 
-// As in dbdb watch x | head -n 1.
+// "dbdb watch x | head -n 1" must end when head exits, even if x never changes again.
 func TestWatchOfAQuietKeyEndsWithItsReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reader, out, err := os.Pipe()

@@ -19,6 +19,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests dbdb lock. A test that starts a child process runs in real time.
+
 func TestCommandRunsWhileItHasTheLock(t *testing.T) {
 	n := realNode(t)
 	code, out, errs := n.pipe("input", "lock", "--value", "10.0.0.7", "worker/7", "sh", "-c", `echo "$DBDB_LOCK_INDEX $(cat) $1"; exit 7`, "sh", "--all")
@@ -38,7 +40,8 @@ func TestLockHasExitCodesOfItsOwn(t *testing.T) {
 			code       int
 		}{
 			{"lock --try nightly true", `web3 holds the lock "nightly"`, 201},
-			{"lock --try --value web3 nightly true", "web3 holds", 201}, // the same value does not share it
+			// Using the holder's value does not make a client the holder.
+			{"lock --try --value web3 nightly true", "web3 holds", 201},
 			{"lock --try balance true", `the key "balance" has no TTL`, 201},
 			{"lock --wait 1s balance true", `the key "balance" has no TTL`, 201},
 			{"lock --http " + down + " x true", "no response from " + down, 203},
@@ -65,7 +68,7 @@ func TestLockExitsAsAShellWould(t *testing.T) {
 	}{
 		{"lock x /", "is a directory", 126},
 		{"lock x sh killed", "", 128 + 9},
-		{"lock x ./killed", "", 128 + 9}, // no shell is named in it
+		{"lock x ./killed", "", 128 + 9}, // The script has no #! line.
 		{"lock x ./gone", "cannot run the command: ./gone: no such file or directory", 127},
 		{"lock x -- true", "", 0},
 		{"--http " + n.addr + " lock x test --http = --http", "", 0},
@@ -149,7 +152,8 @@ func TestWaitDoesNotLimitTheCommand(t *testing.T) {
 	realNode(t).ok("lock", "--wait", "1", "job", "sleep", "1.2")
 }
 
-// The next holder may begin at once, and the former one must not release its lock.
+// The next holder may start at once, so even a command that ignores SIGTERM must end. The former holder must not
+// release its successor's lock.
 func TestCommandEndsWhenTheLockIsLost(t *testing.T) {
 	t.Parallel()
 	for change, remaining := range map[string]string{"del job": "^$", "set --ttl 1h job successor": "successor"} {
@@ -173,7 +177,7 @@ func TestInterruptedCommandGetsTheSignalAndTheLockIsFree(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	var out, errs testkit.Buffer
-	// A signal is lost if it comes between the fork and the exec of a shell with a trap.
+	// The inner shell prints "runs", because a signal would be lost between the outer shell's fork and exec.
 	tidy := `trap "echo tidy up; exit 3" TERM; sh -c "echo runs; sleep 60" & wait`
 	ended := n.start(ctx, &out, &errs, "lock", "job", "sh", "-c", tidy)
 	testkit.Eventually(t, "the command runs", func() bool { return out.String() == "runs\n" })
@@ -183,7 +187,8 @@ func TestInterruptedCommandGetsTheSignalAndTheLockIsFree(t *testing.T) {
 	assert.Empty(t, n.ok("list"))
 }
 
-// Apache does that. The lock would never be renewed, and the command would have to end.
+// Apache rejects paths that contain %2F. If a renewal escaped the slash in the key, the lock would expire. The
+// command here runs until the proxy has seen a successful renewal.
 func TestLockWorksBehindAProxyThatRefusesEscapedSlashes(t *testing.T) {
 	node := realNode(t)
 	t.Chdir(t.TempDir())

@@ -60,7 +60,7 @@ Exit codes: 0 success (also with a torn write), 1 failure, 2 usage error,
 3 a directory cannot be used, 4 the data is corrupt.
 `
 
-// The exit codes of dbdb log are those of a node that starts on the same directory.
+// dbdb log exits with the same codes as a node that starts on the same directory.
 const (
 	exitUnusable = 3
 	exitCorrupt  = 4
@@ -147,7 +147,8 @@ func (log *storedLog) entry(index raft.Index) *raft.Entry {
 	return &log.Entries[index-first]
 }
 
-// reportProblems comes after the entries, so that a long log does not push the problems off the screen.
+// reportProblems prints warnings, and fails if a log is corrupt. It runs after the entries are printed, so that a
+// long log does not push the warnings off the screen.
 func (v *logViewer) reportProblems() (err error) {
 	var clusters []string
 	for _, log := range v.logs {

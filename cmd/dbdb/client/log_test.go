@@ -23,6 +23,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests dbdb log, which prints and compares the Raft logs in data directories.
+
 // offline returns an endpoint for dbdb log, in an empty working directory.
 func offline(t *testing.T) endpoint {
 	t.Chdir(t.TempDir())
@@ -282,6 +284,7 @@ func TestLogSucceedsDespiteATornWrite(t *testing.T) {
 	n := offline(t)
 	writeLog(t, "n1", "c", noops(1, 1))
 	editFile(t, firstSegment, func(b []byte) []byte {
+		// A nonzero byte in the unused part of the segment looks like an interrupted write.
 		b[len(b)/2] = 1
 		return b
 	})

@@ -14,6 +14,7 @@ import (
 // This file decodes the entries for dbdb log, and prints its JSON: a line for each directory, and then a
 // line for each entry of each log. The text (see logtable.go) describes the same decoded entries.
 
+// stateJSON is the persistent state of one data directory, without its entries.
 type stateJSON struct {
 	Directory   string      `json:"directory"`
 	Node        string      `json:"node"`
@@ -45,7 +46,8 @@ type entryJSON struct {
 	err    error  // why the command is unreadable
 }
 
-// operationJSON follows record: bytes that are not UTF-8 are in base64, because JSON would alter them.
+// operationJSON is one operation of a command. A key or value that is not UTF-8 is in base64, because JSON would
+// alter it.
 type operationJSON struct {
 	Op        string      `json:"op"`
 	Key       string      `json:"key,omitempty"`

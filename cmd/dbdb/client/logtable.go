@@ -13,7 +13,8 @@ import (
 	"dbdb/raft"
 )
 
-// This file prints the text of dbdb log. As in Figure 7, logs are compared by the terms of their entries.
+// This file prints the text of dbdb log. As in Figure 7 of the Raft paper, logs are compared by the terms of their
+// entries.
 
 // These limits keep an entry on one line of a terminal. In a pipe, only values are shortened, so that
 // grep finds every key. The JSON has everything.
@@ -65,7 +66,8 @@ func (v *logViewer) beginTable(out io.Writer) func(raft.Index) {
 	}
 }
 
-// titleOf returns the node's name, or the directory if the name is lost or belongs to a copy too.
+// titleOf returns the heading of a log's column: the node's name, or the directory if the name is unknown or not
+// unique.
 func (v *logViewer) titleOf(log storedLog) string {
 	isNamesake := func(other storedLog) bool { return other.dir != log.dir && other.Identity.Node == log.Identity.Node }
 	if log.Identity.Node == "" || slices.ContainsFunc(v.logs, isNamesake) {
@@ -77,7 +79,7 @@ func (v *logViewer) titleOf(log storedLog) string {
 func (log *storedLog) printState(w io.Writer) {
 	absent := "none"
 	if log.Corrupt != nil {
-		absent = "unknown" // The corruption may hide it.
+		absent = "unknown" // The corruption may hide a value that was stored.
 	}
 	orAbsent := func(text string) string { return printable(cmp.Or(text, absent), 0) }
 	term, snapshot, entries := absent, absent, absent
@@ -105,7 +107,8 @@ func (v *logViewer) distinctEntries(index raft.Index) (entries []*raft.Entry) {
 	return entries
 }
 
-// holds compares the data too, because Log Matching (§5.3) says nothing about logs of different clusters.
+// holds reports whether the log contains e. It compares the data too, because Log Matching (§5.3) says nothing about
+// logs of different clusters.
 func (log *storedLog) holds(e *raft.Entry) bool {
 	own := log.entry(e.Index)
 	return own != nil && own.Term == e.Term && bytes.Equal(own.Data, e.Data)
@@ -126,7 +129,7 @@ func (v *logViewer) termCells(e *raft.Entry) []string {
 	return cells
 }
 
-// describe returns an entry's meaning, in the playground's words.
+// describe summarizes an entry in one line, with the same terms as the playground.
 func (j entryJSON) describe(onTerminal bool) string {
 	switch j.Kind {
 	case "no-op":

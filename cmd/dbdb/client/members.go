@@ -53,7 +53,8 @@ func (c *client) removeMember(ctx context.Context) error {
 	return c.printMembers(resp, unknownOutcome(resp))
 }
 
-// printMembers prints the members in a response, or returns an error if it has none.
+// printMembers prints the members in a response. If the response is not a list of members, it returns the given
+// error.
 func (c *client) printMembers(resp dbdb.Response, none error) error {
 	var reply api.MembersReply
 	if err := json.Unmarshal(resp.Body, &reply); err != nil || reply.Members == nil {

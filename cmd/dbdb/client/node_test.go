@@ -53,11 +53,11 @@ func realNode(t *testing.T) endpoint {
 	return firstNode(t, dbdbtest.New(t, 1))
 }
 
-// stoppedNode refuses connections in virtual time.
+// stoppedNode returns an endpoint that refuses connections, in virtual time.
 func stoppedNode(t *testing.T) endpoint { return firstNode(t, dbdbtest.NewVirtualUnstarted(t, 1)) }
 
-// closedPort refuses connections in real time, for tests that wait for nothing. It has no cluster, so commands
-// use their default dialer.
+// closedPort returns an endpoint on a real port that refuses connections. It has no cluster, so commands use their
+// default dialer. Use it only in tests that do not wait, because it runs in real time.
 func closedPort(t *testing.T) endpoint {
 	return endpoint{t: t, addr: dbdbtest.NewUnstarted(t, 1).Nodes[0].Addr}
 }
@@ -71,7 +71,8 @@ func (e endpoint) serve(h http.HandlerFunc) endpoint {
 // fake starts a server in virtual time, for responses that a real node cannot be made to give.
 func fake(t *testing.T, h http.HandlerFunc) endpoint { return stoppedNode(t).serve(h) }
 
-// oldCluster is a node that does not deduplicate, and whose writes go to a fake.
+// oldCluster fakes a node of a release that does not deduplicate writes. It answers every GET with an empty page,
+// and passes all other requests to the handler.
 func oldCluster(t *testing.T, writes http.HandlerFunc) endpoint {
 	return fake(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet {
@@ -106,13 +107,14 @@ func (e endpoint) exec(ctx context.Context, in io.Reader, out, errs io.Writer, a
 	return cli.Report(err, errs)
 }
 
-// start runs a command in the background.
+// start runs a command in the background. The channel receives its exit code.
 func (e endpoint) start(ctx context.Context, out, errs io.Writer, args ...string) <-chan int {
 	code := make(chan int, 1)
 	go func() { code <- e.exec(ctx, nil, out, errs, args...) }()
 	return code
 }
 
+// pipe runs a command with input as its standard input.
 func (e endpoint) pipe(input string, args ...string) (code int, stdout, stderr string) {
 	var out, errs strings.Builder
 	code = e.exec(e.t.Context(), strings.NewReader(input), &out, &errs, args...)
@@ -145,6 +147,8 @@ func (e endpoint) pipeExits(want int, input string, args ...string) (stderr stri
 // keys returns all keys, separated by spaces.
 func (e endpoint) keys() string { return strings.Join(strings.Fields(e.ok("list", "--keys")), " ") }
 
+// answering returns a handler with a fixed response. A body that begins with an error code gets the content type of
+// a node's errors.
 func answering(status int, body string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		if strings.HasPrefix(body, `{"code":`) {

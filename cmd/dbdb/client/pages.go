@@ -9,11 +9,12 @@ import (
 	dbdb "dbdb/httpapi/client"
 )
 
-// pageKeys is the usual limit of a page.
+// pageKeys is how many keys dbdb list requests per page.
 const pageKeys = 1000
 
-// eachPage visits the keys with a prefix. It needs o.Limit, and ignores all other options but Prefix and KeysOnly.
-// All pages must come from one cluster, so it cannot use the Go client's Page, which does not name the cluster.
+// eachPage calls use for each page of the keys with o.Prefix. It requires o.Limit, honors o.KeysOnly, and ignores
+// the other options. It cannot use the Go client's Page, which does not tell whether all pages come from one
+// cluster.
 func (c *client) eachPage(ctx context.Context, o dbdb.PageOptions, use func([]dbdb.Entry) error) error {
 	query := url.Values{"prefix": {o.Prefix}, "limit": {strconv.Itoa(o.Limit)}}
 	if o.KeysOnly {

@@ -23,7 +23,7 @@ type record struct {
 
 func newRecord(e dbdb.Event) record {
 	r := record{Key: e.Key, Deleted: e.Deleted, Index: e.Index, TTL: int(e.TTL / time.Second)}
-	if !utf8.ValidString(e.Value) { // JSON would alter it
+	if !utf8.ValidString(e.Value) { // A JSON string cannot hold invalid UTF-8.
 		r.Base64 = []byte(e.Value)
 	} else if !e.Deleted {
 		r.Value = &e.Value
@@ -31,7 +31,7 @@ func newRecord(e dbdb.Event) record {
 	return r
 }
 
-// printer prints a table or JSON lines. Errors are reported by flush.
+// printer prints a table or JSON lines, depending on which of its fields is set. Only flush reports write errors.
 type printer struct {
 	table *table
 	lines *bufio.Writer
@@ -53,6 +53,7 @@ func (p printer) event(e dbdb.Event) {
 	}
 }
 
+// batch prints one batch of a watch. A table shows a reset by repeating its heading, and omits the marker.
 func (p printer) batch(b dbdb.Batch) {
 	if b.Reset && p.table != nil {
 		p.table.begin()

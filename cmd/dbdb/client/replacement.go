@@ -13,8 +13,9 @@ import (
 
 // This file decides whether an export may replace an earlier backup.
 
-// checkReplacement protects the backup at path from the export of a lagging node, another prefix, or a cluster
-// that lost its data. A cluster restored from that backup has all its keys, so scheduled exports keep working.
+// checkReplacement returns an error if replacing the backup at path could lose data: the export may come from a
+// lagging node, another prefix, or a cluster that lost its data. Another cluster's export is accepted if it has all
+// the backup's keys, so that scheduled exports keep working after a restore.
 func checkReplacement(path string, export *os.File) error {
 	old, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -30,7 +31,7 @@ func checkReplacement(path string, export *os.File) error {
 		return fmt.Errorf("it is newer (index %d) than this export (index %d)", oldIndex, newIndex)
 	case oldCluster == newCluster && oldPrefix == newPrefix:
 		return nil
-	case oldCluster == "": // it may be a compressed or truncated backup
+	case oldCluster == "": // The old file has no marker, but it may be a compressed or truncated backup.
 		keys := 0
 		size, _ := old.Seek(0, io.SeekEnd)
 		err := eachKey(export, func(string) { keys++ })
@@ -55,9 +56,9 @@ var (
 	prefixPattern = regexp.MustCompile(`"prefix":\s*"((?:\\.|[^"\\])*)"`)
 )
 
-// backupOrigin finds the marker without reading the whole file. The cluster ID is "" if there is none.
+// backupOrigin returns the fields of the marker at the end of a backup. The cluster ID is "" if there is no marker.
 func backupOrigin(f *os.File) (clusterID string, index uint64, prefix string) {
-	tail := make([]byte, 8<<10) // fits a marker with the longest prefix
+	tail := make([]byte, 8<<10) // This is enough for a marker with the longest prefix.
 	size, _ := f.Seek(0, io.SeekEnd)
 	n, _ := f.ReadAt(tail, max(0, size-int64(len(tail))))
 	for _, match := range sincePattern.FindAllStringSubmatch(string(tail[:n]), -1) {

@@ -15,9 +15,12 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
+// This file tests the commands with a scoped token, which may read and write only certain prefixes.
+
 const appScope = "read:config/ write:a/"
 
-// scopedNode starts a node whose token file begins with a scoped token. It returns the flag that sends it.
+// scopedNode starts a node that accepts the token "app" with the given scope, and the full token "root". It also
+// returns the flag that makes a command send "app", and the path of the token file.
 func scopedNode(t *testing.T, scope string) (n endpoint, flag, path string) {
 	path = testkit.TempFile(t, "tokens", "app "+scope+"\nroot\n")
 	return firstNode(t, dbdbtest.NewVirtual(t, 1, dbdbtest.TokenFile(t, path))), "--token-file=" + path, path
@@ -66,7 +69,8 @@ func TestPrefixDeletionNeedsTheWholePrefix(t *testing.T) {
 	})
 }
 
-// As through a tunnel, the CLI reaches the node at one address, and another program at the advertised one.
+// The command reaches the node through a tunnel. On the command's side of the tunnel, the node's advertised address
+// belongs to another program, which must not receive the token.
 func TestDiscoverySendsNoTokenToAnotherProgram(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, token, _ := scopedNode(t, appScope)
@@ -95,7 +99,7 @@ func TestWatchExitsWhenItsTokenIsNarrowed(t *testing.T) {
 		state := stdout.String()
 
 		testkit.WriteFile(t, path, "app write:a/y\nroot\n")
-		time.Sleep(time.Second) // the node reloads the file
+		time.Sleep(time.Second) // Wait until the node has reloaded the file.
 		n.exits(1, "get", token, "a/x")
 		n.ok("set", token, "a/y", "2")
 		assert.Equal(t, 1, <-exited)

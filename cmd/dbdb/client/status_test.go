@@ -20,6 +20,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests what dbdb status prints, and whose report it chooses.
+
 func TestStatusOfARunningNodeBeginsWithTheSummary(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
@@ -127,6 +129,7 @@ func TestStatusPrefersANodeWithAQuorum(t *testing.T) {
 func TestStatusPrefersANodeThatCanConnectToItsLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var isBlocked atomic.Bool
+		// Once isBlocked is set, node2 cannot dial the leader, node1, whose host is 127.77.0.1.
 		firewall := dbdbtest.WithEnvironment(func(name string, env *dbdbtest.Environment) {
 			dial := env.Dial
 			env.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
@@ -138,7 +141,7 @@ func TestStatusPrefersANodeThatCanConnectToItsLeader(t *testing.T) {
 		})
 		c := dbdbtest.NewVirtual(t, 3, firewall)
 		isBlocked.Store(true)
-		c.Nodes[1].Stop() // This ends the connections that it has.
+		c.Nodes[1].Stop() // The restart closes node2's existing connections.
 		c.Nodes[1].Start()
 		time.Sleep(10 * time.Second)
 		blocked := endpoint{t: t, addr: c.Nodes[1].Addr, cluster: c}

@@ -58,7 +58,8 @@ func awaitBrokenPipe(ctx context.Context, out io.Writer) error {
 	return nil
 }
 
-// notAValue returns why what a stream has cannot be meant as a value, or "".
+// notAValue returns the reason why the user cannot have meant the stream as a value, or "" if there is no such
+// reason.
 func notAValue(stream io.Reader) string {
 	f, isFile := stream.(*os.File)
 	if !isFile {
@@ -69,21 +70,22 @@ func notAValue(stream io.Reader) string {
 	if err1 == nil && err2 == nil && os.SameFile(info, null) {
 		return "is /dev/null"
 	}
-	if at, err := f.Seek(0, io.SeekCurrent); err == nil && at > 0 { // in: while read k v; do dbdb set $k $v; done < file
+	// A file is partly read in a shell loop such as: while read k v; do dbdb set $k $v; done < file
+	if at, err := f.Seek(0, io.SeekCurrent); err == nil && at > 0 {
 		return "is a file that another program is reading"
 	}
 	return ""
 }
 
-// table shows records to people: a row for each, in columns that grow when a longer key comes.
+// table prints one row per key. Its columns widen when a longer key or index arrives.
 type table struct {
 	out   *bufio.Writer
-	width int // of the terminal; 0: values are shown whole
+	width int // the width of the terminal, or 0 to print whole rows
 	rows  [][3]string
-	wide  [2]int // the first columns
+	wide  [2]int // the widths of the KEY and INDEX columns
 }
 
-// maxRows is how many rows wait until their columns are as wide as the longest of them needs.
+// maxRows is how many rows a table buffers in order to align their columns.
 const maxRows = 1000
 
 func newTable(out io.Writer) *table {
@@ -104,11 +106,11 @@ func (t *table) add(cells ...string) {
 		t.wide[k] = max(t.wide[k], utf8.RuneCountInString(row[k]))
 	}
 	if t.width > 0 {
-		t.wide[0] = min(t.wide[0], t.width/2) // a long key must not hide the values of the others
+		t.wide[0] = min(t.wide[0], t.width/2) // One long key must not push all values off the screen.
 	}
 	t.rows = append(t.rows, row)
 	if len(t.rows) == maxRows {
-		_ = t.flush() // bufio.Writer returns the error again
+		_ = t.flush() // The bufio.Writer returns the error again at the next flush.
 	}
 }
 
@@ -135,8 +137,8 @@ func (t *table) flush() error {
 	return t.out.Flush()
 }
 
-// printable quotes a text that a terminal would not show as it is. Of a text that is longer than
-// a width, it returns a part.
+// printable quotes s if a terminal would not show it faithfully. If width is positive, printable first cuts a long s
+// to the most bytes that width characters can take.
 func printable(s string, width int) string {
 	if width > 0 && len(s) > utf8.UTFMax*width {
 		s = strings.ToValidUTF8(s[:utf8.UTFMax*width], "")
@@ -148,7 +150,7 @@ func printable(s string, width int) string {
 	return s
 }
 
-// shorten cuts a line that is longer than a width.
+// shorten cuts a line to width characters, of which the last is an ellipsis. A width of 0 means no limit.
 func shorten(line string, width int) string {
 	if runes := []rune(line); width > 0 && len(runes) > width {
 		return string(runes[:width-1]) + "…"

@@ -20,13 +20,13 @@ func transferCommand(c *client) Command {
 	}
 }
 
-// transfer makes the named member the leader, or the one with the longest log.
+// transfer transfers leadership to the named member, or by default to the member with the longest log.
 func (c *client) transfer(ctx context.Context) error {
 	fields := map[string]string{}
 	if len(c.words) > 0 {
 		fields["to"] = c.words[0]
 	}
-	body, _ := json.Marshal(fields) // texts never fail
+	body, _ := json.Marshal(fields) // Marshal cannot fail on strings.
 	resp, err := c.do(ctx, http.MethodPost, "/v1/leader/transfer", body)
 	if err != nil {
 		return err

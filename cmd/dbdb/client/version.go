@@ -13,7 +13,7 @@ func versionCommand() Command {
 	return Command{Name: "version", Help: "print the version", Local: printVersion}
 }
 
-// printVersion names this build, and the versions of the clusters that it can work in.
+// printVersion prints the release of this build, and the range of cluster versions that it supports.
 func printVersion(stdout io.Writer) error {
 	_, err := fmt.Fprintf(stdout, "dbdb %s %s\nIt works in clusters of version %d to %d.\n",
 		cluster.Release(), runtime.Version(), raft.OldestVersion, raft.MaxVersion())

@@ -52,8 +52,8 @@ func (w *watcher) run(ctx context.Context) error {
 	return group.Wait()
 }
 
-// printChanges prints the keys, and then each change. Once it has begun, it outlasts any outage, but not
-// the loss of its permission.
+// printChanges prints the keys, and then each change. After the first response, it keeps retrying through any
+// outage, and warns once per outage. It gives up if the token loses its permission.
 func (w *watcher) printChanges(ctx context.Context) error {
 	p := w.printer()
 	var begun, warned bool
@@ -65,14 +65,14 @@ func (w *watcher) printChanges(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case err != nil && !begun, isDenied(err): // waiting would not help
+		case err != nil && !begun, isDenied(err): // Waiting would not help.
 			return w.explain(err)
-		case errors.Is(err, dbdb.ErrRejected) && !warned: // the token file may get a new token
+		case errors.Is(err, dbdb.ErrRejected) && !warned: // The operator may still put a valid token into the file.
 			fmt.Fprintf(w.Err, "dbdb: %v; the watch resumes when a node accepts it\n", w.explain(err))
 		case err != nil && !warned:
 			fmt.Fprintf(w.Err, "dbdb: %v; the watch resumes when a node responds\n", w.explain(err))
-		case b.Reset || len(b.Events) > 0: // not a mere keep-alive
-			b.Reset = b.Reset && begun // at first, the reader has nothing to discard
+		case b.Reset || len(b.Events) > 0: // Other batches are keep-alives.
+			b.Reset = b.Reset && begun // Before the first batch, the reader has nothing to discard.
 			p.batch(b)
 			if err := p.flush(); err != nil {
 				return err

@@ -23,7 +23,7 @@ func ifFlag(index **uint64) cli.Flag {
 	}
 }
 
-// keyIndex reads the index of a key.
+// keyIndex parses the value of --if, which is a decimal number without leading zeros.
 func keyIndex(v string) (*uint64, error) {
 	index, err := strconv.ParseUint(v, 10, 64)
 	if err != nil || (v[0] == '0' && v != "0") {
