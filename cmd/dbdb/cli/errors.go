@@ -21,12 +21,12 @@ func (e *Error) Unwrap() error { return e.err }
 
 // Misuse returns a usage error, which has exit code 2. Report prints the hint after the message.
 func Misuse(hint, format string, args ...any) error {
-	return &Error{fmt.Errorf(format, args...), 2, hint}
+	return &Error{err: fmt.Errorf(format, args...), Code: 2, hint: hint}
 }
 
 // Exit returns an error with an exit code.
 func Exit(code int, format string, args ...any) error {
-	return &Error{fmt.Errorf(format, args...), code, ""}
+	return &Error{err: fmt.Errorf(format, args...), Code: code}
 }
 
 // Ended returns an error with an exit code and no message, or nil if the code is 0. Use it when the failure is
@@ -35,7 +35,7 @@ func Ended(code int) error {
 	if code == 0 {
 		return nil
 	}
-	return &Error{nil, code, ""}
+	return &Error{Code: code}
 }
 
 // Report prints why a command line failed, and returns the exit code: 1 if the error has no code of its

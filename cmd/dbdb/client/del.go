@@ -48,7 +48,7 @@ func (d *deleter) run(ctx context.Context) error {
 	case d.ifIndex != nil:
 		return cli.Misuse("usage: dbdb del --prefix <key>", "--if and --prefix cannot be used together")
 	}
-	return d.deleteExcept(ctx, d.prefix(), nil)
+	return d.deleteMatching(ctx, d.prefix(), func(dbdb.Entry) bool { return true })
 }
 
 // deleteKeys limits the keys that one transaction deletes, because a transaction may have at most 1 MiB.
@@ -60,15 +60,14 @@ type deletion struct {
 	Key string `json:"key"`
 }
 
-// deleteExcept deletes the keys with a prefix that are not in kept. Unless kept is nil, it also spares keys with a
-// TTL, which no backup has.
-func (c *client) deleteExcept(ctx context.Context, prefix string, kept map[string]bool) error {
+// deleteMatching deletes the keys with a prefix for which matches returns true, in one transaction per page.
+func (c *client) deleteMatching(ctx context.Context, prefix string, matches func(dbdb.Entry) bool) error {
 	count := c.counter("deleted")
 	mayDelete := sync.OnceValue(func() error { return c.checkWritable(ctx, prefix) })
 	err := c.eachPage(ctx, dbdb.PageOptions{Prefix: prefix, Limit: deleteKeys, KeysOnly: true}, func(page []dbdb.Entry) error {
 		var ops []deletion
 		for _, e := range page {
-			if kept == nil || (!kept[e.Key] && e.TTL == 0) {
+			if matches(e) {
 				ops = append(ops, deletion{Op: "del", Key: e.Key})
 			}
 		}

@@ -55,10 +55,10 @@ func (c *client) removeMember(ctx context.Context) error {
 
 // printMembers prints the members in a response. If the response is not a list of members, it returns the given
 // error.
-func (c *client) printMembers(resp dbdb.Response, none error) error {
+func (c *client) printMembers(resp dbdb.Response, errMalformed error) error {
 	var reply api.MembersReply
 	if err := json.Unmarshal(resp.Body, &reply); err != nil || reply.Members == nil {
-		return none
+		return errMalformed
 	}
 	return c.print(resp.Body, func(w io.Writer) {
 		fmt.Fprintln(w, "NAME\tROLE\tRAFT\tHTTP\tID")

@@ -79,10 +79,10 @@ func notAValue(stream io.Reader) string {
 
 // table prints one row per key. Its columns widen when a longer key or index arrives.
 type table struct {
-	out   *bufio.Writer
-	width int // the width of the terminal, or 0 to print whole rows
-	rows  [][3]string
-	wide  [2]int // the widths of the KEY and INDEX columns
+	out          *bufio.Writer
+	width        int // the width of the terminal, or 0 to print whole rows
+	rows         [][3]string
+	columnWidths [2]int // the widths of the KEY and INDEX columns
 }
 
 // maxRows is how many rows a table buffers in order to align their columns.
@@ -102,11 +102,11 @@ func (t *table) begin() { t.add("KEY", "INDEX", "VALUE") }
 
 func (t *table) add(cells ...string) {
 	row := [3]string(cells)
-	for k := range t.wide {
-		t.wide[k] = max(t.wide[k], utf8.RuneCountInString(row[k]))
+	for k := range t.columnWidths {
+		t.columnWidths[k] = max(t.columnWidths[k], utf8.RuneCountInString(row[k]))
 	}
 	if t.width > 0 {
-		t.wide[0] = min(t.wide[0], t.width/2) // One long key must not push all values off the screen.
+		t.columnWidths[0] = min(t.columnWidths[0], t.width/2) // One long key must not push all values off the screen.
 	}
 	t.rows = append(t.rows, row)
 	if len(t.rows) == maxRows {
@@ -130,7 +130,7 @@ func (t *table) addEvent(e dbdb.Event) {
 
 func (t *table) flush() error {
 	for _, row := range t.rows {
-		line := fmt.Sprintf("%-*s  %-*s  %s", t.wide[0], row[0], t.wide[1], row[1], row[2])
+		line := fmt.Sprintf("%-*s  %-*s  %s", t.columnWidths[0], row[0], t.columnWidths[1], row[1], row[2])
 		fmt.Fprintln(t.out, shorten(line, t.width))
 	}
 	t.rows = t.rows[:0]
