@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -27,11 +28,15 @@ var wrongHost = simnet.Host(99).String()
 func TestWrongAdvertisedHostStopsNoCluster(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2, node3 := m.newTrio()
+
 		for _, n := range []*testNode{node3, node2} {
 			n.halt()
-			n.start("--advertise-host", wrongHost, "--log-level=debug").ready()
-			testkit.Eventually(t, "the update is retried", func() bool { return strings.Count(n.log.String(), "is its --advertise-host correct?") > 1 })
+			n.start("--advertise-host", wrongHost, "--log-level=debug").awaitReady()
+			testkit.Eventually(t, "the update is retried", func() bool {
+				return strings.Count(n.log.String(), "is its --advertise-host correct?") > 1
+			})
 		}
+
 		checkServing(t, node1, node2, node3)
 	})
 }
@@ -39,22 +44,26 @@ func TestWrongAdvertisedHostStopsNoCluster(t *testing.T) {
 // If the join succeeded, the node would be a member that never receives the log.
 func TestNodeThatTheLeaderCannotReachDoesNotJoin(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1 := m.newNode("node1").start("--bootstrap").ready()
+		node1 := m.newNode("node1").start("--bootstrap").awaitReady()
 		node2 := m.newNode("node2")
+
 		node2.start("--join", node1.addr(), "--advertise-host", wrongHost)
-		node2.logs(fmt.Sprintf("node2 is unreachable at %s:%d: is its --advertise-host correct? (connection refused)", wrongHost, node2.raftPort))
+		node2.awaitLog(fmt.Sprintf("node2 is unreachable at %s:%d: "+
+			"is its --advertise-host correct? (connection refused)", wrongHost, node2.raftPort))
 		require.Len(t, node1.status().Members, 1)
+
 		node2.halt()
-		node2.start("--join", node1.addr()).ready()
+		node2.start("--join", node1.addr()).awaitReady()
 	})
 }
 
 func TestOnlyVoterMovesToOtherPorts(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1 := m.newNode("node1").start("--bootstrap").ready()
+		node1 := m.newNode("node1").start("--bootstrap").awaitReady()
 		node1.halt()
+
 		moved := node1.clone().start()
-		node2 := m.newNode("node2").start("--join", moved.addr()).ready()
+		node2 := m.newNode("node2").start("--join", moved.addr()).awaitReady()
 		checkServing(t, moved, node2)
 	})
 }
@@ -62,10 +71,11 @@ func TestOnlyVoterMovesToOtherPorts(t *testing.T) {
 func TestOnlyVoterTakesItsNewHostFromPeers(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		n := m.newNode("node1").start("--bootstrap", "--bind", otherHost.String())
-		n.logs("node1 leads")
+		n.awaitLog("node1 leads")
 		n.halt()
+
 		listed := resolve(n.addr())
-		n.start("--bind", "0.0.0.0", "--peers", listed).logs(addressUpdated)
+		n.start("--bind", "0.0.0.0", "--peers", listed).awaitLog(addressUpdated)
 		testkit.Eventually(t, "the new address is known", func() bool { return n.status().Members[0].HTTPAddr == listed })
 	})
 }
@@ -75,8 +85,9 @@ func TestRecoveredNodeMovesToAnotherHost(t *testing.T) {
 		node1, _ := m.stoppedPair()
 		code, _, stderr := m.runOnce(nil, "recover", "--node-id", "node1", "--data-dir", node1.dir, "--yes")
 		require.Zero(t, code, stderr)
+
 		node1.start("--bind", otherHost.String())
-		node2 := m.newNode("node2").start("--join", hostPort(otherHost.String(), node1.httpPort)).ready()
+		node2 := m.newNode("node2").start("--join", hostPort(otherHost.String(), node1.httpPort)).awaitReady()
 		checkServing(t, node2)
 	})
 }
@@ -88,16 +99,21 @@ func TestLeaderFindsMajorityThatMoved(t *testing.T) {
 		node2.halt()
 		node3.halt()
 		status, body := node1.call("PUT", "/v1/kv/x", "1")
-		require.Equal(t, 504, status, "node1 must have the longest log, so that only it can win an election: %s", body)
+		require.Equal(t, http.StatusGatewayTimeout, status,
+			"node1 must have the longest log, so that only it can win an election: %s", body)
+
 		for _, n := range []*testNode{node2, node3} {
 			n.raftPort, n.httpPort = m.freePort(), m.freePort()
 			n.start()
 		}
-		node1.ready()
+
+		node1.awaitReady()
 		checkServing(t, node1, node2, node3)
 		testkit.Eventually(t, "the new addresses are known", func() bool {
 			members := node1.status().Members
-			return members[1].HTTPAddr == node2.addr() && members[2].HTTPAddr == node3.addr() && members[2].RaftAddr == hostPort("localhost", node3.raftPort)
+			return members[1].HTTPAddr == node2.addr() &&
+				members[2].HTTPAddr == node3.addr() &&
+				members[2].RaftAddr == hostPort("localhost", node3.raftPort)
 		})
 	})
 }
@@ -105,10 +121,11 @@ func TestLeaderFindsMajorityThatMoved(t *testing.T) {
 func TestAddressUpdateWaitsForLeader(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2 := m.stoppedPair()
+
 		moved := node2.clone().start("--join", node1.addr(), "--join-timeout=1ms")
-		moved.logs(addressOutdated)
+		moved.awaitLog(addressOutdated)
 		node1.start()
-		moved.logs(addressUpdated)
+		moved.awaitLog(addressUpdated)
 	})
 }
 
@@ -117,13 +134,15 @@ func TestAddressUpdateWaitsUntilAddressIsFree(t *testing.T) {
 		_, node2, node3 := m.newTrio()
 		node2.halt()
 		node3.halt()
+
 		node2.httpPort, node3.httpPort = m.freePort(), node2.httpPort
 		// The leader rejects the wrong host, so node2's old address, which node3 now uses, stays in the
 		// configuration.
-		node2.start("--advertise-host", wrongHost).ready()
-		node3.start("--log-level=debug").logs("has the address of node2")
+		node2.start("--advertise-host", wrongHost).awaitReady()
+		node3.start("--log-level=debug").awaitLog("has the address of node2")
+
 		node2.halt()
-		node3.logs(addressUpdated)
+		node3.awaitLog(addressUpdated)
 	})
 }
 
@@ -133,26 +152,37 @@ func TestAddressUpdateWaitsForOldProcessUntilJoinTimeout(t *testing.T) {
 		node3.halt()
 		clone := node3.clone()
 		// The clone lacks this token, so its check at startup cannot see that node3 is running.
-		node3.start("--token-file", writeKey(t)).ready()
-		rejection := fmt.Sprintf("node3 is still running at localhost:%d: is its data directory used twice?", node3.raftPort)
-		clone.start("--join-timeout=300ms").fails(3, "%s Stop that process before starting the node at localhost:%d", rejection, clone.raftPort)
-		clone.start("--log-level=debug").logs(rejection)
+		node3.start("--token-file", writeKey(t)).awaitReady()
+
+		rejection := fmt.Sprintf("node3 is still running at localhost:%d: is its data directory used twice?",
+			node3.raftPort)
+		clone.start("--join-timeout=300ms")
+		clone.awaitFailure(exitData, "%s Stop that process before starting the node at localhost:%d", rejection,
+			clone.raftPort)
+
+		clone.start("--log-level=debug").awaitLog(rejection)
 		node3.halt()
-		clone.logs(addressUpdated)
+		clone.awaitLog(addressUpdated)
 	})
 }
 
 // An update from the node's previous run may enter its log after startup.
 func TestStaleAddressUpdateIsCorrected(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		n := m.newNode("node1").start("--bootstrap").ready()
+		n := m.newNode("node1").start("--bootstrap").awaitReady()
 		n.halt()
 		id := n.identity()
-		n.start().ready()
-		stale := cluster.JoinRequest{ID: id.Node, Instance: id.Instance, RaftAddr: hostPort("localhost", n.raftPort), HTTPAddr: m.freeAddr(), Moved: true}
-		_, err := rpc.Options{Dial: m.dial}.Ask(t.Context(), rpc.Identity{Cluster: id.Cluster, Self: id.NodeID()}, stale.RaftAddr, stale.Message())
+		n.start().awaitReady()
+
+		stale := cluster.JoinRequest{
+			ID: id.Node, Instance: id.Instance, Moved: true,
+			RaftAddr: hostPort("localhost", n.raftPort), HTTPAddr: m.freeAddr(),
+		}
+		sender := rpc.Identity{Cluster: id.Cluster, Self: id.NodeID()}
+		_, err := rpc.Options{Dial: m.dial}.Ask(t.Context(), sender, stale.RaftAddr, stale.Message())
 		require.NoError(t, err)
-		n.logs(addressUpdated)
+
+		n.awaitLog(addressUpdated)
 		require.Equal(t, 1, strings.Count(n.log.String(), addressUpdated))
 	})
 }
@@ -164,7 +194,8 @@ func TestClonedMachineIsToldThatItSharesAHostname(t *testing.T) {
 		original := m.newNode("ubuntu").start("--bootstrap", "--bind", otherHost.String(), "--advertise-host", hostname)
 		clone := m.newNode("ubuntu")
 		clone.raftPort = original.raftPort
-		clone.start("--join", hostPort(otherHost.String(), original.httpPort), "--bind", "0.0.0.0", "--advertise-host", hostname)
-		clone.logs("both advertise " + hostPort(hostname, clone.raftPort) + ": give each machine its own hostname")
+		clone.start("--join", hostPort(otherHost.String(), original.httpPort), "--bind", "0.0.0.0",
+			"--advertise-host", hostname)
+		clone.awaitLog("both advertise " + hostPort(hostname, clone.raftPort) + ": give each machine its own hostname")
 	})
 }

@@ -30,9 +30,9 @@ func TestUnspecifiedAdvertiseHostIsIgnored(t *testing.T) {
 	for _, host := range []string{"0.0.0.0", "::", "0:0:0:0:0:0:0:0", "::ffff:0.0.0.0"} {
 		t.Run(host, func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, m *machine) {
-				n := m.newNode("node1").start("--bootstrap", "--advertise-host", host).ready()
+				n := m.newNode("node1").start("--bootstrap", "--advertise-host", host).awaitReady()
 				n.awaitHost(n, "localhost")
-				n.logs(`level=WARN msg="--advertise-host ` + host + " is ignored")
+				n.awaitLog(`level=WARN msg="--advertise-host ` + host + " is ignored")
 			})
 		})
 	}
@@ -44,14 +44,20 @@ func TestOnlyMemberReplacesARecordedUnspecifiedHost(t *testing.T) {
 	for _, bind := range []string{"localhost", "0.0.0.0"} {
 		t.Run(bind, func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, m *machine) {
-				n := m.newNode("node1").start("--bootstrap").ready()
+				n := m.newNode("node1").start("--bootstrap").awaitReady()
 				n.halt()
 				id := n.identity()
-				n.start("--bind", bind, "--advertise-host", "0.0.0.0").ready()
-				old := cluster.JoinRequest{ID: id.Node, Instance: id.Instance, RaftAddr: hostPort("0.0.0.0", n.raftPort), HTTPAddr: hostPort("0.0.0.0", n.httpPort)}
-				_, err := rpc.Options{Dial: m.dial}.Ask(t.Context(), rpc.Identity{Cluster: id.Cluster, Self: id.NodeID()}, old.RaftAddr, old.Message())
+				n.start("--bind", bind, "--advertise-host", "0.0.0.0").awaitReady()
+
+				old := cluster.JoinRequest{
+					ID: id.Node, Instance: id.Instance,
+					RaftAddr: hostPort("0.0.0.0", n.raftPort), HTTPAddr: hostPort("0.0.0.0", n.httpPort),
+				}
+				sender := rpc.Identity{Cluster: id.Cluster, Self: id.NodeID()}
+				_, err := rpc.Options{Dial: m.dial}.Ask(t.Context(), sender, old.RaftAddr, old.Message())
 				require.NoError(t, err)
-				n.logs(addressUpdated)
+
+				n.awaitLog(addressUpdated)
 				n.awaitHost(n, "localhost")
 			})
 		})
@@ -67,15 +73,15 @@ func TestOutdatedJoinHidesNoNewAddress(t *testing.T) {
 		"a frozen process": func(l *lan, _, _ *testNode) string { return l.frozenAddr() },
 		"the node itself":  func(_ *lan, _, node2 *testNode) string { return node2.addr() },
 		"another cluster": func(l *lan, _, _ *testNode) string {
-			return l.newNode("other").start("--bootstrap").ready().addr()
+			return l.newNode("other").start("--bootstrap").awaitReady().addr()
 		},
 		"a node that wants another token": func(l *lan, _, _ *testNode) string {
-			return l.newNode("other").start("--bootstrap", "--token-file", writeKey(l.t)).ready().addr()
+			return l.newNode("other").start("--bootstrap", "--token-file", writeKey(l.t)).awaitReady().addr()
 		},
 		"a removed node": func(l *lan, node1, _ *testNode) string {
-			node3 := l.start(l.newNode("node3"), "10.0.0.3", "--join", hostPort("10.0.0.1", node1.httpPort)).ready()
+			node3 := l.start(l.newNode("node3"), "10.0.0.3", "--join", hostPort("10.0.0.1", node1.httpPort)).awaitReady()
 			node1.remove("node3")
-			node3.logs("node3 was removed")
+			node3.awaitLog("node3 was removed")
 			return node3.addr()
 		},
 	} {
@@ -84,6 +90,7 @@ func TestOutdatedJoinHidesNoNewAddress(t *testing.T) {
 				l, node1, node2 := newLANPair(t, m)
 				join := outdated(l, node1, node2)
 				node2.halt()
+
 				l.start(node2, "10.0.0.22", "--join", join)
 				node1.awaitHost(node2, "10.0.0.22")
 				assert.NotContains(t, node2.log.String(), "raft=localhost:")
@@ -98,6 +105,7 @@ func TestCurrentJoinChoosesTheRouteToTheCluster(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		l, node1, node2 := newLANPair(t, m)
 		node2.halt()
+
 		l.start(node2, "10.0.0.2", "--join", node1.addr())
 		node1.awaitHost(node2, "localhost")
 	})
@@ -110,8 +118,9 @@ func TestNodeThatStartsFirstReportsItsNewAddress(t *testing.T) {
 		l, node1, node2 := newLANPair(t, m)
 		node2.halt()
 		node1.halt()
-		l.start(node2, "10.0.0.22").logs("waiting for a quorum")
-		l.start(node1, "10.0.0.1", "--advertise-host", "10.0.0.1").ready()
+
+		l.start(node2, "10.0.0.22").awaitLog("waiting for a quorum")
+		l.start(node1, "10.0.0.1", "--advertise-host", "10.0.0.1").awaitReady()
 		node1.awaitHost(node2, "10.0.0.22")
 	})
 }

@@ -85,8 +85,10 @@ func (w wire) on(m *machine) wire {
 func (w wire) start(name string, args ...string) *testNode {
 	n := w.newNode(name).start(append(args, w.nodeFlags...)...)
 	w.t.Cleanup(n.halt)
-	n.logs(" starts")
-	testkit.Eventually(w.t, name+" is ready", func() bool { return w.call(n, "GET /readyz", "").StatusCode == 200 })
+	n.awaitLog(" starts")
+	testkit.Eventually(w.t, name+" is ready", func() bool {
+		return w.call(n, "GET /readyz", "").StatusCode == http.StatusOK
+	})
 	return n
 }
 
@@ -129,6 +131,12 @@ type wireResponse struct {
 	text string
 }
 
+// These constants say whether a client closes its sending side after a request.
+const (
+	thenHalfClose = true
+	keepOpen      = false
+)
+
 // exchange sends a whole request before it reads the response, as Python's http.client does.
 func exchange(conn halfCloser, request string, halfClose bool) (wireResponse, error) {
 	if _, err := io.WriteString(conn, request); err != nil {
@@ -157,7 +165,7 @@ func (w wire) send(n *testNode, request string, halfClose bool) wireResponse {
 }
 
 func (w wire) call(n *testNode, line, body string) wireResponse {
-	return w.send(n, w.request(line, body), false)
+	return w.send(n, w.request(line, body), keepOpen)
 }
 
 func TestHTTPAuthSchemeIsCaseInsensitive(t *testing.T) {
@@ -167,11 +175,13 @@ func TestHTTPAuthSchemeIsCaseInsensitive(t *testing.T) {
 		}
 		n := w.start("node1", "--bootstrap")
 		w.headers = ""
+
 		for credentials, want := range map[string]int{
 			"bearer secret": 200, "BEARER   secret": 200, "basic OnNlY3JldA==": 200,
 			"bearer SECRET": 401, "bearer": 401, "bearersecret": 401, "Digest secret": 401, "Basic secret": 401,
 		} {
-			assert.Equal(t, want, w.with("Authorization: "+credentials).call(n, "GET /get?key=x", "").StatusCode, credentials)
+			resp := w.with("Authorization: "+credentials).call(n, "GET /get?key=x", "")
+			assert.Equal(t, want, resp.StatusCode, credentials)
 		}
 	})
 }
@@ -184,7 +194,7 @@ func TestHTTPHalfCloseGetsTheResponse(t *testing.T) {
 				"POST /apply": `{"op":"del","key":"x"}`, "PUT /v1/kv/x": "1", "DELETE /v1/kv/x": "",
 				"GET /get?key=x": "", "GET /v1/kv": "", "GET /v1/status": "", "GET /healthz": "",
 			} {
-				resp := w.send(n, w.request(line, body), true)
+				resp := w.send(n, w.request(line, body), thenHalfClose)
 				require.Less(t, resp.StatusCode, 300, "%s: %s", line, resp.text)
 			}
 		}
@@ -195,7 +205,10 @@ func TestHTTPHalfClosedWatchGetsTheStateAndEnds(t *testing.T) {
 	onEveryRealWire(t, func(t *testing.T, w wire) {
 		n := w.start("node1", "--bootstrap")
 		w.call(n, "PUT /v1/kv/x", "1")
-		assert.Regexp(t, `(?s)"key":"x".*"since"`, w.send(n, w.request("GET /v1/kv?watch=true", ""), true).text)
+
+		resp := w.send(n, w.request("GET /v1/kv?watch=true", ""), thenHalfClose)
+
+		assert.Regexp(t, `(?s)"key":"x".*"since"`, resp.text)
 	})
 }
 
@@ -203,9 +216,10 @@ func TestHTTPHalfCloseStillWaitsForALeader(t *testing.T) {
 	onEveryWire(t, func(t *testing.T, w wire) {
 		n := w.newNode("node2").start(append(w.nodeFlags, "--join", w.freeAddr())...)
 		defer n.halt()
-		n.logs(" starts")
+		n.awaitLog(" starts")
+
 		begin := time.Now()
-		w.send(n, w.request("GET /get?key=x", ""), true)
+		w.send(n, w.request("GET /get?key=x", ""), thenHalfClose)
 		assert.WithinRange(t, time.Now(), begin.Add(cluster.LeaderWait), begin.Add(cluster.LeaderWait+100*time.Millisecond))
 	})
 }
@@ -222,11 +236,13 @@ func TestHTTPEarlyResponseIsNotLostToAReset(t *testing.T) {
 			"Accept: */*": 413, "Connection: close": 413, "Transfer-Encoding: chunked": 413, "Expect: 100-continue": 413,
 			"Origin: http://other": 403,
 		} {
-			assert.Equal(t, want, w.with(header).call(n, "POST /apply", body).StatusCode, header)
+			resp := w.with(header).call(n, "POST /apply", body)
+			assert.Equal(t, want, resp.StatusCode, header)
 		}
 		// These responses normally have no Content-Length.
 		for line, want := range map[string]int{"DELETE /v1/kv/x": 204, "GET /v1/kv": 413, "GET /v1/kv?watch=true": 413} {
-			assert.Equal(t, want, w.call(n, line, body).StatusCode, line)
+			resp := w.call(n, line, body)
+			assert.Equal(t, want, resp.StatusCode, line)
 		}
 		assert.Contains(t, w.call(n, "GET /v1/kv", body[:6<<20]).text, `"since"`)
 	})
@@ -239,7 +255,7 @@ func TestHTTPShortUnreadBodyKeepsTheConnection(t *testing.T) {
 		defer conn.Close()
 		for _, w := range []wire{w, w.with("Transfer-Encoding: chunked"), w} {
 			for line, want := range map[string]int{"POST /unknown": 404, "POST /apply": 200} {
-				resp, err := exchange(conn, w.request(line, `{"op":"del","key":"x"}`), false)
+				resp, err := exchange(conn, w.request(line, `{"op":"del","key":"x"}`), keepOpen)
 				require.NoError(t, err)
 				assert.Equal(t, want, resp.StatusCode)
 			}
@@ -250,11 +266,15 @@ func TestHTTPShortUnreadBodyKeepsTheConnection(t *testing.T) {
 func TestHTTPOptionsReportsReadiness(t *testing.T) {
 	const haproxyCheck = "OPTIONS / HTTP/1.0\r\n\r\n"
 	onEveryWire(t, func(t *testing.T, w wire) {
-		assert.Equal(t, 200, w.send(w.start("node1", "--bootstrap"), haproxyCheck, false).StatusCode)
+		leader := w.start("node1", "--bootstrap")
+		resp := w.send(leader, haproxyCheck, keepOpen)
+		assert.Equal(t, http.StatusOK, resp.StatusCode)
+
 		joining := w.newNode("node2").start(append(w.nodeFlags, "--join", w.freeAddr())...)
 		defer joining.halt()
-		joining.logs(" starts")
-		assert.Equal(t, 503, w.send(joining, haproxyCheck, false).StatusCode)
+		joining.awaitLog(" starts")
+		resp = w.send(joining, haproxyCheck, keepOpen)
+		assert.Equal(t, http.StatusServiceUnavailable, resp.StatusCode)
 	})
 }
 
@@ -263,9 +283,16 @@ func TestHTTPConditionalGet(t *testing.T) {
 		n := w.start("node1", "--bootstrap")
 		old := w.call(n, "PUT /v1/kv/x", "1").Header.Get("ETag")
 		tag := w.call(n, "PUT /v1/kv/x", "2").Header.Get("ETag")
+
 		for tags, want := range map[string]int{
-			tag: 304, "W/" + tag: 304, "*": 304, old + ", " + tag: 304, old + "\r\nIf-None-Match: " + tag: 304,
-			old: 200, `"1` + tag[1:]: 200, strings.Trim(tag, `"`): 200,
+			tag:                               http.StatusNotModified,
+			"W/" + tag:                        http.StatusNotModified,
+			"*":                               http.StatusNotModified,
+			old + ", " + tag:                  http.StatusNotModified,
+			old + "\r\nIf-None-Match: " + tag: http.StatusNotModified,
+			old:                               http.StatusOK,
+			`"1` + tag[1:]:                    http.StatusOK, // The current tag is only a suffix of this tag.
+			strings.Trim(tag, `"`):            http.StatusOK, // A tag needs its quotes.
 		} {
 			for _, line := range []string{"GET /get?key=x", "GET /v1/kv/x", "GET /v1/kv/x?consistency=stale"} {
 				resp := w.with("If-None-Match: "+tags).call(n, line, "")
@@ -273,8 +300,8 @@ func TestHTTPConditionalGet(t *testing.T) {
 				assert.Equal(t, tag, resp.Header.Get("ETag"))
 			}
 		}
-		assert.Equal(t, 404, w.with("If-None-Match: *").call(n, "GET /v1/kv/missing", "").StatusCode)
-		assert.Equal(t, 200, w.with("If-None-Match: *").call(n, "GET /get?key=missing", "").StatusCode)
+		assert.Equal(t, http.StatusNotFound, w.with("If-None-Match: *").call(n, "GET /v1/kv/missing", "").StatusCode)
+		assert.Equal(t, http.StatusOK, w.with("If-None-Match: *").call(n, "GET /get?key=missing", "").StatusCode)
 	})
 }
 
@@ -282,7 +309,11 @@ func TestHTTPRedirectKeepsKeyAndQuery(t *testing.T) {
 	onEveryWire(t, func(t *testing.T, w wire) {
 		node1 := w.start("node1", "--bootstrap")
 		node2 := w.start("node2", "--join", node1.addr())
-		scheme := map[bool]string{false: "http://", true: "https://"}[w.https]
+		scheme := "http://"
+		if w.https {
+			scheme = "https://"
+		}
+
 		for line, want := range map[string]string{
 			"POST /apply?redirect=1":                   "/apply",
 			"PUT /v1/kv/a/b%3F%20?redirect=1&ttl=30":   "/v1/kv/a/b%3F%20?ttl=30",
@@ -295,7 +326,7 @@ func TestHTTPRedirectKeepsKeyAndQuery(t *testing.T) {
 			"GET /v1/kv?redirect=1&prefix=a":           "/v1/kv?prefix=a",
 		} {
 			resp := w.call(node2, line, "")
-			assert.Equal(t, 307, resp.StatusCode, "%s: %s", line, resp.text)
+			assert.Equal(t, http.StatusTemporaryRedirect, resp.StatusCode, "%s: %s", line, resp.text)
 			assert.Equal(t, scheme+node1.addr()+want, resp.Header.Get("Location"))
 		}
 	})
@@ -306,7 +337,7 @@ func TestHTTPNoContentHasNoLength(t *testing.T) {
 		n := w.start("node1", "--bootstrap")
 		for _, line := range []string{"PUT /v1/kv/x?ttl=600", "POST /v1/kv/x?renew=true", "DELETE /v1/kv/x"} {
 			resp := w.call(n, line, "")
-			assert.Equal(t, 204, resp.StatusCode, line)
+			assert.Equal(t, http.StatusNoContent, resp.StatusCode, line)
 			assert.NotContains(t, resp.Header, "Content-Length", line)
 		}
 	})
@@ -318,19 +349,24 @@ func TestHTTPMetricsCountEveryRead(t *testing.T) {
 		w.call(n, "PUT /v1/kv/x", "1")
 		w.call(n, "POST /v1/kv/x?renew=true", "") // A renewal counts as a write.
 		reads := func() int {
-			match := regexp.MustCompile(`dbdb_read_seconds_count (\d+)`).FindStringSubmatch(w.call(n, "GET /metrics", "").text)
+			metrics := w.call(n, "GET /metrics", "").text
+			match := regexp.MustCompile(`dbdb_read_seconds_count (\d+)`).FindStringSubmatch(metrics)
 			require.NotNil(t, match)
 			count, _ := strconv.Atoi(match[1])
 			return count
 		}
-		for k, target := range []string{"/get?key=x", "/v1/kv/x", "/v1/kv", "/v1/kv?limit=1", "/v1/kv/x?consistency=stale"} {
+
+		for k, target := range []string{
+			"/get?key=x", "/v1/kv/x", "/v1/kv", "/v1/kv?limit=1", "/v1/kv/x?consistency=stale",
+		} {
 			w.call(n, "GET "+target, "")
 			assert.Equal(t, k+1, reads(), target)
 		}
+
 		before := reads()
 		code, _, stderr := w.runOnce(nil, append([]string{"get", "x", "--http", n.addr()}, w.clientFlags...)...)
 		require.Zero(t, code, stderr)
-		assert.Greater(t, reads(), before, "dbdb get")
+		assert.Greater(t, reads(), before, "dbdb get must count as a read")
 	})
 }
 
@@ -351,7 +387,7 @@ func TestHTTPShutdownAnswersEveryConnection(t *testing.T) {
 						if err != nil {
 							return nil // Nothing was sent, so a proxy could retry at another node.
 						}
-						_, err = exchange(conn, w.request("GET /healthz", ""), false)
+						_, err = exchange(conn, w.request("GET /healthz", ""), keepOpen)
 						conn.Close()
 						if err != nil {
 							return err

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/pem"
+	"net/http"
 	"os"
 	"path/filepath"
 	"testing"
@@ -35,32 +36,38 @@ func TestNodesAskForTokensOverHTTPS(t *testing.T) {
 		flags := []string{"--tls-cert", cert, "--tls-key", key, "--tls-ca", cert, "--token-file", tokens}
 		node1 := m.newNode("node1").start(append(flags, "--bootstrap")...)
 		node2 := m.newNode("node2").start(append(flags, "--join", node1.addr())...)
-		node2.logs("joined")
-		m.newNode("node3").start("--join", node1.addr()).logs(node1.addr() + " uses HTTPS, which needs --tls-ca")
+		node2.awaitLog("joined")
+		m.newNode("node3").start("--join", node1.addr()).awaitLog(node1.addr() + " uses HTTPS, which needs --tls-ca")
 
 		command := func(args ...string) (code int, stdout, stderr string) {
 			return m.runOnce([]string{"DBDB_HTTP=" + node2.addr()}, args...)
 		}
+
 		code, _, stderr := command("set", "x", "23", "--tls-ca", cert, "--token-file", second)
 		require.Zero(t, code, stderr)
 		code, stdout, _ := command("get", "x", "--tls-ca", cert, "--token-file", tokens)
 		assert.Equal(t, 0, code)
 		assert.Equal(t, "23", stdout)
+
 		code, _, stderr = command("get", "x", "--tls-ca", cert)
-		assert.Equal(t, 1, code)
+		assert.Equal(t, exitFailure, code)
 		assert.Contains(t, stderr, "--token-file")
+
 		code, _, stderr = command("get", "x", "--token-file", tokens)
-		assert.Equal(t, 1, code)
+		assert.Equal(t, exitFailure, code)
 		assert.Contains(t, stderr, "--tls-ca")
+
 		status, answer := node2.call("GET", "/get?key=x", "")
-		assert.Equal(t, 400, status)
+		assert.Equal(t, http.StatusBadRequest, status)
 		assert.Equal(t, "this node speaks HTTPS\n", answer)
+
 		code, _, _ = command("health", "--tls-ca", cert)
-		assert.Equal(t, 0, code, "without a token")
+		assert.Equal(t, 0, code, "dbdb health must not need a token")
 
 		// A command skips a node that never answers the TLS handshake.
 		frozen := m.frozenAddr()
-		code, stdout, stderr = command("get", "x", "--tls-ca", cert, "--token-file", tokens, "--http", frozen+","+node2.addr())
+		code, stdout, stderr = command("get", "x", "--tls-ca", cert, "--token-file", tokens,
+			"--http", frozen+","+node2.addr())
 		assert.Equal(t, 0, code, stderr)
 		assert.Equal(t, "23", stdout)
 	})
@@ -93,12 +100,12 @@ func TestInaccessiblePeerBlocksBootstrap(t *testing.T) {
 		https := m.newNode("node4").start("--bootstrap", peers, "--tls-ca", otherCA)
 
 		const because = " is reachable, but its cluster ID could not be read: "
-		plain.logs(withTLS + because + "it uses HTTPS, which needs --tls-ca")
-		plain.logs(withToken + because + "authentication failed: pass --token-file with one of the node's tokens")
-		https.logs(withTLS + because + "x509: ")
-		https.logs(withToken + because + "http: server gave HTTP response to HTTPS client")
+		plain.awaitLog(withTLS + because + "it uses HTTPS, which needs --tls-ca")
+		plain.awaitLog(withToken + because + "authentication failed: pass --token-file with one of the node's tokens")
+		https.awaitLog(withTLS + because + "x509: ")
+		https.awaitLog(withToken + because + "http: server gave HTTP response to HTTPS client")
 		for _, n := range []*testNode{plain, https} {
-			n.logs(frozen + because + "it accepts connections, but the request timed out")
+			n.awaitLog(frozen + because + "it accepts connections, but the request timed out")
 		}
 	})
 }
@@ -117,13 +124,14 @@ func TestErrorForABinaryTLSFileNamesItsConversion(t *testing.T) {
 		derCert, derKey := asDER(t, cert), asDER(t, key)
 		// This is an empty PKCS #12 archive of version 3.
 		archive := testkit.TempFile(t, "tls.pfx", "\x30\x05\x02\x01\x03\x30\x00")
-		for _, tc := range []struct{ cert, key, want string }{
+		cases := []struct{ cert, key, want string }{
 			{derCert, key, "is a DER certificate, not PEM: convert it with: openssl x509 -inform der -in " + derCert},
 			{cert, derKey, "is a DER private key, not PEM: convert it with: openssl pkey -inform der -in " + derKey},
 			{archive, archive, "is a PKCS #12 archive, not PEM: convert it with: openssl pkcs12 -nodes -in " + archive},
-		} {
+		}
+		for _, tc := range cases {
 			n := m.newNode("node1").start("--tls-cert", tc.cert, "--tls-key", tc.key)
-			assert.Equal(t, exitUsage, n.ended())
+			assert.Equal(t, exitUsage, n.awaitExit())
 			assert.Contains(t, n.log.String(), tc.want)
 		}
 	})

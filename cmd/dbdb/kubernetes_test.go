@@ -69,7 +69,8 @@ func newStatefulSet(t *testing.T, m *machine) *statefulSet {
 // loopback translates an address with one of the manifest's ports into the address on which the pod listens.
 func (p *pod) loopback(addr string) string {
 	_, port, _ := net.SplitHostPort(addr)
-	return net.JoinHostPort("127.0.0.1", strconv.Itoa(map[string]int{"2221": p.raftPort, "8221": p.httpPort}[port]))
+	actualPorts := map[string]int{"2221": p.raftPort, "8221": p.httpPort}
+	return net.JoinHostPort("127.0.0.1", strconv.Itoa(actualPorts[port]))
 }
 
 // config returns the configuration that the manifest gives a pod.
@@ -82,7 +83,12 @@ func (s *statefulSet) config(p *pod) server.Config {
 		args = append(args, expand(m[1]))
 	}
 	// The image sets the first two variables. Kubernetes sets the others for the Service dbdb-http.
-	env := []string{"DBDB_BIND=0.0.0.0", "DBDB_DATA_DIR=" + p.dir, "DBDB_HTTP_PORT=tcp://10.96.0.7:8221", "DBDB_HTTP_SERVICE_HOST=10.96.0.7"}
+	env := []string{
+		"DBDB_BIND=0.0.0.0",
+		"DBDB_DATA_DIR=" + p.dir,
+		"DBDB_HTTP_PORT=tcp://10.96.0.7:8221",
+		"DBDB_HTTP_SERVICE_HOST=10.96.0.7",
+	}
 	for _, m := range regexp.MustCompile(`{name: (\w+), value: (\S+)}`).FindAllStringSubmatch(string(manifest), -1) {
 		env = append(env, m[1]+"="+expand(m[2]))
 	}
@@ -96,9 +102,12 @@ func (s *statefulSet) config(p *pod) server.Config {
 	o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 		host, _, _ := net.SplitHostPort(addr)
 		for _, to := range s.pods {
-			if host == to.name+".dbdb" && to.inDNS.Load() || host == "localhost" && to == p {
+			isPodName := host == to.name+".dbdb"
+			isSelf := host == "localhost" && to == p
+			if isSelf || (isPodName && to.inDNS.Load()) {
 				return s.dial(ctx, to.loopback(addr))
-			} else if host == to.name+".dbdb" {
+			}
+			if isPodName {
 				to.misses.Add(1)
 			}
 		}
@@ -140,7 +149,8 @@ func (s *statefulSet) awaitReplicas(n int) {
 				return false
 			}
 			clusters[st.Cluster] = true
-			return len(st.Members) == n && !slices.ContainsFunc(st.Members, func(m api.MemberStatus) bool { return m.Role != "voter" })
+			isNonVoter := func(m api.MemberStatus) bool { return m.Role != "voter" }
+			return len(st.Members) == n && !slices.ContainsFunc(st.Members, isNonVoter)
 		})
 	}
 	require.Len(s.t, clusters, 1)
@@ -149,7 +159,8 @@ func (s *statefulSet) awaitReplicas(n int) {
 // exec runs a client command against a pod, and returns its output.
 func (s *statefulSet) exec(p *pod, args ...string) string {
 	s.t.Helper()
-	code, stdout, stderr := s.runOnce([]string{"DBDB_TOKEN_FILE=" + filepath.Join(s.secrets, "tokens"), "DBDB_HTTP=" + p.addr()}, args...)
+	env := []string{"DBDB_TOKEN_FILE=" + filepath.Join(s.secrets, "tokens"), "DBDB_HTTP=" + p.addr()}
+	code, stdout, stderr := s.runOnce(env, args...)
 	require.Zero(s.t, code, stderr)
 	return strings.TrimSpace(stdout)
 }
@@ -181,7 +192,8 @@ func TestManifestScalesUpAndDownWithLateDNS(t *testing.T) {
 		s.start(pods[2:]...)
 		s.awaitReplicas(5)
 		for _, p := range pods {
-			assert.Equal(t, "1 2", s.exec(p, "get", "first")+" "+s.exec(p, "get", "second"), p.name)
+			assert.Equal(t, "1", s.exec(p, "get", "first"), p.name)
+			assert.Equal(t, "2", s.exec(p, "get", "second"), p.name)
 		}
 		pods[3].delete()
 		pods[4].delete()

@@ -57,8 +57,8 @@ func (c lanConn) LocalAddr() net.Addr { return &net.TCPAddr{IP: c.local} }
 // newLANPair starts two voters, at 10.0.0.1 and 10.0.0.2.
 func newLANPair(t *testing.T, m *machine) (l *lan, node1, node2 *testNode) {
 	l = &lan{machine: m}
-	node1 = l.start(m.newNode("node1"), "10.0.0.1", "--bootstrap", "--advertise-host", "10.0.0.1").ready()
-	node2 = l.start(m.newNode("node2"), "10.0.0.2", "--join", hostPort("10.0.0.1", node1.httpPort)).ready()
+	node1 = l.start(m.newNode("node1"), "10.0.0.1", "--bootstrap", "--advertise-host", "10.0.0.1").awaitReady()
+	node2 = l.start(m.newNode("node2"), "10.0.0.2", "--join", hostPort("10.0.0.1", node1.httpPort)).awaitReady()
 	testkit.Eventually(t, "two voters", func() bool { return node2.voters() == 2 })
 	return l, node1, node2
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"io"
+	"net/http"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -12,20 +13,29 @@ import (
 )
 
 func TestConnectionsLeaveFileDescriptorsToTheLog(t *testing.T) {
+	const (
+		openFiles    = 300
+		maxHTTPConns = openFiles / 3
+		maxRaftConns = maxHTTPConns / 2
+	)
 	var limit syscall.Rlimit
 	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
 	defer func() { assert.NoError(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit)) }()
-	require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: 300, Max: limit.Max}))
+	require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: openFiles, Max: limit.Max}))
 
 	synctest.Test(t, func(t *testing.T) {
 		m := virtualMachine(t)
-		n := m.newNode("node1").start("--bootstrap").ready()
-		for addr, most := range map[string]int{n.addr(): 100, hostPort("localhost", n.raftPort): 50} {
+		n := m.newNode("node1").start("--bootstrap").awaitReady()
+		raftAddr := hostPort("localhost", n.raftPort)
+		for addr, maxConns := range map[string]int{n.addr(): maxHTTPConns, raftAddr: maxRaftConns} {
 			first := m.connect(addr)
-			for range most {
+			for range maxConns {
 				m.connect(addr)
 			}
-			require.NoError(t, first.SetReadDeadline(time.Now().Add(time.Second))) // a silent connection has 5 s
+
+			// There is one connection too many, so the node closes the oldest. The deadline is well below the 5 s
+			// after which the node would close a silent connection anyway.
+			require.NoError(t, first.SetReadDeadline(time.Now().Add(time.Second)))
 			_, err := first.Read(make([]byte, 1))
 			assert.ErrorIs(t, err, io.EOF)
 		}
@@ -36,16 +46,19 @@ func TestConnectionsLeaveFileDescriptorsToTheLog(t *testing.T) {
 // A load balancer keeps sending requests until its next readiness check.
 func TestStopDelayKeepsServing(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		n := m.newNode("node1").start("--bootstrap", "--stop-delay=3s").ready()
+		n := m.newNode("node1").start("--bootstrap", "--stop-delay=3s").awaitReady()
 		w := wire{machine: m}
+
 		begin := time.Now()
 		n.stop()
-		n.logs("draining: ")
-		assert.Equal(t, 503, w.call(n, "GET /readyz", "").StatusCode)
+		n.awaitLog("draining: ")
+
+		assert.Equal(t, http.StatusServiceUnavailable, w.call(n, "GET /readyz", "").StatusCode)
 		resp := w.call(n, "POST /apply", `{"op":"set","key":"x","value":"1"}`)
-		assert.Equal(t, 200, resp.StatusCode)
+		assert.Equal(t, http.StatusOK, resp.StatusCode)
 		assert.True(t, resp.Close, "the client must not reuse the connection")
-		assert.Zero(t, n.ended())
+
+		assert.Zero(t, n.awaitExit())
 		assert.WithinRange(t, time.Now(), begin.Add(3*time.Second), begin.Add(3100*time.Millisecond))
 		assert.NotContains(t, n.log.String(), "leadership transfer", "there is no other voter")
 	})

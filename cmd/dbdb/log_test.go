@@ -24,13 +24,15 @@ func TestPausedReaderOfTheLogDoesNotStopTheNode(t *testing.T) {
 		r, w := io.Pipe()
 		defer r.Close()
 		log, closeLog := newLogger(w, options{})
+
 		begin := time.Now()
 		for range 5000 {
 			log.Info("a line")
 		}
-		assert.Zero(t, time.Since(begin))
+		assert.Zero(t, time.Since(begin), "logging must not block")
+
 		closeLog()
-		assert.Equal(t, time.Second, time.Since(begin))
+		assert.Equal(t, time.Second, time.Since(begin), "closing the log must give up after a second")
 	})
 }
 
@@ -58,6 +60,7 @@ func TestEveryDroppedLogLineIsCounted(t *testing.T) {
 		var w slowWriter
 		log, closeLog := newLogger(&w, options{})
 		defer closeLog()
+
 		const logged = 20_000
 		for range logged {
 			log.Info("a line")
@@ -88,11 +91,13 @@ func TestDebugLevelKeepsABurstOfLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var w slowWriter
 		log, closeLog := newLogger(&w, options{logLevel: slog.LevelDebug})
+
 		const logged = 10_000
 		for range logged {
 			log.Debug("a line")
 		}
 		closeLog()
+
 		assert.Equal(t, logged, strings.Count(w.String(), `msg="a line"`))
 	})
 }

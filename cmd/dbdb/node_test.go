@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -42,8 +43,8 @@ func (m *machine) newNode(name string) *testNode {
 	return &testNode{t: m.t, machine: m, name: name, dir: dir, raftPort: m.freePort(), httpPort: m.freePort()}
 }
 
-// in gives the node another data directory.
-func (n *testNode) in(dir string) *testNode {
+// withDataDir gives the node another data directory.
+func (n *testNode) withDataDir(dir string) *testNode {
 	n.dir = dir
 	return n
 }
@@ -64,8 +65,8 @@ func (n *testNode) withData(use func(*wal.Dir) error) {
 
 // newPair starts a cluster of two voters.
 func (m *machine) newPair(bootstrapFlags ...string) (node1, node2 *testNode) {
-	node1 = m.newNode("node1").start(append(bootstrapFlags, "--bootstrap")...).ready()
-	node2 = m.newNode("node2").start("--join", node1.addr()).ready()
+	node1 = m.newNode("node1").start(append(bootstrapFlags, "--bootstrap")...).awaitReady()
+	node2 = m.newNode("node2").start("--join", node1.addr()).awaitReady()
 	testkit.Eventually(m.t, "two voters", func() bool { return node1.voters() == 2 })
 	return node1, node2
 }
@@ -76,7 +77,10 @@ func (n *testNode) addr() string { return hostPort("localhost", n.httpPort) }
 
 // start runs the node; it is stopped at the end of the test.
 func (n *testNode) start(args ...string) *testNode {
-	args = append([]string{"--node-id", n.name, "--raft-port", strconv.Itoa(n.raftPort), "--http-port", strconv.Itoa(n.httpPort)}, args...)
+	required := []string{
+		"--node-id", n.name, "--raft-port", strconv.Itoa(n.raftPort), "--http-port", strconv.Itoa(n.httpPort),
+	}
+	args = append(required, args...)
 	if n.dir != "" {
 		args = append(args, "--data-dir", n.dir)
 	}
@@ -95,17 +99,17 @@ func (n *testNode) start(args ...string) *testNode {
 	return n
 }
 
-// ended waits until the node exits, and returns its exit code.
-func (n *testNode) ended() int {
+// awaitExit waits until the node exits, and returns its exit code.
+func (n *testNode) awaitExit() int {
 	n.t.Helper()
 	testkit.Eventually(n.t, n.name+" ends", func() bool { return len(n.code) > 0 })
 	return <-n.code
 }
 
-// fails waits until the node exits, and checks its exit code and the last line of its log.
-func (n *testNode) fails(code int, format string, args ...any) {
+// awaitFailure waits until the node exits, and checks its exit code and the last line of its log.
+func (n *testNode) awaitFailure(code int, format string, args ...any) {
 	n.t.Helper()
-	assert.Equal(n.t, code, n.ended())
+	assert.Equal(n.t, code, n.awaitExit())
 	lines := strings.Split(n.log.String(), "\n")
 	assert.Equal(n.t, "dbdb: "+fmt.Sprintf(format, args...), lines[len(lines)-2])
 }
@@ -114,28 +118,31 @@ func (n *testNode) fails(code int, format string, args ...any) {
 func (n *testNode) halt() {
 	n.t.Helper()
 	n.stop()
-	require.Equal(n.t, 0, n.ended())
+	require.Equal(n.t, 0, n.awaitExit())
 }
 
-// ready waits until /readyz succeeds.
-func (n *testNode) ready() *testNode {
+// awaitReady waits until /readyz succeeds.
+func (n *testNode) awaitReady() *testNode {
 	n.t.Helper()
 	testkit.Eventually(n.t, n.name+" is ready", func() bool {
 		status, _ := n.call("GET", "/readyz", "")
-		return status == 200
+		return status == http.StatusOK
 	})
 	return n
 }
 
-// logs waits until the node's log contains the text.
-func (n *testNode) logs(line string) {
+// awaitLog waits until the node's log contains the text.
+func (n *testNode) awaitLog(line string) {
 	n.t.Helper()
-	testkit.Eventually(n.t, fmt.Sprintf("%s logs %q", n.name, line), func() bool { return strings.Contains(n.log.String(), line) })
+	testkit.Eventually(n.t, fmt.Sprintf("%s logs %q", n.name, line), func() bool {
+		return strings.Contains(n.log.String(), line)
+	})
 }
 
 // call sends a request to the node. The status is 0 if there was no response.
 func (n *testNode) call(method, path, body string) (status int, answer string) {
-	resp, err := n.machine.client.Send(n.t.Context(), n.addr(), client.Request{Method: method, Path: path, Body: []byte(body)})
+	request := client.Request{Method: method, Path: path, Body: []byte(body)}
+	resp, err := n.machine.client.Send(n.t.Context(), n.addr(), request)
 	if err != nil {
 		return 0, ""
 	}
@@ -171,7 +178,7 @@ func (n *testNode) voters() (voters int) {
 func checkServing(t *testing.T, nodes ...*testNode) {
 	t.Helper()
 	status, answer := nodes[0].call("POST", "/apply", `{"op":"set","key":"x","value":"`+nodes[0].name+`"}`)
-	require.Equal(t, 200, status, answer)
+	require.Equal(t, http.StatusOK, status, answer)
 	for _, n := range nodes {
 		_, answer := n.call("GET", "/get?key=x", "")
 		assert.Equal(t, "{\"data\":\""+nodes[0].name+"\"}\n", answer)

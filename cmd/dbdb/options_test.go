@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"log/slog"
 	"os"
 	"strings"
 	"testing"
@@ -25,7 +26,7 @@ func runOnce(t *testing.T, env []string, args ...string) (code int, stdout, stde
 const usageLine = "usage: dbdb --node-id <id> --raft-port <port> --http-port <port> [--peers <addresses> | --bootstrap | --join <address>]\n"
 
 func TestBadValueIsReportedWithTheFlag(t *testing.T) {
-	for _, tc := range []struct {
+	cases := []struct {
 		flag, problem string
 		values        []string
 	}{
@@ -35,14 +36,26 @@ func TestBadValueIsReportedWithTheFlag(t *testing.T) {
 		{"--bootstrap", "it must be true or false", []string{"maybe"}},
 		{"--data-dir", "it is empty", []string{""}},
 		{"--join-timeout", "it must be a positive duration, such as 60s", []string{"60", "-1s"}},
-		{"--snapshot-after", "it must be a size from 4KiB to 16MiB, such as 64KiB", []string{"4095B", "4kB", "16777217B", "4096", "-4KiB", "off", ""}},
-		{"--election-timeout", "it must be a duration from 200ms to 1h, such as 2s", []string{"199ms", "1h1ms", "0", "-1s", "500", ""}},
+		{
+			"--snapshot-after",
+			"it must be a size from 4KiB to 16MiB, such as 64KiB",
+			[]string{"4095B", "4kB", "16777217B", "4096", "-4KiB", "off", ""},
+		},
+		{
+			"--election-timeout",
+			"it must be a duration from 200ms to 1h, such as 2s",
+			[]string{"199ms", "1h1ms", "0", "-1s", "500", ""},
+		},
 		{"--log-format", "use text or json", []string{"xml"}},
 		{"--log-level", "use debug, info, warn or error", []string{"loud"}},
 		{"--bind", `"a:1" is not a valid hostname`, []string{"a:1"}},
 		{"--bind", `"[::]" has brackets, which are only for an address with a port: write ::`, []string{"[::]"}},
 		{"--join", "an IPv6 address needs brackets before its port: write [fd00::1]:8221", []string{"fd00::1:8221"}},
-		{"--page-host", `"a b" is not a hostname such as kv.example.com or kv.example.com:8080`, []string{"kv.example.com, a b"}},
+		{
+			"--page-host",
+			`"a b" is not a hostname such as kv.example.com or kv.example.com:8080`,
+			[]string{"kv.example.com, a b"},
+		},
 		{"--page-host", `"http://x" is not a hostname such as kv.example.com or kv.example.com:8080`, []string{"http://x"}},
 		{"--stop-delay", "it must be a duration, such as 10s", []string{"10", "-1s"}},
 		{"--advertise-host", `"http://x" is not a valid hostname`, []string{"http://x"}},
@@ -51,13 +64,19 @@ func TestBadValueIsReportedWithTheFlag(t *testing.T) {
 		{"--join", `"" is not host:port, such as localhost:8221`, []string{"localhost:8221,"}},
 		{"--join", `"" is not a valid hostname, such as localhost:8221`, []string{":8221"}},
 		{"--join", `"localhost:0" has no port between 1 and 65535, such as localhost:8221`, []string{"localhost:0"}},
-		{"--join", `"localhost:8221/apply" has no port between 1 and 65535, such as localhost:8221`, []string{"http://localhost:8221/apply"}},
-	} {
+		{
+			"--join",
+			`"localhost:8221/apply" has no port between 1 and 65535, such as localhost:8221`,
+			[]string{"http://localhost:8221/apply"},
+		},
+	}
+	for _, tc := range cases {
 		for _, value := range tc.values {
 			code, stdout, stderr := runOnce(t, nil, tc.flag+"="+value)
-			assert.Equal(t, 2, code)
+			assert.Equal(t, exitUsage, code)
 			assert.Empty(t, stdout)
-			assert.Equal(t, fmt.Sprintf("dbdb: invalid value %q for %s: %s\n%s", value, tc.flag, tc.problem, usageLine), stderr)
+			want := fmt.Sprintf("dbdb: invalid value %q for %s: %s\n", value, tc.flag, tc.problem)
+			assert.Equal(t, want+usageLine, stderr)
 		}
 	}
 }
@@ -66,23 +85,24 @@ func TestWrongCommandLineIsExplained(t *testing.T) {
 	good := "--node-id node1 --raft-port 2221 --http-port 8221"
 	for args, want := range map[string]string{
 		"--node-id n --raft-port 2221 --http-port 2221": "--raft-port and --http-port must differ; both are 2221",
-		good + " --bootstrap --join localhost:8222":     "--bootstrap and --join cannot be used together (bootstrap starts a new cluster, join enters an existing one)",
-		good + " --bootstrap true":                      `unexpected argument "true" (write --bootstrap, or --bootstrap=true)`,
-		"--bootstrap true --join x":                     `unexpected argument "true" (write --bootstrap, or --bootstrap=true)`,
-		good + " --tls-cert cert.pem":                   "--tls-cert and --tls-key must be used together",
-		good + " --tls-key key.pem":                     "--tls-cert and --tls-key must be used together",
-		good + " extra":                                 `unexpected argument "extra"`,
-		good + " -":                                     `unexpected argument "-"`,
-		good + " --":                                    `unexpected argument "--"`,
-		good + " --node-id node1":                       "--node-id is given twice",
-		good + " -http-port=8221":                       "--http-port is given twice",
-		"--node":                                        "unknown flag --node",
-		"-x=1":                                          "unknown flag -x",
-		"--=1":                                          `unexpected argument "--=1"`,
-		"--node-id":                                     "--node-id needs a value: --node-id <id>",
+		good + " --bootstrap --join localhost:8222": "--bootstrap and --join cannot be used together " +
+			"(bootstrap starts a new cluster, join enters an existing one)",
+		good + " --bootstrap true":    `unexpected argument "true" (write --bootstrap, or --bootstrap=true)`,
+		"--bootstrap true --join x":   `unexpected argument "true" (write --bootstrap, or --bootstrap=true)`,
+		good + " --tls-cert cert.pem": "--tls-cert and --tls-key must be used together",
+		good + " --tls-key key.pem":   "--tls-cert and --tls-key must be used together",
+		good + " extra":               `unexpected argument "extra"`,
+		good + " -":                   `unexpected argument "-"`,
+		good + " --":                  `unexpected argument "--"`,
+		good + " --node-id node1":     "--node-id is given twice",
+		good + " -http-port=8221":     "--http-port is given twice",
+		"--node":                      "unknown flag --node",
+		"-x=1":                        "unknown flag -x",
+		"--=1":                        `unexpected argument "--=1"`,
+		"--node-id":                   "--node-id needs a value: --node-id <id>",
 	} {
 		code, stdout, stderr := runOnce(t, nil, strings.Fields(args)...)
-		assert.Equal(t, 2, code)
+		assert.Equal(t, exitUsage, code)
 		assert.Empty(t, stdout)
 		assert.Equal(t, "dbdb: "+want+"\n"+usageLine, stderr)
 	}
@@ -104,7 +124,7 @@ func TestAllMissingFlagsAreNamedAtOnce(t *testing.T) {
 		"--raft-port 1 --http-port 2":  "--node-id",
 	} {
 		code, _, stderr := runOnce(t, nil, strings.Fields(args)...)
-		assert.Equal(t, 2, code)
+		assert.Equal(t, exitUsage, code)
 		assert.Equal(t, "dbdb: missing required flags: "+missing+"\nrun 'dbdb --help'\n", stderr)
 	}
 	requireEmptyDirectory(t)
@@ -120,10 +140,12 @@ func TestHelpAndVersionGoToStdout(t *testing.T) {
 		}
 		assert.NotRegexp(t, `(?m)^\s+-[a-z]`, stdout, "a flag is shown with one dash")
 	}
+
 	code, stdout, stderr := runOnce(t, nil, "--version")
 	assert.Equal(t, 0, code)
 	assert.Empty(t, stderr)
-	assert.Regexp(t, `^dbdb .*go1\.\d+.*\nIt works in clusters of version 6 to `+fmt.Sprint(raft.MaxVersion())+`\.\n$`, stdout)
+	want := fmt.Sprintf(`^dbdb .*go1\.\d+.*\nIt works in clusters of version 6 to %d\.\n$`, raft.MaxVersion())
+	assert.Regexp(t, want, stdout)
 }
 
 func TestFlagHasFourForms(t *testing.T) {
@@ -136,7 +158,10 @@ func TestFlagHasFourForms(t *testing.T) {
 		o, err := parseOptions(strings.Fields(args), nil)
 		require.NoError(t, err)
 		assert.Equal(t, options{
-			Config:    server.Config{NodeID: "node1", RaftPort: 2221, HTTPPort: 8221, Bootstrap: true, DataDir: "./data/node1", TuneGC: true},
+			Config: server.Config{
+				NodeID: "node1", RaftPort: 2221, HTTPPort: 8221, Bootstrap: true, DataDir: "./data/node1",
+				TuneGC: true,
+			},
 			logFormat: "text",
 		}, o)
 	}
@@ -160,10 +185,12 @@ func TestJoinAddressMayBeURLOrList(t *testing.T) {
 
 func TestFlagsComeFromEnvironmentButCommandLineWins(t *testing.T) {
 	env := cli.NewEnvironment([]string{
-		"DBDB_NODE_ID=fromenv", "DBDB_RAFT_PORT=2222", "DBDB_HTTP_PORT=8222", "DBDB_JOIN=localhost:8221", "DBDB_DATA_DIR=/data",
-		"DBDB_BIND=0.0.0.0", "DBDB_ADVERTISE_HOST=node2", "DBDB_JOIN_TIMEOUT=5s", "DBDB_LOG_FORMAT=json", "DBDB_LOG_LEVEL=warn",
+		"DBDB_NODE_ID=fromenv", "DBDB_RAFT_PORT=2222", "DBDB_HTTP_PORT=8222", "DBDB_JOIN=localhost:8221",
+		"DBDB_DATA_DIR=/data", "DBDB_BIND=0.0.0.0", "DBDB_ADVERTISE_HOST=node2", "DBDB_JOIN_TIMEOUT=5s",
+		"DBDB_LOG_FORMAT=json", "DBDB_LOG_LEVEL=warn",
 		"DBDB_BOOTSTRAP=", "DBDB_HTTP=localhost:1", "DBDB_TYPO=1", "PATH=/bin",
 	})
+
 	o, err := parseOptions([]string{"--node-id", "fromflag"}, env)
 	require.NoError(t, err)
 	assert.Equal(t, options{
@@ -171,20 +198,21 @@ func TestFlagsComeFromEnvironmentButCommandLineWins(t *testing.T) {
 			NodeID: "fromflag", RaftPort: 2222, HTTPPort: 8222, Join: []string{"localhost:8221"}, DataDir: "/data",
 			Bind: "0.0.0.0", AdvertiseHost: "node2", JoinTimeout: 5 * time.Second, TuneGC: true,
 		},
-		logFormat: "json", logLevel: 4, unknownEnv: []string{"DBDB_TYPO"},
+		logFormat: "json", logLevel: slog.LevelWarn, unknownEnv: []string{"DBDB_TYPO"},
 	}, o)
 }
 
 func TestSnapshotSizeAndElectionTimeoutAcceptTheirBounds(t *testing.T) {
-	for _, tc := range []struct {
+	cases := []struct {
 		size, timeout string
 		wantBytes     int
 		wantTimeout   time.Duration
 	}{
-		{"4KiB", "200ms", 4 << 10, 200 * time.Millisecond},
-		{"16MiB", "1h", 16 << 20, time.Hour},
-		{"", "", 0, 0}, // An empty variable keeps the default.
-	} {
+		{size: "4KiB", timeout: "200ms", wantBytes: 4 << 10, wantTimeout: 200 * time.Millisecond},
+		{size: "16MiB", timeout: "1h", wantBytes: 16 << 20, wantTimeout: time.Hour},
+		{size: "", timeout: "", wantBytes: 0, wantTimeout: 0}, // An empty variable keeps the default.
+	}
+	for _, tc := range cases {
 		env := cli.Environment{"DBDB_SNAPSHOT_AFTER": tc.size, "DBDB_ELECTION_TIMEOUT": tc.timeout}
 		o, err := parseOptions(strings.Fields("--node-id n --raft-port 1 --http-port 2"), env)
 		require.NoError(t, err)
@@ -196,8 +224,9 @@ func TestSnapshotSizeAndElectionTimeoutAcceptTheirBounds(t *testing.T) {
 func TestValueOutOfRangeWritesNothing(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, variable := range []string{"DBDB_SNAPSHOT_AFTER=1KiB", "DBDB_ELECTION_TIMEOUT=2h"} {
-		code, _, _ := runOnce(t, []string{variable}, strings.Fields("--node-id n --raft-port 1 --http-port 2 --bootstrap")...)
-		assert.Equal(t, 2, code)
+		code, _, _ := runOnce(t, []string{variable},
+			strings.Fields("--node-id n --raft-port 1 --http-port 2 --bootstrap")...)
+		assert.Equal(t, exitUsage, code)
 	}
 	requireEmptyDirectory(t)
 }
@@ -209,20 +238,21 @@ func TestBadVariableIsNamed(t *testing.T) {
 		"DBDB_JOIN=localhost": `dbdb: invalid value "localhost" for DBDB_JOIN: "localhost" is not host:port, such as localhost:8221`,
 	} {
 		code, _, stderr := runOnce(t, []string{line}, "--node-id", "n", "--http-port", "2")
-		assert.Equal(t, 2, code)
+		assert.Equal(t, exitUsage, code)
 		assert.Equal(t, want+"\n"+usageLine, stderr)
 	}
 }
 
 func TestBootstrapExcludesJoinFromEnvironment(t *testing.T) {
-	code, _, stderr := runOnce(t, []string{"DBDB_JOIN=localhost:8221"}, "--node-id", "n", "--raft-port", "1", "--http-port", "2", "--bootstrap")
-	assert.Equal(t, 2, code)
+	code, _, stderr := runOnce(t, []string{"DBDB_JOIN=localhost:8221"}, "--node-id", "n", "--raft-port", "1",
+		"--http-port", "2", "--bootstrap")
+	assert.Equal(t, exitUsage, code)
 	assert.Contains(t, stderr, "cannot be used together")
 }
 
 func TestUnknownCommandListsCommands(t *testing.T) {
 	code, _, stderr := runOnce(t, nil, "serve", "--node-id", "n")
-	assert.Equal(t, 2, code)
+	assert.Equal(t, exitUsage, code)
 	assert.Regexp(t, `^dbdb: unknown command "serve".* get, .* members remove, .* recover, .*\n.*dbdb --help`, stderr)
 }
 
@@ -248,10 +278,15 @@ func TestEveryCommandHasHelp(t *testing.T) {
 // For a Service named dbdb-http, Kubernetes sets DBDB_HTTP_PORT and similar variables in every container of the
 // namespace. The node must take them neither for flags nor for typos. Only DBDB_RAFTPORT is a typo here.
 func TestVariablesOfKubernetesAreNotTheOperators(t *testing.T) {
-	env := cli.NewEnvironment([]string{"DBDB_HTTP_PORT=tcp://10.96.0.7:8221", "DBDB_HTTP_SERVICE_HOST=10.96.0.7", "DBDB_HTTP_SERVICE_PORT=8221",
-		"DBDB_HTTP_PORT_8221_TCP=tcp://10.96.0.7:8221", "DBDB_HTTP_PORT_8221_TCP_PORT=8221", "DBDB_RAFT_PORT=2221", "DBDB_RAFTPORT=1"})
+	env := cli.NewEnvironment([]string{
+		"DBDB_HTTP_PORT=tcp://10.96.0.7:8221", "DBDB_HTTP_SERVICE_HOST=10.96.0.7", "DBDB_HTTP_SERVICE_PORT=8221",
+		"DBDB_HTTP_PORT_8221_TCP=tcp://10.96.0.7:8221", "DBDB_HTTP_PORT_8221_TCP_PORT=8221",
+		"DBDB_RAFT_PORT=2221", "DBDB_RAFTPORT=1",
+	})
+
 	_, err := parseOptions([]string{"--node-id", "node1"}, env)
 	assert.Regexp(t, `missing.* --http-port.* DBDB_HTTP_PORT=tcp://10.96.0.7:8221 .*Kubernetes`, err)
+
 	o, err := parseOptions([]string{"--node-id", "node1", "--http-port", "8221"}, env)
 	require.NoError(t, err)
 	assert.Equal(t, []string{"DBDB_RAFTPORT"}, o.unknownEnv)

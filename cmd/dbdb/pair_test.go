@@ -19,9 +19,9 @@ func (m *machine) wipedFounder(t *testing.T) (node1, node2 *testNode) {
 	checkServing(t, node1, node2)
 	node1.halt()
 	require.NoError(t, os.RemoveAll(node1.dir))
-	node2.logs("waiting for a quorum") // Until then, node2 may still lead.
-	node1.start("--bootstrap").ready()
-	node1.logs("split brain: node1 is in cluster ")
+	node2.awaitLog("waiting for a quorum") // Until then, node2 may still lead.
+	node1.start("--bootstrap").awaitReady()
+	node1.awaitLog("split brain: node1 is in cluster ")
 	return node1, node2
 }
 
@@ -33,12 +33,15 @@ func (m *machine) statusAt(n *testNode) string {
 func TestWipedFounderOfAPairReportsASplitBrainWhileItLasts(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2 := m.wipedFounder(t)
+
 		for range 30 {
 			time.Sleep(time.Second)
-			require.Regexp(t, "^Split brain: node1 is in cluster .*, but its peer node2 .* has a node1 with other data", m.statusAt(node1))
+			require.Regexp(t, "^Split brain: node1 is in cluster .*, but its peer node2 .* has a node1 with other data",
+				m.statusAt(node1))
 		}
 		// node1 keeps serving: node2 does not lead, so node2 might be a leftover of an abandoned cluster.
 		checkServing(t, node1)
+
 		node2.halt()
 		testkit.Eventually(t, "the report ends", func() bool { return node1.status().SplitBrain == "" })
 	})
@@ -48,7 +51,8 @@ func TestSurvivorOfAPairAdvisesRecovery(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		_, node2 := m.wipedFounder(t)
 		time.Sleep(time.Second) // Wait until node1 has rejected a connection from node2.
-		assert.Contains(t, m.statusAt(node2), "node1 runs without its data, and 2 of 2 are needed. If that data is gone, stop node2 and run dbdb recover on it.")
+		assert.Contains(t, m.statusAt(node2), "node1 runs without its data, and 2 of 2 are needed. "+
+			"If that data is gone, stop node2 and run dbdb recover on it.")
 	})
 }
 
@@ -59,13 +63,16 @@ func TestRecoveredSurvivorIsFirstToldHowToKeepItsData(t *testing.T) {
 		node2.halt()
 		code, _, stderr := m.runOnce(nil, "recover", "--data-dir", node2.dir, "--yes")
 		require.Zero(t, code, stderr)
-		assert.Equal(t, 3, node2.start("--join", node1.addr()).ended())
-		assert.Regexp(t, "node2 already belongs to cluster .{4}…; start it without --join to keep its data", node2.log.String())
+
+		node2.start("--join", node1.addr())
+		assert.Equal(t, exitData, node2.awaitExit())
+		assert.Regexp(t, "node2 already belongs to cluster .{4}…; start it without --join to keep its data",
+			node2.log.String())
 	})
 }
 
-// patientPairWithoutNode2 returns a node1 that still leads, although node2 has stopped.
-func (m *machine) patientPairWithoutNode2() (node1 *testNode) {
+// leaderWithoutItsFollower returns a node1 that still leads, although node2 has stopped.
+func (m *machine) leaderWithoutItsFollower() (node1 *testNode) {
 	node1, node2 := m.newPair("--election-timeout", "1m")
 	node2.halt()
 	return node1
@@ -73,25 +80,26 @@ func (m *machine) patientPairWithoutNode2() (node1 *testNode) {
 
 func TestJoinOfAPairWithoutAQuorumAdvisesNoRemoval(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1 := m.patientPairWithoutNode2()
+		node1 := m.leaderWithoutItsFollower()
 		node3 := m.newNode("node3").start("--join", node1.addr())
-		node3.logs("stopping or not reachable: node2")
+		node3.awaitLog("stopping or not reachable: node2")
 		assert.NotContains(t, node3.log.String(), "members remove")
 	})
 }
 
 func TestRejectedRemovalInAPairAdvisesNoOtherRemoval(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1 := m.patientPairWithoutNode2()
+		node1 := m.leaderWithoutItsFollower()
 		_, body := node1.call("DELETE", "/v1/members/node1", "")
-		assert.Contains(t, body, "Start them; if the quorum is permanently lost, stop a survivor and run dbdb recover on it")
+		assert.Contains(t, body,
+			"Start them; if the quorum is permanently lost, stop a survivor and run dbdb recover on it")
 	})
 }
 
 func TestFailedTransferInAPairPromisesNoElection(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1 := m.patientPairWithoutNode2()
+		node1 := m.leaderWithoutItsFollower()
 		node1.halt()
-		node1.logs("the remaining nodes will elect a leader if they are a quorum")
+		node1.awaitLog("the remaining nodes will elect a leader if they are a quorum")
 	})
 }

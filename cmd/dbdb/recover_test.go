@@ -41,22 +41,24 @@ func TestSurvivorContinuesAloneWithItsData(t *testing.T) {
 		code, stdout, stderr := m.runOnce(nil, "recover", "--data-dir", node1.dir, "--node-id", "node1", "--yes")
 		require.Zero(t, code, stderr)
 		assert.Empty(t, stderr)
-		assert.Regexp(t, `\nDone: node1 is the only member of the new cluster [0-9a-f]{4}…\. Stop the other nodes\. .* with --join in place of --bootstrap\.\nThen start node1 with its old command line\. If it has moved, give it its new address\.\n$`, stdout)
+		assert.Regexp(t, `\nDone: node1 is the only member of the new cluster [0-9a-f]{4}…\. Stop the other nodes\. `+
+			`.* with --join in place of --bootstrap\.\nThen start node1 with its old command line\. `+
+			`If it has moved, give it its new address\.\n$`, stdout)
 
-		node1.start("--bootstrap").ready()
+		node1.start("--bootstrap").awaitReady()
 		_, body := node1.call("GET", "/get?key=x", "")
 		assert.Equal(t, "{\"data\":\"node1\"}\n", body)
 		require.Len(t, node1.status().Members, 1)
 
 		// node2 still belongs to the old cluster, so it can join only after its data is deleted.
 		node2.start("--join", node1.addr())
-		node2.logs("the --join address belongs to another cluster")
+		node2.awaitLog("the --join address belongs to another cluster")
 		for _, n := range []*testNode{node1, node2} {
-			n.logs("two clusters: node1 left ")
+			n.awaitLog("two clusters: node1 left ")
 		}
 		node2.halt()
 		require.NoError(t, os.RemoveAll(node2.dir))
-		node2.start("--join", node1.addr()).ready()
+		node2.start("--join", node1.addr()).awaitReady()
 		checkServing(t, node2, node1)
 	})
 }
@@ -65,23 +67,27 @@ func TestRecoverRefusesWhileMajorityIsThere(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2, node3 := m.newTrio()
 		node1.halt()
-		node2.ready()
+		node2.awaitReady()
 		before := node1.identity()
+
 		refusal := func() string {
 			code, stdout, stderr := m.runOnce(nil, "recover", "--data-dir", node1.dir, "--yes")
-			assert.Equal(t, 3, code)
+			assert.Equal(t, exitData, code)
 			assert.Empty(t, stdout)
 			assert.Equal(t, before, node1.identity())
 			return stderr
 		}
-		start := fmt.Sprintf("Nothing was changed. Start it as before, with its keys and tokens: dbdb --node-id node1 --raft-port %d --http-port %d --data-dir %s\n", node1.raftPort, node1.httpPort, node1.dir)
+		start := fmt.Sprintf("Nothing was changed. Start it as before, with its keys and tokens: "+
+			"dbdb --node-id node1 --raft-port %d --http-port %d --data-dir %s\n", node1.raftPort, node1.httpPort, node1.dir)
 		works := func(leader string) string {
 			return "dbdb: node1 cannot be recovered: its cluster is available, and " + leader + " leads it. " + start
 		}
-		testkit.Eventually(t, "the refusal names the leader", func() bool { return slices.Contains([]string{works("node2"), works("node3")}, refusal()) })
+		testkit.Eventually(t, "the refusal names the leader", func() bool {
+			return slices.Contains([]string{works("node2"), works("node3")}, refusal())
+		})
 
 		node3.halt()
-		node2.logs("waiting for a quorum: have 1 of 3 voters") // Until then, node2 may still win an election.
+		node2.awaitLog("waiting for a quorum: have 1 of 3 voters") // Until then, node2 may still win an election.
 		message := refusal()
 		assert.Regexp(t, `(?s)^dbdb: node1 .* node2 running.* 2 of 3 .* stop node2`, message)
 		assert.Contains(t, message, start)
@@ -94,15 +100,20 @@ func TestRecoverSeesNodesThatAskForATokenOverHTTPS(t *testing.T) {
 		cert, key := writeCertificate(t, t.TempDir())
 		tokens := writeKey(t)
 		node2.start("--tls-cert", cert, "--tls-key", key, "--tls-ca", cert, "--token-file", tokens)
-		node2.logs("waiting for a quorum")
+		node2.awaitLog("waiting for a quorum")
 		before := node1.identity()
-		for _, tc := range []struct{ flags, want string }{
-			{"", node2.addr() + " is reachable, but its cluster ID could not be read: it uses HTTPS, which needs --tls-ca. Nothing was changed. Stop that node, or try again\n"},
-			{"--tls-ca " + cert, "authentication failed: pass --token-file with one of the node's tokens. Nothing was changed. Stop that node, or try again\n"},
+
+		const advice = ". Nothing was changed. Stop that node, or try again\n"
+		unreadable := node2.addr() + " is reachable, but its cluster ID could not be read: "
+		cases := []struct{ flags, want string }{
+			{"", unreadable + "it uses HTTPS, which needs --tls-ca" + advice},
+			{"--tls-ca " + cert, "authentication failed: pass --token-file with one of the node's tokens" + advice},
 			{"--tls-ca " + cert + " --token-file " + tokens, "with node2 running, 2 of 2 voters would be up"},
-		} {
-			code, stdout, stderr := m.runOnce(nil, append(strings.Fields("recover --yes --data-dir "+node1.dir), strings.Fields(tc.flags)...)...)
-			assert.Equal(t, 3, code)
+		}
+		for _, tc := range cases {
+			args := strings.Fields("recover --yes --data-dir " + node1.dir + " " + tc.flags)
+			code, stdout, stderr := m.runOnce(nil, args...)
+			assert.Equal(t, exitData, code)
 			assert.Empty(t, stdout)
 			assert.Contains(t, stderr, "dbdb: node1 cannot be recovered: ")
 			assert.Contains(t, stderr, tc.want)
@@ -116,15 +127,18 @@ func TestRecoverRefusesWhilePeerStateIsUnknown(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2 := m.stoppedPair()
 		before := node1.identity()
+
 		for why, answer := range map[string]http.HandlerFunc{
-			"it accepts connections, but the request timed out": func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
+			"it accepts connections, but the request timed out": func(_ http.ResponseWriter, r *http.Request) {
+				<-r.Context().Done()
+			},
 			"it is starting":       answering(200, `{"name":"node2","cluster":""}`),
 			"the node has a fault": answering(500, `{"code":"internal","detail":"the node has a fault"}`),
 		} {
 			stub := m.serve(node2.addr(), answer)
 			code, stdout, stderr := m.runOnce(nil, "recover", "--data-dir", node1.dir, "--yes")
 			assert.NoError(t, stub.Close())
-			assert.Equal(t, 3, code)
+			assert.Equal(t, exitData, code)
 			assert.Empty(t, stdout)
 			assert.Regexp(t, "^dbdb: node1 .*"+node2.addr()+".*cluster ID.*"+why+".*Nothing was changed.* Stop", stderr)
 			assert.Equal(t, before, node1.identity())
@@ -132,30 +146,44 @@ func TestRecoverRefusesWhilePeerStateIsUnknown(t *testing.T) {
 	})
 }
 
-// An older dbdb refuses a directory of a newer format, so a dry run must not upgrade it.
+// downgradeToFormat1 rewrites the format number in a data directory's identity.json, and corrects the checksum.
+func downgradeToFormat1(t *testing.T, dir string) {
+	name := filepath.Join(dir, "identity.json")
+	text, err := os.ReadFile(name)
+	require.NoError(t, err)
+	downgraded := strings.Replace(string(text), `"format": 3`, `"format": 1`, 1)
+
+	// The checksum is the last field, and is computed while that field is empty.
+	body, _, _ := strings.Cut(downgraded, `"crc32c"`)
+	sum := crc32.Checksum([]byte(body+"\"crc32c\": \"\"\n}"), crc32.MakeTable(crc32.Castagnoli))
+	require.NoError(t, os.WriteFile(name, fmt.Appendf(nil, "%s\"crc32c\": \"%08x\"\n}\n", body, sum), 0o600))
+}
+
+// readAllFiles returns the contents of the files under dir, by path.
+func readAllFiles(t *testing.T, dir string) map[string]string {
+	files := map[string]string{}
+	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		text, err := os.ReadFile(path)
+		files[path] = string(text)
+		return err
+	})
+	require.NoError(t, err)
+	return files
+}
+
+// An older dbdb refuses a directory of a newer format, so a dry run must not upgrade the directory.
 func TestRecoverDryRunChangesNoFile(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, _ := m.stoppedPair()
-		name := filepath.Join(node1.dir, "identity.json")
-		text, err := os.ReadFile(name)
-		require.NoError(t, err)
-		body, _, _ := strings.Cut(strings.Replace(string(text), `"format": 3`, `"format": 1`, 1), `"crc32c"`)
-		sum := crc32.Checksum([]byte(body+"\"crc32c\": \"\"\n}"), crc32.MakeTable(crc32.Castagnoli))
-		require.NoError(t, os.WriteFile(name, fmt.Appendf(nil, "%s\"crc32c\": \"%08x\"\n}\n", body, sum), 0o600))
-		files := func() map[string]string {
-			all := map[string]string{}
-			require.NoError(t, filepath.WalkDir(node1.dir, func(path string, d fs.DirEntry, err error) error {
-				if err == nil && !d.IsDir() {
-					text, readErr := os.ReadFile(path)
-					all[path], err = string(text), readErr
-				}
-				return err
-			}))
-			return all
-		}
-		before := files()
+		downgradeToFormat1(t, node1.dir)
+		before := readAllFiles(t, node1.dir)
+
 		code, stdout, stderr := m.runOnce(nil, "recover", "--data-dir", node1.dir)
-		assert.Equal(t, 2, code)
+
+		assert.Equal(t, exitUsage, code)
 		assert.Regexp(t, `^node1 \(voter\) becomes the only voter of a new cluster, with the data in `+regexp.QuoteMeta(node1.dir)+`\.
   last log entry:  index \d+, term \d+
   dropped members: node2 \(voter, localhost:\d+\)
@@ -164,7 +192,7 @@ Unacknowledged writes in node1's log may become committed\.
 The other members can return only as new nodes: delete their data, then start them with --join\.
 $`, stdout)
 		assert.Equal(t, "dbdb: nothing was changed: add --yes to proceed\n", stderr)
-		assert.True(t, maps.Equal(before, files()), "a file was changed")
+		assert.True(t, maps.Equal(before, readAllFiles(t, node1.dir)), "a file was changed")
 	})
 }
 
@@ -182,9 +210,10 @@ func TestRecoveryStartsFromTermOfLastEntry(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, _ := m.stoppedPair()
 		node1.withData(func(dir *wal.Dir) error { return dir.Log().Save(raft.Save{Seq: 1, Term: raft.MaxTerm}) })
+
 		code, _, stderr := m.runOnce(nil, "recover", "--data-dir", node1.dir, "--yes")
 		require.Zero(t, code, stderr)
-		node1.start().ready()
+		node1.start().awaitReady()
 		checkServing(t, node1)
 		assert.Less(t, node1.status().Term, raft.Term(10))
 	})
@@ -200,20 +229,22 @@ func TestDamagedSnapshotPreventsRecoveryAndStart(t *testing.T) {
 		whole, err := os.ReadFile(file)
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(file, whole[:len(whole)-1], 0o600))
+
 		for _, args := range [][]string{{"--yes"}, nil} {
 			code, stdout, stderr := m.runOnce(nil, append([]string{"recover", "--data-dir", node1.dir}, args...)...)
-			assert.Equal(t, 4, code)
+			assert.Equal(t, exitCorrupt, code)
 			assert.Empty(t, stdout)
 			assert.Contains(t, stderr, "the snapshot file is truncated")
 		}
-		assert.Equal(t, 4, node1.start().ended())
+		node1.start()
+		assert.Equal(t, exitCorrupt, node1.awaitExit())
 
 		// With the snapshot repaired, the recovery succeeds.
 		require.NoError(t, os.WriteFile(file, whole, 0o600))
 		assert.Equal(t, before, node1.identity())
 		code, _, stderr := m.runOnce(nil, "recover", "--data-dir", node1.dir, "--yes")
 		require.Zero(t, code, stderr)
-		node1.start().ready()
+		node1.start().awaitReady()
 	})
 }
 
@@ -223,28 +254,33 @@ func TestRecoverRefusesOtherDirectories(t *testing.T) {
 		refused := func(want string, args ...string) {
 			t.Helper()
 			code, stdout, stderr := m.runOnce(nil, append([]string{"recover", "--yes"}, args...)...)
-			assert.Equal(t, 3, code)
+			assert.Equal(t, exitData, code)
 			assert.Empty(t, stdout)
 			assert.Contains(t, stderr, want)
 			assert.Equal(t, 1, strings.Count(stderr, "\n"), stderr)
 		}
-		refused("dbdb: "+node1.dir+" cannot be recovered: there is no identity.json, so it is corrupt or not a data directory\n", "--data-dir", node1.dir)
+		refused("dbdb: "+node1.dir+" cannot be recovered: there is no identity.json, "+
+			"so it is corrupt or not a data directory\n", "--data-dir", node1.dir)
 		require.NoDirExists(t, node1.dir)
 
 		file := filepath.Join(others, "file")
 		require.NoError(t, os.WriteFile(file, nil, 0o600))
 		refused("dbdb: ", "--data-dir", file)
 
-		node1.start().logs("belongs to no cluster yet")
+		node1.start().awaitLog("belongs to no cluster yet")
 		refused("dbdb: data directory "+node1.dir+" is in use by another dbdb (pid ", "--data-dir", node1.dir)
 		node1.halt()
-		refused("dbdb: "+node1.dir+" never belonged to a cluster: start node1 with --peers, --bootstrap or --join\n", "--data-dir", node1.dir)
-		refused("dbdb: data directory "+node1.dir+" holds the data of \"node1\", not \"node2\"\n", "--data-dir", node1.dir, "--node-id", "node2")
+		refused("dbdb: "+node1.dir+" never belonged to a cluster: start node1 with --peers, --bootstrap or --join\n",
+			"--data-dir", node1.dir)
+		refused("dbdb: data directory "+node1.dir+" holds the data of \"node1\", not \"node2\"\n",
+			"--data-dir", node1.dir, "--node-id", "node2")
 		assert.Empty(t, node1.identity().Cluster)
 
+		withoutNode2 := raft.Bootstrap(raft.Member{ID: "node1.aaaaaaaa"})
+		atMaxTerm := raft.Save{Seq: 1, Term: raft.MaxTerm, Entries: []raft.Entry{{Index: 1, Term: raft.MaxTerm}}}
 		for want, save := range map[string]raft.Save{
-			"dbdb: node2 was removed from the latest configuration in %s: recover another survivor\n": raft.Bootstrap(raft.Member{ID: "node1.aaaaaaaa"}),
-			"dbdb: %s cannot be recovered: its last entry has the maximum term\n":                     {Seq: 1, Term: raft.MaxTerm, Entries: []raft.Entry{{Index: 1, Term: raft.MaxTerm}}},
+			"dbdb: node2 was removed from the latest configuration in %s: recover another survivor\n": withoutNode2,
+			"dbdb: %s cannot be recovered: its last entry has the maximum term\n":                     atMaxTerm,
 		} {
 			n := m.newNode("node2")
 			n.withData(func(dir *wal.Dir) error { return errors.Join(dir.SetCluster("abcd", false), dir.Log().Save(save)) })
@@ -254,9 +290,12 @@ func TestRecoverRefusesOtherDirectories(t *testing.T) {
 }
 
 func TestWrongCommandLineOfRecoverShowsUsage(t *testing.T) {
-	for args, want := range map[string]string{"recover": "--data-dir is missing", "recover x --data-dir y": `unexpected argument "x"`} {
+	for args, want := range map[string]string{
+		"recover":                "--data-dir is missing",
+		"recover x --data-dir y": `unexpected argument "x"`,
+	} {
 		code, stdout, stderr := runOnce(t, nil, strings.Fields(args)...)
-		assert.Equal(t, 2, code)
+		assert.Equal(t, exitUsage, code)
 		assert.Empty(t, stdout)
 		assert.Equal(t, "dbdb: "+want+"\nusage: dbdb recover --data-dir <path> [--node-id <id>] [--yes]\n", stderr)
 	}
@@ -265,7 +304,7 @@ func TestWrongCommandLineOfRecoverShowsUsage(t *testing.T) {
 // fencingToken writes a key and returns its index.
 func (n *testNode) fencingToken() raft.Index {
 	status, body := n.call("PUT", "/v1/kv/lock?ttl=60", "holder")
-	require.Equal(n.t, 204, status, body)
+	require.Equal(n.t, http.StatusNoContent, status, body)
 	_, stdout, _ := n.machine.runOnce(nil, "get", "lock", "-o", "json", "--http", n.addr())
 	var key struct{ Index raft.Index }
 	require.NoError(n.t, json.Unmarshal([]byte(stdout), &key))
@@ -285,14 +324,16 @@ func TestFencingTokensRiseAcrossRecoveries(t *testing.T) {
 		}
 		node2.halt()
 		node1.halt()
+
 		stale := os.DirFS(node3.dir)
 		for range 2 {
-			require.NoError(t, os.CopyFS(node3.in(t.TempDir()).dir, stale))
+			node3.dir = t.TempDir()
+			require.NoError(t, os.CopyFS(node3.dir, stale))
 			code, _, stderr := m.runOnce(nil, "recover", "--data-dir", node3.dir, "--yes")
 			require.Zero(t, code, stderr)
-			next := node3.start().ready().fencingToken()
+			next := node3.start().awaitReady().fencingToken()
 			assert.Greater(t, next, last)
-			assert.Less(t, next, raft.Index(1<<53))
+			assert.Less(t, next, raft.Index(1<<53), "a token must stay exact as a float64")
 			last = next
 			node3.halt()
 		}
@@ -301,7 +342,7 @@ func TestFencingTokensRiseAcrossRecoveries(t *testing.T) {
 
 func TestFencingTokensRiseInANewClusterWithAdvanceIndex(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		last := m.newNode("lost").start("--bootstrap", "--advance-index").ready().fencingToken()
+		last := m.newNode("lost").start("--bootstrap", "--advance-index").awaitReady().fencingToken()
 		nodes, peers := m.newPeers()
 		for _, n := range nodes {
 			n.start(peers, "--advance-index")
@@ -320,9 +361,10 @@ func answering(status int, body string) http.HandlerFunc {
 
 func TestRecoverLeavesSingleNodeClusterUnchanged(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		n := m.newNode("node1").start("--bootstrap").ready()
+		n := m.newNode("node1").start("--bootstrap").awaitReady()
 		n.halt()
 		before := n.identity()
+
 		code, stdout, _ := m.runOnce(nil, "recover", "--data-dir", n.dir, "--yes")
 		assert.Zero(t, code)
 		assert.Regexp(t, `Nothing to do.* node1 .*only member`, stdout)

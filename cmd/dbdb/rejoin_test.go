@@ -1,6 +1,7 @@
 package main
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -16,33 +17,38 @@ import (
 func TestRemovedMemberReturnsOnlyWithJoinOrPeers(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, _ := m.newPair()
-		node3 := m.newNode("node3").start("--join", node1.addr()).ready()
+		node3 := m.newNode("node3").start("--join", node1.addr()).awaitReady()
 		remove := func() {
 			testkit.Eventually(t, "three voters", func() bool { return node1.voters() == 3 })
 			node1.remove("node3")
-			node3.logs("level=WARN msg=\"node3 was removed at index ")
+			node3.awaitLog("level=WARN msg=\"node3 was removed at index ")
 		}
 		remove()
 		node3.halt()
 		before := node3.identity()
 
 		// Without flags, node3 runs but does not serve.
-		node3.start().logs("level=WARN msg=\"node3 was removed at index ")
+		node3.start().awaitLog("level=WARN msg=\"node3 was removed at index ")
 		status, body := node3.call("GET", "/readyz", "")
-		assert.Equal(t, 503, status)
+		assert.Equal(t, http.StatusServiceUnavailable, status)
 		assert.Contains(t, body, "[-]member failed: node3 was removed at index ")
 		node3.halt()
-		assert.NotContains(t, node3.log.String(), "leadership transfer", "it is not the leader")
+		assert.NotContains(t, node3.log.String(), "leadership transfer", "a removed node has no leadership to transfer")
 
 		// node3 may not start a new cluster with its old data.
 		for _, flags := range [][]string{{"--bootstrap"}, {"--bootstrap", "--peers", node3.addr()}} {
-			node3.start(append(flags, "--stop-delay", "1h")...).fails(3, "cannot bootstrap: this node was removed from cluster %s; start it with --join <member> to return to it",
+			node3.start(append(flags, "--stop-delay", "1h")...)
+			node3.awaitFailure(exitData, "cannot bootstrap: this node was removed from cluster %s; "+
+				"start it with --join <member> to return to it",
 				cluster.ShortCluster(before.Cluster))
 		}
 
 		// With the address of a member, node3 returns under its old identity.
-		for _, flags := range [][]string{{"--join", node1.addr()}, {"--bootstrap", "--peers", node3.addr() + "," + node1.addr()}} {
-			node3.start(flags...).ready()
+		for _, flags := range [][]string{
+			{"--join", node1.addr()},
+			{"--bootstrap", "--peers", node3.addr() + "," + node1.addr()},
+		} {
+			node3.start(flags...).awaitReady()
 			remove() // A node that is removed while it runs does not ask to join again.
 			node3.halt()
 			assert.Equal(t, before, node3.identity())
@@ -57,14 +63,16 @@ func TestRemovedMemberKeepsItsDataIfItsPeersCannotAddIt(t *testing.T) {
 		node1.remove("node3")
 		before := node3.identity()
 
-		other := m.newNode("other").start("--bootstrap").ready()
-		assert.Equal(t, exitData, node3.start("--bootstrap", "--peers", other.addr()).ended())
+		other := m.newNode("other").start("--bootstrap").awaitReady()
+		node3.start("--bootstrap", "--peers", other.addr())
+		assert.Equal(t, exitData, node3.awaitExit())
 		assert.Contains(t, node3.log.String(), "node3 already belongs to cluster "+cluster.ShortCluster(before.Cluster))
 		assert.Len(t, other.status().Members, 1)
 
 		empty := m.newNode("empty").start()
-		empty.logs("belongs to no cluster yet")
-		assert.Equal(t, exitFailure, node3.start("--bootstrap", "--peers", empty.addr(), "--join-timeout=300ms").ended())
+		empty.awaitLog("belongs to no cluster yet")
+		node3.start("--bootstrap", "--peers", empty.addr(), "--join-timeout=300ms")
+		assert.Equal(t, exitFailure, node3.awaitExit())
 		// The rest of the message depends on which request times out.
 		assert.Contains(t, node3.log.String(), "could not join within 300ms: ")
 		assert.Equal(t, before, node3.identity())
@@ -78,13 +86,14 @@ func TestRemovedMemberThatMovedDoesNotReturnByItself(t *testing.T) {
 		node1, _, node3 := m.newTrio()
 		node3.halt()
 		node1.remove("node3")
+
 		moved := node3.clone().start("--log-level=debug")
-		moved.logs("level=WARN msg=\"node3 was removed at index ")
+		moved.awaitLog("level=WARN msg=\"node3 was removed at index ")
 		const rejection = `err="no such member`
-		moved.logs(rejection)
+		moved.awaitLog(rejection)
 		time.Sleep(10 * time.Second)
 		moved.halt()
-		assert.Equal(t, 1, strings.Count(moved.log.String(), rejection), "it must not retry")
+		assert.Equal(t, 1, strings.Count(moved.log.String(), rejection), "node3 must not retry the address update")
 		assert.Equal(t, 2, node1.voters())
 	})
 }
@@ -95,8 +104,10 @@ func TestRemovedMemberExitsIfItsNameIsTaken(t *testing.T) {
 		node3.halt()
 		node1.remove("node3")
 		successor := m.newNode("node3")
-		successor.start("--join", node1.addr()).ready()
+		successor.start("--join", node1.addr()).awaitReady()
+
 		node3.start("--join", node1.addr())
-		node3.fails(3, "node3 is the name of a running member, at %s: give each node its own --node-id", successor.addr())
+		node3.awaitFailure(exitData, "node3 is the name of a running member, at %s: give each node its own --node-id",
+			successor.addr())
 	})
 }

@@ -33,14 +33,25 @@ func TestNodesLogTheSameFingerprintForEachRotationStep(t *testing.T) {
 		testkit.WriteFile(t, key, old)
 		testkit.WriteFile(t, tokens, "admin\n")
 		flags := []string{"--cluster-key", key, "--token-file", tokens}
-		node1 := m.newNode("node1").start(append(flags, "--bootstrap")...).ready()
-		node2 := m.newNode("node2").start(append(flags, "--join", node1.addr())...).ready()
-		for _, step := range [][2]string{{key, old + next}, {key, next + old}, {key, next}, {tokens, "admin\nhunter2\n"}, {tokens, "hunter2\n"}} {
-			testkit.WriteFile(t, step[0], step[1])
+		node1 := m.newNode("node1").start(append(flags, "--bootstrap")...).awaitReady()
+		node2 := m.newNode("node2").start(append(flags, "--join", node1.addr())...).awaitReady()
+
+		steps := []struct{ path, text string }{
+			{key, old + next},
+			{key, next + old},
+			{key, next},
+			{tokens, "admin\nhunter2\n"},
+			{tokens, "hunter2\n"},
+		}
+		for _, step := range steps {
+			testkit.WriteFile(t, step.path, step.text)
 			time.Sleep(3 * time.Second)
 		}
+
 		for _, flag := range []string{"--cluster-key", "--token-file"} {
-			assert.Len(t, node1.loaded(flag), 4, "the tokens' fingerprint also changes with the first key")
+			// The key file had four versions. The token file had three, but its fingerprint also changed when
+			// another cluster key moved to the first line.
+			assert.Len(t, node1.loaded(flag), 4, flag)
 			assert.Equal(t, node1.loaded(flag), node2.loaded(flag))
 		}
 		assert.NotRegexp(t, "admin|hunter2|"+old[:8]+"|"+next[:8], node1.log.String())
@@ -51,7 +62,7 @@ func TestReloadWarnsAboutAccidentalFullTokens(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		tokens, app := filepath.Join(t.TempDir(), "tokens"), rpc.NewSecret()
 		testkit.WriteFile(t, tokens, app+" read:config/\n")
-		n := m.newNode("node1").start("--bootstrap", "--token-file", tokens, "--quota", "1MiB").ready()
+		n := m.newNode("node1").start("--bootstrap", "--token-file", tokens, "--quota", "1MiB").awaitReady()
 		// Two mistakes each create a full token: a section heading, and a scope that is commented out.
 		testkit.WriteFile(t, tokens, "[apps]\n"+app+" #read:config/\n")
 		time.Sleep(5 * time.Second)
@@ -75,22 +86,30 @@ func TestEveryNodeWarnsBeforeAndAfterACertificateExpires(t *testing.T) {
 			first, _, _ := strings.Cut(stdout+stderr, "\n")
 			return first
 		}
-		expect := func(after time.Duration, summary, metric string) {
+		// checkReports checks the summary of dbdb status at node1, and the metrics of node2.
+		checkReports := func(summary, metric string) {
 			t.Helper()
-			time.Sleep(after)
 			assert.Regexp(t, summary, status(node1))
 			scraper := m.client.WithTLS(&tls.Config{InsecureSkipVerify: true}).WithDial(m.dial)
 			resp, err := scraper.Send(t.Context(), node2.addr(), client.Request{Path: "/metrics"})
 			require.NoError(t, err)
-			assert.Regexp(t, `(?s)\ndbdb_certificate_expiry_timestamp_seconds 9466\d{5}\n.*\ndbdb_certificate_warning `+metric, string(resp.Body))
+			const expiry = `\ndbdb_certificate_expiry_timestamp_seconds 9466\d{5}\n` // Virtual time starts in 2000.
+			assert.Regexp(t, `(?s)`+expiry+`.*\n`+metric, string(resp.Body))
 		}
 
-		expect(20*time.Second, `must be up\.$`, "0")
-		expect(7*time.Second, `On node2, the certificate expires at 2000-01-01T00:00:30Z\.$`, "1")
-		expect(7*time.Second, `On node2, the certificate expired at 2000-01-01T00:00:30Z\.$`, "1")
+		time.Sleep(20 * time.Second) // node2's certificate has 10 s left.
+		checkReports(`must be up\.$`, "dbdb_certificate_warning 0")
+
+		time.Sleep(7 * time.Second) // The certificate has 3 s left.
+		checkReports(`On node2, the certificate expires at 2000-01-01T00:00:30Z\.$`, "dbdb_certificate_warning 1")
+
+		time.Sleep(7 * time.Second) // The certificate has expired.
+		checkReports(`On node2, the certificate expired at 2000-01-01T00:00:30Z\.$`, "dbdb_certificate_warning 1")
 		assert.Contains(t, status(node2), "the certificate of "+node2.addr()+" expired at 2000-01-01T00:00:30Z: renew it")
+
 		writeCertificateUntil(t, filepath.Dir(cert2), time.Now().Add(time.Hour))
-		expect(3*time.Second, `must be up\.$`, "0")
+		time.Sleep(3 * time.Second) // node2 loads the renewed certificate.
+		checkReports(`must be up\.$`, "dbdb_certificate_warning 0")
 		assert.Equal(t, 1, strings.Count(node2.log.String(), "this node's certificate expires at"))
 		assert.Equal(t, 1, strings.Count(node2.log.String(), "this node's certificate expired at"))
 		assert.Len(t, node2.loaded("--tls-cert"), 2)
@@ -110,6 +129,7 @@ func TestHTTPSConnectionsEndWithCloseNotify(t *testing.T) {
 			require.NoError(t, err)
 			return conn
 		}
+
 		for name, request := range map[string]string{
 			"HTTP/1.0":          "GET /v1/kv HTTP/1.0\n\n",
 			"Connection: close": "GET /healthz HTTP/1.1\nHost: localhost\nConnection: close\n\n",
@@ -120,6 +140,7 @@ func TestHTTPSConnectionsEndWithCloseNotify(t *testing.T) {
 			_, err := io.ReadAll(open(request))
 			assert.NoError(t, err, name)
 		}
+
 		atShutdown := map[string]net.Conn{
 			"idle on the fast path": open("GET /healthz HTTP/1.1\nHost: localhost\n\n"),
 			"idle in net/http":      open("HEAD /healthz HTTP/1.1\nHost: localhost\n\n"),
@@ -144,6 +165,7 @@ func TestEverySecretFileIsCheckedForAStaleMount(t *testing.T) {
 	for flag, path := range paths {
 		args = append(args, flag, path)
 	}
+
 	o, err := parseOptions(args, nil)
 	require.NoError(t, err)
 	assert.Equal(t, paths, o.SecretPaths)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,7 +21,7 @@ func (n *testNode) overfillLog() {
 	const valueBytes = 512
 	for range 2 * (4 << 10) / valueBytes {
 		status, answer := n.call("PUT", "/v1/kv/filler", strings.Repeat("x", valueBytes))
-		require.Equal(n.t, 204, status, answer)
+		require.Equal(n.t, http.StatusNoContent, status, answer)
 	}
 }
 
@@ -28,25 +29,25 @@ func (n *testNode) snapshotsWritten() int { return strings.Count(n.log.String(),
 
 // restartedWithSmallLog bootstraps a node with the default threshold, and restarts it with --snapshot-after 4KiB.
 func (m *machine) restartedWithSmallLog() *testNode {
-	n := m.newNode("node1").start("--bootstrap").ready()
+	n := m.newNode("node1").start("--bootstrap").awaitReady()
 	n.halt()
-	return n.start("--snapshot-after", "4KiB").ready()
+	return n.start("--snapshot-after", "4KiB").awaitReady()
 }
 
 func TestFollowerInstallsASnapshotAfterCompaction(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1 := m.restartedWithSmallLog()
-		node2 := m.newNode("node2").start("--join", node1.addr()).ready()
-		node3 := m.newNode("node3").start("--join", node1.addr()).ready()
+		node2 := m.newNode("node2").start("--join", node1.addr()).awaitReady()
+		node3 := m.newNode("node3").start("--join", node1.addr()).awaitReady()
 		testkit.Eventually(t, "three voters", func() bool { return node1.voters() == 3 })
 
 		node3.halt()
 		node1.overfillLog()
-		node1.logs("snapshot written")
+		node1.awaitLog("snapshot written")
 		node3.start()
 
-		node1.logs("node3 needs a snapshot")
-		node3.logs("snapshot received")
+		node1.awaitLog("node3 needs a snapshot")
+		node3.awaitLog("snapshot received")
 		checkServing(t, node1, node2, node3)
 		assert.Zero(t, node2.snapshotsWritten(), "node2 keeps its own threshold")
 	})
@@ -61,7 +62,7 @@ func TestCompactionRemovesTheSegmentOfTheDefaultSize(t *testing.T) {
 		require.NoError(t, err)
 
 		n.overfillLog()
-		n.logs("snapshot written")
+		n.awaitLog("snapshot written")
 		n.halt()
 
 		assert.NoFileExists(t, filepath.Join(n.dir, "wal", segments[0].Name()))
@@ -72,8 +73,8 @@ func TestLargeSnapshotRaisesTheThreshold(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		n := m.restartedWithSmallLog()
 		status, answer := n.call("PUT", "/v1/kv/large", strings.Repeat("x", 100<<10))
-		require.Equal(t, 204, status, answer)
-		n.logs("snapshot written")
+		require.Equal(t, http.StatusNoContent, status, answer)
+		n.awaitLog("snapshot written")
 
 		n.overfillLog()
 		n.halt()

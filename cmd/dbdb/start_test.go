@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -29,6 +30,15 @@ import (
 
 // This file tests how a node starts, joins and restarts, and what it reports when it cannot.
 
+// Scripts and service managers rely on these numbers.
+func TestExitCodesKeepTheirNumbers(t *testing.T) {
+	assert.Equal(t, 1, exitFailure)
+	assert.Equal(t, 2, exitUsage)
+	assert.Equal(t, 3, exitData)
+	assert.Equal(t, 4, exitCorrupt)
+	assert.Equal(t, 5, exitListen)
+}
+
 func TestSameCommandLinesRestartCluster(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2 := m.newPair()
@@ -38,17 +48,17 @@ func TestSameCommandLinesRestartCluster(t *testing.T) {
 		node1.halt()
 
 		node1.start("--bootstrap")
-		node1.logs("already a member of cluster " + id + " (term ")
-		node1.logs(", voters: 2); --bootstrap ignored")
+		node1.awaitLog("already a member of cluster " + id + " (term ")
+		node1.awaitLog(", voters: 2); --bootstrap ignored")
 		missing := fmt.Sprintf("not reachable: node2 (localhost:%d)", node2.raftPort)
-		node1.logs("waiting for a quorum: have 1 of 2 voters, " + missing)
+		node1.awaitLog("waiting for a quorum: have 1 of 2 voters, " + missing)
 		status, body := node1.call("GET", "/get?key=x", "")
-		assert.Equal(t, 503, status)
+		assert.Equal(t, http.StatusServiceUnavailable, status)
 		assert.Contains(t, body, "node1 can reach 1 of 2 voters; "+missing)
 
-		node2.start("--join", node1.addr()).ready()
-		node1.ready()
-		node2.logs("; --join ignored")
+		node2.start("--join", node1.addr()).awaitReady()
+		node1.awaitReady()
+		node2.awaitLog("; --join ignored")
 		_, body = node1.call("GET", "/get?key=x", "")
 		assert.Equal(t, "{\"data\":\"node2\"}\n", body)
 		checkServing(t, node1, node2)
@@ -60,12 +70,14 @@ func TestMemberNeedsNoFlagsToRestart(t *testing.T) {
 	t.Chdir(t.TempDir())
 	synctest.Test(t, func(t *testing.T) {
 		m := virtualMachine(t)
-		node1 := m.newNode("node1").in("").start("--bootstrap").ready()
+		node1 := m.newNode("node1").withDataDir("").start("--bootstrap").awaitReady()
 		first, _, _ := strings.Cut(node1.log.String(), "\n")
-		assert.Contains(t, first, fmt.Sprintf("http=localhost:%d raft=localhost:%d data=./data/node1", node1.httpPort, node1.raftPort))
-		assert.Contains(t, first, fmt.Sprintf("--join localhost:%d", node1.httpPort), "what to type next")
+		assert.Contains(t, first,
+			fmt.Sprintf("http=localhost:%d raft=localhost:%d data=./data/node1", node1.httpPort, node1.raftPort))
+		assert.Contains(t, first, fmt.Sprintf("--join localhost:%d", node1.httpPort), "the log must say how to add a node")
+
 		node1.halt()
-		node1.start().ready()
+		node1.start().awaitReady()
 		assert.Contains(t, node1.log.String(), "(term 2, voters: 1)\"")
 		checkServing(t, node1)
 	})
@@ -80,23 +92,27 @@ func TestNextCommandOfTheLogWorks(t *testing.T) {
 			testkit.WriteFile(t, name, rpc.NewSecret())
 		}
 		node1, node2 := m.newNode("node1"), m.newNode("node2")
-		next := func(flags ...string) []string {
-			node1.start(append(flags, "--bootstrap", "--token-file", "tokens", "--cluster-key=cluster.key", "--bind", "0.0.0.0", "--advertise-host", "127.0.0.1")...)
+		startAndReadSuggestion := func(flags ...string) []string {
+			node1.start(append(flags, "--bootstrap", "--token-file", "tokens", "--cluster-key=cluster.key",
+				"--bind", "0.0.0.0", "--advertise-host", "127.0.0.1")...)
 			testkit.Eventually(t, "node1 starts", func() bool { return strings.Contains(node1.log.String(), "next=") })
 			next := regexp.MustCompile(`next="\S+ (.*?)"`).FindStringSubmatch(node1.log.String())
 			require.NotNil(t, next)
 			return strings.Fields(next[1])
 		}
+
 		// With --peers, the other nodes need no instructions, so node1 suggests dbdb status.
-		_, stdout, _ := m.runOnce(nil, next("--peers", node2.addr())...)
+		args := startAndReadSuggestion("--peers", node2.addr())
+		_, stdout, _ := m.runOnce(nil, args...)
 		assert.Contains(t, stdout, "REQUESTS")
+
 		// Without --peers, node1 suggests the command line of a second node.
 		node1.halt()
 		require.NoError(t, os.RemoveAll(node1.dir))
 		var log testkit.Buffer
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		args := next()
+		args = startAndReadSuggestion()
 		go m.run(ctx, args, nil, cli.Streams{Out: io.Discard, Err: &log})
 		testkit.Eventually(t, "node2 joins", func() bool { return strings.Contains(log.String(), "node2 joined") })
 	})
@@ -106,18 +122,20 @@ func TestNodeWaitsForClusterThatStartsLater(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2 := m.newNode("node1"), m.newNode("node2")
 		node2.start("--join", node1.addr())
-		node2.logs("will retry joining")
+		node2.awaitLog("will retry joining")
+
 		code, stdout, stderr := m.runOnce([]string{"DBDB_HTTP=" + node2.addr()}, "status")
-		assert.Equal(t, 1, code)
+		assert.Equal(t, exitFailure, code)
 		assert.Contains(t, stdout, "node2 belongs to no cluster yet")
 		assert.Equal(t, "dbdb: "+node2.addr()+" reports a problem\n", stderr)
 		status, body := node2.call("GET", "/readyz", "")
-		assert.Equal(t, 503, status)
+		assert.Equal(t, http.StatusServiceUnavailable, status)
 		assert.Contains(t, body, "node2 is joining through "+node1.addr())
 		status, _ = node2.call("GET", "/healthz", "")
-		assert.Equal(t, 200, status)
+		assert.Equal(t, http.StatusOK, status)
+
 		node1.start("--bootstrap")
-		node2.ready()
+		node2.awaitReady()
 		checkServing(t, node2, node1)
 	})
 }
@@ -133,26 +151,28 @@ func TestNewNodeWaitsWhileClusterWouldDependOnIt(t *testing.T) {
 				return st.State == "leader" && st.Members[2].Reachable != nil && !*st.Members[2].Reachable
 			})
 		})
+
 		node4 := m.newNode("node4").start("--join", node1.addr())
 		advice := "Start those nodes, or run: dbdb members remove node3 --http " + node1.addr()
-		node4.logs(advice)
-		testkit.Eventually(t, "status says it", func() bool {
+		node4.awaitLog(advice)
+		testkit.Eventually(t, "dbdb status gives the same advice", func() bool {
 			_, stdout, _ := m.runOnce([]string{"DBDB_HTTP=" + node4.addr()}, "status")
 			first, _, _ := strings.Cut(stdout, "\n")
 			return strings.HasSuffix(first, advice)
 		})
+
 		node3.start()
-		node4.ready()
+		node4.awaitReady()
 	})
 }
 
 func TestTwoNodesJoinTogetherOneThroughFollower(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1 := m.newNode("node1").start("--bootstrap").ready()
+		node1 := m.newNode("node1").start("--bootstrap").awaitReady()
 		node2, node3 := m.newNode("node2"), m.newNode("node3")
 		node2.start("--join", node1.addr())
-		node3.start("--join", node2.addr()+","+node1.addr()).ready()
-		node2.ready()
+		node3.start("--join", node2.addr()+","+node1.addr()).awaitReady()
+		node2.awaitReady()
 		testkit.Eventually(t, "three voters", func() bool { return node1.voters() == 3 })
 		checkServing(t, node3, node1, node2)
 	})
@@ -161,16 +181,18 @@ func TestTwoNodesJoinTogetherOneThroughFollower(t *testing.T) {
 func TestNodeWithoutBootstrapOrJoinWaits(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node2 := m.newNode("node2").start()
-		node2.logs("node2 belongs to no cluster yet: start it with --peers, --bootstrap or --join")
+		node2.awaitLog("node2 belongs to no cluster yet: start it with --peers, --bootstrap or --join")
+
 		for _, path := range []string{"/get?key=x", "/readyz"} {
 			status, body := node2.call("GET", path, "")
-			assert.Equal(t, 503, status)
+			assert.Equal(t, http.StatusServiceUnavailable, status)
 			assert.Contains(t, body, "start node2 with --peers, --bootstrap or --join")
 		}
 		_, stdout, _ := m.runOnce([]string{"DBDB_HTTP=" + node2.addr()}, "status")
 		assert.Contains(t, stdout, "node2 belongs to no cluster yet: start node2 with --peers, --bootstrap or --join\n")
+
 		node2.halt()
-		node2.start("--bootstrap").ready()
+		node2.start("--bootstrap").awaitReady()
 	})
 }
 
@@ -179,10 +201,11 @@ func TestNodeKeepsIdentityAfterFailedJoin(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		down := m.freeAddr()
 		node2 := m.newNode("node2").start("--join", down, "--join-timeout", "1s")
-		node2.fails(1, "could not join within 1s: cannot connect to %s: connection refused", down)
+		node2.awaitFailure(exitFailure, "could not join within 1s: cannot connect to %s: connection refused", down)
 		before := node2.identity().Instance
-		node1 := m.newNode("node1").start("--bootstrap").ready()
-		node2.start("--join", node1.addr()).ready().halt()
+
+		node1 := m.newNode("node1").start("--bootstrap").awaitReady()
+		node2.start("--join", node1.addr()).awaitReady().halt()
 		assert.Equal(t, before, node2.identity().Instance)
 	})
 }
@@ -195,21 +218,27 @@ func TestNodeThatLostItsDirectoryIsRefused(t *testing.T) {
 		// node1 has lost its quorum. It must reject the join even though it no longer leads.
 		testkit.Eventually(t, "node1 steps down", func() bool { return node1.status().Leader == "" })
 		node2.start("--join", node1.addr())
-		node2.fails(3, "node2 is already a member with different data (was its directory deleted?). Removing the old member requires a quorum, and node1 reaches 1 of 2 voters. "+
-			"If too few voters still have their data, stop node1 and run dbdb recover on it. Otherwise start them, and then run: dbdb members remove node2 --http %s", node1.addr())
+		node2.awaitFailure(exitData, "node2 is already a member with different data (was its directory deleted?). "+
+			"Removing the old member requires a quorum, and node1 reaches 1 of 2 voters. "+
+			"If too few voters still have their data, stop node1 and run dbdb recover on it. Otherwise start them, "+
+			"and then run: dbdb members remove node2 --http %s", node1.addr())
 	})
 }
 
 func TestNodeBootstrappedByMistakeIsToldWhatToDelete(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1 := m.newNode("node1").start("--bootstrap").ready()
-		node2 := m.newNode("node2").start("--bootstrap").ready()
+		node1 := m.newNode("node1").start("--bootstrap").awaitReady()
+		node2 := m.newNode("node2").start("--bootstrap").awaitReady()
 		ours, theirs := node2.status().Cluster, node1.status().Cluster
 		node2.halt()
+
 		node2.start("--join", node1.addr())
-		node2.fails(3, "node2 already belongs to cluster %s; start it without --join to keep its data, or delete %s to join %s", cluster.ShortCluster(ours), node2.dir, cluster.ShortCluster(theirs))
+		node2.awaitFailure(exitData, "node2 already belongs to cluster %s; "+
+			"start it without --join to keep its data, or delete %s to join %s", cluster.ShortCluster(ours), node2.dir,
+			cluster.ShortCluster(theirs))
+
 		require.NoError(t, os.RemoveAll(node2.dir))
-		node2.start("--join", node1.addr()).ready()
+		node2.start("--join", node1.addr()).awaitReady()
 	})
 }
 
@@ -222,10 +251,12 @@ func TestLastMemberIsToldHowToKeepItsData(t *testing.T) {
 		node1.halt()
 		node2.halt()
 		require.NoError(t, os.RemoveAll(node1.dir))
-		node1.start("--bootstrap").ready()
-		assert.Equal(t, exitData, node2.start("--join", node1.addr()).ended())
+		node1.start("--bootstrap").awaitReady()
+
+		node2.start("--join", node1.addr())
+		assert.Equal(t, exitData, node2.awaitExit())
 		assert.Contains(t, node2.log.String(), "; start it without --join to keep its data")
-		node2.start().ready()
+		node2.start().awaitReady()
 	})
 }
 
@@ -233,9 +264,10 @@ func TestOutdatedJoinDoesNotDelayARestart(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		_, _, node3 := m.newTrio()
 		node3.halt()
+
 		begin := time.Now()
-		node3.start("--join", m.frozenAddr()).ready()
-		assert.Less(t, time.Since(begin), 2*time.Second, "the timeout of a probe")
+		node3.start("--join", m.frozenAddr()).awaitReady()
+		assert.Less(t, time.Since(begin), 2*time.Second, "the restart waited for the probe of --join to time out")
 	})
 }
 
@@ -245,29 +277,34 @@ func TestPortInUseExitsWithCode5(t *testing.T) {
 	defer l.Close()
 	n := realMachine(t).newNode("node1")
 	n.httpPort = l.Addr().(*net.TCPAddr).Port
-	n.start("--bootstrap").fails(5, "cannot listen on %s (HTTP): address already in use", n.addr())
+	n.start("--bootstrap")
+	n.awaitFailure(exitListen, "cannot listen on %s (HTTP): address already in use", n.addr())
 }
 
 func TestUnusableDataDirectoryEndsNode(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2 := m.newPair()
-		m.newNode("node1").in(node1.dir).start("--bootstrap").fails(3, "data directory %s is in use by another dbdb (pid %d)", node1.dir, os.Getpid())
+		second := m.newNode("node1").withDataDir(node1.dir).start("--bootstrap")
+		second.awaitFailure(exitData, "data directory %s is in use by another dbdb (pid %d)", node1.dir, os.Getpid())
 
 		copied := node2.clone().dir
-		m.newNode("node2").in(copied).start("--join", node1.addr()).fails(3, "node2 is already running at localhost:%d "+
-			"with a copy of data directory %s: stop it first, or delete this copy and start a node with another name", node2.raftPort, copied)
-		m.newNode("node3").in(copied).start().fails(3, `data directory %s holds the data of "node2", not "node3"`, copied)
+		clone := m.newNode("node2").withDataDir(copied).start("--join", node1.addr())
+		clone.awaitFailure(exitData, "node2 is already running at localhost:%d with a copy of data directory %s: "+
+			"stop it first, or delete this copy and start a node with another name", node2.raftPort, copied)
+
+		renamed := m.newNode("node3").withDataDir(copied).start()
+		renamed.awaitFailure(exitData, `data directory %s holds the data of "node2", not "node3"`, copied)
 		checkServing(t, node2, node1)
 
 		testkit.WriteFile(t, filepath.Join(copied, "identity.json"), "{}")
-		damaged := m.newNode("node2").in(copied).start()
-		assert.Equal(t, 4, damaged.ended())
+		damaged := m.newNode("node2").withDataDir(copied).start()
+		assert.Equal(t, exitCorrupt, damaged.awaitExit())
 		assert.Contains(t, damaged.log.String(), "\ndbdb: "+copied+"/identity.json is corrupt at offset 0: ")
 
 		file := m.newNode("node3")
 		require.NoError(t, os.WriteFile(file.dir, nil, 0o600))
 		file.start()
-		assert.Equal(t, 3, file.ended())
+		assert.Equal(t, exitData, file.awaitExit())
 		assert.Contains(t, file.log.String(), "\ndbdb: cannot use data directory "+file.dir+": ")
 	})
 }
@@ -275,15 +312,18 @@ func TestUnusableDataDirectoryEndsNode(t *testing.T) {
 // If the node skipped the data that it cannot decode, its reads would miss the writes of the newer version.
 func TestNodeExitsOnDataOfNewerVersion(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1 := m.newNode("node1").start("--bootstrap", "--advance-index").ready()
+		node1 := m.newNode("node1").start("--bootstrap", "--advance-index").awaitReady()
 		st := node1.status()
 		next, term, self := st.LastIndex+1, st.Term, raft.NodeID(st.ID)
 		node1.halt()
 		// Append a command whose first byte announces the unknown format 5.
 		node1.withData(func(dir *wal.Dir) error {
-			return dir.Log().Save(raft.Save{Term: term, VotedFor: self, Entries: []raft.Entry{{Index: next, Term: term, Kind: raft.EntryCommand, Data: []byte("\x05")}}})
+			entry := raft.Entry{Index: next, Term: term, Kind: raft.EntryCommand, Data: []byte("\x05")}
+			return dir.Log().Save(raft.Save{Term: term, VotedFor: self, Entries: []raft.Entry{entry}})
 		})
-		node1.start().fails(3, "cannot apply index %d: a newer version is needed: the command has format 5, and this dbdb reads formats up to 4", next)
+		node1.start()
+		node1.awaitFailure(exitData, "cannot apply index %d: a newer version is needed: the command has format 5, "+
+			"and this dbdb reads formats up to 4", next)
 
 		// Replace the log with a snapshot in format 5.
 		node1.withData(func(dir *wal.Dir) error {
@@ -293,7 +333,7 @@ func TestNodeExitsOnDataOfNewerVersion(t *testing.T) {
 			return dir.Log().Save(raft.Save{Term: disk.Term, VotedFor: self, Snapshot: disk.Snapshot, KeepFrom: next + 1})
 		})
 		node1.start()
-		assert.Equal(t, 3, node1.ended())
+		assert.Equal(t, exitData, node1.awaitExit())
 		assert.Contains(t, node1.log.String(), "a newer version is needed: the snapshot has format 5")
 	})
 }
@@ -304,9 +344,11 @@ func TestUnknownVariableIsReported(t *testing.T) {
 	code := make(chan int, 1)
 	env := []string{"DBDB_RAFTPORT=1", "DBDB_LOG_FORMAT=json", "DBDB_NODE_ID=node1", "DBDB_DATA_DIR=" + t.TempDir(),
 		"DBDB_RAFT_PORT=" + strconv.Itoa(ports.Free()), "DBDB_HTTP_PORT=" + strconv.Itoa(ports.Free())}
+
 	go func() { code <- run(ctx, network{}, nil, env, cli.Streams{Out: io.Discard, Err: log}) }()
-	testkit.Eventually(t, "the warning", func() bool {
-		return strings.Contains(log.String(), `"level":"WARN","msg":"unknown environment variable","node":"node1","name":"DBDB_RAFTPORT"`)
+	testkit.Eventually(t, "the node warns about DBDB_RAFTPORT", func() bool {
+		return strings.Contains(log.String(),
+			`"level":"WARN","msg":"unknown environment variable","node":"node1","name":"DBDB_RAFTPORT"`)
 	})
 	cancel()
 	assert.Equal(t, 0, <-code)
@@ -316,7 +358,7 @@ func TestUnexpandedDataDirIsUsedWithAWarning(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for dir, warns := range map[string]bool{"~/dbdb": true, "$HOME/dbdb": true, `"/data"`: true, "./~/meant": false} {
 		synctest.Test(t, func(t *testing.T) {
-			n := virtualMachine(t).newNode("node1").in(dir).start("--bootstrap").ready()
+			n := virtualMachine(t).newNode("node1").withDataDir(dir).start("--bootstrap").awaitReady()
 			assert.DirExists(t, dir)
 			assert.Equal(t, warns, strings.Contains(n.log.String(), "was not expanded by a shell"), dir)
 		})
@@ -326,10 +368,10 @@ func TestUnexpandedDataDirIsUsedWithAWarning(t *testing.T) {
 // node2's directory has a cluster ID but no log, as if the node had been killed during its bootstrap.
 func TestUnfinishedBootstrapIsForgottenOnJoin(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1 := m.newNode("node1").start("--bootstrap").ready()
+		node1 := m.newNode("node1").start("--bootstrap").awaitReady()
 		node2 := m.newNode("node2")
 		node2.withData(func(dir *wal.Dir) error { return dir.SetCluster("abcd", true) })
-		node2.start("--join", node1.addr()).ready()
+		node2.start("--join", node1.addr()).awaitReady()
 	})
 }
 
@@ -339,14 +381,15 @@ func TestRestartedNodeShowsNoFiguresUntilItHasAppliedItsLog(t *testing.T) {
 		checkServing(t, node1, node2)
 		node2.halt()
 		node1.halt()
-		node1.start().logs("starts a pre-vote")
+
+		node1.start().awaitLog("starts a pre-vote")
 		_, status, _ := m.runOnce(nil, "status", "--http", node1.addr())
 		require.Contains(t, status, "Storage: unknown until node1 has applied its log.")
 		require.NotContains(t, status, "Cluster version")
 		_, metrics := node1.call("GET", "/metrics", "")
 		require.NotRegexp(t, "dbdb_(keys|bytes|size_bytes)", metrics)
 
-		node2.start().ready()
+		node2.start().awaitReady()
 		checkServing(t, node1)
 		_, metrics = node1.call("GET", "/metrics", "")
 		require.Contains(t, metrics, "dbdb_keys 1\n")

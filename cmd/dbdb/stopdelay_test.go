@@ -1,6 +1,7 @@
 package main
 
 import (
+	"net/http"
 	"testing"
 
 	"dbdb/tests/testkit"
@@ -14,10 +15,10 @@ import (
 func withStoppingLeader(t *testing.T, test func(t *testing.T, m *machine, node1 *testNode)) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, _ := m.newPair("--stop-delay", "1m")
-		m.newNode("node3").start("--join", node1.addr()).ready()
+		m.newNode("node3").start("--join", node1.addr()).awaitReady()
 		testkit.Eventually(t, "node3 votes", func() bool { return node1.voters() == 3 })
 		node1.stop()
-		node1.logs("draining")
+		node1.awaitLog("draining")
 		test(t, m, node1)
 	})
 }
@@ -25,13 +26,15 @@ func withStoppingLeader(t *testing.T, test func(t *testing.T, m *machine, node1 
 func TestRemovalDoesNotCountOnAStoppingLeader(t *testing.T) {
 	withStoppingLeader(t, func(t *testing.T, _ *machine, node1 *testNode) {
 		_, body := node1.call("DELETE", "/v1/members/node2", "")
-		assert.Contains(t, body, "without node2, 1 of 2 voters would be up, and a quorum is 2; stopping or not reachable: node1")
+		assert.Contains(t, body,
+			"without node2, 1 of 2 voters would be up, and a quorum is 2; stopping or not reachable: node1")
 	})
 }
 
 func TestJoinDoesNotCountOnAStoppingLeader(t *testing.T) {
 	withStoppingLeader(t, func(t *testing.T, m *machine, node1 *testNode) {
-		m.newNode("node4").start("--join", node1.addr()).logs("with node4, 3 of 4 voters would have to be up; stopping or not reachable: node1")
+		m.newNode("node4").start("--join",
+			node1.addr()).awaitLog("with node4, 3 of 4 voters would have to be up; stopping or not reachable: node1")
 		assert.Len(t, node1.status().Members, 3)
 	})
 }
@@ -39,6 +42,6 @@ func TestJoinDoesNotCountOnAStoppingLeader(t *testing.T) {
 func TestStoppingLeaderMayBeRemoved(t *testing.T) {
 	withStoppingLeader(t, func(t *testing.T, _ *machine, node1 *testNode) {
 		status, body := node1.call("DELETE", "/v1/members/node1", "")
-		assert.Equal(t, 200, status, body)
+		assert.Equal(t, http.StatusOK, status, body)
 	})
 }

@@ -17,21 +17,25 @@ import (
 // This file imports backups that were edited, or that other releases and other stores have written.
 
 func TestExactImportOfAnEditedBackupNeedsForce(t *testing.T) {
-	for name, tc := range map[string]struct{ pattern, replacement, message, forced string }{
-		"no beginning":    {`{"key":"a".*\n`, "", "key count is 2", "b c"},
-		"only the marker": {`{"key":.*\n`, "", "key count is 0", ""},
-		"repeated key":    {`"b"`, `"a"`, "key count is 2", "a c"},
-		"renamed key":     {`"a"`, `"z"`, "renamed", "b c z"},
-	} {
+	cases := map[string]struct{ pattern, replacement, message, keysAfterForce string }{
+		"no beginning":    {pattern: `{"key":"a".*\n`, replacement: "", message: "key count is 2", keysAfterForce: "b c"},
+		"only the marker": {pattern: `{"key":.*\n`, replacement: "", message: "key count is 0", keysAfterForce: ""},
+		"repeated key":    {pattern: `"b"`, replacement: `"a"`, message: "key count is 2", keysAfterForce: "a c"},
+		"renamed key":     {pattern: `"a"`, replacement: `"z"`, message: "renamed", keysAfterForce: "b c z"},
+	}
+	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := nodeWith(t, "a", "b", "c")
 				edited := regexp.MustCompile(tc.pattern).ReplaceAllString(n.ok("export"), tc.replacement)
 				n.pipeOK(edited, "import")
-				assert.Contains(t, n.pipeExits(1, edited, "import", "--exact"), tc.message)
+
+				stderr := n.pipeExits(exitFailure, edited, "import", "--exact")
+				assert.Contains(t, stderr, tc.message)
 				assert.Contains(t, n.keys(), "a b c")
+
 				n.ok("import", "--exact", "--force", testkit.TempFile(t, "edited", edited))
-				assert.Equal(t, tc.forced, n.keys())
+				assert.Equal(t, tc.keysAfterForce, n.keys())
 			})
 		})
 	}
@@ -42,7 +46,10 @@ func TestExactImportOfAStaleExportDeletesNothing(t *testing.T) {
 		n := nodeWith(t, "a")
 		stale := n.ok("export", "--stale")
 		n.ok("set", "b", "1")
-		assert.Contains(t, n.pipeExits(1, stale, "import", "--exact"), "stale export")
+
+		stderr := n.pipeExits(exitFailure, stale, "import", "--exact")
+
+		assert.Contains(t, stderr, "stale export")
 		assert.Equal(t, "a b", n.keys())
 	})
 }
@@ -53,8 +60,12 @@ func TestExactImportOfACopyKeepsTheSource(t *testing.T) {
 		backup := n.ok("export", "prod/")
 		renamedKeys := strings.ReplaceAll(backup, `"key":"prod/`, `"key":"staging/`)
 		const message = `outside the backup's prefix "prod/"`
-		assert.Contains(t, n.pipeExits(1, renamedKeys, "import", "--exact"), message)
-		assert.Contains(t, n.pipeExits(1, renamedKeys, "import", "--exact", "--force"), message)
+
+		stderr := n.pipeExits(exitFailure, renamedKeys, "import", "--exact")
+		assert.Contains(t, stderr, message)
+
+		stderr = n.pipeExits(exitFailure, renamedKeys, "import", "--exact", "--force")
+		assert.Contains(t, stderr, message)
 
 		n.pipeOK(strings.ReplaceAll(backup, "prod/", "staging/"), "import", "--exact")
 		assert.Equal(t, "prod/db staging/db", n.keys())
@@ -77,7 +88,10 @@ func TestExactImportReportsAndKeepsSkippedKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := nodeWith(t, "a", "b", "c")
 		edited := regexp.MustCompile(`"key":"[bc]"`).ReplaceAllString(n.ok("export"), `$0,"ttl":5`)
-		assert.Contains(t, n.pipeExits(0, edited, "import", "--exact"), "skipped 2, starting at line 2")
+
+		stderr := n.pipeExits(exitOK, edited, "import", "--exact")
+
+		assert.Contains(t, stderr, "skipped 2, starting at line 2")
 		assert.Equal(t, "a b c", n.keys())
 	})
 }
@@ -86,7 +100,8 @@ func TestExactImportAcceptsRewrittenNumbers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := nodeWith(t, "a")
 		for _, number := range []string{`:$1.0`, `:"$1"`} {
-			n.pipeOK(regexp.MustCompile(`:(\d+)`).ReplaceAllString(n.ok("export"), number), "import", "--exact")
+			edited := regexp.MustCompile(`:(\d+)`).ReplaceAllString(n.ok("export"), number)
+			n.pipeOK(edited, "import", "--exact")
 		}
 	})
 }
@@ -94,14 +109,14 @@ func TestExactImportAcceptsRewrittenNumbers(t *testing.T) {
 func TestImportWarnsWhenTheBackupIsAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := nodeWith(t, "a")
-		warning := n.pipeExits(0, `{"index":1800000000000001,"since":"c-1800000000000001"}`, "import")
+		warning := n.pipeExits(exitOK, `{"index":1800000000000001,"since":"c-1800000000000001"}`, "import")
 		assert.Regexp(t, "1800000000000001.*fencing tokens may repeat.*--advance-index", warning)
 		n.pipeOK(n.ok("export"), "import")
 	})
 }
 
-// assertFixture checks for the keys that every file in testdata has.
-func (e endpoint) assertFixture() {
+// assertHasTestdataKeys checks for the keys that every file in testdata has.
+func (e endpoint) assertHasTestdataKeys() {
 	assert.Equal(e.t, "Zürich app/port binary empty", e.keys())
 	for key, value := range map[string]string{"Zürich": `a "b"`, "app/port": "5432", "binary": "\xff\x00", "empty": ""} {
 		assert.Equal(e.t, value, e.ok("get", key))
@@ -111,12 +126,12 @@ func (e endpoint) assertFixture() {
 func TestImportReadsBackupsOfEarlierReleases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
-		n.exits(0, "import", "testdata/backup-eae7478.jsonl")
-		n.assertFixture()
+		n.exits(exitOK, "import", "testdata/backup-eae7478.jsonl")
+		n.assertHasTestdataKeys()
 
 		n = nodeWith(t, "later")
-		n.exits(0, "import", "--exact", "testdata/backup-c333ef4.jsonl")
-		n.assertFixture()
+		n.exits(exitOK, "import", "--exact", "testdata/backup-c333ef4.jsonl")
+		n.assertHasTestdataKeys()
 	})
 }
 
@@ -134,7 +149,8 @@ func jq(t *testing.T, input string, args ...string) string {
 
 // advisedProgram requires import to reject the input, and returns the jq program that it prints.
 func (e endpoint) advisedProgram(input string) string {
-	advice := regexp.MustCompile(`jq '(.*)' FILE \| dbdb import`).FindStringSubmatch(e.pipeExits(1, input, "import"))
+	stderr := e.pipeExits(exitFailure, input, "import")
+	advice := regexp.MustCompile(`jq '(.*)' FILE \| dbdb import`).FindStringSubmatch(stderr)
 	require.NotNil(e.t, advice)
 	return advice[1]
 }
@@ -158,10 +174,11 @@ func TestImportPrintsAWorkingConversionForOtherStores(t *testing.T) {
 					if args != nil {
 						input = jq(t, input, args...)
 					}
+
 					program := n.advisedProgram(input)
 					require.Empty(t, n.keys())
-					n.pipeExits(0, jq(t, input, program), "import")
-					n.assertFixture()
+					n.pipeExits(exitOK, jq(t, input, program), "import")
+					n.assertHasTestdataKeys()
 				})
 			})
 		}
@@ -169,7 +186,7 @@ func TestImportPrintsAWorkingConversionForOtherStores(t *testing.T) {
 }
 
 func TestConversionKeepsUnusualEntries(t *testing.T) {
-	for name, tc := range map[string]struct{ input, key, value string }{
+	cases := map[string]struct{ input, key, value string }{
 		"folder":                  {`[{"Key":"app/","Flags":0,"Value":null}]`, "app/", ""},
 		"folder outside an array": {`{"Key":"app/","Flags":0,"Value":null}`, "app/", ""},
 		"flags with a point":      {`[{"key":"a","flags":0.0,"value":"MQ=="}]`, "a", "1"},
@@ -178,11 +195,15 @@ func TestConversionKeepsUnusualEntries(t *testing.T) {
 		"line added to Consul's":  {`[{"key":"a","flags":0,"value":""}] {"key":"b","value":"true"}`, "b", "true"},
 		"line added to etcd's":    {`{"kvs":[{"key":"YQ=="}]} {"key":"b","value":"true"}`, "b", "true"},
 		"empty range of etcd":     {`{"kvs":[{"key":"YQ==","value":"MQ=="}]} {"header":{}}`, "a", "1"},
-	} {
+	}
+	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := newNode(t)
-				n.pipeOK(jq(t, tc.input, n.advisedProgram(tc.input)), "import")
+				converted := jq(t, tc.input, n.advisedProgram(tc.input))
+
+				n.pipeOK(converted, "import")
+
 				assert.Equal(t, tc.value, n.ok("get", tc.key))
 			})
 		})
@@ -191,6 +212,7 @@ func TestConversionKeepsUnusualEntries(t *testing.T) {
 
 func TestImportOfAConversionThatLostEveryKeyFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		assert.Contains(t, newNode(t).pipeExits(1, `{"key":null,"base64":null}`, "import"), `every "key" is null`)
+		stderr := newNode(t).pipeExits(exitFailure, `{"key":null,"base64":null}`, "import")
+		assert.Contains(t, stderr, `every "key" is null`)
 	})
 }

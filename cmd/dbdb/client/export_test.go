@@ -39,7 +39,7 @@ func TestExportThatBreaksOffFails(t *testing.T) {
 				w.Header().Set("Content-Type", "application/x-ndjson")
 				h(w, r)
 			}).run("export")
-			assert.Equal(t, 1, code, name)
+			assert.Equal(t, exitFailure, code, name)
 			assert.Equal(t, line, stdout)
 			assert.Regexp(t, `^dbdb: the export is incomplete: [^\n]*\n$`, stderr)
 		}
@@ -55,7 +55,10 @@ func TestExportToAFullDiskFails(t *testing.T) {
 		n := newNode(t)
 		n.ok("set", "x", "1")
 		var stderr strings.Builder
-		assert.Equal(t, 1, n.exec(t.Context(), nil, fullDisk{}, &stderr, "export"))
+
+		code := n.exec(t.Context(), nil, fullDisk{}, &stderr, "export")
+
+		assert.Equal(t, exitFailure, code)
 		assert.Regexp(t, `^dbdb: .*incomplete.*no space left on device\n$`, stderr.String())
 	})
 }
@@ -69,27 +72,37 @@ func TestExportReplacesAFileOnlyWithACompleteBackup(t *testing.T) {
 		line := `{"key":"x","value":"1","index":4}` + "\n"
 		require.NoError(t, os.WriteFile("old.jsonl", []byte("old"), 0o640))
 		require.NoError(t, os.Symlink("old.jsonl", "all.jsonl"))
-		for _, step := range []struct {
+
+		steps := []struct {
 			from endpoint
 			code int
 			want string
 		}{
-			{stoppedNode(t), 1, "^old$"},
-			{fake(t, answering(200, line)), 1, "^old$"}, // The response has no marker.
-			{n, 0, "^" + line + `{"index":4,"since":"\w+-4","prefix":"","keyCount":1,"keyChecksum":762385986}\n$`},
-		} {
+			{from: stoppedNode(t), code: exitFailure, want: "^old$"},
+			{from: fake(t, answering(200, line)), code: exitFailure, want: "^old$"}, // The response has no marker.
+			{
+				from: n,
+				code: exitOK,
+				want: "^" + line + `{"index":4,"since":"\w+-4","prefix":"","keyCount":1,"keyChecksum":762385986}\n$`,
+			},
+		}
+		for _, step := range steps {
 			step.from.exits(step.code, "export", "--to", "all.jsonl")
 			got, err := os.ReadFile("old.jsonl")
 			require.NoError(t, err)
 			assert.Regexp(t, step.want, string(got))
 		}
+
 		info, err := os.Stat("old.jsonl")
 		require.NoError(t, err)
 		assert.Equal(t, "-rw-r-----", info.Mode().String())
 		files, err := os.ReadDir(".")
 		require.NoError(t, err)
-		assert.Len(t, files, 2, "a temporary file stays")
-		assert.Equal(t, "dbdb: /dev/null is not a regular file\n", stoppedNode(t).exits(1, "export", "--to", os.DevNull))
+		assert.Len(t, files, 2, "the export left a temporary file behind")
+
+		stderr := stoppedNode(t).exits(exitFailure, "export", "--to", os.DevNull)
+
+		assert.Equal(t, "dbdb: /dev/null is not a regular file\n", stderr)
 	})
 }
 
@@ -119,11 +132,13 @@ func readFile(t *testing.T, path string) string {
 func (e endpoint) assertExportKeeps(path, reason string, prefix ...string) {
 	e.t.Helper()
 	backup := readFile(e.t, path)
-	assert.Contains(e.t, e.exits(1, append([]string{"export", "--to", path}, prefix...)...), reason)
+
+	stderr := e.exits(exitFailure, append([]string{"export", "--to", path}, prefix...)...)
+	assert.Contains(e.t, stderr, reason)
 	assert.Equal(e.t, backup, readFile(e.t, path))
 	files, err := os.ReadDir(filepath.Dir(path))
 	require.NoError(e.t, err)
-	assert.Len(e.t, files, 1, "a temporary file stays")
+	assert.Len(e.t, files, 1, "the export left a temporary file behind")
 }
 
 func TestExportKeepsANewerBackup(t *testing.T) {
@@ -155,7 +170,9 @@ func TestEmptyExportKeepsACompressedBackup(t *testing.T) {
 		var compressed bytes.Buffer
 		w := gzip.NewWriter(&compressed)
 		longKey := strings.Repeat("a", 1000) // gzip may leave a short backup uncompressed.
-		require.Zero(t, nodeWith(t, longKey).exec(t.Context(), nil, w, io.Discard, "export"))
+
+		code := nodeWith(t, longKey).exec(t.Context(), nil, w, io.Discard, "export")
+		require.Zero(t, code)
 		require.NoError(t, w.Close())
 		require.NotContains(t, compressed.String(), `"since"`)
 		nodeWith(t).assertExportKeeps(testkit.TempFile(t, "all.gz", compressed.String()), "no keys")
@@ -174,7 +191,8 @@ func TestExportKeepsWorkingAfterARestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := testkit.TempFile(t, "all", nodeWith(t, "a", "b").ok("export"))
 		restored := newNode(t)
-		restored.exits(0, "import", path)
+		restored.exits(exitOK, "import", path)
+
 		restored.ok("export", "--to", path)
 		restored.ok("del", "a")
 		restored.ok("export", "--to", path)
@@ -190,7 +208,10 @@ func TestStaleExportNeedsAnAppliedLog(t *testing.T) {
 		c.Nodes[1].Stop()
 		c.Nodes[0].Stop()
 		c.Nodes[0].Start()
-		assert.Contains(t, n.exits(1, "export", "--stale"), "cannot apply its log")
+
+		stderr := n.exits(exitFailure, "export", "--stale")
+
+		assert.Contains(t, stderr, "cannot apply its log")
 	})
 }
 
@@ -212,7 +233,10 @@ func TestExportOfAnUnknownPrefixFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		n.ok("export")
-		assert.Regexp(t, `^dbdb: no key .*"all.jsonl".* --to .*\n$`, n.exits(3, "export", "all.jsonl"))
+
+		stderr := n.exits(exitNotFound, "export", "all.jsonl")
+
+		assert.Regexp(t, `^dbdb: no key .*"all.jsonl".* --to .*\n$`, stderr)
 	})
 }
 
@@ -220,7 +244,10 @@ func TestExportOfOnlyExpiringKeysSaysWhyItIsEmpty(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		n.ok("set", "locks/a", "x", "--ttl", "60s")
-		assert.Contains(t, n.exits(3, "export", "locks/"), `every key that begins with "locks/" has a TTL`)
+
+		stderr := n.exits(exitNotFound, "export", "locks/")
+
+		assert.Contains(t, stderr, `every key that begins with "locks/" has a TTL`)
 	})
 }
 
@@ -231,8 +258,13 @@ func TestOnlyStaleReadsWorkWithoutAQuorum(t *testing.T) {
 		n.ok("set", "a", "1")
 		n.ok("get", "a")
 		c.Nodes[1].Stop()
-		assert.Contains(t, n.exits(1, "export"), "--stale")
-		assert.Regexp(t, `^dbdb: .*(leader|voters).*\n$`, n.exits(1, "watch"))
+
+		stderr := n.exits(exitFailure, "export")
+		assert.Contains(t, stderr, "--stale")
+
+		stderr = n.exits(exitFailure, "watch")
+		assert.Regexp(t, `^dbdb: .*(leader|voters).*\n$`, stderr)
+
 		code, stdout, stderr := n.run("export", "--stale")
 		assert.Zero(t, code, stderr)
 		assert.Contains(t, stdout, `{"key":"a","value":"1"`)

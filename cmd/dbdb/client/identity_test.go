@@ -13,6 +13,12 @@ import (
 
 // This file tests that a command fails if another cluster takes over its node's address between two requests.
 
+// These constants are the values of replacedAt's isOld.
+const (
+	currentRelease = false
+	earlierRelease = true
+)
+
 // replacedAt returns a proxy that forwards to first until a request's URL contains trigger, and from then on to
 // second. With isOld, the proxy drops the Dbdb-Cluster header, to imitate earlier releases that ignore it.
 func replacedAt(trigger string, first, second endpoint, isOld bool) endpoint {
@@ -46,14 +52,15 @@ func nodeWithKeys(t *testing.T, count int) endpoint {
 }
 
 func TestCommandChangesNothingInAClusterThatReplacesItsOwn(t *testing.T) {
-	for _, tc := range []struct{ line, trigger string }{
-		{"import", "/v1/status"},
-		{"import", "/apply"},
-		{"import --exact", "limit=500"},
-		{"import --exact", "/v1/queue"},
-		{"del --prefix 0", "/v1/queue"},
-		{"del --prefix 0", "/apply"},
-	} {
+	cases := []struct{ line, trigger string }{
+		{line: "import", trigger: "/v1/status"},
+		{line: "import", trigger: "/apply"},
+		{line: "import --exact", trigger: "limit=500"},
+		{line: "import --exact", trigger: "/v1/queue"},
+		{line: "del --prefix 0", trigger: "/v1/queue"},
+		{line: "del --prefix 0", trigger: "/apply"},
+	}
+	for _, tc := range cases {
 		t.Run(tc.line+" at "+tc.trigger, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				first, second := nodeWithKeys(t, 2), nodeWithKeys(t, 2)
@@ -61,8 +68,11 @@ func TestCommandChangesNothingInAClusterThatReplacesItsOwn(t *testing.T) {
 				first.ok("set", "0002", "")
 				second.ok("set", "0002", "")
 				want := second.ok("list")
-				n := replacedAt(tc.trigger, first, second, false)
-				assert.Contains(t, n.pipeExits(1, backup, strings.Fields(tc.line)...), "belongs to another cluster")
+				n := replacedAt(tc.trigger, first, second, currentRelease)
+
+				stderr := n.pipeExits(exitFailure, backup, strings.Fields(tc.line)...)
+
+				assert.Contains(t, stderr, "belongs to another cluster")
 				assert.Equal(t, want, second.ok("list"))
 			})
 		})
@@ -73,10 +83,13 @@ func TestListPrintsThePagesOfOneCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		second := newNode(t)
 		second.ok("set", "foreign", "")
-		for isOld, want := range map[bool]string{false: "belongs to another cluster", true: "the command began in cluster"} {
+		for isOld, want := range map[bool]string{
+			currentRelease: "belongs to another cluster",
+			earlierRelease: "the command began in cluster",
+		} {
 			first := nodeWithKeys(t, pageKeys+1)
 			code, stdout, stderr := replacedAt("after=", first, second, isOld).run("list", "--keys")
-			assert.Equal(t, 1, code)
+			assert.Equal(t, exitFailure, code)
 			assert.NotContains(t, stdout, "foreign")
 			assert.Contains(t, stderr, want)
 		}
@@ -85,8 +98,11 @@ func TestListPrintsThePagesOfOneCluster(t *testing.T) {
 
 func TestStaleExportIsOfTheClusterThatItChecked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		code, stdout, stderr := replacedAt("/v1/kv", newNode(t), newNode(t), false).run("export", "--stale")
-		assert.Equal(t, 1, code)
+		n := replacedAt("/v1/kv", newNode(t), newNode(t), currentRelease)
+
+		code, stdout, stderr := n.run("export", "--stale")
+
+		assert.Equal(t, exitFailure, code)
 		assert.Empty(t, stdout)
 		assert.Contains(t, stderr, "the export is incomplete: the command began in cluster")
 	})

@@ -25,9 +25,11 @@ func TestImportAddsAndOverwrites(t *testing.T) {
 		}
 		marker := `{"index":1,"since":"c-1"}` + "\n"
 		lines := `{"key":"x","value":"1","index":900}` + "\n" + marker + `{"key":"new","base64":"/w=="}` + "\n"
+
 		for range 2 {
 			n.pipeOK(lines+marker, "import")
 		}
+
 		assert.Regexp(t, `^{"key":"new","base64":"/w==",.*\n{"key":"old","value":"old",.*\n{"key":"x","value":"1",.*\n$`, n.ok("list"))
 	})
 }
@@ -43,13 +45,18 @@ func TestExactImportDeletesWhatCameLater(t *testing.T) {
 
 		// A backup from an earlier release, or from curl, does not record its prefix.
 		old := strings.Replace(users, `,"prefix":"user/"`, "", 1)
-		for _, tc := range []struct{ in, want string }{
+		cases := []struct{ in, want string }{
 			{whole[:strings.Index(whole, `{"index"`)], "the backup is incomplete"},
-			{`{"key":"a","value":"1"}`, "^dbdb: nothing was deleted: --exact needs the last line that dbdb export prints\n$"},
+			{
+				`{"key":"a","value":"1"}`,
+				"^dbdb: nothing was deleted: --exact needs the last line that dbdb export prints\n$",
+			},
 			{old, "nothing was deleted: the backup does not say whether it has all keys"},
 			{`{"index":3,"since":"3f2a-3","prefix":""}`, "--force"}, // only the marker of an old backup
-		} {
-			assert.Regexp(t, tc.want, n.pipeExits(1, tc.in, "import", "--exact"))
+		}
+		for _, tc := range cases {
+			stderr := n.pipeExits(exitFailure, tc.in, "import", "--exact")
+			assert.Regexp(t, tc.want, stderr)
 			assert.Equal(t, "a b user/1 user/2 user/3 user/lock z", n.keys())
 		}
 
@@ -66,7 +73,10 @@ func TestExactImportOfAWidenedPrefixDeletesNothing(t *testing.T) {
 		n.ok("set", "prod/db", "1")
 		n.ok("set", "other", "1")
 		renamed := strings.ReplaceAll(n.ok("export", "prod/"), "prod/", "")
-		assert.Contains(t, n.pipeExits(1, renamed, "import", "--exact"), `the prefix was widened from "prod/" to ""`)
+
+		stderr := n.pipeExits(exitFailure, renamed, "import", "--exact")
+
+		assert.Contains(t, stderr, `the prefix was widened from "prod/" to ""`)
 		assert.Equal(t, "db\nother\nprod/db\n", n.ok("list", "--keys"))
 	})
 }
@@ -78,8 +88,12 @@ func TestImportTakesLinesWithOtherFields(t *testing.T) {
 		n.pipeOK(`{"key":"a","value":"1","ttl":null} {"key":null,"value":null,"ttl":null}`, "import")
 		// A line with "flags" is taken for Consul's only if its value is text in base64.
 		n.pipeOK(`{"key":"b","value":"true","flags":0}`, "import")
-		assert.Equal(t, "1true", n.ok("get", "a")+n.ok("get", "b"))
-		assert.Contains(t, n.pipeExits(1, `{"key":"c","value":"NTQzMg==","flags":0}`, "import"), "consul kv export")
+		assert.Equal(t, "1", n.ok("get", "a"))
+		assert.Equal(t, "true", n.ok("get", "b"))
+
+		stderr := n.pipeExits(exitFailure, `{"key":"c","value":"NTQzMg==","flags":0}`, "import")
+
+		assert.Contains(t, stderr, "consul kv export")
 	})
 }
 
@@ -87,13 +101,19 @@ func TestImportTakesLinesWithOtherFields(t *testing.T) {
 func TestImportKeepsTheLastValueOfAKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
+		const lineCount, keyCount = 30, 3
+		padding := strings.Repeat("x", batchBytes/2) // No two lines fit into one batch.
 		var lines strings.Builder
-		for k := range 30 {
-			fmt.Fprintf(&lines, `{"key":"\u006b%d","value":"%d%s"}`+"\n", k%3, k, strings.Repeat("x", batchBytes/2))
+		for k := range lineCount {
+			// The keys are k0, k1 and k2, with the letter written as a JSON escape.
+			fmt.Fprintf(&lines, `{"key":"\u006b%d","value":"%d%s"}`+"\n", k%keyCount, k, padding)
 		}
+
 		n.pipeOK(lines.String(), "import")
-		for k := 27; k < 30; k++ {
-			assert.Equal(t, fmt.Sprint(k), strings.TrimRight(n.ok("get", fmt.Sprint("k", k%3)), "x"))
+
+		for k := lineCount - keyCount; k < lineCount; k++ {
+			value := n.ok("get", fmt.Sprint("k", k%keyCount))
+			assert.Equal(t, fmt.Sprint(k), strings.TrimRight(value, "x"))
 		}
 	})
 }
@@ -102,12 +122,16 @@ func TestImportFailsIfItsInputBreaksOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		line := `{"key":"x","value":"1"}` + "\n"
+		brokenDisk := iotest.ErrReader(errors.New("input/output error"))
 		for want, in := range map[string]io.Reader{
-			"input/output error":                              io.MultiReader(strings.NewReader(line), iotest.ErrReader(errors.New("input/output error"))),
+			"input/output error":                              io.MultiReader(strings.NewReader(line), brokenDisk),
 			"line 2 is not valid JSON: invalid character 'x'": strings.NewReader(line + strings.Repeat("x", 9<<20)),
 		} {
 			var stderr strings.Builder
-			assert.Equal(t, 1, n.exec(t.Context(), in, io.Discard, &stderr, "import"))
+
+			code := n.exec(t.Context(), in, io.Discard, &stderr, "import")
+
+			assert.Equal(t, exitFailure, code)
 			assert.Contains(t, stderr.String(), want)
 		}
 	})
@@ -118,18 +142,25 @@ func TestImportOfPartOfABackupFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		exported, marker := `{"key":"x","value":"1","index":1}`+"\n", `{"index":1,"since":"c-1"}`+"\n"
-		const cut = "the backup is incomplete: it lacks the last line that dbdb export prints. The keys it contains were stored"
-		for in, want := range map[string]string{
-			"":       "nothing was stored: the input is empty",
-			exported: cut,
-			exported + `{"index":1,"since":"c-1","more":true}`: cut,
-			exported + marker:         "",
-			marker:                    "", // of an empty store
-			`{"key":"x","value":"1"}`: "", // a list
-		} {
-			code, _, stderr := n.pipe(in, "import")
-			assert.Equal(t, want != "", code == 1, in)
-			assert.Equal(t, want, strings.TrimSuffix(strings.TrimPrefix(stderr, "dbdb: "), "\n"))
+		const cut = "the backup is incomplete: it lacks the last line that dbdb export prints. " +
+			"The keys it contains were stored"
+		cases := map[string]struct {
+			in      string
+			code    int
+			message string
+		}{
+			"empty input":     {code: exitFailure, message: "nothing was stored: the input is empty"},
+			"no marker":       {in: exported, code: exitFailure, message: cut},
+			"first page only": {in: exported + `{"index":1,"since":"c-1","more":true}`, code: exitFailure, message: cut},
+			"complete backup": {in: exported + marker, code: exitOK},
+			"empty store":     {in: marker, code: exitOK},
+			"hand-written":    {in: `{"key":"x","value":"1"}`, code: exitOK},
+		}
+		for name, tc := range cases {
+			code, _, stderr := n.pipe(tc.in, "import")
+
+			assert.Equal(t, tc.code, code, name)
+			assert.Equal(t, tc.message, strings.TrimSuffix(strings.TrimPrefix(stderr, "dbdb: "), "\n"), name)
 		}
 	})
 }
@@ -147,7 +178,8 @@ func TestImportNamesTheWrongLine(t *testing.T) {
 			`{"key":"y","value":"\ud800"}`:         "lines 1 to 2: operation 2: the body is not valid JSON: value is malformed",
 			`{"key":"","value":"1"}`:               "lines 1 to 2: operation 2: the key is missing or empty",
 		} {
-			assert.Equal(t, "dbdb: "+want+". Other lines may be stored already; import can be repeated\n", n.pipeExits(1, good+line, "import"))
+			stderr := n.pipeExits(exitFailure, good+line, "import")
+			assert.Equal(t, "dbdb: "+want+". Other lines may be stored already; import can be repeated\n", stderr)
 		}
 	})
 }
@@ -157,7 +189,11 @@ func TestImportNamesTheWrongLine(t *testing.T) {
 func TestImportReadsWhatOtherProgramsSave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
-		lines := []string{`{"key":"city/1","value":"Zürich"}`, `{"key":"x","base64":"/w=="}`, `{"index":1,"since":"3f2a0000-1"}`}
+		lines := []string{
+			`{"key":"city/1","value":"Zürich"}`,
+			`{"key":"x","base64":"/w=="}`,
+			`{"index":1,"since":"3f2a0000-1"}`,
+		}
 		for name, in := range map[string]string{
 			"Notepad":                 "\ufeff" + strings.Join(lines, "\r\n"),
 			"blank lines":             "\n" + strings.Join(lines, "\n\n") + "\n\n \n",
@@ -173,21 +209,29 @@ func TestImportReadsWhatOtherProgramsSave(t *testing.T) {
 			n.pipeOK(in, "import")
 			assert.Regexp(t, `^{"key":"city/1","value":"Zürich",.*\n{"key":"x","base64":"/w==",.*\n$`, n.ok("list"), name)
 		}
+
 		for in, want := range map[string]string{
-			"\xff\xfe{\x00":                           "the file is UTF-16 (PowerShell's default): save it as UTF-8",
-			"\x1f\x8b\x08\x08":                        "the file is compressed: decompress it with gunzip",
-			"{\x00\"\x00":                             "the file has NUL bytes, so it is binary or UTF-16: it must be UTF-8 text",
-			`{\rtf1\ansi`:                             "the file is rich text (RTF): save it as plain text",
-			lines[0] + "\n{“key”:“x”}":                "line 2 is not valid JSON: invalid character '“'",
-			"[" + lines[0] + ",\n":                    "line 2 is not valid JSON: unexpected end of JSON input",
-			lines[0] + "\n{\n\"key\": \"y\"\n,}":      "line 4 is not valid JSON: invalid character '}' looking for beginning of object key string",
-			"[\n\n\n" + lines[0] + ",\n{\n\n,}\n]":    "line 7 is not valid JSON: invalid character ',' looking for beginning of object key string",
+			"\xff\xfe{\x00":            "the file is UTF-16 (PowerShell's default): save it as UTF-8",
+			"\x1f\x8b\x08\x08":         "the file is compressed: decompress it with gunzip",
+			"{\x00\"\x00":              "the file has NUL bytes, so it is binary or UTF-16: it must be UTF-8 text",
+			`{\rtf1\ansi`:              "the file is rich text (RTF): save it as plain text",
+			lines[0] + "\n{“key”:“x”}": "line 2 is not valid JSON: invalid character '“'",
+			"[" + lines[0] + ",\n":     "line 2 is not valid JSON: unexpected end of JSON input",
+			lines[0] + "\n{\n\"key\": \"y\"\n,}": "line 4 is not valid JSON: " +
+				"invalid character '}' looking for beginning of object key string",
+			"[\n\n\n" + lines[0] + ",\n{\n\n,}\n]": "line 7 is not valid JSON: " +
+				"invalid character ',' looking for beginning of object key string",
 			"[" + lines[0] + ",\n{\n\"key\": 5}\n]":   `line 2 has no "key" with a "value"`,
 			"key,value\nx,1\n":                        "line 1 is not valid JSON: invalid character 'k' looking for beginning of value",
 			"{\"key\":\"x\",\"value\":\"Z\xfcrich\"}": "line 1 is not UTF-8: save the file as UTF-8",
 		} {
-			stderr, _, _ := strings.Cut(n.pipeExits(1, in, "import"), "\nNothing was stored. ")
-			assert.Equal(t, "dbdb: "+want, strings.TrimSuffix(strings.TrimSpace(stderr), ". Other lines may be stored already; import can be repeated"))
+			stderr := n.pipeExits(exitFailure, in, "import")
+
+			// The reason is followed by one of two notes on what was stored.
+			reason, _, _ := strings.Cut(stderr, "\nNothing was stored. ")
+			reason = strings.TrimSuffix(strings.TrimSpace(reason),
+				". Other lines may be stored already; import can be repeated")
+			assert.Equal(t, "dbdb: "+want, reason)
 		}
 	})
 }
@@ -202,7 +246,8 @@ func TestImportNamesTheLineOfASyntaxError(t *testing.T) {
 			"[" + good + ",\n\n]":                         "line 3 is not valid JSON: invalid character",
 			"[" + good + ",\n{\n\"key\":\"\\u1\n\n\n\"}]": "line 3 is not valid JSON: .* escape",
 		} {
-			assert.Regexp(t, "^dbdb: "+want, n.pipeExits(1, in, "import"))
+			stderr := n.pipeExits(exitFailure, in, "import")
+			assert.Regexp(t, "^dbdb: "+want, stderr)
 		}
 	})
 }
@@ -211,7 +256,8 @@ func TestImportShowsTheExpectedFormat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		for _, in := range []string{`{"a":"1"}`, "PORT=5432", `["a"]`} {
-			assert.Contains(t, n.pipeExits(1, in, "import"), `{"key":"app/port","value":"5432"}`)
+			stderr := n.pipeExits(exitFailure, in, "import")
+			assert.Contains(t, stderr, `{"key":"app/port","value":"5432"}`)
 		}
 	})
 }
@@ -245,7 +291,8 @@ func TestBackupCountsKeysOnATerminal(t *testing.T) {
 		lines := `{"key":"x","value":"1"}` + "\n" + `{"index":1,"since":"c-1"}` + "\n"
 		for _, command := range []string{"import", "export"} {
 			shown := onTerminal(t, "", func(terminal *os.File) {
-				assert.Zero(t, n.exec(t.Context(), strings.NewReader(lines), io.Discard, terminal, command))
+				code := n.exec(t.Context(), strings.NewReader(lines), io.Discard, terminal, command)
+				assert.Zero(t, code)
 			})
 			assert.True(t, strings.HasSuffix(shown, "\r1 keys "+command+"ed\n"), "%q", shown)
 		}

@@ -52,11 +52,14 @@ func TestKeysAndValuesSurviveEveryCommand(t *testing.T) {
 		for key, value := range values {
 			source.pipeOK(value, "set", "--", key)
 		}
-		stderr := target.pipeExits(0, source.ok("export"), "import", "--exact")
+
+		stderr := target.pipeExits(exitOK, source.ok("export"), "import", "--exact")
 		require.Regexp(t, `^dbdb: the backup's index [^\n]*\n$`, stderr)
+
 		for _, n := range []endpoint{source, target} {
 			for key, value := range values {
-				assert.True(t, value == n.ok("get", "--", key), "the value of %.20q", key)
+				got := n.ok("get", "--", key)
+				assert.True(t, got == value, "the value of %.20q changed", key) // Equal would print megabytes.
 			}
 			listed := n.ok("list")
 			keys := map[string]string{}
@@ -68,8 +71,9 @@ func TestKeysAndValuesSurviveEveryCommand(t *testing.T) {
 				require.NoError(t, json.Unmarshal([]byte(line), &r))
 				keys[r.Key] = r.Value + string(r.Base64)
 			}
-			assert.True(t, assert.ObjectsAreEqual(values, keys), "the list has all keys and values")
+			assert.True(t, assert.ObjectsAreEqual(values, keys), "dbdb list lost or changed a key or a value")
 		}
+
 		for key := range values {
 			target.ok("del", "--", key)
 		}
@@ -80,19 +84,21 @@ func TestKeysAndValuesSurviveEveryCommand(t *testing.T) {
 func TestWriteMayHaveACondition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
-		for _, tc := range []struct {
+		cases := []struct {
 			args   string
 			code   int
 			stderr string
 		}{
-			{"set --if 0 x 1", 0, ""}, // This write gets index 4.
-			{"set --if 0 x 2", 5, `dbdb: "x" exists, with index 4; nothing was done`},
-			{"set --if 17 x 2", 5, `dbdb: "x" has index 4, not 17; nothing was done`},
-			{"del --if 17 x", 5, `dbdb: "x" has index 4, not 17; nothing was done`},
-			{"set --if 17 y 2", 5, `dbdb: "y" does not exist; nothing was done`},
-			{"del x --if 4", 0, ""},
-		} {
-			assert.Equal(t, tc.stderr, strings.TrimSpace(n.exits(tc.code, strings.Fields(tc.args)...)))
+			{args: "set --if 0 x 1", code: exitOK}, // This write gets index 4.
+			{args: "set --if 0 x 2", code: exitCondition, stderr: `dbdb: "x" exists, with index 4; nothing was done`},
+			{args: "set --if 17 x 2", code: exitCondition, stderr: `dbdb: "x" has index 4, not 17; nothing was done`},
+			{args: "del --if 17 x", code: exitCondition, stderr: `dbdb: "x" has index 4, not 17; nothing was done`},
+			{args: "set --if 17 y 2", code: exitCondition, stderr: `dbdb: "y" does not exist; nothing was done`},
+			{args: "del x --if 4", code: exitOK},
+		}
+		for _, tc := range cases {
+			stderr := n.exits(tc.code, strings.Fields(tc.args)...)
+			assert.Equal(t, tc.stderr, strings.TrimSpace(stderr))
 		}
 	})
 }
@@ -100,7 +106,10 @@ func TestWriteMayHaveACondition(t *testing.T) {
 func TestTooLargeValueIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
-		assert.Equal(t, "dbdb: the value is larger than 1048576 bytes\n", n.pipeExits(1, strings.Repeat("x", 3<<20), "set", "x"))
+
+		stderr := n.pipeExits(exitFailure, strings.Repeat("x", 3<<20), "set", "x")
+
+		assert.Equal(t, "dbdb: the value is larger than 1048576 bytes\n", stderr)
 	})
 }
 
@@ -109,7 +118,10 @@ func TestPartOfAValueIsNotStored(t *testing.T) {
 		in := io.MultiReader(strings.NewReader("part"), iotest.ErrReader(errors.New("input/output error")))
 		n := newNode(t)
 		var stderr strings.Builder
-		assert.Equal(t, 1, n.exec(t.Context(), in, io.Discard, &stderr, "set", "x"))
+
+		code := n.exec(t.Context(), in, io.Discard, &stderr, "set", "x")
+
+		assert.Equal(t, exitFailure, code)
 		assert.Equal(t, "dbdb: cannot read the value: input/output error\n", stderr.String())
 		assert.Empty(t, n.ok("list"))
 	})
@@ -122,7 +134,10 @@ func TestNothingIsStoredFromDevNull(t *testing.T) {
 	require.NoError(t, err)
 	defer null.Close()
 	var stderr strings.Builder
-	assert.Equal(t, 2, closedPort(t).exec(t.Context(), null, io.Discard, &stderr, "set", "x"))
+
+	code := closedPort(t).exec(t.Context(), null, io.Discard, &stderr, "set", "x")
+
+	assert.Equal(t, exitUsage, code)
 	assert.Regexp(t, `^dbdb: .*missing.*/dev/null.*\n.*dbdb set <key> ""\n$`, stderr.String())
 }
 
@@ -142,7 +157,7 @@ func TestSetOfADashWarnsThatItIgnoresItsInput(t *testing.T) {
 
 		const warning = `dbdb: the value is a literal "-"; to store standard input, omit the value` + "\n"
 		n := newNode(t)
-		for key, tc := range map[string]struct {
+		cases := map[string]struct {
 			in            *os.File
 			value, stderr string
 		}{
@@ -150,9 +165,13 @@ func TestSetOfADashWarnsThatItIgnoresItsInput(t *testing.T) {
 			"file":    {file, "-", warning},
 			"device":  {null, "-", ""},
 			"no dash": {pipe, "1", ""},
-		} {
+		}
+		for key, tc := range cases {
 			var stderr strings.Builder
-			assert.Zero(t, n.exec(t.Context(), tc.in, io.Discard, &stderr, "set", key, tc.value), key)
+
+			code := n.exec(t.Context(), tc.in, io.Discard, &stderr, "set", key, tc.value)
+
+			assert.Zero(t, code, key)
 			assert.Equal(t, tc.stderr, stderr.String(), key)
 			assert.Equal(t, tc.value, n.ok("get", key), key)
 		}
@@ -169,19 +188,30 @@ func TestNothingIsStoredFromAFileInUse(t *testing.T) {
 		require.NoError(t, err)
 		defer file.Close()
 		var stderr strings.Builder
-		assert.Zero(t, n.exec(t.Context(), file, io.Discard, &stderr, "set", "x"), "dbdb set x < file")
-		_, err = file.Seek(4, io.SeekStart)
+
+		code := n.exec(t.Context(), file, io.Discard, &stderr, "set", "x")
+		assert.Zero(t, code, "an unread file is a valid value")
+
+		_, err = file.Seek(int64(len("a 1\n")), io.SeekStart) // The shell has read the first line.
 		require.NoError(t, err)
-		assert.Equal(t, 2, n.exec(t.Context(), file, io.Discard, &stderr, "set", "x"))
+
+		code = n.exec(t.Context(), file, io.Discard, &stderr, "set", "x")
+		assert.Equal(t, exitUsage, code)
 		assert.Regexp(t, `^dbdb: .*missing.*another program.*\n.*dbdb set <key> ""\n$`, stderr.String())
 	})
 }
 
 func TestNextNodeIsAskedIfNothingListens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, a, b := newNode(t), stoppedNode(t).addr, stoppedNode(t).addr
-		endpoint{t: t, addr: a + "," + b + "," + n.addr, cluster: n.cluster}.ok("set", "x", "1")
-		assert.Equal(t, "dbdb: no response from "+a+", "+b+": connection refused\n", endpoint{t: t, addr: a + "," + b, cluster: n.cluster}.exits(1, "get", "x"))
+		n := newNode(t)
+		down1, down2 := stoppedNode(t).addr, stoppedNode(t).addr
+		lastIsUp := endpoint{t: t, addr: down1 + "," + down2 + "," + n.addr, cluster: n.cluster}
+		allAreDown := endpoint{t: t, addr: down1 + "," + down2, cluster: n.cluster}
+
+		lastIsUp.ok("set", "x", "1")
+		stderr := allAreDown.exits(exitFailure, "get", "x")
+
+		assert.Equal(t, "dbdb: no response from "+down1+", "+down2+": connection refused\n", stderr)
 	})
 }
 
@@ -210,12 +240,14 @@ func TestPeopleGetNewlinesTablesAndHints(t *testing.T) {
 		n := newNode(t)
 		typing := func(typed string, args ...string) string {
 			return onTerminal(t, typed, func(terminal *os.File) {
-				assert.Zero(t, n.exec(t.Context(), terminal, terminal, terminal, args...))
+				code := n.exec(t.Context(), terminal, terminal, terminal, args...)
+				assert.Zero(t, code)
 			})
 		}
 		shown := func(args ...string) string { return typing("", args...) }
 		assert.Regexp(t, `dbdb: .*terminal.* Ctrl-D`, typing("typed\n\x04", "set", "user/1"))
 		assert.Equal(t, "typed\n", shown("get", "user/1"))
+
 		shown("set", "x\x1b[2J", strings.Repeat("long", 100))
 		shown("set", "z", "\xff")
 		shown("set", strings.Repeat("k", 50), "1")
@@ -228,6 +260,7 @@ user/1                4      "typed\n"
 "x\x1b[2J"            5      longlonglo…
 z                     6      (binary, 1…
 `)
+
 		assert.Contains(t, shown("del", "--prefix", "k"), "1 keys deleted\n")
 	})
 }
@@ -239,7 +272,10 @@ func TestInputEndsWhenTheCommandIsInterrupted(t *testing.T) {
 		ctx, interrupt := context.WithCancel(t.Context())
 		time.AfterFunc(time.Minute, interrupt)
 		var stderr strings.Builder
-		assert.Equal(t, 1, stoppedNode(t).exec(ctx, typed, io.Discard, &stderr, "set", "x"))
+
+		code := stoppedNode(t).exec(ctx, typed, io.Discard, &stderr, "set", "x")
+
+		assert.Equal(t, exitFailure, code)
 		assert.Equal(t, "dbdb: cannot read the value: interrupted\n", stderr.String())
 	})
 }
@@ -259,7 +295,7 @@ func TestKeyWithATTLIsShownAndNotBackedUp(t *testing.T) {
 
 		// A response of GET /v1/kv does include keys with a TTL, so import must skip them too.
 		other := newNode(t)
-		other.pipeExits(0, `{"key":"lock","value":"web3","index":9,"ttl":10}`+"\n"+backup, "import")
+		other.pipeExits(exitOK, `{"key":"lock","value":"web3","index":9,"ttl":10}`+"\n"+backup, "import")
 		assert.Equal(t, "x\n", other.ok("list", "--keys"))
 	})
 }
@@ -279,6 +315,9 @@ func TestCommandsPutNoKeyIntoAPath(t *testing.T) {
 		for _, key := range []string{"user/1", "user/../2", "user//3", "%2F"} {
 			assert.Equal(t, "of "+key, n.ok("get", key))
 		}
-		assert.Equal(t, "dbdb: key \"user/1/mor\" not found\n", n.exits(3, "get", "user/1/mor"), "only a prefix of a key")
+
+		stderr := n.exits(exitNotFound, "get", "user/1/mor")
+
+		assert.Equal(t, "dbdb: key \"user/1/mor\" not found\n", stderr, "get must not match a longer key")
 	})
 }

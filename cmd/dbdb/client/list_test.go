@@ -28,8 +28,10 @@ func TestListAndDelGoPageByPage(t *testing.T) {
 			fmt.Fprintf(&lines, `{"key":"%05d","value":""}`+"\n", k)
 		}
 		n.pipeOK(lines.String(), "import")
+
 		assert.Equal(t, 2*pageKeys, strings.Count(n.ok("list"), "\n"))
-		assert.Equal(t, "01990\n01991\n01992\n01993\n01994\n01995\n01996\n01997\n01998\n01999\n", n.ok("list", "--keys", "0199"))
+		assert.Equal(t, "01990\n01991\n01992\n01993\n01994\n01995\n01996\n01997\n01998\n01999\n",
+			n.ok("list", "--keys", "0199"))
 
 		n.ok("del", "--prefix", "01") // Half of the keys have this prefix, which is too many for one request.
 		assert.Equal(t, pageKeys, strings.Count(n.ok("list"), "\n"))
@@ -43,6 +45,7 @@ func TestWatchPrintsTheLinesOfTheAPIAndOutlastsARestart(t *testing.T) {
 		n.ok("set", "--ttl", "1h", "x<", "\xff")
 		n.ok("set", "x\n", "")
 		state := n.ask(Access{}, "/v1/kv?prefix=x")
+
 		ctx, interrupt := context.WithCancel(t.Context())
 		defer interrupt()
 		var out, errs testkit.Buffer
@@ -50,13 +53,14 @@ func TestWatchPrintsTheLinesOfTheAPIAndOutlastsARestart(t *testing.T) {
 		testkit.Eventually(t, "the state is printed", func() bool { return out.String() == state })
 
 		node.Stop()
-		testkit.Eventually(t, "it warns", func() bool { return errs.String() != "" })
+		testkit.Eventually(t, "the watch warns of the outage", func() bool { return errs.String() != "" })
 		node.Start()
 		n.ok("del", "x<")
 		testkit.Eventually(t, "the change is printed", func() bool { return strings.Contains(out.String(), "deleted") })
 		interrupt()
 		assert.Zero(t, <-code)
-		assert.Regexp(t, `^{"key":"x<","deleted":true,"index":\d+}\n{"index":\d+,"since":"\w+-\d+"}\n$`, strings.TrimPrefix(out.String(), state))
+		assert.Regexp(t, `^{"key":"x<","deleted":true,"index":\d+}\n{"index":\d+,"since":"\w+-\d+"}\n$`,
+			strings.TrimPrefix(out.String(), state))
 		assert.Regexp(t, `^dbdb: no response from [^\n]*; the watch resumes when a node responds\n$`, errs.String())
 	})
 }
@@ -66,6 +70,7 @@ func TestExactWatchIgnoresLongerKeys(t *testing.T) {
 		n := newNode(t)
 		n.ok("set", "x1", "longer")
 		n.ok("set", "x", "exact")
+
 		ctx, interrupt := context.WithCancel(t.Context())
 		var out, errs testkit.Buffer
 		code := n.start(ctx, &out, &errs, "watch", "--exact", "x")
@@ -73,7 +78,10 @@ func TestExactWatchIgnoresLongerKeys(t *testing.T) {
 		interrupt()
 		assert.Zero(t, <-code)
 		assert.NotContains(t, out.String(), "longer")
-		assert.Contains(t, n.exits(2, "watch", "--exact"), "needs a key")
+
+		stderr := n.exits(exitUsage, "watch", "--exact")
+
+		assert.Contains(t, stderr, "needs a key")
 	})
 }
 
@@ -94,8 +102,9 @@ func TestWatchOfAQuietKeyEndsWithItsReader(t *testing.T) {
 		code := watchFor(t, 3*time.Second, out)
 		time.Sleep(2 * time.Second)
 		require.Empty(t, code, "the watch ended before its reader")
+
 		require.NoError(t, reader.Close())
-		assert.Equal(t, 141, <-code)
+		assert.Equal(t, 128+int(syscall.SIGPIPE), <-code)
 	})
 }
 
@@ -137,6 +146,9 @@ func TestWatchPrintsALaterReset(t *testing.T) {
 func TestWatchOfAnotherProgramFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := fake(t, answering(200, ""))
-		assert.Equal(t, "dbdb: "+n.addr+" did not respond like a dbdb node\n", n.exits(1, "watch"))
+
+		stderr := n.exits(exitFailure, "watch")
+
+		assert.Equal(t, "dbdb: "+n.addr+" did not respond like a dbdb node\n", stderr)
 	})
 }

@@ -21,13 +21,30 @@ import (
 
 // This file tests dbdb lock. A test that starts a child process runs in real time.
 
+// dbdb lock uses these exit codes as a shell does.
+const (
+	exitCannotRun = 126
+	exitNoProgram = 127
+	exitKilled    = 128 + 9 // SIGKILL is signal 9.
+)
+
+// Scripts rely on the numbers that the help documents.
+func TestLockExitCodesKeepTheirNumbers(t *testing.T) {
+	assert.Equal(t, 201, exitHeld)
+	assert.Equal(t, 202, exitLost)
+	assert.Equal(t, 203, exitNoLock)
+}
+
 func TestCommandRunsWhileItHasTheLock(t *testing.T) {
 	n := realNode(t)
-	code, out, errs := n.pipe("input", "lock", "--value", "10.0.0.7", "worker/7", "sh", "-c", `echo "$DBDB_LOCK_INDEX $(cat) $1"; exit 7`, "sh", "--all")
+	const script = `echo "$DBDB_LOCK_INDEX $(cat) $1"; exit 7`
+
+	code, out, errs := n.pipe("input", "lock", "--value", "10.0.0.7", "worker/7", "sh", "-c", script, "sh", "--all")
+
 	assert.Equal(t, 7, code)
 	assert.Regexp(t, `^\d+ input --all\n$`, out)
-	assert.Empty(t, errs, "the command says what there is to say")
-	assert.Empty(t, n.ok("list"), "the lock is free at once")
+	assert.Empty(t, errs, "dbdb lock must add no message when the command fails")
+	assert.Empty(t, n.ok("list"), "the lock must be released when the command exits")
 }
 
 func TestLockHasExitCodesOfItsOwn(t *testing.T) {
@@ -35,25 +52,31 @@ func TestLockHasExitCodesOfItsOwn(t *testing.T) {
 		n, down := newNode(t), stoppedNode(t).addr
 		n.ok("set", "--ttl", "1h", "nightly", "web3")
 		n.ok("set", "balance", "100")
-		for _, tc := range []struct {
+		cases := []struct {
 			line, want string
 			code       int
 		}{
-			{"lock --try nightly true", `web3 holds the lock "nightly"`, 201},
+			{line: "lock --try nightly true", want: `web3 holds the lock "nightly"`, code: exitHeld},
 			// Using the holder's value does not make a client the holder.
-			{"lock --try --value web3 nightly true", "web3 holds", 201},
-			{"lock --try balance true", `the key "balance" has no TTL`, 201},
-			{"lock --wait 1s balance true", `the key "balance" has no TTL`, 201},
-			{"lock --http " + down + " x true", "no response from " + down, 203},
-			{"lock x no-such-program", "executable file not found", 127},
-			{"lock x", "<command> is missing", 2},
-			{"lock x --ttl 5s true", "flags go before the key, and the command after it", 2},
-			{"lock x -c true", "use sh -c", 2},
-			{"lock --try --wait 5s x true", "use either it or --wait", 2},
-			{"lock --ttl 4s x true", "the minimum is 5s", 2},
-			{"lock --ttl soon x true", "use whole seconds from 1s to 24h, such as 30s, 5m or 1h", 2},
-		} {
-			assert.Contains(t, n.exits(tc.code, strings.Fields(tc.line)...), tc.want)
+			{line: "lock --try --value web3 nightly true", want: "web3 holds", code: exitHeld},
+			{line: "lock --try balance true", want: `the key "balance" has no TTL`, code: exitHeld},
+			{line: "lock --wait 1s balance true", want: `the key "balance" has no TTL`, code: exitHeld},
+			{line: "lock --http " + down + " x true", want: "no response from " + down, code: exitNoLock},
+			{line: "lock x no-such-program", want: "executable file not found", code: exitNoProgram},
+			{line: "lock x", want: "<command> is missing", code: exitUsage},
+			{line: "lock x --ttl 5s true", want: "flags go before the key, and the command after it", code: exitUsage},
+			{line: "lock x -c true", want: "use sh -c", code: exitUsage},
+			{line: "lock --try --wait 5s x true", want: "use either it or --wait", code: exitUsage},
+			{line: "lock --ttl 4s x true", want: "the minimum is 5s", code: exitUsage},
+			{
+				line: "lock --ttl soon x true",
+				want: "use whole seconds from 1s to 24h, such as 30s, 5m or 1h",
+				code: exitUsage,
+			},
+		}
+		for _, tc := range cases {
+			stderr := n.exits(tc.code, strings.Fields(tc.line)...)
+			assert.Contains(t, stderr, tc.want)
 		}
 	})
 }
@@ -62,41 +85,47 @@ func TestLockExitsAsAShellWould(t *testing.T) {
 	n := realNode(t)
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("killed", []byte("kill -9 $$"), 0o700))
-	for _, tc := range []struct {
+	cases := []struct {
 		line, want string
 		code       int
 	}{
-		{"lock x /", "is a directory", 126},
-		{"lock x sh killed", "", 128 + 9},
-		{"lock x ./killed", "", 128 + 9}, // The script has no #! line.
-		{"lock x ./gone", "cannot run the command: ./gone: no such file or directory", 127},
-		{"lock x -- true", "", 0},
-		{"--http " + n.addr + " lock x test --http = --http", "", 0},
-	} {
-		assert.Contains(t, n.exits(tc.code, strings.Fields(tc.line)...), tc.want)
+		{line: "lock x /", want: "is a directory", code: exitCannotRun},
+		{line: "lock x sh killed", code: exitKilled},
+		{line: "lock x ./killed", code: exitKilled}, // The script has no #! line.
+		{line: "lock x ./gone", want: "cannot run the command: ./gone: no such file or directory", code: exitNoProgram},
+		{line: "lock x -- true", code: exitOK},
+		{line: "--http " + n.addr + " lock x test --http = --http", code: exitOK},
+	}
+	for _, tc := range cases {
+		stderr := n.exits(tc.code, strings.Fields(tc.line)...)
+		assert.Contains(t, stderr, tc.want)
 	}
 }
 
 func TestLockSaysHowAShellRunsALine(t *testing.T) {
 	n := realNode(t)
 	for _, line := range []string{"sort in > out", "./sort in > out"} {
-		assert.Contains(t, n.exits(127, "lock", "job", line), `command "`+line+`" not found: use sh -c`)
+		stderr := n.exits(exitNoProgram, "lock", "job", line)
+		assert.Contains(t, stderr, `command "`+line+`" not found: use sh -c`)
 	}
 }
 
 func TestLockWaitsForItsHolder(t *testing.T) {
 	n := realNode(t)
 	n.ok("set", "job", "web3")
+
 	var errs testkit.Buffer
 	ended := n.start(t.Context(), io.Discard, &errs, "lock", "job", "true")
-	testkit.Eventually(t, "it waits", func() bool { return strings.Contains(errs.String(), "waiting until you delete the key") })
+	testkit.Eventually(t, "dbdb lock waits", func() bool {
+		return strings.Contains(errs.String(), "waiting until you delete the key")
+	})
 	n.ok("set", "job/other", "1")
 	assert.Empty(t, ended)
 
 	begin := time.Now()
 	n.ok("del", "job")
 	assert.Zero(t, <-ended, errs.String())
-	assert.Less(t, time.Since(begin), 4*time.Second, "it did not notice before the next sign of life, after 5 s")
+	assert.Less(t, time.Since(begin), 4*time.Second, "the waiter must wake before the next keep-alive, which takes 5 s")
 }
 
 func TestWaitLimitsTheWait(t *testing.T) {
@@ -104,13 +133,19 @@ func TestWaitLimitsTheWait(t *testing.T) {
 		n := newNode(t)
 		n.ok("set", "--ttl", "1h", "job", "web3")
 		begin := time.Now()
-		assert.Contains(t, n.exits(201, "lock", "--wait", "1m", "job", "true"), `web3 holds the lock "job"`)
+
+		stderr := n.exits(exitHeld, "lock", "--wait", "1m", "job", "true")
+
+		assert.Contains(t, stderr, `web3 holds the lock "job"`)
 		assert.Equal(t, time.Minute, time.Since(begin).Truncate(10*time.Millisecond))
 	})
 }
 
 func TestWaitLimitsTheWaitForAQuorum(t *testing.T) {
-	for name, fault := range map[string]func(*dbdbtest.Node){"stopped": (*dbdbtest.Node).Stop, "frozen": (*dbdbtest.Node).Freeze} {
+	for name, fault := range map[string]func(*dbdbtest.Node){
+		"stopped": (*dbdbtest.Node).Stop,
+		"frozen":  (*dbdbtest.Node).Freeze,
+	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				cluster := dbdbtest.NewVirtual(t, 2)
@@ -136,10 +171,12 @@ func TestExpiryNamesARejectedRenewal(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			n, _, path := scopedNode(t, appScope)
 			var errs strings.Builder
-			c := &client{db: n.cluster.ClientWith(dbdb.Config{Token: "app"}), words: []string{"a/job"}, Streams: cli.Streams{Err: &errs}}
+			db := n.cluster.ClientWith(dbdb.Config{Token: "app"})
+			c := &client{db: db, words: []string{"a/job"}, Streams: cli.Streams{Err: &errs}}
 			l := &locker{client: c, ttl: 10 * time.Second}
 			lease, err := l.acquire(t.Context())
 			require.NoError(t, err)
+
 			testkit.WriteFile(t, path, tokens)
 			time.Sleep(l.ttl / 2)
 			l.reportExpiry(lease)
@@ -165,9 +202,9 @@ func TestCommandEndsWhenTheLockIsLost(t *testing.T) {
 
 		begin := time.Now()
 		n.ok(strings.Fields(change)...)
-		assert.Equal(t, 202, <-ended)
+		assert.Equal(t, exitLost, <-ended)
 		assert.Contains(t, errs.String(), `the lock "job" was lost: terminating the command`)
-		assert.Less(t, time.Since(begin), 20*time.Second, "it ran until the ttl had passed")
+		assert.Less(t, time.Since(begin), 20*time.Second, "the command must end well before the TTL has passed")
 		assert.Regexp(t, remaining, n.ok("list"))
 	}
 }
@@ -181,6 +218,7 @@ func TestInterruptedCommandGetsTheSignalAndTheLockIsFree(t *testing.T) {
 	tidy := `trap "echo tidy up; exit 3" TERM; sh -c "echo runs; sleep 60" & wait`
 	ended := n.start(ctx, &out, &errs, "lock", "job", "sh", "-c", tidy)
 	testkit.Eventually(t, "the command runs", func() bool { return out.String() == "runs\n" })
+
 	interrupt()
 	assert.Equal(t, 3, <-ended, errs.String())
 	assert.Equal(t, "runs\ntidy up\n", out.String())

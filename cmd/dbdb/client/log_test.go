@@ -50,17 +50,22 @@ func writeLog(t *testing.T, node, clusterID string, saves ...raft.Save) {
 	require.NoError(t, d.Close())
 }
 
-// noops returns a Save with a no-op for each term, starting at index first.
-func noops(first raft.Index, terms ...raft.Term) (s raft.Save) {
-	for k, term := range terms {
+// terms lists the terms of consecutive entries.
+type terms []raft.Term
+
+// noopsFrom returns a Save with a no-op for each term, starting at index first.
+func noopsFrom(first raft.Index, entryTerms terms) (s raft.Save) {
+	for k, term := range entryTerms {
 		s.Term = term
 		s.Entries = append(s.Entries, raft.Entry{Index: first + raft.Index(k), Term: term})
 	}
 	return s
 }
 
-func snapshotAt(index raft.Index, term raft.Term) raft.Save {
-	return raft.Save{Term: term, Snapshot: raft.Snapshot{Index: index, Term: term, Configuration: twoMembers}}
+// savedSnapshot returns a Save of the snapshot, with twoMembers as its configuration.
+func savedSnapshot(s raft.Snapshot) raft.Save {
+	s.Configuration = twoMembers
+	return raft.Save{Term: s.Term, Snapshot: s}
 }
 
 // rows returns the text after the table's heading.
@@ -82,26 +87,43 @@ func TestLogDescribesEveryKindOfEntry(t *testing.T) {
 		return kvstore.Operation{Op: kvstore.Set, Key: []byte(key), Value: []byte(value)}
 	}
 	long := strings.Repeat("é", 200)
-	for _, tc := range []struct {
+	cases := []struct {
 		entry      raft.Entry
 		text, json string
 	}{
 		{raft.Entry{}, "no-op", `"kind":"no-op"`},
 		{
-			raft.Entry{Kind: raft.EntryConfiguration, Data: twoMembers.Encode()}, "config n1, n2 (learner); cluster version 9",
+			raft.Entry{Kind: raft.EntryConfiguration, Data: twoMembers.Encode()},
+			"config n1, n2 (learner); cluster version 9",
 			`{"name":"n2","id":"n2.b","role":"learner","raftAddr":"b:1","httpAddr":"b:2"}],"version":9}`,
 		},
 		{raft.Entry{Kind: raft.EntryCommand, Data: kvstore.OpenSession()}, "open session", `"kind":"session"`},
-		{raft.Entry{Kind: raft.EntryCommand, Data: []byte{0}}, "unreadable command (malformed command: format 0)", `"kind":"unreadable","base64":"AA=="`},
+		{
+			raft.Entry{Kind: raft.EntryCommand, Data: []byte{0}},
+			"unreadable command (malformed command: format 0)",
+			`"kind":"unreadable","base64":"AA=="`,
+		},
 		{write(set("x", "")), `set x=""`, `"kind":"command","operations":[{"op":"set","key":"x","value":""}]`},
 		{write(set("x", long)), "set x=" + strings.Repeat("é", shownRunes-1) + "…", long},
 		{write(set(long, "1")), "set " + strings.Repeat("é", shownRunes-1) + "…=1", long},
 		{write(set("a\n", "\x1b[2J")), `set "a\n"="\x1b[2J"`, `"key":"a\n","value":"\u001b[2J"`},
 		{write(set("\xff", "\x9b\x00")), `set "\xff"=(binary, 2 B)`, `"keyBase64":"/w==","base64":"mwA="`},
-		{write(kvstore.Operation{Op: kvstore.Del, Key: []byte("x"), Conditional: true, If: 7}), "del x (if index 7)", `{"op":"del","key":"x","if":7}`},
-		{write(kvstore.Operation{Op: kvstore.Check, Key: []byte("x"), Conditional: true}), "check x (if absent)", `{"op":"check","key":"x","if":0}`},
+		{
+			write(kvstore.Operation{Op: kvstore.Del, Key: []byte("x"), Conditional: true, If: 7}),
+			"del x (if index 7)",
+			`{"op":"del","key":"x","if":7}`,
+		},
+		{
+			write(kvstore.Operation{Op: kvstore.Check, Key: []byte("x"), Conditional: true}),
+			"check x (if absent)",
+			`{"op":"check","key":"x","if":0}`,
+		},
 		{write(kvstore.Operation{Op: kvstore.Set, Key: []byte("x"), TTL: 30}), `set x="" (ttl 30s)`, `"ttl":30`},
-		{write(set("a", "1"), set("b", "2"), set("c", "3"), set("d", "4")), "set a=1; set b=2; set c=3; and 1 more", `"key":"d"`},
+		{
+			write(set("a", "1"), set("b", "2"), set("c", "3"), set("d", "4")),
+			"set a=1; set b=2; set c=3; and 1 more",
+			`"key":"d"`,
+		},
 		{
 			command(kvstore.Command{
 				Session: 3, Slot: 4, Seq: 5, Operations: []kvstore.Operation{set("x", "1")},
@@ -109,9 +131,11 @@ func TestLogDescribesEveryKindOfEntry(t *testing.T) {
 			}),
 			"set x=1", `"session":3,"slot":4,"seq":5,"requestId":"ab00`,
 		},
-	} {
+	}
+	for _, tc := range cases {
 		decoded := decodeEntry(&tc.entry)
-		assert.Equal(t, tc.text, decoded.describe(true))
+		const forTerminal = true
+		assert.Equal(t, tc.text, decoded.describe(forTerminal))
 		assert.Contains(t, string(cluster.JSON(decoded)), tc.json)
 	}
 }
@@ -120,7 +144,8 @@ func TestLogDescribesEveryKindOfEntry(t *testing.T) {
 func writeTransaction(t *testing.T, operations ...kvstore.Operation) {
 	data, err := kvstore.Encode(kvstore.Command{Operations: operations})
 	require.NoError(t, err)
-	writeLog(t, "n1", "c", raft.Save{Term: 1, Entries: []raft.Entry{{Index: 1, Term: 1, Kind: raft.EntryCommand, Data: data}}})
+	entry := raft.Entry{Index: 1, Term: 1, Kind: raft.EntryCommand, Data: data}
+	writeLog(t, "n1", "c", raft.Save{Term: 1, Entries: []raft.Entry{entry}})
 }
 
 // pipedRow returns the text that dbdb log writes to a pipe for one transaction.
@@ -147,7 +172,8 @@ func TestLogShortensKeysOnATerminal(t *testing.T) {
 	n := offline(t)
 	writeTransaction(t, kvstore.Operation{Op: kvstore.Del, Key: bytes.Repeat([]byte("k"), 2*shownRunes)})
 	shown := onTerminal(t, "", func(terminal *os.File) {
-		assert.Zero(t, n.exec(t.Context(), terminal, terminal, terminal, "log", "n1"))
+		code := n.exec(t.Context(), terminal, terminal, terminal, "log", "n1")
+		assert.Zero(t, code)
 	})
 	assert.Contains(t, shown, "k…\n")
 }
@@ -159,9 +185,10 @@ func TestLogShortensValuesInAPipeToo(t *testing.T) {
 
 func TestLogComparesDirectories(t *testing.T) {
 	n := offline(t)
-	writeLog(t, "n1", "c", noops(1, 1, 1, 1))
-	writeLog(t, "n2", "c", noops(1, 1, 1, 2, 2), raft.Save{Term: 2, VotedFor: "n2.b"})
-	writeLog(t, "n3", "c", snapshotAt(2, 1), noops(3, 2))
+	writeLog(t, "n1", "c", noopsFrom(1, terms{1, 1, 1}))
+	writeLog(t, "n2", "c", noopsFrom(1, terms{1, 1, 2, 2}), raft.Save{Term: 2, VotedFor: "n2.b"})
+	writeLog(t, "n3", "c", savedSnapshot(raft.Snapshot{Index: 2, Term: 1}), noopsFrom(3, terms{2}))
+
 	assert.Equal(t, `n1: n1 of cluster c
   currentTerm  1
   votedFor     none
@@ -192,8 +219,8 @@ INDEX  n1    n2    n3    ENTRY
 
 func TestLogPrintsJSONLines(t *testing.T) {
 	n := offline(t)
-	writeLog(t, "n1", "c", noops(1, 1))
-	writeLog(t, "n2", "c", snapshotAt(1, 1), noops(2, 2))
+	writeLog(t, "n1", "c", noopsFrom(1, terms{1}))
+	writeLog(t, "n2", "c", savedSnapshot(raft.Snapshot{Index: 1, Term: 1}), noopsFrom(2, terms{2}))
 	assert.Regexp(t, `^{"directory":"n1","node":"n1","cluster":"c","currentTerm":1,"votedFor":""}
 {"directory":"n2",.*"snapshot":{"index":1,"term":1,"members":\[.+\],"version":9}}
 {"directory":"n1","index":1,"term":1,"kind":"no-op"}
@@ -203,33 +230,43 @@ $`, n.ok("log", "n1", "n2", "-o", "json"))
 
 func TestLogPrintsARange(t *testing.T) {
 	n := offline(t)
-	writeLog(t, "n1", "c", snapshotAt(2, 1), noops(3, 1, 1))
+	writeLog(t, "n1", "c", savedSnapshot(raft.Snapshot{Index: 2, Term: 1}), noopsFrom(3, terms{1, 1}))
 	const third, fourth = "3      1     no-op\n", "4      1     no-op\n"
 	for flags, want := range map[string]string{
 		"--from 1 --to 9": third + fourth, "--from 4": fourth, "--to 3": third, "--to 2": "", "--to 0": "", "--from 5": "",
 	} {
-		assert.Equal(t, want, rows(n.ok(strings.Fields("log n1 "+flags)...)), flags)
+		stdout := n.ok(strings.Fields("log n1 " + flags)...)
+		assert.Equal(t, want, rows(stdout), flags)
 	}
 }
 
 func TestLogSkipsAnIndexJump(t *testing.T) {
 	n := offline(t)
-	writeLog(t, "n1", "c", noops(1, 1))
-	writeLog(t, "n2", "c", snapshotAt(1e15, 2), noops(1e15+1, 2))
-	assert.Equal(t, "1                 1     snap  no-op\n1000000000000001  -     2     no-op\n", rows(n.ok("log", "n1", "n2")))
+	writeLog(t, "n1", "c", noopsFrom(1, terms{1}))
+	writeLog(t, "n2", "c", savedSnapshot(raft.Snapshot{Index: 1e15, Term: 2}), noopsFrom(1e15+1, terms{2}))
+
+	stdout := n.ok("log", "n1", "n2")
+
+	assert.Equal(t, "1                 1     snap  no-op\n1000000000000001  -     2     no-op\n", rows(stdout))
 }
 
 func TestLogFindsNoConflictOfADirectoryWithItself(t *testing.T) {
 	n := offline(t)
-	writeLog(t, "n1", "c", noops(1, 1))
-	assert.Equal(t, "1      1     1     no-op\n", rows(n.ok("log", "n1", "n1")))
+	writeLog(t, "n1", "c", noopsFrom(1, terms{1}))
+
+	stdout := n.ok("log", "n1", "n1")
+
+	assert.Equal(t, "1      1     1     no-op\n", rows(stdout))
 }
 
 func TestLogWarnsOfDifferentClusters(t *testing.T) {
 	n := offline(t)
 	writeLog(t, "n1", "c")
 	writeLog(t, "n2", "d")
-	assert.Contains(t, n.exits(0, "log", "n1", "n2"), "different clusters")
+
+	stderr := n.exits(exitOK, "log", "n1", "n2")
+
+	assert.Contains(t, stderr, "different clusters")
 }
 
 func TestLogEscapesNames(t *testing.T) {
@@ -255,8 +292,9 @@ func editFile(t *testing.T, name string, edit func([]byte) []byte) {
 func TestLogPrintsWhatPrecedesCorruption(t *testing.T) {
 	n := offline(t)
 	second := raft.Save{Term: 1, Entries: []raft.Entry{{Index: 2, Term: 1, Kind: raft.EntryCommand, Data: []byte("good")}}}
-	writeLog(t, "n1", "c", noops(1, 1), second, noops(3, 1))
+	writeLog(t, "n1", "c", noopsFrom(1, terms{1}), second, noopsFrom(3, terms{1}))
 	editFile(t, firstSegment, func(b []byte) []byte { return bytes.Replace(b, []byte("good"), []byte("evil"), 1) })
+
 	code, stdout, stderr := n.run("log", "n1")
 	assert.Equal(t, exitCorrupt, code)
 	assert.Equal(t, "1      1     no-op\n", rows(stdout))
@@ -265,7 +303,7 @@ func TestLogPrintsWhatPrecedesCorruption(t *testing.T) {
 
 func TestLogInventsNoStateThatCorruptionHides(t *testing.T) {
 	n := offline(t)
-	writeLog(t, "n1", "c", noops(1, 1))
+	writeLog(t, "n1", "c", noopsFrom(1, terms{1}))
 	require.NoError(t, os.RemoveAll("n1/wal"))
 	_, stdout, _ := n.run("log", "n1")
 	assert.Regexp(t, `currentTerm +unknown\n +votedFor +unknown\n`, stdout)
@@ -275,20 +313,26 @@ func TestLogInventsNoStateThatCorruptionHides(t *testing.T) {
 
 func TestLogTellsANodeFromItsCopy(t *testing.T) {
 	n := offline(t)
-	writeLog(t, "n1", "c", noops(1, 1))
+	writeLog(t, "n1", "c", noopsFrom(1, terms{1}))
 	require.NoError(t, os.CopyFS("copy", os.DirFS("n1")))
-	assert.Regexp(t, `INDEX +n1 +copy +ENTRY`, n.ok("log", "n1", "copy"))
+
+	stdout := n.ok("log", "n1", "copy")
+
+	assert.Regexp(t, `INDEX +n1 +copy +ENTRY`, stdout)
 }
 
 func TestLogSucceedsDespiteATornWrite(t *testing.T) {
 	n := offline(t)
-	writeLog(t, "n1", "c", noops(1, 1))
+	writeLog(t, "n1", "c", noopsFrom(1, terms{1}))
 	editFile(t, firstSegment, func(b []byte) []byte {
 		// A nonzero byte in the unused part of the segment looks like an interrupted write.
 		b[len(b)/2] = 1
 		return b
 	})
-	assert.Regexp(t, firstSegment+` has a torn write of \d+ bytes at offset \d+`, n.exits(0, "log", "n1"))
+
+	stderr := n.exits(exitOK, "log", "n1")
+
+	assert.Regexp(t, firstSegment+` has a torn write of \d+ bytes at offset \d+`, stderr)
 }
 
 func TestLogExplainsAnUnusablePath(t *testing.T) {
@@ -304,30 +348,46 @@ func TestLogExplainsAnUnusablePath(t *testing.T) {
 		firstSegment: "not a directory",
 		"newer":      "has format 99",
 	} {
-		assert.Contains(t, n.exits(exitUnusable, "log", "n1", path), want)
+		stderr := n.exits(exitUnusable, "log", "n1", path)
+		assert.Contains(t, stderr, want)
 	}
 }
 
 func TestLogRejectsAWrongCommandLine(t *testing.T) {
 	n := offline(t)
-	assert.Contains(t, n.exits(2, "log"), "is missing")
-	assert.Contains(t, n.exits(2, "log", "n1", ""), "is empty")
-	assert.Contains(t, n.exits(2, "log", "n1", "--from", "-1"), "use a log index")
-	assert.Contains(t, n.exits(2, "log", "n1", "--from", "3", "--to", "2"), "--from 3 is after --to 2")
+
+	stderr := n.exits(exitUsage, "log")
+	assert.Contains(t, stderr, "is missing")
+
+	stderr = n.exits(exitUsage, "log", "n1", "")
+	assert.Contains(t, stderr, "is empty")
+
+	stderr = n.exits(exitUsage, "log", "n1", "--from", "-1")
+	assert.Contains(t, stderr, "use a log index")
+
+	stderr = n.exits(exitUsage, "log", "n1", "--from", "3", "--to", "2")
+	assert.Contains(t, stderr, "--from 3 is after --to 2")
 }
 
 func TestLogStopsWhenInterrupted(t *testing.T) {
 	n := offline(t)
-	writeLog(t, "n1", "c", noops(1, 1))
+	writeLog(t, "n1", "c", noopsFrom(1, terms{1}))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	assert.Equal(t, 1, n.exec(ctx, nil, io.Discard, io.Discard, "log", "n1"))
+
+	code := n.exec(ctx, nil, io.Discard, io.Discard, "log", "n1")
+
+	assert.Equal(t, exitFailure, code)
 }
 
 func TestLogCompletesFlagsAndLeavesDirectoriesToTheShell(t *testing.T) {
 	n := closedPort(t)
-	assert.Equal(t, "--from\n", n.ok("completion", "bash", "--", "log", "data", "--f"))
-	assert.Empty(t, n.ok("completion", "bash", "--", "log", "da"))
+
+	stdout := n.ok("completion", "bash", "--", "log", "data", "--f")
+	assert.Equal(t, "--from\n", stdout)
+
+	stdout = n.ok("completion", "bash", "--", "log", "da")
+	assert.Empty(t, stdout)
 }
 
 func TestLogShowsAnEntryThatIsLaterOverwritten(t *testing.T) {
@@ -339,7 +399,8 @@ func TestLogShowsAnEntryThatIsLaterOverwritten(t *testing.T) {
 
 		c.Partition(deposed)
 		// A plain request is not retried, and the node gives up on it before the partition heals.
-		resp, err := c.HTTPClient().Post(deposed.URL+"/apply", "application/json", strings.NewReader(`{"op":"set","key":"x","value":"lost"}`))
+		resp, err := c.HTTPClient().Post(deposed.URL+"/apply", "application/json",
+			strings.NewReader(`{"op":"set","key":"x","value":"lost"}`))
 		require.NoError(t, err)
 		require.NoError(t, resp.Body.Close())
 		require.Equal(t, http.StatusGatewayTimeout, resp.StatusCode)

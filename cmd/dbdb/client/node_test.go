@@ -17,6 +17,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// All commands share these exit codes.
+const (
+	exitOK      = 0
+	exitFailure = 1
+	exitUsage   = 2
+)
+
 // endpoint runs commands with DBDB_HTTP set to addr.
 type endpoint struct {
 	t    *testing.T

@@ -32,11 +32,13 @@ func TestCommandsWorkWithinTheScope(t *testing.T) {
 		n.ok("set", token, "a/x", "1")
 		assert.Equal(t, "1", n.ok("get", token, "a/x"))
 		n.exits(exitNotFound, "get", token, "config/x")
+
 		backup := n.ok("export", token, "a/")
 		n.ok("del", token, "--prefix", "a/")
 		n.ok("set", token, "a/y", "2")
 		n.pipeOK(backup, "import", token, "--exact")
 		assert.Regexp(t, `^{"key":"a/x".*\n$`, n.ok("list", token, "a/"))
+
 		for _, command := range []string{"status", "members", "health"} {
 			n.ok(command, token)
 		}
@@ -51,7 +53,7 @@ func TestCommandsNameTheMissingPermission(t *testing.T) {
 			"set config/x 1": "write:config/x", "del b": "write:b", "del --prefix b": "read:b", "import": "write:b",
 			"members remove node1": "a full token", "transfer": "a full token", "finalize": "a full token",
 		} {
-			stderr := n.pipeExits(1, `{"key":"b","value":""}`, append(strings.Fields(command), token)...)
+			stderr := n.pipeExits(exitFailure, `{"key":"b","value":""}`, append(strings.Fields(command), token)...)
 			assert.Contains(t, stderr, "permission denied: this request needs "+needs+",", command)
 		}
 	})
@@ -63,8 +65,12 @@ func TestPrefixDeletionNeedsTheWholePrefix(t *testing.T) {
 		n.ok("set", token, "a/x", "1")
 		backup := n.ok("export", token)
 		n.ok("set", token, "a/y", "2")
-		assert.Contains(t, n.exits(1, "del", token, "--prefix", "a"), "permission denied: this request needs write:a,")
-		assert.Contains(t, n.pipeExits(1, backup, "import", token, "--exact"), "needs write:*,")
+
+		stderr := n.exits(exitFailure, "del", token, "--prefix", "a")
+		assert.Contains(t, stderr, "permission denied: this request needs write:a,")
+
+		stderr = n.pipeExits(exitFailure, backup, "import", token, "--exact")
+		assert.Contains(t, stderr, "needs write:*,")
 		assert.Equal(t, "2", n.ok("get", token, "a/y"))
 	})
 }
@@ -83,6 +89,7 @@ func TestDiscoverySendsNoTokenToAnotherProgram(t *testing.T) {
 		n.dial = func(ctx context.Context, addr string) (net.Conn, error) { return n.cluster.Dial(ctx, routes[addr]) }
 		n.addr = "127.0.0.1:1"
 		n.ok("set", token, "--ttl", "1h", "a/job", "web3")
+
 		n.exits(exitHeld, "lock", token, "--wait", "1m", "a/job", "true")
 		assert.Contains(t, received.String(), "GET /healthz")
 		assert.NotContains(t, received.String(), "Authorization")
@@ -100,9 +107,9 @@ func TestWatchExitsWhenItsTokenIsNarrowed(t *testing.T) {
 
 		testkit.WriteFile(t, path, "app write:a/y\nroot\n")
 		time.Sleep(time.Second) // Wait until the node has reloaded the file.
-		n.exits(1, "get", token, "a/x")
+		n.exits(exitFailure, "get", token, "a/x")
 		n.ok("set", token, "a/y", "2")
-		assert.Equal(t, 1, <-exited)
+		assert.Equal(t, exitFailure, <-exited)
 		assert.Equal(t, state, stdout.String())
 		assert.Contains(t, stderr.String(), "needs read:a/,")
 	})

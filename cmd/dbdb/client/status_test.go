@@ -26,40 +26,62 @@ func TestStatusOfARunningNodeBeginsWithTheSummary(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		stdout := n.ok("status")
-		assert.True(t, strings.HasPrefix(stdout, "The cluster serves. It has only one node, which must not fail.\nLeader: node1, term 2.\n"), stdout)
+		assert.True(t, strings.HasPrefix(stdout,
+			"The cluster serves. It has only one node, which must not fail.\nLeader: node1, term 2.\n"), stdout)
 		assert.Contains(t, stdout, "  node1 leads term 2\n")
+
 		var reply api.ClusterReply
-		require.NoError(t, json.Unmarshal([]byte(n.ok("status", "-o", "json")), &reply))
+
+		stdout = n.ok("status", "-o", "json")
+		require.NoError(t, json.Unmarshal([]byte(stdout), &reply))
 		assert.Equal(t, "node1", reply.Leader)
 	})
 }
 
 func TestStatusShowsWhatHappened(t *testing.T) {
+	// The report covers ten minutes. Halfway through, node1 fails and node2 takes over.
 	at := time.Date(2026, 1, 2, 14, 2, 11, 0, time.Local)
-	from := at.Unix() - 300
-	node := func(name, state string, lane ...api.Span) (n api.NodeReport) {
-		n.Name, n.HTTPAddr, n.Answers, n.Status.State, n.Status.LastIndex, n.Lane = name, name+":8221", state != "", state, 812, lane
+	failover := at.Unix()
+	from, to := failover-300, failover+299
+	node := func(name string, lane ...api.Span) (n api.NodeReport) {
+		n.Name = name
+		n.HTTPAddr = name + ":8221"
+		n.Status.LastIndex = 812
+		n.Lane = lane
 		return n
 	}
+
+	failed := node("node1",
+		api.Span{From: from, To: failover - 1, State: "leader", Term: 6},
+		api.Span{From: failover, To: to, State: "down"})
+	failed.Seen = failover - 1
+
+	leader := node("node2",
+		api.Span{From: from + 100, To: failover - 1, State: "follower", Term: 6},
+		api.Span{From: failover, To: to, State: "leader", Term: 7})
+	leader.Role = "voter"
+	leader.Answers = true
+	leader.Status.State = "leader"
+	leader.Status.Release = "v1.3.0"
+
+	outdated := node("node3", api.Span{From: from, To: to, State: "down"})
+	outdated.Refused = "node3 runs version 6, and this cluster needs version 7"
+
+	election := api.Event{At: at.UnixMicro(), Text: "node2 leads term 7, 0.29 s after last contact with node1"}
 	reply := api.ClusterReply{
 		Summary: api.Summary{Text: "The cluster serves. No other node may fail until node1 is back."},
-		Leader:  "node2", Term: 7, From: from, To: from + 599,
-		Nodes: []api.NodeReport{
-			node("node1", "", api.Span{From: from, To: from + 299, State: "leader", Term: 6}, api.Span{From: from + 300, To: from + 599, State: "down"}),
-			node("node2", "leader", api.Span{From: from + 100, To: from + 299, State: "follower", Term: 6}, api.Span{From: from + 300, To: from + 599, State: "leader", Term: 7}),
-		},
-		Requests: []api.Requests{{At: from + 598, Reads: 1}, {At: from + 599, Writes: 4812, WriteTime: 6000}},
-		Events:   []api.NodeEvent{{Node: "node2", Event: api.Event{At: at.UnixMicro(), Text: "node2 leads term 7, 0.29 s after last contact with node1"}}},
+		Leader:  "node2", Term: 7, From: from, To: to,
+		Nodes:    []api.NodeReport{failed, leader, outdated},
+		Requests: []api.Requests{{At: to - 1, Reads: 1}, {At: to, Writes: 4812, WriteTime: 6000}},
+		Events:   []api.NodeEvent{{Node: "node2", Event: election}},
 	}
-	reply.Nodes[1].Role = "voter"
-	reply.Nodes[0].Seen = at.Unix() - 1
-	reply.ClusterVersion, reply.Nodes[1].Status.Release = 7, "v1.3.0"
-	old := node("node3", "", api.Span{From: from, To: from + 599, State: "down"})
-	old.Refused = "node3 runs version 6, and this cluster needs version 7"
-	reply.Nodes = append(reply.Nodes, old)
+	reply.ClusterVersion = 7
 	var out strings.Builder
 	c := &client{Streams: cli.Streams{Out: &out}}
-	require.NoError(t, c.print(nil, func(w io.Writer) { describeCluster(w, reply) }))
+
+	err := c.print(nil, func(w io.Writer) { describeCluster(w, reply) })
+
+	require.NoError(t, err)
 	assert.Equal(t, `The cluster serves. No other node may fail until node1 is back.
 Leader: node2 since 14:02:11, term 7.
 Cluster version: 7. Release: v1.3.0 on node2.
@@ -81,16 +103,19 @@ reads     0      -
 
 func TestStatusSaysWhenAnUpgradeCanBeFinalized(t *testing.T) {
 	upgraded := api.NodeReport{Answers: true, Status: api.StatusReply{Version: 9}}
-	for _, tc := range []struct {
+	down := api.NodeReport{Status: upgraded.Status}
+	outdated := api.NodeReport{Answers: true, Status: api.StatusReply{Version: 8}}
+	cases := []struct {
 		clusterVersion uint64
 		other          api.NodeReport
 		want           bool
 	}{
-		{8, upgraded, true},
-		{9, upgraded, false},
-		{8, api.NodeReport{Status: upgraded.Status}, false},
-		{8, api.NodeReport{Answers: true, Status: api.StatusReply{Version: 8}}, false},
-	} {
+		{clusterVersion: 8, other: upgraded, want: true},
+		{clusterVersion: 9, other: upgraded, want: false},
+		{clusterVersion: 8, other: down, want: false},
+		{clusterVersion: 8, other: outdated, want: false},
+	}
+	for _, tc := range cases {
 		reply := api.ClusterReply{Leader: "node1", Nodes: []api.NodeReport{upgraded, tc.other}}
 		reply.ClusterVersion = tc.clusterVersion
 		var out strings.Builder
@@ -105,8 +130,11 @@ func TestWatchedStatusGoesOnWhileTheNodeIsDown(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
 		defer cancel()
 		var out strings.Builder
-		require.Zero(t, n.exec(ctx, nil, &out, io.Discard, "status", "--watch"))
-		assert.Equal(t, 2, strings.Count(out.String(), "no response from "+n.addr+": connection refused; use --http to try another node\n"))
+
+		code := n.exec(ctx, nil, &out, io.Discard, "status", "--watch")
+		require.Zero(t, code)
+		message := "no response from " + n.addr + ": connection refused; use --http to try another node\n"
+		assert.Equal(t, 2, strings.Count(out.String(), message), "the status is printed at 0 s and at 1 s")
 	})
 }
 
@@ -116,8 +144,9 @@ func TestStatusPrefersANodeWithAQuorum(t *testing.T) {
 		c.Partition(c.Nodes[1])
 		time.Sleep(3 * time.Second)
 		isolated := endpoint{t: t, addr: c.Nodes[1].Addr, cluster: c}
+
 		code, stdout, _ := isolated.run("status")
-		assert.Equal(t, 1, code)
+		assert.Equal(t, exitFailure, code)
 		assert.Regexp(t, "^This node is cut off: node2 reaches no other node", stdout)
 		assert.Regexp(t, `node1 +\S+ +unreachable `, stdout)
 
@@ -145,8 +174,9 @@ func TestStatusPrefersANodeThatCanConnectToItsLeader(t *testing.T) {
 		c.Nodes[1].Start()
 		time.Sleep(10 * time.Second)
 		blocked := endpoint{t: t, addr: c.Nodes[1].Addr, cluster: c}
+
 		code, stdout, _ := blocked.run("status")
-		assert.Equal(t, 1, code)
+		assert.Equal(t, exitFailure, code)
 		assert.Regexp(t, `node1 +\S+ +unreachable `, stdout)
 
 		stdout = blocked.ok("status", "--http", c.Nodes[1].Addr+","+c.Nodes[2].Addr)
@@ -160,8 +190,11 @@ func TestStatusShowsNoFollowerAheadOfTheLeader(t *testing.T) {
 		follower := endpoint{t: t, addr: c.Nodes[1].Addr, cluster: c}
 		time.Sleep(2 * time.Second)
 		follower.ok("set", "x", "1")
+
 		var reply api.ClusterReply
-		require.NoError(t, json.Unmarshal([]byte(follower.ok("status", "-o", "json")), &reply))
+
+		stdout := follower.ok("status", "-o", "json")
+		require.NoError(t, json.Unmarshal([]byte(stdout), &reply))
 		require.Equal(t, "node1", reply.Leader)
 		assert.Equal(t, reply.Nodes[1].Status.LastIndex, reply.Nodes[0].Status.LastIndex)
 	})
@@ -171,7 +204,10 @@ func TestTimelineOfAYoungClusterIsFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		time.Sleep(12 * time.Second)
-		assert.Regexp(t, "LAST 1[01] SECONDS\nnode1 .*━{27}\n", n.ok("status"))
+
+		stdout := n.ok("status")
+
+		assert.Regexp(t, "LAST 1[01] SECONDS\nnode1 .*━{27}\n", stdout)
 	})
 }
 
@@ -185,7 +221,9 @@ func TestStatusWithoutNodesNamesNoRelease(t *testing.T) {
 
 func TestStatusCallsALearnerALearner(t *testing.T) {
 	var n api.NodeReport
-	n.Role, n.Answers, n.Status.State = "learner", true, "follower"
+	n.Role = "learner"
+	n.Answers = true
+	n.Status.State = "follower"
 	var out strings.Builder
 	describeCluster(&out, api.ClusterReply{Nodes: []api.NodeReport{n}})
 	assert.Contains(t, out.String(), "\tlearner\t")
