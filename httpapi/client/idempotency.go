@@ -39,8 +39,8 @@ func outdatedPosition() *Error {
 // writeKeys runs a write with an idempotency key and a position, which make it safe to repeat. It first checks that the
 // cluster deduplicates, because an old cluster would ignore the key.
 func (c *Client) writeKeys(ctx context.Context, write call) (*attempt, error) {
-	// One slot covers both requests, so that the position does not age while the write waits for a slot.
-	ctx, free, err := c.takeSlot(ctx, c.lanes.writes, &write)
+	// One permit covers both requests, so that the position does not age while the write waits for a permit.
+	ctx, free, err := c.takePermit(ctx, c.limiters.writes, &write)
 	if err != nil {
 		return &attempt{}, err
 	}

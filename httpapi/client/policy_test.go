@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// This file tests the rules of lanes.go without a cluster, so that a test can afford many seconds of heavy load.
+// This file tests the rules of limiter.go without a cluster, so that a test can afford many seconds of heavy load.
 
 // route stands for the network and the nodes. Calls pass its link one after the other, and then take a round trip.
 type route struct {
@@ -27,10 +27,10 @@ type route struct {
 	finished     int
 }
 
-// manyCallers can fill all slots, and still leave calls waiting.
-const manyCallers = 2 * (laneSlots + spareSlots)
+// manyCallers can fill all permits, and still leave calls waiting.
+const manyCallers = 2 * (basePermits + sparePermits)
 
-// newBusyRoute returns a route whose client always has more reads than slots.
+// newBusyRoute returns a route whose client always has more reads than permits.
 func newBusyRoute(t *testing.T, roundTrip, linkTime time.Duration) *route {
 	r := newRoute(t, Config{}, roundTrip, linkTime)
 	r.startCallers(t, manyCallers)
@@ -61,13 +61,13 @@ func (r *route) startCallers(t *testing.T, count int) {
 }
 
 func (r *route) call(ctx context.Context) {
-	ctx, free, err := r.client.takeSlot(ctx, r.client.lanes.reads, &call{})
+	ctx, free, err := r.client.takePermit(ctx, r.client.limiters.reads, &call{})
 	if err != nil {
 		return
 	}
 	defer free()
 	time.Sleep(r.enter())
-	slotOf(ctx).hasResult.Store(true)
+	permitOf(ctx).hasResult.Store(true)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.inFlight--
@@ -105,7 +105,7 @@ const (
 	fastLink = time.Microsecond
 )
 
-func TestBusyLaneWidensAgainAfterAMove(t *testing.T) {
+func TestBusyLimiterWidensAgainAfterAMove(t *testing.T) {
 	for _, move := range []struct{ from, to time.Duration }{{10 * ms, 100 * ms}, {70 * ms, 140 * ms}, {200 * ms, 480 * ms}} {
 		t.Run(fmt.Sprint(move.from, " to ", move.to), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -113,19 +113,19 @@ func TestBusyLaneWidensAgainAfterAMove(t *testing.T) {
 				r.run(move.from, 3*move.from)
 				r.run(move.to, forgetAfter+7*move.to)
 				_, most, _ := r.run(move.to, move.to)
-				assert.Equal(t, laneSlots+spareSlots, most)
+				assert.Equal(t, basePermits+sparePermits, most)
 			})
 		})
 	}
 }
 
-func TestVeryDistantLaneKeepsItsSpareSlots(t *testing.T) {
+func TestVeryDistantLimiterKeepsItsSparePermits(t *testing.T) {
 	for _, roundTrip := range []time.Duration{250 * ms, 490 * ms} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newBusyRoute(t, roundTrip, fastLink)
 			r.run(roundTrip, 3*roundTrip)
 			_, _, finished := r.run(roundTrip, 10*roundTrip)
-			assert.GreaterOrEqual(t, finished, 9*(laneSlots+spareSlots), roundTrip)
+			assert.GreaterOrEqual(t, finished, 9*(basePermits+sparePermits), roundTrip)
 		})
 	}
 }
@@ -138,45 +138,45 @@ func TestMeasuringAgainNeitherLengthensTheQueueNorIdlesTheLink(t *testing.T) {
 			r.run(roundTrip, forgetAfter)
 			fewest, most, finished := r.run(roundTrip, duration)
 			assert.Equal(t, quietCalls, fewest, roundTrip)
-			assert.Equal(t, laneSlots, most, roundTrip)
+			assert.Equal(t, basePermits, most, roundTrip)
 			assert.InEpsilon(t, int(duration/linkTime), finished, 0.01, roundTrip)
 		})
 	}
 }
 
-func TestLaneThatCannotEarnSpareSlotsWithholdsNone(t *testing.T) {
+func TestLimiterThatCannotEarnSparePermitsWithholdsNone(t *testing.T) {
 	for _, roundTrip := range []time.Duration{20 * ms, time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newBusyRoute(t, ms, fastLink)
 			r.run(roundTrip, ms)
 			fewest, most, _ := r.run(roundTrip, 2*forgetAfter)
 			assert.Greater(t, fewest, quietCalls, roundTrip)
-			assert.Equal(t, laneSlots, most, roundTrip)
+			assert.Equal(t, basePermits, most, roundTrip)
 		})
 	}
 }
 
-// The brief slowdown ends before the lane is quiet, so its distance stays outdated.
-func TestWithheldSlotsReturnWhenCallsCanEarnNoSpareOnes(t *testing.T) {
+// The brief slowdown ends before the limiter is quiet, so its distance stays outdated.
+func TestWithheldPermitsReturnWhenCallsCanEarnNoSpareOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newBusyRoute(t, ms, 150*time.Microsecond)
 		r.run(ms, 2*forgetAfter)
 		r.run(20*ms, 9*ms)
 		r.run(ms, 200*ms)
 		_, most, _ := r.run(ms, 100*ms)
-		assert.Equal(t, laneSlots, most)
+		assert.Equal(t, basePermits, most)
 	})
 }
 
-func TestLaneWithFreeSlotsOrAFixedLimitWithholdsNone(t *testing.T) {
-	for callers, cfg := range map[int]Config{100: {}, manyCallers: {MaxCalls: laneSlots}} {
+func TestLimiterWithFreePermitsOrAFixedLimitWithholdsNone(t *testing.T) {
+	for callers, cfg := range map[int]Config{100: {}, manyCallers: {MaxCalls: basePermits}} {
 		synctest.Test(t, func(t *testing.T) {
 			const roundTrip, linkTime = 100 * ms, ms / 2
 			r := newRoute(t, cfg, 10*ms, linkTime)
 			r.startCallers(t, callers)
 			r.run(roundTrip, time.Second)
 			fewest, most, _ := r.run(roundTrip, 2*forgetAfter)
-			assert.Equal(t, min(callers, laneSlots), fewest)
+			assert.Equal(t, min(callers, basePermits), fewest)
 			assert.Equal(t, fewest, most)
 		})
 	}
@@ -193,27 +193,27 @@ func TestBarelyPromptCallsDoNotPreserveAnOldDistance(t *testing.T) {
 		}
 		r.run(after, after)
 		_, _, finished := r.run(after, 5*after)
-		assert.GreaterOrEqual(t, finished, 4*(laneSlots+spareSlots))
+		assert.GreaterOrEqual(t, finished, 4*(basePermits+sparePermits))
 	})
 }
 
-// Each slow call would otherwise return a withheld slot, and no call would begin in a quiet lane.
+// Each slow call would otherwise return a withheld permit, and no call would begin in a quiet limiter.
 func TestCallsThatCouldHedgeDoNotEndAMeasurement(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLanes(0).writes
+		l := newLimiters(0).writes
 		l.distance = 200 * ms
 		finish := func(took time.Duration) {
-			s := &slot{lane: l, source: l.slots, began: time.Now().Add(-took)}
-			s.hasResult.Store(true)
-			s.free()
+			p := &permit{limiter: l, source: l.permits, began: time.Now().Add(-took)}
+			p.hasResult.Store(true)
+			p.free()
 		}
-		for range laneSlots {
-			l.slots <- struct{}{}
+		for range basePermits {
+			l.permits <- struct{}{}
 		}
-		for range laneSlots - quietCalls {
+		for range basePermits - quietCalls {
 			finish(400 * ms)
 		}
 		finish(hedgeDelay)
-		assert.Equal(t, laneSlots-quietCalls, l.withheld)
+		assert.Equal(t, basePermits-quietCalls, l.withheld)
 	})
 }

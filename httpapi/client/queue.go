@@ -24,12 +24,12 @@ const (
 
 // waiter is a client's place in the leader's queue for a lock.
 type waiter struct {
-	client   *Client
-	key, id  string
-	onWait   func(holder Entry)
-	freeSlot func() // see Client.contend
-	holder   uint64 // the index last reported to onWait
-	isQueued bool   // the leader may have the waiter in its queue
+	client     *Client
+	key, id    string
+	onWait     func(holder Entry)
+	freePermit func() // see Client.contend
+	holder     uint64 // the index last reported to onWait
+	isQueued   bool   // the leader may have the waiter in its queue
 }
 
 // awaitTurn returns nil when the lock is free and all earlier waiters have been served, and a *LockedError if
@@ -42,7 +42,7 @@ func (w *waiter) awaitTurn(ctx, waiting context.Context) error {
 		if turn || err != nil {
 			return err
 		}
-		w.freeSlot()
+		w.freePermit()
 		for !turn && err == nil && waiting.Err() == nil {
 			w.report(waiting)
 			// Cancel the poll when waiting ends, because a missed deadline would count against the node.

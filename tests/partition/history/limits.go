@@ -6,7 +6,7 @@ type Limit string
 
 // The limits. Each has the name of the code that enforces it.
 const (
-	ClientSlots   Limit = "the Go client's calls in flight (awaitSlot)"
+	ClientPermits Limit = "the Go client's calls in flight (awaitPermit)"
 	NodeRequests  Limit = "a node's requests (MaxRequests)"
 	NodeReads     Limit = "a node's reads (MaxReads)"
 	PendingCalls  Limit = "a follower's calls to its leader (maxPendingCalls)"
@@ -21,7 +21,7 @@ const (
 )
 
 var limits = []Limit{
-	ClientSlots, NodeRequests, NodeReads, PendingCalls, Backlog, UnsavedBytes, WriteBudget, LargeRequests,
+	ClientPermits, NodeRequests, NodeReads, PendingCalls, Backlog, UnsavedBytes, WriteBudget, LargeRequests,
 	LongRequests, QueueWaits, QueueBytes, Sessions,
 }
 

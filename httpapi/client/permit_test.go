@@ -17,7 +17,7 @@ import (
 
 const maxCalls = 128
 
-// saturated returns a client whose slots are all taken for a time, of at most 15 s. Its RetryTimeout is 5 s.
+// saturated returns a client whose permits are all taken for a time, of at most 15 s. Its RetryTimeout is 5 s.
 func saturated(t *testing.T, node endpoint, d time.Duration) *client.Client {
 	cfg := client.Config{FixedEndpoints: true, RetryTimeout: 5 * time.Second}
 	c := open(cfg, proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
@@ -50,11 +50,11 @@ func TestBurstSharesFewConnections(t *testing.T) {
 			})
 		}
 		calls.Wait()
-		assert.LessOrEqual(t, len(board.opened()), 2*maxCalls, "one lane of reads, and one of writes")
+		assert.LessOrEqual(t, len(board.opened()), 2*maxCalls, "one limiter of reads, and one of writes")
 	})
 }
 
-func TestWriteWithoutASlotFailsDefinitely(t *testing.T) {
+func TestWriteWithoutAPermitFailsDefinitely(t *testing.T) {
 	for reason, after := range map[error]time.Duration{
 		context.DeadlineExceeded: time.Second, client.ErrClosed: time.Second, client.ErrUnavailable: 5 * time.Second,
 	} {
@@ -94,7 +94,7 @@ func TestWaitingWriteBeginsWhileItHasTime(t *testing.T) {
 	})
 }
 
-func TestLockWithoutASlotReportsAnOutageUnlessItIsCanceled(t *testing.T) {
+func TestLockWithoutAPermitReportsAnOutageUnlessItIsCanceled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		silent := proxy(t, newNode(t), freeze)
 		c := dial(silent)
@@ -109,7 +109,7 @@ func TestLockWithoutASlotReportsAnOutageUnlessItIsCanceled(t *testing.T) {
 	})
 }
 
-func TestWaitForASlotCountsTowardRetryTimeout(t *testing.T) {
+func TestWaitForAPermitCountsTowardRetryTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := saturated(t, proxy(t, newNode(t), onWrites(respond(429, "busy"))), 4*time.Second)
 		begin := time.Now()
@@ -134,7 +134,7 @@ func TestBurstOfLocksSharesFewConnections(t *testing.T) {
 	})
 }
 
-func TestLockWaitersHoldNoSlot(t *testing.T) {
+func TestLockWaitersHoldNoPermit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
 		for range maxCalls + 1 {
@@ -158,7 +158,7 @@ func TestOtherCallsDoNotDelayALock(t *testing.T) {
 	})
 }
 
-func TestRegistrationAndWatchNeedNoSlot(t *testing.T) {
+func TestRegistrationAndWatchNeedNoPermit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := saturated(t, newNode(t), 15*time.Second)
 		ctx := expiringAfter(t, time.Second)

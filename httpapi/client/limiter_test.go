@@ -162,7 +162,7 @@ func (s *site) failures(t *testing.T, op operation, l load) int {
 	return int(failed.Load())
 }
 
-// flood starts more calls than the client has slots. They end with the test.
+// flood starts more calls than the client has permits. They end with the test.
 func (s *site) flood(t *testing.T, op operation) {
 	for range 2 * (maxCalls + spareCalls) {
 		go func() { _ = op(t.Context(), s.client) }()
@@ -188,7 +188,7 @@ func TestDistantClientTakesAThousandLocksPerSecond(t *testing.T) {
 	})
 }
 
-func TestClientThatBecomesDistantGetsSpareSlots(t *testing.T) {
+func TestClientThatBecomesDistantGetsSparePermits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 0)
 		s.roundTrip.Store(int64(200 * time.Millisecond))
@@ -198,7 +198,7 @@ func TestClientThatBecomesDistantGetsSpareSlots(t *testing.T) {
 	})
 }
 
-func TestFirstBurstOfADistantClientGetsSpareSlots(t *testing.T) {
+func TestFirstBurstOfADistantClientGetsSparePermits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 70*time.Millisecond)
 		s.client = s.cluster.ClientWith(client.Config{FixedEndpoints: true, Dial: s.dial})
@@ -206,7 +206,7 @@ func TestFirstBurstOfADistantClientGetsSpareSlots(t *testing.T) {
 	})
 }
 
-func TestQuickRejectionDoesNotCostTheSpareSlots(t *testing.T) {
+func TestQuickRejectionDoesNotCostTheSparePermits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 0)
 		_, _, err := s.client.Page(t.Context(), client.PageOptions{Limit: 20_000})
@@ -224,15 +224,15 @@ func (s *site) limitTo(t *testing.T, calls int) {
 	set(t, s.client, "k", "v")
 }
 
-func TestMaxCallsLimitsEachLaneOfADistantClient(t *testing.T) {
+func TestMaxCallsLimitsEachLimiterOfADistantClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 70*time.Millisecond)
 		s.limitTo(t, 3)
-		var lanes sync.WaitGroup
+		var limiters sync.WaitGroup
 		for _, op := range []operation{reading, readingStalePage, writing("v")} {
-			lanes.Go(func() { assert.Zero(t, s.failures(t, op, load{calls: 20, timeout: time.Minute})) })
+			limiters.Go(func() { assert.Zero(t, s.failures(t, op, load{calls: 20, timeout: time.Minute})) })
 		}
-		lanes.Wait()
+		limiters.Wait()
 		assert.Len(t, s.board.opened(), 3*3)
 	})
 }
@@ -251,7 +251,7 @@ func TestLowMaxCallsKeepsALeaseThroughLargeWritesOnAFullLink(t *testing.T) {
 	}
 }
 
-func TestOneSlotIsEnoughForLocksAndUpdates(t *testing.T) {
+func TestOnePermitIsEnoughForLocksAndUpdates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := open(client.Config{MaxCalls: 1}, newNode(t))
 		lease := lock(t, c, client.LockOptions{})
@@ -312,7 +312,7 @@ func TestLastingQueueIsNotMistakenForDistance(t *testing.T) {
 	})
 }
 
-func TestNextBurstBeginsWithoutSpareSlots(t *testing.T) {
+func TestNextBurstBeginsWithoutSparePermits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 70*time.Millisecond)
 		s.failures(t, reading, load{calls: 1000, timeout: time.Minute})
@@ -322,7 +322,7 @@ func TestNextBurstBeginsWithoutSpareSlots(t *testing.T) {
 }
 
 // Slow responses may come from the burst itself, and more calls in flight would then delay the renewals.
-func TestBrieflySlowClientGetsNoSpareSlots(t *testing.T) {
+func TestBrieflySlowClientGetsNoSparePermits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 0)
 		s.roundTrip.Store(int64(100 * time.Millisecond))
@@ -331,7 +331,7 @@ func TestBrieflySlowClientGetsNoSpareSlots(t *testing.T) {
 	})
 }
 
-func TestLargeWritesGetNoSpareSlots(t *testing.T) {
+func TestLargeWritesGetNoSparePermits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 30*time.Millisecond)
 		assert.Zero(t, s.failures(t, writing(strings.Repeat("v", 16<<10)), load{calls: 2 * maxCalls, timeout: time.Minute}))
@@ -349,11 +349,11 @@ func TestBurstOfADistantClientKeepsItsLease(t *testing.T) {
 	})
 }
 
-func TestOnlyOneLaneOfCallsHedges(t *testing.T) {
+func TestOnlyOneLimiterOfCallsHedges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 70*time.Millisecond)
 		s.flood(t, writing("v"))
-		time.Sleep(175 * time.Millisecond) // after two round trips, all spare slots are in use
+		time.Sleep(175 * time.Millisecond) // after two round trips, all spare permits are in use
 		s.fsyncTime.Store(int64(time.Second))
 		time.Sleep(900 * time.Millisecond) // each write is due for its first hedge
 		assert.Len(t, s.board.opened(), maxCalls+spareCalls+maxCalls)
@@ -363,7 +363,7 @@ func TestOnlyOneLaneOfCallsHedges(t *testing.T) {
 func TestCallsThatWaitToHedgeStillLeaveASilentConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 70*time.Millisecond)
-		time.AfterFunc(175*time.Millisecond, s.board.silence) // after two round trips, all spare slots are in use
+		time.AfterFunc(175*time.Millisecond, s.board.silence) // after two round trips, all spare permits are in use
 		assert.Zero(t, s.failures(t, reading, load{calls: 4*maxCalls + spareCalls, timeout: time.Second}))
 	})
 }
