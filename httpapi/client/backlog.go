@@ -13,7 +13,7 @@ const (
 type delivery struct {
 	batch Batch
 	err   error
-	bytes int // of the batch's events
+	bytes int // the approximate size of the batch's events
 }
 
 func deliveryOf(b Batch) delivery {
@@ -49,14 +49,14 @@ func (b backlog) add(ctx context.Context, next delivery) bool {
 	}
 }
 
-// merge combines two consecutive deliveries, if possible.
+// merge combines two consecutive deliveries, if possible. An error replaces an error, and a reset replaces any batch.
 func merge(first, second delivery) (merged delivery, ok bool) {
 	switch {
 	case first.err != nil || second.err != nil:
 		return second, first.err != nil && second.err != nil
 	case second.batch.Reset:
 		return second, true
-	case first.batch.Reset: // its events must remain a state, without deletions or repeated keys
+	case first.batch.Reset: // A reset lists a whole state, so it must not gain deletions or repeated keys.
 		return delivery{}, false
 	case first.bytes+second.bytes > maxMergedBytes:
 		return delivery{}, false

@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
+// This file tests how a watch merges the batches and errors that wait for a slow consumer.
+
 func setOf(key, value string) []Event { return []Event{{Entry: Entry{Key: key, Value: value}}} }
 
 func TestResetDiscardsTheChangesBeforeIt(t *testing.T) {

@@ -14,7 +14,7 @@ func isOutsideValidity(err error) bool {
 	return ok && invalid.Reason == x509.Expired && invalid.Cert != nil
 }
 
-// describeValidity explains a certificate date error. Package x509 names neither the owner nor the remedy.
+// describeValidity says whose certificate has invalid dates, and what to do. The error of package x509 says neither.
 func describeValidity(node string, err error) string {
 	invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
 	cert, name := invalid.Cert, "certificate"

@@ -18,8 +18,8 @@ const (
 	cleanupWait = 500 * time.Millisecond
 )
 
-// claim is the key of a lease or a registration. The client owns the key as long as its index and
-// cluster are unchanged.
+// claim is the key of a lease or a registration. The client owns the key as long as the key keeps the index at which it
+// was created, and the client stays in the same cluster.
 type claim struct {
 	client *Client
 	key    string
@@ -44,7 +44,7 @@ func validateClaim(key, value string, ttl time.Duration) error {
 func (c *claim) renewalInterval() time.Duration { return min(c.ttl/10, time.Second) }
 
 // create creates the key unless it exists. The write outlasts ctx by cleanupWait, so that a canceled caller can still
-// delete the key. Each call has a new idempotency key, because a reused key would replay a failure.
+// delete the key. Each call has a new idempotency key, or the cluster would replay an earlier call's failure.
 func (c *claim) create(ctx context.Context, value string, policy call) error {
 	if err := c.client.checkEnded(ctx); err != nil {
 		return err
@@ -87,7 +87,8 @@ func (c *claim) release() error {
 	return err
 }
 
-// keyPath escapes slashes only if a proxy that cleans paths would alter the key, because Apache rejects %2F.
+// keyPath returns a key's URL path. Apache rejects %2F, so slashes are escaped only in keys such as "a/../b", which a
+// proxy that cleans paths would alter.
 func keyPath(key string) string {
 	escaped := url.PathEscape(key)
 	if path.Clean("/"+key) == "/"+key {

@@ -23,6 +23,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests the client's configuration, its basic calls, and its discovery of the cluster's members.
+
 func TestFailedPreconditionNamesItsKeyAndAppliesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
@@ -166,7 +168,8 @@ func TestDiscoveryKeepsAMemberThatIsDown(t *testing.T) {
 	})
 }
 
-// Through a tunnel, members advertise localhost addresses, at which a cluster of the user's own may run.
+// A client behind a tunnel may learn member addresses such as localhost:8222. On the client's machine, such an address
+// may be dead, or belong to an unrelated cluster.
 func TestDiscoveryIgnoresOtherClustersAndUnreachableAddresses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ours, foreign, down := newNode(t), newNode(t), deadNode(t)

@@ -19,8 +19,8 @@ const (
 	dialTimeout = 3 * time.Second
 	// idleTimeout is how long a connection stays open without a request.
 	idleTimeout = time.Minute
-	// maxIdleConns is the number of idle connections that the client keeps to one address. A higher Config.MaxCalls
-	// replaces it, or each wave of calls would need new handshakes.
+	// maxIdleConns is the number of idle connections that the client keeps to one address. If Config.MaxCalls is
+	// higher, the client keeps that many, so that a second burst of calls needs no new handshakes.
 	maxIdleConns = 256
 	// redialInterval is the minimum time between replacements of the connections to one address. Without it, each retry
 	// would cost an overloaded node a handshake.
@@ -31,7 +31,7 @@ const (
 // time that it is dialed, but a connection stays with its node.
 type conn struct {
 	*http.ClientConn
-	socket net.Conn // as the dialer returned it
+	socket net.Conn // the underlying connection, for httptrace
 	node   string
 	// cluster is the cluster that last responded on the connection, or "" if that is unknown.
 	cluster string
@@ -59,7 +59,7 @@ type pool struct {
 	scheme   string
 	tls      *tls.Config
 	dial     dialFunc
-	maxIdle  int // for each address
+	maxIdle  int // the most idle connections to one address
 	lifetime context.Context
 	reached  atomic.Bool // a connection has been established
 

@@ -19,9 +19,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests when the client opens, reuses and abandons connections. A switchboard is a test dialer that can
+// redirect an address, count the connections, and silence them so that they drop all requests.
+
 const balancer = "balancer:80"
 
-// behindBalancer returns a client whose only address leads to a node, with many idle connections.
+// behindBalancer returns a client that reaches a node through the address balancer. Concurrent reads have filled the
+// client's pool with idle connections to that node.
 func behindBalancer(t *testing.T, node endpoint) (*client.Client, *switchboard) {
 	c, board := dialSwitched(endpoint{balancer, node.cluster})
 	board.route(balancer, node)
@@ -59,7 +63,7 @@ func TestLeaseOutlivesAPoolOfSilentConnections(t *testing.T) {
 	})
 }
 
-// Such a write cannot be retried, so it must not be the one that finds the connection dead.
+// A membership change is unsafe to retry, so the client must find a live connection before it sends the change.
 func TestMembershipChangeIsNotSentOnASilentConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, board := behindBalancer(t, newNode(t))

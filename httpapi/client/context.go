@@ -54,7 +54,7 @@ func contextError(ctx context.Context) error {
 // withLifetime returns a context that also ends when the client is closed.
 func (c *Client) withLifetime(ctx context.Context) (context.Context, context.CancelCauseFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	if c.lifetime.Err() != nil { // AfterFunc would race with the caller
+	if c.lifetime.Err() != nil { // Cancel now, because AfterFunc might run only after this function has returned.
 		cancel(ErrClosed)
 	}
 	stop := context.AfterFunc(c.lifetime, func() { cancel(ErrClosed) })
@@ -64,7 +64,7 @@ func (c *Client) withLifetime(ctx context.Context) (context.Context, context.Can
 	}
 }
 
-// sleep returns false if ctx ends first.
+// sleep waits for d, and returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
@@ -73,5 +73,5 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// age is time.Since, but also counts time during which the machine was suspended.
+// age is time.Since, but also counts time during which the machine was suspended. Round(0) selects the wall clock.
 func age(t time.Time) time.Duration { return max(time.Since(t), time.Since(t.Round(0))) }

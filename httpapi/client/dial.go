@@ -23,7 +23,7 @@ type roundRobin struct {
 	dialIP func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	mu    sync.Mutex
-	turns map[string]int // where the next connection begins, by name and port; 0 before the first connection
+	turns map[string]int // for each host:port, the index of the IP address to try first; 0 if never dialed
 }
 
 func newRoundRobin() *roundRobin {
@@ -67,7 +67,7 @@ func (r *roundRobin) order(addr string, resolved []netip.Addr) []netip.Addr {
 	return ips
 }
 
-// race dials the first address, and also the others once the first has failed or is late.
+// race dials the first address. If that dial fails or takes fallbackDelay, race also dials the remaining addresses.
 func (r *roundRobin) race(ctx context.Context, ips []netip.Addr, port string) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

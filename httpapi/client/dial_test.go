@@ -14,7 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// dialFourTimes returns where four connections to a name of three addresses end up. DNS shuffles its response.
+// This file tests how the default dialer chooses among a host name's IP addresses. DNS and the sockets are fakes.
+
+// dialFourTimes dials a name with three IP addresses four times, and returns the addresses reached. The address
+// refusing, if any, refuses connections. Each DNS response reverses the order of the previous response.
 func dialFourTimes(t *testing.T, refusing string) (reached []string) {
 	ips := []netip.Addr{netip.MustParseAddr("127.0.0.2"), netip.MustParseAddr("::1"), netip.MustParseAddr("::ffff:127.0.0.1")}
 	r := newRoundRobin()
@@ -58,7 +61,7 @@ func TestSilentAddressLeavesTimeForTheNext(t *testing.T) {
 	})
 }
 
-// resolvingTo returns a dialer for a name with these addresses, whose handshakes take a time for each family.
+// resolvingTo returns a dialer for which every name resolves to addrs, and whose handshakes take the given times.
 func resolvingTo(ipv4, ipv6 time.Duration, addrs ...string) *roundRobin {
 	r := newRoundRobin()
 	r.lookup = func(context.Context, string, string) (ips []netip.Addr, _ error) {
@@ -80,11 +83,13 @@ func resolvingTo(ipv4, ipv6 time.Duration, addrs ...string) *roundRobin {
 	return r
 }
 
+// socketTo is a fake connection that remembers its IP address.
 type socketTo struct {
 	net.TCPConn
 	ip string
 }
 
+// reach dials once, and returns the IP address reached. It fails the test if no address responds within dialTimeout.
 func reach(t *testing.T, r *roundRobin) string {
 	ctx, cancel := context.WithTimeout(t.Context(), dialTimeout)
 	defer cancel()

@@ -16,6 +16,7 @@ const (
 // views holds the membership that each address reported in one round of discovery.
 type views map[string]membership
 
+// trackMembers runs discovery periodically until ctx ends, and more often while the client's cluster is unknown.
 func (c *Client) trackMembers(ctx context.Context) {
 	for pause := time.Duration(0); sleep(ctx, pause); {
 		c.discover(ctx)
@@ -50,7 +51,7 @@ func (c *Client) discover(ctx context.Context) {
 }
 
 // followConfigured returns the client's cluster. A new client adopts the first cluster that a configured endpoint
-// reports. Any other cluster starts a probe.
+// reports. If a configured endpoint reports another cluster, the client starts a probe to decide whether to move.
 func (c *Client) followConfigured(reported views) string {
 	for _, node := range c.endpoints.configured {
 		cluster := reported[node].Cluster

@@ -14,29 +14,32 @@ import (
 	"dbdb/httpapi/client"
 )
 
-// endingCall is a row of the table of calls. Each cell has a key of its own. Its value is "old" at first, unless
-// prepare says otherwise, and a write sets it to "new".
+// This file lists the calls for TestEveryCallMeetsEveryEnding. That test cuts each call short with each ending, such as
+// a cancellation or an outage, at several moments. One such combination is a cell.
+
+// endingCall describes one call of the client. The call works on its cell's key. The key starts with the value "old",
+// unless prepare is set, and a write sets it to "new".
 type endingCall struct {
 	name    string
 	methods []string // the public methods that the row covers
 	moments []endingMoment
 	prepare func(ctx context.Context, c *endingCell) error
 	run     func(ctx context.Context, c *endingCell) error
-	// effect tells from the key's value, which is "" if it is absent, whether the call's write was applied. It is
-	// nil for a read.
+	// effect reports whether the call's write was applied, given the key's value, or "" for an absent key. It is nil
+	// for a read.
 	effect func(value string) bool
 
-	// The other fields are what the documentation says about this call in particular.
-	cleanup        time.Duration // how long it may take to clean up after its end
-	limit          time.Duration // its own limit, which holds whatever RetryTimeout is
-	patience       time.Duration // how long it waits for a response or an event before it suspects a fault
-	hasOneAttempt  bool          // it does not fail over
+	// The remaining fields hold what the client's documentation promises for this call.
+	cleanup        time.Duration // how long the call may clean up before it returns
+	limit          time.Duration // the call's own time limit, which is independent of RetryTimeout
+	patience       time.Duration // how long the call waits for data before it suspects a fault
+	hasOneAttempt  bool          // the call does not fail over
 	takesNoContext bool
 	isLock         bool // an unknown outcome also matches ErrUnavailable
-	isRegistration bool // its error says nothing about its key, which must go away
+	isRegistration bool // the key must be gone in the end, whatever the call returns
 }
 
-// methodsWithoutRequest only read or change the client's memory. Close is an ending.
+// methodsWithoutRequest send no request, so they need no row in endingCalls. Close is tested as an ending.
 var methodsWithoutRequest = []string{
 	"Client.Close", "Client.Endpoints",
 	"Lease.Context", "Lease.Remaining", "Lease.RenewalError", "Lease.Renewed", "Lease.Token",
@@ -46,17 +49,18 @@ var methodsWithoutRequest = []string{
 var errNoVerdict = errors.New("no verdict")
 
 const (
-	// endingShortTTL is when a waiting call gets what it waits for.
+	// endingShortTTL is the TTL of the key whose expiry a watch or a Lock call waits for.
 	endingShortTTL = 2 * time.Second
-	// A watch expects data, and a waiter the response to a poll, within these times.
+	// A watch reconnects after endingWatchSilence without data. Lock abandons a long poll after endingPollTime.
 	endingWatchSilence = 8 * time.Second
 	endingPollTime     = 4 * time.Second
-	// Lock returns within a grace after MaxWait. In a part of that time, it leaves the queue or deletes its key.
+	// Lock returns at most endingLockGrace after MaxWait. It spends up to endingLockCleanup of that time on leaving the
+	// queue or deleting its key.
 	endingLockGrace   = 4 * time.Second
 	endingLockCleanup = time.Second
-	// Register finishes a creation that has begun, and then takes up to 5 s to delete its key.
+	// Register waits 500 ms for a write in flight, and then takes up to 5 s to delete its key.
 	endingRegisterCleanup = 500*time.Millisecond + 5*time.Second
-	// endingRegisterTime is when the test stops a registration, because no outage does.
+	// endingRegisterTime is when the test stops a registration, which would otherwise outlast any outage.
 	endingRegisterTime = 3 * time.Second
 )
 
@@ -217,13 +221,14 @@ func setExpiringKey(ctx context.Context, c *endingCell) error {
 
 func leaveKeyAbsent(context.Context, *endingCell) error { return nil }
 
-// holdLock takes a lock whose expiry cannot be mistaken for its release.
+// holdLock takes a lock. Its TTL outlasts the test, so only a release can delete the key.
 func (c *endingCell) holdLock(ctx context.Context, key string) (err error) {
 	c.lease, err = c.client.TryLock(ctx, key, client.LockOptions{TTL: time.Hour})
 	return err
 }
 
-// send prefers a discovered address. For Send, an error status is a response like any other.
+// send calls Send with the client's last address, which is the discovered address if there is one. Send returns no
+// error for an error status, so send returns errNoVerdict then.
 func (c *endingCell) send(ctx context.Context, r client.Request) error {
 	nodes := c.client.Endpoints()
 	resp, err := c.client.Send(ctx, nodes[len(nodes)-1], r)
@@ -245,7 +250,7 @@ func readBodyUntilDeletion(ctx context.Context, c *endingCell) error {
 			return nil
 		}
 	}
-	return cmp.Or(lines.Err(), errNoVerdict) // a node without a quorum ends its watches in good order
+	return cmp.Or(lines.Err(), errNoVerdict) // A node without a quorum closes its watches without an error.
 }
 
 func watchUntilDeletion(batches iter.Seq2[client.Batch, error]) error {
@@ -266,6 +271,7 @@ func lockWithMaxWait(maxWait time.Duration) func(context.Context, *endingCell) e
 	}
 }
 
+// registerBriefly runs Register for at most endingRegisterTime. It returns errNoVerdict if Register ran that long.
 func registerBriefly(ctx context.Context, c *endingCell) error {
 	running, stop := context.WithCancel(ctx)
 	defer stop()

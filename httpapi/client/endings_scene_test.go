@@ -18,12 +18,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// endingMoment is where a call is when the ending strikes.
+// This file runs the cases of TestEveryCallMeetsEveryEnding. An ending is an event that cuts calls short, such as a
+// cancellation or an outage. A proxy holds each call at a chosen moment. Then the ending strikes, and the test records
+// what the call returns, and whether its write was applied.
+
+// endingMoment is how far a call has come when the ending strikes.
 type endingMoment string
 
 const (
 	beforeTheCall  endingMoment = "before the call"
-	atFirstRequest endingMoment = "at its first request" // which mostly only prepares a write
+	atFirstRequest endingMoment = "at its first request" // For most writes, this request is a preparatory read.
 	beforeItsWrite endingMoment = "before its write is applied"
 	afterItsRead   endingMoment = "after its read is served"
 	afterItsWrite  endingMoment = "after its write is applied"
@@ -38,21 +42,21 @@ var (
 )
 
 const (
-	// endingStep is long enough for all calls to get as far as they can, and too short for a hedge.
+	// endingStep is long enough for every call to reach its moment, and too short for a call to hedge.
 	endingStep         = 100 * time.Millisecond
 	endingRetryTimeout = 2 * time.Second
 )
 
-// endingScene plays all cells of one ending at once, because a cluster for each cell would take too long to start.
+// endingScene is the cluster on which all calls meet one ending. A cluster for each call would take too long to start.
 type endingScene struct {
 	t        *testing.T
 	node     endpoint
 	observer *client.Client // reaches the node without a proxy
-	stranger http.Handler   // the foreign cluster
+	stranger http.Handler   // forwards to an unrelated cluster, if the ending needs one
 	cells    []*endingCell
 
 	start     time.Time
-	hasStruck chan struct{}
+	hasStruck chan struct{} // closed once the ending has struck
 	// connections ends when the ending breaks the requests that were in flight at the node.
 	connections context.Context
 }
@@ -73,13 +77,13 @@ type endingCell struct {
 	began, struck, returned           time.Duration
 	hasEffectAtReturn, hasEffectLater bool
 
-	// These fields are what the proxy knows.
+	// The cell's proxy records the call's progress in these fields.
 	mu               sync.Mutex
 	hasBegun         bool
 	hasReachedMoment bool
 	hasSentWrite     bool
-	oldConnections   map[string]bool // those that had a request before the ending struck
-	leaks            []string
+	oldConnections   map[string]bool // the connections that carried a request before the ending struck
+	leaks            []string        // the requests that the unrelated cluster should not have received
 }
 
 // playEnding brings each call to its moment, lets the ending strike, and records what follows.
@@ -146,7 +150,8 @@ func (s *endingScene) addCell(call endingCall, e ending, moment endingMoment) *e
 	if call.limit != 0 {
 		cfg.RetryTimeout = time.Minute // so that only the call's own limit can end it in time
 	}
-	cfg.Dial = func(ctx context.Context, _ string) (net.Conn, error) { // also for a discovered address
+	// Every address leads to the proxy, even an address that the client discovers.
+	cfg.Dial = func(ctx context.Context, _ string) (net.Conn, error) {
 		return s.node.cluster.Dial(ctx, front.addr)
 	}
 	c.client = open(cfg, front)
@@ -163,7 +168,7 @@ func (s *endingScene) isAfterStrike() bool {
 	}
 }
 
-// play makes the cell's call.
+// play prepares the cell's key, makes the call, and records the outcome.
 func (c *endingCell) play(ctx context.Context) {
 	s := c.scene
 	defer c.client.Close()
@@ -266,8 +271,9 @@ func serveInAdvance(r *http.Request, node http.Handler) http.Handler {
 	})
 }
 
-// meetStranger passes a request to the foreign cluster. On a new connection, the client may only ask who is there.
-// It cannot know that an old connection has changed sides, as behind a load balancer, so the node must refuse.
+// meetStranger passes a request to the unrelated cluster, and records it as a leak unless it is harmless. On a new
+// connection, the client may only request /healthz, without its token. The client cannot know that an old connection
+// now leads to another cluster, as it may behind a load balancer, so there the node must reject the request.
 func (c *endingCell) meetStranger(w http.ResponseWriter, r *http.Request) {
 	c.scene.stranger.ServeHTTP(noteStatus{w, func(status int) {
 		c.mu.Lock()

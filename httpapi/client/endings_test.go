@@ -14,9 +14,12 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// This test crosses the table of calls (endings_calls_test.go) with the table of endings (endings_ways_test.go).
-// A cell is one call that meets one ending at one moment; endings_scene_test.go plays it. This file judges the
-// outcome, and knows only the documented contract and what the store did.
+// This test checks that every call returns in time, and with a truthful error, however it is cut short. An ending is an
+// event that cuts calls short, such as a cancellation or a lost quorum. A moment is how far a call has come when the
+// ending strikes. A cell is one combination of a call, an ending and a moment.
+//
+// endings_calls_test.go lists the calls, endings_ways_test.go lists the endings, and endings_scene_test.go runs the
+// cells. This file compares each cell's outcome with the client's documentation and with the contents of the store.
 func TestEveryCallMeetsEveryEnding(t *testing.T) {
 	for _, e := range endings {
 		t.Run(e.name, func(t *testing.T) {
@@ -47,6 +50,7 @@ func TestEveryPublicCallHasARow(t *testing.T) {
 	assert.ElementsMatch(t, public, slices.Compact(listed), "add the method to endingCalls or to methodsWithoutRequest")
 }
 
+// check asserts that the cell's call returned at the right time, and reported its outcome truthfully.
 func (c *endingCell) check(t *testing.T) {
 	assert.True(t, c.hasReachedMoment, "the call was not at its moment when the ending struck")
 	assert.Empty(t, c.leaks, "requests reached the foreign cluster")
@@ -67,6 +71,7 @@ func (c *endingCell) isInterrupted() bool {
 	return len(c.ending.reasons) > 0
 }
 
+// latestReturn returns the time, from the start of the scene, by which the call must have returned.
 func (c *endingCell) latestReturn() time.Duration {
 	// A call may be in a backoff when RetryTimeout passes, or have just begun an attempt.
 	const backoff = 400 * time.Millisecond
@@ -101,8 +106,8 @@ func (c *endingCell) checkStore(t *testing.T) {
 	}
 }
 
-// checkKind relies on every request of the table being valid, and its preconditions true. Only two of the five
-// kinds can then be true of it.
+// checkKind checks which sentinel errors the call's error matches. All requests in the table are valid, and their
+// preconditions hold, so only ErrOutcomeUnknown and ErrUnavailable can be right.
 func (c *endingCell) checkKind(t *testing.T) {
 	if c.err == errNoVerdict {
 		return
@@ -127,7 +132,7 @@ func (c *endingCell) checkKind(t *testing.T) {
 
 // checkReason checks that the error names what interrupted the call, and nothing else.
 func (c *endingCell) checkReason(t *testing.T) {
-	// The limit on a node's silence and Release's own limit are deadlines too.
+	// The client's timeout for a silent node and the timeout of Release also match context.DeadlineExceeded.
 	mayTimeOut := c.returned-c.began >= endingSilence || c.call.takesNoContext
 	for _, reason := range []error{
 		context.Canceled, context.DeadlineExceeded, client.ErrClosed, client.ErrLeaseLost, client.ErrLeaseExpired,

@@ -13,12 +13,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// ending is a row of the table of endings.
+// This file lists the endings for TestEveryCallMeetsEveryEnding, which tries each of them on every call of the client.
+
+// ending is an event that cuts calls short, such as a cancellation or an outage. A proxy holds the calls' requests
+// until the ending strikes.
 type ending struct {
 	name string
 	// arm, if set, returns the context for the calls, and a function that brings the ending about.
 	arm func(s *endingScene) (ctx context.Context, strike func())
-	// paused handles the requests that the proxy has held up until the ending strikes, and later all that follow.
+	// When the ending strikes, paused handles the requests that the proxy was holding. later handles all new requests.
 	paused, later fault
 
 	// reasons are what the error of a call must match, if the ending interrupts calls.
@@ -46,7 +49,8 @@ var endings = []ending{
 	interruption("lease expired", expireLease(freeze), context.Canceled, client.ErrLeaseExpired),
 	interruption("lease expired after a 403", expireLease(respond(403, "permission_denied")), context.Canceled, client.ErrLeaseExpired),
 
-	// Lock and Register outlast their context by a moment, so they learn of a key that they must delete again.
+	// Lock and Register wait briefly for a write in flight after a cancellation. In these two endings the write
+	// succeeds, so they must try to delete its key again.
 	{name: "canceled on a healthy network", arm: cancelWithRealError, paused: pass, later: pass, reasons: []error{context.Canceled}},
 	{name: "canceled before an outage", arm: cancelWithRealError, paused: pass, later: hangUp, reasons: []error{context.Canceled}},
 
@@ -65,6 +69,7 @@ func interruption(name string, arm func(*endingScene) (context.Context, func()),
 	return ending{name: name, arm: arm, paused: deliverTooLate, later: deliverTooLate, reasons: reasons}
 }
 
+// proxyError is an ending after which a proxy answers every request with its own error response.
 func proxyError(name string, status int, contentType, body string) ending {
 	fail := func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
 		w.Header().Set("Content-Type", contentType)
@@ -74,7 +79,8 @@ func proxyError(name string, status int, contentType, body string) ending {
 	return ending{name: name, paused: fail, later: fail}
 }
 
-// endingSentinels matches everything that a caller might test for, so any leak of it shows.
+// endingSentinels matches every error that a caller might test for. It serves as a context's cause, so that the test
+// fails if a call's error wraps that cause.
 var endingSentinels = errors.Join(
 	client.ErrOutcomeUnknown, client.ErrUnavailable, client.ErrRejected, client.ErrConditionFailed, client.ErrNotFound,
 	client.ErrClosed, client.ErrLeaseLost, client.ErrLeaseExpired, context.Canceled, context.DeadlineExceeded,
@@ -85,7 +91,7 @@ func cancelWithSentinels(s *endingScene) (context.Context, func()) {
 	return ctx, func() { cancel(endingSentinels) }
 }
 
-// cancelWithRealError does what an errgroup does when a sibling fails.
+// cancelWithRealError cancels the calls with the error of another request as the cause, as an errgroup does.
 func cancelWithRealError(s *endingScene) (context.Context, func()) {
 	_, err := s.observer.Txn(s.t.Context(), client.Check("absent", 1))
 	require.ErrorIs(s.t, err, client.ErrConditionFailed)
@@ -107,6 +113,7 @@ func closeClients(s *endingScene) (context.Context, func()) {
 	}
 }
 
+// loseLease runs the calls under a lease's context, and strikes by overwriting the lease's key.
 func loseLease(s *endingScene) (context.Context, func()) {
 	lease, err := s.observer.Lock(s.t.Context(), "guard", client.LockOptions{TTL: time.Second})
 	require.NoError(s.t, err)
@@ -116,7 +123,7 @@ func loseLease(s *endingScene) (context.Context, func()) {
 	}
 }
 
-// expireLease lets a lease expire, because all its renewals meet a fault.
+// expireLease runs the calls under the context of a lease that expires, because all of its renewals meet a fault.
 func expireLease(renewal fault) func(*endingScene) (context.Context, func()) {
 	return func(s *endingScene) (context.Context, func()) {
 		holder := dial(proxy(s.t, s.node, onRenewals(renewal)))
@@ -134,7 +141,7 @@ func partitionLeader(s *endingScene) (context.Context, func()) {
 
 func hangUp(http.ResponseWriter, *http.Request, http.Handler) { panic(http.ErrAbortHandler) }
 
-// hangUpAtResponse is loseResponse for responses that may never end.
+// hangUpAtResponse forwards a request, and closes the connection as soon as the node begins to respond.
 func hangUpAtResponse(w http.ResponseWriter, r *http.Request, node http.Handler) {
 	node.ServeHTTP(editHeader{w, func(http.Header) { panic(http.ErrAbortHandler) }}, r)
 }

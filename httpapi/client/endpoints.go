@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// endpoints are the addresses to try. The configured ones always stay, because the addresses that members
+// endpoints are the addresses to try. Configured addresses are never dropped, because the addresses that members
 // advertise may be unreachable from behind a proxy or from outside a container network.
 type endpoints struct {
 	configured []string // never changes

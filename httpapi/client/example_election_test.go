@@ -27,7 +27,7 @@ func campaign(ctx context.Context, c *client.Client, addr string, lead func(cont
 	return ctx.Err()
 }
 
-// A candidate stands again after an outage has ended its lease or its wait.
+// A lock serves as an election. If an outage ends a candidate's lease or its wait, the candidate campaigns again.
 func ExampleClient_Lock_election() {
 	c, err := connect()
 	if err != nil {

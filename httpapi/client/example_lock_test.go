@@ -17,7 +17,7 @@ func withLock(ctx context.Context, c *client.Client, job func(context.Context, u
 	return job(lease.Context(), lease.Token())
 }
 
-// The job must stop when its context ends. The fencing token guards against a job that is too late.
+// The job must stop when its context ends. The fencing token makes its write fail if the lock has expired meanwhile.
 func ExampleClient_Lock() {
 	c, err := connect()
 	if err != nil {

@@ -29,7 +29,7 @@ func add(tx *client.Tx, account string, amount int) error {
 	return nil
 }
 
-// A transfer changes both accounts, once, or neither.
+// A transfer either changes both accounts exactly once, or changes neither.
 func ExampleClient_Update() {
 	c, err := connect()
 	if err != nil {

@@ -23,7 +23,7 @@ func cacheConfig(ctx context.Context, c *client.Client, publish func(map[string]
 	}
 }
 
-// A cache of configuration that always shows a consistent state.
+// A watch keeps a local copy of the configuration, which always shows a consistent state of the store.
 func ExampleClient_Watch() {
 	c, err := connect()
 	if err != nil {

@@ -3,7 +3,7 @@ package client
 import "time"
 
 // StepWallClockAt makes a client's leases see a forward step of the wall clock at the given time. Timers are not
-// affected, so this is also what a program sees of a suspension. Call it before the client has a lease.
+// affected, so this is also how a suspended machine looks to a program. Call it before the client has a lease.
 func StepWallClockAt(c *Client, at time.Time, step time.Duration) {
 	c.age = func(t time.Time) time.Duration {
 		spansTheStep := t.Before(at) && !time.Now().Before(at)

@@ -19,6 +19,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests how a call retries and hedges, and what its error says about a write's outcome. Proxies inject the
+// faults: onWrites(a, b) applies a to the first attempt of a write, and b to all later attempts.
+//
+// The cluster deduplicates a write by its idempotency key. A write also carries a position, which is a recent log
+// index. The cluster rejects the position as stale if it has forgotten any result since that index.
+
 func TestWriteWhoseResponseIsLostGetsItsResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, onWrites(loseResponse, pass))
@@ -325,6 +331,7 @@ func TestWriteAfterAStalePositionFetchesANewOne(t *testing.T) {
 	})
 }
 
+// The write's position becomes stale during an outage. No attempt can have taken effect, so the client may replace it.
 func TestWriteThatWasNotAtStakeGetsANewPosition(t *testing.T) {
 	for name, outage := range map[string]func(t *testing.T, node endpoint) endpoint{
 		"unsent":  func(t *testing.T, _ endpoint) endpoint { return deadNode(t) },
@@ -350,6 +357,7 @@ func TestWriteThatWasNotAtStakeGetsANewPosition(t *testing.T) {
 	}
 }
 
+// With a newer position, the cluster could overlook that it has already applied an earlier attempt.
 func TestWriteAtStakeKeepsItsPositionHoweverOld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
@@ -367,6 +375,7 @@ func TestWriteAtStakeKeepsItsPositionHoweverOld(t *testing.T) {
 	})
 }
 
+// A node's 503 promises that the write had no effect. A gateway's 503 does not, however similar it looks.
 func TestGatewaysErrorIsNotTakenForANodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)

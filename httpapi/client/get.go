@@ -18,10 +18,10 @@ const (
 	rawType = "application/octet-stream"
 )
 
-// acceptRaw asks for the value's bytes. An old node ignores it, and sends JSON.
+// acceptRaw asks for the value's bytes. A node of an older release ignores the header, and sends JSON.
 var acceptRaw = http.Header{"Accept": {rawType}}
 
-// Get is a linearizable read of one key. If it does not exist, the error matches ErrNotFound.
+// Get is a linearizable read of one key. If the key does not exist, the error matches ErrNotFound.
 func (c *Client) Get(ctx context.Context, key string) (Entry, error) {
 	e, cluster, err := c.get(ctx, key, binding{})
 	if cluster == "" && (err == nil || errors.Is(err, ErrNotFound)) {
@@ -33,7 +33,7 @@ func (c *Client) Get(ctx context.Context, key string) (Entry, error) {
 
 func notFound(key string) error { return fmt.Errorf("key %q %w", key, ErrNotFound) }
 
-// get also returns the cluster that responded, even if the key does not exist there.
+// get reads a key. It also returns the cluster that responded, even if the key does not exist there.
 func (c *Client) get(ctx context.Context, key string, b binding) (_ Entry, cluster string, _ error) {
 	if err := validateKey(key); err != nil {
 		return Entry{}, "", err
@@ -64,9 +64,9 @@ func (c *Client) get(ctx context.Context, key string, b binding) (_ Entry, clust
 	return e, a.servedBy, nil
 }
 
-// parseEntry decodes the response for a key that exists.
+// parseEntry decodes the response for a key that exists. isComplete is false if the index or the value is missing.
 func parseEntry(key string, r Response) (_ Entry, isComplete bool) {
-	tag := strings.TrimPrefix(r.Header.Get("ETag"), "W/") // a proxy may have weakened it
+	tag := strings.TrimPrefix(r.Header.Get("ETag"), "W/") // A proxy may have marked the ETag as weak.
 	index, err := strconv.ParseUint(strings.Trim(tag, `"`), 10, 64)
 	if err != nil {
 		return Entry{}, false

@@ -14,7 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// withoutRawValues makes the node look like one of a release whose /get sends only JSON.
+// This file tests Get, including its fallback to a prefix scan for older nodes and restrictive proxies.
+
+// withoutRawValues imitates a node of an older release, whose /get sends only JSON.
 func withoutRawValues(w http.ResponseWriter, r *http.Request, node http.Handler) {
 	r.Header.Del("Accept")
 	node.ServeHTTP(w, r)
@@ -38,7 +40,7 @@ func TestEntriesSurviveARoundTrip(t *testing.T) {
 			for key, value := range map[string]string{"a/../b": "", "%2F ?&#+;": "\xff\x00", "☃\n": `<"\`, "//": `{"data":"x"}`} {
 				r := txn(t, c, client.Set(key, value).WithTTL(time.Hour))
 				assert.Equal(t, client.Entry{Key: key, Value: value, Index: r.Index, TTL: time.Hour}, get(t, c, key))
-				requireAbsent(t, c, key[:len(key)-1]) // only a prefix of a key
+				requireAbsent(t, c, key[:len(key)-1]) // A prefix of the key must not match.
 				_, err := c.Delete(t.Context(), key)
 				require.NoError(t, err)
 				requireAbsent(t, c, key)
@@ -63,6 +65,7 @@ func TestGetDownloadsOnlyTheBytesOfItsValue(t *testing.T) {
 	})
 }
 
+// A write needs a recent log position. The response to Get carries a position, which saves the scan that fetches one.
 func TestUpdateTakesItsPositionFromItsRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
@@ -105,7 +108,8 @@ func TestClientWorksBehindAProxyThatPassesOnlyV1AndApply(t *testing.T) {
 	}
 }
 
-// A scan for a missing key downloads its neighbor, so one stray rejection must not cause scans forever.
+// The fallback is costly: a scan for a missing key may download another key with that prefix. So after a proxy has
+// rejected /get once, the client must try /get again later.
 func TestGetReturnsToARepairedProxy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var gets atomic.Int64

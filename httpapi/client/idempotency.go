@@ -14,9 +14,9 @@ import (
 const (
 	positionHeader       = "Dbdb-Position"
 	idempotencyKeyHeader = "Idempotency-Key"
-	// positionLifetime is how long a position is reused. It is shorter than the cluster remembers results.
+	// positionLifetime is how long a position is reused. The cluster remembers the results of writes for longer.
 	positionLifetime = 2 * time.Second
-	// positionPath is a scan that any token may send.
+	// positionPath is a cheap scan whose response carries a position. Every token is allowed to request it.
 	positionPath = "/v1/kv?limit=1&values=false"
 )
 
@@ -31,7 +31,7 @@ type position struct {
 // errOutdatedPosition tells writeKeys to start over. It never reaches the caller.
 var errOutdatedPosition = errors.New("outdated position")
 
-// outdatedPosition is a rejection, so [failover.record] never lets it replace an unknown outcome.
+// outdatedPosition returns a rejection, so that [failover.record] never lets the error replace an unknown outcome.
 func outdatedPosition() *Error {
 	return &Error{Status: http.StatusBadRequest, Code: "stale_position", cause: errOutdatedPosition}
 }

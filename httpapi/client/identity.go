@@ -9,10 +9,11 @@ import (
 	"sync/atomic"
 )
 
-// An address says nothing about who responds there: through a tunnel, localhost:8222 may be another cluster, in which
-// every lock is free. So each attempt names the cluster that it expects, and a node of another cluster rejects it. But
-// old nodes skip that check, and the token has been sent by then. So the client first verifies the connection if the
-// address was discovered or the call is bound. All this prevents accidents; only TLS prevents impersonation.
+// An address does not identify a cluster: through a tunnel, localhost:8222 may be another cluster, in which every lock
+// is free. So each attempt names the cluster that it expects, and a node of another cluster rejects the attempt. But
+// nodes of older releases skip that check, and even a rejected attempt reveals the token. So if the address was
+// discovered, or the call is bound to a cluster, the client first asks the node for its cluster. These checks prevent
+// accidents; only TLS prevents impersonation.
 //
 // The client verifies connections, not addresses, so it keeps its own pool (conn.go). Each attempt still names its
 // cluster, because an HTTP proxy can change nodes within a connection.
@@ -29,9 +30,9 @@ const (
 // identity is the cluster that a client talks to.
 type identity struct {
 	mu      sync.Mutex
-	cluster string // or "" until a node has responded
-	// hasServed is set once the cluster has served a request. Until then, any configured endpoint may serve one:
-	// after a recovery, a former member still reports the old ID.
+	cluster string // the cluster's ID, or "" until a node has responded
+	// hasServed is set once the cluster has served a request. Until then, the client accepts any cluster at a
+	// configured endpoint, because discovery may have learned an outdated ID from a member that a recovery left out.
 	hasServed bool
 	// clusterCtx ends when the client leaves the cluster.
 	clusterCtx context.Context
@@ -56,7 +57,7 @@ func (i *identity) expected(isConfigured bool) string {
 	return i.cluster
 }
 
-// served makes the first cluster that serves a request the client's own.
+// served records that a cluster has served a request. The client adopts the first cluster that does so.
 func (i *identity) served(cluster string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -155,7 +156,7 @@ func (c *Client) identify(conn *conn, a *attempt) *Error {
 	if err != nil {
 		return err
 	}
-	if problem := responseError(resp); problem.Code == "not_member" { // it may yet join any cluster
+	if problem := responseError(resp); problem.Code == "not_member" { // The node may still join any cluster.
 		return problem
 	}
 	conn.cluster = parseMembership(resp).Cluster

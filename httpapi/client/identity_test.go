@@ -18,13 +18,20 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// withoutIdentity makes the node look like one of a release that ignores Dbdb-Cluster.
+// This file tests what the client does when an address starts to lead to another cluster. The client must follow its
+// endpoints into a restored cluster, but must not use a stranger, which is an unrelated cluster or program.
+//
+// Each newNode is a cluster of its own. A switchboard redirects an address: route affects only new connections, while
+// takeOver also closes the open connections.
+
+// withoutIdentity imitates a node of an older release, which ignores the Dbdb-Cluster header.
 func withoutIdentity(w http.ResponseWriter, r *http.Request, node http.Handler) {
 	r.Header.Del("Dbdb-Cluster")
 	node.ServeHTTP(w, r)
 }
 
-// onNewAndOldNodes runs a test in virtual time, with a function that starts single-node clusters.
+// onNewAndOldNodes runs a test twice in virtual time: with current nodes, and with nodes that ignore Dbdb-Cluster. The
+// test calls start for each single-node cluster that it needs.
 func onNewAndOldNodes(t *testing.T, test func(t *testing.T, start func() endpoint)) {
 	for name, release := range map[string]fault{"new nodes": pass, "old nodes": withoutIdentity} {
 		runInBubble(t, name, func(t *testing.T) {
@@ -261,8 +268,8 @@ func TestWatchLeavesItsClusterWithTheClient(t *testing.T) {
 	})
 }
 
-// twinLeases returns a lease whose cluster has just been replaced, and the lease that has the same key and token
-// in the new cluster.
+// twinLeases takes two leases with the same key and fencing token in two clusters. The cluster of twin then replaces
+// the cluster of old at the address that c uses. All further requests of c pass through handle.
 func twinLeases(t *testing.T, start func() endpoint, handle fault) (c *client.Client, old, twin *client.Lease) {
 	first, second := start(), start()
 	c, replace := replaceable(first)

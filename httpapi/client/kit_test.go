@@ -22,6 +22,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file has the helpers that the tests share: nodes and clients in virtual time, and proxies that inject faults.
+
 // TestMain starts a node for the examples. They run in real time, with real leases, so -short skips them.
 func TestMain(m *testing.M) {
 	testkit.ClearSettings()
@@ -41,7 +43,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// exampleTB has only what dbdbtest may need of a test that passes.
+// exampleTB stands in for the testing.TB that examples lack. It implements only what dbdbtest calls if nothing fails.
 type exampleTB struct {
 	testing.TB
 	cleanups []func()
@@ -104,6 +106,7 @@ func open(cfg client.Config, endpoints ...endpoint) *client.Client {
 	return endpoints[0].cluster.ClientWith(cfg)
 }
 
+// set writes a key, and returns the write's log index. Like get and txn, it fails the test on an error.
 func set(t *testing.T, c *client.Client, key, value string) uint64 {
 	r, err := c.Set(t.Context(), key, value)
 	require.NoError(t, err)
@@ -141,7 +144,7 @@ func runInBubble(t *testing.T, name string, test func(*testing.T)) {
 // A fault handles a request at a proxy, and may pass it on to the real node.
 type fault func(w http.ResponseWriter, r *http.Request, node http.Handler)
 
-// proxy starts a proxy to a node.
+// proxy starts a proxy to a node. The proxy gives every request to handle.
 func proxy(t *testing.T, to endpoint, handle fault) endpoint {
 	node := forward(to)
 	addr := apitest.Serve(t, to.cluster.Listen(), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -162,8 +165,8 @@ func forward(to endpoint) http.Handler {
 	return testkit.Proxy{URL: "http://" + to.addr, Transport: to.cluster.HTTPClient().Transport}
 }
 
-// onWrites applies one fault to each write in turn, and the last one to all that follow. Reads pass, so the
-// request for a position cannot absorb a fault.
+// onWrites applies the first fault to the first write, the second fault to the second write, and so on. The last fault
+// also applies to all later writes. Each retry counts as a write. Other requests pass unchanged.
 func onWrites(faults ...fault) fault {
 	var writes atomic.Int64
 	return func(w http.ResponseWriter, r *http.Request, node http.Handler) {
@@ -177,17 +180,21 @@ func onWrites(faults ...fault) fault {
 
 func pass(w http.ResponseWriter, r *http.Request, node http.Handler) { node.ServeHTTP(w, r) }
 
+// loseResponse lets the node serve the request, and then closes the connection without a response. It does not return.
 func loseResponse(_ http.ResponseWriter, r *http.Request, node http.Handler) {
 	node.ServeHTTP(httptest.NewRecorder(), r)
 	panic(http.ErrAbortHandler)
 }
 
+// freeze neither forwards the request nor responds.
 func freeze(_ http.ResponseWriter, r *http.Request, _ http.Handler) { <-r.Context().Done() }
 
 func delayResponse(d time.Duration) fault {
 	return editingHeader(func(http.Header) { time.Sleep(d) })
 }
 
+// respond answers with a status and an API error code, without forwarding the request. With an empty code, the response
+// does not look like a node's.
 func respond(status int, code string) fault {
 	return func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
 		w.Header().Set("Content-Type", "application/problem+json")
@@ -203,7 +210,7 @@ func noLeaderAfter(d time.Duration) fault {
 	}
 }
 
-// withoutDeduplication makes the node look like one of cluster version 8.
+// withoutDeduplication imitates cluster version 8, which ignores idempotency keys, and so may apply a retry again.
 func withoutDeduplication(next fault) fault {
 	return func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 		r.Header.Del("Idempotency-Key")

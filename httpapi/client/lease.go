@@ -32,8 +32,8 @@ type Lease struct {
 	renewed chan struct{}
 
 	mu sync.Mutex
-	// confirmed is when the first attempt of the last successful request was sent. A later attempt may only
-	// have replayed its result, which does not restart the TTL.
+	// confirmed is the earliest time at which the key's TTL can have restarted: when the last successful call began. A
+	// retry within that call may only have replayed the first attempt's result, without restarting the TTL.
 	confirmed  time.Time
 	renewalErr error
 	isGone     bool // the key was lost or released
@@ -167,7 +167,7 @@ func (l *Lease) renew(ctx context.Context) error {
 	if err == ErrLeaseLost {
 		l.isGone = true
 	}
-	if err == nil || ctx.Err() == nil { // the end of the lease says nothing about the nodes
+	if err == nil || ctx.Err() == nil { // A renewal that ctx interrupted is not a failure of the nodes.
 		l.renewalErr = err
 	}
 	return err

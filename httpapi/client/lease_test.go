@@ -16,6 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests a held lock: how renewals extend its lease, and when and why the lease's context ends.
+
 // onRenewals applies faults to renewals, round-robin.
 func onRenewals(faults ...fault) fault {
 	var renewals atomic.Int64
@@ -82,6 +84,7 @@ func TestLeaseSurvivesAPartitionOfItsNode(t *testing.T) {
 	})
 }
 
+// A node answers a renewal with 204, so a 200 must come from another program.
 func TestAnotherProgramCannotRenewALease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
@@ -91,7 +94,7 @@ func TestAnotherProgramCannotRenewALease(t *testing.T) {
 	})
 }
 
-// The leader restarted the TTL at some point between the request and the response.
+// The leader restarts the TTL at some point between the request and the response. The client must assume the earliest.
 func TestRenewalCountsFromItsRequest(t *testing.T) {
 	const ttl, delay = 10 * time.Second, 300 * time.Millisecond
 	synctest.Test(t, func(t *testing.T) {

@@ -8,41 +8,41 @@ import (
 	"time"
 )
 
-// This file decides how many calls a client has in flight. More calls help a distant client, but on a full link they
-// only lengthen the queue, in which the renewals of leases wait too. The durations tell the two cases apart: distance
-// delays all calls alike, while a queue grows with the number of calls.
+// This file decides how many calls a client has in flight. Each call holds a permit from a limiter. More calls help a
+// client that is far from its cluster. On a saturated link they only lengthen the queue, which delays lease renewals.
+// Call durations tell the two cases apart: distance delays all calls alike, while a queue grows with their number.
 //
-// A limiter's distance is the duration of its shortest call. Only calls with a result count, because a node can reject a
-// request without a round trip to the other nodes. A call is prompt if it takes little longer than the distance.
-// Unless Config.MaxCalls fixes the limit, a limiter follows three rules:
+// A limiter's distance is the duration of its shortest call. Only calls with a result count, because a node can reject
+// a request without a round trip to the other nodes. A call is prompt if it takes little longer than the distance.
+// Unless Config.MaxCalls fixes the limit, a limiter has basePermits of its own, and borrows spare permits as follows:
 //
-//  1. In a distant limiter, each prompt call earns a spare permit. Any other call gives its spare permit up.
-//  2. If all calls are slower for forgetAfter, the distance is outdated. The next call that begins in a quiet limiter,
-//     which is at most half full, then sets the distance.
-//  3. A full limiter with an outdated distance withholds half of its permits, to become quiet. If its own queue caused the
-//     delay, its calls are slower again once the permits are back, and earn nothing. A queue that other limiters or
-//     clients keep long may still pass for distance.
+//  1. If the distance is long, each prompt call earns a spare permit. Any other call gives its spare permit up.
+//  2. If all calls take clearly longer than the distance for forgetAfter, the distance is outdated. It is then set by
+//     the next call that begins while the limiter is quiet, which means at most half full.
+//  3. A full limiter with an outdated distance withholds half of its permits, to become quiet. If its own queue
+//     caused the delay, its calls slow down again once the permits are back, and earn no spare permits. A lasting
+//     queue that other limiters or clients cause may still be mistaken for distance.
 
 const (
-	// basePermits keep a nearby cluster busy. More calls in flight would only delay the renewals of leases.
+	// basePermits are enough to keep a nearby cluster busy. More calls in flight would only delay lease renewals.
 	basePermits = 128
-	// A limiter is quiet if at most quietCalls use its own permits. Fewer calls would leave a distant, full link idle.
+	// A limiter is quiet if calls hold at most quietCalls of its base permits. Fewer calls would let a long link idle.
 	quietCalls = basePermits / 2
-	// sparePermits are shared by all limiters. A burst of reads and writes, with all hedge permits in use, then has 896
-	// requests in flight, which is below the usual limit of 1,024 file descriptors.
+	// sparePermits are shared by all limiters. A burst of reads and writes then has at most 896 requests in flight
+	// (2*128 base, 2*128 hedges and 384 spare), which is below the usual limit of 1,024 file descriptors.
 	sparePermits = 384
-	// A limiter is distant from minDistance to hedgeDelay. Longer calls hedge, so more of them would multiply the load.
+	// Only distances from minDistance to hedgeDelay earn spare permits. Slower calls hedge, which multiplies the load.
 	minDistance = 25 * time.Millisecond
 	// A call is prompt if it takes at most maxSlowdown times its limiter's distance.
 	maxSlowdown = 1.5
-	// A call confirms the distance if it takes at most confirmingSlowdown times as long. With maxSlowdown as the bound,
-	// the few calls that jitter makes prompt could preserve a distance at which most calls lose their spare permits.
+	// A call confirms the distance if it takes at most confirmingSlowdown times as long. This bound is below
+	// maxSlowdown, or a few barely prompt calls could preserve a distance at which most calls lose their spare permits.
 	confirmingSlowdown = 1.4
-	// forgetAfter lets a brief slowdown pass, but is short enough that waiting calls can still meet their deadlines.
+	// forgetAfter outlasts a brief slowdown, but is short enough that waiting calls can still meet their deadlines.
 	forgetAfter = 2 * time.Second
 )
 
-// semaphore holds one element for each holder.
+// semaphore is a counting semaphore. The channel's length is the number of permits that are taken.
 type semaphore chan struct{}
 
 func (s semaphore) tryAcquire() bool {
@@ -56,7 +56,7 @@ func (s semaphore) tryAcquire() bool {
 
 func (s semaphore) release() { <-s }
 
-// limiter limits one kind of call.
+// limiter limits how many calls of one kind are in flight.
 type limiter struct {
 	growth       int // the number of spare permits that a prompt call adds
 	permits      semaphore
@@ -111,7 +111,7 @@ func (p *permit) free() {
 	}
 }
 
-// earnsSparePermit reports whether a call was prompt, and the limiter is distant (rule 1).
+// earnsSparePermit reports whether a call was prompt, and the distance is long (rule 1).
 func (l *limiter) earnsSparePermit(took time.Duration) bool {
 	isPrompt := took < hedgeDelay && took.Seconds() <= maxSlowdown*l.distance.Seconds()
 	return isPrompt && l.distance >= minDistance
@@ -127,8 +127,8 @@ func (l *limiter) grow(wasSpare bool) {
 	}
 }
 
-// record notes the duration of a call. Only a call that began in a quiet limiter may raise the distance, or a busy limiter
-// would mistake its own queue for distance.
+// record notes the duration of a call. Only a call that began while the limiter was quiet may raise the distance, or a
+// busy limiter would mistake its own queue for distance.
 func (l *limiter) record(took time.Duration, beganQuiet bool) {
 	if beganQuiet && l.isOutdated() {
 		l.distance = took
@@ -141,9 +141,9 @@ func (l *limiter) record(took time.Duration, beganQuiet bool) {
 
 func (l *limiter) isOutdated() bool { return time.Since(l.confirmedAt) > forgetAfter }
 
-// needsQuiet reports whether the limiter should become quiet to measure its distance again. That delays the waiting
-// calls, so it is only worthwhile if calls of this duration could earn spare permits. A limiter that has begun to withhold
-// permits finishes its measurement, or a few slow calls could make it start over again and again.
+// needsQuiet reports whether the limiter should become quiet to measure its distance again. Doing so delays the waiting
+// calls, so it is only worthwhile if calls of this duration could earn spare permits. Once the limiter withholds
+// permits, it finishes the measurement, or a few slow calls could make it start over again and again.
 func (l *limiter) needsQuiet(took time.Duration) bool {
 	couldEarnPermits := minDistance <= took && took < hedgeDelay
 	return l.isOutdated() && (couldEarnPermits || l.withheld > 0)
@@ -155,8 +155,8 @@ func (l *limiter) mustWithhold(took time.Duration) bool {
 	return isFull && l.needsQuiet(took) && l.withheld < basePermits-quietCalls
 }
 
-// offer hands a spare permit to a waiting call, if both exist. A limiter never keeps an unused spare permit, because its
-// next burst may need more bandwidth.
+// offer hands a spare permit to a waiting call, if a permit is free and a call waits. A limiter never keeps an unused
+// spare permit, because the calls of its next burst may be larger, and saturate the link.
 func (l *limiter) offer() {
 	if !l.spare.tryAcquire() {
 		return

@@ -21,9 +21,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests the limit on calls in flight against a cluster. Each kind of call has a limiter with maxCalls
+// permits. A distant client may add spare permits, but a client whose link is merely saturated must not.
+//
+// Each request in flight needs a connection, so the tests count connections to see how many requests overlapped.
+
+// spareCalls is the number of spare permits, which a client's limiters share.
 const spareCalls = 384
 
-// site is a cluster of three nodes, and a client whose distance a test can change.
+// site is a cluster of three nodes and a client. A test can change the round-trip time, the bandwidth and the duration
+// of an fsync.
 type site struct {
 	cluster   *dbdbtest.Cluster
 	client    *client.Client
@@ -79,6 +86,7 @@ func (l *link) carry(n int) {
 	time.Sleep(wait)
 }
 
+// distantConn adds the site's bandwidth limits and round-trip time to a connection.
 type distantConn struct {
 	net.Conn
 	site *site
@@ -206,6 +214,7 @@ func TestFirstBurstOfADistantClientGetsSparePermits(t *testing.T) {
 	})
 }
 
+// If the limiter took the quick rejection for the round-trip time, it would consider the cluster nearby.
 func TestQuickRejectionDoesNotCostTheSparePermits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 0)
@@ -237,7 +246,8 @@ func TestMaxCallsLimitsEachLimiterOfADistantClient(t *testing.T) {
 	})
 }
 
-// With the default limit, this burst loses the lease.
+// A renewal waits on the link behind all writes in flight. Each write takes 16 ms of the link's time, so 16 writes
+// delay a renewal by 0.26 s, and 128 writes by 2 s.
 func TestLowMaxCallsKeepsALeaseThroughLargeWritesOnAFullLink(t *testing.T) {
 	for limit, keepsLease := range map[int]bool{16: true, maxCalls: false} {
 		synctest.Test(t, func(t *testing.T) {

@@ -14,7 +14,7 @@ type line struct {
 	Index          uint64
 	TTL            int
 	Deleted, Reset bool
-	Since          string // only in a marker
+	Since          string // the resume token, which only a progress marker has
 	More           bool
 }
 
@@ -34,7 +34,7 @@ func parseLine(text []byte) (l line, ok bool) {
 	if since, rest := cutPlainField(rest, `,"since":"`); string(rest) == "}\n" {
 		return line{Index: index, Since: string(since)}, true
 	}
-	var decoded line // not l, which would then be allocated for every line
+	var decoded line // Decoding into l would move l to the heap, even on the fast paths above.
 	err := json.Unmarshal(text, &decoded)
 	return decoded, err == nil
 }

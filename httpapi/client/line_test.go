@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
+// The fast paths of parseLine must accept the same lines as encoding/json, and decode them to the same values.
 func FuzzParseLineAgreesWithJSON(f *testing.F) {
 	for _, text := range []string{
 		`{"key":"a","value":"b","index":7}`, `{"key":"a","value":"","index":07}`, `{"key":"a\"","value":"é","index":7}`,

@@ -15,6 +15,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
+// This file tests how Lock and TryLock take a lock. A grant is the response to the write that creates the lock's key.
+
 func lock(t *testing.T, c *client.Client, o client.LockOptions) *client.Lease {
 	lease, err := c.Lock(t.Context(), "a/../job", o)
 	require.NoError(t, err)
@@ -83,6 +85,7 @@ func TestMaxWaitDoesNotLimitTheLease(t *testing.T) {
 	})
 }
 
+// The TTL starts with the first attempt, whose response is lost. The retry only replays that attempt's result.
 func TestReplayedGrantDoesNotRestartTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const ttl, delay = time.Hour, 300 * time.Millisecond
@@ -116,6 +119,8 @@ func TestGrantThatExpiredOnItsWayIsNotUsed(t *testing.T) {
 	})
 }
 
+// The first attempt creates the key, but its response is lost, so the retry finds the key taken. The client recognizes
+// a random value that it generated. A value that the caller chose could also be another client's.
 func TestWithoutDeduplicationOnlyAGeneratedValueProvesOwnership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)

@@ -13,13 +13,13 @@ const maxSpareBody = 16 << 10
 
 var errNoPermit = errors.New("the request was not sent: the client has too many calls in flight")
 
-// permit is a call's place in a limiter. The call's context carries it, so that one permit covers all of the call's requests.
+// permit allows one call to be in flight. The call's context carries it, so that it covers all of the call's requests.
 type permit struct {
 	limiter          *limiter  // nil if the call is exempt
-	source           semaphore // the limiter's own permits, or the spare ones
+	source           semaphore // where the permit returns to: the limiter's base permits, or the spare permits
 	began            time.Time
-	beganQuiet       bool        // the limiter was quiet
-	beganWithholding bool        // the limiter was withholding permits
+	beganQuiet       bool        // the limiter was at most half full when the call began
+	beganWithholding bool        // the limiter was withholding permits when the call began
 	hasResult        atomic.Bool // the latest request was neither rejected nor cut off
 }
 
@@ -37,7 +37,7 @@ func exempt(ctx context.Context) context.Context {
 	return context.WithValue(ctx, permitKey{}, &permit{})
 }
 
-// hedgePermit is one call's right to hedge. Hedging multiplies a call's connections, so a limiter has few hedge permits.
+// hedgePermit allows one call to have overlapping attempts. Each attempt needs a connection, so hedges are limited too.
 type hedgePermit struct {
 	limiter *limiter // nil if the call is exempt
 	isHeld  bool
@@ -58,7 +58,7 @@ func (p *hedgePermit) release() {
 	}
 }
 
-// takePermit waits until a call may begin, and returns the context for its requests. Without permits, a burst would add
+// takePermit waits until a call may begin, and returns the context for its requests. Without a limit, a burst would add
 // connections and load until leases expire. The wait counts toward the call's giveUpAt.
 func (c *Client) takePermit(ctx context.Context, l *limiter, call *call) (_ context.Context, free func(), _ error) {
 	if err := c.checkEnded(ctx); err != nil {
@@ -97,7 +97,7 @@ func (c *Client) awaitPermit(ctx context.Context, l *limiter, call *call) semaph
 		case <-offers:
 			return l.spare
 		case <-tooLate:
-			own, offers = nil, nil // The call leaves the queues, and fails when its deadline passes.
+			own, offers = nil, nil // The call accepts no permit anymore, and fails when its deadline passes.
 			continue
 		case <-giveUp:
 		case <-ctx.Done():

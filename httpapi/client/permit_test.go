@@ -15,9 +15,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests which calls need a permit to be in flight, and what a call does while all permits are taken.
+
+// maxCalls is the default number of permits for each kind of call.
 const maxCalls = 128
 
-// saturated returns a client whose permits are all taken for a time, of at most 15 s. Its RetryTimeout is 5 s.
+// saturated returns a client whose write permits are all held by requests that hang for d. The client abandons a silent
+// request after 15 s, so d must not be longer. The client's RetryTimeout is 5 s.
 func saturated(t *testing.T, node endpoint, d time.Duration) *client.Client {
 	cfg := client.Config{FixedEndpoints: true, RetryTimeout: 5 * time.Second}
 	c := open(cfg, proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
@@ -38,7 +42,8 @@ func saturated(t *testing.T, node endpoint, d time.Duration) *client.Client {
 func TestBurstSharesFewConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, board := dialSwitched(newNode(t))
-		ctx := lock(t, c, client.LockOptions{}).Context() // it must not pass on the lock's exemption
+		// A lease's renewals need no permit, but calls under the lease's context must not inherit that exemption.
+		ctx := lock(t, c, client.LockOptions{}).Context()
 		var calls sync.WaitGroup
 		for k := range 4 * maxCalls {
 			calls.Go(func() {
@@ -76,7 +81,8 @@ func TestWriteWithoutAPermitFailsDefinitely(t *testing.T) {
 	}
 }
 
-// A write that began so late would probably be cut off, and have an unknown outcome.
+// A permit becomes free about 200 ms before the deadline. A write that began so late would risk being cut off with an
+// unknown outcome.
 func TestWaitingWriteDoesNotBeginJustBeforeItsDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := saturated(t, newNode(t), 2*time.Second)

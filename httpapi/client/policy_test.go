@@ -13,21 +13,25 @@ import (
 )
 
 // This file tests the rules of limiter.go without a cluster, so that a test can afford many seconds of heavy load.
+//
+// A limiter's distance is the duration of its shortest call. If the distance is long, calls that take little longer are
+// prompt, and earn spare permits. If all calls are slower for forgetAfter, the limiter measures the distance again: it
+// withholds permits until it is quiet, with only quietCalls in flight.
 
-// route stands for the network and the nodes. Calls pass its link one after the other, and then take a round trip.
+// route simulates the network and the nodes. Calls queue for one shared link, and then take a round trip.
 type route struct {
 	client *Client
 
 	mu           sync.Mutex
 	roundTrip    time.Duration
-	linkTime     time.Duration // for each call
+	linkTime     time.Duration // how long each call occupies the link
 	freeAt       time.Time     // when the link has carried all calls so far
 	inFlight     int
 	fewest, most int // the extremes of inFlight when a call began
 	finished     int
 }
 
-// manyCallers can fill all permits, and still leave calls waiting.
+// manyCallers are enough to take all permits, and still leave calls waiting.
 const manyCallers = 2 * (basePermits + sparePermits)
 
 // newBusyRoute returns a route whose client always has more reads than permits.
@@ -74,7 +78,7 @@ func (r *route) call(ctx context.Context) {
 	r.finished++
 }
 
-// enter returns how long a new call takes.
+// enter counts a new call, queues it on the link, and returns how long the call will take.
 func (r *route) enter() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -156,7 +160,8 @@ func TestLimiterThatCannotEarnSparePermitsWithholdsNone(t *testing.T) {
 	}
 }
 
-// The brief slowdown ends before the limiter is quiet, so its distance stays outdated.
+// A brief slowdown makes the limiter start to withhold permits. Afterward, calls are again too fast to earn spare
+// permits, but the limiter must still return the permits that it withheld.
 func TestWithheldPermitsReturnWhenCallsCanEarnNoSpareOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newBusyRoute(t, ms, 150*time.Microsecond)
@@ -197,7 +202,8 @@ func TestBarelyPromptCallsDoNotPreserveAnOldDistance(t *testing.T) {
 	})
 }
 
-// Each slow call would otherwise return a withheld permit, and no call would begin in a quiet limiter.
+// A call that takes hedgeDelay cannot earn a spare permit. If each such call returned a withheld permit, the limiter
+// might never become quiet enough to measure its distance.
 func TestCallsThatCouldHedgeDoNotEndAMeasurement(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLimiters(0).writes

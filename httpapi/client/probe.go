@@ -17,7 +17,7 @@ const (
 	// client's cluster by chance, so there are up to probeRounds rounds.
 	probeConns  = 5
 	probeRounds = 5
-	// probeTimeout limits each request. It outlasts a node's wait for a leader.
+	// probeTimeout limits each request. It is longer than a node waits for a leader.
 	probeTimeout = 3 * time.Second
 	probePause   = 500 * time.Millisecond
 )
@@ -27,7 +27,7 @@ type probeResult struct {
 	node    string
 	cluster string // "" if the node did not respond
 	isReady bool
-	members []string // their IDs
+	members []string // the IDs of the cluster's members
 }
 
 // reconsiderCluster probes the endpoints in the background, unless a probe is running or has just ended.
@@ -44,8 +44,8 @@ func (c *Client) reconsiderCluster() {
 	}()
 }
 
-// chooseCluster returns the cluster that the configured endpoints define. The client never moves to a cluster
-// that cannot serve it.
+// chooseCluster returns the cluster that the client should use, by the rules that Config.Endpoints documents. own is
+// the current cluster, and endpoints is the number of configured addresses.
 func chooseCluster(own string, results []probeResult, endpoints int) string {
 	var ownNodes []probeResult
 	for _, s := range results {

@@ -6,6 +6,8 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
+// Each case lists what a probe found at the configured addresses, and the cluster that the client must use afterward. A
+// recovered cluster shares a member ID with the client's own cluster, while a stranger shares none.
 func TestProbeChoosesTheCluster(t *testing.T) {
 	own := func(node string, isReady bool) probeResult {
 		return probeResult{node, "own", isReady, []string{"node1.a", "node2.b", "node3.c"}}

@@ -10,15 +10,15 @@ import (
 	"time"
 )
 
-// This file waits in a lock's queue. The leader tells one waiter at a time to attempt the conditional write, so each
+// The leader keeps a queue for each lock. It gives one waiter at a time its turn to create the lock's key, so each
 // holder costs only two log entries: one to take the lock, and one to release it. A long wait does not shorten the
-// lease, which starts with that write.
+// lease, which starts when the key is created.
 
 const (
-	// pollTimeout is a second longer than a node waits for a turn. A waiter that gives up on a frozen node
-	// then reaches the next one before it loses its place.
+	// pollTimeout is a second longer than a node holds a long poll open. A waiter whose node freezes then reaches
+	// another node before it loses its place in the queue.
 	pollTimeout = 4 * time.Second
-	// leaveTimeout is the time after which the leader ends an unused turn anyway.
+	// leaveTimeout limits the request to leave the queue. After this time, the leader ends an unused turn anyway.
 	leaveTimeout = 2 * time.Second
 )
 
@@ -27,7 +27,7 @@ type waiter struct {
 	client     *Client
 	key, id    string
 	onWait     func(holder Entry)
-	freePermit func() // see Client.contend
+	freePermit func() // frees the Lock call's permit, so that a long wait does not block other Lock calls
 	holder     uint64 // the index last reported to onWait
 	isQueued   bool   // the leader may have the waiter in its queue
 }
@@ -45,7 +45,7 @@ func (w *waiter) awaitTurn(ctx, waiting context.Context) error {
 		w.freePermit()
 		for !turn && err == nil && waiting.Err() == nil {
 			w.report(waiting)
-			// Cancel the poll when waiting ends, because a missed deadline would count against the node.
+			// Cancel the poll when waiting ends. A missed deadline would make the client avoid a healthy node.
 			polling, cancel := withTimeLimit(context.WithoutCancel(waiting), pollTimeout)
 			stop := context.AfterFunc(waiting, cancel)
 			turn, err = w.poll(polling, call{giveUpAt: time.Now().Add(hedgeDelay)}, true)

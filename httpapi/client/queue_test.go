@@ -18,8 +18,10 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// queue returns once a new waiter has joined the queue. When its turn comes, the waiter reports its ID and
-// releases the lock.
+// This file tests how Lock waits for another holder: in the leader's queue, or with a watch if the cluster is too old.
+
+// queue starts a waiter in the group all, and returns once the waiter has joined the lock's queue. When the waiter gets
+// the lock, it sends its ID to turns and releases the lock.
 func queue(ctx context.Context, all *errgroup.Group, c *client.Client, id int, turns chan<- int) {
 	waiting, joined := context.WithCancel(ctx)
 	all.Go(func() error {
@@ -130,6 +132,7 @@ func TestGrantThatRacesWithCancellationIsReleased(t *testing.T) {
 	})
 }
 
+// releaseAfter releases a lease after d. The returned function waits for the release, and checks that it succeeded.
 func releaseAfter(t *testing.T, lease *client.Lease, d time.Duration) (wait func()) {
 	released := make(chan error, 1)
 	time.AfterFunc(d, func() { released <- lease.Release() })
@@ -162,7 +165,7 @@ func TestWaiterPollsIfItsRequestsMayNotWait(t *testing.T) {
 	})
 }
 
-// withoutQueues makes the node look like one of an older release.
+// withoutQueues imitates a node of an older release, which has no lock queues.
 func withoutQueues(next fault) fault {
 	return func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 		if r.URL.Path == "/v1/queue" {
@@ -183,7 +186,8 @@ func TestWaiterWatchesIfTheClusterHasNoQueues(t *testing.T) {
 	})
 }
 
-// The node has reported the turn, so closing the poll's connection tells it nothing.
+// The node answers the distant waiter's poll at 950 ms. The response would arrive at 1,050 ms, but the waiter gives up
+// at 1 s. The node no longer watches that connection, so the waiter must send a request to leave the queue.
 func TestWaiterThatGivesUpWhileItsTurnIsOnTheWayLeavesTheQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)

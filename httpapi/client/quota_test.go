@@ -11,6 +11,9 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
+// This file tests writes that exceed the storage quota. onWrites applies its faults to a write's attempts in order, and
+// repeats the last fault.
+
 var overQuota = respond(507, "quota_exceeded")
 
 func TestQuotaRejectionIsFinal(t *testing.T) {
@@ -22,6 +25,7 @@ func TestQuotaRejectionIsFinal(t *testing.T) {
 	})
 }
 
+// The first attempt is so slow that the client hedges. The hedge is rejected before the first attempt fails with a 503.
 func TestSlowerFailureDoesNotHideAQuotaRejection(t *testing.T) {
 	slow := noLeaderAfter(2 * time.Second)
 	synctest.Test(t, func(t *testing.T) {
@@ -46,7 +50,7 @@ func TestQuotaRejectionDoesNotSettleAnEarlierAttempt(t *testing.T) {
 	}
 }
 
-// The first attempt's own reservation may be why the second does not fit.
+// The first attempt may itself have used up the quota that rejects the retry, so the client must keep retrying.
 func TestAmbiguousWriteOutlastsAQuotaRejection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, onWrites(loseResponse, overQuota, pass))

@@ -25,7 +25,7 @@ type Entry struct {
 	TTL time.Duration
 }
 
-// validateKey rejects keys that JSON would alter, or that a scan would merely fail to find.
+// validateKey rejects an invalid key early: JSON encoding might alter the key, and a scan would report it as absent.
 func validateKey(key string) error {
 	switch {
 	case key == "":

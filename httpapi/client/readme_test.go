@@ -11,6 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file checks that the Go code in the documents matches the examples, which go test compiles and runs.
+
 var goBlock = regexp.MustCompile("(?s)```go\n(.*?)```")
 
 func TestREADMEBeginsWithTheExampleAsAProgram(t *testing.T) {
@@ -38,6 +40,7 @@ func TestRecipesShowTheElectionExample(t *testing.T) {
 	assert.Contains(t, readFiles(t, "example_election_test.go"), program[1])
 }
 
+// readFiles returns the concatenated contents of the files that match a pattern.
 func readFiles(t *testing.T, pattern string) (all string) {
 	paths, _ := filepath.Glob(pattern)
 	for _, path := range paths {

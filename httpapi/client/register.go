@@ -11,8 +11,8 @@ import (
 type RegisterOptions struct {
 	// TTL is how long the key outlives an instance that dies, in whole seconds. The default is 10 s.
 	TTL time.Duration
-	// OnChange is called with nil once the key is known to be listed, and with an error when it no longer is. The error
-	// is a *LockedError while the key has another owner. OnChange must not block.
+	// OnChange is called with nil once the key is known to be listed, and with an error when the key is gone or in
+	// doubt. The error is a *LockedError while the key has another owner. OnChange must not block.
 	OnChange func(err error)
 }
 
@@ -80,12 +80,12 @@ func (r *registration) refresh(ctx context.Context) error {
 	return err
 }
 
-// limit bounds a request and its backoff, because a new leader waits only one TTL for a renewal.
+// limit bounds a call, so that its retry delays stay short. A new leader waits only one TTL for a renewal.
 func (r *registration) limit(ctx context.Context) (context.Context, context.CancelFunc) {
 	return withTimeLimit(ctx, max(r.ttl/2, time.Second))
 }
 
-// createIfAbsent reads the key first, because each failed write would be an entry in the log.
+// createIfAbsent creates the key unless it exists. It reads first, because each failed write would add a log entry.
 func (r *registration) createIfAbsent(ctx context.Context) error {
 	for {
 		reading, cancel := r.limit(ctx)

@@ -14,13 +14,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests how Register keeps a key in the store, and what it reports to OnChange.
+
 // instance is a running call of Register.
 type instance struct {
-	changes  chan error
+	changes  chan error // receives each argument of OnChange; nil means that the key is listed
 	stop     context.CancelFunc
-	returned chan error
+	returned chan error // receives the result of Register
 }
 
+// startInstance registers the key "worker" with the value "mine" in the background, with the default TTL of 10 s.
 func startInstance(t *testing.T, c *client.Client) instance {
 	ctx, stop := context.WithCancel(t.Context())
 	i := instance{changes: make(chan error, 100), stop: stop, returned: make(chan error, 1)}
@@ -30,7 +33,7 @@ func startInstance(t *testing.T, c *client.Client) instance {
 	return i
 }
 
-// listedInstance returns once the instance is listed.
+// listedInstance starts an instance, and requires its first report to be that its key is listed.
 func listedInstance(t *testing.T, c *client.Client) instance {
 	i := startInstance(t, c)
 	require.NoError(t, <-i.changes)

@@ -11,12 +11,13 @@ import (
 	"dbdb/tests/testkit"
 )
 
-// switchboard is a client's dialer that can lead an address elsewhere, as a load balancer or a tunnel does.
+// switchboard is a dialer that can redirect an address, as a load balancer or a tunnel does. It records the connections
+// that it opens, so that a test can count or break them.
 type switchboard struct {
 	network *dbdbtest.Cluster
 
 	mu      sync.Mutex
-	targets map[string]string // by dialed address
+	targets map[string]string // maps a dialed address to the address that is reached instead
 	lines   []*switchedConn
 }
 
@@ -24,7 +25,7 @@ func newSwitchboard(network *dbdbtest.Cluster) *switchboard {
 	return &switchboard{network: network, targets: map[string]string{}}
 }
 
-// switchedConn loses all that is written to it once it is silent.
+// switchedConn is a connection that a switchboard has opened. Once isSilent is set, it discards all writes.
 type switchedConn struct {
 	net.Conn
 	addr     string
@@ -50,14 +51,14 @@ func (s *switchboard) dial(ctx context.Context, addr string) (net.Conn, error) {
 	return line, nil
 }
 
-// route leads new connections to a target. The open ones stay where they are.
+// route redirects new connections for addr to a target. Open connections are not affected.
 func (s *switchboard) route(addr string, target endpoint) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.targets[addr] = target.addr
 }
 
-// takeOver is route for an address whose former owner is gone, so that its connections have closed.
+// takeOver redirects addr to a target and closes the open connections to addr, as if the target replaced a server.
 func (s *switchboard) takeOver(addr string, target endpoint) {
 	s.route(addr, target)
 	for _, line := range s.opened() {
@@ -74,6 +75,7 @@ func (s *switchboard) silence() {
 	}
 }
 
+// opened returns every connection that the switchboard has opened, even if it is closed by now.
 func (s *switchboard) opened() []*switchedConn {
 	s.mu.Lock()
 	defer s.mu.Unlock()

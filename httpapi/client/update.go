@@ -95,7 +95,7 @@ func (tx *Tx) commit() error {
 	}
 	_, err := tx.client.txn(tx.ctx, policy, slices.Collect(maps.Values(tx.writes))...)
 	if e, ok := errors.AsType[*Error](err); ok && readOnly {
-		e.unknown = false // checks have no effect
+		e.unknown = false // A commit that only checks keys has no effect, whatever its outcome.
 	}
 	return err
 }

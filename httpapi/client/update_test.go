@@ -17,6 +17,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
+// This file tests Update, which runs a function again until none of the keys that the function read has changed.
+
 func TestConcurrentUpdatesCountExactlyDespiteLostResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var requests atomic.Int64
@@ -40,6 +42,8 @@ func TestConcurrentUpdatesCountExactlyDespiteLostResponses(t *testing.T) {
 	})
 }
 
+// Both keys change between the function's two reads, so its first run sees a state that never existed. Update must run
+// the function again, whether that run succeeded or failed.
 func TestUpdateDecidesNothingOnATornRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))

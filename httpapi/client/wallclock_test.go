@@ -12,9 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// These tests use the default TTL of 10 s, so the client renews a lease once per second.
+// This file tests leases when the wall clock jumps forward, as it does after the machine was suspended. The tests use
+// the default TTL of 10 s, so the client renews a lease once per second.
 
-// The leases begin at different times, so the step meets them in every phase, some with a renewal in flight.
+// The leases begin at different times, so the clock steps while some have a renewal in flight and others do not.
 func TestHealthyLeasesSurviveAForwardStepOfTheClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, onRenewals(delayResponse(300*time.Millisecond)))

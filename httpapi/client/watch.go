@@ -25,12 +25,12 @@ type Event struct {
 // Batch takes a watcher from one consistent state to the next, so it never splits a transaction.
 type Batch struct {
 	// Reset means that Events are the whole state, and replace all that came before. The first batch is a
-	// reset, and so is the next one after the watcher has fallen too far behind.
+	// reset, and so is the next batch after the watcher has fallen too far behind.
 	Reset bool
 	// Events are in log order. An empty batch confirms that the state is still current.
 	Events []Event
 	Index  uint64 // the log index of the new state
-	Since  string // its resume token in the HTTP API
+	Since  string // the token with which a watch in the HTTP API resumes after this batch
 }
 
 // ApplyTo brings a cache of the watched keys up to date.

@@ -16,7 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// watch returns a function that waits for the next batch that is not a keep-alive.
+// This file tests that a watch yields every change once, in whole transactions, even if its stream breaks.
+
+// watch watches all keys. The returned function waits for the next batch that is not a keep-alive.
 func watch(t *testing.T, c *client.Client) func() client.Batch {
 	next, stop := iter.Pull2(c.Watch(t.Context(), ""))
 	t.Cleanup(stop)
@@ -38,7 +40,8 @@ func keys(b client.Batch) (all []string) {
 	return all
 }
 
-// cutBefore interrupts the first watch that is about to send a text.
+// cutBefore breaks the first response that contains text. It sends the bytes before text, calls interrupt, and closes
+// the connection.
 func cutBefore(text string, interrupt func(*http.Request)) fault {
 	var done atomic.Bool
 	return func(w http.ResponseWriter, r *http.Request, node http.Handler) {
@@ -53,6 +56,7 @@ func cutBefore(text string, interrupt func(*http.Request)) fault {
 	}
 }
 
+// editBody calls inspect with each piece of a response body, just before the piece is sent.
 type editBody struct {
 	http.ResponseWriter
 	inspect func([]byte)

@@ -68,7 +68,7 @@ func encode(ops []Op) ([]byte, error) {
 	switch len(list) {
 	case 0:
 		return nil, invalid("invalid_json", "a transaction needs at least one operation")
-	case 1: // so that errors do not number the operation
+	case 1: // Send a single operation without a list, so that a node's error does not give it a number.
 		return json.Marshal(list[0])
 	}
 	return json.Marshal(list)
