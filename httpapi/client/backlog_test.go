@@ -13,23 +13,28 @@ import (
 func setOf(key, value string) []Event { return []Event{{Entry: Entry{Key: key, Value: value}}} }
 
 func TestResetDiscardsTheChangesBeforeIt(t *testing.T) {
+	change := deliveryOf(Batch{Events: setOf("a", "1"), Index: 1})
 	reset := deliveryOf(Batch{Reset: true, Events: setOf("b", "2"), Index: 2})
-	merged, ok := merge(deliveryOf(Batch{Events: setOf("a", "1"), Index: 1}), reset)
+
+	merged, ok := merge(change, reset)
+
 	assert.True(t, ok)
 	assert.Equal(t, reset, merged)
 }
 
-func TestWhatIsNotMerged(t *testing.T) {
+func TestIncompatibleDeliveriesAreNotMerged(t *testing.T) {
 	change := deliveryOf(Batch{Events: setOf("a", "1")})
 	large := deliveryOf(Batch{Events: setOf("a", strings.Repeat("v", maxMergedBytes/2))})
 	failure := delivery{err: errors.New("outage")}
-	for name, pair := range map[string][2]delivery{
-		"a change into a state":    {deliveryOf(Batch{Reset: true}), change},
-		"a change into an error":   {failure, change},
-		"an error into a change":   {change, failure},
+	reset := deliveryOf(Batch{Reset: true})
+	for name, tc := range map[string]struct{ first, second delivery }{
+		"a change after a reset":   {reset, change},
+		"a change after an error":  {failure, change},
+		"an error after a change":  {change, failure},
 		"more than the size limit": {large, large},
 	} {
-		_, ok := merge(pair[0], pair[1])
+		_, ok := merge(tc.first, tc.second)
+
 		assert.False(t, ok, name)
 	}
 }

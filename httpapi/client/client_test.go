@@ -29,7 +29,9 @@ func TestFailedPreconditionNamesItsKeyAndAppliesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
 		index := set(t, c, "b", "1")
-		_, err := c.Txn(t.Context(), client.Set("a", "1"), client.Check("b", 0))
+
+		_, err := c.Txn(t.Context(), client.Set("a", "1"), client.Check("b", 0)) // Index 0 means that b must not exist.
+
 		require.ErrorIs(t, err, client.ErrConditionFailed)
 		e, _ := errors.AsType[*client.Error](err)
 		assert.Equal(t, "b", e.Key)
@@ -45,15 +47,17 @@ func TestInvalidTransactionsAreRejected(t *testing.T) {
 			"at least one operation": nil,
 			"missing or empty":       {{}},
 			"not valid UTF-8":        {client.Set("\xff", "")},
-			"not whole seconds":      {client.Set("x", "").WithTTL(30)},
+			"not whole seconds":      {client.Set("x", "").WithTTL(30 * time.Nanosecond)},
 			"ttl":                    {client.Delete("x").WithTTL(time.Second)},
 			"appears twice":          {client.Set("x", ""), client.Delete("x")},
 			"larger than":            {client.Set("x", strings.Repeat("v", 1<<20+1))},
 		} {
 			_, err := c.Txn(t.Context(), ops...)
+
 			assert.ErrorIs(t, err, client.ErrRejected, want)
 			assert.ErrorContains(t, err, want)
 		}
+
 		all, err := c.List(t.Context(), "")
 		require.NoError(t, err)
 		assert.Empty(t, all)
@@ -63,9 +67,11 @@ func TestInvalidTransactionsAreRejected(t *testing.T) {
 func TestListOfSeveralPagesIsReadAtOneIndex(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
-		direct, large := dial(node), strings.Repeat("v", 700<<10)
+		direct := dial(node)
+		large := strings.Repeat("v", 700<<10) // Two such values exceed a page of 1 MiB.
 		set(t, direct, "b", large)
 		set(t, direct, "c", large)
+		// Before each scan, the proxy sets the first and the last key to the same new value.
 		var scans atomic.Int64
 		c := dial(proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			n := fmt.Sprint(scans.Add(1))
@@ -73,10 +79,12 @@ func TestListOfSeveralPagesIsReadAtOneIndex(t *testing.T) {
 			assert.NoError(t, err)
 			node.ServeHTTP(w, r)
 		}))
+
 		all, err := c.List(t.Context(), "")
+
 		require.NoError(t, err)
 		require.Len(t, all, 4)
-		assert.Equal(t, all[0].Value, all[3].Value)
+		assert.Equal(t, all[0].Value, all[3].Value, "a and d were read at different indexes")
 	})
 }
 
@@ -99,11 +107,12 @@ func TestInvalidConfigurations(t *testing.T) {
 		"save it as UTF-8":     {TokenFile: file("\xff\xfea\x00")},
 	} {
 		_, err := client.New(cfg)
+
 		assert.ErrorContains(t, err, want)
 	}
 }
 
-func TestHTTPS(t *testing.T) {
+func TestHTTPSNeedsATrustedCertificate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
 		s := &httptest.Server{Listener: node.cluster.Listen(), Config: &http.Server{Handler: forward(node)}}
@@ -114,12 +123,17 @@ func TestHTTPS(t *testing.T) {
 		trusting := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: s.Certificate().DNSNames[0]}
 		trusting.RootCAs.AddCert(s.Certificate())
 
-		set(t, open(client.Config{FixedEndpoints: true, TLS: trusting}, secure), "x", "1")
-		_, err := dial(secure).Get(t.Context(), "x")
-		assert.ErrorContains(t, err, "certificate")
+		trustingClient := open(client.Config{FixedEndpoints: true, TLS: trusting}, secure)
 		untrusting := &tls.Config{ServerName: trusting.ServerName}
-		_, err = open(client.Config{FixedEndpoints: true, TLS: untrusting}, secure).Get(t.Context(), "x")
-		assert.ErrorContains(t, err, "certificate", "the name is right, but the authority is unknown")
+		untrustingClient := open(client.Config{FixedEndpoints: true, TLS: untrusting}, secure)
+
+		_, trustingErr := trustingClient.Set(t.Context(), "x", "1")
+		_, defaultErr := dial(secure).Get(t.Context(), "x")
+		_, untrustingErr := untrustingClient.Get(t.Context(), "x")
+
+		require.NoError(t, trustingErr)
+		assert.ErrorContains(t, defaultErr, "certificate")
+		assert.ErrorContains(t, untrustingErr, "certificate", "the right server name must not excuse an unknown CA")
 	})
 }
 
@@ -132,11 +146,16 @@ func TestTokenFileIsReadAgain(t *testing.T) {
 		})
 		path := testkit.TempFile(t, "token", "\ufeff# shop\r\nold # first\r\nother\r\n")
 		c := open(client.Config{FixedEndpoints: true, TokenFile: path}, recording)
-		for _, step := range [][2]string{{"", "old"}, {"new", "new"}} { // an editor first empties the file
-			testkit.WriteFile(t, path, step[0])
+
+		for _, step := range []struct{ file, wantToken string }{
+			{file: "", wantToken: "old"}, // An editor may empty the file before it writes the new token.
+			{file: "new", wantToken: "new"},
+		} {
+			testkit.WriteFile(t, path, step.file)
 			time.Sleep(time.Second)
 			set(t, c, "x", "1")
-			assert.Equal(t, "Bearer "+step[1], *sent.Load())
+
+			assert.Equal(t, "Bearer "+step.wantToken, *sent.Load())
 		}
 	})
 }
@@ -146,8 +165,10 @@ func TestClientFindsTheOtherMembers(t *testing.T) {
 		cluster := dbdbtest.NewVirtual(t, 3)
 		c := open(client.Config{}, endpointsOf(cluster)[0])
 		set(t, c, "x", "1")
+
 		cluster.Nodes[0].Stop()
 		time.Sleep(latency)
+
 		assert.ElementsMatch(t, cluster.Endpoints(), c.Endpoints())
 		set(t, c, "x", "2")
 	})
@@ -176,10 +197,14 @@ func TestDiscoveryIgnoresOtherClustersAndUnreachableAddresses(t *testing.T) {
 		tunnel := proxy(t, ours, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			members := httptest.NewRecorder()
 			node.ServeHTTP(members, r)
-			fmt.Fprint(w, strings.Replace(members.Body.String(), `"members":[`, fmt.Sprintf(`"members":[{"httpAddr":%q},{"httpAddr":%q},`, foreign.addr, down.addr), 1))
+			const listStart = `"members":[`
+			extra := fmt.Sprintf(`{"httpAddr":%q},{"httpAddr":%q},`, foreign.addr, down.addr)
+			fmt.Fprint(w, strings.Replace(members.Body.String(), listStart, listStart+extra, 1))
 		})
+
 		c := open(client.Config{}, tunnel)
 		time.Sleep(latency)
+
 		assert.Equal(t, []string{tunnel.addr, ours.addr}, c.Endpoints())
 	})
 }
@@ -190,8 +215,10 @@ func TestDiscoveryFollowsTheClusterThatServes(t *testing.T) {
 		former, current := dbdbtest.NewVirtual(t, 2), dbdbtest.NewVirtual(t, 2)
 		former.Nodes[1].Stop()
 		c := open(client.Config{}, endpointsOf(former)[0], endpointsOf(current)[0])
+
 		set(t, c, "x", "1")
 		time.Sleep(10 * time.Second) // the period of discovery
+
 		assert.Contains(t, c.Endpoints(), current.Nodes[1].Addr)
 	})
 }
@@ -201,9 +228,11 @@ func TestCloseEndsEverything(t *testing.T) {
 		c := dial(newNode(t))
 		lease, err := c.Lock(t.Context(), "x", client.LockOptions{})
 		require.NoError(t, err)
+
 		for _, err = range c.Watch(t.Context(), "") {
 			c.Close()
 		}
+
 		assert.ErrorIs(t, err, client.ErrClosed)
 		<-lease.Context().Done()
 		_, err = c.Set(t.Context(), "x", "1")
@@ -213,7 +242,10 @@ func TestCloseEndsEverything(t *testing.T) {
 }
 
 func TestClientNeedsOnlyTheStandardLibrary(t *testing.T) {
-	out, err := exec.Command("go", "list", "-deps", "-f", "{{if not .Standard}}{{.ImportPath}}{{end}}", ".").CombinedOutput()
+	const nonStandardPaths = "{{if not .Standard}}{{.ImportPath}}{{end}}"
+
+	out, err := exec.Command("go", "list", "-deps", "-f", nonStandardPaths, ".").CombinedOutput()
+
 	require.NoError(t, err, "%s", out)
 	assert.Equal(t, "dbdb/httpapi/client\n", string(out))
 }

@@ -41,13 +41,20 @@ func behindBalancer(t *testing.T, node endpoint) (*client.Client, *switchboard) 
 }
 
 func TestRetryLeavesAFailingNodeBehindABalancer(t *testing.T) {
-	for name, failure := range map[string]fault{"full": respond(429, "busy"), "removed": respond(503, "removed"), "frozen": freeze} {
-		runInBubble(t, name, func(t *testing.T) {
+	for name, failure := range map[string]fault{
+		"full":    respond(429, "busy"),
+		"removed": respond(503, "removed"),
+		"frozen":  freeze,
+	} {
+		runInVirtualTime(t, name, func(t *testing.T) {
 			node := newNode(t)
 			c, board := behindBalancer(t, proxy(t, node, onWrites(failure)))
-			board.route(balancer, node)
+			board.route(balancer, node) // Only new connections reach the healthy node.
+
 			begin := time.Now()
 			set(t, c, "x", "1")
+
+			// A second attempt at the same address is due after at most 1 s.
 			assert.Less(t, time.Since(begin), 1100*time.Millisecond, "the first retry must succeed")
 		})
 	}
@@ -57,8 +64,10 @@ func TestLeaseOutlivesAPoolOfSilentConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, board := behindBalancer(t, newNode(t))
 		lease := lock(t, c, client.LockOptions{TTL: 5 * time.Second})
+
 		board.silence()
 		time.Sleep(time.Minute)
+
 		assert.NoError(t, context.Cause(lease.Context()))
 	})
 }
@@ -68,19 +77,24 @@ func TestMembershipChangeIsNotSentOnASilentConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, board := behindBalancer(t, newNode(t))
 		board.silence()
+
 		_, err := c.Do(t.Context(), client.Request{Method: http.MethodDelete, Path: "/v1/members/nobody"})
-		assert.ErrorIs(t, err, client.ErrRejected)
+
+		assert.ErrorIs(t, err, client.ErrRejected, "the node must receive the request, and reject the unknown member")
 	})
 }
 
 func TestCallsShareOneConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, board := dialSwitched(newNode(t))
+
 		set(t, c, "x", "1")
 		requireAbsent(t, c, "missing")
 		_, err := c.Txn(t.Context(), client.Set("x", "2").If(0))
 		require.ErrorIs(t, err, client.ErrConditionFailed)
-		require.NoError(t, lock(t, c, client.LockOptions{}).Release())
+		lease := lock(t, c, client.LockOptions{})
+		require.NoError(t, lease.Release())
+
 		assert.Len(t, board.opened(), 1)
 	})
 }
@@ -97,9 +111,13 @@ func TestDeadlineShorterThanADialDoesNotFailForever(t *testing.T) {
 			_, err := c.List(ctx, "")
 			return err
 		}
-		require.ErrorIs(t, list(), context.DeadlineExceeded)
-		time.Sleep(100 * time.Millisecond)
-		assert.NoError(t, list())
+
+		duringDial := list()
+		time.Sleep(100 * time.Millisecond) // The dial finishes in the background.
+		afterDial := list()
+
+		require.ErrorIs(t, duringDial, context.DeadlineExceeded)
+		assert.NoError(t, afterDial)
 	})
 }
 
@@ -112,6 +130,7 @@ func TestLeaseWorksThroughAProxyThatClosesEachConnection(t *testing.T) {
 
 		lease := lock(t, c, client.LockOptions{})
 		time.Sleep(time.Minute)
+
 		assert.NoError(t, context.Cause(lease.Context()))
 	})
 }
@@ -122,6 +141,7 @@ func TestRetriesAtABusyNodeOpenFewConnections(t *testing.T) {
 		busy := proxy(t, newNode(t), respond(429, "busy"))
 		board := newSwitchboard(busy.cluster)
 		c := open(client.Config{FixedEndpoints: true, Dial: board.dial, RetryTimeout: 10 * time.Second}, busy)
+
 		var readers sync.WaitGroup
 		for range callers {
 			readers.Go(func() {
@@ -130,13 +150,17 @@ func TestRetriesAtABusyNodeOpenFewConnections(t *testing.T) {
 			})
 		}
 		readers.Wait()
-		assert.Less(t, len(board.opened()), 3*callers, "each caller has made about 35 attempts")
+
+		assert.Less(t, len(board.opened()), 3*callers, "a caller's roughly 35 attempts must share connections")
 	})
 }
 
 func TestTokenWithALineBreakIsRejectedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, err := open(client.Config{Token: "secret\n"}, newNode(t)).Get(t.Context(), "x")
+		c := open(client.Config{Token: "secret\n"}, newNode(t))
+
+		_, err := c.Get(t.Context(), "x")
+
 		assert.ErrorIs(t, err, client.ErrRejected)
 		assert.Regexp(t, `Authorization .*control character`, err)
 		assert.NotRegexp(t, "secret", err)
@@ -155,10 +179,12 @@ func TestTraceGetsAConnectionBeforeEachRequest(t *testing.T) {
 			},
 			WroteHeaders: func() { events = append(events, "wrote") },
 		})
+
 		for range 2 {
 			_, err := c.List(ctx, "")
 			require.NoError(t, err)
 		}
+
 		assert.Equal(t, []string{"get", "reused: false", "wrote", "get", "reused: true", "wrote"}, events)
 	})
 }
@@ -171,7 +197,9 @@ func TestDialGetsTheValuesOfTheCallsContext(t *testing.T) {
 			assert.Equal(t, "a", ctx.Value(tenant{}))
 			return node.cluster.Dial(ctx, addr)
 		}}, node)
+
 		_, err := c.List(context.WithValue(t.Context(), tenant{}, "a"), "")
+
 		assert.NoError(t, err)
 	})
 }
@@ -183,10 +211,12 @@ func TestTLSConfigMayBeSharedWithAnHTTP2Transport(t *testing.T) {
 	defer server.Close()
 	shared := server.Client().Transport.(*http.Transport).TLSClientConfig
 	shared.NextProtos = []string{"h2", "http/1.1"}
+
 	c, err := client.New(client.Config{Endpoints: []string{server.URL}, TLS: shared, FixedEndpoints: true})
 	require.NoError(t, err)
 	defer c.Close()
 	_, err = c.Send(t.Context(), c.Endpoints()[0], client.Request{Path: "/healthz"})
+
 	assert.NoError(t, err)
-	assert.Equal(t, []string{"h2", "http/1.1"}, shared.NextProtos)
+	assert.Equal(t, []string{"h2", "http/1.1"}, shared.NextProtos, "the client changed its caller's configuration")
 }

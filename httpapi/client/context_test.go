@@ -32,18 +32,24 @@ func TestInterruptedLockReturnsTheErrorOfItsContext(t *testing.T) {
 		c := dial(newNode(t))
 		_, err := c.Lock(t.Context(), "job", client.LockOptions{})
 		require.NoError(t, err)
+
 		_, err = c.Lock(expiringAfter(t, time.Second), "job", client.LockOptions{})
-		assert.Equal(t, context.DeadlineExceeded, err, "in the queue")
+		assert.Equal(t, context.DeadlineExceeded, err, "the deadline passed while Lock waited for the holder")
+
 		_, err = c.Lock(canceledAfter(t, time.Nanosecond), "job", client.LockOptions{})
-		assert.Equal(t, context.Canceled, err, "in its first request")
+		assert.Equal(t, context.Canceled, err, "Lock was canceled during its first request")
+
 		_, err = c.TryLock(expiringAfter(t, 0), "job", client.LockOptions{})
-		assert.Equal(t, context.DeadlineExceeded, err, "before it began")
+		assert.Equal(t, context.DeadlineExceeded, err, "the deadline passed before TryLock began")
 	})
 }
 
 func TestCallThatEndsBeforeItsFirstAttemptBlamesNoNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, err := dial(newNode(t)).Set(expiringAfter(t, 0), "x", "1")
+		c := dial(newNode(t))
+
+		_, err := c.Set(expiringAfter(t, 0), "x", "1")
+
 		assert.EqualError(t, err, "the request was not sent: context deadline exceeded")
 	})
 }
@@ -51,7 +57,9 @@ func TestCallThatEndsBeforeItsFirstAttemptBlamesNoNode(t *testing.T) {
 func TestCanceledCallWithoutEffectBlamesNoNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
+
 		_, err := dial(node).Set(canceledAfter(t, time.Nanosecond), "x", "1")
+
 		assert.EqualError(t, err, "stopped waiting for "+node.addr+" (context canceled)")
 	})
 }
@@ -67,20 +75,25 @@ func TestOnlyAMissedDeadlineCountsAgainstANode(t *testing.T) {
 			node.ServeHTTP(w, r)
 		})
 		c := dial(first, node)
+		// preferred returns the address that the client tries first.
 		preferred := func() string {
 			resp, err := c.Do(t.Context(), client.Request{Path: "/healthz"})
 			require.NoError(t, err)
 			return resp.Node
 		}
+
 		_, _ = c.Get(canceledAfter(t, 100*time.Millisecond), "slow")
-		require.Equal(t, first.addr, preferred(), "after a cancellation")
+		require.Equal(t, first.addr, preferred(), "a canceled call made the client leave its node")
+
 		_, _ = c.Get(expiringAfter(t, 0), "x")
-		require.Equal(t, first.addr, preferred(), "after a call that never began")
-		for range 2 {
+		require.Equal(t, first.addr, preferred(), "a call that was never sent made the client leave its node")
+
+		for range 2 { // The first call takes the lock, and the second call waits in vain.
 			_, _ = c.Lock(t.Context(), "job", client.LockOptions{MaxWait: time.Second})
 		}
-		require.Equal(t, first.addr, preferred(), "after a wait for a lock")
+		require.Equal(t, first.addr, preferred(), "the end of MaxWait made the client leave its node")
+
 		_, _ = c.Get(expiringAfter(t, 100*time.Millisecond), "slow")
-		assert.Equal(t, node.addr, preferred())
+		assert.Equal(t, node.addr, preferred(), "a missed deadline must make the client leave its node")
 	})
 }

@@ -19,7 +19,11 @@ import (
 // dialFourTimes dials a name with three IP addresses four times, and returns the addresses reached. The address
 // refusing, if any, refuses connections. Each DNS response reverses the order of the previous response.
 func dialFourTimes(t *testing.T, refusing string) (reached []string) {
-	ips := []netip.Addr{netip.MustParseAddr("127.0.0.2"), netip.MustParseAddr("::1"), netip.MustParseAddr("::ffff:127.0.0.1")}
+	ips := []netip.Addr{
+		netip.MustParseAddr("127.0.0.2"),
+		netip.MustParseAddr("::1"),
+		netip.MustParseAddr("::ffff:127.0.0.1"), // The dialer must treat this address as 127.0.0.1.
+	}
 	r := newRoundRobin()
 	r.lookup = func(context.Context, string, string) ([]netip.Addr, error) {
 		slices.Reverse(ips)
@@ -40,29 +44,40 @@ func dialFourTimes(t *testing.T, refusing string) (reached []string) {
 }
 
 func TestConnectionsToANameTakeItsAddressesInTurn(t *testing.T) {
-	assert.Equal(t, []string{"127.0.0.1:8221", "127.0.0.2:8221", "[::1]:8221", "127.0.0.1:8221"}, dialFourTimes(t, ""))
+	reached := dialFourTimes(t, "")
+
+	assert.Equal(t, []string{"127.0.0.1:8221", "127.0.0.2:8221", "[::1]:8221", "127.0.0.1:8221"}, reached)
 }
 
 func TestDialSkipsAnAddressThatRefusesIt(t *testing.T) {
-	assert.Equal(t, []string{"127.0.0.1:8221", "127.0.0.2:8221", "127.0.0.1:8221", "127.0.0.1:8221"}, dialFourTimes(t, "[::1]:8221"))
+	reached := dialFourTimes(t, "[::1]:8221")
+
+	// The third connection begins at ::1, and falls back to 127.0.0.1.
+	assert.Equal(t, []string{"127.0.0.1:8221", "127.0.0.2:8221", "127.0.0.1:8221", "127.0.0.1:8221"}, reached)
 }
 
 func TestSilentAddressLeavesTimeForTheNext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := resolvingTo(0, 0, "127.0.0.1", "127.0.0.2")
+		r := resolvingTo(handshakeTimes{}, "127.0.0.1", "127.0.0.2")
 		r.dialIP = func(ctx context.Context, _, addr string) (net.Conn, error) {
 			if addr == "127.0.0.1:8221" {
 				<-ctx.Done()
 				return nil, ctx.Err()
 			}
-			return &socketTo{}, ctx.Err()
+			return &socketTo{ip: "127.0.0.2"}, ctx.Err()
 		}
-		reach(t, r)
+
+		reached := reach(t, r)
+
+		assert.Equal(t, "127.0.0.2", reached)
 	})
 }
 
+// handshakeTimes says how long a TCP handshake takes in each address family.
+type handshakeTimes struct{ ipv4, ipv6 time.Duration }
+
 // resolvingTo returns a dialer for which every name resolves to addrs, and whose handshakes take the given times.
-func resolvingTo(ipv4, ipv6 time.Duration, addrs ...string) *roundRobin {
+func resolvingTo(times handshakeTimes, addrs ...string) *roundRobin {
 	r := newRoundRobin()
 	r.lookup = func(context.Context, string, string) (ips []netip.Addr, _ error) {
 		for _, addr := range addrs {
@@ -71,9 +86,10 @@ func resolvingTo(ipv4, ipv6 time.Duration, addrs ...string) *roundRobin {
 		return ips, nil
 	}
 	r.dialIP = func(ctx context.Context, _, addr string) (net.Conn, error) {
-		ip, handshake := netip.MustParseAddrPort(addr).Addr(), ipv4
+		ip := netip.MustParseAddrPort(addr).Addr()
+		handshake := times.ipv4
 		if ip.Is6() {
-			handshake = ipv6
+			handshake = times.ipv6
 		}
 		if !sleep(ctx, handshake) {
 			return nil, ctx.Err()
@@ -100,25 +116,35 @@ func reach(t *testing.T, r *roundRobin) string {
 
 func TestFirstConnectionFollowsTheResolver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		assert.Equal(t, "127.0.0.2", reach(t, resolvingTo(0, 0, "127.0.0.2", "127.0.0.3", "127.0.0.1")))
+		r := resolvingTo(handshakeTimes{}, "127.0.0.2", "127.0.0.3", "127.0.0.1")
+
+		reached := reach(t, r)
+
+		assert.Equal(t, "127.0.0.2", reached)
 	})
 }
 
 func TestSilentAddressFamilyCostsOneShortDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := resolvingTo(0, time.Hour, "::1", "::2", "::3", "127.0.0.1", "127.0.0.2", "127.0.0.3")
+		r := resolvingTo(handshakeTimes{ipv6: time.Hour}, "::1", "::2", "::3", "127.0.0.1", "127.0.0.2", "127.0.0.3")
+
 		reached := map[string]int{}
 		for range 6 {
 			begin := time.Now()
 			reached[reach(t, r)]++
 			assert.LessOrEqual(t, time.Since(begin), 300*time.Millisecond)
 		}
+
 		assert.Equal(t, map[string]int{"127.0.0.1": 2, "127.0.0.2": 2, "127.0.0.3": 2}, reached)
 	})
 }
 
 func TestSlowAddressIsNotAbandonedForASilentOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		assert.Equal(t, "127.0.0.1", reach(t, resolvingTo(2*time.Second, time.Hour, "127.0.0.1", "::1")))
+		r := resolvingTo(handshakeTimes{ipv4: 2 * time.Second, ipv6: time.Hour}, "127.0.0.1", "::1")
+
+		reached := reach(t, r)
+
+		assert.Equal(t, "127.0.0.1", reached)
 	})
 }

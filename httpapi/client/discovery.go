@@ -46,7 +46,7 @@ func (c *Client) discover(ctx context.Context) {
 	c.fetchMembers(ctx, members, reported)
 	c.endpoints.setDiscovered(slices.DeleteFunc(members, func(node string) bool {
 		isDown := reported[node].Cluster == "" && slices.Contains(known, node)
-		return c.endpoints.isConfigured(node) || reported[node].Cluster != cluster && !isDown
+		return c.endpoints.isConfigured(node) || (reported[node].Cluster != cluster && !isDown)
 	}))
 }
 

@@ -96,7 +96,8 @@ var endingCalls = []endingCall{{
 	},
 }, {
 	// If this write were applied twice, its own precondition would fail.
-	name: "Txn under a lease", methods: []string{"Client.Txn", "Lease.Check"}, moments: momentsOfWrite, effect: hasNewValue,
+	name: "Txn under a lease", methods: []string{"Client.Txn", "Lease.Check"},
+	moments: momentsOfWrite, effect: hasNewValue,
 	prepare: func(ctx context.Context, c *endingCell) error { return c.holdLock(ctx, c.key+"lock") },
 	run: func(ctx context.Context, c *endingCell) error {
 		_, err := c.client.Txn(ctx, c.lease.Check(), client.Set(c.key, "new").If(0))
@@ -145,7 +146,8 @@ var endingCalls = []endingCall{{
 		return c.send(ctx, client.Request{Path: "/v1/kv/" + c.key})
 	},
 }, {
-	name: "Send PUT", methods: []string{"Client.Send"}, moments: momentsOfWrite, effect: hasNewValue, hasOneAttempt: true,
+	name: "Send PUT", methods: []string{"Client.Send"},
+	moments: momentsOfWrite, effect: hasNewValue, hasOneAttempt: true,
 	run: func(ctx context.Context, c *endingCell) error {
 		return c.send(ctx, client.Request{Method: http.MethodPut, Path: "/v1/kv/" + c.key, Body: []byte("new")})
 	},
@@ -162,10 +164,12 @@ var endingCalls = []endingCall{{
 	name: "Read of Open's body", moments: momentsOfWait, prepare: setExpiringKey,
 	run: readBodyUntilDeletion, patience: endingSilence, hasOneAttempt: true,
 }, {
-	name: "Watch", methods: []string{"Client.Watch"}, moments: momentsOfWatch, prepare: setExpiringKey, patience: endingWatchSilence,
+	name: "Watch", methods: []string{"Client.Watch"},
+	moments: momentsOfWatch, prepare: setExpiringKey, patience: endingWatchSilence,
 	run: func(ctx context.Context, c *endingCell) error { return watchUntilDeletion(c.client.Watch(ctx, c.key)) },
 }, {
-	name: "WatchKey", methods: []string{"Client.WatchKey"}, moments: momentsOfWatch, prepare: setExpiringKey, patience: endingWatchSilence,
+	name: "WatchKey", methods: []string{"Client.WatchKey"},
+	moments: momentsOfWatch, prepare: setExpiringKey, patience: endingWatchSilence,
 	run: func(ctx context.Context, c *endingCell) error {
 		return watchUntilDeletion(c.client.WatchKey(ctx, c.key))
 	},
@@ -177,12 +181,15 @@ var endingCalls = []endingCall{{
 	run: lockWithMaxWait(0), isLock: true, cleanup: endingLockCleanup, patience: endingPollTime,
 }, {
 	name: "Lock with MaxWait behind a holder", moments: momentsOfWait, prepare: setExpiringKey, effect: hasNewValue,
-	run: lockWithMaxWait(3 * time.Second), isLock: true, cleanup: endingLockCleanup, limit: 3*time.Second + endingLockGrace,
+	run:    lockWithMaxWait(3 * time.Second),
+	isLock: true, cleanup: endingLockCleanup, limit: 3*time.Second + endingLockGrace,
 }, {
 	name: "Lock with MaxWait", moments: momentsOfWrite, prepare: leaveKeyAbsent, effect: hasNewValue,
-	run: lockWithMaxWait(time.Millisecond), isLock: true, cleanup: endingLockCleanup, limit: time.Millisecond + endingLockGrace,
+	run:    lockWithMaxWait(time.Millisecond),
+	isLock: true, cleanup: endingLockCleanup, limit: time.Millisecond + endingLockGrace,
 }, {
-	name: "TryLock", methods: []string{"Client.TryLock"}, moments: momentsOfWrite, prepare: leaveKeyAbsent, effect: hasNewValue,
+	name: "TryLock", methods: []string{"Client.TryLock"},
+	moments: momentsOfWrite, prepare: leaveKeyAbsent, effect: hasNewValue,
 	run: func(ctx context.Context, c *endingCell) error {
 		_, err := c.client.TryLock(ctx, c.key, client.LockOptions{Value: "new", TTL: time.Hour})
 		return err

@@ -176,7 +176,8 @@ func (c *endingCell) play(ctx context.Context) {
 	if prepare == nil {
 		prepare = setOldValue
 	}
-	if !assert.NoError(s.t, prepare(ctx, c), c.call.name) {
+	err := prepare(ctx, c)
+	if !assert.NoError(s.t, err, c.call.name) {
 		return
 	}
 	time.Sleep(endingStep - time.Since(s.start))
@@ -235,7 +236,8 @@ func (c *endingCell) handle(w http.ResponseWriter, r *http.Request, node http.Ha
 	default:
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
-		defer context.AfterFunc(s.connections, cancel)()
+		stop := context.AfterFunc(s.connections, cancel)
+		defer stop()
 		node.ServeHTTP(w, r.WithContext(ctx))
 	}
 }
@@ -275,15 +277,16 @@ func serveInAdvance(r *http.Request, node http.Handler) http.Handler {
 // connection, the client may only request /healthz, without its token. The client cannot know that an old connection
 // now leads to another cluster, as it may behind a load balancer, so there the node must reject the request.
 func (c *endingCell) meetStranger(w http.ResponseWriter, r *http.Request) {
-	c.scene.stranger.ServeHTTP(noteStatus{w, func(status int) {
+	recordLeak := func(status int) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		isQuestion := r.URL.Path == "/healthz" && r.Header.Get("Authorization") == ""
+		asksForCluster := r.URL.Path == "/healthz" && r.Header.Get("Authorization") == ""
 		isRefused := c.oldConnections[r.RemoteAddr] && status == http.StatusConflict
-		if !isQuestion && !isRefused {
+		if !asksForCluster && !isRefused {
 			c.leaks = append(c.leaks, fmt.Sprint(r.Method, " ", r.URL, ": ", status))
 		}
-	}}, r)
+	}
+	c.scene.stranger.ServeHTTP(noteStatus{w, recordLeak}, r)
 }
 
 // noteStatus calls note just before the header is sent.

@@ -92,17 +92,17 @@ func (c *endingCell) latestReturn() time.Duration {
 func (c *endingCell) checkStore(t *testing.T) {
 	switch {
 	case c.call.effect == nil:
-		assert.NotErrorIs(t, c.err, client.ErrOutcomeUnknown, "a read has no outcome")
+		assert.NotErrorIs(t, c.err, client.ErrOutcomeUnknown, "only a write can have an unknown outcome")
 	case c.call.isRegistration:
 		assert.False(t, c.hasEffectLater, "the key has neither been deleted nor expired")
-	case c.err == errNoVerdict:
+	case c.err == errNoVerdict: // The call has made no claim about its write.
 	case c.err == nil:
 		assert.True(t, c.hasEffectAtReturn, "the call succeeded without an effect")
 	case errors.Is(c.err, client.ErrOutcomeUnknown):
 		assert.True(t, c.hasSentWrite, "the outcome is unknown, but no write was sent: %v", c.err)
 	default:
-		assert.False(t, c.hasEffectAtReturn, "the error denies an effect that the store has: %v", c.err)
-		assert.False(t, c.hasEffectLater, "the error denies an effect that the store has later: %v", c.err)
+		assert.False(t, c.hasEffectAtReturn, "the error promises no effect, but the write was applied: %v", c.err)
+		assert.False(t, c.hasEffectLater, "the error promises no effect, but the write was applied later: %v", c.err)
 	}
 }
 
@@ -119,14 +119,14 @@ func (c *endingCell) checkKind(t *testing.T) {
 	isUnavailable := errors.Is(c.err, client.ErrUnavailable)
 	switch {
 	case c.call.isLock && isUnknown:
-		assert.True(t, isUnavailable, "it is safe to repeat Lock after any failure: %v", c.err)
+		assert.True(t, isUnavailable, "Lock is safe to repeat, so its error must match ErrUnavailable: %v", c.err)
 	case isUnknown || isUnavailable:
-		assert.NotEqual(t, isUnknown, isUnavailable, "the error is of two kinds: %v", c.err)
+		assert.NotEqual(t, isUnknown, isUnavailable, "want ErrOutcomeUnknown or ErrUnavailable, not both: %v", c.err)
 	default:
-		assert.True(t, c.isInterrupted(), "the error is of no kind: %v", c.err)
+		assert.True(t, c.isInterrupted(), "the error matches neither ErrOutcomeUnknown nor ErrUnavailable: %v", c.err)
 	}
 	if c.ending.isBrief && !c.call.hasOneAttempt {
-		t.Errorf("the call did not get over a brief fault: %v", c.err)
+		t.Errorf("the call failed, although a retry would have succeeded: %v", c.err)
 	}
 }
 
@@ -141,13 +141,14 @@ func (c *endingCell) checkReason(t *testing.T) {
 		case c.isInterrupted() && slices.Contains(c.ending.reasons, reason):
 			assert.ErrorIs(t, c.err, reason)
 			if errors.Is(c.err, client.ErrOutcomeUnknown) {
-				assert.ErrorContains(t, c.err, reason.Error(), "the message blames the node")
+				assert.ErrorContains(t, c.err, reason.Error(), "the message must say what interrupted the call")
 			}
 		case reason != context.DeadlineExceeded || !mayTimeOut:
 			assert.NotErrorIs(t, c.err, reason)
 		}
 	}
-	assert.NotRegexp(t, "no response from .*: (context canceled|client closed|.*lease)", c.err, "the message blames the node")
+	const blamesNode = "no response from .*: (context canceled|client closed|.*lease)"
+	assert.NotRegexp(t, blamesNode, c.err, "the message blames the node for an interruption")
 	if own, ok := errors.AsType[*client.Error](c.err); ok {
 		assert.NotContains(t, []string{"condition_failed", "permission_denied"}, own.Code,
 			"errors.As finds the error of another request: %v", c.err)

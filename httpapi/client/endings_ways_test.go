@@ -47,20 +47,31 @@ var endings = []ending{
 	interruption("Close", closeClients, client.ErrClosed),
 	interruption("lease lost", loseLease, context.Canceled, client.ErrLeaseLost),
 	interruption("lease expired", expireLease(freeze), context.Canceled, client.ErrLeaseExpired),
-	interruption("lease expired after a 403", expireLease(respond(403, "permission_denied")), context.Canceled, client.ErrLeaseExpired),
+	interruption("lease expired after a 403", expireLease(respond(403, "permission_denied")),
+		context.Canceled, client.ErrLeaseExpired),
 
 	// Lock and Register wait briefly for a write in flight after a cancellation. In these two endings the write
 	// succeeds, so they must try to delete its key again.
-	{name: "canceled on a healthy network", arm: cancelWithRealError, paused: pass, later: pass, reasons: []error{context.Canceled}},
-	{name: "canceled before an outage", arm: cancelWithRealError, paused: pass, later: hangUp, reasons: []error{context.Canceled}},
+	{
+		name: "canceled on a healthy network", arm: cancelWithRealError,
+		paused: pass, later: pass, reasons: []error{context.Canceled},
+	},
+	{
+		name: "canceled before an outage", arm: cancelWithRealError,
+		paused: pass, later: hangUp, reasons: []error{context.Canceled},
+	},
 
-	{name: "no quorum", arm: partitionLeader, paused: hangUpAtResponse, later: pass, attemptTime: endingQuorumWait, losesQuorum: true},
+	{
+		name: "no quorum", arm: partitionLeader,
+		paused: hangUpAtResponse, later: pass, attemptTime: endingQuorumWait, losesQuorum: true,
+	},
 	{name: "one broken connection", paused: hangUp, later: pass, isBrief: true},
 	{name: "lost responses", paused: hangUpAtResponse, later: hangUpAtResponse},
 	{name: "silence", paused: deliverTooLate, later: deliverTooLate, attemptTime: endingSilence},
 	{name: "foreign cluster", paused: hangUp, later: hangUp, hasStranger: true},
 	proxyError("proxy's 502", 502, "text/html", "<h1>Bad Gateway</h1>"),
-	proxyError("gateway's 503 with a code of its own", 503, "application/problem+json", `{"code":"upstream_reset","detail":"try again"}`),
+	proxyError("gateway's 503 with a code of its own", 503, "application/problem+json",
+		`{"code":"upstream_reset","detail":"try again"}`),
 	proxyError("gateway's 503 in plain JSON", 503, "application/json", `{"code":"no_leader","detail":"try again"}`),
 }
 

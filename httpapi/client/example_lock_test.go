@@ -24,9 +24,11 @@ func ExampleClient_Lock() {
 		log.Fatal(err)
 	}
 	defer c.Close()
-	fmt.Println(withLock(context.Background(), c, func(ctx context.Context, token uint64) error {
+
+	err = withLock(context.Background(), c, func(ctx context.Context, token uint64) error {
 		_, err := c.Txn(ctx, client.Check("reindex", token), client.Set("index", "rebuilt"))
 		return err
-	}))
+	})
+	fmt.Println(err)
 	// Output: <nil>
 }

@@ -28,15 +28,19 @@ import (
 func TestWriteWhoseResponseIsLostGetsItsResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, onWrites(loseResponse, pass))
+
 		r, err := c.Txn(t.Context(), client.Set("x", "1").If(0))
-		require.NoError(t, err, "the retry met its own first attempt")
+
+		require.NoError(t, err, "the retry must get the first attempt's result, and not fail its condition")
 		assert.Equal(t, get(t, c, "x").Index, r.Index)
 	})
 }
 
 func TestWriteAbandonedAtAFrozenNodeDoesNotOverwriteANewerOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		node, thaw, late := newNode(t), make(chan struct{}), make(chan string)
+		node := newNode(t)
+		thaw := make(chan struct{})
+		late := make(chan string) // receives how the node treated the abandoned attempt
 		frozen := proxy(t, node, onWrites(func(_ http.ResponseWriter, r *http.Request, node http.Handler) {
 			<-thaw
 			w := httptest.NewRecorder()
@@ -44,9 +48,11 @@ func TestWriteAbandonedAtAFrozenNodeDoesNotOverwriteANewerOne(t *testing.T) {
 			late <- w.Header().Get("Dbdb-Idempotency")
 		}, pass))
 		c := dial(frozen, node)
-		set(t, c, "x", "old")
+		set(t, c, "x", "old") // The first attempt hangs, and a hedge succeeds.
 		set(t, c, "x", "new")
+
 		close(thaw)
+
 		assert.Equal(t, "replayed", <-late)
 		assertValue(t, c, "x", "new")
 	})
@@ -57,15 +63,20 @@ func TestInvalidRequestDoesNotMoveTheClientToAnotherNode(t *testing.T) {
 		node := newNode(t)
 		other := proxy(t, node, onWrites(respond(400, "invalid_json")))
 		c := dial(node, other)
+
 		_, _, err := c.Page(t.Context(), client.PageOptions{Limit: -1})
 		require.ErrorIs(t, err, client.ErrRejected)
-		set(t, c, "x", "1")
+
+		_, err = c.Set(t.Context(), "x", "1")
+
+		assert.NoError(t, err, "the write went to the other node, which rejects all writes")
 	})
 }
 
 func TestRetriesKeepTheirKeyAndPosition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		node, sent := newNode(t), make(chan string, 100)
+		node := newNode(t)
+		sent := make(chan string, 100) // receives the idempotency key and position of each attempt
 		other := dial(node)
 		var c *client.Client
 		record := func(next fault) fault {
@@ -79,18 +90,30 @@ func TestRetriesKeepTheirKeyAndPosition(t *testing.T) {
 			}
 		}
 		c = dial(proxy(t, node, onWrites(record(loseResponse), record(pass))))
+
 		set(t, c, "x", "1")
+
 		first := <-sent
 		assert.Regexp(t, `^\w{20,} \w{8}-\d+$`, first)
 		assert.Equal(t, first, <-sent)
 	})
 }
 
-func TestLaterFailureDoesNotSettleAnAmbiguousWrite(t *testing.T) {
+func TestLaterFailureDoesNotSettleAnUnknownOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
-		for status, code := range map[int]string{400: "invalid_json", 401: "unauthorized", 429: "busy", 503: "no_leader", 504: "stale_position", 507: "full"} {
-			_, err := dial(proxy(t, node, onWrites(loseResponse, respond(status, code)))).Set(t.Context(), "x", code)
+		for status, code := range map[int]string{
+			400: "invalid_json",
+			401: "unauthorized",
+			429: "busy",
+			503: "no_leader",
+			504: "stale_position",
+			507: "full",
+		} {
+			c := dial(proxy(t, node, onWrites(loseResponse, respond(status, code))))
+
+			_, err := c.Set(t.Context(), "x", code)
+
 			assert.ErrorIs(t, err, client.ErrOutcomeUnknown, code)
 			assert.NotErrorIs(t, err, client.ErrUnavailable, code)
 			assertValue(t, dial(node), "x", code)
@@ -101,13 +124,23 @@ func TestLaterFailureDoesNotSettleAnAmbiguousWrite(t *testing.T) {
 func TestRejectedHedgeWaitsForThePendingAttempt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
-		set(t, dial(proxy(t, node, onWrites(delayResponse(time.Second))), proxy(t, node, respond(403, "foreign_host"))), "x", "1")
+		slow := proxy(t, node, onWrites(delayResponse(time.Second)))
+		rejecting := proxy(t, node, respond(403, "foreign_host"))
+		c := dial(slow, rejecting)
+
+		_, err := c.Set(t.Context(), "x", "1")
+
+		assert.NoError(t, err)
 	})
 }
 
-func TestAmbiguousWriteOutlastsATokenRotation(t *testing.T) {
+func TestWriteWithAnUnknownOutcomeOutlastsATokenRotation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		set(t, dialThrough(t, onWrites(loseResponse, respond(401, "unauthorized"), pass)), "x", "1")
+		c := dialThrough(t, onWrites(loseResponse, respond(401, "unauthorized"), pass))
+
+		_, err := c.Set(t.Context(), "x", "1")
+
+		assert.NoError(t, err)
 	})
 }
 
@@ -122,31 +155,39 @@ func TestErrorSaysWhetherTheWriteHadNoEffect(t *testing.T) {
 			{respond(429, "busy"), client.ErrUnavailable},
 			{respond(401, "unauthorized"), client.ErrRejected},
 			{respond(504, "outcome_unknown"), client.ErrOutcomeUnknown},
-			{respond(503, ""), client.ErrOutcomeUnknown}, // of a proxy
-			{respond(200, ""), client.ErrOutcomeUnknown}, // of another program
+			{respond(503, ""), client.ErrOutcomeUnknown}, // A proxy may send a 503 after it has forwarded the write.
+			{respond(200, ""), client.ErrOutcomeUnknown}, // This success does not come from a node.
 		} {
-			_, err := dial(proxy(t, node, onWrites(tc.fault))).Set(t.Context(), "x", "1")
+			c := dial(proxy(t, node, onWrites(tc.fault)))
+
+			_, err := c.Set(t.Context(), "x", "1")
+
 			assert.ErrorIs(t, err, tc.want)
 		}
 	})
 }
 
-func TestAmbiguousWriteIsNotRetriedWithoutDeduplication(t *testing.T) {
+func TestWriteWithAnUnknownOutcomeIsNotRetriedWithoutDeduplication(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
-		var finalized atomic.Bool
-		writes := onWrites(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-			finalized.Store(true) // too late for this write
+		// The cluster begins to deduplicate just after the first attempt, which is too late to make a retry safe.
+		var deduplicates atomic.Bool
+		firstAttempt := func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			deduplicates.Store(true)
 			loseResponse(w, r, node)
-		}, func(http.ResponseWriter, *http.Request, http.Handler) { t.Error("the write was retried") })
+		}
+		retry := func(http.ResponseWriter, *http.Request, http.Handler) { t.Error("the write was retried") }
+		writes := onWrites(firstAttempt, retry)
 		c := dial(proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-			if finalized.Load() {
+			if deduplicates.Load() {
 				writes(w, r, node)
 			} else {
 				withoutDeduplication(writes)(w, r, node)
 			}
 		}))
+
 		_, err := c.Set(t.Context(), "x", "1")
+
 		assert.ErrorIs(t, err, client.ErrOutcomeUnknown)
 	})
 }
@@ -154,14 +195,20 @@ func TestAmbiguousWriteIsNotRetriedWithoutDeduplication(t *testing.T) {
 func TestSlowWriteIsNotHedgedWithoutDeduplication(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, withoutDeduplication(onWrites(delayResponse(1500*time.Millisecond), pass)))
+
 		_, err := c.Txn(t.Context(), client.Set("x", "1").If(0))
-		assert.NoError(t, err)
+
+		assert.NoError(t, err, "a hedge found the key that the first attempt had created")
 	})
 }
 
 func TestDefiniteFailureIsRetriedWithoutDeduplication(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		set(t, dialThrough(t, withoutDeduplication(onWrites(respond(503, "no_leader"), pass))), "x", "1")
+		c := dialThrough(t, withoutDeduplication(onWrites(respond(503, "no_leader"), pass)))
+
+		_, err := c.Set(t.Context(), "x", "1")
+
+		assert.NoError(t, err)
 	})
 }
 
@@ -173,6 +220,7 @@ func TestUselessNodesAreSkipped(t *testing.T) {
 		_, err := dial(good).Do(t.Context(), client.Request{Method: "DELETE", Path: "/v1/members/node4"})
 		require.NoError(t, err)
 		cluster.Partition(cluster.Nodes[2])
+
 		for name, first := range map[string]endpoint{
 			"dead":        deadNode(t),
 			"frozen":      proxy(t, good, freeze),
@@ -180,11 +228,14 @@ func TestUselessNodesAreSkipped(t *testing.T) {
 			"removed":     removed,
 			"busy":        proxy(t, good, respond(429, "busy")),
 		} {
+			// Each call has a new client, which begins at the useless node.
 			_, err := dial(first, good).Set(t.Context(), name, "1")
 			require.NoError(t, err, name)
+
 			entry, err := dial(first, good).Get(t.Context(), name)
 			require.NoError(t, err, name)
 			assert.Equal(t, "1", entry.Value, name)
+
 			for batch, err := range dial(first, good).Watch(t.Context(), name) {
 				require.NoError(t, err, name)
 				assert.Len(t, batch.Events, 1, name)
@@ -198,24 +249,30 @@ func TestClientStaysWithTheNodeThatResponded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
 		var asked atomic.Int64
-		c := dial(proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		leaderless := proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			asked.Add(1)
 			respond(503, "no_leader")(w, r, node)
-		}), node)
+		})
+		c := dial(leaderless, node)
+
 		for k := range 20 {
 			set(t, c, "x", fmt.Sprint(k))
 		}
-		assert.EqualValues(t, 1, asked.Load())
+
+		assert.EqualValues(t, 1, asked.Load(), "only the first request may go to the leaderless node")
 	})
 }
 
 func TestContextEndsAWriteWithAnUnknownOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
-		_, err := dialThrough(t, onWrites(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		c := dialThrough(t, onWrites(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			cancel()
 			freeze(w, r, node)
-		})).Set(ctx, "x", "1")
+		}))
+
+		_, err := c.Set(ctx, "x", "1")
+
 		assert.ErrorIs(t, err, client.ErrOutcomeUnknown)
 		assert.ErrorIs(t, err, context.Canceled)
 	})
@@ -224,7 +281,10 @@ func TestContextEndsAWriteWithAnUnknownOutcome(t *testing.T) {
 func TestContextEndsAWriteThatWasNeverSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := expiringAfter(t, 50*time.Millisecond)
-		_, err := dialThrough(t, freeze).Set(ctx, "x", "1")
+		c := dialThrough(t, freeze) // The read of the position hangs, so the write is never sent.
+
+		_, err := c.Set(ctx, "x", "1")
+
 		assert.ErrorIs(t, err, context.DeadlineExceeded)
 		assert.NotErrorIs(t, err, client.ErrOutcomeUnknown)
 	})
@@ -236,7 +296,9 @@ func TestWrongEndpointsFailWithoutRetries(t *testing.T) {
 	c, err := client.New(client.Config{Endpoints: []string{nodes[0].Addr, nodes[1].URL}, RetryTimeout: time.Hour})
 	require.NoError(t, err)
 	defer c.Close()
+
 	_, err = c.Set(t.Context(), "x", "1")
+
 	assert.ErrorIs(t, err, client.ErrUnavailable)
 	assert.EqualError(t, err, "no response from "+nodes[0].Addr+", "+nodes[1].Addr+": connection refused")
 }
@@ -249,12 +311,14 @@ func TestRequestWaitsForANodeThatRestarts(t *testing.T) {
 		done := make(chan error)
 		set(t, c, "x", "1")
 		node.Stop()
+
 		go func() {
 			_, err := c.Set(t.Context(), "x", "2")
 			done <- err
 		}()
 		time.Sleep(20 * time.Second) // the client retries for 30 s
 		node.Start()
+
 		assert.NoError(t, <-done)
 	})
 }
@@ -262,8 +326,10 @@ func TestRequestWaitsForANodeThatRestarts(t *testing.T) {
 func TestLostResponseIsHedgedWhileAnotherNodeIsDead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(proxy(t, newNode(t), onWrites(freeze, pass)), deadNode(t))
+
 		begin := time.Now()
 		set(t, c, "x", "1")
+
 		assert.Less(t, time.Since(begin), 2*time.Second, "the client waited for its first attempt to time out")
 	})
 }
@@ -280,7 +346,11 @@ func TestNewClientOutlastsAnElectionWhileANodeIsDead(t *testing.T) {
 			elected.Store(true)
 			respond(503, "no_leader")(w, r, node)
 		})
-		set(t, dial(deadNode(t), electing), "x", "1")
+		c := dial(deadNode(t), electing)
+
+		_, err := c.Set(t.Context(), "x", "1")
+
+		assert.NoError(t, err)
 	})
 }
 
@@ -288,15 +358,22 @@ func TestRepeatedEndpointDoesNotHideTheOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, dead := newNode(t), deadNode(t)
 		deadAgain := endpoint{"http://" + dead.addr, dead.cluster}
-		set(t, dial(dead, deadAgain, node), "x", "1")
+		c := dial(dead, deadAgain, node)
+
+		_, err := c.Set(t.Context(), "x", "1")
+
+		assert.NoError(t, err)
 	})
 }
 
 func TestCallerMayChooseTheIdempotencyKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
+		put := client.Request{Method: "PUT", Path: "/v1/kv/x", Header: http.Header{"Idempotency-Key": {"order-7"}}}
+
 		for _, want := range []string{"stored", "replayed"} {
-			resp, err := c.Do(t.Context(), client.Request{Method: "PUT", Path: "/v1/kv/x", Header: http.Header{"Idempotency-Key": {"order-7"}}})
+			resp, err := c.Do(t.Context(), put)
+
 			require.NoError(t, err)
 			assert.Equal(t, want, resp.Header.Get("Dbdb-Idempotency"))
 		}
@@ -307,10 +384,12 @@ func TestClientLeavesAnotherProgramAtAnEndpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
 		c := dial(proxy(t, node, respond(200, "")), node)
-		_, err := c.List(t.Context(), "")
-		assert.ErrorContains(t, err, "did not respond like a dbdb node")
-		_, err = c.List(t.Context(), "")
-		assert.NoError(t, err)
+
+		_, firstErr := c.List(t.Context(), "")
+		_, secondErr := c.List(t.Context(), "")
+
+		assert.ErrorContains(t, firstErr, "did not respond like a dbdb node")
+		assert.NoError(t, secondErr)
 	})
 }
 
@@ -327,22 +406,24 @@ func TestWriteAfterAStalePositionFetchesANewOne(t *testing.T) {
 		_, err := c.Set(t.Context(), "x", "1")
 		require.ErrorIs(t, err, client.ErrOutcomeUnknown)
 		set(t, c, "x", "2")
+
+		// Each GET fetches a position, and each POST is a write.
 		assert.Equal(t, []string{"GET", "POST", "GET", "POST"}, strings.Fields(methods.String()))
 	})
 }
 
 // The write's position becomes stale during an outage. No attempt can have taken effect, so the client may replace it.
-func TestWriteThatWasNotAtStakeGetsANewPosition(t *testing.T) {
+func TestWriteThatHadNoEffectGetsANewPosition(t *testing.T) {
 	for name, outage := range map[string]func(t *testing.T, node endpoint) endpoint{
 		"unsent":  func(t *testing.T, _ endpoint) endpoint { return deadNode(t) },
 		"refused": func(t *testing.T, node endpoint) endpoint { return proxy(t, node, respond(503, "no_leader")) },
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		runInVirtualTime(t, name, func(t *testing.T) {
 			node := newNode(t)
 			c, board := dialSwitched(node)
 			old, err := c.Do(t.Context(), client.Request{Method: "PUT", Path: "/v1/kv/x"})
 			require.NoError(t, err)
-			set(t, dial(node), "other", "")
+			set(t, dial(node), "other", "") // This write advances the cluster's position.
 			evicting := proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 				if r.Header.Get("Dbdb-Position") == old.Header.Get("Dbdb-Position") {
 					respond(504, "stale_position")(w, r, node)
@@ -352,39 +433,52 @@ func TestWriteThatWasNotAtStakeGetsANewPosition(t *testing.T) {
 			})
 			board.takeOver(node.addr, outage(t, node))
 			time.AfterFunc(5*time.Second, func() { board.takeOver(node.addr, evicting) })
-			set(t, c, "x", "2")
+
+			_, err = c.Set(t.Context(), "x", "2")
+
+			assert.NoError(t, err)
 		})
 	}
 }
 
 // With a newer position, the cluster could overlook that it has already applied an earlier attempt.
-func TestWriteAtStakeKeepsItsPositionHoweverOld(t *testing.T) {
+func TestWriteWithAnUnknownOutcomeKeepsItsPositionHoweverOld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
-		other, positions := dial(node), map[string]bool{}
+		other := dial(node)
+		positions := map[string]bool{}
 		healed := time.Now().Add(10 * time.Second)
-		set(t, dial(proxy(t, node, onWrites(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		lossy := proxy(t, node, onWrites(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			positions[r.Header.Get("Dbdb-Position")] = true
-			set(t, other, "other", "")
+			set(t, other, "other", "") // This write advances the cluster's position.
 			if time.Now().Before(healed) {
 				loseResponse(w, r, node)
 			}
 			node.ServeHTTP(w, r)
-		}))), "x", "1")
-		assert.Len(t, positions, 1)
+		}))
+
+		set(t, dial(lossy), "x", "1")
+
+		assert.Len(t, positions, 1, "all attempts must carry the same position")
 	})
 }
 
 // A node's 503 promises that the write had no effect. A gateway's 503 does not, however similar it looks.
-func TestGatewaysErrorIsNotTakenForANodes(t *testing.T) {
+func Test503FromAGatewayLeavesTheOutcomeUnknown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
-		for contentType, code := range map[string]string{"application/json": "no_leader", "application/problem+json": "upstream_reset"} {
-			_, err := dial(proxy(t, node, onWrites(func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+		for contentType, code := range map[string]string{
+			"application/json":         "no_leader",
+			"application/problem+json": "upstream_reset",
+		} {
+			gateway := proxy(t, node, onWrites(func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
 				w.Header().Set("Content-Type", contentType)
 				w.WriteHeader(http.StatusServiceUnavailable)
 				fmt.Fprintf(w, `{"code":%q,"detail":"try again"}`, code)
-			}))).Set(t.Context(), "x", "1")
+			}))
+
+			_, err := dial(gateway).Set(t.Context(), "x", "1")
+
 			assert.ErrorIs(t, err, client.ErrOutcomeUnknown, contentType)
 		}
 	})

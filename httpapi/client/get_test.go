@@ -35,12 +35,20 @@ func TestEntriesSurviveARoundTrip(t *testing.T) {
 		"a proxy that weakens ETags": editingHeader(func(h http.Header) { h.Set("ETag", "W/"+h.Get("ETag")) }),
 		"a proxy that removes ETags": editingHeader(func(h http.Header) { h.Del("ETag") }),
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		runInVirtualTime(t, name, func(t *testing.T) {
 			c := dialThrough(t, between)
-			for key, value := range map[string]string{"a/../b": "", "%2F ?&#+;": "\xff\x00", "☃\n": `<"\`, "//": `{"data":"x"}`} {
+			for key, value := range map[string]string{
+				"a/../b":    "",
+				"%2F ?&#+;": "\xff\x00",
+				"☃\n":       `<"\`,
+				"//":        `{"data":"x"}`,
+			} {
 				r := txn(t, c, client.Set(key, value).WithTTL(time.Hour))
-				assert.Equal(t, client.Entry{Key: key, Value: value, Index: r.Index, TTL: time.Hour}, get(t, c, key))
+				entry := get(t, c, key)
+
+				assert.Equal(t, client.Entry{Key: key, Value: value, Index: r.Index, TTL: time.Hour}, entry)
 				requireAbsent(t, c, key[:len(key)-1]) // A prefix of the key must not match.
+
 				_, err := c.Delete(t.Context(), key)
 				require.NoError(t, err)
 				requireAbsent(t, c, key)
@@ -52,15 +60,17 @@ func TestEntriesSurviveARoundTrip(t *testing.T) {
 func TestGetDownloadsOnlyTheBytesOfItsValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
-		value := strings.Repeat("\x00\"", 50_000)
+		value := strings.Repeat("\x00\"", 50_000) // JSON would escape every byte.
 		set(t, dial(node), "a/../long", value)
 		var downloaded atomic.Int64
 		c := dial(proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-			assert.Equal(t, "/get", r.URL.Path, "a proxy may rewrite a key in the path")
-			node.ServeHTTP(editBody{w, func(p []byte) { downloaded.Add(int64(len(p))) }}, r)
+			assert.Equal(t, "/get", r.URL.Path, "the key must stay out of the path, which a proxy may rewrite")
+			node.ServeHTTP(inspectBody{w, func(p []byte) { downloaded.Add(int64(len(p))) }}, r)
 		}))
-		requireAbsent(t, c, "a/../lo")
+
+		requireAbsent(t, c, "a/../lo") // A scan for this prefix would download the long value.
 		assertValue(t, c, "a/../long", value)
+
 		assert.EqualValues(t, len(value), downloaded.Load())
 	})
 }
@@ -69,15 +79,17 @@ func TestGetDownloadsOnlyTheBytesOfItsValue(t *testing.T) {
 func TestUpdateTakesItsPositionFromItsRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-			assert.NotEqual(t, "/v1/kv", r.URL.Path)
+			assert.NotEqual(t, "/v1/kv", r.URL.Path, "the client fetched a position with a scan")
 			node.ServeHTTP(w, r)
 		})
 
-		require.NoError(t, c.Update(t.Context(), func(tx *client.Tx) error {
+		err := c.Update(t.Context(), func(tx *client.Tx) error {
 			_, _ = tx.Get("x")
 			tx.Set("x", "1")
 			return nil
-		}))
+		})
+
+		require.NoError(t, err)
 	})
 }
 
@@ -94,16 +106,21 @@ func TestClientWorksBehindAProxyThatPassesOnlyV1AndApply(t *testing.T) {
 				w.WriteHeader(status)
 			})
 
-			require.NoError(t, c.Update(t.Context(), func(tx *client.Tx) error {
+			err := c.Update(t.Context(), func(tx *client.Tx) error {
 				_, err := tx.Get("x")
 				assert.ErrorIs(t, err, client.ErrNotFound)
 				tx.Set("x", "1")
 				return nil
-			}))
+			})
+
+			require.NoError(t, err)
+
+			// The client now knows that the proxy blocks the other paths.
 			blocked.Store(0)
 			assertValue(t, c, "x", "1")
-			assert.NoError(t, lock(t, c, client.LockOptions{}).Release())
-			assert.Zero(t, blocked.Load(), "the client must remember the proxy's status %d", status)
+			lease := lock(t, c, client.LockOptions{})
+			assert.NoError(t, lease.Release())
+			assert.Zero(t, blocked.Load(), "the client requested a blocked path again after status %d", status)
 		})
 	}
 }
@@ -123,8 +140,9 @@ func TestGetReturnsToARepairedProxy(t *testing.T) {
 
 		for range 2 {
 			requireAbsent(t, c, "x")
-			time.Sleep(2 * time.Minute)
+			time.Sleep(2 * time.Minute) // The client avoids /get for one minute.
 		}
-		assert.EqualValues(t, 2, gets.Load())
+
+		assert.EqualValues(t, 2, gets.Load(), "both reads must try /get")
 	})
 }

@@ -34,7 +34,7 @@ func withoutIdentity(w http.ResponseWriter, r *http.Request, node http.Handler) 
 // test calls start for each single-node cluster that it needs.
 func onNewAndOldNodes(t *testing.T, test func(t *testing.T, start func() endpoint)) {
 	for name, release := range map[string]fault{"new nodes": pass, "old nodes": withoutIdentity} {
-		runInBubble(t, name, func(t *testing.T) {
+		runInVirtualTime(t, name, func(t *testing.T) {
 			test(t, func() endpoint { return proxy(t, newNode(t), release) })
 		})
 	}
@@ -58,11 +58,13 @@ func TestDiscoveredAddressThatAnotherClusterTakesOverGetsNothing(t *testing.T) {
 		time.Sleep(latency)
 		require.Contains(t, c.Endpoints(), advertised)
 
-		board.takeOver(advertised, proxy(t, start(), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-			assert.Contains(t, []string{"/healthz", "/v1/members"}, r.URL.Path)
+		stranger := proxy(t, start(), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			assert.Contains(t, []string{"/healthz", "/v1/members"}, r.URL.Path, "a stranger got a real request")
 			node.ServeHTTP(w, r)
-		}))
+		})
+		board.takeOver(advertised, stranger)
 		board.takeOver(ours.addr, deadNode(t))
+
 		_, err := c.Set(t.Context(), "x", "2")
 		assert.ErrorIs(t, err, client.ErrUnavailable)
 		_, err = c.Lock(t.Context(), "job", client.LockOptions{})
@@ -83,7 +85,7 @@ func TestGetIgnoresAStrangerAtAConfiguredAddress(t *testing.T) {
 	}
 	for name, release := range map[string]fault{"a new node": pass, "an old node": oldRelease} {
 		for _, strangersKey := range []string{"x", "y"} {
-			runInBubble(t, name+" with "+strangersKey, func(t *testing.T) {
+			runInVirtualTime(t, name+" with "+strangersKey, func(t *testing.T) {
 				ours, stranger := newNode(t), newNode(t)
 				set(t, dial(stranger), strangersKey, "theirs")
 				first, second := proxy(t, ours, pass), proxy(t, ours, pass)
@@ -92,6 +94,7 @@ func TestGetIgnoresAStrangerAtAConfiguredAddress(t *testing.T) {
 
 				board.takeOver(first.addr, deadNode(t))
 				board.takeOver(second.addr, proxy(t, stranger, release))
+
 				assertValue(t, c, "x", "ours")
 			})
 		}
@@ -99,20 +102,27 @@ func TestGetIgnoresAStrangerAtAConfiguredAddress(t *testing.T) {
 }
 
 func TestTokenIsNotSentToAStranger(t *testing.T) {
-	strangers := map[string]fault{"another cluster": pass, "an old cluster": withoutIdentity, "another program": respond(404, "")}
+	strangers := map[string]fault{
+		"another cluster": pass,
+		"an old cluster":  withoutIdentity,
+		"another program": respond(404, ""),
+	}
 	for name, stranger := range strangers {
-		runInBubble(t, name, func(t *testing.T) {
+		runInVirtualTime(t, name, func(t *testing.T) {
 			ours := newNode(t)
 			var received testkit.Buffer
 			board := newSwitchboard(ours.cluster)
+			// The address that our node advertises leads to the stranger.
 			board.route(ours.addr, proxy(t, newNode(t), func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 				fmt.Fprintln(&received, r.URL.Path, r.Header.Get("Authorization"))
 				stranger(w, r, node)
 			}))
 			tunnel := proxy(t, ours, pass)
+
 			c := open(client.Config{Dial: board.dial, Token: "secret"}, tunnel)
 			time.Sleep(time.Second)
-			assert.Equal(t, "/healthz \n", received.String())
+
+			assert.Equal(t, "/healthz \n", received.String(), "the stranger must get one request, without a token")
 			assert.Equal(t, []string{tunnel.addr}, c.Endpoints())
 		})
 	}
@@ -125,10 +135,13 @@ func TestClientWithATokenDiscoversOldNodes(t *testing.T) {
 		board.route(node.addr, proxy(t, node, withoutIdentity))
 		configured := proxy(t, node, withoutIdentity)
 		c := open(client.Config{Dial: board.dial, Token: "secret"}, configured)
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // The client discovers node.addr.
 		board.takeOver(configured.addr, deadNode(t))
 		board.takeOver(node.addr, proxy(t, node, withoutIdentity))
-		set(t, c, "x", "1")
+
+		_, err := c.Set(t.Context(), "x", "1")
+
+		assert.NoError(t, err, "the write must succeed at the discovered address")
 	})
 }
 
@@ -137,9 +150,12 @@ func TestClientFollowsItsEndpointIntoANewCluster(t *testing.T) {
 		c, replace := replaceable(start())
 		set(t, c, "x", "old")
 		restored := start()
+
 		replace(restored)
-		require.NoError(t, lock(t, c, client.LockOptions{}).Release())
+		lease := lock(t, c, client.LockOptions{})
+		require.NoError(t, lease.Release())
 		set(t, c, "x", "new")
+
 		assertValue(t, dial(restored), "x", "new")
 	})
 }
@@ -149,18 +165,22 @@ func TestWriteWithTheOldClustersPositionProceedsInTheNewOne(t *testing.T) {
 		old, restored := newNode(t), newNode(t)
 		c, replace := replaceable(old)
 		set(t, c, "x", "old")
+
 		replace(restored)
 		set(t, c, "x", "new")
+
 		assertValue(t, dial(restored), "x", "new")
 	})
 }
 
-func TestAmbiguousWriteIsNotRepeatedInANewCluster(t *testing.T) {
+func TestWriteWithAnUnknownOutcomeIsNotRepeatedInANewCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, replace := replaceable(proxy(t, newNode(t), onWrites(loseResponse)))
 		restored := newNode(t)
 		time.AfterFunc(time.Second, func() { replace(restored) })
+
 		_, err := c.Set(t.Context(), "x", "1")
+
 		assert.ErrorIs(t, err, client.ErrOutcomeUnknown)
 		requireAbsent(t, c, "x")
 	})
@@ -176,12 +196,14 @@ func TestClientFollowsThroughAnAwkwardProxy(t *testing.T) {
 			node.ServeHTTP(w, r)
 		},
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		runInVirtualTime(t, name, func(t *testing.T) {
 			old, restored := newNode(t), newNode(t)
 			c, replace := replaceable(old)
 			set(t, c, "x", "old")
+
 			replace(proxy(t, restored, awkward))
 			set(t, c, "x", "new")
+
 			assertValue(t, dial(restored), "x", "new")
 		})
 	}
@@ -199,7 +221,9 @@ func TestClientDoesNotFollowAStrangerThatABalancerChoosesManyTimesInARow(t *test
 		})
 
 		set(t, c, "x", "own")
-		misled.Store(30)
+
+		misled.Store(30) // A probe of the address makes up to 50 requests, so it still finds the client's cluster.
+
 		assertValue(t, c, "x", "own")
 	})
 }
@@ -210,8 +234,10 @@ func TestWriteThatTheOldClusterRefusesLateProceedsInTheNewOne(t *testing.T) {
 		slow := proxy(t, old, onWrites(pass, noLeaderAfter(5*time.Second)))
 		c, board := dialSwitched(slow)
 		set(t, c, "x", "old")
+
 		board.route(slow.addr, restored)
 		set(t, c, "x", "new")
+
 		assertValue(t, dial(restored), "x", "new")
 	})
 }
@@ -222,11 +248,13 @@ func TestClientDoesNotFollowOneEndpointDuringAnOutage(t *testing.T) {
 		board := newSwitchboard(cluster)
 		c := open(client.Config{Dial: board.dial}, endpointsOf(cluster)...)
 		set(t, c, "x", "1")
+
 		cluster.Nodes[0].Stop()
 		board.takeOver(cluster.Nodes[0].Addr, foreign)
-		cluster.Nodes[1].Stop()
+		cluster.Nodes[1].Stop() // The client's cluster has now lost its quorum.
 		_, err := c.Get(t.Context(), "x")
 		assert.ErrorIs(t, err, client.ErrUnavailable)
+
 		cluster.Nodes[1].Start()
 		assertValue(t, c, "x", "1")
 	})
@@ -240,15 +268,20 @@ func TestClientFollowsTheOneEndpointThatWasRecovered(t *testing.T) {
 		set(t, c, "x", "1")
 		survivor := former.Nodes[1].Status().ID
 		former.Nodes[1].Stop()
-		board.takeOver(former.Nodes[1].Addr, proxy(t, recovered, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		// The proxy lists the survivor as a member of the new cluster, as a real recovery would.
+		withSurvivor := proxy(t, recovered, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			if r.URL.Path != "/v1/members" {
 				node.ServeHTTP(w, r)
 				return
 			}
-			fmt.Fprintf(w, `{"cluster":%q,"members":[{"id":%q}]}`, recovered.cluster.Nodes[0].Status().Cluster, survivor)
-		}))
+			clusterID := recovered.cluster.Nodes[0].Status().Cluster
+			fmt.Fprintf(w, `{"cluster":%q,"members":[{"id":%q}]}`, clusterID, survivor)
+		})
+
+		board.takeOver(former.Nodes[1].Addr, withSurvivor)
 		time.Sleep(time.Minute)
 		set(t, c, "x", "2")
+
 		assertValue(t, dial(recovered), "x", "2")
 	})
 }
@@ -259,10 +292,12 @@ func TestWatchLeavesItsClusterWithTheClient(t *testing.T) {
 		set(t, dial(restored), "restored", "")
 		c, board := dialSwitched(old)
 		next := watch(t, c)
-		next()
+		next() // Skip the initial state.
+
 		board.route(old.addr, restored) // the watch's connection stays with the old cluster
-		get(t, c, "restored")
+		get(t, c, "restored")           // this read opens a connection, and moves the client to the new cluster
 		b := next()
+
 		assert.True(t, b.Reset)
 		assert.Equal(t, []string{"restored"}, keys(b))
 	})
@@ -285,7 +320,9 @@ func TestLeaseDoesNotRenewItsTwinInANewCluster(t *testing.T) {
 		_, old, _ := twinLeases(t, start, onRenewals(func(http.ResponseWriter, *http.Request, http.Handler) {
 			t.Error("a renewal has reached the new cluster")
 		}))
+
 		time.Sleep(2 * time.Second)
+
 		assert.Equal(t, client.ErrLeaseLost, context.Cause(old.Context()))
 	})
 }
@@ -293,15 +330,20 @@ func TestLeaseDoesNotRenewItsTwinInANewCluster(t *testing.T) {
 func TestLeaseDoesNotReleaseItsTwinInANewCluster(t *testing.T) {
 	onNewAndOldNodes(t, func(t *testing.T, start func() endpoint) {
 		c, old, twin := twinLeases(t, start, pass)
-		require.NoError(t, old.Release())
-		assert.Equal(t, twin.Token(), get(t, c, "a/../job").Index)
+
+		err := old.Release()
+
+		require.NoError(t, err)
+		assert.Equal(t, twin.Token(), get(t, c, lockKey).Index)
 	})
 }
 
 func TestLeasesCheckFailsOnItsTwinInANewCluster(t *testing.T) {
 	onNewAndOldNodes(t, func(t *testing.T, start func() endpoint) {
 		c, old, _ := twinLeases(t, start, pass)
+
 		_, err := c.Txn(t.Context(), old.Check(), client.Set("x", "1"))
+
 		assert.ErrorIs(t, err, client.ErrConditionFailed)
 	})
 }
@@ -309,17 +351,22 @@ func TestLeasesCheckFailsOnItsTwinInANewCluster(t *testing.T) {
 func TestUpdateDoesNotCommitTheReadsOfAReplacedCluster(t *testing.T) {
 	onNewAndOldNodes(t, func(t *testing.T, start func() endpoint) {
 		old, restored := start(), start()
-		require.Equal(t, set(t, dial(old), "x", "old"), set(t, dial(restored), "x", "restored"))
+		oldIndex := set(t, dial(old), "x", "old")
+		restoredIndex := set(t, dial(restored), "x", "restored")
+		require.Equal(t, oldIndex, restoredIndex, "the test needs x to have the same index in both clusters")
 		c, replace := replaceable(old)
 		var isReplaced atomic.Bool
-		require.NoError(t, c.Update(t.Context(), func(tx *client.Tx) error {
+
+		err := c.Update(t.Context(), func(tx *client.Tx) error {
 			e, err := tx.Get("x")
 			if !isReplaced.Swap(true) {
 				replace(restored)
 			}
 			tx.Set("x", e.Value+"!")
 			return err
-		}))
+		})
+
+		require.NoError(t, err)
 		assertValue(t, dial(restored), "x", "restored!")
 	})
 }

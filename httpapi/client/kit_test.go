@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -35,11 +36,12 @@ func TestMain(m *testing.M) {
 	}
 	examples := &exampleTB{}
 	defer func() {
-		for k := range examples.cleanups {
-			examples.cleanups[len(examples.cleanups)-1-k]()
+		for _, cleanup := range slices.Backward(examples.cleanups) {
+			cleanup()
 		}
 	}()
-	os.Setenv("DBDB_HTTP", dbdbtest.New(examples, 1).Nodes[0].Addr)
+	cluster := dbdbtest.New(examples, 1)
+	os.Setenv("DBDB_HTTP", cluster.Nodes[0].Addr)
 	m.Run()
 }
 
@@ -108,18 +110,21 @@ func open(cfg client.Config, endpoints ...endpoint) *client.Client {
 
 // set writes a key, and returns the write's log index. Like get and txn, it fails the test on an error.
 func set(t *testing.T, c *client.Client, key, value string) uint64 {
+	t.Helper()
 	r, err := c.Set(t.Context(), key, value)
 	require.NoError(t, err)
 	return r.Index
 }
 
 func get(t *testing.T, c *client.Client, key string) client.Entry {
+	t.Helper()
 	e, err := c.Get(t.Context(), key)
 	require.NoError(t, err)
 	return e
 }
 
 func txn(t *testing.T, c *client.Client, ops ...client.Op) client.Result {
+	t.Helper()
 	r, err := c.Txn(t.Context(), ops...)
 	require.NoError(t, err)
 	return r
@@ -136,8 +141,8 @@ func requireAbsent(t *testing.T, c *client.Client, key string) {
 	require.ErrorIs(t, err, client.ErrNotFound)
 }
 
-// runInBubble runs a subtest in virtual time.
-func runInBubble(t *testing.T, name string, test func(*testing.T)) {
+// runInVirtualTime runs a subtest in virtual time.
+func runInVirtualTime(t *testing.T, name string, test func(*testing.T)) {
 	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 }
 
@@ -174,7 +179,9 @@ func onWrites(faults ...fault) fault {
 			node.ServeHTTP(w, r)
 			return
 		}
-		faults[min(int(writes.Add(1)), len(faults))-1](w, r, node)
+		attempt := int(writes.Add(1))
+		handle := faults[min(attempt, len(faults))-1]
+		handle(w, r, node)
 	}
 }
 

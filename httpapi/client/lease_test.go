@@ -26,7 +26,9 @@ func onRenewals(faults ...fault) fault {
 			node.ServeHTTP(w, r)
 			return
 		}
-		faults[int(renewals.Add(1)-1)%len(faults)](w, r, node)
+		earlier := int(renewals.Add(1)) - 1
+		handle := faults[earlier%len(faults)]
+		handle(w, r, node)
 	}
 }
 
@@ -34,13 +36,18 @@ func TestOverwrittenLeaseIsLostAndReleasesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
 		lease := lock(t, c, client.LockOptions{Value: "same"})
-		txn(t, c, client.Set("a/../job", "same").WithTTL(time.Hour))
+
+		txn(t, c, client.Set(lockKey, "same").WithTTL(time.Hour))
 		<-lease.Context().Done()
+
 		assert.Equal(t, client.ErrLeaseLost, context.Cause(lease.Context()))
 		_, err := c.Txn(t.Context(), lease.Check())
 		assert.ErrorIs(t, err, client.ErrConditionFailed)
-		assert.NoError(t, lease.Release())
-		assert.Equal(t, time.Hour, get(t, c, "a/../job").TTL)
+
+		err = lease.Release()
+
+		assert.NoError(t, err)
+		assert.Equal(t, time.Hour, get(t, c, lockKey).TTL, "Release must leave the new key alone")
 	})
 }
 
@@ -49,8 +56,10 @@ func TestLeaseEndsBeforeAnotherClientHoldsTheLock(t *testing.T) {
 		node := newNode(t)
 		holder := dial(node)
 		lease := lock(t, holder, client.LockOptions{})
+
 		node.cluster.CutOff(holder)
-		lock(t, dial(node), client.LockOptions{})
+		lock(t, dial(node), client.LockOptions{}) // This call returns once the holder's key has expired.
+
 		assert.Equal(t, client.ErrLeaseExpired, context.Cause(lease.Context()))
 	})
 }
@@ -63,12 +72,15 @@ func TestLeaseSurvivesFaults(t *testing.T) {
 		"rotated token":  {respond(401, "unauthorized"), pass},
 		"proxy's 404":    {respond(404, ""), pass},
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		runInVirtualTime(t, name, func(t *testing.T) {
 			node := newNode(t)
-			lease := lock(t, dial(proxy(t, node, onRenewals(faults...))), client.LockOptions{TTL: ttl})
+			c := dial(proxy(t, node, onRenewals(faults...)))
+			lease := lock(t, c, client.LockOptions{TTL: ttl})
+
 			time.Sleep(10 * ttl)
+
 			assert.NoError(t, context.Cause(lease.Context()))
-			assert.Equal(t, lease.Token(), get(t, dial(node), "a/../job").Index)
+			assert.Equal(t, lease.Token(), get(t, dial(node), lockKey).Index)
 		})
 	}
 }
@@ -77,9 +89,12 @@ func TestLeaseSurvivesAPartitionOfItsNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := dbdbtest.NewVirtual(t, 3)
 		leader := cluster.Leader()
-		lease := lock(t, open(client.Config{}, endpointOf(cluster, leader)), client.LockOptions{TTL: 5 * time.Second})
+		c := open(client.Config{}, endpointOf(cluster, leader))
+		lease := lock(t, c, client.LockOptions{TTL: 5 * time.Second})
+
 		cluster.Partition(leader)
 		time.Sleep(30 * time.Second)
+
 		assert.NoError(t, context.Cause(lease.Context()))
 	})
 }
@@ -88,8 +103,11 @@ func TestLeaseSurvivesAPartitionOfItsNode(t *testing.T) {
 func TestAnotherProgramCannotRenewALease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
-		misled := lock(t, dial(proxy(t, node, onRenewals(respond(200, "")))), client.LockOptions{})
-		lock(t, dial(node), client.LockOptions{})
+		c := dial(proxy(t, node, onRenewals(respond(200, ""))))
+		misled := lock(t, c, client.LockOptions{})
+
+		lock(t, dial(node), client.LockOptions{}) // This call returns once the first key has expired.
+
 		assert.Equal(t, client.ErrLeaseExpired, context.Cause(misled.Context()))
 	})
 }
@@ -100,7 +118,9 @@ func TestRenewalCountsFromItsRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, onRenewals(delayResponse(delay)))
 		lease := lock(t, c, client.LockOptions{TTL: ttl})
+
 		<-lease.Renewed()
+
 		assertAbout(t, ttl-delay, lease.Remaining())
 	})
 }
@@ -110,7 +130,9 @@ func TestRejectedRenewalDoesNotExtendTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, onRenewals(respond(401, "unauthorized")))
 		lease := lock(t, c, client.LockOptions{TTL: ttl})
+
 		time.Sleep(ttl / 2)
+
 		assertAbout(t, ttl/2, lease.Remaining())
 	})
 }
@@ -121,7 +143,9 @@ func TestLeaseEndsWithATenthOfItsTTLLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, onRenewals(freeze))
 		lease := lock(t, c, client.LockOptions{TTL: ttl})
+
 		<-lease.Context().Done()
+
 		assert.Equal(t, ttl/10, lease.Remaining())
 	})
 }
@@ -131,9 +155,11 @@ func TestDeletedLeaseIsLostAtTheNextRenewal(t *testing.T) {
 		c := dial(newNode(t))
 		lease, err := c.Lock(t.Context(), "job", client.LockOptions{TTL: time.Hour})
 		require.NoError(t, err)
+
 		_, err = c.Delete(t.Context(), "job")
 		require.NoError(t, err)
-		time.Sleep(time.Second + latency)
+		time.Sleep(time.Second + latency) // The client renews at least once per second.
+
 		assert.Equal(t, client.ErrLeaseLost, context.Cause(lease.Context()))
 	})
 }
@@ -144,11 +170,13 @@ func TestReleaseEndsTheLeaseBeforeItDeletesTheKey(t *testing.T) {
 		c := dialThrough(t, onWrites(pass, delayResponse(100*time.Millisecond)))
 		lease, err := c.Lock(t.Context(), "job", client.LockOptions{})
 		require.NoError(t, err)
+
 		released := make(chan error, 1)
 		go func() { released <- lease.Release() }()
 		time.Sleep(latency)
+
 		requireAbsent(t, c, "job")
-		require.Empty(t, released)
+		require.Empty(t, released, "Release must still be waiting for its response")
 		assert.Error(t, lease.Context().Err())
 		assert.NoError(t, <-released)
 	})
@@ -158,15 +186,20 @@ func TestSlowGrantIsRenewedBeforeLockReturns(t *testing.T) {
 	const ttl = 10 * time.Second
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, onWrites(delayResponse(ttl/3)))
+
 		lease := lock(t, c, client.LockOptions{TTL: ttl})
+
 		assertAbout(t, ttl, lease.Remaining())
 	})
 }
 
-func TestLeaseThatARejectionEndsNamesIt(t *testing.T) {
+func TestExpiredLeaseReportsItsRejectedRenewal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		lease := lock(t, dialThrough(t, onRenewals(respond(403, "permission_denied"))), client.LockOptions{})
+		c := dialThrough(t, onRenewals(respond(403, "permission_denied")))
+		lease := lock(t, c, client.LockOptions{})
+
 		<-lease.Context().Done()
+
 		cause := context.Cause(lease.Context())
 		assert.ErrorIs(t, cause, client.ErrLeaseExpired)
 		assert.ErrorIs(t, cause, client.ErrRejected)
@@ -183,7 +216,7 @@ func TestLeaseWithoutItsKeyHasNoTimeRemaining(t *testing.T) {
 		assert.Zero(t, released.Remaining())
 
 		lost := lock(t, c, client.LockOptions{})
-		set(t, c, "a/../job", "another holder")
+		set(t, c, lockKey, "another holder")
 		<-lost.Context().Done()
 		assert.Zero(t, lost.Remaining())
 	})
@@ -194,17 +227,22 @@ func TestRenewalAtTheLastMomentSavesTheLeaseOrDoesNotCount(t *testing.T) {
 	const ttl, margin = 10 * time.Second, time.Second
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
-		for range 50 { // Go's scheduler chooses the order.
+		for range 50 { // Go's scheduler decides whether the renewal or the expiry comes first.
 			var due atomic.Pointer[time.Time]
 			c := open(client.Config{FixedEndpoints: true, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 				conn, err := node.cluster.Dial(ctx, addr)
 				return heldConn{conn, &due}, err
 			}}, node)
 			lease := lock(t, c, client.LockOptions{TTL: ttl})
-			due.Store(new(time.Now().Add(lease.Remaining() - margin)))
-			time.Sleep(time.Until(*due.Load()))
+
+			end := time.Now().Add(lease.Remaining() - margin)
+			due.Store(&end)
+			time.Sleep(time.Until(end))
 			synctest.Wait()
-			require.Equal(t, lease.Context().Err() == nil, lease.Remaining() > margin)
+
+			isAlive := lease.Context().Err() == nil
+			isExtended := lease.Remaining() > margin
+			require.Equal(t, isAlive, isExtended, "the lease's context and Remaining disagree about the renewal")
 			require.NoError(t, lease.Release())
 			c.Close()
 		}

@@ -42,7 +42,7 @@ type site struct {
 
 func newSite(t *testing.T, roundTrip time.Duration) *site {
 	s := &site{}
-	s.roundTrip.Store(int64(roundTrip))
+	s.setRoundTrip(roundTrip)
 	s.cluster = dbdbtest.NewVirtual(t, 3, dbdbtest.WithEnvironment(func(_ string, env *dbdbtest.Environment) {
 		env.Logger = slog.New(slog.DiscardHandler)
 		env.FS = fsync.Intercept(env.FS, func(sync func() error) error {
@@ -56,6 +56,9 @@ func newSite(t *testing.T, roundTrip time.Duration) *site {
 	return s
 }
 
+func (s *site) setRoundTrip(d time.Duration) { s.roundTrip.Store(int64(d)) }
+func (s *site) setFsyncTime(d time.Duration) { s.fsyncTime.Store(int64(d)) }
+
 func (s *site) dial(ctx context.Context, addr string) (net.Conn, error) {
 	conn, err := s.board.dial(ctx, addr)
 	if err != nil {
@@ -67,8 +70,8 @@ func (s *site) dial(ctx context.Context, addr string) (net.Conn, error) {
 // link is the bandwidth that all of a client's connections share in one direction.
 type link struct {
 	mu       sync.Mutex
-	byteTime time.Duration
-	freeAt   time.Time
+	byteTime time.Duration // how long one byte takes, or 0 without a limit
+	freeAt   time.Time     // when the link has carried all bytes so far
 }
 
 func (l *link) limitTo10Mbit() {
@@ -152,8 +155,8 @@ type load struct {
 	interval, timeout time.Duration
 }
 
-// failures runs a load, and returns how many of its calls failed.
-func (s *site) failures(t *testing.T, op operation, l load) int {
+// runLoad runs a load, and returns how many of its calls failed.
+func (s *site) runLoad(t *testing.T, op operation, l load) int {
 	var failed atomic.Int64
 	var calls sync.WaitGroup
 	for range l.calls {
@@ -179,11 +182,20 @@ func (s *site) flood(t *testing.T, op operation) {
 }
 
 func TestDistantClientMakesThousandsOfCallsPerSecond(t *testing.T) {
-	for name, op := range map[string]operation{"Get": reading, "List": listing, "stale Page": readingStalePage, "Set": writing("v")} {
+	for name, op := range map[string]operation{
+		"Get":        reading,
+		"List":       listing,
+		"stale Page": readingStalePage,
+		"Set":        writing("v"),
+	} {
 		for _, roundTrip := range []time.Duration{70 * time.Millisecond, 200 * time.Millisecond} {
-			runInBubble(t, fmt.Sprint(name, " at ", roundTrip), func(t *testing.T) {
+			runInVirtualTime(t, fmt.Sprint(name, " at ", roundTrip), func(t *testing.T) {
+				s := newSite(t, roundTrip)
 				steady := load{calls: 2000, interval: time.Second / 2500, timeout: 4 * roundTrip}
-				assert.Zero(t, newSite(t, roundTrip).failures(t, op, steady))
+
+				failed := s.runLoad(t, op, steady)
+
+				assert.Zero(t, failed)
 			})
 		}
 	}
@@ -191,26 +203,38 @@ func TestDistantClientMakesThousandsOfCallsPerSecond(t *testing.T) {
 
 func TestDistantClientTakesAThousandLocksPerSecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 200*time.Millisecond)
 		steady := load{calls: 1000, interval: time.Millisecond, timeout: 800 * time.Millisecond}
-		assert.Zero(t, newSite(t, 200*time.Millisecond).failures(t, lockingNewKeys(), steady))
+
+		failed := s.runLoad(t, lockingNewKeys(), steady)
+
+		assert.Zero(t, failed)
 	})
 }
 
 func TestClientThatBecomesDistantGetsSparePermits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 0)
-		s.roundTrip.Store(int64(200 * time.Millisecond))
-		s.failures(t, reading, load{calls: 6, interval: time.Second, timeout: time.Second})
+		s.setRoundTrip(200 * time.Millisecond)
+		// A few seconds of slow calls let the limiter measure the new distance.
+		s.runLoad(t, reading, load{calls: 6, interval: time.Second, timeout: time.Second})
 		threeRoundTrips := load{calls: maxCalls + spareCalls, timeout: 700 * time.Millisecond}
-		assert.Zero(t, s.failures(t, reading, threeRoundTrips))
+
+		failed := s.runLoad(t, reading, threeRoundTrips)
+
+		assert.Zero(t, failed)
 	})
 }
 
 func TestFirstBurstOfADistantClientGetsSparePermits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 70*time.Millisecond)
+		// The site's client has already made calls, so the test needs a new client.
 		s.client = s.cluster.ClientWith(client.Config{FixedEndpoints: true, Dial: s.dial})
-		assert.Zero(t, s.failures(t, reading, load{calls: 3000, timeout: time.Second}))
+
+		failed := s.runLoad(t, reading, load{calls: 3000, timeout: time.Second})
+
+		assert.Zero(t, failed)
 	})
 }
 
@@ -220,9 +244,12 @@ func TestQuickRejectionDoesNotCostTheSparePermits(t *testing.T) {
 		s := newSite(t, 0)
 		_, _, err := s.client.Page(t.Context(), client.PageOptions{Limit: 20_000})
 		require.ErrorIs(t, err, client.ErrRejected)
-		s.roundTrip.Store(int64(200 * time.Millisecond))
+		s.setRoundTrip(200 * time.Millisecond)
 		twoRoundTrips := load{calls: 3 * maxCalls, timeout: 500 * time.Millisecond}
-		assert.Zero(t, s.failures(t, reading, twoRoundTrips))
+
+		failed := s.runLoad(t, reading, twoRoundTrips)
+
+		assert.Zero(t, failed)
 	})
 }
 
@@ -233,16 +260,23 @@ func (s *site) limitTo(t *testing.T, calls int) {
 	set(t, s.client, "k", "v")
 }
 
-func TestMaxCallsLimitsEachLimiterOfADistantClient(t *testing.T) {
+func TestMaxCallsLimitsEachKindOfCallOfADistantClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		const limit = 3
 		s := newSite(t, 70*time.Millisecond)
-		s.limitTo(t, 3)
-		var limiters sync.WaitGroup
-		for _, op := range []operation{reading, readingStalePage, writing("v")} {
-			limiters.Go(func() { assert.Zero(t, s.failures(t, op, load{calls: 20, timeout: time.Minute})) })
+		s.limitTo(t, limit)
+		kinds := []operation{reading, readingStalePage, writing("v")}
+
+		var loads sync.WaitGroup
+		for _, op := range kinds {
+			loads.Go(func() {
+				failed := s.runLoad(t, op, load{calls: 20, timeout: time.Minute})
+				assert.Zero(t, failed)
+			})
 		}
-		limiters.Wait()
-		assert.Len(t, s.board.opened(), 3*3)
+		loads.Wait()
+
+		assert.Len(t, s.board.opened(), limit*len(kinds))
 	})
 }
 
@@ -255,7 +289,10 @@ func TestLowMaxCallsKeepsALeaseThroughLargeWritesOnAFullLink(t *testing.T) {
 			s.limitTo(t, limit)
 			s.up.limitTo10Mbit()
 			lease := lock(t, s.client, client.LockOptions{TTL: 3 * time.Second})
-			assert.Zero(t, s.failures(t, writing(strings.Repeat("v", 20_000)), load{calls: 400, timeout: time.Minute}))
+
+			failed := s.runLoad(t, writing(strings.Repeat("v", 20_000)), load{calls: 400, timeout: time.Minute})
+
+			assert.Zero(t, failed)
 			assert.Equal(t, keepsLease, lease.Context().Err() == nil, "with a limit of %d", limit)
 		})
 	}
@@ -266,12 +303,15 @@ func TestOnePermitIsEnoughForLocksAndUpdates(t *testing.T) {
 		c := open(client.Config{MaxCalls: 1}, newNode(t))
 		lease := lock(t, c, client.LockOptions{})
 		time.AfterFunc(time.Second, func() { assert.NoError(t, lease.Release()) })
+
 		ctx := lock(t, c, client.LockOptions{MaxWait: 2 * time.Second}).Context()
-		assert.NoError(t, c.Update(ctx, func(tx *client.Tx) error {
+		err := c.Update(ctx, func(tx *client.Tx) error {
 			_, _ = tx.Get("x")
 			tx.Set("x", "1")
 			return nil
-		}))
+		})
+
+		assert.NoError(t, err)
 	})
 }
 
@@ -280,9 +320,13 @@ func TestUnlimitedCallsBeginAtOnceAndKeepTheirConnections(t *testing.T) {
 		s := newSite(t, 70*time.Millisecond)
 		s.limitTo(t, math.MaxInt)
 		oneRoundTrip := load{calls: maxCalls + spareCalls + 1, timeout: 100 * time.Millisecond}
-		assert.Zero(t, s.failures(t, reading, oneRoundTrip))
-		assert.Zero(t, s.failures(t, reading, oneRoundTrip))
-		assert.Len(t, s.board.opened(), oneRoundTrip.calls)
+
+		failedFirst := s.runLoad(t, reading, oneRoundTrip)
+		failedSecond := s.runLoad(t, reading, oneRoundTrip)
+
+		assert.Zero(t, failedFirst)
+		assert.Zero(t, failedSecond)
+		assert.Len(t, s.board.opened(), oneRoundTrip.calls, "the second burst must reuse the connections")
 	})
 }
 
@@ -291,22 +335,27 @@ func TestEveryCallWithinMaxCallsMayHedge(t *testing.T) {
 		const calls = maxCalls + 1
 		s := newSite(t, 0)
 		s.limitTo(t, calls)
-		s.fsyncTime.Store(int64(time.Second))
-		s.failures(t, writing("v"), load{calls: calls, timeout: 700 * time.Millisecond})
-		assert.Len(t, s.board.opened(), 2*calls)
+		s.setFsyncTime(time.Second)
+
+		s.runLoad(t, writing("v"), load{calls: calls, timeout: 700 * time.Millisecond})
+
+		assert.Len(t, s.board.opened(), 2*calls, "each call must make one attempt, and one hedge after 500 ms")
 	})
 }
 
 func TestBurstOnAFullLinkKeepsItsLease(t *testing.T) {
 	for name, op := range map[string]operation{"Get": reading, "Set": writing(strings.Repeat("v", 4000))} {
-		runInBubble(t, name, func(t *testing.T) {
+		runInVirtualTime(t, name, func(t *testing.T) {
 			s := newSite(t, 30*time.Millisecond)
 			set(t, s.client, "k", strings.Repeat("v", 20_000))
 			s.up.limitTo10Mbit()
 			s.down.limitTo10Mbit()
 			lease, err := s.client.Lock(t.Context(), "job", client.LockOptions{TTL: 3 * time.Second})
 			require.NoError(t, err)
-			assert.Zero(t, s.failures(t, op, load{calls: 1000, timeout: time.Minute}))
+
+			failed := s.runLoad(t, op, load{calls: 1000, timeout: time.Minute})
+
+			assert.Zero(t, failed)
 			assert.NoError(t, context.Cause(lease.Context()))
 		})
 	}
@@ -316,18 +365,25 @@ func TestLastingQueueIsNotMistakenForDistance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 30*time.Millisecond)
 		s.up.limitTo10Mbit()
+		// A write arrives every 2 ms, but takes more than 2.4 ms of the link's time.
 		overload := load{calls: 3000, interval: 2 * time.Millisecond, timeout: time.Minute}
-		assert.Zero(t, s.failures(t, writing(strings.Repeat("v", 3000)), overload))
-		assert.Less(t, len(s.board.opened()), maxCalls+maxCalls/2)
+
+		failed := s.runLoad(t, writing(strings.Repeat("v", 3000)), overload)
+
+		assert.Zero(t, failed)
+		assert.Less(t, len(s.board.opened()), maxCalls+maxCalls/2, "the client added many calls to a saturated link")
 	})
 }
 
 func TestNextBurstBeginsWithoutSparePermits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 70*time.Millisecond)
-		s.failures(t, reading, load{calls: 1000, timeout: time.Minute})
+		s.runLoad(t, reading, load{calls: 1000, timeout: time.Minute}) // This burst earns spare permits.
 		oneRoundTrip := load{calls: maxCalls + 1, timeout: 100 * time.Millisecond}
-		assert.Equal(t, 1, s.failures(t, reading, oneRoundTrip))
+
+		failed := s.runLoad(t, reading, oneRoundTrip)
+
+		assert.Equal(t, 1, failed, "only maxCalls calls may begin in the first round trip")
 	})
 }
 
@@ -335,8 +391,11 @@ func TestNextBurstBeginsWithoutSparePermits(t *testing.T) {
 func TestBrieflySlowClientGetsNoSparePermits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 0)
-		s.roundTrip.Store(int64(100 * time.Millisecond))
-		assert.Zero(t, s.failures(t, writing("v"), load{calls: 2000, interval: time.Second / 2000, timeout: time.Minute}))
+		s.setRoundTrip(100 * time.Millisecond)
+
+		failed := s.runLoad(t, writing("v"), load{calls: 2000, interval: time.Second / 2000, timeout: time.Minute})
+
+		assert.Zero(t, failed)
 		assert.LessOrEqual(t, len(s.board.opened()), maxCalls)
 	})
 }
@@ -344,7 +403,10 @@ func TestBrieflySlowClientGetsNoSparePermits(t *testing.T) {
 func TestLargeWritesGetNoSparePermits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 30*time.Millisecond)
-		assert.Zero(t, s.failures(t, writing(strings.Repeat("v", 16<<10)), load{calls: 2 * maxCalls, timeout: time.Minute}))
+
+		failed := s.runLoad(t, writing(strings.Repeat("v", 16<<10)), load{calls: 2 * maxCalls, timeout: time.Minute})
+
+		assert.Zero(t, failed)
 		assert.LessOrEqual(t, len(s.board.opened()), maxCalls)
 	})
 }
@@ -353,20 +415,28 @@ func TestBurstOfADistantClientKeepsItsLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 70*time.Millisecond)
 		lease := lock(t, s.client, client.LockOptions{TTL: time.Second})
-		assert.Zero(t, s.failures(t, reading, load{calls: 10_000, timeout: time.Minute}))
+
+		failed := s.runLoad(t, reading, load{calls: 10_000, timeout: time.Minute})
+
+		assert.Zero(t, failed)
 		assert.NoError(t, context.Cause(lease.Context()))
-		assert.LessOrEqual(t, len(s.board.opened()), maxCalls+spareCalls+1, "the renewals need one connection")
+		const renewalConns = 1
+		assert.LessOrEqual(t, len(s.board.opened()), maxCalls+spareCalls+renewalConns)
 	})
 }
 
-func TestOnlyOneLimiterOfCallsHedges(t *testing.T) {
+func TestSparePermitsAllowNoMoreHedges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 70*time.Millisecond)
+
 		s.flood(t, writing("v"))
 		time.Sleep(175 * time.Millisecond) // after two round trips, all spare permits are in use
-		s.fsyncTime.Store(int64(time.Second))
+		s.setFsyncTime(time.Second)
 		time.Sleep(900 * time.Millisecond) // each write is due for its first hedge
-		assert.Len(t, s.board.opened(), maxCalls+spareCalls+maxCalls)
+
+		const firstAttempts = maxCalls + spareCalls
+		const hedges = maxCalls
+		assert.Len(t, s.board.opened(), firstAttempts+hedges)
 	})
 }
 
@@ -374,16 +444,23 @@ func TestCallsThatWaitToHedgeStillLeaveASilentConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 70*time.Millisecond)
 		time.AfterFunc(175*time.Millisecond, s.board.silence) // after two round trips, all spare permits are in use
-		assert.Zero(t, s.failures(t, reading, load{calls: 4*maxCalls + spareCalls, timeout: time.Second}))
+
+		failed := s.runLoad(t, reading, load{calls: 4*maxCalls + spareCalls, timeout: time.Second})
+
+		assert.Zero(t, failed)
 	})
 }
 
 func TestReadsDoNotWaitForSlowDisks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 0)
-		s.fsyncTime.Store(int64(time.Second))
+		s.setFsyncTime(time.Second)
 		s.flood(t, writing("v"))
-		assert.Zero(t, s.failures(t, reading, load{calls: 600, interval: 5 * time.Millisecond, timeout: 200 * time.Millisecond}))
+		steady := load{calls: 600, interval: 5 * time.Millisecond, timeout: 200 * time.Millisecond}
+
+		failed := s.runLoad(t, reading, steady)
+
+		assert.Zero(t, failed)
 	})
 }
 
@@ -395,6 +472,8 @@ func TestLocalReadsDoNotWaitForAQuorum(t *testing.T) {
 		for _, op := range []operation{reading, listing, writing("v"), lockingNewKeys()} {
 			s.flood(t, op)
 		}
+		steady := load{calls: 5, interval: 100 * time.Millisecond, timeout: 200 * time.Millisecond}
+
 		for name, op := range map[string]operation{
 			"Page":    readingStalePage,
 			"key":     requesting("/v1/kv/k?consistency=stale"),
@@ -402,7 +481,9 @@ func TestLocalReadsDoNotWaitForAQuorum(t *testing.T) {
 			"status":  requesting("/v1/status"),
 			"members": requesting("/v1/members"),
 		} {
-			assert.Zero(t, s.failures(t, op, load{calls: 5, interval: 100 * time.Millisecond, timeout: 200 * time.Millisecond}), name)
+			failed := s.runLoad(t, op, steady)
+
+			assert.Zero(t, failed, name)
 		}
 	})
 }

@@ -5,21 +5,32 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // The fast paths of parseLine must accept the same lines as encoding/json, and decode them to the same values.
 func FuzzParseLineAgreesWithJSON(f *testing.F) {
 	for _, text := range []string{
-		`{"key":"a","value":"b","index":7}`, `{"key":"a","value":"","index":07}`, `{"key":"a\"","value":"é","index":7}`,
-		`{"key":"a","value":"b","index":7,"ttl":5}`, `{"key":"a","value":"b","index":}`, `{"key":"a","index":7}`,
-		`{"key":"a","value":"b","index":+7}`, `{"index":7,"since":"a-7"}`, `,"index":7}`,
+		`{"key":"a","value":"b","index":7}`,
+		`{"key":"a","value":"","index":07}`,
+		`{"key":"a\"","value":"é","index":7}`,
+		`{"key":"a","value":"b","index":7,"ttl":5}`,
+		`{"key":"a","value":"b","index":}`,
+		`{"key":"a","index":7}`,
+		`{"key":"a","value":"b","index":+7}`,
+		`{"index":7,"since":"a-7"}`,
+		`,"index":7}`,
 	} {
 		f.Add([]byte(text + "\n"))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		var want line
-		err := json.Unmarshal(text, &want)
-		if got, ok := parseLine(text); assert.Equal(t, err == nil, ok) && ok {
+		isValid := json.Unmarshal(text, &want) == nil
+
+		got, ok := parseLine(text)
+
+		require.Equal(t, isValid, ok)
+		if isValid {
 			assert.Equal(t, want, got)
 		}
 	})

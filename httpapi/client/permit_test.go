@@ -44,35 +44,44 @@ func TestBurstSharesFewConnections(t *testing.T) {
 		c, board := dialSwitched(newNode(t))
 		// A lease's renewals need no permit, but calls under the lease's context must not inherit that exemption.
 		ctx := lock(t, c, client.LockOptions{}).Context()
+
 		var calls sync.WaitGroup
 		for k := range 4 * maxCalls {
 			calls.Go(func() {
-				assert.NoError(t, c.Update(ctx, func(tx *client.Tx) error {
+				err := c.Update(ctx, func(tx *client.Tx) error {
 					_, _ = tx.Get(fmt.Sprint(k))
 					tx.Set(fmt.Sprint(k), "1")
 					return nil
-				}))
+				})
+
+				assert.NoError(t, err)
 			})
 		}
 		calls.Wait()
-		assert.LessOrEqual(t, len(board.opened()), 2*maxCalls, "one limiter of reads, and one of writes")
+
+		assert.LessOrEqual(t, len(board.opened()), 2*maxCalls, "reads and writes may each use maxCalls connections")
 	})
 }
 
 func TestWriteWithoutAPermitFailsDefinitely(t *testing.T) {
 	for reason, after := range map[error]time.Duration{
-		context.DeadlineExceeded: time.Second, client.ErrClosed: time.Second, client.ErrUnavailable: 5 * time.Second,
+		context.DeadlineExceeded: time.Second,
+		client.ErrClosed:         time.Second,
+		client.ErrUnavailable:    5 * time.Second, // the client's RetryTimeout
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c, ctx := saturated(t, newNode(t), 15*time.Second), t.Context()
+			c := saturated(t, newNode(t), 15*time.Second)
+			ctx := t.Context()
 			switch reason {
 			case context.DeadlineExceeded:
 				ctx = expiringAfter(t, after)
 			case client.ErrClosed:
 				time.AfterFunc(after, c.Close)
 			}
+
 			begin := time.Now()
 			_, err := c.Set(ctx, "x", "1")
+
 			assertAbout(t, after, time.Since(begin))
 			assert.ErrorIs(t, err, reason)
 			assert.ErrorIs(t, err, client.ErrUnavailable)
@@ -86,7 +95,9 @@ func TestWriteWithoutAPermitFailsDefinitely(t *testing.T) {
 func TestWaitingWriteDoesNotBeginJustBeforeItsDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := saturated(t, newNode(t), 2*time.Second)
+
 		_, err := c.Set(expiringAfter(t, 2200*time.Millisecond), "x", "1")
+
 		assert.ErrorIs(t, err, context.DeadlineExceeded)
 		assert.ErrorIs(t, err, client.ErrUnavailable)
 	})
@@ -95,7 +106,9 @@ func TestWaitingWriteDoesNotBeginJustBeforeItsDeadline(t *testing.T) {
 func TestWaitingWriteBeginsWhileItHasTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := saturated(t, newNode(t), 2*time.Second)
+
 		_, err := c.Set(expiringAfter(t, 3*time.Second), "x", "1")
+
 		assert.NoError(t, err)
 	})
 }
@@ -108,8 +121,10 @@ func TestLockWithoutAPermitReportsAnOutageUnlessItIsCanceled(t *testing.T) {
 			go func() { _, _ = c.Lock(t.Context(), fmt.Sprint(k), client.LockOptions{}) }()
 		}
 		synctest.Wait()
+
 		_, err := c.Lock(expiringAfter(t, 100*time.Millisecond), "job", client.LockOptions{})
 		assert.ErrorIs(t, err, client.ErrUnavailable)
+
 		_, err = c.Lock(canceledAfter(t, 100*time.Millisecond), "job", client.LockOptions{})
 		assert.Equal(t, context.Canceled, err)
 	})
@@ -117,17 +132,21 @@ func TestLockWithoutAPermitReportsAnOutageUnlessItIsCanceled(t *testing.T) {
 
 func TestWaitForAPermitCountsTowardRetryTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := saturated(t, proxy(t, newNode(t), onWrites(respond(429, "busy"))), 4*time.Second)
+		busy := proxy(t, newNode(t), onWrites(respond(429, "busy")))
+		c := saturated(t, busy, 4*time.Second)
+
 		begin := time.Now()
 		_, err := c.Set(t.Context(), "x", "1")
-		assert.EqualError(t, err, "injected")
-		assert.Less(t, time.Since(begin), 6*time.Second)
+
+		assert.EqualError(t, err, "injected", "want the detail of the proxy's 429")
+		assert.Less(t, time.Since(begin), 6*time.Second, "the RetryTimeout of 5 s must include the wait of 4 s")
 	})
 }
 
 func TestBurstOfLocksSharesFewConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, board := dialSwitched(newNode(t))
+
 		var calls sync.WaitGroup
 		for k := range 3 * maxCalls {
 			calls.Go(func() {
@@ -136,6 +155,7 @@ func TestBurstOfLocksSharesFewConnections(t *testing.T) {
 			})
 		}
 		calls.Wait()
+
 		assert.LessOrEqual(t, len(board.opened()), maxCalls)
 	})
 }
@@ -147,16 +167,23 @@ func TestLockWaitersHoldNoPermit(t *testing.T) {
 			go func() { _, _ = c.Lock(t.Context(), "contended", client.LockOptions{}) }()
 		}
 		time.Sleep(time.Second)
-		lock(t, c, client.LockOptions{MaxWait: time.Second})
+
+		_, err := c.Lock(t.Context(), lockKey, client.LockOptions{MaxWait: time.Second})
+
+		assert.NoError(t, err, "the waiters for another lock hold all permits")
 	})
 }
 
 func TestOtherCallsDoNotDelayALock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := saturated(t, newNode(t), 15*time.Second)
+
+		// The client can take a lock, and renew it beyond its TTL.
 		lease := lock(t, c, client.LockOptions{TTL: 2 * time.Second})
 		time.Sleep(3 * time.Second)
 		require.NoError(t, context.Cause(lease.Context()))
+
+		// The client can also release the lock, and wait for it.
 		time.AfterFunc(time.Second, func() { assert.NoError(t, lease.Release()) })
 		hasWaited := false
 		lock(t, c, client.LockOptions{MaxWait: 2 * time.Second, OnWait: func(client.Entry) { hasWaited = true }})
@@ -168,7 +195,10 @@ func TestRegistrationAndWatchNeedNoPermit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := saturated(t, newNode(t), 15*time.Second)
 		ctx := expiringAfter(t, time.Second)
+
 		go func() { _ = c.Register(ctx, "x", "1", client.RegisterOptions{}) }()
+
+		// The watch yields an error unless it sees the registered key before ctx ends.
 		for batch, err := range c.Watch(ctx, "x") {
 			require.NoError(t, err)
 			if len(batch.Events) > 0 {

@@ -48,9 +48,9 @@ func (c *Client) reconsiderCluster() {
 // the current cluster, and endpoints is the number of configured addresses.
 func chooseCluster(own string, results []probeResult, endpoints int) string {
 	var ownNodes []probeResult
-	for _, s := range results {
-		if s.cluster == own {
-			ownNodes = append(ownNodes, s)
+	for _, r := range results {
+		if r.cluster == own {
+			ownNodes = append(ownNodes, r)
 		}
 	}
 	for _, other := range results {
@@ -68,29 +68,29 @@ func chooseCluster(own string, results []probeResult, endpoints int) string {
 // countEndpoints counts the addresses at which only this cluster responded.
 func countEndpoints(cluster string, results []probeResult) int {
 	isExclusive := map[string]bool{}
-	for _, s := range results {
-		if s.cluster == cluster {
-			isExclusive[s.node] = true
+	for _, r := range results {
+		if r.cluster == cluster {
+			isExclusive[r.node] = true
 		}
 	}
-	for _, s := range results {
-		if s.cluster != cluster && s.cluster != "" {
-			delete(isExclusive, s.node)
+	for _, r := range results {
+		if r.cluster != cluster && r.cluster != "" {
+			delete(isExclusive, r.node)
 		}
 	}
 	return len(isExclusive)
 }
 
-// wasRecoveredFrom reports whether the cluster of s was recovered from the former nodes' cluster: no former node is
+// wasRecoveredFrom reports whether the cluster of r was recovered from the former nodes' cluster: no former node is
 // ready, and the clusters share a member ID, which a recovery preserves.
-func (s probeResult) wasRecoveredFrom(former []probeResult) bool {
+func (r probeResult) wasRecoveredFrom(former []probeResult) bool {
 	sharesMember := false
 	for _, f := range former {
 		if f.isReady {
 			return false
 		}
 		for _, id := range f.members {
-			sharesMember = sharesMember || slices.Contains(s.members, id)
+			sharesMember = sharesMember || slices.Contains(r.members, id)
 		}
 	}
 	return sharesMember
@@ -109,8 +109,8 @@ func (c *Client) probeEndpoints(own string) []probeResult {
 
 // probeAddress probes the nodes behind one address.
 func (c *Client) probeAddress(node, own string) (results []probeResult) {
-	isOwn := func(s probeResult) bool { return s.cluster == own }
-	isReady := func(s probeResult) bool { return s.isReady }
+	isOwn := func(r probeResult) bool { return r.cluster == own }
+	isReady := func(r probeResult) bool { return r.isReady }
 	for range probeRounds {
 		round := make([]probeResult, probeConns)
 		var probes sync.WaitGroup
@@ -128,26 +128,26 @@ func (c *Client) probeAddress(node, own string) (results []probeResult) {
 
 // probeNode opens a connection, and asks its node for its cluster, members and readiness.
 func (c *Client) probeNode(node string) probeResult {
-	s := probeResult{node: node}
+	r := probeResult{node: node}
 	a := c.newAttempt(c.lifetime, &call{}, node)
 	defer a.cancel(nil)
 	if c.dial(a) != nil {
-		return s
+		return r
 	}
 	defer func() { a.conn.Close() }()
 	view := parseMembership(c.probePath(a, membersPath))
 	for _, m := range view.Members {
-		s.members = append(s.members, m.ID)
+		r.members = append(r.members, m.ID)
 	}
 	readiness := c.probePath(a, "/readyz")
 	if readiness.Status/100 == 4 { // a proxy may pass only the requests for keys
 		readiness = c.probePath(a, positionPath)
 	}
-	s.cluster = cmp.Or(view.Cluster, clusterOf(readiness))
+	r.cluster = cmp.Or(view.Cluster, clusterOf(readiness))
 	// An HTTP proxy may have sent the readiness request to another node. An old node's response names no cluster.
-	isSameCluster := cmp.Or(clusterOf(readiness), s.cluster) == s.cluster
-	s.isReady = s.cluster != "" && isSameCluster && readiness.Status == http.StatusOK
-	return s
+	isSameCluster := cmp.Or(clusterOf(readiness), r.cluster) == r.cluster
+	r.isReady = r.cluster != "" && isSameCluster && readiness.Status == http.StatusOK
+	return r
 }
 
 // probePath sends a GET on the attempt's connection. It returns the zero Response on failure.

@@ -9,28 +9,62 @@ import (
 // Each case lists what a probe found at the configured addresses, and the cluster that the client must use afterward. A
 // recovered cluster shares a member ID with the client's own cluster, while a stranger shares none.
 func TestProbeChoosesTheCluster(t *testing.T) {
-	own := func(node string, isReady bool) probeResult {
-		return probeResult{node, "own", isReady, []string{"node1.a", "node2.b", "node3.c"}}
+	ownMembers := []string{"node1.a", "node2.b", "node3.c"}
+	own := func(node string) probeResult {
+		return probeResult{node: node, cluster: "own", isReady: true, members: ownMembers}
 	}
-	stranger := func(node string, isReady bool) probeResult {
-		return probeResult{node, "other", isReady, []string{"node1.x"}}
+	stranger := func(node string) probeResult {
+		return probeResult{node: node, cluster: "other", isReady: true, members: []string{"node1.x"}}
 	}
-	recovered := func(node string) probeResult { return probeResult{node, "other", true, []string{"node1.a"}} }
+	recovered := func(node string) probeResult {
+		return probeResult{node: node, cluster: "other", isReady: true, members: ownMembers[:1]}
+	}
 	down := func(node string) probeResult { return probeResult{node: node} }
+	notReady := func(r probeResult) probeResult {
+		r.isReady = false
+		return r
+	}
+
 	for name, tc := range map[string]struct {
 		endpoints int
 		results   []probeResult
 		want      string
 	}{
-		"a restore":                           {3, []probeResult{stranger("a", true), down("b"), down("c")}, "other"},
-		"a restore without a quorum yet":      {3, []probeResult{stranger("a", false), down("b"), down("c")}, "own"},
-		"a stranger during an outage":         {3, []probeResult{stranger("a", true), own("b", false), down("c")}, "own"},
-		"a stranger behind the same name":     {1, []probeResult{stranger("a", true), own("a", false)}, "own"},
-		"a majority in another cluster":       {3, []probeResult{stranger("a", true), stranger("b", true), own("c", true)}, "other"},
-		"a recovery with a former member":     {3, []probeResult{recovered("a"), own("b", false), down("c")}, "other"},
-		"the same behind one name":            {1, []probeResult{own("a", false), recovered("a")}, "other"},
-		"a recovery of a cluster that serves": {3, []probeResult{recovered("a"), own("b", true), own("c", true)}, "own"},
+		"a restore": {
+			endpoints: 3, results: []probeResult{stranger("a"), down("b"), down("c")},
+			want: "other",
+		},
+		"a restore without a quorum yet": {
+			endpoints: 3, results: []probeResult{notReady(stranger("a")), down("b"), down("c")},
+			want: "own",
+		},
+		"a stranger during an outage": {
+			endpoints: 3, results: []probeResult{stranger("a"), notReady(own("b")), down("c")},
+			want: "own",
+		},
+		"a stranger behind the same name": {
+			endpoints: 1, results: []probeResult{stranger("a"), notReady(own("a"))},
+			want: "own",
+		},
+		"a majority in another cluster": {
+			endpoints: 3, results: []probeResult{stranger("a"), stranger("b"), own("c")},
+			want: "other",
+		},
+		"a recovery with a former member": {
+			endpoints: 3, results: []probeResult{recovered("a"), notReady(own("b")), down("c")},
+			want: "other",
+		},
+		"a recovery with a former member behind the same name": {
+			endpoints: 1, results: []probeResult{notReady(own("a")), recovered("a")},
+			want: "other",
+		},
+		"a recovery of a cluster that still serves": {
+			endpoints: 3, results: []probeResult{recovered("a"), own("b"), own("c")},
+			want: "own",
+		},
 	} {
-		assert.Equal(t, tc.want, chooseCluster("own", tc.results, tc.endpoints), name)
+		chosen := chooseCluster("own", tc.results, tc.endpoints)
+
+		assert.Equal(t, tc.want, chosen, name)
 	}
 }

@@ -20,13 +20,13 @@ import (
 
 // This file tests how Lock waits for another holder: in the leader's queue, or with a watch if the cluster is too old.
 
-// queue starts a waiter in the group all, and returns once the waiter has joined the lock's queue. When the waiter gets
-// the lock, it sends its ID to turns and releases the lock.
-func queue(ctx context.Context, all *errgroup.Group, c *client.Client, id int, turns chan<- int) {
+// startWaiter returns once a new goroutine in the group all has joined the lock's queue. When that waiter gets the
+// lock, it sends its ID to turns and releases the lock.
+func startWaiter(ctx context.Context, all *errgroup.Group, c *client.Client, id int, turns chan<- int) {
 	waiting, joined := context.WithCancel(ctx)
 	all.Go(func() error {
 		defer joined()
-		lease, err := c.Lock(ctx, "a/../job", client.LockOptions{OnWait: func(client.Entry) { joined() }})
+		lease, err := c.Lock(ctx, lockKey, client.LockOptions{OnWait: func(client.Entry) { joined() }})
 		if err != nil {
 			return err
 		}
@@ -42,21 +42,25 @@ func TestWaitersAreServedInOrderWithTwoLogEntriesEach(t *testing.T) {
 		cluster := dbdbtest.NewVirtual(t, 3)
 		var clients []*client.Client
 		for _, node := range endpointsOf(cluster) {
-			clients = append(clients, dial(node))
-			set(t, clients[len(clients)-1], "session", "opened")
+			c := dial(node)
+			set(t, c, "session", "opened") // A node's first write opens its session, which costs a log entry.
+			clients = append(clients, c)
 		}
 		first := lock(t, clients[0], client.LockOptions{})
 		var all errgroup.Group
 		turns := make(chan int, waiters)
 		for k := range waiters {
-			queue(t.Context(), &all, clients[k%3], k, turns)
+			startWaiter(t.Context(), &all, clients[k%3], k, turns)
 		}
+
 		require.NoError(t, first.Release())
 		require.NoError(t, all.Wait())
+
 		for k := range waiters {
 			assert.Equal(t, k, <-turns)
 		}
 		end := set(t, clients[0], "end", "")
+		// Each waiter takes and releases the lock. The other two entries are the first release and the write of "end".
 		assert.EqualValues(t, 2*waiters+2, end-first.Token())
 	})
 }
@@ -68,10 +72,13 @@ func TestDistantWaiterIsNotOvertaken(t *testing.T) {
 		first := lock(t, near, client.LockOptions{})
 		var all errgroup.Group
 		turns := make(chan int, 2)
-		queue(t.Context(), &all, far, 1, turns)
+		startWaiter(t.Context(), &all, far, 1, turns)
+
 		require.NoError(t, first.Release())
-		require.NoError(t, lock(t, near, client.LockOptions{}).Release())
-		assert.Len(t, turns, 1)
+		lease := lock(t, near, client.LockOptions{})
+		require.NoError(t, lease.Release())
+
+		assert.Len(t, turns, 1, "the distant waiter must get the lock before the nearby client")
 		require.NoError(t, all.Wait())
 	})
 }
@@ -84,24 +91,29 @@ func TestWaitersOutliveTheLeader(t *testing.T) {
 		var all errgroup.Group
 		turns := make(chan int, 5)
 		for k := range cap(turns) {
-			queue(t.Context(), &all, c, k, turns)
+			startWaiter(t.Context(), &all, c, k, turns)
 		}
+
 		cluster.Leader().Stop()
 		require.NoError(t, first.Release())
 		require.NoError(t, all.Wait())
+
 		assert.Len(t, turns, cap(turns))
 	})
 }
 
-// The last Lock does not wait long enough for an abandoned place in the queue to expire.
 func TestWaiterThatGivesUpLeavesTheQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
 		first := lock(t, c, client.LockOptions{})
-		_, err := c.Lock(t.Context(), "a/../job", client.LockOptions{MaxWait: time.Second})
+
+		_, err := c.Lock(t.Context(), lockKey, client.LockOptions{MaxWait: time.Second})
 		require.IsType(t, &client.LockedError{}, err)
 		require.NoError(t, first.Release())
-		lock(t, c, client.LockOptions{MaxWait: time.Millisecond})
+
+		// This call does not wait long enough for an abandoned place in the queue to expire.
+		_, err = c.Lock(t.Context(), lockKey, client.LockOptions{MaxWait: time.Millisecond})
+		assert.NoError(t, err, "the waiter that gave up still blocks the queue")
 	})
 }
 
@@ -109,15 +121,23 @@ func TestInvalidLockOptionsFailWithoutWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
 		lock(t, c, client.LockOptions{})
+
 		for _, o := range []client.LockOptions{
-			{TTL: 1500 * time.Millisecond}, {TTL: -time.Second}, {TTL: (kvstore.MaxTTL + 1) * time.Second},
+			{TTL: 1500 * time.Millisecond},
+			{TTL: -time.Second},
+			{TTL: (kvstore.MaxTTL + 1) * time.Second},
 			{Value: strings.Repeat("v", kvstore.MaxValueBytes+1)},
 		} {
 			o.MaxWait = time.Second
-			_, err := c.Lock(t.Context(), "a/../job", o)
+			_, err := c.Lock(t.Context(), lockKey, o)
 			assert.ErrorIs(t, err, client.ErrRejected, o.TTL)
 		}
-		_, err := c.Lock(t.Context(), "longest", client.LockOptions{TTL: kvstore.MaxTTL * time.Second, Value: strings.Repeat("v", kvstore.MaxValueBytes)})
+
+		largestValid := client.LockOptions{
+			TTL:   kvstore.MaxTTL * time.Second,
+			Value: strings.Repeat("v", kvstore.MaxValueBytes),
+		}
+		_, err := c.Lock(t.Context(), "longest", largestValid)
 		assert.NoError(t, err)
 	})
 }
@@ -126,7 +146,9 @@ func TestGrantThatRacesWithCancellationIsReleased(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, onWrites(delayResponse(100*time.Millisecond), pass))
 		ctx := expiringAfter(t, 50*time.Millisecond)
+
 		_, err := c.Lock(ctx, "job", client.LockOptions{})
+
 		assert.ErrorIs(t, err, context.DeadlineExceeded)
 		requireAbsent(t, c, "job")
 	})
@@ -144,8 +166,11 @@ func TestLongWaitDoesNotShortenTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
 		first := lock(t, c, client.LockOptions{})
-		defer releaseAfter(t, first, time.Minute)()
+		awaitRelease := releaseAfter(t, first, time.Minute)
+		defer awaitRelease()
+
 		lease := lock(t, c, client.LockOptions{TTL: ttl})
+
 		assertAbout(t, ttl, lease.Remaining())
 	})
 }
@@ -154,14 +179,20 @@ func TestWaiterPollsIfItsRequestsMayNotWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
 		first := lock(t, dial(node), client.LockOptions{})
-		lock(t, dial(proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		// The holder releases the lock just as the waiter's long poll is rejected.
+		rejectLongPolls := func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			if r.URL.Query().Get("wait") == "true" {
 				_ = first.Release()
 				respond(429, "busy")(w, r, node)
 				return
 			}
 			node.ServeHTTP(w, r)
-		})), client.LockOptions{})
+		}
+		c := dial(proxy(t, node, rejectLongPolls))
+
+		_, err := c.Lock(t.Context(), lockKey, client.LockOptions{})
+
+		assert.NoError(t, err)
 	})
 }
 
@@ -178,11 +209,16 @@ func withoutQueues(next fault) fault {
 
 func TestWaiterWatchesIfTheClusterHasNoQueues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		const holdTime = time.Minute / 7 // A waiter that polled would not hit this odd time exactly.
 		c := dialThrough(t, withoutQueues(pass))
-		first, begin := lock(t, c, client.LockOptions{}), time.Now()
-		defer releaseAfter(t, first, time.Minute/7)()
+		first := lock(t, c, client.LockOptions{})
+		begin := time.Now()
+		awaitRelease := releaseAfter(t, first, holdTime)
+		defer awaitRelease()
+
 		lock(t, c, client.LockOptions{})
-		assertAbout(t, time.Minute/7, time.Since(begin))
+
+		assertAbout(t, holdTime, time.Since(begin))
 	})
 }
 
@@ -192,15 +228,24 @@ func TestWaiterThatGivesUpWhileItsTurnIsOnTheWayLeavesTheQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
 		near, far := dial(node), dial(proxy(t, node, delayResponse(100*time.Millisecond)))
-		defer releaseAfter(t, lock(t, near, client.LockOptions{}), 950*time.Millisecond)()
-		_, err := far.Lock(t.Context(), "a/../job", client.LockOptions{MaxWait: time.Second})
+		first := lock(t, near, client.LockOptions{})
+		awaitRelease := releaseAfter(t, first, 950*time.Millisecond)
+		defer awaitRelease()
+
+		_, err := far.Lock(t.Context(), lockKey, client.LockOptions{MaxWait: time.Second})
 		require.IsType(t, &client.LockedError{}, err)
-		lock(t, near, client.LockOptions{MaxWait: time.Millisecond})
+
+		_, err = near.Lock(t.Context(), lockKey, client.LockOptions{MaxWait: time.Millisecond})
+		assert.NoError(t, err, "the waiter that gave up still blocks the queue")
 	})
 }
 
 func TestLongestMaxWaitDoesNotOverflow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		lock(t, dial(newNode(t)), client.LockOptions{MaxWait: math.MaxInt64})
+		c := dial(newNode(t))
+
+		_, err := c.Lock(t.Context(), lockKey, client.LockOptions{MaxWait: math.MaxInt64})
+
+		assert.NoError(t, err)
 	})
 }

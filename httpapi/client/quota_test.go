@@ -20,7 +20,9 @@ func TestQuotaRejectionIsFinal(t *testing.T) {
 	retried := func(http.ResponseWriter, *http.Request, http.Handler) { t.Error("the write was retried") }
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, onWrites(overQuota, retried))
+
 		_, err := c.Set(t.Context(), "x", "1")
+
 		assert.ErrorIs(t, err, client.ErrRejected)
 	})
 }
@@ -30,7 +32,9 @@ func TestSlowerFailureDoesNotHideAQuotaRejection(t *testing.T) {
 	slow := noLeaderAfter(2 * time.Second)
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, onWrites(slow, overQuota))
+
 		_, err := c.Set(t.Context(), "x", "1")
+
 		assert.ErrorIs(t, err, client.ErrRejected)
 	})
 }
@@ -43,7 +47,9 @@ func TestQuotaRejectionDoesNotSettleAnEarlierAttempt(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := dialThrough(t, onWrites(faults...))
+
 			_, err := c.Set(t.Context(), "x", "1")
+
 			assert.ErrorIs(t, err, client.ErrOutcomeUnknown, name)
 			assert.NotErrorIs(t, err, client.ErrRejected, name)
 		})
@@ -51,9 +57,12 @@ func TestQuotaRejectionDoesNotSettleAnEarlierAttempt(t *testing.T) {
 }
 
 // The first attempt may itself have used up the quota that rejects the retry, so the client must keep retrying.
-func TestAmbiguousWriteOutlastsAQuotaRejection(t *testing.T) {
+func TestWriteWithAnUnknownOutcomeOutlastsAQuotaRejection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, onWrites(loseResponse, overQuota, pass))
-		set(t, c, "x", "1")
+
+		_, err := c.Set(t.Context(), "x", "1")
+
+		assert.NoError(t, err)
 	})
 }

@@ -16,14 +16,22 @@ import (
 var goBlock = regexp.MustCompile("(?s)```go\n(.*?)```")
 
 func TestREADMEBeginsWithTheExampleAsAProgram(t *testing.T) {
-	asProgram := strings.NewReplacer("package client_test", "package main", "Example()", "main()", "\t// Output: hello\n", "")
+	asProgram := strings.NewReplacer(
+		"package client_test", "package main",
+		"Example()", "main()",
+		"\t// Output: hello\n", "",
+	)
+	want := asProgram.Replace(readFiles(t, "example_test.go"))
+
 	first := goBlock.FindStringSubmatch(readFiles(t, "README.md"))
-	assert.Equal(t, asProgram.Replace(readFiles(t, "example_test.go")), first[1])
+
+	assert.Equal(t, want, first[1])
 }
 
 func TestREADMEShowsTheOtherExamplesInAtMost47Lines(t *testing.T) {
 	programs := goBlock.FindAllStringSubmatch(readFiles(t, "README.md"), -1)
-	require.Len(t, programs, 5)
+	require.Len(t, programs, 5, "want the first program, and the examples of Update, Watch, Lock and Register")
+
 	lines := 0
 	for _, program := range programs[1:] {
 		assert.Contains(t, readFiles(t, "example*_test.go"), program[1])
@@ -35,7 +43,9 @@ func TestREADMEShowsTheOtherExamplesInAtMost47Lines(t *testing.T) {
 
 func TestRecipesShowTheElectionExample(t *testing.T) {
 	recipes := readFiles(t, "../../cmd/dbdb/docs/recipes.md")
+
 	program := goBlock.FindStringSubmatch(recipes)
+
 	require.NotNil(t, program)
 	assert.Contains(t, readFiles(t, "example_election_test.go"), program[1])
 }

@@ -26,46 +26,52 @@ type instance struct {
 // startInstance registers the key "worker" with the value "mine" in the background, with the default TTL of 10 s.
 func startInstance(t *testing.T, c *client.Client) instance {
 	ctx, stop := context.WithCancel(t.Context())
-	i := instance{changes: make(chan error, 100), stop: stop, returned: make(chan error, 1)}
+	worker := instance{changes: make(chan error, 100), stop: stop, returned: make(chan error, 1)}
 	go func() {
-		i.returned <- c.Register(ctx, "worker", "mine", client.RegisterOptions{OnChange: func(err error) { i.changes <- err }})
+		options := client.RegisterOptions{OnChange: func(err error) { worker.changes <- err }}
+		worker.returned <- c.Register(ctx, "worker", "mine", options)
 	}()
-	return i
+	return worker
 }
 
 // listedInstance starts an instance, and requires its first report to be that its key is listed.
 func listedInstance(t *testing.T, c *client.Client) instance {
-	i := startInstance(t, c)
-	require.NoError(t, <-i.changes)
-	return i
+	worker := startInstance(t, c)
+	require.NoError(t, <-worker.changes)
+	return worker
 }
 
 func TestRegistrationKeepsItsKeyThroughAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := dbdbtest.NewVirtual(t, 3)
 		c := cluster.Client()
-		i := listedInstance(t, c)
+		worker := listedInstance(t, c)
 		before := get(t, c, "worker")
+
 		cluster.Partition(cluster.Nodes[0])
 		cluster.Partition(cluster.Nodes[1])
-		assert.ErrorIs(t, <-i.changes, client.ErrUnavailable)
+		assert.ErrorIs(t, <-worker.changes, client.ErrUnavailable)
 		time.Sleep(time.Minute)
+
 		cluster.Heal()
-		assert.NoError(t, <-i.changes)
-		time.Sleep(30 * time.Second)
+		assert.NoError(t, <-worker.changes)
+
+		time.Sleep(30 * time.Second) // Without renewals, the key would expire in this time.
 		assert.Equal(t, before, get(t, c, "worker"))
-		assert.Empty(t, i.changes)
+		assert.Empty(t, worker.changes)
 	})
 }
 
 func TestRegistrationCreatesAnAbsentKeyAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
-		i := listedInstance(t, c)
+		worker := listedInstance(t, c)
+
 		_, err := c.Delete(t.Context(), "worker")
 		require.NoError(t, err)
-		assert.Equal(t, client.ErrLeaseLost, <-i.changes)
-		assert.NoError(t, <-i.changes)
+
+		assert.Equal(t, client.ErrLeaseLost, <-worker.changes)
+		assert.NoError(t, <-worker.changes)
 		assertValue(t, c, "worker", "mine")
 	})
 }
@@ -73,13 +79,17 @@ func TestRegistrationCreatesAnAbsentKeyAgain(t *testing.T) {
 func TestRegistrationNeverTouchesAnotherOwnersKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
-		i := listedInstance(t, c)
+		worker := listedInstance(t, c)
+
+		// Another owner overwrites the key, and even uses the same value.
 		theirs := txn(t, c, client.Set("worker", "mine").WithTTL(time.Minute))
 		time.Sleep(30 * time.Second)
-		i.stop()
-		assert.Equal(t, context.Canceled, <-i.returned)
+		worker.stop()
+
+		assert.Equal(t, context.Canceled, <-worker.returned)
 		assert.Equal(t, theirs.Index, get(t, c, "worker").Index)
-		assert.Equal(t, theirs.Index+1, set(t, c, "end", ""), "waiting must not fill the log")
+		nextIndex := set(t, c, "end", "")
+		assert.Equal(t, theirs.Index+1, nextIndex, "the waiting registration added entries to the log")
 	})
 }
 
@@ -90,10 +100,13 @@ func TestRestartedInstanceWaitsForItsFormerKeyToExpire(t *testing.T) {
 		crashed := listedInstance(t, crashing)
 		crashing.Close()
 		assert.Equal(t, client.ErrClosed, <-crashed.returned)
+
 		begin := time.Now()
 		restarted := startInstance(t, dial(node))
+
 		assert.IsType(t, &client.LockedError{}, <-restarted.changes)
 		assert.NoError(t, <-restarted.changes)
+		// The former key lasts for at least its TTL of 10 s. The upper bound allows for a late expiry.
 		assert.WithinRange(t, time.Now(), begin.Add(10*time.Second), begin.Add(16*time.Second))
 	})
 }
@@ -101,9 +114,11 @@ func TestRestartedInstanceWaitsForItsFormerKeyToExpire(t *testing.T) {
 func TestRegistrationDeletesItsKeyWhenItEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
-		i := listedInstance(t, c)
-		i.stop()
-		assert.Equal(t, context.Canceled, <-i.returned)
+		worker := listedInstance(t, c)
+
+		worker.stop()
+
+		assert.Equal(t, context.Canceled, <-worker.returned)
 		requireAbsent(t, c, "worker")
 	})
 }
@@ -111,6 +126,7 @@ func TestRegistrationDeletesItsKeyWhenItEnds(t *testing.T) {
 func TestRegistrationLearnsThatAnUnconfirmedKeyIsItsOwn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
+		// The key is created at once, but the responses are lost for longer than RetryTimeout.
 		healed := time.Now().Add(5 * time.Second)
 		lossy := proxy(t, node, onWrites(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 			if time.Now().Before(healed) {
@@ -118,21 +134,31 @@ func TestRegistrationLearnsThatAnUnconfirmedKeyIsItsOwn(t *testing.T) {
 			}
 			node.ServeHTTP(w, r)
 		}))
-		listedInstance(t, open(client.Config{FixedEndpoints: true, RetryTimeout: time.Second}, lossy))
+		c := open(client.Config{FixedEndpoints: true, RetryTimeout: time.Second}, lossy)
+
+		worker := startInstance(t, c)
+
+		assert.NoError(t, <-worker.changes, "the first report must be that the key is listed")
 	})
 }
 
 func TestRejectedRegistrationReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		i := startInstance(t, dialThrough(t, respond(403, "permission_denied")))
-		assert.ErrorIs(t, <-i.returned, client.ErrRejected)
+		c := dialThrough(t, respond(403, "permission_denied"))
+
+		worker := startInstance(t, c)
+
+		assert.ErrorIs(t, <-worker.returned, client.ErrRejected)
 	})
 }
 
 func TestListedRegistrationOutlastsARejection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		i := listedInstance(t, dialThrough(t, onRenewals(pass, respond(401, "unauthorized"))))
-		assert.ErrorIs(t, <-i.changes, client.ErrRejected)
-		assert.NoError(t, <-i.changes)
+		c := dialThrough(t, onRenewals(pass, respond(401, "unauthorized"))) // Every second renewal is rejected.
+
+		worker := listedInstance(t, c)
+
+		assert.ErrorIs(t, <-worker.changes, client.ErrRejected)
+		assert.NoError(t, <-worker.changes)
 	})
 }

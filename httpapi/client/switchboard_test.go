@@ -18,7 +18,7 @@ type switchboard struct {
 
 	mu      sync.Mutex
 	targets map[string]string // maps a dialed address to the address that is reached instead
-	lines   []*switchedConn
+	conns   []*switchedConn
 }
 
 func newSwitchboard(network *dbdbtest.Cluster) *switchboard {
@@ -43,12 +43,12 @@ func (s *switchboard) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	line := &switchedConn{addr: addr}
-	line.Conn = testkit.DropWrites(conn, line.isSilent.Load)
+	switched := &switchedConn{addr: addr}
+	switched.Conn = testkit.DropWrites(conn, switched.isSilent.Load)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lines = append(s.lines, line)
-	return line, nil
+	s.conns = append(s.conns, switched)
+	return switched, nil
 }
 
 // route redirects new connections for addr to a target. Open connections are not affected.
@@ -61,17 +61,17 @@ func (s *switchboard) route(addr string, target endpoint) {
 // takeOver redirects addr to a target and closes the open connections to addr, as if the target replaced a server.
 func (s *switchboard) takeOver(addr string, target endpoint) {
 	s.route(addr, target)
-	for _, line := range s.opened() {
-		if line.addr == addr {
-			line.Close()
+	for _, switched := range s.opened() {
+		if switched.addr == addr {
+			switched.Close()
 		}
 	}
 }
 
 // silence makes all open connections lose their requests, as when a firewall forgets them.
 func (s *switchboard) silence() {
-	for _, line := range s.opened() {
-		line.isSilent.Store(true)
+	for _, switched := range s.opened() {
+		switched.isSilent.Store(true)
 	}
 }
 
@@ -79,7 +79,7 @@ func (s *switchboard) silence() {
 func (s *switchboard) opened() []*switchedConn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.lines
+	return s.conns
 }
 
 // dialSwitched is like dial, but connects the client through a new switchboard.

@@ -83,7 +83,7 @@ func (tx *Tx) Delete(key string) { tx.writes[key] = Delete(key) }
 
 func (tx *Tx) commit() error {
 	readOnly := len(tx.writes) == 0
-	if tx.err != nil || readOnly && len(tx.reads) <= 1 { // a single read is consistent by itself
+	if tx.err != nil || (readOnly && len(tx.reads) <= 1) { // a single read is consistent by itself
 		return tx.err
 	}
 	for key, e := range tx.reads {

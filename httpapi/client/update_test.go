@@ -23,20 +23,25 @@ func TestConcurrentUpdatesCountExactlyDespiteLostResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var requests atomic.Int64
 		c := dialThrough(t, onWrites(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-			[]fault{loseResponse, pass, pass}[requests.Add(1)%3](w, r, node)
+			if requests.Add(1)%3 == 0 {
+				loseResponse(w, r, node)
+			} else {
+				node.ServeHTTP(w, r)
+			}
 		}))
 
 		var updates errgroup.Group
 		for range 20 {
 			updates.Go(func() error {
 				return c.Update(t.Context(), func(tx *client.Tx) error {
-					e, _ := tx.Get("n")
+					e, _ := tx.Get("n") // An absent key counts as 0.
 					n, _ := strconv.Atoi(e.Value)
 					tx.Set("n", fmt.Sprint(n+1))
 					return nil
 				})
 			})
 		}
+
 		require.NoError(t, updates.Wait())
 		assertValue(t, c, "n", "20")
 	})
@@ -50,17 +55,19 @@ func TestUpdateDecidesNothingOnATornRead(t *testing.T) {
 		for _, result := range []error{nil, errors.New("refused")} {
 			txn(t, c, client.Set("a", "1"), client.Set("b", "1"))
 			var seen []string
+
 			err := c.Update(t.Context(), func(tx *client.Tx) error {
 				a, _ := tx.Get("a")
 				if len(seen) == 0 {
 					txn(t, c, client.Set("a", "2"), client.Set("b", "2"))
 				}
 				b, _ := tx.Get("b")
-				seen = append(seen, a.Value+b.Value)
+				seen = append(seen, fmt.Sprintf("a=%s b=%s", a.Value, b.Value))
 				return result
 			})
+
 			assert.Equal(t, result, err)
-			assert.Equal(t, []string{"12", "22"}, seen)
+			assert.Equal(t, []string{"a=1 b=2", "a=2 b=2"}, seen)
 		}
 	})
 }
@@ -70,14 +77,16 @@ func TestUpdateRunsAgainIfAKeyThatItOnlyReadChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
 		for _, change := range []string{"created", "overwritten"} {
-			require.NoError(t, c.Update(t.Context(), func(tx *client.Tx) error {
+			err := c.Update(t.Context(), func(tx *client.Tx) error {
 				source, _ := tx.Get("source")
-				if source.Value != change {
+				if source.Value != change { // In the first run, the key changes after it was read.
 					set(t, c, "source", change)
 				}
 				tx.Set("copy", source.Value)
 				return nil
-			}))
+			})
+
+			require.NoError(t, err)
 			assertValue(t, c, "copy", change)
 		}
 	})
@@ -85,9 +94,11 @@ func TestUpdateRunsAgainIfAKeyThatItOnlyReadChanges(t *testing.T) {
 
 func TestUpdateSeesItsOwnWritesAndDropsThemOnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, refused := dial(newNode(t)), errors.New("refused")
+		c := dial(newNode(t))
+		refused := errors.New("refused")
 		set(t, c, "a", "1")
-		assert.Equal(t, refused, c.Update(t.Context(), func(tx *client.Tx) error {
+
+		err := c.Update(t.Context(), func(tx *client.Tx) error {
 			tx.Set("a", "2")
 			e, _ := tx.Get("a")
 			assert.Equal(t, "2", e.Value)
@@ -95,7 +106,9 @@ func TestUpdateSeesItsOwnWritesAndDropsThemOnError(t *testing.T) {
 			_, err := tx.Get("a")
 			assert.ErrorIs(t, err, client.ErrNotFound)
 			return refused
-		}))
+		})
+
+		assert.Equal(t, refused, err)
 		assertValue(t, c, "a", "1")
 	})
 }
@@ -103,15 +116,17 @@ func TestUpdateSeesItsOwnWritesAndDropsThemOnError(t *testing.T) {
 func TestUpdateFailsIfItsFunctionIgnoresAFailedRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-			assert.Equal(t, "GET", r.Method)
+			assert.Equal(t, "GET", r.Method, "Update must not commit after a failed read")
 			respond(401, "unauthorized")(w, r, node)
 		})
 
-		assert.ErrorIs(t, c.Update(t.Context(), func(tx *client.Tx) error {
+		err := c.Update(t.Context(), func(tx *client.Tx) error {
 			e, _ := tx.Get("n")
 			tx.Set("n", e.Value+"1")
 			return nil
-		}), client.ErrRejected)
+		})
+
+		assert.ErrorIs(t, err, client.ErrRejected)
 	})
 }
 
@@ -119,12 +134,15 @@ func TestUpdateCanKeepATTL(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
 		txn(t, c, client.Set("kept", "1").WithTTL(time.Hour), client.Set("removed", "1").WithTTL(time.Hour))
-		require.NoError(t, c.Update(t.Context(), func(tx *client.Tx) error {
+
+		err := c.Update(t.Context(), func(tx *client.Tx) error {
 			e, err := tx.Get("kept")
 			tx.SetWithTTL("kept", "2", e.TTL)
 			tx.Set("removed", "2")
 			return err
-		}))
+		})
+
+		require.NoError(t, err)
 		assert.Equal(t, time.Hour, get(t, c, "kept").TTL)
 		assert.Zero(t, get(t, c, "removed").TTL)
 	})

@@ -43,9 +43,9 @@ func TestLeaseEndsSoonAfterASuspension(t *testing.T) {
 		"as a renewal begins to hang": 1100 * time.Millisecond,
 		"while a renewal hangs":       3100 * time.Millisecond,
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		runInVirtualTime(t, name, func(t *testing.T) {
 			c := dialThrough(t, onRenewals(freeze))
-			set(t, c, "leader", "is elected")
+			set(t, c, "leader", "is elected") // After this write, Lock does not have to wait for an election.
 			wakesAt := time.Now().Add(suspendedAfter)
 			client.StepWallClockAt(c, wakesAt, time.Hour)
 			lease := lock(t, c, client.LockOptions{})
@@ -63,12 +63,12 @@ func TestLeaseEndsSoonAfterASuspension(t *testing.T) {
 func TestShortSuspensionCountsTowardTheTTL(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, onRenewals(freeze))
-		set(t, c, "leader", "is elected")
+		set(t, c, "leader", "is elected") // After this write, Lock does not have to wait for an election.
 		client.StepWallClockAt(c, time.Now().Add(1500*time.Millisecond), 4*time.Second)
 		lease := lock(t, c, client.LockOptions{})
 
 		<-lease.Context().Done()
 
-		assert.Equal(t, time.Second, lease.Remaining())
+		assert.Equal(t, time.Second, lease.Remaining(), "the lease must still end with a tenth of its TTL left")
 	})
 }

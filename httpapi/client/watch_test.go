@@ -45,7 +45,7 @@ func keys(b client.Batch) (all []string) {
 func cutBefore(text string, interrupt func(*http.Request)) fault {
 	var done atomic.Bool
 	return func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		node.ServeHTTP(editBody{w, func(p []byte) {
+		node.ServeHTTP(inspectBody{w, func(p []byte) {
 			if before, _, found := bytes.Cut(p, []byte(text)); found && !done.Swap(true) {
 				_, _ = w.Write(before)
 				_ = http.NewResponseController(w).Flush()
@@ -56,26 +56,29 @@ func cutBefore(text string, interrupt func(*http.Request)) fault {
 	}
 }
 
-// editBody calls inspect with each piece of a response body, just before the piece is sent.
-type editBody struct {
+// inspectBody calls inspect with each piece of a response body, just before the piece is sent.
+type inspectBody struct {
 	http.ResponseWriter
 	inspect func([]byte)
 }
 
-func (e editBody) Write(p []byte) (int, error) {
+func (e inspectBody) Write(p []byte) (int, error) {
 	e.inspect(p)
 	return e.ResponseWriter.Write(p)
 }
 
-func (e editBody) Unwrap() http.ResponseWriter { return e.ResponseWriter }
+func (e inspectBody) Unwrap() http.ResponseWriter { return e.ResponseWriter }
 
 func TestWatchNeverSplitsOrRepeatsATransaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
-		next := watch(t, dial(proxy(t, node, cutBefore(`{"key":"b"`, func(*http.Request) {}))))
+		breaking := proxy(t, node, cutBefore(`{"key":"b"`, func(*http.Request) {}))
+		next := watch(t, dial(breaking))
 		assert.True(t, next().Reset)
+
 		txn(t, dial(node), client.Set("a", "1"), client.Set("b", "1"))
 		b := next()
+
 		assert.False(t, b.Reset)
 		assert.Equal(t, []string{"a", "b"}, keys(b))
 	})
@@ -87,12 +90,17 @@ func TestWatchDiscardsAnInterruptedState(t *testing.T) {
 		c := dial(node)
 		set(t, c, "a", "1")
 		set(t, c, "b", "1")
-		b := watch(t, dial(proxy(t, node, cutBefore(`{"key":"b"`, func(*http.Request) {
+		// The first stream breaks after it has sent a, and a is deleted before the watch reconnects.
+		deleteA := func(*http.Request) {
 			_, err := c.Delete(t.Context(), "a")
 			assert.NoError(t, err)
-		}))))()
+		}
+		breaking := proxy(t, node, cutBefore(`{"key":"b"`, deleteA))
+		next := watch(t, dial(breaking))
 		cache := map[string]string{"stale": ""}
-		b.ApplyTo(cache)
+
+		next().ApplyTo(cache)
+
 		assert.Equal(t, map[string]string{"b": "1"}, cache)
 	})
 }
@@ -104,10 +112,12 @@ func TestWatchResumesOnAnotherNode(t *testing.T) {
 		set(t, c, "a", "1")
 		next := watch(t, c)
 		assert.Equal(t, []string{"a"}, keys(next()))
+
 		cluster.Nodes[0].Stop()
 		r, err := c.Delete(t.Context(), "a")
 		require.NoError(t, err)
 		b := next()
+
 		assert.False(t, b.Reset)
 		assert.Equal(t, []client.Event{{Entry: client.Entry{Key: "a", Index: r.Index}, Deleted: true}}, b.Events)
 	})
@@ -116,12 +126,17 @@ func TestWatchResumesOnAnotherNode(t *testing.T) {
 func TestWatchLeavesANodeThatFreezes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
-		next := watch(t, dial(proxy(t, node, cutBefore(`{"key":"a"`, func(r *http.Request) { <-r.Context().Done() })), node))
-		next()
+		hang := func(r *http.Request) { <-r.Context().Done() }
+		freezing := proxy(t, node, cutBefore(`{"key":"a"`, hang))
+		next := watch(t, dial(freezing, node))
+		next() // Skip the initial state.
+
 		set(t, dial(node), "a", "1")
 		begin := time.Now()
-		assert.Equal(t, []string{"a"}, keys(next()))
-		assert.Less(t, time.Since(begin), 9*time.Second, "the client tolerates 8 s of silence")
+		b := next()
+
+		assert.Equal(t, []string{"a"}, keys(b))
+		assert.Less(t, time.Since(begin), 9*time.Second, "the watch must reconnect after 8 s of silence")
 	})
 }
 
@@ -129,15 +144,18 @@ func TestWatchReportsAnOutageAndGoesOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := dbdbtest.NewVirtual(t, 1)
 		node := cluster.Nodes[0]
-		next, stop := iter.Pull2(dial(endpointOf(cluster, node)).Watch(t.Context(), ""))
+		c := dial(endpointOf(cluster, node))
+		next, stop := iter.Pull2(c.Watch(t.Context(), ""))
 		defer stop()
 		_, err, _ := next()
 		require.NoError(t, err)
+
 		node.Stop()
 		for err == nil {
 			_, err, _ = next()
 		}
 		assert.ErrorIs(t, err, client.ErrUnavailable)
+
 		node.Start()
 		set(t, cluster.Client(), "a", "1")
 		b, err, _ := next()
@@ -150,13 +168,15 @@ func TestSlowWatcherGetsAllThatHasArrivedInOneBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
 		next := watch(t, c)
-		next()
+		next() // Skip the initial state.
+
 		var last uint64
 		for _, key := range []string{"c", "a", "c", "b"} {
 			last = set(t, c, key, "1")
 			time.Sleep(100 * time.Millisecond) // each write is a batch of its own
 		}
 		b := next()
+
 		assert.Equal(t, []string{"c", "a", "c", "b"}, keys(b))
 		assert.Equal(t, last, b.Index)
 	})
@@ -165,13 +185,15 @@ func TestSlowWatcherGetsAllThatHasArrivedInOneBatch(t *testing.T) {
 func TestWatchKeyMovesOnFromAnOldNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)
-		old := proxy(t, node, respond(400, "invalid_query"))
+		old := proxy(t, node, respond(400, "invalid_query")) // An older release cannot watch a single key.
+
 		for _, err := range dial(old, node).WatchKey(t.Context(), "x") {
 			assert.NoError(t, err)
 			break
 		}
+
 		for _, err := range dial(old).WatchKey(t.Context(), "x") {
-			assert.ErrorIs(t, err, client.ErrRejected, "if all nodes are old")
+			assert.ErrorIs(t, err, client.ErrRejected, "the watch must fail if all nodes are old")
 			break
 		}
 	})

@@ -22,13 +22,23 @@ import (
 type route struct {
 	client *Client
 
-	mu           sync.Mutex
-	roundTrip    time.Duration
-	linkTime     time.Duration // how long each call occupies the link
-	freeAt       time.Time     // when the link has carried all calls so far
-	inFlight     int
-	fewest, most int // the extremes of inFlight when a call began
-	finished     int
+	mu        sync.Mutex
+	roundTrip time.Duration
+	linkTime  time.Duration // how long each call occupies the link
+	freeAt    time.Time     // when the link has carried all calls so far
+	inFlight  int
+	stats     routeStats
+}
+
+// routeStats describes the calls of one phase.
+type routeStats struct {
+	fewestInFlight, mostInFlight int // sampled whenever a call begins
+	finished                     int
+}
+
+// phase is a period with a constant round-trip time.
+type phase struct {
+	roundTrip, duration time.Duration
 }
 
 // manyCallers are enough to take all permits, and still leave calls waiting.
@@ -75,7 +85,7 @@ func (r *route) call(ctx context.Context) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.inFlight--
-	r.finished++
+	r.stats.finished++
 }
 
 // enter counts a new call, queues it on the link, and returns how long the call will take.
@@ -83,41 +93,47 @@ func (r *route) enter() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.inFlight++
-	r.fewest = min(r.fewest, r.inFlight)
-	r.most = max(r.most, r.inFlight)
+	r.stats.fewestInFlight = min(r.stats.fewestInFlight, r.inFlight)
+	r.stats.mostInFlight = max(r.stats.mostInFlight, r.inFlight)
 	wait := max(time.Until(r.freeAt), 0) + r.linkTime
 	r.freeAt = time.Now().Add(wait)
 	return wait + r.roundTrip
 }
 
-// run sets the round trip, and collects new statistics for a time.
-func (r *route) run(roundTrip, d time.Duration) (fewest, most, finished int) {
+// run lets the callers work for one phase, and returns the statistics of that phase.
+func (r *route) run(p phase) routeStats {
 	r.mu.Lock()
-	r.roundTrip = roundTrip
-	r.fewest, r.most = r.inFlight, r.inFlight
-	r.finished = 0
+	r.roundTrip = p.roundTrip
+	r.stats = routeStats{fewestInFlight: r.inFlight, mostInFlight: r.inFlight}
 	r.mu.Unlock()
-	time.Sleep(d)
+	time.Sleep(p.duration)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.fewest, r.most, r.finished
+	return r.stats
 }
 
 const (
 	ms = time.Millisecond
-	// fastLink keeps the calls apart, so that they finish in the same order in every run.
+	// fastLink is a negligible linkTime. It staggers the calls, so that they finish in the same order in every run.
 	fastLink = time.Microsecond
 )
 
-func TestBusyLimiterWidensAgainAfterAMove(t *testing.T) {
-	for _, move := range []struct{ from, to time.Duration }{{10 * ms, 100 * ms}, {70 * ms, 140 * ms}, {200 * ms, 480 * ms}} {
+func TestBusyLimiterEarnsAllSparePermitsAfterTheDistanceGrows(t *testing.T) {
+	for _, move := range []struct{ from, to time.Duration }{
+		{from: 10 * ms, to: 100 * ms},
+		{from: 70 * ms, to: 140 * ms},
+		{from: 200 * ms, to: 480 * ms},
+	} {
 		t.Run(fmt.Sprint(move.from, " to ", move.to), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newBusyRoute(t, move.from, fastLink)
-				r.run(move.from, 3*move.from)
-				r.run(move.to, forgetAfter+7*move.to)
-				_, most, _ := r.run(move.to, move.to)
-				assert.Equal(t, basePermits+sparePermits, most)
+				r.run(phase{roundTrip: move.from, duration: 3 * move.from})
+
+				// Once the distance is outdated, the limiter gets seven round trips to become quiet, measure and grow.
+				r.run(phase{roundTrip: move.to, duration: forgetAfter + 7*move.to})
+				stats := r.run(phase{roundTrip: move.to, duration: move.to})
+
+				assert.Equal(t, basePermits+sparePermits, stats.mostInFlight)
 			})
 		})
 	}
@@ -127,9 +143,12 @@ func TestVeryDistantLimiterKeepsItsSparePermits(t *testing.T) {
 	for _, roundTrip := range []time.Duration{250 * ms, 490 * ms} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newBusyRoute(t, roundTrip, fastLink)
-			r.run(roundTrip, 3*roundTrip)
-			_, _, finished := r.run(roundTrip, 10*roundTrip)
-			assert.GreaterOrEqual(t, finished, 9*(basePermits+sparePermits), roundTrip)
+			r.run(phase{roundTrip: roundTrip, duration: 3 * roundTrip})
+
+			stats := r.run(phase{roundTrip: roundTrip, duration: 10 * roundTrip})
+
+			// Each permit serves one call per round trip. The bound leaves one round trip of slack.
+			assert.GreaterOrEqual(t, stats.finished, 9*(basePermits+sparePermits), roundTrip)
 		})
 	}
 }
@@ -139,23 +158,29 @@ func TestMeasuringAgainNeitherLengthensTheQueueNorIdlesTheLink(t *testing.T) {
 	for _, roundTrip := range []time.Duration{ms, 30 * ms, 180 * ms} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newBusyRoute(t, roundTrip, linkTime)
-			r.run(roundTrip, forgetAfter)
-			fewest, most, finished := r.run(roundTrip, duration)
-			assert.Equal(t, quietCalls, fewest, roundTrip)
-			assert.Equal(t, basePermits, most, roundTrip)
-			assert.InEpsilon(t, int(duration/linkTime), finished, 0.01, roundTrip)
+			r.run(phase{roundTrip: roundTrip, duration: forgetAfter})
+
+			stats := r.run(phase{roundTrip: roundTrip, duration: duration})
+
+			assert.Equal(t, quietCalls, stats.fewestInFlight, roundTrip)
+			assert.Equal(t, basePermits, stats.mostInFlight, roundTrip)
+			linkCapacity := int(duration / linkTime)
+			assert.InEpsilon(t, linkCapacity, stats.finished, 0.01, roundTrip)
 		})
 	}
 }
 
 func TestLimiterThatCannotEarnSparePermitsWithholdsNone(t *testing.T) {
+	// The first round trip is below minDistance, and the second is above hedgeDelay.
 	for _, roundTrip := range []time.Duration{20 * ms, time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newBusyRoute(t, ms, fastLink)
-			r.run(roundTrip, ms)
-			fewest, most, _ := r.run(roundTrip, 2*forgetAfter)
-			assert.Greater(t, fewest, quietCalls, roundTrip)
-			assert.Equal(t, basePermits, most, roundTrip)
+			r.run(phase{roundTrip: roundTrip, duration: ms})
+
+			stats := r.run(phase{roundTrip: roundTrip, duration: 2 * forgetAfter})
+
+			assert.Greater(t, stats.fewestInFlight, quietCalls, roundTrip)
+			assert.Equal(t, basePermits, stats.mostInFlight, roundTrip)
 		})
 	}
 }
@@ -164,12 +189,15 @@ func TestLimiterThatCannotEarnSparePermitsWithholdsNone(t *testing.T) {
 // permits, but the limiter must still return the permits that it withheld.
 func TestWithheldPermitsReturnWhenCallsCanEarnNoSpareOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newBusyRoute(t, ms, 150*time.Microsecond)
-		r.run(ms, 2*forgetAfter)
-		r.run(20*ms, 9*ms)
-		r.run(ms, 200*ms)
-		_, most, _ := r.run(ms, 100*ms)
-		assert.Equal(t, basePermits, most)
+		const linkTime = 150 * time.Microsecond // A call behind a full queue takes 19 ms, which is below minDistance.
+		r := newBusyRoute(t, ms, linkTime)
+		r.run(phase{roundTrip: ms, duration: 2 * forgetAfter})
+
+		r.run(phase{roundTrip: 20 * ms, duration: 9 * ms})
+		r.run(phase{roundTrip: ms, duration: 200 * ms})
+		stats := r.run(phase{roundTrip: ms, duration: 100 * ms})
+
+		assert.Equal(t, basePermits, stats.mostInFlight)
 	})
 }
 
@@ -179,26 +207,35 @@ func TestLimiterWithFreePermitsOrAFixedLimitWithholdsNone(t *testing.T) {
 			const roundTrip, linkTime = 100 * ms, ms / 2
 			r := newRoute(t, cfg, 10*ms, linkTime)
 			r.startCallers(t, callers)
-			r.run(roundTrip, time.Second)
-			fewest, most, _ := r.run(roundTrip, 2*forgetAfter)
-			assert.Equal(t, min(callers, basePermits), fewest)
-			assert.Equal(t, fewest, most)
+			r.run(phase{roundTrip: roundTrip, duration: time.Second})
+
+			stats := r.run(phase{roundTrip: roundTrip, duration: 2 * forgetAfter})
+
+			assert.Equal(t, min(callers, basePermits), stats.fewestInFlight)
+			assert.Equal(t, stats.fewestInFlight, stats.mostInFlight)
 		})
 	}
 }
 
 func TestBarelyPromptCallsDoNotPreserveAnOldDistance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const before, barelyPrompt, after = 100 * ms, 149 * ms, 160 * ms
+		const (
+			before       = 100 * ms
+			barelyPrompt = 149 * ms // just below maxSlowdown times the old distance
+			after        = 160 * ms // not prompt until the limiter measures its distance again
+		)
 		r := newBusyRoute(t, before, fastLink)
-		r.run(before, 3*before)
+		r.run(phase{roundTrip: before, duration: 3 * before})
+
 		for range 4 {
-			r.run(after, 5*after)
-			r.run(barelyPrompt, after)
+			r.run(phase{roundTrip: after, duration: 5 * after})
+			r.run(phase{roundTrip: barelyPrompt, duration: after})
 		}
-		r.run(after, after)
-		_, _, finished := r.run(after, 5*after)
-		assert.GreaterOrEqual(t, finished, 4*(basePermits+sparePermits))
+		r.run(phase{roundTrip: after, duration: after})
+		stats := r.run(phase{roundTrip: after, duration: 5 * after})
+
+		// Each permit serves one call per round trip. The bound leaves one round trip of slack.
+		assert.GreaterOrEqual(t, stats.finished, 4*(basePermits+sparePermits))
 	})
 }
 
@@ -213,13 +250,16 @@ func TestCallsThatCouldHedgeDoNotEndAMeasurement(t *testing.T) {
 			p.hasResult.Store(true)
 			p.free()
 		}
+		// Fill the limiter. Then finish slow calls until it withholds as many permits as it may.
 		for range basePermits {
 			l.permits <- struct{}{}
 		}
 		for range basePermits - quietCalls {
 			finish(400 * ms)
 		}
+
 		finish(hedgeDelay)
+
 		assert.Equal(t, basePermits-quietCalls, l.withheld)
 	})
 }
