@@ -4,105 +4,133 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 )
 
-// trio is a cluster of three whose disks and network take no time.
-type trio map[NodeID]*Raft
+// These benchmarks measure the cost of the algorithm alone, without any I/O.
 
-func newTrio(b *testing.B) trio {
-	t := trio{}
-	for _, m := range members(3).Members {
-		t[m.ID] = New(Config{ID: m.ID, Rand: rand.New(rand.NewPCG(1, 1))}, Restored{Term: 1, Entries: logOf(members(3), 1)})
+// benchCluster is a cluster of three servers whose disks and network take no time.
+type benchCluster map[NodeID]*Raft
+
+// newBenchCluster starts a cluster and elects n1.
+func newBenchCluster(b *testing.B) (cluster benchCluster, leader *Raft) {
+	b.Helper()
+	const term = 1
+	voters := members(3)
+	cluster = benchCluster{}
+	for _, m := range voters.Members {
+		cfg := Config{ID: m.ID, Rand: rand.New(rand.NewPCG(1, 1))}
+		disk := Restored{Term: term, Entries: logOf(voters, term)}
+		cluster[m.ID] = New(cfg, disk)
 	}
-	t["n1"].ElectionTimeout()
-	t.settle()
-	if t["n1"].State() != Leader {
-		b.Fatal("n1 does not lead")
+
+	leader = cluster["n1"]
+	leader.ElectionTimeout()
+	cluster.runUntilIdle()
+	if leader.State() != Leader {
+		b.Fatalf("after the election, n1 is %v, want %v", leader.State(), Leader)
 	}
-	return t
+	return cluster, leader
 }
 
-// settle carries out all effects, until there are none.
-func (t trio) settle() {
-	for moved := true; moved; {
-		moved = false
-		for _, id := range []NodeID{"n1", "n2", "n3"} {
-			for _, c := range t.flush(id) {
-				t.deliver(id, c)
-				moved = true
-			}
-		}
-	}
-}
-
-// flush makes everything durable and returns what is to be sent.
-func (t trio) flush(id NodeID) (sent []Call) {
+// runUntilIdle saves changes and delivers requests until no server has anything to send.
+func (c benchCluster) runUntilIdle() {
 	for {
-		e := t[id].Effects()
-		sent = append(append(sent, e.Send...), e.SendAfter...)
-		if e.Save.Seq == 0 {
-			return sent
-		}
-		t[id].Saved(e.Save)
-	}
-}
-
-// deliver makes one call. The reply leaves once the receiver's state is durable.
-func (t trio) deliver(from NodeID, c Call) {
-	to := t[c.To]
-	switch {
-	case c.AppendEntries != nil:
-		rep := to.HandleAppendEntries(*c.AppendEntries)
-		t.flush(c.To)
-		t[from].HandleAppendEntriesReply(c.To, *c.AppendEntries, rep)
-	case c.RequestVote != nil:
-		rep := to.HandleRequestVote(*c.RequestVote)
-		t.flush(c.To)
-		t[from].HandleRequestVoteReply(c.To, *c.RequestVote, rep)
-	}
-}
-
-// BenchmarkReplicate measures the time from Propose until all three servers have applied the
-// commands.
-func BenchmarkReplicate(b *testing.B) {
-	const logBytes = 16 << 20 // before it is compacted, as in a server
-	cmd := bytes.Repeat([]byte{'x'}, 128)
-	for _, n := range []int{1, 64} {
-		b.Run(fmt.Sprintf("commands=%d", n), func(b *testing.B) {
-			t := newTrio(b)
-			cmds := make([][]byte, n)
-			for k := range cmds {
-				cmds[k] = cmd
+		delivered := false
+		for _, sender := range []NodeID{"n1", "n2", "n3"} {
+			for _, call := range c.saveChanges(sender) {
+				c.deliver(sender, call)
+				delivered = true
 			}
+		}
+		if !delivered {
+			return
+		}
+	}
+}
+
+// saveChanges completes all Saves of a server, and returns the requests that the server may now send.
+func (c benchCluster) saveChanges(id NodeID) []Call {
+	var calls []Call
+	for {
+		effects := c[id].Effects()
+		calls = append(calls, effects.Send...)
+		calls = append(calls, effects.SendAfter...)
+		if effects.Save.Seq == 0 {
+			return calls
+		}
+		c[id].Saved(effects.Save)
+	}
+}
+
+// deliver performs one RPC. The receiver saves its changes before it replies. It is always a follower, so it
+// has no requests of its own to send.
+func (c benchCluster) deliver(from NodeID, call Call) {
+	sender, receiver := c[from], c[call.To]
+	switch {
+	case call.AppendEntries != nil:
+		reply := receiver.HandleAppendEntries(*call.AppendEntries)
+		c.saveChanges(call.To)
+		sender.HandleAppendEntriesReply(call.To, *call.AppendEntries, reply)
+	case call.RequestVote != nil:
+		reply := receiver.HandleRequestVote(*call.RequestVote)
+		c.saveChanges(call.To)
+		sender.HandleRequestVoteReply(call.To, *call.RequestVote, reply)
+	}
+}
+
+// compactLongLogs takes snapshots as a real server does, so that the logs do not grow with b.N.
+func (c benchCluster) compactLongLogs() {
+	const maxLogBytes = 16 << 20
+	for _, r := range c {
+		snapshot, logBytes, ok := r.NextSnapshot()
+		if ok && logBytes > maxLogBytes {
+			r.Compact(snapshot)
+		}
+	}
+}
+
+// BenchmarkReplicate measures the time from Propose until all three servers have stored a batch of commands
+// and the leader has committed it. The followers learn of the commit with the next batch.
+func BenchmarkReplicate(b *testing.B) {
+	const commandBytes = 128
+	command := bytes.Repeat([]byte{'x'}, commandBytes)
+	for _, batchSize := range []int{1, 64} {
+		b.Run(fmt.Sprintf("commands=%d", batchSize), func(b *testing.B) {
+			cluster, leader := newBenchCluster(b)
+			batch := slices.Repeat([][]byte{command}, batchSize)
 			b.ReportAllocs()
+
 			for b.Loop() {
-				if _, _, err := t["n1"].Propose(cmds...); err != nil {
+				_, _, err := leader.Propose(batch...)
+				if err != nil {
 					b.Fatal(err)
 				}
-				t.settle()
-				for _, r := range t {
-					if s, size, ok := r.NextSnapshot(); ok && size > logBytes {
-						r.Compact(s)
-					}
-				}
+				cluster.runUntilIdle()
+				cluster.compactLongLogs()
 			}
-			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*n), "ns/command")
-			if st := t["n1"].Status(); st.CommitIndex != st.LastIndex {
-				b.Fatalf("committed up to %d of %d", st.CommitIndex, st.LastIndex)
+
+			commands := b.N * batchSize
+			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(commands), "ns/command")
+			status := leader.Status()
+			if status.CommitIndex != status.LastIndex {
+				b.Fatalf("the leader committed only %d of %d entries", status.CommitIndex, status.LastIndex)
 			}
 		})
 	}
 }
 
-// BenchmarkReadIndex measures the time until the leader may serve a read.
+// BenchmarkReadIndex measures the round of heartbeats after which the leader may serve a linearizable read.
 func BenchmarkReadIndex(b *testing.B) {
-	t := newTrio(b)
+	cluster, leader := newBenchCluster(b)
 	b.ReportAllocs()
-	for id := uint64(1); b.Loop(); id++ {
-		if err := t["n1"].ReadIndex(id); err != nil {
+
+	for readID := uint64(1); b.Loop(); readID++ {
+		err := leader.ReadIndex(readID)
+		if err != nil {
 			b.Fatal(err)
 		}
-		t.settle()
+		cluster.runUntilIdle()
 	}
 }
