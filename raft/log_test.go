@@ -1,94 +1,157 @@
 package raft
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-// Messages in flight share the log's array (etcd-io/raft#34).
-func TestTruncationKeepsEntriesInFlight(t *testing.T) {
-	l := newLog(Snapshot{}, logOf(members(1), 1, 1, 1, 1))
-	sent := l.between(2, 4)
-	l.truncate(3)
-	l.append(Entry{Index: 3, Term: 2}, Entry{Index: 4, Term: 2})
-	require.Equal(t, []Term{1, 1, 1}, []Term{sent[0].Term, sent[1].Term, sent[2].Term})
+// This file tests the log in memory. The log's base is the index just before its first entry. The fields
+// unsavedFrom and truncateFrom say which entries the next Save must write and delete.
+
+// entriesOfTerm1 returns the first count entries of a log, all of term 1.
+func entriesOfTerm1(count int) []Entry {
+	terms := slices.Repeat([]Term{1}, count)
+	return logOf(members(1), terms...)
 }
 
-func TestLogWithBase(t *testing.T) {
-	l := log{base: 10, baseTerm: 3, entries: []Entry{{Index: 11, Term: 3}, {Index: 12, Term: 4}}}
-	require.Equal(t, Index(12), l.lastIndex())
-	require.Equal(t, Term(3), l.term(10))
-	require.True(t, l.matches(10, 3))
-	require.False(t, l.matches(9, 3), "an unknown term is not 0 (etcd-io/raft 76f1249)")
-	require.False(t, l.matches(13, 4))
-	require.Panics(t, func() { l.term(9) })
-	require.Equal(t, Index(11), l.firstOfTerm(11))
-	require.Equal(t, Index(10), l.lastIndexWithTermUpTo(2, 12))
+func TestEmptyLogHasNoEntriesAndMatchesIndexZero(t *testing.T) {
+	l := newLog(Snapshot{}, nil)
+
+	require.Empty(t, l.between(1, l.lastIndex()))
+	require.True(t, l.matches(0, 0))
+}
+
+func TestLogLookupsStopAtBase(t *testing.T) {
+	const (
+		base     Index = 10
+		baseTerm Term  = 3
+	)
+	first := Entry{Index: base + 1, Term: baseTerm}
+	last := Entry{Index: base + 2, Term: baseTerm + 1}
+	l := log{base: base, baseTerm: baseTerm, entries: []Entry{first, last}}
+
+	// The log knows the terms from its base to its last entry.
+	require.Equal(t, last.Index, l.lastIndex())
+	require.Equal(t, baseTerm, l.term(base))
+	require.True(t, l.matches(base, baseTerm))
+
+	// Outside that range, a term is unknown and must not be taken for 0 (etcd-io/raft 76f1249).
+	require.False(t, l.matches(base-1, baseTerm))
+	require.False(t, l.matches(last.Index+1, last.Term))
+	require.Panics(t, func() { l.term(base - 1) })
+
+	// A search by term does not look into the discarded entries.
+	require.Equal(t, first.Index, l.firstOfTerm(first.Index))
+	require.Equal(t, base, l.lastIndexWithTermUpTo(baseTerm-1, last.Index))
+}
+
+// Messages in flight share the log's array, so the log must not overwrite its elements (etcd-io/raft#34).
+func TestTruncationKeepsEntriesInFlight(t *testing.T) {
+	l := newLog(Snapshot{}, entriesOfTerm1(4))
+	inFlight := l.between(2, 4)
+
+	l.truncate(3)
+	l.append(Entry{Index: 3, Term: 2}, Entry{Index: 4, Term: 2})
+
+	require.Equal(t, []Term{1, 1, 1}, termsOfEntries(inFlight))
 }
 
 func TestTruncationIsSavedOnlyForSubmittedEntries(t *testing.T) {
-	l := newLog(Snapshot{}, logOf(members(1), 1, 1))
+	// Entries 1 and 2 are on the disk. Entries 3 and 4 are only in memory.
+	l := newLog(Snapshot{}, entriesOfTerm1(2))
 	l.append(Entry{Index: 3, Term: 1}, Entry{Index: 4, Term: 1})
+
 	l.truncate(4)
-	require.Zero(t, l.truncateFrom)
+	require.Zero(t, l.truncateFrom, "the disk has no entry 4 to delete")
+
 	l.truncate(2)
 	l.append(Entry{Index: 2, Term: 2})
 	require.Equal(t, Index(2), l.truncateFrom)
 	require.Equal(t, Index(2), l.unsavedFrom)
-	l.truncate(1)
-	require.Equal(t, Index(1), l.truncateFrom, "the lowest index counts")
-}
 
-func TestEmptyRangeOfLog(t *testing.T) {
-	l := newLog(Snapshot{}, nil)
-	require.Empty(t, l.between(1, 0))
-	require.True(t, l.matches(0, 0))
+	l.truncate(1)
+	require.Equal(t, Index(1), l.truncateFrom, "the disk must delete from the lowest truncated index")
 }
 
 func TestLogIsCompactedForwardOnly(t *testing.T) {
-	l := newLog(Snapshot{}, logOf(members(1), 1, 1, 1, 1, 1))
+	l := newLog(Snapshot{}, entriesOfTerm1(5))
 	l.compact(4)
+
 	l.compact(3)
-	require.Equal(t, Index(4), l.base, "the log only shrinks")
-	l.reset(20, 3)
-	require.Equal(t, Index(20), l.lastIndex())
-	require.Equal(t, Term(3), l.lastTerm())
+
+	require.Equal(t, Index(4), l.base)
 }
 
+func TestResetLogEndsAtSnapshot(t *testing.T) {
+	l := newLog(Snapshot{}, entriesOfTerm1(5))
+	l.compact(4)
+	snapshot := Snapshot{Index: 20, Term: 3}
+
+	l.reset(snapshot.Index, snapshot.Term)
+
+	require.Equal(t, snapshot.Index, l.lastIndex())
+	require.Equal(t, snapshot.Term, l.lastTerm())
+}
+
+// The garbage collector can free the discarded entries only if the remaining entries move to a new array.
 func TestCompactionFreesRemovedEntries(t *testing.T) {
-	l := newLog(Snapshot{}, logOf(members(1), 1, 1, 1, 1))
-	sent := l.between(2, 4)
+	l := newLog(Snapshot{}, entriesOfTerm1(4))
+	entry3Before := &l.entries[2]
+
 	l.compact(2)
-	require.NotSame(t, &sent[1], &l.entries[0], "otherwise the array would keep 1 and 2")
+
+	entry3After := &l.entries[0]
+	require.NotSame(t, entry3Before, entry3After)
+}
+
+func TestTruncationAfterCompactionKeepsBaseAndEntriesInFlight(t *testing.T) {
+	const base = 2
+	l := newLog(Snapshot{}, entriesOfTerm1(4))
+	inFlight := l.between(2, 4)
+	l.compact(base)
+
 	l.truncate(3)
 	l.append(Entry{Index: 3, Term: 2})
-	require.Equal(t, []Term{1, 1, 1}, []Term{sent[0].Term, sent[1].Term, sent[2].Term})
-	require.Equal(t, Term(1), l.term(2), "the base keeps its term")
+
+	require.Equal(t, []Term{1, 1, 1}, termsOfEntries(inFlight))
+	require.Equal(t, Term(1), l.term(base))
 	require.Equal(t, Index(3), l.truncateFrom)
 }
 
 func TestEntriesThatSnapshotCoversAreNotSaved(t *testing.T) {
 	l := newLog(Snapshot{}, nil)
-	l.append(logOf(members(1), 1, 1, 1, 1)...)
+	l.append(entriesOfTerm1(4)...)
+
 	l.compact(3)
 	require.Equal(t, Index(4), l.unsavedFrom)
-	l.reset(9, 2)
-	require.Equal(t, Index(10), l.unsavedFrom)
+
+	snapshot := Snapshot{Index: 9, Term: 2}
+	l.reset(snapshot.Index, snapshot.Term)
+	require.Equal(t, snapshot.Index+1, l.unsavedFrom)
 	require.Zero(t, l.truncateFrom)
 }
 
 func TestLogEntriesOmitsWhatLogLacks(t *testing.T) {
+	const beyondEnd = 99
 	s := leaderOf(t, 1)
 	s.Propose([]byte("x"))
-	require.Len(t, s.LogEntries(0, 99), 3)
+
+	entries := s.LogEntries(0, beyondEnd)
+	require.Len(t, entries, 3, "the log holds the configuration, the leader's no-op and x")
+
 	s.settle()
-	s.compact()
-	require.Empty(t, s.LogEntries(0, 99))
-	require.Empty(t, s.LogEntries(2, 1))
+	s.compact() // A snapshot replaces all three entries.
+	entries = s.LogEntries(0, beyondEnd)
+	require.Empty(t, entries)
+
+	reversedRange := s.LogEntries(2, 1)
+	require.Empty(t, reversedRange)
 }
 
-// When the log's array is full, append copies it. That step of the Raft loop grows with the log.
+// BenchmarkLogOutgrowsAMillionEntries measures an append that must copy the log's full array. The copy
+// blocks the Raft loop for a time that grows with the log.
 func BenchmarkLogOutgrowsAMillionEntries(b *testing.B) {
 	const count = 1_000_000
 	full := make([]Entry, count)
