@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -25,7 +26,7 @@ const maxCalls = 128
 func saturated(t *testing.T, node endpoint, d time.Duration) *client.Client {
 	cfg := client.Config{FixedEndpoints: true, RetryTimeout: 5 * time.Second}
 	c := open(cfg, proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		if r.URL.Path == "/slow" {
+		if strings.HasSuffix(r.URL.Path, "/slow") {
 			<-r.Context().Done()
 			return
 		}
@@ -194,6 +195,11 @@ func TestOtherCallsDoNotDelayALock(t *testing.T) {
 func TestRegistrationAndWatchNeedNoPermit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := saturated(t, newNode(t), 15*time.Second)
+		// A watch is a read, so hanging requests must hold all read permits too.
+		for range maxCalls {
+			go func() { _, _ = c.Get(t.Context(), "slow") }()
+		}
+		synctest.Wait()
 		ctx := expiringAfter(t, time.Second)
 
 		go func() { _ = c.Register(ctx, "x", "1", client.RegisterOptions{}) }()
