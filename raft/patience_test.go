@@ -6,18 +6,22 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// patience is longer than every other timeout of the core.
-const patience = 1000
+// These tests cover Config.PatienceTicks, which lets a leadership outlast a long silence, such as a pause in a debugger.
+// Without patience, a follower campaigns after less than twice ElectionTicks.
 
-var patient = Config{PatienceTicks: patience}
+// patienceTicks is longer than the other timeouts in these tests.
+const patienceTicks = 1000
 
-// patientLeader leads three voters, none of which has replied yet.
+var patientConfig = Config{PatienceTicks: patienceTicks}
+
+// patientLeader returns a new leader of three voters. No follower has replied to its no-op yet.
 func patientLeader(t *testing.T) *server {
-	s := start(t, patient, Restored{Term: 1, Entries: logOf(members(3), 1)})
+	s := start(t, patientConfig, diskWithConfiguration(members(3)))
 	s.elect()
 	return s
 }
 
+// ticksUntilStepDown advances a leader's clock until it steps down, and returns the number of ticks.
 func (s *server) ticksUntilStepDown() (count int) {
 	for s.state == Leader {
 		s.Tick()
@@ -27,60 +31,89 @@ func (s *server) ticksUntilStepDown() (count int) {
 }
 
 func TestPatientFollowerWaitsLongerForItsLeader(t *testing.T) {
-	s := followerOfN2(t, patient)
-	usual := s.electionTimeout
-	require.Equal(t, patience+usual, s.ticksUntilTimeout())
+	s := followerOfN2(t, patientConfig)
+	usualTimeout := s.electionTimeout
+
+	waited := s.ticksUntilTimeout()
+
+	require.Equal(t, patienceTicks+usualTimeout, waited)
 }
 
 func TestPatientFollowerRefusesPreVotes(t *testing.T) {
-	s := followerOfN2(t, patient)
-	ticks(s, patience)
+	s := followerOfN2(t, patientConfig)
+
+	ticks(s, patienceTicks)
+
 	require.False(t, s.grantsPreVote("n3"))
 }
 
 func TestServerWithoutALeaderIsNotPatient(t *testing.T) {
-	s := start(t, patient, Restored{Term: 1, Entries: logOf(members(3), 1)})
-	require.Less(t, s.ticksUntilTimeout(), 2*s.cfg.ElectionTicks)
+	s := start(t, patientConfig, diskWithConfiguration(members(3)))
+
+	waited := s.ticksUntilTimeout()
+
+	require.Less(t, waited, 2*s.cfg.ElectionTicks)
 }
 
-func TestNobodyWaitsForALeaderThatIsDown(t *testing.T) {
-	s := followerOfN2(t, patient)
+func TestPatienceEndsWhenTheLeaderIsDown(t *testing.T) {
+	s := followerOfN2(t, patientConfig)
+
 	s.PeerDown("n2")
-	require.Equal(t, 1, s.ticksUntilTimeout())
+	waited := s.ticksUntilTimeout()
+
+	require.Equal(t, 1, waited, "the follower must campaign on the next tick")
 }
 
-func TestNobodyWaitsForALeaderThatAsksForAPreVote(t *testing.T) {
-	s := followerOfN2(t, patient)
+// A leader that asks for a pre-vote has stepped down or restarted.
+func TestPatienceEndsWhenTheLeaderAsksForAPreVote(t *testing.T) {
+	s := followerOfN2(t, patientConfig)
+
 	s.HandleRequestVote(RequestVoteArgs{Term: s.currentTerm + 1, CandidateID: "n2", PreVote: true})
-	require.Less(t, s.ticksUntilTimeout(), 2*s.cfg.ElectionTicks)
+	waited := s.ticksUntilTimeout()
+
+	require.Less(t, waited, 2*s.cfg.ElectionTicks)
 }
 
-func TestDelayedPreVoteOfTheLeaderEndsNoWait(t *testing.T) {
-	s := followerOfN2(t, patient)
+// The leader sent its pre-vote request for the current term before it won, so it may well still lead.
+func TestPatienceOutlastsADelayedPreVoteOfTheLeader(t *testing.T) {
+	s := followerOfN2(t, patientConfig)
+
 	s.HandleRequestVote(RequestVoteArgs{Term: s.currentTerm, CandidateID: "n2", PreVote: true})
-	require.Greater(t, s.ticksUntilTimeout(), patience)
+	waited := s.ticksUntilTimeout()
+
+	require.Greater(t, waited, patienceTicks)
 }
 
-func TestNobodyWaitsForALeaderThatIsNoVoter(t *testing.T) {
-	s := start(t, patient, Restored{Term: 1, Entries: logOf(members(5).without("n2"), 1)})
-	s.HandleAppendEntries(from(2, 1, 1))
-	require.Less(t, s.ticksUntilTimeout(), 2*s.cfg.ElectionTicks)
+func TestFollowerIsNotPatientWithARemovedLeader(t *testing.T) {
+	s := start(t, patientConfig, diskWithConfiguration(members(5).without("n2")))
+
+	s.HandleAppendEntries(AppendEntriesArgs{Term: 2, LeaderID: "n2", PrevLogIndex: 1, PrevLogTerm: 1})
+	waited := s.ticksUntilTimeout()
+
+	require.Less(t, waited, 2*s.cfg.ElectionTicks)
 }
 
-// The leader's no-op waits for a commit all this time, which must not count as a stall.
+// The leader's no-op stays uncommitted during the whole wait. The leader must not take that for a stall (stall.go).
 func TestPatientLeaderWaitsLongerForAQuorum(t *testing.T) {
 	s := patientLeader(t)
-	require.Equal(t, patience+quorumTimeouts*s.cfg.ElectionTicks, s.ticksUntilStepDown())
+	usualTimeout := quorumTimeouts * s.cfg.ElectionTicks
+
+	waited := s.ticksUntilStepDown()
+
+	require.Equal(t, patienceTicks+usualTimeout, waited)
 }
 
 func TestLeaderReportsHowLongItHasLackedAQuorum(t *testing.T) {
+	const ticksWithoutQuorum = 7
 	s := patientLeader(t)
+
 	ticks(s, quorumTimeouts*s.cfg.ElectionTicks-1)
-	require.Zero(t, s.Status().LeaderHeard)
-	ticks(s, 7)
-	require.Equal(t, 7, s.Status().LeaderHeard)
+	require.Zero(t, s.Status().LeaderHeard, "the quorum counts as lost only from the next tick on")
+
+	ticks(s, ticksWithoutQuorum)
+	require.Equal(t, ticksWithoutQuorum, s.Status().LeaderHeard)
 
 	s.answer("n2")
 	s.Tick()
-	require.Zero(t, s.Status().LeaderHeard)
+	require.Zero(t, s.Status().LeaderHeard, "n2's reply restores the quorum")
 }

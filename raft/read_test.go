@@ -6,275 +6,352 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Linearizable reads (§8, thesis §6.4).
+// These tests cover linearizable reads (§8, thesis §6.4). The leader records its commitIndex as the read index, and
+// confirms the read once a majority has replied to a new round of heartbeats. s.reads collects the confirmed reads.
+// leaderOf(t, n) returns n1 as the leader of n voters in term 2, with its log committed up to leaderNoopIndex.
 
-// acknowledge answers the newest heartbeat that was sent to a peer.
-func acknowledge(s *server, peer NodeID) {
-	a := appendsTo(peer, s.sent)
-	s.HandleAppendEntriesReply(peer, a[len(a)-1], AppendEntriesReply{Term: s.currentTerm, Success: true})
+// beginRead requests a read with the given ID, and lets the leader send its heartbeats.
+func (s *server) beginRead(id uint64) {
+	s.t.Helper()
+	err := s.ReadIndex(id)
+	require.NoError(s.t, err)
 	s.flush()
 }
 
+// acknowledge delivers a peer's successful reply to the newest AppendEntries that was sent to it.
+func acknowledge(s *server, peer NodeID) {
+	requests := appendsTo(peer, s.sent)
+	newest := requests[len(requests)-1]
+	s.HandleAppendEntriesReply(peer, newest, AppendEntriesReply{Term: s.currentTerm, Success: true})
+	s.flush()
+}
+
+// --- Reads on the leader ---
+
 func TestReadNeedsMajority(t *testing.T) {
 	s := leaderOf(t, 5)
-	require.NoError(t, s.ReadIndex(7))
-	s.flush()
+	s.beginRead(7)
+
 	acknowledge(s, "n2")
 	acknowledge(s, "n2")
-	require.Empty(t, s.reads, "the leader and one other are two of five")
+	require.Empty(t, s.reads, "the leader and n2 are only two of five, however often n2 replies")
+
 	acknowledge(s, "n3")
-	require.Equal(t, []ReadState{{ID: 7, Index: 2}}, s.reads)
+	require.Equal(t, []ReadState{{ID: 7, Index: leaderNoopIndex}}, s.reads)
 }
 
 func TestEarlierHeartbeatConfirmsNoRead(t *testing.T) {
 	s := leaderOf(t, 3)
 	s.HeartbeatTimeout()
 	s.flush()
-	old := appendsTo("n2", s.takeSent())[0]
-	s.ReadIndex(1)
+	earlierHeartbeat := appendsTo("n2", s.takeSent())[0]
+	s.beginRead(1)
+
+	s.HandleAppendEntriesReply("n2", earlierHeartbeat, AppendEntriesReply{Term: 2, Success: true})
 	s.flush()
-	s.HandleAppendEntriesReply("n2", old, AppendEntriesReply{Term: 2, Success: true})
-	s.flush()
+
 	require.Empty(t, s.reads)
 }
 
-// startRounds starts count rounds of one read each, and returns their heartbeats to n2.
-func startRounds(s *server, count int) []AppendEntriesArgs {
-	s.takeSent()
-	for id := range uint64(count) {
-		require.NoError(s.t, s.ReadIndex(id))
-		s.flush()
-	}
-	return appendsTo("n2", s.takeSent())
-}
-
-// The index of the first round is older than the second read.
+// If the second read joined the first read's round, it would miss a write that was committed between the two.
 func TestReadDuringARoundGetsItsOwnIndex(t *testing.T) {
+	const writeIndex = leaderNoopIndex + 1
 	s := leaderOf(t, 3)
-	s.ReadIndex(1)
-	s.flush()
+	s.beginRead(1)
+
+	// Commit a write by editing n3's progress, because a real reply would also end the first round.
 	s.Propose([]byte("x"))
 	s.settle()
-	s.leader.peers["n3"].matchIndex = 3
-	s.leader.peers["n3"].nextIndex = 4
+	s.leader.peers["n3"].matchIndex = writeIndex
+	s.leader.peers["n3"].nextIndex = writeIndex + 1
 	s.advanceCommitIndex()
-	s.ReadIndex(2)
-	s.flush()
+
+	s.beginRead(2)
 	acknowledge(s, "n2")
-	require.Equal(t, []ReadState{{ID: 1, Index: 2}, {ID: 2, Index: 3}}, s.reads)
+
+	require.Equal(t, []ReadState{{ID: 1, Index: leaderNoopIndex}, {ID: 2, Index: writeIndex}}, s.reads)
 }
 
 func TestReplyConfirmsEarlierRoundsButNoLaterOne(t *testing.T) {
+	const reads = 4
 	s := leaderOf(t, 3)
-	heartbeats := startRounds(s, 4)
-	require.Len(t, heartbeats, 4)
+	for id := range uint64(reads) {
+		s.beginRead(id)
+	}
+	heartbeats := appendsTo("n2", s.takeSent())
+	require.Len(t, heartbeats, reads, "each read must start its own round")
+
 	s.HandleAppendEntriesReply("n2", heartbeats[1], AppendEntriesReply{Term: 2, Success: true})
 	s.flush()
-	require.Equal(t, []ReadState{{ID: 0, Index: 2}, {ID: 1, Index: 2}}, s.reads)
+
+	require.Equal(t, []ReadState{{ID: 0, Index: leaderNoopIndex}, {ID: 1, Index: leaderNoopIndex}}, s.reads)
 }
 
 func TestReadsBeyondTheLimitShareARound(t *testing.T) {
+	const reads = maxReadRounds + 5
 	s := leaderOf(t, 3)
-	heartbeats := startRounds(s, maxReadRounds+5)
+	for id := range uint64(reads) {
+		s.beginRead(id)
+	}
+	heartbeats := appendsTo("n2", s.takeSent())
 	require.Len(t, heartbeats, maxReadRounds)
+
 	s.HandleAppendEntriesReply("n2", heartbeats[0], AppendEntriesReply{Term: 2, Success: true})
 	s.flush()
-	require.Len(t, appendsTo("n2", s.sent), 1)
+	require.Len(t, appendsTo("n2", s.sent), 1, "the end of the oldest round makes room for one new round")
+
 	acknowledge(s, "n2")
-	require.Len(t, s.reads, maxReadRounds+5)
+	require.Len(t, s.reads, reads)
 }
 
 func TestReadWaitsForEntryOfCurrentTerm(t *testing.T) {
-	s := newServer(t, 3, 1, 1)
+	const noopIndex Index = 3
+	s := setup{voters: 3, logTerms: []Term{1, 1}}.start(t)
 	s.elect()
-	require.NoError(t, s.ReadIndex(1), "it waits")
-	s.flush()
-	require.Zero(t, s.leader.reads.round, "3@2 is not committed yet")
+
+	s.beginRead(1)
+	require.Zero(t, s.leader.reads.round, "no round may start before the no-op is committed")
+
 	s.answer("n2")
-	require.Equal(t, []ReadState{{ID: 1, Index: 3}}, s.reads)
+	require.Equal(t, []ReadState{{ID: 1, Index: noopIndex}}, s.reads)
 }
 
 func TestLaterHeartbeatConfirmsRound(t *testing.T) {
 	s := leaderOf(t, 3)
-	s.ReadIndex(1)
-	s.flush()
-	s.takeSent() // lost
+	s.beginRead(1)
+	s.takeSent() // The round's own heartbeats are lost.
+
 	s.HeartbeatTimeout()
 	s.flush()
 	acknowledge(s, "n3")
+
 	require.Len(t, s.reads, 1)
 }
 
-func TestRefusalConfirmsRead(t *testing.T) {
+// A follower that rejects entries in the leader's term still recognizes the leader.
+func TestRejectionOfEntriesConfirmsRead(t *testing.T) {
 	s := leaderOf(t, 3)
-	s.ReadIndex(1)
-	s.flush()
+	s.beginRead(1)
 	s.Propose([]byte("x"))
 	s.flush()
-	a := withEntries("n2", s.takeSent())[0]
-	s.HandleAppendEntriesReply("n2", a, AppendEntriesReply{Term: 2, ConflictIndex: 1})
+	request := withEntries("n2", s.takeSent())[0]
+
+	s.HandleAppendEntriesReply("n2", request, AppendEntriesReply{Term: 2, Success: false, ConflictIndex: 1})
 	s.flush()
-	require.Len(t, s.reads, 1, "n2 follows n1")
+
+	require.Len(t, s.reads, 1)
 }
 
-func TestOnlyVoterConfirmsItself(t *testing.T) {
+func TestSoleVoterConfirmsReadAtOnce(t *testing.T) {
 	s := leaderOf(t, 1)
-	s.ReadIndex(1)
-	s.flush()
-	require.Equal(t, []ReadState{{ID: 1, Index: 2}}, s.reads)
+
+	s.beginRead(1)
+
+	require.Equal(t, []ReadState{{ID: 1, Index: leaderNoopIndex}}, s.reads)
 }
 
 func TestDeposedLeaderConfirmsNoRead(t *testing.T) {
 	s := leaderOf(t, 3)
-	s.ReadIndex(1)
-	s.flush()
-	a := appendsTo("n2", s.takeSent())[0]
+	s.beginRead(1)
+	heartbeat := appendsTo("n2", s.takeSent())[0]
+	lateReply := AppendEntriesReply{Term: 2, Success: true}
+
+	// The reply arrives after the leader has stepped down, and again after it has won a later term.
 	s.observeTerm(3)
-	s.HandleAppendEntriesReply("n2", a, AppendEntriesReply{Term: 2, Success: true})
+	s.HandleAppendEntriesReply("n2", heartbeat, lateReply)
 	s.elect()
-	s.HandleAppendEntriesReply("n2", a, AppendEntriesReply{Term: 2, Success: true})
+	s.HandleAppendEntriesReply("n2", heartbeat, lateReply)
 	s.answer("n2")
+
 	require.Empty(t, s.reads)
 }
 
-// No other reply would end the round.
+// After the removal, the leader is a majority by itself. It must notice that without any reply.
 func TestRoundEndsWhenMissingVoterIsRemoved(t *testing.T) {
+	const removalIndex = leaderNoopIndex + 1
 	s := leaderOf(t, 2)
-	s.ReadIndex(1)
-	s.flush()
+	s.beginRead(1)
 	require.Empty(t, s.reads)
-	_, _, err := s.RemoveServer("n2")
-	require.NoError(t, err)
+
+	s.mustRemoveServer("n2")
 	s.settle()
-	require.Equal(t, []ReadState{{ID: 1, Index: 2}}, s.reads)
-	s.ReadIndex(2)
-	s.settle()
-	require.Equal(t, ReadState{ID: 2, Index: 3}, s.reads[1])
+	require.Equal(t, []ReadState{{ID: 1, Index: leaderNoopIndex}}, s.reads)
+
+	s.beginRead(2)
+	require.Equal(t, []ReadState{{ID: 1, Index: leaderNoopIndex}, {ID: 2, Index: removalIndex}}, s.reads)
 }
 
-// answersAtOnce reports whether the leader needs no round for a follower's request.
-func answersAtOnce(s *server, follower NodeID) bool {
-	_, ok := s.ReadIndexAtOnce(follower)
-	return ok
-}
+// --- Reads on a follower ---
 
+// A follower's request for a read index proves as much as its reply to a heartbeat would. So the leader needs no round
+// if it forms a majority with that follower.
 func TestFollowersRequestNeedsNoRoundAmongTwoOrThreeVoters(t *testing.T) {
-	for voters, want := range map[int]bool{2: true, 3: true, 4: false, 5: false} {
-		require.Equal(t, want, answersAtOnce(leaderOf(t, voters), "n2"), "%d voters", voters)
+	tests := []struct {
+		voters     int
+		wantAtOnce bool
+	}{
+		{voters: 2, wantAtOnce: true},
+		{voters: 3, wantAtOnce: true},
+		{voters: 4, wantAtOnce: false},
+		{voters: 5, wantAtOnce: false},
+	}
+	for _, tc := range tests {
+		s := leaderOf(t, tc.voters)
+
+		_, atOnce := s.ReadIndexAtOnce("n2")
+
+		require.Equal(t, tc.wantAtOnce, atOnce, "%d voters", tc.voters)
 	}
 }
 
 func TestOnlyAnotherVoterCompletesTheMajority(t *testing.T) {
 	s := leaderOf(t, 3)
-	_, _, err := s.AddLearner(Member{ID: "n4"})
-	require.NoError(t, err)
-	require.True(t, answersAtOnce(s, "n2"))
-	require.False(t, answersAtOnce(s, "n4"), "a learner")
-	require.False(t, answersAtOnce(s, "n5"), "no member")
-	require.False(t, answersAtOnce(s, "n1"), "the leader itself")
+	s.mustAddLearner(Member{ID: "n4"})
+	tests := []struct {
+		name       string
+		from       NodeID
+		wantAtOnce bool
+	}{
+		{name: "another voter", from: "n2", wantAtOnce: true},
+		{name: "a learner", from: "n4", wantAtOnce: false},
+		{name: "a non-member", from: "n5", wantAtOnce: false},
+		{name: "the leader itself", from: "n1", wantAtOnce: false},
+	}
+	for _, tc := range tests {
+		_, atOnce := s.ReadIndexAtOnce(tc.from)
+
+		require.Equal(t, tc.wantAtOnce, atOnce, "request from %s", tc.name)
+	}
 }
 
 func TestFollowersRequestCountsInTheUncommittedConfiguration(t *testing.T) {
-	for name, c := range map[string]struct {
-		voters  int
-		removed NodeID
-		want    bool
+	tests := map[string]struct {
+		voters     int
+		removed    NodeID
+		wantAtOnce bool
 	}{
-		"two of the three that remain":      {4, "n4", true},
-		"the follower is being removed":     {3, "n2", false},
-		"the leader is being removed":       {3, "n1", false},
-		"only the follower remains a voter": {2, "n1", true},
-	} {
-		s := leaderOf(t, c.voters)
-		_, _, err := s.RemoveServer(c.removed)
-		require.NoError(t, err)
-		require.Equal(t, c.want, answersAtOnce(s, "n2"), name)
+		"three voters remain":               {voters: 4, removed: "n4", wantAtOnce: true},
+		"the follower is being removed":     {voters: 3, removed: "n2", wantAtOnce: false},
+		"the leader is being removed":       {voters: 3, removed: "n1", wantAtOnce: false},
+		"only the follower remains a voter": {voters: 2, removed: "n1", wantAtOnce: true},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			s := leaderOf(t, tc.voters)
+			s.mustRemoveServer(tc.removed)
+
+			_, atOnce := s.ReadIndexAtOnce("n2")
+
+			require.Equal(t, tc.wantAtOnce, atOnce)
+		})
 	}
 }
 
 func TestFollowersRequestNeedsEntryOfCurrentTerm(t *testing.T) {
-	s := newServer(t, 3, 1, 1)
-	require.False(t, answersAtOnce(s, "n2"), "n1 does not lead")
+	const noopIndex Index = 3
+	s := setup{voters: 3, logTerms: []Term{1, 1}}.start(t)
+
+	_, atOnce := s.ReadIndexAtOnce("n2")
+	require.False(t, atOnce, "n1 does not lead yet")
+
 	s.elect()
-	require.False(t, answersAtOnce(s, "n2"), "3@2 is not committed yet")
+	_, atOnce = s.ReadIndexAtOnce("n2")
+	require.False(t, atOnce, "the no-op is not committed yet")
+
 	s.answer("n3")
-	index, ok := s.ReadIndexAtOnce("n2")
-	require.True(t, ok)
-	require.Equal(t, Index(3), index)
+	index, atOnce := s.ReadIndexAtOnce("n2")
+	require.True(t, atOnce)
+	require.Equal(t, noopIndex, index)
 }
 
 func TestRequestOfFollowerThatLostEntriesDoesNotCount(t *testing.T) {
-	leader, n2 := oldCopy(t)
-	leader.HeartbeatTimeout()
-	leader.settle()
-	leader.replicateTo(n2)
-	require.False(t, answersAtOnce(leader, "n2"))
+	leader, n2 := clusterWithLostEntry(t)
+	leader.exchangeHeartbeatWith(n2) // The heartbeat reveals n2's loss.
+
+	_, atOnce := leader.ReadIndexAtOnce("n2")
+
+	require.False(t, atOnce)
 }
 
 func TestFollowerAsksOnlyTheLeaderOfItsTerm(t *testing.T) {
-	transferVote := RequestVoteArgs{Term: 3, CandidateID: "n3", LastLogIndex: 1, LastLogTerm: 1, LeadershipTransfer: true}
-	for name, leave := range map[string]func(*server){
-		"it votes":      func(s *server) { s.HandleRequestVote(transferVote) },
-		"it campaigns":  func(s *server) { s.campaign() },
-		"it takes over": func(s *server) { s.HandleTimeoutNow(TimeoutNowArgs{Term: 2, LeaderID: "n2"}) },
-		"it restarts":   func(s *server) { *s = *s.restart() },
-	} {
-		s := newServer(t, 3, 1)
-		s.HandleAppendEntries(from(2, 1, 1))
-		s.settle()
-		require.Equal(t, NodeID("n2"), s.LeaderForReads())
-		leave(s)
-		require.Equal(t, nobody, s.LeaderForReads(), name)
+	voteRequest := RequestVoteArgs{Term: 3, CandidateID: "n3", LastLogIndex: 1, LastLogTerm: 1, LeadershipTransfer: true}
+	tests := map[string]func(*server){
+		"after voting":      func(s *server) { s.HandleRequestVote(voteRequest) },
+		"after campaigning": func(s *server) { s.campaign() },
+		"after TimeoutNow":  func(s *server) { s.HandleTimeoutNow(TimeoutNowArgs{Term: 2, LeaderID: "n2"}) },
+		"after restarting":  func(s *server) { *s = *s.restart() },
+	}
+	for name, stopFollowing := range tests {
+		t.Run(name, func(t *testing.T) {
+			s := setup{voters: 3, logTerms: []Term{1}}.start(t)
+			s.HandleAppendEntries(appendEntries{term: 2, prevIndex: 1, prevTerm: 1}.args())
+			s.settle()
+			require.Equal(t, NodeID("n2"), s.LeaderForReads())
+
+			stopFollowing(s)
+
+			require.Equal(t, nobody, s.LeaderForReads())
+		})
 	}
 }
 
-// commitWith commits a new entry, 3@2, with the help of one follower.
-func commitWith(s *server, follower NodeID) {
+// --- Telling a follower that its read index is committed ---
+
+// commitFirstWriteWith commits the leader's first command with the help of one follower, and returns its index.
+func (s *server) commitFirstWriteWith(follower NodeID) Index {
+	s.t.Helper()
 	s.Propose([]byte("x"))
 	s.settle()
 	s.answer(follower)
-	require.Equal(s.t, Index(3), s.commitIndex)
+	require.Equal(s.t, leaderNoopIndex+1, s.commitIndex)
+	return s.commitIndex
 }
 
-// commitsTold returns the commitIndex that each request among sent gives a follower.
-func commitsTold(follower NodeID, sent []Call) []Index {
-	var told []Index
-	for _, a := range appendsTo(follower, sent) {
-		told = append(told, min(a.LeaderCommit, a.lastIndex()))
+// commitsAnnouncedTo returns, for each AppendEntries to a follower, the index up to which the follower may commit.
+func commitsAnnouncedTo(follower NodeID, sent []Call) []Index {
+	var announced []Index
+	for _, request := range appendsTo(follower, sent) {
+		announced = append(announced, min(request.LeaderCommit, request.lastIndex()))
 	}
-	return told
+	return announced
 }
 
 func TestFollowerIsToldOnceThatItsReadIndexIsCommitted(t *testing.T) {
 	s := leaderOf(t, 3)
-	commitWith(s, "n2")
+	writeIndex := s.commitFirstWriteWith("n2")
 	s.takeSent()
+
 	for range 2 {
 		s.ReadIndexAtOnce("n2")
 		s.flush()
 	}
-	require.Equal(t, []Index{3}, commitsTold("n2", s.sent))
-	require.Empty(t, appendsTo("n3", s.sent), "n3 has no reads")
+
+	require.Equal(t, []Index{writeIndex}, commitsAnnouncedTo("n2", s.sent))
+	require.Empty(t, appendsTo("n3", s.sent), "n3 has no waiting reads")
 }
 
 func TestSlowFollowerIsToldOfItsReadIndexWhenItHasTheEntry(t *testing.T) {
 	s := leaderOf(t, 3)
-	commitWith(s, "n3")
+	writeIndex := s.commitFirstWriteWith("n3")
 	unanswered := withEntries("n2", s.takeSent())[0]
+
 	s.ReadIndexAtOnce("n2")
 	s.flush()
-	require.Empty(t, s.sent, "a heartbeat commits only up to matchIndex")
+	require.Empty(t, s.sent, "a heartbeat cannot announce the commit of an entry that n2 has not acknowledged")
+
 	s.HandleAppendEntriesReply("n2", unanswered, AppendEntriesReply{Term: 2, Success: true})
 	s.flush()
-	require.Equal(t, []Index{3}, commitsTold("n2", s.sent))
+	require.Equal(t, []Index{writeIndex}, commitsAnnouncedTo("n2", s.sent))
 }
 
 func TestNewEntriesTellAFollowerOfItsReadIndex(t *testing.T) {
 	s := leaderOf(t, 3)
-	commitWith(s, "n2")
+	writeIndex := s.commitFirstWriteWith("n2")
 	s.takeSent()
+
 	s.ReadIndexAtOnce("n2")
 	s.Propose([]byte("y"))
 	s.flush()
-	require.Equal(t, []Index{3}, commitsTold("n2", s.sent), "no heartbeat is needed")
+
+	require.Equal(t, []Index{writeIndex}, commitsAnnouncedTo("n2", s.sent), "the request for y must be the only request")
 }

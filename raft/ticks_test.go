@@ -6,18 +6,24 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestFollowerStaysSilentAfter248Days(t *testing.T) {
+// These tests check that timers stop at maxTicks. On a 32-bit machine, they would otherwise overflow after 248 days.
+
+func TestTimerOfASilentFollowerStopsAtMaxTicks(t *testing.T) {
 	s := leaderOf(t, 3)
-	p := s.leader.peers["n3"]
-	p.silentTicks = maxTicks
-	ticks(s, 1)
-	require.Equal(t, maxTicks, p.silentTicks)
-	require.False(t, s.repliedWithin(quorumTimeouts, p))
+	follower := s.leader.peers["n3"]
+	follower.silentTicks = maxTicks
+
+	s.Tick()
+
+	require.Equal(t, maxTicks, follower.silentTicks)
+	require.False(t, s.repliedWithin(quorumTimeouts, follower), "the follower must still count as silent")
 }
 
-func TestTimeWithoutALeaderStopsAt248Days(t *testing.T) {
-	s := newServer(t, 3)
+func TestTimeWithoutALeaderStopsAtMaxTicks(t *testing.T) {
+	s := setup{voters: 3}.start(t)
 	s.ticksSinceLeader = maxTicks
-	ticks(s, 1)
+
+	s.Tick()
+
 	require.Equal(t, maxTicks, s.Status().LeaderHeard)
 }

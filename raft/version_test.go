@@ -6,34 +6,75 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestVersionIsRaisedWhenItIsCommitted(t *testing.T) {
-	s := leaderOf(t, 3)
-	at, _, err := s.RaiseVersion(7)
-	require.NoError(t, err)
-	require.Equal(t, s.log.lastIndex(), at)
-	s.settle()
-	require.Zero(t, s.Version(), "the next leader may drop it")
-	s.answer("n2")
-	require.Equal(t, uint64(7), s.Version())
+// These tests cover the cluster version, which the leader raises after a rolling upgrade. The version is a field of the
+// configuration, and is 0 until it is first raised.
 
-	again, _, err := s.RaiseVersion(7)
+const raisedVersion uint64 = 7
+
+// leaderWithRaisedVersion returns a leader of three voters that has committed raisedVersion, and the index of that entry.
+func leaderWithRaisedVersion(t *testing.T) (*server, Index) {
+	t.Helper()
+	s := leaderOf(t, 3)
+	index, _, err := s.RaiseVersion(raisedVersion)
 	require.NoError(t, err)
-	require.Equal(t, at, again)
-	s.AddLearner(n9)
 	s.settle()
 	s.answer("n2")
-	remove(t, s, "n9")
-	require.Equal(t, uint64(7), s.Version(), "each later configuration has it")
+	return s, index
 }
 
-func TestVersionIsPartOfAConfiguration(t *testing.T) {
-	c := members(3)
-	old := c.Encode()
-	c.Version = 7
-	require.Equal(t, append(old, 7), c.Encode(), "servers that do not know it refuse what follows the members")
-	got, err := DecodeConfiguration(c.Encode())
+func TestVersionIsRaisedWhenItIsCommitted(t *testing.T) {
+	s := leaderOf(t, 3)
+
+	index, _, err := s.RaiseVersion(raisedVersion)
 	require.NoError(t, err)
-	require.Equal(t, c, got)
-	_, err = DecodeConfiguration(append(old, 0))
+	require.Equal(t, s.log.lastIndex(), index)
+
+	s.settle()
+	require.Zero(t, s.Version(), "the next leader could still overwrite the entry")
+
+	s.answer("n2") // This reply commits the entry.
+	require.Equal(t, raisedVersion, s.Version())
+}
+
+func TestRaisingToTheSameVersionReturnsTheSameEntry(t *testing.T) {
+	s, firstIndex := leaderWithRaisedVersion(t)
+
+	index, _, err := s.RaiseVersion(raisedVersion)
+
+	require.NoError(t, err)
+	require.Equal(t, firstIndex, index)
+}
+
+func TestVersionSurvivesMembershipChanges(t *testing.T) {
+	s, _ := leaderWithRaisedVersion(t)
+
+	s.mustAddLearner(n9)
+	s.settle()
+	s.answer("n2")
+	s.commitRemovalOf("n9")
+
+	require.Equal(t, raisedVersion, s.Version())
+}
+
+// A release that predates versions rejects any byte after the members, so it cannot store a raised version.
+func TestVersionIsEncodedAfterTheMembers(t *testing.T) {
+	config := members(3)
+	withoutVersion := config.Encode()
+	config.Version = raisedVersion
+
+	encoded := config.Encode()
+	require.Equal(t, append(withoutVersion, byte(raisedVersion)), encoded)
+
+	decoded, err := DecodeConfiguration(encoded)
+	require.NoError(t, err)
+	require.Equal(t, config, decoded)
+}
+
+// Encode omits version 0, so no correct server writes it.
+func TestExplicitVersionZeroIsRejected(t *testing.T) {
+	withVersionZero := append(members(3).Encode(), 0)
+
+	_, err := DecodeConfiguration(withVersionZero)
+
 	require.Error(t, err)
 }
