@@ -7,56 +7,77 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// FuzzDecodeEntry decodes arbitrary bytes, as the log and the network do. An entry that is not
-// refused is valid, aliases the bytes, and decodes to itself after it was encoded again.
+// These tests give the decoders arbitrary bytes, as a corrupt WAL or a faulty peer could.
+
+// FuzzDecodeEntry decodes entries until the first error. Each accepted entry must be valid, must take its data from the
+// input, and must survive a round trip through the encoder.
 func FuzzDecodeEntry(f *testing.F) {
 	command := AppendEntry(nil, Entry{Index: 3, Term: 2, Kind: EntryCommand, Data: []byte("x")})
 	f.Add(AppendEntry(command, Entry{Index: 1, Term: 1, Kind: EntryConfiguration, Data: members(3).Encode()}))
 	f.Add(AppendEntry(nil, Entry{Index: MaxIndex, Term: MaxTerm, Kind: EntryNoop}))
+
 	f.Fuzz(func(t *testing.T, data []byte) {
 		for {
-			e, rest, err := DecodeEntry(data)
+			entry, rest, err := DecodeEntry(data)
 			if err != nil {
 				return
 			}
-			require.NoError(t, e.validate())
-			require.True(t, e.Index <= MaxIndex && e.Term <= MaxTerm)
-			require.True(t, bytes.HasSuffix(data[:len(data)-len(rest)], e.Data))
-			require.True(t, bytes.HasSuffix(data, rest))
-			encoded := AppendEntry(nil, e)
-			require.LessOrEqual(t, len(encoded), len(data)-len(rest))
-			again, none, err := DecodeEntry(encoded)
+
+			require.NoError(t, entry.validate())
+			require.LessOrEqual(t, entry.Index, MaxIndex)
+			require.LessOrEqual(t, entry.Term, MaxTerm)
+
+			consumed := data[:len(data)-len(rest)]
+			require.True(t, bytes.HasSuffix(consumed, entry.Data), "the consumed bytes must end with the entry's data")
+			require.True(t, bytes.HasSuffix(data, rest), "the input must end with the unconsumed bytes")
+
+			// The new encoding may be shorter, because the input may contain padded varints.
+			encoded := AppendEntry(nil, entry)
+			require.LessOrEqual(t, len(encoded), len(consumed))
+
+			decoded, leftover, err := DecodeEntry(encoded)
 			require.NoError(t, err)
-			require.Empty(t, none)
-			require.Equal(t, e, again)
+			require.Empty(t, leftover)
+			require.Equal(t, entry, decoded)
+
 			data = rest
 		}
 	})
 }
 
-// FuzzDecodeConfiguration decodes arbitrary bytes. A configuration that is not refused has a
-// voter, at most MaxMembers members in order, and decodes to itself after it was encoded again.
-// All of its voters are a majority, and half of them are not.
+// FuzzDecodeConfiguration checks that an accepted configuration has valid members, survives a round trip through the
+// encoder, and can form a majority.
 func FuzzDecodeConfiguration(f *testing.F) {
 	f.Add(members(3).Encode())
 	f.Add(members(1).with(n9).Encode())
+
 	f.Fuzz(func(t *testing.T, data []byte) {
-		c, err := DecodeConfiguration(data)
+		config, err := DecodeConfiguration(data)
 		if err != nil {
-			require.Zero(t, c)
+			require.Zero(t, config)
 			return
 		}
-		require.LessOrEqual(t, len(c.Members), MaxMembers)
-		for k, m := range c.Members {
-			require.True(t, validID(m.ID) && m.Role <= Voter)
-			require.True(t, k == 0 || c.Members[k-1].ID < m.ID)
+
+		require.LessOrEqual(t, len(config.Members), MaxMembers)
+		previousID := nobody
+		for _, m := range config.Members {
+			require.True(t, validID(m.ID), "invalid ID %q", m.ID)
+			require.Contains(t, []Role{Learner, Voter}, m.Role)
+			require.Less(t, previousID, m.ID, "the IDs must be sorted and distinct")
+			previousID = m.ID
 		}
-		again, err := DecodeConfiguration(c.Encode())
+
+		decoded, err := DecodeConfiguration(config.Encode())
 		require.NoError(t, err)
-		require.Equal(t, c, again)
-		voters := c.Voters()
-		require.True(t, c.majority(func(NodeID) bool { return true }))
+		require.Equal(t, config, decoded)
+
+		allVoters := func(NodeID) bool { return true }
 		asked := 0
-		require.False(t, c.majority(func(NodeID) bool { asked++; return asked <= voters/2 }))
+		halfOfTheVoters := func(NodeID) bool {
+			asked++
+			return asked <= config.Voters()/2
+		}
+		require.True(t, config.majority(allVoters))
+		require.False(t, config.majority(halfOfTheVoters))
 	})
 }

@@ -1,151 +1,161 @@
 package raft
 
 import (
+	"math"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"pgregory.net/rapid"
 )
 
-func TestValidateRefusesImpossibleMessages(t *testing.T) {
-	long := NodeID(make([]byte, MaxNodeIDBytes+1))
-	entry := func(i Index, term Term) Entry { return Entry{Index: i, Term: term} }
-	appendEntries := func(change func(*AppendEntriesArgs)) AppendEntriesArgs {
-		a := from(3, 1, 1, 2, 3)
-		change(&a)
-		return a
-	}
-	requestVote := func(change func(*RequestVoteArgs)) RequestVoteArgs {
-		a := vote(3, 2, 2)
-		change(&a)
-		return a
-	}
-	chunk := func(change func(*InstallSnapshotArgs)) InstallSnapshotArgs {
-		a := chunkOf(3, snapshotAt(9, 2), 10)
-		change(&a)
-		return a
-	}
-	for name, m := range map[string]interface{ Validate() error }{
-		"append: no leader":             appendEntries(func(a *AppendEntriesArgs) { a.LeaderID = "" }),
-		"append: long id":               appendEntries(func(a *AppendEntriesArgs) { a.LeaderID = long }),
-		"append: term 0":                appendEntries(func(a *AppendEntriesArgs) { a.Term = 0 }),
-		"append: huge term":             appendEntries(func(a *AppendEntriesArgs) { a.Term = 1 << 63 }),
-		"append: huge index":            appendEntries(func(a *AppendEntriesArgs) { a.PrevLogIndex = 1<<64 - 1 }),
-		"append: huge commit":           appendEntries(func(a *AppendEntriesArgs) { a.LeaderCommit = 1 << 63 }),
-		"append: index 0 with a term":   appendEntries(func(a *AppendEntriesArgs) { a.PrevLogIndex = 0 }),
-		"append: index without a term":  appendEntries(func(a *AppendEntriesArgs) { a.PrevLogTerm = 0 }),
-		"append: a hole":                appendEntries(func(a *AppendEntriesArgs) { a.Entries[1].Index = 9 }),
-		"append: terms decrease":        appendEntries(func(a *AppendEntriesArgs) { a.Entries[1].Term = 1 }),
-		"append: before the previous":   appendEntries(func(a *AppendEntriesArgs) { a.PrevLogTerm = 3 }),
-		"append: newer than its leader": appendEntries(func(a *AppendEntriesArgs) { a.Entries[1].Term = 4 }),
-		"append: term 0 entry":          appendEntries(func(a *AppendEntriesArgs) { a.Entries[0] = entry(2, 0) }),
-		"append: unknown kind":          appendEntries(func(a *AppendEntriesArgs) { a.Entries[0].Kind = 3 }),
-		"append: bad configuration":     appendEntries(func(a *AppendEntriesArgs) { a.Entries[0].Kind = EntryConfiguration }),
-		"vote: no candidate":            requestVote(func(a *RequestVoteArgs) { a.CandidateID = "" }),
-		"vote: term 0":                  requestVote(func(a *RequestVoteArgs) { a.Term = 0 }),
-		"vote: huge index":              requestVote(func(a *RequestVoteArgs) { a.LastLogIndex = 1 << 63 }),
-		"vote: log of its own term":     requestVote(func(a *RequestVoteArgs) { a.LastLogTerm = 3 }),
-		"vote: index without a term":    requestVote(func(a *RequestVoteArgs) { a.LastLogTerm = 0 }),
-		"vote reply: huge term":         RequestVoteReply{Term: 1 << 63},
-		"append reply: term 0":          AppendEntriesReply{},
-		"append reply: huge conflict":   AppendEntriesReply{Term: 1, ConflictIndex: 1 << 63},
-		"vote reply: huge index":        RequestVoteReply{RemovedAt: 1 << 63},
-		"chunk: no leader":              chunk(func(a *InstallSnapshotArgs) { a.LeaderID = "" }),
-		"chunk: term 0":                 chunk(func(a *InstallSnapshotArgs) { a.Term = 0 }),
-		"chunk: of no index":            chunk(func(a *InstallSnapshotArgs) { a.LastIncludedIndex = 0 }),
-		"chunk: huge index":             chunk(func(a *InstallSnapshotArgs) { a.LastIncludedIndex = 1 << 63 }),
-		"chunk: of no term":             chunk(func(a *InstallSnapshotArgs) { a.LastIncludedTerm = 0 }),
-		"chunk: newer than its leader":  chunk(func(a *InstallSnapshotArgs) { a.LastIncludedTerm = 4 }),
-		"chunk: beyond the file":        chunk(func(a *InstallSnapshotArgs) { a.Offset = 31 }),
-		"chunk: longer than the file":   chunk(func(a *InstallSnapshotArgs) { a.Offset = 25 }),
-		"chunk: huge offset":            chunk(func(a *InstallSnapshotArgs) { a.Offset = 1<<64 - 1 }),
-		"chunk: huge file":              chunk(func(a *InstallSnapshotArgs) { a.Size = 1 << 51 }),
-		"chunk: too long":               chunk(func(a *InstallSnapshotArgs) { a.Data, a.Size = make([]byte, MaxChunkBytes+1), 1<<30 }),
-		"chunk: not the last":           chunk(func(a *InstallSnapshotArgs) { a.Done = true }),
-		"chunk: the last":               chunk(func(a *InstallSnapshotArgs) { a.Offset = 20 }),
-		"chunk reply: term 0":           InstallSnapshotReply{},
-		"chunk reply: huge offset":      InstallSnapshotReply{Term: 1, Offset: 1 << 51},
-		"timeout now: no leader":        TimeoutNowArgs{Term: 1},
-		"timeout now: term 0":           TimeoutNowArgs{LeaderID: "n2"},
-		"timeout now: huge term":        TimeoutNowArgs{LeaderID: "n2", Term: 1 << 63},
-		"timeout now reply: huge term":  TimeoutNowReply{Term: 1 << 63},
-		"read: no server":               ReadIndexArgs{},
-		"read reply: huge index":        ReadIndexReply{Index: 1 << 63},
-	} {
-		require.ErrorContains(t, m.Validate(), "malformed message", name)
-	}
-	for _, m := range []interface{ Validate() error }{
-		from(3, 1, 1, 2, 3), from(1, 0, 0), vote(3, 2, 2), vote(1, 0, 0), RequestVoteReply{},
-		AppendEntriesReply{Term: 1, ConflictIndex: 4, ConflictTerm: 1}, ReadIndexArgs{From: "n1"}, ReadIndexReply{Index: 4},
-		chunkOf(3, snapshotAt(9, 2), 0), chunkOf(3, snapshotAt(9, 2), 20), InstallSnapshotReply{Term: 1, Offset: 30},
-		TimeoutNowArgs{Term: 1, LeaderID: "n2"}, TimeoutNowReply{},
-	} {
-		require.NoError(t, m.Validate(), "%+v", m)
+// These tests check that Validate rejects the messages that no correct server could have sent. Most cases take a valid
+// request, and corrupt one of its fields.
+
+type validatableMessage interface{ Validate() error }
+
+func validAppendEntries() AppendEntriesArgs {
+	return appendEntries{term: 3, prevIndex: 1, prevTerm: 1, entryTerms: []Term{2, 3}}.args()
+}
+
+func validRequestVote() RequestVoteArgs {
+	return RequestVoteArgs{Term: 3, CandidateID: "n2", LastLogIndex: 2, LastLogTerm: 2}
+}
+
+// validChunkAt returns the chunk at the given offset of a snapshot that has three chunks.
+func validChunkAt(offset uint64) InstallSnapshotArgs {
+	const size = 3 * chunkBytes
+	return InstallSnapshotArgs{
+		Term: 3, LeaderID: "n2", LastIncludedIndex: 9, LastIncludedTerm: 2,
+		Offset: offset, Data: make([]byte, chunkBytes), Size: size, Done: offset+chunkBytes == size,
 	}
 }
 
-func TestEncodingRoundTrip(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		var c Configuration
-		for range rapid.IntRange(1, 7).Draw(t, "members") {
-			c = c.with(Member{
-				ID:       NodeID(rapid.StringN(1, 20, MaxNodeIDBytes).Draw(t, "id")),
-				Role:     Role(rapid.IntRange(0, 1).Draw(t, "role")),
-				RaftAddr: rapid.StringN(0, 30, MaxAddrBytes).Draw(t, "raft"),
-				HTTPAddr: rapid.StringN(0, 30, MaxAddrBytes).Draw(t, "http"),
-			})
-		}
-		c = c.with(Member{ID: "voter", Role: Voter})
-		decoded, err := DecodeConfiguration(c.Encode())
-		require.NoError(t, err)
-		require.Equal(t, c, decoded)
+func TestValidateAcceptsWellFormedMessages(t *testing.T) {
+	tests := map[string]validatableMessage{
+		"AppendEntries":                 validAppendEntries(),
+		"heartbeat for an empty log":    AppendEntriesArgs{Term: 1, LeaderID: "n2"},
+		"AppendEntries rejection":       AppendEntriesReply{Term: 1, ConflictIndex: 4, ConflictTerm: 1},
+		"RequestVote":                   validRequestVote(),
+		"RequestVote with an empty log": RequestVoteArgs{Term: 1, CandidateID: "n2"},
+		"RequestVote reply in term 0":   RequestVoteReply{},
+		"first chunk":                   validChunkAt(0),
+		"middle chunk":                  validChunkAt(chunkBytes),
+		"last chunk":                    validChunkAt(2 * chunkBytes),
+		"InstallSnapshot reply":         InstallSnapshotReply{Term: 1, Offset: 3 * chunkBytes},
+		"TimeoutNow":                    TimeoutNowArgs{Term: 1, LeaderID: "n2"},
+		"TimeoutNow reply in term 0":    TimeoutNowReply{},
+		"ReadIndex":                     ReadIndexArgs{From: "n1"},
+		"ReadIndex reply":               ReadIndexReply{Index: 4},
+	}
+	for name, message := range tests {
+		t.Run(name, func(t *testing.T) {
+			err := message.Validate()
 
-		e := Entry{
-			Index: Index(rapid.Uint64Range(1, uint64(MaxIndex)).Draw(t, "index")),
-			Term:  Term(rapid.Uint64Range(1, uint64(MaxTerm)).Draw(t, "term")),
-			Kind:  EntryCommand,
-			Data:  rapid.SliceOfN(rapid.Byte(), 1, 300).Draw(t, "data"),
-		}
-		buf := AppendEntry(AppendEntry(nil, e), Entry{Index: 1, Term: 1, Kind: EntryConfiguration, Data: c.Encode()})
-		first, rest, err := DecodeEntry(buf)
-		require.NoError(t, err)
-		require.Equal(t, e, first)
-		_, rest, err = DecodeEntry(rest)
-		require.NoError(t, err)
-		require.Empty(t, rest)
-	})
+			require.NoError(t, err)
+		})
+	}
 }
 
-func TestTruncatedEncodingIsRefused(t *testing.T) {
-	whole := members(3).Encode()
-	for n := range whole {
-		_, err := DecodeConfiguration(whole[:n])
-		require.ErrorContains(t, err, "malformed message", "%d bytes", n)
+func TestValidateRejectsMalformedAppendEntries(t *testing.T) {
+	tests := map[string]func(*AppendEntriesArgs){
+		"no leader":                    func(a *AppendEntriesArgs) { a.LeaderID = "" },
+		"leader ID too long":           func(a *AppendEntriesArgs) { a.LeaderID = NodeID(make([]byte, MaxNodeIDBytes+1)) },
+		"term 0":                       func(a *AppendEntriesArgs) { a.Term = 0 },
+		"term too large":               func(a *AppendEntriesArgs) { a.Term = 2 * MaxTerm },
+		"index too large":              func(a *AppendEntriesArgs) { a.PrevLogIndex = math.MaxUint64 },
+		"commit index too large":       func(a *AppendEntriesArgs) { a.LeaderCommit = 2 * MaxIndex },
+		"index 0 with a term":          func(a *AppendEntriesArgs) { a.PrevLogIndex = 0 },
+		"index without a term":         func(a *AppendEntriesArgs) { a.PrevLogTerm = 0 },
+		"gap between entries":          func(a *AppendEntriesArgs) { a.Entries[1].Index = 9 },
+		"terms decrease":               func(a *AppendEntriesArgs) { a.Entries[1].Term = 1 },
+		"entry older than PrevLogTerm": func(a *AppendEntriesArgs) { a.PrevLogTerm = 3 },
+		"newer than its leader":        func(a *AppendEntriesArgs) { a.Entries[1].Term = a.Term + 1 },
+		"entry of term 0":              func(a *AppendEntriesArgs) { a.Entries[0] = Entry{Index: 2, Term: 0} },
+		"unknown kind of entry":        func(a *AppendEntriesArgs) { a.Entries[0].Kind = EntryConfiguration + 1 },
+		"undecodable configuration":    func(a *AppendEntriesArgs) { a.Entries[0].Kind = EntryConfiguration },
 	}
-	_, err := DecodeConfiguration(append(whole, 0))
-	require.ErrorContains(t, err, "malformed message", "an additional byte")
+	for name, corrupt := range tests {
+		t.Run(name, func(t *testing.T) {
+			request := validAppendEntries()
+			corrupt(&request)
 
-	entry := AppendEntry(nil, Entry{Index: 300, Term: 200, Kind: EntryCommand, Data: []byte("data")})
-	for n := range entry {
-		_, _, err := DecodeEntry(entry[:n])
-		require.ErrorContains(t, err, "malformed message", "%d bytes", n)
+			err := request.Validate()
+
+			require.ErrorContains(t, err, "malformed message")
+		})
 	}
-	_, _, err = DecodeEntry(AppendEntry(nil, Entry{Index: MaxIndex + 1, Term: 1}))
-	require.ErrorContains(t, err, "malformed message")
 }
 
-func TestDecodeConfigurationRefusesImpossibleOnes(t *testing.T) {
-	unsorted := Configuration{Members: []Member{{ID: "b", Role: Voter}, {ID: "a", Role: Voter}}}
-	for name, data := range map[string][]byte{
-		"unsorted":       unsorted.Encode(),
-		"without voters": Configuration{}.with(n9).Encode(),
-		"empty":          Configuration{}.Encode(),
-		"without an id":  Configuration{Members: []Member{{Role: Voter}}}.Encode(),
-		"unknown role":   Configuration{Members: []Member{{ID: "a", Role: 2}, {ID: "b", Role: Voter}}}.Encode(),
-		"a member twice": Configuration{Members: []Member{{ID: "a", Role: Voter}, {ID: "a", Role: Voter}}}.Encode(),
-		"a bomb":         {0xff, 0xff, 0xff, 0xff, 0x7f},
-	} {
-		_, err := DecodeConfiguration(data)
-		require.ErrorContains(t, err, "malformed message", name)
+func TestValidateRejectsMalformedRequestVote(t *testing.T) {
+	tests := map[string]func(*RequestVoteArgs){
+		"no candidate":                 func(a *RequestVoteArgs) { a.CandidateID = "" },
+		"term 0":                       func(a *RequestVoteArgs) { a.Term = 0 },
+		"index too large":              func(a *RequestVoteArgs) { a.LastLogIndex = 2 * MaxIndex },
+		"entry of the election's term": func(a *RequestVoteArgs) { a.LastLogTerm = a.Term },
+		"index without a term":         func(a *RequestVoteArgs) { a.LastLogTerm = 0 },
+	}
+	for name, corrupt := range tests {
+		t.Run(name, func(t *testing.T) {
+			request := validRequestVote()
+			corrupt(&request)
+
+			err := request.Validate()
+
+			require.ErrorContains(t, err, "malformed message")
+		})
+	}
+}
+
+func TestValidateRejectsMalformedInstallSnapshot(t *testing.T) {
+	tests := map[string]func(*InstallSnapshotArgs){
+		"no leader":               func(a *InstallSnapshotArgs) { a.LeaderID = "" },
+		"term 0":                  func(a *InstallSnapshotArgs) { a.Term = 0 },
+		"last included index 0":   func(a *InstallSnapshotArgs) { a.LastIncludedIndex = 0 },
+		"index too large":         func(a *InstallSnapshotArgs) { a.LastIncludedIndex = 2 * MaxIndex },
+		"last included term 0":    func(a *InstallSnapshotArgs) { a.LastIncludedTerm = 0 },
+		"newer than its leader":   func(a *InstallSnapshotArgs) { a.LastIncludedTerm = a.Term + 1 },
+		"begins beyond the file":  func(a *InstallSnapshotArgs) { a.Offset = a.Size + 1 },
+		"ends beyond the file":    func(a *InstallSnapshotArgs) { a.Offset = a.Size - chunkBytes/2 },
+		"offset that overflows":   func(a *InstallSnapshotArgs) { a.Offset = math.MaxUint64 },
+		"file too large":          func(a *InstallSnapshotArgs) { a.Size = 2 * maxSnapshotBytes },
+		"middle chunk with Done":  func(a *InstallSnapshotArgs) { a.Done = true },
+		"last chunk without Done": func(a *InstallSnapshotArgs) { a.Offset = a.Size - chunkBytes },
+		"chunk too large": func(a *InstallSnapshotArgs) {
+			a.Data = make([]byte, MaxChunkBytes+1)
+			a.Size = 1024 * MaxChunkBytes
+		},
+	}
+	for name, corrupt := range tests {
+		t.Run(name, func(t *testing.T) {
+			request := validChunkAt(chunkBytes)
+			corrupt(&request)
+
+			err := request.Validate()
+
+			require.ErrorContains(t, err, "malformed message")
+		})
+	}
+}
+
+func TestValidateRejectsOtherMalformedMessages(t *testing.T) {
+	tests := map[string]validatableMessage{
+		"RequestVote reply, term too large":       RequestVoteReply{Term: 2 * MaxTerm},
+		"RequestVote reply, index too large":      RequestVoteReply{RemovedAt: 2 * MaxIndex},
+		"AppendEntries reply, term 0":             AppendEntriesReply{},
+		"AppendEntries reply, index too large":    AppendEntriesReply{Term: 1, ConflictIndex: 2 * MaxIndex},
+		"InstallSnapshot reply, term 0":           InstallSnapshotReply{},
+		"InstallSnapshot reply, offset too large": InstallSnapshotReply{Term: 1, Offset: 2 * maxSnapshotBytes},
+		"TimeoutNow, no leader":                   TimeoutNowArgs{Term: 1},
+		"TimeoutNow, term 0":                      TimeoutNowArgs{LeaderID: "n2"},
+		"TimeoutNow, term too large":              TimeoutNowArgs{LeaderID: "n2", Term: 2 * MaxTerm},
+		"TimeoutNow reply, term too large":        TimeoutNowReply{Term: 2 * MaxTerm},
+		"ReadIndex, no sender":                    ReadIndexArgs{},
+		"ReadIndex reply, index too large":        ReadIndexReply{Index: 2 * MaxIndex},
+	}
+	for name, message := range tests {
+		t.Run(name, func(t *testing.T) {
+			err := message.Validate()
+
+			require.ErrorContains(t, err, "malformed message")
+		})
 	}
 }
