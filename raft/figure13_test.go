@@ -12,7 +12,7 @@ import (
 //
 // The server under test is n1, which starts as a follower in the term of its last entry. A snapshot file has
 // three chunks. Of the helpers in kit_test.go, flush records the server's effects, settle also makes its
-// changes durable, and receive delivers all chunks of a snapshot and calls FinishSnapshot.
+// changes durable, and receiveSnapshot delivers all chunks of a snapshot and calls FinishSnapshot.
 
 // leaderSendingSnapshotToN3 returns the leader of term 2 in a cluster of three. A snapshot has replaced its
 // whole log, entries 1 to 4. n2 has those entries. n3 has never replied, so the leader has just sent it the
@@ -22,7 +22,7 @@ func leaderSendingSnapshotToN3(t *testing.T) *server {
 	s := leaderPipeliningToN2(t)
 	s.Propose([]byte("x"), []byte("y"))
 	s.settle()
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	s.takeSent()
 	snapshot := s.compact()
 	require.Equal(t, Index(4), snapshot.Index)
@@ -172,7 +172,7 @@ func TestIncompleteSnapshotChangesNothing(t *testing.T) {
 	save := s.flush().Save
 
 	require.Zero(t, s.commitIndex)
-	require.Equal(t, []Term{1, 1}, s.terms())
+	require.Equal(t, []Term{1, 1}, s.logTerms())
 	require.Zero(t, save)
 }
 
@@ -183,7 +183,7 @@ func TestReceivedSnapshotReplacesPreviousOne(t *testing.T) {
 	newer := lastIncluded{index: 9, term: 1}.snapshot()
 
 	for _, snapshot := range []Snapshot{older, newer} {
-		installed := s.receive(s.currentTerm, snapshot)
+		installed := s.receiveSnapshot(s.currentTerm, snapshot)
 		require.True(t, installed)
 		require.Equal(t, snapshot, s.Snapshot())
 
@@ -229,16 +229,16 @@ func TestEntriesAfterSnapshotAreRetained(t *testing.T) {
 	s := setup{voters: 3, logTerms: []Term{1, 1, 1, 2, 2}}.start(t)
 	snapshot := lastIncluded{index: 3, term: 1}.snapshot()
 
-	installed := s.receive(s.currentTerm, snapshot)
+	installed := s.receiveSnapshot(s.currentTerm, snapshot)
 
 	require.True(t, installed)
-	require.Equal(t, []Term{2, 2}, s.terms())
+	require.Equal(t, []Term{2, 2}, s.logTerms())
 	require.Equal(t, snapshot.Index, s.commitIndex)
 
 	s.settle()
 	restarted := s.restart()
 
-	require.Equal(t, []Term{2, 2}, restarted.terms())
+	require.Equal(t, []Term{2, 2}, restarted.logTerms())
 	require.Equal(t, Index(5), restarted.log.lastIndex())
 }
 
@@ -260,7 +260,7 @@ func TestConflictingLogIsDiscarded(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			s := setup{voters: 3, logTerms: tt.logTerms}.start(t)
 
-			installed := s.receive(leaderTerm, tt.last.snapshot())
+			installed := s.receiveSnapshot(leaderTerm, tt.last.snapshot())
 			require.True(t, installed)
 			require.Empty(t, s.log.entries)
 			require.Equal(t, tt.last.index, s.log.lastIndex())
@@ -289,7 +289,7 @@ func TestConflictingLogIsDiscarded(t *testing.T) {
 func TestEntriesAreAppliedAfterSnapshot(t *testing.T) {
 	s := setup{voters: 3, logTerms: []Term{1, 1, 1, 1}}.start(t)
 
-	installed := s.receive(s.currentTerm, lastIncluded{index: 3, term: 1}.snapshot())
+	installed := s.receiveSnapshot(s.currentTerm, lastIncluded{index: 3, term: 1}.snapshot())
 	require.True(t, installed)
 	require.Equal(t, Index(3), s.lastApplied)
 
@@ -304,7 +304,7 @@ func TestConfigurationOfSnapshotIsUsed(t *testing.T) {
 	s := setup{voters: 1, logTerms: []Term{1}}.start(t)
 	snapshot := Snapshot{Index: 9, Term: 2, Configuration: members(5), ConfigurationIndex: 7}
 
-	installed := s.receive(snapshot.Term, snapshot)
+	installed := s.receiveSnapshot(snapshot.Term, snapshot)
 	require.True(t, installed)
 	require.Equal(t, snapshot.Configuration, s.Configuration())
 	require.Equal(t, snapshot.ConfigurationIndex, s.ConfigurationIndex())
@@ -319,7 +319,7 @@ func TestConfigurationOfSnapshotIsUsed(t *testing.T) {
 func followerWithFourthVoterInEntry4(t *testing.T) *server {
 	s := setup{voters: 3, logTerms: []Term{1, 1}}.start(t)
 	request := appendEntries{term: 1, prevIndex: 2, prevTerm: 1, entryTerms: []Term{1, 1}}.args()
-	s.HandleAppendEntries(configured(request, members(4)))
+	s.HandleAppendEntries(withConfigurationInLastEntry(request, members(4)))
 	return s
 }
 
@@ -327,7 +327,7 @@ func TestConfigurationInDiscardedLogIsForgotten(t *testing.T) {
 	s := followerWithFourthVoterInEntry4(t)
 	conflicting := lastIncluded{index: 3, term: 2}.snapshot()
 
-	installed := s.receive(conflicting.Term, conflicting)
+	installed := s.receiveSnapshot(conflicting.Term, conflicting)
 
 	require.True(t, installed)
 	require.Empty(t, s.log.entries)
@@ -337,7 +337,7 @@ func TestConfigurationInDiscardedLogIsForgotten(t *testing.T) {
 func TestConfigurationAfterSnapshotIsRetained(t *testing.T) {
 	s := followerWithFourthVoterInEntry4(t)
 
-	installed := s.receive(s.currentTerm, lastIncluded{index: 2, term: 1}.snapshot())
+	installed := s.receiveSnapshot(s.currentTerm, lastIncluded{index: 2, term: 1}.snapshot())
 	require.True(t, installed)
 	require.Equal(t, members(4), s.Configuration())
 
@@ -381,7 +381,7 @@ func TestNoSnapshotBeforeNewestCommittedConfiguration(t *testing.T) {
 	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
 	// Entry 4 holds the new configuration. Entries 2 and 3 are so large that each is applied in its own step.
 	request := appendEntries{term: 1, prevIndex: 1, prevTerm: 1, entryTerms: []Term{1, 1, 1}, leaderCommit: 4}.args()
-	request = configured(request, members(4))
+	request = withConfigurationInLastEntry(request, members(4))
 	request.Entries[0].Data = make([]byte, maxApplyBytes)
 	request.Entries[1].Data = make([]byte, maxApplyBytes)
 	s.HandleAppendEntries(request)
@@ -426,7 +426,7 @@ func TestSnapshotHasConfigurationAsOfLastIndex(t *testing.T) {
 	// Entry 4 adds a fourth voter, but only the entries up to 3 are committed.
 	s := setup{voters: 3, logTerms: []Term{1, 1}}.start(t)
 	request := appendEntries{term: 1, prevIndex: 2, prevTerm: 1, entryTerms: []Term{1, 1}, leaderCommit: 3}.args()
-	s.HandleAppendEntries(configured(request, members(4)))
+	s.HandleAppendEntries(withConfigurationInLastEntry(request, members(4)))
 	s.settle()
 
 	snapshot, _, ok := s.NextSnapshot()
@@ -446,7 +446,7 @@ func TestSnapshotHasConfigurationAsOfLastIndex(t *testing.T) {
 // "Once a server completes writing a snapshot, it may delete all log entries up through
 // the last included index, as well as any prior snapshot."
 func TestSnapshotReplacesLog(t *testing.T) {
-	s := leaderOf(t, 1)
+	s := leaderWithVoters(t, 1)
 	s.Propose([]byte("x")) // Entry 3 follows the configuration and the leader's no-op.
 	s.settle()
 
@@ -468,14 +468,14 @@ func TestSnapshotIsSentOnlyIfNextEntryIsDiscarded(t *testing.T) {
 
 	sent := s.takeSent()
 	require.Len(t, chunksTo("n3", sent), 1)
-	require.Empty(t, withEntries("n3", sent))
+	require.Empty(t, appendsWithEntriesTo("n3", sent))
 	require.Empty(t, chunksTo("n2", sent), "n2 already has every discarded entry")
 
 	s.Propose([]byte("z"))
 	s.settle()
 
-	require.Len(t, withEntries("n2", s.sent), 1)
-	require.Empty(t, withEntries("n3", s.sent), "n3 needs the snapshot before any new entry")
+	require.Len(t, appendsWithEntriesTo("n2", s.sent), 1)
+	require.Empty(t, appendsWithEntriesTo("n3", s.sent), "n3 needs the snapshot before any new entry")
 }
 
 // Figure 13: "this gives the follower a sign of life with each chunk, so it can reset its
@@ -514,7 +514,7 @@ func TestLateSnapshotChangesNothing(t *testing.T) {
 		require.False(t, installed, "the snapshot up to index %d has nothing new", snapshot.Index)
 	}
 
-	require.Equal(t, []Term{1, 1, 1, 1}, s.terms())
+	require.Equal(t, []Term{1, 1, 1, 1}, s.logTerms())
 	require.Equal(t, Index(3), s.lastApplied)
 	require.Zero(t, s.flush().Save)
 }

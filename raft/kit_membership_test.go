@@ -11,25 +11,22 @@ import (
 // n9 is a server that tests add to a cluster. Its role is the zero value, Learner.
 var n9 = Member{ID: "n9", RaftAddr: "n9:2221", HTTPAddr: "n9:8221"}
 
-// outOf returns the configuration of the given number of voters n1, n2, …, after the removal of id.
-func outOf(voters int, id NodeID) Configuration { return members(voters).without(id) }
-
 // diskWithConfiguration returns the durable state of a server in term 1 whose only log entry is the configuration c.
 func diskWithConfiguration(c Configuration) Restored {
 	return Restored{Term: 1, Entries: logOf(c, 1)}
 }
 
-// leaderNoopIndex is the index of the no-op with which the server of leaderOf begins its term.
+// leaderNoopIndex is the index of the no-op with which the server of leaderWithVoters begins its term.
 const leaderNoopIndex Index = 2
 
-// leaderOf returns n1 as the leader of term 2 among the given number of voters. Its log holds the configuration and
+// leaderWithVoters returns n1 as the leader of term 2 among the given number of voters. Its log holds the configuration and
 // its no-op. Every follower has acknowledged both entries, and no request is in flight.
-func leaderOf(t *testing.T, voters int) *server {
+func leaderWithVoters(t *testing.T, voters int) *server {
 	t.Helper()
 	s := setup{voters: voters, logTerms: []Term{1}}.start(t)
 	s.elect()
 	for _, m := range s.Configuration().Members {
-		s.answer(m.ID)
+		s.acceptAppendsAs(m.ID)
 	}
 	require.Equal(t, s.log.lastIndex(), s.commitIndex)
 	s.takeSent()
@@ -61,18 +58,12 @@ func (s *server) commitRemovalOf(id NodeID) Index {
 	s.settle()
 	for _, peer := range []NodeID{"n2", "n3"} {
 		if peer != id {
-			s.answer(peer)
+			s.acceptAppendsAs(peer)
 		}
 	}
 	require.Equal(s.t, index, s.commitIndex)
 	return index
 }
-
-// voteArrivesFrom delivers a voter's vote in the server's current term.
-func (s *server) voteArrivesFrom(voter NodeID) { s.grant(voter, false) }
-
-// preVoteArrivesFrom delivers a voter's pre-vote for the server's next term.
-func (s *server) preVoteArrivesFrom(voter NodeID) { s.grant(voter, true) }
 
 // configurationRequest describes an AppendEntries of the leader n2 with a single entry: a configuration of n2's term.
 type configurationRequest struct {
@@ -86,27 +77,24 @@ type configurationRequest struct {
 func (r configurationRequest) args() AppendEntriesArgs {
 	a := appendEntries{term: r.term, prevIndex: r.prevIndex, prevTerm: r.prevTerm, entryTerms: []Term{r.term}}.args()
 	a.LeaderCommit = r.commit
-	return configured(a, r.config)
+	return withConfigurationInLastEntry(a, r.config)
 }
 
-// configured turns the last entry of a request into the configuration c.
-func configured(a AppendEntriesArgs, c Configuration) AppendEntriesArgs {
+// withConfigurationInLastEntry turns the last entry of a request into the configuration c.
+func withConfigurationInLastEntry(a AppendEntriesArgs, c Configuration) AppendEntriesArgs {
 	last := &a.Entries[len(a.Entries)-1]
 	last.Kind, last.Data = EntryConfiguration, c.Encode()
 	return a
 }
 
-// committingHeartbeat names the arguments of commits.
+// committingHeartbeat describes a heartbeat from the leader n2, which announces that an entry of its term is committed.
 type committingHeartbeat struct {
 	index Index
 	term  Term
 }
 
-func (h committingHeartbeat) args() AppendEntriesArgs { return commits(h.index, h.term) }
-
-// commits returns the heartbeat with which n2, as the leader of term, announces that the entry index@term is committed.
-func commits(index Index, term Term) AppendEntriesArgs {
-	return AppendEntriesArgs{Term: term, LeaderID: "n2", PrevLogIndex: index, PrevLogTerm: term, LeaderCommit: index}
+func (h committingHeartbeat) args() AppendEntriesArgs {
+	return appendEntries{term: h.term, prevIndex: h.index, prevTerm: h.term, leaderCommit: h.index}.args()
 }
 
 // firstChunkInTerm2 returns the request with which n2, as the leader of term 2, begins to send a snapshot.

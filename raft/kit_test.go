@@ -40,11 +40,6 @@ func (s setup) start(t *testing.T) *server {
 	return start(t, Config{}, disk)
 }
 
-// newServer is short for setup.start.
-func newServer(t *testing.T, voters int, logTerms ...Term) *server {
-	return setup{voters: voters, logTerms: logTerms}.start(t)
-}
-
 // start starts a server from the contents of a disk. The server's ID defaults to n1. The random seed is
 // fixed, so every run draws the same election timeouts.
 func start(t *testing.T, cfg Config, disk Restored) *server {
@@ -93,7 +88,7 @@ func ticks(s *server, n int) {
 	}
 }
 
-// flush records and returns the server's new effects. A Save stays pending until syncOne or settle is
+// flush records and returns the server's new effects. A Save stays pending until finishOldestSave or settle is
 // called. Unlike a real server, flush records Effects.SendAfter as sent without waiting for the Save.
 func (s *server) flush() Effects {
 	effects := s.Effects()
@@ -107,8 +102,8 @@ func (s *server) flush() Effects {
 	return effects
 }
 
-// syncOne makes the oldest pending Save durable.
-func (s *server) syncOne() {
+// finishOldestSave makes the oldest pending Save durable.
+func (s *server) finishOldestSave() {
 	save := s.pending[0]
 	s.pending = s.pending[1:]
 	s.durable = s.durable.After(save)
@@ -120,15 +115,15 @@ func (s *server) syncOne() {
 func (s *server) settle() {
 	s.flush()
 	for len(s.pending) > 0 {
-		s.syncOne()
+		s.finishOldestSave()
 		s.flush()
 	}
 }
 
 // --- Inspecting the log and the sent requests ---
 
-// terms returns the term of each entry in the server's log.
-func (s *server) terms() []Term { return termsOfEntries(s.log.entries) }
+// logTerms returns the term of each entry in the server's log.
+func (s *server) logTerms() []Term { return termsOfEntries(s.log.entries) }
 
 func termsOfEntries(entries []Entry) []Term {
 	var terms []Term
@@ -156,8 +151,8 @@ func appendsTo(to NodeID, sent []Call) []AppendEntriesArgs {
 	return found
 }
 
-// withEntries selects the AppendEntries requests to one peer that carry entries.
-func withEntries(to NodeID, sent []Call) []AppendEntriesArgs {
+// appendsWithEntriesTo selects the AppendEntries requests to one peer that carry entries.
+func appendsWithEntriesTo(to NodeID, sent []Call) []AppendEntriesArgs {
 	var found []AppendEntriesArgs
 	for _, a := range appendsTo(to, sent) {
 		if len(a.Entries) > 0 {
@@ -207,11 +202,6 @@ func (r requestVote) args() RequestVoteArgs {
 		LastLogTerm:  r.lastTerm,
 		PreVote:      r.preVote,
 	}
-}
-
-// vote is short for requestVote.args.
-func vote(term Term, lastIndex Index, lastTerm Term) RequestVoteArgs {
-	return requestVote{term: term, lastIndex: lastIndex, lastTerm: lastTerm}.args()
 }
 
 // grant delivers a reply that grants the server a vote in its current term, or a pre-vote for its next term.
@@ -280,25 +270,20 @@ func (a appendEntries) args() AppendEntriesArgs {
 	}
 }
 
-// from is short for appendEntries.args.
-func from(term Term, prevIndex Index, prevTerm Term, entryTerms ...Term) AppendEntriesArgs {
-	return appendEntries{term: term, prevIndex: prevIndex, prevTerm: prevTerm, entryTerms: entryTerms}.args()
-}
-
 // leaderPipeliningToN2 returns the leader of term 2 in a cluster of three. n2 has stored the leader's no-op,
 // entry 2, so that entry is committed and the leader pipelines new entries to n2. n3 has never replied.
 func leaderPipeliningToN2(t *testing.T) *server {
 	t.Helper()
 	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
 	s.elect()
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	s.takeSent()
 	return s
 }
 
-// answer plays a follower that accepts every AppendEntries in order, until the leader sends it no more.
+// acceptAppendsAs plays a follower that accepts every AppendEntries in order, until the leader sends it no more.
 // All other requests stay in s.sent.
-func (s *server) answer(follower NodeID) {
+func (s *server) acceptAppendsAs(follower NodeID) {
 	for len(appendsTo(follower, s.sent)) > 0 {
 		for _, call := range s.takeSent() {
 			if call.To != follower || call.AppendEntries == nil {
@@ -353,11 +338,6 @@ func (l lastIncluded) snapshot() Snapshot {
 	return Snapshot{Index: l.index, Term: l.term, Configuration: members(3), ConfigurationIndex: 1}
 }
 
-// snapshotAt is short for lastIncluded.snapshot.
-func snapshotAt(index Index, term Term) Snapshot {
-	return lastIncluded{index: index, term: term}.snapshot()
-}
-
 // snapshotChunk describes an InstallSnapshot request from the leader n2.
 type snapshotChunk struct {
 	term   Term // the leader's term
@@ -373,11 +353,6 @@ func (c snapshotChunk) args() InstallSnapshotArgs {
 		LastIncludedTerm:  c.of.Term,
 		Offset:            c.offset,
 	})
-}
-
-// chunkOf is short for snapshotChunk.args.
-func chunkOf(leaderTerm Term, snapshot Snapshot, offset uint64) InstallSnapshotArgs {
-	return snapshotChunk{term: leaderTerm, of: snapshot, offset: offset}.args()
 }
 
 // withChunkData fills in the fields of a request that a real server reads from the snapshot file.
@@ -398,8 +373,8 @@ func (s *server) receiveAllChunks(leaderTerm Term, snapshot Snapshot) {
 	}
 }
 
-// receive delivers a whole snapshot from the leader n2, and reports whether the server installed it.
-func (s *server) receive(leaderTerm Term, snapshot Snapshot) bool {
+// receiveSnapshot delivers a whole snapshot from the leader n2, and reports whether the server installed it.
+func (s *server) receiveSnapshot(leaderTerm Term, snapshot Snapshot) bool {
 	s.t.Helper()
 	s.receiveAllChunks(leaderTerm, snapshot)
 	return s.FinishSnapshot(snapshot)

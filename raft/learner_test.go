@@ -9,13 +9,13 @@ import (
 
 // These tests cover how a server joins as a learner, and when the leader promotes it to a voter (thesis §4.2.1). The
 // learner catches up in rounds: in each round, it receives the entries that the leader had when the round began.
-// leaderOf(t, n) returns n1 as the leader of n voters in term 2.
+// leaderWithVoters(t, n) returns n1 as the leader of n voters in term 2.
 
 // slowCatchUpTicks returns the duration from which a catch-up round counts as slow.
 func slowCatchUpTicks(s *server) int { return quorumTimeouts * s.cfg.ElectionTicks }
 
 func TestLearnerReceivesLogButDoesNotCount(t *testing.T) {
-	s := leaderOf(t, 1)
+	s := leaderWithVoters(t, 1)
 
 	index, term, err := s.AddLearner(n9)
 	s.settle()
@@ -24,11 +24,11 @@ func TestLearnerReceivesLogButDoesNotCount(t *testing.T) {
 	require.Equal(t, leaderNoopIndex+1, index)
 	require.Equal(t, s.currentTerm, term)
 	require.Equal(t, index, s.commitIndex, "the commit must not need a reply from n9")
-	require.NotEmpty(t, withEntries("n9", s.sent))
+	require.NotEmpty(t, appendsWithEntriesTo("n9", s.sent))
 }
 
 func TestAddingALearnerAgainAppendsNothing(t *testing.T) {
-	s := leaderOf(t, 1)
+	s := leaderWithVoters(t, 1)
 	firstIndex, firstTerm, err := s.AddLearner(n9)
 	require.NoError(t, err)
 	s.settle()
@@ -42,7 +42,7 @@ func TestAddingALearnerAgainAppendsNothing(t *testing.T) {
 }
 
 func TestMemberWithNewAddressKeepsRole(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 
 	s.mustAddLearner(Member{ID: "n2", RaftAddr: "elsewhere:1"})
 
@@ -61,7 +61,7 @@ func TestInvalidMemberIsRefused(t *testing.T) {
 	}
 	for name, member := range tests {
 		t.Run(name, func(t *testing.T) {
-			s := leaderOf(t, 1)
+			s := leaderWithVoters(t, 1)
 
 			_, _, err := s.AddLearner(member)
 
@@ -86,10 +86,10 @@ func TestMemberBeyondMaxMembersIsRefused(t *testing.T) {
 }
 
 func TestLearnerBecomesVoterAfterFastRound(t *testing.T) {
-	s := leaderOf(t, 1)
+	s := leaderWithVoters(t, 1)
 	s.mustAddLearner(n9)
 	s.settle()
-	firstRequest := withEntries("n9", s.takeSent())[0]
+	firstRequest := appendsWithEntriesTo("n9", s.takeSent())[0]
 
 	// The first round is slow, and the leader commits another entry meanwhile.
 	ticks(s, slowCatchUpTicks(s))
@@ -100,14 +100,14 @@ func TestLearnerBecomesVoterAfterFastRound(t *testing.T) {
 	require.False(t, s.Configuration().IsVoter("n9"))
 
 	// The second round takes no time.
-	s.answer("n9")
+	s.acceptAppendsAs("n9")
 	require.True(t, s.Configuration().IsVoter("n9"))
 	require.Equal(t, s.log.lastIndex(), s.commitIndex, "n9 has acknowledged its own promotion")
 }
 
 // Under constant writes, a learner may never have the whole log. A fast round must be enough.
 func TestLearnerCatchesUpWithoutWholeLog(t *testing.T) {
-	s := leaderOf(t, 1)
+	s := leaderWithVoters(t, 1)
 	s.mustAddLearner(n9)
 	s.settle()
 	learner := s.leader.peers["n9"]
@@ -129,11 +129,11 @@ func TestLearnerCatchesUpWithoutWholeLog(t *testing.T) {
 // On slow disks every round is slow, and a busy leader always has a newer entry. It must be enough that the learner has
 // all committed entries.
 func TestLearnerAsSlowAsTheVotersBecomesVoter(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.mustAddLearner(n9)
 	s.settle()
-	s.answer("n2")
-	firstRequest := withEntries("n9", s.takeSent())[0]
+	s.acceptAppendsAs("n2")
+	firstRequest := appendsWithEntriesTo("n9", s.takeSent())[0]
 	s.leader.peers["n9"].catchUp.roundTicks = slowCatchUpTicks(s)
 	s.Propose([]byte("x")) // No follower acknowledges x, so it stays uncommitted.
 	s.settle()
@@ -148,13 +148,13 @@ func TestLearnerAsSlowAsTheVotersBecomesVoter(t *testing.T) {
 func TestLearnerWithWholeLogBecomesVoterWithoutWrites(t *testing.T) {
 	for name, electionTimeouts := range map[string]int{"fast round": 1, "slow round": quorumTimeouts} {
 		t.Run(name, func(t *testing.T) {
-			s := leaderOf(t, 1)
+			s := leaderWithVoters(t, 1)
 			s.mustAddLearner(n9)
 			s.settle()
 			ticks(s, electionTimeouts*s.cfg.ElectionTicks)
 			s.settle()
 
-			s.answer("n9")
+			s.acceptAppendsAs("n9")
 
 			require.True(t, s.Configuration().IsVoter("n9"))
 		})
@@ -162,10 +162,10 @@ func TestLearnerWithWholeLogBecomesVoterWithoutWrites(t *testing.T) {
 }
 
 func TestFailedRequestCancelsALearnersPromotion(t *testing.T) {
-	s := leaderOf(t, 1)
+	s := leaderWithVoters(t, 1)
 	s.mustAddLearner(n9)
 	s.settle()
-	request := withEntries("n9", s.takeSent())[0]
+	request := appendsWithEntriesTo("n9", s.takeSent())[0]
 	s.leader.peers["n9"].catchUp.done = true
 
 	s.HandleAppendEntriesFailed("n9", request)

@@ -135,7 +135,7 @@ func TestEntriesThatSnapshotCoversAreNotSaved(t *testing.T) {
 
 func TestLogEntriesOmitsWhatLogLacks(t *testing.T) {
 	const beyondEnd = 99
-	s := leaderOf(t, 1)
+	s := leaderWithVoters(t, 1)
 	s.Propose([]byte("x"))
 
 	entries := s.LogEntries(0, beyondEnd)

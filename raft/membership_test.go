@@ -10,11 +10,11 @@ import (
 )
 
 // These tests cover which configuration a server uses, and when a leader may change it. The quotations are from §4.1
-// of the thesis. The server under test is n1, and leaderOf(t, n) makes it the leader of n voters.
+// of the thesis. The server under test is n1, and leaderWithVoters(t, n) makes it the leader of n voters.
 
 // "The new configuration takes effect on each server as soon as it is added to that server's log."
 func TestLeaderUsesConfigurationBeforeItIsSavedOrCommitted(t *testing.T) {
-	s := leaderOf(t, 1)
+	s := leaderWithVoters(t, 1)
 
 	s.mustAddLearner(n9)
 
@@ -74,7 +74,7 @@ func copiesNeededToCommit(s *server, index Index, followers []Member) int {
 		if s.commitIndex < index {
 			needed++
 		}
-		s.answer(follower.ID)
+		s.acceptAppendsAs(follower.ID)
 	}
 	if s.commitIndex < index {
 		return 0
@@ -87,13 +87,13 @@ func copiesNeededToCommit(s *server, index Index, followers []Member) int {
 func TestRemovalNeedsMajorityOfNewConfiguration(t *testing.T) {
 	for newVoters := 1; newVoters <= 4; newVoters++ {
 		t.Run(fmt.Sprintf("down to %d voters", newVoters), func(t *testing.T) {
-			s := leaderOf(t, newVoters+1)
+			s := leaderWithVoters(t, newVoters+1)
 			remainingFollowers := s.Configuration().Members[1:newVoters]
 			removed := s.Configuration().Members[newVoters]
 			removalIndex := s.mustRemoveServer(removed.ID)
 			s.settle()
 
-			s.answer(removed.ID) // This copy must not count.
+			s.acceptAppendsAs(removed.ID) // This copy must not count.
 			copies := copiesNeededToCommit(s, removalIndex, remainingFollowers)
 
 			require.Equal(t, newVoters/2+1, copies)
@@ -104,12 +104,12 @@ func TestRemovalNeedsMajorityOfNewConfiguration(t *testing.T) {
 func TestPromotionNeedsMajorityOfNewConfiguration(t *testing.T) {
 	for newVoters := 2; newVoters <= 5; newVoters++ {
 		t.Run(fmt.Sprintf("up to %d voters", newVoters), func(t *testing.T) {
-			s := leaderOf(t, newVoters-1)
+			s := leaderWithVoters(t, newVoters-1)
 			oldFollowers := s.Configuration().Members[1:]
 			s.mustAddLearner(n9)
 			s.settle()
 			for _, follower := range oldFollowers {
-				s.answer(follower.ID)
+				s.acceptAppendsAs(follower.ID)
 			}
 			s.leader.peers["n9"].catchUp.done = true
 			s.settle()
@@ -124,7 +124,7 @@ func TestPromotionNeedsMajorityOfNewConfiguration(t *testing.T) {
 }
 
 func TestOneConfigurationChangeAtATime(t *testing.T) {
-	s := leaderOf(t, 5)
+	s := leaderWithVoters(t, 5)
 	s.mustRemoveServer("n5")
 
 	// The uncommitted removal blocks other changes. It may still be undone, so n5 is not reported as unknown yet.
@@ -135,8 +135,8 @@ func TestOneConfigurationChangeAtATime(t *testing.T) {
 
 	// Once the removal is committed, the next change may begin.
 	s.settle()
-	s.answer("n2")
-	s.answer("n3")
+	s.acceptAppendsAs("n2")
+	s.acceptAppendsAs("n3")
 	_, _, err = s.RemoveServer("n5")
 	require.ErrorIs(t, err, ErrUnknownMember)
 	_, _, err = s.AddLearner(n9)
@@ -153,7 +153,7 @@ func TestOneConfigurationChangeAtATime(t *testing.T) {
 func TestNoConfigurationChangeBeforeOwnEntryIsCommitted(t *testing.T) {
 	tests := map[string]Restored{
 		"configuration in the log":    diskWithConfiguration(members(3)),
-		"configuration in a snapshot": {Term: 2, Snapshot: snapshotAt(Index(8), Term(2))},
+		"configuration in a snapshot": {Term: 2, Snapshot: lastIncluded{index: 8, term: 2}.snapshot()},
 	}
 	for name, disk := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -165,7 +165,7 @@ func TestNoConfigurationChangeBeforeOwnEntryIsCommitted(t *testing.T) {
 			_, _, err = s.AddLearner(n9)
 			require.ErrorIs(t, err, ErrConfigurationBusy)
 
-			s.answer("n3") // This reply commits the leader's no-op.
+			s.acceptAppendsAs("n3") // This reply commits the leader's no-op.
 			_, _, err = s.RemoveServer("n2")
 			require.NoError(t, err)
 		})
@@ -193,8 +193,8 @@ func TestOnlyVotersCountInElections(t *testing.T) {
 	s := start(t, Config{}, diskWithConfiguration(members(3).with(n9)))
 	s.campaign()
 
-	s.voteArrivesFrom(learner)
-	s.voteArrivesFrom(nonMember)
+	s.winVoteOf(learner)
+	s.winVoteOf(nonMember)
 
 	require.Equal(t, Candidate, s.state)
 }

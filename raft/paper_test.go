@@ -18,7 +18,7 @@ import (
 //   - flush records the server's effects, and settle also makes its changes durable.
 //   - campaign makes the server a candidate in the next term.
 //   - elect makes the server the leader of the next term. A new leader appends a no-op entry.
-//   - answer makes a follower accept every AppendEntries that the server has sent to it.
+//   - acceptAppendsAs makes a follower accept every AppendEntries that the server has sent to it.
 
 // --- State ---
 
@@ -109,7 +109,7 @@ func TestPersistentStateSurvivesRestart(t *testing.T) {
 	s.HandleAppendEntries(appendEntries{term: 2, prevIndex: 1, prevTerm: 1, entryTerms: []Term{2}}.args())
 	s.settle()
 	restarted = s.restart()
-	require.Equal(t, []Term{1, 2}, restarted.terms())
+	require.Equal(t, []Term{1, 2}, restarted.logTerms())
 }
 
 // "commitIndex: index of highest log entry known to be committed (initialized to 0,
@@ -186,7 +186,7 @@ func TestAppendEntriesArguments(t *testing.T) {
 		LeaderCommit: 2,
 		Session:      s.leader.peers["n2"].epoch,
 	}
-	require.Equal(t, []AppendEntriesArgs{want}, withEntries("n2", s.sent))
+	require.Equal(t, []AppendEntriesArgs{want}, appendsWithEntriesTo("n2", s.sent))
 }
 
 // Results: "term: currentTerm, for leader to update itself"
@@ -253,7 +253,7 @@ func TestConflictingEntryAndAllAfterItAreDeleted(t *testing.T) {
 	save := s.flush().Save
 
 	require.True(t, reply.Success)
-	require.Equal(t, []Term{1, 2, 3}, s.terms())
+	require.Equal(t, []Term{1, 2, 3}, s.logTerms())
 	require.Equal(t, Index(3), save.TruncateFrom)
 }
 
@@ -297,7 +297,7 @@ func TestLateAppendEntriesDeletesNothing(t *testing.T) {
 
 	require.True(t, entryReply.Success)
 	require.True(t, heartbeatReply.Success)
-	require.Equal(t, []Term{1, 2, 2, 2}, s.terms())
+	require.Equal(t, []Term{1, 2, 2, 2}, s.logTerms())
 }
 
 // "4. Append any new entries not already in the log"
@@ -309,7 +309,7 @@ func TestOnlyNewEntriesAreAppended(t *testing.T) {
 	s.HandleAppendEntries(appendEntries{term: 2, prevIndex: 1, prevTerm: 1, entryTerms: []Term{2, 2, 2}}.args())
 	save := s.flush().Save
 
-	require.Equal(t, []Term{1, 2, 2, 2}, s.terms())
+	require.Equal(t, []Term{1, 2, 2, 2}, s.logTerms())
 	require.Equal(t, existing, s.log.entry(2))
 	require.Len(t, save.Entries, 2, "only entries 3 and 4 are new")
 }
@@ -732,8 +732,8 @@ func TestNewLeaderSendsHeartbeats(t *testing.T) {
 func TestHeartbeatsRepeatDuringIdlePeriods(t *testing.T) {
 	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
 	s.elect()
-	s.answer("n2")
-	s.answer("n3")
+	s.acceptAppendsAs("n2")
+	s.acceptAppendsAs("n3")
 	s.HeartbeatTimeout() // This heartbeat announces the commit index. Afterwards the leader is idle.
 	s.flush()
 	s.takeSent()
@@ -762,7 +762,7 @@ func TestCommandIsAppliedOnceCommitted(t *testing.T) {
 	s.settle()
 	require.Empty(t, s.applied, "only the leader has stored the commands")
 
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	require.Len(t, s.applied, 2)
 	require.Equal(t, []byte("x"), s.applied[0].Data)
 }
@@ -776,7 +776,7 @@ func TestEntriesAreSentStartingAtNextIndex(t *testing.T) {
 	s.Propose([]byte("x"), []byte("y"))
 	s.flush()
 
-	requests := withEntries("n2", s.sent)
+	requests := appendsWithEntriesTo("n2", s.sent)
 	require.Len(t, requests, 1)
 	require.Equal(t, Index(2), requests[0].PrevLogIndex)
 	require.Equal(t, s.log.between(3, 4), requests[0].Entries)
@@ -791,7 +791,7 @@ func TestSuccessRaisesNextIndexAndMatchIndex(t *testing.T) {
 	s.Propose([]byte("y"))
 	s.Tick()
 	s.flush()
-	requests := withEntries("n2", s.sent)
+	requests := appendsWithEntriesTo("n2", s.sent)
 	require.Len(t, requests, 2, "the leader must send y without waiting for the reply to x")
 	withEntry3, withEntry4 := requests[0], requests[1]
 	peer := s.leader.peers["n2"]
@@ -844,7 +844,7 @@ func TestLeaderRepairsEveryLogOfFigure7(t *testing.T) {
 			s.replicateTo(follower)
 
 			wantLog := slices.Concat(leaderLog, []Term{8})
-			require.Equal(t, wantLog, follower.terms())
+			require.Equal(t, wantLog, follower.logTerms())
 			require.Equal(t, Index(len(wantLog)), s.leader.peers["n2"].matchIndex)
 		})
 	}
@@ -879,10 +879,10 @@ func TestCommitNeedsMajorityAndCurrentTerm(t *testing.T) {
 
 // "…such that N > commitIndex". The index that a majority has can fall when the voters change.
 func TestLeaderNeverLowersCommitIndex(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.Propose([]byte("x"))
 	s.settle()
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	require.Equal(t, Index(3), s.commitIndex)
 
 	_, _, err := s.RemoveServer("n2")
@@ -913,7 +913,7 @@ func TestEntryIsCommittedOnceMajorityStoresIt(t *testing.T) {
 			s.elect()
 
 			for _, follower := range tt.storedBy {
-				s.answer(follower)
+				s.acceptAppendsAs(follower)
 			}
 
 			require.Equal(t, tt.wantCommit, s.commitIndex)

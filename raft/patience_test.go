@@ -113,7 +113,7 @@ func TestLeaderReportsHowLongItHasLackedAQuorum(t *testing.T) {
 	ticks(s, ticksWithoutQuorum)
 	require.Equal(t, ticksWithoutQuorum, s.Status().LeaderHeard)
 
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	s.Tick()
 	require.Zero(t, s.Status().LeaderHeard, "n2's reply restores the quorum")
 }

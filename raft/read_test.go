@@ -8,7 +8,7 @@ import (
 
 // These tests cover linearizable reads (§8, thesis §6.4). The leader records its commitIndex as the read index, and
 // confirms the read once a majority has replied to a new round of heartbeats. s.reads collects the confirmed reads.
-// leaderOf(t, n) returns n1 as the leader of n voters in term 2, with its log committed up to leaderNoopIndex.
+// leaderWithVoters(t, n) returns n1 as the leader of n voters in term 2, with its log committed up to leaderNoopIndex.
 
 // beginRead requests a read with the given ID, and lets the leader send its heartbeats.
 func (s *server) beginRead(id uint64) {
@@ -29,7 +29,7 @@ func acknowledge(s *server, peer NodeID) {
 // --- Reads on the leader ---
 
 func TestReadNeedsMajority(t *testing.T) {
-	s := leaderOf(t, 5)
+	s := leaderWithVoters(t, 5)
 	s.beginRead(7)
 
 	acknowledge(s, "n2")
@@ -41,7 +41,7 @@ func TestReadNeedsMajority(t *testing.T) {
 }
 
 func TestEarlierHeartbeatConfirmsNoRead(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.HeartbeatTimeout()
 	s.flush()
 	earlierHeartbeat := appendsTo("n2", s.takeSent())[0]
@@ -56,7 +56,7 @@ func TestEarlierHeartbeatConfirmsNoRead(t *testing.T) {
 // If the second read joined the first read's round, it would miss a write that was committed between the two.
 func TestReadDuringARoundGetsItsOwnIndex(t *testing.T) {
 	const writeIndex = leaderNoopIndex + 1
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.beginRead(1)
 
 	// Commit a write by editing n3's progress, because a real reply would also end the first round.
@@ -74,7 +74,7 @@ func TestReadDuringARoundGetsItsOwnIndex(t *testing.T) {
 
 func TestReplyConfirmsEarlierRoundsButNoLaterOne(t *testing.T) {
 	const reads = 4
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	for id := range uint64(reads) {
 		s.beginRead(id)
 	}
@@ -89,7 +89,7 @@ func TestReplyConfirmsEarlierRoundsButNoLaterOne(t *testing.T) {
 
 func TestReadsBeyondTheLimitShareARound(t *testing.T) {
 	const reads = maxReadRounds + 5
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	for id := range uint64(reads) {
 		s.beginRead(id)
 	}
@@ -112,12 +112,12 @@ func TestReadWaitsForEntryOfCurrentTerm(t *testing.T) {
 	s.beginRead(1)
 	require.Zero(t, s.leader.reads.round, "no round may start before the no-op is committed")
 
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	require.Equal(t, []ReadState{{ID: 1, Index: noopIndex}}, s.reads)
 }
 
 func TestLaterHeartbeatConfirmsRound(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.beginRead(1)
 	s.takeSent() // The round's own heartbeats are lost.
 
@@ -130,11 +130,11 @@ func TestLaterHeartbeatConfirmsRound(t *testing.T) {
 
 // A follower that rejects entries in the leader's term still recognizes the leader.
 func TestRejectionOfEntriesConfirmsRead(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.beginRead(1)
 	s.Propose([]byte("x"))
 	s.flush()
-	request := withEntries("n2", s.takeSent())[0]
+	request := appendsWithEntriesTo("n2", s.takeSent())[0]
 
 	s.HandleAppendEntriesReply("n2", request, AppendEntriesReply{Term: 2, Success: false, ConflictIndex: 1})
 	s.flush()
@@ -143,7 +143,7 @@ func TestRejectionOfEntriesConfirmsRead(t *testing.T) {
 }
 
 func TestSoleVoterConfirmsReadAtOnce(t *testing.T) {
-	s := leaderOf(t, 1)
+	s := leaderWithVoters(t, 1)
 
 	s.beginRead(1)
 
@@ -151,7 +151,7 @@ func TestSoleVoterConfirmsReadAtOnce(t *testing.T) {
 }
 
 func TestDeposedLeaderConfirmsNoRead(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.beginRead(1)
 	heartbeat := appendsTo("n2", s.takeSent())[0]
 	lateReply := AppendEntriesReply{Term: 2, Success: true}
@@ -161,7 +161,7 @@ func TestDeposedLeaderConfirmsNoRead(t *testing.T) {
 	s.HandleAppendEntriesReply("n2", heartbeat, lateReply)
 	s.elect()
 	s.HandleAppendEntriesReply("n2", heartbeat, lateReply)
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 
 	require.Empty(t, s.reads)
 }
@@ -169,7 +169,7 @@ func TestDeposedLeaderConfirmsNoRead(t *testing.T) {
 // After the removal, the leader is a majority by itself. It must notice that without any reply.
 func TestRoundEndsWhenMissingVoterIsRemoved(t *testing.T) {
 	const removalIndex = leaderNoopIndex + 1
-	s := leaderOf(t, 2)
+	s := leaderWithVoters(t, 2)
 	s.beginRead(1)
 	require.Empty(t, s.reads)
 
@@ -196,7 +196,7 @@ func TestFollowersRequestNeedsNoRoundAmongTwoOrThreeVoters(t *testing.T) {
 		{voters: 5, wantAtOnce: false},
 	}
 	for _, tc := range tests {
-		s := leaderOf(t, tc.voters)
+		s := leaderWithVoters(t, tc.voters)
 
 		_, atOnce := s.ReadIndexAtOnce("n2")
 
@@ -205,7 +205,7 @@ func TestFollowersRequestNeedsNoRoundAmongTwoOrThreeVoters(t *testing.T) {
 }
 
 func TestOnlyAnotherVoterCompletesTheMajority(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.mustAddLearner(Member{ID: "n4"})
 	tests := []struct {
 		name       string
@@ -237,7 +237,7 @@ func TestFollowersRequestCountsInTheUncommittedConfiguration(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			s := leaderOf(t, tc.voters)
+			s := leaderWithVoters(t, tc.voters)
 			s.mustRemoveServer(tc.removed)
 
 			_, atOnce := s.ReadIndexAtOnce("n2")
@@ -258,7 +258,7 @@ func TestFollowersRequestNeedsEntryOfCurrentTerm(t *testing.T) {
 	_, atOnce = s.ReadIndexAtOnce("n2")
 	require.False(t, atOnce, "the no-op is not committed yet")
 
-	s.answer("n3")
+	s.acceptAppendsAs("n3")
 	index, atOnce := s.ReadIndexAtOnce("n2")
 	require.True(t, atOnce)
 	require.Equal(t, noopIndex, index)
@@ -302,7 +302,7 @@ func (s *server) commitFirstWriteWith(follower NodeID) Index {
 	s.t.Helper()
 	s.Propose([]byte("x"))
 	s.settle()
-	s.answer(follower)
+	s.acceptAppendsAs(follower)
 	require.Equal(s.t, leaderNoopIndex+1, s.commitIndex)
 	return s.commitIndex
 }
@@ -317,7 +317,7 @@ func commitsAnnouncedTo(follower NodeID, sent []Call) []Index {
 }
 
 func TestFollowerIsToldOnceThatItsReadIndexIsCommitted(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	writeIndex := s.commitFirstWriteWith("n2")
 	s.takeSent()
 
@@ -331,9 +331,9 @@ func TestFollowerIsToldOnceThatItsReadIndexIsCommitted(t *testing.T) {
 }
 
 func TestSlowFollowerIsToldOfItsReadIndexWhenItHasTheEntry(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	writeIndex := s.commitFirstWriteWith("n3")
-	unanswered := withEntries("n2", s.takeSent())[0]
+	unanswered := appendsWithEntriesTo("n2", s.takeSent())[0]
 
 	s.ReadIndexAtOnce("n2")
 	s.flush()
@@ -345,7 +345,7 @@ func TestSlowFollowerIsToldOfItsReadIndexWhenItHasTheEntry(t *testing.T) {
 }
 
 func TestNewEntriesTellAFollowerOfItsReadIndex(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	writeIndex := s.commitFirstWriteWith("n2")
 	s.takeSent()
 

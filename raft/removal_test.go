@@ -7,10 +7,10 @@ import (
 )
 
 // These tests cover the leader's side of removing a server (thesis §4.2.2). removed_test.go covers the removed server's
-// side. leaderOf(t, n) returns n1 as the leader of n voters in term 2, with its log committed up to leaderNoopIndex.
+// side. leaderWithVoters(t, n) returns n1 as the leader of n voters in term 2, with its log committed up to leaderNoopIndex.
 
 func TestLastVoterCannotBeRemoved(t *testing.T) {
-	s := leaderOf(t, 1)
+	s := leaderWithVoters(t, 1)
 
 	_, _, err := s.RemoveServer("n1")
 	require.ErrorIs(t, err, ErrLastVoter)
@@ -23,7 +23,7 @@ func TestLastVoterCannotBeRemoved(t *testing.T) {
 }
 
 func TestUnknownServerCannotBeRemoved(t *testing.T) {
-	s := leaderOf(t, 1)
+	s := leaderWithVoters(t, 1)
 
 	_, _, err := s.RemoveServer("n7")
 
@@ -32,7 +32,7 @@ func TestUnknownServerCannotBeRemoved(t *testing.T) {
 }
 
 func TestOnlyALeaderRemovesALearner(t *testing.T) {
-	s := leaderOf(t, 1)
+	s := leaderWithVoters(t, 1)
 	s.mustAddLearner(n9)
 	s.settle()
 
@@ -46,7 +46,7 @@ func TestOnlyALeaderRemovesALearner(t *testing.T) {
 
 // Until the commit, the next leader may overwrite the removal, and the server would then be a member again.
 func TestServerIsLeavingUntilItsRemovalIsCommitted(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	n3, _ := members(3).Member("n3")
 	require.Empty(t, s.Status().Leaving)
 
@@ -54,7 +54,7 @@ func TestServerIsLeavingUntilItsRemovalIsCommitted(t *testing.T) {
 	require.Equal(t, []Member{n3}, s.Status().Leaving)
 
 	s.settle()
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	require.Empty(t, s.Status().Leaving)
 }
 
@@ -63,12 +63,12 @@ func TestServerIsLeavingUntilItsRemovalIsCommitted(t *testing.T) {
 // §6: "there will be a period of time (while it is committing Cnew) when the leader is managing a cluster that does not
 // include itself; it replicates log entries but does not count itself in majorities."
 func TestLeaderThatRemovesItselfDoesNotCount(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	removalIndex := s.mustRemoveServer("n1")
 	s.settle()
-	require.Len(t, withEntries("n3", s.sent), 1)
+	require.Len(t, appendsWithEntriesTo("n3", s.sent), 1)
 
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	require.Less(t, s.commitIndex, removalIndex, "a commit needs both n2 and n3")
 	require.Equal(t, Leader, s.state, "the removal could be lost if the leader stepped down now")
 
@@ -76,20 +76,20 @@ func TestLeaderThatRemovesItselfDoesNotCount(t *testing.T) {
 	require.ErrorIs(t, err, ErrNotLeader)
 
 	s.beginRead(1)
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	require.Empty(t, s.reads, "a read needs both n2 and n3")
 }
 
 // §6: "The leader transition occurs when Cnew is committed".
 func TestRemovedLeaderStepsDownAndHandsOver(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.applied = nil
 	removalIndex := s.mustRemoveServer("n1")
 	s.settle()
 
 	// Both followers acknowledge the removal. n1 leads until its effects are next collected, but accepts no change.
 	for _, follower := range []NodeID{"n2", "n3"} {
-		for _, request := range withEntries(follower, s.sent) {
+		for _, request := range appendsWithEntriesTo(follower, s.sent) {
 			s.HandleAppendEntriesReply(follower, request, AppendEntriesReply{Term: request.Term, Success: true})
 		}
 	}
@@ -111,7 +111,7 @@ func TestRemovedLeaderStepsDownAndHandsOver(t *testing.T) {
 // --- What the leader sends to a server that it removes ---
 
 func TestLeaderContactsRemovedServerUntilTheRemovalIsCommitted(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.Propose([]byte("x"))
 	s.settle()
 
@@ -120,16 +120,16 @@ func TestLeaderContactsRemovedServerUntilTheRemovalIsCommitted(t *testing.T) {
 	s.settle()
 	require.Equal(t, members(3), s.Contacts())
 	require.Len(t, s.Status().Peers, 2)
-	requests := withEntries("n3", s.sent)
+	requests := appendsWithEntriesTo("n3", s.sent)
 	newest := requests[len(requests)-1]
 	require.Equal(t, removalIndex, newest.Entries[0].Index)
 
 	// n3's reply does not commit the removal.
-	s.answer("n3")
+	s.acceptAppendsAs("n3")
 	require.Equal(t, members(3), s.Contacts())
 
 	// n2's reply commits the removal.
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	require.Equal(t, members(3).without("n3"), s.Contacts())
 	require.Len(t, s.Status().Peers, 1)
 
@@ -155,7 +155,7 @@ func TestNewLeaderDoesNotContactServersThatOthersRemoved(t *testing.T) {
 	s.settle()
 
 	s.campaign()
-	s.voteArrivesFrom("n2")
+	s.winVoteOf("n2")
 
 	require.Equal(t, Leader, s.state)
 	require.Equal(t, withoutN3, s.Contacts())
@@ -163,11 +163,11 @@ func TestNewLeaderDoesNotContactServersThatOthersRemoved(t *testing.T) {
 
 // The server may have lost its log since its removal, so its earlier acknowledgements must not count (etcd-io/raft#349).
 func TestServerAddedAgainCountsAsNew(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	oldProgress := *s.leader.peers["n3"]
 	require.Equal(t, leaderNoopIndex, oldProgress.matchIndex)
 	s.commitRemovalOf("n3")
-	oldRequest := withEntries("n3", s.takeSent())[0]
+	oldRequest := appendsWithEntriesTo("n3", s.takeSent())[0]
 
 	s.mustAddLearner(Member{ID: "n3"})
 	newProgress := s.leader.peers["n3"]

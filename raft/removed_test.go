@@ -164,7 +164,7 @@ func TestMessageFromLeaderCancelsAReportedRemoval(t *testing.T) {
 		},
 		"installed snapshot": func(s *server) {
 			s.observeTerm(2)
-			s.FinishSnapshot(snapshotAt(Index(9), Term(2)))
+			s.FinishSnapshot(lastIncluded{index: 9, term: 2}.snapshot())
 		},
 	}
 	for name, hearFromLeader := range tests {
@@ -182,7 +182,7 @@ func TestMessageFromLeaderCancelsAReportedRemoval(t *testing.T) {
 }
 
 func TestLeaderIgnoresAReportedRemoval(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 
 	s.hearRemoval(removalReport{removedAt: 9})
 
@@ -212,7 +212,7 @@ func TestServerThatMayNotCampaignAsksWhetherRemoved(t *testing.T) {
 	}
 	for name, disk := range tests {
 		t.Run(name, func(t *testing.T) {
-			leader := leaderOf(t, 3)
+			leader := leaderWithVoters(t, 3)
 			removalIndex := leader.commitRemovalOf("n3")
 			n3 := start(t, Config{ID: "n3"}, disk)
 
@@ -221,8 +221,8 @@ func TestServerThatMayNotCampaignAsksWhetherRemoved(t *testing.T) {
 			sent := n3.takeSent()
 			require.Len(t, sent, 2, "n3 must ask both voters")
 
-			n3.preVoteArrivesFrom("n1")
-			n3.preVoteArrivesFrom("n2")
+			n3.winPreVoteOf("n1")
+			n3.winPreVoteOf("n2")
 			require.Equal(t, Follower, n3.state, "granted pre-votes must not start an election")
 
 			request := *sent[0].RequestVote
@@ -318,7 +318,7 @@ func TestRemovedAtIsFirstRemovalInLog(t *testing.T) {
 func TestServerListedOnlyInItsSnapshotNoticesItsRemoval(t *testing.T) {
 	const snapshotIndex, removalIndex Index = 8, 9
 	withoutN1 := members(3).without("n1")
-	s := start(t, Config{}, Restored{Term: 2, Snapshot: snapshotAt(snapshotIndex, Term(2))})
+	s := start(t, Config{}, Restored{Term: 2, Snapshot: lastIncluded{index: snapshotIndex, term: 2}.snapshot()})
 	s.HandleAppendEntries(configurationRequest{term: 2, prevIndex: snapshotIndex, prevTerm: 2, config: withoutN1}.args())
 	s.settle()
 
@@ -360,7 +360,7 @@ func TestWasMemberStaysTrueForAServerRemovedWhileRunning(t *testing.T) {
 }
 
 func TestWasMemberIsTrueForALeader(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 
 	require.True(t, s.Status().WasMember)
 }

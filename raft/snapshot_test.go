@@ -14,7 +14,7 @@ import (
 //
 // leaderSendingSnapshotToN3 returns a leader of term 2 that has just sent the first chunk of a snapshot of
 // entries 1 to 4. Of the helpers in kit_test.go, flush records a server's effects, settle also makes its
-// changes durable, and answer makes a follower accept every AppendEntries that was sent to it.
+// changes durable, and acceptAppendsAs makes a follower accept every AppendEntries that was sent to it.
 
 // startLaggingN3 starts the follower n3 with only entry 1 in its log.
 func startLaggingN3(t *testing.T) *server {
@@ -76,7 +76,7 @@ func TestFollowerCatchesUpBySnapshotThenEntries(t *testing.T) {
 	require.Equal(t, Index(4), s.leader.peers["n3"].matchIndex)
 
 	// Replication continues with the entry after the snapshot.
-	requests := withEntries("n3", s.sent)
+	requests := appendsWithEntriesTo("n3", s.sent)
 	require.Len(t, requests, 1)
 	require.Equal(t, Index(4), requests[0].PrevLogIndex)
 	appendReply := n3.HandleAppendEntries(requests[0])
@@ -103,13 +103,13 @@ func TestInstalledSnapshotCountsForCommit(t *testing.T) {
 	// Two of five servers, the leader and n2, store entry 3.
 	s := setup{voters: 5, logTerms: []Term{1}}.start(t)
 	s.elect()
-	s.answer("n2")
-	s.answer("n3")
+	s.acceptAppendsAs("n2")
+	s.acceptAppendsAs("n3")
 	s.compact()
 	_, _, err := s.Propose([]byte("x"))
 	require.NoError(t, err)
 	s.settle()
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 
 	// A leader's real snapshot covers only committed entries, so the test fakes a transfer that covers entry 3.
 	peer := s.leader.peers["n4"]
@@ -124,7 +124,7 @@ func TestInstalledSnapshotCountsForCommit(t *testing.T) {
 }
 
 func TestLearnerBecomesVoterAfterSnapshot(t *testing.T) {
-	s := leaderOf(t, 1)
+	s := leaderWithVoters(t, 1)
 	s.AddLearner(n9)
 	s.settle()
 	s.Propose([]byte("x"))
@@ -149,7 +149,7 @@ func TestInstallingFollowerIsPolledOnlyAtHeartbeatTimeout(t *testing.T) {
 	for readID := range uint64(reads) {
 		s.ReadIndex(readID)
 		s.flush()
-		s.answer("n3")
+		s.acceptAppendsAs("n3")
 	}
 	require.Len(t, s.reads, reads)
 	require.Empty(t, chunksTo("n3", s.sent))
@@ -202,7 +202,7 @@ func TestReplyToEarlierTransferIsIgnored(t *testing.T) {
 	oldChunk = withChunkData(oldChunk)
 	s.Propose([]byte("z"))
 	s.settle()
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	s.compact() // The transfer starts over with this newer snapshot.
 	newTransfer := *s.leader.peers["n3"].snapshot
 
@@ -310,7 +310,7 @@ func TestLateOwnSnapshotIsDropped(t *testing.T) {
 	s.settle()
 	own, _, _ := s.NextSnapshot()
 	fromLeader := lastIncluded{index: 9, term: 1}.snapshot()
-	installed := s.receive(s.currentTerm, fromLeader)
+	installed := s.receiveSnapshot(s.currentTerm, fromLeader)
 	require.True(t, installed)
 
 	compacted := s.Compact(own)
@@ -374,7 +374,7 @@ func TestElectionEndsIfSnapshotRemovesCandidate(t *testing.T) {
 	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
 	withoutN1 := members(3).without("n1")
 	request := appendEntries{term: 1, prevIndex: 1, prevTerm: 1, entryTerms: []Term{1}}.args()
-	s.HandleAppendEntries(configured(request, withoutN1))
+	s.HandleAppendEntries(withConfigurationInLastEntry(request, withoutN1))
 	s.settle()
 	s.campaign()
 	require.Equal(t, Candidate, s.state)
@@ -443,20 +443,20 @@ func TestSendsSnapshotWhilePeerReplies(t *testing.T) {
 // entry, the no-op at index 2, so the leader must use the term of the base (logcabin e333046).
 func TestLeaderWithEmptyLogKeepsServing(t *testing.T) {
 	const readID = 1
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.compact()
 	require.Empty(t, s.log.entries)
 
 	err := s.ReadIndex(readID)
 	require.NoError(t, err)
 	s.flush()
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	require.Equal(t, []ReadState{{ID: readID, Index: 2}}, s.reads)
 
 	_, _, err = s.AddLearner(n9)
 	require.NoError(t, err)
 	s.settle()
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	require.Equal(t, Index(3), s.commitIndex)
 
 	// After a restart from the snapshot, the server leads again and commits a new no-op.
@@ -464,7 +464,7 @@ func TestLeaderWithEmptyLogKeepsServing(t *testing.T) {
 	restarted.elect()
 	require.Equal(t, Index(4), restarted.log.lastIndex())
 	require.Empty(t, chunksTo("n2", restarted.sent), "a new leader must probe n2 before it sends a snapshot")
-	restarted.answer("n2")
+	restarted.acceptAppendsAs("n2")
 	require.Equal(t, Index(4), restarted.commitIndex)
 }
 
@@ -493,7 +493,7 @@ func TestEntriesThatSnapshotCoversAreSkipped(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			s := setup{voters: 3, logTerms: []Term{1}}.start(t)
-			installed := s.receive(snapshot.Term, snapshot)
+			installed := s.receiveSnapshot(snapshot.Term, snapshot)
 			require.True(t, installed)
 			request := appendEntries{
 				term:         2,
@@ -525,7 +525,7 @@ func TestEntryThatContradictsSnapshotPanics(t *testing.T) {
 	for name, wrongTerm := range map[string]Term{"older term": 1, "newer term": 4} {
 		t.Run(name, func(t *testing.T) {
 			s := setup{voters: 3, logTerms: []Term{1}}.start(t)
-			installed := s.receive(leaderTerm, snapshot)
+			installed := s.receiveSnapshot(leaderTerm, snapshot)
 			require.True(t, installed)
 			s.settle()
 
@@ -601,7 +601,7 @@ func TestRefusalBelowBaseLeadsToSnapshot(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, probe at %d", name, leaderLog.lastIndex), func(t *testing.T) {
 				s := start(t, Config{}, Restored{Term: 2, Snapshot: snapshot, Entries: leaderLog.entries})
 				s.elect()
-				probe := withEntries("n3", s.takeSent())[0]
+				probe := appendsWithEntriesTo("n3", s.takeSent())[0]
 				require.Equal(t, leaderLog.lastIndex, probe.PrevLogIndex)
 
 				s.HandleAppendEntriesReply("n3", probe, refusal)
@@ -620,7 +620,7 @@ func TestLostProbeLeadsToNoSnapshot(t *testing.T) {
 	s.elect()
 
 	for range 3 {
-		probes := withEntries("n3", s.takeSent())
+		probes := appendsWithEntriesTo("n3", s.takeSent())
 		require.Len(t, probes, 1)
 
 		s.HandleAppendEntriesFailed("n3", probes[0])
@@ -635,7 +635,7 @@ func TestLostProbeLeadsToNoSnapshot(t *testing.T) {
 
 func TestSnapshotIsSentOnceDurable(t *testing.T) {
 	// n3 lacks entry 2, which the compaction discards.
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.leader.peers["n3"].nextIndex = 2
 	s.leader.peers["n3"].matchIndex = 1
 	s.cfg.TrailingBytes = -1
@@ -659,18 +659,18 @@ func TestSaveOfDiscardedLogDoesNotCount(t *testing.T) {
 
 	// The second pending Save replaces the whole log with a snapshot and a new entry 4.
 	snapshot := lastIncluded{index: 3, term: 3}.snapshot()
-	installed := s.receive(snapshot.Term, snapshot)
+	installed := s.receiveSnapshot(snapshot.Term, snapshot)
 	require.True(t, installed)
 	s.HandleAppendEntries(appendEntries{term: 3, prevIndex: 3, prevTerm: 3, entryTerms: []Term{3}}.args())
 	s.flush()
 
-	s.syncOne()
+	s.finishOldestSave()
 	require.Zero(t, s.disk.durableIndex, "the saved entries are no longer in the log")
-	require.Equal(t, []Term{1, 2, 2, 2, 2}, s.restart().terms())
+	require.Equal(t, []Term{1, 2, 2, 2, 2}, s.restart().logTerms())
 
-	s.syncOne()
+	s.finishOldestSave()
 	require.Equal(t, Index(4), s.disk.durableIndex)
-	require.Equal(t, []Term{3}, s.restart().terms())
+	require.Equal(t, []Term{3}, s.restart().logTerms())
 }
 
 func TestSaveTruncatesThenInstallsThenAppends(t *testing.T) {
@@ -678,7 +678,7 @@ func TestSaveTruncatesThenInstallsThenAppends(t *testing.T) {
 	s := setup{voters: 3, logTerms: []Term{1, 1, 1}}.start(t)
 	s.HandleAppendEntries(appendEntries{term: 2, prevIndex: 1, prevTerm: 1, entryTerms: []Term{2, 2, 2}}.args())
 	snapshot := lastIncluded{index: 3, term: 2}.snapshot()
-	installed := s.receive(s.currentTerm, snapshot)
+	installed := s.receiveSnapshot(s.currentTerm, snapshot)
 	require.True(t, installed)
 
 	save := s.flush().Save
@@ -687,13 +687,13 @@ func TestSaveTruncatesThenInstallsThenAppends(t *testing.T) {
 	require.Equal(t, Index(4), save.KeepFrom)
 	require.Equal(t, []Entry{s.log.entry(4)}, save.Entries)
 
-	s.syncOne()
+	s.finishOldestSave()
 	require.Equal(t, Index(4), s.disk.durableIndex)
 	require.Equal(t, Index(4), s.restart().log.lastIndex())
 }
 
 func TestSnapshotIsSavedOnce(t *testing.T) {
-	s := leaderOf(t, 1)
+	s := leaderWithVoters(t, 1)
 	snapshot := s.compact()
 
 	s.Propose([]byte("x"))
@@ -705,7 +705,7 @@ func TestSnapshotIsSavedOnce(t *testing.T) {
 
 func TestCompactKeepsTrailingEntries(t *testing.T) {
 	const entryBytes = len("x") + entryOverhead
-	s := leaderOf(t, 1)
+	s := leaderWithVoters(t, 1)
 	s.cfg.TrailingBytes = 2 * entryBytes
 	s.Propose([]byte("x"), []byte("y"), []byte("z")) // The commands become entries 3 to 5.
 	s.settle()
@@ -753,7 +753,7 @@ func TestNextSnapshotCountsAppliedBytes(t *testing.T) {
 	require.Equal(t, 2*commandBytes, logBytes)
 
 	// A snapshot from the leader restarts the count.
-	installed := s.receive(s.currentTerm, lastIncluded{index: 9, term: 1}.snapshot())
+	installed := s.receiveSnapshot(s.currentTerm, lastIncluded{index: 9, term: 1}.snapshot())
 	require.True(t, installed)
 	request := appendEntries{term: 1, prevIndex: 9, prevTerm: 1, entryTerms: []Term{1}, leaderCommit: 10}.args()
 	s.HandleAppendEntries(request)

@@ -22,18 +22,18 @@ func (s *server) answerHeartbeats(follower NodeID) {
 func TestLeaderWaitsForALargeRequestOnlyUntilItFails(t *testing.T) {
 	s := setup{voters: 5, logTerms: []Term{1}}.start(t)
 	s.elect()
-	s.answer("n2")
-	s.answer("n3")
+	s.acceptAppendsAs("n2")
+	s.acceptAppendsAs("n3")
 	_, _, err := s.Propose(make([]byte, 2*smallBatchBytes))
 	require.NoError(t, err)
 	s.settle()
-	largeRequest := withEntries("n2", s.sent)[0]
+	largeRequest := appendsWithEntriesTo("n2", s.sent)[0]
 
 	// The large request may merely be slow, so the leader waits well beyond its usual limit.
 	for range 2 * stallTimeouts * s.cfg.ElectionTicks {
 		s.Tick()
 		s.settle()
-		s.answer("n3")
+		s.acceptAppendsAs("n3")
 		s.answerHeartbeats("n2")
 	}
 	require.Equal(t, Leader, s.state)
@@ -43,7 +43,7 @@ func TestLeaderWaitsForALargeRequestOnlyUntilItFails(t *testing.T) {
 	s.HandleAppendEntriesFailed("n2", largeRequest)
 	s.HeartbeatTimeout()
 	s.settle()
-	require.NotEmpty(t, withEntries("n2", s.sent), "the retry must be in flight")
+	require.NotEmpty(t, appendsWithEntriesTo("n2", s.sent), "the retry must be in flight")
 	require.True(t, s.isStalled())
 }
 
@@ -52,7 +52,7 @@ func TestLeaderWaitsForALargeRequestOnlyUntilItFails(t *testing.T) {
 func TestLeaderStaysWhileOnlyItsOwnWorkingDiskDelaysTheNextCommit(t *testing.T) {
 	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
 	s.elect()
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	proposeWithoutSaving := func() Index {
 		index, _, err := s.Propose([]byte("x"))
 		require.NoError(t, err)
@@ -60,7 +60,7 @@ func TestLeaderStaysWhileOnlyItsOwnWorkingDiskDelaysTheNextCommit(t *testing.T) 
 		return index
 	}
 	firstIndex := proposeWithoutSaving()
-	firstRequest := withEntries("n2", s.takeSent())[0]
+	firstRequest := appendsWithEntriesTo("n2", s.takeSent())[0]
 	s.HandleAppendEntriesReply("n2", firstRequest, AppendEntriesReply{Term: firstRequest.Term, Success: true})
 	proposeWithoutSaving()
 
@@ -82,10 +82,10 @@ func TestLeaderStepsDownIfAHungFollowerHasOnlyOldEntries(t *testing.T) {
 	s.elect()
 
 	// n2 rejects the no-op, because it lacks entry 2. It then accepts the leader's probe.
-	noop := withEntries("n2", s.takeSent())[0]
+	noop := appendsWithEntriesTo("n2", s.takeSent())[0]
 	s.HandleAppendEntriesReply("n2", noop, AppendEntriesReply{Term: noop.Term, Success: false, ConflictIndex: 2})
 	s.settle()
-	probe := withEntries("n2", s.takeSent())[0]
+	probe := appendsWithEntriesTo("n2", s.takeSent())[0]
 	s.HandleAppendEntriesReply("n2", probe, AppendEntriesReply{Term: probe.Term, Success: true})
 	require.Greater(t, s.leader.peers["n2"].matchIndex, s.commitIndex)
 

@@ -9,7 +9,7 @@ import (
 // These tests check that timers stop at maxTicks. On a 32-bit machine, they would otherwise overflow after 248 days.
 
 func TestTimerOfASilentFollowerStopsAtMaxTicks(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	follower := s.leader.peers["n3"]
 	follower.silentTicks = maxTicks
 

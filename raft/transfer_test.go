@@ -7,7 +7,7 @@ import (
 )
 
 // These tests cover leadership transfer. The quotations are from §3.10 of the thesis.
-// leaderOf(t, n) returns n1 as the leader of n voters in term 2, with its log committed up to leaderNoopIndex.
+// leaderWithVoters(t, n) returns n1 as the leader of n voters in term 2, with its log committed up to leaderNoopIndex.
 
 // mustBeginTransfer makes the leader start a leadership transfer to the target.
 func (s *server) mustBeginTransfer(target NodeID) {
@@ -20,7 +20,7 @@ func (s *server) mustBeginTransfer(target NodeID) {
 
 // "1. The prior leader stops accepting new client requests."
 func TestLeaderAppendsNothingDuringTransfer(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.mustBeginTransfer("n2")
 	require.True(t, s.Transferring())
 
@@ -35,24 +35,24 @@ func TestLeaderAppendsNothingDuringTransfer(t *testing.T) {
 }
 
 func TestLeaderConfirmsReadsDuringTransfer(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.mustBeginTransfer("n2")
 
 	s.beginRead(1)
-	s.answer("n3")
+	s.acceptAppendsAs("n3")
 
 	require.Len(t, s.reads, 1)
 }
 
 // A promotion appends an entry, which would put the target behind again.
 func TestLearnerIsNotPromotedDuringTransfer(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.mustAddLearner(n9)
 	s.settle()
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	s.mustBeginTransfer("n2")
 
-	s.answer("n9")
+	s.acceptAppendsAs("n9")
 	require.True(t, s.leader.peers["n9"].catchUp.done)
 	require.False(t, s.Configuration().IsVoter("n9"))
 
@@ -64,16 +64,16 @@ func TestLearnerIsNotPromotedDuringTransfer(t *testing.T) {
 // "2. The prior leader fully updates the target server's log to match its own, using the normal log replication
 // mechanism". "3. The prior leader sends a TimeoutNow request to the target server."
 func TestTimeoutNowIsSentOnceTargetHasWholeLog(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.Propose([]byte("x"))
 	s.mustBeginTransfer("n2")
 	s.settle()
 
-	s.answer("n3")
+	s.acceptAppendsAs("n3")
 	require.Equal(t, leaderNoopIndex+1, s.commitIndex)
 	require.Empty(t, timeoutNows(s.sent), "without x, n2 would lose the election")
 
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	require.Equal(t, []NodeID{"n2"}, timeoutNows(s.sent))
 	require.Contains(t, s.sent, Call{To: "n2", TimeoutNow: &TimeoutNowArgs{Term: 2, LeaderID: "n1"}})
 
@@ -82,7 +82,7 @@ func TestTimeoutNowIsSentOnceTargetHasWholeLog(t *testing.T) {
 }
 
 func TestLostTimeoutNowIsSentAgain(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.mustBeginTransfer("n2")
 	s.flush()
 	lost := s.takeSent()
@@ -96,7 +96,7 @@ func TestLostTimeoutNowIsSentAgain(t *testing.T) {
 
 // "The prior leader aborts the transfer and resumes accepting client requests."
 func TestTransferToSilentTargetEnds(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.mustBeginTransfer("n2")
 
 	ticks(s, targetSilentTimeouts*s.cfg.ElectionTicks-1)
@@ -110,13 +110,13 @@ func TestTransferToSilentTargetEnds(t *testing.T) {
 	require.NoError(t, err, "the leader must accept commands again")
 
 	s.settle()
-	s.answer("n3")
+	s.acceptAppendsAs("n3")
 	err = s.TransferLeadership("n3")
 	require.NoError(t, err, "the leader must accept a transfer to another target")
 }
 
 func TestSlowTransferMayTakeTenElectionTimeouts(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.mustBeginTransfer("n2")
 	tickWithResponsiveTarget := func(count int) {
 		for range count {
@@ -134,7 +134,7 @@ func TestSlowTransferMayTakeTenElectionTimeouts(t *testing.T) {
 
 // A delayed TimeoutNow can end the leadership even after the transfer has timed out.
 func TestLeaderMayStillHandOverOnceItHasSentTimeoutNow(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	_, _, err := s.Propose([]byte("x"))
 	require.NoError(t, err)
 
@@ -146,7 +146,7 @@ func TestLeaderMayStillHandOverOnceItHasSentTimeoutNow(t *testing.T) {
 	require.False(t, s.MayStillHandOver())
 
 	// n2 catches up, so the second transfer sends TimeoutNow before it times out.
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	s.mustBeginTransfer("n2")
 	s.flush()
 	ticks(s, targetSilentTimeouts*s.cfg.ElectionTicks)
@@ -154,7 +154,7 @@ func TestLeaderMayStillHandOverOnceItHasSentTimeoutNow(t *testing.T) {
 	require.True(t, s.MayStillHandOver())
 
 	// Only the latest transfer counts, and the third has sent nothing yet.
-	s.answer("n3")
+	s.acceptAppendsAs("n3")
 	s.mustBeginTransfer("n3")
 	require.False(t, s.MayStillHandOver())
 
@@ -164,7 +164,7 @@ func TestLeaderMayStillHandOverOnceItHasSentTimeoutNow(t *testing.T) {
 }
 
 func TestNoTransferToSilentServer(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	ticks(s, targetSilentTimeouts*s.cfg.ElectionTicks)
 
 	err := s.TransferLeadership("n2")
@@ -174,7 +174,7 @@ func TestNoTransferToSilentServer(t *testing.T) {
 }
 
 func TestTransferEndsWithLeadership(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.mustBeginTransfer("n2")
 
 	s.HandleTimeoutNowReply("n2", TimeoutNowArgs{Term: 2}, TimeoutNowReply{Term: 3})
@@ -204,7 +204,7 @@ func TestTransferStartsOnlyToAnotherVoter(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := start(t, Config{}, diskWithConfiguration(members(3).with(n9)))
 			s.elect()
-			s.answer("n2")
+			s.acceptAppendsAs("n2")
 
 			err := s.TransferLeadership(tc.target)
 
@@ -223,7 +223,7 @@ func TestFollowerCannotTransferLeadership(t *testing.T) {
 }
 
 func TestSoleVoterCannotTransferLeadership(t *testing.T) {
-	s := leaderOf(t, 1)
+	s := leaderWithVoters(t, 1)
 
 	err := s.TransferLeadership(nobody)
 
@@ -231,7 +231,7 @@ func TestSoleVoterCannotTransferLeadership(t *testing.T) {
 }
 
 func TestOneTransferAtATime(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	s.leader.peers["n2"].matchIndex = 0 // Given a free choice, the leader would now pick n3.
 	s.mustBeginTransfer("n2")
 
@@ -293,7 +293,7 @@ func TestLeaderWithHungDiskHandsOver(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			s := leaderOf(t, 3)
+			s := leaderWithVoters(t, 3)
 			require.Equal(t, durableIndex, s.disk.durableIndex)
 			s.Propose([]byte("x"))
 			s.leader.peers["n2"].matchIndex = tc.n2Match
@@ -338,7 +338,7 @@ func TestTargetWaitsForVotesOverSlowLink(t *testing.T) {
 	s.settle()
 
 	ticks(s, 4*s.cfg.ElectionTicks-1)
-	s.voteArrivesFrom("n3")
+	s.winVoteOf("n3")
 
 	require.Equal(t, Leader, s.state)
 	require.Equal(t, Term(2), s.currentTerm, "the target must win its first election")
@@ -357,7 +357,7 @@ func TestRepeatedTimeoutNowIsIgnored(t *testing.T) {
 	}
 
 	s.settle()
-	s.voteArrivesFrom("n2")
+	s.winVoteOf("n2")
 	require.Equal(t, Leader, s.state)
 
 	s.HandleTimeoutNow(TimeoutNowArgs{Term: 2, LeaderID: "n2"})
@@ -430,7 +430,7 @@ func TestVoterAppliesTheUsualRulesToTheTargetOfATransfer(t *testing.T) {
 }
 
 func TestLeaderVotesForTheTargetOfATransfer(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 
 	reply := s.HandleRequestVote(RequestVoteArgs{
 		Term: 3, CandidateID: "n3", LastLogIndex: leaderNoopIndex, LastLogTerm: 2, LeadershipTransfer: true,

@@ -14,16 +14,16 @@ const raisedVersion uint64 = 7
 // leaderWithRaisedVersion returns a leader of three voters that has committed raisedVersion, and the index of that entry.
 func leaderWithRaisedVersion(t *testing.T) (*server, Index) {
 	t.Helper()
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 	index, _, err := s.RaiseVersion(raisedVersion)
 	require.NoError(t, err)
 	s.settle()
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	return s, index
 }
 
 func TestVersionIsRaisedWhenItIsCommitted(t *testing.T) {
-	s := leaderOf(t, 3)
+	s := leaderWithVoters(t, 3)
 
 	index, _, err := s.RaiseVersion(raisedVersion)
 	require.NoError(t, err)
@@ -32,7 +32,7 @@ func TestVersionIsRaisedWhenItIsCommitted(t *testing.T) {
 	s.settle()
 	require.Zero(t, s.Version(), "the next leader could still overwrite the entry")
 
-	s.answer("n2") // This reply commits the entry.
+	s.acceptAppendsAs("n2") // This reply commits the entry.
 	require.Equal(t, raisedVersion, s.Version())
 }
 
@@ -50,7 +50,7 @@ func TestVersionSurvivesMembershipChanges(t *testing.T) {
 
 	s.mustAddLearner(n9)
 	s.settle()
-	s.answer("n2")
+	s.acceptAppendsAs("n2")
 	s.commitRemovalOf("n9")
 
 	require.Equal(t, raisedVersion, s.Version())
