@@ -1,6 +1,7 @@
 package kvstore
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"testing"
@@ -12,159 +13,243 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestChangesAreInTheOrderOfTheLog(t *testing.T) {
-	s := New()
-	applied(t, s, Operation{Op: Set, Key: []byte("a"), Value: []byte("1")})
-	applied(t, s, Operation{Op: Del, Key: []byte("a")}, Operation{Op: Set, Key: []byte("b"), Value: []byte("2"), TTL: 30})
-	applied(t, s, Operation{Op: Del, Key: []byte("never there")})
-	want := []Change{{Entry{"a", "1", 1, 0}, false}, {Entry{"a", "", 2, 0}, true}, {Entry{"b", "2", 2, 30}, false}}
-	for after := range raft.Index(5) {
-		list, at, _, complete := s.Changes(after)
-		require.True(t, complete)
-		assert.Equal(t, raft.Index(3), at)
-		assert.Equal(t, want[[]int{0, 1, 3, 3, 3}[after]:], append([]Change{}, list...))
-	}
-}
+// This file tests the change buffer, in which the store keeps its latest changes for watches.
 
-// allChanges reads until there are no more.
-func allChanges(t *testing.T, s *Store, after raft.Index) (all []Change) {
+// readAllChanges calls Changes, as a watch does, until it has every change after the given index.
+func readAllChanges(t *testing.T, s *Store, after raft.Index) []Change {
+	t.Helper()
+	var all []Change
 	for {
-		list, at, next, complete := s.Changes(after)
-		require.True(t, complete)
-		if all = append(all, list...); next != nil {
+		changes, at, next, complete := s.Changes(after)
+		require.True(t, complete, "changes after index %d were dropped", after)
+		all = append(all, changes...)
+		if caughtUp := next != nil; caughtUp {
 			assert.Equal(t, s.applied, at)
 			return all
 		}
-		require.Greater(t, at, after)
+		require.Greater(t, at, after, "each call must make progress")
 		after = at
 	}
 }
 
-func TestReaderGetsFewChangesAtATime(t *testing.T) {
-	s := New()
-	for range 100 {
-		applied(t, s, Operation{Op: Set, Key: []byte("large"), Value: make([]byte, blockBytes/4)})
-	}
-	list, at, _, _ := s.Changes(0)
-	assert.Len(t, list, 4)
-	assert.Equal(t, raft.Index(4), at)
-	assert.Len(t, allChanges(t, s, 0), 100)
-
-	var many []Operation
-	for k := range blockChanges - 1 {
-		many = append(many, Operation{Op: Set, Key: fmt.Append(nil, k)})
-	}
-	for range 3 {
-		applied(t, s, many...)
-	}
-	list, at, _, _ = s.Changes(100)
-	assert.Len(t, list, 2*len(many), "the second command was cut")
-	assert.Equal(t, raft.Index(102), at)
-	assert.Len(t, allChanges(t, s, 100), 3*len(many))
-}
-
-func TestNextChangeWakesThoseWhoWait(t *testing.T) {
-	s := New()
-	_, _, one, _ := s.Changes(0)
-	_, _, two, _ := s.Changes(0)
-	s.Apply(1, command(t, Del, "never there", ""))
-	select {
-	case <-one:
-		t.Fatal("nothing has changed")
-	default:
-	}
-	s.Apply(2, command(t, Set, "x", ""))
-	<-one
-	<-two
-	_, _, next, _ := s.Changes(2)
-	install, err := s.Restore(strings.NewReader(string(written(t, sample(t).Snapshot()))))
-	require.NoError(t, err)
-	install()
-	<-next
-}
-
-func TestOldChangesAreForgotten(t *testing.T) {
-	for name, size := range map[string]int{"many": 1, "large": maxHistoryBytes / 100} {
-		s := New()
-		value := strings.Repeat("v", size)
-		for i := range raft.Index(3*maxHistoryCommands + 5) {
-			s.Apply(i+1, command(t, Set, fmt.Sprint(uint64(i%7)), value))
-			if size > 1 && i > 250 {
-				break
-			}
-		}
-		c := &s.history
-		list := allChanges(t, s, c.after)
-		assert.Equal(t, c.after+1, list[0].Index)
-		assert.Equal(t, s.applied, list[len(list)-1].Index)
-		assert.LessOrEqual(t, len(list), maxHistoryCommands)
-		assert.LessOrEqual(t, len(list)*size, maxHistoryBytes)
-		assert.Greater(t, len(list), 90, name)
-		_, _, _, complete := s.Changes(c.after - 1)
-		assert.False(t, complete)
-	}
-}
-
-// They may have come in the same message as others, and stay in memory with them.
-func TestCommandsWithoutAChangeCountToo(t *testing.T) {
-	s := New()
-	refused := Operation{Op: Set, Key: []byte("x"), Value: make([]byte, 1<<20), Conditional: true, If: 99}
-	for range 2 * maxHistoryBytes >> 20 {
-		applied(t, s, refused)
-		applied(t, s, Operation{Op: Set, Key: []byte("small")})
-	}
-	list := allChanges(t, s, s.history.after)
-	assert.InDelta(t, maxHistoryBytes>>20, len(list), 1)
-}
-
-func TestChangesBeforeASnapshotAreUnknown(t *testing.T) {
-	s := restored(t, written(t, sample(t).Snapshot()))
-	_, at, _, complete := s.Changes(9)
-	assert.False(t, complete)
-	assert.Equal(t, raft.Index(10), at)
-	assert.False(t, s.Remembers(9))
-	_, _, _, complete = s.Changes(10)
-	assert.True(t, complete)
-	assert.True(t, s.Remembers(10))
-}
-
-func TestDeletingAMissingKeyIsNoChange(t *testing.T) {
-	s := New()
-	applied(t, s, Operation{Op: Del, Key: []byte("never there")}, Operation{Op: Set, Key: []byte("x")})
-	assert.Equal(t, []Change{{Entry: Entry{Key: "x", Index: 1}}}, allChanges(t, s, 0))
-}
-
-// largestTransaction returns the most operations that fit into one command.
-func largestTransaction() (operations []Operation) {
-	for k := range MaxListBytes / (OperationBytes + 5) {
-		operations = append(operations, Operation{Op: Set, Key: fmt.Appendf(nil, "%05d", k)})
+// largestTransaction returns as many sets of five-digit keys as fit into one command.
+func largestTransaction() []Operation {
+	const keyBytes = 5
+	var operations []Operation
+	for k := range MaxListBytes / (OperationBytes + keyBytes) {
+		operations = append(operations, setOp(fmt.Sprintf("%0*d", keyBytes, k), ""))
 	}
 	return operations
 }
 
-// Hundreds of watches may read the same transaction at once.
-func TestReadersShareTheChanges(t *testing.T) {
+func TestChangesAreInLogOrder(t *testing.T) {
 	s := New()
-	applied(t, s, largestTransaction()...)
-	assert.Zero(t, testing.AllocsPerRun(10, func() { s.SharedChanges(0) }))
+	s.Apply(1, encodeOps(t, setOp("a", "1")))
+	s.Apply(2, encodeOps(t, delOp("a"), setOp("b", "2").withTTL(30)))
+	s.Apply(3, encodeOps(t, delOp("missing")))
+	setA := Change{Entry: Entry{Key: "a", Value: "1", Index: 1}}
+	deleteA := Change{Entry: Entry{Key: "a", Index: 2}, Deleted: true}
+	setB := Change{Entry: Entry{Key: "b", Value: "2", Index: 2, TTL: 30}}
+
+	for _, tc := range []struct {
+		after raft.Index
+		want  []Change
+	}{
+		{after: 0, want: []Change{setA, deleteA, setB}},
+		{after: 1, want: []Change{deleteA, setB}},
+		{after: 2, want: nil},
+		{after: 3, want: nil},
+		{after: 4, want: nil}, // The reader is ahead of this store.
+	} {
+		t.Run(fmt.Sprintf("after index %d", tc.after), func(t *testing.T) {
+			changes, at, _, complete := s.Changes(tc.after)
+
+			require.True(t, complete)
+			assert.Equal(t, raft.Index(3), at)
+			assert.Equal(t, tc.want, changes)
+		})
+	}
+}
+
+func TestDeletingAMissingKeyIsNotAChange(t *testing.T) {
+	s := New()
+
+	applyOps(t, s, delOp("missing"), setOp("x", ""))
+
+	changes := readAllChanges(t, s, 0)
+	assert.Equal(t, []Change{{Entry: Entry{Key: "x", Index: 1}}}, changes)
+}
+
+// largeValuesPerBlock is how many commands of storeWithFullBlocks fill a block of the change buffer.
+const largeValuesPerBlock = 4
+
+// storeWithFullBlocks returns a store whose change buffer has the given number of blocks of large values.
+func storeWithFullBlocks(t *testing.T, blocks int) *Store {
+	s := New()
+	large := setOp("large", strings.Repeat("v", blockBytes/largeValuesPerBlock))
+	for range blocks * largeValuesPerBlock {
+		applyOps(t, s, large)
+	}
+	return s
+}
+
+func TestChangesReturnsOneBlockAtATime(t *testing.T) {
+	const blocks = 25
+	s := storeWithFullBlocks(t, blocks)
+
+	firstBlock, at, _, _ := s.Changes(0)
+	all := readAllChanges(t, s, 0)
+
+	assert.Len(t, firstBlock, largeValuesPerBlock)
+	assert.Equal(t, raft.Index(largeValuesPerBlock), at)
+	assert.Len(t, all, blocks*largeValuesPerBlock)
+}
+
+func TestChangesNeverSplitsATransaction(t *testing.T) {
+	s := storeWithFullBlocks(t, 25)
+	start := s.applied
+	// The first transaction starts a block and leaves room for one change, so the second overfills the block.
+	var transaction []Operation
+	for k := range blockChanges - 1 {
+		transaction = append(transaction, setOp(fmt.Sprint(k), ""))
+	}
+	const transactions = 3
+	for range transactions {
+		applyOps(t, s, transaction...)
+	}
+
+	firstBlock, at, _, _ := s.Changes(start)
+	all := readAllChanges(t, s, start)
+
+	assert.Len(t, firstBlock, 2*len(transaction), "the block must hold two whole transactions")
+	assert.Equal(t, start+2, at)
+	assert.Len(t, all, transactions*len(transaction))
+}
+
+func TestChangeWakesAllWaitingReaders(t *testing.T) {
+	s := New()
+	_, _, wakeFirst, _ := s.Changes(0)
+	_, _, wakeSecond, _ := s.Changes(0)
+
+	applyOps(t, s, delOp("missing"))
+	require.False(t, isClosed(wakeFirst), "a command that changes nothing must not wake a reader")
+
+	applyOps(t, s, setOp("x", ""))
+	assert.True(t, isClosed(wakeFirst))
+	assert.True(t, isClosed(wakeSecond))
+}
+
+func TestInstallingASnapshotWakesAWaitingReader(t *testing.T) {
+	s := New()
+	s.Apply(2, encodeOps(t, setOp("x", "")))
+	_, _, wake, _ := s.Changes(2)
+	snapshot := serialize(t, sampleStore(t).Snapshot())
+	install, err := s.Restore(bytes.NewReader(snapshot))
+	require.NoError(t, err)
+
+	install()
+
+	assert.True(t, isClosed(wake))
+}
+
+func TestRestoredStoreHasNoChangesFromBeforeItsSnapshot(t *testing.T) {
+	s := storeFromSnapshot(t, sampleStore(t).Snapshot())
+
+	_, at, _, complete := s.Changes(sampleLastIndex - 1)
+	assert.False(t, complete)
+	assert.Equal(t, sampleLastIndex, at)
+	assert.False(t, s.Remembers(sampleLastIndex-1))
+
+	_, _, _, complete = s.Changes(sampleLastIndex)
+	assert.True(t, complete)
+	assert.True(t, s.Remembers(sampleLastIndex))
+}
+
+func TestFullChangeBufferDropsItsOldestChanges(t *testing.T) {
+	const (
+		keys               = 7
+		largeValuesThatFit = 100
+		// The buffer drops whole blocks and counts overhead, so it keeps somewhat fewer values than would fit.
+		minKept = largeValuesThatFit * 9 / 10
+	)
+	// Each case writes more than twice as much as one of the buffer's limits allows.
+	for name, tc := range map[string]struct{ commands, valueBytes int }{
+		"too many commands": {commands: 3*maxHistoryCommands + 5, valueBytes: 1},
+		"too many bytes":    {commands: 252, valueBytes: maxHistoryBytes / largeValuesThatFit},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := New()
+			value := strings.Repeat("v", tc.valueBytes)
+
+			for k := range tc.commands {
+				s.Apply(s.applied+1, encodeOps(t, setOp(fmt.Sprint(k%keys), value)))
+			}
+
+			lastDropped := s.history.after
+			kept := readAllChanges(t, s, lastDropped)
+			require.Greater(t, len(kept), minKept)
+			assert.Equal(t, lastDropped+1, kept[0].Index)
+			assert.Equal(t, s.applied, kept[len(kept)-1].Index)
+			assert.LessOrEqual(t, len(kept), maxHistoryCommands)
+			assert.LessOrEqual(t, len(kept)*tc.valueBytes, maxHistoryBytes)
+
+			_, _, _, complete := s.Changes(lastDropped - 1)
+			assert.False(t, complete, "a reader must learn that it has missed a change")
+		})
+	}
+}
+
+// Commands that arrive in one message share an allocation. So a small change can keep a large command
+// in memory, even if the large command changed nothing.
+func TestChangeBufferCountsCommandsThatChangeNothing(t *testing.T) {
+	const roundsThatFit = maxHistoryBytes / MaxValueBytes
+	const wrongIndex = 99
+	s := New()
+	largeFailingWrite := setOp("x", strings.Repeat("v", MaxValueBytes)).ifIndex(wrongIndex)
+
+	for range 2 * roundsThatFit {
+		applyOps(t, s, largeFailingWrite)
+		applyOps(t, s, setOp("small", ""))
+	}
+
+	kept := readAllChanges(t, s, s.history.after)
+	assert.InDelta(t, roundsThatFit, len(kept), 1)
 }
 
 // The changes of a transaction can take several times the memory of its command.
-func TestHistoryCountsTheMemoryOfItsChanges(t *testing.T) {
+func TestChangeBufferCountsTheMemoryOfItsChanges(t *testing.T) {
+	const transactions = 8 // Their commands alone would fit into the buffer.
 	s := New()
-	for range 8 {
-		applied(t, s, largestTransaction()...)
+
+	for range transactions {
+		applyOps(t, s, largestTransaction()...)
 	}
-	kept := len(allChanges(t, s, s.history.after))
-	assert.Positive(t, kept)
-	assert.LessOrEqual(t, kept*int(unsafe.Sizeof(Change{})), maxHistoryBytes)
+
+	kept := readAllChanges(t, s, s.history.after)
+	keptBytes := len(kept) * int(unsafe.Sizeof(Change{}))
+	assert.NotEmpty(t, kept)
+	assert.LessOrEqual(t, keptBytes, maxHistoryBytes)
 }
 
-func TestHistoryCountsValuesThatAreNotInTheCommand(t *testing.T) {
-	var h history
-	computed := string(make([]byte, maxHistoryBytes))
-	for i := range raft.Index(3) {
-		h.add(nil, []Change{{Entry: Entry{Value: computed, Index: i + 1}}})
-		assert.Equal(t, i, h.after)
+// An operation such as an increment would compute its value. The store has no such operation, so this
+// test adds changes to the buffer directly.
+func TestChangeBufferCountsValuesThatAreNotInTheCommand(t *testing.T) {
+	var buffer history
+	computed := strings.Repeat("v", maxHistoryBytes)
+
+	for index := raft.Index(1); index <= 3; index++ {
+		buffer.add(nil, []Change{{Entry: Entry{Value: computed, Index: index}}})
+
+		assert.Equal(t, index-1, buffer.after, "a value that fills the buffer must displace all earlier changes")
 	}
+}
+
+// Hundreds of watches may read the same transaction at once.
+func TestSharedChangesAllocatesNothing(t *testing.T) {
+	s := New()
+	applyOps(t, s, largestTransaction()...)
+
+	allocations := testing.AllocsPerRun(10, func() { s.SharedChanges(0) })
+
+	assert.Zero(t, allocations)
 }

@@ -16,235 +16,305 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests how keys with a TTL expire. When a key's timer runs out, the leader proposes a
+// deletion, and the key stays until the deletion commits. In these tests, every proposal is such a deletion.
+
 var _ replica.Timekeeper = (*Store)(nil)
 
-const ticksPerSecond = 100 // with defaultTick
+// The leader stretches each TTL by a quarter, because its clock may run faster than a client's clock.
+// So the timer of a key with a TTL of 30 seconds runs out after 37.5 seconds.
+const (
+	ttlSeconds       = 30
+	justBeforeExpiry = 37 * time.Second
+	justAfterExpiry  = 38 * time.Second
+)
 
-// leading is the store of a server that leads. What it proposes waits in proposed.
-type leading struct {
-	*Store
-	t        *testing.T
-	term     raft.Term
-	proposed [][]byte
-	refuses  error
+// anyIndex makes Store.Renew renew a key regardless of the key's index.
+const anyIndex = 0
+
+func TestKeyIsDeletedAfterItsTTL(t *testing.T) {
+	leader := newLeader(t)
+	leader.setWithTTL("x", ttlSeconds)
+	lastWrite := leader.setWithTTL("permanent", noTTL)
+
+	leader.advance(justBeforeExpiry)
+	assert.Empty(t, leader.proposals, "the stretched TTL is not over after 37 s")
+
+	leader.advance(600 * time.Millisecond)
+	assert.Len(t, leader.proposals, 1, "the stretched TTL is over after 37.6 s")
+
+	leader.advance(time.Minute)
+	assert.Len(t, leader.proposals, 1, "the deletion must be proposed only once")
+
+	leader.commitProposals()
+	assert.False(t, leader.hasKey("x"))
+	assert.True(t, leader.hasKey("permanent"))
+	changes, _, _, _ := leader.Changes(lastWrite)
+	assert.Equal(t, []Change{{Entry: Entry{Key: "x", Index: lastWrite + 1}, Deleted: true}}, changes)
 }
 
-func lead(t *testing.T, s *Store) *leading { return &leading{Store: s, t: t, term: 2} }
+// After 248 days in one term, the tick count exceeds an int32. A deadline that overflowed would lie in
+// the past, and a lock would expire while its holder still relied on it.
+func TestDeadlineDoesNotOverflowInALongTerm(t *testing.T) {
+	leader := newLeader(t)
+	leader.advance(time.Second)
+	leader.timers.now = math.MaxInt32 - int64(time.Second/defaultTick)
+	leader.setWithTTL("x", ttlSeconds)
 
-func (l *leading) set(key string, ttl int) {
-	l.t.Helper()
-	require.Equal(l.t, Done, applied(l.t, l.Store, Operation{Op: Set, Key: []byte(key), TTL: ttl}).Outcome)
-}
+	leader.advance(justBeforeExpiry)
+	assert.Empty(t, leader.proposals)
 
-func (l *leading) pass(seconds float64) {
-	for range int(seconds * ticksPerSecond) {
-		l.Tick(l.term, func(cmd []byte) error {
-			if l.refuses == nil {
-				l.proposed = append(l.proposed, cmd)
-			}
-			return l.refuses
-		})
-	}
-}
-
-// commit applies what was proposed.
-func (l *leading) commit() {
-	for _, cmd := range l.proposed {
-		l.Apply(l.applied+1, cmd)
-	}
-	l.proposed = nil
-}
-
-func (l *leading) has(key string) bool {
-	_, _, found := l.Get(key)
-	return found
-}
-
-func TestKeyGoesWhenItsTTLIsOver(t *testing.T) {
-	l := lead(t, New())
-	l.set("x", 30)
-	l.set("y", 0)
-	l.pass(37)
-	assert.Empty(t, l.proposed, "clocks may differ by a quarter")
-	l.pass(0.6)
-	assert.Len(t, l.proposed, 1)
-	l.pass(60)
-	assert.Len(t, l.proposed, 1, "once")
-	l.commit()
-	assert.False(t, l.has("x"))
-	assert.True(t, l.has("y"))
-	list, _, _, _ := l.Changes(2)
-	assert.Equal(t, []Change{{Entry{Key: "x", Index: 3}, true}}, list)
-}
-
-// An end that overflowed 32 bits would lie in the past, and a lock would expire under its holder.
-func TestKeyKeepsItsTTLAfter248DaysOfOneTerm(t *testing.T) {
-	l := lead(t, New())
-	l.pass(1)
-	l.timers.now = math.MaxInt32 - ticksPerSecond
-	l.set("x", 30)
-	l.pass(37)
-	assert.Empty(t, l.proposed)
-	l.pass(1)
-	assert.Len(t, l.proposed, 1)
+	leader.advance(time.Second)
+	assert.Len(t, leader.proposals, 1)
 }
 
 func TestSetRestartsTheTTLTimer(t *testing.T) {
-	for ttl, wantAfter40 := range map[int]bool{30: true, 60: true, 0: true, 1: false} {
-		l := lead(t, New())
-		l.set("x", 30)
-		l.pass(30)
-		l.set("x", ttl)
-		l.pass(10)
-		l.commit()
-		assert.Equal(t, wantAfter40, l.has("x"), ttl)
+	for name, tc := range map[string]struct {
+		newTTL  int
+		wantKey bool
+	}{
+		"same TTL":    {newTTL: ttlSeconds, wantKey: true},
+		"longer TTL":  {newTTL: 2 * ttlSeconds, wantKey: true},
+		"no TTL":      {newTTL: noTTL, wantKey: true},
+		"shorter TTL": {newTTL: 1, wantKey: false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			leader := newLeader(t)
+			leader.setWithTTL("x", ttlSeconds)
+			leader.advance(ttlSeconds * time.Second)
+
+			leader.setWithTTL("x", tc.newTTL)
+			leader.advance(10 * time.Second) // The original timer would run out during this time.
+			leader.commitProposals()
+
+			assert.Equal(t, tc.wantKey, leader.hasKey("x"))
+		})
 	}
 }
 
-// The deletion was in the log when another client set the key.
-func TestKeyThatIsSetMeanwhileStays(t *testing.T) {
-	l := lead(t, New())
-	l.set("x", 30)
-	l.pass(38)
-	require.Len(t, l.proposed, 1)
-	l.set("x", 30)
-	l.commit()
-	assert.True(t, l.has("x"))
-	l.pass(38)
-	l.commit()
-	assert.False(t, l.has("x"))
+func TestKeySurvivesIfItIsSetWhileItsDeletionIsInFlight(t *testing.T) {
+	leader := newLeader(t)
+	leader.setWithTTL("x", ttlSeconds)
+	leader.advance(justAfterExpiry)
+	require.Len(t, leader.proposals, 1)
+
+	leader.setWithTTL("x", ttlSeconds)
+	leader.commitProposals()
+	assert.True(t, leader.hasKey("x"), "the deletion applies only to the old value")
+
+	leader.advance(justAfterExpiry)
+	leader.commitProposals()
+	assert.False(t, leader.hasKey("x"), "the new value must expire after its own TTL")
 }
 
 func TestRenewalRestartsTheTTLTimer(t *testing.T) {
-	l := lead(t, New())
-	l.set("x", 30)
+	leader := newLeader(t)
+	setAt := leader.setWithTTL("x", ttlSeconds)
+
 	for range 5 {
-		l.pass(30)
-		has, ttl, settled := l.Renew("x", 1)
-		assert.Equal(t, []any{raft.Index(1), 30, true}, []any{has, ttl, settled})
-	}
-	assert.Empty(t, l.proposed)
-	assert.Equal(t, raft.Index(1), l.applied, "it changes nothing in the log")
+		leader.advance(ttlSeconds * time.Second)
+		index, ttl, settled := leader.Renew("x", setAt)
 
-	l.set("y", 0)
-	for _, tc := range []struct {
-		key  string
-		only raft.Index
-		has  raft.Index
-		ttl  int
-	}{{"x", 7, 1, 30}, {"y", 0, 2, 0}, {"z", 0, 0, 0}} {
-		has, ttl, settled := l.Renew(tc.key, tc.only)
-		assert.Equal(t, []any{tc.has, tc.ttl, true}, []any{has, ttl, settled})
+		assert.Equal(t, setAt, index)
+		assert.Equal(t, ttlSeconds, ttl)
+		assert.True(t, settled)
 	}
-	l.pass(38)
-	assert.Len(t, l.proposed, 1, "a renewal of another holder does not count")
+	assert.Empty(t, leader.proposals)
+	assert.Equal(t, setAt, leader.applied, "a renewal needs no log entry")
+
+	leader.advance(justAfterExpiry)
+	assert.Len(t, leader.proposals, 1, "the key must expire once the renewals stop")
 }
 
-func TestRenewalWaitsForADeletionInTheLog(t *testing.T) {
-	l := lead(t, New())
-	l.set("x", 30)
-	l.pass(38)
-	_, _, settled := l.Renew("x", 0)
+func TestRenewDescribesAKeyThatItCannotRenew(t *testing.T) {
+	leader := newLeader(t)
+	indexOfX := leader.setWithTTL("x", ttlSeconds)
+	leader.tick() // This tick starts the timer of x.
+	indexOfY := leader.setWithTTL("y", noTTL)
+
+	for name, tc := range map[string]struct {
+		key       string
+		ifIndex   raft.Index
+		wantIndex raft.Index
+		wantTTL   int
+	}{
+		"wrong index":   {key: "x", ifIndex: 7, wantIndex: indexOfX, wantTTL: ttlSeconds},
+		"permanent key": {key: "y", ifIndex: anyIndex, wantIndex: indexOfY, wantTTL: noTTL},
+		"missing key":   {key: "z", ifIndex: anyIndex, wantIndex: 0, wantTTL: noTTL},
+	} {
+		t.Run(name, func(t *testing.T) {
+			index, ttl, settled := leader.Renew(tc.key, tc.ifIndex)
+
+			assert.Equal(t, tc.wantIndex, index)
+			assert.Equal(t, tc.wantTTL, ttl)
+			assert.True(t, settled)
+		})
+	}
+
+	leader.advance(justAfterExpiry)
+	assert.Len(t, leader.proposals, 1, "the failed renewals must neither start nor stop a timer")
+}
+
+// A former holder of a lock must not keep the lock alive after the current holder has died.
+func TestRenewalWithTheWrongIndexDoesNotRestartTheTimer(t *testing.T) {
+	leader := newLeader(t)
+	setAt := leader.setWithTTL("x", 10) // The timer runs out after 12.5 s.
+	leader.advance(9 * time.Second)
+
+	leader.Renew("x", setAt+1)
+	leader.advance(4 * time.Second)
+	leader.commitProposals()
+
+	assert.False(t, leader.hasKey("x"))
+}
+
+func TestRenewalIsUnsettledWhileTheDeletionIsInFlight(t *testing.T) {
+	leader := newLeader(t)
+	leader.setWithTTL("x", ttlSeconds)
+	leader.advance(justAfterExpiry)
+
+	_, _, settled := leader.Renew("x", anyIndex)
 	assert.False(t, settled)
-	l.commit()
-	has, _, settled := l.Renew("x", 0)
+
+	leader.commitProposals()
+	index, _, settled := leader.Renew("x", anyIndex)
 	assert.True(t, settled)
-	assert.Zero(t, has)
+	assert.Zero(t, index, "the key no longer exists")
 }
 
-// The last leader may have renewed the keys. Some come with a snapshot.
-func TestNextLeaderCountsFromTheBeginning(t *testing.T) {
-	l := lead(t, New())
-	l.set("x", 30)
-	l.pass(38)
-	require.Len(t, l.proposed, 1)
-	l.proposed = nil // lost with the leadership
+func TestRenewalSucceedsBeforeTheLeadersFirstTick(t *testing.T) {
+	leader := newLeader(t)
+	setAt := leader.setWithTTL("x", ttlSeconds)
 
-	next := lead(t, restored(t, written(t, l.Snapshot())))
-	for _, s := range []*leading{l, next} {
-		s.term = 0
-		s.pass(60)
-		require.Empty(t, s.proposed, "only a leader counts")
-		s.term = 4
-		s.pass(37)
-		require.Empty(t, s.proposed)
-		s.pass(1)
-		assert.Len(t, s.proposed, 1)
+	index, _, settled := leader.Renew("x", anyIndex)
+	assert.True(t, settled)
+	assert.Equal(t, setAt, index)
+
+	leader.advance(justAfterExpiry)
+	assert.Len(t, leader.proposals, 1, "the key must still expire")
+}
+
+// leaderWithLostDeletion returns a leader that has proposed to delete the expired key "x". The
+// proposal never commits, as can happen when a term ends.
+func leaderWithLostDeletion(t *testing.T) *fakeServer {
+	t.Helper()
+	leader := newLeader(t)
+	leader.setWithTTL("x", ttlSeconds)
+	leader.advance(justAfterExpiry)
+	require.Len(t, leader.proposals, 1)
+	leader.proposals = nil
+	return leader
+}
+
+// A new leader cannot know when the previous leader last renewed a key.
+func TestNewLeaderStartsTimersFromTheFullTTL(t *testing.T) {
+	formerLeader := leaderWithLostDeletion(t)
+	restored := &fakeServer{Store: storeFromSnapshot(t, formerLeader.Snapshot()), t: t}
+
+	for name, server := range map[string]*fakeServer{
+		"former leader":            formerLeader,
+		"restored from a snapshot": restored,
+	} {
+		t.Run(name, func(t *testing.T) {
+			server.term = notLeading
+			server.advance(time.Minute)
+			require.Empty(t, server.proposals, "a follower runs no timers")
+
+			server.term = leaderTerm + 2
+			server.advance(justBeforeExpiry)
+			require.Empty(t, server.proposals)
+
+			server.advance(time.Second)
+			assert.Len(t, server.proposals, 1)
+		})
 	}
-	l.proposed = nil
-	l.term = 5 // it was elected again between two ticks
-	l.pass(37)
-	assert.Empty(t, l.proposed)
-	_, _, settled := l.Renew("x", 0)
-	assert.True(t, settled)
 }
 
-func TestRenewalBeforeTheFirstTickOfALeader(t *testing.T) {
-	l := lead(t, New())
-	l.set("x", 30)
-	has, _, settled := l.Renew("x", 0)
-	assert.True(t, settled)
-	assert.Equal(t, raft.Index(1), has)
-	l.pass(38)
-	assert.Len(t, l.proposed, 1)
+func TestLeaderReelectedBetweenTwoTicksRestartsItsTimers(t *testing.T) {
+	leader := leaderWithLostDeletion(t)
+
+	leader.term++
+	leader.advance(justBeforeExpiry)
+	_, _, settled := leader.Renew("x", anyIndex)
+
+	assert.Empty(t, leader.proposals)
+	assert.True(t, settled, "a deletion from an earlier term must not block a renewal")
 }
 
-func TestDeletionThatTheLeaderRefusesIsProposedAgain(t *testing.T) {
-	l := lead(t, New())
-	l.set("x", 1)
-	l.refuses = errors.New("busy")
-	l.pass(5)
-	_, _, settled := l.Renew("x", 0)
-	assert.True(t, settled, "no deletion is in the log")
-	l.refuses = nil
-	l.pass(5)
-	assert.Len(t, l.proposed, 1)
+func TestRejectedDeletionIsProposedAgain(t *testing.T) {
+	leader := newLeader(t)
+	leader.setWithTTL("x", 1)
+
+	leader.proposeErr = errors.New("busy")
+	leader.advance(5 * time.Second)
+	_, _, settled := leader.Renew("x", anyIndex)
+	assert.True(t, settled, "a rejected deletion is not in flight")
+
+	leader.proposeErr = nil
+	leader.advance(5 * time.Second)
+	assert.Len(t, leader.proposals, 1)
 }
 
-// Clients write between the deletions.
-func TestThousandsOfKeysGoInPortions(t *testing.T) {
-	l := lead(t, New())
-	const keys = 2*maxInheritedPerTick + 1
+// Small batches of deletions leave room in the log for the clients' writes.
+func TestManyExpiredKeysAreDeletedInBatches(t *testing.T) {
+	const (
+		keys = 2*maxInheritedPerTick + 1 // The leader needs three ticks to start all timers.
+		// The timers run out within two seconds, and then each tick deletes one batch.
+		maxTicks = int(2*time.Second/defaultTick) + keys/maxDeletions
+	)
+	leader := newLeader(t)
 	for k := range keys {
-		l.set(fmt.Sprint(k), 1)
+		leader.setWithTTL(fmt.Sprint(k), 1)
 	}
-	for rounds := 0; l.Len() > 0; rounds++ {
-		l.pass(1.0 / ticksPerSecond)
-		assert.LessOrEqual(t, len(l.proposed), maxDeletions)
-		l.commit()
-		require.Less(t, rounds, 2*ticksPerSecond+keys/maxDeletions)
+
+	for ticks := 0; leader.Len() > 0; ticks++ {
+		require.Less(t, ticks, maxTicks, "%d keys are left", leader.Len())
+
+		leader.tick()
+		assert.LessOrEqual(t, len(leader.proposals), maxDeletions)
+		leader.commitProposals()
 	}
 }
 
-func TestTTLOutlastsLongTicks(t *testing.T) {
-	l := lead(t, New())
-	l.SetTickInterval(time.Second)
-	const oneTick = 1.0 / ticksPerSecond
-	l.pass(oneTick)
-	l.set("lock", 1)
-	l.pass(oneTick) // this tick may follow the write immediately
-	require.Empty(t, l.proposed)
-	l.pass(oneTick)
-	require.Len(t, l.proposed, 1)
+func TestTTLOfOneTickDoesNotExpireEarly(t *testing.T) {
+	leader := newLeader(t)
+	leader.SetTickInterval(time.Second)
+	leader.tick()
+	leader.setWithTTL("lock", 1)
+
+	leader.tick()
+	require.Empty(t, leader.proposals, "the first tick may come immediately after the write")
+
+	leader.tick()
+	require.Len(t, leader.proposals, 1)
 }
 
+// This node ticks five times as often as the default. If its store assumed the default interval, the
+// key would expire after a quarter of a second.
 func TestTTLFollowsTheNodesTickInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, disk := New(), new(node.MemoryDisk)
+		store := New()
+		disk := new(node.MemoryDisk)
 		require.NoError(t, disk.Save(raft.Bootstrap(raft.Member{ID: "a"})))
 		n, err := node.Open(node.Config{
-			Raft: raft.Config{ID: "a"}, StateMachine: store, Transport: new(node.Network).Transport("a"),
-			Log: disk, Snapshots: disk, Restored: disk.Restored(), TickInterval: 2 * time.Millisecond,
+			Raft:         raft.Config{ID: "a"},
+			StateMachine: store,
+			Transport:    new(node.Network).Transport("a"),
+			Log:          disk,
+			Snapshots:    disk,
+			Restored:     disk.Restored(),
+			TickInterval: defaultTick / 5,
 		})
 		require.NoError(t, err)
 		defer n.Close()
-		require.NoError(t, n.Read(t.Context())) // waits for the election
-		cmd, err := Encode(Command{Operations: []Operation{{Op: Set, Key: []byte("lock"), TTL: 1}}})
-		require.NoError(t, err)
+		require.NoError(t, n.Read(t.Context())) // Read waits for the election.
+
 		start := time.Now()
-		_, err = n.Apply(t.Context(), cmd)
+		_, err = n.Apply(t.Context(), encodeOps(t, setOp("lock", "").withTTL(1)))
 		require.NoError(t, err)
-		require.Eventually(t, func() bool { return store.Len() == 0 }, time.Minute, time.Millisecond)
+
+		expired := func() bool { return store.Len() == 0 }
+		require.Eventually(t, expired, time.Minute, time.Millisecond)
 		assert.GreaterOrEqual(t, time.Since(start), time.Second)
 	})
 }

@@ -12,83 +12,67 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// FuzzApply gives any bytes to a store as a committed command. Either they do not decode, and
-// nothing changes but the index; or they are what Encode writes, and the store does what a map
-// would do.
+// This file fuzzes the two inputs that a store decodes: commands and snapshots.
+
+// FuzzApply applies arbitrary bytes as a committed command. If the bytes do not decode, the store must
+// refuse them and change no key. Otherwise the store must do what its model, a plain map, does.
 func FuzzApply(f *testing.F) {
-	for _, data := range malformedCommands {
-		f.Add([]byte(data))
-	}
-	for op := range Op(ttlFlag) {
-		for _, key := range []string{"x", "new"} {
-			for _, value := range []string{"", "24"} {
-				if cmd, err := Encode(one(Operation{Op: op, Key: []byte(key), Value: []byte(value)})); err == nil {
-					f.Add(cmd)
-				}
-			}
-		}
-	}
-	f.Add(OpenSession())
-	retry, err := Encode(keyed("k", setTo("1")).since(3))
-	require.NoError(f, err)
-	f.Add(retry)
-	for _, index := range []raft.Index{0, 5, 7} {
-		list, err := Encode(Command{Operations: []Operation{
-			{Op: Set, Key: []byte("a"), Value: []byte("1"), Conditional: true},
-			{Op: Set, Key: []byte("empty"), Value: []byte("2"), TTL: int(index)},
-			{Op: Check, Key: []byte("x"), Conditional: true, If: index},
-		}})
-		require.NoError(f, err)
-		f.Add(list)
-	}
+	addCommandSeeds(f)
 	f.Fuzz(func(t *testing.T, data []byte) {
-		s := sample(t)
+		s := sampleStore(t)
 		index := s.applied + 1
-		want, wantResult := entriesOf(s), Result{Outcome: Refused}
-		c, err := Decode(data)
+		model := entriesOf(s)
+
+		var want Result
+		command, err := Decode(data)
 		switch {
 		case err != nil:
-		case len(c.Operations) == 0:
-			require.Equal(t, OpenSession(), data)
-			wantResult = Result{Outcome: Done, Index: index}
-		case c.Session != 0: // see TestSessionsBehaveLikeMaps
-			return
+			want = Result{Outcome: Refused}
+		case len(command.Operations) == 0:
+			require.Equal(t, OpenSession(), data, "only OpenSession may have no operations")
+			want = Result{Outcome: Done, Index: index}
+		case command.Session != 0:
+			return // TestSessionsMatchTheirModel covers commands in a session.
+		case command.Idempotency.Position >= index:
+			requireCanonicalEncoding(t, command, data)
+			want = Result{Outcome: StalePosition}
 		default:
-			if data[0] >= commandFormat {
-				encoded, err := Encode(c)
-				require.NoError(t, err)
-				require.Equal(t, data, encoded)
-			}
-			if wantResult.Outcome = StalePosition; c.Idempotency.Position < index {
-				wantResult = carryOut(want, index, c.Operations)
-			}
+			requireCanonicalEncoding(t, command, data)
+			want = carryOut(model, index, command.Operations)
 		}
-		data = bytes.Clone(data)
-		result, err := DecodeResult(index, s.Apply(index, data))
-		require.NoError(t, err)
-		clear(data) // small values must not share the memory of a whole message
-		require.Equal(t, wantResult, result)
+
+		// The store must copy small values, or each would keep a whole message in memory. Clearing the
+		// message destroys any value that the store did not copy.
+		message := bytes.Clone(data)
+		result := applyEncoded(t, s, message)
+		clear(message)
+
+		require.Equal(t, want, result)
 		require.Equal(t, index, s.applied)
-		require.Equal(t, want, entriesOf(s), "Store.execute differs from its model, carryOut in kvstore/fuzz_test.go")
-		for _, o := range c.Operations {
-			if e, _ := s.Entry(string(o.Key)); wantResult.Outcome == Done && (o.Op == Set || o.Op == Del) {
-				require.Equal(t, o.TTL, e.TTL)
+		require.Equal(t, model, entriesOf(s), "Store.execute differs from its model, carryOut in kvstore/fuzz_test.go")
+		for _, o := range command.Operations {
+			replacesTTL := o.Op == Set || o.Op == Del
+			if result.Outcome == Done && replacesTTL {
+				stored, _ := s.Entry(string(o.Key))
+				require.Equal(t, o.TTL, stored.TTL, "the TTL of key %q", o.Key)
 			}
 		}
 	})
 }
 
-// carryOut is what a command does to a map.
+// carryOut is the model of Store.execute. It applies the operations of the command at log index i to
+// a map, and returns the result that the store must return.
 func carryOut(entries map[string]entry, i raft.Index, operations []Operation) Result {
 	for k, o := range operations {
-		if is := entries[string(o.Key)].modIndex; o.Conditional && is != o.If {
-			return Result{Outcome: ConditionFailed, Index: is, Operation: k}
+		modIndex := entries[string(o.Key)].modIndex
+		if o.Conditional && modIndex != o.If {
+			return Result{Outcome: ConditionFailed, Index: modIndex, Operation: k}
 		}
 	}
 	for _, o := range operations {
 		switch o.Op {
 		case Set:
-			entries[string(o.Key)] = entry{string(o.Value), i}
+			entries[string(o.Key)] = entry{value: string(o.Value), modIndex: i}
 		case Del:
 			delete(entries, string(o.Key))
 		}
@@ -96,76 +80,151 @@ func carryOut(entries map[string]entry, i raft.Index, operations []Operation) Re
 	return Result{Outcome: Done, Index: i}
 }
 
-func entriesOf(s *Store) map[string]entry {
-	entries := map[string]entry{}
-	s.entries.Ascend("", func(key string, e entry) bool {
-		entries[key] = e
-		return true
-	})
-	return entries
+// requireCanonicalEncoding checks that a decoded command encodes to the bytes that it came from.
+func requireCanonicalEncoding(t *testing.T, decoded Command, data []byte) {
+	t.Helper()
+	if format := data[0]; format < commandFormat {
+		return // Encode never writes format 1.
+	}
+	encoded := encodeCommand(t, decoded)
+	require.Equal(t, data, encoded)
 }
 
-// FuzzRestore restores any bytes over a store that has keys. Either they are refused, and
-// nothing changes; or they are what the store writes afterwards. Without the right end nearly
-// all bytes would be refused for it alone, so it may be added.
-func FuzzRestore(f *testing.F) {
-	for _, tc := range malformedSnapshots {
-		f.Add([]byte(tc.bytes), false)
+func addCommandSeeds(f *testing.F) {
+	for _, data := range malformedCommands {
+		f.Add([]byte(data))
 	}
-	expiring := sample(f)
-	applied(f, expiring, Operation{Op: Set, Key: []byte("y"), TTL: 30})
-	retried := sample(f)
-	run(f, retried, keyed("k", setTo("1")))
-	for _, s := range []*Store{New(), sample(f), expiring, retried} {
-		snapshot := written(f, s.Snapshot())
-		f.Add(snapshot, false)
-		f.Add(snapshot[:len(snapshot)-entryHeaderBytes], true)
-	}
-	old := goldenBytes(f, "testdata/snapshot-1.hex")
-	f.Add(old, false)
-	f.Fuzz(func(t *testing.T, data []byte, addEnd bool) {
-		if addEnd {
-			end := make([]byte, entryHeaderBytes)
-			binary.BigEndian.PutUint64(end[6:], countEntries(data))
-			data = append(bytes.Clone(data), end...)
+
+	// The loop tries every number below the flag bits of the op byte, so that a new Op gets seeds
+	// automatically. The sample store has the key "x", and lacks the key "new".
+	for op := range Op(ttlFlag) {
+		for _, key := range []string{"x", "new"} {
+			for _, value := range []string{"", "24"} {
+				cmd, err := Encode(commandOf(Operation{Op: op, Key: []byte(key), Value: []byte(value)}))
+				if err == nil {
+					f.Add(cmd)
+				}
+			}
 		}
-		s := sample(t)
-		before := s.Hash()
+	}
+
+	f.Add(OpenSession())
+	f.Add(encodeCommand(f, keyedWrite("k", setOp("x", "1")).withPosition(3)))
+
+	// The check of x fails in these transactions, except in the last.
+	for _, n := range []raft.Index{0, 5, 7, sampleIndexOfX} {
+		f.Add(encodeOps(f,
+			setOp("a", "1").ifAbsent(),
+			setOp("empty", "2").withTTL(int(n)),
+			checkOp("x").ifIndex(n)))
+	}
+}
+
+// FuzzRestore restores arbitrary bytes into a store that has keys. The store must either reject the
+// bytes and stay unchanged, or reach a valid state whose snapshot has the same bytes.
+//
+// A snapshot ends with its number of entries, which the fuzzer rarely gets right. If addTrailer is
+// set, the test appends this trailer, so that more inputs are accepted.
+func FuzzRestore(f *testing.F) {
+	addSnapshotSeeds(f)
+	f.Fuzz(func(t *testing.T, data []byte, addTrailer bool) {
+		if addTrailer {
+			trailer := snapshotTrailer(countEntries(data))
+			data = append(bytes.Clone(data), trailer...)
+		}
+		s := sampleStore(t)
+		hashBefore := s.Hash()
+
 		install, err := s.Restore(bytes.NewReader(data))
-		require.Equal(t, before, s.Hash(), "changed before install")
-		_, slowly := s.Restore(iotest.OneByteReader(bytes.NewReader(data)))
-		require.Equal(t, err, slowly)
+		require.Equal(t, hashBefore, s.Hash(), "the store must not change before install is called")
+
+		_, bytewiseErr := s.Restore(iotest.OneByteReader(bytes.NewReader(data)))
+		require.Equal(t, err, bytewiseErr, "the error must not depend on the size of the reads")
+
 		if err != nil {
-			require.True(t, errors.Is(err, ErrMalformedSnapshot) || errors.Is(err, raft.ErrNewerVersion) && data[0] > ttlSnapshotFormat, err)
+			isMalformed := errors.Is(err, ErrMalformedSnapshot)
+			isNewer := errors.Is(err, raft.ErrNewerVersion) && data[0] > keyedSnapshotFormat
+			require.True(t, isMalformed || isNewer, "unexpected error: %v", err)
 			require.Nil(t, install)
 			return
 		}
+
 		install()
-		if data[0] >= snapshotFormat {
-			require.Equal(t, data, written(t, s.Snapshot()))
+
+		if format := data[0]; format >= snapshotFormat { // A store never writes format 1.
+			rewritten := serialize(t, s.Snapshot())
+			require.Equal(t, data, rewritten)
 		}
 		for key, e := range entriesOf(s) {
-			_, err := Encode(one(Operation{Op: Set, Key: []byte(key), Value: []byte(e.value)}))
-			require.NoError(t, err)
+			_, err := Encode(commandOf(setOp(key, e.value)))
+			require.NoError(t, err, "no valid command could have set key %q", key)
 			require.LessOrEqual(t, e.modIndex, s.applied)
 		}
 	})
 }
 
-// countEntries counts the entries of a snapshot by what their headers claim.
-func countEntries(snapshot []byte) (n uint64) {
-	rest := snapshot[min(1+8+1, len(snapshot)):]
-	for k := 0; len(snapshot) > 9 && k < int(snapshot[9]) && len(rest) >= sessionBytes; k++ {
-		slots := int(binary.BigEndian.Uint16(rest[8:]))
-		rest = rest[min(sessionBytes+slots*slotBytes, len(rest)):]
+func addSnapshotSeeds(f *testing.F) {
+	const asIs, addTrailer = false, true
+	for _, tc := range malformedSnapshots {
+		f.Add([]byte(tc.data), asIs)
 	}
+
+	withTTL := sampleStore(f)
+	applyOps(f, withTTL, setOp("y", "").withTTL(30))
+	withKeyedWrite := sampleStore(f)
+	applyCommand(f, withKeyedWrite, keyedWrite("k", setOp("x", "1")))
+	for _, s := range []*Store{New(), sampleStore(f), withTTL, withKeyedWrite} {
+		snapshot := serialize(f, s.Snapshot())
+		withoutTrailer := snapshot[:len(snapshot)-entryHeaderBytes]
+		f.Add(snapshot, asIs)
+		f.Add(withoutTrailer, addTrailer)
+	}
+
+	f.Add(readHexDump(f, "testdata/snapshot-1.hex"), asIs)
+}
+
+// countEntries counts the complete entries of a snapshot, trusting the lengths in their headers. It
+// assumes format 2 or 3. A wrong count for another format only makes Restore reject the input.
+func countEntries(snapshot []byte) (count uint64) {
+	const valueLenOffset = 2 // The value length follows the key length.
+	rest := skipToEntries(snapshot)
 	for len(rest) >= entryHeaderBytes {
-		size := entryHeaderBytes + uint64(binary.BigEndian.Uint16(rest)) + uint64(binary.BigEndian.Uint32(rest[2:])&^hasTTL) + uint64(rest[2]>>7*ttlBytes)
+		keyLen := binary.BigEndian.Uint16(rest)
+		flaggedValueLen := binary.BigEndian.Uint32(rest[valueLenOffset:])
+		size := entryHeaderBytes + uint64(keyLen) + uint64(flaggedValueLen&^hasTTL)
+		if flaggedValueLen&hasTTL != 0 {
+			size += ttlBytes
+		}
 		if size > uint64(len(rest)) {
 			break
 		}
 		rest = rest[size:]
-		n++
+		count++
 	}
-	return n
+	return count
+}
+
+// skipToEntries returns the bytes that follow a snapshot's sessions, or nil if the snapshot ends earlier.
+func skipToEntries(snapshot []byte) []byte {
+	const (
+		sessionCountOffset = 1 + 8 // The session count follows the format and the applied index.
+		slotCountOffset    = 8     // A session's slot count follows its ID.
+	)
+	if len(snapshot) <= sessionCountOffset {
+		return nil
+	}
+	sessionCount := snapshot[sessionCountOffset]
+	rest := snapshot[sessionCountOffset+1:]
+	for range sessionCount {
+		if len(rest) < sessionBytes {
+			return nil
+		}
+		slots := int(binary.BigEndian.Uint16(rest[slotCountOffset:]))
+		size := sessionBytes + slots*slotBytes
+		if len(rest) < size {
+			return nil
+		}
+		rest = rest[size:]
+	}
+	return rest
 }

@@ -5,38 +5,54 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
-func TestListHasTheKeysOfAPrefixInOrder(t *testing.T) {
+func TestListReturnsMatchingKeysInOrder(t *testing.T) {
 	s := New()
+	// The keys "b" and "b0" sort just before and just after the keys with the prefix "b/".
 	for _, key := range []string{"b/2", "a", "b/", "c", "b/1", "b0", "b"} {
-		s.Apply(s.applied+1, command(t, Set, key, key))
+		applyOps(t, s, setOp(key, "value of "+key))
 	}
-	keys := func(prefix, after string) (keys []string) {
-		entries, at := s.List(prefix, after)
-		assert.Equal(t, s.applied, at)
-		for e := range entries {
-			assert.Equal(t, e.Key, e.Value)
-			keys = append(keys, e.Key)
-		}
-		return keys
+
+	for _, tc := range []struct {
+		name          string
+		prefix, after string
+		want          []string
+	}{
+		{name: "all keys", want: []string{"a", "b", "b/", "b/1", "b/2", "b0", "c"}},
+		{name: "prefix", prefix: "b/", want: []string{"b/", "b/1", "b/2"}},
+		{name: "prefix of no key", prefix: "d", want: nil},
+		{name: "after an existing key", prefix: "b/", after: "b/1", want: []string{"b/2"}},
+		{name: "after a missing key", prefix: "b/", after: "b/1x", want: []string{"b/2"}},
+		{name: "after a key below the prefix", prefix: "b/", after: "a", want: []string{"b/", "b/1", "b/2"}},
+		{name: "after a key above the prefix", prefix: "b/", after: "b0", want: nil},
+		{name: "after the last key", prefix: "b/", after: "c", want: nil},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			entries, at := s.List(tc.prefix, tc.after)
+
+			var keys []string
+			for e := range entries {
+				assert.Equal(t, "value of "+e.Key, e.Value)
+				keys = append(keys, e.Key)
+			}
+			assert.Equal(t, tc.want, keys)
+			assert.Equal(t, s.applied, at)
+		})
 	}
-	assert.Equal(t, []string{"a", "b", "b/", "b/1", "b/2", "b0", "c"}, keys("", ""))
-	assert.Equal(t, []string{"b/", "b/1", "b/2"}, keys("b/", ""))
-	assert.Equal(t, []string{"b/2"}, keys("b/", "b/1"))
-	assert.Equal(t, []string{"b/2"}, keys("b/", "b/1x"), "a key that does not exist")
-	assert.Equal(t, []string{"b/", "b/1", "b/2"}, keys("b/", "a"))
-	assert.Empty(t, keys("b/", "b0"))
-	assert.Empty(t, keys("b/", "c"))
-	assert.Empty(t, keys("d", ""))
 }
 
-func TestListIsTheStateAtOneIndex(t *testing.T) {
-	s := sample(t)
-	entries, at := s.List("", "")
-	want := slices.Collect(entries)
-	s.Apply(at+1, command(t, Set, "a", "new"))
-	s.Apply(at+2, command(t, Del, "x", ""))
+func TestListIsUnaffectedByLaterCommands(t *testing.T) {
+	s := New()
+	s.Apply(1, encodeOps(t, setOp("x", "1")))
+	s.Apply(2, encodeOps(t, setOp("y", "2")))
+	want := []Entry{{Key: "x", Value: "1", Index: 1}, {Key: "y", Value: "2", Index: 2}}
+	entries, _ := s.List("", "")
+	require.Equal(t, want, slices.Collect(entries))
+
+	s.Apply(3, encodeOps(t, setOp("a", "new")))
+	s.Apply(4, encodeOps(t, delOp("x")))
+
 	assert.Equal(t, want, slices.Collect(entries))
-	assert.Equal(t, Entry{"x", "24", 9, 0}, want[1])
 }

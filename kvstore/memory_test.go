@@ -3,7 +3,6 @@ package kvstore
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"runtime"
 	"strings"
@@ -11,149 +10,207 @@ import (
 	"unsafe"
 	"weak"
 
-	"dbdb/raft"
-
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-// A weak pointer to each key and value that is overwritten or deleted shows whether anything still holds it.
-func TestStoreKeepsNoDeadKeyOrValue(t *testing.T) {
-	for seed := range len(keyOrders) * len(keyOrders) {
-		r := rand.New(rand.NewPCG(uint64(seed), 1))
-		s := New()
-		var dead []weak.Pointer[byte]
-		write := func(k int, op Op) {
-			o := Operation{Op: op, Key: []byte(numberedKey(k))}
-			if op == Set {
-				o.Value = []byte("too long to share a tiny allocation")
-				o.TTL = r.IntN(3) * 1000
-			}
-			for old := range scan(&s.entries, &s.ttls, string(o.Key), "") {
-				dead = append(dead, weak.Make(unsafe.StringData(old.Key)), weak.Make(unsafe.StringData(old.Value)))
-			}
-			applied(t, s, o)
-			if r.IntN(1000) == 0 {
-				s.Snapshot() // Later writes copy their nodes.
-			}
-		}
-		// Each round changes some of the keys, so that live items stay next to dead ones.
-		for round, op := range []Op{Set, Set, Del, Set, Del} {
-			if round == 3 {
-				s = restored(t, written(t, s.Snapshot()))
-			}
-			s.Tick(1, nil) // A leader also has timers.
-			order := keyOrders[seed%len(keyOrders)]
-			if round > 0 {
-				order = keyOrders[seed/len(keyOrders)]
-			}
-			for _, k := range order(r, 3000) {
-				if round == 0 || r.IntN(4) > 0 {
-					write(k, op)
-				}
-			}
-			runtime.GC()
-			alive := 0
-			for _, p := range dead {
-				if p.Value() != nil {
-					alive++
-				}
-			}
-			require.Zero(t, alive, "seed %d, round %d: still in memory, of %d dead keys and values", seed, round, len(dead))
-			dead = nil
-			runtime.KeepAlive(s)
-		}
+// This file tests that the store frees the data that it no longer needs, and avoids needless copies.
+
+// weakPointerTo returns a pointer that becomes nil once the garbage collector has freed the bytes of s.
+func weakPointerTo(s string) weak.Pointer[byte] { return weak.Make(unsafe.StringData(s)) }
+
+// leakDetector writes to a store, and tracks the keys and values that its writes overwrite or delete.
+type leakDetector struct {
+	store    *Store
+	random   *rand.Rand
+	replaced []weak.Pointer[byte]
+}
+
+// write sets or deletes a key. A set gets one of two TTLs or none, at random.
+func (d *leakDetector) write(t *testing.T, op Op, key string) {
+	const writesPerSnapshot = 1000
+	ttls := []int{noTTL, 1000, 2000}
+	o := Operation{Op: op, Key: []byte(key)}
+	if op == Set {
+		// Go packs tiny objects into one allocation, where a live object would keep its neighbors in memory.
+		o.Value = []byte("too long to share a tiny allocation")
+		o.TTL = ttls[d.random.IntN(len(ttls))]
+	}
+
+	// Unlike Store.Entry, scan yields the store's own copy of the key.
+	for old := range scan(&d.store.entries, &d.store.ttls, key, "") {
+		d.replaced = append(d.replaced, weakPointerTo(old.Key), weakPointerTo(old.Value))
+	}
+	applyOps(t, d.store, o)
+
+	if d.random.IntN(writesPerSnapshot) == 0 {
+		d.store.Snapshot() // Later writes must copy the tree nodes that they change.
 	}
 }
 
-func TestSingleUseSnapshotReleasesWhatItHasWritten(t *testing.T) {
+// countLeaks returns how many of the keys and values replaced since its last call are still in memory.
+func (d *leakDetector) countLeaks() (leaks int) {
+	runtime.GC()
+	for _, pointer := range d.replaced {
+		if pointer.Value() != nil {
+			leaks++
+		}
+	}
+	d.replaced = nil
+	runtime.KeepAlive(d.store) // Freeing the whole store would hide its leaks.
+	return leaks
+}
+
+func TestStoreFreesReplacedKeysAndValues(t *testing.T) {
+	const keys = 3000
+	forEachPairOfKeyOrders(t, func(t *testing.T, seed uint64, createOrder, changeOrder keyOrder) {
+		random := rand.New(rand.NewPCG(seed, 1))
+		detector := leakDetector{store: New(), random: random}
+		detector.store.Tick(leaderTerm, nil) // A leader's TTL timers also refer to keys.
+		for _, k := range createOrder(random, keys) {
+			detector.write(t, Set, numberedKey(k))
+		}
+
+		for _, round := range []struct {
+			name         string
+			op           Op
+			restoreFirst bool
+		}{
+			{name: "overwriting", op: Set},
+			{name: "deleting", op: Del},
+			{name: "overwriting in a restored store", op: Set, restoreFirst: true},
+			{name: "deleting in a restored store", op: Del},
+		} {
+			if round.restoreFirst {
+				detector.store = storeFromSnapshot(t, detector.store.Snapshot())
+			}
+			detector.store.Tick(leaderTerm, nil)
+
+			// A quarter of the keys stay unchanged, so that live items remain next to the replaced items.
+			for _, k := range changeOrder(random, keys) {
+				if random.IntN(4) > 0 {
+					detector.write(t, round.op, numberedKey(k))
+				}
+			}
+
+			leaks := detector.countLeaks()
+			require.Zero(t, leaks, "old keys or values are still in memory after %s", round.name)
+		}
+	})
+}
+
+// A restored key shares an allocation with its value, so keeping the key would keep the old value.
+func TestRestoredStoreFreesOverwrittenValues(t *testing.T) {
+	const keys, valueBytes = 2000, 4 << 10
+	setAllKeys := func(s *Store, value string) {
+		for k := range keys {
+			applyOps(t, s, setOp(fmt.Sprintf("key%04d", k), value))
+		}
+	}
+	original := New()
+	setAllKeys(original, strings.Repeat("v", valueBytes))
+	snapshot := serialize(t, original.Snapshot())
+	restored := storeFromBytes(t, snapshot)
+	heapBefore := liveHeapBytes()
+
+	setAllKeys(restored, "")
+
+	freed := heapBefore - liveHeapBytes()
+	assert.Greater(t, freed, int64(keys*valueBytes*9/10), "over nine tenths of the old values must be freed")
+	runtime.KeepAlive(snapshot) // Only the old values may count as freed.
+	runtime.KeepAlive(restored)
+}
+
+func TestSingleUseSnapshotFreesWhatItHasWritten(t *testing.T) {
 	s := New()
-	setAll := func() {
-		for k := range threeLevels {
-			applied(t, s, Operation{Op: Set, Key: []byte(numberedKey(k)), Value: make([]byte, 100)})
+	setAllKeys := func() {
+		for k := range keysForThreeLevels {
+			applyOps(t, s, setOp(numberedKey(k), strings.Repeat("v", 100)))
 		}
 	}
-	setAll()
-	first, _, _ := s.Get(numberedKey(0))
-	overwritten := weak.Make(unsafe.StringData(first))
-	want, snapshot := written(t, s.Snapshot()), s.SingleUseSnapshot()
-	setAll()
+	setAllKeys()
+	firstValue := weakPointerTo(valueOf(s, numberedKey(0)))
+	want := serialize(t, s.Snapshot())
+	snapshot := s.SingleUseSnapshot()
+	setAllKeys() // Now only the snapshot refers to the old values.
 
-	var got []byte
-	released := false
-	_, err := snapshot.WriteTo(writerFunc(func(p []byte) (int, error) {
-		if tenth := len(want) / 10; len(got) < tenth && len(got)+len(p) >= tenth {
+	// The writer looks for the first value once, when it has received a tenth of the snapshot.
+	var got bytes.Buffer
+	freedEarly := false
+	tenth := len(want) / 10
+	writer := writerFunc(func(p []byte) (int, error) {
+		if got.Len() < tenth && got.Len()+len(p) >= tenth {
 			runtime.GC()
-			released = overwritten.Value() == nil
+			freedEarly = firstValue.Value() == nil
 		}
-		got = append(got, p...)
-		return len(p), nil
-	}))
+		return got.Write(p)
+	})
+
+	_, err := snapshot.WriteTo(writer)
+
 	require.NoError(t, err)
-	assert.True(t, released)
-	assert.True(t, bytes.Equal(want, got), "it writes the same bytes as Snapshot")
+	assert.True(t, freedEarly, "the first value must be freed while the snapshot is being written")
+	assert.True(t, bytes.Equal(want, got.Bytes()), "SingleUseSnapshot must write the same bytes as Snapshot")
 }
 
-// A second snapshot without entries would look valid, and lose all keys.
-func TestSingleUseSnapshotCannotBeWrittenTwice(t *testing.T) {
-	snapshot := New().SingleUseSnapshot()
-	written(t, snapshot)
-	_, err := snapshot.WriteTo(io.Discard)
-	assert.Error(t, err)
-}
-
-func TestLargeValueDoesNotKeepItsTransaction(t *testing.T) {
-	const transactions, kept, deleted = 8, 600 << 10, 400 << 10
-	before, s := heapInUse(), New()
-	for k := range transactions {
-		applied(t, s,
-			Operation{Op: Set, Key: fmt.Append(nil, k), Value: make([]byte, kept)},
-			Operation{Op: Set, Key: []byte("deleted"), Value: make([]byte, deleted)})
+// The Raft log keeps the commands in memory, so copying their values would double the memory.
+func TestLargestValuesShareTheMemoryOfTheirCommands(t *testing.T) {
+	s := New()
+	value := strings.Repeat("v", MaxValueBytes)
+	var log [][]byte
+	for k := range 16 {
+		log = append(log, encodeOps(t, setOp(fmt.Sprint(k), value)))
 	}
-	applied(t, s, Operation{Op: Del, Key: []byte("deleted")})
-	s.history.restart(0) // The history is bounded, and not part of the size.
-	assert.Less(t, heapInUse()-before, s.Size()*11/10)
+	heapBefore := liveHeapBytes()
+
+	for _, cmd := range log {
+		s.Apply(s.applied+1, cmd)
+	}
+
+	used := liveHeapBytes() - heapBefore
+	assert.Less(t, used, int64(MaxValueBytes), "the store must not copy even one value")
+	assert.Equal(t, value, valueOf(s, "3"))
+	runtime.KeepAlive(log)
 }
 
-// Every request in flight takes these steps, so their memory would multiply.
+// If a value shared the memory of its transaction, the transaction's other values could not be freed.
+func TestLargeValueDoesNotKeepItsTransactionInMemory(t *testing.T) {
+	const (
+		transactions = 8
+		keptBytes    = 600 << 10
+		deletedBytes = 400 << 10
+	)
+	heapBefore := liveHeapBytes()
+	s := New()
+
+	for k := range transactions {
+		applyOps(t, s,
+			setOp(fmt.Sprint(k), strings.Repeat("v", keptBytes)),
+			setOp("deleted", strings.Repeat("v", deletedBytes)))
+	}
+	applyOps(t, s, delOp("deleted"))
+	s.history.restart(0) // This empties the change buffer, which Size does not count.
+
+	used := liveHeapBytes() - heapBefore
+	assert.Less(t, used, s.Size()*11/10, "the heap must exceed Size by less than a tenth")
+}
+
+// The leader inspects each write before proposing it, so every write in flight would add its allocations.
 func TestInspectingATransactionAllocatesNothing(t *testing.T) {
+	s := New()
 	var operations []Operation
 	for k := range 1000 {
-		operations = append(operations, Operation{Op: Set, Key: []byte(numberedKey(k))})
+		operations = append(operations, setOp(numberedKey(k), ""))
 	}
-	cmd, err := Encode(Command{Operations: operations})
-	require.NoError(t, err)
-	s := New()
-	assert.Zero(t, testing.AllocsPerRun(1, func() {
+	cmd := encodeOps(t, operations...)
+
+	var err error
+	allocations := testing.AllocsPerRun(1, func() {
 		err = Validate(cmd)
 		MaxGrowth(cmd)
 		s.Growth(cmd)
-	}))
-	assert.NoError(t, err)
-}
+	})
 
-func TestLockQueuesAreBounded(t *testing.T) {
-	for name, poll := range map[string]func(k int) (key, id string){
-		"one lock":   func(k int) (string, string) { return "job", fmt.Sprintf("%064d", k) },
-		"many locks": func(k int) (string, string) { return fmt.Sprint(k), fmt.Sprintf("%064d", k) },
-		"long keys":  func(k int) (string, string) { return fmt.Sprintf("%01024d", k/2), fmt.Sprint(k) },
-	} {
-		l := contended(t, "first")
-		join := func(k int) error {
-			key, id := poll(k)
-			id, key, _ = strings.Cut(id+" "+key, " ") // Both are parts of one request.
-			_, _, err := l.AwaitTurn(t.Context(), key, id, 0)
-			return err
-		}
-		before, admitted := heapInUse(), 0
-		for admitted < 100_000 && join(admitted) == nil {
-			admitted++
-		}
-		assert.Less(t, heapInUse()-before, int64(maxQueueBytes), name)
-		assert.ErrorIs(t, join(admitted), raft.ErrBusy, name)
-		assert.False(t, l.poll("first"), "a waiter keeps its place")
-		l.pass(2.2)
-		assert.Zero(t, l.queues.bytes, name)
-		assert.NoError(t, join(admitted), name)
-	}
+	assert.NoError(t, err)
+	assert.Zero(t, allocations)
 }

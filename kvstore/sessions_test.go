@@ -10,132 +10,168 @@ import (
 	"pgregory.net/rapid"
 )
 
-// write carries out a request of a session in the next entry.
-func write(t require.TestingT, s *Store, session raft.Index, slot int, seq uint64, operations ...Operation) Result {
-	cmd, err := Encode(Command{Session: session, Slot: slot, Seq: seq, Operations: operations})
-	require.NoError(t, err)
-	i := s.applied + 1
-	r, err := DecodeResult(i, s.Apply(i, cmd))
-	require.NoError(t, err)
-	return r
+// This file tests that a request in a session takes effect at most once, however often it is in the log.
+
+// requestNumber identifies a request. A retry has the same number as the first attempt.
+type requestNumber struct {
+	session raft.Index
+	slot    int
+	seq     uint64
 }
 
-// open opens a session in the next entry.
-func open(t require.TestingT, s *Store) (id raft.Index) {
-	i := s.applied + 1
-	r, err := DecodeResult(i, s.Apply(i, OpenSession()))
-	require.NoError(t, err)
-	require.Equal(t, Result{Outcome: Done, Index: i}, r)
-	return r.Index
+// applyInSession applies a numbered request at the store's next index.
+func applyInSession(t require.TestingT, s *Store, n requestNumber, operations ...Operation) Result {
+	return applyCommand(t, s, Command{Session: n.session, Slot: n.slot, Seq: n.seq, Operations: operations})
 }
 
-func setTo(value string) Operation { return Operation{Op: Set, Key: []byte("x"), Value: []byte(value)} }
-
-func TestRepeatedRequestGetsTheFirstResult(t *testing.T) {
+func TestRetryGetsTheFirstResultAndChangesNothing(t *testing.T) {
 	s := New()
-	id := open(t, s)
-	assert.Equal(t, Result{Outcome: Done, Index: 2}, write(t, s, id, 0, 1, setTo("mine")))
-	applied(t, s, setTo("another client's"))
-	assert.Equal(t, Result{Outcome: Done, Index: 2}, write(t, s, id, 0, 1, setTo("mine")))
-	value, _, _ := s.Get("x")
-	assert.Equal(t, "another client's", value)
+	request := requestNumber{session: openSession(t, s), seq: 1}
+	first := applyInSession(t, s, request, setOp("x", "mine"))
+	require.Equal(t, Result{Outcome: Done, Index: s.applied}, first)
+	applyOps(t, s, setOp("x", "another client's"))
+
+	retry := applyInSession(t, s, request, setOp("x", "mine"))
+
+	assert.Equal(t, first, retry)
+	assert.Equal(t, "another client's", valueOf(s, "x"))
 }
 
-func TestFailedConditionStaysFailed(t *testing.T) {
+func TestRetryOfAFailedConditionFailsAgain(t *testing.T) {
 	s := New()
-	id := open(t, s)
-	create := setTo("1")
-	create.Conditional = true
-	applied(t, s, setTo("0"))
-	assert.Equal(t, Result{Outcome: ConditionFailed, Index: 2}, write(t, s, id, 0, 1, create))
-	applied(t, s, Operation{Op: Del, Key: []byte("x")})
-	assert.Equal(t, Result{Outcome: ConditionFailed, Index: 2}, write(t, s, id, 0, 1, create), "the condition holds now")
+	request := requestNumber{session: openSession(t, s), seq: 1}
+	taken := applyOps(t, s, setOp("x", "0"))
+	create := setOp("x", "1").ifAbsent()
+	first := applyInSession(t, s, request, create)
+	require.Equal(t, Result{Outcome: ConditionFailed, Index: taken.Index}, first)
+	applyOps(t, s, delOp("x")) // The condition would hold now.
+
+	retry := applyInSession(t, s, request, create)
+
+	assert.Equal(t, first, retry)
 	assert.Zero(t, s.Len())
 }
 
-func TestLateRequestOfASlotChangesNothing(t *testing.T) {
+func TestRequestSupersedesEarlierRequestsOnlyInItsSlot(t *testing.T) {
 	s := New()
-	id := open(t, s)
-	write(t, s, id, 0, 2, setTo("new"))
-	assert.Equal(t, Result{Outcome: Superseded}, write(t, s, id, 0, 1, setTo("late")))
-	assert.Equal(t, Result{Outcome: Done, Index: 4}, write(t, s, id, 1, 1, setTo("of another slot")))
+	id := openSession(t, s)
+	applyInSession(t, s, requestNumber{session: id, slot: 0, seq: 2}, setOp("x", "new"))
+
+	sameSlot := applyInSession(t, s, requestNumber{session: id, slot: 0, seq: 1}, setOp("x", "late"))
+	otherSlot := applyInSession(t, s, requestNumber{session: id, slot: 1, seq: 1}, setOp("x", "other"))
+
+	assert.Equal(t, Result{Outcome: Superseded}, sameSlot)
+	assert.Equal(t, Result{Outcome: Done, Index: s.applied}, otherSlot)
 }
 
-func TestSessionsUsedLastStay(t *testing.T) {
+func TestLeastRecentlyUsedSessionIsEvicted(t *testing.T) {
 	s := New()
-	first, second := open(t, s), open(t, s)
-	write(t, s, first, 0, 1, setTo("1"))
+	active := openSession(t, s)
+	idle := openSession(t, s)
+	applyInSession(t, s, requestNumber{session: active, seq: 1}, setOp("x", "1"))
+	writtenAt := s.applied
+	entriesBefore := entriesOf(s)
+
+	// Together with the two sessions above, this loop opens one session more than the store keeps.
 	for range MaxSessions - 1 {
-		open(t, s)
+		openSession(t, s)
 	}
-	assert.Equal(t, Result{Outcome: Done, Index: 3}, write(t, s, first, 0, 1, setTo("1")))
-	before := entriesOf(s)
-	assert.Equal(t, Result{Outcome: UnknownSession}, write(t, s, second, 0, 1, setTo("2")))
-	assert.Equal(t, before, entriesOf(s))
+
+	inActive := applyInSession(t, s, requestNumber{session: active, seq: 1}, setOp("x", "1"))
+	inIdle := applyInSession(t, s, requestNumber{session: idle, seq: 1}, setOp("x", "2"))
+	assert.Equal(t, Result{Outcome: Done, Index: writtenAt}, inActive)
+	assert.Equal(t, Result{Outcome: UnknownSession}, inIdle)
+	assert.Equal(t, entriesBefore, entriesOf(s))
 }
 
-func TestSnapshotHasTheSessions(t *testing.T) {
+func TestSnapshotKeepsTheSessionsAsOfItsIndex(t *testing.T) {
 	s := New()
-	id := open(t, s)
-	write(t, s, id, 5, 1, setTo("1"))
-	state := s.Snapshot()
-	write(t, s, id, 5, 2, setTo("2"))
-	r := restored(t, written(t, state))
-	assert.Equal(t, Result{Outcome: Done, Index: 2}, write(t, r, id, 5, 1, setTo("1")))
+	id := openSession(t, s)
+	request := requestNumber{session: id, slot: 5, seq: 1}
+	nextRequest := requestNumber{session: id, slot: 5, seq: 2}
+	applyInSession(t, s, request, setOp("x", "1"))
+	writtenAt := s.applied
+
+	snapshot := s.Snapshot()
+	applyInSession(t, s, nextRequest, setOp("x", "2"))
+	restored := storeFromSnapshot(t, snapshot)
+
+	retry := applyInSession(t, restored, request, setOp("x", "1"))
+	assert.Equal(t, Result{Outcome: Done, Index: writtenAt}, retry)
 }
 
-// Otherwise no server can read the snapshots of a busy cluster.
-func TestSnapshotMayHaveAllSlotsOfASession(t *testing.T) {
+// If Restore's limit on slots were off by one, no server could read the snapshots of a busy cluster.
+func TestRestoreAcceptsASessionThatUsesItsLastSlot(t *testing.T) {
 	s := New()
-	write(t, s, open(t, s), MaxSlots-1, 1, setTo("1"))
-	assert.Equal(t, s.Hash(), restored(t, written(t, s.Snapshot())).Hash())
+	id := openSession(t, s)
+	applyInSession(t, s, requestNumber{session: id, slot: MaxSlots - 1, seq: 1}, setOp("x", "1"))
+
+	restored := storeFromSnapshot(t, s.Snapshot())
+
+	assert.Equal(t, s.Hash(), restored.Hash())
 }
 
-// TestSessionsBehaveLikeMaps compares with the rule in its simplest form: the session among the 64
-// that the log used last, and a map of all results.
-func TestSessionsBehaveLikeMaps(t *testing.T) {
-	type request struct {
-		session raft.Index
-		slot    int
-		seq     uint64
-	}
+func TestSessionsMatchTheirModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s, results, newest := New(), map[request]Result{}, map[request]uint64{}
-		var uses []raft.Index
-		for range rapid.IntRange(1, 200).Draw(t, "entries") {
-			if len(uses) == 0 || rapid.IntRange(0, 2).Draw(t, "open") > 0 {
-				uses = append(uses, open(t, s))
+		s := New()
+		model := sessionModel{results: map[requestNumber]Result{}}
+
+		entries := rapid.IntRange(1, 200).Draw(t, "entries")
+		for range entries {
+			// Most entries open a session, so that a long log evicts some sessions.
+			opensSession := len(model.uses) == 0 || rapid.IntRange(0, 2).Draw(t, "open") > 0
+			if opensSession {
+				id := openSession(t, s)
+				model.uses = append(model.uses, id)
 				continue
 			}
-			r := request{rapid.SampledFrom(uses).Draw(t, "session"), rapid.IntRange(0, 2).Draw(t, "slot"), rapid.Uint64Range(1, 4).Draw(t, "seq")}
-			slot := request{r.session, r.slot, 0}
-			want := Result{Outcome: Done, Index: s.applied + 1}
-			stored, again := results[r]
-			switch {
-			case !usedLast(uses, r.session):
-				want = Result{Outcome: UnknownSession}
-			case r.seq < newest[slot]:
-				want = Result{Outcome: Superseded}
-			case again:
-				want = stored
+			request := requestNumber{
+				session: rapid.SampledFrom(model.uses).Draw(t, "session"),
+				slot:    rapid.IntRange(0, 2).Draw(t, "slot"),
+				seq:     rapid.Uint64Range(1, 4).Draw(t, "seq"),
 			}
-			require.Equal(t, want, write(t, s, r.session, r.slot, r.seq, setTo("1")))
-			if want.Outcome != UnknownSession {
-				uses = append(uses, r.session)
-			}
-			if want.Outcome == Done {
-				results[r], newest[slot] = want, r.seq
-			}
+
+			want := model.apply(s.applied+1, request)
+			got := applyInSession(t, s, request, setOp("x", "1"))
+
+			require.Equal(t, want, got)
 		}
-		require.Equal(t, s.Hash(), restored(t, written(t, s.Snapshot())).Hash())
+
+		restored := storeFromSnapshot(t, s.Snapshot())
+		require.Equal(t, s.Hash(), restored.Hash())
 	})
 }
 
-// usedLast reports whether an id is among the last MaxSessions different ones.
-func usedLast(uses []raft.Index, id raft.Index) bool {
-	later := map[raft.Index]bool{}
-	for k := len(uses) - 1; uses[k] != id; k-- {
-		later[uses[k]] = true
+// sessionModel states the rules of sessions in their simplest form. Unlike the store, it forgets nothing.
+type sessionModel struct {
+	uses    []raft.Index             // a session's ID for each time that it was opened or used, in log order
+	results map[requestNumber]Result // the results of all executed requests
+}
+
+// apply returns the result that an unconditional write must get at the given log index.
+func (m *sessionModel) apply(index raft.Index, request requestNumber) Result {
+	if m.isEvicted(request.session) {
+		return Result{Outcome: UnknownSession}
 	}
-	return len(later) < MaxSessions
+	m.uses = append(m.uses, request.session)
+
+	for executed := range m.results {
+		sameSlot := executed.session == request.session && executed.slot == request.slot
+		if sameSlot && executed.seq > request.seq {
+			return Result{Outcome: Superseded}
+		}
+	}
+	if _, isRetry := m.results[request]; !isRetry {
+		m.results[request] = Result{Outcome: Done, Index: index}
+	}
+	return m.results[request]
+}
+
+// isEvicted reports whether at least MaxSessions other sessions were used since a session's last use.
+func (m *sessionModel) isEvicted(id raft.Index) bool {
+	usedSince := map[raft.Index]bool{}
+	for k := len(m.uses) - 1; m.uses[k] != id; k-- {
+		usedSince[m.uses[k]] = true
+	}
+	return len(usedSince) >= MaxSessions
 }

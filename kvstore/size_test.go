@@ -1,95 +1,116 @@
 package kvstore
 
 import (
-	"bytes"
 	"fmt"
-	"runtime"
 	"strconv"
+	"strings"
 	"testing"
-
-	"dbdb/raft"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
 
+// This file tests the estimates on which the storage quota rests. Size estimates the memory of a store,
+// and Growth predicts how a command would change Size.
+
+// drawTransaction draws sets and deletions. It uses only three keys, so that it often changes an existing key.
+func drawTransaction(t *rapid.T) []Operation {
+	allKeys := []string{"a", "bb", "ccc"}
+	keys := rapid.SliceOfNDistinct(rapid.SampledFrom(allKeys), 1, len(allKeys), rapid.ID).Draw(t, "keys")
+	var operations []Operation
+	for _, key := range keys {
+		o := delOp(key)
+		if rapid.Bool().Draw(t, "set") {
+			valueBytes := rapid.IntRange(0, 500).Draw(t, "bytes")
+			ttl := rapid.IntRange(noTTL, 1).Draw(t, "ttl")
+			o = setOp(key, strings.Repeat("v", valueBytes)).withTTL(ttl)
+		}
+		operations = append(operations, o)
+	}
+	return operations
+}
+
 func TestGrowthPredictsSize(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := New()
-		for i := range raft.Index(20) {
-			var operations []Operation
-			for _, key := range rapid.SliceOfNDistinct(rapid.SampledFrom([]string{"a", "bb", "ccc"}), 1, 3, rapid.ID).Draw(t, "keys") {
-				o := Operation{Op: Del, Key: []byte(key)}
-				if rapid.Bool().Draw(t, "set") {
-					o.Op, o.Value, o.TTL = Set, make([]byte, rapid.IntRange(0, 500).Draw(t, "bytes")), rapid.IntRange(0, 1).Draw(t, "ttl")
-				}
-				operations = append(operations, o)
-			}
-			cmd, err := Encode(Command{Operations: operations})
-			require.NoError(t, err)
-			before, g := s.Size(), s.Growth(cmd)
-			s.Apply(i+1, cmd)
-			require.Equal(t, before+g.Added-g.Freed, s.Size())
-			require.LessOrEqual(t, g.Added, MaxGrowth(cmd))
+		for range 20 {
+			cmd := encodeOps(t, drawTransaction(t)...)
+			sizeBefore := s.Size()
+
+			growth := s.Growth(cmd)
+			applyEncoded(t, s, cmd)
+
+			require.Equal(t, sizeBefore+growth.Added-growth.Freed, s.Size())
+			require.LessOrEqual(t, growth.Added, MaxGrowth(cmd))
 		}
 	})
 }
 
-func TestRestoreKeepsTheSize(t *testing.T) {
-	s, restored := New(), New()
-	applied(t, s, Operation{Op: Set, Key: []byte("a"), Value: []byte("1")}, Operation{Op: Set, Key: []byte("b"), TTL: 5})
-	var snapshot bytes.Buffer
-	_, err := s.Snapshot().WriteTo(&snapshot)
-	require.NoError(t, err)
-	install, err := restored.Restore(&snapshot)
-	require.NoError(t, err)
-	install()
-	assert.EqualValues(t, 3+2*KeyOverhead+TTLOverhead, restored.Size())
-}
-
-func TestRetriesDoNotGrow(t *testing.T) {
+// The store does not execute a retry, so the quota must not reject it.
+func TestGrowthOfARetryIsZero(t *testing.T) {
 	s := New()
-	s.Apply(1, OpenSession())
-	encode := func(c Command) []byte {
-		c.Operations = []Operation{{Op: Set, Key: []byte("x")}}
-		cmd, err := Encode(c)
-		require.NoError(t, err)
-		return cmd
+	id := openSession(t, s)
+	setX := []Operation{setOp("x", "")}
+	// With a window of 1, the second write with an idempotency key evicts the result of the first.
+	evicted := Idempotency{ID: RequestID{1}, Window: 1, Position: s.applied, HasPosition: true}
+	stored := Idempotency{ID: RequestID{2}, Window: 1}
+	writes := []struct {
+		name string
+		cmd  []byte
+	}{
+		{"write in a session", encodeCommand(t, Command{Session: id, Seq: 1, Operations: setX})},
+		{"write whose result is evicted", encodeCommand(t, Command{Idempotency: evicted, Operations: setX})},
+		{"write whose result is stored", encodeCommand(t, Command{Idempotency: stored, Operations: setX})},
 	}
-	numbered := encode(Command{Session: 1, Seq: 1})
-	evicted := encode(Command{Idempotency: Idempotency{ID: RequestID{1}, Window: 1, Position: 1, HasPosition: true}})
-	keyed := encode(Command{Idempotency: Idempotency{ID: RequestID{2}, Window: 1}})
-	for k, cmd := range [][]byte{numbered, evicted, keyed} {
-		require.Positive(t, s.Growth(cmd).Added)
-		s.Apply(raft.Index(2*k+2), cmd)
-		s.Apply(raft.Index(2*k+3), command(t, Del, "x", ""))
+	for _, write := range writes {
+		growth := s.Growth(write.cmd)
+		require.Positive(t, growth.Added, "first attempt of the %s", write.name)
+		applyEncoded(t, s, write.cmd)
+		applyOps(t, s, delOp("x")) // Executing the write again would now add a key.
 	}
-	for _, cmd := range [][]byte{numbered, evicted, keyed} {
-		assert.Zero(t, s.Growth(cmd))
+
+	for _, write := range writes {
+		growth := s.Growth(write.cmd)
+		assert.Zero(t, growth, "retry of the %s", write.name)
 	}
-	assert.Positive(t, s.Growth(encode(Command{Session: 1, Seq: 2})).Added, "the next request in the slot")
+
+	nextRequest := encodeCommand(t, Command{Session: id, Seq: 2, Operations: setX})
+	growth := s.Growth(nextRequest)
+	assert.Positive(t, growth.Added, "the next request in the slot is not a retry")
 }
 
-// Keys in descending order leave the B-tree's nodes half full, which is the worst case.
-func TestSizeCoversTheHeapOfTinyKeys(t *testing.T) {
-	heap := func() int64 {
-		var stats runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&stats)
-		return int64(stats.HeapAlloc)
-	}
-	for ttl := range 2 {
-		before, s := heap(), New()
-		s.Tick(1, nil) // a leader also has timers
-		for k := range 30_000 {
-			applied(t, s, Operation{Op: Set, Key: fmt.Appendf(nil, "key/%06d", 30_000-k), Value: []byte("0123456789"), TTL: ttl})
-		}
-		s.history.restart(0) // bounded, and not part of the size
-		used := heap() - before
-		assert.LessOrEqual(t, used, s.Size(), "TTL %d", ttl)
-		if strconv.IntSize == 64 { // all nodes count the same overhead, although 32-bit pointers need less
-			assert.Greater(t, used, s.Size()*2/3, "TTL %d", ttl)
-		}
+func TestRestoreKeepsTheSize(t *testing.T) {
+	s := New()
+	applyOps(t, s, setOp("a", "1"), setOp("b", "").withTTL(5))
+	const sizeOfA = len("a") + len("1") + KeyOverhead
+	const sizeOfB = len("b") + KeyOverhead + TTLOverhead
+
+	restored := storeFromSnapshot(t, s.Snapshot())
+
+	assert.EqualValues(t, sizeOfA+sizeOfB, restored.Size())
+}
+
+func TestSizeCoversTheMemoryOfTinyKeys(t *testing.T) {
+	const keys = 30_000
+	for name, ttl := range map[string]int{"without a TTL": noTTL, "with a TTL": 1} {
+		t.Run(name, func(t *testing.T) {
+			heapBefore := liveHeapBytes()
+			s := New()
+			s.Tick(leaderTerm, nil) // A leader also needs memory for TTL timers.
+
+			// Keys in descending order leave the B-tree's nodes half full, which is the worst case.
+			for k := keys; k > 0; k-- {
+				applyOps(t, s, setOp(fmt.Sprintf("key/%06d", k), "0123456789").withTTL(ttl))
+			}
+			s.history.restart(0) // This empties the change buffer, which Size does not count.
+
+			used := liveHeapBytes() - heapBefore
+			assert.LessOrEqual(t, used, s.Size(), "Size must not underestimate the memory")
+			// Size is the same on every platform, so it overestimates more where pointers have 32 bits.
+			if strconv.IntSize == 64 {
+				assert.Greater(t, used, s.Size()*2/3, "Size must overestimate the memory by less than half")
+			}
+		})
 	}
 }

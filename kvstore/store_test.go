@@ -2,8 +2,6 @@ package kvstore
 
 import (
 	"fmt"
-	"runtime"
-	"strings"
 	"sync"
 	"testing"
 
@@ -15,218 +13,222 @@ import (
 	"pgregory.net/rapid"
 )
 
+// This file tests sets, deletions, transactions and reads, and the hash that compares replicas.
+
 var _ replica.StateMachine = (*Store)(nil)
 
-func command(t require.TestingT, op Op, key, value string) []byte {
-	data, err := Encode(one(Operation{Op: op, Key: []byte(key), Value: []byte(value)}))
-	require.NoError(t, err)
-	return data
-}
-
-func TestKeyHasValueAndIndexOfLastSet(t *testing.T) {
+func TestGetReturnsTheValueAndIndexOfTheLastSet(t *testing.T) {
 	s := New()
-	assert.Nil(t, s.Apply(2, command(t, Set, "x", "1")))
-	assert.Nil(t, s.Apply(5, command(t, Set, "x", "2")))
+
+	first := s.Apply(2, encodeOps(t, setOp("x", "1")))
+	second := s.Apply(5, encodeOps(t, setOp("x", "2")))
 	value, modIndex, found := s.Get("x")
+
+	assert.Nil(t, first, "Apply encodes success as nil")
+	assert.Nil(t, second, "Apply encodes success as nil")
+	assert.True(t, found)
 	assert.Equal(t, "2", value)
 	assert.Equal(t, raft.Index(5), modIndex)
-	assert.True(t, found)
 	assert.Equal(t, raft.Index(5), s.applied)
 }
 
-func TestEmptyValueIsNoMissingKey(t *testing.T) {
+func TestGetTellsAnEmptyValueFromAMissingKey(t *testing.T) {
 	s := New()
-	s.Apply(1, command(t, Set, "x", ""))
-	_, _, found := s.Get("x")
-	assert.True(t, found)
-	_, _, found = s.Get("y")
-	assert.False(t, found)
+	applyOps(t, s, setOp("empty", ""))
+
+	_, _, foundEmpty := s.Get("empty")
+	_, _, foundMissing := s.Get("missing")
+
+	assert.True(t, foundEmpty)
+	assert.False(t, foundMissing)
 }
 
-func TestDelRemovesKeyAndMayBeRepeated(t *testing.T) {
+func TestDelRemovesTheKeyAndMayBeRepeated(t *testing.T) {
 	s := New()
-	s.Apply(1, command(t, Set, "x", "1"))
-	assert.Nil(t, s.Apply(2, command(t, Del, "x", "")))
-	assert.Nil(t, s.Apply(3, command(t, Del, "x", "")))
+	s.Apply(1, encodeOps(t, setOp("x", "1")))
+
+	first := s.Apply(2, encodeOps(t, delOp("x")))
+	second := s.Apply(3, encodeOps(t, delOp("x")))
+
+	assert.Nil(t, first, "Apply encodes success as nil")
+	assert.Nil(t, second, "deleting a missing key succeeds too")
 	_, modIndex, found := s.Get("x")
 	assert.False(t, found)
 	assert.Zero(t, modIndex)
 	assert.Zero(t, s.Len())
 }
 
-// applied carries out operations and returns what happened.
-func applied(t require.TestingT, s *Store, operations ...Operation) Result {
-	cmd, err := Encode(Command{Operations: operations})
-	require.NoError(t, err)
-	i := s.applied + 1
-	r, err := DecodeResult(i, s.Apply(i, cmd))
-	require.NoError(t, err)
-	return r
-}
-
-func TestListTakesEffectAtOneIndexOrNotAtAll(t *testing.T) {
+func TestTransactionTakesEffectAtOneIndexIfAllConditionsHold(t *testing.T) {
 	s := New()
-	a, b, c := []byte("a"), []byte("b"), []byte("c")
-	r := applied(t, s,
-		Operation{Op: Set, Key: a, Value: []byte("1"), Conditional: true}, // it must not exist
-		Operation{Op: Set, Key: b, Value: []byte("1")})
-	assert.Equal(t, Result{Outcome: Done, Index: 1}, r)
 
-	r = applied(t, s,
-		Operation{Op: Set, Key: a, Value: []byte("2"), Conditional: true, If: 1},
-		Operation{Op: Check, Key: b, Conditional: true, If: 1},
-		Operation{Op: Del, Key: c})
-	assert.Equal(t, Result{Outcome: Done, Index: 2}, r)
+	created := applyOps(t, s, setOp("a", "1").ifAbsent(), setOp("b", "1"))
+	updated := applyOps(t, s, setOp("a", "2").ifIndex(1), checkOp("b").ifIndex(1), delOp("c"))
 
-	before := entriesOf(s)
-	r = applied(t, s,
-		Operation{Op: Del, Key: a},
-		Operation{Op: Check, Key: b, Conditional: true, If: 1},
-		Operation{Op: Check, Key: c, Conditional: true, If: 1})
-	assert.Equal(t, Result{Outcome: ConditionFailed, Index: 0, Operation: 2}, r, "c does not exist")
-	r = applied(t, s, Operation{Op: Set, Key: a, Value: []byte("3"), Conditional: true, If: 1})
-	assert.Equal(t, Result{Outcome: ConditionFailed, Index: 2}, r)
-	assert.Equal(t, before, entriesOf(s))
+	assert.Equal(t, Result{Outcome: Done, Index: 1}, created)
+	assert.Equal(t, Result{Outcome: Done, Index: 2}, updated)
+	want := map[string]entry{"a": {value: "2", modIndex: 2}, "b": {value: "1", modIndex: 1}}
+	assert.Equal(t, want, entriesOf(s))
 }
 
-func TestResultDecodesToItself(t *testing.T) {
-	for _, r := range []Result{
-		{Index: 7}, {Index: 3}, {Index: 7, Replayed: true}, {Outcome: ConditionFailed}, {Outcome: ConditionFailed, Index: 5, Operation: 1 << 16},
-		{Outcome: UnknownSession}, {Outcome: Refused}, {Outcome: StalePosition},
+// The result names the operation whose condition failed, and the index that its key actually has.
+func TestCommandChangesNothingIfAConditionFails(t *testing.T) {
+	for name, tc := range map[string]struct {
+		operations []Operation
+		want       Result
+	}{
+		"key is missing": {
+			operations: []Operation{delOp("a"), checkOp("b").ifIndex(1), checkOp("c").ifIndex(1)},
+			want:       Result{Outcome: ConditionFailed, Operation: 2, Index: 0},
+		},
+		"key was overwritten": {
+			operations: []Operation{setOp("a", "3").ifIndex(1)},
+			want:       Result{Outcome: ConditionFailed, Operation: 0, Index: 2},
+		},
 	} {
-		got, err := DecodeResult(7, r.encode(7))
-		require.NoError(t, err)
-		assert.Equal(t, r, got)
-	}
-	for _, data := range []string{"\x01", "refused", "\x09\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"} {
-		_, err := DecodeResult(7, []byte(data))
-		assert.Error(t, err)
+		t.Run(name, func(t *testing.T) {
+			s := New()
+			s.Apply(1, encodeOps(t, setOp("a", "1"), setOp("b", "1")))
+			s.Apply(2, encodeOps(t, setOp("a", "2")))
+			before := entriesOf(s)
+
+			result := applyOps(t, s, tc.operations...)
+
+			assert.Equal(t, tc.want, result)
+			assert.Equal(t, before, entriesOf(s))
+		})
 	}
 }
 
-// The log has them too, and memory for both would be needed twice.
-func TestLargeValuesShareTheMemoryOfTheirCommands(t *testing.T) {
-	s := New()
-	var log [][]byte
-	for i := range 16 {
-		log = append(log, command(t, Set, fmt.Sprint(i), strings.Repeat("v", MaxValueBytes)))
-	}
-	before := heapInUse()
-	for i, cmd := range log {
-		s.Apply(raft.Index(i+1), cmd)
-	}
-	assert.Less(t, heapInUse()-before, int64(MaxValueBytes))
-	value, _, _ := s.Get("3")
-	assert.Equal(t, strings.Repeat("v", MaxValueBytes), value)
-	runtime.KeepAlive(log)
-}
-
-func TestDifferentStatesHaveDifferentHashes(t *testing.T) {
-	hash := func(cmds ...[]byte) uint64 {
-		s := New()
-		for i, cmd := range cmds {
-			s.Apply(raft.Index(i+1), cmd)
-		}
-		return s.Hash()
-	}
-	seen := map[uint64]string{}
-	for name, h := range map[string]uint64{
-		"empty":          hash(),
-		"ab=c":           hash(command(t, Set, "ab", "c")),
-		"a=bc":           hash(command(t, Set, "a", "bc")),
-		"a=bc twice":     hash(command(t, Set, "a", "bc"), command(t, Set, "a", "bc")),
-		"deleted again":  hash(command(t, Set, "a", "bc"), command(t, Del, "a", "")),
-		"a session":      hash(OpenSession()),
-		"only a del":     hash(command(t, Del, "a", "")),
-		"two keys":       hash(command(t, Set, "a", "b"), command(t, Set, "b", "a")),
-		"two keys later": hash(command(t, Set, "b", "a"), command(t, Set, "a", "b")),
-	} {
-		assert.Empty(t, seen[h], "same hash as %s", name)
-		seen[h] = name
-	}
-}
-
-func TestHashIsTheSameInEveryProcess(t *testing.T) {
-	s := New()
-	s.Apply(3, command(t, Set, "x", "23"))
-	assert.Equal(t, uint64(0xc866489b46f93d18), s.Hash())
-}
-
-func TestStoreBehavesLikeMap(t *testing.T) {
-	type pair struct {
-		value    string
-		modIndex raft.Index
-	}
+func TestStoreBehavesLikeAMap(t *testing.T) {
+	keys := rapid.StringMatching(`[a-d]{1,2}`)
 	rapid.Check(t, func(t *rapid.T) {
-		s, replay, model := New(), New(), map[string]pair{}
-		for i := raft.Index(1); i <= raft.Index(rapid.IntRange(0, 60).Draw(t, "commands")); i++ {
-			key := rapid.StringMatching(`[a-d]{1,2}`).Draw(t, "key")
-			cmd := command(t, Del, key, "")
+		s, otherReplica := New(), New()
+		model := map[string]entry{}
+
+		lastIndex := raft.Index(rapid.IntRange(0, 60).Draw(t, "commands"))
+		for index := raft.Index(1); index <= lastIndex; index++ {
+			key := keys.Draw(t, "key")
+			var cmd []byte
 			if rapid.Bool().Draw(t, "set") {
 				value := rapid.String().Draw(t, "value")
-				cmd = command(t, Set, key, value)
-				model[key] = pair{value, i}
+				cmd = encodeOps(t, setOp(key, value))
+				model[key] = entry{value: value, modIndex: index}
 			} else {
+				cmd = encodeOps(t, delOp(key))
 				delete(model, key)
 			}
-			s.Apply(i, cmd)
-			replay.Apply(i, cmd)
+			s.Apply(index, cmd)
+			otherReplica.Apply(index, cmd)
+		}
+
+		wantBytes := 0
+		for key, want := range model {
+			value, modIndex, found := s.Get(key)
+			require.True(t, found, "key %q", key)
+			require.Equal(t, want, entry{value: value, modIndex: modIndex}, "key %q", key)
+			wantBytes += len(key) + len(want.value)
 		}
 		require.Equal(t, len(model), s.Len())
-		bytes := 0
-		for key, want := range model {
-			bytes += len(key) + len(want.value)
-			value, modIndex, found := s.Get(key)
-			require.True(t, found)
-			require.Equal(t, want, pair{value, modIndex})
-		}
-		require.Equal(t, bytes, s.Bytes())
-		require.Equal(t, replay.Hash(), s.Hash())
+		require.Equal(t, wantBytes, s.Bytes())
+		require.Equal(t, otherReplica.Hash(), s.Hash())
 	})
 }
 
-func TestReadersSeeWholeEntriesWhileWriterRuns(t *testing.T) {
+func TestConcurrentReadersSeeWholeWritesInOrder(t *testing.T) {
+	const readerCount, lastIndex = 4, 500
+	valueAt := func(index raft.Index) string { return fmt.Sprintf("%d", index) }
 	s := New()
-	var readers sync.WaitGroup
-	for range 4 {
-		readers.Go(func() {
-			for last := raft.Index(0); last < 500; {
-				value, modIndex, found := s.Get("x")
-				if found {
-					assert.Equal(t, fmt.Sprint(uint64(modIndex)), value, "value and index are of one entry")
-				}
-				assert.GreaterOrEqual(t, modIndex, last, "a reader never goes back")
-				last = max(modIndex, last)
-				_ = s.Hash()
+	readUntilLastWrite := func() {
+		var newestSeen raft.Index
+		for newestSeen < lastIndex {
+			value, modIndex, found := s.Get("x")
+			if found {
+				assert.Equal(t, valueAt(modIndex), value, "the value and the index must come from the same write")
 			}
-		})
+			assert.GreaterOrEqual(t, modIndex, newestSeen, "a reader must not see an older write after a newer write")
+			newestSeen = max(modIndex, newestSeen)
+			s.Hash() // The race detector checks that Hash may run during Apply.
+		}
 	}
-	for i := raft.Index(1); i <= 500; i++ {
-		s.Apply(i, command(t, Set, "x", fmt.Sprint(uint64(i))))
+
+	var readers sync.WaitGroup
+	for range readerCount {
+		readers.Go(readUntilLastWrite)
+	}
+	for index := raft.Index(1); index <= lastIndex; index++ {
+		s.Apply(index, encodeOps(t, setOp("x", valueAt(index))))
 	}
 	readers.Wait()
 }
 
+func TestDifferentStatesHaveDifferentHashes(t *testing.T) {
+	set := func(key, value string) []byte { return encodeOps(t, setOp(key, value)) }
+	del := func(key string) []byte { return encodeOps(t, delOp(key)) }
+	// The state includes the applied index, so even the logs that leave no keys lead to different states.
+	logs := map[string][][]byte{
+		"empty":          {},
+		"ab=c":           {set("ab", "c")},
+		"a=bc":           {set("a", "bc")},
+		"a=bc twice":     {set("a", "bc"), set("a", "bc")},
+		"set, then del":  {set("a", "bc"), del("a")},
+		"only a session": {OpenSession()},
+		"only a del":     {del("a")},
+		"a, then b":      {set("a", "b"), set("b", "a")},
+		"b, then a":      {set("b", "a"), set("a", "b")},
+		"TTL of 30 s":    {encodeOps(t, setOp("y", "1").withTTL(30))},
+		"TTL of 31 s":    {encodeOps(t, setOp("y", "1").withTTL(31))},
+	}
+
+	nameByHash := map[uint64]string{}
+	for name, log := range logs {
+		s := New()
+		for _, cmd := range log {
+			applyEncoded(t, s, cmd)
+		}
+
+		hash := s.Hash()
+
+		other, collides := nameByHash[hash]
+		assert.False(t, collides, "the logs %q and %q lead to the same hash", name, other)
+		nameByHash[hash] = name
+	}
+}
+
+func TestHashIsTheSameInEveryProcess(t *testing.T) {
+	const recordedHash uint64 = 0xc866489b46f93d18
+	s := New()
+	s.Apply(3, encodeOps(t, setOp("x", "23")))
+
+	hash := s.Hash()
+
+	assert.Equal(t, recordedHash, hash)
+}
+
+const benchmarkValue = "a value of some bytes"
+
 func BenchmarkApply(b *testing.B) {
-	b.ReportAllocs()
 	s := New()
 	cmds := make([][]byte, 1024)
-	for i := range cmds {
-		cmds[i] = command(b, Set, fmt.Sprintf("key%d", i), "a value of some bytes")
+	for k := range cmds {
+		cmds[k] = encodeOps(b, setOp(fmt.Sprintf("key%d", k), benchmarkValue))
 	}
+
+	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
 		s.Apply(raft.Index(i+1), cmds[i%len(cmds)])
 	}
 }
 
 func BenchmarkApplyInSession(b *testing.B) {
+	const slotsInUse = 256
 	s := New()
-	id := open(b, s)
-	c := Command{Session: id, Operations: []Operation{{Op: Set, Key: []byte("key"), Value: []byte("a value of some bytes")}}}
+	command := commandOf(setOp("key", benchmarkValue))
+	command.Session = openSession(b, s)
+
 	b.ReportAllocs()
 	for i := 1; b.Loop(); i++ {
-		c.Slot, c.Seq = i%256, uint64(i)
-		cmd, err := Encode(c)
+		command.Slot, command.Seq = i%slotsInUse, uint64(i)
+		cmd, err := Encode(command)
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -237,14 +239,16 @@ func BenchmarkApplyInSession(b *testing.B) {
 func BenchmarkGet(b *testing.B) {
 	s := New()
 	keys := make([]string, 10_000)
-	for i := range keys {
-		keys[i] = fmt.Sprintf("key%d", i)
-		s.Apply(raft.Index(i+1), command(b, Set, keys[i], "a value of some bytes"))
+	for k := range keys {
+		keys[k] = fmt.Sprintf("key%d", k)
+		applyOps(b, s, setOp(keys[k], benchmarkValue))
 	}
+
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
-		if _, _, found := s.Get(keys[i*7919%len(keys)]); !found {
-			b.Fatal(keys[i*7919%len(keys)])
+		key := keys[scatter(i, len(keys))]
+		if _, _, found := s.Get(key); !found {
+			b.Fatalf("key %q is missing", key)
 		}
 	}
 }
