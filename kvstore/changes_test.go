@@ -174,8 +174,8 @@ func TestFullChangeBufferDropsItsOldestChanges(t *testing.T) {
 	)
 	// Each case writes more than twice as much as one of the buffer's limits allows.
 	for name, tc := range map[string]struct{ commands, valueBytes int }{
-		"too many commands": {commands: 3*maxHistoryCommands + 5, valueBytes: 1},
-		"too many bytes":    {commands: 252, valueBytes: maxHistoryBytes / largeValuesThatFit},
+		"too many commands": {commands: 3*maxBufferedCommands + 5, valueBytes: 1},
+		"too many bytes":    {commands: 252, valueBytes: maxBufferedBytes / largeValuesThatFit},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := New()
@@ -185,13 +185,13 @@ func TestFullChangeBufferDropsItsOldestChanges(t *testing.T) {
 				s.Apply(s.applied+1, encodeOps(t, setOp(fmt.Sprint(k%keys), value)))
 			}
 
-			lastDropped := s.history.after
+			lastDropped := s.changes.after
 			kept := readAllChanges(t, s, lastDropped)
 			require.Greater(t, len(kept), minKept)
 			assert.Equal(t, lastDropped+1, kept[0].Index)
 			assert.Equal(t, s.applied, kept[len(kept)-1].Index)
-			assert.LessOrEqual(t, len(kept), maxHistoryCommands)
-			assert.LessOrEqual(t, len(kept)*tc.valueBytes, maxHistoryBytes)
+			assert.LessOrEqual(t, len(kept), maxBufferedCommands)
+			assert.LessOrEqual(t, len(kept)*tc.valueBytes, maxBufferedBytes)
 
 			_, _, _, complete := s.Changes(lastDropped - 1)
 			assert.False(t, complete, "a reader must learn that it has missed a change")
@@ -202,7 +202,7 @@ func TestFullChangeBufferDropsItsOldestChanges(t *testing.T) {
 // Commands that arrive in one message share an allocation. So a small change can keep a large command
 // in memory, even if the large command changed nothing.
 func TestChangeBufferCountsCommandsThatChangeNothing(t *testing.T) {
-	const roundsThatFit = maxHistoryBytes / MaxValueBytes
+	const roundsThatFit = maxBufferedBytes / MaxValueBytes
 	const wrongIndex = 99
 	s := New()
 	largeFailingWrite := setOp("x", strings.Repeat("v", MaxValueBytes)).ifIndex(wrongIndex)
@@ -212,7 +212,7 @@ func TestChangeBufferCountsCommandsThatChangeNothing(t *testing.T) {
 		applyOps(t, s, setOp("small", ""))
 	}
 
-	kept := readAllChanges(t, s, s.history.after)
+	kept := readAllChanges(t, s, s.changes.after)
 	assert.InDelta(t, roundsThatFit, len(kept), 1)
 }
 
@@ -225,17 +225,17 @@ func TestChangeBufferCountsTheMemoryOfItsChanges(t *testing.T) {
 		applyOps(t, s, largestTransaction()...)
 	}
 
-	kept := readAllChanges(t, s, s.history.after)
+	kept := readAllChanges(t, s, s.changes.after)
 	keptBytes := len(kept) * int(unsafe.Sizeof(Change{}))
 	assert.NotEmpty(t, kept)
-	assert.LessOrEqual(t, keptBytes, maxHistoryBytes)
+	assert.LessOrEqual(t, keptBytes, maxBufferedBytes)
 }
 
 // An operation such as an increment would compute its value. The store has no such operation, so this
 // test adds changes to the buffer directly.
 func TestChangeBufferCountsValuesThatAreNotInTheCommand(t *testing.T) {
-	var buffer history
-	computed := strings.Repeat("v", maxHistoryBytes)
+	var buffer changeBuffer
+	computed := strings.Repeat("v", maxBufferedBytes)
 
 	for index := raft.Index(1); index <= 3; index++ {
 		buffer.add(nil, []Change{{Entry: Entry{Value: computed, Index: index}}})

@@ -189,7 +189,7 @@ func TestLargeValueDoesNotKeepItsTransactionInMemory(t *testing.T) {
 			setOp("deleted", strings.Repeat("v", deletedBytes)))
 	}
 	applyOps(t, s, delOp("deleted"))
-	s.history.restart(0) // This empties the change buffer, which Size does not count.
+	s.changes.restart(0) // This empties the change buffer, which Size does not count.
 
 	used := liveHeapBytes() - heapBefore
 	assert.Less(t, used, s.Size()*11/10, "the heap must exceed Size by less than a tenth")

@@ -103,7 +103,7 @@ func TestSizeCoversTheMemoryOfTinyKeys(t *testing.T) {
 			for k := keys; k > 0; k-- {
 				applyOps(t, s, setOp(fmt.Sprintf("key/%06d", k), "0123456789").withTTL(ttl))
 			}
-			s.history.restart(0) // This empties the change buffer, which Size does not count.
+			s.changes.restart(0) // This empties the change buffer, which Size does not count.
 
 			used := liveHeapBytes() - heapBefore
 			assert.LessOrEqual(t, used, s.Size(), "Size must not underestimate the memory")
