@@ -6,84 +6,108 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"dbdb/raft"
+	"dbdb/raft/replica"
 	"dbdb/tests/testkit"
 )
 
-const furthest = raft.Term(1 << 32) // above the own term
+// This file tests that a replica drops messages whose term is too high for any correct server to have reached.
+// A server that adopted raft.MaxTerm could never start another election.
+
+// maxTermJump is how far the term of a message may be above the receiver's term.
+const maxTermJump = 1 << 32
 
 func TestForgedRequestChangesNothing(t *testing.T) {
-	for name, request := range map[string]func(r *rig, term raft.Term, answered *bool){
-		"RequestVote": func(r *rig, term raft.Term, answered *bool) {
-			a := raft.RequestVoteArgs{Term: term, CandidateID: "n2", LastLogIndex: 9, LastLogTerm: 1, LeadershipTransfer: true}
-			r.RequestVote(a, func(raft.RequestVoteReply) { *answered = true })
+	const (
+		ownTerm          raft.Term = 1
+		highestValidTerm           = ownTerm + maxTermJump
+	)
+	requests := map[string]func(r *testReplica, term raft.Term, onReply func()){
+		"RequestVote": func(r *testReplica, term raft.Term, onReply func()) {
+			args := raft.RequestVoteArgs{
+				Term: term, CandidateID: "n2", LastLogIndex: 9, LastLogTerm: 1, LeadershipTransfer: true,
+			}
+			r.RequestVote(args, func(raft.RequestVoteReply) { onReply() })
 		},
-		"AppendEntries": func(r *rig, term raft.Term, answered *bool) {
-			r.AppendEntries(entries(term, 1, 1), func(raft.AppendEntriesReply) { *answered = true })
+		"AppendEntries": func(r *testReplica, term raft.Term, onReply func()) {
+			args := raft.AppendEntriesArgs{Term: term, LeaderID: "n2", PrevLogIndex: 1, PrevLogTerm: 1}
+			r.AppendEntries(args, func(raft.AppendEntriesReply) { onReply() })
 		},
-		"InstallSnapshot": func(r *rig, term raft.Term, answered *bool) {
-			a := raft.InstallSnapshotArgs{Term: term, LeaderID: "n2", LastIncludedIndex: 1, LastIncludedTerm: 1}
-			r.InstallSnapshot(a, func(raft.InstallSnapshotReply) { *answered = true })
+		"InstallSnapshot": func(r *testReplica, term raft.Term, onReply func()) {
+			args := raft.InstallSnapshotArgs{Term: term, LeaderID: "n2", LastIncludedIndex: 1, LastIncludedTerm: 1}
+			r.InstallSnapshot(args, func(raft.InstallSnapshotReply) { onReply() })
 		},
-		"TimeoutNow": func(r *rig, term raft.Term, answered *bool) {
-			r.TimeoutNow(raft.TimeoutNowArgs{Term: term, LeaderID: "n2"}, func(raft.TimeoutNowReply) { *answered = true })
+		"TimeoutNow": func(r *testReplica, term raft.Term, onReply func()) {
+			args := raft.TimeoutNowArgs{Term: term, LeaderID: "n2"}
+			r.TimeoutNow(args, func(raft.TimeoutNowReply) { onReply() })
 		},
-	} {
+	}
+	for name, deliverRequest := range requests {
 		t.Run(name, func(t *testing.T) {
-			r, answered := newRig(t, 3), false
-			request(r, 1+furthest+1, &answered)
-			r.Flush()
-			r.sync()
-			require.Equal(t, raft.Term(1), r.Raft().Term())
-			require.False(t, answered)
+			r := newFollower(t)
+			replied := false
+			onReply := func() { replied = true }
 
-			request(r, 1+furthest, &answered)
-			r.Flush()
-			r.sync()
-			require.GreaterOrEqual(t, r.Raft().Term(), 1+furthest)
-			require.True(t, answered)
+			deliverRequest(r, highestValidTerm+1, onReply)
+			r.flushAndSync()
+
+			require.Equal(t, ownTerm, r.Raft().Term())
+			require.False(t, replied)
+
+			deliverRequest(r, highestValidTerm, onReply)
+			r.flushAndSync()
+
+			// TimeoutNow also starts an election, which raises the term once more.
+			require.GreaterOrEqual(t, r.Raft().Term(), highestValidTerm)
+			require.True(t, replied)
 		})
 	}
 }
 
-func TestForgedReplyChangesNothing(t *testing.T) {
-	testkit.SkipIfExercise(t, "buildAppendEntries") // as startSending does, which cannot skip a subtest
-	for name, forge := range map[string]func() *rig{
-		"RequestVote": func() *rig {
-			r := newRig(t, 3)
-			for len(r.transport.votes) == 0 {
-				r.Tick()
-				r.Flush()
-			}
-			r.transport.votes[0](raft.RequestVoteReply{Term: raft.MaxTerm}, nil)
-			return r
-		},
-		"AppendEntries": func() *rig {
-			r := newRig(t, 3)
-			r.elect()
-			r.transport.appends[0].done(raft.AppendEntriesReply{Term: raft.MaxTerm}, nil)
-			return r
-		},
-		"InstallSnapshot": func() *rig {
-			r := startSending(t)
-			r.store.reads[0].done([]byte("0123"), 6, nil)
-			r.transport.chunks[0].done(raft.InstallSnapshotReply{Term: raft.MaxTerm}, nil)
-			return r
-		},
-		"TimeoutNow": func() *rig {
-			r := newLeader(t)
-			r.TransferLeadership("n2", func(error) {})
-			r.Flush()
-			r.transport.timeouts[0].done(raft.TimeoutNowReply{Term: raft.MaxTerm}, nil)
-			return r
-		},
-	} {
-		t.Run(name, func(t *testing.T) { require.LessOrEqual(t, forge().Raft().Term(), raft.Term(2)) })
-	}
+func TestForgedReplyDoesNotRaiseTheTerm(t *testing.T) {
+	testkit.SkipIfExercise(t, "buildAppendEntries")
+	const followerTerm, leaderTerm raft.Term = 1, 2
+
+	t.Run("RequestVote", func(t *testing.T) {
+		r := newFollower(t)
+		preVote := r.tickUntilPreVote()
+
+		preVote.done(raft.RequestVoteReply{Term: raft.MaxTerm}, nil)
+
+		require.Equal(t, followerTerm, r.Raft().Term())
+	})
+	t.Run("AppendEntries", func(t *testing.T) {
+		r := newFollower(t)
+		r.winElection()
+
+		r.transport.appends[0].done(raft.AppendEntriesReply{Term: raft.MaxTerm}, nil)
+
+		require.Equal(t, leaderTerm, r.Raft().Term())
+	})
+	t.Run("InstallSnapshot", func(t *testing.T) {
+		r := newLeaderReadingFirstChunk(t)
+		r.snapshots.chunkReads[0].returnData("0123")
+
+		r.transport.chunks[0].done(raft.InstallSnapshotReply{Term: raft.MaxTerm}, nil)
+
+		require.Equal(t, leaderTerm, r.Raft().Term())
+	})
+	t.Run("TimeoutNow", func(t *testing.T) {
+		r := newLeader(t)
+		r.TransferLeadership("n2", ignoreOutcome)
+		r.Flush()
+
+		r.transport.timeoutNows[0].done(raft.TimeoutNowReply{Term: raft.MaxTerm}, nil)
+
+		require.Equal(t, leaderTerm, r.Raft().Term())
+	})
 }
 
-// Forged messages may have raised the term of its cluster in many steps.
+// A series of forged messages, each within the bound, can raise a cluster's term far above maxTermJump.
+// A new server must still be able to join that cluster.
 func TestNewServerAcceptsAnyTerm(t *testing.T) {
-	r := newRig(t, 0)
-	r.appendEntries(entries(raft.MaxTerm, 0, 0))
+	r := newReplica(t, noVoters, replica.Config{})
+
+	r.receiveAppend(appendRequest{term: raft.MaxTerm})
+
 	require.Equal(t, raft.MaxTerm, r.Raft().Term())
 }

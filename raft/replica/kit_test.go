@@ -1,11 +1,9 @@
 package replica_test
 
 import (
-	"errors"
-	"io"
+	"cmp"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,287 +12,238 @@ import (
 	"dbdb/raft/replica"
 )
 
-// A replica whose disk, transport and snapshot store answer when the test says so.
+// This file holds the fixture of the package's tests. The replica under test is always n1, and the test plays
+// its peers n2 and n3. Time passes, and calls to the disk or the network complete, only when the test says so.
 
-// electionTicks is the election timeout of these tests, whatever the default is.
-const electionTicks = 20
+const (
+	electionTicks    = 20  // The fixture sets this election timeout, whatever the default is.
+	heartbeatTicks   = 5   // This is the default of raft.Config.HeartbeatTicks.
+	readTimeoutTicks = 200 // This is the default of replica.Config.ReadTimeoutTicks.
+)
 
-type rig struct {
+// These are the numbers of voters with which a test can start a replica.
+const (
+	noVoters    = 0 // n1 is a new server with an empty disk.
+	oneVoter    = 1
+	threeVoters = 3
+)
+
+// position identifies a log entry.
+type position struct {
+	index raft.Index
+	term  raft.Term
+}
+
+var (
+	// bootstrapEntry holds the cluster's first configuration.
+	bootstrapEntry = position{index: 1, term: 1}
+	// noopEntry is the entry that n1 appends when it wins its first election.
+	noopEntry = position{index: 2, term: 2}
+)
+
+// testReplica is a Replica together with the fakes that it calls.
+type testReplica struct {
 	*replica.Replica
 	t         *testing.T
-	disk      disk
-	transport transport
-	store     store
-	machine   machine
-	failed    error
+	disk      fakeDisk
+	transport fakeTransport
+	snapshots fakeSnapshots
+	machine   fakeMachine
+	fatalErr  error // the error that the replica passed to Config.Failed
 }
 
-// newRig starts n1, one of the voters n1, n2, …, or a new server if there are none.
-func newRig(t *testing.T, voters int) *rig { return newRigWith(t, voters, replica.Config{}) }
-
-func newRigWith(t *testing.T, voters int, cfg replica.Config) *rig {
-	r := &rig{t: t}
-	members := []raft.Member{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}[:voters]
-	cfg.Raft.ID, cfg.Raft.Rand = "n1", rand.New(rand.NewPCG(1, 2))
+// newReplica starts n1 with the limits in cfg, in a cluster with the given number of voters.
+func newReplica(t *testing.T, voters int, cfg replica.Config) *testReplica {
+	r := &testReplica{t: t}
+	cfg.Raft.ID = "n1"
+	cfg.Raft.Rand = seededRand()
 	cfg.Raft.ElectionTicks = electionTicks
-	cfg.Disk, cfg.Snapshots, cfg.Transport, cfg.StateMachine = &r.disk, &r.store, &r.transport, &r.machine
-	cfg.Failed = func(err error) { r.failed = err }
-	var disk raft.Restored
+	cfg.Disk = &r.disk
+	cfg.Snapshots = &r.snapshots
+	cfg.Transport = &r.transport
+	cfg.StateMachine = &r.machine
+	cfg.Failed = func(err error) { r.fatalErr = err }
+
+	var restored raft.Restored
 	if voters > 0 {
-		disk = disk.After(raft.Bootstrap(members...))
+		members := []raft.Member{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}
+		restored = restored.After(raft.Bootstrap(members[:voters]...))
 	}
-	r.Replica = replica.New(cfg, disk)
+	r.Replica = replica.New(cfg, restored)
 	return r
 }
 
-// newLeader starts a leader of three, which has committed an entry of its term: 2@2.
-func newLeader(t *testing.T) *rig {
-	r := newRig(t, 3)
-	r.elect()
-	r.answer()
+func seededRand() *rand.Rand { return rand.New(rand.NewPCG(1, 2)) }
+
+// newFollower starts one of three voters in term 1. It knows no leader, and its log ends with bootstrapEntry.
+func newFollower(t *testing.T) *testReplica { return newReplica(t, threeVoters, replica.Config{}) }
+
+// newLeader starts the leader of three voters in term 2. Its log ends with noopEntry, which is committed.
+func newLeader(t *testing.T) *testReplica {
+	r := newFollower(t)
+	r.winElection()
+	r.peersAcceptAppends()
 	return r
 }
 
-// sync makes all Saves durable, and flushes.
-func (r *rig) sync() {
-	for len(r.disk.pending) > 0 {
-		pending := r.disk.pending
-		r.disk.pending = nil
-		for _, done := range pending {
-			done(nil)
+// syncDisk completes all pending Saves, including the Saves that result from their completion.
+func (r *testReplica) syncDisk() {
+	for len(r.disk.saves) > 0 {
+		for _, save := range takeAll(&r.disk.saves) {
+			save.done(nil)
 		}
 		r.Flush()
 	}
 }
 
-// elect makes n1 the leader in term 2.
-func (r *rig) elect() {
+// flushAndSync ends the current batch, and makes its changes durable.
+func (r *testReplica) flushAndSync() {
+	r.Flush()
+	r.syncDisk()
+}
+
+// tick lets time pass while neither the disk nor a peer responds. Each tick is a batch of its own.
+func (r *testReplica) tick(ticks int) {
+	for range ticks {
+		r.Tick()
+		r.Flush()
+	}
+}
+
+// tickWithReplies lets time pass while the disk works and the given peers accept every AppendEntries.
+func (r *testReplica) tickWithReplies(ticks int, peers ...raft.NodeID) {
+	for range ticks {
+		r.tick(1)
+		r.peersAcceptAppends(peers...)
+	}
+}
+
+// tickUntilPreVote lets the election timer expire, and returns one request of the resulting pre-vote.
+// It removes all vote requests from the transport.
+func (r *testReplica) tickUntilPreVote() voteCall {
+	for len(r.transport.votes) == 0 {
+		r.tick(1)
+	}
+	return takeAll(&r.transport.votes)[0]
+}
+
+// winElection grants every pre-vote and vote until n1 leads.
+func (r *testReplica) winElection() {
 	for r.Raft().State() != raft.Leader {
 		r.Tick()
-		r.Flush()
-		r.sync()
-		votes := r.transport.votes
-		r.transport.votes = nil
-		for _, done := range votes {
-			done(raft.RequestVoteReply{Term: r.Raft().Term(), VoteGranted: true}, nil)
-			r.Flush()
-			r.sync()
+		r.flushAndSync()
+		for _, vote := range takeAll(&r.transport.votes) {
+			vote.done(raft.RequestVoteReply{Term: r.Raft().Term(), VoteGranted: true}, nil)
+			r.flushAndSync()
 		}
 	}
 }
 
-// answer has these peers, or all, accept every AppendEntries until there are none.
-func (r *rig) answer(peers ...raft.NodeID) {
-	for again := true; again; r.sync() {
-		calls := r.transport.appends
-		r.transport.appends, again = nil, false
-		for _, c := range calls {
-			if len(peers) > 0 && !slices.Contains(peers, c.to) {
-				r.transport.appends = append(r.transport.appends, c)
-				continue
+// peersAcceptAppends has the given peers accept AppendEntries requests, and syncs the leader's disk, until the
+// leader has nothing more to send them. Requests to other peers stay in flight. By default, all peers accept.
+func (r *testReplica) peersAcceptAppends(peers ...raft.NodeID) {
+	for {
+		accepted := 0
+		for _, call := range takeAll(&r.transport.appends) {
+			if len(peers) == 0 || slices.Contains(peers, call.to) {
+				call.accept()
+				accepted++
+			} else {
+				r.transport.appends = append(r.transport.appends, call)
 			}
-			again = true
-			c.done(raft.AppendEntriesReply{Term: c.args.Term, Success: true}, nil)
 		}
-		r.Flush()
+		r.flushAndSync()
+		if accepted == 0 {
+			return
+		}
 	}
 }
 
-// tick lets time pass, in which n2 answers.
-func (r *rig) tick(n int) {
-	for range n {
-		r.Tick()
-		r.Flush()
-		r.answer("n2")
-	}
+// propose proposes a command, and passes only the error of its result to done.
+func (r *testReplica) propose(command string, done func(error)) {
+	r.Propose([]byte(command), func(_ replica.Result, err error) { done(err) })
 }
 
-func (r *rig) propose(cmd string, done func(error)) {
-	r.Propose([]byte(cmd), func(_ replica.Result, err error) { done(err) })
-}
-
-// write applies commands on n1 and n2.
-func (r *rig) write(cmds ...string) {
+// mustCommit proposes commands in one batch, and has n1 and n2 store them. n3 does not reply, and falls behind.
+func (r *testReplica) mustCommit(commands ...string) {
 	r.t.Helper()
-	for _, cmd := range cmds {
-		r.propose(cmd, func(err error) { require.NoError(r.t, err) })
+	outcomes := make([]outcome, len(commands))
+	for i, command := range commands {
+		r.propose(command, outcomes[i].record)
 	}
-	r.Flush()
-	r.sync()
-	r.answer("n2")
+	r.flushAndSync()
+	r.peersAcceptAppends("n2")
+	for i, got := range outcomes {
+		require.Equal(r.t, succeeded, got, "command %d", i)
+	}
 }
 
-// entries is an AppendEntries of n2.
-func entries(term raft.Term, prev raft.Index, prevTerm raft.Term, cmds ...string) raft.AppendEntriesArgs {
-	a := raft.AppendEntriesArgs{Term: term, LeaderID: "n2", PrevLogIndex: prev, PrevLogTerm: prevTerm}
-	for k, cmd := range cmds {
-		a.Entries = append(a.Entries, raft.Entry{Index: prev + raft.Index(k) + 1, Term: term, Kind: raft.EntryCommand, Data: []byte(cmd)})
-	}
-	return a
+// appendRequest describes an AppendEntries request to n1. Without commands, it is a heartbeat.
+type appendRequest struct {
+	leader   raft.NodeID // n2 by default
+	term     raft.Term
+	after    position
+	commands []string
+	commit   raft.Index
 }
 
-// appendEntries returns where the reply will be.
-func (r *rig) appendEntries(a raft.AppendEntriesArgs) *raft.AppendEntriesReply {
-	var got raft.AppendEntriesReply
-	r.AppendEntries(a, func(reply raft.AppendEntriesReply) {
-		require.Zero(r.t, got, "answered twice")
-		got = reply
+func (a appendRequest) args() raft.AppendEntriesArgs {
+	args := raft.AppendEntriesArgs{
+		Term:         a.term,
+		LeaderID:     cmp.Or(a.leader, "n2"),
+		PrevLogIndex: a.after.index,
+		PrevLogTerm:  a.after.term,
+		LeaderCommit: a.commit,
+	}
+	index := a.after.index
+	for _, command := range a.commands {
+		index++
+		entry := raft.Entry{Index: index, Term: a.term, Kind: raft.EntryCommand, Data: []byte(command)}
+		args.Entries = append(args.Entries, entry)
+	}
+	return args
+}
+
+var (
+	// heartbeatFromN2 tells a new follower that n2 leads term 1.
+	heartbeatFromN2 = appendRequest{term: 1, after: bootstrapEntry}
+	// appendFromNextLeader deposes the leader of term 2, and replaces the entries that follow its no-op.
+	appendFromNextLeader = appendRequest{term: 3, after: noopEntry, commands: []string{"y"}}
+)
+
+// receiveAppend delivers a request and ends the batch. The returned reply stays zero until the replica sends it.
+func (r *testReplica) receiveAppend(request appendRequest) *raft.AppendEntriesReply {
+	return r.receiveAppendArgs(request.args())
+}
+
+func (r *testReplica) receiveAppendArgs(args raft.AppendEntriesArgs) *raft.AppendEntriesReply {
+	var sent raft.AppendEntriesReply
+	r.AppendEntries(args, func(reply raft.AppendEntriesReply) {
+		require.Zero(r.t, sent, "the replica replied twice to one request")
+		sent = reply
 	})
 	r.Flush()
-	return &got
+	return &sent
 }
 
-// answers has the results of requests, in the order of the requests.
-type answers []error
+// outcome tells whether and how a client's request has ended. Pass its method record as the request's callback.
+type outcome struct {
+	ended bool
+	err   error
+}
 
-var errPending = errors.New("pending")
+var (
+	pending   = outcome{}
+	succeeded = outcome{ended: true}
+)
 
-// next returns the callback of one more request.
-func (a *answers) next() func(error) {
-	k := len(*a)
-	*a = append(*a, errPending)
-	return func(err error) {
-		if (*a)[k] != errPending {
-			panic("answered twice")
-		}
-		(*a)[k] = err
+func failedWith(err error) outcome { return outcome{ended: true, err: err} }
+
+func (o *outcome) record(err error) {
+	if o.ended {
+		panic("the replica answered a request twice")
 	}
+	*o = outcome{ended: true, err: err}
 }
 
-// disk keeps Saves pending until sync.
-type disk struct{ pending []func(error) }
-
-func (d *disk) Save(_ raft.Save, done func(error)) { d.pending = append(d.pending, done) }
-
-// transport keeps calls.
-type transport struct {
-	configurations []raft.Configuration
-	votes          []func(raft.RequestVoteReply, error)
-	appends        []appendCall
-	reads          []func(raft.ReadIndexReply, error)
-	chunks         []chunkCall
-	timeouts       []timeoutCall
-}
-
-type appendCall struct {
-	to   raft.NodeID
-	args raft.AppendEntriesArgs
-	done func(raft.AppendEntriesReply, error)
-}
-
-type chunkCall struct {
-	to   raft.NodeID
-	args raft.InstallSnapshotArgs
-	done func(raft.InstallSnapshotReply, error)
-}
-
-type timeoutCall struct {
-	to   raft.NodeID
-	done func(raft.TimeoutNowReply, error)
-}
-
-func (n *transport) Configure(c raft.Configuration) { n.configurations = append(n.configurations, c) }
-
-func (n *transport) RequestVote(_ raft.NodeID, _ raft.RequestVoteArgs, done func(raft.RequestVoteReply, error)) {
-	n.votes = append(n.votes, done)
-}
-
-func (n *transport) AppendEntries(to raft.NodeID, a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply, error)) {
-	n.appends = append(n.appends, appendCall{to, a, done})
-}
-
-func (n *transport) ReadIndex(_ raft.NodeID, _ raft.ReadIndexArgs, done func(raft.ReadIndexReply, error)) {
-	n.reads = append(n.reads, done)
-}
-
-func (n *transport) InstallSnapshot(to raft.NodeID, a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply, error)) {
-	n.chunks = append(n.chunks, chunkCall{to, a, done})
-}
-
-func (n *transport) TimeoutNow(to raft.NodeID, _ raft.TimeoutNowArgs, done func(raft.TimeoutNowReply, error)) {
-	n.timeouts = append(n.timeouts, timeoutCall{to, done})
-}
-
-// store keeps the work on snapshots.
-type store struct {
-	writes   []writeCall
-	reads    []readCall
-	receives []receiveCall
-	received []receivedCall
-}
-
-type writeCall struct {
-	snapshot raft.Snapshot
-	state    io.WriterTo
-	done     func(error)
-}
-
-type readCall struct {
-	index  raft.Index
-	offset uint64
-	done   func([]byte, uint64, error)
-}
-
-type receiveCall struct {
-	offset uint64
-	chunk  string
-	done   func(error)
-}
-
-type receivedCall struct {
-	restore func(io.Reader) (func(), error)
-	done    func(raft.Snapshot, func(), error)
-}
-
-func (s *store) Write(m raft.Snapshot, state io.WriterTo, done func(error)) {
-	s.writes = append(s.writes, writeCall{m, state, done})
-}
-
-func (s *store) Read(index raft.Index, _ raft.Term, offset uint64, done func([]byte, uint64, error)) {
-	s.reads = append(s.reads, readCall{index, offset, done})
-}
-
-func (s *store) Receive(offset uint64, chunk []byte, done func(error)) {
-	s.receives = append(s.receives, receiveCall{offset, string(chunk), done})
-}
-
-func (s *store) Received(restore func(io.Reader) (func(), error), done func(raft.Snapshot, func(), error)) {
-	s.received = append(s.received, receivedCall{restore, done})
-}
-
-// machine is a state machine that remembers its commands.
-type machine struct {
-	applied []string
-	leads   []raft.Term // by tick
-	wish    string      // a command that it proposes at each tick
-	refused error       // the last time
-}
-
-func (m *machine) Tick(leads raft.Term, propose func([]byte) error) {
-	m.leads = append(m.leads, leads)
-	if m.wish != "" {
-		m.refused = propose([]byte(m.wish))
-	}
-}
-
-func (m *machine) Apply(_ raft.Index, cmd []byte) []byte {
-	m.applied = append(m.applied, string(cmd))
-	return append([]byte("did "), cmd...)
-}
-
-func (m *machine) Check(cmd []byte) error {
-	if string(cmd) == "newer" {
-		return raft.ErrNewerVersion
-	}
-	return nil
-}
-
-func (m *machine) Snapshot() io.WriterTo { return strings.NewReader(strings.Join(m.applied, ",")) }
-
-func (m *machine) Restore(r io.Reader) (func(), error) {
-	b, err := io.ReadAll(r)
-	if string(b) == "newer" {
-		err = raft.ErrNewerVersion
-	}
-	return func() { m.applied = strings.Split(string(b), ",") }, err
-}
+func ignoreOutcome(error) {}

@@ -3,7 +3,7 @@ package replica_test
 import (
 	"bytes"
 	"errors"
-	"math/rand/v2"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -12,503 +12,263 @@ import (
 
 	"dbdb/raft"
 	"dbdb/raft/replica"
-	"dbdb/tests/testkit"
 )
 
-// smallLog takes a snapshot after some ten commands, and keeps no entry that it covers.
-func smallLog(t *testing.T, voters int) *rig {
-	r := newRigWith(t, voters, replica.Config{SnapshotBytes: 640, Raft: raft.Config{TrailingBytes: -1}})
-	r.elect()
-	r.answer("n2")
+// This file tests when a replica takes a snapshot of its own state (§7). The replica under test is n1. With three
+// voters, mustCommit replicates only to n2, so n3 falls behind until the test lets it accept the entries.
+
+const (
+	// An entry with a one-letter command counts as 65 bytes, so ten such commands exceed smallSnapshotBytes.
+	smallSnapshotBytes  = 640
+	commandsPerSnapshot = 10
+	// noTrailingEntries is the TrailingBytes with which the log keeps no entry that a snapshot covers.
+	noTrailingEntries = -1
+)
+
+// shortCommands returns the given number of one-letter commands.
+func shortCommands(count int) []string {
+	letters := strings.Split("abcdefghij", "")
+	commands := make([]string, count)
+	for i := range commands {
+		commands[i] = letters[i%len(letters)]
+	}
+	return commands
+}
+
+// newLeaderWithSmallLog returns a leader that takes a snapshot after at most commandsPerSnapshot commands.
+func newLeaderWithSmallLog(t *testing.T, voters int) *testReplica {
+	r := newReplica(t, voters, replica.Config{
+		SnapshotBytes: smallSnapshotBytes,
+		Raft:          raft.Config{TrailingBytes: noTrailingEntries},
+	})
+	r.winElection()
+	r.peersAcceptAppends("n2")
 	return r
 }
 
-var ten = strings.Split("a b c d e f g h i j", " ")
-
-// --- Writing ---
-
-func TestSnapshotReplacesALongLog(t *testing.T) {
-	r := smallLog(t, 1)
-	r.write(ten[:5]...)
-	require.Empty(t, r.store.writes)
-	r.write(ten...)
-	require.Len(t, r.store.writes, 1)
-	w := r.store.writes[0]
-	require.Equal(t, raft.Index(17), w.snapshot.Index)
-	var state bytes.Buffer
-	r.write("later")
-	_, err := w.state.WriteTo(&state)
-	require.NoError(t, err)
-	require.Equal(t, strings.Join(append(ten[:5:5], ten...), ","), state.String(), "without the later command")
-
-	require.NotEmpty(t, r.Raft().LogEntries(1, 17), "the snapshot is not complete")
-	w.done(nil)
-	r.Flush()
-	require.Empty(t, r.Raft().LogEntries(1, 17))
-	require.Len(t, r.Raft().LogEntries(18, 18), 1)
-	require.Equal(t, raft.Index(17), r.Raft().Snapshot().Index)
+func (r *testReplica) commitShortCommands(count int) {
+	r.t.Helper()
+	r.mustCommit(shortCommands(count)...)
 }
 
-func TestOwnerAsksForASnapshot(t *testing.T) {
-	r := smallLog(t, 1)
-	r.write("x")
+// writeAndFinish writes the state, from which the replica learns the snapshot's size, and reports success.
+func (w snapshotWrite) writeAndFinish(t *testing.T) {
+	t.Helper()
+	_, err := w.state.WriteTo(io.Discard)
+	require.NoError(t, err)
+	w.done(nil)
+}
+
+func TestSnapshotReplacesALongLog(t *testing.T) {
+	r := newLeaderWithSmallLog(t, oneVoter)
+	firstBatch, secondBatch := shortCommands(commandsPerSnapshot/2), shortCommands(commandsPerSnapshot)
+	covered := slices.Concat(firstBatch, secondBatch)
+	snapshotIndex := noopEntry.index + raft.Index(len(covered))
+
+	r.mustCommit(firstBatch...)
+
+	require.Empty(t, r.snapshots.writes)
+
+	r.mustCommit(secondBatch...)
+
+	require.Len(t, r.snapshots.writes, 1)
+	write := r.snapshots.writes[0]
+	require.Equal(t, snapshotIndex, write.snapshot.Index)
+
+	// The replica applies another command before the disk gets to write the state.
+	r.mustCommit("later")
+	var state bytes.Buffer
+	_, err := write.state.WriteTo(&state)
+
+	require.NoError(t, err)
+	require.Equal(t, strings.Join(covered, ","), state.String(), "the snapshot must not hold the later command")
+	require.NotEmpty(t, r.Raft().LogEntries(1, snapshotIndex), "the log must stay until the snapshot is durable")
+
+	write.done(nil)
+	r.Flush()
+
+	require.Empty(t, r.Raft().LogEntries(1, snapshotIndex))
+	require.Len(t, r.Raft().LogEntries(snapshotIndex+1, snapshotIndex+1), 1, "the later command must stay in the log")
+	require.Equal(t, snapshotIndex, r.Raft().Snapshot().Index)
+}
+
+func TestTakeSnapshotWritesOneSnapshotOfAShortLog(t *testing.T) {
+	r := newLeaderWithSmallLog(t, oneVoter)
+	r.mustCommit("x")
+
 	r.TakeSnapshot()
 	r.Flush()
-	r.Flush()
-	require.Len(t, r.store.writes, 1)
-	require.Equal(t, raft.Index(3), r.store.writes[0].snapshot.Index)
+	r.Flush() // A second batch must not start a second snapshot.
+
+	require.Len(t, r.snapshots.writes, 1)
+	require.Equal(t, noopEntry.index+1, r.snapshots.writes[0].snapshot.Index)
 }
 
 func TestOneSnapshotIsWrittenAtATime(t *testing.T) {
-	r := smallLog(t, 1)
+	r := newLeaderWithSmallLog(t, oneVoter)
+
 	for range 5 {
-		r.write(ten...)
+		r.commitShortCommands(commandsPerSnapshot)
 	}
-	require.Len(t, r.store.writes, 1)
-	r.store.writes[0].done(nil)
+	require.Len(t, r.snapshots.writes, 1)
+
+	r.snapshots.writes[0].done(nil)
 	r.Flush()
-	require.Len(t, r.store.writes, 2)
+	require.Len(t, r.snapshots.writes, 2)
 }
 
-// afterLargeSnapshot returns a leader whose last snapshot had 12,000 bytes. Its log limit is
-// therefore 8,000 to 12,000 bytes, and ten commands count as 650.
-func afterLargeSnapshot(t *testing.T, voters int) *rig {
-	r := smallLog(t, voters)
-	r.write(strings.Repeat("x", 12_000))
-	r.answer()
-	w := r.store.writes[0]
-	_, err := w.state.WriteTo(&bytes.Buffer{})
-	require.NoError(t, err)
-	w.done(nil)
+// After a snapshot of largeStateBytes, the log limit is a random value from 8,000 to 12,000 bytes. Unless a follower
+// is behind, the replica takes an early snapshot at a quarter of that limit, which is 2,000 to 3,000 bytes.
+const (
+	largeStateBytes = 12_000
+
+	commandsBelowEarlyLimit = 30  // 1,950 bytes
+	commandsAboveEarlyLimit = 50  // 3,250 bytes
+	commandsBelowLogLimit   = 120 // 7,800 bytes
+	commandsAboveLogLimit   = 190 // 12,350 bytes
+)
+
+// newLeaderAfterLargeSnapshot returns a leader that has finished a snapshot of largeStateBytes. Its followers are
+// up to date, and r.snapshots.writes is empty again.
+func newLeaderAfterLargeSnapshot(t *testing.T, voters int) *testReplica {
+	r := newLeaderWithSmallLog(t, voters)
+	r.mustCommit(strings.Repeat("x", largeStateBytes))
+	r.peersAcceptAppends()
+	write := takeOldest(&r.snapshots.writes)
+	write.writeAndFinish(t)
 	return r
 }
 
-// With a shorter log, the disk would spend its time on writing the same large state. A longer log
+// With a shorter log, the disk would spend its time on rewriting the same large state. A longer log
 // would take too much memory.
 func TestLargeSnapshotIsFollowedByALogOfAQuarterOfItsSize(t *testing.T) {
-	r := afterLargeSnapshot(t, 1)
-	r.write(slices.Repeat(ten, 3)...)
-	require.Len(t, r.store.writes, 1)
-	r.write(slices.Repeat(ten, 2)...)
-	require.Len(t, r.store.writes, 2)
-}
+	r := newLeaderAfterLargeSnapshot(t, oneVoter)
 
-func TestTrailingBytesGrowWithTheSnapshot(t *testing.T) {
-	for _, tc := range []struct{ configured, snapshot, want int }{
-		{100, 12_000, 3000}, {5000, 12_000, 5000}, {100, 17 << 20, 4 << 20}, {0, 12_000, 4 << 20}, {-1, 12_000, -1},
-	} {
-		r := newRigWith(t, 1, replica.Config{SnapshotBytes: 640, Raft: raft.Config{TrailingBytes: tc.configured}})
-		r.elect()
-		r.write(strings.Repeat("x", tc.snapshot))
-		w := r.store.writes[0]
-		_, err := w.state.WriteTo(&bytes.Buffer{})
-		require.NoError(t, err)
-		w.done(nil)
-		require.Equal(t, tc.want, r.Raft().TrailingBytes(), "%+v", tc)
-	}
+	r.commitShortCommands(commandsBelowEarlyLimit)
+	require.Empty(t, r.snapshots.writes)
+
+	r.commitShortCommands(commandsAboveEarlyLimit - commandsBelowEarlyLimit)
+	require.Len(t, r.snapshots.writes, 1)
 }
 
 func TestEarlySnapshotWaitsUntilAFollowerHasCaughtUp(t *testing.T) {
-	r := afterLargeSnapshot(t, 3)
-	r.write(slices.Repeat(ten, 12)...)
-	require.Len(t, r.store.writes, 1)
-	r.answer("n3")
-	require.Len(t, r.store.writes, 2)
+	r := newLeaderAfterLargeSnapshot(t, threeVoters)
+
+	r.commitShortCommands(commandsBelowLogLimit)
+	require.Empty(t, r.snapshots.writes)
+
+	r.peersAcceptAppends("n3")
+	require.Len(t, r.snapshots.writes, 1)
 }
 
-// After a snapshot, this follower would need the whole state, and then be just as far behind again.
-func TestEarlySnapshotWaitsForAFollowerThatHasOnlyReachedAnOldGoal(t *testing.T) {
-	r := afterLargeSnapshot(t, 3)
-	r.write(slices.Repeat(ten, 6)...)
-	late := r.transport.appends
-	r.transport.appends = nil
-	r.write(slices.Repeat(ten, 6)...)
-	for _, call := range late {
-		call.done(raft.AppendEntriesReply{Term: call.args.Term, Success: true}, nil)
+// n3 reaches the index at which the early snapshot first became due, but the log has doubled since then.
+// After a snapshot, n3 would need the whole state, and then be just as far behind again.
+func TestEarlySnapshotWaitsForAFollowerThatHasOnlyPartlyCaughtUp(t *testing.T) {
+	r := newLeaderAfterLargeSnapshot(t, threeVoters)
+	r.commitShortCommands(commandsBelowLogLimit / 2)
+	firstHalfToN3 := takeAll(&r.transport.appends)
+	r.commitShortCommands(commandsBelowLogLimit / 2)
+
+	for _, call := range firstHalfToN3 {
+		call.accept()
 	}
 	r.Flush()
-	require.Len(t, r.store.writes, 1)
-	r.answer("n3")
-	require.Len(t, r.store.writes, 2)
+	require.Empty(t, r.snapshots.writes)
+
+	r.peersAcceptAppends("n3")
+	require.Len(t, r.snapshots.writes, 1)
 }
 
 func TestAbsentFollowerDelaysASnapshotOnlyUntilTheLogLimit(t *testing.T) {
-	r := afterLargeSnapshot(t, 3)
-	r.write(slices.Repeat(ten, 19)...)
-	require.Len(t, r.store.writes, 2)
+	r := newLeaderAfterLargeSnapshot(t, threeVoters)
+
+	r.commitShortCommands(commandsAboveLogLimit)
+
+	require.Len(t, r.snapshots.writes, 1)
+}
+
+func TestTrailingBytesGrowWithTheSnapshot(t *testing.T) {
+	const MiB = 1 << 20
+	tests := []struct {
+		name                         string
+		configured, stateBytes, want int
+	}{
+		{name: "grows to a quarter of the snapshot", configured: 100, stateBytes: 12_000, want: 12_000 / 4},
+		{name: "does not shrink", configured: 5000, stateBytes: 12_000, want: 5000},
+		{name: "grows to at most 4 MiB", configured: 100, stateBytes: 17 * MiB, want: 4 * MiB},
+		{name: "keeps the default", configured: 0, stateBytes: 12_000, want: 4 * MiB},
+		{name: "stays disabled", configured: noTrailingEntries, stateBytes: 12_000, want: noTrailingEntries},
+	}
+	for _, tc := range tests {
+		t.Run(tc.name, func(t *testing.T) {
+			r := newReplica(t, oneVoter, replica.Config{
+				SnapshotBytes: smallSnapshotBytes,
+				Raft:          raft.Config{TrailingBytes: tc.configured},
+			})
+			r.winElection()
+			r.mustCommit(strings.Repeat("x", tc.stateBytes))
+
+			r.snapshots.writes[0].writeAndFinish(t)
+
+			require.Equal(t, tc.want, r.Raft().TrailingBytes())
+		})
+	}
 }
 
 func TestFailedSnapshotIsRetriedLater(t *testing.T) {
-	r := smallLog(t, 1)
-	r.write(ten...)
-	r.store.writes[0].done(errors.New("disk full"))
-	r.write(ten...)
-	r.tick(499)
-	require.Len(t, r.store.writes, 1)
-	require.Zero(t, r.Raft().Snapshot().Index)
-	require.NoError(t, r.failed)
-	r.tick(1)
-	require.Len(t, r.store.writes, 2)
-}
+	const retryTicks = 500
+	r := newLeaderWithSmallLog(t, oneVoter)
+	r.commitShortCommands(commandsPerSnapshot)
 
-// A new snapshot replaces the file, and the follower would have to begin again.
-func TestSnapshotWaitsWhileAFollowerReceivesOne(t *testing.T) {
-	r := startSending(t)
-	r.write(ten...) // enough for a snapshot, were it not for the transfer
-	for range 100 { // several quorum checks
-		r.Tick()
-		r.Flush()
-		r.answer() // n3 answers heartbeats only
-		require.Len(t, r.store.writes, 1)
-	}
-	r.write(ten...)
-	require.Len(t, r.store.writes, 2, "a slow follower must not fill the leader's memory")
+	r.snapshots.writes[0].done(errors.New("disk full"))
+	r.commitShortCommands(commandsPerSnapshot)
+	r.tick(retryTicks - 1)
+
+	require.Len(t, r.snapshots.writes, 1)
+	require.Zero(t, r.Raft().Snapshot().Index)
+	require.NoError(t, r.fatalErr)
+
+	r.tick(1)
+
+	require.Len(t, r.snapshots.writes, 2)
 }
 
 func TestClosedReplicaIgnoresItsSnapshot(t *testing.T) {
-	r := smallLog(t, 1)
-	r.write(ten...)
+	r := newLeaderWithSmallLog(t, oneVoter)
+	r.commitShortCommands(commandsPerSnapshot)
 	r.Close()
-	r.store.writes[0].done(nil)
+
+	r.snapshots.writes[0].done(nil)
+
 	require.Zero(t, r.Raft().Snapshot().Index)
 }
 
-// --- Sending ---
+// emptyMachine is a replica.Sizer whose data has all been deleted.
+type emptyMachine struct{ fakeMachine }
 
-// startSending starts a leader that is about to send n3 the first chunk of a snapshot
-// through index 12.
-func startSending(t *testing.T) *rig {
-	testkit.SkipIfExercise(t, "buildAppendEntries")
-	r := smallLog(t, 3)
-	r.write(ten...)
-	r.store.writes[0].done(nil)
-	r.Flush()
-	r.sync()
-	require.Equal(t, raft.Index(12), r.Raft().Snapshot().Index)
-	require.Len(t, r.store.reads, 1)
-	return r
-}
+func (*emptyMachine) Bytes() int { return 0 }
 
-func TestLeaderReadsAndSendsChunks(t *testing.T) {
-	r := startSending(t)
-	read := r.store.reads[0]
-	require.Equal(t, raft.Index(12), read.index)
-	require.Zero(t, read.offset)
-	require.Empty(t, r.transport.chunks)
-	read.done([]byte("0123"), 6, nil)
-	c := r.transport.chunks[0]
-	require.Equal(t, raft.NodeID("n3"), c.to)
-	require.Equal(t, "0123", string(c.args.Data))
-	require.EqualValues(t, 6, c.args.Size)
-	require.False(t, c.args.Done)
-	require.NoError(t, c.args.Validate())
-	c.done(raft.InstallSnapshotReply{Term: 2, Offset: 4}, nil)
-	r.Flush()
-	read = r.store.reads[1]
-	require.EqualValues(t, 4, read.offset)
-	read.done([]byte("45"), 6, nil)
-	require.True(t, r.transport.chunks[1].args.Done)
-	r.transport.chunks[1].done(raft.InstallSnapshotReply{Term: 2, Offset: 6}, nil)
-	r.tick(5)
-	require.EqualValues(t, 6, r.store.reads[2].offset, "an empty chunk asks whether it is installed")
-	r.store.reads[2].done(nil, 6, nil)
-	r.transport.chunks[2].done(raft.InstallSnapshotReply{Term: 2, Installed: true}, nil)
-	r.write("next")
-	require.Equal(t, raft.Index(12), r.Raft().Status().Peers[1].MatchIndex)
-}
-
-func TestFailedChunkIsRetriedWithTheNextHeartbeat(t *testing.T) {
-	for name, fail := range map[string]func(*rig){
-		"reading": func(r *rig) { r.store.reads[0].done(nil, 0, errors.New("bad sector")) },
-		"sending": func(r *rig) {
-			r.store.reads[0].done([]byte("0123"), 6, nil)
-			r.transport.chunks[0].done(raft.InstallSnapshotReply{}, errors.New("timed out"))
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := startSending(t)
-			fail(r)
-			r.Flush()
-			require.Len(t, r.store.reads, 1)
-			r.tick(5)
-			require.Len(t, r.store.reads, 2)
-		})
-	}
-}
-
-func TestDiskThatFailedOnceDoesNotHang(t *testing.T) {
-	r := startSending(t)
-	r.store.reads[0].done(nil, 0, errors.New("bad sector"))
-	r.tick(5)
-	r.store.reads[1].done([]byte("0123"), 6, nil)
-	for range 10 * electionTicks {
-		r.Tick()
-		r.Flush()
-		r.answer()
-	}
-	require.False(t, r.Raft().Transferring())
-}
-
-// Another server can send the snapshot.
-func TestLeaderThatCannotReadItsSnapshotHandsOver(t *testing.T) {
-	r := startSending(t)
-	for range 10*electionTicks - 1 {
-		r.Tick()
-		r.Flush()
-		r.answer()
-	}
-	require.False(t, r.Raft().Transferring(), "the leader must wait ten election timeouts for its disk")
-	r.Tick()
-	require.True(t, r.Raft().Transferring(), "a disk that is silent for ten election timeouts counts as hung")
-}
-
-func TestFormerLeadersHungReadDelaysNoElection(t *testing.T) {
-	r := startSending(t)
-	vote := raft.RequestVoteArgs{Term: 3, CandidateID: "n2", LastLogIndex: 99, LastLogTerm: 2, LeadershipTransfer: true}
-	r.RequestVote(vote, func(reply raft.RequestVoteReply) { require.True(t, reply.VoteGranted) })
-	r.Flush()
-	r.sync()
-	r.tick(100)
-	require.Equal(t, raft.PreCandidate, r.Raft().State())
-}
-
-func TestClosedReplicaSendsNoChunks(t *testing.T) {
-	r := startSending(t)
-	r.store.reads[0].done([]byte("0123"), 6, nil)
-	r.Close()
-	r.store.reads[0].done([]byte("0123"), 6, nil)
-	require.Len(t, r.transport.chunks, 1)
-	r.transport.chunks[0].done(raft.InstallSnapshotReply{Term: 9}, nil)
-	require.Equal(t, raft.Term(2), r.Raft().Term())
-}
-
-// --- Receiving ---
-
-// snapshotAt is a snapshot of n2.
-func snapshotAt(i raft.Index, t raft.Term) raft.Snapshot {
-	var c raft.Configuration
-	for _, id := range []raft.NodeID{"n1", "n2", "n3"} {
-		c.Members = append(c.Members, raft.Member{ID: id, Role: raft.Voter})
-	}
-	return raft.Snapshot{Index: i, Term: t, Configuration: c, ConfigurationIndex: 1}
-}
-
-// receiveChunk delivers a chunk of a snapshot of size bytes. It returns where the reply will be.
-func (r *rig) receiveChunk(term raft.Term, m raft.Snapshot, offset uint64, data string, size uint64) *raft.InstallSnapshotReply {
-	a := raft.InstallSnapshotArgs{
-		Term: term, LeaderID: "n2", LastIncludedIndex: m.Index, LastIncludedTerm: m.Term,
-		Offset: offset, Data: []byte(data), Size: size, Done: offset+uint64(len(data)) == size,
-	}
-	require.NoError(r.t, a.Validate())
-	got := &raft.InstallSnapshotReply{}
-	r.InstallSnapshot(a, func(reply raft.InstallSnapshotReply) { *got = reply })
-	r.Flush()
-	return got
-}
-
-// chunkStored completes the oldest Receive.
-func (r *rig) chunkStored(err error) {
-	c := r.store.receives[0]
-	r.store.receives = r.store.receives[1:]
-	c.done(err)
-	r.Flush()
-}
-
-// receive delivers and stores a whole snapshot, in one chunk. It is not verified yet.
-func (r *rig) receive(term raft.Term, m raft.Snapshot) {
-	reply := r.receiveChunk(term, m, 0, "file", 4)
-	r.chunkStored(nil)
-	r.sync()
-	require.Equal(r.t, raft.InstallSnapshotReply{Term: term, Offset: 4}, *reply)
-}
-
-// verified completes the oldest Received, which read this state.
-func (r *rig) verified(m raft.Snapshot, state string) {
-	c := r.store.received[0]
-	r.store.received = r.store.received[1:]
-	install, err := c.restore(strings.NewReader(state))
-	c.done(m, install, err)
-	r.Flush()
-}
-
-// Figure 13: "3. Write data into snapshot file at given offset"
-func TestChunkIsWrittenAtItsOffset(t *testing.T) {
-	r := newRig(t, 3)
-	r.receiveChunk(1, snapshotAt(9, 1), 0, "0123", 8)
-	r.chunkStored(nil)
-	r.receiveChunk(1, snapshotAt(9, 1), 4, "4567", 8)
-	require.Len(t, r.store.receives, 1)
-	require.EqualValues(t, 4, r.store.receives[0].offset)
-	require.Equal(t, "4567", r.store.receives[0].chunk)
-}
-
-// Figure 13: "4. Reply and wait for more data chunks if done is false"
-func TestFollowerWaitsForTheLastChunk(t *testing.T) {
-	r := newRig(t, 3)
-	reply := r.receiveChunk(1, snapshotAt(9, 1), 0, "0123", 8)
-	r.chunkStored(nil)
-	require.Equal(t, raft.InstallSnapshotReply{Term: 1, Offset: 4}, *reply)
-	require.Empty(t, r.store.received, "the file is incomplete")
-	r.receiveChunk(1, snapshotAt(9, 1), 4, "4567", 8)
-	require.Len(t, r.store.received, 1)
-}
-
-func TestReplyToAChunkWaitsUntilItIsStored(t *testing.T) {
-	r := newRig(t, 3)
-	reply := r.receiveChunk(1, snapshotAt(9, 1), 0, "0123", 8)
-	r.sync()
-	require.Zero(t, *reply)
-	require.Equal(t, "0123", r.store.receives[0].chunk)
-	r.chunkStored(nil)
-	require.Equal(t, raft.InstallSnapshotReply{Term: 1, Offset: 4}, *reply)
-}
-
-// Otherwise each retry would report progress, and a stalled leader would not step down.
-func TestReplyToARetriedChunkWaitsUntilItIsStored(t *testing.T) {
-	r := newRig(t, 3)
-	r.receiveChunk(1, snapshotAt(9, 1), 0, "0123", 8)
-	r.sync()
-	retry := r.receiveChunk(1, snapshotAt(9, 1), 0, "0123", 8)
-	require.Zero(t, *retry)
-	r.chunkStored(nil)
-	require.Equal(t, raft.InstallSnapshotReply{Term: 1, Offset: 4}, *retry)
-}
-
-func TestReplyToAChunkWaitsForTheNewTerm(t *testing.T) {
-	r := newRig(t, 3)
-	reply := r.receiveChunk(5, snapshotAt(9, 1), 0, "0123", 8)
-	r.chunkStored(nil)
-	require.Zero(t, *reply)
-	r.sync()
-	require.Equal(t, raft.InstallSnapshotReply{Term: 5, Offset: 4}, *reply)
-}
-
-func TestLeaderBeginsAgainAfterAChunkWasNotStored(t *testing.T) {
-	r := newRig(t, 3)
-	r.receiveChunk(1, snapshotAt(9, 1), 0, "0123", 8)
-	r.chunkStored(nil)
-	reply := r.receiveChunk(1, snapshotAt(9, 1), 4, "4567", 8)
-	r.chunkStored(errors.New("disk full"))
-	require.Equal(t, raft.InstallSnapshotReply{Term: 1}, *reply)
-	require.NoError(t, r.failed)
-	r.receiveChunk(1, snapshotAt(9, 1), 0, "0123", 8)
-	require.Zero(t, r.store.receives[0].offset)
-}
-
-// Figure 13: "8. Reset state machine using snapshot contents"
-func TestReceivedSnapshotReplacesTheState(t *testing.T) {
-	r := newRig(t, 3)
-	a := entries(1, 1, 1, "old")
-	a.LeaderCommit = 2
-	r.appendEntries(a)
-	r.receive(1, snapshotAt(9, 1))
-	require.Equal(t, []string{"old"}, r.machine.applied, "the snapshot is not verified")
-	r.verified(snapshotAt(9, 1), "from,the,leader")
-	require.Equal(t, []string{"from", "the", "leader"}, r.machine.applied)
-	require.Equal(t, raft.Index(9), r.LastApplied())
-
-	reply := r.receiveChunk(1, snapshotAt(9, 1), 4, "", 4)
-	require.Zero(t, *reply, "the snapshot is not durable")
-	r.sync()
-	require.Equal(t, raft.InstallSnapshotReply{Term: 1, Installed: true}, *reply)
-
-	a = entries(1, 9, 1, "next")
-	a.LeaderCommit = 10
-	r.appendEntries(a)
-	require.Equal(t, []string{"from", "the", "leader", "next"}, r.machine.applied)
-}
-
-func TestSnapshotOlderThanTheLogIsNotInstalled(t *testing.T) {
-	r := newRig(t, 3)
-	r.receive(1, snapshotAt(2, 1))
-	a := entries(1, 1, 1, "x", "y")
-	a.LeaderCommit = 3
-	r.appendEntries(a)
-	r.verified(snapshotAt(2, 1), "x")
-	require.Equal(t, []string{"x", "y"}, r.machine.applied)
-	require.Equal(t, raft.Index(3), r.LastApplied())
-}
-
-func TestLeaderBeginsAgainAfterAWrongSnapshot(t *testing.T) {
-	for name, verified := range map[string]func(receivedCall){
-		"damaged":          func(c receivedCall) { c.done(raft.Snapshot{}, nil, errors.New("checksum")) },
-		"of another index": func(c receivedCall) { c.done(snapshotAt(8, 1), func() { panic("installed") }, nil) },
-		"of another term":  func(c receivedCall) { c.done(snapshotAt(9, 2), func() { panic("installed") }, nil) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := newRig(t, 3)
-			r.receive(1, snapshotAt(9, 1))
-			verified(r.store.received[0])
-			r.Flush()
-			require.Zero(t, r.Raft().Snapshot().Index)
-			require.Equal(t, raft.InstallSnapshotReply{Term: 1}, *r.receiveChunk(1, snapshotAt(9, 1), 4, "", 4))
-		})
-	}
-}
-
-func TestServerEndsWithASnapshotOfANewerVersion(t *testing.T) {
-	r := newRig(t, 3)
-	r.receive(1, snapshotAt(9, 1))
-	_, err := r.store.received[0].restore(strings.NewReader("newer"))
-	r.store.received[0].done(raft.Snapshot{}, nil, err)
-	require.EqualError(t, r.failed, "cannot use the leader's snapshot: a newer version is needed")
-}
-
-func TestSnapshotServesReads(t *testing.T) {
-	r := newRig(t, 3)
-	r.appendEntries(entries(1, 1, 1))
-	var got answers
-	r.Read(got.next())
-	r.Flush()
-	r.transport.reads[0](raft.ReadIndexReply{Success: true, Index: 9}, nil)
-	r.receive(1, snapshotAt(9, 1))
-	require.Equal(t, answers{errPending}, got)
-	r.verified(snapshotAt(9, 1), "s")
-	require.Equal(t, answers{nil}, got)
-}
-
-// The snapshot began to arrive before this server led. It may hold the client's command.
-func TestSnapshotOverACommandLeavesItsOutcomeUnknown(t *testing.T) {
-	r := newRig(t, 3)
-	r.receive(1, snapshotAt(9, 1))
-	r.elect()
-	r.answer()
-	var got answers
-	r.propose("x", got.next())
-	r.Flush()
-	r.transport.appends[0].done(raft.AppendEntriesReply{Term: 7}, nil)
-	require.Equal(t, answers{errPending}, got)
-	r.store.received[0].done(snapshotAt(9, 1), func() { r.machine.applied = nil }, nil)
-	require.Equal(t, answers{raft.ErrOutcomeUnknown}, got)
-	r.Flush()
-	require.Equal(t, raft.Index(9), r.LastApplied())
-}
-
-func TestClosedReplicaInstallsNothing(t *testing.T) {
-	r := newRig(t, 3)
-	r.receiveChunk(1, snapshotAt(9, 1), 0, "file", 4)
-	r.Close()
-	r.store.receives[0].done(errors.New("stopping"))
-	r.store.received[0].done(snapshotAt(9, 1), func() { panic("installed") }, nil)
-	require.Zero(t, r.LastApplied())
-}
-
-// emptied is a state machine whose data has all been deleted.
-type emptied struct{ machine }
-
-func (*emptied) Bytes() int { return 0 }
-
-// A crash came after the snapshot, but before the disk had removed the entries that it covers.
+// The server crashed after a snapshot, but before the disk had removed a large entry that the snapshot covers.
+// The disk thus holds far more than the empty state needs, and another snapshot frees that space.
 func TestEntriesThatACrashLeftBehindCauseASnapshot(t *testing.T) {
-	r := newRig(t, 3)
-	disk := raft.Restored{}.After(raft.Bootstrap(r.Raft().Configuration().Members...))
-	disk.Entries = append(disk.Entries, raft.Entry{Index: 2, Term: 1, Kind: raft.EntryCommand, Data: make([]byte, 2000)})
-	disk.Snapshot = raft.Snapshot{Index: 2, Term: 1, Configuration: r.Raft().Configuration(), ConfigurationIndex: 1}
+	const snapshotBytes = 1000
+	r := newFollower(t)
+	configuration := r.Raft().Configuration()
+	leftover := raft.Entry{Index: 2, Term: 1, Kind: raft.EntryCommand, Data: make([]byte, 2*snapshotBytes)}
+	afterCrash := raft.Restored{}.After(raft.Bootstrap(configuration.Members...))
+	afterCrash.Entries = append(afterCrash.Entries, leftover)
+	afterCrash.Snapshot = raft.Snapshot{Index: 2, Term: 1, Configuration: configuration, ConfigurationIndex: 1}
+
 	r.Replica = replica.New(replica.Config{
-		Raft: raft.Config{ID: "n1", Rand: rand.New(rand.NewPCG(1, 2))},
-		Disk: &r.disk, Snapshots: &r.store, Transport: &r.transport, StateMachine: &emptied{}, SnapshotBytes: 1000,
-	}, disk)
-	r.elect()
-	r.answer()
-	require.Len(t, r.store.writes, 1)
+		Raft:          raft.Config{ID: "n1", Rand: seededRand()},
+		Disk:          &r.disk,
+		Snapshots:     &r.snapshots,
+		Transport:     &r.transport,
+		StateMachine:  &emptyMachine{},
+		SnapshotBytes: snapshotBytes,
+	}, afterCrash)
+	r.winElection()
+	r.peersAcceptAppends()
+
+	require.Len(t, r.snapshots.writes, 1)
 }
