@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -15,101 +16,126 @@ import (
 	"dbdb/tests/testkit"
 )
 
-func logDebugTo(logs *testkit.Buffer) func(*Config) {
-	return func(c *Config) {
-		c.Logger = slog.New(slog.NewTextHandler(logs, &slog.HandlerOptions{Level: slog.LevelDebug}))
+// This file tests the debug log, which has a line for each step of an entry's replication, such as appending or
+// applying the entry. All nodes of a cluster log to one buffer, and run in virtual time.
+
+func logDebugTo(logs *testkit.Buffer) option {
+	return func(cfg *Config) {
+		cfg.Logger = slog.New(slog.NewTextHandler(logs, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
 }
 
+// A follower that logged every entry of a long backlog would be busy for so long that it would miss heartbeats.
 func TestLongCatchUpIsLoggedInOneLinePerStep(t *testing.T) {
-	var logs testkit.Buffer
-	start(t, 3, logDebugTo(&logs), func(t *testing.T, c *cluster) {
-		leader, follower := c.leader(), c.follower()
+	const backlog = 3 * maxLinesPerStep
+	synctest.Test(t, func(t *testing.T) {
+		var logs testkit.Buffer
+		c := startNodes(t, 3, logDebugTo(&logs))
+		leader, follower := c.awaitLeaderAndFollower()
 		c.network.Disconnect(follower)
 		var writers sync.WaitGroup
-		for range 3 * maxLinesPerStep {
+		for range backlog {
 			writers.Go(func() {
 				_, err := leader.Apply(t.Context(), []byte("x"))
 				assert.NoError(t, err)
 			})
 		}
 		writers.Wait()
-		c.network.Connect(follower)
-		testkit.Eventually(t, "all is applied", func() bool { return follower.Status().LastApplied == leader.Status().CommitIndex })
 
-		name := follower.Status().ID.Name()
-		require.Contains(t, logs.String(), name+" applies entries ")
-		require.Less(t, strings.Count(logs.String(), name+" applies "), maxLinesPerStep)
+		c.network.Connect(follower)
+		awaitCatchUp(t, follower, leader)
+
+		require.Contains(t, logs.String(), nameOf(follower)+" applies entries ")
+		applyLines := strings.Count(logs.String(), nameOf(follower)+" applies ")
+		require.Less(t, applyLines, maxLinesPerStep)
 	})
 }
 
+// The old leader appends twice at the same index: first its own entry, and then the entry of the new leader.
 func TestEntryThatReplacesAnotherIsLoggedToo(t *testing.T) {
-	var logs testkit.Buffer
-	start(t, 3, logDebugTo(&logs), func(t *testing.T, c *cluster) {
-		old := c.leader()
-		c.network.Disconnect(old)
-		_, err := old.Apply(t.Context(), []byte("lost"))
+	synctest.Test(t, func(t *testing.T) {
+		var logs testkit.Buffer
+		c := startNodes(t, 3, logDebugTo(&logs))
+		oldLeader := c.awaitLeader()
+		c.network.Disconnect(oldLeader)
+		_, err := oldLeader.Apply(t.Context(), []byte("lost"))
 		require.ErrorIs(t, err, raft.ErrOutcomeUnknown)
-		replaced := old.Status().LastIndex
-		next := c.leader()
-		c.network.Connect(old)
+		lostIndex := oldLeader.Status().LastIndex
+		newLeader := c.awaitLeader()
+
+		c.network.Connect(oldLeader)
 		time.Sleep(time.Second)
 
-		require.Contains(t, logs.String(), fmt.Sprintf("%s appends entry %d from %s", old.Status().ID, replaced, next.Status().ID))
+		want := fmt.Sprintf("%s appends entry %d from %s", nameOf(oldLeader), lostIndex, nameOf(newLeader))
+		require.Contains(t, logs.String(), want)
 	})
 }
 
 func TestEntriesOfASnapshotAreNotLoggedAsApplied(t *testing.T) {
-	var logs testkit.Buffer
-	configure := func(c *Config) {
-		smallLogs(c)
-		logDebugTo(&logs)(c)
-	}
-	start(t, 3, configure, func(t *testing.T, c *cluster) {
-		leader, follower := c.leader(), c.follower()
+	const (
+		missedCommands  = 100
+		indexInSnapshot = missedCommands / 2
+	)
+	synctest.Test(t, func(t *testing.T) {
+		var logs testkit.Buffer
+		c := startNodes(t, 3, frequentSnapshots, logDebugTo(&logs))
+		leader, follower := c.awaitLeaderAndFollower()
 		c.network.Disconnect(follower)
-		write(t, leader, 100)
-		c.network.Connect(follower)
-		write(t, leader, 1)
-		last := leader.Status().CommitIndex
-		testkit.Eventually(t, "all is applied", func() bool { return follower.Status().LastApplied == last })
+		mustApplyMany(t, leader, missedCommands)
 
-		require.NotContains(t, logs.String(), follower.Status().ID.Name()+" applies entry 50")
+		c.network.Connect(follower)
+		mustApply(t, leader, "x")
+		awaitCatchUp(t, follower, leader)
+
+		unwanted := fmt.Sprintf("%s applies entry %d", nameOf(follower), indexInSnapshot)
+		require.NotContains(t, logs.String(), unwanted)
 	})
 }
 
+// Neither the Save of a snapshot nor the Save of a vote has entries, and the log must still tell them apart.
 func TestSnapshotIsNotLoggedAsAVote(t *testing.T) {
-	var logs testkit.Buffer
-	start(t, 1, logDebugTo(&logs), func(t *testing.T, c *cluster) {
-		leader := c.leader()
-		write(t, leader, 1)
+	synctest.Test(t, func(t *testing.T) {
+		var logs testkit.Buffer
+		leader := startNodes(t, 1, logDebugTo(&logs)).awaitLeader()
+		mustApply(t, leader, "x")
+
 		leader.TakeSnapshot()
 		time.Sleep(time.Second)
 
 		require.NotZero(t, leader.Status().SnapshotIndex)
-		require.Equal(t, 1, strings.Count(logs.String(), "and its vote"), "only the election has saved a vote")
+		voteLines := strings.Count(logs.String(), "and its vote")
+		require.Equal(t, 1, voteLines, "only the election has saved a vote")
 	})
 }
 
 func TestLeaderLogsTheAppendOfAConfiguration(t *testing.T) {
-	var logs testkit.Buffer
-	start(t, 1, logDebugTo(&logs), func(t *testing.T, c *cluster) {
-		leader := c.leader()
-		require.NoError(t, leader.AddLearner(t.Context(), raft.Member{ID: "n2"}))
+	synctest.Test(t, func(t *testing.T) {
+		var logs testkit.Buffer
+		leader := startNodes(t, 1, logDebugTo(&logs)).awaitLeader()
+
+		err := leader.AddLearner(t.Context(), raft.Member{ID: "n2"})
+		require.NoError(t, err)
 		time.Sleep(time.Second)
 
-		require.Contains(t, logs.String(), fmt.Sprintf("n1 appends entry %d", leader.Status().ConfigurationIndex))
+		want := fmt.Sprintf("n1 appends entry %d", leader.Status().ConfigurationIndex)
+		require.Contains(t, logs.String(), want)
 	})
 }
 
 func TestDisabledDebugLogAllocatesNothing(t *testing.T) {
-	d := debugLog{logger: new(testkit.Buffer).Logger()}
+	const runs = 10
+	infoLogger := new(testkit.Buffer).Logger()
+	disabled := debugLog{logger: infoLogger}
+	// The index is large, because Go puts a small integer into an interface without allocating.
 	request := raft.AppendEntriesArgs{Entries: []raft.Entry{{Index: 1000}}}
 	saves := []raft.Save{{Entries: request.Entries}}
-	require.Zero(t, testing.AllocsPerRun(10, func() {
-		d.logSend("n2", request)
-		d.withAcknowledgment(request, nil)
-		d.logSync(saves, time.Time{})
-		d.newRuleLog(&Status{})
-	}))
+
+	allocations := testing.AllocsPerRun(runs, func() {
+		disabled.logSend("n2", request)
+		disabled.withAcknowledgment(request, nil)
+		disabled.logSync(saves, time.Time{})
+		disabled.newRuleLog(&Status{})
+	})
+
+	require.Zero(t, allocations)
 }

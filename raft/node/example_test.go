@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -12,48 +13,84 @@ import (
 	"dbdb/raft/node"
 )
 
-// counter is a state machine. Raft gives the one of each server the same commands.
-type counter struct{ atomic.Int64 }
+// counter is a state machine that counts its commands. Each server has its own counter, and Raft gives all
+// counters the same commands. The value is atomic, because clients read it while the node applies commands.
+type counter struct{ value atomic.Int64 }
 
-func (c *counter) Apply(_ raft.Index, cmd []byte) []byte { return fmt.Append(nil, c.Add(1)) }
-func (c *counter) Snapshot() io.WriterTo                 { return strings.NewReader(fmt.Sprint(c.Load())) }
+func (c *counter) Apply(raft.Index, []byte) []byte {
+	value := c.value.Add(1)
+	return fmt.Append(nil, value)
+}
+
+func (c *counter) Snapshot() io.WriterTo {
+	return strings.NewReader(fmt.Sprint(c.value.Load()))
+}
+
 func (c *counter) Restore(r io.Reader) (install func(), err error) {
 	var value int64
 	_, err = fmt.Fscan(r, &value)
-	return func() { c.Store(value) }, err
+	return func() { c.value.Store(value) }, err
 }
 
-// Three servers share a counter. Here they run in one process and forget everything at its
-// end; package wal has a disk that remembers, and package rpc a network between machines.
+// server is a node together with its state machine.
+type server struct {
+	*node.Node
+	counter *counter
+}
+
+// startServer starts one member of a new cluster.
+func startServer(id raft.NodeID, members []raft.Member, network *node.Network) server {
+	var disk node.MemoryDisk
+	if err := disk.Save(raft.Bootstrap(members...)); err != nil {
+		log.Fatal(err)
+	}
+	state := new(counter)
+	n, err := node.Open(node.Config{
+		Raft:         raft.Config{ID: id},
+		StateMachine: state,
+		Transport:    network.Transport(id),
+		Log:          &disk,
+		Snapshots:    &disk,
+		Restored:     disk.Restored(),
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	network.Connect(n)
+	return server{Node: n, counter: state}
+}
+
+// readCounter returns the counter's value, once this server has applied all committed increments.
+func (s server) readCounter() int64 {
+	for s.Read(context.Background()) != nil {
+		time.Sleep(time.Millisecond) // There is no leader yet.
+	}
+	return s.counter.value.Load()
+}
+
+// Three servers replicate a counter. Here they run in one process, and keep their data in memory.
+// Package wal provides a durable disk, and package rpc provides a network between machines.
 func Example() {
 	members := []raft.Member{{ID: "a"}, {ID: "b"}, {ID: "c"}}
-	var counters [3]counter
-	var nodes [3]*node.Node
 	var network node.Network
-	for k, m := range members {
-		var disk node.MemoryDisk
-		_ = disk.Save(raft.Bootstrap(members...))
-		nodes[k], _ = node.Open(node.Config{
-			Raft: raft.Config{ID: m.ID}, StateMachine: &counters[k], Transport: network.Transport(m.ID),
-			Log: &disk, Snapshots: &disk, Restored: disk.Restored(),
-		})
-		defer nodes[k].Close()
-		network.Connect(nodes[k])
+	var servers []server
+	for _, member := range members {
+		s := startServer(member.ID, members, &network)
+		defer s.Close()
+		servers = append(servers, s)
 	}
-	// read returns the counter of a server, once that server has applied all committed increments.
-	read := func(k int) int64 {
-		for nodes[k].Read(context.Background()) != nil { // there is no leader yet
-			time.Sleep(time.Millisecond)
-		}
-		return counters[k].Load()
+
+	// Only the leader accepts commands, so try the servers in turn. A deposed leader cannot tell whether its
+	// last command will be committed, so read the counter instead of counting the calls that succeed.
+	const target = 5
+	turn := 0
+	for servers[turn].readCounter() < target {
+		_, _ = servers[turn].Apply(context.Background(), []byte("increment"))
+		turn = (turn + 1) % len(servers)
 	}
-	// Only the leader takes commands, so try all servers. A leader that loses its office cannot tell whether
-	// its last command will be committed, so read the counter instead of counting the successes.
-	for k := 0; read(k) < 5; k = (k + 1) % 3 {
-		_, _ = nodes[k].Apply(context.Background(), []byte("increment"))
-	}
-	for k, m := range members {
-		fmt.Printf("%s:%d ", m.ID, read(k))
+
+	for _, s := range servers {
+		fmt.Printf("%s:%d ", s.Status().ID, s.readCounter())
 	}
 	// Output: a:5 b:5 c:5
 }

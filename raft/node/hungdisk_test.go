@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -10,29 +11,45 @@ import (
 	"dbdb/raft"
 )
 
-// A follower that was away needs a snapshot, and the leader's disk hangs. Heartbeats go on, so
-// the followers start no election by themselves.
+// The leader's disk hangs just as a follower returns that needs a snapshot. The two followers are a majority with
+// working disks, but they start no election, because heartbeats keep arriving. The cluster must still accept writes.
 func TestMajorityServesAlthoughLeadersDiskHangs(t *testing.T) {
-	start(t, 3, smallLogs, func(t *testing.T, c *cluster) {
-		l, away := c.leader(), c.follower()
-		c.network.Disconnect(away)
-		write(t, l, 100)
-		diskOf(l).with(func() { diskOf(l).saveTime = time.Hour })
-		c.network.Connect(away)
-		succeeded := 0
-		for range 12 {
-			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-			for _, n := range c.nodes {
-				if n.Status().State == raft.Leader {
-					if _, err := n.Apply(ctx, []byte("x")); err == nil {
-						succeeded++
-					}
-					break
-				}
+	const (
+		missedCommands = 100
+		writes         = 12
+		writeTimeout   = 5 * time.Second
+		pause          = 5*time.Second - time.Nanosecond
+	)
+	synctest.Test(t, func(t *testing.T) {
+		c := startNodes(t, 3, frequentSnapshots)
+		leader, follower := c.awaitLeaderAndFollower()
+		c.network.Disconnect(follower)
+		mustApplyMany(t, leader, missedCommands)
+		diskOf(leader).setSaveTime(time.Hour)
+		c.network.Connect(follower)
+
+		var failures []error
+		for range writes {
+			err := c.writeToCurrentLeader(writeTimeout)
+			if err != nil {
+				failures = append(failures, err)
 			}
-			cancel()
-			time.Sleep(5*time.Second - 1)
+			time.Sleep(pause)
 		}
-		require.GreaterOrEqual(t, succeeded, 11, "of 12 writes in a minute")
+
+		require.LessOrEqual(t, len(failures), 1, "only one write may fail while the cluster recovers: %v", failures)
 	})
+}
+
+// writeToCurrentLeader sends one command to the first node that claims to lead. It does not wait for an election.
+func (c *cluster) writeToCurrentLeader(timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(c.t.Context(), timeout)
+	defer cancel()
+	for _, n := range c.nodes {
+		if n.Status().State == raft.Leader {
+			_, err := n.Apply(ctx, []byte("x"))
+			return err
+		}
+	}
+	return raft.ErrNoLeader
 }

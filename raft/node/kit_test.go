@@ -1,15 +1,10 @@
 package node
 
 import (
-	"bytes"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"strings"
-	"sync"
-	"sync/atomic"
+	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -18,7 +13,11 @@ import (
 	"dbdb/tests/testkit"
 )
 
-// Clusters in virtual time, whose disks can be slow and fail.
+// This file holds the cluster that the package's tests use. Its nodes are real, but their disks and their network
+// are in memory. Tests start it inside synctest.Test, so time is virtual and sleeping costs no real time.
+
+// electionTime is ample time for a cluster to elect a leader, and for all followers to hear from that leader.
+const electionTime = 3 * time.Second
 
 type cluster struct {
 	t       *testing.T
@@ -26,51 +25,69 @@ type cluster struct {
 	nodes   []*Node
 }
 
-// start runs a test with a cluster of voters n1, n2, … change, if not nil, changes each Config first.
-func start(t *testing.T, size int, change func(*Config), test func(*testing.T, *cluster)) {
-	synctest.Test(t, func(t *testing.T) {
-		c := &cluster{t: t}
-		var members []raft.Member
-		for k := range size {
-			members = append(members, raft.Member{ID: raft.NodeID(fmt.Sprintf("n%d", k+1))})
-		}
-		for _, m := range members {
-			d := &disk{saveTime: time.Millisecond}
-			require.NoError(t, d.Save(raft.Bootstrap(members...)))
-			c.open(m.ID, d, change)
-		}
-		defer func() {
-			for _, n := range c.nodes {
-				_ = n.Close()
-			}
-		}()
-		test(t, c)
-	})
+// option changes the Config of a node before the node starts.
+type option func(*Config)
+
+func logTo(logs *testkit.Buffer) option {
+	return func(cfg *Config) { cfg.Logger = logs.Logger() }
 }
 
-// open starts a node with what its disk holds.
-func (c *cluster) open(id raft.NodeID, d *disk, change func(*Config)) *Node {
+// frequentSnapshots makes a node take a snapshot every few commands, and keep no entry that the snapshot covers.
+func frequentSnapshots(cfg *Config) {
+	cfg.SnapshotBytes = 400
+	cfg.Raft.TrailingBytes = -1
+}
+
+// startNodes starts a cluster of count voters, named n1, n2 and so on.
+func startNodes(t *testing.T, count int, options ...option) *cluster {
+	t.Helper()
+	var members []raft.Member
+	for i := range count {
+		id := raft.NodeID(fmt.Sprintf("n%d", i+1))
+		members = append(members, raft.Member{ID: id})
+	}
+
+	c := &cluster{t: t}
+	for _, member := range members {
+		disk := &fakeDisk{saveTime: time.Millisecond}
+		require.NoError(t, disk.Save(raft.Bootstrap(members...)))
+		c.openNode(member.ID, disk, options...)
+	}
+	return c
+}
+
+// openNode starts a node from the contents of disk, and connects it. The node is closed when the test ends.
+func (c *cluster) openNode(id raft.NodeID, disk *fakeDisk, options ...option) *Node {
+	c.t.Helper()
+	seed := uint64(len(c.nodes)) // Each node must draw different election timeouts.
 	cfg := Config{
-		Raft: raft.Config{ID: id, Rand: rand.New(rand.NewPCG(uint64(len(c.nodes)), 1))},
-		Log:  d, Snapshots: d, Restored: d.Restored(),
-		Transport: c.network.Transport(id), StateMachine: &machine{},
+		Raft:         raft.Config{ID: id, Rand: rand.New(rand.NewPCG(seed, 1))},
+		Log:          disk,
+		Snapshots:    disk,
+		Restored:     disk.Restored(),
+		Transport:    c.network.Transport(id),
+		StateMachine: &fakeMachine{},
 	}
-	if change != nil {
-		change(&cfg)
+	for _, configure := range options {
+		configure(&cfg)
 	}
+
 	n, err := Open(cfg)
 	require.NoError(c.t, err)
+	c.t.Cleanup(func() { _ = n.Close() }) // Close returns an error if the test has broken the disk.
 	c.network.Connect(n)
 	c.nodes = append(c.nodes, n)
 	return n
 }
 
-// leader waits for a leader among the connected nodes.
-func (c *cluster) leader() (leader *Node) {
+// awaitLeader waits until a connected node leads, and returns that node.
+func (c *cluster) awaitLeader() *Node {
+	c.t.Helper()
+	var leader *Node
 	begin := time.Now()
 	testkit.Eventually(c.t, "there is a leader", func() bool {
 		for _, n := range c.nodes {
-			if c.network.connected(n) && n.Status().State == raft.Leader {
+			if c.isConnected(n) && n.Status().State == raft.Leader {
 				leader = n
 			}
 		}
@@ -80,126 +97,62 @@ func (c *cluster) leader() (leader *Node) {
 	return leader
 }
 
-func (c *cluster) follower() *Node {
-	if l := c.leader(); l != c.nodes[0] {
-		return c.nodes[0]
-	}
-	return c.nodes[1]
+// awaitLeaderAndFollower waits for a leader, and returns it together with one of the other nodes.
+func (c *cluster) awaitLeaderAndFollower() (leader, follower *Node) {
+	c.t.Helper()
+	leader = c.awaitLeader()
+	return leader, c.nodesExcept(leader)[0]
 }
 
-func (w *Network) connected(n *Node) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.nodes[n.Status().ID] == n
+func (c *cluster) nodesExcept(excluded ...*Node) []*Node {
+	isExcluded := func(n *Node) bool { return slices.Contains(excluded, n) }
+	return slices.DeleteFunc(slices.Clone(c.nodes), isExcluded)
 }
 
-// write applies that many commands.
-func write(t *testing.T, n *Node, count int) {
+func (c *cluster) isConnected(n *Node) bool {
+	c.network.mu.Lock()
+	defer c.network.mu.Unlock()
+	return c.network.nodes[n.Status().ID] == n
+}
+
+func nameOf(n *Node) string { return n.Status().ID.Name() }
+
+func diskOf(n *Node) *fakeDisk { return n.cfg.Log.(*fakeDisk) }
+
+func machineOf(n *Node) *fakeMachine { return n.cfg.StateMachine.(*fakeMachine) }
+
+// mustApply applies the commands one after another.
+func mustApply(t *testing.T, leader *Node, commands ...string) {
 	t.Helper()
-	for k := range count {
-		_, err := n.Apply(t.Context(), fmt.Append(nil, k))
+	for _, command := range commands {
+		_, err := leader.Apply(t.Context(), []byte(command))
 		require.NoError(t, err)
 	}
 }
 
-// machine is a state machine that remembers its commands.
-type machine struct {
-	commands []string
-	stuck    atomic.Bool // snapshots of it are never complete
+// mustApplyMany applies count commands: "0", "1" and so on.
+func mustApplyMany(t *testing.T, leader *Node, count int) {
+	t.Helper()
+	for i := range count {
+		mustApply(t, leader, fmt.Sprint(i))
+	}
 }
 
-// commands returns what a node has applied.
-func commands(n *Node) []string {
+func awaitCatchUp(t *testing.T, follower, leader *Node) {
+	t.Helper()
+	testkit.Eventually(t, "the follower has applied all committed entries", func() bool {
+		return follower.Status().LastApplied == leader.Status().CommitIndex
+	})
+}
+
+// appliedCommands returns the commands that a running node has applied.
+func appliedCommands(n *Node) []string {
 	result := make(chan []string)
-	n.post(commandsEvent{result})
+	n.post(copyCommandsEvent{result})
 	return <-result
 }
 
-// commandsEvent copies the applied commands on the loop, which owns the state machine.
-type commandsEvent struct{ result chan []string }
+// copyCommandsEvent copies the applied commands on the node's loop, which owns the state machine.
+type copyCommandsEvent struct{ result chan []string }
 
-func (e commandsEvent) handle(n *Node) {
-	e.result <- append([]string(nil), n.cfg.StateMachine.(*machine).commands...)
-}
-
-// handleAtOnce stands in for Node.post in tests that have no node.
-func handleAtOnce(e event) { e.handle(nil) }
-
-func (m *machine) Apply(_ raft.Index, cmd []byte) []byte {
-	m.commands = append(m.commands, string(cmd))
-	return fmt.Append(nil, len(m.commands))
-}
-
-func (m *machine) Snapshot() io.WriterTo {
-	if m.stuck.Load() {
-		return endlessState{}
-	}
-	return bytes.NewBufferString(strings.Join(m.commands, "\n"))
-}
-
-func (m *machine) Restore(r io.Reader) (func(), error) {
-	for m.stuck.Load() {
-		time.Sleep(time.Millisecond)
-		if _, err := r.Read(nil); err != nil {
-			return nil, err
-		}
-	}
-	b, err := io.ReadAll(r)
-	return func() { m.commands = strings.Split(string(b), "\n") }, err
-}
-
-type endlessState struct{}
-
-func (endlessState) WriteTo(w io.Writer) (n int64, err error) {
-	for err == nil {
-		time.Sleep(time.Millisecond)
-		_, err = w.Write([]byte("x"))
-	}
-	return n, err
-}
-
-// disk is a MemoryDisk that takes time, fails, and counts.
-type disk struct {
-	MemoryDisk
-	mu                   sync.Mutex
-	saveTime, chunkTime  time.Duration
-	err                  error // of the log
-	saves, marks, chunks int
-}
-
-func diskOf(n *Node) *disk { return n.cfg.Log.(*disk) }
-
-// with gives f the fields.
-func (d *disk) with(f func()) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	f()
-}
-
-func (d *disk) Save(saves ...raft.Save) (err error) {
-	var pause time.Duration
-	d.with(func() { d.saves++; pause = d.saveTime; err = d.err })
-	time.Sleep(pause)
-	if err != nil {
-		return err
-	}
-	return d.MemoryDisk.Save(saves...)
-}
-
-func (d *disk) MarkIdle() (err error) {
-	d.with(func() { d.marks++; err = d.err })
-	return err
-}
-
-// ReadAt returns small chunks, so that there are several.
-func (d *disk) ReadAt(i raft.Index, t raft.Term, offset uint64) ([]byte, uint64, error) {
-	chunk, size, err := d.MemoryDisk.ReadAt(i, t, offset)
-	return chunk[:min(100, len(chunk))], size, err
-}
-
-func (d *disk) Receive(offset uint64, chunk []byte) error {
-	var pause time.Duration
-	d.with(func() { d.chunks++; pause = d.chunkTime })
-	time.Sleep(pause)
-	return d.MemoryDisk.Receive(offset, chunk)
-}
+func (e copyCommandsEvent) handle(n *Node) { e.result <- slices.Clone(machineOf(n).commands) }

@@ -19,128 +19,163 @@ import (
 	"dbdb/tests/testkit"
 )
 
-// smallLogs has nodes take a snapshot after some twenty commands, and keep no entry that it
-// covers.
-func smallLogs(c *Config) {
-	c.SnapshotBytes = 400
-	c.Raft.TrailingBytes = -1
-}
+// This file tests the goroutines that write, read and receive snapshots, first in a cluster and then on their own.
+// All tests run in virtual time.
 
 func TestFollowerCatchesUpBySnapshot(t *testing.T) {
-	var logs testkit.Buffer
-	slowChunks := func(c *Config) {
-		smallLogs(c)
-		c.Logger = logs.Logger()
-		c.Snapshots.(*disk).chunkTime = 500 * time.Millisecond
-	}
-	start(t, 3, slowChunks, func(t *testing.T, c *cluster) {
-		l, f := c.leader(), c.follower()
-		c.network.Disconnect(f)
-		write(t, l, 100)
-		c.network.Connect(f)
-		testkit.Eventually(t, "chunks arrive", func() bool { return f.Status().Receiving.Percent() > 0 })
-		testkit.Eventually(t, "all is applied", func() bool { return f.Status().LastApplied == l.Status().CommitIndex })
-		require.Zero(t, f.Status().Receiving)
-		diskOf(f).with(func() { require.Greater(t, diskOf(f).chunks, 2) })
-		require.Equal(t, commands(l), commands(f))
-		for _, line := range []string{" receives a snapshot", " sends a snapshot to ", "snapshot written", "snapshot received"} {
-			require.Contains(t, logs.String(), line)
-		}
+	const missedCommands = 100
+	// The chunks are slow, so that the status and the log have time to show the progress.
+	slowChunks := func(cfg *Config) { cfg.Snapshots.(*fakeDisk).receiveTime = 500 * time.Millisecond }
+	synctest.Test(t, func(t *testing.T) {
+		var logs testkit.Buffer
+		c := startNodes(t, 3, frequentSnapshots, slowChunks, logTo(&logs))
+		leader, follower := c.awaitLeaderAndFollower()
+		c.network.Disconnect(follower)
+		mustApplyMany(t, leader, missedCommands)
+
+		c.network.Connect(follower)
+		testkit.Eventually(t, "chunks arrive", func() bool { return follower.Status().Receiving.Percent() > 0 })
+		awaitCatchUp(t, follower, leader)
+
+		require.Zero(t, follower.Status().Receiving)
+		require.Greater(t, diskOf(follower).receiveCalls.Load(), int64(2), "the snapshot must arrive in several chunks")
+		require.Equal(t, appliedCommands(leader), appliedCommands(follower))
+		require.Contains(t, logs.String(), "snapshot written")
+		require.Contains(t, logs.String(), " sends a snapshot to ")
+		require.Contains(t, logs.String(), " receives a snapshot")
+		require.Contains(t, logs.String(), "snapshot received")
 	})
 }
 
-// A large snapshot may take minutes.
+// Writing or restoring a large snapshot may take minutes, so Close must interrupt that work.
 func TestCloseDoesNotWaitForASnapshot(t *testing.T) {
-	for name, stuck := range map[string]func(*testing.T, *cluster) *Node{
+	const (
+		enoughForASnapshot = 50
+		maxCloseTime       = 10 * time.Millisecond
+	)
+	tests := map[string]func(*testing.T, *cluster) (busy *Node){
 		"writing": func(t *testing.T, c *cluster) *Node {
-			l := c.leader()
-			l.cfg.StateMachine.(*machine).stuck.Store(true)
-			write(t, l, 50)
-			return l
+			leader := c.awaitLeader()
+			machineOf(leader).endlessSnapshots.Store(true)
+			mustApplyMany(t, leader, enoughForASnapshot)
+			return leader
 		},
 		"receiving": func(t *testing.T, c *cluster) *Node {
-			l, f := c.leader(), c.follower()
-			c.network.Disconnect(f)
-			write(t, l, 50)
-			f.cfg.StateMachine.(*machine).stuck.Store(true)
-			c.network.Connect(f)
-			testkit.Eventually(t, "all has arrived", func() bool { return f.Status().Receiving.Percent() == 100 })
-			return f
+			leader, follower := c.awaitLeaderAndFollower()
+			c.network.Disconnect(follower)
+			mustApplyMany(t, leader, enoughForASnapshot)
+			machineOf(follower).endlessSnapshots.Store(true)
+			c.network.Connect(follower)
+			testkit.Eventually(t, "all chunks have arrived", func() bool {
+				return follower.Status().Receiving.Percent() == 100
+			})
+			return follower
 		},
-	} {
+	}
+	for name, startEndlessSnapshot := range tests {
 		t.Run(name, func(t *testing.T) {
-			start(t, 3, smallLogs, func(t *testing.T, c *cluster) {
-				n := stuck(t, c)
+			synctest.Test(t, func(t *testing.T) {
+				c := startNodes(t, 3, frequentSnapshots)
+				busy := startEndlessSnapshot(t, c)
 				time.Sleep(100 * time.Millisecond)
 				begin := time.Now()
-				require.NoError(t, n.Close())
-				require.Less(t, time.Since(begin), 10*time.Millisecond)
+
+				err := busy.Close()
+
+				require.NoError(t, err)
+				require.Less(t, time.Since(begin), maxCloseTime)
 			})
 		})
 	}
 }
 
-// fullDisk has room for one chunk.
+// fullDisk fails to write or read any snapshot, and has room for only the first chunk of an incoming snapshot.
 type fullDisk struct{ Snapshots }
 
-var errFull = errors.New("disk full")
+var errDiskFull = errors.New("disk full")
 
-func (fullDisk) Write(raft.Snapshot, io.WriterTo) error { return errFull }
+func (fullDisk) Write(raft.Snapshot, io.WriterTo) error { return errDiskFull }
 
-func (fullDisk) ReadAt(raft.Index, raft.Term, uint64) ([]byte, uint64, error) { return nil, 0, errFull }
+func (fullDisk) ReadAt(raft.Index, raft.Term, uint64) ([]byte, uint64, error) {
+	return nil, 0, errDiskFull
+}
 
 func (fullDisk) Receive(offset uint64, _ []byte) error {
 	if offset > 0 {
-		return errFull
+		return errDiskFull
 	}
 	return nil
 }
 
-// A leader retries with each heartbeat, which would fill the log too. The replica itself
-// waits before it writes the next snapshot.
+// startWorker runs a snapshotWorker until the test ends. There is no node, so the worker handles its own events.
+func startWorker(t *testing.T, disk Snapshots, logger *slog.Logger) *snapshotWorker {
+	handleAtOnce := func(e event) { e.handle(nil) }
+	worker := newSnapshotWorker(disk, handleAtOnce, logger)
+	var routines sync.WaitGroup
+	worker.start(&routines)
+	t.Cleanup(func() {
+		worker.stop(errStopping)
+		routines.Wait()
+	})
+	return worker
+}
+
+// A leader retries a failed chunk with each heartbeat, so a line for each failure would flood the log.
 func TestSnapshotErrorIsLoggedOnce(t *testing.T) {
-	for name, test := range map[string]struct {
+	tests := map[string]struct {
 		attempts int
 		attempt  func(*snapshotWorker)
 	}{
-		"writing": {1, func(w *snapshotWorker) { w.Write(raft.Snapshot{}, nil, func(error) {}) }},
-		"reading": {3, func(w *snapshotWorker) { w.Read(1, 1, 0, func([]byte, uint64, error) {}) }},
-		"receiving": {3, func(w *snapshotWorker) {
-			w.Receive(0, []byte("chunk"), func(error) {})
-			w.Receive(5, []byte("chunk"), func(error) {})
-		}},
-	} {
+		"writing": {
+			attempts: 1, // The replica pauses after a failed write, so the worker may log every attempt.
+			attempt:  func(w *snapshotWorker) { w.Write(raft.Snapshot{}, nil, func(error) {}) },
+		},
+		"reading": {
+			attempts: 3,
+			attempt: func(w *snapshotWorker) {
+				const index, term, offset = 1, 1, 0
+				w.Read(index, term, offset, func([]byte, uint64, error) {})
+			},
+		},
+		"receiving": {
+			attempts: 3,
+			attempt: func(w *snapshotWorker) {
+				// The first chunk of each attempt fits, which must not count as a recovery.
+				chunk := []byte("chunk")
+				w.Receive(0, chunk, func(error) {})
+				w.Receive(uint64(len(chunk)), chunk, func(error) {})
+			},
+		},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var logs testkit.Buffer
-				var routines sync.WaitGroup
-				w := newSnapshotWorker(fullDisk{}, handleAtOnce, logs.Logger())
-				w.start(&routines)
-				for range test.attempts {
-					test.attempt(w)
+				worker := startWorker(t, fullDisk{}, logs.Logger())
+
+				for range tc.attempts {
+					tc.attempt(worker)
 					synctest.Wait()
 				}
-				w.stop(errStopping)
-				routines.Wait()
-				require.Equal(t, 1, strings.Count(logs.String(), "disk full"))
+
+				errorLines := strings.Count(logs.String(), errDiskFull.Error())
+				require.Equal(t, 1, errorLines)
 			})
 		})
 	}
 }
 
-// The next snapshot may be hours away, and the state is as large as the whole store.
-func TestWrittenStateIsFreed(t *testing.T) {
+// The state is as large as the whole store, so the worker must not keep it until its next job, which may be hours away.
+func TestStateIsFreedWhenItsWriteEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var routines sync.WaitGroup
-		w := newSnapshotWorker(fullDisk{}, handleAtOnce, slog.New(slog.DiscardHandler))
-		w.start(&routines)
+		worker := startWorker(t, fullDisk{}, slog.New(slog.DiscardHandler))
 		state := new(bytes.Buffer)
-		inMemory := weak.Make(state)
-		w.Write(raft.Snapshot{}, state, func(error) {})
+		weakState := weak.Make(state)
+
+		worker.Write(raft.Snapshot{}, state, func(error) {})
 		synctest.Wait()
 		runtime.GC()
-		require.Nil(t, inMemory.Value())
-		w.stop(errStopping)
-		routines.Wait()
+
+		require.Nil(t, weakState.Value(), "the worker still refers to the state")
 	})
 }
