@@ -21,8 +21,8 @@ func (c *Cluster) Endpoints() []string {
 // Client returns a new Go client for all nodes. It is closed when the test ends.
 func (c *Cluster) Client() *client.Client { return c.ClientWith(client.Config{}) }
 
-// ClientWith is Client with a configuration. Its Endpoints default to all nodes, its token to the first one
-// of TokenFile, and its Dial to the cluster's.
+// ClientWith is like Client, but takes a configuration. By default, the client uses all nodes as its
+// endpoints, sends the first token of the cluster's TokenFile option, and connects with the cluster's Dial.
 func (c *Cluster) ClientWith(cfg client.Config) *client.Client {
 	c.t.Helper()
 	if len(cfg.Endpoints) == 0 {
@@ -69,7 +69,7 @@ func (c *Cluster) newDialer(dial dialFunc) *Dialer {
 	return d
 }
 
-// Dial is for the client's Config.Dial.
+// Dial opens a connection that CutOff can interrupt. Pass this method as the client's Config.Dial.
 func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) { return d.dial(ctx, addr) }
 
 // CutOff silently drops all traffic on the dialer's connections, until the cluster's Heal.
@@ -82,7 +82,7 @@ func (c *Cluster) HTTPClient() *http.Client {
 	return &http.Client{Transport: transport}
 }
 
-// Dial connects to an address on the cluster's network. No fault of a client affects it.
+// Dial connects to an address on the cluster's network. Neither Partition nor CutOff affects the connection.
 func (c *Cluster) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return c.network.dial(ctx, addr)
 }

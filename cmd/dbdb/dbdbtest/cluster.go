@@ -1,10 +1,11 @@
 // Package dbdbtest runs real dbdb nodes inside a test, in the spirit of net/http/httptest. They need neither
 // root nor the dbdb binary. [New] starts them on loopback ports, and [NewVirtual] in virtual time.
 //
-// Call its methods from the test's goroutine; only those that dial or create clients may run on others. The nodes log to the test's output.
+// Call the methods of Cluster and Node from the test's goroutine. Only the methods that dial or create
+// clients may run on other goroutines. The nodes log to the test's output.
 //
-// Reading order: cluster.go, options.go, node.go, client.go, faults.go, then the two networks, loopback.go and virtual.go.
-// Harnesses that bring their own network and disk use serve.go.
+// Reading order: cluster.go, options.go, node.go, client.go, faults.go, then the two networks, loopback.go
+// and virtual.go. Harnesses that bring their own network and disk use serve.go.
 package dbdbtest
 
 import (
@@ -60,7 +61,7 @@ func New(t testing.TB, size int, options ...Option) *Cluster {
 func NewUnstarted(t testing.TB, size int, options ...Option) *Cluster {
 	t = withHelper(t)
 	t.Helper()
-	if inBubble() { // real sockets would stop its clock
+	if inBubble() { // A goroutine that waits on a real socket would keep virtual time from advancing.
 		t.Fatal("dbdbtest: inside synctest.Test, use NewVirtual or NewVirtualUnstarted")
 	}
 	return newCluster(t, loopback{t}, size, options)
@@ -108,7 +109,7 @@ func newCluster(t testing.TB, network network, size int, options []Option) *Clus
 		network.place(&n.cfg)
 		n.cfg.Listen = n.party.listener(n.cfg.Listen)
 		n.cfg.Dial = c.withFaults(&n.party, n.cfg.Dial)
-		host := n.cfg.Bind // an option may bind all addresses instead
+		host := n.cfg.Bind // Save the host first, because an option may change Bind to 0.0.0.0.
 		for _, apply := range options {
 			apply(&n.cfg)
 		}
@@ -120,6 +121,7 @@ func newCluster(t testing.TB, network network, size int, options []Option) *Clus
 	return c
 }
 
+// start starts all nodes, and waits until each is ready, has applied its log, and sees all nodes as voters.
 func (c *Cluster) start() {
 	c.t.Helper()
 	for _, n := range c.Nodes {
@@ -146,6 +148,8 @@ func (c *Cluster) Leader() *Node {
 	return c.Nodes[leader]
 }
 
+// leadsMajority reports whether a majority of the members follow leader, and no node that it can reach is
+// still joining. Nodes that are partitioned from leader, stopped, frozen or removed do not count.
 func (c *Cluster) leadsMajority(leader *Node) bool {
 	st := leader.Status()
 	if st.State != "leader" {
@@ -156,7 +160,7 @@ func (c *Cluster) leadsMajority(leader *Node) bool {
 		own := n.Status()
 		switch {
 		case !connected(&n.party, &leader.party) || own.Name == "" || own.RemovedAt != 0:
-		case !n.votesIn(st): // it is joining
+		case !n.votesIn(st): // The node is still joining.
 			return false
 		case n.votesIn(own) && own.Leader == leader.Name:
 			supporters++
@@ -165,6 +169,7 @@ func (c *Cluster) leadsMajority(leader *Node) bool {
 	return 2*supporters > len(st.Members)
 }
 
+// votesIn reports whether st lists n as a voter.
 func (n *Node) votesIn(st api.StatusReply) bool {
 	return slices.ContainsFunc(st.Members, func(m api.MemberStatus) bool { return m.Name == n.Name && m.Role == "voter" })
 }

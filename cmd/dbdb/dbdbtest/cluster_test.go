@@ -22,7 +22,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// set does not use the Go client, which gives up on a node that is silent for 15 s, as one is at a breakpoint.
+// set writes value to the key x through n, and returns the HTTP status. It avoids the Go client, which gives
+// up on a node that is silent for 15 s, as a node at a breakpoint is.
 func (n *Node) set(value string) int {
 	db := http.Client{Transport: testkit.Transport(n.network.dial)}
 	defer db.CloseIdleConnections()
@@ -32,6 +33,7 @@ func (n *Node) set(value string) int {
 	return resp.StatusCode
 }
 
+// awaitValue waits until n returns want as the value of the key x.
 func (n *Node) awaitValue(want string) {
 	testkit.Eventually(n.t, n.Name+" returns "+want, func() bool {
 		resp, _ := n.observer.Get(n.t.Context(), n.Addr, "/v1/kv/x")
@@ -39,7 +41,7 @@ func (n *Node) awaitValue(want string) {
 	})
 }
 
-// The partition stands in for a breakpoint in real time.
+// A long RequestTimeout lets a user pause a write in a debugger. Here, a partition delays the write instead.
 func TestWriteWaitsAsLongAsRequestTimeoutAllows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := NewVirtual(t, 3, RequestTimeout(time.Hour))

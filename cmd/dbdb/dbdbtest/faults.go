@@ -57,19 +57,20 @@ func (n *Node) Thaw() {
 	}
 }
 
-// sides numbers the sides of all partitions.
+// sides is a counter that gives each group of partitioned nodes its own number.
 var sides atomic.Int64
 
-// party holds the faults of a node or a client.
+// A party is a node or a client. Its fields say which faults currently affect it.
 type party struct {
 	isClient bool
 	cutOff   atomic.Bool
-	side     atomic.Int64                  // nodes reach each other only if this is equal
+	side     atomic.Int64                  // Two nodes reach each other only if they are on the same side.
 	thawed   atomic.Pointer[chan struct{}] // nil unless the node is frozen
 }
 
 func (p *party) isFrozen() bool { return p.thawed.Load() != nil }
 
+// connected reports whether traffic passes on a connection that from has opened.
 func connected(from, to *party) bool {
 	if from.isClient {
 		return !from.cutOff.Load()
@@ -104,7 +105,8 @@ func (c *Cluster) withFaults(from *party, dial dialFunc) dialFunc {
 	}
 }
 
-// listener lets a node freeze the connections that it accepts. Partitions act at the end that dialed.
+// listener wraps listen, so that Freeze also affects the connections that the node accepts. These connections
+// ignore partitions, because the dialing end drops the traffic in both directions.
 func (p *party) listener(listen listenFunc) listenFunc {
 	return func(addr string) (net.Listener, error) {
 		l, err := listen(addr)
@@ -141,6 +143,8 @@ func newLink(conn net.Conn, owner, peer *party) *link {
 	return &link{Conn: conn, owner: owner, peer: peer, closed: make(chan struct{})}
 }
 
+// drops reports whether the link must discard data. A stream with a gap is unusable, so drops closes such a
+// link once the partition has healed.
 func (l *link) drops() bool {
 	if !connected(l.owner, l.peer) {
 		l.broken.Store(true)

@@ -29,8 +29,9 @@ func (loopback) dial(ctx context.Context, addr string) (net.Conn, error) {
 	return transport.Dial(ctx, addr)
 }
 
-// reservePort returns a free port. An open connection keeps the kernel from assigning it to anyone
-// else while its node is stopped, but still lets the node listen on it.
+// reservePort returns a free port, and keeps a connection to that port open until the test ends. The
+// connection stops the kernel from reassigning the port while the node is stopped, but still lets the node
+// listen there.
 func (l loopback) reservePort() int {
 	listener, err := l.listen()
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"dbdb/tests/testkit"
 )
 
-// Node keeps its addresses and data across restarts.
+// Node is one dbdb server of a Cluster. It keeps its addresses and data across restarts.
 type Node struct {
 	Name string
 	Addr string // host:port of the HTTP API
@@ -32,7 +32,7 @@ type Node struct {
 
 func address(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
-// connect tells the test how to reach the node.
+// connect sets the node's addresses, and creates the client that Status uses.
 func (n *Node) connect(host string) {
 	n.Addr = address(host, n.cfg.HTTPPort)
 	n.URL = "http://" + n.Addr

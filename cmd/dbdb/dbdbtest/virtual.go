@@ -14,7 +14,7 @@ import (
 	"dbdb/tests/testkit/fsync"
 )
 
-// virtualNetwork is in memory. Each node has a host of its own, and the test has another.
+// virtualNetwork is an in-memory network. Each node has its own host, and the test's clients run on testHost.
 type virtualNetwork struct {
 	network *simnet.Network
 	test    *simnet.Process
@@ -44,7 +44,7 @@ func newVirtualNetwork(t testing.TB) *virtualNetwork {
 	return v
 }
 
-// inBubble relies on synctest.Wait, which panics outside a bubble.
+// inBubble reports whether the caller runs inside synctest.Test. Anywhere else, synctest.Wait panics.
 func inBubble() (inside bool) {
 	defer func() { inside = recover() == nil }()
 	synctest.Wait()
@@ -74,5 +74,6 @@ func (v *virtualNetwork) dial(ctx context.Context, addr string) (net.Conn, error
 	return v.test.Dial(ctx, addr)
 }
 
-// skipFsync saves real time. Stop is no power loss, so it loses no data.
+// skipFsync omits an fsync, to make tests faster. No data is lost, because Node.Stop does not simulate a
+// power failure.
 func skipFsync(func() error) error { return nil }

@@ -11,11 +11,10 @@ import (
 	"dbdb/kvstore/cluster"
 )
 
-// gcPercent is by how many percent the live heap may grow until the next collection; Go's
-// default is 100. A small heap fills up many times a second, and its growth costs little
-// memory. A large heap is collected rarely, and its growth is memory that others may need. If
-// it consists of large values, there are few pointers to scan, and a collection costs little.
-// That holds to a lesser degree if the stored keys and values fill a third of it.
+// gcPercent returns the GOGC value for a heap: the percentage by which it may grow until the next collection.
+// The arguments are the sizes in bytes of the live heap, of the part that may contain pointers, and of the
+// store. A small heap fills up many times a second, so it may grow by more than Go's default of 100. A large
+// heap may grow by less, to save memory.
 func gcPercent(live, scannable, stored uint64) int {
 	const mib = 1 << 20
 	switch {
@@ -23,9 +22,9 @@ func gcPercent(live, scannable, stored uint64) int {
 		return 200
 	case live <= 96*mib:
 		return 100
-	case scannable <= live/32:
+	case scannable <= live/32: // Large values have few pointers to scan, so collections are cheap.
 		return 10
-	case live > 192*mib && stored >= live/3:
+	case live > 192*mib && stored >= live/3: // Keys and values fill much of the heap, and are fairly cheap to scan.
 		return 20
 	}
 	return 50
@@ -48,7 +47,7 @@ func TuneGC(ctx context.Context, store *kvstore.Store) {
 	}
 }
 
-// heapSamples are the first two arguments of gcPercent.
+// heapSamples names the runtime metrics for the live heap and the scannable heap, in that order.
 func heapSamples() []metrics.Sample {
 	return []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
 }

@@ -25,8 +25,9 @@ func DefaultQuota(memory int64) int64 {
 		fixed = 64 << 20
 		// maxConnections covers 10,000 connections. A small node reserves an eighth of its memory instead.
 		maxConnections = 320 << 20
-		// copies are the store, a log of twice its size while a follower receives a snapshot, and the
-		// overwritten values that a snapshot and two slow scans pin.
+		// copies is the peak memory use as a multiple of the store's size. The store counts once, and the log
+		// counts twice while a follower receives a snapshot. A snapshot and two slow scans count once each,
+		// because they keep overwritten values alive.
 		copies = 6
 	)
 	if memory == math.MaxInt64 {
@@ -61,8 +62,9 @@ func connectionLimit(memory int64) int {
 	return int(min(max(memory/(256<<10), 1024), 4096))
 }
 
-// watchLimit is how many watches are safe in this much memory. An idle one takes about 35 kB, but one whose
-// client does not read takes three times that with its buffers, and the smallest nodes have nothing to spare.
+// watchLimit returns how many watches are safe in this much memory: 4 per MiB beyond the first 256 MiB, which
+// the node needs for itself, but at least 256. An idle watch takes about 35 kB. If its client does not read,
+// full buffers triple that amount.
 func watchLimit(memory int64) int {
 	return int(min(max((memory-256<<20)/(256<<10), 256), math.MaxInt32))
 }

@@ -2,5 +2,6 @@ package limits
 
 import "syscall"
 
-// Linux counts blocks in units of Frsize. Bsize is the preferred size of a transfer, which can be far larger.
+// freeBytes returns the volume's available space. Linux counts blocks in units of Frsize. Bsize is the
+// preferred size of a transfer, which can be far larger.
 func freeBytes(volume syscall.Statfs_t) int64 { return int64(volume.Bavail) * int64(volume.Frsize) }

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// The accept queue counts as empty after quietPolls consecutive timeouts. A single one may only
-	// mean that the process was not scheduled.
+	// The accept queue counts as empty after Accept has timed out quietPolls times in a row. A single timeout
+	// may only mean that the process was not scheduled.
 	quietPolls = 3
 	acceptPoll = 10 * time.Millisecond
 	// maxDrain bounds the drain if connections keep arriving.
@@ -20,7 +20,7 @@ const (
 // connections, and a proxy cannot retry a POST that it has already sent on one of them.
 type drainingListener struct {
 	*net.TCPListener
-	maxHeld int // leaves file descriptors for the WAL
+	maxHeld int // bounds held, so that file descriptors remain for the WAL
 
 	closing atomic.Bool
 	drained sync.Once
@@ -50,6 +50,7 @@ func (l *drainingListener) Accept() (net.Conn, error) {
 	return conn, nil
 }
 
+// Close moves the queued connections into held, and then closes the port.
 func (l *drainingListener) Close() (err error) {
 	l.drained.Do(func() {
 		l.closing.Store(true)

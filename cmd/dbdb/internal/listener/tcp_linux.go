@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// userTimeout bounds how long sent data may stay unacknowledged. With the kernel's 15 minutes, a
-// disconnected machine's watches would hold their slots for that long.
+// userTimeout bounds how long sent data may stay unacknowledged. With the kernel's default, the watches of a
+// disconnected machine would count toward the limit on watches for 15 minutes.
 const userTimeout = 30 * time.Second
 
 // maxUnsentBytes bounds what the kernel buffers for a client that does not read. The default is megabytes for
@@ -23,10 +23,11 @@ func TCP(addr string) (net.Listener, error) {
 	c := net.ListenConfig{Control: func(_, _ string, conn syscall.RawConn) (err error) {
 		failed := conn.Control(func(fd uintptr) {
 			err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(userTimeout.Milliseconds()))
-			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsentBytes) // some sandboxes lack it
+			// The error is ignored, because some sandboxes lack this option.
+			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsentBytes)
 		})
 		return cmp.Or(failed, err)
 	}}
-	c.SetMultipathTCP(false) // MPTCP lacks that option
+	c.SetMultipathTCP(false) // Multipath TCP does not support TCP_USER_TIMEOUT.
 	return c.Listen(context.Background(), "tcp", addr)
 }

@@ -29,8 +29,8 @@ type tlsSocket struct {
 	lastRecord []byte
 }
 
-// beginClose reports whether close_notify can follow what was sent. It cannot follow half a record, and the
-// client then rightly sees a truncated response.
+// beginClose makes Write hold back the next record, and reports whether close_notify can be sent. The alert
+// cannot follow a partly written record. In that case, the client correctly sees a truncated response.
 func (s *tlsSocket) beginClose() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -38,7 +38,8 @@ func (s *tlsSocket) beginClose() bool {
 	return !s.incomplete
 }
 
-// Write is not called concurrently, because tls.Conn holds a lock.
+// Write sends p, or saves p for Close if beginClose has been called. Calls never overlap, because tls.Conn
+// holds a lock.
 func (s *tlsSocket) Write(p []byte) (int, error) {
 	s.mu.Lock()
 	if s.closing {
@@ -70,7 +71,7 @@ func (s *tlsSocket) Close() error {
 	if s.lastRecord == nil {
 		return s.Conn.Close()
 	}
-	_ = s.Conn.SetWriteDeadline(time.Time{}) // tls.Conn has set one in the past
+	_ = s.Conn.SetWriteDeadline(time.Time{}) // tls.Conn.Close has set a deadline that has already passed.
 	rest := writeWithoutWaiting(s.Conn, s.lastRecord)
 	if len(rest) == 0 {
 		return s.Conn.Close()
@@ -85,8 +86,8 @@ func (s *tlsSocket) Close() error {
 	}
 }
 
-// linger sends the rest to a client that is still reading its response. It uses a timer, because the goroutine
-// that served the connection may still move the deadlines.
+// linger sends the rest of close_notify to a client that is still reading its response, and then closes the
+// socket. It uses a timer, because the goroutine that served the connection may still move the deadlines.
 func (s *tlsSocket) linger(rest []byte) {
 	timeout := time.AfterFunc(lingerTimeout, func() { s.Conn.Close() })
 	_, _ = s.Conn.Write(rest)
@@ -107,7 +108,7 @@ func writeWithoutWaiting(conn net.Conn, p []byte) (rest []byte) {
 	}
 	written := 0
 	_ = raw.Write(func(fd uintptr) (done bool) {
-		written, _ = syscall.Write(int(fd), p) // -1 after an error, which linger then meets again
+		written, _ = syscall.Write(int(fd), p) // After an error, written is -1, and all of p counts as unsent.
 		return true
 	})
 	return p[max(written, 0):]

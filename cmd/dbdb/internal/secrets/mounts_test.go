@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Mounting needs root, so the test writes the table as Linux would. The node reaches its file through a
-// symbolic link.
+// Mounting needs root, so the test writes a mount table in Linux's format instead. Linux appends "//deleted"
+// to the source of a mount whose file was replaced. The node reaches its token file through a symbolic link.
 func TestNodeWarnsOnceIfTheHostReplacesAMountedFile(t *testing.T) {
 	const file, directory = "my tokens", "."
 	for _, tc := range []struct {

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// The deployment guide tells operators to grep the log for the message that confirms a reload.
 func TestDocumentedPatternFindsTheLoadedMessage(t *testing.T) {
 	doc, err := os.ReadFile("../../docs/deployment.md")
 	require.NoError(t, err)

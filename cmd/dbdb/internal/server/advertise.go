@@ -12,8 +12,8 @@ import (
 // --bind. A node that binds to all addresses takes its host from --peers, or else from a connection to
 // the cluster.
 
-// ignoreUnspecifiedHost treats an --advertise-host of 0.0.0.0 or :: as unset. Such an address means all
-// interfaces to a listener, but the own machine to a dialer.
+// ignoreUnspecifiedHost treats an --advertise-host of 0.0.0.0 or :: as unset. A peer that dialed such an
+// address would reach its own machine.
 func (s *server) ignoreUnspecifiedHost() {
 	if net.ParseIP(s.cfg.AdvertiseHost).IsUnspecified() {
 		s.log.Warn("--advertise-host " + s.cfg.AdvertiseHost + " is ignored, because each peer would connect to itself: give a host at which peers reach this node")
@@ -30,8 +30,9 @@ func (s *server) raftAddress(local string) string {
 	return self.RaftAddr
 }
 
-// mayAdvertise reports whether addr is in --peers, and this node has no better host than that of addr.
-// Another port in the list means that something forwards it, and may not forward the Raft port.
+// mayAdvertise reports whether this node may take its host from addr. That requires that addr is in --peers,
+// and that neither --advertise-host nor --bind names a host. The port must also be this node's HTTP port: a
+// different port implies port forwarding, which may not cover the Raft port.
 func (s *server) mayAdvertise(addr string) bool {
 	_, port, _ := net.SplitHostPort(addr)
 	hasNoHost := s.cfg.AdvertiseHost == "" && net.ParseIP(s.cfg.Bind).IsUnspecified()
@@ -73,7 +74,7 @@ func advertised(cfg Config, local string) (string, error) {
 		}
 		return local, nil
 	case cluster.IsLoopback(cfg.Bind) && local != "" && !cluster.IsLoopback(local):
-		// It would become a member that the others cannot reach.
+		// This node would become a member that the other members cannot reach.
 		return "", errorf(ErrConfig, "%s listens on %s only, where the cluster cannot reach it: start it with --bind 0.0.0.0, or set --advertise-host to a host that forwards to it", cfg.NodeID, cfg.Bind)
 	}
 	return cfg.Bind, nil

@@ -24,13 +24,13 @@ type backend struct {
 	name        string
 	fs          wal.FS
 	dataDir     string
-	waits       atomic.Pointer[string]         // see waitFor
+	waits       atomic.Pointer[string]         // why the node does not serve clients
 	newcomer    atomic.Pointer[newcomer]       // nil unless the data directory is known to be empty
 	member      atomic.Pointer[membership]     // nil until the node belongs to a cluster
-	halted      atomic.Bool                    // see halt
-	splitBrain  atomic.Pointer[splitBrain]     // see reportSplitBrain
-	relayed     atomic.Pointer[string]         // see relayFormation
-	founderLost atomic.Bool                    // see relayFormation
+	halted      atomic.Bool                    // whether the node rejects all new requests
+	splitBrain  atomic.Pointer[splitBrain]     // the latest evidence of a second cluster, or nil
+	relayed     atomic.Pointer[string]         // why the founder has not sent this node the log
+	founderLost atomic.Bool                    // whether the founder is unreachable or has lost its data
 	inviter     atomic.Pointer[api.Invitation] // the member through which this process has joined
 }
 
@@ -71,6 +71,7 @@ func (b *backend) halt(why string) {
 	b.halted.Store(true)
 }
 
+// Info returns the node's Raft status or, if the node cannot serve, the reason in Waits.
 func (b *backend) Info() cluster.Info {
 	m := b.member.Load()
 	if m == nil || b.halted.Load() {
@@ -91,6 +92,7 @@ func (b *backend) Info() cluster.Info {
 	case m.formation != nil && !m.formation.ended.Load():
 		info.Forming = *m.formation.why.Load()
 	case len(status.Configuration.Members) == 0:
+		// This node has joined, but has not received the log yet.
 		info.Forming = *b.relayed.Load()
 		if !b.founderLost.Load() {
 			info.Inviter = b.inviter.Load()
@@ -119,7 +121,8 @@ func (b *backend) awaitsQuorum() bool {
 
 func (b *backend) Node() cluster.RaftNode { return b.member.Load().node }
 
-// Reachable is false for a member that the leader does not count.
+// Reachable reports whether this node can reach a member. A member that has lost acknowledged entries is
+// reported as unreachable, because the leader does not count it toward a quorum.
 func (b *backend) Reachable(id raft.NodeID) bool {
 	m := b.member.Load()
 	return m.peers.Reachable(id) && !slices.ContainsFunc(m.node.Status().Peers, func(p raft.PeerStatus) bool {

@@ -25,7 +25,9 @@ import (
 
 var seeds = flag.Int("seeds", 12, "number of bootstrap runs")
 
-// The seed determines the fault schedule, but not the order in which goroutines run.
+// Empty nodes start amid random partitions, crashes and lost disks. There must never be two clusters, and all
+// nodes must be in one cluster after the faults end. The seed determines the faults, but not the order in
+// which goroutines run.
 func TestBootstrapUnderFaults(t *testing.T) {
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -55,7 +57,8 @@ func lateNames(random *rand.Rand) dbdbtest.Option {
 		dial, resolvesAt := cfg.Dial, time.Now().Add(time.Duration(random.IntN(800))*time.Millisecond)
 		cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			if time.Now().Before(resolvesAt) {
-				time.Sleep(time.Millisecond) // a lookup takes time; otherwise a retry loop could keep the clock from advancing
+				// A lookup must take time, or a retry loop could keep the virtual clock from advancing.
+				time.Sleep(time.Millisecond)
 				return nil, &net.DNSError{Err: "no such host", Name: addr, IsNotFound: true}
 			}
 			return dial(ctx, addr)
@@ -63,6 +66,7 @@ func lateNames(random *rand.Rand) dbdbtest.Option {
 	}
 }
 
+// bootstrapRun tracks which cluster each node has joined, to detect split brain.
 type bootstrapRun struct {
 	testCluster
 	ids        map[*dbdbtest.Node]string // the cluster on each disk, also while the node is stopped
@@ -74,7 +78,8 @@ func newBootstrapRun(t *testing.T, size int, options ...dbdbtest.Option) *bootst
 	return &bootstrapRun{testCluster: newUnstarted(t, size, options...), ids: map[*dbdbtest.Node]string{}}
 }
 
-// awaitOneCluster repairs the cluster meanwhile, if a node has lost its data.
+// awaitOneCluster waits until all nodes are ready members of one cluster. If a node has lost its data, it
+// repairs the cluster as an operator would.
 func (r *bootstrapRun) awaitOneCluster() {
 	begin := time.Now()
 	r.leaderSeen = begin
@@ -87,6 +92,8 @@ func (r *bootstrapRun) awaitOneCluster() {
 	}
 }
 
+// injectFaults starts, stops and partitions random nodes, and checks for split brain after each step. If
+// wipes is set, it also deletes data directories.
 func (r *bootstrapRun) injectFaults(random *rand.Rand, wipes bool) {
 	for range 60 {
 		switch n, fault := r.Nodes[random.IntN(len(r.Nodes))], random.IntN(20); {
@@ -127,7 +134,8 @@ func (r *bootstrapRun) check() (formed bool) {
 	return formed
 }
 
-// repair follows the manual: remove the members that lost their data, or recover without a quorum.
+// repair removes the members that have lost their data. After five seconds without a leader, it instead
+// recovers the node with the longest log, and wipes the other nodes.
 func (r *bootstrapRun) repair() {
 	for _, leader := range r.Nodes {
 		if st := leader.Status(); st.State == "leader" {
@@ -151,7 +159,7 @@ func (r *bootstrapRun) repair() {
 	}
 	err := server.Recover(server.RecoverConfig{DataDir: survivor.Dir, Confirmed: true, Client: r.sender, Out: r.t.Output()})
 	if errors.Is(err, server.ErrData) {
-		r.wipe(survivor) // it never received the log, so all data is lost
+		r.wipe(survivor) // The survivor never received the log, so all data is lost.
 	} else {
 		require.NoError(r.t, err)
 	}
@@ -162,7 +170,8 @@ func (r *bootstrapRun) repair() {
 	r.wiped = false // one recovery must be enough
 }
 
-// hasDataOf reads the directories, because a node that is still joining reports no ID.
+// hasDataOf reports whether any data directory belongs to the member with this ID. It reads the directories,
+// because a node that is still joining reports no ID.
 func (r *bootstrapRun) hasDataOf(id string) bool {
 	return slices.ContainsFunc(r.Nodes, func(n *dbdbtest.Node) bool {
 		var identity wal.Identity
@@ -171,6 +180,8 @@ func (r *bootstrapRun) hasDataOf(id string) bool {
 	})
 }
 
+// In each case, lists[k] holds the indexes of the nodes in node k's --peers. A node that does not list itself
+// gets --bootstrap.
 func TestDifferingPeerListsFormOneCluster(t *testing.T) {
 	for name, lists := range map[string][][]int{
 		"star":              {{0, 2}, {1, 2}, {0, 1, 2}},

@@ -16,6 +16,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// These tests check when a node without data creates a cluster. The node polls its --peers, and each probe is
+// the result for one address. It decides after one poll without an obstacle, and creates the cluster after a
+// second.
+
 func TestEmptyNodeCreatesClusterOnlyWithoutObstacles(t *testing.T) {
 	empty := func(addr string, f *api.Founder) probe {
 		return probe{addr: addr, MembersReply: api.MembersReply{Members: []api.Member{}, Founder: f}}
@@ -47,7 +51,7 @@ func TestEmptyNodeCreatesClusterOnlyWithoutObstacles(t *testing.T) {
 	assert.Equal(t, "self:1 and alias:1 are the same node", obstacle)
 }
 
-// Otherwise two nodes that decide at the same time could both miss the other's decision.
+// Without a poll after the announcement, two nodes that decide at the same time could miss each other's decision.
 func TestEmptyNodePollsAgainAfterAnnouncingItsDecision(t *testing.T) {
 	var s *server
 	var announced atomic.Bool // at the time of the last query

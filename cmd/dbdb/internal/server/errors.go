@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// Run and Recover return errors that match these, or those of package wal.
+// Callers classify the errors of Run and Recover with errors.Is, using these errors and the errors of package wal.
 var (
 	ErrConfig       = errors.New("the configuration cannot work")
 	ErrListen       = errors.New("cannot listen")
@@ -16,7 +16,7 @@ var (
 // ErrAbort, as the cause of Run's context, skips the graceful shutdown.
 var ErrAbort = errors.New("aborted")
 
-// kindError matches its kind without repeating the kind's text.
+// kindError is an error for which errors.Is(err, kind) is true, although its message omits the text of kind.
 type kindError struct {
 	error
 	kind error

@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// remoteConn appears to leave the machine.
+// remoteConn reports a local address that is not loopback, as a connection to another machine does.
 type remoteConn struct{ net.Conn }
 
 func (remoteConn) LocalAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1)} }
@@ -38,7 +38,8 @@ func TestErrConfigWhenLoopbackNodeJoinsRemoteCluster(t *testing.T) {
 	})
 }
 
-// The copy took over while the original was stopped, so only the other members know its address.
+// While node2 is stopped, a copy of its data directory starts on other ports. The original's log lacks the
+// copy's address, so the original must learn that address from the other members.
 func TestErrDataWhenCopyOfNodeIsRunning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var original server.Config
@@ -86,7 +87,8 @@ func TestErrListenLeavesNothingBehind(t *testing.T) {
 	}
 }
 
-// A Raft port is silent until its node has a cluster, and then closes the connection of an HTTP client.
+// node2's --peers names node1's Raft port by mistake. That port is silent while node1 has no cluster, and
+// otherwise closes the connection of an HTTP client. node2 must give the same hint in both cases.
 func TestPeersWithARaftPortAsksForTheHTTPPort(t *testing.T) {
 	for _, hasCluster := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

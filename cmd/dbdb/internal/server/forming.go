@@ -27,11 +27,11 @@ import (
 type formation struct {
 	peers  []string               // the HTTP addresses in --peers, without the founder's
 	listed sync.Map               // has the raft.NodeID of each member that is known to be one of peers
-	why    atomic.Pointer[string] // who is missing, for people
+	why    atomic.Pointer[string] // a message that tells the operator which nodes are missing
 	ended  atomic.Bool
 }
 
-// size is the length of the whole list.
+// size returns the number of nodes in --peers, including the founder.
 func (f *formation) size() int { return len(f.peers) + 1 }
 
 func (f *formation) majority() int { return f.size()/2 + 1 }
@@ -59,8 +59,9 @@ func loadFormation(dir *wal.Dir, restored raft.Restored) (*formation, error) {
 	return &formation{peers: peers}, nil
 }
 
-// hasFormed reports whether a part of the founder's log shows that the formation has ended. A
-// command also shows that: only an older release, which knows no formation, can have accepted it.
+// hasFormed reports whether a part of the founder's log shows that the formation has ended: it has a second
+// voter, or a command. Only an older release, which does not wait for a majority, can have accepted a command
+// earlier.
 func hasFormed(snapshot raft.Snapshot, entries []raft.Entry) bool {
 	return snapshot.Configuration.Voters() > 1 || slices.ContainsFunc(entries, func(e raft.Entry) bool {
 		if e.Kind != raft.EntryConfiguration {
@@ -126,7 +127,8 @@ func (t formingTransport) InstallSnapshot(to raft.NodeID, a raft.InstallSnapshot
 	t.Client.InstallSnapshot(to, a, done)
 }
 
-// majorityJoined stops the founder's Raft node, so that promoteTogether can write to its log.
+// majorityJoined is returned as an error to stop the founder's Raft node, so that promoteTogether can write
+// to its log.
 type majorityJoined struct{ learners []raft.NodeID }
 
 func (majorityJoined) Error() string { return "a majority of --peers has joined" }

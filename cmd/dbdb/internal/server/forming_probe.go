@@ -13,11 +13,14 @@ import (
 	"dbdb/raft"
 )
 
+// This file finds out which nodes of --peers have joined a new cluster. The founder, which is the node that
+// created the cluster, accepts no writes until a majority of them are voters. See forming.go.
+
 // peerResult is the result of probing one address of --peers.
 type peerResult struct {
 	member     raft.NodeID // set if the node has joined and is running
 	reason     string      // otherwise, why it is missing
-	joinReason string      // why it last failed to join, which outlasts a node that gives up and exits
+	joinReason string      // why the node last failed to join; kept after the node gives up and exits
 }
 
 // awaitMajority polls the listed nodes until the formation ends, and reports who is missing. It returns
@@ -128,10 +131,11 @@ func (r prober) waitsFor(ctx context.Context, addr string) string {
 	return problem.Detail
 }
 
-// relayFormation lets a node without a log say why the founder withholds it, or that the founder is lost.
+// relayFormation polls the peers until this node has received the log. It copies the founder's reason for
+// withholding the log into this node's status, or reports there that the founder is lost.
 func (s *server) relayFormation(ctx context.Context) {
 	addrs := slices.Concat(s.cfg.Peers, s.cfg.Join)
-	founder := "" // its address, once it has responded
+	founder := "" // the founder's address, once the founder has responded
 	for cluster.Pause(ctx, time.Second) {
 		info := s.backend.Info()
 		if len(info.Configuration.Members) > 0 {

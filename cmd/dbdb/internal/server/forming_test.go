@@ -25,6 +25,9 @@ import (
 	"dbdb/tests/testkit"
 )
 
+// These tests cover a new cluster while it is forming. Its founder, node1, has created it, but must reject
+// writes until a majority of the nodes in --peers are voters.
+
 // formingCluster has nodes that find each other, but cannot reach any Raft port until they are admitted.
 type formingCluster struct {
 	testCluster
@@ -32,7 +35,7 @@ type formingCluster struct {
 	admitted *sync.Map // by name
 }
 
-// newForming returns once node1 has created the cluster.
+// newForming starts size nodes, and returns once node1 has created the cluster. Only node1 is admitted.
 func newForming(t *testing.T, size int, options ...dbdbtest.Option) formingCluster {
 	admitted := &sync.Map{}
 	firewall := func(cfg *server.Config) {
@@ -56,7 +59,7 @@ func newForming(t *testing.T, size int, options ...dbdbtest.Option) formingClust
 	return c
 }
 
-// admit lets the first nodes join.
+// admit lets the first count nodes, including the founder, connect to Raft ports and therefore join.
 func (c formingCluster) admit(count int) {
 	for _, n := range c.Nodes[:count] {
 		c.admitted.Store(n.Name, true)
@@ -74,6 +77,7 @@ func (c formingCluster) requireNoWrites(nodes ...*dbdbtest.Node) {
 	}
 }
 
+// voters returns the number of voters in n's configuration.
 func voters(n *dbdbtest.Node) (count int) {
 	for _, m := range n.Status().Members {
 		if m.Role == "voter" {
@@ -83,6 +87,7 @@ func voters(n *dbdbtest.Node) (count int) {
 	return count
 }
 
+// Each node has a different cluster key, so no node can join the founder.
 func TestFounderSaysWhoIsMissingAndWhy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log testkit.Buffer
@@ -278,7 +283,7 @@ func TestListedNodesWithJoinCompleteTheMajority(t *testing.T) {
 	})
 }
 
-// The nodes return with other IDs than the founder saw when it created the cluster.
+// A wiped node gets a new ID, which the founder did not see when it created the cluster.
 func TestListedNodesMayBeWipedBeforeTheyJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newForming(t, 3)
@@ -305,6 +310,7 @@ func TestFormationSurvivesARestartWithoutPeers(t *testing.T) {
 	})
 }
 
+// A cluster that has formed and then shrinks to its founder must not wait for --peers again, even after a restart.
 func TestFormationEndsForGood(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 4, func(cfg *server.Config) { cfg.SnapshotBytes = 64 })
@@ -359,7 +365,8 @@ func TestNoMinorityLeadsUnderPowerFailures(t *testing.T) {
 						time.Sleep(5 * time.Millisecond)
 						requireNoMinorityServes(t, c.Nodes)
 					}
-					k := random.IntN(2) * random.IntN(size) // mostly the founder
+					// More than half of the failures hit the founder, at index 0.
+					k := random.IntN(2) * random.IntN(size)
 					stops[k]()
 					stops[k] = runUntilPowerFails(t, *configs[k], disks[k])
 				}
@@ -378,7 +385,7 @@ func runUntilPowerFails(t *testing.T, cfg server.Config, disk *simdisk.Device) (
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cfg.FS = disk.Mount()
 	var running sync.WaitGroup
-	running.Go(func() { _ = server.Run(ctx, cfg) }) // it fails with its disk
+	running.Go(func() { _ = server.Run(ctx, cfg) }) // Run's error is expected, because the disk loses power.
 	return func() {
 		disk.Crash(simdisk.LoseUnsynced)
 		cancel(server.ErrAbort)
@@ -386,6 +393,7 @@ func runUntilPowerFails(t *testing.T, cfg server.Config, disk *simdisk.Device) (
 	}
 }
 
+// requireNoMinorityServes fails if a leader accepts writes before a majority of the nodes are voters.
 func requireNoMinorityServes(t *testing.T, nodes []*dbdbtest.Node) {
 	for _, n := range nodes {
 		st := n.Status()
@@ -395,6 +403,8 @@ func requireNoMinorityServes(t *testing.T, nodes []*dbdbtest.Node) {
 	}
 }
 
+// The nodes bind to 0.0.0.0, and --peers lists them as node1-host, node2-host and node3-host. The test
+// translates both kinds of address for the simulated network.
 func TestNodeBoundToAllAddressesAdvertisesItsListedOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hosts := map[string]string{} // the addresses of the names in the list

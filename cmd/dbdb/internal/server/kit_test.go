@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// testCluster adds single requests, without a client's failover, to a cluster.
+// testCluster is a cluster with helpers that send a request to one node, without a client's retries and failover.
 type testCluster struct {
 	*dbdbtest.Cluster
 	t      *testing.T
@@ -38,13 +38,13 @@ func newUnstarted(t *testing.T, size int, options ...dbdbtest.Option) testCluste
 	return wrap(t, dbdbtest.NewVirtualUnstarted(t, size, options...))
 }
 
-// call returns status 0 if there is no response.
+// call sends one request without a body to n. The status is 0 if there is no response.
 func (c testCluster) call(n *dbdbtest.Node, method, path string) (status int, body string) {
 	resp, _ := c.sender.Send(c.t.Context(), n.Addr, client.Request{Method: method, Path: path})
 	return resp.Status, string(resp.Body)
 }
 
-// requireResponse sends a request once.
+// requireResponse sends one request to n, and requires a response with this status whose body contains text.
 func (c testCluster) requireResponse(n *dbdbtest.Node, method, path string, status int, text string) {
 	c.t.Helper()
 	got, body := c.call(n, method, path)
@@ -52,7 +52,7 @@ func (c testCluster) requireResponse(n *dbdbtest.Node, method, path string, stat
 	require.Contains(c.t, body, text)
 }
 
-// awaitResponse repeats a request until it gets this response.
+// awaitResponse repeats a request to n until the response has this status and its body contains text.
 func (c testCluster) awaitResponse(n *dbdbtest.Node, method, path string, status int, text string) {
 	c.t.Helper()
 	testkit.Eventually(c.t, fmt.Sprintf("%s returns %d %q", path, status, text), func() bool {

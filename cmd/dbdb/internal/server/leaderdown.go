@@ -17,12 +17,13 @@ func (m *membership) checkLeader(ctx context.Context, peer raft.NodeID) {
 	}
 }
 
-// checkSilentLeader is called when a peer's port has refused a dial, such as that of a poll. The leader's
-// process may have ended while the network was down, and a long --election-timeout would keep that
-// leader. Only a silent leader counts, because a firewall may refuse dials too.
+// checkSilentLeader is called when a peer's port has refused a connection. If the leader's process ended
+// while the network was down, checkLeader has missed that, and this node would wait out a long
+// --election-timeout. A firewall may refuse connections too, so the leader must also have been silent for a
+// second.
 func (b *backend) checkSilentLeader(peer raft.NodeID) {
 	m := b.member.Load()
 	if m != nil && m.node.Status().LeaderContact >= time.Second {
-		m.node.PeerDown(peer) // Raft ignores the news of any other peer than its leader.
+		m.node.PeerDown(peer) // Raft ignores this call unless peer is its leader.
 	}
 }

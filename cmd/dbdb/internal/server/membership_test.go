@@ -24,7 +24,8 @@ func unstarted(cfg Config) *server {
 	return &server{cfg: cfg, log: slog.New(slog.DiscardHandler), backend: newBackend(cfg)}
 }
 
-// A real learner would be promoted at once, so a stub reports its status.
+// node1 is to be recovered, node2 is down, and node3 runs. If node3 is a voter, restarting node1 would
+// restore the quorum. A stub plays node3, because a real learner would be promoted at once.
 func TestOnlyRunningVotersPreventRecovery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1)

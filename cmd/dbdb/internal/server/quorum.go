@@ -15,8 +15,8 @@ const (
 	quorumRepeat = 5 * time.Second // between warnings
 )
 
-// monitorQuorum periodically logs why there is no working leader, so that a restarted node does not
-// seem to hang. explainWait is cluster.Server.ExplainWait.
+// monitorQuorum periodically logs why there is no working leader, so that a restarted node does not seem to
+// hang. explainWait says which node's --election-timeout delays the election, or returns "".
 func monitorQuorum(ctx context.Context, b cluster.Backend, explainWait func(cluster.Info) string, log *slog.Logger) {
 	warnAt, logged := time.Now().Add(quorumDelay), ""
 	for cluster.Pause(ctx, quorumPoll) {
@@ -28,7 +28,8 @@ func monitorQuorum(ctx context.Context, b cluster.Backend, explainWait func(clus
 			warnAt = now.Add(quorumDelay)
 		case !now.Before(warnAt):
 			why := waitingFor(info, b, wait)
-			if why != logged || why != info.Forming { // the text of a forming cluster is too long to repeat
+			// Every warning is repeated, except for the long message about a cluster that is still forming.
+			if why != logged || why != info.Forming {
 				log.Warn(why)
 			}
 			warnAt, logged = now.Add(quorumRepeat), why
@@ -36,6 +37,8 @@ func monitorQuorum(ctx context.Context, b cluster.Backend, explainWait func(clus
 	}
 }
 
+// waitingFor returns the most specific reason why the node has no working leader. wait is the result of
+// explainWait.
 func waitingFor(info cluster.Info, b cluster.Backend, wait string) string {
 	if info.Waits != "" {
 		return info.Waits

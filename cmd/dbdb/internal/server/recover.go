@@ -32,14 +32,15 @@ type RecoverConfig struct {
 	Out       io.Writer
 }
 
+// recovery holds what Recover has read from the survivor's data directory.
 type recovery struct {
 	RecoverConfig
-	cluster string // the old one
+	cluster string // the ID of the old cluster
 	state   raft.Restored
 	store   *kvstore.Store
 	before  raft.Configuration
 	self    raft.Member
-	forming bool // the new cluster ID ends the formation too
+	forming bool // whether the survivor is a founder that still waits for a majority of --peers
 }
 
 // Recover makes a stopped survivor the only voter of a new cluster. Raft cannot do that, because
@@ -92,7 +93,7 @@ func (r *recovery) read(fsys wal.FS, name string) (err error) {
 	switch {
 	case id.Cluster == "" || id.Founding || last == 0:
 		return errorf(ErrData, "%s never belonged to a cluster: start %s with --peers, --bootstrap or --join", r.DataDir, id.Node)
-	case term > raft.MaxTerm-2: // one for the new configuration, and one for an election
+	case term > raft.MaxTerm-2: // Recovery needs one term for the new configuration, and one for an election.
 		return errorf(ErrData, "%s cannot be recovered: its last entry has the maximum term", r.DataDir)
 	case !member:
 		return errorf(ErrData, "%s was removed from the latest configuration in %s: recover another survivor", id.Node, r.DataDir)
@@ -129,8 +130,8 @@ func (r *recovery) replay(dir *wal.Dir) error {
 	return nil
 }
 
-// rewrite makes the survivor the only voter of a new cluster. After a crash before the last step,
-// it has no quorum, and a second recovery completes the first.
+// rewrite makes the survivor the only voter of a new cluster. If rewrite crashes before it saves the new
+// configuration, the survivor still has no quorum, and the operator can run the recovery again.
 func (r *recovery) rewrite(fsys wal.FS) (err error) {
 	dir, err := wal.Open(fsys, r.DataDir, wal.Options{Node: r.self.Name()})
 	if err != nil {
@@ -149,12 +150,14 @@ func (r *recovery) rewrite(fsys wal.FS) (err error) {
 	if err != nil {
 		return err
 	}
-	// With the new configuration but the old ID, the old cluster could have two leaders.
+	// The cluster ID changes before the configuration. Otherwise a crash in between could give the old
+	// cluster a second leader.
 	id := newClusterID()
 	if err := dir.SetCluster(id, false); err != nil {
 		return err
 	}
-	// The term follows the last entry's: a forged message may have raised currentTerm to its limit.
+	// The new term is based on the last entry's term, because a forged message may have raised currentTerm to
+	// its limit.
 	if err := dir.Log().SaveRecovered(raft.Save{Term: jump.Term}); err != nil {
 		return err
 	}

@@ -21,7 +21,8 @@ func TestNextIndexWithClockBehind(t *testing.T) {
 	assert.Greater(t, (&recovery{RecoverConfig: RecoverConfig{Out: io.Discard}}).nextIndex(last), last+1e9)
 }
 
-// survivorDisk holds the learner of a two-node cluster, with the key x at index 2.
+// survivorDisk returns the disk of node1, a learner in the two-node cluster 3f2a. Its log sets the key x at
+// index 2.
 func survivorDisk(t *testing.T, seed uint64) *simdisk.Disk {
 	disk := simdisk.New(rand.New(rand.NewPCG(seed, 0)))
 	dir, err := wal.Open(disk, "/data", wal.Options{Node: "node1", SegmentBytes: 4096})
@@ -67,7 +68,8 @@ func TestRecoverySurvivesACrashAtEveryDiskOperation(t *testing.T) {
 			finished = r.rewrite(disk) == nil
 			disk.Crash(policy)
 			require.NoError(t, r.read(disk, ""))
-			if !finished && len(r.before.Members) == 2 { // it cannot serve, so the operator retries
+			// The crash has left the old configuration, so the operator runs the recovery again.
+			if !finished && len(r.before.Members) == 2 {
 				require.NoError(t, r.rewrite(disk))
 				require.NoError(t, r.read(disk, ""))
 			}

@@ -20,7 +20,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// The missing node may be the only one with data.
+// Two empty nodes of three must not create a cluster, because the third node may hold an existing cluster's data.
 func TestEmptyMajorityWaitsForEveryPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newUnstarted(t, 3, func(cfg *server.Config) { cfg.Bootstrap = true })
@@ -35,7 +35,8 @@ func TestEmptyMajorityWaitsForEveryPeer(t *testing.T) {
 	})
 }
 
-// Every node reaches itself first, as if it were the only one in its list.
+// The only address in --peers is a load balancer. It routes each node's first three connections back to that
+// node, which therefore seems to be alone. It then moves on to the next node after every three connections.
 func TestLoadBalancerInPeersBlocksBootstrap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c testCluster
@@ -63,6 +64,8 @@ func TestLoadBalancerInPeersBlocksBootstrap(t *testing.T) {
 	})
 }
 
+// The node's --peers has only an alias that leads back to the node. newCluster fails the test unless the node
+// becomes a ready voter.
 func TestSingleNodeListedByAnAliasBootstraps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		newCluster(t, 1, func(cfg *server.Config) {
@@ -75,11 +78,13 @@ func TestSingleNodeListedByAnAliasBootstraps(t *testing.T) {
 	})
 }
 
+// With --advance-index, a cluster begins with a snapshot of an empty store. A node that restarts alone has
+// applied only that snapshot, and must not serve stale reads from it.
 func TestStaleReadNeedsLeaderAfterRestartFromEmptySnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 2, func(cfg *server.Config) { cfg.AdvanceIndex = true })
 		c.requireResponse(c.Nodes[0], "PUT", "/v1/kv/x", 204, "")
-		for _, n := range c.Nodes { // one wrote the snapshot, and the other received it
+		for _, n := range c.Nodes { // node1 wrote the snapshot, and node2 received it.
 			c.Nodes[0].Stop()
 			c.Nodes[1].Stop()
 			n.Start()
@@ -102,14 +107,14 @@ func TestShutdownTransfersLeadershipWhileServing(t *testing.T) {
 		stop := start(t, cfg)
 		c.awaitResponse(n, "POST", "/v1/leader/transfer?to=node1", 200, "")
 
-		successor.Freeze() // so that the transfer lasts
+		successor.Freeze() // The transfer cannot finish until the successor thaws.
 		var running sync.WaitGroup
 		running.Go(stop)
 		testkit.Eventually(t, "the transfer begins", func() bool { return strings.Contains(log.String(), "node1 transfers leadership") })
 		c.requireResponse(n, "GET", "/readyz", 503, "[-]running failed: this node is stopping\n")
 		var status int
 		running.Go(func() { status, _ = c.call(n, "PUT", "/v1/kv/x") })
-		time.Sleep(10 * time.Millisecond) // the write arrives
+		time.Sleep(10 * time.Millisecond) // Let the write reach node1 during the transfer.
 		successor.Thaw()
 		running.Wait()
 
@@ -130,7 +135,8 @@ func TestRunIgnoresAnUnspecifiedAdvertiseHost(t *testing.T) {
 	})
 }
 
-// In a new cluster, the leader has not yet opened the connection on which it asks for a voter's status.
+// Removing node2 would leave node1 and the frozen node3, which cannot commit. The leader must notice that
+// even in a new cluster, where it has not yet opened the connection on which it asks for node3's status.
 func TestFrozenVoterOfANewClusterPreventsARemoval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)

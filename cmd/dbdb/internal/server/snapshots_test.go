@@ -16,7 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// These tests combine the lowest --snapshot-after with a store that is much larger.
+// These tests combine the lowest --snapshot-after with a much larger store. The threshold, which is how much
+// the log grows between snapshots, must then rise with the size of the store. So must the WAL segments and
+// the retained log.
 
 const (
 	lowestThreshold = 4 << 10
@@ -81,7 +83,9 @@ func TestFollowerThatMissedLittleOfALargeStoreNeedsNoSnapshot(t *testing.T) {
 		c.overwrite("large", 1, largeStoreBytes)
 		leader, successor, lagging := c.Nodes[0], c.Nodes[1], c.Nodes[2]
 		require.Equal(t, leader, c.Leader())
-		// A leader postpones its snapshot for a lagging node, but a follower does not know of that node.
+		// Repeat until the successor takes a snapshot while the lagging node is stopped. A leader would
+		// postpone its snapshot for that node, but the successor is still a follower, and does not know that
+		// the node lags.
 		before := successor.Status().SnapshotIndex
 		for {
 			lagging.Stop()
@@ -129,7 +133,9 @@ func TestStoredResultsRaiseTheThreshold(t *testing.T) {
 		c := newSnapshottingCluster(t, 1)
 		c.overwrite("x", 2500, 1)
 		c.taken.Store(0)
-		// These writes add about 24 kB to the log. An early snapshot may come after a sixth of 92 kB.
+		// The snapshot now has 2500 * 37 bytes = 92 kB. The next snapshot may come when the log has grown by
+		// a sixth of that size, or 15 kB. These writes add about 24 kB to the log, which allows at most two
+		// snapshots.
 		c.overwrite("x", 200, 1)
 		assert.LessOrEqual(t, c.taken.Load(), int64(2))
 	})

@@ -16,13 +16,15 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
+// These tests check what a cluster does and reports while fsync hangs on node1.
+
 // hangingDisk is a disk whose fsync blocks while hung is set, until the test ends.
 type hangingDisk struct {
 	t    *testing.T
 	hung atomic.Bool
 }
 
-// underNode1 is a dbdbtest.Option.
+// underNode1 is a dbdbtest.Option that puts node1's data on this disk.
 func (d *hangingDisk) underNode1(cfg *server.Config) {
 	if cfg.NodeID == "node1" {
 		cfg.FS = fsync.Intercept(cfg.FS, d.sync)
@@ -45,7 +47,7 @@ func TestHungDiskIsReportedAsStalledCommits(t *testing.T) {
 		c.requireResponse(n, "GET", "/metrics", 200, "\ndbdb_commit_stall_seconds 0\n")
 
 		disk.hung.Store(true)
-		c.requireResponse(n, "PUT", "/v1/kv/x", 504, "") // after 5 s
+		c.requireResponse(n, "PUT", "/v1/kv/x", 504, "") // The write times out after 5 s.
 		time.Sleep(1500 * time.Millisecond)
 		c.requireResponse(n, "GET", "/readyz", 503, "[-]commits failed: commits have been stalled for at least 5s")
 		c.requireResponse(n, "GET", "/metrics", 200, "\ndbdb_commit_stall_seconds 6")
@@ -56,8 +58,8 @@ func TestHungDiskIsReportedAsStalledCommits(t *testing.T) {
 	})
 }
 
-// One follower's disk hangs, and the other follower is removed. Whether that will be committed is open, so no
-// response may say that the member is gone: its operator would wipe it.
+// node1's disk hangs, so the removal of node3 cannot commit. While its outcome is unknown, no response may
+// say that node3 is gone, because the operator would then wipe a node that the cluster may still need.
 func TestRemovalIsDoneWhenItIsCommitted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := &hangingDisk{t: t}
@@ -82,7 +84,7 @@ func TestRemovalIsDoneWhenItIsCommitted(t *testing.T) {
 	})
 }
 
-// The new leader's heartbeats reach the former one, but its entries do not.
+// node1 loses its leadership when its disk hangs. It then receives the new leader's heartbeats, but no entries.
 func TestFollowerThatGetsNoEntriesReportsStalledCommits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := &hangingDisk{t: t}
@@ -100,7 +102,8 @@ func TestFollowerThatGetsNoEntriesReportsStalledCommits(t *testing.T) {
 	})
 }
 
-// The leader cannot commit, but its heartbeats keep one follower from voting for the other.
+// The leader, node1, cannot commit, because its disk hangs and its link to node3 is cut. Its heartbeats still
+// keep node2 from voting for node3, so node1 must give up its leadership.
 func TestLeaderWithHungDiskAndCutLinkIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := &hangingDisk{t: t}

@@ -16,11 +16,12 @@ func (s *server) logStart() {
 	warnUnauthenticated(s.cfg, s.log)
 	next := os.Args[0] + " status --http " + s.ownAddress() + s.cfg.ClientFlags
 	data, _ := os.ReadDir(s.cfg.DataDir)
-	if s.cfg.Bootstrap && len(s.cfg.Peers) == 0 && len(data) == 0 { // it never ran
+	// On the first start of a single node, suggest the command that adds a second node.
+	if s.cfg.Bootstrap && len(s.cfg.Peers) == 0 && len(data) == 0 {
 		host, _ := advertised(s.cfg, "")
 		step := 1
 		if s.cfg.RaftPort+1 == s.cfg.HTTPPort || s.cfg.HTTPPort+1 == s.cfg.RaftPort {
-			step = 2 // past this node's other port
+			step = 2 // The two ports are adjacent, so a step of 1 would suggest a port that this node uses.
 		}
 		next = fmt.Sprintf("%s --node-id %s --raft-port %d --http-port %d --join %s%s", os.Args[0], nextName(s.cfg.NodeID),
 			s.cfg.RaftPort+step, s.cfg.HTTPPort+step, hostPort(host, s.cfg.HTTPPort), s.cfg.NodeFlags)
@@ -61,7 +62,7 @@ func (s *server) logRestart(id string, self raft.NodeID, restored raft.Restored)
 	_, listed := c.Member(self)
 	switch {
 	case !listed:
-		relation = "the log does not list this node as a member of" // it was removed, or its log is behind
+		relation = "the log does not list this node as a member of" // The node was removed, or its log is behind.
 	case s.cfg.Bootstrap:
 		ignored = "; --bootstrap ignored"
 	case len(s.cfg.Join) > 0:

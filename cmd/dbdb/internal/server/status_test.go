@@ -15,6 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// These tests check the diagnosis and the advice that GET /v1/cluster gives under various faults.
+
 func TestNodeThatReachesOnlyTheLeaderReportsAWorkingCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var cut atomic.Bool
@@ -57,7 +59,9 @@ func TestNodeThatTheLeaderCannotReachIsNotReportedHealthy(t *testing.T) {
 	})
 }
 
-// A firewall that spares open connections does no harm until a rolling upgrade restarts a node.
+// A firewall blocks new connections to the leader, node1, but spares open connections. It does no harm until
+// node2 restarts, as in a rolling upgrade. From then on, the report must never say that another node may
+// fail.
 func TestNoNodeMayFailAfterARestartedNodeCannotConnectToTheLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var hasFirewall atomic.Bool

@@ -16,7 +16,11 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// stubBackend stays in states that a real node only passes through, and loses its leader at an exact time.
+// These tests check, in virtual time, when a node warns of a missing leader, asks to rejoin, and gives up a
+// leadership transfer.
+
+// stubBackend reports a fixed state, which a real node would soon leave. It reaches only node3, which is its
+// leader until leaderUntil. Its leadership transfers never succeed.
 type stubBackend struct {
 	cluster.Backend
 	cluster.RaftNode
@@ -40,6 +44,7 @@ func (b *stubBackend) TransferLeadership(ctx context.Context, _ raft.NodeID) err
 	return raft.ErrNoTransfer
 }
 
+// threeVoters returns node1's view of a cluster with three voters, one learner and no leader.
 func threeVoters() cluster.Info {
 	i := cluster.Info{Name: "node1"}
 	i.ID, i.Configuration.Members = "node1.a", []raft.Member{
@@ -51,6 +56,7 @@ func threeVoters() cluster.Info {
 	return i
 }
 
+// noWait tells monitorQuorum that no node's --election-timeout delays the election.
 func noWait(cluster.Info) string { return "" }
 
 // logOf runs a loop for a span of virtual time, and returns its log.

@@ -17,7 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// watchQuietPrefix returns a watch of keys that never change, after its first marker.
+// watchQuietPrefix watches a prefix whose keys never change. It reads the first progress marker, and returns
+// the rest of the stream.
 func (c testCluster) watchQuietPrefix(n *dbdbtest.Node) *bufio.Reader {
 	web := c.HTTPClient()
 	web.Timeout = 30 * time.Second
@@ -29,6 +30,7 @@ func (c testCluster) watchQuietPrefix(n *dbdbtest.Node) *bufio.Reader {
 	return lines
 }
 
+// requireMarker reads one line, which must be a progress marker, and returns the marker's index.
 func requireMarker(t *testing.T, lines *bufio.Reader) (index raft.Index) {
 	line, err := lines.ReadString('\n')
 	require.NoError(t, err)

@@ -14,6 +14,10 @@ import (
 	"dbdb/cmd/dbdb/cli"
 )
 
+// This file is the guard process, which runs the command and ends it before the lease expires. The guard's
+// parent is the holder: the dbdb process that holds the lock, and sends lease renewals and signals over a
+// socket.
+
 const (
 	guardName       = "dbdb: guard"          // the argv[0] that makes this binary a guard
 	tick            = 25 * time.Millisecond  // the lease is polled, because timers stop while the machine sleeps
@@ -22,6 +26,7 @@ const (
 	lastSignal      = 31 // the highest standard signal on Linux and macOS
 )
 
+// init takes over the process if the holder has started this binary as a guard. main never runs in that case.
 func init() {
 	if os.Args[0] == guardName {
 		fd, _ := strconv.Atoi(os.Args[1])
@@ -43,8 +48,11 @@ type guard struct {
 	sent        map[syscall.Signal]bool
 }
 
+// runGuard runs the command that the holder sends on conn, and returns the guard's exit code.
 func runGuard(conn *os.File) int {
-	catchSignals(make(chan os.Signal)) // a service manager signals all of its processes
+	// Discard signals. A service manager signals every process of a service, and the guard must outlive the
+	// command.
+	catchSignals(make(chan os.Signal))
 	adoptOrphans()
 	g := &guard{events: json.NewEncoder(conn), watchdog: startWatchdog(conn), holderGroup: groupOf(os.Getppid()), sent: map[syscall.Signal]bool{}}
 	defer g.watchdog.stop()
@@ -63,7 +71,8 @@ func runGuard(conn *os.File) int {
 	}
 	argv := strings.Split(string(first.Argv), "\x00")
 	if err := g.start(argv[0], argv[1:]); err != nil {
-		signal.Ignore(syscall.SIGTTOU) // with stty tostop, a write from this background group would stop it
+		// With "stty tostop", printing from a background process group would suspend the guard.
+		signal.Ignore(syscall.SIGTTOU)
 		return cli.Report(startError(argv[1:], fmt.Errorf("%s: %w", argv[1], err)), os.Stderr)
 	}
 	if !g.supervise(first.Lease, requests) {
@@ -75,7 +84,9 @@ func runGuard(conn *os.File) int {
 func (g *guard) start(path string, args []string) (err error) {
 	attr := &syscall.ProcAttr{Env: os.Environ(), Files: []uintptr{0, 1, 2}, Sys: &syscall.SysProcAttr{Setpgid: true}}
 	dieWithParent(attr.Sys)
-	if terminal, err := os.Open("/dev/tty"); err == nil { // only one group may read it, so join the pipeline's
+	// Only one process group may read from a terminal. If there is a terminal, the command joins the holder's
+	// group.
+	if terminal, err := os.Open("/dev/tty"); err == nil {
 		_ = terminal.Close()
 		attr.Sys.Pgid = g.holderGroup
 	}
@@ -98,7 +109,8 @@ func (g *guard) supervise(lease Lease, requests <-chan request) bool {
 	for expiring := false; ; {
 		if now := Now(); now >= nextScan {
 			g.watchdog.watch(targets(g.processes(), g.holderGroup))
-			nextScan = now + min(now-started, maxScanInterval) // most processes start early
+			// Scans are frequent at first, because a command starts most of its children early.
+			nextScan = now + min(now-started, maxScanInterval)
 		}
 		now := Now()
 		if now >= lease.TerminateAt && !expiring {
@@ -114,7 +126,8 @@ func (g *guard) supervise(lease Lease, requests <-chan request) bool {
 			return true
 		}
 		if g.pid == 0 {
-			exits = nil // where scanning runs ps, each scan would trigger the next
+			// Stop waking up on SIGCHLD. Outside Linux, a scan runs ps, whose exit would trigger the next scan.
+			exits = nil
 		}
 		select {
 		case r, ok := <-requests:
@@ -132,15 +145,18 @@ func (g *guard) supervise(lease Lease, requests <-chan request) bool {
 	}
 }
 
+// forward sends the requested signal to the processes for which it is meant.
 func (g *guard) forward(r request) {
 	g.sent[r.Signal] = true
 	switch r.Signal {
 	case syscall.SIGTERM:
 		g.signal(g.processes(), r.Signal)
-	case syscall.SIGINT, syscall.SIGQUIT: // the terminal misses programs with their own group, such as timeout
+	// The terminal has already signaled its foreground group, but not programs with their own group, such as
+	// timeout(1).
+	case syscall.SIGINT, syscall.SIGQUIT:
 		skip := func(pid int) bool { return !inSession(pid) || r.Foreground && groupOf(pid) == g.holderGroup }
 		g.signal(slices.DeleteFunc(g.processes(), skip), r.Signal)
-	default: // usually a request to reload, meant for the command alone
+	default: // Any other signal usually requests a reload, and is meant for the command alone.
 		if g.pid != 0 {
 			_ = syscall.Kill(g.pid, r.Signal)
 		}
@@ -149,24 +165,25 @@ func (g *guard) forward(r request) {
 
 // drain terminates what an aborted command has left behind, and reports whether the lock may be released.
 func (g *guard) drain() bool {
-	cause := syscall.Signal(exitCode(g.status) - 128) // a wrapper script reports a signal in its exit code
+	cause := syscall.Signal(exitCode(g.status) - 128) // A shell reports a child's death by signal N as exit code 128+N.
 	switch {
 	case g.sent[syscall.SIGTERM]:
 	case cause == syscall.SIGINT: // do not disturb processes that are cleaning up after Ctrl-C
 		g.signal(slices.DeleteFunc(g.processes(), inSession), syscall.SIGTERM)
 	case g.status.Signaled(), cause >= syscall.SIGHUP && cause <= lastSignal:
 		g.signal(g.processes(), syscall.SIGTERM)
-	default: // a normal exit, which daemons survive
+	default: // The command exited normally, so the daemons that it started may keep running.
 		return len(g.sent) == 0 || !slices.ContainsFunc(g.processes(), inSession)
 	}
 	g.sent[syscall.SIGTERM] = true
 	return len(g.processes()) == 0
 }
 
-// kill returns when no descendant is left.
+// kill sends SIGKILL to the command and its descendants until none is left.
 func (g *guard) kill() {
 	if pids := g.processes(); slices.ContainsFunc(pids, isUnkillable) {
-		g.signal(pids, syscall.SIGTERM) // only sudo can reach its command, and it cannot relay SIGKILL
+		// The guard may not signal a command that runs under sudo. sudo relays SIGTERM, but cannot relay SIGKILL.
+		g.signal(pids, syscall.SIGTERM)
 		time.Sleep(relayTime)
 	}
 	reported := false

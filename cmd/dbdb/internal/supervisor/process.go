@@ -7,8 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// targets converts PIDs to arguments for kill(2). It prefers process groups, which include children forked since
-// the scan, except for the holder's group, which may contain unrelated processes.
+// targets converts PIDs to arguments for kill(2), where a negative number means a process group. It prefers
+// groups, because they include children that were forked after pids was collected. It never targets the lock
+// holder's group, which may contain unrelated processes.
 func targets(pids []int, holderGroup int) (result []int) {
 	for _, pid := range pids {
 		if group := groupOf(pid); group > 1 && group != holderGroup {
@@ -24,7 +25,7 @@ func targets(pids []int, holderGroup int) (result []int) {
 func signalAll(targets []int, s syscall.Signal) {
 	for _, target := range targets {
 		_ = syscall.Kill(target, s)
-		_ = syscall.Kill(target, syscall.SIGCONT) // a stopped process cannot handle it
+		_ = syscall.Kill(target, syscall.SIGCONT) // A suspended process must resume to handle the signal.
 	}
 }
 
@@ -33,7 +34,7 @@ func groupOf(pid int) int {
 	return group
 }
 
-// inSession is false after setsid, which daemons, su -c and sudo call.
+// inSession reports whether pid is in this process's session. Daemons, su -c and sudo leave it by calling setsid.
 func inSession(pid int) bool {
 	own, _ := unix.Getsid(0)
 	session, _ := unix.Getsid(pid)

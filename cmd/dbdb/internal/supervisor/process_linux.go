@@ -15,7 +15,8 @@ const leaseClock = unix.CLOCK_BOOTTIME
 // adoptOrphans makes this process the parent of its orphaned descendants.
 func adoptOrphans() { _ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) }
 
-// dieWithParent ties a child to the thread that starts it. The guard runs in init, and so on the main thread.
+// dieWithParent makes the kernel kill a child when the thread that started the child exits. The guard runs in
+// an init function, and therefore on the main thread, which lives as long as the process.
 func dieWithParent(attr *syscall.SysProcAttr) { attr.Pdeathsig = syscall.SIGKILL }
 
 // descendants lists the descendants of this process, including zombies.

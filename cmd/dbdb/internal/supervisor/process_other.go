@@ -12,16 +12,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const leaseClock = unix.CLOCK_MONOTONIC // counts sleep on macOS
+const leaseClock = unix.CLOCK_MONOTONIC // On macOS, this clock keeps running while the machine sleeps.
 
+// adoptOrphans and dieWithParent do nothing here, because they rely on features of Linux.
 func adoptOrphans()                      {}
 func dieWithParent(*syscall.SysProcAttr) {}
 
-// known maps descendants, and exited ones whose process group lives on, to start times, which reveal PID reuse.
+// known holds the start time of each descendant that the previous scan found, by PID. A different start time
+// reveals a reused PID. A descendant that has exited stays in the map while its process group has members.
 var known map[int]string
 
-// descendants lists the descendants of this process. Orphans go to init here, so it recognizes them from the
-// previous call, or by a process group that a descendant created.
+// descendants lists the descendants of this process. On these systems, init adopts an orphan. An orphan is
+// still listed if the previous call found it, or if a descendant created its process group.
 func descendants() []int {
 	ps := exec.Command("/bin/ps", "-A", "-o", "pid=", "-o", "ppid=", "-o", "pgid=", "-o", "lstart=")
 	table, err := ps.Output()
@@ -42,6 +44,7 @@ func descendants() []int {
 			next[groups[pid]] = known[groups[pid]]
 		}
 		if !isKnown(parent) && (isKnown(pid) || isKnown(groups[pid])) {
+			// Treat the orphan as a child of this process, so that walk finds it.
 			parent = os.Getpid()
 		}
 		children[parent] = append(children[parent], pid)

@@ -7,6 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file defines the messages between the holder, which is the process that holds the lock, and its child,
+// the guard, which runs the command.
+
 // Now reads a monotonic clock that all processes share and that keeps running while the machine sleeps.
 func Now() time.Duration {
 	var t unix.Timespec
@@ -14,7 +17,8 @@ func Now() time.Duration {
 	return time.Duration(t.Nano())
 }
 
-// Lease holds the times, by Now, for SIGTERM and SIGKILL. They are absolute, so a late message cannot extend them.
+// Lease says when the command gets SIGTERM and SIGKILL. Both times are readings of Now rather than durations,
+// so a delayed message cannot extend the lease.
 type Lease struct{ TerminateAt, KillAt time.Duration }
 
 // request is a message from the holder to the guard: a lease or a signal.
@@ -29,5 +33,7 @@ type request struct {
 type Event struct {
 	Expiring   bool // TerminateAt has passed
 	Unkillable int  // PID of a descendant that the guard has no permission to kill
-	Finished   bool // the guard did not crash; exit code 2 could come from the command or the Go runtime
+	// Finished means that the guard is exiting normally. Its exit code cannot show that, because a panic
+	// exits with code 2, and the command may do so too.
+	Finished bool
 }

@@ -45,7 +45,8 @@ func startError(command []string, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case isMissing && len(command) == 1 && strings.Contains(command[0], " "): // flock -c and consul lock take a line
+	// Users of "flock -c" and "consul lock" may pass a whole shell command as one argument.
+	case isMissing && len(command) == 1 && strings.Contains(command[0], " "):
 		return cli.Exit(127, "command %q not found: use sh -c to run a shell command", command[0])
 	case isMissing:
 		return cli.Exit(127, "cannot run the command: %w", err)
@@ -58,7 +59,8 @@ func (c *Command) CatchSignals() { catchSignals(c.signals) }
 
 // Start runs the command with one additional environment variable, given as NAME=value.
 func (c *Command) Start(lease Lease, variable string) error {
-	// The guard inherits fds[1] as it is. ExtraFiles would replace a descriptor meant for the command, as in 3>log.
+	// The guard inherits fds[1] under its current number. ExtraFiles would move it to descriptor 3, and so
+	// replace a descriptor that is meant for the command, as in "3>log".
 	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 	if err != nil {
 		return err
@@ -95,7 +97,7 @@ func (c *Command) Wait(report func(Event)) int {
 		event := last
 		reporting.Go(func() { report(event) })
 	}
-	_ = c.guard.Wait() // the status has the details
+	_ = c.guard.Wait() // The exit status is read from ProcessState below.
 	for !last.Finished && len(descendants()) > 0 {
 		signalAll(targets(descendants(), syscall.Getpgrp()), syscall.SIGKILL)
 		_, _ = syscall.Wait4(-1, nil, 0, nil)
@@ -123,7 +125,8 @@ func (c *Command) send(r request) {
 func catchSignals(to chan os.Signal) {
 	for _, s := range []os.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGTSTP} {
 		if !signal.Ignored(s) {
-			signal.Reset(s) // main would end this process at the second one, and timeout sends two
+			// Remove main's handler, which exits at the second signal: timeout(1) sends its signal twice.
+			signal.Reset(s)
 			signal.Notify(to, s)
 		}
 	}
@@ -132,7 +135,7 @@ func catchSignals(to chan os.Signal) {
 func (c *Command) forwardSignals() {
 	for s := range c.signals {
 		switch s {
-		case syscall.SIGTSTP: // a suspended command would keep the lock
+		case syscall.SIGTSTP: // Undo Ctrl-Z, because a suspended command would keep the lock.
 			_ = syscall.Kill(0, syscall.SIGCONT)
 			continue
 		case syscall.SIGINT:

@@ -10,7 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A renewal that spans a forward step of the wall clock reports no remaining time.
+// If the wall clock jumps forward during a renewal, the renewed lease seems to have no time left. The command
+// must keep its previous deadlines, and run to completion.
 func TestRenewalDoesNotShortenTheDeadlines(t *testing.T) {
 	cmd, err := New([]string{"sleep", "0.2"}, cli.Streams{})
 	require.NoError(t, err)

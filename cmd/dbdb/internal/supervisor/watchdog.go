@@ -8,21 +8,24 @@ import (
 	"time"
 )
 
-// watchdogScript kills the targets on the last line of its input. A line starts with its expiry time, because PIDs
-// are reused.
+// watchdogScript reads lines until its input closes, which happens when the guard dies. It then kills the
+// targets on the last line. Each line starts with an expiry time, after which it is ignored, because its PIDs
+// may have been reused.
 const watchdogScript = `trap '' HUP INT QUIT TERM USR1 USR2; while read -r line; do set -- $line; done
 [ "$(date +%s)" -le "$1" ] && shift && kill -s KILL -- "$@"`
 
-// watchdog kills the command's processes when the guard dies. It is a shell, so killing every dbdb by name misses it.
+// watchdog kills the command's processes when their supervising process, the guard, dies. The watchdog is a
+// shell, so it survives "killall dbdb".
 //
-// Without a watchdog, only dieWithParent is left. Linux then kills the command, unless it has changed its user,
-// but not its descendants. macOS kills nothing.
+// If the guard dies without a watchdog, Linux kills only the command itself, and only if the command has not
+// changed its user; see dieWithParent. macOS kills nothing.
 type watchdog struct {
 	pid   int // 0 if it is not running, as on a system without a shell
 	input *os.File
 }
 
-// startWatchdog lets the watchdog keep conn open, so that the holder waits for it before releasing the lock.
+// startWatchdog starts the shell. The shell inherits conn, the socket to the lock's holder. The holder reads
+// that socket until it closes, and so keeps the lock until the watchdog has finished.
 func startWatchdog(conn *os.File) watchdog {
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -35,6 +38,7 @@ func startWatchdog(conn *os.File) watchdog {
 	return watchdog{pid, w}
 }
 
+// watch replaces the list of processes and process groups that the watchdog would kill.
 func (w *watchdog) watch(targets []int) {
 	_ = w.input.SetWriteDeadline(time.Now().Add(tick))
 	fmt.Fprintln(w.input, time.Now().Add(10*maxScanInterval).Unix(), strings.Trim(fmt.Sprint(targets), "[]"))

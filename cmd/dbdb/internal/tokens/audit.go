@@ -29,7 +29,8 @@ type Warning struct {
 // An Audit follows one File through its reloads. The zero value is ready for use by one goroutine.
 type Audit struct {
 	lines []line // as of the last review
-	// scoped also remembers tokens that have left the file, as an edit may take several reloads.
+	// scoped records, by hash, whether each token had limited permissions when it was last seen. It keeps
+	// tokens that have left the file, because an edit may span several reloads.
 	scoped map[[sha256.Size]byte]bool
 }
 
@@ -75,7 +76,8 @@ func (a *Audit) suspicions(l line) (texts []string) {
 // time in random text, and rarely in words.
 var classChange = regexp.MustCompile(`[0-9][a-zA-Z]|[a-zA-Z][0-9]|[a-z][A-Z]`)
 
-// isGuessable recognizes short passwords, headings, rulers and placeholders. A token that passes may still be weak.
+// isGuessable reports whether token looks like a short password, a heading, a row of dashes or a placeholder.
+// Other tokens may still be weak.
 func isGuessable(token string) bool {
 	const minLength, minClassChanges = 16, 3
 	if rpc.IsSecret(token) {

@@ -10,8 +10,8 @@ import (
 // A Fingerprint lets an operator compare the tokens and permissions that nodes have loaded.
 type Fingerprint struct {
 	Sum     []byte
-	Tokens  int // that are enabled
-	Omitted int // tokens whose text does not affect Sum
+	Tokens  int // the number of enabled tokens
+	Omitted int // the number of tokens whose text does not affect Sum
 }
 
 // Fingerprint digests the enabled tokens and their permissions, in order.

@@ -11,11 +11,15 @@ import (
 	"dbdb/kvstore/api"
 )
 
+// This file parses a token file. Each line has a token, optionally followed by permissions such as
+// "read:config/". A token with permissions is scoped. A token without any is a full token, and may do
+// everything.
+
 // LineError describes the invalid lines of a file. It quotes none of their words, which may be secrets.
 type LineError struct{ problems []string }
 
 func (e *LineError) Error() string {
-	const most = 3 // the wrong file may have thousands
+	const most = 3 // A file that was passed by mistake may have thousands of invalid lines.
 	if len(e.problems) > most {
 		return fmt.Sprintf("%s; and %d more", strings.Join(e.problems[:most], "; "), len(e.problems)-most)
 	}
@@ -68,9 +72,10 @@ func parse(text string) (lines []line) {
 	return lines
 }
 
-// rejectMisplaced invalidates lines that begin with a permission, which would be a guessable full token. But
-// "read:3f2a" was a valid token before permissions existed, so a file without any may have such a word at
-// startup, when initial is nil. A reload keeps these tokens, and adds none.
+// rejectMisplaced invalidates each line that begins with a permission, which would otherwise become a
+// guessable full token. There is one exception, because "read:3f2a" was a valid token before permissions
+// existed. At startup, when initial is nil, a file without scoped tokens may contain such a token. A reload
+// accepts such a token only if it is in initial, the table from startup.
 func rejectMisplaced(lines []line, initial *table) {
 	unscoped := !slices.ContainsFunc(lines, func(l line) bool { return !l.permissions.Full })
 	isOldToken := func(l *line) bool {
@@ -86,7 +91,9 @@ func rejectMisplaced(lines []line, initial *table) {
 			continue
 		}
 		l.err = errors.New("write the token first, then a space, then its permissions on the same line")
-		if at[0] == 0 && k > 0 { // a wrapped line would leave the token above with full access
+		// The permission may have wrapped from the line above. Disable that line's token, which could
+		// otherwise be left with full access.
+		if at[0] == 0 && k > 0 {
 			above := lines[k-1]
 			l.token, l.err = above.token, fmt.Errorf("%w (this may belong to the token of line %d)", l.err, above.number)
 		}
@@ -102,7 +109,7 @@ func parsePermissions(words []string) (p api.Permissions, err error) {
 		switch {
 		case action != "read" && action != "write":
 			problem = "is not read:<prefix> or write:<prefix>: write one token per line, and comments after a #"
-		case prefix == "": // perhaps an unset variable
+		case prefix == "": // A script may have expanded an unset variable.
 			problem = "has an empty prefix: write " + action + ":* for all keys"
 		case prefix != "*" && strings.HasSuffix(prefix, "*"):
 			problem = "ends with *, but a prefix is not a pattern: remove the *"
@@ -124,8 +131,8 @@ func parsePermissions(words []string) (p api.Permissions, err error) {
 	return p, nil
 }
 
-// isCutOff reports whether a new line is the start of a previous scoped line, and grants more: a shorter
-// prefix, or full access.
+// isCutOff reports whether l looks like a truncated copy of a scoped line in previous, and grants more than
+// that line did. Truncation can shorten a key prefix, or remove all permissions and so grant full access.
 func isCutOff(l line, previous []line) (cut bool) {
 	for _, old := range previous {
 		if rest, found := strings.CutPrefix(old.text, l.text); found && rest == "" {

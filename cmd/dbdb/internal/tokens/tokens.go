@@ -53,8 +53,8 @@ func (f *File) RegularPath() string {
 // First returns the token that a client sends.
 func (f *File) First() string { return f.current.Load().first }
 
-// ForNode returns the token that a node sends: the first full one. Without any, a scoped token still lets it
-// read its peers' status.
+// ForNode returns the token that a node sends, which is the first token with full access. If there is no such
+// token, it returns the first scoped token, which still lets the node read its peers' status.
 func (f *File) ForNode() string {
 	t := f.current.Load()
 	return cmp.Or(t.firstFull, t.first)
@@ -106,7 +106,8 @@ func (f *File) Ambiguous() (numbers []int) {
 	return numbers
 }
 
-// hash copies the token to the stack, where a conversion would allocate for every request.
+// hash returns the token's SHA-256. It copies the token to a buffer on the stack, because []byte(token) would
+// allocate for every request.
 func hash(token string) [sha256.Size]byte {
 	return sha256.Sum256(append(make([]byte, 0, 128), token...))
 }

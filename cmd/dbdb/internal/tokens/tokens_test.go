@@ -11,6 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// These tests open and reload token files. Each line has a token, optionally followed by permissions that
+// limit its scope. A token without permissions has full access.
+
 func openText(t *testing.T, text string) (*File, error) {
 	path := testkit.TempFile(t, "tokens", text)
 	return Open(path)
@@ -39,6 +42,8 @@ func TestFormattingDoesNotChangePermissions(t *testing.T) {
 	}
 }
 
+// A token that resembles a permission and was accepted at startup stays valid. That holds even after a typo
+// has disabled it for one reload, and after the file has gained a scoped token.
 func TestTokenMayContainAPermissionsName(t *testing.T) {
 	for _, token := range []string{"ci-read:3f2a", "svc.write:3f2a", "svc:read:3f2a", "reader:3f2a", "read:3f2a", "write:3f/2a==", "ci,read:3f2a"} {
 		f, err := openText(t, token+"\n")
@@ -58,6 +63,7 @@ func TestOpenRejectsAKeyPrefixAsAToken(t *testing.T) {
 	}
 }
 
+// "write:team-a" looks like a permission that has wrapped from the line above, so neither line may grant access.
 func TestReloadAddsNoTokenThatResemblesAPermission(t *testing.T) {
 	f, err := openText(t, "root\n")
 	require.NoError(t, err)
@@ -118,13 +124,15 @@ func TestInvalidLineFailsOpenAndDisablesItsTokenOnReload(t *testing.T) {
 	}
 }
 
+// The file is truncated at each byte of its last line. Taken literally, "secret" would have full access, and
+// "secret read:c" would cover more keys than before.
 func TestHalfWrittenFileDoesNotWidenAScopedToken(t *testing.T) {
 	const head, scoped = "root\n", "secret read:config/ write:team-a/"
 	for end := range len(scoped) {
 		f, err := openText(t, head+scoped+"\n")
 		require.NoError(t, err)
 		testkit.WriteFile(t, f.path, head+scoped[:end])
-		for range 2 { // a full disk leaves the file like this
+		for range 2 { // A full disk leaves the file truncated, so a second reload must be safe too.
 			_ = f.Read()
 			for _, p := range f.current.Load().permissions {
 				if p != f.Permissions("root") {
@@ -135,6 +143,8 @@ func TestHalfWrittenFileDoesNotWidenAScopedToken(t *testing.T) {
 	}
 }
 
+// A last line is not mistaken for a truncated line if it is unchanged, drops a whole permission, or ends in a
+// newline.
 func TestReloadAcceptsShortenedLinesThatAreComplete(t *testing.T) {
 	const before = "secret read:config/ write:team-a/\nsec"
 	for after, scope := range map[string]string{

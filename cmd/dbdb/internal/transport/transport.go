@@ -1,5 +1,6 @@
 // Package transport holds the credentials of --token-file and --tls-ca, and sends a node's requests to its
-// peers' HTTP ports. Each goes to one address, once: bootstrap and recovery must know who responded.
+// peers' HTTP ports. Each request goes to one address without retries or failover, because bootstrap and
+// recovery must know which node responded.
 package transport
 
 import (
@@ -19,7 +20,8 @@ import (
 const (
 	// HTTPSRequired is a TLS node's response to plain HTTP. Clients and other releases compare it verbatim.
 	HTTPSRequired = "this node speaks HTTPS\n"
-	// AuthenticationHint replaces the detail of a 401, which describes the HTTP header.
+	// AuthenticationHint replaces the detail of a 401 response. The server's text describes the HTTP header,
+	// but a user of the command line needs the flag.
 	AuthenticationHint = "authentication failed: pass --token-file with one of the node's tokens"
 )
 
@@ -46,7 +48,8 @@ func Dial(ctx context.Context, addr string) (net.Conn, error) {
 
 // WithDial returns a client with its own connections.
 func (c Client) WithDial(dial func(ctx context.Context, addr string) (net.Conn, error)) Client {
-	c.sender, _ = client.New(client.Config{FixedEndpoints: true, TLS: c.tls, Dial: dial}) // this is always valid
+	// New cannot fail with this configuration.
+	c.sender, _ = client.New(client.Config{FixedEndpoints: true, TLS: c.tls, Dial: dial})
 	return c
 }
 
@@ -86,7 +89,7 @@ func (c Client) Get(ctx context.Context, addr, path string) (Response, error) {
 	return c.Send(ctx, addr, client.Request{Path: path})
 }
 
-// Send sends a request with the first full token.
+// Send sends one request to addr. If the client has tokens, it prefers the first token with full access.
 func (c Client) Send(ctx context.Context, addr string, r client.Request) (Response, error) {
 	if c.Tokens != nil {
 		r.Header = http.Header{"Authorization": {"Bearer " + c.Tokens.ForNode()}}
