@@ -27,7 +27,8 @@ import (
 func (n *Node) set(value string) int {
 	db := http.Client{Transport: testkit.Transport(n.network.dial)}
 	defer db.CloseIdleConnections()
-	resp, err := db.Post(n.URL+"/apply", "application/json", strings.NewReader(`{"op":"set","key":"x","value":"`+value+`"}`))
+	body := `{"op":"set","key":"x","value":"` + value + `"}`
+	resp, err := db.Post(n.URL+"/apply", "application/json", strings.NewReader(body))
 	require.NoError(n.t, err)
 	defer resp.Body.Close()
 	return resp.StatusCode
@@ -47,7 +48,9 @@ func TestWriteWaitsAsLongAsRequestTimeoutAllows(t *testing.T) {
 		c := NewVirtual(t, 3, RequestTimeout(time.Hour))
 		c.Partition(c.Nodes[1])
 		time.AfterFunc(17*time.Second, c.Heal)
-		require.Equal(t, 200, c.Nodes[1].set("23"))
+
+		status := c.Nodes[1].set("23")
+		require.Equal(t, http.StatusOK, status)
 	})
 }
 
@@ -68,8 +71,11 @@ func onBothNetworks(t *testing.T, size int, test func(*testing.T, *Cluster)) {
 func TestMinorityCatchesUpAfterHeal(t *testing.T) {
 	onBothNetworks(t, 5, func(t *testing.T, c *Cluster) {
 		c.Partition(c.Nodes[:2]...)
-		require.Equal(t, 200, c.Leader().set("majority"))
-		require.Contains(t, []int{503, 504}, c.Nodes[0].set("minority"))
+		status := c.Leader().set("majority")
+		require.Equal(t, http.StatusOK, status)
+		status = c.Nodes[0].set("minority")
+		require.Contains(t, []int{http.StatusServiceUnavailable, http.StatusGatewayTimeout}, status)
+
 		c.Heal()
 		c.Nodes[0].awaitValue("majority")
 	})
@@ -78,13 +84,17 @@ func TestMinorityCatchesUpAfterHeal(t *testing.T) {
 func TestFrozenLeaderIsReplacedAndCatchesUp(t *testing.T) {
 	onBothNetworks(t, 3, func(t *testing.T, c *Cluster) {
 		old := c.Leader()
+
 		old.Freeze()
 		require.NotEqual(t, old.Name, c.Leader().Name)
-		require.Equal(t, 200, c.Leader().set("23"))
+		status := c.Leader().set("23")
+		require.Equal(t, http.StatusOK, status)
+
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		_, err := old.observer.Get(ctx, old.Addr, "/healthz")
-		require.True(t, transport.IsUnresponsive(err), "%v", err)
+		require.True(t, transport.IsUnresponsive(err), "a request to the frozen node must time out, but got: %v", err)
+
 		old.Thaw()
 		old.awaitValue("23")
 	})
@@ -93,7 +103,9 @@ func TestFrozenLeaderIsReplacedAndCatchesUp(t *testing.T) {
 func TestFrozenNodeCanBeRestarted(t *testing.T) {
 	onBothNetworks(t, 1, func(t *testing.T, c *Cluster) {
 		n := c.Nodes[0]
-		require.Equal(t, 200, n.set("23"))
+		status := n.set("23")
+		require.Equal(t, http.StatusOK, status)
+
 		n.Freeze()
 		n.Start()
 		n.awaitValue("23")
@@ -102,13 +114,16 @@ func TestFrozenNodeCanBeRestarted(t *testing.T) {
 
 func TestClientThatIsCutOffLosesItsLeaseAndReturnsAfterHeal(t *testing.T) {
 	onBothNetworks(t, 3, func(t *testing.T, c *Cluster) {
-		holder, options := c.Client(), client.LockOptions{TTL: 2 * time.Second}
+		holder := c.Client()
+		options := client.LockOptions{TTL: 2 * time.Second}
 		lease, err := holder.Lock(t.Context(), "lock", options)
 		require.NoError(t, err)
+
 		c.CutOff(holder)
 		_, err = c.Client().Lock(t.Context(), "lock", options)
 		require.NoError(t, err)
 		require.ErrorIs(t, context.Cause(lease.Context()), client.ErrLeaseExpired)
+
 		c.Heal()
 		_, err = holder.Set(t.Context(), "x", "23")
 		require.NoError(t, err)
@@ -122,9 +137,11 @@ func TestApplicationsOwnClientCanBeCutOff(t *testing.T) {
 		db, err := client.New(client.Config{Endpoints: c.Endpoints(), Dial: dialer.Dial})
 		require.NoError(t, err)
 		defer db.Close()
+
 		dialer.CutOff()
 		_, err = db.List(t.Context(), "")
 		require.ErrorIs(t, err, client.ErrUnavailable)
+
 		c.Heal()
 		_, err = db.List(t.Context(), "")
 		require.NoError(t, err)
@@ -135,8 +152,10 @@ func TestClientUsesTheTokenOfTheCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := testkit.TempFile(t, "tokens", "0123456789abcdef0123456789abcdef\n")
 		c := NewVirtual(t, 1, TokenFile(t, path))
+
 		_, err := c.Client().Set(t.Context(), "x", "23")
 		require.NoError(t, err)
+
 		_, err = c.ClientWith(client.Config{Token: "wrong"}).Set(t.Context(), "x", "23")
 		require.ErrorIs(t, err, client.ErrRejected)
 	})
@@ -145,7 +164,9 @@ func TestClientUsesTheTokenOfTheCluster(t *testing.T) {
 func TestClustersOfOneTestShareAVirtualNetwork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		first, second := NewVirtual(t, 1), NewVirtual(t, 1)
-		require.Equal(t, 200, second.Nodes[0].set("23"))
+		status := second.Nodes[0].set("23")
+		require.Equal(t, http.StatusOK, status)
+
 		e, err := first.ClientWith(client.Config{Endpoints: second.Endpoints()}).Get(t.Context(), "x")
 		require.NoError(t, err)
 		require.Equal(t, "23", e.Value)
@@ -164,11 +185,15 @@ func TestLeaderWaitsForJoiningNodesButNotRemovedOnes(t *testing.T) {
 			n.Start()
 		}
 		old := c.Leader()
+
 		c.Partition(old)
 		require.NotEqual(t, old.Name, c.Leader().Name)
-		resp, err := old.observer.Send(t.Context(), c.Leader().Addr, client.Request{Method: "DELETE", Path: "/v1/members/" + old.Name})
+
+		removal := client.Request{Method: "DELETE", Path: "/v1/members/" + old.Name}
+		resp, err := old.observer.Send(t.Context(), c.Leader().Addr, removal)
 		require.NoError(t, err)
-		require.Equal(t, 200, resp.Status)
+		require.Equal(t, http.StatusOK, resp.Status)
+
 		c.Heal()
 		require.NotEqual(t, old.Name, c.Leader().Name)
 	})
@@ -177,7 +202,9 @@ func TestLeaderWaitsForJoiningNodesButNotRemovedOnes(t *testing.T) {
 func TestRestartKeepsAddressAndData(t *testing.T) {
 	onBothNetworks(t, 1, func(t *testing.T, c *Cluster) {
 		n := c.Nodes[0]
-		require.Equal(t, 200, n.set("23"))
+		status := n.set("23")
+		require.Equal(t, http.StatusOK, status)
+
 		n.Stop()
 		_, err := c.Dial(t.Context(), n.Addr)
 		require.ErrorIs(t, err, syscall.ECONNREFUSED)
@@ -193,9 +220,15 @@ func TestReadmeExampleRunsInAnotherModule(t *testing.T) {
 	t.Parallel()
 	readme, err := os.ReadFile("README.md")
 	require.NoError(t, err)
+	example := regexp.MustCompile("(?s)```go\n(.*?)```").FindSubmatch(readme)[1]
 	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "app_test.go"), regexp.MustCompile("(?s)```go\n(.*?)```").FindSubmatch(readme)[1], 0o600))
-	const script = `cd ../../..; cp go.mod go.sum "$0"; go -C "$0" mod edit -module app -require dbdb@v0.0.0 -replace dbdb="$PWD"; go -C "$0" test`
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "app_test.go"), example, 0o600))
+
+	// The script makes dir, its $0, a module that depends on this checkout, and runs the example there.
+	const script = `cd ../../..
+		cp go.mod go.sum "$0"
+		go -C "$0" mod edit -module app -require dbdb@v0.0.0 -replace dbdb="$PWD"
+		go -C "$0" test`
 	out, err := exec.Command("sh", "-ec", script, dir).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 }

@@ -14,9 +14,11 @@ func TestListenTCPSetsUserTimeout(t *testing.T) {
 	require.NoError(t, err)
 	defer l.Close()
 	enqueue(t, l, 1)
+
 	accepted, err := l.Accept()
 	require.NoError(t, err)
 	defer accepted.Close()
+
 	raw, err := accepted.(*net.TCPConn).SyscallConn()
 	require.NoError(t, err)
 	require.NoError(t, raw.Control(func(fd uintptr) {

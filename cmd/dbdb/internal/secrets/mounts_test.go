@@ -26,19 +26,38 @@ func TestNodeWarnsOnceIfTheHostReplacesAMountedFile(t *testing.T) {
 		before, after    string // the mount's source
 		warnings         int
 	}{
-		{"replaced", file, "/etc/tokens", "/etc/tokens//deleted", 1},
-		{"replaced before the start", file, "/etc/tokens//deleted", "/etc/tokens//deleted", 1},
-		{"kept as a backup", file, "/etc/tokens", "/etc/tokens~", 1},
-		{"edited in place", file, "/etc/tokens", "/etc/tokens", 0},
-		{"another file is replaced", "other", "/etc/other", "/etc/other//deleted", 0},
-		{"its directory is mounted", directory, "/etc/dbdb", "/etc/renamed", 0},
+		{
+			name: "replaced", mountPoint: file,
+			before: "/etc/tokens", after: "/etc/tokens//deleted", warnings: 1,
+		},
+		{
+			name: "replaced before the start", mountPoint: file,
+			before: "/etc/tokens//deleted", after: "/etc/tokens//deleted", warnings: 1,
+		},
+		{
+			name: "kept as a backup", mountPoint: file,
+			before: "/etc/tokens", after: "/etc/tokens~", warnings: 1,
+		},
+		{
+			name: "edited in place", mountPoint: file,
+			before: "/etc/tokens", after: "/etc/tokens", warnings: 0,
+		},
+		{
+			name: "another file is replaced", mountPoint: "other",
+			before: "/etc/other", after: "/etc/other//deleted", warnings: 0,
+		},
+		{
+			name: "its directory is mounted", mountPoint: directory,
+			before: "/etc/dbdb", after: "/etc/renamed", warnings: 0,
+		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				dir, err := filepath.EvalSymlinks(filepath.Dir(testkit.TempFile(t, "my tokens", "secret\n")))
+				tokenFile := testkit.TempFile(t, file, "secret\n")
+				dir, err := filepath.EvalSymlinks(filepath.Dir(tokenFile))
 				require.NoError(t, err)
 				link, table := filepath.Join(dir, "link"), filepath.Join(dir, "mountinfo")
-				require.NoError(t, os.Symlink("my tokens", link))
+				require.NoError(t, os.Symlink(file, link))
 				mount := func(source string) {
 					mountPoint := strings.ReplaceAll(filepath.Join(dir, tc.mountPoint), " ", `\040`)
 					line := fmt.Sprintf("61 25 8:1 %s %s rw - ext4 /dev/sda1 rw\n", source, mountPoint)
@@ -53,8 +72,10 @@ func TestNodeWarnsOnceIfTheHostReplacesAMountedFile(t *testing.T) {
 					cfg.Logger = log.Logger()
 				})
 				synctest.Wait()
+
 				mount(tc.after)
 				time.Sleep(3 * time.Second)
+
 				assert.Equal(t, tc.warnings, strings.Count(log.String(), `WARN msg="--token-file was replaced`))
 			})
 		})

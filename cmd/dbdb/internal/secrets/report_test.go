@@ -17,7 +17,9 @@ func TestTokenThatResemblesAPermissionIsWarnedAbout(t *testing.T) {
 	file, err := tokens.Open(path)
 	require.NoError(t, err)
 	var log strings.Builder
+
 	WarnAmbiguousTokens(file, slog.New(slog.NewTextHandler(&log, nil)))
-	assert.Regexp(t, `^.* full access.* line=2\n$`, log.String())
-	assert.NotContains(t, log.String(), "3f2a")
+
+	assert.Regexp(t, `^.* full access.* line=2\n$`, log.String(), "only line 2 begins like a permission")
+	assert.NotContains(t, log.String(), "3f2a", "the log must not reveal a token")
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -24,7 +25,11 @@ func TestDocumentedPatternFindsTheLoadedMessage(t *testing.T) {
 	require.NoError(t, err)
 	command := regexp.MustCompile(`kubectl logs .* \| grep '(.+)'`).FindSubmatch(doc)
 	require.NotNil(t, command)
-	assert.Regexp(t, string(command[1]), loadedMessage("--token-file", 1, make([]byte, 32)))
+	pattern := string(command[1])
+
+	message := loadedMessage("--token-file", 1, make([]byte, 32))
+
+	assert.Regexp(t, pattern, message)
 }
 
 func TestReloadLogsEachErrorOnce(t *testing.T) {
@@ -32,17 +37,24 @@ func TestReloadLogsEachErrorOnce(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		missing, forbidden := errors.New("missing"), errors.New("forbidden")
 		results := []error{nil, missing, missing, forbidden, forbidden, nil, forbidden}
-		var log strings.Builder
-		reload(ctx, slog.New(slog.NewTextHandler(&log, nil)), []secretFile{{flag: "--token-file", report: func() {}, read: func() error {
+		readNext := func() error {
 			err := results[0]
-			if results = results[1:]; len(results) == 0 {
+			results = results[1:]
+			if len(results) == 0 {
 				stop()
 			}
 			return err
-		}}})
-		lines := strings.SplitAfter(log.String(), "\n")
-		require.Len(t, lines, 3+1, log.String())
-		for k, why := range []error{missing, forbidden, forbidden} {
+		}
+		files := []secretFile{{flag: "--token-file", read: readNext, report: func() {}}}
+		var log strings.Builder
+
+		reload(ctx, slog.New(slog.NewTextHandler(&log, nil)), files)
+
+		// The last error is logged again, because a successful read precedes it.
+		want := []error{missing, forbidden, forbidden}
+		lines := slices.Collect(strings.Lines(log.String()))
+		require.Len(t, lines, len(want), log.String())
+		for k, why := range want {
 			assert.Contains(t, lines[k], `msg="cannot reload --token-file; keeping its last valid content" err=`+why.Error())
 		}
 	})
@@ -52,13 +64,16 @@ func TestDisabledTokensAreLoggedOnce(t *testing.T) {
 	path := testkit.TempFile(t, "tokens", "secret")
 	file, err := tokens.Open(path)
 	require.NoError(t, err)
-	testkit.WriteFile(t, path, "secret read:")
+	testkit.WriteFile(t, path, "secret read:") // The empty prefix makes the line invalid.
+	files := []secretFile{{flag: "--token-file", read: file.Read, report: func() {}}}
 	var log strings.Builder
+
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		reload(ctx, slog.New(slog.NewTextHandler(&log, nil)), []secretFile{{"--token-file", file.Read, func() {}}})
+		reload(ctx, slog.New(slog.NewTextHandler(&log, nil)), files)
 	})
+
 	assert.Equal(t, 1, strings.Count(log.String(), `their tokens are disabled" err="line 1: `), log.String())
 	assert.Nil(t, file.Permissions("secret"))
 }

@@ -35,26 +35,33 @@ func TestBootstrapUnderFaults(t *testing.T) {
 			defer t.Logf("go test ./cmd/dbdb/internal/server -seeds=%d -run 'BootstrapUnderFaults/^%d$'", seed+1, seed)
 			synctest.Test(t, func(t *testing.T) {
 				random := rand.New(rand.NewPCG(uint64(seed), 0))
-				size := 3 + 2*random.IntN(2)
+				size := 3 + 2*random.IntN(2) // 3 or 5
+				// Four consecutive seeds cover every combination of wiped disks and --bootstrap.
+				wipes := seed%2 == 1
 				bootstrapFlag := func(cfg *server.Config) { cfg.Bootstrap = seed%4 < 2 }
-				r := newBootstrapRun(t, size, lateNames(random), bootstrapFlag)
-				r.injectFaults(random, seed%2 == 1)
+				r := newBootstrapRun(t, size, delayDNS(random), bootstrapFlag)
+
+				r.injectFaults(random, wipes)
 				r.Heal()
 				for _, n := range r.Nodes {
-					if n.Status().Name == "" {
+					if isStopped(n) {
 						n.Start()
 					}
 				}
+
 				r.awaitOneCluster()
 			})
 		})
 	}
 }
 
-// lateNames makes each node's name lookups fail for a while, including that of its own name.
-func lateNames(random *rand.Rand) dbdbtest.Option {
+func isStopped(n *dbdbtest.Node) bool { return n.Status().Name == "" }
+
+// delayDNS makes each node's name lookups fail for a while, including that of its own name.
+func delayDNS(random *rand.Rand) dbdbtest.Option {
 	return func(cfg *server.Config) {
-		dial, resolvesAt := cfg.Dial, time.Now().Add(time.Duration(random.IntN(800))*time.Millisecond)
+		dial := cfg.Dial
+		resolvesAt := time.Now().Add(time.Duration(random.IntN(800)) * time.Millisecond)
 		cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			if time.Now().Before(resolvesAt) {
 				// A lookup must take time, or a retry loop could keep the virtual clock from advancing.
@@ -83,7 +90,7 @@ func newBootstrapRun(t *testing.T, size int, options ...dbdbtest.Option) *bootst
 func (r *bootstrapRun) awaitOneCluster() {
 	begin := time.Now()
 	r.leaderSeen = begin
-	for !r.check() {
+	for !r.checkOneCluster() {
 		require.Less(r.t, time.Since(begin), time.Minute, "the nodes do not form a cluster")
 		if r.wiped {
 			r.repair()
@@ -96,7 +103,8 @@ func (r *bootstrapRun) awaitOneCluster() {
 // wipes is set, it also deletes data directories.
 func (r *bootstrapRun) injectFaults(random *rand.Rand, wipes bool) {
 	for range 60 {
-		switch n, fault := r.Nodes[random.IntN(len(r.Nodes))], random.IntN(20); {
+		n := r.Nodes[random.IntN(len(r.Nodes))]
+		switch fault := random.IntN(20); {
 		case fault < 2:
 			r.Partition(n, r.Nodes[random.IntN(len(r.Nodes))])
 		case fault < 7:
@@ -106,11 +114,11 @@ func (r *bootstrapRun) injectFaults(random *rand.Rand, wipes bool) {
 		case fault < 10 && wipes:
 			r.wipe(n)
 			n.Start()
-		case n.Status().Name == "":
+		case isStopped(n):
 			n.Start()
 		}
 		time.Sleep(time.Duration(random.IntN(80)) * time.Millisecond)
-		r.check()
+		r.checkOneCluster()
 	}
 }
 
@@ -121,14 +129,15 @@ func (r *bootstrapRun) wipe(n *dbdbtest.Node) {
 	delete(r.ids, n)
 }
 
-// check fails if two clusters exist, and reports whether all nodes are ready members of one.
-func (r *bootstrapRun) check() (formed bool) {
-	formed, id := true, ""
+// checkOneCluster fails if two clusters exist, and reports whether all nodes are ready members of the same cluster.
+func (r *bootstrapRun) checkOneCluster() (formed bool) {
+	formed = true
+	id := "" // the first cluster ID that any node has
 	for _, n := range r.Nodes {
 		st := n.Status()
 		r.ids[n] = cmp.Or(st.Cluster, r.ids[n])
 		id = cmp.Or(id, r.ids[n])
-		require.Contains(r.t, []string{"", id}, r.ids[n], "split brain")
+		require.Contains(r.t, []string{"", id}, r.ids[n], "split brain: %s is in a second cluster", n.Name)
 		formed = formed && st.Ready && len(st.Members) == len(r.Nodes)
 	}
 	return formed
@@ -147,7 +156,10 @@ func (r *bootstrapRun) repair() {
 			}
 		}
 	}
-	survivor := slices.MaxFunc(r.Nodes, func(a, b *dbdbtest.Node) int { return cmp.Compare(a.Status().LastIndex, b.Status().LastIndex) })
+
+	survivor := slices.MaxFunc(r.Nodes, func(a, b *dbdbtest.Node) int {
+		return cmp.Compare(a.Status().LastIndex, b.Status().LastIndex)
+	})
 	if time.Since(r.leaderSeen) < 5*time.Second {
 		return
 	}
@@ -157,7 +169,8 @@ func (r *bootstrapRun) repair() {
 			r.wipe(n)
 		}
 	}
-	err := server.Recover(server.RecoverConfig{DataDir: survivor.Dir, Confirmed: true, Client: r.sender, Out: r.t.Output()})
+	cfg := server.RecoverConfig{DataDir: survivor.Dir, Confirmed: true, Client: r.sender, Out: r.t.Output()}
+	err := server.Recover(cfg)
 	if errors.Is(err, server.ErrData) {
 		r.wipe(survivor) // The survivor never received the log, so all data is lost.
 	} else {
@@ -194,7 +207,8 @@ func TestDifferingPeerListsFormOneCluster(t *testing.T) {
 				var configs []*server.Config
 				r := newBootstrapRun(t, 3, func(cfg *server.Config) { configs = append(configs, cfg) })
 				for k, cfg := range configs {
-					cfg.Peers, cfg.Bootstrap = nil, !slices.Contains(lists[k], k)
+					cfg.Bootstrap = !slices.Contains(lists[k], k)
+					cfg.Peers = nil
 					for _, peer := range lists[k] {
 						cfg.Peers = append(cfg.Peers, r.Nodes[peer].Addr)
 					}
@@ -202,6 +216,7 @@ func TestDifferingPeerListsFormOneCluster(t *testing.T) {
 				for _, n := range r.Nodes {
 					n.Start()
 				}
+
 				r.awaitOneCluster()
 			})
 		})

@@ -20,91 +20,148 @@ import (
 // the result for one address. It decides after one poll without an obstacle, and creates the cluster after a
 // second.
 
+// afterPeersTimeout tells evaluate that the node has already waited for PeersTimeout.
+const afterPeersTimeout = true
+
+// emptyPeer is the probe of a node without data. The announcement is nil if that node may not create a cluster.
+func emptyPeer(addr string, announcement *api.Founder) probe {
+	return probe{addr: addr, MembersReply: api.MembersReply{Members: []api.Member{}, Founder: announcement}}
+}
+
+// memberPeer is the probe of a node that belongs to a cluster.
+func memberPeer(addr, clusterID string) probe {
+	return probe{addr: addr, MembersReply: api.MembersReply{Cluster: clusterID}}
+}
+
+// The node under test is node2, with --bootstrap. It is listed if it finds itself in its --peers.
 func TestEmptyNodeCreatesClusterOnlyWithoutObstacles(t *testing.T) {
-	empty := func(addr string, f *api.Founder) probe {
-		return probe{addr: addr, MembersReply: api.MembersReply{Members: []api.Member{}, Founder: f}}
+	self := emptyPeer("self:1", &api.Founder{ID: "node2.a"})
+	creates := func(peers ...probe) bool {
+		b := newBootstrapper(Config{Bootstrap: true}, "node2.a")
+		members, obstacle := b.evaluate(peers, afterPeersTimeout)
+		return members == nil && obstacle == ""
 	}
-	self := empty("self:1", &api.Founder{ID: "node2.a"})
+	type outcome struct{ ifListed, ifUnlisted bool }
+	always := outcome{ifListed: true, ifUnlisted: true}
+	never := outcome{}
 	for name, tc := range map[string]struct {
-		peer             probe
-		listed, unlisted bool // whether a --bootstrap node creates a cluster after PeersTimeout
+		peer    probe
+		creates outcome
 	}{
-		"empty":                   {empty("", nil), true, true},
-		"unreachable":             {probe{err: io.EOF}, false, true},
-		"refuses to respond":      {probe{err: noAccess("peer:1", "wrong token")}, false, false},
-		"starting":                {probe{}, false, false},
-		"member":                  {probe{MembersReply: api.MembersReply{Cluster: "3f2a"}}, false, false},
-		"lower ID":                {empty("", &api.Founder{ID: "node1.a"}), false, false},
-		"higher ID":               {empty("", &api.Founder{ID: "node3.a", Sees: "node3.a node2.a"}), true, true},
-		"does not poll this node": {empty("", &api.Founder{ID: "node3.a", Sees: "node3.a"}), false, false},
-		"has decided":             {empty("", &api.Founder{ID: "node3.a", Decided: true}), false, false},
-		"alias of this node":      {empty("alias:1", self.Founder), true, true},
+		"empty":                   {emptyPeer("", nil), always},
+		"unreachable":             {probe{err: io.EOF}, outcome{ifUnlisted: true}},
+		"refuses to respond":      {probe{err: noAccess("peer:1", "wrong token")}, never},
+		"starting":                {probe{}, never},
+		"member":                  {memberPeer("", "3f2a"), never},
+		"lower ID":                {emptyPeer("", &api.Founder{ID: "node1.a"}), never},
+		"higher ID":               {emptyPeer("", &api.Founder{ID: "node3.a", Sees: "node3.a node2.a"}), always},
+		"does not poll this node": {emptyPeer("", &api.Founder{ID: "node3.a", Sees: "node3.a"}), never},
+		"has decided":             {emptyPeer("", &api.Founder{ID: "node3.a", Decided: true}), never},
+		"alias of this node":      {emptyPeer("alias:1", self.Founder), always},
 	} {
-		creates := func(peers ...probe) bool {
-			members, obstacle := newBootstrapper(Config{Bootstrap: true}, "node2.a").evaluate(peers, true)
-			return members == nil && obstacle == ""
-		}
-		assert.Equal(t, tc.listed, creates(self, tc.peer), name)
-		assert.Equal(t, tc.unlisted, creates(tc.peer), name)
+		got := outcome{ifListed: creates(self, tc.peer), ifUnlisted: creates(tc.peer)}
+
+		assert.Equal(t, tc.creates, got, name)
 	}
-	_, obstacle := newBootstrapper(Config{}, "node2.a").evaluate([]probe{self, empty("alias:1", self.Founder)}, true)
+}
+
+func TestAliasIsAnObstacleWithoutTheBootstrapFlag(t *testing.T) {
+	b := newBootstrapper(Config{}, "node2.a")
+	self := &api.Founder{ID: "node2.a"}
+	poll := []probe{emptyPeer("self:1", self), emptyPeer("alias:1", self)}
+
+	_, obstacle := b.evaluate(poll, afterPeersTimeout)
+
 	assert.Equal(t, "self:1 and alias:1 are the same node", obstacle)
 }
 
 // Without a poll after the announcement, two nodes that decide at the same time could miss each other's decision.
 func TestEmptyNodePollsAgainAfterAnnouncingItsDecision(t *testing.T) {
 	var s *server
-	var announced atomic.Bool // at the time of the last query
-	s = unstarted(Config{Bootstrap: true, PeersTimeout: -1, Peers: []string{"node2:1"}, Dial: func(context.Context, string) (net.Conn, error) {
+	var announced atomic.Bool // whether the decision was visible during the latest poll
+	// The negative timeout has already passed, so the node does not wait for its unreachable peer.
+	cfg := Config{Bootstrap: true, PeersTimeout: -1, Peers: []string{"node2:1"}}
+	cfg.Dial = func(context.Context, string) (net.Conn, error) {
 		announced.Store(s.backend.newcomer.Load().founder.Decided)
 		return nil, syscall.ECONNREFUSED
-	}}.withDefaults())
+	}
+	s = unstarted(cfg.withDefaults())
+
 	members, err := s.discover(t.Context(), newBootstrapper(s.cfg, "node1.a"))
+
 	require.NoError(t, err)
-	require.Empty(t, members, "it creates the cluster")
-	assert.True(t, announced.Load())
+	require.Empty(t, members, "the node must create a cluster rather than join one")
+	assert.True(t, announced.Load(), "the last poll must follow the announcement")
 }
 
 func TestEmptyNodeJoinsNeitherOfTwoClusters(t *testing.T) {
-	members, obstacle := newBootstrapper(Config{}, "node3.c").evaluate([]probe{
-		{addr: "node1:1", MembersReply: api.MembersReply{Cluster: "3f2a"}},
-		{addr: "node2:1", MembersReply: api.MembersReply{Cluster: "77b0"}},
-	}, true)
+	b := newBootstrapper(Config{}, "node3.c")
+	poll := []probe{memberPeer("node1:1", "3f2a"), memberPeer("node2:1", "77b0")}
+
+	members, obstacle := b.evaluate(poll, afterPeersTimeout)
+
 	assert.Empty(t, members)
 	assert.Equal(t, "split brain: node1:1 and node2:1 belong to different clusters", obstacle)
 }
 
 func TestBootstrapTransitions(t *testing.T) {
-	empty := func(addr, id string) probe {
-		return probe{addr: addr, MembersReply: api.MembersReply{Members: []api.Member{}, Founder: &api.Founder{ID: id}}}
-	}
-	member := func(id string) probe { return probe{MembersReply: api.MembersReply{Cluster: id}} }
-	self, other := empty("self:1", "node1.a"), empty("other:1", "node2.a")
-	from := [3]bootstrapState{stateUndecided, stateUnlisted, stateDecided}
+	self := emptyPeer("self:1", &api.Founder{ID: "node1.a"})
+	other := emptyPeer("other:1", &api.Founder{ID: "node2.a"})
+	type transitions map[bootstrapState]bootstrapState // from the state before the poll to the state after it
 	for name, tc := range map[string]struct {
 		poll []probe
-		to   [3]bootstrapState
+		want transitions
 	}{
-		"no obstacle":   {[]probe{self, other}, [3]bootstrapState{stateDecided, stateDecided, stateCreating}},
-		"silent peer":   {[]probe{other, {err: io.EOF}}, [3]bootstrapState{stateUndecided, stateUndecided, stateUndecided}},
-		"only others":   {[]probe{other}, [3]bootstrapState{stateUnlisted, stateUnlisted, stateUnlisted}},
-		"one cluster":   {[]probe{member("3f2a")}, [3]bootstrapState{stateJoining, stateJoining, stateJoining}},
-		"two clusters":  {[]probe{member("3f2a"), member("77b0")}, [3]bootstrapState{stateUndecided, stateUnlisted, stateUndecided}},
-		"load balancer": {[]probe{other, empty("other:1", "node3.a")}, [3]bootstrapState{stateUndecided, stateUnlisted, stateUndecided}},
+		"no obstacle": {
+			poll: []probe{self, other},
+			want: transitions{stateUndecided: stateDecided, stateUnlisted: stateDecided, stateDecided: stateCreating},
+		},
+		"silent peer": {
+			poll: []probe{other, {err: io.EOF}},
+			want: transitions{stateUndecided: stateUndecided, stateUnlisted: stateUndecided, stateDecided: stateUndecided},
+		},
+		"only others": {
+			poll: []probe{other},
+			want: transitions{stateUndecided: stateUnlisted, stateUnlisted: stateUnlisted, stateDecided: stateUnlisted},
+		},
+		"one cluster": {
+			poll: []probe{memberPeer("", "3f2a")},
+			want: transitions{stateUndecided: stateJoining, stateUnlisted: stateJoining, stateDecided: stateJoining},
+		},
+		"two clusters": {
+			poll: []probe{memberPeer("", "3f2a"), memberPeer("", "77b0")},
+			want: transitions{stateUndecided: stateUndecided, stateUnlisted: stateUnlisted, stateDecided: stateUndecided},
+		},
+		"load balancer": {
+			poll: []probe{other, emptyPeer("other:1", &api.Founder{ID: "node3.a"})},
+			want: transitions{stateUndecided: stateUndecided, stateUnlisted: stateUnlisted, stateDecided: stateUndecided},
+		},
 	} {
-		for k, state := range from {
+		for from, to := range tc.want {
 			b := newBootstrapper(Config{}, "node1.a")
-			b.state = state
-			b.evaluate(tc.poll, true)
-			assert.Equal(t, tc.to[k], b.state, "%s, from state %d", name, state)
+			b.state = from
+
+			b.evaluate(tc.poll, afterPeersTimeout)
+
+			assert.Equal(t, to, b.state, "%s, from state %d", name, from)
 		}
 	}
 }
 
+// A node calls yieldTo when the leader of its former cluster contacts it.
 func TestYieldToHaltsOnlySingleNodeCluster(t *testing.T) {
-	for members, serves := range map[int]bool{1: false, 2: true} {
+	for _, tc := range []struct {
+		members    int
+		wantHalted bool
+	}{
+		{members: 1, wantHalted: true},
+		{members: 2, wantHalted: false},
+	} {
 		s := &server{log: slog.New(slog.DiscardHandler), backend: newBackend(Config{})}
-		s.yieldTo("3f2a0000", "node2.b", raft.Configuration{Members: make([]raft.Member, members)})
-		assert.Equal(t, serves, !s.backend.halted.Load())
+		ours := raft.Configuration{Members: make([]raft.Member, tc.members)}
+
+		s.yieldTo("3f2a0000", "node2.b", ours)
+
+		assert.Equal(t, tc.wantHalted, s.backend.halted.Load(), "with %d members", tc.members)
 	}
 }

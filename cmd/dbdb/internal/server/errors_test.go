@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -32,9 +33,12 @@ func TestErrConfigWhenLoopbackNodeJoinsRemoteCluster(t *testing.T) {
 			conn, _ := net.Pipe()
 			return remoteConn{conn}, nil
 		}
+
 		err := server.Run(t.Context(), cfg)
+
 		assert.ErrorIs(t, err, server.ErrConfig)
-		assert.EqualError(t, err, "node2 listens on "+cfg.Bind+" only, where the cluster cannot reach it: start it with --bind 0.0.0.0, or set --advertise-host to a host that forwards to it")
+		assert.EqualError(t, err, "node2 listens on "+cfg.Bind+" only, where the cluster cannot reach it: "+
+			"start it with --bind 0.0.0.0, or set --advertise-host to a host that forwards to it")
 	})
 }
 
@@ -46,11 +50,12 @@ func TestErrDataWhenCopyOfNodeIsRunning(t *testing.T) {
 		c := newCluster(t, 3, saveConfig("node2", &original))
 		c.Nodes[1].Stop()
 		clone := original
-		clone.DataDir, clone.HTTPPort, clone.RaftPort = t.TempDir(), original.HTTPPort+1, original.RaftPort+1
+		clone.DataDir = t.TempDir()
+		clone.HTTPPort, clone.RaftPort = original.HTTPPort+1, original.RaftPort+1
 		require.NoError(t, os.CopyFS(clone.DataDir, os.DirFS(original.DataDir)))
 		start(t, clone)
 		cloneAddr := fmt.Sprint(clone.Bind, ":", clone.HTTPPort)
-		c.awaitResponse(c.Nodes[0], "GET", "/v1/members", 200, cloneAddr)
+		c.awaitResponse(c.Nodes[0], "GET", "/v1/members", http.StatusOK, cloneAddr)
 
 		// An unresponsive member must not use up the time needed to reach the copy over a slow link.
 		delays := map[string]time.Duration{c.Nodes[2].Addr: time.Hour, cloneAddr: 1600 * time.Millisecond}
@@ -61,10 +66,14 @@ func TestErrDataWhenCopyOfNodeIsRunning(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 6*time.Second)
 		defer cancel()
+
 		err := server.Run(ctx, original)
+
 		assert.ErrorIs(t, err, server.ErrData)
-		assert.ErrorContains(t, err, fmt.Sprintf("node2 is already running at %s:%d with a copy of data directory %s", clone.Bind, clone.RaftPort, original.DataDir))
-		c.requireResponse(c.Nodes[0], "PUT", "/v1/kv/x", 204, "")
+		want := fmt.Sprintf("node2 is already running at %s:%d with a copy of data directory %s",
+			clone.Bind, clone.RaftPort, original.DataDir)
+		assert.ErrorContains(t, err, want)
+		c.requireResponse(c.Nodes[0], "PUT", "/v1/kv/x", http.StatusNoContent, "")
 	})
 }
 
@@ -79,7 +88,9 @@ func TestErrListenLeavesNothingBehind(t *testing.T) {
 			t.Cleanup(func() { assert.ErrorIs(t, l.Close(), net.ErrClosed, "Run must close the other listener") })
 			return l, err
 		}
+
 		err := server.Run(t.Context(), cfg)
+
 		assert.ErrorIs(t, err, server.ErrListen)
 		assert.ErrorIs(t, err, syscall.EADDRINUSE)
 		assert.EqualError(t, err, "cannot listen on "+failing+" ("+name+"): address already in use")
@@ -95,14 +106,17 @@ func TestPeersWithARaftPortAsksForTheHTTPPort(t *testing.T) {
 			var node1, node2 server.Config
 			c := newUnstarted(t, 2, saveConfig("node1", &node1), saveConfig("node2", &node2))
 			raftAddrs := []string{fmt.Sprint(node1.Bind, ":", node1.RaftPort)}
-			node1.Bootstrap, node1.Join, node1.Peers = true, nil, nil
-			node2.Bootstrap, node2.Join, node2.Peers = false, nil, raftAddrs
+			node1.Bootstrap = hasCluster
+			node1.Peers = nil
 			if !hasCluster {
-				node1.Bootstrap, node1.Peers = false, raftAddrs
+				node1.Peers = raftAddrs // node1 waits forever for this address.
 			}
+			node2.Peers = raftAddrs
+
 			start(t, node1)
 			start(t, node2)
-			c.awaitResponse(c.Nodes[1], "GET", "/join", 503, "is that the HTTP port")
+
+			c.awaitResponse(c.Nodes[1], "GET", "/join", http.StatusServiceUnavailable, "is that the HTTP port")
 		})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -51,7 +52,8 @@ func newForming(t *testing.T, size int, options ...dbdbtest.Option) formingClust
 	}
 	c := formingCluster{testCluster: newUnstarted(t, size, append(options, firewall)...), admitted: admitted}
 	c.founder = c.Nodes[0]
-	c.admit(1)
+	c.admitFirst(1)
+
 	for _, n := range c.Nodes {
 		n.Start()
 	}
@@ -59,8 +61,8 @@ func newForming(t *testing.T, size int, options ...dbdbtest.Option) formingClust
 	return c
 }
 
-// admit lets the first count nodes, including the founder, connect to Raft ports and therefore join.
-func (c formingCluster) admit(count int) {
+// admitFirst lets the first count nodes, including the founder, connect to Raft ports and therefore join.
+func (c formingCluster) admitFirst(count int) {
 	for _, n := range c.Nodes[:count] {
 		c.admitted.Store(n.Name, true)
 	}
@@ -73,7 +75,7 @@ func (c formingCluster) awaitMembers(count int) {
 func (c formingCluster) requireNoWrites(nodes ...*dbdbtest.Node) {
 	c.t.Helper()
 	for _, n := range nodes {
-		c.requireResponse(n, "PUT", "/v1/kv/x", 503, "")
+		c.requireResponse(n, "PUT", "/v1/kv/x", http.StatusServiceUnavailable, "")
 	}
 }
 
@@ -102,6 +104,7 @@ func TestFounderSaysWhoIsMissingAndWhy(t *testing.T) {
 				cfg.Logger = log.Logger()
 			}
 		})
+
 		for _, n := range c.Nodes {
 			n.Start()
 		}
@@ -113,10 +116,11 @@ func TestFounderSaysWhoIsMissingAndWhy(t *testing.T) {
 			c.Nodes[1].Addr + ` \(not joined: .*different cluster key.*\); ` +
 			c.Nodes[2].Addr + ` \(unreachable, and last reported: .*different cluster key`
 		assert.Regexp(t, want, log.String())
+
 		_, report := c.call(c.Nodes[0], "GET", "/v1/cluster")
 		assert.Regexp(t, `^\{"summary":\{"text":"The cluster has not formed: `+want+`[^"]*","level":"bad"`, report)
-		c.requireResponse(c.Nodes[0], "PUT", "/v1/kv/x?ttl=5", 503, "accepts no writes")
-		c.requireResponse(c.Nodes[0], "GET", "/readyz", 503, "accepts no writes")
+		c.requireResponse(c.Nodes[0], "PUT", "/v1/kv/x?ttl=5", http.StatusServiceUnavailable, "accepts no writes")
+		c.requireResponse(c.Nodes[0], "GET", "/readyz", http.StatusServiceUnavailable, "accepts no writes")
 	})
 }
 
@@ -124,6 +128,7 @@ func TestMissingNodesAreGroupedByReason(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newForming(t, 3)
 		time.Sleep(5 * time.Second)
+
 		assert.Contains(t, c.founder.Status().Forming, "Missing: "+c.Nodes[1].Addr+", "+c.Nodes[2].Addr+" (not joined: ")
 	})
 }
@@ -131,8 +136,8 @@ func TestMissingNodesAreGroupedByReason(t *testing.T) {
 func TestMetricsShowThatALeadingFounderIsNotReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newForming(t, 3)
-		c.awaitResponse(c.founder, "GET", "/metrics", 200, "\ndbdb_has_leader 1\n")
-		c.requireResponse(c.founder, "GET", "/metrics", 200, "\ndbdb_ready 0\n")
+		c.awaitResponse(c.founder, "GET", "/metrics", http.StatusOK, "\ndbdb_has_leader 1\n")
+		c.requireResponse(c.founder, "GET", "/metrics", http.StatusOK, "\ndbdb_ready 0\n")
 	})
 }
 
@@ -144,11 +149,12 @@ func TestLearnerLogsAnUnchangedReasonOnce(t *testing.T) {
 				cfg.Logger = log.Logger()
 			}
 		})
-		c.admit(2)
+		c.admitFirst(2)
 		c.awaitMembers(2)
 		c.Nodes[2].Stop()
 		c.Nodes[3].Stop()
 		time.Sleep(10 * time.Second)
+
 		before := log.String()
 		require.Contains(t, before, "accepts no writes")
 		time.Sleep(10 * time.Second)
@@ -159,25 +165,29 @@ func TestLearnerLogsAnUnchangedReasonOnce(t *testing.T) {
 func TestLearnerRefersNoNodeToALostFounder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newForming(t, 4)
-		c.admit(2)
+		c.admitFirst(2)
 		c.awaitMembers(2)
 		time.Sleep(2 * time.Second)
+
 		c.founder.Stop()
-		c.awaitResponse(c.Nodes[1], "GET", "/join", 503, "delete the data directory of node2")
+		c.awaitResponse(c.Nodes[1], "GET", "/join", http.StatusServiceUnavailable, "delete the data directory of node2")
+
 		c.founder.Start()
-		c.awaitResponse(c.Nodes[1], "GET", "/join", 200, "node1")
+		c.awaitResponse(c.Nodes[1], "GET", "/join", http.StatusOK, "node1")
 	})
 }
 
 func TestNodesWithEqualNamesAreToldSo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newUnstarted(t, 2, func(cfg *server.Config) { cfg.NodeID = "node" })
+
 		for _, n := range c.Nodes {
 			n.Start()
 		}
 		time.Sleep(time.Second)
+
 		for _, n := range c.Nodes {
-			c.requireResponse(n, "PUT", "/v1/kv/x", 503, "give each node its own --node-id")
+			c.requireResponse(n, "PUT", "/v1/kv/x", http.StatusServiceUnavailable, "give each node its own --node-id")
 		}
 	})
 }
@@ -209,27 +219,36 @@ func TestClusterFormsAlthoughConnectionsOpenSlowly(t *testing.T) {
 				return distantConn{conn}, nil
 			}
 		})
+
 		for _, n := range c.Nodes {
 			n.Start()
 		}
 		time.Sleep(time.Minute)
+
 		assert.Equal(t, 5, voters(c.Nodes[0]))
 	})
 }
 
 func TestWritesBeginWithAMajorityOfTheList(t *testing.T) {
-	for size, majority := range map[int]int{2: 2, 3: 2, 4: 3, 7: 4} {
+	for _, tc := range []struct{ size, majority int }{
+		{size: 2, majority: 2},
+		{size: 3, majority: 2},
+		{size: 4, majority: 3},
+		{size: 7, majority: 4},
+	} {
+		size, majority := tc.size, tc.majority
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newForming(t, size)
-				c.admit(majority - 1)
+				c.admitFirst(majority - 1)
 				c.awaitMembers(majority - 1)
 				time.Sleep(2 * time.Second)
 				for _, n := range c.Nodes[:majority-1] {
-					c.requireResponse(n, "PUT", "/v1/kv/x", 503, "node1 accepts no writes")
+					c.requireResponse(n, "PUT", "/v1/kv/x", http.StatusServiceUnavailable, "node1 accepts no writes")
 				}
-				c.admit(majority)
-				c.awaitResponse(c.Nodes[1], "PUT", "/v1/kv/x", 204, "")
+
+				c.admitFirst(majority)
+				c.awaitResponse(c.Nodes[1], "PUT", "/v1/kv/x", http.StatusNoContent, "")
 				assert.Equal(t, majority, voters(c.founder))
 			})
 		})
@@ -239,13 +258,16 @@ func TestWritesBeginWithAMajorityOfTheList(t *testing.T) {
 func TestNoOtherNodeLeadsAFormingCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newForming(t, 6)
-		c.admit(3)
+		c.admitFirst(3)
 		c.awaitMembers(3)
 		time.Sleep(time.Second)
-		c.requireResponse(c.founder, "POST", "/v1/leader/transfer?to=node2", 409, "not_a_voter")
-		c.requireResponse(c.founder, "DELETE", "/v1/members/node1", 409, "last_voter")
+
+		c.requireResponse(c.founder, "POST", "/v1/leader/transfer?to=node2", http.StatusConflict, "not_a_voter")
+		c.requireResponse(c.founder, "DELETE", "/v1/members/node1", http.StatusConflict, "last_voter")
+
 		c.founder.Stop()
 		c.requireNoWrites(c.Nodes[1:3]...)
+
 		c.founder.Start()
 		c.requireNoWrites(c.Nodes[:3]...)
 	})
@@ -255,13 +277,17 @@ func TestUnlistedNodeDoesNotCompleteTheMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newForming(t, 3)
 		outsider := newUnstarted(t, 1, func(cfg *server.Config) {
-			cfg.NodeID, cfg.Peers, cfg.Join = "outsider", nil, []string{c.founder.Addr}
+			cfg.NodeID = "outsider"
+			cfg.Peers = nil
+			cfg.Join = []string{c.founder.Addr}
 		}).Nodes[0]
+
 		outsider.Start()
 		c.awaitMembers(2)
 		c.requireNoWrites(c.founder)
-		c.requireResponse(outsider, "PUT", "/v1/kv/x", 503, "node1 accepts no writes")
-		c.admit(2)
+		c.requireResponse(outsider, "PUT", "/v1/kv/x", http.StatusServiceUnavailable, "node1 accepts no writes")
+
+		c.admitFirst(2)
 		testkit.Eventually(t, "the outsider votes", func() bool { return voters(outsider) == 3 })
 	})
 }
@@ -275,11 +301,12 @@ func TestListedNodesWithJoinCompleteTheMajority(t *testing.T) {
 				cfg.Peers = nil
 			}
 		})
-		c.admit(2)
+		c.admitFirst(2)
 		c.awaitMembers(2)
 		c.requireNoWrites(c.founder)
-		c.admit(3)
-		c.awaitResponse(c.founder, "PUT", "/v1/kv/x", 204, "")
+
+		c.admitFirst(3)
+		c.awaitResponse(c.founder, "PUT", "/v1/kv/x", http.StatusNoContent, "")
 	})
 }
 
@@ -292,8 +319,9 @@ func TestListedNodesMayBeWipedBeforeTheyJoin(t *testing.T) {
 			require.NoError(t, os.RemoveAll(n.Dir))
 			n.Start()
 		}
-		c.admit(3)
-		c.awaitResponse(c.founder, "PUT", "/v1/kv/x", 204, "")
+
+		c.admitFirst(3)
+		c.awaitResponse(c.founder, "PUT", "/v1/kv/x", http.StatusNoContent, "")
 	})
 }
 
@@ -301,12 +329,15 @@ func TestFormationSurvivesARestartWithoutPeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var cfg server.Config
 		c := newForming(t, 3, saveConfig("node1", &cfg))
+
 		c.founder.Stop()
 		cfg.Peers = nil
-		defer start(t, cfg)()
-		c.awaitResponse(c.founder, "PUT", "/v1/kv/x", 503, "accepts no writes")
-		c.admit(2)
-		c.awaitResponse(c.founder, "PUT", "/v1/kv/x", 204, "")
+		stop := start(t, cfg)
+		defer stop()
+		c.awaitResponse(c.founder, "PUT", "/v1/kv/x", http.StatusServiceUnavailable, "accepts no writes")
+
+		c.admitFirst(2)
+		c.awaitResponse(c.founder, "PUT", "/v1/kv/x", http.StatusNoContent, "")
 	})
 }
 
@@ -315,11 +346,12 @@ func TestFormationEndsForGood(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 4, func(cfg *server.Config) { cfg.SnapshotBytes = 64 })
 		for _, n := range c.Nodes[1:] {
-			c.requireResponse(c.Nodes[0], "DELETE", "/v1/members/"+n.Name, 200, "")
+			c.requireResponse(c.Nodes[0], "DELETE", "/v1/members/"+n.Name, http.StatusOK, "")
 			n.Stop()
 		}
+
 		c.Nodes[0].Start()
-		c.requireResponse(c.Nodes[0], "PUT", "/v1/kv/x", 204, "")
+		c.requireResponse(c.Nodes[0], "PUT", "/v1/kv/x", http.StatusNoContent, "")
 		assert.NoFileExists(t, filepath.Join(c.Nodes[0].Dir, "forming.json"))
 	})
 }
@@ -328,15 +360,21 @@ func TestRecoverEndsTheFormation(t *testing.T) {
 	for _, members := range []int{1, 2} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newForming(t, 5)
-			c.admit(members)
+			c.admitFirst(members)
 			c.awaitMembers(members)
+
 			for _, n := range c.Nodes {
 				n.Stop()
 			}
-			require.NoError(t, server.Recover(server.RecoverConfig{DataDir: c.founder.Dir, Confirmed: true, Client: c.sender, Out: t.Output()}))
+			cfg := server.RecoverConfig{DataDir: c.founder.Dir, Confirmed: true, Client: c.sender, Out: t.Output()}
+
+			err := server.Recover(cfg)
+
+			require.NoError(t, err)
 			assert.NoFileExists(t, filepath.Join(c.founder.Dir, "forming.json"))
+
 			c.founder.Start()
-			c.requireResponse(c.founder, "PUT", "/v1/kv/x", 204, "")
+			c.requireResponse(c.founder, "PUT", "/v1/kv/x", http.StatusNoContent, "")
 		})
 	}
 }
@@ -347,19 +385,22 @@ func TestNoMinorityLeadsUnderPowerFailures(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				random, size := rand.New(rand.NewPCG(uint64(seed), 1)), 3+2*(seed%3)
+				random := rand.New(rand.NewPCG(uint64(seed), 1))
+				size := 3 + 2*(seed%3) // 3, 5 or 7
 				var disks []*simdisk.Device
 				var configs []*server.Config
 				c := newUnstarted(t, size, func(cfg *server.Config) {
-					disks = append(disks, simdisk.NewDevice(rand.New(rand.NewPCG(random.Uint64(), 0)), 10*time.Millisecond))
+					diskRandom := rand.New(rand.NewPCG(random.Uint64(), 0))
+					disks = append(disks, simdisk.NewDevice(diskRandom, 10*time.Millisecond))
 					cfg.SnapshotBytes = 64 << 10 // for small WAL segments
 					configs = append(configs, cfg)
 				})
-				stops := make([]func(), size)
+				cutPower := make([]func(), size)
 				for k := range size {
-					stops[k] = runUntilPowerFails(t, *configs[k], disks[k])
-					defer func() { stops[k]() }()
+					cutPower[k] = runUntilPowerFails(t, *configs[k], disks[k])
+					defer func() { cutPower[k]() }()
 				}
+
 				for range 12 {
 					for range random.IntN(30) {
 						time.Sleep(5 * time.Millisecond)
@@ -367,14 +408,15 @@ func TestNoMinorityLeadsUnderPowerFailures(t *testing.T) {
 					}
 					// More than half of the failures hit the founder, at index 0.
 					k := random.IntN(2) * random.IntN(size)
-					stops[k]()
-					stops[k] = runUntilPowerFails(t, *configs[k], disks[k])
+					cutPower[k]()
+					cutPower[k] = runUntilPowerFails(t, *configs[k], disks[k])
 				}
+
 				testkit.Eventually(t, "all nodes vote", func() bool {
 					requireNoMinorityServes(t, c.Nodes)
 					return voters(c.Nodes[0]) == size
 				})
-				c.awaitResponse(c.Nodes[0], "PUT", "/v1/kv/x", 204, "")
+				c.awaitResponse(c.Nodes[0], "PUT", "/v1/kv/x", http.StatusNoContent, "")
 			})
 		})
 	}
@@ -398,7 +440,7 @@ func requireNoMinorityServes(t *testing.T, nodes []*dbdbtest.Node) {
 	for _, n := range nodes {
 		st := n.Status()
 		if st.State == "leader" && st.Forming == "" {
-			require.Greater(t, voters(n), len(nodes)/2, "%s accepts writes", n.Name)
+			require.Greater(t, voters(n), len(nodes)/2, "%s accepts writes before a majority are voters", n.Name)
 		}
 	}
 }
@@ -411,16 +453,20 @@ func TestNodeBoundToAllAddressesAdvertisesItsListedOne(t *testing.T) {
 		c := newUnstarted(t, 3, func(cfg *server.Config) {
 			host, listen, dial := cfg.Bind, cfg.Listen, cfg.Dial
 			hosts[cfg.NodeID+"-host"] = host
-			cfg.Bind, cfg.Peers = "0.0.0.0", nil
+			cfg.Bind = "0.0.0.0"
+			cfg.Peers = nil
 			for k := range 3 {
 				cfg.Peers = append(cfg.Peers, fmt.Sprintf("node%d-host:%d", k+1, cfg.HTTPPort))
 			}
-			cfg.Listen = func(addr string) (net.Listener, error) { return listen(strings.Replace(addr, "0.0.0.0", host, 1)) }
+			cfg.Listen = func(addr string) (net.Listener, error) {
+				return listen(strings.Replace(addr, "0.0.0.0", host, 1))
+			}
 			cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 				name, _, _ := net.SplitHostPort(addr)
 				return dial(ctx, strings.Replace(addr, name, hosts[name], 1))
 			}
 		})
+
 		for range 2 { // the second time, the nodes restart
 			for _, n := range slices.Backward(c.Nodes) {
 				n.Start()

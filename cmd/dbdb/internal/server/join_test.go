@@ -8,15 +8,36 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
+// A rejected join may suggest a command that removes a member. The joining node adds the flags that the command
+// needs to reach the cluster. An older release has the command only in the problem's detail.
 func TestOnlyASuggestedRemovalGetsFlags(t *testing.T) {
 	for name, c := range map[string]struct{ code, command, detail, want string }{
-		"any wording":   {api.NameTaken.Code, "evict n2", "Run evict n2 first", "Run evict n2 --http a first"},
-		"older release": {api.WouldLoseQuorum.Code, "", "Run: dbdb members remove n2", "Run: dbdb members remove n2 --http a"},
-		"no suggestion": {api.NameTaken.Code, "", "n2 is running", "n2 is running"},
-		"other code":    {api.InvalidJoiner.Code, "", "dbdb members remove is no ID", "dbdb members remove is no ID"},
+		"any wording": {
+			code:    api.NameTaken.Code,
+			command: "evict n2",
+			detail:  "Run evict n2 first",
+			want:    "Run evict n2 --http a first",
+		},
+		"older release": {
+			code:   api.WouldLoseQuorum.Code,
+			detail: "Run: dbdb members remove n2",
+			want:   "Run: dbdb members remove n2 --http a",
+		},
+		"no suggestion": {
+			code:   api.NameTaken.Code,
+			detail: "n2 is running",
+			want:   "n2 is running",
+		},
+		"other code": {
+			code:   api.InvalidJoiner.Code,
+			detail: "dbdb members remove is no ID",
+			want:   "dbdb members remove is no ID",
+		},
 	} {
 		p := api.Problem{Code: c.code, Command: c.command, Detail: c.detail}
+
 		completeRemovalCommand(&p, " --http a")
+
 		assert.Equal(t, c.want, p.Detail, name)
 	}
 }

@@ -38,14 +38,22 @@ func TestOnlyRunningVotersPreventRecovery(t *testing.T) {
 			_ = json.NewEncoder(w).Encode(api.StatusReply{ID: "node3.c", Name: "node3", Cluster: "3f2a"})
 		}))
 		peers := transport.Client{}.WithDial(process.Dial)
-		check := func(role raft.Role) error {
+		checkWithNode3As := func(role raft.Role) error {
 			self := raft.Member{ID: "node1.a", Role: raft.Voter, HTTPAddr: address(1)}
 			r := recovery{RecoverConfig: RecoverConfig{Client: peers}, cluster: "3f2a", self: self}
-			r.before.Members = []raft.Member{self, {ID: "node2.b", Role: raft.Voter, HTTPAddr: address(2)}, {ID: "node3.c", Role: role, HTTPAddr: address(3)}}
+			r.before.Members = []raft.Member{
+				self,
+				{ID: "node2.b", Role: raft.Voter, HTTPAddr: address(2)},
+				{ID: "node3.c", Role: role, HTTPAddr: address(3)},
+			}
 			return r.checkQuorumLost()
 		}
-		assert.NoError(t, check(raft.Learner))
-		assert.ErrorContains(t, check(raft.Voter), "with node3 running, 2 of 3 voters would be up")
+
+		learnerErr := checkWithNode3As(raft.Learner)
+		voterErr := checkWithNode3As(raft.Voter)
+
+		assert.NoError(t, learnerErr)
+		assert.ErrorContains(t, voterErr, "with node3 running, 2 of 3 voters would be up")
 	})
 }
 
@@ -53,12 +61,17 @@ func TestStopDuringRejoinIsNotAnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
-		s := unstarted(Config{Join: []string{"node1:1"}, Dial: func(context.Context, string) (net.Conn, error) {
-			stop()
+		cfg := Config{Join: []string{"node1:1"}}
+		cfg.Dial = func(context.Context, string) (net.Conn, error) {
+			stop() // The shutdown begins while the node connects to rejoin.
 			return nil, io.EOF
-		}}.withDefaults())
+		}
+		s := unstarted(cfg.withDefaults())
 		removed := &stubBackend{info: threeVoters()}
-		removed.info.RemovedAt = 17
-		assert.NoError(t, s.watchRemoval(ctx, removed))
+		removed.info.RemovedAt = 17 // Any index but 0 means that the node was removed.
+
+		err := s.watchRemoval(ctx, removed)
+
+		assert.NoError(t, err)
 	})
 }

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"net/http"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,7 +17,7 @@ func TestRestartedClusterElectsALeaderWhateverTheElectionTimeout(t *testing.T) {
 		c := newCluster(t, 3, func(cfg *server.Config) { cfg.ElectionTimeout = 10 * time.Minute })
 		behind, ahead := c.Nodes[2], c.Nodes[1]
 		behind.Stop()
-		c.requireResponse(ahead, "PUT", "/v1/kv/x", 204, "")
+		c.requireResponse(ahead, "PUT", "/v1/kv/x", http.StatusNoContent, "")
 		ahead.Stop()
 		c.Nodes[0].Stop()
 
@@ -24,7 +25,9 @@ func TestRestartedClusterElectsALeaderWhateverTheElectionTimeout(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		ahead.Start()
 		begin := time.Now()
-		c.awaitResponse(behind, "GET", "/v1/kv/x", 200, "")
-		assert.Less(t, time.Since(begin), 2*time.Second, "the longest backoff between dials, and an election")
+		c.awaitResponse(behind, "GET", "/v1/kv/x", http.StatusOK, "")
+
+		// Two seconds cover the longest backoff between dials, plus one election.
+		assert.Less(t, time.Since(begin), 2*time.Second, "the nodes must not wait for the election timeout")
 	})
 }

@@ -13,14 +13,15 @@ func TestOnlyAnEmptyListOfMembersProvesThatAPeerHasNoData(t *testing.T) {
 		state       peerState
 		mayHaveData bool
 	}{
-		`{}`:                            {peerStarting, true},
-		`{"cluster":"","members":null}`: {peerStarting, true},
-		`{"cluster":"","members":[]}`:   {peerEmpty, false},
-		`{"cluster":"","members":[],"joining":true}`: {peerJoining, false},
-		`{"cluster":"3f2a","members":[]}`:            {peerMember, true}, // a learner without a log
+		`{}`:                            {state: peerStarting, mayHaveData: true},
+		`{"cluster":"","members":null}`: {state: peerStarting, mayHaveData: true},
+		`{"cluster":"","members":[]}`:   {state: peerEmpty, mayHaveData: false},
+		`{"cluster":"","members":[],"joining":true}`: {state: peerJoining, mayHaveData: false},
+		`{"cluster":"3f2a","members":[]}`:            {state: peerMember, mayHaveData: true}, // a learner without a log
 	} {
 		var p probe
 		require.NoError(t, json.Unmarshal([]byte(body), &p.MembersReply))
+
 		assert.Equal(t, want.state, p.state(), body)
 		assert.Equal(t, want.mayHaveData, p.mayHaveData(), body)
 	}

@@ -17,8 +17,12 @@ import (
 )
 
 func TestNextIndexWithClockBehind(t *testing.T) {
-	last := 2 * clockIndex()
-	assert.Greater(t, (&recovery{RecoverConfig: RecoverConfig{Out: io.Discard}}).nextIndex(last), last+1e9)
+	r := recovery{RecoverConfig: RecoverConfig{Out: io.Discard}}
+	last := 2 * clockIndex() // An earlier recovery took its index from a clock that was far ahead.
+
+	next := r.nextIndex(last)
+
+	assert.Greater(t, next, last+1e9, "the index must still jump far beyond the last entry")
 }
 
 // survivorDisk returns the disk of node1, a learner in the two-node cluster 3f2a. Its log sets the key x at
@@ -30,7 +34,8 @@ func survivorDisk(t *testing.T, seed uint64) *simdisk.Disk {
 	c := raft.Configuration{Version: raft.MaxVersion(), Members: []raft.Member{
 		{ID: dir.Identity().NodeID(), Role: raft.Learner}, {ID: "node2.b", Role: raft.Voter},
 	}}
-	set, err := kvstore.Encode(kvstore.Command{Operations: []kvstore.Operation{{Op: kvstore.Set, Key: []byte("x"), Value: []byte("1"), TTL: 60}}})
+	setX := kvstore.Operation{Op: kvstore.Set, Key: []byte("x"), Value: []byte("1"), TTL: 60}
+	set, err := kvstore.Encode(kvstore.Command{Operations: []kvstore.Operation{setX}})
 	require.NoError(t, err)
 	require.NoError(t, dir.SetCluster("3f2a", false))
 	require.NoError(t, dir.Log().Save(raft.Save{Term: 9, VotedFor: "node2.b", Entries: []raft.Entry{
@@ -52,18 +57,23 @@ func TestRecoveryWarnsOfACommandThatItSkips(t *testing.T) {
 	var out strings.Builder
 	r := recovery{RecoverConfig: RecoverConfig{DataDir: "/data", Out: &out}}
 	require.NoError(t, r.read(disk, ""))
+
 	assert.Contains(t, out.String(), "index 3")
 	assert.NotContains(t, out.String(), "index 2")
 }
 
+// The power fails at the first disk operation, then at the second, and so on until the recovery finishes.
+// The policy decides which unsynced writes survive the crash.
 func TestRecoverySurvivesACrashAtEveryDiskOperation(t *testing.T) {
 	t.Parallel()
 	begin := clockIndex()
 	for policy := simdisk.LoseUnsynced; policy <= simdisk.KillProcess; policy++ {
 		for step, finished := 1, false; !finished; step++ {
 			t.Logf("policy %d, step %d", policy, step)
-			disk, r := survivorDisk(t, uint64(step)), recovery{RecoverConfig: RecoverConfig{DataDir: "/data", Out: io.Discard}}
+			disk := survivorDisk(t, uint64(step))
+			r := recovery{RecoverConfig: RecoverConfig{DataDir: "/data", Out: io.Discard}}
 			require.NoError(t, r.read(disk, ""))
+
 			disk.CutPower(step)
 			finished = r.rewrite(disk) == nil
 			disk.Crash(policy)
@@ -73,8 +83,10 @@ func TestRecoverySurvivesACrashAtEveryDiskOperation(t *testing.T) {
 				require.NoError(t, r.rewrite(disk))
 				require.NoError(t, r.read(disk, ""))
 			}
-			require.Equal(t, raft.Configuration{Version: raft.MaxVersion(), Members: []raft.Member{{ID: r.self.ID, Role: raft.Voter}}}, r.before)
-			require.NotEqual(t, "3f2a", r.cluster)
+
+			onlySurvivor := []raft.Member{{ID: r.self.ID, Role: raft.Voter}}
+			require.Equal(t, raft.Configuration{Version: raft.MaxVersion(), Members: onlySurvivor}, r.before)
+			require.NotEqual(t, "3f2a", r.cluster, "the recovered cluster must have a new ID")
 			require.GreaterOrEqual(t, r.state.Snapshot.Index, begin)
 			x, _ := r.store.Entry("x")
 			require.Equal(t, kvstore.Entry{Key: "x", Value: "1", Index: 2, TTL: 60}, x)
@@ -98,11 +110,13 @@ func TestAdvanceIndexSurvivesACrashAtEveryDiskOperation(t *testing.T) {
 	for policy := simdisk.LoseUnsynced; policy <= simdisk.KillProcess; policy++ {
 		for step, finished := 1, false; !finished; step++ {
 			disk := simdisk.New(rand.New(rand.NewPCG(uint64(step), 0)))
+
 			disk.CutPower(step)
 			_, err := start(disk)
 			finished = err == nil
 			disk.Crash(policy)
 			restored, err := start(disk)
+
 			require.NoError(t, err, "policy %d, step %d", policy, step)
 			require.GreaterOrEqual(t, restored.Snapshot.Index, begin, "policy %d, step %d", policy, step)
 			require.Len(t, configurationOf(restored).Members, 1)
@@ -118,7 +132,14 @@ func TestConfigurationOfPrefersLogToSnapshot(t *testing.T) {
 		return raft.Entry{Index: i, Term: 1, Kind: raft.EntryConfiguration, Data: configuration(name).Encode()}
 	}
 	snapshot := raft.Snapshot{Index: 7, Term: 1, Configuration: configuration("a")}
-	assert.Equal(t, configuration("c"), configurationOf(raft.Restored{Snapshot: snapshot, Entries: []raft.Entry{entry(8, "b"), entry(9, "c"), {Index: 10, Term: 1}}}))
-	assert.Equal(t, configuration("a"), configurationOf(raft.Restored{Snapshot: snapshot, Entries: []raft.Entry{{Index: 8, Term: 1}}}))
-	assert.Empty(t, configurationOf(raft.Restored{}).Members)
+	withChanges := []raft.Entry{entry(8, "b"), entry(9, "c"), {Index: 10, Term: 1}}
+	withoutChanges := []raft.Entry{{Index: 8, Term: 1}}
+
+	fromLog := configurationOf(raft.Restored{Snapshot: snapshot, Entries: withChanges})
+	fromSnapshot := configurationOf(raft.Restored{Snapshot: snapshot, Entries: withoutChanges})
+	fromNothing := configurationOf(raft.Restored{})
+
+	assert.Equal(t, configuration("c"), fromLog)
+	assert.Equal(t, configuration("a"), fromSnapshot)
+	assert.Empty(t, fromNothing.Members)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -27,9 +28,11 @@ func TestEmptyMajorityWaitsForEveryPeer(t *testing.T) {
 		c.Nodes[0].Start()
 		c.Nodes[1].Start()
 		time.Sleep(time.Minute)
+
 		for _, n := range c.Nodes[:2] {
-			c.requireResponse(n, "GET", "/readyz", 503, c.Nodes[2].Addr+" is unreachable")
+			c.requireResponse(n, "GET", "/readyz", http.StatusServiceUnavailable, c.Nodes[2].Addr+" is unreachable")
 		}
+
 		c.Nodes[2].Start()
 		testkit.Eventually(t, "all nodes are members", func() bool { return len(c.Leader().Status().Members) == 3 })
 	})
@@ -54,11 +57,13 @@ func TestLoadBalancerInPeersBlocksBootstrap(t *testing.T) {
 		})
 		for _, n := range c.Nodes {
 			n.Start()
-			c.awaitResponse(n, "GET", "/v1/members", 200, "founder")
+			c.awaitResponse(n, "GET", "/v1/members", http.StatusOK, "founder")
 		}
+
 		started.Done()
 		for _, n := range c.Nodes {
-			c.awaitResponse(n, "GET", "/readyz", 503, "balancer:8221 has responded as both node")
+			c.awaitResponse(n, "GET", "/readyz", http.StatusServiceUnavailable,
+				"balancer:8221 has responded as both node")
 			assert.Empty(t, n.Status().Cluster)
 		}
 	})
@@ -83,16 +88,17 @@ func TestSingleNodeListedByAnAliasBootstraps(t *testing.T) {
 func TestStaleReadNeedsLeaderAfterRestartFromEmptySnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 2, func(cfg *server.Config) { cfg.AdvanceIndex = true })
-		c.requireResponse(c.Nodes[0], "PUT", "/v1/kv/x", 204, "")
+		c.requireResponse(c.Nodes[0], "PUT", "/v1/kv/x", http.StatusNoContent, "")
+
 		for _, n := range c.Nodes { // node1 wrote the snapshot, and node2 received it.
 			c.Nodes[0].Stop()
 			c.Nodes[1].Stop()
 			n.Start()
 			testkit.Eventually(t, "the snapshot is loaded", func() bool { return n.Status().AppliedIndex > 0 })
-			c.requireResponse(n, "GET", "/v1/kv/x?consistency=stale", 503, "")
+			c.requireResponse(n, "GET", "/v1/kv/x?consistency=stale", http.StatusServiceUnavailable, "")
 		}
 		c.Nodes[0].Start()
-		c.awaitResponse(c.Nodes[1], "GET", "/v1/kv/x?consistency=stale", 200, "")
+		c.awaitResponse(c.Nodes[1], "GET", "/v1/kv/x?consistency=stale", http.StatusOK, "")
 	})
 }
 
@@ -105,20 +111,24 @@ func TestShutdownTransfersLeadershipWhileServing(t *testing.T) {
 		var log testkit.Buffer
 		cfg.Logger = log.Logger()
 		stop := start(t, cfg)
-		c.awaitResponse(n, "POST", "/v1/leader/transfer?to=node1", 200, "")
+		c.awaitResponse(n, "POST", "/v1/leader/transfer?to=node1", http.StatusOK, "")
 
 		successor.Freeze() // The transfer cannot finish until the successor thaws.
 		var running sync.WaitGroup
 		running.Go(stop)
-		testkit.Eventually(t, "the transfer begins", func() bool { return strings.Contains(log.String(), "node1 transfers leadership") })
-		c.requireResponse(n, "GET", "/readyz", 503, "[-]running failed: this node is stopping\n")
+		testkit.Eventually(t, "the transfer begins", func() bool {
+			return strings.Contains(log.String(), "node1 transfers leadership")
+		})
+		c.requireResponse(n, "GET", "/readyz", http.StatusServiceUnavailable,
+			"[-]running failed: this node is stopping\n")
+
 		var status int
 		running.Go(func() { status, _ = c.call(n, "PUT", "/v1/kv/x") })
 		time.Sleep(10 * time.Millisecond) // Let the write reach node1 during the transfer.
 		successor.Thaw()
 		running.Wait()
 
-		assert.Equal(t, 204, status)
+		assert.Equal(t, http.StatusNoContent, status)
 		assert.Equal(t, "node2", successor.Status().Leader)
 		_, err := c.Dial(t.Context(), n.Addr)
 		assert.ErrorIs(t, err, syscall.ECONNREFUSED)
@@ -130,7 +140,7 @@ func TestRunIgnoresAnUnspecifiedAdvertiseHost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, func(cfg *server.Config) { cfg.AdvertiseHost = "0.0.0.0" })
 		for _, n := range c.Nodes {
-			c.awaitResponse(c.Nodes[0], "GET", "/v1/members", 200, n.Addr)
+			c.awaitResponse(c.Nodes[0], "GET", "/v1/members", http.StatusOK, n.Addr)
 		}
 	})
 }
@@ -141,6 +151,7 @@ func TestFrozenVoterOfANewClusterPreventsARemoval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		c.Nodes[2].Freeze()
-		c.requireResponse(c.Nodes[0], "DELETE", "/v1/members/node2", 409, "would_lose_quorum")
+
+		c.requireResponse(c.Nodes[0], "DELETE", "/v1/members/node2", http.StatusConflict, "would_lose_quorum")
 	})
 }

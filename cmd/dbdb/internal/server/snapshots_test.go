@@ -59,6 +59,9 @@ func (c *snapshottingCluster) overwrite(key string, count, valueBytes int) {
 	time.Sleep(time.Second)
 }
 
+func (c *snapshottingCluster) writeLargeValue()     { c.overwrite("large", 1, largeStoreBytes) }
+func (c *snapshottingCluster) writeFewSmallValues() { c.overwrite("small", fewWrites, 1<<10) }
+
 // catchUp starts a stopped node, and gives it the time to get what it has missed.
 func catchUp(n *dbdbtest.Node) {
 	n.Start()
@@ -68,35 +71,39 @@ func catchUp(n *dbdbtest.Node) {
 func TestLargeStoreHasFewSegments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newSnapshottingCluster(t, 1)
-		c.overwrite("large", 1, largeStoreBytes)
-		c.overwrite("small", fewWrites, 1<<10)
+		c.writeLargeValue()
+		c.writeFewSmallValues()
+
 		segments, err := filepath.Glob(filepath.Join(c.Nodes[0].Dir, "wal", "*.wal"))
 		require.NoError(t, err)
 		assert.NotEmpty(t, segments)
-		assert.Less(t, len(segments), 5)
+		assert.Less(t, len(segments), 5, "the segment size must grow with the store")
 	})
 }
 
 func TestFollowerThatMissedLittleOfALargeStoreNeedsNoSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newSnapshottingCluster(t, 3)
-		c.overwrite("large", 1, largeStoreBytes)
+		c.writeLargeValue()
 		leader, successor, lagging := c.Nodes[0], c.Nodes[1], c.Nodes[2]
 		require.Equal(t, leader, c.Leader())
+
 		// Repeat until the successor takes a snapshot while the lagging node is stopped. A leader would
 		// postpone its snapshot for that node, but the successor is still a follower, and does not know that
 		// the node lags.
 		before := successor.Status().SnapshotIndex
 		for {
 			lagging.Stop()
-			c.overwrite("small", fewWrites, 1<<10)
+			c.writeFewSmallValues()
 			if successor.Status().SnapshotIndex > before {
 				break
 			}
 			catchUp(lagging)
 		}
+
 		leader.Stop()
 		catchUp(lagging)
+
 		require.Equal(t, successor.Status().LastIndex, lagging.Status().LastIndex)
 		assert.Zero(t, c.installed.Load())
 	})
@@ -105,11 +112,13 @@ func TestFollowerThatMissedLittleOfALargeStoreNeedsNoSnapshot(t *testing.T) {
 func TestRestartKeepsTheThresholdOfALargeStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newSnapshottingCluster(t, 1)
-		c.overwrite("large", 1, largeStoreBytes)
+		c.writeLargeValue()
 		c.Nodes[0].Stop()
 		catchUp(c.Nodes[0])
 		c.taken.Store(0)
-		c.overwrite("small", fewWrites, 1<<10)
+
+		c.writeFewSmallValues()
+
 		assert.Zero(t, c.taken.Load())
 	})
 }
@@ -118,11 +127,13 @@ func TestReceivedSnapshotRaisesTheThreshold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newSnapshottingCluster(t, 3)
 		c.Nodes[2].Stop()
-		c.overwrite("large", 1, largeStoreBytes)
+		c.writeLargeValue()
 		catchUp(c.Nodes[2])
 		require.EqualValues(t, 1, c.installed.Load())
 		c.taken.Store(0)
-		c.overwrite("small", fewWrites, 1<<10)
+
+		c.writeFewSmallValues()
+
 		assert.Zero(t, c.taken.Load())
 	})
 }
@@ -131,12 +142,15 @@ func TestReceivedSnapshotRaisesTheThreshold(t *testing.T) {
 func TestStoredResultsRaiseTheThreshold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newSnapshottingCluster(t, 1)
-		c.overwrite("x", 2500, 1)
+		const storedResults, laterWrites, valueBytes = 2500, 200, 1
+		c.overwrite("x", storedResults, valueBytes)
 		c.taken.Store(0)
+
 		// The snapshot now has 2500 * 37 bytes = 92 kB. The next snapshot may come when the log has grown by
 		// a sixth of that size, or 15 kB. These writes add about 24 kB to the log, which allows at most two
 		// snapshots.
-		c.overwrite("x", 200, 1)
+		c.overwrite("x", laterWrites, valueBytes)
+
 		assert.LessOrEqual(t, c.taken.Load(), int64(2))
 	})
 }

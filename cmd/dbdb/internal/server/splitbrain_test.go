@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"net/http"
 	"testing"
 
 	"dbdb/cmd/dbdb/dbdbtest"
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
+// node1 restarts with a node of another cluster in its --peers, and reports split brain until that node stops.
 func TestWebUIShowsSplitBrainWhileItLasts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs a browser, and therefore real time")
@@ -21,11 +23,12 @@ func TestWebUIShowsSplitBrainWhileItLasts(t *testing.T) {
 	n.Stop()
 	cfg.Peers = []string{n.Addr, foreign.Addr}
 	start(t, cfg)
-	c.awaitResponse(n, "GET", "/healthz", 200, "")
+	c.awaitResponse(n, "GET", "/healthz", http.StatusOK, "")
 
 	p := browser.Open(t, n.URL)
 	p.Await(`document.querySelector('#summary.bad')?.textContent.startsWith('Split brain: node1 is in cluster')`)
 	assert.Contains(t, p.Text("#summary"), "but its peer "+foreign.Addr)
+
 	foreign.Stop()
 	p.Await(`document.querySelector('#summary').textContent.startsWith('The cluster serves.')`)
 }

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"net/http"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -43,16 +44,19 @@ func TestHungDiskIsReportedAsStalledCommits(t *testing.T) {
 		disk := &hangingDisk{t: t}
 		c := newCluster(t, 1, disk.underNode1)
 		n := c.Leader()
-		c.requireResponse(n, "PUT", "/v1/kv/x", 204, "")
-		c.requireResponse(n, "GET", "/metrics", 200, "\ndbdb_commit_stall_seconds 0\n")
+		c.requireResponse(n, "PUT", "/v1/kv/x", http.StatusNoContent, "")
+		c.requireResponse(n, "GET", "/metrics", http.StatusOK, "\ndbdb_commit_stall_seconds 0\n")
 
 		disk.hung.Store(true)
-		c.requireResponse(n, "PUT", "/v1/kv/x", 504, "") // The write times out after 5 s.
+		c.requireResponse(n, "PUT", "/v1/kv/x", http.StatusGatewayTimeout, "") // The write times out after 5 s.
 		time.Sleep(1500 * time.Millisecond)
-		c.requireResponse(n, "GET", "/readyz", 503, "[-]commits failed: commits have been stalled for at least 5s")
-		c.requireResponse(n, "GET", "/metrics", 200, "\ndbdb_commit_stall_seconds 6")
+		c.requireResponse(n, "GET", "/readyz", http.StatusServiceUnavailable,
+			"[-]commits failed: commits have been stalled for at least 5s")
+		c.requireResponse(n, "GET", "/metrics", http.StatusOK, "\ndbdb_commit_stall_seconds 6") // 5 s + 1.5 s
+
 		var out strings.Builder
-		err := client.Program{Dial: c.Dial}.Run(t.Context(), []string{"status", "--http", n.Addr}, nil, cli.Streams{Out: &out, Err: &out})
+		program := client.Program{Dial: c.Dial}
+		err := program.Run(t.Context(), []string{"status", "--http", n.Addr}, nil, cli.Streams{Out: &out, Err: &out})
 		assert.Error(t, err)
 		assert.Contains(t, out.String(), "The cluster cannot write: commits are stalled at node1.")
 	})
@@ -65,20 +69,20 @@ func TestRemovalIsDoneWhenItIsCommitted(t *testing.T) {
 		disk := &hangingDisk{t: t}
 		c := newCluster(t, 3, disk.underNode1)
 		leader := c.Nodes[1]
-		c.requireResponse(leader, "POST", "/v1/leader/transfer?to=node2", 200, "")
-		c.awaitResponse(leader, "PUT", "/v1/kv/x", 204, "")
+		c.requireResponse(leader, "POST", "/v1/leader/transfer?to=node2", http.StatusOK, "")
+		c.awaitResponse(leader, "PUT", "/v1/kv/x", http.StatusNoContent, "")
 
 		disk.hung.Store(true)
 		testkit.Concurrently(2, func(k int) {
 			time.Sleep(time.Duration(k) * 100 * time.Millisecond) // The second request finds the removal in the log.
 			code, _ := c.call(leader, "DELETE", "/v1/members/node3")
-			assert.Contains(t, []int{503, 504}, code)
+			assert.Contains(t, []int{http.StatusServiceUnavailable, http.StatusGatewayTimeout}, code)
 			_, members := c.call(leader, "GET", "/v1/members")
 			assert.Regexp(t, `"name":"node3"[^}]*"leaving":true`, members)
 		})
 
 		disk.hung.Store(false)
-		c.awaitResponse(leader, "DELETE", "/v1/members/node3", 404, "")
+		c.awaitResponse(leader, "DELETE", "/v1/members/node3", http.StatusNotFound, "")
 		_, members := c.call(leader, "GET", "/v1/members")
 		assert.NotContains(t, members, "node3")
 	})
@@ -90,15 +94,17 @@ func TestFollowerThatGetsNoEntriesReportsStalledCommits(t *testing.T) {
 		disk := &hangingDisk{t: t}
 		c := newCluster(t, 3, disk.underNode1)
 		hung, healthy := c.Nodes[0], c.Nodes[1]
-		c.requireResponse(hung, "POST", "/v1/leader/transfer?to=node1", 200, "")
+		c.requireResponse(hung, "POST", "/v1/leader/transfer?to=node1", http.StatusOK, "")
 
 		disk.hung.Store(true)
-		c.awaitResponse(healthy, "PUT", "/v1/kv/x", 204, "")
+		c.awaitResponse(healthy, "PUT", "/v1/kv/x", http.StatusNoContent, "")
 		testkit.Eventually(t, "another node leads", func() bool { return c.Leader() != hung })
-		c.awaitResponse(healthy, "PUT", "/v1/kv/x", 204, "")
-		c.awaitResponse(hung, "GET", "/v1/kv/x", 503, " is the leader, but the request timed out")
-		c.awaitResponse(hung, "GET", "/readyz", 503, "[-]commits failed")
-		c.awaitResponse(healthy, "GET", "/readyz", 200, "")
+		c.awaitResponse(healthy, "PUT", "/v1/kv/x", http.StatusNoContent, "")
+
+		c.awaitResponse(hung, "GET", "/v1/kv/x", http.StatusServiceUnavailable,
+			" is the leader, but the request timed out")
+		c.awaitResponse(hung, "GET", "/readyz", http.StatusServiceUnavailable, "[-]commits failed")
+		c.awaitResponse(healthy, "GET", "/readyz", http.StatusOK, "")
 	})
 }
 
@@ -111,11 +117,11 @@ func TestLeaderWithHungDiskAndCutLinkIsReplaced(t *testing.T) {
 			link := from + "-" + to
 			return disk.hung.Load() && (link == "node1-node3" || link == "node3-node1")
 		}))
-		c.requireResponse(c.Nodes[0], "POST", "/v1/leader/transfer?to=node1", 200, "")
+		c.requireResponse(c.Nodes[0], "POST", "/v1/leader/transfer?to=node1", http.StatusOK, "")
 
 		disk.hung.Store(true)
 		for _, n := range c.Nodes[1:] {
-			c.awaitResponse(n, "PUT", "/v1/kv/x", 204, "")
+			c.awaitResponse(n, "PUT", "/v1/kv/x", http.StatusNoContent, "")
 		}
 		assert.NotEqual(t, "node1", c.Leader().Name)
 	})

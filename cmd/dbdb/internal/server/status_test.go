@@ -3,6 +3,7 @@ package server_test
 import (
 	"context"
 	"net"
+	"net/http"
 	"os"
 	"strings"
 	"sync/atomic"
@@ -20,11 +21,14 @@ import (
 func TestNodeThatReachesOnlyTheLeaderReportsAWorkingCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var cut atomic.Bool
-		c := newCluster(t, 5, cutLinks(func(from, to string) bool { return cut.Load() && from == "node5" && to != "node1" }))
-		c.requireResponse(c.Nodes[0], "POST", "/v1/leader/transfer?to=node1", 200, "")
+		c := newCluster(t, 5, cutLinks(func(from, to string) bool {
+			return cut.Load() && from == "node5" && to != "node1"
+		}))
+		c.requireResponse(c.Nodes[0], "POST", "/v1/leader/transfer?to=node1", http.StatusOK, "")
+
 		cut.Store(true)
-		c.awaitResponse(c.Nodes[4], "GET", "/v1/cluster", 200, "The cluster serves, but node5 cannot reach ")
-		c.requireResponse(c.Nodes[4], "PUT", "/v1/kv/x", 204, "")
+		c.awaitResponse(c.Nodes[4], "GET", "/v1/cluster", http.StatusOK, "The cluster serves, but node5 cannot reach ")
+		c.requireResponse(c.Nodes[4], "PUT", "/v1/kv/x", http.StatusNoContent, "")
 	})
 }
 
@@ -36,26 +40,35 @@ func TestAdviceAfterLostDisksNeedsNoQuorum(t *testing.T) {
 			require.NoError(t, os.RemoveAll(n.Dir))
 		}
 		c.Nodes[1].Start()
-		c.awaitResponse(c.Nodes[0], "GET", "/v1/cluster", 200, "node2 runs without its data. If node3 is down, start node3;")
+		c.awaitResponse(c.Nodes[0], "GET", "/v1/cluster", http.StatusOK,
+			"node2 runs without its data. If node3 is down, start node3;")
+
 		c.Nodes[2].Start()
 		time.Sleep(20 * time.Second)
-		c.requireResponse(c.Nodes[0], "GET", "/v1/cluster", 200,
-			"node2 and node3 run without their data, and 2 of 3 are needed. If that data is gone, stop node1 and run dbdb recover on it.")
-		c.requireResponse(c.Nodes[1], "GET", "/v1/cluster", 200, "If too few voters still have their data, stop node1 and run dbdb recover on it.")
+		c.requireResponse(c.Nodes[0], "GET", "/v1/cluster", http.StatusOK,
+			"node2 and node3 run without their data, and 2 of 3 are needed. "+
+				"If that data is gone, stop node1 and run dbdb recover on it.")
+		c.requireResponse(c.Nodes[1], "GET", "/v1/cluster", http.StatusOK,
+			"If too few voters still have their data, stop node1 and run dbdb recover on it.")
 	})
 }
 
 func TestNodeThatTheLeaderCannotReachIsNotReportedHealthy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var cut atomic.Bool
-		c := newCluster(t, 3, cutLinks(func(from, to string) bool { return cut.Load() && from == "node1" && to == "node3" }))
+		c := newCluster(t, 3, cutLinks(func(from, to string) bool {
+			return cut.Load() && from == "node1" && to == "node3"
+		}))
 		require.Equal(t, "node1", c.Leader().Name)
 		time.Sleep(3 * time.Second)
+
 		cut.Store(true)
 		time.Sleep(5 * time.Second)
-		c.requireResponse(c.Nodes[2], "GET", "/v1/cluster", 200, "This node is cut off from the leader")
-		c.requireResponse(c.Nodes[2], "GET", "/v1/kv/x", 503, "the leader cannot reach this node")
-		c.requireResponse(c.Nodes[1], "GET", "/v1/cluster", 200, "No other node may fail")
+
+		c.requireResponse(c.Nodes[2], "GET", "/v1/cluster", http.StatusOK, "This node is cut off from the leader")
+		c.requireResponse(c.Nodes[2], "GET", "/v1/kv/x", http.StatusServiceUnavailable,
+			"the leader cannot reach this node")
+		c.requireResponse(c.Nodes[1], "GET", "/v1/cluster", http.StatusOK, "No other node may fail")
 	})
 }
 
@@ -64,28 +77,32 @@ func TestNodeThatTheLeaderCannotReachIsNotReportedHealthy(t *testing.T) {
 // fail.
 func TestNoNodeMayFailAfterARestartedNodeCannotConnectToTheLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		const node1Host = "127.77.0.1" // on the simulated network
 		var hasFirewall atomic.Bool
 		c := newCluster(t, 3, func(cfg *server.Config) {
 			dial := cfg.Dial
 			cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-				if hasFirewall.Load() && strings.HasPrefix(addr, "127.77.0.1:") {
+				if hasFirewall.Load() && strings.HasPrefix(addr, node1Host+":") {
 					<-ctx.Done()
 					return nil, ctx.Err()
 				}
 				return dial(ctx, addr)
 			}
 		})
-		c.awaitResponse(c.Nodes[0], "GET", "/v1/cluster", 200, "One node may fail")
+		c.awaitResponse(c.Nodes[0], "GET", "/v1/cluster", http.StatusOK, "One node may fail")
 		time.Sleep(2 * time.Second)
+
 		hasFirewall.Store(true)
 		c.Nodes[1].Stop()
 		c.Nodes[1].Start()
+
 		for range 100 {
 			_, report := c.call(c.Nodes[0], "GET", "/v1/cluster")
 			require.NotContains(t, report, "One node may fail")
 			time.Sleep(50 * time.Millisecond)
 		}
-		c.requireResponse(c.Nodes[0], "GET", "/v1/cluster", 200, "The cluster serves, but node2 cannot connect to node1.")
+		c.requireResponse(c.Nodes[0], "GET", "/v1/cluster", http.StatusOK,
+			"The cluster serves, but node2 cannot connect to node1.")
 	})
 }
 
@@ -99,7 +116,9 @@ func TestWaitingBootstrapNamesADNSTimeout(t *testing.T) {
 			<-ctx.Done()
 			return nil, &net.OpError{Op: "dial", Err: &net.DNSError{UnwrapErr: ctx.Err(), IsTimeout: true}}
 		}
+
 		start(t, cfg)
-		c.awaitResponse(c.Nodes[0], "GET", "/v1/cluster", 200, "node2.invalid:8221 is unreachable: the DNS lookup timed out")
+		c.awaitResponse(c.Nodes[0], "GET", "/v1/cluster", http.StatusOK,
+			"node2.invalid:8221 is unreachable: the DNS lookup timed out")
 	})
 }

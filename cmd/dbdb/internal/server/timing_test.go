@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -47,7 +48,8 @@ func (b *stubBackend) TransferLeadership(ctx context.Context, _ raft.NodeID) err
 // threeVoters returns node1's view of a cluster with three voters, one learner and no leader.
 func threeVoters() cluster.Info {
 	i := cluster.Info{Name: "node1"}
-	i.ID, i.Configuration.Members = "node1.a", []raft.Member{
+	i.ID = "node1.a"
+	i.Configuration.Members = []raft.Member{
 		{ID: "node1.a", Role: raft.Voter, RaftAddr: "localhost:2221"},
 		{ID: "node2.b", Role: raft.Voter, RaftAddr: "localhost:2222"},
 		{ID: "node3.c", Role: raft.Voter, RaftAddr: "localhost:2223"},
@@ -72,57 +74,92 @@ func logOf(t *testing.T, span time.Duration, loop func(context.Context, *slog.Lo
 
 func TestMonitorQuorumWarnsAfterTwoSecondsThenEveryFive(t *testing.T) {
 	for _, withLeader := range []time.Duration{0, time.Minute + time.Millisecond} {
-		for ms, want := range map[time.Duration]int{1900: 0, 2400: 1, 6400: 1, 7400: 2, 12400: 3} {
-			log := logOf(t, withLeader+ms*time.Millisecond, func(ctx context.Context, log *slog.Logger) {
-				monitorQuorum(ctx, &stubBackend{info: threeVoters(), leaderUntil: time.Now().Add(withLeader)}, noWait, log)
+		for _, tc := range []struct {
+			withoutLeader time.Duration
+			wantWarnings  int
+		}{
+			{withoutLeader: 1900 * time.Millisecond, wantWarnings: 0},
+			{withoutLeader: 2400 * time.Millisecond, wantWarnings: 1},
+			{withoutLeader: 6400 * time.Millisecond, wantWarnings: 1},
+			{withoutLeader: 7400 * time.Millisecond, wantWarnings: 2},
+			{withoutLeader: 12400 * time.Millisecond, wantWarnings: 3},
+		} {
+			log := logOf(t, withLeader+tc.withoutLeader, func(ctx context.Context, log *slog.Logger) {
+				b := &stubBackend{info: threeVoters(), leaderUntil: time.Now().Add(withLeader)}
+				monitorQuorum(ctx, b, noWait, log)
 			})
-			assert.Equal(t, want, strings.Count(log, "have 2 of 3 voters, not reachable: node2 (localhost:2222)"), "after %d ms", ms)
+
+			warnings := strings.Count(log, "have 2 of 3 voters, not reachable: node2 (localhost:2222)")
+			assert.Equal(t, tc.wantWarnings, warnings, "after %v without a leader", tc.withoutLeader)
 		}
 	}
 }
 
 func TestMonitorQuorumIsSilentAfterRemoval(t *testing.T) {
 	b := &stubBackend{info: threeVoters()}
-	b.info.RemovedAt = 812
-	assert.Empty(t, logOf(t, time.Minute, func(ctx context.Context, log *slog.Logger) { monitorQuorum(ctx, b, noWait, log) }))
+	b.info.RemovedAt = 812 // Any index but 0 means that the node was removed.
+
+	log := logOf(t, time.Minute, func(ctx context.Context, log *slog.Logger) { monitorQuorum(ctx, b, noWait, log) })
+
+	assert.Empty(t, log)
 }
 
 func TestWaitingForWithNoMissingVoter(t *testing.T) {
 	info := threeVoters()
-	info.Configuration.Members = append(info.Configuration.Members[:1:1], info.Configuration.Members[2:]...)
-	assert.Equal(t, "waiting for a leader: have 2 of 2 voters", waitingFor(info, &stubBackend{}, ""))
-	assert.Contains(t, waitingFor(cluster.Info{}, &stubBackend{}, ""), "log is empty")
+	isUnreachableVoter := func(m raft.Member) bool { return m.ID == "node2.b" }
+	info.Configuration.Members = slices.DeleteFunc(info.Configuration.Members, isUnreachableVoter)
+
+	reason := waitingFor(info, &stubBackend{}, "")
+
+	assert.Equal(t, "waiting for a leader: have 2 of 2 voters", reason)
+}
+
+func TestNodeWithoutMembersSaysThatItsLogIsEmpty(t *testing.T) {
+	reason := waitingFor(cluster.Info{}, &stubBackend{}, "")
+
+	assert.Contains(t, reason, "log is empty")
 }
 
 // The node may have been removed before it learned of any member.
 func TestRestartWithEmptyLogRejoinsAfterContactTimeout(t *testing.T) {
 	cfg := Config{Join: []string{"node2:8221"}, JoinTimeout: time.Second}
 	cfg.Dial = func(context.Context, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED }
-	rejoins := func(within time.Duration, s *server, info cluster.Info) bool {
-		log := logOf(t, within, func(ctx context.Context, log *slog.Logger) {
-			s.log, s.backend = log, newBackend(s.cfg)
-			assert.NoError(t, s.watchRemoval(ctx, &stubBackend{info: info}))
-		})
-		return strings.Contains(log, "requesting to rejoin")
-	}
 	var empty, contacted cluster.Info
 	contacted.Leader = "node2.b"
 	restarted := &server{cfg: cfg, restarted: true}
-	assert.True(t, rejoins(time.Minute, restarted, empty))
-	assert.False(t, rejoins(contactTimeout-removalPoll, restarted, empty), "before the timeout")
-	assert.False(t, rejoins(time.Minute, restarted, contacted), "contacted by a leader")
-	assert.False(t, rejoins(time.Minute, restarted, threeVoters()), "with members in its log")
-	assert.False(t, rejoins(time.Minute, &server{restarted: true}, empty), "without --join")
-	assert.False(t, rejoins(time.Minute, &server{cfg: cfg}, empty), "just joined")
+	for name, tc := range map[string]struct {
+		server     *server
+		info       cluster.Info
+		runFor     time.Duration
+		wantRejoin bool
+	}{
+		"after the timeout":       {server: restarted, info: empty, runFor: time.Minute, wantRejoin: true},
+		"before the timeout":      {server: restarted, info: empty, runFor: contactTimeout - removalPoll},
+		"contacted by a leader":   {server: restarted, info: contacted, runFor: time.Minute},
+		"with members in its log": {server: restarted, info: threeVoters(), runFor: time.Minute},
+		"without --join":          {server: &server{restarted: true}, info: empty, runFor: time.Minute},
+		"just joined":             {server: &server{cfg: cfg}, info: empty, runFor: time.Minute},
+	} {
+		log := logOf(t, tc.runFor, func(ctx context.Context, log *slog.Logger) {
+			tc.server.log = log
+			tc.server.backend = newBackend(tc.server.cfg)
+			err := tc.server.watchRemoval(ctx, &stubBackend{info: tc.info})
+			assert.NoError(t, err, name)
+		})
+
+		assert.Equal(t, tc.wantRejoin, strings.Contains(log, "requesting to rejoin"), name)
+	}
 }
 
 func TestTransferLeadershipTimesOut(t *testing.T) {
 	b := &stubBackend{info: threeVoters()}
 	b.info.State = raft.Leader
+
 	log := logOf(t, time.Minute, func(_ context.Context, log *slog.Logger) {
 		begin := time.Now()
 		transferLeadership(b, log)
 		assert.Equal(t, 2*time.Second, time.Since(begin))
 	})
+
 	assert.Contains(t, log, "leadership transfer failed")
 }

@@ -51,19 +51,27 @@ func TestQuietWatchGetsMarkersWhileOtherKeysChange(t *testing.T) {
 		lines := c.watchQuietPrefix(n)
 		begin := time.Now()
 		before := n.Status().LastIndex
-		assert.Greater(t, requireMarker(t, lines), before, "a keep-alive advances past other keys")
-		assert.Equal(t, 5*time.Second, time.Since(begin).Round(100*time.Millisecond), "other keys cause no marker")
+
+		index := requireMarker(t, lines)
+		waited := time.Since(begin).Round(100 * time.Millisecond)
+
+		const keepAliveInterval = 5 * time.Second
+		assert.Greater(t, index, before, "the marker's index must include the writes to other keys")
+		assert.Equal(t, keepAliveInterval, waited, "writes to other keys must not cause an early marker")
 	})
 }
 
 func TestWatchOnPartitionedFollowerEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
-		follower := c.Nodes[(slices.Index(c.Nodes, c.Leader())+1)%3]
+		leaderIndex := slices.Index(c.Nodes, c.Leader())
+		follower := c.Nodes[(leaderIndex+1)%len(c.Nodes)]
 		lines := c.watchQuietPrefix(follower)
+
 		c.Partition(follower)
 		rest, err := io.ReadAll(lines)
+
 		assert.NoError(t, err)
-		assert.Empty(t, string(rest), "a marker would present stale data as current")
+		assert.Empty(t, string(rest), "the follower must send no marker, because its data may be stale")
 	})
 }

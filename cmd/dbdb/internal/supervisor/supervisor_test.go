@@ -17,7 +17,8 @@ func TestRenewalDoesNotShortenTheDeadlines(t *testing.T) {
 	require.NoError(t, err)
 	cmd.CatchSignals()
 	defer cmd.Close()
-	require.NoError(t, cmd.Start(Lease{TerminateAt: Now() + time.Hour, KillAt: Now() + 2*time.Hour}, "DBDB_LOCK_INDEX=1"))
+	lease := Lease{TerminateAt: Now() + time.Hour, KillAt: Now() + 2*time.Hour}
+	require.NoError(t, cmd.Start(lease, "DBDB_LOCK_INDEX=1"))
 
 	cmd.SetLease(Lease{TerminateAt: Now(), KillAt: Now()})
 	code := cmd.Wait(func(e Event) { assert.False(t, e.Expiring) })

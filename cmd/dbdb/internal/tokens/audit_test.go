@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// These tokens look random enough to cause no warning.
 const root, app = "4f1c9a7e4f1c9a7e", "7c41d07c41d07c41"
 
 // warningsOfLast loads each text in turn, and returns the warnings about the last one.
@@ -27,22 +28,33 @@ func warningsOfLast(t *testing.T, texts ...string) (warnings []Warning) {
 
 func TestScopedTokenThatBecomesFullIsWarnedAboutOnce(t *testing.T) {
 	const scoped, full = root + "\n" + app + " read:a/", root + "\n" + app
-	want := []Warning{{2, madeFull}}
-	assert.Equal(t, want, warningsOfLast(t, scoped, full))
-	assert.Equal(t, want, warningsOfLast(t, scoped, full+" #read:a/"))
-	assert.Equal(t, want, warningsOfLast(t, scoped, full+" raed:a/", full), "by way of a typo")
-	assert.Equal(t, want, warningsOfLast(t, scoped, root, full), "by way of a removal")
-	assert.Equal(t, want, warningsOfLast(t, scoped, full, scoped, full))
-	assert.Empty(t, warningsOfLast(t, scoped, full, "# moved down\n"+full))
-	assert.Empty(t, warningsOfLast(t, full, scoped))
+	warning := []Warning{{Line: 2, Text: madeFull}}
+	for name, tc := range map[string]struct {
+		versions []string // the successive contents of the file
+		want     []Warning
+	}{
+		"permissions deleted":       {versions: []string{scoped, full}, want: warning},
+		"permissions commented out": {versions: []string{scoped, full + " #read:a/"}, want: warning},
+		"disabled by a typo first":  {versions: []string{scoped, full + " raed:a/", full}, want: warning},
+		"removed first":             {versions: []string{scoped, root, full}, want: warning},
+		"made full a second time":   {versions: []string{scoped, full, scoped, full}, want: warning},
+		"moved after the warning":   {versions: []string{scoped, full, "# moved down\n" + full}, want: nil},
+		"full token becomes scoped": {versions: []string{full, scoped}, want: nil},
+	} {
+		warnings := warningsOfLast(t, tc.versions...)
+
+		assert.Equal(t, tc.want, warnings, name)
+	}
 }
 
 func TestPermissionsInACommentAreWarnedAbout(t *testing.T) {
 	for _, rest := range []string{" #read:a/", " # write:a/ read:b/", "#read:a/"} {
-		assert.Equal(t, []Warning{{1, commentedOut}}, warningsOfLast(t, app+rest), rest)
+		warnings := warningsOfLast(t, app+rest)
+		assert.Equal(t, []Warning{{Line: 1, Text: commentedOut}}, warnings, rest)
 	}
 	for _, rest := range []string{" # operators", " read:a/ #write:a/", " # not read:a/"} {
-		assert.Empty(t, warningsOfLast(t, app+rest), rest)
+		warnings := warningsOfLast(t, app+rest)
+		assert.Empty(t, warnings, rest)
 	}
 }
 
@@ -51,10 +63,12 @@ func TestGuessableTokenIsWarnedAbout(t *testing.T) {
 		"[apps]", "[team-1-applications]", "ProductionApplications:", "--------------------", "${DBDB_ADMIN_TOKEN}",
 		"token,permissions", "a1b2c3", "changeme write:a/",
 	} {
-		assert.Equal(t, []Warning{{2, guessable}}, warningsOfLast(t, root, root+"\n"+text), text)
+		warnings := warningsOfLast(t, root, root+"\n"+text)
+		assert.Equal(t, []Warning{{Line: 2, Text: guessable}}, warnings, text)
 	}
 	for _, token := range []string{rpc.NewSecret(), app, "0b9d6a52-7f1e-4c38-9a44-d2e86b1c05f7", "qXvTmRwLkZpHsNbYcJ=="} {
-		assert.Empty(t, warningsOfLast(t, token), token)
+		warnings := warningsOfLast(t, token)
+		assert.Empty(t, warnings, token)
 	}
 }
 
@@ -72,18 +86,37 @@ func fingerprintOf(t *testing.T, text string, key *rpc.Key) Fingerprint {
 }
 
 func TestFingerprintCannotConfirmAGuess(t *testing.T) {
-	assert.Equal(t, fingerprintOf(t, "admin", nil), fingerprintOf(t, "hunter2", nil))
-	assert.Equal(t, 1, fingerprintOf(t, "admin", nil).Omitted)
-	assert.NotEqual(t, fingerprintOf(t, "admin", newKey(t)), fingerprintOf(t, "admin", newKey(t)))
+	admin := fingerprintOf(t, "admin", nil)
+	hunter2 := fingerprintOf(t, "hunter2", nil)
+	assert.Equal(t, admin, hunter2, "without a cluster key, a weak token must not affect the fingerprint")
+	assert.Equal(t, 1, admin.Omitted)
+
+	withKey := fingerprintOf(t, "admin", newKey(t))
+	withOtherKey := fingerprintOf(t, "admin", newKey(t))
+	assert.NotEqual(t, withKey, withOtherKey, "the fingerprint must depend on the cluster key")
 }
 
 func TestFingerprintDependsOnMeaningOnly(t *testing.T) {
-	for key, tokens := range map[*rpc.Key][2]string{nil: {rpc.NewSecret(), rpc.NewSecret()}, newKey(t): {"a", "b"}} {
-		a, b := tokens[0], tokens[1]
+	for _, tc := range []struct {
+		key  *rpc.Key
+		a, b string // two tokens
+	}{
+		{key: nil, a: rpc.NewSecret(), b: rpc.NewSecret()},
+		{key: newKey(t), a: "a", b: "b"},
+	} {
+		key, a, b := tc.key, tc.a, tc.b
 		original := fingerprintOf(t, a+" read:x write:y\n"+b, key)
-		assert.Equal(t, original, fingerprintOf(t, "# note\r\n"+a+"\twrite:y read:x\r\n"+b+"\r\n", key))
-		for _, other := range []string{b + " read:x write:y\n" + a, a + " read:x\n" + b, b + "\n" + a + " read:x write:y"} {
-			assert.NotEqual(t, original.Sum, fingerprintOf(t, other, key).Sum)
+
+		reformatted := fingerprintOf(t, "# note\r\n"+a+"\twrite:y read:x\r\n"+b+"\r\n", key)
+		assert.Equal(t, original, reformatted)
+
+		for change, text := range map[string]string{
+			"tokens swapped":     b + " read:x write:y\n" + a,
+			"permission removed": a + " read:x\n" + b,
+			"lines swapped":      b + "\n" + a + " read:x write:y",
+		} {
+			changed := fingerprintOf(t, text, key)
+			assert.NotEqual(t, original.Sum, changed.Sum, change)
 		}
 	}
 }

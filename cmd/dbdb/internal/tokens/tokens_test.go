@@ -32,8 +32,10 @@ func TestFormattingDoesNotChangePermissions(t *testing.T) {
 		"repeated":     plain + "app#1 write:team-a/ read:config/",
 	} {
 		f, err := openText(t, text)
+
 		require.NoError(t, err, name)
-		assert.Equal(t, &api.Permissions{Read: []string{"config/"}, Write: []string{"team-a/"}}, f.Permissions("app#1"), name)
+		wantApp := &api.Permissions{Read: []string{"config/"}, Write: []string{"team-a/"}}
+		assert.Equal(t, wantApp, f.Permissions("app#1"), name)
 		assert.Equal(t, &api.Permissions{Full: true}, f.Permissions("root"), name)
 		assert.Equal(t, &api.Permissions{Read: []string{""}}, f.Permissions("viewer"), name)
 		assert.Len(t, f.current.Load().permissions, 3, name)
@@ -45,19 +47,28 @@ func TestFormattingDoesNotChangePermissions(t *testing.T) {
 // A token that resembles a permission and was accepted at startup stays valid. That holds even after a typo
 // has disabled it for one reload, and after the file has gained a scoped token.
 func TestTokenMayContainAPermissionsName(t *testing.T) {
-	for _, token := range []string{"ci-read:3f2a", "svc.write:3f2a", "svc:read:3f2a", "reader:3f2a", "read:3f2a", "write:3f/2a==", "ci,read:3f2a"} {
+	for _, token := range []string{
+		"ci-read:3f2a", "svc.write:3f2a", "svc:read:3f2a", "reader:3f2a", "read:3f2a", "write:3f/2a==", "ci,read:3f2a",
+	} {
 		f, err := openText(t, token+"\n")
 		require.NoError(t, err, token)
+
 		testkit.WriteFile(t, f.path, token+" typo\n")
-		require.Error(t, f.Read())
+		err = f.Read()
+		require.Error(t, err)
+
 		testkit.WriteFile(t, f.path, token+"\napp read:a/\n")
-		require.NoError(t, f.Read(), token)
+		err = f.Read()
+		require.NoError(t, err, token)
 		assert.Equal(t, &api.Permissions{Full: true}, f.Permissions(token))
 	}
 }
 
 func TestOpenRejectsAKeyPrefixAsAToken(t *testing.T) {
-	for _, word := range []string{"read:config/", "write:*", "read:", `"read:a/"`, "read:k8s/", "read:app.", "  write:team-a", "app,read:v1/", "read:3f2a\napp read:a/"} {
+	for _, word := range []string{
+		"read:config/", "write:*", "read:", `"read:a/"`, "read:k8s/", "read:app.",
+		"  write:team-a", "app,read:v1/", "read:3f2a\napp read:a/",
+	} {
 		_, err := openText(t, "secret\n"+word+"\n")
 		assert.ErrorContains(t, err, "line 2: write the token first", word)
 	}
@@ -67,9 +78,11 @@ func TestOpenRejectsAKeyPrefixAsAToken(t *testing.T) {
 func TestReloadAddsNoTokenThatResemblesAPermission(t *testing.T) {
 	f, err := openText(t, "root\n")
 	require.NoError(t, err)
+
 	testkit.WriteFile(t, f.path, "root\nwrapped\nwrite:team-a\n")
 	for range 2 {
-		require.ErrorAs(t, f.Read(), new(*LineError))
+		err = f.Read()
+		require.ErrorAs(t, err, new(*LineError))
 		assert.True(t, f.Accepts("root"))
 		assert.False(t, f.Accepts("wrapped"))
 		assert.False(t, f.Accepts("write:team-a"))
@@ -112,12 +125,14 @@ func TestInvalidLineFailsOpenAndDisablesItsTokenOnReload(t *testing.T) {
 		text = "other read:new/\n" + text
 		_, err := openText(t, text)
 		require.ErrorContains(t, err, want)
-		assert.NotContains(t, err.Error(), "secret")
+		assert.NotContains(t, err.Error(), "secret", "the error must not reveal the token")
 
 		f, err := openText(t, "secret\nother")
 		require.NoError(t, err)
+
 		testkit.WriteFile(t, f.path, text)
-		require.ErrorAs(t, f.Read(), new(*LineError))
+		err = f.Read()
+		require.ErrorAs(t, err, new(*LineError))
 		assert.Equal(t, "read:new/", f.Permissions("other").Scope(), text)
 		assert.Len(t, f.current.Load().permissions, 1, text)
 		assert.Equal(t, "other", f.ForNode(), text)
@@ -131,6 +146,7 @@ func TestHalfWrittenFileDoesNotWidenAScopedToken(t *testing.T) {
 	for end := range len(scoped) {
 		f, err := openText(t, head+scoped+"\n")
 		require.NoError(t, err)
+
 		testkit.WriteFile(t, f.path, head+scoped[:end])
 		for range 2 { // A full disk leaves the file truncated, so a second reload must be safe too.
 			_ = f.Read()
@@ -155,8 +171,10 @@ func TestReloadAcceptsShortenedLinesThatAreComplete(t *testing.T) {
 	} {
 		f, err := openText(t, before)
 		require.NoError(t, err)
+
 		testkit.WriteFile(t, f.path, after)
-		require.NoError(t, f.Read(), after)
+		err = f.Read()
+		require.NoError(t, err, after)
 		assert.Equal(t, scope, f.Permissions("secret").Scope())
 	}
 }
@@ -165,5 +183,8 @@ func TestLookupDoesNotAllocate(t *testing.T) {
 	token := strings.Repeat("t", 64)
 	f, err := openText(t, token)
 	require.NoError(t, err)
-	assert.Zero(t, testing.AllocsPerRun(100, func() { f.Permissions(token) }))
+
+	allocations := testing.AllocsPerRun(100, func() { f.Permissions(token) })
+
+	assert.Zero(t, allocations)
 }

@@ -9,9 +9,17 @@ import (
 )
 
 func TestOnlyLookupsOfMDNSNamesGetTheHint(t *testing.T) {
-	for name, hinted := range map[string]bool{"pi1.local": true, "PI1.LOCAL": true, "local": false, "dbdb-0.dbdb.default.svc.cluster.local": false} {
+	for name, hinted := range map[string]bool{
+		"pi1.local":                             true,
+		"PI1.LOCAL":                             true,
+		"local":                                 false,
+		"dbdb-0.dbdb.default.svc.cluster.local": false,
+	} {
 		err := &net.OpError{Op: "dial", Err: &net.DNSError{Err: "no such host", Name: name}}
-		assert.Equal(t, hinted, errors.Is(ExplainMDNS(err), ErrMDNS), name)
+
+		explained := ExplainMDNS(err)
+
+		assert.Equal(t, hinted, errors.Is(explained, ErrMDNS), name)
 	}
 	assert.NoError(t, ExplainMDNS(nil))
 }
