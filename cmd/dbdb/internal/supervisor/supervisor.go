@@ -45,8 +45,8 @@ func startError(command []string, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	// Users of "flock -c" and "consul lock" may pass a whole shell command as one argument.
 	case isMissing && len(command) == 1 && strings.Contains(command[0], " "):
+		// Users of "flock -c" and "consul lock" may pass a whole shell command as one argument.
 		return cli.Exit(127, "command %q not found: use sh -c to run a shell command", command[0])
 	case isMissing:
 		return cli.Exit(127, "cannot run the command: %w", err)
