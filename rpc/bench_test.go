@@ -8,31 +8,71 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"dbdb/raft"
 )
 
-// A call carries 0 (a heartbeat), 1 or 64 entries of 128 bytes. With 64 calls in flight,
-// frames share system calls in both directions.
+// BenchmarkAppendEntries makes calls over loopback TCP. A call without entries is a heartbeat.
+//
+// With many calls outstanding, frames share system calls. The metrics sends/call and answers/call count the
+// writes of the client and of the server. They depend less on the machine's load than the times do.
 func BenchmarkAppendEntries(b *testing.B) {
 	for _, entries := range []int{0, 1, 64} {
 		for _, outstanding := range []int{1, 4, 64} {
 			b.Run(fmt.Sprintf("entries=%d/outstanding=%d", entries, outstanding), func(b *testing.B) {
-				measure(b, entriesOf(entries), outstanding)
+				benchmarkCalls(b, requestWithSmallEntries(entries), outstanding)
 			})
 		}
 	}
 }
 
-func entriesOf(n int) raft.AppendEntriesArgs {
-	a := heartbeat()
-	for i := range n {
-		a.Entries = append(a.Entries, raft.Entry{Index: raft.Index(i + 1), Term: 1,
-			Kind: raft.EntryCommand, Data: bytes.Repeat([]byte{'x'}, 128)})
+func benchmarkCalls(b *testing.B, args raft.AppendEntriesArgs, outstanding int) {
+	var clientWrites, serverWrites, failedCalls atomic.Int64
+	listener := countingListener{Listener: listenTCP(b), writes: &serverWrites}
+	serve(b, newServer(stubHandler{}), listener)
+	opts := realTimeOptions
+	opts.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+		return countingConn{Conn: conn, writes: &clientWrites}, err
 	}
-	return a
+	client := newClient(b, listener.Addr().String(), opts)
+	permits := make(chan struct{}, outstanding)
+	done := func(_ raft.AppendEntriesReply, err error) {
+		if err != nil {
+			failedCalls.Add(1)
+		}
+		<-permits
+	}
+
+	b.ReportAllocs()
+	for b.Loop() {
+		permits <- struct{}{}
+		client.AppendEntries(node2, args, done)
+	}
+	for range outstanding { // Taking all permits waits for the last calls.
+		permits <- struct{}{}
+	}
+
+	require.Zero(b, failedCalls.Load(), "every call must succeed")
+	calls := float64(b.N)
+	b.ReportMetric(calls/b.Elapsed().Seconds(), "calls/s")
+	b.ReportMetric(float64(clientWrites.Load())/calls, "sends/call")
+	b.ReportMetric(float64(serverWrites.Load())/calls, "answers/call")
 }
 
-// countingConn counts its writes, each of which is a system call.
+func requestWithSmallEntries(count int) raft.AppendEntriesArgs {
+	const commandBytes = 128
+	args := heartbeat()
+	for i := range count {
+		command := bytes.Repeat([]byte{'x'}, commandBytes)
+		entry := raft.Entry{Index: raft.Index(i + 1), Term: 1, Kind: raft.EntryCommand, Data: command}
+		args.Entries = append(args.Entries, entry)
+	}
+	return args
+}
+
+// A countingConn counts its writes, each of which is a system call.
 type countingConn struct {
 	net.Conn
 	writes *atomic.Int64
@@ -43,6 +83,7 @@ func (c countingConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
+// A countingListener counts the writes of all connections that it accepts.
 type countingListener struct {
 	net.Listener
 	writes *atomic.Int64
@@ -50,48 +91,12 @@ type countingListener struct {
 
 func (l countingListener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
-	return countingConn{conn, l.writes}, err
-}
-
-// measure makes calls over loopback TCP, so many at a time, all of which must succeed. It
-// also reports the writes per call at both ends: they do not depend on what else the machine
-// does.
-func measure(b *testing.B, a raft.AppendEntriesArgs, outstanding int) {
-	var sent, answered, failed atomic.Int64
-	l := listenTCP(b)
-	serve(b, countingListener{l, &answered}, answering{})
-	opts := patient
-	opts.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-		var d net.Dialer
-		conn, err := d.DialContext(ctx, "tcp", addr)
-		return countingConn{conn, &sent}, err
-	}
-	c := newClient(b, l.Addr().String(), opts)
-	places := make(chan struct{}, outstanding)
-	done := func(_ raft.AppendEntriesReply, err error) {
-		if err != nil {
-			failed.Add(1)
-		}
-		<-places
-	}
-	b.ReportAllocs()
-	for b.Loop() {
-		places <- struct{}{}
-		c.AppendEntries(n2, a, done)
-	}
-	for range outstanding {
-		places <- struct{}{}
-	}
-	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "calls/s")
-	b.ReportMetric(float64(sent.Load())/float64(b.N), "sends/call")
-	b.ReportMetric(float64(answered.Load())/float64(b.N), "answers/call")
-	if n := failed.Load(); n > 0 {
-		b.Fatalf("%d calls failed", n)
-	}
+	return countingConn{Conn: conn, writes: l.writes}, err
 }
 
 func BenchmarkDecodeAppendEntries(b *testing.B) {
 	data := EncodeAppendEntriesArgs(nil, sampleAppend())
+
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, err := DecodeAppendEntriesArgs(data); err != nil {
@@ -101,10 +106,11 @@ func BenchmarkDecodeAppendEntries(b *testing.B) {
 }
 
 func BenchmarkEncodeAppendEntries(b *testing.B) {
-	a := sampleAppend()
+	args := sampleAppend()
 	var buf []byte
+
 	b.ReportAllocs()
 	for b.Loop() {
-		buf = EncodeAppendEntriesArgs(buf[:0], a)
+		buf = EncodeAppendEntriesArgs(buf[:0], args)
 	}
 }

@@ -2,7 +2,6 @@ package rpc
 
 import (
 	"context"
-	"errors"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -14,112 +13,152 @@ import (
 	"dbdb/raft"
 )
 
-// serveRequests runs a server of node2 that gives clients' requests to a function.
-func serveRequests(t *testing.T, n *network, onRequest func(request []byte, done func([]byte))) {
-	s := NewServer(identity(n2), answering{}, discard)
-	s.OnRequest = onRequest
-	go s.Serve(n)
-	t.Cleanup(s.Close)
+// These tests cover Client.ClientRequest. A failed request must report an unknown outcome if it may have
+// arrived. Any other error promises that the request never arrives.
+
+// timeToDetectSilence is how long a request waits on a silent connection: it sends a ping, which then times out.
+const timeToDetectSilence = pingInterval + defaultCallTimeout
+
+// serveRequests starts a server of node2 that passes client requests to onRequest.
+func serveRequests(t *testing.T, network *testNetwork, onRequest func(request []byte, done func([]byte))) {
+	server := newServer(stubHandler{})
+	server.OnRequest = onRequest
+	serve(t, server, network)
+}
+
+// requestWithTimeout sends a client request to node2, and discards the reply.
+func requestWithTimeout(t *testing.T, client *Client, request string, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	defer cancel()
+	_, err := client.ClientRequest(ctx, node2, []byte(request))
+	return err
 }
 
 func TestRepliesToRequestsMayComeOutOfOrder(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, c *Client, n *network) {
-		serveRequests(t, n, func(request []byte, done func([]byte)) {
-			delay := map[string]time.Duration{"slow": 3 * time.Second, "fast": time.Second}[string(request)]
-			time.AfterFunc(delay, func() { done(append([]byte("done: "), request...)) })
+	synctest.Test(t, func(t *testing.T) {
+		delays := map[string]time.Duration{"slow": 3 * time.Second, "fast": time.Second}
+		client, network := newClientWithoutServer(t)
+		serveRequests(t, network, func(request []byte, done func([]byte)) {
+			name := string(request)
+			time.AfterFunc(delays[name], func() { done([]byte("done: " + name)) })
 		})
-		replies := make(chan string, 2)
+		replies := make(chan string, len(delays))
+
 		for _, request := range []string{"slow", "fast"} {
 			go func() {
-				reply, err := c.ClientRequest(t.Context(), n2, []byte(request))
+				reply, err := client.ClientRequest(t.Context(), node2, []byte(request))
 				assert.NoError(t, err)
 				replies <- string(reply)
 			}()
 			synctest.Wait()
 		}
-		require.NoError(t, callOnce(c))
+		heartbeatErr := sendHeartbeat(client)
+
+		require.NoError(t, heartbeatErr)
 		assert.Equal(t, "done: fast", <-replies)
 		assert.Equal(t, "done: slow", <-replies)
-		assert.Equal(t, 2, n.dialled(), "heartbeats have a connection of their own; a slow answer breaks none")
+		assert.Equal(t, 2, network.dialCount(), "the request and Raft connections must each be dialed once")
 	})
 }
 
-func TestOutcomeIsUnknownOnlyIfTheRequestMayHaveArrived(t *testing.T) {
-	request := func(c *Client, timeout time.Duration) error {
-		ctx, cancel := context.WithTimeout(context.Background(), timeout)
-		defer cancel()
-		_, err := c.ClientRequest(ctx, n2, []byte("x"))
-		return err
-	}
-	inBubble(t, nil, func(t *testing.T, c *Client, n *network) {
-		assert.ErrorIs(t, request(c, time.Second), context.DeadlineExceeded, "no connection yet")
-		n.Close()
-		err := request(c, time.Minute)
+func TestOutcomeIsKnownIfTheRequestWasNeverSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, network := newClientWithoutServer(t)
+
+		// The first request expires while it waits for the handshake.
+		err := requestWithTimeout(t, client, "x", time.Second)
+		assert.ErrorIs(t, err, context.DeadlineExceeded)
+
+		// The second request fails because no connection can be opened.
+		network.Close()
+		err = requestWithTimeout(t, client, "x", time.Minute)
 		assert.Error(t, err)
-		assert.NotErrorIs(t, err, raft.ErrOutcomeUnknown, "no connection")
-	})
-	inBubble(t, nil, func(t *testing.T, c *Client, n *network) {
-		serveRequests(t, n, func([]byte, func([]byte)) {})
-		assert.Equal(t, raft.ErrOutcomeUnknown, request(c, 3*time.Second), "no reply")
-		time.AfterFunc(time.Second+pingInterval/2, func() { hangUp(c) }) // a ping would dial again
-		assert.Equal(t, raft.ErrOutcomeUnknown, request(c, time.Minute), "a broken connection")
-		assert.Equal(t, 2, n.dialled(), "one connection for requests, one for calls")
-		time.Sleep(2 * time.Second) // the end of hangUp
+		assert.NotErrorIs(t, err, raft.ErrOutcomeUnknown)
 	})
 }
 
-// Its client has heard that nothing was done.
-func TestRequestThatWasGivenUpNeverArrives(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, c *Client, n *network) {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		_, err := c.ClientRequest(ctx, n2, []byte("given up"))
-		require.ErrorIs(t, err, context.DeadlineExceeded, "there is no connection yet")
+func TestOutcomeIsUnknownIfTheRequestMayHaveArrived(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, network := newClientWithoutServer(t)
+		neverReply := func([]byte, func([]byte)) {}
+		serveRequests(t, network, neverReply)
+
+		// The first request expires while it waits for its reply.
+		err := requestWithTimeout(t, client, "x", 3*time.Second)
+		assert.Equal(t, raft.ErrOutcomeUnknown, err)
+
+		// The second request loses its connection. That happens between two pings, because a ping would dial again.
+		time.AfterFunc(time.Second+pingInterval/2, func() { breakConnections(client) })
+		err = requestWithTimeout(t, client, "x", time.Minute)
+		assert.Equal(t, raft.ErrOutcomeUnknown, err)
+		assert.Equal(t, 2, network.dialCount(), "the request and Raft connections must each be dialed once")
+
+		synctest.Wait() // Let breakConnections return before the client is closed.
+	})
+}
+
+func TestRequestThatExpiredUnsentNeverArrives(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, network := newClientWithoutServer(t)
+		err := requestWithTimeout(t, client, "expired", time.Second)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+
 		var arrived []string
-		serveRequests(t, n, func(request []byte, done func([]byte)) {
+		serveRequests(t, network, func(request []byte, done func([]byte)) {
 			arrived = append(arrived, string(request))
 			done(nil)
 		})
-		time.Sleep(5 * time.Second)
-		_, err = c.ClientRequest(t.Context(), n2, []byte("next"))
+		time.Sleep(5 * time.Second) // If the expired request were still queued, it would arrive now.
+		_, err = client.ClientRequest(t.Context(), node2, []byte("next"))
+
 		require.NoError(t, err)
 		assert.Equal(t, []string{"next"}, arrived)
 	})
 }
 
-// A process that was stopped, or a link that loses everything, keeps a connection open.
-func TestRequestDoesNotWaitForASilentConnection(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, c *Client, n *network) {
-		blackHole(t, n)
-		for range 2 {
-			begin := time.Now()
-			_, err := c.ClientRequest(t.Context(), n2, []byte("x"))
+// A connection stays open but silent if the peer's process is suspended, or if the link drops every packet.
+func TestRequestDetectsASilentConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, network := newClientWithoutServer(t)
+		network.serveOnlyHandshakes(t)
+
+		for range 2 { // The second request shows that the client pings again after a failed ping.
+			began := time.Now()
+			_, err := client.ClientRequest(t.Context(), node2, []byte("x"))
+
 			assert.Equal(t, raft.ErrOutcomeUnknown, err)
-			assert.Equal(t, pingInterval+time.Second, time.Since(begin))
-			time.Sleep(time.Second) // until it may connect again
+			assert.Equal(t, timeToDetectSilence, time.Since(began))
+			time.Sleep(time.Second) // The backoff ends.
 		}
 	})
 }
 
-func TestRequestDoesNotWaitForAnotherServerThatIsDown(t *testing.T) {
+// Requests to the same peer share one ping. A pending ping to node3 must not hold back the ping to node2.
+func TestRequestDetectsASilentConnectionWhileAnotherServerIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		up, down := newNetwork(t), newNetwork(t)
-		blackHole(t, up)
-		c := newClient(t, "", Options{Dial: func(ctx context.Context, addr string) (net.Conn, error) {
-			return map[string]*network{"up": up, "down": down}[addr].Dial(ctx, addr)
+		networks := map[string]*testNetwork{"silent": newNetwork(t), "down": newNetwork(t)}
+		networks["silent"].serveOnlyHandshakes(t)
+		dial := func(ctx context.Context, addr string) (net.Conn, error) { return networks[addr].Dial(ctx, addr) }
+		client := newClient(t, "silent", Options{Dial: dial})
+		client.Configure(raft.Configuration{Members: []raft.Member{
+			{ID: node2, RaftAddr: "silent"},
+			{ID: node3, RaftAddr: "down"},
 		}})
-		c.Configure(raft.Configuration{Members: []raft.Member{{ID: n2, RaftAddr: "up"}, {ID: n3, RaftAddr: "down"}}})
-		go c.ClientRequest(t.Context(), n3, []byte("x"))
+		go client.ClientRequest(t.Context(), node3, []byte("x"))
 		time.Sleep(pingInterval / 2)
-		begin := time.Now()
-		_, err := c.ClientRequest(t.Context(), n2, []byte("x"))
+		began := time.Now()
+
+		_, err := client.ClientRequest(t.Context(), node2, []byte("x"))
+
 		assert.Equal(t, raft.ErrOutcomeUnknown, err)
-		assert.Equal(t, pingInterval+time.Second, time.Since(begin))
+		assert.Equal(t, timeToDetectSilence, time.Since(began))
 	})
 }
 
-func TestRequestToAnUnknownServerFails(t *testing.T) {
-	c := newClient(t, "127.0.0.1:1", Options{})
-	_, err := c.ClientRequest(t.Context(), n3, nil)
-	assert.True(t, errors.Is(err, errNotMember), err)
+func TestRequestToANonMemberFails(t *testing.T) {
+	client := newClient(t, node2Addr, Options{Dial: refuseEveryDial})
+
+	_, err := client.ClientRequest(t.Context(), node3, nil)
+
+	assert.ErrorIs(t, err, errNotMember)
 }

@@ -4,220 +4,274 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/binary"
-	"hash/crc32"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"dbdb/raft"
 )
 
-// FuzzDecode decodes any bytes as a message of one of the kinds. What a server makes of the
-// valid ones is tested by package replica's FuzzAnyMessages.
+// These fuzz tests give arbitrary bytes to each reader of network input. Random bytes almost never have a correct
+// length and checksum, so the tests can repair those fields to reach the code behind them.
+
+// These constants name the repair argument of a seed.
+const (
+	withRepair    = true
+	withoutRepair = false
+)
+
+// FuzzDecode checks that a decoder either rejects its input, or returns a valid message that survives another
+// round trip. Package replica's FuzzAnyMessages tests how a server handles the valid messages.
 func FuzzDecode(f *testing.F) {
-	decoders := map[frameKind]message{}
-	for _, m := range messages(f) {
-		f.Add(byte(m.kind), m.encoded)
-		decoders[m.kind] = m
+	for _, sample := range sampleMessages {
+		f.Add(byte(sample.kind), sample.encoded())
 	}
-	f.Fuzz(func(t *testing.T, k byte, data []byte) {
-		if m, found := decoders[frameKind(k)]; found {
-			m.check(t, data)
+	f.Fuzz(func(t *testing.T, kind byte, data []byte) {
+		codec, found := codecs[frameKind(kind)]
+		if !found {
+			return
 		}
+		original := bytes.Clone(data)
+
+		message, err := codec.decode(data)
+
+		require.Equal(t, original, data, "decoding must not modify its input")
+		if err != nil {
+			require.Zero(t, message)
+			return
+		}
+		require.NoError(t, message.Validate())
+
+		encoded := codec.encode(nil, message)
+		require.LessOrEqual(t, len(encoded), len(data))
+		decodedAgain, err := codec.decode(encoded)
+		require.NoError(t, err)
+		require.Equal(t, message, decodedAgain)
+
+		_, err = codec.decode(encoded[:len(encoded)-1])
+		require.Error(t, err, "a message without its last byte must be rejected")
+		_, err = codec.decode(append(encoded, 0))
+		require.Error(t, err, "a message with an extra byte must be rejected")
 	})
 }
 
-// FuzzReadHello reads any bytes as a hello and as its answer, as they are and with the
-// length and the checksum repaired. What is accepted is a hello, or an answer, that is
-// written in the same way; and a server that is called by it welcomes or refuses, but
-// never takes a caller for itself, or for one of another cluster.
+// FuzzReadHello reads its input as a hello and as a welcome. A decoded message must encode to the input again.
+// A server may accept only a hello that is addressed to it, from another server of its own cluster.
 func FuzzReadHello(f *testing.F) {
-	f.Add(hello{testCluster, n1, n2, forSnapshots, false, ""}.encode(newestVersion))
-	f.Add(welcome{testCluster, n2, "cluster ID mismatch"}.encode(newestVersion))
+	f.Add(validHello(forSnapshots).encode(newestVersion))
+	f.Add(welcome{cluster: clusterID, self: node2, reason: "cluster ID mismatch"}.encode(newestVersion))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		checkHello(t, data)
+		checkHandshakeMessage(t, data)
 		if len(data) >= envelopeHeaderBytes+crcBytes {
-			checkHello(t, resealedHello(data))
+			checkHandshakeMessage(t, repairEnvelope(data))
 		}
 	})
 }
 
-// resealedHello repairs the magic, the length and the checksum.
-func resealedHello(data []byte) []byte {
-	data = bytes.Clone(data[:min(len(data), envelopeHeaderBytes+maxHandshakeBytes+crcBytes)])
-	end := len(data) - crcBytes
-	copy(data, envelopeMagic)
-	binary.BigEndian.PutUint16(data[len(envelopeMagic)+1:], uint16(end-envelopeHeaderBytes))
-	binary.BigEndian.PutUint32(data[end:], crc32.Checksum(data[:end], castagnoli))
-	return data
-}
-
-func checkHello(t *testing.T, data []byte) {
+func checkHandshakeMessage(t *testing.T, data []byte) {
 	version, payload, err := readEnvelope(bufio.NewReader(bytes.NewReader(data)))
 	if err != nil {
 		return
 	}
-	whole := data[:envelopeHeaderBytes+len(payload)+crcBytes]
-	if w, err := decode[welcome](payload); err == nil {
-		requireSameUnlessShorter(t, whole, w.encode(version))
+	consumed := data[:envelopeHeaderBytes+len(payload)+crcBytes]
+
+	asWelcome, err := decode[welcome](payload)
+	if err == nil {
+		requireSameOrShorter(t, consumed, asWelcome.encode(version))
 	}
-	h, err := decode[hello](payload)
+
+	asHello, err := decode[hello](payload)
 	if err != nil {
 		return
 	}
-	requireSameUnlessShorter(t, whole, h.encode(version))
-	if identity(n2).reasonToReject(h) == "" {
-		require.Equal(t, hello{testCluster, h.from, n2, h.kind, h.isLeader, h.addr}, h)
-		require.NotEqual(t, n2, h.from)
+	requireSameOrShorter(t, consumed, asHello.encode(version))
+
+	isAccepted := identity(node2).reasonToReject(asHello) == ""
+	if isAccepted {
+		require.Equal(t, clusterID, asHello.cluster)
+		require.Equal(t, node2, asHello.to)
+		require.NotEqual(t, node2, asHello.from)
 	}
 }
 
-// requireSameUnlessShorter compares an encoding with the bytes that it came from, in which
-// a number may take more bytes than it needs.
-func requireSameUnlessShorter(t *testing.T, from, again []byte) {
-	require.True(t, len(again) < len(from) || bytes.Equal(from, again))
-}
-
-// FuzzServerConnection sends bytes to a server after a hello, as they are or as frames with
-// right checksums. The handler gets only valid messages of the caller, and the server ends
-// the connection when the caller does.
-func FuzzServerConnection(f *testing.F) {
-	for k, m := range messages(f) {
-		f.Add(k%2 == 0, true, append(frameOf(f, m.kind, 1, m.encoded), heartbeatFrame(f, 2)...))
-	}
-	f.Add(false, true, append(frameOf(f, kindClientRequestArgs, 1, []byte("x")), frameOf(f, kindClientRequestArgs, 2, nil)...))
-	f.Fuzz(func(t *testing.T, snapshots, repair bool, data []byte) {
-		h := hello{testCluster, n1, n2, forRaft, false, ""}
-		if snapshots {
-			h.kind = forSnapshots
-		}
-		if repair {
-			data = resealedFrames(data)
-		}
-		s := NewServer(identity(n2), answering{check: func(a interface{ Validate() error }, from raft.NodeID) {
-			if a.Validate() != nil || from != n1 {
-				panic("an invalid message reached the handler")
-			}
-		}}, discard)
-		s.OnRequest = func(request []byte, done func([]byte)) { done(request) }
-		near, far := net.Pipe()
-		s.startConn(far)
-		go io.Copy(io.Discard, near)
-		near.Write(append(h.encode(newestVersion), data...)) // returns when the server has read all or hung up
-		near.Close()
-		s.wg.Wait()
-	})
-}
-
-// resealedFrames repairs the frames in data: a length that goes beyond the end means the
-// rest of it.
-func resealedFrames(data []byte) []byte {
-	data = bytes.Clone(data)
-	for rest := data; len(rest) >= headerBytes; {
-		length := min(int(binary.BigEndian.Uint32(rest)), len(rest)-lengthBytes-crcBytes)
-		binary.BigEndian.PutUint32(rest, uint32(length))
-		frame := rest[:lengthBytes+crcBytes+length]
-		binary.BigEndian.PutUint32(frame[lengthBytes:], frameCRC(frame, frame[lengthBytes+crcBytes:]))
-		rest = rest[len(frame):]
-	}
-	return data
-}
-
-// FuzzReadFrames reads any bytes, repaired or not, as frames, in pieces of any size. Every
-// frame that is accepted is one that endFrame writes, and takes no more memory than twice
-// what has arrived, and a piece.
+// FuzzReadFrames delivers its input to a frameReader in writes of 1 to 256 bytes. Every accepted frame must encode
+// to its input again, and may take at most twice its size in memory, plus readStepBytes.
 func FuzzReadFrames(f *testing.F) {
-	f.Add(append(heartbeatFrame(f, 1), heartbeatFrame(f, 300)...), byte(255), false)
-	f.Add([]byte{0, 255, 255, 255, 1, 2, 3, 4, 3}, byte(0), false)
-	f.Fuzz(func(t *testing.T, data []byte, piece byte, repair bool) {
+	const largestWrites, singleByteWrites byte = 255, 0
+	twoFrames := slices.Concat(heartbeatFrame(f, 1), heartbeatFrame(f, 300))
+	hugeFrameWithoutBody := []byte{
+		0, 255, 255, 255, // length
+		1, 2, 3, 4, // checksum
+		byte(kindAppendEntriesArgs),
+	}
+	f.Add(twoFrames, largestWrites, withoutRepair)
+	f.Add(hugeFrameWithoutBody, singleByteWrites, withoutRepair)
+	f.Fuzz(func(t *testing.T, data []byte, extraBytesPerWrite byte, repair bool) {
 		if repair {
-			data = resealedFrames(data)
+			data = repairFrames(data)
 		}
-		near, far := net.Pipe()
-		defer far.Close()
-		go func() {
-			defer near.Close()
-			for rest := data; len(rest) > 0; {
-				n := min(len(rest), 1+int(piece))
-				if _, err := near.Write(rest[:n]); err != nil {
-					return
-				}
-				rest = rest[n:]
+		writeEnd, readEnd := net.Pipe()
+		defer readEnd.Close()
+		go writeInPartsAndClose(writeEnd, data, 1+int(extraBytesPerWrite))
+		reader := frameReader{conn: readEnd, in: bufio.NewReaderSize(readEnd, readBufferBytes), limit: MaxFrameBytes}
+
+		unread := data
+		for {
+			got, err := reader.next()
+			if err == io.EOF {
+				require.Empty(t, unread, "io.EOF must mean that the input ended between two frames")
 			}
-		}()
-		r := frameReader{conn: far, in: bufio.NewReaderSize(far, readBufferBytes), limit: MaxFrameBytes}
-		for rest := data; ; {
-			got, err := r.next()
 			if err != nil {
-				require.False(t, err == io.EOF && len(rest) > 0, "the end between two frames, and %d bytes are left", len(rest))
 				return
 			}
-			whole := rest[:lengthBytes+crcBytes+got.length]
-			rest = rest[len(whole):]
-			requireSameUnlessShorter(t, whole, frameOf(t, got.kind, got.seq, got.payload))
-			require.LessOrEqual(t, cap(got.payload), 2*len(whole)+readStepBytes)
+
+			consumed := unread[:prefixBytes+got.length]
+			unread = unread[len(consumed):]
+			requireSameOrShorter(t, consumed, encodeFrame(t, got.kind, got.seq, got.payload))
+			require.LessOrEqual(t, cap(got.payload), 2*len(consumed)+readStepBytes)
 		}
 	})
 }
 
-// FuzzClientConnection has a server welcome a client that makes one call of each kind, and
-// answer with any bytes, on both connections: as they are, or as frames with right
-// checksums. Every call ends exactly once, with a valid reply or an error, and Close finds
-// nothing that hangs.
-func FuzzClientConnection(f *testing.F) {
-	for k, m := range messages(f) {
-		f.Add(frameOf(f, m.kind, uint64(k/2), m.encoded), k%2 == 0)
+func writeInPartsAndClose(conn net.Conn, data []byte, partBytes int) {
+	defer conn.Close()
+	for part := range slices.Chunk(data, partBytes) {
+		if _, err := conn.Write(part); err != nil {
+			return
+		}
 	}
-	f.Add(frameOf(f, kindError, 1, []byte("no such method")), true)
+}
+
+// FuzzServerConnection sends its input to a server after a valid hello of node1. Only valid requests of node1
+// may reach the handler, and the server's goroutines must exit when the client closes the connection.
+func FuzzServerConnection(f *testing.F) {
+	for i, sample := range sampleMessages {
+		isSnapshotConn := i%2 == 0
+		frames := slices.Concat(encodeFrame(f, sample.kind, anySeq, sample.encoded()), heartbeatFrame(f, anySeq+1))
+		f.Add(isSnapshotConn, withRepair, frames)
+	}
+	const onRaftConn = false
+	clientRequest := encodeFrame(f, kindClientRequestArgs, anySeq, []byte("x"))
+	ping := encodeFrame(f, kindClientRequestArgs, anySeq+1, nil)
+	f.Add(onRaftConn, withRepair, slices.Concat(clientRequest, ping))
+	f.Fuzz(func(t *testing.T, isSnapshotConn, repair bool, data []byte) {
+		kind := forRaft
+		if isSnapshotConn {
+			kind = forSnapshots
+		}
+		if repair {
+			data = repairFrames(data)
+		}
+		input := slices.Concat(validHello(kind).encode(newestVersion), data)
+		server := newServer(stubHandler{inspect: func(request validator, from raft.NodeID) {
+			assert.NoError(t, request.Validate())
+			assert.Equal(t, node1, from)
+		}})
+		server.OnRequest = func(request []byte, done func([]byte)) { done(request) }
+		clientEnd, serverEnd := net.Pipe()
+		server.startConn(serverEnd)
+		go io.Copy(io.Discard, clientEnd)
+
+		clientEnd.Write(input) // Write returns once the server has read everything, or has closed the connection.
+		clientEnd.Close()
+
+		server.wg.Wait()
+	})
+}
+
+// FuzzClientConnection makes one call of each kind, and sends its input to the client on both connections in place
+// of the replies. Every call must end exactly once, with a valid reply or an error, and Close must not hang.
+func FuzzClientConnection(f *testing.F) {
+	for i, sample := range sampleMessages {
+		seq := uint64(i / 2) // The client numbers its calls from 0, so most seeds match a pending call's number.
+		repair := i%2 == 0
+		f.Add(encodeFrame(f, sample.kind, seq, sample.encoded()), repair)
+	}
+	f.Add(encodeFrame(f, kindError, 1, []byte("no such method")), withRepair)
 	f.Fuzz(func(t *testing.T, data []byte, repair bool) {
 		if repair {
-			data = resealedFrames(data)
+			data = repairFrames(data)
 		}
-		inBubble(t, nil, func(t *testing.T, c *Client, n *network) { answerClient(t, c, n, data) })
+		synctest.Test(t, func(t *testing.T) {
+			client, network := newClientWithoutServer(t)
+			mayReply := make(chan struct{})
+			var serving sync.WaitGroup
+			replyWithData := func(conn *rawConn) {
+				serving.Go(func() { _, _ = io.Copy(io.Discard, conn.in) })
+				serving.Go(func() {
+					<-mayReply
+					_, _ = conn.Write(data)
+				})
+			}
+			serving.Go(func() { network.afterEachHandshake(t, replyWithData) })
+
+			entries := startCall(client.AppendEntries, sampleAppend())
+			vote := startCall(client.RequestVote, raft.RequestVoteArgs{Term: 5, CandidateID: node1})
+			timeoutNow := startCall(client.TimeoutNow, raft.TimeoutNowArgs{Term: 9, LeaderID: node1})
+			read := startCall(client.ReadIndex, raft.ReadIndexArgs{From: node1})
+			chunk := startCall(client.InstallSnapshot, sampleChunk())
+			synctest.Wait()
+
+			close(mayReply)
+			synctest.Wait()
+			client.Close()
+			network.Close()
+			serving.Wait()
+
+			requireOneValidOutcome(t, entries)
+			requireOneValidOutcome(t, vote)
+			requireOneValidOutcome(t, timeoutNow)
+			requireOneValidOutcome(t, read)
+			requireOneValidOutcome(t, chunk)
+		})
 	})
 }
 
-func answerClient(t *testing.T, c *Client, n *network, data []byte) {
-	asked, servers := make(chan struct{}), sync.WaitGroup{}
-	servers.Go(func() {
-		for conn := n.answerHello(t); conn != nil; conn = n.answerHello(t) {
-			servers.Go(func() { _, _ = io.Copy(io.Discard, conn.in) })
-			servers.Go(func() {
-				<-asked
-				_, _ = conn.Write(data)
-			})
-		}
-	})
-	requireEnds := []func(){
-		ends(t, c.AppendEntries, sampleAppend()),
-		ends(t, c.RequestVote, raft.RequestVoteArgs{Term: 5, CandidateID: n1}),
-		ends(t, c.TimeoutNow, raft.TimeoutNowArgs{Term: 9, LeaderID: n1}),
-		ends(t, c.ReadIndex, raft.ReadIndexArgs{From: n1}),
-		ends(t, c.InstallSnapshot, sampleChunk()),
-	}
-	synctest.Wait()
-	close(asked)
-	synctest.Wait()
-	c.Close()
-	n.Close()
-	servers.Wait()
-	for _, require := range requireEnds {
-		require()
+func requireOneValidOutcome[Reply validator](t *testing.T, ended <-chan outcome[Reply]) {
+	t.Helper()
+	require.Len(t, ended, 1, "the call must end exactly once")
+	result := <-ended
+	if result.err == nil {
+		require.NoError(t, result.reply.Validate())
 	}
 }
 
-// ends makes a call and returns a check that it ended, once, with an error or a valid reply.
-func ends[A any, R interface{ Validate() error }](t *testing.T, method func(raft.NodeID, A, func(R, error)), a A) func() {
-	out := start(method, a)
-	return func() {
-		require.Len(t, out, 1)
-		got := <-out
-		if got.err == nil {
-			require.NoError(t, got.reply.Validate())
-		}
+// requireSameOrShorter compares an input with the result of decoding and encoding it. The result may be shorter,
+// because a uvarint in the input may take more bytes than it needs.
+func requireSameOrShorter(t *testing.T, input, reencoded []byte) {
+	t.Helper()
+	if len(reencoded) >= len(input) {
+		require.Equal(t, input, reencoded)
 	}
+}
+
+// repairEnvelope returns a valid envelope with the version and the payload of data. It truncates a long payload.
+func repairEnvelope(data []byte) []byte {
+	version := data[len(envelopeMagic)]
+	payload := data[envelopeHeaderBytes : len(data)-crcBytes]
+	payload = payload[:min(len(payload), maxHandshakeBytes)]
+	return envelope(payload, version)
+}
+
+// repairFrames returns a copy of data in which every frame has a correct checksum. A length that reaches beyond
+// the end of data is reduced to fit.
+func repairFrames(data []byte) []byte {
+	repaired := bytes.Clone(data)
+	rest := repaired
+	for len(rest) >= headerBytes {
+		claimedLength := int(binary.BigEndian.Uint32(rest))
+		length := min(claimedLength, len(rest)-prefixBytes)
+		current := rest[:prefixBytes+length]
+		binary.BigEndian.PutUint32(current, uint32(length))
+		checksum := frameCRC(current, current[prefixBytes:])
+		binary.BigEndian.PutUint32(current[lengthBytes:], checksum)
+		rest = rest[len(current):]
+	}
+	return repaired
 }

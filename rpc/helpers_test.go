@@ -1,299 +1,147 @@
 package rpc
 
 import (
-	"bufio"
-	"context"
-	"io"
 	"log/slog"
-	"math"
 	"net"
-	"net/netip"
+	"runtime"
 	"sync"
-	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"github.com/stretchr/testify/require"
+	"github.com/stretchr/testify/assert"
 
 	"dbdb/raft"
-	"dbdb/tests/simnet"
 )
+
+// This file starts the client and the server that most tests use. The client belongs to node1, and the server
+// to node2. Most tests run inside synctest.Test, where time is virtual and a leaked goroutine fails the test.
 
 const (
-	n1 raft.NodeID = "node1.aaaaaa"
-	n2 raft.NodeID = "node2.bbbbbb"
-	n3 raft.NodeID = "node3.cccccc"
+	node1 raft.NodeID = "node1.aaaaaa"
+	node2 raft.NodeID = "node2.bbbbbb"
+	node3 raft.NodeID = "node3.cccccc"
 
-	testCluster = "3f2a77d0c1"
+	node2Addr = "node2:2222"
+
+	clusterID      = "3f2a77d0c1"
+	otherClusterID = "91bc00ffee"
+
+	// defaultCallTimeout is the documented default of Options.CallTimeout.
+	defaultCallTimeout = time.Second
+	// longerThanAnyBackoff exceeds the longest wait between two dials, which is 1 s plus a quarter.
+	longerThanAnyBackoff = 2 * time.Second
 )
 
-func identity(id raft.NodeID) Identity { return Identity{Cluster: testCluster, Self: id} }
+var discardLogger = slog.New(slog.DiscardHandler)
 
-var discard = slog.New(slog.DiscardHandler)
+// realTimeOptions has long timeouts, so that a slow machine does not look like a slow peer.
+var realTimeOptions = Options{CallTimeout: time.Minute, DialTimeout: time.Minute}
 
-// answering is a Handler that answers every call at once, except where a test decides.
-type answering struct {
-	check           func(a interface{ Validate() error }, from raft.NodeID) // is given all arguments
-	appendEntries   func(a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply))
-	installSnapshot func(a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply))
-}
+func identity(id raft.NodeID) Identity { return Identity{Cluster: clusterID, Self: id} }
 
-func (h answering) got(a interface{ Validate() error }, from raft.NodeID) {
-	if h.check != nil {
-		h.check(a, from)
-	}
-}
-
-func (h answering) RequestVote(a raft.RequestVoteArgs, done func(raft.RequestVoteReply)) {
-	h.got(a, a.CandidateID)
-	done(raft.RequestVoteReply{Term: a.Term, VoteGranted: true})
-}
-
-func (h answering) AppendEntries(a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply)) {
-	h.got(a, a.LeaderID)
-	if h.appendEntries != nil {
-		h.appendEntries(a, done)
-		return
-	}
-	done(raft.AppendEntriesReply{Term: a.Term, Success: true})
-}
-
-func (h answering) InstallSnapshot(a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply)) {
-	h.got(a, a.LeaderID)
-	if h.installSnapshot != nil {
-		h.installSnapshot(a, done)
-		return
-	}
-	done(raft.InstallSnapshotReply{Term: a.Term, Offset: a.Offset + uint64(len(a.Data)), Installed: a.Done})
-}
-
-func (h answering) TimeoutNow(a raft.TimeoutNowArgs, done func(raft.TimeoutNowReply)) {
-	h.got(a, a.LeaderID)
-	done(raft.TimeoutNowReply{Term: a.Term})
-}
-
-func (h answering) ReadIndex(a raft.ReadIndexArgs, done func(raft.ReadIndexReply)) {
-	h.got(a, a.From)
-	done(raft.ReadIndexReply{Success: true, Index: 7})
-}
-
-// silent answers no AppendEntries and no InstallSnapshot.
-var silent = answering{
-	appendEntries:   func(raft.AppendEntriesArgs, func(raft.AppendEntriesReply)) {},
-	installSnapshot: func(raft.InstallSnapshotArgs, func(raft.InstallSnapshotReply)) {},
-}
-
-// network is a simulated network with one listener. Its links take no time unless a test changes them, so the
-// test sees only the waits of the code.
-type network struct {
-	net.Listener
-	simulated *simnet.Network
-	process   *simnet.Process
-	dials     atomic.Int32
-}
-
-var listenerAddr = netip.AddrPortFrom(simnet.Host(1), 2222).String()
-
-func newNetwork(t testing.TB) *network {
-	n := &network{simulated: simnet.New(1)}
-	n.process = n.simulated.Start(simnet.Host(1))
-	n.setLink(simnet.Link{Bandwidth: math.MaxInt})
-	n.listen(t)
-	t.Cleanup(n.simulated.Close)
-	return n
-}
-
-func (n *network) setLink(link simnet.Link) {
-	n.simulated.Links = func(_, _ netip.Addr) simnet.Link { return link }
-}
-
-// listen opens the listener, which a server closes when it stops.
-func (n *network) listen(t testing.TB) {
-	var err error
-	n.Listener, err = n.process.Listen(listenerAddr)
-	require.NoError(t, err)
-}
-
-// Dial connects to the listener, whatever the address is.
-func (n *network) Dial(ctx context.Context, _ string) (net.Conn, error) {
-	n.dials.Add(1)
-	return n.process.Dial(ctx, listenerAddr)
-}
-
-func (n *network) dialled() int { return int(n.dials.Load()) }
-
-// serve runs a server of node2 on a listener until the end of the test.
-func serve(t testing.TB, l net.Listener, h Handler) *Server {
-	s := NewServer(identity(n2), h, discard)
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		if err := s.Serve(l); err != nil {
-			panic(err)
-		}
-	})
-	t.Cleanup(func() {
-		s.Close()
-		wg.Wait()
-	})
-	return s
-}
-
-func listenTCP(t testing.TB) net.Listener {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	return l
-}
-
-// members makes a configuration of node1, which the tests' client is, and of
-// node2 at an address.
-func members(addr string) raft.Configuration {
+// membersWithNode2At returns a configuration of node1 and node2. No test dials node1.
+func membersWithNode2At(addr string) raft.Configuration {
 	return raft.Configuration{Members: []raft.Member{
-		{ID: n1, Role: raft.Voter, RaftAddr: "127.0.0.1:1"},
-		{ID: n2, Role: raft.Voter, RaftAddr: addr},
+		{ID: node1, Role: raft.Voter, RaftAddr: "127.0.0.1:1"},
+		{ID: node2, Role: raft.Voter, RaftAddr: addr},
 	}}
 }
 
-// patient is for the tests in real time: a slow machine must not look like a slow peer.
-var patient = Options{CallTimeout: time.Minute, DialTimeout: time.Minute}
+// newServer returns a server of node2 that is not serving yet, so the test may still set its fields.
+func newServer(handler Handler) *Server { return NewServer(identity(node2), handler, discardLogger) }
 
-// newClient makes a client of node1 that knows node2, until the end of the test.
-func newClient(t testing.TB, addr string, opts Options) *Client {
-	if opts.Logger == nil {
-		opts.Logger = discard
-	}
-	c := NewClient(identity(n1), opts)
-	t.Cleanup(c.Close)
-	c.Configure(members(addr))
-	return c
-}
-
-// inBubble runs a test in virtual time, with a client of node1 that reaches node2 through n,
-// and there a server with a handler, if it is not nil. A goroutine that one of them leaves
-// behind fails the test.
-func inBubble(t *testing.T, h Handler, test func(t *testing.T, c *Client, n *network)) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t)
-		if h != nil {
-			serve(t, n, h)
-		}
-		test(t, newClient(t, "node2:2222", Options{Dial: n.Dial}), n)
+// serve runs the server in the background until the test ends.
+func serve(t testing.TB, server *Server, listener net.Listener) {
+	var serving sync.WaitGroup
+	serving.Go(func() {
+		err := server.Serve(listener)
+		assert.NoError(t, err)
+	})
+	t.Cleanup(func() {
+		server.Close()
+		serving.Wait()
 	})
 }
 
-// withServer runs a test that opens its own connections to a server that answers every call.
-func withServer(t *testing.T, test func(*testing.T, *network)) {
-	inBubble(t, answering{}, func(t *testing.T, _ *Client, n *network) { test(t, n) })
-}
-
-// outcome is how a call ended.
-type outcome[R any] struct {
-	reply R
-	err   error
-	at    time.Time
-}
-
-// start makes a call and returns where its outcome will be.
-func start[A, R any](method func(raft.NodeID, A, func(R, error)), a A) <-chan outcome[R] {
-	out := make(chan outcome[R], 2) // room for a second one, which would be a bug
-	method(n2, a, func(r R, err error) { out <- outcome[R]{r, err, time.Now()} })
-	return out
-}
-
-func heartbeat() raft.AppendEntriesArgs { return raft.AppendEntriesArgs{Term: 1, LeaderID: n1} }
-
-// callOnce sends a heartbeat and waits for its outcome.
-func callOnce(c *Client) error { return (<-start(c.AppendEntries, heartbeat())).err }
-
-// largestChunk is the first of two.
-func largestChunk() raft.InstallSnapshotArgs {
-	return raft.InstallSnapshotArgs{Term: 1, LeaderID: n1, LastIncludedIndex: 9, LastIncludedTerm: 1,
-		Data: make([]byte, raft.MaxChunkBytes), Size: 2 * raft.MaxChunkBytes}
-}
-
-// rawConn is a connection whose other end sees any bytes that a test likes.
-type rawConn struct {
-	t testing.TB
-	net.Conn
-	in *bufio.Reader
-}
-
-func newRawConn(t testing.TB, conn net.Conn) *rawConn {
-	t.Cleanup(func() { conn.Close() })
-	return &rawConn{t, conn, bufio.NewReader(conn)}
-}
-
-// connect dials the server on n.
-func (n *network) connect(t testing.TB) *rawConn {
-	conn, err := n.Dial(t.Context(), "")
-	require.NoError(t, err)
-	return newRawConn(t, conn)
-}
-
-// greet dials and says hello as a peer.
-func (n *network) greet(t testing.TB, from raft.NodeID, k connKind) *rawConn {
-	t.Helper()
-	c := n.connect(t)
-	require.NoError(t, c.handshake(hello{testCluster, from, n2, k, false, ""}, newestVersion))
-	return c
-}
-
-// answerHello accepts a connection and welcomes the client.
-func (n *network) answerHello(t testing.TB) *rawConn {
-	conn, err := n.Accept()
-	if err != nil {
-		return nil
+// newClient returns a client of node1 that expects node2 at addr. The client is closed when the test ends.
+func newClient(t testing.TB, addr string, opts Options) *Client {
+	if opts.Logger == nil {
+		opts.Logger = discardLogger
 	}
-	c := newRawConn(t, conn)
-	_, _, _ = serverHandshake(conn, c.in, identity(n2), raft.OldestVersion)
-	return c
+	client := NewClient(identity(node1), opts)
+	t.Cleanup(client.Close)
+	client.Configure(membersWithNode2At(addr))
+	return client
 }
 
-func (c *rawConn) write(b []byte) {
-	c.t.Helper()
-	_, err := c.Write(b)
-	require.NoError(c.t, err)
+// newNetworkWithServer returns a simulated network on which a server passes requests to the handler.
+func newNetworkWithServer(t testing.TB, handler Handler) *testNetwork {
+	network := newNetwork(t)
+	serve(t, newServer(handler), network)
+	return network
 }
 
-// frameOf is a frame with a right checksum, whatever its payload.
-func frameOf(t require.TestingT, k frameKind, seq uint64, payload []byte) []byte {
-	buf, err := endFrame(append(beginFrame(nil, k, seq), payload...), 0)
-	require.NoError(t, err)
-	return buf
+// newClientWithServer returns a client whose requests reach the handler over a simulated network.
+func newClientWithServer(t testing.TB, handler Handler) (*Client, *testNetwork) {
+	network := newNetworkWithServer(t, handler)
+	return newClient(t, node2Addr, Options{Dial: network.Dial}), network
 }
 
-func heartbeatFrame(t require.TestingT, seq uint64) []byte {
-	return frameOf(t, kindAppendEntriesArgs, seq, EncodeAppendEntriesArgs(nil, heartbeat()))
+// newClientWithoutServer returns a client whose connections wait at the network's listener until the test
+// accepts them or starts a server.
+func newClientWithoutServer(t testing.TB) (*Client, *testNetwork) {
+	network := newNetwork(t)
+	return newClient(t, node2Addr, Options{Dial: network.Dial}), network
 }
 
-// requireFrame reads the next frame.
-func (c *rawConn) requireFrame(k frameKind) frame {
-	c.t.Helper()
-	r := frameReader{conn: c.Conn, in: c.in, limit: MaxFrameBytes}
-	f, err := r.next()
-	for err == nil && f.kind == kindAck && k != kindAck {
-		f, err = r.next()
+// An outcome records how and when a call ended.
+type outcome[Reply any] struct {
+	reply   Reply
+	err     error
+	endedAt time.Time
+}
+
+// A clientMethod is a method of Client that makes a Raft RPC, such as AppendEntries.
+type clientMethod[Args, Reply any] = func(to raft.NodeID, args Args, done func(Reply, error))
+
+// startCall calls node2, and returns a channel that receives the outcome. The channel has room for a second
+// outcome, so that a test can detect a call that ends twice.
+func startCall[Args, Reply any](method clientMethod[Args, Reply], args Args) <-chan outcome[Reply] {
+	ended := make(chan outcome[Reply], 2)
+	method(node2, args, func(reply Reply, err error) {
+		ended <- outcome[Reply]{reply: reply, err: err, endedAt: time.Now()}
+	})
+	return ended
+}
+
+// callAndWait calls node2, and waits until the call ends.
+func callAndWait[Args, Reply any](method clientMethod[Args, Reply], args Args) (Reply, error) {
+	result := <-startCall(method, args)
+	return result.reply, result.err
+}
+
+// awaitError waits until a call ends, and returns its error, or nil if it succeeded.
+func awaitError[Reply any](ended <-chan outcome[Reply]) error {
+	result := <-ended
+	return result.err
+}
+
+// sendHeartbeat sends a heartbeat to node2, and waits until the call ends.
+func sendHeartbeat(client *Client) error {
+	_, err := callAndWait(client.AppendEntries, heartbeat())
+	return err
+}
+
+// breakConnections ends all connections of the client, as if the server had closed them.
+func breakConnections(client *Client) {
+	for _, s := range client.senders {
+		s.disconnect(s.conn, errClosedByPeer)
 	}
-	require.NoError(c.t, err)
-	require.Equal(c.t, k, f.kind)
-	return f
 }
 
-// requireClosed waits until the other end has closed the connection.
-func (c *rawConn) requireClosed() {
-	c.t.Helper()
-	_, _ = io.Copy(io.Discard, c.in) // a reset is a close, too
-	_, err := c.in.ReadByte()
-	require.Error(c.t, err)
-}
-
-func (c *rawConn) handshake(h hello, version byte) error {
-	return clientHandshake(c.Conn, c.in, h, version)
-}
-
-// entryOf returns a request with one entry of this size.
-func entryOf(bytes int) raft.AppendEntriesArgs {
-	a := heartbeat()
-	a.Entries = []raft.Entry{{Index: 1, Term: 1, Kind: raft.EntryCommand, Data: make([]byte, bytes)}}
-	return a
+// totalAllocatedBytes returns how many bytes the process has allocated since it started.
+func totalAllocatedBytes() uint64 {
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return stats.TotalAlloc
 }

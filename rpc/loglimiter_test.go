@@ -8,40 +8,50 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestLastingTroubleIsLoggedOnceAMinute(t *testing.T) {
-	l := newLogLimiter()
-	start := time.Now()
+// These tests pass the time to the logLimiter as an argument, so they never wait.
+
+func TestRepeatedFailureIsLoggedOnceAMinute(t *testing.T) {
+	const minutes = 3
+	limiter := newLogLimiter()
+	began := time.Now()
+
 	lines := 0
-	for s := range 180 {
-		_, ok := l.allow("host", "refused", start.Add(time.Duration(s)*time.Second))
-		if ok {
+	for elapsed := time.Duration(0); elapsed < minutes*time.Minute; elapsed += time.Second {
+		_, allowed := limiter.allow("host", "refused", began.Add(elapsed))
+		if allowed {
 			lines++
 		}
 	}
-	assert.Equal(t, 3, lines)
+
+	assert.Equal(t, minutes, lines)
 }
 
-func TestNewTroubleIsLoggedAfterTenSecondsWithACountOfTheSuppressed(t *testing.T) {
-	l := newLogLimiter()
-	start := time.Now()
-	_, ok := l.allow("host", "a", start)
-	assert.True(t, ok)
-	for range 7 {
-		_, ok = l.allow("host", "b", start.Add(logInterval-1))
-		assert.False(t, ok)
+func TestDifferentFailureIsLoggedAfterTheIntervalWithASuppressedCount(t *testing.T) {
+	const earlyAttempts = 7
+	limiter := newLogLimiter()
+	began := time.Now()
+	_, allowed := limiter.allow("host", "refused", began)
+	assert.True(t, allowed, "the first failure must be logged")
+
+	for range earlyAttempts {
+		_, allowed = limiter.allow("host", "timed out", began.Add(logInterval-time.Nanosecond))
+		assert.False(t, allowed, "a failure within the interval must be suppressed")
 	}
-	suppressed, ok := l.allow("host", "b", start.Add(logInterval))
-	assert.True(t, ok)
-	assert.Equal(t, 7, suppressed)
+
+	suppressed, allowed := limiter.allow("host", "timed out", began.Add(logInterval))
+	assert.True(t, allowed, "a different failure after the interval must be logged")
+	assert.Equal(t, earlyAttempts, suppressed)
 }
 
 func TestLimiterRemembersABoundedNumberOfHosts(t *testing.T) {
-	l := newLogLimiter()
-	start := time.Now()
+	limiter := newLogLimiter()
+	began := time.Now()
+
 	for i := range 10 * maxLogKeys {
-		l.allow(fmt.Sprint(i), "garbage", start)
+		limiter.allow(fmt.Sprint("host", i), "garbage", began)
 	}
-	assert.Len(t, l.keys, maxLogKeys)
-	_, ok := l.allow("another", "garbage", start.Add(logRepeatInterval))
-	assert.True(t, ok, "old hosts make room")
+	assert.Len(t, limiter.keys, maxLogKeys)
+
+	_, allowed := limiter.allow("new host", "garbage", began.Add(logRepeatInterval))
+	assert.True(t, allowed, "stale hosts must make room for a new host")
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,128 +14,171 @@ import (
 	"dbdb/raft"
 )
 
-// movable is a client of node1 for node2, which answers only at the address *at.
-func movable(t *testing.T, at *string) *Client {
-	n := newNetwork(t)
-	serve(t, n, answering{})
-	return newClient(t, "old:2222", Options{Dial: func(ctx context.Context, addr string) (net.Conn, error) {
-		if addr != *at {
-			return nil, errors.New("nothing listens at " + addr)
-		}
-		return n.Dial(ctx, addr)
-	}})
+// These tests change a member's address. A Client learns the new address either from the configuration, or from
+// Client.Moved, which records the address that the member advertises in its hello.
+
+const (
+	oldAddr = "old:2222"
+	newAddr = "new:2222"
+)
+
+// A movableServer is a server of node2 that can be dialed only at addr. A test moves it by changing addr.
+type movableServer struct {
+	addr    string
+	network *testNetwork
 }
 
-// hangUp ends the connections to node2, and waits until the client may dial again.
-func hangUp(c *Client) {
-	for _, p := range c.senders {
-		p.disconnect(p.conn, errClosedByPeer)
+func startMovableServer(t *testing.T, addr string) *movableServer {
+	return &movableServer{addr: addr, network: newNetworkWithServer(t, stubHandler{})}
+}
+
+func (s *movableServer) dial(ctx context.Context, addr string) (net.Conn, error) {
+	if addr != s.addr {
+		return nil, errors.New("nothing listens at " + addr)
 	}
-	time.Sleep(2 * time.Second)
+	return s.network.Dial(ctx, addr)
 }
 
-func TestMemberThatMovedIsCalledAtAddressInItsHello(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		at := "new:2222"
-		c := movable(t, &at)
-		require.EqualError(t, callOnce(c), "nothing listens at old:2222")
-		c.Moved(n3, at) // which is no member
-		c.Moved(n2, at)
-		time.Sleep(time.Second)
-		require.NoError(t, callOnce(c))
+// sendHeartbeatOnNewConn breaks the client's connections, so that the heartbeat has to dial.
+func sendHeartbeatOnNewConn(client *Client) error {
+	breakConnections(client)
+	time.Sleep(longerThanAnyBackoff)
+	return sendHeartbeat(client)
+}
 
-		at = "old:2222"
-		hangUp(c)
-		require.NoError(t, callOnce(c))
-		at = "new:2222"
-		hangUp(c)
-		assert.EqualError(t, callOnce(c), "nothing listens at old:2222", "the last hello was older than the last connection")
+func TestConfigureEndsCallsOnlyToARemovedOrMovedMember(t *testing.T) {
+	tests := map[string]struct {
+		members raft.Configuration
+		wantErr error
+	}{
+		"removed": {members: raft.Configuration{}, wantErr: errNotMember},
+		"moved":   {members: membersWithNode2At(newAddr), wantErr: errAddrChanged},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				network := newNetworkWithServer(t, silentHandler)
+				client := newClient(t, oldAddr, Options{Dial: network.Dial})
+				heartbeatCall := startCall(client.AppendEntries, heartbeat())
+				chunkCall := startCall(client.InstallSnapshot, largestChunk())
+				synctest.Wait()
+
+				client.Configure(membersWithNode2At(oldAddr))
+				synctest.Wait()
+				assert.Empty(t, heartbeatCall, "an unchanged address must not end the call")
+
+				began := time.Now()
+				client.Configure(test.members)
+				assert.ErrorIs(t, awaitError(heartbeatCall), test.wantErr)
+				assert.ErrorIs(t, awaitError(chunkCall), test.wantErr)
+				assert.Zero(t, time.Since(began))
+			})
+		})
+	}
+}
+
+func TestMemberIsDialedAtItsNewlyConfiguredAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := newNetworkWithServer(t, stubHandler{})
+		var dialed []string
+		dial := func(ctx context.Context, addr string) (net.Conn, error) {
+			dialed = append(dialed, addr)
+			return network.Dial(ctx, addr)
+		}
+		client := newClient(t, oldAddr, Options{Dial: dial})
+		require.NoError(t, sendHeartbeat(client))
+
+		client.Configure(membersWithNode2At(newAddr))
+		err := sendHeartbeat(client)
+
+		require.NoError(t, err)
+		assert.Equal(t, []string{oldAddr, newAddr}, dialed)
+	})
+}
+
+func TestAdvertisedAddressIsUsedUntilTheConfiguredAddressWorks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := startMovableServer(t, newAddr)
+		client := newClient(t, oldAddr, Options{Dial: server.dial})
+		err := sendHeartbeat(client)
+		require.EqualError(t, err, "nothing listens at "+oldAddr)
+
+		// The client falls back to the advertised address.
+		client.Moved(node3, newAddr) // This has no effect, because node3 is not a member.
+		client.Moved(node2, newAddr)
+		time.Sleep(time.Second) // The backoff ends.
+		err = sendHeartbeat(client)
+		require.NoError(t, err)
+
+		// The server returns to its configured address.
+		server.addr = oldAddr
+		err = sendHeartbeatOnNewConn(client)
+		require.NoError(t, err)
+
+		// That successful connection has made the client forget the advertised address.
+		server.addr = newAddr
+		err = sendHeartbeatOnNewConn(client)
+		assert.EqualError(t, err, "nothing listens at "+oldAddr)
+	})
+}
+
+// The advertised address may belong to a second server, which runs on a copy of the member's data directory.
+func TestMovedIsIgnoredWhileTheMemberIsReachable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := startMovableServer(t, oldAddr)
+		client := newClient(t, oldAddr, Options{Dial: server.dial})
+		require.NoError(t, sendHeartbeat(client))
+
+		client.Moved(node2, newAddr)
+		server.addr = newAddr
+		err := sendHeartbeatOnNewConn(client)
+
+		assert.EqualError(t, err, "nothing listens at "+oldAddr)
 	})
 }
 
 func TestRefusalAtAnOutdatedAddressDoesNotMeanDown(t *testing.T) {
-	refuse := func(context.Context, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED }
-	c := newClient(t, "old:2222", Options{Dial: refuse})
-	require.True(t, c.IsDown(t.Context(), n2))
-	c.Moved(n2, "new:2222")
-	require.False(t, c.IsDown(t.Context(), n2))
-}
+	client := newClient(t, oldAddr, Options{Dial: refuseEveryDial})
+	require.True(t, client.IsDown(t.Context(), node2))
 
-func TestCopyOfMemberThatAnswersIsNotCalled(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		at := "old:2222"
-		c := movable(t, &at)
-		require.NoError(t, callOnce(c))
-		c.Moved(n2, "copy:2222")
-		at = "copy:2222"
-		hangUp(c)
-		assert.EqualError(t, callOnce(c), "nothing listens at old:2222")
-	})
-}
+	client.Moved(node2, newAddr)
+	isDown := client.IsDown(t.Context(), node2)
 
-// This test uses TCP, and so covers the default dialer.
-func TestHelloContainsAddressOfItsSender(t *testing.T) {
-	l := listenTCP(t)
-	s := NewServer(identity(n2), answering{}, discard)
-	heard := make(chan string, 1)
-	s.OnAddress = func(_ raft.NodeID, addr string) { heard <- addr }
-	go s.Serve(l)
-	defer s.Close()
-	opts := patient
-	opts.Advertise = func(local string) string { return local + ":2221" }
-	require.NoError(t, callOnce(newClient(t, l.Addr().String(), opts)))
-	assert.Equal(t, "127.0.0.1:2221", <-heard)
-}
-
-func TestGreetFindsOnlyTheExpectedServer(t *testing.T) {
-	withServer(t, func(t *testing.T, n *network) {
-		assert.NoError(t, Options{Dial: n.Dial}.Greet(t.Context(), identity(n2), "node2:2222"))
-		assert.Error(t, Options{Dial: n.Dial}.Greet(t.Context(), identity(n3), "node2:2222"))
-	})
-}
-
-func TestGreetGivesUpOnASilentServer(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, _ *Client, n *network) {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		begin := time.Now()
-		assert.ErrorIs(t, Options{Dial: n.Dial}.Greet(ctx, identity(n2), "node2:2222"), errHandshakeTimeout)
-		assert.Equal(t, time.Second, time.Since(begin))
-	})
-}
-
-func TestGreetWithoutOptionsUsesTCP(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the default timeouts run in real time")
-	}
-	l := listenTCP(t)
-	serve(t, l, answering{})
-	assert.NoError(t, Greet(t.Context(), nil, identity(n2), l.Addr().String()))
+	assert.False(t, isDown)
 }
 
 func TestRefusalAtAnOutdatedAddressIsNotReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var refused []raft.NodeID
-		c := newClient(t, "old:2222", Options{
-			Dial:      func(context.Context, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED },
-			OnRefused: func(member raft.NodeID) { refused = append(refused, member) },
+		var reported []raft.NodeID
+		client := newClient(t, oldAddr, Options{
+			Dial:      refuseEveryDial,
+			OnRefused: func(member raft.NodeID) { reported = append(reported, member) },
 		})
-		require.Error(t, callOnce(c))
-		require.Equal(t, []raft.NodeID{n2}, refused)
-		c.Moved(n2, "new:2222")
+		require.Error(t, sendHeartbeat(client))
+		require.Equal(t, []raft.NodeID{node2}, reported)
+
+		client.Moved(node2, newAddr)
 		time.Sleep(time.Second) // The backoff ends.
-		require.Error(t, callOnce(c))
-		assert.Len(t, refused, 1)
+		err := sendHeartbeat(client)
+
+		require.Error(t, err)
+		assert.Len(t, reported, 1, "only the refusal before the move must be reported")
 	})
 }
 
-// Go reports the refusal at a name's first address, even if the dial has then timed out at another.
-func TestRefusalAfterATimeoutDoesNotMeanDown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newClient(t, "localhost:2222", Options{Dial: func(ctx context.Context, _ string) (net.Conn, error) {
-			<-ctx.Done()
-			return nil, syscall.ECONNREFUSED
-		}})
-		assert.False(t, c.IsDown(t.Context(), n2))
-	})
+// This test uses TCP, and so also covers the default dialer.
+func TestHelloCarriesTheAdvertisedAddress(t *testing.T) {
+	listener := listenTCP(t)
+	advertised := make(chan string, 1)
+	server := newServer(stubHandler{})
+	server.OnAddress = func(_ raft.NodeID, addr string) { advertised <- addr }
+	serve(t, server, listener)
+	opts := realTimeOptions
+	opts.Advertise = func(localHost string) string { return localHost + ":2221" }
+	client := newClient(t, listener.Addr().String(), opts)
+
+	err := sendHeartbeat(client)
+
+	require.NoError(t, err)
+	assert.Equal(t, "127.0.0.1:2221", <-advertised)
 }

@@ -1,220 +1,184 @@
 package rpc
 
 import (
-	"context"
 	"fmt"
-	"slices"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"dbdb/raft"
-	"dbdb/raft/node"
 )
 
-// Whole nodes over the real transport: a stalled leader must step down, and a slow one must not.
+// These tests run whole nodes in virtual time. A leader is stalled if it cannot commit, although a majority still
+// replies to its heartbeats. A stalled leader must step down, but a leader that is only slow must not.
 
+// These are the indexes of firstLeader's followers. A cluster of three has only the first two.
 const (
-	hung    = time.Hour
-	megabit = 1_000_000 / 8 // bytes per second
+	followerA = firstLeader + 1 + iota
+	followerB
+	followerC
+	followerD
 )
 
-// slowDisk delays log writes, and the reads and writes of snapshot chunks.
-type slowDisk struct {
-	node.MemoryDisk
-	latency atomic.Int64
-}
+// recoveryTime is how long a cluster may take to commit again, after a write has timed out at its stalled leader.
+const recoveryTime = 9 * time.Second
 
-func (d *slowDisk) Save(saves ...raft.Save) error {
-	d.wait()
-	return d.MemoryDisk.Save(saves...)
-}
-
-func (d *slowDisk) ReadAt(i raft.Index, t raft.Term, offset uint64) ([]byte, uint64, error) {
-	d.wait()
-	return d.MemoryDisk.ReadAt(i, t, offset)
-}
-
-func (d *slowDisk) Receive(offset uint64, chunk []byte) error {
-	d.wait()
-	return d.MemoryDisk.Receive(offset, chunk)
-}
-
-// wait polls, so that lowering the latency releases a hung operation.
-func (d *slowDisk) wait() {
-	for begin := time.Now(); time.Since(begin) < time.Duration(d.latency.Load()); {
-		time.Sleep(10 * time.Millisecond)
-	}
-}
-
-// faultyCluster injects faults into running nodes. Node 0 is the initial leader.
-type faultyCluster struct {
-	t       *testing.T
-	nodes   []*node.Node
-	clients []*Client
-	disks   []*slowDisk
-	uplinks []*uplink
-	term    raft.Term // of the initial leader
-}
-
-func runFaultyCluster(t *testing.T, size, bytesPerSecond int, test func(*faultyCluster)) {
-	synctest.Test(t, func(t *testing.T) {
-		c := startCluster(t, size, 20*time.Millisecond, bytesPerSecond)
-		time.Sleep(2 * time.Second)
-		c.makeFirstNodeLead()
-		test(c)
-	})
-}
-
-func (c *faultyCluster) makeFirstNodeLead() {
-	k := leaderIndex(c.nodes)
-	require.NoError(c.t, c.nodes[k].TransferLeadership(c.t.Context(), n1))
-	time.Sleep(time.Second)
-	require.NoError(c.t, c.write(0, 1, time.Second))
-	c.term = c.nodes[0].Status().Term
-}
-
-func (c *faultyCluster) delayDisks(latency time.Duration, nodes ...int) {
-	for _, k := range nodes {
-		c.disks[k].latency.Store(int64(latency))
-		c.t.Cleanup(func() { c.disks[k].latency.Store(0) })
-	}
-}
-
-// cutFromLeader cuts the links between node 0 and these nodes, and restores all others.
-func (c *faultyCluster) cutFromLeader(nodes ...int) {
-	for from, client := range c.clients {
-		var reachable raft.Configuration
-		for to, m := range c.nodes[0].Status().Configuration.Members {
-			if min(from, to) != 0 || !slices.Contains(nodes, max(from, to)) {
-				reachable.Members = append(reachable.Members, m)
+// writeAtAnyNode tries the nodes in turn until a write succeeds. After the timeout, it returns the last error.
+func (c *testCluster) writeAtAnyNode(timeout time.Duration) (err error) {
+	began := time.Now()
+	for time.Since(began) < timeout {
+		for i := range c.nodes {
+			err = c.write(i, tinyValueBytes, time.Second)
+			if err == nil {
+				return nil
 			}
 		}
-		client.Configure(reachable)
+		time.Sleep(100 * time.Millisecond)
 	}
-}
-
-// compactWithout cuts off a node and discards the entries that it lacks from the leader's log.
-func (c *faultyCluster) compactWithout(k int) {
-	c.cutFromLeader(k)
-	require.NoError(c.t, c.write(0, 1, time.Second))
-	c.nodes[0].TakeSnapshot()
-	time.Sleep(2 * time.Second)
-}
-
-func (c *faultyCluster) write(k, size int, timeout time.Duration) error {
-	return applyWithin(c.t, c.nodes[k], size, timeout)
-}
-
-func applyWithin(t *testing.T, n *node.Node, size int, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeout(t.Context(), timeout)
-	defer cancel()
-	_, err := n.Apply(ctx, make([]byte, size))
 	return err
 }
 
-func (c *faultyCluster) requireWritesResume() {
-	require.Error(c.t, c.write(0, 1, time.Second), "the faults must stall the leader")
-	for begin := time.Now(); time.Since(begin) < 9*time.Second; time.Sleep(100 * time.Millisecond) {
-		for k := range c.nodes {
-			if c.write(k, 1, time.Second) == nil {
-				return
-			}
-		}
-	}
-	c.t.Fatal("no write succeeded within 10 s of virtual time")
-}
-
-func (c *faultyCluster) requireWriteWithoutElection(size int) {
-	require.NoError(c.t, c.write(0, size, time.Minute))
-	require.Equal(c.t, c.term, c.nodes[0].Status().Term)
-}
-
+// Only followerA can store the leader's entries, but the two followers could form a majority without the leader.
 func TestStallEndsIfLeaderDiskHangsAndLinkIsCut(t *testing.T) {
-	runFaultyCluster(t, 3, 0, func(c *faultyCluster) {
-		c.delayDisks(hung, 0)
-		c.cutFromLeader(2)
-		c.requireWritesResume()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := startClusterWithLeader(t, clusterConfig{nodes: 3})
+		cluster.hangDisk(firstLeader)
+		cluster.cutFromLeader(followerB)
+		err := cluster.write(firstLeader, tinyValueBytes, time.Second)
+		require.Error(t, err, "the faults must stall the leader")
+
+		err = cluster.writeAtAnyNode(recoveryTime)
+
+		assert.NoError(t, err)
 	})
 }
 
+// Only the leader and followerB can store entries. Under another leader, followerC and followerD could too.
 func TestStallEndsIfFollowerDiskHangsAndLinksAreCut(t *testing.T) {
-	for _, size := range []int{1, 100_000} {
-		t.Run(fmt.Sprint(size, " bytes"), func(t *testing.T) {
-			runFaultyCluster(t, 5, 0, func(c *faultyCluster) {
-				c.delayDisks(hung, 1)
-				c.cutFromLeader(3, 4)
-				require.Error(c.t, c.write(0, size, 100*time.Millisecond))
-				c.requireWritesResume()
+	for _, firstValueBytes := range []int{tinyValueBytes, 100_000} {
+		t.Run(fmt.Sprint(firstValueBytes, " bytes"), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := startClusterWithLeader(t, clusterConfig{nodes: 5})
+				cluster.hangDisk(followerA)
+				cluster.cutFromLeader(followerC, followerD)
+				err := cluster.write(firstLeader, firstValueBytes, 100*time.Millisecond)
+				require.Error(t, err, "the first value must not be committed")
+				err = cluster.write(firstLeader, tinyValueBytes, time.Second)
+				require.Error(t, err, "the faults must stall the leader")
+
+				err = cluster.writeAtAnyNode(recoveryTime)
+
+				assert.NoError(t, err)
 			})
 		})
 	}
 }
 
-// The hung follower keeps acking new entries, which must not postpone the timeout of the earlier ones.
+// The hung follower's transport still acks large frames. These acks must not postpone the timeouts of earlier entries.
 func TestStallEndsAlthoughWritesKeepArriving(t *testing.T) {
-	for _, usualSize := range []int{10, 20_000} {
-		runFaultyCluster(t, 5, 0, func(c *faultyCluster) {
-			c.delayDisks(hung, 1)
-			c.cutFromLeader(3, 4)
-			for range 9 {
-				_ = c.write(0, usualSize, 500*time.Millisecond)
-			}
-			_ = c.write(0, 20_000, time.Second)
-			time.Sleep(500 * time.Millisecond)
-			require.NotEqual(c.t, raft.Leader, c.nodes[0].Status().State, "after writes of %d bytes", usualSize)
+	const ackedValueBytes = 20_000 // This exceeds largeFrameBytes.
+	for _, valueBytes := range []int{10, ackedValueBytes} {
+		t.Run(fmt.Sprint(valueBytes, " bytes"), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := startClusterWithLeader(t, clusterConfig{nodes: 5})
+				cluster.hangDisk(followerA)
+				cluster.cutFromLeader(followerC, followerD)
+
+				// No write can commit. The last write causes an ack after 4.5 s, shortly before the first
+				// AppendEntries reaches its timeout of 5 s.
+				for range 9 {
+					_ = cluster.write(firstLeader, valueBytes, 500*time.Millisecond)
+				}
+				_ = cluster.write(firstLeader, ackedValueBytes, time.Second)
+				time.Sleep(500 * time.Millisecond)
+
+				assert.NotEqual(t, raft.Leader, cluster.status(firstLeader).State)
+			})
 		})
 	}
 }
 
 func TestStallEndsIfLeaderCannotReadItsSnapshot(t *testing.T) {
-	runFaultyCluster(t, 3, 0, func(c *faultyCluster) {
-		c.compactWithout(1)
-		c.delayDisks(hung, 0)
-		c.cutFromLeader(2)
-		c.requireWritesResume()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := startClusterWithLeader(t, clusterConfig{nodes: 3})
+		cluster.makeFollowerNeedSnapshot(followerA)
+		cluster.hangDisk(firstLeader)
+		cluster.cutFromLeader(followerB) // The leader now reaches only followerA.
+		err := cluster.write(firstLeader, tinyValueBytes, time.Second)
+		require.Error(t, err, "the faults must stall the leader")
+
+		err = cluster.writeAtAnyNode(recoveryTime)
+
+		assert.NoError(t, err)
 	})
 }
 
-func TestLargeValueOnSlowLinkIsNoStall(t *testing.T) {
-	runFaultyCluster(t, 5, 2*megabit, func(c *faultyCluster) {
-		c.cutFromLeader(3, 4)
-		c.requireWriteWithoutElection(1_000_000)
+func TestLargeValueOnASlowLinkCausesNoElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const valueBytes = 1_000_000 // Sending this value to two followers takes 8 s.
+		cluster := startClusterWithLeader(t, clusterConfig{nodes: 5, uplinkSpeed: 2 * megabit})
+		cluster.cutFromLeader(followerC, followerD)
+
+		err := cluster.write(firstLeader, valueBytes, time.Minute)
+
+		require.NoError(t, err)
+		assert.Equal(t, cluster.firstLeaderTerm, cluster.status(firstLeader).Term)
 	})
 }
 
-// Each of the three chunks takes longer than the stall timeout.
-func TestLongSnapshotTransferIsNoStall(t *testing.T) {
-	runFaultyCluster(t, 5, megabit, func(c *faultyCluster) {
-		c.compactWithout(1)
-		c.cutFromLeader(3, 4)
-		c.requireWriteWithoutElection(1)
+// The write cannot commit until followerA has the snapshot. Each full chunk takes longer than the stall timeout.
+func TestLongSnapshotTransferCausesNoElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := startClusterWithLeader(t, clusterConfig{nodes: 5, uplinkSpeed: megabit})
+		cluster.makeFollowerNeedSnapshot(followerA)
+		cluster.cutFromLeader(followerC, followerD)
+
+		err := cluster.write(firstLeader, tinyValueBytes, time.Minute)
+
+		require.NoError(t, err)
+		assert.Equal(t, cluster.firstLeaderTerm, cluster.status(firstLeader).Term)
 	})
 }
 
-func TestSlowDiskIsNoStall(t *testing.T) {
-	for name, test := range map[string]struct {
-		size      int
+func TestSlowDiskCausesNoElection(t *testing.T) {
+	allThree := []int{firstLeader, followerA, followerB}
+	tests := map[string]struct {
+		nodes     int
 		latency   time.Duration
-		slow, cut []int
+		slowDisks []int
+		cutOff    []int
 	}{
-		"single voter":                {1, 10 * time.Second, []int{0}, nil},
-		"all disks":                   {3, 1500 * time.Millisecond, []int{0, 1, 2}, nil},
-		"all disks, one link cut":     {3, 6 * time.Second, []int{0, 1, 2}, []int{2}},
-		"all followers":               {3, 6 * time.Second, []int{1, 2}, nil},
-		"leader, one link cut":        {3, 3 * time.Second, []int{0}, []int{2}},
-		"one follower, one link cut":  {3, 6 * time.Second, []int{1}, []int{2}},
-		"one follower, two links cut": {5, 3 * time.Second, []int{1}, []int{3, 4}},
-	} {
+		"single voter":  {nodes: 1, latency: 10 * time.Second, slowDisks: []int{firstLeader}},
+		"all disks":     {nodes: 3, latency: 1500 * time.Millisecond, slowDisks: allThree},
+		"all followers": {nodes: 3, latency: 6 * time.Second, slowDisks: []int{followerA, followerB}},
+		"all disks, one link cut": {
+			nodes: 3, latency: 6 * time.Second, slowDisks: allThree, cutOff: []int{followerB},
+		},
+		"leader, one link cut": {
+			nodes: 3, latency: 3 * time.Second, slowDisks: []int{firstLeader}, cutOff: []int{followerB},
+		},
+		"one follower, one link cut": {
+			nodes: 3, latency: 6 * time.Second, slowDisks: []int{followerA}, cutOff: []int{followerB},
+		},
+		"one follower, two links cut": {
+			nodes: 5, latency: 3 * time.Second, slowDisks: []int{followerA}, cutOff: []int{followerC, followerD},
+		},
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			runFaultyCluster(t, test.size, 0, func(c *faultyCluster) {
-				c.delayDisks(test.latency, test.slow...)
-				c.cutFromLeader(test.cut...)
+			synctest.Test(t, func(t *testing.T) {
+				cluster := startClusterWithLeader(t, clusterConfig{nodes: test.nodes})
+				cluster.delayDisks(test.latency, test.slowDisks...)
+				cluster.cutFromLeader(test.cutOff...)
+
 				for range 3 {
-					c.requireWriteWithoutElection(1)
+					err := cluster.write(firstLeader, tinyValueBytes, time.Minute)
+
+					require.NoError(t, err)
+					require.Equal(t, cluster.firstLeaderTerm, cluster.status(firstLeader).Term)
 				}
 			})
 		})

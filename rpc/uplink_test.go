@@ -6,66 +6,97 @@ import (
 	"time"
 )
 
-// uplink is what all connections of one server share. Its router keeps what arrives within half a second,
-// and TCP waits with the rest. The connections of simnet do not compete for bandwidth.
+// This file models a link whose bandwidth several connections share. Package simnet cannot do that, because it
+// gives each connection its own bandwidth.
+
+const (
+	// megabit is 1 Mbit/s, in bytes per second.
+	megabit = 1_000_000 / 8
+	// maxRouterQueue is how much data an uplink's router buffers, measured by the time that the data needs to leave.
+	maxRouterQueue = 500 * time.Millisecond
+)
+
+// An uplink sends the outgoing data of all connections of a server through a single queue.
 type uplink struct {
 	mu             sync.Mutex
-	bytesPerSecond int       // 0 is without a limit
+	bytesPerSecond int       // 0 means unlimited
 	burstBytes     int       // the size of a token bucket: after a pause, this many bytes leave at once
-	free           time.Time // when all that was sent has left
+	idleAt         time.Time // when all queued bytes will have left
 }
 
-// shape changes the uplink's speed and its token bucket.
-func (u *uplink) shape(bytesPerSecond, burstBytes int) {
+func (u *uplink) setSpeed(bytesPerSecond int) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.bytesPerSecond = bytesPerSecond
+}
+
+func (u *uplink) setTokenBucket(burstBytes int) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
 	u.burstBytes = burstBytes
 }
 
-// send returns when the bytes have left.
-func (u *uplink) send(bytes int) time.Time {
+// enqueue adds a packet to the queue, and returns the time at which the packet will have left. It blocks while
+// the router's buffer is full, as a TCP sender would.
+func (u *uplink) enqueue(packetBytes int) time.Time {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.bytesPerSecond == 0 {
 		return time.Now()
 	}
-	for time.Until(u.free) > 500*time.Millisecond {
-		wait := time.Until(u.free) - 500*time.Millisecond
-		u.mu.Unlock() // virtual time stands still while somebody waits for a lock
+	for time.Until(u.idleAt) > maxRouterQueue {
+		wait := time.Until(u.idleAt) - maxRouterQueue
+		u.mu.Unlock() // Virtual time would stand still if another goroutine were waiting for the mutex.
 		time.Sleep(wait)
 		u.mu.Lock()
 	}
-	earliestStart := time.Now().Add(-u.timeFor(u.burstBytes))
-	u.free = later(u.free, earliestStart).Add(u.timeFor(bytes))
-	return later(u.free, time.Now())
+
+	// A token bucket saves up idle time, so the packet is treated as if it had started to leave in the past.
+	maxSavedTime := timeToSend(u.burstBytes, u.bytesPerSecond)
+	startsAt := laterOf(u.idleAt, time.Now().Add(-maxSavedTime))
+	u.idleAt = startsAt.Add(timeToSend(packetBytes, u.bytesPerSecond))
+	return laterOf(u.idleAt, time.Now())
 }
 
-func (u *uplink) timeFor(bytes int) time.Duration {
-	return time.Duration(bytes) * time.Second / time.Duration(u.bytesPerSecond)
-}
-
-// carry takes bytes from one connection to another, over an uplink and then after a delay.
-func carry(from, to net.Conn, u *uplink, delay time.Duration) {
-	type piece struct {
-		due  time.Time
-		data []byte
+// forward copies data from src to dst. Each packet passes through the uplink, and then travels for the given
+// delay. When src has ended and all packets have arrived, forward closes dst.
+func (u *uplink) forward(src, dst net.Conn, delay time.Duration) {
+	const (
+		maxPacketBytes     = 4096
+		maxPacketsInFlight = 1 << 16
+	)
+	type packet struct {
+		arrivesAt time.Time
+		data      []byte
 	}
-	inFlight := make(chan piece, 1<<16)
+	inFlight := make(chan packet, maxPacketsInFlight)
 	go func() {
 		defer close(inFlight)
 		for {
-			buf := make([]byte, 4096)
-			n, err := from.Read(buf)
+			buf := make([]byte, maxPacketBytes)
+			n, err := src.Read(buf)
 			if err != nil {
 				return
 			}
-			inFlight <- piece{u.send(n).Add(delay), buf[:n]}
+			leavesAt := u.enqueue(n)
+			inFlight <- packet{arrivesAt: leavesAt.Add(delay), data: buf[:n]}
 		}
 	}()
+
 	for p := range inFlight {
-		time.Sleep(time.Until(p.due))
-		_, _ = to.Write(p.data)
+		time.Sleep(time.Until(p.arrivesAt))
+		_, _ = dst.Write(p.data) // A packet for a closed connection is dropped.
 	}
-	to.Close()
+	dst.Close()
+}
+
+func timeToSend(bytes, bytesPerSecond int) time.Duration {
+	return time.Duration(bytes) * time.Second / time.Duration(bytesPerSecond)
+}
+
+func laterOf(a, b time.Time) time.Time {
+	if a.Before(b) {
+		return b
+	}
+	return a
 }

@@ -1,71 +1,155 @@
 package rpc
 
 import (
+	"encoding/hex"
 	"fmt"
+	"os"
+	"strings"
 	"testing"
 	"testing/synctest"
 
-	"dbdb/raft"
-
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"dbdb/raft"
 )
 
-// oldServer answers as a server that speaks only raft.OldestVersion, until a hello has that.
-func oldServer(t *testing.T, n *network) {
-	for version := byte(newestVersion); version > raft.OldestVersion; {
-		conn, err := n.Accept()
+// These tests connect a client and a server that support different protocol versions.
+
+// serveOldestVersion plays a server that supports only raft.OldestVersion. It refuses newer hellos, and returns
+// once it has accepted a hello.
+func serveOldestVersion(t *testing.T, network *testNetwork) {
+	acceptance := welcome{cluster: clusterID, self: node2}
+	refusal := welcome{cluster: clusterID, self: node2, reason: "unknown format version"}
+	for {
+		accepted, err := network.Accept()
 		if err != nil {
 			return
 		}
-		version, _, err = readEnvelope(newRawConn(t, conn).in)
-		require.NoError(t, err)
-		reason := ""
-		if version > raft.OldestVersion {
-			reason = "unknown format version"
+		conn := newRawConn(t, accepted)
+		version, _, err := readEnvelope(conn.in)
+		if !assert.NoError(t, err) {
+			return
 		}
-		_, _ = conn.Write(welcome{testCluster, n2, reason}.encode(raft.OldestVersion))
+		if version <= raft.OldestVersion {
+			_, _ = conn.Write(acceptance.encode(raft.OldestVersion))
+			return
+		}
+		_, _ = conn.Write(refusal.encode(raft.OldestVersion))
 	}
 }
 
-// The other server may have been replaced, so each dial begins with the newest version.
-func TestConnectionSpeaksTheOlderVersionOfItsEnds(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, c *Client, n *network) {
-		go oldServer(t, n)
-		start(c.AppendEntries, heartbeat())
+func TestClientFallsBackToTheVersionOfAnOlderServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, network := newClientWithoutServer(t)
+		go serveOldestVersion(t, network)
+
+		startCall(client.AppendEntries, heartbeat())
 		synctest.Wait()
-		assert.True(t, c.Reachable(n2))
+
+		assert.True(t, client.Reachable(node2))
 	})
 }
 
-func TestServerThatTheClusterHasLeftBehindIsNotCalled(t *testing.T) {
+func TestClientRefusesAServerBelowTheClusterVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t)
-		c := newClient(t, "node2:2222", Options{Dial: n.Dial, ClusterVersion: func() uint64 { return raft.MaxVersion() }})
-		go oldServer(t, n)
+		network := newNetwork(t)
+		client := newClient(t, node2Addr, Options{Dial: network.Dial, ClusterVersion: raft.MaxVersion})
+		go serveOldestVersion(t, network)
+
+		err := sendHeartbeat(client)
+
 		var refused *RefusedError
-		require.ErrorAs(t, callOnce(c), &refused)
-		assert.Regexp(t, fmt.Sprintf(`node2 .*version 6.* needs version %d\b.* upgrade`, newestVersion), refused.Reason)
+		require.ErrorAs(t, err, &refused)
+		want := fmt.Sprintf(`node2 .*version %d.* needs version %d\b.* upgrade`, raft.OldestVersion, newestVersion)
+		assert.Regexp(t, want, refused.Reason)
 	})
 }
 
-func TestCallerThatTheClusterHasLeftBehindIsRefused(t *testing.T) {
+func TestServerRefusesAnOldClientOnceTheClusterVersionIsRaised(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		version := uint64(0)
-		n := newNetwork(t)
-		s := NewServer(identity(n2), answering{}, discard)
-		s.ClusterVersion = func() uint64 { return version }
-		go s.Serve(n)
-		defer s.Close()
-		hello := hello{testCluster, n1, n2, forRaft, false, ""}
-		old := n.connect(t)
-		require.NoError(t, old.handshake(hello, raft.OldestVersion))
+		var requiredVersion uint64
+		network := newNetwork(t)
+		server := newServer(stubHandler{})
+		server.ClusterVersion = func() uint64 { return requiredVersion }
+		serve(t, server, network)
+		conn := network.connect(t)
+		require.NoError(t, conn.handshake(validHello(forRaft), raft.OldestVersion))
 
-		version = raft.MaxVersion()
-		old.write(heartbeatFrame(t, 1))
-		old.requireClosed()
-		again := n.connect(t)
-		err := again.handshake(hello, raft.OldestVersion)
-		assert.ErrorContains(t, err, "node1 runs version 6, and this cluster needs version "+fmt.Sprint(newestVersion))
+		requiredVersion = raft.MaxVersion()
+
+		// The open connection ends at its next request.
+		conn.mustWrite(heartbeatFrame(t, anySeq))
+		conn.requireClosed()
+
+		// A new connection is told the reason.
+		err := network.connect(t).handshake(validHello(forRaft), raft.OldestVersion)
+		const want = "node1 runs version %d, and this cluster needs version %d"
+		assert.ErrorContains(t, err, fmt.Sprintf(want, raft.OldestVersion, newestVersion))
 	})
+}
+
+func TestClientRefusesAnUnknownVersionAndNamesBothVersions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const serverVersion = 1
+		client, network := newClientWithoutServer(t)
+		pending := startCall(client.AppendEntries, heartbeat())
+		conn := network.accept(t)
+		_, _, err := readEnvelope(conn.in)
+		require.NoError(t, err)
+
+		refusal := welcome{cluster: clusterID, self: node2, reason: "unknown format version 4"}
+		conn.mustWrite(refusal.encode(serverVersion))
+		err = awaitError(pending)
+
+		var refused *RefusedError
+		require.ErrorAs(t, err, &refused)
+		const want = `^unknown format version %d: node1 speaks version %d\b.* same dbdb`
+		assert.Regexp(t, fmt.Sprintf(want, serverVersion, newestVersion), refused.Reason)
+	})
+}
+
+func TestServerRefusesAnUnknownVersionAndNamesBothVersions(t *testing.T) {
+	futureVersion := newestVersion + 1
+	tests := map[string]struct {
+		version byte
+		hello   []byte
+	}{
+		"too old": {version: 1, hello: readHexDump(t, "testdata/hello-version-1.hex")},
+		"too new": {version: futureVersion, hello: envelope([]byte("a payload of the future"), futureVersion)},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				require.Equal(t, test.version, test.hello[len(envelopeMagic)], "the hello has the wrong version byte")
+				conn := newNetworkWithServer(t, stubHandler{}).connect(t)
+
+				conn.mustWrite(test.hello)
+
+				_, payload, err := readEnvelope(conn.in)
+				require.NoError(t, err)
+				refusal, err := decode[welcome](payload)
+				require.NoError(t, err)
+				const want = `^unknown format version %d: node2 speaks version %d\b.* same dbdb`
+				assert.Regexp(t, fmt.Sprintf(want, test.version, newestVersion), refusal.reason)
+				conn.requireClosed()
+			})
+		})
+	}
+}
+
+// readHexDump parses a file in the format of hex.Dump. Each line holds an offset, hex digits, and text between bars.
+func readHexDump(t *testing.T, path string) []byte {
+	const offsetWidth = 8
+	dump, err := os.ReadFile(path)
+	require.NoError(t, err)
+
+	var data []byte
+	for line := range strings.Lines(string(dump)) {
+		digits, _, _ := strings.Cut(line[offsetWidth:], "|")
+		decoded, err := hex.DecodeString(strings.ReplaceAll(digits, " ", ""))
+		require.NoError(t, err)
+		data = append(data, decoded...)
+	}
+	return data
 }

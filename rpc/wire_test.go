@@ -2,12 +2,12 @@ package rpc
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/hex"
 	"flag"
 	"math"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -17,159 +17,168 @@ import (
 	"dbdb/raft"
 )
 
+// These tests cover the encoding of messages, without any connection.
+
 var update = flag.Bool("update", false, "write the golden files anew")
 
-// sampleAppend has every field set, and every kind of entry.
-func sampleAppend() raft.AppendEntriesArgs {
-	return raft.AppendEntriesArgs{
-		Term: 9, LeaderID: n1, PrevLogIndex: 300, PrevLogTerm: 4, LeaderCommit: 299, ReadRound: 17, Session: 3,
-		Entries: []raft.Entry{
-			{Index: 301, Term: 5, Kind: raft.EntryNoop},
-			{Index: 302, Term: 5, Kind: raft.EntryCommand, Data: []byte("set x 1")},
-			{Index: 303, Term: 9, Kind: raft.EntryConfiguration, Data: members("127.0.0.1:2222").Encode()},
-		},
+// A codec hides the type of a message, so that one table can hold messages of every kind.
+type codec struct {
+	encode func(buf []byte, message validator) []byte
+	decode func(data []byte) (validator, error)
+}
+
+func newCodec[M validator](encode func([]byte, M) []byte, decode func([]byte) (M, error)) codec {
+	return codec{
+		encode: func(buf []byte, message validator) []byte { return encode(buf, message.(M)) },
+		decode: func(data []byte) (validator, error) { return decode(data) },
 	}
 }
 
-// sampleChunk has every field set but Done.
-func sampleChunk() raft.InstallSnapshotArgs {
-	return raft.InstallSnapshotArgs{
-		Term: 9, LeaderID: n1, LastIncludedIndex: 300, LastIncludedTerm: 4,
-		Offset: 1 << 20, Data: []byte("a chunk"), Size: 1<<20 + 300, Session: 3,
-	}
+var codecs = map[frameKind]codec{
+	kindRequestVoteArgs:      newCodec(EncodeRequestVoteArgs, DecodeRequestVoteArgs),
+	kindRequestVoteReply:     newCodec(EncodeRequestVoteReply, DecodeRequestVoteReply),
+	kindAppendEntriesArgs:    newCodec(EncodeAppendEntriesArgs, DecodeAppendEntriesArgs),
+	kindAppendEntriesReply:   newCodec(EncodeAppendEntriesReply, DecodeAppendEntriesReply),
+	kindReadIndexArgs:        newCodec(EncodeReadIndexArgs, DecodeReadIndexArgs),
+	kindReadIndexReply:       newCodec(EncodeReadIndexReply, DecodeReadIndexReply),
+	kindInstallSnapshotArgs:  newCodec(EncodeInstallSnapshotArgs, DecodeInstallSnapshotArgs),
+	kindInstallSnapshotReply: newCodec(EncodeInstallSnapshotReply, DecodeInstallSnapshotReply),
+	kindTimeoutNowArgs:       newCodec(EncodeTimeoutNowArgs, DecodeTimeoutNowArgs),
+	kindTimeoutNowReply:      newCodec(EncodeTimeoutNowReply, DecodeTimeoutNowReply),
 }
 
-func lastChunk() raft.InstallSnapshotArgs {
-	a := sampleChunk()
-	a.Size, a.Done = a.Offset+uint64(len(a.Data)), true
-	return a
-}
-
-// message is an encoded sample of a type, with the check of its codec.
-type message struct {
-	golden  string
+// A sampleMessage is a valid message whose encoding is recorded in testdata/<name>.hex.
+type sampleMessage struct {
+	name    string
 	kind    frameKind
-	encoded []byte
-	check   func(t require.TestingT, data []byte)
+	message validator
 }
 
-// sample checks that m comes back as it was, and that no part of its encoding is a message.
-func sample[M interface{ Validate() error }](t require.TestingT, golden string, k frameKind, m M, encode func([]byte, M) []byte, decode func([]byte) (M, error)) message {
-	encoded := encode([]byte("before"), m)[len("before"):]
-	got, err := decode(encoded)
-	require.NoError(t, err)
-	require.Equal(t, m, got)
-	for n := range encoded {
-		_, err := decode(encoded[:n])
-		require.Error(t, err, "%s of %d bytes", golden, n)
-	}
-	return message{golden, k, encoded, func(t require.TestingT, data []byte) { checkDecode(t, data, encode, decode) }}
+func (s sampleMessage) encoded() []byte { return codecs[s.kind].encode(nil, s.message) }
+
+// sampleMessages covers every Raft request and reply. The values are arbitrary.
+var sampleMessages = []sampleMessage{
+	{name: "request-vote-args", kind: kindRequestVoteArgs, message: raft.RequestVoteArgs{
+		Term: 5, CandidateID: node1, LastLogIndex: 200, LastLogTerm: 4, PreVote: true, LeadershipTransfer: true,
+	}},
+	{name: "request-vote-reply", kind: kindRequestVoteReply, message: raft.RequestVoteReply{
+		Term: 6, VoteGranted: true, RemovedAt: 812, CommitTerm: 5,
+	}},
+	{name: "append-entries-args", kind: kindAppendEntriesArgs, message: sampleAppend()},
+	{name: "append-entries-reply", kind: kindAppendEntriesReply, message: raft.AppendEntriesReply{
+		Term: 6, ConflictIndex: 130, ConflictTerm: 5,
+	}},
+	{name: "read-index-args", kind: kindReadIndexArgs, message: raft.ReadIndexArgs{From: node2}},
+	{name: "read-index-reply", kind: kindReadIndexReply, message: raft.ReadIndexReply{Success: true, Index: 1 << 40}},
+	{name: "install-snapshot-args", kind: kindInstallSnapshotArgs, message: sampleChunk()},
+	{name: "install-snapshot-last", kind: kindInstallSnapshotArgs, message: sampleLastChunk()},
+	{name: "install-snapshot-reply", kind: kindInstallSnapshotReply, message: raft.InstallSnapshotReply{
+		Term: 9, Offset: 1 << 21, Installed: true,
+	}},
+	{name: "timeout-now-args", kind: kindTimeoutNowArgs, message: raft.TimeoutNowArgs{Term: 9, LeaderID: node1}},
+	{name: "timeout-now-reply", kind: kindTimeoutNowReply, message: raft.TimeoutNowReply{Term: 9}},
 }
 
-// checkDecode decodes any bytes. What is refused gives the zero message. What is accepted is
-// valid, and its encoding is no longer than the bytes and gives the same message, but an
-// error if a byte is missing or added.
-func checkDecode[M interface{ Validate() error }](t require.TestingT, data []byte, encode func([]byte, M) []byte, decode func([]byte) (M, error)) {
-	before := bytes.Clone(data)
-	m, err := decode(data)
-	require.True(t, bytes.Equal(before, data))
-	if err != nil {
-		require.Zero(t, m)
-		return
-	}
-	require.NoError(t, m.Validate())
-	encoded := encode(nil, m)
-	require.LessOrEqual(t, len(encoded), len(data))
-	again, err := decode(encoded)
-	require.NoError(t, err)
-	require.Equal(t, m, again)
-	for _, wrong := range [][]byte{encoded[:len(encoded)-1], append(encoded, 0)} {
-		_, err = decode(wrong)
-		require.Error(t, err)
-	}
-}
+func TestMessageAppendedToABufferDecodesUnchanged(t *testing.T) {
+	const existing = "before"
+	for _, sample := range sampleMessages {
+		t.Run(sample.name, func(t *testing.T) {
+			codec := codecs[sample.kind]
 
-// messages has a sample of every message, with every field set.
-func messages(t require.TestingT) []message {
-	vote := raft.RequestVoteArgs{Term: 5, CandidateID: n1, LastLogIndex: 200, LastLogTerm: 4, PreVote: true, LeadershipTransfer: true}
-	voted := raft.RequestVoteReply{Term: 6, VoteGranted: true, RemovedAt: 812, CommitTerm: 5}
-	conflict := raft.AppendEntriesReply{Term: 6, ConflictIndex: 130, ConflictTerm: 5}
-	installed := raft.InstallSnapshotReply{Term: 9, Offset: 1 << 21, Installed: true}
-	read := raft.ReadIndexReply{Success: true, Index: 1 << 40}
-	return []message{
-		sample(t, "request-vote-args", kindRequestVoteArgs, vote, EncodeRequestVoteArgs, DecodeRequestVoteArgs),
-		sample(t, "request-vote-reply", kindRequestVoteReply, voted, EncodeRequestVoteReply, DecodeRequestVoteReply),
-		sample(t, "append-entries-args", kindAppendEntriesArgs, sampleAppend(), EncodeAppendEntriesArgs, DecodeAppendEntriesArgs),
-		sample(t, "append-entries-reply", kindAppendEntriesReply, conflict, EncodeAppendEntriesReply, DecodeAppendEntriesReply),
-		sample(t, "read-index-args", kindReadIndexArgs, raft.ReadIndexArgs{From: n2}, EncodeReadIndexArgs, DecodeReadIndexArgs),
-		sample(t, "read-index-reply", kindReadIndexReply, read, EncodeReadIndexReply, DecodeReadIndexReply),
-		sample(t, "install-snapshot-args", kindInstallSnapshotArgs, sampleChunk(), EncodeInstallSnapshotArgs, DecodeInstallSnapshotArgs),
-		sample(t, "install-snapshot-last", kindInstallSnapshotArgs, lastChunk(), EncodeInstallSnapshotArgs, DecodeInstallSnapshotArgs),
-		sample(t, "install-snapshot-reply", kindInstallSnapshotReply, installed, EncodeInstallSnapshotReply, DecodeInstallSnapshotReply),
-		sample(t, "timeout-now-args", kindTimeoutNowArgs, raft.TimeoutNowArgs{Term: 9, LeaderID: n1}, EncodeTimeoutNowArgs, DecodeTimeoutNowArgs),
-		sample(t, "timeout-now-reply", kindTimeoutNowReply, raft.TimeoutNowReply{Term: 9}, EncodeTimeoutNowReply, DecodeTimeoutNowReply),
+			buf := codec.encode([]byte(existing), sample.message)
+			decoded, err := codec.decode(buf[len(existing):])
+
+			require.NoError(t, err)
+			assert.Equal(t, sample.message, decoded)
+		})
 	}
 }
 
-func TestBytesOnTheWireAreThoseOfTheGoldenFiles(t *testing.T) {
-	frame := frameOf(t, kindAppendEntriesReply, 1000, EncodeAppendEntriesReply(nil, raft.AppendEntriesReply{Term: 2, Success: true}))
-	wire := map[string][]byte{
-		"frame":           frame,
-		"hello":           hello{testCluster, n1, n2, forRaft, false, "node1:2221"}.encode(raft.OldestVersion),
-		"hello-snapshots": hello{testCluster, n1, n2, forSnapshots, false, ""}.encode(raft.OldestVersion),
-		"welcome":         welcome{testCluster, n2, ""}.encode(raft.OldestVersion),
-		"refusal":         welcome{testCluster, n2, "cluster ID mismatch"}.encode(raft.OldestVersion),
+func TestTruncatedMessageIsRejected(t *testing.T) {
+	for _, sample := range sampleMessages {
+		t.Run(sample.name, func(t *testing.T) {
+			encoded := sample.encoded()
+
+			for length := range len(encoded) {
+				_, err := codecs[sample.kind].decode(encoded[:length])
+				assert.Error(t, err, "the first %d of %d bytes must not decode", length, len(encoded))
+			}
+		})
 	}
-	for _, m := range messages(t) {
-		wire[m.golden] = m.encoded
+}
+
+func TestEncodingsMatchTheGoldenFiles(t *testing.T) {
+	const seq = 1000
+	reply := EncodeAppendEntriesReply(nil, raft.AppendEntriesReply{Term: 2, Success: true})
+	raftHello := hello{cluster: clusterID, from: node1, to: node2, kind: forRaft, addr: "node1:2221"}
+	snapshotHello := hello{cluster: clusterID, from: node1, to: node2, kind: forSnapshots}
+	acceptance := welcome{cluster: clusterID, self: node2}
+	refusal := welcome{cluster: clusterID, self: node2, reason: "cluster ID mismatch"}
+
+	encodings := map[string][]byte{
+		"frame":           encodeFrame(t, kindAppendEntriesReply, seq, reply),
+		"hello":           raftHello.encode(raft.OldestVersion),
+		"hello-snapshots": snapshotHello.encode(raft.OldestVersion),
+		"welcome":         acceptance.encode(raft.OldestVersion),
+		"refusal":         refusal.encode(raft.OldestVersion),
 	}
-	for name, got := range wire {
+	for _, sample := range sampleMessages {
+		encodings[sample.name] = sample.encoded()
+	}
+
+	for name, encoded := range encodings {
 		path := filepath.Join("testdata", name+".hex")
+		got := hex.Dump(encoded)
 		if *update {
-			require.NoError(t, os.WriteFile(path, []byte(hex.Dump(got)), 0o644))
+			require.NoError(t, os.WriteFile(path, []byte(got), 0o644))
 		}
 		want, err := os.ReadFile(path)
 		require.NoError(t, err)
-		assert.Equal(t, string(want), hex.Dump(got),
-			"%s: older servers would not understand this: keep their encoding, raise raft.MaxVersion, then run go test ./rpc -run Golden -update", path)
+		assert.Equal(t, string(want), got, "%s: older servers would not understand this: keep their encoding, "+
+			"raise raft.MaxVersion, then run go test ./rpc -run Golden -update", path)
 	}
 }
 
-func TestEntriesOfMessageShareItsMemory(t *testing.T) {
-	data := EncodeAppendEntriesArgs(nil, sampleAppend())
-	got, err := DecodeAppendEntriesArgs(data)
+func TestDecodedEntriesPointIntoTheInput(t *testing.T) {
+	input := EncodeAppendEntriesArgs(nil, sampleAppend())
+	decoded, err := DecodeAppendEntriesArgs(input)
 	require.NoError(t, err)
-	data[strings.Index(string(data), "set x 1")] = 'S'
-	assert.Equal(t, "Set x 1", string(got.Entries[1].Data))
-	assert.Equal(t, len(got.Entries[1].Data), cap(got.Entries[1].Data), "an append must not write into the next entry")
+	command := decoded.Entries[1].Data
+
+	offset := bytes.Index(input, []byte("set x 1"))
+	input[offset] = 'S'
+
+	assert.Equal(t, "Set x 1", string(command))
+	assert.Equal(t, len(command), cap(command), "an append must not write into the next entry")
 }
 
-func TestClaimedNumberOfEntriesAllocatesNothing(t *testing.T) {
-	claim := EncodeAppendEntriesArgs(nil, heartbeat())
-	claim = append(claim[:len(claim)-1], 0xff, 0xff, 0xff, 0xff, 0x0f) // 2^32-1 entries
-	before := allocated()
+func TestClaimedNumberOfEntriesAllocatesLittle(t *testing.T) {
+	const maxAllocatedBytes uint64 = 1 << 20
+	// The last byte of a heartbeat is its number of entries. Replace that byte with a huge number.
+	input := EncodeAppendEntriesArgs(nil, heartbeat())
+	input = binary.AppendUvarint(input[:len(input)-1], math.MaxUint32)
+	before := totalAllocatedBytes()
+
 	for range 100 {
-		_, err := DecodeAppendEntriesArgs(claim)
+		_, err := DecodeAppendEntriesArgs(input)
 		require.Error(t, err)
 	}
-	assert.Less(t, allocated()-before, uint64(1<<20))
-}
 
-// allocated is the number of bytes that the process has allocated since its start.
-func allocated() uint64 {
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return m.TotalAlloc
+	allocated := totalAllocatedBytes() - before
+	assert.Less(t, allocated, maxAllocatedBytes)
 }
 
 func TestLargestCommandExactlyFillsAFrameInTheWorstCase(t *testing.T) {
+	const largestSeq = math.MaxUint64
 	command := make([]byte, new(Client).MaxCommandBytes())
-	a := raft.AppendEntriesArgs{
+	args := raft.AppendEntriesArgs{
 		Term: raft.MaxTerm, LeaderID: raft.NodeID(strings.Repeat("n", raft.MaxNodeIDBytes)),
 		PrevLogIndex: raft.MaxIndex - 1, PrevLogTerm: raft.MaxTerm, LeaderCommit: raft.MaxIndex,
 		ReadRound: math.MaxUint64, Session: math.MaxUint64,
 		Entries: []raft.Entry{{Index: raft.MaxIndex, Term: raft.MaxTerm, Kind: raft.EntryCommand, Data: command}},
 	}
-	frame := frameOf(t, kindAppendEntriesArgs, math.MaxUint64, encode(nil, a))
-	assert.Equal(t, MaxFrameBytes, len(frame)-prefixBytes)
+
+	encoded := encodeFrame(t, kindAppendEntriesArgs, largestSeq, EncodeAppendEntriesArgs(nil, args))
+
+	assert.Equal(t, MaxFrameBytes, len(encoded)-prefixBytes)
 }

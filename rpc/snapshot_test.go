@@ -1,0 +1,102 @@
+package rpc
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"dbdb/raft"
+	"dbdb/tests/simnet"
+)
+
+// These tests cover the connection for snapshot chunks, which is separate from the Raft connection for heartbeats.
+
+// With one connection for chunks and heartbeats, hashicorp/raft 1.5.0 held one election after another while it
+// sent a snapshot.
+func TestSlowChunkDelaysNoHeartbeat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		// A chunk of 1 MiB takes over 8 s on this link, which is also longer than readStepTimeout.
+		const (
+			bitsPerSecondPerConn = 1_000_000
+			minChunkTime         = 8 * time.Second
+		)
+		client, network := newClientWithoutServer(t)
+		network.setLink(simnet.Link{Bandwidth: bitsPerSecondPerConn})
+		serve(t, newServer(stubHandler{}), network)
+		began := time.Now()
+		chunk := startCall(client.InstallSnapshot, largestChunk())
+
+		for time.Since(began) < minChunkTime {
+			sentAt := time.Now()
+			err := sendHeartbeat(client)
+			require.NoError(t, err)
+			require.Less(t, time.Since(sentAt), 10*time.Millisecond)
+			time.Sleep(50 * time.Millisecond)
+		}
+
+		require.Empty(t, chunk, "the chunk must have been in flight during all heartbeats")
+		assert.NoError(t, awaitError(chunk))
+	})
+}
+
+// The snapshot connection must be replaced, because any unsent rest of the chunk would delay the next chunk.
+func TestChunkTimeoutClosesOnlyTheSnapshotConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ignoredChunk := largestChunk()
+		ignoredChunk.Session = 1
+		client, network := newClientWithServer(t, stubHandler{
+			onInstallSnapshot: func(args raft.InstallSnapshotArgs, reply func()) {
+				if args.Session != ignoredChunk.Session {
+					reply()
+				}
+			},
+		})
+
+		// A chunk and a heartbeat open the two connections.
+		_, err := callAndWait(client.InstallSnapshot, largestChunk())
+		require.NoError(t, err)
+		assert.False(t, client.Reachable(node2), "Reachable must report only the Raft connection")
+		require.NoError(t, sendHeartbeat(client))
+
+		_, err = callAndWait(client.InstallSnapshot, ignoredChunk)
+		assert.ErrorIs(t, err, errTimeout)
+		assert.True(t, client.Reachable(node2))
+
+		err = sendHeartbeat(client)
+		require.NoError(t, err)
+		assert.Equal(t, 2, network.dialCount(), "the next heartbeat must reuse its connection")
+
+		_, err = callAndWait(client.InstallSnapshot, largestChunk())
+		require.NoError(t, err)
+		assert.Equal(t, 3, network.dialCount(), "the next chunk must dial again")
+	})
+}
+
+// A power loss closes no connection, and TCP has nothing to retransmit once the chunk has arrived. The client
+// notices the reboot only because a new Raft connection makes it ping the snapshot connection.
+func TestChunkFailsSoonAfterItsReceiverHasRebooted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := newNetwork(t)
+		clientProcess := network.simulated.Start(simnet.Host(2)) // The client's host does not lose power.
+		client := newClient(t, listenerAddr, Options{Dial: clientProcess.Dial})
+		oldServer := newServer(silentHandler)
+		defer oldServer.Close()
+		go oldServer.Serve(network.Listener) // Serve returns an error at the power loss.
+		chunk := startCall(client.InstallSnapshot, largestChunk())
+		time.Sleep(time.Second)
+
+		network.process.PowerOff()
+		network.process = network.simulated.Start(serverHost)
+		network.listen(t)
+		serve(t, newServer(stubHandler{}), network)
+		rebootedAt := time.Now()
+		heartbeatErr := sendHeartbeat(client)
+
+		require.NoError(t, heartbeatErr)
+		assert.Error(t, awaitError(chunk))
+		assert.Less(t, time.Since(rebootedAt), time.Millisecond)
+	})
+}
